@@ -8,15 +8,34 @@ import (
 )
 
 const (
-	smallestClass = 12 // 4 KiB
-	largestClass  = 25 // 32 MiB, the memory of a Kafka producer; larger buffers are not pooled
-	largeClass    = 18 // 256 KiB: from here on the next classes may be used, too
-	nextClasses   = 2
+	smallestClass   = 12 // 4 KiB
+	largestClass    = 25 // 32 MiB, the memory of a Kafka producer; larger buffers are not pooled
+	largeClass      = 18 // 256 KiB: from here on the next classes may be used, too
+	nextClasses     = 2
+	hugeClass       = 20 // 1 MiB: from here on a buffer may be twice as large as needed
+	nextHugeClasses = 4
 )
 
-// buffers are pools by size class. There are four classes for every doubling, so at most a fifth of
-// a buffer is unused.
-var buffers [(largestClass-smallestClass)*4 + 1]sync.Pool
+// There is a pool for each size class. There are four classes for every doubling, so at most a
+// fifth of a new buffer is unused.
+var (
+	pools     [(hugeClass - smallestClass) * 4]sync.Pool
+	hugePools [(largestClass-hugeClass)*4 + 1]hugePool
+)
+
+const classes = len(pools) + len(hugePools)
+
+type pool interface {
+	Get() any
+	Put(b any)
+}
+
+func poolOf(class int) pool {
+	if class < len(pools) {
+		return &pools[class]
+	}
+	return &hugePools[class-len(pools)]
+}
 
 // classOf returns the smallest class that holds size bytes, and the size of its buffers.
 func classOf(size int) (class, bytes int) {
@@ -32,16 +51,19 @@ func classOf(size int) (class, bytes int) {
 // Get returns an empty buffer with a capacity of at least size. Its memory has old contents.
 func Get(size int) []byte {
 	class, bytes := classOf(size)
-	if class >= len(buffers) {
+	if class >= classes {
 		return make([]byte, 0, size)
 	}
 	last := class
 	// Hardly two requests have the same size. Each would allocate a buffer while others are unused.
-	if bytes >= 1<<largeClass {
-		last = min(class+nextClasses, len(buffers)-1)
+	switch {
+	case bytes >= 1<<hugeClass:
+		last = min(class+nextHugeClasses, classes-1)
+	case bytes >= 1<<largeClass:
+		last = class + nextClasses
 	}
 	for ; class <= last; class++ {
-		if b, ok := buffers[class].Get().(*[]byte); ok {
+		if b, ok := poolOf(class).Get().(*[]byte); ok {
 			return (*b)[:0]
 		}
 	}
@@ -52,8 +74,8 @@ func Get(size int) []byte {
 // must not be used any more. Put ignores nil.
 func Put(b []byte) {
 	class, bytes := classOf(cap(b))
-	if class < len(buffers) && bytes == cap(b) {
+	if class < classes && bytes == cap(b) {
 		b = b[:0]
-		buffers[class].Put(&b)
+		poolOf(class).Put(&b)
 	}
 }

@@ -7,11 +7,10 @@ import (
 
 func TestSizeClassesWasteLittle(t *testing.T) {
 	for size := 1; size < 20<<20; size += 1 + size/7 {
-		b := Get(size)
-		if cap(b) < size || size > 4096 && cap(b) > size+size/4+1 {
-			t.Errorf("%d bytes get a buffer of %d", size, cap(b))
+		_, bytes := classOf(size)
+		if bytes < size || size > 4096 && bytes > size+size/4+1 {
+			t.Errorf("%d bytes get a buffer of %d", size, bytes)
 		}
-		Put(b)
 	}
 }
 
@@ -40,8 +39,8 @@ func TestALargeBufferServesASmallerRequest(t *testing.T) {
 		}
 		return n
 	}
-	if served(3<<20, 5<<19) == 0 {
-		t.Error("2.5 MiB never get a buffer of 3 MiB")
+	if served(384<<10, 320<<10) == 0 {
+		t.Error("320 KiB never get a buffer of 384 KiB")
 	}
 	if served(6<<10, 5<<10) > 0 {
 		t.Error("5 KiB get a buffer of 6 KiB")
