@@ -2,7 +2,7 @@
 // durable with one sync.
 //
 // A journal is a ring of files of equal size, journal/<slot>. A file is overwritten in place once
-// none of its rounds is needed. A round is what one Write makes durable: one vectored write and one
+// none of its rounds is needed. A round is what one Write makes durable: one run of bytes and one
 // sync. Rounds have consecutive sequences from 1 on, and a file holds consecutive rounds.
 //
 // The format has an offset, a length and a content for each field ("." is a variable length):
@@ -94,6 +94,9 @@ type Journal struct {
 
 // initialFilesMax limits the empty files that a new journal begins with.
 const initialFilesMax = 4
+
+// uncachedBytes is the size from which a round bypasses the page cache.
+const uncachedBytes = 256 << 10
 
 var zeros [1 << 16]byte
 
@@ -196,7 +199,11 @@ func (j *Journal) writeRound(f *file, r *round, entries []Entry) error {
 	}
 	r.seed = f.seed
 	r.previousCRC = f.lastCRC
-	if _, err := f.f.WriteVec(j.encodeRound(r, entries), f.end); err != nil {
+	write := vfs.File.WriteVec
+	if r.size() >= uncachedBytes {
+		write = vfs.WriteUncached
+	}
+	if _, err := write(f.f, j.encodeRound(r, entries), f.end); err != nil {
 		return err
 	}
 	if err := f.f.Sync(); err != nil {

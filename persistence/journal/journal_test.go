@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -83,6 +84,35 @@ func TestEntriesAreReplayedInOrder(t *testing.T) {
 	entries, err := LoadEntries(found[0].Entries)
 	if err != nil || !bytes.Equal(entries[1].Batch, entryOf(1, 1, 20).Batch) || entries[1].LeaderEpoch != 1 || !entries[2].MoveLogStart {
 		t.Fatalf("entries %v, %v", entries, err)
+	}
+}
+
+// Large rounds bypass the page cache of a real disk, and small ones between them do not.
+func TestLargeAndSmallRoundsShareAFile(t *testing.T) {
+	files, err := vfs.OS(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	open := func(seed uint64) (*Journal, []PartitionReplay) {
+		j, found, err := Open(Options{FS: files, Dir: dir, FileBytes: 4 * uncachedBytes, Files: 3, GrowBytes: pageSize, Seed: seed}, Checkpoint{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = j.Close() })
+		return j, found
+	}
+	j, _ := open(1)
+	var written []Entry
+	for _, count := range []int{10, 1, 20, 1, 1, 30, 10, 1} {
+		for range count {
+			written = append(written, entryOf(1, int64(len(written)), uncachedBytes/10))
+		}
+		mustWrite(t, j, written[len(written)-count:]...)
+	}
+	_, found := open(2)
+	read, err := LoadEntries(found[0].Entries)
+	if err != nil || !slices.EqualFunc(read, written, func(a message.JournalEntry, b Entry) bool { return bytes.Equal(a.Batch, b.Batch) }) {
+		t.Fatalf("the %d entries differ from the %d that were written: %v", len(read), len(written), err)
 	}
 }
 
