@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+
+	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // messagesPerTurn is how many messages an actor handles before other ready actors get their turn.
@@ -12,6 +14,11 @@ const messagesPerTurn = 64
 // sharedQueueInterval: once in so many turns, a worker looks at the shared queue before its own
 // slot.
 const sharedQueueInterval = 61
+
+// yieldInterval: once in so many turns, a worker lets other goroutines run. There are more workers
+// than cores, and Go interrupts a busy one only after 10 ms. The disk would be idle that long,
+// while the goroutine with its next write waits for a core.
+const yieldInterval = 64
 
 // pool runs ready actors on a few workers.
 //
@@ -52,15 +59,22 @@ func newPool(workers int) *pool {
 	return p
 }
 
-// put queues an actor where any worker finds it.
+// put queues an actor where any worker finds it. The disk actor goes first: it has a message from
+// each partition, and would wait behind all of them after every turn. It cannot starve the others,
+// because its work comes from them.
 func (p *pool) put(c *mailboxRunner, wake bool) {
 	p.mu.Lock()
-	if p.tail == nil {
+	switch {
+	case p.tail == nil:
 		p.head = c
-	} else {
+		p.tail = c
+	case c.address.Kind == message.KindDisk:
+		c.nextReady = p.head
+		p.head = c
+	default:
 		p.tail.nextReady = c
+		p.tail = c
 	}
-	p.tail = c
 	w := p.claimIdleWorker(wake)
 	p.mu.Unlock()
 	w.signal()
@@ -188,7 +202,10 @@ func (w *worker) run() {
 }
 
 func (w *worker) next() *mailboxRunner {
-	if w.turn++; w.turn%sharedQueueInterval == 0 {
+	if w.turn++; w.turn%yieldInterval == 0 {
+		runtime.Gosched()
+	}
+	if w.turn%sharedQueueInterval == 0 {
 		if c := w.pool.takeShared(); c != nil {
 			return c
 		}
