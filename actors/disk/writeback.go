@@ -28,8 +28,10 @@ const (
 	writebackBytes = 128 << 10
 	// writebackPause is the pause between portions, in which the journal has the disk to itself.
 	writebackPause = 2 * time.Millisecond
-	// writebackBacklog is the length of the queue at which a portion has two partitions; at twice the
-	// length it has three, and so on.
+	// writebackOverdueBytes is how much a partition must have to join the portion of another.
+	writebackOverdueBytes = 512 << 10
+	// writebackBacklog is the length of the queue at which a portion may have two partitions; at
+	// twice the length it may have three, and so on.
 	writebackBacklog = 16
 	writebackCost    = 100 * time.Microsecond
 )
@@ -49,6 +51,17 @@ func (d *Disk) queueWriteback(c stage.Context, p *partitionState) {
 	}
 }
 
+// nextPortion returns the partitions at the front of the queue that are written back together.
+// Under load each one first waits longer for its turn, because few large writes cost less than many
+// small ones.
+func (w *writeback) nextPortion() []*partitionState {
+	n := 1
+	for n <= len(w.queue)/writebackBacklog && w.queue[n].unwritten >= writebackOverdueBytes {
+		n++
+	}
+	return w.queue[:n]
+}
+
 // writeBackNext writes back the next portion of files.
 func (d *Disk) writeBackNext(c stage.Context) {
 	w := &d.writeback
@@ -56,7 +69,7 @@ func (d *Disk) writeBackNext(c stage.Context) {
 	if !w.running {
 		return
 	}
-	portion := w.queue[:1+len(w.queue)/writebackBacklog]
+	portion := w.nextPortion()
 	w.queue = w.queue[len(portion):]
 	var files []message.WriteBacker
 	for _, p := range portion {

@@ -44,13 +44,26 @@ func TestJournaledFilesAreWrittenBack(t *testing.T) {
 	}
 }
 
-// When many partitions have something to write back, several of them share a portion. Otherwise
+// When many partitions have much to write back, several of them share a portion. Otherwise
 // the next checkpoint would have to write most of it.
 func TestWritebackKeepsUpWithManyPartitions(t *testing.T) {
+	if got := writebackPortions(1000, writebackOverdueBytes); got > 1000/8 {
+		t.Fatalf("%d portions for 1000 partitions", got)
+	}
+}
+
+// Partitions that fill evenly are due at the same moment. They do not flood the disk then.
+func TestSmallWritebacksTakeTurns(t *testing.T) {
+	if got := writebackPortions(1000, writebackBytes); got != 1000 {
+		t.Fatalf("%d portions for 1000 partitions", got)
+	}
+}
+
+// writebackPortions returns in how many portions partitions with so many bytes are written back.
+func writebackPortions(partitions int, bytes int64) int {
 	b := newFakeStage(vfs.Memory(vfs.MemoryOptions{}), 1, Options{})
 	b.runAll(false)
 	d := b.Instance.(*Disk)
-	const partitions = 1000
 	written := func() (n int) {
 		for _, p := range d.order {
 			n += p.unsyncedFiles[0].(*writebackFile).written
@@ -60,7 +73,7 @@ func TestWritebackKeepsUpWithManyPartitions(t *testing.T) {
 	for i := range partitions {
 		p := d.partitionOf(id(i))
 		p.addFile(&writebackFile{can: true})
-		p.bytes = writebackBytes
+		p.bytes = bytes
 		d.queueWriteback(b, p)
 	}
 	portions := 0
@@ -71,9 +84,7 @@ func TestWritebackKeepsUpWithManyPartitions(t *testing.T) {
 			portions++
 		}
 	}
-	if portions > partitions/8 {
-		t.Fatalf("%d portions for %d partitions", portions, partitions)
-	}
+	return portions
 }
 
 // The plan does not even probe a direct sync while files have much to write back.
