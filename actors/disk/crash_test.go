@@ -105,7 +105,7 @@ type world struct {
 	seed     uint64
 }
 
-var small = Options{FileBytes: 8 * 4096, Files: 3, GrowBytes: 4096, Reserve: 4096, Parallel: 2}
+var small = Options{FileBytes: 8 * 4096, Files: 3, GrowBytes: 4096, Reserve: 4096, RoundBytes: 2000, Parallel: 2}
 
 // No crash loses an acknowledged state, whichever way it became durable and whatever failed before.
 func TestNothingAcknowledgedIsLost(t *testing.T) {

@@ -36,6 +36,9 @@ type Options struct {
 	// Reserve is the journal's space for entries that can go nowhere else when the disk is full;
 	// 256 KiB by default.
 	Reserve int64
+	// RoundBytes is the size of batches at which a round that goes through the journal takes no more
+	// commits; 8 MiB by default.
+	RoundBytes int64
 	// Parallel is the least number of files that a checkpoint syncs at a time; 16 by default, and 1 in
 	// simulation, where nothing runs in parallel.
 	Parallel int
@@ -51,6 +54,7 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.FileBytes, 64<<20)
 	setDefault(&o.GrowBytes, 1<<20)
 	setDefault(&o.Reserve, min(256<<10, o.FileBytes/16))
+	setDefault(&o.RoundBytes, 8<<20)
 	setDefault(&o.Parallel, 16)
 	setDefault(&o.CheckpointInterval, time.Minute)
 	return o

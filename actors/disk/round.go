@@ -78,7 +78,7 @@ func (d *Disk) commit(c stage.Context, m *message.Commit) {
 	d.startRound(c)
 }
 
-// startRound starts a round with all pending commits.
+// startRound starts a round if commits are pending.
 func (d *Disk) startRound(c stage.Context) {
 	if d.round.running || d.journal == nil {
 		return
@@ -90,6 +90,7 @@ func (d *Disk) startRound(c stage.Context) {
 	if len(d.pending) == 0 {
 		return
 	}
+	d.takePending(d.roundCommits())
 	d.resetRound(c.Now())
 	d.joinCommits(c)
 	d.holdFlushing()
@@ -98,10 +99,31 @@ func (d *Disk) startRound(c stage.Context) {
 	d.executeRound(c)
 }
 
-// resetRound clears the round and takes over the pending commits.
+// roundCommits returns how many of the pending commits the next round takes. Direct syncs cost the
+// less the more a round has. The journal gains nothing beyond a few megabytes, and producers that
+// wait for the end of one huge round send nothing meanwhile. The last round shows the likely way.
+func (d *Disk) roundCommits() int {
+	if last := &d.round; last.directBytes > last.journalBytes || d.journal.Room() < d.opts.RoundBytes {
+		return len(d.pending)
+	}
+	n := 0
+	for bytes := int64(0); n < len(d.pending) && bytes < d.opts.RoundBytes; n++ {
+		bytes += int64(len(d.pending[n].Batch))
+	}
+	return n
+}
+
+// takePending moves the first n pending commits to those that join the round.
+func (d *Disk) takePending(n int) {
+	all := d.pending
+	d.pending = append(d.joining[:0], all[n:]...)
+	d.joining = all[:n]
+	clear(all[n:])
+}
+
+// resetRound clears the round.
 func (d *Disk) resetRound(now time.Time) {
 	r := &d.round
-	d.pending, d.joining = d.joining[:0], d.pending
 	*r = round{
 		number: r.number + 1, running: true, began: now,
 		commits: r.commits[:0], owners: r.owners[:0], partitions: r.partitions[:0], planned: r.planned[:0], entries: r.entries[:0], markerOwners: r.markerOwners[:0], files: r.files[:0], fileIndex: r.fileIndex,
