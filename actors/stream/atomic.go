@@ -12,7 +12,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
-	"github.com/troupe-broker/troupe/actors/stream/config"
 	"github.com/troupe-broker/troupe/actors/stream/content"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -191,20 +190,6 @@ func (s *Stream) checkPart(b *atomicBatch, part *atomicPart, p *publish) *server
 	case s.writer.atomic.bytes+b.bytes+bytes > atomicBytesMax:
 		return server.NewJSAtomicPublishTooManyInflightError()
 	}
-	return nil
-}
-
-// checkLevel refuses a message of a client that requires a higher level of JetStream's API. The
-// header for that is not stored.
-func checkLevel(p *publish) *server.ApiError {
-	text, required := content.Get(p.Headers, server.JSRequiredApiLevel)
-	if !required {
-		return nil
-	}
-	if level, err := strconv.Atoi(text); err != nil || level > config.Level {
-		return server.NewJSRequiredApiLevelError()
-	}
-	p.Headers = slices.DeleteFunc(p.Headers, func(h record.Header) bool { return string(h.Key) == server.JSRequiredApiLevel })
 	return nil
 }
 

@@ -37,6 +37,8 @@ func (s *Stream) control(c stage.Context, m *message.NATSMessage) {
 		}
 	case tokens[1] == "SNAPSHOT":
 		s.transfer(c, tokens, m)
+	case m.Reply != "" && requiresHigherLevel(content.ParseHeader(m.Header)):
+		s.directStatus(m.Reply, levelStatus)
 	case strings.HasPrefix(m.Subject, requestNext) && len(tokens) > 6 && m.Reply != "":
 		k := s.consumers[tokens[6]]
 		if k == nil {

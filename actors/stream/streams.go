@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/config"
+	"github.com/troupe-broker/troupe/actors/stream/content"
 )
 
 // Streams answers the requests of JetStream's API. It creates and lists streams itself, and passes
@@ -90,7 +91,12 @@ func (a *Streams) handle(c stage.Context, m *message.NATSMessage) {
 		a.respond(c, m, failed("", server.NewJSClusterNotAvailError()))
 		return
 	}
-	switch strings.Join(tokens[:min(2, len(tokens))], ".") {
+	kind := strings.Join(tokens[:min(2, len(tokens))], ".")
+	if requiresHigherLevel(content.ParseHeader(m.Header)) {
+		a.refuse(c, m, responseTypes[kind], server.NewJSRequiredApiLevelError())
+		return
+	}
+	switch kind {
 	case "INFO":
 		a.accountInfo(c, m, img)
 	case "STREAM.NAMES":
@@ -140,6 +146,8 @@ func isRefusal(response []byte) bool {
 
 // responseTypes are the types of responses that have an error only.
 var responseTypes = map[string]string{
+	"INFO": server.JSApiAccountInfoResponseType, "STREAM.NAMES": server.JSApiStreamNamesResponseType, "STREAM.LIST": server.JSApiStreamListResponseType,
+	"STREAM.CREATE": server.JSApiStreamCreateResponseType, "STREAM.RESTORE": server.JSApiStreamRestoreResponseType,
 	"STREAM.INFO": server.JSApiStreamInfoResponseType, "STREAM.UPDATE": server.JSApiStreamUpdateResponseType, "STREAM.DELETE": server.JSApiStreamDeleteResponseType,
 	"STREAM.PURGE": server.JSApiStreamPurgeResponseType, "STREAM.SNAPSHOT": server.JSApiStreamSnapshotResponseType, "CONSUMER.CREATE": server.JSApiConsumerCreateResponseType, "CONSUMER.DURABLE": server.JSApiConsumerCreateResponseType,
 	"CONSUMER.INFO": server.JSApiConsumerInfoResponseType, "CONSUMER.DELETE": server.JSApiConsumerDeleteResponseType,
