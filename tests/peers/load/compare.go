@@ -157,6 +157,9 @@ func (c *comparison) run(ctx context.Context, s scenario) error {
 	return nil
 }
 
+// stepTimeout leaves JetStream the time to fill a bucket with one sync for each of a million keys.
+const stepTimeout = 15 * time.Minute
+
 // once starts the target, runs the scenario's steps and stops the target.
 func (c *comparison) once(ctx context.Context, s scenario, p *peer) (result map[string]any, err error) {
 	if err := p.up(ctx, c.port, s.early); err != nil {
@@ -168,7 +171,7 @@ func (c *comparison) once(ctx context.Context, s scenario, p *peer) (result map[
 	for _, step := range s.steps {
 		step = strings.NewReplacer("{D}", c.duration.String(), "{D2}", (2 * c.duration).String(), "{W}", c.warm.String(), "{W4}", (4 * c.warm).String()).Replace(step)
 		args := append(strings.Fields(step), "--bootstrap", p.bootstrap, "--pids", p.pids, "--topic", topic)
-		limited, stop := context.WithTimeout(ctx, 3*time.Minute)
+		limited, stop := context.WithTimeout(ctx, stepTimeout)
 		cmd := exec.CommandContext(limited, c.executable, args...)
 		cmd.Stderr = os.Stderr
 		out, err := cmd.Output()
