@@ -29,7 +29,8 @@ type job struct {
 }
 
 // offloadPool runs offloaded work in order, at most max jobs at once. Its goroutines end when there
-// is no work.
+// is no work, except for a spare one: a new goroutine takes as long to grow its stack as a read
+// from the page cache takes.
 type offloadPool struct {
 	max int
 	// runInline runs an actor on the goroutine that has made its result.
@@ -39,6 +40,8 @@ type offloadPool struct {
 	waiting []job
 	running int
 	idle    sync.Cond // signalled when nothing runs
+	// spare wakes the spare goroutine; nil if there is none. Closing it ends the goroutine.
+	spare chan struct{}
 }
 
 func newOffloadPool(max int) *offloadPool {
@@ -50,29 +53,38 @@ func newOffloadPool(max int) *offloadPool {
 func (j *offloadPool) put(w job) {
 	j.mu.Lock()
 	j.waiting = append(j.waiting, w)
-	start := j.running < j.max
-	if start {
-		j.running++
+	if j.running == j.max {
+		j.mu.Unlock()
+		return
 	}
+	j.running++
+	spare := j.spare
+	j.spare = nil
 	j.mu.Unlock()
-	if start {
+	if spare == nil {
 		go j.run()
+		return
 	}
+	spare <- struct{}{}
 }
 
 func (j *offloadPool) run() {
-	for {
-		w, ok := j.next()
-		if !ok {
+	wake := make(chan struct{}, 1)
+	for more := true; more; {
+		w, spare := j.next(wake)
+		switch {
+		case spare:
+			_, more = <-wake
+		case w.runner == nil:
 			return
-		}
-		if w.runner.mailbox.push(runOffloaded(w.id, w.work)) {
+		case w.runner.mailbox.push(runOffloaded(w.id, w.work)):
 			j.runInline(w.runner)
 		}
 	}
 }
 
-func (j *offloadPool) next() (job, bool) {
+// next takes a job. Without one, the caller becomes the spare goroutine, unless there is one.
+func (j *offloadPool) next(wake chan struct{}) (w job, spare bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if len(j.waiting) == 0 {
@@ -80,19 +92,26 @@ func (j *offloadPool) next() (job, bool) {
 		if j.running--; j.running == 0 {
 			j.idle.Broadcast()
 		}
-		return job{}, false
+		if j.spare == nil {
+			j.spare = wake
+		}
+		return job{}, j.spare == wake
 	}
-	w := j.waiting[0]
+	w = j.waiting[0]
 	j.waiting[0] = job{}
 	j.waiting = j.waiting[1:]
-	return w, true
+	return w, false
 }
 
-// awaitIdle returns when nothing runs any more.
-func (j *offloadPool) awaitIdle() {
+// close waits until nothing runs any more, and ends the spare goroutine.
+func (j *offloadPool) close() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for j.running > 0 {
 		j.idle.Wait()
+	}
+	if j.spare != nil {
+		close(j.spare)
+		j.spare = nil
 	}
 }

@@ -19,7 +19,7 @@ func NewReal(o Options) *Real {
 // Close implements Stage. It also waits for offloaded work and ends the workers.
 func (r *Real) Close() {
 	r.actorSystem.Close()
-	r.driver.jobs.awaitIdle()
+	r.driver.jobs.close()
 	r.driver.pool.close()
 }
 

@@ -1,0 +1,37 @@
+package stage
+
+import (
+	"testing"
+	"testing/synctest"
+)
+
+// The spare goroutine counts towards the limit like any other. The bubble fails if it outlives the
+// stage.
+func TestOffloadedWorkKeepsItsLimitAfterAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewReal(Options{Node: 1, Offloads: 2})
+		defer s.Close()
+		running, finish := make(chan bool, 5), make(chan bool)
+		s.Spawn(at(1), receiver(func(c Context) {
+			if c.Message() == "work" {
+				c.Offload(0, func() any {
+					running <- true
+					<-finish
+					return <-running
+				})
+			}
+		}))
+		for _, jobs := range []int{1, 5, 1, 2} {
+			for range jobs {
+				s.Send(at(1), "work")
+			}
+			for left := jobs; left > 0; left-- {
+				if synctest.Wait(); len(running) != min(left, 2) {
+					t.Errorf("%d of %d jobs run", len(running), left)
+				}
+				finish <- true
+			}
+			synctest.Wait()
+		}
+	})
+}
