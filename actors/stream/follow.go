@@ -260,6 +260,9 @@ func (s *Stream) apply(c stage.Context, r *Record) {
 
 // dropBefore removes what the log has no more.
 func (s *Stream) dropBefore(c stage.Context, start int64) {
+	if s.follow.remember > 0 {
+		s.follow.remember = max(s.follow.remember, uint64(start)+1)
+	}
 	if uint64(start) >= s.content.NextSequence() {
 		s.removed(c, s.content.RemoveMatching(nil, 0, 0))
 		s.content.Skip(uint64(start) + 1)
