@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -26,6 +27,10 @@ type heartbeat struct {
 	behindSince time.Time
 	// stale is set while acceptedAt or behindSince is too long ago: see updateStale.
 	stale bool
+	// sentAt is when the last heartbeat was sent, and acceptedSentAt when the last accepted one was.
+	sentAt, acceptedSentAt time.Time
+	// leaseEnd is the published image's LeaseEnd.
+	leaseEnd time.Time
 }
 
 // heartbeatDue is a message to self: send the next heartbeat.
@@ -40,6 +45,7 @@ func (b *Broker) sendHeartbeat(c stage.Context) {
 	if p.request != 0 || p.scheduled || b.brokerEpoch == 0 || b.image == nil || b.image.BrokerCount() < 2 {
 		return
 	}
+	p.sentAt = c.Now()
 	p.request = c.Ask(message.ControllerAt(c.Self().Node), &message.BrokerHeartbeat{
 		Node: c.Self().Node, BrokerEpoch: b.brokerEpoch, AppliedIndex: b.image.Index, WantShutdown: len(p.shutdownCallers) > 0,
 	}, b.heartbeatInterval())
@@ -63,6 +69,9 @@ func (b *Broker) handleHeartbeatResponse(c stage.Context, m *message.BrokerHeart
 		p.controllerIndex = m.Index
 	}
 	b.updateStale(c, m.Code == message.OK)
+	if m.Code == message.OK && b.opts.NewStream != nil {
+		b.renewLease(c)
+	}
 	pause := b.heartbeatInterval()
 	switch {
 	case m.Code == message.StaleBrokerEpoch || m.Code == message.BrokerIDNotRegistered:
@@ -77,6 +86,17 @@ func (b *Broker) handleHeartbeatResponse(c stage.Context, m *message.BrokerHeart
 	}
 	p.timer = c.After(pause, &heartbeatDue{})
 	p.scheduled = true
+}
+
+// renewLease lets streams serve for about half a session more. It counts from the accepted
+// heartbeat before this one: after a pause, a controller in the same process accepts the first
+// heartbeat before it learns that it was replaced.
+func (b *Broker) renewLease(c stage.Context) {
+	p, interval := &b.heartbeat, b.heartbeatInterval()
+	length := max(b.layers.Millis("broker.session.timeout.ms")/2, 2*interval)
+	p.leaseEnd = cmp.Or(p.acceptedSentAt, p.sentAt).Add(interval + length)
+	p.acceptedSentAt = p.sentAt
+	b.publishImage(c)
 }
 
 // updateStale marks the published image as stale once the controller has accepted no heartbeat, or

@@ -183,3 +183,24 @@ func TestReplicationQuota(t *testing.T) {
 		t.Errorf("the leader's quota is another: %+v", g)
 	}
 }
+
+// The lease holds between heartbeats. It ends during a pause, and neither a late response nor the
+// first heartbeat after the pause renews it.
+func TestLeaseEndsDuringAPause(t *testing.T) {
+	s := started(t, nodes(2))
+	s.Instance.(*Broker).opts.NewStream = func(message.PartitionID) func() stage.Actor { return nil }
+	for range 5 {
+		s.accept(message.BrokerHeartbeatResponse{})
+		if s.Advance(heartbeatInterval); s.Time.After(s.published().LeaseEnd) {
+			t.Fatal("the lease has ended between two heartbeats")
+		}
+	}
+	s.Time = s.Time.Add(9 * time.Second)
+	for i, want := range []bool{false, false, true} {
+		s.accept(message.BrokerHeartbeatResponse{})
+		if holds := s.Time.Before(s.published().LeaseEnd); holds != want {
+			t.Fatalf("after response %d the lease holds: %v", i+1, holds)
+		}
+		s.Advance(heartbeatInterval)
+	}
+}

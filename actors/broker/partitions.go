@@ -56,6 +56,7 @@ func (b *Broker) publishImage(c stage.Context) {
 	}
 	published := *b.image
 	published.Stale = b.heartbeat.stale
+	published.LeaseEnd = b.heartbeat.leaseEnd
 	c.Publish(&published)
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/tidwall/btree"
 
@@ -30,6 +31,9 @@ type Image struct {
 	// Stale is set when the controller has been unreachable, or this node has been behind it, for
 	// so long that others may lead what this node led. It comes from no record.
 	Stale bool
+	// LeaseEnd is when the image is too old even without Stale, which a process that was paused has
+	// had no chance to set. It is zero without heartbeats or streams.
+	LeaseEnd time.Time
 
 	// topics are by name. All maps are copied on write.
 	topics *btree.Map[string, *Topic]
@@ -371,16 +375,25 @@ func (p *Partition) PreferredLeader() message.NodeID {
 	return p.Replicas[0]
 }
 
+// hasSuccessor reports whether another replica has all records. Without one, no other leader can be
+// elected.
+func (i *Image) hasSuccessor(id message.PartitionID) bool {
+	_, p := i.Partition(id)
+	return p != nil && len(p.ISR)+len(p.ELR) > 1
+}
+
+// LeaseExpired reports whether another node may lead a partition because LeaseEnd has passed.
+func (i *Image) LeaseExpired(id message.PartitionID, now time.Time) bool {
+	return i != nil && !i.LeaseEnd.IsZero() && now.After(i.LeaseEnd) && i.hasSuccessor(id)
+}
+
 // MaybeDeposed reports whether another node may lead a partition by now that this node leads in a
 // leader epoch. Signs of it are a controller that has not responded for long, and a replica here
 // that has resigned or knows another leader. view is what that replica publishes; nil: it is idle
 // and has done neither.
 func (i *Image) MaybeDeposed(id message.PartitionID, leaderEpoch int32, view message.View) bool {
-	if i != nil && i.Stale {
-		// Without another replica that has all records, no other leader can be elected.
-		if _, p := i.Partition(id); p != nil && len(p.ISR)+len(p.ELR) > 1 {
-			return true
-		}
+	if i != nil && i.Stale && i.hasSuccessor(id) {
+		return true
 	}
 	if view == nil {
 		return false
