@@ -89,13 +89,14 @@ func receivedBy(header []byte) (p consumer.Position) {
 }
 
 // acked takes over the result of an acknowledgement. answer confirms it; nil: nobody waits.
+// A repeated acknowledgement changes nothing, but the first one may not be stored yet.
 func (s *Stream) acked(c stage.Context, k *consumer.Consumer, a *consumer.Acked, answer func(c stage.Context)) {
 	s.agenda.wake(k.Name)
 	if s.definition.Stream.Retention != server.LimitsPolicy {
 		s.removeDone(c, a.Done)
 	}
 	switch {
-	case isSaved(k) && a.Changed:
+	case isSaved(k) && (a.Changed || answer != nil && s.saver.unsaved(progressValue+k.Name)):
 		s.save(c, answer, progressValue+k.Name)
 	case answer != nil:
 		answer(c)

@@ -34,6 +34,9 @@ type saver struct {
 	timer bool
 }
 
+// unsaved reports whether a value has changes that are not known to be stored.
+func (v *saver) unsaved(name string) bool { return v.dirty[name] || slices.Contains(v.sent, name) }
+
 type saveLater struct{}
 
 const (

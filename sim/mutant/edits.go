@@ -465,7 +465,7 @@ const (
 	{"actors/stream/publish.go", `if !refusals[m.Code] || !s.active {`, `if (!refusals[m.Code] || !s.active) && !planted.Is("append-outcome-assumed") {`},
 	{"actors/stream/control.go", `if s.definition.Stream.Retention != server.LimitsPolicy {`, `if s.definition.Stream.Retention != server.LimitsPolicy && !planted.Is("queue-keeps-acked") {`},
 	{"actors/stream/consumer/deliver.go", `if u.queued || now.Before(u.due) {`, `if u.queued || now.Before(u.due) && !planted.Is("stream-redelivery-early") {`},
-	{"actors/stream/control.go", `case isSaved(k) && a.Changed:`, `case isSaved(k) && a.Changed && !planted.Is("stream-ack-unsaved"):`},
+	{"actors/stream/control.go", `case isSaved(k) && (`, `case isSaved(k) && !planted.Is("stream-ack-unsaved") && (`},
 	{"actors/stream/consumers.go", `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy {`, `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy && !planted.Is("queue-delivery-unsaved") {`},
 	{"actors/stream/save.go", `if chunk, ok := strings.CutPrefix(name, deletedValue); ok {`, `if chunk, ok := strings.CutPrefix(name, deletedValue); ok && !planted.Is("stream-deletes-forgotten") {`},
 	{"actors/stream/consumer/state.go", `if progress == "" {`, `if progress == "" || planted.Is("stream-progress-forgotten") {`},
