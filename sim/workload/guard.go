@@ -41,7 +41,7 @@ func (g *guard) scheduleNext() { g.later(g.pace(g.spec.PaceMillis), g.changeNext
 // changeNext makes one change. Once the faults are over it allows the guests everything.
 func (g *guard) changeNext() {
 	for _, user := range guestNames {
-		if g.passwords[user] == nil || !g.healing && g.oneIn(20) {
+		if g.passwords[user] == nil || g.healing && g.lostPassword(user) || !g.healing && g.oneIn(20) {
 			g.setPassword(user)
 			return
 		}
@@ -62,6 +62,13 @@ func (g *guard) changeNext() {
 		}
 	}
 	g.createRule(rule)
+}
+
+// lostPassword reports whether the last change of a password got no response. After many of those,
+// a guest would hardly guess which one is in force.
+func (g *guard) lostPassword(user string) bool {
+	all := g.history.Access.Passwords(user)
+	return all[len(all)-1] != g.passwords[user]
 }
 
 // guestNames are the names of the guests' users.
