@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -29,6 +28,8 @@ type heartbeat struct {
 	stale bool
 	// sentAt is when the last heartbeat was sent, and acceptedSentAt when the last accepted one was.
 	sentAt, acceptedSentAt time.Time
+	// resumedAt is when the first accepted heartbeat after a gap was sent.
+	resumedAt time.Time
 	// leaseEnd is the published image's LeaseEnd.
 	leaseEnd time.Time
 }
@@ -88,15 +89,22 @@ func (b *Broker) handleHeartbeatResponse(c stage.Context, m *message.BrokerHeart
 	p.scheduled = true
 }
 
-// renewLease lets streams serve for about half a session more. It counts from the accepted
-// heartbeat before this one: after a pause, a controller in the same process accepts the first
-// heartbeat before it learns that it was replaced.
+// leaseDelay is how long a lease is not renewed after a gap in the heartbeats: an election timeout.
+// A controller that was paused with this node accepts heartbeats until it misses its quorum.
+const leaseDelay = time.Second
+
+// renewLease lets streams serve until the next heartbeat is half a session late.
 func (b *Broker) renewLease(c stage.Context) {
 	p, interval := &b.heartbeat, b.heartbeatInterval()
-	length := max(b.layers.Millis("broker.session.timeout.ms")/2, 2*interval)
-	p.leaseEnd = cmp.Or(p.acceptedSentAt, p.sentAt).Add(interval + length)
+	length := interval + max(b.layers.Millis("broker.session.timeout.ms")/2, interval)
+	if !p.acceptedSentAt.IsZero() && p.sentAt.Sub(p.acceptedSentAt) > length {
+		p.resumedAt = p.sentAt
+	}
 	p.acceptedSentAt = p.sentAt
-	b.publishImage(c)
+	if p.sentAt.Sub(p.resumedAt).Abs() >= leaseDelay { // the clock may have been set back
+		p.leaseEnd = p.sentAt.Add(length)
+		b.publishImage(c)
+	}
 }
 
 // updateStale marks the published image as stale once the controller has accepted no heartbeat, or
