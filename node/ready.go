@@ -21,7 +21,7 @@ func (n *Node) readiness() http.Readiness {
 	if img == nil {
 		return http.Readiness{Unready: "starting"}
 	}
-	if img.Stale {
+	if img.Outdated(n.stage.Now()) {
 		return http.Readiness{Unready: "no controller is reached: writes are refused until a majority of the metadata quorum is there"}
 	}
 	me := img.Broker(n.config.ID)

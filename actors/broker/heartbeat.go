@@ -70,7 +70,7 @@ func (b *Broker) handleHeartbeatResponse(c stage.Context, m *message.BrokerHeart
 		p.controllerIndex = m.Index
 	}
 	b.updateStale(c, m.Code == message.OK)
-	if m.Code == message.OK && b.opts.NewStream != nil {
+	if m.Code == message.OK {
 		b.renewLease(c)
 	}
 	pause := b.heartbeatInterval()
@@ -81,6 +81,8 @@ func (b *Broker) handleHeartbeatResponse(c stage.Context, m *message.BrokerHeart
 		}
 	case m.Code != message.OK || m.Fenced || len(p.shutdownCallers) > 0:
 		pause = min(pause, urgentHeartbeatDelay)
+	case c.Now().After(p.leaseEnd):
+		pause = min(pause, leaseDelay)
 	}
 	if m.MayShutdown {
 		b.answerShutdownCallers(c)
@@ -93,7 +95,7 @@ func (b *Broker) handleHeartbeatResponse(c stage.Context, m *message.BrokerHeart
 // A controller that was paused with this node accepts heartbeats until it misses its quorum.
 const leaseDelay = time.Second
 
-// renewLease lets streams serve until the next heartbeat is half a session late.
+// renewLease lets leaders serve until the next heartbeat is half a session late.
 func (b *Broker) renewLease(c stage.Context) {
 	p, interval := &b.heartbeat, b.heartbeatInterval()
 	length := interval + max(b.layers.Millis("broker.session.timeout.ms")/2, interval)

@@ -185,10 +185,9 @@ func TestReplicationQuota(t *testing.T) {
 }
 
 // The lease holds between heartbeats. It ends during a pause, and neither a late response nor the
-// first heartbeat after the pause renews it.
+// first heartbeat after the pause renews it. The second does not wait for a whole interval.
 func TestLeaseEndsDuringAPause(t *testing.T) {
 	s := started(t, nodes(2))
-	s.Instance.(*Broker).opts.NewStream = func(message.PartitionID) func() stage.Actor { return nil }
 	for range 5 {
 		s.accept(message.BrokerHeartbeatResponse{})
 		if s.Advance(heartbeatInterval); s.Time.After(s.published().LeaseEnd) {
@@ -201,6 +200,19 @@ func TestLeaseEndsDuringAPause(t *testing.T) {
 		if holds := s.Time.Before(s.published().LeaseEnd); holds != want {
 			t.Fatalf("after response %d the lease holds: %v", i+1, holds)
 		}
-		s.Advance(heartbeatInterval)
+		s.Advance(leaseDelay)
+	}
+}
+
+func TestNodeThatIsLeftAloneNeedsNoLease(t *testing.T) {
+	s := started(t, nodes(2))
+	s.accept(message.BrokerHeartbeatResponse{})
+	later := s.Time.Add(time.Hour)
+	if !s.published().Outdated(later) {
+		t.Fatal("the lease does not end")
+	}
+	s.apply(&message.BrokerRemoved{Node: 2})
+	if s.published().Outdated(later) {
+		t.Error("it has a lease that no heartbeat renews")
 	}
 }

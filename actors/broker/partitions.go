@@ -56,7 +56,9 @@ func (b *Broker) publishImage(c stage.Context) {
 	}
 	published := *b.image
 	published.Stale = b.heartbeat.stale
-	published.LeaseEnd = b.heartbeat.leaseEnd
+	if b.image.BrokerCount() > 1 { // a node that is left alone has no heartbeats to renew its lease
+		published.LeaseEnd = b.heartbeat.leaseEnd
+	}
 	c.Publish(&published)
 }
 

@@ -24,5 +24,5 @@ func (k *Coordinator) refreshMetadata(c stage.Context) {
 // node.
 func (k *Coordinator) maybeDeposed(c stage.Context) bool {
 	view, _ := c.Published(k.partition(c)).(message.View)
-	return k.image.MaybeDeposed(k.opts.ID, k.leaderEpoch, view)
+	return k.image.MaybeDeposed(k.opts.ID, k.leaderEpoch, view, c.Now())
 }

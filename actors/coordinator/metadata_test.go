@@ -95,18 +95,30 @@ func TestNoRepliesWithStaleMetadata(t *testing.T) {
 	s.stage.Spawn(message.BrokerAt(1), func() stage.Actor { return testBroker{} })
 	s.publish(metadata(t, 1, 2, 3))
 	s.lead(1)
-	s.commit(5)
-	stale := *metadata(t, 1, 2, 3)
-	stale.Stale = true
-	s.publish(&stale)
-	if u, ok := s.committed().(*message.CoordinatorInactive); !ok || u.Code != message.NotCoordinator {
-		t.Errorf("%+v", s.committed())
-	}
-	alone := *metadata(t, 1, 2, 1)
-	alone.Stale = true
-	s.publish(&alone)
-	if got := s.committed(); got != int64(5) {
-		t.Errorf("committed offset is %v", got)
+	s.beat(message.JoinMemberEpoch)
+	now := s.time.Now()
+	for _, c := range []struct {
+		what     string
+		replicas int
+		stale    bool
+		leaseEnd time.Time
+		replies  bool
+	}{
+		{"with a lease", 3, false, now.Add(time.Hour), true},
+		{"stale", 3, true, time.Time{}, false},
+		{"after the lease", 3, false, now, false},
+		{"the only replica", 1, true, now, true},
+	} {
+		img := metadata(t, 1, 2, c.replicas)
+		img.Stale = c.stale
+		img.LeaseEnd = c.leaseEnd
+		s.publish(img)
+		// Unlike a read of offsets, a heartbeat is not confirmed by the controller.
+		reply := *s.ask(&message.ConsumerGroupHeartbeat{Group: "m", Member: "a", MemberEpoch: 1, RebalanceTimeout: -1})
+		u, refused := reply.(*message.CoordinatorInactive)
+		if reply == nil || refused == c.replies || refused && u.Code != message.NotCoordinator {
+			t.Errorf("%s: %+v", c.what, reply)
+		}
 	}
 }
 

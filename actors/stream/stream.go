@@ -352,7 +352,7 @@ const deposedCheck = 100 * time.Millisecond
 func (s *Stream) maybeDeposed(c stage.Context) bool {
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
 	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
-	return img.MaybeDeposed(s.id, s.leadership.LeaderEpoch, view) || img.LeaseExpired(s.id, c.Now())
+	return img.MaybeDeposed(s.id, s.leadership.LeaderEpoch, view, c.Now())
 }
 
 // inactiveCheck is how often consumers are checked that are deleted when nobody uses them. Those

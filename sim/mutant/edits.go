@@ -442,7 +442,7 @@ if planted.Is("fetch-above-mark") {
 }
 out := session.Result{Bounds: b, AckedEnd: ackedEnd(view)}
 `},
-	{"transport/kafka/list_offsets.go", `return !r.Image.MaybeDeposed(id, b.LeaderEpoch, view) && b.HighWatermark >= ackedEnd(view)`, `return planted.Is("latest-early") || !r.Image.MaybeDeposed(id, b.LeaderEpoch, view) && b.HighWatermark >= ackedEnd(view)`},
+	{"transport/kafka/list_offsets.go", `return !r.Image.MaybeDeposed(id, b.LeaderEpoch, view, c.Now()) && b.HighWatermark >= ackedEnd(view)`, `return planted.Is("latest-early") || !r.Image.MaybeDeposed(id, b.LeaderEpoch, view, c.Now()) && b.HighWatermark >= ackedEnd(view)`},
 	{"transport/mesh/link/lane.go", `*l = lane{grantedCredit: granted}`, `
 sent := l.sentBytes
 if *l = (lane{grantedCredit: granted}); planted.Is("credits-leaked") {
@@ -472,6 +472,11 @@ const (
 	{"actors/stream/consumer/deliver.go", `late = append(late, sequence)`, `if !planted.Is("stream-redelivery-lost") {
 	late = append(late, sequence)
 }`},
+	{"actors/stream/follow.go", `if s.follow.remember > 0 {
+		s.follow.remember = max(`, `if s.follow.remember > 0 && !planted.Is("index-reads-trimmed") {
+		s.follow.remember = max(`},
+	{"actors/broker/image/image.go", `now.After(i.LeaseEnd)`, `now.After(i.LeaseEnd) && !planted.Is("lease-endless")`},
+	{"actors/broker/heartbeat.go", `.Abs() >= leaseDelay {`, `.Abs() >= leaseDelay || planted.Is("lease-renewed-early") {`},
 	{"actors/stream/agenda.go", `if !due.IsZero() {`, `if !due.IsZero() && !planted.Is("stream-consumer-asleep") {`},
 	{"actors/stream/files.go", `opened.remember = uint64(at.Offset) + 1`, `if !planted.Is("index-ids-forgotten") {
 	opened.remember = uint64(at.Offset) + 1

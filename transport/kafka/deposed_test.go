@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,6 +15,14 @@ func stale(i *image.Image) *image.Image {
 	old := *i
 	old.Stale = true
 	return &old
+}
+
+// leased returns the image with a lease that lasts for some time more. It is negative for a node
+// that wakes from a pause.
+func leased(i *image.Image, left time.Duration) *image.Image {
+	with := *i
+	with.LeaseEnd = noon.Add(left)
+	return &with
 }
 
 // TestALeaderWithoutControllerDoesNotKnowTheLatestOffset checks that a node that another one may
@@ -32,6 +41,9 @@ func TestALeaderWithoutControllerDoesNotKnowTheLatestOffset(t *testing.T) {
 		{"earliest", stale(threeRacks(1, 1, 2, 3)), -2, message.OK},
 		{"latest, no other replica can lead", stale(cluster(map[string]int{"t": 1})), -1, message.OK},
 		{"latest, with a controller", threeRacks(1, 1, 2, 3), -1, message.OK},
+		{"latest, with a lease", leased(threeRacks(1, 1, 2, 3), time.Second), -1, message.OK},
+		{"latest, after a pause", leased(threeRacks(1, 1, 2, 3), -time.Second), -1, message.OffsetNotAvailable},
+		{"latest, after a pause of the only replica", leased(cluster(map[string]int{"t": 1}), -time.Second), -1, message.OK},
 	} {
 		h := newHarness(t, c.img)
 		h.views[address("t", 0)] = newLog(3)
@@ -50,6 +62,7 @@ func TestALeaderWithoutControllerDoesNotCallOffsetsOutOfRange(t *testing.T) {
 		want message.Code
 	}{
 		{stale(threeRacks(1, 1, 2, 3)), message.NotLeaderOrFollower},
+		{leased(threeRacks(1, 1, 2, 3), -time.Second), message.NotLeaderOrFollower},
 		{threeRacks(1, 1, 2, 3), message.OffsetOutOfRange},
 	} {
 		h := newHarness(t, c.img)
@@ -57,7 +70,7 @@ func TestALeaderWithoutControllerDoesNotCallOffsetsOutOfRange(t *testing.T) {
 		q := fetchOf(0, 1, "t", 0)
 		q.Topics[0].Partitions[0].FetchOffset = 4
 		if p := call(h, q, kmsg.NewPtrFetchResponse(), 11).Topics[0].Partitions[0]; p.ErrorCode != int16(c.want) {
-			t.Errorf("stale is %v: %+v", c.img.Stale, p)
+			t.Errorf("stale is %v, the lease ends at %v: %+v", c.img.Stale, c.img.LeaseEnd, p)
 		}
 	}
 }
@@ -74,6 +87,7 @@ func TestRefusedBatchesAreReported(t *testing.T) {
 		want  int
 	}{
 		{"no controller", stale(threeRacks(1, 1, 2, 3)), flagged(0), 1},
+		{"after a pause", leased(threeRacks(1, 1, 2, 3), -time.Second), flagged(0), 1},
 		{"a follower", threeRacks(2, 1, 2, 3), flagged(0), 1},
 		{"no replica", elsewhere, flagged(0), 0},
 		{"no sequence", threeRacks(2, 1, 2, 3), batch(1), 0},

@@ -239,7 +239,7 @@ func (f *fetch) readView(c stage.Context, p *session.Partition, view message.Vie
 			return session.Result{Bounds: b, Diverging: true, Epoch: epoch, End: end}
 		}
 	}
-	if p.Offset > b.LogEnd && f.image.MaybeDeposed(p.Metadata.ID, b.LeaderEpoch, view) {
+	if p.Offset > b.LogEnd && f.image.MaybeDeposed(p.Metadata.ID, b.LeaderEpoch, view, c.Now()) {
 		return session.Result{Code: message.NotLeaderOrFollower} // the next leader has more
 	}
 	if p.Offset < b.LogStart || p.Offset > b.LogEnd {

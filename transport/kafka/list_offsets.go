@@ -85,7 +85,7 @@ const (
 // listOffset finds the offset for one partition, now or later, and then counts as arrived in g.
 func listOffset(c stage.Context, r *Request, isolation int8, topic string, q *kmsg.ListOffsetsRequestTopicPartition, rp *kmsg.ListOffsetsResponseTopicPartition, g *fanIn) {
 	r.leaderView(c, topic, q.Partition, q.CurrentLeaderEpoch, func(c stage.Context, view message.View, code message.Code) {
-		latestKnown := code == message.OK && r.latestOffsetKnown(r.Image.Topic(topic).PartitionID(q.Partition), view)
+		latestKnown := code == message.OK && r.latestOffsetKnown(c, r.Image.Topic(topic).PartitionID(q.Partition), view)
 		since, special := timestampVersions[q.Timestamp]
 		switch {
 		case code != message.OK:
@@ -132,9 +132,9 @@ func listOffset(c stage.Context, r *Request, isolation int8, topic string, q *km
 // A new leader has all of that, below the first offset of its leader epoch. It does not know how
 // much of it is committed until its followers have fetched from it. A leader that may have a
 // successor already does not know what that one has acknowledged.
-func (r *Request) latestOffsetKnown(id message.PartitionID, view message.View) bool {
+func (r *Request) latestOffsetKnown(c stage.Context, id message.PartitionID, view message.View) bool {
 	b := view.Bounds()
-	return !r.Image.MaybeDeposed(id, b.LeaderEpoch, view) && b.HighWatermark >= ackedEnd(view)
+	return !r.Image.MaybeDeposed(id, b.LeaderEpoch, view, c.Now()) && b.HighWatermark >= ackedEnd(view)
 }
 
 // ackedEnd returns the offset below which a replica may have acknowledged records. It is above the

@@ -162,7 +162,7 @@ func (p *produce) finishValidation(c stage.Context) {
 func (p *produce) validatePartition(c stage.Context, t *producedTopic, at int) {
 	part := &p.partitions[at]
 	part.result = message.Appended{BaseOffset: -1, LogAppendTime: -1, LogStart: -1, Leader: message.NoNode, LeaderEpoch: -1}
-	if refused := p.checkMetadata(t, part); refused != message.OK {
+	if refused := p.checkMetadata(c, t, part); refused != message.OK {
 		part.result.Code = refused
 		p.reportRefusal(c, t, part)
 		return
@@ -222,7 +222,7 @@ func (p *produce) setBatch(at int, b record.Batch, refusal *record.ProduceError)
 const adminClient = "__admin_client"
 
 // checkMetadata checks an append against the metadata image.
-func (p *produce) checkMetadata(t *producedTopic, part *producedPartition) message.Code {
+func (p *produce) checkMetadata(c stage.Context, t *producedTopic, part *producedPartition) message.Code {
 	if p.acks < -1 || p.acks > 1 {
 		return message.InvalidRequiredAcks
 	}
@@ -239,7 +239,7 @@ func (p *produce) checkMetadata(t *producedTopic, part *producedPartition) messa
 		return message.NotLeaderOrFollower
 	}
 	part.id = t.topic.PartitionID(part.index)
-	if p.r.Image.MaybeDeposed(part.id, at.LeaderEpoch, nil) {
+	if p.r.Image.MaybeDeposed(part.id, at.LeaderEpoch, nil, c.Now()) {
 		part.result.Leader = message.NoNode
 		return message.NotLeaderOrFollower
 	}

@@ -32,7 +32,7 @@ type Image struct {
 	// so long that others may lead what this node led. It comes from no record.
 	Stale bool
 	// LeaseEnd is when the image is too old even without Stale, which a process that was paused has
-	// had no chance to set. It is zero without heartbeats or streams.
+	// had no chance to set. It is zero without heartbeats.
 	LeaseEnd time.Time
 
 	// topics are by name. All maps are copied on write.
@@ -382,17 +382,17 @@ func (i *Image) hasSuccessor(id message.PartitionID) bool {
 	return p != nil && len(p.ISR)+len(p.ELR) > 1
 }
 
-// LeaseExpired reports whether another node may lead a partition because LeaseEnd has passed.
-func (i *Image) LeaseExpired(id message.PartitionID, now time.Time) bool {
-	return i != nil && !i.LeaseEnd.IsZero() && now.After(i.LeaseEnd) && i.hasSuccessor(id)
+// Outdated reports whether the controller may have fenced this node without its knowledge.
+func (i *Image) Outdated(now time.Time) bool {
+	return i.Stale || !i.LeaseEnd.IsZero() && now.After(i.LeaseEnd)
 }
 
 // MaybeDeposed reports whether another node may lead a partition by now that this node leads in a
 // leader epoch. Signs of it are a controller that has not responded for long, and a replica here
 // that has resigned or knows another leader. view is what that replica publishes; nil: it is idle
 // and has done neither.
-func (i *Image) MaybeDeposed(id message.PartitionID, leaderEpoch int32, view message.View) bool {
-	if i != nil && i.Stale && i.hasSuccessor(id) {
+func (i *Image) MaybeDeposed(id message.PartitionID, leaderEpoch int32, view message.View, now time.Time) bool {
+	if i != nil && i.Outdated(now) && i.hasSuccessor(id) {
 		return true
 	}
 	if view == nil {
