@@ -24,7 +24,8 @@ const yieldInterval = 64
 //
 // An actor that gets a message from another actor goes into the slot of that actor's worker and
 // runs there next: no lock, no wake-up, warm cache. A second one goes to the shared queue. So does
-// the first if its worker goes on with other messages while another worker is idle.
+// the first if its worker goes on with other messages while another worker is idle. So
+// one actor at most waits for the end of a slow message although a worker is idle.
 //
 // A worker without work takes from the shared queue, then from the slots of others. At most one
 // worker is being woken at a time, and it wakes the next if there is work left.

@@ -6,9 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"time"
 )
 
 // pingPong starts two actors that send a message back and forth n times.
@@ -124,35 +125,41 @@ func TestAnIdleActorIsSmall(t *testing.T) {
 	}
 }
 
-// TestABlockedActorDoesNotBlockOthers blocks all workers but one.
-func TestABlockedActorDoesNotBlockOthers(t *testing.T) {
-	s := NewReal(Options{Node: 1, Workers: 4})
-	defer s.Close()
-	release := make(chan struct{})
-	var served sync.WaitGroup
-	served.Add(100)
-	for i := range uint64(100) {
-		s.Spawn(at(100+i), receiver(func(c Context) {
-			if c.Message() == "work" {
-				served.Done()
-			}
-		}))
-	}
-	for i := range uint64(3) {
-		s.Spawn(at(i), receiver(func(c Context) {
-			if c.Message() == "block" {
-				for j := range uint64(100) {
-					if j%3 == i {
-						c.Send(at(100+j), "work")
-					}
+// TestABlockedActorHoldsBackOneOtherAtMost blocks all workers but one. Only an actor in the slot of
+// a blocked worker may wait for the end of that worker's message.
+func TestABlockedActorHoldsBackOneOtherAtMost(t *testing.T) {
+	const blocked, others = 3, 100
+	synctest.Test(t, func(t *testing.T) {
+		s := NewReal(Options{Node: 1, Workers: blocked + 1})
+		defer s.Close()
+		release := make(chan struct{})
+		var served atomic.Int64
+		for i := range uint64(others) {
+			s.Spawn(at(others+i), receiver(func(c Context) {
+				if c.Message() == "work" {
+					served.Add(1)
 				}
-				<-release
-			}
-		}))
-		s.Send(at(i), "block")
-	}
-	served.Wait()
-	close(release)
+			}))
+		}
+		for i := range uint64(blocked) {
+			s.Spawn(at(i), receiver(func(c Context) {
+				if c.Message() == "block" {
+					for j := i; j < others; j += blocked {
+						c.Send(at(others+j), "work")
+					}
+					<-release
+				}
+			}))
+			s.Send(at(i), "block")
+		}
+		if synctest.Wait(); served.Load() < others-blocked {
+			t.Errorf("%d of %d actors have run beside %d blocked ones", served.Load(), others, blocked)
+		}
+		close(release)
+		if synctest.Wait(); served.Load() != others {
+			t.Errorf("%d of %d actors have run in the end", served.Load(), others)
+		}
+	})
 }
 
 // TestEverythingAtOnceOnTheRealStage is mostly for the race detector: every request gets exactly
