@@ -57,6 +57,6 @@ func (h healthCollector) Collect(to chan<- prometheus.Metric) {
 	gauge(underMinISRDesc, float64(s.underMinISR))
 	gauge(leaderlessDesc, float64(s.leaderless))
 	gauge(ledDesc, float64(s.led))
-	truth(controllerDesc, img.Leader == n.config.ID && !img.Stale)
+	truth(controllerDesc, img.Leader == n.config.ID && !img.Outdated(n.stage.Now()))
 	n.collectLags(to)
 }

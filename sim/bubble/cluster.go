@@ -24,7 +24,7 @@ func Separate(w *world.World, nodes []int) {
 func Problem(w *world.World) string {
 	for _, n := range w.Nodes() {
 		img := n.Image()
-		if !n.Serving() || img == nil || img.Stale || img.BrokerCount() < len(w.Nodes()) {
+		if !n.Serving() || img == nil || img.Outdated(n.Stage.Now()) || img.BrokerCount() < len(w.Nodes()) {
 			return fmt.Sprintf("node %d does not serve", n.ID)
 		}
 		for t := range img.Topics() {
