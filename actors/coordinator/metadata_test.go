@@ -95,6 +95,7 @@ func TestNoRepliesWithStaleMetadata(t *testing.T) {
 	s.stage.Spawn(message.BrokerAt(1), func() stage.Actor { return testBroker{} })
 	s.publish(metadata(t, 1, 2, 3))
 	s.lead(1)
+	s.commit(5)
 	s.beat(message.JoinMemberEpoch)
 	now := s.time.Now()
 	for _, c := range []struct {
@@ -119,6 +120,9 @@ func TestNoRepliesWithStaleMetadata(t *testing.T) {
 		if reply == nil || refused == c.replies || refused && u.Code != message.NotCoordinator {
 			t.Errorf("%s: %+v", c.what, reply)
 		}
+	}
+	if got := s.committed(); got != int64(5) {
+		t.Errorf("the only replica returns the committed offset %v", got)
 	}
 }
 
