@@ -131,11 +131,11 @@ func (p *produce) checkTransactionalID(c stage.Context) {
 // validateAll checks every partition's batch, in the order of the request, and sends the appends
 // that are ready.
 func (p *produce) validateAll(c stage.Context) {
-	at := 0
+	at, now := 0, c.Now()
 	for i := range p.topics {
 		t := &p.topics[i]
 		for range t.partitionCount {
-			p.validatePartition(c, t, at)
+			p.validatePartition(c, t, at, now)
 			at++
 		}
 	}
@@ -159,16 +159,16 @@ func (p *produce) finishValidation(c stage.Context) {
 
 // validatePartition decides whether a partition's batch may be appended. It reads every record, off
 // the actor if that takes long.
-func (p *produce) validatePartition(c stage.Context, t *producedTopic, at int) {
+func (p *produce) validatePartition(c stage.Context, t *producedTopic, at int, now time.Time) {
 	part := &p.partitions[at]
 	part.result = message.Appended{BaseOffset: -1, LogAppendTime: -1, LogStart: -1, Leader: message.NoNode, LeaderEpoch: -1}
-	if refused := p.checkMetadata(c, t, part); refused != message.OK {
+	if refused := p.checkMetadata(t, part, now); refused != message.OK {
 		part.result.Code = refused
 		p.reportRefusal(c, t, part)
 		return
 	}
 	p.appends[at] = message.Append{Acks: p.acks, Trace: p.trace, FromClient: p.r.clientID != adminClient}
-	reading := batchValidation{batchRules: p.r.conn.batchRules(p.r.Image, t.topic), topic: t.topic.Name, partition: part.index, now: c.Now().UnixMilli()}
+	reading := batchValidation{batchRules: p.r.conn.batchRules(p.r.Image, t.topic), topic: t.topic.Name, partition: part.index, now: now.UnixMilli()}
 	if p.r.Version < 3 && oldformat.IsMessageSet(part.records) {
 		reading.messageSet = part.records
 		p.validating++
@@ -222,7 +222,7 @@ func (p *produce) setBatch(at int, b record.Batch, refusal *record.ProduceError)
 const adminClient = "__admin_client"
 
 // checkMetadata checks an append against the metadata image.
-func (p *produce) checkMetadata(c stage.Context, t *producedTopic, part *producedPartition) message.Code {
+func (p *produce) checkMetadata(t *producedTopic, part *producedPartition, now time.Time) message.Code {
 	if p.acks < -1 || p.acks > 1 {
 		return message.InvalidRequiredAcks
 	}
@@ -239,7 +239,7 @@ func (p *produce) checkMetadata(c stage.Context, t *producedTopic, part *produce
 		return message.NotLeaderOrFollower
 	}
 	part.id = t.topic.PartitionID(part.index)
-	if p.r.Image.MaybeDeposed(part.id, at.LeaderEpoch, nil, c.Now()) {
+	if p.r.Image.MaybeDeposed(part.id, at.LeaderEpoch, nil, now) {
 		part.result.Leader = message.NoNode
 		return message.NotLeaderOrFollower
 	}
