@@ -22,11 +22,16 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// TestRegressions runs the stored scenarios that once broke an invariant.
+// TestRegressions runs the stored scenarios that once broke an invariant, and those that find a
+// planted bug. A schedule that fails without its bug would seem to find it.
 func TestRegressions(t *testing.T) {
-	paths, err := filepath.Glob("testdata/*.json")
-	if err != nil || len(paths) == 0 {
-		t.Fatalf("%d regressions: %v", len(paths), err)
+	var paths []string
+	for _, pattern := range []string{"testdata/*.json", "mutant/schedules/*.json"} {
+		found, err := filepath.Glob(pattern)
+		if err != nil || len(found) == 0 {
+			t.Fatalf("%s: %d regressions: %v", pattern, len(found), err)
+		}
+		paths = append(paths, found...)
 	}
 	for _, path := range paths {
 		r, err := LoadRegression(os.DirFS("."), path)
