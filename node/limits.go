@@ -4,6 +4,7 @@ import (
 	"math"
 	"os"
 	"runtime/debug"
+	"sync"
 
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -15,6 +16,7 @@ import (
 // the memory of requests is reused. Near the limit the runtime collects more, rather than let the
 // kernel kill the process. GOMEMLIMIT takes precedence if it is set.
 func limitMemory(limit int64) {
+	defer addBallast()
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
@@ -23,6 +25,21 @@ func limitMemory(limit int64) {
 	}
 	debug.SetMemoryLimit(limit)
 }
+
+// ballast is never read or written, so it is not resident. It counts as live memory all the same.
+var ballast []byte
+
+// addBallast lets a small heap grow further before garbage is collected, unless GOGC is set.
+//
+// A busy broker may have only 10 MB of live memory. Without ballast it collects four times a second
+// then, and each collection delays requests by milliseconds. The runtime has no setting for this.
+var addBallast = sync.OnceFunc(func() {
+	if os.Getenv("GOGC") == "" {
+		ballast = make([]byte, min(ballastMax, debug.SetMemoryLimit(-1)/32))
+	}
+})
+
+const ballastMax = 48 << 20
 
 // memoryForRequests divides the limit: a quarter for requests in memory, unless a setting gives
 // another value, and an eighth each for reading compressed records and for records that have to be
