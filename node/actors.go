@@ -103,7 +103,7 @@ func (p *Parts) newStream(l setting.Layers) func(message.PartitionID) func() sta
 		return nil
 	}
 	return func(id message.PartitionID) func() stage.Actor {
-		return stream.New(stream.Options{ID: id, IndexBlock: p.IndexBlock})
+		return stream.New(stream.Options{ID: id, IndexBlock: p.IndexBlock, SubjectBytes: int(l.Number("nats.subjects.memory.bytes"))})
 	}
 }
 

@@ -2,7 +2,6 @@ package stream
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -14,27 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/config"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
-	"github.com/troupe-broker/troupe/persistence/index"
 )
-
-// subjectCounts returns a page of the subjects that match a filter, with their messages.
-func (s *Stream) subjectCounts(filter string, offset int) (page map[string]uint64, total int) {
-	counts := map[string]uint64{}
-	s.content.Subjects([]string{filter}, func(name string, one index.Subject) { counts[name] = one.Count })
-	if len(counts) == 0 {
-		return nil, 0
-	}
-	if offset == 0 && len(counts) <= server.JSMaxSubjectDetails {
-		return counts, len(counts)
-	}
-	page = map[string]uint64{}
-	for i, name := range slices.Sorted(maps.Keys(counts)) {
-		if i >= offset && i < offset+server.JSMaxSubjectDetails {
-			page[name] = counts[name]
-		}
-	}
-	return page, len(counts)
-}
 
 // createConsumer creates or updates a consumer.
 func (s *Stream) createConsumer(c stage.Context, q *apiRequest) {

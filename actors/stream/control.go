@@ -270,13 +270,17 @@ func (s *Stream) directBatch(to string, q *server.JSApiMsgGetRequest) {
 	s.sendBatchOf(to, found, q)
 }
 
-// lastMessages returns the last message of each subject that a request names, in order.
+// lastMessages returns the last message of each subject that a request names, in order. It stops
+// at the first one above directBatchMax.
 func (s *Stream) lastMessages(q *server.JSApiMsgGetRequest) (found []index.Message) {
 	upTo := q.UpToSeq
 	if q.UpToTime != nil {
 		upTo = s.content.AtTime(q.UpToTime.UnixMilli()) - 1
 	}
 	s.content.Subjects(q.MultiLastFor, func(name string, one index.Subject) {
+		if len(found) > directBatchMax || one.Last < q.Seq || upTo > 0 && one.From() > upTo {
+			return
+		}
 		m, ok := s.content.Get(one.Last)
 		if upTo > 0 && one.Last > upTo {
 			ok = false

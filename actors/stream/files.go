@@ -30,8 +30,17 @@ const (
 	saveIndexPause = 10 * time.Second
 )
 
+// indexFiles returns the files for a new index.
 func (s *Stream) indexFiles(c stage.Context) index.Files {
-	return index.Files{FS: c.FS(), Dir: s.id.Dir(), BlockSize: s.options.IndexBlock, Prefix: string(s.definition.Prefix)}
+	return index.Files{FS: c.FS(), Dir: s.id.Dir(), BlockSize: s.options.IndexBlock, Prefix: string(s.definition.Prefix),
+		SubjectBytes: s.options.SubjectBytes, Instance: c.Rand().Uint64()}
+}
+
+// closeIndexFiles leaves no file open between two messages.
+func (s *Stream) closeIndexFiles() {
+	if s.content != nil {
+		s.content.CloseFiles()
+	}
 }
 
 // epochsOf returns the function that finds the leader epoch of a message.
@@ -86,10 +95,10 @@ func (s *Stream) indexOpened(c stage.Context, m *indexOpened) {
 	s.continueFollow(c)
 }
 
-// saveIndex writes full blocks of the index.
+// saveIndex writes full blocks of the index, and subjects above their limit.
 func (s *Stream) saveIndex(c stage.Context) {
 	v := &s.index
-	if v.request != 0 || !s.content.NeedsSaving() || c.Now().Before(v.notBefore) {
+	if v.request != 0 || s.content == nil || !s.content.NeedsSaving() || c.Now().Before(v.notBefore) {
 		return
 	}
 	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
@@ -124,5 +133,4 @@ func (s *Stream) indexSaved(c stage.Context, m *indexSaved) {
 	if m.err != nil {
 		v.notBefore = c.Now().Add(saveIndexPause)
 	}
-	s.saveIndex(c)
 }

@@ -232,7 +232,6 @@ func (s *Stream) followed(c stage.Context, m *followed) {
 	}
 	s.content.Skip(uint64(m.next) + 1)
 	s.content.ForgetIDs(c.Now())
-	s.saveIndex(c)
 	s.appendedReady(c)
 	s.advance(c)
 	s.continueFollow(c)

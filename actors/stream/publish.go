@@ -448,7 +448,6 @@ func (s *Stream) appendedReady(c stage.Context) {
 	}
 	if len(acks) > 0 {
 		s.send(acks...)
-		s.saveIndex(c)
 	}
 	s.serveAll(c, requests)
 }

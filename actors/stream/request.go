@@ -241,7 +241,7 @@ func (s *Stream) info(c stage.Context, q *apiRequest) {
 		r.State.Deleted = s.deletedSequences(&r.State)
 	}
 	if ask.SubjectsFilter != "" {
-		page, total := s.subjectCounts(ask.SubjectsFilter, ask.Offset)
+		page, total := s.content.SubjectCounts(ask.SubjectsFilter, ask.Offset, server.JSMaxSubjectDetails)
 		r.State.Subjects = page
 		r.ApiPaged = server.ApiPaged{Total: total, Offset: ask.Offset, Limit: server.JSMaxSubjectDetails}
 	}

@@ -27,6 +27,8 @@ type Options struct {
 	ID message.PartitionID
 	// IndexBlock is the number of messages in a block of the index; 0: the default.
 	IndexBlock int
+	// SubjectBytes is nats.subjects.memory.bytes; 0: no limit.
+	SubjectBytes int
 }
 
 // Stream is the stream of one partition.
@@ -103,6 +105,8 @@ func (s *Stream) Receive(c stage.Context) {
 	s.handle(c)
 	s.sendOutgoing(c)
 	s.publishUsage(c)
+	s.saveIndex(c)
+	s.closeIndexFiles()
 }
 
 func (s *Stream) handle(c stage.Context) {
@@ -204,6 +208,7 @@ func (s *Stream) reset(c stage.Context) {
 	}
 	s.timer.Stop()
 	s.writer.refuseRequests(c)
+	s.closeIndexFiles()
 	*s = Stream{id: s.id, options: s.options, leadership: s.leadership, carried: s.carried, outgoing: s.outgoing, refused: s.refused, trimTimer: s.trimTimer}
 }
 

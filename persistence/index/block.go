@@ -131,16 +131,23 @@ func (b *block) remove(i int) {
 // filter is a Bloom filter of strings. An empty one may have everything.
 type filter []uint64
 
-// newFilter returns the filter for the names of a block. It errs for one subject in forty.
+// makeFilter returns a filter for so many strings. It errs for one string in forty.
+func makeFilter(count int) filter { return make(filter, 1+count/8) } // eight bits for each
+
+// newFilter returns the filter for the names of a block.
 func newFilter(names []name) filter {
-	f := make(filter, 1+len(names)/8) // eight bits for each
+	f := makeFilter(len(names))
 	for i := range names {
-		f.eachBit(names[i].text, func(word, bit uint64) bool {
-			f[word] |= bit
-			return true
-		})
+		f.add(names[i].text)
 	}
 	return f
+}
+
+func (f filter) add(s string) {
+	f.eachBit(s, func(word, bit uint64) bool {
+		f[word] |= bit
+		return true
+	})
 }
 
 func (f filter) eachBit(s string, each func(word, bit uint64) bool) bool {
@@ -154,7 +161,7 @@ func (f filter) eachBit(s string, each func(word, bit uint64) bool) bool {
 	return true
 }
 
-// mayHave is false if the block has no message with this subject.
+// mayHave is false if the string was not added.
 func (f filter) mayHave(s string) bool {
 	return len(f) == 0 || f.eachBit(s, func(word, bit uint64) bool { return f[word]&bit != 0 })
 }

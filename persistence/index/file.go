@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
@@ -143,6 +144,12 @@ type Files struct {
 	BlockSize int
 	// Prefix is what most subjects begin with. Files that were saved with another one do not count.
 	Prefix string
+	// SubjectBytes is how much memory the states of subjects take before they are written to a file;
+	// 0: no limit.
+	SubjectBytes int
+	// Instance is in the names of those files. It must differ from that of every other index in Dir,
+	// since the work of one that is no longer used may still be running.
+	Instance uint64
 }
 
 const (
@@ -151,7 +158,25 @@ const (
 	loadedMax = 4
 )
 
-func (f *Files) path(file uint64) string { return fmt.Sprintf("%s/stream-%d.index", f.Dir, file) }
+func blockName(file uint64) string { return fmt.Sprintf("stream-%d.index", file) }
+
+func (f *Files) path(file uint64) string { return f.Dir + "/" + blockName(file) }
+
+// checkDir fails if the log was deleted. Its directory must not return.
+func (f *Files) checkDir() error {
+	_, err := f.FS.Stat(f.Dir)
+	return err
+}
+
+// removeAll removes the files with these names, if they exist.
+func (f *Files) removeAll(names []string) error {
+	for _, name := range names {
+		if err := f.FS.Remove(f.Dir + "/" + name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
 
 // read reads a block from its file.
 func (f *Files) read(b *block, withEntries bool) (*data, error) {
@@ -224,11 +249,26 @@ func (x *Index) readEntry(b *block, i int) entry {
 	return decodeEntry(e[:])
 }
 
-// fail ends the use of an index that has lost a block. The actor begins again with the log.
+// fail ends the use of an index that cannot read a block. The actor begins again with the log, or
+// with the same files after a temporary shortage.
 func (x *Index) fail(b *block, err error) {
-	err = errors.Join(err, x.files.Discard())
+	x.CloseFiles()
+	if !vfs.Shortage(err) {
+		err = errors.Join(err, x.files.Discard())
+	}
 	panic(fmt.Errorf("the index of a stream cannot be read, and is made again: %s: %w", x.files.path(b.file), err))
 }
+
+// checkSubjects ends the use of an index that cannot read its subjects. The actor opens it again.
+func (x *Index) checkSubjects(err error) {
+	if err != nil {
+		x.CloseFiles()
+		panic(fmt.Errorf("the subjects of a stream cannot be read, and are counted again: %w", err))
+	}
+}
+
+// CloseFiles closes the files that lookups keep open for the next ones. The index stays usable.
+func (x *Index) CloseFiles() { x.subjects.closeFiles() }
 
 // Discard has the next Open find no index.
 func (f *Files) Discard() error { return f.FS.RemoveAll(f.listPath()) }

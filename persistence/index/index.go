@@ -5,8 +5,10 @@
 // although the log still has its record: it was deleted, or a limit has removed it.
 //
 // Messages are in blocks. Full blocks are written to files, and only a few of them are in memory. A
-// filter of the subjects, the removed messages and the state of each subject stay there: up to two
-// bytes for each message, and about 30 and the key for each subject.
+// filter of the subjects and the removed messages stay there: up to two bytes for each message.
+//
+// The state of a subject takes about 30 bytes and the key. Above Files.SubjectBytes the states are
+// written to sorted files, and about two bytes for each stay in memory.
 package index
 
 import (
@@ -56,8 +58,13 @@ type Subject struct {
 
 const unknownSize = math.MaxUint32
 
-// from returns a sequence that is not above the subject's first message.
-func (s *Subject) from() uint64 { return uint64(max(s.first, -s.first)) }
+// oneMessage returns the state of a subject with one message.
+func oneMessage(sequence uint64, size uint32) Subject {
+	return Subject{Last: sequence, lastSize: size, Count: 1, first: int64(sequence), firstSize: size}
+}
+
+// From returns a sequence that is not above the subject's first message.
+func (s *Subject) From() uint64 { return uint64(max(s.first, -s.first)) }
 
 // Message is a message in the index.
 type Message struct {
@@ -72,7 +79,10 @@ func New(first uint64, f Files) *Index {
 	if f.BlockSize == 0 {
 		f.BlockSize = defaultBlockSize
 	}
-	return &Index{files: f, next: first, subjects: newSubjects(f.Prefix)}
+	if f.SubjectBytes == 0 {
+		f.SubjectBytes = math.MaxInt
+	}
+	return &Index{files: f, next: first, subjects: newSubjects(&f)}
 }
 
 // State are the totals of a stream.
@@ -109,7 +119,7 @@ func (x *Index) Skip(next uint64) { x.next = max(x.next, next) }
 func (x *Index) Add(sequence uint64, text string, size int, time int64, n Note) Message {
 	x.next = sequence + 1
 	b := x.growing(sequence)
-	s := x.subjects.get(text)
+	s := x.Subject(text)
 	known := s.Count > 0
 	if !known {
 		s.first = int64(sequence)
@@ -132,7 +142,7 @@ func (x *Index) Add(sequence uint64, text string, size int, time int64, n Note) 
 	s.Last = sequence
 	s.lastSize = uint32(size)
 	s.Count++
-	x.subjects.set(text, s)
+	x.subjects.set(text, s, known)
 	x.messages++
 	x.bytes += uint64(size)
 	x.lastTime = time
@@ -225,10 +235,10 @@ func (x *Index) Remove(sequence uint64) (Message, bool) {
 
 // RemoveFirst removes the first message of a subject that has one. The result may have no time.
 func (x *Index) RemoveFirst(text string) Message {
-	s := x.subjects.get(text)
+	s := x.Subject(text)
 	m := Message{Sequence: uint64(s.first), Subject: text, Size: s.firstSize}
 	if s.first < 0 {
-		m, _ = x.Next(s.from(), []string{text})
+		m, _ = x.Next(s.From(), []string{text})
 	}
 	b, i := x.position(m.Sequence)
 	if m.Size == unknownSize {
@@ -238,25 +248,45 @@ func (x *Index) RemoveFirst(text string) Message {
 	return m
 }
 
-func (x *Index) remove(b *block, i int, m *Message) {
+// RemoveAll removes all messages and returns them. It looks no subject up.
+func (x *Index) RemoveAll() []Message {
+	removed := make([]Message, 0, x.messages)
+	for _, b := range x.blocks {
+		for i := 0; b.live > 0; i++ {
+			if !b.isRemoved(i) {
+				m := x.message(b, i)
+				x.removeEntry(b, i, m.Size)
+				removed = append(removed, m)
+			}
+		}
+	}
+	x.subjects.clear()
+	return removed
+}
+
+func (x *Index) removeEntry(b *block, i int, size uint32) {
 	b.remove(i)
 	x.unsaved = x.unsaved || b.live == 0 && b.names != nil
 	x.messages--
-	x.bytes -= uint64(m.Size)
-	s := x.subjects.get(m.Subject)
+	x.bytes -= uint64(size)
+}
+
+func (x *Index) remove(b *block, i int, m *Message) {
+	x.removeEntry(b, i, m.Size)
+	s := x.Subject(m.Subject)
 	s.Count--
 	switch {
 	case s.Count == 0:
 	case s.Last == m.Sequence:
 		s.Last, s.lastSize = x.lastBefore(m.Sequence, m.Subject)
-	case s.from() == m.Sequence:
+	case s.From() == m.Sequence:
 		s.first = -int64(m.Sequence + 1)
 	}
 	if s.Count == 1 {
 		s.first = int64(s.Last)
 		s.firstSize = s.lastSize
 	}
-	x.subjects.set(m.Subject, s)
+	x.subjects.set(m.Subject, s, true)
 }
 
 // lastBefore returns the last message of a subject before a sequence, and its size. There is one.
@@ -280,11 +310,11 @@ func (x *Index) lastBefore(sequence uint64, text string) (last uint64, size uint
 func (x *Index) Next(from uint64, filters []string) (Message, bool) {
 	literal := len(filters) == 1 && subject.Literal(filters[0])
 	if literal {
-		s := x.subjects.get(filters[0])
+		s := x.Subject(filters[0])
 		if s.Last < from || s.Count == 0 {
 			return Message{}, false
 		}
-		from = max(from, s.from())
+		from = max(from, s.From())
 		if from == s.Last {
 			return x.Get(from)
 		}
@@ -329,11 +359,11 @@ func (x *Index) nextIn(b *block, i int, filters []string) int {
 // Last returns the sequence of the newest message whose subject matches a filter; 0 if there is
 // none.
 func (x *Index) Last(filter string) (newest uint64) {
-	if s := x.subjects.get(filter); s.Count > 0 {
+	if s := x.Subject(filter); s.Count > 0 {
 		return s.Last
 	}
 	if !subject.Literal(filter) {
-		x.subjects.each(func(text string, s Subject) {
+		x.eachSubject(func(text string, s Subject) {
 			if s.Last > newest && subject.Matches(text, filter) {
 				newest = s.Last
 			}
@@ -345,12 +375,12 @@ func (x *Index) Last(filter string) (newest uint64) {
 // Subjects calls each for every subject that matches one of the filters, in no order.
 func (x *Index) Subjects(filters []string, each func(text string, s Subject)) {
 	if len(filters) == 1 && subject.Literal(filters[0]) {
-		if s := x.subjects.get(filters[0]); s.Count > 0 {
+		if s := x.Subject(filters[0]); s.Count > 0 {
 			each(filters[0], s)
 		}
 		return
 	}
-	x.subjects.each(func(text string, s Subject) {
+	x.eachSubject(func(text string, s Subject) {
 		if subject.MatchesAny(text, filters) {
 			each(text, s)
 		}
@@ -358,7 +388,13 @@ func (x *Index) Subjects(filters []string, each func(text string, s Subject)) {
 }
 
 // Subject returns the state of a subject.
-func (x *Index) Subject(text string) Subject { return x.subjects.get(text) }
+func (x *Index) Subject(text string) Subject {
+	s, err := x.subjects.get(text)
+	x.checkSubjects(err)
+	return s
+}
+
+func (x *Index) eachSubject(do func(text string, s Subject)) { x.checkSubjects(x.subjects.each(do)) }
 
 // Count returns how many messages from a sequence on match one of the filters.
 func (x *Index) Count(from uint64, filters []string) (n uint64) {
@@ -380,11 +416,11 @@ func (x *Index) matchesAll(filters []string) bool {
 	if slices.Contains(filters, ">") {
 		return true
 	}
-	if x.subjects.rows.count > fewSubjects {
+	if x.subjects.hasSpilled() || x.subjects.recent.rows.count > fewSubjects {
 		return false
 	}
 	all := true
-	x.subjects.each(func(text string, _ Subject) { all = all && subject.MatchesAny(text, filters) })
+	x.eachSubject(func(text string, _ Subject) { all = all && subject.MatchesAny(text, filters) })
 	return all
 }
 

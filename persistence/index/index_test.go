@@ -47,7 +47,8 @@ func TestIndexAnswersLikeAList(t *testing.T) {
 	subjects := []string{"a", "a.b", "a.c", "b.c"}
 	filters := [][]string{nil, {"a"}, {"a.*"}, {"*.c", "a"}, {"x"}, {"b.c"}}
 	rapid.Check(t, func(t *rapid.T) {
-		files := Files{FS: vfs.Memory(vfs.MemoryOptions{}), Dir: "d", Prefix: "a.", BlockSize: rapid.SampledFrom([]int{1, 3, 70}).Draw(t, "block size")}
+		files := Files{FS: vfs.Memory(vfs.MemoryOptions{}), Dir: "d", Prefix: "a.", BlockSize: rapid.SampledFrom([]int{1, 3, 70}).Draw(t, "block size"),
+			SubjectBytes: rapid.SampledFrom([]int{0, 1, 70}).Draw(t, "subject bytes")}
 		if err := files.FS.MkdirAll("d"); err != nil {
 			t.Fatal(err)
 		}
@@ -66,7 +67,7 @@ func TestIndexAnswersLikeAList(t *testing.T) {
 
 func (m *model) step(t *rapid.T, x *Index, files Files, subjects []string) *Index {
 	exists := slices.Sorted(maps.Keys(m.subjects))
-	switch step := rapid.IntRange(0, 9).Draw(t, "step"); {
+	switch step := rapid.IntRange(0, 10).Draw(t, "step"); {
 	case step < 4:
 		m.next += rapid.SampledFrom([]uint64{0, 0, 0, 1, 700}).Draw(t, "gap")
 		name := rapid.SampledFrom(subjects).Draw(t, "subject")
@@ -91,6 +92,12 @@ func (m *model) step(t *rapid.T, x *Index, files Files, subjects []string) *Inde
 		save(t, x, nil)
 	case step == 9:
 		return m.reopen(t, x, files)
+	case step == 10 && rapid.IntRange(0, 3).Draw(t, "remove all") == 0:
+		removed := x.RemoveAll()
+		if !slices.EqualFunc(removed, exists, func(one Message, sequence uint64) bool { return one.Sequence == sequence }) {
+			t.Fatalf("%v were removed, want %v", removed, exists)
+		}
+		clear(m.subjects)
 	}
 	return x
 }
@@ -117,6 +124,7 @@ func (m *model) reopen(t *rapid.T, x *Index, files Files) *Index {
 	}
 	save(t, x, unsure)
 	notes := map[uint64]Note{}
+	files.Instance = x.files.Instance + 1
 	opened, extra, err := Open(files, OpenOptions{Epoch: epochOf, Note: func(sequence uint64, n Note) { notes[sequence] = n }})
 	if err != nil {
 		t.Fatal(err)
@@ -191,7 +199,8 @@ func (m *model) compareTotals(t *rapid.T, x *Index) {
 	if len(all) > 0 {
 		first = all[0]
 	}
-	if s := x.State(); s.Messages != uint64(len(all)) || s.Bytes != uint64(bytes) || s.First != first || s.Last != m.next-1 {
+	if s := x.State(); s.Messages != uint64(len(all)) || s.Bytes != uint64(bytes) || s.First != first || s.Last != m.next-1 ||
+		s.Subjects != len(slices.Compact(slices.Sorted(maps.Values(m.subjects)))) {
 		t.Fatalf("%+v, want %d messages of %d bytes from %d, next %d", s, len(all), bytes, first, m.next)
 	}
 }

@@ -44,10 +44,12 @@ func Open(f Files, o OpenOptions) (x *Index, extra []byte, err error) {
 		return nil, nil, nil
 	}
 	x = New(1, f)
+	defer x.CloseFiles()
 	for i := range l.Blocks {
 		if err := x.restore(&l.Blocks[i], o.Note); err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", f.path(l.Blocks[i].File), err)
 		}
+		x.subjects.spillWhileOpening()
 	}
 	x.next = l.Blocks[len(l.Blocks)-1].Last + 1
 	return x, l.Extra, x.findGarbage()
@@ -71,9 +73,12 @@ func (x *Index) restore(l *listed, eachNote func(uint64, Note)) error {
 	x.lastFile = max(x.lastFile, b.file)
 	x.lastTime = b.lastTime
 	if l.Removed == nil {
-		x.countNames(b, d)
+		err = x.countNames(b, d)
 	} else {
-		x.countEntries(b, d)
+		err = x.countEntries(b, d)
+	}
+	if err != nil {
+		return err
 	}
 	x.messages += uint64(b.live)
 	for _, n := range d.notes {
@@ -88,16 +93,19 @@ func (x *Index) restore(l *listed, eachNote func(uint64, Note)) error {
 }
 
 // countNames counts the messages of a block without removed ones.
-func (x *Index) countNames(b *block, d *data) {
+func (x *Index) countNames(b *block, d *data) error {
 	x.bytes += b.bytes
 	for i := range d.names {
 		n := &d.names[i]
-		x.countSubject(n.text, b.first, b.sequence(int(n.last)), uint64(n.count), unknownSize)
+		if err := x.countSubject(n.text, b.first, b.sequence(int(n.last)), uint64(n.count), unknownSize); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 // countEntries counts the messages of a block one by one.
-func (x *Index) countEntries(b *block, d *data) {
+func (x *Index) countEntries(b *block, d *data) error {
 	b.live = 0
 	for i := range d.entries {
 		if b.isRemoved(i) {
@@ -106,14 +114,21 @@ func (x *Index) countEntries(b *block, d *data) {
 		b.live++
 		e := &d.entries[i]
 		x.bytes += uint64(e.size)
-		x.countSubject(d.names[e.name].text, b.sequence(i), b.sequence(i), 1, e.size)
+		if err := x.countSubject(d.names[e.name].text, b.sequence(i), b.sequence(i), 1, e.size); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 // countSubject adds messages of a subject. first is not above the first of them.
-func (x *Index) countSubject(text string, first, last, count uint64, size uint32) {
-	s := x.subjects.get(text)
-	if s.Count == 0 {
+func (x *Index) countSubject(text string, first, last, count uint64, size uint32) error {
+	s, err := x.subjects.get(text)
+	if err != nil {
+		return err
+	}
+	existed := s.Count > 0
+	if !existed {
 		s.first = -int64(first)
 		s.firstSize = unknownSize
 	}
@@ -126,7 +141,8 @@ func (x *Index) countSubject(text string, first, last, count uint64, size uint32
 		s.first = int64(last)
 		s.firstSize = size
 	}
-	x.subjects.set(text, s)
+	x.subjects.set(text, s, existed)
+	return nil
 }
 
 // findGarbage finds the files that a crash has left.

@@ -3,7 +3,6 @@ package index
 import (
 	"encoding/binary"
 	"errors"
-	"io/fs"
 	"math"
 	"slices"
 
@@ -45,6 +44,7 @@ type Saving struct {
 	blocks []*block
 	// garbage are the files that the list does not name any more.
 	garbage []uint64
+	spill   *spill
 }
 
 // SaveOptions are what the index itself does not know.
@@ -56,8 +56,9 @@ type SaveOptions struct {
 	Unsure map[uint64]bool
 }
 
-// NeedsSaving reports whether blocks are full that have no file, or have become empty.
-func (x *Index) NeedsSaving() bool { return x.unsaved }
+// NeedsSaving reports whether blocks are full that have no file, or have become empty, or whether
+// the files of subjects are to change.
+func (x *Index) NeedsSaving() bool { return x.unsaved || x.subjects.needsSpill() }
 
 // Save returns what is to be written. Its result goes to Saved. There is one at a time.
 func (x *Index) Save(o SaveOptions) *Saving {
@@ -65,7 +66,7 @@ func (x *Index) Save(o SaveOptions) *Saving {
 	unsure := x.entriesOf(o.Unsure)
 	x.merge(unsure)
 	x.dropEmpty(unsure)
-	s := &Saving{files: x.files, list: list{Prefix: x.files.Prefix, Extra: o.Extra}, garbage: slices.Clone(x.garbage)}
+	s := &Saving{files: x.files, list: list{Prefix: x.files.Prefix, Extra: o.Extra}, garbage: slices.Clone(x.garbage), spill: x.subjects.beginSpill()}
 	for _, b := range x.blocks {
 		if b.names == nil {
 			continue
@@ -176,9 +177,11 @@ func (x *Index) join(parts ...*block) *block {
 }
 
 // Run writes the files.
-func (s *Saving) Run() error {
-	if _, err := s.files.FS.Stat(s.files.Dir); err != nil {
-		return err // the log was deleted; its directory must not return
+func (s *Saving) Run() error { return errors.Join(s.writeBlocks(), s.spill.run()) }
+
+func (s *Saving) writeBlocks() error {
+	if err := s.files.checkDir(); err != nil {
+		return err
 	}
 	for i, b := range s.blocks {
 		if b == nil {
@@ -197,12 +200,11 @@ func (s *Saving) Run() error {
 	if err := snapshot.Save(s.files.FS, s.files.listPath(), listVersion, body); err != nil {
 		return err
 	}
+	var names []string
 	for _, file := range s.garbage {
-		if err := s.files.FS.Remove(s.files.path(file)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
+		names = append(names, blockName(file))
 	}
-	return nil
+	return s.files.removeAll(names)
 }
 
 func (f *Files) write(b *block) (sum uint32, err error) {
@@ -220,6 +222,7 @@ func (f *Files) write(b *block) (sum uint32, err error) {
 
 // Saved takes the result of Run. Blocks that were not written get other files later.
 func (x *Index) Saved(s *Saving, err error) {
+	x.subjects.endSpill(s.spill)
 	for i, b := range s.blocks {
 		switch {
 		case b == nil:

@@ -1,231 +1,266 @@
 package index
 
 import (
-	"hash/maphash"
-	"math/bits"
+	"errors"
+	"slices"
 	"strings"
 )
 
 // subjects has the state of each subject that has a message.
 //
-// A map would need 100 bytes for each, and the garbage collector would look at all of them. This
-// table takes 28 bytes and the text after the prefix, in pieces without pointers. It grows by one
-// bucket with each subject (linear hashing), so that no message waits while a large table is
-// copied.
+//	changes ─▶ recent ─ full ─▶ frozen ─ Saving ─▶ sorted files, which are merged
+//
+// The newest layer that has a subject counts. A state without messages hides those in older layers.
+// The files are not needed after a restart: Open makes them again from the blocks.
 type subjects struct {
-	prefix string
-	seed   maphash.Seed
-	// buckets have the number of their first row, and the rows of a bucket are linked. 0 is none.
-	buckets pieces[uint32]
-	rows    pieces[subjectRow]
-	free    uint32 // the first unused row
-	count   int
-	// several has the rest of the state of those with several messages, by their row.
-	several map[uint32]severalMessages
-	texts   texts
+	files *Files
+	// count is the number of subjects with messages.
+	count  int
+	recent *table
+	// frozen does not change any more, and waits to be written; nil: nothing does.
+	frozen *table
+	// sorted are the files, from the oldest on.
+	sorted []*sortedFile
+	// lastFile is the highest number of a file.
+	lastFile uint64
+	// garbage are the names of files that are not needed. listed is set once it has those of earlier
+	// indexes.
+	garbage []string
+	listed  bool
 }
 
-// subjectRow is a subject whose last message has this sequence and size. An unused row has none.
-type subjectRow struct {
-	last uint64
-	size uint32
-	next uint32
-	// chunk and offset are the place of its text.
-	chunk  uint32
-	offset uint16
-	// hash has some bits of the text's hash, which spare most comparisons with other texts.
-	hash uint16
-}
-
-// severalMessages are the fields of Subject that a single message does not need.
-type severalMessages struct {
-	count     uint64
-	first     int64
-	firstSize uint32
-}
-
-func newSubjects(prefix string) *subjects {
-	t := &subjects{prefix: prefix, seed: maphash.MakeSeed(), several: map[uint32]severalMessages{}}
-	t.rows.add(subjectRow{})
-	return t
-}
+func newSubjects(f *Files) *subjects { return &subjects{files: f, recent: newTable()} }
 
 // otherPrefix begins the stored text of a subject that does not begin with the prefix.
 const otherPrefix = "\xff"
 
 // shorten returns the text that is stored for a subject.
 func (t *subjects) shorten(subject string) string {
-	if rest, ok := strings.CutPrefix(subject, t.prefix); ok && !strings.HasPrefix(rest, otherPrefix) {
+	if rest, ok := strings.CutPrefix(subject, t.files.Prefix); ok && !strings.HasPrefix(rest, otherPrefix) {
 		return rest
 	}
 	return otherPrefix + subject
 }
 
-// subject returns the subject in a row.
-func (t *subjects) subject(r *subjectRow) string {
-	text := t.text(r)
+// expand returns the subject of a stored text.
+func (t *subjects) expand(text string) string {
 	if rest, ok := strings.CutPrefix(text, otherPrefix); ok {
 		return rest
 	}
-	return t.prefix + text
+	return t.files.Prefix + text
 }
 
 // get returns a subject's state, the zero value if it has no message.
-func (t *subjects) get(subject string) Subject {
-	if id := t.find(t.shorten(subject)); id != 0 {
-		return t.state(id)
-	}
-	return Subject{}
-}
-
-// state returns the state in a row.
-func (t *subjects) state(id uint32) Subject {
-	r := t.rows.at(id)
-	s := Subject{Last: r.last, lastSize: r.size, Count: 1, first: int64(r.last), firstSize: r.size}
-	if more, ok := t.several[id]; ok {
-		s.Count = more.count
-		s.first = more.first
-		s.firstSize = more.firstSize
-	}
-	return s
-}
-
-// set replaces a subject's state. One without messages is removed.
-func (t *subjects) set(subject string, s Subject) {
-	defer t.moveTexts()
+func (t *subjects) get(subject string) (Subject, error) {
 	text := t.shorten(subject)
-	id := t.find(text)
-	if s.Count == 0 {
-		t.remove(id)
-		return
+	if s, ok := t.inMemory(text); ok {
+		return s, nil
 	}
-	if id == 0 {
-		id = t.add(text)
+	for _, f := range slices.Backward(t.sorted) {
+		if s, ok, err := f.get(text); ok || err != nil {
+			return s, err
+		}
 	}
-	r := t.rows.at(id)
-	r.last = s.Last
-	r.size = s.lastSize
-	if s.Count > 1 {
-		t.several[id] = severalMessages{s.Count, s.first, s.firstSize}
-	} else {
-		delete(t.several, id)
+	return Subject{}, nil
+}
+
+func (t *subjects) inMemory(text string) (Subject, bool) {
+	s, ok := t.recent.get(text)
+	if !ok && t.frozen != nil {
+		return t.frozen.get(text)
 	}
+	return s, ok
+}
+
+// set replaces a subject's state. existed reports whether it had messages before.
+func (t *subjects) set(subject string, s Subject, existed bool) {
+	text := t.shorten(subject)
+	if existed {
+		t.count--
+	}
+	switch {
+	case s.Count > 0:
+		t.count++
+		t.recent.set(text, s)
+	case t.count == 0 && t.hasSpilled():
+		t.clear()
+	case t.olderMayHave(text):
+		t.recent.set(text, s)
+	default:
+		t.recent.remove(text)
+	}
+}
+
+func (t *subjects) hasSpilled() bool { return t.frozen != nil || len(t.sorted) > 0 }
+
+// olderMayHave is false if no layer below recent has a text.
+func (t *subjects) olderMayHave(text string) bool {
+	if t.frozen != nil && t.frozen.find(text) != 0 {
+		return true
+	}
+	return slices.ContainsFunc(t.sorted, func(f *sortedFile) bool { return f.names.mayHave(text) })
+}
+
+// clear removes all subjects.
+func (t *subjects) clear() {
+	t.closeFiles()
+	for _, f := range t.sorted {
+		t.garbage = append(t.garbage, f.name)
+	}
+	*t = subjects{files: t.files, recent: newTable(), lastFile: t.lastFile, garbage: t.garbage, listed: t.listed}
 }
 
 // each calls do for all subjects. do must not change them.
-func (t *subjects) each(do func(subject string, s Subject)) {
-	for id := range uint32(t.rows.count) {
-		if r := t.rows.at(id); r.last > 0 {
-			do(t.subject(r), t.state(id))
+func (t *subjects) each(do func(subject string, s Subject)) error {
+	visit := func(text string, s Subject) {
+		if s.Count > 0 {
+			do(t.expand(text), s)
 		}
 	}
-}
-
-func (t *subjects) text(r *subjectRow) string { return t.texts.get(r.chunk, r.offset) }
-
-// find returns the row with a text; 0 if there is none.
-func (t *subjects) find(text string) uint32 {
-	if t.count == 0 {
-		return 0
-	}
-	h := maphash.String(t.seed, text)
-	id := *t.buckets.at(t.bucket(h))
-	for id != 0 {
-		r := t.rows.at(id)
-		if r.hash == uint16(h>>48) && t.text(r) == text {
-			break
-		}
-		id = r.next
-	}
-	return id
-}
-
-// bucket returns the number of the bucket for a hash. The buckets after the last power of two have
-// taken half of the rows from those that are as far after the first bucket.
-func (t *subjects) bucket(hash uint64) uint32 {
-	power := uint64(1) << bits.Len(uint(t.buckets.count-1))
-	b := hash & (power - 1)
-	if b >= uint64(t.buckets.count) {
-		b -= power / 2
-	}
-	return uint32(b)
-}
-
-// add adds a row with a text, and a bucket.
-func (t *subjects) add(text string) uint32 {
-	id := t.free
-	if id != 0 {
-		t.free = t.rows.at(id).next
-	} else {
-		id = t.rows.add(subjectRow{})
-	}
-	t.count++
-	if t.count > t.buckets.count {
-		t.split()
-	}
-	h := maphash.String(t.seed, text)
-	chunk, offset := t.texts.add(text)
-	*t.rows.at(id) = subjectRow{chunk: chunk, offset: offset, hash: uint16(h >> 48)}
-	t.link(id, h)
-	return id
-}
-
-// split adds a bucket with the rows that belong there now.
-func (t *subjects) split() {
-	b := t.buckets.add(0)
-	if b == 0 {
-		return
-	}
-	from := t.buckets.at(b - 1<<(bits.Len32(b)-1))
-	id := *from
-	*from = 0
-	for id != 0 {
-		r := t.rows.at(id)
-		next := r.next
-		t.link(id, maphash.String(t.seed, t.text(r)))
-		id = next
-	}
-}
-
-// link puts a row into its bucket.
-func (t *subjects) link(id uint32, hash uint64) {
-	b := t.buckets.at(t.bucket(hash))
-	t.rows.at(id).next = *b
-	*b = id
-}
-
-// remove removes a row, unless it is 0.
-func (t *subjects) remove(id uint32) {
-	if id == 0 {
-		return
-	}
-	r := t.rows.at(id)
-	at := t.buckets.at(t.bucket(maphash.String(t.seed, t.text(r))))
-	for *at != id {
-		at = &t.rows.at(*at).next
-	}
-	*at = r.next
-	delete(t.several, id)
-	t.texts.remove(r.chunk, r.offset)
-	*r = subjectRow{next: t.free}
-	t.free = id
-	t.count--
-	if t.count == 0 && t.rows.count > pieceSize {
-		*t = *newSubjects(t.prefix)
-	}
-}
-
-// moveTexts moves the texts out of sparse chunks.
-func (t *subjects) moveTexts() {
-	for len(t.texts.sparse) > 0 {
-		chunk := t.texts.sparse[0]
-		for offset := 0; offset < len(t.texts.chunks[chunk].bytes); {
-			text := t.texts.get(chunk, uint16(offset))
-			if r := t.rows.at(t.find(text)); r.last > 0 && r.chunk == chunk && r.offset == uint16(offset) {
-				r.chunk, r.offset = t.texts.add(text)
+	t.recent.each(visit)
+	if t.frozen != nil {
+		t.frozen.each(func(text string, s Subject) {
+			if t.recent.find(text) == 0 {
+				visit(text, s)
 			}
-			offset += textBytes(text)
-		}
-		t.texts.drop(chunk)
+		})
 	}
+	return mergeSorted(nil, t.sorted, func(text string, s Subject) error {
+		if _, newer := t.inMemory(text); !newer {
+			visit(text, s)
+		}
+		return nil
+	})
+}
+
+// closeFiles closes the files that get has opened.
+func (t *subjects) closeFiles() {
+	for _, f := range t.sorted {
+		f.lookups.close()
+	}
+}
+
+// needsSpill reports whether a spill would write or remove files.
+func (t *subjects) needsSpill() bool { return t.isFull() || t.frozen != nil || len(t.garbage) > 0 }
+
+func (t *subjects) isFull() bool { return t.recent.bytes() > t.files.SubjectBytes }
+
+// spill is the work on the files of subjects. It may run on another goroutine while they change.
+type spill struct {
+	files *Files
+	// frozen and the newest files, merged, are written to the file with this number. frozen may be nil.
+	frozen *table
+	merged []*sortedFile
+	number uint64
+	// oldest is set if there is no older file, in which a subject would have to be hidden.
+	oldest  bool
+	garbage []string
+	// list is set if the files in the directory are to be listed.
+	list bool
+
+	written *sortedFile
+	// found are the names of all files with subjects; nil: they were not listed.
+	found []string
+}
+
+// beginSpill returns the work that is due. Its result goes to endSpill. There is one at a time.
+//
+// Each file has more than twice the subjects of the next one. So the number of files, and how often
+// a subject is written, grow with the logarithm of the subjects.
+func (t *subjects) beginSpill() *spill {
+	if t.frozen == nil && t.isFull() {
+		t.frozen = t.recent
+		t.recent = newTable()
+	}
+	s := &spill{files: t.files, frozen: t.frozen, garbage: t.garbage, list: !t.listed || t.frozen != nil || len(t.garbage) > 0}
+	t.garbage = nil
+	if t.frozen == nil {
+		return s
+	}
+	keep := len(t.sorted)
+	for count := t.frozen.count; keep > 0 && t.sorted[keep-1].count <= 2*count; keep-- {
+		count += t.sorted[keep-1].count
+	}
+	t.lastFile++
+	s.number = t.lastFile
+	s.merged = slices.Clone(t.sorted[keep:])
+	s.oldest = keep == 0
+	return s
+}
+
+// spillWhileOpening writes the subjects at once if they are too many. After a failure they stay in
+// memory until the index is saved.
+//
+// It removes only files that it has merged, because a later index may be opening beside this one.
+func (t *subjects) spillWhileOpening() {
+	if t.frozen != nil || !t.isFull() {
+		return
+	}
+	s := t.beginSpill()
+	s.list = false
+	_ = s.run() // Save tries again, and reports the error
+	t.endSpill(s)
+	if t.frozen != nil {
+		return
+	}
+	for _, f := range s.merged {
+		t.garbage = append(t.garbage, f.name)
+	}
+}
+
+// run removes garbage, writes a file and lists the files.
+func (s *spill) run() error {
+	err := s.files.removeAll(s.garbage)
+	if s.frozen != nil {
+		var failed error
+		s.written, failed = s.write()
+		err = errors.Join(err, failed)
+	}
+	if !s.list {
+		return err
+	}
+	names, failed := s.files.FS.List(s.files.Dir)
+	if failed == nil {
+		s.found = []string{}
+	}
+	for _, name := range names {
+		if strings.HasPrefix(name, sortedPrefix) {
+			s.found = append(s.found, name)
+		}
+	}
+	return errors.Join(err, failed)
+}
+
+func (s *spill) write() (*sortedFile, error) {
+	most := s.frozen.count
+	for _, f := range s.merged {
+		most += f.count
+	}
+	w, err := createSorted(s.files, s.number, most)
+	if err != nil {
+		return nil, err
+	}
+	return w.finish(mergeSorted(s.frozen, s.merged, func(text string, state Subject) error {
+		if state.Count == 0 && s.oldest {
+			return nil
+		}
+		return w.add(text, state)
+	}))
+}
+
+// endSpill puts the new file in the place of those that it was made of. All other files that were
+// found are garbage: the index is still in use, so no later one can have made them.
+func (t *subjects) endSpill(s *spill) {
+	if s.written != nil && s.frozen == t.frozen { // else all subjects were removed meanwhile
+		t.closeFiles()
+		t.sorted = append(t.sorted[:len(t.sorted)-len(s.merged)], s.written)
+		t.frozen = nil
+	}
+	if !s.list {
+		return
+	}
+	t.listed = s.found != nil
+	t.garbage = slices.DeleteFunc(s.found, func(name string) bool {
+		return slices.ContainsFunc(t.sorted, func(f *sortedFile) bool { return f.name == name })
+	})
 }

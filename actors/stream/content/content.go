@@ -193,7 +193,8 @@ func (c *Content) removeOne(removed []index.Message, sequence uint64) []index.Me
 // SetConfig installs another configuration, and removes what exceeds its limits.
 func (c *Content) SetConfig(config server.StreamConfig) (removed []index.Message) {
 	c.Config = config
-	if config.MaxMsgsPer > 0 {
+	// Each subject has a message. Only those beyond that can bring one above the limit.
+	if all := c.State(); config.MaxMsgsPer > 0 && all.Messages-uint64(all.Subjects) >= uint64(config.MaxMsgsPer) {
 		var full []string
 		c.Subjects(nil, func(name string, s index.Subject) {
 			if s.Count > uint64(config.MaxMsgsPer) {
@@ -211,6 +212,10 @@ func (c *Content) SetConfig(config server.StreamConfig) (removed []index.Message
 // RemoveMatching removes the messages whose subject matches one of the filters: those below the
 // sequence before, or all with 0, but not the last keep of each filter's messages.
 func (c *Content) RemoveMatching(filters []string, before, keep uint64) (removed []index.Message) {
+	if len(filters) == 0 && before == 0 && keep == 0 {
+		clear(c.markers)
+		return c.RemoveAll()
+	}
 	left := uint64(0)
 	if keep > 0 {
 		left = c.Count(0, filters)
