@@ -20,6 +20,10 @@ func (s *Scenario) drawStreams(r *rand.Rand) {
 		c.Queue = r.IntN(3) == 0 && !s.hasFault(Clock, Drift, Pause)
 		s.Clients = append(s.Clients, c)
 	}
+	s.Broker["nats.subjects.memory.bytes"] = pick(r, "1", "100", "67108864")
+	if r.IntN(2) == 0 {
+		s.Clients = append(s.Clients, workload.Spec{Name: "bucket", Kind: workload.Bucket, PaceMillis: pickInt(r, 5, 20, 60), Copies: min(s.nodes(), pickInt(r, 1, 3, 3))})
+	}
 }
 
 // hasFault reports whether the scenario has a fault of one of the kinds.

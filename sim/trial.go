@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -72,9 +73,7 @@ func newTrial(s *Scenario, o Options) (*trial, error) {
 	t.hasGroups = slices.ContainsFunc(s.Clients, func(c workload.Spec) bool { return c.Kind == workload.Member })
 	options := world.Options{Seed: s.Seed + s.Order, Network: network.Options{SlowReader: s.Net.SlowReader, Reset: s.Net.Reset},
 		Cluster: s.Nodes, Founders: s.Founders, Mesh: network.MeshOptions{Credits: s.Net.Credits, Queue: s.Net.Queue, Observe: t.observeEnvelope}}
-	if o.Trace != nil || s.damagesFiles() {
-		options.Log = slog.New(&logHandler{trial: t})
-	}
+	options.Log = slog.New(&logHandler{trial: t})
 	if o.Trace != nil && o.Messages {
 		options.Trace = t.traceStep
 	}
@@ -326,7 +325,7 @@ func (t *trial) powerOff(h *host) {
 	t.history.PowerLoss()
 }
 
-// logHandler writes the nodes' log lines to the trace.
+// logHandler writes the nodes' log lines to the trace, and checks their errors.
 type logHandler struct {
 	trial *trial
 	attrs []slog.Attr
@@ -334,7 +333,7 @@ type logHandler struct {
 
 // Enabled is part of slog.Handler.
 func (l *logHandler) Enabled(_ context.Context, level slog.Level) bool {
-	return l.trial.trace != nil || level >= slog.LevelError && len(l.trial.damagedVital) > 0
+	return l.trial.trace != nil || level >= slog.LevelError
 }
 
 // Handle is part of slog.Handler.
@@ -343,7 +342,14 @@ func (l *logHandler) Handle(_ context.Context, r slog.Record) error {
 	for _, a := range l.attrs {
 		line += " " + a.String()
 	}
+	byDisk := false
 	r.Attrs(func(a slog.Attr) bool {
+		if err, ok := a.Value.Any().(error); ok {
+			byDisk = vfs.Shortage(err) || errors.Is(err, syscall.EIO) || errors.Is(err, vfs.ErrCrashed)
+		}
+		if a.Key == "stack" && !byDisk { // the actor's restart would hide the bug
+			l.trial.fail(check.NodeLives, "An actor has panicked: %s.", line)
+		}
 		line += " " + a.String()
 		return true
 	})

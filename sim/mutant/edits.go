@@ -477,6 +477,12 @@ const (
 		s.follow.remember = max(`},
 	{"actors/broker/image/image.go", `now.After(i.LeaseEnd)`, `now.After(i.LeaseEnd) && !planted.Is("lease-endless")`},
 	{"actors/broker/heartbeat.go", `.Abs() >= leaseDelay {`, `.Abs() >= leaseDelay || planted.Is("lease-renewed-early") {`},
+	{"persistence/index/subjects.go", `case t.olderMayHave(text):`, `case t.olderMayHave(text) && !planted.Is("subject-not-hidden"):`},
+	{"persistence/index/subjects.go", `for _, f := range slices.Backward(t.sorted) {`, `for i, f := range slices.Backward(t.sorted) {
+	if planted.Is("subjects-oldest-first") {
+		f = t.sorted[len(t.sorted)-1-i]
+	}`},
+	{"persistence/index/merge.go", `if c.text <= first.text {`, `if c.text < first.text || c.text == first.text && !planted.Is("subjects-merged-wrongly") {`},
 	{"actors/stream/agenda.go", `if !due.IsZero() {`, `if !due.IsZero() && !planted.Is("stream-consumer-asleep") {`},
 	{"actors/stream/files.go", `opened.remember = uint64(at.Offset) + 1`, `if !planted.Is("index-ids-forgotten") {
 	opened.remember = uint64(at.Offset) + 1

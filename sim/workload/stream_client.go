@@ -1,9 +1,7 @@
 package workload
 
 import (
-	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"strconv"
 	"strings"
 	"time"
@@ -12,22 +10,11 @@ import (
 	"github.com/troupe-broker/troupe/sim/check"
 )
 
-// NATSConn is a connection of a NATS client.
-type NATSConn interface {
-	Subscribe(subject string, handle func(message.NATSMessage))
-	Publish(m message.NATSMessage)
-}
-
 // streamClient is a NATS client with a stream of its own. It publishes numbered messages until they
 // are acknowledged, and has a consumer that acknowledges what it gets. At the end it reads the
 // whole stream.
 type streamClient struct {
-	world   World
-	history *check.History
-	spec    Spec
-	chance  *rand.Rand
-	conn    NATSConn
-	inboxes int
+	natsClient
 
 	created, consuming bool
 	// published has the sequence of each message; 0: it is not acknowledged yet.
@@ -37,8 +24,6 @@ type streamClient struct {
 	acked map[uint64]bool
 	// delivered is when a message was delivered last.
 	delivered map[uint64]time.Duration
-	healing   bool
-	stopped   bool
 	done      bool
 }
 
@@ -49,88 +34,18 @@ const streamMessages = 300
 const streamAckWait = 400 * time.Millisecond
 
 func newStreamClient(w World, h *check.History, s Spec) *streamClient {
-	return &streamClient{world: w, history: h, spec: s, chance: w.Rand("client/" + s.Name), conn: w.DialNATS(), acked: map[uint64]bool{}, delivered: map[uint64]time.Duration{}}
+	return &streamClient{natsClient: newNATSClient(w, h, s), acked: map[uint64]bool{}, delivered: map[uint64]time.Duration{}}
 }
-
-// Name is part of Client.
-func (s *streamClient) Name() string { return s.spec.Name }
 
 func (s *streamClient) stream() string { return "S-" + s.spec.Name }
 
-// request publishes a message and calls then with the answer, or with nil if none has arrived in
-// time.
-func (s *streamClient) request(subject, header string, data any, timeout time.Duration, then func(m *message.NATSMessage)) {
-	s.inboxes++
-	inbox, answered := fmt.Sprintf("_INBOX.%s.%d", s.spec.Name, s.inboxes), false
-	finish := func(m *message.NATSMessage) {
-		if !answered && !s.stopped {
-			answered = true
-			s.conn.Subscribe(inbox, nil)
-			then(m)
-		}
-	}
-	s.conn.Subscribe(inbox, func(m message.NATSMessage) { finish(&m) })
-	s.world.After(timeout, func() { finish(nil) })
-	m := message.NATSMessage{Subject: subject, Reply: inbox}
-	if header != "" {
-		m.Header = []byte("NATS/1.0\r\n" + header + "\r\n\r\n")
-	}
-	if text, ok := data.(string); ok {
-		m.Data = []byte(text)
-	} else if data != nil {
-		m.Data, _ = json.Marshal(data)
-	}
-	s.conn.Publish(m)
-}
-
-// answer is what the client reads of an answer in JSON.
-type answer struct {
-	Error *struct {
-		Code        int    `json:"code"`
-		ErrCode     int    `json:"err_code"`
-		Description string `json:"description"`
-	} `json:"error"`
-	Sequence   uint64 `json:"seq"`
-	Count      int    `json:"count"`
-	NumPending uint64 `json:"num_pending"`
-	AckPending int    `json:"num_ack_pending"`
-	State      struct {
-		Messages uint64 `json:"messages"`
-		First    uint64 `json:"first_seq"`
-		Last     uint64 `json:"last_seq"`
-	} `json:"state"`
-	Message struct {
-		Sequence uint64 `json:"seq"`
-		Data     []byte `json:"data"`
-	} `json:"message"`
-}
-
-// ask is request for answers in JSON. ok is false if there was none, or an error.
-func (s *streamClient) ask(subject, header string, data any, then func(a answer, ok bool)) {
-	s.request(subject, header, data, time.Second, func(m *message.NATSMessage) {
-		var a answer
-		ok := m != nil && json.Unmarshal(m.Data, &a) == nil && a.Error == nil
-		then(a, ok)
-	})
-}
-
 // Start is part of Client.
-func (s *streamClient) Start() { s.create() }
-
-func (s *streamClient) create() {
-	copies := max(s.spec.Copies, 1)
-	if s.healing && s.chance.IntN(2) == 0 {
-		copies = 1 // an operator may have drained a node for good
-	}
-	config := map[string]any{"name": s.stream(), "subjects": []string{s.stream() + ".*"}, "num_replicas": copies, "allow_atomic": true}
+func (s *streamClient) Start() {
+	config := map[string]any{"name": s.stream(), "subjects": []string{s.stream() + ".*"}, "allow_atomic": true}
 	if s.spec.Queue {
 		config["retention"] = "workqueue"
 	}
-	s.ask("$JS.API.STREAM.CREATE."+s.stream(), "", config, func(_ answer, ok bool) {
-		if !ok {
-			s.world.After(100*time.Millisecond, s.create)
-			return
-		}
+	s.createStream(config, func() {
 		s.created = true
 		s.publishNext()
 		s.createConsumer()
@@ -147,10 +62,6 @@ func (s *streamClient) createConsumer() {
 		s.consuming = true
 		s.fetch()
 	})
-}
-
-func (s *streamClient) pace() time.Duration {
-	return time.Duration(1+s.chance.IntN(2*max(s.spec.PaceMillis, 1))) * time.Millisecond
 }
 
 func (s *streamClient) publishNext() {
@@ -334,6 +245,3 @@ func (s *streamClient) Waiting() string {
 	}
 	return s.spec.Name + " has not consumed and read everything"
 }
-
-// Stop is part of Client.
-func (s *streamClient) Stop() { s.stopped = true }

@@ -130,6 +130,7 @@ const (
 	GroupCopier  Kind = "joiner"   // copies as a member of a group
 	Reader       Kind = "reader"   // reads both topics of a chain
 	Streamer     Kind = "streamer" // a NATS client
+	Bucket       Kind = "bucket"   // a NATS client with a key-value bucket
 	Guard        Kind = "guard"    // changes access rules and passwords
 	Guest        Kind = "guest"    // a client with limited rights
 )
@@ -165,6 +166,8 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return newChainReader(w, h, s)
 	case Streamer:
 		return newStreamClient(w, h, s)
+	case Bucket:
+		return &bucketClient{natsClient: newNATSClient(w, h, s)}
 	case Guard:
 		return newGuard(w, h, s, topics)
 	case Guest:

@@ -1,0 +1,115 @@
+package workload
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/sim/check"
+)
+
+// NATSConn is a connection of a NATS client.
+type NATSConn interface {
+	Subscribe(subject string, handle func(message.NATSMessage))
+	Publish(m message.NATSMessage)
+}
+
+// natsClient is what the NATS clients have in common.
+type natsClient struct {
+	world   World
+	history *check.History
+	spec    Spec
+	chance  *rand.Rand
+	conn    NATSConn
+	inboxes int
+	healing bool
+	stopped bool
+}
+
+func newNATSClient(w World, h *check.History, s Spec) natsClient {
+	return natsClient{world: w, history: h, spec: s, chance: w.Rand("client/" + s.Name), conn: w.DialNATS()}
+}
+
+// Name is part of Client.
+func (s *natsClient) Name() string { return s.spec.Name }
+
+// request publishes a message and calls then with the answer, or with nil if none has arrived in
+// time.
+func (s *natsClient) request(subject, header string, data any, timeout time.Duration, then func(m *message.NATSMessage)) {
+	s.inboxes++
+	inbox, answered := fmt.Sprintf("_INBOX.%s.%d", s.spec.Name, s.inboxes), false
+	finish := func(m *message.NATSMessage) {
+		if !answered && !s.stopped {
+			answered = true
+			s.conn.Subscribe(inbox, nil)
+			then(m)
+		}
+	}
+	s.conn.Subscribe(inbox, func(m message.NATSMessage) { finish(&m) })
+	s.world.After(timeout, func() { finish(nil) })
+	m := message.NATSMessage{Subject: subject, Reply: inbox}
+	if header != "" {
+		m.Header = []byte("NATS/1.0\r\n" + header + "\r\n\r\n")
+	}
+	if text, ok := data.(string); ok {
+		m.Data = []byte(text)
+	} else if data != nil {
+		m.Data, _ = json.Marshal(data)
+	}
+	s.conn.Publish(m)
+}
+
+// answer is what the client reads of an answer in JSON.
+type answer struct {
+	Error *struct {
+		Code        int    `json:"code"`
+		ErrCode     int    `json:"err_code"`
+		Description string `json:"description"`
+	} `json:"error"`
+	Sequence   uint64 `json:"seq"`
+	Count      int    `json:"count"`
+	NumPending uint64 `json:"num_pending"`
+	AckPending int    `json:"num_ack_pending"`
+	State      struct {
+		Messages uint64 `json:"messages"`
+		First    uint64 `json:"first_seq"`
+		Last     uint64 `json:"last_seq"`
+	} `json:"state"`
+	Message struct {
+		Sequence uint64 `json:"seq"`
+		Data     []byte `json:"data"`
+	} `json:"message"`
+}
+
+// ask is request for answers in JSON. ok is false if there was none, or an error.
+func (s *natsClient) ask(subject, header string, data any, then func(a answer, ok bool)) {
+	s.request(subject, header, data, time.Second, func(m *message.NATSMessage) {
+		var a answer
+		ok := m != nil && json.Unmarshal(m.Data, &a) == nil && a.Error == nil
+		then(a, ok)
+	})
+}
+
+// createStream asks for a stream until it exists.
+func (s *natsClient) createStream(config map[string]any, then func()) {
+	config["num_replicas"] = max(s.spec.Copies, 1)
+	if s.healing && s.chance.IntN(2) == 0 {
+		config["num_replicas"] = 1 // an operator may have drained a node for good
+	}
+	s.ask(fmt.Sprint("$JS.API.STREAM.CREATE.", config["name"]), "", config, func(_ answer, ok bool) {
+		if !ok {
+			s.world.After(100*time.Millisecond, func() { s.createStream(config, then) })
+			return
+		}
+		then()
+	})
+}
+
+func (s *natsClient) pace() time.Duration {
+	return time.Duration(1+s.chance.IntN(2*max(s.spec.PaceMillis, 1))) * time.Millisecond
+}
+
+// Stop is part of Client.
+func (s *natsClient) Stop() { s.stopped = true }
