@@ -121,7 +121,7 @@ func (s *Stream) indexSaved(c stage.Context, m *indexSaved) {
 	if c.Answers() != v.request || s.content == nil {
 		return
 	}
-	s.content.Saved(v.saving, m.err)
+	s.content.Saved(v.saving)
 	if !s.active {
 		s.content.Unload(0) // a follower reads nothing
 	}

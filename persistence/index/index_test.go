@@ -105,7 +105,7 @@ func (m *model) step(t *rapid.T, x *Index, files Files, subjects []string) *Inde
 func save(t *rapid.T, x *Index, unsure map[uint64]bool) {
 	s := x.Save(SaveOptions{Extra: []byte("extra"), Epoch: epochOf, Unsure: unsure})
 	err := s.Run()
-	x.Saved(s, err)
+	x.Saved(s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -235,7 +235,7 @@ func TestCrashWhileSaving(t *testing.T) {
 	epoch := func(uint64) int32 { return 7 }
 	first := x.Save(SaveOptions{Epoch: epoch})
 	err := first.Run()
-	x.Saved(first, err)
+	x.Saved(first)
 	if err != nil {
 		t.Fatal(err)
 	}

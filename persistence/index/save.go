@@ -44,6 +44,8 @@ type Saving struct {
 	blocks []*block
 	// garbage are the files that the list does not name any more.
 	garbage []uint64
+	// written is set once the blocks and the list are saved, whatever becomes of the spill.
+	written bool
 	spill   *spill
 }
 
@@ -60,7 +62,7 @@ type SaveOptions struct {
 // the files of subjects are to change.
 func (x *Index) NeedsSaving() bool { return x.unsaved || x.subjects.needsSpill() }
 
-// Save returns what is to be written. Its result goes to Saved. There is one at a time.
+// Save returns what is to be written. It goes to Saved when it has run. There is one at a time.
 func (x *Index) Save(o SaveOptions) *Saving {
 	x.unsaved = false
 	unsure := x.entriesOf(o.Unsure)
@@ -177,7 +179,11 @@ func (x *Index) join(parts ...*block) *block {
 }
 
 // Run writes the files.
-func (s *Saving) Run() error { return errors.Join(s.writeBlocks(), s.spill.run()) }
+func (s *Saving) Run() error {
+	err := s.writeBlocks()
+	s.written = err == nil
+	return errors.Join(err, s.spill.run())
+}
 
 func (s *Saving) writeBlocks() error {
 	if err := s.files.checkDir(); err != nil {
@@ -220,13 +226,13 @@ func (f *Files) write(b *block) (sum uint32, err error) {
 	return binary.BigEndian.Uint32(content[len(content)-4:]), errors.Join(err, file.Close())
 }
 
-// Saved takes the result of Run. Blocks that were not written get other files later.
-func (x *Index) Saved(s *Saving, err error) {
+// Saved takes a Saving that has run. Blocks that were not written get other files later.
+func (x *Index) Saved(s *Saving) {
 	x.subjects.endSpill(s.spill)
 	for i, b := range s.blocks {
 		switch {
 		case b == nil:
-		case err != nil:
+		case !s.written:
 			x.garbage = append(x.garbage, b.file)
 			b.file = 0
 			x.unsaved = true
@@ -235,7 +241,7 @@ func (x *Index) Saved(s *Saving, err error) {
 			b.sum = s.list.Blocks[i].Sum
 		}
 	}
-	if err == nil {
+	if s.written {
 		x.garbage = slices.DeleteFunc(x.garbage, func(file uint64) bool { return slices.Contains(s.garbage, file) })
 	}
 	x.Unload(loadedMax)

@@ -205,7 +205,8 @@ func (w *sortedWriter) flush() error {
 	return err
 }
 
-// finish closes the file. err is that of the additions; with one there is no result.
+// finish closes the file. err is that of the additions. After an error it removes the file, which
+// may have taken the last space of the disk.
 func (w *sortedWriter) finish(err error) (*sortedFile, error) {
 	if w.inPage > 0 {
 		w.endPage()
@@ -214,7 +215,7 @@ func (w *sortedWriter) finish(err error) (*sortedFile, error) {
 		err = w.flush()
 	}
 	if err := errors.Join(err, w.file.Close()); err != nil {
-		return nil, err
+		return nil, errors.Join(err, w.sorted.files.FS.Remove(w.sorted.path()))
 	}
 	return w.sorted, nil
 }

@@ -7,13 +7,12 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
-// unreliableFS cannot create files while it is full, and counts the open ones.
+// unreliableFS cannot write files of subjects while it is full, and counts the open ones.
 type unreliableFS struct {
 	vfs.FS
 	full bool
@@ -25,6 +24,13 @@ type unreliableFS struct {
 type countedFile struct {
 	vfs.File
 	fs *unreliableFS
+}
+
+func (f countedFile) WriteAt(b []byte, at int64) (int, error) {
+	if f.fs.full && strings.Contains(f.Path(), sortedPrefix) {
+		return 0, vfs.ErrDiskFull
+	}
+	return f.File.WriteAt(b, at)
 }
 
 func (f countedFile) Close() error {
@@ -48,12 +54,7 @@ func (u *unreliableFS) Open(path string) (vfs.File, error) {
 	return u.count(u.FS.Open(path))
 }
 
-func (u *unreliableFS) Create(path string) (vfs.File, error) {
-	if u.full {
-		return nil, syscall.ENOSPC
-	}
-	return u.count(u.FS.Create(path))
-}
+func (u *unreliableFS) Create(path string) (vfs.File, error) { return u.count(u.FS.Create(path)) }
 
 func spillingFiles(t *testing.T, subjectBytes int) (Files, *unreliableFS) {
 	disk := &unreliableFS{FS: vfs.Memory(vfs.MemoryOptions{})}
@@ -98,7 +99,7 @@ func TestSubjectsAnswerLikeAMap(t *testing.T) {
 		disk.full = random.IntN(5) == 0
 		s := all.beginSpill()
 		err := s.run()
-		if (err != nil) != (disk.full && s.frozen != nil) {
+		if err != nil && !disk.full {
 			t.Fatalf("round %d: %v", round, err)
 		}
 		for range random.IntN(300) {
@@ -124,7 +125,8 @@ func TestSubjectsAnswerLikeAMap(t *testing.T) {
 	if mostFiles < 2 || mostFiles > 5 {
 		t.Errorf("there were up to %d files", mostFiles)
 	}
-	if all.closeFiles(); disk.open != 0 {
+	all.closeFiles()
+	if disk.open != 0 {
 		t.Errorf("%d files are open", disk.open)
 	}
 }
@@ -134,7 +136,7 @@ func saveAll(t testing.TB, x *Index) {
 	for x.NeedsSaving() {
 		s := x.Save(SaveOptions{Epoch: func(uint64) int32 { return 7 }})
 		err := s.Run()
-		x.Saved(s, err)
+		x.Saved(s)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -171,7 +173,8 @@ func TestSubjectsStayWithinTheirLimit(t *testing.T) {
 
 	x.RemoveAll()
 	saveAll(t, x)
-	if checkNoGarbage(t, x.subjects); x.subjects.hasSpilled() {
+	checkNoGarbage(t, x.subjects)
+	if x.subjects.hasSpilled() {
 		t.Error("an empty index has files of subjects")
 	}
 }
@@ -187,9 +190,27 @@ func TestIndexOpensOnAFullDisk(t *testing.T) {
 	}
 	disk.full = false
 	saveAll(t, x)
-	if checkNoGarbage(t, x.subjects); x.subjects.recent.bytes() > files.SubjectBytes {
+	checkNoGarbage(t, x.subjects)
+	if x.subjects.recent.bytes() > files.SubjectBytes {
 		t.Errorf("with room again, the subjects take %d bytes", x.subjects.recent.bytes())
 	}
+}
+
+// A failed file of subjects takes no space, and keeps no block in memory.
+func TestBlocksAreSavedWithoutRoomForSubjects(t *testing.T) {
+	files, disk := spillingFiles(t, 100)
+	disk.full = true
+	x := New(1, files)
+	for i := range uint64(501) {
+		x.Add(i+1, fmt.Sprint("1.", i), 5, 1, Note{})
+	}
+	s := x.Save(SaveOptions{Epoch: epochOf})
+	err := s.Run()
+	x.Saved(s)
+	if !errors.Is(err, vfs.ErrDiskFull) || !x.blocks[0].saved || !x.NeedsSaving() || x.Last("1.77") != 78 {
+		t.Errorf("%v; the block is saved: %v", err, x.blocks[0].saved)
+	}
+	checkNoGarbage(t, x.subjects)
 }
 
 // A damaged file gives no wrong answer. It ends the index, and the blocks make another.

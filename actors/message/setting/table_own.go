@@ -32,7 +32,7 @@ var brokerOwn = []Setting{
 	{Name: "nats.websocket.origins", Type: List, Default: "", TroupeOnly: true,
 		Doc: "Websites whose pages may connect to nats.websocket.listener, for example https://shop.example. * allows all. Empty allows only pages of the same host and port."},
 	{Name: "nats.subjects.memory.bytes", Type: Int, Default: "67108864", Min: 1, MinSet: true, TroupeOnly: true,
-		Doc: "Memory that each stream uses for the state of its subjects, about 30 bytes and the key for each. Above it, the states are written to files beside the log. While that happens, up to as much again is in use."},
+		Doc: "Memory that each stream uses for the state of its subjects, about 30 bytes and the key for each. Above it, the states are written to files beside the log. New subjects take more memory while that happens, or while the disk is full."},
 	{Name: "nats.leaf.listener", Type: String, Default: "", TroupeOnly: true,
 		Doc: "Address at which other NATS servers connect as leaf nodes, HOST:PORT. It needs nats.listener. Empty switches it off."},
 	{Name: "nats.security.protocol", Type: String, Default: "PLAINTEXT", Valid: SecurityProtocols, TroupeOnly: true,
