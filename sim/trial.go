@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -153,6 +154,23 @@ func (t *trial) Metadata(node message.NodeID) (index int64, incarnation uint64) 
 
 // DialNATS is part of workload.World.
 func (t *trial) DialNATS() workload.NATSConn { return t.NATS.Connect() }
+
+// ReplacedLeader is part of workload.World.
+func (t *trial) ReplacedLeader(name string) bool {
+	newest, oldestLeader := int32(-1), int32(math.MaxInt32)
+	for _, h := range t.hosts {
+		img := h.Image()
+		if img == nil || img.Topic(name) == nil {
+			continue
+		}
+		topic := img.Topic(name)
+		newest = max(newest, topic.Partition(0).LeaderEpoch)
+		if view := h.View(topic.PartitionID(0)); view != nil && view.Bounds().IsLeader && !img.Outdated(h.Stage.Now()) {
+			oldestLeader = min(oldestLeader, view.Bounds().LeaderEpoch)
+		}
+	}
+	return oldestLeader < newest
+}
 
 // Note is part of workload.World.
 func (t *trial) Note(format string, args ...any) {

@@ -82,7 +82,7 @@ var (
 	AckedIsNotRepeated         = invariant("acked-is-not-repeated", "A consumer does not deliver a message again whose acknowledgement it has confirmed.")
 	ConsumerGetsAll            = invariant("consumer-gets-all", "A consumer of a stream gets every message at least once.")
 	QueueGivesOnce             = invariant("queue-gives-once", "A work queue gives no message to two clients within the time for its acknowledgement, and keeps none that is acknowledged.")
-	BucketReadsOwnWrites       = invariant("bucket-reads-own-writes", "A get from a key-value bucket returns the last acknowledged put, unless a limit has removed it.")
+	BucketReadsOwnWrites       = invariant("bucket-reads-own-writes", "A get from a key-value bucket returns the last acknowledged put, unless a limit has removed it or a replaced leader answers.")
 	AbortedUnseen              = invariant("aborted-unseen", "A read_committed consumer gets all of a committed transaction and nothing of an aborted one.")
 	EndIsKept                  = invariant("end-is-kept", "A transaction has ended in each of its partitions as it was acknowledged.")
 	MarkersInTurn              = invariant("markers-in-turn", "A marker of an old producer epoch is refused, and the expected one is not.")

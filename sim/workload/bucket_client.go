@@ -72,8 +72,10 @@ func (b *bucketClient) put(e bucketEntry) {
 	})
 }
 
-// get asks for a key until there is an answer, and checks it.
+// get asks for a key until there is an answer, and checks it. A leader that was replaced because
+// its connections broke may answer with an old value until its lease ends.
 func (b *bucketClient) get(key int, then func()) {
+	replaced := b.world.ReplacedLeader(b.stream())
 	b.request("$JS.API.DIRECT.GET."+b.stream()+"."+b.subject(key), "", nil, 200*time.Millisecond, func(m *message.NATSMessage) {
 		if m == nil || len(m.Data) == 0 && !strings.HasPrefix(string(m.Header), "NATS/1.0 404") {
 			b.world.After(b.pace(), func() { b.get(key, then) })
@@ -83,7 +85,7 @@ func (b *bucketClient) get(key int, then func()) {
 		if i := slices.IndexFunc(b.entries, func(e bucketEntry) bool { return e.key == key }); i >= 0 {
 			want = b.entries[i].value
 		}
-		if string(m.Data) != want {
+		if string(m.Data) != want && !replaced && !b.world.ReplacedLeader(b.stream()) {
 			b.history.Fail(check.BucketReadsOwnWrites, "After %d puts, %s has the value %q instead of %q.", b.puts, b.subject(key), m.Data, want)
 			return
 		}

@@ -39,6 +39,9 @@ type World interface {
 	Metadata(node message.NodeID) (index int64, incarnation uint64)
 	// DialNATS connects a NATS client.
 	DialNATS() NATSConn
+	// ReplacedLeader reports whether a node still has a lease and leads a topic's first partition,
+	// although another node knows a later leader epoch.
+	ReplacedLeader(topic string) bool
 	// Note writes a line to the trace, if there is one.
 	Note(format string, args ...any)
 }
