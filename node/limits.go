@@ -27,6 +27,8 @@ func limitMemory(limit int64) {
 }
 
 // ballast is never read or written, so it is not resident. It counts as live memory all the same.
+//
+//lint:ignore U1000 it only has to exist
 var ballast []byte
 
 // addBallast lets a small heap grow further before garbage is collected, unless GOGC is set.
