@@ -148,7 +148,7 @@ func (t *subjects) isFull() bool { return t.recent.bytes() > t.files.SubjectByte
 // spill is the work on the files of subjects. It may run on another goroutine while they change.
 type spill struct {
 	files *Files
-	// frozen and the newest files, merged, are written to the file with this number. frozen may be nil.
+	// frozen, if there is one, and the newest files are merged into the file with this number.
 	frozen *table
 	merged []*sortedFile
 	number uint64
