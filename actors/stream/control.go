@@ -69,9 +69,19 @@ func (s *Stream) ack(c stage.Context, name string, m *message.NATSMessage) {
 	s.expireConsumer(c, k)
 	var answer func(c stage.Context)
 	if a.Answer && m.Reply != "" {
-		answer = func(c stage.Context) { s.send(message.NATSMessage{Subject: m.Reply}) }
+		answer = func(stage.Context) { s.confirmAck(m.Reply) }
 	}
 	s.acked(c, k, &a, answer)
+}
+
+// confirmAck confirms an acknowledgement after the deliveries that are being read. One of them may
+// repeat the acknowledged message, and must not follow the confirmation.
+func (s *Stream) confirmAck(to string) {
+	if len(s.reader.outputs) == 0 {
+		s.send(message.NATSMessage{Subject: to})
+		return
+	}
+	s.output(0, func(stage.Context, *Record) { s.send(message.NATSMessage{Subject: to}) })
 }
 
 // receivedBy reads from the answer to flow control what the client has.

@@ -166,6 +166,7 @@ var All = []Mutant{
 	{"batch-early", 1, "A message of an atomic batch is stored before the batch is committed."},
 	{"batch-end-enough", 1, "The rest of an atomic batch is accepted by a leader that has not got its first messages."},
 	{"stream-delivery-skipped", 1, "A consumer skips every second message."},
+	{"ack-confirmed-first", 3, "An acknowledgement is confirmed while its message is being read to be delivered again."},
 	{"subject-not-hidden", 1, "A subject without messages gets its old state from a file."},
 	{"subjects-oldest-first", 1, "The oldest file that has a subject counts."},
 	{"subjects-merged-wrongly", 1, "When files of subjects are merged, the oldest state stays."},
