@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"log/slog"
@@ -76,6 +77,18 @@ func (w *testNode) receive(env stage.Envelope) {
 
 // guard sets a function that is called before each envelope is received.
 func (w *testNode) guard(gate func(stage.Envelope)) { w.gate.Store(&gate) }
+
+// holdBulk keeps envelopes on the bulk lane from being received until release is called. The end of
+// the test releases them, too: Close would wait for them after a failure.
+func (w *testNode) holdBulk(t *testing.T) (release func()) {
+	held, release := context.WithCancel(t.Context())
+	w.guard(func(env stage.Envelope) {
+		if message.LaneOf(env.Message) == message.Bulk {
+			<-held.Done()
+		}
+	})
+	return release
+}
 
 func (w *testNode) received() []stage.Envelope {
 	w.mu.Lock()
@@ -176,17 +189,13 @@ func TestLargeMessagesArriveIntact(t *testing.T) {
 func TestASlowFollowersFetchesAreRefused(t *testing.T) {
 	oa := options("patient", 1)
 	oa.Limits.Queue[message.Bulk], oa.Limits.Window[message.Bulk] = 4<<20, 1<<20
+	oa.Limits.SilenceTimeout = time.Minute // the lane is silent for as long as the test holds it
 	a := open(t, oa)
 	ob := options("patient", 2, a.Addr())
 	ob.Limits = oa.Limits
 	b := open(t, ob)
 	linked(t, a, b)
-	hold := make(chan struct{})
-	b.guard(func(env stage.Envelope) {
-		if message.LaneOf(env.Message) == message.Bulk {
-			<-hold
-		}
-	})
+	release := b.holdBulk(t)
 	const large = 40
 	for i := range uint64(large) {
 		a.Send(fetched(a, b, i+1, 2<<20))
@@ -200,7 +209,7 @@ func TestASlowFollowersFetchesAreRefused(t *testing.T) {
 		return n
 	}
 	eventually(t, "most are refused", func() bool { return refused() >= large-5 })
-	close(hold)
+	release()
 	eventually(t, "every fetch is answered", func() bool { return len(b.received()) == large })
 	if n := refused(); n > large-2 || a.downs()+b.downs() != 0 || a.Counts().Resets != 0 {
 		t.Errorf("%d of %d are refused, %d resets", n, large, a.Counts().Resets)
@@ -277,12 +286,7 @@ func TestASlowReceiverIsResetWithoutGaps(t *testing.T) {
 	ob.Limits = oa.Limits
 	b := open(t, ob)
 	linked(t, a, b)
-	hold := make(chan struct{})
-	b.guard(func(env stage.Envelope) {
-		if message.LaneOf(env.Message) == message.Bulk {
-			<-hold
-		}
-	})
+	release := b.holdBulk(t)
 	sent := uint64(0)
 	for a.downs() == 0 && sent < 1000 {
 		sent++
@@ -296,7 +300,7 @@ func TestASlowReceiverIsResetWithoutGaps(t *testing.T) {
 	if got := a.Peers(); len(got) != 0 {
 		t.Fatal("the link came up although a lane is blocked")
 	}
-	close(hold)
+	release()
 	linked(t, a, b)
 	early := len(b.received())
 	a.Send(fetched(a, b, sent+1, 10))
