@@ -140,8 +140,11 @@ func (t *subjects) closeFiles() {
 	}
 }
 
-// needsSpill reports whether a spill would write or remove files.
-func (t *subjects) needsSpill() bool { return t.isFull() || t.frozen != nil || len(t.garbage) > 0 }
+// needsSpill reports whether files are to be written or removed. An index that has written one
+// while it opened must look for those of its predecessor.
+func (t *subjects) needsSpill() bool {
+	return t.isFull() || t.frozen != nil || len(t.garbage) > 0 || len(t.sorted) > 0 && !t.listed
+}
 
 func (t *subjects) isFull() bool { return t.recent.bytes() > t.files.SubjectBytes }
 

@@ -179,6 +179,19 @@ func TestSubjectsStayWithinTheirLimit(t *testing.T) {
 	}
 }
 
+// Each start writes a file. Without a merge or a new block, those of earlier starts must go, too.
+func TestStartsLeaveNoFilesOfSubjects(t *testing.T) {
+	files, _ := spillingFiles(t, 200_000)
+	spilled(t, files)
+	files.Instance++
+	x, _, err := Open(files, options(7))
+	if err != nil || len(x.subjects.sorted) != 1 {
+		t.Fatalf("%+v, %v", x, err)
+	}
+	saveAll(t, x)
+	checkNoGarbage(t, x.subjects)
+}
+
 func TestIndexOpensOnAFullDisk(t *testing.T) {
 	files, disk := spillingFiles(t, 20_000)
 	spilled(t, files)
