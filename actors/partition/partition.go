@@ -165,6 +165,8 @@ func (p *Partition) Receive(c stage.Context) {
 		p.carried.refused.Note(m.Header, m.Code, refusalReasons[m.Code], c.Now())
 	case *message.ReadHighWatermark:
 		p.readHighWatermark(c)
+	case *message.DescribeFollowers:
+		c.Answer(c.Caller(), &message.FollowersDescribed{Followers: p.replica.Lags(c.Now())})
 	case *message.TxnVerified, *message.CoordinatorInactive, *retryVerifyTxn:
 		p.receiveVerification(c)
 	case *message.UnwatchLog:

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -196,22 +195,6 @@ func (s *Stream) alternates(c stage.Context, cluster *server.ClusterInfo) (all [
 	return all
 }
 
-// clusterInfo returns where the stream's replicas are.
-func (s *Stream) clusterInfo(c stage.Context) *server.ClusterInfo {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	if img == nil || img.BrokerCount() < 2 {
-		return nil
-	}
-	i := &server.ClusterInfo{Name: img.Cluster, Leader: NodeName(s.leadership.Leader)}
-	for _, n := range s.leadership.Replicas {
-		if n == s.leadership.Leader {
-			continue
-		}
-		i.Replicas = append(i.Replicas, &server.PeerInfo{Name: NodeName(n), Current: slices.Contains(s.leadership.ISR, n), Offline: !img.Alive(n)})
-	}
-	return i
-}
-
 // createAgain answers the request that has created the stream, or one with the same configuration.
 func (s *Stream) createAgain(c stage.Context, q *apiRequest) {
 	var asked server.StreamConfig
@@ -245,7 +228,7 @@ func (s *Stream) info(c stage.Context, q *apiRequest) {
 		r.State.Subjects = page
 		r.ApiPaged = server.ApiPaged{Total: total, Offset: ask.Offset, Limit: server.JSMaxSubjectDetails}
 	}
-	q.respond(c, r)
+	s.addLags(c, r.Cluster, func(c stage.Context) { q.respond(c, r) })
 }
 
 // deletedMax limits the deleted messages that are listed.
@@ -317,7 +300,7 @@ func (s *Stream) changeDefinition(c stage.Context, next config.Definition, then 
 		ops = append(ops, message.ConfigOp{Name: e.Name, Value: e.Value})
 	}
 	topic := s.leadership.TopicName
-	s.change(c, &message.AlterConfigs{Resources: []message.AlterResource{{Resource: message.Resource{Kind: message.ResourceTopic, Name: topic}, Ops: ops}}}, func(c stage.Context, answer any) {
+	s.ask(c, message.ControllerAt(c.Self().Node), &message.AlterConfigs{Resources: []message.AlterResource{{Resource: message.Resource{Kind: message.ResourceTopic, Name: topic}, Ops: ops}}}, func(c stage.Context, answer any) {
 		problem := problemOf(answer)
 		if problem == nil {
 			// The leadership record with this configuration may arrive after the answer.
@@ -329,17 +312,17 @@ func (s *Stream) changeDefinition(c stage.Context, next config.Definition, then 
 
 const changeTimeout = 10 * time.Second
 
-// change sends a request to the controller.
-func (s *Stream) change(c stage.Context, m any, then func(c stage.Context, answer any)) {
-	if s.changes == nil {
-		s.changes = map[stage.RequestID]func(stage.Context, any){}
+// ask sends a request. then gets the answer, or nil if there is none.
+func (s *Stream) ask(c stage.Context, to message.Address, m any, then func(c stage.Context, answer any)) {
+	if s.asked == nil {
+		s.asked = map[stage.RequestID]func(stage.Context, any){}
 	}
-	s.changes[c.Ask(message.ControllerAt(c.Self().Node), m, changeTimeout)] = then
+	s.asked[c.Ask(to, m, changeTimeout)] = then
 }
 
-func (s *Stream) controllerAnswered(c stage.Context, answer any) {
-	if then := s.changes[c.Answers()]; then != nil {
-		delete(s.changes, c.Answers())
+func (s *Stream) answered(c stage.Context, answer any) {
+	if then := s.asked[c.Answers()]; then != nil {
+		delete(s.asked, c.Answers())
 		then(c, answer)
 		s.advance(c)
 	}
@@ -459,8 +442,8 @@ func (s *Stream) requestFailed(c stage.Context) {
 		s.coordinatorMissing(c)
 	case id == s.trimming:
 		s.trimming = 0
-	case s.changes[id] != nil:
-		s.controllerAnswered(c, nil)
+	case s.asked[id] != nil:
+		s.answered(c, nil)
 	default:
 		for i := range s.writer.inflight {
 			if s.writer.inflight[i].request == id {

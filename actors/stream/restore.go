@@ -300,5 +300,5 @@ func (s *Stream) failRestore(c stage.Context, problem error) {
 	c.Log().Warn("stream: a restore has failed, the topic is deleted", "stream", s.name, "err", problem)
 	s.answerRestore(c, s.transfers.restore, problem)
 	s.transfers.restore = &restore{due: c.Now().Add(transferTimeout)}
-	s.change(c, &message.DeleteTopics{Topics: []message.TopicRef{{Name: s.leadership.TopicName}}}, func(stage.Context, any) {})
+	s.ask(c, message.ControllerAt(c.Self().Node), &message.DeleteTopics{Topics: []message.TopicRef{{Name: s.leadership.TopicName}}}, func(stage.Context, any) {})
 }

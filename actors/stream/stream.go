@@ -75,8 +75,8 @@ type Stream struct {
 	order  []string
 	agenda agenda
 
-	// changes are requests that wait for the controller.
-	changes map[stage.RequestID]func(c stage.Context, answer any)
+	// asked are requests to the controller or the partition, with what to do with their answers.
+	asked map[stage.RequestID]func(c stage.Context, answer any)
 
 	usage      usage
 	usageShown bool // usage is published
@@ -151,8 +151,8 @@ func (s *Stream) handle(c stage.Context) {
 		s.expire(c)
 	case *stage.TimedOut, *stage.Down:
 		s.requestFailed(c)
-	case *message.Results, *message.TopicsDeleted:
-		s.controllerAnswered(c, m)
+	case *message.Results, *message.TopicsDeleted, *message.FollowersDescribed:
+		s.answered(c, m)
 	case *message.RecordsDeleted:
 		s.logTrimmed(c, m)
 	case *message.StreamStateLoaded:

@@ -68,12 +68,9 @@ func TestLeaderKilled(t *testing.T) {
 	}
 	checkIsolation(t, c, func() { createStream(t, c.urls) })
 	acked := writeAll(t, clients, func() {
-		leaders, _, err := broker.Topic(t.Context(), kafka, topic)
-		if err != nil || len(leaders) != 1 || leaders[0] < 1 {
-			t.Fatalf("the topic's leaders are %v: %v", leaders, err)
-		}
-		c.Node(leaders[0]).Kill()
-		t.Logf("killed node %d, the leader", leaders[0])
+		leader := c.leader(t, topic)
+		c.Node(leader).Kill()
+		t.Logf("killed node %d, the leader", leader)
 	})
 	log := readAll(t, clients)
 	verify(t, log, acked)

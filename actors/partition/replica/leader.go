@@ -31,6 +31,11 @@ type follower struct {
 	caughtUpAt time.Time
 	targetEnd  int64
 	targetAt   time.Time
+
+	// reportedEnd and fetchedAt are of the last fetch, and survive changes of the leadership record.
+	// They are only shown to people, and decide nothing.
+	reportedEnd int64
+	fetchedAt   time.Time
 }
 
 // durableEnd is the end that counts under the topic's rule.
@@ -55,6 +60,8 @@ func (f *follower) noteAppend(before, end int64, fsync bool, now time.Time) {
 func (f *follower) fetched(m *message.ReplicaFetch, end int64, fsync bool, now time.Time) {
 	f.unavailable = f.unavailable && m.LogEnd <= f.appended
 	f.appended = m.LogEnd
+	f.reportedEnd = m.LogEnd
+	f.fetchedAt = now
 	f.synced = min(m.SyncedEnd, m.LogEnd)
 	f.highWatermark = m.HighWatermark
 	f.logStart = m.LogStart
@@ -74,6 +81,18 @@ func indexOf(followers []follower, node message.NodeID) int {
 
 // HasFollowers reports whether this node leads and other nodes copy from it.
 func (r *Replica) HasFollowers() bool { return len(r.followers) > 0 }
+
+// Lags returns how far the followers are behind.
+func (r *Replica) Lags(now time.Time) (all []message.FollowerLag) {
+	for _, f := range r.followers {
+		one := message.FollowerLag{Node: f.node, Lag: max(0, r.highWatermark-f.reportedEnd)}
+		if !f.fetchedAt.IsZero() {
+			one.SinceFetch = max(now.Sub(f.fetchedAt), 1)
+		}
+		all = append(all, one)
+	}
+	return all
+}
 
 // CheckFollower checks the sender and the leader epoch of a follower's message. It returns OK,
 // NotLeaderOrFollower, FencedLeaderEpoch, UnknownLeaderEpoch, or ReplicaNotAvailable for a node

@@ -181,7 +181,11 @@ func (r *Replica) setLeadership(leadership *message.Leadership, now time.Time) {
 		if node == r.self {
 			continue
 		}
-		f := follower{node: node, appended: unknown, synced: unknown, highWatermark: unknown, logStart: unknown, targetEnd: r.end, targetAt: now, caughtUpAt: now}
+		f := follower{node: node, appended: unknown, synced: unknown, highWatermark: unknown, logStart: unknown, targetEnd: r.end, targetAt: now, caughtUpAt: now, reportedEnd: max(r.end, 0)}
+		if i := indexOf(old, node); i >= 0 {
+			f.reportedEnd = old[i].reportedEnd
+			f.fetchedAt = old[i].fetchedAt
+		}
 		if i := indexOf(old, node); i >= 0 && again && (unchanged || slices.Contains(leadership.ISR, node)) {
 			f = old[i]
 		}
