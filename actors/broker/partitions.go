@@ -192,6 +192,7 @@ func (b *Broker) isStopping(id message.PartitionID) bool {
 func (b *Broker) updateTopic(c stage.Context, t *image.Topic) {
 	before, known := b.topics[t.ID]
 	config := b.topicConfig(t)
+	configured := known && (config != before.config || b.fencingChanged || config.IsStream() && len(t.Partitions) != len(before.topic.Partitions))
 	local := false
 	for i := range t.Partitions {
 		p, was := &t.Partitions[i], (*image.Partition)(nil)
@@ -200,7 +201,7 @@ func (b *Broker) updateTopic(c stage.Context, t *image.Topic) {
 		}
 		mine := p.IsReplica(c.Self().Node)
 		local = local || mine
-		b.updatePartition(c, t, int32(i), mine, was, config, known && (config != before.config || b.fencingChanged))
+		b.updatePartition(c, t, int32(i), mine, was, config, configured)
 	}
 	if local {
 		b.topics[t.ID] = localTopic{t, config}
@@ -263,7 +264,7 @@ func (b *Broker) leadership(c stage.Context, t *image.Topic, index int32, config
 		leader = message.NoNode
 	}
 	return &message.Leadership{
-		TopicName: t.Name, Leader: leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
+		TopicName: t.Name, Partitions: len(t.Partitions), Leader: leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		Replicas: p.Replicas, ISR: p.ISR, Config: config, Internal: t.Internal,
 		LeaderThrottled: config.LeaderThrottled.Has(index, self), FollowerThrottled: config.FollowerThrottled.Has(index, self),
 	}

@@ -34,6 +34,10 @@ type PublishNATS struct {
 type SubscribeNATS struct {
 	Subjects []string
 	Queue    string // empty: no queue group
+	// Published are more filters: the subjects of the actor's topic. If PartitionOf is set, the actor
+	// needs only those of their messages for which it returns the actor's partition.
+	Published   []string
+	PartitionOf func(subject string) int32
 }
 
 // NATSPayloadMax is the largest message of a NATS client, with its headers.

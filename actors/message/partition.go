@@ -7,6 +7,7 @@ import "github.com/troupe-broker/troupe/actors/message/setting"
 // and whenever the metadata image changes it.
 type Leadership struct {
 	TopicName      string // for logs and errors
+	Partitions     int    // of the topic; it is kept up to date only if the topic is a stream
 	Leader         NodeID
 	LeaderEpoch    int32 // rises with every change of leader and every unclean restart
 	PartitionEpoch int32 // rises with every change of the partition's record

@@ -6,7 +6,6 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
@@ -127,16 +126,6 @@ func (s *Stream) atFirst(c stage.Context) bool {
 		next += n
 	}
 	return false
-}
-
-// topicPartitions returns how many partitions the topic has.
-func (s *Stream) topicPartitions(c stage.Context) int {
-	if img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image); img != nil {
-		if t := img.TopicByID(s.id.Topic); t != nil {
-			return len(t.Partitions)
-		}
-	}
-	return 1
 }
 
 func (s *Stream) watch(c stage.Context, m *message.WatchLog) {

@@ -103,6 +103,9 @@ func (s *Stream) received(c stage.Context, m *message.ReceivedNATS) {
 
 // publish checks a message and queues it.
 func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
+	if s.partitionOf != nil && s.partitionOf(m.Subject) != s.id.Index {
+		return
+	}
 	p := publish{Record: Record{Subject: m.Subject, Time: c.Now().UnixMilli(), Data: m.Data}, reply: m.Reply}
 	if len(m.Header) > 0 {
 		p.Headers = content.ParseHeader(m.Header)

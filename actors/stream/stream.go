@@ -11,7 +11,6 @@
 package stream
 
 import (
-	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -54,6 +53,8 @@ type Stream struct {
 	// input maps the subjects of published messages, and republishing those of new ones.
 	input, republishing transform
 	upstreams           []*upstream
+	// partitionOf is the result of partitioner.
+	partitionOf func(published string) int32
 
 	// outgoing are messages for clients that leave at the end of this step.
 	outgoing []message.NATSMessage
@@ -188,8 +189,13 @@ func (s *Stream) setLeadership(c stage.Context, l *message.Leadership) {
 	switch {
 	case s.leads(c, before) && before.LeaderEpoch != l.LeaderEpoch:
 		s.reset(c)
+	case before != nil && before.Partitions == 1 && l.Partitions > 1: // the stream gets another name
+		s.reset(c)
 	case s.content != nil:
 		s.updateConfig(c)
+	}
+	if s.active && before.Partitions != l.Partitions {
+		s.subscribe(c)
 	}
 	if s.content == nil || before.LeaderEpoch != l.LeaderEpoch {
 		s.continueFollow(c)
@@ -258,13 +264,12 @@ func (s *Stream) subscribe(c stage.Context) {
 	if s.closing {
 		return
 	}
-	all := slices.Clone(s.definition.Stream.Subjects)
-	all = append(all, s.transferSubjects()...)
-	all = append(all, "$JS.ACK."+s.name+".>", "$JS.FC."+s.name+".>", requestNext+s.name+".*")
+	all := append(s.transferSubjects(), "$JS.ACK."+s.name+".>", "$JS.FC."+s.name+".>", requestNext+s.name+".*")
 	if s.definition.Stream.AllowDirect {
 		all = append(all, "$JS.API.DIRECT.GET."+s.name, "$JS.API.DIRECT.GET."+s.name+".>")
 	}
-	c.Send(message.NATSAt(c.Self().Node), &message.SubscribeNATS{Subjects: all})
+	s.partitionOf = s.partitioner()
+	c.Send(message.NATSAt(c.Self().Node), &message.SubscribeNATS{Subjects: all, Published: s.definition.Stream.Subjects, PartitionOf: s.partitionOf})
 }
 
 // updateConfig takes over a change of the topic's configuration.

@@ -49,7 +49,11 @@ const (
 )
 
 // setUpstreams prepares the streams that the configuration names. Those that stay keep their place.
+// Of several partitions only the first copies.
 func (s *Stream) setUpstreams(c stage.Context) {
+	if s.id.Index > 0 {
+		return
+	}
 	d := &s.definition.Stream
 	all := slices.Clone(d.Sources)
 	if d.Mirror != nil {

@@ -64,7 +64,7 @@ func (l *natsListener) Receive(c stage.Context) {
 	case *message.SubscribeNATS:
 		owner := c.Caller().Address
 		l.node.subscriptions = slices.DeleteFunc(l.node.subscriptions, func(s natsSubscription) bool { return s.owner == owner })
-		for _, s := range m.Subjects {
+		for _, s := range slices.Concat(m.Published, m.Subjects) {
 			l.node.subscriptions = append(l.node.subscriptions, natsSubscription{s, m.Queue, owner})
 		}
 	case *message.PublishNATS:

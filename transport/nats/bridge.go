@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -34,13 +35,12 @@ type bridge struct {
 	// warned is when the last message to a stream's subject was logged.
 	warned time.Time
 	// routes has the actors' subscriptions, and counts how many actors have each of them.
-	routes subject.Routes[message.Address]
+	routes routes
+	counts map[subscription]int
 	// queues are the queue groups of clients.
 	queues subject.Routes[string]
 	// interest are the actors that are notified when a client subscribes to a subject.
 	interest map[string]message.Address
-	counts   map[subscription]int
-	owned    map[message.Address][]subscription
 }
 
 // subscription is a subject with its queue group.
@@ -60,7 +60,7 @@ const warningInterval = time.Minute
 const readBuffer = 256 << 10
 
 func newBridge(st stage.Stage, log *slog.Logger, mayReceive func(string) bool) *bridge {
-	b := &bridge{stage: st, log: log, mayReceive: mayReceive, counts: map[subscription]int{}, owned: map[message.Address][]subscription{}, interest: map[string]message.Address{}}
+	b := &bridge{stage: st, log: log, mayReceive: mayReceive, counts: map[subscription]int{}, routes: newRoutes(), interest: map[string]message.Address{}}
 	b.client.client = true
 	for _, c := range []*connection{&b.leaf, &b.client} {
 		c.bridge = b
@@ -144,33 +144,26 @@ func (b *bridge) forward(all []message.NATSMessage) {
 
 // subscribe replaces the subscriptions of an actor.
 func (b *bridge) subscribe(owner message.Address, m *message.SubscribeNATS) {
-	subjects, queue := m.Subjects, m.Queue
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(subjects) == 0 {
+	if len(m.Subjects) == 0 {
 		maps.DeleteFunc(b.interest, func(_ string, a message.Address) bool { return a == owner })
 	}
-	before := b.owned[owner]
-	next := make([]subscription, len(subjects))
-	for i, s := range subjects {
-		next[i] = subscription{s, queue}
-		b.counts[next[i]]++
-		if b.counts[next[i]] == 1 {
-			b.connection(s).subscribe(next[i])
+	before := b.routes.set(owner, m)
+	for _, filter := range slices.Concat(m.Published, m.Subjects) {
+		s := subscription{filter, m.Queue}
+		b.counts[s]++
+		if b.counts[s] == 1 {
+			b.connection(filter).subscribe(s)
 		}
-		b.routes.Add(s, owner)
 	}
-	for _, s := range before {
-		b.routes.Remove(s.subject, owner)
+	for _, filter := range slices.Concat(before.Published, before.Subjects) {
+		s := subscription{filter, before.Queue}
 		b.counts[s]--
 		if b.counts[s] == 0 {
 			delete(b.counts, s)
-			b.connection(s.subject).unsubscribe(s)
+			b.connection(filter).unsubscribe(s)
 		}
-	}
-	b.owned[owner] = next
-	if len(next) == 0 {
-		delete(b.owned, owner)
 	}
 }
 
@@ -279,7 +272,7 @@ func (b *bridge) noteSubscription(added bool, args [][]byte) {
 func (b *bridge) owners(found []message.Address, subject string) []message.Address {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.routes.Match(found, subject)
+	return b.routes.match(found, subject)
 }
 
 // readMessage reads a message after its verb. Between subject and sizes there may be a reply. A
