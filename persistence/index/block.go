@@ -2,6 +2,7 @@ package index
 
 import (
 	"math"
+	"math/bits"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -119,6 +120,14 @@ func (b *block) fits(sequence uint64, size int) bool {
 }
 
 func (b *block) isRemoved(i int) bool { return b.removed != nil && b.removed[i/64]>>(i%64)&1 != 0 }
+
+// nextLive returns the first entry from i on that is not removed; count if there is none.
+func (b *block) nextLive(i int) int {
+	for i < b.count && b.isRemoved(i) {
+		i += bits.TrailingZeros64(^(b.removed[i/64] >> (i % 64)))
+	}
+	return min(i, b.count)
+}
 
 func (b *block) remove(i int) {
 	if b.removed == nil {

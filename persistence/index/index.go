@@ -12,6 +12,7 @@
 package index
 
 import (
+	"iter"
 	"math"
 	"slices"
 	"sort"
@@ -207,6 +208,33 @@ func (x *Index) Has(sequence uint64) bool {
 	return b != nil
 }
 
+// Sequences yields those of the messages from from up to, but without, to. It reads no file.
+func (x *Index) Sequences(from, to uint64) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		for _, b := range x.blocks[x.blockFrom(from):] {
+			for i := b.nextLive(b.find(from)); i < b.count; i = b.nextLive(i + 1) {
+				if b.sequence(i) >= to || !yield(b.sequence(i)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Removed yields the sequences of removed messages from one on, as far as they still have entries.
+// It reads no file.
+func (x *Index) Removed(from uint64) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		for _, b := range x.blocks[x.blockFrom(from):] {
+			for i := b.find(from); b.removed != nil && i < b.count; i++ {
+				if b.isRemoved(i) && !yield(b.sequence(i)) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // Get returns the message with a sequence.
 func (x *Index) Get(sequence uint64) (Message, bool) {
 	b, i := x.position(sequence)
@@ -334,10 +362,7 @@ func (x *Index) Next(from uint64, filters []string) (Message, bool) {
 // nextIn returns the first entry of a block from i on that matches; count if there is none.
 func (x *Index) nextIn(b *block, i int, filters []string) int {
 	if len(filters) == 0 {
-		for i < b.count && b.isRemoved(i) {
-			i++
-		}
-		return i
+		return b.nextLive(i)
 	}
 	d := x.load(b)
 	last, matched := ^uint32(0), false // messages often have the subject of the one before

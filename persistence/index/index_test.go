@@ -61,8 +61,38 @@ func TestIndexAnswersLikeAList(t *testing.T) {
 				m.compare(t, x, f, from)
 			}
 			m.compareTotals(t, x)
+			m.compareSequences(t, x, from, from+rapid.Uint64Max(100).Draw(t, "length"))
 		}
 	})
+}
+
+func (m *model) compareSequences(t *rapid.T, x *Index, from, to uint64) {
+	want := slices.DeleteFunc(m.of(nil), func(sequence uint64) bool { return sequence < from || sequence >= to })
+	if got := slices.Collect(x.Sequences(from, to)); !slices.Equal(got, want) {
+		t.Fatalf("from %d to %d: %v, want %v", from, to, got, want)
+	}
+	for sequence := range x.Removed(from) {
+		if sequence < from || m.added[sequence] == "" || m.subjects[sequence] != "" {
+			t.Fatalf("from %d on, %d counts as removed", from, sequence)
+		}
+	}
+}
+
+// Removed messages are skipped a word of bits at a time.
+func TestNextSkipsRemovedMessages(t *testing.T) {
+	const count = 200
+	for _, kept := range []uint64{1, 63, 64, 65, 128, 129, count} {
+		x := New(1, Files{})
+		for sequence := uint64(1); sequence <= count; sequence++ {
+			x.Add(sequence, "a", 1, 0, Note{})
+			if sequence != kept {
+				x.Remove(sequence)
+			}
+		}
+		if got := slices.Collect(x.Sequences(0, count+1)); !slices.Equal(got, []uint64{kept}) || len(slices.Collect(x.Removed(0))) != count-1 {
+			t.Errorf("%v are left, want %d", got, kept)
+		}
+	}
 }
 
 func (m *model) step(t *rapid.T, x *Index, files Files, subjects []string) *Index {
