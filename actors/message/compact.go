@@ -28,6 +28,13 @@ type DirtyReport struct {
 	Overdue bool
 }
 
+// MessagesDeleted reports to a partition which records its stream has deleted for good, so that
+// compaction removes them. It has no answer, and Sequences does not change any more.
+type MessagesDeleted struct {
+	LeaderEpoch int32
+	Sequences   SequenceSet
+}
+
 // Compact asks a partition to compact its log now. Compacted answers it, at once
 // if there is nothing to do.
 type Compact struct {

@@ -29,6 +29,7 @@ type compaction struct {
 	startedAt      time.Time
 	disabled       bool // the log cannot be compacted, and is left alone until it is opened again
 	sealedAtCheck  int  // sealed segments at the last checkDirty
+	deleted        deletedMessages
 }
 
 // Messages of the partition to itself, and results of work off the actor.
@@ -61,7 +62,7 @@ const (
 // compacts reports whether the log is to be compacted at all.
 func (k *compaction) compacts(leadership *message.Leadership) bool {
 	t := &leadership.Config
-	return t.CleanupCompact && t.CleanerBackoff >= 0 && !k.disabled
+	return (t.CleanupCompact || k.deleted.waiting != nil) && t.CleanerBackoff >= 0 && !k.disabled
 }
 
 // idle reports whether the log may be closed.
@@ -99,6 +100,9 @@ func (k *compaction) check(c stage.Context, l localLog) {
 
 // measureDirty measures what a pass could compact now.
 func (l localLog) measureDirty(now time.Time) (log.DirtyStats, error) {
+	if !l.leadership.Config.CleanupCompact {
+		return log.DirtyStats{End: l.SealedEnd()}, nil
+	}
 	return l.DirtyStats(l.stable, millisDuration(l.leadership.Config.MinCompactionLagMillis), now)
 }
 
@@ -131,6 +135,10 @@ func (k *compaction) report(c stage.Context, l localLog, stats log.DirtyStats) {
 	outgrown := l.leadership.Internal && stats.DirtyBytes > stats.CleanBytes // see logConfig
 	m := message.DirtyReport{Partition: l.carried.ID, Ratio: stats.Ratio(), Bytes: stats.DirtyBytes, Overdue: overdue,
 		Due: stats.DirtyBytes > 0 && (overdue || outgrown || stats.Ratio() > l.leadership.Config.MinCleanableDirtyRatio)}
+	if set, due := k.deleted.ready(l, c.Now()); due && !m.Due {
+		deleted := l.DeletedStats(l.stable, k.deleted.records(set))
+		m = message.DirtyReport{Partition: l.carried.ID, Ratio: deleted.Ratio(), Bytes: deleted.Bytes, Due: true}
+	}
 	if m == k.reported {
 		return
 	}
@@ -149,8 +157,15 @@ func (k *compaction) begin(c stage.Context, l localLog, producers *producers.Pro
 		return
 	}
 	stats, err := l.measureDirty(c.Now())
-	if err == nil && stats.DirtyBytes > 0 {
-		k.pass, err = l.StartCompaction(l.cleanOptions(c, stats.End, producers.RetainedOffsets(), m))
+	k.deleted.removing, _ = k.deleted.ready(l, c.Now())
+	if err == nil && (stats.DirtyBytes > 0 || k.deleted.removing != nil) {
+		o := l.cleanOptions(c, stats.End, producers.RetainedOffsets(), m)
+		o.Deleted = k.deleted.records(k.deleted.removing)
+		o.OnlyDeleted = !l.leadership.Config.CleanupCompact
+		if o.OnlyDeleted {
+			o.End = l.DeletedStats(l.stable, o.Deleted).End
+		}
+		k.pass, err = l.StartCompaction(o)
 	}
 	if err != nil || k.pass == nil {
 		c.Send(l.carried.Disk, &message.Compacted{Partition: l.carried.ID, Uncleanable: err != nil})
@@ -205,6 +220,7 @@ func (k *compaction) stepped(c stage.Context, l localLog, m *stepped) (canceled 
 		k.end(c, l, m.err, false)
 	case m.done:
 		l.FinishCompaction(k.pass)
+		k.deleted.passFinished(k.pass.Stats().FirstDirty)
 		k.end(c, l, nil, true)
 	case k.pass.Ready():
 		k.swap(c, l)

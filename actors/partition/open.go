@@ -272,7 +272,7 @@ const outgrownBytes = 1 << 20
 // multiple of its live records, and not all that was written until a segment was full.
 func logConfig(leadership *message.Leadership) log.Config {
 	t := &leadership.Config
-	c := log.Config{SegmentBytes: t.SegmentBytes, SegmentAge: segmentAge(t.SegmentMillis, t.CleanupCompact, t.MaxCompactionLagMillis),
+	c := log.Config{SegmentBytes: t.SegmentBytes, SegmentAge: segmentAge(t.SegmentMillis, t.CleanupCompact || t.NATSStream != "", t.MaxCompactionLagMillis),
 		IndexIntervalBytes: t.IndexIntervalBytes, Gaps: t.CleanupCompact}
 	if leadership.Internal && t.CleanupCompact {
 		c.OutgrownBytes = outgrownBytes
@@ -280,8 +280,8 @@ func logConfig(leadership *message.Leadership) log.Config {
 	return c
 }
 
-// segmentAge is the largest age of the active segment. In a compacted topic it is at most
-// max.compaction.lag.ms.
+// segmentAge is the largest age of the active segment. In a compacted topic or a stream it is at
+// most max.compaction.lag.ms.
 func segmentAge(segmentMillis int64, compact bool, lagMillis int64) time.Duration {
 	if compact {
 		segmentMillis = min(segmentMillis, lagMillis)

@@ -191,7 +191,7 @@ func (p *Partition) Receive(c stage.Context) {
 		p.flush(c)
 	case *retryOpen:
 		p.retryOpen(c)
-	case *checkDirty, *message.Compact, *stepped, *continuePass, *swapped, *deleteReplaced:
+	case *checkDirty, *message.MessagesDeleted, *message.Compact, *stepped, *continuePass, *swapped, *deleteReplaced:
 		p.receiveCompaction(c)
 	case *leftoversDeleted:
 		p.logLeftovers(c, m.err)
@@ -281,6 +281,8 @@ func (p *Partition) receiveCompaction(c stage.Context) {
 	switch m := c.Message().(type) {
 	case *checkDirty:
 		p.compaction.check(c, p.localLog())
+	case *message.MessagesDeleted:
+		p.compaction.messagesDeleted(c, p.localLog(), m)
 	case *message.Compact:
 		p.compaction.begin(c, p.localLog(), &p.producers, m)
 	case *stepped:
@@ -392,6 +394,9 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 	out := p.replica.UpdateLeadership(m, c.Now())
 	p.carried.Leadership = p.replica.Leadership()
 	p.sweepDue = time.Time{} // retention may have changed
+	if out.Changed || m.Config.NATSStream == "" {
+		p.compaction.deleted.forget()
+	}
 	if out.Changed {
 		p.fetcher.leaderChanged(c)
 		p.followers.isrRequest = 0

@@ -33,6 +33,10 @@ type CompactionOptions struct {
 	// batches. Those batches stay, or at least their headers.
 	Producers map[int64]message.ProducerOffsets
 	Now       time.Time
+	// Deleted are removed, too; nil: none. With OnlyDeleted no other record is, and segments without
+	// any stay as they are.
+	Deleted     *DeletedRecords
+	OnlyDeleted bool
 }
 
 // Compaction is one pass of compaction over the sealed segments of a log. It reads the dirty
@@ -121,6 +125,11 @@ func (l *Log) StartCompaction(o CompactionOptions) (*Compaction, error) {
 		if seg.bound <= o.End {
 			c.segments = append(c.segments, seg)
 		}
+	}
+	if o.OnlyDeleted {
+		c.mappedTo = o.End
+		c.beginGroup(0)
+		return c, nil
 	}
 	c.options.End = c.firstDirty
 	if n := len(c.segments); n > 0 {
@@ -342,6 +351,9 @@ func (c *Compaction) mapBatch(b record.Batch) {
 
 // beginGroup begins to rewrite the next segments: as many as fit into one.
 func (c *Compaction) beginGroup(first int) {
+	for c.options.OnlyDeleted && first < len(c.segments) && !c.hasDeleted(c.segments[first:c.groupEnd(first)]) {
+		first = c.groupEnd(first)
+	}
 	c.group = first
 	if first == len(c.segments) || c.segments[first].base >= c.mappedTo {
 		c.phase = (*Compaction).finish
@@ -349,6 +361,10 @@ func (c *Compaction) beginGroup(first int) {
 	}
 	c.phase = (*Compaction).writeNext
 	c.source.begin(c, c.segments[first:c.groupEnd(first)])
+}
+
+func (c *Compaction) hasDeleted(segments []*segment) bool {
+	return slices.ContainsFunc(segments, func(seg *segment) bool { return c.options.Deleted.share(seg, c.view.bounds.LogStart) > 0 })
 }
 
 // groupEnd is the index after the last segment that fits into one with the first.
@@ -461,11 +477,14 @@ func (c *Compaction) finishOutput() error {
 // finish saves that the pass has covered everything up to mappedTo.
 func (c *Compaction) finish() error {
 	c.state.exists = true
-	c.state.firstDirty = max(c.state.firstDirty, min(c.mappedTo, c.options.End))
+	covered := min(c.mappedTo, c.options.End)
+	if !c.options.OnlyDeleted {
+		c.state.firstDirty = max(c.state.firstDirty, covered)
+	}
 	if err := c.dir.saveCompactionState(c.state); err != nil {
 		return err
 	}
-	c.stats.FirstDirty = c.state.firstDirty
+	c.stats.FirstDirty = covered
 	c.done = true
 	c.keys = nil
 	return nil

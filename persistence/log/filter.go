@@ -17,6 +17,8 @@ func (c *Compaction) filter(b record.Batch, last bool) (record.Batch, error) {
 	header := last || b.LeaderEpoch() > c.lastEpoch || c.isRemembered(b)
 	c.lastEpoch = max(c.lastEpoch, b.LeaderEpoch())
 	switch {
+	case b.Attributes().Has(record.Control) && c.options.OnlyDeleted:
+		return b, nil
 	case b.Attributes().Has(record.Control):
 		return c.filterMarker(b, header)
 	case c.aborted.has(b):
@@ -149,8 +151,11 @@ func (c *Compaction) retain(b record.Batch) (kept int, tombstones bool, err erro
 	c.retained = c.retained[:0]
 	for rec := (record.Entry{}); s.Next(&rec); {
 		offset := b.BaseOffset() + int64(rec.OffsetDelta)
-		stays := rec.HasKey && offset >= c.lastOffset(rec.Key)
+		stays := c.options.OnlyDeleted || rec.HasKey && offset >= c.lastOffset(rec.Key)
+		// The records that a deleted one supersedes must go first.
+		stays = stays && !(offset < c.mappedTo && c.options.Deleted.has(offset))
 		tombstone := !rec.HasValue && offset < c.mappedTo // unknown keys are left alone
+		tombstone = tombstone && !c.options.OnlyDeleted
 		stays = stays && !(tombstone && over)
 		if stays {
 			kept++

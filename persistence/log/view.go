@@ -22,9 +22,9 @@ type view struct {
 	highWatermark, previous position // where batches end in the active segment; see recentEnds
 }
 
-// View is an immutable view for readers, with the given bounds; the log fills in LogStart and
-// LogEnd. It stays readable when the log grows, rolls or is truncated above HighWatermark. A read
-// of what retention has removed returns ErrOffsetOutOfRange.
+// View is an immutable view for readers, with the given bounds; the log fills in LogStart,
+// LogEnd and SealedEnd. It stays readable when the log grows, rolls or is truncated above
+// HighWatermark. A read of what retention has removed returns ErrOffsetOutOfRange.
 func (l *Log) View(b message.Bounds) message.View {
 	v := l.view(b)
 	l.recentEnds.setHighWatermark(b.HighWatermark)
@@ -36,6 +36,7 @@ func (l *Log) View(b message.Bounds) message.View {
 func (l *Log) view(b message.Bounds) *view {
 	b.LogStart = l.start
 	b.LogEnd = l.end
+	b.SealedEnd = l.SealedEnd()
 	return &view{bounds: b, layout: l.layout, activeSize: l.activeSize, maxTime: l.index.maxTime, entries: l.index.entries, aborted: l.aborts.list}
 }
 
