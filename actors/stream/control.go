@@ -47,10 +47,22 @@ func (s *Stream) control(c stage.Context, m *message.NATSMessage) {
 		}
 		s.deliver(k.Request(c.Now(), m.Reply, m.Data, s.interest(c)))
 		s.agenda.wake(k.Name)
-	case strings.HasPrefix(m.Subject, "$JS.API.DIRECT.GET.") && m.Reply != "":
-		_, last, _ := strings.Cut(strings.TrimPrefix(m.Subject, "$JS.API.DIRECT.GET."), ".")
-		s.directGet(c, m, last)
+	case !strings.HasPrefix(m.Subject, directGetPrefix) || m.Reply == "":
+	case s.writer.isPending(lastFor(m)):
+		s.writer.queue = append(s.writer.queue, publish{request: &apiRequest{directGet: m}})
+	default:
+		s.directGet(c, m)
 	}
+}
+
+// directGetPrefix begins the subjects of direct gets. The stream's name follows.
+const directGetPrefix = "$JS.API.DIRECT.GET."
+
+// lastFor returns the subject whose last message a direct get asks for in its own subject; empty if
+// there is none.
+func lastFor(m *message.NATSMessage) string {
+	_, last, _ := strings.Cut(m.Subject[len(directGetPrefix):], ".")
+	return last
 }
 
 // ack passes an acknowledgement to its consumer.
@@ -146,9 +158,9 @@ func (s *Stream) removed1(m index.Message) {
 
 // directGet answers a request for messages without JetStream's API around them. The message follows
 // as it is, with headers about its place.
-func (s *Stream) directGet(c stage.Context, m *message.NATSMessage, last string) {
-	q := server.JSApiMsgGetRequest{LastFor: last}
-	if last == "" {
+func (s *Stream) directGet(c stage.Context, m *message.NATSMessage) {
+	q := server.JSApiMsgGetRequest{LastFor: lastFor(m)}
+	if q.LastFor == "" {
 		if problem := readDirect(m.Data, &q); problem != "" {
 			s.directStatus(m.Reply, "408 "+problem)
 			return

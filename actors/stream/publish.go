@@ -3,6 +3,7 @@ package stream
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -66,7 +67,23 @@ type inflightBatch struct {
 	base int64
 	// requests wait for the end of the batch.
 	requests []*apiRequest
+	// subjects has those of the messages as its keys.
+	subjects map[string]uint64
 }
+
+// isPending reports whether a message with this subject is on its way to the log. A get waits for
+// it: if this leader was replaced without knowing it, the other one may have acknowledged it.
+func (w *writer) isPending(subject string) bool {
+	if subject == "" {
+		return false
+	}
+	return len(w.queue) > searchedQueueMax ||
+		slices.ContainsFunc(w.queue, func(p publish) bool { return p.Subject == subject }) ||
+		slices.ContainsFunc(w.inflight, func(b inflightBatch) bool { return b.subjects[subject] > 0 })
+}
+
+// searchedQueueMax is the longest queue that is searched for a subject.
+const searchedQueueMax = 1024
 
 const (
 	// inflightMax is how many batches are appended at a time.
@@ -316,6 +333,7 @@ func (s *Stream) sendBatch(c stage.Context) {
 		c.Fail(err)
 	}
 	batch.request = s.appendBatch(c, b)
+	batch.subjects = state.subjects
 	w.inflight = append(w.inflight, batch)
 }
 

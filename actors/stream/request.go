@@ -22,6 +22,8 @@ type apiRequest struct {
 	// tokens are those of the subject after $JS.API.
 	tokens []string
 	data   []byte
+	// directGet is set instead of all that for a direct get.
+	directGet *message.NATSMessage
 }
 
 // respond answers a request with JSON.
@@ -105,6 +107,10 @@ func (s *Stream) serveAll(c stage.Context, all []*apiRequest) {
 func (s *Stream) serve(c stage.Context, q *apiRequest) {
 	if s.maybeDeposed(c) {
 		c.Answer(q.caller, &message.StreamResponse{Code: message.NotLeaderOrFollower})
+		return
+	}
+	if q.directGet != nil {
+		s.directGet(c, q.directGet)
 		return
 	}
 	r, ok := streamRequests[q.tokens[0]+"."+q.tokens[1]]

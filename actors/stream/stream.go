@@ -266,7 +266,7 @@ func (s *Stream) subscribe(c stage.Context) {
 	}
 	all := append(s.transferSubjects(), "$JS.ACK."+s.name+".>", "$JS.FC."+s.name+".>", requestNext+s.name+".*")
 	if s.definition.Stream.AllowDirect {
-		all = append(all, "$JS.API.DIRECT.GET."+s.name, "$JS.API.DIRECT.GET."+s.name+".>")
+		all = append(all, directGetPrefix+s.name, directGetPrefix+s.name+".>")
 	}
 	s.partitionOf = s.partitioner()
 	c.Send(message.NATSAt(c.Self().Node), &message.SubscribeNATS{Subjects: all, Published: s.definition.Stream.Subjects, PartitionOf: s.partitionOf})
