@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 
@@ -24,6 +25,21 @@ func (s *Scenario) drawStreams(r *rand.Rand) {
 	if r.IntN(2) == 0 {
 		s.Clients = append(s.Clients, workload.Spec{Name: "bucket", Kind: workload.Bucket, PaceMillis: pickInt(r, 5, 20, 60), Copies: min(s.nodes(), pickInt(r, 1, 3, 3))})
 	}
+	if r.IntN(2) == 0 {
+		s.drawDeleter(r)
+	}
+}
+
+// drawDeleter adds a client that deletes messages, and small segments, so that compaction removes
+// their records.
+func (s *Scenario) drawDeleter(r *rand.Rand) {
+	s.Clients = append(s.Clients, workload.Spec{Name: "deleter", Kind: workload.Deleter, PaceMillis: pickInt(r, 2, 5, 20), Copies: min(s.nodes(), pickInt(r, 1, 3, 3))})
+	s.Broker["log.segment.bytes"] = pick(r, "1000", "2000")
+	for _, t := range s.Topics { // their producers' batches may be larger
+		t.Configs["segment.bytes"] = cmp.Or(t.Configs["segment.bytes"], "1073741824")
+	}
+	s.Broker["log.cleaner.min.cleanable.ratio"] = pick(r, "0", "0.5")
+	s.Broker["log.cleaner.backoff.ms"] = cmp.Or(s.Broker["log.cleaner.backoff.ms"], "50")
 }
 
 // hasFault reports whether the scenario has a fault of one of the kinds.

@@ -156,7 +156,12 @@ func (t *trial) Metadata(node message.NodeID) (index int64, incarnation uint64) 
 func (t *trial) DialNATS() workload.NATSConn { return t.NATS.Connect() }
 
 // ReplacedLeader is part of workload.World.
-func (t *trial) ReplacedLeader(name string) bool {
+func (t *trial) ReplacedLeader(name string) bool { return t.hasReplacedLeader(name, false) }
+
+// ReplacedWhilePaused is part of workload.World.
+func (t *trial) ReplacedWhilePaused(name string) bool { return t.hasReplacedLeader(name, true) }
+
+func (t *trial) hasReplacedLeader(name string, pausedOnly bool) bool {
 	newest, oldestLeader := int32(-1), int32(math.MaxInt32)
 	for _, h := range t.hosts {
 		img := h.Image()
@@ -165,7 +170,9 @@ func (t *trial) ReplacedLeader(name string) bool {
 		}
 		topic := img.Topic(name)
 		newest = max(newest, topic.Partition(0).LeaderEpoch)
-		if view := h.View(topic.PartitionID(0)); view != nil && view.Bounds().IsLeader && !img.Outdated(h.Stage.Now()) {
+		// The check does not ask img.Outdated, which it tests.
+		hasLease := !img.Stale && (img.LeaseEnd.IsZero() || !h.Stage.Now().After(img.LeaseEnd))
+		if view := h.View(topic.PartitionID(0)); view != nil && view.Bounds().IsLeader && hasLease && (h.Paused() || !pausedOnly) {
 			oldestLeader = min(oldestLeader, view.Bounds().LeaderEpoch)
 		}
 	}

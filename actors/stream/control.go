@@ -142,12 +142,18 @@ func (s *Stream) removeDone(c stage.Context, sequences []uint64) {
 
 // removed reports removed messages to the consumers, and has their records deleted.
 func (s *Stream) removed(c stage.Context, all []index.Message) {
-	if len(all) > 0 && s.active {
-		s.trimSoon(c)
-	}
+	s.noteRemoved(c, all)
 	for _, m := range all {
 		s.removed1(m)
 	}
+}
+
+// replaced is removed for a message that need not be noted.
+func (s *Stream) replaced(c stage.Context, m index.Message) {
+	if s.active {
+		s.trimSoon(c)
+	}
+	s.removed1(m)
 }
 
 func (s *Stream) removed1(m index.Message) {

@@ -1,8 +1,11 @@
 package stream
 
 import (
-	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -10,67 +13,142 @@ import (
 	"github.com/troupe-broker/troupe/persistence/index"
 )
 
-// deletedSet are the messages that were deleted one by one, by a purge, or because all consumers
-// have acknowledged them. The log still has their records.
-type deletedSet map[uint64]*deletedChunk
+// deletions are the messages that the leader has removed although the log still has their records.
+// They are stored with the stream's state, because the log cannot show them: a limit removes other
+// messages if a deletion has made room before. So only the leader applies limits.
+//
+// The leader notes what limits and roll-ups have removed, too. It stores that with the next
+// deletion or within trimPause, unless a new log start covers it.
+type deletions struct {
+	set message.SequenceSet
+	// noted has the highest sequence in each chunk that is not on its way to the coordinator yet.
+	noted map[uint64]uint64
+	// stored are the chunks that the coordinator may have.
+	stored map[uint64]bool
+}
 
-// deletedChunk has a bit for each of 4,096 messages.
-type deletedChunk [64]uint64
+func newDeletions() deletions {
+	return deletions{set: message.SequenceSet{}, noted: map[uint64]uint64{}, stored: map[uint64]bool{}}
+}
 
-const deletedChunkSize = 64 * 64
-
-func (d deletedSet) add(sequence uint64) (chunk uint64) {
-	chunk = sequence / deletedChunkSize
-	if d[chunk] == nil {
-		d[chunk] = &deletedChunk{}
+func (d *deletions) note(sequence uint64) {
+	if key := sequence / message.ChunkSequences; d.set.Add(sequence) {
+		d.noted[key] = max(d.noted[key], sequence)
 	}
-	bit := sequence % deletedChunkSize
-	d[chunk][bit/64] |= 1 << (bit % 64)
-	return chunk
+}
+
+// takeNoted returns the names of the chunks with a noted sequence above a bound.
+func (d *deletions) takeNoted(above uint64) (names []string) {
+	for key, highest := range d.noted {
+		if highest > above {
+			delete(d.noted, key)
+			d.stored[key] = true
+			names = append(names, deletedName(key))
+		}
+	}
+	return names
+}
+
+func deletedName(key uint64) string { return fmt.Sprintf("%s%016x", deletedValue, key) }
+
+// deletedKey reads what deletedName has returned.
+func deletedKey(name string) (key uint64, ok bool) {
+	digits, ok := strings.CutPrefix(name, deletedValue)
+	key, err := strconv.ParseUint(digits, 16, 64)
+	return key, ok && err == nil
 }
 
 // value returns a chunk as it is stored.
-func (d deletedSet) value(name string) (value string, exists bool) {
-	chunk, err := strconv.ParseUint(name, 16, 64)
-	if err != nil || d[chunk] == nil {
+func (d *deletions) value(name string) (value string, exists bool) {
+	key, ok := deletedKey(name)
+	if !ok || d.set[key] == nil {
 		return "", false
 	}
-	b := make([]byte, 0, deletedChunkSize/8)
-	for _, word := range d[chunk] {
-		b = binary.BigEndian.AppendUint64(b, word)
-	}
-	return string(b), true
+	return d.set[key].Encode(), true
 }
 
-// restoreDeleted removes the messages of a stored chunk from the index.
-func (s *Stream) restoreDeleted(name, value string) {
-	chunk, err := strconv.ParseUint(name, 16, 64)
-	if err != nil || len(value) != deletedChunkSize/8 {
-		return
-	}
-	for i := range uint64(deletedChunkSize) {
-		if binary.BigEndian.Uint64([]byte(value[i/64*8:]))>>(i%64)&1 != 0 {
-			s.content.Remove(chunk*deletedChunkSize + i)
-			s.deleted.add(chunk*deletedChunkSize + i)
+// ownsLog reports whether the stream may delete records. A topic that Kafka's clients have made
+// keeps them as long as its own settings say.
+func (s *Stream) ownsLog() bool { return s.leadership.Config.NATSStream != "" }
+
+// liveIn returns the sequences in a chunk whose messages the index still has.
+func (s *Stream) liveIn(key uint64, chunk *message.SequenceChunk) (found []uint64) {
+	for sequence := range s.content.Sequences(key*message.ChunkSequences, (key+1)*message.ChunkSequences) {
+		if chunk.Has(sequence) {
+			found = append(found, sequence)
 		}
 	}
+	return found
+}
+
+// restoreDeleted removes the messages of a stored chunk from the index. After an unclean election
+// the chunk can have sequences beyond the log, which other messages get.
+func (s *Stream) restoreDeleted(c stage.Context, key uint64, value string) {
+	chunk := message.DecodeSequenceChunk(value)
+	if chunk == nil {
+		return
+	}
+	s.deleted.set[key] = chunk
+	s.deleted.stored[key] = true
+	if chunk.Cut(key, uint64(s.follow.start)+1) {
+		s.save(c, nil, deletedName(key))
+	}
+	for _, sequence := range s.liveIn(key, chunk) {
+		s.content.Remove(sequence)
+	}
+}
+
+// noteRemoved notes messages that the leader has removed.
+func (s *Stream) noteRemoved(c stage.Context, all []index.Message) {
+	if len(all) == 0 || !s.active || !s.ownsLog() {
+		return
+	}
+	for _, m := range all {
+		s.deleted.note(m.Sequence)
+	}
+	s.trimSoon(c)
+}
+
+// noteMissed notes the removed messages that are not stored. An earlier leader may have ended
+// before it stored them or moved the log start, or the stream had another configuration.
+func (s *Stream) noteMissed(c stage.Context) {
+	if !s.ownsLog() {
+		return
+	}
+	first := s.content.State().First
+	for sequence := first - 1; sequence > s.trimmed && first-sequence <= untrimmedMax; sequence-- {
+		s.deleted.note(sequence)
+	}
+	if !s.replacesByKey() {
+		for sequence := range s.content.Removed(first) {
+			s.deleted.note(sequence)
+		}
+	}
+	if len(s.deleted.noted) > 0 {
+		s.trimSoon(c)
+	}
+}
+
+// untrimmedMax limits the sequences before the first message that are noted. It is more than a
+// stream gets in trimPause, and a stream may begin with any sequence.
+const untrimmedMax = 1 << 20
+
+// replacesByKey reports whether both the index of every replica and compaction remove a message
+// when another one with its key arrives. That need not be stored.
+func (s *Stream) replacesByKey() bool {
+	return s.definition.Stream.MaxMsgsPer == 1 && s.leadership.Config.CleanupCompact
 }
 
 // deleteForGood removes messages and stores that. then is called when it is stored.
 func (s *Stream) deleteForGood(c stage.Context, all []index.Message, then func(c stage.Context)) {
-	names := map[uint64]bool{}
 	if s.index.unsure == nil {
 		s.index.unsure = map[uint64]bool{}
 	}
 	for _, m := range all {
-		names[s.deleted.add(m.Sequence)] = true
+		s.deleted.note(m.Sequence)
 		s.index.unsure[m.Sequence] = true
 	}
 	s.removed(c, all)
-	dirty := make([]string, 0, len(names))
-	for chunk := range names {
-		dirty = append(dirty, deletedName(chunk))
-	}
 	s.save(c, func(c stage.Context) {
 		for _, m := range all {
 			delete(s.index.unsure, m.Sequence)
@@ -78,7 +156,7 @@ func (s *Stream) deleteForGood(c stage.Context, all []index.Message, then func(c
 		if then != nil {
 			then(c)
 		}
-	}, dirty...)
+	}, s.deleted.takeNoted(0)...)
 }
 
 // trimLog is a message to self: delete the records before the first message.
@@ -95,37 +173,47 @@ func (s *Stream) trimSoon(c stage.Context) {
 	}
 }
 
-// trim moves the log start to the first message, and forgets deleted messages before it. A topic
-// that Kafka's clients have made keeps its records as long as its own settings say.
+// trim moves the log start to the first message, and stores the removals after that.
 func (s *Stream) trim(c stage.Context) {
 	s.trimTimer = false
-	if !s.active {
+	if !s.active || !s.ownsLog() {
 		return
 	}
 	first := s.content.State().First
-	if s.leadership.Config.NATSStream == "" || first <= s.trimmed+1 {
+	if names := s.deleted.takeNoted(first); len(names) > 0 {
+		s.save(c, nil, names...)
+	}
+	if first <= s.trimmed+1 {
 		return
 	}
 	if s.trimming != 0 {
 		s.trimSoon(c)
 		return
 	}
-	s.trimmed = first - 1
 	s.trimming = c.Ask(message.PartitionAt(c.Self().Node, s.id), &message.DeleteRecords{Offset: int64(first) - 1}, changeTimeout)
 }
 
+// logTrimmed forgets the deleted messages before the log start, or tries again.
 func (s *Stream) logTrimmed(c stage.Context, m *message.RecordsDeleted) {
 	if c.Answers() != s.trimming {
 		return
 	}
 	s.trimming = 0
 	if m.Code != message.OK {
+		s.trimSoon(c)
 		return
 	}
-	for chunk := range s.deleted {
-		if (chunk+1)*deletedChunkSize <= uint64(m.LowWatermark)+1 {
-			delete(s.deleted, chunk)
-			s.saveSoon(c, deletedName(chunk))
+	s.trimmed = uint64(m.LowWatermark)
+	d := &s.deleted
+	for _, key := range slices.Sorted(maps.Keys(d.set)) {
+		if (key+1)*message.ChunkSequences > s.trimmed+1 {
+			break
 		}
+		if d.stored[key] {
+			s.saveSoon(c, deletedName(key))
+		}
+		delete(d.set, key)
+		delete(d.noted, key)
+		delete(d.stored, key)
 	}
 }

@@ -99,7 +99,7 @@ func (s *Stream) lead(b message.Bounds) {
 	s.follow.start = b.LogEnd
 	s.consumers = map[string]*consumer.Consumer{}
 	s.agenda = newAgenda()
-	s.deleted = deletedSet{}
+	s.deleted = newDeletions()
 	s.trimmed = uint64(b.LogStart)
 }
 
@@ -233,7 +233,11 @@ func (s *Stream) apply(c stage.Context, r *Record) {
 		before = s.content.Last(r.Subject)
 	}
 	added, removed := s.content.Apply(&content.Record{Sequence: uint64(r.Offset) + 1, Subject: r.Subject, Size: r.counted(&s.definition.Stream), Time: r.Time, Headers: r.Headers})
-	s.removed(c, removed)
+	if len(removed) == 1 && removed[0].Subject == r.Subject && s.replacesByKey() {
+		s.replaced(c, removed[0])
+	} else {
+		s.removed(c, removed)
+	}
 	for _, k := range s.agenda.concerned(added) {
 		k.Added(added)
 	}

@@ -318,20 +318,12 @@ func (s *Stream) changeDefinition(c stage.Context, next config.Definition, then 
 
 const changeTimeout = 10 * time.Second
 
-// ask sends a request. then gets the answer, or nil if there is none.
+// ask sends a request. then gets the answer, *stage.TimedOut or *stage.Down.
 func (s *Stream) ask(c stage.Context, to message.Address, m any, then func(c stage.Context, answer any)) {
 	if s.asked == nil {
 		s.asked = map[stage.RequestID]func(stage.Context, any){}
 	}
 	s.asked[c.Ask(to, m, changeTimeout)] = then
-}
-
-func (s *Stream) answered(c stage.Context, answer any) {
-	if then := s.asked[c.Answers()]; then != nil {
-		delete(s.asked, c.Answers())
-		then(c, answer)
-		s.advance(c)
-	}
 }
 
 // problemOf returns the error in an answer of the controller.
@@ -428,7 +420,12 @@ func (s *Stream) deleteMessage(c stage.Context, q *apiRequest) {
 		default:
 			err = server.NewJSSequenceNotFoundError(ask.Seq)
 		}
-		q.respond(c, failed(responseType, err))
+		refuse := func(c stage.Context) { q.respond(c, failed(responseType, err)) }
+		if s.index.unsure[ask.Seq] { // the client repeats a deletion that is not stored yet
+			s.save(c, refuse)
+			return
+		}
+		refuse(c)
 		return
 	}
 	s.deleteForGood(c, []index.Message{m}, func(c stage.Context) {
@@ -448,8 +445,7 @@ func (s *Stream) requestFailed(c stage.Context) {
 		s.coordinatorMissing(c)
 	case id == s.trimming:
 		s.trimming = 0
-	case s.asked[id] != nil:
-		s.answered(c, nil)
+		s.trimSoon(c)
 	default:
 		for i := range s.writer.inflight {
 			if s.writer.inflight[i].request == id {

@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -126,8 +125,8 @@ func (s *Stream) restore(c stage.Context) {
 	entries := s.saver.entries
 	s.saver = saver{loaded: true}
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
-		if chunk, ok := strings.CutPrefix(name, deletedValue); ok {
-			s.restoreDeleted(chunk, entries[name])
+		if key, ok := deletedKey(name); ok {
+			s.restoreDeleted(c, key, entries[name])
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
@@ -220,7 +219,7 @@ func (s *Stream) coordinatorMissing(c stage.Context) {
 func (s *Stream) stateValue(name string) (value string, exists bool) {
 	one := name[len(consumerValue):]
 	if name[:len(deletedValue)] == deletedValue {
-		return s.deleted.value(one)
+		return s.deleted.value(name)
 	}
 	k := s.consumers[one]
 	switch {
@@ -256,5 +255,3 @@ func (s *Stream) stateSaved(c stage.Context, code message.Code) {
 
 // isSaved reports whether a consumer is stored. One in memory may be lost with its leader.
 func isSaved(k *consumer.Consumer) bool { return !k.Config.MemoryStorage }
-
-func deletedName(chunk uint64) string { return fmt.Sprintf("%s%016x", deletedValue, chunk) }

@@ -61,11 +61,11 @@ type Stream struct {
 	// refused is how many publishes were refused in this step.
 	refused int
 
-	saver saver
-	// deleted are messages that the log still has.
-	deleted deletedSet
-	// trimmed is the sequence up to which the log was asked to delete records, and trimming the
-	// request for that.
+	saver    saver
+	deleted  deletions
+	reloader reloader
+	// trimmed is the sequence up to which the log has deleted records, and trimming the request for
+	// more.
 	trimmed  uint64
 	trimming stage.RequestID
 	// trimTimer is set while a trimLog is on its way.
@@ -76,7 +76,7 @@ type Stream struct {
 	order  []string
 	agenda agenda
 
-	// asked are requests to the controller or the partition, with what to do with their answers.
+	// asked are open requests, with what to do with their answers.
 	asked map[stage.RequestID]func(c stage.Context, answer any)
 
 	usage      usage
@@ -106,11 +106,18 @@ func (s *Stream) Receive(c stage.Context) {
 	s.handle(c)
 	s.sendOutgoing(c)
 	s.publishUsage(c)
+	s.reloadDeleted(c)
 	s.saveIndex(c)
 	s.closeIndexFiles()
 }
 
 func (s *Stream) handle(c stage.Context) {
+	if then := s.asked[c.Answers()]; then != nil {
+		delete(s.asked, c.Answers())
+		then(c, c.Message())
+		s.advance(c)
+		return
+	}
 	switch m := c.Message().(type) {
 	case *stage.Started, *followAgain:
 		s.continueFollow(c)
@@ -152,8 +159,7 @@ func (s *Stream) handle(c stage.Context) {
 		s.expire(c)
 	case *stage.TimedOut, *stage.Down:
 		s.requestFailed(c)
-	case *message.Results, *message.TopicsDeleted, *message.FollowersDescribed:
-		s.answered(c, m)
+	case *message.Results, *message.TopicsDeleted, *message.FollowersDescribed: // asked before a reset
 	case *message.RecordsDeleted:
 		s.logTrimmed(c, m)
 	case *message.StreamStateLoaded:
@@ -247,6 +253,8 @@ func (s *Stream) endRequests(c stage.Context) {
 // activate begins to serve clients.
 func (s *Stream) activate(c stage.Context) {
 	s.active = true
+	s.noteMissed(c)
+	s.removed(c, s.content.Lead())
 	s.adviseLeader(c)
 	s.watchRestore(c)
 	s.setTransforms()
@@ -294,8 +302,12 @@ func (s *Stream) updateConfig(c stage.Context) {
 // setDefinition puts another configuration in force.
 func (s *Stream) setDefinition(c stage.Context, next config.Definition) {
 	s.adviseUpdate(c, &next)
+	replacedByKey := s.definition.Stream.MaxMsgsPer == 1
 	s.definition = next
 	s.removed(c, s.content.SetConfig(next.Stream))
+	if replacedByKey {
+		s.noteMissed(c)
+	}
 	s.setTransforms()
 	s.setUpstreams(c)
 	s.subscribe(c)

@@ -467,7 +467,7 @@ const (
 	{"actors/stream/consumer/deliver.go", `if u.queued || now.Before(u.due) {`, `if u.queued || now.Before(u.due) && !planted.Is("stream-redelivery-early") {`},
 	{"actors/stream/control.go", `case isSaved(k) && (`, `case isSaved(k) && !planted.Is("stream-ack-unsaved") && (`},
 	{"actors/stream/consumers.go", `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy {`, `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy && !planted.Is("queue-delivery-unsaved") {`},
-	{"actors/stream/save.go", `if chunk, ok := strings.CutPrefix(name, deletedValue); ok {`, `if chunk, ok := strings.CutPrefix(name, deletedValue); ok && !planted.Is("stream-deletes-forgotten") {`},
+	{"actors/stream/save.go", `if key, ok := deletedKey(name); ok {`, `if key, ok := deletedKey(name); ok && !planted.Is("stream-deletes-forgotten") {`},
 	{"actors/stream/consumer/state.go", `if progress == "" {`, `if progress == "" || planted.Is("stream-progress-forgotten") {`},
 	{"actors/stream/consumer/deliver.go", `late = append(late, sequence)`, `if !planted.Is("stream-redelivery-lost") {
 	late = append(late, sequence)
@@ -484,19 +484,26 @@ const (
 	}`},
 	{"persistence/index/merge.go", `if c.text <= first.text {`, `if c.text < first.text || c.text == first.text && !planted.Is("subjects-merged-wrongly") {`},
 	{"actors/stream/control.go", `if len(s.reader.outputs) == 0 {`, `if len(s.reader.outputs) == 0 || planted.Is("ack-confirmed-first") {`},
+	{"actors/stream/content/limits.go", `most > 1 && c.leading {`, `most > 1 && (c.leading || planted.Is("limits-before-deletions")) {`},
+	{"actors/stream/deleted.go", `if len(all) == 0 || !s.active || !s.ownsLog() {`, `if planted.Is("evictions-unstored") {
+	s.trimSoon(c)
+	return
+}
+if len(all) == 0 || !s.active || !s.ownsLog() {`},
+	{"persistence/log/deleted.go", `d.Sequences.Has(uint64(offset)+1)`, `(d.Sequences.Has(uint64(offset)+1) || planted.Is("deleted-neighbour-compacted") && d.Sequences.Has(uint64(offset)+2))`},
 	{"actors/stream/agenda.go", `if !due.IsZero() {`, `if !due.IsZero() && !planted.Is("stream-consumer-asleep") {`},
 	{"actors/stream/files.go", `opened.remember = uint64(at.Offset) + 1`, `if !planted.Is("index-ids-forgotten") {
 	opened.remember = uint64(at.Offset) + 1
 }`},
 	{"actors/stream/deleted.go", `message.DeleteRecords{Offset: int64(first) - 1}`, `message.DeleteRecords{Offset: trimOffset(first)}`},
-	{"actors/stream/deleted.go", `func (s *Stream) logTrimmed(`, `func trimOffset(first uint64) int64 {
+	{"actors/stream/deleted.go", `const trimPause = time.Second`, `const trimPause = time.Second
+
+func trimOffset(first uint64) int64 {
 	if planted.Is("stream-trim-one-more") {
 		return int64(first)
 	}
 	return int64(first) - 1
-}
-
-func (s *Stream) logTrimmed(`},
+}`},
 	{"actors/stream/publish.go", `if first := s.writer.ids[p.id]; first != nil {`, `if first := s.writer.ids[p.id]; first != nil && !planted.Is("publish-repeat-stored") {`},
 	{"actors/stream/consumer/deliver.go", `k.next = m.Sequence + 1`, `k.next = m.Sequence + 1
 if planted.Is("stream-delivery-skipped") {

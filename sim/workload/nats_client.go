@@ -73,9 +73,10 @@ type answer struct {
 	NumPending uint64 `json:"num_pending"`
 	AckPending int    `json:"num_ack_pending"`
 	State      struct {
-		Messages uint64 `json:"messages"`
-		First    uint64 `json:"first_seq"`
-		Last     uint64 `json:"last_seq"`
+		Messages uint64   `json:"messages"`
+		First    uint64   `json:"first_seq"`
+		Last     uint64   `json:"last_seq"`
+		Deleted  []uint64 `json:"deleted"`
 	} `json:"state"`
 	Message struct {
 		Sequence uint64 `json:"seq"`

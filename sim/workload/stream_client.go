@@ -102,9 +102,10 @@ func (s *streamClient) fetch() {
 	}
 	s.inboxes++
 	inbox := fmt.Sprintf("_INBOX.%s.%d", s.spec.Name, s.inboxes)
+	replaced := s.world.ReplacedWhilePaused(s.stream())
 	s.conn.Subscribe(inbox, func(m message.NATSMessage) {
 		if len(m.Reply) > 0 {
-			s.received(m)
+			s.received(m, replaced)
 		}
 	})
 	s.conn.Publish(message.NATSMessage{Subject: "$JS.API.CONSUMER.MSG.NEXT." + s.stream() + ".c", Reply: inbox, Data: []byte(`{"batch":10,"expires":100000000}`)})
@@ -114,12 +115,16 @@ func (s *streamClient) fetch() {
 	})
 }
 
-// received checks a delivery and acknowledges it, mostly.
-func (s *streamClient) received(m message.NATSMessage) {
+// received checks a delivery and acknowledges it, mostly. replaced is set if it may come from a
+// leader that wakes from a pause before its lease ends, and has not read the acknowledgements yet.
+func (s *streamClient) received(m message.NATSMessage, replaced bool) {
 	reply, _, _ := strings.Cut(m.Reply, "@")
 	sequence, err := strconv.ParseUint(strings.Split(reply, ".")[5], 10, 64)
 	if err != nil {
 		s.history.Fail(check.AnswersParse, "A delivery has the reply %q.", m.Reply)
+		return
+	}
+	if s.acked[sequence] && replaced {
 		return
 	}
 	if s.acked[sequence] {

@@ -42,6 +42,8 @@ type World interface {
 	// ReplacedLeader reports whether a node still has a lease and leads a topic's first partition,
 	// although another node knows a later leader epoch.
 	ReplacedLeader(topic string) bool
+	// ReplacedWhilePaused is ReplacedLeader for a node that is paused.
+	ReplacedWhilePaused(topic string) bool
 	// Note writes a line to the trace, if there is one.
 	Note(format string, args ...any)
 }
@@ -134,6 +136,7 @@ const (
 	Reader       Kind = "reader"   // reads both topics of a chain
 	Streamer     Kind = "streamer" // a NATS client
 	Bucket       Kind = "bucket"   // a NATS client with a key-value bucket
+	Deleter      Kind = "deleter"  // a NATS client that deletes messages of a stream with limits
 	Guard        Kind = "guard"    // changes access rules and passwords
 	Guest        Kind = "guest"    // a client with limited rights
 )
@@ -169,6 +172,8 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return newChainReader(w, h, s)
 	case Streamer:
 		return newStreamClient(w, h, s)
+	case Deleter:
+		return &deleterClient{natsClient: newNATSClient(w, h, s)}
 	case Bucket:
 		return &bucketClient{natsClient: newNATSClient(w, h, s)}
 	case Guard:

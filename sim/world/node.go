@@ -268,6 +268,9 @@ func fastLatency(op vfs.Op, _ string, n int) time.Duration {
 	return 5 * time.Microsecond
 }
 
+// Paused reports whether the process is stopped until Resume.
+func (n *Node) Paused() bool { return n.paused }
+
 // Pause stops the process until Resume or its end.
 func (n *Node) Pause() {
 	if n.Up() && !n.paused {

@@ -2,12 +2,12 @@
 // messages and explicit deletes remove some of them. It also remembers message ids, by which
 // duplicates are recognised.
 //
-// All replicas apply the same records in the same order, so they know the same messages.
+// All replicas apply the same records in the same order. Only the leader applies limits, because
+// their effect depends on deletions, which are not in the log.
 package content
 
 import (
 	"container/heap"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,6 +22,8 @@ import (
 type Content struct {
 	*index.Index
 	Config server.StreamConfig
+	// leading is set by Lead.
+	leading bool
 
 	// ids are the message ids of the duplicate window, and idOrder the same from the oldest on.
 	ids     map[string]uint64
@@ -96,7 +98,7 @@ func (c *Content) Apply(r *Record) (added index.Message, removed []index.Message
 		removed = c.removeOne(removed, sequence)
 	}
 	c.purged = nil
-	return added, append(removed, c.enforceLimits(added.Subject)...)
+	return added, c.limitTotals(c.limitSubject(removed, added.Subject))
 }
 
 func (c *Content) addNote(sequence uint64, n index.Note) {
@@ -151,35 +153,21 @@ func (c *Content) ForgetIDs(now time.Time) {
 	}
 }
 
+// FirstID returns the sequence of the first message with an id in the duplicate window, or the next
+// sequence.
+func (c *Content) FirstID(now time.Time) uint64 {
+	c.ForgetIDs(now)
+	if len(c.idOrder) == 0 {
+		return c.NextSequence()
+	}
+	return c.idOrder[0].sequence
+}
+
 // Duplicate returns the sequence of the message with this id, if the duplicate window has one.
 func (c *Content) Duplicate(id string, now time.Time) (sequence uint64, ok bool) {
 	c.ForgetIDs(now)
 	sequence, ok = c.ids[id]
 	return sequence, ok
-}
-
-// enforceLimits removes the oldest messages above the limits. name is the subject that has grown.
-func (c *Content) enforceLimits(name string) (removed []index.Message) {
-	if most := c.Config.MaxMsgsPer; most > 0 {
-		for s := c.Subject(name); s.Count > uint64(most); s = c.Subject(name) {
-			m := c.RemoveFirst(name)
-			delete(c.markers, m.Sequence)
-			removed = append(removed, m)
-		}
-	}
-	for c.exceeds() {
-		m, ok := c.Next(0, nil)
-		if !ok {
-			break
-		}
-		removed = c.removeOne(removed, m.Sequence)
-	}
-	return removed
-}
-
-func (c *Content) exceeds() bool {
-	messages, bytes := c.Totals()
-	return c.Config.MaxMsgs > 0 && messages > uint64(c.Config.MaxMsgs) || c.Config.MaxBytes > 0 && bytes > uint64(c.Config.MaxBytes)
 }
 
 func (c *Content) removeOne(removed []index.Message, sequence uint64) []index.Message {
@@ -188,25 +176,6 @@ func (c *Content) removeOne(removed []index.Message, sequence uint64) []index.Me
 		removed = append(removed, m)
 	}
 	return removed
-}
-
-// SetConfig installs another configuration, and removes what exceeds its limits.
-func (c *Content) SetConfig(config server.StreamConfig) (removed []index.Message) {
-	c.Config = config
-	// Each subject has a message. Only those beyond that can bring one above the limit.
-	if all := c.State(); config.MaxMsgsPer > 0 && all.Messages-uint64(all.Subjects) >= uint64(config.MaxMsgsPer) {
-		var full []string
-		c.Subjects(nil, func(name string, s index.Subject) {
-			if s.Count > uint64(config.MaxMsgsPer) {
-				full = append(full, name)
-			}
-		})
-		slices.Sort(full)
-		for _, name := range full {
-			removed = append(removed, c.enforceLimits(name)...)
-		}
-	}
-	return append(removed, c.enforceLimits("")...)
 }
 
 // RemoveMatching removes the messages whose subject matches one of the filters: those below the

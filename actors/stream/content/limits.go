@@ -1,0 +1,87 @@
+package content
+
+import (
+	"slices"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe-broker/troupe/persistence/index"
+)
+
+// Lead has limits applied from now on, and removes what exceeds them. The messages that earlier
+// leaders have deleted must be removed before.
+//
+// A limit that refuses new messages removes none here. The stream can be above it only because
+// deletions were not stored in time.
+func (c *Content) Lead() (removed []index.Message) {
+	c.leading = true
+	if !c.Config.DiscardNewPer {
+		removed = c.limitSubjects()
+	}
+	if c.Config.Discard != server.DiscardNew {
+		removed = c.limitTotals(removed)
+	}
+	return removed
+}
+
+// SetConfig installs another configuration, and removes what exceeds its limits.
+func (c *Content) SetConfig(config server.StreamConfig) (removed []index.Message) {
+	c.Config = config
+	return c.limitTotals(c.limitSubjects())
+}
+
+// subjectLimit is how many messages a subject keeps; 0: all. A limit of one removes the same
+// messages whatever was deleted, so every replica applies it.
+func (c *Content) subjectLimit() uint64 {
+	if most := c.Config.MaxMsgsPer; most == 1 || most > 1 && c.leading {
+		return uint64(most)
+	}
+	return 0
+}
+
+// limitSubjects is limitSubject for all subjects.
+func (c *Content) limitSubjects() (removed []index.Message) {
+	most := c.subjectLimit()
+	// Each subject has a message. Only those beyond that can bring one above the limit.
+	if all := c.State(); most == 0 || all.Messages-uint64(all.Subjects) < most {
+		return nil
+	}
+	var full []string
+	c.Subjects(nil, func(name string, s index.Subject) {
+		if s.Count > most {
+			full = append(full, name)
+		}
+	})
+	slices.Sort(full)
+	for _, name := range full {
+		removed = c.limitSubject(removed, name)
+	}
+	return removed
+}
+
+// limitSubject removes a subject's oldest messages above its limit, and appends them to removed.
+func (c *Content) limitSubject(removed []index.Message, name string) []index.Message {
+	for most := c.subjectLimit(); most > 0 && c.Subject(name).Count > most; {
+		m := c.RemoveFirst(name)
+		delete(c.markers, m.Sequence)
+		removed = append(removed, m)
+	}
+	return removed
+}
+
+// limitTotals removes the oldest messages above the stream's limits, and appends them to removed.
+func (c *Content) limitTotals(removed []index.Message) []index.Message {
+	for c.leading && c.exceeds() {
+		m, ok := c.Next(0, nil)
+		if !ok {
+			break
+		}
+		removed = c.removeOne(removed, m.Sequence)
+	}
+	return removed
+}
+
+func (c *Content) exceeds() bool {
+	messages, bytes := c.Totals()
+	return c.Config.MaxMsgs > 0 && messages > uint64(c.Config.MaxMsgs) || c.Config.MaxBytes > 0 && bytes > uint64(c.Config.MaxBytes)
+}
