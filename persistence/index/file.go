@@ -147,6 +147,8 @@ type Files struct {
 	// SubjectBytes is how much memory the states of subjects take before they are written to a file;
 	// 0: no limit.
 	SubjectBytes int
+	// History is how many messages before its last one the state of a subject lists.
+	History int
 	// Instance is in the names of those files. It must differ from that of every other index in Dir,
 	// since the work of one that is no longer used may still be running.
 	Instance uint64

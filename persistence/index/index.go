@@ -45,28 +45,6 @@ type Index struct {
 	loads  uint64
 }
 
-// Subject is the state of one subject. The zero value is that of one without messages.
-type Subject struct {
-	// Last is the sequence of its last message.
-	Last  uint64
-	Count uint64
-	// first is the sequence of its first message. If it is negative, the first message is not known,
-	// and is not before -first.
-	first int64
-	// firstSize and lastSize are the sizes of these messages; unknownSize: only their block has them.
-	firstSize, lastSize uint32
-}
-
-const unknownSize = math.MaxUint32
-
-// oneMessage returns the state of a subject with one message.
-func oneMessage(sequence uint64, size uint32) Subject {
-	return Subject{Last: sequence, lastSize: size, Count: 1, first: int64(sequence), firstSize: size}
-}
-
-// From returns a sequence that is not above the subject's first message.
-func (s *Subject) From() uint64 { return uint64(max(s.first, -s.first)) }
-
 // Message is a message in the index.
 type Message struct {
 	Sequence uint64
@@ -85,6 +63,9 @@ func New(first uint64, f Files) *Index {
 	}
 	return &Index{files: f, next: first, subjects: newSubjects(&f)}
 }
+
+// SetHistory changes Files.History.
+func (x *Index) SetHistory(messages int) { x.files.History = messages }
 
 // State are the totals of a stream.
 type State struct {
@@ -122,10 +103,6 @@ func (x *Index) Add(sequence uint64, text string, size int, time int64, n Note) 
 	b := x.growing(sequence)
 	s := x.Subject(text)
 	known := s.Count > 0
-	if !known {
-		s.first = int64(sequence)
-		s.firstSize = uint32(size)
-	}
 	at := uint32(len(b.data.names))
 	if known && s.Last >= b.first {
 		at = b.data.entries[b.find(s.Last)].name
@@ -140,9 +117,7 @@ func (x *Index) Add(sequence uint64, text string, size int, time int64, n Note) 
 		b.data.notes = append(b.data.notes, note{uint32(b.count), n})
 	}
 	b.add(sequence, entry{time: time, name: at, size: uint32(size)})
-	s.Last = sequence
-	s.lastSize = uint32(size)
-	s.Count++
+	s.add(sequence, uint32(size), x.files.History)
 	x.subjects.set(text, s, known)
 	x.messages++
 	x.bytes += uint64(size)
@@ -302,18 +277,7 @@ func (x *Index) removeEntry(b *block, i int, size uint32) {
 func (x *Index) remove(b *block, i int, m *Message) {
 	x.removeEntry(b, i, m.Size)
 	s := x.Subject(m.Subject)
-	s.Count--
-	switch {
-	case s.Count == 0:
-	case s.Last == m.Sequence:
-		s.Last, s.lastSize = x.lastBefore(m.Sequence, m.Subject)
-	case s.From() == m.Sequence:
-		s.first = -int64(m.Sequence + 1)
-	}
-	if s.Count == 1 {
-		s.first = int64(s.Last)
-		s.firstSize = s.lastSize
-	}
+	s.remove(m.Sequence, func() (uint64, uint32) { return x.lastBefore(m.Sequence, m.Subject) })
 	x.subjects.set(m.Subject, s, true)
 }
 
@@ -342,10 +306,11 @@ func (x *Index) Next(from uint64, filters []string) (Message, bool) {
 		if s.Last < from || s.Count == 0 {
 			return Message{}, false
 		}
-		from = max(from, s.From())
-		if from == s.Last {
-			return x.Get(from)
+		next, known := s.next(from)
+		if known {
+			return x.Get(next)
 		}
+		from = next
 	}
 	for n := x.blockFrom(from); n < len(x.blocks); n++ {
 		b := x.blocks[n]
@@ -365,6 +330,12 @@ func (x *Index) nextIn(b *block, i int, filters []string) int {
 		return b.nextLive(i)
 	}
 	d := x.load(b)
+	if len(filters) == 1 && subject.Literal(filters[0]) {
+		for i < b.count && (b.isRemoved(i) || d.names[d.entries[i].name].text != filters[0]) {
+			i++
+		}
+		return i
+	}
 	last, matched := ^uint32(0), false // messages often have the subject of the one before
 	for ; i < b.count; i++ {
 		if b.isRemoved(i) {

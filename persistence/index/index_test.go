@@ -48,7 +48,7 @@ func TestIndexAnswersLikeAList(t *testing.T) {
 	filters := [][]string{nil, {"a"}, {"a.*"}, {"*.c", "a"}, {"x"}, {"b.c"}}
 	rapid.Check(t, func(t *rapid.T) {
 		files := Files{FS: vfs.Memory(vfs.MemoryOptions{}), Dir: "d", Prefix: "a.", BlockSize: rapid.SampledFrom([]int{1, 3, 70}).Draw(t, "block size"),
-			SubjectBytes: rapid.SampledFrom([]int{0, 1, 70}).Draw(t, "subject bytes")}
+			SubjectBytes: rapid.SampledFrom([]int{0, 1, 70}).Draw(t, "subject bytes"), History: rapid.SampledFrom([]int{0, 1, 3, 100}).Draw(t, "history")}
 		if err := files.FS.MkdirAll("d"); err != nil {
 			t.Fatal(err)
 		}
@@ -74,6 +74,41 @@ func (m *model) compareSequences(t *rapid.T, x *Index, from, to uint64) {
 	for sequence := range x.Removed(from) {
 		if sequence < from || m.added[sequence] == "" || m.subjects[sequence] != "" {
 			t.Fatalf("from %d on, %d counts as removed", from, sequence)
+		}
+	}
+}
+
+// A full history drops its oldest message without reading a block, also after a start and with
+// subjects in files.
+func TestFullHistoriesReadNoBlocks(t *testing.T) {
+	const keys, kept = 50, 3
+	files := Files{FS: vfs.Memory(vfs.MemoryOptions{}), Dir: "d", BlockSize: 16, History: kept, SubjectBytes: 1000}
+	if err := files.FS.MkdirAll("d"); err != nil {
+		t.Fatal(err)
+	}
+	x := New(1, files)
+	for round := range 2 * kept {
+		for key := range keys {
+			name := fmt.Sprint("k", key)
+			added := x.Add(x.NextSequence(), name, 1, 0, Note{})
+			if round < kept {
+				continue
+			}
+			loads := x.loads
+			if first := x.RemoveFirst(name); first.Sequence != added.Sequence-keys*kept || x.loads != loads {
+				t.Fatalf("%d has replaced %d, and %d blocks were needed", added.Sequence, first.Sequence, x.loads-loads)
+			}
+		}
+		x.finishBlock()
+		s := x.Save(SaveOptions{Epoch: epochOf})
+		err := s.Run()
+		x.Saved(s)
+		if round == kept {
+			files.Instance++
+			x, _, err = Open(files, OpenOptions{Epoch: epochOf})
+		}
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
 }
@@ -118,6 +153,8 @@ func (m *model) step(t *rapid.T, x *Index, files Files, subjects []string) *Inde
 			t.Fatalf("the first of %s is %+v, want %d", name, one, first)
 		}
 		delete(m.subjects, first)
+	case step == 7 && rapid.Bool().Draw(t, "another history"):
+		x.SetHistory(rapid.IntRange(0, 4).Draw(t, "history"))
 	case step == 7, step == 8:
 		save(t, x, nil)
 	case step == 9:

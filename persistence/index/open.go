@@ -61,7 +61,8 @@ func (x *Index) restore(l *listed, eachNote func(uint64, Note)) error {
 	if l.Removed != nil && len(l.Removed) != (l.Count+63)/64 {
 		return errDamaged
 	}
-	d, err := x.files.read(b, l.Removed != nil)
+	oneByOne := l.Removed != nil || x.files.History > 0
+	d, err := x.files.read(b, oneByOne)
 	if err != nil {
 		return err
 	}
@@ -72,10 +73,10 @@ func (x *Index) restore(l *listed, eachNote func(uint64, Note)) error {
 	x.blocks = append(x.blocks, b)
 	x.lastFile = max(x.lastFile, b.file)
 	x.lastTime = b.lastTime
-	if l.Removed == nil {
-		err = x.countNames(b, d)
-	} else {
+	if oneByOne {
 		err = x.countEntries(b, d)
+	} else {
+		err = x.countNames(b, d)
 	}
 	if err != nil {
 		return err
@@ -97,7 +98,7 @@ func (x *Index) countNames(b *block, d *data) error {
 	x.bytes += b.bytes
 	for i := range d.names {
 		n := &d.names[i]
-		if err := x.countSubject(n.text, b.first, b.sequence(int(n.last)), uint64(n.count), unknownSize); err != nil {
+		if err := x.countSubject(n.text, b.first, b.sequence(int(n.last)), uint64(n.count)); err != nil {
 			return err
 		}
 	}
@@ -114,15 +115,19 @@ func (x *Index) countEntries(b *block, d *data) error {
 		b.live++
 		e := &d.entries[i]
 		x.bytes += uint64(e.size)
-		if err := x.countSubject(d.names[e.name].text, b.sequence(i), b.sequence(i), 1, e.size); err != nil {
+		text := d.names[e.name].text
+		s, err := x.subjects.get(text)
+		if err != nil {
 			return err
 		}
+		s.add(b.sequence(i), e.size, x.files.History)
+		x.subjects.set(text, s, s.Count > 1)
 	}
 	return nil
 }
 
 // countSubject adds messages of a subject. first is not above the first of them.
-func (x *Index) countSubject(text string, first, last, count uint64, size uint32) error {
+func (x *Index) countSubject(text string, first, last, count uint64) error {
 	s, err := x.subjects.get(text)
 	if err != nil {
 		return err
@@ -135,11 +140,11 @@ func (x *Index) countSubject(text string, first, last, count uint64, size uint32
 	s.Count += count
 	if last > s.Last {
 		s.Last = last
-		s.lastSize = size
+		s.lastSize = unknownSize
 	}
 	if s.Count == 1 {
 		s.first = int64(last)
-		s.firstSize = size
+		s.firstSize = unknownSize
 	}
 	x.subjects.set(text, s, existed)
 	return nil

@@ -18,7 +18,7 @@ import (
 //
 //	length of the text, the text, length of the state, and the state:
 //	  with messages: last sequence, its size
-//	  with several: their number, first sequence (signed), its size
+//	  with several: their number, first sequence (signed), its size, the history as it is
 //
 // Only the index that wrote the file reads it. So it is not synced, and the list of its pages with
 // their checksums is in memory.
@@ -107,23 +107,25 @@ func (r *pageReader) close() {
 
 func appendSubject(out []byte, text string, s Subject) []byte {
 	put := binary.AppendUvarint
-	out = append(append(put(out, uint64(len(text))), text...), 0)
-	start := len(out)
+	var room [40]byte
+	state, earlier := room[:0], history("")
 	if s.Count > 0 {
-		out = put(put(out, s.Last), uint64(s.lastSize))
+		state = put(put(state, s.Last), uint64(s.lastSize))
 	}
 	if s.Count > 1 {
-		out = put(binary.AppendVarint(put(out, s.Count), s.first), uint64(s.firstSize))
+		state = put(binary.AppendVarint(put(state, s.Count), s.first), uint64(s.firstSize))
+		earlier = s.earlier
 	}
-	out[start-1] = byte(len(out) - start) // 40 at most
-	return out
+	out = append(put(out, uint64(len(text))), text...)
+	return append(append(put(out, uint64(len(state)+len(earlier))), state...), earlier...)
 }
 
 // cutSubject returns the first subject in the rest of a page.
 func cutSubject(in []byte) (text, state, rest []byte) {
 	length, n := binary.Uvarint(in)
 	text, in = in[n:n+int(length)], in[n+int(length):]
-	return text, in[1 : 1+in[0]], in[1+in[0]:]
+	length, n = binary.Uvarint(in)
+	return text, in[n : n+int(length)], in[n+int(length):]
 }
 
 func decodeSubject(in []byte) Subject {
@@ -142,6 +144,7 @@ func decodeSubject(in []byte) Subject {
 		in = in[n:]
 		s.first = first
 		s.firstSize = uint32(take())
+		s.earlier = history(in)
 	}
 	return s
 }

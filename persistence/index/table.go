@@ -23,12 +23,14 @@ type table struct {
 	texts   texts
 	// textBytes is what the texts of all rows take.
 	textBytes int
+	// historyBytes is what the histories in several take.
+	historyBytes int
 }
 
 const (
 	// rowBytes is the memory of a row and its bucket, and severalBytes that of an entry in several.
 	rowBytes     = 28
-	severalBytes = 48
+	severalBytes = 64
 	// noMessages is subjectRow.last for a state without messages.
 	noMessages = math.MaxUint64
 )
@@ -50,6 +52,7 @@ type severalMessages struct {
 	count     uint64
 	first     int64
 	firstSize uint32
+	earlier   history
 }
 
 func newTable() *table {
@@ -59,7 +62,9 @@ func newTable() *table {
 }
 
 // bytes returns about how much memory the states take.
-func (t *table) bytes() int { return t.count*rowBytes + len(t.several)*severalBytes + t.textBytes }
+func (t *table) bytes() int {
+	return t.count*rowBytes + len(t.several)*severalBytes + t.textBytes + t.historyBytes
+}
 
 // get returns the state that the table has for a text.
 func (t *table) get(text string) (Subject, bool) {
@@ -80,6 +85,7 @@ func (t *table) state(id uint32) Subject {
 		s.Count = more.count
 		s.first = more.first
 		s.firstSize = more.firstSize
+		s.earlier = more.earlier
 	}
 	return s
 }
@@ -97,8 +103,10 @@ func (t *table) set(text string, s Subject) {
 	if s.Count == 0 {
 		r.last = noMessages
 	}
+	t.historyBytes -= len(t.several[id].earlier)
 	if s.Count > 1 {
-		t.several[id] = severalMessages{s.Count, s.first, s.firstSize}
+		t.several[id] = severalMessages{s.Count, s.first, s.firstSize, s.earlier}
+		t.historyBytes += len(s.earlier)
 	} else {
 		delete(t.several, id)
 	}
@@ -200,6 +208,7 @@ func (t *table) remove(text string) {
 		at = &t.rows.at(*at).next
 	}
 	*at = r.next
+	t.historyBytes -= len(t.several[id].earlier)
 	delete(t.several, id)
 	t.texts.remove(r.chunk, r.offset)
 	*r = subjectRow{next: t.free}

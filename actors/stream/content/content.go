@@ -62,6 +62,7 @@ type Record struct {
 
 // New returns an empty content. first is the lowest sequence that may follow.
 func New(c server.StreamConfig, first uint64, files index.Files) *Content {
+	files.History = historyOf(&c)
 	return &Content{Index: index.New(first, files), Config: c, ids: map[string]uint64{}, markers: map[uint64]bool{}, schedules: map[string]schedule{}, Copied: map[string]uint64{}}
 }
 

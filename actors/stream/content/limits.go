@@ -1,6 +1,7 @@
 package content
 
 import (
+	"math"
 	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -27,7 +28,16 @@ func (c *Content) Lead() (removed []index.Message) {
 // SetConfig installs another configuration, and removes what exceeds its limits.
 func (c *Content) SetConfig(config server.StreamConfig) (removed []index.Message) {
 	c.Config = config
+	c.SetHistory(historyOf(&config))
 	return c.limitTotals(c.limitSubjects())
+}
+
+// historyOf returns index.Files.History for a stream.
+func historyOf(c *server.StreamConfig) int {
+	if c.MaxMsgsPer <= 1 {
+		return 0
+	}
+	return int(min(c.MaxMsgsPer, math.MaxInt32))
 }
 
 // subjectLimit is how many messages a subject keeps; 0: all. A limit of one removes the same

@@ -41,6 +41,7 @@ func (c *Content) Save(o index.SaveOptions) (*index.Saving, error) {
 func Open(config server.StreamConfig, files index.Files, o index.OpenOptions) (*Content, error) {
 	c := New(config, 1, files)
 	o.Note = c.addNote
+	files.History = historyOf(&config)
 	x, saved, err := index.Open(files, o)
 	if x == nil || err != nil {
 		return nil, err
