@@ -21,8 +21,7 @@ type reader struct {
 	// recent are the last messages that were appended, from the oldest on.
 	recent      []Record
 	recentBytes int
-	// chunk are the messages that were read last, and got those that were read for a request for one
-	// message.
+	// chunk are the messages that were read last, and got those that were read one by one.
 	chunk, got []Record
 	// single is the last message that was not read with those after it.
 	single uint64
@@ -79,8 +78,8 @@ func (d *reader) find(sequence uint64) *Record {
 	return nil
 }
 
-// nearby is how far after the last chunk a message may be that is probably read in order.
-const nearby = 1000
+// nearby is how far apart messages may be for reading all records between them to pay.
+const nearby = 100
 
 // readBytes returns single for one message, and oneBatch for all of its batch.
 const (
@@ -88,12 +87,14 @@ const (
 	oneBatch = 1
 )
 
-// readBytes returns how much is read for a message. The following ones are read, too, if several
-// are asked for, or if it is for a consumer and the last read ended shortly before. A client that
-// asks for one message after the other gets them from whole batches.
+// readBytes returns how much is read for a message. The following ones are read, too, if the
+// next output is among them, or if it is for a consumer and the last read ended shortly before. A
+// client that asks for one message after the other gets them from whole batches.
 func (d *reader) readBytes(sequence uint64) int {
-	if len(d.outputs) > 1 && d.outputs[1].sequence > sequence {
-		return followBytes
+	if i := slices.IndexFunc(d.outputs[1:min(len(d.outputs), singlesMax)], func(o output) bool { return o.sequence > 0 }); i >= 0 {
+		if next := d.outputs[1+i].sequence; next > sequence && next-sequence < nearby {
+			return followBytes
+		}
 	}
 	if d.outputs[0].send != nil {
 		if sequence == d.single+1 {
@@ -109,6 +110,19 @@ func (d *reader) readBytes(sequence uint64) int {
 		return followBytes
 	}
 	return single
+}
+
+// singlesMax is how many scattered messages are read in one job.
+const singlesMax = 64
+
+// singles returns the first outputs' sequences whose messages are not in memory.
+func (d *reader) singles() (all []uint64) {
+	for i := range d.outputs[:min(len(d.outputs), singlesMax)] {
+		if sequence := d.outputs[i].sequence; sequence > 0 && (i == 0 || d.find(sequence) == nil) {
+			all = append(all, sequence)
+		}
+	}
+	return all
 }
 
 // output queues something to send.
@@ -195,10 +209,14 @@ func (s *Stream) readMessage(c stage.Context, sequence uint64) {
 		return // the replica is about to stop
 	}
 	d, bytes := s.definition, s.reader.readBytes(sequence)
+	var singles []uint64
+	if bytes == single {
+		singles = s.reader.singles()
+	}
 	s.reader.request = c.Offload(loadCost, func() any {
 		from, limit := int64(sequence)-1, view.Bounds().HighWatermark
 		if bytes == single {
-			r, err := readRecord(view, from, limit, &d)
+			r, err := readSingles(view, singles, limit, &d)
 			return &loaded{sequence: sequence, most: bytes, records: r, err: err}
 		}
 		r, _, buffer, err := readRecords(view, from, limit, bytes, &d)

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -25,5 +26,24 @@ func TestReadsAhead(t *testing.T) {
 			}
 			d.single = sequence
 		}
+	}
+}
+
+// Scattered messages are read one by one, and all in one job.
+func TestScatteredMessagesAreReadAlone(t *testing.T) {
+	d := reader{recent: []Record{{Offset: 99_999}}}
+	queue := func(sequences ...uint64) {
+		d.outputs = nil
+		for _, sequence := range sequences {
+			d.outputs = append(d.outputs, output{sequence: sequence})
+		}
+	}
+	queue(500, 0, 70_000, 100_000, 20)
+	if got := d.singles(); d.readBytes(500) != single || !slices.Equal(got, []uint64{500, 70_000, 20}) {
+		t.Errorf("%d bytes are read for each of %v", d.readBytes(500), got)
+	}
+	queue(500, 0, 510)
+	if got := d.readBytes(500); got != followBytes {
+		t.Errorf("%d bytes are read for messages near each other", got)
 	}
 }

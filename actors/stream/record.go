@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -128,6 +129,27 @@ func damage(err error) error {
 		return fmt.Errorf("%w: %w", errDamaged, err)
 	}
 	return err
+}
+
+// readSingles reads scattered messages, until it has followBytes. The result is in the order of the
+// log. Only an error of the first message is returned: the others are asked for again.
+func readSingles(view message.View, sequences []uint64, limit int64, d *config.Definition) (all []Record, err error) {
+	size := 0
+	for i, sequence := range sequences {
+		one, err := readRecord(view, int64(sequence)-1, limit, d)
+		if err != nil && i == 0 {
+			return nil, err
+		}
+		if len(one) > 0 {
+			all = append(all, one[0])
+			size += one[0].size()
+		}
+		if err != nil || size >= followBytes {
+			break
+		}
+	}
+	slices.SortFunc(all, func(a, b Record) int { return cmp.Compare(a.Offset, b.Offset) })
+	return all, nil
 }
 
 // readRecord reads the message at an offset, or the next one in the same batch. The result is empty
