@@ -26,11 +26,7 @@ const unknownSize = math.MaxUint32
 // that states can be copied and compared.
 type history string
 
-const (
-	historyEntryBytes = 12
-	// historyMax is the longest history that is kept. It is the longest that a bucket can have.
-	historyMax = 64
-)
+const historyEntryBytes = 12
 
 func (h history) len() int { return len(h) / historyEntryBytes }
 
@@ -82,7 +78,7 @@ func (s *Subject) add(sequence uint64, size uint32, historyMost int) {
 		*s = oneMessage(sequence, size)
 		return
 	}
-	s.earlier = s.earlier.with(s.Last, s.lastSize, min(historyMost, historyMax))
+	s.earlier = s.earlier.with(s.Last, s.lastSize, historyMost)
 	s.Last = sequence
 	s.lastSize = size
 	s.Count++

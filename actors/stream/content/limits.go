@@ -1,7 +1,6 @@
 package content
 
 import (
-	"math"
 	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -32,12 +31,20 @@ func (c *Content) SetConfig(config server.StreamConfig) (removed []index.Message
 	return c.limitTotals(c.limitSubjects())
 }
 
+const (
+	// historyMax is the highest limit for which the state of a subject lists its messages. Each append
+	// copies the list.
+	historyMax = 256
+	// historySpare is room for the messages above the limit that a follower has not removed yet.
+	historySpare = 64
+)
+
 // historyOf returns index.Files.History for a stream.
 func historyOf(c *server.StreamConfig) int {
-	if c.MaxMsgsPer <= 1 {
+	if c.MaxMsgsPer <= 1 || c.MaxMsgsPer > historyMax {
 		return 0
 	}
-	return int(min(c.MaxMsgsPer, math.MaxInt32))
+	return int(c.MaxMsgsPer) + historySpare
 }
 
 // subjectLimit is how many messages a subject keeps; 0: all. A limit of one removes the same
