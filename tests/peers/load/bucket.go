@@ -6,14 +6,17 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// bucket fills a key-value bucket with --count keys. Then it puts and gets random keys, one at a
-// time, each for half of --duration, and reads the broker's memory.
+// bucket fills a key-value bucket with --count keys, and --history values for each. Then it uses
+// random keys, each time for a quarter of --duration: puts, gets and both in turns, one at a time,
+// and then gets of many clients. At the end it reads the broker's memory.
 func bucket(ctx context.Context, o *options) (*report, error) {
 	if !strings.HasPrefix(o.bootstrap, "nats://") {
 		return nil, errors.New("bucket: only NATS has buckets")
@@ -32,14 +35,15 @@ func bucket(ctx context.Context, o *options) (*report, error) {
 	if err != nil {
 		return nil, err
 	}
-	kv, err := js.CreateOrUpdateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: o.topic, Replicas: o.rf})
+	kv, err := js.CreateOrUpdateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: o.topic, Replicas: o.rf, History: uint8(o.history)})
 	if err != nil {
 		return nil, err
 	}
 	values := newValues(o.size)
 	began := time.Now()
-	for i := range o.count {
-		_, err := js.PublishAsync(fmt.Sprintf("$KV.%s.key%d", o.topic, i), values.any(), jetstream.WithStallWait(20*time.Second))
+	puts := o.count * int64(o.history)
+	for i := range puts {
+		_, err := js.PublishAsync(fmt.Sprintf("$KV.%s.key%d", o.topic, i%o.count), values.any(), jetstream.WithStallWait(20*time.Second))
 		if err != nil {
 			return nil, err
 		}
@@ -54,30 +58,57 @@ func bucket(ctx context.Context, o *options) (*report, error) {
 	}
 	r := &report{}
 	r.add("command", "bucket")
-	r.add("fill_msg_s", float64(o.count)/time.Since(began).Seconds())
-	for name, do := range map[string]func(key string) error{
-		"put": func(key string) error {
-			_, err := kv.Put(ctx, key, values.any())
-			return err
-		},
-		"get": func(key string) error {
-			_, err := kv.Get(ctx, key)
-			return err
-		},
-	} {
-		times := newLatency()
-		for end := time.Now().Add(o.duration / 2); time.Now().Before(end); {
-			key, sent := fmt.Sprint("key", rand.Int64N(o.count)), time.Now()
-			if err := do(key); err != nil {
-				return nil, fmt.Errorf("%s %s: %w", name, key, err)
-			}
-			times.record(time.Since(sent))
-		}
-		times.report(r, name)
+	r.add("fill_msg_s", float64(puts)/time.Since(began).Seconds())
+	if err := useBucket(ctx, o, kv, r); err != nil {
+		return nil, err
 	}
 	r.add("rss_mb", float64(resident(o.pids))/1e6)
 	if o.keep {
 		return r, nil
 	}
 	return r, js.DeleteKeyValue(ctx, o.topic)
+}
+
+// concurrentGets is the number of gets that are under way in the last phase.
+const concurrentGets = 16
+
+func useBucket(ctx context.Context, o *options, kv jetstream.KeyValue, r *report) error {
+	values, phase := newValues(o.size), o.duration/4
+	key := func() string { return fmt.Sprint("key", rand.Int64N(o.count)) }
+	put := func() error {
+		_, err := kv.Put(ctx, key(), values.any())
+		return err
+	}
+	get := func() error {
+		_, err := kv.Get(ctx, key())
+		return err
+	}
+	for _, one := range []struct {
+		name  string
+		turns []func() error
+	}{{"put", []func() error{put}}, {"get", []func() error{get}}, {"both", []func() error{put, get}}} {
+		times := newLatency()
+		for i, end := 0, time.Now().Add(phase); time.Now().Before(end); i++ {
+			sent := time.Now()
+			if err := one.turns[i%len(one.turns)](); err != nil {
+				return fmt.Errorf("%s: %w", one.name, err)
+			}
+			times.record(time.Since(sent))
+		}
+		times.report(r, one.name)
+	}
+	var clients sync.WaitGroup
+	var gets atomic.Int64
+	failed, end := make([]error, concurrentGets), time.Now().Add(phase)
+	for i := range failed {
+		clients.Go(func() {
+			for failed[i] == nil && time.Now().Before(end) {
+				failed[i] = get()
+				gets.Add(1)
+			}
+		})
+	}
+	clients.Wait()
+	r.add("concurrent_gets_s", float64(gets.Load())/phase.Seconds())
+	return errors.Join(failed...)
 }

@@ -42,8 +42,8 @@ var scenarios = []scenario{
 		[]string{"e2e_p99_ms", "e2e_p50_ms", "e2e_p999_ms", "ack_p50_ms", "ack_p99_ms", "acked_msg_s", "undelivered", "broker_cores", "client_cores"}, false, false},
 	{"e2e-300", "20,000 msg/s of 1 KiB, 300 partitions, no linger", []string{"e2e --partitions 300 --rate 20000 --linger 0 --duration {D2} --warm {W4}"},
 		[]string{"e2e_p99_ms", "e2e_p50_ms", "e2e_p999_ms", "ack_p50_ms", "ack_p99_ms", "acked_msg_s", "undelivered", "broker_cores", "client_cores"}, false, false},
-	{"bucket", "a NATS bucket of a million keys of 100 B, then put and get one at a time", []string{"bucket --size 100 --duration {D}"},
-		[]string{"put_p99_ms", "put_p50_ms", "get_p99_ms", "get_p50_ms", "rss_mb", "fill_msg_s"}, false, false},
+	{"bucket", "a NATS bucket of a million keys of 100 B, then put and get one at a time", []string{"bucket --size 100 --duration {D2}"}, bucketResults, false, false},
+	{"history", "the same with 100,000 keys that have five values each", []string{"bucket --size 100 --count 100000 --history 5 --duration {D2}"}, bucketResults, false, false},
 	{"start", "process start to first acknowledged message; then idle", []string{"first --settle 10s --duration 60s"},
 		[]string{"start_ms", "idle_rss_mb", "broker_cores"}, true, false},
 }
@@ -156,6 +156,8 @@ func (c *comparison) run(ctx context.Context, s scenario) error {
 	c.print(s, results)
 	return nil
 }
+
+var bucketResults = []string{"put_p99_ms", "put_p50_ms", "get_p99_ms", "get_p50_ms", "both_p99_ms", "concurrent_gets_s", "rss_mb", "fill_msg_s"}
 
 // stepTimeout leaves JetStream the time to fill a bucket with one sync for each of a million keys.
 const stepTimeout = 15 * time.Minute
