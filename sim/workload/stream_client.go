@@ -12,9 +12,10 @@ import (
 
 // streamClient is a NATS client with a stream of its own. It publishes numbered messages until they
 // are acknowledged, and has a consumer that acknowledges what it gets. At the end it reads the
-// whole stream.
+// whole stream, with both protocols.
 type streamClient struct {
 	natsClient
+	kafka connection
 
 	created, consuming bool
 	// published has the sequence of each message; 0: it is not acknowledged yet.
@@ -34,7 +35,7 @@ const streamMessages = 300
 const streamAckWait = 400 * time.Millisecond
 
 func newStreamClient(w World, h *check.History, s Spec) *streamClient {
-	return &streamClient{natsClient: newNATSClient(w, h, s), acked: map[uint64]bool{}, delivered: map[uint64]time.Duration{}}
+	return &streamClient{natsClient: newNATSClient(w, h, s), kafka: newConnection(w, h, s.Name), acked: map[uint64]bool{}, delivered: map[uint64]time.Duration{}}
 }
 
 func (s *streamClient) stream() string { return "S-" + s.spec.Name }
@@ -216,7 +217,7 @@ func (s *streamClient) readFrom(sequence, last uint64, found map[int]uint64) {
 				s.history.Fail(check.PublishedOnce, "Message %d of %s was acknowledged with sequence %d and is at %d.", i, s.stream(), acked, found[i])
 			}
 		}
-		s.done = true
+		s.fetchFrom(0)
 		return
 	}
 	s.ask("$JS.API.STREAM.MSG.GET."+s.stream(), "", map[string]any{"seq": sequence}, func(a answer, ok bool) {
