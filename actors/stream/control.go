@@ -148,7 +148,7 @@ func (s *Stream) removed(c stage.Context, all []index.Message) {
 	}
 }
 
-// replaced is removed for a message that need not be noted.
+// replaced reports a message to the consumers that a later one with its key has replaced.
 func (s *Stream) replaced(c stage.Context, m index.Message) {
 	if s.active {
 		s.trimSoon(c)
