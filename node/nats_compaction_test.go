@@ -106,3 +106,29 @@ func offsetsOf(t *testing.T, n *Node, topic string, last int64) (all []int64) {
 	}
 	return all
 }
+
+// The duplicate window survives a restart although its messages are gone.
+func TestIDsOfRemovedMessagesSurviveRestart(t *testing.T) {
+	data, ctx := t.TempDir(), t.Context()
+	n, conn, js := startNATS(t, data)
+	must[jetstream.Stream](t)(js.CreateStream(ctx, jetstream.StreamConfig{Name: "s", MaxMsgs: 1}))
+	for _, id := range []string{"", "first", "second"} {
+		must[*jetstream.PubAck](t)(js.Publish(ctx, "s", nil, jetstream.WithMsgID(id)))
+	}
+	for end := time.Now().Add(30 * time.Second); offsetsOf(t, n, "s", 2)[0] == 0; time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("the log still begins with the message without an id")
+		}
+	}
+	conn.Close()
+	if err := n.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	n, conn, js = startNATS(t, data)
+	defer n.Close()
+	defer conn.Close()
+	if ack := must[*jetstream.PubAck](t)(js.Publish(ctx, "s", nil, jetstream.WithMsgID("first"))); !ack.Duplicate || ack.Sequence != 2 {
+		t.Errorf("a duplicate got %+v", ack)
+	}
+}

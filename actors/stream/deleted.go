@@ -173,14 +173,19 @@ func (s *Stream) trimSoon(c stage.Context) {
 	}
 }
 
-// trim moves the log start to the first message, and stores the removals after that.
+// trim moves the log start to the first message, and stores the removals after that. Records
+// with an id stay for the duplicate window, because a start reads the ids from the log.
 func (s *Stream) trim(c stage.Context) {
 	s.trimTimer = false
 	if !s.active || !s.ownsLog() {
 		return
 	}
 	first := s.content.State().First
-	if names := s.deleted.takeNoted(first); len(names) > 0 {
+	if id := s.content.FirstID(c.Now()); id < first {
+		first = id
+		s.trimSoon(c)
+	}
+	if names := s.deleted.takeNoted(first - 1); len(names) > 0 {
 		s.save(c, nil, names...)
 	}
 	if first <= s.trimmed+1 {

@@ -472,9 +472,6 @@ const (
 	{"actors/stream/consumer/deliver.go", `late = append(late, sequence)`, `if !planted.Is("stream-redelivery-lost") {
 	late = append(late, sequence)
 }`},
-	{"actors/stream/follow.go", `if s.follow.remember > 0 {
-		s.follow.remember = max(`, `if s.follow.remember > 0 && !planted.Is("index-reads-trimmed") {
-		s.follow.remember = max(`},
 	{"actors/broker/image/image.go", `now.After(i.LeaseEnd)`, `now.After(i.LeaseEnd) && !planted.Is("lease-endless")`},
 	{"actors/broker/heartbeat.go", `.Abs() >= leaseDelay {`, `.Abs() >= leaseDelay || planted.Is("lease-renewed-early") {`},
 	{"persistence/index/subjects.go", `case t.olderMayHave(text):`, `case t.olderMayHave(text) && !planted.Is("subject-not-hidden"):`},

@@ -173,7 +173,6 @@ var All = []Mutant{
 	{"limits-before-deletions", 1, "A stream applies its limits before it knows which messages were deleted."},
 	{"evictions-unstored", 1, "A message that a limit has removed returns when later ones are deleted."},
 	{"deleted-neighbour-compacted", 1, "Compaction removes the record before a deleted one."},
-	{"index-reads-trimmed", 3, "A stream that opens its index waits for records that were deleted meanwhile."},
 	{"lease-endless", 3, "A leader that wakes from a pause goes on as if it had no successor."},
 	{"lease-renewed-early", 3, "A controller that was paused with a leader renews that leader's lease."},
 	{"login-skipped", 1, "A client is served before it has logged in."},
