@@ -293,6 +293,9 @@ func (s *Stream) sendBatch(c stage.Context) {
 		if i > 0 && (p.checked && len(w.inflight) > 0 || w.builder.Bytes()+p.bytes() > most || !s.countersReady(i)) {
 			break
 		}
+		if len(batch.messages) > 0 && w.mayConflict(state, p) {
+			break
+		}
 		taken++
 		if p.request != nil {
 			batch.requests = append(batch.requests, p.request)
@@ -335,6 +338,18 @@ func (s *Stream) sendBatch(c stage.Context) {
 	batch.request = s.appendBatch(c, b)
 	batch.subjects = state.subjects
 	w.inflight = append(w.inflight, batch)
+}
+
+// mayConflict reports whether a message would be refused, possibly because of those before it in
+// the batch. It waits for them then, since the partition may still refuse these.
+func (w *writer) mayConflict(state *speculation, p *publish) bool {
+	if p.atomic == nil {
+		return p.checked && state.check(p) != nil
+	}
+	return slices.ContainsFunc(p.atomic.messages, func(m publish) bool {
+		id, _ := content.Get(m.Headers, server.JSMsgId)
+		return w.ids[id] != nil
+	})
 }
 
 // appendBatch asks the partition to append a batch. The answer comes when all in-sync replicas have
