@@ -219,13 +219,24 @@ func (s *Stream) isDropped(c stage.Context, p *publish) bool {
 	return true
 }
 
-// fastStored notes that a message of a batch is in the stream. It may have been there before.
+// fastStored notes that a message of a batch is in the stream.
 func (s *Stream) fastStored(c stage.Context, p *publish, sequence uint64) {
 	b := p.fast
 	b.pending--
 	if p.number <= b.last {
 		b.stored = p.number
-		b.sequence = sequence
+		b.sequence = max(b.sequence, sequence)
+	}
+	s.settleFast(c, b)
+}
+
+// fastRepeated notes that the stream has had a message of a batch before. The messages before it
+// may still be under way, so it does not count as stored before they do.
+func (s *Stream) fastRepeated(c stage.Context, p *publish, sequence uint64) {
+	b := p.fast
+	b.pending--
+	if p.number <= b.last {
+		b.sequence = max(b.sequence, sequence)
 	}
 	s.settleFast(c, b)
 }

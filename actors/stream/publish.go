@@ -392,7 +392,7 @@ func (s *Stream) isDuplicate(c stage.Context, p *publish) bool {
 	}
 	sequence, ok := s.content.Duplicate(p.id, c.Now())
 	if ok && p.fast != nil {
-		s.fastStored(c, p, sequence)
+		s.fastRepeated(c, p, sequence)
 	}
 	if ok && p.reply != "" {
 		s.answer(c, p.reply, &server.PubAck{Stream: s.name, Sequence: sequence, Duplicate: true})
