@@ -74,13 +74,7 @@ func recordFingerprint(r *record.Record) uint64 {
 // record must be one that was produced, at its old offset.
 func (h *History) readCompacted(p *Partition, offset, high int64, bytes []byte) (found []Found) {
 	next := int64(-1)
-	for len(bytes) >= record.HeaderSize {
-		b := record.Batch(bytes)
-		if size := b.Size(); size > len(bytes) || size < record.HeaderSize {
-			break
-		}
-		b = b[:b.Size()]
-		bytes = bytes[len(b):]
+	for b := range Batches(bytes) {
 		f, ok := h.readCompactedBatch(p, b)
 		switch {
 		case !ok:

@@ -197,7 +197,7 @@ func (s *LastStableOffsets) NextOffset(node message.NodeID, of *Partition, b mes
 func (s *LastStableOffsets) Replay(node message.NodeID, p *Partition, bytes record.Batch, next int64) {
 	r := s.logs[replica{node, p.ID()}]
 	r.next = next
-	for b := range batches(bytes) {
+	for b := range Batches(bytes) {
 		switch a, id := b.Attributes(), b.ProducerID(); {
 		case a.Has(record.Control):
 			s.noteMarker(p, r.openTxns[id], b.BaseOffset())
@@ -208,8 +208,8 @@ func (s *LastStableOffsets) Replay(node message.NodeID, p *Partition, bytes reco
 	}
 }
 
-// batches returns the whole batches at the front of some bytes.
-func batches(bytes record.Batch) iter.Seq[record.Batch] {
+// Batches returns the whole batches at the front of some bytes.
+func Batches(bytes record.Batch) iter.Seq[record.Batch] {
 	return func(yield func(record.Batch) bool) {
 		for len(bytes) >= record.HeaderSize && bytes.Size() >= record.HeaderSize && bytes.Size() <= len(bytes) {
 			b := bytes[:bytes.Size()]
@@ -239,13 +239,13 @@ func (s *LastStableOffsets) noteMarker(of *Partition, parts []offsetRange, marke
 // CheckMarkers checks that a replica's log still has the markers of its transactional batches.
 func (s *LastStableOffsets) CheckMarkers(node message.NodeID, of *Partition, bytes record.Batch) {
 	here, end := map[int64]bool{}, int64(0)
-	for b := range batches(bytes) {
+	for b := range Batches(bytes) {
 		here[b.BaseOffset()], end = true, b.NextOffset()
 	}
 	if !s.history.keepsCommitted(of) {
 		return
 	}
-	for b := range batches(bytes) {
+	for b := range Batches(bytes) {
 		marker, known := s.markers[of][b.BaseOffset()]
 		if a := b.Attributes(); known && marker < end && !here[marker] && a.Has(record.Transactional) && !a.Has(record.Control) {
 			s.history.Fail(MarkersStay, "%s on node %d: offset %d belongs to a transaction of producer %d whose marker at %d is gone.", of, node, b.BaseOffset(), b.ProducerID(), marker)

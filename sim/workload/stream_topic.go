@@ -44,9 +44,7 @@ func (s *streamClient) fetchFrom(offset int64) {
 
 // compareRecords checks the records of whole batches, and returns the offset after them.
 func (s *streamClient) compareRecords(batches []byte, next int64) int64 {
-	for len(batches) > record.HeaderSize && record.Batch(batches).Size() <= len(batches) {
-		b := record.Batch(batches[:record.Batch(batches).Size()])
-		batches = batches[len(b):]
+	for b := range check.Batches(batches) {
 		for r, err := range record.All(b, 1<<20) {
 			offset := b.BaseOffset() + int64(r.OffsetDelta)
 			i, wrong := strconv.Atoi(string(r.Value))
