@@ -135,8 +135,7 @@ func (k *compaction) report(c stage.Context, l localLog, stats log.DirtyStats) {
 	outgrown := l.leadership.Internal && stats.DirtyBytes > stats.CleanBytes // see logConfig
 	m := message.DirtyReport{Partition: l.carried.ID, Ratio: stats.Ratio(), Bytes: stats.DirtyBytes, Overdue: overdue,
 		Due: stats.DirtyBytes > 0 && (overdue || outgrown || stats.Ratio() > l.leadership.Config.MinCleanableDirtyRatio)}
-	if set, due := k.deleted.ready(l, c.Now()); due && !m.Due {
-		deleted := l.DeletedStats(l.stable, k.deleted.records(set))
+	if _, deleted, due := k.deleted.ready(l, c.Now()); due && !m.Due {
 		m = message.DirtyReport{Partition: l.carried.ID, Ratio: deleted.Ratio(), Bytes: deleted.Bytes, Due: true}
 	}
 	if m == k.reported {
@@ -157,13 +156,14 @@ func (k *compaction) begin(c stage.Context, l localLog, producers *producers.Pro
 		return
 	}
 	stats, err := l.measureDirty(c.Now())
-	k.deleted.removing, _ = k.deleted.ready(l, c.Now())
-	if err == nil && (stats.DirtyBytes > 0 || k.deleted.removing != nil) {
+	set, deleted, _ := k.deleted.ready(l, c.Now())
+	k.deleted.removing = set
+	if err == nil && (stats.DirtyBytes > 0 || set != nil) {
 		o := l.cleanOptions(c, stats.End, producers.RetainedOffsets(), m)
-		o.Deleted = k.deleted.records(k.deleted.removing)
+		o.Deleted = k.deleted.records(set)
 		o.OnlyDeleted = !l.leadership.Config.CleanupCompact
 		if o.OnlyDeleted {
-			o.End = l.DeletedStats(l.stable, o.Deleted).End
+			o.End = deleted.End
 		}
 		k.pass, err = l.StartCompaction(o)
 	}

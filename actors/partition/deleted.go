@@ -34,34 +34,35 @@ func (k *compaction) messagesDeleted(c stage.Context, l localLog, m *message.Mes
 		d.waiting = d.newest
 		d.waitingSince = c.Now()
 	}
-	if _, due := d.ready(l, c.Now()); due && !k.checkScheduled {
+	if _, _, due := d.ready(l, c.Now()); due && !k.checkScheduled {
 		k.check(c, l)
 	}
 }
 
-// ready returns the set that a pass may remove now, and whether that alone is worth a pass.
+// ready returns the set that a pass may remove now, what the log has of it, and whether that alone
+// is worth a pass.
 //
 // In a log that is compacted by key, a deleted record has replaced others like a tombstone. It
 // stays as long as one, for followers and consumers that have read the others.
-func (d *deletedMessages) ready(l localLog, now time.Time) (set message.SequenceSet, due bool) {
+func (d *deletedMessages) ready(l localLog, now time.Time) (set message.SequenceSet, stats log.DeletedStats, due bool) {
 	if d.waiting == nil {
-		return nil, false
+		return nil, log.DeletedStats{}, false
 	}
 	t, waited := &l.leadership.Config, now.Sub(d.waitingSince)
 	overdue := waited >= millisDuration(t.DeleteRetentionMillis)
 	if t.CleanupCompact && !overdue {
-		return nil, false
+		return nil, log.DeletedStats{}, false
 	}
 	set = d.newest
 	if t.CleanupCompact {
 		set = d.waiting
 	}
-	stats := l.DeletedStats(l.stable, d.records(set))
+	stats = l.DeletedStats(l.stable, d.records(set))
 	if stats.Bytes == 0 { // the log start has passed them
 		d.waiting = nil
-		return nil, false
+		return nil, log.DeletedStats{}, false
 	}
-	return set, overdue || waited >= millisDuration(t.MaxCompactionLagMillis) || stats.Ratio() > t.MinCleanableDirtyRatio
+	return set, stats, overdue || waited >= millisDuration(t.MaxCompactionLagMillis) || stats.Ratio() > t.MinCleanableDirtyRatio
 }
 
 // passFinished notes that the running pass has covered the log below an offset.

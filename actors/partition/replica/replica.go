@@ -182,12 +182,11 @@ func (r *Replica) setLeadership(leadership *message.Leadership, now time.Time) {
 			continue
 		}
 		f := follower{node: node, appended: unknown, synced: unknown, highWatermark: unknown, logStart: unknown, targetEnd: r.end, targetAt: now, caughtUpAt: now, reportedEnd: max(r.end, 0)}
-		if i := indexOf(old, node); i >= 0 {
-			f.reportedEnd = old[i].reportedEnd
-			f.fetchedAt = old[i].fetchedAt
-		}
 		if i := indexOf(old, node); i >= 0 && again && (unchanged || slices.Contains(leadership.ISR, node)) {
 			f = old[i]
+		} else if i >= 0 {
+			f.reportedEnd = old[i].reportedEnd
+			f.fetchedAt = old[i].fetchedAt
 		}
 		f.inMaximalISR = slices.Contains(leadership.ISR, node) || slices.Contains(r.pendingISR.added, node)
 		r.followers = append(r.followers, f)
