@@ -219,20 +219,17 @@ func (s *Stream) isDropped(c stage.Context, p *publish) bool {
 	return true
 }
 
-// fastStored notes that a message of a batch is in the stream.
+// fastStored notes that a message of a batch is stored, and so are those before it.
 func (s *Stream) fastStored(c stage.Context, p *publish, sequence uint64) {
-	b := p.fast
-	b.pending--
-	if p.number <= b.last {
-		b.stored = p.number
-		b.sequence = max(b.sequence, sequence)
+	if p.number <= p.fast.last {
+		p.fast.stored = p.number
 	}
-	s.settleFast(c, b)
+	s.fastInStream(c, p, sequence)
 }
 
-// fastRepeated notes that the stream has had a message of a batch before. The messages before it
-// may still be under way, so it does not count as stored before they do.
-func (s *Stream) fastRepeated(c stage.Context, p *publish, sequence uint64) {
+// fastInStream notes that the stream has a message of a batch. If it is a duplicate, the messages
+// before it may still be under way.
+func (s *Stream) fastInStream(c stage.Context, p *publish, sequence uint64) {
 	b := p.fast
 	b.pending--
 	if p.number <= b.last {

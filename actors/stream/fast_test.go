@@ -8,7 +8,7 @@ func TestDuplicatesInFastBatches(t *testing.T) {
 	b := &fastBatch{id: "b", last: 3, pending: 3, interval: 10}
 	s := &Stream{writer: writer{fast: fastBatches{open: map[string]*fastBatch{b.id: b}}}}
 	s.fastStored(nil, &publish{fast: b, number: 1}, 100)
-	s.fastRepeated(nil, &publish{fast: b, number: 3}, 7)
+	s.fastInStream(nil, &publish{fast: b, number: 3}, 7)
 	if b.stored != 1 || b.sequence != 100 {
 		t.Errorf("%d messages are stored, up to sequence %d", b.stored, b.sequence)
 	}

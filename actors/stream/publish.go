@@ -293,7 +293,12 @@ func (s *Stream) sendBatch(c stage.Context) {
 		if i > 0 && (p.checked && len(w.inflight) > 0 || w.builder.Bytes()+p.bytes() > most || !s.countersReady(i)) {
 			break
 		}
-		if len(batch.messages) > 0 && w.mayConflict(state, p) {
+		var refusal *server.ApiError
+		if p.checked && p.atomic == nil {
+			refusal = state.check(p)
+		}
+		// A refusal may be due to the messages in the batch, which the partition may still refuse.
+		if len(batch.messages) > 0 && (refusal != nil || w.repeatsID(p.atomic)) {
 			break
 		}
 		taken++
@@ -308,11 +313,9 @@ func (s *Stream) sendBatch(c stage.Context) {
 		if s.isDropped(c, p) || s.isDuplicate(c, p) {
 			continue
 		}
-		if p.checked {
-			if err := state.check(p); err != nil {
-				s.refusePublish(c, p, err)
-				continue
-			}
+		if refusal != nil {
+			s.refusePublish(c, p, refusal)
+			continue
 		}
 		if p.counter != nil {
 			if err := s.count(p, state.counter(p.Subject)); err != nil {
@@ -340,13 +343,10 @@ func (s *Stream) sendBatch(c stage.Context) {
 	w.inflight = append(w.inflight, batch)
 }
 
-// mayConflict reports whether a message would be refused, possibly because of those before it in
-// the batch. It waits for them then, since the partition may still refuse these.
-func (w *writer) mayConflict(state *speculation, p *publish) bool {
-	if p.atomic == nil {
-		return p.checked && state.check(p) != nil
-	}
-	return slices.ContainsFunc(p.atomic.messages, func(m publish) bool {
+// repeatsID reports whether an atomic batch has the id of a message that is under way. b may be
+// nil.
+func (w *writer) repeatsID(b *atomicBatch) bool {
+	return b != nil && slices.ContainsFunc(b.messages, func(m publish) bool {
 		id, _ := content.Get(m.Headers, server.JSMsgId)
 		return w.ids[id] != nil
 	})
@@ -392,7 +392,7 @@ func (s *Stream) isDuplicate(c stage.Context, p *publish) bool {
 	}
 	sequence, ok := s.content.Duplicate(p.id, c.Now())
 	if ok && p.fast != nil {
-		s.fastRepeated(c, p, sequence)
+		s.fastInStream(c, p, sequence)
 	}
 	if ok && p.reply != "" {
 		s.answer(c, p.reply, &server.PubAck{Stream: s.name, Sequence: sequence, Duplicate: true})

@@ -11,8 +11,8 @@ import (
 // them from its index, so that it has little to do when it becomes the leader. The partition gets
 // them for compaction, which must remove only what every later leader knows as deleted.
 type reloader struct {
-	// loading is the set that is being read; nil: none.
-	loading message.SequenceSet
+	// loading is set while a request is under way.
+	loading bool
 	// The next reload is due at a time, or on a follower when its index has reached a sequence.
 	dueAt       time.Time
 	dueSequence uint64
@@ -29,7 +29,7 @@ const (
 // reloadDeleted begins a reload if one is due.
 func (s *Stream) reloadDeleted(c stage.Context) {
 	r := &s.reloader
-	if r.loading != nil || s.content == nil || s.follow.remember > 0 || s.follow.leading != s.active || !s.ownsLog() {
+	if r.loading || s.content == nil || s.follow.remember > 0 || s.follow.leading != s.active || !s.ownsLog() {
 		return
 	}
 	behind := !s.active && s.content.NextSequence() >= max(r.dueSequence, reloadMessages)
@@ -59,7 +59,7 @@ func (s *Stream) reloadAfter(c stage.Context, set message.SequenceSet, after str
 		s.planReload(c, 0)
 		return
 	}
-	s.reloader.loading = set
+	s.reloader.loading = true
 	s.ask(c, at, &message.LoadStreamState{Partition: s.id, LeaderEpoch: epoch, After: after}, func(c stage.Context, answer any) {
 		m, ok := answer.(*message.StreamStateLoaded)
 		if !ok || m.Code != message.OK || epoch != s.leadership.LeaderEpoch {
@@ -90,7 +90,6 @@ func (s *Stream) reloadAfter(c stage.Context, set message.SequenceSet, after str
 // matchIndex makes sure that a chunk has only messages that the index has had, and has no more.
 // It leaves out the duplicate window, whose message ids a start reads from the records.
 func (s *Stream) matchIndex(key uint64, chunk *message.SequenceChunk, now time.Time) {
-	chunk.Cut(key, s.content.NextSequence())
 	for _, sequence := range s.liveIn(key, chunk) {
 		if s.follow.leading {
 			chunk.Remove(sequence)

@@ -326,6 +326,18 @@ func (s *Stream) ask(c stage.Context, to message.Address, m any, then func(c sta
 	s.asked[c.Ask(to, m, changeTimeout)] = then
 }
 
+// answered handles the answer to an ask, and reports whether the message is one.
+func (s *Stream) answered(c stage.Context) bool {
+	then := s.asked[c.Answers()]
+	if then == nil {
+		return false
+	}
+	delete(s.asked, c.Answers())
+	then(c, c.Message())
+	s.advance(c)
+	return true
+}
+
 // problemOf returns the error in an answer of the controller.
 func problemOf(answer any) error {
 	p := message.Problem{Code: message.RequestTimedOut, Message: "the controller did not answer"}

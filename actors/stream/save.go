@@ -54,6 +54,22 @@ const (
 	deletedValue  = "d/"
 )
 
+// handleState dispatches the messages about the stored state.
+func (s *Stream) handleState(c stage.Context) {
+	switch m := c.Message().(type) {
+	case *message.StreamStateLoaded:
+		s.stateLoaded(c, m)
+	case *message.StreamStateSaved:
+		if c.Answers() == s.saver.request {
+			s.stateSaved(c, m.Code)
+		}
+	case *saveLater:
+		s.saveLater(c)
+	case *message.TopicsCreated, *message.CoordinatorInactive:
+		s.coordinatorMissing(c)
+	}
+}
+
 // coordinator returns the address of the coordinator of this stream's state; ok is false if there
 // is none.
 func (s *Stream) coordinator(c stage.Context) (at message.Address, exists bool) {

@@ -103,7 +103,9 @@ func New(o Options) func() stage.Actor {
 
 // Receive handles a message, and then publishes what it has for clients.
 func (s *Stream) Receive(c stage.Context) {
-	s.handle(c)
+	if !s.answered(c) {
+		s.handle(c)
+	}
 	s.sendOutgoing(c)
 	s.publishUsage(c)
 	s.reloadDeleted(c)
@@ -112,12 +114,6 @@ func (s *Stream) Receive(c stage.Context) {
 }
 
 func (s *Stream) handle(c stage.Context) {
-	if then := s.asked[c.Answers()]; then != nil {
-		delete(s.asked, c.Answers())
-		then(c, c.Message())
-		s.advance(c)
-		return
-	}
 	switch m := c.Message().(type) {
 	case *stage.Started, *followAgain:
 		s.continueFollow(c)
@@ -162,16 +158,8 @@ func (s *Stream) handle(c stage.Context) {
 	case *message.Results, *message.TopicsDeleted, *message.FollowersDescribed: // asked before a reset
 	case *message.RecordsDeleted:
 		s.logTrimmed(c, m)
-	case *message.StreamStateLoaded:
-		s.stateLoaded(c, m)
-	case *message.StreamStateSaved:
-		if c.Answers() == s.saver.request {
-			s.stateSaved(c, m.Code)
-		}
-	case *saveLater:
-		s.saveLater(c)
-	case *message.TopicsCreated, *message.CoordinatorInactive:
-		s.coordinatorMissing(c)
+	case *message.StreamStateLoaded, *message.StreamStateSaved, *saveLater, *message.TopicsCreated, *message.CoordinatorInactive:
+		s.handleState(c)
 	case *backedUp:
 		s.backedUp(c, m)
 	case *checkTransfers:
