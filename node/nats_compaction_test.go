@@ -60,10 +60,7 @@ func TestCompactionRemovesDeletedMessages(t *testing.T) {
 				t.Errorf("Kafka's clients read %v, want %v", got, want)
 			}
 
-			conn.Close()
-			if err := n.Close(); err != nil {
-				t.Fatal(err)
-			}
+			stopNATS(t, n, conn)
 			n, conn, js = startNATS(t, data, settings...)
 			s = must[jetstream.Stream](t)(js.Stream(ctx, "s"))
 			if state := s.CachedInfo().State; state.Msgs != uint64(len(want)) || state.LastSeq != 103 {
@@ -120,10 +117,7 @@ func TestIDsOfRemovedMessagesSurviveRestart(t *testing.T) {
 			t.Fatal("the log still begins with the message without an id")
 		}
 	}
-	conn.Close()
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
+	stopNATS(t, n, conn)
 
 	n, conn, js = startNATS(t, data)
 	defer n.Close()

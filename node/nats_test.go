@@ -36,6 +36,15 @@ func startNATS(t *testing.T, data string, settings ...string) (*Node, *nats.Conn
 	return n, conn, js
 }
 
+// stopNATS disconnects the client and stops the node.
+func stopNATS(t *testing.T, n *Node, conn *nats.Conn) {
+	t.Helper()
+	conn.Close()
+	if err := n.Close(); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func must[T any](t *testing.T) func(v T, err error) T {
 	return func(v T, err error) T {
 		t.Helper()
@@ -126,10 +135,7 @@ func TestStreamStateSurvivesRestart(t *testing.T) {
 	for _, value := range []string{"1", "2"} {
 		must[uint64](t)(bucket.PutString(ctx, "anna", value))
 	}
-	conn.Close()
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
+	stopNATS(t, n, conn)
 
 	n, conn, js = startNATS(t, data)
 	defer n.Close()
@@ -292,10 +298,7 @@ func TestDamagedMessageDoesNotBlockOthers(t *testing.T) {
 		must[jetstream.PubAckFuture](t)(js.PublishAsync("orders.more", make([]byte, 100)))
 	}
 	<-js.PublishAsyncComplete()
-	conn.Close()
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
+	stopNATS(t, n, conn)
 	var file *os.File // the largest log, since the others have only the state of streams
 	var size int64
 	for _, path := range must[[]string](t)(filepath.Glob(filepath.Join(data, "topics", "*", "*", "*.log"))) {
