@@ -195,7 +195,7 @@ func (s *Stream) count(p *publish, before *counter) *server.ApiError {
 // becomes the difference to the last total that was copied from there.
 func (n *counter) addSource(p *publish) bool {
 	source, _ := content.Get(p.Headers, server.JSStreamSource)
-	fields := strings.Fields(source)
+	fields := strings.Split(source, " ")
 	var total, before big.Int
 	if len(fields) < 5 || !setTotal(&total, p.Data) {
 		return false

@@ -1,16 +1,11 @@
 package nats
 
 import (
-	"bufio"
-	"bytes"
+	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -21,17 +16,20 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
-// bridge has two connections to the server in this process.
+// bridge connects the actors to the server in this process.
 type bridge struct {
 	stage stage.Stage
 	log   *slog.Logger
 	// mayReceive reports whether clients may receive something on a subject that they have chosen.
 	mayReceive func(subject string) bool
-	// client carries the requests for single messages, and responses that stand alone. leaf carries
-	// everything else.
-	leaf, client connection
+	// connecting is the goroutine that replaces a closed connection, until closed is closed.
+	connecting sync.WaitGroup
+	closed     chan struct{}
+	closeOnce  sync.Once
 
 	mu sync.Mutex
+	// conn is the connection that the server has or gets next.
+	conn *connection
 	// warned is when the last message to a stream's subject was logged.
 	warned time.Time
 	// routes has the actors' subscriptions, and counts how many actors have each of them.
@@ -46,90 +44,138 @@ type bridge struct {
 // subscription is a subject with its queue group.
 type subscription struct{ subject, queue string }
 
-func (s subscription) args() string {
+// beginLine returns the line that begins the subscription. A queue group has one member here.
+func (s subscription) beginLine() string {
 	if s.queue == "" {
-		return s.subject
+		return "LS+ " + s.subject
 	}
-	return s.subject + " " + s.queue
+	return "LS+ " + s.subject + " " + s.queue + " 1"
+}
+
+// endLine returns the line that ends the subscription.
+func (s subscription) endLine() string {
+	if s.queue == "" {
+		return "LS- " + s.subject
+	}
+	return "LS- " + s.subject + " " + s.queue
 }
 
 // warningInterval is the least time between two log lines about the same mistake of clients.
 const warningInterval = time.Minute
 
-// readBuffer is how much is read at once.
-const readBuffer = 256 << 10
-
 func newBridge(st stage.Stage, log *slog.Logger, mayReceive func(string) bool) *bridge {
-	b := &bridge{stage: st, log: log, mayReceive: mayReceive, counts: map[subscription]int{}, routes: newRoutes(), interest: map[string]message.Address{}}
-	b.client.client = true
-	for _, c := range []*connection{&b.leaf, &b.client} {
-		c.bridge = b
-		c.wake.L = &b.mu
-		c.flushed = make(chan struct{}, 1)
-	}
+	b := &bridge{stage: st, log: log, mayReceive: mayReceive, closed: make(chan struct{}), counts: map[subscription]int{}, routes: newRoutes(), interest: map[string]message.Address{}}
+	b.conn = newConnection(b)
 	return b
 }
 
-// open connects to the server, which accepts leaf nodes at an address.
-func (b *bridge) open(s *server.Server, address, user, password string) error {
-	b.leaf.dial = func() (net.Conn, error) { return dialUntil(address, time.Now().Add(startTimeout)) }
-	b.leaf.user = user
-	b.leaf.password = password
-	b.client.dial = s.InProcessConn
-	if err := b.client.open(); err != nil {
+// reconnectPause is how long the bridge waits before it replaces a connection.
+const reconnectPause = 10 * time.Millisecond
+
+// open connects to the server, and does so again whenever the server closes the connection.
+func (b *bridge) open(s *server.Server, user, password string) error {
+	hello, err := json.Marshal(map[string]any{"user": user, "pass": password, "name": "troupe", "server_id": "troupe", "headers": true})
+	if err != nil {
 		return err
 	}
-	return b.leaf.open()
+	c, err := b.connect(s, hello)
+	if err != nil {
+		return fmt.Errorf("nats.listener: %w", err)
+	}
+	b.connecting.Go(func() {
+		for {
+			select {
+			case <-b.closed:
+				_ = c.ping(closeTimeout)
+				_ = c.Close()
+				return
+			case <-c.closed:
+			}
+			b.log.Warn("the connection to the listener for NATS clients broke and is made again")
+			b.replaceConnection()
+			select {
+			case <-b.closed:
+				return
+			case <-time.After(reconnectPause):
+			}
+			c, err = b.connect(s, hello)
+			if err != nil {
+				b.log.Error("the listener for NATS clients cannot be reached", "err", err)
+			}
+		}
+	})
+	return nil
 }
 
-// traffic returns what the bridge has sent and received as a client.
-func (b *bridge) traffic() (sent, received Traffic) {
+// connect gives the server the connection, and waits until the subscriptions are in force. After an
+// error the connection is closed.
+func (b *bridge) connect(s *server.Server, hello []byte) (*connection, error) {
+	b.mu.Lock()
+	c := b.conn
+	c.out.answers = slices.Insert(c.out.answers, 0, outgoing{line: fmt.Sprintf("CONNECT %s\r\n", hello)})
+	b.mu.Unlock()
+	acceptLeaf(s, c)
+	err := c.ping(startTimeout)
+	if err != nil {
+		_ = c.Close()
+	}
+	return c, err
+}
+
+// replaceConnection prepares another connection, with all subscriptions. Queued messages are lost.
+func (b *bridge) replaceConnection() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.client.sent, b.client.received
+	b.conn = newConnection(b)
+	b.queues = subject.Routes[string]{}
+	for s := range b.counts {
+		b.conn.queueLine(s.beginLine())
+	}
 }
+
+// closeTimeout limits how long the last messages may take to reach the clients.
+const closeTimeout = 500 * time.Millisecond
 
 func (b *bridge) close() {
-	b.client.close()
-	b.leaf.close()
+	b.closeOnce.Do(func() { close(b.closed) })
+	b.connecting.Wait()
 }
 
-// publish queues messages for clients. used are buffers that return to the pool when these messages
-// and all before are written.
+// publish queues messages for clients, which must not change any more. used are buffers that return
+// to the pool when the server has these messages and all before.
 func (b *bridge) publish(all []message.NATSMessage, used [][]byte, toStreams bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var queues []string
-	allowed := true
-	for i := range all {
-		if i == 0 || all[i].Subject != all[i-1].Subject {
-			queues = b.queues.Match(queues[:0], all[i].Subject)
-			allowed = toStreams || b.mayReceive(all[i].Subject)
-			if !allowed && time.Since(b.warned) > warningInterval {
+	out := &b.conn.out
+	for len(all) > 0 {
+		first, n := &all[0], 1
+		for n < len(all) && all[n].Subject == first.Subject && all[n].Answer == first.Answer && fits(first) && fits(&all[n]) {
+			n++
+		}
+		switch run := (outgoing{messages: all[:n], queues: b.queues.Match(nil, first.Subject)}); {
+		case !toStreams && !b.mayReceive(first.Subject):
+			if time.Since(b.warned) > warningInterval {
 				b.warned = time.Now()
-				b.log.Warn("a client has asked for messages on a subject of a stream, and gets none", "subject", all[i].Subject)
+				b.log.Warn("a client has asked for messages on a subject of a stream, and gets none", "subject", first.Subject)
 			}
+		case !fits(first):
+			b.log.Warn("a message is too large for NATS clients and was not sent", "subject", first.Subject, "bytes", len(first.Header)+len(first.Data), "most", message.NATSPayloadMax)
+		case first.Answer:
+			out.answers = append(out.answers, run)
+		default:
+			out.ordered = append(out.ordered, run)
 		}
-		if !allowed {
-			continue
-		}
-		if size := len(all[i].Header) + len(all[i].Data); size > message.NATSPayloadMax {
-			b.log.Warn("a message is too large for NATS clients and was not sent", "subject", all[i].Subject, "bytes", size, "most", message.NATSPayloadMax)
-			continue
-		}
-		if all[i].Answer {
-			b.client.sent.add(&all[i])
-			b.client.out.addMessage(&all[i], nil, true)
-			continue
-		}
-		b.leaf.out.addMessage(&all[i], queues, false)
+		all = all[n:]
 	}
-	b.leaf.out.buffers = append(b.leaf.out.buffers, used...)
-	for _, c := range []*connection{&b.client, &b.leaf} {
-		if !c.out.empty() {
-			c.wake.Signal()
-		}
+	if len(used) > 0 {
+		out.ordered = append(out.ordered, outgoing{buffers: used})
 	}
+	b.conn.wake.Signal()
+}
+
+// fits reports whether the server takes a message. It closes the connection for a larger one.
+func fits(m *message.NATSMessage) bool {
+	return len(m.Header)+len(m.Data) <= message.NATSPayloadMax
 }
 
 // forward sends messages to the actors of this node that are subscribed to them. The server does
@@ -154,7 +200,7 @@ func (b *bridge) subscribe(owner message.Address, m *message.SubscribeNATS) {
 		s := subscription{filter, m.Queue}
 		b.counts[s]++
 		if b.counts[s] == 1 {
-			b.connection(filter).subscribe(s)
+			b.conn.queueLine(s.beginLine())
 		}
 	}
 	for _, filter := range slices.Concat(before.Published, before.Subjects) {
@@ -162,7 +208,7 @@ func (b *bridge) subscribe(owner message.Address, m *message.SubscribeNATS) {
 		b.counts[s]--
 		if b.counts[s] == 0 {
 			delete(b.counts, s)
-			b.connection(filter).unsubscribe(s)
+			b.conn.queueLine(s.endLine())
 		}
 	}
 }
@@ -175,64 +221,6 @@ func (b *bridge) await(owner message.Address, m *message.AwaitNATS) {
 		b.interest[m.Subject] = owner
 	} else if b.interest[m.Subject] == owner {
 		delete(b.interest, m.Subject)
-	}
-}
-
-// connection returns the connection that has the subscriptions for a subject.
-func (b *bridge) connection(subject string) *connection {
-	if strings.HasPrefix(subject, directGet) {
-		return &b.client
-	}
-	return &b.leaf
-}
-
-// read passes messages on until the connection ends.
-func (b *bridge) read(c *connection, r *bufio.Reader) {
-	batches := map[message.Address][]message.NATSMessage{}
-	var order, owners []message.Address
-	for {
-		line, err := r.ReadSlice('\n')
-		if err != nil {
-			c.warn(err)
-			return
-		}
-		verb, args, _ := bytes.Cut(line, []byte(" "))
-		switch string(bytes.TrimSpace(verb)) {
-		case "PING":
-			c.append("PONG\r\n")
-		case "LMSG", "MSG", "HMSG":
-			m, err := readMessage(r, verb[0] == 'H', c.client, bytes.TrimSpace(args))
-			if err != nil {
-				c.warn(err)
-				return
-			}
-			c.noteReceived(&m)
-			owners = b.owners(owners[:0], m.Subject)
-			for _, owner := range owners {
-				if batches[owner] == nil {
-					order = append(order, owner)
-				}
-				batches[owner] = append(batches[owner], m)
-			}
-		case "PONG":
-			c.flushed <- struct{}{}
-		case "LS+", "LS-":
-			b.noteSubscription(verb[2] == '+', bytes.Fields(args))
-		case "-ERR":
-			b.log.Warn("the listener for NATS clients reports an error", "err", string(bytes.TrimSpace(args)))
-		}
-		if r.Buffered() > 0 {
-			continue
-		}
-		for i, owner := range order {
-			send := b.stage.Send
-			if i == len(order)-1 { // nothing else is to be done
-				send = b.stage.Deliver
-			}
-			send(owner, &message.ReceivedNATS{Messages: batches[owner]})
-			delete(batches, owner)
-		}
-		order = order[:0]
 	}
 }
 
@@ -273,52 +261,4 @@ func (b *bridge) owners(found []message.Address, subject string) []message.Addre
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.routes.match(found, subject)
-}
-
-// readMessage reads a message after its verb. Between subject and sizes there may be a reply. A
-// client has the number of its subscription before that. A leaf node may have + with a reply and
-// queue groups instead, or | with queue groups only.
-func readMessage(r *bufio.Reader, headers, client bool, args []byte) (m message.NATSMessage, err error) {
-	var room [8][]byte
-	fields := room[:0]
-	for f := range bytes.FieldsSeq(args) {
-		fields = append(fields, f)
-	}
-	if client && len(fields) > 1 {
-		fields = append(fields[:1], fields[2:]...)
-	}
-	sizes := 1
-	if headers {
-		sizes = 2
-	}
-	if len(fields) < 1+sizes {
-		return m, fmt.Errorf("a message without a size: %q", args)
-	}
-	m.Subject = string(fields[0])
-	switch rest := fields[1 : len(fields)-sizes]; {
-	case len(rest) == 1:
-		m.Reply = string(rest[0])
-	case len(rest) > 1 && rest[0][0] == '+':
-		m.Reply = string(rest[1])
-	}
-	size, err := strconv.Atoi(string(fields[len(fields)-1]))
-	if err != nil || size < 0 {
-		return m, fmt.Errorf("a message with the size %q", fields[len(fields)-1])
-	}
-	header := 0
-	if headers {
-		header, err = strconv.Atoi(string(fields[len(fields)-2]))
-		if err != nil || header < 0 || header > size {
-			return m, fmt.Errorf("a message with the sizes %q", args)
-		}
-	}
-	data := make([]byte, size+2)
-	if _, err := io.ReadFull(r, data); err != nil {
-		return m, err
-	}
-	if header > 0 {
-		m.Header = data[:header:header]
-	}
-	m.Data = data[header:size:size]
-	return m, nil
 }

@@ -1,252 +1,201 @@
 package nats
 
 import (
-	"bufio"
-	"bytes"
-	"encoding/json"
 	"errors"
-	"fmt"
+	"io"
 	"net"
 	"sync"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 )
 
-// connection is one of the bridge's two connections to the server. It is made again when it breaks.
-// The bridge's mutex guards its fields.
+// connection is the server's end of its connection to the bridge. It has no other end and no
+// goroutine: the server's reads take what the bridge has queued, and its writes reach the actors.
 type connection struct {
 	bridge *bridge
-	// client is set if it is a client's connection, and not that of a leaf node.
-	client bool
-	dial   func() (net.Conn, error)
-	// user and password are for the server.
-	user, password string
 
-	conn net.Conn
-	// out is what waits to be written, and wake is signalled when there is something.
-	out    output
-	wake   sync.Cond
-	closed bool
-	// connected is set while the server takes messages.
-	connected bool
-	// sent and received are what a client's connection has carried.
-	sent, received Traffic
+	// out waits for the server, and wake is signalled when it grows or the connection closes. The
+	// bridge's mutex guards both.
+	out  outbox
+	wake sync.Cond
+	// closed is closed by Close.
+	closed chan struct{}
+	// replies gets nil for the server's PONG, or the error that it reports instead.
+	replies chan error
 
-	// flushed gets the server's answer to the last PING.
-	flushed chan struct{}
-	running sync.WaitGroup
+	// encoder belongs to Read.
+	encoder encoder
+
+	// The other fields belong to Write. batches has the messages that are not passed on yet, for the
+	// actors in order.
+	decoder       decoder
+	batches       map[message.Address][]message.NATSMessage
+	order, owners []message.Address
 }
 
-// directGet begins the subjects of requests for single messages.
-const directGet = "$JS.API.DIRECT.GET."
-
-// noteReceived counts a message that a client's connection has got.
-func (c *connection) noteReceived(m *message.NATSMessage) {
-	if c.client {
-		c.bridge.mu.Lock()
-		c.received.add(m)
-		c.bridge.mu.Unlock()
-	}
+func newConnection(b *bridge) *connection {
+	c := &connection{bridge: b, closed: make(chan struct{}), replies: make(chan error, 1), batches: map[message.Address][]message.NATSMessage{}}
+	c.wake.L = &b.mu
+	c.decoder = decoder{onLine: c.handleLine, onMessage: c.collect}
+	return c
 }
 
-// subscribe queues a line that begins a subscription. A client names it after its subject.
-func (c *connection) subscribe(s subscription) {
-	switch {
-	case c.client:
-		c.out.add("SUB " + s.args() + " " + s.subject + "\r\n")
-	case s.queue != "":
-		c.out.add("LS+ " + s.args() + " 1\r\n")
+// queueLine queues a line after all messages. The caller holds the bridge's mutex.
+func (c *connection) queueLine(line string) {
+	c.out.ordered = append(c.out.ordered, outgoing{line: line + "\r\n"})
+	c.wake.Signal()
+}
+
+// ping waits until the server has handled everything that is queued.
+func (c *connection) ping(timeout time.Duration) error {
+	select {
+	case <-c.replies: // an earlier error
 	default:
-		c.out.add("LS+ " + s.args() + "\r\n")
 	}
-	c.wake.Signal()
-}
-
-// unsubscribe queues a line that ends a subscription.
-func (c *connection) unsubscribe(s subscription) {
-	if c.client {
-		c.out.add("UNSUB " + s.subject + "\r\n")
-	} else {
-		c.out.add("LS- " + s.args() + "\r\n")
-	}
-	c.wake.Signal()
-}
-
-// open connects to the server. Until then, everything that is to be written waits.
-func (c *connection) open() error {
-	r, err := c.connect()
-	if err != nil {
-		return fmt.Errorf("nats.listener: %w", err)
-	}
-	c.running.Go(c.write)
-	c.running.Go(func() {
-		for c.bridge.read(c, r); c.disconnected(); c.bridge.read(c, r) {
-			r, err = c.connect()
-			for err != nil && !c.isClosed() {
-				c.bridge.log.Error("the listener for NATS clients cannot be reached", "err", err)
-				time.Sleep(writePause)
-				r, err = c.connect()
-			}
-		}
-	})
-	return nil
-}
-
-func (c *connection) connect() (*bufio.Reader, error) {
-	conn, err := c.dial()
-	if err != nil {
-		return nil, err
-	}
-	mu := &c.bridge.mu
-	mu.Lock()
-	c.conn = conn
-	mu.Unlock()
-	r := bufio.NewReaderSize(conn, readBuffer)
-	err = c.shakeHands(r)
-	mu.Lock()
-	defer mu.Unlock()
-	c.connected = err == nil
-	c.wake.Signal()
-	return r, err
-}
-
-// dialUntil dials until somebody listens or the time is over.
-func dialUntil(address string, end time.Time) (net.Conn, error) {
-	for {
-		conn, err := net.DialTimeout("tcp", address, startTimeout)
-		if err == nil || time.Now().After(end) {
-			return conn, err
-		}
-		time.Sleep(100 * time.Microsecond)
+	c.bridge.mu.Lock()
+	c.queueLine("PING")
+	c.bridge.mu.Unlock()
+	select {
+	case err := <-c.replies:
+		return err
+	case <-c.closed:
+		return net.ErrClosed
+	case <-time.After(timeout):
+		return errors.New("the embedded server does not answer")
 	}
 }
 
-func (c *connection) isClosed() bool {
+// Read implements net.Conn. It waits only if it has nothing to return.
+func (c *connection) Read(b []byte) (int, error) {
+	n := c.encoder.fill(b)
+	for n < len(b) && c.refill(n == 0) {
+		n += c.encoder.fill(b[n:])
+	}
+	if n == 0 && len(b) > 0 {
+		return 0, io.EOF
+	}
+	return n, nil
+}
+
+// refill gives the encoder more to write. It returns false if there is nothing.
+func (c *connection) refill(wait bool) bool {
 	c.bridge.mu.Lock()
 	defer c.bridge.mu.Unlock()
-	return c.closed
-}
-
-// disconnected prepares another connection, unless the bridge is closed. Queued messages are lost,
-// and subscriptions are made again.
-func (c *connection) disconnected() bool {
-	b := c.bridge
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if c.closed {
+	if c.out.empty() {
+		c.encoder.refill(&c.out) // it holds no message while it waits
+	}
+	for wait && c.out.empty() && !c.isClosed() {
+		c.wake.Wait()
+	}
+	if c.out.empty() || c.isClosed() {
 		return false
 	}
-	_ = c.conn.Close()
-	c.connected = false
-	c.out = output{}
-	for s := range b.counts {
-		if b.connection(s.subject) == c {
-			c.subscribe(s)
-		}
-	}
-	if !c.client {
-		b.queues = subject.Routes[string]{}
-	}
+	c.encoder.refill(&c.out)
 	return true
 }
 
-// shakeHands waits for the server's INFO, sends CONNECT and the subscriptions, and waits for the
-// PONG that shows that they are in force.
-func (c *connection) shakeHands(r *bufio.Reader) error {
-	_ = c.conn.SetReadDeadline(time.Now().Add(startTimeout))
-	defer func() { _ = c.conn.SetReadDeadline(time.Time{}) }()
-	if _, err := r.ReadSlice('\n'); err != nil {
-		return err
+// Write implements net.Conn. Messages are collected until a write ends with a whole one, since the
+// server has more to write before that.
+func (c *connection) Write(p []byte) (int, error) {
+	if c.isClosed() {
+		return 0, net.ErrClosed
 	}
-	hello, err := json.Marshal(map[string]any{"user": c.user, "pass": c.password, "name": "troupe", "server_id": "troupe", "headers": true, "protocol": 1, "verbose": false, "echo": false})
-	if err != nil {
-		return err
+	if err := c.decoder.write(p); err != nil {
+		return 0, err
 	}
-	c.bridge.mu.Lock()
-	subscriptions := c.out.take()
-	c.bridge.mu.Unlock()
-	subscriptions.add("PING\r\n")
-	if _, err := fmt.Fprintf(c.conn, "CONNECT %s\r\n", hello); err != nil {
-		return err
+	if c.decoder.between() {
+		c.passOn()
 	}
-	if err := subscriptions.writeTo(c.conn); err != nil {
-		return err
-	}
-	for {
-		line, err := r.ReadSlice('\n')
-		switch {
-		case err != nil:
-			return err
-		case bytes.HasPrefix(line, []byte("PONG")):
-			return nil
-		case bytes.HasPrefix(line, []byte("-ERR")):
-			return errors.New(string(bytes.TrimSpace(line)))
-		case bytes.HasPrefix(line, []byte("PING")):
-			c.append("PONG\r\n")
-		}
-	}
+	return len(p), nil
 }
 
-// closeTimeout limits how long the last messages may take to reach the clients.
-const closeTimeout = 500 * time.Millisecond
-
-func (c *connection) close() {
-	mu := &c.bridge.mu
-	mu.Lock()
-	if c.conn != nil && !c.closed { // the server answers when it has everything before
-		c.out.add("PING\r\n")
+func (c *connection) handleLine(verb, args []byte) {
+	switch string(verb) {
+	case "PING":
+		c.bridge.mu.Lock()
+		c.out.answers = append(c.out.answers, outgoing{line: "PONG\r\n"})
 		c.wake.Signal()
-		mu.Unlock()
-		select {
-		case <-c.flushed:
-		case <-time.After(closeTimeout):
-		}
-		mu.Lock()
+		c.bridge.mu.Unlock()
+	case "PONG":
+		c.reply(nil)
+	case "LS+", "LS-":
+		c.bridge.noteSubscription(verb[2] == '+', splitFields(nil, args))
+	case "-ERR":
+		c.bridge.log.Warn("the listener for NATS clients reports an error", "err", string(args))
+		c.reply(errors.New(string(args)))
 	}
-	c.closed = true
-	c.wake.Signal()
-	if c.conn != nil {
-		_ = c.conn.Close()
-	}
-	mu.Unlock()
-	c.running.Wait()
 }
 
-func (c *connection) append(line string) {
+func (c *connection) reply(err error) {
+	select {
+	case c.replies <- err:
+	default:
+	}
+}
+
+// collect adds a message to the batches of the actors that are subscribed to it.
+func (c *connection) collect(m message.NATSMessage) {
+	c.owners = c.bridge.owners(c.owners[:0], m.Subject)
+	for _, owner := range c.owners {
+		if c.batches[owner] == nil {
+			c.order = append(c.order, owner)
+		}
+		c.batches[owner] = append(c.batches[owner], m)
+	}
+}
+
+// passOn sends the batches to their actors.
+func (c *connection) passOn() {
+	for i, owner := range c.order {
+		send := c.bridge.stage.Send
+		if i == len(c.order)-1 { // nothing else is to be done
+			send = c.bridge.stage.Deliver
+		}
+		send(owner, &message.ReceivedNATS{Messages: c.batches[owner]})
+		delete(c.batches, owner)
+	}
+	c.order = c.order[:0]
+}
+
+// Close implements net.Conn. Queued messages are lost.
+func (c *connection) Close() error {
 	c.bridge.mu.Lock()
-	c.out.add(line)
-	c.wake.Signal()
-	c.bridge.mu.Unlock()
-}
-
-// writePause is how long the writer waits after an error, which the next connection ends.
-const writePause = 10 * time.Millisecond
-
-// write writes what is queued, all at once.
-func (c *connection) write() {
-	mu := &c.bridge.mu
-	for {
-		mu.Lock()
-		for (c.out.empty() || !c.connected) && !c.closed {
-			c.wake.Wait()
-		}
-		if c.closed {
-			mu.Unlock()
-			return
-		}
-		out, conn := c.out.take(), c.conn
-		mu.Unlock()
-		if err := out.writeTo(conn); err != nil {
-			_ = conn.Close() // the reader connects again
-			time.Sleep(writePause)
-		}
-	}
-}
-
-func (c *connection) warn(err error) {
+	defer c.bridge.mu.Unlock()
 	if !c.isClosed() {
-		c.bridge.log.Warn("the connection to the listener for NATS clients broke and is made again", "err", err)
+		close(c.closed)
+	}
+	c.wake.Signal()
+	return nil
+}
+
+func (c *connection) isClosed() bool {
+	select {
+	case <-c.closed:
+		return true
+	default:
+		return false
 	}
 }
+
+// inProcess is the address of both ends of the connection.
+type inProcess struct{}
+
+func (inProcess) Network() string { return "memory" }
+func (inProcess) String() string  { return "bridge" }
+
+// LocalAddr implements net.Conn.
+func (*connection) LocalAddr() net.Addr { return inProcess{} }
+
+// RemoteAddr implements net.Conn.
+func (*connection) RemoteAddr() net.Addr { return inProcess{} }
+
+// SetDeadline implements net.Conn. A write never waits, and the server sets no deadline for reads
+// from a leaf node that it has accepted.
+func (*connection) SetDeadline(time.Time) error { return nil }
+
+// SetReadDeadline implements net.Conn.
+func (*connection) SetReadDeadline(time.Time) error { return nil }
+
+// SetWriteDeadline implements net.Conn.
+func (*connection) SetWriteDeadline(time.Time) error { return nil }

@@ -16,9 +16,9 @@ import (
 //
 //	other NATS servers ══ leafServer ══ nats-server ══ bridge
 //
-// So the port to which the bridge connects stays on loopback, and only this process has its
-// password. The connections to other servers also need a limit for the time of a write, and the
-// bridge must not have one.
+// So the other server's port for leaf nodes stays on loopback, and only this process has its
+// password. The connections to other servers also need a limit for the time of a write, and this
+// server's own must not have one.
 type leafServer struct {
 	host   string
 	port   int

@@ -1,14 +1,13 @@
 // Package nats is the listener for NATS clients: an embedded nats-server, with JetStream switched
 // off, and a bridge to the actors that answer JetStream's API instead.
 //
-//	NATS clients ══ nats-server ══ two connections ══ bridge ─ ReceivedNATS ─▶ actors/stream
-//	                                                    ▲────── PublishNATS ───────┘
+//	NATS clients ══ nats-server ══ connection ══ bridge ─ ReceivedNATS ─▶ actors/stream
+//	                                               ▲────── PublishNATS ───────┘
 //
 // This server is not the one that connects the nodes (transport/mesh). No client can reach that.
 //
-// For the server, the bridge is a leaf node and a client. Only leaf nodes may publish deliveries,
-// whose replies begin with $JS.ACK. A client in the same process needs no system calls, so it
-// carries requests for single messages, and responses.
+// For the server, the bridge is a leaf node, because only leaf nodes may publish deliveries, whose
+// replies begin with $JS.ACK. Its connection is in memory and needs no system calls.
 package nats
 
 import (
@@ -60,16 +59,12 @@ type Listener struct {
 	door *doorkeeper
 	// server is nil until Open.
 	server atomic.Pointer[server.Server]
-	// user and password are those of the bridge.
+	// user and password are those of the bridge and of the leaf server.
 	user, password string
 	name           string
 	mu             sync.Mutex // guards the server's start and changes of its options
 	routes         []string   // the addresses of other listeners
 	refused        atomic.Uint64
-
-	countsMu sync.Mutex
-	// counts are the last ones, which must not fall.
-	counts Counts
 }
 
 // Counts are the listener's counters since its start.
@@ -85,17 +80,6 @@ type Counts struct {
 
 // Traffic is a number of messages.
 type Traffic struct{ Messages, Bytes uint64 }
-
-func (t *Traffic) add(m *message.NATSMessage) {
-	t.Messages++
-	t.Bytes += uint64(len(m.Header) + len(m.Data))
-}
-
-// raise sets the traffic to all without own, unless that is less than before.
-func (t *Traffic) raise(all, own Traffic) {
-	t.Messages = max(t.Messages, all.Messages-min(own.Messages, all.Messages))
-	t.Bytes = max(t.Bytes, all.Bytes-min(own.Bytes, all.Bytes))
-}
 
 const startTimeout = 10 * time.Second
 
@@ -149,11 +133,10 @@ func (l *Listener) Open() error {
 	l.door.refresh(s)
 	l.port = s.Addr().(*net.TCPAddr).Port
 	l.webSocket.Port = o.Websocket.Port
-	bridgeAddress := fmt.Sprintf("127.0.0.1:%d", o.LeafNode.Port)
-	if err := l.bridge.open(s, bridgeAddress, l.user, l.password); err != nil || l.leaf == nil {
+	if err := l.bridge.open(s, l.user, l.password); err != nil || l.leaf == nil {
 		return err
 	}
-	return l.leaf.open(l, bridgeAddress)
+	return l.leaf.open(l, fmt.Sprintf("127.0.0.1:%d", o.LeafNode.Port))
 }
 
 // setLog has a server log to ServerLog.
@@ -246,16 +229,13 @@ func (l *Listener) Counts() Counts {
 	if err != nil {
 		return Counts{}
 	}
-	// The bridge is a client, too. It counts a little earlier or later than the server.
-	sent, received := l.bridge.traffic()
-	l.countsMu.Lock()
-	defer l.countsMu.Unlock()
-	l.counts.Connections = max(0, v.Connections-1)
-	l.counts.In.raise(Traffic{uint64(v.InClientMsgs), uint64(v.InClientBytes)}, sent)
-	l.counts.Out.raise(Traffic{uint64(v.OutClientMsgs), uint64(v.OutClientBytes)}, received)
-	l.counts.Refused = l.refused.Load()
-	l.counts.SlowConsumers = uint64(v.SlowConsumers)
-	return l.counts
+	return Counts{
+		Connections:   v.Connections,
+		In:            Traffic{uint64(v.InClientMsgs), uint64(v.InClientBytes)},
+		Out:           Traffic{uint64(v.OutClientMsgs), uint64(v.OutClientBytes)},
+		Refused:       l.refused.Load(),
+		SlowConsumers: uint64(v.SlowConsumers),
+	}
 }
 
 // Close disconnects all clients.

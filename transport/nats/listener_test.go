@@ -16,8 +16,8 @@ import (
 	"github.com/troupe-broker/troupe/transport/testcert"
 )
 
-// direct is a subject of requests for single messages, which have a connection of their own.
-const direct = directGet + "greet"
+// direct is a subject whose responses overtake other messages.
+const direct = "$JS.API.DIRECT.GET.greet"
 
 // open returns an open listener whose stage has an actor that answers requests for greet.* and
 // direct.
@@ -83,6 +83,17 @@ func TestClientsReachActors(t *testing.T) {
 			t.Error("there is interest in a subject without a subscriber")
 		}
 	})
+}
+
+// Only a blank separates the arguments of a line. Go has more kinds of white space.
+func TestSubjectsWithUnicodeSpaces(t *testing.T) {
+	_, conn := open(t)
+	for _, subject := range []string{"greet.a\u00a0b", "greet.\u3000", "greet.a\u0085"} {
+		answer, err := conn.Request(subject, []byte("x"), time.Second)
+		if err != nil || string(answer.Data) != subject+" x" {
+			t.Errorf("%q: %v %+v", subject, err, answer)
+		}
+	}
 }
 
 // The counters have the traffic of clients, without that of the bridge.
@@ -164,10 +175,11 @@ func TestBuffersReturnAfterTheirMessages(t *testing.T) {
 // A broken connection between bridge and server is made again, with all subscriptions.
 func TestBridgeConnectsAgain(t *testing.T) {
 	l, conn := open(t)
-	for subject, c := range map[string]*connection{"greet.all": &l.bridge.leaf, direct: &l.bridge.client} {
+	for _, subject := range []string{"greet.all", direct} {
 		l.bridge.mu.Lock()
-		_ = c.conn.Close()
+		c := l.bridge.conn
 		l.bridge.mu.Unlock()
+		_ = c.Close()
 		for end := time.Now().Add(10 * time.Second); ; {
 			_, err := conn.Request(subject, nil, 100*time.Millisecond)
 			if err == nil {

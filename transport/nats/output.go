@@ -1,97 +1,119 @@
 package nats
 
 import (
-	"io"
-	"net"
 	"strconv"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
 )
 
-// output is what waits to be written. Large payloads are not copied into it.
-type output struct {
-	segments net.Buffers
-	// tail follows the segments. Lines and small payloads are appended to it.
-	tail []byte
-	// buffers are those of the pool, in which the tail and most segments are.
+// outgoing is something that the server has not read yet: a line, messages, or only buffers.
+type outgoing struct {
+	line string
+	// messages have the same subject, and queues are the queue groups that are subscribed to it.
+	messages []message.NATSMessage
+	queues   []string
+	// buffers return to their pool when the server has read everything before them.
 	buffers [][]byte
 }
 
-const (
-	// bufferBytes is the size of a buffer.
-	bufferBytes = 64 << 10
-	// lineBytes is room for a usual line. A longer one may leave the buffer for memory of its own.
-	lineBytes = 1 << 10
-	// copyMax is the largest payload that is copied: a segment of its own costs more than that.
-	copyMax = 4 << 10
-)
+// outbox is what waits for the server.
+type outbox struct {
+	// answers overtake ordered, so that the backlog of a consumer delays no request.
+	answers, ordered []outgoing
+}
 
-func (o *output) empty() bool { return len(o.segments) == 0 && len(o.tail) == 0 }
+// overtakeAfter is how many ordered messages an answer waits for at most.
+const overtakeAfter = 64
 
-// reserve makes room for a number of bytes after the tail.
-func (o *output) reserve(n int) {
-	if cap(o.tail)-len(o.tail) >= n {
+func (o *outbox) empty() bool { return len(o.answers) == 0 && len(o.ordered) == 0 }
+
+// take moves all answers and the first of the ordered messages to an empty slice.
+func (o *outbox) take(to []outgoing) []outgoing {
+	to = append(to, o.answers...)
+	clear(o.answers)
+	o.answers = o.answers[:0]
+	for room := overtakeAfter; room > 0 && len(o.ordered) > 0; {
+		first := &o.ordered[0]
+		if len(first.messages) > room {
+			to = append(to, outgoing{messages: first.messages[:room], queues: first.queues})
+			first.messages = first.messages[room:]
+			break
+		}
+		to = append(to, *first)
+		room -= max(1, len(first.messages))
+		*first = outgoing{}
+		o.ordered = o.ordered[1:]
+	}
+	return to
+}
+
+// encoder writes what was taken from the outbox to the server's buffer, so each payload is copied
+// once.
+type encoder struct {
+	// taken from the index next on is still to be written.
+	taken []outgoing
+	next  int
+	// rest is what is left of one message: its line, header, data and end.
+	rest [4][]byte
+	line []byte
+}
+
+// refill replaces what was taken. Everything must have been written.
+func (e *encoder) refill(from *outbox) {
+	clear(e.taken)
+	e.taken = from.take(e.taken[:0])
+	e.next = 0
+}
+
+var lineEnd = []byte("\r\n")
+
+// fill writes to b until it is full or everything is written.
+func (e *encoder) fill(b []byte) (n int) {
+	for {
+		for i, piece := range &e.rest {
+			copied := copy(b[n:], piece)
+			n += copied
+			if copied < len(piece) {
+				e.rest[i] = piece[copied:]
+				return n
+			}
+			e.rest[i] = nil
+		}
+		if e.next == len(e.taken) {
+			return n
+		}
+		e.advance(&e.taken[e.next])
+	}
+}
+
+// advance makes the next part of o the rest, or goes on after o.
+func (e *encoder) advance(o *outgoing) {
+	if len(o.messages) > 0 {
+		m := &o.messages[0]
+		o.messages = o.messages[1:]
+		e.line = appendLine(e.line[:0], m, o.queues)
+		e.rest = [...][]byte{e.line, m.Header, m.Data, lineEnd}
 		return
 	}
-	if len(o.tail) > 0 {
-		o.segments = append(o.segments, o.tail)
-	}
-	o.tail = bufpool.Get(bufferBytes)
-	o.buffers = append(o.buffers, o.tail)
-}
-
-func (o *output) add(line string) {
-	o.reserve(lineBytes)
-	o.tail = append(o.tail, line...)
-}
-
-// addPayload adds bytes that do not change any more.
-func (o *output) addPayload(b []byte) {
-	if len(b) <= copyMax {
-		o.reserve(len(b))
-		o.tail = append(o.tail, b...)
-		return
-	}
-	o.segments = append(o.segments, o.tail, b)
-	o.tail = o.tail[len(o.tail):]
-}
-
-// take returns everything and leaves nothing.
-func (o *output) take() output {
-	all := *o
-	*o = output{}
-	return all
-}
-
-// writeTo writes everything and gives the buffers back.
-func (o *output) writeTo(w io.Writer) error {
-	all := append(o.segments, o.tail)
-	_, err := all.WriteTo(w)
+	e.line = append(e.line[:0], o.line...)
+	e.rest[0] = e.line
 	for _, b := range o.buffers {
 		bufpool.Put(b)
 	}
-	*o = output{}
-	return err
+	e.next++
 }
 
-// addMessage adds a message in the protocol of leaf nodes or of clients:
+// appendLine appends the line that begins a message in the protocol of leaf nodes:
 //
-//	VERB subject [reply] [header-size] size, and then the bytes
+//	VERB subject [reply] [header-size] size
 //
 // With queue groups, "+ reply" or "|" and their names stand in the place of the reply. The server
 // sends nothing to groups that are not named.
-func (o *output) addMessage(m *message.NATSMessage, queues []string, client bool) {
-	o.reserve(lineBytes)
-	out := o.tail
-	switch {
-	case client && m.Header == nil:
-		out = append(out, "PUB "...)
-	case client:
-		out = append(out, "HPUB "...)
-	case m.Header == nil:
+func appendLine(out []byte, m *message.NATSMessage, queues []string) []byte {
+	if m.Header == nil {
 		out = append(out, "LMSG "...)
-	default:
+	} else {
 		out = append(out, "HMSG "...)
 	}
 	out = append(append(out, m.Subject...), ' ')
@@ -109,8 +131,5 @@ func (o *output) addMessage(m *message.NATSMessage, queues []string, client bool
 	if m.Header != nil {
 		out = append(strconv.AppendInt(out, int64(len(m.Header)), 10), ' ')
 	}
-	o.tail = append(strconv.AppendInt(out, int64(len(m.Header)+len(m.Data)), 10), "\r\n"...)
-	o.addPayload(m.Header)
-	o.addPayload(m.Data)
-	o.add("\r\n")
+	return append(strconv.AppendInt(out, int64(len(m.Header)+len(m.Data)), 10), lineEnd...)
 }

@@ -80,9 +80,6 @@ func newDoorkeeper(s Security, node message.NodeID, st stage.Stage) *doorkeeper 
 
 // Check implements server.Authentication.
 func (d *doorkeeper) Check(c server.ClientAuthentication) bool {
-	if remote := c.RemoteAddress(); remote != nil && remote.Network() == "pipe" {
-		return true // the bridge, the only client in this process
-	}
 	<-d.open
 	s := &session{client: c, user: c.GetOpts().Username}
 	s.principal.Address = addressOf(c.RemoteAddress())

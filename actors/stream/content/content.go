@@ -114,7 +114,7 @@ func (c *Content) addNote(sequence uint64, n index.Note) {
 // rememberCopy reads the header of a message that was copied from another stream: the stream, the
 // sequence, the filter, the destination and the subject.
 func (c *Content) rememberCopy(header string) {
-	f := strings.Fields(header)
+	f := strings.Split(header, " ")
 	if len(f) < 4 {
 		return
 	}
