@@ -98,6 +98,14 @@ const initialFilesMax = 4
 // uncachedBytes is the size from which a round bypasses the page cache.
 const uncachedBytes = 256 << 10
 
+// A sync of space that was allocated but never written also updates the file system's metadata,
+// which makes it half again as slow. So a round of up to smallRoundBytes that reaches such space is
+// followed by zeros, up to writeAheadBytes. Then about one of 256 rounds pays for all.
+const (
+	smallRoundBytes = 2 * pageSize
+	writeAheadBytes = 1 << 20
+)
+
 var zeros [1 << 16]byte
 
 // file is one file of the ring.
@@ -107,6 +115,8 @@ type file struct {
 	path string
 	// allocated is the size up to which the file has its space on disk.
 	allocated int64
+	// written is the size up to which this process has written the file, in any use of it.
+	written int64
 	// end is the position of the next round.
 	end int64
 	// lastRound is the sequence of the last good round, and lastCRC its checksum. Without one it is
@@ -199,13 +209,22 @@ func (j *Journal) writeRound(f *file, r *round, entries []Entry) error {
 	}
 	r.seed = f.seed
 	r.previousCRC = f.lastCRC
+	pieces, size := j.encodeRound(r, entries), r.size()
+	if size <= smallRoundBytes && f.end+size > f.written {
+		for ahead := min(f.allocated-f.end, writeAheadBytes); size < ahead; {
+			n := min(ahead-size, int64(len(zeros)))
+			pieces = append(pieces, zeros[:n])
+			size += n
+		}
+	}
 	write := vfs.File.WriteVec
-	if r.size() >= uncachedBytes {
+	if size >= uncachedBytes {
 		write = vfs.WriteUncached
 	}
-	if _, err := write(f.f, j.encodeRound(r, entries), f.end); err != nil {
+	if _, err := write(f.f, pieces, f.end); err != nil {
 		return err
 	}
+	f.written = max(f.written, f.end+size)
 	if err := f.f.Sync(); err != nil {
 		return err
 	}

@@ -426,3 +426,32 @@ func TestFullDiskAtSyncLosesNothing(t *testing.T) {
 		t.Fatalf("replayed %s", got)
 	}
 }
+
+// Few small rounds write where the file was never written, and the zeros after them hide no round.
+func TestSmallRoundsFindWrittenSpace(t *testing.T) {
+	var first, written int64
+	files := vfs.Memory(vfs.MemoryOptions{Trace: func(op vfs.Op, _ string, at int64, n int, _ error) {
+		if end := at + int64(n); op == vfs.OpWrite && end > written {
+			first++
+			written = end
+		}
+	}})
+	o := Options{FS: files, Dir: dir, FileBytes: 8 * writeAheadBytes, Files: 3, GrowBytes: writeAheadBytes, Reserve: writeAheadBytes, Seed: 1}
+	j, _, err := Open(o, Checkpoint{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const rounds = 1000
+	for i := range int64(rounds) {
+		mustWrite(t, j, entryOf(1, i, 100))
+	}
+	if first > rounds/100 {
+		t.Errorf("%d of %d rounds wrote to new space", first, rounds)
+	}
+	o.FS = files.Crash(rand.New(rand.NewPCG(1, 1)))
+	o.Seed++
+	_, found, err := Open(o, Checkpoint{})
+	if err != nil || len(found) != 1 || len(found[0].Entries) != rounds {
+		t.Errorf("after a crash: %v, %d partitions", err, len(found))
+	}
+}
