@@ -31,6 +31,8 @@ type Parts struct {
 	// IndexBlock is the number of messages in a block of a stream's index. 0 is the default; the
 	// simulator needs less.
 	IndexBlock int
+	// PartSequences is the range of a part of a NATS consumer's stored progress, in the same way.
+	PartSequences uint64
 	// Directory is the id of the data directory.
 	Directory message.TopicID
 	// Contacts are nodes of the metadata quorum, for a node outside of it.
@@ -103,7 +105,7 @@ func (p *Parts) newStream(l setting.Layers) func(message.PartitionID) func() sta
 		return nil
 	}
 	return func(id message.PartitionID) func() stage.Actor {
-		return stream.New(stream.Options{ID: id, IndexBlock: p.IndexBlock, SubjectBytes: int(l.Number("nats.subjects.memory.bytes"))})
+		return stream.New(stream.Options{ID: id, IndexBlock: p.IndexBlock, PartSequences: p.PartSequences, SubjectBytes: int(l.Number("nats.subjects.memory.bytes"))})
 	}
 }
 

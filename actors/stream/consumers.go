@@ -211,7 +211,7 @@ func (s *Stream) removeConsumer(c stage.Context, name, status string) {
 	s.agenda.remove(name)
 	s.awaitClients(c, k, true)
 	if isSaved(k) {
-		s.save(c, nil, consumerValue+name, progressValue+name)
+		s.save(c, nil, append(partNames(k, k.Parts()), consumerValue+name, progressValue+name)...)
 	}
 	if s.definition.Stream.Retention == server.InterestPolicy {
 		s.removeWithoutInterest(c)

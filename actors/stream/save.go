@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -27,14 +28,18 @@ type saver struct {
 	dirty map[string]bool
 	// next are to be called when the next request is committed, and then those of the one under way.
 	next, then []func(c stage.Context)
-	sent       []string
-	request    stage.RequestID
+	// sent are the names in the request that is under way, in order.
+	sent    []string
+	request stage.RequestID
 	// timer is set while a change waits that is not urgent.
 	timer bool
 }
 
 // unsaved reports whether a value has changes that are not known to be stored.
-func (v *saver) unsaved(name string) bool { return v.dirty[name] || slices.Contains(v.sent, name) }
+func (v *saver) unsaved(name string) bool {
+	_, sent := slices.BinarySearch(v.sent, name)
+	return sent || v.dirty[name]
+}
 
 type saveLater struct{}
 
@@ -47,10 +52,12 @@ const (
 )
 
 // The names of values begin with their kind. A consumer's configuration and its progress are apart,
-// because only the progress changes often.
+// because only the progress changes often. A large progress has parts, whose names follow the
+// consumer's after a dot.
 const (
 	consumerValue = "c/"
 	progressValue = "p/"
+	partValue     = "q/"
 	deletedValue  = "d/"
 )
 
@@ -140,23 +147,59 @@ func (s *Stream) stateLoaded(c stage.Context, m *message.StreamStateLoaded) {
 func (s *Stream) restore(c stage.Context) {
 	entries := s.saver.entries
 	s.saver = saver{loaded: true}
-	for _, name := range slices.Sorted(maps.Keys(entries)) {
+	names := slices.Sorted(maps.Keys(entries))
+	parts := map[string]map[string]string{}
+	for _, name := range names {
 		if key, ok := deletedKey(name); ok {
 			s.restoreDeleted(c, key, entries[name])
 		}
+		if one, part, ok := splitPartName(name); ok {
+			if parts[one] == nil {
+				parts[one] = map[string]string{}
+			}
+			parts[one][part] = entries[name]
+		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(entries)) {
+	for _, name := range names {
 		one, ok := strings.CutPrefix(name, consumerValue)
 		if !ok {
 			continue
 		}
-		k, err := consumer.Restore(s.name, entries[name], entries[progressValue+one], c.Now(), s.content.Index)
+		k, err := consumer.Restore(s.name, consumer.Stored{Definition: entries[name], Progress: entries[progressValue+one], Parts: parts[one]}, c.Now(), s.content.Index)
 		if err != nil {
 			c.Log().Error("stream: a stored consumer cannot be read and is left out", "stream", s.name, "consumer", one, "err", err)
+			delete(parts, one)
 			continue
 		}
 		s.addConsumer(k)
 	}
+	for _, name := range names {
+		if one, _, ok := splitPartName(name); ok && parts[one] != nil && s.isUnusedPart(name) {
+			s.saveSoon(c, name) // an earlier leader has ended before it deleted the part
+		}
+	}
+}
+
+// partNames returns the names under which parts of a consumer are stored.
+func partNames(k *consumer.Consumer, parts []string) []string {
+	names := make([]string, len(parts))
+	for i, part := range parts {
+		names[i] = partValue + k.Name + "." + part
+	}
+	return names
+}
+
+// splitPartName reads what partNames has returned.
+func splitPartName(name string) (consumer, part string, ok bool) {
+	rest, ok := strings.CutPrefix(name, partValue)
+	consumer, part, _ = strings.Cut(rest, ".")
+	return consumer, part, ok
+}
+
+// isUnusedPart reports whether a name is that of a part which no consumer has.
+func (s *Stream) isUnusedPart(name string) bool {
+	one, part, ok := splitPartName(name)
+	return ok && (s.consumers[one] == nil || !s.consumers[one].HasPart(part))
 }
 
 // save marks a value as changed. then is called when it is stored; it may be nil.
@@ -206,16 +249,40 @@ func (s *Stream) sendState(c stage.Context) {
 		v.request = c.Ask(message.ControllerAt(c.Self().Node), &message.CreateTopics{Topics: []message.NewTopic{s.stateTopic(c)}}, saveTimeout)
 		return
 	}
-	m := &message.SaveStreamState{Partition: s.id, LeaderEpoch: s.leadership.LeaderEpoch}
+	m := &message.SaveStreamState{Partition: s.id, LeaderEpoch: s.leadership.LeaderEpoch, Entries: s.changedEntries(c)}
 	v.sent = slices.Sorted(maps.Keys(v.dirty))
-	for _, name := range v.sent {
-		value, exists := s.stateValue(name)
-		m.Entries = append(m.Entries, message.StateEntry{Name: name, Value: value, Deleted: !exists})
-	}
-	clear(v.dirty)
+	v.dirty = map[string]bool{}
 	v.then = append(v.then, v.next...)
 	v.next = nil
 	v.request = c.Ask(at, m, saveTimeout)
+}
+
+// changedEntries adds the parts of each changed progress to the dirty values, and returns all. The
+// coordinator may store only the first entries of a large request. So a progress follows the parts
+// that it needs, and precedes the deletion of those that the one before has needed.
+func (s *Stream) changedEntries(c stage.Context) []message.StateEntry {
+	v := &s.saver
+	for _, name := range slices.Collect(maps.Keys(v.dirty)) {
+		if one, ok := strings.CutPrefix(name, progressValue); ok && s.consumers[one] != nil {
+			k := s.consumers[one]
+			for _, part := range partNames(k, k.ChangedParts(c.Now(), cmp.Or(s.options.PartSequences, consumer.DefaultPartSequences))) {
+				v.dirty[part] = true
+			}
+		}
+	}
+	var parts, others, unused []message.StateEntry
+	for _, name := range slices.Sorted(maps.Keys(v.dirty)) {
+		switch one, part, isPart := splitPartName(name); {
+		case s.isUnusedPart(name):
+			unused = append(unused, message.StateEntry{Name: name, Deleted: true})
+		case isPart:
+			parts = append(parts, message.StateEntry{Name: name, Value: s.consumers[one].Part(part)})
+		default:
+			value, exists := s.stateValue(name)
+			others = append(others, message.StateEntry{Name: name, Value: value, Deleted: !exists})
+		}
+	}
+	return slices.Concat(parts, others, unused)
 }
 
 // coordinatorMissing handles that there is no coordinator yet, or not where it was expected.

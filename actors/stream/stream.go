@@ -26,6 +26,8 @@ type Options struct {
 	ID message.PartitionID
 	// IndexBlock is the number of messages in a block of the index; 0: the default.
 	IndexBlock int
+	// PartSequences is the range of a part of a consumer's stored progress; 0: the default.
+	PartSequences uint64
 	// SubjectBytes is nats.subjects.memory.bytes; 0: no limit.
 	SubjectBytes int
 }

@@ -468,7 +468,7 @@ const (
 	{"actors/stream/control.go", `case isSaved(k) && (`, `case isSaved(k) && !planted.Is("stream-ack-unsaved") && (`},
 	{"actors/stream/consumers.go", `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy {`, `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy && !planted.Is("queue-delivery-unsaved") {`},
 	{"actors/stream/save.go", `if key, ok := deletedKey(name); ok {`, `if key, ok := deletedKey(name); ok && !planted.Is("stream-deletes-forgotten") {`},
-	{"actors/stream/consumer/state.go", `if progress == "" {`, `if progress == "" || planted.Is("stream-progress-forgotten") {`},
+	{"actors/stream/consumer/state.go", `if stored.Progress == "" {`, `if stored.Progress == "" || planted.Is("stream-progress-forgotten") {`},
 	{"actors/stream/consumer/deliver.go", `late = append(late, sequence)`, `if !planted.Is("stream-redelivery-lost") {
 	late = append(late, sequence)
 }`},

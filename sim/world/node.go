@@ -21,6 +21,9 @@ import (
 // indexBlock is small, so that the indexes of streams use files.
 const indexBlock = 16
 
+// partSequences is small, so that the progress of NATS consumers is stored in parts.
+const partSequences = 2
+
 // roundBytes is small, so that a backlog of commits takes several rounds.
 const roundBytes = 8 << 10
 
@@ -113,7 +116,7 @@ func (n *Node) Start() error {
 	if n.config.Layers().Text("nats.listener") != "" {
 		n.world.NATS.Open(s)
 	}
-	node.Raise(s, node.Parts{Config: n.config, Parallel: 1, RoundBytes: roundBytes, IndexBlock: indexBlock, Contacts: n.world.founders(), Directory: n.Directory()})
+	node.Raise(s, node.Parts{Config: n.config, Parallel: 1, RoundBytes: roundBytes, IndexBlock: indexBlock, PartSequences: partSequences, Contacts: n.world.founders(), Directory: n.Directory()})
 	n.world.Net.Open(s, n.connectionOptions(), login, n.connectionLimits())
 	n.awaitServing(s)
 	return nil

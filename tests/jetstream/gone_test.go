@@ -3,6 +3,7 @@ package jetstream
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -84,4 +85,34 @@ func TestConsumersAreCreatedOnce(t *testing.T) {
 			return result + outcome(err, "fine")
 		})
 	}
+}
+
+// A work queue keeps a message that was delivered as often as allowed, until it is acknowledged.
+func TestLateAckRemovesFromQueue(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	servers := []*client{connect(t, startReference(t)), connect(t, startTroupe(t))}
+	compare(t, "messages", servers, func(c *client) string {
+		stream, err := c.js.CreateStream(ctx, jetstream.StreamConfig{Name: "S", Retention: jetstream.WorkQueuePolicy})
+		if err != nil {
+			t.Fatal(err)
+		}
+		k, err := stream.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: "d", MaxDeliver: 1, AckWait: 50 * time.Millisecond})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.js.Publish(ctx, "S", nil); err != nil {
+			t.Fatal(err)
+		}
+		m, err := k.Next()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, again := k.Next(jetstream.FetchMaxWait(300 * time.Millisecond))
+		_, before := stream.GetMsg(ctx, 1)
+		acked := m.DoubleAck(ctx)
+		_, after := stream.GetMsg(ctx, 1)
+		return fmt.Sprint(again, before == nil, acked, after == nil)
+	})
 }

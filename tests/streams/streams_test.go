@@ -191,13 +191,13 @@ type cluster struct {
 }
 
 // startCluster starts three nodes. If the test fails, it keeps their logs.
-func startCluster(t *testing.T) *cluster {
+func startCluster(t *testing.T, settings ...string) *cluster {
 	t.Helper()
 	places := make([]broker.Place, 3)
 	for i := range places {
 		places[i] = broker.Place{Data: filepath.Join(t.TempDir(), "data"), NATS: true}
 	}
-	c := &cluster{Cluster: broker.NewCluster(t, places)}
+	c := &cluster{Cluster: broker.NewCluster(t, places, settings...)}
 	t.Cleanup(func() { keepLogs(t, c.Nodes) })
 	var urls []string
 	for _, b := range c.Nodes {

@@ -67,9 +67,7 @@ func parseAckSubject(s string) (p Position, ok bool) {
 func (k *Consumer) acknowledge(now time.Time, d Position, a *Acked) {
 	switch k.Config.AckPolicy {
 	case server.AckExplicit:
-		delete(k.exceeded, d.Stream)
-		if k.unacked.get(d.Stream) != nil {
-			k.unacked.remove(d.Stream)
+		if k.forget(d.Stream) {
 			a.Done = []uint64{d.Stream}
 		}
 	case server.AckAll, server.AckFlowControl:

@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -32,18 +31,10 @@ func FromState(stream string, c server.ConsumerConfig, s *server.ConsumerState, 
 	if err != nil {
 		return nil, err
 	}
-	var b []byte
-	put := func(values ...uint64) {
-		for _, v := range values {
-			b = binary.AppendUvarint(b, v)
-		}
-	}
-	put(s.Delivered.Stream+1, s.Delivered.Consumer, s.Delivered.Stream, s.AckFloor.Consumer, s.AckFloor.Stream, 0, uint64(len(s.Pending)))
-	before := uint64(0)
+	var t tracked
 	for _, sequence := range slices.Sorted(maps.Keys(s.Pending)) {
-		put(sequence-before, s.Pending[sequence].Sequence, s.Redelivered[sequence]+1)
-		before = sequence
+		t.unacked = append(t.unacked, &unacked{sequence: sequence, consumer: s.Pending[sequence].Sequence, times: int(s.Redelivered[sequence]) + 1})
 	}
-	put(0)
-	return Restore(stream, string(defined), string(b), now, x)
+	progress := appendNumbers(nil, s.Delivered.Stream+1, s.Delivered.Consumer, s.Delivered.Stream, s.AckFloor.Consumer, s.AckFloor.Stream)
+	return Restore(stream, Stored{Definition: string(defined), Progress: string(t.encode(progress))}, now, x)
 }

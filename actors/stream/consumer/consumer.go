@@ -44,6 +44,7 @@ type Consumer struct {
 	unacked  unackedSet
 	// exceeded are the messages that were delivered as often as allowed, with the number of times.
 	exceeded map[uint64]int
+	parts    parts
 
 	requests []*request
 	// activeAt is the last time that a client has used the consumer.
@@ -153,9 +154,7 @@ func (k *Consumer) Added(m index.Message) {
 
 // Removed reports that the stream has a message no more.
 func (k *Consumer) Removed(m index.Message) {
-	delete(k.exceeded, m.Sequence)
-	if k.unacked.get(m.Sequence) != nil {
-		k.unacked.remove(m.Sequence)
+	if k.forget(m.Sequence) {
 		return
 	}
 	if i, found := slices.BinarySearch(k.starts, m.Sequence); found {
@@ -164,6 +163,18 @@ func (k *Consumer) Removed(m index.Message) {
 	} else if m.Sequence >= k.next && k.undelivered > 0 && k.Matches(m.Subject) {
 		k.undelivered--
 	}
+}
+
+// forget ends the wait for a message's acknowledgement, and reports whether there was one.
+func (k *Consumer) forget(sequence uint64) bool {
+	if _, exceeded := k.exceeded[sequence]; exceeded {
+		delete(k.exceeded, sequence)
+		k.unacked.touch(sequence)
+		return true
+	}
+	waits := k.unacked.get(sequence) != nil
+	k.unacked.remove(sequence)
+	return waits
 }
 
 // NeedsAck reports whether the consumer still needs a message.
@@ -177,7 +188,8 @@ func (k *Consumer) NeedsAck(m index.Message) bool {
 	if k.acksAll() {
 		return m.Sequence > k.ackFloor.Stream
 	}
-	return k.unacked.get(m.Sequence) != nil || slices.Contains(k.starts, m.Sequence)
+	_, starts := slices.BinarySearch(k.starts, m.Sequence)
+	return starts || k.unacked.get(m.Sequence) != nil
 }
 
 // AckFloor is the position up to which everything is acknowledged.
@@ -233,6 +245,7 @@ func (k *Consumer) Reset(sequence uint64) uint64 {
 	if sequence == 0 {
 		sequence = k.AckFloor().Stream + 1
 	}
+	k.endParts()
 	k.next = sequence
 	k.starts = nil
 	k.unacked = newUnackedSet()

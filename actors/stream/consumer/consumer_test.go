@@ -132,7 +132,7 @@ func TestProgressIsRestored(t *testing.T) {
 			}
 			k.Added(x.Add(x.NextSequence(), "a.0", 10, now.UnixMilli(), index.Note{}))
 		}
-		again, err := Restore("S", k.Definition(), k.Progress(), now, x)
+		again, err := Restore("S", Stored{Definition: k.Definition(), Progress: k.Progress()}, now, x)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -155,8 +155,13 @@ func FuzzRestore(f *testing.F) {
 	k, x := newConsumer(server.ConsumerConfig{AckPolicy: server.AckExplicit}, 5)
 	k.Request(start, "x", []byte("3"), subscribed)
 	k.Deliver(start, subscribed)
-	f.Add(k.Progress())
-	f.Fuzz(func(t *testing.T, progress string) {
-		_, _ = Restore("S", k.Definition(), progress, start, x)
+	f.Add(k.Progress(), "", "")
+	name := k.ChangedParts(start, 1)[0]
+	f.Add(k.Progress(), name, k.Part(name))
+	f.Fuzz(func(t *testing.T, progress, name, part string) {
+		k, err := Restore("S", Stored{k.Definition(), progress, map[string]string{name: part}}, start, x)
+		if err == nil {
+			k.ChangedParts(start, 1)
+		}
 	})
 }

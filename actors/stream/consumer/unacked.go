@@ -31,6 +31,16 @@ type unackedSet struct {
 	turns uint64
 	// repeated counts those that were delivered more than once.
 	repeated int
+	// changed are the ranges of partSequences whose stored parts are out of date; nil without parts.
+	changed       map[uint64]bool
+	partSequences uint64
+}
+
+// touch notes that the stored state of a message has changed.
+func (s *unackedSet) touch(sequence uint64) {
+	if s.changed != nil {
+		s.changed[sequence/s.partSequences] = true
+	}
 }
 
 func newUnackedSet() unackedSet {
@@ -92,6 +102,7 @@ func (s *unackedSet) delivered(sequence, consumer uint64, times int, due time.Ti
 		s.repeated++
 	}
 	u.times = times
+	s.touch(sequence)
 }
 
 // wait has a message delivered again at a time, and not earlier.
@@ -126,6 +137,7 @@ func (s *unackedSet) remove(sequence uint64) {
 	if !exists {
 		return
 	}
+	s.touch(sequence)
 	s.byDue.Delete(u)
 	if u.times > 1 {
 		s.repeated--
