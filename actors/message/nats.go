@@ -12,6 +12,10 @@ type NATSMessage struct {
 	Answer bool
 }
 
+// NATSDomain is the JetStream domain of the streams for clients of leaf nodes. Other servers do not
+// pass on requests without a domain, because they may have JetStream, too.
+const NATSDomain = "troupe"
+
 // PublishNATS asks the listener for NATS clients to publish messages, in order. It has no answer:
 // NATS does not report who has received a message.
 type PublishNATS struct {

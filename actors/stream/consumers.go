@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -63,12 +64,7 @@ func (s *Stream) makeConsumer(c stage.Context, q *apiRequest, ask *server.Create
 		return nil, server.NewJSStreamReplicasNotSupportedError()
 	}
 	d := &s.definition.Stream
-	// A NATS server compares an existing consumer with the request before it sets the default time for
-	// unused consumers. So they differ, and a second request to create the consumer is refused.
-	byDefault := k.Durable == "" && k.InactiveThreshold == 0 && d.ConsumerLimits.InactiveThreshold == 0
-	if byDefault && ask.Action == server.ActionCreate && s.consumers[k.Name] != nil {
-		return nil, server.NewJSConsumerAlreadyExistsError()
-	}
+	byDefault := k.InactiveThreshold <= 0 && d.ConsumerLimits.InactiveThreshold == 0
 	if err := config.PedanticConsumer(k, d, ask.Pedantic); err != nil {
 		return nil, err
 	}
@@ -76,7 +72,7 @@ func (s *Stream) makeConsumer(c stage.Context, q *apiRequest, ask *server.Create
 		return nil, err
 	}
 	if before := s.consumers[k.Name]; before != nil {
-		return s.updateConsumer(c, before, ask)
+		return s.updateConsumer(c, before, ask, byDefault)
 	}
 	switch {
 	case ask.Action == server.ActionUpdate:
@@ -85,7 +81,7 @@ func (s *Stream) makeConsumer(c stage.Context, q *apiRequest, ask *server.Create
 		return nil, server.NewJSMaximumConsumersLimitError()
 	}
 	if d.Retention == server.WorkQueuePolicy {
-		if err := s.checkWorkQueue(k); err != nil {
+		if err := cmp.Or(config.CheckWorker(k), s.checkWorkQueue(k)); err != nil {
 			return nil, err
 		}
 	}
@@ -138,13 +134,28 @@ func randomName(c stage.Context, letterCount int) string {
 	return string(name)
 }
 
-func (s *Stream) updateConsumer(c stage.Context, before *consumer.Consumer, ask *server.CreateConsumerRequest) (*consumer.Consumer, *server.ApiError) {
+// updateConsumer gives a consumer another configuration. byDefault is set if the request has no
+// time after which an unused consumer is deleted. An update neither pauses a consumer nor ends a
+// pause, and gives a durable one no such time.
+func (s *Stream) updateConsumer(c stage.Context, before *consumer.Consumer, ask *server.CreateConsumerRequest, byDefault bool) (*consumer.Consumer, *server.ApiError) {
 	k := &ask.Config
+	// A NATS server compares an existing consumer with the request before it sets the default time.
+	// So they differ, and a second request to create the consumer is refused.
+	if byDefault && k.Durable == "" && ask.Action == server.ActionCreate {
+		return nil, server.NewJSConsumerAlreadyExistsError()
+	}
+	k.PauseUntil = before.Config.PauseUntil
+	if byDefault && before.Config.Durable != "" {
+		k.InactiveThreshold = 0
+	}
 	if config.Same(&before.Config, k) {
 		return before, nil
 	}
 	if ask.Action == server.ActionCreate {
 		return nil, server.NewJSConsumerAlreadyExistsError()
+	}
+	if s.definition.Stream.Retention == server.WorkQueuePolicy && s.checkWorkQueue(k) != nil {
+		return nil, server.NewJSConsumerWQConsumerNotUniqueError()
 	}
 	if err := config.CheckConsumerUpdate(&before.Config, k, s.interest(c)); err != nil {
 		return nil, err
@@ -185,7 +196,11 @@ func (s *Stream) subscribed(c stage.Context, to string) {
 
 // checkWorkQueue refuses a consumer that would compete with another for the same messages.
 func (s *Stream) checkWorkQueue(k *server.ConsumerConfig) *server.ApiError {
-	for _, other := range s.consumers {
+	for _, name := range s.order {
+		if name == k.Name {
+			continue
+		}
+		other := s.consumers[name]
 		mine, others := consumer.Filters(k), consumer.Filters(&other.Config)
 		if len(mine) == 0 || len(others) == 0 {
 			return server.NewJSConsumerWQMultipleUnfilteredError()

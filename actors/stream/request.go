@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -206,8 +207,7 @@ func (s *Stream) createAgain(c stage.Context, q *apiRequest) {
 	var asked server.StreamConfig
 	err := q.decode(&asked)
 	if err == nil {
-		err = config.CheckStream(&asked)
-		inheritDirect(c, &asked)
+		err = config.CheckStream(&asked, finder(c))
 	}
 	if err == nil && !config.Same(&asked, &s.definition.Stream) {
 		err = server.NewJSStreamNameExistError()
@@ -232,7 +232,9 @@ func (s *Stream) info(c stage.Context, q *apiRequest) {
 	if ask.SubjectsFilter != "" {
 		page, total := s.content.SubjectCounts(ask.SubjectsFilter, ask.Offset, server.JSMaxSubjectDetails)
 		r.State.Subjects = page
-		r.ApiPaged = server.ApiPaged{Total: total, Offset: ask.Offset, Limit: server.JSMaxSubjectDetails}
+		if total > 0 {
+			r.ApiPaged = server.ApiPaged{Total: total, Offset: ask.Offset, Limit: server.JSMaxSubjectDetails}
+		}
 	}
 	s.addLags(c, r.Cluster, func(c stage.Context) { q.respond(c, r) })
 }
@@ -257,23 +259,24 @@ func (s *Stream) deletedSequences(state *server.StreamState) (all []uint64) {
 
 // update asks the controller for another configuration, and answers when it is in force.
 func (s *Stream) update(c stage.Context, q *apiRequest) {
+	var asked server.StreamConfigRequest
+	err := q.decode(&asked)
 	next := s.definition
-	next.Stream = server.StreamConfig{}
-	err := q.decode(&next.Stream)
+	next.Stream = asked.StreamConfig
 	if err == nil {
-		err = config.CheckStream(&next.Stream)
-		inheritDirect(c, &next.Stream)
+		err = config.PedanticStream(&next.Stream, finder(c), asked.Pedantic)
 	}
 	if err == nil {
 		err = config.CheckUpdate(&s.definition.Stream, &next.Stream)
 	}
 	if err == nil {
-		err = s.checkConsumerLimits(&next.Stream)
+		err = cmp.Or(s.checkOverlap(c, &next.Stream), s.checkConsumerLimits(&next.Stream))
 	}
 	if err != nil {
 		q.respond(c, failed(server.JSApiStreamUpdateResponseType, err))
 		return
 	}
+	next.Stream.Replicas = s.definition.Stream.Replicas // Streams changes them
 	s.changeDefinition(c, next, func(c stage.Context, problem error) {
 		if problem != nil {
 			q.respond(c, failed(server.JSApiStreamUpdateResponseType, server.NewJSStreamUpdateError(problem)))
@@ -281,6 +284,19 @@ func (s *Stream) update(c stage.Context, q *apiRequest) {
 		}
 		q.respond(c, &server.JSApiStreamUpdateResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamUpdateResponseType}, StreamInfo: s.streamInfo(c)})
 	})
+}
+
+// checkOverlap refuses subjects that another stream has. The controller does so, too, but has no
+// code of its own for it.
+func (s *Stream) checkOverlap(c stage.Context, next *server.StreamConfig) *server.ApiError {
+	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	if img == nil {
+		return nil
+	}
+	if _, _, owner := img.OverlappingSubjects(s.leadership.TopicName, next.Subjects); owner != "" {
+		return server.NewJSStreamSubjectOverlapError()
+	}
+	return nil
 }
 
 // checkConsumerLimits refuses limits that consumers of the stream exceed.
@@ -343,8 +359,10 @@ func problemOf(answer any) error {
 	p := message.Problem{Code: message.RequestTimedOut, Message: "the controller did not answer"}
 	switch m := answer.(type) {
 	case *message.Results:
-		if len(m.Problems) > 0 {
-			p = m.Problems[0]
+		for _, p = range m.Problems {
+			if p.Code != message.OK {
+				break
+			}
 		}
 	case *message.TopicsDeleted:
 		p = m.Results[0].Problem
@@ -389,6 +407,9 @@ func (s *Stream) getMessage(c stage.Context, q *apiRequest) {
 		return
 	}
 	sequence, err := s.findMessage(&ask)
+	if ask.Batch > 0 || ask.MaxBytes > 0 { // only direct gets have these
+		err = server.NewJSBadRequestError()
+	}
 	if err != nil {
 		q.respond(c, failed(responseType, err))
 		return
@@ -398,8 +419,11 @@ func (s *Stream) getMessage(c stage.Context, q *apiRequest) {
 			q.respond(c, failed(responseType, server.NewJSNoMessageFoundError()))
 			return
 		}
-		q.respond(c, &server.JSApiMsgGetResponse{ApiResponse: server.ApiResponse{Type: responseType}, Message: &server.StoredMsg{
-			Subject: r.Subject, Sequence: uint64(r.Offset) + 1, Header: r.header(), Data: r.Data, Time: time.UnixMilli(r.Time).UTC()}})
+		m := &server.StoredMsg{Subject: r.Subject, Sequence: uint64(r.Offset) + 1, Data: r.Data, Time: time.UnixMilli(r.Time).UTC()}
+		if !ask.NoHeaders {
+			m.Header = r.header()
+		}
+		q.respond(c, &server.JSApiMsgGetResponse{ApiResponse: server.ApiResponse{Type: responseType}, Message: m})
 	})
 }
 
@@ -410,6 +434,8 @@ func (s *Stream) deleteMessage(c stage.Context, q *apiRequest) {
 	err := q.decode(&ask)
 	switch {
 	case err != nil:
+	case len(q.data) == 0:
+		err = server.NewJSBadRequestError()
 	case s.definition.Stream.Sealed:
 		err = server.NewJSStreamSealedError()
 	case s.definition.Stream.DenyDelete:

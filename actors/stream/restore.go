@@ -81,7 +81,7 @@ func (s *Stream) startRestore(c stage.Context, q *apiRequest) {
 	var ask server.JSApiStreamRestoreRequest
 	err := q.decode(&ask)
 	if err == nil {
-		err = config.CheckStream(&ask.Config)
+		err = config.CheckStream(&ask.Config, finder(c))
 	}
 	if err == nil && (s.transfers.restore == nil || s.transfers.restore.bytes > 0) {
 		err = server.NewJSStreamNameExistRestoreFailedError()

@@ -3,7 +3,6 @@ package stream
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -105,6 +104,8 @@ func (a *Streams) handle(c stage.Context, m *message.NATSMessage) {
 		a.list(c, m, img)
 	case "STREAM.CREATE":
 		a.create(c, m, tokens, img)
+	case "STREAM.UPDATE":
+		a.update(c, m, tokens, img)
 	case "STREAM.RESTORE":
 		a.restore(c, m, tokens, img)
 	case "STREAM.DELETE":
@@ -269,10 +270,7 @@ func (a *Streams) create(c stage.Context, m *message.NATSMessage, tokens []strin
 		return
 	}
 	d.Stream = asked.StreamConfig
-	err := config.PedanticStream(&d.Stream, asked.Pedantic)
-	if inheritDirect(c, &d.Stream) && err == nil && asked.Pedantic {
-		err = server.NewJSPedanticError(errors.New("mirror_direct would be that of the mirrored stream"))
-	}
+	err := config.CheckNewStream(&d.Stream, finder(c), asked.Pedantic)
 	if err != nil {
 		refuse(c, err)
 		return
@@ -312,26 +310,21 @@ func (a *Streams) create(c stage.Context, m *message.NATSMessage, tokens []strin
 	})
 }
 
-// inheritDirect lets a mirror answer direct gets if the mirrored stream does, and reports whether
-// that has changed the configuration.
-func inheritDirect(c stage.Context, s *server.StreamConfig) bool {
+// finder returns the configurations of streams as this node knows them.
+func finder(c stage.Context) config.Finder {
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	if s.Mirror == nil || s.Mirror.External != nil || img == nil {
-		return false
-	}
-	t, _ := findStream(img, s.Mirror.Name)
-	if t == nil {
-		return false
-	}
-	origin, asked := config.Definition{Stream: server.StreamConfig{AllowDirect: true}}, s.MirrorDirect
-	if text := img.Config(message.ResourceTopic, t.Name)["nats.stream"]; text != "" {
-		origin.Stream.AllowDirect = false
-		if err := json.Unmarshal([]byte(text), &origin); err != nil {
-			return false
+	return func(name string) *server.StreamConfig {
+		if img == nil {
+			return nil
 		}
+		t, partition := findStream(img, name)
+		if t == nil {
+			return nil
+		}
+		settings := img.TopicConfig(t, img.Layers(c.Self().Node, setting.Values{}))
+		d := config.FromTopic(name, &settings, len(t.Partition(partition).Replicas))
+		return &d.Stream
 	}
-	s.MirrorDirect = origin.Stream.AllowDirect
-	return s.MirrorDirect != asked
 }
 
 // awaitReachable calls then when messages of clients reach a new stream from every node. The
@@ -386,8 +379,8 @@ func (n *newStream) await(c stage.Context) {
 
 // createTopic creates the topic of a stream.
 func (a *Streams) createTopic(c stage.Context, d *config.Definition, img *image.Image, then func(c stage.Context, err *server.ApiError)) {
-	if err := checkPlacement(&d.Stream, img); err != nil {
-		then(c, err)
+	if d.Stream.Replicas > max(1, img.BrokerCount()) {
+		then(c, tooFewNodes(img))
 		return
 	}
 	d.Prefix = subject.PrefixOf(d.Stream.Subjects)
@@ -426,7 +419,7 @@ func (a *Streams) restore(c stage.Context, m *message.NATSMessage, tokens []stri
 		ask.Config.Name = name
 	}
 	d := config.Definition{Created: c.Now().UTC(), Stream: ask.Config, Restoring: true}
-	err := config.CheckStream(&d.Stream)
+	err := config.CheckStream(&d.Stream, finder(c))
 	switch {
 	case len(tokens) != 3 || d.Stream.Name != name:
 		err = server.NewJSStreamMismatchError()
@@ -467,17 +460,6 @@ func (a *Streams) delete(c stage.Context, m *message.NATSMessage, tokens []strin
 		adviseStream(c, server.JSAdvisoryStreamDeletedPre, tokens[2], server.DeleteEvent)
 		a.respond(c, m, &server.JSApiStreamDeleteResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamDeleteResponseType}, Success: true})
 	})
-}
-
-// checkPlacement refuses a stream for which there are too few nodes.
-func checkPlacement(s *server.StreamConfig, img *image.Image) *server.ApiError {
-	if s.Replicas > 1 && s.Replicas > img.BrokerCount() {
-		if img.BrokerCount() == 1 {
-			return server.NewJSStreamReplicasNotSupportedError()
-		}
-		return server.NewJSClusterNoPeersError(errors.New("too few nodes"))
-	}
-	return nil
 }
 
 // streamNames returns the names of all streams that accept a subject; with an empty one, of all

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -93,7 +94,7 @@ func (s *Stream) upstream(which func(u *upstream) bool) *upstream {
 
 // readNext asks the leader of another stream for its next messages.
 func (s *Stream) readNext(c stage.Context, identity string) {
-	u := s.upstream(func(u *upstream) bool { return u.identity == identity })
+	u := s.upstream(func(u *upstream) bool { return u.identity == identity && !config.IsForeign(u.config) })
 	if u == nil || !s.active || u.request != 0 {
 		return
 	}
@@ -315,6 +316,9 @@ func (u *upstream) sourceInfo(now time.Time) *server.StreamSourceInfo {
 	i := &server.StreamSourceInfo{Name: u.config.Name, FilterSubject: u.config.FilterSubject, SubjectTransforms: u.config.SubjectTransforms, Lag: u.lag, Active: -1, External: u.config.External}
 	if u.missing {
 		i.Error = server.NewJSStreamNotFoundError()
+	}
+	if config.IsForeign(u.config) {
+		i.Error = server.NewJSSourceConsumerSetupFailedError(errors.New("streams of other domains and accounts cannot be copied"))
 	}
 	if !u.activeAt.IsZero() {
 		i.Active = now.Sub(u.activeAt)

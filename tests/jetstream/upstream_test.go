@@ -2,11 +2,13 @@ package jetstream
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -56,5 +58,42 @@ func TestCopiesBeginWhereTheyShould(t *testing.T) {
 	want := connect(t, startReference(t)).copyFrom(ctx, t)
 	if got := connect(t, startTroupe(t)).copyFrom(ctx, t); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+// A stream of another domain is not the one with its name here. Troupe reports that it cannot copy
+// it.
+func TestForeignStreamsAreNotCopied(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	c := connect(t, startTroupe(t))
+	c.configure(t, "STREAM.CREATE.A", `{"name":"A"}`)
+	if _, err := c.js.Publish(ctx, "A", nil); err != nil {
+		t.Fatal(err)
+	}
+	c.configure(t, "STREAM.CREATE.F", `{"name":"F","mirror":{"name":"A","external":{"api":"$JS.other.API"}}}`)
+	c.configure(t, "STREAM.CREATE.L", `{"name":"L","mirror":{"name":"A","external":{"api":"$JS.troupe.API"}}}`)
+	info := func(name string) (r server.JSApiStreamInfoResponse) {
+		m, err := c.conn.RequestWithContext(ctx, "$JS.API.STREAM.INFO."+name, nil)
+		if err != nil || json.Unmarshal(m.Data, &r) != nil || r.StreamInfo == nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		return r
+	}
+	for info("L").State.Msgs == 0 {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if r := info("F"); r.State.Msgs > 0 || r.Mirror.Error == nil {
+		t.Errorf("%d messages, and the error %v", r.State.Msgs, r.Mirror.Error)
+	}
+}
+
+// A stream would store its own messages without end.
+func TestRepublishingNeedsOtherSubjects(t *testing.T) {
+	t.Parallel()
+	c := connect(t, startTroupe(t))
+	if got := c.configure(t, "STREAM.CREATE.A", `{"name":"A","republish":{"src":">"}}`); got != fmt.Sprint(server.JSStreamInvalidConfigF) {
+		t.Error(got)
 	}
 }

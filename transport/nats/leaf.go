@@ -25,10 +25,6 @@ type leafServer struct {
 	server *server.Server // nil until open
 }
 
-// leafDomain is the JetStream domain of the streams for clients of leaf nodes. Other servers do not
-// pass on requests without a domain, because they may have JetStream, too.
-const leafDomain = "troupe"
-
 // leafMappings are the subjects of the domain, and what they stand for.
 var leafMappings = map[string]string{"INFO": "$JS.API.INFO", "STREAM.>": "$JS.API.STREAM.>", "CONSUMER.>": "$JS.API.CONSUMER.>",
 	"DIRECT.>": "$JS.API.DIRECT.>", "$KV.>": "$KV.>", "$OBJ.>": "$OBJ.>"}
@@ -51,7 +47,7 @@ func (f *leafServer) open(l *Listener, upstream string) error {
 		return fmt.Errorf("nats.leaf.listener: %w", err)
 	}
 	for api, subject := range leafMappings {
-		err = errors.Join(err, s.GlobalAccount().AddMapping("$JS."+leafDomain+".API."+api, subject))
+		err = errors.Join(err, s.GlobalAccount().AddMapping("$JS."+message.NATSDomain+".API."+api, subject))
 	}
 	if err != nil {
 		return fmt.Errorf("nats.leaf.listener: %w", err)
@@ -89,7 +85,7 @@ func (f *leafServer) serverOptions(l *Listener, upstream string) *server.Options
 				URLs:        []*url.URL{{Scheme: "nats-leaf", User: url.UserPassword(l.user, l.password), Host: upstream}},
 				Compression: server.CompressionOpts{Mode: server.CompressionOff},
 				// Requests with the domain only come from leaf nodes.
-				DenyImports: []string{"$JS." + leafDomain + ".>"},
+				DenyImports: []string{"$JS." + message.NATSDomain + ".>"},
 			}},
 		},
 	}

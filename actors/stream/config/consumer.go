@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,8 +18,8 @@ import (
 // acknowledgements.
 const ackHeartbeat = time.Second
 
-// SetConsumerDefaults fills in what a consumer's configuration leaves out.
-func SetConsumerDefaults(c *server.ConsumerConfig, stream *server.StreamConfig) {
+// setConsumerDefaults fills in what a consumer's configuration leaves out.
+func setConsumerDefaults(c *server.ConsumerConfig, stream *server.StreamConfig) {
 	c.Metadata = withoutLevels(c.Metadata)
 	if c.Name == "" {
 		c.Name = c.Durable
@@ -26,7 +27,14 @@ func SetConsumerDefaults(c *server.ConsumerConfig, stream *server.StreamConfig) 
 	if c.MaxDeliver <= 0 {
 		c.MaxDeliver = -1
 	}
-	if c.DeliverSubject == "" && c.MaxWaiting <= 0 {
+	c.MaxAckPending = max(c.MaxAckPending, -1)
+	for _, n := range []*int{&c.MaxWaiting, &c.MaxRequestBatch, &c.MaxRequestMaxBytes} {
+		*n = max(*n, 0)
+	}
+	for _, d := range []*time.Duration{&c.MaxRequestExpires, &c.Heartbeat, &c.InactiveThreshold, &c.PinnedTTL} {
+		*d = max(*d, 0)
+	}
+	if c.DeliverSubject == "" && c.MaxWaiting == 0 {
 		c.MaxWaiting = server.JSWaitQueueDefaultMax
 	}
 	if c.AckWait == 0 && (c.AckPolicy == server.AckExplicit || c.AckPolicy == server.AckAll) {
@@ -50,14 +58,6 @@ func SetConsumerDefaults(c *server.ConsumerConfig, stream *server.StreamConfig) 
 	if c.PriorityPolicy == server.PriorityPinnedClient && c.PinnedTTL == 0 {
 		c.PinnedTTL = server.JsDefaultPinnedTTL
 	}
-	if c.AckPolicy == server.AckFlowControl {
-		c.FlowControl = true
-		c.Heartbeat = ackHeartbeat
-	}
-	if c.PauseUntil != nil {
-		until := c.PauseUntil.UTC()
-		c.PauseUntil = &until
-	}
 }
 
 // CheckConsumer returns what is wrong with a consumer's configuration, which has its defaults.
@@ -71,25 +71,14 @@ func CheckConsumer(c *server.ConsumerConfig, stream *server.StreamConfig) *serve
 		return server.NewJSReplicasCountCannotBeNegativeError()
 	case c.Replicas > stream.Replicas:
 		return server.NewJSConsumerReplicasExceedsStreamError()
+	case c.Replicas != 0 && c.Replicas != stream.Replicas && stream.Retention != server.LimitsPolicy:
+		return server.NewJSConsumerReplicasShouldMatchStreamError()
 	case len(c.Description) > server.JSMaxDescriptionLen:
 		return server.NewJSConsumerDescriptionTooLongError(server.JSMaxDescriptionLen)
 	case metadataBytes(c.Metadata) > server.JSMaxMetadataLen:
 		return server.NewJSConsumerMetadataLengthError(fmt.Sprintf("%dKB", server.JSMaxMetadataLen/1024))
-	case c.AckWait < 0:
-		return server.NewJSConsumerAckWaitNegativeError()
-	case len(c.BackOff) > 0 && c.MaxDeliver != -1 && len(c.BackOff) > c.MaxDeliver:
-		return server.NewJSConsumerMaxDeliverBackoffError()
-	case stream.ConsumerLimits.MaxAckPending > 0 && c.MaxAckPending > stream.ConsumerLimits.MaxAckPending:
-		return server.NewJSConsumerMaxPendingAckExcessError(stream.ConsumerLimits.MaxAckPending)
-	case stream.ConsumerLimits.InactiveThreshold > 0 && c.InactiveThreshold > stream.ConsumerLimits.InactiveThreshold:
-		return server.NewJSConsumerInactiveThresholdExcessError(stream.ConsumerLimits.InactiveThreshold)
 	}
-	if c.SampleFrequency != "" {
-		if n, err := strconv.Atoi(strings.TrimSuffix(c.SampleFrequency, "%")); err != nil || n < 0 {
-			return server.NewJSConsumerInvalidSamplingError(err)
-		}
-	}
-	for _, check := range []func(*server.ConsumerConfig, *server.StreamConfig) *server.ApiError{checkDelivery, checkFilters, checkStart, checkPriority, checkRetention} {
+	for _, check := range []func(*server.ConsumerConfig, *server.StreamConfig) *server.ApiError{checkAcks, checkDelivery, checkLimits, checkFilters, checkStart, checkReports, checkPriority} {
 		if err := check(c, stream); err != nil {
 			return err
 		}
@@ -97,18 +86,64 @@ func CheckConsumer(c *server.ConsumerConfig, stream *server.StreamConfig) *serve
 	return nil
 }
 
-// checkDelivery checks the options that only push or only pull consumers have.
-func checkDelivery(c *server.ConsumerConfig, stream *server.StreamConfig) *server.ApiError {
-	if c.AckPolicy == server.AckFlowControl {
-		switch {
-		case c.DeliverSubject == "":
-			return server.NewJSConsumerAckFCRequiresPushError()
-		case c.MaxAckPending <= 0:
-			return server.NewJSConsumerAckFCRequiresMaxAckPendingError()
-		case c.AckWait != 0 || len(c.BackOff) > 0:
-			return server.NewJSConsumerAckFCRequiresNoAckWaitError()
+// checkAcks checks how long and how often a consumer waits for an acknowledgement.
+func checkAcks(c *server.ConsumerConfig, _ *server.StreamConfig) *server.ApiError {
+	switch {
+	case slices.ContainsFunc(c.BackOff, func(d time.Duration) bool { return d < 0 }):
+		return server.NewJSConsumerBackOffNegativeError()
+	case c.AckWait < 0:
+		return server.NewJSConsumerAckWaitNegativeError()
+	case c.AckPolicy != server.AckFlowControl && c.MaxDeliver != -1 && len(c.BackOff) > c.MaxDeliver:
+		return server.NewJSConsumerMaxDeliverBackoffError()
+	case c.AckPolicy != server.AckFlowControl:
+		return nil
+	case c.DeliverSubject == "":
+		return server.NewJSConsumerAckFCRequiresPushError()
+	case !c.FlowControl:
+		return server.NewJSConsumerAckFCRequiresFCError()
+	case c.Heartbeat != ackHeartbeat:
+		return Invalid("flow control ack policy heartbeat needs to be 1s")
+	case c.MaxAckPending <= 0:
+		return server.NewJSConsumerAckFCRequiresMaxAckPendingError()
+	case c.AckWait != 0 || len(c.BackOff) > 0:
+		return server.NewJSConsumerAckFCRequiresNoAckWaitError()
+	case c.MaxDeliver > 0:
+		return server.NewJSConsumerAckFCRequiresNoMaxDeliverError()
+	}
+	return nil
+}
+
+// checkLimits checks the stream's limits for consumers, and those for the direct consumers by which
+// NATS servers copy a stream.
+func checkLimits(c *server.ConsumerConfig, stream *server.StreamConfig) *server.ApiError {
+	switch most := stream.ConsumerLimits; {
+	case most.MaxAckPending > 0 && c.MaxAckPending > most.MaxAckPending:
+		return server.NewJSConsumerMaxPendingAckExcessError(most.MaxAckPending)
+	case most.InactiveThreshold > 0 && c.InactiveThreshold > most.InactiveThreshold:
+		return server.NewJSConsumerInactiveThresholdExcessError(most.InactiveThreshold)
+	case c.Direct && c.DeliverSubject == "":
+		return server.NewJSConsumerDirectRequiresPushError()
+	case c.Direct && c.Durable != "":
+		return server.NewJSConsumerDirectRequiresEphemeralError()
+	}
+	return nil
+}
+
+// checkReports checks what a consumer sends besides messages.
+func checkReports(c *server.ConsumerConfig, _ *server.StreamConfig) *server.ApiError {
+	if c.SampleFrequency != "" {
+		if n, err := strconv.Atoi(strings.TrimSuffix(c.SampleFrequency, "%")); err != nil || n < 0 {
+			return server.NewJSConsumerInvalidSamplingError(err)
 		}
 	}
+	if c.FlowControl && c.Heartbeat == 0 {
+		return server.NewJSConsumerWithFlowControlNeedsHeartbeatsError()
+	}
+	return nil
+}
+
+// checkDelivery checks the options that only push or only pull consumers have.
+func checkDelivery(c *server.ConsumerConfig, stream *server.StreamConfig) *server.ApiError {
 	if c.DeliverSubject == "" {
 		switch {
 		case c.AckPolicy == server.AckNone && stream.Retention == server.WorkQueuePolicy:
@@ -119,8 +154,6 @@ func checkDelivery(c *server.ConsumerConfig, stream *server.StreamConfig) *serve
 			return server.NewJSConsumerHBRequiresPushError()
 		case c.FlowControl:
 			return server.NewJSConsumerFCRequiresPushError()
-		case c.MaxRequestBatch < 0:
-			return server.NewJSConsumerMaxRequestBatchNegativeError()
 		case c.MaxRequestExpires != 0 && c.MaxRequestExpires < time.Millisecond:
 			return server.NewJSConsumerMaxRequestExpiresTooSmallError()
 		}
@@ -139,8 +172,6 @@ func checkDelivery(c *server.ConsumerConfig, stream *server.StreamConfig) *serve
 		return server.NewJSConsumerMaxPendingAckPolicyRequiredError()
 	case c.Heartbeat > 0 && c.Heartbeat < 100*time.Millisecond:
 		return server.NewJSConsumerSmallHeartbeatError()
-	case c.FlowControl && c.Heartbeat == 0:
-		return server.NewJSConsumerWithFlowControlNeedsHeartbeatsError()
 	}
 	return nil
 }
@@ -158,7 +189,7 @@ func checkFilters(c *server.ConsumerConfig, _ *server.StreamConfig) *server.ApiE
 			return server.NewJSStreamInvalidConfigError(server.ErrBadSubject)
 		}
 		for _, other := range filters[:i] {
-			if subject.Overlap(f, other) {
+			if subject.Matches(f, other) || subject.Matches(other, f) {
 				return server.NewJSConsumerOverlappingSubjectFiltersError()
 			}
 		}
@@ -221,15 +252,13 @@ func checkPriority(c *server.ConsumerConfig, _ *server.StreamConfig) *server.Api
 	return nil
 }
 
-// checkRetention checks what streams ask for that delete acknowledged messages.
-func checkRetention(c *server.ConsumerConfig, stream *server.StreamConfig) *server.ApiError {
-	if stream.Retention == server.WorkQueuePolicy {
-		switch {
-		case c.AckPolicy != server.AckExplicit && c.AckPolicy != server.AckFlowControl:
-			return server.NewJSConsumerWQRequiresExplicitAckError()
-		case c.DeliverPolicy != server.DeliverAll:
-			return server.NewJSConsumerWQConsumerNotDeliverAllError()
-		}
+// CheckWorker checks what a work queue asks of a new consumer.
+func CheckWorker(c *server.ConsumerConfig) *server.ApiError {
+	switch {
+	case c.AckPolicy != server.AckExplicit && c.AckPolicy != server.AckFlowControl:
+		return server.NewJSConsumerWQRequiresExplicitAckError()
+	case c.DeliverPolicy != server.DeliverAll:
+		return server.NewJSConsumerWQConsumerNotDeliverAllError()
 	}
 	return nil
 }
@@ -246,6 +275,12 @@ func CheckConsumerUpdate(before, c *server.ConsumerConfig, interest func(string)
 	switch {
 	case before.DeliverPolicy != c.DeliverPolicy:
 		why = "deliver policy can not be updated"
+	case before.MemoryStorage != c.MemoryStorage:
+		why = "storage type can not be updated"
+	case before.Direct != c.Direct:
+		why = "direct can not be updated"
+	case before.Sourcing != c.Sourcing:
+		why = "sourcing can not be updated"
 	case before.OptStartSeq != c.OptStartSeq:
 		why = "start sequence can not be updated"
 	case start(before) != start(c):

@@ -13,7 +13,7 @@ import (
 // used the beginning of the new subjects for the records after that, and did not note it.
 func TestPrefixOfLaterSubjects(t *testing.T) {
 	mirror := Definition{Stream: server.StreamConfig{Name: "M", Mirror: &server.StreamSource{Name: "O"}}}
-	if err := CheckStream(&mirror.Stream); err != nil {
+	if err := CheckStream(&mirror.Stream, noStreams); err != nil {
 		t.Fatal(err)
 	}
 	values := map[string]string{}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -11,12 +12,14 @@ import (
 
 func checkMirror(c *server.StreamConfig) *server.ApiError {
 	switch {
+	case c.Mirror == nil:
+		return nil
+	case c.FirstSeq > 0:
+		return server.NewJSMirrorWithFirstSeqError()
 	case len(c.Subjects) > 0:
 		return server.NewJSMirrorWithSubjectsError()
 	case len(c.Sources) > 0:
 		return server.NewJSMirrorWithSourcesError()
-	case c.FirstSeq > 0:
-		return server.NewJSMirrorWithFirstSeqError()
 	case c.AllowMsgCounter:
 		return server.NewJSMirrorWithCountersError()
 	case c.AllowAtomicPublish:
@@ -55,7 +58,7 @@ func checkSources(c *server.StreamConfig) *server.ApiError {
 		if one == nil || !ValidName(one.Name) {
 			return server.NewJSSourceInvalidStreamNameError()
 		}
-		what := fmt.Sprint(one.Name, " ", one.FilterSubject, " ", one.SubjectTransforms)
+		what := fmt.Sprint(one.Name, " ", one.FilterSubject, " ", one.SubjectTransforms, one.External)
 		if seen[what] {
 			return server.NewJSSourceDuplicateDetectedError()
 		}
@@ -88,6 +91,9 @@ func validCopier(from *server.StreamSource) bool {
 // checkCopied returns what is wrong with the mappings of copied messages: a source or a
 // destination, or that sources overlap.
 func checkCopied(from *server.StreamSource) (source, destination error, overlap bool) {
+	if f := from.FilterSubject; f != "" && !subject.Valid(f) {
+		return fmt.Errorf("%w %s", server.ErrBadSubject, f), nil, false
+	}
 	for i, t := range from.SubjectTransforms {
 		if t.Source != "" && !subject.Valid(t.Source) {
 			return fmt.Errorf("%w %s", server.ErrBadSubject, t.Source), nil, false
@@ -120,8 +126,13 @@ func checkMappings(c *server.StreamConfig) *server.ApiError {
 	if r.Source == "" {
 		r.Source = ">"
 	}
+	// From > to > means the subjects that the transform gives, as long as it is for all messages.
+	if t := c.SubjectTransform; r.Source == ">" && r.Destination == ">" && t != nil && len(c.Subjects) == 1 && t.Source == c.Subjects[0] {
+		r.Source = t.Destination
+		r.Destination = t.Destination
+	}
 	for _, s := range c.Subjects {
-		if subject.Overlap(r.Destination, s) {
+		if subject.Overlap(cmp.Or(r.Destination, r.Source), s) {
 			return server.NewJSStreamInvalidConfigError(errors.New("stream configuration for republish destination forms a cycle"))
 		}
 	}

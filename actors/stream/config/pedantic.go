@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,36 +11,45 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// PedanticStream checks a new stream's configuration like CheckStream, and for what only an
-// existing stream can have. Clients can ask to get an error when something else would be in force
-// than they have configured.
-func PedanticStream(c *server.StreamConfig, pedantic bool) *server.ApiError {
+// CheckNewStream checks a new stream's configuration like PedanticStream, and for what only an
+// existing stream can have.
+func CheckNewStream(c *server.StreamConfig, find Finder, pedantic bool) *server.ApiError {
 	switch {
 	case c.Sealed:
 		return Invalid("stream configuration for create can not be sealed")
 	case c.MirrorDirect && c.Mirror == nil:
 		return Invalid("stream has no mirror but does have mirror direct")
 	}
+	return PedanticStream(c, find, pedantic)
+}
+
+// PedanticStream checks a stream's configuration like CheckStream. Clients can ask to get an error
+// when something else would be in force than they have configured.
+func PedanticStream(c *server.StreamConfig, find Finder, pedantic bool) *server.ApiError {
 	asked, plain := *c, server.StreamConfig{Name: c.Name, Subjects: c.Subjects, Mirror: c.Mirror, Sources: c.Sources}
 	asked.Metadata = withoutLevels(c.Metadata)
 	asked.Storage = max(c.Storage, server.FileStorage) // none is no JSON
-	if err := CheckStream(c); err != nil || !pedantic {
+	if err := CheckStream(c, find); err != nil || !pedantic {
 		return err
 	}
-	_ = CheckStream(&plain)
+	_ = CheckStream(&plain, noStreams)
 	return replaced(&asked, c, &plain)
 }
 
-// PedanticConsumer sets the defaults of a consumer like SetConsumerDefaults, and returns the error
-// for pedantic clients.
+// PedanticConsumer sets the defaults of a consumer, and returns the error for
+// pedantic clients.
 func PedanticConsumer(c *server.ConsumerConfig, stream *server.StreamConfig, pedantic bool) *server.ApiError {
-	asked, plain := *c, server.ConsumerConfig{Name: c.Name, Durable: c.Durable, DeliverSubject: c.DeliverSubject, AckPolicy: c.AckPolicy}
+	asked, plain := *c, server.ConsumerConfig{Name: c.Name, Durable: c.Durable, DeliverSubject: c.DeliverSubject, AckPolicy: c.AckPolicy, PriorityPolicy: c.PriorityPolicy}
 	asked.Metadata = withoutLevels(c.Metadata)
-	SetConsumerDefaults(c, stream)
+	setConsumerDefaults(c, stream)
 	if !pedantic {
+		if c.AckPolicy == server.AckFlowControl {
+			c.FlowControl = true
+			c.Heartbeat = ackHeartbeat
+		}
 		return nil
 	}
-	SetConsumerDefaults(&plain, &server.StreamConfig{})
+	setConsumerDefaults(&plain, &server.StreamConfig{})
 	return replaced(&asked, c, &plain)
 }
 
@@ -52,12 +62,12 @@ func replaced(asked, c, plain any) *server.ApiError {
 	if err := errors.Join(err, err2, err3); err != nil {
 		return server.NewJSInvalidJSONError(err)
 	}
-	for _, name := range slices.Sorted(maps.Keys(after)) {
+	for _, name := range slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)))) {
 		if after[name] != before[name] && (!isZero(before[name]) || after[name] != defaults[name]) {
 			if name == "max_ack_pending" || name == "inactive_threshold" {
 				return server.NewJSPedanticError(fmt.Errorf("%s must be set if it's configured in stream limits", name))
 			}
-			return server.NewJSPedanticError(fmt.Errorf("%s would be %s", name, after[name]))
+			return server.NewJSPedanticError(fmt.Errorf("%s would be %s", name, cmp.Or(after[name], "its default")))
 		}
 	}
 	return nil

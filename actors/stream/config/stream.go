@@ -22,7 +22,7 @@ func defaultLimit[T int | int32 | int64](limits ...*T) {
 const FirstMax = 1 << 40
 
 // CheckStream fills in defaults, and returns what is wrong with a stream's configuration.
-func CheckStream(c *server.StreamConfig) *server.ApiError {
+func CheckStream(c *server.StreamConfig, find Finder) *server.ApiError {
 	c.Metadata = withoutLevels(c.Metadata)
 	if !ValidName(c.Name) {
 		return Invalid(`stream name is required and can not contain '.', '*', '>', '\', '/'`)
@@ -58,13 +58,17 @@ func CheckStream(c *server.StreamConfig) *server.ApiError {
 	if err := checkFeatures(c); err != nil {
 		return err
 	}
-	if c.Mirror != nil {
-		return checkMirror(c)
+	if c.Placement != nil && Same(c.Placement, &server.Placement{}) {
+		c.Placement = nil
 	}
-	for _, check := range []func(*server.StreamConfig) *server.ApiError{checkSources, checkSubjects, checkMappings} {
+	copies := func(c *server.StreamConfig) *server.ApiError { return checkOrigins(c, find) }
+	for _, check := range []func(*server.StreamConfig) *server.ApiError{checkMirror, checkSources, copies, checkSubjects, checkMappings} {
 		if err := check(c); err != nil {
 			return err
 		}
+	}
+	if c.Placement != nil && c.Placement.Preferred != "" {
+		return Invalid("preferred server not permitted in placement")
 	}
 	return nil
 }
@@ -146,7 +150,7 @@ func checkFeatures(c *server.StreamConfig) *server.ApiError {
 
 // checkSubjects checks the subjects of a stream. Without any, it has that of its name.
 func checkSubjects(c *server.StreamConfig) *server.ApiError {
-	if len(c.Subjects) == 0 && len(c.Sources) == 0 {
+	if len(c.Subjects) == 0 && len(c.Sources) == 0 && c.Mirror == nil {
 		c.Subjects = []string{c.Name}
 	}
 	for i, s := range c.Subjects {
@@ -157,7 +161,7 @@ func checkSubjects(c *server.StreamConfig) *server.ApiError {
 			return Invalid("capturing all subjects requires no-ack to be true")
 		case subject.Overlap(s, "$JS.>") && s != ">" && !strings.HasPrefix(s, "$JS.EVENT."), subject.Overlap(s, "$JSC.>") && s != ">", subject.Overlap(s, "$NRG.>") && s != ">":
 			return Invalid("subjects that overlap with jetstream api require no-ack to be true")
-		case subject.Overlap(s, "$SYS.>") && s != ">":
+		case subject.Overlap(s, "$SYS.>") && s != ">" && !strings.HasPrefix(s, "$SYS.ACCOUNT."):
 			return Invalid("subjects that overlap with system api require no-ack to be true")
 		}
 		for _, other := range c.Subjects[:i] {

@@ -1,0 +1,54 @@
+package config
+
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/controller/placement"
+	"github.com/troupe-broker/troupe/actors/message"
+)
+
+// ReplicaMoves returns the reassignments that give each partition of a topic so many replicas. ok
+// is false if there are too few nodes. The leader stays, and then the replicas that are in sync.
+//
+// A partition that is being reassigned has more replicas than it will keep. Clients send back the
+// number that they have read, so neither of the two numbers is a change.
+func ReplicaMoves(img *image.Image, t *image.Topic, want int) (moves []message.Reassignment, ok bool) {
+	var nodes []placement.Node
+	for b := range img.Brokers() {
+		if img.Active(b.ID) && !img.Cordoned(b.ID) {
+			nodes = append(nodes, placement.Node{ID: b.ID, Rack: b.Rack})
+		}
+	}
+	kept := make([][]message.NodeID, len(t.Partitions))
+	for i, p := range t.Partitions {
+		kept[i] = slices.DeleteFunc(slices.Clone(p.Replicas), func(n message.NodeID) bool { return slices.Contains(p.Removing, n) })
+	}
+	added := placement.AddReplicas(nodes, kept, want, func(int) bool { return true })
+	for i, p := range t.Partitions {
+		var target []message.NodeID
+		switch {
+		case want == len(p.Replicas) || want == len(kept[i]):
+			continue
+		case want < len(kept[i]):
+			target = slices.Concat([]message.NodeID{p.Leader}, p.ISR, kept[i])
+			target = firstOf(target, kept[i], want)
+		case added == nil || len(added[i]) < want:
+			return nil, false
+		default:
+			target = added[i]
+		}
+		moves = append(moves, message.Reassignment{TopicPartition: message.TopicPartition{Topic: t.Name, Index: int32(i)}, Replicas: target})
+	}
+	return moves, true
+}
+
+// firstOf returns the first n different nodes that are allowed.
+func firstOf(nodes, allowed []message.NodeID, n int) (first []message.NodeID) {
+	for _, node := range nodes {
+		if len(first) < n && slices.Contains(allowed, node) && !slices.Contains(first, node) {
+			first = append(first, node)
+		}
+	}
+	return first
+}
