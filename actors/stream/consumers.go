@@ -160,10 +160,14 @@ func (s *Stream) updateConsumer(c stage.Context, before *consumer.Consumer, ask 
 	if err := config.CheckConsumerUpdate(&before.Config, k, s.interest(c)); err != nil {
 		return nil, err
 	}
+	refiltered := !slices.Equal(consumer.Filters(&before.Config), consumer.Filters(k))
 	s.awaitClients(c, before, true)
 	before.SetConfig(*k)
 	s.awaitClients(c, before, false)
 	s.agenda.add(before)
+	if refiltered && s.definition.Stream.Retention == server.InterestPolicy {
+		s.removeWithoutInterest(c)
+	}
 	return before, nil
 }
 
@@ -196,19 +200,18 @@ func (s *Stream) subscribed(c stage.Context, to string) {
 
 // checkWorkQueue refuses a consumer that would compete with another for the same messages.
 func (s *Stream) checkWorkQueue(k *server.ConsumerConfig) *server.ApiError {
-	for _, name := range s.order {
-		if name == k.Name {
-			continue
+	mine := consumer.Filters(k)
+	for name, other := range s.consumers {
+		others := consumer.Filters(&other.Config)
+		shared := func(f string) bool {
+			return slices.ContainsFunc(others, func(o string) bool { return subject.Overlap(f, o) })
 		}
-		other := s.consumers[name]
-		mine, others := consumer.Filters(k), consumer.Filters(&other.Config)
-		if len(mine) == 0 || len(others) == 0 {
+		switch {
+		case name == k.Name:
+		case len(mine) == 0:
 			return server.NewJSConsumerWQMultipleUnfilteredError()
-		}
-		for _, f := range mine {
-			if slices.ContainsFunc(others, func(o string) bool { return subject.Overlap(f, o) }) {
-				return server.NewJSConsumerWQConsumerNotUniqueError()
-			}
+		case len(others) == 0 || slices.ContainsFunc(mine, shared):
+			return server.NewJSConsumerWQConsumerNotUniqueError()
 		}
 	}
 	return nil

@@ -122,12 +122,13 @@ func (s *Stream) acked(c stage.Context, k *consumer.Consumer, a *consumer.Acked,
 	}
 }
 
-// removeDone removes those of the messages that no consumer needs any more.
+// removeDone removes those of the messages that no consumer or copier needs any more.
 func (s *Stream) removeDone(c stage.Context, sequences []uint64) {
+	s.updateCopiers(c)
 	var done []index.Message
 	for _, sequence := range sequences {
 		m, ok := s.content.Get(sequence)
-		if ok && !slices.ContainsFunc(s.agenda.concerned(m), func(k *consumer.Consumer) bool { return k.NeedsAck(m) }) {
+		if ok && !s.isNeeded(m) {
 			s.content.Remove(sequence)
 			done = append(done, m)
 		}
@@ -135,6 +136,11 @@ func (s *Stream) removeDone(c stage.Context, sequences []uint64) {
 	if len(done) > 0 {
 		s.deleteForGood(c, done, nil)
 	}
+}
+
+// isNeeded reports whether a consumer or a copier needs a message.
+func (s *Stream) isNeeded(m index.Message) bool {
+	return s.copiers.need(m) || slices.ContainsFunc(s.agenda.concerned(m), func(k *consumer.Consumer) bool { return k.NeedsAck(m) })
 }
 
 // removed reports removed messages to the consumers, and has their records deleted.

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
 	"github.com/troupe-broker/troupe/actors/stream/content"
+	"github.com/troupe-broker/troupe/persistence/index"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -232,7 +233,12 @@ func (s *Stream) apply(c stage.Context, r *Record) {
 	if s.active && s.republishing.source != "" {
 		before = s.content.Last(r.Subject)
 	}
-	added, removed := s.content.Apply(&content.Record{Sequence: uint64(r.Offset) + 1, Subject: r.Subject, Size: r.counted(&s.definition.Stream), Time: r.Time, Headers: r.Headers})
+	sequence, unwanted := uint64(r.Offset)+1, false
+	if s.active && s.definition.Stream.Retention == server.InterestPolicy {
+		s.updateCopiers(c)
+		unwanted = !s.isNeeded(index.Message{Sequence: sequence, Subject: r.Subject})
+	}
+	added, removed := s.content.Apply(&content.Record{Sequence: sequence, Unwanted: unwanted, Subject: r.Subject, Size: r.counted(&s.definition.Stream), Time: r.Time, Headers: r.Headers})
 	if len(removed) == 1 && removed[0].Subject == r.Subject && s.replacesByKey() {
 		s.replaced(c, removed[0])
 	} else {
@@ -244,9 +250,9 @@ func (s *Stream) apply(c stage.Context, r *Record) {
 	if s.active {
 		s.reader.keep(r)
 		s.republish(c, r, before)
-		if s.definition.Stream.Retention == server.InterestPolicy {
-			s.removeDone(c, []uint64{added.Sequence}) // nobody may want it
-		}
+	}
+	if unwanted {
+		s.removeDone(c, []uint64{sequence})
 	}
 }
 

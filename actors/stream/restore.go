@@ -271,9 +271,6 @@ func (s *Stream) finishRestore(c stage.Context, r *restore) {
 				return
 			}
 			s.transfers.restore = nil
-			if next.Stream.Retention == server.InterestPolicy {
-				s.removeWithoutInterest(c)
-			}
 			s.answerRestore(c, r, nil)
 		})
 	}, names...)

@@ -13,6 +13,8 @@ package stream
 import (
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -55,6 +57,7 @@ type Stream struct {
 	// input maps the subjects of published messages, and republishing those of new ones.
 	input, republishing transform
 	upstreams           []*upstream
+	copiers             copiers
 	// partitionOf is the result of partitioner.
 	partitionOf func(published string) int32
 
@@ -133,6 +136,8 @@ func (s *Stream) handle(c stage.Context) {
 		s.readStream(c, m)
 	case *message.StreamRead:
 		s.streamRead(c, m)
+	case *checkCopiers:
+		s.checkCopiers(c)
 	case *readUpstream:
 		s.readNext(c, m.identity)
 	case *message.LogChanged:
@@ -211,7 +216,8 @@ func (s *Stream) reset(c stage.Context) {
 	s.timer.Stop()
 	s.writer.refuseRequests(c)
 	s.closeIndexFiles()
-	*s = Stream{id: s.id, options: s.options, leadership: s.leadership, carried: s.carried, outgoing: s.outgoing, refused: s.refused, trimTimer: s.trimTimer}
+	*s = Stream{id: s.id, options: s.options, leadership: s.leadership, carried: s.carried, outgoing: s.outgoing, refused: s.refused, trimTimer: s.trimTimer,
+		copiers: copiers{timer: s.copiers.timer}}
 }
 
 // close stops serving clients, and answers when everything is stored.
@@ -292,11 +298,14 @@ func (s *Stream) updateConfig(c stage.Context) {
 // setDefinition puts another configuration in force.
 func (s *Stream) setDefinition(c stage.Context, next config.Definition) {
 	s.adviseUpdate(c, &next)
-	replacedByKey := s.definition.Stream.MaxMsgsPer == 1
+	replacedByKey, retention := s.definition.Stream.MaxMsgsPer == 1, s.definition.Stream.Retention
 	s.definition = next
 	s.removed(c, s.content.SetConfig(next.Stream))
 	if replacedByKey {
 		s.noteMissed(c)
+	}
+	if retention != server.InterestPolicy && next.Stream.Retention == server.InterestPolicy {
+		s.removeWithoutInterest(c)
 	}
 	s.setTransforms()
 	s.setUpstreams(c)

@@ -1,7 +1,9 @@
 package stream
 
 import (
+	"cmp"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
@@ -28,6 +30,8 @@ type upstream struct {
 	transforms []transform
 	// identity is how the headers of copies name the source.
 	identity string
+	// origin tells the stream that is read from earlier ones with its name. The headers have it, too.
+	origin string
 	// next is the sequence from which on the stream is read; 0: it is not known yet.
 	next uint64
 	// request is a read or an append that is under way; 0: none.
@@ -63,10 +67,9 @@ func (s *Stream) setUpstreams(c stage.Context) {
 	before := s.upstreams
 	s.upstreams = nil
 	for _, one := range all {
-		u := &upstream{config: one, mirror: one == d.Mirror, filters: filtersOf(one.FilterSubject)}
+		u := &upstream{config: one, mirror: one == d.Mirror, filters: copiedFilters(one)}
 		sources, destinations := ">", ">"
 		for i, t := range one.SubjectTransforms {
-			u.filters = append(u.filters, t.Source)
 			u.transforms = append(u.transforms, newTransform(t.Source, t.Destination))
 			if i == 0 {
 				sources = t.Source
@@ -79,6 +82,7 @@ func (s *Stream) setUpstreams(c stage.Context) {
 		u.identity = one.Name + " " + sources + " " + destinations
 		if i := slices.IndexFunc(before, func(o *upstream) bool { return o.identity == u.identity && o.mirror == u.mirror }); i >= 0 {
 			u.next = before[i].next
+			u.origin = before[i].origin
 		}
 		s.upstreams = append(s.upstreams, u)
 		c.Send(c.Self(), &readUpstream{u.identity})
@@ -110,6 +114,10 @@ func (s *Stream) readNext(c stage.Context, identity string) {
 		c.After(upstreamPause, &readUpstream{identity})
 		return
 	}
+	if origin := hex.EncodeToString(t.ID[:4]); origin != u.origin {
+		u.origin = origin
+		u.next = 0
+	}
 	ask := &message.ReadStream{From: int64(s.place(u)), Filters: u.filters}
 	if ask.From == 0 && u.config.OptStartTime != nil {
 		ask.Since = u.config.OptStartTime.UnixMilli()
@@ -117,13 +125,14 @@ func (s *Stream) readNext(c stage.Context, identity string) {
 	u.request = c.Ask(message.StreamAt(t.Partition(partition).Leader, t.PartitionID(partition)), ask, upstreamTimeout)
 }
 
-// place returns the sequence from which on another stream is read. The log has the last copy.
+// place returns the sequence from which on another stream is read. The log has the last copy. A
+// source that was deleted and created again is read from its beginning.
 func (s *Stream) place(u *upstream) uint64 {
 	if u.next == 0 {
 		u.next = u.config.OptStartSeq
 		if u.mirror {
 			u.next = max(u.next, s.content.NextSequence())
-		} else if last := s.content.Copied[u.identity]; last > 0 {
+		} else if last := s.content.Copied[u.identity]; last > 0 && cmp.Or(s.content.CopiedFrom[u.identity], u.origin) == u.origin {
 			u.next = last + 1
 		}
 	}
@@ -137,6 +146,7 @@ func (s *Stream) readStream(c stage.Context, m *message.ReadStream) {
 		c.Answer(caller, &message.StreamRead{Code: message.NotLeaderOrFollower})
 		return
 	}
+	s.noteCopied(c, caller.Address.Partition.Topic, m)
 	if m.Since > 0 {
 		from = s.content.AtTime(m.Since)
 	}
@@ -229,7 +239,7 @@ func (s *Stream) copyBatch(u *upstream, read []byte) record.Batch {
 		} else {
 			source, rest, _ := strings.Cut(u.identity, " ")
 			headers = slices.DeleteFunc(headers, func(h record.Header) bool { return string(h.Key) == server.JSStreamSource })
-			headers = append(headers, record.Header{Key: []byte(server.JSStreamSource), Value: fmt.Appendf(nil, "%s %d %s %s", source, place, rest, r.Key)})
+			headers = append(headers, record.Header{Key: []byte(server.JSStreamSource), Value: fmt.Appendf(nil, "%s %d %s %s %s", source, place, rest, r.Key, u.origin)})
 		}
 		key, ok := s.definition.Prefix.Key(to)
 		if !ok {

@@ -23,7 +23,7 @@ type fields map[string][]string
 // draw returns some fields, each with a comma before it.
 func (f fields) draw(r *rand.Rand, most int) (text string) {
 	names := slices.Sorted(maps.Keys(f))
-	for _, i := range r.Perm(len(names))[:r.IntN(most+1)] {
+	for _, i := range r.Perm(len(names))[:r.IntN(min(most, len(names))+1)] {
 		values := f[names[i]]
 		text += fmt.Sprintf(`,%q:%s`, names[i], values[r.IntN(len(values))])
 	}

@@ -114,7 +114,7 @@ func drawRequest(t *testing.T, r *rand.Rand) (m *nats.Msg, isLast func(*nats.Msg
 		return m, func(*nats.Msg) bool { return true }
 	}
 	subject := subjects[r.IntN(len(subjects))]
-	body := requests[subject].draw(r, min(3, len(requests[subject])))
+	body := requests[subject].draw(r, 3)
 	if strings.Contains(subject, "DIRECT") && strings.Contains(body, "no_hdr") {
 		body += `,"batch":0` // a NATS server miscounts the rest of a batch without headers
 	}

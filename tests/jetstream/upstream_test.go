@@ -97,3 +97,79 @@ func TestRepublishingNeedsOtherSubjects(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// awaitMessages waits until a stream has so many messages.
+func (c *client) awaitMessages(t *testing.T, name string, want uint64) {
+	t.Helper()
+	for end := time.Now().Add(10 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+		s, err := c.js.Stream(t.Context(), name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := s.CachedInfo().State.Msgs
+		if got == want {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatalf("%s has %d messages, want %d", name, got, want)
+		}
+	}
+}
+
+func (c *client) publishSome(t *testing.T, subject string, count int) {
+	t.Helper()
+	for range count {
+		if _, err := c.js.Publish(t.Context(), subject, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// Messages that are removed once they are acknowledged, or that no consumer wants, are copied
+// first.
+func TestCopiesPrecedeRemoval(t *testing.T) {
+	t.Parallel()
+	c := connect(t, startTroupe(t))
+	for retention, unwanted := range map[string]uint64{"interest": 0, "workqueue": 5} {
+		c.configure(t, "STREAM.CREATE.A", `{"name":"A","retention":"`+retention+`"}`)
+		c.configure(t, "STREAM.CREATE.M", `{"name":"M","mirror":{"name":"A"}}`)
+		c.configure(t, "STREAM.CREATE.S", `{"name":"S","sources":[{"name":"A","subject_transforms":[{"dest":"s.>"}]}]}`)
+		await := func(copies, left uint64) {
+			t.Helper()
+			c.awaitMessages(t, "M", copies)
+			c.awaitMessages(t, "S", copies)
+			c.awaitMessages(t, "A", left)
+		}
+		c.publishSome(t, "A", 5)
+		await(5, unwanted)
+		k, err := c.js.CreateConsumer(t.Context(), "A", jetstream.ConsumerConfig{Durable: "k"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		running, err := k.Consume(func(m jetstream.Msg) { _ = m.Ack() })
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.publishSome(t, "A", 20)
+		await(25, 0)
+		c.publishSome(t, "A", 5)
+		c.configure(t, "STREAM.DELETE.M", "")
+		c.configure(t, "STREAM.DELETE.S", "")
+		c.awaitMessages(t, "A", 0)
+		running.Stop()
+		c.configure(t, "STREAM.DELETE.A", "")
+	}
+}
+
+// The sequences of a source begin again when it is deleted and created.
+func TestSourceIsCreatedAgain(t *testing.T) {
+	t.Parallel()
+	c := connect(t, startTroupe(t))
+	c.configure(t, "STREAM.CREATE.S", `{"name":"S","sources":[{"name":"A"}]}`)
+	for i := range uint64(3) {
+		c.configure(t, "STREAM.CREATE.A", `{"name":"A"}`)
+		c.publishSome(t, "A", 5)
+		c.awaitMessages(t, "S", 5*(i+1))
+		c.configure(t, "STREAM.DELETE.A", "")
+	}
+}

@@ -20,15 +20,18 @@ func IsForeign(from *server.StreamSource) bool {
 	return from.External != nil && !slices.Contains([]string{"", "$JS.API", "$JS." + message.NATSDomain + ".API"}, from.External.ApiPrefix)
 }
 
-// origins returns the streams of this cluster that a stream copies.
-func origins(c *server.StreamConfig) []*server.StreamSource {
+// Origins returns the streams of this cluster that a stream copies. c may be nil.
+func Origins(c *server.StreamConfig) []*server.StreamSource {
+	if c == nil {
+		return nil
+	}
 	return slices.DeleteFunc(append(slices.Clone(c.Sources), c.Mirror), func(from *server.StreamSource) bool { return from == nil || IsForeign(from) })
 }
 
 // checkOrigins compares a stream with those that it copies. A mirror answers direct gets if the
 // mirrored stream does.
 func checkOrigins(c *server.StreamConfig, find Finder) *server.ApiError {
-	for _, from := range origins(c) {
+	for _, from := range Origins(c) {
 		origin := find(from.Name)
 		if origin == nil {
 			continue
@@ -55,7 +58,7 @@ func copiesItself(c *server.StreamConfig, find Finder) bool {
 	seen := map[string]bool{}
 	for open := []*server.StreamConfig{c}; len(open) > 0; open = open[1:] {
 		one := open[0]
-		for _, from := range origins(one) {
+		for _, from := range Origins(one) {
 			own := func(s string) bool { return subject.Overlap(s, from.FilterSubject) }
 			if from.Name == c.Name && (from == one.Mirror || from.FilterSubject == "" || slices.ContainsFunc(one.Subjects, own)) {
 				return true

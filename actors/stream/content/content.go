@@ -41,8 +41,10 @@ type Content struct {
 	// record before has ended.
 	schedules map[string]schedule
 	purged    []uint64
-	// Copied has the last sequence that was copied from each source.
-	Copied map[string]uint64
+	// Copied has the last sequence that was copied from each source, and CopiedFrom which of the
+	// streams with the source's name had it; empty: that is not known.
+	Copied     map[string]uint64
+	CopiedFrom map[string]string
 }
 
 type messageID struct {
@@ -58,12 +60,14 @@ type Record struct {
 	Size     int
 	Time     int64 // milliseconds
 	Headers  []record.Header
+	// Unwanted is set if the message is about to be removed. It then needs no room.
+	Unwanted bool
 }
 
 // New returns an empty content. first is the lowest sequence that may follow.
 func New(c server.StreamConfig, first uint64, files index.Files) *Content {
 	files.History = historyOf(&c)
-	return &Content{Index: index.New(first, files), Config: c, ids: map[string]uint64{}, markers: map[uint64]bool{}, schedules: map[string]schedule{}, Copied: map[string]uint64{}}
+	return &Content{Index: index.New(first, files), Config: c, ids: map[string]uint64{}, markers: map[uint64]bool{}, schedules: map[string]schedule{}, Copied: map[string]uint64{}, CopiedFrom: map[string]string{}}
 }
 
 // Apply adds a record, and removes what it replaces or what exceeds the limits.
@@ -99,7 +103,11 @@ func (c *Content) Apply(r *Record) (added index.Message, removed []index.Message
 		removed = c.removeOne(removed, sequence)
 	}
 	c.purged = nil
-	return added, c.limitTotals(c.limitSubject(removed, added.Subject))
+	removed = c.limitSubject(removed, added.Subject)
+	if r.Unwanted {
+		return added, removed
+	}
+	return added, c.limitTotals(removed)
 }
 
 func (c *Content) addNote(sequence uint64, n index.Note) {
@@ -112,14 +120,16 @@ func (c *Content) addNote(sequence uint64, n index.Note) {
 }
 
 // rememberCopy reads the header of a message that was copied from another stream: the stream, the
-// sequence, the filter, the destination and the subject.
+// sequence, the filter, the destination, the subject, and perhaps an id of the stream.
 func (c *Content) rememberCopy(header string) {
 	f := strings.Split(header, " ")
 	if len(f) < 4 {
 		return
 	}
 	if sequence, err := strconv.ParseUint(f[1], 10, 64); err == nil {
-		c.Copied[f[0]+" "+f[2]+" "+f[3]] = sequence
+		source := f[0] + " " + f[2] + " " + f[3]
+		c.Copied[source] = sequence
+		c.CopiedFrom[source] = strings.Join(f[min(5, len(f)):], " ")
 	}
 }
 

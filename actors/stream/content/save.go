@@ -1,6 +1,7 @@
 package content
 
 import (
+	"maps"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -11,8 +12,9 @@ import (
 
 // extra is what is saved with the index.
 type extra struct {
-	Schedules map[string]savedSchedule
-	Copied    map[string]uint64
+	Schedules  map[string]savedSchedule
+	Copied     map[string]uint64
+	CopiedFrom map[string]string
 	// LastID is the message id of the last message, and LastIDTime the time of the last one that had
 	// an id.
 	LastID     string
@@ -26,7 +28,7 @@ type savedSchedule struct {
 
 // Save returns what is to be written to files.
 func (c *Content) Save(o index.SaveOptions) (*index.Saving, error) {
-	e := extra{Schedules: map[string]savedSchedule{}, Copied: c.Copied, LastID: c.LastID, LastIDTime: c.lastIDTime}
+	e := extra{Schedules: map[string]savedSchedule{}, Copied: c.Copied, CopiedFrom: c.CopiedFrom, LastID: c.LastID, LastIDTime: c.lastIDTime}
 	for name, s := range c.schedules {
 		e.Schedules[name] = savedSchedule{s.sequence, s.due}
 	}
@@ -54,9 +56,8 @@ func Open(config server.StreamConfig, files index.Files, o index.OpenOptions) (*
 	for name, s := range e.Schedules {
 		c.schedules[name] = schedule{s.Sequence, s.Due}
 	}
-	if e.Copied != nil {
-		c.Copied = e.Copied
-	}
+	maps.Copy(c.Copied, e.Copied)
+	maps.Copy(c.CopiedFrom, e.CopiedFrom)
 	c.LastID = e.LastID
 	c.lastIDTime = e.LastIDTime
 	c.SetConfig(config) // it may be another one than when it was saved
