@@ -61,10 +61,17 @@ type SubscribedNATS struct{ Subject string }
 // receiver.
 type ReceivedNATS struct{ Messages []NATSMessage }
 
+// AwaitReceived is its own answer. The listener for NATS clients learns from it that an actor has
+// handled the messages before.
+type AwaitReceived struct{}
+
 // NATSInterest is what the listener for NATS clients publishes.
 type NATSInterest interface {
 	// Has reports whether any client, at any node, is subscribed to a subject.
 	Has(subject string) bool
+	// Backlogged reports whether so many messages wait in the listener that no more should be read
+	// for now.
+	Backlogged() bool
 }
 
 // StreamRequest is a request of JetStream's API that concerns one stream. The actor at the node of

@@ -217,7 +217,7 @@ func (s *Stream) commitAtomic(c stage.Context, b *atomicBatch, reply string, mar
 	for i := range b.messages {
 		b.messages[i].Time = c.Now().UnixMilli()
 	}
-	s.writer.queue = append(s.writer.queue, publish{atomic: b, reply: reply, checked: s.needsState(b)})
+	s.writer.enqueue(publish{atomic: b, reply: reply, checked: s.needsState(b)})
 }
 
 // needsState reports whether a batch can only be checked when everything before it is in the log.

@@ -46,7 +46,7 @@ func (s *Stream) control(c stage.Context, m *message.NATSMessage) {
 		s.agenda.wake(k.Name)
 	case !strings.HasPrefix(m.Subject, directGetPrefix) || m.Reply == "":
 	case s.writer.isPending(lastFor(m)):
-		s.writer.queue = append(s.writer.queue, publish{request: &apiRequest{directGet: m}})
+		s.writer.enqueue(publish{request: &apiRequest{directGet: m}})
 	default:
 		s.directGet(c, m)
 	}

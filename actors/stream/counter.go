@@ -231,7 +231,7 @@ func (s *Stream) queueCopy(r Record, key []byte) {
 		return
 	}
 	id, _ := content.Get(r.Headers, server.JSMsgId)
-	s.writer.queue = append(s.writer.queue, publish{Record: r, key: key, id: id, checked: true, counter: &counter{copied: true}})
+	s.writer.enqueue(publish{Record: r, key: key, id: id, checked: true, counter: &counter{copied: true}})
 }
 
 // hasCopies reports whether copies of counters are on their way to the log.

@@ -206,7 +206,7 @@ func (s *Stream) continueFast(c stage.Context, b *fastBatch, part *fastPart, p *
 		s.refusePublish(c, p, err)
 		return
 	}
-	s.writer.queue = append(s.writer.queue, *p)
+	s.writer.enqueue(*p)
 }
 
 // isDropped reports whether a message is left out because one before it in its batch has failed.

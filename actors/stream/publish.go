@@ -20,6 +20,10 @@ import (
 type writer struct {
 	// queue are messages that are not sent to the partition yet.
 	queue []publish
+	// queued is the sum of their costs.
+	queued int
+	// warnedAt is when a full queue was last logged.
+	warnedAt time.Time
 	// inflight are batches that the partition appends, in order.
 	inflight []inflightBatch
 	builder  *record.Builder
@@ -57,6 +61,24 @@ type publish struct {
 	request *apiRequest
 	// counter is what the message changes in a stream of counters.
 	counter *counter
+	// cost is about the memory that it takes in the queue.
+	cost int
+}
+
+// A stream refuses messages while those in its queue take queuedMax. A publisher that waits for no
+// acknowledgement can be faster than the disk. queueEntryBytes is the cost of an empty message.
+const (
+	queuedMax       = 256 << 20
+	queueEntryBytes = 512
+)
+
+func (w *writer) enqueue(p publish) {
+	p.cost = queueEntryBytes + p.size()
+	if p.atomic != nil {
+		p.cost += p.atomic.bytes
+	}
+	w.queued += p.cost
+	w.queue = append(w.queue, p)
 }
 
 // inflightBatch is a batch on its way to the log.
@@ -133,6 +155,10 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 	if s.definition.Stream.NoAck {
 		p.reply = ""
 	}
+	if s.writer.queued >= queuedMax {
+		s.refuseFlood(c, p.reply)
+		return
+	}
 	key, ok := s.definition.Prefix.Key(p.Subject)
 	if !ok {
 		s.refuse(c, p.reply, server.NewJSBadRequestError(server.Unless(errors.New("the subject is reserved for a record key that is none"))))
@@ -155,7 +181,7 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 		s.refuse(c, p.reply, err)
 		return
 	}
-	s.writer.queue = append(s.writer.queue, p)
+	s.writer.enqueue(p)
 }
 
 // checkSize returns why a message cannot be in the stream at all.
@@ -230,6 +256,18 @@ func (s *Stream) refuse(c stage.Context, reply string, err *server.ApiError) {
 	}
 }
 
+// floodWarningInterval is the least time between two log lines about a full queue.
+const floodWarningInterval = time.Minute
+
+// refuseFlood refuses a message because the queue is full. Its publisher may not ask for a reply.
+func (s *Stream) refuseFlood(c stage.Context, reply string) {
+	if c.Now().Sub(s.writer.warnedAt) > floodWarningInterval {
+		s.writer.warnedAt = c.Now()
+		c.Log().Warn("stream: messages arrive faster than they are stored and are refused; have publishers wait for acknowledgements", "stream", s.name)
+	}
+	s.refuse(c, reply, server.NewJSStreamTooManyRequestsError())
+}
+
 // refusePublish refuses a message that was queued.
 func (s *Stream) refusePublish(c stage.Context, p *publish, err *server.ApiError) {
 	if p.fast != nil {
@@ -302,6 +340,7 @@ func (s *Stream) sendBatch(c stage.Context) {
 			break
 		}
 		taken++
+		w.queued -= p.cost
 		if p.request != nil {
 			batch.requests = append(batch.requests, p.request)
 			continue
@@ -541,7 +580,7 @@ func (s *Stream) publishMarkers(c stage.Context, subjects []string) {
 			{Key: []byte(server.JSMarkerReason), Value: []byte(server.JSMarkerReasonMaxAge)},
 			{Key: []byte(server.JSMessageTTL), Value: []byte(ttl.String())},
 		}}}
-		s.writer.queue = append(s.writer.queue, p)
+		s.writer.enqueue(p)
 	}
 	s.flush(c)
 }

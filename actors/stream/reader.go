@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -16,8 +17,10 @@ import (
 // reader reads the messages that are to be sent, in order.
 type reader struct {
 	outputs []output
+	// cost is that of the deliveries among the outputs.
+	cost    int
 	request stage.RequestID // a read that is under way; 0: none
-	paused  bool            // after a read that failed
+	paused  bool            // after a read that failed, or while the listener has a backlog
 	// recent are the last messages that were appended, from the oldest on.
 	recent      []Record
 	recentBytes int
@@ -47,6 +50,21 @@ const (
 	recentBytesMax = 2 << 20
 	loadCost       = 100 * 1000 // nanoseconds
 )
+
+// backlogPause is how long nothing is read for consumers while the listener has a backlog.
+const backlogPause = time.Millisecond
+
+// isFull reports whether consumers are to wait with more deliveries.
+func (d *reader) isFull() bool { return d.cost >= consumer.TurnCost }
+
+// takeOutput removes the first output.
+func (d *reader) takeOutput() output {
+	o := d.outputs[0]
+	d.outputs[0] = output{}
+	d.outputs = d.outputs[1:]
+	d.cost -= o.delivery.Cost
+	return o
+}
 
 // keep remembers a message that consumers are likely to need soon.
 func (d *reader) keep(r *Record) {
@@ -135,6 +153,7 @@ func (s *Stream) deliver(all []consumer.Delivery) {
 	s.reader.outputs = slices.Grow(s.reader.outputs, len(all))
 	for _, d := range all {
 		s.reader.outputs = append(s.reader.outputs, output{sequence: d.Sequence, delivery: d})
+		s.reader.cost += d.Cost
 	}
 }
 
@@ -174,24 +193,20 @@ func deliveryOf(d *consumer.Delivery, r *Record) message.NATSMessage {
 func (s *Stream) load(c stage.Context) {
 	d := &s.reader
 	for d.request == 0 && !d.paused && len(d.outputs) > 0 {
-		o := d.outputs[0]
 		r := (*Record)(nil)
-		if o.sequence > 0 {
-			if s.content.Has(o.sequence) {
-				r = d.find(o.sequence)
-				if r == nil {
-					s.readMessage(c, o.sequence)
-					return
-				}
+		if sequence := d.outputs[0].sequence; sequence > 0 && s.content.Has(sequence) {
+			r = d.find(sequence)
+			if r == nil {
+				s.readMessage(c, sequence)
+				return
 			}
 		}
-		d.outputs[0] = output{}
-		d.outputs = d.outputs[1:]
+		o := d.takeOutput()
 		s.sendOutput(c, &o, r)
 	}
 }
 
-// loadAgain ends the pause after a read that failed.
+// loadAgain ends the reader's pause.
 type loadAgain struct{}
 
 // loaded are messages that were read from the log.
@@ -209,6 +224,11 @@ func (s *Stream) readMessage(c stage.Context, sequence uint64) {
 		return // the replica is about to stop
 	}
 	d, bytes := s.definition, s.reader.readBytes(sequence)
+	if listener, _ := c.Published(message.NATSAt(c.Self().Node)).(message.NATSInterest); bytes == followBytes && listener != nil && listener.Backlogged() {
+		s.reader.paused = true
+		c.After(backlogPause, &loadAgain{})
+		return
+	}
 	var singles []uint64
 	if bytes == single {
 		singles = s.reader.singles()
@@ -248,8 +268,7 @@ func (s *Stream) loaded(c stage.Context, m *loaded) {
 	case errors.Is(m.err, errDamaged):
 		// The others go on. A consumer tries again when the time for the acknowledgement is over.
 		c.Log().Error("stream: a message cannot be read", "stream", s.name, "sequence", m.sequence, "err", m.err)
-		o := d.outputs[0]
-		d.outputs = d.outputs[1:]
+		o := d.takeOutput()
 		s.sendOutput(c, &o, nil)
 	case m.err != nil:
 		c.Log().Warn("stream: a message cannot be read, trying again", "stream", s.name, "sequence", m.sequence, "err", m.err)

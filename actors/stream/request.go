@@ -74,7 +74,7 @@ func (s *Stream) request(c stage.Context, m *message.StreamRequest) {
 	}
 	q := &apiRequest{caller: c.Caller(), tokens: strings.Split(strings.TrimPrefix(m.Subject, "$JS.API."), "."), data: m.Data}
 	if w := &s.writer; len(w.queue)+len(w.inflight) > 0 {
-		w.queue = append(w.queue, publish{request: q})
+		w.enqueue(publish{request: q})
 		s.flush(c)
 	} else {
 		s.serve(c, q)

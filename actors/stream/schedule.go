@@ -96,6 +96,6 @@ func (s *Stream) publishFor(c stage.Context, plan, from *Record) {
 		return
 	}
 	p := publish{key: key, Record: Record{Subject: target, Time: c.Now().UnixMilli(), Data: from.Data, Headers: content.ScheduledHeaders(plan.Headers, from.Headers, plan.Subject, c.Now())}}
-	s.writer.queue = append(s.writer.queue, p)
+	s.writer.enqueue(p)
 	s.flush(c)
 }

@@ -126,6 +126,8 @@ func (s *Stream) handle(c stage.Context) {
 		s.setLeadership(c, m)
 	case *message.ReceivedNATS:
 		s.received(c, m)
+	case *message.AwaitReceived:
+		c.Answer(c.Caller(), m)
 	case *message.SubscribedNATS:
 		s.subscribed(c, m.Subject)
 	case *message.Appended:
@@ -356,9 +358,14 @@ func (s *Stream) advance(c stage.Context) {
 		s.wakeAt(c, now.Add(deposedCheck))
 		return
 	}
-	for _, k := range s.agenda.takeAwake() {
-		s.deliverNext(c, k, now, interest)
-		s.agenda.setDue(k.Name, consumerDue(k, now))
+	if !s.reader.isFull() {
+		for _, k := range s.agenda.takeAwake() {
+			s.deliverNext(c, k, now, interest)
+			s.agenda.setDue(k.Name, consumerDue(k, now))
+			if k.TurnEnded() {
+				s.agenda.wake(k.Name)
+			}
+		}
 	}
 	s.load(c)
 	s.wakeAt(c, s.due(now))
@@ -394,7 +401,7 @@ func (s *Stream) due(now time.Time) time.Time {
 	earliest(s.writer.atomic.due())
 	earliest(s.writer.fast.checkAt)
 	earliest(s.agenda.nextDue())
-	if len(s.agenda.awake) > 0 {
+	if len(s.agenda.awake) > 0 && !s.reader.isFull() {
 		earliest(now)
 	}
 	return due

@@ -51,6 +51,8 @@ func (a *Streams) Receive(c stage.Context) {
 	switch m := c.Message().(type) {
 	case *stage.Started:
 		c.Send(message.NATSAt(c.Self().Node), &message.SubscribeNATS{Subjects: apiSubjects, Queue: apiQueue})
+	case *message.AwaitReceived:
+		c.Answer(c.Caller(), m)
 	case *message.ReceivedNATS:
 		for i := range m.Messages {
 			a.handle(c, &m.Messages[i])

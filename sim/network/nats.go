@@ -89,6 +89,9 @@ func (n *NATS) Has(s string) bool {
 		})
 }
 
+// Backlogged is part of message.NATSInterest.
+func (n *NATS) Backlogged() bool { return n.chance.IntN(4) == 0 }
+
 func (n *NATS) latency() time.Duration {
 	return 50*time.Microsecond + time.Duration(n.chance.IntN(1000))*time.Microsecond
 }

@@ -88,3 +88,31 @@ func TestAcksByFlowControl(t *testing.T) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
+
+// One request for a whole stream gets all of it, although it is served in turns.
+func TestOneRequestForEverything(t *testing.T) {
+	t.Parallel()
+	const messages = 200
+	c := connect(t, startTroupe(t))
+	c.configure(t, "STREAM.CREATE.S", `{"name":"S"}`)
+	for range messages {
+		if _, err := c.js.Publish(t.Context(), "S", make([]byte, 100<<10)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	k, err := c.js.CreateConsumer(t.Context(), "S", jetstream.ConsumerConfig{AckPolicy: jetstream.AckNonePolicy})
+	if err != nil {
+		t.Fatal(err)
+	}
+	batch, err := k.FetchNoWait(messages)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := 0
+	for range batch.Messages() {
+		got++
+	}
+	if got != messages {
+		t.Errorf("%d of %d messages: %v", got, messages, batch.Error())
+	}
+}

@@ -163,7 +163,7 @@ func (b *bridge) publish(all []message.NATSMessage, used [][]byte, toStreams boo
 		case first.Answer:
 			out.answers = append(out.answers, run)
 		default:
-			out.ordered = append(out.ordered, run)
+			out.addMessages(run)
 		}
 		all = all[n:]
 	}

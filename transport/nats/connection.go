@@ -32,6 +32,10 @@ type connection struct {
 	decoder       decoder
 	batches       map[message.Address][]message.NATSMessage
 	order, owners []message.Address
+	// unpaced is about the memory of the messages since the last call of pace, and paced is closed
+	// when the actor of that call has handled its messages.
+	unpaced int
+	paced   chan struct{}
 }
 
 func newConnection(b *bridge) *connection {
@@ -143,6 +147,34 @@ func (c *connection) collect(m message.NATSMessage) {
 		}
 		c.batches[owner] = append(c.batches[owner], m)
 	}
+	c.unpaced += receivedBytes + len(m.Subject) + len(m.Reply) + len(m.Header) + len(m.Data)
+	if c.unpaced >= paceBytes && len(c.owners) > 0 {
+		c.passOn()
+		c.pace(c.owners[0])
+	}
+}
+
+const (
+	// receivedBytes is about the memory of an empty message.
+	receivedBytes = 256
+	paceBytes     = 8 << 20
+	// paceTimeout limits how long one actor delays the messages for all others.
+	paceTimeout = time.Second
+)
+
+// pace keeps mailboxes short. It is called for one message in each paceBytes, so mostly for the
+// actors that get most. While it waits, the server slows down the clients that publish.
+func (c *connection) pace(owner message.Address) {
+	if c.paced != nil {
+		select {
+		case <-c.paced:
+		case <-c.closed:
+		}
+	}
+	paced := make(chan struct{})
+	c.paced = paced
+	c.unpaced = 0
+	c.bridge.stage.Ask(owner, &message.AwaitReceived{}, paceTimeout, func(any) { close(paced) })
 }
 
 // passOn sends the batches to their actors.
@@ -190,8 +222,8 @@ func (*connection) LocalAddr() net.Addr { return inProcess{} }
 // RemoteAddr implements net.Conn.
 func (*connection) RemoteAddr() net.Addr { return inProcess{} }
 
-// SetDeadline implements net.Conn. A write never waits, and the server sets no deadline for reads
-// from a leaf node that it has accepted.
+// SetDeadline implements net.Conn. A write waits only for a limited time, and the server sets no
+// deadline for reads from a leaf node that it has accepted.
 func (*connection) SetDeadline(time.Time) error { return nil }
 
 // SetReadDeadline implements net.Conn.

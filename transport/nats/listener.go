@@ -255,6 +255,16 @@ func (l *Listener) Has(subject string) bool {
 	return s != nil && s.GlobalAccount().SubscriptionInterest(subject)
 }
 
+// Backlogged implements message.NATSInterest.
+func (l *Listener) Backlogged() bool {
+	l.bridge.mu.Lock()
+	defer l.bridge.mu.Unlock()
+	return l.bridge.conn.out.bytes > backlogBytes
+}
+
+// backlogBytes is enough to keep the server busy while a stream pauses.
+const backlogBytes = 4 << 20
+
 // gateway is the actor by which other actors reach the bridge.
 type gateway struct {
 	bridge   *bridge

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,6 +38,8 @@ func openWith(t *testing.T, o Options) (*Listener, *nats.Conn) {
 			switch m := c.Message().(type) {
 			case *stage.Started:
 				c.Send(message.NATSAt(1), &message.SubscribeNATS{Subjects: []string{"greet.*", direct}})
+			case *message.AwaitReceived:
+				c.Answer(c.Caller(), m)
 			case *message.ReceivedNATS:
 				for _, one := range m.Messages {
 					c.Send(message.NATSAt(1), &message.PublishNATS{Messages: []message.NATSMessage{{Subject: one.Reply, Header: one.Header, Data: append([]byte(one.Subject+" "), one.Data...), Answer: one.Subject == direct}}})
@@ -259,5 +262,40 @@ func TestRenewedCertificates(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// The mailbox of a slow actor holds only so many messages. The others wait in the server.
+func TestSlowActorsArePaced(t *testing.T) {
+	l, _ := open(t)
+	const size, messages = 1 << 20, 60
+	var written, most atomic.Int64
+	handled, slow := int64(0), message.StreamAt(1, message.PartitionID{})
+	l.bridge.stage.Spawn(slow, func() stage.Actor {
+		return stage.ActorFunc(func(c stage.Context) {
+			switch m := c.Message().(type) {
+			case *message.AwaitReceived:
+				c.Answer(c.Caller(), m)
+			case *message.ReceivedNATS:
+				most.Store(max(most.Load(), written.Load()-handled))
+				handled += int64(len(m.Messages))
+				time.Sleep(5 * time.Millisecond)
+			}
+		})
+	})
+	l.bridge.subscribe(slow, &message.SubscribeNATS{Subjects: []string{"slow"}})
+	c, one := newConnection(l.bridge), fmt.Appendf(nil, "LMSG slow %d\r\n%s\r\n", size, make([]byte, size))
+	// The actor is busy on a worker, so no write runs it.
+	l.bridge.stage.Send(slow, &message.ReceivedNATS{})
+	for range messages {
+		if _, err := c.Write(one); err != nil {
+			t.Fatal(err)
+		}
+		written.Add(1)
+	}
+	c.pace(slow)
+	<-c.paced
+	if waiting := most.Load(); waiting > 2*paceBytes/size {
+		t.Errorf("%d messages were in the mailbox", waiting)
 	}
 }

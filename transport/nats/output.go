@@ -13,6 +13,8 @@ type outgoing struct {
 	// messages have the same subject, and queues are the queue groups that are subscribed to it.
 	messages []message.NATSMessage
 	queues   []string
+	// bytes is its share of outbox.bytes.
+	bytes int
 	// buffers return to their pool when the server has read everything before them.
 	buffers [][]byte
 }
@@ -21,6 +23,20 @@ type outgoing struct {
 type outbox struct {
 	// answers overtake ordered, so that the backlog of a consumer delays no request.
 	answers, ordered []outgoing
+	// bytes is about the size of the ordered messages.
+	bytes int
+}
+
+// lineBytes is about the size of the line that begins a delivery.
+const lineBytes = 128
+
+// addMessages adds ordered messages.
+func (o *outbox) addMessages(run outgoing) {
+	for i := range run.messages {
+		run.bytes += lineBytes + len(run.messages[i].Header) + len(run.messages[i].Data)
+	}
+	o.bytes += run.bytes
+	o.ordered = append(o.ordered, run)
 }
 
 // overtakeAfter is how many ordered messages an answer waits for at most.
@@ -41,6 +57,7 @@ func (o *outbox) take(to []outgoing) []outgoing {
 			break
 		}
 		to = append(to, *first)
+		o.bytes -= first.bytes
 		room -= max(1, len(first.messages))
 		*first = outgoing{}
 		o.ordered = o.ordered[1:]

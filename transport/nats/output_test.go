@@ -64,7 +64,8 @@ func TestMessagesSurviveAnySplit(t *testing.T) {
 
 // Neither the backlog of a consumer nor many answers hold the other kind back.
 func TestAnswersOvertake(t *testing.T) {
-	out := outbox{ordered: []outgoing{{messages: make([]message.NATSMessage, 10*overtakeAfter)}}}
+	var out outbox
+	out.addMessages(outgoing{messages: make([]message.NATSMessage, 10*overtakeAfter)})
 	for range 10 {
 		out.answers = append(out.answers, outgoing{line: "answer"})
 		taken := out.take(nil)
@@ -72,7 +73,7 @@ func TestAnswersOvertake(t *testing.T) {
 			t.Fatalf("taken: %d parts, the first is %q", len(taken), taken[0].line)
 		}
 	}
-	if !out.empty() {
+	if !out.empty() || out.bytes != 0 {
 		t.Error("something is left")
 	}
 }

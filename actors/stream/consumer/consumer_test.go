@@ -28,6 +28,15 @@ func newConsumer(c server.ConsumerConfig, messages int) (*Consumer, *index.Index
 	return New("S", c, start, x, false), x
 }
 
+// deliverAll returns the deliveries of all turns.
+func deliverAll(k *Consumer) []Delivery {
+	all := k.Deliver(start, subscribed)
+	for k.TurnEnded() {
+		all = append(all, k.Deliver(start, subscribed)...)
+	}
+	return all
+}
+
 // show writes deliveries as "to:sequence" and "to!status".
 func show(all []Delivery) string {
 	var s []string
@@ -164,4 +173,24 @@ func FuzzRestore(f *testing.F) {
 			k.ChangedParts(start, 1)
 		}
 	})
+}
+
+// A request for a whole stream is served in turns of limited cost, and so is a push consumer.
+func TestDeliveriesComeInTurns(t *testing.T) {
+	const messages = 50_000
+	for _, to := range []string{"", "pushed"} {
+		k, _ := newConsumer(server.ConsumerConfig{AckPolicy: server.AckNone, DeliverSubject: to}, messages)
+		k.Request(start, "x", []byte("100000000"), subscribed)
+		delivered := 0
+		for more := true; more; more = k.TurnEnded() {
+			turn := len(k.Deliver(start, subscribed))
+			if turn > TurnCost/deliveryBytes {
+				t.Fatalf("%d deliveries at once", turn)
+			}
+			delivered += turn
+		}
+		if delivered != messages {
+			t.Errorf("%d of %d messages were delivered", delivered, messages)
+		}
+	}
 }

@@ -22,11 +22,21 @@ type Delivery struct {
 	// Header is the status, or a header to add to the message's own.
 	Header      string
 	HeadersOnly bool
+	// Cost is the message's size, and what a delivery takes besides; 0 for a status.
+	Cost int
 }
 
-// Deliver returns everything that can be sent now. interest reports whether anybody is subscribed
-// to a subject.
+// TurnCost limits the cost of the deliveries that one call of Deliver returns. A client can ask for
+// a whole stream at once.
+const TurnCost = 4 << 20
+
+// deliveryBytes is about the memory of a delivery with its reply.
+const deliveryBytes = 256
+
+// Deliver returns what can be sent now. interest reports whether anybody is subscribed to a
+// subject.
 func (k *Consumer) Deliver(now time.Time, interest func(string) bool) (out []Delivery) {
+	k.turn = 0
 	if p := k.Config.PauseUntil; p != nil && now.Before(*p) || now.Before(k.notBefore) {
 		return nil
 	}
@@ -34,7 +44,7 @@ func (k *Consumer) Deliver(now time.Time, interest func(string) bool) (out []Del
 		return k.deliverPush(now, interest)
 	}
 	interest = remember(interest)
-	for len(k.requests) > 0 {
+	for len(k.requests) > 0 && !k.TurnEnded() {
 		m, times, ok := k.nextMessage(now)
 		if !ok {
 			return append(out, k.endOneShots(now)...)
@@ -58,6 +68,9 @@ func (k *Consumer) Deliver(now time.Time, interest func(string) bool) (out []Del
 	}
 	return out
 }
+
+// TurnEnded reports whether the last call of Deliver has stopped at TurnCost.
+func (k *Consumer) TurnEnded() bool { return k.turn >= TurnCost }
 
 // remember returns interest with a memory of the last answer, since most messages go where the one
 // before went.
@@ -136,7 +149,8 @@ func (k *Consumer) deliver(now time.Time, to, reply string, size int, m index.Me
 		k.unacked.delivered(m.Sequence, k.delivered.Consumer, times+1, now.Add(k.ackWait(times+1)))
 	}
 	k.delay(now, m, size)
-	return Delivery{To: to, Sequence: m.Sequence, HeadersOnly: k.Config.HeadersOnly, Reply: reply}
+	k.turn += size + deliveryBytes
+	return Delivery{To: to, Sequence: m.Sequence, HeadersOnly: k.Config.HeadersOnly, Reply: reply, Cost: size + deliveryBytes}
 }
 
 // delay holds the next delivery back as ReplayOriginal and the rate limit ask for.

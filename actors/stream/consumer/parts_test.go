@@ -116,7 +116,7 @@ func TestAnAckStoresOnePart(t *testing.T) {
 	const messages = 100 * DefaultPartSequences
 	k, _ := newConsumer(server.ConsumerConfig{AckPolicy: server.AckExplicit, AckWait: time.Hour}, messages)
 	k.Request(start, "x", fmt.Append(nil, messages), subscribed)
-	k.Deliver(start, subscribed)
+	deliverAll(k)
 	k.ChangedParts(start, DefaultPartSequences)
 	k.Ack(start, "$JS.ACK.S.c.1.5000.5000.0.0", "", nil, subscribed)
 	names := k.ChangedParts(start, DefaultPartSequences)

@@ -41,7 +41,7 @@ func (k *Consumer) deliverPush(now time.Time, interest func(string) bool) (out [
 	if p.heartbeatDue.IsZero() && k.Config.Heartbeat > 0 {
 		p.heartbeatDue = now.Add(k.Config.Heartbeat)
 	}
-	for !now.Before(k.notBefore) && (p.window == 0 || p.sent <= p.window) {
+	for !now.Before(k.notBefore) && (p.window == 0 || p.sent <= p.window) && !k.TurnEnded() {
 		m, times, ok := k.nextMessage(now)
 		if !ok {
 			break

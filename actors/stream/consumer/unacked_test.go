@@ -16,7 +16,7 @@ func TestManyUnackedMessages(t *testing.T) {
 	const messages = 100_000
 	k, _ := newConsumer(server.ConsumerConfig{AckPolicy: server.AckExplicit, AckWait: time.Minute, MaxAckPending: -1}, messages)
 	k.Request(start, "x", []byte(fmt.Sprint(messages)), subscribed)
-	all := k.Deliver(start, subscribed)
+	all := deliverAll(k)
 	if len(all) != messages {
 		t.Fatalf("%d deliveries", len(all))
 	}
