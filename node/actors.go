@@ -28,6 +28,8 @@ type Parts struct {
 	Parallel int
 	// RoundBytes limits the rounds of the journal. 0 is the disk's default; the simulator needs less.
 	RoundBytes int64
+	// NoZerosAhead is that of journal.Options. The simulator tries both.
+	NoZerosAhead bool
 	// IndexBlock is the number of messages in a block of a stream's index. 0 is the default; the
 	// simulator needs less.
 	IndexBlock int
@@ -49,11 +51,12 @@ func Raise(s stage.Stage, p Parts) {
 	l := p.Config.Layers()
 	n := s.Node()
 	s.Spawn(message.DiskAt(n), disk.New(disk.Options{
-		FileBytes:  l.Number("journal.file.bytes"),
-		Files:      int(l.Number("journal.files")),
-		Parallel:   p.Parallel,
-		RoundBytes: p.RoundBytes,
-		Spans:      p.Spans,
+		FileBytes:    l.Number("journal.file.bytes"),
+		Files:        int(l.Number("journal.files")),
+		Parallel:     p.Parallel,
+		RoundBytes:   p.RoundBytes,
+		NoZerosAhead: p.NoZerosAhead,
+		Spans:        p.Spans,
 	}))
 	s.Spawn(message.ControllerAt(n), func() stage.Actor {
 		return controller.New(controller.Options{

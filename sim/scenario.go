@@ -52,6 +52,9 @@ type Disk struct {
 	Slow float64
 	// FullAtSync: a write to a full disk succeeds, and its sync fails.
 	FullAtSync bool `json:",omitempty"`
+	// ZerosAhead: small rounds of the journal write the space after them, as on a real node. Without
+	// that, rounds meet what large ones leave: space that was never written.
+	ZerosAhead bool `json:",omitempty"`
 }
 
 // Net describes the network.
@@ -100,6 +103,7 @@ func draw(seed uint64) *Scenario {
 	s.drawClients(stream(seed, "clients"))
 	s.drawFaults(stream(seed, "faults"))
 	s.drawDisk(stream(seed, "disk"))
+	s.Disk.ZerosAhead = stream(seed, "journal").IntN(2) == 0
 	return s
 }
 

@@ -72,7 +72,7 @@ func newTrial(s *Scenario, o Options) (*trial, error) {
 	t := &trial{scenario: s, trace: o.Trace}
 	t.nemesis = &nemesis{trial: t}
 	t.hasGroups = slices.ContainsFunc(s.Clients, func(c workload.Spec) bool { return c.Kind == workload.Member })
-	options := world.Options{Seed: s.Seed + s.Order, Network: network.Options{SlowReader: s.Net.SlowReader, Reset: s.Net.Reset},
+	options := world.Options{Seed: s.Seed + s.Order, NoZerosAhead: !s.Disk.ZerosAhead, Network: network.Options{SlowReader: s.Net.SlowReader, Reset: s.Net.Reset},
 		Cluster: s.Nodes, Founders: s.Founders, Mesh: network.MeshOptions{Credits: s.Net.Credits, Queue: s.Net.Queue, Observe: t.observeEnvelope}}
 	options.Log = slog.New(&logHandler{trial: t})
 	if o.Trace != nil && o.Messages {

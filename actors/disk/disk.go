@@ -39,6 +39,8 @@ type Options struct {
 	// RoundBytes is the size of batches at which a round that goes through the journal takes no more
 	// commits; 8 MiB by default.
 	RoundBytes int64
+	// NoZerosAhead is that of journal.Options.
+	NoZerosAhead bool
 	// Parallel is the least number of files that a checkpoint syncs at a time; 16 by default, and 1 in
 	// simulation, where nothing runs in parallel.
 	Parallel int
@@ -236,7 +238,7 @@ func (d *Disk) open(c stage.Context) {
 			return &journalOpened{err: err}
 		}
 		j, found, err := journal.Open(journal.Options{
-			FS: files, Dir: o.Dir, FileBytes: o.FileBytes, Files: ringFiles(files, o), GrowBytes: o.GrowBytes, Reserve: o.Reserve, Seed: seed,
+			FS: files, Dir: o.Dir, FileBytes: o.FileBytes, Files: ringFiles(files, o), GrowBytes: o.GrowBytes, Reserve: o.Reserve, NoZerosAhead: o.NoZerosAhead, Seed: seed,
 		}, checkpoint)
 		return &journalOpened{journal: j, found: found, from: checkpoint.FirstRound, err: err}
 	})

@@ -59,6 +59,8 @@ type Options struct {
 	GrowBytes int64
 	// Reserve is allocated space that a round with batches must leave for rounds without.
 	Reserve int64
+	// NoZerosAhead keeps small rounds from writing the space after them.
+	NoZerosAhead bool
 	// Seed is for the files' seeds. It must differ at every start.
 	Seed uint64
 }
@@ -210,7 +212,7 @@ func (j *Journal) writeRound(f *file, r *round, entries []Entry) error {
 	r.seed = f.seed
 	r.previousCRC = f.lastCRC
 	pieces, size := j.encodeRound(r, entries), r.size()
-	if size <= smallRoundBytes && f.end+size > f.written {
+	if size <= smallRoundBytes && f.end+size > f.written && !j.opts.NoZerosAhead {
 		for ahead := min(f.allocated-f.end, writeAheadBytes); size < ahead; {
 			n := min(ahead-size, int64(len(zeros)))
 			pieces = append(pieces, zeros[:n])

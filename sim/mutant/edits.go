@@ -452,7 +452,7 @@ if *l = (lane{grantedCredit: granted}); planted.Is("credits-leaked") {
 	{"transport/mesh/link/link.go", `case f.Sequence != lane.lastSequenceReceived+1:`, `case f.Sequence != lane.lastSequenceReceived+1 && !planted.Is("gap-unnoticed"):`},
 	{"actors/stream/publish.go", `message.Append{Batch: b, Acks: -1, MaxTimestamp: b.MaxTimestamp()}`, `message.Append{Batch: b, Acks: publishAcks(), MaxTimestamp: b.MaxTimestamp()}`},
 	{"actors/stream/publish.go", `const (
-	// inflightMax`, `func publishAcks() int16 {
+	inflightMax`, `func publishAcks() int16 {
 	if planted.Is("publish-leader-only") {
 		return 1
 	}
@@ -460,7 +460,7 @@ if *l = (lane{grantedCredit: granted}); planted.Is("credits-leaked") {
 }
 
 const (
-	// inflightMax`},
+	inflightMax`},
 	{"actors/stream/content/content.go", `if ok && c.Config.Duplicates > 0 {`, `if ok && c.Config.Duplicates > 0 && !planted.Is("publish-id-forgotten") {`},
 	{"actors/stream/publish.go", `if !refusals[m.Code] || !s.active {`, `if (!refusals[m.Code] || !s.active) && !planted.Is("append-outcome-assumed") {`},
 	{"actors/stream/control.go", `if s.definition.Stream.Retention != server.LimitsPolicy {`, `if s.definition.Stream.Retention != server.LimitsPolicy && !planted.Is("queue-keeps-acked") {`},
@@ -469,6 +469,14 @@ const (
 	{"actors/stream/consumers.go", `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy {`, `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy && !planted.Is("queue-delivery-unsaved") {`},
 	{"actors/stream/save.go", `if key, ok := deletedKey(name); ok {`, `if key, ok := deletedKey(name); ok && !planted.Is("stream-deletes-forgotten") {`},
 	{"actors/stream/consumer/state.go", `if stored.Progress == "" {`, `if stored.Progress == "" || planted.Is("stream-progress-forgotten") {`},
+	{"actors/stream/consumer/unacked.go", `s.touch(sequence)
+s.byDue.Delete(u)`, `if !planted.Is("part-keeps-acked") {
+	s.touch(sequence)
+}
+s.byDue.Delete(u)`},
+	{"actors/stream/save.go", `parts[one][part] = entries[name]`, `if !planted.Is("parts-forgotten") {
+	parts[one][part] = entries[name]
+}`},
 	{"actors/stream/consumer/deliver.go", `late = append(late, sequence)`, `if !planted.Is("stream-redelivery-lost") {
 	late = append(late, sequence)
 }`},

@@ -159,6 +159,8 @@ var All = []Mutant{
 	{"index-ids-forgotten", 1, "After a restart a stream does not know the message ids from before its index was saved."},
 	{"stream-deletes-forgotten", 1, "Single deleted messages of a stream return after a restart."},
 	{"stream-progress-forgotten", 1, "A consumer's progress is not restored."},
+	{"part-keeps-acked", 1, "An acknowledgement is not stored if its consumer is stored in parts."},
+	{"parts-forgotten", 1, "The parts of a consumer's progress are not restored."},
 	{"stream-consumer-asleep", 1, "Nothing looks at a consumer when its time has come."},
 	{"stream-redelivery-lost", 1, "Messages without an acknowledgement are not delivered again."},
 	{"stream-trim-one-more", 1, "The log of a stream loses one message too many."},

@@ -33,6 +33,8 @@ type Options struct {
 	// most five.
 	Founders int
 	Mesh     network.MeshOptions
+	// NoZerosAhead is that of node.Parts.
+	NoZerosAhead bool
 	// Log gets the nodes' log records; nil discards them.
 	Log *slog.Logger
 	// Trace, if set, is called before every step.
