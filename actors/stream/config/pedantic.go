@@ -36,8 +36,7 @@ func PedanticStream(c *server.StreamConfig, find Finder, pedantic bool) *server.
 	return replaced(&asked, c, &plain)
 }
 
-// PedanticConsumer sets the defaults of a consumer, and returns the error for
-// pedantic clients.
+// PedanticConsumer sets the defaults of a consumer, and returns the error for pedantic clients.
 func PedanticConsumer(c *server.ConsumerConfig, stream *server.StreamConfig, pedantic bool) *server.ApiError {
 	asked, plain := *c, server.ConsumerConfig{Name: c.Name, Durable: c.Durable, DeliverSubject: c.DeliverSubject, AckPolicy: c.AckPolicy, PriorityPolicy: c.PriorityPolicy}
 	asked.Metadata = withoutLevels(c.Metadata)
