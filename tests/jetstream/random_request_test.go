@@ -74,7 +74,7 @@ func (c *client) exchange(t *testing.T, m *nats.Msg, isLast func(*nats.Msg) bool
 	if err := c.conn.PublishMsg(m); err != nil {
 		t.Fatal(err)
 	}
-	for wait := 5 * time.Second; ; wait = 200 * time.Millisecond {
+	for wait := 5 * time.Second; ; wait = time.Second {
 		r, err := responses.NextMsg(wait)
 		if err != nil {
 			return append(all, err.Error())

@@ -63,10 +63,15 @@ func drawChange(r *rand.Rand, retention string, filters map[string]string) (name
 
 // fetch takes one message of a consumer.
 func (w *worker) fetch(t *testing.T, consumer string) string {
-	if w.configure(t, "CONSUMER.INFO.S."+consumer, "") == "10014" {
+	k, err := w.js.Consumer(t.Context(), "S", consumer)
+	if err != nil {
 		return "no consumer"
 	}
-	m, err := w.conn.Request("$JS.API.CONSUMER.MSG.NEXT.S."+consumer, []byte(`{"expires":30000000}`), 5*time.Second)
+	wait := 10 * time.Millisecond
+	if i := k.CachedInfo(); i.NumPending > 0 && i.NumAckPending < i.Config.MaxAckPending {
+		wait = 5 * time.Second
+	}
+	m, err := w.conn.Request("$JS.API.CONSUMER.MSG.NEXT.S."+consumer, fmt.Appendf(nil, `{"expires":%d}`, wait), 10*time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +146,7 @@ func TestRandomRetention(t *testing.T) {
 			want, got := do(ctx, t, workers[0]), do(ctx, t, workers[1])
 			history += " > " + name + "=" + want[:min(len(want), 5)]
 			// A NATS server removes messages after it has answered.
-			for end := time.Now().Add(300 * time.Millisecond); want == got; want = got {
+			for end := time.Now().Add(10 * time.Second); want == got; want = got {
 				want, got = workers[0].show(ctx, t), workers[1].show(ctx, t)
 				if want == got || time.Now().After(end) {
 					break

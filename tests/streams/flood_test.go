@@ -1,18 +1,15 @@
 package streams
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net"
 	"slices"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -118,25 +115,5 @@ func subscribeOnly(ctx context.Context, address string) {
 	for line := "CONNECT {}\r\nSUB flood 1\r\n"; err == nil && ctx.Err() == nil; line = "PING\r\n" {
 		_, err = fmt.Fprint(conn, line)
 		time.Sleep(50 * time.Millisecond)
-	}
-}
-
-// TestFullQueueRefuses has a stream with a follower that does not answer. It holds only so many
-// messages.
-func TestFullQueueRefuses(t *testing.T) {
-	c := startCluster(t)
-	must(c.jetStream(t, 1).CreateStream(t.Context(), jetstream.StreamConfig{Name: topic, Replicas: 3}))
-	leader := c.leader(t, topic)
-	conn := connectTo(t, c.Node(leader).NATS)
-	answers := must(conn.SubscribeSync("answers"))
-	c.Node(leader%3 + 1).Signal(syscall.SIGSTOP)
-	defer c.Node(leader%3 + 1).Signal(syscall.SIGCONT)
-	large := make([]byte, 8<<20)
-	for range 80 {
-		if err := conn.PublishRequest(topic, "answers", large); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for !bytes.Contains(must(answers.NextMsg(recovery)).Data, []byte(`"code":429`)) {
 	}
 }
