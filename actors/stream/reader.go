@@ -54,6 +54,11 @@ const (
 // backlogPause is how long nothing is read for consumers while the listener has a backlog.
 const backlogPause = time.Millisecond
 
+func isBacklogged(c stage.Context) bool {
+	l := listenerOf(c)
+	return l != nil && l.Backlogged()
+}
+
 // isFull reports whether consumers are to wait with more deliveries.
 func (d *reader) isFull() bool { return d.cost >= consumer.TurnCost }
 
@@ -224,7 +229,7 @@ func (s *Stream) readMessage(c stage.Context, sequence uint64) {
 		return // the replica is about to stop
 	}
 	d, bytes := s.definition, s.reader.readBytes(sequence)
-	if listener, _ := c.Published(message.NATSAt(c.Self().Node)).(message.NATSInterest); bytes == followBytes && listener != nil && listener.Backlogged() {
+	if bytes == followBytes && isBacklogged(c) {
 		s.reader.paused = true
 		c.After(backlogPause, &loadAgain{})
 		return

@@ -270,7 +270,8 @@ func (s *Stream) update(c stage.Context, q *apiRequest) {
 		err = config.CheckUpdate(&s.definition.Stream, &next.Stream)
 	}
 	if err == nil {
-		err = cmp.Or(s.checkOverlap(c, &next.Stream), s.checkConsumerLimits(&next.Stream))
+		img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+		err = cmp.Or(checkOverlap(img, s.leadership.TopicName, next.Stream.Subjects), s.checkConsumerLimits(&next.Stream))
 	}
 	if err != nil {
 		q.respond(c, failed(server.JSApiStreamUpdateResponseType, err))
@@ -286,14 +287,13 @@ func (s *Stream) update(c stage.Context, q *apiRequest) {
 	})
 }
 
-// checkOverlap refuses subjects that another stream has. The controller does so, too, but has no
-// code of its own for it.
-func (s *Stream) checkOverlap(c stage.Context, next *server.StreamConfig) *server.ApiError {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+// checkOverlap refuses subjects that another topic has. The controller refuses them, too, but has
+// no error code for that. img may be nil.
+func checkOverlap(img *image.Image, topic string, subjects []string) *server.ApiError {
 	if img == nil {
 		return nil
 	}
-	if _, _, owner := img.OverlappingSubjects(s.leadership.TopicName, next.Subjects); owner != "" {
+	if _, _, owner := img.OverlappingSubjects(topic, subjects); owner != "" {
 		return server.NewJSStreamSubjectOverlapError()
 	}
 	return nil

@@ -249,18 +249,17 @@ func (s *Stream) sendState(c stage.Context) {
 		v.request = c.Ask(message.ControllerAt(c.Self().Node), &message.CreateTopics{Topics: []message.NewTopic{s.stateTopic(c)}}, saveTimeout)
 		return
 	}
-	m := &message.SaveStreamState{Partition: s.id, LeaderEpoch: s.leadership.LeaderEpoch, Entries: s.changedEntries(c)}
+	s.markChangedParts(c)
 	v.sent = slices.Sorted(maps.Keys(v.dirty))
+	m := &message.SaveStreamState{Partition: s.id, LeaderEpoch: s.leadership.LeaderEpoch, Entries: s.stateEntries(v.sent)}
 	v.dirty = map[string]bool{}
 	v.then = append(v.then, v.next...)
 	v.next = nil
 	v.request = c.Ask(at, m, saveTimeout)
 }
 
-// changedEntries adds the parts of each changed progress to the dirty values, and returns all. The
-// coordinator may store only the first entries of a large request. So a progress follows the parts
-// that it needs, and precedes the deletion of those that the one before has needed.
-func (s *Stream) changedEntries(c stage.Context) []message.StateEntry {
+// markChangedParts adds the changed parts of each dirty progress to the dirty values.
+func (s *Stream) markChangedParts(c stage.Context) {
 	v := &s.saver
 	for _, name := range slices.Collect(maps.Keys(v.dirty)) {
 		if one, ok := strings.CutPrefix(name, progressValue); ok && s.consumers[one] != nil {
@@ -270,8 +269,14 @@ func (s *Stream) changedEntries(c stage.Context) []message.StateEntry {
 			}
 		}
 	}
+}
+
+// stateEntries returns the present values with these names. The coordinator may store only the
+// first entries of a large request. So a progress follows the parts that it needs. Unused parts are
+// deleted last.
+func (s *Stream) stateEntries(names []string) []message.StateEntry {
 	var parts, others, unused []message.StateEntry
-	for _, name := range slices.Sorted(maps.Keys(v.dirty)) {
+	for _, name := range names {
 		switch one, part, isPart := splitPartName(name); {
 		case s.isUnusedPart(name):
 			unused = append(unused, message.StateEntry{Name: name, Deleted: true})

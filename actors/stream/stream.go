@@ -314,9 +314,15 @@ func (s *Stream) setDefinition(c stage.Context, next config.Definition) {
 	s.subscribe(c)
 }
 
+// listenerOf returns what this node's listener for NATS clients publishes; nil: nothing yet.
+func listenerOf(c stage.Context) message.NATSInterest {
+	l, _ := c.Published(message.NATSAt(c.Self().Node)).(message.NATSInterest)
+	return l
+}
+
 // interest returns the function that reports whether anybody is subscribed to a subject.
 func (s *Stream) interest(c stage.Context) func(string) bool {
-	i, _ := c.Published(message.NATSAt(c.Self().Node)).(message.NATSInterest)
+	i := listenerOf(c)
 	if i == nil {
 		return func(string) bool { return false }
 	}

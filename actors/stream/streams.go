@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -372,7 +373,7 @@ type newStream struct {
 }
 
 func (n *newStream) await(c stage.Context) {
-	if interest, _ := c.Published(message.NATSAt(c.Self().Node)).(message.NATSInterest); interest == nil || interest.Has("$JS.FC."+n.name+".x") || c.Now().After(n.until) {
+	if interest := listenerOf(c); interest == nil || interest.Has("$JS.FC."+n.name+".x") || c.Now().After(n.until) {
 		n.then(c)
 		return
 	}
@@ -397,11 +398,7 @@ func (a *Streams) createTopic(c stage.Context, d *config.Definition, img *image.
 			then(c, nil)
 			return
 		}
-		if _, _, owner := img.OverlappingSubjects(topic.Name, d.Stream.Subjects); owner != "" {
-			then(c, server.NewJSStreamSubjectOverlapError())
-			return
-		}
-		then(c, server.NewJSStreamCreateError(problem))
+		then(c, cmp.Or(checkOverlap(img, topic.Name, d.Stream.Subjects), server.NewJSStreamCreateError(problem)))
 	})
 }
 

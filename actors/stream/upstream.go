@@ -30,7 +30,8 @@ type upstream struct {
 	transforms []transform
 	// identity is how the headers of copies name the source.
 	identity string
-	// origin tells the stream that is read from earlier ones with its name. The headers have it, too.
+	// origin is the beginning of the source's topic id. It changes when the source is created again.
+	// The header of each copy has it.
 	origin string
 	// next is the sequence from which on the stream is read; 0: it is not known yet.
 	next uint64
