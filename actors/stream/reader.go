@@ -2,7 +2,6 @@ package stream
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -182,9 +181,7 @@ func deliveryOf(d *consumer.Delivery, r *Record) message.NATSMessage {
 	m := message.NATSMessage{Subject: d.To, Reply: d.Reply, Data: r.Data}
 	var more []string
 	if d.Header != "" {
-		var name, value string
-		_, _ = fmt.Sscanf(d.Header, "%s %s", &name, &value)
-		more = append(more, name[:len(name)-1], value)
+		more = append(more, server.JSPullRequestNatsPinId, d.Header)
 	}
 	if d.HeadersOnly {
 		more = append(more, server.JSMsgSize, strconv.Itoa(len(r.Data)))
@@ -197,6 +194,9 @@ func deliveryOf(d *consumer.Delivery, r *Record) message.NATSMessage {
 // load sends everything whose message is in memory, and reads the next one that is not.
 func (s *Stream) load(c stage.Context) {
 	d := &s.reader
+	if d.request == 0 && !d.paused {
+		s.outgoing = slices.Grow(s.outgoing, min(len(d.outputs), max(len(d.chunk)-d.next, 0)))
+	}
 	for d.request == 0 && !d.paused && len(d.outputs) > 0 {
 		r := (*Record)(nil)
 		if sequence := d.outputs[0].sequence; sequence > 0 && s.content.Has(sequence) {

@@ -69,6 +69,9 @@ func (r *Record) header(more ...string) (block []byte) {
 // decompressedMax limits the records of one batch.
 const decompressedMax = 64 << 20
 
+// guessedRecordsMax limits the room for the records of batches that are not read yet.
+const guessedRecordsMax = 4096
+
 var errDamaged = errors.New("the log is damaged")
 
 // readRecords reads whole batches from an offset on, up to the first that is damaged. next is the
@@ -103,7 +106,10 @@ func readRecords(view message.View, from, limit int64, most int, d *config.Defin
 		if b.Attributes().Has(record.Control) || isAborted(b, aborted) {
 			continue
 		}
-		all = slices.Grow(all, max(0, min(int(b.Count()), b.Size()))) // an old log may have wrong counts
+		count := max(0, min(int(b.Count()), b.Size())) // an old log may have wrong counts
+		if cap(all)-len(all) < count {
+			all = slices.Grow(all, count+min(count*(len(raw)/b.Size()), guessedRecordsMax))
+		}
 		for r, err := range record.All(b, decompressedMax) {
 			if err != nil {
 				break // a batch that cannot be read has no messages

@@ -47,8 +47,8 @@ type Consumer struct {
 	parts    parts
 
 	requests []*request
-	// turn is the cost of what the last call of Deliver has returned.
-	turn int
+	// turnEnded is set if the last call of Deliver has stopped at TurnCost.
+	turnEnded bool
 	// activeAt is the last time that a client has used the consumer.
 	activeAt time.Time
 	// notBefore holds the next delivery back, for ReplayOriginal and rate limits.

@@ -1,9 +1,7 @@
 package consumer
 
 import (
-	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -19,58 +17,55 @@ type Delivery struct {
 	// Reply is the subject for the acknowledgement with @ and the message's subject, or that for the
 	// answer to flow control. The server takes the subject that the client sees from the end.
 	Reply string
-	// Header is the status, or a header to add to the message's own.
+	// Header is the header block of a status. With a message it is the id of the pinned client.
 	Header      string
 	HeadersOnly bool
 	// Cost is the message's size, and what a delivery takes besides; 0 for a status.
 	Cost int
 }
 
-// TurnCost limits the cost of the deliveries that one call of Deliver returns. A client can ask for
-// a whole stream at once.
-const TurnCost = 4 << 20
-
-// deliveryBytes is about the memory of a delivery with its reply.
-const deliveryBytes = 256
-
 // Deliver returns what can be sent now. interest reports whether anybody is subscribed to a
 // subject.
-func (k *Consumer) Deliver(now time.Time, interest func(string) bool) (out []Delivery) {
-	k.turn = 0
-	if p := k.Config.PauseUntil; p != nil && now.Before(*p) || now.Before(k.notBefore) {
-		return nil
+func (k *Consumer) Deliver(now time.Time, interest func(string) bool) []Delivery {
+	var t turn
+	switch p := k.Config.PauseUntil; {
+	case p != nil && now.Before(*p):
+	case now.Before(k.notBefore):
+	case k.IsPush():
+		k.deliverPush(&t, now, interest)
+	default:
+		k.deliverRequested(&t, now, remember(interest))
 	}
-	if k.IsPush() {
-		return k.deliverPush(now, interest)
-	}
-	interest = remember(interest)
-	for len(k.requests) > 0 && !k.TurnEnded() {
+	k.turnEnded = t.cost >= TurnCost
+	return t.out
+}
+
+// deliverRequested sends messages to the clients that have asked for them.
+func (k *Consumer) deliverRequested(t *turn, now time.Time, interest func(string) bool) {
+	for len(k.requests) > 0 && t.cost < TurnCost && !now.Before(k.notBefore) {
 		m, times, ok := k.nextMessage(now)
 		if !ok {
-			return append(out, k.endOneShots(now)...)
+			t.addStatuses(k.endOneShots(now))
+			return
 		}
-		reply, size := k.ackSubject(m, times)
+		reply, size := t.ackSubject(k, m, times)
 		r, refusals := k.chooseRequest(now, size, interest)
-		out = append(out, refusals...)
+		t.addStatuses(refusals)
 		if r == nil {
-			return out
+			return
 		}
 		k.take(m, times)
 		d := k.deliver(now, r.to, reply, size, m, times)
 		if k.Config.PriorityPolicy == server.PriorityPinnedClient {
-			d.Header = fmt.Sprintf("%s: %s\r\n", server.JSPullRequestNatsPinId, k.pin.id)
+			d.Header = k.pin.id
 		}
-		out = append(out, d)
-		out = append(out, k.served(now, r, size)...)
-		if now.Before(k.notBefore) {
-			return out
-		}
+		t.add(d, min(k.undelivered, uint64(r.left)))
+		t.addStatuses(k.served(now, r, size))
 	}
-	return out
 }
 
 // TurnEnded reports whether the last call of Deliver has stopped at TurnCost.
-func (k *Consumer) TurnEnded() bool { return k.turn >= TurnCost }
+func (k *Consumer) TurnEnded() bool { return k.turnEnded }
 
 // remember returns interest with a memory of the last answer, since most messages go where the one
 // before went.
@@ -83,22 +78,6 @@ func remember(interest func(string) bool) func(string) bool {
 		}
 		return has
 	}
-}
-
-// ackSubject returns the reply of the next delivery. times is how often the message was delivered
-// before, and size what limits count for it.
-func (k *Consumer) ackSubject(m index.Message, times int) (reply string, size int) {
-	left := k.undelivered
-	if times == 0 && left > 0 {
-		left--
-	}
-	var room [256]byte
-	b := append(append(append(append(room[:0], "$JS.ACK."...), k.Stream...), '.'), k.Name...)
-	for _, n := range [...]uint64{uint64(times) + 1, m.Sequence, k.delivered.Consumer + 1, uint64(m.Time) * 1e6, left} {
-		b = strconv.AppendUint(append(b, '.'), n, 10)
-	}
-	size = max(int(m.Size)-k.Overhead, 0) + len(b)
-	return string(append(append(b, '@'), m.Subject...)), size
 }
 
 // nextMessage returns the next message to deliver, and how often it was delivered before.
@@ -149,7 +128,6 @@ func (k *Consumer) deliver(now time.Time, to, reply string, size int, m index.Me
 		k.unacked.delivered(m.Sequence, k.delivered.Consumer, times+1, now.Add(k.ackWait(times+1)))
 	}
 	k.delay(now, m, size)
-	k.turn += size + deliveryBytes
 	return Delivery{To: to, Sequence: m.Sequence, HeadersOnly: k.Config.HeadersOnly, Reply: reply, Cost: size + deliveryBytes}
 }
 

@@ -31,33 +31,32 @@ func (p *push) setConfig(c *server.ConsumerConfig) {
 }
 
 // deliverPush sends all messages to the consumer's subject while anybody is subscribed to it.
-func (k *Consumer) deliverPush(now time.Time, interest func(string) bool) (out []Delivery) {
+func (k *Consumer) deliverPush(t *turn, now time.Time, interest func(string) bool) {
 	to, p := k.Config.DeliverSubject, &k.push
 	p.active = interest(to)
 	if !p.active {
-		return nil
+		return
 	}
 	k.activeAt = now
 	if p.heartbeatDue.IsZero() && k.Config.Heartbeat > 0 {
 		p.heartbeatDue = now.Add(k.Config.Heartbeat)
 	}
-	for !now.Before(k.notBefore) && (p.window == 0 || p.sent <= p.window) && !k.TurnEnded() {
+	for !now.Before(k.notBefore) && (p.window == 0 || p.sent <= p.window) && t.cost < TurnCost {
 		m, times, ok := k.nextMessage(now)
 		if !ok {
 			break
 		}
-		reply, size := k.ackSubject(m, times)
+		reply, size := t.ackSubject(k, m, times)
 		k.take(m, times)
-		out = append(out, k.deliver(now, to, reply, size, m, times))
+		t.add(k.deliver(now, to, reply, size, m, times), k.undelivered)
 		if k.Config.Heartbeat > 0 {
 			p.heartbeatDue = now.Add(k.Config.Heartbeat)
 		}
 		if p.window > 0 {
 			p.sent += size
-			out = append(out, k.askFlowControl()...)
+			t.addStatuses(k.askFlowControl())
 		}
 	}
-	return out
 }
 
 // askFlowControl asks the client to answer once it has received everything before, when half of the

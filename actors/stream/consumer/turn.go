@@ -1,0 +1,66 @@
+package consumer
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/troupe-broker/troupe/persistence/index"
+)
+
+// TurnCost limits the cost of the deliveries that one call of Deliver returns. A client can ask for
+// a whole stream at once.
+const TurnCost = 4 << 20
+
+// deliveryBytes is about the memory of a delivery with its reply.
+const deliveryBytes = 256
+
+// turn collects what one call of Deliver returns. It allocates nothing for most deliveries.
+type turn struct {
+	out  []Delivery
+	cost int
+	// replies has the text of the last replies.
+	replies strings.Builder
+}
+
+// growth is the factor by which the memory of a turn grows. A turn may end after any delivery.
+const growth = 8
+
+// repliesMax limits the replies that share memory, since one of them keeps all.
+const repliesMax = 32 << 10
+
+// add adds the delivery of a message, after which about so many more are expected.
+func (t *turn) add(d Delivery, expected uint64) {
+	t.cost += d.Cost
+	if len(t.out) == cap(t.out) {
+		most := max(min((growth-1)*len(t.out), (TurnCost-t.cost)/d.Cost+1), 0)
+		t.out = slices.Grow(t.out, 1+int(min(expected, uint64(most))))
+	}
+	t.out = append(t.out, d)
+}
+
+// addStatuses adds deliveries without a message.
+func (t *turn) addStatuses(all []Delivery) { t.out = append(t.out, all...) }
+
+// ackSubject returns the reply of a consumer's next delivery. times is how often the message was
+// delivered before, and size what limits count for it.
+func (t *turn) ackSubject(k *Consumer, m index.Message, times int) (reply string, size int) {
+	left := k.undelivered
+	if times == 0 && left > 0 {
+		left--
+	}
+	var room [256]byte
+	b := append(append(append(append(room[:0], "$JS.ACK."...), k.Stream...), '.'), k.Name...)
+	for _, n := range [...]uint64{uint64(times) + 1, m.Sequence, k.delivered.Consumer + 1, uint64(m.Time) * 1e6, left} {
+		b = strconv.AppendUint(append(b, '.'), n, 10)
+	}
+	size = max(int(m.Size)-k.Overhead, 0) + len(b)
+	b = append(append(b, '@'), m.Subject...)
+	if before := t.replies.Cap(); before-t.replies.Len() < len(b) {
+		t.replies.Reset()
+		t.replies.Grow(max(len(b), min(growth*before, repliesMax)))
+	}
+	start := t.replies.Len()
+	t.replies.Write(b)
+	return t.replies.String()[start:], size
+}
