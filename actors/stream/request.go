@@ -394,7 +394,13 @@ func (s *Stream) purge(c stage.Context, q *apiRequest) {
 		return
 	}
 	gone := s.content.RemoveMatching(filtersOf(ask.Subject), ask.Sequence, ask.Keep)
+	first := s.content.State().First
 	s.deleteForGood(c, gone, func(c stage.Context) {
+		for _, name := range s.order {
+			if k := s.consumers[name]; k.Purged(first) && isSaved(k) {
+				s.saveSoon(c, progressValue+name)
+			}
+		}
 		q.respond(c, &server.JSApiStreamPurgeResponse{ApiResponse: server.ApiResponse{Type: responseType}, Success: true, Purged: uint64(len(gone))})
 	})
 }

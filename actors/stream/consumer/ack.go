@@ -45,7 +45,7 @@ func (k *Consumer) Ack(now time.Time, at, reply string, data []byte, interest fu
 		k.refuse(now, d.Stream, bytes.TrimSpace(data[len(server.AckNak):]))
 	case verb == string(server.AckProgress):
 		if u := k.unacked.get(d.Stream); u != nil {
-			k.unacked.setDue(u, now.Add(k.ackWait(u.times)))
+			k.unacked.setDue(u, now.Add(ackWait(&k.Config, u.times)))
 		}
 	case bytes.HasPrefix(data, server.AckTerm):
 		k.acknowledge(now, d, &a)

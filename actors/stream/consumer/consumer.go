@@ -29,6 +29,8 @@ type Consumer struct {
 
 	// next is the stream sequence from which on new messages are looked for.
 	next uint64
+	// searched is a stream sequence before which the filters match nothing from next on.
+	searched uint64
 	// starts are the first messages to deliver if only the last of each subject are, in order. New
 	// messages follow from next on.
 	starts []uint64
@@ -72,8 +74,14 @@ func New(stream string, c server.ConsumerConfig, now time.Time, x *index.Index, 
 	return k
 }
 
-// SetConfig installs a configuration that was checked.
+// SetConfig installs a configuration that was checked. Another time for acknowledgements also
+// applies to the messages that wait for one.
 func (k *Consumer) SetConfig(c server.ConsumerConfig) {
+	if c.AckWait != k.Config.AckWait || !slices.Equal(c.BackOff, k.Config.BackOff) {
+		for _, u := range k.unacked.bySequence.Values() {
+			k.unacked.setDue(u, u.due.Add(-ackWait(&k.Config, u.times)).Add(ackWait(&c, u.times)))
+		}
+	}
 	k.Config = c
 	k.filters = Filters(&c)
 	k.push.setConfig(&c)
@@ -132,7 +140,9 @@ func (k *Consumer) filtersOrAll() []string {
 	return k.filters
 }
 
+// recount is called when the filters or the position have changed.
 func (k *Consumer) recount() {
+	k.searched = 0
 	k.undelivered = k.messages.Count(k.next, k.filters) + uint64(len(k.starts))
 }
 
@@ -165,6 +175,18 @@ func (k *Consumer) Removed(m index.Message) {
 	} else if m.Sequence >= k.next && k.undelivered > 0 && k.Matches(m.Subject) {
 		k.undelivered--
 	}
+}
+
+// Purged moves the consumer to the stream's first message if it is before that, and reports whether
+// it was.
+func (k *Consumer) Purged(first uint64) bool {
+	if first <= k.delivered.Stream+1 {
+		return false
+	}
+	k.next = max(k.next, first)
+	k.delivered.Stream = first - 1
+	k.ackFloor = k.delivered
+	return true
 }
 
 // forget ends the wait for a message's acknowledgement, and reports whether there was one.

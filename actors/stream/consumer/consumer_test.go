@@ -194,3 +194,47 @@ func TestDeliveriesComeInTurns(t *testing.T) {
 		}
 	}
 }
+
+// A consumer does not search messages again that its filter has not matched, unless that changes.
+func TestSearchesContinue(t *testing.T) {
+	k, x := newConsumer(server.ConsumerConfig{AckPolicy: server.AckNone, FilterSubject: "b.*"}, 3)
+	k.Request(start, "x", []byte("5"), subscribed)
+	if got := show(k.Deliver(start, subscribed)); got != "" || k.searched != 4 {
+		t.Errorf("delivered %q, and searched up to %d", got, k.searched)
+	}
+	c := k.Config
+	c.FilterSubject = "*.1"
+	k.SetConfig(c)
+	first := show(k.Deliver(start, subscribed))
+	k.Added(x.Add(4, "b.1", 100, start.UnixMilli(), index.Note{}))
+	if second := show(k.Deliver(start, subscribed)); first != "x:2" || second != "x:4" {
+		t.Errorf("delivered %q and %q", first, second)
+	}
+}
+
+func TestShorterAckWaitAppliesAtOnce(t *testing.T) {
+	k, _ := newConsumer(server.ConsumerConfig{AckPolicy: server.AckExplicit, AckWait: time.Hour}, 1)
+	k.Request(start, "x", nil, subscribed)
+	k.Deliver(start, subscribed)
+	c := k.Config
+	c.AckWait = time.Second
+	k.SetConfig(c)
+	if due := k.Due(start).Sub(start); due != time.Second {
+		t.Errorf("the message is due after %v", due)
+	}
+}
+
+// A consumer reaches its rate limit although timers are coarser than its messages.
+func TestRateLimitIsReached(t *testing.T) {
+	const bytesPerSecond = 2_000_000
+	k, _ := newConsumer(server.ConsumerConfig{AckPolicy: server.AckNone, DeliverSubject: "x", RateLimit: 8 * bytesPerSecond}, 20_000)
+	sent := 0
+	for now := start; now.Sub(start) < time.Second; now = now.Add(time.Millisecond) {
+		for _, d := range k.Deliver(now, subscribed) {
+			sent += 100 + strings.Index(d.Reply, "@")
+		}
+	}
+	if sent < bytesPerSecond*0.95 || sent > bytesPerSecond*1.05 {
+		t.Errorf("%d bytes in a second", sent)
+	}
+}

@@ -99,7 +99,10 @@ func (k *Consumer) nextMessage(now time.Time) (m index.Message, times int, ok bo
 		}
 		k.starts = k.starts[1:]
 	}
-	m, ok = k.messages.Next(k.next, k.filters)
+	m, ok = k.messages.Next(max(k.next, k.searched), k.filters)
+	if !ok {
+		k.searched = k.messages.NextSequence()
+	}
 	return m, 0, ok
 }
 
@@ -125,16 +128,23 @@ func (k *Consumer) deliver(now time.Time, to, reply string, size int, m index.Me
 	k.deliveredAt = now
 	k.activeAt = now
 	if k.Config.AckPolicy != server.AckNone {
-		k.unacked.delivered(m.Sequence, k.delivered.Consumer, times+1, now.Add(k.ackWait(times+1)))
+		k.unacked.delivered(m.Sequence, k.delivered.Consumer, times+1, now.Add(ackWait(&k.Config, times+1)))
 	}
 	k.delay(now, m, size)
-	return Delivery{To: to, Sequence: m.Sequence, HeadersOnly: k.Config.HeadersOnly, Reply: reply, Cost: size + deliveryBytes}
+	return Delivery{To: to, Sequence: m.Sequence, HeadersOnly: k.Config.HeadersOnly, Reply: reply, Cost: int(m.Size) + deliveryBytes}
 }
+
+// rateBurst is how far a consumer with a rate limit catches up. Its timer is late for each message,
+// which would otherwise limit it to some thousand a second.
+const rateBurst = 20 * time.Millisecond
 
 // delay holds the next delivery back as ReplayOriginal and the rate limit ask for.
 func (k *Consumer) delay(now time.Time, m index.Message, size int) {
 	if c := &k.Config; c.RateLimit > 0 {
-		k.notBefore = now.Add(time.Duration(float64(size) * 8 / float64(c.RateLimit) * float64(time.Second)))
+		if earliest := now.Add(-rateBurst); k.notBefore.Before(earliest) {
+			k.notBefore = earliest
+		}
+		k.notBefore = k.notBefore.Add(time.Duration(float64(size) * 8 / float64(c.RateLimit) * float64(time.Second)))
 	}
 	if k.Config.ReplayPolicy != server.ReplayOriginal {
 		return
@@ -148,14 +158,14 @@ func (k *Consumer) delay(now time.Time, m index.Message, size int) {
 const never = 100 * 365 * 24 * time.Hour
 
 // ackWait is how long a message is waited for that was delivered so many times.
-func (k *Consumer) ackWait(times int) time.Duration {
-	if k.Config.AckPolicy == server.AckFlowControl {
+func ackWait(c *server.ConsumerConfig, times int) time.Duration {
+	if c.AckPolicy == server.AckFlowControl {
 		return never
 	}
-	if b := k.Config.BackOff; len(b) > 0 {
-		return b[min(times, len(b))-1]
+	if len(c.BackOff) > 0 {
+		return c.BackOff[min(max(times, 1), len(c.BackOff))-1]
 	}
-	return k.Config.AckWait
+	return c.AckWait
 }
 
 // Due is when Expire has something to do next; zero: never.

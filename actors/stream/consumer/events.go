@@ -15,7 +15,7 @@ func (k *Consumer) DeliveredAt(sequence uint64) (at time.Time, ok bool) {
 	if u == nil {
 		return at, false
 	}
-	return u.due.Add(-k.ackWait(u.times)), true
+	return u.due.Add(-ackWait(&k.Config, u.times)), true
 }
 
 // Pinned returns the id of the client that alone gets messages; empty: there is none.

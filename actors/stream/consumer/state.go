@@ -200,7 +200,7 @@ func (k *Consumer) restoreTracked(r *numbers, now time.Time) {
 		sequence += r.take()
 		consumer, times := r.take(), int(r.take())
 		if delivered(sequence) {
-			k.unacked.delivered(sequence, consumer, times, now.Add(k.ackWait(max(times, 1))))
+			k.unacked.delivered(sequence, consumer, times, now.Add(ackWait(&k.Config, times)))
 		}
 	}
 	for n, sequence := r.take(), uint64(0); n > 0 && !r.bad; n-- {

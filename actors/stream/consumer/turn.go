@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/troupe-broker/troupe/persistence/index"
 )
 
@@ -54,7 +56,7 @@ func (t *turn) ackSubject(k *Consumer, m index.Message, times int) (reply string
 	for _, n := range [...]uint64{uint64(times) + 1, m.Sequence, k.delivered.Consumer + 1, uint64(m.Time) * 1e6, left} {
 		b = strconv.AppendUint(append(b, '.'), n, 10)
 	}
-	size = max(int(m.Size)-k.Overhead, 0) + len(b)
+	size = k.sentBytes(m) + len(b)
 	b = append(append(b, '@'), m.Subject...)
 	if before := t.replies.Cap(); before-t.replies.Len() < len(b) {
 		t.replies.Reset()
@@ -64,3 +66,17 @@ func (t *turn) ackSubject(k *Consumer, m index.Message, times int) (reply string
 	t.replies.Write(b)
 	return t.replies.String()[start:], size
 }
+
+// sentBytes returns the bytes of a message that a client gets. The index does not have the size of
+// a message's own headers, so they do not count if the payload is left out.
+func (k *Consumer) sentBytes(m index.Message) int {
+	size := max(int(m.Size)-k.Overhead, 0)
+	if !k.Config.HeadersOnly {
+		return size
+	}
+	var digits [20]byte
+	return len(m.Subject) + len(sizeHeader) + len(strconv.AppendInt(digits[:0], int64(max(size-len(m.Subject), 0)), 10))
+}
+
+// sizeHeader is the header block that replaces a payload, without the number.
+const sizeHeader = "NATS/1.0\r\n" + server.JSMsgSize + ": \r\n\r\n"
