@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -225,7 +226,7 @@ func (s *Stream) needsState(b *atomicBatch) bool {
 	d := &s.definition.Stream
 	return d.AllowMsgCounter || d.Discard == server.DiscardNew || slices.ContainsFunc(b.messages, func(p publish) bool {
 		return slices.ContainsFunc(p.Headers, func(h record.Header) bool {
-			return string(h.Key) == server.JSMsgId || strings.HasPrefix(string(h.Key), "Nats-Expected-")
+			return string(h.Key) == server.JSMsgId || strings.HasPrefix(string(h.Key), expectedPrefix)
 		})
 	})
 }
@@ -290,7 +291,7 @@ func (k *atomicCheck) add(p *publish) {
 
 // checkAtomic returns why a message cannot be in a batch, after those before it.
 func (s *Stream) checkAtomic(c stage.Context, k *atomicCheck, p *publish) *server.ApiError {
-	if _, ok := content.Get(p.Headers, server.JSExpectedLastMsgId); ok {
+	if p.headerValue(server.JSExpectedLastMsgId) != "" {
 		return server.NewJSAtomicPublishUnsupportedHeaderBatchError(server.JSExpectedLastMsgId)
 	}
 	if err := s.checkHeaders(p); err != nil {
@@ -321,33 +322,21 @@ func (s *Stream) checkAtomic(c stage.Context, k *atomicCheck, p *publish) *serve
 // expect a last sequence or roll up the stream, and only the first of a subject can expect the
 // subject's last sequence or roll it up.
 func (k *atomicCheck) checkExpected(p *publish) *server.ApiError {
-	for _, h := range p.Headers {
-		switch value := string(h.Value); string(h.Key) {
-		case server.JSExpectedLastSeq:
-			last := k.last + k.messages
-			want, err := strconv.ParseUint(value, 10, 64)
-			if err == nil && want != last {
-				return server.NewJSStreamWrongLastSequenceError(last)
-			}
-			if err == nil && k.messages > 0 {
-				return server.NewJSStreamWrongLastSequenceConstantError()
-			}
-		case server.JSExpectedLastSubjSeq:
-			name := p.expectedSubject()
-			if k.written[name] > 0 {
-				return server.NewJSStreamWrongLastSequenceConstantError()
-			}
-			if want, err := strconv.ParseUint(value, 10, 64); err == nil && want != k.lastOf(name) {
-				return server.NewJSStreamWrongLastSequenceError(k.lastOf(name))
-			}
-		case server.JSMsgRollup:
-			if value == server.JSMsgRollupSubject && k.written[p.Subject] > 0 {
-				return server.NewJSStreamRollupFailedError(errors.New("batch rollup sub invalid"))
-			}
-			if value == server.JSMsgRollupAll && k.messages > 0 {
-				return server.NewJSStreamRollupFailedError(errors.New("batch rollup all invalid"))
-			}
+	e, rollup := cmp.Or(p.expected, &expectations{}), content.Rollup(p.Headers)
+	if e.last != "" {
+		if err := checkSequence(e.last, k.last+k.messages); err != nil {
+			return err
 		}
+	}
+	switch {
+	case e.last != "" && k.messages > 0, e.lastOfFilter != "" && k.written[e.filter] > 0:
+		return server.NewJSStreamWrongLastSequenceConstantError()
+	case rollup == server.JSMsgRollupSubject && k.written[p.Subject] > 0:
+		return server.NewJSStreamRollupFailedError(errors.New("batch rollup sub invalid"))
+	case rollup == server.JSMsgRollupAll && k.messages > 0:
+		return server.NewJSStreamRollupFailedError(errors.New("batch rollup all invalid"))
+	case e.lastOfFilter != "":
+		return checkSequence(e.lastOfFilter, k.lastOf(e.filter))
 	}
 	return nil
 }
@@ -356,7 +345,7 @@ func (k *atomicCheck) checkExpected(p *publish) *server.ApiError {
 // single message, one of a batch does not replace its subject's first one.
 func (k *atomicCheck) checkRoom(p *publish) *server.ApiError {
 	d := &k.content.Config
-	_, rolls := content.Get(p.Headers, server.JSMsgRollup)
+	rolls := content.Rollup(p.Headers) != ""
 	inSubject := k.counts[p.Subject] + k.content.Subject(p.Subject).Count + k.written[p.Subject]
 	switch {
 	case d.Discard != server.DiscardNew:

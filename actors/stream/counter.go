@@ -76,7 +76,7 @@ func (s *Stream) checkIncrement(p *publish) *server.ApiError {
 	case len(p.Data) > 0:
 		return server.NewJSMessageIncrPayloadError()
 	case slices.ContainsFunc(p.Headers, func(h record.Header) bool {
-		return string(h.Key) == server.JSMsgRollup || strings.HasPrefix(string(h.Key), "Nats-Expected-")
+		return string(h.Key) == server.JSMsgRollup || strings.HasPrefix(string(h.Key), expectedPrefix)
 	}):
 		return server.NewJSMessageIncrInvalidError()
 	}
@@ -109,6 +109,12 @@ func (s *Stream) loadCounters(p *publish) {
 	if p.atomic != nil {
 		for i := range p.atomic.messages {
 			s.loadCounters(&p.atomic.messages[i])
+		}
+		return
+	}
+	if p.upstream != nil {
+		for i := range p.upstream.waiting {
+			s.loadCounters(&p.upstream.waiting[i].publish)
 		}
 		return
 	}
@@ -222,21 +228,4 @@ func (n *counter) addSource(p *publish) bool {
 func setHeader(headers []record.Header, name, value string) []record.Header {
 	rest := slices.DeleteFunc(slices.Clone(headers), func(h record.Header) bool { return string(h.Key) == name })
 	return append(rest, record.Header{Key: []byte(name), Value: []byte(value)})
-}
-
-// queueCopy queues a message that was copied from another stream, so that it is counted in order
-// with those of clients. Messages without an increment are left out.
-func (s *Stream) queueCopy(r Record, key []byte) {
-	if _, ok := content.Get(r.Headers, server.JSMessageIncr); !ok {
-		return
-	}
-	id, _ := content.Get(r.Headers, server.JSMsgId)
-	s.writer.enqueue(publish{Record: r, key: key, id: id, checked: true, counter: &counter{copied: true}})
-}
-
-// hasCopies reports whether copies of counters are on their way to the log.
-func (s *Stream) hasCopies() bool {
-	copied := func(p publish) bool { return p.counter != nil && p.counter.copied }
-	return slices.ContainsFunc(s.writer.queue, copied) ||
-		slices.ContainsFunc(s.writer.inflight, func(b inflightBatch) bool { return slices.ContainsFunc(b.messages, copied) })
 }

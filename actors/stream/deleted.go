@@ -191,6 +191,15 @@ func (s *Stream) trim(c stage.Context) {
 	if first <= s.trimmed+1 {
 		return
 	}
+	if s.saver.unsaved(sourcesValue) {
+		s.save(c, func(c stage.Context) { s.deleteRecords(c, first) })
+		return
+	}
+	s.deleteRecords(c, first)
+}
+
+// deleteRecords moves the log start to a sequence.
+func (s *Stream) deleteRecords(c stage.Context, first uint64) {
 	if s.trimming != 0 {
 		s.trimSoon(c)
 		return

@@ -11,7 +11,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
 	"github.com/troupe-broker/troupe/actors/stream/content"
 	"github.com/troupe-broker/troupe/persistence/index"
-	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 // follow is how far the index has followed the log.
@@ -114,17 +113,8 @@ func (s *Stream) atFirst(c stage.Context) bool {
 	if len(w.inflight) > 0 {
 		return false
 	}
-	skip := record.NewBuilder(0)
-	for next := s.content.NextSequence(); next < first; {
-		n := min(first-next, skipMax)
-		skip.Reset(0)
-		skip.Skip(int32(n))
-		b, err := skip.Build(nil)
-		if err != nil {
-			c.Fail(err)
-		}
-		w.inflight = append(w.inflight, inflightBatch{request: s.appendBatch(c, b), base: -1})
-		next += n
+	for next := s.content.NextSequence(); next < first; next += skipMax {
+		s.appendGap(c, int32(min(first-next, skipMax)))
 	}
 	return false
 }

@@ -48,8 +48,15 @@ type publish struct {
 	reply   string
 	repeats *repeats // nil: the message has no id
 	// checked is set if the message asks for a certain state of the stream.
-	checked bool
-	id      string
+	checked  bool
+	expected *expectations // nil: none
+	id       string
+	// marker is set if the message reports that its subject has lost its last message.
+	marker bool
+	// gap is how many offsets are left out before the message.
+	gap int32
+	// upstream is set instead of a message for the copies that wait there.
+	upstream *upstream
 	// result ends the acknowledgement: more fields in JSON, each after a comma.
 	result string
 	// atomic is set instead of a message for a whole batch.
@@ -91,6 +98,10 @@ type inflightBatch struct {
 	requests []*apiRequest
 	// subjects has those of the messages as its keys.
 	subjects map[string]uint64
+	// upstream has its copies in the batch; nil: there are none.
+	upstream *upstream
+	// gap is how many offsets a batch without messages leaves out.
+	gap int32
 }
 
 // isPending reports whether a message with this subject is on its way to the log. A get waits for
@@ -206,43 +217,38 @@ func (s *Stream) checkHeaders(p *publish) *server.ApiError {
 			return err
 		}
 	}
-	p.checked = d.AllowMsgCounter || d.Discard == server.DiscardNew && (d.MaxMsgs > 0 || d.MaxBytes > 0 || d.DiscardNewPer)
-	for _, h := range p.Headers {
-		switch string(h.Key) {
-		case server.JSExpectedStream:
-			if string(h.Value) != s.name {
-				return server.NewJSStreamNotMatchError()
-			}
-		case server.JSExpectedLastSeq, server.JSExpectedLastSubjSeq, server.JSExpectedLastMsgId:
-			p.checked = true
-		case server.JSExpectedLastSubjSeqSubj:
-			if _, ok := content.Get(p.Headers, server.JSExpectedLastSubjSeq); !ok {
-				return server.NewJSStreamExpectedLastSeqPerSubjectInvalidError()
-			}
-		case server.JSMsgId:
-			p.id = string(h.Value)
-		case server.JSMsgRollup:
-			if !d.AllowRollup || d.DenyPurge {
-				return server.NewJSStreamRollupFailedError(errors.New("rollup not permitted"))
-			}
-			if v := string(h.Value); v != server.JSMsgRollupAll && v != server.JSMsgRollupSubject {
-				return server.NewJSStreamRollupFailedError(errors.New("rollup value invalid: " + strconv.Quote(v)))
-			}
-		case server.JSMessageTTL:
-			if _, ok := content.ParseTTL(string(h.Value)); !ok {
-				return server.NewJSMessageTTLInvalidError()
-			}
-			if !d.AllowMsgTTL {
-				return server.NewJSMessageTTLDisabledError()
-			}
-		case server.JSStreamSource:
-			return server.NewJSMessageSourceHdrNotAllowedError()
-		}
+	p.checked = s.alwaysChecks()
+	if len(p.Headers) == 0 {
+		return nil
 	}
-	if len(p.Headers) > 0 {
-		return s.checkSchedule(p)
+	p.id = p.headerValue(server.JSMsgId)
+	p.expected = expectationsOf(&p.Record)
+	p.checked = p.checked || p.expected != nil
+	stream, rollup := p.headerValue(server.JSExpectedStream), content.Rollup(p.Headers)
+	ttl, validTTL := content.ParseTTL(p.headerValue(server.JSMessageTTL))
+	switch {
+	case stream != "" && stream != s.name:
+		return server.NewJSStreamNotMatchError()
+	case p.headerValue(server.JSExpectedLastSubjSeqSubj) != "" && p.headerValue(server.JSExpectedLastSubjSeq) == "":
+		return server.NewJSStreamExpectedLastSeqPerSubjectInvalidError()
+	case rollup != "" && (!d.AllowRollup || d.DenyPurge):
+		return server.NewJSStreamRollupFailedError(errors.New("rollup not permitted"))
+	case rollup != "" && rollup != server.JSMsgRollupAll && rollup != server.JSMsgRollupSubject:
+		return server.NewJSStreamRollupFailedError(errors.New("rollup value invalid: " + strconv.Quote(rollup)))
+	case !validTTL:
+		return server.NewJSMessageTTLInvalidError()
+	case ttl != 0 && !d.AllowMsgTTL:
+		return server.NewJSMessageTTLDisabledError()
+	case p.headerValue(server.JSStreamSource) != "":
+		return server.NewJSMessageSourceHdrNotAllowedError()
 	}
-	return nil
+	return s.checkSchedule(p)
+}
+
+// alwaysChecks reports whether every message depends on the state of the stream.
+func (s *Stream) alwaysChecks() bool {
+	d := &s.definition.Stream
+	return d.AllowMsgCounter || d.Discard == server.DiscardNew && (d.MaxMsgs > 0 || d.MaxBytes > 0 || d.DiscardNewPer)
 }
 
 // now is the time at which a message was received.
@@ -322,7 +328,7 @@ func (s *Stream) sendBatch(c stage.Context) {
 	if s.definition.Stream.MaxMsgsPer > 0 {
 		most = bucketBytes
 	}
-	most = min(most, int(s.leadership.Config.MaxMessageBytes)*9/10)
+	most = min(most, s.batchMax())
 	batch := inflightBatch{base: -1, messages: make([]publish, 0, min(len(w.queue), 1024))}
 	state := s.speculate()
 	taken := 0
@@ -331,8 +337,11 @@ func (s *Stream) sendBatch(c stage.Context) {
 		if i > 0 && (p.checked && len(w.inflight) > 0 || w.builder.Bytes()+p.bytes() > most || !s.countersReady(i)) {
 			break
 		}
+		if i > 0 && (p.upstream != nil || batch.upstream != nil || state.removes && (p.expected != nil || p.atomic != nil && p.checked)) {
+			break
+		}
 		var refusal *server.ApiError
-		if p.checked && p.atomic == nil {
+		if p.checked && p.atomic == nil && p.upstream == nil {
 			refusal = state.check(p)
 		}
 		// A refusal may be due to the messages in the batch, which the partition may still refuse.
@@ -349,7 +358,11 @@ func (s *Stream) sendBatch(c stage.Context) {
 			s.addAtomic(c, state, &batch, p.atomic, p.reply)
 			continue
 		}
-		if s.isDropped(c, p) || s.isDuplicate(c, p) {
+		if p.upstream != nil {
+			s.addCopies(c, state, &batch, p.upstream)
+			continue
+		}
+		if s.isDropped(c, p) || s.isDuplicate(c, p) || p.marker && state.lastOf(p.Subject) > 0 {
 			continue
 		}
 		if refusal != nil {
@@ -366,6 +379,7 @@ func (s *Stream) sendBatch(c stage.Context) {
 	}
 	w.queue = w.queue[taken:]
 	if len(batch.messages) == 0 {
+		s.copiesEnded(c, batch.upstream, nil)
 		if n := len(w.inflight); n > 0 {
 			w.inflight[n-1].requests = append(w.inflight[n-1].requests, batch.requests...)
 		} else {
@@ -380,6 +394,11 @@ func (s *Stream) sendBatch(c stage.Context) {
 	batch.request = s.appendBatch(c, b)
 	batch.subjects = state.subjects
 	w.inflight = append(w.inflight, batch)
+}
+
+// batchMax is the most that the records of a batch take if the partition is to accept it.
+func (s *Stream) batchMax() int {
+	return int(min(int64(s.leadership.Config.MaxMessageBytes), int64(s.leadership.Config.SegmentBytes))) - record.HeaderSize
 }
 
 // repeatsID reports whether an atomic batch has the id of a message that is under way. b may be
@@ -397,12 +416,12 @@ func (s *Stream) appendBatch(c stage.Context, b record.Batch) stage.RequestID {
 	return c.Ask(message.PartitionAt(c.Self().Node, s.id), &message.Append{Batch: b, Acks: -1, MaxTimestamp: b.MaxTimestamp()}, appendTimeout)
 }
 
-// bytes is about how much a message, or a whole atomic batch, adds to a record batch.
+// bytes is the most that a message, or a whole atomic batch, adds to a record batch.
 func (p *publish) bytes() int {
 	if p.atomic != nil {
 		return p.atomic.bytes
 	}
-	return len(p.Data) + len(p.key)
+	return recordBytes(p)
 }
 
 // add adds a message to the record batch.
@@ -473,17 +492,15 @@ func (s *Stream) appendFailed(c stage.Context, i int, m *message.Appended) {
 	}
 	batch := s.writer.inflight[i]
 	s.writer.inflight = append(s.writer.inflight[:i:i], s.writer.inflight[i+1:]...)
+	why := server.NewJSStreamStoreFailedError(errors.New(m.Message))
+	s.copiesEnded(c, batch.upstream, why)
 	for _, p := range batch.messages {
 		delete(s.writer.ids, p.id)
-		why := server.NewJSStreamStoreFailedError(errors.New(m.Message))
 		s.refusePublish(c, &p, why)
 		if p.repeats != nil {
 			for _, again := range p.repeats.fast {
 				s.fastRefused(c, again, why)
 			}
-		}
-		if p.counter != nil && p.counter.copied {
-			s.copyAgain()
 		}
 	}
 	s.serveAll(c, batch.requests)
@@ -504,9 +521,11 @@ func (s *Stream) appendedReady(c stage.Context) {
 			s.readGap(c, batch.base)
 			break
 		}
+		next := batch.base + int64(batch.gap)
 		for i := range batch.messages {
 			p := &batch.messages[i]
-			p.Offset = batch.base + int64(i)
+			p.Offset = next + int64(p.gap)
+			next = p.Offset + 1
 			if p.Offset >= s.next() {
 				s.apply(c, &p.Record)
 			}
@@ -518,6 +537,8 @@ func (s *Stream) appendedReady(c stage.Context) {
 			s.acknowledgeFast(c, p)
 			delete(w.ids, p.id)
 		}
+		s.content.Skip(uint64(next) + 1)
+		s.copiesEnded(c, batch.upstream, nil)
 		w.inflight = w.inflight[1:]
 		requests = append(requests, batch.requests...)
 	}
@@ -565,7 +586,8 @@ func (s *Stream) acknowledgeFast(c stage.Context, p *publish) {
 	}
 }
 
-// publishMarkers publishes markers for subjects that lost their last message to its age.
+// publishMarkers publishes markers for subjects that lost their last message to its age. One is
+// left out if its subject gets another message first, which it would replace.
 func (s *Stream) publishMarkers(c stage.Context, subjects []string) {
 	ttl := s.definition.Stream.SubjectDeleteMarkerTTL
 	if ttl <= 0 || s.definition.Restoring {
@@ -576,7 +598,7 @@ func (s *Stream) publishMarkers(c stage.Context, subjects []string) {
 		if !ok {
 			continue
 		}
-		p := publish{key: key, Record: Record{Subject: name, Time: c.Now().UnixMilli(), Headers: []record.Header{
+		p := publish{key: key, marker: true, checked: true, Record: Record{Subject: name, Time: c.Now().UnixMilli(), Headers: []record.Header{
 			{Key: []byte(server.JSMarkerReason), Value: []byte(server.JSMarkerReasonMaxAge)},
 			{Key: []byte(server.JSMessageTTL), Value: []byte(ttl.String())},
 		}}}

@@ -55,6 +55,9 @@ func overhead(c *server.StreamConfig) int {
 	return 30
 }
 
+// headerValue returns the first value of a header; empty if there is none.
+func (r *Record) headerValue(name string) string { return content.Value(r.Headers, name) }
+
 // header returns the header block with a few headers more; nil if there is none.
 func (r *Record) header(more ...string) (block []byte) {
 	for _, h := range r.Headers {

@@ -480,7 +480,7 @@ func (s *Stream) deleteMessage(c stage.Context, q *apiRequest) {
 // requestFailed handles a request of this actor's own that got no answer.
 func (s *Stream) requestFailed(c stage.Context) {
 	switch id := c.Answers(); {
-	case id == 0, s.upstreamFailed(c):
+	case id == 0, s.restored(c, nil), s.upstreamFailed(c):
 	case id == s.follow.request:
 		s.follow.request = 0
 		s.follow.watching = false

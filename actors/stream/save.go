@@ -53,8 +53,9 @@ const (
 
 // The names of values begin with their kind. A consumer's configuration and its progress are apart,
 // because only the progress changes often. A large progress has parts, whose names follow the
-// consumer's after a dot.
+// consumer's after a dot. The positions of sources precede the deletions that make them necessary.
 const (
+	sourcesValue  = "a/"
 	consumerValue = "c/"
 	progressValue = "p/"
 	partValue     = "q/"
@@ -111,7 +112,7 @@ func (s *Stream) loadState(c stage.Context) bool {
 	}
 	at, exists := s.coordinator(c)
 	if !exists {
-		s.saver.loaded = true
+		s.restore(c)
 		return true
 	}
 	after := ""
@@ -147,6 +148,7 @@ func (s *Stream) stateLoaded(c stage.Context, m *message.StreamStateLoaded) {
 func (s *Stream) restore(c stage.Context) {
 	entries := s.saver.entries
 	s.saver = saver{loaded: true}
+	s.restoreSources(c, entries[sourcesValue])
 	names := slices.Sorted(maps.Keys(entries))
 	parts := map[string]map[string]string{}
 	for _, name := range names {
@@ -305,6 +307,9 @@ func (s *Stream) coordinatorMissing(c stage.Context) {
 
 // stateValue returns the present value with a name; exists is false if there is none any more.
 func (s *Stream) stateValue(name string) (value string, exists bool) {
+	if name == sourcesValue {
+		return s.sources.encode(), true
+	}
 	one := name[len(consumerValue):]
 	if name[:len(deletedValue)] == deletedValue {
 		return s.deleted.value(name)

@@ -1,48 +1,48 @@
 package stream
 
 import (
-	"slices"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/content"
-	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 // checkSchedule checks a message that has a schedule, and has it replace the earlier one of its
 // subject.
 func (s *Stream) checkSchedule(p *publish) *server.ApiError {
-	pattern, scheduled := content.Get(p.Headers, server.JSSchedulePattern)
-	next, purges := content.Get(p.Headers, server.JSScheduleNext)
-	by, hasScheduler := content.Get(p.Headers, server.JSScheduler)
+	pattern, next, by := p.headerValue(server.JSSchedulePattern), p.headerValue(server.JSScheduleNext), p.headerValue(server.JSScheduler)
 	switch {
-	case !scheduled && !purges && !hasScheduler:
+	case pattern == "" && next == "" && by == "":
 		return nil
 	case !s.definition.Stream.AllowMsgSchedules:
 		return server.NewJSMessageSchedulesDisabledError()
-	case !scheduled:
+	case pattern == "":
 		if next != server.JSScheduleNextPurge || by == p.Subject || !subject.Literal(by) {
 			return server.NewJSMessageSchedulesSchedulerInvalidError()
 		}
 		return nil
 	}
-	zone, _ := content.Get(p.Headers, server.JSScheduleTimeZone)
+	zone, zoned := content.Get(p.Headers, server.JSScheduleTimeZone)
+	if _, err := time.LoadLocation(zone); err != nil || zoned && zone == "" {
+		return server.NewJSMessageSchedulesTimeZoneInvalidError()
+	}
 	if _, _, ok := content.NextTime(pattern, zone, s.now(p)); !ok {
 		return server.NewJSMessageSchedulesPatternInvalidError()
 	}
 	own := func(name string) bool {
 		return subject.Literal(name) && name != p.Subject && subject.MatchesAny(name, s.definition.Stream.Subjects)
 	}
-	target, _ := content.Get(p.Headers, server.JSScheduleTarget)
+	target := p.headerValue(server.JSScheduleTarget)
 	if !own(target) {
 		return server.NewJSMessageSchedulesTargetInvalidError()
 	}
-	if source, ok := content.Get(p.Headers, server.JSScheduleSource); ok && (source == target || !own(source)) {
+	if source := p.headerValue(server.JSScheduleSource); source != "" && (source == target || !own(source)) {
 		return server.NewJSMessageSchedulesSourceInvalidError()
 	}
-	if ttl, ok := content.Get(p.Headers, server.JSScheduleTTL); ok {
+	if ttl := p.headerValue(server.JSScheduleTTL); ttl != "" {
 		if _, valid := content.ParseTTL(ttl); !valid {
 			return server.NewJSMessageSchedulesTTLInvalidError()
 		}
@@ -50,15 +50,14 @@ func (s *Stream) checkSchedule(p *publish) *server.ApiError {
 			return server.NewJSMessageTTLDisabledError()
 		}
 	}
-	if rollup, ok := content.Get(p.Headers, server.JSScheduleRollup); ok && rollup != server.JSMsgRollupSubject {
-		return server.NewJSMessageSchedulesRollupInvalidError()
+	rollup := content.Rollup(p.Headers)
+	for _, one := range [...]string{rollup, p.headerValue(server.JSScheduleRollup)} {
+		if one != "" && one != server.JSMsgRollupSubject {
+			return server.NewJSMessageSchedulesRollupInvalidError()
+		}
 	}
-	rollup, ok := content.Get(p.Headers, server.JSMsgRollup)
-	if ok && rollup != server.JSMsgRollupSubject {
-		return server.NewJSMessageSchedulesRollupInvalidError()
-	}
-	if !ok {
-		p.Headers = append(slices.Clip(p.Headers), record.Header{Key: []byte(server.JSMsgRollup), Value: []byte(server.JSMsgRollupSubject)})
+	if rollup == "" {
+		p.Headers = setHeader(p.Headers, server.JSMsgRollup, server.JSMsgRollupSubject)
 	}
 	return nil
 }

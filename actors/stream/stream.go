@@ -57,6 +57,7 @@ type Stream struct {
 	// input maps the subjects of published messages, and republishing those of new ones.
 	input, republishing transform
 	upstreams           []*upstream
+	sources             sourcePositions
 	copiers             copiers
 	// partitionOf is the result of partitioner.
 	partitionOf func(published string) int32
@@ -131,7 +132,7 @@ func (s *Stream) handle(c stage.Context) {
 	case *message.SubscribedNATS:
 		s.subscribed(c, m.Subject)
 	case *message.Appended:
-		if !s.copied(c, m) {
+		if !s.restored(c, m) {
 			s.appended(c, m)
 		}
 	case *message.ReadStream:
@@ -141,7 +142,7 @@ func (s *Stream) handle(c stage.Context) {
 	case *checkCopiers:
 		s.checkCopiers(c)
 	case *readUpstream:
-		s.readNext(c, m.identity)
+		s.readNext(c, m.upstream)
 	case *message.LogChanged:
 		s.logChanged(c, m)
 	case *followed:

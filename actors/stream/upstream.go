@@ -5,10 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
-	"fmt"
-	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -35,17 +32,23 @@ type upstream struct {
 	origin string
 	// next is the sequence from which on the stream is read; 0: it is not known yet.
 	next uint64
-	// request is a read or an append that is under way; 0: none.
-	request   stage.RequestID
-	appending bool
-	after     uint64 // next becomes after when the append is done
-	lag       uint64
+	// request is the read that is under way; 0: none.
+	request stage.RequestID
+	// waiting are messages that were read and are not stored. Nothing is read until they are.
+	waiting []copied
+	// taken is how many of them the last batch has dealt with.
+	taken int
+	// refusal is why the first of them cannot be stored; nil also if the stream is only full.
+	refusal *server.ApiError
+	lag     uint64
 	// missing is set while there is no such stream.
 	missing  bool
 	activeAt time.Time
 }
 
-type readUpstream struct{ identity string }
+// readUpstream is a message to self: continue to copy. An upstream has one of these under way, or
+// a read, or its copies.
+type readUpstream struct{ upstream *upstream }
 
 const (
 	// upstreamPause is how long a stream without news is left alone.
@@ -68,43 +71,54 @@ func (s *Stream) setUpstreams(c stage.Context) {
 	before := s.upstreams
 	s.upstreams = nil
 	for _, one := range all {
-		u := &upstream{config: one, mirror: one == d.Mirror, filters: copiedFilters(one)}
-		sources, destinations := ">", ">"
-		for i, t := range one.SubjectTransforms {
+		u := &upstream{config: one, mirror: one == d.Mirror, filters: copiedFilters(one), identity: identityOf(one)}
+		for _, t := range one.SubjectTransforms {
 			u.transforms = append(u.transforms, newTransform(t.Source, t.Destination))
-			if i == 0 {
-				sources = t.Source
-				destinations = t.Destination
-			}
 		}
-		if one.FilterSubject != "" {
-			sources = one.FilterSubject
-		}
-		u.identity = one.Name + " " + sources + " " + destinations
 		if i := slices.IndexFunc(before, func(o *upstream) bool { return o.identity == u.identity && o.mirror == u.mirror }); i >= 0 {
-			u.next = before[i].next
-			u.origin = before[i].origin
+			kept := before[i]
+			before = slices.Delete(before, i, i+1)
+			kept.config = u.config
+			kept.filters = u.filters
+			kept.transforms = u.transforms
+			s.upstreams = append(s.upstreams, kept)
+			continue
 		}
 		s.upstreams = append(s.upstreams, u)
-		c.Send(c.Self(), &readUpstream{u.identity})
+		c.Send(c.Self(), &readUpstream{u})
 	}
 }
 
-func (s *Stream) upstream(which func(u *upstream) bool) *upstream {
-	if i := slices.IndexFunc(s.upstreams, which); i >= 0 {
-		return s.upstreams[i]
+// identityOf returns how the headers of copies name a source: with its first filter and
+// destination.
+func identityOf(from *server.StreamSource) string {
+	if len(from.SubjectTransforms) > 0 {
+		return from.Name + " " + from.SubjectTransforms[0].Source + " " + from.SubjectTransforms[0].Destination
+	}
+	return from.Name + " " + cmp.Or(from.FilterSubject, ">") + " >"
+}
+
+// answeredUpstream returns the upstream whose read the current message answers, or nil.
+func (s *Stream) answeredUpstream(c stage.Context) *upstream {
+	for _, u := range s.upstreams {
+		if u.request == c.Answers() {
+			u.request = 0
+			return u
+		}
 	}
 	return nil
 }
 
-// readNext asks the leader of another stream for its next messages.
-func (s *Stream) readNext(c stage.Context, identity string) {
-	u := s.upstream(func(u *upstream) bool { return u.identity == identity && !config.IsForeign(u.config) })
-	if u == nil || !s.active || u.request != 0 {
+// readNext stores the messages of another stream that wait, or asks its leader for the next ones.
+func (s *Stream) readNext(c stage.Context, u *upstream) {
+	switch {
+	case !slices.Contains(s.upstreams, u):
 		return
-	}
-	if s.definition.Stream.AllowMsgCounter && s.hasCopies() {
-		c.After(upstreamPause, &readUpstream{identity})
+	case len(u.waiting) > 0:
+		s.queueCopies(c, u)
+		return
+	case config.IsForeign(u.config), u.next == 0 && s.writer.hasCopies(u.identity):
+		c.After(upstreamPause, &readUpstream{u})
 		return
 	}
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
@@ -112,7 +126,7 @@ func (s *Stream) readNext(c stage.Context, identity string) {
 	t := img.Topic(topic)
 	u.missing = t == nil || t.Partition(partition) == nil
 	if u.missing || t.Partition(partition).Leader == message.NoNode {
-		c.After(upstreamPause, &readUpstream{identity})
+		c.After(upstreamPause, &readUpstream{u})
 		return
 	}
 	if origin := hex.EncodeToString(t.ID[:4]); origin != u.origin {
@@ -126,14 +140,14 @@ func (s *Stream) readNext(c stage.Context, identity string) {
 	u.request = c.Ask(message.StreamAt(t.Partition(partition).Leader, t.PartitionID(partition)), ask, upstreamTimeout)
 }
 
-// place returns the sequence from which on another stream is read. The log has the last copy. A
-// source that was deleted and created again is read from its beginning.
+// place returns the sequence from which on another stream is read. A source that was deleted and
+// created again is read from its beginning.
 func (s *Stream) place(u *upstream) uint64 {
 	if u.next == 0 {
 		u.next = u.config.OptStartSeq
 		if u.mirror {
 			u.next = max(u.next, s.content.NextSequence())
-		} else if last := s.content.Copied[u.identity]; last > 0 && cmp.Or(s.content.CopiedFrom[u.identity], u.origin) == u.origin {
+		} else if last := s.sources.last(u); last > 0 {
 			u.next = last + 1
 		}
 	}
@@ -186,81 +200,25 @@ func (s *Stream) readStream(c stage.Context, m *message.ReadStream) {
 
 // streamRead copies messages of another stream.
 func (s *Stream) streamRead(c stage.Context, m *message.StreamRead) {
-	u := s.upstream(func(u *upstream) bool { return u.request == c.Answers() })
+	u := s.answeredUpstream(c)
 	if u == nil {
 		return
 	}
-	u.request = 0
-	u.lag = uint64(m.Left)
-	if m.Code != message.OK {
-		c.After(upstreamPause, &readUpstream{u.identity})
-		return
-	}
-	u.activeAt = c.Now()
-	batch := s.copyBatch(u, m.Batch)
-	if batch == nil {
-		u.next = uint64(m.Next)
-		s.flush(c)
-		s.advance(c)
-		c.After(upstreamPause, &readUpstream{u.identity})
-		return
-	}
-	u.appending = true
-	u.after = uint64(m.Next)
-	u.request = s.appendBatch(c, batch)
-}
-
-// copyBatch returns the batch for the messages that were read; nil if none is to be copied. Those
-// of a mirror keep their offsets.
-func (s *Stream) copyBatch(u *upstream, read []byte) record.Batch {
-	if len(read) == 0 {
-		return nil
-	}
-	b := record.NewBuilder(0)
-	next := s.content.NextSequence()
-	for r, err := range record.All(record.Batch(read), decompressedMax) {
-		if err != nil {
-			return nil
-		}
-		var headers []record.Header
-		var h record.Header
-		for rest := r.Headers; rest.Next(&h); {
-			headers = append(headers, h)
-		}
-		place := binary.BigEndian.Uint64(headers[len(headers)-1].Value)
-		headers = headers[:len(headers)-1]
-		headers = slices.DeleteFunc(headers, func(h record.Header) bool { return strings.HasPrefix(string(h.Key), "Nats-Batch-") })
-		to, ok := u.copySubject(string(r.Key))
-		if !ok || u.mirror && (place < next || place-next > math.MaxInt32) {
-			continue
-		}
-		if u.mirror {
-			b.Skip(int32(place - next))
-			next = place + 1
-		} else {
-			source, rest, _ := strings.Cut(u.identity, " ")
-			headers = slices.DeleteFunc(headers, func(h record.Header) bool { return string(h.Key) == server.JSStreamSource })
-			headers = append(headers, record.Header{Key: []byte(server.JSStreamSource), Value: fmt.Appendf(nil, "%s %d %s %s %s", source, place, rest, r.Key, u.origin)})
-		}
-		key, ok := s.definition.Prefix.Key(to)
-		if !ok {
-			continue
-		}
-		copied := Record{Subject: to, Headers: headers, Data: r.Value, Time: r.Timestamp}
-		if s.definition.Stream.AllowMsgCounter {
-			s.queueCopy(copied, key)
-			continue
-		}
-		b.Add(r.Timestamp, key, copied.value(), headers...)
-	}
-	if b.Count() == 0 {
-		return nil
-	}
-	batch, err := b.Build(nil)
+	all, err := s.readCopies(u, m.Batch)
 	if err != nil {
-		return nil
+		u.refusal = server.NewJSStreamGeneralError(err)
 	}
-	return batch
+	if m.Code == message.OK && err == nil {
+		u.activeAt = c.Now()
+		u.lag = uint64(m.Left)
+		u.next = uint64(m.Next)
+		u.waiting = all
+	}
+	if len(u.waiting) == 0 {
+		c.After(upstreamPause, &readUpstream{u})
+		return
+	}
+	s.queueCopies(c, u)
 }
 
 // copySubject returns the subject that a copy gets; ok is false if the message is not copied.
@@ -274,57 +232,19 @@ func (u *upstream) copySubject(s string) (mapped string, ok bool) {
 	return s, len(u.transforms) == 0 && subject.MatchesAny(s, u.filters)
 }
 
-// copyAgain has the upstreams read again from the last message that the log has of each.
-func (s *Stream) copyAgain() {
-	for _, u := range s.upstreams {
-		u.next = 0
-	}
-}
-
-// copied takes the partition's answer to a batch of copies or of a backup, and reports whether it
-// was one.
-func (s *Stream) copied(c stage.Context, m *message.Appended) bool {
-	if s.restored(c, m) {
-		return true
-	}
-	u := s.upstream(func(u *upstream) bool { return u.appending && u.request == c.Answers() })
-	if u == nil {
-		return false
-	}
-	u.request = 0
-	u.appending = false
-	if m.Code != message.OK {
-		c.After(upstreamPause, &readUpstream{u.identity})
-		return true
-	}
-	u.next = u.after
-	if u.mirror { // the next batch depends on the log's end, which the index has to know
-		c.After(time.Millisecond, &readUpstream{u.identity})
-	} else {
-		s.readNext(c, u.identity)
-	}
-	return true
-}
-
-// upstreamFailed handles that a read or an append got no answer, and reports whether it was one.
+// upstreamFailed handles that a read got no answer, and reports whether it was one.
 func (s *Stream) upstreamFailed(c stage.Context) bool {
-	if s.restored(c, nil) {
-		return true
+	u := s.answeredUpstream(c)
+	if u != nil {
+		c.After(upstreamPause, &readUpstream{u})
 	}
-	u := s.upstream(func(u *upstream) bool { return u.request == c.Answers() })
-	if u == nil {
-		return false
-	}
-	u.request = 0
-	u.appending = false
-	u.next = 0 // the log shows what was copied
-	c.After(upstreamPause, &readUpstream{u.identity})
-	return true
+	return u != nil
 }
 
 // sourceInfo returns an upstream as JetStream's API shows it.
 func (u *upstream) sourceInfo(now time.Time) *server.StreamSourceInfo {
-	i := &server.StreamSourceInfo{Name: u.config.Name, FilterSubject: u.config.FilterSubject, SubjectTransforms: u.config.SubjectTransforms, Lag: u.lag, Active: -1, External: u.config.External}
+	i := &server.StreamSourceInfo{Name: u.config.Name, FilterSubject: u.config.FilterSubject, SubjectTransforms: u.config.SubjectTransforms, Active: -1, External: u.config.External,
+		Lag: u.lag + uint64(len(u.waiting)), Error: u.refusal}
 	if u.missing {
 		i.Error = server.NewJSStreamNotFoundError()
 	}

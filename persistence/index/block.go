@@ -65,7 +65,8 @@ type note struct {
 type Note struct {
 	// Marker is set if the message reports that others are gone.
 	Marker bool
-	// Expires is when the message's time to live is over, in milliseconds; 0: never.
+	// Expires is when the message's time to live is over, in milliseconds; 0: it has none;
+	// -1: it never expires.
 	Expires int64
 }
 

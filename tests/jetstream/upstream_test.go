@@ -173,3 +173,33 @@ func TestSourceIsCreatedAgain(t *testing.T) {
 		c.configure(t, "STREAM.DELETE.A", "")
 	}
 }
+
+// An update of a stream may come while copies are on their way to its log.
+func TestUpdatesRepeatNoCopies(t *testing.T) {
+	t.Parallel()
+	c := connect(t, startTroupe(t))
+	c.configure(t, "STREAM.CREATE.A", `{"name":"A"}`)
+	const count = 400
+	for range count {
+		if _, err := c.js.Publish(t.Context(), "A", make([]byte, 100_000)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, from := range map[string]string{"S": `"sources":[{"name":"A"}]`, "M": `"mirror":{"name":"A"}`} {
+		c.configure(t, "STREAM.CREATE."+name, fmt.Sprintf(`{"name":%q,%s}`, name, from))
+		for i := range 30 {
+			c.configure(t, "STREAM.UPDATE."+name, fmt.Sprintf(`{"name":%q,%s,"description":"%d"}`, name, from, i))
+		}
+	}
+	c.publishSome(t, "A", 1)
+	for _, name := range []string{"S", "M"} {
+		c.awaitMessages(t, name, count+1)
+		s, err := c.js.Stream(t.Context(), name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if last, err := s.GetMsg(t.Context(), count+1); err != nil || len(last.Data) > 0 {
+			t.Errorf("%s does not end with the last message: %v", name, err)
+		}
+	}
+}

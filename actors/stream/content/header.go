@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -61,4 +63,15 @@ func Get(headers []record.Header, name string) (string, bool) {
 		}
 	}
 	return "", false
+}
+
+// Value returns the first value of a name. For JetStream, an empty one is the same as none.
+func Value(headers []record.Header, name string) string {
+	value, _ := Get(headers, name)
+	return value
+}
+
+// Rollup returns which messages a message replaces, in small letters; empty: none.
+func Rollup(headers []record.Header) string {
+	return strings.ToLower(Value(headers, server.JSMsgRollup))
 }

@@ -79,9 +79,7 @@ func (c *Content) limitSubjects() (removed []index.Message) {
 // limitSubject removes a subject's oldest messages above its limit, and appends them to removed.
 func (c *Content) limitSubject(removed []index.Message, name string) []index.Message {
 	for most := c.subjectLimit(); most > 0 && c.Subject(name).Count > most; {
-		m := c.RemoveFirst(name)
-		delete(c.markers, m.Sequence)
-		removed = append(removed, m)
+		removed = append(removed, c.RemoveFirst(name))
 	}
 	return removed
 }

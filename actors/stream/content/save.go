@@ -29,7 +29,7 @@ type savedSchedule struct {
 // Save returns what is to be written to files.
 func (c *Content) Save(o index.SaveOptions) (*index.Saving, error) {
 	e := extra{Schedules: map[string]savedSchedule{}, Copied: c.Copied, CopiedFrom: c.CopiedFrom, LastID: c.LastID, LastIDTime: c.lastIDTime}
-	for name, s := range c.schedules {
+	for name, s := range c.schedules.bySubject {
 		e.Schedules[name] = savedSchedule{s.sequence, s.due}
 	}
 	var err error
@@ -54,7 +54,7 @@ func Open(config server.StreamConfig, files index.Files, o index.OpenOptions) (*
 		return nil, err
 	}
 	for name, s := range e.Schedules {
-		c.schedules[name] = schedule{s.Sequence, s.Due}
+		c.schedules.set(schedule{name, s.Sequence, s.Due})
 	}
 	maps.Copy(c.Copied, e.Copied)
 	maps.Copy(c.CopiedFrom, e.CopiedFrom)

@@ -1,20 +1,50 @@
 package content
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
+	_ "time/tzdata" // all replicas must know a time zone, also on machines without any
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/robfig/cron/v3"
+	"github.com/tidwall/btree"
 
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 // schedule is a message that is published again at other times.
 type schedule struct {
+	subject  string
 	sequence uint64
 	due      time.Time
+}
+
+// schedules are those of a stream. They may have some whose message is removed.
+type schedules struct {
+	bySubject map[string]schedule
+	byDue     *btree.BTreeG[schedule]
+}
+
+func newSchedules() schedules {
+	return schedules{bySubject: map[string]schedule{}, byDue: btree.NewBTreeGOptions(func(a, b schedule) bool {
+		return cmp.Or(a.due.Compare(b.due), cmp.Compare(a.sequence, b.sequence)) < 0
+	}, btree.Options{NoLocks: true})}
+}
+
+// set adds a schedule, or replaces that of its subject.
+func (all *schedules) set(s schedule) {
+	all.remove(s.subject)
+	all.bySubject[s.subject] = s
+	all.byDue.Set(s)
+}
+
+func (all *schedules) remove(subject string) {
+	if s, ok := all.bySubject[subject]; ok {
+		delete(all.bySubject, subject)
+		all.byDue.Delete(s)
+	}
 }
 
 // cronParser reads patterns with six fields, seconds first.
@@ -32,56 +62,56 @@ func NextTime(pattern, zone string, after time.Time) (next time.Time, repeats, o
 		return after.Round(time.Second).Add(pause), true, err == nil && pause >= time.Second && zone == ""
 	}
 	place, err := time.LoadLocation(zone)
-	if err != nil {
+	// The parser takes a time zone before the pattern, and panics if no pattern follows.
+	if err != nil || strings.Contains(pattern, "=") {
 		return next, false, false
 	}
 	parsed, err := cronParser.Parse(pattern)
 	if err != nil {
 		return next, false, false
 	}
-	return parsed.Next(after.In(place)).UTC(), true, true
+	next = parsed.Next(after.In(place)).UTC() // zero for a day that no year has
+	return next, !next.IsZero(), !next.IsZero()
 }
 
 // applySchedule takes over what a record changes about schedules. A schedule is the last message of
-// its subject. Each message that it publishes has the schedule's subject and next time.
-func (c *Content) applySchedule(r *Record) {
-	if pattern, ok := Get(r.Headers, server.JSSchedulePattern); ok {
-		zone, _ := Get(r.Headers, server.JSScheduleTimeZone)
-		if due, _, ok := NextTime(pattern, zone, time.UnixMilli(r.Time)); ok {
-			c.schedules[r.Subject] = schedule{r.Sequence, due}
+// its subject. Each message that it publishes has the schedule's subject and next time. ended is
+// the sequence of a schedule that is to be removed, or 0.
+func (c *Content) applySchedule(r *Record) (ended uint64) {
+	c.schedules.remove(r.Subject)
+	if pattern := Value(r.Headers, server.JSSchedulePattern); pattern != "" {
+		if due, _, ok := NextTime(pattern, Value(r.Headers, server.JSScheduleTimeZone), time.UnixMilli(r.Time)); ok {
+			c.schedules.set(schedule{r.Subject, r.Sequence, due})
 		}
-		return
+		return 0
 	}
-	by, ok := Get(r.Headers, server.JSScheduler)
-	if !ok {
-		return
+	s, known := c.schedules.bySubject[Value(r.Headers, server.JSScheduler)]
+	if !known {
+		return 0
 	}
-	next, _ := Get(r.Headers, server.JSScheduleNext)
-	s, known := c.schedules[by]
+	next := Value(r.Headers, server.JSScheduleNext)
 	if next == server.JSScheduleNextPurge {
-		delete(c.schedules, by)
-		if known {
-			c.purged = append(c.purged, s.sequence)
-		}
-		return
+		c.schedules.remove(s.subject)
+		return s.sequence
 	}
-	if due, err := time.Parse(time.RFC3339Nano, next); err == nil && known {
+	if due, err := time.Parse(time.RFC3339Nano, next); err == nil {
 		s.due = due
-		c.schedules[by] = s
+		c.schedules.set(s)
 	}
+	return 0
 }
 
 // DueSchedules returns the messages whose schedule is due, and puts them off until the message that
 // they publish is in the log.
 func (c *Content) DueSchedules(now time.Time) (due []uint64) {
-	for name, s := range c.schedules {
-		if _, exists := c.Get(s.sequence); !exists {
-			delete(c.schedules, name)
-		} else if !s.due.After(now) {
-			due = append(due, s.sequence)
-			s.due = now.Add(scheduleRetry)
-			c.schedules[name] = s
+	for s, ok := c.schedules.byDue.Min(); ok && !s.due.After(now); s, ok = c.schedules.byDue.Min() {
+		if !c.Has(s.sequence) {
+			c.schedules.remove(s.subject)
+			continue
 		}
+		due = append(due, s.sequence)
+		s.due = now.Add(scheduleRetry)
+		c.schedules.set(s)
 	}
 	slices.Sort(due)
 	return due
@@ -111,10 +141,10 @@ func ScheduledHeaders(schedule, from []record.Header, subject string, now time.T
 	} else {
 		add(server.JSScheduleNext, server.JSScheduleNextPurge)
 	}
-	if ttl, ok := Get(schedule, server.JSScheduleTTL); ok {
+	if ttl := Value(schedule, server.JSScheduleTTL); ttl != "" {
 		add(server.JSMessageTTL, ttl)
 	}
-	if rollup, ok := Get(schedule, server.JSScheduleRollup); ok {
+	if rollup := Value(schedule, server.JSScheduleRollup); rollup != "" {
 		add(server.JSMsgRollup, rollup)
 	}
 	return headers
