@@ -78,6 +78,7 @@ var (
 	LastStableNeverFalls       = invariant("last-stable-never-falls", "A leader's last stable offset does not fall within its epoch.")
 	ReadBelowLastStable        = invariant("read-below-last-stable", "A read_committed consumer gets nothing of an open transaction, nor anything after its start.")
 	PublishedOnce              = invariant("published-once", "A message that was acknowledged to a NATS client is in its stream exactly once, at its sequence.")
+	CopiedOnce                 = invariant("copied-once", "A mirror, and a stream with a source, have each message of the other stream once and in order.")
 	ProtocolsAgree             = invariant("protocols-agree", "A Kafka client reads the messages of a stream in the same order, each at the offset before its sequence.")
 	BatchIsWhole               = invariant("batch-is-whole", "An atomic batch of a NATS client is in its stream whole and in order, or not at all.")
 	AckedIsNotRepeated         = invariant("acked-is-not-repeated", "A consumer does not deliver a message again whose acknowledgement it has confirmed.")

@@ -496,6 +496,10 @@ s.byDue.Delete(u)`},
 }
 if len(all) == 0 || !s.active || !s.ownsLog() {`},
 	{"persistence/log/deleted.go", `d.Sequences.Has(uint64(offset)+1)`, `(d.Sequences.Has(uint64(offset)+1) || planted.Is("deleted-neighbour-compacted") && d.Sequences.Has(uint64(offset)+2))`},
+	{"actors/stream/sources.go", `if value != "" {`, `if value != "" && !planted.Is("source-position-forgotten") {`},
+	{"actors/stream/sources.go", `sequence > s.sources[key] {`, `sequence > s.sources[key] && !planted.Is("source-position-stale") {`},
+	{"actors/stream/copies.go", `state.checkRoom(&p) != nil {`, `state.checkRoom(&p) != nil && !planted.Is("copies-displace") {`},
+	{"actors/stream/copiers.go", `return m.Sequence >= one.next &&`, `return !planted.Is("copiers-ignored") && m.Sequence >= one.next &&`},
 	{"actors/stream/agenda.go", `if !due.IsZero() {`, `if !due.IsZero() && !planted.Is("stream-consumer-asleep") {`},
 	{"actors/stream/files.go", `opened.remember = uint64(at.Offset) + 1`, `if !planted.Is("index-ids-forgotten") {
 	opened.remember = uint64(at.Offset) + 1

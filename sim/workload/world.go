@@ -112,7 +112,7 @@ type Spec struct {
 	// Copies is the replication factor and min.insync.replicas of the topics that an admin creates;
 	// 0 means 1.
 	Copies int `json:",omitempty"`
-	// Queue: the stream is a work queue.
+	// Queue: the stream is a work queue; that of a Mirrorer has interest retention.
 	Queue   bool `json:",omitempty"`
 	Version int16
 }
@@ -137,6 +137,7 @@ const (
 	Streamer     Kind = "streamer" // a NATS client
 	Bucket       Kind = "bucket"   // a NATS client with a key-value bucket
 	Deleter      Kind = "deleter"  // a NATS client that deletes messages of a stream with limits
+	Mirrorer     Kind = "mirrorer" // a NATS client with a mirror and a source
 	Guard        Kind = "guard"    // changes access rules and passwords
 	Guest        Kind = "guest"    // a client with limited rights
 )
@@ -174,6 +175,8 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return newStreamClient(w, h, s)
 	case Deleter:
 		return &deleterClient{natsClient: newNATSClient(w, h, s)}
+	case Mirrorer:
+		return &mirrorClient{natsClient: newNATSClient(w, h, s)}
 	case Bucket:
 		return &bucketClient{natsClient: newNATSClient(w, h, s)}
 	case Guard:
