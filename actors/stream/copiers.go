@@ -2,6 +2,7 @@ package stream
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -62,6 +63,36 @@ func copiedFilters(from *server.StreamSource) []string {
 	return filters
 }
 
+// copying is how another stream copies this one.
+type copying struct {
+	*server.StreamSource
+	// name is that of the other stream.
+	name   string
+	mirror bool
+}
+
+// copiedBy returns the streams that copy this one, once for each source that names it.
+func (s *Stream) copiedBy(c stage.Context, img *image.Image) iter.Seq2[*image.Topic, copying] {
+	return func(yield func(*image.Topic, copying) bool) {
+		find, named := finder(c), `"name":"`+s.name+`"`
+		for topic, configs := range img.Configured(message.ResourceTopic) {
+			if !strings.Contains(configs["nats.stream"], named) {
+				continue
+			}
+			t := img.Topic(topic)
+			if t == nil || t.ID == s.id.Topic {
+				continue
+			}
+			other := find(config.StreamName(topic, 0, len(t.Partitions)))
+			for _, from := range config.Origins(other) {
+				if from.Name == s.name && !yield(t, copying{from, other.Name, from == other.Mirror}) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // updateCopiers finds the copiers if the metadata has changed.
 func (s *Stream) updateCopiers(c stage.Context) {
 	k := &s.copiers
@@ -72,16 +103,9 @@ func (s *Stream) updateCopiers(c stage.Context) {
 	before := *k
 	k.all = nil
 	k.checked = img.Index
-	find, named := finder(c), `"name":"`+s.name+`"`
-	for topic, configs := range img.Configured(message.ResourceTopic) {
-		t := img.Topic(topic)
-		if t == nil || t.ID == s.id.Topic || !strings.Contains(configs["nats.stream"], named) {
-			continue
-		}
-		for _, from := range config.Origins(find(config.StreamName(topic, 0, len(t.Partitions)))) {
-			if filters := copiedFilters(from); from.Name == s.name && k.find(t.ID, filters) == nil {
-				k.all = append(k.all, cmp.Or(before.find(t.ID, filters), &copier{topic: t.ID, filters: filters}))
-			}
+	for t, from := range s.copiedBy(c, img) {
+		if filters := copiedFilters(from.StreamSource); k.find(t.ID, filters) == nil {
+			k.all = append(k.all, cmp.Or(before.find(t.ID, filters), &copier{topic: t.ID, filters: filters}))
 		}
 	}
 	for _, one := range before.all {

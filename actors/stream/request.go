@@ -191,9 +191,9 @@ func (s *Stream) alternates(c stage.Context, cluster *server.ClusterInfo) (all [
 	if img == nil || cluster == nil {
 		return nil
 	}
-	for topic, configs := range img.Configured(message.ResourceTopic) {
-		if strings.Contains(configs["nats.stream"], `"mirror":{"name":"`+s.name+`"`) {
-			all = append(all, server.StreamAlternate{Name: config.StreamName(topic, 0, len(img.Topic(topic).Partitions)), Cluster: cluster.Name})
+	for _, by := range s.copiedBy(c, img) {
+		if by.mirror {
+			all = append(all, server.StreamAlternate{Name: by.name, Cluster: cluster.Name})
 		}
 	}
 	if all != nil {
