@@ -43,11 +43,11 @@ const (
 func (s *Stream) next() int64 { return int64(s.content.NextSequence()) - 1 }
 
 // continueFollow reads the next part of the log, or waits for more. While own appends are under way
-// it does nothing: their answers bring the index up to date.
+// it reads only what precedes them: their answers bring the index up to date.
 //
 // Followers do the same, so that they can serve clients as soon as they lead.
 func (s *Stream) continueFollow(c stage.Context) {
-	if s.leadership == nil || s.follow.request != 0 && !s.follow.watching || len(s.writer.inflight) > 0 && s.active {
+	if s.leadership == nil || s.follow.request != 0 && !s.follow.watching || len(s.writer.inflight) > 0 && s.active && !s.awaitsLog() {
 		return
 	}
 	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
@@ -73,6 +73,8 @@ func (s *Stream) continueFollow(c stage.Context) {
 		s.lead(b)
 	}
 	switch {
+	case s.next() < b.LastStableOffset && s.awaitsLog():
+		s.read(c, view, min(b.LastStableOffset, s.writer.inflight[0].base))
 	case s.next() < b.LastStableOffset || s.follow.remember > 0:
 		s.read(c, view, b.LastStableOffset)
 	case !leads, s.next() < s.follow.start:

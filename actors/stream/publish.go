@@ -510,17 +510,14 @@ func (s *Stream) appendFailed(c stage.Context, i int, m *message.Appended) {
 }
 
 // appendedReady adds batches to the index that follow what it has, and acknowledges them. Records
-// of Kafka's clients may come before a batch; they are read from the log first.
+// of Kafka's clients may come before a batch; they are read from the log first. If they belong to
+// a transaction, the batch waits for its end: an aborted record must replace no message.
 func (s *Stream) appendedReady(c stage.Context) {
 	w := &s.writer
 	var acks []message.NATSMessage
 	var requests []*apiRequest
-	for len(w.inflight) > 0 && w.inflight[0].base >= 0 {
+	for len(w.inflight) > 0 && w.inflight[0].base >= 0 && !s.awaitsLog() {
 		batch := &w.inflight[0]
-		if batch.base > s.next() {
-			s.readGap(c, batch.base)
-			break
-		}
 		next := batch.base + int64(batch.gap)
 		for i := range batch.messages {
 			p := &batch.messages[i]
@@ -548,13 +545,9 @@ func (s *Stream) appendedReady(c stage.Context) {
 	s.serveAll(c, requests)
 }
 
-// readGap reads the records before an own batch. While a transaction holds them back, they are not
-// waited for.
-func (s *Stream) readGap(c stage.Context, base int64) {
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
-	if view != nil && (s.follow.request == 0 || s.follow.watching) {
-		s.read(c, view, base)
-	}
+// awaitsLog reports whether the next batch is in the log, after records that the index lacks.
+func (s *Stream) awaitsLog() bool {
+	return len(s.writer.inflight) > 0 && s.writer.inflight[0].base > s.next()
 }
 
 // acknowledge adds the acknowledgement of a message.

@@ -159,7 +159,8 @@ func (b *bridge) publish(all []message.NATSMessage, used [][]byte, toStreams boo
 				b.log.Warn("a client has asked for messages on a subject of a stream, and gets none", "subject", first.Subject)
 			}
 		case !fits(first):
-			b.log.Warn("a message is too large for NATS clients and was not sent", "subject", first.Subject, "bytes", len(first.Header)+len(first.Data), "most", message.NATSPayloadMax)
+			b.log.Warn("a message is too large for NATS clients and was not sent", "subject", first.Subject, "bytes", len(first.Header)+len(first.Data), "most", message.NATSPayloadMax,
+				"reply_bytes", len(first.Reply), "reply_most", subjectsMax)
 		case first.Answer:
 			out.answers = append(out.answers, run)
 		default:
@@ -175,8 +176,12 @@ func (b *bridge) publish(all []message.NATSMessage, used [][]byte, toStreams boo
 
 // fits reports whether the server takes a message. It closes the connection for a larger one.
 func fits(m *message.NATSMessage) bool {
-	return len(m.Header)+len(m.Data) <= message.NATSPayloadMax
+	return len(m.Header)+len(m.Data) <= message.NATSPayloadMax && len(m.Subject)+len(m.Reply) <= subjectsMax
 }
+
+// subjectsMax limits the subject and the reply of a message, which has the key of a record. Between
+// servers a line may be 16 times as long as a client's. It also has the names of queue groups.
+const subjectsMax = 8 * controlLineMax
 
 // forward sends messages to the actors of this node that are subscribed to them. The server does
 // not return them to the connection that they came from.
