@@ -1,10 +1,14 @@
 package stream
 
 import (
+	"math"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/actors/stream/config"
+	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 // Consumers and clients that read in order get the messages after the first one with few reads.
@@ -45,5 +49,15 @@ func TestScatteredMessagesAreReadAlone(t *testing.T) {
 	queue(500, 0, 510)
 	if got := d.readBytes(500); got != followBytes {
 		t.Errorf("%d bytes are read for messages near each other", got)
+	}
+}
+
+// JSON has no years after 9999, and the reply of a delivery no negative numbers.
+func TestTimestampsAreLimited(t *testing.T) {
+	for timestamp, want := range map[int64]int{-1: 1970, math.MinInt64: 1970, 1_700_000_000_000: 2023, 1_700_000_000_000_000: 2262} {
+		r := fromRecord(0, "s", &record.Record{Timestamp: timestamp}, &config.Definition{})
+		if got := time.Unix(0, r.Time*1e6).UTC().Year(); got != want {
+			t.Errorf("%d is in the year %d, want %d", timestamp, got, want)
+		}
 	}
 }

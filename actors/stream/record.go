@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -68,6 +70,10 @@ func (r *Record) header(more ...string) (block []byte) {
 	}
 	return content.EndHeader(block)
 }
+
+// timeMax is the last millisecond that NATS clients can read: they count nanoseconds in 64 bits.
+// Kafka's clients may write any timestamp.
+const timeMax = math.MaxInt64 / int64(time.Millisecond)
 
 // decompressedMax limits the records of one batch.
 const decompressedMax = 64 << 20
@@ -216,7 +222,7 @@ func isAborted(b record.Batch, aborted []message.AbortedTxn) bool {
 const bucketOperation = "KV-Operation"
 
 func fromRecord(offset int64, subject string, r *record.Record, d *config.Definition) Record {
-	m := Record{Offset: offset, Subject: subject, Time: r.Timestamp, Data: r.Value}
+	m := Record{Offset: offset, Subject: subject, Time: min(max(r.Timestamp, 0), timeMax), Data: r.Value}
 	var h record.Header
 	for headers := r.Headers; headers.Next(&h); {
 		m.Headers = append(m.Headers, h)
