@@ -72,22 +72,6 @@ type publish struct {
 	cost int
 }
 
-// A stream refuses messages while those in its queue take queuedMax. A publisher that waits for no
-// acknowledgement can be faster than the disk. queueEntryBytes is the cost of an empty message.
-const (
-	queuedMax       = 256 << 20
-	queueEntryBytes = 512
-)
-
-func (w *writer) enqueue(p publish) {
-	p.cost = queueEntryBytes + p.size()
-	if p.atomic != nil {
-		p.cost += p.atomic.bytes
-	}
-	w.queued += p.cost
-	w.queue = append(w.queue, p)
-}
-
 // inflightBatch is a batch on its way to the log.
 type inflightBatch struct {
 	request  stage.RequestID
@@ -166,7 +150,7 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 	if s.definition.Stream.NoAck {
 		p.reply = ""
 	}
-	if s.writer.queued >= queuedMax {
+	if s.isFlooded(c) {
 		s.refuseFlood(c, p.reply)
 		return
 	}
@@ -260,18 +244,6 @@ func (s *Stream) refuse(c stage.Context, reply string, err *server.ApiError) {
 	if reply != "" {
 		s.answer(c, reply, &server.JSPubAckResponse{Error: err, PubAck: &server.PubAck{Stream: s.name}})
 	}
-}
-
-// floodWarningInterval is the least time between two log lines about a full queue.
-const floodWarningInterval = time.Minute
-
-// refuseFlood refuses a message because the queue is full. Its publisher may not ask for a reply.
-func (s *Stream) refuseFlood(c stage.Context, reply string) {
-	if c.Now().Sub(s.writer.warnedAt) > floodWarningInterval {
-		s.writer.warnedAt = c.Now()
-		c.Log().Warn("stream: messages arrive faster than they are stored and are refused; have publishers wait for acknowledgements", "stream", s.name)
-	}
-	s.refuse(c, reply, server.NewJSStreamTooManyRequestsError())
 }
 
 // refusePublish refuses a message that was queued.

@@ -14,20 +14,44 @@ import (
 	"github.com/troupe-broker/troupe/persistence/index"
 )
 
-// A stream whose partition takes nothing holds only so many messages, and refuses the others.
-func TestFullQueueRefuses(t *testing.T) {
-	const size, fitting = 1 << 20, queuedMax >> 20
-	s := &Stream{name: "S"}
-	s.definition.Stream.MaxMsgSize = -1
-	m := message.NATSMessage{Subject: "s", Reply: "r", Data: make([]byte, size)}
-	stagetest.New(message.StreamAt(1, message.PartitionID{}), stage.ActorFunc(func(c stage.Context) {
-		for range fitting + 3 {
-			s.publish(c, &m)
-		}
-	}), nil, 1).Receive()
-	if len(s.writer.queue) != fitting || s.refused != 3 || !bytes.Contains(s.outgoing[0].Data, []byte(`"code":429`)) {
-		t.Errorf("%d are queued and %d refused", len(s.writer.queue), s.refused)
+// seeing is the context of a stream that sees what another actor has published last.
+type seeing struct {
+	stage.Context
+	other *stagetest.Actor
+}
+
+func (c seeing) Published(message.Address) any {
+	if len(c.other.Views) == 0 {
+		return nil
 	}
+	return c.other.Views[len(c.other.Views)-1]
+}
+
+func (c seeing) Send(_ message.Address, m any) { c.other.Handle(m) }
+
+// Streams whose partitions take nothing hold only so many messages together, and refuse the others.
+func TestFullQueuesRefuse(t *testing.T) {
+	const size, fitting, own = 1 << 20, queuedMax >> 20, queuedMin >> 20
+	m := message.NATSMessage{Subject: "s", Reply: "r", Data: make([]byte, size)}
+	streams := stagetest.New(message.StreamsAt(1), NewStreams(), nil, 1)
+	flood := func(actor stage.Actor, want int) {
+		t.Helper()
+		s := actor.(*Stream)
+		s.definition.Stream.MaxMsgSize = -1
+		stagetest.New(message.StreamAt(1, s.id), stage.ActorFunc(func(c stage.Context) {
+			for range want + 3 {
+				s.reportQueued(seeing{c, streams})
+				s.publish(seeing{c, streams}, &m)
+			}
+		}), nil, 1).Receive()
+		if len(s.writer.queue) != want || s.refused != 3 || !bytes.Contains(s.outgoing[0].Data, []byte(`"code":429`)) {
+			t.Errorf("%d are queued and %d refused, want %d and 3", len(s.writer.queue), s.refused, want)
+		}
+	}
+	first := New(Options{})
+	flood(first(), fitting)
+	flood(New(Options{ID: message.PartitionID{Index: 1}})(), own)
+	flood(first(), fitting-own) // after a failure of the actor
 }
 
 // A marker reports that a key has expired. It must not replace a value that was put meanwhile.

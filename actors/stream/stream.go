@@ -34,12 +34,19 @@ type Options struct {
 	SubjectBytes int
 }
 
+// carried is what outlives a failure of a stream's actor.
+type carried struct {
+	leadership *message.Leadership
+	// queued is what reportQueued has reported last.
+	queued int
+}
+
 // Stream is the stream of one partition.
 type Stream struct {
 	id         message.PartitionID
 	options    Options
 	leadership *message.Leadership
-	carried    **message.Leadership // outlives a failure of this actor
+	carried    *carried
 	definition config.Definition
 	name       string
 
@@ -103,8 +110,8 @@ type (
 // New returns the function by which a stage makes a stream. After a failure, the next one begins
 // with the leadership that the last one had.
 func New(o Options) func() stage.Actor {
-	carried := new(*message.Leadership)
-	return func() stage.Actor { return &Stream{id: o.ID, options: o, leadership: *carried, carried: carried} }
+	k := &carried{}
+	return func() stage.Actor { return &Stream{id: o.ID, options: o, leadership: k.leadership, carried: k} }
 }
 
 // Receive handles a message, and then publishes what it has for clients.
@@ -112,6 +119,7 @@ func (s *Stream) Receive(c stage.Context) {
 	if !s.answered(c) {
 		s.handle(c)
 	}
+	s.reportQueued(c)
 	s.sendOutgoing(c)
 	s.publishUsage(c)
 	s.reloadDeleted(c)
@@ -189,7 +197,7 @@ func (s *Stream) handle(c stage.Context) {
 func (s *Stream) setLeadership(c stage.Context, l *message.Leadership) {
 	before := s.leadership
 	s.leadership = l
-	*s.carried = l
+	s.carried.leadership = l
 	switch {
 	case s.leads(c, before) && before.LeaderEpoch != l.LeaderEpoch:
 		s.reset(c)

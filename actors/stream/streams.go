@@ -27,11 +27,14 @@ type Streams struct {
 	waiting map[stage.RequestID]func(c stage.Context, answer any)
 	// requests and failures count for the account's statistics.
 	requests, failures uint64
+	// queues has the bytes that the node's streams have queued, and queued is their sum.
+	queues map[message.PartitionID]int
+	queued nodeQueued
 }
 
 // NewStreams returns the actor.
 func NewStreams() stage.Actor {
-	return &Streams{waiting: map[stage.RequestID]func(stage.Context, any){}}
+	return &Streams{waiting: map[stage.RequestID]func(stage.Context, any){}, queues: map[message.PartitionID]int{}}
 }
 
 // apiSubjects are the requests that Streams takes. The others go to the stream's leader directly.
@@ -58,6 +61,8 @@ func (a *Streams) Receive(c stage.Context) {
 		for i := range m.Messages {
 			a.handle(c, &m.Messages[i])
 		}
+	case *queueChanged:
+		a.queueChanged(c, m)
 	case *askAgain:
 		a.askLeader(c, m.ask, m.until)
 	case *newStream:
