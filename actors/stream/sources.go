@@ -27,8 +27,7 @@ func (p sourcePositions) encode() string {
 	return string(text)
 }
 
-// restoreSources takes over stored positions, and those that only the log has. value is empty if
-// none are stored.
+// restoreSources takes over the stored positions. value is empty if there are none.
 func (s *Stream) restoreSources(c stage.Context, value string) {
 	s.sources = sourcePositions{}
 	if value != "" {
@@ -36,17 +35,18 @@ func (s *Stream) restoreSources(c stage.Context, value string) {
 			c.Log().Error("stream: the stored positions of sources cannot be read, messages may be copied again", "stream", s.name, "err", err)
 		}
 	}
-	changed := false
+}
+
+// noteLoggedSources takes over the positions that only the log has: those of an earlier leader that
+// has not stored them, and those of a backup.
+func (s *Stream) noteLoggedSources(c stage.Context) {
 	for _, from := range s.definition.Stream.Sources {
 		identity := identityOf(from)
 		sequence := s.content.Copied[identity]
 		if key := sourceKey(identity, s.content.CopiedFrom[identity]); sequence > s.sources[key] {
 			s.sources[key] = sequence
-			changed = true
+			s.saveSoon(c, sourcesValue)
 		}
-	}
-	if changed {
-		s.saveSoon(c, sourcesValue)
 	}
 }
 

@@ -63,6 +63,7 @@ func (s *Stream) setUpstreams(c stage.Context) {
 	if s.id.Index > 0 {
 		return
 	}
+	s.noteLoggedSources(c)
 	d := &s.definition.Stream
 	all := slices.Clone(d.Sources)
 	if d.Mirror != nil {

@@ -232,3 +232,17 @@ func TestOddBackups(t *testing.T) {
 		check(c.js.DeleteStream(ctx, "S"))
 	}
 }
+
+// A restored stream goes on after the last copy that its backup has of a source.
+func TestRestoredStreamCopiesNothingAgain(t *testing.T) {
+	t.Parallel()
+	c := connect(t, startTroupe(t))
+	c.runScript(t, `create A "subjects":["a.*"]
+		create S "sources":[{"name":"A"}]
+		publish a.a 0 & a.b 0 => 1 & 2
+		messages S => 1:a.a 2:a.b`)
+	backup := c.backUp(t.Context(), t, "S")
+	c.runScript(t, "api STREAM.DELETE.S\npublish a.c 0 => 3")
+	refuseError(t, c.restore(t.Context(), t, "S", backup))
+	c.runScript(t, "messages S => 1:a.a 2:a.b 3:a.c")
+}
