@@ -83,9 +83,16 @@ const guessedRecordsMax = 4096
 
 var errDamaged = errors.New("the log is damaged")
 
-// readRecords reads whole batches from an offset on, up to the first that is damaged. next is the
-// offset after them. Markers of transactions and aborted records are left out. The records are in
-// buffer, which is of package bufpool; nil: they have memory of their own.
+// readMemoryMax limits the records of one read, each with recordMemory more than its size.
+// Compressed batches can have a thousand times their own size.
+const (
+	readMemoryMax = 32 << 20
+	recordMemory  = 80
+)
+
+// readRecords reads batches from an offset on, up to the first that is damaged. next is the offset
+// after the records. Markers of transactions and aborted records are left out. The records are
+// in buffer, which is of package bufpool; nil: they have memory of their own.
 func readRecords(view message.View, from, limit int64, most int, d *config.Definition) (all []Record, next int64, buffer []byte, err error) {
 	s, err := view.Read(from, limit, most, true)
 	if err != nil || s.Bytes == 0 {
@@ -101,6 +108,7 @@ func readRecords(view message.View, from, limit int64, most int, d *config.Defin
 		return nil, from, nil, err
 	}
 	next = from
+	memory := 0
 	subject, key := "", []byte(nil) // those of the last record: most have the same as the one before
 	for len(raw) > 0 {
 		b, err := record.Check(raw)
@@ -131,7 +139,12 @@ func readRecords(view message.View, from, limit int64, most int, d *config.Defin
 				key = r.Key
 				subject = d.Prefix.Subject(key)
 			}
+			if memory > readMemoryMax {
+				return all, offset, buffer, nil
+			}
 			all = append(all, fromRecord(offset, subject, &r, d))
+			one := &all[len(all)-1]
+			memory += recordMemory*(1+len(one.Headers)) + one.size()
 		}
 	}
 	return all, s.Next, buffer, nil

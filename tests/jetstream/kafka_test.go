@@ -92,3 +92,31 @@ func TestRecordsRollUpOnlyWithPermission(t *testing.T) {
 		c.runScript(t, "messages S => "+want)
 	}
 }
+
+// A stream reads compressed batches in parts, since few bytes of the log can hold very many.
+func TestCompressedRecordsAreReadInParts(t *testing.T) {
+	t.Parallel()
+	const count, size = 160, 500_000
+	c, k := startShared(t, `"storage":"file"`, kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(30*size))
+	records := make([]*kgo.Record, count)
+	for i := range records {
+		records[i] = &kgo.Record{Key: []byte("k"), Value: make([]byte, size)}
+	}
+	produce(t, k, records...)
+	c.awaitMessages(t, "S", count)
+	consumer, err := c.js.OrderedConsumer(t.Context(), "S", jetstream.OrderedConsumerConfig{HeadersOnly: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	batch, err := consumer.Fetch(count, jetstream.FetchMaxWait(20*time.Second))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := 0
+	for range batch.Messages() {
+		got++
+	}
+	if got != count {
+		t.Errorf("%d of %d messages", got, count)
+	}
+}
