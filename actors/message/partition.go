@@ -72,6 +72,8 @@ type Appended struct {
 	Leader        NodeID // on NotLeaderOrFollower: the leader, as far as known
 	LeaderEpoch   int32
 	RecordErrors  []RecordError
+	// Unwritten is set with KafkaStorageError if a shortage has kept the batch out of the log.
+	Unwritten bool
 }
 
 // AppendRefused reports that a client's connection has refused a batch because of the metadata, to

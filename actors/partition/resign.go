@@ -41,6 +41,7 @@ type successorMissing struct{}
 // the answer waits for it and names it. Otherwise some clients would not look for it until they may
 // refresh their metadata, which takes up to five seconds.
 func (p *Partition) refuseUnwritten(c stage.Context, from stage.Caller, refusal *message.Appended) {
+	refusal.Unwritten = true
 	if !p.replica.Resigned() {
 		c.Answer(from, refusal)
 		return

@@ -457,7 +457,7 @@ var refusals = map[message.Code]bool{message.MessageTooLarge: true, message.Reco
 // log is read again first. Otherwise a message that a client sends again would be stored twice. A
 // stream that is not active has no messages, and begins again.
 func (s *Stream) appendFailed(c stage.Context, i int, m *message.Appended) {
-	if !refusals[m.Code] || !s.active {
+	if !refusals[m.Code] && !m.Unwritten || !s.active {
 		s.reset(c)
 		c.After(followPause, &followAgain{})
 		return

@@ -462,7 +462,7 @@ if *l = (lane{grantedCredit: granted}); planted.Is("credits-leaked") {
 const (
 	inflightMax`},
 	{"actors/stream/content/content.go", `if id != "" && c.Config.Duplicates > 0 {`, `if id != "" && c.Config.Duplicates > 0 && !planted.Is("publish-id-forgotten") {`},
-	{"actors/stream/publish.go", `if !refusals[m.Code] || !s.active {`, `if (!refusals[m.Code] || !s.active) && !planted.Is("append-outcome-assumed") {`},
+	{"actors/stream/publish.go", `if !refusals[m.Code] && !m.Unwritten || !s.active {`, `if (!refusals[m.Code] && !m.Unwritten || !s.active) && !planted.Is("append-outcome-assumed") {`},
 	{"actors/stream/control.go", `if s.definition.Stream.Retention != server.LimitsPolicy {`, `if s.definition.Stream.Retention != server.LimitsPolicy && !planted.Is("queue-keeps-acked") {`},
 	{"actors/stream/consumer/deliver.go", `if u.queued || now.Before(u.due) {`, `if u.queued || now.Before(u.due) && !planted.Is("stream-redelivery-early") {`},
 	{"actors/stream/control.go", `case isSaved(k) && (`, `case isSaved(k) && !planted.Is("stream-ack-unsaved") && (`},
