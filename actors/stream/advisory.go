@@ -18,7 +18,7 @@ import (
 // advise publishes an advisory, unless nobody is subscribed to its subject. make gets the fields
 // that all advisories have. Streams can have advisories as messages.
 func advise(c stage.Context, subject, kind string, make func(e server.TypedEvent) any) {
-	i, _ := c.Published(message.NATSAt(c.Self().Node)).(message.NATSInterest)
+	i := listenerOf(c)
 	if i == nil || !i.Has(subject) {
 		return
 	}

@@ -91,7 +91,7 @@ type atomicPart struct {
 
 // partOf reads the headers of a message in an atomic batch.
 func partOf(p *publish) (part atomicPart, ok bool) {
-	text, _ := content.Get(p.Headers, server.JSBatchSeq)
+	text := p.headerValue(server.JSBatchSeq)
 	sequence, err := strconv.ParseUint(text, 10, 64)
 	commit, commits := content.Get(p.Headers, server.JSBatchCommit)
 	part = atomicPart{sequence: sequence, commits: commits, marker: commit == "eob"}
@@ -226,7 +226,7 @@ func (s *Stream) needsState(b *atomicBatch) bool {
 	d := &s.definition.Stream
 	return d.AllowMsgCounter || d.Discard == server.DiscardNew || slices.ContainsFunc(b.messages, func(p publish) bool {
 		return slices.ContainsFunc(p.Headers, func(h record.Header) bool {
-			return string(h.Key) == server.JSMsgId || strings.HasPrefix(string(h.Key), expectedPrefix)
+			return string(h.Key) == server.JSMsgId || strings.HasPrefix(string(h.Key), content.ExpectedPrefix)
 		})
 	})
 }

@@ -100,7 +100,7 @@ func receivedBy(header []byte) (p consumer.Position) {
 	}
 	all := content.ParseHeader(header)
 	of := func(name string) uint64 {
-		text, _ := content.Get(all, name)
+		text := content.Value(all, name)
 		n, _ := strconv.ParseUint(text, 10, 64)
 		return n
 	}

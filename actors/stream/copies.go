@@ -52,15 +52,15 @@ func (s *Stream) readCopies(u *upstream, read record.Batch) (all []copied, err e
 func (s *Stream) convertCopy(u *upstream, one *copied) bool {
 	one.Headers = slices.DeleteFunc(one.Headers, func(h record.Header) bool {
 		name := string(h.Key)
-		return strings.HasPrefix(name, "Nats-Batch-") || !u.mirror && (name == server.JSStreamSource || strings.HasPrefix(name, expectedPrefix))
+		return strings.HasPrefix(name, "Nats-Batch-") || !u.mirror && (name == server.JSStreamSource || strings.HasPrefix(name, content.ExpectedPrefix))
 	})
 	if !u.mirror {
 		source, rest, _ := strings.Cut(u.identity, " ")
 		one.Headers = append(one.Headers, record.Header{Key: []byte(server.JSStreamSource), Value: fmt.Appendf(nil, "%s %d %s %s %s", source, one.place, rest, one.Subject, u.origin)})
-		one.id = content.Value(one.Headers, server.JSMsgId)
+		one.id = one.headerValue(server.JSMsgId)
 	}
 	to, ok := u.copySubject(one.Subject)
-	if !ok || s.definition.Stream.AllowMsgCounter && content.Value(one.Headers, server.JSMessageIncr) == "" {
+	if !ok || s.definition.Stream.AllowMsgCounter && one.headerValue(server.JSMessageIncr) == "" {
 		return false
 	}
 	if s.input.source != "" {
@@ -98,10 +98,14 @@ func (s *Stream) addCopies(c stage.Context, state *speculation, batch *inflightB
 		if u.refusal != nil {
 			return
 		}
-		if u.mirror && !s.skipTo(c, state, batch, &p, place) || !u.mirror && state.checkRoom(&p) != nil {
-			return
-		}
-		if !u.mirror {
+		if u.mirror {
+			if !s.skipTo(c, state, batch, &p, place) {
+				return
+			}
+		} else {
+			if state.checkRoom(&p) != nil {
+				return
+			}
 			p.Time = c.Now().UnixMilli()
 		}
 		if s.definition.Stream.AllowMsgCounter {

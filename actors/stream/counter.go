@@ -59,7 +59,7 @@ func (k *counterCache) put(subject string, n *counter) {
 
 // checkIncrement reads what a message adds to its counter.
 func (s *Stream) checkIncrement(p *publish) *server.ApiError {
-	text, _ := content.Get(p.Headers, server.JSMessageIncr)
+	text := p.headerValue(server.JSMessageIncr)
 	if text == "" {
 		if s.definition.Stream.AllowMsgCounter {
 			return server.NewJSMessageIncrMissingError()
@@ -76,7 +76,7 @@ func (s *Stream) checkIncrement(p *publish) *server.ApiError {
 	case len(p.Data) > 0:
 		return server.NewJSMessageIncrPayloadError()
 	case slices.ContainsFunc(p.Headers, func(h record.Header) bool {
-		return string(h.Key) == server.JSMsgRollup || strings.HasPrefix(string(h.Key), expectedPrefix)
+		return string(h.Key) == server.JSMsgRollup || strings.HasPrefix(string(h.Key), content.ExpectedPrefix)
 	}):
 		return server.NewJSMessageIncrInvalidError()
 	}
@@ -200,7 +200,7 @@ func (s *Stream) count(p *publish, before *counter) *server.ApiError {
 // addSource takes over the total of a message that was copied from another stream. The increment
 // becomes the difference to the last total that was copied from there.
 func (n *counter) addSource(p *publish) bool {
-	source, _ := content.Get(p.Headers, server.JSStreamSource)
+	source := p.headerValue(server.JSStreamSource)
 	fields := strings.Split(source, " ")
 	var total, before big.Int
 	if len(fields) < 5 || !setTotal(&total, p.Data) {

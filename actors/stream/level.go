@@ -16,7 +16,7 @@ const levelStatus = "412 Required Api Level"
 
 // requiresHigherLevel reports whether a client needs more of JetStream's API than Troupe has.
 func requiresHigherLevel(headers []record.Header) bool {
-	text, _ := content.Get(headers, server.JSRequiredApiLevel)
+	text := content.Value(headers, server.JSRequiredApiLevel)
 	if text == "" {
 		return false
 	}

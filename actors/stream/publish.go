@@ -166,7 +166,7 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 		return
 	}
 	if err == nil {
-		if id, ok := content.Get(p.Headers, server.JSBatchId); ok && id != "" {
+		if id := p.headerValue(server.JSBatchId); id != "" {
 			s.publishAtomic(c, id, &p)
 			return
 		}
@@ -296,20 +296,12 @@ func (s *Stream) sendBatch(c stage.Context) {
 		w.ids = map[string]*repeats{}
 	}
 	w.builder.Reset(0)
-	most := publishBytes
-	if s.definition.Stream.MaxMsgsPer > 0 {
-		most = bucketBytes
-	}
-	most = min(most, s.batchMax())
 	batch := inflightBatch{base: -1, messages: make([]publish, 0, min(len(w.queue), 1024))}
 	state := s.speculate()
 	taken := 0
 	for i := range w.queue {
 		p := &w.queue[i]
-		if i > 0 && (p.checked && len(w.inflight) > 0 || w.builder.Bytes()+p.bytes() > most || !s.countersReady(i)) {
-			break
-		}
-		if i > 0 && (p.upstream != nil || batch.upstream != nil || state.removes && (p.expected != nil || p.atomic != nil && p.checked)) {
+		if i > 0 && s.beginsBatch(i, state, &batch) {
 			break
 		}
 		var refusal *server.ApiError
@@ -322,32 +314,7 @@ func (s *Stream) sendBatch(c stage.Context) {
 		}
 		taken++
 		w.queued -= p.cost
-		if p.request != nil {
-			batch.requests = append(batch.requests, p.request)
-			continue
-		}
-		if p.atomic != nil {
-			s.addAtomic(c, state, &batch, p.atomic, p.reply)
-			continue
-		}
-		if p.upstream != nil {
-			s.addCopies(c, state, &batch, p.upstream)
-			continue
-		}
-		if s.isDropped(c, p) || s.isDuplicate(c, p) || p.marker && state.lastOf(p.Subject) > 0 {
-			continue
-		}
-		if refusal != nil {
-			s.refusePublish(c, p, refusal)
-			continue
-		}
-		if p.counter != nil {
-			if err := s.count(p, state.counter(p.Subject)); err != nil {
-				s.refusePublish(c, p, err)
-				continue
-			}
-		}
-		w.add(state, &batch, p)
+		s.addQueued(c, state, &batch, p, refusal)
 	}
 	w.queue = w.queue[taken:]
 	if len(batch.messages) == 0 {
@@ -368,6 +335,45 @@ func (s *Stream) sendBatch(c stage.Context) {
 	w.inflight = append(w.inflight, batch)
 }
 
+// beginsBatch reports whether an entry of the queue has to wait for the next batch.
+func (s *Stream) beginsBatch(i int, state *speculation, batch *inflightBatch) bool {
+	w, most := &s.writer, publishBytes
+	if s.definition.Stream.MaxMsgsPer > 0 {
+		most = bucketBytes
+	}
+	switch p := &w.queue[i]; {
+	case p.checked && len(w.inflight) > 0, w.builder.Bytes()+p.bytes() > min(most, s.batchMax()), !s.countersReady(i):
+		return true
+	case p.upstream != nil, batch.upstream != nil: // copies have a batch of their own
+		return true
+	default:
+		return state.removes && (p.expected != nil || p.atomic != nil && p.checked)
+	}
+}
+
+// addQueued adds an entry of the queue to a batch, or answers it. refusal is why a single message
+// does not fit the state of the stream; nil: it does.
+func (s *Stream) addQueued(c stage.Context, state *speculation, batch *inflightBatch, p *publish, refusal *server.ApiError) {
+	switch {
+	case p.request != nil:
+		batch.requests = append(batch.requests, p.request)
+	case p.atomic != nil:
+		s.addAtomic(c, state, batch, p.atomic, p.reply)
+	case p.upstream != nil:
+		s.addCopies(c, state, batch, p.upstream)
+	case s.isDropped(c, p), s.isDuplicate(c, p), p.marker && state.lastOf(p.Subject) > 0:
+	default:
+		if refusal == nil && p.counter != nil {
+			refusal = s.count(p, state.counter(p.Subject))
+		}
+		if refusal != nil {
+			s.refusePublish(c, p, refusal)
+			return
+		}
+		s.writer.add(state, batch, p)
+	}
+}
+
 // batchMax is the most that the records of a batch take if the partition is to accept it.
 func (s *Stream) batchMax() int {
 	return int(min(int64(s.leadership.Config.MaxMessageBytes), int64(s.leadership.Config.SegmentBytes))) - record.HeaderSize
@@ -377,8 +383,7 @@ func (s *Stream) batchMax() int {
 // nil.
 func (w *writer) repeatsID(b *atomicBatch) bool {
 	return b != nil && slices.ContainsFunc(b.messages, func(m publish) bool {
-		id, _ := content.Get(m.Headers, server.JSMsgId)
-		return w.ids[id] != nil
+		return w.ids[m.headerValue(server.JSMsgId)] != nil
 	})
 }
 

@@ -47,12 +47,15 @@ func (s *Stream) reportQueued(c stage.Context) {
 }
 
 func (a *Streams) queueChanged(c stage.Context, m *queueChanged) {
-	a.queued += nodeQueued(m.bytes - a.queues[m.id])
 	a.queues[m.id] = m.bytes
 	if m.bytes == 0 {
 		delete(a.queues, m.id)
 	}
-	c.Publish(a.queued)
+	sum := 0
+	for _, bytes := range a.queues {
+		sum += bytes
+	}
+	c.Publish(nodeQueued(sum))
 }
 
 // isFlooded reports whether the stream is to queue no more messages.

@@ -26,10 +26,13 @@ func (s *Stream) checkSchedule(p *publish) *server.ApiError {
 		return nil
 	}
 	zone, zoned := content.Get(p.Headers, server.JSScheduleTimeZone)
-	if _, err := time.LoadLocation(zone); err != nil || zoned && zone == "" {
+	if zoned && zone == "" {
 		return server.NewJSMessageSchedulesTimeZoneInvalidError()
 	}
 	if _, _, ok := content.NextTime(pattern, zone, s.now(p)); !ok {
+		if _, err := time.LoadLocation(zone); err != nil {
+			return server.NewJSMessageSchedulesTimeZoneInvalidError()
+		}
 		return server.NewJSMessageSchedulesPatternInvalidError()
 	}
 	own := func(name string) bool {
@@ -73,7 +76,7 @@ func (s *Stream) publishScheduled(c stage.Context) {
 				return
 			}
 			plan := *r
-			source, _ := content.Get(plan.Headers, server.JSScheduleSource)
+			source := plan.headerValue(server.JSScheduleSource)
 			if last := s.content.Last(source); last > 0 {
 				s.output(last, func(c stage.Context, r *Record) {
 					if r != nil {
@@ -89,7 +92,7 @@ func (s *Stream) publishScheduled(c stage.Context) {
 
 // publishFor publishes a copy of a message for a schedule.
 func (s *Stream) publishFor(c stage.Context, plan, from *Record) {
-	target, _ := content.Get(plan.Headers, server.JSScheduleTarget)
+	target := plan.headerValue(server.JSScheduleTarget)
 	key, ok := s.definition.Prefix.Key(target)
 	if !ok {
 		return

@@ -39,8 +39,8 @@ func (x *speculation) add(p *publish) {
 	x.last++
 	x.lastID = p.id
 	x.messages++
-	x.bytes += uint64(p.counted(&x.content.Config))
 	c := &x.content.Config
+	x.bytes += uint64(p.counted(c))
 	x.removes = x.removes || c.MaxMsgs > 0 && x.messages > uint64(c.MaxMsgs) || c.MaxBytes > 0 && x.bytes > uint64(c.MaxBytes) ||
 		len(p.Headers) > 0 && (content.Rollup(p.Headers) == server.JSMsgRollupAll || p.headerValue(server.JSScheduler) != "")
 	if x.subjects == nil {
@@ -81,9 +81,6 @@ func (x *speculation) lastOf(filter string) uint64 {
 	}
 	return last
 }
-
-// expectedPrefix begins the names of the headers about the state that a message expects.
-const expectedPrefix = "Nats-Expected-"
 
 // expectations are the state of the stream that a message asks for. Empty values ask for nothing.
 type expectations struct {

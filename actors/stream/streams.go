@@ -27,9 +27,8 @@ type Streams struct {
 	waiting map[stage.RequestID]func(c stage.Context, answer any)
 	// requests and failures count for the account's statistics.
 	requests, failures uint64
-	// queues has the bytes that the node's streams have queued, and queued is their sum.
+	// queues has the bytes that the node's streams have queued.
 	queues map[message.PartitionID]int
-	queued nodeQueued
 }
 
 // NewStreams returns the actor.

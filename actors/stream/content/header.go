@@ -12,6 +12,9 @@ import (
 // headerLine begins every header block.
 const headerLine = "NATS/1.0\r\n"
 
+// ExpectedPrefix begins the names of the headers about the state that a message expects.
+const ExpectedPrefix = "Nats-Expected-"
+
 // ParseHeader returns the headers of a block as NATS clients write it. They keep their order, and
 // names may repeat. They share the block's memory.
 func ParseHeader(block []byte) (all []record.Header) {

@@ -124,7 +124,7 @@ const scheduleRetry = 10 * time.Second
 func ScheduledHeaders(schedule, from []record.Header, subject string, now time.Time) (headers []record.Header) {
 	for _, h := range from {
 		name := string(h.Key)
-		if !strings.HasPrefix(name, server.JSSchedulePattern) && !strings.HasPrefix(name, "Nats-Expected-") && name != server.JSMsgId &&
+		if !strings.HasPrefix(name, server.JSSchedulePattern) && !strings.HasPrefix(name, ExpectedPrefix) && name != server.JSMsgId &&
 			name != server.JSMessageTTL && name != server.JSMsgRollup {
 			headers = append(headers, h)
 		}
@@ -132,8 +132,8 @@ func ScheduledHeaders(schedule, from []record.Header, subject string, now time.T
 	add := func(name, value string) {
 		headers = append(headers, record.Header{Key: []byte(name), Value: []byte(value)})
 	}
-	pattern, _ := Get(schedule, server.JSSchedulePattern)
-	zone, _ := Get(schedule, server.JSScheduleTimeZone)
+	pattern := Value(schedule, server.JSSchedulePattern)
+	zone := Value(schedule, server.JSScheduleTimeZone)
 	next, repeats, _ := NextTime(pattern, zone, now)
 	add(server.JSScheduler, subject)
 	if repeats {
