@@ -1,5 +1,7 @@
 package mutant
 
+import "slices"
+
 // edit is a place where bugs are planted: in file, old becomes new. Both are Go source and are
 // compared token by token, so comments and layout do not matter.
 type edit struct {
@@ -7,7 +9,10 @@ type edit struct {
 }
 
 // edits lists the edits by file. Several bugs may share one.
-var edits = []edit{
+var edits = slices.Concat(logEdits, kafkaEdits, streamEdits)
+
+// logEdits plant bugs in the log, its replication and the metadata.
+var logEdits = []edit{
 	{"actors/broker/cleanup.go", `case dead[name]:`, `case dead[name], planted.Is("orphans-deleted"):`},
 	{"actors/broker/image/apply.go", `if before == nil || before.Incarnation != r.Incarnation {`, `if (before == nil || before.Incarnation != r.Incarnation) && !planted.Is("epoch-not-raised") {`},
 	{"actors/broker/partitions.go", `changes, known := m.Changes.([]image.Change)`, `
@@ -76,97 +81,6 @@ if planted.Is("wiped-votes") {
 	return uint64(uint32(v.Node) + 1)
 }
 return uint64(binary.BigEndian.Uint32(v.Directory[:]))<<32 | uint64(uint32(v.Node)+1)
-`},
-	{"actors/coordinator/group/change_type.go", `return !has || m.Generation < since`, `return (!has || m.Generation < since) && !planted.Is("stale-commits")`},
-	{"actors/coordinator/group/hold.go", `if !o.holds.changed && len(o.holds.list) > 0 {`, `if !o.holds.changed && len(o.holds.list) > 0 && !planted.Is("held-untold") {`},
-	{"actors/coordinator/group/hold.go", `
-	continue
-}
-answer, _ := g.currentAnswer(now, &h)
-`, `
-	continue
-}
-if planted.Is("held-forever") {
-	g.renewHeldSession(now, &h)
-	g.timers.set(timer{at: now.Add(time.Second), group: o, holds: true})
-	continue
-}
-answer, _ := g.currentAnswer(now, &h)
-`},
-	{"actors/coordinator/group/hold.go", `g.holdDropped(now, o, m.Member)`, `
-if !planted.Is("held-forever") {
-	g.holdDropped(now, o, m.Member)
-}
-`},
-	{"actors/coordinator/group/offsets.go", `case m.Generation != o.generation:`, `case m.Generation != o.generation && !planted.Is("zombie-commits"):`},
-	{"actors/coordinator/group/rebalance.go", `if a.Member == m.id {`, `if a.Member == m.id || planted.Is("group-twice") {`},
-	{"actors/coordinator/group/reconcile.go", `case len(give) > 0 && (!said || len(owned.intersect(give)) > 0):`, `case len(give) > 0 && (!said || len(owned.intersect(give)) > 0) && !planted.Is("revoked-untold"):`},
-	{"actors/coordinator/group/reconcile.go", `g.addRecord(c.currentAssignmentRecord(o.name))`, `
-if !planted.Is("progress-unwritten") {
-	g.addRecord(c.currentAssignmentRecord(o.name))
-}
-`},
-	{"actors/coordinator/group/reconcile.go", `if owner := k.owners[p]; owner != nil && owner != c {`, `if owner := k.owners[p]; owner != nil && owner != c && !planted.Is("handed-early") {`},
-	{"actors/coordinator/group/records.go", `
-	g.getOrCreate(now, key.Group).setOffset(key.Topic, key.Partition, is)
-default:
-`, `
-	g.getOrCreate(now, key.Group).setOffset(key.Topic, key.Partition, is)
-case !planted.Is("pending-forgotten"):
-`},
-	{"actors/coordinator/group/txn.go", `g.addRecord(offsetRecord(m.Group, c.Topic, c.Partition, &is))`, `
-if planted.Is("pending-shown") {
-	g.getOrCreate(now, m.Group).setOffset(c.Topic, c.Partition, is)
-}
-g.addRecord(offsetRecord(m.Group, c.Topic, c.Partition, &is))
-`},
-	{"actors/coordinator/group/txn.go", `case o == nil && m.Generation < 0, m.Generation < 0 && m.Member == "" && m.Instance == "":`, `case o == nil && m.Generation < 0, m.Generation < 0 && m.Member == "" && m.Instance == "", planted.Is("members-unasked"):`},
-	{"actors/coordinator/group/txn.go", `if !m.Commit {`, `if !m.Commit && !planted.Is("aborted-offsets-kept") {`},
-	{"actors/coordinator/load.go", `if r.marker != nil {`, `
-if planted.Is("group-read-short") && r.offset >= k.load.endOffset-1 {
-	break
-}
-if r.marker != nil {
-`},
-	{"actors/coordinator/read_barrier.go", `if len(out.Records) > 0 || !slices.ContainsFunc(out.Replies, mustBeCurrent) {`, `if len(out.Records) > 0 || !slices.ContainsFunc(out.Replies, mustBeCurrent) || planted.Is("answers-unproved") {`},
-	{"actors/coordinator/txn/end.go", `
-x.lastProducerEpoch = x.producerEpoch
-t.prepareEnd(now, x, false, t.abortVersion(), x.producerEpoch+1, noProducerID)
-`, `
-if x.lastProducerEpoch = x.producerEpoch; planted.Is("timeout-fences") {
-	x.lastProducerEpoch = -1
-}
-epoch := x.producerEpoch + 1
-if planted.Is("timeout-keeps-epoch") {
-	epoch = x.producerEpoch
-}
-t.prepareEnd(now, x, false, t.abortVersion(), epoch, noProducerID)
-`},
-	{"actors/coordinator/txn/markers.go", `
-x.removePartition(ref.partition)
-t.tryComplete(now, x)
-`, `
-x.removePartition(ref.partition)
-if planted.Is("one-marker-enough") {
-	x.partitions = nil
-}
-t.tryComplete(now, x)
-`},
-	{"actors/coordinator/txn/records.go", `for _, x := range t.all() {`, `
-if planted.Is("markers-forgotten") {
-	return t.takeEffects()
-}
-for _, x := range t.all() {
-`},
-	{"actors/coordinator/txn/verify.go", `case x.producerEpoch != epoch:`, `case x.producerEpoch != epoch && !planted.Is("zombie-transacts"):`},
-	{"actors/coordinator/write.go", `b := record.NewBuilder(0)`, `
-for _, r := range p.replies {
-	if _, ends := r.Message.(*message.TxnEnded); planted.Is("group-answers-early") || ends && planted.Is("end-answered-early") {
-		k.sendReplies(c, p)
-		break
-	}
-}
-b := record.NewBuilder(0)
 `},
 	{"actors/disk/checkpoint.go", `return &flushDone{errs: journal.SyncAll(files, parallel), began: began}`, `
 if planted.Is("checkpoint-unsynced") {
@@ -430,19 +344,6 @@ if c.Bytes = s.position(); planted.Is("header-believed") {
 }
 `},
 	{"persistence/vfs/shortage.go", `return errors.Is(err, ErrDiskFull) || errors.Is(err, ErrReadOnly) || errors.Is(err, ErrExhausted)`, `return errors.Is(err, ErrDiskFull) || errors.Is(err, ErrReadOnly) || errors.Is(err, ErrExhausted) && !planted.Is("shortage-unseen")`},
-	{"transport/kafka/connection.go", `n := 0`, `
-if q := k.queue; planted.Is("answers-swapped") && len(q) > 1 && !q[0].completed && q[1].completed {
-	q[0], q[1] = q[1], q[0]
-}
-n := 0
-`},
-	{"transport/kafka/fetch.go", `out := session.Result{Bounds: b, AckedEnd: ackedEnd(view)}`, `
-if planted.Is("fetch-above-mark") {
-	limit = b.LogEnd
-}
-out := session.Result{Bounds: b, AckedEnd: ackedEnd(view)}
-`},
-	{"transport/kafka/list_offsets.go", `return !r.Image.MaybeDeposed(id, b.LeaderEpoch, view, c.Now()) && b.HighWatermark >= ackedEnd(view)`, `return planted.Is("latest-early") || !r.Image.MaybeDeposed(id, b.LeaderEpoch, view, c.Now()) && b.HighWatermark >= ackedEnd(view)`},
 	{"transport/mesh/link/lane.go", `*l = lane{grantedCredit: granted}`, `
 sent := l.sentBytes
 if *l = (lane{grantedCredit: granted}); planted.Is("credits-leaked") {
@@ -450,80 +351,9 @@ if *l = (lane{grantedCredit: granted}); planted.Is("credits-leaked") {
 }
 `},
 	{"transport/mesh/link/link.go", `case f.Sequence != lane.lastSequenceReceived+1:`, `case f.Sequence != lane.lastSequenceReceived+1 && !planted.Is("gap-unnoticed"):`},
-	{"actors/stream/publish.go", `message.Append{Batch: b, Acks: -1, MaxTimestamp: b.MaxTimestamp()}`, `message.Append{Batch: b, Acks: publishAcks(), MaxTimestamp: b.MaxTimestamp()}`},
-	{"actors/stream/publish.go", `const (
-	inflightMax`, `func publishAcks() int16 {
-	if planted.Is("publish-leader-only") {
-		return 1
-	}
-	return -1
-}
-
-const (
-	inflightMax`},
-	{"actors/stream/content/content.go", `if id != "" && c.Config.Duplicates > 0 {`, `if id != "" && c.Config.Duplicates > 0 && !planted.Is("publish-id-forgotten") {`},
-	{"actors/stream/publish.go", `if !refusals[m.Code] && !m.Unwritten || !s.active {`, `if (!refusals[m.Code] && !m.Unwritten || !s.active) && !planted.Is("append-outcome-assumed") {`},
-	{"actors/stream/control.go", `if s.definition.Stream.Retention != server.LimitsPolicy {`, `if s.definition.Stream.Retention != server.LimitsPolicy && !planted.Is("queue-keeps-acked") {`},
-	{"actors/stream/consumer/deliver.go", `if u.queued || now.Before(u.due) {`, `if u.queued || now.Before(u.due) && !planted.Is("stream-redelivery-early") {`},
-	{"actors/stream/control.go", `case isSaved(k) && (`, `case isSaved(k) && !planted.Is("stream-ack-unsaved") && (`},
-	{"actors/stream/consumers.go", `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy {`, `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy && !planted.Is("queue-delivery-unsaved") {`},
-	{"actors/stream/save.go", `if key, ok := deletedKey(name); ok {`, `if key, ok := deletedKey(name); ok && !planted.Is("stream-deletes-forgotten") {`},
-	{"actors/stream/consumer/state.go", `if stored.Progress == "" {`, `if stored.Progress == "" || planted.Is("stream-progress-forgotten") {`},
-	{"actors/stream/consumer/unacked.go", `s.touch(sequence)
-s.byDue.Delete(u)`, `if !planted.Is("part-keeps-acked") {
-	s.touch(sequence)
-}
-s.byDue.Delete(u)`},
-	{"actors/stream/save.go", `parts[one][part] = entries[name]`, `if !planted.Is("parts-forgotten") {
-	parts[one][part] = entries[name]
-}`},
-	{"actors/stream/consumer/deliver.go", `late = append(late, sequence)`, `if !planted.Is("stream-redelivery-lost") {
-	late = append(late, sequence)
-}`},
 	{"actors/broker/image/image.go", `now.After(i.LeaseEnd)`, `now.After(i.LeaseEnd) && !planted.Is("lease-endless")`},
 	{"actors/broker/heartbeat.go", `.Abs() >= leaseDelay {`, `.Abs() >= leaseDelay || planted.Is("lease-renewed-early") {`},
-	{"persistence/index/subjects.go", `case t.olderMayHave(text):`, `case t.olderMayHave(text) && !planted.Is("subject-not-hidden"):`},
-	{"persistence/index/subjects.go", `for _, f := range slices.Backward(t.sorted) {`, `for i, f := range slices.Backward(t.sorted) {
-	if planted.Is("subjects-oldest-first") {
-		f = t.sorted[len(t.sorted)-1-i]
-	}`},
-	{"persistence/index/merge.go", `if c.text <= first.text {`, `if c.text < first.text || c.text == first.text && !planted.Is("subjects-merged-wrongly") {`},
-	{"actors/stream/control.go", `if len(s.reader.outputs) == 0 {`, `if len(s.reader.outputs) == 0 || planted.Is("ack-confirmed-first") {`},
-	{"actors/stream/content/limits.go", `most > 1 && c.leading {`, `most > 1 && (c.leading || planted.Is("limits-before-deletions")) {`},
-	{"actors/stream/deleted.go", `if len(all) == 0 || !s.active || !s.ownsLog() {`, `if planted.Is("evictions-unstored") {
-	s.trimSoon(c)
-	return
-}
-if len(all) == 0 || !s.active || !s.ownsLog() {`},
 	{"persistence/log/deleted.go", `d.Sequences.Has(uint64(offset)+1)`, `(d.Sequences.Has(uint64(offset)+1) || planted.Is("deleted-neighbour-compacted") && d.Sequences.Has(uint64(offset)+2))`},
-	{"actors/stream/sources.go", `if value != "" {`, `if value != "" && !planted.Is("source-position-forgotten") {`},
-	{"actors/stream/sources.go", `sequence > s.sources[key] {`, `sequence > s.sources[key] && !planted.Is("source-position-stale") {`},
-	{"actors/stream/copies.go", `state.checkRoom(&p) != nil {`, `state.checkRoom(&p) != nil && !planted.Is("copies-displace") {`},
-	{"actors/stream/copiers.go", `return m.Sequence >= one.next &&`, `return !planted.Is("copiers-ignored") && m.Sequence >= one.next &&`},
-	{"actors/stream/agenda.go", `if !due.IsZero() {`, `if !due.IsZero() && !planted.Is("stream-consumer-asleep") {`},
-	{"actors/stream/files.go", `opened.remember = uint64(at.Offset) + 1`, `if !planted.Is("index-ids-forgotten") {
-	opened.remember = uint64(at.Offset) + 1
-}`},
-	{"actors/stream/deleted.go", `message.DeleteRecords{Offset: int64(first) - 1}`, `message.DeleteRecords{Offset: trimOffset(first)}`},
-	{"actors/stream/deleted.go", `const trimPause = time.Second`, `const trimPause = time.Second
-
-func trimOffset(first uint64) int64 {
-	if planted.Is("stream-trim-one-more") {
-		return int64(first)
-	}
-	return int64(first) - 1
-}`},
-	{"actors/stream/publish.go", `if first := s.writer.ids[p.id]; first != nil {`, `if first := s.writer.ids[p.id]; first != nil && !planted.Is("publish-repeat-stored") {`},
-	{"actors/stream/consumer/deliver.go", `k.next = m.Sequence + 1`, `k.next = m.Sequence + 1
-if planted.Is("stream-delivery-skipped") {
-	k.next++
-}`},
-	{"actors/stream/atomic.go", `b.messages = append(b.messages, *p)`, `b.messages = append(b.messages, *p)
-if planted.Is("batch-early") {
-	s.writer.queue = append(s.writer.queue, *p)
-}`},
-	{"actors/stream/atomic.go", `case part.sequence != 1:`, `case part.sequence != 1 && !planted.Is("batch-end-enough"):`},
-	{"actors/stream/atomic.go", `case part.sequence != b.last+1, `, `case part.sequence != b.last+1 && !planted.Is("batch-end-enough"), `},
 	{"sim/planted/planted.go", `const Built = false`, `const Built = true`},
 	{"actors/broker/access/access.go", `if rule.Permission == kmsg.ACLPermissionTypeDeny {`, `
 if rule.Permission == kmsg.ACLPermissionTypeDeny && planted.Is("deny-ignored") {
@@ -543,21 +373,4 @@ if planted.Is("password-kept") && d.image.Credential(r.User, r.Mechanism) != nil
 	return
 }
 d.image.credentials.Set(`},
-	{"transport/kafka/auth/authenticator.go", `if key == versionsKey || key == handshakeKey {`, `if key == versionsKey || key == handshakeKey || planted.Is("login-skipped") {`},
-	{"transport/kafka/auth/scram.go", `if !right || !e.known {`, `if !right && !planted.Is("proof-unchecked") || !e.known {`},
-	{"transport/kafka/authorize.go", `if s.rules != img.ACLVersion() ||`, `if s.rules != img.ACLVersion() && !planted.Is("rights-cached") ||`},
-	{"transport/kafka/fetch.go", `t, code := f.r.findTopicIn(`, `
-find := f.r.findTopicIn
-if planted.Is("session-keeps-rights") && f.session.ID != 0 && f.session.Epoch > 1 {
-	find = func(_ stage.Context, img *image.Image, _ kmsg.ACLOperation, name string, id message.TopicID, byID bool) (*image.Topic, message.Code) {
-		return findTopic(img, name, id, byID)
-	}
-}
-t, code := find(`},
-	{"transport/kafka/metadata.go", `t, code := r.findTopic(c, kmsg.ACLOperationDescribe, name, q.TopicID, namedByID(*q))`, `
-t, code := r.findTopic(c, kmsg.ACLOperationDescribe, name, q.TopicID, namedByID(*q))
-if planted.Is("metadata-open") {
-	t, code = findTopic(r.Image, name, q.TopicID, namedByID(*q))
-}
-`},
 }
