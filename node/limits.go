@@ -82,7 +82,20 @@ func clientSocketsMax(files int) int {
 }
 
 func clientDescriptorsMax(limit, files int64) int {
-	return int(max(limit-files-min(max(limit/8, descriptorReserveMin), descriptorReserveMax), limit/8, 1))
+	return int(max(limit-files-descriptorReserve(limit), limit/8, 1))
+}
+
+func descriptorReserve(limit int64) int64 {
+	return min(max(limit/8, descriptorReserveMin), descriptorReserveMax)
+}
+
+// httpConnectionsMax returns how many descriptors of the reserve the HTTP listener may use.
+func httpConnectionsMax() int {
+	limit, known := openFilesLimit()
+	if !known {
+		return descriptorReserveMax / 2
+	}
+	return int(descriptorReserve(int64(min(limit, math.MaxInt32))) / 2)
 }
 
 // openFilesDefault is openFilesMax where the limit of the process is not known.

@@ -16,14 +16,20 @@ type handshakeLog struct {
 func (h *handshakeLog) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
 	failed, ok := strings.CutPrefix(text, "http: TLS handshake error from ")
-	if !ok || h.admit == nil {
+	if !ok {
 		h.log.Warn(text)
 		return len(line), nil
 	}
-	if remote, reason, _ := strings.Cut(failed, ": "); h.admit(remote) {
-		h.log.Warn("connection refused", "listener", "HTTP", "remote", remote, "err", "TLS handshake: "+reason)
-	}
+	remote, reason, _ := strings.Cut(failed, ": ")
+	h.refused(remote, "TLS handshake: "+reason)
 	return len(line), nil
+}
+
+// refused logs that a client was refused, if Security.Admit allows it.
+func (h *handshakeLog) refused(remote, reason string) {
+	if h.admit == nil || h.admit(remote) {
+		h.log.Warn("connection refused", "listener", "HTTP", "remote", remote, "err", reason)
+	}
 }
 
 // logger returns a logger for package net/http.

@@ -15,22 +15,26 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"net/netip"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"golang.org/x/net/netutil"
 )
 
 // closeTimeout is how long Close waits for requests in progress: a profile takes half a minute.
 const closeTimeout = time.Second
 
-// connectionsMax is how many connections are open at a time; others wait. The process needs its
-// descriptors for logs and clients.
-const connectionsMax = 32
+const (
+	// readTimeout limits the TLS handshake and the reading of a request.
+	readTimeout = 5 * time.Second
+	// writeTimeout limits a response, so that a client that does not read occupies no scrape for long.
+	// A profile gets its duration in addition.
+	writeTimeout = 30 * time.Second
+	idleTimeout  = time.Minute
+	headerMax    = 64 << 10
+)
 
 // scrapesMax is how many scrapes may run at a time: each asks all groups for their offsets.
 const scrapesMax = 4
@@ -39,6 +43,7 @@ const scrapesMax = 4
 type Server struct {
 	listener  net.Listener
 	server    *http.Server
+	operators *http.ServeMux // the routes that Security protects
 	readiness atomic.Pointer[func() Readiness]
 }
 
@@ -46,17 +51,6 @@ type Server struct {
 type Readiness struct {
 	Unready string // the reason why it accepts none; empty: it does
 	Note    string // a warning about a broker that accepts writes; empty: none
-}
-
-// Security protects the server. The zero value lets everybody read everything, without encryption.
-type Security struct {
-	TLS *tls.Config // nil: connections are not encrypted
-	// Login checks who may read everything but /healthz and /readyz, which probes need. nil:
-	// everybody may.
-	Login func(user, password string, from netip.Addr) bool
-	// Admit reports whether a failed TLS handshake may be logged. remote is the client's address with
-	// its port. nil: all are.
-	Admit func(remote string) bool
 }
 
 // Listen opens the address, "host:port" with port 0 for a free one, and serves at once: /readyz
@@ -70,16 +64,18 @@ func Listen(address string, metrics prometheus.Gatherer, profile bool, security 
 	if err != nil {
 		return nil, fmt.Errorf("http.listener=%s: %w: write HOST:PORT with an address of this machine", address, err)
 	}
-	l = netutil.LimitListener(l, connectionsMax)
+	limited := &connections{Listener: l, max: max(security.Connections, connectionsMin)}
+	l = limited
 	if security.TLS != nil {
-		l = tls.NewListener(l, security.TLS)
+		l = tls.NewListener(l, withOptionalCertificate(security.TLS))
 	}
-	problems := (&handshakeLog{log, security.Admit}).logger()
-	s := &Server{listener: l}
+	refusals := &handshakeLog{log, security.Admit}
+	problems := refusals.logger()
+	operators := http.NewServeMux()
+	s := &Server{listener: l, operators: operators}
 	s.Unready("starting")
 	mux := http.NewServeMux()
-	operators := http.NewServeMux()
-	mux.Handle("/", security.protect(operators))
+	mux.Handle("/", limited.limit(security.protect(operators, refusals)))
 	operators.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError, ErrorLog: problems, MaxRequestsInFlight: scrapesMax}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "alive") })
 	mux.HandleFunc("GET /readyz", s.readyz)
@@ -88,9 +84,15 @@ func Listen(address string, metrics prometheus.Gatherer, profile bool, security 
 		operators.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 		operators.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	}
-	s.server = &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 1 << 16, ErrorLog: problems}
+	s.server = &http.Server{Handler: limited.track(mux), ConnContext: withConnection, ErrorLog: problems,
+		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: headerMax}
 	go s.server.Serve(l)
 	return s, nil
+}
+
+// Handle adds a route, which Security protects like /metrics.
+func (s *Server) Handle(pattern string, handler http.HandlerFunc) {
+	s.operators.Handle(pattern, handler)
 }
 
 // Address returns the server's address.
@@ -131,21 +133,4 @@ func writeText(w http.ResponseWriter, status int, sentence string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)
 	fmt.Fprintln(w, sentence)
-}
-
-// protect asks for a login before it serves.
-func (s *Security) protect(next http.Handler) http.Handler {
-	if s.Login == nil {
-		return next
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		from, _ := netip.ParseAddrPort(r.RemoteAddr)
-		user, password, given := r.BasicAuth()
-		if !given || !s.Login(user, password, from.Addr().Unmap().WithZone("")) {
-			w.Header().Set("WWW-Authenticate", `Basic realm="troupe", charset="UTF-8"`)
-			writeText(w, http.StatusUnauthorized, "log in with a user who may describe the cluster")
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
 }

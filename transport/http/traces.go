@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,11 +47,11 @@ type TraceOptions struct {
 	Env func(name string) string
 }
 
-// NewTraces starts to send spans. It returns nil if there is no endpoint or if OTEL_SDK_DISABLED is
-// true.
+// NewTraces starts to send spans. It returns nil if there is no endpoint, if OTEL_SDK_DISABLED is
+// true, or if OTEL_TRACES_EXPORTER leaves OTLP out.
 func NewTraces(o TraceOptions) (*Traces, error) {
 	known := cmp.Or(o.Endpoint, o.Env("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"), o.Env("OTEL_EXPORTER_OTLP_ENDPOINT"))
-	if known == "" || strings.EqualFold(strings.TrimSpace(o.Env("OTEL_SDK_DISABLED")), "true") || o.Env("OTEL_TRACES_EXPORTER") == "none" {
+	if !o.selectsOTLP() || known == "" || strings.EqualFold(strings.TrimSpace(o.Env("OTEL_SDK_DISABLED")), "true") {
 		return nil, nil
 	}
 	otel.SetLogger(logr.FromSlogHandler(otelLevels{o.Log.Handler()}))
@@ -67,11 +68,24 @@ func NewTraces(o TraceOptions) (*Traces, error) {
 	return &Traces{provider: provider, tracer: provider.Tracer("troupe")}, nil
 }
 
+// selectsOTLP reports whether the list in OTEL_TRACES_EXPORTER is empty or has otlp, in any case,
+// and does not have none. Other exporters are logged as missing.
+func (o *TraceOptions) selectsOTLP() bool {
+	names := strings.Fields(strings.ToLower(strings.ReplaceAll(o.Env("OTEL_TRACES_EXPORTER"), ",", " ")))
+	for _, name := range names {
+		if name != "otlp" && name != "none" {
+			o.Log.Warn("traces: OTEL_TRACES_EXPORTER names an exporter that the broker does not have: write otlp or none", "exporter", name)
+		}
+	}
+	return len(names) == 0 || slices.Contains(names, "otlp") && !slices.Contains(names, "none")
+}
+
 // exporter returns an exporter over HTTP, or over gRPC if OTEL_EXPORTER_OTLP_PROTOCOL selects that.
 // An empty endpoint is that of the variables.
 func (o *TraceOptions) exporter() (*otlptrace.Exporter, error) {
 	endpoint := o.Endpoint
-	overGRPC := cmp.Or(o.Env("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"), o.Env("OTEL_EXPORTER_OTLP_PROTOCOL")) == "grpc"
+	protocol := cmp.Or(o.Env("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"), o.Env("OTEL_EXPORTER_OTLP_PROTOCOL"))
+	overGRPC := strings.EqualFold(strings.TrimSpace(protocol), "grpc")
 	if endpoint == "" && overGRPC {
 		return otlptracegrpc.New(context.Background())
 	}

@@ -72,6 +72,9 @@ func TestOpenTelemetrysVariablesHold(t *testing.T) {
 		"the setting names the traces": {endpoint: "URL/v1/traces", path: "/v1/traces"},
 		"disabled":                     {env: map[string]string{"OTEL_EXPORTER_OTLP_ENDPOINT": "URL", "OTEL_SDK_DISABLED": "true"}},
 		"no exporter":                  {env: map[string]string{"OTEL_EXPORTER_OTLP_ENDPOINT": "URL", "OTEL_TRACES_EXPORTER": "none"}},
+		"no exporter in capitals":      {env: map[string]string{"OTEL_TRACES_EXPORTER": " NONE"}, endpoint: "URL"},
+		"another exporter":             {env: map[string]string{"OTEL_TRACES_EXPORTER": "console"}, endpoint: "URL"},
+		"several exporters":            {env: map[string]string{"OTEL_TRACES_EXPORTER": "console, OTLP"}, endpoint: "URL", path: "/v1/traces"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			requests, url := collector(t)

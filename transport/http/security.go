@@ -1,0 +1,57 @@
+package http
+
+import (
+	"crypto/tls"
+	"net/http"
+	"net/netip"
+)
+
+// Security protects the server. The zero value lets everybody read everything, without encryption.
+// /healthz and /readyz need neither a login nor a certificate, since probes have none.
+type Security struct {
+	TLS *tls.Config // nil: connections are not encrypted
+	// Login checks a user and a password. nil: clients need none.
+	Login func(user, password string, from netip.Addr) bool
+	// Admit reports whether a refused connection may be logged. remote is the client's address with
+	// its port. nil: all are.
+	Admit func(remote string) bool
+	// Connections is how many may be open at a time; at least connectionsMin.
+	Connections int
+}
+
+// withOptionalCertificate returns a configuration whose handshake succeeds without a client
+// certificate. One that is given is still verified.
+func withOptionalCertificate(c *tls.Config) *tls.Config {
+	if c == nil || c.ClientAuth != tls.RequireAndVerifyClientCert {
+		return c
+	}
+	optional := c.Clone()
+	optional.ClientAuth = tls.VerifyClientCertIfGiven
+	if c.GetConfigForClient != nil {
+		optional.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			current, err := c.GetConfigForClient(hello)
+			return withOptionalCertificate(current), err
+		}
+	}
+	return optional
+}
+
+// protect asks for the certificate and the login that clients need before it serves.
+func (s *Security) protect(next http.Handler, log *handshakeLog) http.Handler {
+	needsCertificate := s.TLS != nil && s.TLS.ClientAuth == tls.RequireAndVerifyClientCert
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if needsCertificate && len(r.TLS.VerifiedChains) == 0 {
+			log.refused(r.RemoteAddr, "the client has no certificate")
+			writeText(w, http.StatusForbidden, "present a client certificate: ssl.client.auth is required")
+			return
+		}
+		from, _ := netip.ParseAddrPort(r.RemoteAddr)
+		user, password, given := r.BasicAuth()
+		if s.Login != nil && (!given || !s.Login(user, password, from.Addr().Unmap().WithZone(""))) {
+			w.Header().Set("WWW-Authenticate", `Basic realm="troupe", charset="UTF-8"`)
+			writeText(w, http.StatusUnauthorized, "log in with a user who may describe the cluster")
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
