@@ -42,7 +42,9 @@ type Options struct {
 	// one. Empty: there is no such listener.
 	Leaf     string
 	Security Security
-	Log      *slog.Logger
+	// MemoryBytes is memory.limit.bytes; 0: no limit.
+	MemoryBytes int64
+	Log         *slog.Logger
 	// ServerLog gets the warnings of the embedded server; nil: nobody does.
 	ServerLog server.Logger
 }
@@ -66,20 +68,6 @@ type Listener struct {
 	routes         []string   // the addresses of other listeners
 	refused        atomic.Uint64
 }
-
-// Counts are the listener's counters since its start.
-type Counts struct {
-	Connections int
-	// In is what clients have sent, and Out what they were sent.
-	In, Out Traffic
-	// Refused are requests and publishes that streams have refused.
-	Refused uint64
-	// SlowConsumers are clients that were disconnected since they did not read.
-	SlowConsumers uint64
-}
-
-// Traffic is a number of messages.
-type Traffic struct{ Messages, Bytes uint64 }
 
 const startTimeout = 10 * time.Second
 
@@ -131,6 +119,9 @@ func (l *Listener) Open() error {
 		return fmt.Errorf("cannot listen for NATS clients on %s: the listener did not open within %v", l.opts.Listen, startTimeout)
 	}
 	l.door.refresh(s)
+	if l.opts.Security.Policy != nil {
+		go l.watchRights()
+	}
 	l.port = s.Addr().(*net.TCPAddr).Port
 	l.webSocket.Port = o.Websocket.Port
 	if err := l.bridge.open(s, l.user, l.password); err != nil || l.leaf == nil {
@@ -219,25 +210,6 @@ func (l *Listener) route() string {
 	return net.JoinHostPort(cmp.Or(l.opts.Cluster.Advertise, l.opts.Cluster.Host), strconv.Itoa(s.ClusterAddr().Port))
 }
 
-// Counts returns the counters.
-func (l *Listener) Counts() Counts {
-	s := l.server.Load()
-	if s == nil {
-		return Counts{}
-	}
-	v, err := s.Varz(nil)
-	if err != nil {
-		return Counts{}
-	}
-	return Counts{
-		Connections:   v.Connections,
-		In:            Traffic{uint64(v.InClientMsgs), uint64(v.InClientBytes)},
-		Out:           Traffic{uint64(v.OutClientMsgs), uint64(v.OutClientBytes)},
-		Refused:       l.refused.Load(),
-		SlowConsumers: uint64(v.SlowConsumers),
-	}
-}
-
 // Close disconnects all clients.
 func (l *Listener) Close() error {
 	l.leaf.close()
@@ -249,78 +221,21 @@ func (l *Listener) Close() error {
 	return nil
 }
 
-// Has implements message.NATSInterest.
-func (l *Listener) Has(subject string) bool {
-	s := l.server.Load()
-	return s != nil && s.GlobalAccount().SubscriptionInterest(subject)
-}
-
-// Backlogged implements message.NATSInterest.
-func (l *Listener) Backlogged() bool {
-	l.bridge.mu.Lock()
-	defer l.bridge.mu.Unlock()
-	return l.bridge.conn.out.bytes > backlogBytes
-}
-
-// backlogBytes is enough to keep the server busy while a stream pauses.
-const backlogBytes = 4 << 20
-
-// gateway is the actor by which other actors reach the bridge.
-type gateway struct {
-	bridge   *bridge
-	listener *Listener
-	peers    peers
-}
-
-// Receive dispatches messages.
-func (g *gateway) Receive(c stage.Context) {
-	switch m := c.Message().(type) {
-	case *stage.Started:
-		c.Publish(message.NATSInterest(g.listener))
-		g.find(c)
-		g.refreshRights(c)
-	case *message.PublishNATS:
-		g.listener.refused.Add(uint64(m.Refused))
-		if m.AfterRights {
-			g.listener.refreshRights()
-		}
-		g.bridge.publish(m.Messages, m.Buffers, m.ToStreams)
-		if m.ToStreams {
-			g.bridge.forward(m.Messages)
-		}
-	case *message.SubscribeNATS:
-		g.bridge.subscribe(c.Caller().Address, m)
-	case *message.AwaitNATS:
-		g.bridge.await(c.Caller().Address, m)
-	case *message.FindNATSRoute:
-		c.Answer(c.Caller(), &message.NATSRouteFound{Address: g.listener.route()})
-	case *findPeers:
-		g.find(c)
-	case *refreshRights:
-		g.refreshRights(c)
-	case *message.NATSRouteFound:
-		g.found(c, m.Address)
-	case *stage.Down, *stage.TimedOut:
-		g.found(c, "")
-	case *routesSet, *stage.Stopping:
-	default:
-		c.Unhandled()
-	}
-}
-
-// refreshRights is the actor's message to itself to check the rights of connected clients.
-type refreshRights struct{}
-
-func (g *gateway) refreshRights(c stage.Context) {
-	if g.listener.opts.Security.Policy != nil {
-		g.listener.refreshRights()
-		c.After(rightsInterval, &refreshRights{})
-	}
-}
-
 // refreshRights checks the rights of connected clients.
 func (l *Listener) refreshRights() {
 	if s := l.server.Load(); s != nil {
 		l.door.refresh(s)
+	}
+}
+
+// watchRights checks the rights of connected clients until the listener closes.
+func (l *Listener) watchRights() {
+	for {
+		select {
+		case <-l.bridge.closed:
+			return
+		case <-time.After(rightsInterval):
+			l.refreshRights()
+		}
 	}
 }

@@ -1,0 +1,62 @@
+package nats
+
+import (
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+)
+
+// Has implements message.NATSInterest.
+func (l *Listener) Has(subject string) bool {
+	s := l.server.Load()
+	return s != nil && s.GlobalAccount().SubscriptionInterest(subject)
+}
+
+// Backlogged implements message.NATSInterest.
+func (l *Listener) Backlogged() bool {
+	l.bridge.mu.Lock()
+	defer l.bridge.mu.Unlock()
+	return l.bridge.conn.out.bytes > backlogBytes
+}
+
+// backlogBytes is enough to keep the server busy while a stream pauses.
+const backlogBytes = 4 << 20
+
+// gateway is the actor by which other actors reach the bridge.
+type gateway struct {
+	bridge   *bridge
+	listener *Listener
+	peers    peers
+}
+
+// Receive dispatches messages.
+func (g *gateway) Receive(c stage.Context) {
+	switch m := c.Message().(type) {
+	case *stage.Started:
+		c.Publish(message.NATSInterest(g.listener))
+		g.find(c)
+	case *message.PublishNATS:
+		g.listener.refused.Add(uint64(m.Refused))
+		if m.AfterRights {
+			g.listener.refreshRights()
+		}
+		g.bridge.publish(m.Messages, m.Buffers, m.ToStreams)
+		if m.ToStreams {
+			g.bridge.forward(m.Messages)
+		}
+	case *message.SubscribeNATS:
+		g.bridge.subscribe(c.Caller().Address, m)
+	case *message.AwaitNATS:
+		g.bridge.await(c.Caller().Address, m)
+	case *message.FindNATSRoute:
+		c.Answer(c.Caller(), &message.NATSRouteFound{Address: g.listener.route()})
+	case *findPeers:
+		g.find(c)
+	case *message.NATSRouteFound:
+		g.found(c, m.Address)
+	case *stage.Down, *stage.TimedOut:
+		g.found(c, "")
+	case *routesSet, *stage.Stopping:
+	default:
+		c.Unhandled()
+	}
+}
