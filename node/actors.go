@@ -75,7 +75,7 @@ func Raise(s stage.Stage, p Parts) {
 		return broker.New(broker.Options{
 			Directory: p.Directory,
 			Rack:      p.Config.Rack,
-			Endpoints: p.Config.endpoints(),
+			Endpoints: append(p.Config.endpoints(), p.release(l).Endpoint()),
 			Static:    p.Config.Values,
 			NewPartition: func(id message.PartitionID, l *message.Leadership) func() stage.Actor {
 				o := replica
@@ -100,6 +100,11 @@ func Raise(s stage.Stage, p Parts) {
 			NewStream: p.newStream(l),
 		})
 	})
+}
+
+// release returns what the node reports about its program.
+func (p *Parts) release(l setting.Layers) message.Release {
+	return message.Release{Version: Version(), Level: message.NewestLevel, Hold: message.Level(l.Number(setting.LevelHold))}
 }
 
 // newStream returns how streams are made; nil on a node without a listener for NATS clients.

@@ -28,7 +28,7 @@ type Options struct {
 	Directory message.TopicID
 	// Rack is the value of broker.rack; empty if there is none.
 	Rack string
-	// Endpoints are the advertised listeners.
+	// Endpoints are the advertised listeners, and the endpoint of the node's message.Release.
 	Endpoints []message.Endpoint
 	// Static is the configuration that the node was started with.
 	Static setting.Values

@@ -174,7 +174,7 @@ func (k *Controller) applyConfChange(e *raftpb.Entry) (change image.Change, err 
 // sendImage sends the image to this node's broker. If changes is nil, the broker compares
 // everything.
 func (k *Controller) sendImage(c stage.Context, changes []image.Change) {
-	m := &message.ImageChanged{Index: k.image.Index, Image: k.image}
+	m := &message.ImageChanged{Index: k.image.Index, Image: k.image.WithProbed(k.probes.levels)}
 	if changes != nil {
 		m.Changes = changes
 	}

@@ -123,6 +123,7 @@ type Controller struct {
 	sentSnapshots map[stage.RequestID]uint64
 	peers         map[message.NodeID]*peer
 	sessions      sessions
+	probes        probes
 	// ticking is set while the timer for the next tick runs.
 	ticking bool
 	// pendingConfIndex is the index of the membership change in flight; 0 if there is none.
@@ -231,7 +232,7 @@ func (k *Controller) receiveRequest(c stage.Context, m any) {
 		k.handleForwardedReply(c, r, m)
 		return
 	}
-	if k.snapshotAnswered(c, m) {
+	if k.snapshotAnswered(c, m) || k.probeAnswered(c, m) {
 		return
 	}
 	if metadata.IsRequest(m) {

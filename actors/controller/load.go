@@ -38,7 +38,8 @@ const (
 func (k *Controller) start(c stage.Context) {
 	k.store.incarnation = c.Rand().Uint64()
 	k.raftID = Voter{c.Self().Node, k.opts.Directory}.RaftID()
-	k.machine = metadata.StateMachine{Node: c.Self().Node, Static: k.opts.Static, Random: c.Rand().Uint64, HighestMember: k.highestMember}
+	k.machine = metadata.StateMachine{Node: c.Self().Node, Static: k.opts.Static, Random: c.Rand().Uint64, HighestMember: k.highestMember,
+		Members: k.memberNodes}
 	c.Ask(message.DiskAt(c.Self().Node), &message.Recover{Partition: message.MetadataLog}, recoverTimeout)
 }
 

@@ -169,11 +169,13 @@ func (k *Controller) tick(c stage.Context) {
 	if k.leader() != message.NoNode {
 		k.leaderSeenAt = k.sessions.ticks
 	}
+	k.probeOldNodes(c)
 	if k.leading {
 		k.startMemberTimeouts()
 		k.fenceExpired(c)
 		k.rebalanceLeaders(c)
 		k.growStateTopics(c)
+		k.raiseLevel(c)
 	} else if !k.isMember(k.raftID) || k.maybeRemoved() {
 		k.retryWaitingForLeader(c)
 	}

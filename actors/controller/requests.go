@@ -25,6 +25,10 @@ func (k *Controller) handleRequest(c stage.Context, r request) {
 		k.decide(c, r)
 		return
 	}
+	if refusal := metadata.RefuseForwarding(k.image.WithProbed(k.probes.levels), r.msg); refusal != nil {
+		c.Answer(r.caller, refusal)
+		return
+	}
 	to, refusal := k.forwardTarget(c, r), k.refusalWithoutLeader(r.msg)
 	if _, registers := r.msg.(*message.RegisterBroker); registers && k.raft != nil && to == message.NoNode && k.isMisdirected(c, r) {
 		refusal = &message.BrokerRegistered{Problem: message.Problem{Code: message.NotController}}
@@ -64,10 +68,7 @@ func (k *Controller) forwardTarget(c stage.Context, r request) message.NodeID {
 // nextContact returns in turn the nodes that may know the quorum: the contacts, and the members as
 // of the last entry applied here.
 func (k *Controller) nextContact() message.NodeID {
-	all := slices.Clone(k.opts.Contacts)
-	for _, id := range slices.Concat(k.conf.GetVoters(), k.conf.GetLearners()) {
-		all = append(all, nodeID(id))
-	}
+	all := slices.Concat(k.opts.Contacts, k.memberNodes())
 	if len(all) == 0 {
 		return message.NoNode
 	}
@@ -240,7 +241,10 @@ func (k *Controller) decide(c stage.Context, r request) {
 		c.Answer(r.caller, k.quorumDescription(c))
 		return
 	}
-	d, ok := k.machine.Decide(k.proposedImage, k.store.nextIndex(), r.msg)
+	if m, registers := r.msg.(*message.RegisterBroker); registers && message.ReleaseOf(m.Endpoints).Level == 0 {
+		k.probes.start(c, m.Node, m.Incarnation)
+	}
+	d, ok := k.machine.Decide(k.proposedImage.WithProbed(k.probes.levels), k.store.nextIndex(), r.msg)
 	if !ok {
 		panic(fmt.Sprintf("controller: the state machine does not know %T", r.msg))
 	}

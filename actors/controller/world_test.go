@@ -132,7 +132,8 @@ func (w *world) start(ids ...message.NodeID) {
 
 // broker returns a new broker of a node. Its partitions only record what they are sent.
 func (w *world) broker(n *node) stage.Actor {
-	return broker.New(broker.Options{Static: w.opts.Static, Directory: n.directory, NewPartition: func(p message.PartitionID, l *message.Leadership) func() stage.Actor {
+	release := []message.Endpoint{message.Release{Level: message.NewestLevel}.Endpoint()}
+	return broker.New(broker.Options{Static: w.opts.Static, Directory: n.directory, Endpoints: release, NewPartition: func(p message.PartitionID, l *message.Leadership) func() stage.Actor {
 		at := message.PartitionAt(n.id, p)
 		return func() stage.Actor {
 			n.received[at] = append(n.received[at], l)

@@ -15,7 +15,7 @@ const (
 
 // SupportedFeatures lists the supported features of Kafka 4.3 by ascending name (S141). Share
 // groups and streams groups are not supported. Level 7 of metadata.version is 3.3-IV3 and level 30
-// is 4.3-IV0.
+// is 4.3-IV0. LevelFeature is Troupe's own, and is set when the founders have registered.
 func SupportedFeatures() []SupportedFeature {
 	return []SupportedFeature{
 		{Name: "eligible.leader.replicas.version", Min: 0, Max: 1, Default: 1},
@@ -23,5 +23,6 @@ func SupportedFeatures() []SupportedFeature {
 		{Name: KRaftVersionFeature, Min: 0, Max: 1, Default: 0},
 		{Name: MetadataVersionFeature, Min: 7, Max: 30, Default: 30},
 		{Name: TransactionVersionFeature, Min: 0, Max: 2, Default: 2},
+		{Name: LevelFeature, Min: int16(Level1), Max: int16(NewestLevel)},
 	}
 }

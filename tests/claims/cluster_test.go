@@ -197,6 +197,8 @@ func TestFeatures(t *testing.T) {
 	// The features of share groups and Streams groups are missing, because these are not served.
 	want := map[string]int16{"eligible.leader.replicas.version": 1, "group.version": 1, "metadata.version": 30, "transaction.version": 2}
 	delete(got, "kraft.version") // at level 0
+	// Kafka does not have the feature level of Troupe's releases.
+	delete(got, "troupe.version")
 	if !maps.Equal(got, want) {
 		t.Errorf("the finalized features are %v, want %v", got, want)
 	}

@@ -62,6 +62,9 @@ func quorumNodes(r *Request, d *message.QuorumDescribed) []kmsg.DescribeQuorumRe
 		n := kmsg.DescribeQuorumResponseNode{NodeID: int32(m.Node), Listeners: []kmsg.DescribeQuorumResponseNodeListener{}}
 		if b := r.Image.Broker(m.Node); b != nil {
 			for _, e := range b.Endpoints {
+				if e.IsRelease() {
+					continue
+				}
 				n.Listeners = append(n.Listeners, kmsg.DescribeQuorumResponseNodeListener{Name: e.Listener, Host: e.Host, Port: uint16(e.Port)})
 			}
 		}

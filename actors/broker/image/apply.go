@@ -246,7 +246,7 @@ func (d *Draft) registerBroker(r *message.BrokerRecord) {
 	d.unshareBrokers()
 	before := d.image.Broker(r.Node)
 	d.image.brokers.Set(r.Node, &Broker{ID: r.Node, Epoch: r.Epoch, Incarnation: r.Incarnation, Rack: r.Rack,
-		Fenced: r.Fenced, Endpoints: r.Endpoints})
+		Fenced: r.Fenced, Endpoints: r.Endpoints, Release: message.ReleaseOf(r.Endpoints)})
 	if before == nil || before.Incarnation != r.Incarnation {
 		d.raiseEpochs(r.Node)
 	}

@@ -34,6 +34,9 @@ type Image struct {
 	// LeaseEnd is when the image is too old even without Stale, which a process that was paused has
 	// had no chance to set. It is zero without heartbeats.
 	LeaseEnd time.Time
+	// Probed has, by incarnation, the feature levels of nodes that report none. It comes from no
+	// record.
+	Probed map[message.TopicID]message.Level
 
 	// topics are by name. All maps are copied on write.
 	topics *btree.Map[string, *Topic]
@@ -97,8 +100,10 @@ type Broker struct {
 	Rack   string
 	Fenced bool
 	// Draining is set during a controlled shutdown: the node may neither lead nor be in sync.
-	Draining  bool
+	Draining bool
+	// Endpoints are those of the registration, with the one that carries Release.
 	Endpoints []message.Endpoint
+	Release   message.Release
 }
 
 // Feature is a finalized feature level (KIP-584).

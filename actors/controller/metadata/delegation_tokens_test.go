@@ -3,13 +3,12 @@ package metadata
 import (
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // TestDelegationTokensAreStored creates, renews and removes tokens. Expired ones disappear.
 func TestDelegationTokensAreStored(t *testing.T) {
-	s := &securityTest{t, image.Empty()}
+	s := newSecurityTest(t)
 	token := message.DelegationToken{ID: "a", Owner: "User:alice", Requester: "User:alice", Expires: 10, MaxExpires: 20}
 	expectCodes(t, ask[*message.Results](s, &message.AlterDelegationToken{Token: token}), message.DelegationTokenNotFound)
 	expectCodes(t, ask[*message.Results](s, &message.AlterDelegationToken{Token: token, Create: true}), message.OK)
@@ -32,7 +31,7 @@ func TestDelegationTokensAreStored(t *testing.T) {
 // TestDeletedUsersHaveNoTokens checks that tokens end with the last credential of a user who owns
 // them or has their secrets.
 func TestDeletedUsersHaveNoTokens(t *testing.T) {
-	s := &securityTest{t, image.Empty()}
+	s := newSecurityTest(t)
 	for _, c := range []message.SCRAMCredential{{User: "alice", Mechanism: 1}, {User: "alice", Mechanism: 2}, {User: "bob", Mechanism: 1}} {
 		c.Iterations = 4096
 		c.StoredKey = "s"

@@ -62,6 +62,10 @@ func (t *task) updateFeature(u message.FeatureUpdate) message.Problem {
 		return why("Refusing to perform the requested downgrade because it might delete metadata information.")
 	case u.Level != now && u.Name == message.KRaftVersionFeature:
 		return why("The metadata quorum's voters are set when it is founded: there is nothing to upgrade.")
+	case u.Name == message.LevelFeature:
+		if cause := t.checkLevelUpdate(message.Level(u.Level)); cause != "" {
+			return why("%s", cause)
+		}
 	}
 	return message.Problem{}
 }

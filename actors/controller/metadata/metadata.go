@@ -31,6 +31,8 @@ type StateMachine struct {
 	// HighestMember returns the highest id of a node in the quorum, which may not have registered
 	// yet; nil if there is none.
 	HighestMember func() message.NodeID
+	// Members returns the nodes in the quorum, in a new slice; nil if there are none.
+	Members func() []message.NodeID
 }
 
 // Effects are what the controller has to do for a request: commit the records together, then send
@@ -45,14 +47,20 @@ type Effects struct {
 }
 
 // Decide decides a request about metadata, or one of the controller's own: Fence, Unfence, Drain,
-// Undrain, RebalanceLeaders, GrowStateTopics. For any other message ok is false.
+// Undrain, RebalanceLeaders, GrowStateTopics, RaiseLevel. For any other message ok is false.
 //
 // The proposed image has everything that is proposed so far. The records will stand at index in the
 // metadata log.
 func (b *StateMachine) Decide(proposed *image.Image, index int64, request any) (d Effects, ok bool) {
 	t := &task{StateMachine: b, draft: proposed.Draft(), index: index}
 	if decide := requests[reflect.TypeOf(request)]; decide != nil {
+		if refusal := refuseAboveLevel(proposed, request.(message.WireMessage)); refusal != nil {
+			return Effects{Reply: refusal}, true
+		}
 		t.reply = decide(t, request)
+		if slices.ContainsFunc(t.records, changesNodes) {
+			t.raiseLevel()
+		}
 		return t.effects(), true
 	}
 	switch m := request.(type) {
@@ -68,6 +76,8 @@ func (b *StateMachine) Decide(proposed *image.Image, index int64, request any) (
 		t.rebalanceLeaders()
 	case *GrowStateTopics:
 		t.growStateTopics()
+	case *RaiseLevel:
+		t.raiseLevel()
 	default:
 		return Effects{}, false
 	}
@@ -89,7 +99,9 @@ func (b *StateMachine) Bootstrap(proposed *image.Image, index int64) Effects {
 	id := b.newUUID()
 	t.apply(&message.ClusterRecord{ID: base64.RawURLEncoding.EncodeToString(id[:])})
 	for _, f := range message.SupportedFeatures() {
-		t.apply(&message.FeatureRecord{Name: f.Name, Level: f.Default})
+		if f.Name != message.LevelFeature {
+			t.apply(&message.FeatureRecord{Name: f.Name, Level: f.Default})
+		}
 	}
 	return t.effects()
 }
@@ -108,11 +120,14 @@ func (t *task) image() *image.Image { return t.draft.Image() }
 
 func (t *task) layers() setting.Layers { return t.image().Layers(t.Node, t.Static) }
 
-// attempt runs a part of a request. Its records are applied only if it has no problem and keep is
-// true.
+// attempt runs a part of a request. Its records are applied only if it has no problem, every
+// node can read them, and keep is true.
 func (t *task) attempt(keep bool, part func(t *task) message.Problem) message.Problem {
 	try := &task{StateMachine: t.StateMachine, draft: t.draft, index: t.index}
 	p := part(try)
+	if p.Code == message.OK {
+		p = t.requireRecords(try.records)
+	}
 	if p.Code == message.OK && keep {
 		t.apply(try.records...)
 	}

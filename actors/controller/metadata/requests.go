@@ -9,6 +9,7 @@ import (
 // requests has every request about metadata with the method that decides it. The controller accepts
 // what stands here, and forwards it to the leader if it does not lead itself.
 var requests = table(
+	decide((*task).admitBroker),
 	decide((*task).allocateProducerIDs),
 	decide((*task).alterClientQuotas),
 	decide((*task).alterConfigs),
@@ -24,7 +25,6 @@ var requests = table(
 	decide((*task).electLeaders),
 	decide((*task).heartbeat),
 	decide((*task).reassignPartitions),
-	decide((*task).registerBroker),
 	decide((*task).unregisterBroker),
 	decide((*task).updateFeatures),
 )

@@ -15,6 +15,12 @@ type securityTest struct {
 	img *image.Image
 }
 
+func newSecurityTest(t *testing.T) *securityTest {
+	c := newMixedCluster(t)
+	c.start(1, 0)
+	return &securityTest{t, c.image}
+}
+
 func ask[R any](s *securityTest, request any) R {
 	s.t.Helper()
 	e, ok := (&StateMachine{Node: 1}).Decide(s.img, s.img.Index+1, request)
@@ -48,7 +54,7 @@ func expectCodes(t *testing.T, r *message.Results, want ...message.Code) {
 }
 
 func TestACLsAreCreatedAndDeleted(t *testing.T) {
-	s := &securityTest{t, image.Empty()}
+	s := newSecurityTest(t)
 	rule := message.ACL{ResourceType: kmsg.ACLResourceTypeTopic, Pattern: kmsg.ACLResourcePatternTypePrefixed, Name: "orders.", Principal: "User:a", Host: "*",
 		Operation: kmsg.ACLOperationRead, Permission: kmsg.ACLPermissionTypeAllow}
 	wrong := []message.ACL{rule, rule, rule, rule, rule, rule, rule, rule}
@@ -74,7 +80,7 @@ func TestACLsAreCreatedAndDeleted(t *testing.T) {
 }
 
 func TestCredentialsAreSetAndDeleted(t *testing.T) {
-	s := &securityTest{t, image.Empty()}
+	s := newSecurityTest(t)
 	good := message.SCRAMCredential{User: "a", Mechanism: message.SCRAMSHA256, Iterations: 4096, Salt: "s", StoredKey: "k", ServerKey: "k"}
 	few, many, unnamed, unknown, twice, otherTwice, noKey := good, good, good, good, good, good, good
 	few.User = "few"
@@ -103,7 +109,7 @@ func TestCredentialsAreSetAndDeleted(t *testing.T) {
 }
 
 func TestClientQuotasAreSetAndRemoved(t *testing.T) {
-	s := &securityTest{t, image.Empty()}
+	s := newSecurityTest(t)
 	name := "a"
 	user := message.QuotaEntity{{Type: "user", Name: &name}}
 	set := func(e message.QuotaEntity, key string, value float64) message.AlterQuotaEntry {

@@ -12,39 +12,22 @@ const changeBytesMax = 8 << 20
 // RefuseTooLarge returns the refusal of a request that changes more at once than a log entry may
 // hold; nil for any other.
 func RefuseTooLarge(request any) any {
-	problem := refuse(message.PolicyViolation, "The request changes more than %d MiB of metadata at once: send it in parts.", changeBytesMax>>20)
+	size := 0
 	switch m := request.(type) {
 	case *message.AlterConfigs:
-		if sum(m.Resources, sizeOfAltered) > changeBytesMax {
-			return refuseAll(len(m.Resources), problem)
-		}
+		size = sum(m.Resources, sizeOfAltered)
 	case *message.ReassignPartitions:
-		if sum(m.Partitions, sizeOfReassigned) > changeBytesMax {
-			return refuseAll(len(m.Partitions), problem)
-		}
+		size = sum(m.Partitions, sizeOfReassigned)
 	case *message.CreatePartitions:
-		if sum(m.Topics, sizeOfNewPartitions) > changeBytesMax {
-			return refuseAll(len(m.Topics), problem)
-		}
+		size = sum(m.Topics, sizeOfNewPartitions)
 	case *message.CreateTopics:
-		if sum(m.Topics, sizeOfNewTopic) <= changeBytesMax {
-			return nil
-		}
-		all := make([]message.TopicCreated, len(m.Topics))
-		for i := range all {
-			all[i] = message.TopicCreated{Problem: problem, Name: m.Topics[i].Name, Partitions: -1, ReplicationFactor: -1}
-		}
-		return &message.TopicsCreated{Results: all}
+		size = sum(m.Topics, sizeOfNewTopic)
 	}
-	return nil
-}
-
-func refuseAll(n int, p message.Problem) *message.Results {
-	all := make([]message.Problem, n)
-	for i := range all {
-		all[i] = p
+	if size <= changeBytesMax {
+		return nil
 	}
-	return &message.Results{Problems: all}
+	const text = "The request changes more than %d MiB of metadata at once: send it in parts."
+	return refusalOf(request, refuse(message.PolicyViolation, text, changeBytesMax>>20))
 }
 
 func sum[T any](all []T, size func(*T) int) (n int) {

@@ -1,0 +1,146 @@
+package metadata
+
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+)
+
+// RaiseLevel raises the feature level as far as all nodes have it and none holds it. It has no
+// answer.
+type RaiseLevel struct{}
+
+func (t *task) raiseLevel() {
+	level := t.commonLevel()
+	for b := range t.image().Brokers() {
+		if b.Release.Hold != 0 {
+			level = min(level, b.Release.Hold)
+		}
+	}
+	if level > t.image().RecordedLevel() {
+		t.apply(&message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)})
+	}
+}
+
+// commonLevel returns the highest level that every node is known to have; 0 if one is not known. A
+// founder is a member of the quorum, and gets its records, before it has registered.
+func (t *task) commonLevel() message.Level {
+	img := t.image()
+	if img.BrokerCount() == 0 || len(t.unregisteredMembers()) > 0 {
+		return 0
+	}
+	level := message.NewestLevel
+	for b := range img.Brokers() {
+		level = min(level, img.KnownLevelOf(b))
+	}
+	return level
+}
+
+func (t *task) unregisteredMembers() []message.NodeID {
+	if t.Members == nil {
+		return nil
+	}
+	return slices.DeleteFunc(t.Members(), func(n message.NodeID) bool { return t.image().Broker(n) != nil })
+}
+
+// changesNodes reports whether a record registers or removes a node.
+func changesNodes(r message.MetadataRecord) bool {
+	switch r.(type) {
+	case *message.BrokerRecord, *message.BrokerRemoved:
+		return true
+	}
+	return false
+}
+
+// checkLevelUpdate returns why an operator may not set the level; empty if nothing is against it.
+// Holds do not count here.
+func (t *task) checkLevelUpdate(level message.Level) string {
+	switch older := append(t.image().Lacking(level), t.unregisteredMembers()...); {
+	case level < t.image().RecordedLevel():
+		return "The level cannot be lowered: nodes may have stored what older releases cannot read."
+	case len(older) > 0:
+		return "The release on " + image.NodeNames(older) + " is older: upgrade or remove it first."
+	}
+	return ""
+}
+
+// admitBroker registers a node unless its release is too old for the recorded level. While a probe
+// has yet to show that, the answer is NotController, and the node's controller asks again.
+func (t *task) admitBroker(m *message.RegisterBroker) *message.BrokerRegistered {
+	need := t.image().RecordedLevel()
+	release := message.ReleaseOf(m.Endpoints)
+	has := t.image().KnownLevelOf(&image.Broker{Incarnation: m.Incarnation, Release: release})
+	switch {
+	case need == message.Level1 || has >= need:
+		return t.registerBroker(m)
+	case has == 0 && need == message.Level2:
+		return &message.BrokerRegistered{Problem: message.Problem{Code: message.NotController}}
+	}
+	return &message.BrokerRegistered{Problem: refuse(message.UnsupportedVersion,
+		"the cluster is at feature level %d, and the release on node %d is too old for that: start it with the release that the other nodes run",
+		need, m.Node)}
+}
+
+// requireRecords refuses records that some node cannot apply.
+func (t *task) requireRecords(records []message.MetadataRecord) message.Problem {
+	for _, r := range records {
+		level := message.RecordLevel(r)
+		if level == message.Level1 {
+			continue
+		}
+		what := "The change"
+		if c, ok := r.(*message.ConfigRecord); ok {
+			what = "The setting " + c.Key
+		}
+		if p := t.image().Require(level, what); p.Code != message.OK {
+			return p
+		}
+	}
+	return message.Problem{}
+}
+
+// RefuseForwarding returns the refusal of a request that needs a level which is not in force; nil
+// for any other. A leader below Level3 would accept it, or could not read it.
+func RefuseForwarding(img *image.Image, msg any) any {
+	request, crosses := msg.(message.WireMessage)
+	if b := img.Broker(img.Leader); !crosses || b == nil || b.Release.Level >= message.NewestLevel {
+		return nil
+	}
+	for _, name := range settingsIn(request) {
+		if p := img.Require(message.SettingLevel(name), "The setting "+name); p.Code != message.OK {
+			return refusalOf(request, p)
+		}
+	}
+	return refuseAboveLevel(img, request)
+}
+
+// refuseAboveLevel returns the refusal of a type of request whose level is not in force; nil for
+// any other.
+func refuseAboveLevel(img *image.Image, request message.WireMessage) any {
+	if p := img.Require(message.MessageLevel(request), "The request"); p.Code != message.OK {
+		return refusalOf(request, p)
+	}
+	return nil
+}
+
+// settingsIn returns the names of the settings to which a request gives a value.
+func settingsIn(request message.WireMessage) (names []string) {
+	switch m := request.(type) {
+	case *message.CreateTopics:
+		for _, topic := range m.Topics {
+			for _, c := range topic.Configs {
+				names = append(names, c.Name)
+			}
+		}
+	case *message.AlterConfigs:
+		for _, r := range m.Resources {
+			for _, op := range r.Ops {
+				if op.Value != nil {
+					names = append(names, op.Name)
+				}
+			}
+		}
+	}
+	return names
+}

@@ -1,0 +1,109 @@
+package message
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/troupe-broker/troupe/actors/message/setting"
+)
+
+// Level is a feature level: which metadata records, messages between nodes, settings and stored
+// formats a release can read. Nothing of a level may be used before that level is in force in the
+// cluster (see image.Image.Level).
+type Level int16
+
+// The levels. A release that adds anything which older nodes cannot read adds one, and a row to
+// closedLevels for the level before it.
+const (
+	// Level1 is the first release.
+	Level1 Level = iota + 1
+	// Level2 has users, access rules, quotas, delegation tokens and JetStream streams.
+	Level2
+	// Level3 is the first whose nodes report their level.
+	Level3
+
+	// NewestLevel is the level of this program.
+	NewestLevel = Level3
+)
+
+// LevelFeature is the feature (KIP-584) whose finalized level is the level in force.
+const LevelFeature = "troupe.version"
+
+// closedLevel has the last tags of an earlier release.
+type closedLevel struct {
+	record  recordTag
+	message wireTag
+	kind    Kind
+}
+
+// closedLevels are all levels below NewestLevel, from Level1 on. Tags are only ever appended, so
+// every later one belongs to NewestLevel. The levels of settings are in package setting.
+var closedLevels = [NewestLevel - 1]closedLevel{
+	{record: tagNodeIDs, message: wireReplicaFetchedGaps, kind: KindCoordinator},
+	{record: tagDelegationToken, message: wireAlterDelegationToken, kind: KindNATS},
+}
+
+// firstLevel returns the first level that has something.
+func firstLevel(has func(closedLevel) bool) Level {
+	if at := slices.IndexFunc(closedLevels[:], has); at >= 0 {
+		return Level1 + Level(at)
+	}
+	return NewestLevel
+}
+
+// Level returns the level that a node needs to read addresses of this kind.
+func (k Kind) Level() Level { return firstLevel(func(l closedLevel) bool { return k <= l.kind }) }
+
+// MessageLevel returns the level that a node needs to read a message.
+func MessageLevel(m WireMessage) Level {
+	return firstLevel(func(l closedLevel) bool { return m.tag() <= l.message })
+}
+
+// RecordLevel returns the level that a node needs to apply a record.
+func RecordLevel(r MetadataRecord) Level {
+	if c, ok := r.(*ConfigRecord); ok && c.Value != nil {
+		return SettingLevel(c.Key)
+	}
+	if t, ok := r.(*TopicRecord); ok && t.Name == StreamStateTopic {
+		return Level2
+	}
+	return firstLevel(func(l closedLevel) bool { return r.metadataRecord() <= l.record })
+}
+
+// SettingLevel returns the level that a node needs to obey a setting in the metadata.
+func SettingLevel(name string) Level { return Level(setting.Level(name)) }
+
+// Release is what a node reports about its program when it registers. It is zero for nodes below
+// Level3, which report nothing.
+type Release struct {
+	Version string
+	Level   Level
+	// Hold is the level beyond which the cluster must not rise by itself; 0 if there is none.
+	Hold Level
+}
+
+// releaseListener is the name of the endpoint that carries a Release. No listener has it, because
+// their names are in upper case.
+//
+// A controller below Level3 refuses additional fields, but stores any endpoint. So a node's release
+// is recorded whichever node leads, and is gone when the node registers with an older program.
+const releaseListener = "troupe.release"
+
+// Endpoint returns the release as an additional endpoint of a registration.
+func (r Release) Endpoint() Endpoint {
+	return Endpoint{Listener: releaseListener, Host: r.Version, Port: int32(r.Level), Protocol: strconv.Itoa(int(r.Hold))}
+}
+
+// IsRelease reports whether the endpoint carries a Release and is no listener.
+func (e Endpoint) IsRelease() bool { return e.Listener == releaseListener }
+
+// ReleaseOf returns the release among the endpoints of a registration.
+func ReleaseOf(endpoints []Endpoint) Release {
+	at := slices.IndexFunc(endpoints, Endpoint.IsRelease)
+	if at < 0 {
+		return Release{}
+	}
+	e := endpoints[at]
+	hold, _ := strconv.ParseInt(e.Protocol, 10, 16) // 0 if it is no number
+	return Release{Version: e.Host, Level: Level(e.Port), Hold: Level(hold)}
+}
