@@ -42,7 +42,7 @@ type Stream struct {
 
 	codecs  decoders
 	storage []byte // memory for buf
-	longKey []byte // memory for a key that does not fit into storage
+	longKey []byte // memory for a key that storage cannot keep
 }
 
 // StreamBufferBytes is how much a Stream decompresses at a time.
@@ -172,6 +172,10 @@ func (s *Stream) readKey(e *Entry, end int64) bool {
 		return s.skip(max(size, 0))
 	}
 	e.Key, ok = s.nextBytes(int(size))
+	if ok && size > 0 && end > s.bytesBefore+int64(len(s.buf)) { // the rest of the record overwrites buf
+		s.longKey = append(s.longKey[:0], e.Key...)
+		e.Key = s.longKey
+	}
 	return ok
 }
 

@@ -205,3 +205,30 @@ func TestStreamsAreSmall(t *testing.T) {
 		}
 	}
 }
+
+// A key stays valid while the value after it is decompressed. Compaction would otherwise take a
+// record for one of another key.
+func TestStreamKeysOutlastTheirValues(t *testing.T) {
+	for _, codec := range []Codec{None, Gzip, Snappy, Lz4, Zstd} {
+		for _, size := range []int{100, 50_000, 3 * StreamBufferBytes} {
+			b, count := NewBuilder(0), 8*StreamBufferBytes/size
+			b.Codec = codec
+			for i := range count {
+				b.Add(0, fmt.Append(nil, "key-", i), bytes.Repeat([]byte("v"), size))
+			}
+			batch, err := b.Build(nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			s, read := OpenStream(batch, 1<<30), 0
+			s.KeepKeys = true
+			for e := (Entry{}); s.Next(&e) && string(e.Key) == fmt.Sprint("key-", read); {
+				read++
+			}
+			if read != count {
+				t.Errorf("%s, values of %d bytes: key %d of %d is wrong (%v)", codec, size, read, count, s.Err())
+			}
+			s.Close()
+		}
+	}
+}
