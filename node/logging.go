@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/transport/audit"
 )
 
 // Logger returns a logger with the configured format and level. It logs a repeated cause at most
@@ -41,10 +42,7 @@ func (c *Config) loggedSettings() string {
 		if !known || value == s.Default || name == "log.dirs" || name == "node.id" {
 			continue
 		}
-		if s.Sensitive() {
-			value = "[hidden]"
-		}
-		all = append(all, name+"="+value)
+		all = append(all, name+"="+setting.Shown(name, value))
 	}
 	return strings.Join(all, " ")
 }
@@ -64,7 +62,7 @@ const (
 //
 // A cause is a message together with the innermost error in it, for one peer. Lines below the level
 // of a warning pass if they have no error. Lines with a "count" stand for one of many events: those
-// of a second are logged as their sum.
+// of a second are logged as their sum. Lines of the audit log always pass.
 type repeatLimiter struct {
 	next slog.Handler
 	*repeats
@@ -109,6 +107,9 @@ func (t *repeatLimiter) WithGroup(name string) slog.Handler {
 
 // Handle implements slog.Handler.
 func (t *repeatLimiter) Handle(ctx context.Context, r slog.Record) error {
+	if audit.Writes(r.Message) {
+		return t.next.Handle(ctx, r)
+	}
 	if countOf(r) > 0 {
 		t.sum(r)
 		return nil

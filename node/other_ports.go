@@ -3,12 +3,10 @@ package node
 import (
 	"crypto/tls"
 	"fmt"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/transport/http"
-	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/nats"
 )
 
@@ -35,8 +33,6 @@ func (c *Config) readOtherPorts(l setting.Layers) error {
 func (n *Node) httpSecurity() (s http.Security) {
 	port := n.config.otherPorts.http
 	s.TLS = port.tls.serverConfig()
-	failures := &kafka.FailureLog{}
-	s.Admit = func(remote string) bool { return failures.Admit(remote, time.Now()) }
 	if port.sasl != nil {
 		s.Login = n.newPasswordLogin(port.Name, port.sasl).checkOperator(access.NewPolicy(n.config.Layers()))
 	}

@@ -4,17 +4,15 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
-	"log/slog"
 	"net/netip"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/transport/kafka"
+	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
 )
 
@@ -24,8 +22,7 @@ type passwordLogin struct {
 	port     string // for log lines
 	settings *auth.Settings
 	image    func() *image.Image
-	log      *slog.Logger
-	failures kafka.FailureLog
+	audit    *audit.Log
 	// salt makes the hashes in proven useless elsewhere.
 	salt [16]byte
 
@@ -41,7 +38,7 @@ type passwordLogin struct {
 const provenMax = 10_000
 
 func (n *Node) newPasswordLogin(port string, settings *auth.Settings) *passwordLogin {
-	p := &passwordLogin{port: port, settings: settings, log: n.log, proven: map[[sha256.Size]byte]struct{}{}, image: func() *image.Image {
+	p := &passwordLogin{port: port, settings: settings, audit: audit.New(n.log), proven: map[[sha256.Size]byte]struct{}{}, image: func() *image.Image {
 		st := n.published.Load()
 		if st == nil {
 			return nil
@@ -63,6 +60,7 @@ func (p *passwordLogin) check(user, password string, from netip.Addr) bool {
 	p.mu.Lock()
 	_, known := p.proven[login]
 	p.mu.Unlock()
+	who := audit.Client{Listener: p.port, Principal: "User:" + user, Remote: from.String()}
 	if known {
 		return true
 	}
@@ -70,11 +68,10 @@ func (p *passwordLogin) check(user, password string, from netip.Addr) bool {
 	right := p.settings.CheckPassword(img, user, password)
 	p.hashing.Unlock()
 	if !right {
-		if p.failures.Admit(netip.AddrPortFrom(from, 0).String(), time.Now()) {
-			p.log.Warn("client not authenticated", "listener", p.port, "remote", from, "err", "wrong user or password, user "+auth.Quote(user))
-		}
+		p.audit.LoginFailed(who, user, "wrong user or password")
 		return false
 	}
+	p.audit.LoggedIn(who)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.proven) >= provenMax {
@@ -105,6 +102,11 @@ func (p *passwordLogin) checkOperator(policy *access.Policy) func(user, password
 			return false
 		}
 		who := access.Client{Principal: "User:" + user, Address: from}
-		return policy.Decide(p.image(), who, access.OnCluster(kmsg.ACLOperationDescribe)).Allowed
+		right := access.OnCluster(kmsg.ACLOperationDescribe)
+		d := policy.Decide(p.image(), who, right)
+		if !d.Allowed {
+			p.audit.Denied(audit.Client{Listener: p.port, Principal: who.Principal, Remote: from.String()}, "GET", right, d.String())
+		}
+		return d.Allowed
 	}
 }

@@ -42,9 +42,13 @@ func noAnswerProblem(answer any) message.Problem {
 }
 
 // askController sends a request to the metadata quorum. then gets the answer, or the zero R and a
-// problem.
+// problem. The audit log gets the changes that the request makes.
 func askController[R any](c stage.Context, r *Request, ask any, d time.Duration, then func(c stage.Context, answer *R, p message.Problem)) {
+	if r.conn.opts.Audit != nil {
+		r.auditControllerRequest(ask)
+	}
 	r.Ask(c, message.ControllerAt(r.Node()), ask, d, func(c stage.Context, answer any) {
+		r.auditControllerAnswer(answer)
 		if got, ok := answer.(*R); ok {
 			then(c, got, message.Problem{})
 			return

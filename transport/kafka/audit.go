@@ -1,112 +1,72 @@
 package kafka
 
 import (
-	"net"
-	"sync"
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
-	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/transport/audit"
 )
 
-// auditLog writes who has logged in, what clients were refused and what administrators did to the
-// node's log: a line a minute for each principal, operation and resource, with the number of times
-// since the last line. Nil writes nothing.
-type auditLog struct {
-	mu      sync.Mutex
-	entries map[auditKey]*auditEntry
-	// fullUntil is when room for other entries is looked for again.
-	fullUntil time.Time
+// auditClient returns the connection's client for the audit log.
+func (k *connection) auditClient() audit.Client {
+	return audit.Client{Listener: k.opts.Listener, Principal: k.principal, Remote: k.clientConn.Remote(), ID: k.clientID}
 }
 
-type auditKey struct {
-	principal string
-	allowed   bool
+// logLoginFailure logs why a client was not authenticated. A connection ends after a failure, so
+// only its first one counts.
+func (k *connection) logLoginFailure(reason string) {
+	if !k.loginFailed {
+		k.loginFailed = true
+		k.opts.Audit.LoginFailed(k.auditClient(), k.login.Claimed(), reason)
+	}
+}
+
+// change is an administrative change that a request has asked for.
+type change struct {
+	// Action is the right that it needs; the zero Action if it needs none.
 	access.Action
+	text string
+	// code is where its error will be, once the request is completed.
+	code *int16
 }
 
-type auditEntry struct {
-	logged time.Time
-	count  int // since then
+// auditChange has the audit log record a change when the request is completed, unless code is an
+// error by then.
+func (r *Request) auditChange(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name, text string, code *int16) {
+	r.changes = append(r.changes, change{access.Action{Operation: op, Type: kind, Name: name}, text, code})
 }
 
-// auditEntriesMax is how many lines can be written a minute. Others are left out.
-const auditEntriesMax = 1000
+// logChanges writes the changes of a request to the audit log. A client may disconnect before they
+// are answered: they are made all the same, so they are written as unconfirmed.
+func (r *Request) logChanges(answered bool) {
+	for _, one := range r.changes {
+		code := message.Code(*one.code)
+		if unknown := mayBeMade(code); code == message.OK || unknown {
+			entry := audit.Change{Action: one.Action, Text: one.text, Rule: r.allowingRule(one.Action), Unconfirmed: unknown || !answered}
+			r.conn.opts.Audit.Changed(r.conn.auditClient(), kmsg.NameForKey(r.Key), entry)
+		}
+	}
+	r.changes = nil
+}
 
-// isAdministration reports whether the audit log has an operation also if it is allowed.
-func isAdministration(op kmsg.ACLOperation) bool {
-	switch op {
-	case kmsg.ACLOperationCreate, kmsg.ACLOperationDelete, kmsg.ACLOperationAlter, kmsg.ACLOperationAlterConfigs, kmsg.ACLOperationCreateTokens:
+// mayBeMade reports whether a change may take effect in spite of its error.
+func mayBeMade(code message.Code) bool {
+	switch code {
+	case message.RequestTimedOut, message.BrokerNotAvailable, message.NotController, message.CoordinatorNotAvailable,
+		message.UnknownServerError:
 		return true
 	}
 	return false
 }
 
-// decided records a decision about a request of a connection's client.
-func (l *auditLog) decided(c stage.Context, k *connection, key int16, a access.Action, d access.Decision) {
-	a.Name = a.Name[:min(len(a.Name), cachedNameMax)]
-	count := l.count(auditKey{k.principal, d.Allowed, a}, c.Now())
-	if count == 0 {
-		return
-	}
-	write, text := c.Log().Warn, "access denied"
-	if d.Allowed {
-		write, text = c.Log().Info, "administration"
-	}
-	write(text, "principal", k.principal, "remote", k.clientConn.Remote(), "client", k.clientID, "request", kmsg.NameForKey(key),
-		"operation", a.Operation.String(), "resource", a.Type.String()+":"+a.Name, "rule", d.String(), "count", count)
-}
-
-// loggedIn records that a connection's client has been authenticated.
-func (l *auditLog) loggedIn(c stage.Context, k *connection) {
-	host, _, _ := net.SplitHostPort(k.clientConn.Remote())
-	if count := l.count(auditKey{k.principal, true, access.Action{Name: host}}, c.Now()); count > 0 {
-		c.Log().Info("client logged in", "principal", k.principal, "remote", k.clientConn.Remote(), "listener", k.opts.Listener, "count", count)
-	}
-}
-
-// count returns how often something has happened since its last line, 0 if it gets no line now.
-func (l *auditLog) count(key auditKey, now time.Time) int {
-	if l == nil {
-		return 0
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	e := l.entries[key]
-	if e == nil {
-		if !l.makeRoom(now) {
-			return 0
-		}
-		l.entries[key] = &auditEntry{logged: now}
-		return 1
-	}
-	e.count++
-	if now.Sub(e.logged) < warningInterval {
-		return 0
-	}
-	count := e.count
-	*e = auditEntry{logged: now}
-	return count
-}
-
-// makeRoom drops old entries if there are too many. It returns false if all are of the last minute.
-func (l *auditLog) makeRoom(now time.Time) bool {
-	if l.entries == nil {
-		l.entries = map[auditKey]*auditEntry{}
-	}
-	if len(l.entries) < auditEntriesMax {
-		return true
-	}
-	if now.Before(l.fullUntil) {
-		return false
-	}
-	l.fullUntil = now.Add(time.Second)
-	for key, e := range l.entries {
-		if now.Sub(e.logged) >= warningInterval {
-			delete(l.entries, key)
+// allowingRule returns why the client has a right, on the resource or on the whole cluster. It is
+// empty if the client needs none.
+func (r *Request) allowingRule(a access.Action) string {
+	for _, right := range []access.Action{a, access.OnCluster(a.Operation)} {
+		if d := r.conn.decide(r.Image, right); d.Allowed {
+			return d.String()
 		}
 	}
-	return len(l.entries) < auditEntriesMax
+	return ""
 }

@@ -60,19 +60,16 @@ func (k *connection) currentAccess(img *image.Image) *accessCache {
 	return s
 }
 
-// check returns an error if the client may not do something. The audit log has refusals and what
-// administrators do.
-func (k *connection) check(c stage.Context, img *image.Image, key int16, a access.Action) message.Code {
+// check returns an error if the client may not do something, and writes that to the audit log.
+func (k *connection) check(_ stage.Context, img *image.Image, key int16, a access.Action) message.Code {
 	if k.opts.policy == nil {
 		return message.OK
 	}
 	d := k.decide(img, a)
-	if !d.Allowed || isAdministration(a.Operation) {
-		k.opts.audit.decided(c, k, key, a, d)
-	}
 	if d.Allowed {
 		return message.OK
 	}
+	k.opts.Audit.Denied(k.auditClient(), kmsg.NameForKey(key), a, d.String())
 	k.opts.Metrics.Denied()
 	return refusalCode(a.Type)
 }

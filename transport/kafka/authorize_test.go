@@ -11,12 +11,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/actors/stage"
 )
 
 // guarded is an option for a broker with an authorizer.
 func guarded(o *Options) {
 	o.Static = setting.NewValues(map[string]string{"authorizer.class.name": "acl", "super.users": "User:root"})
-	o.audit = &auditLog{}
 }
 
 // rule returns a record that allows everybody an operation on topics whose names begin with prefix.
@@ -187,8 +187,8 @@ func TestChangedACLsAreAwaited(t *testing.T) {
 	}
 }
 
-// TestRefusalsAreLoggedOnceAMinute checks the audit log's lines, and that they name the cause.
-func TestRefusalsAreLoggedOnceAMinute(t *testing.T) {
+// TestRefusalsAreLogged checks the audit log's lines, and that they name the cause.
+func TestRefusalsAreLogged(t *testing.T) {
 	h, m := guardedLibrary(t), &counted{requests: map[int16]int{}}
 	h.actor.(*connection).opts.Metrics = m
 	refuse := func(times int) {
@@ -196,14 +196,14 @@ func TestRefusalsAreLoggedOnceAMinute(t *testing.T) {
 			call(h, produceOf(1, "t", batch(1)), kmsg.NewPtrProduceResponse(), 9)
 		}
 	}
-	refuse(5)
-	h.sleep(warningInterval)
-	refuse(5)
+	log := audited(h)
+	refuse(10)
+	log.Flush()
 	lines := strings.Split(strings.TrimSpace(h.logged.String()), "\n")
 	if m.denied != 10 {
 		t.Errorf("%d refusals are counted", m.denied)
 	}
-	if len(lines) != 2 || !strings.Contains(lines[1], "count=5") {
+	if len(lines) != 2 || !strings.Contains(lines[1], "count=9") {
 		t.Fatalf("%q", lines)
 	}
 	for _, want := range []string{`msg="access denied"`, "principal=User:ANONYMOUS", "remote=198.51.100.7:40000", "request=Produce", "operation=WRITE", "resource=TOPIC:t", `rule="no rule allows it"`, "count=1"} {
@@ -216,6 +216,8 @@ func TestRefusalsAreLoggedOnceAMinute(t *testing.T) {
 // TestLoginsAreLogged checks the line for a client with a certificate.
 func TestLoginsAreLogged(t *testing.T) {
 	h := newHarness(t, cluster(nil), guarded, func(o *Options) { o.principal = "User:CN=a" })
+	audited(h)
+	h.tell(stage.Started{})
 	if got := h.logged.String(); !strings.Contains(got, `msg="client logged in" principal="User:CN=a" remote=198.51.100.7:40000 listener=PLAINTEXT count=1`) {
 		t.Errorf("%q", got)
 	}
@@ -239,21 +241,6 @@ func TestHiddenTopicsHideTheirGroups(t *testing.T) {
 		if visible != (g.ErrorCode == 0 && len(g.Members) == 1) || !visible && (g.ErrorCode != int16(message.TopicAuthorizationFailed) || len(g.Members) > 0) {
 			t.Errorf("visible %v: %+v", visible, g)
 		}
-	}
-}
-
-// TestTheAuditLogIsBounded checks that a client cannot fill the log, or the memory, with the names
-// of resources.
-func TestTheAuditLogIsBounded(t *testing.T) {
-	l, written := &auditLog{}, 0
-	for i := range 3 * auditEntriesMax {
-		written += l.count(auditKey{principal: fmt.Sprint(i)}, noon)
-	}
-	if written != auditEntriesMax || len(l.entries) != auditEntriesMax {
-		t.Errorf("%d lines, %d entries", written, len(l.entries))
-	}
-	if l.count(auditKey{principal: "later"}, noon.Add(warningInterval)) != 1 {
-		t.Error("there is no line after a minute")
 	}
 }
 

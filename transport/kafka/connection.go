@@ -51,8 +51,10 @@ type connection struct {
 	// principal is whom the client has been authenticated as.
 	principal string
 	// login authenticates the client with SASL; nil on a listener without it.
-	login  *auth.Authenticator
-	access accessCache
+	login *auth.Authenticator
+	// loginFailed is set once the audit log has the failure of a login.
+	loginFailed bool
+	access      accessCache
 	// software is the client's ClientSoftwareName (KIP-511), empty if it has sent none.
 	software      string
 	heldHeartbeat heldHeartbeat
@@ -130,7 +132,7 @@ func (k *connection) Receive(c stage.Context) {
 	switch m := c.Message().(type) {
 	case stage.Started, *stage.Started:
 		if k.principal != anonymous { // the client has a certificate
-			k.opts.audit.loggedIn(c, k)
+			k.opts.Audit.LoggedIn(k.auditClient())
 		}
 	case *Frame:
 		k.enqueue(c, m)
@@ -312,6 +314,7 @@ func (k *connection) completeRequest(c stage.Context, r *Request, a *Response) {
 		return
 	}
 	r.completed = true
+	r.logChanges(true)
 	r.response = a
 	k.countInFlight(r.Key, -1)
 	if !k.starting {
@@ -344,7 +347,7 @@ func (k *connection) sendResponse(c stage.Context, r *Request) {
 		} else if k.login == nil || k.login.Authenticated() {
 			c.Log().Warn("connection closed: the request was refused", "remote", k.clientConn.Remote(), "client", r.clientID, "key", r.Key, "version", r.Version, "err", r.closeReason)
 		} else {
-			k.logLoginFailure(c, r.closeReason.Error())
+			k.logLoginFailure(r.closeReason.Error())
 		}
 		k.disconnect(c)
 		return
@@ -368,7 +371,7 @@ func (k *connection) sendResponse(c stage.Context, r *Request) {
 // handleClosed stops the actor after its client connection has ended.
 func (k *connection) handleClosed(c stage.Context, m *Closed) {
 	if m.Err != nil && !k.closed && k.login != nil && !k.login.Authenticated() {
-		k.logLoginFailure(c, m.Err.Error())
+		k.logLoginFailure(m.Err.Error())
 	} else if m.Err != nil && !k.closed {
 		c.Log().Info("connection ended", "remote", k.clientConn.Remote(), "client", k.clientID, "err", m.Err)
 	}
@@ -392,6 +395,7 @@ func (k *connection) releaseAll(c stage.Context) {
 	k.closed = true
 	k.clientConn.Close()
 	for _, r := range k.queue {
+		r.logChanges(false)
 		if r.response != nil {
 			r.response.Finish()
 		}

@@ -16,6 +16,7 @@ func onDeleteGroups(c stage.Context, r *Request, q *kmsg.DeleteGroupsRequest) {
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(q.Groups))
 	for i, group := range q.Groups {
 		resp.Groups[i].Group = group
+		r.auditChange(kmsg.ACLOperationDelete, kmsg.ACLResourceTypeGroup, group, "delete the group", &resp.Groups[i].ErrorCode)
 	}
 	groupFanOut[message.GroupsDeleted]{
 		groups:  q.Groups,

@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -30,6 +32,8 @@ func onDeleteRecords(c stage.Context, r *Request, q *kmsg.DeleteRecordsRequest) 
 			if refused != message.OK {
 				continue
 			}
+			text := fmt.Sprintf("delete the records of partition %d before offset %d", p.Partition, p.Offset)
+			r.auditChange(kmsg.ACLOperationDelete, kmsg.ACLResourceTypeTopic, t.Topic, text, &a.ErrorCode)
 			g.askLeader(c, r, t.Topic, p.Partition, &message.DeleteRecords{Offset: p.Offset}, requestTimeout(q.TimeoutMillis), func(_ stage.Context, answer any, code message.Code) {
 				a.ErrorCode = int16(code)
 				if d, ok := answer.(*message.RecordsDeleted); ok {

@@ -34,7 +34,8 @@ func onMetadata(c stage.Context, r *Request, q *kmsg.MetadataRequest) {
 		r.Respond(c, metadataResponse(c, r, q, refused))
 		return
 	}
-	r.Ask(c, message.ControllerAt(r.Node()), &message.CreateTopics{Topics: missing}, autoCreateTimeout, func(c stage.Context, _ any) {
+	ask := &message.CreateTopics{Topics: missing}
+	askController(c, r, ask, autoCreateTimeout, func(c stage.Context, _ *message.TopicsCreated, _ message.Problem) {
 		r.Image = r.conn.latestImage(c, r.Image)
 		r.Respond(c, metadataResponse(c, r, q, refused))
 	})

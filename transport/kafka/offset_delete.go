@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -27,9 +29,8 @@ func onOffsetDelete(c stage.Context, r *Request, q *kmsg.OffsetDeleteRequest) {
 		resp.ErrorCode = int16(code)
 		if code != message.OK {
 			resp.Topics = nil
-		} else {
-			codes.set(done.Codes, code, code)
 		}
+		codes.set(done.Codes, code, code)
 		r.Respond(c, resp)
 	})
 }
@@ -53,6 +54,8 @@ func addDeletedOffsets(c stage.Context, r *Request, q *kmsg.OffsetDeleteRequest,
 			if rp.ErrorCode != 0 {
 				continue
 			}
+			text := fmt.Sprintf("delete the offset of partition %d of %s", rp.Partition, qt.Topic)
+			r.auditChange(kmsg.ACLOperationDelete, kmsg.ACLResourceTypeGroup, q.Group, text, &rp.ErrorCode)
 			known.Partitions, f = append(known.Partitions, rp.Partition), append(f, &rp.ErrorCode)
 		}
 		if len(known.Partitions) > 0 {

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
 )
 
@@ -34,6 +35,8 @@ type Options struct {
 	Tracer Tracer
 	// Log is the listener's logger, slog.Default by default. Actors use the logger of their stage.
 	Log *slog.Logger
+	// Audit records logins, refusals and changes. nil: each listener has an audit log of its own.
+	Audit *audit.Log
 	// Memory bounds the memory of requests. nil: each listener has a budget of its own
 	// (Limits.QueuedBytes).
 	Memory *Memory
@@ -43,12 +46,10 @@ type Options struct {
 	// SASL is how clients authenticate. nil: they need not.
 	SASL *auth.Settings
 
-	requestMemory *budget       // the listener's budget; nil: nothing is counted
-	principal     string        // that of the client's certificate; empty: it has none
-	nonce         func() string // nil: the stage's random numbers
-	failures      *FailureLog
+	requestMemory *budget        // the listener's budget; nil: nothing is counted
+	principal     string         // that of the client's certificate; empty: it has none
+	nonce         func() string  // nil: the stage's random numbers
 	policy        *access.Policy // nil: there is no authorizer
-	audit         *auditLog
 }
 
 // Metrics counts what clients do. Its methods are called from several goroutines and must not

@@ -33,6 +33,9 @@ type Request struct {
 	// throttleAt is where the response has throttle_time_ms. 0: where the API's versions have it.
 	throttleAt int
 
+	// changes are those that the audit log does not have yet.
+	changes []change
+
 	completed   bool
 	frameInUse  bool // an actor may still read the frame's bytes
 	response    *Response

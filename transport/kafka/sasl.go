@@ -38,7 +38,7 @@ func onSASLHandshake(c stage.Context, r *Request, q *kmsg.SASLHandshakeRequest) 
 	}
 	resp.ErrorCode = int16(code)
 	if code == message.UnsupportedSASLMechanism {
-		r.conn.logLoginFailure(c, "the client asks for a SASL mechanism that is not enabled (sasl.enabled.mechanisms): "+auth.Quote(q.Mechanism))
+		r.conn.logLoginFailure("the client asks for a SASL mechanism that is not enabled (sasl.enabled.mechanisms): " + auth.Quote(q.Mechanism))
 		r.thenClose = true
 		r.After(c, login.FailureDelay(), func(c stage.Context) { r.Respond(c, resp) })
 		return
@@ -83,13 +83,16 @@ func (k *connection) stepLogin(c stage.Context, r *Request, token []byte, respon
 	if failed == nil {
 		if k.login.Authenticated() {
 			k.principal = k.login.Principal()
-			k.opts.audit.loggedIn(c, k)
+			k.opts.Audit.LoggedIn(k.auditClient())
 			k.clientConn.Authenticated()
+		}
+		if refused := k.login.Refusal(); refused != nil { // many clients disconnect at this answer
+			k.logLoginFailure(refused.Reason)
 		}
 		respond(c, answer, lifetime, nil)
 		return
 	}
-	k.logLoginFailure(c, failed.Reason)
+	k.logLoginFailure(failed.Reason)
 	r.thenClose = true
 	r.After(c, k.login.FailureDelay(), func(c stage.Context) { respond(c, nil, 0, failed) })
 }
@@ -109,11 +112,4 @@ func (k *connection) startRawToken(c stage.Context, r *Request, img *image.Image
 		a.Bytes = append(a.Bytes, answer...)
 		k.completeRequest(c, r, a)
 	})
-}
-
-// logLoginFailure logs why a client was not authenticated, once a minute for each address.
-func (k *connection) logLoginFailure(c stage.Context, reason string) {
-	if k.opts.failures.Admit(k.clientConn.Remote(), c.Now()) {
-		c.Log().Warn("client not authenticated", "listener", k.opts.Listener, "remote", k.clientConn.Remote(), "client", k.clientID, "err", reason)
-	}
 }

@@ -19,7 +19,6 @@ func secured(t testing.TB) *harness {
 	plain.MaxReauth = time.Minute
 	return newHarness(t, cluster(nil), func(o *Options) {
 		o.SASL = &auth.Settings{Mechanisms: []auth.Mechanism{plain, auth.SCRAM(message.SCRAMSHA256, "", "")}, FailureDelay: failureDelay}
-		o.failures = &FailureLog{}
 	})
 }
 
@@ -77,6 +76,7 @@ func TestRawSASLTokens(t *testing.T) {
 // ends after it.
 func TestWrongPassword(t *testing.T) {
 	h := secured(t)
+	audited(h)
 	handshake(h, "PLAIN", 1)
 	h.ask(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("\x00alice\x00wrong")}, 2, 42)
 	h.sleep(failureDelay - 1)
@@ -113,26 +113,6 @@ func TestNothingBeforeLogin(t *testing.T) {
 		if h.silent(); !h.wire.closed || len(h.asks) > 0 || len(h.sent) > 0 {
 			t.Errorf("API key %d was served", row.key)
 		}
-	}
-}
-
-// TestLoginFailuresAreLoggedOncePerMinute checks the limit on log lines, and that on addresses.
-func TestLoginFailuresAreLoggedOncePerMinute(t *testing.T) {
-	f := &FailureLog{}
-	lines := 0
-	for i := range 120 {
-		if f.Admit("192.0.2.1:"+strings.Repeat("1", i%4+1), noon.Add(time.Duration(i)*time.Second)) {
-			lines++
-		}
-	}
-	if lines != 2 || !f.Admit("192.0.2.2:1", noon) {
-		t.Errorf("there are %d lines in two minutes", lines)
-	}
-	for i := range 3 * failureLogAddresses {
-		f.Admit(strings.Repeat("a", i+1)+":1", noon.Add(time.Hour))
-	}
-	if len(f.logged) > failureLogAddresses+1 {
-		t.Errorf("%d addresses are remembered", len(f.logged))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/transport/audit"
 )
 
 // socket is a client's TCP connection: the goroutine that reads its frames, and the ClientConn of
@@ -95,8 +96,8 @@ func (s *socket) run() {
 // refuse ends a connection that has no actor yet.
 func (s *socket) refuse(err error) {
 	opts := &s.listener.opts
-	if !errors.Is(err, net.ErrClosed) && opts.failures.Admit(s.Remote(), time.Now()) {
-		opts.Log.Warn("connection refused", "listener", opts.Listener, "remote", s.Remote(), "err", err)
+	if !errors.Is(err, net.ErrClosed) {
+		opts.Audit.HandshakeFailed(audit.Client{Listener: opts.Listener, Remote: s.Remote()}, err)
 	}
 	s.closeNow()
 	s.listener.removeSocket(s)

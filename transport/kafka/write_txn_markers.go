@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -36,6 +38,8 @@ func onWriteTxnMarkers(c stage.Context, r *Request, q *kmsg.WriteTxnMarkersReque
 					rp.ErrorCode = int16(refused)
 					continue
 				}
+				text := fmt.Sprintf("end the transaction of producer %d in partition %d of %s, commit=%t", m.ProducerID, index, t.Topic, m.Committed)
+				r.auditChange(kmsg.ACLOperationAlter, kmsg.ACLResourceTypeCluster, message.ClusterResource, text, &rp.ErrorCode)
 				g.writeTxnMarker(c, r, m, t.Topic, index, func(code message.Code) { rp.ErrorCode = int16(code) })
 			}
 		}

@@ -4,6 +4,7 @@
 package auth
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -62,6 +63,10 @@ type exchange interface {
 type outcome struct {
 	answer []byte
 	user   string
+	// claimed is the name that the client has given in this step, also beside an error.
+	claimed string
+	// refusal is not nil if the login has failed, and the client is to get the answer first.
+	refusal *Failure
 	// expires is when the client's credentials do. The zero time is never.
 	expires time.Time
 	// token is set if the client has used a delegation token.
@@ -108,6 +113,8 @@ type Authenticator struct {
 	exchange  exchange
 	// refusal is not nil if the next token will be refused, whatever it is.
 	refusal *Failure
+	// claimed is the last name that the client has given.
+	claimed string
 
 	// user is empty until the client has been authenticated once.
 	user string
@@ -131,6 +138,14 @@ func (a *Authenticator) Principal() string {
 	}
 	return "User:" + a.user
 }
+
+// Claimed returns the name under which the client has last tried to log in. It is not checked, and
+// empty if the client has given none.
+func (a *Authenticator) Claimed() string { return a.claimed }
+
+// Refusal returns the failure that the next step will return, whatever the token is; nil if the
+// login can succeed.
+func (a *Authenticator) Refusal() *Failure { return a.refusal }
 
 // ByToken reports whether the client has used a delegation token.
 func (a *Authenticator) ByToken() bool { return a.byToken }
@@ -221,6 +236,8 @@ func (a *Authenticator) Step(env *Environment, token []byte) (answer []byte, lif
 		return nil, 0, a.refusal
 	}
 	o, err := a.exchange.step(env, token)
+	a.claimed = cmp.Or(o.claimed, a.claimed)
+	a.refusal = o.refusal
 	if err != nil {
 		return nil, 0, a.complete(err)
 	}

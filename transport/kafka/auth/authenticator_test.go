@@ -85,10 +85,15 @@ func (s scramClient) final(t *testing.T, answer []byte) (text, signature string)
 
 // finalAfter is final for a first message with extensions.
 func (s scramClient) finalAfter(t *testing.T, first string, answer []byte) (text, signature string) {
-	fields := strings.Split(string(answer), ",")
-	if len(fields) != 3 || fields[0] != "r=clientserver" {
+	if fields := strings.Split(string(answer), ","); len(fields) != 3 || fields[0] != "r=clientserver" {
 		t.Fatalf("the server answers %s", answer)
 	}
+	return s.finalWith(first, answer, "r=clientserver")
+}
+
+// finalWith is finalAfter with any nonce.
+func (s scramClient) finalWith(first string, answer []byte, nonce string) (text, signature string) {
+	fields := strings.Split(string(answer), ",")
 	salt, _ := base64.StdEncoding.DecodeString(fields[1][2:])
 	iterations, _ := strconv.Atoi(fields[2][2:])
 	salted, _ := pbkdf2.Key(sha256.New, s.password, salt, iterations, 32)
@@ -97,7 +102,7 @@ func (s scramClient) finalAfter(t *testing.T, first string, answer []byte) (text
 		m.Write([]byte(text))
 		return m.Sum(nil)
 	}
-	text = "c=" + base64.StdEncoding.EncodeToString([]byte(s.header)) + "," + fields[0]
+	text = "c=" + base64.StdEncoding.EncodeToString([]byte(s.header)) + "," + nonce
 	signed := first + "," + string(answer) + "," + text
 	key := mac(salted, "Client Key")
 	stored := sha256.Sum256(key)

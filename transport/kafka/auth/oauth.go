@@ -18,9 +18,11 @@ type OAuth struct {
 	// Keys returns the public keys with this id that may have signed a token. An empty id stands for
 	// all keys. nil: tokens have no signature, and everybody can make them.
 	Keys func(id string) []jose.JSONWebKey
-	// Audience and Issuer are what a token must have, if they are not empty.
+	// Audience lists the audiences of which a token must have one. If it is empty, a signed token
+	// must have none: it was issued for somebody else (RFC 7519, 4.1.3).
 	Audience []string
-	Issuer   string
+	// Issuer is what a token must have, if it is not empty.
+	Issuer string
 	// ClockSkew is by how much clocks may differ.
 	ClockSkew time.Duration
 	// SubClaim and ScopeClaim are the claims with the user's name and with the scopes.
@@ -37,30 +39,26 @@ func OAuthBearer(o OAuth) Mechanism {
 // oauthExchange is one login. A client whose token is refused gets an error as JSON first, and
 // answers it with one byte.
 type oauthExchange struct {
-	rules   *OAuth
-	refused error
+	rules *OAuth
 }
 
 // invalidToken is Kafka's answer to a token that is refused.
 const invalidToken = `{"status":"invalid_token"}`
 
 func (e *oauthExchange) step(env *Environment, message []byte) (outcome, error) {
-	if e.refused != nil {
-		return outcome{}, &Failure{Text: invalidToken, Reason: "OAUTHBEARER: " + e.refused.Error()}
-	}
 	id, token, err := parseBearer(message)
 	if err != nil {
 		return outcome{}, err
 	}
 	user, expires, err := e.rules.check(env.Now, token)
 	if err != nil {
-		e.refused = err
-		return outcome{answer: []byte(invalidToken)}, nil
+		refusal := &Failure{Text: invalidToken, Reason: "OAUTHBEARER: " + err.Error()}
+		return outcome{answer: []byte(invalidToken), claimed: e.rules.claimedUser(token), refusal: refusal}, nil
 	}
 	if id != "" && id != user {
-		return outcome{}, errAuthorizationID
+		return outcome{claimed: user}, errAuthorizationID
 	}
-	return outcome{answer: []byte{}, user: user, expires: expires}, nil
+	return outcome{answer: []byte{}, user: user, claimed: user, expires: expires}, nil
 }
 
 var errMalformedBearer = errors.New("the OAUTHBEARER message is malformed")
@@ -117,9 +115,8 @@ func (o *OAuth) check(now time.Time, token string) (user string, expires time.Ti
 	if o.Issuer != "" && claims["iss"] != o.Issuer {
 		return "", expires, errors.New("the token has another issuer (iss) than sasl.oauthbearer.expected.issuer")
 	}
-	inAudience := func(s string) bool { return slices.Contains(claimStrings(claims["aud"], false), s) }
-	if len(o.Audience) > 0 && !slices.ContainsFunc(o.Audience, inAudience) {
-		return "", expires, errors.New("the token has another audience (aud) than sasl.oauthbearer.expected.audience")
+	if err := o.checkAudience(claims["aud"]); err != nil {
+		return "", expires, err
 	}
 	scopes := claimStrings(claims[o.ScopeClaim], true)
 	for _, s := range o.Scope {
@@ -132,6 +129,27 @@ func (o *OAuth) check(now time.Time, token string) (user string, expires time.Ti
 		return "", expires, fmt.Errorf("the token has no user (%s)", o.SubClaim)
 	}
 	return user, expires, nil
+}
+
+// checkAudience refuses a token that was issued for another service.
+func (o *OAuth) checkAudience(claim any) error {
+	audiences := claimStrings(claim, false)
+	expected := slices.ContainsFunc(o.Audience, func(s string) bool { return slices.Contains(audiences, s) })
+	if expected || len(o.Audience) == 0 && (claim == nil || o.Keys == nil) {
+		return nil
+	}
+	return fmt.Errorf("the token's audience (aud) is %s, which is not in sasl.oauthbearer.expected.audience", Quote(strings.Join(audiences, ",")))
+}
+
+// claimedUser returns the user that a token names, without checking anything.
+func (o *OAuth) claimedUser(token string) string {
+	_, rest, _ := strings.Cut(token, ".")
+	encoded, _, _ := strings.Cut(rest, ".")
+	payload, _ := base64.RawURLEncoding.DecodeString(encoded)
+	var claims map[string]any
+	_ = json.Unmarshal(payload, &claims) // the user stays empty
+	user, _ := claims[o.SubClaim].(string)
+	return user
 }
 
 // payload returns the claims of a token if its signature is right.

@@ -82,7 +82,7 @@ func TestOAuthBearer(t *testing.T) {
 		{s.token(claims("exp", noon.Add(-31*time.Second).Unix())), "has expired at"},
 		{s.token(claims("exp", nil)), "no time at which it expires"},
 		{s.token(claims("iat", noon.Add(time.Minute).Unix())), "valid only from"},
-		{s.token(claims("aud", "kafka2")), "another audience"},
+		{s.token(claims("aud", "kafka2")), `audience (aud) is "kafka2"`},
 		{s.token(claims("iss", "them")), "another issuer"},
 		{s.token(claims("scope", "read")), "lacks the scope write"},
 		{s.token(claims("sub", " ")), "no user"},
@@ -105,6 +105,20 @@ func TestOAuthBearer(t *testing.T) {
 		_, _, failed = a.Step(environment(), []byte{1})
 		if failed == nil || !strings.Contains(failed.Reason, c.fails) || a.Authenticated() {
 			t.Errorf("the failure is %v, want %s", failed, c.fails)
+		}
+	}
+}
+
+// TestAudienceMustBeExpected checks that a broker without an audience of its own takes no token
+// that names one.
+func TestAudienceMustBeExpected(t *testing.T) {
+	s := newSigner(t, "a")
+	settings := &Settings{Mechanisms: []Mechanism{OAuthBearer(OAuth{Keys: s.keys, SubClaim: "sub"})}}
+	for _, audience := range []any{nil, "payroll", []string{"payroll", "kafka"}, 7} {
+		a := login(t, settings, "OAUTHBEARER")
+		a.Step(environment(), bearer(s.token(map[string]any{"sub": "alice", "aud": audience, "exp": noon.Unix() + 60})))
+		if a.Authenticated() != (audience == nil) || a.Claimed() != "alice" {
+			t.Errorf("audience %v: authenticated is %v, the user %q", audience, a.Authenticated(), a.Claimed())
 		}
 	}
 }

@@ -5,6 +5,9 @@ import "crypto/subtle"
 // CheckPassword reports whether one of the mechanisms accepts a password that a client has sent as
 // it is, as clients of HTTP and NATS do. With SCRAM that takes milliseconds of computing.
 func (s *Settings) CheckPassword(users Users, user, password string) bool {
+	if password == "" {
+		return false
+	}
 	accepted := false
 	for i := range s.Mechanisms {
 		switch e := s.Mechanisms[i].begin().(type) {

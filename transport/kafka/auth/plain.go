@@ -32,18 +32,18 @@ func (p *plainUsers) step(_ *Environment, token []byte) (outcome, error) {
 		return outcome{}, failure("Authentication failed: username not specified")
 	}
 	if len(parts[2]) == 0 {
-		return outcome{}, failure("Authentication failed: password not specified")
+		return outcome{claimed: user}, failure("Authentication failed: password not specified")
 	}
 	given := sha256.Sum256(parts[2])
 	want, known := p.hashes[user]
 	right := subtle.ConstantTimeCompare(given[:], want[:]) == 1
 	if !right || !known {
-		return outcome{}, &Failure{Text: "Authentication failed: Invalid username or password", Reason: "wrong user or password for PLAIN, user " + Quote(user)}
+		return outcome{claimed: user}, &Failure{Text: "Authentication failed: Invalid username or password", Reason: "wrong user or password for PLAIN"}
 	}
 	if id := string(parts[0]); id != "" && id != user {
-		return outcome{}, errAuthorizationID
+		return outcome{claimed: user}, errAuthorizationID
 	}
-	return outcome{answer: []byte{}, user: user}, nil
+	return outcome{answer: []byte{}, user: user, claimed: user}, nil
 }
 
 // errAuthorizationID refuses a client that wants to act as somebody else.

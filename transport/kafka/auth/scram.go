@@ -36,10 +36,10 @@ var scramHashes = map[message.SCRAMMechanism]struct {
 // SCRAM returns a SCRAM mechanism for the users in the metadata (RFC 5802).
 //
 // user and password, if they are given, can also log in as long as the metadata has no user of that
-// name.
+// name. An empty password is none: everybody knows it.
 func SCRAM(mechanism message.SCRAMMechanism, user, password string) Mechanism {
 	s := &scramUsers{mechanism: mechanism, hash: scramHashes[mechanism].hash}
-	if user != "" {
+	if user != "" && password != "" {
 		s.first = Credential(user, password, mechanism, string(fakeSalt(user, password, 24)), DefaultIterations)
 	}
 	return Mechanism{Name: scramHashes[mechanism].name, begin: func() exchange { return &scramExchange{scramUsers: s} }}
@@ -132,7 +132,8 @@ type scramExchange struct {
 	token *message.DelegationToken
 	// header is the client's GS2 header, which it repeats.
 	header string
-	nonce  string
+	// nonce is clientNonce and the broker's.
+	nonce, clientNonce string
 	// signed is the beginning of what both sides sign.
 	signed string
 }
@@ -169,7 +170,7 @@ func (e *scramExchange) begin(env *Environment, text string) (outcome, error) {
 	if id != "" {
 		as, valid := unescape(strings.TrimPrefix(id, "a="))
 		if !valid || as != user {
-			return outcome{}, errAuthorizationID
+			return outcome{claimed: user}, errAuthorizationID
 		}
 	}
 	if slices.Contains(fields[2:], "tokenauth=true") {
@@ -178,10 +179,11 @@ func (e *scramExchange) begin(env *Environment, text string) (outcome, error) {
 		e.credential, e.known = e.find(env.Users, user)
 	}
 	e.header = text[:len(text)-len(bare)]
+	e.clientNonce = nonce
 	e.nonce = nonce + env.Nonce()
 	answer := "r=" + e.nonce + ",s=" + base64.StdEncoding.EncodeToString([]byte(e.credential.Salt)) + ",i=" + strconv.Itoa(int(e.credential.Iterations))
 	e.signed = bare + "," + answer + ","
-	return outcome{answer: []byte(answer)}, nil
+	return outcome{answer: []byte(answer), claimed: user}, nil
 }
 
 // finish answers "c=header,r=nonce,p=proof".
@@ -194,7 +196,9 @@ func (e *scramExchange) finish(text string) (outcome, error) {
 	if !ok || err != nil || wrong != nil || string(header) != e.header && string(header) != "n,," {
 		return outcome{}, errMalformedSCRAM
 	}
-	if nonce != "r="+e.nonce {
+	// Older versions of librdkafka put their nonce before the whole one, which Kafka 3 accepts. The
+	// proof covers both messages either way, so it cannot be used again.
+	if nonce != "r="+e.nonce && nonce != "r="+e.clientNonce+e.nonce {
 		return outcome{}, errors.New("the SCRAM message has another nonce")
 	}
 	signed := e.signed + unproved
@@ -208,7 +212,7 @@ func (e *scramExchange) finish(text string) (outcome, error) {
 	right := subtle.ConstantTimeCompare(stored.Sum(nil), []byte(e.credential.StoredKey)) == 1
 	signature := sum(e.hash, []byte(e.credential.ServerKey), signed)
 	if !right || !e.known {
-		return outcome{}, fmt.Errorf("wrong user or password for %s, user %s", scramHashes[e.mechanism].name, Quote(e.credential.User))
+		return outcome{}, fmt.Errorf("wrong user or password for %s", scramHashes[e.mechanism].name)
 	}
 	answer := append([]byte("v="), base64.StdEncoding.EncodeToString(signature)...)
 	if e.token != nil {
