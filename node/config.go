@@ -28,6 +28,8 @@ type Config struct {
 	// otherPorts are how the HTTP port and the one for NATS clients are protected.
 	otherPorts struct{ http, nats Listener }
 	Cluster    Cluster
+	// env is the environment, whose KAFKA_OPTS can name a JAAS file.
+	env []string
 	// Notes are for the operator: a sentence for each setting that has no effect.
 	Notes []string
 }
@@ -37,8 +39,11 @@ func (c *Config) Layers() setting.Layers { return setting.Layers{Static: c.Value
 
 // NewConfig checks settings and returns their configuration. An error names the setting and the
 // remedy.
-func NewConfig(given map[string]string) (*Config, error) {
-	c := &Config{}
+func NewConfig(given map[string]string) (*Config, error) { return newConfig(given, nil) }
+
+// newConfig is NewConfig with the environment of the process.
+func newConfig(given map[string]string, env []string) (*Config, error) {
+	c := &Config{env: env}
 	if err := c.setValues(given); err != nil {
 		return nil, err
 	}

@@ -60,11 +60,6 @@ func readEnv(env []string) (all []assignment, notes []string) {
 			notes = append(notes, unknownVariable(variable, prefix))
 		}
 	}
-	if slices.ContainsFunc(env, func(e string) bool {
-		return strings.HasPrefix(e, "KAFKA_OPTS=") && strings.Contains(e, "java.security.auth.login.config")
-	}) {
-		notes = append(notes, "KAFKA_OPTS names a JAAS file, which Troupe does not read: put each user's line into listener.name.NAME.MECHANISM.sasl.jaas.config")
-	}
 	return withListeners(all), notes
 }
 

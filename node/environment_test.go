@@ -62,7 +62,7 @@ func TestSecurityVariables(t *testing.T) {
 	if given["listener.name.in.scram-sha-256.sasl.jaas.config"] != "x" || given["listener.name.out.ssl.client.auth"] != "required" || given["ssl.keystore.location"] != "/etc/kafka/secrets/broker.jks" {
 		t.Errorf("the settings are %v", given)
 	}
-	if len(notes) != 2 || !strings.Contains(notes[0], "KAFKA_SSL_KEYSTORE_CREDENTIALS") || !strings.Contains(notes[1], "KAFKA_OPTS names a JAAS file") {
+	if len(notes) != 1 || !strings.Contains(notes[0], "KAFKA_SSL_KEYSTORE_CREDENTIALS") {
 		t.Errorf("the notes are %q", notes)
 	}
 }

@@ -69,7 +69,7 @@ func Load(s Sources) (*Config, error) {
 		}
 		given[a.name], at[a.name] = a.value, a.source
 	}
-	c, err := NewConfig(given)
+	c, err := newConfig(given, s.Env)
 	if err != nil {
 		return nil, addSource(err, at)
 	}

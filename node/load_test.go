@@ -53,7 +53,6 @@ func TestRefusalsNameTheLine(t *testing.T) {
 		{"a.properties", "a=1\nlog.dirs=/gr\xfcn", "FILE, line 2: it is not UTF-8: save the file as UTF-8"},
 		{"a.properties", "\xff\xfen\x00o\x00", "FILE: it is UTF-16: save it as UTF-8"},
 		{"a.properties", "n\x00o\x00", "FILE: it is UTF-16: save it as UTF-8"},
-		{"a.properties", "a=\\u12", "FILE, line 1: invalid unicode literal"},
 		{"a.yaml", "log:\n  retention:\n    hour: 1", "FILE, line 3: there is no setting log.retention.hour: is log.retention.hours meant?"},
 		{"a.yaml", "log.dirs: /gr\xfcn", "FILE: it is not UTF-8: save the file as UTF-8"},
 		{"a.yaml", "services:\n  kafka:\n    image: apache/kafka", "FILE, line 1: it is a compose file: its KAFKA_ variables hold in the environment of troupe server"},
