@@ -23,6 +23,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/vfs"
+	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/http"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/mesh"
@@ -37,7 +38,9 @@ type Node struct {
 	// machine is empty unless the node runs inside of a test.
 	machine Machine
 	log     *slog.Logger
-	lock    io.Closer
+	// audit is the part of the log about logins, refusals and changes.
+	audit *audit.Log
+	lock  io.Closer
 	// files is the data directory; nil before it is open.
 	files vfs.FS
 	// disk is files if the machine has a disk of its own.
@@ -94,6 +97,7 @@ func StartContext(ctx context.Context, c *Config, logs io.Writer) (*Node, error)
 }
 
 func (n *Node) start() error {
+	n.audit = audit.New(n.log)
 	for _, note := range n.config.Notes {
 		n.log.Warn(note)
 	}
@@ -322,6 +326,7 @@ func (n *Node) listenerOptions(i int, shared kafka.Options) kafka.Options {
 	o.Static = n.config.Values
 	o.Metrics = n.counters
 	o.Log = n.log
+	o.Audit = n.audit
 	if n.traces != nil {
 		o.Tracer = n.traces
 	}
