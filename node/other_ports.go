@@ -33,6 +33,8 @@ func (c *Config) readOtherPorts(l setting.Layers) error {
 func (n *Node) httpSecurity() (s http.Security) {
 	port := n.config.otherPorts.http
 	s.TLS = port.tls.serverConfig()
+	s.Audit = n.audit
+	s.Connections = httpConnectionsMax()
 	if port.sasl != nil {
 		s.Login = n.newPasswordLogin(port.Name, port.sasl).checkOperator(access.NewPolicy(n.config.Layers()))
 	}

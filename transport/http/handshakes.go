@@ -1,36 +1,37 @@
 package http
 
 import (
+	"crypto/tls"
 	"log"
 	"log/slog"
+	"net"
+	"net/http"
 	"strings"
+
+	"github.com/troupe-broker/troupe/transport/audit"
 )
 
-// handshakeLog passes the server's log lines on, but lets Security.Admit decide on those about
-// failed TLS handshakes: everybody who reaches the port can cause them.
-type handshakeLog struct {
-	log   *slog.Logger
-	admit func(remote string) bool
-}
+// serverLog passes the server's log lines on, except for those about failed TLS handshakes:
+// everybody who reaches the port can cause them.
+type serverLog struct{ log *slog.Logger }
 
-func (h *handshakeLog) Write(line []byte) (int, error) {
-	text := strings.TrimSpace(string(line))
-	failed, ok := strings.CutPrefix(text, "http: TLS handshake error from ")
-	if !ok {
-		h.log.Warn(text)
-		return len(line), nil
+func (s serverLog) Write(line []byte) (int, error) {
+	if text := strings.TrimSpace(string(line)); !strings.HasPrefix(text, "http: TLS handshake error from ") {
+		s.log.Warn(text)
 	}
-	remote, reason, _ := strings.Cut(failed, ": ")
-	h.refused(remote, "TLS handshake: "+reason)
 	return len(line), nil
 }
 
-// refused logs that a client was refused, if Security.Admit allows it.
-func (h *handshakeLog) refused(remote, reason string) {
-	if h.admit == nil || h.admit(remote) {
-		h.log.Warn("connection refused", "listener", "HTTP", "remote", remote, "err", reason)
+// logger returns a logger for package net/http.
+func (s serverLog) logger() *log.Logger { return log.New(s, "", 0) }
+
+// auditHandshake is the server's ConnState. A handshake that has failed returns its error again.
+func (s *Security) auditHandshake(c net.Conn, state http.ConnState) {
+	if encrypted, ok := c.(*tls.Conn); ok && state == http.StateClosed {
+		if err := encrypted.Handshake(); err != nil {
+			s.Audit.HandshakeFailed(auditClient(c.RemoteAddr().String()), err)
+		}
 	}
 }
 
-// logger returns a logger for package net/http.
-func (h *handshakeLog) logger() *log.Logger { return log.New(h, "", 0) }
+func auditClient(remote string) audit.Client { return audit.Client{Listener: "HTTP", Remote: remote} }

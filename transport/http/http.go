@@ -69,13 +69,12 @@ func Listen(address string, metrics prometheus.Gatherer, profile bool, security 
 	if security.TLS != nil {
 		l = tls.NewListener(l, withOptionalCertificate(security.TLS))
 	}
-	refusals := &handshakeLog{log, security.Admit}
-	problems := refusals.logger()
+	problems := serverLog{log}.logger()
 	operators := http.NewServeMux()
 	s := &Server{listener: l, operators: operators}
 	s.Unready("starting")
 	mux := http.NewServeMux()
-	mux.Handle("/", limited.limit(security.protect(operators, refusals)))
+	mux.Handle("/", limited.limit(security.protect(operators)))
 	operators.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError, ErrorLog: problems, MaxRequestsInFlight: scrapesMax}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "alive") })
 	mux.HandleFunc("GET /readyz", s.readyz)
@@ -84,7 +83,7 @@ func Listen(address string, metrics prometheus.Gatherer, profile bool, security 
 		operators.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 		operators.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	}
-	s.server = &http.Server{Handler: limited.track(mux), ConnContext: withConnection, ErrorLog: problems,
+	s.server = &http.Server{Handler: limited.track(mux), ConnContext: withConnection, ConnState: security.auditHandshake, ErrorLog: problems,
 		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: headerMax}
 	go s.server.Serve(l)
 	return s, nil

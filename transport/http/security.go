@@ -4,6 +4,8 @@ import (
 	"crypto/tls"
 	"net/http"
 	"net/netip"
+
+	"github.com/troupe-broker/troupe/transport/audit"
 )
 
 // Security protects the server. The zero value lets everybody read everything, without encryption.
@@ -12,9 +14,8 @@ type Security struct {
 	TLS *tls.Config // nil: connections are not encrypted
 	// Login checks a user and a password. nil: clients need none.
 	Login func(user, password string, from netip.Addr) bool
-	// Admit reports whether a refused connection may be logged. remote is the client's address with
-	// its port. nil: all are.
-	Admit func(remote string) bool
+	// Audit records failed handshakes and missing certificates; nil: nothing does.
+	Audit *audit.Log
 	// Connections is how many may be open at a time; at least connectionsMin.
 	Connections int
 }
@@ -37,11 +38,11 @@ func withOptionalCertificate(c *tls.Config) *tls.Config {
 }
 
 // protect asks for the certificate and the login that clients need before it serves.
-func (s *Security) protect(next http.Handler, log *handshakeLog) http.Handler {
+func (s *Security) protect(next http.Handler) http.Handler {
 	needsCertificate := s.TLS != nil && s.TLS.ClientAuth == tls.RequireAndVerifyClientCert
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if needsCertificate && len(r.TLS.VerifiedChains) == 0 {
-			log.refused(r.RemoteAddr, "the client has no certificate")
+			s.Audit.LoginFailed(auditClient(r.RemoteAddr), "", "the client has no certificate")
 			writeText(w, http.StatusForbidden, "present a client certificate: ssl.client.auth is required")
 			return
 		}
