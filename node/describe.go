@@ -24,7 +24,8 @@ type Metric struct {
 // broker's own.
 func Metrics() []Metric {
 	n := &Node{config: &Config{}, counters: http.NewCounters(nil)}
-	all := append(n.collectors(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	all := append(n.collectors(), backlogCollector{n}, collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	descriptions := make(chan *prometheus.Desc)
 	go func() {
 		defer close(descriptions)

@@ -1,8 +1,10 @@
 package node
 
 import (
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/nats"
 )
 
@@ -14,12 +16,14 @@ var (
 	natsMessagesDesc    = prometheus.NewDesc("troupe_nats_messages_total", "Messages received from and sent to NATS clients.", []string{"direction"}, nil)
 	natsBytesDesc       = prometheus.NewDesc("troupe_nats_bytes_total", "Bytes of messages received from and sent to NATS clients.", []string{"direction"}, nil)
 	natsRefusedDesc     = prometheus.NewDesc("troupe_nats_refused_total", "Messages and JetStream requests of NATS clients that were refused.", nil, nil)
-	natsSlowDesc        = prometheus.NewDesc("troupe_nats_slow_consumers_total", "NATS clients that were disconnected because they did not read what they had subscribed to.", nil, nil)
+	natsSkippedDesc     = prometheus.NewDesc("troupe_nats_skipped_total",
+		"Messages of streams that were not sent to a NATS client because they are too large or damaged.", nil, nil)
+	natsSlowDesc = prometheus.NewDesc("troupe_nats_slow_consumers_total", "NATS clients that were disconnected because they did not read what they had subscribed to.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (natsCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{natsConnectionsDesc, natsMessagesDesc, natsBytesDesc, natsRefusedDesc, natsSlowDesc} {
+	for _, desc := range []*prometheus.Desc{natsConnectionsDesc, natsMessagesDesc, natsBytesDesc, natsRefusedDesc, natsSkippedDesc, natsSlowDesc} {
 		to <- desc
 	}
 }
@@ -39,5 +43,52 @@ func (n natsCollector) Collect(to chan<- prometheus.Metric) {
 		counter(natsBytesDesc, t.Bytes, direction)
 	}
 	counter(natsRefusedDesc, s.Refused)
+	counter(natsSkippedDesc, s.Skipped)
 	counter(natsSlowDesc, s.SlowConsumers)
+}
+
+// consumerMetrics are those of each JetStream consumer.
+var consumerMetrics = []struct {
+	desc  *prometheus.Desc
+	value func(*server.ConsumerInfo) float64
+}{
+	{consumerDesc("pending_messages", "Messages that a NATS consumer has not delivered yet. The stream's leader reports it, except for "+
+		"consumers that have neither a durable name nor acknowledgements."),
+		func(k *server.ConsumerInfo) float64 { return float64(k.NumPending) }},
+	{consumerDesc("unacknowledged_messages", "Messages that a NATS consumer has delivered and that are not acknowledged."),
+		func(k *server.ConsumerInfo) float64 { return float64(k.NumAckPending) }},
+	{consumerDesc("redelivered_messages", "Unacknowledged messages that a NATS consumer has delivered more than once, or has given up."),
+		func(k *server.ConsumerInfo) float64 { return float64(k.NumRedelivered) }},
+	{consumerDesc("waiting_requests", "Requests of clients that wait for messages of a NATS consumer."),
+		func(k *server.ConsumerInfo) float64 { return float64(k.NumWaiting) }},
+}
+
+func consumerDesc(name, help string) *prometheus.Desc {
+	return prometheus.NewDesc("troupe_nats_consumer_"+name, help, []string{"stream", "consumer"}, nil)
+}
+
+// backlogCollector collects the backlogs of the streams that its node leads.
+type backlogCollector struct{ node *Node }
+
+// Describe implements prometheus.Collector.
+func (backlogCollector) Describe(to chan<- *prometheus.Desc) {
+	for _, m := range consumerMetrics {
+		to <- m.desc
+	}
+}
+
+// Collect implements prometheus.Collector. It leaves out ordered consumers and watchers, since each
+// has a new name.
+func (b backlogCollector) Collect(to chan<- prometheus.Metric) {
+	n := b.node
+	for _, s := range n.surveyStreams(func(leader message.NodeID) bool { return leader == n.config.ID }, (*survey).listConsumers) {
+		for _, k := range s.consumers {
+			if k.Config.Durable == "" && k.Config.AckPolicy == server.AckNone {
+				continue
+			}
+			for _, m := range consumerMetrics {
+				to <- prometheus.MustNewConstMetric(m.desc, prometheus.GaugeValue, m.value(k), s.name, k.Name)
+			}
+		}
+	}
 }

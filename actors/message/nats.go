@@ -24,6 +24,8 @@ type PublishNATS struct {
 	ToStreams bool
 	// Refused is how many requests and publishes were refused, with or without a message about it.
 	Refused int
+	// Skipped is how many messages of a stream were not sent because they are too large or damaged.
+	Skipped int
 	// AfterRights is set for the response to a client that has created or changed a stream. It may
 	// use the stream's subjects when it gets the response.
 	AfterRights bool
@@ -48,7 +50,7 @@ type SubscribeNATS struct {
 const NATSPayloadMax = 16 << 20
 
 // AwaitNATS asks the listener for NATS clients to send the actor *SubscribedNATS whenever a client
-// subscribes to a subject, until Ended. A SubscribeNATS without subjects ends it, too.
+// subscribes to exactly a subject, until Ended. A SubscribeNATS without subjects ends it, too.
 type AwaitNATS struct {
 	Subject string
 	Ended   bool
@@ -69,6 +71,14 @@ type AwaitReceived struct{}
 type NATSInterest interface {
 	// Has reports whether any client, at any node, is subscribed to a subject.
 	Has(subject string) bool
+	// HasSubscriber reports whether a client or another node has subscribed with exactly this filter
+	// and queue group. A wildcard that covers the filter does not count.
+	HasSubscriber(filter, queue string) bool
+	// Room returns how many bytes a consumer may deliver to a subject at a time; 0 while its
+	// subscriber has not read enough of what was sent before.
+	Room(subject string) int
+	// QueueBytes returns how many bytes of published messages may wait for the disk on this node.
+	QueueBytes() int
 	// Backlogged reports whether so many messages wait in the listener that no more should be read
 	// for now.
 	Backlogged() bool

@@ -45,6 +45,9 @@ func (s *Stream) adviseUpdate(c stage.Context, next *config.Definition) {
 
 // adviseRequest reports a request of JetStream's API with its response.
 func adviseRequest(c stage.Context, q *message.NATSMessage, response []byte) {
+	if strings.HasPrefix(q.Subject, "$JS.API.STREAM.MSG.GET.") { // the response has a stored message
+		return
+	}
 	advise(c, server.JSAuditAdvisory, server.JSAPIAuditType, func(e server.TypedEvent) any {
 		return server.JSAPIAudit{TypedEvent: e, Server: NodeName(c.Self().Node), Subject: q.Subject, Request: string(q.Data), Response: string(response)}
 	})
@@ -98,7 +101,7 @@ func (s *Stream) adviseConsumer(c stage.Context, prefix, name string, action ser
 // expireConsumer has a consumer do what is due. Messages that were delivered as often as allowed
 // are reported.
 func (s *Stream) expireConsumer(c stage.Context, k *consumer.Consumer) {
-	out, exceeded := k.Expire(c.Now(), s.interest(c))
+	out, exceeded := k.Expire(c.Now(), clientsOf(c, k, s.interest(c)))
 	s.deliver(out)
 	for _, m := range exceeded {
 		advise(c, server.JSAdvisoryConsumerMaxDeliveryExceedPre+"."+s.name+"."+k.Name, server.JSConsumerDeliveryExceededAdvisoryType, func(e server.TypedEvent) any {

@@ -32,7 +32,7 @@ func (s *Stream) createConsumer(c stage.Context, q *apiRequest) {
 		return
 	}
 	r := &server.JSApiConsumerCreateResponse{ApiResponse: server.ApiResponse{Type: server.JSApiConsumerCreateResponseType}, ConsumerInfo: s.infoOf(c, k)}
-	s.saveConsumer(c, k, func(c stage.Context) { q.respond(c, r) })
+	s.saveConsumer(c, k, func(c stage.Context) { s.respondAfterDeliveries(c, q, r, k) })
 }
 
 // saveConsumer stores a consumer's configuration and progress, and then calls then.
@@ -46,7 +46,7 @@ func (s *Stream) saveConsumer(c stage.Context, k *consumer.Consumer, then func(c
 
 // infoOf returns a consumer as JetStream's API shows it.
 func (s *Stream) infoOf(c stage.Context, k *consumer.Consumer) *server.ConsumerInfo {
-	i := k.Info(c.Now(), s.interest(c))
+	i := k.Info(c.Now(), clientsOf(c, k, s.interest(c)))
 	i.Config = config.ShownConsumer(i.Config)
 	i.Cluster = s.clusterInfo(c)
 	return i
@@ -157,7 +157,7 @@ func (s *Stream) updateConsumer(c stage.Context, before *consumer.Consumer, ask 
 	if s.definition.Stream.Retention == server.WorkQueuePolicy && s.checkWorkQueue(k) != nil {
 		return nil, server.NewJSConsumerWQConsumerNotUniqueError()
 	}
-	if err := config.CheckConsumerUpdate(&before.Config, k, s.interest(c)); err != nil {
+	if err := config.CheckConsumerUpdate(&before.Config, k, clientsOf(c, before, s.interest(c))); err != nil {
 		return nil, err
 	}
 	refiltered := !slices.Equal(consumer.Filters(&before.Config), consumer.Filters(k))
@@ -253,14 +253,21 @@ func (s *Stream) removeWithoutInterest(c stage.Context) {
 // deliverNext queues what a consumer can deliver now. The messages of a work queue wait until the
 // delivery is stored: after a failover, another client could get them at once.
 func (s *Stream) deliverNext(c stage.Context, k *consumer.Consumer, now time.Time, interest func(string) bool) {
-	all := k.Deliver(now, interest)
+	if l := listenerOf(c); l != nil {
+		k.Room = l.Room
+	}
+	all := k.Deliver(now, clientsOf(c, k, interest))
 	s.adviseState(c, k, "timeout")
 	if !slices.ContainsFunc(all, func(d consumer.Delivery) bool { return d.Sequence > 0 }) {
 		s.deliver(all)
 		return
 	}
 	if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy {
-		s.save(c, func(stage.Context) { s.deliver(all) }, progressValue+k.Name)
+		k.UnsavedTurns++
+		s.save(c, func(stage.Context) {
+			k.UnsavedTurns--
+			s.deliver(all)
+		}, progressValue+k.Name)
 		return
 	}
 	s.deliver(all)
@@ -290,14 +297,17 @@ func (s *Stream) named(c stage.Context, q *apiRequest, responseType string) *con
 
 func (s *Stream) consumerInfo(c stage.Context, q *apiRequest) {
 	if k := s.named(c, q, server.JSApiConsumerInfoResponseType); k != nil {
-		q.respond(c, &server.JSApiConsumerInfoResponse{ApiResponse: server.ApiResponse{Type: server.JSApiConsumerInfoResponseType}, ConsumerInfo: s.infoOf(c, k)})
+		r := &server.JSApiConsumerInfoResponse{ApiResponse: server.ApiResponse{Type: server.JSApiConsumerInfoResponseType}}
+		r.ConsumerInfo = s.infoOf(c, k)
+		s.respondAfterDeliveries(c, q, r, k)
 	}
 }
 
 func (s *Stream) deleteConsumer(c stage.Context, q *apiRequest) {
 	if k := s.named(c, q, server.JSApiConsumerDeleteResponseType); k != nil {
 		s.removeConsumer(c, k.Name, "409 Consumer Deleted")
-		q.respond(c, &server.JSApiConsumerDeleteResponse{ApiResponse: server.ApiResponse{Type: server.JSApiConsumerDeleteResponseType}, Success: true})
+		r := &server.JSApiConsumerDeleteResponse{ApiResponse: server.ApiResponse{Type: server.JSApiConsumerDeleteResponseType}, Success: true}
+		s.respondAfterDeliveries(c, q, r, k)
 	}
 }
 
@@ -324,10 +334,12 @@ func (s *Stream) listConsumers(c stage.Context, q *apiRequest) {
 	}
 	r := &server.JSApiConsumerListResponse{ApiResponse: server.ApiResponse{Type: server.JSApiConsumerListResponseType},
 		ApiPaged: server.ApiPaged{Total: len(s.order), Offset: ask.Offset, Limit: server.JSApiListLimit}, Consumers: []*server.ConsumerInfo{}}
+	var listed []*consumer.Consumer
 	for _, name := range page(s.order, ask.Offset, server.JSApiListLimit) {
+		listed = append(listed, s.consumers[name])
 		r.Consumers = append(r.Consumers, s.infoOf(c, s.consumers[name]))
 	}
-	q.respond(c, r)
+	s.respondAfterDeliveries(c, q, r, listed...)
 }
 
 // pauseConsumer stops the delivery until a time, or continues it.
@@ -352,7 +364,7 @@ func (s *Stream) pauseConsumer(c stage.Context, q *apiRequest) {
 		r.Paused = r.PauseRemaining > 0
 	}
 	k.SetConfig(next)
-	s.saveConsumer(c, k, func(c stage.Context) { q.respond(c, r) })
+	s.saveConsumer(c, k, func(c stage.Context) { s.respondAfterDeliveries(c, q, r, k) })
 }
 
 func (s *Stream) unpinConsumer(c stage.Context, q *apiRequest) {
@@ -401,5 +413,5 @@ func (s *Stream) resetConsumer(c stage.Context, q *apiRequest) {
 	}
 	sequence := k.Reset(ask.Seq)
 	r := &server.JSApiConsumerResetResponse{ApiResponse: server.ApiResponse{Type: responseType}, ConsumerInfo: s.infoOf(c, k), ResetSeq: sequence}
-	s.saveConsumer(c, k, func(c stage.Context) { q.respond(c, r) })
+	s.saveConsumer(c, k, func(c stage.Context) { s.respondAfterDeliveries(c, q, r, k) })
 }

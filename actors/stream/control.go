@@ -45,12 +45,19 @@ func (s *Stream) control(c stage.Context, m *message.NATSMessage) {
 		s.deliver(k.Request(c.Now(), m.Reply, m.Data, s.interest(c)))
 		s.agenda.wake(k.Name)
 	case !strings.HasPrefix(m.Subject, directGetPrefix) || m.Reply == "":
+	case len(s.reader.outputs) >= outputsMax:
+		s.refused++
+		s.send(message.NATSMessage{Subject: m.Reply, Header: []byte("NATS/1.0 429 Too Many Requests\r\n\r\n")})
 	case s.writer.isPending(lastFor(m)):
 		s.writer.enqueue(publish{request: &apiRequest{directGet: m}})
 	default:
 		s.directGet(c, m)
 	}
 }
+
+// outputsMax limits the messages that wait to be read when a direct get is taken. A short request
+// can ask for directBatchMax of them.
+const outputsMax = 2 * directBatchMax
 
 // directGetPrefix begins the subjects of direct gets. The stream's name follows.
 const directGetPrefix = "$JS.API.DIRECT.GET."

@@ -20,12 +20,22 @@ type seeing struct {
 	other *stagetest.Actor
 }
 
-func (c seeing) Published(message.Address) any {
+func (c seeing) Published(at message.Address) any {
+	if at == message.NATSAt(1) {
+		return queueLimit{}
+	}
 	if len(c.other.Views) == 0 {
 		return nil
 	}
 	return c.other.Views[len(c.other.Views)-1]
 }
+
+// queueLimit is a listener that allows queuedMax.
+type queueLimit struct{ message.NATSInterest }
+
+const queuedMax = 32 << 20
+
+func (queueLimit) QueueBytes() int { return queuedMax }
 
 func (c seeing) Send(_ message.Address, m any) { c.other.Handle(m) }
 

@@ -9,10 +9,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
-// A publisher that waits for no acknowledgement can be faster than the disk.
+// A publisher that waits for no acknowledgement can be faster than the disk. The listener sets
+// the limit for the queues of a node together.
 const (
-	// queuedMax limits the queues of a node together.
-	queuedMax = 256 << 20
 	// queuedMin is what each stream may queue all the same, so that a flood of another stream refuses
 	// none of its messages. Queues are reported in steps of this size.
 	queuedMin = 4 << 20
@@ -65,7 +64,8 @@ func (s *Stream) isFlooded(c stage.Context) bool {
 	}
 	all, _ := c.Published(message.StreamsAt(c.Self().Node)).(nodeQueued)
 	others := max(int(all)-s.carried.queued, 0)
-	return others+s.writer.queued >= queuedMax
+	l := listenerOf(c)
+	return l != nil && others+s.writer.queued >= l.QueueBytes()
 }
 
 // floodWarningInterval is the least time between two log lines about a full queue.

@@ -97,10 +97,10 @@ func (s *Stream) startSnapshot(c stage.Context, q *apiRequest) {
 	s.watchTransfers(c)
 }
 
-// awaitClient begins to send a backup once somebody is subscribed to its subject. After a while it
-// does so in any case.
+// awaitClient begins to send a backup once somebody has subscribed to exactly its subject. After a
+// while it does so in any case.
 func (s *Stream) awaitClient(c stage.Context, n *snapshot) {
-	if n.awaited && (s.interest(c)(n.to) || c.Now().Sub(n.started) > subscribeWait) {
+	if n.awaited && (hasSubscriber(c, n.to, "") || c.Now().Sub(n.started) > subscribeWait) {
 		n.awaited = false
 		s.continueSnapshot(c, n)
 	}
@@ -134,22 +134,28 @@ func (s *Stream) beginBackup(c stage.Context, n *snapshot, state server.StreamSt
 // continueSnapshot sends the chunks that are ready and expected, and reads more.
 func (s *Stream) continueSnapshot(c stage.Context, n *snapshot) {
 	for n.slots > 0 && len(n.ready) >= n.chunk {
-		n.slots--
-		n.sent++
-		reply := fmt.Sprintf("$JS.SNAPSHOT.ACK.%s.%s.%d.%d", s.name, n.id, n.chunk, n.sent)
-		s.send(message.NATSMessage{Subject: n.to, Reply: reply, Data: n.ready[:n.chunk]})
-		n.ready = n.ready[n.chunk:]
+		s.send(n.takeChunk(s.name))
 	}
 	switch {
 	case len(n.ready) >= n.chunk || n.reading != 0:
 	case n.complete:
 		if len(n.ready) > 0 {
-			s.send(message.NATSMessage{Subject: n.to, Data: n.ready})
+			s.send(n.takeChunk(s.name))
 		}
 		s.endSnapshot(c, n, "204", nil)
 	default:
 		s.readBackup(c, n)
 	}
+}
+
+// takeChunk returns the next chunk. Its reply names the stream, by which the listener decides who
+// may receive it.
+func (n *snapshot) takeChunk(stream string) message.NATSMessage {
+	data := n.ready[:min(n.chunk, len(n.ready))]
+	n.ready = n.ready[len(data):]
+	n.slots--
+	n.sent++
+	return message.NATSMessage{Subject: n.to, Reply: fmt.Sprintf("$JS.SNAPSHOT.ACK.%s.%s.%d.%d", stream, n.id, len(data), n.sent), Data: data}
 }
 
 // endSnapshot sends the end of a backup, or why it ends early.

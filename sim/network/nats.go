@@ -89,6 +89,24 @@ func (n *NATS) Has(s string) bool {
 		})
 }
 
+// HasSubscriber is part of message.NATSInterest.
+func (n *NATS) HasSubscriber(filter, queue string) bool {
+	exact := func(t natsSubscription) bool { return t.filter == filter && t.queue == queue }
+	return queue == "" && slices.ContainsFunc(n.clients, func(c *NATSClient) bool { return c.handlers[filter] != nil }) ||
+		slices.ContainsFunc(n.nodes, func(one *natsNode) bool { return slices.ContainsFunc(one.subscriptions, exact) })
+}
+
+// Room is part of message.NATSInterest. All clients read slowly for a moment in each second.
+func (n *NATS) Room(string) int {
+	if n.time.Elapsed()%time.Second < 20*time.Millisecond {
+		return 0
+	}
+	return 1 << 20
+}
+
+// QueueBytes is part of message.NATSInterest.
+func (n *NATS) QueueBytes() int { return 256 << 20 }
+
 // Backlogged is part of message.NATSInterest.
 func (n *NATS) Backlogged() bool { return n.chance.IntN(4) == 0 }
 

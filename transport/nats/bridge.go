@@ -7,12 +7,12 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
@@ -21,11 +21,19 @@ type bridge struct {
 	stage stage.Stage
 	log   *slog.Logger
 	// mayReceive reports whether clients may receive something on a subject that they have chosen.
-	mayReceive func(subject string) bool
-	// connecting is the goroutine that replaces a closed connection, until closed is closed.
-	connecting sync.WaitGroup
-	closed     chan struct{}
-	closeOnce  sync.Once
+	mayReceive  func(subject string) bool
+	subscribers subscribers
+	readers     readers
+	payloads    *payloads
+	// queueBytes is how many bytes of published messages may wait for the disk.
+	queueBytes int
+	// skipped counts the messages of streams that were not sent to a client.
+	skipped atomic.Uint64
+	// running are the goroutines that replace a closed connection and watch the readers, until
+	// closed is closed.
+	running   sync.WaitGroup
+	closed    chan struct{}
+	closeOnce sync.Once
 
 	mu sync.Mutex
 	// conn is the connection that the server has or gets next.
@@ -35,9 +43,7 @@ type bridge struct {
 	// routes has the actors' subscriptions, and counts how many actors have each of them.
 	routes routes
 	counts map[subscription]int
-	// queues are the queue groups of clients.
-	queues subject.Routes[string]
-	// interest are the actors that are notified when a client subscribes to a subject.
+	// interest are the actors that are notified when a client subscribes to exactly a subject.
 	interest map[string]message.Address
 }
 
@@ -64,7 +70,12 @@ func (s subscription) endLine() string {
 const warningInterval = time.Minute
 
 func newBridge(st stage.Stage, log *slog.Logger, mayReceive func(string) bool) *bridge {
-	b := &bridge{stage: st, log: log, mayReceive: mayReceive, closed: make(chan struct{}), counts: map[subscription]int{}, routes: newRoutes(), interest: map[string]message.Address{}}
+	b := &bridge{stage: st, log: log, mayReceive: mayReceive, closed: make(chan struct{}), counts: map[subscription]int{},
+		routes: newRoutes(), interest: map[string]message.Address{}}
+	b.subscribers.exact = map[subscription]struct{}{}
+	b.readers.log = log
+	b.readers.setSlow = b.setSlow
+	b.limitMemory(&Options{})
 	b.conn = newConnection(b)
 	return b
 }
@@ -82,7 +93,8 @@ func (b *bridge) open(s *server.Server, user, password string) error {
 	if err != nil {
 		return fmt.Errorf("nats.listener: %w", err)
 	}
-	b.connecting.Go(func() {
+	b.running.Go(func() { b.readers.watch(s, b.closed) })
+	b.running.Go(func() {
 		for {
 			select {
 			case <-b.closed:
@@ -127,7 +139,7 @@ func (b *bridge) replaceConnection() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.conn = newConnection(b)
-	b.queues = subject.Routes[string]{}
+	b.subscribers.forget()
 	for s := range b.counts {
 		b.conn.queueLine(s.beginLine())
 	}
@@ -138,7 +150,7 @@ const closeTimeout = 500 * time.Millisecond
 
 func (b *bridge) close() {
 	b.closeOnce.Do(func() { close(b.closed) })
-	b.connecting.Wait()
+	b.running.Wait()
 }
 
 // publish queues messages for clients, which must not change any more. used are buffers that return
@@ -152,13 +164,14 @@ func (b *bridge) publish(all []message.NATSMessage, used [][]byte, toStreams boo
 		for n < len(all) && all[n].Subject == first.Subject && all[n].Answer == first.Answer && fits(first) && fits(&all[n]) {
 			n++
 		}
-		switch run := (outgoing{messages: all[:n], queues: b.queues.Match(nil, first.Subject)}); {
+		switch run := (outgoing{messages: all[:n], queues: b.subscribers.queuesOf(first.Subject)}); {
 		case !toStreams && !b.mayReceive(first.Subject):
 			if time.Since(b.warned) > warningInterval {
 				b.warned = time.Now()
 				b.log.Warn("a client has asked for messages on a subject of a stream, and gets none", "subject", first.Subject)
 			}
 		case !fits(first):
+			b.skipped.Add(1)
 			b.log.Warn("a message is too large for NATS clients and was not sent", "subject", first.Subject, "bytes", len(first.Header)+len(first.Data), "most", message.NATSPayloadMax,
 				"reply_bytes", len(first.Reply), "reply_most", subjectsMax)
 		case first.Answer:
@@ -202,19 +215,27 @@ func (b *bridge) subscribe(owner message.Address, m *message.SubscribeNATS) {
 	}
 	before := b.routes.set(owner, m)
 	for _, filter := range slices.Concat(m.Published, m.Subjects) {
-		s := subscription{filter, m.Queue}
-		b.counts[s]++
-		if b.counts[s] == 1 {
-			b.conn.queueLine(s.beginLine())
-		}
+		b.addSubscription(subscription{filter, m.Queue})
 	}
 	for _, filter := range slices.Concat(before.Published, before.Subjects) {
-		s := subscription{filter, before.Queue}
-		b.counts[s]--
-		if b.counts[s] == 0 {
-			delete(b.counts, s)
-			b.conn.queueLine(s.endLine())
-		}
+		b.removeSubscription(subscription{filter, before.Queue})
+	}
+}
+
+// addSubscription counts one more use of a subscription. The caller holds the mutex.
+func (b *bridge) addSubscription(s subscription) {
+	b.counts[s]++
+	if b.counts[s] == 1 {
+		b.conn.queueLine(s.beginLine())
+	}
+}
+
+// removeSubscription undoes one addSubscription.
+func (b *bridge) removeSubscription(s subscription) {
+	b.counts[s]--
+	if b.counts[s] == 0 {
+		delete(b.counts, s)
+		b.conn.queueLine(s.endLine())
 	}
 }
 
@@ -235,29 +256,15 @@ func (b *bridge) noteSubscription(added bool, args [][]byte) {
 	if len(args) == 0 {
 		return
 	}
+	s := subscription{subject: string(args[0])}
+	if len(args) > 1 {
+		s.queue = string(args[1])
+	}
+	b.subscribers.note(s, added)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	filter := string(args[0])
-	if len(args) > 1 {
-		b.queues.Remove(filter, string(args[1]))
-		if added {
-			b.queues.Add(filter, string(args[1]))
-		}
-	}
-	if !added {
-		return
-	}
-	if owner, ok := b.interest[filter]; ok {
-		b.stage.Send(owner, &message.SubscribedNATS{Subject: filter})
-		return
-	}
-	if subject.Literal(filter) {
-		return
-	}
-	for s, owner := range b.interest {
-		if subject.Matches(s, filter) {
-			b.stage.Send(owner, &message.SubscribedNATS{Subject: s})
-		}
+	if owner, ok := b.interest[s.subject]; ok && added {
+		b.stage.Send(owner, &message.SubscribedNATS{Subject: s.subject})
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -79,6 +81,7 @@ func (c *connection) Read(b []byte) (int, error) {
 	if n == 0 && len(b) > 0 {
 		return 0, io.EOF
 	}
+	c.bridge.readers.sent(n)
 	return n, nil
 }
 
@@ -181,13 +184,23 @@ func (c *connection) pace(owner message.Address) {
 func (c *connection) passOn() {
 	for i, owner := range c.order {
 		send := c.bridge.stage.Send
-		if i == len(c.order)-1 { // nothing else is to be done
+		if i == len(c.order)-1 && !slices.ContainsFunc(c.batches[owner], mayTakeLong) { // nothing else is to be done
 			send = c.bridge.stage.Deliver
 		}
 		send(owner, &message.ReceivedNATS{Messages: c.batches[owner]})
 		delete(c.batches, owner)
 	}
 	c.order = c.order[:0]
+}
+
+// mayTakeLong reports whether a message is a request that can search a whole stream. It must not
+// be handled on the goroutine that carries the messages of all clients.
+func mayTakeLong(m message.NATSMessage) bool {
+	request, ok := strings.CutPrefix(m.Subject, "$JS.API.")
+	if !ok || strings.HasPrefix(request, "CONSUMER.MSG.NEXT.") {
+		return false
+	}
+	return !strings.HasPrefix(request, "DIRECT.GET.") || len(m.Data) > 0 || strings.ContainsAny(request, "*>")
 }
 
 // Close implements net.Conn. Queued messages are lost.

@@ -7,6 +7,8 @@ type Counts struct {
 	In, Out Traffic
 	// Refused are requests and publishes that streams have refused.
 	Refused uint64
+	// Skipped are messages of streams that were not sent because they are too large or damaged.
+	Skipped uint64
 	// SlowConsumers are clients that were disconnected since they did not read.
 	SlowConsumers uint64
 }
@@ -29,6 +31,7 @@ func (l *Listener) Counts() Counts {
 		In:            Traffic{uint64(v.InClientMsgs), uint64(v.InClientBytes)},
 		Out:           Traffic{uint64(v.OutClientMsgs), uint64(v.OutClientBytes)},
 		Refused:       l.refused.Load(),
-		SlowConsumers: uint64(v.SlowConsumers),
+		SlowConsumers: uint64(v.SlowConsumers) + l.bridge.readers.disconnected.Load(),
+		Skipped:       l.bridge.skipped.Load(),
 	}
 }

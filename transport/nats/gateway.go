@@ -11,15 +11,11 @@ func (l *Listener) Has(subject string) bool {
 	return s != nil && s.GlobalAccount().SubscriptionInterest(subject)
 }
 
-// Backlogged implements message.NATSInterest.
-func (l *Listener) Backlogged() bool {
-	l.bridge.mu.Lock()
-	defer l.bridge.mu.Unlock()
-	return l.bridge.conn.out.bytes > backlogBytes
+// HasSubscriber implements message.NATSInterest. The bridge learns a moment late that a
+// subscription has ended, so the server is asked, too.
+func (l *Listener) HasSubscriber(filter, queue string) bool {
+	return l.bridge.subscribers.has(subscription{filter, queue}) && l.Has(filter)
 }
-
-// backlogBytes is enough to keep the server busy while a stream pauses.
-const backlogBytes = 4 << 20
 
 // gateway is the actor by which other actors reach the bridge.
 type gateway struct {
@@ -36,6 +32,7 @@ func (g *gateway) Receive(c stage.Context) {
 		g.find(c)
 	case *message.PublishNATS:
 		g.listener.refused.Add(uint64(m.Refused))
+		g.bridge.skipped.Add(uint64(m.Skipped))
 		if m.AfterRights {
 			g.listener.refreshRights()
 		}

@@ -49,8 +49,10 @@ type Consumer struct {
 	parts    parts
 
 	requests []*request
-	// turnEnded is set if the last call of Deliver has stopped at TurnCost.
+	// turnEnded is set if the last call of Deliver has stopped at the limit of a turn.
 	turnEnded bool
+	// slowReader is set if the last call of Deliver has kept a message from a client without room.
+	slowReader bool
 	// activeAt is the last time that a client has used the consumer.
 	activeAt time.Time
 	// notBefore holds the next delivery back, for ReplayOriginal and rate limits.
@@ -61,6 +63,10 @@ type Consumer struct {
 
 	// Overhead is what the stream counts for a message besides its bytes.
 	Overhead int
+	// Room returns how many bytes may be delivered to a subject now; nil: TurnCost.
+	Room func(subject string) int
+	// UnsavedTurns counts the results of Deliver that the actor holds until they are stored.
+	UnsavedTurns int
 }
 
 // Position is a place in the sequence of a consumer's deliveries and the stream's sequence there.

@@ -238,3 +238,23 @@ func TestRateLimitIsReached(t *testing.T) {
 		t.Errorf("%d bytes in a second", sent)
 	}
 }
+
+// A client without room gets nothing and loses nothing, and other clients go on.
+func TestSlowReadersWait(t *testing.T) {
+	onlyY := func(to string) int { return map[string]int{"y": TurnCost}[to] }
+	pull, _ := newConsumer(server.ConsumerConfig{AckPolicy: server.AckNone}, 3)
+	pull.Request(start, "x", []byte("5"), subscribed)
+	pull.Request(start, "y", []byte("2"), subscribed)
+	push, _ := newConsumer(server.ConsumerConfig{AckPolicy: server.AckNone, DeliverSubject: "x"}, 2)
+	for k, want := range map[*Consumer]string{pull: "y:1 y:2, then x:3", push: ", then x:1 x:2"} {
+		k.Room = onlyY
+		first := show(k.Deliver(start, subscribed))
+		if due := k.Due(start); !due.After(start) || due.Sub(start) > slowReaderCheck {
+			t.Errorf("%s: the consumer looks again at %v", want, due)
+		}
+		k.Room = nil
+		if got := first + ", then " + show(k.Deliver(start, subscribed)); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

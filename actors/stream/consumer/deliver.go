@@ -27,7 +27,7 @@ type Delivery struct {
 // Deliver returns what can be sent now. interest reports whether anybody is subscribed to a
 // subject.
 func (k *Consumer) Deliver(now time.Time, interest func(string) bool) []Delivery {
-	var t turn
+	t := turn{room: k.Room, limit: TurnCost}
 	switch p := k.Config.PauseUntil; {
 	case p != nil && now.Before(*p):
 	case now.Before(k.notBefore):
@@ -36,20 +36,21 @@ func (k *Consumer) Deliver(now time.Time, interest func(string) bool) []Delivery
 	default:
 		k.deliverRequested(&t, now, remember(interest))
 	}
-	k.turnEnded = t.cost >= TurnCost
+	k.turnEnded = t.isFull()
+	k.slowReader = t.slowReader
 	return t.out
 }
 
 // deliverRequested sends messages to the clients that have asked for them.
 func (k *Consumer) deliverRequested(t *turn, now time.Time, interest func(string) bool) {
-	for len(k.requests) > 0 && t.cost < TurnCost && !now.Before(k.notBefore) {
+	for len(k.requests) > 0 && !t.isFull() && !now.Before(k.notBefore) {
 		m, times, ok := k.nextMessage(now)
 		if !ok {
 			t.addStatuses(k.endOneShots(now))
 			return
 		}
 		reply, size := t.ackSubject(k, m, times)
-		r, refusals := k.chooseRequest(now, size, interest)
+		r, refusals := k.chooseRequest(t, now, size, interest)
 		t.addStatuses(refusals)
 		if r == nil {
 			return
@@ -64,7 +65,7 @@ func (k *Consumer) deliverRequested(t *turn, now time.Time, interest func(string
 	}
 }
 
-// TurnEnded reports whether the last call of Deliver has stopped at TurnCost.
+// TurnEnded reports whether the last call of Deliver has stopped at the limit of a turn.
 func (k *Consumer) TurnEnded() bool { return k.turnEnded }
 
 // remember returns interest with a memory of the last answer, since most messages go where the one
@@ -168,6 +169,10 @@ func ackWait(c *server.ConsumerConfig, times int) time.Duration {
 	return c.AckWait
 }
 
+// slowReaderCheck is how often consumers look whether a client has room again. All do so at the
+// same times, which saves timers.
+const slowReaderCheck = 5 * time.Millisecond
+
 // Due is when Expire has something to do next; zero: never.
 func (k *Consumer) Due(now time.Time) (due time.Time) {
 	earliest := func(t time.Time) {
@@ -190,6 +195,9 @@ func (k *Consumer) Due(now time.Time) (due time.Time) {
 	}
 	if p := k.Config.PauseUntil; p != nil && now.Before(*p) {
 		earliest(*p)
+	}
+	if k.slowReader {
+		earliest(now.Truncate(slowReaderCheck).Add(slowReaderCheck))
 	}
 	earliest(k.push.heartbeatDue)
 	earliest(k.pin.until)

@@ -30,7 +30,7 @@ func (p *push) setConfig(c *server.ConsumerConfig) {
 	}
 }
 
-// deliverPush sends all messages to the consumer's subject while anybody is subscribed to it.
+// deliverPush sends all messages to the consumer's subject while it has a client there.
 func (k *Consumer) deliverPush(t *turn, now time.Time, interest func(string) bool) {
 	to, p := k.Config.DeliverSubject, &k.push
 	p.active = interest(to)
@@ -41,9 +41,9 @@ func (k *Consumer) deliverPush(t *turn, now time.Time, interest func(string) boo
 	if p.heartbeatDue.IsZero() && k.Config.Heartbeat > 0 {
 		p.heartbeatDue = now.Add(k.Config.Heartbeat)
 	}
-	for !now.Before(k.notBefore) && (p.window == 0 || p.sent <= p.window) && t.cost < TurnCost {
+	for !now.Before(k.notBefore) && (p.window == 0 || p.sent <= p.window) && !t.isFull() {
 		m, times, ok := k.nextMessage(now)
-		if !ok {
+		if !ok || !t.hasRoom(to) {
 			break
 		}
 		reply, size := t.ackSubject(k, m, times)

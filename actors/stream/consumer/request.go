@@ -146,7 +146,7 @@ func (k *Consumer) enqueue(r *request) {
 
 // chooseRequest returns the request that gets the next message, or nil. It ends those that cannot
 // have it.
-func (k *Consumer) chooseRequest(now time.Time, size int, interest func(string) bool) (chosen *request, out []Delivery) {
+func (k *Consumer) chooseRequest(t *turn, now time.Time, size int, interest func(string) bool) (chosen *request, out []Delivery) {
 	for i := 0; i < len(k.requests); {
 		r := k.requests[i]
 		switch {
@@ -163,7 +163,7 @@ func (k *Consumer) chooseRequest(now time.Time, size int, interest func(string) 
 		case refusal:
 			out = append(out, r.pendingStatus("423 Nats-Wrong-Pin-Id"))
 			k.remove(r)
-		case wait:
+		case wait || !t.hasRoom(r.to):
 			i++
 		case r.bytesLeft > 0 && size > r.bytesLeft:
 			out = append(out, r.pendingStatus("409 Message Size Exceeds MaxBytes"))

@@ -21,6 +21,13 @@ const deliveryBytes = 256
 type turn struct {
 	out  []Delivery
 	cost int
+	// room is Consumer.Room.
+	room func(string) int
+	// to is the last subject that had room, and limit the cost at which the turn ends.
+	to    string
+	limit int
+	// slowReader is set if a subject had no room.
+	slowReader bool
 	// replies has the text of the last replies.
 	replies strings.Builder
 }
@@ -31,11 +38,28 @@ const growth = 8
 // repliesMax limits the replies that share memory, since one of them keeps all.
 const repliesMax = 32 << 10
 
+// hasRoom reports whether the turn may deliver to a subject.
+func (t *turn) hasRoom(to string) bool {
+	if t.room == nil || to == t.to {
+		return true
+	}
+	room := t.room(to)
+	if room == 0 {
+		t.slowReader = true
+		return false
+	}
+	t.to = to
+	t.limit = min(room, TurnCost)
+	return true
+}
+
+func (t *turn) isFull() bool { return t.cost >= t.limit }
+
 // add adds the delivery of a message, after which about so many more are expected.
 func (t *turn) add(d Delivery, expected uint64) {
 	t.cost += d.Cost
 	if len(t.out) == cap(t.out) {
-		most := max(min((growth-1)*len(t.out), (TurnCost-t.cost)/d.Cost+1), 0)
+		most := max(min((growth-1)*len(t.out), (t.limit-t.cost)/d.Cost+1), 0)
 		t.out = slices.Grow(t.out, 1+int(min(expected, uint64(most))))
 	}
 	t.out = append(t.out, d)

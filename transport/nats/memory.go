@@ -1,0 +1,71 @@
+package nats
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"math"
+)
+
+// memoryMax is the largest limit of memory that makes a difference to the listener.
+const memoryMax = 16 << 30
+
+// limitMemory divides the node's memory: a quarter for messages that clients have not read, and an
+// eighth each for messages that they are sending and for those that wait for the disk. It is called
+// before the bridge is used.
+func (b *bridge) limitMemory(o *Options) {
+	limit := min(cmp.Or(o.MemoryBytes, memoryMax), memoryMax, math.MaxInt)
+	b.readers.budget = int(max(limit/4, readersBudgetMin))
+	b.payloads = newPayloads(int(limit / 8))
+	b.queueBytes = int(min(limit/8, queueBytesMax))
+	if o.Cluster.Name != "" {
+		// Clients cannot guess it, and it reveals nothing to leaf nodes, which see all subscriptions.
+		token := sha256.Sum256([]byte("slow readers " + o.Cluster.Name + " " + o.Cluster.Secret))
+		b.subscribers.slowPrefix = fmt.Sprintf("$TROUPE.slow.%x.", token[:12])
+	}
+}
+
+const (
+	// readersBudgetMin has room for the largest message.
+	readersBudgetMin = 32 << 20
+	// queueBytesMax is enough to keep a disk busy.
+	queueBytesMax = 256 << 20
+	// backlogBytes is enough to keep the server busy while a stream pauses.
+	backlogBytes = 4 << 20
+	// turnMin is the least that a consumer delivers at a time: one read of the log.
+	turnMin = 1 << 20
+)
+
+// Room implements message.NATSInterest.
+func (l *Listener) Room(subject string) int {
+	if l.bridge.subscribers.isSlow(subject) {
+		return 0
+	}
+	return max(l.bridge.readers.share()/4, turnMin)
+}
+
+// Backlogged implements message.NATSInterest.
+func (l *Listener) Backlogged() bool {
+	l.bridge.mu.Lock()
+	defer l.bridge.mu.Unlock()
+	return l.bridge.conn.out.bytes > backlogBytes || l.bridge.readers.exceeded.Load()
+}
+
+// QueueBytes implements message.NATSInterest.
+func (l *Listener) QueueBytes() int { return l.bridge.queueBytes }
+
+// setSlow has the consumers of all nodes wait for the subscriber of a filter, or ends that. Other
+// nodes learn it from a subscription, which ends by itself if this node is lost.
+func (b *bridge) setSlow(filter string, slow bool) {
+	b.subscribers.noteSlow(filter, slow)
+	if b.subscribers.slowPrefix == "" {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s := (subscription{subject: b.subscribers.slowPrefix + filter}); slow {
+		b.addSubscription(s)
+	} else {
+		b.removeSubscription(s)
+	}
+}

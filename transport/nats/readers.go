@@ -1,0 +1,207 @@
+package nats
+
+import (
+	"log/slog"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe-broker/troupe/actors/message/subject"
+)
+
+// readers limits the memory of messages that wait in the server for clients to read them.
+//
+// The server has a limit for each client, but none for all, and it never slows the bridge down. So
+// readers checks the clients whenever enough was sent. Consumers deliver nothing to a client that
+// has its share. If all clients exceed the budget nevertheless, streams pause, and then the clients
+// with the most are disconnected.
+type readers struct {
+	budget int
+	log    *slog.Logger
+	// setSlow reports that a filter belongs to a slow reader, or does so no more.
+	setSlow func(filter string, slow bool)
+
+	// unchecked is what the bridge has sent since the last check.
+	unchecked atomic.Int64
+	// exceeded is set while the clients have more than the budget.
+	exceeded     atomic.Bool
+	disconnected atomic.Uint64
+
+	// mu is held during a check, and guards the other fields.
+	mu     sync.Mutex
+	server *server.Server
+	// slow are the filters that setSlow has reported.
+	slow map[string]bool
+	// exceededAt is when exceeded was set.
+	exceededAt time.Time
+	// notBefore keeps the checks of many clients to a tenth of a processor.
+	notBefore time.Time
+	warned    time.Time
+}
+
+const (
+	// readersShareMax is the largest share of one client. What is on its way when the client has
+	// it must fit below the server's limit of 64 MiB.
+	readersShareMax = 16 << 20
+	// readersPatience is how long clients may exceed the budget, up to twice of it. One message to
+	// many subscribers does that for a moment.
+	readersPatience = 250 * time.Millisecond
+	// readersBusyPause and readersIdlePause are the times between two looks at the server's traffic.
+	readersBusyPause = 5 * time.Millisecond
+	readersIdlePause = 50 * time.Millisecond
+	// slowFiltersMax limits the subscriptions of a client that consumers wait for.
+	slowFiltersMax = 1024
+)
+
+// share is how many bytes may wait for one client.
+func (r *readers) share() int { return min(r.budget/16, readersShareMax) }
+
+// sent counts bytes that the bridge gives to the server.
+func (r *readers) sent(bytes int) {
+	if r.unchecked.Add(int64(bytes)) >= int64(r.share()/2) {
+		r.check(time.Now())
+	}
+}
+
+// watch checks the clients until done is closed. It notices messages that do not pass the bridge,
+// and that slow readers have caught up.
+func (r *readers) watch(s *server.Server, done <-chan struct{}) {
+	r.mu.Lock()
+	r.server = s
+	r.mu.Unlock()
+	checked, last := 0, 0
+	timer := time.NewTimer(readersIdlePause)
+	defer timer.Stop()
+	for {
+		select {
+		case <-done:
+			return
+		case <-timer.C:
+		}
+		sent, waiting := sentBytes(s), r.isWaiting()
+		if (waiting || sent-checked >= r.share()/2) && r.check(time.Now()) {
+			checked = sent
+		}
+		pause := readersIdlePause
+		if waiting || sent-last > r.share()/64 {
+			pause = readersBusyPause
+		}
+		last = sent
+		timer.Reset(pause)
+	}
+}
+
+// sentBytes returns about how much a server has queued for all of its connections since its start.
+func sentBytes(s *server.Server) (bytes int) {
+	stats, _ := s.AccountStatz(&server.AccountStatzOptions{IncludeUnused: true}) // it never fails
+	for _, a := range stats.Accounts {
+		bytes += int(a.Sent.Bytes + a.Sent.Msgs*lineBytes)
+	}
+	return bytes
+}
+
+// isWaiting reports whether consumers wait for clients.
+func (r *readers) isWaiting() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.slow) > 0 || r.exceeded.Load()
+}
+
+// check looks at all clients. It returns false if it is too early for that.
+func (r *readers) check(now time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.server == nil || now.Before(r.notBefore) {
+		return false
+	}
+	r.unchecked.Store(0)
+	clients, total := pendingClients(r.server)
+	if total > r.budget && !r.exceeded.Load() {
+		r.exceededAt = now
+	}
+	if total > 2*r.budget || total > r.budget && now.Sub(r.exceededAt) > readersPatience {
+		for ; total > r.budget/4*3; clients = clients[1:] {
+			total -= clients[0].Pending
+			r.disconnect(clients[0], now)
+		}
+	}
+	r.exceeded.Store(total > r.budget)
+	share := r.share()
+	if total > r.budget/4 {
+		share /= 16
+	}
+	r.holdBack(slices.DeleteFunc(clients, func(c *server.ConnInfo) bool { return c.Pending <= share }))
+	r.notBefore = now.Add(min(10*time.Since(now), readersIdlePause))
+	return true
+}
+
+// pendingClients returns the clients for which bytes wait, the one with the most first.
+func pendingClients(s *server.Server) (clients []*server.ConnInfo, total int) {
+	all, err := s.Connz(&server.ConnzOptions{Sort: server.ByPending, Limit: math.MaxInt32})
+	if err != nil {
+		return nil, 0
+	}
+	for _, c := range all.Conns {
+		if c.Kind == "Client" && c.Pending > 0 {
+			clients = append(clients, c)
+			total += c.Pending
+		}
+	}
+	return clients, total
+}
+
+func (r *readers) disconnect(c *server.ConnInfo, now time.Time) {
+	r.disconnected.Add(1)
+	_ = r.server.DisconnectClientByID(c.Cid) // it may be gone
+	if now.Sub(r.warned) > warningInterval {
+		r.warned = now
+		r.log.Warn("NATS clients do not read their messages, and the slowest are disconnected: raise memory.limit.bytes if they should stay",
+			"remote", c.IP, "bytes", c.Pending, "budget", r.budget)
+	}
+}
+
+// holdBack has consumers wait for these clients, and for no others.
+func (r *readers) holdBack(clients []*server.ConnInfo) {
+	slow := map[string]bool{}
+	for _, c := range clients {
+		for _, filter := range r.ownFilters(c) {
+			slow[filter] = true
+		}
+	}
+	for filter := range slow {
+		if !r.slow[filter] {
+			r.setSlow(filter, true)
+		}
+	}
+	for filter := range r.slow {
+		if !slow[filter] {
+			r.setSlow(filter, false)
+		}
+	}
+	r.slow = slow
+}
+
+// ownFilters returns the subscriptions of a client that are for nobody else's messages: single
+// subjects, and those below an inbox. So neither a client that watches all traffic nor one member
+// of a queue group holds others up.
+func (r *readers) ownFilters(c *server.ConnInfo) (filters []string) {
+	if c.NumSubs > slowFiltersMax {
+		return nil
+	}
+	one, err := r.server.Connz(&server.ConnzOptions{CID: c.Cid, SubscriptionsDetail: true})
+	if err != nil || len(one.Conns) == 0 {
+		return nil
+	}
+	for _, s := range one.Conns[0].SubsDetail {
+		inbox := strings.TrimSuffix(strings.TrimSuffix(s.Subject, ".*"), ".>")
+		if s.Queue == "" && subject.Literal(inbox) && (inbox == s.Subject || strings.Contains(inbox, ".")) {
+			filters = append(filters, s.Subject)
+		}
+	}
+	return filters
+}
