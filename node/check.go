@@ -1,6 +1,10 @@
 package node
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/troupe-broker/troupe/actors/message/setting"
+)
 
 // Status is the effect of a line of a configuration file.
 type Status string
@@ -9,7 +13,7 @@ type Status string
 const (
 	Used    Status = "used"
 	Idle    Status = "idle"    // accepted and shown, but without effect in this version
-	Ignored Status = "ignored" // only Kafka or a plugin has it, or another line overrides it
+	Ignored Status = "ignored" // only Kafka or a plugin has it, another line overrides it, or it applies to nothing
 	Wrong   Status = "wrong"   // the broker does not start with it
 )
 
@@ -28,6 +32,7 @@ func CheckFile(path string) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
+	respellListeners(all)
 	findings := make([]Finding, len(all))
 	last := map[string]int{} // the last line of each setting
 	for i, a := range all {
@@ -40,7 +45,7 @@ func CheckFile(path string) ([]Finding, error) {
 	}
 	given := map[string]string{}
 	for name, i := range last {
-		if findings[i].Status != Wrong && !pluginSetting(name) {
+		if findings[i].Status != Wrong && !all[i].ofPlugin() {
 			given[name] = all[i].value
 		}
 	}
@@ -50,7 +55,8 @@ func CheckFile(path string) ([]Finding, error) {
 // finding checks a setting on its own.
 func (a assignment) finding() Finding {
 	f := Finding{Line: a.line, Setting: a.name, Status: Used}
-	if a.fromKafka && pluginSetting(a.name) {
+	if a.ofPlugin() {
+		f.Setting = a.shownName()
 		f.Status = Ignored
 		f.Note = "neither Troupe nor Kafka knows it"
 		return f
@@ -58,7 +64,7 @@ func (a assignment) finding() Finding {
 	e, err := checkValue(a.name, a.value)
 	switch {
 	case err != nil:
-		f.Note = err.Error()
+		f.Note = setting.HideSecrets(err.Error(), a.value)
 		f.Status = Wrong
 	case e.unmet != "":
 		f.Status = Ignored
@@ -82,8 +88,12 @@ func (a assignment) finding() Finding {
 // refusal that mentions a setting which is already left out is only a consequence of that.
 func checkCombined(findings []Finding, given map[string]string, at map[string]int) []Finding {
 	for len(given) > 0 {
-		_, err := NewConfig(given)
+		c, err := NewConfig(given)
 		if err == nil {
+			for name, why := range c.unused {
+				findings[at[name]].Status = Ignored
+				findings[at[name]].Note = why
+			}
 			break
 		}
 		name := firstNamed(err.Error(), given)

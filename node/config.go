@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -32,6 +34,8 @@ type Config struct {
 	env []string
 	// Notes are for the operator: a sentence for each setting that has no effect.
 	Notes []string
+	// unused has the reason for each valid setting that applies to nothing.
+	unused map[string]string
 }
 
 // Layers returns the configuration without dynamic settings.
@@ -43,9 +47,35 @@ func NewConfig(given map[string]string) (*Config, error) { return newConfig(give
 
 // newConfig is NewConfig with the environment of the process.
 func newConfig(given map[string]string, env []string) (*Config, error) {
-	c := &Config{env: env}
-	if err := c.setValues(given); err != nil {
+	c := &Config{env: env, unused: map[string]string{}}
+	err := c.read(given)
+	for _, value := range given {
+		for i := range c.Notes {
+			c.Notes[i] = setting.HideSecrets(c.Notes[i], value)
+		}
+		err = hideSecrets(err, value)
+	}
+	if err != nil {
 		return nil, err
+	}
+	return c, nil
+}
+
+// hideSecrets returns an error without the secrets that a value has although its setting is none.
+func hideSecrets(err error, value string) error {
+	if err == nil {
+		return nil
+	}
+	if text := setting.HideSecrets(err.Error(), value); text != err.Error() {
+		return errors.New(text)
+	}
+	return err
+}
+
+// read fills the configuration.
+func (c *Config) read(given map[string]string) error {
+	if err := c.setValues(given); err != nil {
+		return err
 	}
 	l := c.Layers()
 	c.Rack = l.Text("broker.rack")
@@ -53,18 +83,21 @@ func newConfig(given map[string]string, env []string) (*Config, error) {
 	c.Profile = l.Bool("http.profile")
 	c.noteAccess(l)
 	if err := c.readDataDirectory(l); err != nil {
-		return nil, err
+		return err
 	}
 	if err := c.readOtherPorts(l); err != nil {
-		return nil, err
+		return err
 	}
 	if err := c.readListeners(l); err != nil {
-		return nil, err
+		return err
 	}
 	if err := c.readCluster(l); err != nil {
-		return nil, err
+		return err
 	}
-	return c, c.readNodeID()
+	if err := c.checkProtections(l); err != nil {
+		return err
+	}
+	return c.readNodeID()
 }
 
 // noteAccess warns if the settings for access control lock everybody out, or protect nothing.
@@ -74,7 +107,10 @@ func (c *Config) noteAccess(l setting.Layers) {
 		c.Notes = append(c.Notes, "super.users is empty: if the cluster has no access rules yet, nobody can do anything, and nobody can add one")
 	}
 	if !on && users > 0 {
-		c.Notes = append(c.Notes, "super.users has no effect without authorizer.class.name=acl: everybody may do everything")
+		c.noteUnused("super.users", "without authorizer.class.name=acl everybody may do everything")
+	}
+	if _, given := c.Values.Get("allow.everyone.if.no.acl.found"); !on && given && !l.Bool("allow.everyone.if.no.acl.found") {
+		c.noteUnused("allow.everyone.if.no.acl.found", "without authorizer.class.name=acl everybody may do everything")
 	}
 }
 
@@ -83,19 +119,28 @@ func (c *Config) noteAccess(l setting.Layers) {
 func (c *Config) setValues(given map[string]string) error {
 	known := map[string]string{}
 	var foreign []string
+	var all []assignment
 	for _, name := range setting.NewValues(given).Names() {
-		v, err := checkValue(name, given[name])
+		all = append(all, assignment{name: name, value: given[name]})
+	}
+	respellListeners(all)
+	for _, a := range all {
+		name := a.name
+		v, err := checkValue(name, a.value)
 		switch {
 		case err != nil:
 			return err
 		case v.unmet != "":
-			c.Notes = append(c.Notes, fmt.Sprintf("%s=%s: %s", name, given[name], v.unmet))
+			c.Notes = append(c.Notes, fmt.Sprintf("%s=%s: %s", name, setting.Shown(name, a.value), v.unmet))
 		case v.foreign:
 			foreign = append(foreign, name)
 		}
 		if v.setting != nil && !v.absent {
-			known[name] = v.setting.Normalize(given[name])
+			known[name] = v.setting.Normalize(a.value)
 		}
+	}
+	if names, ok := known["controller.listener.names"]; ok {
+		known["controller.listener.names"] = strings.ToUpper(names) // as parseListeners has them
 	}
 	c.Values = setting.NewValues(known)
 	if len(foreign) > 0 {
@@ -124,12 +169,12 @@ func checkValue(name, value string) (v checkedValue, err error) {
 		v.absent = s.Null && strings.TrimSpace(value) == ""
 	}
 	v.foreign = !known && setting.KafkaOnly(name)
-	if !known && !v.foreign {
-		return v, unknownSetting(name)
-	}
 	why, refuse := setting.Unsupported(name, value)
 	if refuse {
-		return v, fmt.Errorf("%s=%s: %s", name, value, why)
+		return v, fmt.Errorf("%s=%s: %s", name, setting.Shown(name, value), why)
+	}
+	if !known && (!v.foreign || refusedName(name, value)) {
+		return v, unknownSetting(name)
 	}
 	v.unmet = why
 	if known && !v.absent {
@@ -141,8 +186,18 @@ func checkValue(name, value string) (v checkedValue, err error) {
 	return v, err
 }
 
+// refusedName reports whether a setting that is not in the table stops the start wherever it comes
+// from, because its operator relies on it.
+func refusedName(name, value string) bool {
+	_, refuse := setting.Unsupported(name, value)
+	_, protective := setting.Protective(name)
+	return refuse || protective && strings.TrimSpace(value) != ""
+}
+
 func unknownSetting(name string) error {
-	if near := setting.Nearest(setting.OfBroker, name); near != "" {
+	near, _ := setting.Protective(name)
+	near = cmp.Or(near, setting.Nearest(setting.OfBroker, name))
+	if near != "" {
 		return fmt.Errorf("there is no setting %s: is %s meant?", name, near)
 	}
 	return fmt.Errorf("there is no setting %s: see docs/configuration.md for those there are", name)

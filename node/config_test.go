@@ -69,14 +69,6 @@ func TestRefusalsNameTheSettingAndTheRemedy(t *testing.T) {
 	}
 }
 
-func givenBy(all []assignment) map[string]string {
-	given := map[string]string{}
-	for _, a := range all {
-		given[a.name] = a.value
-	}
-	return given
-}
-
 func FuzzReadYAML(f *testing.F) {
 	f.Add([]byte("a: b\nc: {d: [1, 2]}\n"))
 	f.Add([]byte("- 1"))

@@ -26,7 +26,8 @@ func variableName(name string) string { return strings.ToUpper(strings.ReplaceAl
 //
 // TROUPE_LOG_RETENTION_MS is log.retention.ms, and so are the variables of Kafka's container
 // images, KAFKA_LOG_RETENTION_MS and KAFKA_CFG_LOG_RETENTION_MS. Other variables with these
-// prefixes are noted and not refused, since they may be meant for something else.
+// prefixes are only noted, since they may be meant for something else, unless they resemble a
+// setting that keeps somebody out.
 func readEnv(env []string) (all []assignment, notes []string) {
 	names := map[string]string{}
 	for _, s := range setting.All(setting.OfBroker) {
@@ -35,7 +36,8 @@ func readEnv(env []string) (all []assignment, notes []string) {
 	for _, prefix := range [...]string{kafkaPrefix, bitnamiPrefix, ownPrefix} {
 		for _, e := range env {
 			variable, value, _ := strings.Cut(e, "=")
-			if prefixOf(variable) != prefix || slices.Contains(notSettings, variable) || kubernetesVariable.MatchString(variable) {
+			if prefixOf(variable) != prefix || slices.Contains(notSettings, variable) || kubernetesVariable.MatchString(variable) ||
+				bitnamiVariable.MatchString(variable) {
 				continue
 			}
 			if secret := secretVariables[variable]; secret != "" && value != "" {
@@ -50,8 +52,7 @@ func readEnv(env []string) (all []assignment, notes []string) {
 			name, ok := names[strings.TrimPrefix(variable, prefix)]
 			if !ok {
 				name = settingName(strings.TrimPrefix(variable, prefix))
-				_, ok = setting.Lookup(setting.OfBroker, name) // a listener's own setting
-				ok = ok || prefix != ownPrefix && setting.KafkaOnly(name)
+				ok = setting.ParseListenerSetting(name).Listener != "" || refusedName(name, value) || prefix != ownPrefix && setting.KafkaOnly(name)
 			}
 			if ok {
 				all = append(all, assignment{name: name, value: value, source: "the environment's " + variable, fromKafka: prefix != ownPrefix})

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -179,16 +180,19 @@ func parseListeners(setting string, elements []string) ([]listenerAddress, error
 // parseProtocolMap parses NAME:PROTOCOL.
 func parseProtocolMap(value string) (map[string]string, error) {
 	all := map[string]string{}
-	for _, protocol := range setting.SecurityProtocols {
-		all[protocol] = protocol
-	}
 	for _, e := range setting.Elements(value) {
 		name, protocol, ok := strings.Cut(e, ":")
-		protocol = strings.ToUpper(protocol)
+		name, protocol = strings.ToUpper(strings.TrimSpace(name)), strings.ToUpper(strings.TrimSpace(protocol))
 		if !ok || !slices.Contains(setting.SecurityProtocols, protocol) {
 			return nil, fmt.Errorf("listener.security.protocol.map: %q is not like NAME:PROTOCOL with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", e)
 		}
-		all[strings.ToUpper(name)] = protocol
+		if before := all[name]; before != "" && before != protocol {
+			return nil, fmt.Errorf("listener.security.protocol.map gives %s both %s and %s: leave one out", name, before, protocol)
+		}
+		all[name] = protocol
+	}
+	for _, protocol := range setting.SecurityProtocols {
+		all[protocol] = cmp.Or(all[protocol], protocol)
 	}
 	return all, nil
 }

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -40,31 +42,15 @@ type assignment struct {
 
 // Load combines the sources and checks the result. An error shows where the setting is.
 func Load(s Sources) (*Config, error) {
-	var all []assignment
-	if s.File != "" {
-		var err error
-		all, err = readFile(s.File)
-		if err != nil {
-			return nil, err
-		}
-	}
-	fromEnv, notes := readEnv(s.Env)
-	all = append(all, fromEnv...)
-	for _, pair := range s.Set {
-		name, value, ok := strings.Cut(pair, "=")
-		if !ok || name == "" {
-			return nil, fmt.Errorf("--set %s: write --set name=value", pair)
-		}
-		all = append(all, assignment{name: strings.TrimSpace(name), value: value})
-	}
-	for name, value := range s.Own {
-		all = append(all, assignment{name: name, value: value})
+	all, notes, err := s.read()
+	if err != nil {
+		return nil, err
 	}
 	given, at := map[string]string{}, map[string]string{}
 	var plugins []string
 	for _, a := range all {
-		if a.fromKafka && pluginSetting(a.name) {
-			plugins = append(plugins, a.name)
+		if a.ofPlugin() {
+			plugins = append(plugins, a.shownName())
 			continue
 		}
 		given[a.name], at[a.name] = a.value, a.source
@@ -80,11 +66,63 @@ func Load(s Sources) (*Config, error) {
 	return c, nil
 }
 
-// pluginSetting reports whether a name in Kafka's own file is neither a setting nor a misspelled
-// one. Kafka passes such settings to its plugins.
-func pluginSetting(name string) bool {
-	_, known := setting.Lookup(setting.OfBroker, name)
-	return !known && !setting.KafkaOnly(name) && setting.Nearest(setting.OfBroker, name) == ""
+// read returns the settings of all sources, the weakest first.
+func (s Sources) read() (all []assignment, notes []string, err error) {
+	if s.File != "" {
+		all, err = readFile(s.File)
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	image, err := readBitnami(s.Env)
+	if err != nil {
+		return nil, nil, err
+	}
+	fromEnv, notes := readEnv(s.Env)
+	all = slices.Concat(all, image.settings, fromEnv)
+	for _, pair := range s.Set {
+		name, value, ok := strings.Cut(pair, "=")
+		name = strings.TrimSpace(name)
+		if first, _, more := strings.Cut(name, " "); !ok || name == "" || more { // the rest may be a password
+			return nil, nil, fmt.Errorf("--set %s: write --set name=value", first)
+		}
+		all = append(all, assignment{name: name, value: value})
+	}
+	for name, value := range s.Own {
+		all = append(all, assignment{name: name, value: value})
+	}
+	respellListeners(all)
+	defaults, more := image.defaults(all)
+	return append(defaults, all...), append(notes, more...), nil
+}
+
+// givenBy returns the last value of each setting.
+func givenBy(all []assignment) map[string]string {
+	given := map[string]string{}
+	for _, a := range all {
+		given[a.name] = a.value
+	}
+	return given
+}
+
+// ofPlugin reports whether a name in Kafka's own file is neither a setting nor a misspelled one.
+// Kafka passes such settings to its plugins.
+func (a assignment) ofPlugin() bool {
+	_, known := setting.Lookup(setting.OfBroker, a.name)
+	return a.fromKafka && !known && !setting.KafkaOnly(a.name) && setting.Nearest(setting.OfBroker, a.name) == "" &&
+		!refusedName(a.name, a.value)
+}
+
+// nameShape matches what looks like the name of a setting.
+var nameShape = regexp.MustCompile(`^[a-zA-Z][\w-]*(\.[\w-]+)+$`)
+
+// shownName returns the name of a plugin's setting for messages. A line of a private key or a part
+// of a password becomes a name if the line before it lacks its backslash.
+func (a assignment) shownName() string {
+	if nameShape.MatchString(a.name) {
+		return a.name
+	}
+	return fmt.Sprintf("(line %d)", a.line)
 }
 
 // addSource prefixes an error about a setting with the setting's place. Every refusal names its

@@ -1,6 +1,7 @@
 package setting
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -15,30 +16,108 @@ var perListener = []string{"max.connections", "max.connection.creation.rate"}
 // listener.name.internal.plain.sasl.jaas.config.
 var mechanisms = []string{"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"}
 
+// listenerPrefix begins the name of a setting for one listener.
+const listenerPrefix = "listener.name."
+
 // ForListener returns the name of a broker's setting for one listener.
 func ForListener(listener, name string) string {
-	return "listener.name." + strings.ToLower(listener) + "." + name
+	return listenerPrefix + strings.ToLower(listener) + "." + name
+}
+
+// ListenerSetting is the parts of a name such as listener.name.internal.plain.sasl.jaas.config.
+type ListenerSetting struct {
+	// Listener is empty for a setting of all listeners.
+	Listener string
+	// Mechanism is empty for a setting of all mechanisms.
+	Mechanism string
+	// Base is the name of the setting for all.
+	Base string
+}
+
+// ParseListenerSetting splits the name of a broker's setting.
+func ParseListenerSetting(name string) (s ListenerSetting) {
+	rest, ok := strings.CutPrefix(name, listenerPrefix)
+	if !ok {
+		return ListenerSetting{Base: name}
+	}
+	s.Listener, s.Base, _ = strings.Cut(rest, ".")
+	if m, base, _ := strings.Cut(s.Base, "."); slices.Contains(mechanisms, m) {
+		s.Mechanism = m
+		s.Base = base
+	}
+	return s
+}
+
+// Instead returns the name to use if nothing reads a setting under this one; otherwise it is empty.
+func (s ListenerSetting) Instead() string {
+	ofMechanisms := []string{"sasl.jaas.config", "sasl.server.callback.handler.class", "connections.max.reauth.ms"}
+	switch {
+	case s.Listener != "" && strings.HasPrefix(s.Base, "delegation."):
+		return s.Base
+	case s.Mechanism == "" || slices.Contains(ofMechanisms, s.Base):
+		return ""
+	case s.Mechanism == "oauthbearer" && (strings.HasPrefix(s.Base, "sasl.oauthbearer.") || strings.HasPrefix(s.Base, "ssl.truststore.")):
+		return ""
+	}
+	return ForListener(s.Listener, s.Base)
+}
+
+// RespellListener returns the name under which a listener's own setting is looked up. listeners are
+// the names that exist, in lower case and the longest first.
+//
+// Listeners are named in upper case everywhere else. A variable cannot distinguish dots from the
+// underscore in SASL_SSL or the dashes in SCRAM-SHA-256.
+func RespellListener(name string, listeners []string) string {
+	lower := strings.ToLower(name)
+	rest, ok := strings.CutPrefix(lower, listenerPrefix)
+	if !ok {
+		return name
+	}
+	first := ""
+	for _, listener := range listeners {
+		base, ok := cutWords(rest, listener)
+		if !ok {
+			continue
+		}
+		for _, m := range mechanisms {
+			if ofMechanism, ok := cutWords(base, m); ok {
+				base = m + "." + ofMechanism
+			}
+		}
+		respelled := ForListener(listener, base)
+		if _, known := listenerSetting(respelled); known {
+			return respelled
+		}
+		first = cmp.Or(first, respelled)
+	}
+	return cmp.Or(first, lower)
+}
+
+var separators = strings.NewReplacer("_", ".", "-", ".")
+
+// cutWords cuts words and a dot from the start of a name, whichever separator is between them.
+func cutWords(name, words string) (rest string, ok bool) {
+	if !strings.HasPrefix(separators.Replace(name), separators.Replace(words)+".") {
+		return name, false
+	}
+	return name[len(words)+1:], true
 }
 
 // listenerSetting finds the setting for a name that ForListener returns. It has no default: unless
 // it is set, there is no limit.
 func listenerSetting(name string) (*Setting, bool) {
-	rest, ok := strings.CutPrefix(name, "listener.name.")
-	_, base, _ := strings.Cut(rest, ".")
-	if !ok {
+	own := ParseListenerSetting(name)
+	if own.Listener == "" || !isSecurity(own.Base) && !slices.Contains(perListener, own.Base) {
 		return nil, false
 	}
-	if m, ofMechanism, _ := strings.Cut(base, "."); slices.Contains(mechanisms, m) {
-		base = ofMechanism
-	}
-	security := slices.ContainsFunc(brokerSecurity, func(s Setting) bool { return s.Name == base })
-	if !security && !slices.Contains(perListener, base) {
-		return nil, false
-	}
-	s := *byName[key{OfBroker, base}]
+	s := *byName[key{OfBroker, own.Base}]
 	s.Name = name
 	s.Doc = "The same for one listener. " + s.Doc
 	return &s, true
+}
+
+func isSecurity(name string) bool {
+	return slices.ContainsFunc(brokerSecurity, func(s Setting) bool { return s.Name == name })
 }
 
 // OfListener returns the value of a setting for a listener, and the name under which it is set.

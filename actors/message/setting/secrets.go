@@ -11,11 +11,10 @@ const Hidden = "[hidden]"
 var (
 	// secretName matches names that the table does not have and that suggest a secret.
 	secretName = regexp.MustCompile(`(?i)passw|secret|jaas|credential|user\.info|[._]key$|[._]token$`)
-	// userInfo matches the user and the password in a URL.
-	userInfo = regexp.MustCompile(`://[^/\s]*@`)
-	// secretOption matches the start of a secret that has ended up in another setting's value, as
-	// after a line that was continued by mistake.
-	secretOption = regexp.MustCompile(`(?i)(passw(or)?d|secret|secret\.key|user_[\w.@-]+)\s*=`)
+	// secretPart matches a secret within a value that is none itself: the user and the password of
+	// a URL, or all that follows an option such as password=, as after a line that was continued by
+	// mistake.
+	secretPart = regexp.MustCompile(`(?is)://([^/\s,]+@)|(?:passw(?:or)?d|secret|[._]key|\buser_[\w.@-]+)\s*=(.+)`)
 )
 
 // Shown returns a setting's value as messages and the log may have it: without secrets.
@@ -29,12 +28,20 @@ func Shown(name, value string) string {
 
 // WithoutSecrets returns a text without the passwords of URLs, and without anything after an option
 // such as password=.
-func WithoutSecrets(text string) string {
-	if at := secretOption.FindStringIndex(text); at != nil {
-		text = text[:at[1]] + Hidden
+func WithoutSecrets(text string) string { return HideSecrets(text, text) }
+
+// HideSecrets returns a message without the secrets that WithoutSecrets finds in a value.
+func HideSecrets(message, value string) string {
+	for _, found := range secretPart.FindAllStringSubmatch(value, -1) {
+		if found[1] != "" {
+			message = strings.ReplaceAll(message, found[1], Hidden+"@")
+			continue
+		}
+		// A message may have the value with its quotes escaped, or only one element of it.
+		option := strings.TrimSuffix(found[0], found[2])
+		if before, _, ok := strings.Cut(message, option); ok {
+			message = before + option + Hidden
+		}
 	}
-	if strings.Contains(text, "@") {
-		text = userInfo.ReplaceAllString(text, "://"+Hidden+"@")
-	}
-	return text
+	return message
 }

@@ -14,33 +14,44 @@ func Unsupported(name, value string) (why string, refuse bool) {
 	if s, ok := Lookup(OfBroker, name); ok && !s.NoEffect && configProvider.MatchString(value) {
 		return "the value comes from a config provider, which Troupe does not have: write the value itself", true
 	}
-	base := name
-	if rest, ok := strings.CutPrefix(name, "listener.name."); ok {
-		_, base, _ = strings.Cut(rest, ".")
-	}
-	for _, u := range unsupported {
-		if u.name == base && u.harms(value) {
-			return u.why, u.refuse
-		}
+	if u, ok := unsupportedRule(ParseListenerSetting(name).Base); ok && u.harms(value) {
+		return u.why, u.refuse
 	}
 	return "", false
+}
+
+// unsupportedRule returns the row of a setting that Troupe does not have in full.
+func unsupportedRule(name string) (unsupportedSetting, bool) {
+	i := slices.IndexFunc(unsupported, func(u unsupportedSetting) bool { return u.name == name })
+	if i < 0 {
+		return unsupportedSetting{}, false
+	}
+	return unsupported[i], true
 }
 
 // configProvider matches a reference to a config provider, "${file:/etc/kafka/secrets:password}".
 var configProvider = regexp.MustCompile(`\$\{[\w-]+:[^}]*\}`)
 
-var unsupported = []struct {
+type unsupportedSetting struct {
 	name   string
 	harms  func(value string) bool
 	refuse bool
 	why    string
-}{
+}
+
+var unsupported = []unsupportedSetting{
 	{"authorizer.class.name", isOtherAuthorizer, true, "Troupe runs no Java classes, so this one would protect nothing: write acl for Kafka's access control lists"},
 	{"create.topic.policy.class.name", isSet, true, "Troupe runs no Java classes, so nothing would check new topics: leave it out"},
 	{"alter.config.policy.class.name", isSet, true, "Troupe runs no Java classes, so nothing would check changed settings: leave it out"},
 	{"client.quota.callback.class", isSet, true, "Troupe runs no Java classes, so no quota would hold: leave it out"},
 	{"principal.builder.class", isOtherThan("DefaultKafkaPrincipalBuilder"), true, "Troupe runs no Java classes, so clients would have other names than this class gives them: leave it out"},
 	{"ssl.engine.factory.class", isOtherThan("DefaultSslEngineFactory"), true, "Troupe runs no Java classes, so this one would not decide on certificates: leave it out"},
+	{"sasl.oauthbearer.jwt.validator.class", isOtherThan("BrokerJwtValidator", "DefaultJwtValidator"), true,
+		"Troupe runs no Java classes, so tokens that this one refuses would be accepted: use sasl.oauthbearer.expected.audience and .issuer"},
+	{"security.providers", isSet, true, "Troupe runs no Java classes, so these would not decide on certificates: leave it out"},
+	{"ssl.trustmanager.algorithm", isOtherTrustManager, true, "Troupe checks certificates as PKIX does, and in no other way: leave it out"},
+	{"enable.fips", isTrue, true, "this setting restricts no algorithms here: name the allowed ones in ssl.cipher.suites"},
+	{"confluent.security.event.logger.enable", isTrue, false, "the audit log is part of the node's log, and is written to no topic"},
 	{"process.roles", isControllerOnly, true, "every node of Troupe is a broker too: start no process for a controller alone, and write broker,controller"},
 	{"remote.log.storage.system.enable", isTrue, false, "there is no tiered storage: segments stay on the local disk, and topics with remote.storage.enable=true are refused"},
 	{"zookeeper.connect", isSet, false, "there is no ZooKeeper here, through which brokers would find each other: see cluster.listen for a cluster of several nodes"},
@@ -49,9 +60,16 @@ var unsupported = []struct {
 
 func isSet(value string) bool { return value != "" }
 
-// isOtherThan matches every Java class but Kafka's own.
-func isOtherThan(class string) func(string) bool {
-	return func(value string) bool { return value != "" && !strings.HasSuffix(value, "."+class) }
+// isOtherThan matches every Java class but these of Kafka's own.
+func isOtherThan(classes ...string) func(string) bool {
+	return func(value string) bool {
+		own := strings.HasPrefix(value, "org.apache.kafka.") && slices.Contains(classes, value[strings.LastIndexByte(value, '.')+1:])
+		return value != "" && !own
+	}
+}
+
+func isOtherTrustManager(value string) bool {
+	return !slices.Contains([]string{"", "pkix", "sunx509", "x509"}, strings.ToLower(value))
 }
 
 func isControllerOnly(roles string) bool {

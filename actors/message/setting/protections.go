@@ -1,0 +1,68 @@
+package setting
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Kafka ignores a setting that it does not know. If that was meant to keep somebody out, the broker
+// is open and nobody notices. This file recognises such names.
+
+// protectiveName matches the settings in the table that keep somebody out.
+var protectiveName = regexp.MustCompile(`^(ssl|sasl|cluster\.tls|max\.connections?|delegation)\b|security\.protocol|\.class\.name$|` +
+	`^(super\.users|allow\.everyone\..*|cluster\.secret|connections\.max\.reauth\.ms|nats\.private\.inboxes|nats\.websocket\.origins)$`)
+
+// protectiveWords matches unknown names that can only be meant to keep somebody out.
+var protectiveWords = regexp.MustCompile(`(?i)authori[sz]er|super.?user|client.?auth(entication)?$|^principal\.build|^listeners?\..*(ssl|sasl)\.|` +
+	`^(ssl|sasl|tls)\..*(crl|ocsp|revocation|audience|issuer|validator|server\.callback|protocols|cipher|\.auth$)`)
+
+// notProtective matches settings of Kafka and its clients whose names resemble protective ones, and
+// that do not decide who may use a broker.
+var notProtective = regexp.MustCompile(`^(zookeeper|confluent|sasl\.kerberos|sasl\.login|sasl\.client|sasl\.mechanisms?)\b|` +
+	`^sasl\.oauthbearer\.(token|client|assertion|header|jwt\.retriever|jwks\.endpoint\.retry)\.|` +
+	`^(security\.protocol|ssl\.protocol|ssl\.provider|delegation\.token\.master\.key)$`)
+
+// Protective reports whether a name that is not in the table is meant to keep somebody out. near is
+// the setting that it resembles, with the listener of the name; empty if there is none.
+func Protective(name string) (near string, ok bool) {
+	own := ParseListenerSetting(name)
+	_, inTable := Lookup(OfBroker, own.Base)
+	if _, decided := unsupportedRule(own.Base); decided && !inTable || notProtective.MatchString(own.Base) {
+		return "", false
+	}
+	near = Nearest(OfBroker, own.Base)
+	if !protectiveName.MatchString(near) {
+		return "", protectiveWords.MatchString(own.Base) || misspelledMechanism(own)
+	}
+	if own.Listener != "" && !slices.Contains(perListener, near) && !isSecurity(near) {
+		return near, true // it can be set for all listeners only
+	}
+	return strings.TrimSuffix(name, own.Base) + near, true
+}
+
+// misspelledMechanism reports whether a listener's setting would be a protective one without the
+// words after the listener, as in listener.name.a.scram.sasl.jaas.config.
+func misspelledMechanism(own ListenerSetting) bool {
+	for base := own.Base; own.Listener != "" && base != ""; _, base, _ = strings.Cut(base, ".") {
+		if isSecurity(base) {
+			return true
+		}
+	}
+	return false
+}
+
+// CheckDynamic refuses a broker's setting in the metadata that would be stored and protect nothing.
+func CheckDynamic(name, value string) error {
+	if why, refuse := Unsupported(name, value); refuse {
+		return kafkaErrorf("Cannot set %s: %s", name, why)
+	}
+	_, known := Lookup(OfBroker, name)
+	if _, protective := Protective(name); protective && !known {
+		return kafkaErrorf("Cannot set %s: there is no such setting, so it would protect nothing", name)
+	}
+	if respelled := RespellListener(name, nil); respelled != name {
+		return kafkaErrorf("Cannot set %s: write %s", name, respelled)
+	}
+	return nil
+}
