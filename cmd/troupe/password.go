@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -106,17 +108,38 @@ func promptPassword(c *cobra.Command, terminal int, purpose string, confirm bool
 	return password, nil
 }
 
-// normalize returns the form in which SCRAM compares a user's name or password: one text has one
-// form, however it was typed (RFC 8265, the successor of SASLprep).
-func normalize(what, text string) (string, error) {
-	normal, err := precis.OpaqueString.String(text)
+// checkTyped refuses a user's name or password that cannot be typed everywhere.
+func checkTyped(what, text string) error {
+	_, err := precis.OpaqueString.String(text)
 	switch {
 	case text == "":
-		return "", usagef("the %s is empty", what)
+		return usagef("the %s is empty", what)
 	case err != nil:
-		return "", usagef("the %s has a character that cannot be typed everywhere, such as a tab: leave it out", what)
-	case len(normal) > passwordBytesMax:
-		return "", usagef("the %s has %d bytes: use at most %d", what, len(normal), passwordBytesMax)
+		return usagef("the %s has a character that cannot be typed everywhere, such as a tab: leave it out", what)
+	case len(text) > passwordBytesMax:
+		return usagef("the %s has %d bytes: use at most %d", what, len(text), passwordBytesMax)
 	}
-	return normal, nil
+	return nil
+}
+
+// checkNewPassword refuses a password with which some clients could not log in. Java and librdkafka
+// hash a password as it is, and others hash its normal form, so the two must be the same.
+func checkNewPassword(password string) error {
+	if err := checkTyped("password", password); err != nil || normalForm(password) == password {
+		return err
+	}
+	if strings.ContainsFunc(password, func(r rune) bool { return r != ' ' && unicode.IsSpace(r) }) {
+		return usagef("the password has a special blank, such as a no-break space, which clients treat differently: use an ordinary blank")
+	}
+	return usagef("the password has an accent apart from its letter, which clients treat differently: type it again, or save it as NFC")
+}
+
+// normalForm returns the one form of a text, however it was typed (RFC 8265, the successor of
+// SASLprep). A text without one stays as it is.
+func normalForm(text string) string {
+	normal, err := precis.OpaqueString.String(text)
+	if err != nil {
+		return text
+	}
+	return normal
 }

@@ -94,7 +94,7 @@ func newUserAdd() *cobra.Command {
 		if err != nil {
 			return "", err
 		}
-		return normalize("name", name)
+		return name, checkTyped("name", name)
 	})
 }
 
@@ -135,8 +135,7 @@ asks at the terminal, or reads the standard input. The cluster stores only what 
 				if err != nil {
 					return err
 				}
-				password, err = normalize("password", password)
-				if err != nil {
+				if err := checkNewPassword(password); err != nil {
 					return err
 				}
 				if err := setPassword(c.Context(), a, name, password); err != nil {
@@ -157,8 +156,7 @@ asks at the terminal, or reads the standard input. The cluster stores only what 
 // none.
 func findUser(ctx context.Context, a *kadm.Client, name string) (userRow, error) {
 	names := []string{name}
-	normal, err := normalize("name", name)
-	if err == nil && normal != name {
+	if normal := normalForm(name); normal != name {
 		names = append(names, normal)
 	}
 	described, err := a.DescribeUserSCRAMs(ctx, names...)
