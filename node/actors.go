@@ -35,6 +35,9 @@ type Parts struct {
 	IndexBlock int
 	// PartSequences is the range of a part of a NATS consumer's stored progress, in the same way.
 	PartSequences uint64
+	// BeforeStream is called before a stream is made on a node of a cluster that has no listener for
+	// NATS clients. If it is nil, such a node has no streams.
+	BeforeStream func()
 	// Directory is the id of the data directory.
 	Directory message.TopicID
 	// Contacts are nodes of the metadata quorum, for a node outside of it.
@@ -107,12 +110,15 @@ func (p *Parts) release(l setting.Layers) message.Release {
 	return message.Release{Version: Version(), Level: message.NewestLevel, Hold: message.Level(l.Number(setting.LevelHold))}
 }
 
-// newStream returns how streams are made; nil on a node without a listener for NATS clients.
+// newStream returns how streams are made; nil on a node that no NATS client can reach.
 func (p *Parts) newStream(l setting.Layers) func(message.PartitionID) func() stage.Actor {
-	if l.Text("nats.listener") == "" {
+	if l.Text("nats.listener") == "" && p.BeforeStream == nil {
 		return nil
 	}
 	return func(id message.PartitionID) func() stage.Actor {
+		if p.BeforeStream != nil {
+			p.BeforeStream()
+		}
 		return stream.New(stream.Options{ID: id, IndexBlock: p.IndexBlock, PartSequences: p.PartSequences, SubjectBytes: int(l.Number("nats.subjects.memory.bytes"))})
 	}
 }

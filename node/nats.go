@@ -21,20 +21,31 @@ func (n *Node) openNATS(s *clusterInfo) (err error) {
 		}
 		return nil
 	}
-	o := nats.Options{Node: n.config.ID, Listen: address, Leaf: l.Text("nats.leaf.listener"), Log: n.log, ServerLog: mesh.NewNATSLogger(n.log)}
-	o.Security = n.natsSecurity()
+	o := n.natsOptions(address)
+	o.Leaf = l.Text("nats.leaf.listener")
 	o.WebSocket = nats.WebSocketOptions{Listen: l.Text("nats.websocket.listener"), Origins: setting.Elements(l.Text("nats.websocket.origins"))}
+	n.nats, err = n.newNATS(s, o)
+	return err
+}
+
+// natsOptions returns what a listener and a standby have in common.
+func (n *Node) natsOptions(address string) nats.Options {
+	return nats.Options{Node: n.config.ID, Listen: address, Security: n.natsSecurity(), Log: n.log, ServerLog: mesh.NewNATSLogger(n.log)}
+}
+
+// newNATS prepares a server, with its connections to those of other nodes.
+func (n *Node) newNATS(s *clusterInfo, o nats.Options) (server *nats.Listener, err error) {
 	if s.listen != "" {
-		o.Cluster, err = n.natsCluster(s, l.Text("nats.cluster.listen"))
+		o.Cluster, err = n.natsCluster(s, n.config.Layers().Text("nats.cluster.listen"))
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	n.nats, err = nats.New(o, n.stage)
+	server, err = nats.New(o, n.stage)
 	if err == nil && o.Cluster.TLS != nil {
-		err = n.config.Cluster.TLS.addOnRenew(o.Cluster.TLS, n.nats.ReloadTLS)
+		err = n.config.Cluster.TLS.addOnRenew(o.Cluster.TLS, server.ReloadTLS)
 	}
-	return err
+	return server, err
 }
 
 // natsCluster returns how the listeners of the nodes connect to each other.

@@ -241,8 +241,7 @@ func TestStreamsHaveOneName(t *testing.T) {
 	}
 }
 
-// Other subjects of a topic can have another beginning in common. Existing records then have other
-// subjects, at once and after a restart.
+// With another nats.prefix, existing records have other subjects, at once and after a restart.
 func TestExistingRecordsGetOtherSubjects(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	data := t.TempDir()
@@ -259,7 +258,7 @@ func TestExistingRecordsGetOtherSubjects(t *testing.T) {
 	client := must[*kgo.Client](t)(kgo.NewClient(kgo.SeedBrokers(n.Kafka())))
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	before, after := "orders.eu.>", "orders.>"
+	before, after := "orders.eu.>", "orders."
 	must[kadm.CreateTopicResponse](t)(admin.CreateTopic(ctx, 1, 1, map[string]*string{"nats.subjects": &before}, "t"))
 	expect := func(subject string) {
 		t.Helper()
@@ -279,7 +278,7 @@ func TestExistingRecordsGetOtherSubjects(t *testing.T) {
 	}
 	must[*jetstream.PubAck](t)(js.Publish(ctx, "orders.eu.1", nil))
 	expect("orders.eu.1")
-	must[kadm.AlterConfigsResponses](t)(admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "nats.subjects", Value: &after}}, "t"))
+	must[kadm.AlterConfigsResponses](t)(admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "nats.prefix", Value: &after}}, "t"))
 	expect("orders.1")
 	stop()
 	n, conn, js = startNATS(t, data)

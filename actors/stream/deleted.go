@@ -67,10 +67,6 @@ func (d *deletions) value(name string) (value string, exists bool) {
 	return d.set[key].Encode(), true
 }
 
-// ownsLog reports whether the stream may delete records. A topic that Kafka's clients have made
-// keeps them as long as its own settings say.
-func (s *Stream) ownsLog() bool { return s.leadership.Config.NATSStream != "" }
-
 // liveIn returns the sequences in a chunk whose messages the index still has.
 func (s *Stream) liveIn(key uint64, chunk *message.SequenceChunk) (found []uint64) {
 	for sequence := range s.content.Sequences(key*message.ChunkSequences, (key+1)*message.ChunkSequences) {
@@ -100,7 +96,7 @@ func (s *Stream) restoreDeleted(c stage.Context, key uint64, value string) {
 
 // noteRemoved notes messages that the leader has removed.
 func (s *Stream) noteRemoved(c stage.Context, all []index.Message) {
-	if len(all) == 0 || !s.active || !s.ownsLog() {
+	if len(all) == 0 || !s.active || !s.definition.Stored {
 		return
 	}
 	for _, m := range all {
@@ -112,7 +108,7 @@ func (s *Stream) noteRemoved(c stage.Context, all []index.Message) {
 // noteMissed notes the removed messages that are not stored. An earlier leader may have ended
 // before it stored them or moved the log start, or the stream had another configuration.
 func (s *Stream) noteMissed(c stage.Context) {
-	if !s.ownsLog() {
+	if !s.definition.Stored {
 		return
 	}
 	first := s.content.State().First
@@ -174,13 +170,20 @@ func (s *Stream) trimSoon(c stage.Context) {
 }
 
 // trim moves the log start to the first message, and stores the removals after that. Records
-// with an id stay for the duplicate window, because a start reads the ids from the log.
+// with an id stay for the duplicate window, because a start reads the ids from the log. A shared
+// topic keeps its records as long as its own settings say.
 func (s *Stream) trim(c stage.Context) {
 	s.trimTimer = false
-	if !s.active || !s.ownsLog() {
+	if !s.active || !s.definition.Stored {
 		return
 	}
 	first := s.content.State().First
+	if s.definition.Shared {
+		if view, ok := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View); ok {
+			s.forgetDeleted(c, view.Bounds().LogStart)
+		}
+		first = s.trimmed + 1
+	}
 	if id := s.content.FirstID(c.Now()); id < first {
 		first = id
 		s.trimSoon(c)
@@ -207,7 +210,7 @@ func (s *Stream) deleteRecords(c stage.Context, first uint64) {
 	s.trimming = c.Ask(message.PartitionAt(c.Self().Node, s.id), &message.DeleteRecords{Offset: int64(first) - 1}, changeTimeout)
 }
 
-// logTrimmed forgets the deleted messages before the log start, or tries again.
+// logTrimmed takes the new log start, or tries again.
 func (s *Stream) logTrimmed(c stage.Context, m *message.RecordsDeleted) {
 	if c.Answers() != s.trimming {
 		return
@@ -217,7 +220,12 @@ func (s *Stream) logTrimmed(c stage.Context, m *message.RecordsDeleted) {
 		s.trimSoon(c)
 		return
 	}
-	s.trimmed = uint64(m.LowWatermark)
+	s.forgetDeleted(c, m.LowWatermark)
+}
+
+// forgetDeleted forgets the deleted messages before the log start.
+func (s *Stream) forgetDeleted(c stage.Context, logStart int64) {
+	s.trimmed = uint64(logStart)
 	d := &s.deleted
 	for _, key := range slices.Sorted(maps.Keys(d.set)) {
 		if (key+1)*message.ChunkSequences > s.trimmed+1 {

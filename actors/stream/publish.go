@@ -113,6 +113,8 @@ const (
 	appendTimeout = time.Hour
 )
 
+var errNoKey = errors.New("no record key stands for the subject: it is not UTF-8, or it escapes a key that has another subject")
+
 // eventPrefix begins the subjects of advisories, which a stream can have.
 const eventPrefix = "$JS.EVENT."
 
@@ -127,12 +129,27 @@ func (s *Stream) received(c stage.Context, m *message.ReceivedNATS) {
 		switch {
 		case !strings.HasPrefix(one.Subject, "$JS.") || strings.HasPrefix(one.Subject, eventPrefix):
 			s.publish(c, one)
-		case !deposed:
+		case !deposed && addressee(one.Subject) == s.name:
 			s.control(c, one)
 		}
 	}
 	s.flush(c)
 	s.advance(c)
+}
+
+// controlPrefixes begin the subjects that a stream's leader takes itself. Its name follows.
+var controlPrefixes = []string{"$JS.ACK.", requestNext, directGetPrefix, "$JS.FC.", "$JS.SNAPSHOT.ACK.", "$JS.SNAPSHOT.RESTORE."}
+
+// addressee returns the stream that a subject of JetStream is for; empty: none. A stream whose
+// subjects begin with a wildcard also gets the messages for others.
+func addressee(subject string) string {
+	for _, prefix := range controlPrefixes {
+		if rest, ok := strings.CutPrefix(subject, prefix); ok {
+			name, _, _ := strings.Cut(rest, ".")
+			return name
+		}
+	}
+	return ""
 }
 
 // publish checks a message and queues it.
@@ -156,7 +173,7 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 	}
 	key, ok := s.definition.Prefix.Key(p.Subject)
 	if !ok {
-		s.refuse(c, p.reply, server.NewJSBadRequestError(server.Unless(errors.New("the subject is reserved for a record key that is none"))))
+		s.refuse(c, p.reply, server.NewJSStreamStoreFailedError(errNoKey))
 		return
 	}
 	p.key = key

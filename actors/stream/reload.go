@@ -29,7 +29,7 @@ const (
 // reloadDeleted begins a reload if one is due.
 func (s *Stream) reloadDeleted(c stage.Context) {
 	r := &s.reloader
-	if r.loading || s.content == nil || s.follow.remember > 0 || s.follow.leading != s.active || !s.ownsLog() {
+	if r.loading || s.content == nil || s.follow.remember > 0 || s.follow.leading != s.active || !s.definition.Stored {
 		return
 	}
 	behind := !s.active && s.content.NextSequence() >= max(r.dueSequence, reloadMessages)
@@ -42,7 +42,7 @@ func (s *Stream) reloadDeleted(c stage.Context) {
 		return
 	}
 	// Compaction rewrites only sealed segments.
-	if b := view.Bounds(); behind || b.SealedEnd > b.LogStart && s.leadership.Config.CleanerBackoff >= 0 {
+	if b := view.Bounds(); behind || !s.definition.Shared && b.SealedEnd > b.LogStart && s.leadership.Config.CleanerBackoff >= 0 {
 		s.reloadAfter(c, message.SequenceSet{}, deletedValue, s.leadership.LeaderEpoch)
 	}
 }
@@ -81,7 +81,7 @@ func (s *Stream) reloadAfter(c stage.Context, set message.SequenceSet, after str
 			return
 		}
 		s.planReload(c, len(set))
-		if len(set) > 0 {
+		if len(set) > 0 && !s.definition.Shared {
 			c.Send(message.PartitionAt(c.Self().Node, s.id), &message.MessagesDeleted{LeaderEpoch: epoch, Sequences: set})
 		}
 	})

@@ -1,10 +1,8 @@
 package stream
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -255,81 +253,6 @@ func (s *Stream) deletedSequences(state *server.StreamState) (all []uint64) {
 		next = m.Sequence + 1
 	}
 	return all
-}
-
-// update asks the controller for another configuration, and answers when it is in force.
-func (s *Stream) update(c stage.Context, q *apiRequest) {
-	var asked server.StreamConfigRequest
-	err := q.decode(&asked)
-	next := s.definition
-	next.Stream = asked.StreamConfig
-	if err == nil {
-		err = config.PedanticStream(&next.Stream, finder(c), asked.Pedantic)
-	}
-	if err == nil {
-		err = config.CheckUpdate(&s.definition.Stream, &next.Stream)
-	}
-	if err == nil {
-		img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-		err = cmp.Or(checkOverlap(img, s.leadership.TopicName, next.Stream.Subjects), s.checkConsumerLimits(&next.Stream))
-	}
-	if err != nil {
-		q.respond(c, failed(server.JSApiStreamUpdateResponseType, err))
-		return
-	}
-	next.Stream.Replicas = s.definition.Stream.Replicas // Streams changes them
-	s.changeDefinition(c, next, func(c stage.Context, problem error) {
-		if problem != nil {
-			q.respond(c, failed(server.JSApiStreamUpdateResponseType, server.NewJSStreamUpdateError(problem)))
-			return
-		}
-		q.respond(c, &server.JSApiStreamUpdateResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamUpdateResponseType}, StreamInfo: s.streamInfo(c)})
-	})
-}
-
-// checkOverlap refuses subjects that another topic has. The controller refuses them, too, but has
-// no error code for that. img may be nil.
-func checkOverlap(img *image.Image, topic string, subjects []string) *server.ApiError {
-	if img == nil {
-		return nil
-	}
-	if _, _, owner := img.OverlappingSubjects(topic, subjects); owner != "" {
-		return server.NewJSStreamSubjectOverlapError()
-	}
-	return nil
-}
-
-// checkConsumerLimits refuses limits that consumers of the stream exceed.
-func (s *Stream) checkConsumerLimits(c *server.StreamConfig) *server.ApiError {
-	most := c.ConsumerLimits
-	if most == s.definition.Stream.ConsumerLimits {
-		return nil
-	}
-	for _, name := range s.order {
-		k := &s.consumers[name].Config
-		if most.InactiveThreshold > 0 && k.InactiveThreshold > most.InactiveThreshold || most.MaxAckPending > 0 && k.MaxAckPending > most.MaxAckPending {
-			return server.NewJSStreamUpdateError(fmt.Errorf("change to limits violates consumer %s", name))
-		}
-	}
-	return nil
-}
-
-// changeDefinition asks the controller for another configuration. It is in force when then is
-// called without a problem.
-func (s *Stream) changeDefinition(c stage.Context, next config.Definition, then func(c stage.Context, problem error)) {
-	ops := []message.ConfigOp{}
-	for _, e := range next.TopicConfigs() {
-		ops = append(ops, message.ConfigOp{Name: e.Name, Value: e.Value})
-	}
-	topic := s.leadership.TopicName
-	s.ask(c, message.ControllerAt(c.Self().Node), &message.AlterConfigs{Resources: []message.AlterResource{{Resource: message.Resource{Kind: message.ResourceTopic, Name: topic}, Ops: ops}}}, func(c stage.Context, answer any) {
-		problem := problemOf(answer)
-		if problem == nil {
-			// The leadership record with this configuration may arrive after the answer.
-			s.setDefinition(c, next)
-		}
-		then(c, problem)
-	})
 }
 
 const changeTimeout = 10 * time.Second

@@ -175,7 +175,7 @@ func (s *Stream) restoreEntry(c stage.Context, r *restore, e *backup.Entry) (err
 	}
 	key, ok := s.definition.Prefix.Key(e.Name)
 	if !ok {
-		return fmt.Errorf("message %d has the subject %q, which is reserved for a record key that is none", e.Sequence, e.Name)
+		return fmt.Errorf("message %d has the subject %q, which no record key stands for", e.Sequence, e.Name)
 	}
 	if err := s.skipRestored(c, r, e.Sequence); err != nil {
 		return err
@@ -297,5 +297,5 @@ func (s *Stream) failRestore(c stage.Context, problem error) {
 	c.Log().Warn("stream: a restore has failed, the topic is deleted", "stream", s.name, "err", problem)
 	s.answerRestore(c, s.transfers.restore, problem)
 	s.transfers.restore = &restore{due: c.Now().Add(transferTimeout)}
-	s.ask(c, message.ControllerAt(c.Self().Node), &message.DeleteTopics{Topics: []message.TopicRef{{Name: s.leadership.TopicName}}}, func(stage.Context, any) {})
+	s.ask(c, message.ControllerAt(c.Self().Node), &message.DeleteTopics{Topics: []message.TopicRef{{ID: s.id.Topic}}}, func(stage.Context, any) {})
 }

@@ -44,6 +44,10 @@ var apiSubjects = []string{"$JS.API.INFO", "$JS.API.STREAM.>", "$JS.API.CONSUMER
 // apiQueue is the queue group of all nodes.
 const apiQueue = "troupe"
 
+// streamRequestMax limits a stream's configuration, which takes many times its size once it is
+// decoded. It is the default max_payload of a NATS server.
+const streamRequestMax = 1 << 20
+
 type askAgain struct {
 	ask   *leaderRequest
 	until time.Time
@@ -98,6 +102,11 @@ func (a *Streams) handle(c stage.Context, m *message.NATSMessage) {
 		return
 	}
 	kind := strings.Join(tokens[:min(2, len(tokens))], ".")
+	if tokens[0] == "STREAM" && len(m.Data) > streamRequestMax {
+		m.Data = nil // the advisory would repeat it
+		a.refuse(c, m, responseTypes[kind], config.Invalid("a request about a stream may have at most %d bytes", streamRequestMax))
+		return
+	}
 	if requiresHigherLevel(content.ParseHeader(m.Header)) {
 		a.refuse(c, m, responseTypes[kind], server.NewJSRequiredApiLevelError())
 		return
@@ -253,6 +262,11 @@ func isStream(img *image.Image, t *image.Topic) bool {
 	return config.IsStream(img.Config(message.ResourceTopic, t.Name))
 }
 
+// isShared reports whether a Kafka client has made the topic of a stream.
+func isShared(img *image.Image, t *image.Topic) bool {
+	return setting.ParseStream(img.Config(message.ResourceTopic, t.Name)["nats.stream"]).Shared
+}
+
 // findStream returns the topic and the partition that a stream shows, nil if there is none. A
 // stream has only one name, because access rules are about that.
 func findStream(img *image.Image, name string) (t *image.Topic, partition int32) {
@@ -299,12 +313,12 @@ func (a *Streams) create(c stage.Context, m *message.NATSMessage, tokens []strin
 		adviseStream(c, server.JSAdvisoryStreamCreatedPre, d.Stream.Name, server.CreateEvent)
 		a.awaitReachable(c, img, d.Stream.Name, func(c stage.Context) { a.reply(c, m, data) })
 	}}
-	if t := img.Topic(d.Stream.Name); t != nil {
-		if !isStream(img, t) {
-			refuse(c, server.NewJSStreamNameExistError())
-			return
-		}
+	if t, _ := findStream(img, d.Stream.Name); t != nil {
 		a.askLeader(c, ask, c.Now().Add(leaderTimeout))
+		return
+	}
+	if err := checkNameIsFree(img, d.Stream.Name); err != nil {
+		refuse(c, err)
 		return
 	}
 	a.createTopic(c, &d, img, func(c stage.Context, err *server.ApiError) {
@@ -315,6 +329,24 @@ func (a *Streams) create(c stage.Context, m *message.NATSMessage, tokens []strin
 		isNew = true
 		a.askLeader(c, ask, c.Now().Add(leaderTimeout))
 	})
+}
+
+// checkNameIsFree refuses the name of a topic that no stream with this name shows.
+func checkNameIsFree(img *image.Image, name string) *server.ApiError {
+	topic, _ := config.TopicOf(name)
+	t := img.Topic(topic)
+	switch {
+	case t == nil:
+		return nil
+	case !isStream(img, t):
+		// Clients replace the description of the code for a name in use by their own.
+		return server.NewJSStreamCreateError(fmt.Errorf(
+			"the Kafka topic %s exists: make it a stream with troupe config set topic %[1]s nats.subjects=SUBJECTS, or choose another name", topic))
+	}
+	err := *server.NewJSStreamNameExistError()
+	err.Description = fmt.Sprintf("stream name already in use: the topic %s has a stream for each partition, beginning with %s",
+		topic, config.StreamName(topic, 0, len(t.Partitions)))
+	return &err
 }
 
 // finder returns the configurations of streams as this node knows them.
@@ -426,8 +458,11 @@ func (a *Streams) restore(c stage.Context, m *message.NATSMessage, tokens []stri
 	switch {
 	case len(tokens) != 3 || d.Stream.Name != name:
 		err = server.NewJSStreamMismatchError()
-	case err == nil && img.Topic(name) != nil:
+	case err != nil:
+	case finder(c)(name) != nil:
 		err = server.NewJSStreamNameExistRestoreFailedError()
+	default:
+		err = checkNameIsFree(img, name)
 	}
 	if err != nil {
 		refuse(c, err)
@@ -448,14 +483,18 @@ func (a *Streams) restore(c stage.Context, m *message.NATSMessage, tokens []stri
 	})
 }
 
-// delete deletes the topic of a stream.
+// delete deletes the topic of a stream, unless it is more than that stream.
 func (a *Streams) delete(c stage.Context, m *message.NATSMessage, tokens []string, img *image.Image) {
 	t, _ := findStream(img, tokens[len(tokens)-1])
 	if len(tokens) != 3 || t == nil {
 		a.refuse(c, m, server.JSApiStreamDeleteResponseType, server.NewJSStreamNotFoundError())
 		return
 	}
-	a.ask(c, message.ControllerAt(c.Self().Node), &message.DeleteTopics{Topics: []message.TopicRef{{Name: t.Name}}}, changeTimeout, func(c stage.Context, answer any) {
+	if err := checkOwnsTopic(img, t); err != nil {
+		a.refuse(c, m, server.JSApiStreamDeleteResponseType, server.NewJSStreamDeleteError(err))
+		return
+	}
+	a.ask(c, message.ControllerAt(c.Self().Node), &message.DeleteTopics{Topics: []message.TopicRef{{ID: t.ID}}}, changeTimeout, func(c stage.Context, answer any) {
 		if problem := problemOf(answer); problem != nil {
 			a.refuse(c, m, server.JSApiStreamDeleteResponseType, server.NewJSStreamDeleteError(problem))
 			return
@@ -463,6 +502,19 @@ func (a *Streams) delete(c stage.Context, m *message.NATSMessage, tokens []strin
 		adviseStream(c, server.JSAdvisoryStreamDeletedPre, tokens[2], server.DeleteEvent)
 		a.respond(c, m, &server.JSApiStreamDeleteResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamDeleteResponseType}, Success: true})
 	})
+}
+
+// checkOwnsTopic returns why deleting a topic would delete more than one stream.
+func checkOwnsTopic(img *image.Image, t *image.Topic) error {
+	switch {
+	case len(t.Partitions) > 1:
+		return fmt.Errorf("the stream is one of %d partitions of the topic %s: purge it, or delete them all with troupe topic delete %[2]s",
+			len(t.Partitions), t.Name)
+	case isShared(img, t):
+		return fmt.Errorf("a Kafka client has made the topic %s: unset its nats.subjects and nats.stream to end the stream, "+
+			"or delete its records with troupe topic delete %[1]s", t.Name)
+	}
+	return nil
 }
 
 // streamNames returns the names of all streams that accept a subject; with an empty one, of all
@@ -473,7 +525,7 @@ func streamNames(img *image.Image, filter string) (names []string) {
 			continue
 		}
 		matches := filter == ""
-		for _, s := range setting.Elements(img.Config(message.ResourceTopic, t.Name)["nats.subjects"]) {
+		for _, s := range setting.Subjects(img.Config(message.ResourceTopic, t.Name)["nats.subjects"]) {
 			matches = matches || subject.Overlap(s, filter)
 		}
 		for i := range t.Partitions {

@@ -123,9 +123,8 @@ func (s *Stream) readNext(c stage.Context, u *upstream) {
 		return
 	}
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	topic, partition := config.TopicOf(u.config.Name)
-	t := img.Topic(topic)
-	u.missing = t == nil || t.Partition(partition) == nil
+	t, partition := findStream(img, u.config.Name)
+	u.missing = t == nil
 	if u.missing || t.Partition(partition).Leader == message.NoNode {
 		c.After(upstreamPause, &readUpstream{u})
 		return

@@ -38,6 +38,7 @@ type batchRules struct {
 	logAppendTime bool // the broker sets the timestamps
 	// how far timestamps may be before and after now, in milliseconds
 	timestampBeforeMax, timestampAfterMax int64
+	stream                                streamRules
 }
 
 // batchRules returns a topic's rules for batches. They are cached until the metadata changes.
@@ -108,7 +109,7 @@ func (r *batchValidation) validateInline() (refusal *record.ProduceError, done b
 		return nil, false
 	}
 	r.batch.SetMaxTimestamp(contents.MaxTimestamp)
-	return nil, true
+	return r.stream.check(r.topic, r.batch, record.StreamBufferBytes), true
 }
 
 // validate reads the records (S139). It rewrites the batch if the topic has a compression of its
@@ -123,6 +124,9 @@ func (r *batchValidation) validate() (refusal *record.ProduceError) {
 	}
 	d := r.validator(maxDecompressedBytes)
 	contents, refusal := d.Validate(r.batch)
+	if refusal == nil {
+		refusal = r.stream.check(r.topic, r.batch, maxDecompressedBytes)
+	}
 	if refusal != nil {
 		return refusal
 	}

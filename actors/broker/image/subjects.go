@@ -12,17 +12,18 @@ func (i *Image) OverlappingSubjects(topic string, subjects []string) (own, their
 	if len(subjects) == 0 {
 		return "", "", ""
 	}
+	var all, owners []string
 	for other, configs := range i.Configured(message.ResourceTopic) {
 		if other == topic {
 			continue
 		}
-		for theirs := range setting.EachElement(configs["nats.subjects"]) {
-			for _, own := range subjects {
-				if subject.Overlap(own, theirs) {
-					return own, theirs, other
-				}
-			}
+		for _, s := range setting.Subjects(configs["nats.subjects"]) {
+			all = append(all, s)
+			owners = append(owners, other)
 		}
+	}
+	if mine, other, found := subject.FindOverlap(subjects, all); found {
+		return subjects[mine], all[other], owners[other]
 	}
 	return "", "", ""
 }

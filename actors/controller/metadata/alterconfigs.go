@@ -74,6 +74,10 @@ func (t *task) alterResource(r *message.AlterResource, replace bool) message.Pro
 		}
 		next = next.With(op.Name, value)
 	}
+	if prefix := keptKeyPrefix(r, own, next); prefix != nil {
+		next = next.With("nats.prefix", prefix)
+		r = &message.AlterResource{Resource: r.Resource, Ops: append(slices.Clip(r.Ops), message.ConfigOp{Name: "nats.prefix", Value: prefix})}
+	}
 	if err := t.checkCombined(r, next); err != nil {
 		return refuse(invalidValueCode(scope), "%s", err)
 	}
@@ -91,7 +95,7 @@ func (t *task) checkCombined(r *message.AlterResource, next image.Overrides) err
 	case message.ResourceGroup:
 		return l.CheckGroup(next)
 	case message.ResourceTopic:
-		return errors.Join(l.CheckTopic(next, changed), t.checkSubjects(r.Name, changed["nats.subjects"]))
+		return errors.Join(l.CheckTopic(next, changed), t.checkSubjects(r.Name, changed))
 	case message.ResourceBroker:
 		if r.Name == "" {
 			l.Broker = nil

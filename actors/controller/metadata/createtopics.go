@@ -53,7 +53,7 @@ func (t *task) createTopic(n *message.NewTopic, r *message.TopicCreated, room *i
 	if err := t.layers().CheckTopic(own, own); err != nil {
 		return refuse(message.InvalidConfig, "%s", err)
 	}
-	if err := t.checkSubjects(n.Name, own["nats.subjects"]); err != nil {
+	if err := t.checkSubjects(n.Name, own); err != nil {
 		return refuse(message.InvalidConfig, "%s", err)
 	}
 	placed, p := t.assignReplicas(n, room)

@@ -1,17 +1,74 @@
 package metadata
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/actors/stream/config"
 )
 
 // checkSubjects refuses subjects for a topic's streams that belong to another topic: both would get
-// the messages, and the rights on one of them would open the other.
-func (t *task) checkSubjects(topic, subjects string) error {
-	own, theirs, owner := t.image().OverlappingSubjects(topic, setting.Elements(subjects))
+// the messages, and the rights on one of them would open the other. It also refuses values that
+// older releases would misread.
+func (t *task) checkSubjects(topic string, changed map[string]string) error {
+	subjects := setting.Subjects(changed["nats.subjects"])
+	if slices.ContainsFunc(subjects, func(s string) bool { return strings.Contains(s, ",") }) {
+		if p := t.image().Require(message.Level3, "A subject with a comma"); p.Code != message.OK {
+			return errors.New(p.Message)
+		}
+	}
+	if changed["nats.prefix"] == setting.NoPrefix {
+		if p := t.image().Require(message.Level3, "Keeping whole subjects as keys"); p.Code != message.OK {
+			return errors.New(p.Message)
+		}
+	}
+	own, theirs, owner := t.image().OverlappingSubjects(topic, subjects)
 	if owner != "" {
 		return fmt.Errorf("nats.subjects: %s overlaps with %s, which belongs to the topic %s", own, theirs, owner)
 	}
 	return nil
+}
+
+// keptKeyPrefix returns the value of nats.prefix without which a topic's records would get other
+// subjects, now or when it becomes a stream again; nil if none is needed. Only a change that names
+// this setting renames messages.
+func keptKeyPrefix(r *message.AlterResource, own, next image.Overrides) *string {
+	named := slices.ContainsFunc(r.Ops, func(op message.ConfigOp) bool { return op.Name == "nats.prefix" })
+	if r.Kind != message.ResourceTopic || named || !config.IsStream(own) || keyPrefix(own) == keyPrefix(next) && config.IsStream(next) {
+		return nil
+	}
+	return new(cmp.Or(string(keyPrefix(own)), setting.NoPrefix))
+}
+
+func keyPrefix(o image.Overrides) subject.Prefix {
+	return setting.KeyPrefix(o["nats.prefix"], o["nats.subjects"], o["nats.stream"])
+}
+
+// checkStreamGrowth refuses a second partition where a copy would miss messages. The stream gets
+// another name then, and copies read one partition.
+func (t *task) checkStreamGrowth(topic *image.Topic) message.Problem {
+	own := t.image().Config(message.ResourceTopic, topic.Name)
+	if len(topic.Partitions) > 1 || !config.IsStream(own) {
+		return message.Problem{}
+	}
+	if s := setting.ParseStream(own["nats.stream"]); s.Restoring || s.Config.Mirror != nil {
+		return refuse(message.InvalidPartitions, "The topic %s is a JetStream mirror or is being restored, and needs one partition.", topic.Name)
+	}
+	origin := setting.StreamOrigin{Name: config.StreamName(topic.Name, 0, 1)}
+	for other, configs := range t.image().Configured(message.ResourceTopic) {
+		c := setting.ParseStream(configs["nats.stream"]).Config
+		if c.Mirror != nil && *c.Mirror == origin || slices.Contains(c.Sources, origin) {
+			return refuse(message.InvalidPartitions,
+				"The stream %s copies the topic %s, and would miss the messages of further partitions: remove that mirror or source first.",
+				other, topic.Name)
+		}
+	}
+	return message.Problem{}
 }

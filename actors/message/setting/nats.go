@@ -7,24 +7,87 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/subject"
 )
 
+// NoPrefix is the value of nats.prefix with which keys are whole subjects.
+const NoPrefix = "."
+
+// escapedComma stands for a comma of a subject in nats.subjects, where commas separate subjects.
+const escapedComma = `\x2C`
+
+// Subjects returns the subjects in a value of nats.subjects.
+func Subjects(value string) []string {
+	all := Elements(value)
+	for i, e := range all {
+		all[i] = strings.ReplaceAll(e, escapedComma, ",")
+	}
+	return all
+}
+
+// JoinSubjects returns the value of nats.subjects for subjects.
+func JoinSubjects(subjects []string) string {
+	escaped := make([]string, len(subjects))
+	for i, s := range subjects {
+		escaped[i] = strings.ReplaceAll(s, ",", escapedComma)
+	}
+	return strings.Join(escaped, ",")
+}
+
+// Stream is the part of nats.stream that matters outside of the stream's own actors.
+type Stream struct {
+	// Shared is set if a Kafka client has made the topic.
+	Shared bool `json:"shared"`
+	// Restoring is set while the stream is made from a backup.
+	Restoring bool `json:"restoring"`
+	// HasPrefix is set if nats.prefix has the prefix even when it is empty.
+	HasPrefix bool `json:"has_prefix"`
+	Config    struct {
+		Sealed    bool           `json:"sealed"`
+		Mirror    *StreamOrigin  `json:"mirror"`
+		Sources   []StreamOrigin `json:"sources"`
+		Transform *struct{}      `json:"subject_transform"`
+	} `json:"config"`
+}
+
+// StreamOrigin is a stream that another one copies.
+type StreamOrigin struct {
+	Name string `json:"name"`
+}
+
+// ParseStream reads a value of nats.stream. A topic without one is shared.
+func ParseStream(value string) (s Stream) {
+	if value == "" || json.Unmarshal([]byte(value), &s) != nil {
+		return Stream{Shared: true}
+	}
+	return s
+}
+
+// KeyPrefix returns what subjects have before the record key, by the values of nats.prefix,
+// nats.subjects and nats.stream.
+func KeyPrefix(prefix, subjects, stream string) subject.Prefix {
+	switch {
+	case prefix == NoPrefix:
+		return ""
+	case prefix != "" || ParseStream(stream).HasPrefix:
+		return subject.Prefix(prefix)
+	}
+	return subject.PrefixOf(Subjects(subjects))
+}
+
 // validateSubjects refuses elements that are no subjects or overlap.
 func validateSubjects(name string, elements []string) string {
-	for i, e := range elements {
+	for _, e := range elements {
 		if !subject.Valid(e) {
 			return name + ": " + e + " is no subject. Write tokens with dots between them, as in orders.> or orders.eu.*"
 		}
-		for _, other := range elements[:i] {
-			if subject.Overlap(e, other) {
-				return name + ": " + other + " and " + e + " overlap"
-			}
-		}
+	}
+	if later, earlier, found := subject.FindPair(elements, nil); found {
+		return name + ": " + elements[earlier] + " and " + elements[later] + " overlap"
 	}
 	return ""
 }
 
 // validatePrefix refuses what cannot come before a record key.
 func validatePrefix(name string, value []string) string {
-	if p := value[0]; p != "" && !(strings.HasSuffix(p, ".") && subject.Literal(strings.TrimSuffix(p, "."))) {
+	if p := value[0]; p != "" && p != NoPrefix && !(strings.HasSuffix(p, ".") && subject.Literal(strings.TrimSuffix(p, "."))) {
 		return name + ": " + p + " is no beginning of a subject. Write whole tokens with a dot at the end, as in orders."
 	}
 	return ""

@@ -6,9 +6,9 @@ var topicOwn = []Setting{
 		Doc:       "fsync: a record is acknowledged when it is synced to disk on the replicas that acks names. replicated: when it is in their page caches, as in Kafka.",
 		SimValues: []string{"replicated"}},
 	{Name: "nats.subjects", Type: List, Default: "", Validator: validateSubjects, TroupeOnly: true,
-		Doc: "Subjects that NATS clients publish to this topic, for example orders.>. With them, the topic is a JetStream stream. See docs/nats.md."},
+		Doc: "Subjects that NATS clients publish to this topic, for example orders.>. With them, the topic is a JetStream stream. A comma within a subject is written \\x2C. See docs/nats.md."},
 	{Name: "nats.prefix", Type: String, Default: "", Validator: validatePrefix, TroupeOnly: true,
-		Doc: "What comes before the record key in a subject, with the dot. Empty means what all of nats.subjects begin with. A change gives existing records other subjects."},
+		Doc: "What comes before the record key in a subject, with the dot. Empty means what all of nats.subjects begin with, and a single dot means nothing. It is set when other subjects would change it. A change gives existing records other subjects."},
 	{Name: "nats.stream", Type: String, Default: "", Validator: validateStream, TroupeOnly: true,
 		Doc: "Configuration of the JetStream stream, as JSON. JetStream clients set it."},
 }

@@ -10,11 +10,12 @@ import (
 //
 // The mapping is reversible. Each key has one subject and each subject one key:
 //
-//	subject            key          because
-//	orders.eu.17       eu.17        the rest of the subject is the key
-//	orders.%a%20b      "a b"        the key is no valid rest, so that it is escaped after a %
-//	orders.%-          none (null)  a record without a key
-//	returns.5          .returns.5   a subject without the prefix has a dot in front of it
+//	subject        key           because
+//	orders.eu.17   eu.17         the rest of the subject is the key
+//	orders.%a%20b  "a b"         the key is no valid rest, so that it is escaped after a %
+//	orders.%-      none (null)   a record without a key
+//	returns.5      .returns.5    a subject without the prefix has a dot in front of it
+//	orders.%2Fa    .orders.%2Fa  so has one whose rest begins with % and is no escaped key
 type Prefix string
 
 // noKey is the rest of the subject of a record without a key.
@@ -39,17 +40,17 @@ func PrefixOf(filters []string) Prefix {
 }
 
 // Key returns the key of a subject; nil if it stands for none. ok is false if no key has this
-// subject: the part after the prefix begins with % and is not as Subject writes it, or it is no
-// valid UTF-8.
+// subject: it is no valid UTF-8, or it escapes a key that has another subject.
 func (p Prefix) Key(s string) (key []byte, ok bool) {
-	rest, under := strings.CutPrefix(s, string(p))
+	if p.keepsWhole(s) {
+		return []byte("." + s), utf8.ValidString(s)
+	}
+	rest := s[len(p):]
 	switch {
-	case !under:
-		return []byte("." + s), true
 	case rest == noKey:
 		return nil, true
-	case rest[0] != '%':
-		return []byte(rest), utf8.ValidString(rest)
+	case !strings.HasPrefix(rest, "%"):
+		return []byte(rest), rest != "" && utf8.ValidString(rest)
 	}
 	key = unescape(rest[1:])
 	return key, p.Subject(key) == s
@@ -60,16 +61,27 @@ func (p Prefix) Subject(key []byte) string {
 	switch {
 	case key == nil:
 		return string(p) + noKey
-	case p.plain(string(key)):
+	case plain(string(key)):
 		return string(p) + string(key)
-	case p != "" && len(key) > 1 && key[0] == '.' && Literal(string(key[1:])) && utf8.Valid(key) && !strings.HasPrefix(string(key[1:]), string(p)):
+	case len(key) > 1 && key[0] == '.' && Literal(string(key[1:])) && utf8.Valid(key) && p.keepsWhole(string(key[1:])):
 		return string(key[1:])
 	}
 	return string(p) + "%" + escape(key)
 }
 
+// keepsWhole reports whether the key of a subject is the whole subject after a dot.
+func (p Prefix) keepsWhole(s string) bool {
+	rest, under := strings.CutPrefix(s, string(p))
+	escaped, marked := strings.CutPrefix(rest, "%")
+	if !under || !marked || rest == noKey {
+		return !under
+	}
+	key := unescape(escaped)
+	return plain(string(key)) || escape(key) != escaped
+}
+
 // plain reports whether a key can stand in a subject as it is.
-func (p Prefix) plain(key string) bool { return Literal(key) && key[0] != '%' && utf8.ValidString(key) }
+func plain(key string) bool { return Literal(key) && key[0] != '%' && utf8.ValidString(key) }
 
 const hexDigits = "0123456789ABCDEF"
 

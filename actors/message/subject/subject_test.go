@@ -59,7 +59,8 @@ func TestKeys(t *testing.T) {
 	}{
 		{"$KV.users.", "$KV.users.anna", "anna"}, {"orders.", "orders.eu.17", "eu.17"}, {"orders.", "orders.%a%20b", "a b"},
 		{"orders.", "returns.5", ".returns.5"}, {"", "a.b", "a.b"}, {"orders.", "orders.%", ""}, {"o.", "o.%%2Eo%2Ex", ".o.x"},
-		{"", "größe", "größe"}, {"", "%%FF", "\xff"},
+		{"", "größe", "größe"}, {"", "%%FF", "\xff"}, {"files.", "files.%2Fhome", ".files.%2Fhome"}, {"", "%2F.x", ".%2F.x"},
+		{"files.", "files.%%252Fhome", "%2Fhome"},
 	} {
 		if key, ok := c.prefix.Key(c.subject); !ok || string(key) != c.key || key == nil {
 			t.Errorf("%s: key %q %v, want %q", c.subject, key, ok, c.key)
@@ -71,7 +72,7 @@ func TestKeys(t *testing.T) {
 	if key, ok := Prefix("a.").Key("a.%-"); key != nil || !ok || Prefix("a.").Subject(nil) != "a.%-" {
 		t.Error("a record without a key has no subject of its own")
 	}
-	if _, ok := Prefix("a.").Key("a.%x y"); ok {
+	if _, ok := Prefix("a.").Key("a.%%2Eb"); ok {
 		t.Error("a subject that no key has is accepted")
 	}
 }

@@ -181,18 +181,17 @@ func checkFilters(c *server.ConsumerConfig, _ *server.StreamConfig) *server.ApiE
 		return server.NewJSConsumerDuplicateFilterSubjectsError()
 	}
 	filters := consumer.Filters(c)
-	for i, f := range filters {
+	for _, f := range filters {
 		if f == "" {
 			return server.NewJSConsumerEmptyFilterError()
 		}
 		if !subject.Valid(f) {
 			return server.NewJSStreamInvalidConfigError(server.ErrBadSubject)
 		}
-		for _, other := range filters[:i] {
-			if subject.Matches(f, other) || subject.Matches(other, f) {
-				return server.NewJSConsumerOverlappingSubjectFiltersError()
-			}
-		}
+	}
+	includes := func(a, b string) bool { return subject.Matches(a, b) || subject.Matches(b, a) }
+	if _, _, found := subject.FindPair(filters, includes); found {
+		return server.NewJSConsumerOverlappingSubjectFiltersError()
 	}
 	return nil
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/message/subject"
 )
@@ -26,6 +25,13 @@ type Definition struct {
 	// HasPrefix is set if the topic setting nats.prefix has the prefix even when it is empty. Earlier
 	// versions derived an empty one from the subjects again.
 	HasPrefix bool `json:"has_prefix,omitempty"`
+	// Shared is set if a Kafka client has made the topic. Its own settings then decide how long
+	// records stay, and no request of a NATS client changes them.
+	Shared bool `json:"shared,omitempty"`
+	// Stored is set if the topic has the setting nats.stream. Only then can the stream have limits.
+	Stored bool `json:"-"`
+	// compacted is set if the topic is compacted by key.
+	compacted bool
 	// Prefix is what the subjects have before the record key.
 	Prefix subject.Prefix `json:"-"`
 }
@@ -58,24 +64,19 @@ func TopicOf(stream string) (topic string, partition int32) {
 // the log alone decides how long records are kept: it may be compressed, and removes whole
 // segments.
 func FromTopic(stream string, t *setting.Topic, replicas int) (d Definition) {
-	if t.NATSStream == "" || json.Unmarshal([]byte(t.NATSStream), &d) != nil {
-		d.Stream = server.StreamConfig{Duplicates: server.StreamDefaultDuplicatesWindow, AllowDirect: true, MaxBytes: -1, MaxMsgsPer: -1}
-		if t.CleanupCompact {
-			d.Stream.MaxMsgsPer = 1
-			d.Stream.AllowRollup = true
-		}
-		d.Stream.MaxMsgs = -1
-		d.Stream.MaxMsgSize = -1
-		d.Stream.MaxConsumers = -1
-		d.Stream.Storage = server.FileStorage
+	d.Stored = t.NATSStream != "" && json.Unmarshal([]byte(t.NATSStream), &d) == nil
+	if !d.Stored {
+		d = Definition{Shared: true, Stream: server.StreamConfig{Duplicates: server.StreamDefaultDuplicatesWindow, AllowDirect: true,
+			AllowRollup: t.CleanupCompact, MaxBytes: -1, MaxMsgs: -1, MaxMsgSize: -1, MaxConsumers: -1, Storage: server.FileStorage}}
+	}
+	d.compacted = t.CleanupCompact
+	if d.Shared && d.Stream.MaxMsgsPer == 0 {
+		d.Stream.MaxMsgsPer = d.perSubjectOfTopic()
 	}
 	d.Stream.Name = stream
 	d.Stream.Replicas = replicas
-	d.Stream.Subjects = setting.Elements(t.NATSSubjects)
-	d.Prefix = subject.Prefix(t.NATSPrefix)
-	if d.Prefix == "" && !d.HasPrefix {
-		d.Prefix = subject.PrefixOf(d.Stream.Subjects)
-	}
+	d.Stream.Subjects = setting.Subjects(t.NATSSubjects)
+	d.Prefix = setting.KeyPrefix(t.NATSPrefix, t.NATSSubjects, t.NATSStream)
 	if d.Restoring {
 		d.Stream.Subjects = nil
 		d.Stream.Mirror = nil
@@ -86,37 +87,24 @@ func FromTopic(stream string, t *setting.Topic, replicas int) (d Definition) {
 	return d
 }
 
-// batchOverhead is how much larger than a message its record batch may be, with its subject and
-// headers.
-const batchOverhead = 128 << 10
+// SubjectsForAll returns the subjects that together stand for every record, if keys can give other
+// subjects than these; else nil. That is so in a shared topic, which refuses no key. It does not
+// hold once messages can have other subjects for another reason.
+func (d *Definition) SubjectsForAll() []string {
+	c := &d.Stream
+	others := len(c.Sources) > 0 || c.SubjectTransform != nil || d.Prefix != subject.PrefixOf(c.Subjects)
+	if !d.Shared || others || slices.Contains(c.Subjects, string(d.Prefix)+">") {
+		return nil
+	}
+	return c.Subjects
+}
 
-// TopicConfigs returns the configuration of the topic for a stream. The topic itself limits neither
-// age nor size: the stream does so, and then moves the log start. The log's size would also count
-// records whose messages are replaced.
-func (d *Definition) TopicConfigs() []message.ConfigEntry {
-	c := d.Stream
-	c.Subjects = nil // they are in nats.subjects
-	text, err := json.Marshal(Definition{Created: d.Created, Stream: c, Restoring: d.Restoring, HasPrefix: true})
-	if err != nil {
-		panic(err) // it was read from JSON
+// perSubjectOfTopic is how many messages of a subject the topic's cleanup.policy keeps.
+func (d *Definition) perSubjectOfTopic() int64 {
+	if d.compacted {
+		return 1
 	}
-	policy, size := "delete", int64(message.NATSPayloadMax)
-	if c.MaxMsgsPer == 1 && !c.DiscardNewPer && c.Retention == server.LimitsPolicy {
-		policy = "compact,delete"
-	}
-	if c.MaxMsgSize > 0 {
-		size = max(size, int64(c.MaxMsgSize))
-	}
-	values := [][2]string{
-		{"nats.stream", string(text)}, {"nats.subjects", strings.Join(d.Stream.Subjects, ",")}, {"nats.prefix", string(d.Prefix)},
-		{"cleanup.policy", policy}, {"retention.ms", "-1"}, {"retention.bytes", "-1"},
-		{"max.message.bytes", strconv.FormatInt(size+batchOverhead, 10)},
-	}
-	entries := make([]message.ConfigEntry, len(values))
-	for i, v := range values {
-		entries[i] = message.ConfigEntry{Name: v[0], Value: &v[1]}
-	}
-	return entries
+	return -1
 }
 
 // Invalid returns the error for a configuration that contradicts itself.

@@ -94,17 +94,17 @@ func checkCopied(from *server.StreamSource) (source, destination error, overlap 
 	if f := from.FilterSubject; f != "" && !subject.Valid(f) {
 		return fmt.Errorf("%w %s", server.ErrBadSubject, f), nil, false
 	}
-	for i, t := range from.SubjectTransforms {
+	var sources []string
+	for _, t := range from.SubjectTransforms {
 		if t.Source != "" && !subject.Valid(t.Source) {
 			return fmt.Errorf("%w %s", server.ErrBadSubject, t.Source), nil, false
 		}
 		if err := server.ValidateMapping(t.Source, t.Destination); err != nil {
 			return nil, err, false
 		}
-		for _, other := range from.SubjectTransforms[:i] {
-			overlap = overlap || subject.Overlap(t.Source, other.Source)
-		}
+		sources = append(sources, t.Source)
 	}
+	_, _, overlap = subject.FindPair(sources, nil)
 	return nil, nil, overlap
 }
 

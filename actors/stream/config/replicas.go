@@ -8,12 +8,16 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-// ReplicaMoves returns the reassignments that give each partition of a topic so many replicas. ok
-// is false if there are too few nodes. The leader stays, and then the replicas that are in sync.
+// ReplicaMoves returns the reassignments that give partitions of a topic so many replicas; none for
+// 0. ok is false if there are too few nodes. The leader stays, and then the replicas that are in
+// sync.
 //
 // A partition that is being reassigned has more replicas than it will keep. Clients send back the
 // number that they have read, so neither of the two numbers is a change.
-func ReplicaMoves(img *image.Image, t *image.Topic, want int) (moves []message.Reassignment, ok bool) {
+func ReplicaMoves(img *image.Image, t *image.Topic, partitions []int32, want int) (moves []message.Reassignment, ok bool) {
+	if want == 0 {
+		return nil, true
+	}
 	var nodes []placement.Node
 	for b := range img.Brokers() {
 		if img.Active(b.ID) && !img.Cordoned(b.ID) {
@@ -25,7 +29,8 @@ func ReplicaMoves(img *image.Image, t *image.Topic, want int) (moves []message.R
 		kept[i] = slices.DeleteFunc(slices.Clone(p.Replicas), func(n message.NodeID) bool { return slices.Contains(p.Removing, n) })
 	}
 	added := placement.AddReplicas(nodes, kept, want, func(int) bool { return true })
-	for i, p := range t.Partitions {
+	for _, i := range partitions {
+		p := &t.Partitions[i]
 		var target []message.NodeID
 		switch {
 		case want == len(p.Replicas) || want == len(kept[i]):
@@ -38,7 +43,7 @@ func ReplicaMoves(img *image.Image, t *image.Topic, want int) (moves []message.R
 		default:
 			target = added[i]
 		}
-		moves = append(moves, message.Reassignment{TopicPartition: message.TopicPartition{Topic: t.Name, Index: int32(i)}, Replicas: target})
+		moves = append(moves, message.Reassignment{TopicPartition: message.TopicPartition{Topic: t.Name, Index: i}, Replicas: target})
 	}
 	return moves, true
 }

@@ -1,11 +1,13 @@
 package config
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/message/subject"
 )
 
@@ -153,25 +155,37 @@ func checkSubjects(c *server.StreamConfig) *server.ApiError {
 	if len(c.Subjects) == 0 && len(c.Sources) == 0 && c.Mirror == nil {
 		c.Subjects = []string{c.Name}
 	}
-	for i, s := range c.Subjects {
-		switch {
-		case !subject.Valid(s):
-			return Invalid("invalid subject")
-		case s == ">" && !c.NoAck:
-			return Invalid("capturing all subjects requires no-ack to be true")
-		case subject.Overlap(s, "$JS.>") && s != ">" && !strings.HasPrefix(s, "$JS.EVENT."), subject.Overlap(s, "$JSC.>") && s != ">", subject.Overlap(s, "$NRG.>") && s != ">":
-			return Invalid("subjects that overlap with jetstream api require no-ack to be true")
-		case subject.Overlap(s, "$SYS.>") && s != ">" && !strings.HasPrefix(s, "$SYS.ACCOUNT."):
-			return Invalid("subjects that overlap with system api require no-ack to be true")
+	for _, s := range c.Subjects {
+		if err := checkSubject(s, c.NoAck); err != nil {
+			return err
 		}
-		for _, other := range c.Subjects[:i] {
-			if s == other {
-				return Invalid("duplicate subjects detected")
-			}
-			if subject.Overlap(s, other) {
-				return Invalid("subject %q overlaps with %q", s, other)
-			}
-		}
+	}
+	later, earlier, found := subject.FindPair(c.Subjects, nil)
+	switch {
+	case !found:
+		return nil
+	case c.Subjects[later] == c.Subjects[earlier]:
+		return Invalid("duplicate subjects detected")
+	}
+	return Invalid("subject %q overlaps with %q", c.Subjects[later], c.Subjects[earlier])
+}
+
+// checkSubject checks one subject. A stream that acknowledges messages must not take requests,
+// whose senders would get that acknowledgement as their response.
+func checkSubject(s string, noAck bool) *server.ApiError {
+	switch {
+	case !subject.Valid(s):
+		return Invalid("invalid subject")
+	case !slices.Equal(setting.Subjects(setting.JoinSubjects([]string{s})), []string{s}):
+		return Invalid("the subject %q cannot be written in the topic setting nats.subjects", s)
+	case noAck:
+		return nil
+	case s == ">":
+		return Invalid("capturing all subjects requires no-ack to be true")
+	case subject.Overlap(s, "$JS.>") && !strings.HasPrefix(s, "$JS.EVENT."), subject.Overlap(s, "$JSC.>"), subject.Overlap(s, "$NRG.>"):
+		return Invalid("subjects that overlap with jetstream api require no-ack to be true")
+	case subject.Overlap(s, "$SYS.>") && !strings.HasPrefix(s, "$SYS.ACCOUNT."):
+		return Invalid("subjects that overlap with system api require no-ack to be true")
 	}
 	return nil
 }

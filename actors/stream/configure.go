@@ -1,0 +1,119 @@
+package stream
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/actors/stream/config"
+)
+
+// update asks the controller for another configuration, and answers when it is in force.
+func (s *Stream) update(c stage.Context, q *apiRequest) {
+	const responseType = server.JSApiStreamUpdateResponseType
+	next, err := s.updatedDefinition(c, q)
+	if err != nil {
+		q.respond(c, failed(responseType, err))
+		return
+	}
+	s.changeDefinition(c, next, func(c stage.Context, problem error) {
+		if problem != nil {
+			q.respond(c, failed(responseType, server.NewJSStreamUpdateError(problem)))
+			return
+		}
+		q.respond(c, &server.JSApiStreamUpdateResponse{ApiResponse: server.ApiResponse{Type: responseType}, StreamInfo: s.streamInfo(c)})
+	})
+}
+
+// updatedDefinition returns the definition that an update asks for. The streams of a topic's
+// partitions have one configuration, so only a request that names the topic changes it.
+func (s *Stream) updatedDefinition(c stage.Context, q *apiRequest) (next config.Definition, err *server.ApiError) {
+	var asked server.StreamConfigRequest
+	if err := q.decode(&asked); err != nil {
+		return next, err
+	}
+	next = s.definition
+	next.Stream = asked.StreamConfig
+	if err := config.PedanticStream(&next.Stream, finder(c), asked.Pedantic); err != nil {
+		return next, err
+	}
+	topic := s.leadership.TopicName
+	whole := config.StreamName(topic, 0, 1)
+	if q.tokens[2] == whole && next.Stream.Name == whole {
+		next.Stream.Name = s.name
+	}
+	next.Stream.Replicas = s.definition.Stream.Replicas // Streams changes them
+	if err := config.CheckUpdate(&s.definition.Stream, &next.Stream); err != nil {
+		return next, err
+	}
+	switch {
+	case next.Shared && next.Stream.Sealed:
+		return next, server.NewJSStreamUpdateError(fmt.Errorf("a Kafka client has made the topic %s, so its stream cannot be sealed", topic))
+	case q.tokens[2] != whole && !config.Same(&next.Stream, &s.definition.Stream):
+		return next, server.NewJSStreamUpdateError(fmt.Errorf(
+			"all partitions of the topic %s have one configuration: to change it, update the stream name %s", topic, whole))
+	}
+	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	return next, cmp.Or(checkOverlap(img, topic, next.Stream.Subjects), s.checkConsumerLimits(&next.Stream))
+}
+
+// checkOverlap refuses subjects that another topic has. The controller refuses them, too, but has
+// no error code for that. img may be nil.
+func checkOverlap(img *image.Image, topic string, subjects []string) *server.ApiError {
+	if img == nil {
+		return nil
+	}
+	if _, _, owner := img.OverlappingSubjects(topic, subjects); owner != "" {
+		return server.NewJSStreamSubjectOverlapError()
+	}
+	return nil
+}
+
+// checkConsumerLimits refuses limits that consumers of the stream exceed.
+func (s *Stream) checkConsumerLimits(c *server.StreamConfig) *server.ApiError {
+	most := c.ConsumerLimits
+	if most == s.definition.Stream.ConsumerLimits {
+		return nil
+	}
+	for _, name := range s.order {
+		k := &s.consumers[name].Config
+		if most.InactiveThreshold > 0 && k.InactiveThreshold > most.InactiveThreshold ||
+			most.MaxAckPending > 0 && k.MaxAckPending > most.MaxAckPending {
+			return server.NewJSStreamUpdateError(fmt.Errorf("change to limits violates consumer %s", name))
+		}
+	}
+	return nil
+}
+
+// changeDefinition asks the controller for another configuration. It is in force when then is
+// called without a problem.
+func (s *Stream) changeDefinition(c stage.Context, next config.Definition, then func(c stage.Context, problem error)) {
+	ops := s.definition.Changes(&next)
+	if len(ops) == 0 {
+		then(c, nil)
+		return
+	}
+	next.Stored = next.Stored || slices.ContainsFunc(ops, func(op message.ConfigOp) bool { return op.Name == "nats.stream" })
+	if img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image); next.Shared && img != nil {
+		// Older releases would delete the topic's records, or rename its messages.
+		if p := img.Require(message.Level3, "Changing the stream of a Kafka client's topic"); p.Code != message.OK {
+			then(c, errors.New(p.Message))
+			return
+		}
+	}
+	change := message.AlterResource{Resource: message.Resource{Kind: message.ResourceTopic, Name: s.leadership.TopicName}, Ops: ops}
+	s.ask(c, message.ControllerAt(c.Self().Node), &message.AlterConfigs{Resources: []message.AlterResource{change}}, func(c stage.Context, answer any) {
+		problem := problemOf(answer)
+		if problem == nil {
+			// The leadership record with this configuration may arrive after the answer.
+			s.setDefinition(c, next)
+		}
+		then(c, problem)
+	})
+}

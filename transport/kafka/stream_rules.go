@@ -1,0 +1,79 @@
+package kafka
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/record"
+)
+
+// streamRules is what a stream that a NATS client has made requires of Kafka's producers.
+type streamRules struct {
+	// closed is why the stream takes no records at all; empty: it does.
+	closed string
+	// subjects are those of the stream, one of which each key must stand for. Consumers with a filter
+	// would never get another record. nil: any key is allowed.
+	subjects *subject.Routes[bool]
+	prefix   subject.Prefix
+}
+
+func newStreamRules(t *setting.Topic) (r streamRules) {
+	s := setting.ParseStream(t.NATSStream)
+	subjects := setting.Subjects(t.NATSSubjects)
+	r.prefix = setting.KeyPrefix(t.NATSPrefix, t.NATSSubjects, t.NATSStream)
+	switch {
+	case s.Shared:
+	case s.Restoring:
+		r.closed = "is being restored from a backup"
+	case s.Config.Sealed:
+		r.closed = "is sealed"
+	case s.Config.Mirror != nil:
+		r.closed = "mirrors the stream " + s.Config.Mirror.Name
+	case len(subjects) == 0, s.Config.Transform != nil, slices.Contains(subjects, string(r.prefix)+">"):
+	default:
+		r.subjects = &subject.Routes[bool]{}
+		for _, one := range subjects {
+			r.subjects.Add(one, true)
+		}
+	}
+	return r
+}
+
+const (
+	// checkedBytesMax limits the records whose keys are checked, since a key is read as a whole.
+	checkedBytesMax = 32 << 20
+	// shownSubjectMax is how much of a subject an error repeats.
+	shownSubjectMax = 200
+)
+
+// check returns why the stream refuses a valid batch; nil if it does not.
+func (r *streamRules) check(topic string, b record.Batch, decompressedMax int64) *record.ProduceError {
+	if r.closed != "" {
+		return &record.ProduceError{Code: int16(message.PolicyViolation),
+			Message: fmt.Sprintf("the topic %s takes no records: its JetStream stream %s", topic, r.closed)}
+	}
+	if r.subjects == nil {
+		return nil
+	}
+	records := record.OpenStream(b, min(decompressedMax, checkedBytesMax))
+	defer records.Close()
+	records.KeepKeys = true
+	var one record.Entry
+	for index := int32(0); records.Next(&one); index++ {
+		s, taken := r.prefix.Subject(one.Key), false
+		r.subjects.Visit(s, func(bool) { taken = true })
+		if !taken {
+			why := fmt.Sprintf("the key stands for the subject %.*q, which is not among the nats.subjects of the topic %s: "+
+				"use another key, or give the stream the subject %s>", shownSubjectMax, s, topic, r.prefix)
+			return &record.ProduceError{Code: int16(message.InvalidRecord), Message: why, Records: []record.RecordError{{Index: index, Message: why}}}
+		}
+	}
+	if records.Err() != nil {
+		return &record.ProduceError{Code: int16(message.MessageTooLarge),
+			Message: fmt.Sprintf("the stream of the topic %s takes batches of up to %d bytes before compression", topic, checkedBytesMax)}
+	}
+	return nil
+}
