@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"fmt"
+	"runtime/debug"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/transport/mesh"
@@ -25,12 +26,16 @@ func (n *Node) openNATS(s *clusterInfo) (err error) {
 	o.Leaf = l.Text("nats.leaf.listener")
 	o.WebSocket = nats.WebSocketOptions{Listen: l.Text("nats.websocket.listener"), Origins: setting.Elements(l.Text("nats.websocket.origins"))}
 	n.nats, err = n.newNATS(s, o)
+	if err == nil {
+		n.monitorNATS()
+	}
 	return err
 }
 
 // natsOptions returns what a listener and a standby have in common.
 func (n *Node) natsOptions(address string) nats.Options {
-	return nats.Options{Node: n.config.ID, Listen: address, Security: n.natsSecurity(), Log: n.log, ServerLog: mesh.NewNATSLogger(n.log)}
+	return nats.Options{Node: n.config.ID, Listen: address, Security: n.natsSecurity(), MemoryBytes: debug.SetMemoryLimit(-1),
+		Log: n.log, ServerLog: mesh.NewNATSLogger(n.log)}
 }
 
 // newNATS prepares a server, with its connections to those of other nodes.

@@ -71,11 +71,7 @@ func (a *Streams) Receive(c stage.Context) {
 	case *newStream:
 		m.await(c)
 	case *message.StreamRequest:
-		if name, ok := strings.CutPrefix(m.Subject, reachSubject); ok {
-			answerReachable(c, name)
-		} else {
-			answerUsage(c)
-		}
+		answerNode(c, m)
 	case *stage.Stopping:
 	default:
 		if then := a.waiting[c.Answers()]; then != nil {
@@ -145,7 +141,7 @@ func (a *Streams) reply(c stage.Context, to *message.NATSMessage, data []byte) {
 	if isRefusal(data) {
 		m.Refused = 1
 	}
-	c.Send(message.NATSAt(c.Self().Node), m)
+	a.publishResponse(c, to.Subject, m)
 }
 
 // changesStream reports whether a request creates a stream, or can change its subjects.
@@ -409,7 +405,7 @@ type newStream struct {
 }
 
 func (n *newStream) await(c stage.Context) {
-	if interest := listenerOf(c); interest == nil || interest.Has("$JS.FC."+n.name+".x") || c.Now().After(n.until) {
+	if reachesStream(c, n.name) || c.Now().After(n.until) {
 		n.then(c)
 		return
 	}
