@@ -11,10 +11,12 @@ import (
 type ConnectionQuotas struct {
 	max int64
 
-	mu    sync.Mutex
-	used  int64
-	perIP map[string]int64
-	rate  rateLimiter
+	mu   sync.Mutex
+	used int64
+	// others counts the connections of other protocols. Kafka's settings do not limit them.
+	others int64
+	perIP  map[string]int64
+	rate   rateLimiter
 }
 
 // NewConnectionQuotas returns quotas for that many descriptors.
@@ -23,7 +25,30 @@ func NewConnectionQuotas(limit int) *ConnectionQuotas {
 }
 
 // full reports whether a further client has to wait for a descriptor.
-func (s *ConnectionQuotas) full() bool { return s.count() >= s.max }
+func (s *ConnectionQuotas) full() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.used+s.others >= s.max
+}
+
+// Take counts a connection of another protocol, or returns false if there is no descriptor for it.
+// The last eighth is for Kafka's clients, which the commands of operators are, too.
+func (s *ConnectionQuotas) Take() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.used+s.others >= s.max-s.max/8 {
+		return false
+	}
+	s.others++
+	return true
+}
+
+// Release undoes one Take.
+func (s *ConnectionQuotas) Release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.others--
+}
 
 func (s *ConnectionQuotas) count() int64 {
 	s.mu.Lock()

@@ -1,8 +1,11 @@
 // Package nats is the listener for NATS clients: an embedded nats-server, with JetStream switched
 // off, and a bridge to the actors that answer JetStream's API instead.
 //
-//	NATS clients ══ nats-server ══ connection ══ bridge ─ ReceivedNATS ─▶ actors/stream
-//	                                               ▲────── PublishNATS ───────┘
+//	clients ══ gate ══ nats-server ══ connection ══ bridge ─ ReceivedNATS ─▶ actors/stream
+//	                                                  ▲────── PublishNATS ───────┘
+//
+// The server has no port for clients and knows no users. The door accepts them, and the gate of
+// each connection does TLS, the login and access control.
 //
 // This server is not the one that connects the nodes (transport/mesh). No client can reach that.
 //
@@ -29,6 +32,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 
 // Options configure the listener.
@@ -51,15 +55,17 @@ type Options struct {
 
 // Listener is a listener for NATS clients.
 type Listener struct {
-	opts      Options
-	host      string
-	port      int
-	webSocket server.WebsocketOpts
-	bridge    *bridge
+	opts   Options
+	host   string
+	port   int
+	bridge *bridge
 	// leaf is nil without Options.Leaf.
-	leaf *leafServer
-	door *doorkeeper
-	// server is nil until Open.
+	leaf     *leafServer
+	metadata *metadata
+	// descriptors is nil if there is no limit.
+	descriptors Descriptors
+	// door and server are nil until Open.
+	door   *door
 	server atomic.Pointer[server.Server]
 	// user and password are those of the bridge and of the leaf server.
 	user, password string
@@ -80,52 +86,56 @@ func New(o Options, st stage.Stage) (*Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	webSocket, err := o.WebSocket.serverOptions()
-	if err != nil {
+	if err := o.WebSocket.check(); err != nil {
 		return nil, err
 	}
 	leaf, err := newLeafServer(o.Leaf)
 	if err != nil {
 		return nil, err
 	}
-	door := newDoorkeeper(o.Security, o.Node, st)
-	l := &Listener{opts: o, host: host, port: port, webSocket: webSocket, leaf: leaf, door: door, bridge: newBridge(st, o.Log, door.mayReceive), user: randomText(), password: randomText(),
-		name: fmt.Sprintf("troupe-%d-%s", o.Node, randomText()[:8])}
+	m := newMetadata(&o.Security, o.Node, st)
+	l := &Listener{opts: o, host: host, port: port, leaf: leaf, metadata: m, bridge: newBridge(st, o.Log, m.mayReceive),
+		user: randomText(), password: randomText(), name: fmt.Sprintf("troupe-%d-%s", o.Node, randomText()[:8])}
+	l.bridge.limitMemory(&o)
 	st.Spawn(message.NATSAt(o.Node), func() stage.Actor { return &gateway{bridge: l.bridge, listener: l} })
 	return l, nil
 }
 
+// ShareDescriptors limits the connections of clients. It has to be called before Open.
+func (l *Listener) ShareDescriptors(budget Descriptors) { l.descriptors = budget }
+
 // Open lets clients connect. It is called when the node serves: a client that connects earlier
 // would find no streams.
-func (l *Listener) Open() error {
+func (l *Listener) Open() (err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	o := l.serverOptions()
-	if l.opts.Security.Login != nil {
-		o.CustomClientAuthentication = l.door // so that the server asks clients for a password
+	l.door, err = newDoor(&l.opts, l.metadata, l.descriptors, l.bridge.payloads)
+	if err != nil {
+		return err
 	}
+	l.port = l.door.Addr().(*net.TCPAddr).Port
+	o := l.serverOptions()
 	o.JetStream = true // so that clients see it in the server's information
 	s, err := server.NewServer(o)
+	if err == nil {
+		err = setClientListener(s, l.door)
+	}
 	if err != nil {
 		return fmt.Errorf("nats.listener: %w", err)
 	}
 	o.JetStream = false // it is not to start
 	l.setLog(s)
 	l.server.Store(s)
-	o.CustomClientAuthentication = l.door
-	defer close(l.door.open)
 	s.Start()
 	if !s.ReadyForConnections(startTimeout) {
 		return fmt.Errorf("cannot listen for NATS clients on %s: the listener did not open within %v", l.opts.Listen, startTimeout)
 	}
-	l.door.refresh(s)
-	if l.opts.Security.Policy != nil {
-		go l.watchRights()
-	}
-	l.port = s.Addr().(*net.TCPAddr).Port
-	l.webSocket.Port = o.Websocket.Port
-	if err := l.bridge.open(s, l.user, l.password); err != nil || l.leaf == nil {
+	if err := l.bridge.open(s, l.user, l.password); err != nil {
 		return err
+	}
+	l.door.serve()
+	if l.leaf == nil {
+		return nil
 	}
 	return l.leaf.open(l, fmt.Sprintf("127.0.0.1:%d", o.LeafNode.Port))
 }
@@ -164,8 +174,8 @@ func (l *Listener) serverOptions() *server.Options {
 	o := &server.Options{
 		ServerName: l.name, Host: l.host, Port: l.port,
 		NoSigs: true, NoSystemAccount: true,
-		MaxPayload: message.NATSPayloadMax,
-		Websocket:  l.webSocket, MaxControlLine: controlLineMax,
+		MaxPayload:     message.NATSPayloadMax,
+		MaxControlLine: controlLineMax,
 		LeafNode: server.LeafNodeOpts{Host: "127.0.0.1", Port: server.RANDOM_PORT, Username: l.user, Password: l.password, WriteDeadline: math.MaxInt64 / 4,
 			Compression: server.CompressionOpts{Mode: server.CompressionOff}},
 		JsAccDefaultDomain: leafAPI,
@@ -173,21 +183,11 @@ func (l *Listener) serverOptions() *server.Options {
 	if l.opts.Cluster.Name != "" {
 		o.Cluster = l.opts.Cluster.serverOptions()
 	}
-	if l.opts.Security.Login != nil {
-		o.AuthTimeout = loginTimeout.Seconds()
-	}
-	if l.opts.Security.TLS != nil {
-		o.TLS = true
-		o.TLSConfig = l.opts.Security.TLS
-		o.TLSTimeout = loginTimeout.Seconds()
-		o.Websocket.NoTLS = false
-		o.Websocket.TLSConfig = l.opts.Security.TLS
-	}
 	return o
 }
 
-// controlLineMax is the longest line. Record keys may be longer than usual subjects.
-const controlLineMax = 32 << 10
+// controlLineMax is the longest line.
+const controlLineMax = rights.LineMax
 
 // leafAPI allows leaf nodes to use the subjects of JetStream's API.
 var leafAPI = map[string]string{server.DEFAULT_GLOBAL_ACCOUNT: ""}
@@ -218,24 +218,21 @@ func (l *Listener) Close() error {
 		s.Shutdown()
 		s.WaitForShutdown()
 	}
+	if l.door != nil {
+		l.door.shutdown()
+	}
 	return nil
 }
 
-// refreshRights checks the rights of connected clients.
-func (l *Listener) refreshRights() {
-	if s := l.server.Load(); s != nil {
-		l.door.refresh(s)
-	}
-}
+// refreshRights makes the rules of the newest image.
+func (l *Listener) refreshRights() { l.metadata.rules() }
 
-// watchRights checks the rights of connected clients until the listener closes.
-func (l *Listener) watchRights() {
-	for {
-		select {
-		case <-l.bridge.closed:
-			return
-		case <-time.After(rightsInterval):
-			l.refreshRights()
+// closeSocket disconnects a client at once, also while a write to it is blocked.
+func (l *Listener) closeSocket(ip string, port int) {
+	for _, g := range l.door.allGates() {
+		if remote := g.RemoteAddr().(*net.TCPAddr); remote.Port == port && remote.IP.Equal(net.ParseIP(ip)) {
+			_ = g.socket.Close()
+			_ = g.Close()
 		}
 	}
 }

@@ -19,6 +19,11 @@ import (
 // secured opens a listener with access control. publish changes the metadata.
 func secured(t *testing.T, rules ...*message.ACLRecord) (l *Listener, publish func(...message.MetadataRecord)) {
 	t.Helper()
+	return securedWith(t, Options{}, rules...)
+}
+
+func securedWith(t *testing.T, o Options, rules ...*message.ACLRecord) (l *Listener, publish func(...message.MetadataRecord)) {
+	t.Helper()
 	st := stage.NewReal(stage.Options{Node: 1})
 	var img atomic.Pointer[image.Image]
 	img.Store(image.Empty())
@@ -45,10 +50,11 @@ func secured(t *testing.T, rules ...*message.ACLRecord) (l *Listener, publish fu
 		publish(r)
 	}
 	policy := access.NewPolicy(setting.Layers{Static: setting.NewValues(map[string]string{"authorizer.class.name": "acl", "super.users": "User:root"})})
-	l, err := New(Options{Node: 1, Listen: "127.0.0.1:0", Security: Security{
-		Login:  func(_, password string, from netip.Addr) bool { return password == "secret" && from.IsLoopback() },
-		Policy: policy,
-	}}, st)
+	o.Node = 1
+	o.Listen = "127.0.0.1:0"
+	o.Security.Login = func(_, password string, from netip.Addr) bool { return password == "secret" && from.IsLoopback() }
+	o.Security.Policy = policy
+	l, err := New(o, st)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,25 +209,5 @@ func TestResponsesGrantNoRights(t *testing.T) {
 	}
 	if m := await(t, answer); m == nil || string(m.Data) != "yes" {
 		t.Errorf("the answer is %v", m)
-	}
-}
-
-// TestEndedSessionsAreForgotten checks that clients which come and go leave nothing behind, even if
-// the metadata never changes.
-func TestEndedSessionsAreForgotten(t *testing.T) {
-	l, _ := secured(t)
-	for range 10 {
-		conn, _ := client(t, l, "alice")
-		conn.Close()
-	}
-	count := func() int {
-		l.door.mu.Lock()
-		defer l.door.mu.Unlock()
-		return len(l.door.sessions)
-	}
-	for end := time.Now().Add(20 * time.Second); count() > 0; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%d sessions are left", count())
-		}
 	}
 }

@@ -1,7 +1,6 @@
 package nats
 
 import (
-	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -13,7 +12,7 @@ import (
 // may connect.
 func TestWebSocket(t *testing.T) {
 	l, _ := openWith(t, Options{WebSocket: WebSocketOptions{Listen: "127.0.0.1:0", Origins: []string{"https://shop.example"}}})
-	url := fmt.Sprintf("ws://127.0.0.1:%d", l.webSocket.Port)
+	url := "ws://" + l.door.webSocket.Addr().String()
 	for origin, allowed := range map[string]bool{"": true, "https://shop.example": true, "https://other.example": false, "http://shop.example": false} {
 		header := http.Header{}
 		if origin != "" {
@@ -38,14 +37,30 @@ func TestWebSocketOptions(t *testing.T) {
 		"nats.websocket.listener=8080: write HOST:PORT, as in 127.0.0.1:4222":                                           {Listen: "8080"},
 		"nats.websocket.origins=shop.example: write a website as browsers do, as in https://shop.example, or * for all": {Listen: "127.0.0.1:0", Origins: []string{"shop.example"}},
 	} {
-		if _, err := o.serverOptions(); err == nil || err.Error() != want {
+		if err := o.check(); err == nil || err.Error() != want {
 			t.Errorf("%+v: %v, want %s", o, err, want)
 		}
 	}
-	for _, origins := range [][]string{nil, {"*"}} {
-		o := WebSocketOptions{Listen: "127.0.0.1:0", Origins: origins}
-		if w, err := o.serverOptions(); err != nil || w.SameOrigin != (origins == nil) || w.AllowedOrigins != nil {
-			t.Errorf("%v: %+v, %v", origins, w, err)
+}
+
+func TestOriginsOfWebSockets(t *testing.T) {
+	for _, c := range []struct {
+		listed []string
+		origin string
+		want   bool
+	}{
+		{nil, "http://broker.example", true},
+		{nil, "http://Broker.example:80", true},
+		{nil, "https://broker.example", false},
+		{nil, "http://broker.example:81", false},
+		{nil, "null", false},
+		{[]string{"*"}, "null", true},
+		{[]string{"https://shop.example:443"}, "https://shop.example", true},
+		{[]string{"https://shop.example"}, "http://broker.example", false},
+	} {
+		o := WebSocketOptions{Origins: c.listed}
+		if got := o.allows(&http.Request{Host: "broker.example", Header: http.Header{"Origin": {c.origin}}}); got != c.want {
+			t.Errorf("%s with the list %q: %v", c.origin, c.listed, got)
 		}
 	}
 }

@@ -1,13 +1,16 @@
-// Package rights translates Kafka's access rules into the subjects that a NATS client may use: a
-// right on a topic is one on the subjects of its stream, and on the requests about it.
+// Package rights applies Kafka's access rules to what a NATS client sends and receives. A right on
+// a topic is one on the subjects of its stream, and on the requests about it.
 //
-//	READ      subscribe to the subjects, get messages, use consumers
+//	READ      receive the stream's messages in any way, use consumers
 //	WRITE     publish to the subjects
 //	DELETE    delete the stream, purge it, delete single messages
 //	DESCRIBE  get information about the stream
 //	ALTER on the cluster  create and change streams, back them up and restore them
 //
 // Only administrators create streams, because a stream can copy others and publish anywhere.
+//
+// A Session stands between a client and the server, which knows no users. It decides on each
+// message by the current Rules, so no subscription, however wide or old, gets more than they allow.
 package rights
 
 import (
@@ -17,222 +20,263 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
-	"github.com/troupe-broker/troupe/actors/broker/image"
-	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stream/config"
 )
 
-// Permissions are what a client may publish and subscribe to. Nil permissions are everything.
-type Permissions struct{ Publish, Subscribe Subjects }
-
-// Subjects are those that match Allow and not Deny. Both are in ascending order.
-type Subjects struct{ Allow, Deny []string }
-
-// Requests about a stream, by the right that they need. % stands for the stream's name. No request
-// about one stream matches those about another.
-var (
-	readRequests = []string{"$JS.API.STREAM.MSG.GET.%", "$JS.API.DIRECT.GET.%", "$JS.API.DIRECT.GET.%.>",
-		"$JS.API.CONSUMER.NAMES.%", "$JS.API.CONSUMER.LIST.%", "$JS.API.CONSUMER.CREATE.%", "$JS.API.CONSUMER.CREATE.%.>", "$JS.API.CONSUMER.DURABLE.CREATE.%.*",
-		"$JS.API.CONSUMER.INFO.%.*", "$JS.API.CONSUMER.DELETE.%.*", "$JS.API.CONSUMER.PAUSE.%.*", "$JS.API.CONSUMER.RESET.%.*", "$JS.API.CONSUMER.UNPIN.%.*",
-		"$JS.API.CONSUMER.MSG.NEXT.%.*", "$JS.ACK.%.>", "$JS.FC.%.>"}
-	deleteRequests   = []string{"$JS.API.STREAM.DELETE.%", "$JS.API.STREAM.PURGE.%", "$JS.API.STREAM.MSG.DELETE.%"}
-	describeRequests = []string{"$JS.API.STREAM.INFO.%"}
+const (
+	read  = kmsg.ACLOperationRead
+	write = kmsg.ACLOperationWrite
 )
 
-// Requests about all streams.
-var (
-	// adminRequests need ALTER on the cluster.
-	adminRequests = []string{"$JS.API.STREAM.CREATE.>", "$JS.API.STREAM.UPDATE.>", "$JS.API.STREAM.SNAPSHOT.>", "$JS.API.STREAM.RESTORE.>", "$JS.API.STREAM.LEADER.>",
-		"$JS.API.STREAM.PEER.>", "$JS.API.CONSUMER.LEADER.>", "$JS.API.META.>", "$JS.API.SERVER.>", "$JS.API.ACCOUNT.>", "$JS.SNAPSHOT.>"}
-	// listRequests need DESCRIBE on every stream.
-	listRequests = []string{"$JS.API.STREAM.NAMES", "$JS.API.STREAM.LIST"}
+// verdict is a decision with the action that it is about.
+type verdict struct {
+	access.Action
+	access.Decision
+}
+
+// allowed is the verdict for what needs no right.
+var allowed = verdict{Decision: access.Decision{Allowed: true}}
+
+// forbidden is the verdict for subjects that no rule opens.
+func forbidden(op kmsg.ACLOperation, s string) verdict {
+	return verdict{onTopic(op, s), access.Decision{Reason: access.NotAllowed}}
+}
+
+func onTopic(op kmsg.ACLOperation, name string) access.Action {
+	return access.Action{Operation: op, Type: kmsg.ACLResourceTypeTopic, Name: name}
+}
+
+// client decides for one principal by one version of the rules.
+type client struct {
+	rules *Rules
+	who   access.Client
+	super bool
+	// decided has recent decisions about streams.
+	decided map[access.Action]access.Decision
+}
+
+// decidedMax limits the decisions that a connection remembers, and nameMax the length of their
+// names. No topic has a longer one.
+const (
+	decidedMax = 256
+	nameMax    = 249
 )
+
+func newClient(r *Rules, who access.Client) *client {
+	c := &client{rules: r, who: who}
+	c.super = c.administer().Reason == access.BySuperUser
+	return c
+}
+
+func (c *client) decide(a access.Action) verdict {
+	return verdict{a, c.rules.policy.Decide(c.rules.image, c.who, a)}
+}
+
+func (c *client) administer() verdict { return c.decide(access.OnCluster(kmsg.ACLOperationAlter)) }
+
+// topic decides on an operation on a topic.
+func (c *client) topic(op kmsg.ACLOperation, name string) verdict {
+	a := onTopic(op, name)
+	if d, known := c.decided[a]; known {
+		return verdict{a, d}
+	}
+	if c.decided == nil || len(c.decided) >= decidedMax {
+		c.decided = map[access.Action]access.Decision{}
+	}
+	v := c.decide(a)
+	if len(name) <= nameMax {
+		c.decided[onTopic(op, strings.Clone(name))] = v.Decision
+	}
+	return v
+}
+
+// stream decides on an operation on the topic of a stream, whether or not it exists.
+func (c *client) stream(op kmsg.ACLOperation, name string) verdict {
+	topic, _ := config.TopicOf(name)
+	return c.topic(op, topic)
+}
 
 // unruled is the name of a topic that only rules for all topics apply to.
 const unruled = "\x01"
 
-// Stream is a topic that NATS clients see, with one stream for each partition.
-type Stream struct {
-	Topic      string
-	Partitions int
-	Subjects   []string
+// Prefixes of subjects with a meaning of their own.
+const (
+	inboxPrefix    = "_INBOX."
+	eventPrefix    = "$JS.EVENT."
+	deliveryPrefix = "$JS.ACK."
+	backupPrefix   = "$JS.SNAPSHOT.ACK."
+)
+
+// publish decides on a message from the client.
+func (c *client) publish(s string) verdict {
+	switch {
+	case strings.HasPrefix(s, privatePrefix):
+		return forbidden(write, s)
+	case c.super:
+		return allowed
+	case isRequest(s):
+		return c.request(s)
+	}
+	if v, claimed := c.claims(write, &c.rules.stored, s, false); claimed {
+		return v
+	}
+	if strings.HasPrefix(s, inboxPrefix) { // a response
+		return c.denials(write, s, false)
+	}
+	return c.unclaimed(write, s)
 }
 
-// Equal reports whether two streams are the same.
-func (s Stream) Equal(other Stream) bool {
-	return s.Topic == other.Topic && s.Partitions == other.Partitions && slices.Equal(s.Subjects, other.Subjects)
-}
-
-// Streams returns all streams of an image.
-func Streams(img *image.Image) (all []Stream) {
-	for t := range img.Topics() {
-		own := img.Config(message.ResourceTopic, t.Name)
-		if config.IsStream(own) {
-			all = append(all, Stream{t.Name, len(t.Partitions), setting.Elements(own["nats.subjects"])})
+// receive decides on a message for the client. ownInbox is set if its subscription names an inbox.
+func (c *client) receive(s, reply string, ownInbox bool) verdict {
+	if c.super {
+		return allowed
+	}
+	// The server refuses such a reply from clients. The subject is the one that the stream has
+	// stored, which may be that of another stream.
+	if rest, ok := strings.CutPrefix(reply, deliveryPrefix); ok {
+		return c.stream(read, firstToken(rest))
+	}
+	if rest, ok := strings.CutPrefix(reply, backupPrefix); ok {
+		if v := c.stream(read, firstToken(rest)); !v.Allowed {
+			return v
 		}
 	}
-	return all
+	return c.read(s, false, ownInbox)
 }
 
-// Of returns the permissions of a client. streams are those of the image. With private inboxes, a
-// client that may not read all topics receives responses only on subjects with its name.
-func Of(img *image.Image, streams []Stream, p *access.Policy, c access.Client, privateInboxes bool) *Permissions {
-	may := func(op kmsg.ACLOperation, topic string) bool {
-		return p.Decide(img, c, access.Action{Operation: op, Type: kmsg.ACLResourceTypeTopic, Name: topic}).Allowed
+// subscribe decides on a subscription. One that is allowed can match subjects that are not.
+func (c *client) subscribe(filter, queue string) verdict {
+	switch {
+	case strings.HasPrefix(filter, privatePrefix):
+		return forbidden(read, filter)
+	case c.super:
+		return allowed
+	case strings.HasPrefix(filter, inboxPrefix):
+		return c.inbox(filter)
 	}
-	admin := p.Decide(img, c, access.OnCluster(kmsg.ACLOperationAlter))
-	if admin.Reason == access.NotConfigured || admin.Reason == access.BySuperUser {
-		return nil
+	v := c.read(filter, true, false)
+	if v.Allowed && queue != "" && !subject.Literal(filter) {
+		return c.join(filter, queue)
 	}
-	publish := newSide(img, c, kmsg.ACLOperationWrite, may(kmsg.ACLOperationWrite, unruled))
-	subscribe := newSide(img, c, kmsg.ACLOperationRead, may(kmsg.ACLOperationRead, unruled))
-	seesAll, responds := true, true
-	for _, t := range streams {
-		read := may(kmsg.ACLOperationRead, t.Topic)
-		write := may(kmsg.ACLOperationWrite, t.Topic)
-		describe := may(kmsg.ACLOperationDescribe, t.Topic)
-		seesAll = seesAll && describe
-		responds = responds && (write || !slices.ContainsFunc(t.Subjects, func(s string) bool { return subject.Overlap(s, allInboxes) }))
-		publish.add(write, t.Subjects...)
-		subscribe.add(read, t.Subjects...)
-		for i := range t.Partitions {
-			name := config.StreamName(t.Topic, int32(i), t.Partitions)
-			publish.add(read, about(name, readRequests)...)
-			publish.add(describe, about(name, describeRequests)...)
-			publish.add(may(kmsg.ACLOperationDelete, t.Topic), about(name, deleteRequests)...)
+	return v
+}
+
+// read decides on reading a subject, or the subjects of a filter in general.
+func (c *client) read(s string, isFilter, ownInbox bool) verdict {
+	if isRequest(s) {
+		return forbidden(read, s)
+	}
+	if v, claimed := c.claims(read, &c.rules.stored, s, isFilter); claimed {
+		return v
+	}
+	if strings.HasPrefix(s, inboxPrefix) {
+		if !ownInbox {
+			return forbidden(read, s)
+		}
+		return c.denials(read, s, isFilter)
+	}
+	if v, claimed := c.claims(read, &c.rules.republished, s, isFilter); claimed && !v.Allowed {
+		return v
+	}
+	return c.unclaimed(read, s)
+}
+
+// claims decides by the streams that have a subject, or all subjects of a filter. claimed is false
+// if there is none. In a subject, the server takes wildcards for plain tokens.
+func (c *client) claims(op kmsg.ACLOperation, all *subject.Routes[*claim], s string, isFilter bool) (v verdict, claimed bool) {
+	v = allowed
+	all.Visit(s, func(one *claim) {
+		if v.Allowed && (!isFilter || subject.Matches(s, one.filter)) {
+			claimed = true
+			v = c.topic(op, one.topic)
+		}
+	})
+	if claimed && v.Allowed {
+		v = c.denials(op, s, isFilter)
+	}
+	return v, claimed
+}
+
+// denials decides by the rules that deny subjects by name.
+func (c *client) denials(op kmsg.ACLOperation, s string, isFilter bool) verdict {
+	v := allowed
+	c.rules.denied.Visit(s, func(d *denial) {
+		if c.who.Concerns(d.rule, op) && (!isFilter || subject.Matches(s, d.filter)) {
+			v = verdict{onTopic(op, s), access.Decision{Reason: access.ByACL, ACL: d.rule}}
+		}
+	})
+	return v
+}
+
+// unclaimed decides on a subject without a stream, as on a topic with that name. But a prefix that
+// ends within a token is meant for topics, and opens no subjects.
+func (c *client) unclaimed(op kmsg.ACLOperation, s string) verdict {
+	if strings.HasPrefix(s, eventPrefix) {
+		return c.administer()
+	}
+	v := c.decide(onTopic(op, s))
+	if !v.Allowed || c.topic(op, unruled).Allowed {
+		return v
+	}
+	for rule := range c.rules.image.ACLsFor(kmsg.ACLResourceTypeTopic, s) {
+		if _, exact := filterOf(rule); exact && c.who.Concerns(rule, op) {
+			return v
 		}
 	}
-	publish.add(admin.Allowed, adminRequests...)
-	publish.add(seesAll, listRequests...)
-	publish.add(true, "$JS.API.INFO")
-	publish.add(responds, allInboxes)
-	subscribe.add(false, "$JS.API.>", "$JS.ACK.>", "$JS.FC.>", "$JS.SNAPSHOT.>")
-	subscribe.add(admin.Allowed, "$JS.EVENT.>")
-	if privateInboxes {
-		subscribe.add(true, inboxesOf(c.Principal))
-	} else {
-		subscribe.add(true, allInboxes)
+	return forbidden(op, s)
+}
+
+// inbox decides on a subscription to responses.
+func (c *client) inbox(filter string) verdict {
+	if !namesInbox(filter) {
+		return forbidden(read, filter)
 	}
-	return &Permissions{publish.subjects(), subscribe.subjects()}
-}
-
-// allInboxes are the subjects of responses. A response to another subject is like any message
-// there.
-const allInboxes = "_INBOX.>"
-
-// inboxesOf returns the subjects of responses for one client. Its name is one token, so that no
-// other client's name can contain it.
-func inboxesOf(principal string) string {
-	return "_INBOX." + tokenOf.Replace(strings.TrimPrefix(principal, "User:")) + ".>"
-}
-
-// tokenOf writes what a token cannot have as in a URL.
-var tokenOf = strings.NewReplacer("%", "%25", ".", "%2E", "*", "%2A", ">", "%3E", " ", "%20", "\t", "%09", "\r", "%0D", "\n", "%0A", "\f", "%0C")
-
-// about returns requests about one stream.
-func about(stream string, requests []string) []string {
-	all := make([]string, len(requests))
-	for i, r := range requests {
-		all[i] = strings.Replace(r, "%", stream, 1)
+	own := inboxPrefix + tokenOf.Replace(strings.TrimPrefix(c.who.Principal, "User:")) + "."
+	if c.rules.privateInboxes && !strings.HasPrefix(filter, own) && !c.topic(read, unruled).Allowed {
+		return forbidden(read, filter)
 	}
-	return all
+	return c.denials(read, filter, true)
 }
 
-// side collects what a client may publish, or subscribe to.
-type side struct {
-	// open is set if everything is allowed that is not denied.
-	open bool
-	// ruled is what rules allow of subjects that no stream has. It can overlap with deny, and the
-	// rest of allow cannot.
-	ruled       []string
-	allow, deny []string
+// namesInbox reports whether a filter is for one inbox, whose name clients choose at random.
+func namesInbox(filter string) bool {
+	rest, ok := strings.CutPrefix(filter, inboxPrefix)
+	return ok && subject.Literal(firstToken(rest))
 }
 
-// newSide begins with the rules for subjects that no stream has. A rule with a prefix stands for
-// subjects only if the prefix ends with a dot, because NATS has no part of a token.
-func newSide(img *image.Image, c access.Client, op kmsg.ACLOperation, open bool) *side {
-	s := &side{open: open}
-	var vague []string // prefixes of denied subjects that cannot be written
-	for a := range img.ACLs() {
-		if a.ResourceType != kmsg.ACLResourceTypeTopic || a.Name == "*" || !c.Concerns(a, op) {
-			continue
-		}
-		filter, exact := filterOf(a)
-		denied := a.Permission == kmsg.ACLPermissionTypeDeny
-		switch {
-		case exact && !denied:
-			s.ruled = append(s.ruled, filter)
-		case exact:
-			s.deny = append(s.deny, filter)
-		case denied:
-			vague = append(vague, a.Name)
+// tokenOf writes what a token cannot have as in a URL. So no user's name contains another.
+var tokenOf = strings.NewReplacer("%", "%25", ".", "%2E", "*", "%2A", ">", "%3E",
+	" ", "%20", "\t", "%09", "\r", "%0D", "\n", "%0A", "\f", "%0C")
+
+// apiQueue is the queue group in which the nodes take the requests of JetStream's API.
+const apiQueue = "troupe"
+
+// join decides on a member of a queue group with wildcards. It has to be allowed all of its
+// subjects, because the other members do not get a message that is withheld from it.
+func (c *client) join(filter, queue string) verdict {
+	if subject.Matches(inboxPrefix+"*", filter) || queue == apiQueue && subject.Overlap(filter, apiPrefix+">") {
+		return forbidden(read, filter)
+	}
+	for _, s := range c.rules.streams {
+		for _, one := range slices.Concat(s.stored, s.republished) {
+			if !subject.Overlap(filter, one.filter) {
+				continue
+			}
+			if v := c.topic(read, s.topic); !v.Allowed {
+				return v
+			}
 		}
 	}
-	if len(vague) > 0 {
-		s.open = false
-		s.ruled = slices.DeleteFunc(s.ruled, func(filter string) bool {
-			return slices.ContainsFunc(vague, func(prefix string) bool {
-				begin := strings.TrimSuffix(filter, ">")
-				return strings.HasPrefix(begin, prefix) || strings.HasPrefix(prefix, begin)
-			})
-		})
-	}
-	return s
-}
-
-// filterOf returns the subjects that a rule's pattern stands for. exact is false if no filter does.
-func filterOf(a *message.ACL) (filter string, exact bool) {
-	if a.Pattern == kmsg.ACLResourcePatternTypeLiteral {
-		return a.Name, subject.Literal(a.Name) && !strings.HasPrefix(a.Name, "$")
-	}
-	begin, dotted := strings.CutSuffix(a.Name, ".")
-	return a.Name + ">", dotted && subject.Literal(begin) && !strings.HasPrefix(begin, "$")
-}
-
-// add allows or denies subjects.
-func (s *side) add(allowed bool, filters ...string) {
-	if allowed {
-		s.allow = append(s.allow, filters...)
-	} else {
-		s.deny = append(s.deny, filters...)
-	}
-}
-
-// subjects returns the lists as NATS reads them, where a denied subject is never allowed.
-func (s *side) subjects() Subjects {
-	allow, deny := append(s.allow, s.ruled...), s.deny
-	if s.open {
-		allow = []string{">"}
-	} else {
-		deny = slices.DeleteFunc(deny, func(d string) bool {
-			return !slices.ContainsFunc(s.ruled, func(a string) bool { return subject.Overlap(a, d) })
-		})
-	}
-	slices.Sort(allow)
-	slices.Sort(deny)
-	return Subjects{slices.Compact(allow), slices.Compact(deny)}
-}
-
-// Includes reports whether p allows everything that other allows.
-func (p *Permissions) Includes(other *Permissions) bool {
-	if p == nil || other == nil {
-		return p == nil
-	}
-	return p.Publish.includes(other.Publish) && p.Subscribe.includes(other.Subscribe)
-}
-
-func (s Subjects) includes(other Subjects) bool {
-	return subset(other.Allow, s.Allow) && subset(s.Deny, other.Deny)
-}
-
-// subset reports whether all of a, in ascending order, are in b.
-func subset(a, b []string) bool {
-	for _, one := range a {
-		if _, found := slices.BinarySearch(b, one); !found {
-			return false
+	for _, d := range c.rules.denials {
+		if c.who.Concerns(d.rule, read) && subject.Overlap(filter, d.filter) {
+			return verdict{onTopic(read, filter), access.Decision{Reason: access.ByACL, ACL: d.rule}}
 		}
 	}
-	return true
+	return allowed
+}
+
+func firstToken(s string) string {
+	token, _, _ := strings.Cut(s, ".")
+	return token
 }

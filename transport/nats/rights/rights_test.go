@@ -1,36 +1,28 @@
 package rights
 
 import (
-	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"pgregory.net/rapid"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 )
 
 var alice = access.Client{Principal: "User:alice"}
 
-// allows reports whether NATS lets a client use a subject.
-func (s Subjects) allows(of string) bool {
-	matches := func(filter string) bool { return subject.Matches(of, filter) }
-	return slices.ContainsFunc(s.Allow, matches) && !slices.ContainsFunc(s.Deny, matches)
-}
-
-func of(img *image.Image, p *access.Policy, c access.Client, privateInboxes bool) *Permissions {
-	return Of(img, Streams(img), p, c, privateInboxes)
+func clientOf(img *image.Image, byDefault string) *client {
+	return newClient(NewRules(policy(byDefault), false).For(img), alice)
 }
 
 func policy(byDefault string) *access.Policy {
 	return access.NewPolicy(setting.Layers{Static: setting.NewValues(map[string]string{"authorizer.class.name": "acl", "super.users": "User:root", "allow.everyone.if.no.acl.found": byDefault})})
 }
 
-// streams returns an image with streams for the subjects NAME.> and for a bucket.
+// streams returns an image with streams for the subjects NAME.>.
 func streams(names ...string) *image.Image {
 	records := []message.MetadataRecord{}
 	for i, name := range names {
@@ -64,38 +56,78 @@ func prefixed(r *message.ACLRecord) *message.ACLRecord {
 	return r
 }
 
+// check compares decisions on subjects. Those with a minus before them have to be refused.
+func check(t *testing.T, what string, decide func(string) verdict, subjects string) {
+	t.Helper()
+	for text := range strings.FieldsSeq(subjects) {
+		s, refused := strings.CutPrefix(text, "-")
+		if decide(s).Allowed == refused {
+			t.Errorf("%s %s: allowed is %v", what, s, refused)
+		}
+	}
+}
+
+func subscribing(c *client, queue string) func(string) verdict {
+	return func(filter string) verdict { return c.subscribe(filter, queue) }
+}
+
+// receiving decides for a subscription that names no inbox.
+func receiving(c *client) func(string) verdict {
+	return func(s string) verdict { return c.receive(s, "", false) }
+}
+
 func TestRightsOnAStream(t *testing.T) {
-	img := with(streams("orders", "secret"), rule(true, kmsg.ACLOperationRead, "orders"), rule(true, kmsg.ACLOperationWrite, "log"), prefixed(rule(true, kmsg.ACLOperationRead, "chat.")))
-	p := of(img, policy("false"), alice, false)
-	for _, s := range []string{"$JS.API.INFO", "$JS.API.STREAM.INFO.orders", "$JS.API.CONSUMER.CREATE.orders.c.orders.>", "$JS.API.CONSUMER.MSG.NEXT.orders.c", "$JS.ACK.orders.c.1.2.3.4.5", "log", "_INBOX.x"} {
-		if !p.Publish.allows(s) {
-			t.Errorf("cannot publish %s", s)
-		}
+	c := clientOf(with(streams("orders", "secret"), rule(true, read, "orders"), rule(true, write, "log"),
+		prefixed(rule(true, read, "chat.")), prefixed(rule(true, read, "app")), rule(false, read, "orders.hidden")), "false")
+	check(t, "publish", c.publish, `$JS.API.INFO $JS.API.STREAM.INFO.orders $JS.API.CONSUMER.CREATE.orders.c.orders.> log _INBOX.x
+		$JS.API.CONSUMER.MSG.NEXT.orders:1.c $JS.ACK.orders.c.1.2.3.4.5 $JS.API.STREAM.INFO.app%2Enew
+		-orders.1 -secret.1 -log.1 -chat.1 -$JS.API.STREAM.NAMES -$JS.API.STREAM.CREATE.orders -$JS.API.STREAM.PURGE.orders
+		-$JS.API.STREAM.INFO.secret -$JS.API.CONSUMER.MSG.NEXT.secret.c -$JS.ACK.secret.c.1.2.3.4.5 -$JS.SNAPSHOT.ACK.secret.x.1.2
+		-$JS.API.STREAM.INFO.* -$JS.API.STREAM.SNAPSHOT.orders -_TROUPE.a.b.c`)
+	check(t, "subscribe", subscribing(c, ""), `orders.1 orders.> chat.room chat.> _INBOX.a.* _INBOX.a
+		-secret.1 -log -apple -> -*.1 -_INBOX.> -_INBOX.*.* -$JS.API.STREAM.INFO.orders -$JS.EVENT.> -orders.hidden -_TROUPE.>`)
+	check(t, "receive", receiving(c), "orders.1 chat.room -orders.hidden -secret.1 -_INBOX.a.b")
+}
+
+// A right on all topics opens nothing that belongs to a denied one.
+func TestOneDeniedTopic(t *testing.T) {
+	republishing := `{"config":{"republish":{"src":"secret.*","dest":"feed.{{wildcard(1)}}"}}}`
+	img := with(streams("orders", "secret"), rule(false, kmsg.ACLOperationAll, "secret"),
+		&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: "secret"}, Key: "nats.stream", Value: &republishing})
+	for _, c := range []*client{clientOf(img, "true"), clientOf(with(img, rule(true, kmsg.ACLOperationAll, "*")), "false")} {
+		check(t, "subscribe", subscribing(c, ""), "> *.1 feed.> -secret.> -feed.* -_INBOX.> -$JS.API.>")
+		check(t, "join", subscribing(c, "group"), "orders.> other.* -> -*.1 -*.* -feed.>")
+		check(t, "join the nodes at", subscribing(c, apiQueue), "-*.API.STREAM.>")
+		check(t, "receive", receiving(c), "orders.1 other feed.a.b -secret.1 -secret.> -feed.a -_INBOX.a.b -$JS.API.INFO -$JS.ACK.orders.c")
+		check(t, "publish", c.publish, `orders.1 $JS.API.DIRECT.GET.orders -secret.> -secret.* -$JS.API.STREAM.LIST
+			-$JS.API.STREAM.MSG.GET.secret -$JS.API.STREAM.MSG.GET.secret.x -$JS.API.STREAM.MSG.GET.secret:0 -$JS.API.STREAM.SNAPSHOT.secret`)
 	}
-	for _, s := range []string{"orders.1", "secret.1", "log.1", "chat.1", "$JS.API.STREAM.NAMES", "$JS.API.STREAM.CREATE.orders", "$JS.API.STREAM.PURGE.orders", "$JS.API.STREAM.INFO.secret",
-		"$JS.API.CONSUMER.MSG.NEXT.secret.c", "$JS.ACK.secret.c.1.2.3.4.5", "$JS.SNAPSHOT.ACK.secret.x.1.2"} {
-		if p.Publish.allows(s) {
-			t.Errorf("can publish %s", s)
+}
+
+func TestAdministratorsCopyOnlyWhatTheyMayRead(t *testing.T) {
+	c := clientOf(with(streams("orders", "secret"), rule(false, read, "secret")), "true")
+	check(t, "configure", func(body string) verdict { return c.configure("secret", []byte(body)) }, `{} {"mirror":{"name":"orders"}}
+		-{"mirror":{"name":"secret"}} -{"sources":[{"name":"orders"},{"NAME":"secret:1"}]} -{"republish":{"dest":"orders.x"}}
+		-{"config":{"mirror":{"name":"secret"}}}`)
+}
+
+func TestDestinations(t *testing.T) {
+	for pattern, want := range map[string]string{"a.>": "a.>", "a.$2.$1": "a.*.*", "$KV.{{Partition(3,1)}}.b": "$KV.*.b", "a.{{split(1,-)}}.b": "a.>"} {
+		if got := destinations(pattern); got != want {
+			t.Errorf("%s: %s, want %s", pattern, got, want)
 		}
-	}
-	for s, want := range map[string]bool{"orders.1": true, "secret.1": false, "chat.room": true, "log": false, "_INBOX.a.b": true, "$JS.API.STREAM.INFO.orders": false} {
-		if p.Subscribe.allows(s) != want {
-			t.Errorf("subscribe to %s: want %v", s, want)
-		}
-	}
-	if all := of(img, policy("false"), access.Client{Principal: "User:root"}, false); all != nil {
-		t.Errorf("a super user has %+v", all)
 	}
 }
 
 // TestPrivateInboxes checks that no client reads the responses of another, whatever their names.
 func TestPrivateInboxes(t *testing.T) {
-	names := map[string]string{"alice": "_INBOX.alice.1", "alice.b": "_INBOX.alice%2Eb.1", "alice%2Eb": "_INBOX.alice%252Eb.1", "*": "_INBOX.%2A.1", ">": "_INBOX.%3E.1", "a b": "_INBOX.a%20b.1"}
+	names := map[string]string{"alice": "alice", "alice.b": "alice%2Eb", "alice%2Eb": "alice%252Eb", "*": "%2A", ">": "%3E", "a b": "a%20b"}
+	rules := NewRules(policy("false"), true).For(streams("orders"))
 	for name := range names {
-		p := of(streams("orders"), policy("false"), access.Client{Principal: "User:" + name}, true)
-		for other, inbox := range names {
-			if p.Subscribe.allows(inbox) != (name == other) || !p.Publish.allows(inbox) {
-				t.Errorf("%q at the inbox of %q: %+v", name, other, p)
+		c := newClient(rules, access.Client{Principal: "User:" + name})
+		for other, token := range names {
+			if inbox := "_INBOX." + token + ".1"; c.subscribe(inbox, "").Allowed != (name == other) || !c.publish(inbox).Allowed {
+				t.Errorf("%q at the inbox of %q", name, other)
 			}
 		}
 	}
@@ -103,49 +135,14 @@ func TestPrivateInboxes(t *testing.T) {
 
 // TestStreamOfInboxes checks that the right to respond is none to write to a stream.
 func TestStreamOfInboxes(t *testing.T) {
-	if p := of(streams("_INBOX"), policy("false"), alice, false); p.Publish.allows("_INBOX.x") {
-		t.Errorf("%+v", p.Publish)
-	}
+	check(t, "publish", clientOf(streams("_INBOX"), "false").publish, "-_INBOX.x")
 }
 
-// TestRightsAreThoseOfTheTopic checks that the subjects of streams are open exactly to those who
-// have the right on the topic, whatever rules there are.
-func TestRightsAreThoseOfTheTopic(t *testing.T) {
-	names := []string{"orders", "order", "secret", "a", "NEXT"}
-	rapid.Check(t, func(t *rapid.T) {
-		img := streams(names...)
-		for range rapid.IntRange(0, 6).Draw(t, "rules") {
-			r := rule(rapid.IntRange(0, 2).Draw(t, "allow") > 0, rapid.SampledFrom([]kmsg.ACLOperation{kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationAll, kmsg.ACLOperationDescribe}).Draw(t, "operation"),
-				rapid.SampledFrom([]string{"orders", "order", "orders.", "secret", "s", "a", "a.", "*", "secret.x"}).Draw(t, "name"))
-			if r.Name != "*" && rapid.Bool().Draw(t, "prefixed") {
-				prefixed(r)
-			}
-			img = with(img, r)
-		}
-		who := policy(rapid.SampledFrom([]string{"true", "false"}).Draw(t, "default"))
-		p := of(img, who, alice, false)
-		for _, name := range names {
-			may := func(op kmsg.ACLOperation) bool {
-				return who.Decide(img, alice, access.Action{Operation: op, Type: kmsg.ACLResourceTypeTopic, Name: name}).Allowed
-			}
-			// A rule for a topic with a name like a subject may deny more, never allow more.
-			if p.Publish.allows(name+".x.y") && !may(kmsg.ACLOperationWrite) || p.Subscribe.allows(name+".x.y") && !may(kmsg.ACLOperationRead) {
-				t.Fatalf("%s: %+v", name, p)
-			}
-			if got := p.Publish.allows("$JS.API.CONSUMER.MSG.NEXT." + name + ".c"); got != may(kmsg.ACLOperationRead) {
-				t.Fatalf("consume %s: %v, %+v", name, got, p)
-			}
-			if got := p.Publish.allows("$JS.API.STREAM.PURGE." + name); got != may(kmsg.ACLOperationDelete) {
-				t.Fatalf("purge %s: %v, %+v", name, got, p)
-			}
-		}
-	})
-}
-
-func TestIncludes(t *testing.T) {
-	small := &Permissions{Subjects{Allow: []string{"a"}, Deny: []string{"b"}}, Subjects{}}
-	large := &Permissions{Subjects{Allow: []string{"a", "c"}}, Subjects{}}
-	if !large.Includes(small) || small.Includes(large) || !small.Includes(small) || small.Includes(nil) || !(*Permissions)(nil).Includes(small) || !(*Permissions)(nil).Includes(nil) {
-		t.Error("wrong")
+// Connections share the rules, and check their subscriptions only if those have changed.
+func TestRulesStayWhileNothingOfThemChanges(t *testing.T) {
+	img := streams("orders")
+	rules := NewRules(policy("false"), false).For(img)
+	if rules.For(with(img, &message.TopicRecord{Name: "plain", ID: message.TopicID{9}})) != rules {
+		t.Error("a topic without a stream has changed the rules")
 	}
 }

@@ -1,0 +1,234 @@
+package nats
+
+import (
+	"context"
+	"crypto/tls"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/transport/audit"
+	"github.com/troupe-broker/troupe/transport/nats/rights"
+)
+
+// gate is a client's connection as the server has it. It has no goroutine: the server's reads and
+// writes pass through its session.
+type gate struct {
+	// Conn carries the NATS protocol: the socket, or TLS or WebSocket on it.
+	net.Conn
+	door *door
+	// socket is the TCP connection. tls is nil without encryption.
+	socket net.Conn
+	tls    *tls.Conn
+	// open lasts until end is called, after the socket is closed.
+	open      context.Context
+	end       context.CancelFunc
+	closeOnce sync.Once
+
+	// mu guards session and who. It is not held while the socket is used.
+	mu      sync.Mutex
+	session *rights.Session
+	who     identity
+
+	// admitted is set after the login. input has passed the session, and the server has taken its
+	// first bytes. They belong to Read.
+	admitted bool
+	input    []byte
+	taken    int
+	// large is the number of the payload that the client is sending with room. release gives
+	// that room back; nil: the gate has none. They belong to Read.
+	large   uint64
+	release func()
+
+	// output has passed the session and waits for the socket. greeting gets the first line instead of
+	// Conn, because that comes before the TLS handshake. They belong to Write.
+	output   []byte
+	greeting io.Writer
+}
+
+const (
+	// outputBytes is how much is collected for one write to the socket.
+	outputBytes = 64 << 10
+	// farewellTimeout limits how long the last bytes for a client may take.
+	farewellTimeout = time.Second
+)
+
+// Read implements net.Conn.
+func (g *gate) Read(p []byte) (int, error) {
+	if !g.admitted && !g.admit() {
+		return 0, io.EOF
+	}
+	for g.taken == len(g.input) {
+		bufpool.Put(g.input)
+		g.input = nil
+		g.taken = 0
+		n, err := g.Conn.Read(p)
+		if n > 0 {
+			err = g.filterInput(p[:n])
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	n := copy(p, g.input[g.taken:])
+	g.taken += n
+	return n, nil
+}
+
+// admit logs the client in. It returns false if the connection has to end.
+func (g *gate) admit() bool {
+	who, read, err := g.login()
+	if err != nil {
+		g.reject(err)
+		return false
+	}
+	g.mu.Lock()
+	g.who = who
+	if r := g.door.metadata.rules(); r != nil {
+		g.session.Restrict(r, who.Client, randomText())
+	}
+	g.mu.Unlock()
+	g.admitted = true
+	return g.filterInput(read) == nil
+}
+
+// filterInput passes bytes of the client through the session. If a large payload begins in them, it
+// waits for room, because the server allocates all of it at once.
+func (g *gate) filterInput(read []byte) error {
+	g.lockSession()
+	g.input = g.session.FromClient(bufpool.Get(len(read)+len(read)/8), read)
+	size, number := g.session.Receiving()
+	g.unlockSession()
+	if g.release != nil && number != g.large {
+		g.release()
+		g.release = nil
+		_ = g.socket.SetReadDeadline(time.Time{}) // a closed socket fails in the next read
+	}
+	if g.release != nil || size <= payloadFree {
+		return nil
+	}
+	release, err := g.door.payloads.admit(g.open, size)
+	if err != nil {
+		return err
+	}
+	stop := context.AfterFunc(g.open, release)
+	g.large = number
+	g.release = func() {
+		if stop() {
+			release()
+		}
+	}
+	return g.socket.SetReadDeadline(time.Now().Add(payloadTimeout))
+}
+
+// lockSession locks the session and gives it the newest rules.
+func (g *gate) lockSession() {
+	g.mu.Lock()
+	g.session.SetRules(g.door.metadata.rules())
+}
+
+// unlockSession unlocks the session and records what has happened in it.
+func (g *gate) unlockSession() {
+	events, principal := g.session.TakeEvents(), g.who.Principal
+	g.mu.Unlock()
+	for _, e := range events {
+		log, who := g.door.security.Audit, auditClient(principal, g.RemoteAddr().String())
+		if e.Decision.Allowed {
+			log.Changed(who, e.Request, audit.Change{Action: e.Action, Text: e.Change, Rule: e.Decision.String(), Unconfirmed: true})
+		} else {
+			log.Denied(who, e.Request, e.Action, e.Decision.String())
+		}
+	}
+}
+
+// Write implements net.Conn. The server writes small messages in pieces of 512 bytes, and resets
+// the deadline after the last one. Until then they are collected.
+func (g *gate) Write(p []byte) (n int, err error) {
+	if g.output == nil {
+		g.output = bufpool.Get(2 * outputBytes)
+	}
+	g.lockSession()
+	g.output, err = g.session.ToClient(g.output, p)
+	g.unlockSession()
+	if err == nil && (!knownServer || len(g.output) >= outputBytes) {
+		err = g.flush()
+	}
+	if err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// SetWriteDeadline implements net.Conn. It first writes what was collected under the old deadline.
+func (g *gate) SetWriteDeadline(t time.Time) error {
+	if err := g.flush(); err != nil {
+		_ = g.Close() // the server does not look at the error
+		return err
+	}
+	return g.socket.SetWriteDeadline(t)
+}
+
+func (g *gate) flush() (err error) {
+	switch {
+	case len(g.output) == 0:
+	case g.greeting != nil:
+		_, err = g.greeting.Write(g.output)
+		g.greeting = nil
+	default:
+		_, err = g.Conn.Write(g.output)
+	}
+	bufpool.Put(g.output)
+	g.output = nil
+	return err
+}
+
+// recheck disconnects the client if its user is deleted, or it has lost the right to a
+// subscription. It then connects again and is refused, so that its application gets an error.
+func (g *gate) recheck() {
+	g.lockSession()
+	who, entitled := g.who, g.session.CheckSubscriptions()
+	g.unlockSession()
+	if img := g.door.metadata.image(); who.storedUser != "" && img != nil && !hasUser(img, who.storedUser) {
+		g.door.log.Info("client disconnected: its user is deleted", "listener", "NATS", "principal", who.Principal, "remote", who.Address)
+		entitled = false
+	}
+	if !entitled {
+		_ = g.Close()
+	}
+}
+
+// Close implements net.Conn. It does not wait, although TLS and WebSocket send a last message.
+func (g *gate) Close() error {
+	g.closeOnce.Do(func() {
+		go func() {
+			limit := time.AfterFunc(farewellTimeout, func() { _ = g.socket.Close() })
+			_ = g.Conn.Close()
+			limit.Stop()
+			_ = g.socket.Close()
+			g.end()
+			g.door.remove(g)
+		}()
+	})
+	return nil
+}
+
+// LocalAddr implements net.Conn.
+func (g *gate) LocalAddr() net.Addr { return g.socket.LocalAddr() }
+
+// RemoteAddr implements net.Conn.
+func (g *gate) RemoteAddr() net.Addr { return g.socket.RemoteAddr() }
+
+// openGate is the connection of a client of a listener without protection. The server writes to its
+// socket directly, many buffers with one system call.
+type openGate struct {
+	*net.TCPConn
+	gate *gate
+}
+
+// Read implements net.Conn.
+func (o openGate) Read(p []byte) (int, error) { return o.gate.Read(p) }
+
+// Close implements net.Conn.
+func (o openGate) Close() error { return o.gate.Close() }

@@ -1,0 +1,142 @@
+package nats
+
+import (
+	"bytes"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/transport/audit"
+	"github.com/troupe-broker/troupe/transport/nats/rights"
+)
+
+// loginTimeout is how long a client may take for the TLS handshake and its CONNECT.
+const loginTimeout = 10 * time.Second
+
+// identity is what a client has proven.
+type identity struct {
+	access.Client
+	// storedUser is its user if that has a password in the metadata.
+	storedUser string
+}
+
+var (
+	errHandshake = errors.New("TLS handshake")
+	// errPassword ends a login that Security.Login has refused, and logged.
+	errPassword = errors.New("wrong user or password")
+)
+
+// auditClient returns whom a line of the audit log is about.
+func auditClient(principal, remote string) audit.Client {
+	return audit.Client{Listener: "NATS", Principal: principal, Remote: remote}
+}
+
+// login finds out who the client is. It returns what it has read, which the server has yet to get.
+func (g *gate) login() (who identity, read []byte, err error) {
+	security := &g.door.security
+	who.Client = access.Client{Principal: "User:ANONYMOUS", Address: addressOf(g.RemoteAddr())}
+	_ = g.socket.SetDeadline(time.Now().Add(loginTimeout)) // a closed socket fails below
+	defer func() { _ = g.socket.SetDeadline(time.Time{}) }()
+	if g.tls != nil {
+		if err := g.tls.Handshake(); err != nil {
+			return who, nil, fmt.Errorf("%w: %w", errHandshake, err)
+		}
+	}
+	if security.Policy != nil && g.door.metadata.image() == nil {
+		return who, nil, errors.New("the node has no metadata")
+	}
+	if security.Login == nil {
+		if certificate := g.certificate(); certificate != nil && security.Principal != nil {
+			who.Principal, err = security.Principal(certificate)
+			if err == nil {
+				security.Audit.LoggedIn(auditClient(who.Principal, g.RemoteAddr().String()))
+			}
+		}
+		return who, nil, err
+	}
+	read, err = readLine(g.Conn)
+	if err != nil {
+		return who, nil, err
+	}
+	line, _, _ := bytes.Cut(read, []byte{'\n'})
+	user, password, ok := rights.Credentials(line)
+	if !ok {
+		return who, nil, errors.New("the first line is no CONNECT")
+	}
+	who.Principal = "User:" + user
+	if img := g.door.metadata.image(); img != nil && hasUser(img, user) {
+		who.storedUser = user
+	}
+	if !security.Login(user, password, who.Address) {
+		return who, nil, errPassword
+	}
+	return who, read, nil
+}
+
+// reject reports a failed login to the client, in the server's words, and to the log.
+func (g *gate) reject(err error) {
+	if errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) { // mostly a probe of the port
+		return
+	}
+	log, who := g.door.security.Audit, auditClient("", g.RemoteAddr().String())
+	if errors.Is(err, errHandshake) {
+		log.HandshakeFailed(who, err)
+		return
+	}
+	if !errors.Is(err, errPassword) {
+		log.LoginFailed(who, g.certificateName(), err.Error())
+	}
+	text := "Authorization Violation"
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		text = "Authentication Timeout"
+	}
+	_ = g.socket.SetDeadline(time.Now().Add(farewellTimeout))
+	_, _ = fmt.Fprintf(g.Conn, "-ERR '%s'\r\n", text) // the connection ends either way
+}
+
+// readLine reads at least one line.
+func readLine(r io.Reader) (read []byte, err error) {
+	for len(read) <= rights.LineMax {
+		read = slices.Grow(read, 512)
+		piece := read[len(read):cap(read)]
+		n, err := r.Read(piece)
+		read = read[:len(read)+n]
+		if bytes.IndexByte(piece[:n], '\n') >= 0 {
+			return read, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return nil, errors.New("the first line is too long")
+}
+
+// certificate returns that of the client; nil if it has shown none.
+func (g *gate) certificate() *x509.Certificate {
+	if g.tls == nil || len(g.tls.ConnectionState().PeerCertificates) == 0 {
+		return nil
+	}
+	return g.tls.ConnectionState().PeerCertificates[0]
+}
+
+func (g *gate) certificateName() string {
+	if c := g.certificate(); c != nil {
+		return c.Subject.String()
+	}
+	return ""
+}
+
+// addressOf returns the IP address of a client.
+func addressOf(remote net.Addr) netip.Addr {
+	if tcp, ok := remote.(*net.TCPAddr); ok {
+		return tcp.AddrPort().Addr().Unmap().WithZone("")
+	}
+	return netip.Addr{}
+}
