@@ -185,6 +185,11 @@ func (t *task) alterValue(scope setting.Scope, r message.Resource, own image.Ove
 	if setting.Op(op.Op) == setting.Delete {
 		return nil, nil
 	}
+	if scope == setting.OfBroker && op.Value != nil {
+		if err := setting.CheckDynamic(op.Name, *op.Value); err != nil {
+			return nil, err
+		}
+	}
 	s, err := lookup(scope, r, op.Name)
 	if err != nil {
 		return nil, err
