@@ -16,8 +16,14 @@ import (
 // TestJetStreamWithRights checks that rights on topics are enough for what JetStream's clients do
 // with streams and buckets, and that they do not open other streams.
 func TestJetStreamWithRights(t *testing.T) {
+	t.Run("unmodified client", func(t *testing.T) { useJetStreamWithRights(t, false) })
+	t.Run("an inbox for each request", func(t *testing.T) { useJetStreamWithRights(t, false, nats.UseOldRequestStyle()) })
+	t.Run("private inboxes", func(t *testing.T) { useJetStreamWithRights(t, true, nats.CustomInboxPrefix("_INBOX.alice")) })
+}
+
+func useJetStreamWithRights(t *testing.T, privateInboxes bool, options ...nats.Option) {
 	n, err := Start(configured(t, t.TempDir(), "listeners=PLAINTEXT://127.0.0.1:0", "nats.listener=127.0.0.1:0", "nats.security.protocol=SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
-		"listener.name.nats.plain.sasl.jaas.config="+plainUsers, "nats.private.inboxes=true", "authorizer.class.name=acl", "super.users=User:ANONYMOUS;User:root"), io.Discard)
+		"listener.name.nats.plain.sasl.jaas.config="+plainUsers, fmt.Sprint("nats.private.inboxes=", privateInboxes), "authorizer.class.name=acl", "super.users=User:ANONYMOUS;User:root"), io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +62,7 @@ func TestJetStreamWithRights(t *testing.T) {
 		}
 	}
 	must[*kmsg.CreateACLsResponse](t)(q.RequestWith(ctx, admin))
-	conn := must[*nats.Conn](t)(nats.Connect("nats://"+n.NATS(), nats.UserInfo("alice", "secret"), nats.CustomInboxPrefix("_INBOX.alice")))
+	conn := must[*nats.Conn](t)(nats.Connect("nats://"+n.NATS(), append(options, nats.UserInfo("alice", "secret"))...))
 	defer conn.Close()
 	js := must[jetstream.JetStream](t)(jetstream.New(conn))
 	must[*jetstream.PubAck](t)(js.Publish(ctx, "orders.1", []byte("one")))
@@ -72,6 +78,12 @@ func TestJetStreamWithRights(t *testing.T) {
 	must[uint64](t)(bucket.Put(ctx, "apple", []byte("3")))
 	if e := must[jetstream.KeyValueEntry](t)(bucket.Get(ctx, "apple")); string(e.Value()) != "3" {
 		t.Errorf("the apple costs %s", e.Value())
+	}
+	if e := <-must[jetstream.KeyWatcher](t)(bucket.WatchAll(ctx)).Updates(); e == nil || e.Key() != "apple" {
+		t.Errorf("the watcher gets %v", e)
+	}
+	if m := must[*jetstream.RawStreamMsg](t)(s.GetMsg(ctx, 1)); string(m.Data) != "one" {
+		t.Errorf("the first message is %q", m.Data)
 	}
 	for i := range 3 { // she may use what she creates at once
 		own := must[jetstream.KeyValue](t)(js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: fmt.Sprint("own", i)}))

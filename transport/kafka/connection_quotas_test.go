@@ -98,3 +98,21 @@ func TestConnectionRateOfOneAddress(t *testing.T) {
 		}
 	}
 }
+
+// Clients of other protocols use the same descriptors, and leave some for Kafka's.
+func TestOtherProtocolsLeaveDescriptors(t *testing.T) {
+	q, taken := NewConnectionQuotas(16), 0
+	for q.Take() {
+		taken++
+	}
+	for !q.full() {
+		q.add("192.0.2.1", 16)
+	}
+	if taken != 14 || q.count() != 2 {
+		t.Errorf("%d other clients and %d of Kafka", taken, q.count())
+	}
+	q.Release()
+	if q.full() || q.Take() {
+		t.Error("the free descriptor is not one for Kafka's clients")
+	}
+}

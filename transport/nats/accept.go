@@ -1,7 +1,7 @@
 package nats
 
 import (
-	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/url"
@@ -59,7 +59,7 @@ func relayLeaf(s *server.Server, conn net.Conn) {
 func setClientListener(s *server.Server, l net.Listener) error {
 	field := reflect.ValueOf(s).Elem().FieldByName("listener")
 	if !field.IsValid() || field.Type() != reflect.TypeFor[net.Listener]() {
-		return errors.New("this program was built with nats-server " + server.VERSION + ", which cannot be embedded: use the version in Troupe's go.mod")
+		return fmt.Errorf("nats-server %s cannot be embedded: build this program with the version in Troupe's go.mod", server.VERSION)
 	}
 	*(*net.Listener)(field.Addr().UnsafePointer()) = l
 	return nil

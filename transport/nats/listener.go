@@ -176,8 +176,8 @@ func (l *Listener) serverOptions() *server.Options {
 		NoSigs: true, NoSystemAccount: true,
 		MaxPayload:     message.NATSPayloadMax,
 		MaxControlLine: controlLineMax,
-		LeafNode: server.LeafNodeOpts{Host: "127.0.0.1", Port: server.RANDOM_PORT, Username: l.user, Password: l.password, WriteDeadline: math.MaxInt64 / 4,
-			Compression: server.CompressionOpts{Mode: server.CompressionOff}},
+		LeafNode: server.LeafNodeOpts{Host: "127.0.0.1", Port: server.RANDOM_PORT, Username: l.user, Password: l.password,
+			WriteDeadline: math.MaxInt64 / 4, Compression: server.CompressionOpts{Mode: server.CompressionOff}},
 		JsAccDefaultDomain: leafAPI,
 	}
 	if l.opts.Cluster.Name != "" {

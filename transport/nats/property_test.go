@@ -132,7 +132,7 @@ func (w *rightsWorld) compare(t *rapid.T) {
 	subscribed := func(s string) bool { return len(w.filters) > 0 && subject.MatchesAny(s, w.filters) }
 	var deliveries []message.NATSMessage
 	for topic := range layouts {
-		own := setting.Elements(w.listener.metadata.image().Config(message.ResourceTopic, topic)["nats.subjects"])
+		own := setting.Subjects(w.listener.metadata.image().Config(message.ResourceTopic, topic)["nats.subjects"])
 		send := func(from *nats.Conn, to, way string) { _ = from.Publish(to, []byte(way+" "+topic)) } // alice may be disconnected
 		for _, s := range probes {
 			if len(own) > 0 && subject.MatchesAny(s, own) {

@@ -21,6 +21,7 @@ const verbMax = len("CONNECT " + lineEnd)
 // heldRequest is a request whose body has to be decided on.
 type heldRequest struct {
 	subject, stream string
+	check           bodyCheck
 	// bytes are its line and what has arrived of its payload. The body begins at body.
 	bytes []byte
 	body  int
@@ -145,9 +146,9 @@ func (s *Session) publish(dst []byte, fields [][]byte) []byte {
 	if e.reply != 0 && strings.HasPrefix(to, apiPrefix) && !strings.HasPrefix(to, pullPrefix) {
 		dst, fields[e.reply] = s.subscriptions.privateReply(dst, fields[e.reply])
 	}
-	if stream, ok := configuredStream(to); ok && !s.client.super {
+	if check, stream := bodyCheckOf(to); check != nil && !s.client.super {
 		line := appendLine(nil, fields...)
-		s.held = &heldRequest{subject: to, stream: stream, bytes: line, body: len(line) + e.header}
+		s.held = &heldRequest{subject: to, stream: stream, check: check, bytes: line, body: len(line) + e.header}
 		return dst
 	}
 	s.noteChange(to)
@@ -158,7 +159,7 @@ func (s *Session) publish(dst []byte, fields [][]byte) []byte {
 func (s *Session) releaseRequest(dst []byte) []byte {
 	q := s.held
 	s.held = nil
-	if v := s.client.configure(q.stream, q.bytes[q.body:]); !v.Allowed {
+	if v := q.check(s.client, q.stream, q.bytes[q.body:]); !v.Allowed {
 		return s.refusePublish(dst, q.subject, v)
 	}
 	s.noteChange(q.subject)

@@ -98,11 +98,36 @@ func (c *client) list() verdict {
 	return allowed
 }
 
-// configuredStream returns the stream whose configuration is in the body of a request.
-func configuredStream(s string) (name string, ok bool) {
+// bodyCheck decides on the body of a request about a stream.
+type bodyCheck func(c *client, stream string, body []byte) verdict
+
+// bodyCheckOf returns nil if the subject of a request shows all rights that it needs.
+func bodyCheckOf(s string) (check bodyCheck, stream string) {
 	rest, ok := strings.CutPrefix(s, streamPrefix)
+	if !ok {
+		return nil, ""
+	}
 	verb, rest, _ := strings.Cut(rest, ".")
-	return firstToken(rest), ok && (verb == "CREATE" || verb == "UPDATE" || verb == "RESTORE")
+	switch verb {
+	case "CREATE", "UPDATE", "RESTORE":
+		check = (*client).configure
+	case "INFO":
+		check = (*client).inform
+	}
+	return check, firstToken(rest)
+}
+
+// inform decides on a request for information. The subjects of messages are the keys of records, so
+// a list of them needs READ.
+func (c *client) inform(name string, body []byte) verdict {
+	var request struct {
+		Filter string `json:"subjects_filter"`
+	}
+	_ = json.Unmarshal(body, &request) // JetStream refuses what is malformed
+	if request.Filter == "" {
+		return allowed
+	}
+	return c.stream(read, name)
 }
 
 // copying is the part of a stream's configuration that moves messages to other streams.

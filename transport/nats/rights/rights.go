@@ -4,7 +4,7 @@
 //	READ      receive the stream's messages in any way, use consumers
 //	WRITE     publish to the subjects
 //	DELETE    delete the stream, purge it, delete single messages
-//	DESCRIBE  get information about the stream
+//	DESCRIBE  get information about the stream, without the subjects of its messages
 //	ALTER on the cluster  create and change streams, back them up and restore them
 //
 // Only administrators create streams, because a stream can copy others and publish anywhere.

@@ -112,7 +112,8 @@ func TestAdministratorsCopyOnlyWhatTheyMayRead(t *testing.T) {
 }
 
 func TestDestinations(t *testing.T) {
-	for pattern, want := range map[string]string{"a.>": "a.>", "a.$2.$1": "a.*.*", "$KV.{{Partition(3,1)}}.b": "$KV.*.b", "a.{{split(1,-)}}.b": "a.>"} {
+	for pattern, want := range map[string]string{"a.>": "a.>", "a.$2.$1": "a.*.*", "$KV.{{Partition(3,1)}}.b": "$KV.*.b",
+		"a.{{split(1,-)}}.b": "a.>"} {
 		if got := destinations(pattern); got != want {
 			t.Errorf("%s: %s, want %s", pattern, got, want)
 		}

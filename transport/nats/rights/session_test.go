@@ -12,7 +12,8 @@ import (
 // Bytes arrive in random pieces.
 func play(t *testing.T, steps ...string) {
 	t.Helper()
-	rules := NewRules(policy("false"), false).For(with(streams("orders", "secret"), rule(true, read, "orders"), rule(true, write, "orders")))
+	img := with(streams("orders", "secret"), rule(true, read, "orders"), rule(true, write, "orders"), rule(true, write, "drop"))
+	rules := NewRules(policy("false"), false).For(img)
 	rapid.Check(t, func(t *rapid.T) {
 		s := NewSession(`"auth_required":true,`)
 		s.Restrict(rules, alice, "key")
@@ -61,6 +62,20 @@ func TestPrivateResponses(t *testing.T) {
 		"SUB _INBOX.a i7|UNSUB i7 1|SUB _TROUPE.key.> p|PUB $JS.API.INFO _TROUPE.key.37._INBOX.a 0||",
 		"<MSG _TROUPE.key.37._INBOX.a p 2|{}| => MSG _INBOX.a 7 2|{}|",
 		">PUB $JS.API.INFO _INBOX.a 0|| => UNSUB i7|PUB $JS.API.INFO _INBOX.a 0||")
+}
+
+// Alice may describe the stream drop, because she may write to it.
+func TestKeysNeedTheRightToRead(t *testing.T) {
+	const keys = ` 23|{"subjects_filter":">"}|`
+	play(t, ">PUB $JS.API.STREAM.INFO.drop"+keys+"PUB $JS.API.STREAM.INFO.drop 0|| => PING|PUB $JS.API.STREAM.INFO.drop 0||",
+		">PUB $JS.API.STREAM.INFO.orders"+keys+" => PUB $JS.API.STREAM.INFO.orders"+keys)
+}
+
+func TestPublishingWithoutRulesAllocatesNothing(t *testing.T) {
+	s, sent, room := NewSession(""), []byte("PUB orders.1 _INBOX.a 2\r\nab\r\n"), make([]byte, 0, 100)
+	if n := testing.AllocsPerRun(100, func() { s.FromClient(room, sent) }); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
 }
 
 // Nothing follows a line that the server could read in another way than the session.
