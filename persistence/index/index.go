@@ -14,7 +14,6 @@ package index
 import (
 	"iter"
 	"math"
-	"slices"
 	"sort"
 	"strings"
 
@@ -23,6 +22,9 @@ import (
 
 // Index is the index of one stream. Sequences begin at 1.
 type Index struct {
+	// Arrivals replace the times with which messages were added.
+	Arrivals Arrivals
+
 	files Files
 	next  uint64
 	// blocks are in order. Only the last one may have fewer than files.BlockSize entries.
@@ -83,6 +85,7 @@ func (x *Index) State() State {
 	if m, ok := x.Next(0, nil); ok {
 		s.First = m.Sequence
 		s.FirstTime = m.Time
+		s.LastTime = x.Arrivals.TimeOf(x.blocks[len(x.blocks)-1].last, x.lastTime)
 	}
 	return s
 }
@@ -222,7 +225,8 @@ func (x *Index) Get(sequence uint64) (Message, bool) {
 func (x *Index) message(b *block, i int) Message {
 	d := x.load(b)
 	e := &d.entries[i]
-	return Message{Sequence: b.sequence(i), Subject: d.names[e.name].text, Time: e.time, Size: e.size}
+	sequence := b.sequence(i)
+	return Message{Sequence: sequence, Subject: d.names[e.name].text, Time: x.Arrivals.TimeOf(sequence, e.time), Size: e.size}
 }
 
 // Remove removes a message, and reports whether there was one.
@@ -297,61 +301,6 @@ func (x *Index) lastBefore(sequence uint64, text string) (last uint64, size uint
 	}
 }
 
-// Next returns the first message from a sequence on whose subject matches one of the filters. No
-// filters match everything.
-func (x *Index) Next(from uint64, filters []string) (Message, bool) {
-	literal := len(filters) == 1 && subject.Literal(filters[0])
-	if literal {
-		s := x.Subject(filters[0])
-		if s.Last < from || s.Count == 0 {
-			return Message{}, false
-		}
-		next, known := s.next(from)
-		if known {
-			return x.Get(next)
-		}
-		from = next
-	}
-	for n := x.blockFrom(from); n < len(x.blocks); n++ {
-		b := x.blocks[n]
-		if b.live == 0 || literal && !b.names.mayHave(filters[0]) {
-			continue
-		}
-		if i := x.nextIn(b, b.find(from), filters); i < b.count {
-			return x.message(b, i), true
-		}
-	}
-	return Message{}, false
-}
-
-// nextIn returns the first entry of a block from i on that matches; count if there is none.
-func (x *Index) nextIn(b *block, i int, filters []string) int {
-	if len(filters) == 0 {
-		return b.nextLive(i)
-	}
-	d := x.load(b)
-	if len(filters) == 1 && subject.Literal(filters[0]) {
-		for i < b.count && (b.isRemoved(i) || d.names[d.entries[i].name].text != filters[0]) {
-			i++
-		}
-		return i
-	}
-	last, matched := ^uint32(0), false // messages often have the subject of the one before
-	for ; i < b.count; i++ {
-		if b.isRemoved(i) {
-			continue
-		}
-		if n := d.entries[i].name; n != last {
-			last = n
-			matched = subject.MatchesAny(d.names[n].text, filters)
-		}
-		if matched {
-			return i
-		}
-	}
-	return i
-}
-
 // Last returns the sequence of the newest message whose subject matches a filter; 0 if there is
 // none.
 func (x *Index) Last(filter string) (newest uint64) {
@@ -368,21 +317,6 @@ func (x *Index) Last(filter string) (newest uint64) {
 	return newest
 }
 
-// Subjects calls each for every subject that matches one of the filters, in no order.
-func (x *Index) Subjects(filters []string, each func(text string, s Subject)) {
-	if len(filters) == 1 && subject.Literal(filters[0]) {
-		if s := x.Subject(filters[0]); s.Count > 0 {
-			each(filters[0], s)
-		}
-		return
-	}
-	x.eachSubject(func(text string, s Subject) {
-		if subject.MatchesAny(text, filters) {
-			each(text, s)
-		}
-	})
-}
-
 // Subject returns the state of a subject.
 func (x *Index) Subject(text string) Subject {
 	s, err := x.subjects.get(text)
@@ -391,89 +325,3 @@ func (x *Index) Subject(text string) Subject {
 }
 
 func (x *Index) eachSubject(do func(text string, s Subject)) { x.checkSubjects(x.subjects.each(do)) }
-
-// Count returns how many messages from a sequence on match one of the filters.
-func (x *Index) Count(from uint64, filters []string) (n uint64) {
-	if x.matchesAll(filters) {
-		filters = nil
-	}
-	if len(x.blocks) > 0 && from > x.blocks[0].first {
-		return x.countFrom(from, filters)
-	}
-	if len(filters) == 0 {
-		return x.messages
-	}
-	x.Subjects(filters, func(_ string, s Subject) { n += s.Count })
-	return n
-}
-
-// matchesAll reports whether filters certainly match all messages.
-func (x *Index) matchesAll(filters []string) bool {
-	if slices.Contains(filters, ">") {
-		return true
-	}
-	if x.subjects.hasSpilled() || x.subjects.recent.rows.count > fewSubjects {
-		return false
-	}
-	all := true
-	x.eachSubject(func(text string, _ Subject) { all = all && subject.MatchesAny(text, filters) })
-	return all
-}
-
-// fewSubjects is how many subjects are compared with filters to spare the messages.
-const fewSubjects = 100
-
-func (x *Index) countFrom(from uint64, filters []string) (n uint64) {
-	var matches []bool
-	for at := x.blockFrom(from); at < len(x.blocks); at++ {
-		b := x.blocks[at]
-		i := b.find(from)
-		if len(filters) == 0 && i == 0 {
-			n += uint64(b.live)
-			continue
-		}
-		if len(filters) == 1 && subject.Literal(filters[0]) && !b.names.mayHave(filters[0]) {
-			continue
-		}
-		if len(filters) == 0 {
-			for ; i < b.count; i++ {
-				if !b.isRemoved(i) {
-					n++
-				}
-			}
-			continue
-		}
-		d := x.load(b)
-		matches = matches[:0]
-		for j := range d.names {
-			matches = append(matches, subject.MatchesAny(d.names[j].text, filters))
-			if matches[j] && i == 0 && b.removed == nil {
-				n += uint64(d.names[j].count)
-			}
-		}
-		for ; i < b.count && (i > 0 || b.removed != nil); i++ {
-			if matches[d.entries[i].name] && !b.isRemoved(i) {
-				n++
-			}
-		}
-	}
-	return n
-}
-
-// AtTime returns the sequence of the first message that is not older than a time in milliseconds,
-// or the next sequence.
-func (x *Index) AtTime(millis int64) uint64 {
-	for _, b := range x.blocks {
-		if b.live == 0 || b.maxTime < millis {
-			continue
-		}
-		d := x.load(b)
-		i := slices.IndexFunc(d.entries, func(e entry) bool { return e.time >= millis })
-		for ; i >= 0 && i < b.count; i++ {
-			if !b.isRemoved(i) && d.entries[i].time >= millis {
-				return b.sequence(i)
-			}
-		}
-	}
-	return x.next
-}
