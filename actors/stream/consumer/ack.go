@@ -42,9 +42,10 @@ func (k *Consumer) Ack(now time.Time, at, reply string, data []byte, interest fu
 		a.Answer = false
 		a.Deliver = k.Request(now, reply, data[len(server.AckNext):], interest)
 	case bytes.HasPrefix(data, server.AckNak):
-		k.refuse(now, d.Stream, bytes.TrimSpace(data[len(server.AckNak):]))
+		a.Changed = k.refuse(now, d.Stream, bytes.TrimSpace(data[len(server.AckNak):]))
 	case verb == string(server.AckProgress):
 		if u := k.unacked.get(d.Stream); u != nil {
+			a.Changed = u.delayed
 			k.unacked.setDue(u, now.Add(ackWait(&k.Config, u.times)))
 		}
 	case bytes.HasPrefix(data, server.AckTerm):
@@ -86,18 +87,21 @@ func (k *Consumer) acknowledge(now time.Time, d Position, a *Acked) {
 	}
 }
 
-// refuse has a message delivered again, at once or after the delay that the client asks for.
-func (k *Consumer) refuse(now time.Time, sequence uint64, delay []byte) {
+// refuse has a message delivered again, at once or after the delay that the client asks for. It
+// reports whether the stored state has changed.
+func (k *Consumer) refuse(now time.Time, sequence uint64, delay []byte) (changed bool) {
 	u := k.unacked.get(sequence)
 	if u == nil {
-		return
+		return false
 	}
 	after, err := parseDelay(delay)
 	if err != nil || after <= 0 {
+		changed = u.delayed
 		k.unacked.setDue(u, now) // like one whose time is over, so that it counts against MaxDeliver
-		return
+		return changed
 	}
-	k.unacked.wait(u, now.Add(after))
+	k.unacked.delay(u, now.Add(after))
+	return true
 }
 
 func parseDelay(b []byte) (time.Duration, error) {

@@ -17,6 +17,9 @@ func (k *Consumer) State(now time.Time) *server.ConsumerState {
 	s := &server.ConsumerState{Delivered: server.SequencePair(k.delivered), AckFloor: server.SequencePair(floor), Pending: map[uint64]*server.Pending{}, Redelivered: map[uint64]uint64{}}
 	k.unacked.bySequence.Scan(func(sequence uint64, u *unacked) bool {
 		s.Pending[sequence] = &server.Pending{Sequence: u.consumer, Timestamp: now.UnixNano()}
+		if u.delayed { // a NATS server moves the time of the delivery
+			s.Pending[sequence].Timestamp = u.due.Add(-ackWait(&k.Config, u.times)).UnixNano()
+		}
 		if u.times > 1 {
 			s.Redelivered[sequence] = uint64(u.times) - 1
 		}
@@ -36,5 +39,14 @@ func FromState(stream string, c server.ConsumerConfig, s *server.ConsumerState, 
 		t.unacked = append(t.unacked, &unacked{sequence: sequence, consumer: s.Pending[sequence].Sequence, times: int(s.Redelivered[sequence]) + 1})
 	}
 	progress := appendNumbers(nil, s.Delivered.Stream+1, s.Delivered.Consumer, s.Delivered.Stream, s.AckFloor.Consumer, s.AckFloor.Stream)
-	return Restore(stream, Stored{Definition: string(defined), Progress: string(t.encode(progress))}, now, x)
+	k, err := Restore(stream, Stored{Definition: string(defined), Progress: string(t.encode(progress))}, now, x)
+	if err != nil {
+		return nil, err
+	}
+	for sequence, p := range s.Pending {
+		if u, at := k.unacked.get(sequence), time.Unix(0, p.Timestamp); u != nil && at.After(now) {
+			k.unacked.delay(u, at.Add(ackWait(&k.Config, u.times)))
+		}
+	}
+	return k, nil
 }

@@ -12,7 +12,8 @@ import (
 // one part, and no value exceeds a record.
 //
 // Few messages are stored with the progress instead. Parts would leave a key in the compacted topic
-// for each range that the consumer has passed.
+// for each range that the consumer has passed. Only parts have the delays of negative
+// acknowledgements: earlier releases ignore what follows a part's lists, but not a progress's.
 type parts struct {
 	// generation is in the names of the parts; 0: there are none. The progress names it, so a new
 	// set of parts counts only when all of them are stored.
@@ -25,7 +26,12 @@ type parts struct {
 	dropped []string
 	// last is the generation before this one.
 	last uint64
+	// delayedAt is the last time at which a message was known to be delayed.
+	delayedAt time.Time
 }
+
+// partsAfterDelay is how long parts stay after the last delay, so that not each delay makes new ones.
+const partsAfterDelay = time.Minute
 
 // DefaultPartSequences is the usual length of a part's range. A consumer has parts from twice as
 // many messages on, and until it has half as many.
@@ -47,11 +53,14 @@ func (p *parts) key(name string) (key uint64, ok bool) {
 func (k *Consumer) ChangedParts(now time.Time, sequences uint64) []string {
 	p := &k.parts
 	switch tracked := uint64(len(k.starts) + k.unacked.len() + len(k.exceeded)); {
-	case p.generation > 0 && tracked <= sequences/2:
+	case p.generation > 0 && tracked <= sequences/2 && k.unacked.delayed == 0 && now.Sub(p.delayedAt) > partsAfterDelay:
 		k.endParts()
-	case p.generation == 0 && tracked >= 2*sequences:
+	case p.generation == 0 && (tracked >= 2*sequences || k.unacked.delayed > 0):
 		k.beginParts(max(uint64(now.UnixNano()), p.last+1), sequences)
 		k.touchAll()
+	}
+	if k.unacked.delayed > 0 {
+		p.delayedAt = now
 	}
 	names := p.dropped
 	p.dropped = nil
@@ -104,8 +113,26 @@ func (k *Consumer) HasPart(name string) bool {
 	return ok && k.parts.stored[key]
 }
 
-// Part returns a part that HasPart reports, as it is stored: the lists of Progress.
+// Part returns a part that HasPart reports, as it is stored: the lists of Progress, and then for
+// each delayed message its stream sequence and when it is due, in milliseconds since 1970.
 func (k *Consumer) Part(name string) string {
 	key, _ := k.parts.key(name)
-	return string(k.trackedIn(key*k.parts.sequences, (key+1)*k.parts.sequences).encode(nil))
+	t := k.trackedIn(key*k.parts.sequences, (key+1)*k.parts.sequences)
+	b := t.encode(nil)
+	for _, u := range t.unacked {
+		if u.delayed {
+			b = appendNumbers(b, u.sequence, uint64(u.due.UnixMilli()+1)) // not before its time
+		}
+	}
+	return string(b)
+}
+
+// restoreDelays reads what follows the lists of a part.
+func (k *Consumer) restoreDelays(r *numbers) {
+	for len(r.rest) > 0 && !r.bad {
+		sequence, due := r.take(), r.take()
+		if u := k.unacked.get(sequence); u != nil {
+			k.unacked.delay(u, time.UnixMilli(int64(due)))
+		}
+	}
 }

@@ -138,7 +138,7 @@ type Stored struct {
 }
 
 // Restore returns a consumer as it was stored. Its unacknowledged messages are delivered again when
-// their time is over, counted from now.
+// their time is over, counted from now, or after the delay that a client has asked for.
 func Restore(stream string, stored Stored, now time.Time, x *index.Index) (*Consumer, error) {
 	var d definition
 	if err := json.Unmarshal([]byte(stored.Definition), &d); err != nil {
@@ -166,6 +166,7 @@ func Restore(stream string, stored Stored, now time.Time, x *index.Index) (*Cons
 		if key, ok := k.parts.key(name); ok {
 			r.rest = []byte(value)
 			k.restoreTracked(&r, now)
+			k.restoreDelays(&r)
 			k.parts.stored[key] = true
 			k.unacked.changed[key] = true // it may have messages that were left out
 		}

@@ -15,6 +15,8 @@ type unacked struct {
 	times    int    // how often it was delivered
 	// due is when it is delivered again.
 	due time.Time
+	// delayed is set if the client has chosen that time. It is then stored.
+	delayed bool
 	// queued is set once it is to be delivered again, and turn is its place in that queue.
 	queued bool
 	turn   uint64
@@ -31,6 +33,8 @@ type unackedSet struct {
 	turns uint64
 	// repeated counts those that were delivered more than once.
 	repeated int
+	// delayed counts those whose time the client has chosen.
+	delayed int
 	// changed are the ranges of partSequences whose stored parts are out of date; nil without parts.
 	changed       map[uint64]bool
 	partSequences uint64
@@ -107,10 +111,30 @@ func (s *unackedSet) delivered(sequence, consumer uint64, times int, due time.Ti
 
 // wait has a message delivered again at a time, and not earlier.
 func (s *unackedSet) wait(u *unacked, due time.Time) {
+	s.setDelayed(u, false)
 	s.byDue.Delete(u)
 	u.due = due
 	u.queued = false
 	s.byDue.Set(u)
+}
+
+// delay is wait for a time that the client has chosen.
+func (s *unackedSet) delay(u *unacked, due time.Time) {
+	s.wait(u, due)
+	s.setDelayed(u, true)
+}
+
+func (s *unackedSet) setDelayed(u *unacked, delayed bool) {
+	if u.delayed == delayed {
+		return
+	}
+	u.delayed = delayed
+	s.touch(u.sequence)
+	if delayed {
+		s.delayed++
+	} else {
+		s.delayed--
+	}
 }
 
 // setDue changes when a message is due. One that is queued stays so.
@@ -139,6 +163,7 @@ func (s *unackedSet) remove(sequence uint64) {
 	}
 	s.touch(sequence)
 	s.byDue.Delete(u)
+	s.setDelayed(u, false)
 	if u.times > 1 {
 		s.repeated--
 	}
