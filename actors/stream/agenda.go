@@ -29,7 +29,7 @@ type agenda struct {
 type agendaEntry struct {
 	consumer *consumer.Consumer
 	// filters are the present ones, and earlier ones: messages of those may be unacknowledged.
-	filters []string
+	filters map[string]bool
 	awake   bool
 	due     time.Time // zero: never
 	// found is the last search that has found the entry.
@@ -46,7 +46,7 @@ func newAgenda() agenda {
 func (a *agenda) add(k *consumer.Consumer) {
 	e := a.entries[k.Name]
 	if e == nil {
-		e = &agendaEntry{consumer: k}
+		e = &agendaEntry{consumer: k, filters: map[string]bool{}}
 		a.entries[k.Name] = e
 	}
 	filters := consumer.Filters(&k.Config)
@@ -54,8 +54,8 @@ func (a *agenda) add(k *consumer.Consumer) {
 		filters = []string{">"}
 	}
 	for _, f := range filters {
-		if !slices.Contains(e.filters, f) {
-			e.filters = append(e.filters, f)
+		if !e.filters[f] {
+			e.filters[f] = true
 			a.byFilter.Add(f, e)
 		}
 	}
@@ -64,7 +64,7 @@ func (a *agenda) add(k *consumer.Consumer) {
 
 func (a *agenda) remove(name string) {
 	e := a.entries[name]
-	for _, f := range e.filters {
+	for f := range e.filters {
 		a.byFilter.Remove(f, e)
 	}
 	a.setDue(name, time.Time{})

@@ -146,7 +146,8 @@ func (s *Stream) noteCopied(c stage.Context, by message.TopicID, m *message.Read
 // queue stays until a consumer has acknowledged it.
 func (s *Stream) release(c stage.Context, one *copier, end uint64) {
 	var done []uint64
-	for m, ok := s.content.Next(one.next, one.filters); ok && m.Sequence < end; m, ok = s.content.Next(m.Sequence+1, one.filters) {
+	copied := s.content.Select(one.filters)
+	for m, ok := copied.Next(one.next); ok && m.Sequence < end; m, ok = copied.Next(m.Sequence + 1) {
 		if s.definition.Stream.Retention == server.InterestPolicy || slices.ContainsFunc(s.agenda.concerned(m), func(k *consumer.Consumer) bool { return k.Matches(m.Subject) }) {
 			done = append(done, m.Sequence)
 		}

@@ -95,6 +95,9 @@ func (s *Stream) addCopies(c stage.Context, state *speculation, batch *inflightB
 			continue
 		}
 		u.refusal = s.checkSize(&p, p.size()-len(p.Subject)-len(p.Data))
+		if u.refusal != nil && u.refusal.ErrCode == uint16(server.JSStreamHeaderExceedsMaximumErr) { // Kafka's clients may write more
+			u.refusal = nil
+		}
 		if u.refusal != nil {
 			return
 		}

@@ -22,8 +22,12 @@ type follow struct {
 	// leading is set once this replica has begun to lead in the leader epoch.
 	leading bool
 	// start is the log end at the begin of the leader epoch. The stream is active once the index has
-	// everything below it.
+	// everything below it, or up to the first open transaction.
 	start int64
+	// incomplete is set while the stream is active without all records below start.
+	incomplete bool
+	// searched is how many of the first entries in the writer's queue are known to be no requests.
+	searched int
 	// remember is the sequence of the next message of which only the id is needed; 0: there is none.
 	remember uint64
 	// epoch is the leader epoch of the last record that was read; -1: unknown.
@@ -77,7 +81,7 @@ func (s *Stream) continueFollow(c stage.Context) {
 		s.read(c, view, min(b.LastStableOffset, s.writer.inflight[0].base))
 	case s.next() < b.LastStableOffset || s.follow.remember > 0:
 		s.read(c, view, b.LastStableOffset)
-	case !leads, s.next() < s.follow.start:
+	case !leads, max(s.next(), b.HighWatermark) < s.follow.start:
 		s.watch(c, await)
 	case !s.loadState(c), !s.atFirst(c): // it continues with the answer
 	default:
@@ -85,6 +89,20 @@ func (s *Stream) continueFollow(c stage.Context) {
 			s.activate(c)
 		}
 		s.watch(c, await)
+		s.caughtUp(c)
+	}
+}
+
+// caughtUp continues what has waited for the index to reach the last stable offset.
+func (s *Stream) caughtUp(c stage.Context) {
+	lacked := s.follow.incomplete
+	s.follow.incomplete = s.lacksEarlierRecords()
+	if lacked && !s.follow.incomplete {
+		s.setUpstreams(c)
+	}
+	if lacked || len(s.writer.queue) > 0 || s.awaitsLog() {
+		s.flush(c)
+		s.advance(c)
 	}
 }
 
@@ -195,6 +213,7 @@ func (s *Stream) followed(c stage.Context, m *followed) {
 	}
 	if m.lost != nil {
 		c.Log().Error("stream: messages are lost, and the stream continues without them", "stream", s.name, "next", m.next+1, "err", m.lost)
+		reportSkipped(c, int(m.next-s.next()))
 	}
 	for i := range m.records {
 		r := &m.records[i]
@@ -202,7 +221,7 @@ func (s *Stream) followed(c stage.Context, m *followed) {
 		case r.Offset >= s.next():
 			s.apply(c, r)
 		case s.follow.remember > 0: // else an own append has added it
-			s.content.Remember(&content.Record{Sequence: uint64(r.Offset) + 1, Time: r.Time, Headers: r.Headers})
+			s.content.Remember(&content.Record{Sequence: uint64(r.Offset) + 1, Time: min(r.Time, c.Now().UnixMilli()), Headers: r.Headers})
 		}
 	}
 	s.follow.epoch = m.epoch
@@ -230,7 +249,12 @@ func (s *Stream) apply(c stage.Context, r *Record) {
 		s.updateCopiers(c)
 		unwanted = !s.isNeeded(index.Message{Sequence: sequence, Subject: r.Subject})
 	}
-	added, removed := s.content.Apply(&content.Record{Sequence: sequence, Unwanted: unwanted, Subject: r.Subject, Size: r.counted(&s.definition.Stream), Time: r.Time, Headers: r.Headers})
+	next := content.Record{Sequence: sequence, Unwanted: unwanted, Subject: r.Subject, Size: r.counted(&s.definition.Stream), Time: r.Time,
+		Headers: r.Headers, FromKafka: r.fromKafka}
+	noted := s.content.Arrive(&next, c.Now(), !s.agesByArrival())
+	r.Time = next.Time
+	added, removed := s.content.Apply(&next)
+	s.arrived(c, &next, noted)
 	if len(removed) == 1 && removed[0].Subject == r.Subject && s.replacesByKey() {
 		s.replaced(c, removed[0])
 	} else {
@@ -241,7 +265,12 @@ func (s *Stream) apply(c stage.Context, r *Record) {
 	}
 	if s.active {
 		s.reader.keep(r)
+	}
+	if s.active && r.fits() {
 		s.republish(c, r, before)
+	} else if s.active {
+		c.Log().Warn("stream: a record is too large for NATS clients, which go on without it", "stream", s.name, "sequence", sequence,
+			"bytes", r.size(), "subject_bytes", len(r.Subject))
 	}
 	if unwanted {
 		s.removeDone(c, []uint64{sequence})

@@ -44,6 +44,10 @@ func (s *Stream) directGet(c stage.Context, m *message.NATSMessage) {
 			s.send(message.NATSMessage{Subject: m.Reply, Header: []byte("NATS/1.0 404 Message Not Found\r\n\r\n"), Answer: true})
 			return
 		}
+		if !canSend(c, r) {
+			s.send(message.NATSMessage{Subject: m.Reply, Header: []byte("NATS/1.0 413 Message Too Large\r\n\r\n")})
+			return
+		}
 		answer := message.NATSMessage{Subject: m.Reply, Data: r.Data, Answer: true}
 		if !bare {
 			answer.Header = s.placeHeader(r)
@@ -206,7 +210,7 @@ func (s *Stream) sendBatchOf(to string, q *server.JSApiMsgGetRequest, left uint6
 		place := []string{server.JSNumPending, strconv.FormatUint(left, 10), server.JSLastSequence, strconv.FormatUint(before, 10)}
 		before = m.Sequence
 		s.output(m.Sequence, func(c stage.Context, r *Record) {
-			if r == nil {
+			if r == nil || !canSend(c, r) {
 				return
 			}
 			one := message.NATSMessage{Subject: to, Data: r.Data}

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
+	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 // reader reads the messages that are to be sent, in order.
@@ -39,8 +40,8 @@ type reader struct {
 // output is something to send: a message of the stream, or something without one.
 type output struct {
 	sequence uint64 // 0: no message is needed
-	// send sends it. r is nil if sequence is 0 or the message is gone. If send is nil, it is delivery
-	// that is sent.
+	// send sends it. r is nil if sequence is 0 or the message is gone. It may be too large for clients,
+	// and then lack its content (see Record.fits). If send is nil, it is delivery that is sent.
 	send     func(c stage.Context, r *Record)
 	delivery consumer.Delivery
 }
@@ -167,6 +168,7 @@ func (s *Stream) sendOutput(c stage.Context, o *output, r *Record) {
 	case o.send != nil:
 		if r != nil {
 			s.reader.buffer = nil
+			r.Time = s.content.Arrivals.TimeOf(o.sequence, r.Time)
 		}
 		o.send(c, r)
 	case o.sequence == 0:
@@ -184,10 +186,13 @@ func deliveryOf(d *consumer.Delivery, r *Record) message.NATSMessage {
 		more = append(more, server.JSPullRequestNatsPinId, d.Header)
 	}
 	if d.HeadersOnly {
-		more = append(more, server.JSMsgSize, strconv.Itoa(len(r.Data)))
+		more = append(more, server.JSMsgSize, strconv.Itoa(len(r.Data)+r.omitted))
 		m.Data = nil
 	}
 	m.Header = r.header(more...)
+	if d.HeadersOnly && len(m.Header) > message.NATSMessageMax {
+		m.Header = (&Record{}).header(more...)
+	}
 	return m
 }
 
@@ -273,6 +278,7 @@ func (s *Stream) loaded(c stage.Context, m *loaded) {
 	case errors.Is(m.err, errDamaged):
 		// The others go on. A consumer tries again when the time for the acknowledgement is over.
 		c.Log().Error("stream: a message cannot be read", "stream", s.name, "sequence", m.sequence, "err", m.err)
+		reportSkipped(c, 1)
 		o := d.takeOutput()
 		s.sendOutput(c, &o, nil)
 	case m.err != nil:
@@ -280,10 +286,28 @@ func (s *Stream) loaded(c stage.Context, m *loaded) {
 		d.paused = true
 		c.After(followPause, &loadAgain{})
 		return
-	default: // compaction has removed it
-		if gone, ok := s.content.Remove(m.sequence); ok {
-			s.removed1(gone)
-		}
+	default:
+		s.compacted(c, m.sequence)
 	}
 	s.advance(c)
+}
+
+// compacted handles a message whose record compaction has removed.
+//
+// The last one of a key in a bucket was a tombstone, and stays a marker. Clients may have its
+// sequence from a refused put, or count on it as a pending message.
+func (s *Stream) compacted(c stage.Context, sequence uint64) {
+	m, ok := s.content.Get(sequence)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
+	switch {
+	case !ok:
+	case view == nil || !s.leadership.Config.CleanupCompact || s.definition.Stream.MaxMsgsPer <= 0 || s.content.Last(m.Subject) != sequence:
+		s.content.Remove(sequence)
+		s.removed1(m)
+	case s.next() < min(view.Bounds().SealedEnd, view.Bounds().LastStableOffset): // the index may lack a newer value
+		s.reader.paused = true
+		c.After(backlogPause, &loadAgain{})
+	default:
+		s.reader.got = []Record{{Offset: int64(sequence) - 1, Subject: m.Subject, Time: m.Time, Headers: []record.Header{deleteHeader}}}
+	}
 }

@@ -55,7 +55,8 @@ func TestScatteredMessagesAreReadAlone(t *testing.T) {
 // JSON has no years after 9999, and the reply of a delivery no negative numbers.
 func TestTimestampsAreLimited(t *testing.T) {
 	for timestamp, want := range map[int64]int{-1: 1970, math.MinInt64: 1970, 1_700_000_000_000: 2023, 1_700_000_000_000_000: 2262} {
-		r := fromRecord(0, "s", &record.Record{Timestamp: timestamp}, &config.Definition{})
+		r, v := Record{}, converter{definition: &config.Definition{}}
+		v.fill(&r, &record.Record{Timestamp: timestamp})
 		if got := time.Unix(0, r.Time*1e6).UTC().Year(); got != want {
 			t.Errorf("%d is in the year %d, want %d", timestamp, got, want)
 		}

@@ -3,8 +3,10 @@ package stream
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"time"
@@ -25,11 +27,15 @@ type Record struct {
 	Time    int64 // milliseconds
 	Headers []record.Header
 	Data    []byte
+	// omitted is the size of a record that is too large to be read. It has no headers and no data.
+	omitted int
+	// fromKafka is set if the log shows that a Kafka client has written it.
+	fromKafka bool
 }
 
 // size is the number of bytes of the message.
 func (r *Record) size() int {
-	n := len(r.Subject) + len(r.Data)
+	n := len(r.Subject) + len(r.Data) + r.omitted
 	if len(r.Headers) > 0 {
 		n += len("NATS/1.0\r\n\r\n")
 	}
@@ -75,8 +81,12 @@ func (r *Record) header(more ...string) (block []byte) {
 // Kafka's clients may write any timestamp.
 const timeMax = math.MaxInt64 / int64(time.Millisecond)
 
-// decompressedMax limits the records of one batch.
-const decompressedMax = 64 << 20
+const (
+	// decompressedMax limits the records of one batch. The listener for Kafka clients refuses more.
+	decompressedMax = 1 << 30
+	// wholeRecordMax is the largest record whose value and headers are read.
+	wholeRecordMax = 64 << 20
+)
 
 // guessedRecordsMax limits the room for the records of batches that are not read yet.
 const guessedRecordsMax = 4096
@@ -109,7 +119,7 @@ func readRecords(view message.View, from, limit int64, most int, d *config.Defin
 	}
 	next = from
 	memory := 0
-	subject, key := "", []byte(nil) // those of the last record: most have the same as the one before
+	messages := converter{definition: d}
 	for len(raw) > 0 {
 		b, err := record.Check(raw)
 		if err != nil && next > from {
@@ -127,24 +137,12 @@ func readRecords(view message.View, from, limit int64, most int, d *config.Defin
 		if cap(all)-len(all) < count {
 			all = slices.Grow(all, count+min(count*(len(raw)/b.Size()), guessedRecordsMax))
 		}
-		for r, err := range record.All(b, decompressedMax) {
-			if err != nil {
-				break // a batch that cannot be read has no messages
-			}
-			offset := b.BaseOffset() + int64(r.OffsetDelta)
-			if offset < from {
-				continue
-			}
-			if subject == "" || string(r.Key) != string(key) || (r.Key == nil) != (key == nil) {
-				key = r.Key
-				subject = d.Prefix.Subject(key)
-			}
+		for m := range messages.of(b, from) {
 			if memory > readMemoryMax {
-				return all, offset, buffer, nil
+				return all, m.Offset, buffer, nil
 			}
-			all = append(all, fromRecord(offset, subject, &r, d))
-			one := &all[len(all)-1]
-			memory += recordMemory*(1+len(one.Headers)) + one.size()
+			all = append(all, m)
+			memory += recordMemory*(1+len(m.Headers)) + m.size() - m.omitted
 		}
 	}
 	return all, s.Next, buffer, nil
@@ -196,15 +194,9 @@ func readRecord(view message.View, offset, limit int64, d *config.Definition) ([
 			return nil, err
 		}
 	}
-	for r, err := range record.All(b, decompressedMax) {
-		if err != nil {
-			break // a batch that cannot be read has no messages
-		}
-		if at := b.BaseOffset() + int64(r.OffsetDelta); at >= offset {
-			m := fromRecord(at, d.Prefix.Subject(r.Key), &r, d)
-			m.copyData()
-			return []Record{m}, nil
-		}
+	messages := converter{definition: d, copies: true}
+	for m := range messages.of(b, offset) {
+		return []Record{m}, nil
 	}
 	return nil, nil
 }
@@ -234,21 +226,78 @@ func isAborted(b record.Batch, aborted []message.AbortedTxn) bool {
 // message is a tombstone, so that compaction and Kafka's clients treat it as one.
 const bucketOperation = "KV-Operation"
 
-func fromRecord(offset int64, subject string, r *record.Record, d *config.Definition) Record {
-	m := Record{Offset: offset, Subject: subject, Time: min(max(r.Timestamp, 0), timeMax), Data: r.Value}
-	var h record.Header
-	for headers := r.Headers; headers.Next(&h); {
-		m.Headers = append(m.Headers, h)
-	}
-	if r.Value == nil && d.Stream.MaxMsgsPer > 0 {
-		if _, marked := content.Get(m.Headers, bucketOperation); !marked {
-			_, marked = content.Get(m.Headers, server.JSMarkerReason)
-			if !marked {
-				m.Headers = append(m.Headers, record.Header{Key: []byte(bucketOperation), Value: []byte("DEL")})
+// converter turns records into messages.
+type converter struct {
+	definition *config.Definition
+	// copies gives all messages memory of their own. Those of compressed batches always have it.
+	copies bool
+	// subject, key and null are those of the last record: most have the same as the one before.
+	subject string
+	key     []byte
+	null    bool
+}
+
+// of yields the messages of a batch from an offset on. It decompresses them one by one, and ends at
+// a record that cannot be read, as Kafka's consumers do.
+func (v *converter) of(b record.Batch, from int64) iter.Seq[Record] {
+	return func(yield func(Record) bool) {
+		s := record.OpenStream(b, decompressedMax)
+		defer s.Close()
+		copies, fromKafka := v.copies || b.Attributes().Codec() != record.None, !b.MayBeBrokers()
+		var r record.Record
+		for omitted, ok := s.NextOrKey(&r, wholeRecordMax); ok; omitted, ok = s.NextOrKey(&r, wholeRecordMax) {
+			m := Record{Offset: b.BaseOffset() + int64(r.OffsetDelta), omitted: int(omitted), fromKafka: fromKafka}
+			if m.Offset < from {
+				continue
+			}
+			v.fill(&m, &r)
+			if copies {
+				m.copyData()
+			}
+			if !yield(m) {
+				return
 			}
 		}
 	}
-	return m
+}
+
+// fill gives a message the content of its record.
+func (v *converter) fill(m *Record, r *record.Record) {
+	d := v.definition
+	if v.subject == "" || !bytes.Equal(r.Key, v.key) || (r.Key == nil) != v.null {
+		v.key = append(v.key[:0], r.Key...)
+		v.null = r.Key == nil
+		v.subject = v.subjectOf(r.Key)
+	}
+	m.Subject = v.subject
+	m.Time = min(max(r.Timestamp, 0), timeMax)
+	m.Data = r.Value
+	var h record.Header
+	for headers := r.Headers; headers.Next(&h); {
+		if m.fromKafka {
+			h = content.FromKafka(h, len(r.Value) == 0)
+		}
+		m.Headers = append(m.Headers, h)
+	}
+	if r.Value == nil && m.omitted == 0 && d.Stream.MaxMsgsPer > 0 {
+		if _, marked := content.Get(m.Headers, bucketOperation); !marked {
+			_, marked = content.Get(m.Headers, server.JSMarkerReason)
+			if !marked {
+				m.Headers = append(m.Headers, deleteHeader)
+			}
+		}
+	}
+}
+
+var deleteHeader = record.Header{Key: []byte(bucketOperation), Value: []byte("DEL")}
+
+// subjectOf returns the subject of a key. No client gets that of a key above NATSSubjectMax, and the
+// index keeps it in memory. So a digest replaces its end.
+func (v *converter) subjectOf(key []byte) string {
+	if len(key) > message.NATSSubjectMax {
+		key = fmt.Appendf(key[:message.NATSSubjectMax:message.NATSSubjectMax], "%x", sha256.Sum256(key))
+	}
+	return v.definition.Prefix.Subject(key)
 }
 
 // value returns the value of the message's record: null if it deletes a key.

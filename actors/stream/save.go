@@ -56,6 +56,7 @@ const (
 // consumer's after a dot. The positions of sources precede the deletions that make them necessary.
 const (
 	sourcesValue  = "a/"
+	arrivalsValue = "b/"
 	consumerValue = "c/"
 	progressValue = "p/"
 	partValue     = "q/"
@@ -149,6 +150,7 @@ func (s *Stream) restore(c stage.Context) {
 	entries := s.saver.entries
 	s.saver = saver{loaded: true}
 	s.restoreSources(c, entries[sourcesValue])
+	s.arrivals.stored = entries[arrivalsValue]
 	names := slices.Sorted(maps.Keys(entries))
 	parts := map[string]map[string]string{}
 	for _, name := range names {
@@ -309,6 +311,9 @@ func (s *Stream) coordinatorMissing(c stage.Context) {
 func (s *Stream) stateValue(name string) (value string, exists bool) {
 	if name == sourcesValue {
 		return s.sources.encode(), true
+	}
+	if name == arrivalsValue {
+		return s.content.StoredArrivals(), true
 	}
 	one := name[len(consumerValue):]
 	if name[:len(deletedValue)] == deletedValue {

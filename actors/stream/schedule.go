@@ -35,14 +35,11 @@ func (s *Stream) checkSchedule(p *publish) *server.ApiError {
 		}
 		return server.NewJSMessageSchedulesPatternInvalidError()
 	}
-	own := func(name string) bool {
-		return subject.Literal(name) && name != p.Subject && subject.MatchesAny(name, s.definition.Stream.Subjects)
-	}
 	target := p.headerValue(server.JSScheduleTarget)
-	if !own(target) {
+	if !s.isOwnSubject(target, p.Subject) {
 		return server.NewJSMessageSchedulesTargetInvalidError()
 	}
-	if source := p.headerValue(server.JSScheduleSource); source != "" && (source == target || !own(source)) {
+	if source := p.headerValue(server.JSScheduleSource); source != "" && (source == target || !s.isOwnSubject(source, p.Subject)) {
 		return server.NewJSMessageSchedulesSourceInvalidError()
 	}
 	if ttl := p.headerValue(server.JSScheduleTTL); ttl != "" {
@@ -65,12 +62,21 @@ func (s *Stream) checkSchedule(p *publish) *server.ApiError {
 	return nil
 }
 
+// isOwnSubject reports whether the stream takes a subject, and that is not the schedule's own.
+func (s *Stream) isOwnSubject(name, schedule string) bool {
+	return subject.Literal(name) && name != schedule && subject.MatchesAny(name, s.definition.Stream.Subjects)
+}
+
 // publishScheduled publishes the messages whose schedule is due.
 func (s *Stream) publishScheduled(c stage.Context) {
 	if s.definition.Restoring {
 		return
 	}
-	for _, sequence := range s.content.DueSchedules(c.Now()) {
+	due := s.content.DueSchedules(c.Now())
+	if s.lacksEarlierRecords() || s.awaitsTransaction(c) { // their messages may wait in the log; they are due again later
+		return
+	}
+	for _, sequence := range due {
 		s.output(sequence, func(c stage.Context, r *Record) {
 			if r == nil {
 				return
@@ -93,6 +99,10 @@ func (s *Stream) publishScheduled(c stage.Context) {
 // publishFor publishes a copy of a message for a schedule.
 func (s *Stream) publishFor(c stage.Context, plan, from *Record) {
 	target := plan.headerValue(server.JSScheduleTarget)
+	// Nothing has checked a schedule that a Kafka client wrote.
+	if !s.isOwnSubject(target, plan.Subject) || !canSend(c, from) {
+		return
+	}
 	key, ok := s.definition.Prefix.Key(target)
 	if !ok {
 		return

@@ -77,6 +77,7 @@ type Stream struct {
 	saver    saver
 	deleted  deletions
 	reloader reloader
+	arrivals arrivalSaver
 	// trimmed is the sequence up to which the log has deleted records, and trimming the request for
 	// more.
 	trimmed  uint64
@@ -159,6 +160,8 @@ func (s *Stream) handle(c stage.Context) {
 		s.indexOpened(c, m)
 	case *indexSaved:
 		s.indexSaved(c, m)
+	case *saveArrivals:
+		s.saveArrivals(c)
 	case *trimLog:
 		s.trim(c)
 	case *loadAgain:
@@ -241,6 +244,7 @@ func (s *Stream) close(c stage.Context) {
 	s.endRequests(c)
 	c.Send(message.NATSAt(c.Self().Node), &message.SubscribeNATS{})
 	s.closing = true
+	s.saveArrivals(c)
 	s.save(c, func(c stage.Context) { c.Answer(from, &message.StreamClosed{}) })
 }
 
@@ -260,6 +264,7 @@ func (s *Stream) endRequests(c stage.Context) {
 // activate begins to serve clients.
 func (s *Stream) activate(c stage.Context) {
 	s.active = true
+	s.restoreArrivals(c)
 	s.noteMissed(c)
 	s.removed(c, s.content.Lead())
 	s.adviseLeader(c)
@@ -356,7 +361,7 @@ func (s *Stream) expire(c stage.Context) {
 	s.forgetFast(now)
 	for _, k := range s.agenda.takeDue(now) {
 		s.expireConsumer(c, k)
-		if k.Inactive(now, interest) {
+		if k.Inactive(now, clientsOf(c, k, interest)) {
 			s.removeConsumer(c, k.Name, "409 Consumer Deleted")
 		}
 	}

@@ -98,6 +98,21 @@ func (b Batch) SetMaxTimestamp(millis int64) {
 	}
 }
 
+// MayBeBrokers reports whether the batch has the form in which a broker writes the messages of a
+// stream: not compressed, and with neither a producer nor an epoch.
+func (b Batch) MayBeBrokers() bool {
+	return b.ProducerID() < 0 && b.ProducerEpoch() < 0 && b.Attributes().Codec() == None
+}
+
+// MarkAsClients makes sure that MayBeBrokers is false. Without a producer the epoch has no meaning,
+// and some clients send 0 themselves.
+func (b Batch) MarkAsClients() {
+	if b.ProducerID() < 0 && b.ProducerEpoch() < 0 {
+		binary.BigEndian.PutUint16(b[51:], 0)
+		b.UpdateChecksum()
+	}
+}
+
 // UpdateChecksum computes and sets the checksum.
 func (b Batch) UpdateChecksum() { binary.BigEndian.PutUint32(b[17:], b.Checksum()) }
 

@@ -29,17 +29,46 @@ func AcquireMemory(bytes int64) (release func()) {
 // NextRecord is Next with key, value and headers, which are valid until the next call. The error is
 // a *TooLong if the record has more than most bytes.
 func (s *Stream) NextRecord(r *Record, most int64) bool {
+	size, ok := s.nextSize()
+	return ok && s.readWhole(r, size, most)
+}
+
+// NextOrKey is NextRecord, but goes on at a record of more than most bytes. omitted is then its
+// size, and r has no value and no headers. It has the key unless that alone is too long.
+func (s *Stream) NextOrKey(r *Record, most int64) (omitted int64, ok bool) {
+	size, ok := s.nextSize()
+	if !ok || size <= most {
+		return 0, ok && s.readWhole(r, size, most)
+	}
+	var e Entry
+	s.KeepKeys = true
+	if !s.readFields(&e, size, most) {
+		s.setMalformed()
+		return 0, false
+	}
+	*r = Record{OffsetDelta: e.OffsetDelta, Timestamp: e.Timestamp, Key: e.Key}
+	s.remaining--
+	return size, true
+}
+
+// nextSize reads the size of the next record, and reports whether there is one.
+func (s *Stream) nextSize() (size int64, ok bool) {
 	if s.err == nil && s.remaining == 0 {
 		s.checkEnd()
 	}
 	if s.err != nil || s.remaining == 0 {
-		return false
+		return 0, false
 	}
-	size, ok := s.varint()
+	size, ok = s.varint()
 	if !ok || size < 0 || size > math.MaxInt32 {
 		s.setMalformed()
-		return false
+		return 0, false
 	}
+	return size, true
+}
+
+// readWhole reads a record after its size.
+func (s *Stream) readWhole(r *Record, size, most int64) bool {
 	body, ok := s.ReadBytes(size, most)
 	if !ok {
 		return false

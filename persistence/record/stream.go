@@ -133,8 +133,13 @@ func (s *Stream) checkEnd() {
 // readRecord reads one record, field by field; see Reader.decode.
 func (s *Stream) readRecord(e *Entry) bool {
 	size, ok := s.varint()
+	return ok && size >= 0 && size <= math.MaxInt32 && s.readFields(e, size, size)
+}
+
+// readFields reads a record after its size. It keeps no key of more than keyMax bytes.
+func (s *Stream) readFields(e *Entry, size, keyMax int64) bool {
 	end := s.position() + size
-	if !ok || size < 0 || size > math.MaxInt32 || !s.skip(1) {
+	if !s.skip(1) {
 		return false
 	}
 	delta, ok := s.varint()
@@ -150,7 +155,7 @@ func (s *Stream) readRecord(e *Entry) bool {
 	if s.batch.Attributes().Has(LogAppendTime) {
 		e.Timestamp = s.batch.MaxTimestamp()
 	}
-	if !s.readKey(e, end) {
+	if !s.readKey(e, end, keyMax) {
 		return false
 	}
 	value, ok := s.varint()
@@ -161,14 +166,14 @@ func (s *Stream) readRecord(e *Entry) bool {
 	return s.skipHeaders() && s.position() == end
 }
 
-func (s *Stream) readKey(e *Entry, end int64) bool {
+func (s *Stream) readKey(e *Entry, end, keyMax int64) bool {
 	size, ok := s.varint()
 	e.HasKey = size >= 0
 	e.Key = nil
 	if !ok || size < -1 || size > end-s.position() {
 		return false
 	}
-	if !s.KeepKeys || size < 0 {
+	if !s.KeepKeys || size < 0 || size > keyMax {
 		return s.skip(max(size, 0))
 	}
 	e.Key, ok = s.nextBytes(int(size))

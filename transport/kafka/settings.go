@@ -21,6 +21,7 @@ func parseSettings(l setting.Layers) parsedSettings {
 func newBatchRules(t setting.Topic) batchRules {
 	d := batchRules{keyRequired: t.CleanupCompact, recompress: true, maxBytes: int(t.MaxMessageBytes),
 		logAppendTime: t.LogAppendTime, timestampBeforeMax: t.TimestampBeforeMaxMillis, timestampAfterMax: t.TimestampAfterMaxMillis}
+	d.stream = newStreamRules(&t)
 	switch t.Compression {
 	case "uncompressed":
 		d.codec = record.None

@@ -59,9 +59,9 @@ func ParseTTL(text string) (time.Duration, bool) {
 func (c *Content) noteOf(r *Record) index.Note {
 	note := index.Note{Marker: isMarker(r.Headers)}
 	switch ttl, _ := ParseTTL(Value(r.Headers, server.JSMessageTTL)); {
-	case ttl == Never:
+	case ttl == Never && (c.Config.AllowMsgTTL || !r.FromKafka): // a copy keeps it in any stream
 		note.Expires = -1
-	case ttl == 0, !c.Config.AllowMsgTTL:
+	case ttl <= 0, !c.Config.AllowMsgTTL:
 	case c.Config.MaxMsgsPer == 1:
 		note.Expires = r.Time + ttl.Milliseconds()
 	default:

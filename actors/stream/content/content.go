@@ -32,6 +32,11 @@ type Content struct {
 	// lastIDTime is the time of the last message that had one, in milliseconds.
 	lastIDTime int64
 
+	// kafkaRuns are the last messages that Kafka's clients wrote, in order. lastFromKafka is set if the
+	// last one of all is among them.
+	kafkaRuns     []kafkaRun
+	lastFromKafka bool
+
 	ages
 	schedules schedules
 	// Copied has the last sequence that was copied from each source, and CopiedFrom which of the
@@ -53,6 +58,8 @@ type Record struct {
 	Size     int
 	Time     int64 // milliseconds
 	Headers  []record.Header
+	// FromKafka is set if a Kafka client has written it.
+	FromKafka bool
 	// Unwanted is set if the message is about to be removed. It then needs no room.
 	Unwanted bool
 }
@@ -66,6 +73,7 @@ func New(c server.StreamConfig, first uint64, files index.Files) *Content {
 // Apply adds a record, and removes what it replaces or what exceeds the limits.
 func (c *Content) Apply(r *Record) (added index.Message, removed []index.Message) {
 	c.LastID = ""
+	c.noteOrigin(r)
 	rollup := ""
 	note := index.Note{}
 	if len(r.Headers) > 0 {
@@ -167,8 +175,8 @@ func (c *Content) RemoveMatching(filters []string, before, keep uint64) (removed
 	if keep > 0 {
 		left = c.Count(0, filters)
 	}
-	for at := uint64(0); ; {
-		m, ok := c.Next(at, filters)
+	for at, selected := uint64(0), c.Select(filters); ; {
+		m, ok := selected.Next(at)
 		if !ok || before > 0 && m.Sequence >= before || keep > 0 && left <= keep {
 			return removed
 		}

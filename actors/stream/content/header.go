@@ -3,6 +3,7 @@ package content
 import (
 	"bytes"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -29,19 +30,13 @@ func ParseHeader(block []byte) (all []record.Header) {
 	return all
 }
 
-// unsafeInHeader escapes what a header block cannot have. Kafka's headers may have any bytes.
-var unsafeInHeader = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", ":", "%3A")
-
-// unsafeInValue is the same for values, in which fewer bytes have a meaning.
-var unsafeInValue = strings.NewReplacer("\r", "%0D", "\n", "%0A")
-
-// AppendHeader appends a line for one header.
+// AppendHeader appends a line for one header. Text passes as a NATS client has published it. What a
+// block cannot have is escaped, because a record does not always show that a Kafka client wrote it.
 func AppendHeader(block []byte, name, value []byte) []byte {
-	if bytes.ContainsAny(name, "\r\n:") {
-		name = []byte(unsafeInHeader.Replace(string(name)))
-	}
-	if bytes.ContainsAny(value, "\r\n") {
-		value = []byte(unsafeInValue.Replace(string(value)))
+	if len(name) == 0 || bytes.ContainsAny(name, "\r\n:") || bytes.ContainsAny(value, "\r\n") || !utf8.Valid(name) || !utf8.Valid(value) {
+		h := FromKafka(record.Header{Key: name, Value: value}, false)
+		name = h.Key
+		value = h.Value
 	}
 	if len(block) == 0 {
 		block = append(block, headerLine...)

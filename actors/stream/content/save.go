@@ -19,6 +19,7 @@ type extra struct {
 	// an id.
 	LastID     string
 	LastIDTime int64
+	KafkaRuns  []kafkaRun
 }
 
 type savedSchedule struct {
@@ -29,6 +30,7 @@ type savedSchedule struct {
 // Save returns what is to be written to files.
 func (c *Content) Save(o index.SaveOptions) (*index.Saving, error) {
 	e := extra{Schedules: map[string]savedSchedule{}, Copied: c.Copied, CopiedFrom: c.CopiedFrom, LastID: c.LastID, LastIDTime: c.lastIDTime}
+	e.KafkaRuns = c.kafkaRuns
 	for name, s := range c.schedules.bySubject {
 		e.Schedules[name] = savedSchedule{s.sequence, s.due}
 	}
@@ -60,6 +62,7 @@ func Open(config server.StreamConfig, files index.Files, o index.OpenOptions) (*
 	maps.Copy(c.CopiedFrom, e.CopiedFrom)
 	c.LastID = e.LastID
 	c.lastIDTime = e.LastIDTime
+	c.kafkaRuns = e.KafkaRuns
 	c.SetConfig(config) // it may be another one than when it was saved
 	return c, nil
 }

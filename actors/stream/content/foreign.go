@@ -1,0 +1,56 @@
+package content
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe-broker/troupe/persistence/record"
+)
+
+// serverHeaders are those by which a server tells clients, or itself, about a message. Clients take
+// the first value of a name, which would be the record's.
+var serverHeaders = []string{server.JSStream, server.JSSubject, server.JSSequence, server.JSTimeStamp, server.JSLastSequence,
+	server.JSNumPending, server.JSUpToSequence, server.JSMsgSize, server.JSPullRequestNatsPinId, server.JSStreamSource}
+
+// statusHeader is where clients put the status of a header block. They take a message that has it
+// and no payload for a status.
+const statusHeader = "Status"
+
+// FromKafka returns a header of a Kafka client's record as NATS clients get it. Kafka's headers may
+// have any bytes, and some clients stop at all but ASCII (ADR-4). empty is set if the record has no
+// payload.
+func FromKafka(h record.Header, empty bool) record.Header {
+	switch {
+	case len(h.Key) == 0:
+		h.Key = []byte("%")
+	case empty && string(h.Key) == statusHeader, bytes.HasPrefix(h.Key, []byte("Nats-")) && slices.Contains(serverHeaders, string(h.Key)):
+		h.Key = append(appendEscaped(nil, h.Key[0]), h.Key[1:]...)
+	default:
+		h.Key = escape(h.Key, func(b byte) bool { return b <= ' ' || b > '~' || b == ':' })
+	}
+	h.Value = escape(h.Value, func(b byte) bool { return b < ' ' && b != '\t' || b > '~' })
+	return h
+}
+
+// escape returns text as it is if no byte is unsafe. Otherwise those and % are written as in URLs.
+func escape(text []byte, unsafe func(byte) bool) []byte {
+	if !slices.ContainsFunc(text, unsafe) {
+		return text
+	}
+	out := make([]byte, 0, len(text)+16)
+	for _, b := range text {
+		if unsafe(b) || b == '%' {
+			out = appendEscaped(out, b)
+		} else {
+			out = append(out, b)
+		}
+	}
+	return out
+}
+
+func appendEscaped(out []byte, b byte) []byte {
+	const digits = "0123456789ABCDEF"
+	return append(out, '%', digits[b>>4], digits[b&15])
+}
