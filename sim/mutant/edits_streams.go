@@ -40,11 +40,11 @@ s.byDue.Delete(u)`},
 	{"persistence/index/merge.go", `if c.text <= first.text {`, `if c.text < first.text || c.text == first.text && !planted.Is("subjects-merged-wrongly") {`},
 	{"actors/stream/control.go", `if len(s.reader.outputs) == 0 {`, `if len(s.reader.outputs) == 0 || planted.Is("ack-confirmed-first") {`},
 	{"actors/stream/content/limits.go", `most > 1 && c.leading {`, `most > 1 && (c.leading || planted.Is("limits-before-deletions")) {`},
-	{"actors/stream/deleted.go", `if len(all) == 0 || !s.active || !s.ownsLog() {`, `if planted.Is("evictions-unstored") {
+	{"actors/stream/deleted.go", `if len(all) == 0 || !s.active || !s.definition.Stored {`, `if planted.Is("evictions-unstored") {
 	s.trimSoon(c)
 	return
 }
-if len(all) == 0 || !s.active || !s.ownsLog() {`},
+if len(all) == 0 || !s.active || !s.definition.Stored {`},
 	{"actors/stream/sources.go", `if value != "" {`, `if value != "" && !planted.Is("source-position-forgotten") {`},
 	{"actors/stream/sources.go", `sequence > s.sources[key] {`, `sequence > s.sources[key] && !planted.Is("source-position-stale") {`},
 	{"actors/stream/copies.go", `state.checkRoom(&p) != nil {`, `state.checkRoom(&p) != nil && !planted.Is("copies-displace") {`},
