@@ -174,6 +174,7 @@ func (s *Stream) updateConsumer(c stage.Context, before *consumer.Consumer, ask 
 // addConsumer adds a consumer to the stream.
 func (s *Stream) addConsumer(k *consumer.Consumer) {
 	k.Overhead = overhead(&s.definition.Stream)
+	k.SetSubjectsForAll(s.definition.SubjectsForAll())
 	s.consumers[k.Name] = k
 	i, _ := slices.BinarySearch(s.order, k.Name)
 	s.order = slices.Insert(s.order, i, k.Name)

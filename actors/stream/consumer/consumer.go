@@ -26,6 +26,8 @@ type Consumer struct {
 
 	messages *index.Index
 	filters  []string
+	// subjectsForAll are those of SetSubjectsForAll.
+	subjectsForAll []string
 
 	// next is the stream sequence from which on new messages are looked for.
 	next uint64
@@ -89,7 +91,7 @@ func (k *Consumer) SetConfig(c server.ConsumerConfig) {
 		}
 	}
 	k.Config = c
-	k.filters = Filters(&c)
+	k.filters = k.FiltersInForce()
 	k.push.setConfig(&c)
 	k.recount()
 }
