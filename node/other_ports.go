@@ -44,6 +44,7 @@ func (n *Node) httpSecurity() (s http.Security) {
 func (n *Node) natsSecurity() (s nats.Security) {
 	port, l := n.config.otherPorts.nats, n.config.Layers()
 	s.TLS = port.tls.serverConfig()
+	s.Audit = n.audit
 	s.Policy = access.NewPolicy(l)
 	s.PrivateInboxes = l.Bool("nats.private.inboxes")
 	if port.sasl != nil {

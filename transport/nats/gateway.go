@@ -33,9 +33,6 @@ func (g *gateway) Receive(c stage.Context) {
 	case *message.PublishNATS:
 		g.listener.refused.Add(uint64(m.Refused))
 		g.bridge.skipped.Add(uint64(m.Skipped))
-		if m.AfterRights {
-			g.listener.refreshRights()
-		}
 		g.bridge.publish(m.Messages, m.Buffers, m.ToStreams)
 		if m.ToStreams {
 			g.bridge.forward(m.Messages)
