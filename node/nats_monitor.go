@@ -21,6 +21,8 @@ import (
 // node, and does not look for the consumer's leader at addresses that it derives from the cluster's.
 type natsMonitor struct {
 	node *Node
+	// writing has an element for each response of /jsz that is in memory.
+	writing chan struct{}
 
 	// mu is held during a survey, so that requests share one.
 	mu      sync.Mutex
@@ -31,13 +33,16 @@ type natsMonitor struct {
 // surveyAge is how long a survey is used, for each thousand streams or part of it.
 const surveyAge = time.Second
 
+// jszResponsesMax is how many responses of /jsz are written at a time. Others wait.
+const jszResponsesMax = 4
+
 // monitorNATS adds the metrics of consumers, and the routes if there is an HTTP listener.
 func (n *Node) monitorNATS() {
 	n.registry().MustRegister(backlogCollector{n})
 	if n.http == nil {
 		return
 	}
-	m := &natsMonitor{node: n}
+	m := &natsMonitor{node: n, writing: make(chan struct{}, jszResponsesMax)}
 	n.http.Handle("GET /varz", m.varz)
 	n.http.Handle("GET /jsz", m.jsz)
 }
@@ -62,6 +67,12 @@ func (m *natsMonitor) jsz(w http.ResponseWriter, r *http.Request) {
 	v, err := m.node.nats.Varz()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	select {
+	case m.writing <- struct{}{}:
+		defer func() { <-m.writing }()
+	case <-r.Context().Done():
 		return
 	}
 	report := newJetStreamReport(m.surveyed(), &o, m.node.config.ID)

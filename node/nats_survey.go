@@ -22,16 +22,17 @@ const (
 	surveyTimeout = 2 * time.Second
 	// surveyRequestsMax is how many requests to one node are under way. A node that does not answer
 	// delays no other.
-	surveyRequestsMax  = 8
-	surveyConsumersMax = 20_000
+	surveyRequestsMax = 8
+	// surveyBytesMax is the size of the answers after which nothing more is asked.
+	surveyBytesMax = 16 << 20
 )
 
 // survey asks the leaders of streams about them, with the requests of JetStream's API.
 type survey struct {
 	stage stage.Stage
 	until time.Time
-	// consumers counts those that were listed.
-	consumers atomic.Int64
+	// bytes is the size of the answers.
+	bytes atomic.Int64
 }
 
 // surveyedStream is a stream with what its leader has answered.
@@ -88,14 +89,18 @@ func streamsOf(img *image.Image) (all []*surveyedStream) {
 // request reports whether the leader has answered in time.
 func (s *survey) request(of *surveyedStream, kind, body string, response any) bool {
 	left := time.Until(s.until)
-	if left <= 0 {
+	if left <= 0 || s.bytes.Load() >= surveyBytesMax {
 		return false
 	}
 	answers := make(chan any, 1)
 	q := &message.StreamRequest{Subject: "$JS.API." + kind + "." + of.name, Data: []byte(body)}
 	s.stage.Ask(of.leader, q, left, func(answer any) { answers <- answer })
 	r, ok := (<-answers).(*message.StreamResponse)
-	return ok && r.Code == message.OK && json.Unmarshal(r.Data, response) == nil
+	if !ok || r.Code != message.OK {
+		return false
+	}
+	s.bytes.Add(int64(len(r.Data)))
+	return json.Unmarshal(r.Data, response) == nil
 }
 
 // describe asks for a stream's state and its consumers.
@@ -112,7 +117,7 @@ func (s *survey) describe(one *surveyedStream) {
 
 // listConsumers asks for a stream's consumers, page by page.
 func (s *survey) listConsumers(one *surveyedStream) {
-	for offset := 0; s.consumers.Load() < surveyConsumersMax; {
+	for offset := 0; ; {
 		var r server.JSApiConsumerListResponse
 		if !s.request(one, "CONSUMER.LIST", fmt.Sprintf(`{"offset":%d}`, offset), &r) {
 			return
@@ -123,7 +128,6 @@ func (s *survey) listConsumers(one *surveyedStream) {
 				one.consumers = append(one.consumers, k)
 			}
 		}
-		s.consumers.Add(int64(len(r.Consumers)))
 		offset += len(r.Consumers)
 		if len(r.Consumers) == 0 || offset >= r.Total {
 			return

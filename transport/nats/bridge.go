@@ -21,7 +21,9 @@ type bridge struct {
 	stage stage.Stage
 	log   *slog.Logger
 	// mayReceive reports whether clients may receive something on a subject that they have chosen.
-	mayReceive  func(subject string) bool
+	mayReceive func(subject string) bool
+	// closeSocket closes a client's socket. The server keeps its messages while a write is blocked.
+	closeSocket func(ip string, port int)
 	subscribers subscribers
 	readers     readers
 	payloads    *payloads
@@ -73,6 +75,7 @@ func newBridge(st stage.Stage, log *slog.Logger, mayReceive func(string) bool) *
 	b := &bridge{stage: st, log: log, mayReceive: mayReceive, closed: make(chan struct{}), counts: map[subscription]int{},
 		routes: newRoutes(), interest: map[string]message.Address{}}
 	b.subscribers.exact = map[subscription]struct{}{}
+	b.closeSocket = func(string, int) {}
 	b.readers.log = log
 	b.readers.setSlow = b.setSlow
 	b.limitMemory(&Options{})
@@ -93,6 +96,11 @@ func (b *bridge) open(s *server.Server, user, password string) error {
 	if err != nil {
 		return fmt.Errorf("nats.listener: %w", err)
 	}
+	b.readers.addPort(&readerPort{server: s, isReader: func(c *server.ConnInfo) bool { return c.Kind == "Client" },
+		disconnect: func(c *server.ConnInfo) {
+			b.closeSocket(c.IP, c.Port)
+			_ = s.DisconnectClientByID(c.Cid) // it may be gone
+		}})
 	b.running.Go(func() { b.readers.watch(s, b.closed) })
 	b.running.Go(func() {
 		for {

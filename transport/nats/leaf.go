@@ -3,7 +3,9 @@ package nats
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
+	"strconv"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -54,6 +56,9 @@ func (f *leafServer) open(l *Listener, upstream string) error {
 	}
 	l.setLog(s)
 	f.server = s
+	l.bridge.readers.addPort(&readerPort{server: s,
+		isReader:   func(c *server.ConnInfo) bool { return net.JoinHostPort(c.IP, strconv.Itoa(c.Port)) != upstream },
+		disconnect: func(c *server.ConnInfo) { _ = s.DisconnectClientByID(c.Cid) }})
 	s.Start()
 	connected := func() bool {
 		return l.server.Load().NumLeafNodes() == 2 // the bridge and this server

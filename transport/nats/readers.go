@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"log/slog"
 	"math"
 	"slices"
@@ -33,8 +34,8 @@ type readers struct {
 	disconnected atomic.Uint64
 
 	// mu is held during a check, and guards the other fields.
-	mu     sync.Mutex
-	server *server.Server
+	mu    sync.Mutex
+	ports []*readerPort
 	// slow are the filters that setSlow has reported.
 	slow map[string]bool
 	// exceededAt is when exceeded was set.
@@ -42,6 +43,21 @@ type readers struct {
 	// notBefore keeps the checks of many clients to a tenth of a processor.
 	notBefore time.Time
 	warned    time.Time
+}
+
+// readerPort is a server whose connections are checked.
+type readerPort struct {
+	server *server.Server
+	// isReader selects the connections that come from outside.
+	isReader func(*server.ConnInfo) bool
+	// disconnect closes such a connection.
+	disconnect func(*server.ConnInfo)
+}
+
+// reader is a connection of a port.
+type reader struct {
+	*server.ConnInfo
+	port *readerPort
 }
 
 const (
@@ -61,6 +77,12 @@ const (
 // share is how many bytes may wait for one client.
 func (r *readers) share() int { return min(r.budget/16, readersShareMax) }
 
+func (r *readers) addPort(p *readerPort) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ports = append(r.ports, p)
+}
+
 // sent counts bytes that the bridge gives to the server.
 func (r *readers) sent(bytes int) {
 	if r.unchecked.Add(int64(bytes)) >= int64(r.share()/2) {
@@ -71,9 +93,6 @@ func (r *readers) sent(bytes int) {
 // watch checks the clients until done is closed. It notices messages that do not pass the bridge,
 // and that slow readers have caught up.
 func (r *readers) watch(s *server.Server, done <-chan struct{}) {
-	r.mu.Lock()
-	r.server = s
-	r.mu.Unlock()
 	checked, last := 0, 0
 	timer := time.NewTimer(readersIdlePause)
 	defer timer.Stop()
@@ -116,11 +135,11 @@ func (r *readers) isWaiting() bool {
 func (r *readers) check(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.server == nil || now.Before(r.notBefore) {
+	if now.Before(r.notBefore) {
 		return false
 	}
 	r.unchecked.Store(0)
-	clients, total := pendingClients(r.server)
+	clients, total := r.pending()
 	if total > r.budget && !r.exceeded.Load() {
 		r.exceededAt = now
 	}
@@ -135,29 +154,29 @@ func (r *readers) check(now time.Time) bool {
 	if total > r.budget/4 {
 		share /= 16
 	}
-	r.holdBack(slices.DeleteFunc(clients, func(c *server.ConnInfo) bool { return c.Pending <= share }))
+	r.holdBack(slices.DeleteFunc(clients, func(c reader) bool { return c.Pending <= share }))
 	r.notBefore = now.Add(min(10*time.Since(now), readersIdlePause))
 	return true
 }
 
-// pendingClients returns the clients for which bytes wait, the one with the most first.
-func pendingClients(s *server.Server) (clients []*server.ConnInfo, total int) {
-	all, err := s.Connz(&server.ConnzOptions{Sort: server.ByPending, Limit: math.MaxInt32})
-	if err != nil {
-		return nil, 0
-	}
-	for _, c := range all.Conns {
-		if c.Kind == "Client" && c.Pending > 0 {
-			clients = append(clients, c)
-			total += c.Pending
+// pending returns the clients for which bytes wait, the one with the most first.
+func (r *readers) pending() (clients []reader, total int) {
+	for _, p := range r.ports {
+		all, _ := p.server.Connz(&server.ConnzOptions{Limit: math.MaxInt32}) // only invalid options fail
+		for _, c := range all.Conns {
+			if c.Pending > 0 && p.isReader(c) {
+				clients = append(clients, reader{c, p})
+				total += c.Pending
+			}
 		}
 	}
+	slices.SortFunc(clients, func(a, b reader) int { return cmp.Compare(b.Pending, a.Pending) })
 	return clients, total
 }
 
-func (r *readers) disconnect(c *server.ConnInfo, now time.Time) {
+func (r *readers) disconnect(c reader, now time.Time) {
 	r.disconnected.Add(1)
-	_ = r.server.DisconnectClientByID(c.Cid) // it may be gone
+	c.port.disconnect(c.ConnInfo)
 	if now.Sub(r.warned) > warningInterval {
 		r.warned = now
 		r.log.Warn("NATS clients do not read their messages, and the slowest are disconnected: raise memory.limit.bytes if they should stay",
@@ -166,10 +185,10 @@ func (r *readers) disconnect(c *server.ConnInfo, now time.Time) {
 }
 
 // holdBack has consumers wait for these clients, and for no others.
-func (r *readers) holdBack(clients []*server.ConnInfo) {
+func (r *readers) holdBack(clients []reader) {
 	slow := map[string]bool{}
 	for _, c := range clients {
-		for _, filter := range r.ownFilters(c) {
+		for _, filter := range c.ownFilters() {
 			slow[filter] = true
 		}
 	}
@@ -189,11 +208,11 @@ func (r *readers) holdBack(clients []*server.ConnInfo) {
 // ownFilters returns the subscriptions of a client that are for nobody else's messages: single
 // subjects, and those below an inbox. So neither a client that watches all traffic nor one member
 // of a queue group holds others up.
-func (r *readers) ownFilters(c *server.ConnInfo) (filters []string) {
+func (c reader) ownFilters() (filters []string) {
 	if c.NumSubs > slowFiltersMax {
 		return nil
 	}
-	one, err := r.server.Connz(&server.ConnzOptions{CID: c.Cid, SubscriptionsDetail: true})
+	one, err := c.port.server.Connz(&server.ConnzOptions{CID: c.Cid, SubscriptionsDetail: true})
 	if err != nil || len(one.Conns) == 0 {
 		return nil
 	}
