@@ -46,8 +46,9 @@ type SubscribeNATS struct {
 	PartitionOf func(subject string) int32
 }
 
-// NATSPayloadMax is the largest message of a NATS client, with its headers.
-const NATSPayloadMax = 16 << 20
+// NATSPayloadMax is the largest message of a NATS client, with its headers. It has room for a
+// response with a stream's largest message in base64.
+const NATSPayloadMax = 22 << 20
 
 // AwaitNATS asks the listener for NATS clients to send the actor *SubscribedNATS whenever a client
 // subscribes to exactly a subject, until Ended. A SubscribeNATS without subjects ends it, too.

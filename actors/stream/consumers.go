@@ -204,14 +204,12 @@ func (s *Stream) checkWorkQueue(k *server.ConsumerConfig) *server.ApiError {
 	mine := consumer.Filters(k)
 	for name, other := range s.consumers {
 		others := consumer.Filters(&other.Config)
-		shared := func(f string) bool {
-			return slices.ContainsFunc(others, func(o string) bool { return subject.Overlap(f, o) })
-		}
+		_, _, shared := subject.FindOverlap(mine, others)
 		switch {
 		case name == k.Name:
 		case len(mine) == 0:
 			return server.NewJSConsumerWQMultipleUnfilteredError()
-		case len(others) == 0 || slices.ContainsFunc(mine, shared):
+		case len(others) == 0 || shared:
 			return server.NewJSConsumerWQConsumerNotUniqueError()
 		}
 	}
@@ -258,6 +256,7 @@ func (s *Stream) deliverNext(c stage.Context, k *consumer.Consumer, now time.Tim
 		k.Room = l.Room
 	}
 	all := k.Deliver(now, clientsOf(c, k, interest))
+	reportSkipped(c, k.TakeSkipped())
 	s.adviseState(c, k, "timeout")
 	if !slices.ContainsFunc(all, func(d consumer.Delivery) bool { return d.Sequence > 0 }) {
 		s.deliver(all)

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/backup"
+	"github.com/troupe-broker/troupe/actors/stream/consumer"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
 )
 
@@ -178,14 +179,20 @@ const backupMessages = 10_000
 // left out.
 func (s *Stream) readBackup(c stage.Context, n *snapshot) {
 	var wanted []uint64
+	var times []int64
 	for bytes := 0; bytes < followBytes && len(wanted) < backupMessages; {
 		m, ok := s.content.Next(n.next, nil)
 		if !ok || m.Sequence > n.last {
 			break
 		}
-		wanted = append(wanted, m.Sequence)
-		bytes += int(m.Size)
 		n.next = m.Sequence + 1
+		if consumer.TooLarge(m, overhead(&s.definition.Stream)) { // no server could restore it
+			reportSkipped(c, 1)
+			continue
+		}
+		wanted = append(wanted, m.Sequence)
+		times = append(times, m.Time)
+		bytes += int(m.Size)
 	}
 	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
 	if view == nil {
@@ -203,8 +210,8 @@ func (s *Stream) readBackup(c stage.Context, n *snapshot) {
 			records, next, buffer, err := readRecords(view, from, view.Bounds().HighWatermark, followBytes, &d)
 			for i := range records {
 				r := &records[i]
-				if _, found := slices.BinarySearch(wanted, uint64(r.Offset)+1); found && err == nil {
-					err = w.Add(&backup.Entry{Name: r.Subject, Sequence: uint64(r.Offset) + 1, Time: r.Time * 1e6, Header: r.header(), Data: r.Data})
+				if at, found := slices.BinarySearch(wanted, uint64(r.Offset)+1); found && err == nil {
+					err = w.Add(&backup.Entry{Name: r.Subject, Sequence: uint64(r.Offset) + 1, Time: times[at] * 1e6, Header: r.header(), Data: r.Data})
 				}
 			}
 			bufpool.Put(buffer)

@@ -9,6 +9,7 @@
 package consumer
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -25,7 +26,7 @@ type Consumer struct {
 	Config       server.ConsumerConfig
 
 	messages *index.Index
-	filters  []string
+	selected index.Selection // the messages that match the filters
 	// subjectsForAll are those of SetSubjectsForAll.
 	subjectsForAll []string
 
@@ -38,6 +39,8 @@ type Consumer struct {
 	starts []uint64
 	// undelivered counts the messages that match and were never delivered.
 	undelivered uint64
+	// skipped counts the messages that were too large, for TakeSkipped.
+	skipped int
 
 	// delivered is the last delivery.
 	delivered   Position
@@ -59,6 +62,8 @@ type Consumer struct {
 	activeAt time.Time
 	// notBefore holds the next delivery back, for ReplayOriginal and rate limits.
 	notBefore time.Time
+	// replayed is the latest time of a delivered message, with ReplayOriginal.
+	replayed int64
 
 	push push
 	pin  pin
@@ -87,11 +92,13 @@ func New(stream string, c server.ConsumerConfig, now time.Time, x *index.Index, 
 func (k *Consumer) SetConfig(c server.ConsumerConfig) {
 	if c.AckWait != k.Config.AckWait || !slices.Equal(c.BackOff, k.Config.BackOff) {
 		for _, u := range k.unacked.bySequence.Values() {
-			k.unacked.setDue(u, u.due.Add(-ackWait(&k.Config, u.times)).Add(ackWait(&c, u.times)))
+			if !u.delayed {
+				k.unacked.setDue(u, u.due.Add(-ackWait(&k.Config, u.times)).Add(ackWait(&c, u.times)))
+			}
 		}
 	}
 	k.Config = c
-	k.filters = k.FiltersInForce()
+	k.selected = k.messages.Select(k.FiltersInForce())
 	k.push.setConfig(&c)
 	k.recount()
 }
@@ -111,16 +118,11 @@ func (k *Consumer) start(lastOnly bool) {
 	case server.DeliverAll:
 		k.next = s.First
 	case server.DeliverLast:
-		k.next = s.Last + 1
-		for _, f := range k.filtersOrAll() {
-			if last := k.messages.Last(f); last > 0 && (last > k.next || k.next > s.Last) {
-				k.next = last
-			}
-		}
+		k.next = cmp.Or(k.selected.Last(), s.Last+1)
 	case server.DeliverLastPerSubject:
 		k.next = s.First
 		if !lastOnly {
-			k.messages.Subjects(k.filters, func(_ string, one index.Subject) { k.starts = append(k.starts, one.Last) })
+			k.selected.Subjects(func(_ string, one index.Subject) { k.starts = append(k.starts, one.Last) })
 			slices.Sort(k.starts)
 			k.next = s.Last + 1
 		}
@@ -141,21 +143,14 @@ func (k *Consumer) start(lastOnly bool) {
 	k.recount()
 }
 
-func (k *Consumer) filtersOrAll() []string {
-	if len(k.filters) == 0 {
-		return []string{">"}
-	}
-	return k.filters
-}
-
 // recount is called when the filters or the position have changed.
 func (k *Consumer) recount() {
 	k.searched = 0
-	k.undelivered = k.messages.Count(k.next, k.filters) + uint64(len(k.starts))
+	k.undelivered = k.selected.Count(k.next) + uint64(len(k.starts))
 }
 
 // Matches reports whether the consumer is for messages with this subject.
-func (k *Consumer) Matches(s string) bool { return subject.MatchesAny(s, k.filters) }
+func (k *Consumer) Matches(s string) bool { return k.selected.Matches(s) }
 
 // IsPush reports whether messages are sent without being asked for.
 func (k *Consumer) IsPush() bool { return k.Config.DeliverSubject != "" }
@@ -279,6 +274,7 @@ func (k *Consumer) Reset(sequence uint64) uint64 {
 	}
 	k.endParts()
 	k.next = sequence
+	k.replayed = 0
 	k.starts = nil
 	k.unacked = newUnackedSet()
 	k.exceeded = map[uint64]int{}
@@ -293,7 +289,7 @@ func (k *Consumer) Reset(sequence uint64) uint64 {
 func (k *Consumer) SetSubjectsForAll(subjects []string) {
 	if !slices.Equal(subjects, k.subjectsForAll) {
 		k.subjectsForAll = subjects
-		k.filters = k.FiltersInForce()
+		k.selected = k.messages.Select(k.FiltersInForce())
 		k.recount()
 	}
 }

@@ -83,6 +83,14 @@ func remember(interest func(string) bool) func(string) bool {
 
 // nextMessage returns the next message to deliver, and how often it was delivered before.
 func (k *Consumer) nextMessage(now time.Time) (m index.Message, times int, ok bool) {
+	for m, times, ok = k.nextOfAnySize(); ok && k.skips(m); m, times, ok = k.nextOfAnySize() {
+		k.take(m, times)
+		k.unacked.remove(m.Sequence)
+	}
+	return m, times, ok
+}
+
+func (k *Consumer) nextOfAnySize() (m index.Message, times int, ok bool) {
 	for u := k.unacked.nextQueued(); u != nil; u = k.unacked.nextQueued() {
 		m, ok = k.messages.Get(u.sequence)
 		if ok {
@@ -100,7 +108,7 @@ func (k *Consumer) nextMessage(now time.Time) (m index.Message, times int, ok bo
 		}
 		k.starts = k.starts[1:]
 	}
-	m, ok = k.messages.Next(max(k.next, k.searched), k.filters)
+	m, ok = k.selected.Next(max(k.next, k.searched))
 	if !ok {
 		k.searched = k.messages.NextSequence()
 	}
@@ -150,8 +158,11 @@ func (k *Consumer) delay(now time.Time, m index.Message, size int) {
 	if k.Config.ReplayPolicy != server.ReplayOriginal {
 		return
 	}
-	if next, ok := k.messages.Next(k.next, k.filters); ok && next.Time > m.Time && next.Time < k.Created.UnixMilli() {
-		k.notBefore = now.Add(time.Duration(next.Time-m.Time) * time.Millisecond)
+	if m.Time < k.Created.UnixMilli() { // a record may have no timestamp, or one that is out of order
+		k.replayed = max(k.replayed, m.Time)
+	}
+	if next, ok := k.selected.Next(k.next); ok && k.replayed > 0 && next.Time > k.replayed && next.Time < k.Created.UnixMilli() {
+		k.notBefore = now.Add(time.Duration(next.Time-k.replayed) * time.Millisecond)
 	}
 }
 
