@@ -137,7 +137,7 @@ func TestRefusalsAndChangesAreLogged(t *testing.T) {
 	lines.await(t, "client not authenticated", "no CONNECT")
 }
 
-// Whoever knows the inbox of another client gets neither its responses nor its deliveries.
+// A client that knows the inbox of another gets neither its responses nor its deliveries.
 func TestKnownInboxesRevealNoRecords(t *testing.T) {
 	l, _ := secured(t, topicRule(kmsg.ACLOperationRead))
 	alice, _ := client(t, l, "alice")

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"time"
 
@@ -94,7 +93,7 @@ func (g *gate) reject(err error) {
 		log.LoginFailed(who, g.certificateName(), err.Error())
 	}
 	text := "Authorization Violation"
-	if errors.Is(err, os.ErrDeadlineExceeded) {
+	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
 		text = "Authentication Timeout"
 	}
 	_ = g.socket.SetDeadline(time.Now().Add(farewellTimeout))

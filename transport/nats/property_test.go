@@ -44,7 +44,7 @@ type rightsWorld struct {
 }
 
 // TestClientsGetWhatAccessAllows checks with a real server that a client reads and writes a topic
-// exactly if package access allows it, whatever it has subscribed to and whatever has changed since.
+// exactly if package access allows it, with any subscriptions and after any changes.
 func TestClientsGetWhatAccessAllows(t *testing.T) {
 	w := &rightsWorld{stored: make(chan *nats.Msg, 1000)}
 	w.listener, w.publish = secured(t)
@@ -133,7 +133,8 @@ func (w *rightsWorld) compare(t *rapid.T) {
 	var deliveries []message.NATSMessage
 	for topic := range layouts {
 		own := setting.Subjects(w.listener.metadata.image().Config(message.ResourceTopic, topic)["nats.subjects"])
-		send := func(from *nats.Conn, to, way string) { _ = from.Publish(to, []byte(way+" "+topic)) } // alice may be disconnected
+		// Alice may be disconnected.
+		send := func(from *nats.Conn, to, way string) { _ = from.Publish(to, []byte(way+" "+topic)) }
 		for _, s := range probes {
 			if len(own) > 0 && subject.MatchesAny(s, own) {
 				send(w.root, s, "read:"+s)

@@ -27,7 +27,10 @@ func play(t *testing.T, steps ...string) {
 				var err error
 				if step[0] == '>' {
 					got = s.FromClient(got, piece)
-				} else if got, err = s.ToClient(got, piece); err != nil {
+				} else {
+					got, err = s.ToClient(got, piece)
+				}
+				if err != nil {
 					t.Fatal(err)
 				}
 			}
