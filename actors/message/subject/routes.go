@@ -71,7 +71,11 @@ func (n *route[T]) visit(subject string, visit func(owner T)) {
 	if tail := n.next[">"]; tail != nil {
 		tail.each(visit)
 	}
-	for _, child := range [...]*route[T]{n.next[token], n.next["*"]} {
+	exact := n.next[token]
+	if token == "*" {
+		exact = nil // visiting it twice would double the cost with each such token
+	}
+	for _, child := range [...]*route[T]{exact, n.next["*"]} {
 		switch {
 		case child == nil:
 		case more:

@@ -100,6 +100,16 @@ func TestMappingIsReversible(t *testing.T) {
 	})
 }
 
+func TestWildcardsInSubjectAreVisitedOnce(t *testing.T) {
+	var r Routes[int]
+	r.Add("*.*.*", 1)
+	visits := 0
+	r.Visit("*.*.*", func(int) { visits++ })
+	if visits != 1 {
+		t.Errorf("%d visits", visits)
+	}
+}
+
 func TestRoutes(t *testing.T) {
 	var r Routes[string]
 	for _, f := range []string{"a.b", "a.*", "a.>", ">", "c"} {
