@@ -137,17 +137,11 @@ func (a *Streams) respond(c stage.Context, to *message.NATSMessage, response any
 
 func (a *Streams) reply(c stage.Context, to *message.NATSMessage, data []byte) {
 	adviseRequest(c, to, data)
-	m := &message.PublishNATS{Messages: []message.NATSMessage{{Subject: to.Reply, Data: data}}, AfterRights: changesStream(to.Subject)}
+	m := &message.PublishNATS{Messages: []message.NATSMessage{{Subject: to.Reply, Data: data}}}
 	if isRefusal(data) {
 		m.Refused = 1
 	}
 	a.publishResponse(c, to.Subject, m)
-}
-
-// changesStream reports whether a request creates a stream, or can change its subjects.
-func changesStream(subject string) bool {
-	rest, ok := strings.CutPrefix(subject, "$JS.API.STREAM.")
-	return ok && (strings.HasPrefix(rest, "CREATE.") || strings.HasPrefix(rest, "UPDATE."))
 }
 
 // isRefusal reports whether a response has an error. It then follows the type, which comes first.
@@ -387,7 +381,6 @@ const reachSubject = "reach."
 func answerReachable(c stage.Context, name string) {
 	from := c.Caller()
 	awaitHere(c, name, func(c stage.Context) {
-		c.Send(message.NATSAt(c.Self().Node), &message.PublishNATS{AfterRights: true})
 		c.Answer(from, &message.StreamResponse{})
 	})
 }

@@ -38,7 +38,7 @@ var brokerOwn = []Setting{
 	{Name: "nats.security.protocol", Type: String, Default: "PLAINTEXT", Valid: SecurityProtocols, TroupeOnly: true,
 		Doc: "How nats.listener and nats.websocket.listener encrypt connections and authenticate clients, with the settings of a Kafka listener that is named NATS. With SASL, clients connect with a user and a password."},
 	{Name: "nats.private.inboxes", Type: Boolean, Default: "false", TroupeOnly: true,
-		Doc: "Whether a NATS client gets responses only on subjects that begin with _INBOX. and its user name, unless it may read all topics. It needs authorizer.class.name. Otherwise clients can read each other's responses. Clients have to set that prefix for their inboxes."},
+		Doc: "Whether a NATS client may subscribe only to inboxes that begin with _INBOX. and its user name, unless it may read all topics. It needs authorizer.class.name. Records are protected without it; it also hides the responses that clients send to each other."},
 	{Name: "http.security.protocol", Type: String, Default: "PLAINTEXT", Valid: SecurityProtocols, TroupeOnly: true,
 		Doc: "How http.listener encrypts connections and authenticates clients, with the settings of a Kafka listener that is named HTTP. With SASL, all but /healthz and /readyz need a login (basic authentication), and the right to describe the cluster."},
 	{Name: "http.listener", Type: String, Default: "localhost:9644", TroupeOnly: true,
