@@ -178,6 +178,9 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 	}
 	p.key = key
 	err := s.checkSize(&p, len(m.Header))
+	if err == nil && !p.fits() {
+		err = server.NewJSStreamMessageExceedsMaximumError()
+	}
 	if err == nil && strings.HasSuffix(p.reply, server.FastBatchSuffix) {
 		s.publishFast(c, &p)
 		return
@@ -297,7 +300,8 @@ func (s *Stream) sendOutgoing(c stage.Context) {
 // stream waits until the index has everything before it.
 func (s *Stream) flush(c stage.Context) {
 	w := &s.writer
-	for len(w.queue) > 0 && len(w.inflight) < inflightMax {
+	s.serveHeld(c)
+	for len(w.queue) > 0 && len(w.inflight) < inflightMax && !s.lacksEarlierRecords() {
 		if w.queue[0].checked && len(w.inflight) > 0 || !s.countersReady(0) {
 			return
 		}
@@ -334,6 +338,7 @@ func (s *Stream) sendBatch(c stage.Context) {
 		s.addQueued(c, state, &batch, p, refusal)
 	}
 	w.queue = w.queue[taken:]
+	s.follow.searched = 0
 	if len(batch.messages) == 0 {
 		s.copiesEnded(c, batch.upstream, nil)
 		if n := len(w.inflight); n > 0 {

@@ -348,6 +348,10 @@ func (s *Stream) getMessage(c stage.Context, q *apiRequest) {
 			q.respond(c, failed(responseType, server.NewJSNoMessageFoundError()))
 			return
 		}
+		if !canSend(c, r) {
+			q.respond(c, failed(responseType, server.NewJSStreamMessageExceedsMaximumError()))
+			return
+		}
 		m := &server.StoredMsg{Subject: r.Subject, Sequence: uint64(r.Offset) + 1, Data: r.Data, Time: time.UnixMilli(r.Time).UTC()}
 		if !ask.NoHeaders {
 			m.Header = r.header()

@@ -58,9 +58,9 @@ const (
 )
 
 // setUpstreams prepares the streams that the configuration names. Those that stay keep their place.
-// Of several partitions only the first copies.
+// Of several partitions only the first copies. It waits until the copies of earlier leaders are known.
 func (s *Stream) setUpstreams(c stage.Context) {
-	if s.id.Index > 0 {
+	if s.id.Index > 0 || s.lacksEarlierRecords() {
 		return
 	}
 	s.noteLoggedSources(c)
@@ -167,8 +167,8 @@ func (s *Stream) readStream(c stage.Context, m *message.ReadStream) {
 	}
 	found := &message.StreamRead{Next: int64(max(from, s.content.NextSequence()))}
 	b, bytes := record.NewBuilder(0), 0
-	for bytes < upstreamBytes {
-		one, ok := s.content.Next(from, m.Filters)
+	for selected := s.content.Select(m.Filters); bytes < upstreamBytes; {
+		one, ok := selected.Next(from)
 		if !ok {
 			break
 		}
@@ -176,10 +176,10 @@ func (s *Stream) readStream(c stage.Context, m *message.ReadStream) {
 		bytes += int(one.Size)
 		if bytes >= upstreamBytes {
 			found.Next = int64(from)
-			found.Left = int64(s.content.Count(from, m.Filters))
+			found.Left = int64(selected.Count(from))
 		}
-		s.output(one.Sequence, func(_ stage.Context, r *Record) {
-			if r != nil {
+		s.output(one.Sequence, func(c stage.Context, r *Record) {
+			if r != nil && canSend(c, r) {
 				place := binary.BigEndian.AppendUint64(nil, uint64(r.Offset)+1)
 				b.Add(r.Time, []byte(r.Subject), r.Data, append(slices.Clip(r.Headers), record.Header{Key: []byte("sequence"), Value: place})...)
 			}

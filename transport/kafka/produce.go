@@ -184,6 +184,9 @@ func (p *produce) validatePartition(c stage.Context, t *producedTopic, at int, n
 		p.appends[at].TransactionalID = p.txnID
 		p.appends[at].TxnV2 = p.txnV2
 	}
+	if reading.stream.isStream {
+		batch.MarkAsClients()
+	}
 	reading.batch = batch
 	if len(batch) > reading.maxBytes {
 		part.setError(tooLarge(fmt.Sprintf("the batch has %d bytes,", len(batch)), reading.maxBytes))

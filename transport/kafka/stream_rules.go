@@ -12,6 +12,8 @@ import (
 
 // streamRules is what a stream that a NATS client has made requires of Kafka's producers.
 type streamRules struct {
+	// isStream is set if NATS clients see the topic, whoever has made it.
+	isStream bool
 	// closed is why the stream takes no records at all; empty: it does.
 	closed string
 	// subjects are those of the stream, one of which each key must stand for. Consumers with a filter
@@ -21,6 +23,7 @@ type streamRules struct {
 }
 
 func newStreamRules(t *setting.Topic) (r streamRules) {
+	r.isStream = t.NATSStream != "" || t.NATSSubjects != ""
 	s := setting.ParseStream(t.NATSStream)
 	subjects := setting.Subjects(t.NATSSubjects)
 	r.prefix = setting.KeyPrefix(t.NATSPrefix, t.NATSSubjects, t.NATSStream)

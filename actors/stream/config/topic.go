@@ -26,7 +26,7 @@ func (d *Definition) TopicConfigs() []message.ConfigEntry {
 		if c.MaxMsgsPer == 1 && !c.DiscardNewPer && c.Retention == server.LimitsPolicy {
 			policy = "compact,delete"
 		}
-		size := max(message.NATSPayloadMax, int64(c.MaxMsgSize)) + batchOverhead
+		size := max(message.NATSMessageMax, int64(c.MaxMsgSize)) + batchOverhead
 		values = append(values, [][2]string{{"nats.prefix", string(d.Prefix)}, {"cleanup.policy", policy}, {"retention.ms", "-1"},
 			{"retention.bytes", "-1"}, {"max.message.bytes", strconv.FormatInt(size, 10)}}...)
 	}
