@@ -49,7 +49,7 @@ func (a *agenda) add(k *consumer.Consumer) {
 		e = &agendaEntry{consumer: k, filters: map[string]bool{}}
 		a.entries[k.Name] = e
 	}
-	filters := consumer.Filters(&k.Config)
+	filters := k.FiltersInForce()
 	if len(filters) == 0 {
 		filters = []string{">"}
 	}

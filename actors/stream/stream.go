@@ -320,6 +320,10 @@ func (s *Stream) setDefinition(c stage.Context, next config.Definition) {
 	if replacedByKey {
 		s.noteMissed(c)
 	}
+	for _, name := range s.order {
+		s.consumers[name].SetSubjectsForAll(next.SubjectsForAll())
+		s.agenda.add(s.consumers[name])
+	}
 	if retention != server.InterestPolicy && next.Stream.Retention == server.InterestPolicy {
 		s.removeWithoutInterest(c)
 	}
