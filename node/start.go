@@ -284,6 +284,9 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 	}
 	limits := n.config.limits()
 	limits.Connections = kafka.NewConnectionQuotas(clientSocketsMax(openFilesMax(l.Number("files.open.max"))))
+	if n.nats != nil {
+		n.nats.ShareDescriptors(limits.Connections)
+	}
 	limits.QueuedBytes = memoryForRequests(l.Number("queued.max.request.bytes"))
 	shared := kafka.Options{
 		Quotas:   kafka.NewClientQuotas(),
