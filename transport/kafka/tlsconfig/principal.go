@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 )
 
@@ -84,8 +85,33 @@ type principalRule struct {
 // ruleText matches RULE:pattern/replacement/[LU], where a backslash escapes a slash.
 var ruleText = regexp.MustCompile(`^(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))\s*(?:,\s*|$)`)
 
-// groupReference matches Java's reference to a group of a pattern.
-var groupReference = regexp.MustCompile(`\$(\d)`)
+// replacementPart matches what is special in a replacement of Java: an escaped character, or a
+// reference to a group.
+var replacementPart = regexp.MustCompile(`\\.|\$(?:\d+|\{\w+\})?`)
+
+// convertReplacement turns a replacement of Java into one of package regexp.
+func convertReplacement(java string, pattern *regexp.Regexp) (converted string, err error) {
+	converted = replacementPart.ReplaceAllStringFunc(java, func(part string) string {
+		kind, rest := part[0], part[1:]
+		switch {
+		case kind == '\\':
+			return strings.ReplaceAll(rest, "$", "$$")
+		case rest == "" || rest[0] == '{' && pattern.SubexpIndex(strings.Trim(rest, "{}")) < 0:
+			err = fmt.Errorf(`%s names no group of the pattern: write a dollar sign as \$`, part)
+			return ""
+		case rest[0] == '{':
+			return part
+		}
+		// The reference has as many digits as make a group. Kafka keeps one to no group as a text.
+		for digits := len(rest); digits > 0; digits-- {
+			if group, err := strconv.Atoi(rest[:digits]); err == nil && group <= pattern.NumSubexp() {
+				return fmt.Sprintf("${%d}%s", group, rest[digits:])
+			}
+		}
+		return "$" + part
+	})
+	return converted, err
+}
 
 // ParsePrincipalRules parses ssl.principal.mapping.rules.
 func ParsePrincipalRules(text string) (rules PrincipalRules, err error) {
@@ -99,10 +125,12 @@ func ParsePrincipalRules(text string) (rules PrincipalRules, err error) {
 		rule := principalRule{convert: map[string]func(string) string{"L": strings.ToLower, "U": strings.ToUpper}[m[4]]}
 		if m[1] == "" {
 			rule.pattern, err = regexp.Compile("^(?:" + m[2] + ")$")
+			if err == nil {
+				rule.replacement, err = convertReplacement(m[3], rule.pattern)
+			}
 			if err != nil {
 				return nil, fmt.Errorf("RULE:%s: %w", m[2], err)
 			}
-			rule.replacement = groupReference.ReplaceAllString(m[3], "$${$1}")
 		}
 		rules = append(rules, rule)
 	}
