@@ -2,7 +2,7 @@ package node
 
 import (
 	"context"
-	"encoding/json"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"github.com/troupe-broker/troupe/sdk/ssl"
 )
 
 // tokenKeys are the public keys that sign the tokens of OAUTHBEARER: a JWKS in a file or at a URL.
@@ -23,6 +25,8 @@ type tokenKeys struct {
 	// file is empty for a URL.
 	file, url string
 	refresh   time.Duration
+	// ssl has the properties for the connection to the URL. Their files are read for each request.
+	ssl map[string]string
 
 	current atomic.Pointer[jose.JSONWebKeySet]
 	// missing has an element if a token has named an unknown key.
@@ -39,6 +43,11 @@ const (
 	// several failures.
 	keysPause    = 10 * time.Second
 	keysPauseMax = 5 * time.Minute
+	// keysPatience is how long a starting node repeats its request, at intervals of keysStartPause.
+	keysPatience   = 10 * time.Second
+	keysStartPause = 500 * time.Millisecond
+	// keysRedirectsMax bounds the redirects of one request.
+	keysRedirectsMax = 5
 )
 
 // newTokenKeys checks the address of a JWKS. It reads a file at once, but connects to nobody.
@@ -51,14 +60,19 @@ func newTokenKeys(as, address string, refresh time.Duration) (*tokenKeys, error)
 	switch {
 	case u.User != nil: // the address is logged
 		return nil, fmt.Errorf("%s: the address has a user or a password, and public keys need none: leave it out", as)
-	case u.Scheme == "file" && u.Host == "" && u.Path != "":
+	case u.Scheme == "file" && (u.Host == "" || u.Host == "localhost") && u.Path != "":
 		k.file = u.Path
 		return k, k.load(context.Background())
-	case u.Scheme == "https" && u.Host != "", u.Scheme == "http" && isLoopback(u.Hostname()):
+	case isProtected(u):
 		k.url = address
 		return k, nil
 	}
 	return nil, fmt.Errorf("%s=%s: the keys come from a file:///PATH or an https:// address: others could replace them on the way", as, address)
+}
+
+// isProtected reports whether others cannot change the response from an address.
+func isProtected(u *url.URL) bool {
+	return u.Scheme == "https" && u.Host != "" || u.Scheme == "http" && isLoopback(u.Hostname())
 }
 
 // find returns the keys with an id, all of them for an empty one.
@@ -80,6 +94,41 @@ func (k *tokenKeys) find(id string) []jose.JSONWebKey {
 	return found
 }
 
+// awaitKeys reads the keys of all listeners for the first time. Without them a listener would
+// refuse valid tokens, and Java's clients take a refusal as final.
+func (n *Node) awaitKeys() error {
+	for _, l := range n.config.Listeners {
+		if l.keys == nil {
+			continue
+		}
+		if err := l.keys.loadFirst(n.ctx, n.log); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadFirst waits for an issuer that starts together with the node.
+func (k *tokenKeys) loadFirst(ctx context.Context, log *slog.Logger) error {
+	end := time.Now().Add(keysPatience)
+	for first := true; ; first = false {
+		err := k.load(ctx)
+		switch {
+		case err == nil:
+			return nil
+		case time.Now().After(end):
+			return fmt.Errorf("%w: no token could be checked without these keys", err)
+		case first && ctx.Err() == nil:
+			log.Warn("waiting for the keys for OAUTHBEARER", "err", err)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(keysStartPause):
+		}
+	}
+}
+
 // readKeys reads keys again until the node closes.
 func (n *Node) readKeys(k *tokenKeys) {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -90,13 +139,14 @@ func (n *Node) readKeys(k *tokenKeys) {
 
 // run reads the keys again until ctx is done.
 func (k *tokenKeys) run(ctx context.Context, log *slog.Logger) {
-	pause := keysPause
+	pause, wait := keysPause, k.refresh
 	for {
+		k.await(ctx, wait)
 		err := k.load(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		wait := k.refresh
+		wait = k.refresh
 		if err == nil {
 			pause = keysPause
 		} else {
@@ -104,7 +154,6 @@ func (k *tokenKeys) run(ctx context.Context, log *slog.Logger) {
 			wait = pause
 			pause = min(2*pause, keysPauseMax)
 		}
-		k.await(ctx, wait)
 	}
 }
 
@@ -130,12 +179,9 @@ func (k *tokenKeys) load(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", k.as, err)
 	}
-	set := &jose.JSONWebKeySet{}
-	if err := json.Unmarshal(content, set); err != nil {
-		return fmt.Errorf("%s=%s%s: it is no JWKS: %w", k.as, k.file, k.url, err)
-	}
-	if len(set.Keys) == 0 || len(set.Keys) > keysMax {
-		return fmt.Errorf("%s=%s%s: it has %d keys, and 1 to %d are expected", k.as, k.file, k.url, len(set.Keys), keysMax)
+	set, err := parseJWKS(content)
+	if err != nil {
+		return fmt.Errorf("%s=%s%s: %w", k.as, k.file, k.url, err)
 	}
 	k.current.Store(set)
 	return nil
@@ -151,11 +197,15 @@ func (k *tokenKeys) read(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	client := http.Client{
-		Transport:     &http.Transport{DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	encryption, err := ssl.Client(k.ssl)
+	if err != nil {
+		return nil, err
 	}
+	client := http.Client{Transport: ssl.Transport(encryption), CheckRedirect: checkRedirect}
 	r, err := client.Do(q)
+	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+		return nil, fmt.Errorf(`%w (name its authority with ssl.truststore.location="FILE" in sasl.jaas.config)`, err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -168,4 +218,12 @@ func (k *tokenKeys) read(ctx context.Context) ([]byte, error) {
 		err = errors.New("the answer is too large for keys")
 	}
 	return content, err
+}
+
+// checkRedirect follows a redirect to an address that is protected in the same way.
+func checkRedirect(next *http.Request, before []*http.Request) error {
+	if len(before) > keysRedirectsMax || next.URL.Scheme != before[0].URL.Scheme || !isProtected(next.URL) {
+		return http.ErrUseLastResponse
+	}
+	return nil
 }

@@ -2,9 +2,10 @@ package node
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -14,11 +15,19 @@ import (
 // scramMechanisms are the SCRAM mechanisms by their names.
 var scramMechanisms = map[string]message.SCRAMMechanism{"SCRAM-SHA-256": message.SCRAMSHA256, "SCRAM-SHA-512": message.SCRAMSHA512}
 
+// mechanismClasses has the Java classes with which Kafka serves a mechanism by default.
+var mechanismClasses = map[string]struct{ module, handler string }{
+	"PLAIN":         {"PlainLoginModule", "PlainServerCallbackHandler"},
+	"SCRAM-SHA-256": {"ScramLoginModule", "ScramServerCallbackHandler"},
+	"SCRAM-SHA-512": {"ScramLoginModule", "ScramServerCallbackHandler"},
+	"OAUTHBEARER":   {"OAuthBearerLoginModule", "OAuthBearerUnsecuredValidatorCallbackHandler"},
+}
+
 // readSASL returns how a listener authenticates its clients.
 func (c *Config) readSASL(l setting.Layers, one *Listener) error {
 	listener := one.Name
 	enabled, as := l.OfListener(listener, "sasl.enabled.mechanisms")
-	s := &auth.Settings{FailureDelay: l.Millis("connection.failed.authentication.delay.ms")}
+	s := &auth.Settings{FailureDelay: setting.Duration(numberOf(l.OfListener(listener, "connection.failed.authentication.delay.ms")))}
 	for _, name := range setting.Elements(enabled) {
 		if name == "GSSAPI" {
 			c.note("%s: Troupe does not have GSSAPI (Kerberos), and clients of %s cannot use it", as, listener)
@@ -34,9 +43,7 @@ func (c *Config) readSASL(l setting.Layers, one *Listener) error {
 		if m.Name == "" {
 			return fmt.Errorf("%s: there is no mechanism %s: use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", as, name)
 		}
-		text, _ := l.OfMechanism(listener, name, "connections.max.reauth.ms")
-		millis, _ := strconv.ParseInt(text, 10, 64) // it is checked already
-		m.MaxReauth = setting.Duration(max(millis, 0))
+		m.MaxReauth = setting.Duration(max(numberOf(l.OfMechanism(listener, name, "connections.max.reauth.ms")), 0))
 		s.Mechanisms = append(s.Mechanisms, m)
 	}
 	if len(s.Mechanisms) == 0 {
@@ -46,107 +53,81 @@ func (c *Config) readSASL(l setting.Layers, one *Listener) error {
 	return nil
 }
 
-// readMechanism returns a SASL mechanism with the users in its JAAS string. The zero Mechanism
+// readMechanism returns a SASL mechanism with the users of its login module. The zero Mechanism
 // stands for an unknown name.
 func (c *Config) readMechanism(l setting.Layers, one *Listener, name string) (m auth.Mechanism, err error) {
-	listener := one.Name
-	handler, handlerAs := l.OfMechanism(listener, name, "sasl.server.callback.handler.class")
-	if handler != "" && !(name == "OAUTHBEARER" && strings.HasSuffix(handler, ".OAuthBearerValidatorCallbackHandler")) {
-		return m, fmt.Errorf("%s=%s: Troupe runs no Java classes, so nothing would check the clients of %s: leave it out", handlerAs, handler, listener)
-	}
-	text, as := l.OfMechanism(listener, name, "sasl.jaas.config")
-	module := auth.LoginModule{}
-	if text != "" {
-		module, err = auth.ParseJAAS(text)
-		if err != nil {
-			return m, fmt.Errorf("%s: %w", as, err)
-		}
-	}
-	if scram, ok := scramMechanisms[name]; ok {
-		if err := expectModule(module, "ScramLoginModule", as); err != nil {
-			return m, err
-		}
-		return auth.SCRAM(scram, module.Options["username"], module.Options["password"]), nil
-	}
-	if name == "OAUTHBEARER" {
-		if err := expectModule(module, "OAuthBearerLoginModule", as); err != nil {
-			return m, err
-		}
-		return c.readOAuth(l, one, module, handler != "")
-	}
-	if name != "PLAIN" {
+	classes, ok := mechanismClasses[name]
+	if !ok {
 		return m, nil
 	}
-	if text == "" {
-		return m, fmt.Errorf("listeners: %s has no users for PLAIN: add %s=%s.plain.PlainLoginModule required user_alice=\"PASSWORD\";",
-			listener, setting.ForListener(listener, "plain.sasl.jaas.config"), kafkaSecurity)
+	handler, as := l.OfMechanism(one.Name, name, "sasl.server.callback.handler.class")
+	signed := name == "OAUTHBEARER" && isKafkaClass(handler, "OAuthBearerValidatorCallbackHandler")
+	if handler != "" && !signed && !isKafkaClass(handler, classes.handler) {
+		return m, fmt.Errorf("%s=%s: Troupe runs no Java classes, so nothing would check the clients of %s: leave it out", as, handler, one.Name)
 	}
-	if err := expectModule(module, "PlainLoginModule", as); err != nil {
+	module, err := c.readLoginModule(l, one.Name, name, classes.module)
+	switch {
+	case err != nil:
 		return m, err
+	case name == "OAUTHBEARER":
+		return c.readOAuth(l, one, module, signed)
+	case name == "PLAIN":
+		return c.readPlain(one.Name, module)
+	}
+	return c.readSCRAM(scramMechanisms[name], module)
+}
+
+func (c *Config) readSCRAM(mechanism message.SCRAMMechanism, module loginModule) (auth.Mechanism, error) {
+	user, password := module.Options["username"], module.Options["password"]
+	if user != "" && password == "" {
+		return auth.Mechanism{}, fmt.Errorf("%s: the password of %s is empty: set one, or leave the user out", module.as, user)
+	}
+	c.notePassword(module, user, password)
+	if other := module.optionsExcept("username", "password", "serviceName"); len(other) > 0 {
+		c.note("%s: SCRAM does not heed the options %s: add users with 'troupe user add'", module.as, strings.Join(other, ", "))
+	}
+	return auth.SCRAM(mechanism, user, password), nil
+}
+
+func (c *Config) readPlain(listener string, module loginModule) (m auth.Mechanism, err error) {
+	const example = kafkaSecurity + `.plain.PlainLoginModule required user_alice="PASSWORD";`
+	switch {
+	case module.Class == "" && module.inFile:
+		return m, fmt.Errorf("listeners: %s has no users for PLAIN: %s needs %s", listener, module.as, example)
+	case module.Class == "":
+		name := setting.ForListener(listener, "plain.sasl.jaas.config")
+		return m, fmt.Errorf("listeners: %s has no users for PLAIN: add %s=%s", listener, name, example)
 	}
 	users := map[string]string{}
-	for option, password := range module.Options {
+	for _, option := range slices.Sorted(maps.Keys(module.Options)) {
 		if user, ok := strings.CutPrefix(option, "user_"); ok {
-			users[user] = password
+			users[user] = module.Options[option]
+			c.notePassword(module, user, users[user])
 		}
 	}
 	if len(users) == 0 {
-		c.note("%s has no option like user_alice=\"PASSWORD\", so nobody can use PLAIN at %s", as, listener)
+		c.note("%s has no option like user_alice=\"PASSWORD\", so nobody can use PLAIN at %s", module.as, listener)
+	}
+	if other := module.optionsExcept("user_*", "username", "password", "serviceName"); len(other) > 0 {
+		c.note("%s: PLAIN does not heed the options %s: a user is user_NAME=\"PASSWORD\"", module.as, strings.Join(other, ", "))
 	}
 	return auth.Plain(users), nil
 }
 
-// readOAuth returns the mechanism OAUTHBEARER. Without a JWKS, tokens need no signature, unless
-// signed ones are required.
-func (c *Config) readOAuth(l setting.Layers, one *Listener, module auth.LoginModule, signed bool) (m auth.Mechanism, err error) {
-	text := func(name string) string {
-		value, _ := l.OfMechanism(one.Name, "oauthbearer", name)
-		return value
+// notePassword adds a note for a password that a template has not filled in.
+func (c *Config) notePassword(module loginModule, user, password string) {
+	switch {
+	case user != "" && password == "":
+		c.note("%s: the password of %s is empty, so this user cannot log in", module.as, user)
+	case strings.HasPrefix(password, "${") && strings.HasSuffix(password, "}"):
+		c.note("%s: the password of %s looks like a variable, and is taken as it is written", module.as, user)
 	}
-	number := func(name string) int64 {
-		n, _ := strconv.ParseInt(text(name), 10, 64) // it is checked already
-		return n
-	}
-	o := auth.OAuth{
-		Audience: setting.Elements(text("sasl.oauthbearer.expected.audience")), Issuer: text("sasl.oauthbearer.expected.issuer"),
-		SubClaim: text("sasl.oauthbearer.sub.claim.name"), ScopeClaim: text("sasl.oauthbearer.scope.claim.name"),
-		ClockSkew: time.Duration(number("sasl.oauthbearer.clock.skew.seconds")) * time.Second,
-	}
-	address, as := l.OfMechanism(one.Name, "oauthbearer", "sasl.oauthbearer.jwks.endpoint.url")
-	if address != "" {
-		one.keys, err = newTokenKeys(as, address, setting.Duration(number("sasl.oauthbearer.jwks.endpoint.refresh.ms")))
-		if err != nil {
-			return m, err
-		}
-		o.Keys = one.keys.find
-		return auth.OAuthBearer(o), nil
-	}
-	if signed || module.Class == "" {
-		return m, fmt.Errorf("listeners: %s has no keys to check the tokens of OAUTHBEARER: set %s", one.Name, as)
-	}
-	c.note("%s takes tokens of OAUTHBEARER without a signature, so everybody can log in as anybody: set %s", one.Name, as)
-	for option, value := range module.Options {
-		switch option {
-		case "unsecuredValidatorPrincipalClaimName":
-			o.SubClaim = value
-		case "unsecuredValidatorScopeClaimName":
-			o.ScopeClaim = value
-		case "unsecuredValidatorRequiredScope":
-			o.Scope = strings.Fields(value)
-		}
-	}
-	return auth.OAuthBearer(o), nil
 }
 
-// kafkaSecurity is the package of Kafka's login modules.
-const kafkaSecurity = "org.apache.kafka.common.security"
-
-// expectModule refuses a JAAS string for another mechanism. An empty one is none.
-func expectModule(m auth.LoginModule, class, as string) error {
-	if m.Class == "" || strings.HasSuffix(m.Class, class) {
-		return nil
-	}
-	return fmt.Errorf("%s has the login module %s, and the mechanism needs %s", as, m.Class, class)
+// numberOf converts the result of Layers.OfListener or OfMechanism, which is checked already.
+func numberOf(value, _ string) int64 {
+	n, _ := strconv.ParseInt(value, 10, 64)
+	return n
 }
 
 func (c *Config) note(format string, values ...any) {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -8,13 +9,14 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/sdk/keystore"
+	"github.com/troupe-broker/troupe/sdk/ssl"
 	"github.com/troupe-broker/troupe/transport/kafka/tlsconfig"
 )
 
@@ -31,6 +33,8 @@ type listenerTLS struct {
 	mu          sync.Mutex
 	contentHash [sha256.Size]byte
 	current     *tls.Config
+	// skipped has the cause for each entry of the stores that cannot be used.
+	skipped []error
 }
 
 // readTLS returns the TLS settings of a listener. Invalid ones are refused here, rather than when
@@ -39,7 +43,7 @@ func (c *Config) readTLS(l setting.Layers, listener, protocol string) (*listener
 	t := &listenerTLS{listener: listener, layers: l}
 	var err error
 	versions, as := l.OfListener(listener, "ssl.enabled.protocols")
-	t.options.MinVersion, t.options.MaxVersion, err = tlsconfig.Versions(setting.Elements(versions))
+	t.options.MinVersion, t.options.MaxVersion, err = ssl.Versions(setting.Elements(versions))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", as, err)
 	}
@@ -54,6 +58,9 @@ func (c *Config) readTLS(l setting.Layers, listener, protocol string) (*listener
 	t.options.ClientAuth = clientAuth(l, listener, protocol)
 	t.options.DynamicRecordSizingDisabled = true
 	_, err = t.renew(time.Now())
+	for _, cause := range t.skipped {
+		c.note("%v: this entry is skipped", cause)
+	}
 	return t, err
 }
 
@@ -132,6 +139,7 @@ func (t *listenerTLS) renew(now time.Time) (changed bool, err error) {
 	if t.current != nil && read == t.contentHash {
 		return false, nil
 	}
+	t.skipped = nil
 	next := t.options.Clone()
 	if err := t.addKey(next, own, now); err != nil {
 		return false, err
@@ -148,21 +156,29 @@ func (t *listenerTLS) addKey(c *tls.Config, s storeContent, now time.Time) error
 	if s.as == "" {
 		return fmt.Errorf("listeners: %s encrypts connections and has no certificate: set ssl.keystore.location to a file with the broker's key and certificate (PEM, PKCS12 or JKS)", t.listener)
 	}
-	store, err := s.parse()
+	store, err := t.parse(s)
 	if err != nil {
 		return err
 	}
-	if len(store.Keys) == 0 {
-		return fmt.Errorf("%s: there is no private key in it", s)
+	keys, err := store.KeysFor(x509.ExtKeyUsageServerAuth)
+	if err != nil {
+		return fmt.Errorf("%s: %w", s, err)
 	}
-	leaf := store.Keys[0].Leaf
-	if now.After(leaf.NotAfter) {
-		return fmt.Errorf("%s: the certificate has expired at %s: renew it", s, leaf.NotAfter.UTC().Format(time.RFC3339))
+	// Each client gets the first certificate that has its server name and an algorithm that it knows.
+	c.Certificates = slices.DeleteFunc(slices.Clone(keys), func(key tls.Certificate) bool { return checkValidity(key.Leaf, now) != nil })
+	if len(c.Certificates) == 0 {
+		return fmt.Errorf("%s: %w", s, checkValidity(keys[0].Leaf, now))
 	}
-	if now.Before(leaf.NotBefore) {
-		return fmt.Errorf("%s: the certificate is valid only from %s: check the clock", s, leaf.NotBefore.UTC().Format(time.RFC3339))
+	return nil
+}
+
+func checkValidity(c *x509.Certificate, now time.Time) error {
+	if now.After(c.NotAfter) {
+		return fmt.Errorf("the certificate has expired at %s: renew it", c.NotAfter.UTC().Format(time.RFC3339))
 	}
-	c.Certificates = store.Keys[:1]
+	if now.Before(c.NotBefore) {
+		return fmt.Errorf("the certificate is valid only from %s: check the clock", c.NotBefore.UTC().Format(time.RFC3339))
+	}
 	return nil
 }
 
@@ -173,11 +189,11 @@ func (t *listenerTLS) addAuthorities(c *tls.Config, s storeContent) error {
 	if s.as == "" {
 		return fmt.Errorf("ssl.client.auth: clients of %s present certificates: set ssl.truststore.location to a file with the authorities that sign them", t.listener)
 	}
-	store, err := s.parse()
+	store, err := t.parse(s)
 	if err != nil {
 		return err
 	}
-	c.ClientCAs, err = store.Pool()
+	c.ClientCAs, err = store.Pool(x509.ExtKeyUsageClientAuth)
 	if err != nil {
 		return fmt.Errorf("%s: %w", s, err)
 	}
@@ -192,8 +208,8 @@ type storeContent struct {
 	file      string
 	content   []byte
 	passwords keystore.Passwords
-	// passwordAs is the name of the setting with the store's password.
-	passwordAs string
+	// passwordAs and keyPasswordAs are the names of the settings with the passwords.
+	passwordAs, keyPasswordAs string
 }
 
 // String names the store in an error.
@@ -204,16 +220,19 @@ func (s storeContent) String() string {
 	return s.as + "=" + s.file
 }
 
-func (s storeContent) parse() (*keystore.Store, error) {
-	if _, err := completePEM(s.content); err != nil {
-		return nil, fmt.Errorf("%s: %w", s, err)
-	}
+func (t *listenerTLS) parse(s storeContent) (*keystore.Store, error) {
 	store, err := keystore.Parse(s.content, s.passwords)
-	if err != nil && strings.Contains(err.Error(), "password") {
+	wrong, ofPassword := errors.AsType[*keystore.PasswordError](err)
+	switch {
+	case ofPassword && wrong.OfKey:
+		return nil, fmt.Errorf("%s, %s: %w", s.keyPasswordAs, s, err)
+	case ofPassword:
 		return nil, fmt.Errorf("%s, %s: %w", s.passwordAs, s, err)
-	}
-	if err != nil {
+	case err != nil:
 		return nil, fmt.Errorf("%s: %w", s, err)
+	}
+	for _, cause := range store.Skipped {
+		t.skipped = append(t.skipped, fmt.Errorf("%s: %w", s, cause))
 	}
 	return store, nil
 }
@@ -224,18 +243,17 @@ func (t *listenerTLS) readStore(kind string) (s storeContent, err error) {
 	location := map[string]string{"keystore": "ssl.keystore.location", "truststore": "ssl.truststore.location"}
 	password := map[string]string{"keystore": "ssl.keystore.password", "truststore": "ssl.truststore.password"}
 	s.passwords.Store, s.passwordAs = t.layers.OfListener(t.listener, password[kind])
-	s.passwords.Key, _ = t.layers.OfListener(t.listener, "ssl.key.password")
+	s.passwords.Key, s.keyPasswordAs = t.layers.OfListener(t.listener, "ssl.key.password")
 	s.passwords.WithoutKeys = kind == "truststore"
+	file, as := t.layers.OfListener(t.listener, location[kind])
+	ownFile := file != "" && as != location[kind] // it counts more than a text for all listeners
 	for _, name := range inline[kind] {
 		value, as := t.layers.OfListener(t.listener, name)
-		if value != "" {
-			s.content = append(s.content, splitPEM(value)...)
-		}
-		if value != "" && s.as == "" {
-			s.as = as
+		if value != "" && (as != name || !ownFile) {
+			s.content = append(s.content, value+"\n"...)
+			s.as = cmp.Or(s.as, as)
 		}
 	}
-	file, as := t.layers.OfListener(t.listener, location[kind])
 	if s.as != "" || file == "" {
 		return s, nil
 	}
@@ -263,19 +281,7 @@ func readStoreFile(path string) ([]byte, error) {
 	defer f.Close()
 	content, err := io.ReadAll(io.LimitReader(f, storeBytesMax+1))
 	if err == nil && len(content) > storeBytesMax {
-		err = fmt.Errorf("%s is too large for certificates", path)
+		err = fmt.Errorf("%s is too large", path)
 	}
 	return content, err
-}
-
-// pemBlock matches a PEM block whose line ends may be lost.
-var pemBlock = regexp.MustCompile(`(-----BEGIN [^-]+-----)([^-]*)(-----END [^-]+-----)`)
-
-// splitPEM returns PEM blocks with the line ends that package pem needs. In a file of settings they
-// are often on one line.
-func splitPEM(text string) string {
-	return pemBlock.ReplaceAllStringFunc(text, func(block string) string {
-		m := pemBlock.FindStringSubmatch(block)
-		return m[1] + "\n" + strings.Join(strings.Fields(m[2]), "\n") + "\n" + m[3] + "\n"
-	})
 }

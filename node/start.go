@@ -112,6 +112,9 @@ func (n *Node) start() error {
 	if err != nil {
 		return err
 	}
+	if err := n.awaitKeys(); err != nil {
+		return err
+	}
 	cluster, err := n.resolveCluster(files, format)
 	if err != nil {
 		return err
@@ -297,6 +300,7 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 		if one.keys != nil {
 			go n.readKeys(one.keys)
 		}
+		limits.LoginBytes = int(numberOf(l.OfListener(one.Name, "sasl.server.max.receive.size")))
 		listener, err := kafka.Listen(one.Address, n.stage, n.listenerOptions(i, shared), limits)
 		if err != nil {
 			return err
@@ -345,7 +349,6 @@ func (c *Config) limits() kafka.Limits {
 	}
 	return kafka.Limits{
 		RequestBytes: int(l.Number("socket.request.max.bytes")),
-		LoginBytes:   int(l.Number("sasl.server.max.receive.size")),
 		Idle:         idle,
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/sdk/keystore"
 )
 
 // The settings of TLS between nodes: all three, or none.
@@ -131,36 +131,27 @@ func (c *Credentials) serverConfig() *tls.Config {
 }
 
 func (c *Credentials) parse(content [len(tlsSettings)][]byte) (*tls.Config, error) {
-	own, err := tls.X509KeyPair(content[0], content[1])
-	if _, more := completePEM(content[0]); err == nil && more != nil {
-		err = more
+	config := &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS13}
+	own, err := keystore.Parse(bytes.Join(content[:2], []byte("\n")), keystore.Passwords{})
+	if err == nil {
+		config.Certificates, err = own.KeysFor(x509.ExtKeyUsageServerAuth)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s=%s, %s=%s: %w: name PEM files of a certificate and its key", tlsCertificate, c.files[0], tlsKey, c.files[1], err)
 	}
-	authorities, err := completePEM(content[2])
-	trusted := x509.NewCertPool()
-	if !trusted.AppendCertsFromPEM(authorities) && err == nil {
-		err = errors.New("there is no certificate in it")
+	trusted, err := keystore.Parse(content[2], keystore.Passwords{WithoutKeys: true})
+	if err == nil {
+		config.RootCAs, err = trusted.Pool(x509.ExtKeyUsageServerAuth)
+	}
+	if err == nil {
+		config.ClientCAs, err = trusted.Pool(x509.ExtKeyUsageClientAuth)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s=%s: %w: name a PEM file of the authorities that sign nodes' certificates", tlsAuthority, c.files[2], err)
+		return nil, fmt.Errorf("%s=%s: there is no certificate in it that can be used (%w): name a PEM file of the nodes' authorities",
+			tlsAuthority, c.files[2], err)
 	}
-	return &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: trusted, ClientCAs: trusted,
-		ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS13}, nil
-}
-
-// completePEM returns a PEM file if its last block is complete. A file that is being written may
-// end anywhere, and then lacks certificates.
-func completePEM(file []byte) ([]byte, error) {
-	rest := file
-	for b, more := pem.Decode(rest); b != nil; b, more = pem.Decode(rest) {
-		rest = more
-	}
-	if bytes.Contains(rest, []byte("-----BEGIN")) {
-		return nil, errors.New("it ends in the midst of a certificate")
-	}
-	return file, nil
+	config.Certificates = config.Certificates[:1]
+	return config, nil
 }
 
 // verifyChain returns why other nodes with the same authorities would refuse this one; nil if they

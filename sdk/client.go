@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/ssl"
 )
 
 // Client is a connection to a cluster. Topics, groups, tables and transactions share its settings.
@@ -44,7 +46,7 @@ func Connect(ctx context.Context, address string, options ...kgo.Opt) (*Client, 
 		return nil, err
 	}
 	c := &Client{metrics: newMetrics()}
-	c.options = slices.Concat(defaults(), []kgo.Opt{kgo.WithHooks(c.metrics)}, configured, options)
+	c.options = slices.Concat(defaults(), []kgo.Opt{kgo.WithHooks(c.metrics)}, ssl.KafkaOptions(configured, options))
 	c.producer, err = kgo.NewClient(slices.Concat(c.options, []kgo.Opt{kgo.AllowAutoTopicCreation()})...)
 	if err != nil {
 		return nil, fmt.Errorf("the client's options are not valid: %w", err)
@@ -71,6 +73,7 @@ const (
 
 // ping waits for the first answer of a broker.
 func (c *Client) ping(ctx context.Context) error {
+	var refusal error // the last attempt ends with the context, and hides it
 	for {
 		try, cancel := context.WithTimeout(ctx, pingTimeout)
 		err := c.producer.Ping(try)
@@ -78,7 +81,13 @@ func (c *Client) ping(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
+		if isRefusal(err) {
+			refusal = fmt.Errorf("the login at %s fails: check the client's properties for TLS and SASL (%w)", c.address, err)
+		}
 		if _, limited := ctx.Deadline(); !limited || ctx.Err() != nil {
+			if refusal != nil {
+				return refusal
+			}
 			return fmt.Errorf("no broker answers at %s: start one there, or set TROUPE_BOOTSTRAP to the cluster's address (%w)", c.address, err)
 		}
 		select {

@@ -2,11 +2,15 @@ package sdk
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/ssl"
 )
 
 // remedies maps errors of brokers and of franz-go to what the user can do.
@@ -24,7 +28,7 @@ var remedies = []struct {
 	{kerr.GroupAuthorizationFailed, "the user needs the right to read the group: add an ACL"},
 	{kerr.ClusterAuthorizationFailed, "the user needs the right IdempotentWrite on the cluster: add an ACL"},
 	{kerr.TransactionalIDAuthorizationFailed, "the user needs the right to write with this transactional ID: add an ACL"},
-	{kerr.SaslAuthenticationFailed, "check the user name and the password in sasl.jaas.config"},
+	{kerr.SaslAuthenticationFailed, "check the user name and the password in sasl.jaas.config, or the token"},
 	{kerr.InvalidTopicException, "a topic's name has letters, digits, '.', '_' and '-' only, at most 249"},
 	{kgo.ErrRecordRetries, "no broker has acknowledged the record: check that the brokers run and that the partition has a leader"},
 	{kgo.ErrClientClosed, "the client was closed: call Close when nothing uses it any more"},
@@ -43,6 +47,13 @@ func explain(topic string, err error) error {
 		}
 	}
 	return fmt.Errorf("%s: %w", topic, err)
+}
+
+// isRefusal reports whether a broker has answered, and it and the client do not accept each other.
+func isRefusal(err error) bool {
+	_, distrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	causes := []error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState, ErrNoToken}
+	return distrusted || ssl.IsAlert(err) || slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 // passes reports whether franz-go continues after an error of a partition.

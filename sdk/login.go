@@ -4,12 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
+	"os"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"golang.org/x/text/secure/precis"
+
+	"github.com/troupe-broker/troupe/sdk/jaas"
 )
 
 // sasl returns the mechanism to log in with. Brokers close the connection of a client that tries
@@ -18,24 +23,75 @@ func (s settings) sasl() (sasl.Mechanism, error) {
 	if class := s["sasl.login.callback.handler.class"]; class != "" && !strings.HasSuffix(class, ".OAuthBearerLoginCallbackHandler") {
 		return nil, errors.New("sasl.login.callback.handler.class is not supported: write the user name and the password in sasl.jaas.config")
 	}
-	login := s.login()
-	mechanism := cmp.Or(s["sasl.mechanism"], "SCRAM-SHA-512")
-	if mechanism == "OAUTHBEARER" {
+	mechanism := strings.ToUpper(cmp.Or(s["sasl.mechanism"], "SCRAM-SHA-512"))
+	if !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"}, mechanism) {
+		return nil, fmt.Errorf("sasl.mechanism=%s is not supported: write PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", mechanism)
+	}
+	login, err := s.login(mechanism)
+	switch {
+	case err != nil:
+		return nil, err
+	case mechanism == "OAUTHBEARER":
 		return s.bearer(login)
-	}
-	if login["username"] == "" || login["password"] == "" {
+	case login["username"] == "":
 		return nil, errors.New(`sasl.jaas.config has no user: write MODULE required username="NAME" password="PASSWORD";`)
-	}
-	hashed := scram.Auth{User: login["username"], Pass: normalize(login["password"]), IsToken: login["tokenauth"] == "true"}
-	switch mechanism {
-	case "PLAIN":
+	case login["password"] == "":
+		return nil, fmt.Errorf("the password of %s is missing or empty", login["username"])
+	case mechanism == "PLAIN":
 		return plain.Auth{User: login["username"], Pass: login["password"]}.AsMechanism(), nil
-	case "SCRAM-SHA-256":
-		return hashed.AsSha256Mechanism(), nil
-	case "SCRAM-SHA-512":
-		return hashed.AsSha512Mechanism(), nil
 	}
-	return nil, fmt.Errorf("sasl.mechanism=%s is not supported: write PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", mechanism)
+	hashed := scram.Auth{User: login["username"], Pass: normalize(login["password"]), IsToken: strings.EqualFold(login["tokenauth"], "true")}
+	if mechanism == "SCRAM-SHA-256" {
+		return hashed.AsSha256Mechanism(), nil
+	}
+	return hashed.AsSha512Mechanism(), nil
+}
+
+// login returns the options of the login module. librdkafka has properties for name and password.
+func (s settings) login(mechanism string) (map[string]string, error) {
+	options := map[string]string{"username": s["sasl.username"], "password": s["sasl.password"]}
+	text := s["sasl.jaas.config"]
+	if text == "" && options["username"] == "" {
+		return loginInFile(jaas.JavaOf(os.Environ()), mechanism)
+	}
+	if text == "" {
+		return options, nil
+	}
+	module, err := jaas.Parse(text)
+	if err != nil && !strings.HasSuffix(text, ";") { // it is often forgotten
+		module, err = jaas.Parse(text + "\n;")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("sasl.jaas.config: %w", err)
+	}
+	maps.Copy(options, module.Options)
+	return options, nil
+}
+
+// loginInFile returns the options in the section KafkaClient of a JAAS file, if there is a file. Of
+// several modules, that of the mechanism counts.
+func loginInFile(java jaas.Java, mechanism string) (map[string]string, error) {
+	if java.Path() == "" {
+		return nil, nil
+	}
+	content, err := os.ReadFile(java.Path())
+	if err != nil {
+		return nil, fmt.Errorf("KAFKA_OPTS names a JAAS file that cannot be read: %w", err)
+	}
+	file, err := java.ParseFile(content)
+	if err != nil {
+		return nil, fmt.Errorf("the JAAS file %s: %w", java.Path(), err)
+	}
+	modules := file["KafkaClient"]
+	switch {
+	case len(modules) == 0 && mechanism == "OAUTHBEARER": // properties can have all that it needs
+		return nil, nil
+	case len(modules) == 0:
+		return nil, fmt.Errorf("sasl.jaas.config has no user, and the JAAS file %s has no section KafkaClient", java.Path())
+	}
+	family, _, _ := strings.Cut(mechanism, "-")
+	own := slices.IndexFunc(modules, func(m jaas.Module) bool { return strings.HasSuffix(strings.ToUpper(m.Class), family+"LOGINMODULE") })
+	return modules[max(own, 0)].Options, nil
 }
 
 // normalize returns the form in which SCRAM compares passwords (RFC 8265, the successor of

@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/properties"
 )
 
 const (
@@ -69,24 +70,36 @@ func isFile(address string) bool {
 	return err == nil && found.Mode().IsRegular()
 }
 
-// seeds returns the option for the addresses of a list.
-func seeds(list string) ([]kgo.Opt, error) {
+// seeds returns the option for the addresses in bootstrap.servers. An address can begin with a
+// listener's name, as in SASL_SSL://HOST:PORT.
+func (s settings) seeds() (kgo.Opt, error) {
+	name, used, err := s.protocol()
+	if err != nil {
+		return nil, err
+	}
+	list := s["bootstrap.servers"]
 	var all []string
-	for address := range strings.SplitSeq(list, ",") {
-		address = strings.TrimSpace(address)
-		if address != "" {
+	for _, address := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
+		listener, rest, named := strings.Cut(address, "://")
+		if !named {
 			all = append(all, address)
+			continue
 		}
+		listener = strings.ToUpper(listener)
+		if protocols[listener].tls && !used.tls {
+			return nil, fmt.Errorf("%s is encrypted, and security.protocol is %s: write security.protocol=%s", address, name, listener)
+		}
+		all = append(all, rest)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%q has no address: write HOST:PORT", list)
+		return nil, fmt.Errorf("bootstrap.servers: %q has no address: write HOST:PORT", list)
 	}
-	return []kgo.Opt{kgo.SeedBrokers(all...)}, nil
+	return kgo.SeedBrokers(all...), nil
 }
 
 // fileOptions reads a client.properties file. address replaces its bootstrap.servers unless it is
 // empty.
-func fileOptions(path, address string, properties map[string]string) ([]kgo.Opt, error) {
+func fileOptions(path, address string, overrides map[string]string) ([]kgo.Opt, error) {
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s: %w", path, errNoFile)
@@ -94,7 +107,7 @@ func fileOptions(path, address string, properties map[string]string) ([]kgo.Opt,
 	if err != nil {
 		return nil, err
 	}
-	all, err := parseProperties(content)
+	all, err := properties.Parse(content, verbatim...)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -103,15 +116,17 @@ func fileOptions(path, address string, properties map[string]string) ([]kgo.Opt,
 		s["bootstrap.servers"] = variable
 	}
 	for _, p := range all {
-		if err := checkProperty(p.name); err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", path, p.line, err)
+		s.set(p.Name, p.Value)
+	}
+	for _, p := range all {
+		if err := s.check(p); err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", path, p.Line, err)
 		}
-		s[p.name] = p.value
 	}
 	if address != "" {
 		s["bootstrap.servers"] = address
 	}
-	if err := s.override(properties); err != nil {
+	if err := s.override(overrides); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	options, err := s.options()
@@ -119,18 +134,4 @@ func fileOptions(path, address string, properties map[string]string) ([]kgo.Opt,
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return options, nil
-}
-
-// checkProperty returns an error for a property that Kafka's clients have and this client cannot
-// obey. It logs a warning for one that has no effect.
-func checkProperty(name string) error {
-	_, converted := converters[name]
-	if converted || combined[name] {
-		return nil
-	}
-	if remedy, ok := unsupported[name]; ok {
-		return fmt.Errorf("%s is not supported: %s", name, remedy)
-	}
-	slog.Warn("a client property has no effect", "name", name)
-	return nil
 }

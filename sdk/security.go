@@ -1,19 +1,15 @@
 package sdk
 
 import (
-	"bytes"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/keystore"
+	"github.com/troupe-broker/troupe/sdk/ssl"
 )
 
 // list returns the names of a map's keys for a message.
@@ -72,7 +68,14 @@ func (s settings) override(properties map[string]string) error {
 			s["security.protocol"] = name
 		}
 	}
-	maps.Copy(s, properties)
+	for name, value := range properties {
+		s.set(name, value)
+	}
+	for name, value := range properties {
+		if err := s.refuse(name, value); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -82,13 +85,16 @@ func (s settings) security() (all []kgo.Opt, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for property := range s {
+	for _, property := range slices.Sorted(maps.Keys(s)) {
+		if s[property] == "" || slices.Contains(inert, property) {
+			continue
+		}
 		if !protocol.tls && strings.HasPrefix(property, "ssl.") || !protocol.sasl && strings.HasPrefix(property, "sasl.") {
 			return nil, fmt.Errorf("%s has no effect with security.protocol=%s: write security.protocol=SSL, SASL_SSL or SASL_PLAINTEXT", property, name)
 		}
 	}
 	if protocol.tls {
-		config, err := s.tls()
+		config, err := ssl.Client(s)
 		if err != nil {
 			return nil, err
 		}
@@ -104,92 +110,5 @@ func (s settings) security() (all []kgo.Opt, err error) {
 	return all, nil
 }
 
-// tls returns the configuration of the trust store and the key store. Java's clients and librdkafka
-// have different names for them.
-func (s settings) tls() (*tls.Config, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	trusted, name, err := s.store("ssl.truststore.password", []string{"ssl.truststore.location", "ssl.ca.location"}, "ssl.truststore.certificates")
-	if err != nil {
-		return nil, err
-	}
-	if trusted != nil {
-		config.RootCAs, err = trusted.Pool()
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	if algorithm, ok := s["ssl.endpoint.identification.algorithm"]; ok && (algorithm == "" || algorithm == "none") {
-		config.InsecureSkipVerify = true // VerifyConnection checks all but the host name
-		config.VerifyConnection = verifyChain(config.RootCAs)
-	}
-	own, name, err := s.store("ssl.keystore.password", []string{"ssl.keystore.location", "ssl.certificate.location", "ssl.key.location"},
-		"ssl.keystore.certificate.chain", "ssl.keystore.key")
-	if err != nil || own == nil {
-		return config, err
-	}
-	if len(own.Keys) == 0 {
-		return nil, fmt.Errorf("%s has no private key: name its file in ssl.key.location", name)
-	}
-	config.Certificates = own.Keys
-	return config, nil
-}
-
-// verifyChain returns a check that a broker's certificate is trusted, whatever its host name is.
-func verifyChain(roots *x509.CertPool) func(tls.ConnectionState) error {
-	return func(state tls.ConnectionState) error {
-		options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
-		for _, c := range state.PeerCertificates[1:] {
-			options.Intermediates.AddCert(c)
-		}
-		_, err := state.PeerCertificates[0].Verify(options)
-		return err
-	}
-}
-
-// store reads certificates and keys from the files that properties name, and from the properties
-// inline. It returns nil if none is set, and otherwise the first of them for error messages.
-func (s settings) store(password string, locations []string, inline ...string) (read *keystore.Store, name string, err error) {
-	var parts [][]byte
-	add := func(property string, content []byte) {
-		if name == "" {
-			name = property
-		}
-		parts = append(parts, content)
-	}
-	for _, property := range locations {
-		path := s[property]
-		if path == "" {
-			continue
-		}
-		file, err := os.ReadFile(path)
-		if err != nil {
-			return nil, "", fmt.Errorf("%s: %w", property, err)
-		}
-		add(property+"="+path, file)
-	}
-	for _, property := range inline {
-		if s[property] != "" {
-			add(property, []byte(s[property]))
-		}
-	}
-	if name == "" {
-		return nil, "", nil
-	}
-	read, err = keystore.Parse(bytes.Join(parts, []byte("\n")), keystore.Passwords{Store: s[password], Key: s["ssl.key.password"], WithoutKeys: password == "ssl.truststore.password"})
-	if err != nil {
-		return nil, "", fmt.Errorf("%s: %w", name, err)
-	}
-	return read, name, nil
-}
-
-// jaasOption matches an option in sasl.jaas.config, such as username="anna".
-var jaasOption = regexp.MustCompile(`([\w.]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s;"]+))`)
-
-// login returns the options of sasl.jaas.config. librdkafka has properties for name and password.
-func (s settings) login() map[string]string {
-	options := map[string]string{"username": s["sasl.username"], "password": s["sasl.password"]}
-	for _, option := range jaasOption.FindAllStringSubmatch(s["sasl.jaas.config"], -1) {
-		options[option[1]] = option[3] + strings.NewReplacer(`\\`, `\`, `\"`, `"`).Replace(option[2])
-	}
-	return options
-}
+// inert are properties of TLS that files have whatever their protocol is. They ask for nothing.
+var inert = []string{"ssl.endpoint.identification.algorithm", "ssl.keystore.type", "ssl.truststore.type"}

@@ -3,7 +3,9 @@ package sdk
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,9 +19,8 @@ type converter func(value string) ([]kgo.Opt, error)
 
 // converters has the properties that stand for themselves.
 var converters = map[string]converter{
-	"bootstrap.servers": seeds,
-	"client.id":         text(kgo.ClientID),
-	"client.rack":       text(kgo.Rack),
+	"client.id":   text(kgo.ClientID),
+	"client.rack": text(kgo.Rack),
 
 	"connections.max.idle.ms":            duration(kgo.ConnIdleTimeout),
 	"metadata.max.age.ms":                duration(kgo.MetadataMaxAge),
@@ -68,32 +69,6 @@ var converters = map[string]converter{
 	"group.protocol":            choice(map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer())}}),
 }
 
-// combined has the properties that count together.
-var combined = map[string]bool{
-	"security.protocol": true, "sasl.mechanism": true, "sasl.jaas.config": true, "sasl.username": true, "sasl.password": true,
-	"sasl.login.callback.handler.class": true, "sasl.oauthbearer.token.endpoint.url": true, "sasl.oauthbearer.scope": true,
-	"sasl.oauthbearer.client.credentials.client.id": true, "sasl.oauthbearer.client.credentials.client.secret": true,
-	"sasl.oauthbearer.client.id": true, "sasl.oauthbearer.client.secret": true, "sasl.oauthbearer.method": true,
-	"ssl.truststore.type": true, "ssl.truststore.location": true, "ssl.truststore.password": true, "ssl.truststore.certificates": true,
-	"ssl.keystore.type": true, "ssl.keystore.location": true, "ssl.keystore.password": true, "ssl.keystore.certificate.chain": true, "ssl.keystore.key": true,
-	"ssl.ca.location": true, "ssl.certificate.location": true, "ssl.key.location": true, "ssl.key.password": true,
-	"ssl.endpoint.identification.algorithm": true,
-}
-
-// unsupported maps properties that must not be ignored to what the user can do.
-var unsupported = map[string]string{
-	"ssl.engine.factory.class":           "Go's TLS is used",
-	"ssl.cipher.suites":                  "Go chooses the cipher suites",
-	"sasl.client.callback.handler.class": "write the user name and the password in sasl.jaas.config",
-	"sasl.login.class":                   "write the user name and the password in sasl.jaas.config",
-	"sasl.kerberos.service.name":         "use the mechanism PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512",
-	"interceptor.classes":                "use a codec, or a hook of franz-go",
-	"partitioner.class":                  "use franz-go's option kgo.RecordPartitioner",
-	"partition.assignment.strategy":      "use franz-go's option kgo.Balancers",
-	"transactional.id":                   "remove it: each transaction gets an ID of its own",
-	"exclude.internal.topics":            "remove it: a topic is always named",
-}
-
 // options converts the settings.
 func (s settings) options() (all []kgo.Opt, err error) {
 	for name, value := range s {
@@ -107,8 +82,12 @@ func (s settings) options() (all []kgo.Opt, err error) {
 		}
 		all = append(all, options...)
 	}
+	addresses, err := s.seeds()
+	if err != nil {
+		return nil, err
+	}
 	security, err := s.security()
-	return append(all, security...), err
+	return append(append(all, addresses), security...), err
 }
 
 func text[O kgo.Opt](option func(string) O) converter {
@@ -117,11 +96,11 @@ func text[O kgo.Opt](option func(string) O) converter {
 
 func duration[O kgo.Opt](option func(time.Duration) O) converter {
 	return func(value string) ([]kgo.Opt, error) {
-		n, err := strconv.ParseInt(value, 10, 32)
-		if err != nil || n < 0 {
+		n, err := strconv.ParseFloat(value, 64) // librdkafka's linger.ms has fractions
+		if err != nil || !(n >= 0 && n <= math.MaxInt32) {
 			return nil, errors.New("write a number of milliseconds")
 		}
-		return []kgo.Opt{option(time.Duration(n) * time.Millisecond)}, nil
+		return []kgo.Opt{option(time.Duration(n * float64(time.Millisecond)))}, nil
 	}
 }
 
@@ -137,7 +116,7 @@ func number[O kgo.Opt](option func(int32) O) converter {
 
 func choice(values map[string][]kgo.Opt) converter {
 	return func(value string) ([]kgo.Opt, error) {
-		options, ok := values[value]
+		options, ok := values[strings.ToLower(value)]
 		if !ok {
 			return nil, fmt.Errorf("write %s", list(values))
 		}

@@ -18,7 +18,12 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/troupe-broker/troupe/sdk/ssl"
 )
+
+// ErrNoToken is wrapped by the error of a login with OAUTHBEARER for which the client got no token.
+var ErrNoToken = errors.New("there is no token for the login")
 
 // unsignedClaim begins the options for the claims of an unsigned token.
 const unsignedClaim = "unsecuredLoginStringClaim_"
@@ -26,41 +31,76 @@ const unsignedClaim = "unsecuredLoginStringClaim_"
 // tokenTimeout limits a request for a token.
 const tokenTimeout = 10 * time.Second
 
+// tokenSource returns a token for the next login.
+type tokenSource func(context.Context) (string, error)
+
 // bearer returns the mechanism OAUTHBEARER.
 func (s settings) bearer(login map[string]string) (sasl.Mechanism, error) {
-	extensions := map[string]string{}
+	m := bearer{extensions: map[string]string{}}
+	for pair := range strings.SplitSeq(s["sasl.oauthbearer.extensions"], ",") { // librdkafka's
+		if name, value, ok := strings.Cut(strings.TrimSpace(pair), "="); ok {
+			m.extensions[name] = value
+		}
+	}
 	claims := map[string]any{}
 	for name, value := range login {
 		if extension, ok := strings.CutPrefix(name, "extension_"); ok {
-			extensions[extension] = value
+			m.extensions[extension] = value
 		}
 		if claim, ok := strings.CutPrefix(name, unsignedClaim); ok {
 			claims[claim] = value
 		}
+		if claim, ok := strings.CutPrefix(name, "unsecuredLoginListClaim_"); ok && value != "" {
+			claims[claim] = strings.Split(value[1:], value[:1]) // it begins with its separator
+		}
 	}
-	token, err := s.tokens(login, claims)
+	var err error
+	m.token, err = s.tokens(login, claims)
+	return m, err
+}
+
+// bearer is the mechanism OAUTHBEARER. That of franz-go hides the broker's refusal of a token.
+type bearer struct {
+	token      tokenSource
+	extensions map[string]string
+}
+
+func (bearer) Name() string { return "OAUTHBEARER" }
+
+func (b bearer) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
+	token, err := b.token(ctx)
+	if err == nil && token == "" {
+		err = errors.New("it is empty")
+	}
 	if err != nil {
-		return nil, err
+		return nil, nil, fmt.Errorf("%w: %w", ErrNoToken, err)
 	}
-	return oauth.Oauth(func(context.Context) (oauth.Auth, error) {
-		t, err := token()
-		return oauth.Auth{Token: t, Extensions: extensions}, err
-	}), nil
+	_, first, err := oauth.Auth{Token: token, Extensions: b.extensions}.AsMechanism().Authenticate(ctx, host)
+	return b, first, err
+}
+
+// Challenge confirms a refusal with one byte (RFC 7628, 3.2.3). The broker then ends the login with
+// SASL_AUTHENTICATION_FAILED and the cause.
+func (bearer) Challenge(refusal []byte) (done bool, answer []byte, err error) {
+	if len(refusal) == 0 {
+		return true, nil, nil
+	}
+	return false, []byte{1}, nil
 }
 
 // tokens returns a function that gets a token for the next login: from the file or the address in
 // sasl.oauthbearer.token.endpoint.url, or, for tests, an unsigned one with the claims of
 // sasl.jaas.config.
-func (s settings) tokens(login map[string]string, claims map[string]any) (func() (string, error), error) {
+func (s settings) tokens(login map[string]string, claims map[string]any) (tokenSource, error) {
 	const setting = "sasl.oauthbearer.token.endpoint.url"
 	endpoint, err := url.Parse(s[setting])
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%s: %w", setting, err)
+		return nil, fmt.Errorf("%s: %w", setting, errors.Unwrap(err)) // without the address
 	case endpoint.Scheme == "file":
-		return func() (string, error) {
-			token, err := os.ReadFile(endpoint.Path)
-			return strings.TrimSpace(string(token)), err
+		return func(context.Context) (string, error) {
+			token, err := os.ReadFile(endpoint.Opaque + endpoint.Path)
+			return strings.TrimSpace(strings.TrimPrefix(string(token), "\ufeff")), err
 		}, nil
 	case endpoint.Scheme == "https", endpoint.Scheme == "http":
 		return s.requestTokens(endpoint, login)
@@ -69,13 +109,12 @@ func (s settings) tokens(login map[string]string, claims map[string]any) (func()
 	case len(claims) == 0:
 		return nil, fmt.Errorf(`OAUTHBEARER has no token: write %s=https://HOST/PATH or file:///PATH, or for tests %ssub="NAME" in sasl.jaas.config`, setting, unsignedClaim)
 	}
-	return func() (string, error) { return unsignedToken(claims, time.Now()), nil }, nil
+	return func(context.Context) (string, error) { return unsignedToken(claims, time.Now()), nil }, nil
 }
 
 // requestTokens returns a function that requests a token with the client's id and secret (KIP-768).
-// A token is used again until shortly before it expires. Java's clients and librdkafka have
-// different names for the settings.
-func (s settings) requestTokens(endpoint *url.URL, login map[string]string) (func() (string, error), error) {
+// Java's clients and librdkafka have different names for the settings.
+func (s settings) requestTokens(endpoint *url.URL, login map[string]string) (tokenSource, error) {
 	config := clientcredentials.Config{
 		TokenURL:     endpoint.String(),
 		ClientID:     cmp.Or(s["sasl.oauthbearer.client.credentials.client.id"], s["sasl.oauthbearer.client.id"], login["clientId"]),
@@ -85,21 +124,22 @@ func (s settings) requestTokens(endpoint *url.URL, login map[string]string) (fun
 	if config.ClientID == "" || config.ClientSecret == "" {
 		return nil, errors.New(`OAUTHBEARER has no client for the token's address: write clientId="ID" clientSecret="SECRET" in sasl.jaas.config`)
 	}
-	encryption, err := settings(login).tls() // of this address only
+	// The broker's authorities do not count for this address.
+	trust := map[string]string{"ssl.ca.location": s["https.ca.location"], "ssl.ca.pem": s["https.ca.pem"]}
+	maps.Copy(trust, login)
+	encryption, err := ssl.Client(trust)
 	if err != nil {
-		return nil, fmt.Errorf("sasl.jaas.config: %w", err)
+		return nil, fmt.Errorf("the connection to %s: %w", endpoint.Redacted(), err)
 	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig = encryption
-	transport.DisableKeepAlives = true // the next request comes when the token expires
-	source := config.TokenSource(context.WithValue(context.Background(), oauth2.HTTPClient, &http.Client{Transport: transport, Timeout: tokenTimeout}))
-	return func() (string, error) {
-		t, err := source.Token()
+	client := &http.Client{Transport: ssl.Transport(encryption), Timeout: tokenTimeout}
+	cache := &tokenCache{request: func(ctx context.Context) (*oauth2.Token, error) {
+		t, err := config.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 		if err != nil {
-			return "", fmt.Errorf("%s gives no token: %w", endpoint.Redacted(), err)
+			return nil, fmt.Errorf("%s gives no token: %w", endpoint.Redacted(), err)
 		}
-		return t.AccessToken, nil
-	}, nil
+		return t, nil
+	}}
+	return cache.get, nil
 }
 
 // unsignedToken returns a token that is valid for an hour.

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/ssl"
 )
 
 // bootstrapVariable is the environment variable for the cluster's address, if --bootstrap is not
@@ -59,7 +61,7 @@ func (b *clusterAddress) dial(ctx context.Context, options ...kgo.Opt) (*kgo.Cli
 		kgo.RetryTimeout(20 * time.Second),
 		// With the default age a command would show a cluster as it was five seconds ago.
 		kgo.MetadataMinAge(metadataAgeMin),
-	}, configured, options)...)
+	}, ssl.KafkaOptions(configured, options))...)
 	if err != nil {
 		return nil, usageError{err}
 	}

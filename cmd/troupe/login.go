@@ -1,3 +1,6 @@
+// Java and OpenSSL accept certificates with a negative serial number, and older tools made them.
+//go:debug x509negativeserial=1
+
 package main
 
 import (
@@ -13,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/ssl"
 )
 
 // loginFlags are the flags for encryption and authentication. They stand for properties of Kafka's
@@ -115,7 +119,13 @@ func refusalRemedy(err error) (remedy string, certain bool) {
 	var noTLS tls.RecordHeaderError
 	var otherName x509.HostnameError
 	var unknown x509.UnknownAuthorityError
+	var invalid *tls.CertificateVerificationError
 	switch {
+	case errors.Is(err, sdk.ErrNoToken):
+		// An issuer that is down may return.
+		return "check sasl.oauthbearer.token.endpoint.url, and the options for it in sasl.jaas.config", false
+	case errors.Is(err, kerr.SaslAuthenticationFailed) && strings.Contains(err.Error(), `"status"`):
+		return "the broker has refused the token: check its expiry, audience and issuer; the broker's log has the cause", true
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
 		return "the broker has refused the login: check --user and the password", true
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
@@ -128,6 +138,10 @@ func refusalRemedy(err error) (remedy string, certain bool) {
 		return "the broker's certificate is for another name: name the broker with --bootstrap as its certificate does", true
 	case errors.As(err, &unknown):
 		return "the broker's certificate is from an unknown authority: name the authority's certificate with --ca", true
+	case errors.As(err, &invalid):
+		return "the broker's certificate is not valid: renew it, or check the clock", true
+	case ssl.IsAlert(err):
+		return "the broker has refused the TLS connection: does it expect a certificate (--cert), or one from another authority?", true
 	case err != nil && strings.Contains(err.Error(), "appear to be a tls alert record"):
 		return "this listener uses TLS: add --tls, or --ca with the authority's certificate", true
 	case errors.As(err, &guess):

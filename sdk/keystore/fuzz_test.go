@@ -3,27 +3,24 @@ package keystore
 import (
 	"bytes"
 	"os"
+	"path/filepath"
 	"testing"
 )
 
 // FuzzParse reads arbitrary files, without a password for keys. The file sets how often a password
 // is hashed, which can take until Parse gives up, and PKCS12 always has one.
 func FuzzParse(f *testing.F) {
-	names, err := os.ReadDir("testdata")
-	if err != nil {
-		f.Fatal(err)
-	}
-	for _, n := range names {
-		if n.IsDir() {
-			continue
-		}
-		content, err := os.ReadFile("testdata/" + n.Name())
+	names, _ := filepath.Glob("testdata/*.*")
+	more, _ := filepath.Glob("testdata/chain/*")
+	for _, name := range append(names, more...) {
+		content, err := os.ReadFile(name)
 		if err != nil {
 			f.Fatal(err)
 		}
 		f.Add(content)
 	}
 	f.Fuzz(func(t *testing.T, content []byte) {
+		parseBER(content)
 		if bytes.HasPrefix(content, []byte{0x30}) {
 			t.Skip("PKCS12")
 		}

@@ -1,6 +1,7 @@
 package keystore
 
 import (
+	"crypto/x509"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,7 +9,8 @@ import (
 	"time"
 )
 
-// The stores in testdata were made with keytool and openssl. All have the same certificate.
+// The stores in testdata were made with keytool and openssl. All have the same certificate, except
+// for those of testdata/make.sh.
 
 func TestKeys(t *testing.T) {
 	for name, p := range map[string]Passwords{
@@ -29,13 +31,13 @@ func TestKeys(t *testing.T) {
 }
 
 func TestTrustStores(t *testing.T) {
-	for _, name := range []string{"trust.p12", "trust.jks", "key.pem", "key.jks", "key.p12"} {
+	for _, name := range []string{"trust.p12", "openssl-trust.p12", "trust.jks", "key.pem", "key.jks", "key.p12"} {
 		s, err := Parse(content(t, name), Passwords{Store: "storepass", WithoutKeys: true})
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if pool, err := s.Pool(); err != nil || len(s.Trusted) != 1 || pool == nil {
+		if pool, err := s.Pool(x509.ExtKeyUsageServerAuth); err != nil || len(s.Trusted) != 1 || pool == nil {
 			t.Errorf("%s: %+v, %v", name, s.Trusted, err)
 		}
 	}
@@ -50,7 +52,8 @@ func TestErrors(t *testing.T) {
 	}{
 		{"key.p12", Passwords{Store: "wrong"}, "its password is another"},
 		{"key.p12", Passwords{}, "it has a password, and none is given"},
-		{"openssl-trust.p12", Passwords{Store: "storepass"}, "make it with keytool, or use PEM"},
+		{"chain/dsa.p12", Passwords{Store: "wrong", WithoutKeys: true}, "its password is another"},
+		{"chain/brainpool.crt", Passwords{}, "certificate 1 cannot be read"},
 		{"trust.jks", Passwords{Store: "wrong"}, "probably because its password is another"},
 		{"key.jks", Passwords{Store: "storepass"}, "node: the private key cannot be read, probably because its password is another"},
 		{"key.pem", Passwords{}, "the private key is encrypted, and there is no password for it"},

@@ -60,13 +60,29 @@ func TestPrincipalRules(t *testing.T) {
 	if _, err := rules[:1].User("CN=x"); err == nil {
 		t.Error("a name without a rule was accepted")
 	}
-	for _, wrong := range []string{"x", "RULE:a/b", "RULE:(/b/", "RULE:a/b/X", "DEFAULTRULE:a/b/"} {
+	for _, wrong := range []string{"x", "RULE:a/b", "RULE:(/b/", "RULE:a/b/X", "DEFAULTRULE:a/b/", "RULE:a/$b/", "RULE:(a)/${b}/"} {
 		if _, err := ParsePrincipalRules(wrong); err == nil {
 			t.Errorf("%s was accepted", wrong)
 		}
 	}
 	if rules, err := ParsePrincipalRules(" "); len(rules) != 0 || err != nil {
 		t.Errorf("no rules: %v, %v", rules, err)
+	}
+}
+
+// TestReplacements checks Java's escapes and references in the replacement of a rule.
+func TestReplacements(t *testing.T) {
+	for replacement, want := range map[string]string{
+		`team\/$1`: "team/anna", `ACME\\$1`: `ACME\anna`, `$1\$`: "anna$", `\$1`: "$1", `$1_x`: "anna_x", `$10`: "anna0",
+		`${unit}\.$1`: "sales.anna", `$1$3`: "anna$3", `$0`: "CN=anna,OU=sales",
+	} {
+		rules, err := ParsePrincipalRules(`RULE:^CN=(.*),OU=(?<unit>.*)$/` + replacement + "/")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := rules.User("CN=anna,OU=sales"); got != want || err != nil {
+			t.Errorf("%s gives %s, %v, want %s", replacement, got, err, want)
+		}
 	}
 }
 
@@ -80,16 +96,6 @@ func TestCipherSuites(t *testing.T) {
 		if ids, _, _ := CipherSuites([]string{short}); len(ids) != 1 {
 			t.Errorf("Go does not have %s", full)
 		}
-	}
-}
-
-// TestVersions checks the range of TLS's versions.
-func TestVersions(t *testing.T) {
-	if low, high, err := Versions([]string{"TLSv1.3", "TLSv1.2"}); low != tls.VersionTLS12 || high != tls.VersionTLS13 || err != nil {
-		t.Errorf("%x, %x, %v", low, high, err)
-	}
-	if _, _, err := Versions([]string{"SSLv3"}); err == nil {
-		t.Error("SSLv3 was accepted")
 	}
 }
 

@@ -1,0 +1,78 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/sdk/ssl"
+	"github.com/troupe-broker/troupe/transport/kafka/auth"
+)
+
+// oauthOptions are the options of OAuthBearerLoginModule that are obeyed, or that restrict nothing.
+// Any other may be meant to restrict tokens, as those of Strimzi are.
+var oauthOptions = slices.Concat(ssl.Properties, []string{
+	"unsecuredValidatorPrincipalClaimName", "unsecuredValidatorScopeClaimName", "unsecuredValidatorRequiredScope",
+	"unsecuredValidatorAllowableClockSkewMs",
+	// A broker of Kafka logs in to the others with these.
+	"clientId", "clientSecret", "scope", "extension_*", "unsecuredLogin*", "username", "password", "serviceName",
+	"ssl.provider", "ssl.keymanager.algorithm", "ssl.trustmanager.algorithm", "ssl.secure.random.implementation",
+})
+
+// readOAuth returns the mechanism OAUTHBEARER. Without a JWKS, tokens need no signature, unless
+// signed ones are required.
+func (c *Config) readOAuth(l setting.Layers, one *Listener, module loginModule, signed bool) (m auth.Mechanism, err error) {
+	if other := module.optionsExcept(oauthOptions...); len(other) > 0 {
+		return m, fmt.Errorf("%s: Troupe does not have the option %s: remove it, and restrict tokens with the settings sasl.oauthbearer.*",
+			module.as, other[0])
+	}
+	get := func(name string) (value, as string) { return l.OfMechanism(one.Name, "oauthbearer", name) }
+	audience, audienceAs := get("sasl.oauthbearer.expected.audience")
+	o := auth.OAuth{
+		Audience:  setting.Elements(audience),
+		Scope:     strings.Fields(module.Options["unsecuredValidatorRequiredScope"]),
+		ClockSkew: time.Duration(numberOf(get("sasl.oauthbearer.clock.skew.seconds"))) * time.Second,
+	}
+	o.Issuer, _ = get("sasl.oauthbearer.expected.issuer")
+	o.SubClaim, _ = get("sasl.oauthbearer.sub.claim.name")
+	o.ScopeClaim, _ = get("sasl.oauthbearer.scope.claim.name")
+	address, as := get("sasl.oauthbearer.jwks.endpoint.url")
+	if address == "" {
+		if signed || module.Class == "" || audience != "" || o.Issuer != "" {
+			return m, fmt.Errorf("listeners: %s has no keys to check the tokens of OAUTHBEARER: set %s", one.Name, as)
+		}
+		c.note("%s takes tokens of OAUTHBEARER without a signature, so everybody can log in as anybody: set %s", one.Name, as)
+		return unsignedOAuth(o, module)
+	}
+	if audience == "" {
+		c.note("%s is not set, so tokens that name an audience (aud) are refused", audienceAs)
+	}
+	if _, err := ssl.Client(module.Options); err != nil {
+		return m, fmt.Errorf("%s: %w", module.as, err)
+	}
+	one.keys, err = newTokenKeys(as, address, setting.Duration(numberOf(get("sasl.oauthbearer.jwks.endpoint.refresh.ms"))))
+	if err != nil {
+		return m, err
+	}
+	one.keys.ssl = module.Options
+	o.Keys = one.keys.find
+	return auth.OAuthBearer(o), nil
+}
+
+// unsignedOAuth returns the mechanism with the options of Kafka's validator for unsigned tokens.
+func unsignedOAuth(o auth.OAuth, module loginModule) (auth.Mechanism, error) {
+	o.SubClaim = cmp.Or(module.Options["unsecuredValidatorPrincipalClaimName"], o.SubClaim)
+	o.ScopeClaim = cmp.Or(module.Options["unsecuredValidatorScopeClaimName"], o.ScopeClaim)
+	if skew := module.Options["unsecuredValidatorAllowableClockSkewMs"]; skew != "" {
+		millis, err := strconv.ParseUint(skew, 10, 31)
+		if err != nil {
+			return auth.Mechanism{}, fmt.Errorf("%s: unsecuredValidatorAllowableClockSkewMs is a number of milliseconds", module.as)
+		}
+		o.ClockSkew = time.Duration(millis) * time.Millisecond
+	}
+	return auth.OAuthBearer(o), nil
+}
