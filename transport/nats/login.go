@@ -98,6 +98,8 @@ func (g *gate) reject(err error) {
 	}
 	_ = g.socket.SetDeadline(time.Now().Add(farewellTimeout))
 	_, _ = fmt.Fprintf(g.Conn, "-ERR '%s'\r\n", text) // the connection ends either way
+	// A client that cannot send its PING reports a broken connection instead of the error.
+	_, _ = io.CopyN(io.Discard, g.Conn, rights.LineMax)
 }
 
 // readLine reads at least one line.
