@@ -209,7 +209,8 @@ func (d *Disk) syncedByRound(p *partitionState) bool {
 }
 
 // flushDone records the synced files. The next handful follows after a pause as long as these syncs
-// took, so that commits get their share of the disk.
+// took, so that commits get their share of the disk. The pause has a limit, because a jump of the
+// clock looks like a long sync, and the journal grows beyond its ring meanwhile.
 func (d *Disk) flushDone(c stage.Context, m *flushDone) {
 	cp := &d.checkpoint
 	for _, p := range cp.flushing {
@@ -218,7 +219,7 @@ func (d *Disk) flushDone(c stage.Context, m *flushDone) {
 	cp.flushing = cp.flushing[:0]
 	d.releaseHeld()
 	d.recoverWaiting(c)
-	if pause := c.Now().Sub(m.began); len(cp.queue) > 0 && !cp.urgent {
+	if pause := min(c.Now().Sub(m.began), syncTurn); len(cp.queue) > 0 && !cp.urgent {
 		c.After(pause, &flushNext{})
 	} else {
 		d.flushNext(c)

@@ -337,6 +337,7 @@ func (j *Journal) startFile(f *file) {
 	f.headerPending = true
 	j.live = append(j.live, f)
 	j.writable = true
+	j.keepRingOpen()
 }
 
 // takeFree removes a free file from the ring, or creates one.
@@ -376,12 +377,21 @@ func (j *Journal) createFiles() error {
 		if err != nil {
 			return fmt.Errorf("journal %s: %w", path, err)
 		}
-		vfs.KeepOpen(f)
 		j.slot++
 		j.dirUnsynced = true
 		j.free = append(j.free, &file{f: f, path: path})
+		j.keepRingOpen()
 	}
 	return nil
+}
+
+// keepRingOpen keeps the descriptors of the files that the next rounds need: the free ones and the
+// newest. Older files beyond the size of the ring are only read, and may be closed.
+func (j *Journal) keepRingOpen() {
+	all := slices.Concat(j.live, j.free)
+	for i, f := range all {
+		vfs.KeepOpen(f.f, i == len(j.live)-1 || len(all)-i <= j.opts.Files)
+	}
 }
 
 // grow allocates space up to end, and at least GrowBytes, so that later rounds need none.
@@ -427,6 +437,7 @@ func (j *Journal) Recycle(from uint64) (surplus []string) {
 			continue
 		}
 		j.free = append(j.free, f)
+		j.keepRingOpen()
 	}
 	return surplus
 }

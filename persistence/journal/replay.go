@@ -63,6 +63,7 @@ func Open(o Options, c Checkpoint) (*Journal, []PartitionReplay, error) {
 	if j.nextRound > max(c.FirstRound, 1) {
 		j.unsyncedFrom = s.markUnsynced(j.nextRound - 1)
 	}
+	j.keepRingOpen()
 	return j, s.partitions, nil
 }
 
@@ -96,7 +97,6 @@ func (j *Journal) openFile(path string) (*file, error) {
 	if err != nil {
 		return nil, fmt.Errorf("journal %s: %w", path, err)
 	}
-	vfs.KeepOpen(f)
 	size, err := f.Size()
 	if err != nil {
 		return nil, fmt.Errorf("journal %s: %w", path, err)

@@ -54,9 +54,9 @@ func (c *cachedFS) SyncDir(path string) error {
 	return c.retryEvicting(func() error { return c.FS.SyncDir(path) })
 }
 
-// KeepOpen keeps the descriptor of an open file of Cached until the file is closed, so that writing
-// and syncing it never needs a new one. It is for the few files that all others depend on.
-func KeepOpen(f File) {
+// KeepOpen sets whether an open file of Cached keeps its descriptor, so that writing and syncing it
+// never needs a new one. It is for the few files that all others depend on.
+func KeepOpen(f File, keep bool) {
 	var cached *cachedFile
 	switch f := f.(type) {
 	case cachedSender:
@@ -67,6 +67,6 @@ func KeepOpen(f File) {
 		return
 	}
 	cached.fs.mu.Lock()
-	cached.keepOpen = true
+	cached.keepOpen = keep
 	cached.fs.mu.Unlock()
 }

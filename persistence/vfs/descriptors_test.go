@@ -33,7 +33,7 @@ func TestWithoutADescriptorNothingIsDone(t *testing.T) {
 	memory := Memory(MemoryOptions{})
 	disk := Cached(memory, 100)
 	first := create(t, disk, "first", "text")
-	KeepOpen(first)
+	KeepOpen(first, true)
 	second := create(t, disk, "second", "text")
 	memory.SetDescriptors(1)
 	_, create := disk.Create("third") // evicts the second file, which is not enough
