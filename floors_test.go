@@ -46,7 +46,7 @@ var layers = []layer{
 	{name: "transport", packages: []string{"transport/*"},
 		allowed: []string{"sdk/keystore", "persistence/(record|vfs|snapshot|bufpool)", "actors/message", "actors/message/.*", "actors/stage", "actors/broker/(image|access)",
 			"transport/audit", "own state machines"}},
-	{name: "node", packages: []string{"node"}, allowed: []string{"actors/.*", "persistence/.*", "transport/.*", "node", "sdk/(keystore|jaas|properties|ssl)"}},
+	{name: "node", packages: []string{"node", "node/*"}, allowed: []string{"actors/.*", "persistence/.*", "transport/.*", "node", "sdk/(keystore|jaas|properties|ssl)"}},
 	{name: "chaos", packages: []string{"sdk/chaos"}, allowed: []string{"sdk", "sdk/.*", "node", "sim/.*"}},
 	{name: "sdk", packages: []string{"sdk", "sdk/*"}, allowed: []string{"persistence/record", "sdk/.*", "node"}},
 	{name: "programs and tests", packages: []string{".", "sim", "sim/*", "cmd/*", "cmd/*/*", "examples/*", "docs", "docs/*", "tests", "tests/*", "tests/*/*"}, allowed: []string{".*"}},

@@ -24,7 +24,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (h healthCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{underReplicatedDesc, underMinISRDesc, leaderlessDesc, ledDesc, controllerDesc, readyDesc, diskBytesDesc, diskFreeDesc, diskFullDesc, lagDesc} {
+	for _, desc := range []*prometheus.Desc{underReplicatedDesc, underMinISRDesc, leaderlessDesc, ledDesc, controllerDesc, readyDesc, diskBytesDesc, diskFreeDesc, diskFullDesc, lagDesc, setAsideDesc} {
 		to <- desc
 	}
 }
@@ -47,6 +47,7 @@ func (h healthCollector) Collect(to chan<- prometheus.Metric) {
 		gauge(diskFreeDesc, float64(free))
 		truth(diskFullDesc, free < diskFreeMin)
 	}
+	collectSetAside(n.files, to)
 	truth(readyDesc, n.http != nil && n.http.Readiness().Unready == "")
 	img, ok := n.stage.Published(message.BrokerAt(n.config.ID)).(*image.Image)
 	if !ok {

@@ -78,6 +78,9 @@ type Broker struct {
 	// startWaiters are answered when partitionsStarted is set.
 	startWaiters []stage.Caller
 	heartbeat    heartbeat
+	watermarks   watermarks
+	// unelectable counts the partitions of this node that had no eligible leader in the last image.
+	unelectable int
 	// registrationError is why the controller refused the last registration; empty if it did not.
 	registrationError string
 	// fenced is set while the image has this node fenced: it leads nothing.
@@ -118,7 +121,14 @@ func (b *Broker) Receive(c stage.Context) {
 	switch m := c.Message().(type) {
 	case *stage.Started:
 		b.start(c)
-	case *retryRegister:
+	case *watermarksRead:
+		b.watermarks.install(c, m)
+		b.register(c)
+	case *watermarksDue:
+		b.watermarks.check(c, b.image)
+	case *watermarksSaved:
+		b.watermarks.saved(m)
+	case *retryRegister, *message.RegisterAgain:
 		b.register(c)
 	case *message.BrokerRegistered:
 		b.registered(c, m)
@@ -157,6 +167,7 @@ func (b *Broker) Receive(c stage.Context) {
 	case *stage.TimedOut, *stage.Down:
 		b.requestFailed(c)
 	case *stage.Stopping:
+		b.watermarks.saveLast(c, b.image)
 	default:
 		c.Unhandled()
 	}
@@ -168,7 +179,7 @@ func (b *Broker) start(c stage.Context) {
 			b.opts.Incarnation[i] = byte(c.Rand().Uint32())
 		}
 	}
-	b.register(c)
+	b.watermarks.read(c)
 }
 
 func (b *Broker) register(c stage.Context) {

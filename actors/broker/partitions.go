@@ -42,6 +42,12 @@ func (b *Broker) imageChanged(c stage.Context, m *message.ImageChanged) {
 		}
 	}
 	b.fencingChanged = false
+	if b.partitionsStarted {
+		b.watermarks.schedule(c, next)
+	}
+	if b.partitionsStarted && (!known || slices.ContainsFunc(changes, func(c image.Change) bool { return c.Brokers })) {
+		b.reportUnelectable(c)
+	}
 	b.sendTopicsChanged(c, before, changes, known)
 	b.watchPeers(c)
 	c.Send(message.ControllerAt(c.Self().Node), &message.ImageApplied{Index: next.Index})
@@ -266,6 +272,7 @@ func (b *Broker) leadership(c stage.Context, t *image.Topic, index int32, config
 	return &message.Leadership{
 		TopicName: t.Name, Partitions: len(t.Partitions), Leader: leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		Replicas: p.Replicas, ISR: p.ISR, Config: config, Internal: t.Internal,
+		Committed:       b.watermarks.known[t.PartitionID(index)],
 		LeaderThrottled: config.LeaderThrottled.Has(index, self), FollowerThrottled: config.FollowerThrottled.Has(index, self),
 	}
 }

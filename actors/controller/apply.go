@@ -94,23 +94,34 @@ func (k *Controller) applyEntry(e *raftpb.Entry) (image.Change, error) {
 			k.addApplyWaiter(applyWaiter{index: int64(e.GetIndex()), caller: mine.request.caller, reply: mine.decision.Reply})
 		}
 		k.awaitReadIndexes(mine.reads)
+		k.noteHistory(e, mine.decision.Records)
 		return mine.decision.Change, nil
 	case e.GetType() != raftpb.EntryNormal:
+		k.noteHistory(e, nil)
 		return k.applyConfChange(e)
 	}
-	var records []message.MetadataRecord
-	if len(e.GetData()) > 0 {
-		var err error
-		records, err = message.DecodeMetadata(e.GetData())
-		if err != nil {
-			return image.Change{}, fmt.Errorf("entry %d of the metadata log: %w", e.GetIndex(), err)
-		}
+	records, err := recordsOf(e)
+	if err != nil {
+		return image.Change{}, err
 	}
+	k.noteHistory(e, records)
 	next, change, err := k.image.Apply(int64(e.GetIndex()), records...)
 	if err == nil {
 		k.image = next
 	}
 	return change, err
+}
+
+// recordsOf returns the records in an entry. Raft's own entries have none.
+func recordsOf(e *raftpb.Entry) ([]message.MetadataRecord, error) {
+	if e.GetType() != raftpb.EntryNormal || len(e.GetData()) == 0 {
+		return nil, nil
+	}
+	records, err := message.DecodeMetadata(e.GetData())
+	if err != nil {
+		return nil, fmt.Errorf("entry %d of the metadata log: %w", e.GetIndex(), err)
+	}
+	return records, nil
 }
 
 // takeProposal returns this node's own proposal for an entry; nil if another leader proposed the

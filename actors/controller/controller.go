@@ -24,6 +24,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/controller/metadata"
+	"github.com/troupe-broker/troupe/actors/controller/rollback"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -32,7 +33,7 @@ import (
 // Options configure a controller. Zero numbers stand for the defaults.
 type Options struct {
 	// Directory is the id of the data directory (KIP-853). It stays for as long as the content
-	// does; a new disk has another.
+	// does; a new disk has another. The controller replaces it if the directory is an older copy.
 	Directory message.TopicID
 	// Contacts are nodes of the quorum that a node outside of it asks to let it join.
 	Contacts []message.NodeID
@@ -83,7 +84,19 @@ type Controller struct {
 	opts Options
 
 	// raftID is this member's id in raft: see Voter.RaftID.
-	raftID  uint64
+	raftID uint64
+	// guard finds out whether the data directory is an older copy. It is nil until the log has been
+	// read.
+	guard *rollback.Guard
+	// restartDue is set while raft has to start anew, with another id or after a recovery.
+	restartDue bool
+	// resumed is set once this instance of raft may campaign.
+	resumed bool
+	// divergedFrom is a node with another history that has a leader; NoNode if there is none.
+	divergedFrom message.NodeID
+	// stampsFailed is set while the guard's record cannot be saved.
+	stampsFailed bool
+
 	machine metadata.StateMachine
 	// raft is nil until the log has been read.
 	raft  *raft.RawNode
@@ -177,7 +190,7 @@ type tick struct{}
 
 // New returns a controller that has yet to read its log.
 func New(o Options) *Controller {
-	return &Controller{opts: o.withDefaults(), image: image.Empty(), forwarded: map[stage.RequestID]request{},
+	return &Controller{opts: o.withDefaults(), image: image.Empty(), divergedFrom: message.NoNode, forwarded: map[stage.RequestID]request{},
 		sentSnapshots: map[stage.RequestID]uint64{}, peers: map[message.NodeID]*peer{}, requestedDirectories: map[message.NodeID]message.TopicID{}}
 }
 
@@ -210,6 +223,12 @@ func (k *Controller) Receive(c stage.Context) {
 		k.campaign(c, m)
 	case *message.Raft:
 		k.receiveRaft(c, m)
+	case *message.Greeting:
+		k.receiveGreeting(c, m)
+	case *message.Stamp:
+		k.receiveStamp(c, m)
+	case *stampsSaved:
+		k.stampsSaved(c, m)
 	case *stage.Terminated:
 		k.peerDisconnected(c, m)
 	case *message.ImageApplied:
@@ -219,6 +238,7 @@ func (k *Controller) Receive(c stage.Context) {
 	case *message.DescribeQuorum:
 		k.describeQuorum(c)
 	case *stage.Stopping:
+		k.saveLastStamps(c)
 		k.store.close(c)
 	default:
 		k.receiveRequest(c, m)
@@ -256,6 +276,14 @@ var (
 
 // Voters implements message.InspectableQuorum.
 func (k *Controller) Voters() []uint64 { return k.conf.GetVoters() }
+
+// Directory implements message.InspectableQuorum.
+func (k *Controller) Directory() (id message.TopicID) {
+	if k.guard != nil {
+		id = k.guard.Directory()
+	}
+	return id
+}
 
 // Parked returns how many requests wait here for a leader, for a commit, or for the broker to apply
 // an image.

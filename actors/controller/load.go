@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/controller/metadata"
+	"github.com/troupe-broker/troupe/actors/controller/rollback"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
@@ -37,7 +38,6 @@ const (
 // start asks the disk actor what the journal has of the metadata log, before the log is opened.
 func (k *Controller) start(c stage.Context) {
 	k.store.incarnation = c.Rand().Uint64()
-	k.raftID = Voter{c.Self().Node, k.opts.Directory}.RaftID()
 	k.machine = metadata.StateMachine{Node: c.Self().Node, Static: k.opts.Static, Random: c.Rand().Uint64, HighestMember: k.highestMember,
 		Members: k.memberNodes}
 	c.Ask(message.DiskAt(c.Self().Node), &message.Recover{Partition: message.MetadataLog}, recoverTimeout)
@@ -69,6 +69,7 @@ type loadResult struct {
 	snapshot *raftpb.Snapshot
 	image    *image.Image
 	state    hardState
+	stamps   rollback.Record
 	log      *log.Log
 	// entries are those after the snapshot.
 	entries  []*raftpb.Entry
@@ -85,6 +86,10 @@ func (l *loadResult) read(o log.Options, redo []message.JournalEntry, now time.T
 		return err
 	}
 	l.state, err = readState(o.FS)
+	if err != nil {
+		return err
+	}
+	l.stamps, err = ReadStamps(o.FS)
 	if err != nil {
 		return err
 	}
@@ -209,6 +214,7 @@ func (k *Controller) loaded(c stage.Context, l *loadResult) {
 	s.state = l.state
 	s.savedState = l.state.number
 	s.memory = raft.NewMemoryStorage()
+	k.guard = rollback.New(c.Self().Node, k.opts.Directory, l.stamps)
 	k.image = l.image
 	k.conf = l.snapshot.GetMetadata().GetConfState()
 	var err error
@@ -263,14 +269,22 @@ func (l *loadResult) committedIndex() uint64 {
 	return known
 }
 
-// startRaft starts raft once all commits of the log are durable. A sole voter campaigns at once,
-// without waiting for an election timeout.
+// startRaft starts raft once all commits of the log are durable.
 func (k *Controller) startRaft(c stage.Context) {
 	if k.store.commitsSynced < k.store.commitsSent {
 		return
 	}
+	k.newRaft(c)
+	k.greetMissing(c)
+	k.awaitWitnesses(c)
+	k.scheduleTick(c)
+}
+
+// newRaft creates raft on the log in memory, after the entries that are applied.
+func (k *Controller) newRaft(c stage.Context) {
+	k.raftID = Voter{c.Self().Node, k.guard.Directory()}.RaftID()
 	node, err := raft.NewRawNode(&raft.Config{
-		ID: k.raftID, Storage: storage{k.store.memory, k.latestSnapshot}, Applied: uint64(k.image.Index),
+		ID: k.raftID, Storage: storage{k.store.memory, k.conf, k.latestSnapshot}, Applied: uint64(k.image.Index),
 		ElectionTick: electionTicks, HeartbeatTick: heartbeatTicks, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 64,
 		PreVote: true, CheckQuorum: true, AsyncStorageWrites: true, DisableProposalForwarding: true, Logger: raftLogger{c.Log()},
 	})
@@ -279,16 +293,17 @@ func (k *Controller) startRaft(c stage.Context) {
 	}
 	k.raft = node
 	k.processReady(c)
+}
+
+// resumeRaft begins to campaign. A sole voter does so at once, without waiting for an election
+// timeout.
+func (k *Controller) resumeRaft(c stage.Context) {
 	if k.isSoleMember() {
-		if err := k.raft.Campaign(); err != nil {
-			c.Fail(fmt.Errorf("controller: stand for election: %w", err))
-		}
-		k.processReady(c)
+		k.campaign(c, &campaign{})
 	} else {
 		// No election timeout is needed: members with a leader reject the pre-vote.
 		k.campaignSoon(c, startCampaignTries)
 	}
-	k.scheduleTick(c)
 }
 
 // stateFormat is the format of the state file: a msgpack array of number, term, vote and, if the

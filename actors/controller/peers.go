@@ -72,6 +72,7 @@ func (k *Controller) peerDisconnected(c stage.Context, m *stage.Terminated) {
 	if k.raft == nil {
 		return
 	}
+	k.guard.Disconnected(n)
 	for _, id := range k.membersOf(n) {
 		k.raft.ReportUnreachable(id)
 	}
@@ -91,7 +92,7 @@ func (k *Controller) campaignSoon(c stage.Context, tries int) {
 }
 
 func (k *Controller) campaign(c stage.Context, m *campaign) {
-	if k.leader() != message.NoNode {
+	if k.leader() != message.NoNode || !k.mayCampaign() {
 		return
 	}
 	if err := k.raft.Campaign(); err != nil {

@@ -109,7 +109,7 @@ func (k *Controller) step(c stage.Context, m *message.Raft) {
 		return
 	}
 	// A message for this node's earlier data directory is dropped: its votes are not known here.
-	if msg.GetTo() != k.raftID {
+	if msg.GetTo() != k.raftID || !k.admitRaft(c, &msg) {
 		return
 	}
 	k.noteMemberSeen(msg.GetFrom())
@@ -163,7 +163,10 @@ func (k *Controller) roleChanged(c stage.Context, s *raft.SoftState) {
 func (k *Controller) tick(c stage.Context) {
 	k.ticking = false
 	k.sessions.ticks++
-	k.raft.Tick()
+	k.tickGuard(c)
+	if k.mayCampaign() {
+		k.raft.Tick()
+	}
 	k.processReady(c)
 	k.requestReadIndex()
 	if k.leader() != message.NoNode {
@@ -186,7 +189,7 @@ func (k *Controller) tick(c stage.Context) {
 // scheduleTick keeps raft's clock running while there are other members. A sole member has no
 // timeouts, so an idle node does not wake up.
 func (k *Controller) scheduleTick(c stage.Context) {
-	if !k.ticking && k.raft != nil && !k.isSoleMember() {
+	if !k.ticking && k.raft != nil && (!k.isSoleMember() || k.restartDue) {
 		k.ticking = true
 		c.After(tickInterval, &tick{})
 	}
@@ -237,7 +240,7 @@ func (k *Controller) quorumMember(c stage.Context, s raft.Status, id uint64) mes
 		m.DirectoryID = b.Directory
 	}
 	if id == k.raftID {
-		m.DirectoryID = k.opts.Directory
+		m.DirectoryID = k.guard.Directory()
 		m.LogEnd = k.store.nextIndex()
 		m.LastFetch = c.Now().UnixMilli()
 		m.LastCaughtUp = c.Now().UnixMilli()

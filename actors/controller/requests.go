@@ -21,6 +21,9 @@ func (k *Controller) handleRequest(c stage.Context, r request) {
 		c.Answer(r.caller, refusal)
 		return
 	}
+	if r.caller.Address == message.BrokerAt(c.Self().Node) && !k.handleOwnRequest(c, &r) {
+		return
+	}
 	if k.leading {
 		k.decide(c, r)
 		return

@@ -66,7 +66,17 @@ func decodeSnapshot(b []byte) (*raftpb.Snapshot, error) {
 // snapshot, because the member must find itself among the quorum's members there.
 type storage struct {
 	*raft.MemoryStorage
+	// conf are the members as of the last entry applied when raft starts; nil if none is known.
+	conf           *raftpb.ConfState
 	latestSnapshot func() (*raftpb.Snapshot, error)
+}
+
+func (s storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
+	state, conf, err := s.MemoryStorage.InitialState()
+	if s.conf != nil {
+		conf = proto.CloneOf(s.conf)
+	}
+	return state, conf, err
 }
 
 func (s storage) Snapshot() (*raftpb.Snapshot, error) { return s.latestSnapshot() }

@@ -36,6 +36,11 @@ type Stats struct {
 	ActorFailed bool
 }
 
+var _ message.CommitCounter = (*Stats)(nil)
+
+// CommitCount implements message.CommitCounter.
+func (s *Stats) CommitCount() uint64 { return s.Commits }
+
 // WayStats counts the rounds that made data durable in one way.
 type WayStats struct {
 	Rounds, Files, Bytes uint64

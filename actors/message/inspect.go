@@ -23,6 +23,8 @@ type InspectableGroups interface {
 type InspectableQuorum interface {
 	// Voters are the raft ids of the voters, as far as this member knows.
 	Voters() []uint64
+	// Directory is the id with which this member uses its data directory; zero before it is read.
+	Directory() TopicID
 }
 
 // InspectableReplica is a replica of a partition.
@@ -47,4 +49,10 @@ type InspectableView interface {
 type WriteBacker interface {
 	// WriteBack begins to write them. It returns false if the system cannot do that.
 	WriteBack() bool
+}
+
+// CommitCounter is what the disk actor publishes.
+type CommitCounter interface {
+	// CommitCount rises whenever appends have become durable.
+	CommitCount() uint64
 }

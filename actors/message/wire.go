@@ -86,6 +86,8 @@ const (
 	wireAlterSCRAMCredentials
 	wireAlterClientQuotas
 	wireAlterDelegationToken
+	wireGreeting
+	wireStamp
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -145,6 +147,8 @@ func (*ACLsDeleted) tag() wireTag             { return wireACLsDeleted }
 func (*AlterSCRAMCredentials) tag() wireTag   { return wireAlterSCRAMCredentials }
 func (*AlterDelegationToken) tag() wireTag    { return wireAlterDelegationToken }
 func (*AlterClientQuotas) tag() wireTag       { return wireAlterClientQuotas }
+func (*Greeting) tag() wireTag                { return wireGreeting }
+func (*Stamp) tag() wireTag                   { return wireStamp }
 
 // Lane is one of the streams between two nodes. There are two, so that large messages do not delay
 // those that keep the cluster alive.
@@ -251,6 +255,8 @@ var newWireMessage = [...]func() WireMessage{
 	wireAlterSCRAMCredentials:   func() WireMessage { return new(AlterSCRAMCredentials) },
 	wireAlterDelegationToken:    func() WireMessage { return new(AlterDelegationToken) },
 	wireAlterClientQuotas:       func() WireMessage { return new(AlterClientQuotas) },
+	wireGreeting:                func() WireMessage { return new(Greeting) },
+	wireStamp:                   func() WireMessage { return new(Stamp) },
 }
 
 // AppendWireMessage appends a message's bytes to b. It fails only for nil.

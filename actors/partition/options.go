@@ -42,7 +42,7 @@ func (o Options) withDefaults() Options {
 // a failure. The instances share one carried, which has the newest leadership record. So a new
 // instance knows the present leader epoch at once, and does not start in an earlier one.
 func New(o Options) func() stage.Actor {
-	shared := &carried{Options: o.withDefaults()}
+	shared := &carried{Options: o.withDefaults(), committed: o.Leadership.Committed}
 	return func() stage.Actor { return &Partition{carried: shared} }
 }
 
@@ -53,6 +53,9 @@ type carried struct {
 	// suspect: a sync has failed, and none of this log has succeeded since.
 	suspect     bool
 	proposedISR *message.NewISR // the last proposal
+	// committed is the highest high watermark known, also from before a restart. It falls only with a
+	// truncation.
+	committed int64
 	// refused has the producers that must first repeat a refused batch.
 	refused producers.Refused
 	// resignedAt is when this node last asked for another leader.

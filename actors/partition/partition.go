@@ -7,8 +7,8 @@
 // needs one. It reads no records for consumers, who read from the view that it publishes.
 //
 // A follower copies the leader's log by fetching (fetch.go), and truncates what the leader never
-// had (truncate.go). A leader serves its followers (followers.go) and has the in-sync set changed
-// (isr.go).
+// had (truncate.go), after it has copied what was committed (set_aside.go). A leader serves its
+// followers (followers.go) and has the in-sync set changed (isr.go).
 //
 // Work with a state of its own has a type of its own: quotas, txnVerifications, fetcher, repairs
 // and compaction. These know nothing of the Partition, which carries out what concerns all of it.
@@ -74,6 +74,8 @@ type Partition struct {
 	timestampCheck timestampCheck
 	// pendingTruncation is what the phase truncating will do.
 	pendingTruncation truncation
+	// setAside copies committed records before they are truncated.
+	setAside setAside
 
 	// acksAll has the appends with acks=all, which wait for the high watermark. It is the purgatory
 	// of produce requests.
@@ -181,6 +183,8 @@ func (p *Partition) Receive(c stage.Context) {
 		p.advanceHighWatermark(c)
 	case *message.ReplicaFetched, *followerRead, *message.QuotaGranted, *retryQuota, *refetch, *updateFollowers:
 		p.receiveReplication(c)
+	case *setAsideDone:
+		p.setAside.done(c, m)
 	case *truncatedLog:
 		p.logTruncated(c, m)
 	case *repairRead, *message.RepairFetched, *message.Damaged, *scrubbed, *retryRepair:
@@ -426,6 +430,7 @@ func (p *Partition) applyEffects(c stage.Context, out replica.Effects) {
 		p.commit(c, nil, message.Trace{})
 	}
 	if out.HighWatermarkMoved || out.Changed {
+		p.carried.committed = max(p.carried.committed, out.HighWatermark)
 		p.publishBounds(c)
 		p.updateFollowersSoon(c)
 		p.proposeISR(c)

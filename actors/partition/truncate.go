@@ -93,6 +93,7 @@ func (p *Partition) logTruncated(c stage.Context, m *truncatedLog) {
 	}
 	p.setProducers(m.loaded)
 	p.phase = open
+	p.carried.committed = min(p.carried.committed, p.log.End())
 	out := p.replica.Truncated(p.log.End())
 	p.log.Configure(logConfig(p.replica.Leadership()))
 	p.sendCommit(c, &message.Commit{BaseOffset: p.log.End(), MoveLogStart: p.pendingTruncation.fully, Files: p.log.UnsyncedFiles()})

@@ -39,7 +39,8 @@ func (t *task) assignNodeID(*message.AssignNodeID) *message.NodeIDAssigned {
 //   - The same incarnation with nothing new keeps its epoch.
 //   - Another incarnation means that the process has died: the node leaves every in-sync set that
 //     has other members.
-//   - Another data directory means that all its records are lost.
+//   - Another data directory means that it may have lost any of its records: its disk is empty,
+//     or an older copy.
 func (t *task) registerBroker(m *message.RegisterBroker) *message.BrokerRegistered {
 	before := t.image().Broker(m.Node)
 	if before != nil && sameRegistration(before, m) {
@@ -50,7 +51,7 @@ func (t *task) registerBroker(m *message.RegisterBroker) *message.BrokerRegister
 		t.apply(&message.DirectoryRecord{Node: m.Node, Epoch: t.index, Directory: m.DirectoryID})
 	}
 	switch again := before != nil && before.Incarnation != m.Incarnation; {
-	case again && before.Directory != m.DirectoryID:
+	case before != nil && before.Directory != m.DirectoryID:
 		t.changePartitions(func(p *image.Partition) bool { return p.IsReplica(m.Node) }, func(r *partitionChange) { r.handleLostDisk(m.Node) })
 	case again:
 		t.changePartitions(func(p *image.Partition) bool { return p.IsReplica(m.Node) && !onlyLeaderEligible(p) }, func(r *partitionChange) { r.handleUncleanShutdown(m.Node) })

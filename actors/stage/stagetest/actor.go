@@ -63,6 +63,9 @@ func (a *Actor) Deliver(from stage.Caller, msg any) {
 	a.Inbox = append(a.Inbox, Envelope{To: a.address, From: from, Message: msg})
 }
 
+// Published implements stage.Context. No other actor exists.
+func (a *Actor) Published(message.Address) any { return nil }
+
 // Receive has the actor handle the oldest message of its inbox.
 func (a *Actor) Receive() {
 	a.Handled = a.Inbox[0]

@@ -1,0 +1,175 @@
+package broker
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/snapshot"
+	"github.com/troupe-broker/troupe/persistence/vfs"
+)
+
+const (
+	watermarksFile = "watermarks"
+	// watermarksFormat is the format of that file. Each entry has watermarkBytes: the topic id, the
+	// partition as 4 bytes and the high watermark as 8, in big-endian order.
+	watermarksFormat = 1
+	watermarkBytes   = 28
+
+	watermarksInterval = time.Second
+	watermarksCost     = time.Millisecond
+)
+
+// watermarks saves the high watermarks of this node's replicas, so that a replica knows after a
+// restart which of its records were committed. It sets those aside if its leader lacks them.
+// Nothing else depends on the file, so a missing or damaged one is no error.
+type watermarks struct {
+	// known has a lower bound of each replicated partition's high watermark; nil until it is read.
+	known map[message.PartitionID]int64
+	// commits is the disk's count at the last check.
+	commits uint64
+	// unsettled is set if the last check found new commits: the high watermark follows them later.
+	unsettled bool
+	// changed is set while known differs from the file.
+	changed   bool
+	scheduled bool
+	saving    bool
+}
+
+// Messages to self.
+type (
+	watermarksRead struct {
+		known map[message.PartitionID]int64
+		err   error
+	}
+	watermarksDue   struct{}
+	watermarksSaved struct{ err error }
+)
+
+func (w *watermarks) read(c stage.Context) {
+	files := c.FS()
+	c.Offload(0, func() any {
+		known, err := readWatermarks(files)
+		return &watermarksRead{known, err}
+	})
+}
+
+func (w *watermarks) install(c stage.Context, m *watermarksRead) {
+	if m.err != nil {
+		c.Log().Warn("high watermarks not read: replicas learn them from their leaders", "file", watermarksFile, "err", m.err)
+	}
+	w.known = m.known
+}
+
+// schedule starts the timer. A node that is alone never truncates a log, and has none.
+func (w *watermarks) schedule(c stage.Context, img *image.Image) {
+	if !w.scheduled && img.BrokerCount() > 1 {
+		w.scheduled = true
+		c.After(watermarksInterval, &watermarksDue{})
+	}
+}
+
+// check saves the high watermarks if they have changed. An idle node reads none.
+func (w *watermarks) check(c stage.Context, img *image.Image) {
+	w.scheduled = false
+	w.schedule(c, img)
+	disk, ok := c.Published(message.DiskAt(c.Self().Node)).(message.CommitCounter)
+	if !ok || w.saving {
+		return
+	}
+	written := disk.CommitCount() != w.commits
+	if written || w.unsettled {
+		w.collect(c, img)
+	}
+	w.commits = disk.CommitCount()
+	w.unsettled = written
+	if w.changed {
+		w.changed = false
+		w.saving = true
+		files, body := c.FS(), w.encode()
+		c.Offload(watermarksCost, func() any { return &watermarksSaved{snapshot.Save(files, watermarksFile, watermarksFormat, body)} })
+	}
+}
+
+// saved ends a save. After an error the next check writes a new file.
+func (w *watermarks) saved(m *watermarksSaved) {
+	w.saving = false
+	w.changed = w.changed || m.err != nil
+}
+
+// saveLast saves the high watermarks before a clean stop.
+func (w *watermarks) saveLast(c stage.Context, img *image.Image) {
+	if !w.scheduled || w.saving {
+		return
+	}
+	w.collect(c, img)
+	if !w.changed {
+		return
+	}
+	if err := snapshot.Save(c.FS(), watermarksFile, watermarksFormat, w.encode()); err != nil {
+		c.Log().Warn("high watermarks not saved", "file", watermarksFile, "err", err)
+	}
+}
+
+// collect reads the high watermarks from the views of the replicas. One that is not known there
+// stays as it is.
+func (w *watermarks) collect(c stage.Context, img *image.Image) {
+	self := c.Self().Node
+	for id := range w.known {
+		if _, p := img.Partition(id); p == nil || !p.IsReplica(self) {
+			delete(w.known, id)
+		}
+	}
+	for t := range img.Topics() {
+		for i := range t.Partitions {
+			id := t.PartitionID(int32(i))
+			if !t.Partitions[i].IsReplica(self) {
+				continue
+			}
+			view, _ := c.Published(message.PartitionAt(self, id)).(message.View)
+			if view == nil {
+				continue
+			}
+			// A high watermark falls only with the end of the log.
+			b := view.Bounds()
+			if high := min(max(w.known[id], b.HighWatermark), b.LogEnd); high != w.known[id] {
+				w.known[id] = high
+				w.changed = true
+			}
+		}
+	}
+}
+
+func (w *watermarks) encode() []byte {
+	entries := make([][]byte, 0, len(w.known))
+	for id, high := range w.known {
+		e := append(make([]byte, 0, watermarkBytes), id.Topic[:]...)
+		entries = append(entries, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(e, uint32(id.Index)), uint64(high)))
+	}
+	slices.SortFunc(entries, slices.Compare)
+	return slices.Concat(entries...)
+}
+
+// readWatermarks returns an empty map with an error.
+func readWatermarks(files vfs.FS) (map[message.PartitionID]int64, error) {
+	known := map[message.PartitionID]int64{}
+	version, body, err := snapshot.Load(files, watermarksFile)
+	switch {
+	case errors.Is(err, snapshot.ErrMissing):
+		return known, nil
+	case err != nil:
+		return known, err
+	case version != watermarksFormat || len(body)%watermarkBytes != 0:
+		return known, fmt.Errorf("it has format %d and %d bytes", version, len(body))
+	}
+	for e := range slices.Chunk(body, watermarkBytes) {
+		id := message.PartitionID{Topic: message.TopicID(e[:16]), Index: int32(binary.BigEndian.Uint32(e[16:]))}
+		known[id] = int64(binary.BigEndian.Uint64(e[20:]))
+	}
+	return known, nil
+}
