@@ -112,13 +112,13 @@ func freeAddr(t *testing.T) string {
 func (b *Broker) Start() time.Duration {
 	b.t.Helper()
 	began := time.Now()
-	b.begin()
+	b.Begin()
 	b.awaitReady()
 	return time.Since(began)
 }
 
-// begin runs the process without waiting until it is ready.
-func (b *Broker) begin() {
+// Begin runs the process without waiting until it is ready.
+func (b *Broker) Begin() {
 	b.t.Helper()
 	args := append([]string{"server", "--data", b.Data, "--listeners", "PLAINTEXT://" + b.Addr, "--http", "127.0.0.1:0"}, b.args...)
 	b.cmd = Command(b.t, args...)

@@ -81,7 +81,7 @@ func (c *Cluster) StartAll() {
 	var begun []*Broker
 	for _, b := range c.Nodes {
 		if !b.Runs() {
-			b.begin()
+			b.Begin()
 			begun = append(begun, b)
 		}
 	}

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/node"
+	"github.com/troupe-broker/troupe/node/recovery"
+	"github.com/troupe-broker/troupe/persistence/vfs"
+)
+
+// recoverFlags are the flags of the command.
+type recoverFlags struct {
+	printer
+	data      []string
+	elsewhere []int32
+	execute   bool
+}
+
+func newClusterRecover() *cobra.Command {
+	var f recoverFlags
+	c := &cobra.Command{
+		Use: "recover", Short: "Continue a cluster that has lost its majority, from the nodes that survive", Args: cobra.NoArgs,
+		Long: `Continue a cluster that has lost its majority, from the nodes that survive. Stop all nodes first.
+
+Without --execute it shows what each partition would keep. The node with the newest metadata becomes the only voter, and each
+partition continues with its best surviving replica. The other nodes join when they start.
+
+If the survivors are on several machines, run it without --execute on each. Then execute it once, where the metadata has the highest
+term and then the highest index, and name the others with --survivor. See docs/restore.md.`,
+		Example: `  troupe cluster recover --data ./n1
+  troupe cluster recover --data ./n1 --data ./n4 --execute
+  troupe cluster recover --data /var/lib/troupe --survivor 4 --execute`,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if len(f.data) == 0 {
+				return usagef("name the data directory of a surviving node with --data")
+			}
+			return lockDirectories(f.data, nil, func(all []recovery.Directory) error { return f.run(c.OutOrStdout(), all) })
+		},
+	}
+	c.Flags().StringArrayVar(&f.data, "data", nil, "the data `directory` of a surviving node; may be repeated")
+	c.Flags().Int32SliceVar(&f.elsewhere, "survivor", nil, "a `node` that survives on another machine; may be repeated")
+	c.Flags().BoolVar(&f.execute, "execute", false, "do it; without this flag nothing is decided")
+	f.printer.flag(c)
+	return c
+}
+
+// lockDirectories calls do with the directories at these paths, after those that are locked.
+func lockDirectories(paths []string, locked []recovery.Directory, do func([]recovery.Directory) error) error {
+	if len(paths) == 0 {
+		return do(locked)
+	}
+	d := dataDirFlags{data: paths[0]}
+	return d.files(func(files vfs.FS) error {
+		format, err := node.ReadFormat(files)
+		if err != nil {
+			return err
+		}
+		return lockDirectories(paths[1:], append(locked, recovery.Directory{Node: format.Node, ID: format.Directory, Files: files}), do)
+	})
+}
+
+func (f *recoverFlags) run(out io.Writer, directories []recovery.Directory) error {
+	var elsewhere []message.NodeID
+	for _, n := range f.elsewhere {
+		elsewhere = append(elsewhere, message.NodeID(n))
+	}
+	plan, err := recovery.NewPlan(directories, elsewhere, time.Now())
+	if err != nil {
+		return err
+	}
+	if !f.json {
+		if err := printRecoveryPlan(out, plan); err != nil {
+			return err
+		}
+	}
+	if f.execute {
+		if err := plan.Apply(); err != nil {
+			return err
+		}
+		f.printf(out, "\nRecovered. Start %s.\n", image.NodeNames(plan.Survivors))
+		if len(plan.Lost) > 0 {
+			f.printf(out, "Then start %s with empty data directories and the same --node-id.\n"+
+				"A partition serves once min.insync.replicas of its replicas have caught up.\n", image.NodeNames(plan.Lost))
+		}
+	} else {
+		f.printf(out, "\nNothing is decided yet: add --execute.\n")
+	}
+	return f.printJSON(out, struct {
+		*recovery.Plan
+		Executed bool `json:"executed"`
+	}{plan, f.execute})
+}
+
+var outcomeTexts = map[recovery.Outcome]string{
+	recovery.InSync:    "all acknowledged records",
+	recovery.Behind:    "what this replica has: it was behind",
+	recovery.NoReplica: "nothing: no survivor has a replica",
+}
+
+func printRecoveryPlan(out io.Writer, plan *recovery.Plan) error {
+	known := func(n int64) string {
+		if n < 0 {
+			return "-"
+		}
+		return strconv.FormatInt(n, 10)
+	}
+	counts := map[recovery.Outcome]int{}
+	err := table(out, "PARTITION NODE START END KEEPS", func(row func(...any)) {
+		for _, p := range plan.Partitions {
+			counts[p.Outcome]++
+			row(fmt.Sprintf("%s/%d", p.Topic, p.Partition), known(int64(p.Node)), known(p.Start), known(p.End), outcomeTexts[p.Outcome])
+		}
+	})
+	fmt.Fprintf(out, "\npartitions  %d in sync, %d behind, %d without a replica\n",
+		counts[recovery.InSync], counts[recovery.Behind], counts[recovery.NoReplica])
+	fmt.Fprintf(out, "metadata    of node %d, term %d, index %d; later changes on lost nodes are not known\n", plan.Controller, plan.Term, plan.Index)
+	if len(plan.Lost) > 0 {
+		fmt.Fprintf(out, "lost        %s\n", image.NodeNames(plan.Lost))
+	}
+	return err
+}

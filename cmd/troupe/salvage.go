@@ -1,0 +1,193 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/cmd/troupe/segment"
+	"github.com/troupe-broker/troupe/node"
+	"github.com/troupe-broker/troupe/persistence/aside"
+	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/persistence/vfs"
+)
+
+func newSalvage() *cobra.Command {
+	return commandGroup("salvage", "Bring back records that a replica has set aside", `  troupe salvage list --data troupe-data
+  troupe salvage produce orders/0 troupe-data/aside/orders/0-*.log`,
+		newSalvageList(), newSalvageProduce())
+}
+
+// asideFile is a file with records that were set aside, and its path on this machine.
+type asideFile struct {
+	aside.File
+	Path string `json:"path"`
+}
+
+func newSalvageList() *cobra.Command {
+	var data string
+	var p printer
+	c := &cobra.Command{
+		Use: "list", Short: "List the records that a node has set aside", Args: cobra.NoArgs,
+		Long: `List the records that a node has set aside. The node may be running.
+
+A replica sets committed records aside if its leader lacks them: after an unclean election, or if the leader has started from an
+older copy of its data directory. The files stay until you delete them.`,
+		Example: "  troupe salvage list --data troupe-data",
+		RunE: func(c *cobra.Command, _ []string) error {
+			all, err := listAside(data)
+			if err != nil {
+				return err
+			}
+			return p.print(c.OutOrStdout(), all, "PARTITION FIRST NEXT FILE", func(row func(...any)) {
+				for _, f := range all {
+					row(fmt.Sprintf("%s/%d", f.Topic, f.Partition), f.First, f.Next, f.Path)
+				}
+			})
+		},
+	}
+	c.Flags().StringVar(&data, "data", "troupe-data", "the data `directory`")
+	p.flag(c)
+	return c
+}
+
+func listAside(data string) ([]asideFile, error) {
+	files, err := vfs.OS(data)
+	if err == nil {
+		_, err = node.ReadFormat(files)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s is no data directory of Troupe: name one with --data", data)
+	}
+	if err != nil {
+		return nil, err
+	}
+	found, err := aside.List(files)
+	all := []asideFile{}
+	for _, f := range found {
+		all = append(all, asideFile{f, filepath.Join(data, f.Path())})
+	}
+	return all, err
+}
+
+// salvageFlags are the flags of the command that produces.
+type salvageFlags struct {
+	produceFlags
+	printer printer
+	segment.Selection
+}
+
+func newSalvageProduce() *cobra.Command {
+	f := salvageFlags{produceFlags: produceFlags{compression: "none", acks: "all"}}
+	c := &cobra.Command{
+		Use: "produce TOPIC FILE...", Short: "Write the records of such files, or of segments, to a topic", Args: cobra.MinimumNArgs(2),
+		Long: `Write the records of files that were set aside, or of the segments in a data directory, to a topic.
+
+Records keep their keys, values, headers and timestamps, and get new offsets. TOPIC/3 writes to partition 3. Records of aborted
+transactions are left out. In a compacted topic they replace newer records of their keys: use a topic of their own there.
+Several replicas may have set the same records aside. Write them once, and then delete the files.`,
+		Example: `  troupe salvage produce orders/0 n1/aside/orders/0-100-200-*.log
+  troupe salvage produce orders-lost --from 100 old-n1/topics/5b5ef9a0-6c4e-4cf7-9f50-1f2f2f0a8b11/0/*.log`,
+		RunE: func(c *cobra.Command, args []string) error { return f.run(c, args[0], args[1:]) },
+	}
+	f.flag(c)
+	f.printer.flag(c)
+	c.Flags().Int64Var(&f.From, "from", 0, "leave out the records below this `offset`")
+	c.Flags().BoolVar(&f.OpenTransactions, "open-transactions", false, "include transactions whose end is not in the files")
+	return c
+}
+
+func (f *salvageFlags) run(c *cobra.Command, name string, paths []string) error {
+	topic, partition, err := splitPartition(name)
+	if err != nil {
+		return err
+	}
+	f.partition = partition
+	source, err := segment.OpenSalvage(paths, f.Selection)
+	if err != nil {
+		return err
+	}
+	client, err := f.dialProducer(c.Context(), topic)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	written, err := produceSalvaged(c.Context(), client, partition, source)
+	if err != nil {
+		return fmt.Errorf("%d records were written, then: %w", written, err)
+	}
+	f.printer.printf(c.OutOrStdout(), "%d records written to %s\n", written, name)
+	if source.Aborted+source.Open > 0 {
+		f.printer.printf(c.OutOrStdout(), "left out: %d of aborted transactions, %d of transactions without an end (see --open-transactions)\n",
+			source.Aborted, source.Open)
+	}
+	for _, damage := range source.Damage {
+		fmt.Fprintf(c.ErrOrStderr(), "not read to its end: %s\n", damage)
+	}
+	err = f.printer.printJSON(c.OutOrStdout(), map[string]int64{"written": written, "aborted": source.Aborted, "open": source.Open})
+	if err == nil && len(source.Damage) > 0 {
+		return errReported
+	}
+	return err
+}
+
+func (f *salvageFlags) dialProducer(ctx context.Context, topic string) (*kgo.Client, error) {
+	options, err := f.options(topic)
+	if err != nil {
+		return nil, err
+	}
+	limits, err := f.topicLimits(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	// The client's own limits are 512 bytes and the largest request.
+	return f.dial(ctx, append(options, kgo.ProducerBatchMaxBytes(min(max(limits.batchBytes, 512), 100<<20)), kgo.MaxBufferedBytes(256<<20))...)
+}
+
+// produceSalvaged writes the records in order. It stops at the first that is refused, and when none
+// was acknowledged for deliveryTimeout.
+func produceSalvaged(ctx context.Context, client *kgo.Client, partition int32, source *segment.Salvage) (int64, error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	silence := time.AfterFunc(deliveryTimeout, func() { fail(fmt.Errorf("no record was acknowledged for %s", deliveryTimeout)) })
+	defer silence.Stop()
+	var written atomic.Int64
+	err := source.Each(func(r *record.Record) error {
+		client.Produce(ctx, clientRecord(r, partition), func(_ *kgo.Record, err error) {
+			if err != nil {
+				fail(err)
+				return
+			}
+			written.Add(1)
+			silence.Reset(deliveryTimeout)
+		})
+		return context.Cause(ctx)
+	})
+	if flushErr := client.Flush(ctx); err == nil {
+		err = flushErr
+	}
+	if cause := context.Cause(ctx); cause != nil {
+		err = cause
+	}
+	return written.Load(), err
+}
+
+// clientRecord returns a record for the client. It shares the bytes of r.
+func clientRecord(r *record.Record, partition int32) *kgo.Record {
+	out := &kgo.Record{Key: r.Key, Value: r.Value, Partition: partition}
+	if r.Timestamp >= 0 {
+		out.Timestamp = time.UnixMilli(r.Timestamp)
+	}
+	var h record.Header
+	for headers := r.Headers; headers.Next(&h); {
+		out.Headers = append(out.Headers, kgo.RecordHeader{Key: string(h.Key), Value: h.Value})
+	}
+	return out
+}

@@ -1,0 +1,174 @@
+package segment
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/persistence/vfs"
+)
+
+// salvageBytesMax bounds the decompressed size of a batch.
+const salvageBytesMax = 1 << 30
+
+// Selection chooses the records of a Salvage.
+type Selection struct {
+	// From is the first offset.
+	From int64
+	// OpenTransactions includes transactions whose marker is not in the files.
+	OpenTransactions bool
+}
+
+// Salvage reads the committed records of files with batches: segments, or files that a replica has
+// set aside. The segments of one directory are one log. Any other file is a log of its own.
+type Salvage struct {
+	// Aborted and Open count the records of such transactions that Each has left out.
+	Aborted, Open int64
+	// Damage describes the files that cannot be read to their end.
+	Damage []string
+
+	selection Selection
+	files     []salvageFile
+	// markers are those of each producer in each log, by ascending offset.
+	markers map[producerInLog][]marker
+}
+
+type salvageFile struct {
+	Segment
+	dir vfs.FS
+	// log identifies the log of which the file is a part.
+	log string
+}
+
+type producerInLog struct {
+	log      string
+	producer int64
+}
+
+type marker struct {
+	offset int64
+	commit bool
+}
+
+// OpenSalvage reads the files once, to find the ends of their transactions. It refuses a file that
+// does not begin with a batch.
+func OpenSalvage(paths []string, selection Selection) (*Salvage, error) {
+	s := &Salvage{selection: selection, markers: map[producerInLog][]marker{}}
+	for _, path := range paths {
+		f, err := openSalvageFile(path)
+		if err == nil {
+			err = s.readMarkers(f, path)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		s.files = append(s.files, f)
+	}
+	for _, markers := range s.markers {
+		slices.SortFunc(markers, func(a, b marker) int { return cmp.Compare(a.offset, b.offset) })
+	}
+	return s, nil
+}
+
+func openSalvageFile(path string) (f salvageFile, err error) {
+	f.log, err = filepath.Abs(path)
+	if err != nil {
+		return f, err
+	}
+	f.Path = filepath.Base(f.log)
+	f.dir, err = vfs.OS(filepath.Dir(f.log))
+	if err != nil {
+		return f, err
+	}
+	if !strings.Contains(f.Path, "-") {
+		f.log = filepath.Dir(f.log)
+	}
+	info, err := f.dir.Stat(f.Path)
+	if err != nil {
+		return f, err
+	}
+	if info.IsDir() {
+		return f, errors.New("it is a directory: name the .log files in it")
+	}
+	f.Size = info.Size()
+	return f, nil
+}
+
+func (s *Salvage) readMarkers(f salvageFile, path string) error {
+	batches := 0
+	err := f.Walk(f.dir, func(_ int64, b record.Batch) error {
+		batches++
+		if !b.Attributes().Has(record.Control) || b.Count() == 0 {
+			return nil
+		}
+		m, err := record.ParseControl(b)
+		key := producerInLog{f.log, b.ProducerID()}
+		s.markers[key] = append(s.markers[key], marker{b.BaseOffset(), m.Type == record.Commit})
+		return err
+	})
+	if _, damaged := errors.AsType[*Corruption](err); !damaged {
+		return err
+	}
+	if batches == 0 {
+		return fmt.Errorf("it does not begin with a batch of records: %w", err)
+	}
+	s.Damage = append(s.Damage, fmt.Sprintf("%s: %v", path, err))
+	return nil
+}
+
+// Each passes the selected records to do, in order. do may keep their bytes.
+func (s *Salvage) Each(do func(*record.Record) error) error {
+	for _, f := range s.files {
+		err := f.Walk(f.dir, func(_ int64, b record.Batch) error {
+			if b.NextOffset() <= s.selection.From || b.Attributes().Has(record.Control) || !s.selectTransaction(f.log, b) {
+				return nil
+			}
+			return s.eachRecord(slices.Clone(b), do)
+		})
+		if _, reported := errors.AsType[*Corruption](err); err != nil && !reported {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Salvage) eachRecord(b record.Batch, do func(*record.Record) error) error {
+	plain, err := b.DecompressRecords(nil, salvageBytesMax)
+	if err != nil {
+		return fmt.Errorf("the batch at offset %d: %w", b.BaseOffset(), err)
+	}
+	var r record.Record
+	reader := record.NewReader(b, plain)
+	for reader.Next(&r) {
+		if b.BaseOffset()+int64(r.OffsetDelta) < s.selection.From {
+			continue
+		}
+		if err := do(&r); err != nil {
+			return err
+		}
+	}
+	return reader.Err()
+}
+
+// selectTransaction reports whether a batch is selected as far as its transaction is concerned, and
+// counts it if not.
+func (s *Salvage) selectTransaction(log string, b record.Batch) bool {
+	if !b.Attributes().Has(record.Transactional) {
+		return true
+	}
+	markers := s.markers[producerInLog{log, b.ProducerID()}]
+	next, _ := slices.BinarySearchFunc(markers, b.BaseOffset(), func(m marker, offset int64) int { return cmp.Compare(m.offset, offset) })
+	switch open := next == len(markers); {
+	case open && s.selection.OpenTransactions, !open && markers[next].commit:
+		return true
+	case open:
+		s.Open += int64(b.Count())
+	default:
+		s.Aborted += int64(b.Count())
+	}
+	return false
+}

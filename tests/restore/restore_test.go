@@ -1,0 +1,383 @@
+// Package restore tests docs/restore.md with real processes: nodes that start from older copies of
+// their data directories, records that are set aside, and the recovery of a cluster.
+package restore
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/controller"
+	"github.com/troupe-broker/troupe/actors/controller/rollback"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/node"
+	"github.com/troupe-broker/troupe/persistence/vfs"
+	"github.com/troupe-broker/troupe/tests/broker"
+)
+
+func TestMain(m *testing.M) { broker.Main(m) }
+
+const patience = 90 * time.Second
+
+// cluster is three nodes with the topic orders, of one partition.
+type cluster struct {
+	*broker.Cluster
+	t        *testing.T
+	produced int
+}
+
+func newCluster(t *testing.T, settings ...string) *cluster {
+	t.Parallel()
+	places := []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir()}, {Data: t.TempDir()}}
+	c := &cluster{Cluster: broker.NewCluster(t, places, settings...), t: t}
+	c.troupe("topic", "create", "orders", "--partitions", "1", "--replicas", "3", "-b", c.Node(1).Addr)
+	return c
+}
+
+func (c *cluster) eventually(what string, holds func() bool) {
+	c.t.Helper()
+	for end := time.Now().Add(patience); !holds(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			c.t.Fatalf("after %v: not %s", patience, what)
+		}
+	}
+}
+
+// troupe runs a command that must succeed, and returns its output.
+func (c *cluster) troupe(args ...string) string {
+	c.t.Helper()
+	var problems strings.Builder
+	command := broker.Command(c.t, args...)
+	command.Stderr = &problems
+	out, err := command.Output()
+	if err != nil {
+		c.t.Fatalf("troupe %s: %v\n%s", strings.Join(args, " "), err, &problems)
+	}
+	return string(out)
+}
+
+// produce writes the next hundred numbers, and waits until all replicas have them.
+func (c *cluster) produce() {
+	c.t.Helper()
+	c.awaitInSync()
+	var records []*kgo.Record
+	for range 100 {
+		c.produced++
+		text := []byte(strconv.Itoa(c.produced))
+		records = append(records, &kgo.Record{Topic: "orders", Key: text, Value: text, Headers: []kgo.RecordHeader{{Key: "n", Value: text}}})
+	}
+	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	defer cancel()
+	if err := c.NewClient(c.t).ProduceSync(ctx, records...).FirstErr(); err != nil {
+		c.t.Fatal(err)
+	}
+	c.awaitInSync()
+}
+
+func (c *cluster) awaitInSync() {
+	c.t.Helper()
+	client := c.NewClient(c.t)
+	c.eventually("three replicas in sync and three voters", func() bool {
+		_, inSync, err := broker.Topic(c.t.Context(), client, "orders")
+		if err != nil || len(inSync[0]) != 3 {
+			return false
+		}
+		_, voters, err := c.Quorum(c.t.Context(), client)
+		return err == nil && len(voters) == 3
+	})
+}
+
+// wantRecords requires the numbers from 1 to last, with their keys and headers.
+func (c *cluster) wantRecords(last int) {
+	c.t.Helper()
+	c.awaitInSync()
+	all := c.ReadAll(c.t, "orders", 1)
+	for i, r := range all {
+		if want := strconv.Itoa(i + 1); string(r.Value) != want || string(r.Key) != want || len(r.Headers) != 1 || string(r.Headers[0].Value) != want {
+			c.t.Fatalf("record %d is %q: %q with %v", i+1, r.Key, r.Value, r.Headers)
+		}
+	}
+	if len(all) != last {
+		c.t.Fatalf("the topic has %d records, want %d", len(all), last)
+	}
+}
+
+// stop stops nodes one after the other. Each hands its partitions over.
+func (c *cluster) stop(nodes ...int32) {
+	for _, n := range nodes {
+		c.Node(n).Signal(syscall.SIGTERM)
+		c.Node(n).Wait()
+	}
+}
+
+// backUp returns a copy of a stopped node's directory.
+func (c *cluster) backUp(n int32) string {
+	c.t.Helper()
+	to := filepath.Join(c.t.TempDir(), "copy")
+	if err := os.CopyFS(to, os.DirFS(c.Node(n).Data)); err != nil {
+		c.t.Fatal(err)
+	}
+	return to
+}
+
+func (c *cluster) stamps(data string) (rollback.Record, message.TopicID) {
+	c.t.Helper()
+	files, err := vfs.OS(data)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	format, err := node.ReadFormat(files)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	r, err := controller.ReadStamps(files)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return r, format.Directory
+}
+
+// awaitWitnessed waits until a node has saved a later stamp than that of a backup.
+func (c *cluster) awaitWitnessed(backup string, by int32) {
+	c.t.Helper()
+	own, directory := c.stamps(backup)
+	c.eventually("a later stamp saved", func() bool {
+		seen, _ := c.stamps(c.Node(by).Data)
+		return seen.HasSeenLater(own, directory)
+	})
+}
+
+func (c *cluster) awaitLog(n int32, text string) {
+	c.t.Helper()
+	c.eventually(fmt.Sprintf("%q in the log of node %d", text, n), func() bool { return strings.Contains(c.Node(n).Log(), text) })
+}
+
+// backUpMajority backs up nodes 2 and 3 at 100 records. It returns at 200, with all nodes running.
+func (c *cluster) backUpMajority() (second, third string) {
+	c.produce()
+	c.stop(3, 2)
+	second, third = c.backUp(2), c.backUp(3)
+	c.StartAll()
+	c.produce()
+	c.awaitWitnessed(second, 1)
+	c.awaitWitnessed(third, 1)
+	return second, third
+}
+
+func TestOlderCopyOfTheLastLeaderCatchesUp(t *testing.T) {
+	c := newCluster(t)
+	c.produce()
+	c.stop(3)
+	backup := c.backUp(3)
+	c.StartAll()
+	c.produce()
+	c.awaitWitnessed(backup, 1)
+	c.awaitWitnessed(backup, 2)
+	c.stop(1, 2, 3)
+	c.Node(3).Data = backup
+	c.StartAll()
+	c.wantRecords(200)
+	c.awaitLog(3, "the data directory is an older copy")
+
+	// The new id lasts, and the node leads like any other.
+	c.stop(3)
+	c.StartAll()
+	c.awaitInSync()
+	if n := strings.Count(c.Node(3).Log(), "the data directory is an older copy"); n != 1 {
+		t.Errorf("the node was taken for an older copy %d times", n)
+	}
+}
+
+// TestOlderCopyWithoutStampsCatchesUp holds the cluster below the level of stamps. The leader of the
+// quorum still knows what the node has acknowledged.
+func TestOlderCopyWithoutStampsCatchesUp(t *testing.T) {
+	c := newCluster(t, "feature.level.hold=2")
+	c.produce()
+	leader, _, err := c.Quorum(t.Context(), c.NewClient(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	follower := leader%3 + 1
+	c.stop(follower)
+	backup := c.backUp(follower)
+	c.StartAll()
+	c.produce()
+	c.Node(follower).Kill()
+	c.Node(follower).Data = backup
+	c.StartAll()
+	c.wantRecords(200)
+	if log := c.Node(follower).Log(); strings.Contains(log, "panic") {
+		t.Errorf("the node has panicked:\n%s", log)
+	}
+}
+
+func TestOlderCopiesOfAMajorityWaitForARecovery(t *testing.T) {
+	c := newCluster(t)
+	second, third := c.backUpMajority()
+	c.Node(2).Kill()
+	c.Node(3).Kill()
+	c.Node(2).Data = second
+	c.Node(3).Data = third
+	// One after the other, so that each meets node 1 however slow the machine is.
+	for _, n := range []int32{2, 3} {
+		c.Node(n).Begin()
+		c.awaitLog(n, "the data directory is an older copy")
+	}
+	c.awaitLog(3, "troupe cluster recover")
+	for _, b := range c.Nodes {
+		b.Kill()
+	}
+
+	all := []string{"cluster", "recover", "--data", third, "--data", c.Node(1).Data, "--data", second}
+	plan := strings.Join(strings.Fields(c.troupe(all...)), " ")
+	if !strings.Contains(plan, "orders/0 1 0 200 all acknowledged records") || !strings.Contains(plan, "add --execute") {
+		t.Fatalf("the plan is: %s", plan)
+	}
+	c.troupe(append(all, "--execute")...)
+	c.StartAll()
+	c.produce()
+	c.wantRecords(300)
+}
+
+func TestRecoveryFromOneSurvivor(t *testing.T) {
+	c := newCluster(t)
+	c.produce()
+	c.troupe("topic", "create", "single", "--partitions", "3", "--replicas", "1", "-b", c.Node(2).Addr)
+	c.eventually("node 2 a witness of node 3", func() bool {
+		seen, _ := c.stamps(c.Node(2).Data)
+		return slices.ContainsFunc(seen.Seen, func(s message.Stamp) bool { return s.Node == 3 })
+	})
+	for _, n := range []int32{1, 3} {
+		c.Node(n).Signal(syscall.SIGSTOP) // neither notices the other's end
+	}
+	for _, b := range c.Nodes {
+		b.Kill()
+	}
+	var plan struct {
+		Lost       []int
+		Executed   bool
+		Partitions []struct{ Topic, Outcome string }
+	}
+	if err := json.Unmarshal([]byte(c.troupe("cluster", "recover", "--data", c.Node(2).Data, "--execute", "--json")), &plan); err != nil {
+		t.Fatal(err)
+	}
+	var outcomes []string
+	for _, p := range plan.Partitions {
+		outcomes = append(outcomes, p.Topic+" "+p.Outcome)
+	}
+	slices.Sort(outcomes)
+	if want := []string{"orders in-sync", "single in-sync", "single no-replica", "single no-replica"}; !slices.Equal(outcomes, want) ||
+		!slices.Equal(plan.Lost, []int{1, 3}) || !plan.Executed {
+		t.Fatalf("the plan is %+v", plan)
+	}
+
+	c.Node(2).Start()
+	c.Node(1).Data = t.TempDir()
+	c.Node(1).Start()
+	c.Node(3).Start() // it was not lost after all, and has its old metadata
+	c.produce()
+	c.wantRecords(200)
+	c.awaitLog(3, "the cluster was recovered on another node")
+	c.awaitLog(1, "troupe partition elect --unclean --all")
+	c.troupe("partition", "elect", "--unclean", "--all", "-b", c.Node(2).Addr)
+	client := c.NewClient(t)
+	c.eventually("a leader for each partition", func() bool {
+		leaders, _, err := broker.Topic(t.Context(), client, "single")
+		return err == nil && !slices.Contains(leaders, -1)
+	})
+}
+
+// TestDivergedNodeKeepsItsRecords restores a majority while the only witness is down.
+func TestDivergedNodeKeepsItsRecords(t *testing.T) {
+	c := newCluster(t)
+	second, third := c.backUpMajority()
+	c.stop(1, 2, 3)
+	survivor := c.Node(1).Data
+	c.Node(2).Data = second
+	c.Node(3).Data = third
+	c.Node(2).Begin()
+	c.Node(3).Start()
+	c.Node(1).Begin()
+	c.awaitLog(1, "contradicts this node's")
+	if code := c.Node(1).Wait(); code != 1 {
+		t.Fatalf("node 1 ends with code %d", code)
+	}
+
+	c.Node(1).Data = t.TempDir()
+	c.Node(1).Start()
+	c.wantRecords(100)
+	segments, err := filepath.Glob(filepath.Join(survivor, "topics", "*", "0", "*.log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.troupe(append([]string{"salvage", "produce", "orders/0", "--from", "100", "-b", c.Node(2).Addr}, segments...)...)
+	c.wantRecords(200)
+}
+
+// TestRecoveryFromAStaleNodeSetsRecordsAside restarts the replicas in between: they know from their disks
+// what was committed.
+func TestRecoveryFromAStaleNodeSetsRecordsAside(t *testing.T) {
+	c := newCluster(t)
+	c.produce()
+	c.stop(3)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	client := c.NewClient(t)
+	for n := 101; n <= 110; n++ {
+		text := []byte(strconv.Itoa(n))
+		r := &kgo.Record{Topic: "orders", Key: text, Value: text, Headers: []kgo.RecordHeader{{Key: "n", Value: text}}}
+		if err := client.ProduceSync(ctx, r).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.stop(1, 2)
+	c.troupe("cluster", "recover", "--data", c.Node(3).Data, "--execute")
+	c.Node(3).Start()
+	c.StartAll()
+	c.wantRecords(100)
+
+	c.awaitLog(2, "committed records set aside")
+	var files []struct {
+		First int64 `json:"first_offset"`
+		Next  int64 `json:"next_offset"`
+		Path  string
+	}
+	if err := json.Unmarshal([]byte(c.troupe("salvage", "list", "--data", c.Node(2).Data, "--json")), &files); err != nil {
+		t.Fatal(err)
+	}
+	if len(files) != 1 || files[0].First != 100 || files[0].Next != 110 {
+		t.Fatalf("set aside: %+v", files)
+	}
+	wantMetric(t, c.Node(2), "troupe_set_aside_records 10")
+	c.troupe("salvage", "produce", "orders/0", files[0].Path, "-b", c.Node(1).Addr)
+	c.wantRecords(110)
+	if err := os.Remove(files[0].Path); err != nil {
+		t.Fatal(err)
+	}
+	wantMetric(t, c.Node(2), "troupe_set_aside_records 0")
+}
+
+func wantMetric(t *testing.T, b *broker.Broker, line string) {
+	t.Helper()
+	response, err := http.Get("http://" + b.HTTP + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil || !strings.Contains(string(text), "\n"+line+"\n") {
+		t.Errorf("the metrics lack %q: %v", line, err)
+	}
+}
