@@ -20,6 +20,7 @@ func DrawCluster(seed uint64, nodes int) *Scenario {
 	s.Broker["controller.quorum.voter.timeout.ms"] = pick(stream(seed, "voters"), "1000", "3000", "60000")
 	s.drawClientTimeouts(r)
 	s.drawClusterFaults(r)
+	s.drawRollbacks(stream(seed, "rollbacks"))
 	s.drawOperator(stream(seed, "operator"))
 	s.drawClassicGroup(stream(seed, "group"))
 	s.drawConsumerGroup(stream(seed, "modern"))

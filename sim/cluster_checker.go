@@ -30,12 +30,14 @@ type clusterChecker struct {
 	damagedNode  message.NodeID                   // the node whose disk has damaged something; 0: none
 	// repaired holds the damaged copies that are whole again since the faults were over.
 	repaired map[partitionCopy]bool
+	// committed holds the last high watermark of each replica.
+	committed map[partitionCopy]committedOn
 }
 
 func newClusterChecker(t *trial) *clusterChecker {
-	c := check.NewCluster(t.history, func(n message.NodeID) message.TopicID { return t.hosts[n-1].Directory() })
+	c := check.NewCluster(t.history, func(n message.NodeID) message.TopicID { return t.hosts[n-1].directory() })
 	return &clusterChecker{trial: t, cluster: c, metadata: newMetadataChecker(t, c), lastImages: map[message.NodeID]*image.Image{}, quorumLeader: 1, newestImage: image.Empty(),
-		fencedSince: map[message.NodeID]time.Duration{}}
+		fencedSince: map[message.NodeID]time.Duration{}, committed: map[partitionCopy]committedOn{}}
 }
 
 // observeEnvelope is called for every message that a node sends to another.
@@ -114,6 +116,7 @@ const fencedGrace = 3 * time.Second
 // checkBounds checks the bounds that a replica publishes against the other replicas.
 func (o *clusterChecker) checkBounds(h *host, of *check.Partition, b message.Bounds) {
 	o.cluster.CheckReplica(h.ID, of.ID(), of, b)
+	o.checkSetAside(h, of, b)
 	if !b.IsLeader {
 		return
 	}
@@ -204,6 +207,7 @@ func (t *trial) awaitSettled() {
 		return
 	}
 	t.history.Settled = true
+	t.checker.checkDirectories()
 	t.checker.compareReplicas()
 }
 

@@ -14,6 +14,8 @@ type nemesis struct {
 	armed  []*armed // faults that wait for their trigger
 	over   bool
 	backup *backup
+	// recoveryDue: a majority has earlier images of its disks, and the cluster waits for an operator.
+	recoveryDue bool
 }
 
 // armed is a fault that waits for its trigger, with the number of matches left to skip.
@@ -160,6 +162,10 @@ func (n *nemesis) inject(f Fault) {
 		n.wipe(h, duration)
 	case Replace:
 		n.replace(h, f, duration)
+	case Rollback:
+		n.rollBack(h, f, duration)
+	case MajorityRollback:
+		n.rollBackMajority(h, duration)
 	case Kill:
 		h.Kill()
 		n.startAfter(h, duration)
@@ -324,6 +330,7 @@ func (n *nemesis) stop() {
 	n.armed = nil
 	n.trial.Net.DisableSlowReaders()
 	n.trial.Mesh.Heal()
+	n.recoverCluster()
 	for _, h := range n.trial.hosts {
 		h.damageDue = nil
 		h.shutdownDue = false

@@ -66,6 +66,11 @@ type host struct {
 	diskFailed bool
 	// lostPower: the node has lost power and was not up since.
 	lostPower bool
+	// outdatedDirectory is the id of the data directory before the node got an earlier image of it;
+	// zero if it never did. replacedDirectory is the id that the node has chosen since.
+	outdatedDirectory, replacedDirectory message.TopicID
+	// recovered: an operator has recovered the cluster with the node's disk.
+	recovered bool
 }
 
 func newTrial(s *Scenario, o Options) (*trial, error) {

@@ -72,7 +72,7 @@ func (o *clusterChecker) quorumWithout(h *host) bool {
 		asked++
 		have := 0
 		for _, other := range o.trial.hosts {
-			if other != h && slices.Contains(k.Voters(), controller.Voter{Node: other.ID, Directory: other.Directory()}.RaftID()) {
+			if other != h && slices.Contains(k.Voters(), controller.Voter{Node: other.ID, Directory: other.directory()}.RaftID()) {
 				have++
 			}
 		}
@@ -137,5 +137,5 @@ func (t *trial) LostDisksKnown() bool {
 
 // sameDisk reports whether a node still has the disk with which it is registered.
 func (o *clusterChecker) sameDisk(b *image.Broker) bool {
-	return b == nil || b.Directory == o.trial.hosts[b.ID-1].Directory()
+	return b == nil || b.Directory == o.trial.hosts[b.ID-1].directory()
 }

@@ -56,6 +56,8 @@ var (
 	MetadataEpochsRise         = invariant("metadata-epochs-rise", "Every change of a partition raises its partition epoch, and every new leader has a new leader epoch.")
 	CleanElection              = invariant("clean-election", "A replica that was neither in sync nor eligible is elected only where unclean elections were allowed.")
 	FencedIsIdle               = invariant("fenced-is-idle", "A fenced node is not elected, and leads nothing once it knows that it is fenced.")
+	OnlyCopiesAreSuspected     = invariant("only-copies-are-suspected", "A node takes its data directory for an older copy only if it is one.")
+	CommittedIsSetAside        = invariant("committed-is-set-aside", "A replica truncates no committed record that it has not set aside.")
 	CordonHolds                = invariant("cordon-holds", "A cordoned node gets no new replicas.")
 	AckedByEnough              = invariant("acked-by-enough", "A batch that was acknowledged with acks=all is on at least min.insync.replicas replicas.")
 	HighWatermarkWithinInSync  = invariant("high-watermark-within-in-sync", "A leader's high watermark is not beyond the end of any in-sync replica's log.")

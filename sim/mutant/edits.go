@@ -22,6 +22,15 @@ if planted.Is("orphans-deleted") && first {
 changes, known := m.Changes.([]image.Change)
 `},
 	{"actors/broker/partitions.go", `if !b.partitionsStarted && !b.isRegistered(c) {`, `if !b.partitionsStarted && !b.isRegistered(c) && !planted.Is("stale-image-shown") {`},
+	{"actors/controller/greetings.go", `return &stampsSaved{record, writeStamps(files, record)}`, `
+if planted.Is("stamp-unsaved") && record.Stamp%3 == 0 {
+	return &stampsSaved{record, nil}
+}
+return &stampsSaved{record, writeStamps(files, record)}
+`},
+	{"actors/controller/rollback/rollback.go", `case back && !g.inService:`, `case back && !g.inService && !planted.Is("older-copy-believed"):`},
+	{"actors/partition/set_aside.go", `if s.saved == f {`, `if s.saved == f || planted.Is("committed-truncated") {`},
+	{"node/recovery/recovery.go", `|| c.better(best) {`, `|| c.better(best) != planted.Is("recovery-from-worst") {`},
 	{"actors/controller/load.go", `if s.confIndex > 0 {`, `
 if planted.Is("term-forgotten") {
 	fields = []uint64{s.number, 0, 0}
@@ -34,9 +43,9 @@ if planted.Is("ids-repeated") {
 }
 t.apply(&message.ProducerIDsRecord{Next: first + producerIDBlockSize})
 `},
-	{"actors/controller/metadata/brokers.go", `case again && before.Directory != m.DirectoryID:`, `
+	{"actors/controller/metadata/brokers.go", `case before != nil && before.Directory != m.DirectoryID:`, `
 case planted.Is("wiped-in-sync") && again && before.Directory != m.DirectoryID:
-case again && before.Directory != m.DirectoryID:
+case before != nil && before.Directory != m.DirectoryID:
 `},
 	{"actors/controller/metadata/grow.go", `for _, s := range stateTopics {`, `
 if planted.Is("state-not-grown") {

@@ -50,6 +50,10 @@ func (w World) String() string {
 // All lists the mutants.
 var All = []Mutant{
 	{"ack-before-sync", 1, "A commit is called durable when it arrives."},
+	{"older-copy-believed", 3, "A node ignores that another has seen a later stamp of its data directory."},
+	{"stamp-unsaved", 3, "A stamp is sent although it is not durable."},
+	{"committed-truncated", 3, "A follower truncates committed records without setting them aside."},
+	{"recovery-from-worst", 3, "A recovery continues each partition with its worst replica."},
 	{"journal-unchecked", 1, "Recovery accepts a torn round of the journal."},
 	{"journal-unchained", 1, "Recovery accepts rounds from a journal file's earlier use."},
 	{"journal-recycled-early", 1, "A checkpoint frees rounds that logs still need."},

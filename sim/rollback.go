@@ -1,0 +1,226 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/controller"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/node/recovery"
+	"github.com/troupe-broker/troupe/persistence/aside"
+	"github.com/troupe-broker/troupe/persistence/vfs"
+	"github.com/troupe-broker/troupe/sim/check"
+)
+
+// Faults in which nodes return with earlier images of their disks. The images are taken at the
+// fault's time, and mounted as soon as other nodes have saved later stamps.
+const (
+	// Rollback concerns one node. With an Amount of 1 all others lose power at the same time.
+	Rollback FaultKind = "rollback"
+	// MajorityRollback concerns all nodes but one. Later an operator recovers the cluster.
+	MajorityRollback FaultKind = "majority-rollback"
+)
+
+// witnessPollInterval is the time between two checks whether the images may be mounted.
+const witnessPollInterval = 100 * time.Millisecond
+
+// drawRollbacks gives one cluster in ten such a fault, in place of its other faults.
+func (s *Scenario) drawRollbacks(r *rand.Rand) {
+	if r.IntN(10) > 0 {
+		return
+	}
+	s.requireTwoReplicas()
+	s.Millis = max(s.Millis, 4000)
+	s.Faults = nil
+	f := Fault{Kind: Rollback, AtMillis: r.IntN(1500), Node: message.NodeID(1 + r.IntN(s.Nodes)), Amount: r.IntN(2),
+		Who: pick(r, "", LeaderOfFirst, QuorumLeader), ForMillis: pickInt(r, 10, 100, 500, 1500)}
+	if r.IntN(3) == 0 {
+		f.Kind = MajorityRollback
+		for i := range s.Topics {
+			s.Topics[i].Replicas = min(s.Nodes, replicasMax)
+		}
+		for i := range s.Clients {
+			s.Clients[i].Copies = min(s.Nodes, replicasMax)
+		}
+	} else {
+		mix := []FaultKind{Kill, Power, Restart, Isolate, Unlink, Pause}
+		for range r.IntN(4) {
+			s.Faults = append(s.Faults, s.drawClusterFault(r, mix[r.IntN(len(mix))]))
+		}
+	}
+	s.Faults = append(s.Faults, f)
+}
+
+// diskImage is an earlier image of a node's disk.
+type diskImage struct {
+	of   *host
+	disk *vfs.MemoryFS
+}
+
+func (n *nemesis) takeImage(h *host) diskImage {
+	return diskImage{h, h.Disk.CrashClone(n.trial.Rand("image"))}
+}
+
+// witnessedBy reports whether a node's disk has a later stamp of the image's node. An image that is
+// as young as the last stamp cannot be recognised.
+func (i diskImage) witnessedBy(witness *host) bool {
+	own, err := controller.ReadStamps(i.disk)
+	seen, witnessErr := controller.ReadStamps(witness.Disk.CrashClone(rand.New(rand.NewPCG(0, 0))))
+	return err == nil && witnessErr == nil && seen.HasSeenLater(own, i.of.directory())
+}
+
+// mount cuts the node's power and gives it the image.
+func (n *nemesis) mount(i diskImage, downFor time.Duration) {
+	h := i.of
+	n.trial.powerOff(h)
+	h.outdatedDirectory = h.directory()
+	h.replacedDirectory = message.TopicID{'?'}
+	h.Disk = i.disk
+	h.clearDiskFaults()
+	n.trial.Note("node %d has an earlier image of its disk", h.ID)
+	n.startAfter(h, downFor)
+}
+
+// when calls do as soon as holds returns true, unless the faults are over by then.
+func (n *nemesis) when(holds func() bool, do func()) {
+	n.later(witnessPollInterval, func() {
+		if holds() {
+			do()
+		} else {
+			n.when(holds, do)
+		}
+	})
+}
+
+func (n *nemesis) rollBack(h *host, f Fault, downFor time.Duration) {
+	t, image := n.trial, n.takeImage(h)
+	unaware := func(other *host) bool { return other != h && (other.frozenBy != "" || !image.witnessedBy(other)) }
+	n.when(func() bool {
+		return h.frozenBy == "" && !slices.ContainsFunc(t.hosts, unaware) && t.checker.mayLoseDisk(h)
+	}, func() {
+		if f.Amount == 1 {
+			n.blackout(downFor)
+		}
+		n.mount(image, downFor)
+	})
+}
+
+func (n *nemesis) rollBackMajority(survivor *host, downFor time.Duration) {
+	var images []diskImage
+	for _, h := range n.trial.hosts {
+		if h != survivor {
+			images = append(images, n.takeImage(h))
+		}
+	}
+	unseen := func(i diskImage) bool { return !i.witnessedBy(survivor) }
+	n.when(func() bool { return !slices.ContainsFunc(images, unseen) && n.trial.checker.hasEverything(survivor) }, func() {
+		for _, i := range images {
+			n.mount(i, downFor)
+		}
+		n.recoveryDue = true
+		n.later(2*downFor+time.Duration(n.trial.Rand("image").IntN(5000))*time.Millisecond, n.recoverCluster)
+	})
+}
+
+// hasEverything reports whether a node has the newest metadata and is in sync in all partitions.
+func (o *clusterChecker) hasEverything(h *host) bool {
+	o.compareImages()
+	if img := h.Image(); img == nil || img.Index != o.newestImage.Index {
+		return false
+	}
+	for t := range o.newestImage.Topics() {
+		if o.newestImage.Config(message.ResourceTopic, t.Name)["durability"] == "replicated" {
+			return false
+		}
+		for i := range t.Partitions {
+			if !t.Partitions[i].InSync(h.ID) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// recoverCluster ends all nodes, recovers the cluster from all their disks, and starts them.
+func (n *nemesis) recoverCluster() {
+	if !n.recoveryDue {
+		return
+	}
+	n.recoveryDue = false
+	t := n.trial
+	var all []recovery.Directory
+	for _, h := range t.hosts {
+		t.powerOff(h)
+		all = append(all, recovery.Directory{Node: h.ID, ID: h.Directory(), Files: vfs.Cached(h.Disk, openFilesMax/2)})
+	}
+	plan, err := recovery.NewPlan(all, nil, t.Time.Now())
+	if err == nil {
+		t.Note("the cluster is recovered: %+v", plan.Partitions)
+		err = plan.Apply()
+	}
+	if err != nil {
+		t.fail(check.NodeLives, "The cluster cannot be recovered: %v.", err)
+	}
+	for _, h := range t.hosts {
+		h.Kill() // the command ends
+		h.recovered = true
+	}
+	t.startAll()
+}
+
+// directory returns the id under which the cluster may count on the node's disk. That of an earlier
+// image is one that no node has, until the node has replaced the id.
+func (h *host) directory() message.TopicID {
+	if h.outdatedDirectory.IsZero() {
+		return h.Directory()
+	}
+	if !h.Up() {
+		return h.replacedDirectory
+	}
+	if k, ok := h.Stage.Actor(message.ControllerAt(h.ID)).(message.InspectableQuorum); ok {
+		if id := k.Directory(); !id.IsZero() && (id != h.outdatedDirectory || h.recovered) {
+			h.replacedDirectory = id
+		}
+	}
+	return h.replacedDirectory
+}
+
+// checkDirectories checks that only nodes with an earlier image have replaced their directory's id.
+func (o *clusterChecker) checkDirectories() {
+	for _, h := range o.trial.hosts {
+		if !h.Up() || !h.outdatedDirectory.IsZero() {
+			continue
+		}
+		k, ok := h.Stage.Actor(message.ControllerAt(h.ID)).(message.InspectableQuorum)
+		if ok && !k.Directory().IsZero() && k.Directory() != h.Directory() {
+			o.trial.history.Fail(check.OnlyCopiesAreSuspected, "Node %d takes its data directory for an older copy.", h.ID)
+		}
+	}
+}
+
+// committedOn is the high watermark that a replica has published in one incarnation of its node.
+type committedOn struct {
+	incarnation   uint64
+	highWatermark int64
+}
+
+// checkSetAside checks that a replica whose log ends below its earlier high watermark has a file
+// with these records. A failing disk and a move remove them in other ways.
+func (o *clusterChecker) checkSetAside(h *host, of *check.Partition, b message.Bounds) {
+	at := partitionCopy{h.ID, of}
+	was := o.committed[at]
+	o.committed[at] = committedOn{h.Incarnation, b.HighWatermark}
+	if was.incarnation != h.Incarnation || b.LogEnd >= was.highWatermark || h.diskFailed || h.diskErrored || of.Topic.MayMove || of.HasDamage() {
+		return
+	}
+	files, err := aside.List(h.Disk)
+	covers := func(f aside.File) bool {
+		return f.TopicID == of.ID().Topic.String() && f.Partition == of.ID().Index && f.Next >= was.highWatermark
+	}
+	// Retention may have removed all records before.
+	if err == nil && !slices.ContainsFunc(files, covers) && of.Topic.UnlimitedRetention() && !of.MayStartAt(was.highWatermark) {
+		o.trial.history.Fail(check.CommittedIsSetAside, "%s on node %d: its high watermark was %d, its log ends at %d, and nothing is set aside.",
+			of, h.ID, was.highWatermark, b.LogEnd)
+	}
+}
