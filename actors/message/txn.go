@@ -11,8 +11,8 @@ import "time"
 const TransactionVersionFeature = "transaction.version"
 
 // InitProducerID asks for the producer id and epoch of a transactional id. The previous producer
-// with that transactional id is fenced, and its open transaction is aborted first: then the answer
-// is ConcurrentTransactions, and the producer has to ask again.
+// with that transactional id is fenced, and its open transaction is aborted first. If that takes
+// long, the answer is ConcurrentTransactions, and the producer has to ask again.
 type InitProducerID struct {
 	TransactionalID string
 	Timeout         time.Duration // of a transaction

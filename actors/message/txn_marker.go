@@ -52,8 +52,8 @@ type VerifyTxn struct {
 }
 
 // TxnVerified answers VerifyTxn. Codes are those of the partitions, in order. If Code is not OK, it
-// applies to all of them, and Codes is nil: ConcurrentTransactions (the last transaction is still
-// ending: ask again), InvalidProducerIDMapping, ProducerFenced, InvalidTxnState,
+// applies to all of them, and Codes is nil: ConcurrentTransactions (the last transaction has not
+// ended in time: ask again), InvalidProducerIDMapping, ProducerFenced, InvalidTxnState,
 // TransactionAbortable (KIP-890).
 type TxnVerified struct {
 	Code    Code

@@ -7,6 +7,7 @@ import "time"
 var (
 	UnreadableIsRefused = invariant("unreadable-is-refused", "Unreadable records are not acknowledged.")
 	TimeoutForgives     = invariant("timeout-forgives", "A producer that shares its transactional id with no other gets its next epoch, even if its transaction has timed out.")
+	EndsAreAwaited      = invariant("ends-are-awaited", "A request to a transaction's coordinator waits for the end of the last transaction.")
 	ReadersHear         = invariant("readers-hear", "A consumer that waits at the end of a partition gets the next record when it is committed, however many consumers wait.")
 )
 

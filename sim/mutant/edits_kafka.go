@@ -67,6 +67,16 @@ if planted.Is("timeout-keeps-epoch") {
 }
 t.prepareEnd(now, x, false, t.abortVersion(), epoch, noProducerID)
 `},
+	{"actors/coordinator/txn/hold.go", `released := h.byID[h.completed[i]]`, `
+released := h.byID[h.completed[i]]
+if planted.Is("end-not-awaited") {
+	for _, q := range released {
+		t.reply(q.from, q.refusal)
+		q.refusal = nil
+	}
+	released = nil
+}
+`},
 	{"actors/coordinator/txn/markers.go", `
 x.removePartition(ref.partition)
 t.tryComplete(now, x)
@@ -79,7 +89,7 @@ t.tryComplete(now, x)
 `},
 	{"actors/coordinator/txn/records.go", `for _, x := range t.all() {`, `
 if planted.Is("markers-forgotten") {
-	return t.takeEffects()
+	return t.takeEffects(now)
 }
 for _, x := range t.all() {
 `},

@@ -206,7 +206,7 @@ func (c *copier) addOffsets(then func()) {
 	req.ProducerEpoch = c.epoch
 	req.Group = c.spec.Group
 	sendRequest(&c.chainClient, c.coordinator(), req, func(r *kmsg.AddOffsetsToTxnResponse) {
-		c.handleCode(message.Code(r.ErrorCode), func() { c.addOffsets(then) }, then)
+		c.handleCode(message.Code(r.ErrorCode), c.failUnheld, then)
 	})
 }
 

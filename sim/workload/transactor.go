@@ -309,8 +309,7 @@ func (t *transactor) initProducerID(then func()) {
 			t.setProducer(r.ProducerID, r.ProducerEpoch)
 			then()
 		case message.ConcurrentTransactions:
-			t.epochKnown = resumes
-			t.schedule(20, func() { t.initProducerID(then) })
+			t.failUnheld()
 		default:
 			t.restart()
 		}
@@ -345,7 +344,7 @@ func (t *transactor) addPartitions(of []chainPartition, then func()) {
 				code = firstError(code, p.ErrorCode)
 			}
 		}
-		t.handleCode(code, func() { t.addPartitions(of, then) }, then)
+		t.handleCode(code, t.failUnheld, then)
 	})
 }
 
@@ -367,6 +366,12 @@ func (t *transactor) handleCode(code message.Code, again, then func()) {
 	default:
 		t.restart()
 	}
+}
+
+// failUnheld reports ConcurrentTransactions from the coordinator, which holds a request for longer
+// than this client waits.
+func (t *transactor) failUnheld() {
+	t.history.Fail(check.EndsAreAwaited, "%s got CONCURRENT_TRANSACTIONS within %v.", t.name, t.requestTimeout())
 }
 
 // writeNumbers writes numbers to a partition.
@@ -423,7 +428,7 @@ func (t *transactor) endTxn(commit bool, then func()) {
 		req.Version = 5
 	}
 	sendRequest(&t.chainClient, t.coordinator(), req, func(r *kmsg.EndTxnResponse) {
-		t.handleCode(message.Code(r.ErrorCode), func() { t.endTxn(commit, then) }, func() {
+		t.handleCode(message.Code(r.ErrorCode), t.failUnheld, func() {
 			if t.isVersion2() {
 				t.setProducer(r.ProducerID, r.ProducerEpoch)
 			}

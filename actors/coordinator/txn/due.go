@@ -15,6 +15,9 @@ func (t *Transactions) Due() (due time.Time) {
 	if len(t.byID) > 0 {
 		due = earlier(due, t.retentionChecked.Add(t.settings.RetentionCheckInterval))
 	}
+	if held := t.holds.due(); !held.IsZero() {
+		due = earlier(due, held)
+	}
 	return due
 }
 
@@ -28,6 +31,7 @@ func earlier(a, b time.Time) time.Time {
 
 // Expire is part of brain.StateMachine.
 func (t *Transactions) Expire(now time.Time) brain.Effects {
+	t.effects.Replies = t.holds.expire(now)
 	if !t.retryAt.IsZero() && !t.retryAt.After(now) {
 		t.resendMarkers(now)
 	}
@@ -39,7 +43,7 @@ func (t *Transactions) Expire(now time.Time) brain.Effects {
 		t.retentionChecked = now
 		t.expireIDs(now)
 	}
-	return t.takeEffects()
+	return t.takeEffects(now)
 }
 
 // abortTimedOut is S97.

@@ -45,6 +45,7 @@ func newHarness(t *testing.T) *harness {
 // begin builds a state machine from the log.
 func (s *harness) begin() {
 	s.txns = New(bounds, place)
+	s.txns.holds.longest = 0 // so that each decision is seen
 	s.asked = nil
 	s.know(2)
 	for i, r := range s.log {
@@ -175,7 +176,7 @@ func (s *harness) expect(state string, producer int64, epoch int16) {
 func (s *harness) wear() {
 	s.txns.byID["x"].producerEpoch = math.MaxInt16 - 1
 	s.txns.writeTransaction(s.now, s.txns.byID["x"])
-	s.took(s.txns.takeEffects())
+	s.took(s.txns.takeEffects(s.now))
 }
 
 func code(t *testing.T, got, want message.Code) {

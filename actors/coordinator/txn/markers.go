@@ -115,5 +115,6 @@ func (t *Transactions) tryComplete(now time.Time, x *transaction) bool {
 	t.setState(x, x.state+completeCommit-prepareCommit)
 	x.partitions = nil
 	t.writeTransaction(now, x)
+	t.holds.completed = append(t.holds.completed, x.id)
 	return true
 }

@@ -27,16 +27,18 @@ type producerIDRequests struct {
 type waitingRequest struct {
 	from    brain.Caller
 	request any
+	// until is when it is not held any more for the end of a transaction.
+	until time.Time
 }
 
 // requestProducerID requests an unused producer id from the broker.
-func (t *Transactions) requestProducerID(from brain.Caller, ask any) {
+func (t *Transactions) requestProducerID(q waitingRequest) {
 	w := &t.producerIDs
 	if w.waiting == nil {
 		w.waiting = map[producerIDRequest]waitingRequest{}
 	}
 	w.last++
-	w.waiting[w.last] = waitingRequest{from, ask}
+	w.waiting[w.last] = q
 	t.effects.Asks = append(t.effects.Asks, brain.Ask{Ref: w.last, To: message.BrokerAt(t.env.Node), Message: &message.AssignProducerID{}, Timeout: producerIDTimeout})
 }
 
@@ -47,7 +49,7 @@ func (t *Transactions) producerIDReceived(now time.Time, ref producerIDRequest, 
 	}
 	delete(t.producerIDs.waiting, ref)
 	if id, _ := answer.(*message.ProducerIDAssigned); id != nil && id.Code == message.OK {
-		t.decide(now, q.from, q.request, id.ID)
+		t.decide(now, q, id.ID)
 		return
 	}
 	t.reply(q.from, &message.CoordinatorInactive{Code: message.CoordinatorNotAvailable})

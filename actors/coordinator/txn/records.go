@@ -210,5 +210,5 @@ func (t *Transactions) Loaded(now time.Time) brain.Effects {
 			t.sendMarkers(now, x)
 		}
 	}
-	return t.takeEffects()
+	return t.takeEffects(now)
 }

@@ -52,6 +52,8 @@ type Transactions struct {
 	open map[*transaction]struct{}
 	// producerIDs are requests that wait for a new producer id.
 	producerIDs producerIDRequests
+	// holds are requests that wait for the end of a transaction.
+	holds holds
 	// unwrittenMarkers are sent again at retryAt, which is zero if there are none.
 	unwrittenMarkers []pendingMarker
 	retryAt          time.Time // zero: there are none
@@ -65,7 +67,8 @@ type Transactions struct {
 
 // New returns a state machine without transactions.
 func New(s Settings, at brain.Env) *Transactions {
-	return &Transactions{settings: s, env: at, image: image.Empty(), byID: map[string]*transaction{}, open: map[*transaction]struct{}{}}
+	return &Transactions{settings: s, env: at, image: image.Empty(), byID: map[string]*transaction{}, open: map[*transaction]struct{}{},
+		holds: holds{longest: holdTime, byID: map[string][]*heldRequest{}}}
 }
 
 var _ brain.StateMachine = (*Transactions)(nil)
@@ -82,39 +85,40 @@ func (t *Transactions) txnVersion() int16 { return t.image.Feature(message.Trans
 
 // Decide is part of brain.StateMachine.
 func (t *Transactions) Decide(now time.Time, from brain.Caller, ask any) (out brain.Effects, known bool) {
-	if !t.decide(now, from, ask, noProducerID) {
+	if !t.decide(now, waitingRequest{from, ask, now.Add(t.holds.longest)}, noProducerID) {
 		return brain.Effects{}, false
 	}
-	return t.takeEffects(), true
+	return t.takeEffects(now), true
 }
 
 // decide handles a request. fresh is an unused producer id, or noProducerID. If the request needs
 // one, it is decided again when a new id has arrived.
-func (t *Transactions) decide(now time.Time, from brain.Caller, ask any, fresh int64) (known bool) {
-	switch m := ask.(type) {
+func (t *Transactions) decide(now time.Time, q waitingRequest, fresh int64) (known bool) {
+	switch m := q.request.(type) {
 	case *message.InitProducerID:
 		if answer := t.initProducer(now, m, fresh); answer != nil {
-			t.reply(from, answer)
+			t.replyOrHold(q, m.TransactionalID, answer.Code, answer)
 			return true
 		}
 	case *message.EndTxn:
 		if answer := t.endTxn(now, m, fresh); answer != nil {
-			t.reply(from, answer)
+			t.replyOrHold(q, m.TransactionalID, answer.Code, answer)
 			return true
 		}
 	case *message.VerifyTxn:
-		t.reply(from, t.verifyTxn(now, m))
+		answer := t.verifyTxn(now, m)
+		t.replyOrHold(q, m.TransactionalID, answer.Code, answer)
 		return true
 	case *message.DescribeTransactions:
-		t.reply(from, t.describeTransactions(m))
+		t.reply(q.from, t.describeTransactions(m))
 		return true
 	case *message.ListTransactions:
-		t.reply(from, t.listTransactions(now, m))
+		t.reply(q.from, t.listTransactions(now, m))
 		return true
 	default:
 		return false
 	}
-	t.requestProducerID(from, ask)
+	t.requestProducerID(q)
 	return true
 }
 
@@ -126,7 +130,7 @@ func (t *Transactions) HandleAnswer(now time.Time, ref, answer any) brain.Effect
 	case producerIDRequest:
 		t.producerIDReceived(now, ref, answer)
 	}
-	return t.takeEffects()
+	return t.takeEffects(now)
 }
 
 // TopicsChanged is part of brain.StateMachine. A deleted partition needs no marker, which
@@ -135,7 +139,9 @@ func (t *Transactions) TopicsChanged(time.Time, []string, []string) brain.Effect
 	return brain.Effects{}
 }
 
-func (t *Transactions) takeEffects() brain.Effects {
+// takeEffects ends the handling of a request, an answer or a timer.
+func (t *Transactions) takeEffects(now time.Time) brain.Effects {
+	t.releaseHeld(now)
 	out := t.effects
 	t.effects = brain.Effects{}
 	return out
