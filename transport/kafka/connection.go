@@ -12,7 +12,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
-	"github.com/troupe-broker/troupe/transport/kafka/quota"
 )
 
 // connection is the actor of one client's connection. It owns the order of responses and whatever
@@ -122,9 +121,8 @@ func newConnection(conn ClientConn, opts Options, v *versionTable) func() stage.
 // Receive dispatches a message to its handler.
 func (k *connection) Receive(c stage.Context) {
 	defer k.recoverPanic(c)
-	if k.throttling.limits[quota.Processing].Rate > 0 {
-		defer k.measureWork(c, c.Now())
-	}
+	k.throttling.beginWork(c)
+	defer k.throttling.endWork(c)
 	if id := c.Answers(); id != 0 {
 		k.dispatchAnswer(c, id)
 		return
@@ -267,7 +265,7 @@ func (k *connection) latestImage(c stage.Context, otherwise *image.Image) *image
 
 // mayStart reports whether a request may start beside those in flight.
 func (k *connection) mayStart(key int16) bool {
-	return k.throttling.mutes == 0 && k.othersInFlight == 0 && (k.producesInFlight == 0 || key == produceKey && k.producesUnsent == 0)
+	return !k.throttling.muted() && k.othersInFlight == 0 && (k.producesInFlight == 0 || key == produceKey && k.producesUnsent == 0)
 }
 
 func (k *connection) countInFlight(key int16, n int) {
@@ -299,6 +297,9 @@ func (k *connection) dispatch(c stage.Context, r *Request, h *header) error {
 	}
 	if r.api.body != nil && !r.api.body.matches(r.Body, r.Version, r.flexible()) {
 		return fmt.Errorf("the body of API key %d version %d is malformed", h.key, h.version)
+	}
+	if h.key == produceKey {
+		k.chargeProduce(c, r)
 	}
 	r.api.handle(c, r)
 	return nil
@@ -356,7 +357,7 @@ func (k *connection) sendResponse(c stage.Context, r *Request) {
 	if r.response != nil {
 		out = r.response.Size()
 	}
-	k.chargeQuotas(c, r, len(r.frame.Bytes), out)
+	k.chargeQuotas(c, r, out)
 	k.opts.Metrics.Request(r.Key, c.Now().Sub(r.arrived), len(r.frame.Bytes), out)
 	r.frame.done(!r.frameInUse)
 	if a := r.response; a != nil {

@@ -35,6 +35,7 @@ func onMetadata(c stage.Context, r *Request, q *kmsg.MetadataRequest) {
 		return
 	}
 	ask := &message.CreateTopics{Topics: missing}
+	r.useMutations(c, len(missing)*r.newPartitionCount(&missing[0]), false)
 	askController(c, r, ask, autoCreateTimeout, func(c stage.Context, _ *message.TopicsCreated, _ message.Problem) {
 		r.Image = r.conn.latestImage(c, r.Image)
 		r.Respond(c, metadataResponse(c, r, q, refused))

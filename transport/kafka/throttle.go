@@ -42,9 +42,13 @@ type throttling struct {
 	none      bool // limits has no quota
 	// window is the time over which a rate is measured.
 	window time.Duration
-	// processing is how long the actor has worked since the last response. It is measured only if
-	// there is a quota for it.
+	// processing is how long the actor has worked and the quota does not have yet. It is measured
+	// only if there is a quota for it.
 	processing time.Duration
+	// workingSince is the start of the work that processing does not have; zero between messages.
+	workingSince time.Time
+	// exceededBy is the Produce request in flight that has exceeded a quota; nil if there is none.
+	exceededBy *Request
 	// mutes counts the delays that have to pass before the next request starts.
 	mutes int
 }
@@ -79,29 +83,52 @@ func quotaWindow(l setting.Layers) time.Duration {
 	return time.Duration(max(l.Number("quota.window.num")-1, 1)*l.Number("quota.window.size.seconds")) * time.Second
 }
 
-// chargeQuotas counts a request towards the client's quotas before its response is sent. If one is
-// exceeded, the response reports for how long, and no further request starts meanwhile (KIP-219).
-func (k *connection) chargeQuotas(c stage.Context, r *Request, bytesIn, bytesOut int) {
+// chargeProduce counts a Produce request when it starts, because the next ones do not wait for its
+// response. If a quota is exceeded, they do.
+func (k *connection) chargeProduce(c stage.Context, r *Request) {
 	limits := k.limits(r)
 	if limits == nil {
 		return
 	}
 	t := &k.throttling
+	r.throttle = max(k.opts.Quotas.use(limits[quota.Produced], float64(len(r.frame.Bytes)), t.window, c.Now()), k.chargeWork(c, limits))
+	if r.throttle > 0 {
+		t.exceededBy = r
+	}
+}
+
+// chargeQuotas counts a request towards the client's quotas before its response is sent. If one is
+// exceeded, the response reports for how long, and no further request starts meanwhile (KIP-219).
+func (k *connection) chargeQuotas(c stage.Context, r *Request, bytesOut int) {
+	t := &k.throttling
+	if t.exceededBy == r {
+		t.exceededBy = nil
+	}
+	limits := k.limits(r)
+	if limits == nil {
+		return
+	}
 	throttle := r.throttle
-	switch r.Key {
-	case produceKey:
-		throttle = max(throttle, k.opts.Quotas.use(limits[quota.Produced], float64(bytesIn), t.window, c.Now()))
-	case fetchKey:
+	if r.Key == fetchKey {
 		throttle = max(throttle, k.opts.Quotas.use(limits[quota.Fetched], float64(bytesOut), t.window, c.Now()))
 	}
-	work := k.opts.Quotas.use(limits[quota.Processing], t.processing.Seconds(), t.window, c.Now())
-	t.processing = 0
-	throttle = max(throttle, min(work, processingThrottleMax)).Round(time.Millisecond)
+	throttle = max(throttle, k.chargeWork(c, limits)).Round(time.Millisecond)
 	if throttle > 0 {
 		r.reportThrottle(throttle)
 		t.mutes++
 		c.After(throttle, &unmute{})
 	}
+}
+
+// chargeWork counts the actor's work so far, also that on the current message, which may start many
+// requests. It returns the throttle time.
+func (k *connection) chargeWork(c stage.Context, limits *quota.Limits) time.Duration {
+	t := &k.throttling
+	t.endWork(c)
+	t.beginWork(c)
+	work := t.processing
+	t.processing = 0
+	return min(k.opts.Quotas.use(limits[quota.Processing], work.Seconds(), t.window, c.Now()), processingThrottleMax)
 }
 
 // processingThrottleMax bounds the throttle time for request_percentage, as in Kafka (KIP-124).
@@ -121,10 +148,23 @@ func (r *Request) reportThrottle(d time.Duration) {
 	}
 }
 
-// measureWork counts the time since the actor began to work on a message.
-func (k *connection) measureWork(c stage.Context, began time.Time) {
-	k.throttling.processing += c.Now().Sub(began)
+// beginWork starts to measure the actor's work, if there is a quota for it.
+func (t *throttling) beginWork(c stage.Context) {
+	if t.limits[quota.Processing].Rate > 0 {
+		t.workingSince = c.Now()
+	}
 }
+
+// endWork counts the time since beginWork.
+func (t *throttling) endWork(c stage.Context) {
+	if !t.workingSince.IsZero() {
+		t.processing += c.Now().Sub(t.workingSince)
+		t.workingSince = time.Time{}
+	}
+}
+
+// muted reports whether the next request has to wait.
+func (t *throttling) muted() bool { return t.mutes > 0 || t.exceededBy != nil }
 
 // fetchQuotaBytes limits a response to what the quota allows in one window. The client would have
 // to wait for too long after a larger one.

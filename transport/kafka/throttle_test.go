@@ -155,3 +155,46 @@ func TestWorkIsThrottled(t *testing.T) {
 		t.Errorf("throttled for %v", got)
 	}
 }
+
+// TestPipelinedProducersAreThrottled sends 30 requests of about 1 KB at once, with a quota of 1 KB a
+// second. The partition answers none, so only the quota holds the next one back.
+func TestPipelinedProducersAreThrottled(t *testing.T) {
+	h := newHarness(t, cluster(map[string]int{"t": 1}, quotaOf("user=ANONYMOUS", "producer_byte_rate", 1000)))
+	size := 0
+	for i := range int32(30) {
+		size = len(h.ask(produceOf(-1, "t", batch(55)), 9, i).Bytes)
+	}
+	if want := 10_000/size + 1; len(h.asks) != want {
+		t.Errorf("%d requests of %d bytes have started, want %d", len(h.asks), size, want)
+	}
+}
+
+// TestPipelinedWorkIsThrottled checks that requests which start together are counted one by one.
+func TestPipelinedWorkIsThrottled(t *testing.T) {
+	h := newHarness(t, cluster(map[string]int{"t": 1}, quotaOf("user=*", "request_percentage", 10)))
+	started := 0
+	h.actor.(*connection).opts.Tracer = slowTracer(func() {
+		started++
+		h.now = h.now.Add(400 * time.Millisecond)
+	})
+	h.ask(kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), 0, 0)
+	for i := range int32(30) {
+		h.ask(produceOf(-1, "t", batch(1)), 9, i)
+	}
+	h.deliver(delivery{what: &message.Results{}, answers: h.asks[0].id})
+	if started < 3 || started > 4 {
+		t.Errorf("%d requests of 400 ms have started with a quota of one second", started)
+	}
+}
+
+// slowTracer calls a function for each Produce request.
+type slowTracer func()
+
+func (f slowTracer) Continue(name, _ string, at time.Time) (message.Trace, func(time.Time)) {
+	f()
+	return f.Begin(name, at)
+}
+
+func (slowTracer) Begin(string, time.Time) (none message.Trace, end func(time.Time)) {
+	return none, nil
+}
