@@ -96,7 +96,7 @@ func (w *brokerWait) check(now time.Time) error {
 	}
 	if waited >= reportAfter && w.reported != cause {
 		w.reported = cause
-		fmt.Fprintf(w.out, "troupe: waiting for %s: %s\n", w.target, cause)
+		printEscaped(w.out, "troupe: waiting for %s: %s\n", w.target, cause)
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func newConfigCheck() *cobra.Command {
 
   used     the broker applies it
   idle     the broker accepts and shows it, and it has no effect in this version
-  ignored  only Kafka or a plugin has the setting, or another line overrides it
+  ignored  only Kafka or a plugin has the setting, another line overrides it, or it applies to nothing
   wrong    the broker does not start with it
 
 No broker is started. The exit code is 1 if a line is wrong.`,

@@ -91,6 +91,7 @@ func (s *consumeFlags) run(c *cobra.Command, topic string) error {
 	defer stop()
 	ctx, unread := whileRead(ctx, c.OutOrStdout())
 	defer unread()
+	format = format.forOutput(c.OutOrStdout())
 	r := &recordPrinter{remaining: s.count, limited: s.count > 0, out: bufio.NewWriterSize(c.OutOrStdout(), 1<<16), format: format}
 	s.wait.out = c.ErrOrStderr()
 	return s.wait.during(ctx, func(ctx context.Context) error {

@@ -60,7 +60,7 @@ func writeJSON(w io.Writer, r *kgo.Record) error {
 		value, b64 := textOrBase64(h.Value)
 		j.Headers = append(j.Headers, jsonHeader{h.Key, value, b64})
 	}
-	return json.NewEncoder(w).Encode(j)
+	return json.NewEncoder(jsonWriter{w}).Encode(j)
 }
 
 // textOrBase64 returns bytes as a string, or as base64 if they are not UTF-8. nil is null.

@@ -38,12 +38,12 @@ func run(args []string, in io.Reader, out, problems io.Writer) int {
 	}
 	var usage usageError
 	if !began || errors.As(err, &usage) {
-		fmt.Fprintf(problems, "troupe: %v\n", err)
+		printEscaped(problems, "troupe: %v\n", err)
 		fmt.Fprintf(problems, "See '%s --help'.\n", command.CommandPath())
 		return exitUsage
 	}
 	if !errors.Is(err, errReported) {
-		fmt.Fprintf(problems, "troupe: %v\n", err)
+		printEscaped(problems, "troupe: %v\n", err)
 	}
 	return exitFailed
 }

@@ -84,7 +84,7 @@ func readPassword(in io.Reader, name string) (string, error) {
 
 func promptPassword(c *cobra.Command, terminal int, purpose string, confirm bool) (string, error) {
 	ask := func(text string) (string, error) {
-		fmt.Fprintf(c.ErrOrStderr(), "%s: ", text)
+		printEscaped(c.ErrOrStderr(), "%s: ", text)
 		typed, err := term.ReadPassword(terminal)
 		fmt.Fprintln(c.ErrOrStderr())
 		return string(typed), err

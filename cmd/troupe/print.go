@@ -23,7 +23,7 @@ func (p *printer) flag(c *cobra.Command) {
 // print prints value as JSON, or a table that fill fills.
 func (p *printer) print(out io.Writer, value any, head string, fill func(row func(cells ...any))) error {
 	if p.json {
-		e := json.NewEncoder(out)
+		e := json.NewEncoder(jsonWriter{out})
 		e.SetIndent("", "  ")
 		return e.Encode(value)
 	}
@@ -33,7 +33,7 @@ func (p *printer) print(out io.Writer, value any, head string, fill func(row fun
 // printf prints a progress message, unless --json is given.
 func (p *printer) printf(out io.Writer, format string, values ...any) {
 	if !p.json {
-		fmt.Fprintf(out, format, values...)
+		printEscaped(out, format, values...)
 	}
 }
 
@@ -45,7 +45,8 @@ func (p *printer) printJSON(out io.Writer, value any) error {
 	return p.print(out, value, "", nil)
 }
 
-// table prints rows in columns. head has the names of the columns, separated by blanks.
+// table prints rows in columns. head has the names of the columns, separated by blanks. Control
+// characters in cells are escaped.
 func table(out io.Writer, head string, fill func(row func(cells ...any))) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	if head != "" {
@@ -56,7 +57,7 @@ func table(out io.Writer, head string, fill func(row func(cells ...any))) error 
 			if i > 0 {
 				fmt.Fprint(w, "\t")
 			}
-			fmt.Fprint(w, c)
+			fmt.Fprint(w, escape(c))
 		}
 		fmt.Fprintln(w)
 	})

@@ -64,7 +64,7 @@ func reportEach(c *cobra.Command, names []string, do func(name string) error) er
 	for _, name := range names {
 		if err := do(name); err != nil {
 			failed = true
-			fmt.Fprintf(c.ErrOrStderr(), "troupe: %s: %v\n", name, err)
+			printEscaped(c.ErrOrStderr(), "troupe: %s: %v\n", name, err)
 		}
 	}
 	if failed {
@@ -176,9 +176,9 @@ func newTopicDescribe() *cobra.Command {
 
 func (s topicDetails) print(c *cobra.Command) error {
 	out := c.OutOrStdout()
-	fmt.Fprintf(out, "%s  id %s  partitions %d  replicas %d\n", s.Name, s.ID, s.Partitions, s.Replicas)
+	printEscaped(out, "%s  id %s  partitions %d  replicas %d\n", s.Name, s.ID, s.Partitions, s.Replicas)
 	for _, name := range slices.Sorted(maps.Keys(s.Configs)) {
-		fmt.Fprintf(out, "  %s=%s\n", name, s.Configs[name])
+		printEscaped(out, "  %s=%s\n", name, s.Configs[name])
 	}
 	return table(out, "PARTITION LEADER EPOCH REPLICAS ISR START END", func(row func(...any)) {
 		for _, p := range s.Parts {

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/term"
+)
+
+// Clients choose names and records. In a command's output, their control characters could add rows
+// to a table, or clear, recolour and reorder the terminal. So they are written as in a Go string.
+
+// escape returns a value as one line of text without control characters.
+func escape(value any) string { return escapeExcept(fmt.Sprint(value), "") }
+
+// escapeExcept escapes control characters that are not in kept, and bytes that are not UTF-8.
+func escapeExcept(text, kept string) string {
+	var b strings.Builder
+	for len(text) > 0 {
+		r, size := utf8.DecodeRuneInString(text)
+		invalid := r == utf8.RuneError && size == 1
+		if invalid || unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) && !strings.ContainsRune(kept, r) {
+			b.WriteString(strings.Trim(strconv.Quote(text[:size]), `"`))
+		} else {
+			b.WriteString(text[:size])
+		}
+		text = text[size:]
+	}
+	return b.String()
+}
+
+// printEscaped is fmt.Fprintf with the texts and errors among the values escaped.
+func printEscaped(out io.Writer, format string, values ...any) {
+	escaped := slices.Clone(values)
+	for i, v := range values {
+		switch v := v.(type) {
+		case string:
+			escaped[i] = escape(v)
+		case error:
+			escaped[i] = errorText(v)
+		}
+	}
+	fmt.Fprintf(out, format, escaped...)
+}
+
+// errorText returns an error without control characters. Joined errors and suggestions have lines
+// of their own, which are indented so that none looks like another message.
+func errorText(err error) string {
+	return strings.ReplaceAll(escapeExcept(strings.TrimRight(err.Error(), "\n"), "\n\t"), "\n", "\n  ")
+}
+
+// escapingWriter escapes all control characters but line ends and tabs. Each write must have whole
+// characters.
+type escapingWriter struct{ to io.Writer }
+
+func (w escapingWriter) Write(text []byte) (int, error) {
+	_, err := io.WriteString(w.to, escapeExcept(string(text), "\n\t"))
+	return len(text), err
+}
+
+// forOutput returns a format that escapes records if they go to a terminal. Files and programs get
+// them as they are.
+func (f format) forOutput(out io.Writer) format {
+	if file, ok := out.(*os.File); !ok || !term.IsTerminal(int(file.Fd())) {
+		return f
+	}
+	return func(w io.Writer, r *kgo.Record) error { return f(escapingWriter{w}, r) }
+}
+
+// jsonWriter escapes the control characters that JSON allows in strings: those above ASCII's. Each
+// write must have whole characters.
+type jsonWriter struct{ to io.Writer }
+
+func (w jsonWriter) Write(text []byte) (int, error) {
+	escaped := make([]byte, 0, len(text))
+	for _, r := range string(text) {
+		if r >= 0x7f && unicode.In(r, unicode.Cc, unicode.Bidi_Control) {
+			escaped = fmt.Appendf(escaped, `\u%04x`, r)
+		} else {
+			escaped = utf8.AppendRune(escaped, r)
+		}
+	}
+	_, err := w.to.Write(escaped)
+	return len(text), err
+}
