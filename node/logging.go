@@ -273,6 +273,7 @@ func innermost(err error) error {
 
 // flushLog writes the log lines that are still held back.
 func (n *Node) flushLog() {
+	n.audit.Flush()
 	if t, ok := n.log.Handler().(*repeatLimiter); ok {
 		t.flushAll()
 	}

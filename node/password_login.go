@@ -38,7 +38,7 @@ type passwordLogin struct {
 const provenMax = 10_000
 
 func (n *Node) newPasswordLogin(port string, settings *auth.Settings) *passwordLogin {
-	p := &passwordLogin{port: port, settings: settings, audit: audit.New(n.log), proven: map[[sha256.Size]byte]struct{}{}, image: func() *image.Image {
+	p := &passwordLogin{port: port, settings: settings, audit: n.audit, proven: map[[sha256.Size]byte]struct{}{}, image: func() *image.Image {
 		st := n.published.Load()
 		if st == nil {
 			return nil

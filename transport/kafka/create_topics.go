@@ -114,5 +114,8 @@ func visibleValue(e setting.Resolved) *string {
 	if e.Sensitive() {
 		return nil
 	}
+	if e.Scope == setting.OfBroker && e.Value != nil {
+		return new(setting.WithoutSecrets(*e.Value))
+	}
 	return e.Value
 }

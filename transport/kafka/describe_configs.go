@@ -112,10 +112,7 @@ func describedConfig(e setting.Resolved, q *kmsg.DescribeConfigsRequest) kmsg.De
 	if q.IncludeSynonyms {
 		for _, o := range e.Origins {
 			s := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: o.Name, Source: kmsg.ConfigSource(o.Source)}
-			if !e.Sensitive() {
-				value := e.Normalize(o.Value)
-				s.Value = &value
-			}
+			s.Value = visibleValue(setting.Resolved{Setting: e.Setting, Value: new(e.Normalize(o.Value))})
 			out.ConfigSynonyms = append(out.ConfigSynonyms, s)
 		}
 	}

@@ -1,11 +1,9 @@
 package kafka
 
 import (
-	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"net"
 	"sync"
@@ -15,7 +13,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
-	"github.com/troupe-broker/troupe/transport/audit"
 )
 
 // Limits bound the resources that clients may use. The zero value of a field is its default.
@@ -98,9 +95,6 @@ func Listen(address string, st stage.Stage, opts Options, limits Limits) (*Liste
 	}
 	opts.requestMemory = opts.Memory.requests
 	opts.nonce = rand.Text
-	if opts.Audit == nil {
-		opts.Audit = audit.New(cmp.Or(opts.Log, slog.Default()))
-	}
 	l := &Listener{stage: st, opts: opts.withDefaults(), limits: limits, inner: listen, budget: opts.requestMemory, loginMemory: newBudget(loginMemoryBytes),
 		sockets: map[*socket]struct{}{}, lastNumber: uint64(opts.Index) << 48}
 	l.capacity.L = &l.mu

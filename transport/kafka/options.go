@@ -35,7 +35,7 @@ type Options struct {
 	Tracer Tracer
 	// Log is the listener's logger, slog.Default by default. Actors use the logger of their stage.
 	Log *slog.Logger
-	// Audit records logins, refusals and changes. nil: each listener has an audit log of its own.
+	// Audit records logins, refusals and changes. nil: they are not recorded.
 	Audit *audit.Log
 	// Memory bounds the memory of requests. nil: each listener has a budget of its own
 	// (Limits.QueuedBytes).

@@ -1,0 +1,37 @@
+package node
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/transport/audit"
+	"github.com/troupe-broker/troupe/transport/kafka/auth"
+)
+
+// TestRefusedPasswordsAreNamed checks the log of a port that takes passwords, for users who share an
+// address and are refused within a second, and for repetitions just before the node stops.
+func TestRefusedPasswordsAreNamed(t *testing.T) {
+	c, err := NewConfig(map[string]string{"authorizer.class.name": "acl"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var written strings.Builder
+	n := &Node{config: c, log: c.Logger(&written)}
+	n.audit = audit.New(n.log)
+	login := n.newPasswordLogin("HTTP", &auth.Settings{Mechanisms: []auth.Mechanism{auth.Plain(map[string]string{"guest": "hunter22"})}})
+	login.image = image.Empty
+	for _, user := range []string{"anna", "ben", "carl", "carl", "carl", "guest"} {
+		if login.checkOperator(access.NewPolicy(c.Layers()))(user, "hunter22", netip.MustParseAddr("192.0.2.1")) {
+			t.Errorf("%s is let in", user)
+		}
+	}
+	n.flushLog()
+	for _, want := range []string{"user=anna", "user=ben", "user=carl", "count=2", `"access denied" principal=User:guest`} {
+		if !strings.Contains(written.String(), want) || strings.Contains(written.String(), "hunter22") {
+			t.Fatalf("want %s and no password:\n%s", want, written.String())
+		}
+	}
+}
