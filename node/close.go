@@ -39,11 +39,11 @@ func (n *Node) Close() error {
 	for _, d := range n.listeners {
 		errs = append(errs, d.Close())
 	}
-	if n.nats != nil && n.actorsSpawned {
-		closeStreams(n.stage)
-	}
-	if n.nats != nil {
-		errs = append(errs, n.nats.Close())
+	if server := n.natsToClose(); server != nil {
+		if n.actorsSpawned {
+			closeStreams(n.stage)
+		}
+		errs = append(errs, server.Close())
 	}
 	if n.actorsSpawned {
 		errs = append(errs, Rest(n.stage))

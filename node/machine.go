@@ -43,8 +43,8 @@ func (n *Node) Kill() error {
 	for _, l := range n.listeners {
 		errs = append(errs, l.Close())
 	}
-	if n.nats != nil {
-		errs = append(errs, n.nats.Close())
+	if server := n.natsToClose(); server != nil {
+		errs = append(errs, server.Close())
 	}
 	n.stage.Close()
 	return errors.Join(append(errs, n.closeRest())...)

@@ -74,7 +74,8 @@ type Node struct {
 	caughtUp  atomic.Bool
 	listeners []*kafka.Listener
 	// nats is the listener for NATS clients; nil if it is switched off.
-	nats *nats.Listener
+	nats    *nats.Listener
+	standby standby
 	// http is nil if it is switched off.
 	http *http.Server
 }
@@ -180,6 +181,7 @@ func (n *Node) spawnActors(s *clusterInfo) {
 	if n.traces != nil {
 		parts.Spans = n.traces.Within
 	}
+	parts.BeforeStream = n.natsStandby(s)
 	Raise(n.stage, parts)
 	n.actorsSpawned = true
 	close(n.actorsReady)
