@@ -31,6 +31,7 @@ func (s *Scenario) drawRollbacks(r *rand.Rand) {
 		return
 	}
 	s.requireTwoReplicas()
+	s.Broker["min.insync.replicas"] = "2" // for the topics of coordinators
 	s.Millis = max(s.Millis, 4000)
 	s.Faults = nil
 	f := Fault{Kind: Rollback, AtMillis: r.IntN(1500), Node: message.NodeID(1 + r.IntN(s.Nodes)), Amount: r.IntN(2),
@@ -152,6 +153,7 @@ func (n *nemesis) recoverCluster() {
 	var all []recovery.Directory
 	for _, h := range t.hosts {
 		t.powerOff(h)
+		h.clearDiskFaults()
 		all = append(all, recovery.Directory{Node: h.ID, ID: h.Directory(), Files: vfs.Cached(h.Disk, openFilesMax/2)})
 	}
 	plan, err := recovery.NewPlan(all, nil, t.Time.Now())

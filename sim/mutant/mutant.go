@@ -54,6 +54,7 @@ var All = []Mutant{
 	{"stamp-unsaved", 3, "A stamp is sent although it is not durable."},
 	{"committed-truncated", 3, "A follower truncates committed records without setting them aside."},
 	{"recovery-from-worst", 3, "A recovery continues each partition with its worst replica."},
+	{"end-not-awaited", 1, "A request that waits for the end of a transaction gets CONCURRENT_TRANSACTIONS."},
 	{"journal-unchecked", 1, "Recovery accepts a torn round of the journal."},
 	{"journal-unchained", 1, "Recovery accepts rounds from a journal file's earlier use."},
 	{"journal-recycled-early", 1, "A checkpoint frees rounds that logs still need."},

@@ -89,8 +89,9 @@ func commandsOf(t *testing.T, page string) (commands []string) {
 			file = "> " + name
 		case strings.HasPrefix(file, ">"):
 			commands = append(commands, "printf '%s\\n' '"+line+"' >"+file)
-		case inBlock && line != "" && !strings.HasPrefix(line, "#"):
-			commands = append(commands, line)
+		// The program is built from this clone already, and the tests are running.
+		case inBlock && line != "" && !strings.HasPrefix(line, "#") && !strings.HasPrefix(line, "go test "):
+			commands = append(commands, strings.Replace(line, "go run ./cmd/troupe ", "troupe ", 1))
 		}
 	}
 	return commands
