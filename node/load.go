@@ -15,6 +15,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/sdk/properties"
 )
 
 // Sources are the sources of a configuration, the weakest first.
@@ -174,7 +175,7 @@ func readFile(path string) ([]assignment, error) {
 // readYAML reads names with dots, nested maps with the same meaning, or both. A list is a value
 // with commas.
 func readYAML(content []byte) ([]assignment, error) {
-	if !utf8.Valid(content) && !isUTF16(content) {
+	if !utf8.Valid(content) && !properties.IsUTF16(content) {
 		return nil, errors.New("it is not UTF-8: save the file as UTF-8")
 	}
 	var root yaml.Node

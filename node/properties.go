@@ -17,5 +17,3 @@ func readProperties(content []byte) (all []assignment, err error) {
 	}
 	return all, err
 }
-
-var isUTF16 = properties.IsUTF16

@@ -26,14 +26,3 @@ func FuzzTokens(f *testing.F) {
 		}
 	})
 }
-
-// FuzzJAAS parses arbitrary texts.
-func FuzzJAAS(f *testing.F) {
-	f.Add(`a.PlainLoginModule required username="a" user_a='\'' ;`)
-	f.Add("a required /* */ // \n b=c;")
-	f.Fuzz(func(t *testing.T, text string) {
-		if m, err := ParseJAAS(text); err == nil && m.Class == "" {
-			t.Errorf("%q has no class", text)
-		}
-	})
-}

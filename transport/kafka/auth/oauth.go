@@ -19,7 +19,7 @@ type OAuth struct {
 	// all keys. nil: tokens have no signature, and everybody can make them.
 	Keys func(id string) []jose.JSONWebKey
 	// Audience lists the audiences of which a token must have one. If it is empty, a signed token
-	// must have none: it was issued for somebody else (RFC 7519, 4.1.3).
+	// must have defaultAudience or none: otherwise it is for somebody else (RFC 7519, 4.1.3).
 	Audience []string
 	// Issuer is what a token must have, if it is not empty.
 	Issuer string
@@ -131,11 +131,14 @@ func (o *OAuth) check(now time.Time, token string) (user string, expires time.Ti
 	return user, expires, nil
 }
 
+// defaultAudience is the name of a broker whose settings give it none.
+const defaultAudience = "kafka"
+
 // checkAudience refuses a token that was issued for another service.
 func (o *OAuth) checkAudience(claim any) error {
 	audiences := claimStrings(claim, false)
 	expected := slices.ContainsFunc(o.Audience, func(s string) bool { return slices.Contains(audiences, s) })
-	if expected || len(o.Audience) == 0 && (claim == nil || o.Keys == nil) {
+	if expected || len(o.Audience) == 0 && (claim == nil || o.Keys == nil || slices.Contains(audiences, defaultAudience)) {
 		return nil
 	}
 	return fmt.Errorf("the token's audience (aud) is %s, which is not in sasl.oauthbearer.expected.audience", Quote(strings.Join(audiences, ",")))

@@ -110,14 +110,14 @@ func TestOAuthBearer(t *testing.T) {
 }
 
 // TestAudienceMustBeExpected checks that a broker without an audience of its own takes no token
-// that names one.
+// that is for another service.
 func TestAudienceMustBeExpected(t *testing.T) {
 	s := newSigner(t, "a")
 	settings := &Settings{Mechanisms: []Mechanism{OAuthBearer(OAuth{Keys: s.keys, SubClaim: "sub"})}}
-	for _, audience := range []any{nil, "payroll", []string{"payroll", "kafka"}, 7} {
+	for _, audience := range []any{nil, "payroll", []string{"payroll", "account"}, 7, defaultAudience} {
 		a := login(t, settings, "OAUTHBEARER")
 		a.Step(environment(), bearer(s.token(map[string]any{"sub": "alice", "aud": audience, "exp": noon.Unix() + 60})))
-		if a.Authenticated() != (audience == nil) || a.Claimed() != "alice" {
+		if a.Authenticated() != (audience == nil || audience == defaultAudience) || a.Claimed() != "alice" {
 			t.Errorf("audience %v: authenticated is %v, the user %q", audience, a.Authenticated(), a.Claimed())
 		}
 	}
