@@ -32,6 +32,7 @@ A broker serves HTTP at ` + "`http.listener`" + ` (` + "`--http`" + `, port 9644
 | ` + "`/healthz`" + ` | 200 while the process lives, also while it starts or waits for other nodes. Use it as the liveness probe. |
 | ` + "`/readyz`" + ` | 200 while the node accepts writes, else 503 with the reason. Use it as the readiness probe. |
 | ` + "`/metrics`" + ` | the metrics below, for Prometheus |
+| ` + "`/jsz`, `/varz`" + ` | with a listener for NATS clients: [streams, consumers and traffic](nats.md#monitoring), as a NATS server shows them |
 
 A node is not ready in these cases:
 
