@@ -26,9 +26,6 @@ type PublishNATS struct {
 	Refused int
 	// Skipped is how many messages of a stream were not sent because they are too large or damaged.
 	Skipped int
-	// AfterRights is set for the response to a client that has created or changed a stream. It may
-	// use the stream's subjects when it gets the response.
-	AfterRights bool
 	// Buffers are of package bufpool. The listener may return them once it has sent these messages
 	// and all before, whose bytes are in them.
 	Buffers [][]byte

@@ -75,7 +75,6 @@ func newBridge(st stage.Stage, log *slog.Logger, mayReceive func(string) bool) *
 	b := &bridge{stage: st, log: log, mayReceive: mayReceive, closed: make(chan struct{}), counts: map[subscription]int{},
 		routes: newRoutes(), interest: map[string]message.Address{}}
 	b.subscribers.exact = map[subscription]struct{}{}
-	b.closeSocket = func(string, int) {}
 	b.readers.log = log
 	b.readers.setSlow = b.setSlow
 	b.limitMemory(&Options{})
