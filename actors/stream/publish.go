@@ -299,6 +299,9 @@ func (s *Stream) sendOutgoing(c stage.Context) {
 // flush sends queued messages to the partition. A message that asks for a certain state of the
 // stream waits until the index has everything before it.
 func (s *Stream) flush(c stage.Context) {
+	if s.content == nil { // a late answer of the partition, after a reset
+		return
+	}
 	w := &s.writer
 	s.serveHeld(c)
 	for len(w.queue) > 0 && len(w.inflight) < inflightMax && !s.lacksEarlierRecords() {
