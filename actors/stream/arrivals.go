@@ -58,8 +58,11 @@ func (s *Stream) saveArrivals(c stage.Context) {
 func (s *Stream) restoreArrivals(c stage.Context) {
 	stored := s.arrivals.stored
 	s.arrivals.stored = ""
-	known := stored != "" || c.Now().Sub(s.definition.Created) < newStreamAge
-	noted, err := s.content.RestoreArrivals(stored, c.Now(), known && s.agesByArrival())
+	checked := uint64(s.follow.start) + 1
+	if c.Now().Sub(s.definition.Created) < newStreamAge {
+		checked = 0
+	}
+	noted, err := s.content.RestoreArrivals(stored, checked, c.Now(), !s.agesByArrival())
 	if err != nil {
 		c.Log().Error("stream: the stored arrival times cannot be read, the timestamps of records count", "stream", s.name, "err", err)
 	}

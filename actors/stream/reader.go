@@ -26,6 +26,9 @@ type reader struct {
 	recentBytes int
 	// chunk are the messages that were read last, and got those that were read one by one.
 	chunk, got []Record
+	// readFrom and readTo are the sequences that the last read has covered, without readTo. A message
+	// among them that is not in memory has no record any more.
+	readFrom, readTo uint64
 	// single is the last message that was not read with those after it.
 	single uint64
 	// next is the index in chunk at which the next message is expected.
@@ -205,9 +208,9 @@ func (s *Stream) load(c stage.Context) {
 	for d.request == 0 && !d.paused && len(d.outputs) > 0 {
 		r := (*Record)(nil)
 		if sequence := d.outputs[0].sequence; sequence > 0 && s.content.Has(sequence) {
-			r = d.find(sequence)
-			if r == nil {
-				s.readMessage(c, sequence)
+			ready := false
+			r, ready = s.recordOf(c, sequence)
+			if !ready {
 				return
 			}
 		}
@@ -216,13 +219,27 @@ func (s *Stream) load(c stage.Context) {
 	}
 }
 
+// recordOf returns a message, or nil if it is gone. If it is not ready, the reader continues later.
+func (s *Stream) recordOf(c stage.Context, sequence uint64) (r *Record, ready bool) {
+	d := &s.reader
+	if r := d.find(sequence); r != nil {
+		return r, true
+	}
+	if d.readFrom <= sequence && sequence < d.readTo {
+		return s.compacted(c, sequence)
+	}
+	s.readMessage(c, sequence)
+	return nil, false
+}
+
 // loadAgain ends the reader's pause.
 type loadAgain struct{}
 
 // loaded are messages that were read from the log.
 type loaded struct {
 	sequence uint64
-	most     int // what readBytes has returned
+	end      uint64 // the sequence after those that were read in a row
+	most     int    // what readBytes has returned
 	records  []Record
 	buffer   []byte
 	err      error
@@ -245,12 +262,15 @@ func (s *Stream) readMessage(c stage.Context, sequence uint64) {
 	}
 	s.reader.request = c.Offload(loadCost, func() any {
 		from, limit := int64(sequence)-1, view.Bounds().HighWatermark
+		if from >= limit { // an empty read would pass for compaction
+			return &loaded{sequence: sequence, most: bytes, err: errors.New("the high watermark has not reached it")}
+		}
 		if bytes == single {
 			r, err := readSingles(view, singles, limit, &d)
-			return &loaded{sequence: sequence, most: bytes, records: r, err: err}
+			return &loaded{sequence: sequence, end: sequence + 1, most: bytes, records: r, err: err}
 		}
-		r, _, buffer, err := readRecords(view, from, limit, bytes, &d)
-		return &loaded{sequence: sequence, most: bytes, records: r, buffer: buffer, err: err}
+		r, next, buffer, err := readRecords(view, from, limit, bytes, &d)
+		return &loaded{sequence: sequence, end: max(uint64(next), sequence) + 1, most: bytes, records: r, buffer: buffer, err: err}
 	})
 }
 
@@ -273,41 +293,52 @@ func (s *Stream) loaded(c stage.Context, m *loaded) {
 			d.single = uint64(m.records[n-1].Offset) + 1
 		}
 	}
+	d.readFrom = m.sequence
+	d.readTo = m.sequence
 	switch {
-	case d.find(m.sequence) != nil:
+	case m.err == nil:
+		d.readTo = m.end
+	case errors.Is(m.err, message.ErrOffsetOutOfRange) && s.dropDeleted(c, m.sequence):
 	case errors.Is(m.err, errDamaged):
 		// The others go on. A consumer tries again when the time for the acknowledgement is over.
 		c.Log().Error("stream: a message cannot be read", "stream", s.name, "sequence", m.sequence, "err", m.err)
 		reportSkipped(c, 1)
 		o := d.takeOutput()
 		s.sendOutput(c, &o, nil)
-	case m.err != nil:
+	default:
 		c.Log().Warn("stream: a message cannot be read, trying again", "stream", s.name, "sequence", m.sequence, "err", m.err)
 		d.paused = true
 		c.After(followPause, &loadAgain{})
 		return
-	default:
-		s.compacted(c, m.sequence)
 	}
 	s.advance(c)
 }
 
-// compacted handles a message whose record compaction has removed.
+// dropDeleted removes the messages before the log start, and reports whether one is among them. The
+// index does not learn of the log start while appends are under way.
+func (s *Stream) dropDeleted(c stage.Context, sequence uint64) bool {
+	if view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View); view != nil {
+		s.dropBefore(c, view.Bounds().LogStart)
+	}
+	return !s.content.Has(sequence)
+}
+
+// compacted is recordOf for a message whose record compaction has removed.
 //
 // The last one of a key in a bucket was a tombstone, and stays a marker. Clients may have its
 // sequence from a refused put, or count on it as a pending message.
-func (s *Stream) compacted(c stage.Context, sequence uint64) {
-	m, ok := s.content.Get(sequence)
+func (s *Stream) compacted(c stage.Context, sequence uint64) (r *Record, ready bool) {
+	m, _ := s.content.Get(sequence)
 	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
 	switch {
-	case !ok:
 	case view == nil || !s.leadership.Config.CleanupCompact || s.definition.Stream.MaxMsgsPer <= 0 || s.content.Last(m.Subject) != sequence:
 		s.content.Remove(sequence)
 		s.removed1(m)
+		return nil, true
 	case s.next() < min(view.Bounds().SealedEnd, view.Bounds().LastStableOffset): // the index may lack a newer value
 		s.reader.paused = true
 		c.After(backlogPause, &loadAgain{})
-	default:
-		s.reader.got = []Record{{Offset: int64(sequence) - 1, Subject: m.Subject, Time: m.Time, Headers: []record.Header{deleteHeader}}}
+		return nil, false
 	}
+	return &Record{Offset: int64(sequence) - 1, Subject: m.Subject, Time: m.Time, Headers: []record.Header{deleteHeader}}, true
 }

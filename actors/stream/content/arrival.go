@@ -96,10 +96,11 @@ func (c *Content) StoredArrivals() string {
 	return string(value)
 }
 
-// RestoreArrivals takes over what earlier leaders have stored; empty: nothing. With unchecked, the
-// records of Kafka's clients after that arrive now. noted is set if there are any.
-func (c *Content) RestoreArrivals(value string, now time.Time, unchecked bool) (noted bool, err error) {
-	var s storedArrivals
+// RestoreArrivals takes over what earlier leaders have stored. An empty value stands for none up to
+// the sequence checked. Without keepPast, the records of Kafka's clients after that arrive now.
+// noted is set if there are any.
+func (c *Content) RestoreArrivals(value string, checked uint64, now time.Time, keepPast bool) (noted bool, err error) {
+	s := storedArrivals{Checked: checked}
 	if value != "" {
 		if err := msgpack.Unmarshal([]byte(value), &s); err != nil {
 			return false, err
@@ -111,7 +112,7 @@ func (c *Content) RestoreArrivals(value string, now time.Time, unchecked bool) (
 	for i := range c.kafkaRuns {
 		run := &c.kafkaRuns[i]
 		run.To = min(run.To, next)
-		if from := max(run.From, s.Checked); unchecked && from < run.To {
+		if from := max(run.From, s.Checked); !keepPast && from < run.To {
 			s.Arrivals.Add(from, run.To, now.UnixMilli(), -1)
 			noted = true
 		}
