@@ -82,6 +82,8 @@ var (
 	PublishedOnce              = invariant("published-once", "A message that was acknowledged to a NATS client is in its stream exactly once, at its sequence.")
 	CopiedOnce                 = invariant("copied-once", "A mirror, and a stream with a source, have each message of the other stream once and in order.")
 	ProtocolsAgree             = invariant("protocols-agree", "A Kafka client reads the messages of a stream in the same order, each at the offset before its sequence.")
+	RecordsReachBoth           = invariant("records-reach-both", "An acknowledged record of a stream reaches both protocols, and ages from its arrival.")
+	DelayHolds                 = invariant("delay-holds", "A consumer does not deliver a message before the end of a delay that it has confirmed.")
 	BatchIsWhole               = invariant("batch-is-whole", "An atomic batch of a NATS client is in its stream whole and in order, or not at all.")
 	AckedIsNotRepeated         = invariant("acked-is-not-repeated", "A consumer does not deliver a message again whose acknowledgement it has confirmed.")
 	ConsumerGetsAll            = invariant("consumer-gets-all", "A consumer of a stream gets every message at least once.")

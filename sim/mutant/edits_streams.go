@@ -73,4 +73,20 @@ if planted.Is("batch-early") {
 }`},
 	{"actors/stream/atomic.go", `case part.sequence != 1:`, `case part.sequence != 1 && !planted.Is("batch-end-enough"):`},
 	{"actors/stream/atomic.go", `case part.sequence != b.last+1, `, `case part.sequence != b.last+1 && !planted.Is("batch-end-enough"), `},
+	{"actors/stream/content/arrival.go", `!keepPast && r.Time < at-tolerance:`,
+		`!keepPast && r.Time < at-tolerance && !planted.Is("age-from-timestamp"):`},
+	{"actors/stream/content/arrival.go", `c.Arrivals = s.Arrivals`, `if !planted.Is("arrivals-forgotten") {
+	c.Arrivals = s.Arrivals
+}`},
+	{"actors/stream/content/arrival.go", `!keepPast && from < run.To {`,
+		`!keepPast && from < run.To && !planted.Is("last-arrivals-assumed") {`},
+	{"actors/stream/record.go", `if m.fromKafka {`, `if m.fromKafka && !planted.Is("kafka-header-unescaped") {`},
+	{"actors/stream/record.go", `if a.ProducerID == b.ProducerID() &&`,
+		`if !planted.Is("stream-shows-aborted") && a.ProducerID == b.ProducerID() &&`},
+	{"actors/stream/follow.go", `max(s.next(), b.HighWatermark) < s.follow.start:`,
+		`max(s.next(), b.HighWatermark) < s.follow.start, planted.Is("stream-awaits-transaction") && s.lacksEarlierRecords():`},
+	{"actors/stream/held.go", `if s.awaitsTransaction(c) {`, `if s.awaitsTransaction(c) && !planted.Is("requests-await-transaction") {`},
+	{"actors/stream/publish.go", `&& !s.lacksEarlierRecords() {`,
+		`&& (!s.lacksEarlierRecords() || planted.Is("publish-ignores-held-records")) {`},
+	{"actors/stream/consumer/parts.go", `if u.delayed {`, `if u.delayed && !planted.Is("nak-delay-forgotten") {`},
 }

@@ -79,8 +79,9 @@ type answer struct {
 		Deleted  []uint64 `json:"deleted"`
 	} `json:"state"`
 	Message struct {
-		Sequence uint64 `json:"seq"`
-		Data     []byte `json:"data"`
+		Sequence uint64    `json:"seq"`
+		Data     []byte    `json:"data"`
+		Time     time.Time `json:"time"`
 	} `json:"message"`
 }
 

@@ -138,6 +138,7 @@ const (
 	Bucket       Kind = "bucket"   // a NATS client with a key-value bucket
 	Deleter      Kind = "deleter"  // a NATS client that deletes messages of a stream with limits
 	Mirrorer     Kind = "mirrorer" // a NATS client with a mirror and a source
+	Sharer       Kind = "sharer"   // a Kafka producer and a NATS client with one stream
 	Guard        Kind = "guard"    // changes access rules and passwords
 	Guest        Kind = "guest"    // a client with limited rights
 )
@@ -177,6 +178,8 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return &deleterClient{natsClient: newNATSClient(w, h, s)}
 	case Mirrorer:
 		return &mirrorClient{natsClient: newNATSClient(w, h, s)}
+	case Sharer:
+		return newSharer(w, h, s)
 	case Bucket:
 		return &bucketClient{natsClient: newNATSClient(w, h, s)}
 	case Guard:
