@@ -31,15 +31,21 @@ type dataDirFlags struct{ data, topic string }
 
 func (d *dataDirFlags) flag(c *cobra.Command) {
 	c.Flags().StringVar(&d.data, "data", "troupe-data", "the data `directory`")
-	c.Flags().StringVar(&d.topic, "topic", "", "only the topic with this `id`, as 'troupe topic list --json' shows it")
+	c.Flags().StringVar(&d.topic, "topic", "", "only the topic with this `name` or id")
 }
 
 // open calls do with the directory's partitions.
-func (d *dataDirFlags) open(do func(files vfs.FS, all []segment.Partition) error) error {
+func (d *dataDirFlags) open(c *cobra.Command, do func(files vfs.FS, all []segment.Partition) error) error {
 	return d.files(func(files vfs.FS) error {
-		all, err := segment.ListPartitions(files, d.topic)
+		all, err := segment.ListPartitions(files)
+		if err == nil && c.Flags().Changed("topic") {
+			all, err = selectTopic(files, all, d.topic)
+		}
 		if err != nil {
 			return err
+		}
+		if len(all) == 0 {
+			fmt.Fprintln(c.ErrOrStderr(), "troupe: the data directory has no partitions")
 		}
 		return do(files, all)
 	})
@@ -77,7 +83,7 @@ func newLogSegments() *cobra.Command {
 		Use: "segments", Short: "List the files of every partition", Args: cobra.NoArgs,
 		Example: "  troupe log segments --data troupe-data",
 		RunE: func(c *cobra.Command, _ []string) error {
-			return d.open(func(_ vfs.FS, all []segment.Partition) error {
+			return d.open(c, func(_ vfs.FS, all []segment.Partition) error {
 				rows := []segment.Segment{}
 				for _, one := range all {
 					rows = append(rows, one.Segments...)
@@ -102,11 +108,11 @@ func newLogVerify() *cobra.Command {
 		Use: "verify", Short: "Check every batch and every record", Args: cobra.NoArgs,
 		Long: `Check every batch and every record. It fails if there is damage.
 
-Bytes after the last valid batch of a partition are no damage: they were never acknowledged, or the journal has them, and the
-broker repairs them when it starts.`,
+Invalid bytes at the end of a partition that were not synced are no damage: they were never acknowledged, or the journal has them,
+and the broker repairs them when it starts.`,
 		Example: "  troupe log verify --data troupe-data --json",
 		RunE: func(c *cobra.Command, _ []string) error {
-			return d.open(func(files vfs.FS, all []segment.Partition) error {
+			return d.open(c, func(files vfs.FS, all []segment.Partition) error {
 				reports, damaged, err := verifyAll(files, all)
 				if err != nil {
 					return err
@@ -133,8 +139,12 @@ broker repairs them when it starts.`,
 
 func verifyAll(files vfs.FS, all []segment.Partition) (reports []segment.Report, damaged bool, err error) {
 	reports = []segment.Report{}
+	synced, err := segment.RecoveryPoints(files)
+	if err != nil {
+		return nil, false, err
+	}
 	for _, one := range all {
-		r, err := segment.Verify(files, one, maxDecompressedBytes)
+		r, err := segment.Verify(files, one, synced[one.Name()], maxDecompressedBytes)
 		if err != nil {
 			return nil, false, err
 		}
@@ -176,12 +186,13 @@ type dumpedBatch struct {
 }
 
 type dumpedRecord struct {
-	Offset    int64   `json:"offset"`
-	Timestamp int64   `json:"timestamp"`
-	Key       *string `json:"key"`
-	KeyB64    string  `json:"key_base64,omitempty"`
-	Value     *string `json:"value"`
-	ValueB64  string  `json:"value_base64,omitempty"`
+	Offset    int64        `json:"offset"`
+	Timestamp int64        `json:"timestamp"`
+	Key       *string      `json:"key"`
+	KeyB64    string       `json:"key_base64,omitempty"`
+	Value     *string      `json:"value"`
+	ValueB64  string       `json:"value_base64,omitempty"`
+	Headers   []jsonHeader `json:"headers,omitempty"`
 }
 
 func newLogDump() *cobra.Command {
@@ -189,25 +200,30 @@ func newLogDump() *cobra.Command {
 	var records bool
 	c := &cobra.Command{
 		Use: "dump", Short: "Print every batch as a line of JSON", Args: cobra.NoArgs,
-		Example: "  troupe log dump --records --topic 5b5ef9a0-6c4e-4cf7-9f50-1f2f2f0a8b11 | jq .records",
+		Example: "  troupe log dump --records --topic orders | jq .records",
 		RunE: func(c *cobra.Command, _ []string) error {
-			return d.open(func(files vfs.FS, all []segment.Partition) error {
+			return d.open(c, func(files vfs.FS, all []segment.Partition) error {
+				var incomplete error
 				for _, p := range all {
-					if err := dumpAll(c, files, p, records); err != nil {
+					switch err := dumpAll(c, files, p, records); {
+					case errors.Is(err, errReported):
+						incomplete = err
+					case err != nil:
 						return err
 					}
 				}
-				return nil
+				return incomplete
 			})
 		},
 	}
 	d.flag(c)
-	c.Flags().BoolVar(&records, "records", false, "print keys and values too")
+	c.Flags().BoolVar(&records, "records", false, "print keys, values and headers too")
 	return c
 }
 
-// dumpAll prints a partition's batches, and reports where its segments cannot be read.
-func dumpAll(c *cobra.Command, files vfs.FS, p segment.Partition, records bool) error {
+// dumpAll prints a partition's batches, and reports where its segments cannot be read. It
+// returns errReported if it has left anything out.
+func dumpAll(c *cobra.Command, files vfs.FS, p segment.Partition, records bool) (incomplete error) {
 	out := json.NewEncoder(c.OutOrStdout())
 	for _, s := range p.Segments {
 		err := s.Walk(files, func(at int64, b record.Batch) error {
@@ -215,14 +231,15 @@ func dumpAll(c *cobra.Command, files vfs.FS, p segment.Partition, records bool) 
 			return errors.Join(err, out.Encode(line))
 		})
 		if flaw, ok := errors.AsType[*segment.Corruption](err); ok {
-			fmt.Fprintf(c.ErrOrStderr(), "%s: %v\n", s.Path, flaw)
+			fmt.Fprintf(c.ErrOrStderr(), "%s: %v; the rest of the file is not shown\n", s.Path, flaw)
+			incomplete = errReported
 			continue
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return incomplete
 }
 
 func dump(partition string, at int64, b record.Batch, records bool) (dumpedBatch, error) {
@@ -242,6 +259,10 @@ func dump(partition string, at int64, b record.Batch, records bool) (dumpedBatch
 		r := dumpedRecord{Offset: b.BaseOffset() + int64(rec.OffsetDelta), Timestamp: rec.Timestamp}
 		r.Key, r.KeyB64 = textOrBase64(rec.Key)
 		r.Value, r.ValueB64 = textOrBase64(rec.Value)
+		for h := (record.Header{}); rec.Headers.Next(&h); {
+			value, b64 := textOrBase64(h.Value)
+			r.Headers = append(r.Headers, jsonHeader{Name: string(h.Key), Value: value, ValueB64: b64})
+		}
 		d.Records = append(d.Records, r)
 	}
 	return d, reader.Err()

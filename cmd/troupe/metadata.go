@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/cmd/troupe/segment"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/snapshot"
@@ -47,6 +48,8 @@ type dumpedMetadata struct {
 	Term  uint64 `json:"term"`
 	Kind  string `json:"kind"`
 	Value any    `json:"value,omitempty"`
+
+	record message.MetadataRecord // nil for an entry of raft's own
 }
 
 // Paths of the controller's files in the data directory.
@@ -56,8 +59,20 @@ const (
 )
 
 func dumpMetadata(files vfs.FS, out, problems io.Writer) error {
-	lines := json.NewEncoder(out)
-	if err := dumpSnapshot(files, lines); err != nil {
+	lines, found := json.NewEncoder(out), false
+	err := walkMetadata(files, problems, func(line dumpedMetadata) error {
+		found = true
+		return lines.Encode(line)
+	})
+	if err == nil && !found {
+		return errors.New("the data directory has no metadata: its node has not joined a cluster yet, or the files are lost")
+	}
+	return err
+}
+
+// walkMetadata calls each with the records of the snapshot and then of the log.
+func walkMetadata(files vfs.FS, problems io.Writer, each func(dumpedMetadata) error) error {
+	if err := dumpSnapshot(files, each); err != nil {
 		return fmt.Errorf("%s: %w", metadataSnapshot, err)
 	}
 	segments, err := segment.ListSegments(files, metadataLog)
@@ -66,7 +81,7 @@ func dumpMetadata(files vfs.FS, out, problems io.Writer) error {
 	}
 	failed := false
 	for _, s := range segments {
-		err := s.Walk(files, func(_ int64, b record.Batch) error { return dumpEntries(b, lines) })
+		err := s.Walk(files, func(_ int64, b record.Batch) error { return dumpEntries(b, each) })
 		if flaw, ok := errors.AsType[*segment.Corruption](err); ok {
 			// A crash may leave an unfinished batch at the end of the active segment.
 			failed = failed || !s.Active
@@ -78,12 +93,12 @@ func dumpMetadata(files vfs.FS, out, problems io.Writer) error {
 		}
 	}
 	if failed {
-		return errReported
+		return errors.New("the metadata log is damaged")
 	}
 	return nil
 }
 
-func dumpSnapshot(files vfs.FS, lines *json.Encoder) error {
+func dumpSnapshot(files vfs.FS, each func(dumpedMetadata) error) error {
 	_, b, err := snapshot.Load(files, metadataSnapshot)
 	if errors.Is(err, snapshot.ErrMissing) {
 		return nil
@@ -98,15 +113,15 @@ func dumpSnapshot(files vfs.FS, lines *json.Encoder) error {
 	meta := s.GetMetadata()
 	line := dumpedMetadata{From: "snapshot", Index: meta.GetIndex(), Term: meta.GetTerm(), Kind: "Members",
 		Value: map[string][]int64{"voters": raftNodes(meta.GetConfState().GetVoters()), "learners": raftNodes(meta.GetConfState().GetLearners())}}
-	if err := lines.Encode(line); err != nil {
+	if err := each(line); err != nil {
 		return err
 	}
-	return dumpRecords(s.GetData(), line, lines)
+	return dumpRecords(s.GetData(), line, each)
 }
 
 // dumpEntries prints raft's entries in a batch of the log. A record's offset is the entry's index,
 // the leader epoch is its term, and the value is the entry's type followed by its data.
-func dumpEntries(b record.Batch, lines *json.Encoder) error {
+func dumpEntries(b record.Batch, each func(dumpedMetadata) error) error {
 	for r, err := range record.All(b, maxDecompressedBytes) {
 		if err != nil {
 			return err
@@ -115,17 +130,17 @@ func dumpEntries(b record.Batch, lines *json.Encoder) error {
 		if len(r.Value) == 0 {
 			return fmt.Errorf("the entry at %d is empty", line.Index)
 		}
-		if err := dumpEntry(raftpb.EntryType(r.Value[0]), r.Value[1:], line, lines); err != nil {
+		if err := dumpEntry(raftpb.EntryType(r.Value[0]), r.Value[1:], line, each); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func dumpEntry(kind raftpb.EntryType, data []byte, line dumpedMetadata, lines *json.Encoder) error {
+func dumpEntry(kind raftpb.EntryType, data []byte, line dumpedMetadata, each func(dumpedMetadata) error) error {
 	line.Kind = kind.String()
 	if kind == raftpb.EntryNormal && len(data) > 0 {
-		return dumpRecords(data, line, lines)
+		return dumpRecords(data, line, each)
 	}
 	if kind == raftpb.EntryConfChange {
 		var change raftpb.ConfChange
@@ -134,7 +149,7 @@ func dumpEntry(kind raftpb.EntryType, data []byte, line dumpedMetadata, lines *j
 		}
 		line.Value = map[string]any{"change": change.GetType().String(), "node": raftNodes([]uint64{change.GetNodeId()})[0]}
 	}
-	return lines.Encode(line)
+	return each(line)
 }
 
 // raftNodes returns the nodes of raft ids. The lower half of an id is the node plus 1, the upper
@@ -147,19 +162,37 @@ func raftNodes(ids []uint64) []int64 {
 	return nodes
 }
 
-func dumpRecords(data []byte, line dumpedMetadata, lines *json.Encoder) error {
+func dumpRecords(data []byte, line dumpedMetadata, each func(dumpedMetadata) error) error {
 	records, err := message.DecodeMetadata(data)
 	if err != nil {
 		return fmt.Errorf("the records at %d: %w", line.Index, err)
 	}
 	for _, r := range records {
 		line.Kind = strings.TrimSuffix(reflect.TypeOf(r).Elem().Name(), "Record")
-		line.Value = jsonValue(reflect.ValueOf(r).Elem())
-		if err := lines.Encode(line); err != nil {
+		line.record = r
+		line.Value = jsonValue(reflect.ValueOf(withoutSecrets(r)).Elem())
+		if err := each(line); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// withoutSecrets returns a record with its passwords and keys hidden.
+func withoutSecrets(r message.MetadataRecord) message.MetadataRecord {
+	switch r := r.(type) {
+	case *message.ConfigRecord:
+		if r.Value != nil {
+			return &message.ConfigRecord{Resource: r.Resource, Key: r.Key, Value: new(setting.Shown(r.Key, *r.Value))}
+		}
+	case *message.SCRAMRecord:
+		shown := *r
+		shown.Salt = setting.Hidden
+		shown.StoredKey = setting.Hidden
+		shown.ServerKey = setting.Hidden
+		return &shown
+	}
+	return r
 }
 
 // jsonValue returns a record as JSON should show it, with ids as text and not as bytes.

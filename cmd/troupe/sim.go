@@ -88,6 +88,14 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 		return usagef("--mutant %s: there is no planted bug of that name; --mutants names them all", s.mutant)
 	case s.plant != "" && !mutant.Exists(s.plant):
 		return usagef("--plant %s: there is no planted bug of that name; --mutants names them all", s.plant)
+	case f.Changed("seeds") && s.seeds == 0:
+		return usagef("--seeds 0 runs nothing: write how many seeds to run")
+	case !s.work && !f.Changed("seed") && (s.trace || s.html != "" || s.shrink):
+		return usagef("--trace, --html and --shrink are for one seed: name it with --seed")
+	case s.messages && !s.trace:
+		return usagef("--messages adds to --trace: give both")
+	case f.Changed("seed") && f.Changed("seeds"):
+		return usagef("--seed runs one seed: with --seeds, name the first with --first-seed")
 	case s.plant != "" && !planted.Built:
 		return runWithBugs(c)
 	case s.work:

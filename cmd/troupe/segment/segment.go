@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path"
 	"strconv"
 	"strings"
@@ -32,17 +33,14 @@ type Segment struct {
 	Active bool   `json:"active"` // the partition's last one
 }
 
-// ListPartitions returns the partitions in a data directory, of one topic if topic is not empty.
-func ListPartitions(files vfs.FS, topic string) ([]Partition, error) {
+// ListPartitions returns the partitions in a data directory.
+func ListPartitions(files vfs.FS) ([]Partition, error) {
 	topics, err := list(files, "topics")
 	if err != nil {
 		return nil, err
 	}
 	var all []Partition
 	for _, t := range topics {
-		if topic != "" && t != topic {
-			continue
-		}
 		indexes, err := list(files, path.Join("topics", t))
 		if err != nil {
 			return nil, err
@@ -61,7 +59,7 @@ func ListPartitions(files vfs.FS, topic string) ([]Partition, error) {
 
 // list returns a directory's entries, none if the directory does not exist.
 func list(files vfs.FS, folder string) ([]string, error) {
-	if _, err := files.Stat(folder); err != nil {
+	if _, err := files.Stat(folder); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	return files.List(folder)

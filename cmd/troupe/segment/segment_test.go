@@ -52,11 +52,11 @@ func written(t testing.TB, first, last []byte) vfs.FS {
 
 func verified(t testing.TB, files vfs.FS) Report {
 	t.Helper()
-	all, err := ListPartitions(files, "")
+	all, err := ListPartitions(files)
 	if err != nil || len(all) != 1 || len(all[0].Segments) != 2 {
 		t.Fatalf("%+v, %v", all, err)
 	}
-	r, err := Verify(files, all[0], 1<<20)
+	r, err := Verify(files, all[0], 0, 1<<20)
 	if err != nil {
 		t.Fatal(err)
 	}

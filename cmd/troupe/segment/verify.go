@@ -3,6 +3,7 @@ package segment
 import (
 	"errors"
 
+	"github.com/troupe-broker/troupe/persistence/journal"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -16,14 +17,25 @@ type Report struct {
 	Bytes     int64  `json:"bytes"`
 	First     int64  `json:"first_offset"`
 	Next      int64  `json:"next_offset"`
-	// Tail is corruption after the last valid batch of the active segment.
+	// Tail is corruption in the active segment, at or above the recovery point.
 	Tail   string   `json:"tail,omitempty"`
 	Damage []string `json:"damage,omitempty"` // corruption anywhere else
 }
 
+// RecoveryPoints returns, by the names of partitions, the offsets below which their logs were
+// synced.
+func RecoveryPoints(files vfs.FS) (map[string]int64, error) {
+	checkpoint, err := journal.LoadCheckpoint(files, "journal.checkpoint")
+	points := map[string]int64{}
+	for _, p := range checkpoint.Partitions {
+		points[p.Partition.String()] = p.RecoveryPoint
+	}
+	return points, err
+}
+
 // Verify reads all files of a partition and checks every checksum and every record. A batch with
 // more than maxDecompressedBytes, decompressed, counts as damage.
-func Verify(files vfs.FS, p Partition, maxDecompressedBytes int) (Report, error) {
+func Verify(files vfs.FS, p Partition, recoveryPoint int64, maxDecompressedBytes int) (Report, error) {
 	r := Report{Partition: p.Name(), Segments: len(p.Segments), First: -1}
 	var plain []byte
 	for _, s := range p.Segments {
@@ -48,7 +60,7 @@ func Verify(files vfs.FS, p Partition, maxDecompressedBytes int) (Report, error)
 		case err == nil:
 		case !errors.As(err, &flaw):
 			return r, err
-		case s.Active:
+		case s.Active && r.Next >= recoveryPoint:
 			r.Tail = s.Path + ": " + flaw.Error()
 		default:
 			r.Damage = append(r.Damage, s.Path+": "+flaw.Error())
