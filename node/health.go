@@ -16,6 +16,7 @@ var (
 	leaderlessDesc      = prometheus.NewDesc("troupe_leaderless_partitions", "Partitions of the cluster without a leader. Every node reports all of them: use the maximum, not the sum.", nil, nil)
 	ledDesc             = prometheus.NewDesc("troupe_led_partitions", "Partitions that this node leads.", nil, nil)
 	controllerDesc      = prometheus.NewDesc("troupe_active_controller", "1 if this node is the active controller, else 0. The sum over all nodes is 1 in a healthy cluster.", nil, nil)
+	levelDesc           = prometheus.NewDesc("troupe_feature_level", "Feature level in force in the cluster. It rises after an upgrade.", nil, nil)
 	readyDesc           = prometheus.NewDesc("troupe_ready", "1 if this node accepts writes, else 0. /readyz returns the reason.", nil, nil)
 	diskBytesDesc       = prometheus.NewDesc("troupe_disk_size_bytes", "Size of the file system with the data directory.", nil, nil)
 	diskFreeDesc        = prometheus.NewDesc("troupe_disk_free_bytes", "Free bytes on the file system with the data directory.", nil, nil)
@@ -24,7 +25,8 @@ var (
 
 // Describe implements prometheus.Collector.
 func (h healthCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{underReplicatedDesc, underMinISRDesc, leaderlessDesc, ledDesc, controllerDesc, readyDesc, diskBytesDesc, diskFreeDesc, diskFullDesc, lagDesc, setAsideDesc} {
+	for _, desc := range []*prometheus.Desc{underReplicatedDesc, underMinISRDesc, leaderlessDesc, ledDesc, controllerDesc, levelDesc,
+		readyDesc, diskBytesDesc, diskFreeDesc, diskFullDesc, lagDesc, setAsideDesc} {
 		to <- desc
 	}
 }
@@ -59,5 +61,6 @@ func (h healthCollector) Collect(to chan<- prometheus.Metric) {
 	gauge(leaderlessDesc, float64(s.leaderless))
 	gauge(ledDesc, float64(s.led))
 	truth(controllerDesc, img.Leader == n.config.ID && !img.Outdated(n.stage.Now()))
+	gauge(levelDesc, float64(img.Level()))
 	n.collectLags(to)
 }

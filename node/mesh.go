@@ -1,8 +1,10 @@
 package node
 
 import (
+	"cmp"
 	"crypto/rand"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/transport/mesh"
@@ -25,8 +27,17 @@ func (n *Node) openMesh(s *clusterInfo) error {
 	if s.listen == "" {
 		return nil
 	}
-	o := mesh.Options{Node: n.config.ID, Cluster: s.Cluster, Listen: s.listen, Advertise: n.config.Cluster.Advertise, Join: s.join, Secret: s.secret, Bulk: n.config.Cluster.Bulk,
-		TLS: n.config.Cluster.TLS.Config(), Log: n.log}
+	remembered, err := loadPeerAddresses(n.files)
+	if err != nil {
+		n.log.Warn("addresses of other nodes not read: only those of cluster.join are tried", "err", err)
+	}
+	c := &n.config.Cluster
+	own := cmp.Or(c.Advertise, s.listen)
+	if remembered.isOfOtherSite(own, s.join) {
+		remembered = nil
+	}
+	o := mesh.Options{Node: n.config.ID, Cluster: s.Cluster, Listen: s.listen, Advertise: c.Advertise, Join: remembered.appendTo(s.join, own),
+		Secret: s.secret, Bulk: c.Bulk, TLS: c.TLS.Config(), Log: n.log, PeerLacks: n.peerLacks, PeerStops: n.peerStops}
 	_, _ = rand.Read(o.Incarnation[:]) // it never fails (crypto/rand)
 	o.Receive = func(l stage.Envelope) {
 		<-n.actorsReady
@@ -36,16 +47,48 @@ func (n *Node) openMesh(s *clusterInfo) error {
 		<-n.actorsReady
 		n.stage.PeerDown(peer)
 	}
-	var err error
 	n.mesh, err = mesh.Open(o)
 	if err != nil {
 		return err
 	}
-	n.peers = n.mesh
+	n.peers = watchMesh(n, own, remembered)
+	if n.http != nil {
+		n.http.Ready(n.startReadiness)
+	}
 	if o.TLS != nil {
 		err = n.config.Cluster.TLS.addOnRenew(o.TLS, n.mesh.ReloadTLS)
 	}
 	return err
+}
+
+// currentImage returns the published image; nil before there is one. Any goroutine may call it.
+func (n *Node) currentImage() *image.Image {
+	s := n.published.Load()
+	if s == nil {
+		return nil
+	}
+	img, _ := s.Published(message.BrokerAt(s.Node())).(*image.Image)
+	return img
+}
+
+// peerLacks reports whether another node is known to lack a feature level.
+func (n *Node) peerLacks(peer message.NodeID, level message.Level) bool {
+	img := n.currentImage()
+	if img == nil || img.Broker(peer) == nil {
+		return false
+	}
+	has := img.KnownLevelOf(img.Broker(peer))
+	return has != 0 && has < level
+}
+
+// peerStops reports whether the end of the link to another node is expected: that node or this one
+// shuts down.
+func (n *Node) peerStops(peer message.NodeID) bool {
+	if n.closing.Load() || peer >= temporaryNodeIDs {
+		return true
+	}
+	img := n.currentImage()
+	return img != nil && img.Broker(peer) != nil && img.Broker(peer).Draining
 }
 
 // closePeers disconnects from the other nodes. A node that is not killed does that last, so that

@@ -17,12 +17,17 @@ import (
 // caught up since its start. Problems of other nodes count only if nothing can be written here any
 // more. Otherwise the restart of one node could take the others out of service with it.
 func (n *Node) readiness() http.Readiness {
-	img, _ := n.stage.Published(message.BrokerAt(n.config.ID)).(*image.Image)
+	img := n.currentImage()
 	if img == nil {
-		return http.Readiness{Unready: "starting"}
+		return n.startReadiness()
+	}
+	if img.Leader == message.NoNode {
+		if missing := n.missingMajority(); missing != "" {
+			return http.Readiness{Unready: noController + ": " + missing}
+		}
 	}
 	if img.Outdated(n.stage.Now()) {
-		return http.Readiness{Unready: "no controller is reached: writes are refused until a majority of the metadata quorum is there"}
+		return http.Readiness{Unready: noController}
 	}
 	me := img.Broker(n.config.ID)
 	if me == nil || me.Fenced {
@@ -43,6 +48,16 @@ func (n *Node) readiness() http.Readiness {
 		return http.Readiness{Note: fmt.Sprintf("%d of %d partitions that this node leads have fewer replicas in sync than min.insync.replicas, and refuse writes with acks=all", s.underMinISR, s.led)}
 	}
 	return http.Readiness{}
+}
+
+const noController = "no controller is reached: writes are refused until a majority of the metadata quorum is there"
+
+// startReadiness answers /readyz during the start.
+func (n *Node) startReadiness() http.Readiness {
+	if missing := n.missingMajority(); missing != "" {
+		return http.Readiness{Unready: "starting: waiting for a majority of the metadata quorum: " + missing}
+	}
+	return http.Readiness{Unready: "starting"}
 }
 
 // partitionCounts are the numbers of partitions in each state, as the metadata has them.

@@ -66,7 +66,11 @@ func (k *Controller) fenceExpired(c stage.Context) {
 		if !k.leading {
 			return
 		}
-		c.Log().Warn("broker fenced: no heartbeat", "node", f.Node, "epoch", f.Epoch)
+		if k.proposedImage.Broker(f.Node).Draining {
+			c.Log().Info("broker fenced: it has shut down", "node", f.Node, "epoch", f.Epoch)
+		} else {
+			c.Log().Warn("broker fenced: no heartbeat", "node", f.Node, "epoch", f.Epoch)
+		}
 		k.decide(c, request{msg: f})
 	}
 }

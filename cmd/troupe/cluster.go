@@ -19,7 +19,7 @@ func newCluster() *cobra.Command {
 	return commandGroup("cluster", "Look at a cluster as a whole, or try one out", `  troupe cluster up 3
   troupe cluster status
   troupe cluster status --watch`,
-		newClusterUp(), newClusterRecover(), newClusterStatus())
+		newClusterUp(), newClusterRecover(), newClusterStatus(), newClusterUpgrade())
 }
 
 // listRowsMax is how many partitions with problems, and how many topics with few replicas, are
@@ -38,13 +38,15 @@ func newClusterStatus() *cobra.Command {
 A node is alive, drained (alive, but without new replicas), fenced (registered, but without heartbeats) or gone (not registered,
 though replicas are assigned to it). In the metadata quorum it is the leader, a voter or an observer. Topics with fewer replicas
 than configured are listed below. The internal topics of groups and transactions get more replicas automatically when nodes join.
-With --watch the screen is redrawn until Ctrl-C; with --json as well, each refresh prints a line.`,
+
+Without a majority of the metadata quorum, nodes that do not answer are unreachable, the other figures are out of date, and the exit
+code is 1. With --watch the screen is redrawn until Ctrl-C; with --json as well, each refresh prints a line.`,
 		Example: "  troupe cluster status --bootstrap localhost:9092,localhost:9093 --watch",
 		RunE: func(c *cobra.Command, _ []string) error {
 			if every <= 0 {
 				return usagef("--interval %s: write a time like 1s", every)
 			}
-			return b.withClient(c.Context(), func(client *kgo.Client) error {
+			err := b.withClient(c.Context(), func(client *kgo.Client) error {
 				colour := isTerminal(c.OutOrStdout())
 				show := func(ctx context.Context, out io.Writer) error {
 					state, err := describeCluster(ctx, client)
@@ -57,9 +59,14 @@ With --watch the screen is redrawn until Ctrl-C; with --json as well, each refre
 					case p.json && watch:
 						return json.NewEncoder(out).Encode(state)
 					case p.json:
-						return p.print(out, state, "", nil)
+						err = p.print(out, state, "", nil)
+					default:
+						err = state.draw(out, colour)
 					}
-					return state.draw(out, colour)
+					if err == nil && !watch {
+						err = state.requireMajority()
+					}
+					return err
 				}
 				if !watch {
 					return show(c.Context(), c.OutOrStdout())
@@ -68,6 +75,7 @@ With --watch the screen is redrawn until Ctrl-C; with --json as well, each refre
 				defer stop()
 				return redraw(ctx, every, c.OutOrStdout(), show)
 			})
+			return explainSilence(err)
 		},
 	}
 	b.flag(c)
@@ -121,6 +129,12 @@ func (p *clusterState) draw(out io.Writer, colour bool) error {
 		return "\x1b[" + with + "m" + line + "\x1b[0m"
 	}
 	fmt.Fprintln(out, paint(fmt.Sprintf("cluster %s  controller %s", p.Cluster, p.controller()), bold))
+	if p.NoMajority != "" {
+		fmt.Fprintln(out, paint("no majority, so the figures are out of date: "+p.NoMajority, red))
+	}
+	if note := p.upgradeNote(); note != "" {
+		fmt.Fprintln(out, note)
+	}
 	fmt.Fprintln(out)
 	lineColours := []string{bold}
 	for _, m := range p.Nodes {
@@ -131,7 +145,7 @@ func (p *clusterState) draw(out io.Writer, colour bool) error {
 	}
 	fmt.Fprintln(out)
 	health := green
-	if p.UnderReplicated+p.Leaderless > 0 {
+	if p.UnderReplicated+p.Leaderless > 0 || p.NoMajority != "" {
 		health = red
 	}
 	fmt.Fprintln(out, paint(fmt.Sprintf("topics %d  partitions %d  under-replicated %d  without a leader %d  moving %d",

@@ -10,10 +10,11 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // clusterState is the state of a cluster at one moment, as far as clients can see it.
@@ -30,6 +31,10 @@ type clusterState struct {
 	Troubled        []partitionState `json:"troubled"` // under-replicated or without a leader
 	// Short has the topics with fewer replicas than configured, after findShortTopics.
 	Short []shortTopic `json:"short"`
+	// NoMajority names the missing voters if the others are no majority of the metadata quorum.
+	NoMajority string `json:"no_majority,omitempty"`
+	// Level is the feature level in force; 0 if no node reports it.
+	Level message.Level `json:"feature_level"`
 
 	all    []partitionState // every partition, by topic and number
 	minISR map[string]int   // min.insync.replicas by topic, after loadMinISR
@@ -46,13 +51,22 @@ type nodeState struct {
 	Replicas  int    `json:"replicas"`
 	OutOfSync int    `json:"out_of_sync"`
 	Cordoned  bool   `json:"cordoned"` // it gets no new replicas: it is drained
+
+	Version string        `json:"version"`            // empty: the release is too old to report it
+	Level   message.Level `json:"feature_level"`      // of its release; 0: unknown
+	Hold    message.Level `json:"feature_level_hold"` // 0: none
 }
+
+// voter is the role of a node that votes on the metadata and does not lead.
+const voter = "voter"
 
 // States of a node.
 const (
 	alive  = "alive"
 	fenced = "fenced" // registered, but without heartbeats
 	gone   = "gone"   // not registered, though replicas are assigned to it
+	// unreachable: it does not answer, and there is no controller that could fence it.
+	unreachable = "unreachable"
 )
 
 // partitionState is the leader and the replicas of a partition.
@@ -87,9 +101,7 @@ func (s *partitionState) lagging() (nodes []int32) {
 // describeCluster asks a cluster for its state.
 func describeCluster(ctx context.Context, client *kgo.Client) (*clusterState, error) {
 	p := &clusterState{Controller: -1, Nodes: []nodeState{}, Troubled: []partitionState{}, Short: []shortTopic{}}
-	q := kmsg.NewPtrDescribeClusterRequest()
-	q.IncludeFencedBrokers = true
-	cluster, err := q.RequestWith(ctx, client)
+	from, cluster, err := chooseNode(ctx, client)
 	if err == nil {
 		err = withBrokerMessage(kerr.ErrorForCode(cluster.ErrorCode), stringOrEmpty(cluster.ErrorMessage))
 	}
@@ -104,13 +116,28 @@ func describeCluster(ctx context.Context, client *kgo.Client) (*clusterState, er
 		}
 		p.Nodes = append(p.Nodes, m)
 	}
-	p.all, err = listPartitions(ctx, client)
+	p.all, err = listPartitions(ctx, from)
 	if err != nil {
 		return nil, err
 	}
 	p.count()
+	if err := p.loadQuorum(ctx, from); err != nil {
+		return nil, err
+	}
+	if p.Controller < 0 {
+		p.findUnreachable(ctx, client)
+	}
 	p.loadCordoned(ctx, client)
-	return p, p.loadQuorum(ctx, client)
+	p.loadLevels(ctx, client, cluster)
+	return p, nil
+}
+
+// describeClusterRequest asks for all nodes, with their releases.
+func describeClusterRequest() *kmsg.DescribeClusterRequest {
+	q := kmsg.NewPtrDescribeClusterRequest()
+	q.IncludeFencedBrokers = true
+	q.UnknownTags.Set(message.LevelsTag, nil)
+	return q
 }
 
 func stringOrEmpty(s *string) string {
@@ -122,12 +149,16 @@ func stringOrEmpty(s *string) string {
 
 // listPartitions returns the partitions of the topics, of all topics if none is named, with their
 // reassignments.
-func listPartitions(ctx context.Context, client *kgo.Client, topics ...string) ([]partitionState, error) {
-	listed, err := kadm.NewClient(client).ListTopicsWithInternal(ctx, topics...)
+func listPartitions(ctx context.Context, from kmsg.Requestor, topics ...string) ([]partitionState, error) {
+	q := kmsg.NewPtrMetadataRequest()
+	for _, name := range topics {
+		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	listed, err := q.RequestWith(ctx, from)
 	if err != nil {
 		return nil, fmt.Errorf("ask for the topics: %w", err)
 	}
-	moves, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, client)
+	moves, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, from)
 	if err == nil {
 		err = withBrokerMessage(kerr.ErrorForCode(moves.ErrorCode), stringOrEmpty(moves.ErrorMessage))
 	}
@@ -141,18 +172,22 @@ func listPartitions(ctx context.Context, client *kgo.Client, topics ...string) (
 		}
 	}
 	all := []partitionState{}
-	for _, t := range listed.Sorted() {
-		if t.Err != nil {
-			return nil, explainTopicError(t.Topic, t.Err)
+	for _, t := range listed.Topics {
+		name := stringOrEmpty(t.Topic)
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+			return nil, explainTopicError(name, err)
 		}
-		for _, d := range t.Partitions.Sorted() {
-			s := partitionState{Topic: t.Topic, Partition: d.Partition, Leader: d.Leader, Epoch: d.LeaderEpoch, Replicas: d.Replicas, ISR: d.ISR}
+		for _, d := range t.Partitions {
+			s := partitionState{Topic: name, Partition: d.Partition, Leader: d.Leader, Epoch: d.LeaderEpoch, Replicas: d.Replicas, ISR: d.ISR}
 			m := moving[s.name()]
 			s.Adding = m.AddingReplicas
 			s.Removing = m.RemovingReplicas
 			all = append(all, s)
 		}
 	}
+	slices.SortFunc(all, func(a, b partitionState) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
 	return all, nil
 }
 
@@ -207,13 +242,13 @@ func (p *clusterState) findNode(id int32) *nodeState {
 }
 
 // loadQuorum asks for the leader, the voters and the observers of the metadata quorum.
-func (p *clusterState) loadQuorum(ctx context.Context, client *kgo.Client) error {
+func (p *clusterState) loadQuorum(ctx context.Context, from kmsg.Requestor) error {
 	q := kmsg.NewPtrDescribeQuorumRequest()
 	t := kmsg.NewDescribeQuorumRequestTopic()
 	t.Partitions = append(t.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
 	t.Topic = "__cluster_metadata"
 	q.Topics = append(q.Topics, t)
-	r, err := q.RequestWith(ctx, client)
+	r, err := q.RequestWith(ctx, from)
 	if err == nil {
 		err = withBrokerMessage(kerr.ErrorForCode(r.ErrorCode), stringOrEmpty(r.ErrorMessage))
 	}
@@ -229,7 +264,7 @@ func (p *clusterState) loadQuorum(ctx context.Context, client *kgo.Client) error
 	}
 	p.Controller = at.LeaderID
 	p.Term = int64(at.LeaderEpoch)
-	for role, list := range map[string][]kmsg.DescribeQuorumResponseTopicPartitionReplicaState{"voter": at.CurrentVoters, "observer": at.Observers} {
+	for role, list := range map[string][]kmsg.DescribeQuorumResponseTopicPartitionReplicaState{voter: at.CurrentVoters, "observer": at.Observers} {
 		for _, v := range list {
 			if m := p.findNode(v.ReplicaID); m != nil {
 				m.Role = role
@@ -250,10 +285,17 @@ func (m *nodeState) state() string {
 	return m.State
 }
 
+const nodeColumns = "NODE ADDRESS RACK STATE ROLE LEADS REPLICAS OUT-OF-SYNC"
+
+// cells returns the values of nodeColumns.
+func (m *nodeState) cells() []any {
+	return []any{m.Node, dash(m.Address), dash(m.Rack), m.state(), dash(m.Role), m.Leads, m.Replicas, m.OutOfSync}
+}
+
 func nodeTable(out io.Writer, members []nodeState) error {
-	return table(out, "NODE ADDRESS RACK STATE ROLE LEADS REPLICAS OUT-OF-SYNC", func(row func(...any)) {
+	return table(out, nodeColumns, func(row func(...any)) {
 		for _, m := range members {
-			row(m.Node, dash(m.Address), dash(m.Rack), m.state(), dash(m.Role), m.Leads, m.Replicas, m.OutOfSync)
+			row(m.cells()...)
 		}
 	})
 }

@@ -84,7 +84,7 @@ func (p *clusterState) removalHint(id int32) string {
 
 // inspectAndPlanDrain gets the state of the cluster and plans the reassignments.
 func inspectAndPlanDrain(ctx context.Context, client *kgo.Client, id int32, force bool) (*clusterState, []reassignment, error) {
-	state, err := describeCluster(ctx, client)
+	state, err := describeWorkingCluster(ctx, client)
 	if err == nil {
 		_, err = state.requireNode(id)
 	}
@@ -206,7 +206,7 @@ have moved already stay where they are; 'troupe partition move' brings them back
 }
 
 func undrain(ctx context.Context, client *kgo.Client, out io.Writer, id int32, p *printer) error {
-	state, err := describeCluster(ctx, client)
+	state, err := describeWorkingCluster(ctx, client)
 	if err == nil {
 		_, err = state.requireNode(id)
 	}

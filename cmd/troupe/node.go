@@ -21,7 +21,7 @@ func newNodeList() *cobra.Command {
 	var b clusterAddress
 	var p printer
 	c := &cobra.Command{
-		Use: "list", Short: "List nodes with their leaderships and replicas", Args: cobra.NoArgs,
+		Use: "list", Short: "List nodes with their leaderships, replicas and versions", Args: cobra.NoArgs,
 		Example: "  troupe node list --json",
 		RunE: func(c *cobra.Command, _ []string) error {
 			return b.withClient(c.Context(), func(client *kgo.Client) error {
@@ -29,16 +29,28 @@ func newNodeList() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if p.json {
-					return p.print(c.OutOrStdout(), state.Nodes, "", nil)
+				if err := state.requireMajority(); err != nil {
+					fmt.Fprintf(c.ErrOrStderr(), "troupe: %v\n", err)
 				}
-				return nodeTable(c.OutOrStdout(), state.Nodes)
+				return p.print(c.OutOrStdout(), state.Nodes, nodeColumns+" VERSION LEVEL", func(row func(...any)) {
+					for _, m := range state.Nodes {
+						row(append(m.cells(), dash(m.Version), m.level())...)
+					}
+				})
 			})
 		},
 	}
 	b.flag(c)
 	p.flag(c)
 	return c
+}
+
+// level returns the node's feature level as tables show it.
+func (m *nodeState) level() string {
+	if m.Level == 0 {
+		return "-"
+	}
+	return strconv.Itoa(int(m.Level))
 }
 
 // nodeID parses a node's number.
@@ -82,7 +94,7 @@ node is down. --force removes the node all the same.`,
 }
 
 func remove(ctx context.Context, client *kgo.Client, id int32, force bool) error {
-	state, err := describeCluster(ctx, client)
+	state, err := describeWorkingCluster(ctx, client)
 	if err != nil {
 		return err
 	}
@@ -90,6 +102,8 @@ func remove(ctx context.Context, client *kgo.Client, id int32, force bool) error
 	switch {
 	case err != nil:
 		return err
+	case m.State == alive && describeClusterAt(ctx, client, m.Address) == nil:
+		return fmt.Errorf("node %d does not answer, but is not fenced yet: if it is stopped, try again after broker.session.timeout.ms", id)
 	case m.State == alive:
 		return fmt.Errorf("node %d takes part in the cluster: stop it before you remove it", id)
 	case m.Replicas > 0 && !force:

@@ -35,9 +35,16 @@ func newPartitionList() *cobra.Command {
 				return err
 			}
 			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				all, err := listPartitions(c.Context(), client, topics...)
+				from, _, err := chooseNode(c.Context(), client)
 				if err != nil {
 					return err
+				}
+				all, err := listPartitions(c.Context(), from, topics...)
+				if err != nil {
+					return err
+				}
+				if quorum := new(clusterState); quorum.loadQuorum(c.Context(), from) == nil && quorum.Controller < 0 {
+					fmt.Fprintln(c.ErrOrStderr(), "troupe: there is no controller, so the list may be out of date: see 'troupe cluster status'")
 				}
 				all = slices.DeleteFunc(all, func(s partitionState) bool {
 					return !wanted(s.Topic, s.Partition) || troubled && !s.troubled() || moving && !s.moving()

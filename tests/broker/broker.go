@@ -6,6 +6,7 @@ package broker
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -70,9 +71,12 @@ type Broker struct {
 	Data string // the data directory
 	// Mesh is the HOST:PORT for other nodes, and NATS that for NATS clients; empty: there is none.
 	Mesh, NATS string
+	// Program is the executable of the next start; empty: Executable.
+	Program string
+	// Args are the further arguments of the next start.
+	Args []string
 
 	t            *testing.T
-	args         []string
 	netnsCommand []string // the command that runs the process in its network namespace; empty: none
 	cmd          *exec.Cmd
 	out          *bufio.Reader // the process's standard output
@@ -87,7 +91,7 @@ func New(t *testing.T, data string, args ...string) *Broker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &Broker{t: t, Data: data, Addr: freeAddr(t), args: args, log: log}
+	b := &Broker{t: t, Data: data, Addr: freeAddr(t), Args: args, log: log}
 	t.Cleanup(func() {
 		b.Kill()
 		log.Close()
@@ -113,15 +117,16 @@ func (b *Broker) Start() time.Duration {
 	b.t.Helper()
 	began := time.Now()
 	b.Begin()
-	b.awaitReady()
+	b.AwaitReady()
 	return time.Since(began)
 }
 
 // Begin runs the process without waiting until it is ready.
 func (b *Broker) Begin() {
 	b.t.Helper()
-	args := append([]string{"server", "--data", b.Data, "--listeners", "PLAINTEXT://" + b.Addr, "--http", "127.0.0.1:0"}, b.args...)
+	args := append([]string{"server", "--data", b.Data, "--listeners", "PLAINTEXT://" + b.Addr, "--http", "127.0.0.1:0"}, b.Args...)
 	b.cmd = Command(b.t, args...)
+	b.cmd.Path = cmp.Or(b.Program, b.cmd.Path)
 	if len(b.netnsCommand) > 0 {
 		env := b.cmd.Env
 		b.cmd = exec.Command(b.netnsCommand[0], append(b.netnsCommand[1:], b.cmd.Args...)...)
@@ -140,9 +145,9 @@ func (b *Broker) Begin() {
 	}
 }
 
-// awaitReady waits for the ready line. It kills the process after a minute, which is longer than
+// AwaitReady waits for the ready line. It kills the process after a minute, which is longer than
 // any start should take.
-func (b *Broker) awaitReady() {
+func (b *Broker) AwaitReady() {
 	b.t.Helper()
 	late := time.AfterFunc(time.Minute, func() { b.cmd.Process.Kill() })
 	line, err := b.out.ReadString('\n')

@@ -19,7 +19,12 @@ type Place struct {
 	Host  string // the address for clients and other nodes; empty: 127.0.0.1
 	Netns string // the node's network namespace; empty: that of the test
 	NATS  bool   // it also serves NATS clients, on loopback
+	// Program is the executable; empty: Executable.
+	Program string
 }
+
+// Secret is the cluster.secret of every Cluster.
+const Secret = "a-secret-of-the-tests"
 
 // Cluster is a cluster of a few brokers. Node n is Nodes[n-1].
 type Cluster struct {
@@ -34,10 +39,11 @@ type Cluster struct {
 func NewCluster(t *testing.T, places []Place, settings ...string) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t}
-	settings = append([]string{"cluster.secret=a-secret-of-the-tests", fmt.Sprintf("default.replication.factor=%d", min(len(places), 3)),
+	settings = append([]string{"cluster.secret=" + Secret, fmt.Sprintf("default.replication.factor=%d", min(len(places), 3)),
 		"min.insync.replicas=2", "auto.create.topics.enable=false"}, settings...)
 	for _, at := range places {
 		b := New(t, at.Data)
+		b.Program = at.Program
 		b.Mesh = freeAddr(t)
 		if at.Host != "" {
 			b.Addr = withHost(b.Addr, at.Host)
@@ -52,17 +58,17 @@ func NewCluster(t *testing.T, places []Place, settings ...string) *Cluster {
 		c.Nodes = append(c.Nodes, b)
 	}
 	for i, b := range c.Nodes {
-		b.args = []string{"--node-id", strconv.Itoa(i + 1), "--bootstrap-expect", strconv.Itoa(len(places)), "--cluster", b.Mesh}
+		b.Args = []string{"--node-id", strconv.Itoa(i + 1), "--bootstrap-expect", strconv.Itoa(len(places)), "--cluster", b.Mesh}
 		for _, other := range c.Nodes {
 			if other != b {
-				b.args = append(b.args, "--join", other.Mesh)
+				b.Args = append(b.Args, "--join", other.Mesh)
 			}
 		}
 		if b.NATS != "" {
-			b.args = append(b.args, "--nats", b.NATS)
+			b.Args = append(b.Args, "--nats", b.NATS)
 		}
 		for _, s := range settings {
-			b.args = append(b.args, "--set", s)
+			b.Args = append(b.Args, "--set", s)
 		}
 	}
 	c.StartAll()
@@ -86,7 +92,7 @@ func (c *Cluster) StartAll() {
 		}
 	}
 	for _, b := range begun {
-		b.awaitReady()
+		b.AwaitReady()
 	}
 }
 

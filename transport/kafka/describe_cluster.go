@@ -33,6 +33,11 @@ func onDescribeCluster(c stage.Context, r *Request, q *kmsg.DescribeClusterReque
 			resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: int32(b.ID), Host: host, Port: port, Rack: stringOrNil(b.Rack), IsFenced: b.Fenced})
 		}
 	}
+	q.UnknownTags.Each(func(tag uint32, _ []byte) {
+		if tag == message.LevelsTag && r.checkCluster(c, kmsg.ACLOperationDescribe) == message.OK {
+			resp.UnknownTags.Set(tag, r.Image.Levels().Encode())
+		}
+	})
 	r.Respond(c, resp)
 }
 

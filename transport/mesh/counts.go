@@ -14,13 +14,13 @@ import (
 type Counts struct {
 	FramesIn, FramesOut uint64
 	BytesIn, BytesOut   uint64 // of frames with their headers
-	Resets              uint64 // links that were up and broke
+	Resets              uint64 // links that were up and broke, except by a controlled shutdown
 	Refused             uint64 // invalid frames, and unknown messages
 }
 
 type counts struct {
 	framesIn, framesOut, bytesIn, bytesOut, resets atomic.Uint64
-	refused, unreachable                           logLimit
+	refused, unreachable, unreadable               logLimit
 }
 
 func (c *counts) sent(bytes int) {

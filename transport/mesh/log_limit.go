@@ -30,8 +30,9 @@ func (c *logLimit) add(now time.Time) bool {
 // natsLog passes the embedded server's log lines to the node's logger. The server retries whatever
 // fails every second, so its errors are throttled.
 type natsLog struct {
-	log   *slog.Logger
-	limit logLimit
+	log *slog.Logger
+	// dials limits the lines about routes that cannot be connected, and limit all others.
+	dials, limit logLimit
 }
 
 // NewNATSLogger returns a logger for an embedded NATS server, also for that of NATS clients.
@@ -48,12 +49,17 @@ func (l *natsLog) Warnf(format string, v ...any) { l.Errorf(format, v...) }
 func (l *natsLog) Fatalf(format string, v ...any) { l.log.Debug("nats: " + fmt.Sprintf(format, v...)) }
 
 // Errorf logs once a minute. A node that is still looking for its cluster answers a route with a
-// line of its own ("TROUPE ..."), which is no error.
+// line of its own ("TROUPE ..."), which is no error. Neither is a node that does not listen: it may
+// have been stopped, and the loss of a link or of the majority has a warning of its own.
 func (l *natsLog) Errorf(format string, v ...any) {
 	text := fmt.Sprintf(format, v...)
 	switch {
 	case strings.Contains(text, `proto='"TROUPE `):
 		l.log.Debug("nats: " + text)
+	case strings.HasPrefix(text, "Error trying to connect to route"):
+		if l.dials.add(time.Now()) {
+			l.log.Info("nats: "+text, "errors", l.dials.count.Load())
+		}
 	case l.limit.add(time.Now()):
 		l.log.Warn("nats: "+text, "errors", l.limit.count.Load())
 	}

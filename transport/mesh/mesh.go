@@ -55,6 +55,8 @@ type Mesh struct {
 	list   []*peer // the same as peers, never changed in place
 	closed bool
 
+	// addresses are those of the nodes with a route, never changed in place.
+	addresses atomic.Pointer[map[message.NodeID]string]
 	// duplicateHost is where another process with this node's id listens; nil: none was found.
 	duplicateHost atomic.Pointer[string]
 
@@ -173,7 +175,7 @@ func (m *Mesh) Close() error {
 // Send implements stage.Transport: it queues an envelope. An envelope that cannot be sent is
 // dropped, and PeerDown follows.
 func (m *Mesh) Send(env stage.Envelope) {
-	if env.To.Node < 0 || env.To.Node == m.opts.Node {
+	if env.To.Node < 0 || env.To.Node == m.opts.Node || m.refuseUnreadable(&env) {
 		return
 	}
 	p := m.peer(env.To.Node)

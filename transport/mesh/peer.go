@@ -55,8 +55,7 @@ func (p *peer) handleStateChange() {
 		p.mesh.opts.Log.Info("mesh: node connected", "peer", p.node)
 	case state == link.Broken && !p.downReported:
 		if p.up {
-			p.mesh.counts.resets.Add(1)
-			p.mesh.opts.Log.Warn("mesh: link to node reset", "peer", p.node, "err", p.link.BreakReason())
+			p.logBreak()
 		}
 		p.up = false
 		p.downReported = true
@@ -64,6 +63,20 @@ func (p *peer) handleStateChange() {
 		p.bulk.endpoint = bulkEndpoint{} // unknown until the next hello
 		p.mesh.brokenPeers <- p
 	}
+}
+
+// logBreak logs and counts the end of a link that was up.
+func (p *peer) logBreak() {
+	if p.mesh.peerStops(p.node) {
+		p.mesh.opts.Log.Info("mesh: node has stopped", "peer", p.node)
+		return
+	}
+	p.mesh.counts.resets.Add(1)
+	p.mesh.opts.Log.Warn("mesh: link to node reset", "peer", p.node, "err", p.link.BreakReason())
+}
+
+func (m *Mesh) peerStops(n message.NodeID) bool {
+	return m.opts.PeerStops != nil && m.opts.PeerStops(n)
 }
 
 // startNextSession starts the link's next session.

@@ -75,8 +75,17 @@ func (m *Mesh) DuplicateNode() string {
 	return ""
 }
 
+// Addresses returns where the connected nodes listen, as far as that is known. The map must not be
+// changed.
+func (m *Mesh) Addresses() map[message.NodeID]string {
+	if all := m.addresses.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
 func (m *Mesh) currentRoutes() routes {
-	all := routes{}
+	all, addresses := routes{}, map[message.NodeID]string{}
 	z, err := m.server.Routez(nil)
 	if err != nil {
 		return all
@@ -88,7 +97,11 @@ func (m *Mesh) currentRoutes() routes {
 			m.duplicateHost.Store(&r.IP)
 		case ok:
 			all[n] = append(all[n], r.Rid)
+			if address := addressOfRoute(r); address != "" {
+				addresses[n] = address
+			}
 		}
 	}
+	m.addresses.Store(&addresses)
 	return all
 }

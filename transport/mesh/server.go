@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"net"
@@ -51,7 +52,7 @@ func (o *Options) natsOptions() (*server.Options, error) {
 		return nil, err
 	}
 	return &server.Options{
-		ServerName: serverName(o.Node, o.Incarnation),
+		ServerName: o.serverName(),
 		Port:       noPort,
 		NoSigs:     true, NoLog: true, NoSystemAccount: true,
 		MaxPayload: int32(o.Limits.FrameBytes[message.Control] + link.HeaderMax),
@@ -122,9 +123,22 @@ func checkListen(address string) error {
 	return l.Close()
 }
 
-// serverName is unique for each process of a node: NATS refuses two servers with one name.
-func serverName(n message.NodeID, incarnation message.TopicID) string {
-	return fmt.Sprintf("troupe-%d-%s", n, incarnation)
+// serverName is unique for each process of a node: NATS refuses two servers with one name. It
+// ends with the address of the node, which the server does not report for routes that it accepts.
+func (o *Options) serverName() string {
+	return fmt.Sprintf("troupe-%d-%s@%s", o.Node, o.Incarnation, cmp.Or(o.Advertise, o.Listen))
+}
+
+// addressOfRoute returns where the node at the other end of a route listens; empty if that is not
+// known. Nodes below message.Level3 have no address in their names.
+func addressOfRoute(r *server.RouteInfo) string {
+	if _, address, named := strings.Cut(r.RemoteName, "@"); named && !strings.HasSuffix(address, ":0") {
+		return address
+	}
+	if r.DidSolicit {
+		return net.JoinHostPort(r.IP, strconv.Itoa(r.Port))
+	}
+	return ""
 }
 
 // nodeOfServer returns the node id in a server's name.

@@ -52,6 +52,17 @@ func (i *Image) LevelOf(b *Broker) message.Level {
 	return min(i.reachedLevel(), message.Level2)
 }
 
+// Levels returns the level in force and the release of each node.
+func (i *Image) Levels() *message.ClusterLevels {
+	l := &message.ClusterLevels{Level: i.Level(), Nodes: map[message.NodeID]message.Release{}}
+	for b := range i.Brokers() {
+		release := b.Release
+		release.Level = i.KnownLevelOf(b)
+		l.Nodes[b.ID] = release
+	}
+	return l
+}
+
 // WithProbed returns the same image with other results of probes.
 func (i *Image) WithProbed(levels map[message.TopicID]message.Level) *Image {
 	next := *i

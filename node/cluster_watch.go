@@ -1,0 +1,156 @@
+package node
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/transport/mesh"
+)
+
+const (
+	clusterWatchInterval = 100 * time.Millisecond
+	// majorityGrace is how long a node may lack a controller before the log reports it. Nodes that
+	// start together need some of it to connect.
+	majorityGrace = 3 * time.Second
+)
+
+// watchedMesh is a mesh with a goroutine that follows the cluster for the operator. It stores the
+// addresses of other nodes, and logs a missing majority, a new feature level, and a node whose
+// place this one may have taken.
+type watchedMesh struct {
+	*mesh.Mesh
+	node *Node
+	// address is where other nodes reach this one.
+	address string
+	// done is closed when the goroutine has ended. It ends when the node begins to stop.
+	done chan struct{}
+
+	// saved is the content of the file of addresses.
+	saved peerAddresses
+	// nextSave delays the next attempt after a failure.
+	nextSave time.Time
+	// nextMajorityCheck is pushed ahead while there is a controller.
+	nextMajorityCheck time.Time
+	// level is the feature level that was logged last; 0 before the first image.
+	level message.Level
+	// predecessors are the nodes that were logged as such.
+	predecessors []message.NodeID
+}
+
+func watchMesh(n *Node, address string, saved peerAddresses) *watchedMesh {
+	w := &watchedMesh{Mesh: n.mesh, node: n, address: address, done: make(chan struct{}), saved: saved,
+		nextMajorityCheck: time.Now().Add(majorityGrace)}
+	go w.run()
+	return w
+}
+
+// Close waits for the goroutine, which writes to the data directory, and closes the mesh.
+func (w *watchedMesh) Close() error {
+	<-w.done
+	return w.Mesh.Close()
+}
+
+func (w *watchedMesh) run() {
+	defer close(w.done)
+	ticker := time.NewTicker(clusterWatchInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-w.node.closed:
+			return
+		case now := <-ticker.C:
+			img := w.node.currentImage()
+			w.saveAddresses(img, now)
+			w.logMissingMajority(img, now)
+			if img != nil {
+				w.logPredecessors(img)
+				w.logLevel(img)
+			}
+		}
+	}
+}
+
+// saveAddresses stores the addresses if they have changed. It forgets nodes that have left the
+// cluster.
+func (w *watchedMesh) saveAddresses(img *image.Image, now time.Time) {
+	next := peerAddresses{}
+	for n, address := range w.saved {
+		if img == nil || img.Broker(n) != nil {
+			next[n] = address
+		}
+	}
+	for n, address := range w.Addresses() {
+		if n < temporaryNodeIDs {
+			next[n] = address
+		}
+	}
+	next[w.node.config.ID] = w.address
+	if maps.Equal(next, w.saved) || now.Before(w.nextSave) {
+		return
+	}
+	if err := next.save(w.node.files); err != nil {
+		w.node.log.Warn("addresses of other nodes not saved; it is tried again", "err", err)
+		w.nextSave = now.Add(time.Minute)
+		return
+	}
+	w.saved = next
+}
+
+func (w *watchedMesh) logMissingMajority(img *image.Image, now time.Time) {
+	if img != nil && img.Leader != message.NoNode {
+		w.nextMajorityCheck = now.Add(majorityGrace)
+	}
+	if now.Before(w.nextMajorityCheck) {
+		return
+	}
+	w.nextMajorityCheck = now.Add(majorityGrace)
+	if missing := w.node.missingMajority(); missing != "" {
+		w.node.log.Warn("no majority of the metadata quorum: start the missing nodes; if they are lost, see docs/restore.md", "err", missing)
+		w.nextMajorityCheck = now.Add(waitLogInterval)
+	}
+}
+
+func (w *watchedMesh) logLevel(img *image.Image) {
+	if level := img.Level(); level != w.level {
+		w.level = level
+		w.node.log.Info("feature level in force", "level", level, "newest", message.NewestLevel)
+	}
+}
+
+// logPredecessors logs each fenced node that this one may replace. A node without node.id gets a
+// new number after the loss of its disk, and the replicas of its old number do not follow.
+//
+// The signs are the same address for clients or, at the first start, no replicas here. The old
+// number is not taken over: an address may belong to another machine by now.
+func (w *watchedMesh) logPredecessors(img *image.Image) {
+	me := img.Broker(w.node.config.ID)
+	for b := range img.Brokers() {
+		if me == nil || b == me || !b.Fenced || slices.Contains(w.predecessors, b.ID) {
+			continue
+		}
+		if sharesListener(b, me) || w.level == 0 && !hasUserReplicas(img, me.ID) && hasUserReplicas(img, b.ID) {
+			w.predecessors = append(w.predecessors, b.ID)
+			const advice = "node %[1]d is down, and its replicas do not move here by themselves: if this node replaces it, " +
+				"run 'troupe node drain %[1]d --wait' and 'troupe node remove %[1]d', or start with an empty directory and --node-id %[1]d"
+			w.node.log.Warn(fmt.Sprintf(advice, b.ID))
+		}
+	}
+}
+
+func sharesListener(a, b *image.Broker) bool {
+	return slices.ContainsFunc(a.Endpoints, func(e message.Endpoint) bool { return !e.IsRelease() && slices.Contains(b.Endpoints, e) })
+}
+
+// hasUserReplicas reports whether a node has a replica of a topic that is not internal.
+func hasUserReplicas(img *image.Image, n message.NodeID) bool {
+	for t := range img.Topics() {
+		if !t.Internal && slices.ContainsFunc(t.Partitions, func(p image.Partition) bool { return p.IsReplica(n) }) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,50 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+)
+
+// describeQuorumTimeout bounds the request for the voters. Without a leader, this node's own
+// controller answers it at once.
+const describeQuorumTimeout = 250 * time.Millisecond
+
+// missingMajority names the voters that this node does not reach, if the others are no majority.
+// Otherwise it returns the empty string.
+func (n *Node) missingMajority() string {
+	s := n.published.Load()
+	if s == nil || n.closing.Load() {
+		return ""
+	}
+	answer := make(chan any, 1)
+	s.Ask(message.ControllerAt(s.Node()), &message.DescribeQuorum{}, describeQuorumTimeout, func(a any) { answer <- a })
+	select {
+	case a := <-answer:
+		if d, ok := a.(*message.QuorumDescribed); ok && d.Leader == message.NoNode && n.peers != nil {
+			return describeMissing(d.Voters, append(n.peers.Peers(), s.Node()))
+		}
+	case <-n.closed:
+	}
+	return ""
+}
+
+func describeMissing(voters []message.QuorumMember, reached []message.NodeID) string {
+	var missing []message.NodeID
+	for _, v := range voters {
+		if !slices.Contains(reached, v.Node) {
+			missing = append(missing, v.Node)
+		}
+	}
+	if len(voters) == 0 && len(reached) == 1 {
+		return "no other node of the cluster is reached"
+	}
+	if len(voters) == 0 || 2*len(missing) < len(voters) {
+		return ""
+	}
+	slices.Sort(missing)
+	return fmt.Sprintf("%d of %d voters are missing: %s", len(missing), len(voters), image.NodeNames(missing))
+}

@@ -1,0 +1,116 @@
+package faults
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/transport/freeport"
+)
+
+// awaitText waits until a text matches a regular expression.
+func awaitText(t *testing.T, pattern string, text func() string) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		got := text()
+		if regexp.MustCompile(pattern).MatchString(got) {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatalf("no %q in:\n%s", pattern, got)
+		}
+	}
+}
+
+// outputOf returns a function that runs a command against a node. Its text ends with "failed" if
+// the exit code is not 0.
+func outputOf(t *testing.T, b *broker.Broker, args ...string) func() string {
+	return func() string {
+		out, err := broker.Command(t, append(args, "--bootstrap", b.Addr)...).CombinedOutput()
+		if err != nil {
+			return string(out) + "failed"
+		}
+		return string(out)
+	}
+}
+
+func readinessAt(address string) func() string {
+	return func() string {
+		r, err := http.Get("http://" + address + "/readyz")
+		if err != nil {
+			return err.Error()
+		}
+		defer r.Body.Close()
+		text, _ := io.ReadAll(r.Body)
+		return string(text)
+	}
+}
+
+func threeNodes(t *testing.T) *broker.Cluster {
+	return broker.NewCluster(t, []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir()}, {Data: t.TempDir()}})
+}
+
+func TestAMissingMajorityIsReportedAndReturnsWithoutTheFirstNode(t *testing.T) {
+	c := threeNodes(t)
+	one, two, three := c.Node(1), c.Node(2), c.Node(3)
+	for _, b := range []*broker.Broker{two, three} {
+		awaitText(t, `"1":.*"2":.*"3":`, func() string {
+			stored, _ := os.ReadFile(b.Data + "/peers")
+			return string(stored)
+		})
+	}
+	one.Kill()
+	three.Signal(syscall.SIGSTOP)
+	const missing = "2 of 3 voters are missing: node 1, node 3"
+	awaitText(t, missing, readinessAt(two.HTTP))
+	awaitText(t, `(?s)\n3 .* (unreachable|fenced) .*`+missing+".*failed", outputOf(t, two, "cluster", "status"))
+	awaitText(t, "no majority.*"+missing, outputOf(t, two, "node", "remove", "3", "--force"))
+
+	two.Kill()
+	three.Kill()
+	web, err := freeport.Find(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for id, b := range map[string]*broker.Broker{"2": two, "3": three} {
+		b.Args = []string{"--node-id", id, "--cluster", b.Mesh, "--join", one.Mesh, "--set", "cluster.secret=" + broker.Secret}
+	}
+	two.Args = append(two.Args, "--http", web[0])
+	logged := len(two.Log())
+	two.Begin()
+	awaitText(t, "starting: waiting for a majority.*"+missing, readinessAt(web[0]))
+	awaitText(t, "no majority.*"+missing, func() string { return two.Log()[logged:] })
+	three.Start()
+	two.AwaitReady()
+}
+
+func TestACleanStopIsNoCrashInTheLogsOfOtherNodes(t *testing.T) {
+	c := threeNodes(t)
+	c.Node(3).Signal(syscall.SIGTERM)
+	c.Node(3).Wait()
+	logs := func() string { return c.Node(1).Log() + c.Node(2).Log() }
+	awaitText(t, "broker fenced", logs)
+	for line := range strings.Lines(logs()) {
+		if regexp.MustCompile(`WARN.*(peer=3|node=3|connect to route)`).MatchString(line) {
+			t.Error(line)
+		}
+	}
+	c.Node(2).Kill()
+	awaitText(t, "WARN.*link to node reset.*peer=2", c.Node(1).Log)
+}
+
+func TestANodeWithANewNumberNamesItsPredecessor(t *testing.T) {
+	c := threeNodes(t)
+	b := c.Node(3)
+	b.Kill()
+	b.Data = t.TempDir()
+	b.Args = []string{"--cluster", b.Mesh, "--join", c.Node(1).Mesh, "--set", "cluster.secret=" + broker.Secret}
+	b.Start()
+	awaitText(t, "troupe node drain 3 .* --node-id 3", b.Log)
+}
