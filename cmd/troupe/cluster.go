@@ -57,7 +57,7 @@ code is 1. With --watch the screen is redrawn until Ctrl-C; with --json as well,
 					case err != nil:
 						return err
 					case p.json && watch:
-						return json.NewEncoder(out).Encode(state)
+						return json.NewEncoder(jsonWriter{out}).Encode(state)
 					case p.json:
 						err = p.print(out, state, "", nil)
 					default:
@@ -97,7 +97,7 @@ func redraw(ctx context.Context, every time.Duration, out io.Writer, show func(c
 			return nil
 		}
 		if err != nil {
-			fmt.Fprintf(&screen, "no answer: %v\n", err)
+			printEscaped(&screen, "no answer: %v\n", err)
 		}
 		if isTerminal(out) {
 			fmt.Fprint(out, "\x1b[H\x1b[2J")

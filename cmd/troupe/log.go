@@ -224,7 +224,7 @@ func newLogDump() *cobra.Command {
 // dumpAll prints a partition's batches, and reports where its segments cannot be read. It
 // returns errReported if it has left anything out.
 func dumpAll(c *cobra.Command, files vfs.FS, p segment.Partition, records bool) (incomplete error) {
-	out := json.NewEncoder(c.OutOrStdout())
+	out := json.NewEncoder(jsonWriter{c.OutOrStdout()})
 	for _, s := range p.Segments {
 		err := s.Walk(files, func(at int64, b record.Batch) error {
 			line, err := dump(p.Name(), at, b, records)

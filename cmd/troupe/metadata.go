@@ -59,7 +59,7 @@ const (
 )
 
 func dumpMetadata(files vfs.FS, out, problems io.Writer) error {
-	lines, found := json.NewEncoder(out), false
+	lines, found := json.NewEncoder(jsonWriter{out}), false
 	err := walkMetadata(files, problems, func(line dumpedMetadata) error {
 		found = true
 		return lines.Encode(line)
