@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
 )
 
-// TestRefusedPasswordsAreNamed checks the log of a port that takes passwords, for users who share an
-// address and are refused within a second, and for repetitions just before the node stops.
+// TestRefusedPasswordsAreNamed checks the log of a port that takes passwords, for users who share
+// an address and are refused within a second, and for repetitions just before the node stops.
 func TestRefusedPasswordsAreNamed(t *testing.T) {
 	c, err := NewConfig(map[string]string{"authorizer.class.name": "acl"})
 	if err != nil {

@@ -17,10 +17,10 @@ import (
 var bitnamiVariable = regexp.MustCompile(
 	`^KAFKA_(TLS_(?:(\w+)_)?CLIENT_AUTH|TLS_TYPE|TLS_TRUSTSTORE_FILE|CERTIFICATE_PASSWORD|CLIENT_USERS|CLIENT_PASSWORDS)(_FILE)?$`)
 
-// bitnamiSettings are the settings that such a variable stands for.
+// bitnamiSettings are the settings that such a variable stands for. The type of a store is
+// recognised by its content.
 var bitnamiSettings = map[string][]string{
 	"TLS_CLIENT_AUTH":      {"ssl.client.auth"},
-	"TLS_TYPE":             {"ssl.keystore.type", "ssl.truststore.type"},
 	"TLS_TRUSTSTORE_FILE":  {"ssl.truststore.location"},
 	"CERTIFICATE_PASSWORD": {"ssl.keystore.password", "ssl.key.password", "ssl.truststore.password"},
 }
@@ -29,6 +29,8 @@ var bitnamiSettings = map[string][]string{
 type bitnami struct {
 	settings         []assignment
 	users, passwords []string
+	// tls is set if one of them is about certificates.
+	tls bool
 }
 
 func readBitnami(env []string) (b bitnami, err error) {
@@ -46,6 +48,7 @@ func readBitnami(env []string) (b bitnami, err error) {
 			}
 			value = strings.TrimRight(string(content), "\r\n")
 		}
+		b.tls = b.tls || !strings.HasPrefix(parts[1], "CLIENT_")
 		names := bitnamiSettings[parts[1]]
 		elements := strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(",; ", r) })
 		switch {
@@ -72,7 +75,7 @@ func (b bitnami) defaults(others []assignment) (all []assignment, notes []string
 	given := givenBy(others)
 	protocols, _ := parseProtocolMap(given["listener.security.protocol.map"]) // both are checked later
 	listeners, _ := parseListeners("listeners", setting.Elements(given["listeners"]))
-	if len(b.settings) > 0 && slices.ContainsFunc(listeners, func(p listenerAddress) bool { return protocols[p.name] == "SSL" }) {
+	if b.tls && slices.ContainsFunc(listeners, func(p listenerAddress) bool { return protocols[p.name] == "SSL" }) {
 		all = append(all, assignment{name: "ssl.client.auth", value: "required", source: "the default of KAFKA_TLS_CLIENT_AUTH"})
 	}
 	if len(b.users) == 0 || given["sasl.jaas.config"] != "" {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"os"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
 )
@@ -13,7 +14,7 @@ type Status string
 const (
 	Used    Status = "used"
 	Idle    Status = "idle"    // accepted and shown, but without effect in this version
-	Ignored Status = "ignored" // only Kafka or a plugin has it, another line overrides it, or it applies to nothing
+	Ignored Status = "ignored" // it is not Troupe's, is overridden, or applies to nothing
 	Wrong   Status = "wrong"   // the broker does not start with it
 )
 
@@ -88,7 +89,7 @@ func (a assignment) finding() Finding {
 // refusal that mentions a setting which is already left out is only a consequence of that.
 func checkCombined(findings []Finding, given map[string]string, at map[string]int) []Finding {
 	for len(given) > 0 {
-		c, err := NewConfig(given)
+		c, err := newConfig(given, os.Environ())
 		if err == nil {
 			for name, why := range c.unused {
 				findings[at[name]].Status = Ignored

@@ -147,6 +147,9 @@ func (p listenerAddress) listener(protocols map[string]string, advertise []liste
 	}
 	l := Listener{Name: p.name, Protocol: protocol, Address: net.JoinHostPort(p.host, strconv.Itoa(int(p.port)))}
 	l.Advertised = message.Endpoint{Listener: p.name, Protocol: protocol}
+	if strings.HasSuffix(protocol, "SSL") && net.ParseIP(p.host) == nil {
+		l.Advertised.Host = p.host // certificates are for the name, not for its address
+	}
 	if i := slices.IndexFunc(advertise, func(a listenerAddress) bool { return a.name == p.name }); i >= 0 {
 		if advertise[i].host == "0.0.0.0" || advertise[i].host == "::" {
 			return l, fmt.Errorf("advertised.listeners: clients cannot connect to %s: name an address, or leave advertised.listeners out", advertise[i].host)

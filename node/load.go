@@ -84,7 +84,8 @@ func (s Sources) read() (all []assignment, notes []string, err error) {
 	for _, pair := range s.Set {
 		name, value, ok := strings.Cut(pair, "=")
 		name = strings.TrimSpace(name)
-		if first, _, more := strings.Cut(name, " "); !ok || name == "" || more { // the rest may be a password
+		first, _, more := strings.Cut(name, " ") // the rest may be a password
+		if !ok || name == "" || more {
 			return nil, nil, fmt.Errorf("--set %s: write --set name=value", first)
 		}
 		all = append(all, assignment{name: name, value: value})

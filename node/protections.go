@@ -14,7 +14,7 @@ import (
 // checkProtections refuses such settings. Those that do nothing in Kafka either, and that working
 // files often have, get a note.
 func (c *Config) checkProtections(l setting.Layers) error {
-	protocols, _ := parseProtocolMap(l.Text("listener.security.protocol.map")) // readListeners has checked it
+	protocols, _ := parseProtocolMap(l.Text("listener.security.protocol.map")) // checked before
 	for _, name := range c.Values.Names() {
 		if own := setting.ParseListenerSetting(name); own.Listener != "" {
 			if err := c.checkListenerSetting(l, name, own, protocols); err != nil {

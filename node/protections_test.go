@@ -16,8 +16,10 @@ import (
 func encrypted(t *testing.T) []string {
 	dir := t.TempDir()
 	store, _ := keyStore(t, dir, time.Hour)
-	return []string{"listeners=Clients://:1,SASL_SSL://:2,MY-APPS://:3,PLAINTEXT://:4", "listener.security.protocol.map=CLIENTS:SSL,MY-APPS:SSL,FAR:SSL",
-		"sasl.enabled.mechanisms=SCRAM-SHA-256", "ssl.keystore.location=" + store, "ssl.truststore.location=" + filepath.Join(dir, "certificate.pem")}
+	return []string{"listeners=Clients://:1,SASL_SSL://:2,MY-APPS://:3,PLAINTEXT://:4",
+		"listener.security.protocol.map=CLIENTS:SSL,MY-APPS:SSL,FAR:SSL",
+		"sasl.enabled.mechanisms=SCRAM-SHA-256", "ssl.keystore.location=" + store,
+		"ssl.truststore.location=" + filepath.Join(dir, "certificate.pem")}
 }
 
 // sourcesOf puts variables into the environment, and other lines into a file.
@@ -104,9 +106,12 @@ func TestProtectionsWithoutEffectAreRefused(t *testing.T) {
 
 // TestHarmlessSettingsAreAccepted checks lines of secured files, and variables for clients.
 func TestHarmlessSettingsAreAccepted(t *testing.T) {
-	lines := append(encrypted(t), "security.protocol=SASL_SSL", "ssl.protocol=TLS", "ssl.endpoint.identification.algorithm=", "sasl.mechanism=PLAIN",
-		"ssl.trustmanager.algorithm=PKIX", "ssl.keymanager.algorithm=SunX509", "sasl.kerberos.service.name=kafka", "zookeeper.ssl.client.enable=true",
-		"sasl.mechanism.inter.broker.protocol=PLAIN", "sasl.oauthbearer.token.endpoint.url=https://a", "listener.name.clients.num.network.threads=3",
+	lines := append(encrypted(t), "security.protocol=SASL_SSL", "ssl.protocol=TLS", "ssl.endpoint.identification.algorithm=",
+		"sasl.mechanism=PLAIN",
+		"ssl.trustmanager.algorithm=PKIX", "ssl.keymanager.algorithm=SunX509", "sasl.kerberos.service.name=kafka",
+		"zookeeper.ssl.client.enable=true",
+		"sasl.mechanism.inter.broker.protocol=PLAIN", "sasl.oauthbearer.token.endpoint.url=https://a",
+		"listener.name.clients.num.network.threads=3",
 		"sasl.oauthbearer.jwt.validator.class=org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator",
 		"listener.name.sasl_ssl.oauthbearer.sasl.login.callback.handler.class=a.B", "listener.name.gone.ssl.keystore.location=x",
 		"KAFKA_SASL_USERNAME=app", "KAFKA_SASL_PASSWORD=x", "KAFKA_SSL_CA_LOCATION=ca.pem", "KAFKA_SECURITY_PROTOCOL=SSL", "TROUPE_PASSWORD=x")
@@ -120,6 +125,14 @@ func TestControllersInLowerCaseStayClosed(t *testing.T) {
 	c, err := Load(sourcesOf(t, "listeners=PLAINTEXT://:1,controller://:2", "controller.listener.names=controller",
 		"listener.security.protocol.map=controller:PLAINTEXT"))
 	if err != nil || len(c.Listeners) != 1 {
+		t.Errorf("%+v, %v", c, err)
+	}
+}
+
+// TestEncryptedListenersAdvertiseTheirName checks that clients get the name in the certificate.
+func TestEncryptedListenersAdvertiseTheirName(t *testing.T) {
+	c, err := Load(sourcesOf(t, append(encrypted(t), "listeners=SSL://localhost:1,SASL_SSL://0.0.0.0:2")...))
+	if err != nil || c.Listeners[0].Advertised.Host != "localhost" || c.Listeners[1].Advertised.Host != "" {
 		t.Errorf("%+v, %v", c, err)
 	}
 }

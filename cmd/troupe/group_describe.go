@@ -183,7 +183,8 @@ func memberOf(m kadm.DescribedGroupMember) groupMember {
 }
 
 func (s *groupDetails) print(out io.Writer) error {
-	printEscaped(out, "%s  %s  protocol %s  coordinator %d  members %d  lag %d records, %.1f s\n", s.Group, s.State, dash(s.Protocol), s.Coordinator, len(s.Members), s.Lag, s.LagSeconds)
+	printEscaped(out, "%s  %s  protocol %s  coordinator %d  members %d  lag %d records, %.1f s\n",
+		s.Group, s.State, dash(s.Protocol), s.Coordinator, len(s.Members), s.Lag, s.LagSeconds)
 	if len(s.Members) > 0 {
 		if err := table(out, "MEMBER CLIENT HOST ASSIGNED", func(row func(...any)) {
 			for i := range s.Members {

@@ -156,8 +156,8 @@ func TestWorkIsThrottled(t *testing.T) {
 	}
 }
 
-// TestPipelinedProducersAreThrottled sends 30 requests of about 1 KB at once, with a quota of 1 KB a
-// second. The partition answers none, so only the quota holds the next one back.
+// TestPipelinedProducersAreThrottled sends 30 requests of about 1 KB at once, with a quota of 1 KB
+// a second. The partition answers none, so only the quota holds the next one back.
 func TestPipelinedProducersAreThrottled(t *testing.T) {
 	h := newHarness(t, cluster(map[string]int{"t": 1}, quotaOf("user=ANONYMOUS", "producer_byte_rate", 1000)))
 	size := 0

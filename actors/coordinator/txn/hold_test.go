@@ -37,7 +37,7 @@ func newInstance() *message.InitProducerID {
 	return &message.InitProducerID{TransactionalID: "x", Timeout: time.Minute, ProducerID: noProducerID, ProducerEpoch: -1}
 }
 
-// TestRequestsWaitForTheMarkers checks a producer that repeats its commit and sends offsets at once.
+// TestRequestsWaitForTheMarkers checks a producer that repeats its commit and sends offsets.
 func TestRequestsWaitForTheMarkers(t *testing.T) {
 	s := holding(t)
 	code(t, s.end(100, 0, true, 0).Code, message.OK)
@@ -51,8 +51,8 @@ func TestRequestsWaitForTheMarkers(t *testing.T) {
 	s.pass(holdTime) // nobody gets a second reply
 }
 
-// TestTheLastInstanceWins checks that new instances get their epochs in the order of their requests,
-// and that the old one learns that it is fenced.
+// TestTheLastInstanceWins checks that new instances get their epochs in the order of their
+// requests, and that the old one learns that it is fenced.
 func TestTheLastInstanceWins(t *testing.T) {
 	s := holding(t)
 	first, old, last := s.held(newInstance()), s.held(addOffsets()), s.held(newInstance())

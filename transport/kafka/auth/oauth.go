@@ -141,7 +141,8 @@ func (o *OAuth) checkAudience(claim any) error {
 	if expected || len(o.Audience) == 0 && (claim == nil || o.Keys == nil || slices.Contains(audiences, defaultAudience)) {
 		return nil
 	}
-	return fmt.Errorf("the token's audience (aud) is %s, which is not in sasl.oauthbearer.expected.audience", Quote(strings.Join(audiences, ",")))
+	return fmt.Errorf("the token's audience (aud) is %s, which is not in sasl.oauthbearer.expected.audience",
+		Quote(strings.Join(audiences, ",")))
 }
 
 // claimedUser returns the user that a token names, without checking anything.

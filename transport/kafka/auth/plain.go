@@ -38,7 +38,8 @@ func (p *plainUsers) step(_ *Environment, token []byte) (outcome, error) {
 	want, known := p.hashes[user]
 	right := subtle.ConstantTimeCompare(given[:], want[:]) == 1
 	if !right || !known {
-		return outcome{claimed: user}, &Failure{Text: "Authentication failed: Invalid username or password", Reason: "wrong user or password for PLAIN"}
+		wrong := &Failure{Text: "Authentication failed: Invalid username or password", Reason: "wrong user or password for PLAIN"}
+		return outcome{claimed: user}, wrong
 	}
 	if id := string(parts[0]); id != "" && id != user {
 		return outcome{claimed: user}, errAuthorizationID
