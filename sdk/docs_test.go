@@ -9,6 +9,7 @@ import (
 	"go/token"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -64,6 +65,28 @@ func TestDocs(t *testing.T) {
 	}
 	if len(blocks) == 0 {
 		t.Error("docs/sdk.md has no code")
+	}
+}
+
+var bashBlock = regexp.MustCompile("(?s)```bash\n(.*?)```")
+
+// TestFirstCommands runs those of docs/sdk.md in this checkout, without a network.
+func TestFirstCommands(t *testing.T) {
+	page, err := os.ReadFile("../docs/sdk.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkout, err := filepath.Abs("..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	commands := strings.ReplaceAll(string(bashBlock.FindSubmatch(page)[1]), "../", dir+"/")
+	shell := exec.Command("bash", "-ec", commands+"go list -deps "+module+"sdk")
+	shell.Dir = checkout
+	shell.Env = append(os.Environ(), "GOPROXY=off", "GOSUMDB=off")
+	if out, err := shell.CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, out)
 	}
 }
 
