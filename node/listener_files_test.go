@@ -21,6 +21,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk"
 )
@@ -28,7 +30,8 @@ import (
 // connectWith returns the result of connecting to a listener with a client.properties file.
 func connectWith(t *testing.T, address string, properties ...string) error {
 	t.Helper()
-	client, err := sdk.Connect(context.Background(), inFile(t, "client.properties", "bootstrap.servers="+address+"\n"+strings.Join(properties, "\n")))
+	file := inFile(t, "client.properties", "bootstrap.servers="+address+"\n"+strings.Join(properties, "\n"))
+	client, err := sdk.Connect(context.Background(), file)
 	if err == nil {
 		client.Close()
 	}
@@ -44,7 +47,8 @@ func jaasEnv(t *testing.T, content string) []string {
 func TestUsersInJAASFile(t *testing.T) {
 	const module = kafkaSecurity + ".plain.PlainLoginModule required "
 	c, err := Load(Sources{
-		Env: jaasEnv(t, `KafkaServer { `+module+`user_a="1"; `+scramAdmin+module+`user_a="2" user_d="1"; }; b.KafkaServer { `+module+`user_b="1"; };`),
+		Env: jaasEnv(t, `KafkaServer { `+module+`user_a="1"; `+scramAdmin+module+`user_a="2" user_d="1"; };
+			b.KafkaServer { `+module+`user_b="1"; };`),
 		Set: []string{"log.dirs=" + t.TempDir(), "http.listener=", "listeners=A://127.0.0.1:0,B://127.0.0.1:0,C://127.0.0.1:0",
 			"listener.security.protocol.map=A:SASL_PLAINTEXT,B:SASL_PLAINTEXT,C:SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
 			"listener.name.c.plain.sasl.jaas.config=" + module + `user_c="1";`},
@@ -68,6 +72,33 @@ func TestUsersInJAASFile(t *testing.T) {
 	}
 }
 
+// TestBothFormsOfPassword logs in with a no-break space in the password. Java stores it as it is,
+// and tools that normalise passwords store a blank.
+func TestBothFormsOfPassword(t *testing.T) {
+	const typed = "two\u00a0words"
+	n, err := Start(configured(t, t.TempDir(), "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0",
+		"sasl.enabled.mechanisms=SCRAM-SHA-512"), io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	admin, err := kadm.NewOptClient(kgo.SeedBrokers(n.Kafka()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	for user, stored := range map[string]string{"typed": typed, "normal": "two words", "other": "twowords"} {
+		add := kadm.UpsertSCRAM{User: user, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: stored}
+		if added, err := admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{add}); err != nil || !added.Ok() {
+			t.Fatal(added, err)
+		}
+		err := connectWith(t, n.listeners[1].Addr().String(), "security.protocol=SASL_PLAINTEXT", "sasl.username="+user, "sasl.password="+typed)
+		if (err != nil) != (user == "other") {
+			t.Errorf("%s: %v", user, err)
+		}
+	}
+}
+
 // TestWrongLoginModules checks that a module or an option that would protect is not ignored.
 func TestWrongLoginModules(t *testing.T) {
 	const oauth = "KafkaServer { " + kafkaSecurity + ".oauthbearer.OAuthBearerLoginModule required "
@@ -78,9 +109,11 @@ func TestWrongLoginModules(t *testing.T) {
 		{"PLAIN", "", `sasl.jaas.config=com.acme.MyPlainLoginModule required user_a="secret";`, "needs PlainLoginModule of Kafka"},
 		{"SCRAM-SHA-256", `KafkaServer { ScramLoginModule required username="a" password=""; };`, "", "the password of a is empty"},
 		{"OAUTHBEARER", oauth + `oauth.check.audience="true"; };`, "", "does not have the option oauth.check.audience"},
+		{"OAUTHBEARER", oauth + `enable.ssl.certificate.verification="false"; };`, "", "does not have the option enable.ssl"},
 		{"OAUTHBEARER", oauth + "; };", "sasl.oauthbearer.expected.issuer=us", "set sasl.oauthbearer.jwks.endpoint.url"},
 		{"OAUTHBEARER", oauth + "; };", "sasl.server.callback.handler.class=com.acme.OAuthBearerValidatorCallbackHandler", "no Java classes"},
-		{"OAUTHBEARER", oauth + `ssl.truststore.location="none.pem"; };`, "sasl.oauthbearer.jwks.endpoint.url=https://keys.invalid/", "none.pem"},
+		{"OAUTHBEARER", oauth + `ssl.truststore.location="none.pem"; };`, "sasl.oauthbearer.jwks.endpoint.url=https://keys.invalid/",
+			"none.pem"},
 	} {
 		set := []string{"listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=" + c.mechanism}
 		if c.set != "" {
@@ -130,7 +163,8 @@ func TestKeysOfPrivateIssuer(t *testing.T) {
 	defer server.Close()
 	authority := inFile(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
 	n, err := Start(configured(t, t.TempDir(), "listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=OAUTHBEARER",
-		"sasl.oauthbearer.jwks.endpoint.url="+server.URL, `sasl.jaas.config=OAuthBearerLoginModule required ssl.truststore.location="`+authority+`";`), io.Discard)
+		"sasl.oauthbearer.jwks.endpoint.url="+server.URL,
+		`sasl.jaas.config=OAuthBearerLoginModule required ssl.truststore.location="`+authority+`";`), io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -180,7 +214,10 @@ func TestForeignKeysAreIgnored(t *testing.T) {
 	if err != nil || len(set.Keys) != 1 || !key.PublicKey.Equal(set.Key("a")[0].Key) {
 		t.Errorf("%+v, %v", set, err)
 	}
-	for text, want := range map[string]string{`{"keys":[` + foreign + `]}`: "it has no key that", `{"jwks_uri":"https://a/b"}`: "https://a/b"} {
+	for text, want := range map[string]string{
+		`{"keys":[` + foreign + `]}`: "it has no key that",
+		`{"jwks_uri":"https://a/b"}`: "https://a/b",
+	} {
 		if _, err := parseJWKS([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", text, err)
 		}

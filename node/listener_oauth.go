@@ -49,7 +49,7 @@ func (c *Config) readOAuth(l setting.Layers, one *Listener, module loginModule, 
 		return unsignedOAuth(o, module)
 	}
 	if audience == "" {
-		c.note("%s is not set, so tokens that name an audience (aud) are refused", audienceAs)
+		c.note("%s is not set, so tokens with another audience (aud) than kafka are refused", audienceAs)
 	}
 	if _, err := ssl.Client(module.Options); err != nil {
 		return m, fmt.Errorf("%s: %w", module.as, err)

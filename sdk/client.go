@@ -10,7 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/troupe-broker/troupe/sdk/ssl"
 )
@@ -71,12 +73,24 @@ const (
 	pingPause   = 250 * time.Millisecond
 )
 
+// Ping is the method Ping of a client with the result of Options. A SCRAM password with special
+// characters, such as a no-break space, has two forms. Ping tries both.
+func Ping(ctx context.Context, client *kgo.Client) error {
+	err := client.Ping(ctx)
+	if mechanisms, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism); len(mechanisms) > 0 {
+		if _, two := mechanisms[0].(*twoForms); two && errors.Is(err, kerr.SaslAuthenticationFailed) {
+			return client.Ping(ctx)
+		}
+	}
+	return err
+}
+
 // ping waits for the first answer of a broker.
 func (c *Client) ping(ctx context.Context) error {
 	var refusal error // the last attempt ends with the context, and hides it
 	for {
 		try, cancel := context.WithTimeout(ctx, pingTimeout)
-		err := c.producer.Ping(try)
+		err := Ping(try, c.producer)
 		cancel()
 		if err == nil {
 			return nil

@@ -67,6 +67,11 @@ func ExampleConnect() {
 	// Output: connected
 }
 
+func ExamplePing() {
+	fmt.Println(sdk.Ping(ctx, client.Kafka()))
+	// Output: <nil>
+}
+
 func ExampleOptions() {
 	// The settings of TROUPE_BOOTSTRAP and client.properties, for franz-go alone.
 	options, err := sdk.Options("")

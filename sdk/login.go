@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
-	"golang.org/x/text/secure/precis"
 
 	"github.com/troupe-broker/troupe/sdk/jaas"
 )
@@ -40,11 +39,8 @@ func (s settings) sasl() (sasl.Mechanism, error) {
 	case mechanism == "PLAIN":
 		return plain.Auth{User: login["username"], Pass: login["password"]}.AsMechanism(), nil
 	}
-	hashed := scram.Auth{User: login["username"], Pass: normalize(login["password"]), IsToken: strings.EqualFold(login["tokenauth"], "true")}
-	if mechanism == "SCRAM-SHA-256" {
-		return hashed.AsSha256Mechanism(), nil
-	}
-	return hashed.AsSha512Mechanism(), nil
+	user := scram.Auth{User: login["username"], Pass: login["password"], IsToken: strings.EqualFold(login["tokenauth"], "true")}
+	return newSCRAM(mechanism, user), nil
 }
 
 // login returns the options of the login module. librdkafka has properties for name and password.
@@ -92,14 +88,4 @@ func loginInFile(java jaas.Java, mechanism string) (map[string]string, error) {
 	family, _, _ := strings.Cut(mechanism, "-")
 	own := slices.IndexFunc(modules, func(m jaas.Module) bool { return strings.HasSuffix(strings.ToUpper(m.Class), family+"LOGINMODULE") })
 	return modules[max(own, 0)].Options, nil
-}
-
-// normalize returns the form in which SCRAM compares passwords (RFC 8265, the successor of
-// SASLprep). A password without one stays as it is.
-func normalize(password string) string {
-	normal, err := precis.OpaqueString.String(password)
-	if err != nil {
-		return password
-	}
-	return normal
 }

@@ -38,7 +38,8 @@ func TestLoginsInFiles(t *testing.T) {
 
 func TestNamesOfLibrdkafka(t *testing.T) {
 	t.Chdir(t.TempDir())
-	write(t, "kcat.conf", "metadata.broker.list=PLAINTEXT://a:1 b:2\nqueue.buffering.max.ms=0.5\nauto.offset.reset=largest\nrequest.required.acks=1")
+	write(t, "kcat.conf", "metadata.broker.list=PLAINTEXT://a:1 b:2\n"+
+		"queue.buffering.max.ms=0.5\nauto.offset.reset=largest\nrequest.required.acks=1")
 	for _, c := range []struct{ option, want any }{
 		{kgo.SeedBrokers, []string{"a:1", "b:2"}},
 		{kgo.ProducerLinger, 500 * time.Microsecond},

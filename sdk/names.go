@@ -24,7 +24,9 @@ var synonyms = map[string]string{
 }
 
 // offsetSynonyms does the same for the values of auto.offset.reset.
-var offsetSynonyms = map[string]string{"smallest": "earliest", "beginning": "earliest", "largest": "latest", "end": "latest", "error": "none"}
+var offsetSynonyms = map[string]string{
+	"smallest": "earliest", "beginning": "earliest", "largest": "latest", "end": "latest", "error": "none",
+}
 
 // verbatim are passwords and paths that only librdkafka has. Its files have no escapes.
 var verbatim = []string{
@@ -38,7 +40,7 @@ var securityProperties = slices.Concat(ssl.Properties, []string{
 	"sasl.login.callback.handler.class", "sasl.oauthbearer.token.endpoint.url", "sasl.oauthbearer.scope",
 	"sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret",
 	"sasl.oauthbearer.client.id", "sasl.oauthbearer.client.secret", "sasl.oauthbearer.method", "sasl.oauthbearer.extensions",
-	"https.ca.location", "https.ca.pem",
+	"https.ca.location", "https.ca.pem", ssl.Verification,
 })
 
 // unsupported maps properties that must not be ignored to what the user can do.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/ssl"
 )
 
@@ -87,11 +88,11 @@ func (b *clusterAddress) ping(ctx context.Context, client *kgo.Client) error {
 	if b.wait == nil {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
-		return client.Ping(ctx)
+		return sdk.Ping(ctx, client)
 	}
 	b.wait.begin()
 	for {
-		err := client.Ping(ctx)
+		err := sdk.Ping(ctx, client)
 		if err == nil {
 			b.wait.arrived(false)
 			return nil

@@ -85,7 +85,10 @@ func TestPEMAsPeopleSaveIt(t *testing.T) {
 			t.Errorf("%q: the chain is %s", file, got)
 		}
 	}
-	for file, want := range map[string]string{text[:len(text)-50]: "block 4 ends in the midst", strings.Replace(text, "\nMII", "\n*II", 1): "is damaged"} {
+	for file, want := range map[string]string{
+		text[:len(text)-50]:                        "block 4 ends in the midst",
+		strings.Replace(text, "\nMII", "\n*II", 1): "is damaged",
+	} {
 		if _, err := Parse([]byte(file), Passwords{Key: "keypass"}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %v, want %q", err, want)
 		}
@@ -111,7 +114,7 @@ func TestStores(t *testing.T) {
 		{"aliases.jks", Passwords{Store: "storepass"}, "client broker negative root"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := mustParse(t, chainFiles(t, c.name), c.Passwords)
+			s := mustParse(t, append(chainFiles(t, c.name), '\n'), c.Passwords)
 			if got := firstChain(t, s, x509.ExtKeyUsageServerAuth); got != brokerChain || commonNames(s.Trusted) != c.trusted {
 				t.Errorf("the chain is %s, and trusted are %s", got, commonNames(s.Trusted))
 			}

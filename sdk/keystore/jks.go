@@ -32,6 +32,9 @@ func (s *Store) parseJKS(content []byte, p Passwords) error {
 // loadJKS reads the entries of a store. Its password serves only for the checksum at its end, and
 // Java checks none without a password. The library always does, so it gets one that fits.
 func loadJKS(content []byte, password string) (keystore.KeyStore, error) {
+	unread := bytes.NewReader(content)
+	_ = keystore.New().Load(unread, nil) // finds the end, after which a line end may follow
+	content = content[:len(content)-unread.Len()]
 	body := content[:max(len(content)-sha1.Size, 0)]
 	checksum := func(password string) []byte {
 		sum := sha1.Sum(slices.Concat(utf16BE(password), []byte("Mighty Aphrodite"), body))

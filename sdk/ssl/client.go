@@ -31,8 +31,12 @@ var (
 // Properties are those that Client obeys. The type of a store follows from its content.
 var Properties = slices.Concat(trustStore, keyStore, []string{
 	"ssl.truststore.type", "ssl.truststore.password", "ssl.keystore.type", "ssl.keystore.password", "ssl.key.password",
-	"ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.protocol", "enable.ssl.certificate.verification",
+	"ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.protocol",
 })
+
+// Verification is the property with which librdkafka turns off all checks of certificates. Client
+// obeys it too. A broker must not accept it for the keys of tokens.
+const Verification = "enable.ssl.certificate.verification"
 
 // unsupported maps the properties that restrict a connection, and that Client cannot obey, to the
 // reason.
@@ -95,8 +99,8 @@ func (p settings) readVersions(config *tls.Config) (err error) {
 func (p settings) readVerification(config *tls.Config) {
 	algorithm, set := p["ssl.endpoint.identification.algorithm"]
 	switch {
-	case strings.EqualFold(p["enable.ssl.certificate.verification"], "false"):
-		slog.Warn("certificates are not checked, so anybody can pose as the broker: remove enable.ssl.certificate.verification=false")
+	case strings.EqualFold(p[Verification], "false"):
+		slog.Warn("certificates are not checked, so anybody can pose as the broker: remove " + Verification + "=false")
 		config.InsecureSkipVerify = true
 	case set && (algorithm == "" || strings.EqualFold(algorithm, "none")):
 		config.InsecureSkipVerify = true // VerifyConnection checks all but the host name

@@ -1,6 +1,7 @@
 package ssl
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -53,7 +54,13 @@ func connect(t *testing.T, address string, properties map[string]string) error {
 	if err != nil {
 		return err
 	}
-	conn, err := (&dialer{config: config}).dial(t.Context(), "tcp", address)
+	client, err := kgo.NewClient(KafkaOptions([]kgo.Opt{kgo.SeedBrokers(address), kgo.DialTLSConfig(config)}, nil)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	dial := client.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
+	conn, err := dial(t.Context(), "tcp", address)
 	if err == nil {
 		conn.Close()
 	}
@@ -114,11 +121,13 @@ func TestProperties(t *testing.T) {
 		{map[string]string{"ssl.enabled.protocols": "TLSv1.1"}, "are unsafe"},
 		{map[string]string{"ssl.crl.location": "revoked.pem"}, "ssl.crl.location is not supported"},
 		{map[string]string{"ssl.certificate.pem": certificate}, "ssl.certificate.pem has no private key"},
-		{map[string]string{"ssl.keystore.location": "../keystore/testdata/key.jks", "ssl.keystore.password": "storepass"}, "check ssl.key.password"},
+		{map[string]string{"ssl.keystore.location": "../keystore/testdata/key.jks", "ssl.keystore.password": "storepass"},
+			"check ssl.key.password"},
 	} {
 		properties := map[string]string{"ssl.endpoint.identification.algorithm": ""}
 		maps.Copy(properties, c.properties)
-		if err := connect(t, "127.0.0.1:"+port, properties); (err == nil) != (c.fails == "") || err != nil && !strings.Contains(err.Error(), c.fails) {
+		err := connect(t, "127.0.0.1:"+port, properties)
+		if (err == nil) != (c.fails == "") || err != nil && !strings.Contains(err.Error(), c.fails) {
 			t.Errorf("%v: %v, want %q", c.properties, err, c.fails)
 		}
 	}

@@ -6,7 +6,9 @@ import (
 )
 
 // protocols are Java's names of the versions of TLS.
-var protocols = map[string]uint16{"TLSv1": tls.VersionTLS10, "TLSv1.1": tls.VersionTLS11, "TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13}
+var protocols = map[string]uint16{
+	"TLSv1": tls.VersionTLS10, "TLSv1.1": tls.VersionTLS11, "TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13,
+}
 
 // Versions returns the lowest and the highest of some versions of TLS (ssl.enabled.protocols).
 func Versions(names []string) (lowest, highest uint16, err error) {
