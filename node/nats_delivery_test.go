@@ -52,11 +52,11 @@ func TestPushConsumersWaitForTheirOwnClient(t *testing.T) {
 			others = append(others, [2]string{to, ""})
 		}
 		for _, other := range others {
-			onlooker := must[*nats.Subscription](t)(conn.QueueSubscribeSync(other[0], other[1]))
+			watcher := must[*nats.Subscription](t)(conn.QueueSubscribeSync(other[0], other[1]))
 			if i := askConsumer(t, conn, "INFO.jobs."+name, ""); i.PushBound || i.NumPending != 3 {
 				t.Errorf("%s beside a subscriber of %q: bound %t, %d pending", name, other, i.PushBound, i.NumPending)
 			}
-			_ = onlooker.Unsubscribe()
+			_ = watcher.Unsubscribe()
 		}
 		own := must[*nats.Subscription](t)(conn.QueueSubscribeSync(to, group))
 		for range 3 {
@@ -163,8 +163,8 @@ func TestMonitoringNeedsALogin(t *testing.T) {
 	}
 }
 
-// A client that asks for more than the server holds for one client, and then pauses, stays connected
-// and gets everything.
+// A client that asks for more than the server holds for one client, and then pauses, stays
+// connected and gets everything.
 func TestPausedPullLosesNothing(t *testing.T) {
 	n, conn, js := startNATS(t, t.TempDir())
 	defer stopNATS(t, n, conn)
@@ -173,7 +173,8 @@ func TestPausedPullLosesNothing(t *testing.T) {
 	askConsumer(t, conn, "CREATE.images.c", `{"config":{"durable_name":"c","ack_policy":"none"}}`)
 	reader := must[net.Conn](t)(net.Dial("tcp", n.NATS()))
 	defer reader.Close()
-	fmt.Fprintf(reader, "CONNECT {\"verbose\":false}\r\nSUB _INBOX.a.* 1\r\nPUB $JS.API.CONSUMER.MSG.NEXT.images.c _INBOX.a.1 3\r\n%d\r\n", messages)
+	fmt.Fprintf(reader, "CONNECT {\"verbose\":false}\r\nSUB _INBOX.a.* 1\r\n")
+	fmt.Fprintf(reader, "PUB $JS.API.CONSUMER.MSG.NEXT.images.c _INBOX.a.1 3\r\n%d\r\n", messages)
 	for n.nats.Room("_INBOX.a.1") > 0 {
 		if askConsumer(t, conn, "INFO.images.c", "").NumPending == 0 {
 			t.Fatal("everything was sent to a client that reads nothing")

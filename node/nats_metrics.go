@@ -23,7 +23,8 @@ var (
 
 // Describe implements prometheus.Collector.
 func (natsCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{natsConnectionsDesc, natsMessagesDesc, natsBytesDesc, natsRefusedDesc, natsSkippedDesc, natsSlowDesc} {
+	for _, desc := range []*prometheus.Desc{natsConnectionsDesc, natsMessagesDesc, natsBytesDesc, natsRefusedDesc,
+		natsSkippedDesc, natsSlowDesc} {
 		to <- desc
 	}
 }

@@ -18,7 +18,7 @@ import (
 // natsMonitor serves /varz and /jsz in the formats of a NATS server.
 //
 // /jsz has the streams of the whole cluster, and no meta_cluster. So KEDA takes the answer of any
-// node, and does not look for the consumer's leader at addresses that it derives from the cluster's.
+// node, and does not guess the address of the consumer's leader.
 type natsMonitor struct {
 	node *Node
 	// writing has an element for each response of /jsz that is in memory.

@@ -306,7 +306,8 @@ func (s *Stream) consumerInfo(c stage.Context, q *apiRequest) {
 func (s *Stream) deleteConsumer(c stage.Context, q *apiRequest) {
 	if k := s.named(c, q, server.JSApiConsumerDeleteResponseType); k != nil {
 		s.removeConsumer(c, k.Name, "409 Consumer Deleted")
-		r := &server.JSApiConsumerDeleteResponse{ApiResponse: server.ApiResponse{Type: server.JSApiConsumerDeleteResponseType}, Success: true}
+		r := &server.JSApiConsumerDeleteResponse{ApiResponse: server.ApiResponse{Type: server.JSApiConsumerDeleteResponseType}}
+		r.Success = true
 		s.respondAfterDeliveries(c, q, r, k)
 	}
 }

@@ -74,7 +74,8 @@ func TestOpenTelemetrysVariablesHold(t *testing.T) {
 		"no exporter":                  {env: map[string]string{"OTEL_EXPORTER_OTLP_ENDPOINT": "URL", "OTEL_TRACES_EXPORTER": "none"}},
 		"no exporter in capitals":      {env: map[string]string{"OTEL_TRACES_EXPORTER": " NONE"}, endpoint: "URL"},
 		"another exporter":             {env: map[string]string{"OTEL_TRACES_EXPORTER": "console"}, endpoint: "URL"},
-		"several exporters":            {env: map[string]string{"OTEL_TRACES_EXPORTER": "console, OTLP"}, endpoint: "URL", path: "/v1/traces"},
+		"several exporters": {env: map[string]string{"OTEL_TRACES_EXPORTER": "console, OTLP"},
+			endpoint: "URL", path: "/v1/traces"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			requests, url := collector(t)

@@ -184,7 +184,8 @@ func (c *connection) pace(owner message.Address) {
 func (c *connection) passOn() {
 	for i, owner := range c.order {
 		send := c.bridge.stage.Send
-		if i == len(c.order)-1 && !slices.ContainsFunc(c.batches[owner], mayTakeLong) { // nothing else is to be done
+		// After the last batch, nothing else is to be done.
+		if i == len(c.order)-1 && !slices.ContainsFunc(c.batches[owner], mayTakeLong) {
 			send = c.bridge.stage.Deliver
 		}
 		send(owner, &message.ReceivedNATS{Messages: c.batches[owner]})

@@ -61,8 +61,8 @@ type reader struct {
 }
 
 const (
-	// readersShareMax is the largest share of one client. What is on its way when the client has
-	// it must fit below the server's limit of 64 MiB.
+	// readersShareMax is the largest share of one client. With the deliveries that are under way, it
+	// must stay below the server's limit of 64 MiB.
 	readersShareMax = 16 << 20
 	// readersPatience is how long clients may exceed the budget, up to twice of it. One message to
 	// many subscribers does that for a moment.

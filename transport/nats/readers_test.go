@@ -55,13 +55,13 @@ func TestSlowReadersHaveNoRoom(t *testing.T) {
 	if err := far.setRoutes([]string{near.route()}); err != nil {
 		t.Fatal(err)
 	}
-	reader, onlooker := pausedReader(t, near, "_INBOX.slow.*"), pausedReader(t, near, "_INBOX.>")
+	reader, watcher := pausedReader(t, near, "_INBOX.slow.*"), pausedReader(t, near, "_INBOX.>")
 	fill(t, near, "_INBOX.slow.1", func() bool { return near.Room("_INBOX.slow.2") == 0 })
 	waitUntil(t, "the other node to wait", func() bool { return far.Room("_INBOX.slow.2") == 0 })
 	if near.Room("_INBOX.other.1") == 0 || far.Room("_INBOX.other.1") == 0 {
 		t.Error("a client that watches all inboxes holds others up")
 	}
-	onlooker.Close()
+	watcher.Close()
 	go io.Copy(io.Discard, reader)
 	waitUntil(t, "room", func() bool { return near.Room("_INBOX.slow.2") > 0 && far.Room("_INBOX.slow.2") > 0 })
 }
