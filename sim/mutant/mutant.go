@@ -50,11 +50,6 @@ func (w World) String() string {
 // All lists the mutants.
 var All = []Mutant{
 	{"ack-before-sync", 1, "A commit is called durable when it arrives."},
-	{"older-copy-believed", 3, "A node ignores that another has seen a later stamp of its data directory."},
-	{"stamp-unsaved", 3, "A stamp is sent although it is not durable."},
-	{"committed-truncated", 3, "A follower truncates committed records without setting them aside."},
-	{"recovery-from-worst", 3, "A recovery continues each partition with its worst replica."},
-	{"end-not-awaited", 1, "A request that waits for the end of a transaction gets CONCURRENT_TRANSACTIONS."},
 	{"journal-unchecked", 1, "Recovery accepts a torn round of the journal."},
 	{"journal-unchained", 1, "Recovery accepts rounds from a journal file's earlier use."},
 	{"journal-recycled-early", 1, "A checkpoint frees rounds that logs still need."},
@@ -196,6 +191,20 @@ var All = []Mutant{
 	{"prefix-unmatched", 1, "Rules for prefixes have no effect."},
 	{"describe-not-implied", 1, "Who may read a topic may not describe it."},
 	{"metadata-open", 1, "Everybody may describe every topic."},
+	{"older-copy-believed", 3, "A node ignores that another has seen a later stamp of its data directory."},
+	{"stamp-unsaved", 3, "A stamp is sent although it is not durable."},
+	{"committed-truncated", 3, "A follower truncates committed records without setting them aside."},
+	{"recovery-from-worst", 3, "A recovery continues each partition with its worst replica."},
+	{"end-not-awaited", 1, "A request that waits for the end of a transaction gets CONCURRENT_TRANSACTIONS."},
+	{"age-from-timestamp", 1, "A message ages from the timestamp of its record."},
+	{"arrivals-forgotten", 1, "After a restart, messages age from the timestamps of their records."},
+	{"last-arrivals-assumed", 1, "Timestamps are trusted whose arrival the last leader has not stored."},
+	{"kafka-header-unescaped", 1, "NATS clients get headers of Kafka's clients that are not ASCII."},
+	{"stream-shows-aborted", 1, "NATS clients get records of aborted transactions."},
+	{"stream-awaits-transaction", 1, "A stream's new leader serves nobody while a transaction is open."},
+	{"requests-await-transaction", 1, "Requests about a stream wait for the end of a transaction."},
+	{"publish-ignores-held-records", 1, "A new leader stores a message again that waits behind a transaction."},
+	{"nak-delay-forgotten", 1, "The delay of a negative acknowledgement is not stored."},
 }
 
 // Exists reports whether there is a mutant of that name.
