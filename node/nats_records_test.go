@@ -152,7 +152,8 @@ func TestLargeRecordsStopNothing(t *testing.T) {
 		state := must[jetstream.Stream](t)(s.js.Stream(s.ctx, "m")).CachedInfo().State
 		return state.Msgs == 1 && state.LastSeq == 4
 	})
-	s.await("all are counted", func() bool { return s.node.nats.Counts().Skipped >= 3+1+3 }) // consumer, get, mirror
+	const byConsumer, byGet, byMirror = 3, 1, 3
+	s.await("all are counted", func() bool { return s.node.nats.Counts().Skipped >= byConsumer+byGet+byMirror })
 }
 
 func TestLargestMessageCanBeRead(t *testing.T) {
@@ -212,7 +213,8 @@ func TestOpenTransactionStopsNoReader(t *testing.T) {
 	if state := s.stream().CachedInfo().State; state.Msgs != 1 {
 		t.Errorf("during the transaction: %+v", state)
 	}
-	if _, _, err := s.producer(kgo.TransactionalID("t")).ProducerID(s.ctx); err != nil { // it aborts the transaction
+	// The next producer with its id aborts the transaction.
+	if _, _, err := s.producer(kgo.TransactionalID("t")).ProducerID(s.ctx); err != nil {
 		t.Fatal(err)
 	}
 	select {

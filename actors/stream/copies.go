@@ -95,7 +95,8 @@ func (s *Stream) addCopies(c stage.Context, state *speculation, batch *inflightB
 			continue
 		}
 		u.refusal = s.checkSize(&p, p.size()-len(p.Subject)-len(p.Data))
-		if u.refusal != nil && u.refusal.ErrCode == uint16(server.JSStreamHeaderExceedsMaximumErr) { // Kafka's clients may write more
+		// Kafka's clients may write larger headers than those of NATS.
+		if u.refusal != nil && u.refusal.ErrCode == uint16(server.JSStreamHeaderExceedsMaximumErr) {
 			u.refusal = nil
 		}
 		if u.refusal != nil {

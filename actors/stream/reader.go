@@ -43,8 +43,8 @@ type reader struct {
 // output is something to send: a message of the stream, or something without one.
 type output struct {
 	sequence uint64 // 0: no message is needed
-	// send sends it. r is nil if sequence is 0 or the message is gone. It may be too large for clients,
-	// and then lack its content (see Record.fits). If send is nil, it is delivery that is sent.
+	// send sends it. r is nil if sequence is 0 or the message is gone. It may be too large for
+	// clients, and then lack its content (see Record.fits). If send is nil, delivery is sent.
 	send     func(c stage.Context, r *Record)
 	delivery consumer.Delivery
 }
@@ -335,7 +335,8 @@ func (s *Stream) compacted(c stage.Context, sequence uint64) (r *Record, ready b
 		s.content.Remove(sequence)
 		s.removed1(m)
 		return nil, true
-	case s.next() < min(view.Bounds().SealedEnd, view.Bounds().LastStableOffset): // the index may lack a newer value
+	case s.next() < min(view.Bounds().SealedEnd, view.Bounds().LastStableOffset):
+		// The index may lack a newer value.
 		s.reader.paused = true
 		c.After(backlogPause, &loadAgain{})
 		return nil, false

@@ -291,8 +291,8 @@ func (v *converter) fill(m *Record, r *record.Record) {
 
 var deleteHeader = record.Header{Key: []byte(bucketOperation), Value: []byte("DEL")}
 
-// subjectOf returns the subject of a key. No client gets that of a key above NATSSubjectMax, and the
-// index keeps it in memory. So a digest replaces its end.
+// subjectOf returns the subject of a key. No client gets that of a key above NATSSubjectMax, and
+// the index keeps it in memory. So a digest replaces its end.
 func (v *converter) subjectOf(key []byte) string {
 	if len(key) > message.NATSSubjectMax {
 		key = fmt.Appendf(key[:message.NATSSubjectMax:message.NATSSubjectMax], "%x", sha256.Sum256(key))

@@ -73,7 +73,8 @@ func (s *Stream) publishScheduled(c stage.Context) {
 		return
 	}
 	due := s.content.DueSchedules(c.Now())
-	if s.lacksEarlierRecords() || s.awaitsTransaction(c) { // their messages may wait in the log; they are due again later
+	// Their messages may wait in the log already. They are due again later.
+	if s.lacksEarlierRecords() || s.awaitsTransaction(c) {
 		return
 	}
 	for _, sequence := range due {

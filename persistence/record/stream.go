@@ -177,7 +177,8 @@ func (s *Stream) readKey(e *Entry, end, keyMax int64) bool {
 		return s.skip(max(size, 0))
 	}
 	e.Key, ok = s.nextBytes(int(size))
-	if ok && size > 0 && end > s.bytesBefore+int64(len(s.buf)) { // the rest of the record overwrites buf
+	// The rest of the record may overwrite buf.
+	if ok && size > 0 && end > s.bytesBefore+int64(len(s.buf)) {
 		s.longKey = append(s.longKey[:0], e.Key...)
 		e.Key = s.longKey
 	}

@@ -360,7 +360,8 @@ func (c *sharer) readAsKafka(from int64, found map[int64]bool) {
 		for _, n := range f.numbers {
 			found[n] = true
 		}
-		if !f.atEnd || len(c.missing(found)) > 0 && f.next == from { // a new leader may not know the end yet
+		// A new leader may not know the end yet.
+		if !f.atEnd || len(c.missing(found)) > 0 && f.next == from {
 			c.kafka.schedule(10, func() { c.readAsKafka(f.next, found) })
 			return
 		}

@@ -30,7 +30,7 @@ type parts struct {
 	delayedAt time.Time
 }
 
-// partsAfterDelay is how long parts stay after the last delay, so that not each delay makes new ones.
+// partsAfterDelay is how long parts stay after the last delay, so that the next one finds them.
 const partsAfterDelay = time.Minute
 
 // DefaultPartSequences is the usual length of a part's range. A consumer has parts from twice as

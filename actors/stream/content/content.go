@@ -32,8 +32,8 @@ type Content struct {
 	// lastIDTime is the time of the last message that had one, in milliseconds.
 	lastIDTime int64
 
-	// kafkaRuns are the last messages that Kafka's clients wrote, in order. lastFromKafka is set if the
-	// last one of all is among them.
+	// kafkaRuns are the last messages that Kafka's clients wrote, in order. lastFromKafka is set if
+	// the last one of all is among them.
 	kafkaRuns     []kafkaRun
 	lastFromKafka bool
 

@@ -30,8 +30,8 @@ func ParseHeader(block []byte) (all []record.Header) {
 	return all
 }
 
-// AppendHeader appends a line for one header. Text passes as a NATS client has published it. What a
-// block cannot have is escaped, because a record does not always show that a Kafka client wrote it.
+// AppendHeader appends a line for one header. Text passes as a NATS client has published it. Other
+// bytes are escaped, because a record does not always show that a Kafka client wrote it.
 func AppendHeader(block []byte, name, value []byte) []byte {
 	if len(name) == 0 || bytes.ContainsAny(name, "\r\n:") || bytes.ContainsAny(value, "\r\n") || !utf8.Valid(name) || !utf8.Valid(value) {
 		h := FromKafka(record.Header{Key: name, Value: value}, false)
