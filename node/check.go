@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
 )
@@ -91,10 +92,7 @@ func checkCombined(findings []Finding, given map[string]string, at map[string]in
 	for len(given) > 0 {
 		c, err := newConfig(given, os.Environ())
 		if err == nil {
-			for name, why := range c.unused {
-				findings[at[name]].Status = Ignored
-				findings[at[name]].Note = why
-			}
+			markUnused(findings, c.unused, at)
 			break
 		}
 		name := firstNamed(err.Error(), given)
@@ -109,6 +107,17 @@ func checkCombined(findings []Finding, given map[string]string, at map[string]in
 		}
 	}
 	return findings
+}
+
+// markUnused marks the settings that apply to nothing, unless that may follow from a wrong line.
+func markUnused(findings []Finding, unused map[string]string, at map[string]int) {
+	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Status == Wrong }) {
+		return
+	}
+	for name, why := range unused {
+		findings[at[name]].Status = Ignored
+		findings[at[name]].Note = why
+	}
 }
 
 // isConsequence reports whether an error mentions a setting that is already found to be wrong.

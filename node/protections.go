@@ -64,7 +64,7 @@ func (c *Config) checkListenerSetting(l setting.Layers, name string, own setting
 		for _, one := range c.openListeners() {
 			names = append(names, strings.ToLower(one.Name))
 		}
-		return fmt.Errorf("%s would have no effect, since there is no listener %s: use one of %s", name, listener, strings.Join(names, ", "))
+		return fmt.Errorf("%s would have no effect, since listeners has no %s: use one of %s", name, listener, strings.Join(names, ", "))
 	}
 	lacks := unmetNeed(named, own.Base)
 	switch {

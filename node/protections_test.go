@@ -74,9 +74,9 @@ func TestSpellingsOfListeners(t *testing.T) {
 func TestProtectionsWithoutEffectAreRefused(t *testing.T) {
 	base := encrypted(t)
 	for line, want := range map[string]string{
-		"listener.name.client.ssl.client.auth=required":                        "there is no listener CLIENT: use one of clients, sasl_ssl",
-		"listener.name.ssl.ssl.client.auth=required":                           "there is no listener SSL",
-		"listener.name.client.max.connections=5":                               "there is no listener CLIENT",
+		"listener.name.client.ssl.client.auth=required":                        "listeners has no CLIENT: use one of clients, sasl_ssl",
+		"listener.name.ssl.ssl.client.auth=required":                           "listeners has no SSL",
+		"listener.name.client.max.connections=5":                               "listeners has no CLIENT",
 		"listener.name.plaintext.ssl.client.auth=required":                     "PLAINTEXT speaks PLAINTEXT: give it a protocol with SSL",
 		"listener.name.http.sasl.enabled.mechanisms=PLAIN":                     "give it a protocol with SASL",
 		"listener.name.sasl_ssl.plain.ssl.client.auth=required":                "write listener.name.sasl_ssl.ssl.client.auth",
