@@ -47,7 +47,9 @@ func (l *loginFlags) flags(c *cobra.Command) {
 }
 
 // propertyFlags maps properties to the flags that set them.
-var propertyFlags = strings.NewReplacer("ssl.ca.location", "--ca", "ssl.certificate.location", "--cert", "ssl.key.location", "--key", "sasl.mechanism", "--mechanism")
+var propertyFlags = map[string]string{
+	"ssl.ca.location": "--ca", "ssl.certificate.location": "--cert", "ssl.key.location": "--key", "sasl.mechanism": "--mechanism",
+}
 
 // options returns the options for the cluster that bootstrap and the flags name.
 func (l *loginFlags) options(c *cobra.Command, bootstrap string) ([]kgo.Opt, error) {
@@ -68,13 +70,17 @@ func (l *loginFlags) options(c *cobra.Command, bootstrap string) ([]kgo.Opt, err
 		bootstrap = l.config
 	}
 	options, err := sdk.OptionsWith(bootstrap, properties)
-	if err != nil && len(properties) > 0 {
-		err = errors.New(propertyFlags.Replace(err.Error()))
+	if err == nil {
+		return options, nil
 	}
-	if err != nil {
-		return nil, usageError{err}
+	text := err.Error()
+	for name, flag := range propertyFlags {
+		// A property of the file keeps its name. --key belongs to --cert.
+		if properties[name] != "" || flag == "--key" && l.cert != "" {
+			text = strings.ReplaceAll(text, name, flag)
+		}
 	}
-	return options, nil
+	return nil, usageError{errors.New(text)}
 }
 
 // properties returns what the flags stand for.
