@@ -92,7 +92,8 @@ func TestOtherPortsTakePasswords(t *testing.T) {
 	}
 }
 
-// TestFailedHandshakesAreLoggedOnce checks that clients without TLS cannot fill the log.
+// TestFailedHandshakesAreLoggedOnce checks that clients without TLS cannot fill the log. A second
+// line counts the repetitions.
 func TestFailedHandshakesAreLoggedOnce(t *testing.T) {
 	store, _ := keyStore(t, t.TempDir(), time.Hour)
 	var log bytes.Buffer // the node writes to it until it is closed
@@ -106,7 +107,7 @@ func TestFailedHandshakesAreLoggedOnce(t *testing.T) {
 		}
 	}
 	n.Close()
-	if lines := strings.Count(log.String(), "TLS handshake"); lines < 1 || lines > 2 { // the second counts the others
+	if lines := strings.Count(log.String(), "TLS handshake"); lines < 1 || lines > 2 {
 		t.Errorf("%d lines are about handshakes:\n%s", lines, log.String())
 	}
 }
