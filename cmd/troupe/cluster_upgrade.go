@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -117,4 +118,20 @@ func (p *clusterState) upgradeNote() string {
 		note += "; held by " + nodeNames(holding) + " until 'troupe cluster upgrade'"
 	}
 	return note
+}
+
+// explainOldNode names the nodes with an older release if the client has refused to send a request
+// to one. The client has no value for that error.
+func explainOldNode(ctx context.Context, client *kgo.Client, err error) error {
+	if err == nil || !strings.Contains(err.Error(), "broker is too old") {
+		return err
+	}
+	state, unknown := describeCluster(ctx, client)
+	if unknown != nil {
+		return err
+	}
+	if older := state.nodesBelow(message.Level2); len(older) > 0 && state.Level != 0 {
+		return fmt.Errorf("the release on %s is older: upgrade or remove it first (%w)", nodeNames(older), err)
+	}
+	return err
 }

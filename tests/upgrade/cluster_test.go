@@ -1,0 +1,195 @@
+// Package upgrade replaces the nodes of earlier releases with this program. The script run builds
+// the releases and starts the tests.
+package upgrade
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/troupe-broker/troupe/tests/broker"
+)
+
+func TestMain(m *testing.M) { broker.Main(m) }
+
+// The releases, by their commits.
+const (
+	first   = "bc3b64f"
+	second  = "2bc27bd"
+	current = ""
+)
+
+// program returns the path of a release; empty for this one.
+func program(t *testing.T, release string) string {
+	dir := os.Getenv("TROUPE_RELEASES")
+	switch {
+	case dir == "":
+		t.Skip("run tests/upgrade/run, which builds the earlier releases")
+	case release == current:
+		return ""
+	}
+	return filepath.Join(dir, release)
+}
+
+// cluster is three nodes that may run different releases.
+type cluster struct {
+	*broker.Cluster
+	t *testing.T
+	// secured is set if clients log in and need rights.
+	secured bool
+}
+
+// password is that of every user.
+const password = "a-password"
+
+func newCluster(t *testing.T, secured bool, releases ...string) *cluster {
+	var places []broker.Place
+	for _, r := range releases {
+		places = append(places, broker.Place{Data: t.TempDir(), Program: program(t, r), NATS: r != first})
+	}
+	settings := []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3"}
+	if secured {
+		settings = append(settings, "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "nats.security.protocol=SASL_PLAINTEXT",
+			"sasl.enabled.mechanisms=SCRAM-SHA-512", "authorizer.class.name=acl", "super.users=User:admin",
+			`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="`+password+`";`)
+	}
+	return &cluster{Cluster: broker.NewCluster(t, places, settings...), t: t, secured: secured}
+}
+
+// client returns a Kafka client. The user counts only in a secured cluster.
+func (c *cluster) client(user string, opts ...kgo.Opt) *kgo.Client {
+	if c.secured {
+		opts = append(opts, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism()))
+	}
+	return c.NewClient(c.t, opts...)
+}
+
+// troupe runs a command of this release against a node, as the administrator. The output ends with
+// "failed" unless the exit code is 0.
+func (c *cluster) troupe(node int32, line string) string {
+	c.t.Helper()
+	target := c.Node(node).Addr
+	if c.secured {
+		properties := "bootstrap.servers=" + target + "\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n" +
+			"sasl.username=admin\nsasl.password=" + password + "\n"
+		target = filepath.Join(c.t.TempDir(), "client.properties")
+		must(c.t, os.WriteFile(target, []byte(properties), 0o600))
+	}
+	command := broker.Command(c.t, append(strings.Fields(line), "--bootstrap", target)...)
+	command.Stdin = strings.NewReader(password + "\n")
+	out, err := command.CombinedOutput()
+	if err != nil {
+		return string(out) + "failed"
+	}
+	return string(out)
+}
+
+// succeeds runs a command that must succeed.
+func (c *cluster) succeeds(node int32, line string) {
+	c.t.Helper()
+	if out := c.troupe(node, line); strings.HasSuffix(out, "failed") {
+		c.t.Fatalf("troupe %s: %s", line, out)
+	}
+}
+
+// refuses runs a command that must fail with a message.
+func (c *cluster) refuses(node int32, line, pattern string) {
+	c.t.Helper()
+	if out := c.troupe(node, line); !regexp.MustCompile("(?s)" + pattern + ".*failed$").MatchString(out) {
+		c.t.Fatalf("troupe %s: no refusal with %q: %s", line, pattern, out)
+	}
+}
+
+// awaitLevels waits until a node reports the level in force and those of the three nodes.
+func (c *cluster) awaitLevels(node int32, inForce int, ofNodes ...int) {
+	c.t.Helper()
+	eventually(c.t, "the levels are reported", func() bool {
+		var state struct {
+			Level int `json:"feature_level"`
+			Nodes []struct {
+				Level int `json:"feature_level"`
+			}
+		}
+		err := json.Unmarshal([]byte(c.troupe(node, "cluster status --json")), &state)
+		got := []int{state.Level}
+		for _, n := range state.Nodes {
+			got = append(got, n.Level)
+		}
+		return err == nil && slices.Equal(got, append([]int{inForce}, ofNodes...))
+	})
+}
+
+// stop stops a node cleanly, and has its next start use a release. With hold, that start has
+// feature.level.hold.
+func (c *cluster) stop(node int32, release, hold string) *broker.Broker {
+	c.t.Helper()
+	b := c.Node(node)
+	b.Signal(syscall.SIGTERM)
+	if code := b.Wait(); code != 0 {
+		c.t.Fatalf("node %d has ended with exit code %d", node, code)
+	}
+	b.Program = program(c.t, release)
+	b.Args = slices.DeleteFunc(b.Args, func(a string) bool { return strings.HasPrefix(a, "--set=feature.level.hold") })
+	if hold != "" {
+		b.Args = append(b.Args, "--set=feature.level.hold="+hold)
+	}
+	return b
+}
+
+// replace restarts a node with a release, and waits for /readyz.
+func (c *cluster) replace(node int32, release, hold string) {
+	c.t.Helper()
+	b := c.stop(node, release, hold)
+	b.Start()
+	eventually(c.t, "the node is ready", func() bool {
+		r, err := http.Get("http://" + b.HTTP + "/readyz")
+		if err != nil {
+			return false
+		}
+		defer r.Body.Close()
+		io.Copy(io.Discard, r.Body)
+		return r.StatusCode == http.StatusOK
+	})
+	// The first release is ready before it has caught up.
+	eventually(c.t, "all replicas are in sync", func() bool {
+		return strings.Contains(c.troupe(node, "cluster status"), "under-replicated 0  without a leader 0")
+	})
+}
+
+// checkLogs fails if a node has met something that it cannot read.
+func (c *cluster) checkLogs() {
+	c.t.Helper()
+	unreadable := regexp.MustCompile(`.*(actor failed|could not be decoded|cannot be read|not understood|unreadable).*`)
+	for i, b := range c.Nodes {
+		if line := unreadable.FindString(b.Log()); line != "" {
+			c.t.Errorf("node %d: %s", i+1, line)
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func eventually(t *testing.T, what string, ok func() bool) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); !ok(); time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("not within a minute: %s", what)
+		}
+	}
+}
