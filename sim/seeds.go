@@ -72,7 +72,7 @@ type Share struct {
 	Links                bool   // run the worlds of package links instead
 	Plant                string // the planted bug; empty: none
 	// Regression is the file of a stored scenario, which is run instead of the seeds' own; empty:
-	// none.
+	// none. Each seed is another order of its events then, and 0 is the stored one.
 	Regression string
 	// UntilFound ends the share with the first seed that fails.
 	UntilFound bool
@@ -129,7 +129,7 @@ func withBug(seed uint64, bug string, world func() Outcome) (o Outcome) {
 
 func (s Share) runWorld(seed uint64) Outcome {
 	if s.Regression != "" {
-		return runRegression(s.Regression)
+		return runRegression(s.Regression, seed)
 	}
 	if s.Links {
 		return RunLinkSeed(seed)
@@ -137,12 +137,13 @@ func (s Share) runWorld(seed uint64) Outcome {
 	return RunSeed(seed, s.Nodes)
 }
 
-// runRegression runs a stored scenario.
-func runRegression(path string) Outcome {
+// runRegression runs a stored scenario in one of its orders.
+func runRegression(path string, order uint64) Outcome {
 	r, err := LoadRegression(os.DirFS(filepath.Dir(path)), filepath.Base(path))
 	if err != nil {
 		return Outcome{Failure: err.Error(), Invariant: "no-such-file"}
 	}
+	r.Scenario.Order += order
 	return Run(r.Scenario, Options{}).Outcome(r.Scenario.Seed)
 }
 

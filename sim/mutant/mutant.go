@@ -2,8 +2,10 @@
 // seeds that it runs every day. Nothing is tuned for a bug.
 //
 // full.json holds the output of the last full run (troupe sim --mutants --full --json). Each bug is
-// first tried with the seed that found it then, and otherwise from seed 0 on. Seeds find a few bugs
-// too rarely: for those the schedule that found them is stored as a sim.Regression in schedules.
+// first tried with the seed that found it then. Any change of the broker's messages shifts the
+// events of that seed, so its schedule is next tried in other orders, and then all seeds from 0 on.
+// Seeds find a few bugs too rarely: for those the schedule is stored as a sim.Regression in
+// schedules.
 package mutant
 
 import (
@@ -224,7 +226,7 @@ type Verdict struct {
 	// Full is how many seeds from 0 on find the bug, at most.
 	Full    uint64  `json:"full"`
 	Seconds float64 `json:"seconds"`
-	// Schedule: the stored schedule of that seed found the bug, and none of the seeds did.
+	// Schedule: the schedule of that seed found the bug, as it is stored or in another order.
 	Schedule bool `json:"schedule,omitempty"`
 	// Invariant is the one that was broken.
 	Invariant string `json:"invariant,omitempty"`
@@ -328,7 +330,7 @@ func (s Search) find(ctx context.Context, m Mutant, last map[string]Verdict) (Ve
 		err = s.runSeeds(bounded, m, at.Seed, 1, &v)
 	}
 	if !v.Found && err == nil && !s.Full {
-		err = s.runSchedule(bounded, m, &v)
+		err = s.runSchedule(bounded, m, last, &v)
 	}
 	if !v.Found && err == nil {
 		v.Seeds = 0
@@ -339,7 +341,7 @@ func (s Search) find(ctx context.Context, m Mutant, last map[string]Verdict) (Ve
 		err = nil // the verdict shows whether it was found
 	}
 	if !v.Found && err == nil && s.Full {
-		err = s.runSchedule(ctx, m, &v)
+		err = s.runSchedule(ctx, m, last, &v)
 	}
 	v.Seconds = math.Round(time.Since(began).Seconds()*10) / 10
 	return v, err
@@ -348,13 +350,27 @@ func (s Search) find(ctx context.Context, m Mutant, last map[string]Verdict) (Ve
 //go:embed schedules
 var schedules embed.FS
 
-// runSchedule runs a mutant's stored schedule, if there is one.
-func (s Search) runSchedule(ctx context.Context, m Mutant, v *Verdict) error {
+// scheduleOrders is the number of orders of events in which a schedule is tried.
+const scheduleOrders = 40
+
+// schedule returns a mutant's stored schedule, or else that of the seed which found it last; nil if
+// there is neither.
+func schedule(m Mutant, last map[string]Verdict) ([]byte, error) {
 	b, err := schedules.ReadFile("schedules/" + m.Name + ".json")
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+	if !errors.Is(err, fs.ErrNotExist) {
+		return b, err
 	}
-	if err != nil {
+	at, found := last[m.Name]
+	if !found || m.World == Links {
+		return nil, nil
+	}
+	return json.Marshal(sim.Regression{Scenario: sim.DrawCluster(at.Seed, int(m.World))})
+}
+
+// runSchedule runs a mutant's schedule, if there is one, until an order finds the bug.
+func (s Search) runSchedule(ctx context.Context, m Mutant, last map[string]Verdict, v *Verdict) error {
+	b, err := schedule(m, last)
+	if b == nil || err != nil {
 		return err
 	}
 	f, err := os.CreateTemp("", "schedule-*.json")
@@ -368,7 +384,8 @@ func (s Search) runSchedule(ctx context.Context, m Mutant, v *Verdict) error {
 	if err := f.Close(); err != nil {
 		return err
 	}
-	return sim.Share{Seeds: 1, Stride: 1, Plant: m.Name, Regression: f.Name()}.RunProcess(ctx, s.Command, func(o sim.Outcome) {
+	share := sim.Share{Seeds: scheduleOrders, Stride: 1, Plant: m.Name, Regression: f.Name(), UntilFound: true}
+	return share.RunProcess(ctx, s.Command, func(o sim.Outcome) {
 		if o.Failure != "" {
 			v.setFound(o)
 			v.Schedule = true
