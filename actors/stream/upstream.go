@@ -58,7 +58,7 @@ const (
 )
 
 // setUpstreams prepares the streams that the configuration names. Those that stay keep their place.
-// Of several partitions only the first copies. It waits until the copies of earlier leaders are known.
+// Of several partitions only the first copies, once the copies of earlier leaders are known.
 func (s *Stream) setUpstreams(c stage.Context) {
 	if s.id.Index > 0 || s.lacksEarlierRecords() {
 		return

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// TestUpdateKeepsOtherReplicas checks that an update takes replicas from a Kafka client's topic only
-// if it has a number, and only from the partition that it names.
+// TestUpdateKeepsOtherReplicas checks that an update takes replicas from a Kafka client's topic
+// only if it has a number, and only from the partition that it names.
 func TestUpdateKeepsOtherReplicas(t *testing.T) {
 	c := startCluster(t)
 	js := c.jetStream(t, 1)

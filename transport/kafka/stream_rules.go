@@ -12,7 +12,7 @@ import (
 
 // streamRules is what a stream that a NATS client has made requires of Kafka's producers.
 type streamRules struct {
-	// isStream is set if NATS clients see the topic, whoever has made it.
+	// isStream is set if NATS clients see the topic, also one that a Kafka client has made.
 	isStream bool
 	// closed is why the stream takes no records at all; empty: it does.
 	closed string
