@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker"
@@ -44,6 +45,8 @@ type Parts struct {
 	Contacts []message.NodeID
 	// Cluster is the id of the cluster. If it is empty, a new cluster draws its own.
 	Cluster string
+	// Level is the feature level that the node reports. 0 is the newest; the simulator tries others.
+	Level message.Level
 }
 
 // Raise spawns a node's actors, in the order of their dependencies. stage.Close stops them in the
@@ -107,7 +110,7 @@ func Raise(s stage.Stage, p Parts) {
 
 // release returns what the node reports about its program.
 func (p *Parts) release(l setting.Layers) message.Release {
-	return message.Release{Version: Version(), Level: message.NewestLevel, Hold: message.Level(l.Number(setting.LevelHold))}
+	return message.Release{Version: Version(), Level: cmp.Or(p.Level, message.NewestLevel), Hold: message.Level(l.Number(setting.LevelHold))}
 }
 
 // newStream returns how streams are made; nil on a node that no NATS client can reach.

@@ -76,6 +76,7 @@ func (a *metadataChecker) apply(at int64, data []byte) (*image.Image, bool) {
 			return nil, false
 		}
 	}
+	a.checkLevels(at, records)
 	next, _, err := a.image.Apply(at, records...)
 	return next, err == nil
 }

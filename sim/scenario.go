@@ -25,6 +25,8 @@ type Scenario struct {
 	// Founders is the number of nodes that form the cluster. Another node joins every JoinMillis.
 	// 0: all nodes form it.
 	Founders, JoinMillis int `json:",omitempty"`
+	// Old is a node with an older release; nil if there is none.
+	Old *OldRelease `json:",omitempty"`
 	// Broker holds the settings of every broker.
 	Broker  map[string]string
 	Topics  []Topic

@@ -322,6 +322,7 @@ func (t *trial) start(h *host) {
 		h.lostPower = false
 		t.history.PowerLoss()
 	}
+	t.chooseRelease(h)
 	err := h.Start()
 	// The node's supervisor tries again.
 	if err != nil && (h.diskErrored || h.shortage || h.hasNoRoomToBegin(err)) && !t.nemesis.over {

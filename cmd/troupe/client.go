@@ -119,7 +119,7 @@ func (b *clusterAddress) withClient(ctx context.Context, do func(*kgo.Client) er
 		return err
 	}
 	defer client.Close()
-	return do(client)
+	return explainOldNode(ctx, client, do(client))
 }
 
 // withAdmin calls do with an admin client of the cluster.

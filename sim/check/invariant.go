@@ -59,6 +59,7 @@ var (
 	OnlyCopiesAreSuspected     = invariant("only-copies-are-suspected", "A node takes its data directory for an older copy only if it is one.")
 	CommittedIsSetAside        = invariant("committed-is-set-aside", "A replica truncates no committed record that it has not set aside.")
 	CordonHolds                = invariant("cordon-holds", "A cordoned node gets no new replicas.")
+	LevelsHold                 = invariant("levels-hold", "The metadata gets no record and no feature level that some node lacks.")
 	AckedByEnough              = invariant("acked-by-enough", "A batch that was acknowledged with acks=all is on at least min.insync.replicas replicas.")
 	HighWatermarkWithinInSync  = invariant("high-watermark-within-in-sync", "A leader's high watermark is not beyond the end of any in-sync replica's log.")
 	ClaimIsSynced              = invariant("claim-is-synced", "A follower reports to its leader only what its disk has synced.")

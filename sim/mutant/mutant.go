@@ -97,6 +97,7 @@ var All = []Mutant{
 	{"lent-twice", 3, "A follower's buffer is reused before its disk has the bytes in the journal."},
 	{"leader-epoch-kept", 3, "A new leader uses the old leader epoch."},
 	{"cordon-ignored", 3, "A node that is cordoned gets new replicas."},
+	{"level-skips-fenced", 3, "The feature level rises although a fenced node has an older release."},
 	{"unclean-always", 3, "Any replica may be elected when no eligible one is alive."},
 	{"term-forgotten", 3, "Raft's term and vote are not persisted."},
 	{"snapshot-ahead", 3, "A snapshot's index is one entry too high."},
