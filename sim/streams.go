@@ -32,6 +32,10 @@ func (s *Scenario) drawStreams(r *rand.Rand) {
 		s.Clients = append(s.Clients, workload.Spec{Name: "mirrorer", Kind: workload.Mirrorer, PaceMillis: pickInt(r, 5, 20, 60), Copies: min(s.nodes(), pickInt(r, 1, 3, 3)), Queue: r.IntN(2) == 0})
 	}
 	s.drawSharer(r)
+	if r.IntN(3) == 0 {
+		s.Clients = append(s.Clients, workload.Spec{Name: "editor", Kind: workload.Editor, Lanes: []int{0, 1, 2}[:pickInt(r, 1, 2, 3)],
+			PaceMillis: pickInt(r, 5, 20, 60), Copies: min(s.nodes(), pickInt(r, 1, 3, 3))})
+	}
 }
 
 // drawDeleter adds a client that deletes messages, and small segments, so that compaction removes

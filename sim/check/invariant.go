@@ -81,6 +81,7 @@ var (
 	LastStableNeverFalls       = invariant("last-stable-never-falls", "A leader's last stable offset does not fall within its epoch.")
 	ReadBelowLastStable        = invariant("read-below-last-stable", "A read_committed consumer gets nothing of an open transaction, nor anything after its start.")
 	PublishedOnce              = invariant("published-once", "A message that was acknowledged to a NATS client is in its stream exactly once, at its sequence.")
+	RequestChangesWhatItNames  = invariant("request-changes-what-it-names", "A request of a NATS client changes no other stream, no subject of a stored message, and neither the log start nor the retention of a Kafka client's topic.")
 	CopiedOnce                 = invariant("copied-once", "A mirror, and a stream with a source, have each message of the other stream once and in order.")
 	ProtocolsAgree             = invariant("protocols-agree", "A Kafka client reads the messages of a stream in the same order, each at the offset before its sequence.")
 	RecordsReachBoth           = invariant("records-reach-both", "An acknowledged record of a stream reaches both protocols, and ages from its arrival.")

@@ -68,6 +68,7 @@ type answer struct {
 		ErrCode     int    `json:"err_code"`
 		Description string `json:"description"`
 	} `json:"error"`
+	Stream     string `json:"stream"`
 	Sequence   uint64 `json:"seq"`
 	Count      int    `json:"count"`
 	NumPending uint64 `json:"num_pending"`
@@ -79,6 +80,7 @@ type answer struct {
 		Deleted  []uint64 `json:"deleted"`
 	} `json:"state"`
 	Message struct {
+		Subject  string    `json:"subject"`
 		Sequence uint64    `json:"seq"`
 		Data     []byte    `json:"data"`
 		Time     time.Time `json:"time"`

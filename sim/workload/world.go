@@ -139,6 +139,7 @@ const (
 	Deleter      Kind = "deleter"  // a NATS client that deletes messages of a stream with limits
 	Mirrorer     Kind = "mirrorer" // a NATS client with a mirror and a source
 	Sharer       Kind = "sharer"   // a Kafka producer and a NATS client with one stream
+	Editor       Kind = "editor"   // changes a Kafka client's topic as a NATS client
 	Guard        Kind = "guard"    // changes access rules and passwords
 	Guest        Kind = "guest"    // a client with limited rights
 )
@@ -180,6 +181,8 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return &mirrorClient{natsClient: newNATSClient(w, h, s)}
 	case Sharer:
 		return newSharer(w, h, s)
+	case Editor:
+		return newEditorClient(w, h, s)
 	case Bucket:
 		return &bucketClient{natsClient: newNATSClient(w, h, s)}
 	case Guard:
