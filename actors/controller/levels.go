@@ -13,9 +13,9 @@ import (
 
 // probes find out whether nodes that report no level have Level1 or Level2.
 //
-// Such a node gets an empty CreateACLs, and then DescribeQuorum. With Level2 it answers both. With
-// Level1 it answers the first with Down, because it does not know the tag. The answer to the second
-// shows that this Down was not the loss of the connection.
+// Such a node gets an empty CreateACLs, and then DescribeQuorum. With Level1 it answers the first
+// with Down at once, because it does not know the tag. The answer to the second shows that this
+// Down was not the loss of the connection. If any answer arrives before a Down, it has Level2.
 type probes struct {
 	// levels are the results by incarnation. Images share the map, so it is replaced and never
 	// changed.
@@ -26,11 +26,11 @@ type probes struct {
 
 // probe is one attempt. Its requests are 0 once they are answered.
 type probe struct {
-	node         message.NodeID
-	incarnation  message.TopicID
-	test, ping   stage.RequestID
-	testWasDown  bool
-	pingAnswered bool
+	node        message.NodeID
+	incarnation message.TopicID
+	test, ping  stage.RequestID
+	// testFailed is set after Down or a timeout.
+	testFailed, testWasDown bool
 }
 
 const probeTimeout = 5 * time.Second
@@ -72,16 +72,16 @@ func (r *probe) answered(id stage.RequestID, answer any) message.Level {
 	_, fromNode := answer.(message.WireMessage)
 	if id == r.ping {
 		r.ping = 0
-		r.pingAnswered = fromNode
 	} else {
 		r.test = 0
+		r.testFailed = !fromNode
 		_, r.testWasDown = answer.(*stage.Down)
-		if fromNode {
-			return message.Level2
-		}
 	}
-	if r.testWasDown && r.pingAnswered {
+	switch {
+	case fromNode && r.testWasDown:
 		return message.Level1
+	case fromNode && !r.testFailed:
+		return message.Level2
 	}
 	return 0
 }
@@ -113,6 +113,14 @@ func (k *Controller) raiseLevel(c stage.Context) {
 	d, _ := k.machine.Decide(k.proposedImage.WithProbed(k.probes.levels), k.store.nextIndex(), &metadata.RaiseLevel{})
 	if len(d.Records) > 0 {
 		k.propose(c, d, request{})
+	}
+}
+
+// logTooOld logs a registration that is refused for the node's release. The node itself may end
+// before it gets the answer, at the first record that it cannot read.
+func logTooOld(c stage.Context, reply any) {
+	if m, ok := reply.(*message.BrokerRegistered); ok && m.Code == message.UnsupportedVersion {
+		c.Log().Warn("registration refused", "err", m.Message)
 	}
 }
 

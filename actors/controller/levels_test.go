@@ -26,3 +26,10 @@ func TestProbesTellAnUnknownTagFromALostConnection(t *testing.T) {
 		}
 	}
 }
+
+// A node of Level2 never answers the first request while a node of Level1 leads the quorum.
+func TestAProbeNeedsOnlyTheSecondAnswer(t *testing.T) {
+	if got := (&probe{test: 1, ping: 2}).answered(2, &message.QuorumDescribed{}); got != message.Level2 {
+		t.Errorf("level %d", got)
+	}
+}

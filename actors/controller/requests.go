@@ -251,6 +251,7 @@ func (k *Controller) decide(c stage.Context, r request) {
 	if !ok {
 		panic(fmt.Sprintf("controller: the state machine does not know %T", r.msg))
 	}
+	logTooOld(c, d.Reply)
 	m, isHeartbeat := r.msg.(*message.BrokerHeartbeat)
 	if isHeartbeat {
 		k.sessions.noteHeartbeat(m, d.Reply)

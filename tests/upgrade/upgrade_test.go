@@ -30,7 +30,8 @@ func (c *cluster) refusesStart(node int32, release string) {
 	logged := len(b.Log())
 	b.Begin()
 	code := b.Wait()
-	line := regexp.MustCompile(`.*(too old for that|cannot be read.*newer program).*`).FindString(b.Log()[logged:])
+	// The node may meet a record that it cannot read before it gets the controller's answer.
+	line := regexp.MustCompile(`.*(too old for that|the entry cannot be read).*`).FindString(b.Log()[logged:])
 	if code == 0 || line == "" {
 		c.t.Fatalf("node %d of %s has ended with exit code %d:\n%s", node, release, code, b.Log()[logged:])
 	}
