@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"crypto"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -48,6 +51,11 @@ func parseCertificate(der []byte) (*x509.Certificate, error) {
 // unusableKeys are the algorithms of keys that keytool and OpenSSL make, and that Go's TLS lacks.
 var unusableKeys = map[string]string{"1.2.840.10040.4.1": "DSA", "1.2.840.113549.1.1.10": "RSASSA-PSS", "1.3.101.113": "Ed448"}
 
+// comparableKey is a public key of the standard library.
+type comparableKey interface{ Equal(crypto.PublicKey) bool }
+
+var _ = []comparableKey{(*rsa.PublicKey)(nil), (*ecdsa.PublicKey)(nil), ed25519.PublicKey(nil)}
+
 // addKey adds a private key with its certificate, which is the first of all that belongs to it.
 func (s *Store) addKey(der []byte, all []*x509.Certificate) error {
 	key, err := parseKey(der)
@@ -55,7 +63,7 @@ func (s *Store) addKey(der []byte, all []*x509.Certificate) error {
 		s.Skipped = slices.Insert(s.Skipped, 0, err)
 		return nil
 	}
-	public, _ := key.Public().(interface{ Equal(crypto.PublicKey) bool })
+	public, _ := key.Public().(comparableKey)
 	own := slices.IndexFunc(all, func(c *x509.Certificate) bool { return public != nil && public.Equal(c.PublicKey) })
 	if len(all) == 0 {
 		return s.lacks("the private key has no certificate: put both into the same store")

@@ -200,8 +200,8 @@ func TestOlderCopyOfTheLastLeaderCatchesUp(t *testing.T) {
 	}
 }
 
-// TestOlderCopyWithoutStampsCatchesUp holds the cluster below the level of stamps. The leader of the
-// quorum still knows what the node has acknowledged.
+// TestOlderCopyWithoutStampsCatchesUp holds the cluster below the level of stamps. The leader of
+// the quorum still knows what the node has acknowledged.
 func TestOlderCopyWithoutStampsCatchesUp(t *testing.T) {
 	c := newCluster(t, "feature.level.hold=2")
 	c.produce()
@@ -326,8 +326,8 @@ func TestDivergedNodeKeepsItsRecords(t *testing.T) {
 	c.wantRecords(200)
 }
 
-// TestRecoveryFromAStaleNodeSetsRecordsAside restarts the replicas in between: they know from their disks
-// what was committed.
+// TestRecoveryFromAStaleNodeSetsRecordsAside restarts the replicas in between: they know from their
+// disks what was committed.
 func TestRecoveryFromAStaleNodeSetsRecordsAside(t *testing.T) {
 	c := newCluster(t)
 	c.produce()
