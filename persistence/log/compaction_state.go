@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/snapshot"
@@ -75,9 +76,40 @@ func decodeCompactionState(b []byte) (compactionState, error) {
 	return c, nil
 }
 
+// cutAt returns the state after a truncation at an offset.
+func (c compactionState) cutAt(offset int64) compactionState {
+	c.rewrittenBelow = min(c.rewrittenBelow, offset)
+	c.firstDirty = min(c.firstDirty, offset)
+	c.compactedThrough = min(c.compactedThrough, offset)
+	return c
+}
+
+// cleanedFile orders the writers of the file: the owner of the log, and a pass on another
+// goroutine.
+type cleanedFile struct {
+	mu sync.Mutex
+	// saved is the last state that was written since the log was opened. It is ahead of
+	// Log.compaction until the owner takes over the state of the pass.
+	saved compactionState
+}
+
 // saveCompactionState writes the file durably.
 func (p *logDir) saveCompactionState(c compactionState) error {
-	return snapshot.Write(p.fs, p.path(cleanedName), c.encode())
+	return p.saveCompactionStateIf(c, func(compactionState) bool { return true })
+}
+
+// saveCompactionStateIf writes the file durably if the state that was last written is outdated.
+func (p *logDir) saveCompactionStateIf(c compactionState, outdated func(saved compactionState) bool) error {
+	p.cleaned.mu.Lock()
+	defer p.cleaned.mu.Unlock()
+	if !outdated(p.cleaned.saved) {
+		return nil
+	}
+	if err := snapshot.Write(p.fs, p.path(cleanedName), c.encode()); err != nil {
+		return err
+	}
+	p.cleaned.saved = c
+	return nil
 }
 
 // loadCompactionState reads the file. If it is damaged, everything is dirty, and journal entries
@@ -158,22 +190,26 @@ func isTemporary(name string) bool {
 
 // AllowGaps allows missing offsets between batches from now on, whatever the log's configuration,
 // because the log is a copy of a compacted one. This is durable when AllowGaps returns.
+//
+// A pass may be running. If it has written the file, the file stays: without the replacement that
+// it names, recovery would delete both the old segments and the new one.
 func (l *Log) AllowGaps() error {
 	if l.compaction.exists {
 		return nil
 	}
-	return l.saveCompactionState(compactionState{exists: true, swap: noSwap})
-}
-
-func (l *Log) saveCompactionState(c compactionState) error {
-	if err := l.dir.saveCompactionState(c); err != nil {
+	c := compactionState{exists: true, swap: noSwap}
+	if err := l.dir.saveCompactionStateIf(c, func(saved compactionState) bool { return !saved.exists }); err != nil {
 		return err
 	}
+	l.setCompactionState(c)
+	return nil
+}
+
+func (l *Log) setCompactionState(c compactionState) {
 	l.compaction = c
 	if l.layout.rules != l.rules() {
 		l.copyLayout().rules = l.rules()
 	}
-	return nil
 }
 
 // rules are those of the configuration, but a log that has gaps keeps them.
@@ -184,14 +220,14 @@ func (l *Log) rules() rules {
 }
 
 // markDirtyFrom notes that the log is truncated at an offset. No pass has covered what is appended
-// there, and the journal's entries for it count.
+// there, and the journal's entries for it count. The file may be ahead of the log, if a pass was
+// canceled during its last step.
 func (l *Log) markDirtyFrom(offset int64) error {
-	c := l.compaction
-	c.rewrittenBelow = min(c.rewrittenBelow, offset)
-	c.firstDirty = min(c.firstDirty, offset)
-	c.compactedThrough = min(c.compactedThrough, offset)
-	if c == l.compaction {
-		return nil
+	c := l.compaction.cutAt(offset)
+	outdated := func(saved compactionState) bool { return c != l.compaction || saved != saved.cutAt(offset) }
+	if err := l.dir.saveCompactionStateIf(c, outdated); err != nil {
+		return err
 	}
-	return l.saveCompactionState(c)
+	l.setCompactionState(c)
+	return nil
 }

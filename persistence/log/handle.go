@@ -15,6 +15,7 @@ type logDir struct {
 	fs           vfs.FS
 	name         string
 	deletedFiles int // counts the names for replaced files
+	cleaned      cleanedFile
 
 	unreadable *Unreadable
 }

@@ -1,5 +1,5 @@
 // Package log stores one partition's log on disk: segments of record batches, their sparse indexes,
-// and the history of leader epochs. A log has one owner, no locks and no goroutines. Readers use
+// and the history of leader epochs. A log has one owner and no goroutines of its own. Readers use
 // the views that it returns.
 //
 //	<dir>/00000000000000000000.log       record batches, one after the other, as on the wire

@@ -169,10 +169,7 @@ func (l *Log) ReplaceSegments(c *Compaction) {
 		panic(fmt.Sprintf("log: %s: the segment at %d replaces no others", l.dir.name, x.new.base))
 	}
 	l.setSegments(slices.Replace(slices.Clone(l.layout.segments), at, at+len(x.old), x.new))
-	l.compaction = x.state
-	if l.layout.rules != l.rules() {
-		l.copyLayout().rules = l.rules()
-	}
+	l.setCompactionState(x.state)
 	for _, seg := range x.old {
 		seg.log.renamed.Store(true)
 		l.replacedFiles = append(l.replacedFiles, seg.log, &seg.index)
@@ -185,12 +182,7 @@ func (l *Log) ReplaceSegments(c *Compaction) {
 }
 
 // FinishCompaction takes over the state of a finished pass.
-func (l *Log) FinishCompaction(c *Compaction) {
-	l.compaction = c.state
-	if l.layout.rules != l.rules() {
-		l.copyLayout().rules = l.rules()
-	}
-}
+func (l *Log) FinishCompaction(c *Compaction) { l.setCompactionState(c.state) }
 
 // ReplacedFiles returns, once, a function that deletes the replaced files; nil if there are none.
 // The function may run on any goroutine. Readers that still use the files get an error.
