@@ -12,7 +12,7 @@ ready() {
 while IFS= read -r command <&3; do
   echo "\$ $command"
   case $command in
-    "troupe server"* | "troupe cluster up"*)
+    "troupe server"* | "troupe cluster up "*)
       logs+=("$(mktemp)")
       eval "$command" >"${logs[-1]}" 2>&1 &
       continue
