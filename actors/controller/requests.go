@@ -252,6 +252,9 @@ func (k *Controller) decide(c stage.Context, r request) {
 		panic(fmt.Sprintf("controller: the state machine does not know %T", r.msg))
 	}
 	logTooOld(c, d.Reply)
+	if m, registers := r.msg.(*message.RegisterBroker); registers {
+		k.sessions.running[m.Node] = true
+	}
 	m, isHeartbeat := r.msg.(*message.BrokerHeartbeat)
 	if isHeartbeat {
 		k.sessions.noteHeartbeat(m, d.Reply)

@@ -22,6 +22,8 @@ type sessions struct {
 	// rebalanceInterval is the time between two checks for leaders that are not the preferred ones.
 	rebalanceInterval uint64
 	lastHeartbeat     map[message.NodeID]uint64
+	// running has the nodes that have registered or sent a heartbeat since this one leads.
+	running map[message.NodeID]bool
 }
 
 // graceTicks is how long a node may be silent after its connection was lost before it is fenced. A
@@ -35,12 +37,14 @@ func (s *sessions) reset(l setting.Layers) {
 	s.voterTimeout = max(1, uint64(l.Millis("controller.quorum.voter.timeout.ms")/tickInterval))
 	s.rebalanceInterval = max(1, uint64(l.Number("leader.imbalance.check.interval.seconds"))*uint64(time.Second/tickInterval))
 	s.lastHeartbeat = map[message.NodeID]uint64{}
+	s.running = map[message.NodeID]bool{}
 }
 
 // noteHeartbeat renews a broker's session if its heartbeat was accepted.
 func (s *sessions) noteHeartbeat(m *message.BrokerHeartbeat, reply any) {
 	if a, ok := reply.(*message.BrokerHeartbeatResponse); ok && a.Code == message.OK {
 		s.lastHeartbeat[m.Node] = s.ticks
+		s.running[m.Node] = true
 	}
 }
 

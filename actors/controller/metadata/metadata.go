@@ -33,6 +33,9 @@ type StateMachine struct {
 	HighestMember func() message.NodeID
 	// Members returns the nodes in the quorum, in a new slice; nil if there are none.
 	Members func() []message.NodeID
+	// Runs reports whether a node has registered or sent a heartbeat since this one leads; nil: all
+	// have.
+	Runs func(message.NodeID) bool
 }
 
 // Effects are what the controller has to do for a request: commit the records together, then send
@@ -174,7 +177,9 @@ func (t *task) placementNodes(may func(message.NodeID) bool) (nodes []placement.
 // newPartition returns the record of a new partition on these nodes. Those that are active are in
 // sync, and the first of them leads.
 func (t *task) newPartition(id message.PartitionID, replicas []message.NodeID) *message.PartitionRecord {
-	r := &message.PartitionRecord{Partition: id, Leader: message.NoNode, Replicas: replicas, ISR: replicas}
+	// A node that was lost in a recovery may have this partition already, with other records.
+	epoch := t.image().Recoveries() * image.RecoveryEpochStep
+	r := &message.PartitionRecord{Partition: id, Leader: message.NoNode, LeaderEpoch: epoch, Replicas: replicas, ISR: replicas}
 	if slices.ContainsFunc(replicas, t.inactive) {
 		r.ISR = slices.DeleteFunc(slices.Clone(replicas), t.inactive)
 	}

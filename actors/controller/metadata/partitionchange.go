@@ -67,11 +67,14 @@ func (r *partitionChange) removeFromISR(n message.NodeID) {
 // handleUncleanShutdown removes a node whose process has died from the in-sync set. Its unsynced
 // records are lost.
 //
-// With durability=fsync none of them was acknowledged, so the node stays as eligible as it was.
-// With durability=replicated it may lack acknowledged records.
+// With durability=fsync none of them was acknowledged, so the node stays as eligible as it was. It
+// even stays in sync unless another member is known to run: after a power cut the others may not
+// return. With durability=replicated it may lack acknowledged records.
 func (r *partitionChange) handleUncleanShutdown(n message.NodeID) {
 	if r.topicConfig("durability") == "fsync" {
-		r.removeFromISR(n)
+		if r.Runs == nil || slices.ContainsFunc(except(r.next.ISR, n), r.Runs) {
+			r.removeFromISR(n)
+		}
 		return
 	}
 	r.uncleanShutdown = n

@@ -1,0 +1,13 @@
+package image
+
+// A recovery skips indexes and leader epochs, because the lost nodes may have used more of them
+// than the survivors know. See package node/recovery.
+const (
+	// RecoveryIndexStep is the distance between the first indexes after two recoveries.
+	RecoveryIndexStep = 1 << 32
+	// RecoveryEpochStep is how much a recovery raises the epochs of each partition.
+	RecoveryEpochStep = 10_000
+)
+
+// Recoveries returns how often the cluster was recovered after the loss of its majority.
+func (i *Image) Recoveries() int32 { return int32(i.Index / RecoveryIndexStep) }
