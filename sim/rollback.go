@@ -159,7 +159,7 @@ func (n *nemesis) recoverCluster() {
 	plan, err := recovery.NewPlan(all, nil, t.Time.Now())
 	if err == nil {
 		t.Note("the cluster is recovered: %+v", plan.Partitions)
-		err = plan.Apply()
+		err = plan.Apply(t.Rand("image").Int64())
 	}
 	if err != nil {
 		t.fail(check.NodeLives, "The cluster cannot be recovered: %v.", err)

@@ -66,6 +66,8 @@ type Broker struct {
 	// stoppingReplicas have been asked to stop and have not terminated yet. A replica that is
 	// assigned to this node again is not started before that.
 	stoppingReplicas map[message.TopicID][]int32
+	// strayTopics had replicas at the start that recovered metadata does not assign to this node.
+	strayTopics map[message.TopicID]bool
 	// layers resolve the broker settings in force.
 	layers setting.Layers
 	// defaultTopicConfig is the config of topics without overrides.
@@ -79,8 +81,8 @@ type Broker struct {
 	startWaiters []stage.Caller
 	heartbeat    heartbeat
 	watermarks   watermarks
-	// unelectable counts the partitions of this node that had no eligible leader in the last image.
-	unelectable int
+	// leaderless counts the partitions that reportLeaderless has found last.
+	leaderless int
 	// registrationError is why the controller refused the last registration; empty if it did not.
 	registrationError string
 	// fenced is set while the image has this node fenced: it leads nothing.
@@ -162,6 +164,8 @@ func (b *Broker) Receive(c stage.Context) {
 		b.checkPeer(c, m.node)
 	case *sweepDue:
 		b.sweep(c, m)
+	case *straysFound:
+		b.setStraysAside(c, m)
 	case *cleanupResult:
 		b.leftoversRemoved(c, m)
 	case *stage.TimedOut, *stage.Down:

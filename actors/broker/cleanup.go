@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -45,7 +46,12 @@ func (b *Broker) handleTerminated(c stage.Context, m *stage.Terminated) {
 		return
 	}
 	files, dir := c.FS(), topicsDir+"/"+id.String()
-	c.Offload(cleanupCost, func() any { return &cleanupResult{err: files.RemoveAll(dir)} })
+	remove := files.RemoveAll
+	// A stray replica that has failed has not set its records aside.
+	if b.strayTopics[id] && !slices.Contains(slices.Collect(b.image.RemovedTopics()), id) {
+		remove = files.Remove
+	}
+	c.Offload(cleanupCost, func() any { return &cleanupResult{err: remove(dir)} })
 }
 
 // restartReplica starts a replica that had moved to another node and is assigned to this one again.
@@ -146,6 +152,9 @@ func (b *Broker) leftoversRemoved(c stage.Context, m *cleanupResult) {
 		c.Log().Info("removed files of deleted topics", "topics", m.removed)
 	}
 	for _, name := range m.unknown {
+		if topic, ok := message.ParseTopicID(strings.Split(name, "/")[0]); ok && b.strayTopics[topic] {
+			continue // it is being set aside
+		}
 		c.Log().Warn("the data directory has a topic or a partition that the metadata does not know: it is left alone; if it is not needed, remove it",
 			"directory", topicsDir+"/"+name)
 	}

@@ -19,7 +19,8 @@ func (b *Broker) imageChanged(c stage.Context, m *message.ImageChanged) {
 		c.Log().Error("the controller sent something that is no image")
 		return
 	}
-	if b.image != nil && next.Index < b.image.Index {
+	// Running replicas would take what recovered metadata lacks for deleted.
+	if b.image != nil && (next.Index < b.image.Index || b.partitionsStarted && next.Recoveries() != b.image.Recoveries()) {
 		return
 	}
 	first, before := b.image == nil, b.image
@@ -46,7 +47,7 @@ func (b *Broker) imageChanged(c stage.Context, m *message.ImageChanged) {
 		b.watermarks.schedule(c, next)
 	}
 	if b.partitionsStarted && (!known || slices.ContainsFunc(changes, func(c image.Change) bool { return c.Brokers })) {
-		b.reportUnelectable(c)
+		b.reportLeaderless(c)
 	}
 	b.sendTopicsChanged(c, before, changes, known)
 	b.watchPeers(c)
@@ -90,13 +91,23 @@ func (b *Broker) isRegistered(c stage.Context) bool {
 func (b *Broker) startPartitions(c stage.Context) {
 	b.applyWholeImage(c)
 	b.partitionsStarted = true
-	c.Send(message.DiskAt(c.Self().Node), &message.PartitionsStarted{Partitions: b.localPartitions(c)})
+	if img, files, self := b.image, c.FS(), c.Self().Node; img.Recoveries() > 0 {
+		c.Offload(cleanupCost, func() any { return findStrays(files, img, self) })
+	} else {
+		b.finishStart(c, nil)
+	}
 	for _, w := range b.startWaiters {
 		c.Answer(w, &message.Serving{})
 	}
 	b.startWaiters = nil
-	b.removeLeftovers(c)
 	b.scheduleSweep(c)
+}
+
+// finishStart has the journal and the data directory drop what belongs neither to this node's
+// partitions nor to those that are being set aside.
+func (b *Broker) finishStart(c stage.Context, strays []message.PartitionID) {
+	c.Send(message.DiskAt(c.Self().Node), &message.PartitionsStarted{Partitions: append(b.localPartitions(c), strays...)})
+	b.removeLeftovers(c)
 }
 
 // localPartitions returns the partitions with a replica on this node, ordered by topic name.

@@ -19,15 +19,20 @@ import (
 const greetTicks = 10
 
 // suspended reports whether raft must neither receive messages nor tick: this node waits for its
-// witnesses, or is about to start raft anew.
-func (k *Controller) suspended() bool { return k.raft == nil || k.restartDue || !k.guard.Witnessed() }
+// witnesses, is about to start raft anew, or has to be restarted. Its replicas must not be handed
+// recovered metadata while they run, because they would take what it lacks for deleted.
+func (k *Controller) suspended() bool {
+	return k.raft == nil || k.restartDue || !k.guard.Witnessed() || k.outdated() && k.guard.InService()
+}
 
 // outdated reports whether the cluster was recovered without this node's metadata. The old quorum
 // must not elect a leader any more, so the node only waits for a snapshot.
 func (k *Controller) outdated() bool { return k.image.Index < k.guard.RecoveredAt() }
 
 // mayCampaign reports whether this node may stand for election.
-func (k *Controller) mayCampaign() bool { return !k.suspended() && !k.outdated() }
+func (k *Controller) mayCampaign() bool {
+	return !k.suspended() && !k.outdated() && k.divergedFrom == message.NoNode
+}
 
 // admitRaft reports whether raft may receive a message.
 func (k *Controller) admitRaft(c stage.Context, m *raftpb.Message) bool {
@@ -57,9 +62,21 @@ func (k *Controller) greet(c stage.Context, to message.NodeID, wantsGreeting boo
 	c.Send(message.ControllerAt(to), m)
 }
 
-// greetMissing asks members for their greetings.
+// witnesses returns the nodes that this one greets. Right after a recovery, registered nodes are no
+// members yet.
+func (k *Controller) witnesses() []message.NodeID {
+	all := k.memberNodes()
+	for b := range k.image.Brokers() {
+		if k.guard.RecoveredAt() > 0 && !slices.Contains(all, b.ID) {
+			all = append(all, b.ID)
+		}
+	}
+	return all
+}
+
+// greetMissing asks the witnesses for their greetings.
 func (k *Controller) greetMissing(c stage.Context) {
-	for _, n := range k.memberNodes() {
+	for _, n := range k.witnesses() {
 		if k.guard.AwaitsGreeting(n) {
 			k.greet(c, n, true)
 		}
@@ -74,17 +91,19 @@ func (k *Controller) receiveGreeting(c stage.Context, m *message.Greeting) {
 	}
 	k.notePeerMessage(c)
 	before, stamp := k.guard.LastVerdict(from), k.guard.Stamp()
-	switch verdict, seen := k.guard.HandleGreeting(m); verdict {
+	verdict, seen := k.guard.HandleGreeting(m, k.leader() != message.NoNode)
+	if verdict != rollback.Diverged && k.divergedFrom == from {
+		k.divergedFrom = message.NoNode
+		k.resumed = false
+	}
+	switch verdict {
 	case rollback.WentBack:
 		k.wentBack(c, "node", from, "copy_of", stampText(stamp), "last_seen", stampText(seen))
 	case rollback.Unnoticed:
 		c.Log().Error("this node has served from an older copy of its data directory: "+
 			"other nodes may have set records aside, see 'troupe salvage list' there", "node", from, "last_seen", stampText(seen))
 	case rollback.Recovered:
-		if k.outdated() && k.image.Index > 0 {
-			c.Log().Warn("the cluster was recovered on another node: its metadata replaces that of this node", "node", from)
-			k.restartDue = true
-		}
+		k.recoveredElsewhere(c, from)
 	case rollback.Diverged:
 		k.diverged(c, m, before != rollback.Diverged)
 	}
@@ -120,10 +139,24 @@ func (k *Controller) wentBack(c stage.Context, evidence ...any) {
 	k.restartDue = true
 }
 
+// recoveredElsewhere leaves the old quorum, if this node was a part of it.
+func (k *Controller) recoveredElsewhere(c stage.Context, on message.NodeID) {
+	switch {
+	case !k.outdated() || k.image.Index == 0:
+	case k.guard.InService():
+		c.Log().Error("the cluster was recovered while this node ran: restart it, and it joins the recovered cluster", "node", on)
+	default:
+		c.Log().Warn("the cluster was recovered on another node: its metadata replaces that of this node", "node", on)
+		k.restartDue = true
+	}
+}
+
 // diverged handles a node with another history. If that node's side has a leader and this side has
-// none, this node cannot serve.
+// none, this node cannot serve. Of two recoveries that start together, that of the lower node
+// serves.
 func (k *Controller) diverged(c stage.Context, m *message.Greeting, first bool) {
-	cannotServe := m.HasLeader && k.leader() == message.NoNode
+	rival := len(m.Recoveries) > 0 && k.isSoleMember() && m.Own.Node < c.Self().Node
+	cannotServe := (m.HasLeader || rival) && k.leader() == message.NoNode
 	if first || cannotServe && k.divergedFrom == message.NoNode {
 		c.Log().Error("a node is ignored because its metadata contradicts this node's: "+divergedRemedy, "node", m.Own.Node)
 	}
@@ -133,8 +166,9 @@ func (k *Controller) diverged(c stage.Context, m *message.Greeting, first bool) 
 	}
 }
 
-const divergedRemedy = "one side has continued from older copies of its data directories. Nothing is deleted. " +
-	"Keep the directories of the side that you give up, start its nodes with empty ones, and bring their records back with 'troupe salvage produce'"
+const divergedRemedy = "one side has continued from older copies of its data directories, or was recovered alone. " +
+	"Nothing is deleted. Keep the directories of the side that you give up, start its nodes with empty ones, " +
+	"and bring their records back with 'troupe salvage produce'"
 
 // handleOwnRequest handles a request of this node's broker before it is decided or forwarded. It
 // returns false if the request must not go on.
@@ -163,7 +197,9 @@ func (k *Controller) handleOwnRequest(c stage.Context, r *request) bool {
 
 // awaitWitnesses lets raft run once enough nodes have greeted this one.
 func (k *Controller) awaitWitnesses(c stage.Context) {
-	k.guard.AwaitWitnesses(k.memberNodes(), k.sessions.ticks)
+	if !k.guard.Witnessed() {
+		k.guard.AwaitWitnesses(k.witnesses(), k.sessions.ticks)
+	}
 	if !k.resumed && !k.suspended() {
 		k.resumed = true
 		k.resumeRaft(c)

@@ -189,7 +189,7 @@ func (k *Controller) tick(c stage.Context) {
 // scheduleTick keeps raft's clock running while there are other members. A sole member has no
 // timeouts, so an idle node does not wake up.
 func (k *Controller) scheduleTick(c stage.Context) {
-	if !k.ticking && k.raft != nil && (!k.isSoleMember() || k.restartDue) {
+	if !k.ticking && k.raft != nil && (!k.isSoleMember() || k.suspended()) {
 		k.ticking = true
 		c.After(tickInterval, &tick{})
 	}

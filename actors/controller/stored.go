@@ -58,7 +58,7 @@ func (s *Stored) Directory(inFormat message.TopicID) message.TopicID {
 
 // Contradicts reports whether two nodes have committed different entries.
 func (s *Stored) Contradicts(other *Stored) bool {
-	return s.stamps.History.Contradicts(other.stamps.History)
+	return s.stamps.Contradicts(other.stamps.History, other.stamps.Recoveries)
 }
 
 // HasSeenLater reports whether this node knows that another node's directory is an older copy.
@@ -66,22 +66,24 @@ func (s *Stored) HasSeenLater(other *Stored, directory message.TopicID) bool {
 	return s.stamps.HasSeenLater(other.stamps, directory)
 }
 
-// A recovery continues at the next multiples of these. The lost nodes may have gone further than
-// the survivors know, and neither an index nor a term may be used again.
-const (
-	recoveryIndexStep = 1 << 24
-	recoveryTermStep  = 1 << 16
-)
+// recoveryTermStep is how far a recovery raises the term, at least: see image.RecoveryIndexStep.
+const recoveryTermStep = 1 << 16
 
-// RecoveryIndex returns the index at which a recovered cluster continues.
-func (s *Stored) RecoveryIndex() int64 {
-	return (s.Image.Index/recoveryIndexStep + 2) * recoveryIndexStep
+// Written returns when the node last wrote, in milliseconds since 1970; 0 if that is not known.
+func (s *Stored) Written() int64 { return s.stamps.Stamp }
+
+// NextRecovery returns the index at which a recovered cluster continues, and the marks of all its
+// recoveries. random distinguishes this one from another of the same directory.
+func (s *Stored) NextRecovery(random int64) (index int64, marks []message.HistoryMark) {
+	index = int64(s.Image.Recoveries()+1) * image.RecoveryIndexStep
+	earlier := slices.DeleteFunc(slices.Clone(s.stamps.Recoveries), func(m message.HistoryMark) bool { return m.Index >= index })
+	return index, append(earlier, message.HistoryMark{Index: index, Hash: random})
 }
 
-// MarkRecovered records that the cluster continues at an index with these survivors. Their stamps
-// are forgotten: each counts with what it has, even if that is an older copy.
-func (s *Stored) MarkRecovered(index int64, survivors []message.NodeID) error {
-	s.stamps.RecoveredAt = index
+// MarkRecovered records that the cluster continues with these survivors. Their stamps are
+// forgotten: each counts with what it has, even if that is an older copy.
+func (s *Stored) MarkRecovered(marks []message.HistoryMark, survivors []message.NodeID) error {
+	s.stamps.Recoveries = marks
 	s.stamps.Seen = slices.Clone(s.stamps.Seen)
 	for i, seen := range s.stamps.Seen {
 		if slices.Contains(survivors, seen.Node) {
@@ -91,7 +93,8 @@ func (s *Stored) MarkRecovered(index int64, survivors []message.NodeID) error {
 	return writeStamps(s.files, s.stamps)
 }
 
-// Replace replaces the metadata by an image at RecoveryIndex, and the quorum by a single voter.
+// Replace replaces the metadata by an image at the index of NextRecovery, and the quorum by a
+// single voter.
 func (s *Stored) Replace(img *image.Image, sole Voter) error {
 	term := (s.Term/recoveryTermStep + 2) * recoveryTermStep
 	conf := &raftpb.ConfState{Voters: []uint64{sole.RaftID()}}

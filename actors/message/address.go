@@ -8,6 +8,7 @@ package message
 import (
 	"encoding/hex"
 	"fmt"
+	"strings"
 )
 
 // NodeID is a broker's number in its cluster, Kafka's node.id. It is never negative, except for
@@ -32,6 +33,13 @@ func (t TopicID) String() string {
 		b = hex.AppendEncode(b, t[n:n+1])
 	}
 	return string(b)
+}
+
+// ParseTopicID parses what String returns.
+func ParseTopicID(text string) (id TopicID, ok bool) {
+	b, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
+	copy(id[:], b)
+	return id, err == nil && id.String() == text
 }
 
 // IsZero reports whether the id names no topic.

@@ -10,8 +10,8 @@ type Greeting struct {
 	Seen []Stamp
 	// History identifies the metadata that the sender has applied.
 	History []HistorySpan
-	// RecoveredAt is the index at which the cluster was last recovered; 0 if it never was.
-	RecoveredAt int64
+	// Recoveries has a mark for each recovery of the cluster, with a random hash.
+	Recoveries []HistoryMark
 	// HasLeader is set while the sender knows a leader of the metadata quorum.
 	HasLeader bool
 	// InService is set once the sender's process has registered.
@@ -47,7 +47,7 @@ func (m *Greeting) fields(c *codec) {
 	m.Own.fields(c)
 	list(c, &m.Seen, func(c *codec, s *Stamp) { s.fields(c) })
 	list(c, &m.History, func(c *codec, s *HistorySpan) { s.fields(c) })
-	number(c, &m.RecoveredAt)
+	list(c, &m.Recoveries, markFields)
 	c.bool(&m.HasLeader)
 	c.bool(&m.InService)
 	c.bool(&m.WantsGreeting)
@@ -62,8 +62,10 @@ func (m *Stamp) fields(c *codec) {
 func (s *HistorySpan) fields(c *codec) {
 	number(c, &s.From)
 	number(c, &s.Through)
-	list(c, &s.Marks, func(c *codec, m *HistoryMark) {
-		number(c, &m.Index)
-		number(c, &m.Hash)
-	})
+	list(c, &s.Marks, markFields)
+}
+
+func markFields(c *codec, m *HistoryMark) {
+	number(c, &m.Index)
+	number(c, &m.Hash)
 }

@@ -23,6 +23,10 @@ type Leadership struct {
 	Committed int64
 }
 
+// SetAsideReplica is DeleteReplica for a replica that recovered metadata does not assign to this
+// node. It may be the only one with its records, so they are set aside first.
+type SetAsideReplica struct{}
+
 // DeleteReplica ends a replica whose topic was deleted or whose partition has moved to other nodes.
 // The replica answers all waiting requests, deletes its files and stops.
 type DeleteReplica struct {

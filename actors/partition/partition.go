@@ -184,7 +184,10 @@ func (p *Partition) Receive(c stage.Context) {
 	case *message.ReplicaFetched, *followerRead, *message.QuotaGranted, *retryQuota, *refetch, *updateFollowers:
 		p.receiveReplication(c)
 	case *setAsideDone:
-		p.setAside.done(c, m)
+		p.setAsideDone(c, m)
+	case *message.SetAsideReplica:
+		c.After(diskFullRetryDelay, m) // until the replica has ended
+		p.handleRequest(c, request{message: m})
 	case *truncatedLog:
 		p.logTruncated(c, m)
 	case *repairRead, *message.RepairFetched, *message.Damaged, *scrubbed, *retryRepair:
@@ -360,6 +363,8 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 		p.fetcher.release(p.commitsAnswered)
 	case *message.RepairFetch:
 		p.serveRepair(c, r.from, m)
+	case *message.SetAsideReplica:
+		p.setAsideAndDelete(c)
 	case *message.Damaged: // a reader has found it
 		p.damageFound(c, *m)
 	case *message.Sweep:

@@ -30,6 +30,8 @@ type setAside struct {
 	saved aside.File
 	// failed is set once an error was logged, until a copy succeeds.
 	failed bool
+	// deletes is set if the replica is deleted after the copy.
+	deletes bool
 }
 
 // setAsideDone is the result of a copy.
@@ -90,11 +92,26 @@ func (s *setAside) done(c stage.Context, m *setAsideDone) {
 	switch {
 	case m.err == nil:
 		s.saved = f
-		c.Log().Error("committed records set aside: the leader lacks them; 'troupe salvage produce' brings them back",
+		c.Log().Error("committed records set aside: the cluster has continued without them; 'troupe salvage produce' brings them back",
 			append(where, "file", f.Path())...)
 	case !s.failed:
-		c.Log().Error("committed records that the leader lacks not set aside: the replica keeps them, and stays out of sync until it works",
+		c.Log().Error("committed records not set aside: the replica keeps them, and stays out of sync until it works",
 			append(where, "err", m.err)...)
 	}
 	s.failed = m.err != nil
+}
+
+// setAsideAndDelete deletes the replica once its whole log is set aside.
+func (p *Partition) setAsideAndDelete(c stage.Context) {
+	p.setAside.deletes = true
+	if p.log.Start() == p.log.End() || p.setAside.covers(c, p.localLog(), p.log.Start()) {
+		p.deleteReplica(c, &message.DeleteReplica{Reassigned: true})
+	}
+}
+
+func (p *Partition) setAsideDone(c stage.Context, m *setAsideDone) {
+	p.setAside.done(c, m)
+	if p.setAside.deletes && m.err == nil {
+		p.handleRequest(c, request{message: &message.SetAsideReplica{}})
+	}
 }

@@ -3,6 +3,9 @@ package main
 import (
 	"fmt"
 	"io"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -40,6 +43,11 @@ term and then the highest index, and name the others with --survivor. See docs/r
 		RunE: func(c *cobra.Command, _ []string) error {
 			if len(f.data) == 0 {
 				return usagef("name the data directory of a surviving node with --data")
+			}
+			for i, path := range f.data {
+				if slices.ContainsFunc(f.data[:i], func(other string) bool { return filepath.Clean(other) == filepath.Clean(path) }) {
+					return usagef("--data %s is named twice", path)
+				}
 			}
 			return lockDirectories(f.data, nil, func(all []recovery.Directory) error { return f.run(c.OutOrStdout(), all) })
 		},
@@ -81,7 +89,7 @@ func (f *recoverFlags) run(out io.Writer, directories []recovery.Directory) erro
 		}
 	}
 	if f.execute {
-		if err := plan.Apply(); err != nil {
+		if err := plan.Apply(rand.Int64()); err != nil {
 			return err
 		}
 		f.printf(out, "\nRecovered. Start %s.\n", image.NodeNames(plan.Survivors))
@@ -99,7 +107,7 @@ func (f *recoverFlags) run(out io.Writer, directories []recovery.Directory) erro
 }
 
 var outcomeTexts = map[recovery.Outcome]string{
-	recovery.InSync:    "all acknowledged records",
+	recovery.InSync:    "all that was acknowledged by then",
 	recovery.Behind:    "what this replica has: it was behind",
 	recovery.NoReplica: "nothing: no survivor has a replica",
 }
@@ -111,6 +119,11 @@ func printRecoveryPlan(out io.Writer, plan *recovery.Plan) error {
 		}
 		return strconv.FormatInt(n, 10)
 	}
+	when := "it stopped or was copied"
+	if !plan.Written.IsZero() {
+		when = plan.Written.Format(time.RFC3339)
+	}
+	fmt.Fprintf(out, "Node %d knows the cluster until %s. Later records and changes are on lost nodes only.\n\n", plan.Controller, when)
 	counts := map[recovery.Outcome]int{}
 	err := table(out, "PARTITION NODE START END KEEPS", func(row func(...any)) {
 		for _, p := range plan.Partitions {
@@ -120,7 +133,7 @@ func printRecoveryPlan(out io.Writer, plan *recovery.Plan) error {
 	})
 	fmt.Fprintf(out, "\npartitions  %d in sync, %d behind, %d without a replica\n",
 		counts[recovery.InSync], counts[recovery.Behind], counts[recovery.NoReplica])
-	fmt.Fprintf(out, "metadata    of node %d, term %d, index %d; later changes on lost nodes are not known\n", plan.Controller, plan.Term, plan.Index)
+	fmt.Fprintf(out, "metadata    of node %d, term %d, index %d\n", plan.Controller, plan.Term, plan.Index)
 	if len(plan.Lost) > 0 {
 		fmt.Fprintf(out, "lost        %s\n", image.NodeNames(plan.Lost))
 	}

@@ -17,19 +17,16 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-// The lost nodes may have used more epochs and producer ids than the survivors know. A recovery
-// skips so many.
-const (
-	epochStep      = 10_000
-	producerIDStep = 1 << 30
-)
+// producerIDStep is how many producer ids a recovery skips: the lost nodes may have assigned more
+// than the survivors know.
+const producerIDStep = 1 << 30
 
 // Outcome is what a partition keeps.
 type Outcome string
 
 // The outcomes.
 const (
-	// InSync: the replica had all acknowledged records, according to the surviving metadata.
+	// InSync: the replica has all records that were acknowledged when the surviving metadata ends.
 	InSync Outcome = "in-sync"
 	// Behind: the replica was out of sync, or is an older copy. Acknowledged records may be missing.
 	Behind Outcome = "behind"
@@ -52,9 +49,11 @@ type Partition struct {
 // Plan is what a recovery would do.
 type Plan struct {
 	// Controller is the node whose metadata continues. Term and Index are those of its last entry.
-	Controller message.NodeID   `json:"controller"`
-	Term       uint64           `json:"term"`
-	Index      int64            `json:"index"`
+	Controller message.NodeID `json:"controller"`
+	Term       uint64         `json:"term"`
+	Index      int64          `json:"index"`
+	// Written is when that node last wrote; zero if that is not known.
+	Written    time.Time        `json:"written,omitzero"`
 	Survivors  []message.NodeID `json:"survivors"`
 	Lost       []message.NodeID `json:"lost"`
 	Partitions []Partition      `json:"partitions"`
@@ -91,6 +90,9 @@ func NewPlan(directories []Directory, elsewhere []message.NodeID, now time.Time)
 	p.Controller = newest.Node
 	p.Term = newest.metadata.Term
 	p.Index = p.image().Index
+	if millis := newest.metadata.Written(); millis > 0 {
+		p.Written = time.UnixMilli(millis).UTC()
+	}
 	p.planNodes()
 	for t := range p.image().Topics() {
 		for i := range t.Partitions {
@@ -179,8 +181,8 @@ func (p *Plan) planPartition(t *image.Topic, index int32, now time.Time) error {
 	}
 	r := t.Partition(index).Record(t.PartitionID(index))
 	r.Leader = message.NoNode
-	r.LeaderEpoch += epochStep
-	r.PartitionEpoch += epochStep
+	r.LeaderEpoch += image.RecoveryEpochStep
+	r.PartitionEpoch += image.RecoveryEpochStep
 	kept := Partition{Topic: t.Name, Partition: index, Outcome: NoReplica, Node: best.node, Start: best.start, End: best.end}
 	if best.node != message.NoNode {
 		r.ISR = []message.NodeID{best.node}
@@ -227,9 +229,10 @@ func (p *Plan) isIntact(s *survivor) bool {
 }
 
 // Apply writes the plan to the directories. After an error, a new plan can be made and applied.
-func (p *Plan) Apply() error {
+// random identifies this recovery.
+func (p *Plan) Apply(random int64) error {
 	newest := p.read[0]
-	index := newest.metadata.RecoveryIndex()
+	index, marks := newest.metadata.NextRecovery(random)
 	img, _, err := p.image().Apply(index, p.records...)
 	if err != nil {
 		return err
@@ -238,7 +241,7 @@ func (p *Plan) Apply() error {
 		return fmt.Errorf("node %d: %w", newest.Node, err)
 	}
 	for _, s := range p.read {
-		if err := s.metadata.MarkRecovered(index, p.Survivors); err != nil {
+		if err := s.metadata.MarkRecovered(marks, p.Survivors); err != nil {
 			return fmt.Errorf("node %d: %w", s.Node, err)
 		}
 	}

@@ -242,7 +242,7 @@ func TestOlderCopiesOfAMajorityWaitForARecovery(t *testing.T) {
 
 	all := []string{"cluster", "recover", "--data", third, "--data", c.Node(1).Data, "--data", second}
 	plan := strings.Join(strings.Fields(c.troupe(all...)), " ")
-	if !strings.Contains(plan, "orders/0 1 0 200 all acknowledged records") || !strings.Contains(plan, "add --execute") {
+	if !strings.Contains(plan, "orders/0 1 0 200 all that was acknowledged") || !strings.Contains(plan, "add --execute") {
 		t.Fatalf("the plan is: %s", plan)
 	}
 	c.troupe(append(all, "--execute")...)
@@ -349,14 +349,7 @@ func TestRecoveryFromAStaleNodeSetsRecordsAside(t *testing.T) {
 	c.wantRecords(100)
 
 	c.awaitLog(2, "committed records set aside")
-	var files []struct {
-		First int64 `json:"first_offset"`
-		Next  int64 `json:"next_offset"`
-		Path  string
-	}
-	if err := json.Unmarshal([]byte(c.troupe("salvage", "list", "--data", c.Node(2).Data, "--json")), &files); err != nil {
-		t.Fatal(err)
-	}
+	files := c.aside(2)
 	if len(files) != 1 || files[0].First != 100 || files[0].Next != 110 {
 		t.Fatalf("set aside: %+v", files)
 	}
@@ -367,6 +360,97 @@ func TestRecoveryFromAStaleNodeSetsRecordsAside(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantMetric(t, c.Node(2), "troupe_set_aside_records 0")
+}
+
+// TestReturningNodeKeepsWhatARecoveryLacks recovers from a backup. Node 3 then returns with a
+// topic, a partition and a replica that the backup does not know.
+func TestReturningNodeKeepsWhatARecoveryLacks(t *testing.T) {
+	c := newCluster(t)
+	at := []string{"-b", c.Node(1).Addr}
+	run := func(args ...string) string { return c.troupe(append(args, at...)...) }
+	write := func(partition, text string) {
+		file := filepath.Join(t.TempDir(), "records")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		run("produce", partition, file)
+	}
+	run("topic", "create", "moved", "--partitions", "1", "--replicas", "1")
+	run("partition", "move", "moved/0", "--to", "1", "--wait")
+	c.produce()
+	c.stop(1)
+	backup := c.backUp(1)
+	c.StartAll()
+	run("partition", "move", "moved/0", "--to", "3", "--wait")
+	run("topic", "create", "later", "--partitions", "1", "--replicas", "3")
+	run("topic", "alter", "orders", "--partitions", "2")
+	write("moved/0", "m\n")
+	write("later/0", "l\nl\n")
+	write("orders/1", "old\nold\nold\n")
+	client := c.NewClient(t)
+	c.eventually("all replicas in sync", func() bool {
+		_, later, err := broker.Topic(t.Context(), client, "later")
+		_, orders, other := broker.Topic(t.Context(), client, "orders")
+		return err == nil && other == nil && len(later[0]) == 3 && len(orders) == 2 && len(orders[1]) == 3
+	})
+	c.stop(1, 3, 2)
+
+	c.troupe("cluster", "recover", "--data", backup, "--execute")
+	c.Node(1).Data = backup
+	c.Node(2).Data = t.TempDir()
+	c.Node(1).Start()
+	c.Node(2).Start()
+	run("topic", "alter", "orders", "--partitions", "2")
+	write("orders/1", "new\nnew\nnew\n")
+	c.Node(3).Start()
+	c.eventually("1, 2 and 3 records set aside", func() bool {
+		var sizes []int64
+		for _, f := range c.aside(3) {
+			sizes = append(sizes, f.Next-f.First)
+		}
+		slices.Sort(sizes)
+		return slices.Equal(sizes, []int64{1, 2, 3})
+	})
+	if got := run("consume", "orders/1", "--from", "start", "--until-end"); got != "new\nnew\nnew\n" {
+		t.Errorf("orders/1 has %q", got)
+	}
+}
+
+// TestAMajorityServesAfterAPowerCut has only one replica in sync for acknowledgements, as by
+// default. The nodes that return have synced all that was acknowledged.
+func TestAMajorityServesAfterAPowerCut(t *testing.T) {
+	c := newCluster(t, "min.insync.replicas=1")
+	c.produce()
+	for _, b := range c.Nodes {
+		b.Signal(syscall.SIGSTOP) // none notices the end of another
+	}
+	for _, b := range c.Nodes {
+		b.Kill()
+	}
+	c.Node(1).Begin()
+	c.Node(2).Start()
+	client := c.NewClient(t)
+	c.eventually("a leader among the running nodes", func() bool {
+		leaders, inSync, err := broker.Topic(t.Context(), client, "orders")
+		return err == nil && leaders[0] > 0 && !slices.Contains(inSync[0], 3)
+	})
+	if got := len(c.ReadAll(t, "orders", 1)); got != 100 {
+		t.Errorf("the topic has %d records", got)
+	}
+}
+
+type asideFile struct {
+	First int64 `json:"first_offset"`
+	Next  int64 `json:"next_offset"`
+	Path  string
+}
+
+func (c *cluster) aside(n int32) (files []asideFile) {
+	c.t.Helper()
+	if err := json.Unmarshal([]byte(c.troupe("salvage", "list", "--data", c.Node(n).Data, "--json")), &files); err != nil {
+		c.t.Fatal(err)
+	}
+	return files
 }
 
 func wantMetric(t *testing.T, b *broker.Broker, line string) {

@@ -39,8 +39,14 @@ type Record struct {
 	// Seen are the last stamps of other nodes' directories, the newest directory of each last.
 	Seen    []message.Stamp
 	History History
-	// RecoveredAt is the index at which the cluster was last recovered; 0 if it never was.
-	RecoveredAt int64
+	// Recoveries has a mark for each recovery of the cluster, with a random hash.
+	Recoveries []message.HistoryMark
+}
+
+// Contradicts reports whether another node has committed other entries, or is of another recovery.
+func (r Record) Contradicts(history History, recoveries []message.HistoryMark) bool {
+	both := min(len(r.Recoveries), len(recoveries))
+	return r.History.Contradicts(history) || !slices.Equal(r.Recoveries[:both], recoveries[:both])
 }
 
 // HasSeenLater reports whether r has a later stamp of a directory than that directory's own record.
@@ -91,7 +97,15 @@ func (g *Guard) Directory() message.TopicID { return g.directory }
 func (g *Guard) Stamp() int64 { return g.record.Stamp }
 
 // RecoveredAt returns the index at which the cluster was last recovered; 0 if it never was.
-func (g *Guard) RecoveredAt() int64 { return g.record.RecoveredAt }
+func (g *Guard) RecoveredAt() int64 {
+	if n := len(g.record.Recoveries); n > 0 {
+		return g.record.Recoveries[n-1].Index
+	}
+	return 0
+}
+
+// InService reports whether this process has registered.
+func (g *Guard) InService() bool { return g.inService }
 
 // Verdict is the result of a greeting.
 type Verdict uint8
@@ -106,8 +120,12 @@ const (
 )
 
 // HandleGreeting checks another node's greeting. seen is that node's stamp of this directory.
-func (g *Guard) HandleGreeting(m *message.Greeting) (v Verdict, seen int64) {
-	if g.record.History.Contradicts(m.History) {
+//
+// A recovery that has not served yet gives way to a quorum that has a leader: it was a mistake.
+func (g *Guard) HandleGreeting(m *message.Greeting, hasLeader bool) (v Verdict, seen int64) {
+	recovered := len(m.Recoveries) > len(g.record.Recoveries)
+	needless := recovered && hasLeader && !m.InService || len(m.Recoveries) < len(g.record.Recoveries) && m.HasLeader && !g.inService
+	if needless || g.record.Contradicts(m.History, m.Recoveries) {
 		g.greetings[m.Own.Node] = Diverged
 		return Diverged, 0
 	}
@@ -119,9 +137,8 @@ func (g *Guard) HandleGreeting(m *message.Greeting) (v Verdict, seen int64) {
 			seen = s.Millis
 		}
 	}
-	recovered := m.RecoveredAt > g.record.RecoveredAt
 	if recovered {
-		g.record.RecoveredAt = m.RecoveredAt
+		g.record.Recoveries = m.Recoveries
 		g.changed = true
 	}
 	switch back := seen > g.record.Stamp; {
@@ -139,7 +156,7 @@ func (g *Guard) HandleGreeting(m *message.Greeting) (v Verdict, seen int64) {
 
 // Greeting returns the greeting for a node.
 func (g *Guard) Greeting(to message.NodeID) *message.Greeting {
-	m := &message.Greeting{Own: g.SavedStamp(), History: slices.Clone(g.record.History), RecoveredAt: g.record.RecoveredAt,
+	m := &message.Greeting{Own: g.SavedStamp(), History: slices.Clone(g.record.History), Recoveries: g.record.Recoveries,
 		InService: g.inService}
 	for _, s := range g.record.Seen {
 		if s.Node == to {
@@ -203,7 +220,7 @@ func (g *Guard) Accepts(n message.NodeID) bool {
 // AwaitsGreeting reports whether a node should be asked for a greeting. After a recovery that is
 // any node, because it must learn of the recovery.
 func (g *Guard) AwaitsGreeting(n message.NodeID) bool {
-	return n != g.self && (!g.Accepts(n) || g.record.RecoveredAt > 0 && g.greetings[n] == 0)
+	return n != g.self && (!g.Accepts(n) || g.RecoveredAt() > 0 && g.greetings[n] == 0)
 }
 
 // LastVerdict returns Consistent or Diverged if a node has greeted this one, and otherwise 0.
@@ -218,7 +235,7 @@ func (g *Guard) Witnessed() bool { return g.witnessed }
 // AwaitWitnesses ends the wait after a start if all members have greeted, or after witnessTicks. A
 // single greeting ends it if its sender is in service: that node has not been restored since.
 func (g *Guard) AwaitWitnesses(members []message.NodeID, tick uint64) {
-	missing := func(n message.NodeID) bool { return g.knows(n) && g.greetings[n] == 0 }
+	missing := func(n message.NodeID) bool { return g.AwaitsGreeting(n) && g.greetings[n] == 0 }
 	g.witnessed = g.witnessed || tick >= witnessTicks || !slices.ContainsFunc(members, missing)
 }
 

@@ -28,20 +28,20 @@ func TestAnOlderCopyIsRecognisedOnce(t *testing.T) {
 	backup := write(second, 100, first)
 	latest := write(second, 90, first) // the clock was set back
 
-	if v, _ := New(2, directory(2), latest).HandleGreeting(first.Greeting(2)); v != Consistent {
+	if v, _ := New(2, directory(2), latest).HandleGreeting(first.Greeting(2), false); v != Consistent {
 		t.Errorf("the latest directory gets the verdict %d", v)
 	}
 	restored := New(2, directory(2), backup)
 	restored.NoteWrites(7, 1000)
-	if v, seen := restored.HandleGreeting(first.Greeting(2)); v != WentBack || seen != 101 {
+	if v, seen := restored.HandleGreeting(first.Greeting(2), false); v != WentBack || seen != 101 {
 		t.Fatalf("the backup gets the verdict %d with the stamp %d", v, seen)
 	}
 	restored.ReplaceDirectory(directory(9))
 	replaced := write(restored, 2000, first)
-	if v, _ := New(2, directory(2), replaced).HandleGreeting(first.Greeting(2)); v != Consistent {
+	if v, _ := New(2, directory(2), replaced).HandleGreeting(first.Greeting(2), false); v != Consistent {
 		t.Errorf("with its new id it gets the verdict %d", v)
 	}
-	if v, _ := New(2, directory(2), backup).HandleGreeting(first.Greeting(2)); v != WentBack {
+	if v, _ := New(2, directory(2), backup).HandleGreeting(first.Greeting(2), false); v != WentBack {
 		t.Errorf("restored a second time it gets the verdict %d", v)
 	}
 }
@@ -52,7 +52,7 @@ func TestANodeInServiceKeepsItsDirectory(t *testing.T) {
 	restored := New(2, directory(2), Record{})
 	restored.EnterService()
 	for _, want := range []Verdict{Unnoticed, Consistent} {
-		if v, _ := restored.HandleGreeting(first.Greeting(2)); v != want {
+		if v, _ := restored.HandleGreeting(first.Greeting(2), false); v != want {
 			t.Errorf("the verdict is %d, want %d", v, want)
 		}
 	}
@@ -93,7 +93,7 @@ func TestAStartWaitsForItsWitnesses(t *testing.T) {
 	start := func(greetings ...message.Greeting) *Guard {
 		g := New(1, directory(1), Record{Seen: []message.Stamp{{Node: 2, Millis: 1}, {Node: 3, Millis: 1}}})
 		for _, m := range greetings {
-			g.HandleGreeting(&m)
+			g.HandleGreeting(&m, false)
 		}
 		g.AwaitWitnesses(members, 1)
 		return g
@@ -114,6 +114,27 @@ func TestAStartWaitsForItsWitnesses(t *testing.T) {
 	second.InService = true
 	if !start(second).Witnessed() {
 		t.Error("a node in service does not end the wait")
+	}
+}
+
+func TestRecoveries(t *testing.T) {
+	first, rival := []message.HistoryMark{{Index: 100, Hash: 1}}, []message.HistoryMark{{Index: 100, Hash: 2}}
+	for name, c := range map[string]struct {
+		own       []message.HistoryMark
+		hasLeader bool
+		other     message.Greeting
+		want      Verdict
+	}{
+		"a node without a leader follows":       {nil, false, message.Greeting{Recoveries: first}, Recovered},
+		"a working quorum does not":             {nil, true, message.Greeting{Recoveries: first}, Diverged},
+		"unless the recovery has served":        {nil, true, message.Greeting{Recoveries: first, InService: true}, Recovered},
+		"a new recovery meets a working quorum": {first, false, message.Greeting{HasLeader: true}, Diverged},
+		"it meets a lost node":                  {first, false, message.Greeting{}, Consistent},
+		"it meets another recovery":             {first, false, message.Greeting{Recoveries: rival}, Diverged},
+	} {
+		if v, _ := New(1, directory(1), Record{Recoveries: c.own}).HandleGreeting(&c.other, c.hasLeader); v != c.want {
+			t.Errorf("%s: the verdict is %d, want %d", name, v, c.want)
+		}
 	}
 }
 

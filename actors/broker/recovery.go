@@ -1,0 +1,105 @@
+package broker
+
+import (
+	"encoding/binary"
+	"errors"
+	"io/fs"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/snapshot"
+	"github.com/troupe-broker/troupe/persistence/vfs"
+)
+
+// Recovered metadata may be older than this node's logs. A replica that it does not assign to this
+// node is then no garbage: it may have moved here, or been created, in the part that was lost.
+const (
+	// recoveriesFile has the number of recoveries after which no such replica was left here.
+	recoveriesFile = "recoveries"
+	// recoveriesFormat is the format of that file: the number as 4 bytes in big-endian order.
+	recoveriesFormat = 1
+)
+
+// straysFound lists the replicas on disk that recovered metadata does not assign to this node.
+type straysFound struct {
+	strays []message.PartitionID
+	err    error
+}
+
+// findStrays looks for such replicas, unless an earlier start has found none since the recovery.
+func findStrays(files vfs.FS, img *image.Image, self message.NodeID) *straysFound {
+	want := binary.BigEndian.AppendUint32(nil, uint32(img.Recoveries()))
+	if _, checked, err := snapshot.Load(files, recoveriesFile); err == nil && slices.Equal(checked, want) {
+		return &straysFound{}
+	}
+	stored, err := storedPartitions(files)
+	if err != nil {
+		return &straysFound{err: err}
+	}
+	removed := slices.Collect(img.RemovedTopics())
+	strays := slices.DeleteFunc(stored, func(id message.PartitionID) bool {
+		_, p := img.Partition(id)
+		return p != nil && p.IsReplica(self) || slices.Contains(removed, id.Topic)
+	})
+	if len(strays) == 0 {
+		err = snapshot.Save(files, recoveriesFile, recoveriesFormat, want)
+	}
+	return &straysFound{strays, err}
+}
+
+// storedPartitions returns the partitions that have a directory.
+func storedPartitions(files vfs.FS) (all []message.PartitionID, err error) {
+	topics, err := files.List(topicsDir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, name := range topics {
+		topic, ok := message.ParseTopicID(name)
+		if !ok {
+			continue
+		}
+		partitions, err := files.List(topicsDir + "/" + name)
+		if err != nil {
+			return nil, err
+		}
+		for _, number := range partitions {
+			if index, err := strconv.ParseUint(number, 10, 31); err == nil {
+				all = append(all, message.PartitionID{Topic: topic, Index: int32(index)})
+			}
+		}
+	}
+	return all, err
+}
+
+// setStraysAside has each stray replica set its records aside and end. The journal keeps their
+// entries until then. After an error nothing is removed, and the next start looks again.
+func (b *Broker) setStraysAside(c stage.Context, m *straysFound) {
+	if m.err != nil {
+		c.Log().Error("replicas not compared with the recovered metadata: restart this node", "err", m.err)
+		return
+	}
+	b.strayTopics = map[message.TopicID]bool{}
+	for _, id := range m.strays {
+		t, p := b.image.Partition(id)
+		if p != nil && p.IsReplica(c.Self().Node) || b.isStopping(id) {
+			continue
+		}
+		// Any leader epoch in the log is valid.
+		l := &message.Leadership{TopicName: id.Topic.String(), Leader: message.NoNode, LeaderEpoch: math.MaxInt32 - 1, Config: b.defaultTopicConfig}
+		if t != nil {
+			l.TopicName = t.Name
+			l.Config = b.topicConfig(t)
+		}
+		at := message.PartitionAt(c.Self().Node, id)
+		c.Spawn(at, b.opts.NewPartition(id, l))
+		c.Send(at, &message.SetAsideReplica{})
+		c.Watch(at)
+		b.strayTopics[id.Topic] = true
+		b.stoppingReplicas[id.Topic] = append(b.stoppingReplicas[id.Topic], id.Index)
+	}
+	b.finishStart(c, m.strays)
+}
