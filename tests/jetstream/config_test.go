@@ -11,6 +11,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // Configurations that contradict themselves are refused with the same error, and so are changes
@@ -187,7 +189,8 @@ func TestDirectGets(t *testing.T) {
 }
 
 // Clients learn at once that nobody takes an acknowledgement, and may send messages of the size
-// that the server gives as the largest.
+// that the server gives as the largest. In Troupe a stream's largest is smaller, so that the
+// response to a get fits.
 func TestAcksAndLargeMessages(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -197,7 +200,7 @@ func TestAcksAndLargeMessages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.js.Publish(ctx, "s", make([]byte, c.conn.MaxPayload())); err != nil {
+		if _, err := c.js.Publish(ctx, "s", make([]byte, min(c.conn.MaxPayload(), message.NATSMessageMax))); err != nil {
 			t.Error(err)
 		}
 		k, err := stream.CreateConsumer(ctx, jetstream.ConsumerConfig{AckPolicy: jetstream.AckNonePolicy})
