@@ -181,7 +181,12 @@ func (s *Stream) restoreEntry(c stage.Context, r *restore, e *backup.Entry) (err
 		return err
 	}
 	m := Record{Subject: e.Name, Headers: content.ParseHeader(e.Header), Data: e.Data}
-	r.builder.Add(e.Time/1e6, key, m.value(), m.Headers...)
+	value := m.value()
+	if last := len(m.Headers) - 1; len(value) == 0 && last >= 0 && string(m.Headers[last].Key) == nullHeader {
+		value = nil
+		m.Headers = m.Headers[:last]
+	}
+	r.builder.Add(e.Time/1e6, key, value, m.Headers...)
 	r.next = e.Sequence + 1
 	if r.builder.Bytes() > publishBytes {
 		s.appendRestored(c, r)

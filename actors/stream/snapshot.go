@@ -74,6 +74,9 @@ func (s *Stream) startSnapshot(c stage.Context, q *apiRequest) {
 		err = server.NewJSBadRequestError()
 	case !subject.Literal(ask.DeliverSubject):
 		err = server.NewJSSnapshotDeliverSubjectInvalidError()
+	case s.leadership.Partitions > 1:
+		err = server.NewJSStreamSnapshotError(fmt.Errorf("%s is one of %d partitions of the topic %s, and a restore makes a topic with one: "+
+			"copy the topic with a Kafka client, or back up the data directory", s.name, s.leadership.Partitions, s.leadership.TopicName))
 	}
 	if err != nil {
 		q.respond(c, failed(responseType, err))
@@ -211,7 +214,7 @@ func (s *Stream) readBackup(c stage.Context, n *snapshot) {
 			for i := range records {
 				r := &records[i]
 				if at, found := slices.BinarySearch(wanted, uint64(r.Offset)+1); found && err == nil {
-					err = w.Add(&backup.Entry{Name: r.Subject, Sequence: uint64(r.Offset) + 1, Time: times[at] * 1e6, Header: r.header(), Data: r.Data})
+					err = w.Add(&backup.Entry{Name: r.Subject, Sequence: uint64(r.Offset) + 1, Time: times[at] * 1e6, Header: r.backupHeader(), Data: r.Data})
 				}
 			}
 			bufpool.Put(buffer)
@@ -222,6 +225,18 @@ func (s *Stream) readBackup(c stage.Context, n *snapshot) {
 		}
 		return &backedUp{data: w.Take()}
 	})
+}
+
+// nullHeader is the last header of a message in a backup if its record has a null value that no
+// other header shows. The format knows only empty ones.
+const nullHeader = "Troupe-Null-Value"
+
+// backupHeader returns the header block of the message in a backup.
+func (r *Record) backupHeader() []byte {
+	if r.Data == nil && r.value() != nil {
+		return r.header(nullHeader, "true")
+	}
+	return r.header()
 }
 
 // backedUp is a part of a backup.

@@ -413,6 +413,9 @@ func (a *Streams) createTopic(c stage.Context, d *config.Definition, img *image.
 	}
 	d.Prefix = subject.PrefixOf(d.Stream.Subjects)
 	topic := message.NewTopic{Name: d.Stream.Name, Partitions: 1, ReplicationFactor: int16(d.Stream.Replicas), Configs: d.TopicConfigs()}
+	if d.Restoring { // the backup may be of a topic with dots in its name
+		topic.Name = strings.ReplaceAll(topic.Name, "%2E", ".")
+	}
 	a.ask(c, message.ControllerAt(c.Self().Node), &message.CreateTopics{Topics: []message.NewTopic{topic}}, changeTimeout, func(c stage.Context, answer any) {
 		if r, ok := answer.(*message.TopicsCreated); ok && r.Results[0].Code == message.TopicAlreadyExists {
 			then(c, server.NewJSStreamNameExistError())
