@@ -24,17 +24,18 @@ func onAddOffsetsToTxn(c stage.Context, r *Request, q *kmsg.AddOffsetsToTxnReque
 		answer(c)
 		return
 	}
-	r.createIfMissing(c, coordinatorTopic(r, coordinatorOfGroup))
-	id, _, code := coordinatorPartition(r.Image, groupTopic, q.Group)
-	if q.Group == "" || len(q.Group) > idBytesMax {
-		code = message.InvalidGroupID
-	}
-	if code != message.OK {
-		resp.ErrorCode = int16(code)
-		answer(c)
-		return
-	}
-	e := &txnPartitions{request: message.VerifyTxn{TransactionalID: q.TransactionalID, ProducerID: q.ProducerID, ProducerEpoch: q.ProducerEpoch}}
-	e.add(r, groupTopic, id.Index, &resp.ErrorCode)
-	e.send(c, r, answer)
+	r.awaitCoordinators(c, coordinatorOfGroup, func(c stage.Context) {
+		id, _, code := coordinatorPartition(r.Image, groupTopic, q.Group)
+		if q.Group == "" || len(q.Group) > idBytesMax {
+			code = message.InvalidGroupID
+		}
+		if code != message.OK {
+			resp.ErrorCode = int16(code)
+			answer(c)
+			return
+		}
+		e := &txnPartitions{request: message.VerifyTxn{TransactionalID: q.TransactionalID, ProducerID: q.ProducerID, ProducerEpoch: q.ProducerEpoch}}
+		e.add(r, groupTopic, id.Index, &resp.ErrorCode)
+		e.send(c, r, answer)
+	})
 }

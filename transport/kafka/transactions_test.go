@@ -100,6 +100,20 @@ func TestTransactionsOfOtherCoordinators(t *testing.T) {
 	})
 }
 
+// Some clients add offsets before anybody has looked for a group's coordinator, and do not retry.
+func TestTheFirstOffsetsWaitForTheTopicOfGroups(t *testing.T) {
+	h := newHarness(t, cluster(map[string]int{txnTopic: 1}))
+	h.reply = answering(&message.TxnVerified{Codes: []message.Code{message.OK}})
+	h.ask(&kmsg.AddOffsetsToTxnRequest{TransactionalID: "x", Group: "g"}, 3, 1)
+	h.sleep(time.Second)
+	h.silent()
+	h.views[message.BrokerAt(me)] = cluster(map[string]int{txnTopic: 1, groupTopic: 3})
+	h.sleep(coordinatorTopicBackoff)
+	if r := read(h, kmsg.NewPtrAddOffsetsToTxnResponse(), 3, 1); r.ErrorCode != 0 {
+		t.Errorf("%+v", r)
+	}
+}
+
 // TestFencedProducersGetAnError checks that PRODUCER_FENCED is INVALID_PRODUCER_EPOCH in versions
 // without it (S90).
 func TestFencedProducersGetAnError(t *testing.T) {
