@@ -119,9 +119,10 @@ func (a assignment) ofPlugin() bool {
 var nameShape = regexp.MustCompile(`^[a-zA-Z][\w-]*(\.[\w-]+)+$`)
 
 // shownName returns the name of a plugin's setting for messages. A line of a private key or a part
-// of a password becomes a name if the line before it lacks its backslash.
+// of a password becomes a name if the line before it lacks its backslash, and so does
+// a password without the = before it.
 func (a assignment) shownName() string {
-	if nameShape.MatchString(a.name) {
+	if nameShape.MatchString(a.name) && (a.value != "" || setting.Shown(a.name, "") != setting.Hidden) {
 		return a.name
 	}
 	return fmt.Sprintf("(line %d)", a.line)

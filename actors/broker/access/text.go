@@ -15,6 +15,9 @@ func (d Decision) String() string {
 	case BySuperUser:
 		return "super.users"
 	case ByDefault:
+		if !d.Allowed {
+			return "no rule applies to the resource"
+		}
 		return "allow.everyone.if.no.acl.found, since no rule applies to the resource"
 	case NotAllowed:
 		return "no rule allows it"

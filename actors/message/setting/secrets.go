@@ -45,3 +45,21 @@ func HideSecrets(message, value string) string {
 	}
 	return message
 }
+
+// furtherWords matches what may follow a setting's name in the name of another.
+var furtherWords = regexp.MustCompile(`^[a-z._-]*$`)
+
+// RunsIntoSecret returns the beginning of an unknown name if the rest seems to be the secret of
+// that setting, as in a line without its =.
+func RunsIntoSecret(name, value string) (begin string, ok bool) {
+	if _, known := Lookup(OfBroker, ParseListenerSetting(name).Base); known {
+		return "", false
+	}
+	for _, s := range All(OfBroker) {
+		before, rest, found := strings.Cut(name, s.Name)
+		if found && s.Sensitive() && rest != "" && (value == "" || !furtherWords.MatchString(rest)) {
+			return before + s.Name, true
+		}
+	}
+	return "", false
+}
