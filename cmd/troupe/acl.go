@@ -102,6 +102,19 @@ func (t *aclTarget) parseResource(args []string) error {
 	return nil
 }
 
+// checkWildcards refuses a new rule with wildcards, which would stand for themselves. No topic has
+// them in its name, but a group or a transactional id may.
+func (t *aclTarget) checkWildcards() error {
+	at := strings.IndexAny(t.name, "*>")
+	switch {
+	case t.name == "*" && t.prefix, at == 0 && t.kind == kmsg.ACLResourceTypeTopic && t.name != "*":
+		return usagef("a rule has no wildcards, and %q would match nothing: write '*' without --prefix for all names", t.name)
+	case at > 0 && t.kind == kmsg.ACLResourceTypeTopic:
+		return usagef("a rule has no wildcards, and %q would match nothing: write '%s' --prefix", t.name, t.name[:at])
+	}
+	return nil
+}
+
 func (t *aclTarget) pattern() kmsg.ACLResourcePatternType {
 	if t.prefix {
 		return kmsg.ACLResourcePatternTypePrefixed
@@ -168,6 +181,9 @@ func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
   troupe acl %[1]s '*' describe topic '*' --host 192.0.2.7`, verb),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := t.parse(args); err != nil {
+				return err
+			}
+			if err := t.checkWildcards(); err != nil {
 				return err
 			}
 			if _, err := netip.ParseAddr(t.host); err != nil && t.host != "" && t.host != "*" {

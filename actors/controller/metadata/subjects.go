@@ -29,11 +29,23 @@ func (t *task) checkSubjects(topic string, changed map[string]string) error {
 			return errors.New(p.Message)
 		}
 	}
+	if i := slices.IndexFunc(subjects, takesInboxes); i >= 0 && t.layers().Text("authorizer.class.name") != "" {
+		return fmt.Errorf("nats.subjects: %s has the inboxes of clients, which would get no more responses: "+
+			"with access control, none goes to a stream. Begin the subject with a word of its own", subjects[i])
+	}
 	own, theirs, owner := t.image().OverlappingSubjects(topic, subjects)
 	if owner != "" {
 		return fmt.Errorf("nats.subjects: %s overlaps with %s, which belongs to the topic %s", own, theirs, owner)
 	}
 	return nil
+}
+
+// takesInboxes reports whether a filter is for the subjects on which NATS clients get responses.
+// Those have random tokens, so a filter that names another token misses them.
+func takesInboxes(filter string) bool {
+	tokens := strings.Split(filter, ".")
+	named := slices.ContainsFunc(tokens, func(token string) bool { return token != "*" && token != ">" })
+	return !named && filter != "*" || tokens[0] == "_TROUPE" || slices.Contains(tokens, "_INBOX")
 }
 
 // keptKeyPrefix returns the value of nats.prefix without which a topic's records would get other
