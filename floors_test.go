@@ -45,7 +45,7 @@ var layers = []layer{
 	{name: "TLS of clients", packages: []string{"sdk/ssl"}, allowed: []string{"sdk/keystore"}},
 	{name: "transport", packages: []string{"transport/*"},
 		allowed: []string{"sdk/keystore", "persistence/(record|vfs|snapshot|bufpool)", "actors/message", "actors/message/.*", "actors/stage", "actors/broker/(image|access)",
-			"transport/audit", "own state machines"}},
+			"transport/audit", "transport/nats/rights", "own state machines"}},
 	{name: "node", packages: []string{"node", "node/*"}, allowed: []string{"actors/.*", "persistence/.*", "transport/.*", "node", "sdk/(keystore|jaas|properties|ssl)"}},
 	{name: "chaos", packages: []string{"sdk/chaos"}, allowed: []string{"sdk", "sdk/.*", "node", "sim/.*"}},
 	{name: "sdk", packages: []string{"sdk", "sdk/*"}, allowed: []string{"persistence/record", "sdk/.*", "node"}},

@@ -49,6 +49,11 @@ func (n *Node) natsSecurity() (s nats.Security) {
 	s.PrivateInboxes = l.Bool("nats.private.inboxes")
 	if port.sasl != nil {
 		s.Login = n.newPasswordLogin(port.Name, port.sasl).check
+		for _, m := range port.sasl.Mechanisms { // a client names none, so the shortest limit counts
+			if m.MaxReauth > 0 && (s.SessionMax == 0 || m.MaxReauth < s.SessionMax) {
+				s.SessionMax = m.MaxReauth
+			}
+		}
 	}
 	if port.tls != nil {
 		s.Principal = port.tls.principal

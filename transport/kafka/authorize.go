@@ -69,6 +69,11 @@ func (k *connection) check(_ stage.Context, img *image.Image, key int16, a acces
 	if d.Allowed {
 		return message.OK
 	}
+	return k.refuse(key, a, d)
+}
+
+// refuse writes a denial to the audit log, and returns its error.
+func (k *connection) refuse(key int16, a access.Action, d access.Decision) message.Code {
 	k.opts.Audit.Denied(k.auditClient(), kmsg.NameForKey(key), a, d.String())
 	k.opts.Metrics.Denied()
 	return refusalCode(a.Type)

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 // guarded is an option for a broker with an authorizer.
@@ -257,6 +258,26 @@ func BenchmarkDecide(b *testing.B) {
 	for b.Loop() {
 		if !k.decide(img, topic).Allowed {
 			b.Fatal("denied")
+		}
+	}
+}
+
+func TestARollupOfAllNeedsTheRightToDelete(t *testing.T) {
+	stream := config("t", "nats.stream", `{"config":{"allow_rollup_hdrs":true}}`)
+	for _, codec := range []record.Codec{record.None, record.Gzip} {
+		for _, c := range []struct {
+			right  kmsg.ACLOperation
+			rollup string
+			taken  bool
+		}{{kmsg.ACLOperationWrite, "sub", true}, {kmsg.ACLOperationWrite, "All", false}, {kmsg.ACLOperationAll, "all", true}} {
+			h := newHarness(t, cluster(map[string]int{"t": 1}, stream, rule(c.right, "t")), guarded)
+			h.ask(produceOf(1, "t", batch(1, func(b *record.Builder) {
+				b.Codec = codec
+				b.Add(noon.UnixMilli(), []byte("k"), nil, record.Header{Key: []byte("Nats-Rollup"), Value: []byte(c.rollup)})
+			})), 9, 1)
+			if taken := len(h.asks) > 0; taken != c.taken {
+				t.Errorf("%+v with %v: taken is %v", c, codec, taken)
+			}
 		}
 	}
 }

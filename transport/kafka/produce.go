@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -187,13 +188,16 @@ func (p *produce) validatePartition(c stage.Context, t *producedTopic, at int, n
 	if reading.stream.isStream {
 		batch.MarkAsClients()
 	}
+	if reading.stream.rollsUp {
+		reading.stream.keepsAll = !p.r.may(access.Action{Operation: kmsg.ACLOperationDelete, Type: kmsg.ACLResourceTypeTopic, Name: t.topic.Name})
+	}
 	reading.batch = batch
 	if len(batch) > reading.maxBytes {
 		part.setError(tooLarge(fmt.Sprintf("the batch has %d bytes,", len(batch)), reading.maxBytes))
 		return
 	}
 	if refusal, done := reading.validateInline(); done {
-		p.setBatch(at, reading.batch, refusal)
+		p.setBatch(c, at, &reading, refusal)
 		return
 	}
 	p.validating++
@@ -212,13 +216,16 @@ func (p *produce) reportRefusal(c stage.Context, t *producedTopic, part *produce
 }
 
 // setBatch records the batch to append, or the error.
-func (p *produce) setBatch(at int, b record.Batch, refusal *record.ProduceError) {
+func (p *produce) setBatch(c stage.Context, at int, v *batchValidation, refusal *record.ProduceError) {
 	if refusal != nil {
+		if refusal.Code == int16(message.TopicAuthorizationFailed) { // a roll-up, for the audit log
+			p.r.checkTopic(c, kmsg.ACLOperationDelete, v.topic)
+		}
 		p.partitions[at].setError(refusal)
 		return
 	}
-	p.appends[at].MaxTimestamp = b.MaxTimestamp()
-	p.appends[at].Batch = b
+	p.appends[at].MaxTimestamp = v.batch.MaxTimestamp()
+	p.appends[at].Batch = v.batch
 }
 
 // adminClient is the client id that may write to internal topics (S27).
@@ -322,7 +329,7 @@ func (w *awaitingValidation) handleAnswer(c stage.Context, at int, answer any) {
 		p.offloadValidation(c, at, done.batchValidation)
 		return
 	}
-	p.setBatch(at, done.batch, done.err)
+	p.setBatch(c, at, &done.batchValidation, done.err)
 	p.keepMemory(at, int64(len(p.appends[at].Batch)))
 	p.sendAppend(c, at)
 	p.validating--

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 
 // streamRules is what a stream that a NATS client has made requires of Kafka's producers.
@@ -20,6 +22,9 @@ type streamRules struct {
 	// would never get another record. nil: any key is allowed.
 	subjects *subject.Routes[bool]
 	prefix   subject.Prefix
+	// rollsUp is set if a record can replace all messages. That needs DELETE, and keepsAll is set for
+	// a producer without it.
+	rollsUp, keepsAll bool
 }
 
 func newStreamRules(t *setting.Topic) (r streamRules) {
@@ -27,6 +32,7 @@ func newStreamRules(t *setting.Topic) (r streamRules) {
 	s := setting.ParseStream(t.NATSStream)
 	subjects := setting.Subjects(t.NATSSubjects)
 	r.prefix = setting.KeyPrefix(t.NATSPrefix, t.NATSSubjects, t.NATSStream)
+	r.rollsUp = s.Config.AllowRollup || r.isStream && t.NATSStream == "" && t.CleanupCompact
 	switch {
 	case s.Shared:
 	case s.Restoring:
@@ -58,6 +64,11 @@ func (r *streamRules) check(topic string, b record.Batch, decompressedMax int64)
 		return &record.ProduceError{Code: int16(message.PolicyViolation),
 			Message: fmt.Sprintf("the topic %s takes no records: its JetStream stream %s", topic, r.closed)}
 	}
+	if r.keepsAll {
+		if refusal := refuseRollup(topic, b, min(decompressedMax, checkedBytesMax)); refusal != nil {
+			return refusal
+		}
+	}
 	if r.subjects == nil {
 		return nil
 	}
@@ -74,6 +85,31 @@ func (r *streamRules) check(topic string, b record.Batch, decompressedMax int64)
 			return &record.ProduceError{Code: int16(message.InvalidRecord), Message: why, Records: []record.RecordError{{Index: index, Message: why}}}
 		}
 	}
+	return refuseUnread(topic, records)
+}
+
+// refuseRollup refuses a batch with a record that replaces all messages of the stream.
+func refuseRollup(topic string, b record.Batch, most int64) *record.ProduceError {
+	if b.Attributes().Codec() == record.None && !bytes.Contains(b, []byte(rights.RollupHeader)) {
+		return nil
+	}
+	records := record.OpenStream(b, most)
+	defer records.Close()
+	var one record.Record
+	for records.NextRecord(&one, most) {
+		var h record.Header
+		for headers := one.Headers; headers.Next(&h); {
+			if rights.IsRollupOfAll(string(h.Key), string(h.Value)) {
+				return &record.ProduceError{Code: int16(message.TopicAuthorizationFailed),
+					Message: "the header Nats-Rollup: all needs the right to delete the topic " + topic}
+			}
+		}
+	}
+	return refuseUnread(topic, records)
+}
+
+// refuseUnread refuses a batch that was too large to be read to its end.
+func refuseUnread(topic string, records *record.Stream) *record.ProduceError {
 	if records.Err() != nil {
 		return &record.ProduceError{Code: int16(message.MessageTooLarge),
 			Message: fmt.Sprintf("the stream of the topic %s takes batches of up to %d bytes before compression", topic, checkedBytesMax)}

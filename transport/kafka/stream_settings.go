@@ -5,8 +5,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 
 // checkStreamSettings returns a problem if a client defines a topic's stream for NATS clients, and
@@ -15,6 +17,8 @@ import (
 // over NATS.
 func (r *Request) checkStreamSettings(c stage.Context, topic string, changes []message.ConfigOp) message.Problem {
 	now := r.Image.Config(message.ResourceTopic, topic)
+	next := map[string]string{"nats.subjects": now["nats.subjects"], "nats.stream": now["nats.stream"]}
+	changed := false
 	for _, s := range changes {
 		op := kmsg.IncrementalAlterConfigOp(s.Op)
 		same := s.Value == nil || op == kmsg.IncrementalAlterConfigOpSet && *s.Value == now[s.Name]
@@ -24,6 +28,22 @@ func (r *Request) checkStreamSettings(c stage.Context, topic string, changes []m
 		if refused := r.checkCluster(c, kmsg.ACLOperationAlter); refused != message.OK {
 			return message.Problem{Code: refused, Message: s.Name + " needs the right to alter the cluster, because a stream can copy other topics."}
 		}
+		changed = true
+		switch op {
+		case kmsg.IncrementalAlterConfigOpSet:
+			next[s.Name] = *s.Value
+		case kmsg.IncrementalAlterConfigOpAppend:
+			next[s.Name] = strings.TrimPrefix(next[s.Name]+","+*s.Value, ",")
+		}
 	}
-	return message.Problem{}
+	k := r.conn
+	if !changed || k.opts.policy == nil {
+		return message.Problem{}
+	}
+	a, d := rights.DecideSettings(k.opts.policy, r.Image, k.currentAccess(r.Image).client, topic, next["nats.subjects"], next["nats.stream"])
+	if d.Allowed {
+		return message.Problem{}
+	}
+	return message.Problem{Code: k.refuse(r.Key, a, d),
+		Message: "The stream could " + access.Word(a.Operation) + " messages or topics for which the client lacks that right."}
 }

@@ -3,6 +3,7 @@ package nats
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"sync"
@@ -170,6 +171,15 @@ func (g *gate) SetWriteDeadline(t time.Time) error {
 	return g.socket.SetWriteDeadline(t)
 }
 
+// errExposed ends a connection for which the server may hold messages that it must not get.
+var errExposed = errors.New("messages wait for it, and a stream that it may not read has lost their subjects")
+
+func (g *gate) exposures() int {
+	g.lockSession()
+	defer g.unlockSession()
+	return g.session.Exposures()
+}
+
 func (g *gate) flush() (err error) {
 	switch {
 	case len(g.output) == 0:
@@ -177,21 +187,27 @@ func (g *gate) flush() (err error) {
 		_, err = g.greeting.Write(g.output)
 		g.greeting = nil
 	default:
+		before := g.exposures()
 		_, err = g.Conn.Write(g.output)
+		if err == nil && g.exposures() != before {
+			_ = g.Close()
+			g.door.log.Info("client disconnected: "+errExposed.Error(), "listener", "NATS", "remote", g.RemoteAddr().String())
+			err = errExposed
+		}
 	}
 	bufpool.Put(g.output)
 	g.output = nil
 	return err
 }
 
-// recheck disconnects the client if its user is deleted, or it has lost the right to a
-// subscription. It then connects again and is refused, so that its application gets an error.
+// recheck disconnects the client if its login has lapsed, or it has lost the right to a
+// subscription. It then connects again, and its application gets an error if it is refused.
 func (g *gate) recheck() {
 	g.lockSession()
 	who, entitled := g.who, g.session.CheckSubscriptions()
 	g.unlockSession()
-	if img := g.door.metadata.image(); who.storedUser != "" && img != nil && !hasUser(img, who.storedUser) {
-		g.door.log.Info("client disconnected: its user is deleted", "listener", "NATS", "principal", who.Principal, "remote", who.Address)
+	if why := who.lapsed(g.door.metadata.image(), time.Now()); why != "" {
+		g.door.log.Info("client disconnected: "+why, "listener", "NATS", "principal", who.Principal, "remote", who.Address)
 		entitled = false
 	}
 	if !entitled {

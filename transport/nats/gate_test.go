@@ -21,8 +21,10 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/testcert"
 )
@@ -200,15 +202,61 @@ func TestTracesWriteNothing(t *testing.T) {
 	}
 }
 
-func TestDeletedUsersAreDisconnected(t *testing.T) {
+func TestConnectionsEndWithTheirPassword(t *testing.T) {
+	password := func(key string, gone bool) message.MetadataRecord {
+		return &message.SCRAMRecord{SCRAMCredential: message.SCRAMCredential{User: "alice", Mechanism: message.SCRAMSHA256, StoredKey: key},
+			Gone: gone}
+	}
 	l, publish := secured(t)
-	user := message.SCRAMRecord{SCRAMCredential: message.SCRAMCredential{User: "alice", Mechanism: message.SCRAMSHA256}}
-	publish(&user)
-	alice, _ := client(t, l, "alice", nats.NoReconnect())
 	root, _ := client(t, l, "root", nats.NoReconnect())
-	publish(&message.SCRAMRecord{SCRAMCredential: user.SCRAMCredential, Gone: true})
-	awaitThat(t, "alice is disconnected", alice.IsClosed)
+	for _, change := range [][]message.MetadataRecord{
+		{password("replaces that of the configuration", false)},
+		{password("changed", false)},
+		{password("", true), password("added again", false)},
+		{password("", true)},
+	} {
+		alice, _ := client(t, l, "alice", nats.NoReconnect())
+		publish(change...)
+		awaitThat(t, "alice is disconnected", alice.IsClosed)
+	}
 	flush(t, root)
+}
+
+// stalledConn calls meanwhile during a write.
+type stalledConn struct {
+	net.Conn
+	meanwhile func()
+}
+
+func (c stalledConn) Write(p []byte) (int, error) {
+	c.meanwhile()
+	return len(p), nil
+}
+
+// The server may hold messages of a stream for a client that does not read, and no rule hides them
+// after the stream is gone.
+func TestStalledReadersGetNothingOfAFormerStream(t *testing.T) {
+	all, denied := topicRule(kmsg.ACLOperationRead), topicRule(kmsg.ACLOperationRead)
+	all.Name = "*"
+	denied.Permission = kmsg.ACLPermissionTypeDeny
+	l, publish := secured(t, all, denied)
+	socket, _ := net.Pipe()
+	g := l.door.newGate(stalledConn{socket, func() {
+		publish(&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: "orders"}, Key: "nats.subjects"})
+	}}, socket)
+	g.session.Restrict(l.door.metadata.rules(), access.Client{Principal: "User:alice"}, "key")
+	g.session.FromClient(nil, []byte("SUB > 1\r\n"))
+	g.output = append(bufpool.Get(100), "PING\r\n"...)
+	if err := g.flush(); !errors.Is(err, errExposed) {
+		t.Errorf("the write ends with %v", err)
+	}
+}
+
+func TestSessionsExpire(t *testing.T) {
+	l, _ := securedWith(t, Options{Security: Security{SessionMax: time.Second}})
+	again := make(chan struct{}, 100)
+	client(t, l, "alice", nats.ReconnectHandler(func(*nats.Conn) { again <- struct{}{} }))
+	await(t, again)
 }
 
 // Another route and renewed certificates both make the server reload its options.

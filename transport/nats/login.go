@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
@@ -22,8 +23,23 @@ const loginTimeout = 10 * time.Second
 // identity is what a client has proven.
 type identity struct {
 	access.Client
-	// storedUser is its user if that has a password in the metadata.
-	storedUser string
+	// user is the name that it has given with a password; empty: it has given none.
+	user string
+	// keys are what the metadata had of that user's password at the login.
+	keys storedKeys
+	// expires is when the session ends; zero: never.
+	expires time.Time
+}
+
+// lapsed returns why the login no longer counts; empty: it does.
+func (who *identity) lapsed(img *image.Image, now time.Time) string {
+	switch {
+	case !who.expires.IsZero() && now.After(who.expires):
+		return "its session has lasted for connections.max.reauth.ms"
+	case who.user != "" && img != nil && keysOf(img, who.user) != who.keys:
+		return "its user is deleted or has a new password"
+	}
+	return ""
 }
 
 var (
@@ -70,8 +86,13 @@ func (g *gate) login() (who identity, read []byte, err error) {
 		return who, nil, errors.New("the first line is no CONNECT")
 	}
 	who.Principal = "User:" + user
-	if img := g.door.metadata.image(); img != nil && hasUser(img, user) {
-		who.storedUser = user
+	who.user = user
+	// The keys are read first, so a change during the check ends the connection.
+	if img := g.door.metadata.image(); img != nil {
+		who.keys = keysOf(img, user)
+	}
+	if security.SessionMax > 0 {
+		who.expires = time.Now().Add(security.SessionMax)
 	}
 	if !security.Login(user, password, who.Address) {
 		return who, nil, errPassword

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -21,6 +22,9 @@ type Security struct {
 	TLS *tls.Config
 	// Login checks a client's user and password. nil: clients need none.
 	Login func(user, password string, from netip.Addr) bool
+	// SessionMax is how long a login with a password counts; 0: without limit. NATS clients cannot log
+	// in again on a connection, so they are disconnected.
+	SessionMax time.Duration
 	// Principal returns the principal of a client's certificate. nil: certificates do not count.
 	Principal func(*x509.Certificate) (string, error)
 	// Policy decides what clients may do. nil: everything.
@@ -104,7 +108,15 @@ func (m *metadata) mayReceive(to string) bool {
 	return r == nil || r.MayRespond(to)
 }
 
-// hasUser reports whether an image has a password of a user. Other users are in the configuration.
-func hasUser(img *image.Image, user string) bool {
-	return img.Credential(user, message.SCRAMSHA256) != nil || img.Credential(user, message.SCRAMSHA512) != nil
+// storedKeys identify a user's password for each SCRAM mechanism. They are salted, so they also
+// differ if a user is added again with the same password. A user of the configuration has none.
+type storedKeys [2]string
+
+func keysOf(img *image.Image, user string) (keys storedKeys) {
+	for i, mechanism := range [...]message.SCRAMMechanism{message.SCRAMSHA256, message.SCRAMSHA512} {
+		if c := img.Credential(user, mechanism); c != nil {
+			keys[i] = c.StoredKey
+		}
+	}
+	return keys
 }

@@ -40,10 +40,11 @@ type Stream struct {
 	// HasPrefix is set if nats.prefix has the prefix even when it is empty.
 	HasPrefix bool `json:"has_prefix"`
 	Config    struct {
-		Sealed    bool           `json:"sealed"`
-		Mirror    *StreamOrigin  `json:"mirror"`
-		Sources   []StreamOrigin `json:"sources"`
-		Transform *struct{}      `json:"subject_transform"`
+		Sealed      bool           `json:"sealed"`
+		AllowRollup bool           `json:"allow_rollup_hdrs"`
+		Mirror      *StreamOrigin  `json:"mirror"`
+		Sources     []StreamOrigin `json:"sources"`
+		Transform   *struct{}      `json:"subject_transform"`
 	} `json:"config"`
 }
 

@@ -18,13 +18,13 @@ const LineMax = 32 << 10
 // verbMax is room for the verb of a line and for its end.
 const verbMax = len("CONNECT " + lineEnd)
 
-// heldRequest is a request whose body has to be decided on.
-type heldRequest struct {
-	subject, stream string
-	check           bodyCheck
-	// bytes are its line and what has arrived of its payload. The body begins at body.
-	bytes []byte
-	body  int
+// heldMessage is a message whose payload has to be decided on.
+type heldMessage struct {
+	subject string
+	check   payloadCheck
+	// bytes are its line and what has arrived of its payload, whose parts begin at header and body.
+	bytes        []byte
+	header, body int
 }
 
 // FromClient appends to dst what the server gets for bytes of the client.
@@ -34,7 +34,7 @@ func (s *Session) FromClient(dst, src []byte) []byte {
 		case s.held != nil:
 			s.held.bytes, src = s.in.copyPayload(s.held.bytes, src)
 			if s.in.missing == 0 {
-				dst = s.releaseRequest(dst)
+				dst = s.releaseMessage(dst)
 			}
 		case s.in.missing > 0:
 			dst, src = s.in.copyPayload(dst, src)
@@ -146,20 +146,20 @@ func (s *Session) publish(dst []byte, fields [][]byte) []byte {
 	if e.reply != 0 && strings.HasPrefix(to, apiPrefix) && !strings.HasPrefix(to, pullPrefix) {
 		dst, fields[e.reply] = s.subscriptions.privateReply(dst, fields[e.reply])
 	}
-	if check, stream := bodyCheckOf(to); check != nil && !s.client.super {
+	if check := s.client.payloadCheck(to, e.header > 0); check != nil {
 		line := appendLine(nil, fields...)
-		s.held = &heldRequest{subject: to, stream: stream, check: check, bytes: line, body: len(line) + e.header}
+		s.held = &heldMessage{subject: to, check: check, bytes: line, header: len(line), body: len(line) + e.header}
 		return dst
 	}
 	s.noteChange(to)
 	return appendLine(dst, fields...)
 }
 
-// releaseRequest decides on the held request, whose body is complete.
-func (s *Session) releaseRequest(dst []byte) []byte {
+// releaseMessage decides on the held message, whose payload is complete.
+func (s *Session) releaseMessage(dst []byte) []byte {
 	q := s.held
 	s.held = nil
-	if v := q.check(s.client, q.stream, q.bytes[q.body:]); !v.Allowed {
+	if v := q.check(s.client, q.bytes[q.header:q.body], q.bytes[q.body:]); !v.Allowed {
 		return s.refusePublish(dst, q.subject, v)
 	}
 	s.noteChange(q.subject)

@@ -3,11 +3,12 @@
 //
 //	READ      receive the stream's messages in any way, use consumers
 //	WRITE     publish to the subjects
-//	DELETE    delete the stream, purge it, delete single messages
+//	DELETE    delete the stream, purge it, delete single messages, roll all of them up
 //	DESCRIBE  get information about the stream, without the subjects of its messages
 //	ALTER on the cluster  create and change streams, back them up and restore them
 //
-// Only administrators create streams, because a stream can copy others and publish anywhere.
+// Only administrators create streams, because a stream can copy others and publish anywhere. A rule
+// that denies a topic or a subject also holds for them.
 //
 // A Session stands between a client and the server, which knows no users. It decides on each
 // message by the current Rules, so no subscription, however wide or old, gets more than they allow.
@@ -25,8 +26,9 @@ import (
 )
 
 const (
-	read  = kmsg.ACLOperationRead
-	write = kmsg.ACLOperationWrite
+	read   = kmsg.ACLOperationRead
+	remove = kmsg.ACLOperationDelete
+	write  = kmsg.ACLOperationWrite
 )
 
 // verdict is a decision with the action that it is about.
@@ -54,6 +56,8 @@ type client struct {
 	super bool
 	// decided has recent decisions about streams.
 	decided map[access.Action]access.Decision
+	// within has recent results of denialsIn.
+	within map[access.Action][]*denial
 }
 
 // decidedMax limits the decisions that a connection remembers, and nameMax the length of their
@@ -118,7 +122,7 @@ func (c *client) publish(s string) verdict {
 	case isRequest(s):
 		return c.request(s)
 	}
-	if v, claimed := c.claims(write, &c.rules.stored, s, false); claimed {
+	if v, claimed := c.claims(write, s, false); claimed {
 		return v
 	}
 	if strings.HasPrefix(s, inboxPrefix) { // a response
@@ -135,10 +139,13 @@ func (c *client) receive(s, reply string, ownInbox bool) verdict {
 	// The server refuses such a reply from clients. The subject is the one that the stream has
 	// stored, which may be that of another stream.
 	if rest, ok := strings.CutPrefix(reply, deliveryPrefix); ok {
-		return c.stream(read, firstToken(rest))
+		if v := c.stream(read, firstToken(rest)); !v.Allowed {
+			return v
+		}
+		return c.denials(read, s, false)
 	}
 	if rest, ok := strings.CutPrefix(reply, backupPrefix); ok {
-		if v := c.stream(read, firstToken(rest)); !v.Allowed {
+		if v := c.messages(read, firstToken(rest)); !v.Allowed {
 			return v
 		}
 	}
@@ -167,7 +174,7 @@ func (c *client) read(s string, isFilter, ownInbox bool) verdict {
 	if isRequest(s) {
 		return forbidden(read, s)
 	}
-	if v, claimed := c.claims(read, &c.rules.stored, s, isFilter); claimed {
+	if v, claimed := c.claims(read, s, isFilter); claimed {
 		return v
 	}
 	if strings.HasPrefix(s, inboxPrefix) {
@@ -176,17 +183,29 @@ func (c *client) read(s string, isFilter, ownInbox bool) verdict {
 		}
 		return c.denials(read, s, isFilter)
 	}
-	if v, claimed := c.claims(read, &c.rules.republished, s, isFilter); claimed && !v.Allowed {
+	if v := c.copies(s, isFilter); !v.Allowed {
 		return v
 	}
 	return c.unclaimed(read, s)
 }
 
+// copies decides by the streams that republish to a subject, or to all subjects of a filter. The
+// subject that a message had in its stream is not known here.
+func (c *client) copies(s string, isFilter bool) verdict {
+	v := allowed
+	c.rules.republished.Visit(s, func(one *claim) {
+		if v.Allowed && (!isFilter || subject.Matches(s, one.filter)) {
+			v = c.messages(read, one.topic)
+		}
+	})
+	return v
+}
+
 // claims decides by the streams that have a subject, or all subjects of a filter. claimed is false
 // if there is none. In a subject, the server takes wildcards for plain tokens.
-func (c *client) claims(op kmsg.ACLOperation, all *subject.Routes[*claim], s string, isFilter bool) (v verdict, claimed bool) {
+func (c *client) claims(op kmsg.ACLOperation, s string, isFilter bool) (v verdict, claimed bool) {
 	v = allowed
-	all.Visit(s, func(one *claim) {
+	c.rules.stored.Visit(s, func(one *claim) {
 		if v.Allowed && (!isFilter || subject.Matches(s, one.filter)) {
 			claimed = true
 			v = c.topic(op, one.topic)
@@ -196,17 +215,6 @@ func (c *client) claims(op kmsg.ACLOperation, all *subject.Routes[*claim], s str
 		v = c.denials(op, s, isFilter)
 	}
 	return v, claimed
-}
-
-// denials decides by the rules that deny subjects by name.
-func (c *client) denials(op kmsg.ACLOperation, s string, isFilter bool) verdict {
-	v := allowed
-	c.rules.denied.Visit(s, func(d *denial) {
-		if c.who.Concerns(d.rule, op) && (!isFilter || subject.Matches(s, d.filter)) {
-			v = verdict{onTopic(op, s), access.Decision{Reason: access.ByACL, ACL: d.rule}}
-		}
-	})
-	return v
 }
 
 // unclaimed decides on a subject without a stream, as on a topic with that name. But a prefix that
@@ -220,7 +228,7 @@ func (c *client) unclaimed(op kmsg.ACLOperation, s string) verdict {
 		return v
 	}
 	for rule := range c.rules.image.ACLsFor(kmsg.ACLResourceTypeTopic, s) {
-		if _, exact := filterOf(rule); exact && c.who.Concerns(rule, op) {
+		if opensSubjects(rule) && c.who.Concerns(rule, op) {
 			return v
 		}
 	}
@@ -259,21 +267,28 @@ func (c *client) join(filter, queue string) verdict {
 		return forbidden(read, filter)
 	}
 	for _, s := range c.rules.streams {
-		for _, one := range slices.Concat(s.stored, s.republished) {
-			if !subject.Overlap(filter, one.filter) {
-				continue
-			}
-			if v := c.topic(read, s.topic); !v.Allowed {
-				return v
-			}
+		if v := c.topic(read, s.topic); !v.Allowed && overlapsClaim(filter, s.stored) {
+			return v
 		}
 	}
-	for _, d := range c.rules.denials {
-		if c.who.Concerns(d.rule, read) && subject.Overlap(filter, d.filter) {
-			return verdict{onTopic(read, filter), access.Decision{Reason: access.ByACL, ACL: d.rule}}
+	return c.capture(filter)
+}
+
+// capture decides on taking all messages of a filter, apart from those that streams store.
+func (c *client) capture(filter string) verdict {
+	for _, s := range c.rules.streams {
+		if !overlapsClaim(filter, s.republished) {
+			continue
+		}
+		if v := c.messages(read, s.topic); !v.Allowed {
+			return v
 		}
 	}
-	return allowed
+	return c.avoids(read, c.rules.denials, filter)
+}
+
+func overlapsClaim(filter string, all []*claim) bool {
+	return slices.ContainsFunc(all, func(one *claim) bool { return subject.Overlap(filter, one.filter) })
 }
 
 func firstToken(s string) string {

@@ -80,7 +80,7 @@ func TestRightsOnAStream(t *testing.T) {
 	c := clientOf(with(streams("orders", "secret"), rule(true, read, "orders"), rule(true, write, "log"),
 		prefixed(rule(true, read, "chat.")), prefixed(rule(true, read, "app")), rule(false, read, "orders.hidden")), "false")
 	check(t, "publish", c.publish, `$JS.API.INFO $JS.API.STREAM.INFO.orders $JS.API.CONSUMER.CREATE.orders.c.orders.> log _INBOX.x
-		$JS.API.CONSUMER.MSG.NEXT.orders:1.c $JS.ACK.orders.c.1.2.3.4.5 $JS.API.STREAM.INFO.app%2Enew
+		$JS.API.CONSUMER.INFO.orders:1.c $JS.ACK.orders.c.1.2.3.4.5 $JS.API.STREAM.INFO.app%2Enew
 		-orders.1 -secret.1 -log.1 -chat.1 -$JS.API.STREAM.NAMES -$JS.API.STREAM.CREATE.orders -$JS.API.STREAM.PURGE.orders
 		-$JS.API.STREAM.INFO.secret -$JS.API.CONSUMER.MSG.NEXT.secret.c -$JS.ACK.secret.c.1.2.3.4.5 -$JS.SNAPSHOT.ACK.secret.x.1.2
 		-$JS.API.STREAM.INFO.* -$JS.API.STREAM.SNAPSHOT.orders -_TROUPE.a.b.c`)
@@ -106,9 +106,9 @@ func TestOneDeniedTopic(t *testing.T) {
 
 func TestAdministratorsCopyOnlyWhatTheyMayRead(t *testing.T) {
 	c := clientOf(with(streams("orders", "secret"), rule(false, read, "secret")), "true")
-	check(t, "configure", func(body string) verdict { return c.configure("secret", []byte(body)) }, `{} {"mirror":{"name":"orders"}}
-		-{"mirror":{"name":"secret"}} -{"sources":[{"name":"orders"},{"NAME":"secret:1"}]} -{"republish":{"dest":"orders.x"}}
-		-{"config":{"mirror":{"name":"secret"}}}`)
+	check(t, "configure", func(body string) verdict { return c.configure("secret", false, []byte(body)) }, `{"subjects":["a"]} {"mirror":{"name":"orders"}}
+		-{"mirror":{"name":"secret"}} -{"sources":[{"name":"orders"},{"NAME":"secret:1"}]}
+		-{"subjects":["a"],"republish":{"dest":"orders.x"}} -{"subjects":["a"],"config":{"mirror":{"name":"secret"}}}`)
 }
 
 func TestDestinations(t *testing.T) {

@@ -2,6 +2,7 @@ package rights
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -37,16 +38,13 @@ type stream struct {
 	// definition and subjects are the texts of its settings.
 	definition, subjects string
 	stored, republished  []*claim
+	// holds are filters for the subjects of its messages, without those that it copies from the topics
+	// in origins.
+	holds, origins []string
 }
 
 // claim is a filter whose messages are records of a topic.
 type claim struct{ filter, topic string }
-
-// denial is a rule that denies the subjects of a filter.
-type denial struct {
-	filter string
-	rule   *message.ACL
-}
 
 // NewRules returns the rules of a node without metadata. With private inboxes, a client that may
 // not read all topics receives responses only on subjects with its name.
@@ -73,10 +71,9 @@ func (r *Rules) For(img *image.Image) *Rules {
 		if rule.ResourceType != kmsg.ACLResourceTypeTopic || rule.Permission != kmsg.ACLPermissionTypeDeny {
 			continue
 		}
-		if filter, exact := filterOf(rule); exact {
-			d := &denial{filter, rule}
+		if d := newDenial(rule); d != nil {
 			next.denials = append(next.denials, d)
-			next.denied.Add(filter, d)
+			next.denied.Add(d.filter, d)
 		}
 	}
 	return next
@@ -104,16 +101,51 @@ func (r *Rules) streamsOf(img *image.Image) (all []*stream) {
 
 func newStream(topic, definition, subjects string) *stream {
 	s := &stream{topic: topic, definition: definition, subjects: subjects}
-	c := config.FromTopic(topic, &setting.Topic{NATSStream: definition, NATSSubjects: subjects}, 1).Stream
-	for _, filter := range c.Subjects {
+	d := config.FromTopic(topic, &setting.Topic{NATSStream: definition, NATSSubjects: subjects}, 1)
+	for _, filter := range d.Stream.Subjects {
 		s.stored = append(s.stored, &claim{filter, topic})
 	}
-	if to := c.RePublish; to != nil && to.Destination != "" {
-		s.republished = []*claim{{destinations(to.Destination), topic}}
-	} else if to != nil { // the messages keep their subjects
-		s.republished = []*claim{{cmp.Or(to.Source, ">"), topic}}
+	var stored storedPlan
+	_ = json.Unmarshal([]byte(definition), &stored) // a topic may have none
+	if to := stored.Config.Republish; to != nil {
+		s.republished = []*claim{{to.filter(), topic}}
+	}
+	s.holds = slices.Concat(d.Stream.Subjects, stored.Config.transformed())
+	if d.Shared && d.Prefix != "" { // Kafka's clients write any key
+		s.holds = append(s.holds, string(d.Prefix)+">")
+	}
+	for _, o := range stored.Config.origins() {
+		from, _ := config.TopicOf(o.Name)
+		s.origins = append(s.origins, from)
 	}
 	return s
+}
+
+// stream returns that of a topic; nil if it has none.
+func (r *Rules) stream(topic string) *stream {
+	i, found := slices.BinarySearchFunc(r.streams, topic, func(s *stream, topic string) int { return cmp.Compare(s.topic, topic) })
+	if !found {
+		return nil
+	}
+	return r.streams[i]
+}
+
+// subjectsIn returns filters for the subjects of a stream's messages, copies included.
+func (r *Rules) subjectsIn(topic string) (filters []string) {
+	topics := []string{topic}
+	for i := 0; i < len(topics); i++ {
+		s := r.stream(topics[i])
+		if s == nil {
+			continue
+		}
+		filters = append(filters, s.holds...)
+		for _, from := range s.origins {
+			if !slices.Contains(topics, from) {
+				topics = append(topics, from)
+			}
+		}
+	}
+	return filters
 }
 
 // destinations returns a filter for all subjects that a subject transform can produce.
@@ -131,14 +163,11 @@ func destinations(pattern string) string {
 	return strings.Join(tokens, ".")
 }
 
-// filterOf returns the subjects that a rule's pattern stands for. exact is false if no filter does:
-// NATS has no part of a token, so a prefix has to end with a dot.
-func filterOf(a *message.ACL) (filter string, exact bool) {
-	if a.Pattern == kmsg.ACLResourcePatternTypeLiteral {
-		return a.Name, subject.Literal(a.Name) && !strings.HasPrefix(a.Name, "$")
-	}
+// opensSubjects reports whether a rule that allows is meant for subjects, too. NATS has no part of
+// a token, so a prefix has to end with a dot.
+func opensSubjects(a *message.ACL) bool {
 	begin, dotted := strings.CutSuffix(a.Name, ".")
-	return a.Name + ">", dotted && subject.Literal(begin) && !strings.HasPrefix(begin, "$")
+	return dotted == (a.Pattern == kmsg.ACLResourcePatternTypePrefixed) && subject.Literal(begin) && !strings.HasPrefix(begin, "$")
 }
 
 // MayRespond reports whether a response or delivery may go to a subject. A client chooses that

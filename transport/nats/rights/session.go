@@ -2,6 +2,7 @@ package rights
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -23,13 +24,15 @@ type Session struct {
 	in, out frames
 	// connected is set after CONNECT. broken is set after a line for which the server disconnects.
 	connected, broken bool
-	// held is a request that waits for the rest of its body; nil: none does.
-	held          *heldRequest
+	// held is a message that waits for the rest of its payload; nil: none does.
+	held          *heldMessage
 	subscriptions subscriptions
 	errors        errorQueue
 	events        []Event
 	// checked are the rules that all subscriptions were last checked with.
 	checked *Rules
+	// exposures counts the changes of the rules that have taken hidden subjects from their stream.
+	exposures int
 }
 
 // Event is something for the audit log: a refusal, or a change that the client was allowed.
@@ -55,9 +58,38 @@ func (s *Session) Restrict(r *Rules, who access.Client, secret string) {
 // SetRules replaces the rules of a restricted session.
 func (s *Session) SetRules(r *Rules) {
 	if s.client != nil && s.client.rules != r {
+		if s.exposes(r) {
+			s.exposures++
+		}
 		s.client = newClient(r, s.client.who)
 	}
 }
+
+// exposes reports whether a stream that the client may not read loses subjects in the next rules,
+// and the client is subscribed to them.
+func (s *Session) exposes(next *Rules) bool {
+	for _, old := range s.client.rules.streams {
+		now := next.stream(old.topic)
+		if now == old || s.client.messages(read, old.topic).Allowed {
+			continue
+		}
+		gone := slices.Concat(old.stored, old.republished)
+		if now != nil {
+			kept := slices.Concat(now.stored, now.republished)
+			gone = slices.DeleteFunc(gone, func(c *claim) bool { return slices.ContainsFunc(kept, func(k *claim) bool { return *k == *c }) })
+		}
+		for _, sub := range s.subscriptions.byID {
+			if overlapsClaim(sub.filter, gone) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Exposures rises when messages that the server holds for the client may be those of a stream that
+// it must not read, and the rules no longer show that.
+func (s *Session) Exposures() int { return s.exposures }
 
 // CheckSubscriptions reports whether the rules still allow all subscriptions. If not, the client
 // gets nothing that they deny, but learns that only by subscribing again.
@@ -97,11 +129,11 @@ func (s *Session) noteRefusal(verb, subject string, v verdict) {
 
 // noteChange records an allowed request if it changes a stream.
 func (s *Session) noteChange(subject string) {
-	requestKinds.Visit(subject, func(kind requestKind) {
+	requestKinds.Visit(subject, func(kind *requestKind) {
 		if kind.change == "" {
 			return
 		}
-		name := kind.stream(subject)
+		name, _ := kind.stream(subject)
 		topic, _ := config.TopicOf(name)
 		e := Event{Request: "PUB " + subject, Change: fmt.Sprintf("%s %.*s", kind.change, nameMax, name),
 			Action: onTopic(kind.operation, topic), Decision: access.Decision{Allowed: true, Reason: access.NotConfigured}}

@@ -1,0 +1,88 @@
+package rights
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+)
+
+const everything = kmsg.ACLOperationAll
+
+// sending decides on SUBJECT|BODY or SUBJECT||HEADER as a session of alice does, who has all rights
+// that no rule denies.
+func sending(img *image.Image) func(string) verdict {
+	rules := NewRules(policy("true"), false).For(with(img, rule(true, everything, "*")))
+	return func(text string) (v verdict) {
+		parts := strings.Split(text+"||", "|")
+		header := ""
+		if parts[2] != "" {
+			header = "NATS/1.0\r\n" + parts[2] + "\r\n\r\n"
+		}
+		s := NewSession("")
+		s.Restrict(rules, alice, "key")
+		sent := fmt.Sprintf("HPUB %s %d %d\r\n%s%s\r\n", parts[0], len(header), len(header+parts[1]), header, parts[1])
+		v.Allowed = string(s.FromClient(nil, []byte(sent))) == sent
+		return v
+	}
+}
+
+func defined(topic, config string) *message.ConfigRecord {
+	return &message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: topic}, Key: "nats.stream",
+		Value: new(`{"config":` + config + `}`)}
+}
+
+func TestDeniedSubjectsInStreams(t *testing.T) {
+	img := with(streams("pay", "orders", "copy"), defined("copy", `{"sources":[{"name":"pay"}]}`),
+		defined("pay", `{"republish":{"src":"pay.>","dest":"feed.>"}}`))
+	for _, denied := range []*message.ACLRecord{rule(false, everything, "pay.boss"), prefixed(rule(false, everything, "pay.bo"))} {
+		img := with(img, denied)
+		check(t, "send", sending(img), strings.ReplaceAll(`pay.anna -pay.boss
+			@DIRECT.GET.pay.pay.anna -@DIRECT.GET.pay.pay.boss -@DIRECT.GET.pay.pay.* -@DIRECT.GET.copy|{"seq":1} @DIRECT.GET.orders|{"seq":1}
+			@DIRECT.GET.pay|{"multi_last":["pay.anna"]} -@DIRECT.GET.pay|{"multi_last":["pay.anna",""]} -@DIRECT.GET.pay:0|{"seq":1}
+			@STREAM.MSG.GET.pay|{"last_by_subj":"pay.anna"} -@STREAM.MSG.GET.pay|{"seq":1,"multi_last":["pay.anna"]}
+			-@STREAM.MSG.GET.pay|{"next_by_subj":"*.boss"} @STREAM.INFO.pay -@STREAM.INFO.pay|{"subjects_filter":">"}
+			@CONSUMER.CREATE.pay.c|{"config":{"filter_subject":"pay.anna"}} -@CONSUMER.CREATE.pay.c|{"config":{}}
+			-@CONSUMER.DURABLE.CREATE.pay.c|{"config":{"filter_subjects":["pay.anna","pay.boss"]}}
+			-@CONSUMER.MSG.NEXT.pay.c -@CONSUMER.MSG.NEXT.copy.c @CONSUMER.MSG.NEXT.orders.c -@STREAM.SNAPSHOT.pay
+			@STREAM.PURGE.pay|{"filter":"pay.anna"} -@STREAM.PURGE.pay -@STREAM.MSG.DELETE.pay -@STREAM.DELETE.pay
+			-@STREAM.UPDATE.pay|{"subjects":["other"]} -@STREAM.CREATE.new|{"mirror":{"name":"copy"}}
+			pay.anna||Nats-Schedule-Target:pay.ben -pay.anna||Nats-Schedule-Target:pay.boss -pay.anna||Nats-Schedule-Source:pay.boss
+			-pay.anna||Nats-Rollup:all`, "@", apiPrefix))
+		c := clientOf(with(img, rule(true, read, "*")), "false")
+		check(t, "deliver", func(s string) verdict { return c.receive(s, "$JS.ACK.pay.c", true) }, "pay.anna -pay.boss")
+		check(t, "receive", receiving(c), "pay.anna -pay.boss -feed.boss")
+	}
+}
+
+func TestDeniedKeys(t *testing.T) {
+	subjects := &message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: "KV_cfg"}, Key: "nats.subjects",
+		Value: new("$KV.cfg.>")}
+	check(t, "send", sending(with(streams("KV_cfg"), subjects, prefixed(rule(false, everything, "$KV.cfg.secret.")))),
+		"$KV.cfg.open -$KV.cfg.secret.db $JS.API.DIRECT.GET.KV_cfg.$KV.cfg.open -$JS.API.DIRECT.GET.KV_cfg.$KV.cfg.secret.db")
+}
+
+func TestDenialsHoldForAdministrators(t *testing.T) {
+	img := with(streams("pay", "log", "own"), rule(false, everything, "pay"), rule(false, remove, "log"),
+		prefixed(rule(false, everything, "board.")), defined("pay", `{"republish":{"dest":"feed.>"}}`))
+	check(t, "send", sending(img), strings.ReplaceAll(`@CREATE.new|{"subjects":["new.>"]} @UPDATE.own|{"max_msgs":1} @CREATE.log|{}
+		-@UPDATE.pay|{"max_msgs":1} -@UPDATE.log|{"max_msgs":1} -@CREATE.new|{"subjects":["*.x"]} -@CREATE.new|{"subjects":["feed.a"]}
+		-@RESTORE.new|{"config":{"subjects":["board.>"]}} -@CREATE.new|{"subject_transform":{"dest":"board.x"}}
+		@CREATE.new|{"republish":{"dest":"own.>"}} -@CREATE.new|{"republish":{"dest":"pay.>"}} -@CREATE.new|{"republish":{"dest":"board.x"}}`,
+		"@", streamPrefix))
+	img = with(img, rule(true, everything, "*"))
+	check(t, "set", func(text string) (v verdict) {
+		subjects, definition, _ := strings.Cut(text, "|")
+		v.Action, v.Decision = DecideSettings(policy("false"), img, alice, "own", subjects, definition)
+		return v
+	}, `own.> -own.>,board.> -own.>|{"config":{"sources":[{"name":"pay"}]}} -own.>|{"config":{"republish":{"dest":"pay.>"}}}`)
+}
+
+func TestRollupOfAllNeedsTheRightToDelete(t *testing.T) {
+	check(t, "send", sending(with(streams("log", "own"), rule(false, remove, "log"))),
+		"log.1||Nats-Rollup:sub -log.1||Nats-Rollup:all -log.1||Nats-Rollup:ALL own.1||Nats-Rollup:all")
+}

@@ -1,0 +1,125 @@
+package rights
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+)
+
+// payloadCheck decides on the header and the body of a message whose subject is allowed. It ignores
+// errors in JSON, because JetStream refuses what is malformed.
+type payloadCheck func(c *client, header, body []byte) verdict
+
+// payloadCheck returns nil if the subject of a message shows all rights that it needs.
+func (c *client) payloadCheck(s string, hasHeader bool) (check payloadCheck) {
+	switch {
+	case c.super:
+	case strings.HasPrefix(s, apiPrefix):
+		return c.requestCheck(s)
+	case hasHeader:
+		c.rules.stored.Visit(s, func(one *claim) {
+			check = func(c *client, header, _ []byte) verdict { return c.headers(one.topic, header) }
+		})
+	}
+	return check
+}
+
+func (c *client) requestCheck(s string) (check payloadCheck) {
+	requestKinds.Visit(s, func(kind *requestKind) {
+		name, rest := kind.stream(s)
+		switch {
+		case kind.selects != nil && len(c.denialsIn(kind.operation, name)) > 0:
+			check = func(c *client, _, body []byte) verdict {
+				return c.messages(kind.operation, name, kind.selects(rest, body)...)
+			}
+		case kind.admin && kind.change != "":
+			exists := strings.HasPrefix(s, streamPrefix+"UPDATE.")
+			check = func(c *client, _, body []byte) verdict { return c.configure(name, exists, body) }
+		case strings.HasPrefix(s, streamPrefix+"INFO."):
+			check = func(c *client, _, body []byte) verdict { return c.inform(name, body) }
+		}
+	})
+	return check
+}
+
+// headers decides on those headers of a stream's message that concern other messages.
+func (c *client) headers(topic string, block []byte) verdict {
+	v := allowed
+	for line := range strings.SplitSeq(string(block), lineEnd) {
+		name, value, _ := strings.Cut(line, ":")
+		value = strings.TrimSpace(value)
+		switch {
+		case !v.Allowed:
+		case IsRollupOfAll(name, value):
+			v = c.messages(remove, topic)
+		case name == "Nats-Schedule-Target", name == "Nats-Scheduler":
+			v = c.denials(write, value, false)
+		case name == "Nats-Schedule-Source":
+			v = c.denials(read, value, false)
+		}
+	}
+	return v
+}
+
+// RollupHeader names the messages that a message replaces.
+const RollupHeader = "Nats-Rollup"
+
+// IsRollupOfAll reports whether a header makes its message replace all others, like a purge.
+func IsRollupOfAll(name, value string) bool {
+	return name == RollupHeader && strings.EqualFold(value, "all")
+}
+
+// inform decides on a request for information. The subjects of messages are the keys of records, so
+// a list of them needs READ.
+func (c *client) inform(name string, body []byte) verdict {
+	var request struct {
+		Filter string `json:"subjects_filter"`
+	}
+	_ = json.Unmarshal(body, &request)
+	if request.Filter == "" {
+		return allowed
+	}
+	return c.messages(read, name, request.Filter)
+}
+
+// given returns the filters that are not empty.
+func given(filters ...string) []string {
+	return slices.DeleteFunc(filters, func(f string) bool { return f == "" })
+}
+
+func selectedByGet(_ string, body []byte) []string {
+	var request struct {
+		Last string `json:"last_by_subj"`
+		Next string `json:"next_by_subj"`
+	}
+	_ = json.Unmarshal(body, &request)
+	return given(request.Last, request.Next)
+}
+
+func selectedByDirectGet(rest string, body []byte) []string {
+	if rest != "" {
+		return []string{rest}
+	}
+	var request struct {
+		Several []string `json:"multi_last"`
+	}
+	_ = json.Unmarshal(body, &request)
+	return append(request.Several, selectedByGet("", body)...)
+}
+
+func selectedByConsumer(_ string, body []byte) []string {
+	var request struct {
+		Config struct {
+			One     string   `json:"filter_subject"`
+			Several []string `json:"filter_subjects"`
+		}
+	}
+	_ = json.Unmarshal(body, &request)
+	return append(request.Config.Several, given(request.Config.One)...)
+}
+
+func selectedByPurge(_ string, body []byte) []string {
+	var request struct{ Filter string }
+	_ = json.Unmarshal(body, &request)
+	return given(request.Filter)
+}
