@@ -279,7 +279,7 @@ func (v *converter) fill(m *Record, r *record.Record) {
 		}
 		m.Headers = append(m.Headers, h)
 	}
-	if r.Value == nil && m.omitted == 0 && d.Stream.MaxMsgsPer > 0 {
+	if r.Value == nil && m.omitted == 0 && d.MarksTombstones() {
 		if _, marked := content.Get(m.Headers, bucketOperation); !marked {
 			_, marked = content.Get(m.Headers, server.JSMarkerReason)
 			if !marked {

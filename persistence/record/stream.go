@@ -28,6 +28,8 @@ type Entry struct {
 type Stream struct {
 	// KeepKeys sets Entry.Key.
 	KeepKeys bool
+	// KeptKeyMax leaves Entry.Key nil for longer keys; 0: there is no limit.
+	KeptKeyMax int64
 
 	batch     Batch
 	codec     Codec
@@ -173,7 +175,7 @@ func (s *Stream) readKey(e *Entry, end, keyMax int64) bool {
 	if !ok || size < -1 || size > end-s.position() {
 		return false
 	}
-	if !s.KeepKeys || size < 0 || size > keyMax {
+	if !s.KeepKeys || size < 0 || size > keyMax || s.KeptKeyMax > 0 && size > s.KeptKeyMax {
 		return s.skip(max(size, 0))
 	}
 	e.Key, ok = s.nextBytes(int(size))

@@ -2,8 +2,11 @@ package kafka
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -22,6 +25,11 @@ type streamRules struct {
 	// would never get another record. nil: any key is allowed.
 	subjects *subject.Routes[bool]
 	prefix   subject.Prefix
+	// onlyDotted is set if the subjects cover all keys but those that begin with a dot.
+	onlyDotted bool
+	// transformFrom and transformTo match the subjects that the stream's transform replaces and gives;
+	// empty: it has none. A record is stored as it is, so its key must stand for the final subject.
+	transformFrom, transformTo string
 	// rollsUp is set if a record can replace all messages. That needs DELETE, and keepsAll is set for
 	// a producer without it.
 	rollsUp, keepsAll bool
@@ -41,8 +49,12 @@ func newStreamRules(t *setting.Topic) (r streamRules) {
 		r.closed = "is sealed"
 	case s.Config.Mirror != nil:
 		r.closed = "mirrors the stream " + s.Config.Mirror.Name
-	case len(subjects) == 0, s.Config.Transform != nil, slices.Contains(subjects, string(r.prefix)+">"):
-	default:
+	case len(subjects) > 0:
+		if t := s.Config.Transform; t != nil && t.Destination != "" {
+			r.transformFrom = cmp.Or(t.Source, ">")
+			r.transformTo = destinationFilter(t.Destination)
+		}
+		r.onlyDotted = r.transformTo == "" && slices.Contains(subjects, string(r.prefix)+">")
 		r.subjects = &subject.Routes[bool]{}
 		for _, one := range subjects {
 			r.subjects.Add(one, true)
@@ -51,8 +63,28 @@ func newStreamRules(t *setting.Topic) (r streamRules) {
 	return r
 }
 
+// oneToken and severalTokens find the placeholders in a token of a transform's destination.
+var (
+	oneToken      = regexp.MustCompile(`^\$\d+$|\{\{`)
+	severalTokens = regexp.MustCompile(`(?i)\{\{\s*(split|slice)`)
+)
+
+// destinationFilter returns a filter that matches every subject that a transform can give.
+func destinationFilter(destination string) string {
+	tokens := strings.Split(destination, ".")
+	for i, token := range tokens {
+		switch {
+		case severalTokens.MatchString(token):
+			return strings.Join(append(tokens[:i], ">"), ".")
+		case oneToken.MatchString(token):
+			tokens[i] = "*"
+		}
+	}
+	return strings.Join(tokens, ".")
+}
+
 const (
-	// checkedBytesMax limits the records whose keys are checked, since a key is read as a whole.
+	// checkedBytesMax limits the records whose headers are checked, since each is read as a whole.
 	checkedBytesMax = 32 << 20
 	// shownSubjectMax is how much of a subject an error repeats.
 	shownSubjectMax = 200
@@ -72,20 +104,41 @@ func (r *streamRules) check(topic string, b record.Batch, decompressedMax int64)
 	if r.subjects == nil {
 		return nil
 	}
-	records := record.OpenStream(b, min(decompressedMax, checkedBytesMax))
+	records := record.OpenStream(b, decompressedMax)
 	defer records.Close()
 	records.KeepKeys = true
+	records.KeptKeyMax = message.NATSSubjectMax // a longer key counts as none
 	var one record.Entry
 	for index := int32(0); records.Next(&one); index++ {
-		s, taken := r.prefix.Subject(one.Key), false
-		r.subjects.Visit(s, func(bool) { taken = true })
-		if !taken {
-			why := fmt.Sprintf("the key stands for the subject %.*q, which is not among the nats.subjects of the topic %s: "+
-				"use another key, or give the stream the subject %s>", shownSubjectMax, s, topic, r.prefix)
+		if why := r.checkKey(topic, one.Key); why != "" {
 			return &record.ProduceError{Code: int16(message.InvalidRecord), Message: why, Records: []record.RecordError{{Index: index, Message: why}}}
 		}
 	}
-	return refuseUnread(topic, records)
+	return nil
+}
+
+// checkKey returns why the stream can have no message with a key's subject; empty if it can.
+func (r *streamRules) checkKey(topic string, key []byte) string {
+	if r.onlyDotted && !bytes.HasPrefix(key, []byte(".")) {
+		return ""
+	}
+	s, taken := r.prefix.Subject(key), false
+	r.subjects.Visit(s, func(bool) { taken = true })
+	switch {
+	case r.transformTo != "" && subject.Matches(s, r.transformTo):
+		return ""
+	case r.transformTo != "" && (!taken || subject.Matches(s, r.transformFrom)):
+		example, _ := r.prefix.Key(r.transformTo)
+		return fmt.Sprintf("the key stands for the subject %.*q, but the stream of the topic %s transforms subjects to %s, "+
+			"and records are stored as they are: use a key of the form %s", shownSubjectMax, s, topic, r.transformTo, example)
+	case taken:
+		return ""
+	case !strings.HasPrefix(s, string(r.prefix)):
+		return fmt.Sprintf("a key that begins with a dot stands for a whole subject, and %.*q is not among the nats.subjects "+
+			"of the topic %s: use another key", shownSubjectMax, s, topic)
+	}
+	return fmt.Sprintf("the key stands for the subject %.*q, which is not among the nats.subjects of the topic %s: "+
+		"use another key, or give the stream the subject %s>", shownSubjectMax, s, topic, r.prefix)
 }
 
 // refuseRollup refuses a batch with a record that replaces all messages of the stream.
@@ -105,11 +158,6 @@ func refuseRollup(topic string, b record.Batch, most int64) *record.ProduceError
 			}
 		}
 	}
-	return refuseUnread(topic, records)
-}
-
-// refuseUnread refuses a batch that was too large to be read to its end.
-func refuseUnread(topic string, records *record.Stream) *record.ProduceError {
 	if records.Err() != nil {
 		return &record.ProduceError{Code: int16(message.MessageTooLarge),
 			Message: fmt.Sprintf("the stream of the topic %s takes batches of up to %d bytes before compression", topic, checkedBytesMax)}

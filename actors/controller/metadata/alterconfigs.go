@@ -65,7 +65,7 @@ func (t *task) alterResource(r *message.AlterResource, replace bool) message.Pro
 	own := t.image().Config(r.Kind, r.Name)
 	next := own
 	if replace {
-		next = nil
+		next = keptByReplace(own)
 	}
 	for _, op := range r.Ops {
 		value, err := t.alterValue(scope, r.Resource, next, op)
@@ -95,7 +95,8 @@ func (t *task) checkCombined(r *message.AlterResource, next image.Overrides) err
 	case message.ResourceGroup:
 		return l.CheckGroup(next)
 	case message.ResourceTopic:
-		return errors.Join(l.CheckTopic(next, changed), t.checkSubjects(r.Name, changed))
+		own, partitions := t.image().Config(r.Kind, r.Name), len(t.image().Topic(r.Name).Partitions)
+		return errors.Join(l.CheckTopic(next, changed), t.checkSubjects(r.Name, changed), checkStreamPartitions(r.Name, partitions, own, next))
 	case message.ResourceBroker:
 		if r.Name == "" {
 			l.Broker = nil

@@ -60,6 +60,9 @@ func (t *task) createTopic(n *message.NewTopic, r *message.TopicCreated, room *i
 	if p.Code != message.OK {
 		return p
 	}
+	if err := checkStreamPartitions(n.Name, len(placed), nil, own); err != nil {
+		return refuse(message.InvalidConfig, "%s", err)
+	}
 	r.ID = t.newUUID()
 	r.Partitions = int32(len(placed))
 	r.ReplicationFactor = int16(len(placed[0]))

@@ -63,15 +63,65 @@ func keyPrefix(o image.Overrides) subject.Prefix {
 	return setting.KeyPrefix(o["nats.prefix"], o["nats.subjects"], o["nats.stream"])
 }
 
-// checkStreamGrowth refuses a second partition where a copy would miss messages. The stream gets
-// another name then, and copies read one partition.
+// streamSettings are the settings that make a topic a stream. ownLogSettings are those that a NATS
+// client's stream has set besides.
+var (
+	streamSettings = []string{"nats.subjects", "nats.stream", "nats.prefix"}
+	ownLogSettings = []string{"cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes"}
+)
+
+// keptByReplace returns the overrides that stay when a request replaces all without naming them.
+// Tools that send such requests do not know streams, and would end one or expire its messages.
+func keptByReplace(own image.Overrides) (kept image.Overrides) {
+	names := streamSettings
+	if !setting.ParseStream(own["nats.stream"]).Shared {
+		names = slices.Concat(names, ownLogSettings)
+	}
+	for _, name := range names {
+		if value, ok := own[name]; ok {
+			kept = kept.With(name, &value)
+		}
+	}
+	return kept
+}
+
+// needsOnePartition returns why a topic's stream cannot have several partitions; empty if it can.
+func needsOnePartition(topic string, own image.Overrides) string {
+	switch s := setting.ParseStream(own["nats.stream"]); {
+	case s.Restoring:
+		return "a stream that is being restored from a backup"
+	case s.Config.Mirror != nil:
+		return "a mirror, which keeps the sequences of one stream"
+	case setting.IsBucket(topic, own["nats.subjects"]):
+		return "a key-value bucket or an object store, whose clients read only one stream"
+	case s.Config.Retention == "interest":
+		return "a stream with interest retention, which drops the messages of a partition without consumers"
+	case s.Config.Retention == "workqueue":
+		return "a work queue, whose consumers read only one partition"
+	case s.Config.Counter:
+		return "a stream of counters, whose totals would begin again in another partition"
+	}
+	return ""
+}
+
+// checkStreamPartitions refuses settings that a topic's number of partitions does not allow. A
+// topic that has them already can still be changed.
+func checkStreamPartitions(topic string, partitions int, own, next image.Overrides) error {
+	if why := needsOnePartition(topic, next); partitions > 1 && why != "" && why != needsOnePartition(topic, own) {
+		return fmt.Errorf("with %d partitions, the topic %s cannot be %s", partitions, topic, why)
+	}
+	return nil
+}
+
+// checkStreamGrowth refuses more partitions where clients or copies would miss messages. With the
+// second one the stream gets another name, and copies read one partition.
 func (t *task) checkStreamGrowth(topic *image.Topic) message.Problem {
 	own := t.image().Config(message.ResourceTopic, topic.Name)
+	if why := needsOnePartition(topic.Name, own); why != "" {
+		return refuse(message.InvalidPartitions, "The topic %s cannot get more partitions: it is %s.", topic.Name, why)
+	}
 	if len(topic.Partitions) > 1 || !config.IsStream(own) {
 		return message.Problem{}
-	}
-	if s := setting.ParseStream(own["nats.stream"]); s.Restoring || s.Config.Mirror != nil {
-		return refuse(message.InvalidPartitions, "The topic %s is a JetStream mirror or is being restored, and needs one partition.", topic.Name)
 	}
 	origin := setting.StreamOrigin{Name: config.StreamName(topic.Name, 0, 1)}
 	for other, configs := range t.image().Configured(message.ResourceTopic) {

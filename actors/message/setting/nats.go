@@ -40,17 +40,32 @@ type Stream struct {
 	// HasPrefix is set if nats.prefix has the prefix even when it is empty.
 	HasPrefix bool `json:"has_prefix"`
 	Config    struct {
-		Sealed      bool           `json:"sealed"`
-		AllowRollup bool           `json:"allow_rollup_hdrs"`
-		Mirror      *StreamOrigin  `json:"mirror"`
-		Sources     []StreamOrigin `json:"sources"`
-		Transform   *struct{}      `json:"subject_transform"`
+		Sealed      bool             `json:"sealed"`
+		Retention   string           `json:"retention"`
+		Counter     bool             `json:"allow_msg_counter"`
+		AllowRollup bool             `json:"allow_rollup_hdrs"`
+		Mirror      *StreamOrigin    `json:"mirror"`
+		Sources     []StreamOrigin   `json:"sources"`
+		Transform   *StreamTransform `json:"subject_transform"`
 	} `json:"config"`
 }
 
 // StreamOrigin is a stream that another one copies.
 type StreamOrigin struct {
 	Name string `json:"name"`
+}
+
+// StreamTransform is how a stream maps the subjects of published messages.
+type StreamTransform struct {
+	Source      string `json:"src"`
+	Destination string `json:"dest"`
+}
+
+// IsBucket reports by a topic's name and its value of nats.subjects whether NATS clients use it as
+// a key-value bucket or an object store.
+func IsBucket(topic, subjects string) bool {
+	return strings.HasPrefix(topic, "KV_") && strings.Contains(subjects, "$KV.") ||
+		strings.HasPrefix(topic, "OBJ_") && strings.Contains(subjects, "$O.")
 }
 
 // ParseStream reads a value of nats.stream. A topic without one is shared.

@@ -32,6 +32,10 @@ type Definition struct {
 	Stored bool `json:"-"`
 	// compacted is set if the topic is compacted by key.
 	compacted bool
+	// keepsReplaced is set if the topic promises its consumers the records that newer ones replace.
+	keepsReplaced bool
+	// prefixKept is set if the topic has nats.prefix, as after subjects with another beginning.
+	prefixKept bool
 	// Prefix is what the subjects have before the record key.
 	Prefix subject.Prefix `json:"-"`
 }
@@ -70,6 +74,8 @@ func FromTopic(stream string, t *setting.Topic, replicas int) (d Definition) {
 			AllowRollup: t.CleanupCompact, MaxBytes: -1, MaxMsgs: -1, MaxMsgSize: -1, MaxConsumers: -1, Storage: server.FileStorage}}
 	}
 	d.compacted = t.CleanupCompact
+	d.keepsReplaced = t.MinCompactionLagMillis > 0 && !setting.IsBucket(stream, t.NATSSubjects)
+	d.prefixKept = t.NATSPrefix != ""
 	if d.Shared && d.Stream.MaxMsgsPer == 0 {
 		d.Stream.MaxMsgsPer = d.perSubjectOfTopic()
 	}
@@ -93,15 +99,20 @@ func FromTopic(stream string, t *setting.Topic, replicas int) (d Definition) {
 func (d *Definition) SubjectsForAll() []string {
 	c := &d.Stream
 	others := len(c.Sources) > 0 || c.SubjectTransform != nil || d.Prefix != subject.PrefixOf(c.Subjects)
-	if !d.Shared || others || slices.Contains(c.Subjects, string(d.Prefix)+">") {
+	if !d.Shared || others || d.prefixKept && slices.Contains(c.Subjects, string(d.Prefix)+">") {
 		return nil
 	}
 	return c.Subjects
 }
 
+// MarksTombstones reports whether NATS clients get a record without a value as a deleted key.
+func (d *Definition) MarksTombstones() bool {
+	return d.Stream.MaxMsgsPer > 0 || d.Shared && d.compacted
+}
+
 // perSubjectOfTopic is how many messages of a subject the topic's cleanup.policy keeps.
 func (d *Definition) perSubjectOfTopic() int64 {
-	if d.compacted {
+	if d.compacted && !d.keepsReplaced {
 		return 1
 	}
 	return -1
