@@ -118,7 +118,12 @@ type indexSaved struct{ err error }
 
 func (s *Stream) indexSaved(c stage.Context, m *indexSaved) {
 	v := &s.index
-	if c.Answers() != v.request || s.content == nil {
+	if c.Answers() != v.request {
+		return
+	}
+	if v.saving == nil { // the stream was reset meanwhile, and waits to open its index
+		v.request = 0
+		s.continueFollow(c)
 		return
 	}
 	s.content.Saved(v.saving)

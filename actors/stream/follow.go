@@ -69,7 +69,9 @@ func (s *Stream) continueFollow(c stage.Context) {
 		s.reset(c)
 	}
 	if s.content == nil {
-		s.openIndex(c, view, b)
+		if s.index.request == 0 { // a save of the last index removes files that the next would use
+			s.openIndex(c, view, b)
+		}
 		return
 	}
 	s.dropBefore(c, b.LogStart)

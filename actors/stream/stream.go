@@ -231,7 +231,7 @@ func (s *Stream) reset(c stage.Context) {
 	s.writer.refuseRequests(c)
 	s.closeIndexFiles()
 	*s = Stream{id: s.id, options: s.options, leadership: s.leadership, carried: s.carried, outgoing: s.outgoing, refused: s.refused, trimTimer: s.trimTimer,
-		copiers: copiers{timer: s.copiers.timer}}
+		copiers: copiers{timer: s.copiers.timer}, index: indexSaver{request: s.index.request}}
 }
 
 // close stops serving clients, and answers when everything is stored.
