@@ -241,5 +241,6 @@ func (k *Controller) lostMajorityRefusal(m *message.RegisterBroker) *message.Bro
 	}
 	return &message.BrokerRegistered{Problem: message.Problem{Code: message.InconsistentVoterSet, Message: fmt.Sprintf(
 		"the metadata quorum has lost its majority: of its %d voters the nodes %d have come back with empty disks or older copies, "+
-			"and what was decided may be nowhere else: stop all nodes, and run 'troupe cluster recover' on the data directories that survive", len(k.conf.GetVoters()), lost)}}
+			"and what was decided may be nowhere else: stop all nodes, and run 'troupe cluster recover' on the data directories that survive",
+		len(k.conf.GetVoters()), lost)}}
 }

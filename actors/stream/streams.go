@@ -486,7 +486,8 @@ func (a *Streams) delete(c stage.Context, m *message.NATSMessage, tokens []strin
 		a.refuse(c, m, server.JSApiStreamDeleteResponseType, server.NewJSStreamDeleteError(err))
 		return
 	}
-	a.ask(c, message.ControllerAt(c.Self().Node), &message.DeleteTopics{Topics: []message.TopicRef{{ID: t.ID}}}, changeTimeout, func(c stage.Context, answer any) {
+	deletion := &message.DeleteTopics{Topics: []message.TopicRef{{ID: t.ID}}}
+	a.ask(c, message.ControllerAt(c.Self().Node), deletion, changeTimeout, func(c stage.Context, answer any) {
 		if problem := problemOf(answer); problem != nil {
 			a.refuse(c, m, server.JSApiStreamDeleteResponseType, server.NewJSStreamDeleteError(problem))
 			return

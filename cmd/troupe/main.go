@@ -67,7 +67,8 @@ func newRoot() *cobra.Command {
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
-	root.AddCommand(newServer(), newTopic(), newProduce(), newConsume(), newGroup(), newTxn(), newConfig(), newLog(), newCluster(), newNode(), newPartition(), newMetadata(), newSalvage(), newUser(), newACL(), newCert(), newBench(), newSim(), newVersion())
+	root.AddCommand(newServer(), newTopic(), newProduce(), newConsume(), newGroup(), newTxn(), newConfig(), newLog(),
+		newCluster(), newNode(), newPartition(), newMetadata(), newSalvage(), newUser(), newACL(), newCert(), newBench(), newSim(), newVersion())
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SuggestionsMinimumDistance = 2
 	return root

@@ -11,6 +11,7 @@ type Arrivals []Arrival
 
 // Arrival is the time of the messages from one sequence on and before another.
 type Arrival struct {
+	//lint:ignore U1000 msgpack reads the tag
 	_msgpack struct{} `msgpack:",as_array"`
 	From, To uint64
 	// Earliest is when the first of them arrived, and Time what counts for all, in milliseconds.

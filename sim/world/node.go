@@ -118,7 +118,8 @@ func (n *Node) Start() error {
 	if n.config.Layers().Text("nats.listener") != "" {
 		n.world.NATS.Open(s)
 	}
-	node.Raise(s, node.Parts{Config: n.config, Parallel: 1, RoundBytes: roundBytes, NoZerosAhead: n.world.opts.NoZerosAhead, IndexBlock: indexBlock, PartSequences: partSequences, Contacts: n.world.founders(), Directory: n.Directory(),
+	node.Raise(s, node.Parts{Config: n.config, Parallel: 1, RoundBytes: roundBytes, NoZerosAhead: n.world.opts.NoZerosAhead, IndexBlock: indexBlock,
+		PartSequences: partSequences, Contacts: n.world.founders(), Directory: n.Directory(),
 		Level: n.Level})
 	n.world.Net.Open(s, n.connectionOptions(), login, n.connectionLimits())
 	n.awaitServing(s)

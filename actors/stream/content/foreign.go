@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
-// serverHeaders are those by which a server tells clients, or itself, about a message. Clients take
-// the first value of a name, which would be the record's.
+// serverHeaders are those by which a server describes a message to clients, or to itself. Clients
+// take the first value of a name, which would be the record's.
 var serverHeaders = []string{server.JSStream, server.JSSubject, server.JSSequence, server.JSTimeStamp, server.JSLastSequence,
 	server.JSNumPending, server.JSUpToSequence, server.JSMsgSize, server.JSPullRequestNatsPinId, server.JSStreamSource}
 

@@ -115,7 +115,7 @@ func (s *Session) TakeEvents() []Event {
 }
 
 // Receiving returns the size of the payload that the client is sending, 0 if it is sending none.
-// number tells that payload from the earlier ones.
+// number distinguishes that payload from the earlier ones.
 func (s *Session) Receiving() (size int, number uint64) {
 	if s.in.missing == 0 || s.in.withheld {
 		return 0, 0
