@@ -162,6 +162,7 @@ func (k *compaction) begin(c stage.Context, l localLog, producers *producers.Pro
 		o := l.cleanOptions(c, stats.End, producers.RetainedOffsets(), m)
 		o.Deleted = k.deleted.records(set)
 		o.OnlyDeleted = !l.leadership.Config.CleanupCompact
+		o.NullIsKey = l.leadership.Config.IsStream() // such records have a subject, too
 		if o.OnlyDeleted {
 			o.End = deleted.End
 		}

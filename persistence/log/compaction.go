@@ -37,6 +37,8 @@ type CompactionOptions struct {
 	// any stay as they are.
 	Deleted     *DeletedRecords
 	OnlyDeleted bool
+	// NullIsKey keeps the last record without a key, like that of any key. Otherwise none stays.
+	NullIsKey bool
 }
 
 // Compaction is one pass of compaction over the sealed segments of a log. It reads the dirty
@@ -76,6 +78,8 @@ type Compaction struct {
 	// openTxns are the producers with a batch of a transaction whose marker has not come yet.
 	openTxns map[int64]bool
 	keys     *keymap
+	// lastNull is the offset of the last record without a key that is mapped.
+	lastNull int64
 	// mappedTo: the keys of all records below it are in keys.
 	mappedTo int64
 	// group is the index of the first segment that is still to be rewritten.
@@ -343,8 +347,12 @@ func (c *Compaction) mapBatch(b record.Batch) {
 	defer s.Close()
 	s.KeepKeys = true
 	for rec := (record.Entry{}); s.Next(&rec); {
-		if offset := b.BaseOffset() + int64(rec.OffsetDelta); rec.HasKey && offset >= c.firstDirty {
+		switch offset := b.BaseOffset() + int64(rec.OffsetDelta); {
+		case offset < c.firstDirty:
+		case rec.HasKey:
 			c.keys.put(rec.Key, offset)
+		default:
+			c.lastNull = offset
 		}
 	}
 }

@@ -152,6 +152,7 @@ func (c *Compaction) retain(b record.Batch) (kept int, tombstones bool, err erro
 	for rec := (record.Entry{}); s.Next(&rec); {
 		offset := b.BaseOffset() + int64(rec.OffsetDelta)
 		stays := c.options.OnlyDeleted || rec.HasKey && offset >= c.lastOffset(rec.Key)
+		stays = stays || !rec.HasKey && c.options.NullIsKey && offset >= c.lastNull
 		// The records that a deleted one supersedes must go first.
 		stays = stays && !(offset < c.mappedTo && c.options.Deleted.has(offset))
 		tombstone := !rec.HasValue && offset < c.mappedTo // unknown keys are left alone
