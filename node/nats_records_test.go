@@ -178,7 +178,7 @@ func TestHeadersOfBothProtocols(t *testing.T) {
 		headers = append(headers, kgo.RecordHeader{Key: h[0], Value: []byte(h[1])})
 	}
 	k := s.producer(kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	s.produce(k, &kgo.Record{Headers: headers})
+	s.produce(k, &kgo.Record{Value: []byte("v"), Headers: headers})
 	must[*jetstream.PubAck](t)(s.js.PublishMsg(s.ctx, &nats.Msg{Subject: "s.a", Header: nats.Header{"city": {"Köln"}}}))
 	s.restart()
 	all := s.consume(jetstream.ConsumerConfig{}, 2)
@@ -244,6 +244,23 @@ func TestDeletedKeyOutlastsCompaction(t *testing.T) {
 		return !logsHave(t, s.data, "a-lock")
 	})
 	must[uint64](t)(kv.Create(s.ctx, "a-lock", nil))
+}
+
+// Records without a key have one subject, and compaction keeps its last message.
+func TestMessageWithoutKeyOutlastsCompaction(t *testing.T) {
+	s := startSharedStream(t, jetstream.StreamConfig{MaxMsgsPerSubject: 1}, "log.segment.bytes=1000", "log.cleaner.backoff.ms=10",
+		"log.cleaner.min.cleanable.ratio=0", "log.segment.delete.delay.ms=0")
+	for _, m := range [][2]string{{"s.first", ""}, {"s.%-", "replaced"}, {"s.%-", "kept"}, {"s.%", "empty key"}, {"s.a", "replaced"}} {
+		must[*jetstream.PubAck](t)(s.js.Publish(s.ctx, m[0], []byte(m[1])))
+	}
+	s.await("the replaced records are gone", func() bool {
+		must[*jetstream.PubAck](t)(s.js.Publish(s.ctx, "s.a", make([]byte, 600)))
+		return !logsHave(t, s.data, "replaced")
+	})
+	s.restart()
+	if got := must[*jetstream.RawStreamMsg](t)(s.stream().GetLastMsgForSubject(s.ctx, "s.%-")); string(got.Data) != "kept" {
+		t.Errorf("the last message without a key is %q", got.Data)
+	}
 }
 
 func TestDelayedMessageWaitsAfterRestart(t *testing.T) {

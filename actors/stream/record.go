@@ -275,7 +275,7 @@ func (v *converter) fill(m *Record, r *record.Record) {
 	var h record.Header
 	for headers := r.Headers; headers.Next(&h); {
 		if m.fromKafka {
-			h = content.FromKafka(h, len(r.Value) == 0)
+			h = content.FromKafka(h)
 		}
 		m.Headers = append(m.Headers, h)
 	}

@@ -15,17 +15,16 @@ var serverHeaders = []string{server.JSStream, server.JSSubject, server.JSSequenc
 	server.JSNumPending, server.JSUpToSequence, server.JSMsgSize, server.JSPullRequestNatsPinId, server.JSStreamSource}
 
 // statusHeader is where clients put the status of a header block. They take a message that has it
-// and no payload for a status.
+// for a status, some even if it has a payload.
 const statusHeader = "Status"
 
 // FromKafka returns a header of a Kafka client's record as NATS clients get it. Kafka's headers may
-// have any bytes, and some clients stop at all but ASCII (ADR-4). empty is set if the record has no
-// payload.
-func FromKafka(h record.Header, empty bool) record.Header {
+// have any bytes, and some clients stop at all but ASCII (ADR-4).
+func FromKafka(h record.Header) record.Header {
 	switch {
 	case len(h.Key) == 0:
 		h.Key = []byte("%")
-	case empty && string(h.Key) == statusHeader, bytes.HasPrefix(h.Key, []byte("Nats-")) && slices.Contains(serverHeaders, string(h.Key)):
+	case string(h.Key) == statusHeader, bytes.HasPrefix(h.Key, []byte("Nats-")) && slices.Contains(serverHeaders, string(h.Key)):
 		h.Key = append(appendEscaped(nil, h.Key[0]), h.Key[1:]...)
 	default:
 		h.Key = escape(h.Key, func(b byte) bool { return b <= ' ' || b > '~' || b == ':' })

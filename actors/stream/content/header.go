@@ -34,7 +34,7 @@ func ParseHeader(block []byte) (all []record.Header) {
 // bytes are escaped, because a record does not always show that a Kafka client wrote it.
 func AppendHeader(block []byte, name, value []byte) []byte {
 	if len(name) == 0 || bytes.ContainsAny(name, "\r\n:") || bytes.ContainsAny(value, "\r\n") || !utf8.Valid(name) || !utf8.Valid(value) {
-		h := FromKafka(record.Header{Key: name, Value: value}, false)
+		h := FromKafka(record.Header{Key: name, Value: value})
 		name = h.Key
 		value = h.Value
 	}
