@@ -40,6 +40,9 @@ func (s *Stream) updatedDefinition(c stage.Context, q *apiRequest) (next config.
 	}
 	next = s.definition
 	next.Stream = asked.StreamConfig
+	if next.Shared && next.Stream.MaxMsgsPer == 0 {
+		next.Stream.MaxMsgsPer = next.PerSubjectOfTopic()
+	}
 	if err := config.PedanticStream(&next.Stream, finder(c), asked.Pedantic); err != nil {
 		return next, err
 	}

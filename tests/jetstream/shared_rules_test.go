@@ -82,6 +82,53 @@ func TestReplacingSettingsKeepsStream(t *testing.T) {
 		messages T => 2:t.a`)
 }
 
+func TestSettingsThatContradictStreamAreRefused(t *testing.T) {
+	b := startBoth(t)
+	b.runScript(t, `
+		create All "subjects":["all.>"]
+		create History "subjects":["history.>"],"max_msgs_per_subject":5
+		create Last "subjects":["last.>"],"max_msgs_per_subject":1
+		create Limits "subjects":["limits.>"],"max_age":3600000000000,"max_bytes":5000
+		create Sealed "subjects":["sealed.>"]
+		update Sealed "subjects":["sealed.>"],"sealed":true`)
+	refused := kerr.InvalidConfig
+	for _, c := range []struct {
+		topic, name, value string
+		want               error
+	}{
+		{"All", "cleanup.policy", "compact", refused},
+		{"History", "cleanup.policy", "compact,delete", refused},
+		{"Last", "cleanup.policy", "compact", nil},
+		{"Limits", "retention.ms", "3599999", refused},
+		{"Limits", "retention.ms", "3600000", nil},
+		{"Limits", "retention.bytes", "4999", refused},
+		{"Limits", "retention.bytes", "5000", nil},
+		{"Sealed", "retention.ms", "3600000", refused},
+	} {
+		r, err := b.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: c.name, Value: &c.value}}, c.topic)
+		if err != nil || !errors.Is(r[0].Err, c.want) {
+			t.Errorf("%s=%s for %s: %v, %v, want %v", c.name, c.value, c.topic, r, err, c.want)
+		}
+	}
+	b.wantRefusal(t, "STREAM.UPDATE.Limits", `{"name":"Limits","subjects":["limits.>"],"max_age":7200000000000}`, "retention.ms")
+	b.wantRefusal(t, "STREAM.UPDATE.Limits", `{"name":"Limits","subjects":["limits.>"],"max_bytes":6000}`, "retention.bytes")
+	b.runScript(t, `update Last "subjects":["last.>"],"max_msgs_per_subject":5`)
+}
+
+func TestCompactedKafkaTopicGetsNoHistory(t *testing.T) {
+	b := startBoth(t)
+	b.createTopic(t, 1, "nats.subjects=t.>", "cleanup.policy=compact")
+	b.awaitSubjects(t, "t.>")
+	for _, history := range []string{"5", "-1"} {
+		b.wantRefusal(t, "STREAM.UPDATE.T", `{"name":"T","subjects":["t.>"],"max_msgs_per_subject":`+history+`}`, "cleanup.policy")
+	}
+	b.runScript(t, `
+		update T "subjects":["t.>"],"description":"d"
+		publish t.a 1 => 1
+		publish t.a 1 => 2
+		messages T => 2:t.a`)
+}
+
 func TestKafkaTopicIsRestored(t *testing.T) {
 	b := startBoth(t)
 	ctx := t.Context()

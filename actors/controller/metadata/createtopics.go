@@ -56,6 +56,9 @@ func (t *task) createTopic(n *message.NewTopic, r *message.TopicCreated, room *i
 	if err := t.checkSubjects(n.Name, own); err != nil {
 		return refuse(message.InvalidConfig, "%s", err)
 	}
+	if err := t.checkStreamPromises(n.Name, nil, own); err != nil {
+		return refuse(message.InvalidConfig, "%s", err)
+	}
 	placed, p := t.assignReplicas(n, room)
 	if p.Code != message.OK {
 		return p

@@ -113,6 +113,22 @@ func checkStreamPartitions(topic string, partitions int, own, next image.Overrid
 	return nil
 }
 
+// checkStreamPromises refuses settings with which the log removes what the topic's stream promises
+// to keep. A topic that has them already can still be changed.
+func (t *task) checkStreamPromises(topic string, own, next image.Overrides) error {
+	if next["nats.stream"] == "" {
+		return nil
+	}
+	before, after := setting.TopicFrom(own, t.layers()), setting.TopicFrom(next, t.layers())
+	known := config.Contradictions(topic, &before)
+	for _, why := range config.Contradictions(topic, &after) {
+		if !slices.Contains(known, why) {
+			return fmt.Errorf("the topic %s and its JetStream stream would contradict each other: %s. Change the other one first", topic, why)
+		}
+	}
+	return nil
+}
+
 // checkStreamGrowth refuses more partitions where clients or copies would miss messages. With the
 // second one the stream gets another name, and copies read one partition.
 func (t *task) checkStreamGrowth(topic *image.Topic) message.Problem {

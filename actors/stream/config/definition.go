@@ -77,7 +77,7 @@ func FromTopic(stream string, t *setting.Topic, replicas int) (d Definition) {
 	d.keepsReplaced = t.MinCompactionLagMillis > 0 && !setting.IsBucket(stream, t.NATSSubjects)
 	d.prefixKept = t.NATSPrefix != ""
 	if d.Shared && d.Stream.MaxMsgsPer == 0 {
-		d.Stream.MaxMsgsPer = d.perSubjectOfTopic()
+		d.Stream.MaxMsgsPer = d.PerSubjectOfTopic()
 	}
 	d.Stream.Name = stream
 	d.Stream.Replicas = replicas
@@ -110,8 +110,8 @@ func (d *Definition) MarksTombstones() bool {
 	return d.Stream.MaxMsgsPer > 0 || d.Shared && d.compacted
 }
 
-// perSubjectOfTopic is how many messages of a subject the topic's cleanup.policy keeps.
-func (d *Definition) perSubjectOfTopic() int64 {
+// PerSubjectOfTopic is how many messages of a subject the topic's cleanup.policy keeps.
+func (d *Definition) PerSubjectOfTopic() int64 {
 	if d.compacted && !d.keepsReplaced {
 		return 1
 	}

@@ -41,7 +41,7 @@ func (d *Definition) TopicConfigs() []message.ConfigEntry {
 func (d *Definition) text() string {
 	stored := Definition{Created: d.Created, Stream: d.Stream, Restoring: d.Restoring, HasPrefix: !d.Shared, Shared: d.Shared}
 	stored.Stream.Subjects = nil // they are in nats.subjects
-	if d.Shared && d.Stream.MaxMsgsPer == d.perSubjectOfTopic() {
+	if d.Shared && d.Stream.MaxMsgsPer == d.PerSubjectOfTopic() {
 		stored.Stream.MaxMsgsPer = 0 // it goes on following cleanup.policy
 	}
 	text, err := json.Marshal(stored)
@@ -55,8 +55,10 @@ func (d *Definition) text() string {
 // settings are among them only if the difference concerns them, so an operator's values stay.
 func (d *Definition) Changes(next *Definition) (ops []message.ConfigOp) {
 	before := d.TopicConfigs()
+	// Earlier versions let an operator compact the topic of a stream with a history.
+	otherHistory := d.compacted && d.Stream.MaxMsgsPer != next.Stream.MaxMsgsPer
 	for i, e := range next.TopicConfigs() {
-		if *e.Value != *before[i].Value || !d.Shared && strings.HasPrefix(e.Name, "nats.") {
+		if *e.Value != *before[i].Value || otherHistory && e.Name == "cleanup.policy" || !d.Shared && strings.HasPrefix(e.Name, "nats.") {
 			ops = append(ops, message.ConfigOp{Name: e.Name, Value: e.Value})
 		}
 	}
