@@ -3,7 +3,6 @@ package jetstream
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,12 +25,17 @@ func (c *client) advisories(ctx context.Context, t *testing.T) (all []string) {
 			t.Fatal(err)
 		}
 	}
+	exceeded, err := c.conn.SubscribeSync("$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.>")
+	check(err)
+	check(c.conn.FlushWithContext(ctx))
 	stream, err := c.js.CreateStream(ctx, jetstream.StreamConfig{Name: "S", Subjects: []string{"s.*"}, AllowAtomicPublish: true})
 	check(err)
 	_, err = c.js.UpdateStream(ctx, jetstream.StreamConfig{Name: "S", Subjects: []string{"s.*"}, AllowAtomicPublish: true, MaxMsgs: 100})
 	check(err)
 	c.publishBatch(ctx, []*nats.Msg{part("gap", 1, ""), part("gap", 3, "1")})
-	k, err := stream.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: "d", AckPolicy: jetstream.AckExplicitPolicy, AckWait: 50 * time.Millisecond, MaxDeliver: 2, SampleFrequency: "100%"})
+	// No acknowledgement may be late, or the events would depend on the machine's speed.
+	k, err := stream.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: "d", AckPolicy: jetstream.AckExplicitPolicy, AckWait: time.Hour,
+		MaxDeliver: 2, SampleFrequency: "100%"})
 	check(err)
 	for range 3 {
 		_, err = c.js.Publish(ctx, "s.1", nil)
@@ -45,18 +49,20 @@ func (c *client) advisories(ctx context.Context, t *testing.T) (all []string) {
 	check(next().DoubleAck(ctx))
 	check(next().TermWithReason("no use"))
 	check(next().Nak())
-	next() // for the last time
-	_, err = k.Next(jetstream.FetchMaxWait(300 * time.Millisecond))
-	if !errors.Is(err, nats.ErrTimeout) {
-		t.Fatal(err)
-	}
+	check(next().Nak()) // for the last time
+	_, err = k.Fetch(1) // a NATS server notices that when it looks for a message to deliver
+	check(err)
+	_, err = exceeded.NextMsgWithContext(ctx)
+	check(err)
 	_, err = stream.PauseConsumer(ctx, "d", time.Now().Add(time.Hour))
 	check(err)
 	_, err = stream.ResumeConsumer(ctx, "d")
 	check(err)
 	check(stream.DeleteConsumer(ctx, "d"))
 	check(c.js.DeleteStream(ctx, "S"))
-	for deleted := 0; deleted < 2; { // the request and the event
+	// A NATS server reports a request after its response, so the next request's reports can overtake.
+	const events = 20
+	for deleted := 0; deleted < 2 || len(all) < events; { // the request and the event
 		m, err := sub.NextMsgWithContext(ctx)
 		if err != nil {
 			t.Fatalf("%v after %q", err, all)
