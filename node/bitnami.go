@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -83,12 +84,16 @@ func (b bitnami) defaults(others []assignment) (all []assignment, notes []string
 	}
 	const source, allMechanisms = "the environment's KAFKA_CLIENT_USERS", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"
 	all = append(all, assignment{name: "sasl.enabled.mechanisms", value: allMechanisms, source: source})
+	ports := map[string]string{"HTTP": given["http.security.protocol"], "NATS": given["nats.security.protocol"]}
 	for _, p := range listeners {
-		if !strings.HasPrefix(protocols[p.name], "SASL") || given[setting.ForListener(p.name, "sasl.jaas.config")] != "" {
+		ports[p.name] = protocols[p.name]
+	}
+	for _, port := range slices.Sorted(maps.Keys(ports)) {
+		if !strings.HasPrefix(strings.ToUpper(ports[port]), "SASL") || given[setting.ForListener(port, "sasl.jaas.config")] != "" {
 			continue
 		}
 		for _, mechanism := range setting.Elements(strings.ToLower(allMechanisms)) {
-			name := setting.ForListener(p.name, mechanism+".sasl.jaas.config")
+			name := setting.ForListener(port, mechanism+".sasl.jaas.config")
 			all = append(all, assignment{name: name, value: b.loginModule(mechanism), source: source})
 		}
 	}

@@ -148,15 +148,17 @@ func TestUnusedProtectionsAreNotCalledUsed(t *testing.T) {
 // TestBitnamisUsers checks the image's variables for users, with the passwords in a file.
 func TestBitnamisUsers(t *testing.T) {
 	c, err := Load(sourcesOf(t, "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:1", "KAFKA_CLIENT_USERS=anna,ben@shop",
+		"nats.listener=127.0.0.1:2", "nats.security.protocol=SASL_PLAINTEXT",
+		"http.listener=127.0.0.1:3", "http.security.protocol=SASL_PLAINTEXT",
 		"KAFKA_CLIENT_PASSWORDS_FILE="+inFile(t, "passwords", `one,"t\wo`+"\n")))
 	if err != nil {
 		t.Fatal(err)
 	}
-	check := func(user, password string) bool {
-		return c.Listeners[0].sasl.CheckPassword(image.Empty(), user, password)
-	}
-	if !check("anna", "one") || !check("ben@shop", `"t\wo`) || check("ben@shop", "one") {
-		t.Error("the users do not have their own passwords")
+	for _, l := range []Listener{c.Listeners[0], c.otherPorts.nats, c.otherPorts.http} {
+		check := func(user, password string) bool { return l.sasl.CheckPassword(image.Empty(), user, password) }
+		if !check("anna", "one") || !check("ben@shop", `"t\wo`) || check("ben@shop", "one") {
+			t.Errorf("%s: the users do not have their own passwords", l.Name)
+		}
 	}
 }
 
