@@ -281,3 +281,21 @@ func TestARollupOfAllNeedsTheRightToDelete(t *testing.T) {
 		}
 	}
 }
+
+func TestSchedulesNeedTheRightsForWhatTheyDo(t *testing.T) {
+	stream := config("t", "nats.stream", `{"config":{"allow_msg_schedules":true}}`)
+	for _, c := range []struct {
+		name, value string
+		forWriters  bool
+	}{{"Nats-Schedule-Target", "t.a", true}, {"Nats-Schedule-Source", "t.a", false}, {"Nats-Schedule-Rollup", "all", false}} {
+		for right, want := range map[kmsg.ACLOperation]bool{kmsg.ACLOperationWrite: c.forWriters, kmsg.ACLOperationAll: true} {
+			h := newHarness(t, cluster(map[string]int{"t": 1}, stream, rule(right, "t")), guarded)
+			h.ask(produceOf(1, "t", batch(1, func(b *record.Builder) {
+				b.Add(noon.UnixMilli(), []byte("k"), nil, record.Header{Key: []byte(c.name), Value: []byte(c.value)})
+			})), 9, 1)
+			if taken := len(h.asks) > 0; taken != want {
+				t.Errorf("%+v with %v: taken is %v", c, right, taken)
+			}
+		}
+	}
+}

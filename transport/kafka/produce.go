@@ -8,12 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/transport/kafka/oldformat"
+	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 
 const produceKey = 0
@@ -188,8 +188,8 @@ func (p *produce) validatePartition(c stage.Context, t *producedTopic, at int, n
 	if reading.stream.isStream {
 		batch.MarkAsClients()
 	}
-	if reading.stream.rollsUp {
-		reading.stream.keepsAll = !p.r.may(access.Action{Operation: kmsg.ACLOperationDelete, Type: kmsg.ACLResourceTypeTopic, Name: t.topic.Name})
+	if k := p.r.conn; reading.stream.isStream && k.opts.policy != nil {
+		reading.stream.producer = &rights.Producer{Policy: k.opts.policy, Image: p.r.Image, Who: k.currentAccess(p.r.Image).client}
 	}
 	reading.batch = batch
 	if len(batch) > reading.maxBytes {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/message/subject"
@@ -30,9 +31,9 @@ type streamRules struct {
 	// transformFrom and transformTo match the subjects that the stream's transform replaces and gives;
 	// empty: it has none. A record is stored as it is, so its key must stand for the final subject.
 	transformFrom, transformTo string
-	// rollsUp is set if a record can replace all messages. That needs DELETE, and keepsAll is set for
-	// a producer without it.
-	rollsUp, keepsAll bool
+	// producer decides on the headers that act on other messages; nil: there is no access control.
+	// They may do so in a copy of the stream, or after its settings have changed.
+	producer *rights.Producer
 }
 
 func newStreamRules(t *setting.Topic) (r streamRules) {
@@ -40,7 +41,6 @@ func newStreamRules(t *setting.Topic) (r streamRules) {
 	s := setting.ParseStream(t.NATSStream)
 	subjects := setting.Subjects(t.NATSSubjects)
 	r.prefix = setting.KeyPrefix(t.NATSPrefix, t.NATSSubjects, t.NATSStream)
-	r.rollsUp = s.Config.AllowRollup || r.isStream && t.NATSStream == "" && t.CleanupCompact
 	switch {
 	case s.Shared:
 	case s.Restoring:
@@ -96,8 +96,8 @@ func (r *streamRules) check(topic string, b record.Batch, decompressedMax int64)
 		return &record.ProduceError{Code: int16(message.PolicyViolation),
 			Message: fmt.Sprintf("the topic %s takes no records: its JetStream stream %s", topic, r.closed)}
 	}
-	if r.keepsAll {
-		if refusal := refuseRollup(topic, b, min(decompressedMax, checkedBytesMax)); refusal != nil {
+	if r.producer != nil {
+		if refusal := r.checkHeaders(topic, b, min(decompressedMax, checkedBytesMax)); refusal != nil {
 			return refusal
 		}
 	}
@@ -141,9 +141,9 @@ func (r *streamRules) checkKey(topic string, key []byte) string {
 		"use another key, or give the stream the subject %s>", shownSubjectMax, s, topic, r.prefix)
 }
 
-// refuseRollup refuses a batch with a record that replaces all messages of the stream.
-func refuseRollup(topic string, b record.Batch, most int64) *record.ProduceError {
-	if b.Attributes().Codec() == record.None && !bytes.Contains(b, []byte(rights.RollupHeader)) {
+// checkHeaders refuses a batch with a header for which the producer lacks a right.
+func (r *streamRules) checkHeaders(topic string, b record.Batch, most int64) *record.ProduceError {
+	if b.Attributes().Codec() == record.None && !bytes.Contains(b, []byte(rights.HeaderPrefix)) {
 		return nil
 	}
 	records := record.OpenStream(b, most)
@@ -152,9 +152,10 @@ func refuseRollup(topic string, b record.Batch, most int64) *record.ProduceError
 	for records.NextRecord(&one, most) {
 		var h record.Header
 		for headers := one.Headers; headers.Next(&h); {
-			if rights.IsRollupOfAll(string(h.Key), string(h.Value)) {
+			if a, lacks := r.producer.Lacks(topic, h); lacks {
 				return &record.ProduceError{Code: int16(message.TopicAuthorizationFailed),
-					Message: "the header Nats-Rollup: all needs the right to delete the topic " + topic}
+					Message: fmt.Sprintf("the header %s: %.*s needs the right to %s the topic %.*s",
+						h.Key, shownSubjectMax, h.Value, access.Word(a.Operation), shownSubjectMax, a.Name)}
 			}
 		}
 	}

@@ -40,13 +40,12 @@ type Stream struct {
 	// HasPrefix is set if nats.prefix has the prefix even when it is empty.
 	HasPrefix bool `json:"has_prefix"`
 	Config    struct {
-		Sealed      bool             `json:"sealed"`
-		Retention   string           `json:"retention"`
-		Counter     bool             `json:"allow_msg_counter"`
-		AllowRollup bool             `json:"allow_rollup_hdrs"`
-		Mirror      *StreamOrigin    `json:"mirror"`
-		Sources     []StreamOrigin   `json:"sources"`
-		Transform   *StreamTransform `json:"subject_transform"`
+		Sealed    bool             `json:"sealed"`
+		Retention string           `json:"retention"`
+		Counter   bool             `json:"allow_msg_counter"`
+		Mirror    *StreamOrigin    `json:"mirror"`
+		Sources   []StreamOrigin   `json:"sources"`
+		Transform *StreamTransform `json:"subject_transform"`
 	} `json:"config"`
 }
 

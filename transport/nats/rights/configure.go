@@ -32,10 +32,13 @@ type origin struct {
 
 type mapping struct{ Src, Dest string }
 
+// source returns the subjects that a mapping applies to.
+func (m *mapping) source() string { return cmp.Or(m.Src, ">") }
+
 // filter returns the subjects that a mapping produces. Without a destination, messages keep theirs.
 func (m *mapping) filter() string {
 	if m.Dest == "" {
-		return cmp.Or(m.Src, ">")
+		return m.source()
 	}
 	return destinations(m.Dest)
 }

@@ -81,16 +81,33 @@ func (c *client) denialsIn(op kmsg.ACLOperation, name string) (all []*denial) {
 	if found, known := c.within[onTopic(op, topic)]; known {
 		return found
 	}
-	filters := c.rules.subjectsIn(topic)
+	filters, renames := c.rules.subjectsIn(topic)
 	for _, d := range c.rules.denials {
 		if c.who.Concerns(d.rule, op) && slices.ContainsFunc(filters, d.overlaps) {
 			all = append(all, d)
 		}
 	}
+	if op == read {
+		all = withRenamed(all, renames)
+	}
 	if c.within == nil || len(c.within) >= decidedMax {
 		c.within = map[access.Action][]*denial{}
 	}
 	c.within[onTopic(op, strings.Clone(topic))] = all
+	return all
+}
+
+// withRenamed adds denials for all that a transform gives, if it can apply to a denied subject.
+func withRenamed(all []*denial, renames []*mapping) []*denial {
+	for i := 0; i < len(all); i++ {
+		renames = slices.DeleteFunc(renames, func(m *mapping) bool {
+			applies := all[i].overlaps(m.source())
+			if applies {
+				all = append(all, &denial{filter: m.filter(), rule: all[i].rule})
+			}
+			return applies
+		})
+	}
 	return all
 }
 

@@ -86,3 +86,48 @@ func TestRollupOfAllNeedsTheRightToDelete(t *testing.T) {
 	check(t, "send", sending(with(streams("log", "own"), rule(false, remove, "log"))),
 		"log.1||Nats-Rollup:sub -log.1||Nats-Rollup:all -log.1||Nats-Rollup:ALL own.1||Nats-Rollup:all")
 }
+
+func TestHeadersNeedTheRightsForWhatTheyDo(t *testing.T) {
+	img := with(streams("drop", "pay", "feed"), rule(false, read, "drop"), rule(false, read, "pay.boss"), rule(false, remove, "pay.log"),
+		defined("feed", `{"republish":{"dest":"drop.>"}}`))
+	check(t, "send", sending(img), strings.ReplaceAll(`drop.1||@Target:drop.2 -drop.1||@Source:drop.2 pay.1||@Source:pay.2
+		-pay.1||@Source:pay.boss -feed.1||@Source:drop.2 -pay.1||@Rollup:all -pay.log||Nats-Rollup:sub -pay.1||Nats-Scheduler:pay.log`,
+		"@", "Nats-Schedule-"))
+	c := clientOf(with(img, rule(true, everything, "*")), "false")
+	check(t, "ask", func(text string) verdict {
+		s, header, _ := strings.Cut(text, "|")
+		return c.payloadCheck(s, true, true)(c, []byte("NATS/1.0\r\nNats-"+header+"\r\n\r\n"), nil)
+	}, strings.ReplaceAll(`pay.1|Incr:0 -pay.boss|Incr:0 -drop.1|Incr:0 -drop.1|Expected-Last-Msg-Id:a drop.1|@:0
+		-drop.1|@-Subject:drop.2 pay.1|@-Subject:pay.2 -pay.1|@-Subject:pay.*`, "@", "Expected-Last-Subject-Sequence"))
+}
+
+func TestDenialsHoldThroughTransforms(t *testing.T) {
+	img := with(streams("in", "pay", "copy"), defined("in", `{"subject_transform":{"src":"in.>","dest":"out.>"}}`),
+		defined("copy", `{"sources":[{"name":"pay","subject_transforms":[{"src":"pay.>","dest":"old.>"}]}]}`),
+		prefixed(rule(false, everything, "out.secret.")), rule(false, read, "pay.boss"))
+	check(t, "send", sending(img), "in.open -in.secret.a $JS.API.DIRECT.GET.copy.copy.1 -$JS.API.DIRECT.GET.copy.old.boss")
+	c := clientOf(with(img, rule(true, read, "*")), "false")
+	check(t, "subscribe", subscribing(c, ""), "in.> -in.secret.a")
+	check(t, "join", subscribing(c, "group"), "in.open -in.>")
+	check(t, "receive", receiving(c), "in.open -in.secret.a")
+	check(t, "deliver", func(s string) verdict { return c.receive(s, "$JS.ACK.copy.c", true) }, "copy.1 -old.boss")
+}
+
+func TestAdvisoriesNeedTheRightToReadTheirStream(t *testing.T) {
+	img := with(streams("hr", "own"), rule(false, everything, "hr"))
+	check(t, "send", sending(img), strings.ReplaceAll(`-@|{"subjects":["$JS.EVENT.>"]} -@|{"subjects":["$JS.EVENT.*.*.*.hr.*"]}
+		@|{"subjects":["$JS.EVENT.*.*.*.own.*"]}`, "@", streamPrefix+"CREATE.new"))
+	s := NewSession("")
+	s.Restrict(NewRules(policy("true"), false).For(img), alice, "key")
+	check(t, "receive", func(text string) (v verdict) {
+		event, request, _ := strings.Cut(text, "|")
+		body := fmt.Sprintf(`{"subject":"$JS.API.%s"}`, request)
+		var got []byte
+		for _, b := range fmt.Appendf(nil, "MSG $JS.EVENT.%s o1 %d\r\n%s\r\n", event, len(body), body) {
+			got, _ = s.ToClient(got, []byte{b})
+		}
+		v.Allowed = strings.HasSuffix(string(got), body+lineEnd)
+		return v
+	}, `ADVISORY.STREAM.CREATED.own -ADVISORY.STREAM.CREATED.hr -METRIC.CONSUMER.ACK.hr.c -ADVISORY.API|STREAM.INFO.hr
+		ADVISORY.API|STREAM.INFO.own -ADVISORY.API|STREAM.LIST ADVISORY.API|INFO -ADVISORY.API|CONSUMER.CREATE.hr.c.hr.key`)
+}

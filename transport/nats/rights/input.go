@@ -146,7 +146,7 @@ func (s *Session) publish(dst []byte, fields [][]byte) []byte {
 	if e.reply != 0 && strings.HasPrefix(to, apiPrefix) && !strings.HasPrefix(to, pullPrefix) {
 		dst, fields[e.reply] = s.subscriptions.privateReply(dst, fields[e.reply])
 	}
-	if check := s.client.payloadCheck(to, e.header > 0); check != nil {
+	if check := s.client.payloadCheck(to, e.header > 0, e.reply != 0); check != nil {
 		line := appendLine(nil, fields...)
 		s.held = &heldMessage{subject: to, check: check, bytes: line, header: len(line), body: len(line) + e.header}
 		return dst

@@ -10,6 +10,10 @@ import (
 // connection has to be closed.
 func (s *Session) ToClient(dst, src []byte) ([]byte, error) {
 	for len(src) > 0 {
+		if s.advisory != nil {
+			dst, src = s.continueAdvisory(dst, src)
+			continue
+		}
 		if s.out.missing > 0 {
 			dst, src = s.out.copyPayload(dst, src)
 			continue
@@ -29,7 +33,10 @@ func (s *Session) ToClient(dst, src []byte) ([]byte, error) {
 			}
 			passed := s.client == nil || s.admit(fields, e)
 			s.out.expect(e.size, passed)
-			if passed {
+			if passed && s.client != nil && !s.client.super && string(fields[1]) == requestAdvisory && !isDelivery(fields, e) {
+				line := appendLine(nil, fields...)
+				s.advisory = &heldMessage{bytes: line, body: len(line) + e.header}
+			} else if passed {
 				dst = appendLine(dst, fields...)
 			}
 		case "PONG":
@@ -43,6 +50,25 @@ func (s *Session) ToClient(dst, src []byte) ([]byte, error) {
 	return dst, nil
 }
 
+// continueAdvisory takes the payload of the held advisory, and decides on it when it is complete.
+func (s *Session) continueAdvisory(dst, src []byte) (out, rest []byte) {
+	a := s.advisory
+	a.bytes, src = s.out.copyPayload(a.bytes, src)
+	if s.out.missing > 0 {
+		return dst, src
+	}
+	s.advisory = nil
+	if s.client.advisedRequest(a.bytes[a.body:]).Allowed {
+		dst = append(dst, a.bytes...)
+	}
+	return dst, src
+}
+
+// isDelivery reports whether a message comes from a consumer.
+func isDelivery(fields [][]byte, e envelope) bool {
+	return e.reply != 0 && bytes.HasPrefix(fields[e.reply], []byte(deliveryPrefix))
+}
+
 // admit reports whether the client gets a message. It gives the fields the subject and the id that
 // the client knows.
 func (s *Session) admit(fields [][]byte, e envelope) bool {
@@ -50,7 +76,7 @@ func (s *Session) admit(fields [][]byte, e envelope) bool {
 	if e.reply != 0 {
 		reply = string(fields[e.reply])
 	}
-	delivery := strings.HasPrefix(reply, deliveryPrefix)
+	delivery := isDelivery(fields, e)
 	if mark == privateMark {
 		to, id, ok := s.subscriptions.parsePrivate(subject)
 		if !ok || delivery {

@@ -11,14 +11,14 @@ import (
 type payloadCheck func(c *client, header, body []byte) verdict
 
 // payloadCheck returns nil if the subject of a message shows all rights that it needs.
-func (c *client) payloadCheck(s string, hasHeader bool) (check payloadCheck) {
+func (c *client) payloadCheck(s string, hasHeader, hasReply bool) (check payloadCheck) {
 	switch {
 	case c.super:
 	case strings.HasPrefix(s, apiPrefix):
 		return c.requestCheck(s)
 	case hasHeader:
 		c.rules.stored.Visit(s, func(one *claim) {
-			check = func(c *client, header, _ []byte) verdict { return c.headers(one.topic, header) }
+			check = func(c *client, header, _ []byte) verdict { return c.headers(one, s, header, hasReply) }
 		})
 	}
 	return check
@@ -40,33 +40,6 @@ func (c *client) requestCheck(s string) (check payloadCheck) {
 		}
 	})
 	return check
-}
-
-// headers decides on those headers of a stream's message that concern other messages.
-func (c *client) headers(topic string, block []byte) verdict {
-	v := allowed
-	for line := range strings.SplitSeq(string(block), lineEnd) {
-		name, value, _ := strings.Cut(line, ":")
-		value = strings.TrimSpace(value)
-		switch {
-		case !v.Allowed:
-		case IsRollupOfAll(name, value):
-			v = c.messages(remove, topic)
-		case name == "Nats-Schedule-Target", name == "Nats-Scheduler":
-			v = c.denials(write, value, false)
-		case name == "Nats-Schedule-Source":
-			v = c.denials(read, value, false)
-		}
-	}
-	return v
-}
-
-// RollupHeader names the messages that a message replaces.
-const RollupHeader = "Nats-Rollup"
-
-// IsRollupOfAll reports whether a header makes its message replace all others, like a purge.
-func IsRollupOfAll(name, value string) bool {
-	return name == RollupHeader && strings.EqualFold(value, "all")
 }
 
 // inform decides on a request for information. The subjects of messages are the keys of records, so

@@ -139,13 +139,16 @@ func (c *client) receive(s, reply string, ownInbox bool) verdict {
 	// The server refuses such a reply from clients. The subject is the one that the stream has
 	// stored, which may be that of another stream.
 	if rest, ok := strings.CutPrefix(reply, deliveryPrefix); ok {
-		if v := c.stream(read, firstToken(rest)); !v.Allowed {
-			return v
-		}
-		return c.denials(read, s, false)
+		name := firstToken(rest)
+		return firstRefusal(c.stream(read, name), c.denials(read, s, false), c.avoids(read, c.denialsIn(read, name), s))
 	}
 	if rest, ok := strings.CutPrefix(reply, backupPrefix); ok {
 		if v := c.messages(read, firstToken(rest)); !v.Allowed {
+			return v
+		}
+	}
+	if name, ok := advisedStream(s); ok {
+		if v := c.messages(read, name); !v.Allowed {
 			return v
 		}
 	}
@@ -209,12 +212,24 @@ func (c *client) claims(op kmsg.ACLOperation, s string, isFilter bool) (v verdic
 		if v.Allowed && (!isFilter || subject.Matches(s, one.filter)) {
 			claimed = true
 			v = c.topic(op, one.topic)
+			if v.Allowed && len(c.rules.denials) > 0 && (!isFilter || subject.Literal(s)) {
+				v = c.transformed(op, one.topic, s)
+			}
 		}
 	})
 	if claimed && v.Allowed {
 		v = c.denials(op, s, isFilter)
 	}
 	return v, claimed
+}
+
+// transformed decides on the subject that a stream's transform gives to a published message.
+func (c *client) transformed(op kmsg.ACLOperation, topic, s string) verdict {
+	stored := c.rules.stream(topic).storedAs(s)
+	if stored == s {
+		return allowed
+	}
+	return c.avoids(op, c.rules.denials, stored)
 }
 
 // unclaimed decides on a subject without a stream, as on a topic with that name. But a prefix that
@@ -270,6 +285,11 @@ func (c *client) join(filter, queue string) verdict {
 		if v := c.topic(read, s.topic); !v.Allowed && overlapsClaim(filter, s.stored) {
 			return v
 		}
+		if s.input != nil && overlapsClaim(filter, s.stored) && subject.Overlap(filter, s.input.source()) {
+			if v := c.avoids(read, c.rules.denials, s.input.filter()); !v.Allowed {
+				return v
+			}
+		}
 	}
 	return c.capture(filter)
 }
@@ -284,7 +304,7 @@ func (c *client) capture(filter string) verdict {
 			return v
 		}
 	}
-	return c.avoids(read, c.rules.denials, filter)
+	return firstRefusal(c.avoids(read, c.rules.denials, filter), c.advisories(filter))
 }
 
 func overlapsClaim(filter string, all []*claim) bool {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
@@ -41,6 +42,11 @@ type stream struct {
 	// holds are filters for the subjects of its messages, without those that it copies from the topics
 	// in origins.
 	holds, origins []string
+	// input is its subject transform; nil: it has none. renames are those of its origins.
+	input   *mapping
+	renames []*mapping
+	// transform applies input; nil if that gives random subjects.
+	transform server.SubjectTransformer
 }
 
 // claim is a filter whose messages are records of a topic.
@@ -117,8 +123,47 @@ func newStream(topic, definition, subjects string) *stream {
 	for _, o := range stored.Config.origins() {
 		from, _ := config.TopicOf(o.Name)
 		s.origins = append(s.origins, from)
+		s.renames = append(s.renames, o.Transforms...)
+	}
+	s.renames = slices.DeleteFunc(s.renames, func(m *mapping) bool { return m == nil || m.Dest == "" })
+	if m := stored.Config.Transform; m != nil && m.Dest != "" {
+		s.input = m
+		if t, err := server.NewSubjectTransform(m.source(), m.Dest); err == nil && !strings.Contains(strings.ToLower(m.Dest), "random") {
+			s.transform = t
+		}
 	}
 	return s
+}
+
+// storedAs returns the subject that a published message gets in the stream, or a filter for it if
+// that is not known in advance.
+func (s *stream) storedAs(published string) string {
+	if s == nil || s.input == nil || !subject.Matches(published, s.input.source()) {
+		return published
+	}
+	if s.transform != nil {
+		if stored, err := s.transform.Match(published); err == nil {
+			return stored
+		}
+	}
+	return s.input.filter()
+}
+
+// reachedFrom returns a topic, and those that can get its messages by republishing.
+func (r *Rules) reachedFrom(topic string) []string {
+	topics := []string{topic}
+	for i := 0; i < len(topics); i++ {
+		from := r.stream(topics[i])
+		if from == nil || from.republished == nil {
+			continue
+		}
+		for _, to := range r.streams {
+			if overlapsClaim(from.republished[0].filter, to.stored) && !slices.Contains(topics, to.topic) {
+				topics = append(topics, to.topic)
+			}
+		}
+	}
+	return topics
 }
 
 // stream returns that of a topic; nil if it has none.
@@ -130,8 +175,9 @@ func (r *Rules) stream(topic string) *stream {
 	return r.streams[i]
 }
 
-// subjectsIn returns filters for the subjects of a stream's messages, copies included.
-func (r *Rules) subjectsIn(topic string) (filters []string) {
+// subjectsIn returns filters for the subjects of a stream's messages, copies included, and the
+// transforms that copies have passed.
+func (r *Rules) subjectsIn(topic string) (filters []string, renames []*mapping) {
 	topics := []string{topic}
 	for i := 0; i < len(topics); i++ {
 		s := r.stream(topics[i])
@@ -139,13 +185,17 @@ func (r *Rules) subjectsIn(topic string) (filters []string) {
 			continue
 		}
 		filters = append(filters, s.holds...)
+		renames = append(renames, s.renames...)
+		if s.input != nil && len(s.origins) > 0 {
+			renames = append(renames, s.input)
+		}
 		for _, from := range s.origins {
 			if !slices.Contains(topics, from) {
 				topics = append(topics, from)
 			}
 		}
 	}
-	return filters
+	return filters, renames
 }
 
 // destinations returns a filter for all subjects that a subject transform can produce.

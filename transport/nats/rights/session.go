@@ -25,7 +25,9 @@ type Session struct {
 	// connected is set after CONNECT. broken is set after a line for which the server disconnects.
 	connected, broken bool
 	// held is a message that waits for the rest of its payload; nil: none does.
-	held          *heldMessage
+	held *heldMessage
+	// advisory is the same for an advisory about a request, on its way to the client.
+	advisory      *heldMessage
 	subscriptions subscriptions
 	errors        errorQueue
 	events        []Event
