@@ -159,7 +159,7 @@ func (n *nemesis) recoverCluster() {
 	plan, err := recovery.NewPlan(all, nil, t.Time.Now())
 	if err == nil {
 		t.Note("the cluster is recovered: %+v", plan.Partitions)
-		err = plan.Apply(t.Rand("image").Int64())
+		err = plan.Apply(t.Rand("image").Int64(), t.Time.Now())
 	}
 	if err != nil {
 		t.fail(check.NodeLives, "The cluster cannot be recovered: %v.", err)
@@ -205,15 +205,20 @@ func (o *clusterChecker) checkDirectories() {
 type committedOn struct {
 	incarnation   uint64
 	highWatermark int64
+	// epoch is the leader epoch of the last record below it.
+	epoch int32
 }
 
-// checkSetAside checks that a replica whose log ends below its earlier high watermark has a file
-// with these records. A failing disk and a move remove them in other ways.
+// checkSetAside checks that a replica has a file with the records below its earlier high watermark
+// if its log has lost or replaced them. A failing disk and a move remove them in other ways.
 func (o *clusterChecker) checkSetAside(h *host, of *check.Partition, b message.Bounds) {
 	at := partitionCopy{h.ID, of}
 	was := o.committed[at]
-	o.committed[at] = committedOn{h.Incarnation, b.HighWatermark}
-	if was.incarnation != h.Incarnation || b.LogEnd >= was.highWatermark || h.diskFailed || h.diskErrored || of.Topic.MayMove || of.HasDamage() {
+	view := h.View(of.ID())
+	o.committed[at] = committedOn{h.Incarnation, b.HighWatermark, view.EpochAt(b.HighWatermark - 1)}
+	epoch := view.EpochAt(was.highWatermark - 1)
+	kept := b.LogEnd >= was.highWatermark && (epoch == was.epoch || min(epoch, was.epoch) < 0 || was.highWatermark <= b.LogStart)
+	if was.incarnation != h.Incarnation || kept || h.diskFailed || h.diskErrored || of.Topic.MayMove || of.HasDamage() {
 		return
 	}
 	files, err := aside.List(h.Disk)

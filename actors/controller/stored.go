@@ -82,14 +82,10 @@ func (s *Stored) NextRecovery(random int64) (index int64, marks []message.Histor
 
 // MarkRecovered records that the cluster continues with these survivors. Their stamps are
 // forgotten: each counts with what it has, even if that is an older copy.
-func (s *Stored) MarkRecovered(marks []message.HistoryMark, survivors []message.NodeID) error {
+func (s *Stored) MarkRecovered(marks []message.HistoryMark, survivors []message.NodeID, now time.Time) error {
 	s.stamps.Recoveries = marks
-	s.stamps.Seen = slices.Clone(s.stamps.Seen)
-	for i, seen := range s.stamps.Seen {
-		if slices.Contains(survivors, seen.Node) {
-			s.stamps.Seen[i].Millis = 0
-		}
-	}
+	s.stamps.Stamp = max(s.stamps.Stamp, now.UnixMilli())
+	s.stamps.ForgetStamps(survivors...)
 	return writeStamps(s.files, s.stamps)
 }
 

@@ -36,7 +36,7 @@ Without --execute it shows what each partition would keep. The node with the new
 partition continues with its best surviving replica. The other nodes join when they start.
 
 If the survivors are on several machines, run it without --execute on each. Then execute it once, where the metadata has the highest
-term and then the highest index, and name the others with --survivor. See docs/restore.md.`,
+term, then the highest index, then the latest time, and name the others with --survivor. See docs/restore.md.`,
 		Example: `  troupe cluster recover --data ./n1
   troupe cluster recover --data ./n1 --data ./n4 --execute
   troupe cluster recover --data /var/lib/troupe --survivor 4 --execute`,
@@ -89,7 +89,7 @@ func (f *recoverFlags) run(out io.Writer, directories []recovery.Directory) erro
 		}
 	}
 	if f.execute {
-		if err := plan.Apply(rand.Int64()); err != nil {
+		if err := plan.Apply(rand.Int64(), time.Now()); err != nil {
 			return err
 		}
 		f.printf(out, "\nRecovered. Start %s.\n", image.NodeNames(plan.Survivors))
@@ -109,7 +109,7 @@ func (f *recoverFlags) run(out io.Writer, directories []recovery.Directory) erro
 var outcomeTexts = map[recovery.Outcome]string{
 	recovery.InSync:    "all that was acknowledged by then",
 	recovery.Behind:    "what this replica has: it was behind",
-	recovery.NoReplica: "nothing: no survivor has a replica",
+	recovery.NoReplica: "nothing: the metadata has no replica on a survivor",
 }
 
 func printRecoveryPlan(out io.Writer, plan *recovery.Plan) error {
@@ -136,6 +136,10 @@ func printRecoveryPlan(out io.Writer, plan *recovery.Plan) error {
 	fmt.Fprintf(out, "metadata    of node %d, term %d, index %d\n", plan.Controller, plan.Term, plan.Index)
 	if len(plan.Lost) > 0 {
 		fmt.Fprintf(out, "lost        %s\n", image.NodeNames(plan.Lost))
+	}
+	if counts[recovery.Behind]+counts[recovery.NoReplica] > 0 {
+		fmt.Fprint(out, "\nWarning: the partitions continue from different moments. Before clients return, reset groups that are beyond\n"+
+			"the end of a log, and look for hanging transactions: see docs/restore.md.\n")
 	}
 	return err
 }

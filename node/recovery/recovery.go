@@ -81,7 +81,8 @@ func NewPlan(directories []Directory, elsewhere []message.NodeID, now time.Time)
 	}
 	slices.Sort(p.Survivors)
 	slices.SortStableFunc(p.read, func(a, b *survivor) int {
-		return cmp.Or(cmp.Compare(b.metadata.Term, a.metadata.Term), cmp.Compare(b.metadata.Image.Index, a.metadata.Image.Index))
+		x, y := a.metadata, b.metadata
+		return cmp.Or(cmp.Compare(y.Term, x.Term), cmp.Compare(y.Image.Index, x.Image.Index), cmp.Compare(y.Written(), x.Written()))
 	})
 	if err := p.checkSurvivors(elsewhere); err != nil {
 		return nil, err
@@ -230,7 +231,7 @@ func (p *Plan) isIntact(s *survivor) bool {
 
 // Apply writes the plan to the directories. After an error, a new plan can be made and applied.
 // random identifies this recovery.
-func (p *Plan) Apply(random int64) error {
+func (p *Plan) Apply(random int64, now time.Time) error {
 	newest := p.read[0]
 	index, marks := newest.metadata.NextRecovery(random)
 	img, _, err := p.image().Apply(index, p.records...)
@@ -241,7 +242,7 @@ func (p *Plan) Apply(random int64) error {
 		return fmt.Errorf("node %d: %w", newest.Node, err)
 	}
 	for _, s := range p.read {
-		if err := s.metadata.MarkRecovered(marks, p.Survivors); err != nil {
+		if err := s.metadata.MarkRecovered(marks, p.Survivors, now); err != nil {
 			return fmt.Errorf("node %d: %w", s.Node, err)
 		}
 	}

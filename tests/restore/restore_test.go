@@ -299,6 +299,28 @@ func TestRecoveryFromOneSurvivor(t *testing.T) {
 	})
 }
 
+// TestRecoveryOnABackupWithASurvivorElsewhere starts the survivor first. It knows that the
+// recovered directory is an older copy.
+func TestRecoveryOnABackupWithASurvivorElsewhere(t *testing.T) {
+	c := newCluster(t)
+	second, _ := c.backUpMajority()
+	c.stop(2, 3, 1)
+	c.troupe("cluster", "recover", "--data", second, "--survivor", "1", "--execute")
+	c.Node(2).Data = second
+	c.Node(3).Data = t.TempDir()
+	c.Node(1).Begin()
+	c.Node(2).Start()
+	c.Node(3).Start()
+	c.awaitInSync()
+	kept := len(c.ReadAll(t, "orders", 1))
+	for _, f := range c.aside(1) {
+		kept += int(f.Next - f.First)
+	}
+	if kept != 200 {
+		t.Errorf("%d records are served or set aside", kept)
+	}
+}
+
 // TestDivergedNodeKeepsItsRecords restores a majority while the only witness is down.
 func TestDivergedNodeKeepsItsRecords(t *testing.T) {
 	c := newCluster(t)

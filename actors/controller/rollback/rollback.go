@@ -49,6 +49,15 @@ func (r Record) Contradicts(history History, recoveries []message.HistoryMark) b
 	return r.History.Contradicts(history) || !slices.Equal(r.Recoveries[:both], recoveries[:both])
 }
 
+// ForgetStamps forgets how far these nodes have come, but not that they send stamps.
+func (r *Record) ForgetStamps(nodes ...message.NodeID) {
+	for i, s := range r.Seen {
+		if slices.Contains(nodes, s.Node) {
+			r.Seen[i].Millis = 0
+		}
+	}
+}
+
 // HasSeenLater reports whether r has a later stamp of a directory than that directory's own record.
 func (r Record) HasSeenLater(own Record, directory message.TopicID) bool {
 	return slices.ContainsFunc(r.Seen, func(s message.Stamp) bool { return s.Directory == directory && s.Millis > own.Stamp })
@@ -131,16 +140,18 @@ func (g *Guard) HandleGreeting(m *message.Greeting, hasLeader bool) (v Verdict, 
 	}
 	g.greetings[m.Own.Node] = Consistent
 	g.witnessed = g.witnessed || m.InService
-	g.NoteStamp(m.Own)
+	// A recovery counts on the directories as they are, so earlier stamps prove nothing.
 	for _, s := range m.Seen {
-		if s.Directory == g.directory {
+		if s.Directory == g.directory && len(m.Recoveries) >= len(g.record.Recoveries) {
 			seen = s.Millis
 		}
 	}
 	if recovered {
 		g.record.Recoveries = m.Recoveries
+		g.record.ForgetStamps(m.Own.Node)
 		g.changed = true
 	}
+	g.NoteStamp(m.Own)
 	switch back := seen > g.record.Stamp; {
 	case back && !g.inService:
 		return WentBack, seen
