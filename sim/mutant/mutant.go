@@ -1,8 +1,8 @@
 // Package mutant plants one bug after the other and checks whether the simulator finds it with the
 // seeds that it runs every day. Nothing is tuned for a bug.
 //
-// full.json holds the output of the last full run (troupe sim --mutants --full --json). Each bug is
-// first tried with the seed that found it then. Any change of the broker's messages shifts the
+// full.json holds the line of troupe sim --mutants --json with which each bug was last found. It is
+// first tried with that seed. Any change of the broker's messages shifts the
 // events of that seed, so its schedule is next tried in other orders, and then all seeds from 0 on.
 // Seeds find a few bugs too rarely: for those the schedule is stored as a sim.Regression in
 // schedules.

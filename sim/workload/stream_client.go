@@ -2,6 +2,7 @@ package workload
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,7 +26,9 @@ type streamClient struct {
 	acked map[uint64]bool
 	// delivered is when a message was delivered last.
 	delivered map[uint64]time.Duration
-	done      bool
+	// unconfirmed are the deliveries that a client with RepeatsAcks still acknowledges.
+	unconfirmed []natsDelivery
+	done        bool
 }
 
 // streamMessages is how many messages a client publishes at most. It reads them one by one.
@@ -110,6 +113,7 @@ func (s *streamClient) fetch() {
 		}
 	})
 	s.conn.Publish(message.NATSMessage{Subject: "$JS.API.CONSUMER.MSG.NEXT." + s.stream() + ".c", Reply: inbox, Data: []byte(`{"batch":10,"expires":100000000}`)})
+	s.repeatAcks()
 	s.world.After(110*time.Millisecond, func() {
 		s.world.After(5*time.Millisecond, func() { s.conn.Subscribe(inbox, nil) })
 		s.fetch()
@@ -141,6 +145,28 @@ func (s *streamClient) received(m message.NATSMessage, replaced bool) {
 	if !s.healing && s.chance.IntN(5) == 0 {
 		return // the application died
 	}
+	if s.spec.RepeatsAcks {
+		s.unconfirmed = append(s.unconfirmed, natsDelivery{reply, sequence})
+		return
+	}
+	s.ack(reply, sequence)
+}
+
+// natsDelivery is a message with the subject for its acknowledgement.
+type natsDelivery struct {
+	reply    string
+	sequence uint64
+}
+
+// repeatAcks acknowledges messages just when the last request may get them again.
+func (s *streamClient) repeatAcks() {
+	s.unconfirmed = slices.DeleteFunc(s.unconfirmed, func(d natsDelivery) bool { return s.acked[d.sequence] })
+	for _, d := range s.unconfirmed {
+		s.ack(d.reply, d.sequence)
+	}
+}
+
+func (s *streamClient) ack(reply string, sequence uint64) {
 	s.request(reply, "", "+ACK", streamAckWait, func(m *message.NATSMessage) {
 		if m != nil {
 			s.acked[sequence] = true

@@ -113,8 +113,10 @@ type Spec struct {
 	// 0 means 1.
 	Copies int `json:",omitempty"`
 	// Queue: the stream is a work queue; that of a Mirrorer has interest retention.
-	Queue   bool `json:",omitempty"`
-	Version int16
+	Queue bool `json:",omitempty"`
+	// RepeatsAcks: a Streamer acknowledges after each of its requests, until that is confirmed.
+	RepeatsAcks bool `json:",omitempty"`
+	Version     int16
 }
 
 // Kind names a kind of client. The values are part of stored scenarios.
