@@ -59,6 +59,14 @@ func TestDeniedSubjectsInStreams(t *testing.T) {
 	}
 }
 
+func TestDeniedSubjectsAreNotConsumedAway(t *testing.T) {
+	img := with(streams("jobs", "news", "log"), defined("jobs", `{"retention":"workqueue"}`), defined("news", `{"retention":"interest"}`),
+		rule(false, everything, "jobs.secret"), rule(false, everything, "news.secret"), rule(false, everything, "log.secret"))
+	check(t, "send", sending(img), strings.ReplaceAll(`-$JS.ACK.jobs.w.1.1.1.0.0 $JS.ACK.log.w.1.1.1.0.0 -@DELETE.news.c @DELETE.log.c
+		-@RESET.news.c -@CREATE.news.c|{"config":{"filter_subject":"news.open"}} @CREATE.log.c|{"config":{"filter_subject":"log.open"}}`,
+		"@", apiPrefix+"CONSUMER."))
+}
+
 func TestDeniedKeys(t *testing.T) {
 	subjects := &message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: "KV_cfg"}, Key: "nats.subjects",
 		Value: new("$KV.cfg.>")}

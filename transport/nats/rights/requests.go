@@ -30,6 +30,9 @@ type requestKind struct {
 	admin, lists bool
 	// whole is set if it can concern any message of the stream, whatever its subject.
 	whole bool
+	// consumes is set if it acknowledges or changes a consumer, which may be somebody else's. That
+	// concerns any message of a stream that removes what is consumed.
+	consumes bool
 	// selects returns filters for the messages that it concerns, by its body or by what follows the
 	// stream's name in its subject; none: all.
 	selects func(rest string, body []byte) []string
@@ -56,15 +59,16 @@ var requestKinds = func() (all subject.Routes[*requestKind]) {
 			all.Add("$JS."+strings.Replace(p, "%", "*", 1), &one)
 		}
 	}
-	add(requestKind{operation: read}, "ACK.%.>", "FC.%.>", "API.CONSUMER.NAMES.%", "API.CONSUMER.LIST.%", "API.CONSUMER.INFO.%.*",
-		"API.CONSUMER.PAUSE.%.*", "API.CONSUMER.RESET.%.*", "API.CONSUMER.UNPIN.%.*")
+	add(requestKind{operation: read}, "FC.%.>", "API.CONSUMER.NAMES.%", "API.CONSUMER.LIST.%", "API.CONSUMER.INFO.%.*",
+		"API.CONSUMER.PAUSE.%.*", "API.CONSUMER.UNPIN.%.*")
+	add(requestKind{operation: read, consumes: true}, "ACK.%.>", "API.CONSUMER.RESET.%.*")
 	add(requestKind{operation: read, selects: selectedByGet}, "API.STREAM.MSG.GET.%")
 	add(requestKind{operation: read, selects: selectedByDirectGet}, "API.DIRECT.GET.%", "API.DIRECT.GET.%.>")
-	add(requestKind{operation: read, selects: selectedByConsumer}, "API.CONSUMER.CREATE.%", "API.CONSUMER.CREATE.%.>",
+	add(requestKind{operation: read, consumes: true, selects: selectedByConsumer}, "API.CONSUMER.CREATE.%", "API.CONSUMER.CREATE.%.>",
 		"API.CONSUMER.DURABLE.CREATE.%.*")
 	// The consumer's filter is not known here, and its other clients would miss what is withheld.
 	add(requestKind{operation: read, whole: true}, "API.CONSUMER.MSG.NEXT.%.*")
-	add(requestKind{operation: read, change: "delete a consumer of the stream"}, "API.CONSUMER.DELETE.%.*")
+	add(requestKind{operation: read, consumes: true, change: "delete a consumer of the stream"}, "API.CONSUMER.DELETE.%.*")
 	add(requestKind{operation: remove, whole: true, change: "delete the stream"}, "API.STREAM.DELETE.%")
 	add(requestKind{operation: remove, selects: selectedByPurge, change: "purge the stream"}, "API.STREAM.PURGE.%")
 	add(requestKind{operation: remove, whole: true, change: "delete a message of the stream"}, "API.STREAM.MSG.DELETE.%")
@@ -94,7 +98,7 @@ func (c *client) request(s string) verdict {
 		name, _ := kind.stream(s)
 		switch {
 		case !v.Allowed:
-		case kind.whole:
+		case kind.whole, kind.consumes && c.rules.removesConsumed(name):
 			v = c.messages(kind.operation, name)
 		case kind.operation != 0:
 			v = c.stream(kind.operation, name)

@@ -47,6 +47,8 @@ type stream struct {
 	renames []*mapping
 	// transform applies input; nil if that gives random subjects.
 	transform server.SubjectTransformer
+	// removesConsumed is set if messages stay only while a consumer needs them.
+	removesConsumed bool
 }
 
 // claim is a filter whose messages are records of a topic.
@@ -108,6 +110,7 @@ func (r *Rules) streamsOf(img *image.Image) (all []*stream) {
 func newStream(topic, definition, subjects string) *stream {
 	s := &stream{topic: topic, definition: definition, subjects: subjects}
 	d := config.FromTopic(topic, &setting.Topic{NATSStream: definition, NATSSubjects: subjects}, 1)
+	s.removesConsumed = d.Stream.Retention != server.LimitsPolicy
 	for _, filter := range d.Stream.Subjects {
 		s.stored = append(s.stored, &claim{filter, topic})
 	}
@@ -173,6 +176,13 @@ func (r *Rules) stream(topic string) *stream {
 		return nil
 	}
 	return r.streams[i]
+}
+
+// removesConsumed reports whether a stream has interest or work-queue retention.
+func (r *Rules) removesConsumed(name string) bool {
+	topic, _ := config.TopicOf(name)
+	s := r.stream(topic)
+	return s != nil && s.removesConsumed
 }
 
 // subjectsIn returns filters for the subjects of a stream's messages, copies included, and the
