@@ -128,10 +128,15 @@ func (f *salvageFlags) run(c *cobra.Command, name string, paths []string) error 
 		f.printer.printf(c.OutOrStdout(), "left out: %d of aborted transactions, %d of transactions without an end (see --open-transactions)\n",
 			source.Aborted, source.Open)
 	}
+	if source.Cut > 0 {
+		fmt.Fprintf(c.ErrOrStderr(), "warning: %d transactions may have begun before these records: their first part is in the topic, "+
+			"and is aborted there; read it without --read-committed\n", source.Cut)
+	}
 	for _, damage := range source.Damage {
 		fmt.Fprintf(c.ErrOrStderr(), "not read to its end: %s\n", damage)
 	}
-	err = f.printer.printJSON(c.OutOrStdout(), map[string]int64{"written": written, "aborted": source.Aborted, "open": source.Open})
+	counts := map[string]int64{"written": written, "aborted": source.Aborted, "open": source.Open, "cut": source.Cut}
+	err = f.printer.printJSON(c.OutOrStdout(), counts)
 	if err == nil && len(source.Damage) > 0 {
 		return errReported
 	}

@@ -28,6 +28,8 @@ type Selection struct {
 type Salvage struct {
 	// Aborted and Open count the records of such transactions that Each has left out.
 	Aborted, Open int64
+	// Cut counts the selected transactions that may have begun before the first selected record.
+	Cut int64
 	// Damage describes the files that cannot be read to their end.
 	Damage []string
 
@@ -35,6 +37,8 @@ type Salvage struct {
 	files     []salvageFile
 	// markers are those of each producer in each log, by ascending offset.
 	markers map[producerInLog][]marker
+	// begun has the producers of which Each has met a batch or a marker.
+	begun map[producerInLog]bool
 }
 
 type salvageFile struct {
@@ -57,7 +61,7 @@ type marker struct {
 // OpenSalvage reads the files once, to find the ends of their transactions. It refuses a file that
 // does not begin with a batch.
 func OpenSalvage(paths []string, selection Selection) (*Salvage, error) {
-	s := &Salvage{selection: selection, markers: map[producerInLog][]marker{}}
+	s := &Salvage{selection: selection, markers: map[producerInLog][]marker{}, begun: map[producerInLog]bool{}}
 	for _, path := range paths {
 		f, err := openSalvageFile(path)
 		if err == nil {
@@ -124,8 +128,17 @@ func (s *Salvage) readMarkers(f salvageFile, path string) error {
 func (s *Salvage) Each(do func(*record.Record) error) error {
 	for _, f := range s.files {
 		err := f.Walk(f.dir, func(_ int64, b record.Batch) error {
-			if b.NextOffset() <= s.selection.From || b.Attributes().Has(record.Control) || !s.selectTransaction(f.log, b) {
+			if b.NextOffset() <= s.selection.From {
 				return nil
+			}
+			producer := producerInLog{f.log, b.ProducerID()}
+			first := !s.begun[producer]
+			s.begun[producer] = true
+			if b.Attributes().Has(record.Control) || !s.selectTransaction(f.log, b) {
+				return nil
+			}
+			if first && b.Attributes().Has(record.Transactional) && b.BaseSequence() > 0 {
+				s.Cut++
 			}
 			return s.eachRecord(slices.Clone(b), do)
 		})

@@ -15,6 +15,7 @@ import (
 func salvageLog(t *testing.T, first, second string) []string {
 	dir, offset := t.TempDir(), int64(0)
 	var paths []string
+	sequences := map[string]int32{}
 	for i, words := range []string{first, second} {
 		var content []byte
 		for _, word := range strings.Fields(words) {
@@ -24,6 +25,8 @@ func salvageLog(t *testing.T, first, second string) []string {
 			if inTransaction {
 				b.ProducerID = int64(producer[0])
 				b.Flags = record.Transactional
+				b.BaseSequence = sequences[producer]
+				sequences[producer]++
 			}
 			switch value {
 			case "commit":
@@ -77,6 +80,15 @@ func TestSalvageSelectsCommittedRecords(t *testing.T) {
 	}
 	if s, _ := salvaged(t, paths, Selection{}); s.Aborted != 1 || s.Open != 1 {
 		t.Errorf("left out: %d aborted and %d open", s.Aborted, s.Open)
+	}
+}
+
+func TestSalvageCountsTransactionsThatBeganEarlier(t *testing.T) {
+	paths := salvageLog(t, "1:a 1:b 2:c", "1:commit 2:commit 1:d 1:commit")
+	for from, want := range map[int64]int64{0: 0, 1: 1, 3: 0} {
+		if s, _ := salvaged(t, paths, Selection{From: from}); s.Cut != want {
+			t.Errorf("from offset %d on, %d transactions are cut, want %d", from, s.Cut, want)
+		}
 	}
 }
 
