@@ -366,8 +366,9 @@ func TestRecoveryFromAStaleNodeSetsRecordsAside(t *testing.T) {
 	}
 	c.stop(1, 2)
 	c.troupe("cluster", "recover", "--data", c.Node(3).Data, "--execute")
-	c.Node(3).Start()
-	c.StartAll()
+	for _, n := range []int32{3, 2, 1} {
+		c.Node(n).Start()
+	}
 	c.wantRecords(100)
 
 	c.awaitLog(2, "committed records set aside")

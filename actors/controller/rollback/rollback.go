@@ -187,7 +187,7 @@ func (g *Guard) NoteStamp(s message.Stamp) {
 	if s.Millis == 0 || g.greetings[s.Node] == Diverged {
 		return
 	}
-	if !g.knows(s.Node) {
+	if !g.mustGreet(s.Node) {
 		g.greetings[s.Node] = Consistent // its messages were accepted so far
 	}
 	seen := g.record.Seen
@@ -217,22 +217,20 @@ func withoutOldest(seen []message.Stamp, n message.NodeID) []message.Stamp {
 	return slices.Delete(seen, own[0], own[0]+1)
 }
 
-// knows reports whether a node has ever sent a stamp. Nodes of earlier releases send none, and do
-// not greet.
-func (g *Guard) knows(n message.NodeID) bool {
-	return slices.ContainsFunc(g.record.Seen, func(s message.Stamp) bool { return s.Node == n })
+// mustGreet reports whether a node's raft messages count only after its greeting. Nodes of earlier
+// releases do not greet, so that holds for those that have ever sent a stamp. After a recovery it
+// holds for all: a part of the old quorum could otherwise depose the new leader.
+func (g *Guard) mustGreet(n message.NodeID) bool {
+	return g.RecoveredAt() > 0 || slices.ContainsFunc(g.record.Seen, func(s message.Stamp) bool { return s.Node == n })
 }
 
 // Accepts reports whether a node's raft messages count.
 func (g *Guard) Accepts(n message.NodeID) bool {
-	return g.greetings[n] == Consistent || !g.knows(n) && g.greetings[n] == 0
+	return g.greetings[n] == Consistent || g.greetings[n] == 0 && !g.mustGreet(n)
 }
 
-// AwaitsGreeting reports whether a node should be asked for a greeting. After a recovery that is
-// any node, because it must learn of the recovery.
-func (g *Guard) AwaitsGreeting(n message.NodeID) bool {
-	return n != g.self && (!g.Accepts(n) || g.RecoveredAt() > 0 && g.greetings[n] == 0)
-}
+// AwaitsGreeting reports whether a node should be asked for a greeting.
+func (g *Guard) AwaitsGreeting(n message.NodeID) bool { return n != g.self && !g.Accepts(n) }
 
 // LastVerdict returns Consistent or Diverged if a node has greeted this one, and otherwise 0.
 func (g *Guard) LastVerdict(n message.NodeID) Verdict { return g.greetings[n] }

@@ -138,6 +138,18 @@ func TestRecoveries(t *testing.T) {
 	}
 }
 
+func TestAfterARecoveryEveryNodeMustGreet(t *testing.T) {
+	g := New(1, directory(1), Record{Recoveries: []message.HistoryMark{{Index: 100, Hash: 1}}})
+	g.NoteStamp(message.Stamp{Node: 2, Millis: 1})
+	if g.Accepts(2) || g.Accepts(3) || !g.AwaitsGreeting(2) {
+		t.Errorf("without a greeting: accepts %v and %v, awaits %v", g.Accepts(2), g.Accepts(3), g.AwaitsGreeting(2))
+	}
+	g.HandleGreeting(&message.Greeting{Own: message.Stamp{Node: 3}}, false)
+	if !g.Accepts(3) {
+		t.Error("a node that has greeted is not accepted")
+	}
+}
+
 // TestHistories draws a log, and what two nodes have applied of it between their snapshots.
 func TestHistories(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
