@@ -47,7 +47,9 @@ func TestRepetitionsAreCounted(t *testing.T) {
 		for range 5 {
 			l.Denied(user("anna"), "Fetch", read("orders"), "no rule allows it")
 		}
+		l.mu.Lock() // orders these reads before the timer's write
 		expectLines(t, written, "\n", 1)
+		l.mu.Unlock()
 		time.Sleep(interval)
 		synctest.Wait()
 		expectLines(t, written, `resource=TOPIC:orders rule="no rule allows it" count=4`, 1)
