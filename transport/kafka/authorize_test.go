@@ -128,7 +128,8 @@ func TestTopicsOfLaterImagesAreNotDeleted(t *testing.T) {
 }
 
 // TestOnlyAdministratorsMakeStreams checks that rights on a topic are not enough to make it a
-// stream, which could copy other topics and take the messages of their subjects.
+// stream, which could copy other topics and take the messages of their subjects. Nor are they
+// enough to end or unseal one.
 func TestOnlyAdministratorsMakeStreams(t *testing.T) {
 	old, subjects := "t.>", "secret.>"
 	h := newHarness(t, cluster(map[string]int{"t": 1}, rule(kmsg.ACLOperationCreate, "t"), rule(kmsg.ACLOperationAlterConfigs, "t"), config("t", "nats.subjects", old)), guarded)
@@ -154,7 +155,8 @@ func TestOnlyAdministratorsMakeStreams(t *testing.T) {
 		op    kmsg.IncrementalAlterConfigOp
 		value *string
 		want  int16
-	}{{kmsg.IncrementalAlterConfigOpSet, &subjects, refused}, {kmsg.IncrementalAlterConfigOpAppend, &subjects, refused}, {kmsg.IncrementalAlterConfigOpSet, &old, 0}, {kmsg.IncrementalAlterConfigOpDelete, nil, 0}} {
+	}{{kmsg.IncrementalAlterConfigOpSet, &subjects, refused}, {kmsg.IncrementalAlterConfigOpAppend, &subjects, refused},
+		{kmsg.IncrementalAlterConfigOpSet, &old, 0}, {kmsg.IncrementalAlterConfigOpDelete, nil, refused}} {
 		q := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t",
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "nats.subjects", Op: c.op, Value: c.value}}}}}
 		if r := call(h, q, kmsg.NewPtrIncrementalAlterConfigsResponse(), 1); r.Resources[0].ErrorCode != c.want {
@@ -166,8 +168,8 @@ func TestOnlyAdministratorsMakeStreams(t *testing.T) {
 	if r := call(h, replace, kmsg.NewPtrAlterConfigsResponse(), 2); r.Resources[0].ErrorCode != refused {
 		t.Errorf("%+v", r)
 	}
-	if asked != 2 {
-		t.Errorf("the controller has got %d changes, want 2", asked)
+	if asked != 1 {
+		t.Errorf("the controller has got %d changes, want 1", asked)
 	}
 }
 

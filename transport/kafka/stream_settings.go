@@ -11,28 +11,31 @@ import (
 	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 
-// checkStreamSettings returns a problem if a client defines a topic's stream for NATS clients, and
-// may not alter the cluster. A stream can copy other topics, publish anywhere, and take the
-// messages of subjects that belong to others. So the right to configure the topic is not enough, as
-// over NATS.
+// checkStreamSettings returns a problem if a client defines or ends a topic's stream for NATS
+// clients, and may not alter the cluster. A stream can copy other topics, publish anywhere, and
+// take the messages of subjects that belong to others. So the right to configure the topic is not
+// enough, as over NATS.
 func (r *Request) checkStreamSettings(c stage.Context, topic string, changes []message.ConfigOp) message.Problem {
 	now := r.Image.Config(message.ResourceTopic, topic)
 	next := map[string]string{"nats.subjects": now["nats.subjects"], "nats.stream": now["nats.stream"]}
 	changed := false
 	for _, s := range changes {
 		op := kmsg.IncrementalAlterConfigOp(s.Op)
-		same := s.Value == nil || op == kmsg.IncrementalAlterConfigOpSet && *s.Value == now[s.Name]
-		if !strings.HasPrefix(s.Name, "nats.") || op == kmsg.IncrementalAlterConfigOpDelete || same {
+		removes := s.Value == nil || op == kmsg.IncrementalAlterConfigOpDelete
+		same := removes && now[s.Name] == "" || !removes && op == kmsg.IncrementalAlterConfigOpSet && *s.Value == now[s.Name]
+		if !strings.HasPrefix(s.Name, "nats.") || same {
 			continue
 		}
 		if refused := r.checkCluster(c, kmsg.ACLOperationAlter); refused != message.OK {
 			return message.Problem{Code: refused, Message: s.Name + " needs the right to alter the cluster, because a stream can copy other topics."}
 		}
 		changed = true
-		switch op {
-		case kmsg.IncrementalAlterConfigOpSet:
+		switch {
+		case removes:
+			next[s.Name] = ""
+		case op == kmsg.IncrementalAlterConfigOpSet:
 			next[s.Name] = *s.Value
-		case kmsg.IncrementalAlterConfigOpAppend:
+		case op == kmsg.IncrementalAlterConfigOpAppend:
 			next[s.Name] = strings.TrimPrefix(next[s.Name]+","+*s.Value, ",")
 		}
 	}
