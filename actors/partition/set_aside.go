@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/aside"
@@ -38,6 +39,15 @@ type setAside struct {
 type setAsideDone struct {
 	file aside.File
 	err  error
+}
+
+// maybeCommittedEnd returns the end of the records that are not truncated without a copy. In a log
+// from before a recovery these are all: the saved high watermark lacks its last second.
+func (p *Partition) maybeCommittedEnd() int64 {
+	if p.log.LastEpoch()/image.RecoveryEpochStep < p.replica.Leadership().LeaderEpoch/image.RecoveryEpochStep {
+		return p.log.End()
+	}
+	return min(p.carried.committed, p.log.End())
 }
 
 // covers reports whether the log from an offset on is set aside. If not, it begins the copy.

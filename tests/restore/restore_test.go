@@ -348,8 +348,8 @@ func TestDivergedNodeKeepsItsRecords(t *testing.T) {
 	c.wantRecords(200)
 }
 
-// TestRecoveryFromAStaleNodeSetsRecordsAside restarts the replicas in between: they know from their
-// disks what was committed.
+// TestRecoveryFromAStaleNodeSetsRecordsAside has node 2 return without high watermarks, as after a
+// crash right after the write.
 func TestRecoveryFromAStaleNodeSetsRecordsAside(t *testing.T) {
 	c := newCluster(t)
 	c.produce()
@@ -365,6 +365,9 @@ func TestRecoveryFromAStaleNodeSetsRecordsAside(t *testing.T) {
 		}
 	}
 	c.stop(1, 2)
+	if err := os.RemoveAll(filepath.Join(c.Node(2).Data, "watermarks")); err != nil {
+		t.Fatal(err)
+	}
 	c.troupe("cluster", "recover", "--data", c.Node(3).Data, "--execute")
 	for _, n := range []int32{3, 2, 1} {
 		c.Node(n).Start()
