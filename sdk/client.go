@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,8 +27,9 @@ type Client struct {
 
 	// transactional has the producers for transactions. It has nil for one that does not exist yet.
 	transactional chan *kgo.Client
-	// transactions counts the transactions that have begun. Until then no context needs a look.
-	transactions atomic.Int64
+	// closed ends when Close begins to close connections.
+	closed     context.Context
+	markClosed context.CancelFunc
 
 	mu       sync.Mutex
 	unseen   int   // failed records of ProduceAsync whose error no caller has seen
@@ -48,6 +48,7 @@ func Connect(ctx context.Context, address string, options ...kgo.Opt) (*Client, 
 		return nil, err
 	}
 	c := &Client{metrics: newMetrics()}
+	c.closed, c.markClosed = context.WithCancel(context.Background())
 	c.options = slices.Concat(defaults(), []kgo.Opt{kgo.WithHooks(c.metrics)}, ssl.KafkaOptions(configured, options))
 	c.producer, err = kgo.NewClient(slices.Concat(c.options, []kgo.Opt{kgo.AllowAutoTopicCreation()})...)
 	if err != nil {
@@ -142,6 +143,7 @@ func (c *Client) Kafka() *kgo.Client { return c.producer }
 // for.
 func (c *Client) Close() error {
 	err := c.producer.Flush(context.Background())
+	c.markClosed()
 	c.producer.Close()
 	for range transactionsMax {
 		if producer := <-c.transactional; producer != nil {

@@ -61,3 +61,23 @@ func passes(err error) bool {
 	_, loss := errors.AsType[*kgo.ErrDataLoss](err)
 	return loss || kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err)
 }
+
+// incurableErrors are the errors that only a change of the program, its settings or its rights
+// ends.
+var incurableErrors = []error{
+	kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed,
+	kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState,
+	kerr.InvalidTopicException, kerr.InvalidGroupID, kerr.InvalidSessionTimeout, kerr.InvalidTransactionTimeout, kerr.InvalidRequiredAcks,
+	kerr.InconsistentGroupProtocol, kerr.UnsupportedAssignor, kerr.InvalidRegularExpression,
+	kerr.UnsupportedVersion, kerr.UnsupportedForMessageFormat, kerr.UnsupportedCompressionType,
+	kerr.FencedInstanceID, kgo.ErrClientClosed,
+}
+
+// incurable reports whether no wait can cure an error. A token that cannot be fetched is not such
+// an error: its issuer may be down.
+func incurable(err error) bool {
+	if errors.Is(err, ErrNoToken) {
+		return false
+	}
+	return isRefusal(err) || slices.ContainsFunc(incurableErrors, func(cause error) bool { return errors.Is(err, cause) })
+}

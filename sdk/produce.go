@@ -28,7 +28,7 @@ func (t *Topic[V]) ProduceAsync(ctx context.Context, key string, value V) *Futur
 // ProduceBatch writes records together and returns when all in-sync replicas have all of them. It
 // sets their Partition, Offset and Time.
 func (t *Topic[V]) ProduceBatch(ctx context.Context, records []Record[V]) error {
-	producer, tx, err := t.client.producerOf(ctx)
+	sink, err := t.client.sinkOf(ctx)
 	if err != nil || len(records) == 0 {
 		return err
 	}
@@ -42,18 +42,23 @@ func (t *Topic[V]) ProduceBatch(ctx context.Context, records []Record[V]) error 
 		encoded[i] = &memory[0]
 		memory = memory[1:]
 		if err := t.encode(&records[i], encoded[i], trace); err != nil {
+			if sink != nil {
+				sink.fail(err)
+			}
 			return err
 		}
 	}
-	if tx != nil {
+	if sink != nil {
 		for _, r := range encoded {
-			producer.Produce(ctx, r, tx.finish)
+			if err := sink.add(ctx, r); err != nil {
+				return err
+			}
 		}
 		return nil
 	}
 	// ProduceSync sends when it has buffered all. It can outlast ctx.
 	done := make(chan error, 1)
-	go func() { done <- producer.ProduceSync(context.WithoutCancel(ctx), encoded...).FirstErr() }()
+	go func() { done <- t.client.producer.ProduceSync(context.WithoutCancel(ctx), encoded...).FirstErr() }()
 	select {
 	case err = <-done:
 	case <-ctx.Done():
@@ -106,19 +111,21 @@ func (c *recordContext) Done() <-chan struct{} {
 // start sends a record without waiting for the broker.
 func (t *Topic[V]) start(ctx context.Context, r *Record[V], async bool) *Future {
 	f := &Future{context: recordContext{Context: ctx}, client: t.client, async: async}
-	producer, tx, err := t.client.producerOf(ctx)
+	sink, err := t.client.sinkOf(ctx)
 	if err == nil {
 		err = t.encode(r, &f.record, traceHeaders(ctx))
 	}
 	switch {
 	case err != nil:
+		if sink != nil {
+			sink.fail(err)
+		}
 		f.finish(err)
-	case tx != nil:
-		producer.Produce(ctx, &f.record, tx.finish)
-		f.finish(nil)
+	case sink != nil:
+		f.finish(sink.add(ctx, &f.record))
 	default:
 		f.context.future = f
-		producer.Produce(&f.context, &f.record, finishFuture)
+		t.client.producer.Produce(&f.context, &f.record, finishFuture)
 		f.context.buffered.Store(true)
 	}
 	return f
@@ -163,4 +170,9 @@ func (f *Future) Wait() error {
 		f.client.addUnseen(-1, nil)
 	}
 	return explain(f.record.Topic, f.err)
+}
+
+// write writes one record outside transactions, as Produce does.
+func (c *Client) write(ctx context.Context, r *kgo.Record) error {
+	return explain(r.Topic, c.producer.ProduceSync(ctx, r).FirstErr())
 }

@@ -36,6 +36,10 @@ type Record[V any] struct {
 	// Partition and Offset are set by the broker.
 	Partition int32
 	Offset    int64
+	// Topic is the topic that the record was read from.
+	Topic string
+	// Attempt counts the calls of a handler with this record. It is 1 in the first.
+	Attempt int
 }
 
 // encode converts a record for franz-go and adds the headers of a trace.
@@ -65,7 +69,8 @@ func (t *Topic[V]) encode(r *Record[V], to *kgo.Record, trace []kgo.RecordHeader
 
 // decode converts a record of franz-go.
 func (t *Topic[V]) decode(from *kgo.Record) (r Record[V], err error) {
-	r = Record[V]{Key: string(from.Key), Headers: from.Headers, Time: from.Timestamp, Partition: from.Partition, Offset: from.Offset}
+	r = Record[V]{Key: string(from.Key), Headers: from.Headers, Time: from.Timestamp, Partition: from.Partition, Offset: from.Offset,
+		Topic: from.Topic, Attempt: 1}
 	if from.Value == nil {
 		r.Tombstone = true
 		return r, nil

@@ -21,33 +21,25 @@ type transaction struct {
 	err   error // of the first record that failed
 }
 
-type transactionKey struct{}
-
-var errTransactionEnded = errors.New("the transaction of this context has ended: produce before the function of Transact returns")
-
-// producerOf returns the producer for records with this context. The transaction is nil if the
-// context is not that of a transaction.
-func (c *Client) producerOf(ctx context.Context) (*kgo.Client, *transaction, error) {
-	if c.transactions.Load() == 0 {
-		return c.producer, nil, nil
-	}
-	tx, _ := ctx.Value(transactionKey{}).(*transaction)
-	if tx == nil {
-		return c.producer, nil, nil
-	}
+// add implements recordSink.
+func (tx *transaction) add(ctx context.Context, r *kgo.Record) error {
 	tx.mu.Lock()
-	defer tx.mu.Unlock()
-	if tx.ended {
-		return nil, nil, errTransactionEnded
+	ended := tx.ended
+	tx.mu.Unlock()
+	if ended {
+		return errTransactionEnded
 	}
-	return tx.producer, tx, nil
+	tx.producer.Produce(ctx, r, tx.finish)
+	return nil
 }
+
+// fail implements recordSink.
+func (tx *transaction) fail(err error) { tx.finish(nil, err) }
 
 // begin returns a transaction and the context for its records.
 func (c *Client) begin(ctx context.Context, producer *kgo.Client) (*transaction, context.Context) {
-	c.transactions.Add(1)
 	tx := &transaction{producer: producer}
-	return tx, context.WithValue(ctx, transactionKey{}, tx)
+	return tx, c.withSink(ctx, tx)
 }
 
 // finish records the first record that failed.
@@ -87,6 +79,13 @@ const endTimeout = 30 * time.Second
 //
 // To read records in the same transaction, use the method of Group.
 func (c *Client) Transact(ctx context.Context, do func(tx context.Context) error) (err error) {
+	sink, err := c.sinkOf(ctx)
+	if err != nil {
+		return err
+	}
+	if sink != nil {
+		return joinTransaction(ctx, sink, do)
+	}
 	var producer *kgo.Client
 	select {
 	case producer = <-c.transactional:
@@ -149,4 +148,16 @@ func abort(ctx context.Context, producer *kgo.Client) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endTimeout)
 	defer cancel()
 	return producer.AbortBufferedRecords(ctx) == nil && producer.EndTransaction(ctx, kgo.TryAbort) == nil
+}
+
+// joinTransaction calls do within the transaction of sink, which fails if do fails.
+func joinTransaction(ctx context.Context, sink recordSink, do func(tx context.Context) error) error {
+	err := errors.New("a function within the transaction has not returned")
+	defer func() { // also when do panics
+		if err != nil {
+			sink.fail(err)
+		}
+	}()
+	err = do(ctx)
+	return err
 }
