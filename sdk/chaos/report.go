@@ -171,3 +171,16 @@ func (l *logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 // WithGroup implements slog.Handler.
 func (l *logHandler) WithGroup(string) slog.Handler { return l }
+
+func (r *report) begin(row string, _ Fault, text string)  { r.event(row, text) }
+func (r *report) end(row string, _ Fault, text string)    { r.event(row, text) }
+func (r *report) moment(row string, _ Fault, text string) { r.event(row, text) }
+func (r *report) endKind(_ Fault, text string)            { r.event("", text) }
+func (r *report) endAll(text string)                      { r.event("", text) }
+func (r *report) drawn(_ int, inject func())              { inject() }
+
+func (r *report) event(_, text string) {
+	if text != "" {
+		r.note(text)
+	}
+}
