@@ -17,9 +17,6 @@ import (
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
-// maxDecompressedBytes bounds the decompressed size of a batch.
-const maxDecompressedBytes = 1 << 30
-
 func newLog() *cobra.Command {
 	return commandGroup("log", "Inspect the data directory of a stopped broker", `  troupe log verify --data troupe-data
   troupe log segments --data troupe-data --json`,
@@ -58,15 +55,9 @@ func (d *dataDirFlags) files(do func(files vfs.FS) error) error {
 	if err != nil {
 		return err
 	}
-	files, err := vfs.OS(path)
-	if err == nil {
-		_, err = node.ReadFormat(files)
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s is no data directory of Troupe: name one with --data", path)
-	}
+	files, err := openDataDir(path)
 	if err != nil {
-		return fmt.Errorf("the data directory %s: %w", path, err)
+		return err
 	}
 	lock, err := node.Lock(files)
 	if err != nil {
@@ -74,6 +65,21 @@ func (d *dataDirFlags) files(do func(files vfs.FS) error) error {
 	}
 	defer lock.Close()
 	return do(files)
+}
+
+// openDataDir returns the files of a data directory, without a lock.
+func openDataDir(path string) (vfs.FS, error) {
+	files, err := vfs.OS(path)
+	if err == nil {
+		_, err = node.ReadFormat(files)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s is no data directory of Troupe: name one with --data", path)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the data directory %s: %w", path, err)
+	}
+	return files, nil
 }
 
 func newLogSegments() *cobra.Command {
@@ -144,7 +150,7 @@ func verifyAll(files vfs.FS, all []segment.Partition) (reports []segment.Report,
 		return nil, false, err
 	}
 	for _, one := range all {
-		r, err := segment.Verify(files, one, synced[one.Name()], maxDecompressedBytes)
+		r, err := segment.Verify(files, one, synced[one.Name()], segment.DecompressedBytesMax)
 		if err != nil {
 			return nil, false, err
 		}
@@ -249,7 +255,7 @@ func dump(partition string, at int64, b record.Batch, records bool) (dumpedBatch
 	if !records {
 		return d, nil
 	}
-	plain, err := b.DecompressRecords(nil, maxDecompressedBytes)
+	plain, err := b.DecompressRecords(nil, segment.DecompressedBytesMax)
 	if err != nil {
 		return d, err
 	}

@@ -122,7 +122,7 @@ func dumpSnapshot(files vfs.FS, each func(dumpedMetadata) error) error {
 // dumpEntries prints raft's entries in a batch of the log. A record's offset is the entry's index,
 // the leader epoch is its term, and the value is the entry's type followed by its data.
 func dumpEntries(b record.Batch, each func(dumpedMetadata) error) error {
-	for r, err := range record.All(b, maxDecompressedBytes) {
+	for r, err := range record.All(b, segment.DecompressedBytesMax) {
 		if err != nil {
 			return err
 		}

@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -13,10 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/segment"
-	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/persistence/aside"
 	"github.com/troupe-broker/troupe/persistence/record"
-	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
 func newSalvage() *cobra.Command {
@@ -59,13 +55,7 @@ older copy of its data directory. The files stay until you delete them.`,
 }
 
 func listAside(data string) ([]asideFile, error) {
-	files, err := vfs.OS(data)
-	if err == nil {
-		_, err = node.ReadFormat(files)
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s is no data directory of Troupe: name one with --data", data)
-	}
+	files, err := openDataDir(data)
 	if err != nil {
 		return nil, err
 	}

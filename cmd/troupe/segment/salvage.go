@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
-// salvageBytesMax bounds the decompressed size of a batch.
-const salvageBytesMax = 1 << 30
+// DecompressedBytesMax bounds the decompressed size of a batch.
+const DecompressedBytesMax = 1 << 30
 
 // Selection chooses the records of a Salvage.
 type Selection struct {
@@ -150,7 +150,7 @@ func (s *Salvage) Each(do func(*record.Record) error) error {
 }
 
 func (s *Salvage) eachRecord(b record.Batch, do func(*record.Record) error) error {
-	plain, err := b.DecompressRecords(nil, salvageBytesMax)
+	plain, err := b.DecompressRecords(nil, DecompressedBytesMax)
 	if err != nil {
 		return fmt.Errorf("the batch at offset %d: %w", b.BaseOffset(), err)
 	}
