@@ -201,33 +201,51 @@ func (o *clusterChecker) checkDirectories() {
 	}
 }
 
-// committedOn is the high watermark that a replica has published in one incarnation of its node.
+// committedOn is what a replica has published in one incarnation of its node.
 type committedOn struct {
-	incarnation   uint64
-	highWatermark int64
-	// epoch is the leader epoch of the last record below it.
+	incarnation uint64
+	// committed ends at the high watermark, and written at the end of the log.
+	committed, written logPrefix
+}
+
+// logPrefix is the records of a log below an offset.
+type logPrefix struct {
+	end int64
+	// epoch is the leader epoch of the last one.
 	epoch int32
 }
 
+// isIn reports whether a log still has the records, or has deleted them by retention.
+func (p logPrefix) isIn(view message.View, b message.Bounds) bool {
+	epoch := view.EpochAt(p.end - 1)
+	return b.LogEnd >= p.end && (epoch == p.epoch || min(epoch, p.epoch) < 0 || p.end <= b.LogStart)
+}
+
 // checkSetAside checks that a replica has a file with the records below its earlier high watermark
-// if its log has lost or replaced them. A failing disk and a move remove them in other ways.
+// if its log has lost or replaced them; after an unclean election, with all records. A failing disk
+// and a move remove them in other ways.
 func (o *clusterChecker) checkSetAside(h *host, of *check.Partition, b message.Bounds) {
 	at := partitionCopy{h.ID, of}
 	was := o.committed[at]
 	view := h.View(of.ID())
-	o.committed[at] = committedOn{h.Incarnation, b.HighWatermark, view.EpochAt(b.HighWatermark - 1)}
-	epoch := view.EpochAt(was.highWatermark - 1)
-	kept := b.LogEnd >= was.highWatermark && (epoch == was.epoch || min(epoch, was.epoch) < 0 || was.highWatermark <= b.LogStart)
-	if was.incarnation != h.Incarnation || kept || h.diskFailed || h.diskErrored || of.Topic.MayMove || of.HasDamage() {
+	prefix := func(end int64) logPrefix { return logPrefix{end, view.EpochAt(end - 1)} }
+	o.committed[at] = committedOn{h.Incarnation, prefix(b.HighWatermark), prefix(b.LogEnd)}
+	need := was.committed
+	if _, p := o.newestImage.Partition(of.ID()); p != nil {
+		if unclean := p.Unclean.Last().LeaderEpoch; was.written.epoch >= 0 && was.written.epoch < unclean && unclean <= b.LeaderEpoch {
+			need = was.written
+		}
+	}
+	if was.incarnation != h.Incarnation || need.isIn(view, b) || h.diskFailed || h.diskErrored || of.Topic.MayMove || of.HasDamage() {
 		return
 	}
 	files, err := aside.List(h.Disk)
 	covers := func(f aside.File) bool {
-		return f.TopicID == of.ID().Topic.String() && f.Partition == of.ID().Index && f.Next >= was.highWatermark
+		return f.TopicID == of.ID().Topic.String() && f.Partition == of.ID().Index && f.Next >= need.end
 	}
 	// Retention may have removed all records before.
-	if err == nil && !slices.ContainsFunc(files, covers) && of.Topic.UnlimitedRetention() && !of.MayStartAt(was.highWatermark) {
-		o.trial.history.Fail(check.CommittedIsSetAside, "%s on node %d: its high watermark was %d, its log ends at %d, and nothing is set aside.",
-			of, h.ID, was.highWatermark, b.LogEnd)
+	if err == nil && !slices.ContainsFunc(files, covers) && of.Topic.UnlimitedRetention() && !of.MayStartAt(need.end) {
+		o.trial.history.Fail(check.CommittedIsSetAside, "%s on node %d: records up to %d may be committed, its log ends at %d, and nothing is set aside.",
+			of, h.ID, need.end, b.LogEnd)
 	}
 }

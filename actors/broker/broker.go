@@ -66,8 +66,6 @@ type Broker struct {
 	// stoppingReplicas have been asked to stop and have not terminated yet. A replica that is
 	// assigned to this node again is not started before that.
 	stoppingReplicas map[message.TopicID][]int32
-	// strayTopics had replicas at the start that recovered metadata does not assign to this node.
-	strayTopics map[message.TopicID]bool
 	// layers resolve the broker settings in force.
 	layers setting.Layers
 	// defaultTopicConfig is the config of topics without overrides.

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -48,7 +47,7 @@ func (b *Broker) handleTerminated(c stage.Context, m *stage.Terminated) {
 	files, dir := c.FS(), topicsDir+"/"+id.String()
 	remove := files.RemoveAll
 	// A stray replica that has failed has not set its records aside.
-	if b.strayTopics[id] && !slices.Contains(slices.Collect(b.image.RemovedTopics()), id) {
+	if b.image.Recoveries() > 0 && !slices.Contains(slices.Collect(b.image.RemovedTopics()), id) {
 		remove = files.Remove
 	}
 	c.Offload(cleanupCost, func() any { return &cleanupResult{err: remove(dir)} })
@@ -81,52 +80,83 @@ type cleanupResult struct {
 // the metadata does not name may be the only copy of somebody's data, next to metadata that was
 // restored or lost. The image contains the registration of this start, and so everything that this
 // node has ever known.
-func (b *Broker) removeLeftovers(c stage.Context) {
+//
+// strays are being set aside, and are left to that.
+func (b *Broker) removeLeftovers(c stage.Context, strays []message.PartitionID) {
 	img, files, self := b.image, c.FS(), c.Self().Node
-	c.Offload(cleanupCost, func() any { return removeLeftovers(files, img, self) })
+	c.Offload(cleanupCost, func() any { return removeLeftovers(files, img, self, strays) })
 }
 
-func removeLeftovers(files vfs.FS, img *image.Image, self message.NodeID) *cleanupResult {
-	names, err := files.List(topicsDir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return &cleanupResult{}
-	}
-	live, dead := map[string]*image.Topic{}, map[string]bool{}
-	for t := range img.Topics() {
-		live[t.ID.String()] = t
-	}
+func removeLeftovers(files vfs.FS, img *image.Image, self message.NodeID, strays []message.PartitionID) *cleanupResult {
+	topics, unknown, err := listStoredTopics(files)
+	done := &cleanupResult{unknown: unknown, err: err}
+	dead, settingAside := map[message.TopicID]bool{}, map[message.TopicID]bool{}
 	for id := range img.RemovedTopics() {
-		dead[id.String()] = true
+		dead[id] = true
 	}
-	done := &cleanupResult{err: err}
-	for _, name := range names {
-		switch {
-		case live[name] != nil:
-			done.classifyPartitions(files, live[name], self)
-		case dead[name]:
+	for _, id := range strays {
+		settingAside[id.Topic] = true
+	}
+	for _, stored := range topics {
+		switch t := img.TopicByID(stored.id); {
+		case settingAside[stored.id]:
+		case t != nil:
+			done.classifyPartitions(t, stored.partitions, self)
+		case dead[stored.id]:
 			done.removed++
-			done.err = errors.Join(done.err, files.RemoveAll(topicsDir+"/"+name))
+			done.err = errors.Join(done.err, files.RemoveAll(topicsDir+"/"+stored.id.String()))
 		default:
-			done.unknown = append(done.unknown, name)
+			done.unknown = append(done.unknown, stored.id.String())
 		}
 	}
 	return done
 }
 
 // classifyPartitions sorts the partitions of a topic that have files here.
-func (d *cleanupResult) classifyPartitions(files vfs.FS, t *image.Topic, self message.NodeID) {
-	dir := topicsDir + "/" + t.ID.String()
-	names, err := files.List(dir)
-	d.err = errors.Join(d.err, err)
-	for _, name := range names {
-		index, err := strconv.ParseInt(name, 10, 32)
-		switch p := t.Partition(int32(index)); {
-		case err != nil || p == nil || strconv.Itoa(int(index)) != name:
-			d.unknown = append(d.unknown, t.ID.String()+"/"+name)
+func (d *cleanupResult) classifyPartitions(t *image.Topic, stored []message.PartitionID, self message.NodeID) {
+	for _, id := range stored {
+		switch p := t.Partition(id.Index); {
+		case p == nil:
+			d.unknown = append(d.unknown, t.ID.String()+"/"+strconv.Itoa(int(id.Index)))
 		case !p.IsReplica(self):
-			d.moved = append(d.moved, t.PartitionID(int32(index)))
+			d.moved = append(d.moved, id)
 		}
 	}
+}
+
+// storedTopic is a topic's directory, with the partitions that have one in it.
+type storedTopic struct {
+	id         message.TopicID
+	partitions []message.PartitionID
+}
+
+// listStoredTopics lists topicsDir. others are the names in it that are of no topic or partition.
+// After an error the lists have what could be read.
+func listStoredTopics(files vfs.FS) (topics []storedTopic, others []string, err error) {
+	list := func(dir string) []string {
+		names, failure := files.List(dir)
+		if !errors.Is(failure, fs.ErrNotExist) {
+			err = errors.Join(err, failure)
+		}
+		return names
+	}
+	for _, name := range list(topicsDir) {
+		id, ok := message.ParseTopicID(name)
+		if !ok || id.String() != name {
+			others = append(others, name)
+			continue
+		}
+		t := storedTopic{id: id}
+		for _, number := range list(topicsDir + "/" + name) {
+			if index, invalid := strconv.ParseUint(number, 10, 31); invalid == nil && strconv.Itoa(int(index)) == number {
+				t.partitions = append(t.partitions, message.PartitionID{Topic: id, Index: int32(index)})
+			} else {
+				others = append(others, name+"/"+number)
+			}
+		}
+		topics = append(topics, t)
+	}
+	return topics, others, err
 }
 
 // removeMovedReplicas removes what remains of replicas that moved to other nodes.
@@ -152,9 +182,6 @@ func (b *Broker) leftoversRemoved(c stage.Context, m *cleanupResult) {
 		c.Log().Info("removed files of deleted topics", "topics", m.removed)
 	}
 	for _, name := range m.unknown {
-		if topic, ok := message.ParseTopicID(strings.Split(name, "/")[0]); ok && b.strayTopics[topic] {
-			continue // it is being set aside
-		}
 		c.Log().Warn("the data directory has a topic or a partition that the metadata does not know: it is left alone; if it is not needed, remove it",
 			"directory", topicsDir+"/"+name)
 	}

@@ -106,16 +106,16 @@ func (b *Broker) startPartitions(c stage.Context) {
 // finishStart has the journal and the data directory drop what belongs neither to this node's
 // partitions nor to those that are being set aside.
 func (b *Broker) finishStart(c stage.Context, strays []message.PartitionID) {
-	c.Send(message.DiskAt(c.Self().Node), &message.PartitionsStarted{Partitions: append(b.localPartitions(c), strays...)})
-	b.removeLeftovers(c)
+	c.Send(message.DiskAt(c.Self().Node), &message.PartitionsStarted{Partitions: append(localPartitions(b.image, c.Self().Node), strays...)})
+	b.removeLeftovers(c, strays)
 }
 
-// localPartitions returns the partitions with a replica on this node, ordered by topic name.
-func (b *Broker) localPartitions(c stage.Context) []message.PartitionID {
+// localPartitions returns the partitions with a replica on a node, ordered by topic name.
+func localPartitions(img *image.Image, self message.NodeID) []message.PartitionID {
 	var ids []message.PartitionID
-	for t := range b.image.Topics() {
+	for t := range img.Topics() {
 		for i := range t.Partitions {
-			if t.Partitions[i].IsReplica(c.Self().Node) {
+			if t.Partitions[i].IsReplica(self) {
 				ids = append(ids, t.PartitionID(int32(i)))
 			}
 		}
@@ -282,7 +282,7 @@ func (b *Broker) leadership(c stage.Context, t *image.Topic, index int32, config
 	}
 	return &message.Leadership{
 		TopicName: t.Name, Partitions: len(t.Partitions), Leader: leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
-		Replicas: p.Replicas, ISR: p.ISR, Config: config, Internal: t.Internal,
+		Replicas: p.Replicas, ISR: p.ISR, Config: config, Internal: t.Internal, UncleanEpoch: p.Unclean.Last().LeaderEpoch,
 		Committed:       b.watermarks.known[t.PartitionID(index)],
 		LeaderThrottled: config.LeaderThrottled.Has(index, self), FollowerThrottled: config.FollowerThrottled.Has(index, self),
 	}

@@ -2,11 +2,8 @@ package broker
 
 import (
 	"encoding/binary"
-	"errors"
-	"io/fs"
 	"math"
 	"slices"
-	"strconv"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -36,43 +33,23 @@ func findStrays(files vfs.FS, img *image.Image, self message.NodeID) *straysFoun
 	if _, checked, err := snapshot.Load(files, recoveriesFile); err == nil && slices.Equal(checked, want) {
 		return &straysFound{}
 	}
-	stored, err := storedPartitions(files)
+	topics, _, err := listStoredTopics(files)
 	if err != nil {
 		return &straysFound{err: err}
 	}
 	removed := slices.Collect(img.RemovedTopics())
-	strays := slices.DeleteFunc(stored, func(id message.PartitionID) bool {
-		_, p := img.Partition(id)
-		return p != nil && p.IsReplica(self) || slices.Contains(removed, id.Topic)
-	})
+	var strays []message.PartitionID
+	for _, t := range topics {
+		for _, id := range t.partitions {
+			if _, p := img.Partition(id); (p == nil || !p.IsReplica(self)) && !slices.Contains(removed, t.id) {
+				strays = append(strays, id)
+			}
+		}
+	}
 	if len(strays) == 0 {
 		err = snapshot.Save(files, recoveriesFile, recoveriesFormat, want)
 	}
 	return &straysFound{strays, err}
-}
-
-// storedPartitions returns the partitions that have a directory.
-func storedPartitions(files vfs.FS) (all []message.PartitionID, err error) {
-	topics, err := files.List(topicsDir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	for _, name := range topics {
-		topic, ok := message.ParseTopicID(name)
-		if !ok {
-			continue
-		}
-		partitions, err := files.List(topicsDir + "/" + name)
-		if err != nil {
-			return nil, err
-		}
-		for _, number := range partitions {
-			if index, err := strconv.ParseUint(number, 10, 31); err == nil {
-				all = append(all, message.PartitionID{Topic: topic, Index: int32(index)})
-			}
-		}
-	}
-	return all, err
 }
 
 // setStraysAside has each stray replica set its records aside and end. The journal keeps their
@@ -82,7 +59,6 @@ func (b *Broker) setStraysAside(c stage.Context, m *straysFound) {
 		c.Log().Error("replicas not compared with the recovered metadata: restart this node", "err", m.err)
 		return
 	}
-	b.strayTopics = map[message.TopicID]bool{}
 	for _, id := range m.strays {
 		t, p := b.image.Partition(id)
 		if p != nil && p.IsReplica(c.Self().Node) || b.isStopping(id) {
@@ -98,7 +74,6 @@ func (b *Broker) setStraysAside(c stage.Context, m *straysFound) {
 		c.Spawn(at, b.opts.NewPartition(id, l))
 		c.Send(at, &message.SetAsideReplica{})
 		c.Watch(at)
-		b.strayTopics[id.Topic] = true
 		b.stoppingReplicas[id.Topic] = append(b.stoppingReplicas[id.Topic], id.Index)
 	}
 	b.finishStart(c, m.strays)

@@ -33,7 +33,7 @@ func (b *Broker) scheduleSweep(c stage.Context) {
 // sweep sends Sweep to one portion of this node's replicas and schedules the next portion.
 func (b *Broker) sweep(c stage.Context, m *sweepDue) {
 	portions := b.portions()
-	for i, id := range b.localPartitions(c) {
+	for i, id := range localPartitions(b.image, c.Self().Node) {
 		if int64(i)%portions == m.portion%portions {
 			c.Send(message.PartitionAt(c.Self().Node, id), &message.Sweep{})
 		}

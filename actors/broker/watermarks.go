@@ -125,22 +125,16 @@ func (w *watermarks) collect(c stage.Context, img *image.Image) {
 			delete(w.known, id)
 		}
 	}
-	for t := range img.Topics() {
-		for i := range t.Partitions {
-			id := t.PartitionID(int32(i))
-			if !t.Partitions[i].IsReplica(self) {
-				continue
-			}
-			view, _ := c.Published(message.PartitionAt(self, id)).(message.View)
-			if view == nil {
-				continue
-			}
-			// A high watermark falls only with the end of the log.
-			b := view.Bounds()
-			if high := min(max(w.known[id], b.HighWatermark), b.LogEnd); high != w.known[id] {
-				w.known[id] = high
-				w.changed = true
-			}
+	for _, id := range localPartitions(img, self) {
+		view, _ := c.Published(message.PartitionAt(self, id)).(message.View)
+		if view == nil {
+			continue
+		}
+		// A high watermark falls only with the end of the log.
+		b := view.Bounds()
+		if high := min(max(w.known[id], b.HighWatermark), b.LogEnd); high != w.known[id] {
+			w.known[id] = high
+			w.changed = true
 		}
 	}
 }

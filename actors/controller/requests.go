@@ -247,6 +247,7 @@ func (k *Controller) decide(c stage.Context, r request) {
 	if m, registers := r.msg.(*message.RegisterBroker); registers && message.ReleaseOf(m.Endpoints).Level == 0 {
 		k.probes.start(c, m.Node, m.Incarnation)
 	}
+	k.machine.Now = c.Now()
 	d, ok := k.machine.Decide(k.proposedImage.WithProbed(k.probes.levels), k.store.nextIndex(), r.msg)
 	if !ok {
 		panic(fmt.Sprintf("controller: the state machine does not know %T", r.msg))

@@ -92,6 +92,7 @@ func (k *Controller) growStateTopics(c stage.Context) {
 	if !k.leading || k.proposedImage.Index == k.growCheckedIndex {
 		return
 	}
+	k.machine.Now = c.Now()
 	d, _ := k.machine.Decide(k.proposedImage, k.store.nextIndex(), &metadata.GrowStateTopics{})
 	if len(d.Records) == 0 {
 		k.growCheckedIndex = k.proposedImage.Index

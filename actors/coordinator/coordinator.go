@@ -195,6 +195,9 @@ func (k *Coordinator) mayServe(c stage.Context) bool {
 // applyEffects is the only place where a decision takes effect: it writes records, or confirms the
 // leadership if there are none, and then sends replies and requests.
 func (k *Coordinator) applyEffects(c stage.Context, out brain.Effects) {
+	for _, w := range out.Warnings {
+		c.Log().Warn(w.Text, w.Attributes...)
+	}
 	if k.needsReadBarrier(out) {
 		k.readBarrier.queued = append(k.readBarrier.queued, out.Replies...)
 		out.Replies = nil

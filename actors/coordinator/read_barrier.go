@@ -41,7 +41,7 @@ func (k *Coordinator) needsReadBarrier(out brain.Effects) bool {
 // on it without a further request to the coordinator.
 func mustBeCurrent(r brain.Reply) bool {
 	switch r.Message.(type) {
-	case *message.OffsetsFetched, *message.TxnEnded, *message.ProducerIDInitialized:
+	case *message.OffsetsFetched, *message.TxnEnded, *message.ProducerIDInitialized, *message.TxnOutcomeFound:
 		return true
 	}
 	return false

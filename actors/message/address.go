@@ -150,3 +150,12 @@ func BrokerAt(n NodeID) Address { return Address{Node: n, Kind: KindBroker} }
 func ConnectionAt(n NodeID, number uint64) Address {
 	return Address{Node: n, Kind: KindConnection, Number: number}
 }
+
+// TxnMarkerAt returns who writes a transaction's marker to a partition. For committed offsets that
+// is the group coordinator, which must know of the end.
+func TxnMarkerAt(leader NodeID, topic string, p PartitionID) Address {
+	if topic == OffsetsTopic {
+		return CoordinatorAt(leader, p)
+	}
+	return PartitionAt(leader, p)
+}

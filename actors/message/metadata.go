@@ -30,6 +30,8 @@ type PartitionRecord struct {
 	LastKnownELR   []NodeID
 	Adding         []NodeID
 	Removing       []NodeID
+	// Unclean is stored from Level3 on, under a tag of its own.
+	Unclean UncleanElections
 }
 
 // TopicRemoved deletes a topic with its partitions and configs.
@@ -141,11 +143,11 @@ const (
 	tagSCRAM
 	tagQuota
 	tagDelegationToken
+	tagUncleanPartition
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }
 func (*TopicRecord) metadataRecord() recordTag           { return tagTopic }
-func (*PartitionRecord) metadataRecord() recordTag       { return tagPartition }
 func (*TopicRemoved) metadataRecord() recordTag          { return tagTopicRemoved }
 func (*ConfigRecord) metadataRecord() recordTag          { return tagConfig }
 func (*BrokerRecord) metadataRecord() recordTag          { return tagBroker }
@@ -160,3 +162,10 @@ func (*ACLRecord) metadataRecord() recordTag             { return tagACL }
 func (*SCRAMRecord) metadataRecord() recordTag           { return tagSCRAM }
 func (*QuotaRecord) metadataRecord() recordTag           { return tagQuota }
 func (*DelegationTokenRecord) metadataRecord() recordTag { return tagDelegationToken }
+
+func (r *PartitionRecord) metadataRecord() recordTag {
+	if len(r.Unclean) > 0 {
+		return tagUncleanPartition
+	}
+	return tagPartition
+}

@@ -192,6 +192,13 @@ func (e metadataEncoder) partition(r *PartitionRecord) {
 	for _, list := range [][]NodeID{r.Replicas, r.ISR, r.ELR, r.LastKnownELR, r.Adding, r.Removing} {
 		e.nodes(list)
 	}
+	if r.metadataRecord() == tagUncleanPartition {
+		e.array(len(r.Unclean))
+		for _, u := range r.Unclean {
+			e.int(int64(u.LeaderEpoch))
+			e.int(u.Millis)
+		}
+	}
 }
 
 func (e metadataEncoder) broker(r *BrokerRecord) {
@@ -303,6 +310,10 @@ func (d *metadataDecoder) record() MetadataRecord {
 		return &TopicRecord{Name: d.string(), ID: d.id(), Internal: d.bool()}
 	case tagPartition:
 		return d.partition()
+	case tagUncleanPartition:
+		r := d.partition()
+		r.Unclean = d.uncleanElections()
+		return r
 	case tagTopicRemoved:
 		return &TopicRemoved{ID: d.id()}
 	case tagConfig:
@@ -371,6 +382,14 @@ func (d *metadataDecoder) partition() *PartitionRecord {
 		*list = d.nodes()
 	}
 	return r
+}
+
+func (d *metadataDecoder) uncleanElections() (all UncleanElections) {
+	n := d.array()
+	for i := 0; i < n && d.err == nil; i++ {
+		all = append(all, UncleanElection{LeaderEpoch: int32(d.int(math.MaxInt32)), Millis: d.int(math.MaxInt64)})
+	}
+	return all
 }
 
 func (d *metadataDecoder) broker() *BrokerRecord {

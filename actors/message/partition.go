@@ -21,6 +21,9 @@ type Leadership struct {
 	// Committed is a high watermark that this node has saved; 0 if there is none. Only a replica that
 	// starts uses it.
 	Committed int64
+	// UncleanEpoch is the leader epoch of the last unclean election; 0 or less if there was none.
+	// Records of earlier epochs that the leader lacks may have been acknowledged.
+	UncleanEpoch int32
 }
 
 // SetAsideReplica is DeleteReplica for a replica that recovered metadata does not assign to this

@@ -88,6 +88,10 @@ const (
 	wireAlterDelegationToken
 	wireGreeting
 	wireStamp
+	wireFindEpochStart
+	wireEpochStartFound
+	wireFindTxnOutcome
+	wireTxnOutcomeFound
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -149,6 +153,10 @@ func (*AlterDelegationToken) tag() wireTag    { return wireAlterDelegationToken 
 func (*AlterClientQuotas) tag() wireTag       { return wireAlterClientQuotas }
 func (*Greeting) tag() wireTag                { return wireGreeting }
 func (*Stamp) tag() wireTag                   { return wireStamp }
+func (*FindEpochStart) tag() wireTag          { return wireFindEpochStart }
+func (*EpochStartFound) tag() wireTag         { return wireEpochStartFound }
+func (*FindTxnOutcome) tag() wireTag          { return wireFindTxnOutcome }
+func (*TxnOutcomeFound) tag() wireTag         { return wireTxnOutcomeFound }
 
 // Lane is one of the streams between two nodes. There are two, so that large messages do not delay
 // those that keep the cluster alive.
@@ -257,6 +265,10 @@ var newWireMessage = [...]func() WireMessage{
 	wireAlterClientQuotas:       func() WireMessage { return new(AlterClientQuotas) },
 	wireGreeting:                func() WireMessage { return new(Greeting) },
 	wireStamp:                   func() WireMessage { return new(Stamp) },
+	wireFindEpochStart:          func() WireMessage { return new(FindEpochStart) },
+	wireEpochStartFound:         func() WireMessage { return new(EpochStartFound) },
+	wireFindTxnOutcome:          func() WireMessage { return new(FindTxnOutcome) },
+	wireTxnOutcomeFound:         func() WireMessage { return new(TxnOutcomeFound) },
 }
 
 // AppendWireMessage appends a message's bytes to b. It fails only for nil.

@@ -200,6 +200,8 @@ func (p *Partition) refuse(c stage.Context, r request, code message.Code) {
 		c.Answer(r.from, &message.ProducersDescribed{Code: code})
 	case *message.WriteTxnMarker:
 		c.Answer(r.from, txnMarkerFailed(code, "the partition is not served here now"))
+	case *message.FindEpochStart:
+		c.Answer(r.from, &message.EpochStartFound{Code: code})
 	case *message.RepairFetch:
 		c.Answer(r.from, &message.RepairFetched{Code: code})
 	case *message.ReplicaFetch:

@@ -86,6 +86,8 @@ type Partition struct {
 	unwritten []unwrittenAppend
 	// txnVerifications have the appends that wait for a transaction coordinator.
 	txnVerifications txnVerifications
+	// doubtfulTxns were open at an unclean election. Only a leader has them.
+	doubtfulTxns doubtfulTxns
 	// deletions are the DeleteRecords that wait for this node's disk or for followers.
 	deletions []deletion
 	// watchers are the connections that wait for a change of the view.
@@ -161,7 +163,8 @@ func (p *Partition) Receive(c stage.Context) {
 		p.recoveryReceived(c, m)
 	case *openedLog:
 		p.logOpened(c, m)
-	case *message.Append, *message.WatchLog, *message.DeleteRecords, *message.DescribeProducers, *message.Sweep, *message.ReplicaFetch, *message.FollowerDiskFull, *message.RepairFetch, *message.WriteTxnMarker:
+	case *message.Append, *message.WatchLog, *message.DeleteRecords, *message.DescribeProducers, *message.Sweep, *message.ReplicaFetch, *message.FollowerDiskFull, *message.RepairFetch, *message.WriteTxnMarker,
+		*message.FindEpochStart:
 		p.handleRequest(c, request{c.Caller(), m})
 	case *message.AppendRefused:
 		p.carried.refused.Note(m.Header, m.Code, refusalReasons[m.Code], c.Now())
@@ -169,7 +172,7 @@ func (p *Partition) Receive(c stage.Context) {
 		p.readHighWatermark(c)
 	case *message.DescribeFollowers:
 		c.Answer(c.Caller(), &message.FollowersDescribed{Followers: p.replica.Lags(c.Now())})
-	case *message.TxnVerified, *message.CoordinatorInactive, *retryVerifyTxn:
+	case *message.TxnVerified, *message.CoordinatorInactive, *retryVerifyTxn, *message.TxnOutcomeFound, *message.TxnMarkerWritten, *retryDoubtfulTxn:
 		p.receiveVerification(c)
 	case *message.UnwatchLog:
 		p.unwatchLog(c, c.Caller().Address)
@@ -242,7 +245,12 @@ func (p *Partition) receiveReplication(c stage.Context) {
 
 // receiveVerification dispatches what coordinators answer about transactions.
 func (p *Partition) receiveVerification(c stage.Context) {
+	if p.doubtfulTxns.answered(c) {
+		return
+	}
 	switch m := c.Message().(type) {
+	case *retryDoubtfulTxn:
+		p.doubtfulTxns.retry(c, m)
 	case *message.TxnVerified:
 		p.releaseHeld(c, p.txnVerifications.answered(c, verifiedCode(m), m.Message))
 	case *message.CoordinatorInactive:
@@ -355,6 +363,8 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 		p.deleteRecords(c, r.from, m)
 	case *message.DescribeProducers:
 		p.describeProducers(c, r.from)
+	case *message.FindEpochStart:
+		p.findEpochStart(c, r.from, m)
 	case *message.ReplicaFetch:
 		p.serveFetch(c, r.from, m)
 	case *message.ReplicaFetched:
@@ -391,6 +401,7 @@ func (p *Partition) requestFailed(c stage.Context) {
 	case id == p.repairs.request:
 		p.repairs.retryLater(c, p.carried.FetchBackoffMax)
 	case p.quotas.failed(c, p.carried.FetchBackoffMax):
+	case p.doubtfulTxns.answered(c):
 	default:
 		p.releaseHeld(c, p.txnVerifications.answered(c, message.RequestTimedOut, ""))
 	}
@@ -410,6 +421,7 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 		p.fetcher.leaderChanged(c)
 		p.followers.isrRequest = 0
 		p.repairs.request = 0
+		p.doubtfulTxns = doubtfulTxns{}
 		p.quotas[message.FollowerReplicationQuota] = quotaRequest{}
 		p.refuseFetches(c, message.NotLeaderOrFollower)
 		p.refuseAllHeld(c, message.NotLeaderOrFollower)
@@ -420,6 +432,7 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 		p.log.Configure(logConfig(p.replica.Leadership()))
 		p.compaction.sealedAtCheck = -1 // the compaction settings may have changed
 		p.compaction.checkSoon(c, p.localLog())
+		p.findDoubtfulTxns(c)
 		p.applyEffects(c, out)
 		p.checkISRSoon(c)
 		p.repairs.fetch(c, p.localLog())

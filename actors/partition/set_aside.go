@@ -5,7 +5,6 @@ import (
 	"iter"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/aside"
@@ -38,16 +37,18 @@ type setAside struct {
 // setAsideDone is the result of a copy.
 type setAsideDone struct {
 	file aside.File
-	err  error
+	// damaged counts the offsets that the file lacks because they cannot be read.
+	damaged int64
+	err     error
 }
 
-// maybeCommittedEnd returns the end of the records that are not truncated without a copy. In a log
-// from before a recovery these are all: the saved high watermark lacks its last second.
-func (p *Partition) maybeCommittedEnd() int64 {
-	if p.log.LastEpoch()/image.RecoveryEpochStep < p.replica.Leadership().LeaderEpoch/image.RecoveryEpochStep {
-		return p.log.End()
-	}
-	return min(p.carried.committed, p.log.End())
+// mustSetAside reports whether the log from an offset on may have acknowledged records. If it is
+// from before an unclean election, any record may be: this replica learns the high watermark late,
+// and saves it later still. After clean elections the leader has all that was acknowledged, unless
+// it is an older copy that went unnoticed.
+func (p *Partition) mustSetAside(from int64) bool {
+	unclean := p.log.LastEpoch() < p.replica.Leadership().UncleanEpoch
+	return from < p.log.End() && (unclean || from < p.carried.committed)
 }
 
 // covers reports whether the log from an offset on is set aside. If not, it begins the copy.
@@ -61,18 +62,24 @@ func (s *setAside) covers(c stage.Context, l localLog, from int64) bool {
 	}
 	if !s.running {
 		s.running = true
-		files, batches := c.FS(), intactBatches(l.View(message.Bounds{}), from, l.Gaps())
-		c.Offload(setAsideCost, func() any { return &setAsideDone{f, aside.Write(files, f, batches)} })
+		files, view, gaps := c.FS(), l.View(message.Bounds{}), l.Gaps()
+		c.Offload(setAsideCost, func() any {
+			done := &setAsideDone{file: f}
+			done.err = aside.Write(files, f, intactBatches(view, from, gaps, &done.damaged))
+			return done
+		})
 	}
 	return false
 }
 
-// intactBatches yields the batches from an offset to the end of the log, except for damaged ones.
-func intactBatches(v message.View, at int64, gaps bool) iter.Seq2[[]byte, error] {
+// intactBatches yields the batches from an offset to the end of the log. It skips damaged ones, and
+// adds the number of their offsets to skipped.
+func intactBatches(v message.View, at int64, gaps bool, skipped *int64) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for end := v.Bounds().LogEnd; at < end; {
 			raw, err := readBatches(v, at, end, setAsideReadBytes, gaps)
 			if damage, damaged := errors.AsType[*message.Damaged](err); damaged && damage.Next > at {
+				*skipped += min(damage.Next, end) - at
 				at = damage.Next
 				continue
 			}
@@ -104,6 +111,9 @@ func (s *setAside) done(c stage.Context, m *setAsideDone) {
 		s.saved = f
 		c.Log().Error("committed records set aside: the cluster has continued without them; 'troupe salvage produce' brings them back",
 			append(where, "file", f.Path())...)
+		if m.damaged > 0 {
+			c.Log().Error("damaged records not set aside: another replica may have them", append(where, "offsets", m.damaged)...)
+		}
 	case !s.failed:
 		c.Log().Error("committed records not set aside: the replica keeps them, and stays out of sync until it works",
 			append(where, "err", m.err)...)

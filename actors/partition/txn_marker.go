@@ -15,6 +15,10 @@ func (p *Partition) writeTxnMarker(c stage.Context, from stage.Caller, m *messag
 		c.Answer(from, txnMarkerFailed(code, refusalReasons[code]))
 		return
 	}
+	if p.doubtfulTxns.refuses(m) {
+		c.Answer(from, txnMarkerFailed(message.NotEnoughReplicas, doubtfulTxnReason))
+		return
+	}
 	v := p.producers.CheckTxnMarker(m)
 	switch {
 	case v.Code != message.OK:

@@ -175,7 +175,12 @@ func (s *Stream) restore(c stage.Context) {
 			delete(parts, one)
 			continue
 		}
+		rewound := s.leadership.UncleanEpoch > 0 && k.Rewind(uint64(s.follow.start))
 		s.addConsumer(k)
+		if rewound {
+			c.Log().Warn("stream: consumer moved back: the log has lost messages", "stream", s.name, "consumer", one, "next", s.follow.start+1)
+			s.save(c, nil, progressValue+one)
+		}
 	}
 	for _, name := range names {
 		if one, _, ok := splitPartName(name); ok && parts[one] != nil && s.isUnusedPart(name) {

@@ -138,8 +138,8 @@ func printRecoveryPlan(out io.Writer, plan *recovery.Plan) error {
 		fmt.Fprintf(out, "lost        %s\n", image.NodeNames(plan.Lost))
 	}
 	if counts[recovery.Behind]+counts[recovery.NoReplica] > 0 {
-		fmt.Fprint(out, "\nWarning: the partitions continue from different moments. Before clients return, reset groups that are beyond\n"+
-			"the end of a log, and look for hanging transactions: see docs/restore.md.\n")
+		fmt.Fprint(out, "\nWarning: the partitions continue from different moments. The nodes move groups and consumers back to the end\n"+
+			"of a shorter log, end the transactions that are open in it, and log both. Restart all clients.\n")
 	}
 	return err
 }

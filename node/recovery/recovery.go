@@ -184,6 +184,7 @@ func (p *Plan) planPartition(t *image.Topic, index int32, now time.Time) error {
 	r.Leader = message.NoNode
 	r.LeaderEpoch += image.RecoveryEpochStep
 	r.PartitionEpoch += image.RecoveryEpochStep
+	r.Unclean = r.Unclean.With(message.UncleanElection{LeaderEpoch: r.LeaderEpoch, Millis: now.UnixMilli()})
 	kept := Partition{Topic: t.Name, Partition: index, Outcome: NoReplica, Node: best.node, Start: best.start, End: best.end}
 	if best.node != message.NoNode {
 		r.ISR = []message.NodeID{best.node}

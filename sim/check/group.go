@@ -141,9 +141,10 @@ func (g *Group) CommitUnanswered(p *Partition, offset int64) {
 	g.unansweredCommits[p][offset] = true
 }
 
-// CheckFetchedOffset checks a group's offset against the floor from before the request.
+// CheckFetchedOffset checks a group's offset against the floor from before the request. After
+// an unclean election the coordinator moves offsets back.
 func (g *Group) CheckFetchedOffset(member string, p *Partition, floor, offset int64) {
-	if offset < floor && !g.unansweredCommits[p][offset] {
+	if offset < floor && !g.unansweredCommits[p][offset] && !p.Topic.UncleanElected {
 		g.history.Fail(CommittedOffsetsStay, "Group %s: %s got for %s the offset %d, after %d was committed.", g.Name, member, p, offset, floor)
 	}
 }

@@ -13,7 +13,7 @@ var edits = slices.Concat(logEdits, kafkaEdits, levelEdits, streamEdits, sharedE
 
 // logEdits plant bugs in the log, its replication and the metadata.
 var logEdits = []edit{
-	{"actors/broker/cleanup.go", `case dead[name]:`, `case dead[name], planted.Is("orphans-deleted"):`},
+	{"actors/broker/cleanup.go", `case dead[stored.id]:`, `case dead[stored.id], planted.Is("orphans-deleted"):`},
 	{"actors/broker/image/apply.go", `if before == nil || before.Incarnation != r.Incarnation {`, `if (before == nil || before.Incarnation != r.Incarnation) && !planted.Is("epoch-not-raised") {`},
 	{"actors/broker/partitions.go", `changes, known := m.Changes.([]image.Change)`, `
 if planted.Is("orphans-deleted") && first {
@@ -29,6 +29,7 @@ if planted.Is("stamp-unsaved") && record.Stamp%3 == 0 {
 return &stampsSaved{record, writeStamps(files, record)}
 `},
 	{"actors/controller/rollback/rollback.go", `case back && !g.inService:`, `case back && !g.inService && !planted.Is("older-copy-believed"):`},
+	{"actors/controller/metadata/partitionchange.go", `if !clean {`, `if !clean && !planted.Is("unclean-unrecorded") {`},
 	{"actors/partition/set_aside.go", `if s.saved == f {`, `if s.saved == f || planted.Is("committed-truncated") {`},
 	{"node/recovery/recovery.go", `|| c.better(best) {`, `|| c.better(best) != planted.Is("recovery-from-worst") {`},
 	{"actors/controller/load.go", `if s.confIndex > 0 {`, `

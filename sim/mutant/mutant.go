@@ -202,6 +202,7 @@ var All = []Mutant{
 	{"metadata-open", 1, "Everybody may describe every topic."},
 	{"older-copy-believed", 3, "A node ignores that another has seen a later stamp of its data directory."},
 	{"stamp-unsaved", 3, "A stamp is sent although it is not durable."},
+	{"unclean-unrecorded", 3, "The metadata does not record an unclean election, so replicas truncate acknowledged records without a copy."},
 	{"committed-truncated", 3, "A follower truncates committed records without setting them aside."},
 	{"recovery-from-worst", 3, "A recovery continues each partition with its worst replica."},
 	{"end-not-awaited", 1, "A request that waits for the end of a transaction gets CONCURRENT_TRANSACTIONS."},

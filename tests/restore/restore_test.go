@@ -40,7 +40,7 @@ type cluster struct {
 
 func newCluster(t *testing.T, settings ...string) *cluster {
 	t.Parallel()
-	places := []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir()}, {Data: t.TempDir()}}
+	places := []broker.Place{{Data: t.TempDir(), NATS: true}, {Data: t.TempDir(), NATS: true}, {Data: t.TempDir(), NATS: true}}
 	c := &cluster{Cluster: broker.NewCluster(t, places, settings...), t: t}
 	c.troupe("topic", "create", "orders", "--partitions", "1", "--replicas", "3", "-b", c.Node(1).Addr)
 	return c

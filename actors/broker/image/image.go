@@ -87,6 +87,7 @@ type Partition struct {
 	LastKnownELR []message.NodeID
 	Adding       []message.NodeID
 	Removing     []message.NodeID
+	Unclean      message.UncleanElections
 }
 
 // Broker is one registered node.

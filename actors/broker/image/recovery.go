@@ -1,5 +1,7 @@
 package image
 
+import "github.com/troupe-broker/troupe/actors/message"
+
 // A recovery skips indexes and leader epochs, because the lost nodes may have used more of them
 // than the survivors know. See package node/recovery.
 const (
@@ -11,3 +13,9 @@ const (
 
 // Recoveries returns how often the cluster was recovered after the loss of its majority.
 func (i *Image) Recoveries() int32 { return int32(i.Index / RecoveryIndexStep) }
+
+// RecordsUncleanElections reports whether every node can read them. All nodes of a recovered
+// cluster can, whatever its lost nodes have registered.
+func (i *Image) RecordsUncleanElections() bool {
+	return i.Recoveries() > 0 || i.Level() >= message.Level3
+}

@@ -86,7 +86,8 @@ func (t *task) admitBroker(m *message.RegisterBroker) *message.BrokerRegistered 
 func (t *task) requireRecords(records []message.MetadataRecord) message.Problem {
 	for _, r := range records {
 		level := message.RecordLevel(r)
-		if level == message.Level1 {
+		// recordUnclean decides on the level of a partition's record.
+		if _, partition := r.(*message.PartitionRecord); partition || level == message.Level1 {
 			continue
 		}
 		what := "The change"

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/controller/placement"
@@ -36,6 +37,8 @@ type StateMachine struct {
 	// Runs reports whether a node has registered or sent a heartbeat since this one leads; nil: all
 	// have.
 	Runs func(message.NodeID) bool
+	// Now is the time of the decision.
+	Now time.Time
 }
 
 // Effects are what the controller has to do for a request: commit the records together, then send
@@ -180,6 +183,9 @@ func (t *task) newPartition(id message.PartitionID, replicas []message.NodeID) *
 	// A node that was lost in a recovery may have this partition already, with other records.
 	epoch := t.image().Recoveries() * image.RecoveryEpochStep
 	r := &message.PartitionRecord{Partition: id, Leader: message.NoNode, LeaderEpoch: epoch, Replicas: replicas, ISR: replicas}
+	if epoch > 0 {
+		t.recordUnclean(r)
+	}
 	if slices.ContainsFunc(replicas, t.inactive) {
 		r.ISR = slices.DeleteFunc(slices.Clone(replicas), t.inactive)
 	}

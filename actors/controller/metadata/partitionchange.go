@@ -113,9 +113,20 @@ func (r *partitionChange) replaceLastISR(n message.NodeID) {
 // one.
 func (r *partitionChange) complete() bool {
 	r.completeReassignment()
-	r.electLeader()
+	clean := r.electLeader()
 	r.updateELR()
-	return r.bumpEpochs()
+	changed := r.bumpEpochs()
+	if !clean {
+		r.recordUnclean(r.next)
+	}
+	return changed
+}
+
+// recordUnclean records that the partition may lack acknowledged records from this leader epoch on.
+func (t *task) recordUnclean(p *message.PartitionRecord) {
+	if t.image().RecordsUncleanElections() {
+		p.Unclean = p.Unclean.With(message.UncleanElection{LeaderEpoch: p.LeaderEpoch, Millis: t.Now.UnixMilli()})
+	}
 }
 
 // completeReassignment ends a reassignment when all added replicas are in sync (KIP-455), unless
@@ -136,15 +147,18 @@ func (r *partitionChange) completeReassignment() {
 }
 
 // electLeader keeps the leader if it still may lead, and otherwise elects another. A leader that
-// was not in sync starts with an in-sync set of its own.
-func (r *partitionChange) electLeader() {
+// was not in sync starts with an in-sync set of its own. clean is false if it was not eligible
+// either.
+func (r *partitionChange) electLeader() (clean bool) {
 	p := r.next
 	if !r.canLead(p.Leader) || !slices.Contains(p.ISR, p.Leader) {
 		p.Leader = r.candidate()
 	}
-	if p.Leader != message.NoNode && !slices.Contains(p.ISR, p.Leader) {
-		p.ISR = []message.NodeID{p.Leader}
+	if p.Leader == message.NoNode || slices.Contains(p.ISR, p.Leader) {
+		return true
 	}
+	p.ISR = []message.NodeID{p.Leader}
+	return slices.Contains(p.ELR, p.Leader)
 }
 
 // candidate returns the first replica, in the order of the assignment, that may lead without loss:

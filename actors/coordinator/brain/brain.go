@@ -106,8 +106,16 @@ type Ask struct {
 
 // Effects is what the actor has to do after a request, an answer or the passing of time.
 type Effects struct {
-	Records []Record
-	Txn     *Txn // transaction that the records are written as a part of; nil: none
-	Replies []Reply
-	Asks    []Ask
+	Records  []Record
+	Txn      *Txn // transaction that the records are written as a part of; nil: none
+	Replies  []Reply
+	Asks     []Ask
+	Warnings []Warning
+}
+
+// Warning is a line for the node's log.
+type Warning struct {
+	Text string
+	// Attributes are keys and values.
+	Attributes []any
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
@@ -17,6 +18,8 @@ type ClusterMetadata interface {
 	Topic(name string) (Topic, bool)
 	// TopicNames yields the names of all topics, ascending.
 	TopicNames() iter.Seq[string]
+	// Partition returns a partition by its topic's name; nil if there is none.
+	Partition(topic string, index int32) (message.PartitionID, *image.Partition)
 	// HasReplicaInRack reports whether a partition has a replica in a rack.
 	HasReplicaInRack(p message.PartitionID, rack string) bool
 	// HeartbeatTiming returns a group's session timeout and heartbeat interval.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
@@ -38,6 +39,10 @@ func (k testTopics) HasReplicaInRack(p message.PartitionID, rack string) bool {
 		}
 	}
 	return false
+}
+
+func (k testTopics) Partition(string, int32) (message.PartitionID, *image.Partition) {
+	return message.PartitionID{}, nil
 }
 
 func (k testTopics) TxnCoordinator(string) (message.Address, bool) {

@@ -118,7 +118,7 @@ func (g *Groups) Decide(now time.Time, from Caller, ask any) (out Effects, ok bo
 	case *message.WriteTxnMarker:
 		g.writeTxnMarker(from, m)
 	case *message.FetchOffsets:
-		g.reply(from, g.fetchOffsets(m))
+		g.checkAndFetchOffsets(from, m)
 	case *message.DeleteOffsets:
 		g.reply(from, g.deleteOffsets(m))
 	case *message.DeleteGroups:

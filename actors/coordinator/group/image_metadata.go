@@ -41,6 +41,14 @@ func (k *imageMetadata) TopicNames() iter.Seq[string] {
 	}
 }
 
+func (k *imageMetadata) Partition(topic string, index int32) (message.PartitionID, *image.Partition) {
+	t := k.image.Topic(topic)
+	if t == nil {
+		return message.PartitionID{}, nil
+	}
+	return t.PartitionID(index), t.Partition(index)
+}
+
 func (k *imageMetadata) HasReplicaInRack(id message.PartitionID, rack string) bool {
 	_, p := k.image.Partition(id)
 	if p == nil {

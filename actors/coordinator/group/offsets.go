@@ -16,6 +16,9 @@ type offset struct {
 	commitTime  int64           // milliseconds
 	expireTime  int64           // milliseconds; 0: the general retention applies
 	order       int64           // position among all commits: the later of two wins
+	// checkedEpoch is the last unclean election after which the offset was compared with the log. It
+	// is not stored.
+	checkedEpoch int32
 }
 
 // commitOffsets is S70-S72.

@@ -255,6 +255,8 @@ func (g *Groups) HandleAnswer(now time.Time, ref, answer any) Effects {
 		g.txnMarkerWritten(now, ref, answer)
 	case verificationID:
 		g.txnVerified(now, ref, answer)
+	case offsetCheck:
+		g.epochStartFound(ref, answer)
 	}
 	return g.takeEffects(now)
 }

@@ -29,7 +29,7 @@ func (t *Transactions) initProducer(now time.Time, m *message.InitProducerID, fr
 		return initProducerError(message.ProducerFenced)
 	case x.state == ongoing:
 		return t.abortAndFence(now, x, m)
-	case x.epochsExhausted() && (!expects || m.ProducerEpoch == x.producerEpoch || x.producerEpoch == math.MaxInt16):
+	case (x.epochsExhausted() || t.mayBeBehind(x)) && (!expects || m.ProducerEpoch == x.producerEpoch || x.producerEpoch == math.MaxInt16):
 		if fresh == noProducerID {
 			return nil
 		}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/coordinator/brain"
 	"github.com/troupe-broker/troupe/actors/message"
 )
@@ -45,17 +44,9 @@ func (t *Transactions) sendMarker(now time.Time, x *transaction, p message.Topic
 		t.retryMarker(now, ref)
 		return
 	}
-	t.effects.Asks = append(t.effects.Asks, brain.Ask{Ref: ref, To: markerAddress(topic, leader, p.Index), Timeout: markerTimeout, Message: &message.WriteTxnMarker{
+	to := message.TxnMarkerAt(leader, topic.Name, topic.PartitionID(p.Index))
+	t.effects.Asks = append(t.effects.Asks, brain.Ask{Ref: ref, To: to, Timeout: markerTimeout, Message: &message.WriteTxnMarker{
 		ProducerID: x.producerID, ProducerEpoch: x.producerEpoch, CoordinatorEpoch: t.env.LeaderEpoch, Commit: x.state == prepareCommit, TxnVersion: x.clientTxnVersion}})
-}
-
-// markerAddress returns who writes the marker. For committed offsets that is the group coordinator,
-// which must know of the end.
-func markerAddress(topic *image.Topic, leader message.NodeID, index int32) message.Address {
-	if topic.Name == message.OffsetsTopic {
-		return message.CoordinatorAt(leader, topic.PartitionID(index))
-	}
-	return message.PartitionAt(leader, topic.PartitionID(index))
 }
 
 func (t *Transactions) retryMarker(now time.Time, ref pendingMarker) {
@@ -71,7 +62,7 @@ func (t *Transactions) txnMarkerWritten(now time.Time, ref pendingMarker, answer
 	if x == nil {
 		return
 	}
-	if m, _ := answer.(*message.TxnMarkerWritten); m == nil || m.Code != message.OK {
+	if m, _ := answer.(*message.TxnMarkerWritten); m == nil || m.Code != message.OK && !t.isOvertaken(x, m) {
 		t.retryMarker(now, ref)
 		return
 	}

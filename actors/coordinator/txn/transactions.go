@@ -109,6 +109,9 @@ func (t *Transactions) decide(now time.Time, q waitingRequest, fresh int64) (kno
 		answer := t.verifyTxn(now, m)
 		t.replyOrHold(q, m.TransactionalID, answer.Code, answer)
 		return true
+	case *message.FindTxnOutcome:
+		t.reply(q.from, &message.TxnOutcomeFound{Outcome: t.findOutcome(m)})
+		return true
 	case *message.DescribeTransactions:
 		t.reply(q.from, t.describeTransactions(m))
 		return true

@@ -179,6 +179,20 @@ func Restore(stream string, stored Stored, now time.Time, x *index.Index) (*Cons
 	return k, nil
 }
 
+// Rewind moves a restored consumer back to the last sequence of the log, if an unclean election or
+// a recovery has left it beyond. It would skip the messages that get these sequences now.
+func (k *Consumer) Rewind(last uint64) (moved bool) {
+	next := max(last+1, k.Config.OptStartSeq)
+	if k.next <= next {
+		return false
+	}
+	k.next = next
+	k.delivered.Stream = min(k.delivered.Stream, next-1)
+	k.ackFloor.Stream = min(k.ackFloor.Stream, next-1)
+	k.recount()
+	return true
+}
+
 // restoreTracked reads what tracked.encode has written. A part can be newer than the progress, if a
 // failure came between the two. Its deliveries after those of the progress are then undone. Starts
 // are not removed from their part, so they count only after the last delivery.

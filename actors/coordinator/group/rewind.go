@@ -1,0 +1,115 @@
+package group
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/coordinator/brain"
+	"github.com/troupe-broker/troupe/actors/message"
+)
+
+// An unclean election can shorten a log, and new records then get offsets that a group has already
+// committed. So an offset from before such an election is compared with the log before it is
+// fetched, and moved back to the first record after the election if it is beyond that.
+//
+//	FetchOffsets ─▶ FindEpochStart ─▶ partition ─▶ EpochStartFound ─▶ record, OffsetsFetched
+
+const findEpochStartTimeout = 3 * time.Second
+
+// heldFetch is a FetchOffsets that waits for partitions.
+type heldFetch struct {
+	from    Caller
+	request *message.FetchOffsets
+	// unanswered counts its offsetChecks without an answer.
+	unanswered int
+	failed     bool
+}
+
+// offsetCheck is the comparison of one offset with its log.
+type offsetCheck struct {
+	fetch *heldFetch
+	at    groupPartition
+	// order identifies the commit.
+	order int64
+	// uncleanEpoch is that of the partition's last unclean election.
+	uncleanEpoch int32
+}
+
+// checkAndFetchOffsets answers a FetchOffsets once its offsets are compared with their logs.
+func (g *Groups) checkAndFetchOffsets(from Caller, m *message.FetchOffsets) {
+	answer, fetch := g.fetchOffsets(m), &heldFetch{from: from, request: m}
+	for _, t := range answer.Topics {
+		for _, f := range t.Offsets {
+			if f.Offset > 0 {
+				g.checkOffset(fetch, groupPartition{m.Group, t.Topic, f.Partition})
+			}
+		}
+	}
+	if fetch.unanswered == 0 {
+		g.reply(from, answer)
+	}
+}
+
+// checkOffset asks the partition's leader, if the offset needs that. A partition without a leader
+// does not hold up the group's other partitions.
+func (g *Groups) checkOffset(fetch *heldFetch, at groupPartition) {
+	id, p := g.cluster.Partition(at.topic, at.partition)
+	if p == nil || p.Leader == message.NoNode {
+		return
+	}
+	is, last := g.byName[at.group].offsets[at.topic][at.partition], p.Unclean.Last().LeaderEpoch
+	// Many clients commit no leader epoch, or always 0. So only a high one proves anything.
+	first := slices.IndexFunc(p.Unclean, func(e message.UncleanElection) bool {
+		return is.commitTime <= e.Millis && max(is.leaderEpoch, is.checkedEpoch) < e.LeaderEpoch
+	})
+	if first < 0 {
+		return
+	}
+	fetch.unanswered++
+	g.effects.Asks = append(g.effects.Asks, brain.Ask{Ref: offsetCheck{fetch, at, is.order, last}, To: message.PartitionAt(p.Leader, id),
+		Message: &message.FindEpochStart{Epoch: p.Unclean[first].LeaderEpoch, LeaderEpoch: p.LeaderEpoch}, Timeout: findEpochStartTimeout})
+}
+
+// epochStartFound handles a partition's answer.
+func (g *Groups) epochStartFound(check offsetCheck, answer any) {
+	fetch := check.fetch
+	if m, _ := answer.(*message.EpochStartFound); m != nil && m.Code == message.OK {
+		g.rewindOffset(check, m.Offset)
+	} else {
+		fetch.failed = true
+	}
+	fetch.unanswered--
+	switch {
+	case fetch.unanswered > 0:
+	case fetch.failed:
+		g.reply(fetch.from, &message.OffsetsFetched{Code: message.CoordinatorLoadInProgress})
+	default:
+		g.checkAndFetchOffsets(fetch.from, fetch.request)
+	}
+}
+
+// rewindOffset moves an offset back to end, unless it was committed again meanwhile.
+func (g *Groups) rewindOffset(check offsetCheck, end int64) {
+	at := check.at
+	o := g.byName[at.group]
+	if o == nil {
+		return
+	}
+	is, there := o.offsets[at.topic][at.partition]
+	if !there || is.order != check.order {
+		return
+	}
+	is.checkedEpoch = max(is.checkedEpoch, check.uncleanEpoch)
+	if is.offset > end {
+		g.effects.Warnings = append(g.effects.Warnings, brain.Warning{
+			Text:       "committed offset moved back: the log has lost records in an unclean election or a recovery",
+			Attributes: []any{"group", at.group, "topic", at.topic, "partition", at.partition, "from", is.offset, "to", end}})
+		is.offset = end
+		is.leaderEpoch = -1
+		// In a replay the record would win over the offset of an open transaction.
+		if g.txns.unstable[at] == 0 {
+			g.addRecord(offsetRecord(at.group, at.topic, at.partition, &is))
+		}
+	}
+	o.setOffset(at.topic, at.partition, is)
+}

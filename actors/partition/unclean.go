@@ -1,0 +1,190 @@
+package partition
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+)
+
+const (
+	doubtfulTxnTimeout = 10 * time.Second
+	doubtfulTxnBackoff = 200 * time.Millisecond
+	doubtfulTxnReason  = "the producer's transaction was open at an unclean election, and its outcome is not known yet"
+)
+
+// epochStart returns the end of the records from before a leader epoch.
+func epochStart(l logHistory, epoch int32) int64 {
+	_, end := l.EpochEnd(epoch - 1)
+	return max(end, l.log.Start())
+}
+
+func (p *Partition) findEpochStart(c stage.Context, from stage.Caller, m *message.FindEpochStart) {
+	if !p.replica.Leads() || p.replica.Leadership().LeaderEpoch != m.LeaderEpoch {
+		p.refuse(c, request{from, m}, message.NotLeaderOrFollower)
+		return
+	}
+	c.Answer(from, &message.EpochStartFound{Offset: epochStart(logHistory{p.log}, m.Epoch)})
+}
+
+// doubtfulTxns are the transactions that were open in the leader's log at an unclean election.
+// Their markers may be lost. Then no coordinator would end them, and the producer's next marker
+// would decide them. So the leader asks for each outcome, and the producer waits meanwhile. A batch
+// has no transactional id, so all coordinators are asked.
+//
+//	FindTxnOutcome ─▶ coordinators ─▶ TxnOutcomeFound ─▶ WriteTxnMarker ─▶ TxnMarkerWritten
+type doubtfulTxns struct {
+	// leaderEpoch is the last epoch in which the log was searched.
+	leaderEpoch int32
+	txns        []*doubtfulTxn
+}
+
+// doubtfulTxn is one such transaction.
+type doubtfulTxn struct {
+	partition message.TopicPartition
+	id        message.PartitionID
+	producer  message.ProducerState
+	// outcome is TxnOfOtherCoordinator until it is decided.
+	outcome message.TxnOutcome
+	// requests have no answer yet.
+	requests []stage.RequestID
+	// incomplete is set if a request has failed, so that the step must be repeated.
+	incomplete bool
+}
+
+// retryDoubtfulTxn is a message of the partition to itself.
+type retryDoubtfulTxn struct{ txn *doubtfulTxn }
+
+// findDoubtfulTxns searches the open log once in each leader epoch.
+func (p *Partition) findDoubtfulTxns(c stage.Context) {
+	l, d := p.replica.Leadership(), &p.doubtfulTxns
+	if l.UncleanEpoch <= 0 || d.leaderEpoch == l.LeaderEpoch || !p.replica.Leads() {
+		return
+	}
+	*d = doubtfulTxns{leaderEpoch: l.LeaderEpoch}
+	election := epochStart(logHistory{p.log}, l.UncleanEpoch)
+	for _, producer := range p.producers.Describe() {
+		if producer.TxnStart >= 0 && producer.TxnStart < election {
+			x := &doubtfulTxn{partition: message.TopicPartition{Topic: l.TopicName, Index: p.carried.ID.Index}, id: p.carried.ID, producer: producer}
+			d.txns = append(d.txns, x)
+			x.ask(c)
+		}
+	}
+}
+
+// of returns the doubtful transaction of a producer, or nil.
+func (d *doubtfulTxns) of(producerID int64) *doubtfulTxn {
+	if i := slices.IndexFunc(d.txns, func(x *doubtfulTxn) bool { return x.producer.ID == producerID }); i >= 0 {
+		return d.txns[i]
+	}
+	return nil
+}
+
+// refuses reports whether a marker must wait: it could be that of a later transaction.
+func (d *doubtfulTxns) refuses(m *message.WriteTxnMarker) bool {
+	x := d.of(m.ProducerID)
+	return x != nil && m.Commit && x.outcome != message.TxnCommitted
+}
+
+// ask sends the requests of the next step: for the outcome, or for the marker.
+func (x *doubtfulTxn) ask(c stage.Context) {
+	x.requests = nil
+	x.incomplete = false
+	if x.outcome != message.TxnOfOtherCoordinator {
+		x.requests = append(x.requests, c.Ask(message.TxnMarkerAt(c.Self().Node, x.partition.Topic, x.id), &message.WriteTxnMarker{
+			ProducerID: x.producer.ID, ProducerEpoch: x.producer.Epoch, CoordinatorEpoch: max(x.producer.CoordinatorEpoch, 0),
+			Commit: x.outcome == message.TxnCommitted}, doubtfulTxnTimeout))
+		return
+	}
+	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	if img == nil {
+		c.After(doubtfulTxnBackoff, &retryDoubtfulTxn{x})
+		return
+	}
+	if t := img.Topic(message.TransactionStateTopic); t != nil {
+		x.askCoordinators(c, t)
+	}
+	x.continueIfAnswered(c)
+}
+
+func (x *doubtfulTxn) askCoordinators(c stage.Context, t *image.Topic) {
+	for i := range t.Partitions {
+		leader := t.Partitions[i].Leader
+		if leader == message.NoNode {
+			x.incomplete = true
+			continue
+		}
+		m := &message.FindTxnOutcome{ProducerID: x.producer.ID, ProducerEpoch: x.producer.Epoch, Partition: x.partition}
+		x.requests = append(x.requests, c.Ask(message.CoordinatorAt(leader, t.PartitionID(int32(i))), m, doubtfulTxnTimeout))
+	}
+}
+
+// continueIfAnswered ends a step that has decided nothing.
+func (x *doubtfulTxn) continueIfAnswered(c stage.Context) {
+	switch {
+	case len(x.requests) > 0:
+	case x.incomplete:
+		c.After(doubtfulTxnBackoff, &retryDoubtfulTxn{x})
+	default:
+		x.outcome = message.TxnForgotten
+		x.ask(c)
+	}
+}
+
+func (d *doubtfulTxns) retry(c stage.Context, m *retryDoubtfulTxn) {
+	if slices.Contains(d.txns, m.txn) {
+		m.txn.ask(c)
+	}
+}
+
+// answered handles the current message if it answers a request for one of the transactions, and
+// reports whether it does.
+func (d *doubtfulTxns) answered(c stage.Context) bool {
+	i := slices.IndexFunc(d.txns, func(x *doubtfulTxn) bool { return slices.Contains(x.requests, c.Answers()) })
+	if i >= 0 && d.txns[i].answered(c) {
+		d.txns = slices.Delete(d.txns, i, i+1)
+	}
+	return i >= 0
+}
+
+// answered handles an answer, and reports whether nothing is left to do.
+func (x *doubtfulTxn) answered(c stage.Context) (done bool) {
+	x.requests = slices.DeleteFunc(x.requests, func(id stage.RequestID) bool { return id == c.Answers() })
+	switch m := c.Message().(type) {
+	case *message.TxnOutcomeFound:
+		if m.Outcome == message.TxnOngoing {
+			return true
+		}
+		if m.Outcome != message.TxnOfOtherCoordinator {
+			x.outcome = m.Outcome
+			x.ask(c)
+			return false
+		}
+	case *message.TxnMarkerWritten:
+		switch m.Code {
+		case message.OK:
+			x.logEnd(c)
+			return true
+		case message.InvalidProducerEpoch, message.TransactionCoordinatorFenced:
+			return true // a later marker has ended it
+		}
+		x.incomplete = true
+	default:
+		x.incomplete = true
+	}
+	x.continueIfAnswered(c)
+	return false
+}
+
+func (x *doubtfulTxn) logEnd(c stage.Context) {
+	where := []any{"topic", x.partition.Topic, "partition", x.partition.Index, "producer", x.producer.ID, "first", x.producer.TxnStart}
+	if x.outcome == message.TxnForgotten {
+		c.Log().Error("transaction aborted: its outcome was lost in an unclean election or a recovery; read its records without read_committed",
+			where...)
+		return
+	}
+	c.Log().Warn("transaction ended with its coordinator's outcome: it was open at an unclean election or a recovery",
+		append(where, "committed", x.outcome == message.TxnCommitted)...)
+}

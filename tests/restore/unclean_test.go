@@ -1,0 +1,249 @@
+package restore
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/broker"
+)
+
+// newPair returns a cluster whose topic pair has replicas on nodes 2 and 1, and needs only one.
+func newPair(t *testing.T, settings ...string) *cluster {
+	c := newCluster(t, append(settings, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=2")...)
+	c.awaitInSync()
+	c.troupe("topic", "create", "pair", "--partitions", "1", "--replicas", "2", "-b", c.Node(3).Addr)
+	c.placePair()
+	return c
+}
+
+func (c *cluster) placePair() {
+	c.troupe("topic", "alter", "pair", "--config", "min.insync.replicas=1", "-b", c.Node(3).Addr)
+	c.troupe("partition", "move", "pair/0", "--to", "2,1", "--wait", "-b", c.Node(3).Addr)
+}
+
+func (c *cluster) context() context.Context {
+	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	c.t.Cleanup(cancel)
+	return ctx
+}
+
+// write writes n records to pair.
+func (c *cluster) write(client *kgo.Client, value string, n int) {
+	c.t.Helper()
+	var records []*kgo.Record
+	for range n {
+		records = append(records, &kgo.Record{Topic: "pair", Value: []byte(value)})
+	}
+	if err := client.ProduceSync(c.context(), records...).FirstErr(); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// electStale crashes node 2, and elects node 1, which was stopped.
+func (c *cluster) electStale() {
+	c.t.Helper()
+	c.Node(2).Kill()
+	c.Node(1).Begin()
+	client := c.NewClient(c.t)
+	c.eventually("node 1 elected", func() bool {
+		// It is refused until node 2 is fenced.
+		_ = broker.Command(c.t, "partition", "elect", "pair/0", "--unclean", "-b", c.Node(3).Addr).Run()
+		leaders, _, _ := broker.Topic(c.t.Context(), client, "pair")
+		return slices.Equal(leaders, []int32{1})
+	})
+}
+
+// recoverStale has node 1 continue too, by a recovery without node 2. Node 3 has the coordinators'
+// newest state.
+func (c *cluster) recoverStale() {
+	c.t.Helper()
+	c.Node(2).Signal(syscall.SIGSTOP)
+	c.Node(3).Kill()
+	c.Node(2).Kill()
+	c.troupe("cluster", "recover", "--data", c.Node(1).Data, "--data", c.Node(3).Data, "--execute")
+	c.Node(3).Begin()
+	c.Node(1).Start()
+}
+
+// afterEachLoss runs a test with both ways in which node 1 continues without node 2's records.
+func afterEachLoss(t *testing.T, test func(t *testing.T, lose func(*cluster))) {
+	t.Parallel()
+	t.Run("election", func(t *testing.T) { test(t, (*cluster).electStale) })
+	t.Run("recovery", func(t *testing.T) { test(t, (*cluster).recoverStale) })
+}
+
+func (c *cluster) wantAside(n int32, first, next int64) {
+	c.t.Helper()
+	c.awaitLog(n, "committed records set aside")
+	if files := c.aside(n); len(files) != 1 || files[0].First != first || files[0].Next != next {
+		c.t.Errorf("set aside: %+v, want %d to %d", files, first, next)
+	}
+}
+
+func (c *cluster) awaitLogOfAny(text string) {
+	c.t.Helper()
+	c.eventually(text, func() bool {
+		return slices.ContainsFunc(c.Nodes, func(b *broker.Broker) bool { return strings.Contains(b.Log(), text) })
+	})
+}
+
+func TestLostTailIsSetAsideAndGroupsMoveBack(t *testing.T) { afterEachLoss(t, testLostTail) }
+
+// testLostTail has node 2 return without high watermarks, as after a crash right after the write. A
+// group had read that tail.
+func testLostTail(t *testing.T, lose func(*cluster)) {
+	c := newPair(t)
+	client := c.NewClient(t)
+	commit := func(group string, at int64) {
+		offsets := kadm.Offsets{}
+		offsets.AddOffset("pair", 0, at, -1)
+		if err := kadm.NewClient(client).CommitAllOffsets(c.context(), group, offsets); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.write(client, "kept", 10)
+	commit("slow", 5)
+	c.stop(1)
+	c.write(client, "lost", 10)
+	commit("fast", 20)
+	lose(c)
+	c.write(c.NewClient(t), "new", 15)
+	if err := os.RemoveAll(filepath.Join(c.Node(2).Data, "watermarks")); err != nil {
+		t.Fatal(err)
+	}
+	c.Node(2).Start()
+	c.wantAside(2, 10, 20)
+
+	wantOffset := func(group string, want int64) {
+		t.Helper()
+		var got kadm.OffsetResponses
+		c.eventually("offsets fetched", func() bool {
+			var err error
+			got, err = kadm.NewClient(client).FetchOffsets(c.context(), group)
+			return err == nil
+		})
+		if at, _ := got.Lookup("pair", 0); at.At != want {
+			t.Errorf("group %s is at %d, want %d", group, at.At, want)
+		}
+	}
+	wantOffset("fast", 10)
+	wantOffset("slow", 5)
+	c.awaitLogOfAny("committed offset moved back")
+	commit("fast", 25)
+	wantOffset("fast", 25)
+}
+
+// TestSavedHighWatermarksSetRecordsAside holds the cluster at a level that records no elections.
+func TestSavedHighWatermarksSetRecordsAside(t *testing.T) {
+	c := newPair(t, "feature.level.hold=2")
+	client := c.NewClient(t)
+	c.write(client, "kept", 10)
+	c.stop(1)
+	c.write(client, "lost", 10)
+	c.eventually("the high watermark 20 saved", func() bool {
+		saved, _ := os.ReadFile(filepath.Join(c.Node(2).Data, "watermarks"))
+		// An entry ends with the partition, 0, and the offset.
+		return strings.Contains(string(saved), strings.Repeat("\x00", 11)+"\x14")
+	})
+	c.electStale()
+	c.Node(2).Start()
+	c.wantAside(2, 10, 20)
+}
+
+func TestTransactionsWithLostMarkersEnd(t *testing.T) { afterEachLoss(t, testLostMarkers) }
+
+func testLostMarkers(t *testing.T, lose func(*cluster)) {
+	c := newPair(t)
+	producers := map[string]*kgo.Client{}
+	begin := func(id, value string) {
+		if producers[id] == nil {
+			producers[id] = c.NewClient(t, kgo.TransactionalID(id), kgo.TransactionTimeout(5*patience))
+		}
+		if err := producers[id].BeginTransaction(); err != nil {
+			t.Fatal(err)
+		}
+		c.write(producers[id], value, 1)
+	}
+	end := func(id string, how kgo.TransactionEndTry) {
+		if err := producers[id].EndTransaction(c.context(), how); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, id := range []string{"committed", "aborted", "forgotten", "ongoing"} {
+		begin(id, id)
+	}
+	c.stop(1)
+	end("committed", kgo.TryCommit)
+	end("aborted", kgo.TryAbort)
+	end("forgotten", kgo.TryAbort)
+	begin("forgotten", "lost")
+	end("forgotten", kgo.TryCommit)
+	c.eventually("all markers written", func() bool {
+		return !strings.Contains(c.troupe("txn", "describe", "committed", "aborted", "forgotten", "-b", c.Node(3).Addr), "Prepare")
+	})
+	lose(c)
+	c.Node(2).Start()
+	begin("forgotten", "next")
+	end("forgotten", kgo.TryCommit)
+	end("ongoing", kgo.TryCommit)
+
+	var got string
+	c.eventually("no transaction open", func() bool {
+		got = c.troupe("consume", "pair", "--from", "start", "--until-end", "--read-committed", "-b", c.Node(3).Addr)
+		return strings.Contains(got, "next")
+	})
+	if got != "committed\nongoing\nnext\n" {
+		t.Errorf("read_committed gets %q", got)
+	}
+	c.awaitLog(1, "transaction aborted: its outcome was lost")
+}
+
+func TestUncleanElectionMovesJetStreamConsumersBack(t *testing.T) {
+	c := newCluster(t)
+	c.awaitInSync()
+	conn, err := nats.Connect(c.Node(3).NATS, nats.IgnoreDiscoveredServers())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	js, err := jetstream.New(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := js.CreateStream(c.context(), jetstream.StreamConfig{Name: "pair", Replicas: 2}); err != nil {
+		t.Fatal(err)
+	}
+	c.placePair()
+	var reader jetstream.Consumer
+	c.eventually("a consumer", func() bool {
+		reader, err = js.CreateOrUpdateConsumer(t.Context(), "pair", jetstream.ConsumerConfig{Durable: "reader", AckWait: time.Second})
+		return err == nil
+	})
+	pass := func(text string) {
+		c.eventually(text+" published", func() bool {
+			_, err := js.Publish(t.Context(), "pair", []byte(text), jetstream.WithMsgID(text))
+			return err == nil
+		})
+		c.eventually(text+" delivered", func() bool {
+			m, err := reader.Next(jetstream.FetchMaxWait(time.Second))
+			return err == nil && m.DoubleAck(t.Context()) == nil && string(m.Data()) == text
+		})
+	}
+	pass("kept")
+	c.stop(1)
+	pass("lost")
+	c.electStale()
+	pass("new")
+	c.awaitLog(1, "consumer moved back")
+}
