@@ -17,7 +17,7 @@ var logEdits = []edit{
 	{"actors/broker/image/apply.go", `if before == nil || before.Incarnation != r.Incarnation {`, `if (before == nil || before.Incarnation != r.Incarnation) && !planted.Is("epoch-not-raised") {`},
 	{"actors/broker/partitions.go", `changes, known := m.Changes.([]image.Change)`, `
 if planted.Is("orphans-deleted") && first {
-	b.removeLeftovers(c)
+	b.removeLeftovers(c, nil)
 }
 changes, known := m.Changes.([]image.Change)
 `},
