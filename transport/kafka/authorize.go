@@ -116,6 +116,21 @@ func (r *Request) checkCluster(c stage.Context, op kmsg.ACLOperation) message.Co
 	return r.conn.check(c, r.Image, r.Key, access.OnCluster(op))
 }
 
+// outrankedBy reports whether a principal is a super user and the client is not. No rule lets the
+// client get or change credentials of that principal, since they are beyond all rules.
+func (r *Request) outrankedBy(principal string) bool {
+	policy := r.conn.opts.policy
+	return policy.IsSuperUser(principal) && !policy.IsSuperUser(r.Principal())
+}
+
+// checkActsFor refuses an action on the credentials of a principal that outranks the client.
+func (r *Request) checkActsFor(principal string, a access.Action) message.Code {
+	if !r.outrankedBy(principal) {
+		return message.OK
+	}
+	return r.conn.refuse(r.Key, a, access.Decision{Reason: access.OnlySuperUsers})
+}
+
 // may reports whether the client may do something, without a line in the audit log: it can do
 // without that right.
 func (r *Request) may(a access.Action) bool { return r.conn.decide(r.Image, a).Allowed }

@@ -48,8 +48,12 @@ func onCreateDelegationToken(c stage.Context, r *Request, q *kmsg.CreateDelegati
 		if q.OwnerPrincipalType != nil && *q.OwnerPrincipalType != userType {
 			code = message.InvalidPrincipalType
 		}
+		create := access.Action{Operation: kmsg.ACLOperationCreateTokens, Type: kmsg.ACLResourceTypeUser, Name: t.Owner}
 		if t.Owner != t.Requester && code == message.OK {
-			code = r.conn.check(c, r.Image, r.Key, access.Action{Operation: kmsg.ACLOperationCreateTokens, Type: kmsg.ACLResourceTypeUser, Name: t.Owner})
+			code = r.conn.check(c, r.Image, r.Key, create)
+		}
+		if code == message.OK {
+			code = r.checkActsFor(t.Owner, create)
 		}
 	}
 	for _, p := range q.Renewers {
@@ -197,7 +201,11 @@ func onDescribeDelegationToken(c stage.Context, r *Request, q *kmsg.DescribeDele
 	r.Respond(c, resp)
 }
 
+// seesToken reports whether the client gets a token's description, which has its secret.
 func (r *Request) seesToken(t *message.DelegationToken) bool {
+	if r.outrankedBy(t.Owner) {
+		return false
+	}
 	return isRenewer(t, r.Principal()) ||
 		r.may(access.Action{Operation: kmsg.ACLOperationDescribe, Type: kmsg.ACLResourceTypeDelegationToken, Name: t.ID}) ||
 		r.may(access.Action{Operation: kmsg.ACLOperationDescribeTokens, Type: kmsg.ACLResourceTypeUser, Name: t.Owner})

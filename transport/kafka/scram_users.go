@@ -3,6 +3,7 @@ package kafka
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -119,6 +120,12 @@ func onAlterUserSCRAM(c stage.Context, r *Request, q *kmsg.AlterUserSCRAMCredent
 	if refused := r.checkCluster(c, kmsg.ACLOperationAlter); refused != message.OK {
 		respond(c, nil, refusal(refused))
 		return
+	}
+	for _, user := range users {
+		if refused := r.checkActsFor(userType+":"+user, access.OnCluster(kmsg.ACLOperationAlter)); refused != message.OK {
+			respond(c, nil, message.Problem{Code: refused, Message: user + " is in super.users: only a super user may set or delete its password."})
+			return
+		}
 	}
 	askController(c, r, ask, adminTimeout, respond)
 }

@@ -31,6 +31,9 @@ func NewPolicy(l setting.Layers) *Policy {
 	return p
 }
 
+// IsSuperUser reports whether a principal is in super.users. Without a policy, none is.
+func (p *Policy) IsSuperUser(principal string) bool { return p != nil && p.superUsers[principal] }
+
 // Client is whom a decision is about.
 type Client struct {
 	// Principal is like "User:alice".
@@ -56,11 +59,12 @@ type Reason uint8
 
 // The reasons.
 const (
-	ByACL         Reason = iota
-	BySuperUser          // the principal is in super.users
-	ByDefault            // no ACL applies to the resource: allow.everyone.if.no.acl.found decides
-	NotAllowed           // ACLs apply to the resource, but none allows this
-	NotConfigured        // there is no authorizer
+	ByACL          Reason = iota
+	BySuperUser           // the principal is in super.users
+	ByDefault             // no ACL applies to the resource: allow.everyone.if.no.acl.found decides
+	NotAllowed            // ACLs apply to the resource, but none allows this
+	NotConfigured         // there is no authorizer
+	OnlySuperUsers        // no rule can allow it
 )
 
 // Decision is the answer with its reason.

@@ -21,6 +21,8 @@ func (d Decision) String() string {
 		return "allow.everyone.if.no.acl.found, since no rule applies to the resource"
 	case NotAllowed:
 		return "no rule allows it"
+	case OnlySuperUsers:
+		return "only super.users may act for a super user"
 	case NotConfigured:
 		return "authorizer.class.name is not set"
 	}
