@@ -96,8 +96,9 @@ func (s *Stream) checkConsumerLimits(c *server.StreamConfig) *server.ApiError {
 
 // changeDefinition asks the controller for another configuration. It is in force when then is
 // called without a problem.
-func (s *Stream) changeDefinition(c stage.Context, next config.Definition, then func(c stage.Context, problem error)) {
-	ops := s.definition.Changes(&next)
+func (s *Stream) changeDefinition(c stage.Context, next config.Definition, then func(c stage.Context, problem error),
+	more ...message.ConfigOp) {
+	ops := append(s.definition.Changes(&next), more...)
 	if len(ops) == 0 {
 		then(c, nil)
 		return

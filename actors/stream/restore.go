@@ -10,7 +10,9 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/backup"
 	"github.com/troupe-broker/troupe/actors/stream/config"
@@ -29,6 +31,7 @@ type restore struct {
 	// state is the first entry of the backup; nil: it has not arrived.
 	state     *server.StreamState
 	consumers []consumerBackup
+	subjects  *config.RestoredSubjects
 
 	builder *record.Builder
 	// next is the sequence after the last one that is in the builder or before, and appended the same
@@ -91,7 +94,7 @@ func (s *Stream) startRestore(c stage.Context, q *apiRequest) {
 		return
 	}
 	s.transfers.restore = &restore{id: randomName(c, 22), config: ask.Config, reader: backup.NewReader(), builder: record.NewBuilder(0), next: 1, appended: 1,
-		started: c.Now(), due: c.Now().Add(transferTimeout)}
+		subjects: config.NewRestoredSubjects(&ask.Config), started: c.Now(), due: c.Now().Add(transferTimeout)}
 	q.respond(c, &server.JSApiStreamRestoreResponse{ApiResponse: server.ApiResponse{Type: responseType}, DeliverSubject: "$JS.SNAPSHOT.RESTORE." + s.name + "." + s.transfers.restore.id})
 	advise(c, server.JSAdvisoryStreamRestoreCreatePre+"."+s.name, server.JSRestoreCreateAdvisoryType, func(e server.TypedEvent) any {
 		return server.JSRestoreCreateAdvisory{TypedEvent: e, Stream: s.name}
@@ -180,6 +183,7 @@ func (s *Stream) restoreEntry(c stage.Context, r *restore, e *backup.Entry) (err
 	if err := s.skipRestored(c, r, e.Sequence); err != nil {
 		return err
 	}
+	r.subjects.Add(e.Name)
 	m := Record{Subject: e.Name, Headers: content.ParseHeader(e.Header), Data: e.Data}
 	value := m.value()
 	if last := len(m.Headers) - 1; len(value) == 0 && last >= 0 && string(m.Headers[last].Key) == nullHeader {
@@ -269,6 +273,11 @@ func (s *Stream) finishRestore(c stage.Context, r *restore) {
 	next := s.definition
 	next.Restoring = false
 	next.Stream = r.config
+	var history []message.ConfigOp
+	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	if more := r.subjects.History(); more != "" && img != nil && img.Level() >= message.SettingLevel(setting.NATSHistory) {
+		history = []message.ConfigOp{{Name: setting.NATSHistory, Op: int8(setting.Append), Value: &more}}
+	}
 	s.save(c, func(c stage.Context) {
 		s.changeDefinition(c, next, func(c stage.Context, problem error) {
 			if problem != nil {
@@ -277,7 +286,7 @@ func (s *Stream) finishRestore(c stage.Context, r *restore) {
 			}
 			s.transfers.restore = nil
 			s.answerRestore(c, r, nil)
-		})
+		}, history...)
 	}, names...)
 }
 

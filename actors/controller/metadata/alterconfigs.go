@@ -81,6 +81,9 @@ func (t *task) alterResource(r *message.AlterResource, replace bool) message.Pro
 	if err := t.checkCombined(r, next); err != nil {
 		return refuse(invalidValueCode(scope), "%s", err)
 	}
+	if r.Kind == message.ResourceTopic {
+		next = t.keepHistory(r.Name, own, next)
+	}
 	t.collectConfigChanges(r.Resource, own, next)
 	return message.Problem{}
 }

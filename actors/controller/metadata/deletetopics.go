@@ -48,6 +48,7 @@ func (t *task) deleteTopic(ref message.TopicRef) (message.TopicRef, message.Prob
 	if topic == nil {
 		return ref, p
 	}
+	t.apply(t.historyOfCopies(topic.Name)...)
 	t.apply(&message.TopicRemoved{ID: topic.ID})
 	return message.TopicRef{Name: topic.Name, ID: topic.ID}, message.Problem{}
 }

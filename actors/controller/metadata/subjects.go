@@ -66,7 +66,7 @@ func keyPrefix(o image.Overrides) subject.Prefix {
 // streamSettings are the settings that make a topic a stream. ownLogSettings are those that a NATS
 // client's stream has set besides.
 var (
-	streamSettings = []string{"nats.subjects", "nats.stream", "nats.prefix"}
+	streamSettings = []string{"nats.subjects", "nats.stream", "nats.prefix", setting.NATSHistory}
 	ownLogSettings = []string{"cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes"}
 )
 

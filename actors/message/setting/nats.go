@@ -10,6 +10,9 @@ import (
 // NoPrefix is the value of nats.prefix with which keys are whole subjects.
 const NoPrefix = "."
 
+// NATSHistory is the topic setting with the subjects that a stream's other settings no longer show.
+const NATSHistory = "nats.history"
+
 // escapedComma stands for a comma of a subject in nats.subjects, where commas separate subjects.
 const escapedComma = `\x2C`
 

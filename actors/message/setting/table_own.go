@@ -9,6 +9,9 @@ var topicOwn = []Setting{
 		Doc: "Subjects that NATS clients publish to this topic, for example orders.>. With them, the topic is a JetStream stream. A comma within a subject is written \\x2C. See docs/nats.md."},
 	{Name: "nats.prefix", Type: String, Default: "", Validator: validatePrefix, TroupeOnly: true,
 		Doc: "What comes before the record key in a subject, with the dot. Empty means what all of nats.subjects begin with, and a single dot means nothing. It is set when other subjects would change it. A change gives existing records other subjects."},
+	{Name: NATSHistory, Type: List, Default: "", TroupeOnly: true,
+		Doc: "Subjects that the stream's messages can have from earlier settings, origins or a backup, and pairs of them for a renaming. " +
+			"The broker adds to it, so that rules which deny subjects still hold. See docs/security.md."},
 	{Name: "nats.stream", Type: String, Default: "", Validator: validateStream, TroupeOnly: true,
 		Doc: "Configuration of the JetStream stream, as JSON. JetStream clients set it."},
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stream/config"
 )
 
@@ -40,7 +41,7 @@ func (m *mapping) filter() string {
 	if m.Dest == "" {
 		return m.source()
 	}
-	return destinations(m.Dest)
+	return config.Destinations(m.Dest)
 }
 
 // origins returns the streams that are copied.
@@ -91,12 +92,16 @@ func (c *client) configure(name string, exists bool, body []byte) verdict {
 }
 
 // define decides on the plan of an administrator's stream. Only a client that may read a stream has
-// its messages copied. Everything else needs no further right, but must not be denied.
+// its messages copied, and only one that may write to a stream has messages led into it. Everything
+// else needs no further right, but must not be denied.
 func (c *client) define(topic string, exists bool, p *plan) verdict {
 	v := onlyDenial(c.topic(kmsg.ACLOperationCreate, topic))
 	if exists { // other limits remove messages, and other subjects hide which ones the stream has
 		v = firstRefusal(onlyDenial(c.topic(kmsg.ACLOperationAlter, topic)), onlyDenial(c.topic(kmsg.ACLOperationAlterConfigs, topic)),
 			onlyDenial(c.topic(remove, topic)), c.avoids(remove, c.denialsIn(remove, topic), ">"), c.avoids(read, c.denialsIn(read, topic), ">"))
+	}
+	if exists && c.rules.feeds(topic, p) {
+		v = firstRefusal(v, c.topic(write, topic))
 	}
 	for _, filter := range p.Subjects {
 		v = firstRefusal(v, c.capture(filter))
@@ -113,12 +118,30 @@ func (c *client) define(topic string, exists bool, p *plan) verdict {
 	return v
 }
 
+// feeds reports whether a plan gives a topic the messages of a further stream: as a copy, or by
+// taking subjects that the other republishes to.
+func (r *Rules) feeds(topic string, p *plan) bool {
+	now := cmp.Or(r.stream(topic), &stream{holder: &config.Holder{}})
+	for _, o := range p.origins() {
+		if from, _ := config.TopicOf(o.Name); !slices.Contains(now.holder.Origins, from) {
+			return true
+		}
+	}
+	for _, filter := range p.Subjects {
+		taken := slices.ContainsFunc(now.stored, func(c *claim) bool { return subject.Matches(filter, c.filter) })
+		if !taken && slices.ContainsFunc(r.streams, func(s *stream) bool { return overlapsClaim(filter, s.republished) }) {
+			return true
+		}
+	}
+	return false
+}
+
 // republish decides on a stream that publishes to the subjects of a filter.
 func (c *client) republish(filter string) verdict {
 	v := c.avoids(write, c.rules.denials, filter)
 	for _, s := range c.rules.streams {
 		if overlapsClaim(filter, s.stored) {
-			v = firstRefusal(v, onlyDenial(c.topic(write, s.topic)))
+			v = firstRefusal(v, c.topic(write, s.topic))
 		}
 	}
 	return v

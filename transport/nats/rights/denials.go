@@ -81,14 +81,14 @@ func (c *client) denialsIn(op kmsg.ACLOperation, name string) (all []*denial) {
 	if found, known := c.within[onTopic(op, topic)]; known {
 		return found
 	}
-	filters, renames := c.rules.subjectsIn(topic)
+	contents := c.rules.contentsOf(topic)
 	for _, d := range c.rules.denials {
-		if c.who.Concerns(d.rule, op) && slices.ContainsFunc(filters, d.overlaps) {
+		if c.who.Concerns(d.rule, op) && slices.ContainsFunc(contents.Subjects, d.overlaps) {
 			all = append(all, d)
 		}
 	}
 	if op == read {
-		all = withRenamed(all, renames)
+		all = withRenamed(all, contents.Renames)
 	}
 	if c.within == nil || len(c.within) >= decidedMax {
 		c.within = map[access.Action][]*denial{}
@@ -98,12 +98,12 @@ func (c *client) denialsIn(op kmsg.ACLOperation, name string) (all []*denial) {
 }
 
 // withRenamed adds denials for all that a transform gives, if it can apply to a denied subject.
-func withRenamed(all []*denial, renames []*mapping) []*denial {
+func withRenamed(all []*denial, renames []config.Rename) []*denial {
 	for i := 0; i < len(all); i++ {
-		renames = slices.DeleteFunc(renames, func(m *mapping) bool {
-			applies := all[i].overlaps(m.source())
+		renames = slices.DeleteFunc(renames, func(m config.Rename) bool {
+			applies := all[i].overlaps(m.From)
 			if applies {
-				all = append(all, &denial{filter: m.filter(), rule: all[i].rule})
+				all = append(all, &denial{filter: m.To, rule: all[i].rule})
 			}
 			return applies
 		})

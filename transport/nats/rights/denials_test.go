@@ -139,3 +139,28 @@ func TestAdvisoriesNeedTheRightToReadTheirStream(t *testing.T) {
 	}, `ADVISORY.STREAM.CREATED.own -ADVISORY.STREAM.CREATED.hr -METRIC.CONSUMER.ACK.hr.c -ADVISORY.API|STREAM.INFO.hr
 		ADVISORY.API|STREAM.INFO.own -ADVISORY.API|STREAM.LIST ADVISORY.API|INFO -ADVISORY.API|CONSUMER.CREATE.hr.c.hr.key`)
 }
+
+func TestDenialsHoldForTheHistory(t *testing.T) {
+	history := &message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: "old"}, Key: "nats.history",
+		Value: new("pay.>,t.>,pay.> t.>")}
+	before := with(streams("old", "copy", "own", "half"), defined("copy", `{"sources":[{"name":"old"}]}`), rule(false, read, "pay.boss"))
+	restoring := defined("half", `{},"restoring":true`)
+	check(t, "send", sending(with(before, history, restoring)), strings.ReplaceAll(`@DIRECT.GET.own|{"seq":1} -@DIRECT.GET.old|{"seq":1}
+		-@DIRECT.GET.copy|{"seq":1} -@DIRECT.GET.half|{"seq":1} @DIRECT.GET.old.old.1 -@DIRECT.GET.old.t.boss -@STREAM.SNAPSHOT.old
+		-@STREAM.INFO.old|{"subjects_filter":">"} -@STREAM.CREATE.new|{"mirror":{"name":"old"}} -@STREAM.UPDATE.old|{}`, "@", apiPrefix))
+	if rules := NewRules(policy("true"), false).For(before); rules.For(with(before, history)) == rules {
+		t.Error("another history has not changed the rules")
+	}
+}
+
+func TestLeadingMessagesIntoAStreamNeedsWrite(t *testing.T) {
+	img := with(streams("pay", "own", "copy"), rule(true, read, "*"), rule(true, write, "own"),
+		defined("own", `{"republish":{"dest":"feed.>"}}`), defined("copy", `{"sources":[{"name":"own"}]}`))
+	c := clientOf(img, "false")
+	check(t, "configure", func(text string) verdict {
+		name, body, _ := strings.Cut(text, "|")
+		return c.configure(name, img.Topic(name) != nil, []byte(body))
+	}, `new|{"republish":{"dest":"own.>"}} -new|{"republish":{"dest":"pay.>"}} -new|{"republish":{"dest":"*.x"}}
+		pay|{"subjects":["pay.>","more.>"]} -pay|{"subjects":["pay.>","feed.>"]} -pay|{"sources":[{"name":"own"}]}
+		own|{"sources":[{"name":"pay"}]} copy|{"sources":[{"name":"own"}],"max_msgs":1} new|{"mirror":{"name":"pay"}}`)
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/actors/stream/config"
 )
 
 var alice = access.Client{Principal: "User:alice"}
@@ -114,7 +115,7 @@ func TestAdministratorsCopyOnlyWhatTheyMayRead(t *testing.T) {
 func TestDestinations(t *testing.T) {
 	for pattern, want := range map[string]string{"a.>": "a.>", "a.$2.$1": "a.*.*", "$KV.{{Partition(3,1)}}.b": "$KV.*.b",
 		"a.{{split(1,-)}}.b": "a.>"} {
-		if got := destinations(pattern); got != want {
+		if got := config.Destinations(pattern); got != want {
 			t.Errorf("%s: %s, want %s", pattern, got, want)
 		}
 	}

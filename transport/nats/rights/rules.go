@@ -36,20 +36,20 @@ type Rules struct {
 // stream is a topic that NATS clients see.
 type stream struct {
 	topic string
-	// definition and subjects are the texts of its settings.
-	definition, subjects string
-	stored, republished  []*claim
-	// holds are filters for the subjects of its messages, without those that it copies from the topics
-	// in origins.
-	holds, origins []string
-	// input is its subject transform; nil: it has none. renames are those of its origins.
-	input   *mapping
-	renames []*mapping
+	// settings are the values of streamSettings.
+	settings            [len(streamSettings)]string
+	stored, republished []*claim
+	holder              *config.Holder
+	// input is its subject transform; nil: it has none.
+	input *mapping
 	// transform applies input; nil if that gives random subjects.
 	transform server.SubjectTransformer
 	// removesConsumed is set if messages stay only while a consumer needs them.
 	removesConsumed bool
 }
+
+// streamSettings are the topic settings that a stream is made from.
+var streamSettings = [...]string{"nats.stream", "nats.subjects", "nats.prefix", setting.NATSHistory}
 
 // claim is a filter whose messages are records of a topic.
 type claim struct{ filter, topic string }
@@ -97,19 +97,25 @@ func (r *Rules) streamsOf(img *image.Image) (all []*stream) {
 		for len(known) > 0 && known[0].topic < topic {
 			known = known[1:]
 		}
-		definition, subjects := own["nats.stream"], own["nats.subjects"]
-		if len(known) > 0 && known[0].topic == topic && known[0].definition == definition && known[0].subjects == subjects {
-			all = append(all, known[0])
-		} else {
-			all = append(all, newStream(topic, definition, subjects))
+		var settings [len(streamSettings)]string
+		for i, name := range streamSettings {
+			settings[i] = own[name]
 		}
+		if len(known) > 0 && known[0].topic == topic && known[0].settings == settings {
+			all = append(all, known[0])
+			continue
+		}
+		s := newStream(topic, own)
+		s.settings = settings
+		all = append(all, s)
 	}
 	return all
 }
 
-func newStream(topic, definition, subjects string) *stream {
-	s := &stream{topic: topic, definition: definition, subjects: subjects}
-	d := config.FromTopic(topic, &setting.Topic{NATSStream: definition, NATSSubjects: subjects}, 1)
+func newStream(topic string, own image.Overrides) *stream {
+	s := &stream{topic: topic, holder: config.NewHolder(own)}
+	definition := own["nats.stream"]
+	d := config.FromTopic(topic, &setting.Topic{NATSStream: definition, NATSSubjects: own["nats.subjects"]}, 1)
 	s.removesConsumed = d.Stream.Retention != server.LimitsPolicy
 	for _, filter := range d.Stream.Subjects {
 		s.stored = append(s.stored, &claim{filter, topic})
@@ -119,16 +125,9 @@ func newStream(topic, definition, subjects string) *stream {
 	if to := stored.Config.Republish; to != nil {
 		s.republished = []*claim{{to.filter(), topic}}
 	}
-	s.holds = slices.Concat(d.Stream.Subjects, stored.Config.transformed())
-	if d.Shared && d.Prefix != "" { // Kafka's clients write any key
-		s.holds = append(s.holds, string(d.Prefix)+">")
+	if d.Restoring { // a backup can have any subject
+		s.holder.Subjects = append(s.holder.Subjects, ">")
 	}
-	for _, o := range stored.Config.origins() {
-		from, _ := config.TopicOf(o.Name)
-		s.origins = append(s.origins, from)
-		s.renames = append(s.renames, o.Transforms...)
-	}
-	s.renames = slices.DeleteFunc(s.renames, func(m *mapping) bool { return m == nil || m.Dest == "" })
 	if m := stored.Config.Transform; m != nil && m.Dest != "" {
 		s.input = m
 		if t, err := server.NewSubjectTransform(m.source(), m.Dest); err == nil && !strings.Contains(strings.ToLower(m.Dest), "random") {
@@ -185,42 +184,19 @@ func (r *Rules) removesConsumed(name string) bool {
 	return s != nil && s.removesConsumed
 }
 
-// subjectsIn returns filters for the subjects of a stream's messages, copies included, and the
-// transforms that copies have passed.
-func (r *Rules) subjectsIn(topic string) (filters []string, renames []*mapping) {
-	topics := []string{topic}
-	for i := 0; i < len(topics); i++ {
-		s := r.stream(topics[i])
-		if s == nil {
-			continue
+// contentsOf describes the messages that a topic can have, copies included.
+func (r *Rules) contentsOf(topic string) config.Contents {
+	find := func(topic string) *config.Holder {
+		if s := r.stream(topic); s != nil {
+			return s.holder
 		}
-		filters = append(filters, s.holds...)
-		renames = append(renames, s.renames...)
-		if s.input != nil && len(s.origins) > 0 {
-			renames = append(renames, s.input)
-		}
-		for _, from := range s.origins {
-			if !slices.Contains(topics, from) {
-				topics = append(topics, from)
-			}
-		}
+		return nil
 	}
-	return filters, renames
-}
-
-// destinations returns a filter for all subjects that a subject transform can produce.
-func destinations(pattern string) string {
-	tokens := strings.Split(pattern, ".")
-	for i, token := range tokens {
-		name := strings.ToLower(token)
-		switch {
-		case strings.HasPrefix(name, "{{") && (strings.Contains(name, "split") || strings.Contains(name, "slice")):
-			return strings.Join(append(tokens[:i], ">"), ".") // any number of tokens
-		case strings.HasPrefix(name, "{{"), len(name) > 1 && name[0] == '$' && strings.Trim(name[1:], "+-0123456789") == "":
-			tokens[i] = "*"
-		}
+	h := find(topic)
+	if h == nil { // it may have been a stream
+		h = config.NewHolder(r.image.Config(message.ResourceTopic, topic))
 	}
-	return strings.Join(tokens, ".")
+	return h.WithCopies(find)
 }
 
 // opensSubjects reports whether a rule that allows is meant for subjects, too. NATS has no part of
