@@ -6,12 +6,13 @@ import (
 	"runtime/debug"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/mesh"
 	"github.com/troupe-broker/troupe/transport/nats"
 )
 
 // openNATS prepares the listener for NATS clients, if there is one.
-func (n *Node) openNATS(s *clusterInfo) (err error) {
+func (n *Node) openNATS(s *clusterInfo, quotas *kafka.ClientQuotas) (err error) {
 	l := n.config.Layers()
 	address := l.Text("nats.listener")
 	if address == "" {
@@ -23,6 +24,7 @@ func (n *Node) openNATS(s *clusterInfo) (err error) {
 		return nil
 	}
 	o := n.natsOptions(address)
+	o.Security.Quotas = natsQuotas{n, quotas}
 	o.Leaf = l.Text("nats.leaf.listener")
 	o.WebSocket = nats.WebSocketOptions{Listen: l.Text("nats.websocket.listener"), Origins: setting.Elements(l.Text("nats.websocket.origins"))}
 	n.nats, err = n.newNATS(s, o)

@@ -10,9 +10,13 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stream"
+	"github.com/troupe-broker/troupe/actors/stream/config"
 )
 
 // natsMonitor serves /varz and /jsz in the formats of a NATS server.
@@ -20,7 +24,8 @@ import (
 // /jsz has the streams of the whole cluster, and no meta_cluster. So KEDA takes the answer of any
 // node, and does not guess the address of the consumer's leader.
 type natsMonitor struct {
-	node *Node
+	node   *Node
+	policy *access.Policy
 	// writing has an element for each response of /jsz that is in memory.
 	writing chan struct{}
 
@@ -42,7 +47,7 @@ func (n *Node) monitorNATS() {
 	if n.http == nil {
 		return
 	}
-	m := &natsMonitor{node: n, writing: make(chan struct{}, jszResponsesMax)}
+	m := &natsMonitor{node: n, policy: access.NewPolicy(n.config.Layers()), writing: make(chan struct{}, jszResponsesMax)}
 	n.http.Handle("GET /varz", m.varz)
 	n.http.Handle("GET /jsz", m.jsz)
 }
@@ -75,7 +80,7 @@ func (m *natsMonitor) jsz(w http.ResponseWriter, r *http.Request) {
 	case <-r.Context().Done():
 		return
 	}
-	report := newJetStreamReport(m.surveyed(), &o, m.node.config.ID)
+	report := newJetStreamReport(m.visible(m.surveyed(), m.node.httpClient(r)), &o, m.node.config.ID)
 	report.ID = v.ID
 	report.Now = v.Now
 	writeJSON(w, report)
@@ -90,6 +95,41 @@ func (m *natsMonitor) surveyed() []*surveyedStream {
 		m.expires = time.Now().Add(surveyAge * time.Duration(1+len(m.streams)/1000))
 	}
 	return m.streams
+}
+
+// visible returns the streams that a client may describe. The configurations of consumers need
+// READ, since their filters have keys of records.
+func (m *natsMonitor) visible(all []*surveyedStream, who access.Client) (shown []*surveyedStream) {
+	img, _ := m.node.stage.Published(message.BrokerAt(m.node.config.ID)).(*image.Image)
+	if img == nil {
+		return nil
+	}
+	for _, one := range all {
+		topic, _ := config.TopicOf(one.name)
+		may := func(op kmsg.ACLOperation) bool {
+			return m.policy.Decide(img, who, access.Action{Operation: op, Type: kmsg.ACLResourceTypeTopic, Name: topic}).Allowed
+		}
+		switch {
+		case !may(kmsg.ACLOperationDescribe):
+		case may(kmsg.ACLOperationRead):
+			shown = append(shown, one)
+		default:
+			shown = append(shown, one.withoutConsumerConfigs())
+		}
+	}
+	return shown
+}
+
+// withoutConsumerConfigs returns a copy.
+func (s *surveyedStream) withoutConsumerConfigs() *surveyedStream {
+	bare := *s
+	bare.consumers = nil
+	for _, k := range s.consumers {
+		one := *k
+		one.Config = nil
+		bare.consumers = append(bare.consumers, &one)
+	}
+	return &bare
 }
 
 func jszOptions(query url.Values) (o server.JSzOptions, err error) {
@@ -164,15 +204,11 @@ func (s *surveyedStream) detail(o *server.JSzOptions) server.StreamDetail {
 	if o.Config {
 		d.Config = &i.Config
 	}
-	if !o.Consumer {
-		return d
-	}
-	for _, k := range s.consumers {
-		shown := *k
-		if !o.Config {
-			shown.Config = nil
-		}
-		d.Consumer = append(d.Consumer, &shown)
+	switch {
+	case o.Consumer && o.Config:
+		d.Consumer = s.consumers
+	case o.Consumer:
+		d.Consumer = s.withoutConsumerConfigs().consumers
 	}
 	return d
 }

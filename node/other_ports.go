@@ -3,6 +3,8 @@ package node
 import (
 	"crypto/tls"
 	"fmt"
+	nethttp "net/http"
+	"net/netip"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -39,6 +41,22 @@ func (n *Node) httpSecurity() (s http.Security) {
 		s.Login = n.newPasswordLogin(port.Name, port.sasl).checkOperator(access.NewPolicy(n.config.Layers()))
 	}
 	return s
+}
+
+// httpClient returns who has sent a request that httpSecurity has let in.
+func (n *Node) httpClient(r *nethttp.Request) access.Client {
+	port := n.config.otherPorts.http
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	who := access.Client{Principal: "User:ANONYMOUS", Address: from.Addr().Unmap().WithZone("")}
+	switch user, _, _ := r.BasicAuth(); {
+	case port.sasl != nil:
+		who.Principal = "User:" + user
+	case r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
+		if principal, err := port.tls.principal(r.TLS.PeerCertificates[0]); err == nil {
+			who.Principal = principal
+		}
+	}
+	return who
 }
 
 func (n *Node) natsSecurity() (s nats.Security) {

@@ -278,7 +278,8 @@ func (n *Node) openHTTP() (err error) {
 
 // openListeners opens the listeners for clients.
 func (n *Node) openListeners(cluster *clusterInfo) error {
-	if err := n.openNATS(cluster); err != nil {
+	quotas := kafka.NewClientQuotas()
+	if err := n.openNATS(cluster, quotas); err != nil {
 		return err
 	}
 	l := n.config.Layers()
@@ -294,7 +295,7 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 	}
 	limits.QueuedBytes = memoryForRequests(l.Number("queued.max.request.bytes"))
 	shared := kafka.Options{
-		Quotas:   kafka.NewClientQuotas(),
+		Quotas:   quotas,
 		Sessions: kafka.NewSessions(int(l.Number("max.incremental.fetch.session.cache.slots"))),
 		Memory:   kafka.NewMemory(limits.QueuedBytes),
 	}

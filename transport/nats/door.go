@@ -98,7 +98,7 @@ func (d *door) acceptPlain() {
 			g.Conn = g.tls
 			g.greeting = conn
 		}
-		if d.security.isOpen() {
+		if d.security.passesOutput() {
 			d.pass(g, openGate{conn.(*socket).TCPConn, g})
 		} else {
 			d.pass(g, g)

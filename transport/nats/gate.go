@@ -47,6 +47,9 @@ type gate struct {
 	// Conn, because that comes before the TLS handshake. They belong to Write.
 	output   []byte
 	greeting io.Writer
+	// writeDeadline is the server's, plus the time for which the client was throttled. It belongs to
+	// Write.
+	writeDeadline time.Time
 }
 
 const (
@@ -101,12 +104,14 @@ func (g *gate) filterInput(read []byte) error {
 	g.lockSession()
 	g.input = g.session.FromClient(bufpool.Get(len(read)+len(read)/8), read)
 	size, number := g.session.Receiving()
+	principal, published := g.who.Principal, g.session.TakePublished()
 	g.unlockSession()
 	if g.release != nil && number != g.large {
 		g.release()
 		g.release = nil
 		_ = g.socket.SetReadDeadline(time.Time{}) // a closed socket fails in the next read
 	}
+	g.throttleInput(principal, published) // a new message has begun, so the gate has no room
 	if g.release != nil || size <= payloadFree {
 		return nil
 	}
@@ -168,6 +173,7 @@ func (g *gate) SetWriteDeadline(t time.Time) error {
 		_ = g.Close() // the server does not look at the error
 		return err
 	}
+	g.writeDeadline = t
 	return g.socket.SetWriteDeadline(t)
 }
 
@@ -189,6 +195,7 @@ func (g *gate) flush() (err error) {
 	default:
 		before := g.exposures()
 		_, err = g.Conn.Write(g.output)
+		g.throttleOutput(len(g.output))
 		if err == nil && g.exposures() != before {
 			_ = g.Close()
 			g.door.log.Info("client disconnected: "+errExposed.Error(), "listener", "NATS", "remote", g.RemoteAddr().String())

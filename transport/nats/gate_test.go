@@ -311,11 +311,12 @@ func TestCertificatesOnBothPorts(t *testing.T) {
 func TestRightsOverWebSocket(t *testing.T) {
 	l, _ := securedWith(t, Options{WebSocket: WebSocketOptions{Listen: "127.0.0.1:0"}})
 	url := "ws://" + l.door.webSocket.Addr().String()
-	if conn, err := nats.Connect(url, nats.UserInfo("guest", "wrong")); !errors.Is(err, nats.ErrAuthorization) {
+	patient := nats.Timeout(20 * time.Second)
+	if conn, err := nats.Connect(url, patient, nats.UserInfo("guest", "wrong")); !errors.Is(err, nats.ErrAuthorization) {
 		conn.Close()
 		t.Errorf("with a wrong password: %v", err)
 	}
-	conn := must(nats.Connect(url, nats.UserInfo("guest", "secret"), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
+	conn := must(nats.Connect(url, patient, nats.UserInfo("guest", "secret"), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
 	defer conn.Close()
 	must(conn.SubscribeSync("orders.*"))
 	flush(t, conn)

@@ -32,6 +32,8 @@ type Security struct {
 	// PrivateInboxes lets a client subscribe only to the inboxes that begin with _INBOX. and its user
 	// name.
 	PrivateInboxes bool
+	// Quotas limit the bytes of users; nil: nothing does.
+	Quotas Quotas
 	// Audit gets refusals and changes; nil: nobody does. Login records its own results.
 	Audit *audit.Log
 }

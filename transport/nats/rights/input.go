@@ -130,6 +130,9 @@ func (s *Session) publish(dst []byte, fields [][]byte) []byte {
 		return s.breakWith(dst, fmt.Sprint("PUB x ", e.size))
 	}
 	s.in.expect(e.size, true)
+	if to := fields[1]; to[0] != '$' || !isRequest(string(to)) || bytes.HasPrefix(to, []byte(restorePrefix)) {
+		s.published += len(to) + e.size
+	}
 	if s.client == nil {
 		if bytes.HasPrefix(fields[1], []byte(streamPrefix)) {
 			s.noteChange(string(fields[1]))

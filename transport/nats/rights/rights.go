@@ -109,6 +109,7 @@ const (
 	inboxPrefix    = "_INBOX."
 	eventPrefix    = "$JS.EVENT."
 	deliveryPrefix = "$JS.ACK."
+	restorePrefix  = "$JS.SNAPSHOT.RESTORE."
 	backupPrefix   = "$JS.SNAPSHOT.ACK."
 )
 

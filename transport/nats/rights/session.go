@@ -35,6 +35,8 @@ type Session struct {
 	checked *Rules
 	// exposures counts the changes of the rules that have taken hidden subjects from their stream.
 	exposures int
+	// published is the size of the messages that the client has begun since TakePublished.
+	published int
 }
 
 // Event is something for the audit log: a refusal, or a change that the client was allowed.
@@ -114,6 +116,14 @@ func (s *Session) TakeEvents() []Event {
 	all := s.events
 	s.events = nil
 	return all
+}
+
+// TakePublished returns the size of the messages that the client has begun to send since the last
+// call. Requests to JetStream and acknowledgements do not count, but the chunks of a backup do.
+func (s *Session) TakePublished() int {
+	bytes := s.published
+	s.published = 0
+	return bytes
 }
 
 // Receiving returns the size of the payload that the client is sending, 0 if it is sending none.
