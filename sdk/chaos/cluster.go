@@ -3,11 +3,11 @@ package chaos
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net"
-	"strconv"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sim/bubble"
@@ -21,22 +21,26 @@ type Cluster struct {
 	bubble *bubble.Bubble
 	report *report
 	plan   *Plan
+	seed   uint64
 	// healed is set when no drawn fault may happen any more. The driver of the bubble owns it.
 	healed bool
 }
 
-// settings returns the settings of every node. Topics have three replicas if there are as many
-// nodes, and two of them have to be in sync.
-func (p *Plan) settings() map[string]string {
-	replicas := min(p.Nodes, 3)
-	s := map[string]string{
-		"group.initial.rebalance.delay.ms": "0",
-		"offsets.topic.num.partitions":     "3", "transaction.state.log.num.partitions": "3",
-		"default.replication.factor": strconv.Itoa(replicas),
-		"min.insync.replicas":        strconv.Itoa((replicas + 1) / 2),
+// patience is how long a helper of Cluster waits. A group may need its session timeout, 45 s for
+// most clients, until it notices that a member is gone.
+const patience = 2 * time.Minute
+
+// newCluster returns the cluster of a bubble once all its nodes serve.
+func newCluster(t testing.TB, b *bubble.Bubble, r *report, p *Plan, seed uint64) *Cluster {
+	addrs := make([]string, p.Nodes)
+	for i := range addrs {
+		addrs[i] = bubble.Address(i + 1)
 	}
-	maps.Copy(s, p.Settings)
-	return s
+	c := &Cluster{t: t, bubble: b, report: r, plan: p, seed: seed}
+	c.Client = embed.Connect(t, addrs, kgo.Dialer(c.DialContext))
+	c.Patience = patience
+	c.awaitHealthy()
+	return c
 }
 
 // DialContext connects a client to a node. It fits where a net.Dialer does: kgo.Dialer, or Dial in

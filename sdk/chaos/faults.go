@@ -24,7 +24,8 @@ const (
 var allFaults = []Fault{Kill, PowerCut, Pause, Partition, SlowDisk, SkewClock, ResetClients}
 
 // schedule draws the faults of a seed. Each has its own part of the time, and ends within it.
-func (c *Cluster) schedule(seed uint64) {
+// They are numbered from 1 on, and only those that are wanted happen.
+func (c *Cluster) schedule(wanted func(number int) bool) {
 	p := c.plan
 	if p.Faults == 0 {
 		return
@@ -33,7 +34,7 @@ func (c *Cluster) schedule(seed uint64) {
 	if kinds == nil {
 		kinds = allFaults
 	}
-	r := rand.New(rand.NewPCG(seed, 0))
+	r := rand.New(rand.NewPCG(c.seed, 0))
 	part := p.During / time.Duration(p.Faults)
 	c.bubble.Do(func(w *world.World) {
 		for i := range p.Faults {
@@ -42,7 +43,7 @@ func (c *Cluster) schedule(seed uint64) {
 			duration := time.Duration(r.Int64N(int64(part / 2)))
 			amount := r.IntN(100)
 			w.After(begin, func() {
-				if !c.healed {
+				if !c.healed && wanted(i+1) {
 					c.inject(w, node, kind, duration, amount)
 				}
 			})

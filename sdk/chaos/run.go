@@ -24,16 +24,11 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/troupe-broker/troupe/node"
-	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sim/bubble"
 )
 
@@ -41,44 +36,6 @@ var (
 	seedFlag  = flag.Uint64("chaos.seed", 0, "run chaos tests with this `seed` only")
 	seedsFlag = flag.Int("chaos.seeds", 0, "run chaos tests with up to this `number` of seeds, whatever their plans have")
 )
-
-// Plan describes the brokers and their faults. The zero Plan has three nodes without faults.
-type Plan struct {
-	// Nodes is the number of nodes, 3 by default.
-	Nodes int
-	// Seeds is how many seeds are run, from 1 on, until one fails; 1 by default.
-	Seeds int
-	// Faults is how many faults each seed draws. They follow one another.
-	Faults int
-	// Kinds are the faults to draw from; nil for all.
-	Kinds []Fault
-	// During is the time over which the faults are spread, 20 s by default.
-	During time.Duration
-	// Limit is how long the function may take, 10 min by default. Like During it is virtual time.
-	Limit time.Duration
-	// Settings are broker settings, for example "num.partitions".
-	Settings map[string]string
-}
-
-// nodesMax is the largest cluster of a plan.
-const nodesMax = 9
-
-// check returns what is wrong with a plan.
-func (p *Plan) check() error {
-	if p.Nodes < 1 || p.Nodes > nodesMax {
-		return fmt.Errorf("a cluster of %d nodes: choose 1 to %d", p.Nodes, nodesMax)
-	}
-	if p.Faults < 0 || p.During < time.Duration(p.Faults)*time.Millisecond {
-		return fmt.Errorf("%d faults do not fit into %v", p.Faults, p.During)
-	}
-	for _, kind := range p.Kinds {
-		if !slices.Contains(allFaults, kind) {
-			return fmt.Errorf("there is no fault %q: choose from %q", kind, allFaults)
-		}
-	}
-	_, err := node.NewConfig(p.settings())
-	return err
-}
 
 // oneAtATime is full while a world exists: the process can have one.
 var oneAtATime = make(chan struct{}, 1)
@@ -93,9 +50,7 @@ func Run(t *testing.T, p Plan, test func(t *testing.T, c *Cluster)) {
 	if strings.Contains(firstLine(ownStack()), "synctest bubble") {
 		t.Fatal("chaos.Run was called within a bubble, such as the function of another chaos.Run: there is only one world at a time, so call them one after the other")
 	}
-	p.Nodes = cmp.Or(p.Nodes, 3)
-	p.During = cmp.Or(p.During, 20*time.Second)
-	p.Limit = cmp.Or(p.Limit, 10*time.Minute)
+	p.setDefaults()
 	if err := p.check(); err != nil {
 		t.Fatal(err)
 	}
@@ -160,10 +115,6 @@ func runSeed(t *testing.T, p *Plan, seed uint64, test func(t *testing.T, c *Clus
 	}
 }
 
-// patience is how long a helper of Cluster waits. A group may need its session timeout, 45 s for
-// most clients, until it notices that a member is gone.
-const patience = 2 * time.Minute
-
 // closeGrace is how long the goroutines of clients may go on after the function has returned. Some
 // clients do not wait for them when they close.
 const closeGrace = time.Second
@@ -189,14 +140,7 @@ func runInBubble(t *testing.T, p *Plan, seed uint64, w *watchdog, test func(t *t
 			fmt.Fprintln(t.Output(), r.text())
 		}
 	})
-	addrs := make([]string, p.Nodes)
-	for i := range addrs {
-		addrs[i] = bubble.Address(i + 1)
-	}
-	c := &Cluster{t: t, bubble: b, report: r, plan: p}
-	c.Client = embed.Connect(t, addrs, kgo.Dialer(c.DialContext))
-	c.Patience = patience
-	c.awaitHealthy()
-	c.schedule(seed)
+	c := newCluster(t, b, r, p, seed)
+	c.schedule(func(int) bool { return true })
 	test(t, c)
 }

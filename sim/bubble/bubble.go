@@ -52,10 +52,18 @@ type Traffic struct {
 	Node message.NodeID
 	// Connection numbers the connections from 1 on.
 	Connection int
+	// Client is the name of the Host that has made the connection; it may be empty.
+	Client string
 	// Request is a frame without its length prefix; nil unless the client has sent one.
 	Request []byte
+	// Response is a frame without its length prefix; nil unless one has arrived for the client.
+	Response []byte
+	// NATS is set if Request and Response are bytes of the NATS protocol.
+	NATS bool
 	// Lost is set if the connection was lost.
 	Lost bool
+	// Closed is set if the client has closed the connection or was killed.
+	Closed bool
 }
 
 // Bubble has a world and drives it. Its methods may be called by any goroutine of the bubble.

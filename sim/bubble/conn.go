@@ -92,6 +92,7 @@ func (c *Conn) order() int {
 // Received implements network.Handler.
 func (c *Conn) Received(frame []byte) {
 	c.unanswered--
+	c.bubble.observe(Traffic{Node: c.node, Connection: c.number, Response: frame})
 	c.bubble.arrivals = append(c.bubble.arrivals, arrival{c, func() {
 		c.mu.Lock()
 		c.received = binary.BigEndian.AppendUint32(c.received, uint32(len(frame)))
@@ -242,6 +243,7 @@ func (c *Conn) Close() error {
 	}
 	c.bubble.post(c, func() {
 		c.forget()
+		c.bubble.observe(Traffic{Node: c.node, Connection: c.number, Closed: true})
 		c.inner.Close()
 	})
 	c.signal()
