@@ -189,6 +189,9 @@ func setPassword(ctx context.Context, a *kadm.Client, name, password string) err
 
 func alterUser(ctx context.Context, a *kadm.Client, name string, remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
 	altered, err := a.AlterUserSCRAMs(ctx, remove, set)
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) { // kadm leaves out the broker's message
+		return fmt.Errorf("%w It takes ALTER on the cluster, and a super user if %s is in super.users", err, name)
+	}
 	if err != nil {
 		return err
 	}
