@@ -159,6 +159,9 @@ func (n *nemesis) recoverCluster() {
 	plan, err := recovery.NewPlan(all, nil, t.Time.Now())
 	if err == nil {
 		t.Note("the cluster is recovered: %+v", plan.Partitions)
+		for _, p := range plan.Partitions {
+			t.history.Recovered(p.Topic, p.Partition, p.End)
+		}
 		err = plan.Apply(t.Rand("image").Int64(), t.Time.Now())
 	}
 	if err != nil {

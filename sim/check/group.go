@@ -142,8 +142,11 @@ func (g *Group) CommitUnanswered(p *Partition, offset int64) {
 }
 
 // CheckFetchedOffset checks a group's offset against the floor from before the request. After
-// an unclean election the coordinator moves offsets back.
+// an unclean election or a recovery, the coordinator moves offsets back to the end of the log.
 func (g *Group) CheckFetchedOffset(member string, p *Partition, floor, offset int64) {
+	if p.recoveredEnd != nil {
+		floor = min(floor, *p.recoveredEnd)
+	}
 	if offset < floor && !g.unansweredCommits[p][offset] && !p.Topic.UncleanElected {
 		g.history.Fail(CommittedOffsetsStay, "Group %s: %s got for %s the offset %d, after %d was committed.", g.Name, member, p, offset, floor)
 	}

@@ -203,6 +203,15 @@ func (h *History) UncleanElection(id message.TopicID, index int) {
 	}
 }
 
+// Recovered records the end of a log with which a recovered cluster continues.
+func (h *History) Recovered(topic string, index int32, end int64) {
+	for _, t := range h.Topics {
+		if t.Name == topic && int(index) < len(t.Partitions) {
+			t.Partitions[index].recoveredEnd = &end
+		}
+	}
+}
+
 // Topic is one topic from its creation to its deletion.
 type Topic struct {
 	Name       string
@@ -310,6 +319,8 @@ type Partition struct {
 	ackedEnd int64
 	// logStart is the largest that a client has seen.
 	logStart int64
+	// recoveredEnd is the end of the log at a recovery of the cluster; nil if there was none.
+	recoveredEnd *int64
 	// deleteRequestedTo is the largest offset of a DeleteRecords request.
 	deleteRequestedTo int64
 	// deletedTo is the largest offset of an acknowledged one.

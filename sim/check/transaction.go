@@ -133,7 +133,9 @@ func (h *History) checkTransactions(p *Partition, found []Found) {
 				h.Fail(AbortedUnseen, "%s: %v at offset %d was read as committed: %v; its transaction is committed: %v.", p, b, f.Base, v.kept, end.Commit)
 			}
 		}
-		if commit, acknowledged := p.txnOutcomes[b]; acknowledged && (end == nil || end.Commit != commit) {
+		// These transactions have no coordinator, so a recovery aborts those that are open.
+		forgotten := p.recoveredEnd != nil && f.Base < *p.recoveredEnd && end != nil && !end.Commit
+		if commit, acknowledged := p.txnOutcomes[b]; acknowledged && !forgotten && (end == nil || end.Commit != commit) {
 			h.Fail(EndIsKept, "%s: the end of the transaction of %v at offset %d was acknowledged, committed: %v; its marker is %+v.", p, b, f.Base, commit, end)
 		}
 	}
