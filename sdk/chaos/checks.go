@@ -79,5 +79,10 @@ func failWith[T any](t testing.TB, wrong []T, of int, what string) {
 	if len(wrong) > listMax {
 		shown = append(shown, "...")
 	}
-	t.Errorf("%d of %d are %s: %s", len(wrong), of, what, strings.Join(shown, ", "))
+	text := fmt.Sprintf("%d of %d are %s: %s", len(wrong), of, what, strings.Join(shown, ", "))
+	if r := running.Load(); r != nil {
+		r.checkFails(t, text, shown[0])
+		defer r.noticeFailure()
+	}
+	t.Errorf("%s", text)
 }

@@ -12,11 +12,13 @@ func SetStuckAfter(d time.Duration) (before time.Duration) {
 
 // Events returns what has happened so far, with the times.
 func (c *Cluster) Events() []string {
-	c.report.mu.Lock()
-	defer c.report.mu.Unlock()
-	all := make([]string, len(c.report.events))
-	for i, e := range c.report.events {
-		all[i] = e.at.String() + " " + e.String()
+	h := c.report.snapshot()
+	var all []string
+	for _, q := range h.Requests {
+		all = append(all, q.At.String()+" "+q.Client+" "+q.API)
+	}
+	for _, l := range h.Lines {
+		all = append(all, l.At.String()+" "+l.Text)
 	}
 	return all
 }

@@ -47,14 +47,14 @@ func TestMistakes(t *testing.T) {
 	} {
 		t.Run(c.test, func(t *testing.T) {
 			t.Parallel()
-			out, dir, err := runSelf(t, "-test.run=^"+c.test+"$", "-mistakes")
+			out, dir, err := runSelf(t, "-test.run=^"+c.test+"$", "-mistakes", "-chaos.shrink=0")
 			found := regexp.MustCompile(`seed (\d+) fails`).FindStringSubmatch(string(out))
 			if err == nil || found == nil || !strings.Contains(string(out), c.want) {
 				t.Fatalf("the mistake is not found: %v\n%s", err, out)
 			}
 			t.Logf("found with seed %s", found[1])
 			page, err := os.ReadFile(filepath.Join(dir, "chaos-"+c.test+"-seed="+found[1]+".html"))
-			if err != nil || !strings.Contains(string(page), ": Produce</title>") {
+			if err != nil || !strings.Contains(string(page), `"Produce"`) {
 				t.Errorf("the timeline has no Produce request: %v", err)
 			}
 		})

@@ -1,140 +1,222 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/troupe-broker/troupe/sim/bubble"
-	"github.com/troupe-broker/troupe/sim/timeline"
 )
 
-// report collects what happens during a run, for the case that the test fails.
+// report records the history of a run, for the case that the test fails. Any goroutine of the
+// bubble may call its methods.
 type report struct {
-	test string
-	seed uint64
-	// now returns the world's time. It is set before anything happens.
-	now func() time.Duration
-
 	// mu guards the fields below.
-	mu     sync.Mutex
-	events []event
-	// clients has the client id of each connection that has sent a request.
-	clients map[int]string
+	mu sync.Mutex
+	// t is the test within the bubble; nil until the run begins.
+	t *testing.T
+	// now returns the world's time.
+	now     func() time.Duration
+	history history
+	// open has the indexes of the spans that have not ended.
+	open []int
+	// lines counts the lines of each kind.
+	lines map[lineKind]int
+	// number is that of the drawn fault which is being injected, or 0.
+	number   int
+	requests requestLog
+	// failed is set once history.Failed is.
+	failed bool
+	// marks is set in a trial, whose output shows between which lines the test has failed.
+	marks bool
+	// nextMark is the earliest time for another passingMark.
+	nextMark time.Duration
 }
 
-// event is a line of the timeline.
-type event struct {
-	at   time.Duration
-	text string
-	// api is the kind of a request, whose text is its client.
-	api int16
-	// inStory is set for the few events that explain the others.
-	inStory bool
+// running is the report of the process's world; nil while there is none.
+var running atomic.Pointer[report]
+
+func newReport(nodes int) *report {
+	return &report{now: func() time.Duration { return 0 }, history: history{Nodes: nodes}, lines: map[lineKind]int{}}
 }
 
-const noAPI = -1
-
-func newReport(test string, seed uint64) *report {
-	return &report{test: test, seed: seed, now: func() time.Duration { return 0 }, clients: map[int]string{}}
-}
-
-func (r *report) add(e event) {
+// attach gives the report its test and its clock.
+func (r *report) attach(t *testing.T, now func() time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	e.at = r.now()
-	r.events = append(r.events, e)
+	r.t = t
+	r.now = now
 }
 
-func (r *report) note(text string) { r.add(event{text: text, api: noAPI, inStory: true}) }
+// markInterval is the least time between two passingMarks.
+const markInterval = 20 * time.Millisecond
 
-func (r *report) fault(format string, args ...any) { r.note("fault: " + fmt.Sprintf(format, args...)) }
+// tick returns the time, and notices a failure of the test. The caller holds mu.
+func (r *report) tick() time.Duration {
+	now := r.now()
+	r.history.End = now
+	if r.failed || r.t == nil {
+		return now
+	}
+	r.failed = r.t.Failed()
+	r.history.Failed = now
+	switch {
+	case r.marks && r.failed:
+		fmt.Fprintln(r.t.Output(), failedMark)
+	case r.marks && now >= r.nextMark:
+		fmt.Fprintln(r.t.Output(), passingMark)
+		r.nextMark = now + markInterval
+	}
+	return now
+}
 
-// observe records a frame between a client and a node.
+// noticeFailure records the time if the test has failed since the last event.
+func (r *report) noticeFailure() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tick()
+}
+
+// skipped reports whether the function has skipped its test.
+func (r *report) skipped() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.t != nil && r.t.Skipped()
+}
+
+// checkFails records the text of a ready check that is about to fail, and its first wrong value.
+func (r *report) checkFails(t testing.TB, text, wrong string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if t != testing.TB(r.t) {
+		return
+	}
+	r.tick()
+	if !r.failed {
+		r.history.Failure = clip(text, textMax)
+		r.history.Wrong = wrong
+	}
+}
+
+// linesMax is how many spans are kept, and how many lines of each kind.
+const linesMax = 20_000
+
+// addLine records a line unless it is empty. The caller holds mu.
+func (r *report) addLine(kind lineKind, row, text string) {
+	now := r.tick()
+	switch {
+	case text == "":
+	case r.lines[kind] == linesMax:
+		r.history.Omitted++
+	default:
+		r.lines[kind]++
+		r.history.Lines = append(r.history.Lines, line{At: now, Kind: kind, Row: row, Text: clip(text, textMax)})
+	}
+}
+
+func (r *report) add(kind lineKind, row, text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.addLine(kind, row, text)
+}
+
+// note records a note of the test.
+func (r *report) note(text string) { r.add(noteLine, "", text) }
+
+// event records something that is no fault.
+func (r *report) event(row, text string) { r.add(noteLine, row, text) }
+
+func (r *report) fault(format string, args ...any) {
+	r.add(faultLine, "", fmt.Sprintf(format, args...))
+}
+
+// drawn runs inject, whose faults belong to the drawn fault with this number.
+func (r *report) drawn(number int, inject func()) {
+	set := func(number int) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.number = number
+	}
+	set(number)
+	defer set(0)
+	inject()
+}
+
+// begin records the begin of a fault.
+func (r *report) begin(row string, kind Fault, text string) { r.addSpan(row, kind, text, true) }
+
+// moment records a fault without a duration.
+func (r *report) moment(row string, kind Fault, text string) { r.addSpan(row, kind, text, false) }
+
+func (r *report) addSpan(row string, kind Fault, text string, lasts bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.addLine(faultLine, row, text)
+	h := &r.history
+	if len(h.Spans) == linesMax {
+		h.Omitted++
+		return
+	}
+	if lasts {
+		r.open = append(r.open, len(h.Spans))
+	}
+	h.Spans = append(h.Spans, span{Row: row, Kind: kind, Text: clip(text, textMax), From: h.End, To: h.End, Number: r.number})
+}
+
+// end records the end of a row's faults of one kind.
+func (r *report) end(row string, kind Fault, text string) {
+	r.endSpans(row, text, func(s *span) bool { return s.Row == row && s.Kind == kind })
+}
+
+// endKind records the end of all faults of one kind.
+func (r *report) endKind(kind Fault, text string) {
+	r.endSpans("", text, func(s *span) bool { return s.Kind == kind })
+}
+
+// endAll records the end of all faults.
+func (r *report) endAll(text string) { r.endSpans("", text, func(*span) bool { return true }) }
+
+func (r *report) endSpans(row, text string, ends func(*span) bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.addLine(faultLine, row, text)
+	r.open = slices.DeleteFunc(r.open, func(i int) bool {
+		s := &r.history.Spans[i]
+		s.To = r.history.End
+		return ends(s)
+	})
+}
+
+// observe records the traffic between a client and a node.
 func (r *report) observe(t bubble.Traffic) {
-	if t.Lost {
-		r.add(event{text: fmt.Sprintf("%s: the connection to node %d is lost", r.client(t.Connection), t.Node), api: noAPI})
-		return
-	}
-	// A request begins with its kind, its version, a number, and the client's id.
-	if len(t.Request) < 10 {
-		return
-	}
-	if end := 10 + int(int16(binary.BigEndian.Uint16(t.Request[8:]))); end > 10 && end <= len(t.Request) {
-		r.clients[t.Connection] = string(t.Request[10:end])
-	}
-	r.add(event{text: r.client(t.Connection), api: int16(binary.BigEndian.Uint16(t.Request))})
-}
-
-// client returns the id of a connection's client.
-func (r *report) client(connection int) string {
-	if id := r.clients[connection]; id != "" {
-		return id
-	}
-	return "client"
-}
-
-func (e *event) String() string {
-	if e.api == noAPI {
-		return e.text
-	}
-	return e.text + ": " + kmsg.NameForKey(e.api)
-}
-
-// storyMax limits the lines of a story.
-const storyMax = 40
-
-// text writes the timeline and returns what a failed test prints.
-func (r *report) text() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d fails: run it again with -run '%s' -chaos.seed %d\n", r.seed, strings.Split(r.test, "/seed=")[0], r.seed)
-	lines := 0
-	for _, e := range r.events {
-		if !e.inStory {
-			continue
-		}
-		if lines++; lines > storyMax {
-			b.WriteString("  ...\n")
-			break
-		}
-		fmt.Fprintf(&b, "%9.3f s  %s\n", e.at.Seconds(), strings.TrimPrefix(e.String(), "fault: "))
-	}
-	path, err := r.writeTimeline()
-	if err != nil {
-		fmt.Fprintf(&b, "the timeline could not be written: %v", err)
-	} else {
-		fmt.Fprintf(&b, "timeline: %s", path)
-	}
-	return b.String()
+	r.requests.observe(r.tick(), t)
 }
 
-var notInFileNames = regexp.MustCompile(`[^A-Za-z0-9=_-]+`)
-
-// writeTimeline writes the page and returns its path.
-func (r *report) writeTimeline() (string, error) {
-	page := timeline.New(fmt.Sprintf("%s, seed %d", strings.Split(r.test, "/seed=")[0], r.seed))
-	page.What = "The test failed."
-	for _, e := range r.events {
-		page.Line(fmt.Sprintf("%11.6f %s", e.at.Seconds(), e.String()))
+// snapshot returns the history so far. It does not read the clock, so it works outside the bubble.
+func (r *report) snapshot() *history {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := r.history
+	h.Spans = slices.Clone(h.Spans)
+	for _, i := range r.open {
+		h.Spans[i].To = h.End
 	}
-	path := filepath.Join(os.TempDir(), "chaos-"+notInFileNames.ReplaceAllString(r.test, "-")+".html")
-	f, err := os.Create(path)
-	if err != nil {
-		return "", err
+	h.Lines = slices.Clone(h.Lines)
+	h.Requests = r.requests.all(h.End)
+	for i := range h.Requests {
+		h.Requests[i].decodeValues(h.Wrong)
 	}
-	defer f.Close()
-	return path, page.Write(f)
+	h.Omitted += r.requests.omitted
+	return &h
 }
 
 // logger returns a logger for the nodes' log lines.
@@ -143,7 +225,9 @@ func (r *report) logger() *slog.Logger { return slog.New(&logHandler{report: r})
 // logHandler adds log lines to the report.
 type logHandler struct {
 	report *report
-	attrs  string
+	// row is the node that logs; empty if it is not known.
+	row   string
+	attrs string
 }
 
 // Enabled implements slog.Handler.
@@ -151,12 +235,13 @@ func (*logHandler) Enabled(_ context.Context, level slog.Level) bool { return le
 
 // Handle implements slog.Handler.
 func (l *logHandler) Handle(_ context.Context, record slog.Record) error {
-	text := "log " + record.Level.String() + ": " + record.Message + l.attrs
+	var text strings.Builder
+	text.WriteString(record.Level.String() + " " + record.Message + l.attrs)
 	record.Attrs(func(a slog.Attr) bool {
-		text += " " + a.String()
+		text.WriteString(" " + a.String())
 		return true
 	})
-	l.report.add(event{text: text, api: noAPI})
+	l.report.add(logLine, cmp.Or(l.row, "nodes"), text.String())
 	return nil
 }
 
@@ -164,23 +249,14 @@ func (l *logHandler) Handle(_ context.Context, record slog.Record) error {
 func (l *logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	next := *l
 	for _, a := range attrs {
-		next.attrs += " " + a.String()
+		if a.Key == "node" && next.row == "" {
+			next.row = "node " + a.Value.String()
+		} else {
+			next.attrs += " " + a.String()
+		}
 	}
 	return &next
 }
 
 // WithGroup implements slog.Handler.
 func (l *logHandler) WithGroup(string) slog.Handler { return l }
-
-func (r *report) begin(row string, _ Fault, text string)  { r.event(row, text) }
-func (r *report) end(row string, _ Fault, text string)    { r.event(row, text) }
-func (r *report) moment(row string, _ Fault, text string) { r.event(row, text) }
-func (r *report) endKind(_ Fault, text string)            { r.event("", text) }
-func (r *report) endAll(text string)                      { r.event("", text) }
-func (r *report) drawn(_ int, inject func())              { inject() }
-
-func (r *report) event(_, text string) {
-	if text != "" {
-		r.note(text)
-	}
-}

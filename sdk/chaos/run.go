@@ -11,8 +11,9 @@
 //		})
 //	}
 //
-// A seed decides everything that the brokers do and suffer. A failure prints it with a short story
-// and the path of a timeline, and -chaos.seed runs the test with that seed alone.
+// A seed decides everything that the brokers do and suffer. A seed that fails is shrunk to the
+// faults that are needed. The test prints those, a short story, the path of a timeline, and the
+// flags that repeat the run.
 //
 // The function runs in a bubble of testing/synctest. It must end what it starts, and reaches
 // nothing outside: no real socket, and no channel, timer or context that was made elsewhere.
@@ -22,6 +23,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -33,114 +35,206 @@ import (
 )
 
 var (
-	seedFlag  = flag.Uint64("chaos.seed", 0, "run chaos tests with this `seed` only")
-	seedsFlag = flag.Int("chaos.seeds", 0, "run chaos tests with up to this `number` of seeds, whatever their plans have")
+	seedFlag   = flag.Uint64("chaos.seed", 0, "run chaos tests with this `seed` only")
+	seedsFlag  = flag.Int("chaos.seeds", 0, "run chaos tests with up to this `number` of seeds, whatever their plans have")
+	shrinkFlag = flag.Duration("chaos.shrink", time.Minute, "look for the faults that a failing seed needs for this `time`; 0 for none")
+	strictFlag = flag.Bool("chaos.strict", false, "fail a chaos test if a seed is skipped")
+	faultsFlag faultSet
 )
+
+func init() {
+	flag.Var(&faultsFlag, "chaos.faults", "run only these `numbers` of the faults of -chaos.seed, such as 2,5 or none")
+}
 
 // oneAtATime is full while a world exists: the process can have one.
 var oneAtATime = make(chan struct{}, 1)
 
+// calls counts the calls of Run by each test that has not ended. oneAtATime guards it.
+var calls = map[*testing.T]int{}
+
 // Run runs a function with each seed of the plan. It stops at the first one with which the function
 // fails. Tests that run at the same time take turns.
 //
+// To find the faults that a failure needs, Run starts the test program again, for this test alone
+// and up to a hundred times. TestMain and the test's code around Run are then run again too. The
+// flag -chaos.shrink limits the time for that, and 0 turns it off.
+//
 // A seed is skipped, and another one run for it, if a client waits for the cluster with a lock that
-// its other goroutines want. The clock cannot move then.
+// its other goroutines want. The clock cannot move then. Skipped seeds are listed on the standard
+// error, and fail the test with the flag -chaos.strict.
 func Run(t *testing.T, p Plan, test func(t *testing.T, c *Cluster)) {
 	t.Helper()
-	if strings.Contains(firstLine(ownStack()), "synctest bubble") {
-		t.Fatal("chaos.Run was called within a bubble, such as the function of another chaos.Run: there is only one world at a time, so call them one after the other")
+	if ownBubble() != "" {
+		t.Fatal("chaos.Run was called within a bubble, such as the function of another chaos.Run: " +
+			"there is only one world at a time, so call them one after the other")
 	}
 	p.setDefaults()
 	if err := p.check(); err != nil {
 		t.Fatal(err)
 	}
-	first, want := uint64(1), cmp.Or(*seedsFlag, p.Seeds, 1)
-	if *seedFlag != 0 {
-		first = *seedFlag
-		want = 1
+	if faultsFlag != nil && *seedFlag == 0 {
+		t.Fatal("-chaos.faults numbers the faults of one seed: give -chaos.seed too")
 	}
 	oneAtATime <- struct{}{}
 	defer func() { <-oneAtATime }()
+	call := nameCall(t)
+	if trialCall != "" && trialCall != call {
+		return
+	}
 	// With one processor Go runs the function's goroutines in nearly the same order every time.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
-	skipped := 0
-	for seed := first; seed < first+uint64(want+skipped) && !t.Failed(); seed++ {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			t.Helper()
-			defer func() {
-				if t.Skipped() {
-					skipped++
-				}
-			}()
-			runSeed(t, &p, seed, test)
-		})
-		if skipped > want+skippedMax {
-			t.Fatalf("%d seeds could not be run: -v shows why", skipped)
+	var skipped []*seedRun
+	want := cmp.Or(*seedsFlag, p.Seeds, 1)
+	for n := 1; n <= want+len(skipped) && len(skipped) <= want+skippedMax && !t.Failed(); n++ {
+		s := &seedRun{plan: &p, function: test, test: t.Name(), call: call, seed: cmp.Or(*seedFlag, uint64(n))}
+		t.Run(fmt.Sprintf("seed=%d", s.seed), s.run)
+		if s.skipped != "" {
+			skipped = append(skipped, s)
+		}
+		if *seedFlag != 0 {
+			break
 		}
 	}
+	switch {
+	case len(skipped) > want+skippedMax:
+		t.Fatal("too many seeds could not be run: " + describeSkipped(skipped))
+	case len(skipped) > 0 && *strictFlag:
+		t.Error(describeSkipped(skipped))
+	case len(skipped) > 0: // the output of a test that passes is shown only with -v
+		fmt.Fprintf(os.Stderr, "chaos: %s: %s\n", t.Name(), describeSkipped(skipped))
+	}
+}
+
+// nameCall returns a name for this call of Run that is the same in a trial.
+func nameCall(t *testing.T) string {
+	if calls[t] == 0 {
+		t.Cleanup(func() {
+			oneAtATime <- struct{}{}
+			delete(calls, t)
+			<-oneAtATime
+		})
+	}
+	calls[t]++
+	return fmt.Sprint(t.Name(), " ", calls[t])
 }
 
 // skippedMax is how many seeds may be skipped, and others run for them, besides as many as are
 // wanted.
 const skippedMax = 3
 
-// runSeed runs the function in a bubble of its own.
-func runSeed(t *testing.T, p *Plan, seed uint64, test func(t *testing.T, c *Cluster)) {
-	t.Helper()
+// describeSkipped lists the seeds that were skipped for each reason.
+func describeSkipped(skipped []*seedRun) string {
+	var reasons []string
+	seeds := map[string][]string{}
+	for _, s := range skipped {
+		if seeds[s.skipped] == nil {
+			reasons = append(reasons, s.skipped)
+		}
+		seeds[s.skipped] = append(seeds[s.skipped], fmt.Sprint(s.seed))
+	}
+	for i, reason := range reasons {
+		reasons[i] = fmt.Sprintf("skipped seed %s: %s", clip(strings.Join(seeds[reason], ", "), textMax), reason)
+	}
+	return strings.Join(reasons, "; ")
+}
+
+// seedRun is the run of a function with one seed.
+type seedRun struct {
+	plan     *Plan
+	function func(t *testing.T, c *Cluster)
+	// test is the name of the test that has called Run, and name that of the seed's subtest.
+	test, name string
+	// call is the result of nameCall.
+	call string
+	seed uint64
+	// skipped is the reason why the seed was skipped; empty if it was not.
+	skipped string
+}
+
+// run runs the function in a bubble of its own, and explains a failure.
+func (s *seedRun) run(t *testing.T) {
+	s.name = t.Name()
 	// Libraries keep channels and timers in pools, and those of an earlier bubble cannot be used in
 	// this one. The second collection empties the pools.
 	runtime.GC()
 	runtime.GC()
-	w := &watchdog{stuck: make(chan problem, 1), stop: make(chan struct{})}
+	r := newReport(s.plan.Nodes)
+	r.marks = trialCall != ""
+	running.Store(r)
+	w := newWatchdog()
 	ended := make(chan any, 1)
 	go func() {
 		defer func() { ended <- recover() }()
-		synctest.Test(t, func(t *testing.T) { runInBubble(t, p, seed, w, test) })
+		synctest.Test(t, func(t *testing.T) { s.runInBubble(t, r, w) })
 	}()
 	go w.watch()
-	defer close(w.stop)
+	var why problem
 	select {
 	case panicked := <-ended:
 		// testing/synctest panics if goroutines are left. A test that fails may leave some.
 		if panicked != nil && !t.Failed() && !t.Skipped() {
-			t.Fatal(leftBehind())
+			why.text = w.leftBehind()
 		}
-	case why := <-w.stuck:
-		w.bubble.Load().Abandon()
-		if why.ofClient {
-			t.Skip(why.text)
-		}
-		t.Fatal(why.text)
+	case why = <-w.stuck:
+		w.abandon()
 	}
+	close(w.stop)
+	running.Store(nil)
+	failedBefore := t.Failed()
+	switch {
+	case failedBefore && why.text != "":
+		fmt.Fprintln(t.Output(), "then "+why.text)
+	case why.ofClient:
+		s.skipped = why.text
+		t.Skip(why.text)
+	case why.text != "":
+		fmt.Fprintln(t.Output(), why.text)
+		t.Fail()
+	case !failedBefore:
+		if r.skipped() {
+			s.skipped = "the function has called t.Skip"
+		}
+		return
+	}
+	h := r.snapshot()
+	if !failedBefore {
+		h.Failure = why.text
+	}
+	s.explain(t, h, !why.slow)
 }
 
 // closeGrace is how long the goroutines of clients may go on after the function has returned. Some
 // clients do not wait for them when they close.
 const closeGrace = time.Second
 
-func runInBubble(t *testing.T, p *Plan, seed uint64, w *watchdog, test func(t *testing.T, c *Cluster)) {
-	r := newReport(t.Name(), seed)
-	b, err := bubble.New(bubble.Options{Seed: seed, Nodes: p.Nodes, Settings: p.settings(), Log: r.logger(), Observe: r.observe})
+func (s *seedRun) runInBubble(t *testing.T, r *report, w *watchdog) {
+	p := s.plan
+	b, err := bubble.New(bubble.Options{Seed: s.seed, Nodes: p.Nodes, Settings: p.settings(), Log: r.logger(), Observe: r.observe})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.now = b.Now
-	w.bubble.Store(b)
+	r.attach(t, b.Now)
+	w.attach(b)
 	limit := time.AfterFunc(p.Limit, func() {
-		w.stuck <- problem{text: fmt.Sprintf("the function has not returned within %v: %s", p.Limit, testPosition())}
+		r.noticeFailure()
+		w.report(problem{text: fmt.Sprintf("the function has not returned within %v: %s", p.Limit, w.testPosition())})
 		bubble.Freeze()
 	})
 	// This is the last cleanup: clients may need the cluster to close.
 	t.Cleanup(func() {
 		limit.Stop()
+		r.noticeFailure()
 		time.Sleep(closeGrace)
 		b.Close()
-		if t.Failed() {
-			fmt.Fprintln(t.Output(), r.text())
-		}
 	})
-	c := newCluster(t, b, r, p, seed)
-	c.schedule(func(int) bool { return true })
-	test(t, c)
+	defer func() {
+		if panicked := recover(); panicked != nil {
+			t.Errorf("panic: %v\n%s", panicked, debug.Stack())
+		}
+		r.noticeFailure()
+	}()
+	c := newCluster(t, b, r, p, s.seed)
+	c.schedule(faultsFlag.has)
+	s.function(t, c)
 }

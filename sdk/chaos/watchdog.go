@@ -15,15 +15,31 @@ import (
 	"github.com/troupe-broker/troupe/sim/bubble"
 )
 
-// stuckAfter is how long, in real time, the world may stand still. It does while a goroutine of the
-// test works, or waits for something that is not in the bubble.
+// stuckAfter is how long the world may stand still. It does while a goroutine of the test works, or
+// waits for something that is not in the bubble. Only time in which the process has a processor, or
+// needs none, counts: a loaded machine must not fail a test.
 var stuckAfter = 10 * time.Second
+
+const (
+	// looksMax is how often the watchdog looks at the goroutines within stuckAfter.
+	looksMax = 50
+	// deadlockLooks is how often in a row it must find that nothing can release a wanted lock.
+	deadlockLooks = 2
+	// syscallFactor extends stuckAfter for a system call, which a busy disk can hold up.
+	syscallFactor = 6
+)
 
 // watchdog finds a test that never ends. It runs outside of the bubble.
 type watchdog struct {
-	bubble atomic.Pointer[bubble.Bubble]
-	stuck  chan problem
-	stop   chan struct{}
+	watched atomic.Pointer[watchedBubble]
+	stuck   chan problem
+	stop    chan struct{}
+}
+
+type watchedBubble struct {
+	*bubble.Bubble
+	// id is its number in stack traces. Earlier bubbles may have left goroutines behind.
+	id string
 }
 
 // problem is the reason why a test cannot end.
@@ -31,112 +47,177 @@ type problem struct {
 	text string
 	// ofClient is set if the reason is a client's own lock, which the test cannot avoid.
 	ofClient bool
+	// slow is set if it took stuckAfter to find. Such a seed is not run again.
+	slow bool
+}
+
+func newWatchdog() *watchdog {
+	return &watchdog{stuck: make(chan problem, 1), stop: make(chan struct{})}
+}
+
+// attach begins to watch the caller's bubble.
+func (w *watchdog) attach(b *bubble.Bubble) {
+	w.watched.Store(&watchedBubble{Bubble: b, id: ownBubble()})
+}
+
+// abandon ends the world of a test that is stuck.
+func (w *watchdog) abandon() { w.watched.Load().Abandon() }
+
+// report gives up the test, unless that has happened already.
+func (w *watchdog) report(why problem) {
+	select {
+	case w.stuck <- why:
+	default:
+	}
 }
 
 func (w *watchdog) watch() {
-	ticker := time.NewTicker(stuckAfter / 50)
-	defer ticker.Stop()
-	last, since, looks := uint64(0), time.Now(), 0
+	interval := stuckAfter / looksMax
+	var still standstill
 	for {
 		select {
 		case <-w.stop:
 			return
-		case <-ticker.C:
+		case <-time.After(interval):
 		}
-		b := w.bubble.Load()
+		b := w.watched.Load()
 		if b == nil {
 			continue
 		}
-		if now := b.Rounds(); now != last {
-			last = now
-			since = time.Now()
-			looks = 0
+		if rounds := b.Rounds(); rounds != still.rounds || still.cpuBefore == 0 {
+			still = standstill{rounds: rounds, cpuBefore: cpuTime()}
 			continue
 		}
-		why, final := whyStuck()
-		if final {
-			looks++
-		}
-		if time.Since(since) > stuckAfter || looks == looksMax {
-			w.stuck <- why
+		why, stuck := still.judge(goroutines(), b.id, cpuTime())
+		if stuck && b.Rounds() == still.rounds {
+			w.report(why)
 			return
 		}
 	}
 }
 
-// looksMax is how often all goroutines must be found waiting until the test is given up. They might
-// be about to run.
-const looksMax = 2
-
-// goroutine is one in a stack trace.
-type goroutine struct {
-	// state is for example "IO wait".
-	state string
-	// durable is set if it waits for others of its bubble or for the bubble's clock.
-	durable bool
-	trace   string
+// standstill is a time in which the bubble's clock has not moved.
+type standstill struct {
+	rounds uint64
+	// cpuBefore is the process's CPU time at its begin.
+	cpuBefore time.Duration
+	// waiting counts the looks in a row at which no goroutine of the bubble could run, and
+	// deadlocked those at which one wanted a lock and none of the process could run.
+	waiting, deadlocked int
 }
 
-var goroutineHeader = regexp.MustCompile(`^goroutine \d+ (?:gp=\S+ m=\S+ (?:mp=\S+ )?)?\[([^],]+)(.*)\]:`)
-
-// bubbled returns the goroutines that are in a bubble.
-func bubbled() (all []goroutine) {
-	b := make([]byte, 1<<20)
-	for {
-		n := runtime.Stack(b, true)
-		if n < len(b) {
-			b = b[:n]
-			break
-		}
-		b = make([]byte, 2*len(b))
-	}
-	for trace := range strings.SplitSeq(string(b), "\n\n") {
-		m := goroutineHeader.FindStringSubmatch(trace)
-		if m == nil || !strings.Contains(m[2], "synctest bubble") {
-			continue
-		}
-		state, durable := strings.CutSuffix(m[1], " (durable)")
-		all = append(all, goroutine{state: state, durable: durable, trace: trace})
-	}
-	return all
-}
-
-func ownStack() string {
-	b := make([]byte, 1<<10)
-	return string(b[:runtime.Stack(b, false)])
-}
-
-func firstLine(text string) string {
-	line, _, _ := strings.Cut(text, "\n")
-	return line
-}
-
-// whyStuck describes the goroutine that keeps the clock from moving. final is set if it waits for a
-// lock and nothing runs that could release the lock.
-func whyStuck() (why problem, final bool) {
-	var lock, other *goroutine
-	for _, g := range bubbled() {
+// judge decides from one more look at the goroutines whether the test is stuck, and why.
+func (s *standstill) judge(all []goroutine, bubbleID string, cpu time.Duration) (why problem, stuck bool) {
+	var working, lock, other *goroutine
+	outsiderWorks := false
+	for _, g := range all {
 		switch {
+		case g.bubble != bubbleID:
+			outsiderWorks = outsiderWorks || g.works() || g.state == "syscall" && !strings.Contains(g.trace, "os/signal.")
 		case g.durable || strings.HasPrefix(g.state, "synctest"):
+		case g.works():
+			working = &g
 		case strings.HasPrefix(g.state, "sync."):
 			lock = &g
 		default:
 			other = &g
 		}
 	}
-	cause := cmp.Or(other, lock)
-	if cause == nil {
-		return problem{text: "the clock stands still, and no goroutine shows why"}, false
+	s.waiting++
+	s.deadlocked++
+	if lock == nil || working != nil || other != nil || outsiderWorks {
+		s.deadlocked = 0
 	}
-	why = problem{text: "the clock stands still because " + reason(cause.state) + ": " + cause.position()}
-	if cause == lock && cause.positionInModule() != "" {
-		why = problem{text: "a client wants a lock that it has while it waits for the cluster: " + cause.positionInModule(), ofClient: true}
+	cause := cmp.Or(working, other, lock)
+	switch {
+	case cause == nil:
+		return problem{text: "the clock stands still, and no goroutine shows why", slow: true}, s.waiting >= looksMax
+	case cause == working:
+		s.waiting = 0
+		stuck = cpu-s.cpuBefore > stuckAfter
+	case cause.state == "syscall":
+		stuck = s.waiting >= syscallFactor*looksMax
+	default:
+		stuck = s.waiting >= looksMax || s.deadlocked >= deadlockLooks
 	}
-	return why, cause == lock
+	if at := cause.positionInModule(); cause == lock && at != "" {
+		return problem{text: "a client wants a lock that it has while it waits for the cluster: " + at, ofClient: true}, stuck
+	}
+	return problem{text: "the clock stands still because " + cause.reason() + ": " + cause.position(), slow: cause != lock}, stuck
+}
+
+// goroutine is one in a stack trace.
+type goroutine struct {
+	// state is for example "IO wait".
+	state string
+	// bubble is the number of its bubble; empty if it is in none.
+	bubble string
+	// durable is set if it waits for others of its bubble or for the bubble's clock.
+	durable bool
+	trace   string
+}
+
+// works reports whether a goroutine needs only a processor, or the garbage collector, to go on.
+func (g *goroutine) works() bool {
+	state := strings.TrimSuffix(g.state, " (scan)")
+	return slices.Contains([]string{"running", "runnable", "preempted", "copystack", "semacquire"}, state) ||
+		strings.Contains(state, "GC") || strings.HasPrefix(state, "garbage collection")
+}
+
+var (
+	goroutineHeader = regexp.MustCompile(`^goroutine \d+ (?:gp=\S+ m=\S+ (?:mp=\S+ )?)?\[([^],]+)(.*)\]:`)
+	bubbleInHeader  = regexp.MustCompile(`synctest bubble (\d+)`)
+)
+
+// goroutines returns all goroutines but the caller's.
+func goroutines() []goroutine {
+	for size := 1 << 20; ; size *= 2 {
+		b := make([]byte, size)
+		if n := runtime.Stack(b, true); n < size {
+			return parseGoroutines(string(b[:n]))[1:]
+		}
+	}
+}
+
+func parseGoroutines(traces string) (all []goroutine) {
+	for trace := range strings.SplitSeq(traces, "\n\n") {
+		m := goroutineHeader.FindStringSubmatch(trace)
+		if m == nil {
+			continue
+		}
+		g := goroutine{trace: trace}
+		g.state, g.durable = strings.CutSuffix(m[1], " (durable)")
+		if id := bubbleInHeader.FindStringSubmatch(m[2]); id != nil {
+			g.bubble = id[1]
+		}
+		all = append(all, g)
+	}
+	return all
+}
+
+// bubbled returns the goroutines of the watched bubble.
+func (w *watchdog) bubbled() []goroutine {
+	id := w.watched.Load().id
+	return slices.DeleteFunc(goroutines(), func(g goroutine) bool { return g.bubble != id })
+}
+
+// ownBubble returns the number of the caller's bubble; empty if it is in none.
+func ownBubble() string {
+	b := make([]byte, 1<<10)
+	if id := bubbleInHeader.FindStringSubmatch(firstLine(string(b[:runtime.Stack(b, false)]))); id != nil {
+		return id[1]
+	}
+	return ""
+}
+
+func firstLine(text string) string {
+	first, _, _ := strings.Cut(text, "\n")
+	return first
 }
 
 // reason describes what a goroutine does that keeps the clock from moving.
-func reason(state string) string {
+func (g *goroutine) reason() string {
+	state := g.state
 	switch {
 	case state == "IO wait" || state == "syscall":
 		return "a goroutine waits for a real socket or file; give the client the cluster's dialer, as in kgo.Dialer(c.DialContext)"
@@ -144,7 +225,7 @@ func reason(state string) string {
 		return "a goroutine waits for a channel, timer or context from outside of the function; make it inside"
 	case strings.HasPrefix(state, "sync."):
 		return "a goroutine waits for a lock whose owner waits for the cluster"
-	case state == "running" || state == "runnable":
+	case g.works():
 		return "a goroutine works without a pause"
 	}
 	return fmt.Sprintf("a goroutine waits (%s) for something outside of the function", state)
@@ -198,9 +279,9 @@ var goFiles = func() string {
 }()
 
 // testPosition returns where the test's own goroutine is.
-func testPosition() string {
-	for _, g := range bubbled() {
-		if strings.Contains(g.trace, "chaos.runInBubble(") {
+func (w *watchdog) testPosition() string {
+	for _, g := range w.bubbled() {
+		if strings.Contains(g.trace, ".runInBubble(") {
 			return "it is at " + g.position()
 		}
 	}
@@ -208,12 +289,13 @@ func testPosition() string {
 }
 
 // leftBehind lists the goroutines that a function has not ended.
-func leftBehind() string {
+func (w *watchdog) leftBehind() string {
 	var at []string
-	for _, g := range bubbled() {
+	for _, g := range w.bubbled() {
 		if p := g.position(); !slices.Contains(at, p) {
 			at = append(at, p)
 		}
 	}
-	return "the function has returned and left goroutines behind, so close its clients and wait for what it has started: " + strings.Join(at, ", ")
+	return "the function has returned and left goroutines behind, so close its clients and wait for what it has started: " +
+		strings.Join(at, ", ")
 }
