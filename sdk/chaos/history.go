@@ -1,6 +1,8 @@
 package chaos
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -72,6 +74,8 @@ type request struct {
 	Values string
 	// HasWrong is set if one of the values contains history.Wrong.
 	HasWrong bool
+	// CommitsWrong is set for the client's next commit after a request with HasWrong.
+	CommitsWrong bool
 
 	// payloads are decoded to Values only if the run fails.
 	payloads []payload
@@ -87,6 +91,29 @@ func (h *history) drawnFaults() (numbers []int) {
 		}
 	}
 	return numbers
+}
+
+// traceWrong decodes the values of the requests, and marks those that concern the wrong value.
+func (h *history) traceWrong() {
+	byEnd := make([]*request, len(h.Requests))
+	for i := range byEnd {
+		byEnd[i] = &h.Requests[i]
+		byEnd[i].decodeValues(h.Wrong)
+	}
+	slices.SortStableFunc(byEnd, func(a, b *request) int { return cmp.Compare(a.At+a.Took, b.At+b.Took) })
+	// awaited has the commits that each client may send for the value.
+	awaited := map[string][]string{}
+	for _, q := range byEnd {
+		switch {
+		case q.HasWrong && q.API == "Fetch":
+			awaited[q.Client] = []string{"OffsetCommit", "EndTxn"}
+		case q.HasWrong && awaited[q.Client] == nil:
+			awaited[q.Client] = []string{"EndTxn"}
+		case slices.Contains(awaited[q.Client], q.API):
+			q.CommitsWrong = true
+			delete(awaited, q.Client)
+		}
+	}
 }
 
 // textMax is the length of the longest text in a history.

@@ -212,9 +212,7 @@ func (r *report) snapshot() *history {
 	}
 	h.Lines = slices.Clone(h.Lines)
 	h.Requests = r.requests.all(h.End)
-	for i := range h.Requests {
-		h.Requests[i].decodeValues(h.Wrong)
-	}
+	h.traceWrong()
 	h.Omitted += r.requests.omitted
 	return &h
 }

@@ -3,6 +3,7 @@ package chaos
 import (
 	"cmp"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -143,8 +144,9 @@ func (l *requestLog) finish(now time.Duration, q request) {
 	l.finished = append(l.finished, q)
 }
 
-// thin drops every second request of one class: of those without records and errors if they are
-// many, else of those with records, else of those with errors.
+// thin drops half of the requests of one class: of those without records and errors if they are
+// many, else of those with records, else of those with errors. It chooses them by chance, because
+// every second one could be all of one client's.
 func (l *requestLog) thin() {
 	class := func(q *request) int {
 		if q.Error != "" {
@@ -157,15 +159,9 @@ func (l *requestLog) thin() {
 		counts[class(&l.finished[i])]++
 	}
 	thinned := slices.IndexFunc(counts[:], func(n int) bool { return n >= len(l.finished)/5 })
-	seen := 0
-	l.finished = slices.DeleteFunc(l.finished, func(q request) bool {
-		if class(&q) != thinned {
-			return false
-		}
-		seen++
-		return seen%2 == 0
-	})
-	l.omitted += seen / 2
+	chance := rand.New(rand.NewPCG(uint64(l.omitted), 0))
+	l.finished = slices.DeleteFunc(l.finished, func(q request) bool { return class(&q) == thinned && chance.IntN(2) == 0 })
+	l.omitted += requestsMax - len(l.finished)
 }
 
 // keep adds a copy of records to a request, as long as there is room.

@@ -15,7 +15,7 @@ const (
 	storyFaults   = 16
 	storyNotes    = 10
 	storyErrors   = 6
-	storyRequests = 8
+	storyRequests = 10
 )
 
 // story returns what a failed test prints: the faults that are needed, and the run in a few lines.
@@ -37,6 +37,9 @@ func (e *explanation) story() string {
 	fmt.Fprintf(&b, "run it again with %s\n", e.Replay)
 	for _, l := range e.mainLines() {
 		write(l)
+	}
+	if e.Omitted > 0 {
+		fmt.Fprintf(&b, "the run was too long to keep whole: %d events are left out\n", e.Omitted)
 	}
 	return b.String()
 }
@@ -74,13 +77,13 @@ func (h *history) mainLines() []line {
 	if len(h.Spans) > 0 {
 		cause = min(cause, h.Spans[0].From)
 	}
-	seen := map[[3]string]bool{}
+	seen := map[[2]string]bool{}
 	for i := range h.Requests {
 		q := &h.Requests[i]
-		sort := [3]string{q.Client, q.API, q.Error}
+		sort := [2]string{q.API, q.Error}
 		switch end := q.At + q.Took; {
 		case end > h.Failed:
-		case q.HasWrong:
+		case q.HasWrong || q.CommitsWrong:
 			wrong = append(wrong, line{At: end, Text: q.String()})
 		case q.Error != "" && !seen[sort] && (end >= cause || cause == h.Failed) && !q.endsLongPoll():
 			seen[sort] = true
@@ -94,8 +97,8 @@ func (h *history) mainLines() []line {
 	if h.Failure != "" {
 		failure += ": " + firstLine(h.Failure)
 	}
-	if more := len(faults) + len(notes) + len(errs) + len(wrong) - len(lines); more > 0 {
-		failure += fmt.Sprintf(" (%d more lines are in the timeline)", more)
+	if len(lines) < len(faults)+len(notes)+len(errs)+len(wrong) {
+		lines = append(lines, line{At: h.Failed, Text: "(the timeline has more)"})
 	}
 	return append(lines, line{At: h.Failed, Text: failure})
 }

@@ -58,9 +58,9 @@ func (e *explanation) renderTimeline(w io.Writer) error {
 	}
 	requests := make([][11]int64, len(e.Requests))
 	for i, q := range e.Requests {
-		requests[i] = [...]int64{q.At.Microseconds(), q.Took.Microseconds(), index(q.Client), int64(q.Node), index(q.API), index(q.Topic),
-			index(q.Detail), index(q.Error), int64(q.Records), index(q.Values), 0}
-		if q.HasWrong {
+		requests[i] = [...]int64{q.At.Microseconds(), (q.At + q.Took).Microseconds(), index(q.Client), int64(q.Node), index(q.API),
+			index(q.Topic), index(q.Detail), index(q.Error), int64(q.Records), index(q.Values), 0}
+		if q.HasWrong || q.CommitsWrong {
 			requests[i][10] = 1
 		}
 	}

@@ -1,7 +1,7 @@
 // Draws the chart and the table of a timeline from run, texts and packed, which timeline.go writes.
 // Times are in seconds. Text from the run goes only into textContent and onto the canvas.
 const $ = id => document.getElementById(id);
-const seconds = nanoseconds => nanoseconds / 1e9;
+const seconds = nanoseconds => Math.floor(nanoseconds / 1e3) / 1e6;
 const end = Math.max(seconds(run.End), 0.001) * 1.01, failedAt = seconds(run.Failed);
 const spans = (run.Spans ?? []).map(s => ({
   ...s, at: seconds(s.From), to: seconds(s.To), needed: (run.Needed ?? []).includes(s.Number),
@@ -9,16 +9,17 @@ const spans = (run.Spans ?? []).map(s => ({
 
 // An event's level is the first choice of the table that shows it.
 const offsetRequests = /Offset|EndTxn|JoinGroup|LeaveGroup/;
-const requests = packed.map(([at, took, client, node, api, topic, detail, error, records, values, wrong]) => {
+const requests = packed.map(([sent, answered, client, node, api, topic, detail, error, records, values, wrong]) => {
   const kind = wrong ? 'wrong' : texts[error] ? 'error' : records ? 'records' : 'idle';
   return {
-    sent: at / 1e6, at: (at + took) / 1e6, who: texts[client], node, api: texts[api], topic: texts[topic], detail: texts[detail],
+    sent: sent / 1e6, at: answered / 1e6, who: texts[client], node, api: texts[api], topic: texts[topic], detail: texts[detail],
     error: texts[error], records, values: texts[values], kind,
     level: wrong || texts[error] ? 0 : records || offsetRequests.test(texts[api]) ? 1 : 2,
   };
 });
 const lines = (run.Lines ?? []).map(l => ({
-  at: seconds(l.At), who: l.Row || (l.Kind === 'note' ? 'test' : ''), text: l.Text, kind: l.Kind, level: l.Kind === 'log' ? 3 : 0,
+  at: seconds(l.At), who: l.Row || (l.Kind === 'note' ? 'test' : ''), text: l.Text.replace(/^test: /, ''), kind: l.Kind,
+  level: l.Kind === 'log' ? 3 : 0,
 }));
 const failure = {at: failedAt, who: 'test', text: run.Failure || 'The test fails.', kind: 'failure', level: 0};
 const events = [...lines, ...requests, failure].sort((a, b) => a.at - b.at);
@@ -69,17 +70,19 @@ function matches(e) {
 
 // The chart.
 const canvas = $('chart'), pen = canvas.getContext('2d');
-const left = 130, axis = 24, rowHeight = 36;
-const plotWidth = () => canvas.clientWidth - left - 8;
+const axis = 24, rowHeight = 36;
 const xOf = at => left + (at - from) / (to - from) * width;
 const timeOf = x => from + Math.min(Math.max(x - left, 0), width) / width * (to - from);
-let width = 1, colors = {};
+let left = 0, width = 1, colors = {};
 
+// fitted shortens a text in its middle: the names of copies differ at their ends.
 function fitted(text, room) {
   if (pen.measureText(text).width <= room) return text;
-  text = text.slice(0, 80);
-  while (text && pen.measureText(text + '…').width > room) text = text.slice(0, -1);
-  return text && text + '…';
+  for (let kept = Math.min(text.length >> 1, 40); kept > 2; kept--) {
+    const short = text.slice(0, kept) + '…' + text.slice(-kept);
+    if (pen.measureText(short).width <= room) return short;
+  }
+  return '';
 }
 
 function box(color, x, y, w, h, alpha = 1) {
@@ -143,7 +146,8 @@ function drawMark(kind, x, y) {
 
 // drawEvents draws at most one mark of each kind for a pixel, the important kinds on top.
 function drawEvents(row, y) {
-  const pixels = {idle: new Set(), records: new Set(), note: new Set(), error: new Set(), wrong: new Set()};
+  const pixels = {idle: new Set(), records: new Set(), note: new Set(), wrong: new Set(), error: new Set()};
+  let lastError = -Infinity;
   for (const e of row.events) {
     if (e.at < from || (e.sent ?? e.at) > to || e === failure || !matches(e)) continue;
     const x = Math.round(xOf(e.at)), kind = e.kind;
@@ -151,7 +155,8 @@ function drawEvents(row, y) {
       const sent = Math.max(xOf(e.sent), left);
       if (x - sent > 3) box(e.error ? 'error' : kind, sent, y + 22.5, Math.min(x, left + width) - sent, 1, 0.7);
     }
-    pixels[kind].add(kind === 'error' ? x - x % 3 : x);
+    if (kind !== 'error') pixels[kind].add(x);
+    if (e.error && x - lastError >= 6) pixels.error.add(lastError = x);
   }
   for (const [kind, xs] of Object.entries(pixels)) xs.forEach(x => drawMark(kind, x, y));
 }
@@ -161,7 +166,6 @@ function drawChart() {
   canvas.style.height = axis + height + 'px';
   canvas.width = canvas.clientWidth * scale;
   canvas.height = (axis + height) * scale;
-  width = plotWidth();
   colors = {onFault: '#1f2328'};
   for (const name of ['page', 'band', 'grid', 'text', 'faint', 'idle', 'records', 'error', 'fault', 'wrong', 'note']) {
     colors[name] = style.getPropertyValue('--' + name);
@@ -169,6 +173,8 @@ function drawChart() {
   pen.scale(scale, scale);
   pen.font = '12px system-ui, sans-serif';
   pen.textBaseline = 'middle';
+  left = Math.min(Math.max(...rows.map(row => pen.measureText(row.name).width)) + 24, canvas.clientWidth / 4);
+  width = canvas.clientWidth - left - 8;
   rows.forEach((row, i) => {
     const y = axis + i * rowHeight;
     if (i % 2 === 0) box('band', 0, y, left + width, rowHeight);

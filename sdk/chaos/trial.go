@@ -73,6 +73,8 @@ func runTrial(ctx context.Context, s *seedRun, faults faultSet) (*history, error
 		return nil, errors.New("the time of -chaos.shrink is over")
 	case command.ProcessState == nil:
 		return nil, ended
+	case ended != nil:
+		return nil, fmt.Errorf("%w, or the test program fails before it ends (%v)", errPasses, ended)
 	default:
 		return nil, errPasses
 	}
