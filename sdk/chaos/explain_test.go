@@ -81,11 +81,12 @@ var failures = []struct {
 		})
 	}},
 	{name: "not shrunk", args: []string{"-chaos.shrink=0"}, title: "1 of 2 are there more than once: b", output: []string{
-		`seed 1 fails\n`, `shop: Produce to node \d \(orders-0 at 2\) with "b"\n`,
+		`seed 1 fails\n`, `shop: Produce to node \d \(acks=1, orders-0 at 2\) with "b"\n`,
 	}, run: func(t *testing.T) {
 		chaos.Run(t, chaos.Plan{}, func(t *testing.T, c *chaos.Cluster) {
 			c.CreateTopic("orders", 1)
-			client := c.NewClient(kgo.ClientID("shop"), kgo.DefaultProduceTopic("orders"))
+			client := c.NewClient(kgo.ClientID("shop"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(),
+				kgo.RequiredAcks(kgo.LeaderAck()))
 			values := []string{"bb", "b", "b"}
 			for _, v := range values {
 				client.ProduceSync(t.Context(), kgo.StringRecord(v))

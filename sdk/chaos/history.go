@@ -68,6 +68,9 @@ type request struct {
 	Detail string
 	// Error is the name of the first error code, or the reason why no response has arrived.
 	Error string
+	// Notable is set for a request that often explains a failure although it succeeds: an abort, a
+	// write without acks=all, or a read of transactions without read_committed.
+	Notable bool
 	// Records is the number of records that were written or read.
 	Records int
 	// Values has the beginnings of their values.
@@ -79,6 +82,8 @@ type request struct {
 
 	// payloads are decoded to Values only if the run fails.
 	payloads []payload
+	// readsUncommitted is set for a Fetch with that isolation level.
+	readsUncommitted bool
 }
 
 // drawnFaults returns the numbers of the drawn faults that have begun before the failure.

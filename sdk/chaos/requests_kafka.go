@@ -39,7 +39,6 @@ func (l *requestLog) kafkaRequest(now time.Duration, c *observedConn, frame []by
 		p.Topic = c.fetched
 	}
 	if produce, ok := body.(*kmsg.ProduceRequest); ok && produce.Acks == 0 {
-		describer{l, &p.request}.detail("acks=0")
 		l.finish(now, p.request)
 		return
 	}
@@ -76,6 +75,9 @@ type describer struct {
 func (d describer) request(body kmsg.Request) {
 	switch m := body.(type) {
 	case *kmsg.ProduceRequest:
+		if m.Acks >= 0 {
+			d.notable("acks=%d", m.Acks)
+		}
 		for _, t := range m.Topics {
 			d.topic(t.Topic, t.TopicID)
 			for _, p := range t.Partitions {
@@ -83,6 +85,7 @@ func (d describer) request(body kmsg.Request) {
 			}
 		}
 	case *kmsg.FetchRequest:
+		d.q.readsUncommitted = m.IsolationLevel == 0
 		for _, t := range m.Topics {
 			d.topic(t.Topic, t.TopicID)
 		}
@@ -104,7 +107,7 @@ func (d describer) request(body kmsg.Request) {
 		if m.Commit {
 			d.detail("commit %s", m.TransactionalID)
 		} else {
-			d.detail("abort %s", m.TransactionalID)
+			d.notable("abort %s", m.TransactionalID)
 		}
 	default:
 		d.fields(reflect.ValueOf(body).Elem())
@@ -232,6 +235,14 @@ func (d describer) detail(format string, args ...any) {
 	d.q.Detail += fmt.Sprintf(format, args...)
 }
 
+// notable adds a detail that makes the request notable, unless it is already.
+func (d describer) notable(format string, args ...any) {
+	if !d.q.Notable {
+		d.q.Notable = true
+		d.detail(format, args...)
+	}
+}
+
 func (d describer) offset(topic string, partition int32, offset int64) {
 	d.detail("%s-%d at %d", topic, partition, offset)
 }
@@ -259,8 +270,12 @@ const (
 	batchAttributesAt = 21
 	batchCountAt      = 57
 	batchHeaderSize   = 61
-	// controlBatch is the attribute of a transaction's marker.
-	controlBatch = 0x20
+)
+
+// The attributes of a transaction's records and of its marker.
+const (
+	transactionalBatch = 0x10
+	controlBatch       = 0x20
 )
 
 // batches counts the records of a partition's batches, and keeps them.
@@ -270,7 +285,11 @@ func (d describer) batches(all []byte) {
 		if size < batchHeaderSize || size > int64(len(b)) {
 			break
 		}
-		if binary.BigEndian.Uint16(b[batchAttributesAt:])&controlBatch == 0 {
+		attributes := binary.BigEndian.Uint16(b[batchAttributesAt:])
+		if attributes&transactionalBatch != 0 && d.q.readsUncommitted {
+			d.notable("read_uncommitted")
+		}
+		if attributes&controlBatch == 0 {
 			d.q.Records += max(0, int(int32(binary.BigEndian.Uint32(b[batchCountAt:]))))
 		}
 		b = b[size:]

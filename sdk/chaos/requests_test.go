@@ -69,7 +69,8 @@ func TestKafkaErrors(t *testing.T) {
 // TestNATSRequests checks the operations of a NATS connection whose bytes arrive one by one.
 func TestNATSRequests(t *testing.T) {
 	var l requestLog
-	for _, b := range []byte("CONNECT {\"name\":\"shop\",\"pass\":\"x\"}\r\nPING\r\nPUB a r1 4\r\nx\r\ny\r\nPUB b r2 0\r\n\r\nPUB c r3 0\r\n\r\n") {
+	for _, b := range []byte("CONNECT {\"name\":\"shop\",\"pass\":\"x\"}\r\nPING\r\n" +
+		"PUB a r1 4\r\nx\r\ny\r\nPUB b r2 0\r\n\r\nPUB c r3 0\r\n\r\n") {
 		l.observe(0, bubble.Traffic{NATS: true, Request: []byte{b}})
 	}
 	for _, b := range []byte("MSG r1 1 2\r\n{}\r\nHMSG r2 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n" +
@@ -79,6 +80,33 @@ func TestNATSRequests(t *testing.T) {
 	want := []string{"shop|CONNECT|||", `shop|PUB|a||"x\r\ny"`, `shop|PUB|b|503|""`, `shop|PUB|c|full (7)|""`, `shop|MSG|d||"z"`,
 		"shop|-ERR||Stale Connection|"}
 	if got := described(&l); !slices.Equal(got, want) {
+		t.Errorf("%q", got)
+	}
+}
+
+// TestStoryOfRequests checks which requests a story has: those with the wrong value, the commit
+// that follows, and the first of each error and of what is notable.
+func TestStoryOfRequests(t *testing.T) {
+	value := func(v string) []payload { return []payload{{bytes: []byte(v)}} }
+	h := &history{Wrong: "order 1", Failed: time.Second, Requests: []request{
+		{Client: "a", API: "Fetch", payloads: value("order 12")},
+		{Client: "a", API: "OffsetCommit", Detail: "before"},
+		{Client: "a", API: "Fetch", payloads: value("order 1")},
+		{Client: "b", API: "OffsetCommit"},
+		{Client: "a", API: "OffsetCommit", Detail: "after"},
+		{Client: "a", API: "OffsetCommit", Detail: "later"},
+		{Client: "b", API: "EndTxn", Detail: "abort", Notable: true},
+		{Client: "b", API: "Produce", Error: noResponse},
+		{Client: "b", API: "Produce", Error: noResponse},
+	}}
+	h.traceWrong()
+	var got []string
+	for _, l := range h.mainLines() {
+		got = append(got, l.Text)
+	}
+	want := []string{`a: Fetch to node 0 with "order 1"`, "a: OffsetCommit to node 0 (after)", "b: EndTxn to node 0 (abort)",
+		"b: Produce to node 0: no response", "the test fails"}
+	if !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}
 }

@@ -14,7 +14,7 @@ import (
 const (
 	storyFaults   = 16
 	storyNotes    = 10
-	storyErrors   = 6
+	storyErrors   = 8
 	storyRequests = 10
 )
 
@@ -85,7 +85,7 @@ func (h *history) mainLines() []line {
 		case end > h.Failed:
 		case q.HasWrong || q.CommitsWrong:
 			wrong = append(wrong, line{At: end, Text: q.String()})
-		case q.Error != "" && !seen[sort] && (end >= cause || cause == h.Failed) && !q.endsLongPoll():
+		case (q.Error != "" || q.Notable) && !seen[sort] && (end >= cause || cause == h.Failed) && !q.endsLongPoll():
 			seen[sort] = true
 			errs = append(errs, line{At: end, Text: q.String()})
 		}
