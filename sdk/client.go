@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,43 +25,49 @@ type Client struct {
 	log      kgo.Logger
 	metrics  *metrics
 
-	// transactional has the producers for transactions. It has nil for one that does not exist yet.
-	transactional chan *kgo.Client
-	// closed ends when Close begins to close connections.
+	config        config
+	sender        *sender
+	unseen        unseenErrors
+	transactional *txnPool
+	running       activity
+
+	// closed ends when Shutdown begins to close connections.
 	closed     context.Context
 	markClosed context.CancelFunc
-
-	mu       sync.Mutex
-	unseen   int   // failed records of ProduceAsync whose error no caller has seen
-	firstErr error // the error of the first record of ProduceAsync that failed
+	closing    atomic.Bool
+	// shutDown is closed when closeErr is set.
+	shutDown chan struct{}
+	closeErr error
 }
 
 // Connect returns a client of the cluster at address: HOST:PORT of one or more brokers, separated
 // by commas, or the path of a client.properties file. With an empty address, the environment
-// decides: see Options. Further options are those of franz-go, such as kgo.Dialer.
+// decides: see Options. Further options are those of franz-go, such as kgo.Dialer. Those that
+// would break a guarantee are refused. With kgo.TransactionalID, Transact uses that ID for one
+// transaction at a time, and fences an earlier client with it.
 //
-// If no broker answers, Connect tries again until the deadline of ctx. Without a deadline it fails
-// at once.
+// If no broker answers, Connect tries again until the deadline of ctx. Without a deadline it tries
+// each broker once, for about 10 seconds.
 func Connect(ctx context.Context, address string, options ...kgo.Opt) (*Client, error) {
 	configured, err := Options(address)
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{metrics: newMetrics()}
+	c := &Client{metrics: newMetrics(), shutDown: make(chan struct{})}
 	c.closed, c.markClosed = context.WithCancel(context.Background())
-	c.options = slices.Concat(defaults(), []kgo.Opt{kgo.WithHooks(c.metrics)}, ssl.KafkaOptions(configured, options))
-	c.producer, err = kgo.NewClient(slices.Concat(c.options, []kgo.Opt{kgo.AllowAutoTopicCreation()})...)
+	c.config, c.options, err = configure(slices.Concat(defaults(), []kgo.Opt{kgo.WithHooks(c.metrics)}, ssl.KafkaOptions(configured, options)))
+	if err == nil {
+		c.sender, err = newSender(c)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("the client's options are not valid: %w", err)
 	}
+	c.producer = c.sender.clients[0].client
 	c.log, _ = c.producer.OptValue(kgo.WithLogger).(kgo.Logger)
 	seeds, _ := c.producer.OptValue(kgo.SeedBrokers).([]string)
 	c.address = strings.Join(seeds, ",")
-	c.transactional = make(chan *kgo.Client, transactionsMax)
-	for range transactionsMax {
-		c.transactional <- nil
-	}
-	if err := c.ping(ctx); err != nil {
+	c.transactional = newTxnPool(c, c.config.transactionalID)
+	if err := c.ping(ctx, len(seeds)); err != nil {
 		c.producer.Close()
 		return nil, err
 	}
@@ -70,7 +76,7 @@ func Connect(ctx context.Context, address string, options ...kgo.Opt) (*Client, 
 
 // Limits of a connection attempt.
 const (
-	pingTimeout = 10 * time.Second
+	pingTimeout = 11 * time.Second // for each broker; franz-go turns to the next one after 10
 	pingPause   = 250 * time.Millisecond
 )
 
@@ -87,14 +93,24 @@ func Ping(ctx context.Context, client *kgo.Client) error {
 }
 
 // ping waits for the first answer of a broker.
-func (c *Client) ping(ctx context.Context) error {
-	var refusal error // the last attempt ends with the context, and hides it
+func (c *Client) ping(ctx context.Context, brokers int) error {
+	var refusal, last error // the last attempt ends with the context, and hides them
 	for {
-		try, cancel := context.WithTimeout(ctx, pingTimeout)
-		err := Ping(try, c.producer)
+		try, cancel := context.WithTimeout(ctx, time.Duration(brokers)*pingTimeout)
+		answer := make(chan error, 1)
+		go func() { answer <- Ping(try, c.producer) }() // a handshake of franz-go outlasts its context
+		var err error
+		select {
+		case err = <-answer:
+		case <-try.Done():
+			err = try.Err()
+		}
 		cancel()
 		if err == nil {
 			return nil
+		}
+		if last == nil || ctx.Err() == nil {
+			last = err
 		}
 		if isRefusal(err) {
 			refusal = fmt.Errorf("the login at %s fails: check the client's properties for TLS and SASL (%w)", c.address, err)
@@ -103,7 +119,10 @@ func (c *Client) ping(ctx context.Context) error {
 			if refusal != nil {
 				return refusal
 			}
-			return fmt.Errorf("no broker answers at %s: start one there, or set TROUPE_BOOTSTRAP to the cluster's address (%w)", c.address, err)
+			if ctx.Err() != nil && !errors.Is(last, ctx.Err()) {
+				last = fmt.Errorf("%w; %w", last, ctx.Err())
+			}
+			return fmt.Errorf("no broker answers at %s: start one there, or set TROUPE_BOOTSTRAP to the cluster's address (%w)", c.address, last)
 		}
 		select {
 		case <-ctx.Done():
@@ -112,58 +131,43 @@ func (c *Client) ping(ctx context.Context) error {
 	}
 }
 
-// defaults returns the settings that differ from those of franz-go.
-func defaults() []kgo.Opt {
-	return []kgo.Opt{
-		kgo.WithLogger(logger{}),
-		kgo.MetadataMinAge(100 * time.Millisecond), // a topic that was just created is found soon
-		kgo.UnknownTopicRetries(20),
-		kgo.ProducerLinger(500 * time.Microsecond), // callers wait for their records
-		kgo.MaxBufferedBytes(64 << 20),
-		deliveryTimeout(2 * time.Minute),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		// A partition that is assigned during a fetch has to wait for its end: by default 5 seconds.
-		kgo.FetchMaxWait(500 * time.Millisecond),
-	}
-}
-
-// deliveryTimeout limits the attempts to write a record to about this time. franz-go's own option
-// counts from the record's Time, so old records would fail at once.
-func deliveryTimeout(limit time.Duration) kgo.Opt {
-	const longestPause = 5 * time.Second // the first five attempts take as long as one of the others
-	return kgo.RecordRetries(5 + int(limit/longestPause))
-}
-
 // Kafka returns the client of franz-go that produces records, for everything that this package has
 // no function for, such as kadm.NewClient(client.Kafka()).
 func (c *Client) Kafka() *kgo.Client { return c.producer }
 
-// Close waits until all records are written and all transactions have ended, and closes the
-// connections. It returns an error if a record of ProduceAsync failed and its error was not asked
-// for.
+// Close is Shutdown with a limit of about delivery.timeout.ms, by default 2 minutes.
 func (c *Client) Close() error {
-	err := c.producer.Flush(context.Background())
-	c.markClosed()
-	c.producer.Close()
-	for range transactionsMax {
-		if producer := <-c.transactional; producer != nil {
-			producer.Close()
-		}
+	limit := c.config.deliveryTimeout
+	if limit == noDeliveryTimeout {
+		limit = defaultDeliveryTimeout
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.unseen > 0 {
-		err = errors.Join(err, fmt.Errorf("%d records were not written, the first because: %w", c.unseen, c.firstErr))
-	}
-	return err
+	ctx, cancel := context.WithTimeout(context.Background(), limit+2*limit/windowsPerTimeout)
+	defer cancel()
+	return c.Shutdown(ctx)
 }
 
-// addUnseen counts failed records whose error no caller has seen.
-func (c *Client) addUnseen(n int, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.unseen += n
-	if c.firstErr == nil {
-		c.firstErr = err
+// Shutdown waits until all transactions have ended and all records are written, or ctx ends. Then
+// it closes the connections. It returns an error if it could not wait, or if a record of
+// ProduceAsync failed and its error was not asked for. Further calls return the same.
+func (c *Client) Shutdown(ctx context.Context) error {
+	if c.closing.Swap(true) {
+		select {
+		case <-c.shutDown:
+		case <-ctx.Done():
+		}
+		select {
+		case <-c.shutDown:
+			return c.closeErr
+		default:
+			return fmt.Errorf("another call still closes the client (%w)", ctx.Err())
+		}
 	}
+	err := errors.Join(c.running.stop(ctx), c.sender.flush(ctx))
+	c.transactional.awaitAborts(ctx)
+	c.markClosed()
+	c.transactional.close()
+	c.sender.close()
+	c.closeErr = errors.Join(err, c.unseen.err())
+	close(c.shutDown)
+	return c.closeErr
 }

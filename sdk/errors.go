@@ -1,11 +1,14 @@
 package sdk
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,8 +21,8 @@ var remedies = []struct {
 	err    error
 	remedy string
 }{
-	{kerr.UnknownTopicOrPartition, "create the topic: the broker does not create topics by itself (auto.create.topics.enable)"},
-	{kerr.MessageTooLarge, "raise the topic's max.message.bytes, or write smaller records"},
+	{kerr.UnknownTopicOrPartition, "the topic does not exist: create the topic, for example with Topic.Ensure"},
+	{kerr.MessageTooLarge, "the broker refuses a batch: raise the topic's max.message.bytes, or write smaller records and batches"},
 	{kerr.NotEnoughReplicas, "fewer replicas are in sync than the topic's min.insync.replicas: start the missing brokers"},
 	{kerr.NotEnoughReplicasAfterAppend, "fewer replicas are in sync than the topic's min.insync.replicas: start the missing brokers"},
 	{kerr.InvalidRecord, "a compacted topic needs a key for each record"},
@@ -32,8 +35,57 @@ var remedies = []struct {
 	{kerr.InvalidTopicException, "a topic's name has letters, digits, '.', '_' and '-' only, at most 249"},
 	{kgo.ErrRecordRetries, "no broker has acknowledged the record: check that the brokers run and that the partition has a leader"},
 	{kgo.ErrClientClosed, "the client was closed: call Close when nothing uses it any more"},
-	{context.DeadlineExceeded, "the context ended before a broker answered; whether the record was written is unknown"},
-	{context.Canceled, "the context ended before a broker answered; whether the record was written is unknown"},
+	{context.DeadlineExceeded, "the context ended before a broker answered"},
+	{context.Canceled, "the context ended before a broker answered"},
+}
+
+// ErrOutcomeUnknown is wrapped by the errors after which a record may be in its topic, or a
+// transaction may be committed. Writing it again can make a duplicate.
+var ErrOutcomeUnknown = errors.New("the outcome is unknown")
+
+// ErrFenced is wrapped by the errors of Transact after another client has taken the ID of
+// kgo.TransactionalID. No further transaction of this client succeeds.
+var ErrFenced = errors.New("another client has taken over the transactional ID: stop this one, or give each its own ID")
+
+// unknownOutcome marks an error as ErrOutcomeUnknown without changing its text.
+type unknownOutcome struct{ error }
+
+func (e unknownOutcome) Unwrap() []error { return []error{e.error, ErrOutcomeUnknown} }
+
+// timeoutError is the end of the delivery timeout.
+type timeoutError struct{ limit time.Duration }
+
+func (e timeoutError) Error() string {
+	return fmt.Sprintf("no broker has answered with success within delivery.timeout.ms (%v): "+
+		"check that the brokers run, and that the partition has a leader and min.insync.replicas", e.limit)
+}
+
+func (timeoutError) Unwrap() error { return kgo.ErrRecordTimeout }
+
+// gaveUp returns the error for attempts that ended with a context of Client.bound. trouble is the
+// last error before, or nil.
+func gaveUp(ctx context.Context, trouble error) error {
+	cause := context.Cause(ctx)
+	if _, timeout := errors.AsType[timeoutError](cause); !timeout && !errors.Is(cause, kgo.ErrClientClosed) {
+		cause = cmp.Or(ctx.Err(), kgo.ErrClientClosed)
+	}
+	if trouble == nil {
+		return withRemedy(cause)
+	}
+	return fmt.Errorf("%w; the last attempt: %v", withRemedy(cause), trouble)
+}
+
+// notWritten returns the error for a record that is not in its topic.
+func notWritten(topic string, err error) error {
+	if !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded) {
+		err = withRemedy(err)
+	}
+	return fmt.Errorf("%s: the record was not written: %w", topic, err)
+}
+
+// maybeWritten returns the error for a record that can be in its topic.
+func maybeWritten(topic string, err error) error {
+	return fmt.Errorf("%s: whether the record was written is unknown: %w", topic, unknownOutcome{withRemedy(err)})
 }
 
 // explain adds the topic and the remedy to an error of a broker or of franz-go.
@@ -41,19 +93,55 @@ func explain(topic string, err error) error {
 	if err == nil {
 		return nil
 	}
+	return fmt.Errorf("%s: %w", topic, withRemedy(err))
+}
+
+// withRemedy adds what the user can do to an error.
+func withRemedy(err error) error {
+	// franz-go has one error for both limits. Only a batch that was sent has a compressed size.
+	if errors.Is(err, kerr.MessageTooLarge) && !strings.Contains(err.Error(), " compressed_bytes=") {
+		return fmt.Errorf("the record is beyond the client's own limit: raise max.request.size, "+
+			"as far as buffer.memory and the topic's max.message.bytes allow (%w)", err)
+	}
+	if isMissingPartition(err) {
+		return fmt.Errorf("the topic has no such partition (%w)", err)
+	}
 	for _, r := range remedies {
 		if errors.Is(err, r.err) {
-			return fmt.Errorf("%s: %s (%w)", topic, r.remedy, err)
+			return fmt.Errorf("%s (%w)", r.remedy, err)
 		}
 	}
-	return fmt.Errorf("%s: %w", topic, err)
+	return err
+}
+
+// isRecordRefusal reports whether an error proves that a record was not written, and another
+// attempt would fail too.
+func isRecordRefusal(err error) bool {
+	return isMissingPartition(err) || isOneOf(err, kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp,
+		kerr.CorruptMessage, kerr.PolicyViolation, kerr.UnknownTopicOrPartition, kerr.InvalidTopicException, kerr.TopicAuthorizationFailed,
+		kerr.ClusterAuthorizationFailed, kerr.UnsupportedCompressionType, kerr.UnsupportedForMessageFormat, kerr.InvalidRequiredAcks)
+}
+
+// passesInTransaction reports whether a new producer can succeed after an error.
+func passesInTransaction(err error) bool {
+	if incurable(err) || isRecordRefusal(err) || isOneOf(err, ErrFenced, errNotIdempotent) {
+		return false
+	}
+	_, answered := errors.AsType[*kerr.Error](err)
+	return !answered || kerr.IsRetriable(err) || isOneOf(err, kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidTxnState,
+		kerr.InvalidProducerIDMapping, kerr.UnknownProducerID, kerr.OutOfOrderSequenceNumber, kerr.TransactionAbortable,
+		kerr.ConcurrentTransactions, kerr.OperationNotAttempted, kerr.TransactionCoordinatorFenced, kerr.UnknownServerError)
+}
+
+func isOneOf(err error, causes ...error) bool {
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 // isRefusal reports whether a broker has answered, and it and the client do not accept each other.
 func isRefusal(err error) bool {
 	_, distrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	causes := []error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState, ErrNoToken}
-	return distrusted || ssl.IsAlert(err) || slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+	return distrusted || ssl.IsAlert(err) || isOneOf(err, causes...)
 }
 
 // passes reports whether franz-go continues after an error of a partition.
@@ -79,5 +167,5 @@ func incurable(err error) bool {
 	if errors.Is(err, ErrNoToken) {
 		return false
 	}
-	return isRefusal(err) || slices.ContainsFunc(incurableErrors, func(cause error) bool { return errors.Is(err, cause) })
+	return isRefusal(err) || isOneOf(err, incurableErrors...)
 }

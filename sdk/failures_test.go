@@ -255,7 +255,7 @@ func TestErrors(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := compacted.Produce(ended, "a", "b"); err == nil || !strings.Contains(err.Error(), "whether the record was written is unknown") {
+	if err := compacted.Produce(ended, "a", "b"); err == nil || !strings.Contains(err.Error(), "the record was not written") {
 		t.Errorf("a context that has ended: the error is %v", err)
 	}
 }

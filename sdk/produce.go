@@ -2,6 +2,9 @@ package sdk
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -10,169 +13,218 @@ import (
 // Produce writes a record and returns when all in-sync replicas have it. Calls from many goroutines
 // share batches. While too many records are waiting for the broker, Produce waits too.
 //
+// It gives up when ctx ends, or after delivery.timeout.ms. If the record may be in the topic all
+// the same, the error wraps ErrOutcomeUnknown.
+//
 // Within a transaction it returns at once, and Transact returns the error.
 func (t *Topic[V]) Produce(ctx context.Context, key string, value V) error {
-	return t.start(ctx, &Record[V]{Key: key, Value: value}, false).Wait()
+	return t.start(ctx, &Record[V]{Key: key, Value: value}, &Future{}).Wait()
 }
 
 // Delete writes a tombstone: a record that deletes the key from a compacted topic.
 func (t *Topic[V]) Delete(ctx context.Context, key string) error {
-	return t.start(ctx, &Record[V]{Key: key, Tombstone: true}, false).Wait()
+	return t.start(ctx, &Record[V]{Key: key, Tombstone: true}, &Future{}).Wait()
 }
 
 // ProduceAsync is Produce without the wait for the broker.
 func (t *Topic[V]) ProduceAsync(ctx context.Context, key string, value V) *Future {
-	return t.start(ctx, &Record[V]{Key: key, Value: value}, true)
+	return t.start(ctx, &Record[V]{Key: key, Value: value}, &Future{unseen: &t.client.unseen})
+}
+
+// ProduceRecord is Produce for a record with Headers or a Time. It sets the record's Partition,
+// Offset and Time. After an error and within a transaction, Partition and Offset are -1.
+func (t *Topic[V]) ProduceRecord(ctx context.Context, r *Record[V]) error {
+	return r.await(t.start(ctx, r, &Future{}))
+}
+
+// ProduceTo is ProduceRecord to a partition of the caller's choice, whatever the key.
+func (t *Topic[V]) ProduceTo(ctx context.Context, partition int32, r *Record[V]) error {
+	const attempts = 5 // for a partition that is newer than the client's metadata
+	for failures := 1; ; failures++ {
+		err := r.await(t.start(ctx, r, &Future{partition: partition, chosen: true}))
+		if !isMissingPartition(err) || partition < 0 || failures == attempts {
+			return err
+		}
+		t.outlet.client().ForceMetadataRefresh()
+		if !pauseBeforeRetry(ctx, failures) {
+			return err
+		}
+	}
+}
+
+// await waits for the future of a record and sets the record's place.
+func (r *Record[V]) await(f *Future) (err error) {
+	r.Partition, r.Offset, err = f.Result()
+	if r.Partition >= 0 {
+		r.Time = f.record.Timestamp
+	}
+	return err
+}
+
+// start sends a record without waiting for the broker. It returns f.
+func (t *Topic[V]) start(ctx context.Context, r *Record[V], f *Future) *Future {
+	f.context.caller = ctx
+	sink, err := t.client.sinkOf(ctx)
+	if err != nil {
+		f.finish(err)
+		return f
+	}
+	if sink == nil {
+		if err := t.encode(r, &f.record, traceHeaders(ctx)); err != nil {
+			f.finish(err)
+		} else {
+			t.outlet.start(f)
+		}
+		return f
+	}
+	f.unseen = nil // Transact returns the error
+	err = t.encodeFor(sink, r, &f.record, traceHeaders(ctx))
+	if err == nil {
+		if f.chosen {
+			choosePartition(&f.record, f.partition)
+		}
+		err = sink.add(ctx, &f.record)
+	}
+	if errors.Is(err, errTransactionEnded) {
+		f.unseen = &t.client.unseen // it is too late for Transact
+	}
+	f.finish(err)
+	return f
+}
+
+// encodeFor is encode for a record of a transaction, which fails if the codec fails or panics.
+func (t *Topic[V]) encodeFor(sink recordSink, r *Record[V], to *kgo.Record, trace []kgo.RecordHeader) error {
+	return within(sink, func() error { return t.encode(r, to, trace) })
+}
+
+// start sends the record of f. It returns false, and f has the error, if the record is refused.
+func (o *outlet) start(f *Future) bool {
+	err := o.send(f)
+	if err != nil {
+		f.finish(notWritten(o.topic, err))
+	}
+	return err == nil
+}
+
+// write writes one record outside transactions, as Produce does. It does not change the record.
+func (c *Client) write(ctx context.Context, r *kgo.Record) error {
+	f := &Future{record: *r, context: recordContext{caller: ctx}}
+	c.sender.outlet(r.Topic).start(f)
+	return f.Wait()
 }
 
 // ProduceBatch writes records together and returns when all in-sync replicas have all of them. It
-// sets their Partition, Offset and Time.
+// sets their Partition, Offset and Time. If the codec refuses a record, none is written. Otherwise
+// some can be written while others fail: the error is then a *BatchError, and the failed ones have
+// the Offset -1. For all or none, use a transaction.
 func (t *Topic[V]) ProduceBatch(ctx context.Context, records []Record[V]) error {
 	sink, err := t.client.sinkOf(ctx)
 	if err != nil || len(records) == 0 {
 		return err
 	}
-	trace := traceHeaders(ctx)
-	var memory []kgo.Record
-	encoded := make([]*kgo.Record, len(records))
-	for i := range records {
-		if len(memory) == 0 {
-			memory = make([]kgo.Record, min(allocatedTogether, len(records)-i))
+	if sink != nil {
+		return t.addBatch(ctx, sink, records)
+	}
+	futures, err := t.encodeBatch(ctx, records)
+	if err != nil {
+		for i := range records {
+			records[i].Offset = -1
 		}
-		encoded[i] = &memory[0]
-		memory = memory[1:]
-		if err := t.encode(&records[i], encoded[i], trace); err != nil {
-			if sink != nil {
-				sink.fail(err)
+		return err
+	}
+	t.outlet.startBatch(futures)
+	defer t.client.sender.skipLinger(t.outlet.client())()
+	var failures []error
+	for i, f := range slices.Backward(futures) { // after the last, few others need a wait
+		if err := records[i].await(f); err != nil {
+			if failures == nil {
+				failures = make([]error, len(records))
 			}
+			failures[i] = err
+		}
+	}
+	if failures != nil {
+		return &BatchError{Errors: failures}
+	}
+	return nil
+}
+
+// addBatch puts records into a transaction.
+func (t *Topic[V]) addBatch(ctx context.Context, sink recordSink, records []Record[V]) error {
+	trace := traceHeaders(ctx)
+	for i := range records {
+		r := new(kgo.Record)
+		if err := t.encodeFor(sink, &records[i], r, trace); err != nil {
+			return err
+		}
+		if err := sink.add(ctx, r); err != nil {
 			return err
 		}
 	}
-	if sink != nil {
-		for _, r := range encoded {
-			if err := sink.add(ctx, r); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	// ProduceSync sends when it has buffered all. It can outlast ctx.
-	done := make(chan error, 1)
-	go func() { done <- t.client.producer.ProduceSync(context.WithoutCancel(ctx), encoded...).FirstErr() }()
-	select {
-	case err = <-done:
-	case <-ctx.Done():
-		return explain(t.name, ctx.Err())
-	}
-	for i, r := range encoded {
-		records[i].Partition = r.Partition
-		records[i].Offset = r.Offset
-		records[i].Time = r.Timestamp
-	}
-	return explain(t.name, err)
+	return nil
 }
 
 // allocatedTogether is how many records of a batch share an allocation. Larger ones cost more,
 // because Go gives their memory back to the system.
-const allocatedTogether = 128
+const allocatedTogether = 96
 
-// Future is the result of ProduceAsync.
-type Future struct {
-	record  kgo.Record
-	context recordContext
-	client  *Client
-	err     error
-	// async marks a record of ProduceAsync. Its error is for Close until a caller has seen it.
-	async bool
-	seen  atomic.Bool
-	// ready is finished when err is set. Before, it is nil or the channel of those who wait.
-	ready atomic.Pointer[chan struct{}]
-}
-
-// finished marks the futures that have a result.
-var finished = new(chan struct{})
-
-// recordContext is the context of a record. It ends with the caller's until the record is in a
-// batch, and then no more. Otherwise franz-go would fail the records of other callers in the batch.
-type recordContext struct {
-	context.Context
-	future   *Future
-	buffered atomic.Bool
-}
-
-// Done implements context.Context.
-func (c *recordContext) Done() <-chan struct{} {
-	if c.buffered.Load() {
-		return nil
-	}
-	return c.Context.Done()
-}
-
-// start sends a record without waiting for the broker.
-func (t *Topic[V]) start(ctx context.Context, r *Record[V], async bool) *Future {
-	f := &Future{context: recordContext{Context: ctx}, client: t.client, async: async}
-	sink, err := t.client.sinkOf(ctx)
-	if err == nil {
-		err = t.encode(r, &f.record, traceHeaders(ctx))
-	}
-	switch {
-	case err != nil:
-		if sink != nil {
-			sink.fail(err)
+// encodeBatch returns a future for each record. None is started.
+func (t *Topic[V]) encodeBatch(ctx context.Context, records []Record[V]) ([]*Future, error) {
+	trace := traceHeaders(ctx)
+	stalled := new(atomic.Bool)
+	var memory []Future
+	futures := make([]*Future, len(records))
+	for i := range records {
+		if len(memory) == 0 {
+			memory = make([]Future, min(allocatedTogether, len(records)-i))
 		}
-		f.finish(err)
-	case sink != nil:
-		f.finish(sink.add(ctx, &f.record))
-	default:
-		f.context.future = f
-		t.client.producer.Produce(&f.context, &f.record, finishFuture)
-		f.context.buffered.Store(true)
+		f := &memory[0]
+		memory = memory[1:]
+		f.context.caller = ctx
+		f.stalled = stalled
+		if err := t.encode(&records[i], &f.record, trace); err != nil {
+			return nil, err
+		}
+		futures[i] = f
 	}
-	return f
+	return futures, nil
 }
 
-// finishFuture is the promise of all futures. franz-go sets the Context of records.
-func finishFuture(r *kgo.Record, err error) { r.Context.(*recordContext).future.finish(err) }
-
-// finish sets the result.
-func (f *Future) finish(err error) {
-	f.err = err
-	if err != nil && f.async {
-		f.client.addUnseen(1, err)
-	}
-	if waiting := f.ready.Swap(finished); waiting != nil {
-		close(*waiting)
-	}
-}
-
-// Wait returns when all in-sync replicas have the record, or the context of ProduceAsync has ended.
-func (f *Future) Wait() error {
-	ready := f.ready.Load()
-	if ready == nil {
-		channel := make(chan struct{})
-		if f.ready.CompareAndSwap(nil, &channel) {
-			ready = &channel
-		} else {
-			ready = f.ready.Load()
+// startBatch sends records in order, until one is refused or no broker has answered for one.
+func (o *outlet) startBatch(futures []*Future) {
+	for len(futures) > 0 && !futures[0].stalled.Load() {
+		sent := o.start(futures[0])
+		futures = futures[1:]
+		if !sent {
+			break
 		}
 	}
-	if ready != finished {
-		select {
-		case <-*ready:
-		case <-f.context.Context.Done():
-			return explain(f.record.Topic, f.context.Err())
+	if len(futures) > 0 {
+		skipped := notWritten(o.topic, errors.New("an earlier record of the batch has failed"))
+		for _, f := range futures {
+			f.record = kgo.Record{}
+			f.finish(skipped)
 		}
 	}
-	if f.err == nil {
-		return nil
-	}
-	if f.async && f.seen.CompareAndSwap(false, true) {
-		f.client.addUnseen(-1, nil)
-	}
-	return explain(f.record.Topic, f.err)
 }
 
-// write writes one record outside transactions, as Produce does.
-func (c *Client) write(ctx context.Context, r *kgo.Record) error {
-	return explain(r.Topic, c.producer.ProduceSync(ctx, r).FirstErr())
+// BatchError is the error of a ProduceBatch in which not all records are known to be written.
+type BatchError struct {
+	// Errors has an entry for each record: nil if it was written, or the error that Produce would
+	// have returned.
+	Errors []error
+}
+
+// Error implements error.
+func (e *BatchError) Error() string {
+	failed := e.Unwrap()
+	if len(failed) == 0 {
+		return "no record has failed"
+	}
+	return fmt.Sprintf("%d of %d records have failed, the first because: %v", len(failed), len(e.Errors), failed[0])
+}
+
+// Unwrap returns the errors of the records that have failed.
+func (e *BatchError) Unwrap() []error {
+	return slices.DeleteFunc(slices.Clone(e.Errors), func(err error) bool { return err == nil })
 }

@@ -24,6 +24,7 @@ type (
 
 var (
 	errTransactionEnded = errors.New("the transaction of this context has ended: produce before the function of Transact returns")
+	errNoReturn         = errors.New("a codec or a function within the transaction has panicked")
 	errOtherClient      = errors.New("the context is that of another Client's transaction: use a topic of that Client, or another context")
 )
 
@@ -62,4 +63,16 @@ func (c *Client) sinkOf(ctx context.Context) (recordSink, error) {
 		return nil, errOtherClient
 	}
 	return sink, nil
+}
+
+// within calls do as a part of the transaction of sink, which fails if do fails or panics.
+func within(sink recordSink, do func() error) error {
+	err := errNoReturn
+	defer func() {
+		if err != nil {
+			sink.fail(err)
+		}
+	}()
+	err = do()
+	return err
 }

@@ -13,11 +13,12 @@ type Topic[V any] struct {
 	client *Client
 	name   string
 	codec  Codec[V]
+	outlet *outlet
 }
 
 // NewTopic returns a topic of the cluster. The codec converts its values, as JSON[Order]() does.
 func NewTopic[V any](c *Client, name string, codec Codec[V]) *Topic[V] {
-	return &Topic[V]{client: c, name: name, codec: codec}
+	return &Topic[V]{client: c, name: name, codec: codec, outlet: c.sender.outlet(name)}
 }
 
 // Name returns the name of the topic.

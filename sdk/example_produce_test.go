@@ -1,0 +1,80 @@
+package sdk_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk"
+)
+
+func ExampleTopic_Ensure() {
+	stock := sdk.NewTopic(client, "stock", sdk.JSON[int]())
+	err := stock.Ensure(ctx, sdk.TopicSpec{Partitions: 6, Settings: map[string]string{"cleanup.policy": "compact"}})
+	fmt.Println(err)
+	fmt.Println(stock.Ensure(ctx, sdk.TopicSpec{Partitions: 12}))
+	// Output:
+	// <nil>
+	// stock: the topic exists and differs: it has 6 partitions instead of 12
+}
+
+func ExampleTopicSpec() {
+	spec := sdk.TopicSpec{Partitions: 3, Replicas: 1, Settings: map[string]string{"retention.ms": "86400000"}}
+	fmt.Println(sdk.NewTopic(client, "visits", sdk.String()).Ensure(ctx, spec))
+	// Output: <nil>
+}
+
+func ExampleTopic_ProduceRecord() {
+	r := sdk.Record[string]{Key: "anna", Value: "shipped", Headers: []kgo.RecordHeader{{Key: "source", Value: []byte("depot")}}}
+	if err := sdk.NewTopic(client, "parcels", sdk.String()).ProduceRecord(ctx, &r); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("offset", r.Offset)
+	// Output: offset 0
+}
+
+func ExampleTopic_ProduceTo() {
+	r := sdk.Record[string]{Value: "reload"}
+	if err := sdk.NewTopic(client, "signals", sdk.String()).ProduceTo(ctx, 2, &r); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(r.Partition, r.Offset)
+	// Output: 2 0
+}
+
+func ExampleFuture_Result() {
+	future := sdk.NewTopic(client, "receipts", sdk.String()).ProduceAsync(ctx, "anna", "paid")
+	_, offset, err := future.Result()
+	fmt.Println(offset, err)
+	// Output: 0 <nil>
+}
+
+func ExampleBatchError() {
+	batch := []sdk.Record[string]{{Value: "small"}, {Value: strings.Repeat("x", 2<<20)}}
+	err := sdk.NewTopic(client, "scans", sdk.String()).ProduceBatch(ctx, batch)
+	if failed, ok := errors.AsType[*sdk.BatchError](err); ok {
+		for i, err := range failed.Errors {
+			fmt.Println(i, "written:", err == nil, "perhaps written:", errors.Is(err, sdk.ErrOutcomeUnknown))
+		}
+	}
+	// Output:
+	// 0 written: true perhaps written: false
+	// 1 written: false perhaps written: false
+}
+
+func ExampleClient_Shutdown() {
+	client, err := sdk.Connect(ctx, "")
+	if err != nil {
+		log.Fatal(err)
+	}
+	sdk.NewTopic(client, "farewells", sdk.String()).ProduceAsync(ctx, "", "bye")
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	fmt.Println(client.Shutdown(ctx)) // nil: the record is written
+	// Output: <nil>
+}
