@@ -22,8 +22,11 @@ type Cluster struct {
 	report *report
 	plan   *Plan
 	seed   uint64
-	// healed is set when no drawn fault may happen any more. The driver of the bubble owns it.
-	healed bool
+	// clients is the host behind DialContext. own is that of the cluster's methods, which no fault
+	// cuts off.
+	clients, own *bubble.Host
+	programs     *programs
+	drawn        *drawnFaults
 }
 
 // patience is how long a helper of Cluster waits. A group may need its session timeout, 45 s for
@@ -36,22 +39,49 @@ func newCluster(t testing.TB, b *bubble.Bubble, r *report, p *Plan, seed uint64)
 	for i := range addrs {
 		addrs[i] = bubble.Address(i + 1)
 	}
-	c := &Cluster{t: t, bubble: b, report: r, plan: p, seed: seed}
-	c.Client = embed.Connect(t, addrs, kgo.Dialer(c.DialContext))
-	c.Patience = patience
+	c := &Cluster{t: t, bubble: b, report: r, plan: p, seed: seed, clients: b.NewHost("", nil), own: b.NewHost("test", nil)}
+	c.programs = &programs{bubble: b, report: r, t: t, addrs: addrs, clients: c.clients, effects: make(chan struct{}, 1)}
+	c.drawn = newDrawnFaults(c)
+	c.Client = embed.Connect(t, addrs, c.ownOptions()...)
+	c.Patience = patience + p.Longest
+	t.Cleanup(func() {
+		c.drawn.close()
+		c.programs.close()
+	})
+	c.programs.release()
+	c.drawn.running.Wait()
+	c.programs.startWanted()
 	c.awaitHealthy()
 	return c
+}
+
+// ownOptions returns the options of the cluster's own clients. They try again at once, and less
+// often when an outage lasts.
+func (c *Cluster) ownOptions() []kgo.Opt {
+	return []kgo.Opt{kgo.SeedBrokers(c.programs.addrs...), kgo.Dialer(c.own.Dial), kgo.RetryBackoffFn(func(tries int) time.Duration {
+		if tries <= 20 {
+			return 4 * time.Millisecond
+		}
+		return 250 * time.Millisecond
+	})}
+}
+
+// NewClient returns a franz-go client of the cluster with short pauses between retries. It is
+// closed when the test ends.
+func (c *Cluster) NewClient(opts ...kgo.Opt) *kgo.Client {
+	c.t.Helper()
+	return c.Client.NewClient(append([]kgo.Opt{kgo.Dialer(c.DialContext)}, opts...)...)
 }
 
 // DialContext connects a client to a node. It fits where a net.Dialer does: kgo.Dialer, or Dial in
 // the Transport of kafka-go.
 func (c *Cluster) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	return c.bubble.Dial(ctx, network, address)
+	return c.clients.Dial(ctx, network, address)
 }
 
 // Dial is DialContext without a context, as Net.Proxy.Dialer of sarama needs it.
 func (c *Cluster) Dial(network, address string) (net.Conn, error) {
-	return c.bubble.Dial(context.Background(), network, address)
+	return c.DialContext(context.Background(), network, address)
 }
 
 // Note adds a line to the story that is printed if the test fails.
@@ -68,6 +98,9 @@ func (c *Cluster) do(node int, f func(w *world.World, n *world.Node)) {
 	c.bubble.Do(func(w *world.World) { f(w, w.Nodes()[node-1]) })
 }
 
+// rowOf returns the name of a node in the report.
+func rowOf(n *world.Node) string { return fmt.Sprint("node ", n.ID) }
+
 // Kill ends a node as kill -9 does. It is down until Start or Heal.
 func (c *Cluster) Kill(node int) {
 	c.t.Helper()
@@ -75,7 +108,7 @@ func (c *Cluster) Kill(node int) {
 }
 
 func (c *Cluster) kill(_ *world.World, n *world.Node) {
-	c.report.fault("node %d is killed", n.ID)
+	c.report.begin(rowOf(n), Kill, rowOf(n)+" is killed")
 	n.Kill()
 }
 
@@ -87,7 +120,7 @@ func (c *Cluster) PowerCut(node int) {
 }
 
 func (c *Cluster) powerCut(_ *world.World, n *world.Node) {
-	c.report.fault("node %d loses power", n.ID)
+	c.report.begin(rowOf(n), PowerCut, rowOf(n)+" loses power")
 	n.PowerOff()
 }
 
@@ -105,11 +138,35 @@ func (c *Cluster) start(w *world.World, n *world.Node) {
 		return
 	}
 	if err := c.bubble.StartNode(n); err != nil {
-		c.report.fault("node %d does not start: %v", n.ID, err)
+		c.report.event(rowOf(n), fmt.Sprintf("node %d does not start: %v", n.ID, err))
 		w.After(restartInterval, func() { c.start(w, n) })
 		return
 	}
-	c.report.fault("node %d starts again", n.ID)
+	for _, kind := range []Fault{Pause, PowerCut, KillAll} {
+		c.report.end(rowOf(n), kind, "")
+	}
+	c.report.end(rowOf(n), Kill, rowOf(n)+" starts again")
+}
+
+// KillAll kills all nodes at once. They are down until Start, StartAll or Heal.
+func (c *Cluster) KillAll() { c.bubble.Do(c.killAll) }
+
+func (c *Cluster) killAll(w *world.World) {
+	text := "all nodes are killed"
+	for _, n := range w.Nodes() {
+		c.report.begin(rowOf(n), KillAll, text)
+		text = ""
+		n.Kill()
+	}
+}
+
+// StartAll starts the nodes that are down.
+func (c *Cluster) StartAll() { c.bubble.Do(c.startAll) }
+
+func (c *Cluster) startAll(w *world.World) {
+	for _, n := range w.Nodes() {
+		c.start(w, n)
+	}
 }
 
 // Pause stops a node's process, as SIGSTOP does, until Resume or Heal.
@@ -119,7 +176,7 @@ func (c *Cluster) Pause(node int) {
 }
 
 func (c *Cluster) pause(_ *world.World, n *world.Node) {
-	c.report.fault("node %d is paused", n.ID)
+	c.report.begin(rowOf(n), Pause, rowOf(n)+" is paused")
 	n.Pause()
 }
 
@@ -130,7 +187,7 @@ func (c *Cluster) Resume(node int) {
 }
 
 func (c *Cluster) resume(_ *world.World, n *world.Node) {
-	c.report.fault("node %d continues", n.ID)
+	c.report.end(rowOf(n), Pause, rowOf(n)+" continues")
 	n.Resume()
 }
 
@@ -144,12 +201,16 @@ func (c *Cluster) Partition(nodes ...int) {
 }
 
 func (c *Cluster) partition(w *world.World, nodes []int) {
-	c.report.fault("nodes %d and the others cannot reach each other", nodes)
+	text := fmt.Sprintf("nodes %d and the others cannot reach each other", nodes)
+	for _, node := range nodes {
+		c.report.begin(rowOf(w.Nodes()[node-1]), Partition, text)
+		text = ""
+	}
 	bubble.Separate(w, nodes)
 }
 
 func (c *Cluster) reconnect(w *world.World) {
-	c.report.fault("all nodes reach each other again")
+	c.report.endKind(Partition, "all nodes reach each other again")
 	w.Mesh.Heal()
 }
 
@@ -160,7 +221,11 @@ func (c *Cluster) SlowDisk(node int, factor float64) {
 }
 
 func (c *Cluster) slowDisk(n *world.Node, factor float64) {
-	c.report.fault("the disk of node %d takes %v times as long", n.ID, factor)
+	if factor == 1 {
+		c.report.end(rowOf(n), SlowDisk, fmt.Sprintf("the disk of node %d is fast again", n.ID))
+	} else {
+		c.report.begin(rowOf(n), SlowDisk, fmt.Sprintf("the disk of node %d takes %v times as long", n.ID, factor))
+	}
 	n.Slow(factor)
 }
 
@@ -172,7 +237,11 @@ func (c *Cluster) SkewClock(node int, ahead time.Duration) {
 }
 
 func (c *Cluster) skewClock(n *world.Node, ahead time.Duration) {
-	c.report.fault("the clock of node %d is %v ahead", n.ID, ahead)
+	if ahead == 0 {
+		c.report.end(rowOf(n), SkewClock, fmt.Sprintf("the clock of node %d is right again", n.ID))
+	} else {
+		c.report.begin(rowOf(n), SkewClock, fmt.Sprintf("the clock of node %d is %v ahead", n.ID, ahead))
+	}
 	n.SetClock(ahead)
 }
 
@@ -184,20 +253,27 @@ func (c *Cluster) ResetClients(node int) {
 }
 
 func (c *Cluster) resetClients(w *world.World, n *world.Node) {
-	c.report.fault("the connections of clients to node %d are reset", n.ID)
+	c.report.moment(rowOf(n), ResetClients, fmt.Sprintf("the connections of clients to node %d are reset", n.ID))
 	w.Net.Cut(n.ID)
 }
+
+// CutOffClients separates all clients from all nodes until ReconnectClients or Heal. Their open
+// connections carry nothing, and new ones fail. The cluster's own methods, such as Write, still work.
+func (c *Cluster) CutOffClients() { c.programs.setCutOff(true) }
+
+// ReconnectClients ends CutOffClients.
+func (c *Cluster) ReconnectClients() { c.programs.setCutOff(false) }
 
 // healTimeout is how long a cluster without faults may take until every replica is in sync.
 const healTimeout = time.Minute
 
 // Heal ends all faults, those to come included, and returns when every node serves and every
-// replica is in sync.
+// replica is in sync. Copies that were killed start again.
 func (c *Cluster) Heal() {
 	c.t.Helper()
 	c.bubble.Do(func(w *world.World) {
-		c.healed = true
-		c.report.fault("all faults end")
+		c.drawn.cancel()
+		c.report.endAll("all faults end")
 		w.Mesh.Heal()
 		for _, n := range w.Nodes() {
 			n.Slow(1)
@@ -206,6 +282,9 @@ func (c *Cluster) Heal() {
 			c.start(w, n)
 		}
 	})
+	c.programs.release()
+	c.drawn.running.Wait()
+	c.programs.startWanted()
 	c.awaitHealthy()
 }
 

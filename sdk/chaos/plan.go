@@ -19,11 +19,18 @@ type Plan struct {
 	Seeds int
 	// Faults is how many faults each seed draws. They follow one another.
 	Faults int
-	// Kinds are the faults to draw from; nil for all.
+	// Kinds are the faults to draw from. With nil they are those of single nodes, those of copies once
+	// the function has called Serve, and those of topics if the plan has Topics.
 	Kinds []Fault
-	// During is the time over which the faults are spread, 20 s by default.
+	// Topics are the topics that the faults RecreateTopic and AddPartitions choose from.
+	Topics []string
+	// Longest is how long a fault may last. By default it is half of the fault's share of During.
+	Longest time.Duration
+	// During is the time over which the faults are spread. By default it is 20 s, or Longest for each
+	// fault if that is more.
 	During time.Duration
-	// Limit is how long the function may take, 10 min by default. Like During it is virtual time.
+	// Limit is how long the function may take. By default it is 10 min, or 5 min more than During if
+	// that is more. All times of a plan are virtual.
 	Limit time.Duration
 	// Settings are broker settings, for example "num.partitions".
 	Settings map[string]string
@@ -40,9 +47,18 @@ func (p *Plan) check() error {
 	if p.Faults < 0 || p.During < time.Duration(p.Faults)*time.Millisecond {
 		return fmt.Errorf("%d faults do not fit into %v", p.Faults, p.During)
 	}
+	if p.Longest < 0 || p.During < time.Duration(p.Faults)*p.Longest {
+		return fmt.Errorf("%d faults of up to %v do not fit into %v: they follow one another", p.Faults, p.Longest, p.During)
+	}
+	if p.Faults > 0 && p.Kinds != nil && len(p.Kinds) == 0 {
+		return fmt.Errorf("there are no kinds to draw %d faults from: name some, or leave Kinds nil", p.Faults)
+	}
 	for _, kind := range p.Kinds {
 		if !slices.Contains(allFaults, kind) {
 			return fmt.Errorf("there is no fault %q: choose from %q", kind, allFaults)
+		}
+		if slices.Contains(topicFaults, kind) && len(p.Topics) == 0 {
+			return fmt.Errorf("the fault %q needs a topic: name it in the plan's Topics", kind)
 		}
 	}
 	_, err := node.NewConfig(p.settings())
@@ -52,8 +68,8 @@ func (p *Plan) check() error {
 // setDefaults fills in what a plan leaves out.
 func (p *Plan) setDefaults() {
 	p.Nodes = cmp.Or(p.Nodes, 3)
-	p.During = cmp.Or(p.During, 20*time.Second)
-	p.Limit = cmp.Or(p.Limit, 10*time.Minute)
+	p.During = cmp.Or(p.During, max(20*time.Second, time.Duration(p.Faults)*p.Longest))
+	p.Limit = cmp.Or(p.Limit, max(10*time.Minute, p.During+5*time.Minute))
 }
 
 // settings returns the settings of every node. Topics have three replicas if there are as many

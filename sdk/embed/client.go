@@ -1,9 +1,12 @@
 package embed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -143,25 +146,52 @@ func createTopic(ctx context.Context, client *kgo.Client, partitions int32, conf
 }
 
 // Write writes records to a topic, in their order, and returns when they are acknowledged. It
-// creates the topic if there is none.
+// creates the topic if there is none, and waits for a cluster that is down.
 func (c *Client) Write(topic string, records ...*kgo.Record) {
 	c.t.Helper()
-	c.do("write to "+topic, func(ctx context.Context, client *kgo.Client) error {
-		own := make([]*kgo.Record, len(records))
-		for i, r := range records {
-			copied := *r
-			copied.Topic = topic
-			own[i] = &copied
-		}
-		known, err := kadm.NewClient(client).ListTopics(ctx, topic)
-		if err == nil && errors.Is(known[topic].Err, kerr.UnknownTopicOrPartition) {
-			err = createTopic(ctx, client, -1, nil, topic)
-		}
-		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) { // not every node knows it yet
-			return err
-		}
-		return client.ProduceSync(ctx, own...).FirstErr()
+	c.do("write to "+topic, func(ctx context.Context, _ *kgo.Client) error {
+		var final error
+		err := retry(ctx, func() (bool, error) {
+			final = c.write(ctx, topic, records)
+			return !errors.Is(final, errTryAgain), final
+		})
+		return cmp.Or(err, final)
 	})
+}
+
+// errTryAgain marks a failure of write after which the topic has none of the records.
+var errTryAgain = errors.New("the topic is not ready")
+
+// write is one attempt of Write.
+func (c *Client) write(ctx context.Context, topic string, records []*kgo.Record) error {
+	known, err := kadm.NewClient(c.own).ListTopics(ctx, topic)
+	if err == nil && errors.Is(known[topic].Err, kerr.UnknownTopicOrPartition) {
+		err = createTopic(ctx, c.own, -1, nil, topic)
+	}
+	if _, unreachable := errors.AsType[*net.OpError](err); unreachable || errors.Is(err, io.EOF) {
+		return fmt.Errorf("%w: %w", errTryAgain, err)
+	}
+	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) { // not every node knows it yet
+		return err
+	}
+	own := make([]*kgo.Record, len(records))
+	for i, r := range records {
+		copied := *r
+		copied.Topic = topic
+		own[i] = &copied
+	}
+	err = c.own.ProduceSync(ctx, own...).FirstErr()
+	if !errors.Is(err, kerr.UnknownTopicID) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return err
+	}
+	// The topic was deleted, and a client of franz-go does not write to its successor.
+	fresh, failed := c.newClient()
+	if failed != nil {
+		return failed
+	}
+	c.own.Close()
+	c.own = fresh
+	return fmt.Errorf("%w: %w", errTryAgain, err)
 }
 
 // ReadAll reads a topic from its start to its current end. Records of aborted transactions are left

@@ -32,8 +32,9 @@ func TestClientOutlivesAPause(t *testing.T) {
 	began := time.Now()
 	synctest.Test(t, func(t *testing.T) {
 		b := open(t, 7)
-		client, err := kgo.NewClient(kgo.SeedBrokers(Address(1), Address(2), Address(3)), kgo.Dialer(b.Dial), kgo.AllowAutoTopicCreation(),
-			kgo.DefaultProduceTopic("orders"), kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+		client, err := kgo.NewClient(kgo.SeedBrokers(Address(1), Address(2), Address(3)), kgo.Dialer(b.NewHost("", nil).Dial),
+			kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("orders"), kgo.ConsumeTopics("orders"),
+			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -76,11 +77,12 @@ func TestClientOutlivesAPause(t *testing.T) {
 func TestConn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := open(t, 1)
-		if _, err := b.Dial(t.Context(), "tcp", "127.0.0.1:9092"); err == nil {
+		host := b.NewHost("", nil)
+		if _, err := host.Dial(t.Context(), "tcp", "127.0.0.1:9092"); err == nil {
 			t.Error("there is a node at port 9092")
 		}
 		for _, kill := range []func(n *world.Node){(*world.Node).Kill, (*world.Node).PowerOff} {
-			conn, err := b.Dial(t.Context(), "tcp", Address(1))
+			conn, err := host.Dial(t.Context(), "tcp", Address(1))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -95,7 +97,7 @@ func TestConn(t *testing.T) {
 				w.After(time.Second, func() { b.StartNode(w.Nodes()[0]) })
 			})
 			time.Sleep(10 * time.Millisecond)
-			if _, err := b.Dial(t.Context(), "tcp", Address(1)); !errors.Is(err, syscall.ECONNREFUSED) {
+			if _, err := host.Dial(t.Context(), "tcp", Address(1)); !errors.Is(err, syscall.ECONNREFUSED) {
 				t.Errorf("a node that is down is dialled: %v", err)
 			}
 			if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {

@@ -1,9 +1,7 @@
 package bubble
 
 import (
-	"context"
 	"encoding/binary"
-	"fmt"
 	"io"
 	"math"
 	"net"
@@ -20,38 +18,11 @@ import (
 	"github.com/troupe-broker/troupe/sim/network"
 )
 
-// Address returns where clients reach a node. A real connection to it is refused at once: the port
-// is the node's id, and nothing listens on such ports.
-func Address(node int) string { return net.JoinHostPort(host, strconv.Itoa(node)) }
-
-const host = "127.0.0.1"
-
-// Dial connects a client to a node at its Address. Like the method of a net.Dialer it fits into any
-// client that accepts a dialer. It never waits, because some clients hold a lock meanwhile.
-func (b *Bubble) Dial(_ context.Context, _, address string) (net.Conn, error) {
-	at, port, err := net.SplitHostPort(address)
-	id, wrong := strconv.Atoi(port)
-	if err != nil || wrong != nil || at != host || id < 1 || id > b.opts.Nodes {
-		return nil, fmt.Errorf("there is no simulated node at %s: the nodes are at %s to %s", address, Address(1), Address(b.opts.Nodes))
-	}
-	if !b.up[id-1].Load() {
-		return nil, systemError("dial", "connect", message.NodeID(id), syscall.ECONNREFUSED)
-	}
-	c := &Conn{bubble: b, node: message.NodeID(id), arrived: make(chan struct{}, 1)}
-	b.post(c, func() {
-		b.connections++
-		c.number = b.connections
-		c.incarnation = b.world.Nodes()[id-1].Incarnation
-		b.open = append(b.open, c)
-		c.inner = b.world.Dial("client "+strconv.Itoa(c.number), c.node, c)
-	})
-	return c, nil
-}
-
 // Conn is the client's end of a connection to a simulated node. It implements net.Conn and, for the
 // world, network.Handler.
 type Conn struct {
 	bubble *Bubble
+	host   *Host
 	node   message.NodeID
 
 	// Bubble.driving guards these fields. number and inner are set when the world connects.
@@ -68,13 +39,23 @@ type Conn struct {
 	// mu guards the fields below.
 	mu       sync.Mutex
 	received []byte
-	// unsent is the beginning of a frame that is not complete.
+	// unsent has the frames that the host keeps back, and the beginning of one that is not complete.
 	unsent []byte
 	// lost is the error of reads after the last response; nil while the node is connected.
 	lost error
 	// closed is set when the client has closed the connection.
 	closed   bool
 	deadline time.Time
+}
+
+// connect makes the world's end of the connection.
+func (c *Conn) connect() {
+	b := c.bubble
+	b.connections++
+	c.number = b.connections
+	c.incarnation = b.world.Nodes()[c.node-1].Incarnation
+	b.open = append(b.open, c)
+	c.inner = b.world.Dial("client "+strconv.Itoa(c.number), c.node, c)
 }
 
 // order returns the place of a connection's requests among those that are handed over together. New
@@ -92,8 +73,8 @@ func (c *Conn) order() int {
 // Received implements network.Handler.
 func (c *Conn) Received(frame []byte) {
 	c.unanswered--
-	c.bubble.observe(Traffic{Node: c.node, Connection: c.number, Response: frame})
 	c.bubble.arrivals = append(c.bubble.arrivals, arrival{c, func() {
+		c.observe(Traffic{Response: frame})
 		c.mu.Lock()
 		c.received = binary.BigEndian.AppendUint32(c.received, uint32(len(frame)))
 		c.received = append(c.received, frame...)
@@ -105,13 +86,13 @@ func (c *Conn) Received(frame []byte) {
 // Closed implements network.Handler.
 func (c *Conn) Closed() {
 	c.forget()
-	c.bubble.observe(Traffic{Node: c.node, Connection: c.number, Lost: true})
 	err := io.EOF
 	if c.unanswered > 0 {
-		err = systemError("read", "read", c.node, syscall.ECONNRESET)
+		err = c.systemError("read", "read", syscall.ECONNRESET)
 	}
 	c.unanswered = 0
 	c.bubble.arrivals = append(c.bubble.arrivals, arrival{c, func() {
+		c.observe(Traffic{Lost: true})
 		c.mu.Lock()
 		c.lost = err
 		c.mu.Unlock()
@@ -121,12 +102,8 @@ func (c *Conn) Closed() {
 
 // systemError returns an error as package net does, because clients decide by it whether to try
 // again.
-func systemError(op, call string, node message.NodeID, err syscall.Errno) error {
-	return &net.OpError{Op: op, Net: "tcp", Addr: tcpAddr(node), Err: os.NewSyscallError(call, err)}
-}
-
-func tcpAddr(node message.NodeID) net.Addr {
-	return &net.TCPAddr{IP: net.ParseIP(host), Port: int(node)}
+func (c *Conn) systemError(op, call string, err syscall.Errno) error {
+	return &net.OpError{Op: op, Net: "tcp", Addr: c.RemoteAddr(), Err: os.NewSyscallError(call, err)}
 }
 
 // forget removes the connection from those that are open.
@@ -134,9 +111,13 @@ func (c *Conn) forget() {
 	c.bubble.open = slices.DeleteFunc(c.bubble.open, func(o *Conn) bool { return o == c })
 }
 
-func (b *Bubble) observe(t Traffic) {
-	if b.opts.Observe != nil {
-		b.opts.Observe(t)
+// observe reports traffic of this connection.
+func (c *Conn) observe(t Traffic) {
+	if observe := c.bubble.opts.Observe; observe != nil {
+		t.Node = c.node
+		t.Connection = c.number
+		t.Client = c.host.name
+		observe(t)
 	}
 }
 
@@ -175,13 +156,15 @@ func (c *Conn) take(p []byte) (n int, wait time.Duration, err error) {
 	switch {
 	case c.closed:
 		return 0, 0, net.ErrClosed
+	case c.host.paused.Load():
+		return 0, 0, nil
 	case !c.deadline.IsZero() && time.Until(c.deadline) <= 0:
 		return 0, 0, os.ErrDeadlineExceeded
-	case len(c.received) > 0:
+	case len(c.received) > 0 && !c.host.held():
 		n = copy(p, c.received)
 		c.received = c.received[n:]
 		return n, 0, nil
-	case c.lost != nil:
+	case c.lost != nil && !c.host.held():
 		return 0, 0, c.lost
 	case !c.deadline.IsZero():
 		return 0, time.Until(c.deadline), nil
@@ -191,30 +174,58 @@ func (c *Conn) take(p []byte) (n int, wait time.Duration, err error) {
 
 // Write implements net.Conn. It never blocks.
 func (c *Conn) Write(p []byte) (int, error) {
+	action := c.actionOf(p)
+	c.host.watch(action, false)
 	locked, err := c.write(p)
 	if err != nil {
 		return 0, err
 	}
+	c.host.watch(action, true)
 	if locked {
 		c.bubble.exchange(c)
 	}
 	return len(p), nil
 }
 
-// underLock has the requests that some clients send while they hold a lock.
-var underLock = []kmsg.Key{kmsg.ApiVersions, kmsg.InitProducerID, kmsg.FindCoordinator, kmsg.SASLHandshake, kmsg.SASLAuthenticate}
+// actionOf returns the action of the request that begins with p.
+func (c *Conn) actionOf(p []byte) Action {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.unsent) > 0 || len(p) < 6 {
+		return Other
+	}
+	switch kmsg.Key(binary.BigEndian.Uint16(p[4:])) {
+	case kmsg.Produce:
+		return Produce
+	case kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn:
+		return Commit
+	}
+	return Other
+}
 
-// write hands complete requests over to the world. It reports whether one of them is in underLock.
+// write takes bytes from the client. locked is the result of flush.
 func (c *Conn) write(p []byte) (locked bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case c.closed:
 		return false, net.ErrClosed
-	case c.lost != nil:
-		return false, systemError("write", "write", c.node, syscall.EPIPE)
+	case c.lost != nil && !c.host.held():
+		return false, c.systemError("write", "write", syscall.EPIPE)
 	}
 	c.unsent = append(c.unsent, p...)
+	return c.flush(), nil
+}
+
+// underLock has the requests that some clients send while they hold a lock.
+var underLock = []kmsg.Key{kmsg.ApiVersions, kmsg.InitProducerID, kmsg.FindCoordinator, kmsg.SASLHandshake, kmsg.SASLAuthenticate}
+
+// flush hands complete requests over to the world, unless the host is held. It reports whether one
+// of them is in underLock. The caller holds the mutex.
+func (c *Conn) flush() (locked bool) {
+	if c.closed || c.lost != nil || c.host.held() {
+		return false
+	}
 	for len(c.unsent) >= 4 {
 		end := 4 + int(binary.BigEndian.Uint32(c.unsent))
 		if len(c.unsent) < end {
@@ -225,11 +236,11 @@ func (c *Conn) write(p []byte) (locked bool, err error) {
 		locked = locked || len(frame) >= 2 && slices.Contains(underLock, kmsg.Key(binary.BigEndian.Uint16(frame)))
 		c.bubble.post(c, func() {
 			c.unanswered++
-			c.bubble.observe(Traffic{Node: c.node, Connection: c.number, Request: frame})
+			c.observe(Traffic{Request: frame})
 			c.inner.Send(frame)
 		})
 	}
-	return locked, nil
+	return locked
 }
 
 // Close implements net.Conn.
@@ -241,9 +252,10 @@ func (c *Conn) Close() error {
 	if closed {
 		return net.ErrClosed
 	}
+	c.host.forget(c)
 	c.bubble.post(c, func() {
 		c.forget()
-		c.bubble.observe(Traffic{Node: c.node, Connection: c.number, Closed: true})
+		c.observe(Traffic{Closed: true})
 		c.inner.Close()
 	})
 	c.signal()
@@ -251,10 +263,12 @@ func (c *Conn) Close() error {
 }
 
 // LocalAddr implements net.Conn.
-func (c *Conn) LocalAddr() net.Addr { return tcpAddr(0) }
+func (c *Conn) LocalAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(loopback)} }
 
 // RemoteAddr implements net.Conn.
-func (c *Conn) RemoteAddr() net.Addr { return tcpAddr(c.node) }
+func (c *Conn) RemoteAddr() net.Addr {
+	return &net.TCPAddr{IP: net.ParseIP(loopback), Port: int(c.node)}
+}
 
 // SetDeadline implements net.Conn.
 func (c *Conn) SetDeadline(t time.Time) error { return c.SetReadDeadline(t) }
