@@ -27,11 +27,23 @@ func defaults() []kgo.Opt {
 		kgo.WithLogger(logger{}),
 		kgo.MetadataMinAge(100 * time.Millisecond), // a topic that was just created is found soon
 		kgo.UnknownTopicRetries(20),
+		kgo.WithHooks(dialPause{}),
 		kgo.ProducerLinger(defaultLinger),
 		kgo.MaxBufferedBytes(64 << 20),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		// A partition that is assigned during a fetch has to wait for its end: by default 5 seconds.
 		kgo.FetchMaxWait(500 * time.Millisecond),
+	}
+}
+
+// dialPause delays the error of a connection that has failed. franz-go repeats the requests for a
+// producer ID and for a transaction's partitions without a pause while a broker is down.
+type dialPause struct{}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (dialPause) OnBrokerConnect(_ kgo.BrokerMetadata, took time.Duration, _ net.Conn, err error) {
+	if err != nil {
+		time.Sleep(100*time.Millisecond - took)
 	}
 }
 

@@ -96,7 +96,7 @@ func explain(topic string, err error) error {
 	return fmt.Errorf("%s: %w", topic, withRemedy(err))
 }
 
-// withRemedy adds what the user can do to an error.
+// withRemedy adds what the user can do to an error. It returns nil for nil.
 func withRemedy(err error) error {
 	// franz-go has one error for both limits. Only a batch that was sent has a compressed size.
 	if errors.Is(err, kerr.MessageTooLarge) && !strings.Contains(err.Error(), " compressed_bytes=") {

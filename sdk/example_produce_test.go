@@ -78,3 +78,43 @@ func ExampleClient_Shutdown() {
 	fmt.Println(client.Shutdown(ctx)) // nil: the record is written
 	// Output: <nil>
 }
+
+func ExampleClient_Redrive() {
+	buryOne("refunds", "accounting")
+	returned, err := client.Redrive(ctx, "accounting", sdk.RedriveOptions{})
+	fmt.Println(returned, err)
+	// Output: 1 <nil>
+}
+
+func ExampleRedriveOptions() {
+	buryOne("coupons", "marketing")
+	options := sdk.RedriveOptions{Reason: "codec", Since: time.Now().Add(-time.Hour), DryRun: true}
+	fmt.Println(client.Redrive(ctx, "marketing", options))
+	// Output: 1 <nil>
+}
+
+func ExampleLetter() {
+	buryOne("ratings", "ranking")
+	_, err := client.Redrive(ctx, "ranking", sdk.RedriveOptions{Report: func(l sdk.Letter) { fmt.Println(l.Topic, l.Key, l.Offset, l.Err) }})
+	if err != nil {
+		log.Fatal(err)
+	}
+	// Output: ratings anna 0 <nil>
+}
+
+// buryOne gives a group one dead letter.
+func buryOne(topic, group string) {
+	err := sdk.NewTopic(client, topic, sdk.String()).ProduceBatch(ctx, []sdk.Record[string]{{Key: "anna", Value: "no number"}, {Key: "anna", Value: "1"}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	err = sdk.NewTopic(client, topic, sdk.JSON[int]()).Group(group).Consume(ctx, func(context.Context, sdk.Record[int]) error {
+		stop()
+		return nil
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+}

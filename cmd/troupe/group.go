@@ -10,9 +10,9 @@ import (
 )
 
 func newGroup() *cobra.Command {
-	return commandGroup("group", "List, describe, reset, seek and delete consumer groups", `  troupe group describe billing
+	return commandGroup("group", "List, describe, reset, seek and delete consumer groups, and return their dead letters", `  troupe group describe billing
   troupe group reset billing --topic orders --to 1h --dry-run`,
-		newGroupList(), newGroupDescribe(), newGroupReset(), newGroupSeek(), newGroupDelete())
+		newGroupList(), newGroupDescribe(), newGroupReset(), newGroupSeek(), newGroupRedrive(), newGroupDelete())
 }
 
 // groupRow is a group in a list.

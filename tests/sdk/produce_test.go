@@ -472,3 +472,62 @@ func TestChosenTransactionalID(t *testing.T) {
 		}
 	})
 }
+
+// TestTransactWhileTheBrokerIsDown also checks that no request is repeated without a pause, which
+// would stop the virtual clock.
+func TestTransactWhileTheBrokerIsDown(t *testing.T) {
+	oneNode(t, func(t *testing.T, c *chaos.Cluster) {
+		c.CreateTopic("orders", 1)
+		client := connect(t, c)
+		write := func(ctx context.Context, value string) error {
+			return client.Transact(ctx, func(tx context.Context) error { return texts(client, "orders").Produce(tx, "", value) })
+		}
+		succeeds(t, write(t.Context(), "before"))
+		c.Kill(1)
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		takesAtMost(t, 6*time.Second, func() { failsWith(t, write(ctx, "impatient"), "aborted", "deadline") })
+		takesAtMost(t, 121*time.Second, func() { failsWith(t, write(t.Context(), "too long"), "aborted", "delivery.timeout.ms") })
+		patient := background(t, func(ctx context.Context) error { return write(ctx, "patient") })
+		time.Sleep(90 * time.Second)
+		c.Heal()
+		succeeds(t, patient.result(time.Minute))
+		topicHas(t, c, "orders", "before", "patient")
+	})
+}
+
+// TestProducersUnderFaults checks that each result is true: an acknowledged record is there once
+// and in order, and one that is reported as not written is not there.
+func TestProducersUnderFaults(t *testing.T) {
+	chaos.Run(t, chaos.Plan{Nodes: 3, Seeds: 3, Faults: 4, Limit: time.Hour}, func(t *testing.T, c *chaos.Cluster) {
+		client := connect(t, c, kgo.RecordDeliveryTimeout(2*time.Second))
+		results := map[string][]error{}
+		for _, name := range []string{"plain", "transactional"} {
+			c.CreateTopic(name, 1)
+		}
+		for i := range 100 {
+			value := strconv.Itoa(i)
+			future := texts(client, "plain").ProduceAsync(t.Context(), "", value)
+			results["transactional"] = append(results["transactional"], client.Transact(t.Context(), func(tx context.Context) error {
+				return texts(client, "transactional").Produce(tx, "", value)
+			}))
+			results["plain"] = append(results["plain"], future.Wait())
+			time.Sleep(300 * time.Millisecond)
+		}
+		c.Heal()
+		succeeds(t, client.Close())
+		time.Sleep(time.Minute) // until an open transaction has timed out
+		for name, errs := range results {
+			got := embed.Values(c.ReadAll(name))
+			var want []string
+			for i, err := range errs {
+				if value := strconv.Itoa(i); err == nil || errors.Is(err, sdk.ErrOutcomeUnknown) && slices.Contains(got, value) {
+					want = append(want, value)
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%s has %q, want %q", name, got, want)
+			}
+		}
+	})
+}

@@ -1,0 +1,161 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/ssl"
+)
+
+// redriveFlags are the flags of the command.
+type redriveFlags struct {
+	clusterAddress
+	printer
+	options      sdk.RedriveOptions
+	since, until string
+}
+
+func newGroupRedrive() *cobra.Command {
+	var s redriveFlags
+	c := &cobra.Command{
+		Use: "redrive GROUP", Short: "Return a group's dead letters to their topics", Args: cobra.ExactArgs(1),
+		Long: `Return the dead letters of a group of the Go client to the partitions that they came from, as new records. The group can keep
+running. Other groups of these topics get the records again too.
+
+It ends with the letters that existed at its start. No letter is returned twice, also after an interruption: the offsets of the group
+GROUP.redrive keep the place. Letters that a filter leaves out stay for a later run. No letter is deleted.
+
+A time is like 2026-11-20T12:00:00Z, or how long ago, like 1h30m.`,
+		Example: `  troupe group redrive billing --dry-run
+  troupe group redrive billing
+  troupe group redrive billing --reason "connection refused" --since 2h`,
+		RunE: func(c *cobra.Command, args []string) error {
+			var sinceErr, untilErr error
+			s.options.Since, sinceErr = parseMoment("--since", s.since)
+			s.options.Until, untilErr = parseMoment("--until", s.until)
+			if err := errors.Join(sinceErr, untilErr); err != nil {
+				return err
+			}
+			return s.withClient(c.Context(), func(probe *kgo.Client) error { return s.run(c, seedsOf(probe), args[0]) })
+		},
+	}
+	s.clusterAddress.flag(c)
+	s.printer.flag(c)
+	f := c.Flags()
+	f.StringSliceVar(&s.options.DeadLetters, "dead-letters", nil, "the `topics` with the letters, if they are not TOPIC.dead-letters")
+	f.StringVar(&s.options.Reason, "reason", "", "only letters whose reason contains this `text`")
+	f.StringVar(&s.since, "since", "", "only letters from this `time` on")
+	f.StringVar(&s.until, "until", "", "only letters before this `time`")
+	f.BoolVar(&s.options.DryRun, "dry-run", false, "show what would be returned, and write nothing")
+	return c
+}
+
+// parseMoment parses a time, or how long ago it was. An empty text is the zero time.
+func parseMoment(flag, text string) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	at, err := parseOffsetSpec(flag, text)
+	if err != nil || at.kind != atTime {
+		return time.Time{}, usagef("%s %s: write a time like 2026-11-20T12:00:00Z, or how long ago, like 1h30m", flag, text)
+	}
+	return time.UnixMilli(at.n), nil
+}
+
+func (s *redriveFlags) run(c *cobra.Command, address, group string) error {
+	configured, err := s.configured()
+	if err != nil {
+		return err
+	}
+	client, err := sdk.Connect(c.Context(), address, append(ssl.KafkaOptions(configured, nil), kgo.ClientID("troupe"))...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	result := redriveResult{Group: group, DryRun: s.options.DryRun, Reasons: []*reasonRow{}}
+	shown := time.Now()
+	s.options.Report = func(letter sdk.Letter) {
+		result.add(letter)
+		if letter.Err != nil {
+			printEscaped(c.ErrOrStderr(), "offset %d of %s/%d cannot be returned: %v\n",
+				letter.LetterOffset, letter.DeadLetters, letter.LetterPartition, letter.Err)
+		}
+		if time.Since(shown) > 2*time.Second {
+			shown = time.Now()
+			s.printf(c.ErrOrStderr(), "%d letters so far\n", result.Letters)
+		}
+	}
+	_, err = client.Redrive(c.Context(), group, s.options)
+	if errors.Is(err, sdk.ErrFenced) {
+		err = fmt.Errorf("another redrive of %s has begun, and returns the other letters", group)
+	}
+	if err != nil && result.Letters == 0 {
+		return err
+	}
+	if result.Failed > 0 {
+		err = errors.Join(err, fmt.Errorf("%d letters cannot be returned", result.Failed))
+	}
+	return errors.Join(err, s.show(c, result))
+}
+
+// redriveResult is the output of the command.
+type redriveResult struct {
+	Group   string       `json:"group"`
+	DryRun  bool         `json:"dry_run"`
+	Letters int          `json:"letters"` // returned, or to be returned
+	Failed  int          `json:"failed"`
+	Reasons []*reasonRow `json:"reasons"`
+}
+
+// reasonRow counts the letters of a topic with one reason.
+type reasonRow struct {
+	Topic   string `json:"topic"`
+	Letters int    `json:"letters"`
+	Reason  string `json:"reason"`
+}
+
+// reasonsMax is the number of rows after which further reasons share a row.
+const reasonsMax = 20
+
+func (r *redriveResult) add(letter sdk.Letter) {
+	if letter.Err != nil {
+		r.Failed++
+		return
+	}
+	r.Letters++
+	const others = "(other reasons)"
+	for _, row := range r.Reasons {
+		if row.Topic == letter.Topic && (row.Reason == letter.Reason || row.Reason == others) {
+			row.Letters++
+			return
+		}
+	}
+	if len(r.Reasons) >= reasonsMax {
+		letter.Reason = others
+	}
+	r.Reasons = append(r.Reasons, &reasonRow{letter.Topic, 1, letter.Reason})
+}
+
+func (s *redriveFlags) show(c *cobra.Command, result redriveResult) error {
+	out := c.OutOrStdout()
+	if result.Letters == 0 {
+		s.printf(out, "%s has no dead letters to return\n", result.Group)
+		return s.printJSON(out, result)
+	}
+	err := s.print(out, result, "TOPIC LETTERS REASON", func(row func(...any)) {
+		for _, r := range result.Reasons {
+			row(r.Topic, r.Letters, fmt.Sprintf("%.120s", r.Reason))
+		}
+	})
+	if result.DryRun {
+		s.printf(out, "%d would be returned; other groups of these topics would get them again too\n", result.Letters)
+	} else {
+		s.printf(out, "%d returned; other groups of these topics get them again too\n", result.Letters)
+	}
+	return err
+}

@@ -1,0 +1,366 @@
+package sdk
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+)
+
+// RedriveOptions selects the dead letters for Client.Redrive. The zero value selects all.
+type RedriveOptions struct {
+	// DeadLetters has the topics with the letters. By default these are NAME.dead-letters for each
+	// topic for which the group has committed offsets.
+	DeadLetters []string
+	// Reason selects the letters whose reason contains this text.
+	Reason string
+	// Since and Until select the letters that were written from Since on, and before Until.
+	Since, Until time.Time
+	// DryRun writes nothing.
+	DryRun bool
+	// Report is called for each selected letter, after the commit that has returned it.
+	Report func(Letter)
+}
+
+// Letter describes a dead letter.
+type Letter struct {
+	// DeadLetters, LetterPartition and LetterOffset are the place of the letter.
+	DeadLetters     string
+	LetterPartition int32
+	LetterOffset    int64
+	// Topic, Partition and Offset are the place of the record that has failed.
+	Topic     string
+	Partition int32
+	Offset    int64
+	Key       string
+	Reason    string
+	Time      time.Time
+	// Err is set if the letter cannot be returned. It stays in the dead letters.
+	Err error
+}
+
+// Redrive returns the dead letters of a group to the partitions that they came from, as new records
+// without the dead letters' headers. Other groups of these topics get the records again too. It
+// ends with the letters that existed at its start, and returns how many it has written.
+//
+// No letter is returned twice: its transactions keep its place as the offsets of the group
+// NAME.redrive, which is also their transactional ID. Letters that the options leave out stay for
+// later calls. Of two calls at the same time, one ends with ErrFenced.
+func (c *Client) Redrive(ctx context.Context, group string, options RedriveOptions) (returned int, err error) {
+	if group == "" {
+		return 0, errors.New("the group has no name")
+	}
+	if !options.Until.IsZero() && !options.Since.Before(options.Until) {
+		return 0, errors.New("the time span for the letters is empty")
+	}
+	if !c.config.idempotent && !options.DryRun {
+		return 0, errNotIdempotent
+	}
+	r := &redrive{client: c, admin: kadm.NewClient(c.producer), group: group, options: options,
+		filter: newLetterFilter(options), partitions: map[string]int{}}
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), 3) // later ones depend on features of the cluster
+	r.pool = newTxnPool(c, r.name(), kgo.MaxVersions(versions), kgo.ProducerBatchMaxBytesFn(r.batchLimit))
+	defer r.pool.close()
+	err = r.run(ctx)
+	return r.returned, err
+}
+
+// redrive is a call of Client.Redrive.
+type redrive struct {
+	client  *Client
+	admin   *kadm.Client
+	pool    *txnPool
+	group   string
+	options RedriveOptions
+	filter  letterFilter
+
+	// sources has the topics for which the group has offsets.
+	sources []string
+	// partitions has the number of partitions of the topics that letters have named, and limits
+	// their max.message.bytes.
+	partitions map[string]int
+	limits     sync.Map
+	returned   int
+}
+
+// name returns the name of the group that keeps the place.
+func (r *redrive) name() string { return r.group + ".redrive" }
+
+func (r *redrive) run(ctx context.Context) error {
+	topics, err := r.findTopics(ctx)
+	if err != nil {
+		return err
+	}
+	var starts, ends kadm.ListedOffsets
+	err = r.client.persist(ctx, func(ctx context.Context) (err error) {
+		starts, err = r.admin.ListStartOffsets(ctx, topics...)
+		if err == nil {
+			ends, err = r.admin.ListCommittedOffsets(ctx, topics...)
+		}
+		return withRemedy(cmp.Or(err, starts.Error(), ends.Error()))
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w", strings.Join(topics, ", "), err)
+	}
+	if !r.options.DryRun {
+		if err := r.client.persist(ctx, r.fencePredecessor); err != nil {
+			return err
+		}
+	}
+	for _, end := range ends.Offsets().Sorted() {
+		start, _ := starts.Lookup(end.Topic, end.Partition)
+		if start.Offset >= end.At {
+			continue
+		}
+		if err := r.returnPartition(ctx, end.Topic, end.Partition, start.Offset, end.At); err != nil {
+			return fmt.Errorf("%s/%d: %w", end.Topic, end.Partition, err)
+		}
+	}
+	return nil
+}
+
+// findTopics returns the topics with dead letters.
+func (r *redrive) findTopics(ctx context.Context) (topics []string, err error) {
+	offsets, err := r.fetchOffsets(ctx, r.group)
+	if err != nil {
+		return nil, err
+	}
+	r.sources = offsets.Partitions().Topics()
+	candidates := r.options.DeadLetters
+	if len(candidates) == 0 {
+		for _, topic := range r.sources {
+			candidates = append(candidates, topic+".dead-letters")
+		}
+	}
+	if len(candidates) == 0 {
+		return nil, fmt.Errorf("group %s has no committed offsets: check its name, or name the topic with its dead letters", r.group)
+	}
+	for _, topic := range candidates {
+		partitions, err := r.countPartitions(ctx, topic)
+		if err != nil {
+			return nil, err
+		}
+		if partitions > 0 {
+			topics = append(topics, topic)
+		} else if len(r.options.DeadLetters) > 0 {
+			return nil, fmt.Errorf("there is no topic %s", topic)
+		}
+	}
+	if len(topics) == 0 {
+		return nil, fmt.Errorf("there is no topic %s: group %s has no dead letters, or keeps them in another topic, which must be named",
+			strings.Join(candidates, " or "), r.group)
+	}
+	return topics, nil
+}
+
+// countPartitions returns 0 for a topic that does not exist.
+func (r *redrive) countPartitions(ctx context.Context, topic string) (count int, err error) {
+	err = r.client.persist(ctx, func(ctx context.Context) error {
+		partitions, err := r.client.describeTopic(ctx, topic)
+		count = len(partitions)
+		if errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", topic, err)
+	}
+	return count, nil
+}
+
+// fencePredecessor ends a transaction that an earlier call has left open.
+func (r *redrive) fencePredecessor(ctx context.Context) error {
+	producer, err := r.pool.acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer r.pool.release(ctx, producer)
+	return producer.connect(ctx)
+}
+
+// redriveChunk limits one transaction.
+var redriveChunk = volume{records: 1000, bytes: 4 << 20}
+
+// returnPartition returns the letters of a partition between two offsets.
+func (r *redrive) returnPartition(ctx context.Context, topic string, partition int32, start, end int64) error {
+	place, err := r.loadPlace(ctx, topic, partition)
+	if err != nil {
+		return err
+	}
+	var letters []Letter
+	var records []*kgo.Record
+	var size volume
+	commit := func(next int64) error {
+		if len(records) > 0 && !r.options.DryRun {
+			moved := place.after(r.filter, next)
+			err := r.client.transact(ctx, r.pool, func(tx context.Context) error { return r.client.addAll(tx, records) },
+				func(ctx context.Context, p *txnProducer) error { return r.movePlace(ctx, p, place, moved) })
+			if err != nil {
+				return err
+			}
+			place = moved
+		}
+		r.returned += len(records)
+		for _, letter := range letters {
+			if r.options.Report != nil {
+				r.options.Report(letter)
+			}
+		}
+		letters, records, size = nil, nil, volume{}
+		return nil
+	}
+	err = r.client.scan(ctx, topic, partition, max(start, place.offset), end, func(from *kgo.Record) error {
+		if lastHeader(from, "dead-letter-group") != r.group || !r.filter.matches(from) || place.covers(from) {
+			return nil
+		}
+		letter := describeLetter(from)
+		record, err := r.restore(ctx, from, &letter)
+		if err != nil {
+			return err
+		}
+		letters = append(letters, letter)
+		size.add(payloadSize(cmp.Or(record, from)))
+		if record != nil {
+			records = append(records, record)
+		}
+		if size.fits(0, redriveChunk) {
+			return nil
+		}
+		return commit(from.Offset + 1)
+	})
+	if err != nil {
+		return err
+	}
+	return commit(end)
+}
+
+// addAll puts records into the transaction of a context.
+func (c *Client) addAll(tx context.Context, records []*kgo.Record) error {
+	sink, err := c.sinkOf(tx)
+	for i := 0; err == nil && i < len(records); i++ {
+		err = sink.add(tx, records[i])
+	}
+	return err
+}
+
+// lastHeader returns the value of the last header with a name. A record can have been a dead letter
+// before.
+func lastHeader(r *kgo.Record, name string) string {
+	for _, h := range slices.Backward(r.Headers) {
+		if h.Key == name {
+			return string(h.Value)
+		}
+	}
+	return ""
+}
+
+// describeLetter reads the headers of a dead letter.
+func describeLetter(from *kgo.Record) Letter {
+	partition, partitionErr := strconv.ParseUint(lastHeader(from, "dead-letter-partition"), 10, 31)
+	offset, offsetErr := strconv.ParseUint(lastHeader(from, "dead-letter-offset"), 10, 63)
+	letter := Letter{DeadLetters: from.Topic, LetterPartition: from.Partition, LetterOffset: from.Offset,
+		Topic: lastHeader(from, "dead-letter-topic"), Partition: int32(partition), Offset: int64(offset),
+		Key: string(from.Key), Reason: lastHeader(from, "dead-letter-reason"), Time: from.Timestamp}
+	if letter.Topic == "" || partitionErr != nil || offsetErr != nil {
+		letter.Err = errors.New("its headers do not name a topic, a partition and an offset")
+	}
+	return letter
+}
+
+// restore returns the record of a letter. It returns nil if it has set the letter's Err.
+func (r *redrive) restore(ctx context.Context, from *kgo.Record, letter *Letter) (*kgo.Record, error) {
+	// The right to write dead letters must not become the right to write any topic.
+	if letter.Err == nil && from.Topic != letter.Topic+".dead-letters" && !slices.Contains(r.sources, letter.Topic) {
+		letter.Err = fmt.Errorf("the group has no offsets for %s", letter.Topic)
+	}
+	if letter.Err != nil {
+		return nil, nil
+	}
+	partitions, err := r.learnTopic(ctx, letter.Topic)
+	if err != nil {
+		return nil, err
+	}
+	if from.Headers[len(from.Headers)-1].Key == "dead-letter-shortened" {
+		from, err = r.original(ctx, from, letter)
+		if err != nil {
+			return nil, err
+		}
+		if from == nil {
+			letter.Err = errors.New("it was shortened, and its topic no longer has the whole record")
+			return nil, nil
+		}
+	}
+	record := &kgo.Record{Topic: letter.Topic, Key: from.Key, Value: from.Value,
+		Headers: slices.DeleteFunc(slices.Clone(from.Headers), func(h kgo.RecordHeader) bool { return strings.HasPrefix(h.Key, "dead-letter-") })}
+	if int(letter.Partition) < partitions { // otherwise the topic was created again with fewer
+		choosePartition(record, letter.Partition)
+	}
+	return record, nil
+}
+
+// original returns the record that a shortened letter stands for, or nil if it is gone.
+func (r *redrive) original(ctx context.Context, short *kgo.Record, letter *Letter) (found *kgo.Record, err error) {
+	var ends kadm.ListedOffsets
+	err = r.client.persist(ctx, func(ctx context.Context) (err error) {
+		ends, err = r.admin.ListEndOffsets(ctx, letter.Topic)
+		return withRemedy(cmp.Or(err, ends.Error()))
+	})
+	if end, _ := ends.Lookup(letter.Topic, letter.Partition); err != nil || end.Offset <= letter.Offset {
+		return nil, err
+	}
+	err = r.client.scan(ctx, letter.Topic, letter.Partition, letter.Offset, letter.Offset+1, func(record *kgo.Record) error {
+		// A topic that was created again has another record at the offset.
+		if bytes.HasPrefix(record.Key, short.Key) && bytes.HasPrefix(record.Value, short.Value) {
+			found = record
+		}
+		return nil
+	})
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		return nil, nil
+	}
+	return found, err
+}
+
+// learnTopic returns the number of partitions of a topic that gets letters back.
+func (r *redrive) learnTopic(ctx context.Context, topic string) (int, error) {
+	if partitions := r.partitions[topic]; partitions > 0 {
+		return partitions, nil
+	}
+	partitions, err := r.countPartitions(ctx, topic)
+	if err != nil {
+		return 0, err
+	}
+	if partitions == 0 {
+		return 0, explain(topic, kerr.UnknownTopicOrPartition)
+	}
+	r.partitions[topic] = partitions
+	const name = "max.message.bytes"
+	settings, _ := r.client.topicSettings(ctx, topic, []string{name}) // without the right, the client's limit applies
+	if limit, err := strconv.ParseInt(settings[name], 10, 32); err == nil {
+		r.limits.Store(topic, int32(limit))
+	}
+	return partitions, nil
+}
+
+// batchLimit returns the size of the largest batch for a topic. A letter can be larger than the
+// client's own limit, because another client has written its record.
+func (r *redrive) batchLimit(topic string) int32 {
+	if limit, ok := r.limits.Load(topic); ok {
+		return limit.(int32)
+	}
+	return r.client.producer.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)(topic)
+}
