@@ -133,10 +133,6 @@ func (r *report) note(text string) { r.add(noteLine, "", text) }
 // event records something that is no fault.
 func (r *report) event(row, text string) { r.add(noteLine, row, text) }
 
-func (r *report) fault(format string, args ...any) {
-	r.add(faultLine, "", fmt.Sprintf(format, args...))
-}
-
 // drawn runs inject, whose faults belong to the drawn fault with this number.
 func (r *report) drawn(number int, inject func()) {
 	set := func(number int) {
@@ -217,13 +213,13 @@ func (r *report) snapshot() *history {
 	return &h
 }
 
-// logger returns a logger for the nodes' log lines.
+// logger returns a logger for the log lines of nodes and clients.
 func (r *report) logger() *slog.Logger { return slog.New(&logHandler{report: r}) }
 
 // logHandler adds log lines to the report.
 type logHandler struct {
 	report *report
-	// row is the node that logs; empty if it is not known.
+	// row is the node or client that logs; empty if it is not known.
 	row   string
 	attrs string
 }
@@ -247,9 +243,12 @@ func (l *logHandler) Handle(_ context.Context, record slog.Record) error {
 func (l *logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	next := *l
 	for _, a := range attrs {
-		if a.Key == "node" && next.row == "" {
+		switch {
+		case a.Key == "node" && next.row == "":
 			next.row = "node " + a.Value.String()
-		} else {
+		case a.Key == "client" && next.row == "":
+			next.row = a.Value.String()
+		default:
 			next.attrs += " " + a.String()
 		}
 	}

@@ -59,7 +59,8 @@ function describe(e) {
   const time = e.at.toFixed(3) + ' s  ';
   if (e.Kind) return time + (e.Text || e.Kind) + (e.to > e.at ? ', for ' + duration(e.to - e.at) : '');
   if (!e.api) return time + e.text;
-  return [`${time}${e.who}: ${e.api} to node ${e.node}, ${duration(e.at - e.sent)}`, e.topic, e.error, details(e)].filter(Boolean).join('\n');
+  const heading = `${time}${e.who}: ${e.api} to node ${e.node}, ${duration(e.at - e.sent)}`;
+  return [heading, e.topic, e.error, details(e)].filter(Boolean).join('\n');
 }
 
 function matches(e) {
