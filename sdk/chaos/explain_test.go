@@ -1,6 +1,7 @@
 package chaos_test
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -78,6 +79,17 @@ var failures = []struct {
 			if len(downNodes(c)) > 0 {
 				panic("a node was down")
 			}
+		})
+	}},
+	{name: "a service", title: "service probe fails in copy 1: ", output: []string{`needs 1 of its 8 faults`}, run: func(t *testing.T) {
+		chaos.Run(t, kills, func(_ *testing.T, c *chaos.Cluster) {
+			c.Serve("probe", 1, func(context.Context, *chaos.Copy) error {
+				if len(downNodes(c)) > 0 {
+					return errors.New("a node was down")
+				}
+				return nil
+			})
+			time.Sleep(5 * time.Second)
 		})
 	}},
 	{name: "not shrunk", args: []string{"-chaos.shrink=0"}, title: "1 of 2 are there more than once: b", output: []string{

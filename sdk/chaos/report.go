@@ -208,6 +208,11 @@ func (r *report) snapshot() *history {
 	}
 	h.Lines = slices.Clone(h.Lines)
 	h.Requests = r.requests.all(h.End)
+	for i := range h.Requests { // the end of the test cuts requests short
+		if q := &h.Requests[i]; q.Error == noResponse && q.At+q.Took >= h.Failed && q.Took <= usualWait {
+			q.Error = ""
+		}
+	}
 	h.traceWrong()
 	h.Omitted += r.requests.omitted
 	return &h

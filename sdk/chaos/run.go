@@ -97,6 +97,10 @@ func Run(t *testing.T, p Plan, test func(t *testing.T, c *Cluster)) {
 		}
 	}
 	switch {
+	case len(skipped) > 0 && trialCall != "":
+		if err := os.WriteFile(trialFile+skippedSuffix, nil, 0o600); err != nil {
+			t.Error(err)
+		}
 	case len(skipped) > want+skippedMax:
 		t.Fatal("too many seeds could not be run: " + describeSkipped(skipped))
 	case len(skipped) > 0 && *strictFlag:

@@ -50,7 +50,7 @@ const trialsMax = 100
 
 // shrinker looks for the fewest faults with which a seed fails in the same check.
 type shrinker struct {
-	// try runs the seed with these faults. Its error is errPasses, or ends the search.
+	// try runs the seed with these faults. Errors but errPasses and errSkipped end the search.
 	try func(faultSet) (*history, error)
 	// best is the failed run with the fewest faults so far, and faults are those.
 	best   *history
@@ -58,6 +58,8 @@ type shrinker struct {
 	tried  map[string]bool
 	// stopped is the reason why the search has ended early; nil if it has not.
 	stopped error
+	// skipped are the sets whose trials were skipped, so that it is not known whether they fail.
+	skipped []faultSet
 }
 
 // shrink removes faults until no single one can be removed. A fault shifts the timing of all that
@@ -83,6 +85,11 @@ func (s *shrinker) shrink() {
 		}
 	}
 	s.stopped = nil // each of the remaining faults is needed, even if not all were tried alone
+	for _, set := range s.skipped {
+		if len(set) < len(s.faults) && !slices.ContainsFunc(set, func(number int) bool { return !s.faults.has(number) }) {
+			s.stopped = errors.New("a run with fewer was skipped")
+		}
+	}
 }
 
 // removeRuns tries to remove each run of size faults, the last first, and reports any success.
@@ -106,7 +113,9 @@ func (s *shrinker) fails(faults faultSet) bool {
 	}
 	s.tried[faults.String()] = true
 	h, err := s.try(faults)
-	if err != nil && !errors.Is(err, errPasses) {
+	if errors.Is(err, errSkipped) {
+		s.skipped = append(s.skipped, faults)
+	} else if err != nil && !errors.Is(err, errPasses) {
 		s.stopped = err
 	}
 	if err != nil || h.Position != s.best.Position || wording(h.Failure) != wording(s.best.Failure) {

@@ -45,18 +45,20 @@ func TestShrink(t *testing.T) {
 	}
 }
 
-// TestShrinkWithoutTime checks that the verdict does not call faults needed that were not tried.
-func TestShrinkWithoutTime(t *testing.T) {
-	h := &history{Spans: []span{{Number: 1}, {Number: 2}}}
-	e := &explanation{history: h, Verdict: "it fails"}
-	e.findCause(func(faults faultSet) (*history, error) {
-		if faults == nil {
-			return h, nil
+// TestShrinkWithoutResults checks that the verdict does not call faults needed that were not tried.
+func TestShrinkWithoutResults(t *testing.T) {
+	for err, reason := range map[error]string{errors.New("no time"): "no time", errSkipped: "a run with fewer was skipped"} {
+		h := &history{Spans: []span{{Number: 1}, {Number: 2}}}
+		e := &explanation{history: h, Verdict: "it fails"}
+		e.findCause(func(faults faultSet) (*history, error) {
+			if faults == nil {
+				return h, nil
+			}
+			return nil, err
+		}, nil)
+		if want := "it fails with 2 of its 2 faults, and fewer may do (" + reason + ")"; e.Verdict != want {
+			t.Errorf("%q, want %q", e.Verdict, want)
 		}
-		return nil, errors.New("no time")
-	}, nil)
-	if want := "it fails with 2 of its 2 faults, and fewer may do (no time)"; e.Verdict != want {
-		t.Errorf("%q, want %q", e.Verdict, want)
 	}
 }
 

@@ -41,10 +41,16 @@ const (
 	failedMark  = "chaos: the test has failed"
 )
 
-// errPasses is the result of a trial that does not fail.
-var errPasses = errors.New("it passes")
+// The results of a trial that does not fail.
+var (
+	errPasses  = errors.New("it passes")
+	errSkipped = errors.New("it is skipped")
+)
 
-// runTrial returns the history of a trial that fails. A trial that is skipped counts as passing.
+// skippedSuffix makes the name of the history's file that of a file which marks a skipped trial.
+const skippedSuffix = ".skipped"
+
+// runTrial returns the history of a trial that fails.
 func runTrial(ctx context.Context, s *seedRun, faults faultSet) (*history, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -67,8 +73,11 @@ func runTrial(ctx context.Context, s *seedRun, faults faultSet) (*history, error
 	command.Stdout = output
 	ended := command.Run()
 	h, err := loadHistory(file)
+	_, notSkipped := os.Stat(file + skippedSuffix)
 	switch {
 	case err == nil:
+	case notSkipped == nil:
+		return nil, errSkipped
 	case ctx.Err() != nil:
 		return nil, errors.New("the time of -chaos.shrink is over")
 	case command.ProcessState == nil:
