@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -43,6 +44,9 @@ func (s *seedRun) explain(t *testing.T, h *history, repeatable bool) {
 		faults = e.findCause(func(faults faultSet) (*history, error) { return runTrial(ctx, s, faults) }, faults)
 	}
 	e.Replay = fmt.Sprintf("-run '%s' -chaos.seed %d", strings.ReplaceAll(runPattern(s.test), "'", `'\''`), s.seed)
+	if tags := buildTags(); tags != "" {
+		e.Replay = "-tags " + tags + " " + e.Replay
+	}
 	if faults != nil {
 		e.Replay += " -chaos.faults " + faults.String()
 	}
@@ -52,6 +56,18 @@ func (s *seedRun) explain(t *testing.T, h *history, repeatable bool) {
 	} else {
 		fmt.Fprintln(t.Output(), "timeline:", path)
 	}
+}
+
+// buildTags returns the test program's tags. They can change a run: franz-go has one for its locks.
+func buildTags() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			if s.Key == "-tags" {
+				return s.Value
+			}
+		}
+	}
+	return ""
 }
 
 // findCause runs the seed again, which shows the text of its failure. It shrinks the faults unless

@@ -50,7 +50,7 @@ var failures = []struct {
 }{
 	{name: "two faults (of 8)", title: "2 nodes were down", output: []string{
 		`seed 1 fails, and needs 2 of its 8 faults:\n.* s  fault \d: node \d is killed, for .*\n.* s  fault \d: node \d is killed, for .*\n`,
-		`again with -run '.*' -chaos.seed 1 -chaos.faults \d,\d\n`,
+		`again with .*-run '.*' -chaos.seed 1 -chaos.faults \d,\d\n`,
 	}, run: func(t *testing.T) {
 		chaos.Run(t, chaos.Plan{}, func(*testing.T, *chaos.Cluster) {})
 		chaos.Run(t, kills, func(t *testing.T, c *chaos.Cluster) {

@@ -141,6 +141,9 @@ func (s *standstill) judge(all []goroutine, bubbleID string, cpu time.Duration) 
 		stuck = s.waiting >= looksMax || s.deadlocked >= deadlockLooks
 	}
 	if at := cause.positionInModule(); cause == lock && at != "" {
+		if strings.Contains(at, "twmb/franz-go") {
+			at += "; run the test with -tags synctests, which gives franz-go locks that let the clock move"
+		}
 		return problem{text: "a client wants a lock that it has while it waits for the cluster: " + at, ofClient: true}, stuck
 	}
 	return problem{text: "the clock stands still because " + cause.reason() + ": " + cause.position(), slow: cause != lock}, stuck
