@@ -1,176 +1,185 @@
 package sdk
 
 import (
-	"bytes"
 	"context"
-	"fmt"
+	"errors"
 	"iter"
-	"maps"
-	"slices"
 	"sync"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // Table has the last value of each key of a topic, usually a compacted one, and follows the topic.
-// Its methods can be called from several goroutines.
+// It has only committed records. Its methods can be called from several goroutines.
+//
+// A table reads the topic again if it cannot continue where it was: the topic was created again, a
+// log was truncated, or retention or compaction has removed records that it had not read. It keeps
+// its rows until the new ones are complete, and then replaces all at once.
 type Table[V any] struct {
-	topic *Topic[V]
-	kafka *kgo.Client
-	ended chan struct{}
+	// reader belongs to the goroutine of the follower, except for its methods that allow others.
+	reader  *reader
+	running sync.WaitGroup
+	// reloaded has an element when latest was replaced.
+	reloaded chan struct{}
 
-	mu   sync.RWMutex
-	rows map[string]V
-	next map[int32]int64 // the offset after the last record of each partition
-	err  error           // ends the table
-	news chan struct{}   // closed when next changes
+	mu sync.RWMutex
+	// visible has the rows that callers see, and latest those that follow the topic. They differ
+	// until a Sync finds latest complete. latest is nil until the first metadata arrives.
+	visible, latest *tableRows[V]
+	failure         retries
+	// news is closed and replaced when latest or failure changes.
+	news      chan struct{}
+	listeners map[*changeQueue[V]]bool
 }
 
-// Table reads the topic up to its end and returns it as a table.
+var errTableClosed = errors.New("the table is closed")
+
+// Table reads the topic up to its end and returns it as a table. It waits during an outage. The
+// table of a missing topic is empty, and fills when the topic is created.
+//
+// ctx limits only this call. The table follows the topic until it or its client is closed.
 func (t *Topic[V]) Table(ctx context.Context) (*Table[V], error) {
-	table := &Table[V]{topic: t, ended: make(chan struct{}), rows: map[string]V{}, next: map[int32]int64{}, news: make(chan struct{})}
-	var err error
-	table.kafka, err = kgo.NewClient(slices.Concat(t.client.options, []kgo.Opt{
-		kgo.ConsumeTopics(t.name),
-		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
-		kgo.KeepControlRecords(), // they show how far the table has read
-	})...)
+	r, err := t.client.newReader(t.name, true)
 	if err != nil {
-		return nil, fmt.Errorf("the client's options are not valid: %w", err)
+		return nil, err
 	}
-	go table.follow()
+	table := &Table[V]{
+		reader:    r,
+		reloaded:  make(chan struct{}, 1),
+		visible:   newTableRows[V](&topicLayout{}),
+		news:      make(chan struct{}),
+		listeners: map[*changeQueue[V]]bool{},
+	}
+	follower := &tableFollower[V]{table: table, topic: t, reader: r}
+	table.running.Go(follower.run)
 	if err := table.Sync(ctx); err != nil {
 		table.Close()
 		return nil, err
 	}
+	table.running.Go(table.completeReloads)
 	return table, nil
 }
 
-// Get returns the value of a key. ok is false if there is none.
+// Get returns the value of a key. ok is false if there is none, or if it cannot be decoded.
 func (t *Table[V]) Get(key string) (value V, ok bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	value, ok = t.rows[key]
-	return value, ok
+	row, ok := t.visible.rows[key]
+	return row.value, ok
+}
+
+// Len returns the number of keys.
+func (t *Table[V]) Len() int {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return len(t.visible.rows)
 }
 
 // All returns all keys and values, as they are when the loop begins.
 func (t *Table[V]) All() iter.Seq2[string, V] {
 	return func(yield func(string, V) bool) {
 		t.mu.RLock()
-		rows := maps.Clone(t.rows)
-		t.mu.RUnlock()
-		maps.All(rows)(yield)
-	}
-}
-
-// Close stops following the topic.
-func (t *Table[V]) Close() {
-	t.kafka.Close()
-	<-t.ended
-}
-
-// follow reads the topic until the client is closed.
-func (t *Table[V]) follow() {
-	defer close(t.ended)
-	for {
-		fetches := t.kafka.PollFetches(context.Background())
-		if fetches.IsClientClosed() {
-			return
+		keys, values := make([]string, 0, len(t.visible.rows)), make([]V, 0, len(t.visible.rows))
+		for key, row := range t.visible.rows {
+			keys = append(keys, key)
+			values = append(values, row.value)
 		}
-		fetches.EachError(func(_ string, partition int32, err error) { t.report(partition, err) })
-		t.mu.Lock()
-		fetches.EachRecord(t.add)
-		close(t.news)
-		t.news = make(chan struct{})
-		t.mu.Unlock()
+		t.mu.RUnlock()
+		for i, key := range keys {
+			if !yield(key, values[i]) {
+				return
+			}
+		}
 	}
 }
 
-// report logs an error, and keeps it for Sync if it does not pass by itself.
-func (t *Table[V]) report(partition int32, err error) {
-	t.topic.client.log.Log(kgo.LogLevelWarn, "a partition cannot be read", "topic", t.topic.name, "partition", partition, "err", err)
-	if passes(err) {
+// errReloading is the error of a table whose rows are about to be replaced.
+var errReloading = errors.New("the table reads the topic again, and has its earlier rows meanwhile")
+
+// Err returns nil while the table follows its topic, and otherwise the reason: it is closed, it
+// lacks a right, it reads the topic again, or a partition has been unreadable for ten seconds. The
+// table keeps trying until it is closed, so the error ends with its cause.
+func (t *Table[V]) Err() error {
+	if t.reader.life.Err() != nil {
+		return t.reader.readError(context.Cause(t.reader.life))
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	switch {
+	case t.failure.lasts(time.Now()):
+		return t.reader.readError(t.failure.err)
+	case t.visible != t.latest:
+		return t.reader.readError(errReloading)
+	}
+	return nil
+}
+
+// Close stops following the topic. The table keeps its rows. A second call does nothing.
+func (t *Table[V]) Close() {
+	t.reader.end(errTableClosed)
+	t.running.Wait()
+}
+
+// publish makes latest visible, and reports the differences. The caller holds mu.
+func (t *Table[V]) publish() {
+	before, after := t.visible, t.latest
+	t.visible = after
+	if before == after || len(t.listeners) == 0 {
 		return
 	}
+	for key, old := range before.rows {
+		if _, kept := after.rows[key]; !kept {
+			t.notify(Change[V]{Key: key, Old: old.value, Deleted: true})
+		}
+	}
+	sameTopic := after.layout.continues(before.layout)
+	for key, row := range after.rows {
+		if old, existed := before.rows[key]; !existed || !sameTopic || old.rowOrigin != row.rowOrigin {
+			t.notify(Change[V]{Key: key, Old: old.value, New: row.value, Created: !existed})
+		}
+	}
+}
+
+// reload replaces latest by an empty reading.
+func (t *Table[V]) reload(layout *topicLayout) *tableRows[V] {
+	rows := newTableRows[V](layout)
+	t.mu.Lock()
+	t.latest = rows
+	t.mu.Unlock()
+	select {
+	case t.reloaded <- struct{}{}:
+	default:
+	}
+	return rows
+}
+
+// apply changes latest by the records of a delivery.
+func (t *Table[V]) apply(d *delivery, updates []rowUpdate[V]) {
+	now := time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.err = explain(t.topic.name, err)
+	watched := t.visible == t.latest && len(t.listeners) > 0
+	for i := range updates {
+		u := &updates[i]
+		old, existed, applied := t.latest.apply(u, now)
+		if u.err != nil {
+			t.notifyError(u.err)
+		}
+		if watched && applied && (existed || u.hasValue) {
+			t.notify(Change[V]{Key: u.key, Old: old.value, New: u.value, Created: !existed, Deleted: !u.hasValue})
+		}
+	}
+	t.latest.advance(d, now)
 }
 
-// add changes the row of a record. A value that cannot be decoded has no row.
-func (t *Table[V]) add(r *kgo.Record) {
-	t.next[r.Partition] = r.Offset + 1
-	if r.Attrs.IsControl() {
-		return
+// announce ends a round of the follower: it installs the reader's failure, and wakes each Sync.
+// report is true if listeners get the failure.
+func (t *Table[V]) announce(failure retries, report bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.failure = failure
+	if report {
+		t.notifyError(t.reader.readError(failure.err))
 	}
-	key := string(r.Key)
-	delete(t.rows, key)
-	if r.Value == nil {
-		return
-	}
-	// A row must not keep the whole batch in memory.
-	value, err := t.decode(bytes.Clone(r.Value))
-	if err != nil {
-		t.topic.client.log.Log(kgo.LogLevelError, "a table has no value for a key", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "key", key, "err", err)
-		return
-	}
-	t.rows[key] = value
-}
-
-// decode returns the value of a record. A panic of the codec becomes an error.
-func (t *Table[V]) decode(value []byte) (_ V, err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
-		}
-	}()
-	return t.topic.codec.Decode(value)
-}
-
-// checkInterval is the time between two looks at partitions that bring no records.
-const checkInterval = 50 * time.Millisecond
-
-// Sync waits until the table has everything that was written before the call. If a transaction is
-// open, it waits for its end.
-func (t *Table[V]) Sync(ctx context.Context) error {
-	ends, err := t.topic.client.logEnds(ctx, t.topic.name)
-	if err != nil {
-		return err
-	}
-	before := map[int32]int64{}
-	for {
-		t.mu.RLock()
-		err, news, next := t.err, t.news, maps.Clone(t.next)
-		t.mu.RUnlock()
-		if err != nil {
-			return err
-		}
-		maps.DeleteFunc(ends, func(p int32, l logEnds) bool { return next[p] >= l.end })
-		if len(ends) == 0 {
-			return nil
-		}
-		select {
-		case <-news:
-			continue
-		case <-time.After(checkInterval):
-		case <-ctx.Done():
-			return fmt.Errorf("%s: the table is not complete: %w", t.topic.name, ctx.Err())
-		}
-		// The last records of a compacted log can be missing. The consumer does not report that it has
-		// read past them.
-		for p, l := range ends {
-			if at, ok := before[p]; ok && at == next[p] {
-				empty, err := t.topic.client.emptyFrom(ctx, l, max(at, l.start))
-				if err != nil && !passes(err) {
-					return explain(t.topic.name, err)
-				}
-				if empty {
-					delete(ends, p)
-				}
-			}
-			before[p] = next[p]
-		}
-	}
+	close(t.news)
+	t.news = make(chan struct{})
 }

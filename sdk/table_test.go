@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -87,12 +86,5 @@ func TestTableOfDeletedRecords(t *testing.T) {
 	defer table.Close()
 	if rows := maps.Collect(table.All()); len(rows) > 0 {
 		t.Errorf("the table is %v, want no rows", rows)
-	}
-}
-
-func TestTableWithoutTopic(t *testing.T) {
-	_, err := sdk.NewTopic(connect(t), "none", sdk.String()).Table(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "create the topic") {
-		t.Errorf("the error is %v", err)
 	}
 }
