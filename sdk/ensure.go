@@ -126,7 +126,9 @@ func (c *Client) createTopic(ctx context.Context, name string, spec TopicSpec) e
 // topicSettings returns the values that apply to a topic.
 func (c *Client) topicSettings(ctx context.Context, topic string, names []string) (map[string]string, error) {
 	request := kmsg.NewPtrDescribeConfigsRequest()
-	request.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: names}}
+	request.Resources = []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: names},
+	}
 	response, err := request.RequestWith(ctx, c.producer)
 	if err != nil {
 		return nil, withRemedy(err)

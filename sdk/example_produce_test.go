@@ -104,7 +104,8 @@ func ExampleLetter() {
 
 // buryOne gives a group one dead letter.
 func buryOne(topic, group string) {
-	err := sdk.NewTopic(client, topic, sdk.String()).ProduceBatch(ctx, []sdk.Record[string]{{Key: "anna", Value: "no number"}, {Key: "anna", Value: "1"}})
+	batch := []sdk.Record[string]{{Key: "anna", Value: "no number"}, {Key: "anna", Value: "1"}}
+	err := sdk.NewTopic(client, topic, sdk.String()).ProduceBatch(ctx, batch)
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -23,6 +23,8 @@ type Future struct {
 	// partition is the caller's choice if chosen is set.
 	partition int32
 	chosen    bool
+	// moved is set when the record has gone to a new client.
+	moved bool
 	// seen and counted belong to unseen.
 	seen, counted bool
 	// unseen is set for a record of ProduceAsync. Its error is for Close until a caller has seen it.

@@ -51,7 +51,7 @@ var unsupported = map[string]string{
 	"interceptor.classes":                "use a codec, or a hook of franz-go",
 	"partitioner.class":                  "use franz-go's option kgo.RecordPartitioner",
 	"partition.assignment.strategy":      "use franz-go's option kgo.Balancers",
-	"transactional.id":                   "remove it: a program passes kgo.TransactionalID to sdk.Connect, or sets the TransactionalID of its group",
+	"transactional.id":                   "remove it: pass kgo.TransactionalID to sdk.Connect, or set a group's TransactionalID",
 	"exclude.internal.topics":            "remove it: a topic is always named",
 }
 

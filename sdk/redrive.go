@@ -71,7 +71,8 @@ func (c *Client) Redrive(ctx context.Context, group string, options RedriveOptio
 	r := &redrive{client: c, admin: kadm.NewClient(c.producer), group: group, options: options,
 		filter: newLetterFilter(options), partitions: map[string]int{}}
 	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), 3) // later ones depend on features of the cluster
+	// Later versions depend on features of the cluster.
+	versions.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), 3)
 	r.pool = newTxnPool(c, r.name(), kgo.MaxVersions(versions), kgo.ProducerBatchMaxBytesFn(r.batchLimit))
 	defer r.pool.close()
 	err = r.run(ctx)
@@ -349,7 +350,8 @@ func (r *redrive) learnTopic(ctx context.Context, topic string) (int, error) {
 	}
 	r.partitions[topic] = partitions
 	const name = "max.message.bytes"
-	settings, _ := r.client.topicSettings(ctx, topic, []string{name}) // without the right, the client's limit applies
+	// Without the right to read it, the client's own limit applies.
+	settings, _ := r.client.topicSettings(ctx, topic, []string{name})
 	if limit, err := strconv.ParseInt(settings[name], 10, 32); err == nil {
 		r.limits.Store(topic, int32(limit))
 	}

@@ -106,7 +106,7 @@ func (r *redrive) loadPlace(ctx context.Context, topic string, partition int32) 
 	offsets, err := r.fetchOffsets(ctx, r.name())
 	stored, _ := offsets.Lookup(topic, partition)
 	place := redrivePlace{topic: topic, partition: partition, offset: max(stored.At, 0)}
-	if err == nil && strings.HasPrefix(stored.Metadata, "[") { // a reset of the group leaves other metadata
+	if err == nil && strings.HasPrefix(stored.Metadata, "[") { // a reset writes other metadata
 		err = json.Unmarshal([]byte(stored.Metadata), &place.passes)
 	}
 	return place, err

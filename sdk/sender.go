@@ -58,7 +58,7 @@ type sender struct {
 	closed    bool
 }
 
-// generation is the client for the topics that were created again the same number of times.
+// generation is the client for the topics that have needed a new one the same number of times.
 // franz-go can forget a topic, but then repeats its sequence numbers with the same producer ID. A
 // broker that has seen them would acknowledge records without writing them.
 type generation struct {
@@ -78,7 +78,7 @@ type outlet struct {
 	// expired counts those of them that are past their timeout. franz-go fails all records of their
 	// partition with them, so new records wait until they are gone.
 	expired int
-	// returned has the records for a topic that was deleted, in order. When it has all pending
+	// returned has the records that need a new client, in order. When it has all pending
 	// records, they go to the next generation. New records wait until then.
 	returned []*Future
 	// moves counts the goroutines that send returned records.
@@ -250,13 +250,14 @@ func (s *sender) refreshLocked() {
 // complete takes the result of franz-go for a record.
 func (o *outlet) complete(f *Future, err error) {
 	s := o.sender
-	again := err != nil && errors.Is(err, kerr.UnknownTopicID) && f.window.Err() == nil
+	again := err != nil && f.needsNewClient(err)
 	if !again {
 		f.finish(o.failure(f, err))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if again {
+		f.moved = true
 		o.returned = append(o.returned, f)
 	} else {
 		f.window.pending--
@@ -273,6 +274,12 @@ func (o *outlet) complete(f *Future, err error) {
 		go o.move(o.returned)
 		o.returned = nil
 	}
+}
+
+// needsNewClient reports whether franz-go would keep an error for ever, although its cause can be
+// gone: the ID of a deleted topic, or a producer ID that was refused before an ACL was added.
+func (f *Future) needsNewClient(err error) bool {
+	return f.window.Err() == nil && (errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.ClusterAuthorizationFailed) && !f.moved)
 }
 
 // failure returns the error for the caller of a record that franz-go has had.

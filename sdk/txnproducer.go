@@ -183,7 +183,8 @@ func (p *txnProducer) reclaim(ctx context.Context) error {
 			err = kerr.ErrorForCode(response.ErrorCode)
 		}
 		p.fenced = errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch)
-		if err != nil && !p.fenced && !errors.Is(err, kerr.InvalidProducerIDMapping) { // an ID that has expired
+		expired := errors.Is(err, kerr.InvalidProducerIDMapping)
+		if err != nil && !p.fenced && !expired {
 			return explain("transactional ID "+p.id, err)
 		}
 		p.pid = -1

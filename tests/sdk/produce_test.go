@@ -223,7 +223,9 @@ func TestProducerUsesNewPartitions(t *testing.T) {
 		grow(3)
 		r := sdk.Record[string]{Key: "a", Headers: []kgo.RecordHeader{{Key: "source", Value: []byte("shop")}}}
 		succeeds(t, orders.ProduceTo(t.Context(), 2, &r))
-		succeeds(t, client.Transact(t.Context(), func(tx context.Context) error { return orders.ProduceTo(tx, 2, &sdk.Record[string]{Key: "a"}) }))
+		succeeds(t, client.Transact(t.Context(), func(tx context.Context) error {
+			return orders.ProduceTo(tx, 2, &sdk.Record[string]{Key: "a"})
+		}))
 		got := slices.DeleteFunc(c.ReadAll("orders"), func(r *kgo.Record) bool { return r.Partition != 2 })
 		if r.Partition != 2 || r.Offset != 0 || len(got) != 2 || len(got[0].Headers) != 1 {
 			t.Errorf("the record is %+v, and the partition has %d", r, len(got))
@@ -349,10 +351,10 @@ func TestTransactionIsAllOrNothing(t *testing.T) {
 		c.CreateTopic("debits", 1)
 		c.CreateTopic("compacted", 1, "cleanup.policy=compact")
 		client, other := connect(t, c, kgo.MaxBufferedBytes(4<<20)), connect(t, c)
-		debits := texts(client, "debits")
+		debits, shares := texts(client, "debits"), sdk.NewTopic(client, "shares", sdk.JSON[float64]())
 		for want, spoil := range map[string]func(context.Context){
 			"cannot encode": func(tx context.Context) {
-				sdk.NewTopic(client, "shares", sdk.JSON[float64]()).ProduceAsync(tx, "", math.NaN())
+				shares.ProduceAsync(tx, "", math.NaN())
 			},
 			"compacted: ":      func(tx context.Context) { texts(client, "compacted").ProduceAsync(tx, "", "no key") },
 			"max.request.size": func(tx context.Context) { debits.ProduceAsync(tx, "", strings.Repeat("x", 1_010_000)) },
@@ -529,5 +531,34 @@ func TestProducersUnderFaults(t *testing.T) {
 				t.Errorf("%s has %q, want %q", name, got, want)
 			}
 		}
+	})
+}
+
+func TestProducerWorksOnceItHasTheRights(t *testing.T) {
+	settings := map[string]string{"authorizer.class.name": "acl", "allow.everyone.if.no.acl.found": "true"}
+	chaos.Run(t, chaos.Plan{Nodes: 1, Settings: settings}, func(t *testing.T, c *chaos.Cluster) {
+		c.CreateTopic("orders", 1)
+		admin := kadm.NewClient(c.NewClient())
+		denied := kadm.NewACLs().Deny("User:ANONYMOUS").DenyHosts("*").Clusters().Topics("*").
+			Operations(kadm.OpWrite, kadm.OpIdempotentWrite).ResourcePatternType(kadm.ACLPatternLiteral)
+		allowed := kadm.NewACLs().Allow("User:ANONYMOUS").Clusters().Topics("*").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral)
+		for _, rules := range []*kadm.ACLBuilder{allowed, denied} {
+			_, err := admin.CreateACLs(t.Context(), rules)
+			succeeds(t, err)
+		}
+		client := connect(t, c)
+		orders := texts(client, "orders")
+		transact := func(value string) error {
+			return client.Transact(t.Context(), func(tx context.Context) error { return orders.Produce(tx, "", value) })
+		}
+		takesAtMost(t, 10*time.Second, func() {
+			failsWith(t, orders.Produce(t.Context(), "", "refused"), "not written", "ACL")
+			failsWith(t, transact("refused"), "aborted", "orders", "ACL")
+		})
+		_, err := admin.DeleteACLs(t.Context(), denied)
+		succeeds(t, err)
+		succeeds(t, orders.Produce(t.Context(), "", "plain"))
+		succeeds(t, transact("transactional"))
+		topicHas(t, c, "orders", "plain", "transactional")
 	})
 }
