@@ -1,11 +1,9 @@
 package sdk
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,121 +11,104 @@ import (
 
 // Future is the result of ProduceAsync.
 type Future struct {
-	record  kgo.Record
-	context recordContext
-	size    int64
-	outlet  *outlet
-	// deadline ends the caller's wait, and window the attempts of franz-go. They differ if the
-	// record has waited for buffer space.
-	deadline, window *window
+	record kgo.Record
+	ticket ticket
+	err    error
+	// unseen is set for a record of ProduceAsync. Its error is for Close until a caller has seen it.
+	unseen *unseenErrors
 	// partition is the caller's choice if chosen is set.
 	partition int32
 	chosen    bool
-	// moved is set when the record has gone to a new client.
-	moved bool
 	// seen and counted belong to unseen.
 	seen, counted bool
-	// unseen is set for a record of ProduceAsync. Its error is for Close until a caller has seen it.
-	unseen *unseenErrors
-	// stalled is set for a record of ProduceBatch. It becomes true if no broker answers for one.
-	stalled *atomic.Bool
-
-	err error
-	// ready is finished when err is set. Before, it is nil or the channel of those who wait.
-	ready atomic.Pointer[chan struct{}]
 }
 
-// finished marks the futures that have a result.
-var finished = new(chan struct{})
-
-// recordContext is the context of a record. It has the values of the caller's, for hooks. It never
-// ends, because franz-go would fail the records of other callers in the batch.
-type recordContext struct {
-	caller context.Context
-	future *Future
-}
+// futureContext is the context of a future's record. It has the values of the caller's, for hooks.
+// It never ends, because franz-go would fail the records of other callers in the batch.
+type futureContext Future
 
 type futureKey struct{}
 
 // Deadline implements context.Context.
-func (*recordContext) Deadline() (time.Time, bool) { return time.Time{}, false }
+func (*futureContext) Deadline() (time.Time, bool) { return time.Time{}, false }
 
 // Done implements context.Context.
-func (*recordContext) Done() <-chan struct{} { return nil }
+func (*futureContext) Done() <-chan struct{} { return nil }
 
 // Err implements context.Context.
-func (*recordContext) Err() error { return nil }
+func (*futureContext) Err() error { return nil }
 
 // Value implements context.Context.
-func (c *recordContext) Value(key any) any {
+func (c *futureContext) Value(key any) any {
 	if _, ok := key.(futureKey); ok {
-		return c.future
+		return c
 	}
-	return c.caller.Value(key)
+	return c.ticket.caller.Value(key)
+}
+
+// send writes the record to a topic, without waiting for the broker.
+func (f *Future) send(o *outlet) {
+	now := time.Now()
+	if f.record.Timestamp.IsZero() {
+		f.record.Timestamp = now
+	}
+	f.ticket.records = 1
+	f.ticket.bytes = payloadSize(&f.record)
+	client, err := o.admit(&f.ticket, now)
+	if err != nil {
+		f.finish(err)
+		return
+	}
+	f.produce(client)
 }
 
 // produce passes the record to franz-go.
 func (f *Future) produce(client *kgo.Client) {
-	f.context.future = f
-	f.record.Context = &f.context
+	f.record.Context = (*futureContext)(f)
 	if f.chosen {
 		choosePartition(&f.record, f.partition)
 	}
-	client.Produce(f.window.Context, &f.record, completeFuture)
+	client.Produce(f.ticket.window.Context, &f.record, completeFuture)
 }
 
-// completeFuture is the promise of all futures. A hook can have wrapped the record's context.
+// completeFuture is the promise of all futures.
 func completeFuture(r *kgo.Record, err error) {
-	f := r.Context.Value(futureKey{}).(*Future)
-	f.outlet.complete(f, err)
+	c, ok := r.Context.(*futureContext)
+	if !ok { // a hook has wrapped it
+		c = r.Context.Value(futureKey{}).(*futureContext)
+	}
+	f := (*Future)(c)
+	o := f.ticket.window.outlet
+	if err != nil {
+		if f.ticket.needsNewClient(err) {
+			o.giveBack(&f.ticket, f.produce)
+			return
+		}
+		err = f.ticket.failure(err)
+	}
+	f.finish(err)
+	o.release(&f.ticket)
 }
 
 // finish sets the result.
 func (f *Future) finish(err error) {
-	f.err = err
-	if f.outlet != nil { // a future that is kept, or shares its memory, must not keep the data
-		f.record.Key = nil
-		f.record.Value = nil
-		f.record.Headers = nil
+	if err != nil {
+		f.err = err
+		if f.unseen != nil {
+			f.unseen.add(f)
+		}
 	}
-	if err != nil && f.unseen != nil {
-		f.unseen.add(f)
-	}
-	if err != nil && f.stalled != nil && errors.Is(err, ErrOutcomeUnknown) {
-		f.stalled.Store(true)
-	}
-	if waiting := f.ready.Swap(finished); waiting != nil {
-		close(*waiting)
-	}
+	f.ticket.finish()
 }
 
 // Wait returns when all in-sync replicas have the record, the context of ProduceAsync has ended, or
 // delivery.timeout.ms has passed. Its errors are those of Produce.
 func (f *Future) Wait() error {
-	ready := f.ready.Load()
-	if ready == nil {
-		channel := make(chan struct{})
-		if f.ready.CompareAndSwap(nil, &channel) {
-			ready = &channel
-		} else {
-			ready = f.ready.Load()
-		}
-	}
-	if ready != finished {
-		select {
-		case <-*ready:
-		case <-f.context.caller.Done():
-		case <-f.deadline.Done():
-		}
-	}
-	var err error
-	switch {
-	case f.ready.Load() == finished:
+	err := f.ticket.wait()
+	if err == nil {
 		err = f.err
-	case f.context.caller.Err() != nil:
-		return maybeWritten(f.outlet.topic, f.context.caller.Err())
-	default:
-		err = maybeWritten(f.outlet.topic, timeoutError{f.outlet.sender.config.deliveryTimeout})
+	} else if !errors.Is(err, kgo.ErrRecordTimeout) {
+		return err // the record can still fail, and Close reports that
 	}
 	if err != nil && f.unseen != nil {
 		f.unseen.remove(f)
@@ -138,7 +119,7 @@ func (f *Future) Wait() error {
 // Result is Wait with the place of the record. Both numbers are -1 after an error and within a
 // transaction. With acks=0 the offset has no meaning.
 func (f *Future) Result() (partition int32, offset int64, err error) {
-	if err := f.Wait(); err != nil || f.outlet == nil {
+	if err := f.Wait(); err != nil || f.ticket.window == nil {
 		return -1, -1, err
 	}
 	return f.record.Partition, f.record.Offset, nil

@@ -238,7 +238,7 @@ func (r *redrive) returnPartition(ctx context.Context, topic string, partition i
 		if record != nil {
 			records = append(records, record)
 		}
-		if size.fits(0, redriveChunk) {
+		if size.fits(volume{records: 1}, redriveChunk) {
 			return nil
 		}
 		return commit(from.Offset + 1)

@@ -2,7 +2,6 @@ package sdk
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -22,9 +21,9 @@ func (v *volume) add(size int64) {
 	v.bytes += size
 }
 
-// fits reports whether one more record stays within a limit.
-func (v volume) fits(size int64, limit volume) bool {
-	return v.records < limit.records && size <= limit.bytes-v.bytes
+// fits reports whether further records stay within a limit.
+func (v volume) fits(more, limit volume) bool {
+	return more.records <= limit.records-v.records && more.bytes <= limit.bytes-v.bytes
 }
 
 // payloadSize returns the bytes of a record that count for the buffer.
@@ -49,13 +48,15 @@ type sender struct {
 	mu      sync.Mutex
 	outlets map[string]*outlet
 	// clients has a client for each generation that a topic is in. Generation 0 is never closed.
-	clients   map[int]*generation
-	buffered  volume
-	waiting   int           // callers that wait for buffer space
-	changed   chan struct{} // closed when a wait may be over; nil while nobody waits
-	refreshed time.Time     // when the partitions were last asked for
-	closing   bool          // no further records are accepted
-	closed    bool
+	clients  map[int]*generation
+	buffered volume
+	waiting  int           // callers that wait for buffer space
+	changed  chan struct{} // closed when a wait may be over; nil while nobody waits
+	refresh  time.Time     // when the partitions are asked for again
+	closing  bool          // no further records are accepted
+	closed   bool
+	// ended is Client.closed.
+	ended context.Context
 }
 
 // generation is the client for the topics that have needed a new one the same number of times.
@@ -73,14 +74,16 @@ type outlet struct {
 	topic      string
 	generation *generation
 	window     *window
-	// pending counts the records without a result.
+	// sequence numbers the tickets.
+	sequence uint32
+	// pending counts the tickets whose records lack a result.
 	pending int
 	// expired counts those of them that are past their timeout. franz-go fails all records of their
 	// partition with them, so new records wait until they are gone.
 	expired int
-	// returned has the records that need a new client, in order. When it has all pending
-	// records, they go to the next generation. New records wait until then.
-	returned []*Future
+	// returned has the tickets that need a new client. When it has all pending ones, they go to the
+	// next generation. New records wait until then.
+	returned []returnedTicket
 	// moves counts the goroutines that send returned records.
 	moves int
 }
@@ -89,6 +92,7 @@ type outlet struct {
 // one timer.
 type window struct {
 	context.Context
+	outlet  *outlet
 	closes  time.Time // later records get the next window
 	pending int
 	expired bool
@@ -99,7 +103,7 @@ const windowsPerTimeout = 32
 
 func newSender(c *Client) (*sender, error) {
 	more := func(n int64) int64 { return n + min(n/8+1, math.MaxInt-n) }
-	s := &sender{config: c.config, outlets: map[string]*outlet{}, refreshed: time.Now()}
+	s := &sender{config: c.config, ended: c.closed, outlets: map[string]*outlet{}, refresh: time.Now().Add(partitionsAge)}
 	s.overdraft = volume{more(c.config.buffer.records), more(c.config.buffer.bytes)}
 	s.connect = func() (*kgo.Client, error) {
 		// After franz-go gives up a record that it has sent, it continues with a new producer epoch.
@@ -121,51 +125,45 @@ func (s *sender) outlet(topic string) *outlet {
 	return s.outlets[topic]
 }
 
-// send passes the record of f to franz-go, as soon as the buffer has space. After an error the
-// record is not written, and f has no result.
-func (o *outlet) send(f *Future) error {
+// admit gives a ticket its place in the buffer, as soon as there is space, and returns the client
+// for its records. After an error they are not written.
+func (o *outlet) admit(t *ticket, now time.Time) (*kgo.Client, error) {
 	s := o.sender
-	if err := f.context.caller.Err(); err != nil {
-		return fmt.Errorf("the context has ended (%w)", err)
+	if err := t.caller.Err(); err != nil {
+		return nil, notWritten(o.topic, fmt.Errorf("the context has ended (%w)", err))
 	}
-	f.size = payloadSize(&f.record)
-	if f.size > s.config.buffer.bytes {
-		return fmt.Errorf("its %d bytes exceed buffer.memory: %w", f.size, kerr.MessageTooLarge)
-	}
-	now := time.Now()
-	if f.record.Timestamp.IsZero() {
-		f.record.Timestamp = now
+	if t.bytes > s.config.buffer.bytes {
+		return nil, notWritten(o.topic, fmt.Errorf("its %d bytes exceed buffer.memory: %w", t.bytes, kerr.MessageTooLarge))
 	}
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.closing {
-		s.mu.Unlock()
-		return kgo.ErrClientClosed
+		return nil, notWritten(o.topic, kgo.ErrClientClosed)
 	}
-	f.deadline = o.windowAt(now)
-	f.window = f.deadline
-	if !o.admits(f.size) {
-		if err := o.awaitSpace(f); err != nil {
-			s.mu.Unlock()
-			return err
+	w := o.windowAt(now)
+	t.deadline = w
+	if !o.admits(t.volume()) {
+		if err := o.awaitSpace(t); err != nil {
+			return nil, notWritten(o.topic, err)
 		}
-		f.window = o.windowAt(time.Now()) // the records of a partition must expire in their order
+		w = o.windowAt(time.Now()) // the records of a partition must expire in their order
 	}
-	f.outlet = o
-	f.window.pending++
+	t.window = w
+	t.sequence = o.sequence
+	o.sequence++
+	w.pending++
 	o.pending++
-	s.buffered.add(f.size)
-	if now.Sub(s.refreshed) > partitionsAge {
-		s.refreshed = now
+	s.buffered.records += int64(t.records)
+	s.buffered.bytes += t.bytes
+	if now.After(s.refresh) {
+		s.refresh = now.Add(partitionsAge)
 		s.refreshLocked()
 	}
-	client := o.generation.client
-	s.mu.Unlock()
-	f.produce(client)
-	return nil
+	return o.generation.client, nil
 }
 
-// admits reports whether a record can go to franz-go now.
-func (o *outlet) admits(size int64) bool {
+// admits reports whether records can go to franz-go now.
+func (o *outlet) admits(size volume) bool {
 	s := o.sender
 	if o.pending == 0 {
 		return s.buffered.fits(size, s.overdraft)
@@ -173,19 +171,19 @@ func (o *outlet) admits(size int64) bool {
 	return o.moves == 0 && len(o.returned) == 0 && o.expired == 0 && s.buffered.fits(size, s.config.buffer)
 }
 
-// awaitSpace returns when the topic admits the record of f. It releases the lock while it waits.
-func (o *outlet) awaitSpace(f *Future) (err error) {
+// awaitSpace returns when the topic admits a ticket. It releases the lock while it waits.
+func (o *outlet) awaitSpace(t *ticket) (err error) {
 	s := o.sender
 	s.waiting++
-	defer s.skipLinger(o.generation.client)()
-	for err == nil && !o.admits(f.size) {
+	defer s.skipLinger(o.generation.client, 0)()
+	for err == nil && !o.admits(t.volume()) {
 		changed := s.nextChange()
 		s.mu.Unlock()
 		select {
 		case <-changed:
-		case <-f.context.caller.Done():
-			err = fmt.Errorf("the context ended while earlier records waited for a broker (%w)", f.context.caller.Err())
-		case <-f.deadline.Done():
+		case <-t.caller.Done():
+			err = fmt.Errorf("the context ended while earlier records waited for a broker (%w)", t.caller.Err())
+		case <-t.deadline.Done():
 			err = fmt.Errorf("earlier records still wait: %w", timeoutError{s.config.deliveryTimeout})
 		}
 		s.mu.Lock()
@@ -200,9 +198,10 @@ func (o *outlet) awaitSpace(f *Future) (err error) {
 	return err
 }
 
-// skipLinger suspends a linger that is longer than the default, until resume is called.
-func (s *sender) skipLinger(client *kgo.Client) (resume func()) {
-	if s.config.linger <= defaultLinger {
+// skipLinger sends the records that a caller waits for without a linger, until resume is called.
+// For a few records and the default linger, that would cost more than it saves.
+func (s *sender) skipLinger(client *kgo.Client, records int) (resume func()) {
+	if s.config.linger <= defaultLinger && records < partRecordsMax {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -225,7 +224,7 @@ func (o *outlet) windowAt(now time.Time) *window {
 	s := o.sender
 	span := s.config.deliveryTimeout / windowsPerTimeout
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &window{Context: ctx, closes: now.Add(span)}
+	w := &window{Context: ctx, outlet: o, closes: now.Add(span)}
 	time.AfterFunc(span+s.config.deliveryTimeout, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -247,91 +246,76 @@ func (s *sender) refreshLocked() {
 	}
 }
 
-// complete takes the result of franz-go for a record.
-func (o *outlet) complete(f *Future, err error) {
+// release takes back the place of a ticket whose records have their results.
+func (o *outlet) release(t *ticket) {
 	s := o.sender
-	again := err != nil && f.needsNewClient(err)
-	if !again {
-		f.finish(o.failure(f, err))
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if again {
-		f.moved = true
-		o.returned = append(o.returned, f)
-	} else {
-		f.window.pending--
-		if f.window.expired {
-			o.expired--
-		}
-		o.pending--
-		s.buffered.records--
-		s.buffered.bytes -= f.size
-		s.notify()
+	t.window.pending--
+	if t.window.expired {
+		o.expired--
 	}
-	if o.pending > 0 && len(o.returned) == o.pending {
-		o.moves++
-		go o.move(o.returned)
-		o.returned = nil
-	}
-}
-
-// needsNewClient reports whether franz-go would keep an error for ever, although its cause can be
-// gone: the ID of a deleted topic, or a producer ID that was refused before an ACL was added.
-func (f *Future) needsNewClient(err error) bool {
-	return f.window.Err() == nil && (errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.ClusterAuthorizationFailed) && !f.moved)
-}
-
-// failure returns the error for the caller of a record that franz-go has had.
-func (o *outlet) failure(f *Future, err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case isRecordRefusal(err):
-		return notWritten(o.topic, err)
-	case errors.Is(err, context.Canceled): // of this window, or that of an earlier record
-		err = timeoutError{o.sender.config.deliveryTimeout}
-	case f.window.Err() != nil:
-		err = fmt.Errorf("%w: %w", timeoutError{o.sender.config.deliveryTimeout}, err)
-	}
-	return maybeWritten(o.topic, err)
-}
-
-// move sends the returned records with the client of the topic's next generation.
-func (o *outlet) move(returned []*Future) {
-	s := o.sender
-	client, err := o.nextClient()
-	for _, f := range returned {
-		if err != nil {
-			o.complete(f, err)
-		} else {
-			f.produce(client)
-		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	o.moves--
+	o.pending--
+	s.buffered.records -= int64(t.records)
+	s.buffered.bytes -= t.bytes
 	s.notify()
+	o.moveIfReturned()
 }
 
-// nextClient puts the topic into its next generation.
-func (o *outlet) nextClient() (*kgo.Client, error) {
+// returnedTicket is a ticket whose records wait for a new client.
+type returnedTicket struct {
+	sequence uint32
+	produce  func(*kgo.Client)
+}
+
+// giveBack makes the topic move to a new client, and produce be called with that one.
+func (o *outlet) giveBack(t *ticket, produce func(*kgo.Client)) {
+	o.sender.mu.Lock()
+	defer o.sender.mu.Unlock()
+	t.moved = true
+	o.returned = append(o.returned, returnedTicket{t.sequence, produce})
+	o.moveIfReturned()
+}
+
+// moveIfReturned moves the topic when the old client has none of its records.
+func (o *outlet) moveIfReturned() {
+	if o.pending == 0 || len(o.returned) < o.pending {
+		return
+	}
+	returned := o.returned
+	o.returned = nil
+	o.moves++
+	go func() {
+		slices.SortFunc(returned, func(a, b returnedTicket) int { return int(int32(a.sequence - b.sequence)) })
+		client := o.nextClient()
+		for _, t := range returned {
+			t.produce(client)
+		}
+		o.sender.mu.Lock()
+		defer o.sender.mu.Unlock()
+		o.moves--
+		o.sender.notify()
+	}()
+}
+
+// nextClient puts the topic into its next generation. A sender that is closed keeps the old client,
+// which fails the records.
+func (o *outlet) nextClient() *kgo.Client {
 	s := o.sender
 	fresh, err := s.connect()
-	if err != nil {
-		return nil, err
+	if err != nil { // not with options that have made the first client
+		return o.client()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed {
-		go fresh.Close()
-		return nil, kgo.ErrClientClosed
-	}
 	old := o.generation
-	if s.clients[old.number+1] == nil {
-		s.clients[old.number+1] = &generation{number: old.number + 1, client: fresh}
-	} else {
+	if s.closed || s.clients[old.number+1] != nil {
 		go fresh.Close()
+	} else {
+		s.clients[old.number+1] = &generation{number: old.number + 1, client: fresh}
+	}
+	if s.closed {
+		return old.client
 	}
 	o.generation = s.clients[old.number+1]
 	o.generation.topics++
@@ -342,7 +326,7 @@ func (o *outlet) nextClient() (*kgo.Client, error) {
 	} else {
 		go old.client.PurgeTopicsFromProducing(o.topic)
 	}
-	return o.generation.client, nil
+	return o.generation.client
 }
 
 // nextChange returns a channel that is closed when a wait may be over.

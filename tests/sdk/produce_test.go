@@ -177,6 +177,27 @@ func TestBatchReportsEachRecord(t *testing.T) {
 	})
 }
 
+func TestBatchWithAnUnreachablePartition(t *testing.T) {
+	chaos.Run(t, chaos.Plan{Nodes: 3}, func(t *testing.T, c *chaos.Cluster) {
+		orders := texts(connect(t, c, tenSeconds), "orders")
+		succeeds(t, orders.Ensure(t.Context(), sdk.TopicSpec{Partitions: 3, Replicas: 1}))
+		c.Kill(2)
+		time.Sleep(30 * time.Second)
+		batch := make([]sdk.Record[string], 300)
+		for i := range batch {
+			batch[i] = sdk.Record[string]{Key: strconv.Itoa(i), Value: strconv.Itoa(i)}
+		}
+		takesAtMost(t, 11*time.Second, func() { failsWith(t, orders.ProduceBatch(t.Context(), batch), "of 300", "delivery.timeout.ms") })
+		c.Heal()
+		got := embed.Values(c.ReadAll("orders"))
+		for _, r := range batch {
+			if written := slices.Contains(got, r.Value); written != (r.Offset >= 0) || len(got) < 100 {
+				t.Fatalf("record %s has the offset %d; of %d written ones: %v", r.Value, r.Offset, len(got), written)
+			}
+		}
+	})
+}
+
 func TestProducerFollowsItsTopic(t *testing.T) {
 	oneNode(t, func(t *testing.T, c *chaos.Cluster) {
 		c.CreateTopic("orders", 3)
@@ -196,6 +217,13 @@ func TestProducerFollowsItsTopic(t *testing.T) {
 			for _, f := range futures {
 				succeeds(t, f.Wait())
 			}
+			topicHas(t, c, "orders", want...)
+			replaceTopic(t, c, "orders", 1)
+			batch := make([]sdk.Record[string], len(want))
+			for i, value := range want {
+				batch[i] = sdk.Record[string]{Key: "a", Value: value}
+			}
+			succeeds(t, orders.ProduceBatch(t.Context(), batch))
 			succeeds(t, client.Transact(t.Context(), func(tx context.Context) error { return orders.Produce(tx, "a", "last") }))
 			topicHas(t, c, "orders", append(want, "last")...)
 		}
@@ -541,7 +569,8 @@ func TestProducerWorksOnceItHasTheRights(t *testing.T) {
 		admin := kadm.NewClient(c.NewClient())
 		denied := kadm.NewACLs().Deny("User:ANONYMOUS").DenyHosts("*").Clusters().Topics("*").
 			Operations(kadm.OpWrite, kadm.OpIdempotentWrite).ResourcePatternType(kadm.ACLPatternLiteral)
-		allowed := kadm.NewACLs().Allow("User:ANONYMOUS").Clusters().Topics("*").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral)
+		allowed := kadm.NewACLs().Allow("User:ANONYMOUS").Clusters().Topics("*").
+			Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral)
 		for _, rules := range []*kadm.ACLBuilder{allowed, denied} {
 			_, err := admin.CreateACLs(t.Context(), rules)
 			succeeds(t, err)

@@ -34,7 +34,8 @@ var orderLetters = []string{"orders.dead-letters"}
 func TestRedriveKeepsItsPlaceWithFilters(t *testing.T) {
 	oneNode(t, func(t *testing.T, c *chaos.Cluster) {
 		c.CreateTopic("orders", 3)
-		c.Write("orders.dead-letters", letterOf("billing", "locked", "a", 0), letterOf("billing", "timeout", "b", 1), letterOf("mail", "timeout", "x", 1))
+		c.Write("orders.dead-letters", letterOf("billing", "locked", "a", 0), letterOf("billing", "timeout", "b", 1),
+			letterOf("mail", "timeout", "x", 1))
 		time.Sleep(time.Minute)
 		later := time.Now()
 		c.Write("orders.dead-letters", letterOf("billing", "locked", "c", 2), letterOf("billing", "timeout", "d", 3))
@@ -103,8 +104,10 @@ func TestRedriveOfShortenedLetters(t *testing.T) {
 	oneNode(t, func(t *testing.T, c *chaos.Cluster) {
 		c.CreateTopic("orders", 2)
 		large := strings.Repeat("x", 1_020_000)
-		succeeds(t, texts(connect(t, c, kgo.ProducerBatchMaxBytes(1<<20)), "orders").ProduceTo(t.Context(), 1, &sdk.Record[string]{Key: "anna", Value: large}))
-		for _, letter := range []*kgo.Record{letterOf("billing", "", "xx", 0), letterOf("billing", "", "yy", 0), letterOf("billing", "", "xx", 1)} {
+		orders := texts(connect(t, c, kgo.ProducerBatchMaxBytes(1<<20)), "orders")
+		succeeds(t, orders.ProduceTo(t.Context(), 1, &sdk.Record[string]{Key: "anna", Value: large}))
+		letters := []*kgo.Record{letterOf("billing", "", "xx", 0), letterOf("billing", "", "yy", 0), letterOf("billing", "", "xx", 1)}
+		for _, letter := range letters {
 			letter.Headers = append(letter.Headers, kgo.RecordHeader{Key: "dead-letter-shortened", Value: []byte("1020004")})
 			c.Write("orders.dead-letters", letter)
 		}
