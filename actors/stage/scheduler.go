@@ -107,6 +107,14 @@ func (s *Scheduler) Step() bool {
 	return true
 }
 
+// Idle returns how long nothing is to be done; 0 if something is due, or if no event is left.
+func (s *Scheduler) Idle() time.Duration {
+	if len(s.ready) > 0 || len(s.events) == 0 {
+		return 0
+	}
+	return time.Duration(max(s.events[0].at-s.now, 0))
+}
+
 // RunFor steps until d has passed or nothing is left to do.
 func (s *Scheduler) RunFor(d time.Duration) { s.RunUntil(s.Now().Add(d)) }
 

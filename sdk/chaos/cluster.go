@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,6 +83,22 @@ func (c *Cluster) DialContext(ctx context.Context, network, address string) (net
 // Dial is DialContext without a context, as Net.Proxy.Dialer of sarama needs it.
 func (c *Cluster) Dial(network, address string) (net.Conn, error) {
 	return c.DialContext(context.Background(), network, address)
+}
+
+// NATSURL returns the addresses of all nodes for NATS clients, if the plan has NATS. The client
+// needs the cluster or its copy as the dialer:
+//
+//	nats.Connect(c.NATSURL(), nats.SetCustomDialer(c))
+func (c *Cluster) NATSURL() string {
+	c.t.Helper()
+	if c.plan.settings()["nats.listener"] == "" {
+		c.t.Fatal("the nodes accept no NATS clients: set NATS in the plan")
+	}
+	urls := make([]string, c.plan.Nodes)
+	for i := range urls {
+		urls[i] = "nats://" + bubble.NATSAddress(i+1)
+	}
+	return strings.Join(urls, ",")
 }
 
 // Note adds a line to the story that is printed if the test fails.
@@ -255,10 +272,12 @@ func (c *Cluster) ResetClients(node int) {
 func (c *Cluster) resetClients(w *world.World, n *world.Node) {
 	c.report.moment(rowOf(n), ResetClients, fmt.Sprintf("the connections of clients to node %d are reset", n.ID))
 	w.Net.Cut(n.ID)
+	w.NATS.Cut(n.ID, false)
 }
 
 // CutOffClients separates all clients from all nodes until ReconnectClients or Heal. Their open
-// connections carry nothing, and new ones fail. The cluster's own methods, such as Write, still work.
+// connections carry nothing, and new ones fail. The cluster's own methods, such as Write, still
+// work.
 func (c *Cluster) CutOffClients() { c.programs.setCutOff(true) }
 
 // ReconnectClients ends CutOffClients.

@@ -18,7 +18,8 @@ import (
 	"github.com/troupe-broker/troupe/sim/bubble"
 )
 
-// Copy is one process of a service. Every start makes a new one. Any goroutine may call its methods.
+// Copy is one process of a service. Every start makes a new one. Any goroutine may call its
+// methods.
 type Copy struct {
 	machine  *machine
 	programs *programs
@@ -73,8 +74,8 @@ func (c *Copy) Dial(network, address string) (net.Conn, error) {
 	return c.DialContext(context.Background(), network, address)
 }
 
-// Options returns the options for a franz-go client of this copy, followed by more. Such a client is
-// closed when the copy has ended. Its warnings go to the timeline.
+// Options returns the options for a franz-go client of this copy, followed by more. Such a client
+// is closed when the copy has ended. Its warnings go to the timeline.
 func (c *Copy) Options(more ...kgo.Opt) []kgo.Opt {
 	own := []kgo.Opt{kgo.SeedBrokers(c.programs.addrs...), kgo.Dialer(c.DialContext), kgo.WithContext(c.alive),
 		kgo.WithHooks(clientHooks{c}), kgo.WithLogger(clientHooks{c})}
@@ -84,7 +85,8 @@ func (c *Copy) Options(more ...kgo.Opt) []kgo.Opt {
 // Connect returns a client of package sdk with Options. It waits for the cluster until the context
 // ends, and then returns the context's error.
 func (c *Copy) Connect(ctx context.Context, more ...kgo.Opt) (*sdk.Client, error) {
-	waiting, cancel := context.WithTimeout(ctx, 365*24*time.Hour) // sdk.Connect waits only with a deadline
+	// sdk.Connect waits only if it has a deadline.
+	waiting, cancel := context.WithTimeout(ctx, 365*24*time.Hour)
 	defer cancel()
 	client, err := sdk.Connect(waiting, strings.Join(c.programs.addrs, ","), c.Options(more...)...)
 	if err != nil && ctx.Err() != nil {
@@ -97,11 +99,11 @@ func (c *Copy) Connect(ctx context.Context, more ...kgo.Opt) (*sdk.Client, error
 var ErrEnded = errors.New("the copy has ended")
 
 // Do runs an effect on something that outlives the copy, such as the variables that stand for a
-// database in the test. It waits while the copy is paused. Once the copy has ended, it returns ErrEnded
-// and does not run the effect.
+// database in the test. It waits while the copy is paused. Once the copy has ended, it returns
+// ErrEnded and does not run the effect.
 //
-// An effect is like a transaction of a database: a crash never splits it, and no two run at the same
-// time. So an effect must not call Do. Drawn faults often fall just before or after one.
+// An effect is like a transaction of a database: a crash never splits it, and no two run at the
+// same time. So an effect must not call Do. Drawn faults often fall just before or after one.
 func (c *Copy) Do(effect func()) error {
 	p := c.programs
 	p.reach(c, beforeEffect)
@@ -217,8 +219,8 @@ func (c *Copy) record(clean bool) {
 	c.end()
 }
 
-// end cuts the copy off from nodes and effects, and only then lets its goroutines notice. The caller
-// holds the mutex.
+// end cuts the copy off from nodes and effects, and only then lets its goroutines notice. The
+// caller holds the mutex.
 func (c *Copy) end() {
 	c.ended = true
 	c.machine.running = nil

@@ -73,7 +73,8 @@ func (p *Plan) draw(seed uint64) []drawnFault {
 	if kinds == nil {
 		kinds = nodeFaults
 	}
-	// The faults of nodes have a stream of their own, so that a seed which users have noted keeps them.
+	// The faults of nodes have a stream of their own, so that a seed which users have noted keeps
+	// them.
 	r, extra := rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
 	all := make([]drawnFault, p.Faults)
 	for i := range all {
@@ -178,8 +179,8 @@ func (d *drawnFaults) inject(w *world.World, f drawnFault) {
 	}
 }
 
-// harmCluster begins a fault of a node or of all. It returns what ends the fault; nil if it does not
-// last.
+// harmCluster begins a fault of a node or of all. It returns what ends the fault; nil if it does
+// not last.
 func (d *drawnFaults) harmCluster(w *world.World, f drawnFault) (end func()) {
 	c, n := d.cluster, w.Nodes()[f.node]
 	switch f.kind {

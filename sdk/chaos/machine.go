@@ -7,7 +7,8 @@ type machine struct {
 	name    string
 	// running is nil while the machine has no copy.
 	running *Copy
-	// wanted is set if a copy should run: the test has not stopped it, and it has not returned by itself.
+	// wanted is set if a copy should run: the test has not stopped it, and it has not returned by
+	// itself.
 	wanted bool
 	// cutOff outlasts a copy.
 	cutOff bool

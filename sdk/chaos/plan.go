@@ -32,6 +32,8 @@ type Plan struct {
 	// Limit is how long the function may take. By default it is 10 min, or 5 min more than During if
 	// that is more. All times of a plan are virtual.
 	Limit time.Duration
+	// NATS lets NATS clients connect: see Cluster.NATSURL.
+	NATS bool
 	// Settings are broker settings, for example "num.partitions".
 	Settings map[string]string
 }
@@ -81,6 +83,9 @@ func (p *Plan) settings() map[string]string {
 		"offsets.topic.num.partitions":     "3", "transaction.state.log.num.partitions": "3",
 		"default.replication.factor": strconv.Itoa(replicas),
 		"min.insync.replicas":        strconv.Itoa((replicas + 1) / 2),
+	}
+	if p.NATS {
+		s["nats.listener"] = "127.0.0.1:4222" // no real socket is opened
 	}
 	maps.Copy(s, p.Settings)
 	return s

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Service is a program of which several copies run. They are numbered from 1 on. Any goroutine of the
-// test may call its methods.
+// Service is a program of which several copies run. They are numbered from 1 on. Any goroutine of
+// the test may call its methods.
 type Service struct {
 	// Grace is how long a copy may take to stop until it is killed, 30 s by default.
 	Grace time.Duration
@@ -81,8 +81,9 @@ func (s *Service) with(number int, f func(m *machine)) {
 
 // Kill ends a copy as kill -9 does. It is down until Start or Heal.
 //
-// Go cannot end goroutines from outside. The copy's context ends and its goroutines run on until they
-// return, but none of its requests reaches a node any more, and Copy.Do runs none of its effects.
+// Go cannot end goroutines from outside. The copy's context ends and its goroutines run on until
+// they return, but none of its requests reaches a node any more, and Copy.Do runs none of its
+// effects.
 func (s *Service) Kill(number int) {
 	s.programs.t.Helper()
 	s.with(number, func(m *machine) { m.kill(anywhere) })

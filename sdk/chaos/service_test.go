@@ -59,8 +59,8 @@ func withTicker(t *testing.T, test func(t *testing.T, c *chaos.Cluster, s *ticke
 	})
 }
 
-// TestKilledCopyLeavesNoTrace checks that the cleanup of a killed copy reaches neither a node nor the
-// test's variables, also after Heal has started the next copy.
+// TestKilledCopyLeavesNoTrace checks that the cleanup of a killed copy reaches neither a node nor
+// the test's variables, also after Heal has started the next copy.
 func TestKilledCopyLeavesNoTrace(t *testing.T) {
 	withTicker(t, func(t *testing.T, c *chaos.Cluster, s *ticker, service *chaos.Service) {
 		service.Kill(1)
@@ -110,8 +110,8 @@ func TestCopyWaits(t *testing.T) {
 	}
 }
 
-// TestStopKillsAfterGrace stops a copy that cannot write its last record. The record must not arrive
-// later, and Heal must not start a copy that the test has stopped.
+// TestStopKillsAfterGrace stops a copy that cannot write its last record. The record must not
+// arrive later, and Heal must not start a copy that the test has stopped.
 func TestStopKillsAfterGrace(t *testing.T) {
 	withTicker(t, func(t *testing.T, c *chaos.Cluster, s *ticker, service *chaos.Service) {
 		service.Grace = 5 * time.Second
@@ -153,8 +153,8 @@ func TestRecreateTopic(t *testing.T) {
 	})
 }
 
-// TestDrawnRecreation checks that a drawn fault empties the topic that the plan names and no other, and
-// that Heal waits until the topic is back.
+// TestDrawnRecreation checks that a drawn fault empties the topic that the plan names and no other,
+// and that Heal waits until the topic is back.
 func TestDrawnRecreation(t *testing.T) {
 	plan := chaos.Plan{Seeds: 5, Faults: 4, During: 8 * time.Second, Kinds: []chaos.Fault{chaos.RecreateTopic}, Topics: []string{"orders"}}
 	chaos.Run(t, plan, func(t *testing.T, c *chaos.Cluster) {

@@ -52,7 +52,8 @@ func (c *Cluster) changeTopic(topic string, change func(context.Context, *topicE
 	}
 }
 
-// changeTopic carries out a drawn fault of a topic. Half of the deleted topics are away for up to 5 s.
+// changeTopic carries out a drawn fault of a topic. Half of the deleted topics are away for up to 5
+// s.
 func (d *drawnFaults) changeTopic(f drawnFault) {
 	c := d.cluster
 	topic := c.plan.Topics[f.choice%len(c.plan.Topics)]

@@ -78,8 +78,9 @@ type Bubble struct {
 	rounds    atomic.Uint64
 	abandoned atomic.Bool
 
-	// up has a value for each node: whether it accepts connections.
-	up []atomic.Bool
+	// up has a value for each node: whether it accepts connections. greets is the same for NATS
+	// clients, which a node accepts once it serves, and which wait for its greeting.
+	up, greets []atomic.Bool
 
 	// mu guards the fields below.
 	mu       sync.Mutex
@@ -116,7 +117,8 @@ type handover struct {
 // world.
 func New(o Options) (*Bubble, error) {
 	time.Sleep(time.Until(world.Start)) // records get the time at which the nodes live
-	b := &Bubble{opts: o, start: time.Now(), wake: make(chan struct{}, 1), ended: make(chan struct{}), up: make([]atomic.Bool, o.Nodes)}
+	b := &Bubble{opts: o, start: time.Now(), wake: make(chan struct{}, 1), ended: make(chan struct{}),
+		up: make([]atomic.Bool, o.Nodes), greets: make([]atomic.Bool, o.Nodes)}
 	b.world = world.New(world.Options{Seed: o.Seed, Cluster: o.Nodes, Network: o.Network, Log: o.Log})
 	cryptorand.Reader = &splitReader{world: cryptorand.Reader, program: stage.Stream(o.Seed, "crypto/rand of the program"), stepping: &b.stepping}
 	if err := b.startNodes(); err != nil {
@@ -256,6 +258,8 @@ const lookahead = 5 * time.Millisecond
 // drive runs the world whenever all other goroutines of the bubble wait.
 func (b *Bubble) drive() {
 	defer close(b.ended)
+	idle := time.NewTimer(0)
+	defer idle.Stop()
 	for {
 		synctest.Wait()
 		b.rounds.Add(1)
@@ -271,15 +275,16 @@ func (b *Bubble) drive() {
 			b.deliver(nil)
 			continue
 		}
+		idle.Reset(ahead)
 		select {
 		case <-b.wake:
-		case <-time.After(ahead):
+		case <-idle.C:
 		}
 	}
 }
 
 // advance steps the world until something arrives for a client, but no further than the lookahead.
-// ahead is the time between the bubble's clock and the world's.
+// ahead is the time until the arrival, or else until the world has something to do.
 func (b *Bubble) advance() (ahead time.Duration, arrived, closing bool) {
 	b.driving.Lock()
 	defer b.driving.Unlock()
@@ -287,7 +292,11 @@ func (b *Bubble) advance() (ahead time.Duration, arrived, closing bool) {
 		return 0, false, true
 	}
 	b.step(b.Now()+lookahead, func() bool { return len(b.arrivals) > 0 })
-	return b.world.Now() - b.Now(), len(b.arrivals) > 0, false
+	ahead = b.world.Now() - b.Now()
+	if len(b.arrivals) > 0 {
+		return ahead, true, false
+	}
+	return ahead + b.world.Time.Idle(), false, false
 }
 
 // step steps the world until it is over or the world's time is end.
@@ -298,6 +307,7 @@ func (b *Bubble) step(end time.Duration, over func() bool) {
 	b.stepping.Store(false)
 	for i, n := range b.world.Nodes() {
 		b.up[i].Store(n.Up())
+		b.greets[i].Store(n.Serving() && !n.Paused())
 	}
 }
 
@@ -363,6 +373,7 @@ func (b *Bubble) takeOver() (closing bool) {
 	b.posted = nil
 	closing = b.closing
 	b.mu.Unlock()
+	b.step(b.Now(), func() bool { return false }) // an idle world stays behind the clock
 	slices.SortFunc(posted, func(x, y handover) int {
 		return cmp.Or(cmp.Compare(x.conn.order(), y.conn.order()), cmp.Compare(x.number, y.number))
 	})

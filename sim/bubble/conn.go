@@ -12,10 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/sim/network"
 )
 
 // Conn is the client's end of a connection to a simulated node. It implements net.Conn and, for the
@@ -24,10 +21,15 @@ type Conn struct {
 	bubble *Bubble
 	host   *Host
 	node   message.NodeID
+	// nats is set if the client speaks the NATS protocol, and not that of Kafka.
+	nats bool
 
 	// Bubble.driving guards these fields. number and inner are set when the world connects.
 	number int
-	inner  *network.Conn
+	inner  interface {
+		Send([]byte)
+		Close()
+	}
 	// incarnation is that of the node when the client connected.
 	incarnation uint64
 	// unanswered counts the requests without a response.
@@ -43,6 +45,8 @@ type Conn struct {
 	unsent []byte
 	// lost is the error of reads after the last response; nil while the node is connected.
 	lost error
+	// greeted is set when the handshake of a NATS client is over.
+	greeted bool
 	// closed is set when the client has closed the connection.
 	closed   bool
 	deadline time.Time
@@ -55,6 +59,10 @@ func (c *Conn) connect() {
 	c.number = b.connections
 	c.incarnation = b.world.Nodes()[c.node-1].Incarnation
 	b.open = append(b.open, c)
+	if c.nats {
+		c.inner = b.world.NATS.Dial(c.node, c)
+		return
+	}
 	c.inner = b.world.Dial("client "+strconv.Itoa(c.number), c.node, c)
 }
 
@@ -76,7 +84,9 @@ func (c *Conn) Received(frame []byte) {
 	c.bubble.arrivals = append(c.bubble.arrivals, arrival{c, func() {
 		c.observe(Traffic{Response: frame})
 		c.mu.Lock()
-		c.received = binary.BigEndian.AppendUint32(c.received, uint32(len(frame)))
+		if !c.nats {
+			c.received = binary.BigEndian.AppendUint32(c.received, uint32(len(frame)))
+		}
 		c.received = append(c.received, frame...)
 		c.mu.Unlock()
 		c.signal()
@@ -117,6 +127,7 @@ func (c *Conn) observe(t Traffic) {
 		t.Node = c.node
 		t.Connection = c.number
 		t.Client = c.host.name
+		t.NATS = c.nats
 		observe(t)
 	}
 }
@@ -191,16 +202,13 @@ func (c *Conn) Write(p []byte) (int, error) {
 func (c *Conn) actionOf(p []byte) Action {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.unsent) > 0 || len(p) < 6 {
+	switch {
+	case c.nats:
+		return natsAction(p)
+	case len(c.unsent) > 0:
 		return Other
 	}
-	switch kmsg.Key(binary.BigEndian.Uint16(p[4:])) {
-	case kmsg.Produce:
-		return Produce
-	case kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn:
-		return Commit
-	}
-	return Other
+	return kafkaAction(p)
 }
 
 // write takes bytes from the client. locked is the result of flush.
@@ -217,30 +225,26 @@ func (c *Conn) write(p []byte) (locked bool, err error) {
 	return c.flush(), nil
 }
 
-// underLock has the requests that some clients send while they hold a lock.
-var underLock = []kmsg.Key{kmsg.ApiVersions, kmsg.InitProducerID, kmsg.FindCoordinator, kmsg.SASLHandshake, kmsg.SASLAuthenticate}
-
 // flush hands complete requests over to the world, unless the host is held. It reports whether one
 // of them is in underLock. The caller holds the mutex.
 func (c *Conn) flush() (locked bool) {
-	if c.closed || c.lost != nil || c.host.held() {
+	switch {
+	case c.closed || c.lost != nil || c.host.held():
+		return false
+	case c.nats:
+		c.flushNATS()
 		return false
 	}
-	for len(c.unsent) >= 4 {
-		end := 4 + int(binary.BigEndian.Uint32(c.unsent))
-		if len(c.unsent) < end {
-			break
-		}
-		frame := append([]byte(nil), c.unsent[4:end]...)
-		c.unsent = c.unsent[end:]
-		locked = locked || len(frame) >= 2 && slices.Contains(underLock, kmsg.Key(binary.BigEndian.Uint16(frame)))
-		c.bubble.post(c, func() {
-			c.unanswered++
-			c.observe(Traffic{Request: frame})
-			c.inner.Send(frame)
-		})
-	}
-	return locked
+	return c.flushKafka()
+}
+
+// send hands a request over to the world.
+func (c *Conn) send(request []byte) {
+	c.bubble.post(c, func() {
+		c.unanswered++
+		c.observe(Traffic{Request: request})
+		c.inner.Send(request)
+	})
 }
 
 // Close implements net.Conn.
@@ -267,7 +271,11 @@ func (c *Conn) LocalAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(loopba
 
 // RemoteAddr implements net.Conn.
 func (c *Conn) RemoteAddr() net.Addr {
-	return &net.TCPAddr{IP: net.ParseIP(loopback), Port: int(c.node)}
+	port := int(c.node)
+	if c.nats {
+		port += natsPorts
+	}
+	return &net.TCPAddr{IP: net.ParseIP(loopback), Port: port}
 }
 
 // SetDeadline implements net.Conn.

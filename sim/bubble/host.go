@@ -17,7 +17,14 @@ import (
 // port is the node's id, and nothing listens on such ports.
 func Address(node int) string { return net.JoinHostPort(loopback, strconv.Itoa(node)) }
 
-const loopback = "127.0.0.1"
+// NATSAddress is Address for NATS clients. The nodes need the setting nats.listener.
+func NATSAddress(node int) string { return Address(natsPorts + node) }
+
+const (
+	loopback = "127.0.0.1"
+	// natsPorts is the distance between the two ports of a node.
+	natsPorts = 200
+)
 
 // Host is a process with clients. Its connections fail together. Any goroutine of the bubble may
 // call its methods, and none of them waits.
@@ -56,24 +63,32 @@ func (b *Bubble) NewHost(name string, watch Watcher) *Host {
 	return &Host{bubble: b, name: name, watch: watch}
 }
 
-// Dial connects a client to a node at its Address. Like the method of a net.Dialer it fits into any
-// client that accepts a dialer. It never waits, because some clients hold a lock meanwhile.
+// Dial connects a client to a node at its Address or NATSAddress. Like the method of a net.Dialer
+// it fits into any client that accepts a dialer. It never waits, because some clients hold a lock
+// meanwhile.
 func (h *Host) Dial(_ context.Context, _, address string) (net.Conn, error) {
 	b := h.bubble
 	at, port, err := net.SplitHostPort(address)
 	id, wrong := strconv.Atoi(port)
+	nats := id > natsPorts && b.opts.Settings["nats.listener"] != ""
+	if nats {
+		id -= natsPorts
+	}
 	if err != nil || wrong != nil || at != loopback || id < 1 || id > b.opts.Nodes {
 		return nil, fmt.Errorf("there is no simulated node at %s: the nodes are at %s to %s", address, Address(1), Address(b.opts.Nodes))
 	}
-	c := &Conn{bubble: b, host: h, node: message.NodeID(id), arrived: make(chan struct{}, 1)}
+	c := &Conn{bubble: b, host: h, node: message.NodeID(id), nats: nats, arrived: make(chan struct{}, 1)}
+	if nats {
+		c.received = natsInfo(c.node)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
 	case h.dead.Load():
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: c.RemoteAddr(), Err: net.ErrClosed}
-	case h.cutOff.Load():
+	case h.cutOff.Load(), nats && h.paused.Load():
 		return nil, c.systemError("dial", "connect", syscall.EHOSTUNREACH)
-	case !b.up[id-1].Load():
+	case !b.up[id-1].Load(), nats && !b.greets[id-1].Load():
 		return nil, c.systemError("dial", "connect", syscall.ECONNREFUSED)
 	}
 	h.conns = append(h.conns, c)

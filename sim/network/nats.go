@@ -19,6 +19,7 @@ type NATS struct {
 	chance  *rand.Rand
 	nodes   []*natsNode
 	clients []*NATSClient
+	sockets []*NATSSocket
 }
 
 // natsNode is the listener of one node.
@@ -26,6 +27,11 @@ type natsNode struct {
 	id            message.NodeID
 	stage         *stage.Simulated
 	subscriptions []natsSubscription
+	// awaited has the actors that are notified when a socket subscribes to a subject.
+	awaited map[string]message.Address
+	// postponed is what the node's sockets do once it is no longer paused.
+	postponed []func()
+	paused    bool
 }
 
 type natsSubscription struct {
@@ -40,13 +46,14 @@ func NewNATS(time *stage.Scheduler, seed uint64) *NATS {
 
 // Open starts the listener of a node.
 func (n *NATS) Open(s *stage.Simulated) {
-	node := &natsNode{id: s.Node(), stage: s}
+	node := &natsNode{id: s.Node(), stage: s, awaited: map[string]message.Address{}}
 	n.nodes = append(n.nodes, node)
 	s.Spawn(message.NATSAt(s.Node()), func() stage.Actor { return &natsListener{n, node} })
 }
 
-// Close ends the listener of a node.
-func (n *NATS) Close(id message.NodeID) {
+// Close ends the listener of a node. The clients of its sockets notice, unless silent is set.
+func (n *NATS) Close(id message.NodeID, silent bool) {
+	n.Cut(id, silent)
 	n.nodes = slices.DeleteFunc(n.nodes, func(one *natsNode) bool { return one.id == id })
 }
 
@@ -67,10 +74,17 @@ func (l *natsListener) Receive(c stage.Context) {
 		for _, s := range slices.Concat(m.Published, m.Subjects) {
 			l.node.subscriptions = append(l.node.subscriptions, natsSubscription{s, m.Queue, owner})
 		}
+	case *message.AwaitNATS:
+		if owner := c.Caller().Address; !m.Ended {
+			l.node.awaited[m.Subject] = owner
+		} else if l.node.awaited[m.Subject] == owner {
+			delete(l.node.awaited, m.Subject)
+		}
 	case *message.PublishNATS:
 		for _, one := range m.Messages {
 			one.Data = bytes.Clone(one.Data)
 			l.network.toClients(one)
+			l.network.toSockets(one, nil)
 			if m.ToStreams {
 				l.network.toActors(l.node.id, one)
 			}
@@ -84,6 +98,7 @@ func (l *natsListener) Receive(c stage.Context) {
 // Has is part of message.NATSInterest.
 func (n *NATS) Has(s string) bool {
 	return slices.ContainsFunc(n.clients, func(c *NATSClient) bool { return c.handlers[s] != nil }) ||
+		n.subscribed(func(sub *socketSubscription) bool { return subject.Matches(s, sub.filter) }) != nil ||
 		slices.ContainsFunc(n.nodes, func(one *natsNode) bool {
 			return slices.ContainsFunc(one.subscriptions, func(t natsSubscription) bool { return subject.Matches(s, t.filter) })
 		})
@@ -93,6 +108,7 @@ func (n *NATS) Has(s string) bool {
 func (n *NATS) HasSubscriber(filter, queue string) bool {
 	exact := func(t natsSubscription) bool { return t.filter == filter && t.queue == queue }
 	return queue == "" && slices.ContainsFunc(n.clients, func(c *NATSClient) bool { return c.handlers[filter] != nil }) ||
+		n.subscribed(func(sub *socketSubscription) bool { return sub.filter == filter && sub.queue == queue }) != nil ||
 		slices.ContainsFunc(n.nodes, func(one *natsNode) bool { return slices.ContainsFunc(one.subscriptions, exact) })
 }
 

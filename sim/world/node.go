@@ -223,7 +223,7 @@ func (n *Node) Kill() {
 
 func (n *Node) takeDown(silent bool) {
 	n.world.Net.Close(n.ID, silent)
-	n.world.NATS.Close(n.ID)
+	n.world.NATS.Close(n.ID, silent)
 	n.world.Mesh.Leave(n.ID, silent)
 	if n.Stage != nil {
 		n.Stage.Crash()
@@ -284,6 +284,7 @@ func (n *Node) Pause() {
 		n.paused = true
 		n.Stage.Pause()
 		n.world.Mesh.SetPaused(n.ID, true)
+		n.world.NATS.SetPaused(n.ID, true)
 	}
 }
 
@@ -293,6 +294,7 @@ func (n *Node) Resume() {
 		n.paused = false
 		n.Stage.Resume()
 		n.world.Mesh.SetPaused(n.ID, false)
+		n.world.NATS.SetPaused(n.ID, false)
 	}
 }
 
