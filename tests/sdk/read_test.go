@@ -173,3 +173,20 @@ func TestReadUntilEndReportsThatItIsIncomplete(t *testing.T) {
 		}
 	})
 }
+
+func TestReadObeysTheIsolationLevel(t *testing.T) {
+	oneNode(t, func(t *testing.T, c *chaos.Cluster) {
+		c.CreateTopic("prices", 1)
+		producer, ctx := c.NewClient(kgo.TransactionalID("shop"), kgo.DefaultProduceTopic("prices")), context.Background()
+		err := errors.Join(producer.BeginTransaction(), producer.ProduceSync(ctx, kgo.StringRecord("a")).FirstErr())
+		if err := errors.Join(err, producer.EndTransaction(ctx, kgo.TryAbort)); err != nil {
+			t.Fatal(err)
+		}
+		for want, level := range map[string]kgo.IsolationLevel{"": kgo.ReadCommitted(), "a": kgo.ReadUncommitted()} {
+			got, err := readAll(texts(connect(t, c, kgo.FetchIsolationLevel(level)), "prices"), sdk.ReadOptions{UntilEnd: true})
+			if got != want || err != nil {
+				t.Errorf("the values are %q, %v, want %q", got, err, want)
+			}
+		}
+	})
+}

@@ -484,3 +484,31 @@ func TestChangesAreJoinedForASlowLoop(t *testing.T) {
 		}
 	})
 }
+
+// TestSyncIsNotMisledByANodeThatIsCutOff has a node whose metadata keeps the old topic.
+func TestSyncIsNotMisledByANodeThatIsCutOff(t *testing.T) {
+	chaos.Run(t, chaos.Plan{Nodes: 4}, func(t *testing.T, c *chaos.Cluster) {
+		c.CreateTopic("prices", 1)
+		writeTo(t, c, 0, "tea", "1")
+		table := openTable(t, texts(connect(t, c), "prices"))
+		cutOff := c.Leader("prices", 0)
+		c.Partition(cutOff)
+		time.Sleep(30 * time.Second)
+		writer := connect(t, c, kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address == c.Addrs()[cutOff-1] {
+				address = c.Addrs()[cutOff%4]
+			}
+			return c.DialContext(ctx, network, address)
+		}))
+		if _, err := kadm.NewClient(writer.Kafka()).DeleteTopic(context.Background(), "prices"); err != nil {
+			t.Fatal(err)
+		}
+		if err := texts(writer, "prices").Produce(context.Background(), "milk", "2"); err != nil { // creates the topic
+			t.Fatal(err)
+		}
+		for range 30 {
+			wantRows(t, table, rows{"milk": "2"})
+			time.Sleep(time.Second)
+		}
+	})
+}

@@ -1,0 +1,63 @@
+package sdk
+
+import (
+	"testing"
+	"time"
+)
+
+// TestCursorPassesAGapAtTheEnd has a log without batches before its end, as compaction leaves it in
+// older versions of Kafka. The fetches stay where they are, in case the broker was only slow.
+func TestCursorPassesAGapAtTheEnd(t *testing.T) {
+	c := &cursor{}
+	c.moveTo(2)
+	gaps := 0
+	for i := 1; i < 3*emptyFetchesMax; i++ {
+		d := c.apply(&partitionFetch{offset: 2, next: 2, end: 5, replica: -1, responded: true, empty: true}, time.Time{}, time.Time{})
+		if passed := i >= emptyFetchesMax; d.caughtUp != passed || (d.next == 5) != passed || c.offset != 2 {
+			t.Fatalf("fetch %d delivers %+v, and the next one begins at %d", i, d, c.offset)
+		}
+		if d.compacted {
+			gaps++
+		}
+	}
+	if gaps != 1 {
+		t.Errorf("the gap is reported %d times", gaps)
+	}
+}
+
+func TestAgreedLayout(t *testing.T) {
+	topic := func(id byte) *topicLayout {
+		return &topicLayout{id: [16]byte{id}, leaders: map[int32]partitionLeader{0: {}}}
+	}
+	a, b, missing := topic(1), topic(2), &topicLayout{}
+	for i, test := range []struct {
+		layouts []*topicLayout
+		want    *topicLayout
+	}{
+		{[]*topicLayout{a, b, b}, b},
+		{[]*topicLayout{a, b, a}, a},
+		{[]*topicLayout{missing, a, missing}, a},
+		{[]*topicLayout{missing, nil, missing}, missing},
+		{[]*topicLayout{a, b, nil}, nil},
+		{[]*topicLayout{missing, nil, nil}, nil},
+		{nil, nil},
+	} {
+		got, err := agreedLayout(test.layouts)
+		if (err != nil) != (test.want == nil) || err == nil && got.id != test.want.id {
+			t.Errorf("%d: the layout is %v, %v, want %v", i, got, err, test.want)
+		}
+	}
+}
+
+func TestDeletedKeysAreForgottenOnceAllPartitionsHaveCaughtUp(t *testing.T) {
+	rows, now := newTableRows[int](&topicLayout{}), time.Now()
+	rows.apply(&rowUpdate[int]{key: "tea"}, now)
+	for partition, want := range []int{1, 0} {
+		now = now.Add(time.Hour)
+		rows.advance(&delivery{partition: int32(partition), caughtUp: true}, now)
+		rows.forgetDeleted(2, now)
+		if len(rows.deleted) != want {
+			t.Errorf("after partition %d, %d keys are remembered", partition, len(rows.deleted))
+		}
+	}
+}
