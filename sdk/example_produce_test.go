@@ -14,18 +14,18 @@ import (
 )
 
 func ExampleTopic_Ensure() {
-	stock := sdk.NewTopic(client, "stock", sdk.JSON[int]())
-	err := stock.Ensure(ctx, sdk.TopicSpec{Partitions: 6, Settings: map[string]string{"cleanup.policy": "compact"}})
+	shelves := sdk.NewTopic(client, "shelves", sdk.JSON[int]())
+	err := shelves.Ensure(ctx, sdk.TopicSpec{Partitions: 6, Settings: map[string]string{"cleanup.policy": "compact"}})
 	fmt.Println(err)
-	fmt.Println(stock.Ensure(ctx, sdk.TopicSpec{Partitions: 12}))
+	fmt.Println(shelves.Ensure(ctx, sdk.TopicSpec{Partitions: 12}))
 	// Output:
 	// <nil>
-	// stock: the topic exists and differs: it has 6 partitions instead of 12
+	// shelves: the topic exists and differs: it has 6 partitions instead of 12
 }
 
 func ExampleTopicSpec() {
 	spec := sdk.TopicSpec{Partitions: 3, Replicas: 1, Settings: map[string]string{"retention.ms": "86400000"}}
-	fmt.Println(sdk.NewTopic(client, "visits", sdk.String()).Ensure(ctx, spec))
+	fmt.Println(sdk.NewTopic(client, "downloads", sdk.String()).Ensure(ctx, spec))
 	// Output: <nil>
 }
 

@@ -363,12 +363,14 @@ func TestEnsure(t *testing.T) {
 			succeeds(t, program.result(time.Minute))
 		}
 		client := connect(t, c)
-		err := texts(client, "prices").Ensure(t.Context(), sdk.TopicSpec{Partitions: 2, Replicas: 1, Settings: map[string]string{"retention.ms": "5"}})
+		spec = sdk.TopicSpec{Partitions: 2, Replicas: 1, Settings: map[string]string{"retention.ms": "5"}}
+		err := texts(client, "prices").Ensure(t.Context(), spec)
 		failsWith(t, err, "6 partitions instead of 2", "3 replicas instead of 1", `instead of "5"`)
 		if !errors.Is(err, sdk.ErrTopicDiffers) {
 			t.Errorf("the error is %v", err)
 		}
-		failsWith(t, texts(client, "other").Ensure(t.Context(), sdk.TopicSpec{Settings: map[string]string{"retention": "5"}}), "other", "retention")
+		spec = sdk.TopicSpec{Settings: map[string]string{"retention": "5"}}
+		failsWith(t, texts(client, "other").Ensure(t.Context(), spec), "other", "retention")
 		failsWith(t, texts(client, "a topic").Ensure(t.Context(), sdk.TopicSpec{}), "letters")
 	})
 }
