@@ -503,7 +503,7 @@ func TestSyncIsNotMisledByANodeThatIsCutOff(t *testing.T) {
 		if _, err := kadm.NewClient(writer.Kafka()).DeleteTopic(context.Background(), "prices"); err != nil {
 			t.Fatal(err)
 		}
-		if err := texts(writer, "prices").Produce(context.Background(), "milk", "2"); err != nil { // creates the topic
+		if err := texts(writer, "prices").Produce(context.Background(), "milk", "2"); err != nil {
 			t.Fatal(err)
 		}
 		for range 30 {
