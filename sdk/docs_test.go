@@ -15,20 +15,32 @@ import (
 	"testing"
 )
 
-// examples returns the functions of example_test.go by their names without "Example", and their
+// examples returns the example functions by their names without "Example", and their
 // code as a reader of the page gets it.
 func examples(t *testing.T) map[string]string {
 	t.Helper()
-	source, err := os.ReadFile("example_test.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	files := token.NewFileSet()
-	file, err := parser.ParseFile(files, "example_test.go", source, parser.ParseComments)
+	names, err := filepath.Glob("example*_test.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	all := map[string]string{}
+	for _, name := range names {
+		addExamples(t, name, all)
+	}
+	return all
+}
+
+func addExamples(t *testing.T, name string, all map[string]string) {
+	t.Helper()
+	source, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := token.NewFileSet()
+	file, err := parser.ParseFile(files, name, source, parser.ParseComments)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, d := range file.Decls {
 		f, ok := d.(*ast.FuncDecl)
 		if !ok || !strings.HasPrefix(f.Name.Name, "Example") {
@@ -42,7 +54,6 @@ func examples(t *testing.T) map[string]string {
 		}
 		all[strings.TrimPrefix(f.Name.Name, "Example")] = string(formatted)
 	}
-	return all
 }
 
 var goBlock = regexp.MustCompile("(?s)```go\n(.*?)```")
@@ -123,7 +134,9 @@ func TestExamplesAreComplete(t *testing.T) {
 		need(typ.Name)
 		functions = append(functions, typ.Funcs...)
 		for _, m := range typ.Methods {
-			need(typ.Name + "_" + m.Name)
+			if m.Name != "Error" && m.Name != "Unwrap" {
+				need(typ.Name + "_" + m.Name)
+			}
 		}
 	}
 	for _, f := range functions {

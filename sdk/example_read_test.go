@@ -9,7 +9,7 @@ import (
 )
 
 func ExampleTopic_Read() {
-	visits := sdk.NewTopic(client, "visits", sdk.String())
+	visits := sdk.NewTopic(client, "page-visits", sdk.String())
 	if err := visits.Produce(ctx, "anna", "home"); err != nil {
 		log.Fatal(err)
 	}

@@ -1,7 +1,8 @@
 package sdk
 
 import (
-	"hash/crc32"
+	"bytes"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -10,71 +11,68 @@ import (
 // entry is a record that waits for its handler.
 type entry struct {
 	record *kgo.Record
-	chunk  *chunk
-	index  int // of the record in its chunk
+	from   int64 // the offset after the record before it
+	bytes  int   // its memory
 }
 
-// lane is a queue of records of one partition that are handled one after the other. All records of
-// a key are in one lane. Lanes are handled in parallel.
+// recordOverhead is about the memory of a record without key, value and headers.
+const recordOverhead = 256
+
+func sizeOf(r *kgo.Record) int {
+	size := recordOverhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += 40 + len(h.Key) + len(h.Value)
+	}
+	return size
+}
+
+func (e *entry) span() span { return span{e.from, e.record.Offset + 1, e.record.LeaderEpoch} }
+
+// detach copies the record, which otherwise keeps the whole response of its fetch in memory.
+func (e *entry) detach() {
+	r := *e.record
+	r.Key = bytes.Clone(r.Key)
+	r.Value = bytes.Clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		r.Headers[i] = kgo.RecordHeader{Key: string([]byte(h.Key)), Value: bytes.Clone(h.Value)}
+	}
+	e.record = &r
+}
+
+// lane has the records of one key that are being handled or wait behind such a record. They are
+// handled one after the other, and lanes in parallel. Records without a key share a lane, and so do
+// all records of a partition that is handled in batches.
+//
+// A lane is with a worker, among the ready lanes of its partition, or waits for a retry.
 type lane struct {
-	entries []entry
-	head    int // the first entry that is not handled
-	// queued is true while the lane is in the list of ready lanes, with a worker, or waits for a
-	// retry.
-	queued bool
-	// attempts counts how many times the first entry has failed.
-	attempts int
-	// singles is how many entries are handled one by one, because they failed as a batch.
-	singles int
+	partition *partition
+	key       string
+	entries   []entry
+	// single is true if the records have failed as a batch, and are handled one by one.
+	single bool
+	retry  retryState // of the first entry
+	timer  *time.Timer
 }
 
-// add appends an entry and reports whether the lane has become ready.
-func (l *lane) add(e entry) bool {
-	l.entries = append(l.entries, e)
-	if l.queued {
-		return false
-	}
-	l.queued = true
-	return true
+// advance removes the first n entries.
+func (l *lane) advance(n int) {
+	clear(l.entries[:n])
+	l.entries = l.entries[n:]
+	l.retry = retryState{}
 }
 
-// waiting returns the entries that are not handled.
-func (l *lane) waiting() []entry { return l.entries[l.head:] }
+// readyLanes is a heap of lanes. The one with the oldest record is first.
+type readyLanes []*lane
 
-// advance removes the first n entries, which are handled, and reports whether there are others.
-func (l *lane) advance(n int) bool {
-	if n > 0 {
-		l.attempts = 0
-		l.singles = max(0, l.singles-n)
-	}
-	clear(l.entries[l.head : l.head+n])
-	l.head += n
-	if l.head >= len(l.waiting()) { // a lane that is never empty does not grow
-		waiting := copy(l.entries, l.waiting())
-		clear(l.entries[waiting:])
-		l.entries = l.entries[:waiting]
-		l.head = 0
-	}
-	return len(l.entries) > 0
-}
+func (r readyLanes) Len() int           { return len(r) }
+func (r readyLanes) Less(i, j int) bool { return r[i].entries[0].from < r[j].entries[0].from }
+func (r readyLanes) Swap(i, j int)      { r[i], r[j] = r[j], r[i] }
+func (r *readyLanes) Push(l any)        { *r = append(*r, l.(*lane)) }
 
-// laneCount is the number of lanes of a partition. Two keys that share a lane wait for each other.
-const laneCount = 256
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// laneOf returns the lane of a record. Records without a key share one, so that they keep the order
-// of the partition.
-func laneOf(r *kgo.Record) int { return int(crc32.Checksum(r.Key, castagnoli) % laneCount) }
-
-// backoffMax is the longest pause before a retry.
-const backoffMax = 10 * time.Second
-
-// backoff returns the pause after a record's n-th failure.
-func backoff(first time.Duration, n int) time.Duration {
-	pause := first
-	for range n - 1 {
-		pause = min(2*pause, backoffMax)
-	}
-	return pause
+func (r *readyLanes) Pop() any {
+	last := len(*r) - 1
+	l := (*r)[last]
+	*r = slices.Delete(*r, last, last+1)
+	return l
 }

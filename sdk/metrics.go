@@ -3,6 +3,7 @@ package sdk
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -26,7 +27,7 @@ type metrics struct {
 	mu       sync.Mutex
 	produced map[string]*producedCount // by topic
 	groups   map[groupName]*groupCount
-	running  map[*consumer]bool
+	running  map[*member]bool
 }
 
 type producedCount struct{ records, bytes atomic.Int64 }
@@ -36,7 +37,7 @@ type groupName struct{ topic, group string }
 type groupCount struct{ handled, errors, deadLetters atomic.Int64 }
 
 func newMetrics() *metrics {
-	return &metrics{produced: map[string]*producedCount{}, groups: map[groupName]*groupCount{}, running: map[*consumer]bool{}}
+	return &metrics{produced: map[string]*producedCount{}, groups: map[groupName]*groupCount{}, running: map[*member]bool{}}
 }
 
 // of returns the counters of a topic that the client produces to.
@@ -56,22 +57,31 @@ func (m *metrics) OnProduceBatchWritten(_ kgo.BrokerMetadata, topic string, _ in
 	count.bytes.Add(int64(batch.UncompressedBytes))
 }
 
-// begin adds a consumer, and returns the counters of its group.
-func (m *metrics) begin(c *consumer) *groupCount {
+// countsOf returns the counters of a group for one of its topics.
+func (m *metrics) countsOf(topic, group string) *groupCount {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.running[c] = true
-	name := groupName{c.topic, c.group}
+	name := groupName{topic, group}
 	if m.groups[name] == nil {
 		m.groups[name] = &groupCount{}
 	}
 	return m.groups[name]
 }
 
-func (m *metrics) end(c *consumer) {
+// begin adds a member, whose counters exist from now on.
+func (m *metrics) begin(of *member) {
+	for _, topic := range of.topics {
+		m.countsOf(topic, of.group)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	delete(m.running, c)
+	m.running[of] = true
+}
+
+func (m *metrics) end(of *member) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.running, of)
 }
 
 // escape makes a name a label's value.
@@ -114,12 +124,13 @@ func (m *metrics) write(to io.Writer) {
 		failed.add(count.errors.Load(), labels...)
 		buried.add(count.deadLetters.Load(), labels...)
 	}
-	for c := range m.running {
-		for partition, n := range c.lag() {
-			lag.add(n, "topic", c.topic, "group", c.group, "partition", fmt.Sprint(partition))
+	running := slices.Collect(maps.Keys(m.running))
+	m.mu.Unlock()
+	for _, of := range running {
+		for p, n := range of.scheduler.lag() {
+			lag.add(n, "topic", p.Topic, "group", of.group, "partition", fmt.Sprint(p.Partition))
 		}
 	}
-	m.mu.Unlock()
 	for _, f := range []family{records, bytes, handled, failed, buried, lag} {
 		f.write(to)
 	}

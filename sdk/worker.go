@@ -4,448 +4,262 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
-	"reflect"
-	"runtime"
 	"runtime/debug"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A worker takes as many records from lanes as it handles in about takeTime, so that fast handlers
-// rarely need the lock, and slow ones do not hold up each other's records.
+// A run is cut if fewer than fastCount of its records begin within slowTime. The partition gets
+// runs again after fastCount calls that were as fast.
 const (
-	takeTime = 250 * time.Microsecond
-	takeMax  = 1000
-	// After slowTime, records that are not begun are left to other workers. In a chunk, this happens
-	// only if fewer than fastCount records were handled in that time.
 	slowTime  = time.Millisecond
 	fastCount = 100
 )
 
-// worker is a goroutine that handles records: either a chunk in its order, or records from lanes.
+// returnTimeout is how long a handler may run after its context has ended. Tests shorten it.
+var returnTimeout = 5 * time.Second
+
+// job is the records that a worker has.
+type job struct {
+	partition *partition
+	// lane is nil for a run: records of any keys, which the worker handles one after the other.
+	lane    *lane
+	entries []entry
+	attempt int
+	number  int // counts the jobs of a member, from 1
+	began   time.Time
+	reason  error // if it is set, the job is to write a dead letter
+}
+
+// worker is a goroutine that calls the handler.
 type worker struct {
-	c    *consumer
-	take int // how many records to take from lanes
+	s *scheduler
+	// begun counts the records of a run that have begun. All but the last are handled. It is negative
+	// after the run was cut.
+	begun atomic.Int32
+	// outputs has those of each record of a run. Only Transact has it.
+	outputs [][]*kgo.Record
+	timer   *time.Timer // calls check
 
-	// These are guarded by the consumer's lock.
-	chunk   *chunk
-	seen    int32 // the position in the chunk when it was last checked for slowness
-	owned   int   // the record of a chunk that the worker keeps after the chunk was spread
-	lanes   []taken
-	entries []entry // the records of these lanes
-	flushed int     // how many of them are marked as handled or wait for a retry
-	parent  context.Context
-	ctx     context.Context
-	cancel  context.CancelCauseFunc
-	takes   int // counts the calls of next
-	// stuck is true if the handler has not returned after its context has ended.
-	stuck bool
-	// The position at the last tick, and since when it has not changed.
-	lastTake int
-	lastAt   int32
-	since    time.Time
-
-	// chunkAt and at are the indices of the record that is being handled, in the chunk and in
-	// entries. Those before it are done.
-	chunkAt, at atomic.Int32
-	// yield asks the worker to begin no other record.
-	yield atomic.Bool
-	slow  *time.Timer // calls checkSlow
+	// The scheduler's lock guards these.
+	job      job
+	seen     int32 // begun at the last check
+	ctx      context.Context
+	cancel   context.CancelCauseFunc
+	timedOut time.Time
+	stuck    bool // the handler has not returned after its Timeout
 }
 
-// taken is a lane whose records a worker handles.
-type taken struct {
-	lane       *lane // nil if it waits for a retry
-	start, end int   // its records in the worker's entries
+// outcome is what a job has come to.
+type outcome struct {
+	n       int // the records of the last call
+	outputs []*kgo.Record
+	err     error
+	fast    bool
 }
 
-func newWorker(c *consumer) *worker {
-	w := &worker{c: c, take: 1}
-	w.slow = time.AfterFunc(time.Hour, w.checkSlow)
-	w.renewContext()
+func newWorker(s *scheduler) *worker {
+	w := &worker{s: s}
+	w.timer = time.AfterFunc(time.Hour, w.check)
+	w.timer.Stop()
+	if s.outbox != nil {
+		w.outputs = make([][]*kgo.Record, runMax)
+	}
 	return w
 }
 
-// renewContext makes the context for the next handlers. It does not end with that of Consume, so
-// that running handlers can finish.
-func (w *worker) renewContext() {
-	w.parent = w.c.parent
-	w.ctx, w.cancel = context.WithCancelCause(w.parent)
-}
-
 func (w *worker) run() {
-	defer w.slow.Stop()
+	s := w.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for {
-		p, records, ok := w.next()
+		j, ok := s.nextJob()
 		if !ok {
 			return
 		}
-		began := time.Now()
-		w.slow.Reset(slowTime)
-		if records != nil {
-			w.handleChunk(p, records)
-			w.slow.Stop()
-			continue
-		}
-		w.handleLanes()
-		w.slow.Stop()
-		if took := time.Since(began); took < takeTime {
-			w.take = min(2*w.take, takeMax)
-		} else if took > 2*takeTime {
-			w.take = max(1, w.take/4)
+		for again := true; again; j = w.job {
+			ctx := w.begin(j)
+			s.mu.Unlock()
+			o := w.work(ctx, j)
+			s.mu.Lock()
+			again = w.end(o)
 		}
 	}
 }
 
-// next gives back what is left of the last records and takes others: it returns the records of a
-// chunk, or nil if it has taken records from lanes. ok is false when the consumer closes.
-func (w *worker) next() (p *partition, records []*kgo.Record, ok bool) {
-	c := w.c
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	w.release()
-	for len(c.ready)+len(c.queued) == 0 && !c.closing {
-		c.idle++
-		c.work.Wait()
-		c.idle--
+// begin returns the context for a job. It does not end with that of Consume, so that running
+// handlers can finish.
+func (w *worker) begin(j job) context.Context {
+	if w.ctx == nil || w.ctx.Err() != nil {
+		w.ctx, w.cancel = context.WithCancelCause(context.WithoutCancel(w.s.stopping))
 	}
-	if c.closing {
-		return nil, nil, false
-	}
-	if w.ctx.Err() != nil || w.parent != c.parent {
-		w.cancel(nil)
-		w.renewContext()
-	}
-	w.takes++
-	w.yield.Store(false)
-	if len(c.queued) > 0 {
-		p = c.queued[0]
-		c.queued = slices.Delete(c.queued, 0, 1)
-		if len(p.queue) > 0 { // it is empty if the partition was revoked
-			w.chunk = p.queue[0]
-			records = w.chunk.records
-			p.queue = slices.Delete(p.queue, 0, 1)
-		}
-		c.wake()
-		return p, records, true
-	}
-	lanes := 0
-	for lanes < len(c.ready) && (lanes == 0 || len(w.entries) < w.take && c.handleBatch == nil) {
-		l := c.ready[lanes]
-		lanes++
-		start := len(w.entries)
-		w.entries = append(w.entries, l.waiting()[:w.share(l)]...)
-		w.lanes = append(w.lanes, taken{l, start, len(w.entries)})
-	}
-	c.ready = slices.Delete(c.ready, 0, lanes)
-	c.wake()
-	return nil, nil, true
-}
-
-// checkSlow is called when the worker has had its records for slowTime.
-func (w *worker) checkSlow() {
-	w.c.mu.Lock()
-	defer w.c.mu.Unlock()
-	if w.chunk == nil {
-		w.yield.Store(true)
-		return
-	}
-	at := w.chunkAt.Load()
-	if at-w.seen >= fastCount {
-		w.seen = at
-		w.slow.Reset(slowTime)
-		return
-	}
-	w.spread()
-}
-
-// spread puts the records that the worker has not begun into lanes, and those of later chunks. The
-// worker keeps the record that it is handling, and continues as if it had taken it from its lane.
-func (w *worker) spread() {
-	w.yield.Store(true)
-	w.flush()
-	from := w.chunk
-	p := from.partition
-	w.chunk = nil
-	w.owned = from.handled
-	p.busy = false
-	if from.handled < len(from.records) {
-		if p.lanes == nil {
-			p.lanes = make([]lane, laneCount)
-		}
-		r := from.records[from.handled]
-		own := &p.lanes[laneOf(r)]
-		own.queued = true
-		w.entries = append(w.entries, entry{r, from, from.handled})
-		w.lanes = append(w.lanes, taken{own, 0, 1})
-		w.c.spread(from)
-	}
-	for _, next := range p.queue {
-		w.c.spread(next)
-	}
-	p.queue = nil
-	w.c.wake()
-}
-
-// share returns how many records of a lane to take.
-func (w *worker) share(l *lane) int {
-	all := l.waiting()
-	if l.singles > 0 {
-		return 1
-	}
-	if w.c.handleBatch == nil {
-		return min(len(all), w.take-len(w.entries))
-	}
-	n := 1
-	for n < min(len(all), takeMax) && all[n].chunk.partition == all[0].chunk.partition {
-		n++
-	}
-	return n
-}
-
-// release returns what the worker has not handled.
-func (w *worker) release() {
-	w.flush()
-	if w.chunk != nil {
-		w.releaseChunk()
-	}
-	at := int(w.at.Load())
-	for _, t := range w.lanes {
-		if t.lane == nil {
-			continue
-		}
-		t.lane.queued = w.advance(&t, min(t.end, max(t.start, at)))
-		if t.lane.queued {
-			w.c.ready = append(w.c.ready, t.lane)
-		}
-	}
-	clear(w.entries)
-	w.entries = w.entries[:0]
-	w.lanes = w.lanes[:0]
-	w.flushed = 0
+	w.job = j
+	w.job.began = time.Now()
+	w.timedOut = time.Time{}
 	w.seen = 0
-	w.at.Store(0)
-	w.chunkAt.Store(0)
-	w.c.progress.Broadcast()
+	w.begun.Store(0)
+	if j.lane == nil {
+		w.timer.Reset(slowTime)
+	} else if w.s.timeout > 0 {
+		w.timer.Reset(w.s.timeout)
+	}
+	return w.ctx
 }
 
-// advance removes the records up to an index from their lane, and reports whether the lane has
-// others.
-func (w *worker) advance(t *taken, to int) bool {
-	w.entries[t.start].chunk.partition.spread -= to - t.start
-	return t.lane.advance(to - t.start)
-}
-
-// releaseChunk lets another worker begin with the partition's next chunk. The worker stops in the
-// middle of a chunk only if the partition was revoked.
-func (w *worker) releaseChunk() {
-	p := w.chunk.partition
-	w.c.count(w.chunk, w.chunk.handled-len(w.chunk.records))
-	w.chunk = nil
-	p.advance() // so that its memory is free before the next commit
-	p.busy = len(p.queue) > 0
-	if p.busy {
-		w.c.queued = append(w.c.queued, p)
-	}
-}
-
-// flush marks the records that are done. The consumer's lock is held.
-func (w *worker) flush() {
-	if w.chunk != nil {
-		at := int(w.chunkAt.Load())
-		w.c.count(w.chunk, w.chunk.handled-at)
-		w.c.countHandled(at - w.chunk.handled)
-		w.chunk.handled = at
-		return
-	}
-	at := int(w.at.Load())
-	w.c.countHandled(max(0, at-w.flushed))
-	for ; w.flushed < at; w.flushed++ {
-		e := &w.entries[w.flushed]
-		e.chunk.finish(e.index)
-		w.c.count(e.chunk, -1)
-	}
-}
-
-// skip leaves out records of a partition that has been revoked. They are not marked as handled.
-func (w *worker) skip(from, to int) {
-	w.c.mu.Lock()
-	defer w.c.mu.Unlock()
-	w.flush()
-	for _, e := range w.entries[from:to] {
-		w.c.count(e.chunk, -1)
-	}
-	w.flushed = to
-}
-
-// current returns the record that is being handled. ok is false if there is none.
-func (w *worker) current() (r *kgo.Record, of *partition, ok bool) {
-	if w.chunk != nil {
-		at := int(w.chunkAt.Load())
-		if at >= len(w.chunk.records) {
-			return nil, nil, false
-		}
-		return w.chunk.records[at], w.chunk.partition, true
-	}
-	at := int(w.at.Load())
-	if at >= len(w.entries) {
-		return nil, nil, false
-	}
-	return w.entries[at].record, w.entries[at].chunk.partition, true
-}
-
-// sameAsBefore reports whether the worker is where it was at the last tick.
-func (w *worker) sameAsBefore(now time.Time) bool {
-	at := w.at.Load() + w.chunkAt.Load()
-	if w.takes == w.lastTake && at == w.lastAt {
-		return true
-	}
-	w.lastTake = w.takes
-	w.lastAt = at
-	w.since = now
-	return false
-}
-
-func (w *worker) stuckError(runs time.Duration) error {
-	r, _, _ := w.current()
-	return fmt.Errorf("the handler %s has not returned for %v: it handles offset %d of %s/%d with key %q, and must return when its context ends",
-		w.c.handler, runs.Round(time.Second), r.Offset, r.Topic, r.Partition, r.Key)
-}
-
-// handleChunk handles the records of a chunk in order, until the chunk is spread over lanes.
-func (w *worker) handleChunk(p *partition, records []*kgo.Record) {
-	for i, r := range records {
-		w.chunkAt.Store(int32(i))
-		if w.yield.Load() && !w.keeps(i) || p.revoked.Load() {
-			return
-		}
-		if err := w.call(nil, r); err != nil {
-			w.c.mu.Lock()
-			if w.chunk != nil {
-				w.spread()
-			}
-			w.c.mu.Unlock()
-			w.resolve(&w.lanes[0], 0, err)
-			w.at.Store(1)
-			return
-		}
-	}
-	w.chunkAt.Store(int32(len(records)))
-	if w.yield.Load() {
-		w.keeps(len(records))
-	}
-}
-
-// keeps reports whether the worker handles a record of the chunk after it was asked to yield: the
-// chunk was not spread, or this is the record that it has kept.
-func (w *worker) keeps(i int) bool {
-	w.c.mu.Lock()
-	defer w.c.mu.Unlock()
-	if w.chunk != nil || w.owned == i {
-		return true
-	}
-	w.at.Store(1) // the record that it has kept is done
-	return false
-}
-
-// handleLanes handles the records that next has taken from lanes.
-func (w *worker) handleLanes() {
-	for i := range w.lanes {
-		t := &w.lanes[i]
-		step := 1
-		if w.c.handleBatch != nil {
-			step = t.end - t.start
-		}
-		for at := t.start; at < t.end; at += step {
-			w.at.Store(int32(at))
-			if at > 0 && w.yield.Load() {
-				return
-			}
-			if w.entries[at].chunk.partition.revoked.Load() {
-				w.skip(at, at+step)
-				continue
-			}
-			err := w.call(w.entries[at:at+step], w.entries[at].record)
-			if err != nil && !w.resolve(t, at, err) {
-				break
-			}
-		}
-		w.at.Store(int32(t.end))
-	}
-}
-
-// rejected is an error that no retry can change.
-type rejected struct{ error }
-
-func (r rejected) Unwrap() error { return r.error }
-
-// call runs the handler for a batch, or for a record if there is no handler for batches. A panic
-// becomes an error.
-func (w *worker) call(batch []entry, r *kgo.Record) (err error) {
+// work calls the handler. A panic becomes a final error.
+func (w *worker) work(ctx context.Context, j job) (o outcome) {
+	s := w.s
+	returned := false
 	defer func() {
 		if cause := recover(); cause != nil {
-			w.c.log.Log(kgo.LogLevelError, "a handler or codec panicked", "panic", cause, "stack", string(debug.Stack()))
-			err = rejected{fmt.Errorf("panic: %v", cause)}
+			s.log.error("a handler or codec panicked", "panic", cause, "stack", string(debug.Stack()))
+			o = outcome{n: len(j.entries), err: Final(fmt.Errorf("panic: %v", cause))}
+		} else if !returned { // runtime.Goexit, as in t.Fatal. The caller's deferred function unlocks.
+			s.mu.Lock()
+			w.end(outcome{n: len(j.entries), err: Stop(errors.New("the handler has ended its goroutine"))})
 		}
 	}()
-	if w.c.handleBatch != nil {
-		return w.c.handleBatch(w.ctx, batch)
+	switch {
+	case j.reason != nil:
+		o.n = 1
+		o.outputs, o.err = s.handler.giveUp(ctx, j.entries[0].record, j.reason)
+	case j.lane != nil:
+		began := time.Now()
+		o.n, o.outputs, o.err = s.handler.call(ctx, j.entries, j.attempt)
+		o.fast = time.Since(began) < slowTime/fastCount
+	default:
+		o = w.workRun(ctx, j.entries)
 	}
-	return w.c.handle(w.ctx, r)
+	returned = true
+	return o
 }
 
-// resolve decides what happens after an error: a retry, or the dead letters. It returns true if the
-// record counts as handled.
-func (w *worker) resolve(t *taken, at int, err error) bool {
-	c := w.c
-	c.counts.errors.Add(1)
-	_, hopeless := errors.AsType[rejected](err)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	w.flush()
-	if c.onError != nil {
-		c.onError(w.entries[at].record, err)
+// workRun handles records until one fails or the run is cut.
+func (w *worker) workRun(ctx context.Context, run []entry) (o outcome) {
+	s := w.s
+	outputBytes := 0
+	for i := range run {
+		if s.stopping.Err() != nil || outputBytes > runOutputsMax || !w.begun.CompareAndSwap(int32(i), int32(i+1)) {
+			break
+		}
+		o.n, o.outputs, o.err = s.handler.call(ctx, run[i:i+1], 1)
+		if o.err != nil {
+			break
+		}
+		if w.outputs != nil {
+			w.outputs[i] = o.outputs
+			outputBytes += sizeOfAll(o.outputs)
+		}
+	}
+	return o
+}
+
+// cut turns a run into the job of a lane with the record that has begun last. Those before it are
+// handled, and those after it return to the queue. The scheduler's lock is held.
+func (w *worker) cut() {
+	p, run := w.job.partition, w.job.entries
+	if p == nil || w.job.lane != nil || len(run) == 0 {
+		return
+	}
+	begun := int(w.begun.Swap(-1))
+	p.inRun = false
+	p.running -= len(run)
+	p.requeue(run[begun:])
+	w.job.entries = nil
+	if begun > 0 {
+		last := begun - 1
+		w.s.finish(&w.job, run[:last], w.outputs)
+		clear(run[:last])
+		w.job.lane = p.newLane(string(run[last].record.Key), run[last])
+		w.job.entries = w.job.lane.entries
+		w.job.began = time.Now()
+		p.running++
+	}
+	w.s.list(p)
+}
+
+// end notes the outcome of the job. It returns true if the worker goes on with a dead letter for
+// the record. The scheduler's lock is held.
+func (w *worker) end(o outcome) (again bool) {
+	s, j := w.s, &w.job
+	w.timer.Stop()
+	w.cut()
+	if w.begun.Load() < 0 {
+		clear(w.outputs)
+	}
+	p := j.partition
+	taken := len(j.entries)
+	j.entries = j.entries[:min(o.n, taken)]
+	switch {
+	case j.lane == nil || !s.owns(p):
+	case o.err == nil:
+		s.finish(j, j.entries, [][]*kgo.Record{o.outputs})
+		j.lane.advance(len(j.entries))
+		s.makeReady(j.lane)
+		if o.fast {
+			p.slowFor = max(0, p.slowFor-1)
+		} else if p.slowFor > 0 {
+			p.slowFor = fastCount
+		}
+	case errors.Is(context.Cause(w.ctx), errDrained): // the record is for the next member
+	case s.resolve(j, o.err):
+		p.running -= taken - 1
+		j.reason = o.err
 		return true
 	}
-	l := t.lane
-	if at > t.start {
-		w.advance(t, at)
-		t.start = at
-	}
-	l.attempts++
-	pause := backoff(c.backoff, l.attempts)
-	if hopeless || l.attempts > c.retries || l.singles > 0 {
-		if c.handleBatch == nil || t.end-at == 1 {
-			c.mu.Unlock()
-			buried := w.bury(w.entries[at].record, err)
-			c.mu.Lock()
-			if buried {
-				return true
-			}
-		}
-		l.singles = t.end - at
-		pause = 0
-	}
-	c.log.Log(kgo.LogLevelWarn, "a record is handled again after an error", "topic", c.topic, "partition", w.entries[at].record.Partition,
-		"offset", w.entries[at].record.Offset, "attempt", l.attempts, "pause", pause, "err", err)
-	w.flushed = t.end
-	t.lane = nil
-	time.AfterFunc(pause, func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.ready = append(c.ready, l)
-		c.wake()
-	})
+	p.running -= taken
+	s.list(p)
+	*j = job{}
+	s.jobEnded.Broadcast()
 	return false
 }
 
-// nameOf returns the name of a function and where it is.
-func nameOf(function any) string {
-	f := runtime.FuncForPC(reflect.ValueOf(function).Pointer())
-	file, line := f.FileLine(f.Entry())
-	return fmt.Sprintf("%s (%s:%d)", f.Name(), filepath.Base(file), line)
+// check looks after a job that takes long. It cuts a slow run, ends the context of a handler after
+// the group's Timeout, and ends the member if the handler does not return then.
+func (w *worker) check() {
+	s := w.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p := w.job.partition; p != nil && w.job.lane == nil {
+		begun := w.begun.Load()
+		if begun-w.seen >= fastCount {
+			w.seen = begun
+			w.timer.Reset(slowTime)
+			return
+		}
+		p.slowFor = fastCount
+		w.cut()
+		s.wake()
+	}
+	if len(w.job.entries) == 0 || w.job.reason != nil || s.timeout <= 0 {
+		return
+	}
+	switch {
+	case time.Since(w.job.began) < s.timeout:
+		w.timer.Reset(s.timeout - time.Since(w.job.began))
+	case w.timedOut.IsZero():
+		w.timedOut = time.Now()
+		w.cancel(fmt.Errorf("the handler runs for longer than the group's Timeout of %v", s.timeout))
+		w.timer.Reset(returnTimeout)
+	case time.Since(w.timedOut) >= returnTimeout:
+		w.stuck = true
+		s.fail(w.stuckError())
+		s.jobEnded.Broadcast()
+	}
+}
+
+func (w *worker) stuckError() error {
+	err := fmt.Errorf("the handler %s has not returned for %v, and must return when its context ends",
+		w.s.handler.name, time.Since(w.job.began).Round(time.Second))
+	if len(w.job.entries) == 0 {
+		return err
+	}
+	return atRecord(w.job.entries[0].record, err)
+}
+
+// atRecord adds to an error which record it is about.
+func atRecord(r *kgo.Record, err error) error {
+	return fmt.Errorf("offset %d of %s/%d with key %.100q: %w", r.Offset, r.Topic, r.Partition, r.Key, err)
 }

@@ -1,0 +1,230 @@
+package sdk
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// transactor writes the transactions of a member, one at a time.
+//
+// After any error it closes its producer. The next has the same transactional id, so it ends the
+// open transaction and fences requests that are still on their way.
+type transactor struct {
+	member   *member
+	id       string
+	producer *kgo.Client // nil before the first transaction and after an error
+	kill     context.CancelFunc
+	// open is true if a closed producer may have left a transaction.
+	open bool
+	// limit is how many results the next transaction takes.
+	limit        int
+	missingSince time.Time
+}
+
+func newTransactor(m *member) *transactor {
+	return &transactor{member: m, id: cmp.Or(m.transactionalID, "troupe-sdk-"+rand.Text()), open: m.transactionalID != "",
+		limit: transactionResultsMax}
+}
+
+// outputError is the error of a record that a handler has produced.
+type outputError struct{ error }
+
+func (e *outputError) Unwrap() error { return e.error }
+
+// ofRecord reports whether the record itself is refused, so that no wait and no right helps.
+func (e *outputError) ofRecord() bool {
+	return tooLarge(e) || isMissingPartition(e) ||
+		isOneOf(e, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.InvalidTopicException, kerr.PolicyViolation)
+}
+
+// connect makes sure that there is a producer with a producer id.
+func (t *transactor) connect(ctx context.Context) error {
+	if t.producer == nil {
+		alive, kill := context.WithCancel(t.member.chosen.parent)
+		// Without topics it never joins the group.
+		producer, err := kgo.NewClient(t.member.kafkaOptions(kgo.WithContext(alive), kgo.ConsumeTopics(), kgo.TransactionalID(t.id),
+			kgo.RecordPartitioner(t.member.chosen.partitioner))...)
+		if err != nil {
+			kill()
+			t.member.fail(err)
+			return err
+		}
+		t.producer, t.kill = producer, kill
+	}
+	_, _, err := t.producer.ProducerID(ctx)
+	if err != nil {
+		t.disconnect()
+		return err
+	}
+	t.open = false
+	return nil
+}
+
+func (t *transactor) disconnect() {
+	if t.producer != nil {
+		t.kill()
+		t.producer.Close()
+		t.producer = nil
+	}
+}
+
+// abortOpen ends the transaction of an earlier producer, for which readers and the group would wait.
+func (t *transactor) abortOpen(ctx context.Context) error {
+	if !t.open {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	return t.connect(ctx)
+}
+
+func (t *transactor) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
+	defer cancel()
+	_ = t.abortOpen(ctx) // otherwise the transaction ends by its timeout
+	t.disconnect()
+}
+
+// commit writes the outputs of results and calls sendOffsets in one transaction. With an error
+// nothing is committed, unless known is false.
+func (t *transactor) commit(ctx context.Context, results []result, sendOffsets func(context.Context) error) (known bool, err error) {
+	connecting, cancel := context.WithTimeout(ctx, endTimeout)
+	defer cancel()
+	if err := t.connect(connecting); err != nil {
+		return true, err
+	}
+	defer func() {
+		if err != nil {
+			t.disconnect()
+			t.open = true
+		}
+	}()
+	timeout, _ := t.producer.OptValue(kgo.TransactionTimeout).(time.Duration)
+	writing, cancel := context.WithTimeout(ctx, min(timeout*3/4, endTimeout))
+	defer cancel()
+	if err := t.producer.BeginTransaction(); err != nil {
+		return true, err
+	}
+	if err := t.write(writing, results); err != nil {
+		return true, err
+	}
+	if err := sendOffsets(writing); err != nil {
+		return true, err
+	}
+	ending, cancel := context.WithTimeout(ctx, endTimeout)
+	defer cancel()
+	err = t.producer.EndTransaction(ending, kgo.TryCommit)
+	return err == nil, err
+}
+
+// write returns when the brokers have all outputs, or one has failed.
+func (t *transactor) write(ctx context.Context, results []result) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	// Flush can return before the last promise has.
+	var waiting atomic.Int64
+	waiting.Store(1)
+	written := make(chan struct{})
+	promise := func(r *kgo.Record, err error) {
+		if err != nil && ctx.Err() == nil {
+			fail(&outputError{explain(r.Topic, err)})
+		}
+		if waiting.Add(-1) == 0 {
+			close(written)
+		}
+	}
+	for i := range results {
+		if ctx.Err() != nil {
+			break
+		}
+		waiting.Add(int64(len(results[i].outputs)))
+		for _, output := range results[i].outputs {
+			r := *output // franz-go changes it, and an earlier producer may still have it
+			t.producer.Produce(ctx, &r, promise)
+		}
+	}
+	promise(nil, nil)
+	if t.producer.Flush(ctx) == nil {
+		select {
+		case <-written:
+		case <-ctx.Done():
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// sendOffsets adds positions to the open transaction. It waits for the end of a rebalance in which
+// the member keeps its partitions.
+func (s *session) sendOffsets(ctx context.Context, updates []update) error {
+	t := s.transactor
+	id, epoch, err := t.producer.ProducerID(ctx)
+	if err != nil {
+		return err
+	}
+	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: t.id, ProducerID: id, ProducerEpoch: epoch, Group: s.group}
+	err = repeatWhile(ctx, []error{kerr.ConcurrentTransactions}, func() error {
+		response, err := add.RequestWith(ctx, t.producer)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(response.ErrorCode)
+	})
+	if err != nil {
+		return err
+	}
+	rejoining := []error{kerr.ConcurrentTransactions, kerr.RebalanceInProgress, kerr.IllegalGeneration, kerr.StaleMemberEpoch}
+	return repeatWhile(ctx, rejoining, func() error {
+		request := txnOffsetCommit(updates)
+		request.TransactionalID, request.ProducerID, request.ProducerEpoch = t.id, id, epoch
+		request.Group, request.InstanceID = s.group, s.chosen.instanceID
+		request.MemberID, request.Generation = s.kafka.GroupMetadata()
+		response, err := request.RequestWith(ctx, t.producer)
+		if err != nil {
+			return err
+		}
+		for _, topic := range response.Topics {
+			for _, p := range topic.Partitions {
+				err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
+			}
+		}
+		return err
+	})
+}
+
+// repeatsMax makes the pauses of repeatWhile add up to 2.5 seconds.
+const repeatsMax = 8
+
+// repeatWhile calls try again, a few times, while it returns one of some errors.
+func repeatWhile(ctx context.Context, errs []error, try func() error) error {
+	for n := 1; ; n++ {
+		err := try()
+		if n > repeatsMax || ctx.Err() != nil || !isOneOf(err, errs...) {
+			return err
+		}
+		wait(ctx, backoff(10*time.Millisecond, n))
+	}
+}
+
+func txnOffsetCommit(updates []update) *kmsg.TxnOffsetCommitRequest {
+	request := kmsg.NewPtrTxnOffsetCommitRequest()
+	for i, u := range updates {
+		if i == 0 || updates[i-1].partition.Topic != u.partition.Topic {
+			request.Topics = append(request.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: u.partition.Topic, TopicID: u.partition.topicID})
+		}
+		p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
+		p.Partition = u.partition.Partition
+		p.Offset = u.offset
+		p.LeaderEpoch = u.epoch
+		p.Metadata = &u.metadata
+		topic := &request.Topics[len(request.Topics)-1]
+		topic.Partitions = append(topic.Partitions, p)
+	}
+	return request
+}
