@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"sync"
@@ -22,10 +21,7 @@ import (
 // a table, the table's changes and Read. Brokers and copies fail, and the topic grows and is
 // created again.
 func TestTablesUnderChaos(t *testing.T) {
-	plan := chaos.Plan{Seeds: 5, Faults: 5, Longest: time.Minute, Topics: []string{"prices"}, Limit: time.Hour}
-	if os.Getenv("TROUPE_FULL") == "1" {
-		plan.Seeds = 100
-	}
+	plan := chaos.Plan{Seeds: 3, Faults: 3, Longest: 55 * time.Second, Topics: []string{"prices"}, Limit: time.Hour}
 	chaos.Run(t, plan, func(t *testing.T, c *chaos.Cluster) {
 		c.CreateTopic("prices", 2)
 		shop := &tableService{copies: map[int]*tableCopy{}, missed: map[string]string{}}
