@@ -29,11 +29,12 @@ func (s *session) commitTransaction(ctx context.Context) error {
 	updates := scheduler.updatesWith(results)
 	scheduler.mu.Unlock()
 
-	known, err := true, error(nil)
+	var known bool
+	var err error
 	if slices.ContainsFunc(results, func(r result) bool { return len(r.outputs) > 0 }) {
 		known, err = t.commit(ctx, results, func(ctx context.Context) error { return s.sendOffsets(ctx, updates) })
-	} else if err = t.abortOpen(ctx); err == nil {
-		known, err = s.commitOffsets(ctx, updates)
+	} else {
+		known, err = s.commitWithoutOutputs(ctx, updates)
 	}
 	if !known {
 		s.abandon(fmt.Errorf("whether a transaction was committed is unknown: %w", err))
@@ -62,6 +63,14 @@ func (s *session) commitTransaction(ctx context.Context) error {
 	return s.checkMissing(err)
 }
 
+// commitWithoutOutputs commits offsets that need no transaction.
+func (s *session) commitWithoutOutputs(ctx context.Context, updates []update) (known bool, err error) {
+	if err := s.transactor.abortOpen(ctx); err != nil {
+		return true, err
+	}
+	return s.commitOffsets(ctx, updates)
+}
+
 // checkMissing ends the member if the topic of an output has not existed for missingTimeout.
 func (s *session) checkMissing(err error) error {
 	t := s.transactor
@@ -77,7 +86,8 @@ func (s *session) checkMissing(err error) error {
 	return err
 }
 
-// updatesWith returns the positions that the partitions have when results are committed. mu is held.
+// updatesWith returns the positions that the partitions have when results are committed. mu is
+// held.
 func (s *scheduler) updatesWith(results []result) (updates []update) {
 	after := map[*partition]*progress{}
 	for len(results) > 0 {

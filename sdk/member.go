@@ -27,8 +27,8 @@ type memberConfig struct {
 	options               []kgo.Opt
 }
 
-// member is one member of a group. Its scheduler handles records, and its session gets them from the
-// brokers. A session that cannot go on is replaced by another, which joins the group again.
+// member is one member of a group. Its scheduler handles records, and its session gets them from
+// the brokers. A session that cannot go on is replaced by another, which joins the group again.
 type member struct {
 	memberConfig
 	chosen    chosenOptions

@@ -71,7 +71,8 @@ func (m *member) readOptions() error {
 	c.start, _ = probe.OptValue(kgo.ConsumeStartOffset).(kgo.Offset)
 	c.reset, _ = probe.OptValue(kgo.ConsumeResetOffset).(kgo.Offset)
 	if c.reset != kgo.NoResetOffset() && c.start != kgo.NewOffset().AtCommitted() {
-		c.reset = kgo.RewindOffset(time.Minute) // others skip records when a committed offset is not in the log
+		// Others skip records when a committed offset is not in the log.
+		c.reset = kgo.RewindOffset(time.Minute)
 	}
 	c.isolation, _ = probe.OptValue(kgo.FetchIsolationLevel).(int8)
 	if id, _ := probe.OptValue(kgo.InstanceID).(string); id != "" {

@@ -52,6 +52,24 @@ func median(all []time.Duration) time.Duration {
 	return all[len(all)/2]
 }
 
+// BenchmarkTransact compares the records per second of Group.Transact with those of franz-go's
+// GroupTransactSession. The handler copies each record.
+func BenchmarkTransact(b *testing.B) {
+	cpuOfProcess(b, "Fill")
+	took := map[string][]time.Duration{}
+	order := []string{"Transact", "Transact" + bareLoad}
+	for b.Loop() {
+		for _, load := range order {
+			began := time.Now()
+			took["CPU"+load] = append(took["CPU"+load], cpuOfProcess(b, load))
+			took[load] = append(took[load], time.Since(began))
+		}
+		slices.Reverse(order)
+	}
+	b.ReportMetric(median(took["Transact"+bareLoad]).Seconds()/median(took["Transact"]).Seconds(), "x-throughput")
+	b.ReportMetric(median(took["CPUTransact"]).Seconds()/median(took["CPUTransact"+bareLoad]).Seconds(), "x-CPU")
+}
+
 // bareLoad is the end of the names of loads that use franz-go alone.
 const bareLoad = " bare"
 
@@ -108,7 +126,7 @@ func runLoad(name string) error {
 	if strings.HasPrefix(name, "Produce") {
 		l.name = rand.Text()
 		defer kadm.NewClient(l.bare).DeleteTopics(ctx, l.name)
-	} else if name != "Fill" {
+	} else if strings.HasPrefix(name, "Consume") {
 		// Everything that Fill has written, so that joining the group costs little.
 		l.count *= 1 + measuredRuns
 	}
@@ -117,6 +135,8 @@ func runLoad(name string) error {
 		"Fill":                           l.produceBatch,
 		"Consume":                        l.consume,
 		"Consume" + bareLoad:             l.consumeBare,
+		"Transact":                       l.transact,
+		"Transact" + bareLoad:            l.transactBare,
 		"ProduceBatch":                   l.produceBatch,
 		"ProduceBatch" + bareLoad:        l.produceBatchBare,
 		"Produce":                        l.produce,
@@ -297,5 +317,50 @@ func (l *load) consumeBare() error {
 		})
 	}
 	runtime.KeepAlive(&key)
+	return nil
+}
+
+func (l *load) transact() error {
+	copies := sdk.NewTopic(l.client, rand.Text(), sdk.Bytes())
+	defer kadm.NewClient(l.bare).DeleteTopics(ctx, copies.Name())
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var read atomic.Int64
+	return l.topic.Group(rand.Text()).Transact(ctx, func(tx context.Context, r sdk.Record[[]byte]) error {
+		if read.Add(1) == int64(l.count) {
+			stop()
+		}
+		return copies.Produce(tx, r.Key, r.Value)
+	})
+}
+
+// transactBare has a transaction for each poll.
+func (l *load) transactBare() error {
+	copies := rand.Text()
+	defer kadm.NewClient(l.bare).DeleteTopics(ctx, copies)
+	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(os.Getenv("TROUPE_BOOTSTRAP")), kgo.ConsumerGroup(rand.Text()),
+		kgo.ConsumeTopics(l.name), kgo.TransactionalID(rand.Text()), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(100*time.Millisecond))
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+	for read := 0; read < l.count; {
+		fetches := session.PollFetches(ctx)
+		if err := errors.Join(fetches.Err(), session.Begin()); err != nil {
+			return err
+		}
+		written := kgo.AbortingFirstErrPromise(session.Client())
+		fetches.EachRecord(func(r *kgo.Record) {
+			session.Produce(ctx, &kgo.Record{Topic: copies, Key: r.Key, Value: r.Value}, written.Promise())
+		})
+		if err := session.Client().Flush(ctx); err != nil {
+			return err
+		}
+		if committed, err := session.End(ctx, written.Err() == nil); !committed {
+			return fmt.Errorf("a transaction was not committed: %w", errors.Join(err, written.Err()))
+		}
+		read += fetches.NumRecords()
+	}
 	return nil
 }

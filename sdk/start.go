@@ -43,7 +43,8 @@ func (s *session) begin(ctx context.Context, offsets map[string]map[int32]kgo.Of
 		}
 	}
 	if s.chosen.adjust != nil {
-		if offsets, err = s.chosen.adjust(ctx, offsets); err != nil {
+		offsets, err = s.chosen.adjust(ctx, offsets)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -63,8 +64,8 @@ func (s *session) begin(ctx context.Context, offsets map[string]map[int32]kgo.Of
 	return offsets, nil
 }
 
-// originOf returns the origin of a topic's log. The group's earlier commits know how many partitions
-// it had at first.
+// originOf returns the origin of a topic's log. The group's earlier commits know how many
+// partitions it had at first.
 func originOf(cluster clusterState, topic string, committed map[int32]position) origin {
 	o := origin{cluster.id, cluster.topics[topic].id, cluster.topics[topic].partitions}
 	for _, p := range committed {
@@ -98,11 +99,13 @@ func (s *session) startOf(p *partition, at kgo.Offset) kgo.Offset {
 	case ours && c.topicID != p.topicID: // a late commit for an earlier topic of this name
 		return kgo.NewOffset().AtStart()
 	case left != nil && left.topicID == p.topicID && (left.committed == p.committed || left.sent == p.committed):
-		p.done, p.newest = left.done.clone(), left.newest // nobody else has worked on it
+		p.done = left.done.clone() // nobody else has worked on it
+		p.newest = left.newest
 		p.changes++
 		return kgo.NewOffset().At(p.done.offset()).WithEpoch(p.done.spans[0].epoch)
 	case ours:
-		p.done, p.newest = c.done, c.newest
+		p.done = c.done
+		p.newest = c.newest
 	case p.committed.offset < 0 && at == kgo.NewOffset().AtEnd() && p.Partition >= p.partitions:
 		return kgo.NewOffset().AtStart() // all of its records are newer than the group
 	}

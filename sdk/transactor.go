@@ -56,7 +56,8 @@ func (t *transactor) connect(ctx context.Context) error {
 			t.member.fail(err)
 			return err
 		}
-		t.producer, t.kill = producer, kill
+		t.producer = producer
+		t.kill = kill
 	}
 	_, _, err := t.producer.ProducerID(ctx)
 	if err != nil {
@@ -75,7 +76,8 @@ func (t *transactor) disconnect() {
 	}
 }
 
-// abortOpen ends the transaction of an earlier producer, for which readers and the group would wait.
+// abortOpen ends the transaction of an earlier producer, for which readers and the group would
+// wait.
 func (t *transactor) abortOpen(ctx context.Context) error {
 	if !t.open {
 		return nil
@@ -182,8 +184,11 @@ func (s *session) sendOffsets(ctx context.Context, updates []update) error {
 	rejoining := []error{kerr.ConcurrentTransactions, kerr.RebalanceInProgress, kerr.IllegalGeneration, kerr.StaleMemberEpoch}
 	return repeatWhile(ctx, rejoining, func() error {
 		request := txnOffsetCommit(updates)
-		request.TransactionalID, request.ProducerID, request.ProducerEpoch = t.id, id, epoch
-		request.Group, request.InstanceID = s.group, s.chosen.instanceID
+		request.TransactionalID = t.id
+		request.ProducerID = id
+		request.ProducerEpoch = epoch
+		request.Group = s.group
+		request.InstanceID = s.chosen.instanceID
 		request.MemberID, request.Generation = s.kafka.GroupMetadata()
 		response, err := request.RequestWith(ctx, t.producer)
 		if err != nil {

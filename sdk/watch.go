@@ -30,8 +30,8 @@ type clusterState struct {
 	topics map[string]topicState
 }
 
-// watchLoop looks for what franz-go does not report: topics that are missing or were made again, and
-// the growth of partitions that are not fetched.
+// watchLoop looks for what franz-go does not report: topics that are missing or were made again,
+// and the growth of partitions that are not fetched.
 func (s *session) watchLoop(ctx context.Context) {
 	var warned time.Time
 	for ; ctx.Err() == nil; wait(ctx, watchInterval) {
@@ -79,8 +79,8 @@ func (s *session) watch(ctx context.Context) error {
 	return nil
 }
 
-// describe returns the state of topics. It ends the session if one is not the topic that the session
-// has seen before.
+// describe returns the state of topics. It ends the session if one is not the topic that the
+// session has seen before.
 func (s *session) describe(ctx context.Context, topics []string) (clusterState, error) {
 	s.scheduler.mu.Lock()
 	first := s.initial == nil

@@ -16,8 +16,9 @@ import (
 	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
-// The tests of this file run three members while they and the brokers fail, and while the topic grows
-// and is made again. An error of a member fails the test, and so does one that does not stop in time.
+// The tests of this file run three members while they and the brokers fail, and while the topic
+// grows and is made again. An error of a member fails the test, and so does one that does not stop
+// in time.
 
 func groupPlan() chaos.Plan {
 	return chaos.Plan{Seeds: 3, Faults: 3, Longest: 55 * time.Second, During: 165 * time.Second, Topics: []string{"orders"}, Limit: time.Hour}

@@ -198,7 +198,8 @@ func TestHooksPauseAndHealthThroughAnOutage(t *testing.T) {
 				return nil
 			}
 		}
-		g.OnAssigned, g.OnRevoked = count(1), count(-1)
+		g.OnAssigned = count(1)
+		g.OnRevoked = count(-1)
 		g.Pause()
 		member := consume(t, g, handled.handle)
 		c.Write("orders", records(10, 10)...)
