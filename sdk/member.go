@@ -57,7 +57,11 @@ func runMember(ctx context.Context, config memberConfig, h handler) error {
 	}
 	ctx, m.stop = context.WithCancel(ctx)
 	defer m.stop()
-	defer context.AfterFunc(m.client.closed, func() { m.fail(explain("group "+m.group, kgo.ErrClientClosed)) })()
+	defer context.AfterFunc(m.client.closed, func() {
+		if ctx.Err() == nil {
+			m.fail(explain("group "+m.group, kgo.ErrClientClosed))
+		}
+	})()
 	h.giveUp = m.writeLetter
 	if m.transactional {
 		h.giveUp = m.letterAsOutput
