@@ -329,6 +329,9 @@ func (k *compaction) abandon() {
 // stableEnd returns how far a pass may go: only what is below the last stable offset and synced
 // here is compacted.
 func (p *Partition) stableEnd() int64 {
+	if p.log != nil && p.awaitsComparison() {
+		return -1
+	}
 	stable := min(p.replica.HighWatermark(), p.replica.SyncedEnd())
 	if p.viewPublished {
 		stable = min(stable, p.published.LastStableOffset)

@@ -57,7 +57,11 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 		return
 	case replica.Truncate, replica.TruncateFully:
 		// Records below at were deleted by the leader, or it has them.
-		if from := max(at, p.log.Start()); p.mustSetAside(from) && !p.setAside.covers(c, p.localLog(), from) {
+		from := max(at, p.log.Start())
+		if step == replica.TruncateFully && p.awaitsComparison() {
+			from = p.log.Start() // the leader no longer knows where the logs diverge
+		}
+		if p.mustSetAside(from) && !p.setAside.covers(c, p.localLog(), from) {
 			p.fetcher.backOff(c, p.carried.FetchBackoffMax)
 			return
 		}

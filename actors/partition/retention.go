@@ -43,7 +43,7 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 	t := &p.replica.Leadership().Config
 	committed := p.replica.HighWatermark()
 	p.producers.Expire(c.Now(), t.ProducerExpiry, committed)
-	if committed < 0 {
+	if committed < 0 || p.awaitsComparison() {
 		return true
 	}
 	before := p.log.Start()

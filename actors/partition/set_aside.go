@@ -51,6 +51,12 @@ func (p *Partition) mustSetAside(from int64) bool {
 	return from < p.log.End() && (unclean || from < p.carried.committed)
 }
 
+// awaitsComparison reports whether the log is from before an unclean election, and is not known to
+// agree with the leader's. Any of its records may then be the only copy.
+func (p *Partition) awaitsComparison() bool {
+	return p.log.LastEpoch() < p.replica.Leadership().UncleanEpoch && p.replica.SharedEnd() < 0 && !p.replica.InSync()
+}
+
 // covers reports whether the log from an offset on is set aside. If not, it begins the copy.
 func (s *setAside) covers(c stage.Context, l localLog, from int64) bool {
 	id := l.carried.ID

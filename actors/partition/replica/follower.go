@@ -9,10 +9,13 @@ import (
 // Follows reports whether another node leads and this node copies its log.
 func (r *Replica) Follows() bool { return r.follows }
 
+// InSync reports whether this replica is in the in-sync set.
+func (r *Replica) InSync() bool { return slices.Contains(r.leadership.ISR, r.self) }
+
 // Throttled reports whether this node's replication quota limits what this follower copies. It does
 // while the follower is out of sync.
 func (r *Replica) Throttled() bool {
-	return r.follows && r.leadership.FollowerThrottled && !slices.Contains(r.leadership.ISR, r.self)
+	return r.follows && r.leadership.FollowerThrottled && !r.InSync()
 }
 
 // FetchRequest is the follower's next fetch. It reports the end that is appended and the end that
