@@ -112,6 +112,14 @@ var outcomeTexts = map[recovery.Outcome]string{
 	recovery.NoReplica: "nothing: the metadata has no replica on a survivor",
 }
 
+// keepsText says what a partition keeps. It promises nothing for a replica that was not read.
+func keepsText(p recovery.Partition) string {
+	if p.Outcome == recovery.InSync && p.End < 0 {
+		return "what this replica has: it was in sync, but its directory was not read"
+	}
+	return outcomeTexts[p.Outcome]
+}
+
 func printRecoveryPlan(out io.Writer, plan *recovery.Plan) error {
 	known := func(n int64) string {
 		if n < 0 {
@@ -128,7 +136,7 @@ func printRecoveryPlan(out io.Writer, plan *recovery.Plan) error {
 	err := table(out, "PARTITION NODE START END KEEPS", func(row func(...any)) {
 		for _, p := range plan.Partitions {
 			counts[p.Outcome]++
-			row(fmt.Sprintf("%s/%d", p.Topic, p.Partition), known(int64(p.Node)), known(p.Start), known(p.End), outcomeTexts[p.Outcome])
+			row(fmt.Sprintf("%s/%d", p.Topic, p.Partition), known(int64(p.Node)), known(p.Start), known(p.End), keepsText(p))
 		}
 	})
 	fmt.Fprintf(out, "\npartitions  %d in sync, %d behind, %d without a replica\n",
@@ -137,6 +145,8 @@ func printRecoveryPlan(out io.Writer, plan *recovery.Plan) error {
 	if len(plan.Lost) > 0 {
 		fmt.Fprintf(out, "lost        %s\n", image.NodeNames(plan.Lost))
 	}
+	fmt.Fprint(out, "\nWarning: users, passwords, rules and settings are those of that moment. Deleted users and replaced passwords\n"+
+		"work again, and a shorter retention deletes records again. Repeat later changes before clients and lost nodes return.\n")
 	if counts[recovery.Behind]+counts[recovery.NoReplica] > 0 {
 		fmt.Fprint(out, "\nWarning: the partitions continue from different moments. The nodes move groups and consumers back to the end\n"+
 			"of a shorter log, end the transactions that are open in it, and log both. Restart all clients.\n")

@@ -242,6 +242,9 @@ func TestOlderCopiesOfAMajorityWaitForARecovery(t *testing.T) {
 
 	all := []string{"cluster", "recover", "--data", third, "--data", c.Node(1).Data, "--data", second}
 	plan := strings.Join(strings.Fields(c.troupe(all...)), " ")
+	if !strings.Contains(plan, "Deleted users and replaced passwords") {
+		t.Errorf("the plan does not warn of earlier users: %s", plan)
+	}
 	if !strings.Contains(plan, "orders/0 1 0 200 all that was acknowledged") || !strings.Contains(plan, "add --execute") {
 		t.Fatalf("the plan is: %s", plan)
 	}
