@@ -18,7 +18,7 @@ const anonymous = "User:ANONYMOUS"
 // throttleInput holds back what the client has published for as long as its quota requires.
 func (g *gate) throttleInput(principal string, bytes int) {
 	if q := g.door.security.Quotas; q != nil && bytes > 0 {
-		g.pause(q.Published(principal, bytes))
+		g.pause(q.Published, principal, bytes)
 	}
 }
 
@@ -35,24 +35,29 @@ func (g *gate) throttleOutput(bytes int) {
 	if principal == "" { // it has not logged in
 		return
 	}
-	wait := q.Received(principal, bytes)
-	g.pause(wait)
+	wait := g.pause(q.Received, principal, bytes)
 	if wait > 0 && !g.writeDeadline.IsZero() {
 		g.writeDeadline = g.writeDeadline.Add(wait)
 		_ = g.socket.SetWriteDeadline(g.writeDeadline) // a closed socket fails in the next write
 	}
 }
 
-// pause waits for a time, or until the connection or the door is closed.
-func (g *gate) pause(d time.Duration) {
-	if d <= 0 {
-		return
+// pause counts bytes and waits as long as the quota requires, or until the connection or the door
+// is closed. It waits in steps, since the quota may be raised or removed, and returns their sum.
+func (g *gate) pause(count func(principal string, bytes int) time.Duration, principal string, bytes int) (waited time.Duration) {
+	for left := count(principal, bytes); left > 0; {
+		step := min(left, recheckInterval)
+		select {
+		case <-time.After(step):
+		case <-g.open.Done():
+			return waited
+		case <-g.door.closed:
+			return waited
+		}
+		waited += step
+		left = min(left-step, count(principal, 0)) // what others use meanwhile does not prolong it
 	}
-	select {
-	case <-time.After(d):
-	case <-g.open.Done():
-	case <-g.door.closed:
-	}
+	return waited
 }
 
 // passesOutput reports whether the server may write to the sockets of new clients directly.
