@@ -65,6 +65,16 @@ type ReceivedNATS struct{ Messages []NATSMessage }
 // handled the messages before.
 type AwaitReceived struct{}
 
+// NATSDelivery is where messages of a stream are to go.
+type NATSDelivery struct {
+	Stream, Subject string
+	// Exact is set if only subscribers with exactly this subject and Queue count.
+	Exact bool
+	Queue string
+	// Backup is set for all of the stream, and not for a consumer's messages.
+	Backup bool
+}
+
 // NATSInterest is what the listener for NATS clients publishes.
 type NATSInterest interface {
 	// Has reports whether any client, at any node, is subscribed to a subject.
@@ -72,6 +82,8 @@ type NATSInterest interface {
 	// HasSubscriber reports whether a client or another node has subscribed with exactly this filter
 	// and queue group. A wildcard that covers the filter does not count.
 	HasSubscriber(filter, queue string) bool
+	// Withholds reports whether access control keeps a delivery from all of its subscribers.
+	Withholds(d NATSDelivery) bool
 	// Room returns how many bytes a consumer may deliver to a subject at a time; 0 while its
 	// subscriber has not read enough of what was sent before.
 	Room(subject string) int

@@ -101,7 +101,7 @@ func (s *Stream) adviseConsumer(c stage.Context, prefix, name string, action ser
 // expireConsumer has a consumer do what is due. Messages that were delivered as often as allowed
 // are reported.
 func (s *Stream) expireConsumer(c stage.Context, k *consumer.Consumer) {
-	out, exceeded := k.Expire(c.Now(), clientsOf(c, k, s.interest(c)))
+	out, exceeded := k.Expire(c.Now(), clientsOf(c, s.name, k, s.interest(c)))
 	s.deliver(out)
 	for _, m := range exceeded {
 		advise(c, server.JSAdvisoryConsumerMaxDeliveryExceedPre+"."+s.name+"."+k.Name, server.JSConsumerDeliveryExceededAdvisoryType, func(e server.TypedEvent) any {

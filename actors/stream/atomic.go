@@ -17,10 +17,13 @@ import (
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
+// batchKey identifies an atomic or fast batch. The owner is empty without access control.
+type batchKey struct{ owner, id string }
+
 // atomicBatch is a batch whose messages become visible together or not at all. They wait in memory
 // until the client commits the batch, and then go into one record batch of the log.
 type atomicBatch struct {
-	id       string
+	batchKey
 	messages []publish
 	// last is the batch sequence of the last message that arrived.
 	last  uint64
@@ -60,8 +63,8 @@ func recordBytes(p *publish) int {
 	return n
 }
 
-func (a *atomicBatches) find(id string) *atomicBatch {
-	if i := slices.IndexFunc(a.open, func(b *atomicBatch) bool { return b.id == id }); i >= 0 {
+func (a *atomicBatches) find(key batchKey) *atomicBatch {
+	if i := slices.IndexFunc(a.open, func(b *atomicBatch) bool { return b.batchKey == key }); i >= 0 {
 		return a.open[i]
 	}
 	return nil
@@ -108,16 +111,16 @@ func (part *atomicPart) size() uint64 {
 }
 
 // publishAtomic takes a message of an atomic batch. The last one commits the batch.
-func (s *Stream) publishAtomic(c stage.Context, id string, p *publish) {
+func (s *Stream) publishAtomic(c stage.Context, key batchKey, p *publish) {
 	part, ok := partOf(p)
 	err := server.NewJSAtomicPublishMissingSeqError()
 	switch {
 	case !s.definition.Stream.AllowAtomicPublish:
 		err = server.NewJSAtomicPublishDisabledError()
-	case len(id) > atomicIDMax:
+	case len(key.id) > atomicIDMax:
 		err = server.NewJSAtomicPublishInvalidBatchIDError()
 	case ok:
-		err = s.addPart(c, id, &part, p)
+		err = s.addPart(c, key, &part, p)
 	}
 	if err != nil {
 		s.refuseAtomic(c, p.reply, err)
@@ -125,9 +128,9 @@ func (s *Stream) publishAtomic(c stage.Context, id string, p *publish) {
 }
 
 // addPart adds a message to its batch. A batch with a message that is refused is given up.
-func (s *Stream) addPart(c stage.Context, id string, part *atomicPart, p *publish) *server.ApiError {
+func (s *Stream) addPart(c stage.Context, key batchKey, part *atomicPart, p *publish) *server.ApiError {
 	a := &s.writer.atomic
-	b := a.find(id)
+	b := a.find(key)
 	switch {
 	case b != nil:
 		a.remove(b) // it returns at the end
@@ -138,11 +141,11 @@ func (s *Stream) addPart(c stage.Context, id string, part *atomicPart, p *publis
 	case len(a.open) >= atomicOpenMax:
 		return server.NewJSAtomicPublishTooManyInflightError()
 	default:
-		b = &atomicBatch{id: id}
+		b = &atomicBatch{batchKey: key}
 	}
 	if err := s.checkPart(b, part, p); err != nil {
 		if reason := abandonReasons[server.ErrorIdentifier(err.ErrCode)]; reason != "" {
-			s.adviseAbandoned(c, id, reason)
+			s.adviseAbandoned(c, key.id, reason)
 		}
 		return err
 	}

@@ -12,17 +12,26 @@ import (
 // clientsOf returns the function that reports whether a consumer has a client at a subject. For a
 // pull consumer that is interest, since clients receive below an inbox with a wildcard. A push
 // consumer's client has subscribed to exactly its subject, in exactly its queue group.
-func clientsOf(c stage.Context, k *consumer.Consumer, interest func(string) bool) func(string) bool {
+func clientsOf(c stage.Context, stream string, k *consumer.Consumer, interest func(string) bool) func(string) bool {
 	if !k.IsPush() {
-		return interest
+		return readersOf(c, stream, interest)
 	}
-	return func(to string) bool { return hasSubscriber(c, to, k.Config.DeliverGroup) }
+	return func(to string) bool {
+		return hasSubscriber(c, message.NATSDelivery{Stream: stream, Subject: to, Exact: true, Queue: k.Config.DeliverGroup})
+	}
 }
 
-// hasSubscriber reports whether somebody has subscribed with exactly this filter and queue group.
-func hasSubscriber(c stage.Context, filter, queue string) bool {
+// readersOf narrows interest to the subscribers that may read a stream.
+func readersOf(c stage.Context, stream string, interest func(string) bool) func(string) bool {
+	return func(to string) bool {
+		return interest(to) && !listenerOf(c).Withholds(message.NATSDelivery{Stream: stream, Subject: to})
+	}
+}
+
+// hasSubscriber reports whether a reader of the stream has exactly the subject and queue group.
+func hasSubscriber(c stage.Context, d message.NATSDelivery) bool {
 	l := listenerOf(c)
-	return l != nil && l.HasSubscriber(filter, queue)
+	return l != nil && l.HasSubscriber(d.Subject, d.Queue) && !l.Withholds(d)
 }
 
 // respondAfterDeliveries sends a response about consumers after the deliveries that it counts. A

@@ -46,7 +46,7 @@ func (s *Stream) saveConsumer(c stage.Context, k *consumer.Consumer, then func(c
 
 // infoOf returns a consumer as JetStream's API shows it.
 func (s *Stream) infoOf(c stage.Context, k *consumer.Consumer) *server.ConsumerInfo {
-	i := k.Info(c.Now(), clientsOf(c, k, s.interest(c)))
+	i := k.Info(c.Now(), clientsOf(c, s.name, k, s.interest(c)))
 	i.Config = config.ShownConsumer(i.Config)
 	i.Cluster = s.clusterInfo(c)
 	return i
@@ -157,7 +157,7 @@ func (s *Stream) updateConsumer(c stage.Context, before *consumer.Consumer, ask 
 	if s.definition.Stream.Retention == server.WorkQueuePolicy && s.checkWorkQueue(k) != nil {
 		return nil, server.NewJSConsumerWQConsumerNotUniqueError()
 	}
-	if err := config.CheckConsumerUpdate(&before.Config, k, clientsOf(c, before, s.interest(c))); err != nil {
+	if err := config.CheckConsumerUpdate(&before.Config, k, clientsOf(c, s.name, before, s.interest(c))); err != nil {
 		return nil, err
 	}
 	refiltered := !slices.Equal(consumer.Filters(&before.Config), consumer.Filters(k))
@@ -255,7 +255,7 @@ func (s *Stream) deliverNext(c stage.Context, k *consumer.Consumer, now time.Tim
 	if l := listenerOf(c); l != nil {
 		k.Room = l.Room
 	}
-	all := k.Deliver(now, clientsOf(c, k, interest))
+	all := k.Deliver(now, clientsOf(c, s.name, k, interest))
 	reportSkipped(c, k.TakeSkipped())
 	s.adviseState(c, k, "timeout")
 	if !slices.ContainsFunc(all, func(d consumer.Delivery) bool { return d.Sequence > 0 }) {

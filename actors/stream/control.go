@@ -42,7 +42,7 @@ func (s *Stream) control(c stage.Context, m *message.NATSMessage) {
 			s.send(message.NATSMessage{Subject: m.Reply, Header: []byte(noResponders)})
 			return
 		}
-		s.deliver(k.Request(c.Now(), m.Reply, m.Data, s.interest(c)))
+		s.deliver(k.Request(c.Now(), m.Reply, m.Data, readersOf(c, s.name, s.interest(c))))
 		s.agenda.wake(k.Name)
 	case !strings.HasPrefix(m.Subject, directGetPrefix) || m.Reply == "":
 	case len(s.reader.outputs) >= outputsMax:
@@ -80,7 +80,7 @@ func (s *Stream) ack(c stage.Context, name string, m *message.NATSMessage) {
 	}
 	at, _, _ := strings.Cut(m.Subject, "@")
 	s.adviseAck(c, name, at, m.Data)
-	a := k.Ack(c.Now(), at, m.Reply, m.Data, s.interest(c))
+	a := k.Ack(c.Now(), at, m.Reply, m.Data, readersOf(c, s.name, s.interest(c)))
 	s.deliver(a.Deliver)
 	s.expireConsumer(c, k)
 	var answer func(c stage.Context)

@@ -16,7 +16,7 @@ import (
 //
 // A new leader does not know the batch, and the client begins another one.
 type fastBatch struct {
-	id string
+	batchKey
 	// last is the number of the last message that counts. All up to stored are in the log, or left
 	// out, and acked is up to which the client knows that.
 	last, stored, acked uint64
@@ -38,9 +38,9 @@ type fastBatch struct {
 	due time.Time
 }
 
-// fastBatches are the open batches by their ids.
+// fastBatches are the open batches.
 type fastBatches struct {
-	open map[string]*fastBatch
+	open map[batchKey]*fastBatch
 	// checkAt is when they are looked at next; zero: there is none.
 	checkAt time.Time
 }
@@ -68,7 +68,7 @@ const (
 //
 // With ok instead of fail, the batch goes on when messages are missing.
 type fastPart struct {
-	id        string
+	batchKey
 	interval  uint64
 	gaps      bool
 	number    uint64
@@ -86,7 +86,8 @@ func parseFast(reply string) (p fastPart, ok bool) {
 		interval = 10
 	}
 	number, err := strconv.ParseUint(tokens[n-2], 10, 63)
-	p = fastPart{id: tokens[n-5], interval: uint64(min(interval, 1<<16-1)), gaps: tokens[n-3] == server.FastBatchGapOk, number: number, operation: tokens[n-1]}
+	p = fastPart{batchKey: batchKey{id: tokens[n-5]}, interval: uint64(min(interval, 1<<16-1)), gaps: tokens[n-3] == server.FastBatchGapOk,
+		number: number, operation: tokens[n-1]}
 	ok = err == nil && number > 0 && (p.gaps || tokens[n-3] == server.FastBatchGapFail)
 	switch p.operation {
 	case fastStart:
@@ -100,8 +101,9 @@ func parseFast(reply string) (p fastPart, ok bool) {
 }
 
 // publishFast takes a message of a fast batch.
-func (s *Stream) publishFast(c stage.Context, p *publish) {
+func (s *Stream) publishFast(c stage.Context, owner string, p *publish) {
 	part, ok := parseFast(p.reply)
+	part.owner = owner
 	var err *server.ApiError
 	switch {
 	case !s.definition.Stream.AllowBatchPublish:
@@ -120,7 +122,7 @@ func (s *Stream) publishFast(c stage.Context, p *publish) {
 
 func (s *Stream) addFast(c stage.Context, part *fastPart, p *publish) *server.ApiError {
 	f := &s.writer.fast
-	b := f.open[part.id]
+	b := f.open[part.batchKey]
 	if b == nil {
 		switch {
 		case part.number != 1 || part.operation == fastPing:
@@ -128,14 +130,14 @@ func (s *Stream) addFast(c stage.Context, part *fastPart, p *publish) *server.Ap
 		case len(f.open) >= fastOpenMax:
 			return server.NewJSBatchPublishTooManyInflightError()
 		}
-		b = &fastBatch{id: part.id, intervalMax: part.interval, gaps: part.gaps}
+		b = &fastBatch{batchKey: part.batchKey, intervalMax: part.interval, gaps: part.gaps}
 		if f.open == nil {
-			f.open = map[string]*fastBatch{}
+			f.open = map[batchKey]*fastBatch{}
 		}
-		f.open[part.id] = b
+		f.open[part.batchKey] = b
 	}
 	if err := checkLevel(p); err != nil {
-		delete(f.open, b.id)
+		delete(f.open, b.batchKey)
 		return err
 	}
 	b.reply = p.reply
@@ -248,7 +250,7 @@ func (s *Stream) fastRefused(c stage.Context, p *publish, err *server.ApiError) 
 	case !b.gaps && p.number == 1: // like a message without a batch
 		b.last = 0
 		b.failed = true
-		delete(s.writer.fast.open, b.id)
+		delete(s.writer.fast.open, b.batchKey)
 		s.refuse(c, b.reply, err)
 	default:
 		s.refuse(c, "", err)
@@ -264,14 +266,14 @@ func (s *Stream) fastRefused(c stage.Context, p *publish, err *server.ApiError) 
 
 // settleFast acknowledges what is stored, if that is enough, and answers the end of a batch.
 func (s *Stream) settleFast(c stage.Context, b *fastBatch) {
-	if s.writer.fast.open[b.id] != b {
+	if s.writer.fast.open[b.batchKey] != b {
 		return
 	}
 	if b.pending == 0 {
 		b.stored = b.last
 	}
 	if b.pending == 0 && b.ended {
-		delete(s.writer.fast.open, b.id)
+		delete(s.writer.fast.open, b.batchKey)
 		s.answer(c, b.reply, &server.PubAck{Stream: s.name, Sequence: b.sequence, BatchId: b.id, BatchSize: b.last})
 		return
 	}

@@ -158,8 +158,9 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 		return
 	}
 	p := publish{Record: Record{Subject: m.Subject, Time: c.Now().UnixMilli(), Data: m.Data}, reply: m.Reply}
-	if len(m.Header) > 0 {
-		p.Headers = content.ParseHeader(m.Header)
+	header, owner := message.CutBatchOwner(m.Header)
+	if len(header) > 0 {
+		p.Headers = content.ParseHeader(header)
 	}
 	if s.input.source != "" {
 		p.Subject, _ = s.input.apply(m.Subject)
@@ -177,17 +178,17 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 		return
 	}
 	p.key = key
-	err := s.checkSize(&p, len(m.Header))
+	err := s.checkSize(&p, len(header))
 	if err == nil && !p.fits() {
 		err = server.NewJSStreamMessageExceedsMaximumError()
 	}
 	if err == nil && strings.HasSuffix(p.reply, server.FastBatchSuffix) {
-		s.publishFast(c, &p)
+		s.publishFast(c, owner, &p)
 		return
 	}
 	if err == nil {
 		if id := p.headerValue(server.JSBatchId); id != "" {
-			s.publishAtomic(c, id, &p)
+			s.publishAtomic(c, batchKey{owner, id}, &p)
 			return
 		}
 		err = s.checkHeaders(&p)

@@ -101,10 +101,11 @@ func (s *Stream) startSnapshot(c stage.Context, q *apiRequest) {
 	s.watchTransfers(c)
 }
 
-// awaitClient begins to send a backup once somebody has subscribed to exactly its subject. After a
+// awaitClient begins to send a backup once a reader has subscribed to exactly its subject. After a
 // while it does so in any case.
 func (s *Stream) awaitClient(c stage.Context, n *snapshot) {
-	if n.awaited && (hasSubscriber(c, n.to, "") || c.Now().Sub(n.started) > subscribeWait) {
+	to := message.NATSDelivery{Stream: s.name, Subject: n.to, Exact: true, Backup: true}
+	if n.awaited && (hasSubscriber(c, to) || c.Now().Sub(n.started) > subscribeWait) {
 		n.awaited = false
 		s.continueSnapshot(c, n)
 	}

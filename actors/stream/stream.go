@@ -365,7 +365,7 @@ func (s *Stream) expire(c stage.Context) {
 	s.forgetFast(now)
 	for _, k := range s.agenda.takeDue(now) {
 		s.expireConsumer(c, k)
-		if k.Inactive(now, clientsOf(c, k, interest)) {
+		if k.Inactive(now, clientsOf(c, s.name, k, interest)) {
 			s.removeConsumer(c, k.Name, "409 Consumer Deleted")
 		}
 	}

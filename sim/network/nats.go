@@ -112,6 +112,9 @@ func (n *NATS) HasSubscriber(filter, queue string) bool {
 		slices.ContainsFunc(n.nodes, func(one *natsNode) bool { return slices.ContainsFunc(one.subscriptions, exact) })
 }
 
+// Withholds is part of message.NATSInterest. There is no access control.
+func (n *NATS) Withholds(message.NATSDelivery) bool { return false }
+
 // Room is part of message.NATSInterest. All clients read slowly for a moment in each second.
 func (n *NATS) Room(string) int {
 	if n.time.Elapsed()%time.Second < 20*time.Millisecond {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 
 // bridge connects the actors to the server in this process.
@@ -22,6 +23,8 @@ type bridge struct {
 	log   *slog.Logger
 	// mayReceive reports whether clients may receive something on a subject that they have chosen.
 	mayReceive func(subject string) bool
+	// rules returns nil without access control.
+	rules func() *rights.Rules
 	// closeSocket closes a client's socket. The server keeps its messages while a write is blocked.
 	closeSocket func(ip string, port int)
 	subscribers subscribers
@@ -75,6 +78,7 @@ func newBridge(st stage.Stage, log *slog.Logger, mayReceive func(string) bool) *
 	b := &bridge{stage: st, log: log, mayReceive: mayReceive, closed: make(chan struct{}), counts: map[subscription]int{},
 		routes: newRoutes(), interest: map[string]message.Address{}}
 	b.subscribers.exact = map[subscription]struct{}{}
+	b.rules = func() *rights.Rules { return nil }
 	b.readers.log = log
 	b.readers.setSlow = b.setSlow
 	b.limitMemory(&Options{})
@@ -100,6 +104,7 @@ func (b *bridge) open(s *server.Server, user, password string) error {
 			b.closeSocket(c.IP, c.Port)
 			_ = s.DisconnectClientByID(c.Cid) // it may be gone
 		}})
+	b.running.Go(b.watchRules)
 	b.running.Go(func() { b.readers.watch(s, b.closed) })
 	b.running.Go(func() {
 		for {
@@ -168,10 +173,12 @@ func (b *bridge) publish(all []message.NATSMessage, used [][]byte, toStreams boo
 	out := &b.conn.out
 	for len(all) > 0 {
 		first, n := &all[0], 1
-		for n < len(all) && all[n].Subject == first.Subject && all[n].Answer == first.Answer && fits(first) && fits(&all[n]) {
+		queues := b.subscribers.queuesOf(first.Subject)
+		for n < len(all) && all[n].Subject == first.Subject && all[n].Answer == first.Answer && fits(first) && fits(&all[n]) &&
+			(len(queues) == 0 || sameStream(first, &all[n])) {
 			n++
 		}
-		switch run := (outgoing{messages: all[:n], queues: b.subscribers.queuesOf(first.Subject)}); {
+		switch run := (outgoing{messages: all[:n], queues: queues}); {
 		case !toStreams && !b.mayReceive(first.Subject):
 			if time.Since(b.warned) > warningInterval {
 				b.warned = time.Now()
@@ -184,6 +191,9 @@ func (b *bridge) publish(all []message.NATSMessage, used [][]byte, toStreams boo
 		case first.Answer:
 			out.answers = append(out.answers, run)
 		default:
+			for _, one := range b.avoidStrangers(&run) {
+				out.addMessages(one)
+			}
 			out.addMessages(run)
 		}
 		all = all[n:]
@@ -268,6 +278,9 @@ func (b *bridge) noteSubscription(added bool, args [][]byte) {
 		s.queue = string(args[1])
 	}
 	b.subscribers.note(s, added)
+	if signature, ok := rights.ParseSignature(s.subject, s.queue); ok {
+		s.subject = signature.Filter // the filter itself may be known already
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if owner, ok := b.interest[s.subject]; ok && added {

@@ -97,6 +97,7 @@ func New(o Options, st stage.Stage) (*Listener, error) {
 	l := &Listener{opts: o, host: host, port: port, leaf: leaf, metadata: m, bridge: newBridge(st, o.Log, m.mayReceive),
 		user: randomText(), password: randomText(), name: fmt.Sprintf("troupe-%d-%s", o.Node, randomText()[:8])}
 	l.bridge.limitMemory(&o)
+	l.bridge.rules = m.rules
 	l.bridge.closeSocket = l.closeSocket
 	st.Spawn(message.NATSAt(o.Node), func() stage.Actor { return &gateway{bridge: l.bridge, listener: l} })
 	return l, nil

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 
 // subscribers are the subscriptions that the server reports to the bridge: those of clients at all
@@ -21,6 +22,8 @@ type subscribers struct {
 	queues subject.Routes[string]
 	// slow are the filters of slow readers, once for this node and once for all others.
 	slow subject.Routes[struct{}]
+	// signatures tell whose the subscriptions are. There are none without access control.
+	signatures subject.Routes[rights.Signature]
 }
 
 // note takes over that a subscription has its first subscriber, or has lost its last one.
@@ -35,7 +38,9 @@ func (s *subscribers) note(one subscription, added bool) {
 	} else {
 		delete(s.exact, one)
 	}
-	if one.queue != "" {
+	if signature, ok := rights.ParseSignature(one.subject, one.queue); ok {
+		setRoute(&s.signatures, signature.Filter, signature, added)
+	} else if one.queue != "" {
 		setRoute(&s.queues, one.subject, one.queue, added)
 	} else if filter, ok := strings.CutPrefix(one.subject, s.slowPrefix); ok && s.slowPrefix != "" {
 		setRoute(&s.slow, filter, struct{}{}, added)
@@ -79,6 +84,13 @@ func (s *subscribers) queuesOf(to string) []string {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.queues.Match(nil, to)
+}
+
+// signaturesOf returns those of the subscriptions that get the messages of a subject.
+func (s *subscribers) signaturesOf(to string) []rights.Signature {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.signatures.Match(nil, to)
 }
 
 // isSlow reports whether a slow reader gets the messages of a subject.

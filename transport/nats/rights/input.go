@@ -21,7 +21,9 @@ const verbMax = len("CONNECT " + lineEnd)
 // heldMessage is a message whose payload has to be decided on.
 type heldMessage struct {
 	subject string
-	check   payloadCheck
+	// check is nil if it needs no further right. fast is set if it is part of a fast batch.
+	check payloadCheck
+	fast  bool
 	// bytes are its line and what has arrived of its payload, whose parts begin at header and body.
 	bytes        []byte
 	header, body int
@@ -114,6 +116,7 @@ func (s *Session) connect(dst, text []byte) []byte {
 		return s.breakWith(dst, malformed)
 	}
 	s.connected = true
+	s.sendsHeaders = string(options["headers"]) == "true"
 	maps.DeleteFunc(options, func(name string, _ json.RawMessage) bool {
 		return strings.EqualFold(name, "user") || strings.EqualFold(name, "pass") || strings.EqualFold(name, "nkey")
 	})
@@ -149,9 +152,11 @@ func (s *Session) publish(dst []byte, fields [][]byte) []byte {
 	if e.reply != 0 && strings.HasPrefix(to, apiPrefix) && !strings.HasPrefix(to, pullPrefix) {
 		dst, fields[e.reply] = s.subscriptions.privateReply(dst, fields[e.reply])
 	}
-	if check := s.client.payloadCheck(to, e.header > 0, e.reply != 0); check != nil {
+	check, inBatch := s.client.payloadCheck(to, e.header > 0, e.reply != 0), s.mayBeInBatch(to, fields, e)
+	if check != nil || inBatch {
 		line := appendLine(nil, fields...)
-		s.held = &heldMessage{subject: to, check: check, bytes: line, header: len(line), body: len(line) + e.header}
+		s.held = &heldMessage{subject: to, check: check, fast: inBatch && isFast(fields, e),
+			bytes: line, header: len(line), body: len(line) + e.header}
 		return dst
 	}
 	s.noteChange(to)
@@ -162,11 +167,13 @@ func (s *Session) publish(dst []byte, fields [][]byte) []byte {
 func (s *Session) releaseMessage(dst []byte) []byte {
 	q := s.held
 	s.held = nil
-	if v := q.check(s.client, q.bytes[q.header:q.body], q.bytes[q.body:]); !v.Allowed {
-		return s.refusePublish(dst, q.subject, v)
+	if q.check != nil {
+		if v := q.check(s.client, q.bytes[q.header:q.body], q.bytes[q.body:]); !v.Allowed {
+			return s.refusePublish(dst, q.subject, v)
+		}
 	}
 	s.noteChange(q.subject)
-	return append(dst, q.bytes...)
+	return s.appendOwned(dst, q)
 }
 
 // refusePublish reports a refusal in the server's words, which clients parse.
@@ -200,7 +207,7 @@ func (s *Session) subscribe(dst []byte, fields [][]byte) []byte {
 	}
 	s.subscriptions.add(sub)
 	fields[last] = sub.serverID()
-	return appendLine(dst, fields...)
+	return appendLine(sub.appendSignature(dst, s.client.who), fields...)
 }
 
 func (s *Session) unsubscribe(dst []byte, fields [][]byte) []byte {
@@ -217,5 +224,5 @@ func (s *Session) unsubscribe(dst []byte, fields [][]byte) []byte {
 		return appendLine(dst, fields...)
 	}
 	s.subscriptions.remove(sub)
-	return appendLine(dst, fields[:2]...)
+	return sub.appendEnd(dst)
 }

@@ -87,6 +87,9 @@ func (s *Session) admit(fields [][]byte, e envelope) bool {
 		s.subscriptions.count(id)
 		return true
 	}
+	if mark == signatureMark && !delivery {
+		return false
+	}
 	fields[2] = fields[2][1:]
 	s.subscriptions.count(fields[2])
 	if !delivery && strings.HasPrefix(subject, privatePrefix) {

@@ -159,7 +159,7 @@ func (c *client) receive(s, reply string, ownInbox bool) verdict {
 // subscribe decides on a subscription. One that is allowed can match subjects that are not.
 func (c *client) subscribe(filter, queue string) verdict {
 	switch {
-	case strings.HasPrefix(filter, privatePrefix):
+	case strings.HasPrefix(filter, privatePrefix), strings.HasPrefix(queue, privatePrefix):
 		return forbidden(read, filter)
 	case c.super:
 		return allowed

@@ -24,6 +24,8 @@ type Session struct {
 	in, out frames
 	// connected is set after CONNECT. broken is set after a line for which the server disconnects.
 	connected, broken bool
+	// sendsHeaders is set if the client has announced headers.
+	sendsHeaders bool
 	// held is a message that waits for the rest of its payload; nil: none does.
 	held *heldMessage
 	// advisory is the same for an advisory about a request, on its way to the client.

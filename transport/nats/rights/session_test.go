@@ -1,15 +1,18 @@
 package rights
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 )
 
+var signatureLines = regexp.MustCompile(`SUB _TROUPE\.by\..*\n|UNSUB s.*\n`)
+
 // play runs a session of alice, who may use the stream orders. In each step, > is followed by what
 // the client sends and < by what the server sends, | ends a line, and => by what is passed on.
-// Bytes arrive in random pieces.
+// Bytes arrive in random pieces. Signatures are left out.
 func play(t *testing.T, steps ...string) {
 	t.Helper()
 	img := with(streams("orders", "secret"), rule(true, read, "orders"), rule(true, write, "orders"), rule(true, write, "drop"))
@@ -34,6 +37,7 @@ func play(t *testing.T, steps ...string) {
 					t.Fatal(err)
 				}
 			}
+			got = signatureLines.ReplaceAll(got, nil)
 			if string(got) != want {
 				t.Fatalf("%.200q became %.200q, want %.200q", sent, got, want)
 			}

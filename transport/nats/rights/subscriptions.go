@@ -19,9 +19,10 @@ const privatePrefix = "_TROUPE."
 // The server knows a subscription by one of these letters and the client's id. So a message that is
 // under way when its subscription ends can still be decided on.
 const (
-	inboxMark   = 'i' // the filter names an inbox
-	otherMark   = 'o'
-	privateMark = 'p' // the session's own subscription to private responses
+	inboxMark     = 'i' // the filter names an inbox
+	otherMark     = 'o'
+	privateMark   = 'p' // the session's own subscription to private responses
+	signatureMark = 's' // see signaturePrefix
 )
 
 // subscriptions are those of a restricted session.
@@ -71,7 +72,7 @@ func (all *subscriptions) count(id []byte) {
 	s.received++
 	if s.received == s.max {
 		all.remove(s)
-		all.ended = appendLine(all.ended, []byte("UNSUB"), s.serverID())
+		all.ended = s.appendEnd(all.ended)
 	}
 }
 
