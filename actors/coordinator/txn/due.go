@@ -31,6 +31,7 @@ func earlier(a, b time.Time) time.Time {
 
 // Expire is part of brain.StateMachine.
 func (t *Transactions) Expire(now time.Time) brain.Effects {
+	t.followClock(now)
 	t.effects.Replies = t.holds.expire(now)
 	if !t.retryAt.IsZero() && !t.retryAt.After(now) {
 		t.resendMarkers(now)
@@ -46,9 +47,17 @@ func (t *Transactions) Expire(now time.Time) brain.Effects {
 	return t.takeEffects(now)
 }
 
+// followClock keeps transactions from outlasting their timeout when the clock has been set back.
+func (t *Transactions) followClock(now time.Time) {
+	if now.Before(t.abortChecked) {
+		t.abortChecked = now
+	}
+}
+
 // abortTimedOut is S97.
 func (t *Transactions) abortTimedOut(now time.Time) {
 	for _, x := range t.allOpen() {
+		x.started = min(x.started, now.UnixMilli()) // the clock may have been ahead
 		if now.UnixMilli()-x.started > x.timeout.Milliseconds() {
 			t.abort(now, x)
 		}

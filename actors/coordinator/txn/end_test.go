@@ -230,6 +230,16 @@ func TestCommitAfterATimeout(t *testing.T) {
 	code(t, s.end(100, 0, true, 2).Code, message.InvalidTxnState)
 }
 
+func TestTimeoutAfterTheClockWasSetBack(t *testing.T) {
+	s := newHarness(t)
+	s.init()
+	s.now = s.now.Add(-time.Hour)
+	s.add(100, 0, a0)
+	s.pass(time.Minute + bounds.AbortCheckInterval)
+	s.mark(message.OK)
+	s.expect("CompleteAbort", 100, 1)
+}
+
 // TestNewInstanceAfterATimeout checks that a new instance takes the place of a producer whose
 // transaction has timed out.
 func TestNewInstanceAfterATimeout(t *testing.T) {

@@ -85,6 +85,7 @@ func (t *Transactions) txnVersion() int16 { return t.image.Feature(message.Trans
 
 // Decide is part of brain.StateMachine.
 func (t *Transactions) Decide(now time.Time, from brain.Caller, ask any) (out brain.Effects, known bool) {
+	t.followClock(now)
 	if !t.decide(now, waitingRequest{from, ask, now.Add(t.holds.longest)}, noProducerID) {
 		return brain.Effects{}, false
 	}
