@@ -36,6 +36,7 @@ import (
 
 var (
 	seedFlag   = flag.Uint64("chaos.seed", 0, "run chaos tests with this `seed` only")
+	afterFlag  = flag.Uint64("chaos.after", 0, "begin after this `seed`, so that processes can share the seeds")
 	seedsFlag  = flag.Int("chaos.seeds", 0, "run chaos tests with up to this `number` of seeds, whatever their plans have")
 	shrinkFlag = flag.Duration("chaos.shrink", time.Minute, "look for the faults that a failing seed needs for this `time`; 0 for none")
 	strictFlag = flag.Bool("chaos.strict", false, "fail a chaos test if a seed is skipped")
@@ -87,7 +88,7 @@ func Run(t *testing.T, p Plan, test func(t *testing.T, c *Cluster)) {
 	var skipped []*seedRun
 	want := cmp.Or(*seedsFlag, p.Seeds, 1)
 	for n := 1; n <= want+len(skipped) && len(skipped) <= want+skippedMax && !t.Failed(); n++ {
-		s := &seedRun{plan: &p, function: test, test: t.Name(), call: call, seed: cmp.Or(*seedFlag, uint64(n))}
+		s := &seedRun{plan: &p, function: test, test: t.Name(), call: call, seed: cmp.Or(*seedFlag, *afterFlag+uint64(n))}
 		t.Run(fmt.Sprintf("seed=%d", s.seed), s.run)
 		if s.skipped != "" {
 			skipped = append(skipped, s)
