@@ -91,7 +91,7 @@ func (s *session) commitLast(of func(*partition) bool, commit bool) {
 		if p.unsaved() {
 			s.log.often("handled records are not committed, and may be handled again", "topic", p.Topic, "partition", p.Partition)
 		}
-		if p.unsaved() && !s.transactional {
+		if p.done.known() {
 			s.left[p.TopicPartition] = p
 		}
 		scheduler.remove(p)

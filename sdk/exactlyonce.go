@@ -48,6 +48,9 @@ func (s *session) commitTransaction(ctx context.Context) error {
 	case err == nil:
 		scheduler.committed(results, updates)
 		t.limit = min(2*t.limit, transactionResultsMax)
+		t.singly = false
+	case refused && len(results) == 1 && len(results[0].outputs) > 1 && tooLarge(refusal) && !t.singly:
+		t.singly = true
 	case refused && len(results) == 1:
 		scheduler.outbox.count(results, -1)
 		s.replaceOutputs(&results[0], refusal)

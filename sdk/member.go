@@ -45,7 +45,7 @@ type member struct {
 	troubles troubles
 	// initial has the topics as the member first saw them. It is nil before.
 	initial map[string]topicState
-	// left has partitions that were given up with handled records that are not committed.
+	// left has the partitions that were given up. Their progress can be ahead of the commits.
 	left map[TopicPartition]*partition
 }
 

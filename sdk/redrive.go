@@ -202,27 +202,12 @@ func (r *redrive) returnPartition(ctx context.Context, topic string, partition i
 	if err != nil {
 		return err
 	}
-	var letters []Letter
-	var records []*kgo.Record
+	var letters []returning
 	var size volume
 	commit := func(next int64) error {
-		if len(records) > 0 && !r.options.DryRun {
-			moved := place.after(r.filter, next)
-			err := r.client.transact(ctx, r.pool, func(tx context.Context) error { return r.client.addAll(tx, records) },
-				func(ctx context.Context, p *txnProducer) error { return r.movePlace(ctx, p, place, moved) })
-			if err != nil {
-				return err
-			}
-			place = moved
-		}
-		r.returned += len(records)
-		for _, letter := range letters {
-			if r.options.Report != nil {
-				r.options.Report(letter)
-			}
-		}
-		letters, records, size = nil, nil, volume{}
-		return nil
+		err := r.returnLetters(ctx, &place, letters, next)
+		letters, size = nil, volume{}
+		return err
 	}
 	err = r.client.scan(ctx, topic, partition, max(start, place.offset), end, func(from *kgo.Record) error {
 		if lastHeader(from, "dead-letter-group") != r.group || !r.filter.matches(from) || place.covers(from) {
@@ -233,11 +218,8 @@ func (r *redrive) returnPartition(ctx context.Context, topic string, partition i
 		if err != nil {
 			return err
 		}
-		letters = append(letters, letter)
+		letters = append(letters, returning{letter, record})
 		size.add(payloadSize(cmp.Or(record, from)))
-		if record != nil {
-			records = append(records, record)
-		}
 		if size.fits(volume{records: 1}, redriveChunk) {
 			return nil
 		}
@@ -247,6 +229,49 @@ func (r *redrive) returnPartition(ctx context.Context, topic string, partition i
 		return err
 	}
 	return commit(end)
+}
+
+// returning is a letter and its record, which is nil if the letter has an Err.
+type returning struct {
+	Letter
+	record *kgo.Record
+}
+
+// returnLetters writes the records of letters, and moves the place to next. If a broker refuses one
+// of them, it tries each half, so that only that letter stays.
+func (r *redrive) returnLetters(ctx context.Context, place *redrivePlace, letters []returning, next int64) error {
+	var records []*kgo.Record
+	for _, l := range letters {
+		if l.record != nil {
+			records = append(records, new(*l.record))
+		}
+	}
+	if len(records) > 0 && !r.options.DryRun {
+		moved := place.after(r.filter, next)
+		err := r.client.transact(ctx, r.pool, func(tx context.Context) error { return r.client.addAll(tx, records) },
+			func(ctx context.Context, p *txnProducer) error { return r.movePlace(ctx, p, *place, moved) })
+		switch half := len(letters) / 2; {
+		case err == nil:
+			*place = moved
+		case errors.Is(err, ErrOutcomeUnknown) || !(&outputError{err}).ofRecord():
+			return err
+		case half == 0:
+			letters[0].Err = err
+			records = nil
+		default:
+			if err := r.returnLetters(ctx, place, letters[:half], letters[half].LetterOffset); err != nil {
+				return err
+			}
+			return r.returnLetters(ctx, place, letters[half:], next)
+		}
+	}
+	r.returned += len(records)
+	for _, l := range letters {
+		if r.options.Report != nil {
+			r.options.Report(l.Letter)
+		}
+	}
+	return nil
 }
 
 // addAll puts records into the transaction of a context.

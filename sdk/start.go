@@ -98,8 +98,11 @@ func (s *session) startOf(p *partition, at kgo.Offset) kgo.Offset {
 	switch {
 	case ours && c.topicID != p.topicID: // a late commit for an earlier topic of this name
 		return kgo.NewOffset().AtStart()
-	case left != nil && left.topicID == p.topicID && (left.committed == p.committed || left.sent == p.committed):
-		p.done = left.done.clone() // nobody else has worked on it
+	case left != nil && left.topicID == p.topicID && s.continues(left, p.committed):
+		p.done = left.done.clone()
+		if s.transactional {
+			p.done = left.stored.clone()
+		}
 		p.newest = left.newest
 		p.changes++
 		return kgo.NewOffset().At(p.done.offset()).WithEpoch(p.done.spans[0].epoch)
@@ -110,6 +113,12 @@ func (s *session) startOf(p *partition, at kgo.Offset) kgo.Offset {
 		return kgo.NewOffset().AtStart() // all of its records are newer than the group
 	}
 	return at
+}
+
+// continues reports whether a member knows more of a partition that it had than the commit: that
+// has expired, or nobody has worked on the partition since.
+func (m *member) continues(left *partition, committed position) bool {
+	return committed.offset < 0 || !m.transactional && left.unsaved() && (left.committed == committed || left.sent == committed)
 }
 
 // settleStart makes a partition's progress fit the offset at which its fetches start. If that is no

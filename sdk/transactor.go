@@ -24,7 +24,9 @@ type transactor struct {
 	// open is true if a closed producer may have left a transaction.
 	open bool
 	// limit is how many results the next transaction takes.
-	limit        int
+	limit int
+	// singly is true if each output gets a batch of its own, because a batch was too large.
+	singly       bool
 	missingSince time.Time
 }
 
@@ -150,6 +152,9 @@ func (t *transactor) write(ctx context.Context, results []result) error {
 		for _, output := range results[i].outputs {
 			r := *output // franz-go changes it, and an earlier producer may still have it
 			t.producer.Produce(ctx, &r, promise)
+			if t.singly {
+				_ = t.producer.Flush(ctx) // it fails only when ctx has ended
+			}
 		}
 	}
 	promise(nil, nil)

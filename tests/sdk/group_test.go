@@ -280,3 +280,66 @@ func TestGroupRefusesOptionsThatBreakAGuarantee(t *testing.T) {
 		failsWith(t, g.Consume(context.Background(), (&calls{}).handle), "own dead letters")
 	})
 }
+
+func TestOutputsThatFitOneByOneAreWritten(t *testing.T) {
+	oneNode(t, func(t *testing.T, c *chaos.Cluster) {
+		c.CreateTopic("pages", 1, "max.message.bytes=3000")
+		c.Write("orders", kgo.StringRecord("book"))
+		client := connect(t, c, kgo.ProducerBatchCompression(kgo.NoCompression()))
+		background(t, func(ctx context.Context) error {
+			return texts(client, "orders").Group("billing").Transact(ctx, func(tx context.Context, _ sdk.Record[string]) error {
+				page := sdk.Record[string]{Value: strings.Repeat("x", 1000)}
+				return texts(client, "pages").ProduceBatch(tx, slices.Repeat([]sdk.Record[string]{page}, 20))
+			})
+		})
+		c.AwaitGroup("billing")
+		if n := len(c.ReadAll("pages")); n != 20 {
+			t.Errorf("%d pages are written", n)
+		}
+	})
+}
+
+func TestMemberKeepsItsPlaceWhenItsOffsetsExpire(t *testing.T) {
+	settings := map[string]string{"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "10000"}
+	chaos.Run(t, chaos.Plan{Nodes: 1, Limit: time.Hour, Settings: settings}, func(t *testing.T, c *chaos.Cluster) {
+		c.Write("orders", records(5, 5)...)
+		client := connect(t, c)
+		background(t, func(ctx context.Context) error {
+			return texts(client, "orders").Group("billing").Transact(ctx, func(tx context.Context, r sdk.Record[string]) error {
+				return texts(client, "bills").Produce(tx, "", r.Value)
+			})
+		})
+		c.AwaitGroup("billing")
+		c.CutOffClients()
+		time.Sleep(5 * time.Minute)
+		c.Heal()
+		c.Write("orders", kgo.StringRecord("last"))
+		time.Sleep(2 * time.Minute)
+		if bills := embed.Values(c.ReadAll("bills")); len(bills) != 6 {
+			t.Errorf("the bills are %q", bills)
+		}
+	})
+}
+
+func TestRefusedLetterHoldsUpNoOther(t *testing.T) {
+	oneNode(t, func(t *testing.T, c *chaos.Cluster) {
+		c.CreateTopic("orders", 1, "cleanup.policy=compact")
+		letters := []*kgo.Record{letterOf("billing", "late", "a", 0), letterOf("billing", "late", "b", 1), letterOf("billing", "late", "c", 2)}
+		for _, l := range letters {
+			l.Key = l.Value
+		}
+		letters[1].Key = nil
+		c.Write("orders.dead-letters", letters...)
+		var refused []int64
+		options := sdk.RedriveOptions{DeadLetters: []string{"orders.dead-letters"}, Report: func(l sdk.Letter) {
+			if l.Err != nil {
+				refused = append(refused, l.Offset)
+			}
+		}}
+		n, err := connect(t, c).Redrive(context.Background(), "billing", options)
+		if succeeds(t, err); n != 2 || !slices.Equal(refused, []int64{1}) {
+			t.Errorf("%d letters are returned, and those of the offsets %v refused", n, refused)
+		}
+		topicHas(t, c, "orders", "a", "c")
+	})
+}
