@@ -10,7 +10,7 @@ import (
 
 // sourcePositions has the last sequence that was copied from each source, by sourceKey. The headers
 // of the copies have it, too. It is stored with the stream's state, because limits, consumers and
-// compaction remove those.
+// compaction remove those. After an unclean election of an origin it also has an electionKey.
 type sourcePositions map[string]uint64
 
 // sourceKey names one of the streams that have had a source's name. Copies of earlier versions have
@@ -57,5 +57,8 @@ func (s *Stream) noteSource(c stage.Context, u *upstream, sequence uint64) {
 		maps.DeleteFunc(s.sources, func(other string, _ uint64) bool { return strings.HasPrefix(other, sourceKey(u.identity, "")) })
 	}
 	s.sources[key] = sequence
+	if u.loss.compared > 0 {
+		s.sources[u.electionKey()] = uint64(u.loss.compared)
+	}
 	s.saveSoon(c, sourcesValue)
 }

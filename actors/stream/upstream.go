@@ -44,6 +44,7 @@ type upstream struct {
 	// missing is set while there is no such stream.
 	missing  bool
 	activeAt time.Time
+	loss     originLoss
 }
 
 // readUpstream is a message to self: continue to copy. An upstream has one of these under way, or
@@ -132,6 +133,10 @@ func (s *Stream) readNext(c stage.Context, u *upstream) {
 	if origin := hex.EncodeToString(t.ID[:4]); origin != u.origin {
 		u.origin = origin
 		u.next = 0
+		u.loss = originLoss{compared: int32(s.sources[u.electionKey()])}
+	}
+	if s.askForLoss(c, u, t, partition) {
+		return
 	}
 	ask := &message.ReadStream{From: int64(s.place(u)), Filters: u.filters}
 	if ask.From == 0 && u.config.OptStartTime != nil {
@@ -244,7 +249,7 @@ func (s *Stream) upstreamFailed(c stage.Context) bool {
 // sourceInfo returns an upstream as JetStream's API shows it.
 func (u *upstream) sourceInfo(now time.Time) *server.StreamSourceInfo {
 	i := &server.StreamSourceInfo{Name: u.config.Name, FilterSubject: u.config.FilterSubject, SubjectTransforms: u.config.SubjectTransforms, Active: -1, External: u.config.External,
-		Lag: u.lag + uint64(len(u.waiting)), Error: u.refusal}
+		Lag: u.lag + uint64(len(u.waiting)), Error: cmp.Or(u.refusal, u.loss.diverged)}
 	if u.missing {
 		i.Error = server.NewJSStreamNotFoundError()
 	}

@@ -112,7 +112,7 @@ var outcomeTexts = map[recovery.Outcome]string{
 	recovery.NoReplica: "nothing: the metadata has no replica on a survivor",
 }
 
-// keepsText says what a partition keeps. It promises nothing for a replica that was not read.
+// keepsText describes what a partition keeps. It promises nothing for a replica that was not read.
 func keepsText(p recovery.Partition) string {
 	if p.Outcome == recovery.InSync && p.End < 0 {
 		return "what this replica has: it was in sync, but its directory was not read"

@@ -247,3 +247,52 @@ func TestUncleanElectionMovesJetStreamConsumersBack(t *testing.T) {
 	pass("new")
 	c.awaitLog(1, "consumer moved back")
 }
+
+func TestSourcesMoveBackAndMirrorsReportIt(t *testing.T) { afterEachLoss(t, testCopiesAfterLoss) }
+
+func testCopiesAfterLoss(t *testing.T, lose func(*cluster)) {
+	c := newCluster(t)
+	c.awaitInSync()
+	conn, err := nats.Connect(c.Node(3).NATS, nats.IgnoreDiscoveredServers(), nats.ReconnectWait(100*time.Millisecond), nats.MaxReconnects(-1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	js, err := jetstream.New(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	origin := &jetstream.StreamSource{Name: "pair"}
+	for _, config := range []jetstream.StreamConfig{{Name: "pair", Replicas: 2},
+		{Name: "mirror", Replicas: 3, Mirror: origin}, {Name: "sourced", Replicas: 3, Sources: []*jetstream.StreamSource{origin}}} {
+		if _, err := js.CreateStream(c.context(), config); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.placePair()
+	await := func(name string, holds func(*jetstream.StreamInfo) bool) {
+		c.eventually("the state of "+name, func() bool {
+			s, err := js.Stream(t.Context(), name)
+			return err == nil && holds(s.CachedInfo())
+		})
+	}
+	pass := func(text string, copies uint64) {
+		c.eventually(text+" published", func() bool {
+			_, err := js.Publish(t.Context(), "pair", []byte(text), jetstream.WithMsgID(text))
+			return err == nil
+		})
+		await("sourced", func(i *jetstream.StreamInfo) bool { return i.State.Msgs == copies })
+	}
+	pass("kept", 1)
+	c.stop(1)
+	pass("lost", 2)
+	await("mirror", func(i *jetstream.StreamInfo) bool { return i.State.Msgs == 2 })
+	lose(c)
+	pass("new", 3)
+	c.awaitLogOfAny("source moved back")
+	c.awaitLogOfAny("mirror differs from its origin")
+	c.eventually("an error in the mirror's info", func() bool {
+		m, err := conn.Request("$JS.API.STREAM.INFO.mirror", nil, time.Second)
+		return err == nil && strings.Contains(string(m.Data), "lost its messages from sequence 2 on")
+	})
+}
