@@ -24,7 +24,8 @@ func (l *Listener) Withholds(d message.NATSDelivery) bool {
 }
 
 // avoidStrangers takes those queue groups from a run of deliveries that have a member who may not
-// read the stream. It returns copies of the run that go to another member of each.
+// read the stream, or only a part of it while another may read all. It returns copies of the run
+// that go to another member of each.
 func (b *bridge) avoidStrangers(run *outgoing) (copies []outgoing) {
 	if len(run.queues) == 0 {
 		return nil
@@ -38,7 +39,8 @@ func (b *bridge) avoidStrangers(run *outgoing) (copies []outgoing) {
 	run.queues = slices.DeleteFunc(run.queues, func(queue string) bool {
 		members := slices.DeleteFunc(slices.Clone(all), func(s rights.Signature) bool { return s.Queue != queue })
 		count := len(members)
-		members = slices.DeleteFunc(members, func(s rights.Signature) bool { return !r.MayConsume(s.Who, stream, false) })
+		whole := slices.ContainsFunc(members, func(s rights.Signature) bool { return r.MayConsume(s.Who, stream, true) })
+		members = slices.DeleteFunc(members, func(s rights.Signature) bool { return !r.MayConsume(s.Who, stream, whole) })
 		if len(members) == count || len(members) == 0 {
 			return false
 		}

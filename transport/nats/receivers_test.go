@@ -40,7 +40,21 @@ func TestStrangersAreNoClientsOfAStream(t *testing.T) {
 }
 
 func TestStrangersTakeNothingFromAQueueGroup(t *testing.T) {
-	l, _ := secured(t, topicRule(kmsg.ACLOperationRead))
+	checkQueueGroupAvoidsGuest(t)
+}
+
+func TestMembersWithDeniedSubjectsTakeNothingFromAQueueGroup(t *testing.T) {
+	right := topicRule(kmsg.ACLOperationRead)
+	right.Principal = "User:guest"
+	denial := *right
+	denial.Name = "orders.1"
+	denial.Permission = kmsg.ACLPermissionTypeDeny
+	checkQueueGroupAvoidsGuest(t, right, &denial)
+}
+
+func checkQueueGroupAvoidsGuest(t *testing.T, rules ...*message.ACLRecord) {
+	t.Helper()
+	l, _ := secured(t, append(rules, topicRule(kmsg.ACLOperationRead))...)
 	guest, _ := client(t, l, "guest")
 	alice, _ := client(t, l, "alice")
 	must(guest.QueueSubscribeSync("_INBOX.known.*", "q"))
