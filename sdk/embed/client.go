@@ -134,7 +134,9 @@ const createTopicTimeout = time.Second
 func createTopic(ctx context.Context, client *kgo.Client, partitions int32, configs map[string]*string, topic string) error {
 	admin := kadm.NewClient(client)
 	admin.SetTimeoutMillis(int32(createTopicTimeout.Milliseconds()))
-	for late := false; ; late = true {
+	// franz-go repeats a request whose connection breaks, so even the first attempt can be late.
+	before, err := admin.ListTopics(kadm.WithAuthorizedOps(ctx)) // not from a cache
+	for late := err == nil && !before.Has(topic); ; late = true {
 		_, err := admin.CreateTopic(ctx, partitions, -1, configs, topic)
 		switch {
 		case late && errors.Is(err, kerr.TopicAlreadyExists): // an earlier attempt was carried out
