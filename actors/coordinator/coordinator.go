@@ -208,10 +208,14 @@ func (k *Coordinator) applyEffects(c stage.Context, out brain.Effects) {
 	k.setTimer(c)
 }
 
+// clockJump is how late a timer must be to count as set by a clock that has jumped ahead since.
+const clockJump = 30 * time.Second
+
 // setTimer sets the timer for what is due next.
 func (k *Coordinator) setTimer(c stage.Context) {
 	due := k.machine.Due()
-	if due.IsZero() || !k.timerAt.IsZero() && !due.Before(k.timerAt) {
+	overdue := c.Now().Sub(k.timerAt) > clockJump
+	if due.IsZero() || !k.timerAt.IsZero() && !due.Before(k.timerAt) && !overdue {
 		return // a timer that fires too early is set again
 	}
 	k.timer.Stop()

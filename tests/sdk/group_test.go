@@ -343,3 +343,20 @@ func TestRefusedLetterHoldsUpNoOther(t *testing.T) {
 		topicHas(t, c, "orders", "a", "c")
 	})
 }
+
+func TestGroupRebalancesAfterTheBrokersClockHasJumped(t *testing.T) {
+	oneNode(t, func(t *testing.T, c *chaos.Cluster) {
+		c.CreateTopic("orders", 1)
+		line, handled := &cable{cluster: c}, &calls{}
+		consume(t, texts(connect(t, c, kgo.Dialer(line.dial)), "orders").Group("billing"), handled.handle)
+		time.Sleep(10 * time.Second)
+		c.SkewClock(1, -time.Hour)
+		time.Sleep(time.Minute)
+		c.SkewClock(1, 0)
+		time.Sleep(10 * time.Second)
+		line.unplug()
+		consume(t, texts(connect(t, c), "orders").Group("billing"), handled.handle)
+		c.Write("orders", kgo.StringRecord("order"))
+		handled.await(t, 1)
+	})
+}
