@@ -91,10 +91,10 @@ func (b *Broker) isRegistered(c stage.Context) bool {
 func (b *Broker) startPartitions(c stage.Context) {
 	b.applyWholeImage(c)
 	b.partitionsStarted = true
-	if img, files, self := b.image, c.FS(), c.Self().Node; img.Recoveries() > 0 {
+	if img, files, self := b.image, c.FS(), c.Self().Node; img.Recoveries() > 0 || hadUncleanElection(img) {
 		c.Offload(cleanupCost, func() any { return findStrays(files, img, self) })
 	} else {
-		b.finishStart(c, nil)
+		b.finishStart(c, &straysFound{})
 	}
 	for _, w := range b.startWaiters {
 		c.Answer(w, &message.Serving{})
@@ -105,9 +105,10 @@ func (b *Broker) startPartitions(c stage.Context) {
 
 // finishStart has the journal and the data directory drop what belongs neither to this node's
 // partitions nor to those that are being set aside.
-func (b *Broker) finishStart(c stage.Context, strays []message.PartitionID) {
-	c.Send(message.DiskAt(c.Self().Node), &message.PartitionsStarted{Partitions: append(localPartitions(b.image, c.Self().Node), strays...)})
-	b.removeLeftovers(c, strays)
+func (b *Broker) finishStart(c stage.Context, found *straysFound) {
+	kept := slices.Concat(localPartitions(b.image, c.Self().Node), found.strays, found.moved)
+	c.Send(message.DiskAt(c.Self().Node), &message.PartitionsStarted{Partitions: kept})
+	b.removeLeftovers(c, found.strays)
 }
 
 // localPartitions returns the partitions with a replica on a node, ordered by topic name.
@@ -192,7 +193,11 @@ func (b *Broker) stopReplica(c stage.Context, id message.PartitionID, reassigned
 		return
 	}
 	at := message.PartitionAt(c.Self().Node, id)
-	c.Send(at, &message.DeleteReplica{Reassigned: reassigned})
+	if reassigned && b.mayHaveOnlyCopy(id, c.Self().Node) {
+		c.Send(at, &message.SetAsideReplica{UnlessCompared: true})
+	} else {
+		c.Send(at, &message.DeleteReplica{Reassigned: reassigned})
+	}
 	c.Watch(at) // a replica that has failed for good terminated earlier
 	delete(b.failed, id)
 	b.stopCoordinator(c, id, reassigned)
@@ -241,6 +246,9 @@ func (b *Broker) updatePartition(c stage.Context, t *image.Topic, index int32, m
 		b.updateCoordinator(c, id, l)
 		b.updateStream(c, id, l)
 	case !mine && wasMine:
+		if p.Unclean.Last() != was.Unclean.Last() { // the replica has missed the election
+			c.Send(at, b.leadership(c, t, index, config))
+		}
 		b.stopReplica(c, id, true)
 	}
 }

@@ -24,18 +24,21 @@ const (
 // straysFound lists the replicas on disk that recovered metadata does not assign to this node.
 type straysFound struct {
 	strays []message.PartitionID
-	err    error
+	// moved are other replicas on disk that have moved away, of partitions with an unclean election.
+	// They may set their records aside too, so the journal keeps their entries.
+	moved []message.PartitionID
+	err   error
 }
 
 // findStrays looks for such replicas, unless an earlier start has found none since the recovery.
 func findStrays(files vfs.FS, img *image.Image, self message.NodeID) *straysFound {
 	want := binary.BigEndian.AppendUint32(nil, uint32(img.Recoveries()))
-	if _, checked, err := snapshot.Load(files, recoveriesFile); err == nil && slices.Equal(checked, want) {
-		return &straysFound{}
-	}
 	topics, _, err := listStoredTopics(files)
 	if err != nil {
 		return &straysFound{err: err}
+	}
+	if _, checked, err := snapshot.Load(files, recoveriesFile); img.Recoveries() == 0 || err == nil && slices.Equal(checked, want) {
+		return &straysFound{moved: movedAfterUncleanElection(topics, img, self)}
 	}
 	removed := slices.Collect(img.RemovedTopics())
 	var strays []message.PartitionID
@@ -49,14 +52,49 @@ func findStrays(files vfs.FS, img *image.Image, self message.NodeID) *straysFoun
 	if len(strays) == 0 {
 		err = snapshot.Save(files, recoveriesFile, recoveriesFormat, want)
 	}
-	return &straysFound{strays, err}
+	return &straysFound{strays: strays, err: err}
+}
+
+func hadUncleanElection(img *image.Image) bool {
+	for t := range img.Topics() {
+		if slices.ContainsFunc(t.Partitions, func(p image.Partition) bool { return len(p.Unclean) > 0 }) {
+			return true
+		}
+	}
+	return false
+}
+
+func movedAfterUncleanElection(stored []storedTopic, img *image.Image, self message.NodeID) (moved []message.PartitionID) {
+	for _, t := range stored {
+		for _, id := range t.partitions {
+			if _, p := img.Partition(id); p != nil && !p.IsReplica(self) && len(p.Unclean) > 0 {
+				moved = append(moved, id)
+			}
+		}
+	}
+	return moved
+}
+
+// mayHaveOnlyCopy reports whether a replica that has moved away may have records that an unclean
+// election has lost. It has none if it was last seen in sync, after that election.
+func (b *Broker) mayHaveOnlyCopy(id message.PartitionID, self message.NodeID) bool {
+	_, p := b.image.Partition(id)
+	if p == nil || len(p.Unclean) == 0 {
+		return false
+	}
+	before, known := b.topics[id.Topic]
+	if !known {
+		return true
+	}
+	was := before.topic.Partition(id.Index)
+	return was == nil || was.Unclean.Last() != p.Unclean.Last() || !slices.Contains(was.ISR, self)
 }
 
 // setStraysAside has each stray replica set its records aside and end. The journal keeps their
 // entries until then. After an error nothing is removed, and the next start looks again.
 func (b *Broker) setStraysAside(c stage.Context, m *straysFound) {
 	if m.err != nil {
-		c.Log().Error("replicas not compared with the recovered metadata: restart this node", "err", m.err)
+		c.Log().Error("replicas not compared with the metadata: restart this node", "err", m.err)
 		return
 	}
 	for _, id := range m.strays {
@@ -76,5 +114,5 @@ func (b *Broker) setStraysAside(c stage.Context, m *straysFound) {
 		c.Watch(at)
 		b.stoppingReplicas[id.Topic] = append(b.stoppingReplicas[id.Topic], id.Index)
 	}
-	b.finishStart(c, m.strays)
+	b.finishStart(c, m)
 }

@@ -26,9 +26,12 @@ type Leadership struct {
 	UncleanEpoch int32
 }
 
-// SetAsideReplica is DeleteReplica for a replica that recovered metadata does not assign to this
-// node. It may be the only one with its records, so they are set aside first.
-type SetAsideReplica struct{}
+// SetAsideReplica is DeleteReplica for a replica that is not assigned to this node after a recovery
+// or an unclean election. It may be the only one with its records, so they are set aside first.
+type SetAsideReplica struct {
+	// UnlessCompared: a log that has agreed with a leader's since the election is only deleted.
+	UnlessCompared bool
+}
 
 // DeleteReplica ends a replica whose topic was deleted or whose partition has moved to other nodes.
 // The replica answers all waiting requests, deletes its files and stops.

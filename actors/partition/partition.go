@@ -374,7 +374,7 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 	case *message.RepairFetch:
 		p.serveRepair(c, r.from, m)
 	case *message.SetAsideReplica:
-		p.setAsideAndDelete(c)
+		p.setAsideAndDelete(c, m)
 	case *message.Damaged: // a reader has found it
 		p.damageFound(c, *m)
 	case *message.Sweep:

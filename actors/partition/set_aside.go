@@ -127,10 +127,10 @@ func (s *setAside) done(c stage.Context, m *setAsideDone) {
 	s.failed = m.err != nil
 }
 
-// setAsideAndDelete deletes the replica once its whole log is set aside.
-func (p *Partition) setAsideAndDelete(c stage.Context) {
-	p.setAside.deletes = true
-	if p.log.Start() == p.log.End() || p.setAside.covers(c, p.localLog(), p.log.Start()) {
+// setAsideAndDelete deletes the replica once its whole log is set aside, if it needs to be.
+func (p *Partition) setAsideAndDelete(c stage.Context, m *message.SetAsideReplica) {
+	p.setAside.deletes = p.setAside.deletes || !m.UnlessCompared || p.awaitsComparison()
+	if !p.setAside.deletes || p.log.Start() == p.log.End() || p.setAside.covers(c, p.localLog(), p.log.Start()) {
 		p.deleteReplica(c, &message.DeleteReplica{Reassigned: true})
 	}
 }

@@ -54,6 +54,12 @@ func (c *cluster) write(client *kgo.Client, value string, n int) {
 func (c *cluster) electStale() {
 	c.t.Helper()
 	c.Node(2).Kill()
+	c.electFirst()
+}
+
+// electFirst starts node 1 and elects it, while node 2 does not answer.
+func (c *cluster) electFirst() {
+	c.t.Helper()
 	c.Node(1).Begin()
 	client := c.NewClient(c.t)
 	c.eventually("node 1 elected", func() bool {
@@ -159,6 +165,37 @@ func TestSavedHighWatermarksSetRecordsAside(t *testing.T) {
 	c.electStale()
 	c.Node(2).Start()
 	c.wantAside(2, 10, 20)
+}
+
+// TestAReplicaThatMovedAfterAnUncleanElectionIsSetAside moves the partition off node 2, which has
+// missed the election. Node 1 has won it, and sets nothing aside when it is left too.
+func TestAReplicaThatMovedAfterAnUncleanElectionIsSetAside(t *testing.T) {
+	t.Parallel()
+	for name, signal := range map[string]syscall.Signal{"crashed": syscall.SIGKILL, "frozen": syscall.SIGSTOP} {
+		t.Run(name, func(t *testing.T) {
+			c := newPair(t)
+			client := c.NewClient(t)
+			c.write(client, "kept", 10)
+			c.stop(1)
+			c.write(client, "lost", 10)
+			c.Node(2).Signal(signal)
+			c.electFirst()
+			c.troupe("partition", "move", "pair/0", "--to", "3", "--wait", "-b", c.Node(3).Addr)
+			if signal == syscall.SIGSTOP {
+				c.Node(2).Signal(syscall.SIGCONT)
+			} else {
+				c.Node(2).Kill()
+				c.Node(2).Start()
+			}
+			c.awaitLog(2, "committed records set aside")
+			c.eventually("the lost records set aside", func() bool {
+				return slices.ContainsFunc(c.aside(2), func(f asideFile) bool { return f.First <= 10 && f.Next == 20 })
+			})
+			if files := c.aside(1); len(files) > 0 {
+				t.Errorf("node 1 has set aside %+v", files)
+			}
+		})
+	}
 }
 
 func TestTransactionsWithLostMarkersEnd(t *testing.T) { afterEachLoss(t, testLostMarkers) }
