@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // leaveTimeout is how long a member tries to tell the brokers that it leaves.
@@ -75,11 +76,28 @@ func runSession(ctx context.Context, m *member) error {
 		}
 	}
 	defer time.AfterFunc(leaveTimeout, kill).Stop()
-	s.kafka.CloseAllowingRebalance()
+	s.leave()
 	kill()
 	loops.Wait()
 	s.giveBack(nil, false) // partitions that were assigned during the stop
 	return context.Cause(ctx)
+}
+
+// leave closes the client. For a static member of the consumer protocol, the request of franz-go
+// lacks the instance id. Its successor would then wait for the session timeout.
+func (s *session) leave() {
+	defer s.kafka.CloseAllowingRebalance()
+	if s.chosen.instanceID == nil || s.kafka.OptValue(kgo.ServerSideBalancer) != true {
+		return
+	}
+	const staticLeaveEpoch = -2
+	request := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	request.Group = s.group
+	request.InstanceID = s.chosen.instanceID
+	request.MemberEpoch = staticLeaveEpoch
+	request.MemberID, _ = s.kafka.GroupMetadata()
+	_ = s.kafka.LeaveGroupContext(s.alive) // it ends the heartbeats
+	_, _ = request.RequestWith(s.alive, s.kafka)
 }
 
 // probeLoop lets the scheduler look for the end of an outage.

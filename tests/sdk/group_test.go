@@ -360,3 +360,17 @@ func TestGroupRebalancesAfterTheBrokersClockHasJumped(t *testing.T) {
 		handled.await(t, 1)
 	})
 }
+
+func TestStaticMemberOfTheConsumerProtocolIsReplacedAtOnce(t *testing.T) {
+	eachMode(t, func(t *testing.T, c *chaos.Cluster, start func(*sdk.Group[string], handlerFunc) *task) {
+		c.Write("orders", kgo.StringRecord("first"))
+		g, handled := texts(connect(t, c), "orders").Group("billing"), &calls{}
+		g.Options = []kgo.Opt{kgo.InstanceID("one"), kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer())}
+		first := start(g, handled.handle)
+		handled.await(t, 1)
+		succeeds(t, first.stop())
+		c.Write("orders", kgo.StringRecord("second"))
+		start(g, handled.handle)
+		takesAtMost(t, 10*time.Second, func() { handled.await(t, 2) })
+	})
+}
