@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -179,7 +180,44 @@ func (in inspector) offsets(ctx context.Context, q offsetQuery, wanted map[int32
 		}
 		maps.Copy(all.offsets, r.offsets)
 	}
+	if q.timestamp == logEndQuery.timestamp && in.hasLaterLeader(ctx, layout) {
+		return topicOffsets{}, errBrokersDisagree
+	}
 	return all, nil
+}
+
+// Witnesses are the brokers that hasLaterLeader asks. It does not wait for those that are down.
+const (
+	witnessesMax   = 3
+	witnessTimeout = 250 * time.Millisecond
+)
+
+// hasLaterLeader reports whether another broker knows a later leader epoch. A leader that is cut
+// off can report its old log end for some seconds after it was replaced.
+func (in inspector) hasLaterLeader(ctx context.Context, layout *topicLayout) bool {
+	brokers := in.kafka.DiscoveredBrokers()
+	if len(brokers) < 2 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, witnessTimeout)
+	defer cancel()
+	var later atomic.Bool
+	var all sync.WaitGroup
+	for _, b := range brokers[:min(len(brokers), witnessesMax)] {
+		all.Go(func() {
+			other, _, err := in.layoutAt(ctx, b)
+			if err != nil || other.id != layout.id {
+				return
+			}
+			for partition, leader := range layout.leaders {
+				if other.leaders[partition].epoch > max(leader.epoch, 0) {
+					later.Store(true)
+				}
+			}
+		})
+	}
+	all.Wait()
+	return later.Load()
 }
 
 // confirmLayout checks that a leader has the same topic, without further partitions. A request for
