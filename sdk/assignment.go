@@ -80,7 +80,7 @@ func (s *scheduler) rewind(old *partition, offset int64) {
 		done = newProgress(offset, -1)
 	}
 	s.assign(&partition{TopicPartition: old.TopicPartition, checkpoint: checkpoint{old.origin, done, old.newest},
-		counts: old.counts, committed: old.committed, changes: 1, revoked: true})
+		counts: old.counts, memberID: old.memberID, committed: old.committed, changes: 1, revoked: true})
 }
 
 var errDrained = errors.New("the member stops or has to give the partition back, and cannot wait for the handler any longer")

@@ -215,6 +215,20 @@ func (s *session) commitHandled(ctx context.Context) error {
 	return nil
 }
 
+// errExpelled is for partitions from an earlier membership. If the group has expelled a member that
+// joins, franz-go gets a new member id without reporting the partitions as lost.
+var errExpelled = fmt.Errorf("the group has expelled the member: %w", kerr.UnknownMemberID)
+
+// identity returns the member id and the generation for a commit.
+func (s *session) identity(updates []update) (memberID string, generation int32, err error) {
+	memberID, generation = s.kafka.GroupMetadata()
+	if slices.ContainsFunc(updates, func(u update) bool { return u.partition.memberID != memberID }) {
+		s.end(errExpelled)
+		return "", 0, errExpelled
+	}
+	return memberID, generation, nil
+}
+
 // commitOffsets commits outside a transaction. answered is false if the request may still arrive.
 func (s *session) commitOffsets(ctx context.Context, updates []update) (answered bool, err error) {
 	if len(updates) == 0 {
@@ -224,7 +238,10 @@ func (s *session) commitOffsets(ctx context.Context, updates []update) (answered
 	defer cancel()
 	request := kmsg.NewPtrOffsetCommitRequest()
 	request.Group = s.group
-	request.MemberID, request.Generation = s.kafka.GroupMetadata()
+	request.MemberID, request.Generation, err = s.identity(updates)
+	if err != nil {
+		return true, err
+	}
 	request.InstanceID = s.chosen.instanceID
 	for i, u := range updates {
 		if i == 0 || updates[i-1].partition.Topic != u.partition.Topic {

@@ -16,6 +16,8 @@ type partition struct {
 	TopicPartition
 	checkpoint
 	counts *groupCount
+	// memberID is that to which the group has assigned the partition.
+	memberID string
 
 	// stored is the part of done whose transactions are committed. Only Transact has it.
 	stored progress

@@ -167,10 +167,24 @@ func (s *session) assigned(names []TopicPartition) {
 	s.rebalancing <- struct{}{}
 	defer func() { <-s.rebalancing }()
 	s.setTrouble(&s.troubles.join, nil)
+	s.checkMemberID()
 	names = slices.DeleteFunc(names, func(name TopicPartition) bool { return slices.Contains(s.owned, name) })
 	if s.scheduler.stopping.Err() == nil {
 		s.owned = append(s.owned, names...)
 		s.callHook("OnAssigned", s.onAssigned, names)
+	}
+}
+
+// checkMemberID ends the session if it has partitions from an earlier membership.
+func (s *session) checkMemberID() {
+	<-s.made
+	memberID, _ := s.kafka.GroupMetadata()
+	s.scheduler.mu.Lock()
+	defer s.scheduler.mu.Unlock()
+	for _, p := range s.scheduler.partitions {
+		if p.memberID != memberID {
+			s.end(errExpelled)
+		}
 	}
 }
 

@@ -22,6 +22,7 @@ func (s *session) begin(ctx context.Context, offsets map[string]map[int32]kgo.Of
 	if len(offsets) == 0 {
 		return offsets, nil
 	}
+	memberID, _ := s.kafka.GroupMetadata()
 	cluster, err := s.describe(ctx, slices.Sorted(maps.Keys(offsets)))
 	if err != nil {
 		return nil, err
@@ -35,6 +36,7 @@ func (s *session) begin(ctx context.Context, offsets map[string]map[int32]kgo.Of
 		o := originOf(cluster, topic, committed[topic])
 		for n, at := range offsets[topic] {
 			p := &partition{TopicPartition: TopicPartition{topic, n}, checkpoint: checkpoint{origin: o, newest: -1}, committed: noPosition}
+			p.memberID = memberID
 			if found, ok := committed[topic][n]; ok {
 				p.committed = found
 			}

@@ -194,7 +194,10 @@ func (s *session) sendOffsets(ctx context.Context, updates []update) error {
 		request.ProducerEpoch = epoch
 		request.Group = s.group
 		request.InstanceID = s.chosen.instanceID
-		request.MemberID, request.Generation = s.kafka.GroupMetadata()
+		request.MemberID, request.Generation, err = s.identity(updates)
+		if err != nil {
+			return err
+		}
 		response, err := request.RequestWith(ctx, t.producer)
 		if err != nil {
 			return err
