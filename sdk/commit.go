@@ -42,7 +42,7 @@ func (s *session) commitLoop(ctx context.Context) {
 		<-s.committing
 		if err != nil {
 			failures++
-			wait(ctx, min(backoff(retryPause, failures), commitInterval))
+			pauseBeforeRetry(ctx, failures)
 			continue
 		}
 		failures = 0
@@ -79,7 +79,7 @@ func (s *session) commitLast(of func(*partition) bool, commit bool) {
 		if err := s.commit(ctx); err != nil {
 			commit = !incurable(err) && !errors.Is(err, kerr.UnknownMemberID)
 			failures++
-			wait(ctx, min(backoff(retryPause, failures), commitInterval))
+			pauseBeforeRetry(ctx, failures)
 		}
 	}
 	scheduler.mu.Lock()

@@ -45,7 +45,7 @@ func (g *Group[V]) Pause() { g.members.setPaused(true) }
 func (g *Group[V]) Resume() { g.members.setPaused(false) }
 
 // Health returns nil if this value has members, and they reach the brokers and can handle records.
-// Otherwise the error tells why not. It does not wait, so it fits a readiness probe. Pause is no
+// Otherwise the error has the cause. It does not wait, so it fits a readiness probe. Pause is no
 // error.
 func (g *Group[V]) Health() error {
 	all := g.members

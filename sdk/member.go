@@ -93,7 +93,7 @@ func runMember(ctx context.Context, config memberConfig, h handler) error {
 	return m.err
 }
 
-// retryPause is the first pause before a request or a session is repeated.
+// retryPause is the first pause before a session is repeated.
 const retryPause = 100 * time.Millisecond
 
 func (m *member) newScheduler(stopping context.Context, h handler) *scheduler {

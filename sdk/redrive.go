@@ -143,7 +143,7 @@ func (r *redrive) findTopics(ctx context.Context) (topics []string, err error) {
 	candidates := r.options.DeadLetters
 	if len(candidates) == 0 {
 		for _, topic := range r.sources {
-			candidates = append(candidates, topic+".dead-letters")
+			candidates = append(candidates, topic+deadLettersSuffix)
 		}
 	}
 	if len(candidates) == 0 {
@@ -310,7 +310,7 @@ func describeLetter(from *kgo.Record) Letter {
 // restore returns the record of a letter. It returns nil if it has set the letter's Err.
 func (r *redrive) restore(ctx context.Context, from *kgo.Record, letter *Letter) (*kgo.Record, error) {
 	// The right to write dead letters must not become the right to write any topic.
-	if letter.Err == nil && from.Topic != letter.Topic+".dead-letters" && !slices.Contains(r.sources, letter.Topic) {
+	if letter.Err == nil && from.Topic != letter.Topic+deadLettersSuffix && !slices.Contains(r.sources, letter.Topic) {
 		letter.Err = fmt.Errorf("the group has no offsets for %s", letter.Topic)
 	}
 	if letter.Err != nil {

@@ -3,7 +3,6 @@ package sdk
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"sync/atomic"
 	"time"
 
@@ -31,7 +30,7 @@ type transactor struct {
 }
 
 func newTransactor(m *member) *transactor {
-	return &transactor{member: m, id: cmp.Or(m.transactionalID, "troupe-sdk-"+rand.Text()), open: m.transactionalID != "",
+	return &transactor{member: m, id: transactionalIDOr(m.transactionalID), open: m.transactionalID != "",
 		limit: transactionResultsMax}
 }
 

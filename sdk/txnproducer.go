@@ -44,11 +44,14 @@ func newTxnPool(c *Client, id string, options ...kgo.Opt) *txnPool {
 	}
 	p := &txnPool{free: make(chan struct{}, size)}
 	for range size {
-		p.idle = append(p.idle, &txnProducer{client: c, id: cmp.Or(id, "troupe-sdk-"+rand.Text()), chosen: id != "", options: options, pid: -1})
+		p.idle = append(p.idle, &txnProducer{client: c, id: transactionalIDOr(id), chosen: id != "", options: options, pid: -1})
 		p.free <- struct{}{}
 	}
 	return p
 }
+
+// transactionalIDOr returns the chosen ID, or a new one if that is empty.
+func transactionalIDOr(chosen string) string { return cmp.Or(chosen, "troupe-sdk-"+rand.Text()) }
 
 // acquire returns a producer that is not in use.
 func (p *txnPool) acquire(ctx context.Context) (*txnProducer, error) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// BatchOwnerHeader tells a stream whose message of an atomic or fast batch it has got. With access
-// control, the listener for NATS clients puts it before all other headers. It is not stored.
+// BatchOwnerHeader names the owner of a message in an atomic or fast batch. With access control,
+// the listener for NATS clients puts it before all other headers. It is not stored.
 const BatchOwnerHeader = "Troupe-Batch-Owner: "
 
 var headerLineEnd = []byte("\r\n")

@@ -163,7 +163,8 @@ func (p *Partition) Receive(c stage.Context) {
 		p.recoveryReceived(c, m)
 	case *openedLog:
 		p.logOpened(c, m)
-	case *message.Append, *message.WatchLog, *message.DeleteRecords, *message.DescribeProducers, *message.Sweep, *message.ReplicaFetch, *message.FollowerDiskFull, *message.RepairFetch, *message.WriteTxnMarker,
+	case *message.Append, *message.WatchLog, *message.DeleteRecords, *message.DescribeProducers, *message.Sweep,
+		*message.ReplicaFetch, *message.FollowerDiskFull, *message.RepairFetch, *message.WriteTxnMarker,
 		*message.FindEpochStart:
 		p.handleRequest(c, request{c.Caller(), m})
 	case *message.AppendRefused:
