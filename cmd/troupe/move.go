@@ -80,11 +80,11 @@ func waitForMoves(ctx context.Context, client *kgo.Client, done func(*partitionS
 			return err
 		}
 		left := len(slices.DeleteFunc(all, func(s partitionState) bool { return done(&s) }))
-		if left == 0 {
-			return nil
-		}
 		if left != last {
 			report(left)
+		}
+		if left == 0 {
+			return nil
 		}
 		last = left
 		select {
