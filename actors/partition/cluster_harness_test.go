@@ -28,6 +28,10 @@ type cluster struct {
 	nodes      []*member // node n is at n-1
 	leadership message.Leadership
 
+	// lagMax is replica.lag.time.max.ms for the nodes that start from now on.
+	lagMax time.Duration
+	// noController is set while the metadata quorum has no leader.
+	noController bool
 	// rate limits throttled replication in bytes a second; 0: no limit.
 	rate [message.QuotaTypes]int64
 	// budgets are the replication quotas of each node.
@@ -54,6 +58,7 @@ type member struct {
 
 func newCluster(t *testing.T, seed uint64, nodes int, change ...func(o *message.Leadership)) *cluster {
 	w := &cluster{t: t, seed: seed, r: rand.New(rand.NewPCG(seed, 4)), world: stage.NewScheduler(seed, noon), acked: map[int64]pending{}, refused: map[message.Code]int{}, budgets: map[message.NodeID]*[message.QuotaTypes]budget.TokenBucket{}, leadership: *testLeadership()}
+	w.lagMax = time.Second
 	w.leadership.Replicas = nil
 	w.leadership.ISR = nil
 	for n := range message.NodeID(nodes) {
@@ -118,7 +123,7 @@ func (w *cluster) startNode(m *member) {
 	m.stage = stage.NewSimulated(w.world, stage.Options{Node: m.id, FS: vfs.Cached(m.files, 4), Transport: testTransport{w, m, m.lives}}, m.lives)
 	m.stage.Spawn(message.DiskAt(m.id), disk.New(disk.Options{FileBytes: 1 << 15, GrowBytes: 1 << 12, Parallel: 1, CheckpointInterval: 20 * time.Millisecond}))
 	m.stage.Spawn(message.BrokerAt(m.id), func() stage.Actor { return &fakeBroker{w} })
-	m.stage.Spawn(message.PartitionAt(m.id, here), New(Options{ID: here, Leadership: w.copyLeadership(), LagMax: time.Second, FetchMaxBytes: 512}))
+	m.stage.Spawn(message.PartitionAt(m.id, here), New(Options{ID: here, Leadership: w.copyLeadership(), LagMax: w.lagMax, FetchMaxBytes: 512}))
 }
 
 // fakeBroker forwards to the fake controller, and has the node's quota for throttled replication.
@@ -140,7 +145,7 @@ func (k *fakeBroker) Receive(c stage.Context) {
 func (w *cluster) alter(m *message.AlterPartition) message.Code {
 	n, fenced := m.Partitions[0], func(n message.NodeID) bool { return w.nodes[n-1].down || w.nodes[n-1].cut }
 	switch {
-	case fenced(m.Node):
+	case w.noController || fenced(m.Node):
 		return message.NotController
 	case n.LeaderEpoch != w.leadership.LeaderEpoch:
 		return message.FencedLeaderEpoch

@@ -27,6 +27,8 @@ type followers struct {
 	fetches           []followerFetch
 	updateScheduled   bool            // an updateFollowers is scheduled
 	isrCheckScheduled bool            // a checkISR is scheduled
+	isrCheck          stage.Timer     // sends that checkISR
+	isrBackoff        time.Duration   // the last pause before a proposal was repeated
 	isrRequest        stage.RequestID // proposes another in-sync set; 0: none
 }
 

@@ -7,8 +7,14 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
-// proposeISRTimeout is how long a change of the in-sync set may take before it is proposed again.
-const proposeISRTimeout = 15 * time.Second
+const (
+	// proposeISRTimeout is how long a change of the in-sync set may take before it is proposed
+	// again.
+	proposeISRTimeout = 15 * time.Second
+	// isrBackoffMin is the first pause before a proposal is repeated. Each further pause is twice
+	// as long.
+	isrBackoffMin = 50 * time.Millisecond
+)
 
 // checkISRSoon schedules a check of the ISR while one of its replicas lags.
 func (p *Partition) checkISRSoon(c stage.Context) {
@@ -17,9 +23,11 @@ func (p *Partition) checkISRSoon(c stage.Context) {
 	}
 }
 
+// checkISRIn schedules a check of the ISR in the place of the one that is scheduled.
 func (p *Partition) checkISRIn(c stage.Context, d time.Duration) {
+	p.followers.isrCheck.Stop()
 	p.followers.isrCheckScheduled = true
-	c.After(d, &checkISR{})
+	p.followers.isrCheck = c.After(d, &checkISR{})
 }
 
 func (p *Partition) checkISR(c stage.Context) {
@@ -77,6 +85,7 @@ func (p *Partition) isrAltered(c stage.Context, m *message.PartitionsAltered) {
 	switch m.Codes[0] {
 	case message.OK, message.InvalidUpdateVersion, message.FencedLeaderEpoch, message.NewLeaderElected:
 		p.followers.isrRequest = 0
+		p.followers.isrBackoff = 0
 		// The faster change may be known here already, and there may be more to propose since.
 		p.proposeISR(c)
 	case message.NotController, message.StaleBrokerEpoch, message.RequestTimedOut, message.BrokerNotAvailable:
@@ -88,7 +97,9 @@ func (p *Partition) isrAltered(c stage.Context, m *message.PartitionsAltered) {
 			p.applyEffects(c, out)
 		}
 		p.answerUnwritten(c)
-		if !p.followers.isrCheckScheduled {
+		if p.replica.ISRLags() { // a removal may have been refused together with an addition
+			p.checkISRAfterBackoff(c)
+		} else if !p.followers.isrCheckScheduled {
 			p.checkISRIn(c, p.carried.LagMax/2)
 		}
 	}
@@ -98,7 +109,12 @@ func (p *Partition) isrAltered(c stage.Context, m *message.PartitionsAltered) {
 func (p *Partition) retryISRLater(c stage.Context) {
 	p.followers.isrRequest = 0
 	p.replica.ISRUnanswered()
-	if !p.followers.isrCheckScheduled {
-		p.checkISRIn(c, p.carried.FetchBackoffMax)
-	}
+	p.checkISRAfterBackoff(c)
+}
+
+// checkISRAfterBackoff schedules a check of the ISR after a pause, which is longer each time. It
+// does not wait for the regular check: producers may be waiting for the outcome of the proposal.
+func (p *Partition) checkISRAfterBackoff(c stage.Context) {
+	p.followers.isrBackoff = min(max(2*p.followers.isrBackoff, isrBackoffMin), p.carried.FetchBackoffMax)
+	p.checkISRIn(c, p.followers.isrBackoff)
 }

@@ -15,6 +15,7 @@ import (
 type pendingISR struct {
 	inFlight bool             // the controller has not answered
 	added    []message.NodeID // proposed for the ISR, and not in it
+	refused  bool             // the controller has refused the last proposal
 }
 
 // ISRLags reports whether a replica in the ISR does not have all records. The ISR is then checked
@@ -32,6 +33,9 @@ func (r *Replica) ISRLags() bool {
 // (replica.lag.time.max.ms). It is added once it has everything that is committed, has reached the
 // start of this leader's epoch, and has deleted what the leader has deleted. The leader stays in
 // the set unless it must resign. The caller fills in the partition.
+//
+// The controller refuses a whole set for one follower that may not join. So after a refusal no
+// follower is added while another has to be removed.
 func (r *Replica) ProposeISR(now time.Time, lag time.Duration) *message.NewISR {
 	set := r.leadership.ISR
 	switch {
@@ -46,13 +50,17 @@ func (r *Replica) ProposeISR(now time.Time, lag time.Duration) *message.NewISR {
 	case r.openedEnd == math.MaxInt64: // before the log is open no follower can lag
 		return nil
 	}
+	onlyRemove := r.pendingISR.refused &&
+		slices.ContainsFunc(r.followers, func(f follower) bool { return r.isrChange(&f, now, lag) == removeFromISR })
 	for i := range r.followers {
 		switch f := &r.followers[i]; r.isrChange(f, now, lag) {
 		case removeFromISR:
 			set = except(set, f.node)
 		case addToISR:
-			set = append(slices.Clip(set), f.node)
-			r.addToMaximalISR(f)
+			if !onlyRemove {
+				set = append(slices.Clip(set), f.node)
+				r.addToMaximalISR(f)
+			}
 		}
 	}
 	if slices.Equal(set, r.leadership.ISR) {
@@ -96,6 +104,10 @@ func (r *Replica) isrChange(f *follower, now time.Time, lag time.Duration) int {
 		return removeFromISR
 	case !in && durable >= max(r.maybeCommittedEnd(), r.epochStart) && f.logStart >= r.logStart && !late:
 		return addToISR
+	// A proposed follower holds back the high watermark until the controller answers, so the
+	// proposal is repeated even if the follower is late by now.
+	case !in && f.inMaximalISR && durable >= max(r.maybeCommittedEnd(), r.epochStart):
+		return addToISR
 	}
 	return noChange
 }
@@ -138,7 +150,7 @@ func (r *Replica) ISRUnanswered() { r.pendingISR.inFlight = false }
 // ISRRefused reports that the proposal was refused for good. The high watermark no longer waits for
 // the proposed followers.
 func (r *Replica) ISRRefused() Effects {
-	r.pendingISR = pendingISR{}
+	r.pendingISR = pendingISR{refused: true}
 	r.resigned = false
 	for i := range r.followers {
 		r.followers[i].inMaximalISR = slices.Contains(r.leadership.ISR, r.followers[i].node)
