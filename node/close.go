@@ -98,14 +98,24 @@ func (n *Node) prepareShutdown() {
 			}
 			return
 		case <-time.After(peerCheckInterval):
-			if len(n.peers.Peers()) == 0 {
-				return // they stop too
+			if !n.canHandOver() {
+				return
 			}
 		}
 	}
 }
 
-// peerCheckInterval is the time between two checks whether any other node is left.
+// canHandOver reports whether enough nodes are left to move leadership: another node to lead, and a
+// majority of the voters to decide it. The last nodes of a cluster that stops lack them.
+func (n *Node) canHandOver() bool {
+	if len(n.peers.Peers()) == 0 {
+		return false
+	}
+	d, ok := ask(n.stage, message.ControllerAt(n.config.ID), &message.DescribeQuorum{}, describeQuorumTimeout).(*message.QuorumDescribed)
+	return !ok || describeMissing(d.Voters, append(n.peers.Peers(), n.config.ID)) == ""
+}
+
+// peerCheckInterval is the time between two checks whether enough nodes are left.
 const peerCheckInterval = 50 * time.Millisecond
 
 // Rest stops a stage's actors before it is closed. Every partition closes its log, the controller

@@ -3,8 +3,10 @@ package main
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,16 +22,18 @@ func TestMain(m *testing.M) { testscript.Main(m, map[string]func(){"troupe": mai
 // The scripts run the real command: "serve [ARGS]" starts a broker on free ports with its data in
 // ./data and sets $KAFKA and $HTTP; "halt" ends it with SIGTERM, "crash" with SIGKILL. "up COUNT
 // [ARGS]" runs a cluster with its data in ./cluster, and sets $KAFKA to the first node's address
-// and $PID1, $PID2 … to the nodes' processes; "halt" ends it. Commands of testscript have priority:
-// "stop" would end the script.
+// and $PID1, $PID2 … to the nodes' processes; its log is ./cluster.log, and "halt" ends it.
+// "eventually PATTERN ARGS" repeats "troupe ARGS" until it succeeds and its output matches, or with
+// "!" does not match. Commands of testscript have priority: "stop" would end the script.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"serve": serve,
-			"up":    upScript,
-			"halt":  func(ts *testscript.TestScript, neg bool, _ []string) { end(ts, neg, syscall.SIGTERM) },
-			"crash": func(ts *testscript.TestScript, neg bool, _ []string) { end(ts, neg, syscall.SIGKILL) },
+			"serve":      serve,
+			"up":         upScript,
+			"eventually": eventuallyScript,
+			"halt":       func(ts *testscript.TestScript, neg bool, _ []string) { end(ts, neg, syscall.SIGTERM) },
+			"crash":      func(ts *testscript.TestScript, neg bool, _ []string) { end(ts, neg, syscall.SIGKILL) },
 		},
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("TMPDIR", env.WorkDir)
@@ -37,6 +41,9 @@ func TestScripts(t *testing.T) {
 		},
 	})
 }
+
+// scriptPatience bounds the waits of a script. Only a script that fails waits so long.
+const scriptPatience = time.Minute
 
 // servers are the running brokers by their data directory: scripts run in parallel.
 var servers sync.Map
@@ -70,8 +77,8 @@ func serve(ts *testscript.TestScript, neg bool, args []string) {
 		}
 		ts.Setenv("KAFKA", kafka)
 		ts.Setenv("HTTP", http)
-	case <-time.After(20 * time.Second):
-		ts.Fatalf("not ready within 20 s")
+	case <-time.After(scriptPatience):
+		ts.Fatalf("not ready within %v", scriptPatience)
 	}
 }
 
@@ -80,7 +87,10 @@ func upScript(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("write up COUNT [ARGS]")
 	}
 	c := exec.Command("troupe", append([]string{"cluster", "up", "--data", ts.MkAbs("cluster"), "--port", "0"}, args...)...)
-	c.Stderr = os.Stderr
+	log, err := os.Create(ts.MkAbs("cluster.log"))
+	ts.Check(err)
+	ts.Defer(func() { _ = log.Close() })
+	c.Stderr = io.MultiWriter(os.Stderr, log)
 	out, err := c.StdoutPipe()
 	ts.Check(err)
 	ts.Check(c.Start())
@@ -96,7 +106,7 @@ func upScript(ts *testscript.TestScript, neg bool, args []string) {
 			lines <- s.Text()
 		}
 	}()
-	for late := time.After(30 * time.Second); ; {
+	for late := time.After(scriptPatience); ; {
 		select {
 		case line, more := <-lines:
 			var node, pid int
@@ -114,7 +124,24 @@ func upScript(ts *testscript.TestScript, neg bool, args []string) {
 				ts.Fatalf("it has ended before it was ready")
 			}
 		case <-late:
-			ts.Fatalf("not ready within 30 s")
+			ts.Fatalf("not ready within %v", scriptPatience)
+		}
+	}
+}
+
+func eventuallyScript(ts *testscript.TestScript, neg bool, args []string) {
+	if len(args) < 2 {
+		ts.Fatalf("write eventually PATTERN ARGS")
+	}
+	pattern, err := regexp.Compile("(?m)" + args[0])
+	ts.Check(err)
+	for late := time.Now().Add(scriptPatience); ; time.Sleep(100 * time.Millisecond) {
+		err := ts.Exec("troupe", args[1:]...)
+		if err == nil && pattern.MatchString(ts.ReadFile("stdout")) != neg {
+			return
+		}
+		if time.Now().After(late) {
+			ts.Fatalf("not as expected within %v; the last error is %v", scriptPatience, err)
 		}
 	}
 }
