@@ -140,7 +140,7 @@ func TestFailures(t *testing.T) {
 				return
 			}
 			t.Parallel()
-			args := append([]string{"-test.run=^TestFailures$", "-failure", f.name}, f.args...)
+			args := append([]string{"-test.run=^TestFailures$", "-failure", f.name, "-chaos.shrink=5m"}, f.args...)
 			out, _, _ := runSelf(t, args...)
 			for _, want := range f.output {
 				if !regexp.MustCompile(want).Match(out) {
