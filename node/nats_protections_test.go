@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -39,6 +41,10 @@ func TestMonitoringShowsWhatTheUserMaySee(t *testing.T) {
 		s := must[jetstream.Stream](t)(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{name + ".>"}}))
 		must[jetstream.Consumer](t)(s.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "of-" + name, FilterSubject: name + ".key"}))
 	}
+	metrics := "http://alice:secret@" + n.http.Address() + "/metrics"
+	if status, page := get(t, metrics); status != http.StatusUnauthorized {
+		t.Errorf("without the right to describe the cluster, /metrics answers %d: %.100s", status, page)
+	}
 	q := kmsg.NewPtrCreateACLsRequest()
 	allow := func(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) {
 		q.Creations = append(q.Creations, kmsg.CreateACLsRequestCreation{ResourceType: kind, ResourceName: name, Operation: op, Host: "*",
@@ -49,11 +55,60 @@ func TestMonitoringShowsWhatTheUserMaySee(t *testing.T) {
 	allow(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "read")
 	before := imageOf(t, n, 1).ACLVersion()
 	administer(t, n, q, func(img *image.Image) bool { return img.ACLVersion() != before })
+	if status, _ := get(t, metrics); status != http.StatusOK {
+		t.Errorf("with the right to describe the cluster, /metrics answers %d", status)
+	}
 	_, jsz := get(t, "http://alice:secret@"+n.http.Address()+"/jsz?consumers=true&config=true")
 	for text, want := range map[string]bool{"read.key": true, "of-described": true, "described.key": false, "hidden": false, `"streams":2`: true} {
 		if strings.Contains(jsz, text) != want {
 			t.Errorf("%s should be shown: %v. /jsz has %s", text, want, jsz)
 		}
+	}
+}
+
+func TestMetricsWithoutRightsAreWarnedOf(t *testing.T) {
+	for _, c := range []struct {
+		address, protocol, authorizer string
+		warned                        bool
+	}{{":9644", "PLAINTEXT", "acl", true}, {":9644", "SASL_PLAINTEXT", "acl", false}, {"localhost:9644", "PLAINTEXT", "acl", false},
+		{":9644", "PLAINTEXT", "", false}} {
+		config := must[*Config](t)(NewConfig(map[string]string{"http.listener": c.address, "http.security.protocol": c.protocol,
+			"authorizer.class.name": c.authorizer, "sasl.enabled.mechanisms": "SCRAM-SHA-256", "log.dirs": t.TempDir()}))
+		if strings.Contains(strings.Join(config.Notes, "\n"), "/metrics") != c.warned {
+			t.Errorf("%+v: %q", c, config.Notes)
+		}
+	}
+}
+
+func TestWaitingPullEndsWithItsRight(t *testing.T) {
+	n, err := Start(configured(t, t.TempDir(), "listeners=PLAINTEXT://127.0.0.1:0", "nats.listener=127.0.0.1:0", "authorizer.class.name=acl",
+		"nats.security.protocol=SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN", "listener.name.nats.plain.sasl.jaas.config="+plainUsers,
+		"allow.everyone.if.no.acl.found=true"), io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn := must[*nats.Conn](t)(nats.Connect("nats://"+n.NATS(), nats.UserInfo("alice", "secret"), nats.Timeout(20*time.Second)))
+	defer stopNATS(t, n, conn)
+	js := must[jetstream.JetStream](t)(jetstream.New(conn, jetstream.WithDefaultTimeout(20*time.Second)))
+	s := must[jetstream.Stream](t)(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "pay"}))
+	c := must[jetstream.Consumer](t)(s.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "c"}))
+	inbox := must[*nats.Subscription](t)(conn.SubscribeSync(nats.NewInbox()))
+	if err := conn.PublishRequest("$JS.API.CONSUMER.MSG.NEXT.pay.c", inbox.Subject, nil); err != nil {
+		t.Fatal(err)
+	}
+	for end := time.Now().Add(20 * time.Second); must[*jetstream.ConsumerInfo](t)(c.Info(t.Context())).NumWaiting == 0; {
+		if time.Now().After(end) {
+			t.Fatal("the pull does not wait")
+		}
+	}
+	q := kmsg.NewPtrCreateACLsRequest()
+	q.Creations = []kmsg.CreateACLsRequestCreation{{ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "pay", Principal: "User:alice",
+		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Operation: kmsg.ACLOperationRead, Host: "*",
+		PermissionType: kmsg.ACLPermissionTypeDeny}}
+	before := imageOf(t, n, 1).ACLVersion()
+	administer(t, n, q, func(img *image.Image) bool { return img.ACLVersion() != before })
+	if h := must[*nats.Msg](t)(inbox.NextMsg(20 * time.Second)).Header; h.Get("Status") != "409" {
+		t.Errorf("the pull ends with %v", h)
 	}
 }
 
@@ -68,7 +123,7 @@ func TestByteRatesHoldForNATSClients(t *testing.T) {
 			q.Entries = []kmsg.AlterClientQuotasRequestEntry{{Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user"}},
 				Ops: []kmsg.AlterClientQuotasRequestEntryOp{{Key: key, Value: 1e6}}}}
 			administer(t, n, q, func(img *image.Image) bool { return img.QuotaCount() > 0 })
-			conn := must[*nats.Conn](t)(nats.Connect("nats://"+n.NATS(), nats.NoReconnect()))
+			conn := must[*nats.Conn](t)(nats.Connect("nats://"+n.NATS(), nats.NoReconnect(), nats.Timeout(20*time.Second)))
 			defer conn.Close()
 			sub := must[*nats.Subscription](t)(conn.SubscribeSync("a"))
 			start := time.Now()

@@ -26,6 +26,10 @@ func (c *Config) readOtherPorts(l setting.Layers) error {
 			return err
 		}
 	}
+	if p := &ports.http; p.Address != "" && !onlyLocal(p.Address) && p.sasl == nil && access.NewPolicy(l) != nil {
+		c.Notes = append(c.Notes, fmt.Sprintf("http.listener=%s checks no rights for /metrics, which names all topics, groups and consumers: "+
+			"set http.security.protocol=SASL_SSL to require the right to describe the cluster", p.Address))
+	}
 	if l.Text("nats.leaf.listener") != "" && (ports.nats.Protocol != "PLAINTEXT" || access.NewPolicy(l) != nil) {
 		return fmt.Errorf("nats.leaf.listener=%s: leaf nodes do not log in, and could do everything: leave it out, or nats.security.protocol and authorizer.class.name", l.Text("nats.leaf.listener"))
 	}

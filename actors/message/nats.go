@@ -57,6 +57,10 @@ type AwaitNATS struct {
 // SubscribedNATS reports that a client has subscribed to the subject of an AwaitNATS.
 type SubscribedNATS struct{ Subject string }
 
+// NATSRulesChanged tells the actors with subscriptions that NATSInterest may withhold other
+// deliveries than before.
+type NATSRulesChanged struct{}
+
 // ReceivedNATS has messages for the actor's subscriptions, in order. Its bytes belong to the
 // receiver.
 type ReceivedNATS struct{ Messages []NATSMessage }

@@ -23,9 +23,27 @@ func clientsOf(c stage.Context, stream string, k *consumer.Consumer, interest fu
 
 // readersOf narrows interest to the subscribers that may read a stream.
 func readersOf(c stage.Context, stream string, interest func(string) bool) func(string) bool {
+	return func(to string) bool { return interest(to) && !withheldAt(c, stream)(to) }
+}
+
+// withheldAt returns the function that reports whether a subject has subscribers, and none of them
+// may read a stream.
+func withheldAt(c stage.Context, stream string) func(string) bool {
 	return func(to string) bool {
-		return interest(to) && !listenerOf(c).Withholds(message.NATSDelivery{Stream: stream, Subject: to})
+		l := listenerOf(c)
+		return l != nil && l.Withholds(message.NATSDelivery{Stream: stream, Subject: to})
 	}
+}
+
+// recheckPulls ends the waiting pulls of clients that have lost the right to read the stream.
+func (s *Stream) recheckPulls(c stage.Context) {
+	withheld := withheldAt(c, s.name)
+	for _, name := range s.order {
+		k := s.consumers[name]
+		k.DropRequests(func(to string) bool { return !withheld(to) })
+		s.deliver(k.EndAbandoned(withheld))
+	}
+	s.advance(c)
 }
 
 // hasSubscriber reports whether a reader of the stream has exactly the subject and queue group.

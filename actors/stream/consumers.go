@@ -47,6 +47,7 @@ func (s *Stream) saveConsumer(c stage.Context, k *consumer.Consumer, then func(c
 // infoOf returns a consumer as JetStream's API shows it.
 func (s *Stream) infoOf(c stage.Context, k *consumer.Consumer) *server.ConsumerInfo {
 	i := k.Info(c.Now(), clientsOf(c, s.name, k, s.interest(c)))
+	s.deliver(k.EndAbandoned(withheldAt(c, s.name)))
 	i.Config = config.ShownConsumer(i.Config)
 	i.Cluster = s.clusterInfo(c)
 	return i
@@ -256,6 +257,7 @@ func (s *Stream) deliverNext(c stage.Context, k *consumer.Consumer, now time.Tim
 		k.Room = l.Room
 	}
 	all := k.Deliver(now, clientsOf(c, s.name, k, interest))
+	s.deliver(k.EndAbandoned(withheldAt(c, s.name)))
 	reportSkipped(c, k.TakeSkipped())
 	s.adviseState(c, k, "timeout")
 	if !slices.ContainsFunc(all, func(d consumer.Delivery) bool { return d.Sequence > 0 }) {

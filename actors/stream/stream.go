@@ -140,6 +140,8 @@ func (s *Stream) handle(c stage.Context) {
 		c.Answer(c.Caller(), m)
 	case *message.SubscribedNATS:
 		s.subscribed(c, m.Subject)
+	case *message.NATSRulesChanged:
+		s.recheckPulls(c)
 	case *message.Appended:
 		if !s.restored(c, m) {
 			s.appended(c, m)

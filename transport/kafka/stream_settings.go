@@ -43,9 +43,13 @@ func (r *Request) checkStreamSettings(c stage.Context, topic string, changes []m
 	if !changed || k.opts.policy == nil {
 		return message.Problem{}
 	}
-	a, d := rights.DecideSettings(k.opts.policy, r.Image, k.currentAccess(r.Image).client, topic, next["nats.subjects"], next["nats.stream"])
+	who := k.currentAccess(r.Image).client
+	a, d, advice := rights.DecideSettings(k.opts.policy, r.Image, who, topic, next["nats.subjects"], next["nats.stream"])
 	if d.Allowed {
 		return message.Problem{}
+	}
+	if advice != "" {
+		return message.Problem{Code: k.refuse(r.Key, a, d), Message: "The stream is refused, because " + advice + "."}
 	}
 	return message.Problem{Code: k.refuse(r.Key, a, d),
 		Message: "The stream could " + access.Word(a.Operation) + " messages or topics for which the client lacks that right."}

@@ -63,7 +63,8 @@ func sameStream(a, b *message.NATSMessage) bool {
 }
 
 // watchRules has push consumers look for clients whenever the rules change, since a subscriber may
-// have got its right. It returns when the bridge is closed.
+// have got its right. Streams then also end the pulls of those who have lost it. It returns when
+// the bridge is closed.
 func (b *bridge) watchRules() {
 	for known := b.rules(); known != nil; {
 		select {
@@ -76,6 +77,9 @@ func (b *bridge) watchRules() {
 			b.mu.Lock()
 			for subject, owner := range b.interest {
 				b.stage.Send(owner, &message.SubscribedNATS{Subject: subject})
+			}
+			for owner := range b.routes.owned {
+				b.stage.Send(owner, &message.NATSRulesChanged{})
 			}
 			b.mu.Unlock()
 		}

@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"errors"
 	"net/netip"
 	"sync/atomic"
 	"testing"
@@ -173,8 +174,8 @@ func TestResponsesDoNotReachStreams(t *testing.T) {
 	}
 }
 
-// TestResponsesGrantNoRights checks that a client cannot write to a stream because somebody,
-// perhaps itself, has asked for a response there.
+// TestResponsesGrantNoRights checks that a client cannot write to a stream because somebody
+// has asked for a response there, and cannot ask for one there itself.
 func TestResponsesGrantNoRights(t *testing.T) {
 	l, _ := secured(t, topicRule(kmsg.ACLOperationRead), topicRule(kmsg.ACLOperationWrite))
 	root, _ := client(t, l, "root")
@@ -187,7 +188,13 @@ func TestResponsesGrantNoRights(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, reply := range []string{"secret.1", "$JS.API.STREAM.PURGE.secret"} {
-		if err := alice.PublishRequest("orders.1", reply, nil); err != nil {
+		if err := alice.PublishRequest("orders.refused", reply, nil); err != nil {
+			t.Fatal(err)
+		}
+		if err := await(t, problems); !errors.Is(err, nats.ErrPermissionViolation) {
+			t.Errorf("a request with the reply %s: %v", reply, err)
+		}
+		if err := root.PublishRequest("orders.1", reply, nil); err != nil {
 			t.Fatal(err)
 		}
 		if err := await(t, got).Respond(nil); err != nil {

@@ -54,6 +54,8 @@ type Consumer struct {
 	parts    parts
 
 	requests []*request
+	// abandoned are requests that have lost their client since the last EndAbandoned.
+	abandoned []*request
 	// turnEnded is set if the last call of Deliver has stopped at the limit of a turn.
 	turnEnded bool
 	// slowReader is set if the last call of Deliver has kept a message from a client without room.
@@ -235,7 +237,7 @@ func (k *Consumer) AckFloor() Position {
 
 // Info returns the consumer as JetStream's API shows it.
 func (k *Consumer) Info(now time.Time, interest func(string) bool) *server.ConsumerInfo {
-	k.dropRequests(now, interest)
+	k.DropRequests(interest)
 	c, floor := k.Config, k.AckFloor()
 	i := &server.ConsumerInfo{Stream: k.Stream, Name: k.Name, Created: k.Created, Config: &c,
 		Delivered:  server.SequenceInfo{Consumer: k.delivered.Consumer, Stream: k.delivered.Stream, Last: timeOrNil(k.deliveredAt)},

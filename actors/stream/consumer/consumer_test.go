@@ -258,3 +258,18 @@ func TestSlowReadersWait(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestsOfClientsWithoutTheRightEnd(t *testing.T) {
+	k, _ := newConsumer(server.ConsumerConfig{AckPolicy: server.AckExplicit, AckWait: time.Second}, 1)
+	for _, to := range []string{"gone", "denied", "reader"} {
+		k.Request(start, to, nil, subscribed)
+	}
+	withheld := func(to string) bool { return to == "denied" }
+	all := k.Deliver(start, func(to string) bool { return to == "reader" })
+	if got := show(append(all, k.EndAbandoned(withheld)...)); got != "reader:1 denied!409" {
+		t.Errorf("delivered %s", got)
+	}
+	if got := show(k.EndAbandoned(withheld)); got != "" {
+		t.Errorf("sent again: %s", got)
+	}
+}

@@ -249,7 +249,7 @@ func (k *Consumer) Inactive(now time.Time, interest func(string) bool) bool {
 	if threshold <= 0 {
 		return false
 	}
-	if k.IsPush() && interest(k.Config.DeliverSubject) || !k.IsPush() && k.hasRequests(now, interest) {
+	if k.IsPush() && interest(k.Config.DeliverSubject) || !k.IsPush() && k.hasRequests(interest) {
 		k.activeAt = now
 		return false
 	}

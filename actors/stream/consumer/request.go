@@ -68,7 +68,7 @@ func (k *Consumer) Request(now time.Time, to string, data []byte, interest func(
 		return []Delivery{status(to, "404 No Messages")}
 	}
 	if len(k.requests) >= k.Config.MaxWaiting {
-		k.dropRequests(now, interest)
+		k.DropRequests(interest)
 	}
 	if len(k.requests) >= k.Config.MaxWaiting {
 		if q.Heartbeat > 0 { // the client misses the heartbeats, and pauses before it asks again
@@ -155,7 +155,7 @@ func (k *Consumer) chooseRequest(t *turn, now time.Time, size int, interest func
 			k.remove(r)
 			continue
 		case !interest(r.to):
-			k.remove(r)
+			k.abandon(r)
 			continue
 		}
 		wait, refusal := k.heldBack(now, r)
@@ -273,20 +273,43 @@ func (k *Consumer) expireRequests(now time.Time, interest func(string) bool) (ou
 				out = append(out, k.idleHeartbeat(r.to))
 				r.heartbeatDue = now.Add(r.heartbeat)
 			} else {
-				k.remove(r)
+				k.abandon(r)
 			}
 		}
 	}
 	return out
 }
 
-// dropRequests forgets requests to which nobody is subscribed any more.
-func (k *Consumer) dropRequests(now time.Time, interest func(string) bool) {
-	k.requests = slices.DeleteFunc(k.requests, func(r *request) bool { return !interest(r.to) })
+// DropRequests abandons the requests that have no client any more.
+func (k *Consumer) DropRequests(interest func(string) bool) {
+	k.requests = slices.DeleteFunc(k.requests, func(r *request) bool {
+		gone := !interest(r.to)
+		if gone {
+			k.abandoned = append(k.abandoned, r)
+		}
+		return gone
+	})
 }
 
-func (k *Consumer) hasRequests(now time.Time, interest func(string) bool) bool {
-	k.dropRequests(now, interest)
+func (k *Consumer) abandon(r *request) {
+	k.remove(r)
+	k.abandoned = append(k.abandoned, r)
+}
+
+// EndAbandoned forgets the abandoned requests. It returns a status for each whose client is still
+// subscribed, and has lost the right to read.
+func (k *Consumer) EndAbandoned(withheld func(string) bool) (out []Delivery) {
+	for _, r := range k.abandoned {
+		if withheld(r.to) {
+			out = append(out, r.pendingStatus("409 Permissions Violation"))
+		}
+	}
+	k.abandoned = nil
+	return out
+}
+
+func (k *Consumer) hasRequests(interest func(string) bool) bool {
+	k.DropRequests(interest)
 	return len(k.requests) > 0
 }
 

@@ -14,11 +14,8 @@ import (
 // mayBeInBatch reports whether the line of a message allows that it is part of a stream's batch.
 // The server takes no header from a client that has not announced them, so such clients share their
 // fast batches with each other.
-func (s *Session) mayBeInBatch(to string, fields [][]byte, e envelope) (stored bool) {
-	if e.header > 0 || s.sendsHeaders && isFast(fields, e) {
-		s.client.rules.stored.Visit(to, func(*claim) { stored = true })
-	}
-	return stored
+func (s *Session) mayBeInBatch(to string, fields [][]byte, e envelope) bool {
+	return (e.header > 0 || s.sendsHeaders && isFast(fields, e)) && s.client.rules.stores(to)
 }
 
 func isFast(fields [][]byte, e envelope) bool {

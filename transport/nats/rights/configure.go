@@ -10,7 +10,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stream/config"
 )
 
@@ -64,17 +63,15 @@ func (p *plan) transformed() (filters []string) {
 }
 
 // DecideSettings decides on the values of nats.subjects and nats.stream that an administrator gives
-// a topic over Kafka's protocol, as on the same configuration from a NATS client.
+// a topic over Kafka's protocol, as on the same configuration from a NATS client. advice is empty
+// if the client's own rights explain a refusal.
 func DecideSettings(p *access.Policy, img *image.Image, who access.Client,
-	topic, subjects, definition string) (access.Action, access.Decision) {
+	topic, subjects, definition string) (a access.Action, d access.Decision, advice string) {
 	var stored storedPlan
 	_ = json.Unmarshal([]byte(definition), &stored) // a topic may have none
 	stored.Config.Subjects = setting.Subjects(subjects)
-	v := allowed
-	if c := newClient(NewRules(p, false).For(img), who); !c.super {
-		v = c.define(topic, img.Topic(topic) != nil, &stored.Config)
-	}
-	return v.Action, v.Decision
+	v := newClient(NewRules(p, false).For(img), who).define(topic, img.Topic(topic) != nil, &stored.Config)
+	return v.Action, v.Decision, v.advice
 }
 
 // configure decides on a request to create or restore a stream, or to change one that exists.
@@ -95,12 +92,15 @@ func (c *client) configure(name string, exists bool, body []byte) verdict {
 // its messages copied, and only one that may write to a stream has messages led into it. Everything
 // else needs no further right, but must not be denied.
 func (c *client) define(topic string, exists bool, p *plan) verdict {
+	if c.super {
+		return c.takeRepublished(topic, p)
+	}
 	v := onlyDenial(c.topic(kmsg.ACLOperationCreate, topic))
 	if exists { // other limits remove messages, and other subjects hide which ones the stream has
 		v = firstRefusal(onlyDenial(c.topic(kmsg.ACLOperationAlter, topic)), onlyDenial(c.topic(kmsg.ACLOperationAlterConfigs, topic)),
 			onlyDenial(c.topic(remove, topic)), c.avoids(remove, c.denialsIn(remove, topic), ">"), c.avoids(read, c.denialsIn(read, topic), ">"))
 	}
-	if exists && c.rules.feeds(topic, p) {
+	if exists && c.rules.addsOrigin(topic, p) {
 		v = firstRefusal(v, c.topic(write, topic))
 	}
 	for _, filter := range p.Subjects {
@@ -115,36 +115,19 @@ func (c *client) define(topic string, exists bool, p *plan) verdict {
 	if p.Republish != nil {
 		v = firstRefusal(v, c.messages(read, topic), c.republish(p.Republish.filter()))
 	}
-	return v
+	if !v.Allowed {
+		return v
+	}
+	return c.takeRepublished(topic, p)
 }
 
-// feeds reports whether a plan gives a topic the messages of a further stream: as a copy, or by
-// taking subjects that the other republishes to.
-func (r *Rules) feeds(topic string, p *plan) bool {
+// addsOrigin reports whether a plan has a topic copy a further stream.
+func (r *Rules) addsOrigin(topic string, p *plan) bool {
 	now := cmp.Or(r.stream(topic), &stream{holder: &config.Holder{}})
-	for _, o := range p.origins() {
-		if from, _ := config.TopicOf(o.Name); !slices.Contains(now.holder.Origins, from) {
-			return true
-		}
-	}
-	for _, filter := range p.Subjects {
-		taken := slices.ContainsFunc(now.stored, func(c *claim) bool { return subject.Matches(filter, c.filter) })
-		if !taken && slices.ContainsFunc(r.streams, func(s *stream) bool { return overlapsClaim(filter, s.republished) }) {
-			return true
-		}
-	}
-	return false
-}
-
-// republish decides on a stream that publishes to the subjects of a filter.
-func (c *client) republish(filter string) verdict {
-	v := c.avoids(write, c.rules.denials, filter)
-	for _, s := range c.rules.streams {
-		if overlapsClaim(filter, s.stored) {
-			v = firstRefusal(v, c.topic(write, s.topic))
-		}
-	}
-	return v
+	return slices.ContainsFunc(p.origins(), func(o *origin) bool {
+		from, _ := config.TopicOf(o.Name)
+		return !slices.Contains(now.holder.Origins, from)
+	})
 }
 
 // onlyDenial allows what is refused only for the lack of a rule.

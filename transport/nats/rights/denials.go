@@ -48,7 +48,7 @@ func (d *denial) overlaps(filter string) bool {
 }
 
 func (d *denial) verdict(op kmsg.ACLOperation, s string) verdict {
-	return verdict{onTopic(op, s), access.Decision{Reason: access.ByACL, ACL: d.rule}}
+	return verdict{Action: onTopic(op, s), Decision: access.Decision{Reason: access.ByACL, ACL: d.rule}}
 }
 
 // denials decides by the rules that deny a subject, or all subjects of a filter.

@@ -85,7 +85,7 @@ func TestDenialsHoldForAdministrators(t *testing.T) {
 	img = with(img, rule(true, everything, "*"))
 	check(t, "set", func(text string) (v verdict) {
 		subjects, definition, _ := strings.Cut(text, "|")
-		v.Action, v.Decision = DecideSettings(policy("false"), img, alice, "own", subjects, definition)
+		v.Action, v.Decision, _ = DecideSettings(policy("false"), img, alice, "own", subjects, definition)
 		return v
 	}, `own.> -own.>,board.> -own.>|{"config":{"sources":[{"name":"pay"}]}} -own.>|{"config":{"republish":{"dest":"pay.>"}}}`)
 }

@@ -147,10 +147,14 @@ func (s *Session) publish(dst []byte, fields [][]byte) []byte {
 		s.in.withheld = true
 		return s.refusePublish(dst, to, v)
 	}
-	// A pull request keeps its reply, because it lasts only while somebody is subscribed to that.
-	// Each delivery names its stream instead.
-	if e.reply != 0 && strings.HasPrefix(to, apiPrefix) && !strings.HasPrefix(to, pullPrefix) {
-		dst, fields[e.reply] = s.subscriptions.privateReply(dst, fields[e.reply])
+	if e.reply != 0 {
+		reply := string(fields[e.reply])
+		if sub := s.privateReceiver(to, reply); sub != nil {
+			dst, fields[e.reply] = s.subscriptions.privateReply(dst, sub, reply)
+		} else if v := s.decideReply(to, reply); !v.Allowed {
+			s.in.withheld = true
+			return s.refusePublish(dst, to, v)
+		}
 	}
 	check, inBatch := s.client.payloadCheck(to, e.header > 0, e.reply != 0), s.mayBeInBatch(to, fields, e)
 	if check != nil || inBatch {
@@ -161,6 +165,30 @@ func (s *Session) publish(dst []byte, fields [][]byte) []byte {
 	}
 	s.noteChange(to)
 	return appendLine(dst, fields...)
+}
+
+// privateReceiver returns the subscription that alone gets the response to a request; nil if the
+// response goes to all subscribers of the reply. A pull request keeps its reply, because it lasts
+// only while somebody is subscribed to that. Each delivery names its stream instead.
+func (s *Session) privateReceiver(to, reply string) *subscription {
+	if !strings.HasPrefix(to, apiPrefix) || strings.HasPrefix(to, pullPrefix) {
+		return nil
+	}
+	return s.subscriptions.narrowest(reply)
+}
+
+// decideReply decides on a reply whose response reaches all of its subscribers. Another client
+// responds with its own rights, so it is enough that the requester is subscribed and not denied.
+func (s *Session) decideReply(to, reply string) verdict {
+	v, r := s.client.direct(reply), s.client.rules
+	if v.Allowed {
+		return v
+	}
+	if !isRequest(to) && !r.stores(to) && r.MayRespond(reply) && s.subscriptions.narrowest(reply) != nil {
+		v = onlyDenial(v)
+	}
+	v.advice = "its reply subject needs the right to publish"
+	return v
 }
 
 // releaseMessage decides on the held message, whose payload is complete.
@@ -179,7 +207,11 @@ func (s *Session) releaseMessage(dst []byte) []byte {
 // refusePublish reports a refusal in the server's words, which clients parse.
 func (s *Session) refusePublish(dst []byte, to string, v verdict) []byte {
 	s.noteRefusal("PUB", to, v)
-	return s.errors.appendError(dst, fmt.Sprintf("Permissions Violation for Publish to %q", to))
+	text := fmt.Sprintf("Permissions Violation for Publish to %q", to)
+	if v.advice != "" {
+		text += " (" + v.advice + ")"
+	}
+	return s.errors.appendError(dst, text)
 }
 
 func (s *Session) subscribe(dst []byte, fields [][]byte) []byte {

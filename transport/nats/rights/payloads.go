@@ -13,10 +13,9 @@ type payloadCheck func(c *client, header, body []byte) verdict
 // payloadCheck returns nil if the subject of a message shows all rights that it needs.
 func (c *client) payloadCheck(s string, hasHeader, hasReply bool) (check payloadCheck) {
 	switch {
-	case c.super:
 	case strings.HasPrefix(s, apiPrefix):
 		return c.requestCheck(s)
-	case hasHeader:
+	case hasHeader && !c.super:
 		c.rules.stored.Visit(s, func(one *claim) {
 			check = func(c *client, header, _ []byte) verdict { return c.headers(one, s, header, hasReply) }
 		})
@@ -28,18 +27,43 @@ func (c *client) requestCheck(s string) (check payloadCheck) {
 	requestKinds.Visit(s, func(kind *requestKind) {
 		name, rest := kind.stream(s)
 		switch {
-		case kind.selects != nil && len(c.denialsIn(kind.operation, name)) > 0:
-			check = func(c *client, _, body []byte) verdict {
-				return c.messages(kind.operation, name, kind.selects(rest, body)...)
-			}
 		case kind.admin && kind.change != "":
 			exists := strings.HasPrefix(s, streamPrefix+"UPDATE.")
 			check = func(c *client, _, body []byte) verdict { return c.configure(name, exists, body) }
+		case c.super:
+		case kind.selects != nil && len(c.denialsIn(kind.operation, name)) > 0:
+			check = func(c *client, _, body []byte) verdict {
+				v := c.messages(kind.operation, name, kind.selects(rest, body)...)
+				if v.Allowed && kind.delivers {
+					return c.deliver(body)
+				}
+				return v
+			}
+		case kind.delivers:
+			check = func(c *client, _, body []byte) verdict { return c.deliver(body) }
 		case strings.HasPrefix(s, streamPrefix+"INFO."):
 			check = func(c *client, _, body []byte) verdict { return c.inform(name, body) }
 		}
 	})
 	return check
+}
+
+// deliver decides on the subject to which a request has a push consumer or a backup sent.
+func (c *client) deliver(body []byte) verdict {
+	type target struct {
+		To string `json:"deliver_subject"`
+	}
+	var request struct {
+		target
+		Config target
+	}
+	_ = json.Unmarshal(body, &request)
+	v := allowed
+	for _, to := range given(request.To, request.Config.To) {
+		v = firstRefusal(v, c.direct(to))
+	}
+	v.advice = "its deliver_subject needs the right to publish"
+	return v
 }
 
 // inform decides on a request for information. The subjects of messages are the keys of records, so

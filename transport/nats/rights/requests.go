@@ -15,10 +15,13 @@ const (
 	pullPrefix   = "$JS.API.CONSUMER.MSG.NEXT."
 )
 
+// requestClasses are the tokens after $JS in the subjects that clients send to JetStream.
+var requestClasses = []string{"API", "ACK", "FC", "SNAPSHOT"}
+
 // isRequest reports whether a subject is one that clients send to JetStream.
 func isRequest(s string) bool {
 	rest, ok := strings.CutPrefix(s, "$JS.")
-	return ok && slices.Contains([]string{"API", "ACK", "FC", "SNAPSHOT"}, firstToken(rest))
+	return ok && slices.Contains(requestClasses, firstToken(rest))
 }
 
 // requestKind is the rights that a request needs.
@@ -36,6 +39,8 @@ type requestKind struct {
 	// selects returns filters for the messages that it concerns, by its body or by what follows the
 	// stream's name in its subject; none: all.
 	selects func(rest string, body []byte) []string
+	// delivers is set if its body can name a subject to which messages are sent.
+	delivers bool
 	// change is what it does to the stream, for the audit log; empty: nothing.
 	change string
 }
@@ -64,8 +69,8 @@ var requestKinds = func() (all subject.Routes[*requestKind]) {
 	add(requestKind{operation: read, consumes: true}, "ACK.%.>", "API.CONSUMER.RESET.%.*")
 	add(requestKind{operation: read, selects: selectedByGet}, "API.STREAM.MSG.GET.%")
 	add(requestKind{operation: read, selects: selectedByDirectGet}, "API.DIRECT.GET.%", "API.DIRECT.GET.%.>")
-	add(requestKind{operation: read, consumes: true, selects: selectedByConsumer}, "API.CONSUMER.CREATE.%", "API.CONSUMER.CREATE.%.>",
-		"API.CONSUMER.DURABLE.CREATE.%.*")
+	add(requestKind{operation: read, consumes: true, selects: selectedByConsumer, delivers: true}, "API.CONSUMER.CREATE.%",
+		"API.CONSUMER.CREATE.%.>", "API.CONSUMER.DURABLE.CREATE.%.*")
 	// The consumer's filter is not known here, and its other clients would miss what is withheld.
 	add(requestKind{operation: read, whole: true}, "API.CONSUMER.MSG.NEXT.%.*")
 	add(requestKind{operation: read, consumes: true, change: "delete a consumer of the stream"}, "API.CONSUMER.DELETE.%.*")
@@ -73,7 +78,7 @@ var requestKinds = func() (all subject.Routes[*requestKind]) {
 	add(requestKind{operation: remove, selects: selectedByPurge, change: "purge the stream"}, "API.STREAM.PURGE.%")
 	add(requestKind{operation: remove, whole: true, change: "delete a message of the stream"}, "API.STREAM.MSG.DELETE.%")
 	add(requestKind{operation: kmsg.ACLOperationDescribe}, "API.STREAM.INFO.%")
-	add(requestKind{operation: read, whole: true, admin: true}, "API.STREAM.SNAPSHOT.%")
+	add(requestKind{operation: read, whole: true, admin: true, delivers: true}, "API.STREAM.SNAPSHOT.%")
 	add(requestKind{admin: true, change: "create the stream"}, "API.STREAM.CREATE.%", "API.STREAM.CREATE.%.>")
 	add(requestKind{admin: true, change: "change the stream"}, "API.STREAM.UPDATE.%", "API.STREAM.UPDATE.%.>")
 	add(requestKind{admin: true, change: "restore the stream"}, "API.STREAM.RESTORE.%", "API.STREAM.RESTORE.%.>")

@@ -35,6 +35,8 @@ const (
 type verdict struct {
 	access.Action
 	access.Decision
+	// advice explains a refusal that the client's own rights do not explain; usually empty.
+	advice string
 }
 
 // allowed is the verdict for what needs no right.
@@ -42,7 +44,7 @@ var allowed = verdict{Decision: access.Decision{Allowed: true}}
 
 // forbidden is the verdict for subjects that no rule opens.
 func forbidden(op kmsg.ACLOperation, s string) verdict {
-	return verdict{onTopic(op, s), access.Decision{Reason: access.NotAllowed}}
+	return verdict{Action: onTopic(op, s), Decision: access.Decision{Reason: access.NotAllowed}}
 }
 
 func onTopic(op kmsg.ACLOperation, name string) access.Action {
@@ -74,7 +76,7 @@ func newClient(r *Rules, who access.Client) *client {
 }
 
 func (c *client) decide(a access.Action) verdict {
-	return verdict{a, c.rules.policy.Decide(c.rules.image, c.who, a)}
+	return verdict{Action: a, Decision: c.rules.policy.Decide(c.rules.image, c.who, a)}
 }
 
 func (c *client) administer() verdict { return c.decide(access.OnCluster(kmsg.ACLOperationAlter)) }
@@ -83,7 +85,7 @@ func (c *client) administer() verdict { return c.decide(access.OnCluster(kmsg.AC
 func (c *client) topic(op kmsg.ACLOperation, name string) verdict {
 	a := onTopic(op, name)
 	if d, known := c.decided[a]; known {
-		return verdict{a, d}
+		return verdict{Action: a, Decision: d}
 	}
 	if c.decided == nil || len(c.decided) >= decidedMax {
 		c.decided = map[access.Action]access.Decision{}
@@ -130,6 +132,15 @@ func (c *client) publish(s string) verdict {
 		return c.denials(write, s, false)
 	}
 	return c.unclaimed(write, s)
+}
+
+// direct decides on a subject to which the client has JetStream or another client send messages.
+// That counts as publishing there. It never allows a request, whose body could not be decided on.
+func (c *client) direct(to string) verdict {
+	if !c.super && isRequest(to) {
+		return forbidden(write, to)
+	}
+	return c.publish(to)
 }
 
 // receive decides on a message for the client. ownInbox is set if its subscription names an inbox.

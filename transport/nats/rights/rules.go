@@ -39,7 +39,9 @@ type stream struct {
 	// settings are the values of streamSettings.
 	settings            [len(streamSettings)]string
 	stored, republished []*claim
-	holder              *config.Holder
+	// subjects are those of stored. During a restore, they are those that it takes afterwards.
+	subjects []string
+	holder   *config.Holder
 	// input is its subject transform; nil: it has none.
 	input *mapping
 	// transform applies input; nil if that gives random subjects.
@@ -113,7 +115,7 @@ func (r *Rules) streamsOf(img *image.Image) (all []*stream) {
 }
 
 func newStream(topic string, own image.Overrides) *stream {
-	s := &stream{topic: topic, holder: config.NewHolder(own)}
+	s := &stream{topic: topic, subjects: setting.Subjects(own["nats.subjects"]), holder: config.NewHolder(own)}
 	definition := own["nats.stream"]
 	d := config.FromTopic(topic, &setting.Topic{NATSStream: definition, NATSSubjects: own["nats.subjects"]}, 1)
 	s.removesConsumed = d.Stream.Retention != server.LimitsPolicy
@@ -209,8 +211,10 @@ func opensSubjects(a *message.ACL) bool {
 // MayRespond reports whether a response or delivery may go to a subject. A client chooses that
 // subject, and could otherwise write to a stream, or send another node a request, without the right
 // to.
-func (r *Rules) MayRespond(to string) bool {
-	stored := false
-	r.stored.Visit(to, func(*claim) { stored = true })
-	return !stored && !strings.HasPrefix(to, "$JS.")
+func (r *Rules) MayRespond(to string) bool { return !r.stores(to) && !strings.HasPrefix(to, "$JS.") }
+
+// stores reports whether a stream takes the messages of a subject.
+func (r *Rules) stores(s string) (stored bool) {
+	r.stored.Visit(s, func(*claim) { stored = true })
+	return stored
 }

@@ -76,27 +76,28 @@ func (all *subscriptions) count(id []byte) {
 	}
 }
 
-// privateReply returns the private subject for a reply, and appends the line that subscribes to it.
-// A reply that the client is not subscribed to is meant for somebody else, and stays as it is.
-func (all *subscriptions) privateReply(dst, reply []byte) (out, private []byte) {
-	to := string(reply)
-	if !subject.Literal(to) {
-		return dst, reply
+// narrowest returns the narrowest subscription that gets a reply. It is nil for a reply that is
+// meant for somebody else.
+func (all *subscriptions) narrowest(reply string) (found *subscription) {
+	if !subject.Literal(reply) {
+		return nil
 	}
-	var narrowest *subscription
-	all.routes.Visit(to, func(s *subscription) {
-		if narrowest == nil || subject.Matches(s.filter, narrowest.filter) {
-			narrowest = s
+	all.routes.Visit(reply, func(s *subscription) {
+		if found == nil || subject.Matches(s.filter, found.filter) {
+			found = s
 		}
 	})
-	if narrowest == nil {
-		return dst, reply
-	}
+	return found
+}
+
+// privateReply returns the private subject for the reply of a subscription, and appends the line
+// that subscribes to it.
+func (all *subscriptions) privateReply(dst []byte, s *subscription, reply string) (out, private []byte) {
 	if !all.listening {
 		all.listening = true
 		dst = fmt.Appendf(dst, "SUB %s> %c%s", all.private, privateMark, lineEnd)
 	}
-	private = hex.AppendEncode([]byte(all.private), []byte(narrowest.id))
+	private = hex.AppendEncode([]byte(all.private), []byte(s.id))
 	return dst, append(append(private, '.'), reply...)
 }
 

@@ -1,0 +1,122 @@
+package rights
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/subject"
+)
+
+// republish decides on a stream that publishes to the subjects of a filter. None of them may be a
+// request: an acknowledgement, for one, acts on any stream.
+func (c *client) republish(filter string) verdict {
+	isClass := func(class string) bool { return subject.Overlap(filter, "$JS."+class+".>") }
+	if slices.ContainsFunc(requestClasses, isClass) || subject.Overlap(filter, privatePrefix+">") {
+		return forbidden(write, filter)
+	}
+	v, covered := c.avoids(write, c.rules.denials, filter), false
+	for _, s := range c.rules.streams {
+		for _, taken := range s.subjects {
+			if subject.Overlap(filter, taken) {
+				v = firstRefusal(v, c.topic(write, s.topic))
+				covered = covered || subject.Matches(filter, taken)
+			}
+		}
+	}
+	if covered {
+		return v
+	}
+	return firstRefusal(v, c.avoidsDeniedTopics(filter))
+}
+
+// avoidsDeniedTopics refuses subjects whose first token can be the name of a topic that the client
+// is denied to write. That also applies the rules for all names and for prefixes without a dot.
+func (c *client) avoidsDeniedTopics(filter string) verdict {
+	if first := firstToken(filter); subject.Literal(first) {
+		return onlyDenial(c.topic(write, first))
+	}
+	for rule := range c.rules.image.ACLs() {
+		if rule.ResourceType == kmsg.ACLResourceTypeTopic && rule.Permission == kmsg.ACLPermissionTypeDeny && c.who.Concerns(rule, write) {
+			return verdict{Action: onTopic(write, rule.Name), Decision: access.Decision{Reason: access.ByACL, ACL: rule}}
+		}
+	}
+	return allowed
+}
+
+// takeRepublished decides on a plan that gives a topic further subjects to which a stream
+// republishes. Nothing records who has set a republish, so no administrator may be denied the
+// topic. Otherwise the republish has to be set after the subjects, which checks its own creator.
+func (c *client) takeRepublished(topic string, p *plan) verdict {
+	from := c.rules.newRepublisher(topic, p)
+	if from == nil {
+		return allowed
+	}
+	if v := c.topic(write, topic); !v.Allowed {
+		return v
+	}
+	rule := c.rules.deniedAdministrator(topic)
+	if rule == nil {
+		return allowed
+	}
+	return verdict{Action: onTopic(write, topic), Decision: access.Decision{Reason: access.ByACL, ACL: rule},
+		advice: fmt.Sprintf("%s republishes to its subjects, and an administrator is denied to write the topic: "+
+			"remove that republish, and set it again afterwards", from.topic)}
+}
+
+// newRepublisher returns a stream that republishes to subjects which a plan adds to a topic; nil if
+// there is none.
+func (r *Rules) newRepublisher(topic string, p *plan) *stream {
+	now := cmp.Or(r.stream(topic), &stream{})
+	for _, filter := range p.Subjects {
+		if len(now.subjects) > 0 && subject.MatchesAny(filter, now.subjects) {
+			continue
+		}
+		if i := slices.IndexFunc(r.streams, func(s *stream) bool { return overlapsClaim(filter, s.republished) }); i >= 0 {
+			return r.streams[i]
+		}
+	}
+	return nil
+}
+
+// deniedAdministrator returns a rule that denies writing a topic to somebody who may alter the
+// cluster; nil if there is none.
+func (r *Rules) deniedAdministrator(topic string) *message.ACL {
+	for rule := range r.image.ACLsFor(kmsg.ACLResourceTypeTopic, topic) {
+		if rule.Permission != kmsg.ACLPermissionTypeDeny {
+			continue
+		}
+		isAffected := func(who access.Client) bool {
+			c := newClient(r, who)
+			return !c.super && who.Concerns(rule, write) && c.administer().Allowed
+		}
+		if isAffected(clientOfRules(rule, rule)) {
+			return rule
+		}
+		for other := range r.image.ACLsFor(kmsg.ACLResourceTypeCluster, message.ClusterResource) {
+			if isAffected(clientOfRules(rule, other)) {
+				return rule
+			}
+		}
+	}
+	return nil
+}
+
+// clientOfRules returns a client that the first rule is about. The second one gives the principal
+// and the address where the first has *.
+func clientOfRules(first, second *message.ACL) access.Client {
+	principal, host := first.Principal, first.Host
+	if principal == "User:*" {
+		principal = second.Principal
+	}
+	if host == "*" {
+		host = second.Host
+	}
+	address, _ := netip.ParseAddr(host) // without one, only rules for all hosts apply
+	return access.Client{Principal: principal, Address: address.Unmap().WithZone("")}
+}
