@@ -69,3 +69,10 @@ func TestNewStreamsNeedWriteToTakeARepublish(t *testing.T) {
 		return clientOf(img, "false").configure(name, false, []byte(`{"subjects":["feed.>"]}`))
 	}, "hers -other")
 }
+
+func TestHeadersNeedTheirRightsWhereCopiesAreRepublished(t *testing.T) {
+	img := with(streams("in", "copy", "pay"), rule(false, remove, "pay"), rule(false, remove, "copy"))
+	const source = `{"sources":[{"name":"in"}]`
+	check(t, "send", sending(with(img, defined("copy", source+`}`))), "in.1||Nats-Rollup:all")
+	check(t, "send", sending(with(img, defined("copy", source+`,"republish":{"dest":"pay.>"}}`))), "in.1 -in.1||Nats-Rollup:all")
+}

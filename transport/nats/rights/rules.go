@@ -28,6 +28,8 @@ type Rules struct {
 	// stored finds the streams that store a subject, and republished those that publish their
 	// messages there.
 	stored, republished subject.Routes[*claim]
+	// copiers has the mirrors of each topic, and the streams that have it as a source.
+	copiers map[string][]string
 	// denials are the rules that deny subjects by name, for whichever principal. denied finds them.
 	denials []*denial
 	denied  subject.Routes[*denial]
@@ -68,8 +70,11 @@ func (r *Rules) For(img *image.Image) *Rules {
 	if img.ACLVersion() == r.image.ACLVersion() && slices.Equal(streams, r.streams) {
 		return r
 	}
-	next := &Rules{policy: r.policy, privateInboxes: r.privateInboxes, image: img, streams: streams}
+	next := &Rules{policy: r.policy, privateInboxes: r.privateInboxes, image: img, streams: streams, copiers: map[string][]string{}}
 	for _, s := range streams {
+		for _, from := range s.holder.Origins {
+			next.copiers[from] = append(next.copiers[from], s.topic)
+		}
 		for _, c := range s.stored {
 			next.stored.Add(c.filter, c)
 		}
@@ -153,21 +158,33 @@ func (s *stream) storedAs(published string) string {
 	return s.input.filter()
 }
 
-// reachedFrom returns a topic, and those that can get its messages by republishing.
+// reachedFrom returns a topic, and those that can get its messages by republishing. Mirrors and
+// sources are followed, because they republish their copies.
 func (r *Rules) reachedFrom(topic string) []string {
-	topics := []string{topic}
-	for i := 0; i < len(topics); i++ {
-		from := r.stream(topics[i])
+	topics, passed := []string{topic}, []string{topic}
+	for i := 0; i < len(passed); i++ {
+		passed = appendNew(passed, r.copiers[passed[i]]...)
+		from := r.stream(passed[i])
 		if from == nil || from.republished == nil {
 			continue
 		}
 		for _, to := range r.streams {
-			if overlapsClaim(from.republished[0].filter, to.stored) && !slices.Contains(topics, to.topic) {
-				topics = append(topics, to.topic)
+			if overlapsClaim(from.republished[0].filter, to.stored) {
+				topics = appendNew(topics, to.topic)
+				passed = appendNew(passed, to.topic)
 			}
 		}
 	}
 	return topics
+}
+
+func appendNew(all []string, more ...string) []string {
+	for _, one := range more {
+		if !slices.Contains(all, one) {
+			all = append(all, one)
+		}
+	}
+	return all
 }
 
 // stream returns that of a topic; nil if it has none.
