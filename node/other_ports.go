@@ -27,7 +27,7 @@ func (c *Config) readOtherPorts(l setting.Layers) error {
 		}
 	}
 	if p := &ports.http; p.Address != "" && !onlyLocal(p.Address) && p.sasl == nil && access.NewPolicy(l) != nil {
-		c.Notes = append(c.Notes, fmt.Sprintf("http.listener=%s checks no rights for /metrics, which names all topics, groups and consumers: "+
+		c.Notes = append(c.Notes, fmt.Sprintf("http.listener=%s checks no rights for /metrics, which names all topics and groups: "+
 			"set http.security.protocol=SASL_SSL to require the right to describe the cluster", p.Address))
 	}
 	if l.Text("nats.leaf.listener") != "" && (ports.nats.Protocol != "PLAINTEXT" || access.NewPolicy(l) != nil) {

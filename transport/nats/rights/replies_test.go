@@ -44,5 +44,6 @@ func TestMessagesGoOnlyWhereTheClientMayPublish(t *testing.T) {
 
 func TestDeliverSubjectsAreCheckedBesideFilters(t *testing.T) {
 	check(t, "send", sending(with(streams("pay"), rule(false, everything, "pay.boss"), rule(false, write, "cmd.run"))),
-		strings.ReplaceAll(`@"open"}} -@"cmd.run"}}`, "@", apiPrefix+`CONSUMER.CREATE.pay|{"config":{"filter_subject":"pay.a","deliver_subject":`))
+		strings.ReplaceAll(`@"open"}} -@"cmd.run"}}`, "@",
+			apiPrefix+`CONSUMER.CREATE.pay|{"config":{"filter_subject":"pay.a","deliver_subject":`))
 }
