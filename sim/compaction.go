@@ -32,15 +32,10 @@ func (s *Scenario) drawCompaction(r *rand.Rand) {
 }
 
 // drawMarkers compacts topics that have transactions, and lets their markers expire sooner.
-// Clusters keep their markers: a follower that was away for longer would miss the end of a
-// transaction.
 func (s *Scenario) drawMarkers(r *rand.Rand) {
 	for i := range s.Topics {
-		if !s.hasTransactions(i) || r.IntN(2) == 0 {
-			continue
-		}
-		if s.Topics[i].compact(r); s.nodes() > 1 {
-			s.Topics[i].Configs["delete.retention.ms"] = "86400000"
+		if s.hasTransactions(i) && r.IntN(2) != 0 {
+			s.Topics[i].compact(r)
 		}
 	}
 	if s.nodes() == 1 && r.IntN(2) == 0 {

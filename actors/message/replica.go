@@ -39,6 +39,9 @@ type ReplicaFetched struct {
 	// the largest epoch that both have, and DivergingEnd is the offset at which it ends in the
 	// leader's log. The follower truncates its log to the smaller of DivergingEnd and its own end
 	// of that epoch (KIP-101, KIP-595).
+	//
+	// With OffsetOutOfRange, DivergingEnd is the follower's end if its log is a prefix of the
+	// leader's, and has to start again because it has missed tombstones. Else it is -1.
 	DivergingEpoch int32
 	DivergingEnd   int64
 	Batches        []byte // whole batches, offsets and epochs set

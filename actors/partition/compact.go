@@ -30,6 +30,7 @@ type compaction struct {
 	disabled       bool // the log cannot be compacted, and is left alone until it is opened again
 	sealedAtCheck  int  // sealed segments at the last checkDirty
 	deleted        deletedMessages
+	freshCopies    freshCopies
 }
 
 // Messages of the partition to itself, and results of work off the actor.
@@ -160,6 +161,7 @@ func (k *compaction) begin(c stage.Context, l localLog, producers *producers.Pro
 	k.deleted.removing = set
 	if err == nil && (stats.DirtyBytes > 0 || set != nil) {
 		o := l.cleanOptions(c, stats.End, producers.RetainedOffsets(), m)
+		k.freshCopies.keepTombstones(&o, l.leadership.ISR)
 		o.Deleted = k.deleted.records(set)
 		o.OnlyDeleted = !l.leadership.Config.CleanupCompact
 		o.NullIsKey = l.leadership.Config.IsStream() // such records have a subject, too
@@ -349,6 +351,7 @@ func (p *Partition) swapped(c stage.Context, m *swapped) {
 	k.stepRunning = false
 	if m.err == nil {
 		l.ReplaceSegments(k.pass)
+		k.freshCopies.overtaken(k.pass.PurgedBelow())
 		c.After(min(millisDuration(l.leadership.Config.FileDeleteDelayMillis), timerDelayMax), &deleteReplaced{})
 	}
 	switch {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
@@ -58,7 +59,10 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 	case replica.Truncate, replica.TruncateFully:
 		// Records below at were deleted by the leader, or it has them.
 		from := max(at, p.log.Start())
-		if step == replica.TruncateFully && p.awaitsComparison() {
+		switch {
+		case step == replica.TruncateFully && m.DivergingEnd == p.log.End():
+			from = p.log.End() // the logs agree, but this one has missed tombstones
+		case step == replica.TruncateFully && p.awaitsComparison():
 			from = p.log.Start() // the leader no longer knows where the logs diverge
 		}
 		if p.mustSetAside(from) && !p.setAside.covers(c, p.localLog(), from) {
@@ -73,7 +77,7 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 		return
 	}
 	p.usedSinceSweep = p.usedSinceSweep || len(m.Batches) > 0
-	err := allowGaps(p.log, m)
+	err := allowGaps(p.log, m, &p.replica.Leadership().Config)
 	if err == nil {
 		err = p.appendFetched(c, m.Batches)
 	}
@@ -154,11 +158,15 @@ func (p *Partition) appendFetched(c stage.Context, raw []byte) error {
 }
 
 // allowGaps lets offsets be missing in the log if they are missing in the leader's.
-func allowGaps(l *log.Log, m *message.ReplicaFetched) error {
+func allowGaps(l *log.Log, m *message.ReplicaFetched, t *setting.Topic) error {
 	if !m.Gaps || len(m.Batches) == 0 {
 		return nil
 	}
-	if err := l.AllowGaps(); err != nil {
+	err := l.AllowGaps()
+	if err == nil && (t.CleanupCompact || t.NATSStream == "") { // other streams lose only deleted messages
+		err = l.NoteGaps(m.Batches, m.HighWatermark, m.LeaderEpoch)
+	}
+	if err != nil {
 		return fmt.Errorf("the leader's log is compacted: %w", err)
 	}
 	return nil

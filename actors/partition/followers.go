@@ -123,7 +123,11 @@ func (p *Partition) readForFollower(c stage.Context, q *followerFetch, quotaByte
 	if quotaBytes > 0 {
 		maxBytes = min(maxBytes, int(quotaBytes))
 	}
+	admitted := p.compaction.freshCopies.admit(from.Address.Node, q.message, p.log, p.replica.HighWatermark(), c.Now())
 	c.Offload(readCost, func() any {
+		if !admitted {
+			return &followerRead{from, quotaBytes, nil, errMissedTombstones}
+		}
 		raw, err := readBatches(v, at, v.Bounds().LogEnd, maxBytes, gaps)
 		return &followerRead{from, quotaBytes, raw, err}
 	})
@@ -152,7 +156,12 @@ func (p *Partition) followerReadDone(c stage.Context, m *followerRead) {
 		return
 	}
 	if m.err == nil && len(m.raw) > 0 {
+		p.compaction.freshCopies.sending(m.from.Address.Node, m.raw)
 		p.answerFetch(c, i, m.raw)
+		return
+	}
+	if errors.Is(m.err, errMissedTombstones) {
+		p.answerStartOver(c, i)
 		return
 	}
 	// Otherwise retention was faster, and the answer to the next fetch shows where to start.

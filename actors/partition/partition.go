@@ -423,6 +423,7 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 		p.followers.isrRequest = 0
 		p.repairs.request = 0
 		p.doubtfulTxns = doubtfulTxns{}
+		p.compaction.freshCopies = nil
 		p.quotas[message.FollowerReplicationQuota] = quotaRequest{}
 		p.refuseFetches(c, message.NotLeaderOrFollower)
 		p.refuseAllHeld(c, message.NotLeaderOrFollower)

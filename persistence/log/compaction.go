@@ -29,6 +29,10 @@ type CompactionOptions struct {
 	Secret [16]byte
 	// DeleteRetention is how long tombstones stay after the first pass that has seen them.
 	DeleteRetention time.Duration
+	// KeepTombstones keeps tombstones and markers from the offset KeepTombstonesFrom on, however old
+	// they are.
+	KeepTombstones     bool
+	KeepTombstonesFrom int64
 	// Producers are the producers that the partition remembers, with the offsets of their last
 	// batches. Those batches stay, or at least their headers.
 	Producers map[int64]message.ProducerOffsets
@@ -82,6 +86,8 @@ type Compaction struct {
 	lastNull int64
 	// mappedTo: the keys of all records below it are in keys.
 	mappedTo int64
+	// purgedBelow is the offset after the last tombstone or marker that was removed.
+	purgedBelow int64
 	// group is the index of the first segment that is still to be rewritten.
 	group int
 	out   *segmentWriter

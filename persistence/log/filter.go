@@ -70,7 +70,10 @@ func (c *Compaction) filterMarker(b record.Batch, header bool) (record.Batch, er
 		return c.rewriteBatch(b, true)
 	case header || c.options.Now.UnixMilli() < horizon:
 		return b, nil
+	case !c.mayPurge(b.BaseOffset()):
+		return b, nil
 	}
+	c.notePurged(b.BaseOffset())
 	c.out.dropped = append(c.out.dropped, b.BaseOffset())
 	c.out.changed = true
 	return nil, nil
@@ -154,10 +157,16 @@ func (c *Compaction) retain(b record.Batch) (kept int, tombstones bool, err erro
 		stays := c.options.OnlyDeleted || rec.HasKey && offset >= c.lastOffset(rec.Key)
 		stays = stays || !rec.HasKey && c.options.NullIsKey && offset >= c.lastNull
 		// The records that a deleted one supersedes must go first.
-		stays = stays && !(offset < c.mappedTo && c.options.Deleted.has(offset))
+		deleted := offset < c.mappedTo && c.options.Deleted.has(offset)
 		tombstone := !rec.HasValue && offset < c.mappedTo // unknown keys are left alone
 		tombstone = tombstone && !c.options.OnlyDeleted
-		stays = stays && !(tombstone && over)
+		switch {
+		case c.options.OnlyDeleted:
+			stays = !deleted
+		case stays && (deleted || tombstone && over) && c.mayPurge(offset):
+			stays = false
+			c.notePurged(offset)
+		}
 		if stays {
 			kept++
 			tombstones = tombstones || tombstone

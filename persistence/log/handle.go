@@ -16,6 +16,7 @@ type logDir struct {
 	name         string
 	deletedFiles int // counts the names for replaced files
 	cleaned      cleanedFile
+	purged       purgedFile
 
 	unreadable *Unreadable
 }

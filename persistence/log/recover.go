@@ -178,6 +178,9 @@ func (r *recovery) listSegments() ([]*segment, error) {
 	if err := r.loadCompactionState(names); err != nil {
 		return nil, err
 	}
+	if err := r.loadPurge(names); err != nil {
+		return nil, err
+	}
 	names, err = r.finishSwap(names)
 	if err != nil {
 		return nil, err

@@ -99,6 +99,9 @@ func (c *Compaction) Swap() error {
 }
 
 func (c *Compaction) swap(x *Replacement) error {
+	if err := c.savePurge(); err != nil {
+		return err
+	}
 	for _, seg := range x.old {
 		// Readers need the file open: another file takes its name soon.
 		if _, err := seg.log.open(); err != nil {

@@ -191,7 +191,7 @@ func (h *History) checkCompactedSequences(p *Partition, found []Found) {
 
 // checkLastOfKeys checks the last acknowledged or read record of every key. The log must have it,
 // or a later one, or have had a tombstone for long enough. A deleted record must not come back,
-// except in a cluster, where a replica may have been away for longer than a tombstone stays.
+// unless the tombstone was lost with the end of the log.
 func (h *History) checkLastOfKeys(p *Partition, start, high int64, here map[int64]bool, last map[string]compactedRecord, nowMillis int64) {
 	for o := min(int64(len(p.byOffset)), high) - 1; o >= start; o-- {
 		at := p.byOffset[o]
@@ -205,7 +205,7 @@ func (h *History) checkLastOfKeys(p *Partition, start, high int64, here map[int6
 		case some && there.offset > o, h.mayHaveLostEnd(p) && p.sentInOther(k.Key, at.batch):
 		case k.Tombstone && !p.tombstoneExpired(h, at.batch, nowMillis):
 			h.Fail(TombstonesStay, "%s: the tombstone of %s by %v was at offset %d and is gone.", p, k.Key, at.batch, o)
-		case k.Tombstone && some && p.Topic.SingleReplica():
+		case k.Tombstone && some && (p.Topic.SingleReplica() || !h.mayHaveLostEnd(p)):
 			h.Fail(TombstonesStay, "%s: %s was deleted at offset %d, and has come back at %d.", p, k.Key, o, there.offset)
 		case !k.Tombstone && !p.mayBeDeleted(h, k.Key, o, nowMillis):
 			h.Fail(LastOfKeyIsKept, "%s: the record of %s by %v was at offset %d and is gone; the last one left is at %d (%v).", p, k.Key, at.batch, o, there.offset, some)
