@@ -79,6 +79,7 @@ type Broker struct {
 	startWaiters []stage.Caller
 	heartbeat    heartbeat
 	watermarks   watermarks
+	superseded   superseded
 	// leaderless counts the partitions that reportLeaderless has found last.
 	leaderless int
 	// registrationError is why the controller refused the last registration; empty if it did not.
@@ -162,6 +163,12 @@ func (b *Broker) Receive(c stage.Context) {
 		b.checkPeer(c, m.node)
 	case *sweepDue:
 		b.sweep(c, m)
+	case *supersededRead:
+		b.imageChanged(c, b.superseded.read(c, m))
+	case *message.LogSetAside:
+		b.superseded.release(c, m.Partition)
+	case *supersededRemoved:
+		m.log(c)
 	case *straysFound:
 		b.setStraysAside(c, m)
 	case *cleanupResult:

@@ -23,6 +23,9 @@ func (b *Broker) imageChanged(c stage.Context, m *message.ImageChanged) {
 	if b.image != nil && (next.Index < b.image.Index || b.partitionsStarted && next.Recoveries() != b.image.Recoveries()) {
 		return
 	}
+	if b.superseded.delays(c, next) {
+		return
+	}
 	first, before := b.image == nil, b.image
 	b.image = next
 	if b.heartbeat.stale {
@@ -89,6 +92,7 @@ func (b *Broker) isRegistered(c stage.Context) bool {
 // The image contains everything that was committed when this node registered, so the data directory
 // can be compared with it: see removeLeftovers.
 func (b *Broker) startPartitions(c stage.Context) {
+	b.superseded.compare(c, b.image, b.opts.Static)
 	b.applyWholeImage(c)
 	b.partitionsStarted = true
 	if img, files, self := b.image, c.FS(), c.Self().Node; img.Recoveries() > 0 || hadUncleanElection(img) {
@@ -193,13 +197,17 @@ func (b *Broker) stopReplica(c stage.Context, id message.PartitionID, reassigned
 		return
 	}
 	at := message.PartitionAt(c.Self().Node, id)
-	if reassigned && b.mayHaveOnlyCopy(id, c.Self().Node) {
+	switch {
+	case reassigned && b.superseded.pending[id] != nil:
+		c.Send(at, &message.SetAsideReplica{})
+	case reassigned && b.mayHaveOnlyCopy(id, c.Self().Node):
 		c.Send(at, &message.SetAsideReplica{UnlessCompared: true})
-	} else {
+	default:
 		c.Send(at, &message.DeleteReplica{Reassigned: reassigned})
 	}
 	c.Watch(at) // a replica that has failed for good terminated earlier
 	delete(b.failed, id)
+	b.superseded.release(c, id)
 	b.stopCoordinator(c, id, reassigned)
 	b.stopStream(c, id)
 	b.stoppingReplicas[id.Topic] = append(b.stoppingReplicas[id.Topic], id.Index)
@@ -260,6 +268,9 @@ func (b *Broker) startReplica(c stage.Context, t *image.Topic, index int32, conf
 	if !c.Spawn(at, b.opts.NewPartition(id, l)) {
 		c.Send(at, l) // it outlived a failure of this actor
 	}
+	if l.SetAsideFirst {
+		c.Send(at, &message.Sweep{}) // it begins the copy
+	}
 	c.Watch(at)
 	b.updateCoordinator(c, id, l)
 	b.updateStream(c, id, l)
@@ -291,6 +302,7 @@ func (b *Broker) leadership(c stage.Context, t *image.Topic, index int32, config
 	return &message.Leadership{
 		TopicName: t.Name, Partitions: len(t.Partitions), Leader: leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		Replicas: p.Replicas, ISR: p.ISR, Config: config, Internal: t.Internal, UncleanEpoch: p.Unclean.Last().LeaderEpoch,
+		SetAsideFirst:   b.superseded.mustSetAside(c, t.PartitionID(index), &config),
 		Committed:       b.watermarks.known[t.PartitionID(index)],
 		LeaderThrottled: config.LeaderThrottled.Has(index, self), FollowerThrottled: config.FollowerThrottled.Has(index, self),
 	}

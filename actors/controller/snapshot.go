@@ -169,10 +169,18 @@ func (k *Controller) installSnapshot(c stage.Context, s *raftpb.Snapshot) {
 	if k.store.installing || k.logGrowth.snapshotting {
 		return
 	}
+	superseded, err := k.supersededBy(s)
+	if err != nil {
+		k.snapshotInstalled(c, &snapshotInstalled{err: err})
+		return
+	}
 	k.store.installing = true
 	files := c.FS()
 	c.Offload(syncCost, func() any {
 		img, err := imageFromSnapshot(s)
+		if err == nil {
+			err = saveSuperseded(files, superseded)
+		}
 		if err == nil {
 			err = saveSnapshot(files, s)
 		}

@@ -36,19 +36,11 @@ func ReadStored(files vfs.FS, recovered *message.Recovered, now time.Time) (_ *S
 		return nil, err
 	}
 	s := &Stored{Term: l.snapshot.GetMetadata().GetTerm(), files: files, stamps: l.stamps}
-	draft := l.image.Draft()
-	for _, e := range l.entries {
-		records, err := recordsOf(e)
-		if err == nil {
-			err = draft.Apply(int64(e.GetIndex()), records...)
-		}
-		if err != nil {
-			return nil, err
-		}
-		s.Term = e.GetTerm()
+	if n := len(l.entries); n > 0 {
+		s.Term = l.entries[n-1].GetTerm()
 	}
-	s.Image, _ = draft.Done()
-	return s, nil
+	s.Image, err = l.lastImage()
+	return s, err
 }
 
 // Directory returns the id in force of a directory whose format file has this one.

@@ -24,7 +24,13 @@ type Leadership struct {
 	// UncleanEpoch is the leader epoch of the last unclean election; 0 or less if there was none.
 	// Records of earlier epochs that the leader lacks may have been acknowledged.
 	UncleanEpoch int32
+	// SetAsideFirst: after a recovery, Config deletes more than this node's earlier settings. The
+	// replica deletes nothing before it has set its log aside, and then sends LogSetAside.
+	SetAsideFirst bool
 }
+
+// LogSetAside reports to the broker actor that a replica has done what SetAsideFirst asks for.
+type LogSetAside struct{ Partition PartitionID }
 
 // SetAsideReplica is DeleteReplica for a replica that is not assigned to this node after a recovery
 // or an unclean election. It may be the only one with its records, so they are set aside first.

@@ -331,7 +331,7 @@ func (k *compaction) abandon() {
 // stableEnd returns how far a pass may go: only what is below the last stable offset and synced
 // here is compacted.
 func (p *Partition) stableEnd() int64 {
-	if p.log != nil && p.awaitsComparison() {
+	if p.log != nil && p.awaitsComparison() || p.holdsDeletions() {
 		return -1
 	}
 	stable := min(p.replica.HighWatermark(), p.replica.SyncedEnd())

@@ -52,6 +52,9 @@ func (p *Partition) reportSynced(c stage.Context) {
 // are synced.
 func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 	step, at := p.replica.HandleFetched(m, logHistory{p.log})
+	if p.setLogAside(c) {
+		step = replica.BackOff
+	}
 	switch step {
 	case replica.BackOff:
 		p.fetcher.backOff(c, p.carried.FetchBackoffMax)

@@ -56,6 +56,8 @@ type carried struct {
 	// committed is the highest high watermark known, also from before a restart. It falls only with a
 	// truncation.
 	committed int64
+	// logSetAside: the copy that Leadership.SetAsideFirst asks for is durable.
+	logSetAside bool
 	// refused has the producers that must first repeat a refused batch.
 	refused producers.Refused
 	// resignedAt is when this node last asked for another leader.

@@ -12,7 +12,7 @@ import (
 // worthOpening reports whether a request needs the log. A sweep needs it only if something on disk
 // can expire or be compacted.
 func (p *Partition) worthOpening(c stage.Context, r request) bool {
-	if _, sweep := r.message.(*message.Sweep); !sweep {
+	if _, sweep := r.message.(*message.Sweep); !sweep || p.holdsDeletions() {
 		return true
 	}
 	t := &p.replica.Leadership().Config
@@ -38,8 +38,11 @@ func onlySweeps(requests []request) bool {
 
 // sweep deletes what retention no longer keeps, and forgets producers that have not written for too
 // long. It reports whether it is done: not if the disk is too full even for that, or if a
-// compaction step or a timestamp check has to end first.
+// compaction step, a timestamp check or a copy of the log has to end first.
 func (p *Partition) sweep(c stage.Context) (done bool) {
+	if p.setLogAside(c) {
+		return false
+	}
 	t := &p.replica.Leadership().Config
 	committed := p.replica.HighWatermark()
 	p.producers.Expire(c.Now(), t.ProducerExpiry, committed)
@@ -191,6 +194,8 @@ func (p *Partition) mayDelete(target int64) message.Code {
 		return message.PolicyViolation
 	case p.replica.HighWatermark() < 0:
 		return message.OffsetNotAvailable
+	case p.holdsDeletions():
+		return message.KafkaStorageError
 	case target < 0 || target > p.replica.HighWatermark():
 		return message.OffsetOutOfRange
 	}

@@ -37,6 +37,8 @@ type setAside struct {
 // setAsideDone is the result of a copy.
 type setAsideDone struct {
 	file aside.File
+	// reverted is set if the reason is Leadership.SetAsideFirst.
+	reverted bool
 	// damaged counts the offsets that the file lacks because they cannot be read.
 	damaged int64
 	err     error
@@ -59,23 +61,34 @@ func (p *Partition) awaitsComparison() bool {
 
 // covers reports whether the log from an offset on is set aside. If not, it begins the copy.
 func (s *setAside) covers(c stage.Context, l localLog, from int64) bool {
-	id := l.carried.ID
-	f := aside.File{Topic: l.leadership.TopicName, TopicID: id.Topic.String(), Partition: id.Index,
-		First: from, Next: l.End(), LastEpoch: l.LastEpoch()}
+	f := asideFile(l, from)
 	if s.saved == f {
 		s.saved = aside.File{}
 		return true
 	}
-	if !s.running {
-		s.running = true
-		files, view, gaps := c.FS(), l.View(message.Bounds{}), l.Gaps()
-		c.Offload(setAsideCost, func() any {
-			done := &setAsideDone{file: f}
-			done.err = aside.Write(files, f, intactBatches(view, from, gaps, &done.damaged))
-			return done
-		})
-	}
+	s.begin(c, l, from, false)
 	return false
+}
+
+// asideFile describes the log from an offset on.
+func asideFile(l localLog, from int64) aside.File {
+	id := l.carried.ID
+	return aside.File{Topic: l.leadership.TopicName, TopicID: id.Topic.String(), Partition: id.Index,
+		First: from, Next: l.End(), LastEpoch: l.LastEpoch()}
+}
+
+// begin begins a copy, unless one is running.
+func (s *setAside) begin(c stage.Context, l localLog, from int64, reverted bool) {
+	if s.running {
+		return
+	}
+	s.running = true
+	f, files, view, gaps := asideFile(l, from), c.FS(), l.View(message.Bounds{}), l.Gaps()
+	c.Offload(setAsideCost, func() any {
+		done := &setAsideDone{file: f, reverted: reverted}
+		done.err = aside.Write(files, f, intactBatches(view, from, gaps, &done.damaged))
+		return done
+	})
 }
 
 // intactBatches yields the batches from an offset to the end of the log. It skips damaged ones, and
@@ -112,17 +125,21 @@ func (s *setAside) done(c stage.Context, m *setAsideDone) {
 	s.running = false
 	f := m.file
 	where := []any{"topic", f.Topic, "partition", f.Partition, "first", f.First, "next", f.Next}
+	reason, meanwhile := "the cluster has continued without them", "stays out of sync until it works"
+	if m.reverted {
+		reason = "the recovered settings may delete them"
+		meanwhile = "neither deletes nor copies any until it works or the settings are corrected"
+	}
 	switch {
 	case m.err == nil:
 		s.saved = f
-		c.Log().Error("committed records set aside: the cluster has continued without them; 'troupe salvage produce' brings them back",
+		c.Log().Error("committed records set aside: "+reason+"; 'troupe salvage produce' brings them back",
 			append(where, "file", f.Path())...)
 		if m.damaged > 0 {
 			c.Log().Error("damaged records not set aside: another replica may have them", append(where, "offsets", m.damaged)...)
 		}
 	case !s.failed:
-		c.Log().Error("committed records not set aside: the replica keeps them, and stays out of sync until it works",
-			append(where, "err", m.err)...)
+		c.Log().Error("committed records not set aside: the replica keeps them, and "+meanwhile, append(where, "err", m.err)...)
 	}
 	s.failed = m.err != nil
 }
@@ -137,6 +154,9 @@ func (p *Partition) setAsideAndDelete(c stage.Context, m *message.SetAsideReplic
 
 func (p *Partition) setAsideDone(c stage.Context, m *setAsideDone) {
 	p.setAside.done(c, m)
+	if m.reverted && m.err == nil {
+		p.logSetAside(c)
+	}
 	if p.setAside.deletes && m.err == nil {
 		p.handleRequest(c, request{message: &message.SetAsideReplica{}})
 	}

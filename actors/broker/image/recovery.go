@@ -11,6 +11,13 @@ const (
 	RecoveryEpochStep = 10_000
 )
 
+// The metadata that a node had before it took over recovered metadata is in a file, as encoded
+// records. The controller writes it, and the broker actor reads and removes it.
+const (
+	SupersededFile   = "metadata/superseded"
+	SupersededFormat = 1
+)
+
 // Recoveries returns how often the cluster was recovered after the loss of its majority.
 func (i *Image) Recoveries() int32 { return int32(i.Index / RecoveryIndexStep) }
 
