@@ -166,7 +166,7 @@ func allowGaps(l *log.Log, m *message.ReplicaFetched, t *setting.Topic) error {
 		return nil
 	}
 	err := l.AllowGaps()
-	if err == nil && (t.CleanupCompact || t.NATSStream == "") { // other streams lose only deleted messages
+	if err == nil && (t.CleanupCompact || t.NATSStream == "") { // else no key is compacted
 		err = l.NoteGaps(m.Batches, m.HighWatermark, m.LeaderEpoch)
 	}
 	if err != nil {
