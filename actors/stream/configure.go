@@ -22,12 +22,24 @@ func (s *Stream) update(c stage.Context, q *apiRequest) {
 		q.respond(c, failed(responseType, err))
 		return
 	}
-	s.changeDefinition(c, next, func(c stage.Context, problem error) {
+	respond := func(c stage.Context, problem error) {
 		if problem != nil {
 			q.respond(c, failed(responseType, server.NewJSStreamUpdateError(problem)))
 			return
 		}
 		q.respond(c, &server.JSApiStreamUpdateResponse{ApiResponse: server.ApiResponse{Type: responseType}, StreamInfo: s.streamInfo(c)})
+	}
+	if next.Features() == s.definition.Features() {
+		s.changeDefinition(c, next, respond)
+		return
+	}
+	s.findLogEnds(c, nil, func(c stage.Context, ends []uint64, problem error) {
+		if problem != nil {
+			respond(c, problem)
+			return
+		}
+		next.Earlier = s.definition.PeriodsUntil(ends)
+		s.changeDefinition(c, next, respond)
 	})
 }
 

@@ -55,6 +55,7 @@ func (s *Stream) convertCopy(u *upstream, one *copied) bool {
 		return strings.HasPrefix(name, "Nats-Batch-") || !u.mirror && (name == server.JSStreamSource || strings.HasPrefix(name, content.ExpectedPrefix))
 	})
 	if !u.mirror {
+		one.Headers = content.WithoutRollupOfAll(one.Headers)
 		source, rest, _ := strings.Cut(u.identity, " ")
 		one.Headers = append(one.Headers, record.Header{Key: []byte(server.JSStreamSource), Value: fmt.Appendf(nil, "%s %d %s %s %s", source, one.place, rest, one.Subject, u.origin)})
 		one.id = one.headerValue(server.JSMsgId)

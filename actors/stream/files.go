@@ -90,6 +90,7 @@ func (s *Stream) indexOpened(c stage.Context, m *indexOpened) {
 		c.Log().Warn("stream: the saved index cannot be used, and the log is read", "stream", s.name, "err", m.err)
 	}
 	s.content = m.content
+	s.content.FeaturesAt = func(sequence uint64) config.Features { return s.definition.FeaturesAt(s.id.Index, sequence) }
 	s.follow.epoch = m.epoch
 	s.follow.remember = m.remember
 	s.continueFollow(c)

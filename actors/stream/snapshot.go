@@ -202,7 +202,7 @@ func (s *Stream) readBackup(c stage.Context, n *snapshot) {
 	if view == nil {
 		return // the replica is about to stop
 	}
-	w, d := n.writer, s.definition
+	w, d, partition := n.writer, s.definition, s.id.Index
 	n.reading = c.Offload(followCost, func() any {
 		if len(wanted) == 0 {
 			err := w.Close()
@@ -213,7 +213,7 @@ func (s *Stream) readBackup(c stage.Context, n *snapshot) {
 			// The end may be inside of a batch, and only whole ones are read.
 			records, next, buffer, err := readRecords(view, from, view.Bounds().HighWatermark, followBytes, &d)
 			for i := range records {
-				r := &records[i]
+				r := records[i].exported(&d, partition)
 				if at, found := slices.BinarySearch(wanted, uint64(r.Offset)+1); found && err == nil {
 					err = w.Add(&backup.Entry{Name: r.Subject, Sequence: uint64(r.Offset) + 1, Time: times[at] * 1e6, Header: r.backupHeader(), Data: r.Data})
 				}

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/actors/stream/content"
 )
 
 // transform maps subjects to others. The zero value leaves them as they are.
@@ -67,6 +68,10 @@ func (s *Stream) republish(c stage.Context, r *Record, before uint64) {
 	if s.definition.Stream.RePublish.HeadersOnly {
 		more = append(more, server.JSMsgSize, strconv.Itoa(len(r.Data)))
 		m.Data = nil
+	}
+	r = r.exported(&s.definition, s.id.Index)
+	if s.definition.Stream.Mirror != nil { // the writer's rights were checked for the origin only
+		r.Headers = content.WithoutRollupOfAll(r.Headers)
 	}
 	m.Header = s.placeHeader(r, more...)
 	c.Send(message.NATSAt(c.Self().Node), &message.PublishNATS{Messages: []message.NATSMessage{m}, ToStreams: true})

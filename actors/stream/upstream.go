@@ -185,6 +185,7 @@ func (s *Stream) readStream(c stage.Context, m *message.ReadStream) {
 		}
 		s.output(one.Sequence, func(c stage.Context, r *Record) {
 			if r != nil && canSend(c, r) {
+				r = r.exported(&s.definition, s.id.Index)
 				place := binary.BigEndian.AppendUint64(nil, uint64(r.Offset)+1)
 				b.Add(r.Time, []byte(r.Subject), r.Data, append(slices.Clip(r.Headers), record.Header{Key: []byte("sequence"), Value: place})...)
 			}

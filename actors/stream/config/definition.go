@@ -28,6 +28,8 @@ type Definition struct {
 	// Shared is set if a Kafka client has made the topic. Its own settings then decide how long
 	// records stay, and no request of a NATS client changes them.
 	Shared bool `json:"shared,omitempty"`
+	// Earlier are the periods with other features, from the oldest on.
+	Earlier []Period `json:"earlier,omitempty"`
 	// Stored is set if the topic has the setting nats.stream. Only then can the stream have limits.
 	Stored bool `json:"-"`
 	// compacted is set if the topic is compacted by key.

@@ -39,7 +39,7 @@ func (d *Definition) TopicConfigs() []message.ConfigEntry {
 
 // text returns the value of nats.stream.
 func (d *Definition) text() string {
-	stored := Definition{Created: d.Created, Stream: d.Stream, Restoring: d.Restoring, HasPrefix: !d.Shared, Shared: d.Shared}
+	stored := Definition{Created: d.Created, Stream: d.Stream, Restoring: d.Restoring, HasPrefix: !d.Shared, Shared: d.Shared, Earlier: d.Earlier}
 	stored.Stream.Subjects = nil // they are in nats.subjects
 	if d.Shared && d.Stream.MaxMsgsPer == d.PerSubjectOfTopic() {
 		stored.Stream.MaxMsgsPer = 0 // it goes on following cleanup.policy

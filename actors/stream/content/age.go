@@ -56,12 +56,12 @@ func ParseTTL(text string) (time.Duration, bool) {
 
 // noteOf returns what the index keeps about a record's headers. A message lives at least as long as
 // a marker: while its subject has one, it would get no other.
-func (c *Content) noteOf(r *Record) index.Note {
+func (c *Content) noteOf(r *Record, allowsTTL bool) index.Note {
 	note := index.Note{Marker: isMarker(r.Headers)}
 	switch ttl, _ := ParseTTL(Value(r.Headers, server.JSMessageTTL)); {
-	case ttl == Never && (c.Config.AllowMsgTTL || !r.FromKafka): // a copy keeps it in any stream
+	case ttl == Never && (allowsTTL || !r.FromKafka): // a copy keeps it in any stream
 		note.Expires = -1
-	case ttl <= 0, !c.Config.AllowMsgTTL:
+	case ttl <= 0, !allowsTTL:
 	case c.Config.MaxMsgsPer == 1:
 		note.Expires = r.Time + ttl.Milliseconds()
 	default:

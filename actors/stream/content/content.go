@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/actors/stream/config"
 	"github.com/troupe-broker/troupe/persistence/index"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -21,6 +22,8 @@ import (
 type Content struct {
 	*index.Index
 	Config server.StreamConfig
+	// FeaturesAt returns the features with which a message was stored; nil: those of Config.
+	FeaturesAt func(sequence uint64) config.Features
 	// leading is set by Lead.
 	leading bool
 
@@ -74,16 +77,17 @@ func New(c server.StreamConfig, first uint64, files index.Files) *Content {
 func (c *Content) Apply(r *Record) (added index.Message, removed []index.Message) {
 	c.LastID = ""
 	c.noteOrigin(r)
+	features := c.featuresAt(r.Sequence)
 	rollup := ""
 	note := index.Note{}
 	if len(r.Headers) > 0 {
 		c.Remember(r)
 		c.sweepNotes()
-		note = c.noteOf(r)
-		if c.Config.AllowRollup { // copies and records of Kafka's clients were not checked
+		note = c.noteOf(r, features.TTL)
+		if features.Rollup { // copies and records of Kafka's clients were not checked
 			rollup = Rollup(r.Headers)
 		}
-		if text, ok := Get(r.Headers, server.JSStreamSource); ok {
+		if text, ok := Get(r.Headers, server.JSStreamSource); ok && features.Sources {
 			c.rememberCopy(text)
 		}
 	}
@@ -95,7 +99,7 @@ func (c *Content) Apply(r *Record) (added index.Message, removed []index.Message
 	}
 	added = c.Index.Add(r.Sequence, r.Subject, r.Size, r.Time, note)
 	c.addNote(r.Sequence, note)
-	if c.Config.AllowMsgSchedules {
+	if features.Schedules {
 		removed = c.removeOne(removed, c.applySchedule(r))
 	}
 	removed = c.limitSubject(removed, added.Subject)

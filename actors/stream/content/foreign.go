@@ -25,7 +25,7 @@ func FromKafka(h record.Header) record.Header {
 	case len(h.Key) == 0:
 		h.Key = []byte("%")
 	case string(h.Key) == statusHeader, bytes.HasPrefix(h.Key, []byte("Nats-")) && slices.Contains(serverHeaders, string(h.Key)):
-		h.Key = append(appendEscaped(nil, h.Key[0]), h.Key[1:]...)
+		h.Key = escapeFirst(h.Key)
 	default:
 		h.Key = escape(h.Key, func(b byte) bool { return b <= ' ' || b > '~' || b == ':' })
 	}
@@ -48,6 +48,9 @@ func escape(text []byte, unsafe func(byte) bool) []byte {
 	}
 	return out
 }
+
+// escapeFirst returns a name that no server or client takes for the given one.
+func escapeFirst(name []byte) []byte { return append(appendEscaped(nil, name[0]), name[1:]...) }
 
 func appendEscaped(out []byte, b byte) []byte {
 	const digits = "0123456789ABCDEF"

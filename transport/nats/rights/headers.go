@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/stream/content"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -122,6 +123,6 @@ func (p *Producer) Lacks(topic string, h record.Header) (access.Action, bool) {
 	if p.client.super {
 		return access.Action{}, false
 	}
-	v := p.client.act(topic, h)
+	v := p.client.act(topic, content.FromKafka(h)) // as the stream reads it
 	return v.Action, !v.Allowed
 }
