@@ -87,7 +87,7 @@ func (b *Broker) mayHaveOnlyCopy(id message.PartitionID, self message.NodeID) bo
 		return true
 	}
 	was := before.topic.Partition(id.Index)
-	return was == nil || was.Unclean.Last() != p.Unclean.Last() || !slices.Contains(was.ISR, self)
+	return was == nil || was.Unclean.Last().LeaderEpoch != p.Unclean.Last().LeaderEpoch || !slices.Contains(was.ISR, self)
 }
 
 // setStraysAside has each stray replica set its records aside and end. The journal keeps their
