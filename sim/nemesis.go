@@ -164,6 +164,8 @@ func (n *nemesis) inject(f Fault) {
 		n.replace(h, f, duration)
 	case Rollback:
 		n.rollBack(h, f, duration)
+	case LoseLogs:
+		n.loseLogs(h, f, duration)
 	case MajorityRollback:
 		n.rollBackMajority(h, duration)
 	case Kill:

@@ -25,7 +25,7 @@ func (s *Scenario) drawOldRelease(r *rand.Rand) {
 		old.Level = message.Level2
 	}
 	changesDisk := func(f Fault) bool {
-		return slices.Contains([]FaultKind{Wipe, Replace, Rollback, MajorityRollback}, f.Kind)
+		return slices.Contains([]FaultKind{Wipe, Replace, Rollback, MajorityRollback, LoseLogs}, f.Kind)
 	}
 	if r.IntN(8) == 0 && s.Founders == 0 && s.Broker["nats.listener"] == "" && !slices.ContainsFunc(s.Faults, changesDisk) {
 		s.Old = old

@@ -49,6 +49,9 @@ func (s *Scenario) drawRollbacks(r *rand.Rand) {
 		for range r.IntN(4) {
 			s.Faults = append(s.Faults, s.drawClusterFault(r, mix[r.IntN(len(mix))]))
 		}
+		if r.IntN(3) == 0 {
+			f.Kind = LoseLogs
+		}
 	}
 	s.Faults = append(s.Faults, f)
 }

@@ -80,6 +80,7 @@ type Broker struct {
 	heartbeat    heartbeat
 	watermarks   watermarks
 	superseded   superseded
+	lostLogs     lostLogs
 	// leaderless counts the partitions that reportLeaderless has found last.
 	leaderless int
 	// registrationError is why the controller refused the last registration; empty if it did not.
@@ -124,6 +125,13 @@ func (b *Broker) Receive(c stage.Context) {
 		b.start(c)
 	case *watermarksRead:
 		b.watermarks.install(c, m)
+		b.lostLogs.durable = durableLogs(m.known)
+		b.lostLogs.find(c)
+		b.register(c)
+	case *retryFindLostLogs:
+		b.lostLogs.find(c)
+	case *message.LostLogsFound:
+		b.lostLogs.answered(c, m)
 		b.register(c)
 	case *watermarksDue:
 		b.watermarks.check(c, b.image)
@@ -192,8 +200,12 @@ func (b *Broker) start(c stage.Context) {
 }
 
 func (b *Broker) register(c stage.Context) {
+	if !b.lostLogs.checked {
+		return
+	}
 	b.registering = c.Ask(message.ControllerAt(c.Self().Node), &message.RegisterBroker{
 		Node: c.Self().Node, Incarnation: b.opts.Incarnation, DirectoryID: b.opts.Directory, Rack: b.opts.Rack, Endpoints: b.opts.Endpoints,
+		Lost: b.lostLogs.partitions(),
 	}, registerTimeout)
 }
 
@@ -229,6 +241,8 @@ func (b *Broker) requestFailed(c stage.Context) {
 	case b.registering:
 		b.registering = 0
 		c.After(registerRetryDelay, &retryRegister{})
+	case b.lostLogs.request:
+		b.lostLogs.find(c)
 	case b.producerIDs.request:
 		b.producerIDsAllocated(c, &message.ProducerIDBlock{Code: message.CoordinatorNotAvailable})
 	case b.heartbeat.request:

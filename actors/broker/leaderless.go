@@ -35,7 +35,7 @@ func (b *Broker) reportLeaderless(c stage.Context) {
 	switch {
 	case lost+waiting <= b.leaderless:
 	case lost > 0:
-		c.Log().Error("partitions have no leader: their last in-sync replica has lost its data directory or is an older copy; "+remedy,
+		c.Log().Error("partitions have no leader: their last in-sync replica has lost its data directory or its log, or is an older copy; "+remedy,
 			"partitions", lost, "first", firstLost)
 	default:
 		c.Log().Warn("partitions have no leader until an in-sync replica returns; if none does, "+remedy, "partitions", waiting, "first", firstWaiting)

@@ -95,6 +95,7 @@ func (b *Broker) startPartitions(c stage.Context) {
 	b.superseded.compare(c, b.image, b.opts.Static)
 	b.applyWholeImage(c)
 	b.partitionsStarted = true
+	b.lostLogs.report(c, b.image)
 	if img, files, self := b.image, c.FS(), c.Self().Node; img.Recoveries() > 0 || hadUncleanElection(img) {
 		c.Offload(cleanupCost, func() any { return findStrays(files, img, self) })
 	} else {
@@ -303,7 +304,7 @@ func (b *Broker) leadership(c stage.Context, t *image.Topic, index int32, config
 		TopicName: t.Name, Partitions: len(t.Partitions), Leader: leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		Replicas: p.Replicas, ISR: p.ISR, Config: config, Internal: t.Internal, UncleanEpoch: p.Unclean.Last().LeaderEpoch,
 		SetAsideFirst:   b.superseded.mustSetAside(c, t.PartitionID(index), &config),
-		Committed:       b.watermarks.known[t.PartitionID(index)],
+		Committed:       b.watermarks.known[t.PartitionID(index)].high,
 		LeaderThrottled: config.LeaderThrottled.Has(index, self), FollowerThrottled: config.FollowerThrottled.Has(index, self),
 	}
 }

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -15,11 +16,12 @@ import (
 )
 
 const (
-	watermarksFile = "watermarks"
+	// watermarksFile is beside the stamps: it can only be missing or older together with them.
+	watermarksFile = "metadata/watermarks"
 	// watermarksFormat is the format of that file. Each entry has watermarkBytes: the topic id, the
-	// partition as 4 bytes and the high watermark as 8, in big-endian order.
+	// partition as 4 bytes and the two offsets of a watermark as 8 each, in big-endian order.
 	watermarksFormat = 1
-	watermarkBytes   = 28
+	watermarkBytes   = 36
 
 	watermarksInterval = time.Second
 	watermarksCost     = time.Millisecond
@@ -27,10 +29,11 @@ const (
 
 // watermarks saves the high watermarks of this node's replicas, so that a replica knows after a
 // restart which of its records were committed. It sets those aside if its leader lacks them.
-// Nothing else depends on the file, so a missing or damaged one is no error.
+// A log that has lost files is recognised by them too: see lostLogs. The node works without the
+// file, so a missing or damaged one is no error.
 type watermarks struct {
 	// known has a lower bound of each replicated partition's high watermark; nil until it is read.
-	known map[message.PartitionID]int64
+	known map[message.PartitionID]watermark
 	// commits is the disk's count at the last check.
 	commits uint64
 	// unsettled is set if the last check found new commits: the high watermark follows them later.
@@ -41,10 +44,17 @@ type watermarks struct {
 	saving    bool
 }
 
+// watermark is what a replica has had.
+type watermark struct {
+	high int64
+	// durable is the part of high that was synced on this node, which no crash takes away.
+	durable int64
+}
+
 // Messages to self.
 type (
 	watermarksRead struct {
-		known map[message.PartitionID]int64
+		known map[message.PartitionID]watermark
 		err   error
 	}
 	watermarksDue   struct{}
@@ -123,6 +133,7 @@ func (w *watermarks) collect(c stage.Context, img *image.Image) {
 	for id := range w.known {
 		if _, p := img.Partition(id); p == nil || !p.IsReplica(self) {
 			delete(w.known, id)
+			w.changed = true
 		}
 	}
 	for _, id := range localPartitions(img, self) {
@@ -132,8 +143,9 @@ func (w *watermarks) collect(c stage.Context, img *image.Image) {
 		}
 		// A high watermark falls only with the end of the log.
 		b := view.Bounds()
-		if high := min(max(w.known[id], b.HighWatermark), b.LogEnd); high != w.known[id] {
-			w.known[id] = high
+		high := min(max(w.known[id].high, b.HighWatermark), b.LogEnd)
+		if next := (watermark{high, max(0, min(high, b.SyncedEnd))}); next != w.known[id] {
+			w.known[id] = next
 			w.changed = true
 		}
 	}
@@ -141,17 +153,38 @@ func (w *watermarks) collect(c stage.Context, img *image.Image) {
 
 func (w *watermarks) encode() []byte {
 	entries := make([][]byte, 0, len(w.known))
-	for id, high := range w.known {
+	for id, mark := range w.known {
 		e := append(make([]byte, 0, watermarkBytes), id.Topic[:]...)
-		entries = append(entries, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(e, uint32(id.Index)), uint64(high)))
+		e = binary.BigEndian.AppendUint32(e, uint32(id.Index))
+		e = binary.BigEndian.AppendUint64(e, uint64(mark.high))
+		entries = append(entries, binary.BigEndian.AppendUint64(e, uint64(mark.durable)))
 	}
 	slices.SortFunc(entries, slices.Compare)
 	return slices.Concat(entries...)
 }
 
+// durableLogs returns the logs that have had durable records, ordered by their ids.
+func durableLogs(known map[message.PartitionID]watermark) (logs []message.DurableLog) {
+	for id, mark := range known {
+		if mark.durable > 0 {
+			logs = append(logs, message.DurableLog{Partition: id, Durable: mark.durable})
+		}
+	}
+	slices.SortFunc(logs, func(a, b message.DurableLog) int {
+		return cmp.Or(slices.Compare(a.Partition.Topic[:], b.Partition.Topic[:]), cmp.Compare(a.Partition.Index, b.Partition.Index))
+	})
+	return logs
+}
+
+// ReadDurableLogs returns the logs that a node will check at its next start.
+func ReadDurableLogs(files vfs.FS) ([]message.DurableLog, error) {
+	known, err := readWatermarks(files)
+	return durableLogs(known), err
+}
+
 // readWatermarks returns an empty map with an error.
-func readWatermarks(files vfs.FS) (map[message.PartitionID]int64, error) {
-	known := map[message.PartitionID]int64{}
+func readWatermarks(files vfs.FS) (map[message.PartitionID]watermark, error) {
+	known := map[message.PartitionID]watermark{}
 	version, body, err := snapshot.Load(files, watermarksFile)
 	switch {
 	case errors.Is(err, snapshot.ErrMissing):
@@ -163,7 +196,7 @@ func readWatermarks(files vfs.FS) (map[message.PartitionID]int64, error) {
 	}
 	for e := range slices.Chunk(body, watermarkBytes) {
 		id := message.PartitionID{Topic: message.TopicID(e[:16]), Index: int32(binary.BigEndian.Uint32(e[16:]))}
-		known[id] = int64(binary.BigEndian.Uint64(e[20:]))
+		known[id] = watermark{int64(binary.BigEndian.Uint64(e[20:])), int64(binary.BigEndian.Uint64(e[28:]))}
 	}
 	return known, nil
 }

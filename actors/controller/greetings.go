@@ -190,6 +190,10 @@ func (k *Controller) handleOwnRequest(c stage.Context, r *request) bool {
 		}
 		own := *m
 		own.DirectoryID = k.guard.Directory()
+		// The image may be behind after a start, but a stamp proves the level too.
+		if k.guard.Stamp() == 0 && k.image.RecordedLevel() < message.Level3 {
+			own.Lost = nil
+		}
 		r.msg = &own
 	}
 	return true

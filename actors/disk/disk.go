@@ -84,6 +84,8 @@ type Disk struct {
 	// waitingRecovers wait until the journal is open, or until a checkpoint has finished with the
 	// files of a replica whose sync failed.
 	waitingRecovers []recoverRequest
+	// lostLogsRequest waits until the journal is open; nil if there is none.
+	lostLogsRequest *lostLogsRequest
 	// startedPartitions is a PartitionsStarted that arrived before the journal was open.
 	startedPartitions *message.PartitionsStarted
 
@@ -182,6 +184,11 @@ func (d *Disk) Receive(c stage.Context) {
 		d.cleaner.Forget(m.Partition) // a replica that restarts reports anew
 		d.recover(c, c.Caller(), m.Partition)
 		d.compactNext(c)
+	case *message.FindLostLogs:
+		d.lostLogsRequest = &lostLogsRequest{c.Caller(), m.Logs}
+		d.findLostLogs(c)
+	case *logsChecked:
+		d.logsChecked(c, m)
 	case *message.PrioritizeRecovery:
 		d.replayFirst(c, m)
 	case *entriesLoaded:
@@ -289,6 +296,7 @@ func (d *Disk) journalOpened(c stage.Context, m *journalOpened) {
 		d.journalUsed = d.journal.Used()
 	}
 	d.recoverWaiting(c)
+	d.findLostLogs(c)
 	if d.startedPartitions != nil {
 		d.forgetDeleted(d.startedPartitions)
 	}

@@ -27,6 +27,8 @@ func (f *failedDisk) Receive(c stage.Context) {
 		c.Send(replicaAddress(c, m.Partition), &message.SyncFailed{Incarnation: m.Incarnation, Err: errDiskFailed})
 	case *message.Recover:
 		c.Answer(c.Caller(), &message.Recovered{Err: errDiskFailed})
+	case *message.FindLostLogs: // no log is opened
+		c.Answer(c.Caller(), &message.LostLogsFound{})
 	case *message.AwaitFailure:
 		c.Answer(c.Caller(), &message.DiskFailed{Err: errDiskFailed})
 	case *message.CloseDisk:

@@ -229,6 +229,9 @@ type RegisterBroker struct {
 	DirectoryID TopicID
 	Rack        string
 	Endpoints   []Endpoint
+	// Lost are the partitions whose logs on the node lack committed records that they once had. With
+	// any, the request has a tag of Level3.
+	Lost []PartitionID
 }
 
 // Endpoint is one advertised listener.

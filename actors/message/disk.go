@@ -111,6 +111,30 @@ type PartitionDeleted struct{ Partition PartitionID }
 // disk may drop them. Until then it keeps them all.
 type PartitionsStarted struct{ Partitions []PartitionID }
 
+// FindLostLogs asks the disk, before replicas start, which logs end below what they once had.
+// LostLogsFound answers it.
+type FindLostLogs struct{ Logs []DurableLog }
+
+// DurableLog is a log whose records below an offset were committed, and durable on this node.
+type DurableLog struct {
+	Partition PartitionID
+	Durable   int64
+}
+
+// LostLogsFound answers FindLostLogs. After an error nothing is known.
+type LostLogsFound struct {
+	Logs []LostLog
+	Err  error
+}
+
+// LostLog is a log that ends below its durable offset.
+type LostLog struct {
+	DurableLog
+	End int64
+	// SetAside is the file with later records that only the journal had; empty if there is none.
+	SetAside string
+}
+
 // AwaitFailure asks the disk to report its failure, after which it makes nothing durable any more.
 // The answer is DiskFailed, or the stage's report that the actor is down.
 type AwaitFailure struct{}

@@ -173,6 +173,9 @@ func (m *RegisterBroker) fields(c *codec) {
 		number(c, &e.Port)
 		c.string(&e.Protocol)
 	})
+	if m.Lost != nil {
+		list(c, &m.Lost, partitionIDFields)
+	}
 }
 
 func (m *BrokerRegistered) fields(c *codec) {

@@ -32,6 +32,9 @@ type PartitionRecord struct {
 	Removing       []NodeID
 	// Unclean is stored from Level3 on, under a tag of its own.
 	Unclean UncleanElections
+	// Emptied are the replicas that have lost records with their disks or files, and have not been in
+	// sync since. They are stored in the same way.
+	Emptied []NodeID
 }
 
 // TopicRemoved deletes a topic with its partitions and configs.
@@ -144,6 +147,7 @@ const (
 	tagQuota
 	tagDelegationToken
 	tagUncleanPartition
+	tagEmptiedPartition
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }
@@ -164,6 +168,9 @@ func (*QuotaRecord) metadataRecord() recordTag           { return tagQuota }
 func (*DelegationTokenRecord) metadataRecord() recordTag { return tagDelegationToken }
 
 func (r *PartitionRecord) metadataRecord() recordTag {
+	if len(r.Emptied) > 0 {
+		return tagEmptiedPartition
+	}
 	if len(r.Unclean) > 0 {
 		return tagUncleanPartition
 	}

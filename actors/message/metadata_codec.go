@@ -192,12 +192,15 @@ func (e metadataEncoder) partition(r *PartitionRecord) {
 	for _, list := range [][]NodeID{r.Replicas, r.ISR, r.ELR, r.LastKnownELR, r.Adding, r.Removing} {
 		e.nodes(list)
 	}
-	if r.metadataRecord() == tagUncleanPartition {
+	if r.metadataRecord() != tagPartition {
 		e.array(len(r.Unclean))
 		for _, u := range r.Unclean {
 			e.int(int64(u.LeaderEpoch))
 			e.int(u.Millis)
 		}
+	}
+	if r.metadataRecord() == tagEmptiedPartition {
+		e.nodes(r.Emptied)
 	}
 }
 
@@ -310,9 +313,12 @@ func (d *metadataDecoder) record() MetadataRecord {
 		return &TopicRecord{Name: d.string(), ID: d.id(), Internal: d.bool()}
 	case tagPartition:
 		return d.partition()
-	case tagUncleanPartition:
+	case tagUncleanPartition, tagEmptiedPartition:
 		r := d.partition()
 		r.Unclean = d.uncleanElections()
+		if tag == tagEmptiedPartition {
+			r.Emptied = d.nodes()
+		}
 		return r
 	case tagTopicRemoved:
 		return &TopicRemoved{ID: d.id()}

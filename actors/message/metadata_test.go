@@ -31,6 +31,7 @@ func everyRecord() []MetadataRecord {
 		&ACLRecord{ACL: ACL{ResourceType: kmsg.ACLResourceTypeTopic, Pattern: kmsg.ACLResourcePatternTypePrefixed, Name: "t", Principal: "User:a", Host: "*",
 			Operation: kmsg.ACLOperationRead, Permission: kmsg.ACLPermissionTypeDeny}, Gone: true},
 		&PartitionRecord{Leader: 1, LeaderEpoch: 7, Replicas: []NodeID{1}, Unclean: UncleanElections{{3, 1000}, {7, 2000}}},
+		&PartitionRecord{Leader: 1, Replicas: []NodeID{1, 2}, Emptied: []NodeID{2}},
 		&DelegationTokenRecord{DelegationToken: DelegationToken{ID: "i", Owner: "User:a", Requester: "User:b", Renewers: []string{"User:c"}, Issued: 1, Expires: 2, MaxExpires: 3}, Gone: true},
 		&SCRAMRecord{SCRAMCredential: SCRAMCredential{User: "a", Mechanism: SCRAMSHA512, Iterations: 4096, Salt: "\x00\xff", StoredKey: "s", ServerKey: "k"}, Gone: true},
 		&QuotaRecord{Entity: QuotaEntity{{Type: "client-id"}, {Type: "user", Name: &value}}, QuotaOp: QuotaOp{Key: "request_percentage", Value: 12.5, Remove: true}},

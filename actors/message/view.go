@@ -50,6 +50,7 @@ type Bounds struct {
 	HighWatermark    int64 // consumers read below it
 	LastStableOffset int64 // read_committed consumers read below it
 	LogEnd           int64
+	SyncedEnd        int64 // the log is durable below it; it may lag above the high watermark
 	SealedEnd        int64 // where the active segment begins
 	Leader           NodeID
 	LeaderEpoch      int32

@@ -92,6 +92,7 @@ const (
 	wireEpochStartFound
 	wireFindTxnOutcome
 	wireTxnOutcomeFound
+	wireRegisterBrokerLost
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -111,7 +112,6 @@ func (*LeadersElected) tag() wireTag          { return wireLeadersElected }
 func (*UpdateFeatures) tag() wireTag          { return wireUpdateFeatures }
 func (*AllocateProducerIDs) tag() wireTag     { return wireAllocateProducerIDs }
 func (*ProducerIDBlock) tag() wireTag         { return wireProducerIDBlock }
-func (*RegisterBroker) tag() wireTag          { return wireRegisterBroker }
 func (*BrokerRegistered) tag() wireTag        { return wireBrokerRegistered }
 func (*DescribeQuorum) tag() wireTag          { return wireDescribeQuorum }
 func (*QuorumDescribed) tag() wireTag         { return wireQuorumDescribed }
@@ -173,6 +173,13 @@ func (m *ReplicaFetched) tag() wireTag {
 		return wireReplicaFetchedGaps
 	}
 	return wireReplicaFetched
+}
+
+func (m *RegisterBroker) tag() wireTag {
+	if m.Lost != nil {
+		return wireRegisterBrokerLost
+	}
+	return wireRegisterBroker
 }
 
 // raftBulkMin is the size in bytes from which raft's messages take the bulk lane: snapshots, and
@@ -269,6 +276,7 @@ var newWireMessage = [...]func() WireMessage{
 	wireEpochStartFound:         func() WireMessage { return new(EpochStartFound) },
 	wireFindTxnOutcome:          func() WireMessage { return new(FindTxnOutcome) },
 	wireTxnOutcomeFound:         func() WireMessage { return new(TxnOutcomeFound) },
+	wireRegisterBrokerLost:      func() WireMessage { return &RegisterBroker{Lost: []PartitionID{}} },
 }
 
 // AppendWireMessage appends a message's bytes to b. It fails only for nil.

@@ -47,6 +47,7 @@ func (p *Partition) synced(c stage.Context, m *message.Synced) {
 	switch {
 	case p.phase == open:
 		p.applyEffects(c, out)
+		p.publishSynced(c)
 		p.reportSynced(c)
 	case p.phase == truncating:
 		p.truncateOnceSynced(c)

@@ -24,8 +24,17 @@ func (p *Partition) publishBounds(c stage.Context) {
 	stable := max(p.producers.LastStableOffset(committed), p.log.Start())
 	p.published = message.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),
 		Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch, IsLeader: p.replica.Leads(), Resigned: p.replica.Resigned(), Damaged: len(p.repairs.damaged)}
+	p.published.SyncedEnd = p.replica.SyncedEnd()
 	p.viewPublished = true
 	p.publishView(c)
+}
+
+// publishSynced publishes a sync of records that were committed before it.
+func (p *Partition) publishSynced(c stage.Context) {
+	if p.viewPublished && p.published.SyncedEnd < min(p.carried.committed, p.replica.SyncedEnd()) {
+		p.published.SyncedEnd = min(p.replica.SyncedEnd(), p.published.LogEnd)
+		p.publishView(c)
+	}
 }
 
 // publishView publishes the log as it is now, with the last bounds.

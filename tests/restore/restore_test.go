@@ -368,7 +368,7 @@ func TestRecoveryFromAStaleNodeSetsRecordsAside(t *testing.T) {
 		}
 	}
 	c.stop(1, 2)
-	if err := os.RemoveAll(filepath.Join(c.Node(2).Data, "watermarks")); err != nil {
+	if err := os.RemoveAll(filepath.Join(c.Node(2).Data, "metadata", "watermarks")); err != nil {
 		t.Fatal(err)
 	}
 	c.troupe("cluster", "recover", "--data", c.Node(3).Data, "--execute")

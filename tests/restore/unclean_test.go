@@ -125,7 +125,7 @@ func testLostTail(t *testing.T, lose func(*cluster)) {
 	commit("fast", 20)
 	lose(c)
 	c.write(c.NewClient(t), "new", 15)
-	if err := os.RemoveAll(filepath.Join(c.Node(2).Data, "watermarks")); err != nil {
+	if err := os.RemoveAll(filepath.Join(c.Node(2).Data, "metadata", "watermarks")); err != nil {
 		t.Fatal(err)
 	}
 	c.Node(2).Start()
@@ -158,8 +158,8 @@ func TestSavedHighWatermarksSetRecordsAside(t *testing.T) {
 	c.stop(1)
 	c.write(client, "lost", 10)
 	c.eventually("the high watermark 20 saved", func() bool {
-		saved, _ := os.ReadFile(filepath.Join(c.Node(2).Data, "watermarks"))
-		// An entry ends with the partition, 0, and the offset.
+		saved, _ := os.ReadFile(filepath.Join(c.Node(2).Data, "metadata", "watermarks"))
+		// An entry has the partition, 0, before the offset.
 		return strings.Contains(string(saved), strings.Repeat("\x00", 11)+"\x14")
 	})
 	c.electStale()

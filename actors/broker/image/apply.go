@@ -177,7 +177,7 @@ func (d *Draft) setPartition(r *message.PartitionRecord) error {
 	t.Partitions[at] = Partition{
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch,
 		Replicas: r.Replicas, ISR: r.ISR, ELR: r.ELR, LastKnownELR: r.LastKnownELR, Adding: r.Adding, Removing: r.Removing,
-		Unclean: r.Unclean,
+		Unclean: r.Unclean, Emptied: r.Emptied,
 	}
 	return nil
 }

@@ -88,6 +88,8 @@ type Partition struct {
 	Adding       []message.NodeID
 	Removing     []message.NodeID
 	Unclean      message.UncleanElections
+	// Emptied are the replicas that have lost records, and have not been in sync since.
+	Emptied []message.NodeID
 }
 
 // Broker is one registered node.

@@ -41,6 +41,7 @@ func (t *task) assignNodeID(*message.AssignNodeID) *message.NodeIDAssigned {
 //     has other members.
 //   - Another data directory means that it may have lost any of its records: its disk is empty,
 //     or an older copy.
+//   - The same holds for each partition that a new incarnation reports as lost.
 func (t *task) registerBroker(m *message.RegisterBroker) *message.BrokerRegistered {
 	before := t.image().Broker(m.Node)
 	if before != nil && sameRegistration(before, m) {
@@ -54,11 +55,28 @@ func (t *task) registerBroker(m *message.RegisterBroker) *message.BrokerRegister
 	case before != nil && before.Directory != m.DirectoryID:
 		t.changePartitions(func(p *image.Partition) bool { return p.IsReplica(m.Node) }, func(r *partitionChange) { r.handleLostDisk(m.Node) })
 	case again:
-		t.changePartitions(func(p *image.Partition) bool { return p.IsReplica(m.Node) && !onlyLeaderEligible(p) }, func(r *partitionChange) { r.handleUncleanShutdown(m.Node) })
+		t.handleRestart(m)
 	default:
 		t.electLeaderless(m.Node)
 	}
 	return &message.BrokerRegistered{BrokerEpoch: t.index}
+}
+
+// handleRestart changes the partitions of a node that has the same data directory as before.
+func (t *task) handleRestart(m *message.RegisterBroker) {
+	lost := map[message.PartitionID]bool{}
+	for _, id := range m.Lost {
+		lost[id] = true
+	}
+	affected := func(p *image.Partition) bool { return p.IsReplica(m.Node) && (len(lost) > 0 || !onlyLeaderEligible(p)) }
+	t.changePartitions(affected, func(r *partitionChange) {
+		switch {
+		case lost[r.next.Partition]:
+			r.handleLostDisk(m.Node)
+		case !onlyLeaderEligible(r.was):
+			r.handleUncleanShutdown(m.Node)
+		}
+	})
 }
 
 // onlyLeaderEligible reports whether no other replica than the leader could lead. A restart of the

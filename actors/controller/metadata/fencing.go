@@ -137,7 +137,8 @@ func (t *task) unregister(m *message.UnregisterBroker) message.Problem {
 		t.apply(&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceBroker, Name: image.BrokerName(m.Node)}, Key: setting.CordonedDirs})
 	}
 	t.changePartitions(func(p *image.Partition) bool {
-		return slices.Contains(p.ELR, m.Node) || slices.Contains(p.LastKnownELR, m.Node)
+		return slices.Contains(p.ELR, m.Node) || slices.Contains(p.LastKnownELR, m.Node) ||
+			p.Leader == message.NoNode && p.IsReplica(m.Node)
 	},
 		func(*partitionChange) {})
 	return message.Problem{}

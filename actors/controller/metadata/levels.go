@@ -104,6 +104,9 @@ func (t *task) requireRecords(records []message.MetadataRecord) message.Problem 
 // RefuseForwarding returns the refusal of a request that needs a level which is not in force; nil
 // for any other. A leader below Level3 would accept it, or could not read it.
 func RefuseForwarding(img *image.Image, msg any) any {
+	if _, registers := msg.(*message.RegisterBroker); registers { // its node has checked the level
+		return nil
+	}
 	request, crosses := msg.(message.WireMessage)
 	if b := img.Broker(img.Leader); !crosses || b == nil || b.Release.Level >= message.NewestLevel {
 		return nil

@@ -23,7 +23,7 @@ type partitionChange struct {
 	// uncleanShutdown is a node that may have lost records, NoNode if there is none. It is not
 	// eligible before it is in sync again.
 	uncleanShutdown message.NodeID
-	// lostDisk is a node that has lost all its records, NoNode if there is none.
+	// lostDisk is a node that may have lost any of its records, NoNode if there is none.
 	lostDisk message.NodeID
 	// unclean allows a leader that lacks acknowledged records, even if the topic's config does not.
 	unclean bool
@@ -83,7 +83,7 @@ func (r *partitionChange) handleUncleanShutdown(n message.NodeID) {
 	r.replaceLastISR(n)
 }
 
-// handleLostDisk does the same for a node that has lost all its records.
+// handleLostDisk does the same for a node that may have lost any of its records.
 //
 // If no other replica is eligible, there is no leader until an operator decides to go on without
 // the lost records. The new leader epoch makes sure that a late request from before the loss is not
@@ -91,6 +91,7 @@ func (r *partitionChange) handleUncleanShutdown(n message.NodeID) {
 func (r *partitionChange) handleLostDisk(n message.NodeID) {
 	r.uncleanShutdown = n
 	r.lostDisk = n
+	r.next.Emptied = append(except(r.next.Emptied, n), n)
 	r.bumpLeaderEpoch = true
 	r.next.ELR = except(r.next.ELR, n)
 	r.removeFromISR(n)
@@ -113,7 +114,9 @@ func (r *partitionChange) replaceLastISR(n message.NodeID) {
 // one.
 func (r *partitionChange) complete() bool {
 	r.completeReassignment()
+	r.next.Emptied = except(r.next.Emptied, r.next.ISR...)
 	clean := r.electLeader()
+	r.updateEmptied()
 	r.updateELR()
 	changed := r.bumpEpochs()
 	if !clean {
@@ -170,9 +173,31 @@ func (r *partitionChange) candidate() message.NodeID {
 		return n
 	}
 	if r.unclean || r.topicConfig("unclean.leader.election.enable") == "true" {
-		return r.firstElectable(except(p.LastKnownELR, r.lostDisk), except(p.Replicas, r.lostDisk), p.Replicas)
+		return r.uncleanCandidate()
 	}
 	return message.NoNode
+}
+
+// uncleanCandidate returns the replica that may have most records. An emptied one comes last. Only
+// an operator elects it while another replica is away, because that one may have far more.
+func (r *partitionChange) uncleanCandidate() message.NodeID {
+	p := r.next
+	n := r.firstElectable(except(p.LastKnownELR, p.Emptied...), except(p.Replicas, p.Emptied...))
+	away := func(n message.NodeID) bool { return r.image().Broker(n) != nil && r.inactive(n) }
+	if n != message.NoNode || !r.unclean && slices.ContainsFunc(p.Replicas, away) {
+		return n
+	}
+	return r.firstElectable(except(p.LastKnownELR, r.lostDisk), except(p.Replicas, r.lostDisk), p.Replicas)
+}
+
+// updateEmptied keeps the emptied replicas that are still assigned and not in sync, if all nodes
+// can read them.
+func (r *partitionChange) updateEmptied() {
+	p := r.next
+	p.Emptied = except(intersect(p.Emptied, p.Replicas), p.ISR...)
+	if r.image().RecordedLevel() < message.Level3 {
+		p.Emptied = nil
+	}
 }
 
 // firstElectable returns the first replica, in the order of the assignment, that is in the first

@@ -1,0 +1,164 @@
+package disk
+
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/aside"
+	"github.com/troupe-broker/troupe/persistence/journal"
+	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/persistence/vfs"
+)
+
+// lostLogsRequest is a FindLostLogs request without an answer.
+type lostLogsRequest struct {
+	to   stage.Caller
+	logs []message.DurableLog
+}
+
+// logCheck compares one log with what it once had.
+type logCheck struct {
+	message.LostLog
+	checkpoint journal.PartitionCheckpoint
+	entries    []journal.EntryRef
+	// detached is set if the files end below the recovery point, so that the entries do not continue
+	// them.
+	detached bool
+	// hasSegments is set if the log has files.
+	hasSegments bool
+}
+
+// logsChecked has the checks that found a loss.
+type logsChecked struct {
+	to   stage.Caller
+	lost []logCheck
+	err  error
+}
+
+// findLostLogs checks the logs off the actor, as soon as the journal is open.
+func (d *Disk) findLostLogs(c stage.Context) {
+	r := d.lostLogsRequest
+	if r == nil || d.journal == nil && d.openErr == nil {
+		return
+	}
+	d.lostLogsRequest = nil
+	var checks []logCheck
+	for _, l := range r.logs {
+		check := logCheck{LostLog: message.LostLog{DurableLog: l}}
+		if p, known := d.partitions[l.Partition]; known {
+			if p.recoverRequested || p.deleted { // the files are in use
+				continue
+			}
+			check.checkpoint = p.checkpoint
+			check.entries = p.toReplay
+		}
+		checks = append(checks, check)
+	}
+	if d.openErr != nil { // no log is opened
+		checks = nil
+	}
+	files := c.FS()
+	c.Offload(loadCost, func() any {
+		lost, err := checkLogs(files, checks)
+		return &logsChecked{r.to, lost, err}
+	})
+}
+
+// checkLogs returns the checks that find a loss. Only a shortage is an error: a log that cannot be
+// read for another reason fails when its replica opens it.
+func checkLogs(files vfs.FS, checks []logCheck) (lost []logCheck, err error) {
+	setAside, err := aside.List(files)
+	if vfs.Shortage(err) {
+		return nil, err
+	}
+	for _, check := range checks {
+		err := check.measure(files)
+		if vfs.Shortage(err) {
+			return nil, err
+		}
+		if err != nil || check.End >= check.Durable || slices.ContainsFunc(setAside, check.truncatedInto) {
+			continue
+		}
+		if err := check.setDetachedAside(files); err != nil {
+			return nil, err
+		}
+		lost = append(lost, check)
+	}
+	return lost, nil
+}
+
+// measure finds where the log ends once the journal is replayed over its files.
+func (k *logCheck) measure(files vfs.FS) error {
+	point := k.checkpoint.RecoveryPoint
+	o := log.Options{FS: files, Dir: k.Partition.Dir(), RecoveryPoint: point, LogStart: k.checkpoint.LogStart}
+	end, found, err := log.StoredEnd(o, k.Durable)
+	if !found {
+		k.Durable = max(k.Durable, point)
+	}
+	k.End = end
+	k.hasSegments = found
+	k.detached = end < min(point, k.Durable)
+	if err != nil || k.detached || end >= k.Durable {
+		return err
+	}
+	for _, e := range slices.Backward(k.entries) {
+		if e.Kind != journal.Batch {
+			continue
+		}
+		last, err := journal.LoadEntries([]journal.EntryRef{e})
+		if err == nil {
+			k.End = max(end, record.Batch(last[0].Batch).NextOffset())
+		}
+		return err
+	}
+	return nil
+}
+
+// truncatedInto reports whether a file has what the log lacks. Then the replica has truncated it
+// after an unclean election, and its node has stopped before it saved the new high watermark.
+func (k *logCheck) truncatedInto(f aside.File) bool {
+	ofLog := f.TopicID == k.Partition.Topic.String() && f.Partition == k.Partition.Index
+	return ofLog && k.hasSegments && f.First <= k.End && f.Next >= k.Durable
+}
+
+// setDetachedAside saves the batches of a detached journal, which may be the only copy. Their topic
+// is named by its id.
+func (k *logCheck) setDetachedAside(files vfs.FS) error {
+	if !k.detached {
+		return nil
+	}
+	entries, err := journal.LoadEntries(k.entries)
+	entries = slices.DeleteFunc(entries, func(e message.JournalEntry) bool { return e.Batch == nil })
+	if err != nil || len(entries) == 0 {
+		return err
+	}
+	id, last := k.Partition.Topic.String(), entries[len(entries)-1]
+	f := aside.File{Topic: id, TopicID: id, Partition: k.Partition.Index, First: entries[0].BaseOffset,
+		Next: record.Batch(last.Batch).NextOffset(), LastEpoch: last.LeaderEpoch}
+	k.SetAside = f.Path()
+	return aside.Write(files, f, func(yield func([]byte, error) bool) {
+		for _, e := range entries {
+			if !yield(e.Batch, nil) {
+				return
+			}
+		}
+	})
+}
+
+// logsChecked truncates detached logs in the journal to where their files end. Their replicas would
+// otherwise continue at the recovery point, and never copy the records below it.
+func (d *Disk) logsChecked(c stage.Context, m *logsChecked) {
+	answer := &message.LostLogsFound{Err: m.err}
+	for _, k := range m.lost {
+		answer.Logs = append(answer.Logs, k.LostLog)
+		if p := d.partitions[k.Partition]; k.detached && p != nil && !p.recoverRequested {
+			p.checkpoint.RecoveryPoint = k.End
+			p.durableEnd = k.End
+			p.toReplay = nil
+			d.commit(c, &message.Commit{Partition: k.Partition, BaseOffset: k.End, LogEnd: k.End, Truncate: true})
+		}
+	}
+	c.Answer(m.to, answer)
+}
