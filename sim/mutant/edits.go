@@ -29,6 +29,8 @@ if planted.Is("stamp-unsaved") && record.Stamp%3 == 0 {
 return &stampsSaved{record, writeStamps(files, record)}
 `},
 	{"actors/controller/rollback/rollback.go", `case back && !g.inService:`, `case back && !g.inService && !planted.Is("older-copy-believed"):`},
+	{"actors/partition/fresh_copies.go", `case purged && !empty && !continues:`,
+		`case purged && !empty && !continues && !planted.Is("tombstone-missed"):`},
 	{"actors/controller/metadata/brokers.go", `case lost[r.next.Partition]:`, `case lost[r.next.Partition] && !planted.Is("lost-log-believed"):`},
 	{"actors/controller/metadata/partitionchange.go", `if !clean {`, `if !clean && !planted.Is("unclean-unrecorded") {`},
 	{"actors/partition/set_aside.go", `if s.saved == f {`, `if s.saved == f || planted.Is("committed-truncated") {`},

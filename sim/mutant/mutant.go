@@ -201,6 +201,8 @@ var All = []Mutant{
 	{"describe-not-implied", 1, "Who may read a topic may not describe it."},
 	{"metadata-open", 1, "Everybody may describe every topic."},
 	{"older-copy-believed", 3, "A node ignores that another has seen a later stamp of its data directory."},
+	{"lost-log-believed", 3, "A replica whose log has lost committed records stays eligible to lead."},
+	{"tombstone-missed", 3, "A follower that has missed tombstones keeps its log."},
 	{"stamp-unsaved", 3, "A stamp is sent although it is not durable."},
 	{"unclean-unrecorded", 3, "The metadata does not record an unclean election, so replicas truncate acknowledged records without a copy."},
 	{"committed-truncated", 3, "A follower truncates committed records without setting them aside."},
