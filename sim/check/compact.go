@@ -254,13 +254,20 @@ func (h *History) compareCompacted(p *Partition, copies []Copy) {
 	lasts := make([]map[string]int64, len(copies))
 	for i, c := range copies {
 		lasts[i] = map[string]int64{}
+		all := map[string]int64{}
 		for rest := record.Batch(c.Bytes); len(rest) >= record.HeaderSize && rest.Size() <= len(rest); rest = rest[rest.Size():] {
 			for rec, err := range record.All(rest[:rest.Size()], math.MaxInt32) {
-				if err == nil && !deleted[string(rec.Key)] {
-					lasts[i][string(rec.Key)] = rest.BaseOffset() + int64(rec.OffsetDelta)
+				if err != nil {
+					break
+				}
+				key := string(rec.Key)
+				all[key] = rest.BaseOffset() + int64(rec.OffsetDelta)
+				if !deleted[key] {
+					lasts[i][key] = all[key]
 				}
 			}
 		}
+		h.checkStaysDeleted(p, c, all)
 		if c.HighWatermark != copies[0].HighWatermark || len(lasts[i]) != len(lasts[0]) {
 			h.Fail(ReplicasAgree, "%s: node %d has %d keys up to %d, and node %d has %d up to %d.", p, copies[0].Node, len(lasts[0]), copies[0].HighWatermark, c.Node, len(lasts[i]), c.HighWatermark)
 			return
@@ -272,6 +279,25 @@ func (h *History) compareCompacted(p *Partition, copies []Copy) {
 					return
 				}
 			}
+		}
+	}
+}
+
+// checkStaysDeleted checks that no replica's last record of a key precedes a tombstone of that key.
+// last has the offsets of those records.
+func (h *History) checkStaysDeleted(p *Partition, c Copy, last map[string]int64) {
+	if h.mayHaveLostEnd(p) {
+		return
+	}
+	for o := range min(int64(len(p.byOffset)), c.HighWatermark) {
+		at := p.byOffset[o]
+		if at == nil || at.mayBeLost || len(at.batch.KeyedRecords) == 0 || at.batch.Transactional && !p.txnOutcomes[at.batch] {
+			continue
+		}
+		k := at.batch.KeyedRecords[o-at.base]
+		if there, some := last[k.Key]; k.Tombstone && some && there < o {
+			h.Fail(TombstonesStay, "%s: %s was deleted at offset %d, and node %d still has it at %d.", p, k.Key, o, c.Node, there)
+			return
 		}
 	}
 }
