@@ -38,7 +38,7 @@ func (s *sharedStream) expectMessages(name string, last, want uint64) {
 	}
 }
 
-// Headers do what the stream's settings said when they were stored, in each partition and after a
+// Headers do what the stream allowed when they were stored, in each partition and after a
 // restart.
 func TestLaterSettingsChangeNoStoredHeader(t *testing.T) {
 	s := startSharedStream(t, jetstream.StreamConfig{})

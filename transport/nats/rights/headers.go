@@ -8,7 +8,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
-	"github.com/troupe-broker/troupe/actors/stream/content"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -123,6 +122,10 @@ func (p *Producer) Lacks(topic string, h record.Header) (access.Action, bool) {
 	if p.client.super {
 		return access.Action{}, false
 	}
-	v := p.client.act(topic, content.FromKafka(h)) // as the stream reads it
+	// The stream reads such a value escaped, and so as another subject.
+	if bytes.ContainsFunc(h.Value, func(r rune) bool { return r < ' ' || r > '~' }) {
+		h.Value = []byte(">")
+	}
+	v := p.client.act(topic, h)
 	return v.Action, !v.Allowed
 }
