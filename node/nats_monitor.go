@@ -69,6 +69,11 @@ func (m *natsMonitor) jsz(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
+	who := m.node.httpClient(r)
+	if m.rulesInDoubt(who) {
+		http.Error(w, "this node has no contact with the controller, so its access rules may be out of date", http.StatusServiceUnavailable)
+		return
+	}
 	v, err := m.node.nats.Varz()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -80,10 +85,17 @@ func (m *natsMonitor) jsz(w http.ResponseWriter, r *http.Request) {
 	case <-r.Context().Done():
 		return
 	}
-	report := newJetStreamReport(m.visible(m.surveyed(), m.node.httpClient(r)), &o, m.node.config.ID)
+	report := newJetStreamReport(m.visible(m.surveyed(), who), &o, m.node.config.ID)
 	report.ID = v.ID
 	report.Now = v.Now
 	writeJSON(w, report)
+}
+
+// rulesInDoubt reports whether a client may have lost its right to what other nodes report, without
+// this node's knowledge.
+func (m *natsMonitor) rulesInDoubt(who access.Client) bool {
+	img := m.node.currentImage()
+	return m.policy != nil && img != nil && img.Outdated(m.node.stage.Now()) && !m.policy.IsSuperUser(who.Principal)
 }
 
 // surveyed returns all streams of the cluster. They must not be changed.

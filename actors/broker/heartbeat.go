@@ -34,6 +34,12 @@ type heartbeat struct {
 	leaseEnd time.Time
 }
 
+// outdated reports whether the image is stale or the lease has ended. The node then needs all
+// metadata that the controller has, and not only a new lease: it may have missed revoked rights.
+func (p *heartbeat) outdated(now time.Time) bool {
+	return p.stale || !p.leaseEnd.IsZero() && now.After(p.leaseEnd)
+}
+
 // heartbeatDue is a message to self: send the next heartbeat.
 type heartbeatDue struct{}
 
@@ -65,7 +71,7 @@ func (b *Broker) heartbeatInterval() time.Duration {
 func (b *Broker) handleHeartbeatResponse(c stage.Context, m *message.BrokerHeartbeatResponse) {
 	p := &b.heartbeat
 	p.request = 0
-	if b.image != nil && m.Code == message.OK && m.Index > b.image.Index && (p.stale || p.controllerIndex <= b.image.Index) {
+	if b.image != nil && m.Code == message.OK && m.Index > b.image.Index && (p.outdated(c.Now()) || p.controllerIndex <= b.image.Index) {
 		p.behindSince = c.Now()
 		p.controllerIndex = m.Index
 	}
@@ -121,7 +127,7 @@ func (b *Broker) updateStale(c stage.Context, known bool) {
 		p.acceptedAt = c.Now()
 	}
 	silent := c.Now().Sub(p.acceptedAt) > bound
-	behind := b.image != nil && b.image.Index < p.controllerIndex && (p.stale || c.Now().Sub(p.behindSince) > bound)
+	behind := b.image != nil && b.image.Index < p.controllerIndex && (p.outdated(c.Now()) || c.Now().Sub(p.behindSince) > bound)
 	stale := silent || behind
 	if stale == p.stale {
 		return

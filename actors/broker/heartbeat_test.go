@@ -204,6 +204,25 @@ func TestLeaseEndsDuringAPause(t *testing.T) {
 	}
 }
 
+// The controller may have revoked rights during the pause.
+func TestNewLeaseNeedsTheMetadataOfThePause(t *testing.T) {
+	s := started(t, nodes(2))
+	s.accept(message.BrokerHeartbeatResponse{})
+	s.Advance(heartbeatInterval)
+	s.Time = s.Time.Add(9 * time.Second)
+	missed := s.image.Index + 1
+	for i := range 3 {
+		s.accept(message.BrokerHeartbeatResponse{Index: missed})
+		if !s.published().Outdated(s.Time) {
+			t.Fatalf("the old image counts after response %d", i+1)
+		}
+		s.Advance(leaseDelay)
+	}
+	if s.apply(topic("one", message.TopicID{4})...); s.published().Outdated(s.Time) {
+		t.Error("it has caught up, and its image does not count")
+	}
+}
+
 func TestNodeThatIsLeftAloneNeedsNoLease(t *testing.T) {
 	s := started(t, nodes(2))
 	s.accept(message.BrokerHeartbeatResponse{})

@@ -40,7 +40,7 @@ type connection struct {
 	othersInFlight int
 	starting       bool
 	// waitingForImage is set while a startNext is on its way, because there is no metadata image
-	// yet.
+	// yet, or no lease.
 	waitingForImage bool
 	closed          bool
 
@@ -53,7 +53,9 @@ type connection struct {
 	login *auth.Authenticator
 	// loginFailed is set once the audit log has the failure of a login.
 	loginFailed bool
-	access      accessCache
+	// doubtedLogin has the users by which the client logged in without a lease; nil: there was one.
+	doubtedLogin *image.LoginVersion
+	access       accessCache
 	// software is the client's ClientSoftwareName (KIP-511), empty if it has sent none.
 	software      string
 	heldHeartbeat heldHeartbeat
@@ -219,9 +221,14 @@ func (k *connection) startRequest(c stage.Context, r *Request) bool {
 		k.waitForImage(c)
 		return false
 	}
+	wait, refused := k.checkLease(r, h.key, img, c.Now())
+	if wait {
+		k.waitForImage(c)
+		return false
+	}
 	k.started++
 	k.countInFlight(h.key, 1)
-	if raw {
+	if raw && refused == nil {
 		k.startRawToken(c, r, img)
 		return true
 	}
@@ -235,6 +242,7 @@ func (k *connection) startRequest(c stage.Context, r *Request) bool {
 		r.clientID = string(h.client)
 		k.clientID = r.clientID
 	}
+	err = cmp.Or(refused, err)
 	if err == nil && k.login != nil {
 		err = k.login.Admit(h.key, c.Now())
 	}

@@ -178,6 +178,9 @@ func (f *fetch) readPartition(c stage.Context, p *session.Partition) session.Res
 	if view == nil {
 		return session.Result{Opening: true}
 	}
+	if f.withholds(c, at.ID, view) {
+		return session.Result{Code: message.NotLeaderOrFollower}
+	}
 	return f.readView(c, p, view)
 }
 

@@ -48,6 +48,9 @@ func missingTopics(c stage.Context, r *Request, q *kmsg.MetadataRequest) (missin
 	if r.Version >= 4 && !q.AllowAutoTopicCreation || !r.conn.resolveSettings(r.Image).parsed.autoCreate {
 		return nil, nil
 	}
+	if r.conn.rulesInDoubt(r.Image, c.Now()) { // the client asks again
+		return nil, nil
+	}
 	seen := map[string]bool{}
 	for i := range q.Topics {
 		name := q.Topics[i].Topic

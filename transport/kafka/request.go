@@ -27,6 +27,8 @@ type Request struct {
 	correlation int32
 	clientID    string
 	arrived     time.Time
+	// leaseDeadline is until when the request waits for the node's lease; zero: it has not waited.
+	leaseDeadline time.Time
 
 	// throttle is how long the client has to wait because of what the request has changed.
 	throttle time.Duration

@@ -79,6 +79,7 @@ func (k *connection) stepLogin(c stage.Context, r *Request, token []byte, respon
 	if env.Nonce == nil {
 		env.Nonce = func() string { return strconv.FormatUint(c.Rand().Uint64(), 36) }
 	}
+	k.noteLoginStep(r.Image, c.Now())
 	answer, lifetime, failed := k.login.Step(&env, token)
 	if failed == nil {
 		if k.login.Authenticated() {

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/transport/nats/rights"
@@ -30,6 +31,8 @@ type door struct {
 	closeOnce        sync.Once
 	// running counts the goroutines that serve has started.
 	running sync.WaitGroup
+	// leaseless is the time.Duration for which the running node has lacked its lease.
+	leaseless atomic.Int64
 
 	mu sync.Mutex
 	// gates are the open connections.
@@ -145,6 +148,7 @@ func (d *door) recheckClients() {
 			return
 		case <-time.After(recheckInterval):
 		}
+		d.countLeaseless()
 		for _, g := range d.allGates() {
 			g.recheck()
 		}

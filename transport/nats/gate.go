@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/persistence/bufpool"
@@ -32,6 +33,10 @@ type gate struct {
 	mu      sync.Mutex
 	session *rights.Session
 	who     identity
+	// loginChecked is the index of the last image in which awaitRights has found the login valid.
+	loginChecked atomic.Int64
+	// reported is set once the log has the reason why the client is disconnected.
+	reported atomic.Bool
 
 	// admitted is set after the login. input has passed the session, and the server has taken its
 	// first bytes. They belong to Read.
@@ -47,8 +52,7 @@ type gate struct {
 	// Conn, because that comes before the TLS handshake. They belong to Write.
 	output   []byte
 	greeting io.Writer
-	// writeDeadline is the server's, plus the time for which the client was throttled. It belongs to
-	// Write.
+	// writeDeadline is the server's, plus the time for which the gate has waited. It belongs to Write.
 	writeDeadline time.Time
 }
 
@@ -101,6 +105,9 @@ func (g *gate) admit() bool {
 // filterInput passes bytes of the client through the session. If a large payload begins in them, it
 // waits for room, because the server allocates all of it at once.
 func (g *gate) filterInput(read []byte) error {
+	if _, err := g.awaitRights(); err != nil {
+		return err
+	}
 	g.lockSession()
 	g.input = g.session.FromClient(bufpool.Get(len(read)+len(read)/8), read)
 	size, number := g.session.Receiving()
@@ -152,6 +159,11 @@ func (g *gate) unlockSession() {
 // Write implements net.Conn. The server writes small messages in pieces of 512 bytes, and resets
 // the deadline after the last one. Until then they are collected.
 func (g *gate) Write(p []byte) (n int, err error) {
+	waited, err := g.awaitRights()
+	if err != nil {
+		return 0, err
+	}
+	g.extendWriteDeadline(waited)
 	if g.output == nil {
 		g.output = bufpool.Get(2 * outputBytes)
 	}
@@ -175,6 +187,15 @@ func (g *gate) SetWriteDeadline(t time.Time) error {
 	}
 	g.writeDeadline = t
 	return g.socket.SetWriteDeadline(t)
+}
+
+// extendWriteDeadline keeps a wait of the gate from counting towards the server's deadline, which
+// is for clients that do not read.
+func (g *gate) extendWriteDeadline(wait time.Duration) {
+	if wait > 0 && !g.writeDeadline.IsZero() {
+		g.writeDeadline = g.writeDeadline.Add(wait)
+		_ = g.socket.SetWriteDeadline(g.writeDeadline) // a closed socket fails in the next write
+	}
 }
 
 // errExposed ends a connection for which the server may hold messages that it must not get.
@@ -213,13 +234,22 @@ func (g *gate) recheck() {
 	g.lockSession()
 	who, entitled := g.who, g.session.CheckSubscriptions()
 	g.unlockSession()
-	if why := who.lapsed(g.door.metadata.image(), time.Now()); why != "" {
-		g.door.log.Info("client disconnected: "+why, "listener", "NATS", "principal", who.Principal, "remote", who.Address)
-		entitled = false
-	}
-	if !entitled {
+	switch why := who.lapsed(g.door.metadata.image(), time.Now()); {
+	case why != "":
+		g.disconnect(&who, why)
+	case !entitled:
 		_ = g.Close()
+	case who.Principal != "" && g.door.leaseOverdue() && !g.door.security.Policy.IsSuperUser(who.Principal):
+		g.disconnect(&who, errNoLease.Error())
 	}
+}
+
+// disconnect closes the connection, and logs the first reason for that.
+func (g *gate) disconnect(who *identity, why string) {
+	if !g.reported.Swap(true) {
+		g.door.log.Info("client disconnected: "+why, "listener", "NATS", "principal", who.Principal, "remote", who.Address)
+	}
+	_ = g.Close()
 }
 
 // Close implements net.Conn. It does not wait, although TLS and WebSocket send a last message.

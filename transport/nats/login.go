@@ -87,6 +87,9 @@ func (g *gate) login() (who identity, read []byte, err error) {
 	}
 	who.Principal = "User:" + user
 	who.user = user
+	if _, err := g.awaitLease(who.Principal); err != nil {
+		return who, nil, err
+	}
 	// The keys are read first, so a change during the check ends the connection.
 	if img := g.door.metadata.image(); img != nil {
 		who.keys = keysOf(img, user)
@@ -103,6 +106,9 @@ func (g *gate) login() (who identity, read []byte, err error) {
 // reject reports a failed login to the client, in the server's words, and to the log.
 func (g *gate) reject(err error) {
 	if errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) { // mostly a probe of the port
+		return
+	}
+	if errors.Is(err, errNoLease) { // clients give up after an authorization error
 		return
 	}
 	log, who := g.door.security.Audit, auditClient("", g.RemoteAddr().String())

@@ -22,8 +22,7 @@ func (g *gate) throttleInput(principal string, bytes int) {
 	}
 }
 
-// throttleOutput delays the server's next write for as long as the client's quota requires. That
-// time does not count towards the server's deadline, which is for clients that do not read.
+// throttleOutput delays the server's next write for as long as the client's quota requires.
 func (g *gate) throttleOutput(bytes int) {
 	q := g.door.security.Quotas
 	if q == nil {
@@ -35,11 +34,7 @@ func (g *gate) throttleOutput(bytes int) {
 	if principal == "" { // it has not logged in
 		return
 	}
-	wait := g.pause(q.Received, principal, bytes)
-	if wait > 0 && !g.writeDeadline.IsZero() {
-		g.writeDeadline = g.writeDeadline.Add(wait)
-		_ = g.socket.SetWriteDeadline(g.writeDeadline) // a closed socket fails in the next write
-	}
+	g.extendWriteDeadline(g.pause(q.Received, principal, bytes))
 }
 
 // pause counts bytes and waits as long as the quota requires, or until the connection or the door
