@@ -52,7 +52,7 @@ type gate struct {
 	// Conn, because that comes before the TLS handshake. They belong to Write.
 	output   []byte
 	greeting io.Writer
-	// writeDeadline is the server's, plus the time for which the gate has waited. It belongs to Write.
+	// writeDeadline is the server's, plus the time that the gate has waited. It belongs to Write.
 	writeDeadline time.Time
 }
 
