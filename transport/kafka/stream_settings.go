@@ -43,6 +43,10 @@ func (r *Request) checkStreamSettings(c stage.Context, topic string, changes []m
 	if !changed || k.opts.policy == nil {
 		return message.Problem{}
 	}
+	if r.Image.Topic(topic) != nil && rights.ArmsStoredHeaders(now["nats.stream"], next["nats.stream"]) {
+		return message.Problem{Code: message.PolicyViolation, Message: "This nats.stream could give roll-ups or schedules in stored records " +
+			"an effect that nobody has checked. Allow them with a NATS client's update of the stream, which spares those records."}
+	}
 	who := k.currentAccess(r.Image).client
 	a, d, advice := rights.DecideSettings(k.opts.policy, r.Image, who, topic, next["nats.subjects"], next["nats.stream"])
 	if d.Allowed {

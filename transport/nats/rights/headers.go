@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/stream/config"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -100,6 +101,10 @@ func (c *client) act(topic string, h record.Header) verdict {
 	}
 	return v
 }
+
+// ArmsStoredHeaders reports whether a change of nats.stream can give stored headers an effect for
+// which no right was checked.
+func ArmsStoredHeaders(before, after string) bool { return config.ArmsStoredHeaders(before, after) }
 
 // Producer decides on the headers of a Kafka client's records, as on those of a NATS client. It is
 // for one goroutine.
