@@ -302,7 +302,7 @@ func (b *Broker) leadership(c stage.Context, t *image.Topic, index int32, config
 	}
 	return &message.Leadership{
 		TopicName: t.Name, Partitions: len(t.Partitions), Leader: leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
-		Replicas: p.Replicas, ISR: p.ISR, Config: config, Internal: t.Internal, UncleanEpoch: p.Unclean.Last().LeaderEpoch,
+		Replicas: p.Replicas, ISR: p.ISR, ELR: p.ELR, Config: config, Internal: t.Internal, UncleanEpoch: p.Unclean.Last().LeaderEpoch,
 		SetAsideFirst:   b.superseded.mustSetAside(c, t.PartitionID(index), &config),
 		Committed:       b.watermarks.known[t.PartitionID(index)].high,
 		LeaderThrottled: config.LeaderThrottled.Has(index, self), FollowerThrottled: config.FollowerThrottled.Has(index, self),

@@ -155,6 +155,9 @@ func (p *partitionState) addCommit(m *message.Commit) {
 	if m.Truncate && (p.truncateTo < 0 || m.LogEnd < p.truncateTo) {
 		p.truncateTo = m.LogEnd
 	}
+	if m.Truncate {
+		p.newLogStart = min(p.newLogStart, m.LogEnd)
+	}
 	if m.MoveLogStart {
 		p.newLogStart = max(p.newLogStart, m.BaseOffset)
 	}

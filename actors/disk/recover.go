@@ -123,7 +123,13 @@ func (d *Disk) rereadDone(c stage.Context, m *rereadDone) {
 	}
 	m.partition.toReplay = m.found.Entries
 	// The journal may have a log start of a round whose direct sync failed.
-	m.partition.checkpoint.LogStart = max(m.partition.checkpoint.LogStart, m.found.LogStart)
+	start := m.partition.checkpoint.LogStart
+	for _, e := range m.found.Entries {
+		if e.Kind == journal.Truncate {
+			start = min(start, e.Offset)
+		}
+	}
+	m.partition.checkpoint.LogStart = max(start, m.found.LogStart)
 	c.Answer(m.to, m.reply)
 	d.startRound(c)
 }

@@ -25,6 +25,8 @@ func (p *Partition) fetch(c stage.Context) {
 	case !p.mustFetch():
 	case p.phase == closed:
 		p.openLog(c)
+	case p.phase == open && p.hasOnlyLostState():
+		p.truncate(c, truncation{to: p.log.End(), fully: true})
 	case p.phase == open && p.replica.Throttled():
 		p.quotas.acquire(c, message.FollowerReplicationQuota, p.carried.FetchMaxBytes)
 	case p.phase == open:
@@ -72,10 +74,10 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 			p.fetcher.backOff(c, p.carried.FetchBackoffMax)
 			return
 		}
-		p.truncate(c, truncationFor(p.log, step, at))
+		p.truncate(c, p.truncationFor(step, at))
 		return
 	}
-	if base, ok := startsInsideBatch(p.log, m.Batches); ok {
+	if base, ok := restartFor(p.log, m.Batches); ok {
 		p.truncate(c, truncation{to: base, fully: true})
 		return
 	}
@@ -98,30 +100,6 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 	p.applyEffects(c, p.replica.SetLeaderHighWatermark(max(m.HighWatermark, m.LogStart)))
 	p.followLogStart(c, m.LogStart)
 	p.fetch(c)
-}
-
-// truncationFor is the truncation that the leader's answer calls for. Below CompactedThrough,
-// records may be missing because records above the cut have replaced them. The copy is then
-// emptied, and starts at the offset in the leader's next answer.
-func truncationFor(l *log.Log, step replica.Step, at int64) truncation {
-	if step == replica.Truncate && at < l.CompactedThrough() {
-		return truncation{fully: true}
-	}
-	return truncation{to: at, fully: step == replica.TruncateFully}
-}
-
-// startsInsideBatch reports whether an empty log starts inside the first fetched batch, and returns
-// that batch's base offset. A crash leaves such a log if the batch is lost and the log start is
-// not.
-func startsInsideBatch(l *log.Log, raw []byte) (base int64, ok bool) {
-	if l.Start() < l.End() || len(raw) == 0 {
-		return 0, false
-	}
-	b, err := record.Check(raw)
-	if err != nil {
-		return 0, false
-	}
-	return b.BaseOffset(), b.BaseOffset() < l.End() && l.End() < b.NextOffset()
 }
 
 // reportDiskFull reports to the leader that this follower's disk is full, so that the leader does

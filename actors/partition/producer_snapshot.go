@@ -131,12 +131,21 @@ func loadSnapshot(files vfs.FS, dir string, l *log.Log) (producers.Producers, in
 		if p, offset, damaged := producers.Decode(b); damaged == nil && l.Start() <= offset && offset <= l.End() && !(offset < l.RewrittenBelow() && p.HasOpenTxn()) {
 			return p, offset, nil
 		}
-		err = files.Remove(dir + "/" + snapshotName)
-		if err == nil {
-			err = files.SyncDir(dir)
-		}
+		err = removeSnapshot(files, dir)
 	}
 	return producers.Producers{}, 0, err
+}
+
+// removeSnapshot deletes the snapshot durably, if there is one.
+func removeSnapshot(files vfs.FS, dir string) error {
+	err := files.Remove(dir + "/" + snapshotName)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	}
+	return files.SyncDir(dir)
 }
 
 func readFile(files vfs.FS, path string) ([]byte, error) {

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -36,7 +37,7 @@ func (p *Partition) truncate(c stage.Context, t truncation) {
 	p.pendingTruncation = t
 	end := t.to
 	if t.fully {
-		end = p.log.Start()
+		end = min(t.to, p.log.Start())
 	}
 	p.sendCommit(c, &message.Commit{BaseOffset: end, LogEnd: end, Truncate: true})
 }
@@ -65,7 +66,7 @@ func truncateLog(l *log.Log, t truncation, files vfs.FS, dir string, now time.Ti
 	f := &openedLog{log: l}
 	err := error(nil)
 	if t.fully {
-		err = l.TruncateAll(t.to)
+		err = errors.Join(removeSnapshot(files, dir), l.TruncateAll(t.to))
 	} else {
 		err = l.Truncate(t.to)
 	}

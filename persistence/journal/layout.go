@@ -27,7 +27,7 @@ type Kind uint8
 const (
 	// Batch is the batch at Offset.
 	Batch Kind = 1
-	// Truncate is a truncation of the log to Offset.
+	// Truncate is a truncation of the log to Offset. A log start above Offset falls to it.
 	Truncate Kind = 2
 	// MoveLogStart is a move of the log start to Offset.
 	MoveLogStart Kind = 3

@@ -161,6 +161,7 @@ func (s *scanner) addEntry(sequence uint64, e *Entry, ref EntryRef) {
 		return
 	case Truncate:
 		p.RecoveryPoint = min(p.RecoveryPoint, e.Offset)
+		p.LogStart = min(p.LogStart, e.Offset)
 		// Batches above the truncation are not replayed first. The files may not even have the
 		// records before them.
 		p.Entries = slices.DeleteFunc(p.Entries, func(r EntryRef) bool { return r.Kind == Batch && r.Offset >= e.Offset })

@@ -122,8 +122,26 @@ func (r *Replica) HandleFetch(from message.NodeID, m *message.ReplicaFetch, log 
 	if answer := r.divergingAnswer(m, log); answer != nil {
 		return r.advance(), answer
 	}
-	r.followers[indexOf(r.followers, from)].fetched(m, r.end, r.leadership.Config.Fsync, now)
+	f := &r.followers[indexOf(r.followers, from)]
+	if m.LogStart > log.Start() && r.mayHaveLostHistory(f, m) {
+		answer := r.EmptyFetched(message.OffsetOutOfRange, log.First())
+		answer.DivergingEnd = m.LogEnd // this log has all of the follower's records
+		return r.advance(), answer
+	}
+	f.fetched(m, r.end, r.leadership.Config.Fsync, now)
 	return r.advance(), nil
+}
+
+// mayHaveLostHistory reports whether a follower's log start may have been set under a leader whose
+// history was lost. If it is above this leader's, the follower has to start again: as a leader it
+// would delete records that nobody has asked to delete. An empty log has no epoch to show its
+// history.
+//
+// Each replica applies retention by itself, so a higher log start is valid once the follower has
+// had an answer in this epoch, or has been in sync since the last unclean election.
+func (r *Replica) mayHaveLostHistory(f *follower, m *message.ReplicaFetch) bool {
+	eligible := f.inMaximalISR || slices.Contains(r.leadership.ELR, f.node)
+	return !eligible && m.HighWatermark == unknown && m.LastFetchedEpoch < max(r.leadership.UncleanEpoch, 0)
 }
 
 // divergingAnswer is the answer to a follower whose log is no prefix of the leader's (KIP-101,

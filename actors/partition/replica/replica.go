@@ -39,7 +39,7 @@ type Replica struct {
 	pendingISR pendingISR
 	// epochStart is where this replica's log ended when the leader epoch began.
 	epochStart int64
-	// logStart is the log start that followers are sent. It never falls.
+	// logStart is the log start that followers are sent. It falls only with a truncation.
 	logStart int64
 	// mustResign: this node leads and cannot append any more, so another replica should lead.
 	mustResign bool
@@ -251,6 +251,7 @@ func (r *Replica) Truncated(end int64) Effects {
 	r.durable = min(r.durable, end)
 	r.unjournaledEnd = end
 	r.journaledEnd = min(r.journaledEnd, end)
+	r.logStart = min(r.logStart, end)
 	r.epochStart = min(r.epochStart, end)
 	r.openedEnd = min(r.openedEnd, end)
 	before := r.highWatermark
