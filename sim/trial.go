@@ -41,6 +41,7 @@ type trial struct {
 	damageReported bool
 	// endedEarly: such a node cannot serve, and the run ends without a violation.
 	endedEarly bool
+	logStarts  logStarts
 	// lastBounds holds the bounds that each replica had when they were last noted.
 	lastBounds map[message.Address]message.Bounds
 }
@@ -294,6 +295,7 @@ func (t *trial) noteReplicaBounds(h *host, p *check.Partition) {
 	t.lastBounds[at] = b
 	if t.checker != nil {
 		t.checker.checkBounds(h, p, b)
+		t.logStarts.check(t.checker, h, p, b)
 	}
 	if t.trace == nil {
 		return

@@ -41,7 +41,8 @@ type ReplicaFetched struct {
 	// of that epoch (KIP-101, KIP-595).
 	//
 	// With OffsetOutOfRange, DivergingEnd is the follower's end if its log is a prefix of the
-	// leader's, and has to start again because it has missed tombstones. Else it is -1.
+	// leader's, and has to start again: it has missed tombstones, or its log start may be from a
+	// history that was lost. Else it is -1.
 	DivergingEpoch int32
 	DivergingEnd   int64
 	Batches        []byte // whole batches, offsets and epochs set

@@ -66,7 +66,7 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 		from := max(at, p.log.Start())
 		switch {
 		case step == replica.TruncateFully && m.DivergingEnd == p.log.End():
-			from = p.log.End() // the logs agree, but this one has missed tombstones
+			from = p.log.End() // the leader has all of these records
 		case step == replica.TruncateFully && p.awaitsComparison():
 			from = p.log.Start() // the leader no longer knows where the logs diverge
 		}

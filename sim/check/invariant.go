@@ -57,6 +57,7 @@ var (
 	CleanElection              = invariant("clean-election", "A replica that was neither in sync nor eligible is elected only where unclean elections were allowed.")
 	FencedIsIdle               = invariant("fenced-is-idle", "A fenced node is not elected, and leads nothing once it knows that it is fenced.")
 	OnlyCopiesAreSuspected     = invariant("only-copies-are-suspected", "A node takes its data directory for an older copy only if it is one.")
+	LogStartIsTheLeaders       = invariant("log-start-is-the-leaders", "An in-sync replica's log start is never above what its leader's history has deleted.")
 	CommittedIsSetAside        = invariant("committed-is-set-aside", "A replica truncates no committed record that it has not set aside.")
 	CordonHolds                = invariant("cordon-holds", "A cordoned node gets no new replicas.")
 	LevelsHold                 = invariant("levels-hold", "The metadata gets no record and no feature level that some node lacks.")
