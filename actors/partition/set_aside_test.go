@@ -17,7 +17,7 @@ func (w *cluster) loseTail() message.Bounds {
 	w.disconnect(stale)
 	w.fence()
 	w.world.RunFor(time.Second)
-	w.askReplica(old, plain(10))
+	w.ask(old, plain(10))
 	_, bounds := w.read(old)
 	w.disconnect(old)
 	w.leadership.ISR = []message.NodeID{2}
@@ -29,11 +29,6 @@ func (w *cluster) loseTail() message.Bounds {
 	return bounds
 }
 
-func (w *cluster) askReplica(m *member, request any) {
-	m.stage.Ask(message.PartitionAt(m.id, here), request, time.Minute, func(any) {})
-	w.world.RunFor(time.Second)
-}
-
 func TestRecordsBelowTheLeadersStartAreSetAside(t *testing.T) {
 	for name, beyondEnd := range map[string]int64{"inside the lost tail": -2, "at its end": 0, "beyond it": 5} {
 		t.Run(name, func(t *testing.T) {
@@ -41,9 +36,9 @@ func TestRecordsBelowTheLeadersStartAreSetAside(t *testing.T) {
 			defer w.close()
 			had := w.loseTail()
 			for range 30 {
-				w.askReplica(w.nodes[1], plain(1))
+				w.ask(w.nodes[1], plain(1))
 			}
-			w.askReplica(w.nodes[1], &message.DeleteRecords{Offset: had.LogEnd + beyondEnd})
+			w.ask(w.nodes[1], &message.DeleteRecords{Offset: had.LogEnd + beyondEnd})
 			w.reconnect(w.nodes[0])
 			w.world.RunFor(10 * time.Second)
 			files, err := aside.List(w.nodes[0].files)
@@ -63,8 +58,8 @@ func TestRetentionWaitsForTheComparison(t *testing.T) {
 	had, old := w.loseTail(), w.nodes[0]
 	w.leadership.Config.RetentionMillis = 1
 	old.stage.Send(message.PartitionAt(1, here), w.copyLeadership())
-	w.askReplica(old, &message.Sweep{})
-	w.askReplica(old, &message.Sweep{})
+	w.ask(old, &message.Sweep{})
+	w.ask(old, &message.Sweep{})
 	w.reconnect(old)
 	w.world.RunFor(10 * time.Second)
 	files, err := aside.List(old.files)
