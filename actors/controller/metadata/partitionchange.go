@@ -117,7 +117,7 @@ func (r *partitionChange) complete() bool {
 	r.next.Emptied = except(r.next.Emptied, r.next.ISR...)
 	clean := r.electLeader()
 	r.updateEmptied()
-	r.updateELR()
+	r.updateELR(clean)
 	changed := r.bumpEpochs()
 	if !clean {
 		r.recordUnclean(r.next)
@@ -221,12 +221,14 @@ func (r *partitionChange) canLead(n message.NodeID) bool {
 // updateELR keeps the replicas that were in sync as eligible ones while fewer than
 // min.insync.replicas are in sync: nothing that they lack has been committed since (KIP-966).
 // Replicas that may have lost records go into the last known ELR.
-func (r *partitionChange) updateELR() {
+//
+// None stays after an unclean election: their records are of a history that is lost.
+func (r *partitionChange) updateELR(clean bool) {
 	p := r.next
 	eligible, known := slices.Concat(p.ELR, r.was.ISR), r.lastKnownELR()
 	p.ELR = nil
 	p.LastKnownELR = nil
-	if len(p.ISR) >= min(r.minISR(), len(p.Replicas)) {
+	if !clean || len(p.ISR) >= min(r.minISR(), len(p.Replicas)) {
 		return
 	}
 	for _, n := range p.Replicas {
