@@ -197,6 +197,9 @@ func (e metadataEncoder) partition(r *PartitionRecord) {
 		for _, u := range r.Unclean {
 			e.int(int64(u.LeaderEpoch))
 			e.int(u.Millis)
+			e.bool(u.Base.Known)
+			e.int(int64(u.Base.Epoch))
+			e.int(u.Base.End)
 		}
 	}
 	if r.metadataRecord() == tagEmptiedPartition {
@@ -393,7 +396,8 @@ func (d *metadataDecoder) partition() *PartitionRecord {
 func (d *metadataDecoder) uncleanElections() (all UncleanElections) {
 	n := d.array()
 	for i := 0; i < n && d.err == nil; i++ {
-		all = append(all, UncleanElection{LeaderEpoch: int32(d.int(math.MaxInt32)), Millis: d.int(math.MaxInt64)})
+		all = append(all, UncleanElection{LeaderEpoch: int32(d.int(math.MaxInt32)), Millis: d.int(math.MaxInt64),
+			Base: ElectionBase{Known: d.bool(), Epoch: int32(d.int(math.MaxInt32)), End: d.int(math.MaxInt64)}})
 	}
 	return all
 }

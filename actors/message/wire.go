@@ -93,6 +93,8 @@ const (
 	wireFindTxnOutcome
 	wireTxnOutcomeFound
 	wireRegisterBrokerLost
+	wireRecordElectionBase
+	wireElectionBaseRecorded
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -157,6 +159,8 @@ func (*FindEpochStart) tag() wireTag          { return wireFindEpochStart }
 func (*EpochStartFound) tag() wireTag         { return wireEpochStartFound }
 func (*FindTxnOutcome) tag() wireTag          { return wireFindTxnOutcome }
 func (*TxnOutcomeFound) tag() wireTag         { return wireTxnOutcomeFound }
+func (*RecordElectionBase) tag() wireTag      { return wireRecordElectionBase }
+func (*ElectionBaseRecorded) tag() wireTag    { return wireElectionBaseRecorded }
 
 // Lane is one of the streams between two nodes. There are two, so that large messages do not delay
 // those that keep the cluster alive.
@@ -277,6 +281,8 @@ var newWireMessage = [...]func() WireMessage{
 	wireFindTxnOutcome:          func() WireMessage { return new(FindTxnOutcome) },
 	wireTxnOutcomeFound:         func() WireMessage { return new(TxnOutcomeFound) },
 	wireRegisterBrokerLost:      func() WireMessage { return &RegisterBroker{Lost: []PartitionID{}} },
+	wireRecordElectionBase:      func() WireMessage { return new(RecordElectionBase) },
+	wireElectionBaseRecorded:    func() WireMessage { return new(ElectionBaseRecorded) },
 }
 
 // AppendWireMessage appends a message's bytes to b. It fails only for nil.

@@ -202,7 +202,7 @@ func (p *Partition) setProducers(k loadedProducers) {
 // fetching, repair, and the checks of the ISR and of compaction.
 func (p *Partition) serveOpened(c stage.Context, out replica.Effects) {
 	p.replica.SetLogStart(p.log.Start())
-	p.findDoubtfulTxns(c)
+	p.leadAfterUncleanElection(c)
 	p.applyEffects(c, out)
 	// A sweep among the waiting requests must not close the log before the others are served.
 	p.usedSinceSweep = true

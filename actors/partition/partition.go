@@ -198,6 +198,9 @@ func (p *Partition) Receive(c stage.Context) {
 		p.receiveRepair(c)
 	case *checkISR, *message.NodeUnreachable, *message.PartitionsAltered, *successorMissing:
 		p.receiveISR(c)
+	case *reportElectionBase:
+		m.send(c, p.replica.Leadership())
+	case *message.ElectionBaseRecorded: // the metadata shows it
 	case *flush:
 		p.flush(c)
 	case *retryOpen:
@@ -434,7 +437,7 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 		p.log.Configure(logConfig(p.replica.Leadership()))
 		p.compaction.sealedAtCheck = -1 // the compaction settings may have changed
 		p.compaction.checkSoon(c, p.localLog())
-		p.findDoubtfulTxns(c)
+		p.leadAfterUncleanElection(c)
 		p.applyEffects(c, out)
 		p.checkISRSoon(c)
 		p.repairs.fetch(c, p.localLog())

@@ -10,6 +10,7 @@ import (
 )
 
 const (
+	electionBaseRetry  = time.Second
 	doubtfulTxnTimeout = 10 * time.Second
 	doubtfulTxnBackoff = 200 * time.Millisecond
 	doubtfulTxnReason  = "the producer's transaction was open at an unclean election, and its outcome is not known yet"
@@ -22,11 +23,31 @@ func epochStart(l logHistory, epoch int32) int64 {
 }
 
 func (p *Partition) findEpochStart(c stage.Context, from stage.Caller, m *message.FindEpochStart) {
-	if !p.replica.Leads() || p.replica.Leadership().LeaderEpoch != m.LeaderEpoch {
+	l := p.replica.Leadership()
+	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	elections := img.ElectionsUpTo(p.carried.ID, l.UncleanEpoch)
+	if !p.replica.Leads() || l.LeaderEpoch != m.LeaderEpoch || elections == nil {
 		p.refuse(c, request{from, m}, message.NotLeaderOrFollower)
 		return
 	}
-	c.Answer(from, &message.EpochStartFound{Offset: epochStart(logHistory{p.log}, m.Epoch)})
+	c.Answer(from, &message.EpochStartFound{Offset: elections.Kept(m.Epoch-1, logHistory{p.log}, p.log.Start())})
+}
+
+// reportElectionBase sends the base of the last unclean election to the controller, until the
+// metadata has it or the leader epoch ends. If this history loses, only the base shows where it has
+// branched off. The report is also a message of the partition to itself.
+type reportElectionBase struct {
+	leaderEpoch int32
+	request     *message.RecordElectionBase
+}
+
+func (r *reportElectionBase) send(c stage.Context, l *message.Leadership) {
+	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	if l.LeaderEpoch != r.leaderEpoch || img.ElectionsUpTo(r.request.Partition, r.request.Election).Last().Base.Known {
+		return
+	}
+	c.Ask(message.ControllerAt(c.Self().Node), r.request, electionBaseRetry)
+	c.After(electionBaseRetry, r)
 }
 
 // doubtfulTxns are the transactions that were open in the leader's log at an unclean election.
@@ -57,13 +78,16 @@ type doubtfulTxn struct {
 // retryDoubtfulTxn is a message of the partition to itself.
 type retryDoubtfulTxn struct{ txn *doubtfulTxn }
 
-// findDoubtfulTxns searches the open log once in each leader epoch.
-func (p *Partition) findDoubtfulTxns(c stage.Context) {
+// leadAfterUncleanElection reports the election's base, and searches the open log for doubtful
+// transactions, once in each leader epoch.
+func (p *Partition) leadAfterUncleanElection(c stage.Context) {
 	l, d := p.replica.Leadership(), &p.doubtfulTxns
 	if l.UncleanEpoch <= 0 || d.leaderEpoch == l.LeaderEpoch || !p.replica.Leads() {
 		return
 	}
 	*d = doubtfulTxns{leaderEpoch: l.LeaderEpoch}
+	base := &message.RecordElectionBase{Partition: p.carried.ID, Election: l.UncleanEpoch, Base: message.BaseOf(logHistory{p.log}, l.UncleanEpoch)}
+	(&reportElectionBase{l.LeaderEpoch, base}).send(c, l)
 	election := epochStart(logHistory{p.log}, l.UncleanEpoch)
 	for _, producer := range p.producers.Describe() {
 		if producer.TxnStart >= 0 && producer.TxnStart < election {

@@ -78,15 +78,15 @@ func (s *Stream) liveIn(key uint64, chunk *message.SequenceChunk) (found []uint6
 }
 
 // restoreDeleted removes the messages of a stored chunk from the index. After an unclean election
-// the chunk can have sequences beyond the log, which other messages get.
-func (s *Stream) restoreDeleted(c stage.Context, key uint64, value string) {
+// the chunk can have sequences after kept, which other messages have or get.
+func (s *Stream) restoreDeleted(c stage.Context, key uint64, value string, kept uint64) {
 	chunk := message.DecodeSequenceChunk(value)
 	if chunk == nil {
 		return
 	}
 	s.deleted.set[key] = chunk
 	s.deleted.stored[key] = true
-	if chunk.Cut(key, uint64(s.follow.start)+1) {
+	if chunk.Cut(key, kept+1) {
 		s.save(c, nil, deletedName(key))
 	}
 	for _, sequence := range s.liveIn(key, chunk) {

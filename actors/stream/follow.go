@@ -32,6 +32,8 @@ type follow struct {
 	remember uint64
 	// epoch is the leader epoch of the last record that was read; -1: unknown.
 	epoch int32
+	// logStart is the log start when the index was last compared with the log.
+	logStart int64
 }
 
 const (
@@ -68,6 +70,7 @@ func (s *Stream) continueFollow(c stage.Context) {
 	if s.content != nil && !s.follow.leading && s.hasDiverged(view, b) {
 		s.reset(c)
 	}
+	s.follow.logStart = b.LogStart
 	if s.content == nil {
 		if s.index.request == 0 { // a save of the last index removes files that the next would use
 			s.openIndex(c, view, b)
@@ -111,8 +114,14 @@ func (s *Stream) caughtUp(c stage.Context) {
 // hasDiverged reports whether the log no longer has the records that the index was made of. That
 // happens after an unclean leader election.
 func (s *Stream) hasDiverged(view message.View, b message.Bounds) bool {
-	last := s.next() - 1
-	return last >= b.LogStart && (last >= b.LogEnd || s.follow.epoch >= 0 && view.EpochAt(last) != s.follow.epoch)
+	last, epoch := s.next()-1, s.follow.epoch
+	switch {
+	case b.LogStart < s.follow.logStart: // the replica has started over
+		return true
+	case last < b.LogStart: // the index may still have ids of lost messages
+		return epoch >= 0 && epoch < s.leadership.UncleanEpoch
+	}
+	return last >= b.LogEnd || epoch >= 0 && view.EpochAt(last) != epoch
 }
 
 // lead begins with what only a leader has.

@@ -21,8 +21,10 @@ type originLoss struct {
 	diverged *server.ApiError
 }
 
+const electionSuffix = "\nelection"
+
 // electionKey is where sourcePositions has the election that a stored position takes into account.
-func (u *upstream) electionKey() string { return sourceKey(u.identity, u.origin) + "\nelection" }
+func (u *upstream) electionKey() string { return sourceKey(u.identity, u.origin) + electionSuffix }
 
 // askForLoss asks where the origin's log went back to, and reports whether that was necessary.
 func (s *Stream) askForLoss(c stage.Context, u *upstream, t *image.Topic, partition int32) bool {

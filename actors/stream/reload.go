@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -43,8 +44,27 @@ func (s *Stream) reloadDeleted(c stage.Context) {
 	}
 	// Compaction rewrites only sealed segments.
 	if b := view.Bounds(); behind || !s.definition.Shared && b.SealedEnd > b.LogStart && s.leadership.Config.CleanerBackoff >= 0 {
-		s.reloadAfter(c, message.SequenceSet{}, deletedValue, s.leadership.LeaderEpoch)
+		s.reloadIfMovedBack(c, s.leadership)
 	}
+}
+
+// reloadIfMovedBack reloads the deletions, unless the leader has yet to move them back after an
+// unclean election. Until then they can have the sequences of other messages.
+func (s *Stream) reloadIfMovedBack(c stage.Context, l *message.Leadership) {
+	at, exists := s.coordinator(c)
+	if !exists || l.UncleanEpoch <= 0 {
+		s.reloadAfter(c, message.SequenceSet{}, deletedValue, l.LeaderEpoch)
+		return
+	}
+	s.reloader.loading = true
+	ask := &message.LoadStreamState{Partition: s.id, LeaderEpoch: l.LeaderEpoch, After: strings.TrimSuffix(electionValue, "/")}
+	s.ask(c, at, ask, func(c stage.Context, answer any) {
+		if m, ok := answer.(*message.StreamStateLoaded); ok && len(m.Entries) > 0 && isCurrentElection(m.Entries[0].Value, l) {
+			s.reloadAfter(c, message.SequenceSet{}, deletedValue, l.LeaderEpoch)
+			return
+		}
+		s.planReload(c, 0)
+	})
 }
 
 func (s *Stream) planReload(c stage.Context, chunks int) {

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
+	"github.com/troupe-broker/troupe/actors/stream/content"
 )
 
 // saver stores what the stream's log does not have: its consumers and the deleted messages. The
@@ -23,6 +24,8 @@ type saver struct {
 	// loaded is set once the state of earlier leaders is known.
 	loaded  bool
 	entries map[string]string // while it is loading
+	// movingBack is set until the state that an unclean election has moved back is stored.
+	movingBack bool
 
 	// dirty are the names of values that changed since they were last sent.
 	dirty map[string]bool
@@ -54,6 +57,7 @@ const (
 // The names of values begin with their kind. A consumer's configuration and its progress are apart,
 // because only the progress changes often. A large progress has parts, whose names follow the
 // consumer's after a dot. The positions of sources precede the deletions that make them necessary.
+// The election follows everything that it has moved back.
 const (
 	sourcesValue  = "a/"
 	arrivalsValue = "b/"
@@ -61,6 +65,7 @@ const (
 	progressValue = "p/"
 	partValue     = "q/"
 	deletedValue  = "d/"
+	electionValue = "z/"
 )
 
 // handleState dispatches the messages about the stored state.
@@ -109,12 +114,12 @@ const statePartitions = 16
 // loadState reads the stored state. It reports whether that is done.
 func (s *Stream) loadState(c stage.Context) bool {
 	if s.saver.loaded || s.saver.request != 0 {
-		return s.saver.loaded
+		return s.saver.loaded && !s.saver.movingBack
 	}
 	at, exists := s.coordinator(c)
 	if !exists {
 		s.restore(c)
-		return true
+		return s.saver.loaded && !s.saver.movingBack
 	}
 	after := ""
 	for name := range s.saver.entries {
@@ -141,6 +146,9 @@ func (s *Stream) stateLoaded(c stage.Context, m *message.StreamStateLoaded) {
 	}
 	if !m.More {
 		s.restore(c)
+		if !s.saver.loaded {
+			return
+		}
 	}
 	s.continueFollow(c)
 }
@@ -148,14 +156,20 @@ func (s *Stream) stateLoaded(c stage.Context, m *message.StreamStateLoaded) {
 // restore applies the stored state to the index.
 func (s *Stream) restore(c stage.Context) {
 	entries := s.saver.entries
-	s.saver = saver{loaded: true}
+	loss, ok := s.compareState(c, entries[electionValue])
+	if !ok {
+		s.saver.entries = nil
+		c.After(savePause, &followAgain{})
+		return
+	}
+	s.saver = saver{loaded: true, movingBack: loss.otherHistory}
 	s.restoreSources(c, entries[sourcesValue])
 	s.arrivals.stored = entries[arrivalsValue]
 	names := slices.Sorted(maps.Keys(entries))
 	parts := map[string]map[string]string{}
 	for _, name := range names {
 		if key, ok := deletedKey(name); ok {
-			s.restoreDeleted(c, key, entries[name])
+			s.restoreDeleted(c, key, entries[name], loss.kept)
 		}
 		if one, part, ok := splitPartName(name); ok {
 			if parts[one] == nil {
@@ -175,10 +189,10 @@ func (s *Stream) restore(c stage.Context) {
 			delete(parts, one)
 			continue
 		}
-		rewound := s.leadership.UncleanEpoch > 0 && k.Rewind(uint64(s.follow.start))
+		rewound := s.leadership.UncleanEpoch > 0 && k.Rewind(loss.kept)
 		s.addConsumer(k)
 		if rewound {
-			c.Log().Warn("stream: consumer moved back: the log has lost messages", "stream", s.name, "consumer", one, "next", s.follow.start+1)
+			c.Log().Warn("stream: consumer moved back: the log has lost messages", "stream", s.name, "consumer", one, "next", loss.kept+1)
 			s.save(c, nil, progressValue+one)
 		}
 	}
@@ -187,6 +201,27 @@ func (s *Stream) restore(c stage.Context) {
 			s.saveSoon(c, name) // an earlier leader has ended before it deleted the part
 		}
 	}
+	if loss.otherHistory {
+		s.saveMovedBack(c, loss.kept)
+	}
+}
+
+// saveMovedBack moves the sources and arrivals back to a sequence, and stores the election. The
+// stream becomes active after that.
+func (s *Stream) saveMovedBack(c stage.Context, kept uint64) {
+	names := []string{electionValue}
+	if s.sources.forgetBeyond(kept) {
+		c.Log().Warn("stream: sources moved back: the log has lost copies", "stream", s.name, "next", kept+1)
+		names = append(names, sourcesValue)
+	}
+	if s.arrivals.stored != "" {
+		s.arrivals.stored = content.CutArrivals(s.arrivals.stored, kept+1)
+		names = append(names, arrivalsValue)
+	}
+	s.save(c, func(c stage.Context) {
+		s.saver.movingBack = false
+		s.continueFollow(c)
+	}, names...)
 }
 
 // partNames returns the names under which parts of a consumer are stored.
@@ -242,7 +277,7 @@ func (s *Stream) saveSoon(c stage.Context, name string) {
 // saveLater sends what has waited.
 func (s *Stream) saveLater(c stage.Context) {
 	s.saver.timer = false
-	if s.active {
+	if s.active || s.saver.movingBack {
 		s.sendState(c)
 	}
 }
@@ -314,10 +349,15 @@ func (s *Stream) coordinatorMissing(c stage.Context) {
 
 // stateValue returns the present value with a name; exists is false if there is none any more.
 func (s *Stream) stateValue(name string) (value string, exists bool) {
-	if name == sourcesValue {
+	switch {
+	case name == electionValue:
+		return strconv.Itoa(int(s.leadership.UncleanEpoch)), true
+	case name == sourcesValue:
+		s.sources[copiesEndKey] = s.content.NextSequence() - 1
 		return s.sources.encode(), true
-	}
-	if name == arrivalsValue {
+	case name == arrivalsValue && s.saver.movingBack:
+		return s.arrivals.stored, true
+	case name == arrivalsValue:
 		return s.content.StoredArrivals(), true
 	}
 	one := name[len(consumerValue):]

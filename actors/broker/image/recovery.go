@@ -21,6 +21,18 @@ const (
 // Recoveries returns how often the cluster was recovered after the loss of its majority.
 func (i *Image) Recoveries() int32 { return int32(i.Index / RecoveryIndexStep) }
 
+// ElectionsUpTo returns the unclean elections of a partition if the last of them has this leader
+// epoch, and otherwise nil. The image may be nil.
+func (i *Image) ElectionsUpTo(id message.PartitionID, epoch int32) message.UncleanElections {
+	if i == nil {
+		return nil
+	}
+	if _, p := i.Partition(id); p != nil && p.Unclean.Last().LeaderEpoch == epoch {
+		return p.Unclean
+	}
+	return nil
+}
+
 // RecordsUncleanElections reports whether every node can read them. All nodes of a recovered
 // cluster can, whatever its lost nodes have registered.
 func (i *Image) RecordsUncleanElections() bool {

@@ -92,3 +92,16 @@ func (r *partitionChange) electUnclean() message.Problem {
 	}
 	return message.Problem{}
 }
+
+// recordElectionBase stores the base of an unclean election. The first report counts.
+func (t *task) recordElectionBase(m *message.RecordElectionBase) *message.ElectionBaseRecorded {
+	if _, p := t.image().Partition(m.Partition); p != nil {
+		if all, changed := p.Unclean.WithBase(m.Election, m.Base); changed {
+			r := p.Record(m.Partition)
+			r.Unclean = all
+			r.PartitionEpoch++
+			t.apply(r)
+		}
+	}
+	return &message.ElectionBaseRecorded{}
+}

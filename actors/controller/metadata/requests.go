@@ -25,6 +25,7 @@ var requests = table(
 	decide((*task).electLeaders),
 	decide((*task).heartbeat),
 	decide((*task).reassignPartitions),
+	decide((*task).recordElectionBase),
 	decide((*task).unregisterBroker),
 	decide((*task).updateFeatures),
 )

@@ -8,9 +8,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-// An unclean election can shorten a log, and new records then get offsets that a group has already
-// committed. So an offset from before such an election is compared with the log before it is
-// fetched, and moved back to the first record after the election if it is beyond that.
+// After an unclean election, other records can have offsets that a group has already committed. So
+// an offset from before such an election is compared with the log before it is fetched. It moves
+// back to where the log of that time and the present one diverge, if it is beyond that.
 //
 //	FetchOffsets ─▶ FindEpochStart ─▶ partition ─▶ EpochStartFound ─▶ record, OffsetsFetched
 

@@ -179,8 +179,8 @@ func Restore(stream string, stored Stored, now time.Time, x *index.Index) (*Cons
 	return k, nil
 }
 
-// Rewind moves a restored consumer back to the last sequence of the log, if an unclean election or
-// a recovery has left it beyond. It would skip the messages that get these sequences now.
+// Rewind moves a restored consumer back to the last sequence that an unclean election or a recovery
+// has kept, if it is beyond. It would skip the messages that have the later sequences now.
 func (k *Consumer) Rewind(last uint64) (moved bool) {
 	next := max(last+1, k.Config.OptStartSeq)
 	if k.next <= next {
@@ -189,6 +189,14 @@ func (k *Consumer) Rewind(last uint64) (moved bool) {
 	k.next = next
 	k.delivered.Stream = min(k.delivered.Stream, next-1)
 	k.ackFloor.Stream = min(k.ackFloor.Stream, next-1)
+	lost := k.trackedIn(next, math.MaxUint64)
+	k.starts = k.starts[:len(k.starts)-len(lost.starts)]
+	for _, u := range lost.unacked {
+		k.unacked.remove(u.sequence)
+	}
+	for _, e := range lost.exceeded {
+		delete(k.exceeded, e.Sequence)
+	}
 	k.recount()
 	return true
 }

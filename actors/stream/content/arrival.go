@@ -96,6 +96,19 @@ func (c *Content) StoredArrivals() string {
 	return string(value)
 }
 
+// CutArrivals returns stored arrivals without the sequences from end on. A value that cannot be
+// read stays as it is.
+func CutArrivals(value string, end uint64) string {
+	var s storedArrivals
+	if msgpack.Unmarshal([]byte(value), &s) != nil {
+		return value
+	}
+	s.Checked = min(s.Checked, end)
+	s.Arrivals.Keep(0, end)
+	cut, _ := msgpack.Marshal(&s) // it has only numbers
+	return string(cut)
+}
+
 // RestoreArrivals takes over what earlier leaders have stored. An empty value stands for none up to
 // the sequence checked. Without keepPast, the records of Kafka's clients after that arrive now.
 // noted is set if there are any.
