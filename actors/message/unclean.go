@@ -65,7 +65,7 @@ func (u UncleanElections) historyOf(epoch int32) int {
 }
 
 // SharedEnd returns an offset below which the history of a leader epoch and the present history
-// have the same records. That is where they diverge, or earlier if a base is unknown or was dropped.
+// have the same records. They diverge there, unless a base is unknown or was dropped.
 func (u UncleanElections) SharedEnd(epoch int32) int64 {
 	end := int64(math.MaxInt64)
 	// The later of two epochs goes back to its base, until both are in one history.

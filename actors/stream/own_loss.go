@@ -12,8 +12,8 @@ import (
 
 // After an unclean election, the stored state of a stream can be about messages that the log does
 // not have, and other messages can have their sequences. So the state names the election whose
-// history it is about (electionValue). A leader in another history moves the state back to where the
-// two diverge. It serves only once that is stored, so the state never mixes two histories.
+// history it is about (electionValue). A leader in another history moves the state back to where
+// the two diverge. It serves only once that is stored, so the state never mixes two histories.
 
 // stateLoss is how a stored state relates to the leader's log.
 type stateLoss struct {
