@@ -213,6 +213,7 @@ case planted.Is("growth-early") && !in && durable >= 0:
 	return addToISR
 case !in && durable >= max(r.maybeCommittedEnd(), r.epochStart) && f.logStart >= r.logStart && !late:
 `},
+	{"actors/partition/replica/leader.go", `return !eligible &&`, `return !planted.Is("lost-start-kept") && !eligible &&`},
 	{"actors/partition/replica/leader.go", `if fsync {`, `if fsync && !planted.Is("append-counts") {`},
 	{"actors/partition/replica/leader.go", `case epoch == m.LastFetchedEpoch && m.LogEnd <= end:`, `case epoch == m.LastFetchedEpoch && m.LogEnd <= end, planted.Is("epoch-uncompared") && m.LogEnd <= r.end:`},
 	{"actors/partition/replica/replica.go", `return len(r.leadership.ISR) >= min(int(r.leadership.Config.MinInsyncReplicas), len(r.leadership.Replicas))`, `return planted.Is("min-insync-ignored") || len(r.leadership.ISR) >= min(int(r.leadership.Config.MinInsyncReplicas), len(r.leadership.Replicas))`},
