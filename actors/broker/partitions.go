@@ -255,7 +255,7 @@ func (b *Broker) updatePartition(c stage.Context, t *image.Topic, index int32, m
 		b.updateCoordinator(c, id, l)
 		b.updateStream(c, id, l)
 	case !mine && wasMine:
-		if p.Unclean.Last().LeaderEpoch != was.Unclean.Last().LeaderEpoch { // the replica has missed the election
+		if p.Unclean.Last().LeaderEpoch != was.Unclean.Last().LeaderEpoch { // the replica has missed it
 			c.Send(at, b.leadership(c, t, index, config))
 		}
 		b.stopReplica(c, id, true)
