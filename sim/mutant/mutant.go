@@ -203,6 +203,7 @@ var All = []Mutant{
 	{"older-copy-believed", 3, "A node ignores that another has seen a later stamp of its data directory."},
 	{"lost-log-believed", 3, "A replica whose log has lost committed records stays eligible to lead."},
 	{"tombstone-missed", 3, "A follower that has missed tombstones keeps its log."},
+	{"lost-start-kept", 3, "After an unclean election, a follower is in sync with the log start of the history that was lost."},
 	{"stamp-unsaved", 3, "A stamp is sent although it is not durable."},
 	{"unclean-unrecorded", 3, "The metadata does not record an unclean election, so replicas truncate acknowledged records without a copy."},
 	{"committed-truncated", 3, "A follower truncates committed records without setting them aside."},
