@@ -85,7 +85,8 @@ func (g *gate) awaitRights() (waited time.Duration, err error) {
 	if err != nil {
 		return waited, err
 	}
-	if img = g.door.metadata.image(); img == nil { // the node is stopping
+	img = g.door.metadata.image()
+	if img == nil { // the node is stopping
 		return waited, net.ErrClosed
 	}
 	if why := who.lapsed(img, time.Now()); why != "" {
