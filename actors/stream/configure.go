@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -16,7 +17,25 @@ import (
 
 // update asks the controller for another configuration, and answers when it is in force.
 func (s *Stream) update(c stage.Context, q *apiRequest) {
+	s.attemptUpdate(c, &pendingUpdate{request: q, until: c.Now().Add(leaderTimeout)})
+}
+
+// pendingUpdate is an update that may have to wait for the leaders of other partitions. The stream
+// sends it to itself for each further attempt.
+type pendingUpdate struct {
+	request *apiRequest
+	// until is the time after which a failed attempt is the last.
+	until time.Time
+}
+
+// attemptUpdate begins anew each time, because the definition and the log ends may have changed.
+func (s *Stream) attemptUpdate(c stage.Context, u *pendingUpdate) {
 	const responseType = server.JSApiStreamUpdateResponseType
+	q := u.request
+	if !s.active || s.maybeDeposed(c) {
+		c.Answer(q.caller, &message.StreamResponse{Code: message.NotLeaderOrFollower})
+		return
+	}
 	next, err := s.updatedDefinition(c, q)
 	if err != nil {
 		q.respond(c, failed(responseType, err))
@@ -34,6 +53,10 @@ func (s *Stream) update(c stage.Context, q *apiRequest) {
 		return
 	}
 	s.findLogEnds(c, nil, func(c stage.Context, ends []uint64, problem error) {
+		if errors.Is(problem, errNoLeader) && c.Now().Before(u.until) {
+			c.After(leaderPauseMax, u)
+			return
+		}
 		if problem != nil {
 			respond(c, problem)
 			return

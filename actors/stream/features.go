@@ -18,6 +18,9 @@ func (r *Record) exported(d *config.Definition, partition int32) *Record {
 	return &out
 }
 
+// errNoLeader is the temporary failure of a partition that is starting or changing its leader.
+var errNoLeader = errors.New("its leader did not answer")
+
 // findLogEnds appends the log ends of the topic's further partitions to ends, and calls then.
 func (s *Stream) findLogEnds(c stage.Context, ends []uint64, then func(c stage.Context, ends []uint64, problem error)) {
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
@@ -40,6 +43,10 @@ func (s *Stream) findLogEnds(c stage.Context, ends []uint64, then func(c stage.C
 		return
 	}
 	p := t.Partition(next)
+	if p.Leader == message.NoNode {
+		then(c, nil, fmt.Errorf("partition %d: %w", next, errNoLeader))
+		return
+	}
 	// The next leader epoch would start at the log end.
 	ask := &message.FindEpochStart{Epoch: p.LeaderEpoch + 1, LeaderEpoch: p.LeaderEpoch}
 	s.ask(c, message.PartitionAt(p.Leader, t.PartitionID(next)), ask, func(c stage.Context, answer any) {
@@ -47,6 +54,6 @@ func (s *Stream) findLogEnds(c stage.Context, ends []uint64, then func(c stage.C
 			s.findLogEnds(c, append(ends, uint64(m.Offset)), then)
 			return
 		}
-		then(c, nil, fmt.Errorf("the leader of partition %d did not answer", next))
+		then(c, nil, fmt.Errorf("partition %d: %w", next, errNoLeader))
 	})
 }

@@ -173,12 +173,15 @@ func (s *Stream) handle(c stage.Context) {
 		s.loaded(c, m)
 	case *message.StreamRequest:
 		s.request(c, m)
+	case *pendingUpdate:
+		s.attemptUpdate(c, m)
 	case *timerFired:
 		s.timerAt = time.Time{}
 		s.expire(c)
 	case *stage.TimedOut, *stage.Down:
 		s.requestFailed(c)
-	case *message.Results, *message.TopicsDeleted, *message.FollowersDescribed: // asked before a reset
+	case *message.Results, *message.TopicsDeleted, *message.FollowersDescribed, *message.EpochStartFound:
+		// These were asked for before a reset.
 	case *message.RecordsDeleted:
 		s.logTrimmed(c, m)
 	case *message.StreamStateLoaded, *message.StreamStateSaved, *saveLater, *message.TopicsCreated, *message.CoordinatorInactive:
