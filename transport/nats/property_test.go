@@ -143,6 +143,12 @@ func (w *rightsWorld) compare(t *rapid.T) {
 				want["write:"+s+" "+topic] = true
 			}
 		}
+		if !strings.Contains(topic, ".") { // no stream has this subject, which names the topic
+			send(w.root, topic+".free", "read:free")
+			send(w.alice, topic+".free", "write:free")
+			want["read:free "+topic] = false
+			want["write:free "+topic] = false
+		}
 		stream := strings.ReplaceAll(topic, ".", "%2E") + ":0"
 		send(w.alice, "$JS.API.DIRECT.GET."+stream, "get")
 		deliveries = append(deliveries, message.NATSMessage{Subject: "_INBOX.known", Data: []byte("pull " + topic),

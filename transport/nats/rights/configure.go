@@ -105,6 +105,9 @@ func (c *client) define(topic string, exists bool, p *plan) verdict {
 	}
 	for _, filter := range p.Subjects {
 		v = firstRefusal(v, c.capture(filter))
+		if name, _ := namedTopic(filter); name != topic && !c.rules.storesAll(filter) {
+			v = firstRefusal(v, c.avoidsDeniedTopics(read, filter))
+		}
 	}
 	for _, o := range p.origins() {
 		v = firstRefusal(v, c.messages(read, o.Name), onlyDenial(c.topic(write, topic)))

@@ -17,7 +17,7 @@ import (
 // request: an acknowledgement, for one, acts on any stream.
 func (c *client) republish(filter string) verdict {
 	isClass := func(class string) bool { return subject.Overlap(filter, "$JS."+class+".>") }
-	if slices.ContainsFunc(requestClasses, isClass) || subject.Overlap(filter, privatePrefix+">") {
+	if slices.ContainsFunc(requestClasses, isClass) || subject.Overlap(filter, domainRequests) || subject.Overlap(filter, privatePrefix+">") {
 		return forbidden(write, filter)
 	}
 	v, covered := c.avoids(write, c.rules.denials, filter), false
@@ -32,21 +32,7 @@ func (c *client) republish(filter string) verdict {
 	if covered {
 		return v
 	}
-	return firstRefusal(v, c.avoidsDeniedTopics(filter))
-}
-
-// avoidsDeniedTopics refuses subjects whose first token can be the name of a topic that the client
-// is denied to write. That also applies the rules for all names and for prefixes without a dot.
-func (c *client) avoidsDeniedTopics(filter string) verdict {
-	if first := firstToken(filter); subject.Literal(first) {
-		return onlyDenial(c.topic(write, first))
-	}
-	for rule := range c.rules.image.ACLs() {
-		if rule.ResourceType == kmsg.ACLResourceTypeTopic && rule.Permission == kmsg.ACLPermissionTypeDeny && c.who.Concerns(rule, write) {
-			return verdict{Action: onTopic(write, rule.Name), Decision: access.Decision{Reason: access.ByACL, ACL: rule}}
-		}
-	}
-	return allowed
+	return firstRefusal(v, c.avoidsDeniedTopics(write, filter))
 }
 
 // takeRepublished decides on a plan that gives a topic further subjects to which a stream

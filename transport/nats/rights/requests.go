@@ -24,6 +24,17 @@ func isRequest(s string) bool {
 	return ok && slices.Contains(requestClasses, firstToken(rest))
 }
 
+// domainRequests matches the requests of clients that were given a JetStream domain.
+const domainRequests = "$JS.*.API.>"
+
+// isDomainRequest reports whether a subject is that of a request for a domain, or a filter only for
+// such subjects. Only leaf nodes get responses to them, and they can hold the values of any bucket.
+func isDomainRequest(s string) bool {
+	rest, ok := strings.CutPrefix(s, "$JS.")
+	_, rest, _ = strings.Cut(rest, ".")
+	return ok && strings.HasPrefix(rest, "API.") && !isRequest(s)
+}
+
 // requestKind is the rights that a request needs.
 type requestKind struct {
 	// operation is the right on the stream whose name is the token at position; 0: none.

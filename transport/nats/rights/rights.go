@@ -120,6 +120,10 @@ func (c *client) publish(s string) verdict {
 	switch {
 	case strings.HasPrefix(s, privatePrefix):
 		return forbidden(write, s)
+	case isDomainRequest(s):
+		v := forbidden(write, s)
+		v.advice = "use JetStream without a domain"
+		return v
 	case c.super:
 		return allowed
 	case isRequest(s):
@@ -186,7 +190,7 @@ func (c *client) subscribe(filter, queue string) verdict {
 
 // read decides on reading a subject, or the subjects of a filter in general.
 func (c *client) read(s string, isFilter, ownInbox bool) verdict {
-	if isRequest(s) {
+	if isRequest(s) || isDomainRequest(s) {
 		return forbidden(read, s)
 	}
 	if v, claimed := c.claims(read, s, isFilter); claimed {
@@ -245,10 +249,14 @@ func (c *client) transformed(op kmsg.ACLOperation, topic, s string) verdict {
 }
 
 // unclaimed decides on a subject without a stream, as on a topic with that name. But a prefix that
-// ends within a token is meant for topics, and opens no subjects.
+// ends within a token is meant for topics, and opens no subjects. The topic that the subject names
+// must not be denied.
 func (c *client) unclaimed(op kmsg.ACLOperation, s string) verdict {
 	if strings.HasPrefix(s, eventPrefix) {
 		return c.administer()
+	}
+	if v := c.deniesNamed(op, s); !v.Allowed {
+		return v
 	}
 	v := c.decide(onTopic(op, s))
 	if !v.Allowed || c.topic(op, unruled).Allowed {
@@ -303,7 +311,10 @@ func (c *client) join(filter, queue string) verdict {
 			}
 		}
 	}
-	return c.capture(filter)
+	if c.rules.storesAll(filter) {
+		return c.capture(filter)
+	}
+	return firstRefusal(c.capture(filter), c.avoidsDeniedTopics(read, filter))
 }
 
 // capture decides on taking all messages of a filter, apart from those that streams store.

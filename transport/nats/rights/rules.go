@@ -230,6 +230,12 @@ func opensSubjects(a *message.ACL) bool {
 // to.
 func (r *Rules) MayRespond(to string) bool { return !r.stores(to) && !strings.HasPrefix(to, "$JS.") }
 
+// storesAll reports whether one stream takes all subjects of a filter.
+func (r *Rules) storesAll(filter string) (stored bool) {
+	r.stored.Visit(filter, func(one *claim) { stored = stored || subject.Matches(filter, one.filter) })
+	return stored
+}
+
 // stores reports whether a stream takes the messages of a subject.
 func (r *Rules) stores(s string) (stored bool) {
 	r.stored.Visit(s, func(*claim) { stored = true })
