@@ -117,6 +117,9 @@ func keepsText(p recovery.Partition) string {
 	if p.Outcome == recovery.InSync && p.End < 0 {
 		return "what this replica has: it was in sync, but its directory was not read"
 	}
+	if len(p.MovedFrom) > 0 {
+		return "nothing, but its log from before a move is on " + image.NodeNames(p.MovedFrom) + ": see 'troupe salvage list' after the start"
+	}
 	return outcomeTexts[p.Outcome]
 }
 

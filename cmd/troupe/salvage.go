@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -118,19 +119,29 @@ func (f *salvageFlags) run(c *cobra.Command, name string, paths []string) error 
 		f.printer.printf(c.OutOrStdout(), "left out: %d of aborted transactions, %d of transactions without an end (see --open-transactions)\n",
 			source.Aborted, source.Open)
 	}
-	if source.Cut > 0 {
-		fmt.Fprintf(c.ErrOrStderr(), "warning: %d transactions may have begun before these records: their first part is in the topic, "+
-			"and is aborted there; read it without --read-committed\n", source.Cut)
-	}
-	for _, damage := range source.Damage {
-		fmt.Fprintf(c.ErrOrStderr(), "not read to its end: %s\n", damage)
-	}
-	counts := map[string]int64{"written": written, "aborted": source.Aborted, "open": source.Open, "cut": source.Cut}
+	printSalvageWarnings(c.ErrOrStderr(), source)
+	counts := map[string]int64{"written": written, "aborted": source.Aborted, "open": source.Open, "cut": source.Cut,
+		"marker_only": source.MarkerOnly}
 	err = f.printer.printJSON(c.OutOrStdout(), counts)
 	if err == nil && len(source.Damage) > 0 {
 		return errReported
 	}
 	return err
+}
+
+func printSalvageWarnings(out io.Writer, source *segment.Salvage) {
+	if source.Cut > 0 {
+		fmt.Fprintf(out, "warning: %d transactions may have begun before these records: their first part is in the topic, "+
+			"and is aborted there; read it without --read-committed\n", source.Cut)
+	}
+	if source.MarkerOnly > 0 {
+		fmt.Fprintf(out, "warning: %d committed transactions have only their marker here, and were not written. Their records are in the topic, "+
+			"and may be aborted there: the log says \"transaction aborted\" with the first offset. Read them without --read-committed, "+
+			"or name the segments of a directory that has the marker, with --from that offset\n", source.MarkerOnly)
+	}
+	for _, damage := range source.Damage {
+		fmt.Fprintf(out, "not read to its end: %s\n", damage)
+	}
 }
 
 func (f *salvageFlags) dialProducer(ctx context.Context, topic string) (*kgo.Client, error) {

@@ -44,6 +44,9 @@ type Partition struct {
 	// Start and End are the offsets of its log; -1 unless its directory was read.
 	Start int64 `json:"start_offset"`
 	End   int64 `json:"end_offset"`
+	// MovedFrom are the survivors that still have the log of a replica that was moved away. It is
+	// set only if there is no replica.
+	MovedFrom []message.NodeID `json:"moved_from,omitempty"`
 }
 
 // Plan is what a recovery would do.
@@ -191,6 +194,8 @@ func (p *Plan) planPartition(t *image.Topic, index int32, now time.Time) error {
 		r.ELR = nil
 		r.LastKnownELR = nil
 		kept.Outcome = Behind
+	} else {
+		kept.MovedFrom = p.nodesWithLog(t.PartitionID(index))
 	}
 	if best.eligible {
 		kept.Outcome = InSync
@@ -198,6 +203,17 @@ func (p *Plan) planPartition(t *image.Topic, index int32, now time.Time) error {
 	p.records = append(p.records, r)
 	p.Partitions = append(p.Partitions, kept)
 	return nil
+}
+
+// nodesWithLog returns the survivors whose directories have a log of a partition.
+func (p *Plan) nodesWithLog(id message.PartitionID) (nodes []message.NodeID) {
+	for _, s := range p.read {
+		if _, err := s.Files.Stat(id.Dir()); err == nil {
+			nodes = append(nodes, s.Node)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
 }
 
 func (p *Plan) bestReplica(t *image.Topic, index int32, now time.Time) (candidate, error) {

@@ -95,7 +95,7 @@ func List(files vfs.FS) (all []File, err error) {
 			return nil, err
 		}
 		for _, name := range names {
-			if f, ok := parse(topic, name); ok {
+			if f, ok := Parse(topic, name); ok {
 				all = append(all, f)
 			}
 		}
@@ -103,7 +103,8 @@ func List(files vfs.FS) (all []File, err error) {
 	return all, err
 }
 
-func parse(topic, name string) (f File, ok bool) {
+// Parse returns what the name of a topic's file describes; false if it is another name.
+func Parse(topic, name string) (f File, ok bool) {
 	name, ok = strings.CutSuffix(name, extension)
 	f.Topic = topic
 	_, err := fmt.Sscanf(name, "%d-%d-%d-%d-%s", &f.Partition, &f.First, &f.Next, &f.LastEpoch, &f.TopicID)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/persistence/aside"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -30,6 +31,8 @@ type Salvage struct {
 	Aborted, Open int64
 	// Cut counts the selected transactions that may have begun before the first selected record.
 	Cut int64
+	// MarkerOnly counts the committed transactions of which only the marker is selected.
+	MarkerOnly int64
 	// Damage describes the files that cannot be read to their end.
 	Damage []string
 
@@ -46,6 +49,9 @@ type salvageFile struct {
 	dir vfs.FS
 	// log identifies the log of which the file is a part.
 	log string
+	// from is the first selected offset. The first batch of a file that was set aside may begin
+	// with records that were deleted.
+	from int64
 }
 
 type producerInLog struct {
@@ -69,6 +75,10 @@ func OpenSalvage(paths []string, selection Selection) (*Salvage, error) {
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		f.from = selection.From
+		if named, ok := aside.Parse("", f.Path); ok {
+			f.from = max(f.from, named.First)
 		}
 		s.files = append(s.files, f)
 	}
@@ -128,19 +138,22 @@ func (s *Salvage) readMarkers(f salvageFile, path string) error {
 func (s *Salvage) Each(do func(*record.Record) error) error {
 	for _, f := range s.files {
 		err := f.Walk(f.dir, func(_ int64, b record.Batch) error {
-			if b.NextOffset() <= s.selection.From {
+			if b.NextOffset() <= f.from {
 				return nil
 			}
 			producer := producerInLog{f.log, b.ProducerID()}
 			first := !s.begun[producer]
 			s.begun[producer] = true
+			if first && slices.Contains(s.markers[producer], marker{b.BaseOffset(), true}) {
+				s.MarkerOnly++
+			}
 			if b.Attributes().Has(record.Control) || !s.selectTransaction(f.log, b) {
 				return nil
 			}
 			if first && b.Attributes().Has(record.Transactional) && b.BaseSequence() > 0 {
 				s.Cut++
 			}
-			return s.eachRecord(slices.Clone(b), do)
+			return s.eachRecord(slices.Clone(b), f.from, do)
 		})
 		if _, reported := errors.AsType[*Corruption](err); err != nil && !reported {
 			return err
@@ -149,7 +162,7 @@ func (s *Salvage) Each(do func(*record.Record) error) error {
 	return nil
 }
 
-func (s *Salvage) eachRecord(b record.Batch, do func(*record.Record) error) error {
+func (s *Salvage) eachRecord(b record.Batch, from int64, do func(*record.Record) error) error {
 	plain, err := b.DecompressRecords(nil, DecompressedBytesMax)
 	if err != nil {
 		return fmt.Errorf("the batch at offset %d: %w", b.BaseOffset(), err)
@@ -157,7 +170,7 @@ func (s *Salvage) eachRecord(b record.Batch, do func(*record.Record) error) erro
 	var r record.Record
 	reader := record.NewReader(b, plain)
 	for reader.Next(&r) {
-		if b.BaseOffset()+int64(r.OffsetDelta) < s.selection.From {
+		if b.BaseOffset()+int64(r.OffsetDelta) < from {
 			continue
 		}
 		if err := do(&r); err != nil {

@@ -92,6 +92,34 @@ func TestSalvageCountsTransactionsThatBeganEarlier(t *testing.T) {
 	}
 }
 
+func TestSalvageCountsCommitsWithoutTheirRecords(t *testing.T) {
+	paths := salvageLog(t, "1:a 2:b 3:c", "1:commit 2:abort 3:d 3:commit 1:e 1:commit")
+	if s, got := salvaged(t, paths[1:], Selection{}); s.MarkerOnly != 1 || got != "3:d 1:e" {
+		t.Errorf("the tail gives %q, and %d markers without records", got, s.MarkerOnly)
+	}
+	if s, _ := salvaged(t, paths, Selection{}); s.MarkerOnly != 0 {
+		t.Errorf("the whole log has %d markers without records", s.MarkerOnly)
+	}
+}
+
+func TestSalvageBeginsAtTheFirstOffsetThatWasSetAside(t *testing.T) {
+	b := record.NewBuilder(2)
+	for _, value := range []string{"deleted", "a", "b"} {
+		b.Add(1, nil, []byte(value))
+	}
+	path := filepath.Join(t.TempDir(), "0-3-5-0-id.log")
+	batch, err := b.Build(nil)
+	if err == nil {
+		err = os.WriteFile(path, batch, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, got := salvaged(t, []string{path}, Selection{}); got != "a b" {
+		t.Errorf("offsets 3 to 5 give %q", got)
+	}
+}
+
 func TestSalvageNamesFilesThatItCannotRead(t *testing.T) {
 	paths := salvageLog(t, "a b", "c")
 	info, err := os.Stat(paths[0])
