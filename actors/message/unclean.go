@@ -143,6 +143,9 @@ type FindTxnOutcome struct {
 	ProducerID    int64
 	ProducerEpoch int16
 	Partition     TopicPartition
+	// First is the transaction's first offset. It is -1 if that is from before an earlier unclean
+	// election, because offsets of different histories cannot be compared.
+	First int64
 }
 
 // TxnOutcomeFound is what one coordinator knows of the transaction.
@@ -155,8 +158,6 @@ type TxnOutcome int8
 const (
 	// TxnOfOtherCoordinator: this coordinator does not know the producer.
 	TxnOfOtherCoordinator TxnOutcome = iota
-	// TxnOngoing: the coordinator will end the transaction in the partition.
-	TxnOngoing
 	TxnCommitted
 	TxnAborted
 	// TxnForgotten: no coordinator will end the transaction, and none knows its outcome.
@@ -188,6 +189,7 @@ func (m *FindTxnOutcome) fields(c *codec) {
 	number(c, &m.ProducerID)
 	number(c, &m.ProducerEpoch)
 	topicPartitionFields(c, &m.Partition)
+	number(c, &m.First)
 }
 
 func (m *TxnOutcomeFound) fields(c *codec) { number(c, &m.Outcome) }

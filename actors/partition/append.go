@@ -12,7 +12,7 @@ import (
 
 // append appends a batch, or holds it until the coordinator has verified its transaction.
 func (p *Partition) append(c stage.Context, from stage.Caller, m *message.Append) {
-	if m.FromClient && p.doubtfulTxns.of(record.Batch(m.Batch).ProducerID()) != nil {
+	if p.doubtfulTxns.of(record.Batch(m.Batch).ProducerID()) != nil {
 		p.refuseAppend(c, from, m.Batch, p.appendError(message.NotEnoughReplicas, doubtfulTxnReason))
 		return
 	}

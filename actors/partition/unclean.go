@@ -67,6 +67,8 @@ type doubtfulTxn struct {
 	partition message.TopicPartition
 	id        message.PartitionID
 	producer  message.ProducerState
+	// first is FindTxnOutcome.First.
+	first int64
 	// outcome is TxnOfOtherCoordinator until it is decided.
 	outcome message.TxnOutcome
 	// requests have no answer yet.
@@ -92,10 +94,22 @@ func (p *Partition) leadAfterUncleanElection(c stage.Context) {
 	for _, producer := range p.producers.Describe() {
 		if producer.TxnStart >= 0 && producer.TxnStart < election {
 			x := &doubtfulTxn{partition: message.TopicPartition{Topic: l.TopicName, Index: p.carried.ID.Index}, id: p.carried.ID, producer: producer}
+			x.first = p.offsetInLastHistory(c, producer.TxnStart)
 			d.txns = append(d.txns, x)
 			x.ask(c)
 		}
 	}
+}
+
+// offsetInLastHistory returns an offset if its record was written in the history that the last
+// unclean election has ended, and otherwise -1.
+func (p *Partition) offsetInLastHistory(c stage.Context, offset int64) int64 {
+	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	all := img.ElectionsUpTo(p.carried.ID, p.replica.Leadership().UncleanEpoch)
+	if len(all) == 0 || len(all) > 1 && offset < epochStart(logHistory{p.log}, all[len(all)-2].LeaderEpoch) {
+		return -1
+	}
+	return offset
 }
 
 // of returns the doubtful transaction of a producer, or nil.
@@ -140,7 +154,7 @@ func (x *doubtfulTxn) askCoordinators(c stage.Context, t *image.Topic) {
 			x.incomplete = true
 			continue
 		}
-		m := &message.FindTxnOutcome{ProducerID: x.producer.ID, ProducerEpoch: x.producer.Epoch, Partition: x.partition}
+		m := &message.FindTxnOutcome{ProducerID: x.producer.ID, ProducerEpoch: x.producer.Epoch, Partition: x.partition, First: x.first}
 		x.requests = append(x.requests, c.Ask(message.CoordinatorAt(leader, t.PartitionID(int32(i))), m, doubtfulTxnTimeout))
 	}
 }
@@ -178,9 +192,6 @@ func (x *doubtfulTxn) answered(c stage.Context) (done bool) {
 	x.requests = slices.DeleteFunc(x.requests, func(id stage.RequestID) bool { return id == c.Answers() })
 	switch m := c.Message().(type) {
 	case *message.TxnOutcomeFound:
-		if m.Outcome == message.TxnOngoing {
-			return true
-		}
 		if m.Outcome != message.TxnOfOtherCoordinator {
 			x.outcome = m.Outcome
 			x.ask(c)
@@ -188,11 +199,10 @@ func (x *doubtfulTxn) answered(c stage.Context) (done bool) {
 		}
 	case *message.TxnMarkerWritten:
 		switch m.Code {
-		case message.OK:
+		// With these errors, a marker of the coordinator has ended it.
+		case message.OK, message.InvalidProducerEpoch, message.TransactionCoordinatorFenced:
 			x.logEnd(c)
 			return true
-		case message.InvalidProducerEpoch, message.TransactionCoordinatorFenced:
-			return true // a later marker has ended it
 		}
 		x.incomplete = true
 	default:

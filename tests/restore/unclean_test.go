@@ -227,23 +227,29 @@ func testLostMarkers(t *testing.T, lose func(*cluster)) {
 	begin("forgotten", "lost")
 	end("forgotten", kgo.TryCommit)
 	c.eventually("all markers written", func() bool {
-		return !strings.Contains(c.troupe("txn", "describe", "committed", "aborted", "forgotten", "-b", c.Node(3).Addr), "Prepare")
+		// It fails while node 3 still names node 1 as a coordinator.
+		out, err := broker.Command(t, "txn", "describe", "committed", "aborted", "forgotten", "-b", c.Node(3).Addr).Output()
+		return err == nil && !strings.Contains(string(out), "Prepare")
 	})
 	lose(c)
 	c.Node(2).Start()
+	c.awaitLog(1, "transaction aborted: its outcome was lost")
+	delete(producers, "forgotten") // a recovery fences it
 	begin("forgotten", "next")
 	end("forgotten", kgo.TryCommit)
-	end("ongoing", kgo.TryCommit)
+	c.awaitLogOfAny("transaction aborted and its producer fenced")
+	if err := producers["ongoing"].EndTransaction(c.context(), kgo.TryCommit); err == nil {
+		t.Error("a transaction that may have lost records has committed")
+	}
 
 	var got string
 	c.eventually("no transaction open", func() bool {
 		got = c.troupe("consume", "pair", "--from", "start", "--until-end", "--read-committed", "-b", c.Node(3).Addr)
 		return strings.Contains(got, "next")
 	})
-	if got != "committed\nongoing\nnext\n" {
+	if got != "committed\nnext\n" {
 		t.Errorf("read_committed gets %q", got)
 	}
-	c.awaitLog(1, "transaction aborted: its outcome was lost")
 }
 
 func TestUncleanElectionMovesJetStreamConsumersBack(t *testing.T) {
@@ -332,4 +338,16 @@ func testCopiesAfterLoss(t *testing.T, lose func(*cluster)) {
 		m, err := conn.Request("$JS.API.STREAM.INFO.mirror", nil, time.Second)
 		return err == nil && strings.Contains(string(m.Data), "lost its messages from sequence 2 on")
 	})
+}
+
+func TestThePlanNamesALogThatWasMovedAway(t *testing.T) {
+	c := newPair(t)
+	c.write(c.NewClient(t), "kept", 10)
+	c.stop(1)
+	c.troupe("partition", "move", "pair/0", "--to", "2", "--wait", "-b", c.Node(3).Addr)
+	c.stop(3)
+	plan := c.troupe("cluster", "recover", "--data", c.Node(1).Data, "--data", c.Node(3).Data)
+	if !strings.Contains(plan, "its log from before a move is on node 1:") {
+		t.Errorf("the plan is:\n%s", plan)
+	}
 }

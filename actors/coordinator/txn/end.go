@@ -27,6 +27,9 @@ func (t *Transactions) endTxn(now time.Time, m *message.EndTxn, fresh int64) *me
 		return endError(message.ProducerFenced)
 	case x.state != ongoing && m.Commit:
 		return endError(message.InvalidTxnState)
+	case m.Commit && t.mayBeIncomplete(x):
+		t.abortIncomplete(now, x)
+		return endError(message.ProducerFenced)
 	case x.epochsExhausted() && fresh == noProducerID:
 		return nil
 	}
@@ -78,6 +81,9 @@ func (t *Transactions) endTxnV1(now time.Time, m *message.EndTxn) *message.TxnEn
 	switch same := m.Commit == (x.state == completeCommit); {
 	case x.state == empty, x.state != ongoing && !same:
 		return endError(message.InvalidTxnState)
+	case x.state == ongoing && m.Commit && t.mayBeIncomplete(x):
+		t.abortIncomplete(now, x)
+		return endError(message.ProducerFenced)
 	case x.state == ongoing:
 		t.prepareEnd(now, x, m.Commit, 0, x.producerEpoch, noProducerID)
 	}

@@ -19,6 +19,7 @@ func (t *Transactions) initProducer(now time.Time, m *message.InitProducerID, fr
 			return nil
 		}
 		x = &transaction{id: m.TransactionalID, producerID: fresh, producerEpoch: 0, lastProducerEpoch: -1, previousProducerID: noProducerID, nextProducerID: noProducerID}
+		x.seen = witnessed{epochStart: true}
 		t.byID[x.id] = x
 		return t.startProducer(now, x, m)
 	}
@@ -40,8 +41,11 @@ func (t *Transactions) initProducer(now time.Time, m *message.InitProducerID, fr
 	case m.ProducerEpoch == x.producerEpoch && m.ProducerID == x.producerID:
 		x.lastProducerEpoch = x.producerEpoch
 		x.producerEpoch++
+	default: // a retry, which gets the same epoch again
+		return t.startProducer(now, x, m)
 	}
-	return t.startProducer(now, x, m) // otherwise a retry, which gets the same epoch again
+	x.seen = witnessed{epochStart: true}
+	return t.startProducer(now, x, m)
 }
 
 // mayContinueFrom reports whether a producer may continue from the epoch that it names (KIP-360).

@@ -62,9 +62,13 @@ func (t *Transactions) txnMarkerWritten(now time.Time, ref pendingMarker, answer
 	if x == nil {
 		return
 	}
-	if m, _ := answer.(*message.TxnMarkerWritten); m == nil || m.Code != message.OK && !t.isOvertaken(x, m) {
+	m, _ := answer.(*message.TxnMarkerWritten)
+	if m == nil || m.Code != message.OK && !t.isOvertaken(x, m) {
 		t.retryMarker(now, ref)
 		return
+	}
+	if x.clientTxnVersion < 2 {
+		x.seen.noteMarker(ref.partition, m.Offset)
 	}
 	x.removePartition(ref.partition)
 	t.tryComplete(now, x)

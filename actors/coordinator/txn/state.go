@@ -33,6 +33,8 @@ type transaction struct {
 	updated int64
 	// clientTxnVersion is the transaction version of the request that ended the transaction.
 	clientTxnVersion int16
+	// seen is not in the log: it is empty after a replay.
+	seen witnessed
 }
 
 // state is a transaction's state. The log holds these numbers.
@@ -100,6 +102,7 @@ func (t *Transactions) setState(x *transaction, s state) {
 		t.open[x] = struct{}{}
 	} else {
 		delete(t.open, x)
+		x.seen.begunIn = nil
 	}
 }
 

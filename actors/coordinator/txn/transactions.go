@@ -111,7 +111,7 @@ func (t *Transactions) decide(now time.Time, q waitingRequest, fresh int64) (kno
 		t.replyOrHold(q, m.TransactionalID, answer.Code, answer)
 		return true
 	case *message.FindTxnOutcome:
-		t.reply(q.from, &message.TxnOutcomeFound{Outcome: t.findOutcome(m)})
+		t.reply(q.from, &message.TxnOutcomeFound{Outcome: t.findOutcome(now, m)})
 		return true
 	case *message.DescribeTransactions:
 		t.reply(q.from, t.describeTransactions(m))

@@ -23,6 +23,7 @@ func (t *Transactions) verifyTxn(now time.Time, m *message.VerifyTxn) *message.T
 	if begins {
 		t.setState(x, ongoing)
 		x.started = now.UnixMilli()
+		x.seen.begunIn = t.image
 	}
 	if x.addPartitions(m.Partitions) || begins {
 		t.writeTransaction(now, x)
@@ -44,6 +45,8 @@ func (t *Transactions) findTransaction(id string, producer int64, epoch int16) (
 	case x.producerID != producer:
 		return nil, message.InvalidProducerIDMapping
 	case x.producerEpoch != epoch:
+		return nil, message.ProducerFenced
+	case t.mayHaveMissedBegin(x):
 		return nil, message.ProducerFenced
 	default:
 		return x, message.OK
