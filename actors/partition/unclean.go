@@ -24,6 +24,11 @@ func epochStart(l logHistory, epoch int32) int64 {
 
 func (p *Partition) findEpochStart(c stage.Context, from stage.Caller, m *message.FindEpochStart) {
 	l := p.replica.Leadership()
+	if p.replica.Leads() && l.LeaderEpoch == m.LeaderEpoch && m.Epoch > l.LeaderEpoch {
+		// A later epoch would start at the log end, with or without unclean elections.
+		c.Answer(from, &message.EpochStartFound{Offset: p.log.End()})
+		return
+	}
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
 	elections := img.ElectionsUpTo(p.carried.ID, l.UncleanEpoch)
 	if !p.replica.Leads() || l.LeaderEpoch != m.LeaderEpoch || elections == nil {
