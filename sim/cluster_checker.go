@@ -140,11 +140,15 @@ func (o *clusterChecker) checkBounds(h *host, of *check.Partition, b message.Bou
 
 // logEnd returns the end of a node's log of a partition; -1 if it cannot be read now.
 func (o *clusterChecker) logEnd(node message.NodeID, of *check.Partition) int64 {
+	return o.logEndOf(node, of.ID())
+}
+
+func (o *clusterChecker) logEndOf(node message.NodeID, id message.PartitionID) int64 {
 	h := o.trial.hosts[node-1]
 	if !h.Up() {
 		return -1
 	}
-	if p, ok := h.Stage.Actor(message.PartitionAt(node, of.ID())).(message.InspectableReplica); ok {
+	if p, ok := h.Stage.Actor(message.PartitionAt(node, id)).(message.InspectableReplica); ok {
 		return p.Reach()
 	}
 	return -1
@@ -165,7 +169,11 @@ func (o *clusterChecker) checkAcked(b *check.Batch, base int64) {
 			have++
 		}
 	}
-	if want := min(of.Topic.MinInSync, len(p.Replicas)); have < want {
+	replicas := len(p.Replicas)
+	if base < o.metadata.endsAtGrowth[of.ID()] { // replicas were added while the response was on its way
+		replicas -= len(p.Adding)
+	}
+	if want := min(of.Topic.MinInSync, replicas); have < want {
 		o.trial.history.Fail(check.AckedByEnough, "%s: %v was acknowledged at offset %d, but only %d of the replicas %v have it, and %d must.", of, b, base, have, p.Replicas, want)
 	}
 }

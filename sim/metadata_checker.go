@@ -19,6 +19,8 @@ type metadataChecker struct {
 	cluster *check.Cluster
 	entries map[int64]sentEntry // not applied yet
 	image   *image.Image
+	// endsAtGrowth has the end of each leader's log when replicas were last added.
+	endsAtGrowth map[message.PartitionID]int64
 }
 
 // sentEntry is an entry as the leader of the latest term sent it. Once it is committed, later
@@ -29,7 +31,8 @@ type sentEntry struct {
 }
 
 func newMetadataChecker(t *trial, c *check.Cluster) *metadataChecker {
-	return &metadataChecker{trial: t, cluster: c, entries: map[int64]sentEntry{}, image: image.Empty()}
+	return &metadataChecker{trial: t, cluster: c, entries: map[int64]sentEntry{}, image: image.Empty(),
+		endsAtGrowth: map[message.PartitionID]int64{}}
 }
 
 // noteEntries takes the entries of a message from a leader.
@@ -143,6 +146,9 @@ func (a *metadataChecker) checkPartition(before, img *image.Image, t *image.Topi
 	}
 	if len(p.Adding) > len(was.Adding) {
 		a.trial.nemesis.noteClusterEvent(replicaAdded, p.Leader)
+		if id := t.PartitionID(int32(index)); led {
+			a.endsAtGrowth[id] = a.trial.checker.logEndOf(p.Leader, id)
+		}
 	}
 	if led && p.Leader != was.Leader {
 		a.trial.nemesis.noteClusterEvent(leaderElected, p.Leader)
