@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"regexp"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -253,10 +254,10 @@ func (g *goroutine) position() string {
 func (g *goroutine) positionInModule() string {
 	for _, m := range frameFile.FindAllStringSubmatch(g.trace, -1) {
 		file, line := m[1], m[2]
-		if _, path, ok := strings.Cut(file, "/pkg/mod/"); ok {
+		if path, ok := downloadedPath(file); ok {
 			return path + ":" + line
 		}
-		if goFiles == "" || !strings.HasPrefix(file, goFiles) {
+		if !isGoFile(file) {
 			return ""
 		}
 	}
@@ -269,7 +270,28 @@ func isLibrary(file string) bool {
 	if strings.HasSuffix(file, "_test.go") {
 		return false
 	}
-	return ownFiles.MatchString(file) || strings.Contains(file, "/pkg/mod/") || goFiles != "" && strings.HasPrefix(file, goFiles)
+	_, downloaded := downloadedPath(file)
+	return downloaded || ownFiles.MatchString(file) || isGoFile(file)
+}
+
+// downloadedPath returns the path of a downloaded module's file, from the module's name on.
+func downloadedPath(file string) (path string, ok bool) {
+	if goFiles == "" {
+		return file, strings.Contains(file, "@")
+	}
+	_, path, ok = strings.Cut(file, "/pkg/mod/")
+	return path, ok
+}
+
+// isGoFile reports whether a source file belongs to Go. With -trimpath, a file is named by its
+// import path, and those of Go begin without a domain.
+func isGoFile(file string) bool {
+	if goFiles != "" {
+		return strings.HasPrefix(file, goFiles)
+	}
+	first, _, _ := strings.Cut(file, "/")
+	build, ok := debug.ReadBuildInfo()
+	return !strings.Contains(first, ".") && !(ok && strings.HasPrefix(file, build.Main.Path+"/"))
 }
 
 var ownFiles = regexp.MustCompile(`/(sdk/chaos|sdk/embed|sim/bubble)/[^/]*$`)
