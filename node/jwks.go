@@ -11,6 +11,9 @@ import (
 	"github.com/go-jose/go-jose/v4"
 )
 
+// errNoKeys is the error for a valid key set without a key for signatures.
+var errNoKeys = errors.New("it has no key that Troupe can check signatures with")
+
 // parseJWKS returns the public keys for signatures in a key set. Other keys are ignored, as RFC
 // 7517, section 5, advises.
 func parseJWKS(content []byte) (*jose.JSONWebKeySet, error) {
@@ -36,9 +39,13 @@ func parseJWKS(content []byte) (*jose.JSONWebKeySet, error) {
 		set.Keys = append(set.Keys, key)
 	}
 	switch {
+	case all.Keys == nil:
+		return nil, errors.New(`it is no JWKS: it has no member "keys"`)
 	case len(set.Keys) == 0 && ignored != nil:
-		return nil, fmt.Errorf("it has no key that Troupe can check signatures with: %w", ignored)
-	case len(set.Keys) == 0 || len(set.Keys) > keysMax:
+		return nil, fmt.Errorf("%w: %w", errNoKeys, ignored)
+	case len(set.Keys) == 0:
+		return nil, fmt.Errorf("%w: it has 0 keys", errNoKeys)
+	case len(set.Keys) > keysMax:
 		return nil, fmt.Errorf("it has %d keys, and 1 to %d are expected", len(set.Keys), keysMax)
 	}
 	return set, nil

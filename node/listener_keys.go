@@ -31,6 +31,8 @@ type tokenKeys struct {
 	current atomic.Pointer[jose.JSONWebKeySet]
 	// missing has an element if a token has named an unknown key.
 	missing chan struct{}
+	// begun and ended count the reads of run.
+	begun, ended atomic.Int64
 }
 
 const (
@@ -39,10 +41,12 @@ const (
 	keysMax      = 100
 	// keysTimeout is how long a server may take to send a JWKS.
 	keysTimeout = 10 * time.Second
-	// keysPause is the least time between two requests for a JWKS, and keysPauseMax that after
-	// several failures.
-	keysPause    = 10 * time.Second
-	keysPauseMax = 5 * time.Minute
+	// keysPause is the least time between two requests for a JWKS. A login waits longer than that.
+	keysPause = 3 * time.Second
+	// keysRefreshMin is the least time between two requests that no token has caused, and
+	// keysPauseMax that after several failures.
+	keysRefreshMin = 10 * time.Second
+	keysPauseMax   = 5 * time.Minute
 	// keysPatience is how long a starting node repeats its request, at intervals of keysStartPause.
 	keysPatience   = 10 * time.Second
 	keysStartPause = 500 * time.Millisecond
@@ -52,7 +56,7 @@ const (
 
 // newTokenKeys checks the address of a JWKS. It reads a file at once, but connects to nobody.
 func newTokenKeys(as, address string, refresh time.Duration) (*tokenKeys, error) {
-	k := &tokenKeys{as: as, refresh: max(refresh, keysPause), missing: make(chan struct{}, 1)}
+	k := &tokenKeys{as: as, refresh: max(refresh, keysRefreshMin), missing: make(chan struct{}, 1)}
 	u, err := url.Parse(address)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", as, errors.Unwrap(err)) // without the address
@@ -81,17 +85,20 @@ func (k *tokenKeys) find(id string) []jose.JSONWebKey {
 	if set == nil {
 		set = &jose.JSONWebKeySet{}
 	}
-	found := set.Key(id)
 	if id == "" {
-		found = set.Keys
+		return set.Keys
 	}
-	if len(found) == 0 {
-		select {
-		case k.missing <- struct{}{}:
-		default:
-		}
+	return set.Key(id)
+}
+
+// request has the keys read again. ended reports whether a read has ended that began afterwards.
+func (k *tokenKeys) request() (ended func() bool) {
+	begun := k.begun.Load()
+	select {
+	case k.missing <- struct{}{}:
+	default:
 	}
-	return found
+	return func() bool { return k.ended.Load() > begun }
 }
 
 // awaitKeys reads the keys of all listeners for the first time. Without them a listener would
@@ -139,19 +146,24 @@ func (n *Node) readKeys(k *tokenKeys) {
 
 // run reads the keys again until ctx is done.
 func (k *tokenKeys) run(ctx context.Context, log *slog.Logger) {
-	pause, wait := keysPause, k.refresh
+	pause, wait := keysRefreshMin, k.refresh
 	for {
 		k.await(ctx, wait)
+		k.begun.Add(1)
 		err := k.load(ctx)
+		k.ended.Add(1)
 		if ctx.Err() != nil {
 			return
 		}
 		wait = k.refresh
-		if err == nil {
-			pause = keysPause
-		} else {
+		switch {
+		case err == nil:
+			pause = keysRefreshMin
+		case errors.Is(err, errNoKeys):
+			log.Warn("keys for OAUTHBEARER withdrawn, all tokens are refused", "err", err)
+		default:
 			log.Warn("keys for OAUTHBEARER not read, clients with new tokens may be refused", "err", err)
-			wait = pause
+			wait = min(pause, k.refresh)
 			pause = min(2*pause, keysPauseMax)
 		}
 	}
@@ -174,12 +186,17 @@ func (k *tokenKeys) await(ctx context.Context, wait time.Duration) {
 	}
 }
 
+// load reads the keys. A valid set without keys withdraws them, and is an error too. After any
+// other error the keys stay.
 func (k *tokenKeys) load(ctx context.Context) error {
 	content, err := k.read(ctx)
 	if err != nil {
 		return fmt.Errorf("%s: %w", k.as, err)
 	}
 	set, err := parseJWKS(content)
+	if errors.Is(err, errNoKeys) {
+		k.current.Store(&jose.JSONWebKeySet{})
+	}
 	if err != nil {
 		return fmt.Errorf("%s=%s%s: %w", k.as, k.file, k.url, err)
 	}

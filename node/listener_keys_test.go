@@ -97,14 +97,15 @@ func TestKeysAreReadAgain(t *testing.T) {
 		if len(k.find("a")) != 1 || len(k.find("b")) != 0 {
 			t.Fatal("the first keys are not in use")
 		}
+		ended := k.request()
 		time.Sleep(keysPause - 1)
 		synctest.Wait()
-		if len(k.find("b")) != 0 {
+		if len(k.find("b")) != 0 || ended() {
 			t.Error("the keys were read again too early")
 		}
 		time.Sleep(time.Nanosecond)
 		synctest.Wait()
-		if len(k.find("b")) != 1 {
+		if len(k.find("b")) != 1 || !ended() {
 			t.Error("the keys were not read again")
 		}
 		write([]byte("{}"))
@@ -112,6 +113,12 @@ func TestKeysAreReadAgain(t *testing.T) {
 		synctest.Wait()
 		if len(k.find("b")) != 1 {
 			t.Error("invalid keys replace valid ones")
+		}
+		write([]byte(`{"keys":[]}`))
+		time.Sleep(2 * time.Hour)
+		synctest.Wait()
+		if len(k.find("")) != 0 {
+			t.Error("an empty set withdraws no keys")
 		}
 	})
 }

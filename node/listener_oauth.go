@@ -60,6 +60,7 @@ func (c *Config) readOAuth(l setting.Layers, one *Listener, module loginModule, 
 	}
 	one.keys.ssl = module.Options
 	o.Keys = one.keys.find
+	o.ReadKeys = one.keys.request
 	return auth.OAuthBearer(o), nil
 }
 

@@ -28,11 +28,15 @@ type listenerTLS struct {
 	// options is what the files do not change.
 	options    tls.Config
 	principals tlsconfig.PrincipalRules
+	// sessionMax is how long a login by certificate counts; 0 with SASL, or without a limit.
+	sessionMax time.Duration
+	clients    clientCertificates
 
 	// mu guards the fields below.
-	mu          sync.Mutex
-	contentHash [sha256.Size]byte
-	current     *tls.Config
+	mu sync.Mutex
+	// hashes has the hash of each store from which current was made, by its kind.
+	hashes  map[string][sha256.Size]byte
+	current *tls.Config
 	// skipped has the cause for each entry of the stores that cannot be used.
 	skipped []error
 }
@@ -40,7 +44,7 @@ type listenerTLS struct {
 // readTLS returns the TLS settings of a listener. Invalid ones are refused here, rather than when
 // the first client connects.
 func (c *Config) readTLS(l setting.Layers, listener, protocol string) (*listenerTLS, error) {
-	t := &listenerTLS{listener: listener, layers: l}
+	t := &listenerTLS{listener: listener, layers: l, hashes: map[string][sha256.Size]byte{}}
 	var err error
 	versions, as := l.OfListener(listener, "ssl.enabled.protocols")
 	t.options.MinVersion, t.options.MaxVersion, err = ssl.Versions(setting.Elements(versions))
@@ -57,6 +61,10 @@ func (c *Config) readTLS(l setting.Layers, listener, protocol string) (*listener
 	}
 	t.options.ClientAuth = clientAuth(l, listener, protocol)
 	t.options.DynamicRecordSizingDisabled = true
+	if protocol == "SSL" {
+		t.sessionMax = setting.Duration(max(numberOf(l.OfListener(listener, "connections.max.reauth.ms")), 0))
+	}
+	t.current = t.options.Clone()
 	_, err = t.renew(time.Now())
 	for _, cause := range t.skipped {
 		c.note("%v: this entry is skipped", cause)
@@ -118,38 +126,42 @@ func (t *listenerTLS) principal(c *x509.Certificate) (string, error) {
 	return "User:" + user, err
 }
 
-// renew reads the files again, and uses their content if it is new. If it is invalid, renew returns
-// an error, and the listener keeps what it has.
+// renew reads the files again, and uses their content if it is new. If a store is invalid, renew
+// returns an error, and the listener keeps what it has of that one. The other is still renewed.
 func (t *listenerTLS) renew(now time.Time) (changed bool, err error) {
-	own, err := t.readStore("keystore")
-	if err != nil {
-		return false, err
-	}
-	trusted, err := t.readStore("truststore")
-	if err != nil {
-		return false, err
-	}
-	sum := sha256.New()
-	fmt.Fprintf(sum, "%d ", len(own.content))
-	sum.Write(own.content)
-	sum.Write(trusted.content)
+	own, ownErr := t.readStore("keystore")
+	trusted, trustErr := t.readStore("truststore")
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	read := [sha256.Size]byte(sum.Sum(nil))
-	if t.current != nil && read == t.contentHash {
-		return false, nil
-	}
 	t.skipped = nil
-	next := t.options.Clone()
-	if err := t.addKey(next, own, now); err != nil {
-		return false, err
+	before := t.current
+	if ownErr == nil {
+		ownErr = t.useStore("keystore", own, func(c *tls.Config) error { return t.addKey(c, own, now) })
 	}
-	if err := t.addAuthorities(next, trusted); err != nil {
-		return false, err
+	if trustErr == nil {
+		trustErr = t.useStore("truststore", trusted, func(c *tls.Config) error { return t.addAuthorities(c, trusted) })
 	}
-	t.contentHash = read
+	if t.current.ClientCAs != before.ClientCAs {
+		t.clients.setAuthorities(t.current.ClientCAs)
+	}
+	return t.current != before, errors.Join(ownErr, trustErr)
+}
+
+// useStore replaces the current configuration if a store is new and add accepts it.
+func (t *listenerTLS) useStore(kind string, s storeContent, add func(*tls.Config) error) error {
+	hash := sha256.Sum256(s.content)
+	if hash == t.hashes[kind] {
+		return nil
+	}
+	next := t.options.Clone() // without the keys of session tickets, so no earlier session is resumed
+	next.Certificates = t.current.Certificates
+	next.ClientCAs = t.current.ClientCAs
+	if err := add(next); err != nil {
+		return err
+	}
+	t.hashes[kind] = hash
 	t.current = next
-	return true, nil
+	return nil
 }
 
 func (t *listenerTLS) addKey(c *tls.Config, s storeContent, now time.Time) error {

@@ -41,6 +41,9 @@ func (n *Node) httpSecurity() (s http.Security) {
 	s.TLS = port.tls.serverConfig()
 	s.Audit = n.audit
 	s.Connections = httpConnectionsMax()
+	if port.tls != nil {
+		s.Watch = port.tls.clients.watcher(n.log, port.Name, port.tls.sessionMax)
+	}
 	if port.sasl != nil {
 		s.Login = n.newPasswordLogin(port.Name, port.sasl).checkOperator(access.NewPolicy(n.config.Layers()))
 	}
@@ -79,6 +82,7 @@ func (n *Node) natsSecurity() (s nats.Security) {
 	}
 	if port.tls != nil {
 		s.Principal = port.tls.principal
+		s.Watch = port.tls.clients.watcher(n.log, port.Name, port.tls.sessionMax)
 	}
 	return s
 }

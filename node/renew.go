@@ -21,6 +21,8 @@ type renewable struct {
 	name string
 	// problem is the last one; empty if there is none.
 	problem string
+	// expired is set while the certificate between nodes is known to have expired.
+	expired bool
 }
 
 // renewables returns the certificates of the node.
@@ -55,9 +57,16 @@ func (n *Node) renewCredentials(all []*renewable) {
 
 // renewOnce logs a problem with the files once.
 func (n *Node) renewOnce(r *renewable, now time.Time) {
+	old := r.credentials.Config()
 	changed, err := r.credentials.renew(now)
+	if _, betweenNodes := r.credentials.(*Credentials); betweenNodes {
+		n.warnOfOpenLinks(r, old, now)
+	}
 	if changed && err == nil {
 		n.log.Info("renewed certificate "+r.name, "expires", mesh.CertificateExpiry(r.credentials.Config()).UTC().Format(time.RFC3339))
+	}
+	if changed && err != nil {
+		n.log.Info("renewed certificate " + r.name + " in part: the valid files are in use")
 	}
 	before := r.problem
 	r.problem = ""
@@ -67,4 +76,18 @@ func (n *Node) renewOnce(r *renewable, now time.Time) {
 	if err != nil && r.problem != before {
 		n.log.Warn("certificate "+r.name+" not renewed, the one in use stays", "err", err)
 	}
+}
+
+// warnOfOpenLinks logs that links between nodes outlast their certificates. Ending them would stop
+// a running cluster whose certificates have expired, or whose files are replaced node by node.
+func (n *Node) warnOfOpenLinks(r *renewable, old *tls.Config, now time.Time) {
+	current := r.credentials.Config()
+	if !current.ClientCAs.Equal(old.ClientCAs) {
+		n.log.Warn("authorities between nodes changed, open links stay: restart this node to end those of a removed authority")
+	}
+	expired := now.After(mesh.CertificateExpiry(current))
+	if expired && !r.expired {
+		n.log.Warn("certificate between nodes has expired, open links stay and new ones fail: renew it")
+	}
+	r.expired = expired
 }

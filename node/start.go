@@ -331,7 +331,8 @@ func (n *Node) listenerOptions(i int, shared kafka.Options) kafka.Options {
 	o.Listener = one.Name
 	o.SASL = one.sasl
 	if one.tls != nil {
-		o.TLS = &kafka.TLS{Config: one.tls.Config, Principal: one.tls.principal}
+		o.TLS = &kafka.TLS{Config: one.tls.Config, Principal: one.tls.principal, SessionMax: one.tls.sessionMax}
+		o.TLS.Watch = one.tls.clients.watcher(n.log, one.Name, 0) // the connection ends its session between two requests
 	}
 	o.Static = n.config.Values
 	o.Metrics = n.counters

@@ -2,12 +2,12 @@ package node
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -33,9 +33,9 @@ type Credentials struct {
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// contentHash is the hash of the files from which current was made.
-	contentHash [sha256.Size]byte
-	current     *tls.Config
+	// content is that of the files from which current was made.
+	content [len(tlsSettings)][]byte
+	current *tls.Config
 	// onRenew are called with each new configuration.
 	onRenew []func(*tls.Config) error
 }
@@ -75,40 +75,52 @@ func (c *Credentials) Config() *tls.Config {
 // renew reads the files again, and uses their content if it is new.
 //
 // They are replaced one after the other, perhaps with a pause. If other nodes would refuse the
-// content, renew returns an error, and the node keeps its current credentials.
+// content, renew returns an error, and the node keeps its current credentials. It still takes
+// the authorities alone, or the certificate alone, if that fits what it has.
 func (c *Credentials) renew(now time.Time) (changed bool, err error) {
 	if c == nil {
 		return false, nil
 	}
 	var content [len(tlsSettings)][]byte
-	sum := sha256.New()
 	for i, file := range c.files {
-		content[i], err = os.ReadFile(file)
-		if err != nil {
-			return false, fmt.Errorf("%s: %w", tlsSettings[i], err)
+		var unread error
+		content[i], unread = os.ReadFile(file)
+		if unread != nil && err == nil {
+			err = fmt.Errorf("%s: %w", tlsSettings[i], unread)
 		}
-		fmt.Fprintf(sum, "%d ", len(content[i]))
-		sum.Write(content[i])
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	read := [sha256.Size]byte(sum.Sum(nil))
-	if read == c.contentHash {
-		return false, nil
+	before := c.current
+	if err == nil {
+		err = c.use(content, now)
+	}
+	if err != nil && before != nil && c.current == before {
+		// err has the cause if these fail, too.
+		_ = c.use([...][]byte{c.content[0], c.content[1], content[2]}, now)
+		_ = c.use([...][]byte{content[0], content[1], c.content[2]}, now)
+	}
+	return c.current != before, err
+}
+
+// use replaces the current configuration if the content is new and valid.
+func (c *Credentials) use(content [len(tlsSettings)][]byte, now time.Time) error {
+	if c.current != nil && slices.EqualFunc(content[:], c.content[:], bytes.Equal) {
+		return nil
 	}
 	next, err := c.parse(content)
 	if err == nil && c.current != nil && verifyChain(c.current, now) == nil {
 		err = verifyChain(next, now)
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
-	c.contentHash = read
+	c.content = content
 	c.current = next
 	for _, use := range c.onRenew {
 		err = errors.Join(err, use(next))
 	}
-	return true, err
+	return err
 }
 
 // addOnRenew has use called with every configuration other than the given one: at once, if that is

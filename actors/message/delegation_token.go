@@ -22,4 +22,6 @@ type AlterDelegationToken struct {
 	Remove bool
 	// Now is when the request was made. Tokens that have expired by then are removed, too.
 	Now int64
+	// By is the login of the client; nil if it does not depend on the metadata.
+	By *Login
 }

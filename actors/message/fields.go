@@ -355,6 +355,7 @@ func (m *AlterSCRAMCredentials) fields(c *codec) {
 		c.string(&s.StoredKey)
 		c.string(&s.ServerKey)
 	})
+	m.By.fields(c)
 }
 
 func (m *AlterClientQuotas) fields(c *codec) {
@@ -383,4 +384,5 @@ func (m *AlterDelegationToken) fields(c *codec) {
 	c.bool(&m.Create)
 	c.bool(&m.Remove)
 	number(c, &m.Now)
+	m.By.fields(c)
 }

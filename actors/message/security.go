@@ -106,6 +106,8 @@ func (c *SCRAMCredential) Key() SCRAMUser { return SCRAMUser{c.User, c.Mechanism
 type AlterSCRAMCredentials struct {
 	Deletions  []SCRAMUser
 	Upsertions []SCRAMCredential
+	// By is the login of the client; nil if it does not depend on the metadata.
+	By *Login
 }
 
 // SCRAMUser identifies a credential.

@@ -95,6 +95,8 @@ const (
 	wireRegisterBrokerLost
 	wireRecordElectionBase
 	wireElectionBaseRecorded
+	wireAlterSCRAMCredentialsBy // AlterSCRAMCredentials where By is set
+	wireAlterDelegationTokenBy  // AlterDelegationToken where By is set
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -150,8 +152,6 @@ func (*StreamStateSaved) tag() wireTag        { return wireStreamStateSaved }
 func (*CreateACLs) tag() wireTag              { return wireCreateACLs }
 func (*DeleteACLs) tag() wireTag              { return wireDeleteACLs }
 func (*ACLsDeleted) tag() wireTag             { return wireACLsDeleted }
-func (*AlterSCRAMCredentials) tag() wireTag   { return wireAlterSCRAMCredentials }
-func (*AlterDelegationToken) tag() wireTag    { return wireAlterDelegationToken }
 func (*AlterClientQuotas) tag() wireTag       { return wireAlterClientQuotas }
 func (*Greeting) tag() wireTag                { return wireGreeting }
 func (*Stamp) tag() wireTag                   { return wireStamp }
@@ -184,6 +184,20 @@ func (m *RegisterBroker) tag() wireTag {
 		return wireRegisterBrokerLost
 	}
 	return wireRegisterBroker
+}
+
+func (m *AlterSCRAMCredentials) tag() wireTag {
+	if m.By != nil {
+		return wireAlterSCRAMCredentialsBy
+	}
+	return wireAlterSCRAMCredentials
+}
+
+func (m *AlterDelegationToken) tag() wireTag {
+	if m.By != nil {
+		return wireAlterDelegationTokenBy
+	}
+	return wireAlterDelegationToken
 }
 
 // raftBulkMin is the size in bytes from which raft's messages take the bulk lane: snapshots, and
@@ -283,6 +297,8 @@ var newWireMessage = [...]func() WireMessage{
 	wireRegisterBrokerLost:      func() WireMessage { return &RegisterBroker{Lost: []PartitionID{}} },
 	wireRecordElectionBase:      func() WireMessage { return new(RecordElectionBase) },
 	wireElectionBaseRecorded:    func() WireMessage { return new(ElectionBaseRecorded) },
+	wireAlterSCRAMCredentialsBy: func() WireMessage { return &AlterSCRAMCredentials{By: &Login{}} },
+	wireAlterDelegationTokenBy:  func() WireMessage { return &AlterDelegationToken{By: &Login{}} },
 }
 
 // AppendWireMessage appends a message's bytes to b. It fails only for nil.

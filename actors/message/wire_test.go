@@ -115,8 +115,8 @@ func TestEveryWireMessageHasItsTag(t *testing.T) {
 			t.Errorf("no tag creates a %s", name)
 		}
 	}
-	if declared != len(newWireMessage)-3 { // ReplicaFetched and RegisterBroker have two
-		t.Errorf("%d messages declare a tag, the table has %d", declared, len(newWireMessage)-3)
+	if declared != len(newWireMessage)-5 { // four messages have two
+		t.Errorf("%d messages declare a tag, the table has %d", declared, len(newWireMessage)-5)
 	}
 	for of := wireRaft; int(of) < len(newWireMessage); of++ {
 		if newWireMessage[of] == nil || newWireMessage[of]().tag() != of {

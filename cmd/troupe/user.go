@@ -206,7 +206,9 @@ func newUserDelete() *cobra.Command {
 	var b clusterAddress
 	c := &cobra.Command{
 		Use: "delete NAME...", Short: "Delete users", Args: cobra.MinimumNArgs(1),
-		Long: `Delete users. They cannot log in any more. Their rules of access control stay.`,
+		Long: `Delete users. They cannot log in any more, and their delegation tokens end. Their rules of access control stay.
+
+For a name without a password in the cluster, such as that of a certificate, the command ends the delegation tokens.`,
 		Example: `  troupe user delete anna
   troupe user delete anna 'Jörg Müller'`,
 		RunE: func(c *cobra.Command, names []string) error {
@@ -221,11 +223,11 @@ func newUserDelete() *cobra.Command {
 
 func deleteUser(ctx context.Context, a *kadm.Client, name string) error {
 	found, err := findUser(ctx, a, name)
-	if err == nil && found.Name == "" {
-		err = errNoUser(name)
-	}
 	if err != nil {
 		return err
+	}
+	if found.Name == "" {
+		return endTokens(ctx, a, name)
 	}
 	for _, m := range scramMechanisms {
 		if slices.Contains(found.Mechanisms, mechanismName(m)) {
@@ -235,4 +237,14 @@ func deleteUser(ctx context.Context, a *kadm.Client, name string) error {
 		}
 	}
 	return nil
+}
+
+// endTokens ends the delegation tokens of a name without a password. The controller does that when
+// it is asked to delete one.
+func endTokens(ctx context.Context, a *kadm.Client, name string) error {
+	err := alterUser(ctx, a, name, []kadm.DeleteSCRAM{{User: name, Mechanism: kadm.ScramSha512}}, nil)
+	if errors.Is(err, kerr.ResourceNotFound) || errors.Is(err, kerr.UnacceptableCredential) {
+		return errNoUser(name)
+	}
+	return err
 }

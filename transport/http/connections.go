@@ -43,6 +43,8 @@ type connection struct {
 	protectedUntil time.Time
 	// busy is set during a request that counts towards requestsMax. It is not closed then.
 	busy bool
+	// stopWatch ends Security.Watch; nil before that. Only the goroutine that serves uses it.
+	stopWatch func()
 }
 
 // Accept implements net.Listener. It waits for firstRequestGrace at most.

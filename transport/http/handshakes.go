@@ -25,9 +25,20 @@ func (s serverLog) Write(line []byte) (int, error) {
 // logger returns a logger for package net/http.
 func (s serverLog) logger() *log.Logger { return log.New(s, "", 0) }
 
-// auditHandshake is the server's ConnState. A handshake that has failed returns its error again.
-func (s *Security) auditHandshake(c net.Conn, state http.ConnState) {
-	if encrypted, ok := c.(*tls.Conn); ok && state == http.StateClosed {
+// connectionChanged is the server's ConnState. It watches a certificate from the first request on,
+// and records a handshake that has failed, which returns its error again.
+func (s *Security) connectionChanged(c net.Conn, state http.ConnState) {
+	encrypted, ok := c.(*tls.Conn)
+	if !ok {
+		return
+	}
+	plain := encrypted.NetConn().(*connection)
+	switch {
+	case state == http.StateActive && s.Watch != nil && plain.stopWatch == nil:
+		plain.stopWatch = s.Watch(encrypted, func() { _ = plain.Close() })
+	case state == http.StateClosed && plain.stopWatch != nil:
+		plain.stopWatch()
+	case state == http.StateClosed:
 		if err := encrypted.Handshake(); err != nil {
 			s.Audit.HandshakeFailed(auditClient(c.RemoteAddr().String()), err)
 		}

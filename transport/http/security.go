@@ -14,6 +14,9 @@ type Security struct {
 	TLS *tls.Config // nil: connections are not encrypted
 	// Login checks a user and a password. nil: clients need none.
 	Login func(user, password string, from netip.Addr) bool
+	// Watch has end called once the certificate of a connection no longer counts, unless stop was
+	// called. nil: certificates count for ever.
+	Watch func(c *tls.Conn, end func()) (stop func())
 	// Audit records failed handshakes and missing certificates; nil: nothing does.
 	Audit *audit.Log
 	// Connections is how many may be open at a time; at least connectionsMin.

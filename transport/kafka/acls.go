@@ -71,7 +71,7 @@ func onCreateACLs(c stage.Context, r *Request, q *kmsg.CreateACLsRequest) {
 		}
 		r.awaitImage(c, func(img *image.Image) bool { return haveACLs(img, created, true) }, func(c stage.Context) { r.Respond(c, resp) })
 	}
-	if refused := r.checkACLs(c, kmsg.ACLOperationAlter); refused.Code != message.OK {
+	if refused := r.checkAltersACLs(c); refused.Code != message.OK {
 		respond(c, nil, refused)
 		return
 	}
@@ -96,7 +96,7 @@ func onDeleteACLs(c stage.Context, r *Request, q *kmsg.DeleteACLsRequest) {
 		}
 		r.awaitImage(c, func(img *image.Image) bool { return haveACLs(img, gone, false) }, func(c stage.Context) { r.Respond(c, resp) })
 	}
-	if refused := r.checkACLs(c, kmsg.ACLOperationAlter); refused.Code != message.OK {
+	if refused := r.checkAltersACLs(c); refused.Code != message.OK {
 		respond(c, &message.ACLsDeleted{}, refused)
 		return
 	}

@@ -26,10 +26,10 @@ var (
 const userType = "User"
 
 // checkTokenRequest returns an error if the client cannot use delegation tokens, or nobody can.
-func (r *Request) checkTokenRequest() message.Code {
+func (r *Request) checkTokenRequest(c stage.Context) message.Code {
 	k := r.conn
 	switch {
-	case k.principal == anonymous || k.login != nil && k.login.ByToken():
+	case k.principal == anonymous || k.login != nil && k.login.ByToken() || r.refuseRevokedLogin(c):
 		return message.DelegationTokenRequestNotAllowed
 	case r.tokenKey() == "":
 		return message.DelegationTokenAuthDisabled
@@ -42,7 +42,7 @@ func (r *Request) tokenKey() string { return r.Layers().Text("delegation.token.s
 
 func onCreateDelegationToken(c stage.Context, r *Request, q *kmsg.CreateDelegationTokenRequest) {
 	t := message.DelegationToken{ID: newTokenID(c), Owner: r.Principal(), Requester: r.Principal(), Issued: c.Now().UnixMilli()}
-	code := r.checkTokenRequest()
+	code := r.checkTokenRequest(c)
 	if q.OwnerPrincipalName != nil && *q.OwnerPrincipalName != "" && code == message.OK {
 		t.Owner = userType + ":" + *q.OwnerPrincipalName
 		if q.OwnerPrincipalType != nil && *q.OwnerPrincipalType != userType {
@@ -111,6 +111,7 @@ func alterToken(c stage.Context, r *Request, code message.Code, m *message.Alter
 		return
 	}
 	m.Now = c.Now().UnixMilli()
+	m.By = r.loginForController(c)
 	askController(c, r, m, adminTimeout, func(c stage.Context, answer *message.Results, p message.Problem) {
 		code := problems(answer, p, 1)[0].Code
 		changed := func(img *image.Image) bool {
@@ -123,7 +124,7 @@ func alterToken(c stage.Context, r *Request, code message.Code, m *message.Alter
 
 // findToken returns a copy of the token with a secret, if the client may renew it and end it.
 func (r *Request) findToken(c stage.Context, secret []byte) (message.DelegationToken, message.Code) {
-	if code := r.checkTokenRequest(); code != message.OK {
+	if code := r.checkTokenRequest(c); code != message.OK {
 		return message.DelegationToken{}, code
 	}
 	for t := range r.Image.DelegationTokens() {
@@ -183,7 +184,7 @@ func onExpireDelegationToken(c stage.Context, r *Request, q *kmsg.ExpireDelegati
 func onDescribeDelegationToken(c stage.Context, r *Request, q *kmsg.DescribeDelegationTokenRequest) {
 	resp := kmsg.NewPtrDescribeDelegationTokenResponse()
 	resp.TokenDetails = []kmsg.DescribeDelegationTokenResponseTokenDetail{}
-	code := r.checkTokenRequest()
+	code := r.checkTokenRequest(c)
 	resp.ErrorCode = int16(code)
 	if code != message.OK {
 		r.Respond(c, resp)

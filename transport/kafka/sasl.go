@@ -72,9 +72,33 @@ func onSASLAuthenticate(c stage.Context, r *Request, q *kmsg.SASLAuthenticateReq
 	})
 }
 
-// stepLogin passes a client's token to the login, and its result to respond. After a failure it
-// does so with a delay, and the connection ends after the response.
-func (k *connection) stepLogin(c stage.Context, r *Request, token []byte, respond func(c stage.Context, answer []byte, lifetime time.Duration, failed *auth.Failure)) {
+// A login waits for the issuer's keys for keysWait at most, which is less than loginTimeout.
+const (
+	keysWait    = 6 * time.Second
+	keysBackoff = 50 * time.Millisecond
+)
+
+// loginResponder gets the result of a step of a login.
+type loginResponder func(c stage.Context, answer []byte, lifetime time.Duration, failed *auth.Failure)
+
+// stepLogin passes a client's token to the login, and its result to respond. An OAuth token with an
+// unknown key waits for the keys to be read, because Java's clients take a refusal as final.
+func (k *connection) stepLogin(c stage.Context, r *Request, token []byte, respond loginResponder) {
+	keysRead, until := k.login.AwaitedKeys(token), c.Now().Add(keysWait)
+	var step func(c stage.Context)
+	step = func(c stage.Context) {
+		if keysRead != nil && !keysRead() && c.Now().Before(until) {
+			r.After(c, keysBackoff, step)
+			return
+		}
+		k.decideLogin(c, r, token, respond)
+	}
+	step(c)
+}
+
+// decideLogin is stepLogin without the wait. It responds to a failure with a delay, and the
+// connection ends after the response.
+func (k *connection) decideLogin(c stage.Context, r *Request, token []byte, respond loginResponder) {
 	env := auth.Environment{Now: c.Now(), Users: r.Image, Nonce: k.opts.nonce, TokenKey: r.tokenKey()}
 	if env.Nonce == nil {
 		env.Nonce = func() string { return strconv.FormatUint(c.Rand().Uint64(), 36) }

@@ -92,7 +92,7 @@ func describeUser(img *image.Image, name string, twice bool) describedUser {
 }
 
 func onAlterUserSCRAM(c stage.Context, r *Request, q *kmsg.AlterUserSCRAMCredentialsRequest) {
-	ask := &message.AlterSCRAMCredentials{}
+	ask := &message.AlterSCRAMCredentials{By: r.loginForController(c)}
 	var users []string
 	for _, u := range q.Deletions {
 		users = append(users, u.Name)
@@ -109,6 +109,7 @@ func onAlterUserSCRAM(c stage.Context, r *Request, q *kmsg.AlterUserSCRAMCredent
 		resp.Results = []kmsg.AlterUserSCRAMCredentialsResponseResult{}
 		answered := map[string]bool{}
 		all := problems(results, p, len(users))
+		r.followOwnPassword(ask, all)
 		for i, p := range all {
 			if !answered[users[i]] { // all alterations of a user get the same error
 				answered[users[i]] = true
@@ -117,8 +118,8 @@ func onAlterUserSCRAM(c stage.Context, r *Request, q *kmsg.AlterUserSCRAMCredent
 		}
 		r.awaitImage(c, func(img *image.Image) bool { return haveCredentials(img, ask, all) }, func(c stage.Context) { r.Respond(c, resp) })
 	}
-	if refused := r.checkCluster(c, kmsg.ACLOperationAlter); refused != message.OK {
-		respond(c, nil, refusal(refused))
+	if refused := r.checkAltersPasswords(c); refused.Code != message.OK {
+		respond(c, nil, refused)
 		return
 	}
 	for _, user := range users {
@@ -134,7 +135,7 @@ func onAlterUserSCRAM(c stage.Context, r *Request, q *kmsg.AlterUserSCRAMCredent
 // for each of them.
 func haveCredentials(img *image.Image, m *message.AlterSCRAMCredentials, all []message.Problem) bool {
 	for i, u := range m.Deletions {
-		if all[i].Code == message.OK && img.Credential(u.User, u.Mechanism) != nil {
+		if all[i].Code == message.OK && (img.Credential(u.User, u.Mechanism) != nil || onlyTokensLeft(img, u.User)) {
 			return false
 		}
 	}
@@ -147,4 +148,18 @@ func haveCredentials(img *image.Image, m *message.AlterSCRAMCredentials, all []m
 		}
 	}
 	return true
+}
+
+// onlyTokensLeft reports whether a name has delegation tokens and no password.
+func onlyTokensLeft(img *image.Image, user string) bool {
+	if img.Credential(user, message.SCRAMSHA256) != nil || img.Credential(user, message.SCRAMSHA512) != nil {
+		return false
+	}
+	principal := userType + ":" + user
+	for t := range img.DelegationTokens() {
+		if t.Owner == principal || t.Requester == principal {
+			return true
+		}
+	}
+	return false
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -81,6 +82,10 @@ func (s *socket) run() {
 	if err != nil {
 		s.refuse(err)
 		return
+	}
+	if encrypted, ok := s.conn.(*tls.Conn); ok && opts.TLS != nil && opts.TLS.Watch != nil {
+		stop := opts.TLS.Watch(encrypted, s.closeNow)
+		defer stop()
 	}
 	s.listener.stage.Spawn(s.address, NewConnection(s, opts))
 	err = s.readFrames()

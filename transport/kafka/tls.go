@@ -21,6 +21,11 @@ type TLS struct {
 	Config func() *tls.Config
 	// Principal returns the principal of a client's certificate. nil: it has none.
 	Principal func(*x509.Certificate) (string, error)
+	// Watch has end called once the certificate of a connection no longer counts, unless stop was
+	// called. nil: certificates count for ever.
+	Watch func(c *tls.Conn, end func()) (stop func())
+	// SessionMax is how long a login by certificate counts without SASL; 0: without limit.
+	SessionMax time.Duration
 }
 
 // recordBuffer is the TCP connection below a TLS connection.

@@ -2,6 +2,7 @@ package nats
 
 import (
 	"bytes"
+	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -62,6 +63,9 @@ func (g *gate) login() (who identity, read []byte, err error) {
 	if g.tls != nil {
 		if err := g.tls.Handshake(); err != nil {
 			return who, nil, fmt.Errorf("%w: %w", errHandshake, err)
+		}
+		if security.Watch != nil {
+			context.AfterFunc(g.open, security.Watch(g.tls, func() { _ = g.Close() }))
 		}
 	}
 	if security.Policy != nil && g.door.metadata.image() == nil {

@@ -27,6 +27,9 @@ type Security struct {
 	SessionMax time.Duration
 	// Principal returns the principal of a client's certificate. nil: certificates do not count.
 	Principal func(*x509.Certificate) (string, error)
+	// Watch has end called once the certificate of a connection no longer counts, unless stop was
+	// called. nil: certificates count for ever.
+	Watch func(c *tls.Conn, end func()) (stop func())
 	// Policy decides what clients may do. nil: everything.
 	Policy *access.Policy
 	// PrivateInboxes lets a client subscribe only to the inboxes that begin with _INBOX. and its user

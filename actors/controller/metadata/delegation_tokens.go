@@ -13,12 +13,15 @@ const (
 // alterDelegationToken creates, renews or removes a token (KIP-48). The broker has checked the
 // client's rights.
 func (t *task) alterDelegationToken(m *message.AlterDelegationToken) *message.Results {
+	if m.By.Revoked(t.image()) {
+		return &message.Results{Problems: []message.Problem{{Code: message.DelegationTokenRequestNotAllowed, Message: message.RevokedLogin}}}
+	}
 	t.removeTokens(func(old *message.DelegationToken) bool { return old.Expires < m.Now && old.ID != m.Token.ID })
 	return &message.Results{Problems: []message.Problem{t.alterToken(m)}}
 }
 
-// removeTokens removes the tokens that end.
-func (t *task) removeTokens(ends func(*message.DelegationToken) bool) {
+// removeTokens removes the tokens that end, and reports whether there were any.
+func (t *task) removeTokens(ends func(*message.DelegationToken) bool) bool {
 	var records []message.MetadataRecord
 	for old := range t.image().DelegationTokens() {
 		if ends(old) {
@@ -26,16 +29,18 @@ func (t *task) removeTokens(ends func(*message.DelegationToken) bool) {
 		}
 	}
 	t.apply(records...)
+	return len(records) > 0
 }
 
 // removeTokensOf removes the tokens of a user without any credential, and those that the user has
-// created for others. Kafka keeps them until they expire, and nobody else could end them.
-func (t *task) removeTokensOf(user string) {
+// created for others. Kafka keeps them until they expire, and nobody else could end them. It
+// reports whether there were any.
+func (t *task) removeTokensOf(user string) bool {
 	if t.image().Credential(user, message.SCRAMSHA256) != nil || t.image().Credential(user, message.SCRAMSHA512) != nil {
-		return
+		return false
 	}
 	principal := "User:" + user
-	t.removeTokens(func(old *message.DelegationToken) bool { return old.Owner == principal || old.Requester == principal })
+	return t.removeTokens(func(old *message.DelegationToken) bool { return old.Owner == principal || old.Requester == principal })
 }
 
 func (t *task) alterToken(m *message.AlterDelegationToken) message.Problem {

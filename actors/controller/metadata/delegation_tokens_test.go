@@ -55,3 +55,31 @@ func TestDeletedUsersHaveNoTokens(t *testing.T) {
 		t.Error("bob has lost his token")
 	}
 }
+
+// TestRevokedLoginsChangeNothing checks requests that a broker has passed on before it knew of a
+// revocation.
+func TestRevokedLoginsChangeNothing(t *testing.T) {
+	s := newSecurityTest(t)
+	c := message.SCRAMCredential{User: "alice", Mechanism: 1, Iterations: 4096, StoredKey: "new", ServerKey: "k"}
+	all := []message.SCRAMCredential{c}
+	expectCodes(t, ask[*message.Results](s, &message.AlterSCRAMCredentials{Upsertions: all}), message.OK)
+	token := message.DelegationToken{ID: "a", Owner: "User:bob", Requester: "User:alice", Expires: 10, MaxExpires: 20}
+	valid := &message.Login{SCRAMUser: c.Key(), StoredKey: "new"}
+	expectCodes(t, ask[*message.Results](s, &message.AlterDelegationToken{Token: token, Create: true, By: valid}), message.OK)
+	for _, by := range []*message.Login{
+		{SCRAMUser: c.Key(), StoredKey: "old"},
+		{SCRAMUser: c.Key()},
+		{SCRAMUser: message.SCRAMUser{User: "gone", Mechanism: 1}, StoredKey: "old"},
+		{Token: "ended"},
+		{Token: "a", Now: 10},
+	} {
+		expectCodes(t, ask[*message.Results](s, &message.AlterDelegationToken{Token: token, By: by}), message.DelegationTokenRequestNotAllowed)
+		expectCodes(t, ask[*message.Results](s, &message.AlterSCRAMCredentials{Upsertions: all, By: by}), message.ClusterAuthorizationFailed)
+	}
+	deleteBob := &message.AlterSCRAMCredentials{Deletions: []message.SCRAMUser{{User: "bob", Mechanism: 1}}}
+	expectCodes(t, ask[*message.Results](s, deleteBob), message.OK)
+	if s.img.DelegationTokenCount() != 0 {
+		t.Error("a name without a password keeps its token")
+	}
+	expectCodes(t, ask[*message.Results](s, deleteBob), message.ResourceNotFound)
+}

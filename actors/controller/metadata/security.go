@@ -111,6 +111,9 @@ const (
 // alterSCRAMCredentials deletes and sets credentials, each on its own. A user may have only one
 // change in a request (S112).
 func (t *task) alterSCRAMCredentials(m *message.AlterSCRAMCredentials) *message.Results {
+	if m.By.Revoked(t.image()) {
+		return refusalOf(m, message.Problem{Code: message.ClusterAuthorizationFailed, Message: message.RevokedLogin}).(*message.Results)
+	}
 	answer := &message.Results{Problems: make([]message.Problem, 0, len(m.Deletions)+len(m.Upsertions))}
 	count := map[string]int{}
 	for _, u := range m.Deletions {
@@ -121,12 +124,8 @@ func (t *task) alterSCRAMCredentials(m *message.AlterSCRAMCredentials) *message.
 	}
 	for _, u := range m.Deletions {
 		p := checkSCRAMUser(u, count[u.User])
-		if p.Code == message.OK && t.image().Credential(u.User, u.Mechanism) == nil {
-			p = refuse(message.ResourceNotFound, "Attempt to delete a user credential that does not exist")
-		}
 		if p.Code == message.OK {
-			t.apply(&message.SCRAMRecord{SCRAMCredential: message.SCRAMCredential{User: u.User, Mechanism: u.Mechanism}, Gone: true})
-			t.removeTokensOf(u.User)
+			p = t.deleteCredential(u)
 		}
 		answer.Problems = append(answer.Problems, p)
 	}
@@ -151,6 +150,19 @@ func (t *task) alterSCRAMCredentials(m *message.AlterSCRAMCredentials) *message.
 		answer.Problems = append(answer.Problems, p)
 	}
 	return answer
+}
+
+// deleteCredential deletes a credential. For a name without any, it ends the delegation tokens.
+func (t *task) deleteCredential(u message.SCRAMUser) message.Problem {
+	exists := t.image().Credential(u.User, u.Mechanism) != nil
+	if exists {
+		t.apply(&message.SCRAMRecord{SCRAMCredential: message.SCRAMCredential{User: u.User, Mechanism: u.Mechanism}, Gone: true})
+	}
+	hadTokens := t.removeTokensOf(u.User)
+	if !exists && !hadTokens {
+		return refuse(message.ResourceNotFound, "Attempt to delete a user credential that does not exist")
+	}
+	return message.Problem{}
 }
 
 func checkSCRAMUser(u message.SCRAMUser, count int) message.Problem {

@@ -46,10 +46,7 @@ type Environment struct {
 
 // Users has the credentials in the metadata, as image.Image does.
 type Users interface {
-	// Credential returns nil if the user has none for the mechanism.
-	Credential(user string, mechanism message.SCRAMMechanism) *message.SCRAMCredential
-	// DelegationToken returns nil if there is none.
-	DelegationToken(id string) *message.DelegationToken
+	message.Logins
 	// Credentials returns all credentials.
 	Credentials() iter.Seq[*message.SCRAMCredential]
 }
@@ -69,8 +66,8 @@ type outcome struct {
 	refusal *Failure
 	// expires is when the client's credentials do. The zero time is never.
 	expires time.Time
-	// token is set if the client has used a delegation token.
-	token bool
+	// proof is what the client has logged in with.
+	proof proof
 }
 
 // Failure is a refused login.
@@ -120,7 +117,7 @@ type Authenticator struct {
 	user string
 	// userMechanism is what the user has authenticated with.
 	userMechanism string
-	byToken       bool
+	proof         proof
 	// expires is when the client must have authenticated again. The zero time is never.
 	expires time.Time
 	// reauthStarted is when it last began to.
@@ -148,7 +145,7 @@ func (a *Authenticator) Claimed() string { return a.claimed }
 func (a *Authenticator) Refusal() *Failure { return a.refusal }
 
 // ByToken reports whether the client has used a delegation token.
-func (a *Authenticator) ByToken() bool { return a.byToken }
+func (a *Authenticator) ByToken() bool { return a.proof.stored != nil && a.proof.stored.Token != "" }
 
 // Authenticated reports whether the client may send any request.
 func (a *Authenticator) Authenticated() bool { return a.state == authenticated }
@@ -247,9 +244,12 @@ func (a *Authenticator) Step(env *Environment, token []byte) (answer []byte, lif
 	if a.user != "" && a.user != o.user {
 		return nil, 0, failure(fmt.Sprintf("Cannot change principals during re-authentication from User.%s: User.%s", a.user, o.user))
 	}
+	if o.proof.at(env.Now).Revoked(env.Users) { // a client can pause between two steps
+		return nil, 0, a.complete(errors.New("the password or token was revoked during the login"))
+	}
 	a.user = o.user
 	a.userMechanism = a.mechanism.Name
-	a.byToken = o.token
+	a.proof = o.proof
 	a.state = authenticated
 	a.exchange = nil
 	lifetime = a.mechanism.MaxReauth

@@ -18,6 +18,9 @@ type OAuth struct {
 	// Keys returns the public keys with this id that may have signed a token. An empty id stands for
 	// all keys. nil: tokens have no signature, and everybody can make them.
 	Keys func(id string) []jose.JSONWebKey
+	// ReadKeys has the keys read again. Its result reports whether that has ended, also with a
+	// failure. nil: the keys never change.
+	ReadKeys func() (ended func() bool)
 	// Audience lists the audiences of which a token must have one. If it is empty, a signed token
 	// must have defaultAudience or none: otherwise it is for somebody else (RFC 7519, 4.1.3).
 	Audience []string
@@ -58,8 +61,32 @@ func (e *oauthExchange) step(env *Environment, message []byte) (outcome, error) 
 	if id != "" && id != user {
 		return outcome{claimed: user}, errAuthorizationID
 	}
-	return outcome{answer: []byte{}, user: user, claimed: user, expires: expires}, nil
+	withdrawn := func() bool { return e.rules.lacksKey(token) }
+	return outcome{answer: []byte{}, user: user, claimed: user, expires: expires, proof: proof{withdrawn: withdrawn}}, nil
 }
+
+// AwaitedKeys has the issuer's keys read again if the client's next message has an OAuth token that
+// none of them has signed. The result reports whether that has ended. It is nil if Step need not
+// wait.
+func (a *Authenticator) AwaitedKeys(message []byte) (ended func() bool) {
+	e, ok := a.exchange.(*oauthExchange)
+	if !ok || a.refusal != nil || e.rules.ReadKeys == nil {
+		return nil
+	}
+	if _, token, err := parseBearer(message); err != nil || !e.rules.lacksKey(token) {
+		return nil
+	}
+	return e.rules.ReadKeys()
+}
+
+// lacksKey reports whether a token is well-formed, and signed with none of the current keys. An
+// issuer may give a new key the id of the old one, or none.
+func (o *OAuth) lacksKey(token string) bool {
+	_, err := o.payload(token)
+	return err != nil && !errors.Is(err, errNoJWT)
+}
+
+var errNoJWT = errors.New("the token is no JWT with a signature by a public key")
 
 var errMalformedBearer = errors.New("the OAUTHBEARER message is malformed")
 
@@ -163,7 +190,7 @@ func (o *OAuth) payload(token string) ([]byte, error) {
 	}
 	signed, err := jose.ParseSignedCompact(token, signatures)
 	if err != nil {
-		return nil, errors.New("the token is no JWT with a signature by a public key")
+		return nil, errNoJWT
 	}
 	id := signed.Signatures[0].Header.KeyID
 	keys := o.Keys(id)

@@ -216,9 +216,16 @@ func (e *scramExchange) finish(text string) (outcome, error) {
 	}
 	answer := append([]byte("v="), base64.StdEncoding.EncodeToString(signature)...)
 	if e.token != nil {
-		return outcome{answer: answer, user: strings.TrimPrefix(e.token.Owner, "User:"), expires: time.UnixMilli(e.token.Expires), token: true}, nil
+		done := outcome{answer: answer, user: strings.TrimPrefix(e.token.Owner, "User:"), expires: time.UnixMilli(e.token.Expires)}
+		done.proof.stored = &message.Login{Token: e.token.ID}
+		return done, nil
 	}
-	return outcome{answer: answer, user: e.credential.User}, nil
+	done := outcome{answer: answer, user: e.credential.User}
+	done.proof.stored = &message.Login{SCRAMUser: e.credential.Key()}
+	if e.credential != e.first {
+		done.proof.stored.StoredKey = e.credential.StoredKey
+	}
+	return done, nil
 }
 
 // findToken finds the credential of a delegation token: its id is the name, and its secret in

@@ -1,0 +1,118 @@
+package node
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+// clientCertificates ends the open connections of a listener whose certificates have expired or
+// are no longer trusted.
+type clientCertificates struct {
+	// mu guards the fields below.
+	mu          sync.Mutex
+	authorities *x509.CertPool
+	// checks has a timer for each connection, which verifies its certificate again.
+	checks map[*time.Timer]struct{}
+}
+
+var errSessionEnded = errors.New("its session has lasted for connections.max.reauth.ms")
+
+// setAuthorities replaces the authorities, and has all certificates verified again.
+func (c *clientCertificates) setAuthorities(authorities *x509.CertPool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.authorities = authorities
+	for check := range c.checks {
+		check.Reset(0)
+	}
+}
+
+// watcher returns the function by which a port registers a connection after its handshake. With a
+// sessionMax, connections with a certificate also end after that time.
+func (c *clientCertificates) watcher(log *slog.Logger, listener string, sessionMax time.Duration) func(*tls.Conn, func()) func() {
+	return func(conn *tls.Conn, end func()) (stop func()) {
+		chain := conn.ConnectionState().PeerCertificates
+		if len(chain) == 0 {
+			return func() {}
+		}
+		return c.watch(chain, sessionMax, func(why error) {
+			log.Info("client disconnected", "listener", listener, "user", chain[0].Subject.String(), "remote", conn.RemoteAddr().String(), "err", why)
+			end()
+		})
+	}
+}
+
+// watch calls end once a chain no longer counts, unless stop was called. The first check is at
+// once, because the authorities may have changed during the handshake.
+func (c *clientCertificates) watch(chain []*x509.Certificate, sessionMax time.Duration, end func(why error)) (stop func()) {
+	began := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var check *time.Timer
+	check = time.AfterFunc(0, func() {
+		c.mu.Lock()
+		authorities := c.authorities
+		c.mu.Unlock()
+		left, err := remainingValidity(chain, authorities)
+		if sessionMax > 0 && err == nil {
+			left = min(left, sessionMax-time.Since(began))
+			if left <= 0 {
+				err = errSessionEnded
+			}
+		}
+		if err == nil {
+			c.schedule(check, left, authorities)
+		} else if c.remove(check) {
+			end(err)
+		}
+	})
+	if c.checks == nil {
+		c.checks = map[*time.Timer]struct{}{}
+	}
+	c.checks[check] = struct{}{}
+	return func() { c.remove(check) }
+}
+
+// checkIntervalMax is the longest time between two checks. Timers do not follow a clock that is set.
+const checkIntervalMax = time.Hour
+
+// schedule sets the next check, unless newer authorities have already done so.
+func (c *clientCertificates) schedule(check *time.Timer, after time.Duration, verifiedBy *x509.CertPool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, open := c.checks[check]; open && c.authorities == verifiedBy {
+		check.Reset(min(after, checkIntervalMax))
+	}
+}
+
+// remove ends the checks of a connection, and reports whether it had any.
+func (c *clientCertificates) remove(check *time.Timer) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, open := c.checks[check]
+	delete(c.checks, check)
+	check.Stop()
+	return open
+}
+
+// remainingValidity verifies a client's chain, and returns the time until the first certificate on
+// its path to an authority expires. Another path may be valid for longer.
+func remainingValidity(chain []*x509.Certificate, authorities *x509.CertPool) (time.Duration, error) {
+	o := x509.VerifyOptions{Roots: authorities, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	for _, one := range chain[1:] {
+		o.Intermediates.AddCert(one)
+	}
+	paths, err := chain[0].Verify(o)
+	if err != nil {
+		return 0, err
+	}
+	left := time.Until(chain[0].NotAfter)
+	for _, one := range paths[0] {
+		left = min(left, time.Until(one.NotAfter))
+	}
+	return max(left, 0) + time.Millisecond, nil
+}

@@ -1,0 +1,92 @@
+package kafka
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/transport/kafka/auth"
+)
+
+// A connection stays open after its password or token was revoked, as in Kafka. It must not get
+// other access then: it uses no delegation tokens, and changes no passwords and no rules.
+
+// refuseRevokedLogin reports whether the client's login is revoked. The connection then ends after
+// the response, so that a client with a new password logs in with it.
+func (r *Request) refuseRevokedLogin(c stage.Context) bool {
+	k := r.conn
+	if k.login == nil || !k.login.Revoked(r.Image, c.Now()) {
+		return false
+	}
+	k.opts.Audit.LoginFailed(k.auditClient(), k.login.Claimed(), "the login is revoked, so "+kmsg.NameForKey(r.Key)+" is refused")
+	r.thenClose = true
+	return true
+}
+
+var revokedLogin = message.Problem{Code: message.ClusterAuthorizationFailed, Message: message.RevokedLogin}
+
+// checkAltersACLs returns a problem if the client may not change rules.
+func (r *Request) checkAltersACLs(c stage.Context) message.Problem {
+	if r.refuseRevokedLogin(c) {
+		return revokedLogin
+	}
+	return r.checkACLs(c, kmsg.ACLOperationAlter)
+}
+
+// checkAltersPasswords returns a problem if the client may not change passwords.
+func (r *Request) checkAltersPasswords(c stage.Context) message.Problem {
+	if r.refuseRevokedLogin(c) {
+		return revokedLogin
+	}
+	return refusal(r.checkCluster(c, kmsg.ACLOperationAlter))
+}
+
+// loginForController returns the login that the controller checks again, since this node's image
+// may lack a revocation. It is nil below the level at which all controllers can read it.
+func (r *Request) loginForController(c stage.Context) *message.Login {
+	if r.conn.login == nil || r.Image.Level() < message.Level3 {
+		return nil
+	}
+	return r.conn.login.Login(c.Now())
+}
+
+// followOwnPassword passes the changes that the controller has accepted to the client's login. all
+// has a problem for each change. The request's image is that from before them.
+func (r *Request) followOwnPassword(m *message.AlterSCRAMCredentials, all []message.Problem) {
+	login := r.conn.login
+	if login == nil {
+		return
+	}
+	for i, u := range m.Deletions {
+		if all[i].Code == message.OK {
+			login.OwnPasswordDeleted(u, r.Image)
+		}
+	}
+	for i := range m.Upsertions {
+		if all[len(m.Deletions)+i].Code == message.OK {
+			login.OwnPasswordSet(&m.Upsertions[i])
+		}
+	}
+}
+
+// admit returns why the client's login does not allow a request now. A client that has only a
+// certificate logs in again by connecting again.
+func (k *connection) admit(key int16, now time.Time) error {
+	if k.login != nil {
+		return k.login.Admit(key, now)
+	}
+	if !k.certificateSessionEnd.IsZero() && now.After(k.certificateSessionEnd) {
+		return auth.ErrExpired
+	}
+	return nil
+}
+
+// beginCertificateSession records the login of a client with a certificate.
+func (k *connection) beginCertificateSession(now time.Time) {
+	k.opts.Audit.LoggedIn(k.auditClient())
+	if k.opts.TLS != nil && k.opts.TLS.SessionMax > 0 {
+		k.certificateSessionEnd = now.Add(k.opts.TLS.SessionMax)
+	}
+}
