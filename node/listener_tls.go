@@ -116,6 +116,11 @@ func (t *listenerTLS) authenticates() bool {
 	return t != nil && t.options.ClientAuth == tls.RequireAndVerifyClientCert
 }
 
+// takesCertificates reports whether clients can log in with a certificate.
+func (t *listenerTLS) takesCertificates() bool {
+	return t != nil && t.options.ClientAuth != tls.NoClientCert
+}
+
 // principal returns the principal of a client's certificate.
 func (t *listenerTLS) principal(c *x509.Certificate) (string, error) {
 	name, err := tlsconfig.DistinguishedName(c.RawSubject)

@@ -83,6 +83,9 @@ func (c *Config) checkListenerSetting(l setting.Layers, name string, own setting
 func unmetNeed(listeners []Listener, base string) string {
 	family, _, _ := strings.Cut(strings.ToUpper(base), ".")
 	if base == "connections.max.reauth.ms" {
+		if slices.ContainsFunc(listeners, func(one Listener) bool { return one.tls.takesCertificates() }) {
+			return ""
+		}
 		family = "SASL"
 	}
 	has := func(one Listener) bool { return strings.Contains(one.Protocol, family) }

@@ -176,7 +176,7 @@ func TestRevokedCertificates(t *testing.T) {
 			trust := inFile(t, "trust.pem", string(onlyBob))
 			settings := []string{"ssl.keystore.location=" + store, "ssl.truststore.location=" + trust, "ssl.client.auth=required"}
 			if way == "session ended" {
-				settings = append(settings, "connections.max.reauth.ms=3000")
+				settings = append(settings, "connections.max.reauth.ms=3000", "listener.name.ssl.connections.max.reauth.ms=2500")
 			}
 			n := startWithAllPorts(t, "SSL", settings...)
 			renew := func() {
