@@ -40,7 +40,8 @@ func (c *clientCertificates) watcher(log *slog.Logger, listener string, sessionM
 			return func() {}
 		}
 		return c.watch(chain, sessionMax, func(why error) {
-			log.Info("client disconnected", "listener", listener, "user", chain[0].Subject.String(), "remote", conn.RemoteAddr().String(), "err", why)
+			log.Info("client disconnected", "listener", listener, "user", chain[0].Subject.String(),
+				"remote", conn.RemoteAddr().String(), "err", why)
 			end()
 		})
 	}
@@ -77,7 +78,7 @@ func (c *clientCertificates) watch(chain []*x509.Certificate, sessionMax time.Du
 	return func() { c.remove(check) }
 }
 
-// checkIntervalMax is the longest time between two checks. Timers do not follow a clock that is set.
+// checkIntervalMax is the longest time between two checks. Timers ignore a change of the clock.
 const checkIntervalMax = time.Hour
 
 // schedule sets the next check, unless newer authorities have already done so.

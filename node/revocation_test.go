@@ -223,12 +223,14 @@ func TestRevokedLogins(t *testing.T) {
 	keys := inFile(t, "keys.json", string(jwks(map[string]*ecdsa.PrivateKey{"old": newKey(t)})))
 	root := strings.Replace(scramAdmin, "admin", "root", 1)
 	n := startWithAllPorts(t, "SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
-		"listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config="+root, "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config="+scramAdmin,
+		"listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config="+root,
+		"listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config="+scramAdmin,
 		"sasl.oauthbearer.jwks.endpoint.url=file://"+keys, "delegation.token.secret.key=shared",
 		"authorizer.class.name=acl", "allow.everyone.if.no.acl.found=true")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	client := must[*kgo.Client](t)(kgo.NewClient(kgo.SeedBrokers(n.Kafka()), kgo.SASL(scram.Auth{User: "root", Pass: "first"}.AsSha256Mechanism())))
+	client := must[*kgo.Client](t)(kgo.NewClient(kgo.SeedBrokers(n.Kafka()),
+		kgo.SASL(scram.Auth{User: "root", Pass: "first"}.AsSha256Mechanism())))
 	defer client.Close()
 	alter := func(remove []kadm.DeleteSCRAM, set ...kadm.UpsertSCRAM) {
 		if all, err := kadm.NewClient(client).AlterUserSCRAMs(ctx, remove, set); err != nil || all.Error() != nil {
@@ -241,7 +243,8 @@ func TestRevokedLogins(t *testing.T) {
 	remove := func(user string) { alter([]kadm.DeleteSCRAM{{User: user, Mechanism: kadm.ScramSha512}}) }
 	// check logs in, revokes, and expects every way to further access to be refused.
 	check := func(way string, m sasl.Mechanism, revoke func()) {
-		password := kmsg.AlterUserSCRAMCredentialsRequestUpsertion{Name: "x", Mechanism: 1, Iterations: 4096, Salt: []byte("s"), SaltedPassword: []byte("p")}
+		password := kmsg.AlterUserSCRAMCredentialsRequestUpsertion{Name: "x", Mechanism: 1, Iterations: 4096,
+			Salt: []byte("s"), SaltedPassword: []byte("p")}
 		rule := kmsg.CreateACLsRequestCreation{ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "t", Principal: "User:x", Host: "*",
 			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionTypeAllow}
 		open := map[kmsg.Request]*openConnection{}
@@ -289,7 +292,8 @@ func TestRevokedLogins(t *testing.T) {
 	key := newKey(t) // the node has not read it at the first login
 	overwrite(t, keys, jwks(map[string]*ecdsa.PrivateKey{"new": key}))
 	signer := must[jose.Signer](t)(jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: jose.JSONWebKey{Key: key, KeyID: "new"}}, nil))
-	signed := must[string](t)(jwt.Signed(signer).Claims(jwt.Claims{Subject: "carl", Expiry: jwt.NewNumericDate(time.Now().Add(time.Hour))}).Serialize())
+	signed := must[string](t)(jwt.Signed(signer).Claims(jwt.Claims{Subject: "carl",
+		Expiry: jwt.NewNumericDate(time.Now().Add(time.Hour))}).Serialize())
 	check("signing key withdrawn", oauth.Auth{Token: signed}.AsMechanism(), func() {
 		overwrite(t, keys, []byte(`{"keys":[]}`))
 		if err := n.config.Listeners[0].keys.load(ctx); !errors.Is(err, errNoKeys) {
@@ -300,8 +304,10 @@ func TestRevokedLogins(t *testing.T) {
 	// A client replaces its own password with one request for each mechanism.
 	own := newOpenConnection(t, n.Kafka(), nil).logIn(t, scram.Auth{User: "root", Pass: "first"}.AsSha256Mechanism())
 	for _, mechanism := range []int8{1, 2, 1} {
-		change := kmsg.AlterUserSCRAMCredentialsRequestUpsertion{Name: "root", Mechanism: mechanism, Iterations: 4096, Salt: []byte("s"), SaltedPassword: []byte("p")}
-		resp := must[kmsg.Response](t)(own.kafka(&kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{change}}))
+		change := kmsg.AlterUserSCRAMCredentialsRequestUpsertion{Name: "root", Mechanism: mechanism, Iterations: 4096,
+			Salt: []byte("s"), SaltedPassword: []byte("p")}
+		resp := must[kmsg.Response](t)(own.kafka(&kmsg.AlterUserSCRAMCredentialsRequest{
+			Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{change}}))
 		if result := resp.(*kmsg.AlterUserSCRAMCredentialsResponse).Results[0]; result.ErrorCode != 0 {
 			t.Errorf("its own password: %+v", result)
 		}
@@ -312,7 +318,8 @@ func TestRevokedLogins(t *testing.T) {
 func TestAuthoritiesOfNodesAreRenewedAlone(t *testing.T) {
 	own, key := testcert.PEM(t, testcert.Sign(t, x509.Certificate{}))
 	other, _ := testcert.PEM(t, testcert.Sign(t, x509.Certificate{}))
-	c := &Credentials{files: [...]string{inFile(t, "own", string(own)), inFile(t, "key", string(key)), inFile(t, "all", string(own)+string(other))}}
+	c := &Credentials{files: [...]string{inFile(t, "own", string(own)), inFile(t, "key", string(key)),
+		inFile(t, "all", string(own)+string(other))}}
 	must[bool](t)(c.renew(time.Now()))
 	before := c.Config()
 	overwrite(t, c.files[1], []byte("nonsense"))

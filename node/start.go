@@ -332,7 +332,8 @@ func (n *Node) listenerOptions(i int, shared kafka.Options) kafka.Options {
 	o.SASL = one.sasl
 	if one.tls != nil {
 		o.TLS = &kafka.TLS{Config: one.tls.Config, Principal: one.tls.principal, SessionMax: one.tls.sessionMax}
-		o.TLS.Watch = one.tls.clients.watcher(n.log, one.Name, 0) // the connection ends its session between two requests
+		// SessionMax is left to the connection, which ends between two requests.
+		o.TLS.Watch = one.tls.clients.watcher(n.log, one.Name, 0)
 	}
 	o.Static = n.config.Values
 	o.Metrics = n.counters

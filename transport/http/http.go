@@ -83,8 +83,8 @@ func Listen(address string, metrics prometheus.Gatherer, profile bool, security 
 		operators.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 		operators.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	}
-	s.server = &http.Server{Handler: limited.track(mux), ConnContext: withConnection, ConnState: security.connectionChanged, ErrorLog: problems,
-		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: headerMax}
+	s.server = &http.Server{Handler: limited.track(mux), ConnContext: withConnection, ConnState: security.connectionChanged,
+		ErrorLog: problems, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: headerMax}
 	go s.server.Serve(l)
 	return s, nil
 }
