@@ -28,7 +28,8 @@ type listenerTLS struct {
 	// options is what the files do not change.
 	options    tls.Config
 	principals tlsconfig.PrincipalRules
-	// sessionMax is how long a login by certificate counts; 0 with SASL, or without a limit.
+	// sessionMax is how long a login by certificate counts on the NATS and HTTP ports; 0 with SASL, or
+	// without a limit.
 	sessionMax time.Duration
 	clients    clientCertificates
 

@@ -208,9 +208,12 @@ func TestRevokedCertificates(t *testing.T) {
 				overwrite(t, trust, onlyBob)
 			}
 			renew()
-			for port, c := range revoked {
-				c.awaitRefusal(t, port, "")
-				if err := kept[port].use(port, ""); err != nil && way != "session ended" {
+			for _, port := range []string{"NATS", "HTTP", "Kafka"} {
+				hasSession := way == "session ended" && port != "Kafka"
+				if hasSession || way != "session ended" {
+					revoked[port].awaitRefusal(t, port, "")
+				}
+				if err := kept[port].use(port, ""); err != nil && !hasSession {
 					t.Errorf("%s has disconnected a valid certificate: %v", port, err)
 				}
 			}

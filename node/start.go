@@ -331,8 +331,8 @@ func (n *Node) listenerOptions(i int, shared kafka.Options) kafka.Options {
 	o.Listener = one.Name
 	o.SASL = one.sasl
 	if one.tls != nil {
-		o.TLS = &kafka.TLS{Config: one.tls.Config, Principal: one.tls.principal, SessionMax: one.tls.sessionMax}
-		// SessionMax is left to the connection, which ends between two requests.
+		o.TLS = &kafka.TLS{Config: one.tls.Config, Principal: one.tls.principal}
+		// As in Kafka, connections.max.reauth.ms holds only for SASL.
 		o.TLS.Watch = one.tls.clients.watcher(n.log, one.Name, 0)
 	}
 	o.Static = n.config.Values

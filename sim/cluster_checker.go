@@ -170,7 +170,7 @@ func (o *clusterChecker) checkAcked(b *check.Batch, base int64) {
 		}
 	}
 	replicas := len(p.Replicas)
-	if base < o.metadata.endsAtGrowth[of.ID()] { // replicas were added while the response was on its way
+	if base < o.metadata.endsAtGrowth[of.ID()] { // replicas were added after the batch
 		replicas -= len(p.Adding)
 	}
 	if want := min(of.Topic.MinInSync, replicas); have < want {

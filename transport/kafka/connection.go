@@ -51,8 +51,6 @@ type connection struct {
 	principal string
 	// login authenticates the client with SASL; nil on a listener without it.
 	login *auth.Authenticator
-	// certificateSessionEnd is when a login by certificate ends; zero: never.
-	certificateSessionEnd time.Time
 	// loginFailed is set once the audit log has the failure of a login.
 	loginFailed bool
 	// doubtedLogin has the users by which the client logged in without a lease; nil: there was one.
@@ -134,7 +132,7 @@ func (k *connection) Receive(c stage.Context) {
 	switch m := c.Message().(type) {
 	case stage.Started, *stage.Started:
 		if k.principal != anonymous { // the client has a certificate
-			k.beginCertificateSession(c.Now())
+			k.opts.Audit.LoggedIn(k.auditClient())
 		}
 	case *Frame:
 		k.enqueue(c, m)
@@ -245,8 +243,8 @@ func (k *connection) startRequest(c stage.Context, r *Request) bool {
 		k.clientID = r.clientID
 	}
 	err = cmp.Or(refused, err)
-	if err == nil {
-		err = k.admit(h.key, c.Now())
+	if err == nil && k.login != nil {
+		err = k.login.Admit(h.key, c.Now())
 	}
 	if err == nil {
 		err = k.dispatch(c, r, &h)

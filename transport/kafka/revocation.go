@@ -1,13 +1,10 @@
 package kafka
 
 import (
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
-	"github.com/troupe-broker/troupe/transport/kafka/auth"
 )
 
 // A connection stays open after its password or token was revoked, as in Kafka. It must not get
@@ -68,25 +65,5 @@ func (r *Request) followOwnPassword(m *message.AlterSCRAMCredentials, all []mess
 		if all[len(m.Deletions)+i].Code == message.OK {
 			login.OwnPasswordSet(&m.Upsertions[i])
 		}
-	}
-}
-
-// admit returns why the client's login does not allow a request now. A client that has only a
-// certificate logs in again by connecting again.
-func (k *connection) admit(key int16, now time.Time) error {
-	if k.login != nil {
-		return k.login.Admit(key, now)
-	}
-	if !k.certificateSessionEnd.IsZero() && now.After(k.certificateSessionEnd) {
-		return auth.ErrExpired
-	}
-	return nil
-}
-
-// beginCertificateSession records the login of a client with a certificate.
-func (k *connection) beginCertificateSession(now time.Time) {
-	k.opts.Audit.LoggedIn(k.auditClient())
-	if k.opts.TLS != nil && k.opts.TLS.SessionMax > 0 {
-		k.certificateSessionEnd = now.Add(k.opts.TLS.SessionMax)
 	}
 }

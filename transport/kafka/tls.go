@@ -24,8 +24,6 @@ type TLS struct {
 	// Watch has end called once the certificate of a connection no longer counts, unless stop was
 	// called. nil: certificates count for ever.
 	Watch func(c *tls.Conn, end func()) (stop func())
-	// SessionMax is how long a login by certificate counts without SASL; 0: without limit.
-	SessionMax time.Duration
 }
 
 // recordBuffer is the TCP connection below a TLS connection.
