@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"math"
 	"strconv"
 	"strings"
 
@@ -103,14 +104,19 @@ const newTopicBatchBytes = 1048588
 
 // topicLimits are a topic's requirements for batches and records.
 type topicLimits struct {
-	batchBytes  int32 // max.message.bytes
-	keyRequired bool  // cleanup.policy=compact: each record needs a key
+	batchBytes   int32 // max.message.bytes
+	segmentBytes int64 // segment.bytes
+	keyRequired  bool  // cleanup.policy=compact: each record needs a key
 }
+
+// storedBytes returns the size of the largest batch that the topic takes, after compression.
+func (l topicLimits) storedBytes() int64 { return min(int64(l.batchBytes), l.segmentBytes) }
 
 // topicLimits asks for the limits of the topic. It returns those of a new topic if the topic does
 // not exist, or if the user may only write to it.
 func (p *produceFlags) topicLimits(ctx context.Context, topic string) (l topicLimits, err error) {
 	l.batchBytes = newTopicBatchBytes
+	l.segmentBytes = math.MaxInt64
 	err = p.withAdmin(ctx, func(a *kadm.Client) error {
 		described, err := describeConfigs(ctx, a, topic)
 		if err != nil {
@@ -122,6 +128,10 @@ func (p *produceFlags) topicLimits(ctx context.Context, topic string) (l topicLi
 			case "max.message.bytes":
 				if n, err := strconv.ParseInt(c.MaybeValue(), 10, 32); err == nil {
 					l.batchBytes = int32(n)
+				}
+			case "segment.bytes":
+				if n, err := strconv.ParseInt(c.MaybeValue(), 10, 64); err == nil {
+					l.segmentBytes = n
 				}
 			case "cleanup.policy":
 				l.keyRequired = strings.Contains(c.MaybeValue(), "compact")

@@ -5,15 +5,12 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"sync/atomic"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/segment"
 	"github.com/troupe-broker/troupe/persistence/aside"
-	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 func newSalvage() *cobra.Command {
@@ -90,7 +87,7 @@ Several replicas may have set the same records aside. Write them once, and then 
 	}
 	f.flag(c)
 	f.printer.flag(c)
-	c.Flags().Int64Var(&f.From, "from", 0, "leave out the records below this `offset`")
+	c.Flags().Int64Var(&f.From, "from", 0, "leave out the records below this `offset`, in every file")
 	c.Flags().BoolVar(&f.OpenTransactions, "open-transactions", false, "include transactions whose end is not in the files")
 	return c
 }
@@ -105,12 +102,13 @@ func (f *salvageFlags) run(c *cobra.Command, name string, paths []string) error 
 	if err != nil {
 		return err
 	}
-	client, err := f.dialProducer(c.Context(), topic)
+	w, err := f.dialWriter(c.Context(), topic)
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	written, err := produceSalvaged(c.Context(), client, partition, source)
+	defer w.client.Close()
+	err = w.writeAll(c.Context(), source)
+	written := w.written.Load()
 	if err != nil {
 		return fmt.Errorf("%d records were written, then: %w", written, err)
 	}
@@ -144,7 +142,7 @@ func printSalvageWarnings(out io.Writer, source *segment.Salvage) {
 	}
 }
 
-func (f *salvageFlags) dialProducer(ctx context.Context, topic string) (*kgo.Client, error) {
+func (f *salvageFlags) dialWriter(ctx context.Context, topic string) (*salvageWriter, error) {
 	options, err := f.options(topic)
 	if err != nil {
 		return nil, err
@@ -153,47 +151,11 @@ func (f *salvageFlags) dialProducer(ctx context.Context, topic string) (*kgo.Cli
 	if err != nil {
 		return nil, err
 	}
-	// The client's own limits are 512 bytes and the largest request.
-	return f.dial(ctx, append(options, kgo.ProducerBatchMaxBytes(min(max(limits.batchBytes, 512), 100<<20)), kgo.MaxBufferedBytes(256<<20))...)
-}
-
-// produceSalvaged writes the records in order. It stops at the first that is refused, and when none
-// was acknowledged for deliveryTimeout.
-func produceSalvaged(ctx context.Context, client *kgo.Client, partition int32, source *segment.Salvage) (int64, error) {
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	silence := time.AfterFunc(deliveryTimeout, func() { fail(fmt.Errorf("no record was acknowledged for %s", deliveryTimeout)) })
-	defer silence.Stop()
-	var written atomic.Int64
-	err := source.Each(func(r *record.Record) error {
-		client.Produce(ctx, clientRecord(r, partition), func(_ *kgo.Record, err error) {
-			if err != nil {
-				fail(err)
-				return
-			}
-			written.Add(1)
-			silence.Reset(deliveryTimeout)
-		})
-		return context.Cause(ctx)
-	})
-	if flushErr := client.Flush(ctx); err == nil {
-		err = flushErr
+	// The client's limits apply before compression.
+	client, err := f.dial(ctx, append(options, kgo.WithCompressor(fittingCompressor{int(limits.storedBytes())}),
+		kgo.ProducerBatchMaxBytes(segment.DecompressedBytesMax), kgo.BrokerMaxWriteBytes(segment.DecompressedBytesMax))...)
+	if err != nil {
+		return nil, err
 	}
-	if cause := context.Cause(ctx); cause != nil {
-		err = cause
-	}
-	return written.Load(), err
-}
-
-// clientRecord returns a record for the client. It shares the bytes of r.
-func clientRecord(r *record.Record, partition int32) *kgo.Record {
-	out := &kgo.Record{Key: r.Key, Value: r.Value, Partition: partition}
-	if r.Timestamp >= 0 {
-		out.Timestamp = time.UnixMilli(r.Timestamp)
-	}
-	var h record.Header
-	for headers := r.Headers; headers.Next(&h); {
-		out.Headers = append(out.Headers, kgo.RecordHeader{Key: string(h.Key), Value: h.Value})
-	}
-	return out
+	return &salvageWriter{client: client, topic: topic, partition: f.partition, limits: limits}, nil
 }

@@ -44,9 +44,18 @@ type Salvage struct {
 	begun map[producerInLog]bool
 }
 
+// Position is where a record is stored.
+type Position struct {
+	// Path is the file as OpenSalvage got it.
+	Path   string
+	Offset int64
+}
+
 type salvageFile struct {
 	Segment
 	dir vfs.FS
+	// name is the path that OpenSalvage got.
+	name string
 	// log identifies the log of which the file is a part.
 	log string
 	// from is the first selected offset. The first batch of a file that was set aside may begin
@@ -76,6 +85,7 @@ func OpenSalvage(paths []string, selection Selection) (*Salvage, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
+		f.name = path
 		f.from = selection.From
 		if named, ok := aside.Parse("", f.Path); ok {
 			f.from = max(f.from, named.First)
@@ -135,7 +145,7 @@ func (s *Salvage) readMarkers(f salvageFile, path string) error {
 }
 
 // Each passes the selected records to do, in order. do may keep their bytes.
-func (s *Salvage) Each(do func(*record.Record) error) error {
+func (s *Salvage) Each(do func(*record.Record, Position) error) error {
 	for _, f := range s.files {
 		err := f.Walk(f.dir, func(_ int64, b record.Batch) error {
 			if b.NextOffset() <= f.from {
@@ -153,7 +163,7 @@ func (s *Salvage) Each(do func(*record.Record) error) error {
 			if first && b.Attributes().Has(record.Transactional) && b.BaseSequence() > 0 {
 				s.Cut++
 			}
-			return s.eachRecord(slices.Clone(b), f.from, do)
+			return s.eachRecord(slices.Clone(b), f, do)
 		})
 		if _, reported := errors.AsType[*Corruption](err); err != nil && !reported {
 			return err
@@ -162,7 +172,7 @@ func (s *Salvage) Each(do func(*record.Record) error) error {
 	return nil
 }
 
-func (s *Salvage) eachRecord(b record.Batch, from int64, do func(*record.Record) error) error {
+func (s *Salvage) eachRecord(b record.Batch, f salvageFile, do func(*record.Record, Position) error) error {
 	plain, err := b.DecompressRecords(nil, DecompressedBytesMax)
 	if err != nil {
 		return fmt.Errorf("the batch at offset %d: %w", b.BaseOffset(), err)
@@ -170,10 +180,11 @@ func (s *Salvage) eachRecord(b record.Batch, from int64, do func(*record.Record)
 	var r record.Record
 	reader := record.NewReader(b, plain)
 	for reader.Next(&r) {
-		if b.BaseOffset()+int64(r.OffsetDelta) < from {
+		offset := b.BaseOffset() + int64(r.OffsetDelta)
+		if offset < f.from {
 			continue
 		}
-		if err := do(&r); err != nil {
+		if err := do(&r, Position{f.name, offset}); err != nil {
 			return err
 		}
 	}

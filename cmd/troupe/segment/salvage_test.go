@@ -57,7 +57,7 @@ func salvaged(t *testing.T, paths []string, selection Selection) (*Salvage, stri
 		t.Fatal(err)
 	}
 	var values [][]byte
-	err = s.Each(func(r *record.Record) error {
+	err = s.Each(func(r *record.Record, _ Position) error {
 		values = append(values, r.Value, []byte(" "))
 		return nil
 	})
