@@ -110,7 +110,7 @@ func (p *clusterState) planDrain(id int32, force bool) ([]reassignment, error) {
 			load[m.Node] = m.Replicas
 		}
 	}
-	down := p.findNode(id) == nil || p.findNode(id).State != alive
+	down := !p.isAlive(id)
 	for i := range p.all {
 		s := &p.all[i]
 		to := s.targetReplicas()
@@ -120,6 +120,9 @@ func (p *clusterState) planDrain(id int32, force bool) ([]reassignment, error) {
 		}
 		n, ok := leastLoaded(load, racks, to, id)
 		switch {
+		case down && slices.Equal(s.ISR, []int32{id}) && !slices.ContainsFunc(s.Replicas, p.isAlive):
+			obstacles.noneAlive = append(obstacles.noneAlive, s.name())
+			continue
 		case down && slices.Equal(s.ISR, []int32{id}):
 			obstacles.onlyCopy = append(obstacles.onlyCopy, s.name())
 			continue
@@ -143,12 +146,21 @@ func (p *clusterState) planDrain(id int32, force bool) ([]reassignment, error) {
 	return moves, obstacles.firstError(id, len(load))
 }
 
+func (p *clusterState) isAlive(id int32) bool {
+	n := p.findNode(id)
+	return n != nil && n.State == alive
+}
+
 // drainObstacles are the partitions that cannot leave a node, by reason.
-type drainObstacles struct{ onlyCopy, noNode, singleReplica, belowMinISR []string }
+type drainObstacles struct{ noneAlive, onlyCopy, noNode, singleReplica, belowMinISR []string }
 
 // firstError returns the first reason, with its remedy, or nil if there is none.
 func (o *drainObstacles) firstError(id int32, others int) error {
 	switch {
+	case len(o.noneAlive) > 0:
+		return fmt.Errorf("%d partitions (%s first) have no replica on a running node: start node %d or another of their nodes. "+
+			"If these are lost, give up the records: start a node with --node-id %d and an empty directory, "+
+			"then run 'troupe partition elect --unclean %s'; or delete the topic", len(o.noneAlive), o.noneAlive[0], id, id, o.noneAlive[0])
 	case len(o.onlyCopy) > 0:
 		return fmt.Errorf("of %d partitions (%s first) node %d, which is down, has the only replica in sync: start it, or give up the records that only it has with 'troupe partition elect --unclean %s'",
 			len(o.onlyCopy), o.onlyCopy[0], id, o.onlyCopy[0])

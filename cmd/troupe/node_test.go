@@ -69,6 +69,8 @@ func TestImpossibleDrainsAreRefused(t *testing.T) {
 	}{
 		{"every other node has one already", "use --force", nodes(nodeState{Node: 1}, nodeState{Node: 2}).with(replicas(2, 1), replicas(1)), false},
 		{"the only one in sync is down", "has the only replica in sync", nodes(nodeState{Node: 1}, nodeState{Node: 2, State: fenced}).with(
+			partitionState{Leader: -1, Replicas: []int32{2, 1}, ISR: []int32{2}}), true},
+		{"the only replica is down", "--node-id 2 and an empty directory", nodes(nodeState{Node: 1}, nodeState{Node: 2, State: fenced}).with(
 			partitionState{Leader: -1, Replicas: []int32{2}, ISR: []int32{2}}), true},
 		{"fewer than have to be in sync, by force", "min.insync.replicas", promising(2, nodes(nodeState{Node: 1}, nodeState{Node: 2}).with(replicas(2, 1))), true},
 		{"the only replica, by force", "start another node, or delete", nodes(nodeState{Node: 2}).with(replicas(2)), true},

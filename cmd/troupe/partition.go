@@ -249,6 +249,10 @@ func elect(c *cobra.Command, a *kadm.Client, how kadm.ElectLeadersHow, set kadm.
 		switch {
 		case errors.Is(r.Err, kerr.ElectionNotNeeded):
 			return nil
+		case how == kadm.ElectLiveReplica && errors.Is(r.Err, kerr.EligibleLeadersNotAvailable):
+			return fmt.Errorf("it has no replica on a running node: start one of the nodes that 'troupe partition list %s' names. "+
+				"If these are lost, give up the records: start a node with such a --node-id and an empty directory, "+
+				"then elect again; or delete the topic (%w)", name, r.Err)
 		case r.Err == nil:
 			fmt.Fprintf(c.OutOrStdout(), "%s has a new leader\n", name)
 		}
