@@ -30,13 +30,20 @@ type layer struct {
 // processes, random numbers.
 var environment = []string{"os", "net", "math/rand", "crypto/rand", "os/exec", "syscall"}
 
+// storedValues matches the packages of persistence that open no file.
+const storedValues = "persistence/(record|ids|logview|logsync|seqset|subject)"
+
 var layers = []layer{
-	{name: "messages", packages: []string{"persistence/record", "actors/message", "actors/message/*"},
-		allowed: []string{"persistence/record", "actors/message", "actors/message/.*"}, forbidden: append(environment, "net/http")},
-	{name: "runtime", packages: []string{"persistence/*", "actors/stage", "actors/stage/stagetest"},
+	{name: "stored values", packages: []string{"persistence/record", "persistence/ids", "persistence/logview", "persistence/logsync",
+		"persistence/seqset", "persistence/subject"}, allowed: []string{storedValues}, forbidden: append(environment, "net/http")},
+	{name: "persistence", packages: []string{"persistence/*"}, allowed: []string{"persistence/.*"}},
+	{name: "messages", packages: []string{"actors/message", "actors/message/*"},
+		allowed: []string{storedValues, "actors/message", "actors/message/.*"}, forbidden: append(environment, "net/http")},
+	{name: "runtime", packages: []string{"actors/stage", "actors/stage/stagetest"},
 		allowed: []string{"persistence/.*", "actors/message", "actors/message/.*", "actors/stage"}},
 	{name: "state machines", packages: []string{"actors/*/*", "transport/*/*"},
-		allowed:   []string{"persistence/(record|index)", "actors/message", "actors/message/.*", "actors/broker/(image|access)", "actors/stream/config", "actors/controller/placement", "actors/coordinator/brain", "actors/stream/consumer"},
+		allowed: []string{storedValues, "persistence/index", "actors/message", "actors/message/.*", "actors/broker/(image|access)",
+			"actors/stream/config", "actors/controller/placement", "actors/coordinator/brain", "actors/stream/consumer"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
 	{name: "actors", packages: []string{"actors/*"},
 		allowed:   []string{"persistence/.*", "actors/message", "actors/message/.*", "actors/stage", "own state machines", "actors/broker/image"},
@@ -44,8 +51,8 @@ var layers = []layer{
 	{name: "formats", packages: []string{"sdk/keystore", "sdk/jaas", "sdk/properties"}, forbidden: environment},
 	{name: "TLS of clients", packages: []string{"sdk/ssl"}, allowed: []string{"sdk/keystore"}},
 	{name: "transport", packages: []string{"transport/*"},
-		allowed: []string{"sdk/keystore", "persistence/(record|vfs|snapshot|bufpool)", "actors/message", "actors/message/.*", "actors/stage", "actors/broker/(image|access)",
-			"transport/audit", "transport/nats/rights", "own state machines"}},
+		allowed: []string{"sdk/keystore", storedValues, "persistence/(vfs|snapshot|bufpool)", "actors/message", "actors/message/.*",
+			"actors/stage", "actors/broker/(image|access)", "transport/audit", "transport/nats/rights", "own state machines"}},
 	{name: "node", packages: []string{"node", "node/*"}, allowed: []string{"actors/.*", "persistence/.*", "transport/.*", "node", "sdk/(keystore|jaas|properties|ssl)"}},
 	{name: "chaos", packages: []string{"sdk/chaos"}, allowed: []string{"sdk", "sdk/.*", "node", "sim/.*"}},
 	{name: "sdk", packages: []string{"sdk", "sdk/*"}, allowed: []string{"persistence/record", "sdk/.*", "node"}},
@@ -115,6 +122,17 @@ func refused(folder string, l *layer, target string) string {
 		return ""
 	}
 	return "of Troupe's packages, the layer " + l.name + " may import only " + strings.Join(l.allowed, ", ")
+}
+
+// TestPersistenceIsTheGroundFloor also covers tests, which TestLayers leaves out.
+func TestPersistenceIsTheGroundFloor(t *testing.T) {
+	eachSource(t, func(p string, file *ast.File, files *token.FileSet) {
+		for _, i := range file.Imports {
+			if strings.HasPrefix(filepath.ToSlash(p), "persistence/") && strings.HasPrefix(i.Path.Value, `"`+module+"actors/") {
+				t.Errorf("%s imports %s", files.Position(i.Pos()), i.Path.Value)
+			}
+		}
+	})
 }
 
 func matches(patterns []string, s string) bool {
@@ -190,6 +208,8 @@ func TestLayersRefuse(t *testing.T) {
 		{"transport/kafka", module + "persistence/log"},
 		{"transport/kafka", module + "actors/partition"},
 		{"persistence/log", module + "actors/partition"},
+		{"persistence/log", module + "actors/message"},
+		{"persistence/record", module + "actors/message"},
 		{"node", module + "sim"},
 		{"actors/message", module + "persistence/vfs"},
 	} {

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/sim/check"
 )
@@ -114,7 +115,7 @@ func (o *clusterChecker) noteFenced(h *host, img *image.Image) {
 const fencedGrace = 3 * time.Second
 
 // checkBounds checks the bounds that a replica publishes against the other replicas.
-func (o *clusterChecker) checkBounds(h *host, of *check.Partition, b message.Bounds) {
+func (o *clusterChecker) checkBounds(h *host, of *check.Partition, b logview.Bounds) {
 	o.cluster.CheckReplica(h.ID, of.ID(), of, b)
 	o.checkSetAside(h, of, b)
 	if !b.IsLeader {
@@ -290,7 +291,7 @@ func (o *clusterChecker) laggingReplica(img *image.Image, of *check.Partition) s
 
 // openLog has an idle log opened, as a reader would. Some logs are closed while others are open,
 // since each replica compacts by itself.
-func (o *clusterChecker) openLog(node message.NodeID, of *check.Partition, b message.Bounds) {
+func (o *clusterChecker) openLog(node message.NodeID, of *check.Partition, b logview.Bounds) {
 	if h := o.trial.hosts[node-1]; b.LogEnd < 0 && h.Up() {
 		h.Stage.Send(message.PartitionAt(node, of.ID()), &message.WatchLog{HighWatermark: -1})
 	}
@@ -308,11 +309,11 @@ func (o *clusterChecker) strayFiles(p *image.Partition, of *check.Partition) str
 }
 
 // bounds returns the bounds of a replica; all of them are -1 if it publishes none.
-func (o *clusterChecker) bounds(node message.NodeID, of *check.Partition) message.Bounds {
+func (o *clusterChecker) bounds(node message.NodeID, of *check.Partition) logview.Bounds {
 	if view := o.trial.hosts[node-1].View(of.ID()); view != nil {
 		return view.Bounds()
 	}
-	return message.Bounds{LogStart: -1, LogEnd: -1, HighWatermark: -1}
+	return logview.Bounds{LogStart: -1, LogEnd: -1, HighWatermark: -1}
 }
 
 // compareReplicas reads every replica of every partition and compares them.
@@ -371,7 +372,7 @@ func (o *clusterChecker) readReplica(node message.NodeID, of *check.Partition, s
 // checkEpochs checks for every batch that the replica's epoch cache ends its leader epoch after it.
 // No checksum covers a batch's leader epoch, so a damaged log may hold a wrong one and is not
 // compared.
-func (o *clusterChecker) checkEpochs(of *check.Partition, node message.NodeID, view message.View, bytes record.Batch) {
+func (o *clusterChecker) checkEpochs(of *check.Partition, node message.NodeID, view logview.View, bytes record.Batch) {
 	for len(bytes) >= record.HeaderSize && bytes.Size() > 0 && bytes.Size() <= len(bytes) {
 		b := bytes[:bytes.Size()]
 		bytes = bytes[len(b):]

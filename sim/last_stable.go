@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/sim/check"
 	"github.com/troupe-broker/troupe/sim/workload"
@@ -16,7 +17,7 @@ type lastStableChecker struct {
 	trial        *trial
 	check        *check.LastStableOffsets
 	incarnations map[message.NodeID]uint64 // that were seen last
-	lastBounds   map[message.Address]message.Bounds
+	lastBounds   map[message.Address]logview.Bounds
 }
 
 // newLastStableChecker returns a checker if the scenario has transactions, else nil.
@@ -24,7 +25,7 @@ func newLastStableChecker(t *trial) *lastStableChecker {
 	if !slices.ContainsFunc(t.scenario.Clients, func(c workload.Spec) bool { return c.Kind == workload.MarkerWriter }) {
 		return nil
 	}
-	return &lastStableChecker{t, check.NewLastStableOffsets(t.history), map[message.NodeID]uint64{}, map[message.Address]message.Bounds{}}
+	return &lastStableChecker{t, check.NewLastStableOffsets(t.history), map[message.NodeID]uint64{}, map[message.Address]logview.Bounds{}}
 }
 
 func (w *lastStableChecker) inspect() {
@@ -65,7 +66,7 @@ func (w *lastStableChecker) checkReplica(h *host, p *check.Partition) {
 }
 
 // read reads a log from an offset up to its high watermark.
-func (w *lastStableChecker) read(view message.View, next int64, each func(bytes record.Batch, next int64)) bool {
+func (w *lastStableChecker) read(view logview.View, next int64, each func(bytes record.Batch, next int64)) bool {
 	for high := view.Bounds().HighWatermark; next < high; {
 		s, err := view.Read(next, high, 1<<20, true)
 		if err != nil || s.Bytes == 0 {

@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/sim/check"
 )
 
@@ -16,7 +16,7 @@ type logStart struct {
 // check notes the bounds of a replica. If it leads after an unclean election, no follower in sync
 // may have kept a higher log start from before. Followers may move theirs ahead later, since each
 // applies retention by itself.
-func (s *logStarts) check(o *clusterChecker, h *host, of *check.Partition, b message.Bounds) {
+func (s *logStarts) check(o *clusterChecker, h *host, of *check.Partition, b logview.Bounds) {
 	if s.last == nil {
 		s.last = map[partitionCopy]logStart{}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/sim/check"
 )
 
@@ -57,7 +58,7 @@ func (o *clusterChecker) unrepaired(p *image.Partition, of *check.Partition) str
 // to the partition.
 func (o *clusterChecker) findDamage(one partitionCopy) string {
 	h, to := o.trial.hosts[one.node-1], message.PartitionAt(one.node, one.of.ID())
-	view, readable := h.View(one.of.ID()).(message.InspectableView)
+	view, readable := h.View(one.of.ID()).(logview.InspectableView)
 	if !readable {
 		h.Stage.Send(to, &message.WatchLog{HighWatermark: -1})
 		return fmt.Sprintf("%s on node %d publishes no view", one.of, one.node)

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/node/recovery"
 	"github.com/troupe-broker/troupe/persistence/aside"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/sim/check"
 )
@@ -222,7 +223,7 @@ type logPrefix struct {
 }
 
 // isIn reports whether a log still has the records, or has deleted them by retention.
-func (p logPrefix) isIn(view message.View, b message.Bounds) bool {
+func (p logPrefix) isIn(view logview.View, b logview.Bounds) bool {
 	epoch := view.EpochAt(p.end - 1)
 	return b.LogEnd >= p.end && (epoch == p.epoch || min(epoch, p.epoch) < 0 || p.end <= b.LogStart)
 }
@@ -230,7 +231,7 @@ func (p logPrefix) isIn(view message.View, b message.Bounds) bool {
 // checkSetAside checks that a replica has a file with the records below its earlier high watermark
 // if its log has lost or replaced them; after an unclean election, with all records. A failing disk
 // and a move remove them in other ways.
-func (o *clusterChecker) checkSetAside(h *host, of *check.Partition, b message.Bounds) {
+func (o *clusterChecker) checkSetAside(h *host, of *check.Partition, b logview.Bounds) {
 	at := partitionCopy{h.ID, of}
 	was := o.committed[at]
 	view := h.View(of.ID())

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/sim/check"
 	"github.com/troupe-broker/troupe/sim/network"
@@ -43,7 +44,7 @@ type trial struct {
 	endedEarly bool
 	logStarts  logStarts
 	// lastBounds holds the bounds that each replica had when they were last noted.
-	lastBounds map[message.Address]message.Bounds
+	lastBounds map[message.Address]logview.Bounds
 }
 
 // host is a node and the state of its faults.
@@ -289,7 +290,7 @@ func (t *trial) noteReplicaBounds(h *host, p *check.Partition) {
 		return
 	}
 	if t.lastBounds == nil {
-		t.lastBounds = map[message.Address]message.Bounds{}
+		t.lastBounds = map[message.Address]logview.Bounds{}
 	}
 	b := view.Bounds()
 	t.lastBounds[at] = b

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/ids"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -141,7 +142,7 @@ func listStoredTopics(files vfs.FS) (topics []storedTopic, others []string, err 
 		return names
 	}
 	for _, name := range list(topicsDir) {
-		id, ok := message.ParseTopicID(name)
+		id, ok := ids.ParseTopicID(name)
 		if !ok || id.String() != name {
 			others = append(others, name)
 			continue

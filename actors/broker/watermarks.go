@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/snapshot"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -137,7 +138,7 @@ func (w *watermarks) collect(c stage.Context, img *image.Image) {
 		}
 	}
 	for _, id := range localPartitions(img, self) {
-		view, _ := c.Published(message.PartitionAt(self, id)).(message.View)
+		view, _ := c.Published(message.PartitionAt(self, id)).(logview.View)
 		if view == nil {
 			continue
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/snapshot"
 	"github.com/troupe-broker/troupe/persistence/vfs"
@@ -75,13 +76,13 @@ type loadResult struct {
 	entries  []*raftpb.Entry
 	recovery log.Recovery
 	// dirty must be synced before raft may rely on the log.
-	dirty []message.Syncer
+	dirty []logsync.Syncer
 	// replayed is set if the journal had entries for the log.
 	replayed bool
 	err      error
 }
 
-func (l *loadResult) read(o log.Options, redo []message.JournalEntry, now time.Time) (err error) {
+func (l *loadResult) read(o log.Options, redo []logsync.JournalEntry, now time.Time) (err error) {
 	if err := l.readSnapshot(o.FS); err != nil {
 		return err
 	}
@@ -119,7 +120,7 @@ func (l *loadResult) read(o log.Options, redo []message.JournalEntry, now time.T
 //
 // A truncation below first leaves nothing of the log, and must not move the log's start back: the
 // entries that were written again there are in the snapshot, and perhaps nowhere else.
-func redoFrom(redo []message.JournalEntry, first int64) []message.JournalEntry {
+func redoFrom(redo []logsync.JournalEntry, first int64) []logsync.JournalEntry {
 	redo = slices.Clone(redo)
 	for i := range redo {
 		if r := &redo[i]; r.Batch == nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/coordinator/group"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -72,7 +73,7 @@ func (p testPartition) Receive(c stage.Context) {
 }
 
 func (p testPartition) show(c stage.Context) {
-	c.Publish(&testView{bytes: bytes.Clone(p.bytes), b: message.Bounds{HighWatermark: p.high, LogEnd: p.end, Leader: 1, LeaderEpoch: p.epoch, IsLeader: true, Resigned: p.resigned}})
+	c.Publish(&testView{bytes: bytes.Clone(p.bytes), b: logview.Bounds{HighWatermark: p.high, LogEnd: p.end, Leader: 1, LeaderEpoch: p.epoch, IsLeader: true, Resigned: p.resigned}})
 }
 
 func (p testPartition) append(c stage.Context, m *message.Append) {
@@ -101,12 +102,12 @@ func (p testPartition) write(c stage.Context, b record.Batch, answer any) {
 // testView is the partition's view.
 type testView struct {
 	bytes []byte
-	b     message.Bounds
+	b     logview.Bounds
 }
 
-func (v *testView) Bounds() message.Bounds                  { return v.b }
-func (v *testView) TrimEmpty(s message.Slice) message.Slice { return s }
-func (v *testView) Read(offset, limit int64, _ int, _ bool) (message.Slice, error) {
+func (v *testView) Bounds() logview.Bounds                  { return v.b }
+func (v *testView) TrimEmpty(s logview.Slice) logview.Slice { return s }
+func (v *testView) Read(offset, limit int64, _ int, _ bool) (logview.Slice, error) {
 	at, next := 0, offset
 	for at < len(v.bytes) && record.Batch(v.bytes[at:]).NextOffset() <= offset {
 		at += record.Batch(v.bytes[at:]).Size()
@@ -114,16 +115,16 @@ func (v *testView) Read(offset, limit int64, _ int, _ bool) (message.Slice, erro
 	b := record.Batch(v.bytes[at:])
 	if len(b) > 0 && b.BaseOffset() < limit {
 		next = b.NextOffset()
-		return message.Slice{File: bytes.NewReader(v.bytes), Position: int64(at), Bytes: b.Size(), First: b.BaseOffset(), Next: next}, nil
+		return logview.Slice{File: bytes.NewReader(v.bytes), Position: int64(at), Bytes: b.Size(), First: b.BaseOffset(), Next: next}, nil
 	}
-	return message.Slice{}, nil
+	return logview.Slice{}, nil
 }
-func (v *testView) OffsetForTime(int64, int64) (message.TimedOffset, bool, error) { panic("not used") }
+func (v *testView) OffsetForTime(int64, int64) (logview.TimedOffset, bool, error) { panic("not used") }
 func (v *testView) ReadBatch(int64, int64, []byte) ([]byte, error)                { panic("not used") }
-func (v *testView) MaxTimestamp(int64) (message.TimedOffset, bool, error)         { panic("not used") }
+func (v *testView) MaxTimestamp(int64) (logview.TimedOffset, bool, error)         { panic("not used") }
 func (v *testView) EpochEnd(int32) (int32, int64)                                 { panic("not used") }
 func (v *testView) EpochAt(int64) int32                                           { panic("not used") }
-func (v *testView) AbortedTxns(int64, int64) ([]message.AbortedTxn, error)        { panic("not used") }
+func (v *testView) AbortedTxns(int64, int64) ([]logview.AbortedTxn, error)        { panic("not used") }
 func (v *testView) Bytes() int64                                                  { return int64(len(v.bytes)) }
 
 func (s *harness) lead(leader message.NodeID) {

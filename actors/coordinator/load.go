@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/coordinator/brain"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -48,7 +49,7 @@ func (k *Coordinator) continueLoad(c stage.Context) {
 		k.load = loadProgress{endOffset: -1, started: c.Now()}
 		k.phase = loading
 	}
-	view, _ := c.Published(k.partition(c)).(message.View)
+	view, _ := c.Published(k.partition(c)).(logview.View)
 	if view == nil {
 		k.watchLog(c, &message.WatchLog{HighWatermark: -1})
 		return
@@ -132,7 +133,7 @@ type logRecord struct {
 }
 
 // readLog reads the next chunk. At the high watermark the load is finished.
-func (k *Coordinator) readLog(c stage.Context, view message.View) {
+func (k *Coordinator) readLog(c stage.Context, view logview.View) {
 	b := view.Bounds()
 	if k.load.nextOffset < b.LogStart {
 		k.load.nextOffset = b.LogStart
@@ -145,7 +146,7 @@ func (k *Coordinator) readLog(c stage.Context, view message.View) {
 	k.load.request = c.Offload(chunkCost, func() any { return readChunk(view, from, to) })
 }
 
-func readChunk(view message.View, from, to int64) *chunk {
+func readChunk(view logview.View, from, to int64) *chunk {
 	s, err := view.Read(from, to, chunkBytes, true)
 	if err != nil || s.Bytes == 0 {
 		return &chunk{err: orNothingAt(err, from)}
@@ -242,7 +243,7 @@ func (k *Coordinator) replayChunk(c stage.Context, m *chunk) {
 // another replica. If that does not happen after damagedTriesMax reads, the range is skipped.
 func (k *Coordinator) readFailed(c stage.Context, err error) {
 	c.Log().Error("coordinator: the log cannot be read, retrying", "from", k.load.nextOffset, "err", err)
-	var damaged *message.Damaged
+	var damaged *logview.Damaged
 	if errors.As(err, &damaged) {
 		c.Send(k.partition(c), damaged)
 		if k.load.tries++; k.load.tries > damagedTriesMax {

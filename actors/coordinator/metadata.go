@@ -4,6 +4,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // refreshMetadata gives the state machine the newest metadata.
@@ -23,6 +24,6 @@ func (k *Coordinator) refreshMetadata(c stage.Context) {
 // nothing must not be answered, because sessions continue and offsets are committed on the other
 // node.
 func (k *Coordinator) maybeDeposed(c stage.Context) bool {
-	view, _ := c.Published(k.partition(c)).(message.View)
+	view, _ := c.Published(k.partition(c)).(logview.View)
 	return k.image.MaybeDeposed(k.opts.ID, k.leaderEpoch, view, c.Now())
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/disk/plan"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage/stagetest"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -27,7 +28,7 @@ func BenchmarkCommit(b *testing.B) {
 			commits := make([]*message.Commit, partitions)
 			dir := &noopSyncer{-1}
 			for i := range commits {
-				commits[i] = &message.Commit{Partition: id(i), Incarnation: 1, Files: []message.Syncer{&noopSyncer{i}}}
+				commits[i] = &message.Commit{Partition: id(i), Incarnation: 1, Files: []logsync.Syncer{&noopSyncer{i}}}
 				if i%2 == 0 {
 					commits[i].Files = append(commits[i].Files, dir)
 				}
@@ -95,7 +96,7 @@ func benchmarkRound(b *testing.B, dir string, partitions, size int) {
 			if _, err := f.WriteAt(batch, at%(64<<20)); err != nil {
 				b.Fatal(err)
 			}
-			fake.deliver(message.PartitionAt(1, id(i)), &message.Commit{Partition: id(i), Incarnation: 1, BaseOffset: at, LogEnd: at + 1, Batch: batch, Files: []message.Syncer{f}})
+			fake.deliver(message.PartitionAt(1, id(i)), &message.Commit{Partition: id(i), Incarnation: 1, BaseOffset: at, LogEnd: at + 1, Batch: batch, Files: []logsync.Syncer{f}})
 		}
 		at += int64(size)
 		for len(fake.Inbox)+len(fake.Work) > 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/journal"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 )
 
 // checkpoint syncs the files whose latest appends are durable only in the journal, a few at a time.
@@ -38,8 +39,8 @@ type checkpoint struct {
 	queue    []*partitionState
 	flushing []*partitionState
 	// files are the files that are being synced, each once; fileIndex finds them.
-	files     []message.Syncer
-	fileIndex map[message.Syncer]int
+	files     []logsync.Syncer
+	fileIndex map[logsync.Syncer]int
 	// recycleBefore is the first journal round that is still needed. Files before it are freed as
 	// soon as the journal is idle; 0 if there are none.
 	recycleBefore uint64
@@ -168,7 +169,7 @@ func (d *Disk) selectFlush() {
 	cp := &d.checkpoint
 	cp.flushing = cp.flushing[:0]
 	cp.files = cp.files[:0]
-	cp.fileIndex = map[message.Syncer]int{}
+	cp.fileIndex = map[logsync.Syncer]int{}
 	var busy []*partitionState
 	for len(cp.queue) > 0 && len(cp.files) < cp.groupFiles {
 		p := cp.queue[0]

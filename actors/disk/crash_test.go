@@ -12,6 +12,8 @@ import (
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"pgregory.net/rapid"
+
+	"github.com/troupe-broker/troupe/persistence/logsync"
 )
 
 // replica is a minimal partition: a file of batches with one record each, without indexes or
@@ -221,7 +223,7 @@ func (w *world) recovered(r *replica, m *message.Recovered) {
 	r.sent = nil
 	r.addState()
 	w.rewrite(r)
-	files := []message.Syncer{r.file, folder{w.files, "."}}
+	files := []logsync.Syncer{r.file, folder{w.files, "."}}
 	if m.Entries != nil {
 		w.fake.deliver(message.PartitionAt(1, r.id), &message.Replayed{Partition: r.id, LogEnd: r.end(), Files: files})
 	}
@@ -230,7 +232,7 @@ func (w *world) recovered(r *replica, m *message.Recovered) {
 	w.commit(r, &message.Commit{BaseOffset: r.end(), LogEnd: r.end(), Files: files})
 }
 
-func (w *world) replay(r *replica, e message.JournalEntry) {
+func (w *world) replay(r *replica, e logsync.JournalEntry) {
 	switch {
 	case e.MoveLogStart:
 		r.start = max(r.start, e.BaseOffset)
@@ -333,7 +335,7 @@ func (w *world) append(r *replica, size int, journal bool) {
 	}
 	r.log = append(r.log[:r.end():r.end()], b)
 	r.addState()
-	m := &message.Commit{BaseOffset: r.end() - 1, LogEnd: r.end(), Files: []message.Syncer{r.file, folder{w.files, "."}}}
+	m := &message.Commit{BaseOffset: r.end() - 1, LogEnd: r.end(), Files: []logsync.Syncer{r.file, folder{w.files, "."}}}
 	if journal {
 		m.Batch = b
 	}
@@ -348,7 +350,7 @@ func (w *world) moveStart(r *replica) {
 	r.addState()
 	m := &message.Commit{BaseOffset: r.start, LogEnd: r.end(), MoveLogStart: true}
 	if r.dirty {
-		m.Files = []message.Syncer{r.file}
+		m.Files = []logsync.Syncer{r.file}
 	}
 	w.commit(r, m)
 }
@@ -381,7 +383,7 @@ func (w *world) cut(r *replica) {
 		w.t.Fatal(err)
 	}
 	if w.chance.IntN(2) == 0 {
-		w.commit(r, &message.Commit{BaseOffset: r.end(), LogEnd: r.end(), Files: []message.Syncer{r.file}})
+		w.commit(r, &message.Commit{BaseOffset: r.end(), LogEnd: r.end(), Files: []logsync.Syncer{r.file}})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/aside"
 	"github.com/troupe-broker/troupe/persistence/journal"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -130,7 +131,7 @@ func (k *logCheck) setDetachedAside(files vfs.FS) error {
 		return nil
 	}
 	entries, err := journal.LoadEntries(k.entries)
-	entries = slices.DeleteFunc(entries, func(e message.JournalEntry) bool { return e.Batch == nil })
+	entries = slices.DeleteFunc(entries, func(e logsync.JournalEntry) bool { return e.Batch == nil })
 	if err != nil || len(entries) == 0 {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/disk/plan"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/journal"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 )
 
 // partitionState is the disk's state of one partition.
@@ -41,7 +42,7 @@ type partitionState struct {
 
 	// unsyncedFiles are the files whose latest writes are only in the journal, and those that the
 	// running round has changed.
-	unsyncedFiles []message.Syncer
+	unsyncedFiles []logsync.Syncer
 	flush         partitionFlush
 
 	// unwritten is the number of bytes that went through the journal and may not have reached the
@@ -92,7 +93,7 @@ type syncMarker struct {
 // partitionFlush is a partition's part of a running checkpoint.
 type partitionFlush struct {
 	// files are those that the checkpoint is syncing; nil if there is no flush.
-	files []message.Syncer
+	files []logsync.Syncer
 	// invalid is set when a failure has overtaken the flush, whose success then proves nothing.
 	invalid bool
 	// end is the offset up to which the log is in its files once the flush is done.
@@ -164,7 +165,7 @@ func (p *partitionState) addCommit(m *message.Commit) {
 }
 
 // addFile adds a file to those that have to be synced.
-func (p *partitionState) addFile(f message.Syncer) {
+func (p *partitionState) addFile(f logsync.Syncer) {
 	if !slices.Contains(p.unsyncedFiles, f) {
 		p.unsyncedFiles = append(p.unsyncedFiles, f)
 	}
@@ -245,7 +246,7 @@ func (p *partitionState) beginFlush() {
 	p.flush.end = p.durableEnd
 	p.unwritten = 0
 	if p.flush.files == nil {
-		p.flush.files = []message.Syncer{}
+		p.flush.files = []logsync.Syncer{}
 	}
 }
 

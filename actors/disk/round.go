@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/journal"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 )
 
 // round is the running commit round. The next round reuses its memory.
@@ -29,8 +30,8 @@ type round struct {
 	markerOwners []*partitionState
 
 	// files are synced directly, each once; fileIndex finds them.
-	files       []message.Syncer
-	fileIndex   map[message.Syncer]int
+	files       []logsync.Syncer
+	fileIndex   map[logsync.Syncer]int
 	directBytes int64
 	// unwritten is the number of bytes of earlier rounds that the direct syncs may have to write
 	// too.
@@ -129,7 +130,7 @@ func (d *Disk) resetRound(now time.Time) {
 		commits: r.commits[:0], owners: r.owners[:0], partitions: r.partitions[:0], planned: r.planned[:0], entries: r.entries[:0], markerOwners: r.markerOwners[:0], files: r.files[:0], fileIndex: r.fileIndex,
 	}
 	if r.fileIndex == nil {
-		r.fileIndex = map[message.Syncer]int{}
+		r.fileIndex = map[logsync.Syncer]int{}
 	}
 	clear(r.fileIndex)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/journal"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -56,7 +57,7 @@ func (n *node) startPartition(i int) {
 
 // commit appends a batch of this size to a partition and commits it.
 func (n *node) commit(i int, size int) {
-	n.send(i, &message.Commit{BaseOffset: n.ends[id(i)], LogEnd: n.ends[id(i)] + 1, Batch: makeBatch(n.ends[id(i)], 1, size, 1), Files: []message.Syncer{n.logs[id(i)]}})
+	n.send(i, &message.Commit{BaseOffset: n.ends[id(i)], LogEnd: n.ends[id(i)] + 1, Batch: makeBatch(n.ends[id(i)], 1, size, 1), Files: []logsync.Syncer{n.logs[id(i)]}})
 	n.ends[id(i)]++
 }
 
@@ -176,10 +177,10 @@ func TestFullDiskAtDirectSyncFailsOnePartition(t *testing.T) {
 	if !r.Suspect || r.RecoveryPoint != 0 || r.Err != nil {
 		t.Fatalf("%+v", r)
 	}
-	n.send(0, &message.Commit{LogEnd: 1, Batch: makeBatch(0, 1, 20_000, 1), Files: []message.Syncer{n.logs[id(0)]}})
+	n.send(0, &message.Commit{LogEnd: 1, Batch: makeBatch(0, 1, 20_000, 1), Files: []logsync.Syncer{n.logs[id(0)]}})
 	n.run(time.Second)
 	n.want(0) // this incarnation has failed
-	n.stage.Send(message.DiskAt(1), &message.Commit{Partition: id(0), Incarnation: 2, LogEnd: 1, Batch: makeBatch(0, 1, 20_000, 1), Files: []message.Syncer{n.logs[id(0)]}})
+	n.stage.Send(message.DiskAt(1), &message.Commit{Partition: id(0), Incarnation: 2, LogEnd: 1, Batch: makeBatch(0, 1, 20_000, 1), Files: []logsync.Syncer{n.logs[id(0)]}})
 	n.run(time.Second)
 	n.want(0, "synced 1")
 }
@@ -274,7 +275,7 @@ func TestEntriesOfEarlierReplicaAreNotReplayed(t *testing.T) {
 	n.run(time.Second)
 	n.ends[id(0)] = 0
 	// A commit without a batch syncs the files directly.
-	n.send(0, &message.Commit{LogEnd: 1, Files: []message.Syncer{n.logs[id(0)]}})
+	n.send(0, &message.Commit{LogEnd: 1, Files: []logsync.Syncer{n.logs[id(0)]}})
 	n.run(time.Second)
 
 	next := newNode(t, files.Crash(rand.New(rand.NewPCG(1, 1))), Options{FileBytes: 1 << 20, GrowBytes: 4096})
@@ -389,7 +390,7 @@ func TestFailedDiskStaysDown(t *testing.T) {
 	n.run(time.Second)
 	n.want(0, "synced 1")
 	n.commit(0, 10)
-	n.send(0, &message.Commit{BaseOffset: 2, LogEnd: 2, Files: []message.Syncer{panicking{}}})
+	n.send(0, &message.Commit{BaseOffset: 2, LogEnd: 2, Files: []logsync.Syncer{panicking{}}})
 	n.run(time.Second)
 	n.want(0, "synced 2", "failed")
 	n.commit(0, 10)

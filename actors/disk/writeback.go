@@ -3,8 +3,8 @@ package disk
 import (
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 )
 
 // writeback has the system write the dirty pages of log files to disk all the time, in small
@@ -71,12 +71,12 @@ func (d *Disk) writeBackNext(c stage.Context) {
 	}
 	portion := w.nextPortion()
 	w.queue = w.queue[len(portion):]
-	var files []message.WriteBacker
+	var files []logsync.WriteBacker
 	for _, p := range portion {
 		p.writebackQueued = false
 		known := len(files)
 		for _, f := range p.unsyncedFiles {
-			if f, ok := f.(message.WriteBacker); ok {
+			if f, ok := f.(logsync.WriteBacker); ok {
 				files = append(files, f)
 			}
 		}

@@ -1,61 +1,28 @@
 // Package message holds every message that one actor may send to another, and the values in them.
 //
-// Messages are plain data. The package imports nothing of Troupe but setting: it has no clock, no
+// Messages are plain data. The package imports only packages of plain values: it has no clock, no
 // disk and no stage, and it decides nothing. A message does not change once it is sent. Bytes in it
 // belong to the receiver until the receiver answers.
 package message
 
 import (
-	"encoding/hex"
 	"fmt"
-	"strings"
+
+	"github.com/troupe-broker/troupe/persistence/ids"
 )
 
-// NodeID is a broker's number in its cluster, Kafka's node.id. It is never negative, except for
-// NoNode.
-type NodeID int32
+// Nearly every message names a node, a topic or a partition, so these names are also this package's.
+type (
+	// NodeID is a broker's number in its cluster.
+	NodeID = ids.NodeID
+	// TopicID is a topic's identity.
+	TopicID = ids.TopicID
+	// PartitionID names one partition of one topic.
+	PartitionID = ids.PartitionID
+)
 
 // NoNode stands in the place of a leader or a broker where there is none.
-const NoNode NodeID = -1
-
-// TopicID is a topic's identity, a random version 4 UUID. A topic that is created again gets
-// another one (KIP-516).
-type TopicID [16]byte
-
-// String is the UUID in its usual hexadecimal form.
-func (t TopicID) String() string {
-	b := make([]byte, 0, 36)
-	for i, n := 0, 0; n < 16; n++ {
-		i = n
-		if i == 4 || i == 6 || i == 8 || i == 10 {
-			b = append(b, '-')
-		}
-		b = hex.AppendEncode(b, t[n:n+1])
-	}
-	return string(b)
-}
-
-// ParseTopicID parses what String returns.
-func ParseTopicID(text string) (id TopicID, ok bool) {
-	b, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
-	copy(id[:], b)
-	return id, err == nil && id.String() == text
-}
-
-// IsZero reports whether the id names no topic.
-func (t TopicID) IsZero() bool { return t == TopicID{} }
-
-// PartitionID names one partition of one topic in the whole cluster.
-type PartitionID struct {
-	Topic TopicID
-	Index int32
-}
-
-// String is "uuid/index".
-func (p PartitionID) String() string { return fmt.Sprintf("%s/%d", p.Topic, p.Index) }
-
-// Dir is the folder of a replica's files in its data directory.
-func (p PartitionID) Dir() string { return fmt.Sprintf("topics/%s/%d", p.Topic, p.Index) }
+const NoNode = ids.NoNode
 
 // MetadataLog is the pseudo-partition under which the controller keeps its raft log. No client can
 // name it.

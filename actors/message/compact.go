@@ -1,6 +1,10 @@
 package message
 
-import "time"
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/persistence/seqset"
+)
 
 // CleanerConfig sets how this node's disk compacts logs. The broker actor sends it whenever the
 // settings may have changed.
@@ -32,7 +36,7 @@ type DirtyReport struct {
 // compaction removes them. It has no answer, and Sequences does not change any more.
 type MessagesDeleted struct {
 	LeaderEpoch int32
-	Sequences   SequenceSet
+	Sequences   seqset.Set
 }
 
 // Compact asks a partition to compact its log now. Compacted answers it, at once

@@ -1,11 +1,6 @@
 package message
 
-// Syncer is something whose bytes can be made durable: a file or a directory.
-//
-// Sync may block for long, and is called from other goroutines than the owner's. Syncers are
-// compared with == so that each is synced once: one file or directory must have equal values (a
-// pointer, or a struct that names it). Syncing what was removed in the meantime is not an error.
-type Syncer interface{ Sync() error }
+import "github.com/troupe-broker/troupe/persistence/logsync"
 
 // Recover asks the disk, when a replica starts, for what the replica must know before it opens its
 // log. Recovered answers it.
@@ -20,7 +15,7 @@ type PrioritizeRecovery struct{ Partition PartitionID }
 // The replica recovers the valid prefix of its log, replays Entries over it in order, and then
 // sends Replayed. Without entries, the log need not be opened before it is used.
 type Recovered struct {
-	Entries []JournalEntry
+	Entries []logsync.JournalEntry
 	// RecoveryPoint: below this offset the log was synced and intact; 0 if nothing is known.
 	RecoveryPoint int64
 	// LogStart is a lower bound of the log start offset; 0 if nothing is known.
@@ -33,19 +28,6 @@ type Recovered struct {
 	Err error
 }
 
-// JournalEntry is the batch at BaseOffset, a truncation to BaseOffset (Batch is nil), or a move of
-// the log start to BaseOffset (MoveLogStart).
-//
-// A batch is skipped if it lies below the log start, or if the log has the same batch at that place
-// (same base offset, epoch and checksum); what follows it in the log stays. A batch that
-// contradicts the log replaces the log from BaseOffset on.
-type JournalEntry struct {
-	LeaderEpoch  int32
-	BaseOffset   int64
-	Batch        []byte
-	MoveLogStart bool
-}
-
 // Replayed reports to the disk that everything in Recovered is in the log's files (in the page
 // cache).
 type Replayed struct {
@@ -53,7 +35,7 @@ type Replayed struct {
 	// LogEnd is where the log ends.
 	LogEnd int64
 	// Files have to be synced before the journal may drop the entries.
-	Files         []Syncer
+	Files         []logsync.Syncer
 	CommitFollows bool // a Commit follows
 }
 
@@ -76,9 +58,9 @@ type Commit struct {
 	// BaseOffset is the offset of the first appended record, LogEnd where the log ends after it.
 	BaseOffset, LogEnd int64
 	Batch              []byte
-	Truncate           bool     // the log is about to be truncated to LogEnd
-	MoveLogStart       bool     // the log start was moved to BaseOffset
-	Files              []Syncer // every file and directory that this append changed
+	Truncate           bool             // the log is about to be truncated to LogEnd
+	MoveLogStart       bool             // the log start was moved to BaseOffset
+	Files              []logsync.Syncer // every file and directory that this append changed
 	Trace              Trace
 }
 

@@ -35,22 +35,6 @@ type InspectableReplica interface {
 	Durable() int64
 }
 
-// InspectableView is the View of a log on disk.
-type InspectableView interface {
-	View
-	// Verify checks every batch in a range of offsets with its checksum. It returns the damaged
-	// ranges and how many bytes it read.
-	Verify(from, limit int64) (damaged []Damaged, read int64, err error)
-	// Unreadable is how many batches with unreadable records were found so far.
-	Unreadable() int
-}
-
-// WriteBacker is a Syncer whose dirty pages can be written before the sync.
-type WriteBacker interface {
-	// WriteBack begins to write them. It returns false if the system cannot do that.
-	WriteBack() bool
-}
-
 // CommitCounter is what the disk actor publishes.
 type CommitCounter interface {
 	// CommitCount rises whenever appends have become durable.

@@ -14,7 +14,7 @@ func everyRecord() []MetadataRecord {
 	return []MetadataRecord{
 		&ClusterRecord{ID: "abc"},
 		&TopicRecord{Name: "T", ID: id, Internal: true},
-		&PartitionRecord{Partition: PartitionID{id, 7}, Leader: NoNode, LeaderEpoch: 3, PartitionEpoch: 1 << 30, Replicas: []NodeID{1, 2},
+		&PartitionRecord{Partition: PartitionID{Topic: id, Index: 7}, Leader: NoNode, LeaderEpoch: 3, PartitionEpoch: 1 << 30, Replicas: []NodeID{1, 2},
 			ISR: []NodeID{2}, ELR: []NodeID{1}, LastKnownELR: []NodeID{4}, Adding: []NodeID{5}, Removing: []NodeID{6, 0}},
 		&TopicRemoved{ID: id},
 		&ConfigRecord{Resource: Resource{Kind: ResourceGroup, Name: "g"}, Key: "k", Value: &value},

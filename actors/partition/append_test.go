@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -242,7 +243,7 @@ func TestAFullDiskRefusesAppendsUntilThereIsRoom(t *testing.T) {
 	if a := answerTo[*message.Appended](h, id); a.Code != message.KafkaStorageError || h.failed != nil {
 		t.Fatalf("%+v, %v", a, h.failed)
 	}
-	if s, err := h.published.(message.View).Read(0, 2, 1<<20, true); err != nil || s.Next != 2 {
+	if s, err := h.published.(logview.View).Read(0, 2, 1<<20, true); err != nil || s.Next != 2 {
 		t.Errorf("reading: %+v, %v", s, err)
 	}
 	h.fs.SetCapacity(1 << 30)

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -315,11 +316,11 @@ func (w *cluster) appendAcked(n int) {
 }
 
 // read returns a node's committed records and its bounds.
-func (w *cluster) read(m *member) (raw []byte, b message.Bounds) {
+func (w *cluster) read(m *member) (raw []byte, b logview.Bounds) {
 	w.t.Helper()
 	m.stage.Ask(message.PartitionAt(m.id, here), &message.WatchLog{HighWatermark: -1}, time.Minute, func(any) {})
 	w.world.RunFor(100 * time.Millisecond)
-	v, ok := m.stage.Published(message.PartitionAt(m.id, here)).(message.View)
+	v, ok := m.stage.Published(message.PartitionAt(m.id, here)).(logview.View)
 	if !ok {
 		w.t.Fatalf("seed %d: node %d has published no view", w.seed, m.id)
 	}

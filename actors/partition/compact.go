@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/partition/producers"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -180,7 +181,7 @@ func (k *compaction) begin(c stage.Context, l localLog, producers *producers.Pro
 	k.step(c)
 }
 
-func (l localLog) cleanOptions(c stage.Context, end int64, retained map[int64]message.ProducerOffsets, m *message.Compact) log.CompactionOptions {
+func (l localLog) cleanOptions(c stage.Context, end int64, retained map[int64]logview.ProducerOffsets, m *message.Compact) log.CompactionOptions {
 	o := log.CompactionOptions{End: end, DedupeBufferBytes: m.DedupeBufferBytes, DedupeBufferLoadFactor: m.DedupeBufferLoadFactor, IOBufferBytes: m.IOBufferBytes, Now: c.Now(), Producers: retained,
 		DeleteRetention: millisDuration(l.leadership.Config.DeleteRetentionMillis)}
 	for i := range o.Secret {

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/partition/producers"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -117,7 +118,7 @@ func (w *compactedNode) count() {
 // record in the log was written there.
 func (w *compactedNode) checkLog() (records int) {
 	w.world.RunFor(2 * time.Second)
-	v, ok := w.stage.Published(message.PartitionAt(1, here)).(message.View)
+	v, ok := w.stage.Published(message.PartitionAt(1, here)).(logview.View)
 	if !ok {
 		w.t.Fatal("no view is published")
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logsync"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -17,8 +19,8 @@ type crashTest struct {
 	*harness
 	r       *rand.Rand
 	seed    uint64
-	journal []message.JournalEntry
-	dirty   []message.Syncer
+	journal []logsync.JournalEntry
+	dirty   []logsync.Syncer
 	point   int64 // synced in the files up to here
 
 	next    int32
@@ -84,7 +86,7 @@ func (o *crashTest) step() {
 	o.retry()
 }
 
-func (o *crashTest) entries() []message.JournalEntry {
+func (o *crashTest) entries() []logsync.JournalEntry {
 	out := slices.Clone(o.journal)
 	for i := range out {
 		out[i].Batch = slices.Clone(out[i].Batch)
@@ -123,7 +125,7 @@ func (o *crashTest) round() {
 		o.point = last.LogEnd
 	} else {
 		for _, m := range commits {
-			o.journal = append(o.journal, message.JournalEntry{LeaderEpoch: m.LeaderEpoch, BaseOffset: m.BaseOffset, Batch: slices.Clone(m.Batch)})
+			o.journal = append(o.journal, logsync.JournalEntry{LeaderEpoch: m.LeaderEpoch, BaseOffset: m.BaseOffset, Batch: slices.Clone(m.Batch)})
 		}
 	}
 	o.send(&message.Synced{Incarnation: last.Incarnation, End: last.LogEnd, Commits: len(commits)})
@@ -146,7 +148,7 @@ func (o *crashTest) retry() {
 			p.id = o.ask(batch(p.count, 7, p.sequence))
 		}
 	}
-	if v, ok := o.published.(message.View); ok {
+	if v, ok := o.published.(logview.View); ok {
 		if high := v.Bounds().HighWatermark; high < o.high {
 			o.t.Fatalf("the high watermark fell from %d to %d", o.high, high)
 		} else {

@@ -6,21 +6,22 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/seqset"
 )
 
 // deletedMessages are the records whose messages the stream beside this replica has deleted.
 // Compaction removes them. None of the sets changes.
 type deletedMessages struct {
-	newest message.SequenceSet
+	newest seqset.Set
 	// waiting was the newest set when records began to wait for a pass, at waitingSince; nil: none
 	// wait.
-	waiting      message.SequenceSet
+	waiting      seqset.Set
 	waitingSince time.Time
 	// removed are gone from the log below the offset removedBelow.
-	removed      message.SequenceSet
+	removed      seqset.Set
 	removedBelow int64
 	// removing is the set of the pass that is running.
-	removing message.SequenceSet
+	removing seqset.Set
 }
 
 // messagesDeleted takes the newest set. The stream sends it regularly, so no timer is needed.
@@ -44,7 +45,7 @@ func (k *compaction) messagesDeleted(c stage.Context, l localLog, m *message.Mes
 //
 // In a log that is compacted by key, a deleted record has replaced others like a tombstone. It
 // stays as long as one, for followers and consumers that have read the others.
-func (d *deletedMessages) ready(l localLog, now time.Time) (set message.SequenceSet, stats log.DeletedStats, due bool) {
+func (d *deletedMessages) ready(l localLog, now time.Time) (set seqset.Set, stats log.DeletedStats, due bool) {
 	if d.waiting == nil {
 		return nil, log.DeletedStats{}, false
 	}
@@ -78,7 +79,7 @@ func (d *deletedMessages) forget() {
 }
 
 // records returns a set as the log needs it.
-func (d *deletedMessages) records(set message.SequenceSet) *log.DeletedRecords {
+func (d *deletedMessages) records(set seqset.Set) *log.DeletedRecords {
 	if set == nil {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stage/stagetest"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -236,9 +237,9 @@ func (h *harness) restart(knows message.Recovered) {
 	h.start()
 }
 
-func (h *harness) bounds() message.Bounds {
+func (h *harness) bounds() logview.Bounds {
 	h.t.Helper()
-	v, ok := h.published.(message.View)
+	v, ok := h.published.(logview.View)
 	if !ok {
 		h.t.Fatal("no view is published")
 	}

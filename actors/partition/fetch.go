@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -191,7 +192,7 @@ func (l logHistory) Start() int64 { return l.log.Start() }
 // that batch, it returns the log start: a new copy starts where this log does, even if the next
 // batch comes later.
 func (l logHistory) First() int64 {
-	s, err := l.log.View(message.Bounds{}).Read(l.log.Start(), l.log.End(), 1, true)
+	s, err := l.log.View(logview.Bounds{}).Read(l.log.Start(), l.log.End(), 1, true)
 	if err != nil || s.Bytes == 0 {
 		return l.log.Start()
 	}
@@ -203,5 +204,5 @@ func (l logHistory) EpochEnd(epoch int32) (int32, int64) {
 	if last := l.log.LastEpoch(); epoch == last && last >= 0 {
 		return last, l.log.End()
 	}
-	return l.log.View(message.Bounds{}).EpochEnd(epoch)
+	return l.log.View(logview.Bounds{}).EpochEnd(epoch)
 }

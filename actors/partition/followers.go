@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 const (
@@ -103,7 +104,7 @@ func (p *Partition) truncatesDamaged(m *message.ReplicaFetch, answer *message.Re
 	case answer.Code != message.OffsetOutOfRange:
 		return false
 	}
-	return slices.ContainsFunc(p.repairs.damaged, func(d message.Damaged) bool { return d.First < m.LogEnd && from < d.Next })
+	return slices.ContainsFunc(p.repairs.damaged, func(d logview.Damaged) bool { return d.First < m.LogEnd && from < d.Next })
 }
 
 // followerRead is the result of reading records for a follower off the actor.
@@ -165,12 +166,12 @@ func (p *Partition) followerReadDone(c stage.Context, m *followerRead) {
 		return
 	}
 	// Otherwise retention was faster, and the answer to the next fetch shows where to start.
-	if !errors.Is(m.err, message.ErrOffsetOutOfRange) {
+	if !errors.Is(m.err, logview.ErrOffsetOutOfRange) {
 		c.Log().Error("fetch of a follower failed", "topic", p.replica.Leadership().TopicName, "node", m.from.Address.Node, "err", m.err)
 	}
 	p.removeFetch(i)
 	c.Answer(m.from, p.replica.EmptyFetched(message.KafkaStorageError, -1))
-	if damage, damaged := errors.AsType[*message.Damaged](m.err); damaged {
+	if damage, damaged := errors.AsType[*logview.Damaged](m.err); damaged {
 		p.damageFound(c, *damage)
 	}
 }

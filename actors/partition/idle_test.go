@@ -7,6 +7,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logsync"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -18,7 +20,7 @@ func TestAnIdleLogIsClosed(t *testing.T) {
 	h.ask(batch(3, 7, 0))
 	h.sync()
 	h.send(&message.Sweep{})
-	kept := h.published.(message.View)
+	kept := h.published.(logview.View)
 	h.send(&message.Sweep{})
 	if p := h.actor.(*Partition); p.phase != closed || h.published != nil {
 		t.Fatalf("phase %d, %v is published", p.phase, h.published)
@@ -98,10 +100,10 @@ func TestStoppedWhileOpening(t *testing.T) {
 // replay the journal. Then the log opens by itself, and a sync that has failed before is not
 // forgotten.
 func TestReplayWaitsForDiskSpace(t *testing.T) {
-	redo := message.JournalEntry{LeaderEpoch: 5, Batch: plain(2).Batch}
+	redo := logsync.JournalEntry{LeaderEpoch: 5, Batch: plain(2).Batch}
 	h := newHarness(t, func(x *harness, _ *message.Leadership) {
 		x.fs = vfs.Memory(vfs.MemoryOptions{})
-		x.recovered = message.Recovered{Entries: []message.JournalEntry{redo}, Suspect: true}
+		x.recovered = message.Recovered{Entries: []logsync.JournalEntry{redo}, Suspect: true}
 		x.fs.Inject(vfs.Fault{Op: vfs.OpCreate, Err: vfs.ErrDiskFull})
 	})
 	h.recovered.Suspect = false // the disk reports it once
@@ -118,7 +120,7 @@ func TestReplayWaitsForDiskSpace(t *testing.T) {
 	if a := answerTo[*message.Appended](h, id); a.BaseOffset != 2 || h.actor.(*Partition).carried.suspect {
 		t.Errorf("%+v", a)
 	}
-	if s, err := h.published.(message.View).Read(0, math.MaxInt64, 1<<20, true); err != nil || s.Next != 3 {
+	if s, err := h.published.(logview.View).Read(0, math.MaxInt64, 1<<20, true); err != nil || s.Next != 3 {
 		t.Errorf("%+v, %v", s, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -94,12 +95,12 @@ func TestPowerLossKeepsSyncedRecords(t *testing.T) {
 func TestTheJournalIsReplayedOverTheLog(t *testing.T) {
 	for seed := range uint64(50) {
 		h := newHarness(t)
-		var redo []message.JournalEntry
+		var redo []logsync.JournalEntry
 		for i := range int32(5) {
 			h.ask(batch(2, 7, 2*i))
 		}
 		for _, m := range h.commits() {
-			redo = append(redo, message.JournalEntry{LeaderEpoch: m.LeaderEpoch, BaseOffset: m.BaseOffset, Batch: slices.Clone(m.Batch)})
+			redo = append(redo, logsync.JournalEntry{LeaderEpoch: m.LeaderEpoch, BaseOffset: m.BaseOffset, Batch: slices.Clone(m.Batch)})
 		}
 		r := rand.New(rand.NewPCG(seed, 2))
 		for range 2 {

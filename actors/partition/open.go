@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -86,7 +87,7 @@ type openedLog struct {
 	loaded        loadedProducers
 	recovery      log.Recovery
 	synced        int64            // everything below it is durable
-	unsyncedFiles []message.Syncer // files that have to be synced
+	unsyncedFiles []logsync.Syncer // files that have to be synced
 	replayed      bool             // the journal had entries for this log
 	err           error
 }
@@ -124,7 +125,7 @@ func (p *Partition) openLog(c stage.Context) {
 }
 
 // openAndReplay opens a log, replays the journal over it and loads the state of its producers.
-func openAndReplay(fs vfs.FS, o log.Options, entries []message.JournalEntry, now time.Time) *openedLog {
+func openAndReplay(fs vfs.FS, o log.Options, entries []logsync.JournalEntry, now time.Time) *openedLog {
 	l, recovery, err := log.Open(o, now)
 	if err != nil {
 		return &openedLog{err: fmt.Errorf("open %s: %w", o.Dir, err)}

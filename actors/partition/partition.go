@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // Partition is one replica of one partition. Most partitions are idle, so an idle one is this
@@ -96,7 +97,7 @@ type Partition struct {
 	notifying bool
 	// published are the bounds of the last view, and viewPublished is set when readers have that
 	// view.
-	published     message.Bounds
+	published     logview.Bounds
 	viewPublished bool
 	// recoveryPrioritized: the disk knows that a request waits for the log.
 	recoveryPrioritized bool
@@ -194,7 +195,7 @@ func (p *Partition) Receive(c stage.Context) {
 		p.handleRequest(c, request{message: m})
 	case *truncatedLog:
 		p.logTruncated(c, m)
-	case *repairRead, *message.RepairFetched, *message.Damaged, *scrubbed, *retryRepair:
+	case *repairRead, *message.RepairFetched, *logview.Damaged, *scrubbed, *retryRepair:
 		p.receiveRepair(c)
 	case *checkISR, *message.NodeUnreachable, *message.PartitionsAltered, *successorMissing:
 		p.receiveISR(c)
@@ -271,7 +272,7 @@ func (p *Partition) receiveRepair(c stage.Context) {
 		p.repairReadDone(c, m)
 	case *message.RepairFetched:
 		p.repairFetched(c, m)
-	case *message.Damaged:
+	case *logview.Damaged:
 		p.handleRequest(c, request{message: m})
 	case *scrubbed:
 		p.scrubbed(c, m)
@@ -379,7 +380,7 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 		p.serveRepair(c, r.from, m)
 	case *message.SetAsideReplica:
 		p.setAsideAndDelete(c, m)
-	case *message.Damaged: // a reader has found it
+	case *logview.Damaged: // a reader has found it
 		p.damageFound(c, *m)
 	case *message.Sweep:
 		if p.sweep(c) {

@@ -5,10 +5,10 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/partition/producers"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -82,7 +82,7 @@ func loadProducers(files vfs.FS, dir string, l *log.Log, now time.Time) (k loade
 		return k, err
 	}
 	k.producers = p
-	var aborted []message.AbortedTxn
+	var aborted []logview.AbortedTxn
 	deleted := from < l.Start()
 	from = max(from, l.Start())
 	if from < l.End() {
@@ -96,7 +96,7 @@ func loadProducers(files vfs.FS, dir string, l *log.Log, now time.Time) (k loade
 		})
 	}
 	// The damage was reported when the log was opened. Scan has returned all other batches.
-	if _, damaged := errors.AsType[*message.Damaged](err); damaged {
+	if _, damaged := errors.AsType[*logview.Damaged](err); damaged {
 		k.incomplete, err = true, nil
 	}
 	if deleted {

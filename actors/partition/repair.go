@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -19,7 +20,7 @@ import (
 //
 // After a crash at any step the damage is still there and is found again, or it is repaired.
 type repairs struct {
-	damaged        []message.Damaged // each is kept, and not served, until it is repaired
+	damaged        []logview.Damaged // each is kept, and not served, until it is repaired
 	request        stage.RequestID   // the RepairFetch to another replica; 0: none
 	nextSource     int               // the replica to ask next
 	retryScheduled bool              // a retryRepair is scheduled
@@ -46,9 +47,9 @@ func (r *repairs) idle(leadership *message.Leadership) bool {
 }
 
 // add logs new damage.
-func (r *repairs) add(c stage.Context, l localLog, found ...message.Damaged) {
+func (r *repairs) add(c stage.Context, l localLog, found ...logview.Damaged) {
 	for _, d := range log.MergeDamaged(found) {
-		overlaps := func(k message.Damaged) bool { return k.File == d.File && k.First < d.Next && d.First < k.Next }
+		overlaps := func(k logview.Damaged) bool { return k.File == d.File && k.First < d.Next && d.First < k.Next }
 		if d.Next <= l.Start() || d.First == d.Next || slices.ContainsFunc(r.damaged, overlaps) {
 			continue
 		}
@@ -176,7 +177,7 @@ func (r *repairs) recheck(l localLog) (pause time.Duration, err error) {
 
 // scrub reads and checks a part of a log that has other replicas. Damage that no reader meets would
 // otherwise be found when the other copies are gone.
-func (r *repairs) scrub(c stage.Context, l localLog, bounds message.Bounds) {
+func (r *repairs) scrub(c stage.Context, l localLog, bounds logview.Bounds) {
 	if r.scrubbing || len(repairSources(l.leadership, c.Self().Node)) == 0 {
 		return
 	}
@@ -198,25 +199,25 @@ func (r *repairs) scrub(c stage.Context, l localLog, bounds message.Bounds) {
 // scrubbed is the result of scrubbing off the actor.
 type scrubbed struct {
 	next    int64
-	damaged []message.Damaged
+	damaged []logview.Damaged
 	err     error
 }
 
 // scrubRange reads and checks about scrubBytes from an offset on.
-func scrubRange(v message.View, from, end int64) (damaged []message.Damaged, next int64, err error) {
+func scrubRange(v logview.View, from, end int64) (damaged []logview.Damaged, next int64, err error) {
 	s, err := v.Read(from, end, scrubBytes, true)
 	next = s.Next
-	if d, ok := errors.AsType[*message.Damaged](err); ok {
+	if d, ok := errors.AsType[*logview.Damaged](err); ok {
 		next = d.Next
 	} else if err != nil {
 		return nil, from, err
 	}
-	damaged, _, err = v.(message.InspectableView).Verify(from, next)
+	damaged, _, err = v.(logview.InspectableView).Verify(from, next)
 	return damaged, next, err
 }
 
 // damageFound notes new damage, and starts to repair it if there is another replica.
-func (p *Partition) damageFound(c stage.Context, found ...message.Damaged) {
+func (p *Partition) damageFound(c stage.Context, found ...logview.Damaged) {
 	p.repairs.add(c, p.localLog(), found...)
 	p.repairs.fetch(c, p.localLog())
 }

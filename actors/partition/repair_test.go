@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // TestRepairSources checks that the other replicas are asked in turn, the leader first, and only
@@ -15,7 +16,7 @@ func TestRepairSources(t *testing.T) {
 	h.sync()
 	l := h.actor.(*Partition).localLog()
 	l.leadership = &message.Leadership{Leader: 2, Replicas: []message.NodeID{1, 3, 2}}
-	r := repairs{damaged: []message.Damaged{{File: "a", To: 10, First: 0, Next: 3}}}
+	r := repairs{damaged: []logview.Damaged{{File: "a", To: 10, First: 0, Next: 3}}}
 	for _, want := range []message.NodeID{2, 3, 2} {
 		r.fetch(h, l)
 		if got := h.asked[len(h.asked)-1]; got != message.PartitionAt(want, here) {

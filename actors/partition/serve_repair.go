@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -42,11 +43,11 @@ type repairRead struct {
 // repairReadDone answers the RepairFetch with the records.
 func (p *Partition) repairReadDone(c stage.Context, m *repairRead) {
 	code := message.OK
-	damage, damaged := errors.AsType[*message.Damaged](m.err)
+	damage, damaged := errors.AsType[*logview.Damaged](m.err)
 	switch {
 	case damaged:
 		code = message.CorruptMessage
-	case errors.Is(m.err, message.ErrOffsetOutOfRange):
+	case errors.Is(m.err, logview.ErrOffsetOutOfRange):
 		code = message.OffsetOutOfRange
 	case m.err != nil || len(m.raw) == 0:
 		code = message.KafkaStorageError
@@ -59,7 +60,7 @@ func (p *Partition) repairReadDone(c stage.Context, m *repairRead) {
 
 // readBatches reads whole batches into one buffer of bufpool and checks them. It returns those
 // before the first damaged one.
-func readBatches(v message.View, at, limit int64, maxBytes int, gaps bool) ([]byte, error) {
+func readBatches(v logview.View, at, limit int64, maxBytes int, gaps bool) ([]byte, error) {
 	s, err := v.Read(at, limit, maxBytes, true)
 	if err != nil || s.Bytes == 0 {
 		return nil, err
@@ -81,7 +82,7 @@ func readBatches(v message.View, at, limit int64, maxBytes int, gaps bool) ([]by
 		return raw[:whole], nil
 	}
 	bufpool.Put(raw)
-	damaged, _, err := v.(message.InspectableView).Verify(next, s.Next)
+	damaged, _, err := v.(logview.InspectableView).Verify(next, s.Next)
 	if err == nil && len(damaged) > 0 {
 		return nil, &damaged[0]
 	}

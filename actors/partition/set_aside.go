@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/aside"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -83,7 +84,7 @@ func (s *setAside) begin(c stage.Context, l localLog, from int64, reverted bool)
 		return
 	}
 	s.running = true
-	f, files, view, gaps := asideFile(l, from), c.FS(), l.View(message.Bounds{}), l.Gaps()
+	f, files, view, gaps := asideFile(l, from), c.FS(), l.View(logview.Bounds{}), l.Gaps()
 	c.Offload(setAsideCost, func() any {
 		done := &setAsideDone{file: f, reverted: reverted}
 		done.err = aside.Write(files, f, intactBatches(view, from, gaps, &done.damaged))
@@ -93,11 +94,11 @@ func (s *setAside) begin(c stage.Context, l localLog, from int64, reverted bool)
 
 // intactBatches yields the batches from an offset to the end of the log. It skips damaged ones, and
 // adds the number of their offsets to skipped.
-func intactBatches(v message.View, at int64, gaps bool, skipped *int64) iter.Seq2[[]byte, error] {
+func intactBatches(v logview.View, at int64, gaps bool, skipped *int64) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for end := v.Bounds().LogEnd; at < end; {
 			raw, err := readBatches(v, at, end, setAsideReadBytes, gaps)
-			if damage, damaged := errors.AsType[*message.Damaged](err); damaged && damage.Next > at {
+			if damage, damaged := errors.AsType[*logview.Damaged](err); damaged && damage.Next > at {
 				*skipped += min(damage.Next, end) - at
 				at = damage.Next
 				continue

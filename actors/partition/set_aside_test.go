@@ -7,11 +7,12 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/aside"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // loseTail has node 2 elected without the last records of node 1, which is cut off. It returns the
 // bounds of node 1's log.
-func (w *cluster) loseTail() message.Bounds {
+func (w *cluster) loseTail() logview.Bounds {
 	old, stale := w.nodes[0], w.nodes[1]
 	w.appendAcked(3)
 	w.disconnect(stale)

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/disk"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -108,7 +109,7 @@ func (w *testNode) checkLog(seed uint64) {
 		at := message.PartitionAt(1, p.id)
 		w.stage.Ask(at, &message.WatchLog{HighWatermark: -1}, time.Minute, func(any) {})
 		w.world.RunFor(time.Second)
-		v, ok := w.stage.Published(at).(message.View)
+		v, ok := w.stage.Published(at).(logview.View)
 		if !ok {
 			w.t.Fatalf("seed %d: %v has published no view", seed, p.id)
 		}

@@ -3,9 +3,9 @@ package partition
 import (
 	"math"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -37,7 +37,7 @@ func (p *Partition) hasOnlyLostState() bool {
 // lastKnownEpoch is the leader epoch of the log's last batch, even if that is deleted; -1 if the
 // log knows none.
 func lastKnownEpoch(l *log.Log) int32 {
-	epoch, _ := l.View(message.Bounds{}).EpochEnd(math.MaxInt32)
+	epoch, _ := l.View(logview.Bounds{}).EpochEnd(math.MaxInt32)
 	return epoch
 }
 

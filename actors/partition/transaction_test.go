@@ -8,6 +8,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logsync"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -76,10 +78,10 @@ func (h *harness) stable(want int64) {
 	}
 }
 
-func (h *harness) aborted(want ...message.AbortedTxn) {
+func (h *harness) aborted(want ...logview.AbortedTxn) {
 	h.t.Helper()
 	b := h.bounds()
-	found, err := h.published.(message.View).AbortedTxns(b.LogStart, b.LastStableOffset)
+	found, err := h.published.(logview.View).AbortedTxns(b.LogStart, b.LastStableOffset)
 	if err != nil || !slices.Equal(found, want) {
 		h.t.Errorf("aborted is %+v, not %+v: %v", found, want, err)
 	}
@@ -254,7 +256,7 @@ func TestMarkersEndTransactions(t *testing.T) {
 	h.marked(again, message.OK, -1)
 	answerTo[*message.LogChanged](h, parked)
 	h.stable(4)
-	h.aborted(message.AbortedTxn{ProducerID: 7, FirstOffset: 0, LastOffset: 3, LastStableOffset: 4})
+	h.aborted(logview.AbortedTxn{ProducerID: 7, FirstOffset: 0, LastOffset: 3, LastStableOffset: 4})
 	if h.actor.(*Partition).log.End() != 4 {
 		t.Error("a marker was written twice")
 	}
@@ -293,7 +295,7 @@ func TestTransactionsSurviveARestart(t *testing.T) {
 		h.sync()
 		h.marked(mark, message.OK, 4)
 		h.stable(5)
-		h.aborted(message.AbortedTxn{ProducerID: 8, FirstOffset: 1, LastOffset: 2, LastStableOffset: 0})
+		h.aborted(logview.AbortedTxn{ProducerID: 8, FirstOffset: 1, LastOffset: 2, LastStableOffset: 0})
 	}
 }
 
@@ -303,15 +305,15 @@ func TestAMarkerFromTheJournalIsInTheIndexAgain(t *testing.T) {
 	h := newHarness(t)
 	h.ask(epochal(2, 8, 0, 0, false))
 	h.ask(&message.WriteTxnMarker{ProducerID: 8, ProducerEpoch: 0, TxnVersion: 1})
-	var redo []message.JournalEntry
+	var redo []logsync.JournalEntry
 	for _, m := range h.commits() {
-		redo = append(redo, message.JournalEntry{LeaderEpoch: m.LeaderEpoch, BaseOffset: m.BaseOffset, Batch: slices.Clone(m.Batch)})
+		redo = append(redo, logsync.JournalEntry{LeaderEpoch: m.LeaderEpoch, BaseOffset: m.BaseOffset, Batch: slices.Clone(m.Batch)})
 	}
 	h.fs = vfs.Memory(vfs.MemoryOptions{})
 	h.restart(message.Recovered{Entries: redo})
 	h.ask(&message.WatchLog{HighWatermark: -1})
 	h.stable(3)
-	h.aborted(message.AbortedTxn{ProducerID: 8, FirstOffset: 0, LastOffset: 2, LastStableOffset: 3})
+	h.aborted(logview.AbortedTxn{ProducerID: 8, FirstOffset: 0, LastOffset: 2, LastStableOffset: 3})
 }
 
 // TestAFollowerKnowsTheLastStableOffset checks that a follower derives the last stable offset from
@@ -322,7 +324,7 @@ func TestAFollowerKnowsTheLastStableOffset(t *testing.T) {
 	leader.ask(&message.WriteTxnMarker{ProducerID: 7, ProducerEpoch: 0, TxnVersion: 1})
 	leader.ask(epochal(1, 8, 0, 0, false))
 	leader.sync()
-	raw, err := readBatches(leader.published.(message.View), 0, 4, 1<<20, false)
+	raw, err := readBatches(leader.published.(logview.View), 0, 4, 1<<20, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -340,7 +342,7 @@ func TestAFollowerKnowsTheLastStableOffset(t *testing.T) {
 	h.stable(0)
 	fetched(4, nil)
 	h.stable(3)
-	h.aborted(message.AbortedTxn{ProducerID: 7, FirstOffset: 0, LastOffset: 2, LastStableOffset: 3})
+	h.aborted(logview.AbortedTxn{ProducerID: 7, FirstOffset: 0, LastOffset: 2, LastStableOffset: 3})
 }
 
 // TestARepairedMarkerEndsItsTransaction checks a marker that is damaged. For a replica that has to
@@ -359,7 +361,7 @@ func TestARepairedMarkerEndsItsTransaction(t *testing.T) {
 	stable := func() int64 {
 		m.stage.Ask(message.PartitionAt(2, here), &message.WatchLog{HighWatermark: -1}, time.Minute, func(any) {})
 		w.world.RunFor(20 * time.Millisecond)
-		v, ok := m.stage.Published(message.PartitionAt(2, here)).(message.View)
+		v, ok := m.stage.Published(message.PartitionAt(2, here)).(logview.View)
 		if !ok {
 			return -1
 		}

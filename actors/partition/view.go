@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // publish publishes a new view and notifies the connections that wait for it.
@@ -22,7 +23,7 @@ func (p *Partition) publishBounds(c stage.Context) {
 	leadership, committed := p.replica.Leadership(), max(p.replica.HighWatermark(), p.log.Start())
 	// The first records of a transaction may be deleted.
 	stable := max(p.producers.LastStableOffset(committed), p.log.Start())
-	p.published = message.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),
+	p.published = logview.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),
 		Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch, IsLeader: p.replica.Leads(), Resigned: p.replica.Resigned(), Damaged: len(p.repairs.damaged)}
 	p.published.SyncedEnd = p.replica.SyncedEnd()
 	p.viewPublished = true

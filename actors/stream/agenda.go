@@ -7,9 +7,9 @@ import (
 
 	"github.com/tidwall/btree"
 
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
 	"github.com/troupe-broker/troupe/persistence/index"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // agenda knows which consumers have something to do. A stream can have thousands, and each message

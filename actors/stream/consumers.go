@@ -10,10 +10,10 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/config"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // createConsumer creates or updates a consumer.

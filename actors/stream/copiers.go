@@ -11,11 +11,11 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/config"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
 	"github.com/troupe-broker/troupe/persistence/index"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // copiers are the streams that copy a work queue or a stream with interest retention. A message

@@ -11,6 +11,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/index"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/seqset"
 )
 
 // deletions are the messages that the leader has removed although the log still has their records.
@@ -20,7 +22,7 @@ import (
 // The leader notes what limits and roll-ups have removed, too. It stores that with the next
 // deletion or within trimPause, unless a new log start covers it.
 type deletions struct {
-	set message.SequenceSet
+	set seqset.Set
 	// noted has the highest sequence in each chunk that is not on its way to the coordinator yet.
 	noted map[uint64]uint64
 	// stored are the chunks that the coordinator may have.
@@ -28,11 +30,11 @@ type deletions struct {
 }
 
 func newDeletions() deletions {
-	return deletions{set: message.SequenceSet{}, noted: map[uint64]uint64{}, stored: map[uint64]bool{}}
+	return deletions{set: seqset.Set{}, noted: map[uint64]uint64{}, stored: map[uint64]bool{}}
 }
 
 func (d *deletions) note(sequence uint64) {
-	if key := sequence / message.ChunkSequences; d.set.Add(sequence) {
+	if key := sequence / seqset.ChunkSequences; d.set.Add(sequence) {
 		d.noted[key] = max(d.noted[key], sequence)
 	}
 }
@@ -68,8 +70,8 @@ func (d *deletions) value(name string) (value string, exists bool) {
 }
 
 // liveIn returns the sequences in a chunk whose messages the index still has.
-func (s *Stream) liveIn(key uint64, chunk *message.SequenceChunk) (found []uint64) {
-	for sequence := range s.content.Sequences(key*message.ChunkSequences, (key+1)*message.ChunkSequences) {
+func (s *Stream) liveIn(key uint64, chunk *seqset.Chunk) (found []uint64) {
+	for sequence := range s.content.Sequences(key*seqset.ChunkSequences, (key+1)*seqset.ChunkSequences) {
 		if chunk.Has(sequence) {
 			found = append(found, sequence)
 		}
@@ -80,7 +82,7 @@ func (s *Stream) liveIn(key uint64, chunk *message.SequenceChunk) (found []uint6
 // restoreDeleted removes the messages of a stored chunk from the index. After an unclean election
 // the chunk can have sequences after kept, which other messages have or get.
 func (s *Stream) restoreDeleted(c stage.Context, key uint64, value string, kept uint64) {
-	chunk := message.DecodeSequenceChunk(value)
+	chunk := seqset.DecodeChunk(value)
 	if chunk == nil {
 		return
 	}
@@ -179,7 +181,7 @@ func (s *Stream) trim(c stage.Context) {
 	}
 	first := s.content.State().First
 	if s.definition.Shared {
-		if view, ok := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View); ok {
+		if view, ok := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View); ok {
 			s.forgetDeleted(c, view.Bounds().LogStart)
 		}
 		first = s.trimmed + 1
@@ -228,7 +230,7 @@ func (s *Stream) forgetDeleted(c stage.Context, logStart int64) {
 	s.trimmed = uint64(logStart)
 	d := &s.deleted
 	for _, key := range slices.Sorted(maps.Keys(d.set)) {
-		if (key+1)*message.ChunkSequences > s.trimmed+1 {
+		if (key+1)*seqset.ChunkSequences > s.trimmed+1 {
 			break
 		}
 		if d.stored[key] {

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/config"
 	"github.com/troupe-broker/troupe/actors/stream/content"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // exported returns a message as another stream or a backup gets it.
@@ -24,7 +25,7 @@ var errNoLeader = errors.New("its leader did not answer")
 // findLogEnds appends the log ends of the topic's further partitions to ends, and calls then.
 func (s *Stream) findLogEnds(c stage.Context, ends []uint64, then func(c stage.Context, ends []uint64, problem error)) {
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	if img == nil || view == nil || img.TopicByID(s.id.Topic) == nil {
 		then(c, nil, errors.New("the stream is stopping"))
 		return

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/stream/config"
 	"github.com/troupe-broker/troupe/actors/stream/content"
 	"github.com/troupe-broker/troupe/persistence/index"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // indexSaver writes the index to files beside the log, so that a start does not read the whole log.
@@ -44,12 +45,12 @@ func (s *Stream) closeIndexFiles() {
 }
 
 // epochsOf returns the function that finds the leader epoch of a message.
-func epochsOf(view message.View) func(sequence uint64) int32 {
+func epochsOf(view logview.View) func(sequence uint64) int32 {
 	return func(sequence uint64) int32 { return view.EpochAt(int64(sequence) - 1) }
 }
 
 // openIndex opens the index that was saved, or begins an empty one at the log start.
-func (s *Stream) openIndex(c stage.Context, view message.View, b message.Bounds) {
+func (s *Stream) openIndex(c stage.Context, view logview.View, b logview.Bounds) {
 	s.name = config.StreamName(s.leadership.TopicName, s.id.Index, s.leadership.Partitions)
 	s.definition = config.FromTopic(s.name, &s.leadership.Config, len(s.leadership.Replicas))
 	d, files, now := s.definition, s.indexFiles(c), c.Now()
@@ -102,7 +103,7 @@ func (s *Stream) saveIndex(c stage.Context) {
 	if v.request != 0 || s.content == nil || !s.content.NeedsSaving() || c.Now().Before(v.notBefore) {
 		return
 	}
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	if view == nil {
 		return // the replica is about to stop
 	}

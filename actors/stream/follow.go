@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
 	"github.com/troupe-broker/troupe/actors/stream/content"
 	"github.com/troupe-broker/troupe/persistence/index"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // follow is how far the index has followed the log.
@@ -56,7 +57,7 @@ func (s *Stream) continueFollow(c stage.Context) {
 	if s.leadership == nil || s.follow.request != 0 && !s.follow.watching || len(s.writer.inflight) > 0 && s.active && !s.awaitsLog() {
 		return
 	}
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	if view == nil {
 		s.watch(c, &message.WatchLog{HighWatermark: -1})
 		return
@@ -113,7 +114,7 @@ func (s *Stream) caughtUp(c stage.Context) {
 
 // hasDiverged reports whether the log no longer has the records that the index was made of. That
 // happens after an unclean leader election.
-func (s *Stream) hasDiverged(view message.View, b message.Bounds) bool {
+func (s *Stream) hasDiverged(view logview.View, b logview.Bounds) bool {
 	last, epoch := s.next()-1, s.follow.epoch
 	switch {
 	case b.LogStart < s.follow.logStart: // the replica has started over
@@ -125,7 +126,7 @@ func (s *Stream) hasDiverged(view message.View, b message.Bounds) bool {
 }
 
 // lead begins with what only a leader has.
-func (s *Stream) lead(b message.Bounds) {
+func (s *Stream) lead(b logview.Bounds) {
 	s.follow.leading = true
 	s.follow.start = b.LogEnd
 	s.consumers = map[string]*consumer.Consumer{}
@@ -172,7 +173,7 @@ func (s *Stream) logChanged(c stage.Context, m *message.LogChanged) {
 }
 
 // read reads records up to a limit.
-func (s *Stream) read(c stage.Context, view message.View, limit int64) {
+func (s *Stream) read(c stage.Context, view logview.View, limit int64) {
 	from, d, alone := s.next(), s.definition, len(s.leadership.Replicas) == 1
 	if s.follow.remember > 0 {
 		from = int64(s.follow.remember) - 1
@@ -190,8 +191,8 @@ func (s *Stream) read(c stage.Context, view message.View, limit int64) {
 }
 
 // skipDamage continues after the damaged records at an offset.
-func (m *followed) skipDamage(view message.View, from, limit int64) {
-	log, ok := view.(message.InspectableView)
+func (m *followed) skipDamage(view logview.View, from, limit int64) {
+	log, ok := view.(logview.InspectableView)
 	if !ok {
 		return
 	}

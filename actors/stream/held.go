@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // An open transaction of a Kafka client keeps the index from following the log. The stream serves
@@ -20,7 +21,7 @@ func (s *Stream) awaitsTransaction(c stage.Context) bool {
 	if !s.lacksEarlierRecords() && !s.awaitsLog() {
 		return false
 	}
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	if view == nil {
 		return false
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // After an unclean election, the stored state of a stream can be about messages that the log does
@@ -41,7 +42,7 @@ func (s *Stream) compareState(c stage.Context, stored string) (loss stateLoss, o
 		return stateLoss{kept: uint64(s.follow.start)}, true
 	}
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	elections := img.ElectionsUpTo(s.id, s.leadership.UncleanEpoch)
 	if elections == nil || view == nil {
 		return loss, false

@@ -3,7 +3,7 @@ package stream
 import (
 	"regexp"
 
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // randomFunction finds the function random in the destination of a subject transform.

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -246,7 +247,7 @@ type loaded struct {
 }
 
 func (s *Stream) readMessage(c stage.Context, sequence uint64) {
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	if view == nil {
 		return // the replica is about to stop
 	}
@@ -298,7 +299,7 @@ func (s *Stream) loaded(c stage.Context, m *loaded) {
 	switch {
 	case m.err == nil:
 		d.readTo = m.end
-	case errors.Is(m.err, message.ErrOffsetOutOfRange) && s.dropDeleted(c, m.sequence):
+	case errors.Is(m.err, logview.ErrOffsetOutOfRange) && s.dropDeleted(c, m.sequence):
 	case errors.Is(m.err, errDamaged):
 		// The others go on. A consumer tries again when the time for the acknowledgement is over.
 		c.Log().Error("stream: a message cannot be read", "stream", s.name, "sequence", m.sequence, "err", m.err)
@@ -317,7 +318,7 @@ func (s *Stream) loaded(c stage.Context, m *loaded) {
 // dropDeleted removes the messages before the log start, and reports whether one is among them. The
 // index does not learn of the log start while appends are under way.
 func (s *Stream) dropDeleted(c stage.Context, sequence uint64) bool {
-	if view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View); view != nil {
+	if view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View); view != nil {
 		s.dropBefore(c, view.Bounds().LogStart)
 	}
 	return !s.content.Has(sequence)
@@ -329,7 +330,7 @@ func (s *Stream) dropDeleted(c stage.Context, sequence uint64) bool {
 // sequence from a refused put, or count on it as a pending message.
 func (s *Stream) compacted(c stage.Context, sequence uint64) (r *Record, ready bool) {
 	m, _ := s.content.Get(sequence)
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	switch {
 	case view == nil || !s.leadership.Config.CleanupCompact || s.definition.Stream.MaxMsgsPer <= 0 || s.content.Last(m.Subject) != sequence:
 		s.content.Remove(sequence)

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/stream/config"
 	"github.com/troupe-broker/troupe/actors/stream/content"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -103,7 +104,7 @@ const (
 // readRecords reads batches from an offset on, up to the first that is damaged. next is the offset
 // after the records. Markers of transactions and aborted records are left out. The records are
 // in buffer, which is of package bufpool; nil: they have memory of their own.
-func readRecords(view message.View, from, limit int64, most int, d *config.Definition) (all []Record, next int64, buffer []byte, err error) {
+func readRecords(view logview.View, from, limit int64, most int, d *config.Definition) (all []Record, next int64, buffer []byte, err error) {
 	s, err := view.Read(from, limit, most, true)
 	if err != nil || s.Bytes == 0 {
 		return nil, limit, nil, damage(err)
@@ -150,7 +151,7 @@ func readRecords(view message.View, from, limit int64, most int, d *config.Defin
 
 // damage returns errDamaged with the reason if err reports damage.
 func damage(err error) error {
-	var d *message.Damaged
+	var d *logview.Damaged
 	if errors.As(err, &d) {
 		return fmt.Errorf("%w: %w", errDamaged, err)
 	}
@@ -159,7 +160,7 @@ func damage(err error) error {
 
 // readSingles reads scattered messages, until it has followBytes. The result is in the order of the
 // log. Only an error of the first message is returned: the others are asked for again.
-func readSingles(view message.View, sequences []uint64, limit int64, d *config.Definition) (all []Record, err error) {
+func readSingles(view logview.View, sequences []uint64, limit int64, d *config.Definition) (all []Record, err error) {
 	size := 0
 	for i, sequence := range sequences {
 		one, err := readRecord(view, int64(sequence)-1, limit, d)
@@ -180,7 +181,7 @@ func readSingles(view message.View, sequences []uint64, limit int64, d *config.D
 
 // readRecord reads the message at an offset, or the next one in the same batch. The result is empty
 // if there is none. It has memory of its own.
-func readRecord(view message.View, offset, limit int64, d *config.Definition) ([]Record, error) {
+func readRecord(view logview.View, offset, limit int64, d *config.Definition) ([]Record, error) {
 	room := bufpool.Get(publishBytes)
 	defer bufpool.Put(room)
 	raw, err := view.ReadBatch(offset, limit, room)
@@ -210,7 +211,7 @@ func (r *Record) copyData() {
 	}
 }
 
-func isAborted(b record.Batch, aborted []message.AbortedTxn) bool {
+func isAborted(b record.Batch, aborted []logview.AbortedTxn) bool {
 	if !b.Attributes().Has(record.Transactional) {
 		return false
 	}

@@ -4,22 +4,22 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stream/config"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 // shortLog is a log that one read returns whole.
 type shortLog struct {
-	message.View
+	logview.View
 	batches []byte
 }
 
-func (l shortLog) Read(_, limit int64, _ int, _ bool) (message.Slice, error) {
-	return message.Slice{File: bytes.NewReader(l.batches), Bytes: len(l.batches), Next: limit}, nil
+func (l shortLog) Read(_, limit int64, _ int, _ bool) (logview.Slice, error) {
+	return logview.Slice{File: bytes.NewReader(l.batches), Bytes: len(l.batches), Next: limit}, nil
 }
 
-func (shortLog) AbortedTxns(int64, int64) ([]message.AbortedTxn, error) { return nil, nil }
+func (shortLog) AbortedTxns(int64, int64) ([]logview.AbortedTxn, error) { return nil, nil }
 
 // Few bytes of compressed batches can hold very many. They are read in parts.
 func TestReadsHaveLimitedMemory(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/seqset"
 )
 
 // reloader reads the stored deletions again from time to time, on every replica. A follower removes
@@ -38,7 +40,7 @@ func (s *Stream) reloadDeleted(c stage.Context) {
 		return
 	}
 	s.planReload(c, 0)
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	if view == nil {
 		return
 	}
@@ -53,14 +55,14 @@ func (s *Stream) reloadDeleted(c stage.Context) {
 func (s *Stream) reloadIfMovedBack(c stage.Context, l *message.Leadership) {
 	at, exists := s.coordinator(c)
 	if !exists || l.UncleanEpoch <= 0 {
-		s.reloadAfter(c, message.SequenceSet{}, deletedValue, l.LeaderEpoch)
+		s.reloadAfter(c, seqset.Set{}, deletedValue, l.LeaderEpoch)
 		return
 	}
 	s.reloader.loading = true
 	ask := &message.LoadStreamState{Partition: s.id, LeaderEpoch: l.LeaderEpoch, After: strings.TrimSuffix(electionValue, "/")}
 	s.ask(c, at, ask, func(c stage.Context, answer any) {
 		if m, ok := answer.(*message.StreamStateLoaded); ok && len(m.Entries) > 0 && isCurrentElection(m.Entries[0].Value, l) {
-			s.reloadAfter(c, message.SequenceSet{}, deletedValue, l.LeaderEpoch)
+			s.reloadAfter(c, seqset.Set{}, deletedValue, l.LeaderEpoch)
 			return
 		}
 		s.planReload(c, 0)
@@ -73,7 +75,7 @@ func (s *Stream) planReload(c stage.Context, chunks int) {
 }
 
 // reloadAfter adds the stored chunks after a name to a set.
-func (s *Stream) reloadAfter(c stage.Context, set message.SequenceSet, after string, epoch int32) {
+func (s *Stream) reloadAfter(c stage.Context, set seqset.Set, after string, epoch int32) {
 	at, exists := s.coordinator(c)
 	if !exists {
 		s.planReload(c, 0)
@@ -89,7 +91,7 @@ func (s *Stream) reloadAfter(c stage.Context, set message.SequenceSet, after str
 		more := m.More
 		for _, e := range m.Entries {
 			key, ok := deletedKey(e.Name)
-			if chunk := message.DecodeSequenceChunk(e.Value); ok && chunk != nil {
+			if chunk := seqset.DecodeChunk(e.Value); ok && chunk != nil {
 				set[key] = chunk
 				s.matchIndex(key, chunk, c.Now())
 			}
@@ -109,7 +111,7 @@ func (s *Stream) reloadAfter(c stage.Context, set message.SequenceSet, after str
 
 // matchIndex makes sure that a chunk has only messages that the index has had, and has no more.
 // It leaves out the duplicate window, whose message ids a start reads from the records.
-func (s *Stream) matchIndex(key uint64, chunk *message.SequenceChunk, now time.Time) {
+func (s *Stream) matchIndex(key uint64, chunk *seqset.Chunk, now time.Time) {
 	for _, sequence := range s.liveIn(key, chunk) {
 		if s.follow.leading {
 			chunk.Remove(sequence)

@@ -10,11 +10,12 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/backup"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // snapshot is a backup that a client is getting. It gets chunks as long as it acknowledges them.
@@ -198,7 +199,7 @@ func (s *Stream) readBackup(c stage.Context, n *snapshot) {
 		times = append(times, m.Time)
 		bytes += int(m.Size)
 	}
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	if view == nil {
 		return // the replica is about to stop
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/stream/config"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
 	"github.com/troupe-broker/troupe/actors/stream/content"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // Options configure a stream.
@@ -408,7 +409,7 @@ const deposedCheck = 100 * time.Millisecond
 // appended, since the in-sync replicas decide about them.
 func (s *Stream) maybeDeposed(c stage.Context) bool {
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(message.View)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	return img.MaybeDeposed(s.id, s.leadership.LeaderEpoch, view, c.Now())
 }
 

@@ -13,10 +13,10 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/config"
 	"github.com/troupe-broker/troupe/actors/stream/content"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // Streams answers the requests of JetStream's API. It creates and lists streams itself, and passes

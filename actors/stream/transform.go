@@ -6,9 +6,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stream/content"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // transform maps subjects to others. The zero value leaves them as they are.

@@ -17,7 +17,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // Index is the index of one stream. Sequences begin at 1.

@@ -3,7 +3,7 @@ package index
 import (
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // Selection are the messages whose subject matches one of some filters; without filters, all. A

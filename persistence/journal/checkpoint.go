@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"path"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/ids"
 	"github.com/troupe-broker/troupe/persistence/snapshot"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -27,7 +27,7 @@ type Checkpoint struct {
 
 // PartitionCheckpoint is the durable state of one partition's log.
 type PartitionCheckpoint struct {
-	Partition message.PartitionID
+	Partition ids.PartitionID
 	// RecoveryPoint is the offset up to which the log's own files are synced and whole.
 	RecoveryPoint int64
 	// LogStart is a lower bound of the log start.
@@ -77,7 +77,7 @@ func DecodeCheckpoint(b []byte) (Checkpoint, error) {
 
 func decodePartition(b []byte) PartitionCheckpoint {
 	return PartitionCheckpoint{
-		Partition:     message.PartitionID{Topic: message.TopicID(b[:16]), Index: int32(binary.BigEndian.Uint32(b[16:]))},
+		Partition:     ids.PartitionID{Topic: ids.TopicID(b[:16]), Index: int32(binary.BigEndian.Uint32(b[16:]))},
 		RecoveryPoint: int64(binary.BigEndian.Uint64(b[20:])),
 		LogStart:      int64(binary.BigEndian.Uint64(b[28:])),
 	}

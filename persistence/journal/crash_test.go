@@ -7,9 +7,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"pgregory.net/rapid"
+
+	"github.com/troupe-broker/troupe/persistence/ids"
 )
 
 // scene writes rounds, makes some fail, and recycles files. At any operation on the disk it may
@@ -157,12 +158,12 @@ func (s *scene) checkCrash() {
 	}
 }
 
-func (s *scene) replay(files vfs.FS, c Checkpoint) map[message.PartitionID]string {
+func (s *scene) replay(files vfs.FS, c Checkpoint) map[ids.PartitionID]string {
 	_, found, err := Open(options(files, 99), c)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	got := map[message.PartitionID]string{}
+	got := map[ids.PartitionID]string{}
 	for _, f := range found {
 		entries, err := LoadEntries(f.Entries)
 		if err != nil {
@@ -186,8 +187,8 @@ func (s *scene) replay(files vfs.FS, c Checkpoint) map[message.PartitionID]strin
 }
 
 // want returns what a replay must find, with or without the uncertain round.
-func (s *scene) want(from uint64, uncertain bool, without map[uint64]bool) map[message.PartitionID]string {
-	want := map[message.PartitionID]string{}
+func (s *scene) want(from uint64, uncertain bool, without map[uint64]bool) map[ids.PartitionID]string {
+	want := map[ids.PartitionID]string{}
 	add := func(entries []Entry) {
 		for _, e := range entries {
 			want[e.Partition] += fmt.Sprintf(" %d@%d/%x", e.Kind, e.Offset, crcOf(e.Batch))

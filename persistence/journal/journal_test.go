@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/ids"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -21,8 +22,8 @@ func options(files vfs.FS, seed uint64) Options {
 	return Options{FS: files, Dir: dir, FileBytes: 6 * pageSize, Files: 3, GrowBytes: pageSize, Seed: seed}
 }
 
-func partition(i int) message.PartitionID {
-	return message.PartitionID{Topic: message.TopicID{1}, Index: int32(i)}
+func partition(i int) ids.PartitionID {
+	return ids.PartitionID{Topic: ids.TopicID{1}, Index: int32(i)}
 }
 
 // batch returns a batch without records, padded with bytes that its checksum covers.
@@ -111,7 +112,7 @@ func TestLargeAndSmallRoundsShareAFile(t *testing.T) {
 	}
 	_, found := open(2)
 	read, err := LoadEntries(found[0].Entries)
-	if err != nil || !slices.EqualFunc(read, written, func(a message.JournalEntry, b Entry) bool { return bytes.Equal(a.Batch, b.Batch) }) {
+	if err != nil || !slices.EqualFunc(read, written, func(a logsync.JournalEntry, b Entry) bool { return bytes.Equal(a.Batch, b.Batch) }) {
 		t.Fatalf("the %d entries differ from the %d that were written: %v", len(read), len(written), err)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/ids"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -39,7 +39,7 @@ const (
 // Entry is one change of a partition's log.
 type Entry struct {
 	Kind        Kind
-	Partition   message.PartitionID
+	Partition   ids.PartitionID
 	LeaderEpoch int32
 	Offset      int64
 	// Batch is nil for all other kinds.
@@ -163,7 +163,7 @@ func decodeEntry(b []byte) (e Entry, rest []byte, ok bool) {
 		return e, b, false
 	}
 	e.LeaderEpoch = int32(binary.BigEndian.Uint32(b[8:]))
-	e.Partition = message.PartitionID{Topic: message.TopicID(b[16:32]), Index: int32(binary.BigEndian.Uint32(b[12:]))}
+	e.Partition = ids.PartitionID{Topic: ids.TopicID(b[16:32]), Index: int32(binary.BigEndian.Uint32(b[12:]))}
 	e.Offset = int64(binary.BigEndian.Uint64(b[32:]))
 	if length > 0 {
 		e.Batch = b[entrySize : entrySize+length : entrySize+length]

@@ -11,7 +11,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/ids"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -146,7 +147,7 @@ func (j *Journal) scanFiles(files []*file, s *scanner) error {
 
 // ReadPartition reads the entries of one partition from round first on, while the journal is in
 // use.
-func (j *Journal) ReadPartition(p message.PartitionID, first uint64) (PartitionReplay, error) {
+func (j *Journal) ReadPartition(p ids.PartitionID, first uint64) (PartitionReplay, error) {
 	s := newScanner(Checkpoint{FirstRound: first})
 	s.only = &p
 	for _, f := range j.live {
@@ -161,15 +162,15 @@ func (j *Journal) ReadPartition(p message.PartitionID, first uint64) (PartitionR
 }
 
 // LoadEntries reads the batches of entries from their files.
-func LoadEntries(refs []EntryRef) ([]message.JournalEntry, error) {
+func LoadEntries(refs []EntryRef) ([]logsync.JournalEntry, error) {
 	total := 0
 	for _, r := range refs {
 		total += r.length
 	}
 	slab := make([]byte, total)
-	entries := make([]message.JournalEntry, len(refs))
+	entries := make([]logsync.JournalEntry, len(refs))
 	for i, r := range refs {
-		entries[i] = message.JournalEntry{LeaderEpoch: r.LeaderEpoch, BaseOffset: r.Offset, MoveLogStart: r.Kind == MoveLogStart}
+		entries[i] = logsync.JournalEntry{LeaderEpoch: r.LeaderEpoch, BaseOffset: r.Offset, MoveLogStart: r.Kind == MoveLogStart}
 		if r.Kind != Batch {
 			continue
 		}

@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/ids"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -17,14 +17,14 @@ type scanner struct {
 	// synced.
 	files []*file
 	// only limits the scan to one partition; nil for all.
-	only *message.PartitionID
+	only *ids.PartitionID
 
 	partitions []PartitionReplay
-	index      map[message.PartitionID]int
+	index      map[ids.PartitionID]int
 }
 
 func newScanner(c Checkpoint) *scanner {
-	s := &scanner{firstRound: c.FirstRound, index: make(map[message.PartitionID]int, len(c.Partitions))}
+	s := &scanner{firstRound: c.FirstRound, index: make(map[ids.PartitionID]int, len(c.Partitions))}
 	for _, p := range c.Partitions {
 		*s.partition(p.Partition) = PartitionReplay{PartitionCheckpoint: p}
 	}
@@ -32,7 +32,7 @@ func newScanner(c Checkpoint) *scanner {
 }
 
 // partition returns the state of a partition. The pointer is valid until the next call.
-func (s *scanner) partition(p message.PartitionID) *PartitionReplay {
+func (s *scanner) partition(p ids.PartitionID) *PartitionReplay {
 	i, ok := s.index[p]
 	if !ok {
 		i = len(s.partitions)

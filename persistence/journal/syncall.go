@@ -3,7 +3,7 @@ package journal
 import (
 	"sync"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 )
 
 // SyncAll syncs the files, at most parallel at a time, and returns when it has tried all of them.
@@ -12,7 +12,7 @@ import (
 //
 // All of many files are written first, without waiting. Otherwise the file system's own journal,
 // which each sync waits for, is committed many times. A thousand files take half of the time.
-func SyncAll(files []message.Syncer, parallel int) []error {
+func SyncAll(files []logsync.Syncer, parallel int) []error {
 	errs := make([]error, len(files))
 	one := func(i int) {
 		errs[i] = files[i].Sync()
@@ -26,7 +26,7 @@ func SyncAll(files []message.Syncer, parallel int) []error {
 	}
 	if len(files) > parallel {
 		inParallel(len(files), writeBackParallel, func(i int) {
-			if f, ok := files[i].(message.WriteBacker); ok {
+			if f, ok := files[i].(logsync.WriteBacker); ok {
 				f.WriteBack()
 			}
 		})

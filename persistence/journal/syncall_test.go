@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 )
 
 // countedFile counts its syncs, and the files that were being written before the first sync.
@@ -32,7 +32,7 @@ func (f *countedFile) Sync() error {
 func TestSyncAllWritesManyFilesFirst(t *testing.T) {
 	for _, c := range []struct{ parallel, written int }{{1, 0}, {8, 100}, {100, 0}} {
 		var written atomic.Int32
-		files := make([]message.Syncer, 100)
+		files := make([]logsync.Syncer, 100)
 		for i := range files {
 			files[i] = &countedFile{written: &written}
 		}

@@ -13,7 +13,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -40,7 +40,7 @@ const (
 )
 
 // appendAbort appends an entry. sum is the checksum of the entries before it.
-func appendAbort(b []byte, a message.AbortedTxn, sum uint32) ([]byte, uint32) {
+func appendAbort(b []byte, a logview.AbortedTxn, sum uint32) ([]byte, uint32) {
 	at := len(b)
 	b = binary.BigEndian.AppendUint16(b, 0)
 	for _, v := range []int64{a.ProducerID, a.FirstOffset, a.LastOffset, a.LastStableOffset} {
@@ -51,7 +51,7 @@ func appendAbort(b []byte, a message.AbortedTxn, sum uint32) ([]byte, uint32) {
 	return b, crc32.Update(own, record.Castagnoli, b[at+abortSumAt:])
 }
 
-func encodeAborts(all []message.AbortedTxn) (b []byte, sum uint32) {
+func encodeAborts(all []logview.AbortedTxn) (b []byte, sum uint32) {
 	b = make([]byte, 0, abortSize*len(all))
 	for _, a := range all {
 		b, sum = appendAbort(b, a, sum)
@@ -61,11 +61,11 @@ func encodeAborts(all []message.AbortedTxn) (b []byte, sum uint32) {
 
 // decodeAborts returns the entries up to the first that is bad or out of order. whole reports that
 // there is none.
-func decodeAborts(b []byte) (all []message.AbortedTxn, whole bool) {
+func decodeAborts(b []byte) (all []logview.AbortedTxn, whole bool) {
 	sum, last := uint32(0), int64(-1)
 	for ; len(b) >= abortSize; b = b[abortSize:] {
 		field := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
-		a := message.AbortedTxn{ProducerID: field(2), FirstOffset: field(10), LastOffset: field(18), LastStableOffset: field(26)}
+		a := logview.AbortedTxn{ProducerID: field(2), FirstOffset: field(10), LastOffset: field(18), LastStableOffset: field(26)}
 		sum = crc32.Update(sum, record.Castagnoli, b[:abortSumAt])
 		version := binary.BigEndian.Uint16(b)
 		if sum != binary.BigEndian.Uint32(b[abortSumAt:]) || version != 0 || a.ProducerID < 0 || a.FirstOffset < 0 || a.FirstOffset > a.LastOffset || a.LastOffset <= last || a.LastStableOffset > a.LastOffset+1 {
@@ -79,7 +79,7 @@ func decodeAborts(b []byte) (all []message.AbortedTxn, whole bool) {
 
 // aborts is the active segment's index of aborted transactions, and what is missing in all indexes.
 type aborts struct {
-	list []message.AbortedTxn // only appended to, so that a view may keep a prefix
+	list []logview.AbortedTxn // only appended to, so that a view may keep a prefix
 	sum  uint32               // of the file
 	// unindexed are the offsets of the abort markers in all segments that have no entry, in
 	// ascending order.
@@ -88,12 +88,12 @@ type aborts struct {
 
 // AppendAbort is Append for an abort marker. After an error the log has neither the marker nor the
 // entry.
-func (l *Log) AppendAbort(b record.Batch, a message.AbortedTxn, now time.Time) error {
+func (l *Log) AppendAbort(b record.Batch, a logview.AbortedTxn, now time.Time) error {
 	return l.append(b, &a, now)
 }
 
 // writeAbort writes an entry to the active segment's index. It counts once the marker is written.
-func (l *Log) writeAbort(a message.AbortedTxn) (sum uint32, err error) {
+func (l *Log) writeAbort(a logview.AbortedTxn) (sum uint32, err error) {
 	f, err := l.openAborts(l.active())
 	if err != nil {
 		return 0, err
@@ -135,7 +135,7 @@ func (l *Log) openAborts(seg *segment) (vfs.File, error) {
 }
 
 // saveAborts writes a segment's index again.
-func (l *Log) saveAborts(seg *segment, all []message.AbortedTxn) error {
+func (l *Log) saveAborts(seg *segment, all []logview.AbortedTxn) error {
 	if len(all) == 0 && !seg.hasAborts {
 		return nil
 	}
@@ -152,7 +152,7 @@ func (l *Log) saveAborts(seg *segment, all []message.AbortedTxn) error {
 }
 
 // setAborts replaces the entries of the active segment.
-func (l *Log) setAborts(all []message.AbortedTxn) {
+func (l *Log) setAborts(all []logview.AbortedTxn) {
 	_, sum := encodeAborts(all)
 	l.aborts.list = slices.Clip(all)
 	l.aborts.sum = sum
@@ -160,7 +160,7 @@ func (l *Log) setAborts(all []message.AbortedTxn) {
 
 // cutAborts removes the entries at or above an offset from the active segment's index, and the
 // unindexed markers there.
-func (l *Log) cutAborts(of []message.AbortedTxn, offset int64) error {
+func (l *Log) cutAborts(of []logview.AbortedTxn, offset int64) error {
 	n := sort.Search(len(of), func(i int) bool { return of[i].LastOffset >= offset })
 	l.setAborts(slices.Clone(of[:n]))
 	at, _ := slices.BinarySearch(l.aborts.unindexed, offset)
@@ -182,20 +182,20 @@ func (l *Log) AbortIndexIncomplete() bool { return len(l.aborts.unindexed) > 0 }
 // IndexAborted completes the index of aborted transactions. It takes the missing entries from
 // known, and reads the log for the others, from where the first transaction may begin that was open
 // then. UnsyncedFiles then has the files that it changed.
-func (l *Log) IndexAborted(known []message.AbortedTxn) error {
+func (l *Log) IndexAborted(known []logview.AbortedTxn) error {
 	missing := l.aborts.unindexed
 	l.aborts.unindexed = nil
 	if len(missing) == 0 {
 		return nil
 	}
-	found := slices.DeleteFunc(slices.Clone(known), func(a message.AbortedTxn) bool { return !contains(missing, a.LastOffset) })
+	found := slices.DeleteFunc(slices.Clone(known), func(a logview.AbortedTxn) bool { return !contains(missing, a.LastOffset) })
 	if len(found) < len(missing) {
 		var err error
-		found, err = l.view(message.Bounds{}).scanAborts(missing[0], l.end)
+		found, err = l.view(logview.Bounds{}).scanAborts(missing[0], l.end)
 		if err != nil {
 			return err
 		}
-		found = slices.DeleteFunc(found, func(a message.AbortedTxn) bool { return !contains(missing, a.LastOffset) })
+		found = slices.DeleteFunc(found, func(a logview.AbortedTxn) bool { return !contains(missing, a.LastOffset) })
 	}
 	for len(found) > 0 {
 		i := l.segmentAt(found[0].LastOffset)
@@ -217,18 +217,18 @@ func contains(sorted []int64, offset int64) bool {
 }
 
 // addAborts adds entries to a segment's index.
-func (l *Log) addAborts(i int, more []message.AbortedTxn) error {
+func (l *Log) addAborts(i int, more []logview.AbortedTxn) error {
 	seg, have := l.layout.segments[i], l.aborts.list
 	if seg != l.active() {
 		var err error
-		have, err = l.view(message.Bounds{}).abortsOf(i)
+		have, err = l.view(logview.Bounds{}).abortsOf(i)
 		if err != nil {
 			return err
 		}
 	}
 	all := append(slices.Clone(have), more...)
-	slices.SortFunc(all, func(a, b message.AbortedTxn) int { return cmp.Compare(a.LastOffset, b.LastOffset) })
-	all = slices.CompactFunc(all, func(a, b message.AbortedTxn) bool { return a.LastOffset == b.LastOffset })
+	slices.SortFunc(all, func(a, b logview.AbortedTxn) int { return cmp.Compare(a.LastOffset, b.LastOffset) })
+	all = slices.CompactFunc(all, func(a, b logview.AbortedTxn) bool { return a.LastOffset == b.LastOffset })
 	if seg == l.active() {
 		l.setAborts(all)
 	} else {
@@ -239,7 +239,7 @@ func (l *Log) addAborts(i int, more []message.AbortedTxn) error {
 
 // loadAborts reads a segment's index file. whole is false if the file is damaged; the first entries
 // may be valid then.
-func (s *segment) loadAborts() (all []message.AbortedTxn, whole bool, err error) {
+func (s *segment) loadAborts() (all []logview.AbortedTxn, whole bool, err error) {
 	f, err := s.aborts.open()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, true, nil
@@ -262,7 +262,7 @@ func (s *segment) loadAborts() (all []message.AbortedTxn, whole bool, err error)
 
 // abortsOf returns the entries of a segment. If a sealed segment's file is damaged, it reads the
 // log for them.
-func (v *view) abortsOf(i int) ([]message.AbortedTxn, error) {
+func (v *view) abortsOf(i int) ([]logview.AbortedTxn, error) {
 	if i == len(v.layout.segments)-1 {
 		return v.aborted, nil
 	}
@@ -285,14 +285,14 @@ func (v *view) abortsOf(i int) ([]message.AbortedTxn, error) {
 }
 
 // scanAborts reads the log for the abort markers in a range of offsets.
-func (v *view) scanAborts(from, limit int64) (found []message.AbortedTxn, err error) {
+func (v *view) scanAborts(from, limit int64) (found []logview.AbortedTxn, err error) {
 	k := openTxns{}
 	err = v.walkAll(v.lastStableBefore(from), limit, (*walker).checkedBatch, func(b record.Batch, _ *walker) bool {
 		if a, aborts := k.add(b); aborts && a.LastOffset >= from {
 			found = append(found, a)
 		}
 		return true
-	}, func(message.Damaged) {}, nil)
+	}, func(logview.Damaged) {}, nil)
 	return found, err
 }
 
@@ -320,7 +320,7 @@ func (v *view) lastStableBefore(from int64) int64 {
 type openTxns map[int64]int64
 
 // add takes note of a batch. If it is an abort marker, a is its entry and aborts is true.
-func (k openTxns) add(b record.Batch) (a message.AbortedTxn, aborts bool) {
+func (k openTxns) add(b record.Batch) (a logview.AbortedTxn, aborts bool) {
 	id, attributes := b.ProducerID(), b.Attributes()
 	if id < 0 || !attributes.Has(record.Transactional) {
 		return a, false
@@ -340,7 +340,7 @@ func (k openTxns) add(b record.Batch) (a message.AbortedTxn, aborts bool) {
 	if m.Type == record.Commit {
 		return a, false
 	}
-	a = message.AbortedTxn{ProducerID: id, FirstOffset: b.BaseOffset(), LastOffset: b.BaseOffset(), LastStableOffset: b.BaseOffset() + 1}
+	a = logview.AbortedTxn{ProducerID: id, FirstOffset: b.BaseOffset(), LastOffset: b.BaseOffset(), LastStableOffset: b.BaseOffset() + 1}
 	if open {
 		a.FirstOffset = first
 	}
@@ -363,12 +363,12 @@ func isAbortMarker(b record.Batch) bool {
 // to, which is at most the last stable offset. They are in the order of their markers. The markers
 // may be anywhere later: after a restart even above the high watermark, which was higher before.
 // Transactions without a batch are left out.
-func (v *view) AbortedTxns(from, to int64) (found []message.AbortedTxn, err error) {
+func (v *view) AbortedTxns(from, to int64) (found []logview.AbortedTxn, err error) {
 	for i := v.layout.segmentAt(from); i < len(v.layout.segments); i++ {
 		all, err := v.abortsOf(i)
 		if seg := v.layout.segments[i]; err != nil {
 			if seg.log.removed.Load() {
-				err = message.ErrOffsetOutOfRange
+				err = logview.ErrOffsetOutOfRange
 			}
 			return nil, fmt.Errorf("the aborted transactions of %s: %w", seg.log.path(), err)
 		}

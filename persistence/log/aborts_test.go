@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -68,7 +68,7 @@ func (m *model) appendTxn(t *rapid.T) {
 
 // replayTxns returns a function that goes on with the transactions that are open after the model's
 // batches.
-func (m *model) replayTxns() func(record.Batch) (message.AbortedTxn, bool) {
+func (m *model) replayTxns() func(record.Batch) (logview.AbortedTxn, bool) {
 	k := openTxns{}
 	for _, b := range m.batches {
 		k.add(b)
@@ -79,7 +79,7 @@ func (m *model) replayTxns() func(record.Batch) (message.AbortedTxn, bool) {
 // completeIndex completes the index as the partition does after it has opened a log: it knows some
 // of the markers.
 func (m *model) completeIndex(t *rapid.T) {
-	var known []message.AbortedTxn
+	var known []logview.AbortedTxn
 	k := openTxns{}
 	from := m.boundary(t, "known from")
 	for _, b := range m.batches {
@@ -95,12 +95,12 @@ func (m *model) completeIndex(t *rapid.T) {
 // S34: aborted_transactions overlapping the returned range.
 func (m *model) checkAborted(t *rapid.T, visible []record.Batch) {
 	from, to := rapid.Int64Range(m.start, m.end).Draw(t, "from"), m.boundary(t, "to")
-	v := m.log.View(message.Bounds{HighWatermark: m.end})
+	v := m.log.View(logview.Bounds{HighWatermark: m.end})
 	found, err := v.AbortedTxns(from, to)
 	if err != nil {
 		t.Fatalf("AbortedTxns(%d, %d): %v", from, to, err)
 	}
-	k, ended := openTxns{}, map[int64]message.AbortedTxn{}
+	k, ended := openTxns{}, map[int64]logview.AbortedTxn{}
 	for _, b := range m.batches {
 		if a, aborts := k.add(b); aborts {
 			ended[a.LastOffset] = a
@@ -123,8 +123,8 @@ func (m *model) checkAborted(t *rapid.T, visible []record.Batch) {
 	}
 }
 
-func values(all map[int64]message.AbortedTxn) func(func(message.AbortedTxn) bool) {
-	return func(yield func(message.AbortedTxn) bool) {
+func values(all map[int64]logview.AbortedTxn) func(func(logview.AbortedTxn) bool) {
+	return func(yield func(logview.AbortedTxn) bool) {
 		for _, a := range all {
 			if !yield(a) {
 				return
@@ -133,12 +133,12 @@ func values(all map[int64]message.AbortedTxn) func(func(message.AbortedTxn) bool
 	}
 }
 
-func covering(all []message.AbortedTxn, b record.Batch) (message.AbortedTxn, bool) {
-	i := slices.IndexFunc(all, func(a message.AbortedTxn) bool {
+func covering(all []logview.AbortedTxn, b record.Batch) (logview.AbortedTxn, bool) {
+	i := slices.IndexFunc(all, func(a logview.AbortedTxn) bool {
 		return a.ProducerID == b.ProducerID() && a.FirstOffset <= b.BaseOffset() && b.BaseOffset() < a.LastOffset
 	})
 	if i < 0 {
-		return message.AbortedTxn{}, false
+		return logview.AbortedTxn{}, false
 	}
 	return all[i], true
 }
@@ -146,7 +146,7 @@ func covering(all []message.AbortedTxn, b record.Batch) (message.AbortedTxn, boo
 // FuzzAborts: the entries read from an index of aborted transactions ascend, and are encoded to the
 // same bytes.
 func FuzzAborts(f *testing.F) {
-	good, _ := encodeAborts([]message.AbortedTxn{{ProducerID: 1, FirstOffset: 2, LastOffset: 5, LastStableOffset: 6}, {ProducerID: 7, FirstOffset: 3, LastOffset: 9, LastStableOffset: 3}})
+	good, _ := encodeAborts([]logview.AbortedTxn{{ProducerID: 1, FirstOffset: 2, LastOffset: 5, LastStableOffset: 6}, {ProducerID: 7, FirstOffset: 3, LastOffset: 9, LastStableOffset: 3}})
 	f.Add(good)
 	f.Add(good[:60])
 	f.Add([]byte{})
@@ -161,10 +161,10 @@ func FuzzAborts(f *testing.F) {
 
 // abortedLog returns a log in which producer 1 has aborted twice and producer 2 once, in two
 // segments.
-func abortedLog(t *testing.T) (*vfs.MemoryFS, *Log, []message.AbortedTxn) {
+func abortedLog(t *testing.T) (*vfs.MemoryFS, *Log, []logview.AbortedTxn) {
 	fs := vfs.Memory(vfs.MemoryOptions{})
 	l, _ := mustOpen(t, Options{FS: fs, Config: small(400)})
-	var all []message.AbortedTxn
+	var all []logview.AbortedTxn
 	k := openTxns{}
 	add := func(b record.Batch) {
 		if a, aborts := k.add(b); aborts {
@@ -189,12 +189,12 @@ func abortedLog(t *testing.T) (*vfs.MemoryFS, *Log, []message.AbortedTxn) {
 	return fs, l, all
 }
 
-func aborted(t *testing.T, l *Log) []message.AbortedTxn {
+func aborted(t *testing.T, l *Log) []logview.AbortedTxn {
 	t.Helper()
 	if err := l.IndexAborted(nil); err != nil {
 		t.Fatal(err)
 	}
-	found, err := l.View(message.Bounds{HighWatermark: l.End()}).AbortedTxns(0, l.End())
+	found, err := l.View(logview.Bounds{HighWatermark: l.End()}).AbortedTxns(0, l.End())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -246,7 +246,7 @@ func TestAnEntryWithoutItsMarkerIsRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	fs.Inject(vfs.Fault{Op: vfs.OpWrite, Path: l.active().log.path(), Err: vfs.ErrDiskFull})
-	a := message.AbortedTxn{ProducerID: 5, FirstOffset: base, LastOffset: base + 1, LastStableOffset: base + 2}
+	a := logview.AbortedTxn{ProducerID: 5, FirstOffset: base, LastOffset: base + 1, LastStableOffset: base + 2}
 	if err := l.AppendAbort(markerOf(t, base+1, 1, 5, false), a, epoch0); err == nil {
 		t.Fatal("it was written")
 	}

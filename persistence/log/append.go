@@ -8,7 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -23,7 +24,7 @@ func (l *Log) Append(b record.Batch, now time.Time) error { return l.append(b, n
 
 // append is Append with an entry for the index of aborted transactions, if the batch is an abort
 // marker and the caller has its entry.
-func (l *Log) append(b record.Batch, aborted *message.AbortedTxn, now time.Time) error {
+func (l *Log) append(b record.Batch, aborted *logview.AbortedTxn, now time.Time) error {
 	if err := l.checkAppend(b); err != nil {
 		return err
 	}
@@ -55,7 +56,7 @@ func (l *Log) append(b record.Batch, aborted *message.AbortedTxn, now time.Time)
 
 // writeWithAbort writes a batch, and before it its entry in the index of aborted transactions: both
 // or neither. An abort marker without an entry is noted as unindexed.
-func (l *Log) writeWithAbort(b record.Batch, aborted *message.AbortedTxn) error {
+func (l *Log) writeWithAbort(b record.Batch, aborted *logview.AbortedTxn) error {
 	if aborted == nil {
 		err := l.write(b)
 		if err == nil && isAbortMarker(b) {
@@ -236,15 +237,15 @@ func (l *Log) seal(seg *segment, bound int64) {
 // unsynced is what has to be synced: nearly always only the active segment's file.
 type unsynced struct {
 	active     bool // the active segment's file
-	activeOnly []message.Syncer
-	files      []message.Syncer // other files
+	activeOnly []logsync.Syncer
+	files      []logsync.Syncer // other files
 	dir        bool
 	parents    bool // the directories above it, too
 }
 
 // add notes that a file other than the active segment's is unsynced.
 func (d *unsynced) add(h *handle) {
-	if !slices.Contains(d.files, message.Syncer(h)) {
+	if !slices.Contains(d.files, logsync.Syncer(h)) {
 		d.files = append(d.files, h)
 	}
 }
@@ -252,7 +253,7 @@ func (d *unsynced) add(h *handle) {
 // setActive notes that another file is the active segment's.
 func (d *unsynced) setActive(h *handle) {
 	d.active = false
-	d.activeOnly = []message.Syncer{h}
+	d.activeOnly = []logsync.Syncer{h}
 }
 
 // sealActive moves the active segment's file to the other files, before another file becomes
@@ -268,7 +269,7 @@ func (d *unsynced) sealActive() {
 // to make the log durable: first files, then directories. The caller must not change the slice. The
 // Syncers outlive the log: they can be synced after Close, and the sync of a removed file does
 // nothing.
-func (l *Log) UnsyncedFiles() []message.Syncer {
+func (l *Log) UnsyncedFiles() []logsync.Syncer {
 	d := &l.unsynced
 	if d.files == nil && !d.dir && !d.parents {
 		if !d.active {

@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -36,7 +36,7 @@ func BenchmarkAppend(b *testing.B) {
 			for b.Loop() {
 				fill(b, l, batch)
 				l.UnsyncedFiles()
-				l.View(message.Bounds{HighWatermark: l.End()})
+				l.View(logview.Bounds{HighWatermark: l.End()})
 			}
 		})
 	}
@@ -47,11 +47,11 @@ func BenchmarkRead(b *testing.B) {
 	for range 100_000 {
 		fill(b, l, batch)
 	}
-	l.View(message.Bounds{HighWatermark: l.End()})
+	l.View(logview.Bounds{HighWatermark: l.End()})
 	for range 10 {
 		fill(b, l, batch)
 	}
-	v := l.View(message.Bounds{HighWatermark: l.End()})
+	v := l.View(logview.Bounds{HighWatermark: l.End()})
 	for name, offset := range map[string]func(i int64) int64{
 		"Fresh":  func(int64) int64 { return l.End() - 10 },
 		"Tail":   func(int64) int64 { return l.End() - 1 },
@@ -76,7 +76,7 @@ func BenchmarkReadInside(b *testing.B) {
 	for range 10_000 {
 		fill(b, l, batch)
 	}
-	v := l.View(message.Bounds{HighWatermark: l.End()})
+	v := l.View(logview.Bounds{HighWatermark: l.End()})
 	b.ReportAllocs()
 	for i := int64(0); b.Loop(); i++ {
 		if s, err := v.Read(i*7919%10_000*count+1, math.MaxInt64, 1, true); err != nil || s.Bytes == 0 {

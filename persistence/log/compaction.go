@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -35,7 +35,7 @@ type CompactionOptions struct {
 	KeepTombstonesFrom int64
 	// Producers are the producers that the partition remembers, with the offsets of their last
 	// batches. Those batches stay, or at least their headers.
-	Producers map[int64]message.ProducerOffsets
+	Producers map[int64]logview.ProducerOffsets
 	Now       time.Time
 	// Deleted are removed, too; nil: none. With OnlyDeleted no other record is, and segments without
 	// any stay as they are.
@@ -127,7 +127,7 @@ func (l *Log) StartCompaction(o CompactionOptions) (*Compaction, error) {
 	if l.broken != nil {
 		return nil, l.broken
 	}
-	c := &Compaction{dir: l.dir, view: l.view(message.Bounds{}), rules: l.layout.rules, maxSegmentBytes: l.config.SegmentBytes, options: o, firstDirty: max(l.compaction.firstDirty, l.start), state: l.compaction, lastEpoch: anyEpoch}
+	c := &Compaction{dir: l.dir, view: l.view(logview.Bounds{}), rules: l.layout.rules, maxSegmentBytes: l.config.SegmentBytes, options: o, firstDirty: max(l.compaction.firstDirty, l.start), state: l.compaction, lastEpoch: anyEpoch}
 	c.rules.gaps = true
 	c.dirtyProducers = map[int64]producerBatches{}
 	c.openTxns = map[int64]bool{}
@@ -162,7 +162,7 @@ func (c *Compaction) dirtySegments() []*segment {
 
 // Step works until it has read and written about as many bytes, or until a new segment is ready for
 // Swap. It returns whether the pass is over, and how many bytes it has read and written. Its errors
-// are ErrCanceled; a *message.Damaged, since damaged segments are not rewritten; ErrTooManyKeys;
+// are ErrCanceled; a *logview.Damaged, since damaged segments are not rewritten; ErrTooManyKeys;
 // and those of the file system.
 func (c *Compaction) Step(bytes int64) (over bool, moved int64, err error) {
 	c.mu.Lock()
@@ -509,7 +509,7 @@ type abortedTxns map[int64][]offsetRange
 
 type offsetRange struct{ from, to int64 }
 
-func (t *abortedTxns) add(all []message.AbortedTxn) {
+func (t *abortedTxns) add(all []logview.AbortedTxn) {
 	for _, a := range all {
 		if *t == nil {
 			*t = abortedTxns{}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/snapshot"
 )
 
@@ -126,7 +126,7 @@ func (r *recovery) loadCompactionState(names []string) error {
 	l.compaction, err = decodeCompactionState(b)
 	if err != nil {
 		l.compaction = compactionState{exists: true, rewrittenBelow: r.recoveryPoint, compactedThrough: r.recoveryPoint, swap: noSwap}
-		r.report.Quarantine = append(r.report.Quarantine, message.Damaged{File: l.dir.path(cleanedName), Why: "the compaction state cannot be read"})
+		r.report.Quarantine = append(r.report.Quarantine, logview.Damaged{File: l.dir.path(cleanedName), Why: "the compaction state cannot be read"})
 	}
 	l.layout.rules = l.rules()
 	return nil

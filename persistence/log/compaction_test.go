@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -57,7 +58,7 @@ func TestEveryOffsetOfACompactedLogIsRead(t *testing.T) {
 		d.write(60)
 		d.clean(d.options())
 		all := contents(t, l)
-		v := l.View(message.Bounds{HighWatermark: l.End()})
+		v := l.View(logview.Bounds{HighWatermark: l.End()})
 		for o := range l.End() {
 			i := slices.IndexFunc(all, func(b record.Batch) bool { return b.LastOffset() >= o })
 			raw, s, err := at(v, o)
@@ -158,12 +159,12 @@ func TestAJournalIsNotReplayedOverWhatWasCompacted(t *testing.T) {
 	fs := vfs.Memory(vfs.MemoryOptions{})
 	l, _ := mustOpen(t, keyed(fs, 900))
 	d := newDiary(t, l, 3)
-	var entries []message.JournalEntry
+	var entries []logsync.JournalEntry
 	for range 60 {
 		d.write(1)
 	}
 	for _, b := range contents(t, l) {
-		entries = append(entries, message.JournalEntry{LeaderEpoch: b.LeaderEpoch(), BaseOffset: b.BaseOffset(), Batch: b})
+		entries = append(entries, logsync.JournalEntry{LeaderEpoch: b.LeaderEpoch(), BaseOffset: b.BaseOffset(), Batch: b})
 	}
 	d.clean(d.options())
 	before := contents(t, l)
@@ -182,7 +183,7 @@ func TestAJournalIsNotReplayedOverWhatWasCompacted(t *testing.T) {
 	if again.compaction.rewrittenBelow > cut || again.FirstDirty() > cut {
 		t.Fatalf("cut to %d: %+v", cut, again.compaction)
 	}
-	if err := again.ReplayJournal([]message.JournalEntry{{BaseOffset: cut}}, epoch0); err != nil {
+	if err := again.ReplayJournal([]logsync.JournalEntry{{BaseOffset: cut}}, epoch0); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -269,7 +270,7 @@ func TestAbortedRecordsAreRemoved(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		a := message.AbortedTxn{ProducerID: producer, FirstOffset: begun[producer], LastOffset: l.End(), LastStableOffset: l.End() + 1}
+		a := logview.AbortedTxn{ProducerID: producer, FirstOffset: begun[producer], LastOffset: l.End(), LastStableOffset: l.End() + 1}
 		if delete(begun, producer); how == record.Abort {
 			err = l.AppendAbort(batch, a, epoch0)
 		} else {
@@ -280,8 +281,8 @@ func TestAbortedRecordsAreRemoved(t *testing.T) {
 		}
 		d.bytes[batch.BaseOffset()] = batch.NextOffset()
 	}
-	aborted := func(l *Log) []message.AbortedTxn {
-		found, err := l.view(message.Bounds{HighWatermark: l.End(), LastStableOffset: l.End()}).AbortedTxns(0, l.End())
+	aborted := func(l *Log) []logview.AbortedTxn {
+		found, err := l.view(logview.Bounds{HighWatermark: l.End(), LastStableOffset: l.End()}).AbortedTxns(0, l.End())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -304,7 +305,7 @@ func TestAbortedRecordsAreRemoved(t *testing.T) {
 	for range 5 {
 		put(-1, "filler", "x")
 	}
-	before, old := aborted(l), l.view(message.Bounds{HighWatermark: l.End(), LastStableOffset: l.End()})
+	before, old := aborted(l), l.view(logview.Bounds{HighWatermark: l.End(), LastStableOffset: l.End()})
 	mustSync(t, l.UnsyncedFiles())
 	d.clean(d.options())
 	d.clean(d.options()) // segments are merged
@@ -368,7 +369,7 @@ func TestReadersKeepReplacedSegments(t *testing.T) {
 		d := newDiary(t, l, 2)
 		d.write(50)
 		before := contents(t, l)
-		v := l.View(message.Bounds{HighWatermark: l.End()})
+		v := l.View(logview.Bounds{HighWatermark: l.End()})
 		d.clean(d.options())
 		d.write(10)
 		d.clean(d.options())
@@ -390,7 +391,7 @@ func TestReadersKeepReplacedSegments(t *testing.T) {
 		if err := drop(); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := at(v, 0); err == nil || errors.Is(err, message.ErrOffsetOutOfRange) || errors.Is(err, io.EOF) {
+		if _, _, err := at(v, 0); err == nil || errors.Is(err, logview.ErrOffsetOutOfRange) || errors.Is(err, io.EOF) {
 			t.Fatalf("%s: the files are gone: %v", name, err)
 		}
 		d.check(l, name, false)
@@ -435,7 +436,7 @@ func TestDamageIsNotCompactedAway(t *testing.T) {
 	}
 	c, _ := l.StartCompaction(d.options())
 	err := pass(l, c, 1000)
-	if damage, ok := errors.AsType[*message.Damaged](err); !ok || damage.File != l.layout.segments[1].log.path() {
+	if damage, ok := errors.AsType[*logview.Damaged](err); !ok || damage.File != l.layout.segments[1].log.path() {
 		t.Fatalf("a pass over damage: %v", err)
 	}
 }

@@ -5,7 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -23,8 +24,8 @@ func TestAMissingSegmentIsDamage(t *testing.T) {
 	if !equal(contents(t, l), append(want[:from:from], want[to:]...)) {
 		t.Errorf("%d batches are left", len(contents(t, l)))
 	}
-	_, _, err := at(l.View(message.Bounds{}), from+1)
-	if d, ok := errors.AsType[*message.Damaged](err); !ok || d.First != from || d.Next != to {
+	_, _, err := at(l.View(logview.Bounds{}), from+1)
+	if d, ok := errors.AsType[*logview.Damaged](err); !ok || d.First != from || d.Next != to {
 		t.Errorf("in it: %v", err)
 	}
 }
@@ -50,7 +51,7 @@ func TestTheEndNeverGoesBelowTheRecoveryPoint(t *testing.T) {
 			if !equal(contents(t, again), want) || r.Cut != 0 {
 				t.Fatalf("point %d: %d batches, %+v", point, len(contents(t, again)), r)
 			}
-			if _, _, err := at(again.View(message.Bounds{}), 9); err == nil {
+			if _, _, err := at(again.View(logview.Bounds{}), 9); err == nil {
 				t.Fatalf("offset 9 was read")
 			}
 		}
@@ -89,7 +90,7 @@ func TestATruncationUndoneByACrashIsNoDamage(t *testing.T) {
 	if err := l.Scan(0, func(record.Batch) bool { return true }); err != nil || !equal(contents(t, l), want) {
 		t.Fatalf("%d batches: %v", len(contents(t, l)), err)
 	}
-	if _, s, err := at(l.View(message.Bounds{}), 0); err != nil || s.Next != 10 {
+	if _, s, err := at(l.View(logview.Bounds{}), 0); err != nil || s.Next != 10 {
 		t.Fatalf("%+v, %v", s, err)
 	}
 	if list, err := l.Segments(); err != nil || list[0].Next != 10 || list[0].Damaged != nil {
@@ -140,10 +141,10 @@ func TestMissingFirstSegmentsAreDamage(t *testing.T) {
 			t.Fatalf("%d to %d: %+v", l.Start(), l.End(), r)
 		}
 		mustSync(t, r.Unsynced)
-		v := l.View(message.Bounds{})
+		v := l.View(logview.Bounds{})
 		for _, offset := range []int64{0, from - 1} {
 			_, _, err := at(v, offset)
-			if d, ok := errors.AsType[*message.Damaged](err); !ok || d.First != 0 || d.Next != from {
+			if d, ok := errors.AsType[*logview.Damaged](err); !ok || d.First != 0 || d.Next != from {
 				t.Errorf("at %d: %v", offset, err)
 			}
 		}
@@ -167,10 +168,10 @@ func TestReplaySkipsAMissingSegment(t *testing.T) {
 	if err := fs.Remove(gone.log.path()); err != nil {
 		t.Fatal(err)
 	}
-	var redo []message.JournalEntry
+	var redo []logsync.JournalEntry
 	more := batchOf(t, 30, 1, record.None, 10, 1)
 	for _, b := range append(all[gone.base-1:30:30], more) {
-		redo = append(redo, message.JournalEntry{LeaderEpoch: 1, BaseOffset: b.BaseOffset(), Batch: b})
+		redo = append(redo, logsync.JournalEntry{LeaderEpoch: 1, BaseOffset: b.BaseOffset(), Batch: b})
 	}
 	l, _ = mustOpen(t, Options{FS: fs, RecoveryPoint: 30, Config: small(1000)})
 	if err := l.ReplayJournal(redo, epoch0); err != nil {

@@ -1,13 +1,13 @@
 package log
 
-import "github.com/troupe-broker/troupe/actors/message"
+import "github.com/troupe-broker/troupe/persistence/seqset"
 
 // DeletedRecords are records that a pass removes whatever their keys are.
 type DeletedRecords struct {
-	Sequences message.SequenceSet
+	Sequences seqset.Set
 	// Removed are those that an earlier pass has removed below the offset RemovedBelow. If some are
 	// missing here, a pass only does more work.
-	Removed      message.SequenceSet
+	Removed      seqset.Set
 	RemovedBelow int64
 }
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/persistence/seqset"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -19,7 +19,7 @@ func TestOnlyDeletedRecordsAreRemoved(t *testing.T) {
 		d := newDiary(t, l, seed)
 		d.write(80)
 		first := l.layout.segments[0]
-		deleted := &DeletedRecords{Sequences: message.SequenceSet{}}
+		deleted := &DeletedRecords{Sequences: seqset.Set{}}
 		var want []int64
 		for offset := range l.End() {
 			if offset >= first.bound && d.r.IntN(3) > 0 {
@@ -67,7 +67,7 @@ func TestDeletedRecordsUncoverNoOlderOnes(t *testing.T) {
 		}
 		options := d.options()
 		options.DedupeBufferBytes = 240
-		options.Deleted = &DeletedRecords{Sequences: message.SequenceSet{}}
+		options.Deleted = &DeletedRecords{Sequences: seqset.Set{}}
 		for _, offset := range last {
 			options.Deleted.Sequences.Add(uint64(offset) + 1)
 		}

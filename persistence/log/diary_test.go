@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -85,9 +85,9 @@ func (d *diary) append(b *record.Builder) record.Batch {
 }
 
 func (d *diary) options() CompactionOptions {
-	o := CompactionOptions{End: math.MaxInt64, DedupeBufferBytes: 1 << 20, Producers: map[int64]message.ProducerOffsets{}, DeleteRetention: time.Hour, Now: epoch0}
+	o := CompactionOptions{End: math.MaxInt64, DedupeBufferBytes: 1 << 20, Producers: map[int64]logview.ProducerOffsets{}, DeleteRetention: time.Hour, Now: epoch0}
 	for id, base := range d.last {
-		o.Producers[id] = message.ProducerOffsets{FirstBatch: base, LastBatch: base, LastMarker: -1}
+		o.Producers[id] = logview.ProducerOffsets{FirstBatch: base, LastBatch: base, LastMarker: -1}
 	}
 	return o
 }

@@ -1,7 +1,7 @@
 package log
 
 import (
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -82,7 +82,7 @@ func (c *Compaction) filterMarker(b record.Batch, header bool) (record.Batch, er
 // producerBatches has the offsets of a producer's last batches, in ascending order, and of its last
 // marker.
 type producerBatches struct {
-	batches [message.RememberedBatches]int64
+	batches [logview.RememberedBatches]int64
 	count   int
 	marker  int64
 }
@@ -97,7 +97,7 @@ func (c *Compaction) noteProducer(b record.Batch) {
 	switch {
 	case b.Attributes().Has(record.Control):
 		m.marker = b.BaseOffset()
-	case m.count == message.RememberedBatches:
+	case m.count == logview.RememberedBatches:
 		copy(m.batches[:], m.batches[1:])
 		m.count--
 		fallthrough
@@ -127,7 +127,7 @@ func (c *Compaction) isRemembered(b record.Batch) bool {
 		return marker && b.BaseOffset() == last.LastMarker || !marker && last.FirstBatch >= 0 && b.BaseOffset() >= last.FirstBatch
 	}
 	m := c.dirtyProducers[b.ProducerID()]
-	return marker && b.BaseOffset() >= m.marker || !marker && (m.count < message.RememberedBatches || b.BaseOffset() >= m.batches[0])
+	return marker && b.BaseOffset() >= m.marker || !marker && (m.count < logview.RememberedBatches || b.BaseOffset() >= m.batches[0])
 }
 
 // emptyBatch returns only the header of a batch, if that has to remain, and otherwise nil.

@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -56,10 +56,10 @@ func FuzzRecover(f *testing.F) {
 }
 
 func use(t *testing.T, l *Log) {
-	v := l.View(message.Bounds{})
+	v := l.View(logview.Bounds{})
 	for offset := l.Start(); offset < min(l.End(), 300); offset++ {
 		b, s, err := at(v, offset)
-		if _, damaged := errors.AsType[*message.Damaged](err); err != nil && !damaged {
+		if _, damaged := errors.AsType[*logview.Damaged](err); err != nil && !damaged {
 			t.Fatalf("Read(%d): %v", offset, err)
 		}
 		if _, bad := record.CheckHeader(b); err == nil && (bad != nil || s.Next <= offset) {

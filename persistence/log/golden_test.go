@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -54,8 +54,8 @@ func (s *scene) run(d *datadriven.TestData) string {
 		s.log.SetStart(n)
 		_, err = s.log.DeleteOld(Retention{Age: -1, Bytes: -1, Below: n}, epoch0.Add(time.Hour))
 	case "read":
-		var slice message.Slice
-		slice, err = s.log.View(message.Bounds{}).Read(n, math.MaxInt64, 1<<20, true)
+		var slice logview.Slice
+		slice, err = s.log.View(logview.Bounds{}).Read(n, math.MaxInt64, 1<<20, true)
 		fmt.Fprintf(&s.output, "offsets %d to %d, %d bytes at %d\n", slice.First, slice.Next, slice.Bytes, slice.Position)
 	case "close":
 		err = s.log.Close()

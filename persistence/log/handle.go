@@ -6,7 +6,7 @@ import (
 	"path"
 	"sync/atomic"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -26,8 +26,8 @@ func (p *logDir) path(name string) string { return p.name + "/" + name }
 // withParents returns the log's directory and every directory above it. The name of a new directory
 // is an entry of its parent, and another log that has created the parent may not have synced it
 // yet. So all of them are unsynced; the caller drops duplicates when it syncs them.
-func (p *logDir) withParents() []message.Syncer {
-	dirs := []message.Syncer{directory{p.fs, p.name}}
+func (p *logDir) withParents() []logsync.Syncer {
+	dirs := []logsync.Syncer{directory{p.fs, p.name}}
 	for dir := p.name; dir != "."; {
 		dir = path.Dir(dir)
 		dirs = append(dirs, directory{p.fs, dir})
@@ -49,7 +49,7 @@ func unlessMissing(err error) error {
 }
 
 // handle is one file of a log. The owner or any reader opens it at first use. It is the file's only
-// message.Syncer, and stays valid after the log is closed or the file removed, since the disk may
+// logsync.Syncer, and stays valid after the log is closed or the file removed, since the disk may
 // still have to sync it.
 type handle struct {
 	dir  *logDir

@@ -21,7 +21,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -136,7 +136,7 @@ type layout struct {
 	// sealed is the size of all segments but the last, in bytes.
 	sealed int64
 	// damaged are the damaged ranges of the active segment.
-	damaged []message.Damaged
+	damaged []logview.Damaged
 	epochs  epochs
 }
 

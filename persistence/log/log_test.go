@@ -11,7 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -67,7 +68,7 @@ func mustAppend(t tb, l *Log, n int, leader int32) (all []record.Batch) {
 	return all
 }
 
-func mustSync(t tb, dirty []message.Syncer) {
+func mustSync(t tb, dirty []logsync.Syncer) {
 	t.Helper()
 	for _, d := range dirty {
 		if err := d.Sync(); err != nil {
@@ -82,7 +83,7 @@ func contents(t tb, l *Log) (all []record.Batch) {
 		all = append(all, bytes.Clone(b))
 		return true
 	})
-	if _, damaged := errors.AsType[*message.Damaged](err); err != nil && !damaged {
+	if _, damaged := errors.AsType[*logview.Damaged](err); err != nil && !damaged {
 		t.Fatalf("Scan: %v", err)
 	}
 	return all
@@ -100,7 +101,7 @@ func equal(a, b []record.Batch) bool {
 	return true
 }
 
-func at(v message.View, offset int64) ([]byte, message.Slice, error) {
+func at(v logview.View, offset int64) ([]byte, logview.Slice, error) {
 	s, err := v.Read(offset, math.MaxInt64, 1<<20, true)
 	if err != nil || s.Bytes == 0 {
 		return nil, s, err
@@ -123,11 +124,11 @@ func TestAnEmptyLogTouchesNoDisk(t *testing.T) {
 	if l.Start() != 7 || l.End() != 7 || l.LastEpoch() != -1 || !reflect.DeepEqual(r, Recovery{}) || ops != 0 {
 		t.Fatalf("start %d, end %d, epoch %d, %+v, %d operations", l.Start(), l.End(), l.LastEpoch(), r, ops)
 	}
-	v := l.View(message.Bounds{})
+	v := l.View(logview.Bounds{})
 	if s, err := v.Read(7, 7, 100, true); err != nil || s.Bytes != 0 {
 		t.Fatalf("Read at the end: %+v, %v", s, err)
 	}
-	if _, err := v.Read(6, 7, 100, true); !errors.Is(err, message.ErrOffsetOutOfRange) {
+	if _, err := v.Read(6, 7, 100, true); !errors.Is(err, logview.ErrOffsetOutOfRange) {
 		t.Fatalf("Read below the start: %v", err)
 	}
 	if _, found, err := v.OffsetForTime(0, 7); found || err != nil {
@@ -247,7 +248,7 @@ func TestDamageBelowTheRecoveryPointIsQuarantined(t *testing.T) {
 				if !equal(contents(t, l), want) || l.End() != 30 {
 					t.Fatalf("%d batches, end %d", len(contents(t, l)), l.End())
 				}
-				checkHole(t, l.View(message.Bounds{}))
+				checkHole(t, l.View(logview.Bounds{}))
 				if err := l.Close(); err != nil {
 					t.Fatal(err)
 				}
@@ -256,13 +257,13 @@ func TestDamageBelowTheRecoveryPointIsQuarantined(t *testing.T) {
 	}
 }
 
-func checkHole(t *testing.T, v message.View) {
+func checkHole(t *testing.T, v logview.View) {
 	t.Helper()
 	if _, s, err := at(v, 0); err != nil || s.Next != 10 {
 		t.Errorf("before: %+v, %v", s, err)
 	}
 	_, _, err := at(v, 10)
-	if d, ok := errors.AsType[*message.Damaged](err); !ok || d.First != 10 || d.Next != 11 {
+	if d, ok := errors.AsType[*logview.Damaged](err); !ok || d.First != 10 || d.Next != 11 {
 		t.Errorf("in: %v", err)
 	}
 	if _, s, err := at(v, 11); err != nil || s.First != 11 || s.Next != 30 {
@@ -284,9 +285,9 @@ func TestDamageFoundByAReader(t *testing.T) {
 		if err := fs.FlipBit(seg.log.path(), 10*size+8, 1); err != nil {
 			t.Fatal(err)
 		}
-		v := l.View(message.Bounds{})
+		v := l.View(logview.Bounds{})
 		_, _, err := at(v, 10)
-		if d, ok := errors.AsType[*message.Damaged](err); !ok || d.First != 10 || d.Next != 11 || d.From != 10*size || d.To != 11*size {
+		if d, ok := errors.AsType[*logview.Damaged](err); !ok || d.First != 10 || d.Next != 11 || d.From != 10*size || d.To != 11*size {
 			t.Errorf("sealed %v: in: %v", sealed, err)
 		}
 		if b, s, err := at(v, 11); err != nil || s.First != 11 || record.Batch(b).BaseOffset() != 11 {
@@ -309,7 +310,7 @@ func TestEpochs(t *testing.T) {
 	mustAppend(t, l, 10, 7)
 	check := func(l *Log) {
 		t.Helper()
-		v := l.View(message.Bounds{})
+		v := l.View(logview.Bounds{})
 		for asked, want := range map[int32][2]int64{0: {-1, -1}, 1: {1, 10}, 2: {1, 10}, 3: {3, 20}, 6: {3, 20}, 7: {7, 30}, 9: {7, 30}} {
 			if epoch, end := v.EpochEnd(asked); int64(epoch) != want[0] || end != want[1] {
 				t.Errorf("EpochEnd(%d) = %d, %d, want %v", asked, epoch, end, want)
@@ -333,7 +334,7 @@ func TestEpochs(t *testing.T) {
 	if err := l.Truncate(15); err != nil {
 		t.Fatal(err)
 	}
-	if epoch, end := l.View(message.Bounds{}).EpochEnd(9); epoch != 3 || end != 15 || l.LastEpoch() != 3 {
+	if epoch, end := l.View(logview.Bounds{}).EpochEnd(9); epoch != 3 || end != 15 || l.LastEpoch() != 3 {
 		t.Errorf("after Truncate: %d ends at %d", epoch, end)
 	}
 }
@@ -343,7 +344,7 @@ func TestRetentionTakesAllOfAnIdleLogAndKeepsItsEnd(t *testing.T) {
 	l, _ := mustOpen(t, Options{FS: fs, Config: small(1000)})
 	mustAppend(t, l, 30, 1)
 	mustSync(t, l.UnsyncedFiles())
-	old := l.View(message.Bounds{HighWatermark: 30})
+	old := l.View(logview.Bounds{HighWatermark: 30})
 	later := epoch0.Add(time.Hour)
 	if n, err := l.DeleteOld(Retention{Age: time.Minute, Bytes: -1, Below: 29}, later); err != nil || l.End() != 30 || l.Start() >= 29 || n == 0 {
 		t.Fatalf("below 29: %d segments, %v: %d to %d", n, err, l.Start(), l.End())
@@ -351,7 +352,7 @@ func TestRetentionTakesAllOfAnIdleLogAndKeepsItsEnd(t *testing.T) {
 	if _, err := l.DeleteOld(Retention{Age: time.Minute, Bytes: -1, Below: 30}, later); err != nil || l.Start() != 30 || l.End() != 30 {
 		t.Fatalf("%v: %d to %d", err, l.Start(), l.End())
 	}
-	if _, _, err := at(old, 3); err != nil && !errors.Is(err, message.ErrOffsetOutOfRange) {
+	if _, _, err := at(old, 3); err != nil && !errors.Is(err, logview.ErrOffsetOutOfRange) {
 		t.Errorf("an old view: %v", err)
 	}
 	for seed := range uint64(20) { // the name of the empty segment is durable
@@ -418,7 +419,7 @@ func TestSyncersOutliveTheLog(t *testing.T) {
 func TestAViewSurvivesTruncateAndRoll(t *testing.T) {
 	l, _ := mustOpen(t, Options{FS: vfs.Memory(vfs.MemoryOptions{}), Config: small(2000)})
 	want := mustAppend(t, l, 20, 1)
-	v := l.View(message.Bounds{HighWatermark: 5})
+	v := l.View(logview.Bounds{HighWatermark: 5})
 	if err := l.Truncate(6); err != nil {
 		t.Fatal(err)
 	}
@@ -454,7 +455,7 @@ func TestBadIndexesAreRebuilt(t *testing.T) {
 	}
 	l, _ = mustOpen(t, Options{FS: fs, RecoveryPoint: 60})
 	for o := range int64(60) {
-		if b, _, err := at(l.View(message.Bounds{}), o); err != nil || !bytes.HasPrefix(b, want[o]) {
+		if b, _, err := at(l.View(logview.Bounds{}), o); err != nil || !bytes.HasPrefix(b, want[o]) {
 			t.Fatalf("offset %d: %v", o, err)
 		}
 	}
@@ -492,7 +493,7 @@ func TestTheTailIsWrittenAgainAfterAFailedSync(t *testing.T) {
 }
 
 // failSync makes the sync of every file fail.
-func failSync(fs *vfs.MemoryFS, dirty []message.Syncer) {
+func failSync(fs *vfs.MemoryFS, dirty []logsync.Syncer) {
 	for _, d := range dirty {
 		if h, file := d.(*handle); file {
 			fs.Inject(vfs.Fault{Op: vfs.OpSync, Path: h.path()})
@@ -536,7 +537,7 @@ func TestGaps(t *testing.T) {
 			for want[i].LastOffset() < offset {
 				i++
 			}
-			if b, s, err := at(l.View(message.Bounds{}), offset); err != nil || s.First != want[i].BaseOffset() || !bytes.HasPrefix(b, want[i]) {
+			if b, s, err := at(l.View(logview.Bounds{}), offset); err != nil || s.First != want[i].BaseOffset() || !bytes.HasPrefix(b, want[i]) {
 				t.Fatalf("offset %d: %+v, %v", offset, s, err)
 			}
 		}

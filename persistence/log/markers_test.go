@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -26,7 +26,7 @@ type ledger struct {
 	now     time.Time
 	open    openTxns
 	fates   map[int64]fate // of every batch whose transaction has ended
-	latest  map[int64]message.ProducerOffsets
+	latest  map[int64]logview.ProducerOffsets
 	written []entryAt // the committed records, by offset, once their transactions have ended
 	pending map[int64][]entryAt
 }
@@ -38,7 +38,7 @@ type fate struct {
 }
 
 func newLedger(t tb, segment int64) *ledger {
-	d := &ledger{t: t, fs: vfs.Memory(vfs.MemoryOptions{}), segment: segment, now: epoch0, open: openTxns{}, fates: map[int64]fate{}, latest: map[int64]message.ProducerOffsets{}, pending: map[int64][]entryAt{}}
+	d := &ledger{t: t, fs: vfs.Memory(vfs.MemoryOptions{}), segment: segment, now: epoch0, open: openTxns{}, fates: map[int64]fate{}, latest: map[int64]logview.ProducerOffsets{}, pending: map[int64][]entryAt{}}
 	d.log, _ = mustOpen(t, keyed(d.fs, segment))
 	return d
 }
@@ -67,7 +67,7 @@ func (d *ledger) put(producer int64, key, value string) {
 		b.Flags = record.Transactional
 		b.ProducerID = producer
 		b.ProducerEpoch = 0
-		d.latest[producer] = message.ProducerOffsets{FirstBatch: d.log.End(), LastBatch: d.log.End(), LastMarker: d.at(producer).LastMarker}
+		d.latest[producer] = logview.ProducerOffsets{FirstBatch: d.log.End(), LastBatch: d.log.End(), LastMarker: d.at(producer).LastMarker}
 	}
 	b.Add(epoch0.UnixMilli(), []byte(key), []byte(value))
 	e := entryAt{key: key, value: value, offset: d.log.End()}
@@ -79,11 +79,11 @@ func (d *ledger) put(producer int64, key, value string) {
 	d.pending[producer] = append(d.pending[producer], e)
 }
 
-func (d *ledger) at(producer int64) message.ProducerOffsets {
+func (d *ledger) at(producer int64) logview.ProducerOffsets {
 	if l, known := d.latest[producer]; known {
 		return l
 	}
-	return message.ProducerOffsets{FirstBatch: -1, LastBatch: -1, LastMarker: -1}
+	return logview.ProducerOffsets{FirstBatch: -1, LastBatch: -1, LastMarker: -1}
 }
 
 // end writes a marker.
@@ -96,7 +96,7 @@ func (d *ledger) end(producer int64, commit bool) {
 		d.written = append(d.written, d.pending[producer]...)
 	}
 	delete(d.pending, producer)
-	d.latest[producer] = message.ProducerOffsets{FirstBatch: d.at(producer).LastBatch, LastBatch: d.at(producer).LastBatch, LastMarker: marker}
+	d.latest[producer] = logview.ProducerOffsets{FirstBatch: d.at(producer).LastBatch, LastBatch: d.at(producer).LastBatch, LastMarker: marker}
 	b := record.NewBuilder(marker)
 	b.ProducerID = producer
 	b.ProducerEpoch = 0
@@ -134,19 +134,19 @@ func (d *ledger) clean() {
 func (d *ledger) check(l *Log, what string) (markers int) {
 	d.t.Helper()
 	all := contents(d.t, l)
-	there, latest, open := map[int64]bool{}, map[int64]message.ProducerOffsets{}, openTxns{}
+	there, latest, open := map[int64]bool{}, map[int64]logview.ProducerOffsets{}, openTxns{}
 	for _, b := range all {
 		there[b.BaseOffset()] = true
 		open.add(b)
 		id := b.ProducerID()
 		if _, known := latest[id]; !known {
-			latest[id] = message.ProducerOffsets{FirstBatch: -1, LastBatch: -1, LastMarker: -1}
+			latest[id] = logview.ProducerOffsets{FirstBatch: -1, LastBatch: -1, LastMarker: -1}
 		}
 		if at := latest[id]; b.Attributes().Has(record.Control) {
 			markers++
-			latest[id] = message.ProducerOffsets{FirstBatch: at.LastBatch, LastBatch: at.LastBatch, LastMarker: b.BaseOffset()}
+			latest[id] = logview.ProducerOffsets{FirstBatch: at.LastBatch, LastBatch: at.LastBatch, LastMarker: b.BaseOffset()}
 		} else {
-			latest[id] = message.ProducerOffsets{FirstBatch: b.BaseOffset(), LastBatch: b.BaseOffset(), LastMarker: at.LastMarker}
+			latest[id] = logview.ProducerOffsets{FirstBatch: b.BaseOffset(), LastBatch: b.BaseOffset(), LastMarker: at.LastMarker}
 		}
 	}
 	for _, b := range all {
@@ -186,11 +186,11 @@ func (d *ledger) check(l *Log, what string) (markers int) {
 // read reads the committed records from an offset on, as a consumer does.
 func (d *ledger) read(l *Log, all []record.Batch, from, stable int64, what string) {
 	d.t.Helper()
-	txns, err := l.View(message.Bounds{HighWatermark: l.End(), LastStableOffset: stable}).AbortedTxns(from, stable)
+	txns, err := l.View(logview.Bounds{HighWatermark: l.End(), LastStableOffset: stable}).AbortedTxns(from, stable)
 	if err != nil {
 		d.t.Fatalf("%v", err)
 	}
-	slices.SortFunc(txns, func(a, b message.AbortedTxn) int { return int(a.FirstOffset - b.FirstOffset) })
+	slices.SortFunc(txns, func(a, b logview.AbortedTxn) int { return int(a.FirstOffset - b.FirstOffset) })
 	gone := map[int64]bool{}
 	for _, b := range all {
 		if b.LastOffset() < from || b.LastOffset() >= stable {
@@ -324,12 +324,12 @@ func TestMarkersAreRemovedInTwoPasses(t *testing.T) {
 		}
 		d.check(d.log, c.want)
 	}
-	aborted, err := d.log.View(message.Bounds{}).AbortedTxns(0, d.log.End())
+	aborted, err := d.log.View(logview.Bounds{}).AbortedTxns(0, d.log.End())
 	if err != nil || len(aborted) > 0 {
 		t.Fatalf("aborted are %v, %v", aborted, err)
 	}
 	again, r := mustOpen(t, keyed(d.fs, 800))
-	aborted, _ = again.View(message.Bounds{}).AbortedTxns(0, d.log.End())
+	aborted, _ = again.View(logview.Bounds{}).AbortedTxns(0, d.log.End())
 	if len(aborted) > 0 || again.AbortIndexIncomplete() || r.Quarantine != nil {
 		t.Fatalf("opened again: %v, %+v", aborted, r)
 	}
@@ -419,7 +419,7 @@ func TestProducersSurviveATruncation(t *testing.T) {
 	beyond := d.log.End()
 	write(4)
 	for range 2 { // in the second pass none of it is dirty
-		o := CompactionOptions{End: beyond, DedupeBufferBytes: 1 << 20, Producers: map[int64]message.ProducerOffsets{7: {FirstBatch: beyond, LastBatch: beyond, LastMarker: -1}}, Now: d.now}
+		o := CompactionOptions{End: beyond, DedupeBufferBytes: 1 << 20, Producers: map[int64]logview.ProducerOffsets{7: {FirstBatch: beyond, LastBatch: beyond, LastMarker: -1}}, Now: d.now}
 		c, err := d.log.StartCompaction(o)
 		if err == nil {
 			err = pass(d.log, c, math.MaxInt64)

@@ -12,7 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -230,7 +230,7 @@ type image struct {
 
 func picture(t tb, l *Log) image {
 	p := image{Start: l.Start(), End: l.End(), Epoch: l.LastEpoch(), Batches: contents(t, l)}
-	v := l.View(message.Bounds{})
+	v := l.View(logview.Bounds{})
 	// A restart need not know the epochs of an empty log.
 	for e := int32(0); e < 200 && p.Start < p.End; e++ {
 		epoch, end := v.EpochEnd(e)
@@ -256,7 +256,7 @@ func (m *model) check(t *rapid.T) {
 }
 
 func (m *model) checkEpochs(t *rapid.T, visible []record.Batch) {
-	v := m.log.View(message.Bounds{})
+	v := m.log.View(logview.Bounds{})
 	for i, b := range visible {
 		if b.BaseOffset() >= m.start && v.EpochAt(b.BaseOffset()) != b.LeaderEpoch() {
 			t.Fatalf("EpochAt(%d) = %d, not %d", b.BaseOffset(), v.EpochAt(b.BaseOffset()), b.LeaderEpoch())
@@ -278,7 +278,7 @@ func (m *model) checkEpochs(t *rapid.T, visible []record.Batch) {
 func (m *model) checkRead(t *rapid.T, visible []record.Batch) {
 	offset := rapid.Int64Range(m.start, m.end).Draw(t, "read")
 	limit := rapid.Int64Range(m.start, m.end).Draw(t, "limit")
-	v := m.log.View(message.Bounds{HighWatermark: limit})
+	v := m.log.View(logview.Bounds{HighWatermark: limit})
 	most := rapid.IntRange(0, 3000).Draw(t, "maxBytes")
 	one := rapid.Bool().Draw(t, "oneAtLeast")
 	s, err := v.Read(offset, limit, most, one)
@@ -317,10 +317,10 @@ func (m *model) checkRead(t *rapid.T, visible []record.Batch) {
 
 // S48, S50: searches use the records' timestamps, in any order, also inside batches.
 func (m *model) checkTime(t *rapid.T, visible []record.Batch) {
-	v := m.log.View(message.Bounds{})
+	v := m.log.View(logview.Bounds{})
 	limit := m.boundary(t, "timeLimit")
 	target := rapid.Int64Range(0, 51).Draw(t, "millis")
-	var first, largest message.TimedOffset
+	var first, largest logview.TimedOffset
 	first.Offset = -1
 	largest.Timestamp = -1
 	for _, b := range visible {
@@ -328,7 +328,7 @@ func (m *model) checkTime(t *rapid.T, visible []record.Batch) {
 			if err != nil {
 				t.Fatalf("%v", err)
 			}
-			x := message.TimedOffset{Offset: b.BaseOffset() + int64(rec.OffsetDelta), Timestamp: rec.Timestamp, LeaderEpoch: b.LeaderEpoch()}
+			x := logview.TimedOffset{Offset: b.BaseOffset() + int64(rec.OffsetDelta), Timestamp: rec.Timestamp, LeaderEpoch: b.LeaderEpoch()}
 			if x.Offset < m.start || x.Offset >= limit {
 				continue
 			}
@@ -434,12 +434,12 @@ func (m *model) checkRotten(t *rapid.T) {
 	have := contents(t, m.log)
 	for _, b := range m.batches {
 		whole := slices.ContainsFunc(have, func(h record.Batch) bool { return alike(h, b) })
-		named := slices.ContainsFunc(damaged, func(d message.Damaged) bool { return d.First <= b.BaseOffset() && b.BaseOffset() < d.Next })
+		named := slices.ContainsFunc(damaged, func(d logview.Damaged) bool { return d.First <= b.BaseOffset() && b.BaseOffset() < d.Next })
 		if whole == named {
 			t.Fatalf("offset %d: there %v, damaged %v: %v", b.BaseOffset(), whole, named, damaged)
 		}
-		_, s, err := at(m.log.View(message.Bounds{}), b.BaseOffset())
-		if _, ok := errors.AsType[*message.Damaged](err); err != nil && (!ok || whole) {
+		_, s, err := at(m.log.View(logview.Bounds{}), b.BaseOffset())
+		if _, ok := errors.AsType[*logview.Damaged](err); err != nil && (!ok || whole) {
 			t.Fatalf("offset %d: %v", b.BaseOffset(), err)
 		}
 		if err == nil && (s.First > b.BaseOffset() || s.Next <= b.BaseOffset()) {

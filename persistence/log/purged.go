@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/snapshot"
 )
@@ -101,7 +101,7 @@ func (l *Log) PurgedBelow() int64 {
 	if p.below == 0 {
 		return 0
 	}
-	return p.within(l.view(message.Bounds{}))
+	return p.within(l.view(logview.Bounds{}))
 }
 
 // NoteGaps must be called before batches of a leader's compacted log are appended. Any offset that
@@ -121,7 +121,7 @@ func (l *Log) NoteGaps(raw []byte, committed int64, leaderEpoch int32) error {
 	if p := l.dir.purged.load(); lacking == 0 || lacking <= p.below && leaderEpoch <= p.epoch {
 		return nil
 	}
-	return l.dir.savePurge(purge{below: max(lacking, committed), epoch: leaderEpoch}, l.view(message.Bounds{}))
+	return l.dir.savePurge(purge{below: max(lacking, committed), epoch: leaderEpoch}, l.view(logview.Bounds{}))
 }
 
 // mayPurge reports whether the pass may remove a tombstone or marker at an offset.

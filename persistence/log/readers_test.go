@@ -11,19 +11,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
 // follow reads all committed batches while the owner appends, as consumers do. It checks that the
 // batches are whole, and that each follows the last one or what retention has deleted.
-func follow(views *atomic.Pointer[message.View], final int64) error {
+func follow(views *atomic.Pointer[logview.View], final int64) error {
 	next := int64(0)
 	for next < final {
 		v := *views.Load()
 		s, err := v.Read(next, v.Bounds().HighWatermark, 1<<16, true)
-		if errors.Is(err, message.ErrOffsetOutOfRange) {
+		if errors.Is(err, logview.ErrOffsetOutOfRange) {
 			next = max(next, (*views.Load()).Bounds().LogStart)
 			continue
 		}
@@ -50,7 +50,7 @@ func follow(views *atomic.Pointer[message.View], final int64) error {
 }
 
 // runOf checks that the bytes are the batches of the slice.
-func runOf(b []byte, s message.Slice) (next int64, err error) {
+func runOf(b []byte, s logview.Slice) (next int64, err error) {
 	for next = s.First; len(b) > 0; {
 		batch, err := record.Check(b[:min(len(b), record.Batch(b).Size())])
 		if err != nil || batch.BaseOffset() != next {
@@ -69,9 +69,9 @@ func runOf(b []byte, s message.Slice) (next int64, err error) {
 func TestReadersDuringAppends(t *testing.T) {
 	files := vfs.Memory(vfs.MemoryOptions{})
 	l, _ := mustOpen(t, Options{FS: files, Config: small(3000)})
-	var views atomic.Pointer[message.View]
+	var views atomic.Pointer[logview.View]
 	show := func(high int64) {
-		v := l.View(message.Bounds{HighWatermark: high})
+		v := l.View(logview.Bounds{HighWatermark: high})
 		views.Store(&v)
 	}
 	show(0)
@@ -119,7 +119,7 @@ func TestNewlyCommittedBatchesNeedNoDiskRead(t *testing.T) {
 	mustAppend(t, l, 20, 1)
 	for high := int64(5); high < 20; high += 5 {
 		before := reads
-		v := l.View(message.Bounds{HighWatermark: high})
+		v := l.View(logview.Bounds{HighWatermark: high})
 		s, err := v.Read(high-5, high, 1<<20, true)
 		if err != nil || s.First != high-5 || s.Next != high || high > 5 && reads != before {
 			t.Fatalf("%+v, %v, %d reads", s, err, reads-before)
@@ -143,7 +143,7 @@ func TestAViewSurvivesATruncationAboveItsHighWatermark(t *testing.T) {
 	for high := int64(1); high < 12; high++ {
 		l, _ := mustOpen(t, Options{FS: vfs.Memory(vfs.MemoryOptions{}), Config: Config{SegmentBytes: 1 << 20, IndexIntervalBytes: 4096}})
 		mustAppend(t, l, 12, 1)
-		v := l.View(message.Bounds{HighWatermark: high})
+		v := l.View(logview.Bounds{HighWatermark: high})
 		if err := l.Truncate(high); err != nil {
 			t.Fatal(err)
 		}
@@ -164,7 +164,7 @@ func TestReadInsideReusesMemory(t *testing.T) {
 	if err := l.Append(batchOf(t, 0, 0, record.None, 100<<10, 1, 2, 3), epoch0); err != nil {
 		t.Fatal(err)
 	}
-	v := l.View(message.Bounds{HighWatermark: 3})
+	v := l.View(logview.Bounds{HighWatermark: 3})
 	const reads = 1000
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)

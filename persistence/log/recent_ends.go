@@ -3,7 +3,7 @@ package log
 import (
 	"math"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // recentEndsMax is more than the usual number of appends between the high watermark and the end.
@@ -48,12 +48,12 @@ func (t *recentEnds) setHighWatermark(high int64) {
 
 // newlyCommitted returns everything between the previous high watermark and that of the view, if
 // exactly that is requested.
-func (v *view) newlyCommitted(offset, limit int64, maxBytes int) (s message.Slice, ok bool) {
+func (v *view) newlyCommitted(offset, limit int64, maxBytes int) (s logview.Slice, ok bool) {
 	from, to := v.previous, v.highWatermark
 	if from.at == 0 || to.at <= from.at || offset != from.offset || limit != to.offset || to.at-from.at > min(int64(maxBytes), math.MaxInt32) {
 		return s, false
 	}
 	last := v.layout.segments[len(v.layout.segments)-1]
 	file, err := last.log.open()
-	return message.Slice{File: file, Position: from.at, Bytes: int(to.at - from.at), First: from.offset, Next: to.offset}, err == nil
+	return logview.Slice{File: file, Position: from.at, Bytes: int(to.at - from.at), First: from.offset, Next: to.offset}, err == nil
 }

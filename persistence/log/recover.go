@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -20,10 +21,10 @@ type Recovery struct {
 	Cut        int64 // bytes of invalid tail that were cut
 	Scanned    int64 // bytes read
 	Rebuilt    int   // indexes that were rebuilt
-	Quarantine []message.Damaged
+	Quarantine []logview.Damaged
 	// Unsynced was written again. It must be synced before anything that follows it is
 	// acknowledged.
-	Unsynced []message.Syncer
+	Unsynced []logsync.Syncer
 }
 
 // Open recovers the longest valid prefix. If the directory is missing, the log is empty and starts
@@ -78,7 +79,7 @@ type recovery struct {
 	minEpoch int32
 	// damaged are the damaged ranges of the segment that holds the recovery point. damagedToEnd:
 	// the damage reaches the end of the file.
-	damaged      []message.Damaged
+	damaged      []logview.Damaged
 	damagedToEnd bool
 	// syncedBytes is how many bytes of the current segment lie below the recovery point.
 	syncedBytes int64
@@ -145,7 +146,7 @@ func (r *recovery) run(start int64) error {
 // there returns the damage.
 func (r *recovery) fillMissingFront(found []*segment, start int64) ([]*segment, error) {
 	l, lost := r.log, found[0].base
-	r.report.Quarantine = append(r.report.Quarantine, message.Damaged{File: l.dir.name, First: start, Next: lost, Why: "the first segments are missing"})
+	r.report.Quarantine = append(r.report.Quarantine, logview.Damaged{File: l.dir.name, First: start, Next: lost, Why: "the first segments are missing"})
 	seg := newSegment(l.dir, start)
 	seg.bound = lost
 	_, err := seg.log.create()
@@ -157,7 +158,7 @@ func (r *recovery) fillMissingFront(found []*segment, start int64) ([]*segment, 
 func (r *recovery) startEmpty(start int64) {
 	l := r.log
 	if start < r.recoveryPoint {
-		r.report.Quarantine = []message.Damaged{{File: l.dir.name, First: max(start, 0), Next: r.recoveryPoint, Why: "all files are missing"}}
+		r.report.Quarantine = []logview.Damaged{{File: l.dir.name, First: max(start, 0), Next: r.recoveryPoint, Why: "all files are missing"}}
 	}
 	l.start = max(start, r.recoveryPoint)
 	l.end = l.start
@@ -428,7 +429,7 @@ func (r *recovery) continueAtRecoveryPoint(rest []*segment) error {
 	l := r.log
 	seg := l.active()
 	if !r.damagedToEnd {
-		d := message.Damaged{File: seg.log.path(), From: l.activeSize, To: l.activeSize, First: l.end, Next: r.recoveryPoint, Why: "the file ends below the recovery point"}
+		d := logview.Damaged{File: seg.log.path(), From: l.activeSize, To: l.activeSize, First: l.end, Next: r.recoveryPoint, Why: "the file ends below the recovery point"}
 		r.report.Quarantine = append(r.report.Quarantine, d)
 		l.layout.damaged = append(l.layout.damaged, d)
 	}

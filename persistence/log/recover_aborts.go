@@ -3,7 +3,7 @@ package log
 import (
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // findAbortsFile sets whether a segment has an index of aborted transactions, from the names in its
@@ -11,7 +11,7 @@ import (
 func (s *segment) findAbortsFile(names []string) {
 	s.hasAborts = slices.Contains(names, s.aborts.name)
 	if !s.hasAborts {
-		s.aborted.Store(&[]message.AbortedTxn{})
+		s.aborted.Store(&[]logview.AbortedTxn{})
 	}
 }
 
@@ -29,12 +29,12 @@ func (r *recovery) recoverAborts(seg *segment) error {
 	if err != nil {
 		return err
 	}
-	kept := slices.DeleteFunc(slices.Clone(found), func(a message.AbortedTxn) bool {
+	kept := slices.DeleteFunc(slices.Clone(found), func(a logview.AbortedTxn) bool {
 		return a.LastOffset < seg.base || a.LastOffset >= l.end || a.LastOffset >= r.recoveryPoint && !contains(markers, a.LastOffset)
 	})
 	l.setAborts(kept)
 	for _, at := range markers {
-		if !slices.ContainsFunc(kept, func(a message.AbortedTxn) bool { return a.LastOffset == at }) {
+		if !slices.ContainsFunc(kept, func(a logview.AbortedTxn) bool { return a.LastOffset == at }) {
 			l.aborts.unindexed = append(l.aborts.unindexed, at)
 		}
 	}
@@ -50,12 +50,12 @@ func (r *recovery) recoverAborts(seg *segment) error {
 }
 
 // findUnindexedAborts finds the abort markers of a segment after its last valid entry.
-func (r *recovery) findUnindexedAborts(seg *segment, kept []message.AbortedTxn) error {
+func (r *recovery) findUnindexedAborts(seg *segment, kept []logview.AbortedTxn) error {
 	from := seg.base
 	if n := len(kept); n > 0 {
 		from = kept[n-1].LastOffset + 1
 	}
-	found, err := r.log.view(message.Bounds{}).scanAborts(from, r.log.end)
+	found, err := r.log.view(logview.Bounds{}).scanAborts(from, r.log.end)
 	if err != nil {
 		return err
 	}

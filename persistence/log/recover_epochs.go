@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -89,7 +89,7 @@ func (r *recovery) lastEpoch(seg *segment) (epoch int32, err error) {
 	_, err = p.walkBatches(&w, 0, math.MaxInt64, (*walker).header, func(b record.Batch, _ *walker) bool {
 		epoch = b.LeaderEpoch()
 		return true
-	}, func(message.Damaged) {})
+	}, func(logview.Damaged) {})
 	return epoch, err
 }
 

@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 )
 
 // finish collects what has to be synced before the log is used: everything that may not be on disk,
@@ -93,7 +93,7 @@ func (r *recovery) rewriteTails() error {
 			return fmt.Errorf("writing %s again: %w", t.seg.aborts.path(), err)
 		}
 	}
-	if l.epochsFile.file.Load() != nil && !slices.Contains(l.unsynced.files, message.Syncer(&l.epochsFile)) {
+	if l.epochsFile.file.Load() != nil && !slices.Contains(l.unsynced.files, logsync.Syncer(&l.epochsFile)) {
 		if err := l.saveEpochs(l.layout.epochs); err != nil {
 			return err
 		}

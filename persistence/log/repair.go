@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -21,7 +21,7 @@ import (
 // The batches have the same bytes as the lost ones, so a crash during the write leaves batches that
 // are either valid or still damaged. Batches that do not fit exactly are refused, and nothing
 // changes.
-func (l *Log) Repair(d message.Damaged, raw []byte) (rest message.Damaged, err error) {
+func (l *Log) Repair(d logview.Damaged, raw []byte) (rest logview.Damaged, err error) {
 	seg, err := l.damagedSegment(d)
 	if err != nil {
 		return d, err
@@ -30,7 +30,7 @@ func (l *Log) Repair(d message.Damaged, raw []byte) (rest message.Damaged, err e
 	if err != nil {
 		return d, fmt.Errorf("repairing %s: %w", d.File, err)
 	}
-	target, front := d, message.Damaged{}
+	target, front := d, logview.Damaged{}
 	if base := batches[0].BaseOffset(); base > d.First {
 		front = d
 		target.From = d.To - int64(len(raw))
@@ -56,12 +56,12 @@ func (l *Log) Repair(d message.Damaged, raw []byte) (rest message.Damaged, err e
 
 // damagedSegment returns the segment with the damage, if the damage still exists: the log may have
 // been truncated since.
-func (l *Log) damagedSegment(d message.Damaged) (*segment, error) {
+func (l *Log) damagedSegment(d logview.Damaged) (*segment, error) {
 	found, _, err := l.Verify(d.First, d.Next)
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(MergeDamaged(found), func(f message.Damaged) bool {
+	if !slices.ContainsFunc(MergeDamaged(found), func(f logview.Damaged) bool {
 		return f.File == d.File && f.From == d.From && f.To == d.To && f.First == d.First && f.Next == d.Next
 	}) {
 		return nil, fmt.Errorf("%s: offsets %d to %d are not damaged any more", d.File, d.First, d.Next-1)
@@ -70,7 +70,7 @@ func (l *Log) damagedSegment(d message.Damaged) (*segment, error) {
 }
 
 // MergeDamaged merges adjacent damaged ranges: a misdirected write can leave several in one batch.
-func MergeDamaged(all []message.Damaged) (joined []message.Damaged) {
+func MergeDamaged(all []logview.Damaged) (joined []logview.Damaged) {
 	for _, d := range all {
 		if n := len(joined) - 1; n >= 0 && joined[n].File == d.File && joined[n].To == d.From && joined[n].Next == d.First {
 			joined[n].To = d.To
@@ -85,7 +85,7 @@ func MergeDamaged(all []message.Damaged) (joined []message.Damaged) {
 // checkRepair splits raw into batches, and refuses them if they cannot be the lost ones. Their
 // leader epochs may not exceed the log's last one, unless the log's last batch is damaged: its
 // epoch may be lost with it.
-func (l *Log) checkRepair(d message.Damaged, raw []byte) (batches []record.Batch, err error) {
+func (l *Log) checkRepair(d logview.Damaged, raw []byte) (batches []record.Batch, err error) {
 	next, room, last := d.First, d.To-d.From, false
 	if int64(len(raw)) > room || len(raw) == 0 {
 		return nil, fmt.Errorf("%d bytes for a range of %d", len(raw), room)
@@ -116,16 +116,16 @@ func (l *Log) checkRepair(d message.Damaged, raw []byte) (batches []record.Batch
 
 // repaired replaces damage by what is left of it, and drops what was known of the segment without
 // the repaired batches.
-func (l *Log) repaired(seg *segment, d message.Damaged, batches []record.Batch, left ...message.Damaged) {
+func (l *Log) repaired(seg *segment, d logview.Damaged, batches []record.Batch, left ...logview.Damaged) {
 	if seg != l.active() {
 		seg.cachedSummary.Store(nil) // the next reader rebuilds it
 		l.unsynced.add(seg.log)
 		return
 	}
 	l.unsynced.active = true
-	damaged := slices.DeleteFunc(slices.Clone(l.layout.damaged), func(k message.Damaged) bool { return k.From >= d.From && k.From < d.To })
-	damaged = append(damaged, slices.DeleteFunc(left, func(k message.Damaged) bool { return k.To == 0 })...)
-	slices.SortFunc(damaged, func(a, b message.Damaged) int { return int(a.From - b.From) })
+	damaged := slices.DeleteFunc(slices.Clone(l.layout.damaged), func(k logview.Damaged) bool { return k.From >= d.From && k.From < d.To })
+	damaged = append(damaged, slices.DeleteFunc(left, func(k logview.Damaged) bool { return k.To == 0 })...)
+	slices.SortFunc(damaged, func(a, b logview.Damaged) int { return int(a.From - b.From) })
 	l.copyLayout().damaged = damaged
 	l.index.entries = slices.Clone(l.index.entries) // views keep the old ones
 	for _, b := range batches {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -16,7 +16,7 @@ func TestDamageIsRepaired(t *testing.T) {
 		fs := vfs.Memory(vfs.MemoryOptions{})
 		l, _ := mustOpen(t, Options{FS: fs, Config: small(1000)})
 		want := mustAppend(t, l, 30, 1)
-		s, err := l.View(message.Bounds{}).Read(int64(at), 30, 1, true)
+		s, err := l.View(logview.Bounds{}).Read(int64(at), 30, 1, true)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -82,7 +82,7 @@ func TestDamageAtTheLogStartIsRepaired(t *testing.T) {
 		seg := l.layout.segments[l.segmentAt(int64(first+1))]
 		at := max(first, int(seg.base))
 		for i := range 3 {
-			s, err := l.View(message.Bounds{}).Read(int64(at+i), 30, 1, true)
+			s, err := l.View(logview.Bounds{}).Read(int64(at+i), 30, 1, true)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -105,7 +105,7 @@ func TestDamageAtTheLogStartIsRepaired(t *testing.T) {
 		if rest, err := l.Repair(d, slices.Concat(want[at+1:at+3]...)); err != nil || rest.To > 0 {
 			t.Fatalf("%+v, %v", rest, err)
 		}
-		v := l.View(message.Bounds{LogStart: int64(at + 1), HighWatermark: 30, LogEnd: 30}).(*view)
+		v := l.View(logview.Bounds{LogStart: int64(at + 1), HighWatermark: 30, LogEnd: 30}).(*view)
 		if left, _, err := v.Verify(int64(at+1), 30); err != nil || len(left) > 0 {
 			t.Errorf("%v, %v", left, err)
 		}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // Replacement is a new segment that replaces others.
@@ -34,7 +34,7 @@ func newReplacement(c *Compaction, old []*segment) (*Replacement, error) {
 // producer's next batches for a part of it. Views of the old segments have their index in memory
 // from then on.
 func (x *Replacement) mergeAborts(c *Compaction) error {
-	all := []message.AbortedTxn{}
+	all := []logview.AbortedTxn{}
 	for _, seg := range x.old {
 		x.new.hasAborts = x.new.hasAborts || seg.hasAborts
 		of, err := c.view.abortsOf(slices.Index(c.view.layout.segments, seg))
@@ -44,7 +44,7 @@ func (x *Replacement) mergeAborts(c *Compaction) error {
 		all = append(all, of...)
 	}
 	before := len(all)
-	all = slices.DeleteFunc(all, func(a message.AbortedTxn) bool { return contains(c.out.dropped, a.LastOffset) })
+	all = slices.DeleteFunc(all, func(a logview.AbortedTxn) bool { return contains(c.out.dropped, a.LastOffset) })
 	x.new.aborted.Store(&all)
 	x.newAborts = x.new.hasAborts && (len(x.old) > 1 || len(all) < before)
 	if !x.newAborts {

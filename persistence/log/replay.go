@@ -5,13 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 // ReplayJournal applies the journal's entries, in order, to a log that has recovered its valid
 // prefix. It is idempotent. UnsyncedFiles then has the files that it changed.
-func (l *Log) ReplayJournal(entries []message.JournalEntry, now time.Time) error {
+func (l *Log) ReplayJournal(entries []logsync.JournalEntry, now time.Time) error {
 	if len(entries) == 0 {
 		return nil
 	}
@@ -27,7 +28,7 @@ func (l *Log) ReplayJournal(entries []message.JournalEntry, now time.Time) error
 			l.SetStart(max(r.BaseOffset, l.Start()))
 		case r.Batch == nil:
 			have, err = l.truncateBatchIDs(have, r.BaseOffset)
-			damaged = slices.DeleteFunc(damaged, func(d message.Damaged) bool { return d.First >= r.BaseOffset })
+			damaged = slices.DeleteFunc(damaged, func(d logview.Damaged) bool { return d.First >= r.BaseOffset })
 		default:
 			have, err = l.replayBatch(have, r, now)
 		}
@@ -50,12 +51,12 @@ func batchIDOf(b record.Batch) batchID {
 	return batchID{b.BaseOffset(), b.LeaderEpoch(), b.CRC(), len(b)}
 }
 
-func inDamaged(damaged []message.Damaged, offset int64) bool {
-	return slices.ContainsFunc(damaged, func(d message.Damaged) bool { return d.First <= offset && offset < d.Next })
+func inDamaged(damaged []logview.Damaged, offset int64) bool {
+	return slices.ContainsFunc(damaged, func(d logview.Damaged) bool { return d.First <= offset && offset < d.Next })
 }
 
 // batchIDs lists the log's batches and damaged ranges from the first offset of the entries on.
-func (l *Log) batchIDs(entries []message.JournalEntry) (have []batchID, damaged []message.Damaged, err error) {
+func (l *Log) batchIDs(entries []logsync.JournalEntry) (have []batchID, damaged []logview.Damaged, err error) {
 	from := entries[0].BaseOffset
 	for _, r := range entries {
 		from = min(from, r.BaseOffset)
@@ -64,16 +65,16 @@ func (l *Log) batchIDs(entries []message.JournalEntry) (have []batchID, damaged 
 	if from >= l.End() {
 		return nil, nil, nil
 	}
-	err = l.view(message.Bounds{}).walkAll(from, l.End(), (*walker).checkedBatch, func(b record.Batch, _ *walker) bool {
+	err = l.view(logview.Bounds{}).walkAll(from, l.End(), (*walker).checkedBatch, func(b record.Batch, _ *walker) bool {
 		have = append(have, batchIDOf(b))
 		return true
-	}, func(d message.Damaged) { damaged = append(damaged, d) }, nil)
+	}, func(d logview.Damaged) { damaged = append(damaged, d) }, nil)
 	return have, damaged, err
 }
 
 // replayBatch appends a batch, unless the log has it. A batch that conflicts with the log is newer
 // than the log's.
-func (l *Log) replayBatch(have []batchID, r message.JournalEntry, now time.Time) ([]batchID, error) {
+func (l *Log) replayBatch(have []batchID, r logsync.JournalEntry, now time.Time) ([]batchID, error) {
 	b := record.Batch(r.Batch)
 	switch {
 	case b.NextOffset() <= l.Start() || b.NextOffset() <= l.compaction.rewrittenBelow || hasBatchID(have, b):

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 )
 
 // Retention limits what DeleteOld may delete.
@@ -154,7 +154,7 @@ func (l *Log) NextDeletion(age time.Duration) (at time.Time, ever bool, err erro
 
 // syncStart syncs the file "start" and the names of the log's files.
 func (l *Log) syncStart() error {
-	for _, d := range append([]message.Syncer{&l.startFile}, l.dir.withParents()...) {
+	for _, d := range append([]logsync.Syncer{&l.startFile}, l.dir.withParents()...) {
 		if err := d.Sync(); err != nil {
 			return err
 		}

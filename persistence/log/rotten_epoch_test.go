@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -18,7 +18,7 @@ func TestAnImpossibleEpochIsIgnored(t *testing.T) {
 				l, _ := mustOpen(t, Options{FS: fs, Config: config})
 				mustAppend(t, l, 4, 1)
 				mustAppend(t, l, 4, 2)
-				s, err := l.View(message.Bounds{HighWatermark: 8}).Read(corrupt, 8, 1, true)
+				s, err := l.View(logview.Bounds{HighWatermark: 8}).Read(corrupt, 8, 1, true)
 				if err != nil {
 					t.Fatal(err)
 				}

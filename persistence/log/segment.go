@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -25,7 +25,7 @@ type segment struct {
 	// hasAborts: the file exists. Only the owner uses it.
 	hasAborts bool
 	// aborted are the entries of that file once the segment is sealed, loaded at first use.
-	aborted atomic.Pointer[[]message.AbortedTxn]
+	aborted atomic.Pointer[[]logview.AbortedTxn]
 
 	// covered is how many bytes of the segment the index file covers. Only the owner uses it.
 	covered int64
@@ -47,7 +47,7 @@ type summary struct {
 	maxTime int64
 	count   int
 	entries []entry // nil: they are in the index file
-	damaged []message.Damaged
+	damaged []logview.Damaged
 }
 
 const (
@@ -136,8 +136,8 @@ func (s *segment) rebuildIndex(r rules) (*summary, error) {
 // skipDamage returns the invalid range from the walker's position to the next valid batch, and
 // moves the walker there. Without one the range reaches to the end of the file, and to the offset
 // most.
-func (w *walker) skipDamage(h *handle, most int64, why invalidBatch) (message.Damaged, error) {
-	d := message.Damaged{File: h.path(), From: w.pos, First: w.next, Why: why.Error()}
+func (w *walker) skipDamage(h *handle, most int64, why invalidBatch) (logview.Damaged, error) {
+	d := logview.Damaged{File: h.path(), From: w.pos, First: w.next, Why: why.Error()}
 	if err := w.resync(most); err != nil {
 		if _, short := err.(invalidBatch); !short {
 			return d, err
@@ -158,7 +158,7 @@ type segmentView struct {
 	next    int64 // the offset where it ends, or should end
 	maxTime int64
 	size    int64
-	damaged []message.Damaged
+	damaged []logview.Damaged
 	find    finder
 	scratch *scratch // nil: each walker allocates its own
 }
@@ -210,7 +210,7 @@ func (p *segmentView) walk(i int, r rules, block int64) (walker, error) {
 
 // nextBatch reads the batch at the walker's position with the method next. If the expected batch is
 // not there it returns the damage, and moves the walker past it. It returns io.EOF at the end.
-func (p *segmentView) nextBatch(w *walker, next func(*walker) (record.Batch, error)) (record.Batch, *message.Damaged, error) {
+func (p *segmentView) nextBatch(w *walker, next func(*walker) (record.Batch, error)) (record.Batch, *logview.Damaged, error) {
 	if d := p.knownDamageAt(w); d != nil {
 		w.pos = d.To
 		w.next = d.Next
@@ -226,7 +226,7 @@ func (p *segmentView) nextBatch(w *walker, next func(*walker) (record.Batch, err
 
 // knownDamageAt is the known damage that holds the walker's position or its next offset. Damage may
 // hold bytes and no offset: the remains of a stale copy.
-func (p *segmentView) knownDamageAt(w *walker) *message.Damaged {
+func (p *segmentView) knownDamageAt(w *walker) *logview.Damaged {
 	for i := range p.damaged {
 		if d := &p.damaged[i]; d.From <= w.pos && (w.pos < d.To || w.next < d.Next) {
 			return d
@@ -237,9 +237,9 @@ func (p *segmentView) knownDamageAt(w *walker) *message.Damaged {
 
 // missingEnd is the damage of a sealed segment that ends too early. In a log with gaps it cannot be
 // detected.
-func (s *segment) missingEnd(next int64, r rules) []message.Damaged {
+func (s *segment) missingEnd(next int64, r rules) []logview.Damaged {
 	if r.gaps || next >= s.bound {
 		return nil
 	}
-	return []message.Damaged{{File: s.log.path(), From: s.size, To: s.size, First: next, Next: s.bound, Why: "the batches up to the next segment are missing"}}
+	return []logview.Damaged{{File: s.log.path(), From: s.size, To: s.size, First: next, Next: s.bound, Why: "the batches up to the next segment are missing"}}
 }

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -43,7 +43,7 @@ func TestOnlyDamagedBatchesAreLost(t *testing.T) {
 				continue
 			}
 			for offset := b.BaseOffset(); offset < b.NextOffset(); offset++ {
-				got, _, err := at(l.View(message.Bounds{HighWatermark: l.End()}), offset)
+				got, _, err := at(l.View(logview.Bounds{HighWatermark: l.End()}), offset)
 				if err != nil || len(got) < len(b) || !bytes.Equal(got[:len(b)], b) {
 					t.Fatalf("seed %d: %s of %s from %d to %d, and offset %d of the batch %d to %d at %d is lost: %v",
 						seed, kind, hit.log.name, from, to, offset, b.BaseOffset(), b.LastOffset(), position-int64(len(b)), err)

@@ -4,14 +4,14 @@ import (
 	"errors"
 	"io"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 // OffsetForTime returns the first record below limit whose timestamp is at least millis; see
-// message.View. Timestamps need not ascend. The index and the headers have only the largest
+// logview.View. Timestamps need not ascend. The index and the headers have only the largest
 // timestamps, so the records decide.
-func (v *view) OffsetForTime(millis, limit int64) (at message.TimedOffset, found bool, err error) {
+func (v *view) OffsetForTime(millis, limit int64) (at logview.TimedOffset, found bool, err error) {
 	limit = min(limit, v.bounds.LogEnd)
 	for i := v.layout.segmentAt(v.bounds.LogStart); i < len(v.layout.segments) && !found; i++ {
 		p, err := v.segmentView(i)
@@ -35,7 +35,7 @@ func (v *view) OffsetForTime(millis, limit int64) (at message.TimedOffset, found
 // firstAtLeast searches one segment. The first batch that reaches millis lies before the first
 // index entry for it. But the records with that timestamp may lie below the log start; then
 // the search goes on.
-func (v *view) firstAtLeast(p *segmentView, millis, limit int64) (at message.TimedOffset, found bool, err error) {
+func (v *view) firstAtLeast(p *segmentView, millis, limit int64) (at logview.TimedOffset, found bool, err error) {
 	i := p.find.last(func(e entry) bool { return e.maxTimeBefore < millis })
 	w, err := p.walk(max(i, p.find.lookup(v.bounds.LogStart)), v.layout.rules, blockBytes)
 	if err != nil {
@@ -48,7 +48,7 @@ func (v *view) firstAtLeast(p *segmentView, millis, limit int64) (at message.Tim
 		}
 		at, found, failed = v.firstRecord(p, w, millis, limit)
 		return failed == nil && !found
-	}, func(message.Damaged) {})
+	}, func(logview.Damaged) {})
 	if err == nil || err == io.EOF {
 		err = failed
 	}
@@ -56,8 +56,8 @@ func (v *view) firstAtLeast(p *segmentView, millis, limit int64) (at message.Tim
 }
 
 // firstRecord searches the batch at the walker's position.
-func (v *view) firstRecord(p *segmentView, w *walker, millis, limit int64) (at message.TimedOffset, found bool, err error) {
-	err = v.eachRecord(p, w, func(r message.TimedOffset) bool {
+func (v *view) firstRecord(p *segmentView, w *walker, millis, limit int64) (at logview.TimedOffset, found bool, err error) {
+	err = v.eachRecord(p, w, func(r logview.TimedOffset) bool {
 		found = r.Timestamp >= millis && r.Offset < limit
 		if found {
 			at = r
@@ -69,7 +69,7 @@ func (v *view) firstRecord(p *segmentView, w *walker, millis, limit int64) (at m
 
 // eachRecord passes the offsets and timestamps of a batch's records to each, from the log start on.
 // It skips a batch that is damaged or cannot be read.
-func (v *view) eachRecord(p *segmentView, w *walker, each func(message.TimedOffset) bool) error {
+func (v *view) eachRecord(p *segmentView, w *walker, each func(logview.TimedOffset) bool) error {
 	whole := *w
 	whole.buf = nil
 	whole.bufStart = 0
@@ -83,7 +83,7 @@ func (v *view) eachRecord(p *segmentView, w *walker, each func(message.TimedOffs
 	s := record.OpenStream(b, maxDecompressedBytes)
 	defer s.Close()
 	for rec := (record.Entry{}); s.Next(&rec); {
-		r := message.TimedOffset{Offset: b.BaseOffset() + int64(rec.OffsetDelta), Timestamp: rec.Timestamp, LeaderEpoch: b.LeaderEpoch()}
+		r := logview.TimedOffset{Offset: b.BaseOffset() + int64(rec.OffsetDelta), Timestamp: rec.Timestamp, LeaderEpoch: b.LeaderEpoch()}
 		if r.Offset >= v.bounds.LogStart && !each(r) {
 			return nil
 		}
@@ -95,8 +95,8 @@ func (v *view) eachRecord(p *segmentView, w *walker, each func(message.TimedOffs
 }
 
 // MaxTimestamp returns the record below limit with the largest timestamp, the first if there are
-// several; see message.View.
-func (v *view) MaxTimestamp(limit int64) (at message.TimedOffset, found bool, err error) {
+// several; see logview.View.
+func (v *view) MaxTimestamp(limit int64) (at logview.TimedOffset, found bool, err error) {
 	limit = min(limit, v.bounds.LogEnd)
 	largest, err := v.largest(limit, false)
 	if err != nil || largest == noTime {
@@ -153,7 +153,7 @@ func (v *view) largestIn(p *segmentView, limit int64, exact bool) (int64, error)
 	var failed error
 	_, err = p.walkBatches(&w, from, limit, (*walker).checkedHeader, func(b record.Batch, w *walker) bool {
 		if exact && b.BaseOffset() < v.bounds.LogStart { // its largest may lie below the log start
-			failed = v.eachRecord(p, w, func(r message.TimedOffset) bool {
+			failed = v.eachRecord(p, w, func(r logview.TimedOffset) bool {
 				largest = max(largest, r.Timestamp)
 				return true
 			})
@@ -161,6 +161,6 @@ func (v *view) largestIn(p *segmentView, limit int64, exact bool) (int64, error)
 		}
 		largest = max(largest, maxTimestampOf(b))
 		return true
-	}, func(message.Damaged) {})
+	}, func(logview.Damaged) {})
 	return largest, errors.Join(err, failed)
 }

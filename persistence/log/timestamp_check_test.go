@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -118,7 +118,7 @@ func TestUnreadableBatchesAreSkipped(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	v := l.View(message.Bounds{HighWatermark: l.End()})
+	v := l.View(logview.Bounds{HighWatermark: l.End()})
 	for i, want := range []int64{0, 2, 2, 3, 4, 6, 6, 7, 8} {
 		at, found, err := v.OffsetForTime(epoch0.UnixMilli()+int64(i), 10)
 		if err != nil || !found || at.Offset != want {

@@ -1,12 +1,10 @@
 package log
 
-import (
-	"github.com/troupe-broker/troupe/actors/message"
-)
+import "github.com/troupe-broker/troupe/persistence/logview"
 
-// TrimEmpty cuts the empty batches at the end of a slice; see message.View. It begins at the last
+// TrimEmpty cuts the empty batches at the end of a slice; see logview.View. It begins at the last
 // index entry before the slice's end, and usually reads little more than the headers after it.
-func (v *view) TrimEmpty(s message.Slice) message.Slice {
+func (v *view) TrimEmpty(s logview.Slice) logview.Slice {
 	if !v.layout.rules.gaps || s.Bytes == 0 {
 		return s
 	}
@@ -35,7 +33,7 @@ func (v *view) TrimEmpty(s message.Slice) message.Slice {
 			return s
 		}
 	}
-	return message.Slice{}
+	return logview.Slice{}
 }
 
 // lastNonEmpty returns where the last batch with records ends, among those that begin at or after

@@ -4,14 +4,14 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
 // full returns the base offsets of a slice's batches that have records, and whether the last batch
 // has.
-func full(t *testing.T, s message.Slice) (bases []int64, last bool) {
+func full(t *testing.T, s logview.Slice) (bases []int64, last bool) {
 	t.Helper()
 	if s.Bytes == 0 {
 		return nil, false
@@ -46,7 +46,7 @@ func TestTrimEmpty(t *testing.T) {
 		d := newDiary(t, l, seed)
 		d.write(120)
 		d.clean(d.options())
-		v := l.View(message.Bounds{HighWatermark: l.End()})
+		v := l.View(logview.Bounds{HighWatermark: l.End()})
 		for offset := range l.End() {
 			s, err := v.Read(offset, l.End(), d.r.IntN(900), true)
 			if err != nil {

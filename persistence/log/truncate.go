@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -62,7 +62,7 @@ func (s *layout) segmentAt(offset int64) int {
 }
 
 // segmentView is a segment as the owner sees it.
-func (l *Log) segmentView(i int) (segmentView, error) { return l.view(message.Bounds{}).segmentView(i) }
+func (l *Log) segmentView(i int) (segmentView, error) { return l.view(logview.Bounds{}).segmentView(i) }
 
 // position is a position in a segment, and the offset of the batch there.
 type position struct{ at, offset int64 }
@@ -108,9 +108,9 @@ func (l *Log) truncateSegment(i int, p *segmentView, to position) error {
 	if err := p.index.remove(); err != nil {
 		return err
 	}
-	damaged := slices.DeleteFunc(slices.Clone(p.damaged), func(d message.Damaged) bool { return d.First >= to.offset })
+	damaged := slices.DeleteFunc(slices.Clone(p.damaged), func(d logview.Damaged) bool { return d.First >= to.offset })
 	l.closeLater(&p.index)
-	aborted, err := l.view(message.Bounds{}).abortsOf(i)
+	aborted, err := l.view(logview.Bounds{}).abortsOf(i)
 	if err != nil {
 		return err
 	}
@@ -242,7 +242,7 @@ func (l *Log) HasBatch(b record.Batch) (bool, error) {
 		held = have.BaseOffset() == b.BaseOffset() && have.LeaderEpoch() == b.LeaderEpoch() && have.CRC() == b.CRC()
 		return false
 	})
-	if _, damaged := errors.AsType[*message.Damaged](err); damaged {
+	if _, damaged := errors.AsType[*logview.Damaged](err); damaged {
 		return false, nil
 	}
 	return held, err

@@ -44,7 +44,7 @@ func (u *Unreadable) count() int {
 	return len(u.offsets)
 }
 
-// Unreadable implements message.InspectableView.
+// Unreadable implements logview.InspectableView.
 func (v *view) Unreadable() int {
 	if len(v.layout.segments) == 0 {
 		return 0

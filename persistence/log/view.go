@@ -5,19 +5,19 @@ import (
 	"math"
 	"sync"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
-// view is the message.View of a log at one moment. It shares the layout with the log, which never
+// view is the logview.View of a log at one moment. It shares the layout with the log, which never
 // changes. Of the active segment it has the size and a prefix of the index at that moment.
 type view struct {
-	bounds     message.Bounds
+	bounds     logview.Bounds
 	layout     *layout
 	activeSize int64
 	maxTime    int64
 	entries    []entry
-	aborted    []message.AbortedTxn // of the active segment
+	aborted    []logview.AbortedTxn // of the active segment
 
 	highWatermark, previous position // where batches end in the active segment; see recentEnds
 }
@@ -25,7 +25,7 @@ type view struct {
 // View is an immutable view for readers, with the given bounds; the log fills in LogStart,
 // LogEnd and SealedEnd. It stays readable when the log grows, rolls or is truncated above
 // HighWatermark. A read of what retention has removed returns ErrOffsetOutOfRange.
-func (l *Log) View(b message.Bounds) message.View {
+func (l *Log) View(b logview.Bounds) logview.View {
 	v := l.view(b)
 	l.recentEnds.setHighWatermark(b.HighWatermark)
 	v.highWatermark = l.recentEnds.highWatermark
@@ -33,7 +33,7 @@ func (l *Log) View(b message.Bounds) message.View {
 	return v
 }
 
-func (l *Log) view(b message.Bounds) *view {
+func (l *Log) view(b logview.Bounds) *view {
 	b.LogStart = l.start
 	b.LogEnd = l.end
 	b.SealedEnd = l.SealedEnd()
@@ -41,7 +41,7 @@ func (l *Log) view(b message.Bounds) *view {
 }
 
 // Bounds are the log start offset, the high watermark, the last stable offset and the end.
-func (v *view) Bounds() message.Bounds { return v.bounds }
+func (v *view) Bounds() logview.Bounds { return v.bounds }
 
 // Bytes is the size of the log's segments on disk.
 func (v *view) Bytes() int64 { return v.layout.sealed + v.activeSize }
@@ -72,10 +72,10 @@ func (v *view) segmentView(i int) (segmentView, error) {
 	}, nil
 }
 
-// Read finds whole batches; see message.View. It reads only a few headers, from the nearest index
+// Read finds whole batches; see logview.View. It reads only a few headers, from the nearest index
 // entry to the batch that holds the offset. It does not read the bodies: Verify finds damage in
 // them.
-func (v *view) Read(offset, limit int64, maxBytes int, oneAtLeast bool) (message.Slice, error) {
+func (v *view) Read(offset, limit int64, maxBytes int, oneAtLeast bool) (logview.Slice, error) {
 	if offset >= v.bounds.LogStart {
 		if s, ok := v.newlyCommitted(offset, min(limit, v.bounds.LogEnd), maxBytes); ok {
 			return s, nil
@@ -86,7 +86,7 @@ func (v *view) Read(offset, limit int64, maxBytes int, oneAtLeast bool) (message
 	return r.slice, err
 }
 
-// ReadBatch reads and checks one batch; see message.View. Usually it reads once, because the index
+// ReadBatch reads and checks one batch; see logview.View. Usually it reads once, because the index
 // shows where the batch ends.
 func (v *view) ReadBatch(offset, limit int64, room []byte) ([]byte, error) {
 	r := reading{limit: limit, oneAtLeast: true, room: room}
@@ -101,13 +101,13 @@ type reading struct {
 	oneAtLeast bool
 	// room is memory for the first batch; nil: only headers are read.
 	room  []byte
-	slice message.Slice
+	slice logview.Slice
 	batch record.Batch
 }
 
 func (v *view) read(offset int64, r *reading) error {
 	if offset < v.bounds.LogStart || offset > v.bounds.LogEnd {
-		return message.ErrOffsetOutOfRange
+		return logview.ErrOffsetOutOfRange
 	}
 	r.limit = min(r.limit, v.bounds.LogEnd)
 	room := scratchPool.Get().(*scratch)
@@ -163,7 +163,7 @@ func (p *segmentView) useScratch(room *scratch) {
 // segment.
 func (p *segmentView) readError(err error) error {
 	if err != nil && p.segment != nil && p.log.removed.Load() && !p.log.renamed.Load() {
-		return message.ErrOffsetOutOfRange
+		return logview.ErrOffsetOutOfRange
 	}
 	return err
 }
@@ -186,7 +186,7 @@ func (v *view) readSegment(p *segmentView, offset int64, r *reading) error {
 	if err := v.extend(p, &w, r.limit, at+int64(r.maxBytes)); err != nil {
 		return err
 	}
-	r.slice = message.Slice{File: w.file, Position: at, First: base, Bytes: int(w.pos - at), Next: w.next}
+	r.slice = logview.Slice{File: w.file, Position: at, First: base, Bytes: int(w.pos - at), Next: w.next}
 	return nil
 }
 
@@ -195,7 +195,7 @@ func (v *view) readSegment(p *segmentView, offset int64, r *reading) error {
 // is damaged. With room, it returns the whole batch.
 func (v *view) seek(p *segmentView, offset int64, room []byte) (walker, record.Batch, error) {
 	w, b, err := v.trySeek(p, offset, room)
-	if _, damaged := err.(*message.Damaged); !damaged || p.find.file == nil {
+	if _, damaged := err.(*logview.Damaged); !damaged || p.find.file == nil {
 		return w, b, err
 	}
 	if _, err := p.rebuildIndex(v.layout.rules); err != nil {
@@ -231,7 +231,7 @@ func (v *view) trySeek(p *segmentView, offset int64, room []byte) (walker, recor
 	}
 	start := w
 	b, err := p.seekFrom(&w, offset, (*walker).header)
-	if _, damaged := err.(*message.Damaged); damaged || err == nil && b.BaseOffset() < offset {
+	if _, damaged := err.(*logview.Damaged); damaged || err == nil && b.BaseOffset() < offset {
 		if !damaged { // usually, the first pass has read all that is needed
 			start.buf = w.buf
 			start.bufStart = w.bufStart
@@ -342,7 +342,7 @@ func (v *view) scanTo(p *segmentView, w *walker, limit, end int64) error {
 }
 
 // firstDamage is the first known damage at or after a position.
-func (p *segmentView) firstDamage(at int64) *message.Damaged {
+func (p *segmentView) firstDamage(at int64) *logview.Damaged {
 	for i := range p.damaged {
 		if p.damaged[i].From >= at {
 			return &p.damaged[i]
@@ -351,20 +351,20 @@ func (p *segmentView) firstDamage(at int64) *message.Damaged {
 	return nil
 }
 
-var _ message.InspectableView = (*view)(nil)
+var _ logview.InspectableView = (*view)(nil)
 
-// Verify implements message.InspectableView.
-func (v *view) Verify(from, limit int64) (damaged []message.Damaged, read int64, err error) {
+// Verify implements logview.InspectableView.
+func (v *view) Verify(from, limit int64) (damaged []logview.Damaged, read int64, err error) {
 	err = v.walkAll(max(from, v.bounds.LogStart), limit, (*walker).checkedHeader,
 		func(record.Batch, *walker) bool { return true },
-		func(d message.Damaged) { damaged = append(damaged, d) },
+		func(d logview.Damaged) { damaged = append(damaged, d) },
 		&read)
 	return damaged, read, err
 }
 
 // walkAll visits every batch that ends at or after from and begins below limit. next is the method
 // that reads a batch. Damage is skipped; known damage stays known even if its bytes look right.
-func (v *view) walkAll(from, limit int64, next func(*walker) (record.Batch, error), each func(record.Batch, *walker) bool, skipped func(message.Damaged), read *int64) error {
+func (v *view) walkAll(from, limit int64, next func(*walker) (record.Batch, error), each func(record.Batch, *walker) bool, skipped func(logview.Damaged), read *int64) error {
 	limit = min(limit, v.bounds.LogEnd)
 	for i := v.layout.segmentAt(from); i < len(v.layout.segments); i++ {
 		p, err := v.segmentView(i)
@@ -389,7 +389,7 @@ func (v *view) walkAll(from, limit int64, next func(*walker) (record.Batch, erro
 	return nil
 }
 
-func (p *segmentView) walkBatches(w *walker, from, limit int64, next func(*walker) (record.Batch, error), each func(record.Batch, *walker) bool, skipped func(message.Damaged)) (more bool, err error) {
+func (p *segmentView) walkBatches(w *walker, from, limit int64, next func(*walker) (record.Batch, error), each func(record.Batch, *walker) bool, skipped func(logview.Damaged)) (more bool, err error) {
 	for w.next < limit {
 		b, d, err := p.nextBatch(w, next)
 		switch {
@@ -414,12 +414,12 @@ func (p *segmentView) walkBatches(w *walker, from, limit int64, next func(*walke
 
 // Scan passes every batch from an offset on to each, in order, until each returns false. The batch
 // is valid during the call only. Scan skips damaged batches, and returns the first damage as a
-// *message.Damaged after all other batches.
+// *logview.Damaged after all other batches.
 func (l *Log) Scan(from int64, each func(b record.Batch) bool) error {
-	var first *message.Damaged
-	err := l.view(message.Bounds{}).walkAll(max(from, l.start), l.end, (*walker).checkedBatch,
+	var first *logview.Damaged
+	err := l.view(logview.Bounds{}).walkAll(max(from, l.start), l.end, (*walker).checkedBatch,
 		func(b record.Batch, _ *walker) bool { return each(b) },
-		func(d message.Damaged) {
+		func(d logview.Damaged) {
 			if first == nil {
 				first = &d
 			}
@@ -432,8 +432,8 @@ func (l *Log) Scan(from int64, each func(b record.Batch) bool) error {
 
 // Verify checks every batch in a range of offsets. It returns the damaged ranges and how many bytes
 // it read.
-func (l *Log) Verify(from, limit int64) (damaged []message.Damaged, read int64, err error) {
-	return l.view(message.Bounds{}).Verify(from, limit)
+func (l *Log) Verify(from, limit int64) (damaged []logview.Damaged, read int64, err error) {
+	return l.view(logview.Bounds{}).Verify(from, limit)
 }
 
 // Segment describes one segment for people.
@@ -443,7 +443,7 @@ type Segment struct {
 	Bytes        int64
 	MaxTimestamp int64 // in milliseconds; -1 if there is none
 	Entries      int   // of the index
-	Damaged      []message.Damaged
+	Damaged      []logview.Damaged
 }
 
 // Segments lists the segments in ascending order.

@@ -1,11 +1,11 @@
 package log
 
 import (
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logsync"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
-var _ message.WriteBacker = (*handle)(nil)
+var _ logsync.WriteBacker = (*handle)(nil)
 
 // WriteBack begins to write the file to the disk, so that the next Sync has less to do. It returns
 // false if the system cannot do that.

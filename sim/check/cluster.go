@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // Cluster is what is known of a cluster by looking into every node.
@@ -52,7 +53,7 @@ func NewCluster(h *History, disk func(message.NodeID) message.TopicID) *Cluster 
 }
 
 // CheckReplica checks the bounds that a node's replica publishes.
-func (c *Cluster) CheckReplica(node message.NodeID, id message.PartitionID, of *Partition, b message.Bounds) {
+func (c *Cluster) CheckReplica(node message.NodeID, id message.PartitionID, of *Partition, b logview.Bounds) {
 	if b.HighWatermark > b.LogEnd {
 		c.history.Fail(HighWatermarkWithinLog, "%s on node %d: its high watermark is %d and its log ends at %d.", of, node, b.HighWatermark, b.LogEnd)
 	}

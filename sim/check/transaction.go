@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -181,7 +182,7 @@ func (s *LastStableOffsets) ForgetReplica(node message.NodeID, of *Partition) {
 }
 
 // NextOffset returns the offset from which a replica's log must be replayed next.
-func (s *LastStableOffsets) NextOffset(node message.NodeID, of *Partition, b message.Bounds) int64 {
+func (s *LastStableOffsets) NextOffset(node message.NodeID, of *Partition, b logview.Bounds) int64 {
 	at := replica{node, of.ID()}
 	r := s.logs[at]
 	if r == nil || b.HighWatermark < r.next {
@@ -257,7 +258,7 @@ func (s *LastStableOffsets) CheckMarkers(node message.NodeID, of *Partition, byt
 
 // CheckBounds checks a replica's bounds against its log, which was replayed up to its high
 // watermark.
-func (s *LastStableOffsets) CheckBounds(node message.NodeID, of *Partition, b message.Bounds) {
+func (s *LastStableOffsets) CheckBounds(node message.NodeID, of *Partition, b logview.Bounds) {
 	at := replica{node, of.ID()}
 	r, known := s.logs[at], s.highWatermarks[at]
 	s.highWatermarks[at] = max(known, b.HighWatermark)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -54,8 +54,8 @@ func (s *scene) audit(bytes ...[]byte) {
 }
 
 func TestTransactionInvariants(t *testing.T) {
-	leads := func(high, stable int64) message.Bounds {
-		return message.Bounds{HighWatermark: high, LastStableOffset: stable, LogEnd: high, IsLeader: true}
+	leads := func(high, stable int64) logview.Bounds {
+		return logview.Bounds{HighWatermark: high, LastStableOffset: stable, LogEnd: high, IsLeader: true}
 	}
 	for _, c := range []struct {
 		broken *Invariant

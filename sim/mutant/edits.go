@@ -244,11 +244,11 @@ if planted.Is("mark-early") {
 }
 stable := max(p.producers.LastStableOffset(committed), p.log.Start())
 `},
-	{"actors/partition/view.go", `p.published = message.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),`, `
+	{"actors/partition/view.go", `p.published = logview.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),`, `
 if planted.Is("stable-uncopied") && !p.replica.Leads() {
 	stable = committed
 }
-p.published = message.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),
+p.published = logview.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),
 `},
 	{"actors/partition/watchers.go", `if !p.viewPublished {`, `if !p.viewPublished || planted.Is("waiters-forgotten") && p.published.HighWatermark > 0 {`},
 	{"actors/partition/watchers.go", `if p.watchers.head < p.watchers.notifyTo {`, `if p.watchers.head < p.watchers.notifyTo && !planted.Is("many-unwoken") {`},

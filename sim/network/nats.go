@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // NATS stands for the listeners for NATS clients of all nodes, connected to each other. It carries

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // NATSSocket is the connection of a real NATS client after the server's INFO. It stands for the

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/node"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
@@ -324,11 +325,11 @@ func (n *Node) Image() *image.Image {
 }
 
 // View returns the view that a partition's replica publishes; nil if there is none.
-func (n *Node) View(p message.PartitionID) message.View {
+func (n *Node) View(p message.PartitionID) logview.View {
 	if !n.Up() {
 		return nil
 	}
-	v, _ := n.Stage.Published(message.PartitionAt(n.ID, p)).(message.View)
+	v, _ := n.Stage.Published(message.PartitionAt(n.ID, p)).(logview.View)
 	return v
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // Partitions gathers the series of each partition whose replica on this node has published a view.
@@ -25,25 +26,25 @@ type Partitions struct {
 // partitionMetrics are the series of a partition, sorted by name.
 var partitionMetrics = [...]struct {
 	name, help string
-	value      func(v message.View, b *message.Bounds) int64
+	value      func(v logview.View, b *logview.Bounds) int64
 }{
 	{"troupe_partition_damaged_ranges", "Damaged ranges of this replica's log that have not been repaired from another replica yet.",
-		func(_ message.View, b *message.Bounds) int64 { return int64(b.Damaged) }},
+		func(_ logview.View, b *logview.Bounds) int64 { return int64(b.Damaged) }},
 	{"troupe_partition_high_watermark", "Offset after the last committed record.",
-		func(_ message.View, b *message.Bounds) int64 { return b.HighWatermark }},
+		func(_ logview.View, b *logview.Bounds) int64 { return b.HighWatermark }},
 	{"troupe_partition_log_bytes", "Size of the partition's segments.",
-		func(v message.View, _ *message.Bounds) int64 { return v.Bytes() }},
+		func(v logview.View, _ *logview.Bounds) int64 { return v.Bytes() }},
 	{"troupe_partition_log_end_offset", "Offset after the last record.",
-		func(_ message.View, b *message.Bounds) int64 { return b.LogEnd }},
+		func(_ logview.View, b *logview.Bounds) int64 { return b.LogEnd }},
 	{"troupe_partition_log_start_offset", "First offset that can be read.",
-		func(_ message.View, b *message.Bounds) int64 { return b.LogStart }},
+		func(_ logview.View, b *logview.Bounds) int64 { return b.LogStart }},
 	{"troupe_partition_unreadable_batches", "Batches found in the log whose records cannot be read. Searches by time, compaction and retention skip them.",
-		func(v message.View, _ *message.Bounds) int64 { return unreadable(v) }},
+		func(v logview.View, _ *logview.Bounds) int64 { return unreadable(v) }},
 }
 
 // unreadable returns a count that only logs on disk have.
-func unreadable(v message.View) int64 {
-	if log, ok := v.(message.InspectableView); ok {
+func unreadable(v logview.View) int64 {
+	if log, ok := v.(logview.InspectableView); ok {
 		return int64(log.Unreadable())
 	}
 	return 0
@@ -95,7 +96,7 @@ var topicLabel, partitionLabel = "topic", "partition"
 func (p Partitions) topicSeries(t *image.Topic) []partitionSeries {
 	rows := make([]partitionSeries, 0, len(t.Partitions))
 	for i := range t.Partitions {
-		view, ok := p.Views.Published(message.PartitionAt(p.Node, t.PartitionID(int32(i)))).(message.View)
+		view, ok := p.Views.Published(message.PartitionAt(p.Node, t.PartitionID(int32(i)))).(logview.View)
 		if !ok {
 			continue
 		}

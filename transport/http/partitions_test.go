@@ -11,15 +11,16 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // crowd has published the same view for every partition.
 type crowd struct{ image *image.Image }
 
-type shown struct{ message.InspectableView }
+type shown struct{ logview.InspectableView }
 
-func (shown) Bounds() message.Bounds {
-	return message.Bounds{LogStart: 10, HighWatermark: 20, LogEnd: 30, Damaged: 2}
+func (shown) Bounds() logview.Bounds {
+	return logview.Bounds{LogStart: 10, HighWatermark: 20, LogEnd: 30, Damaged: 2}
 }
 func (shown) Bytes() int64    { return 4000 }
 func (shown) Unreadable() int { return 7 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // The frequent requests are decoded and encoded here, without kmsg: no allocation, no reflection,
@@ -131,7 +132,7 @@ func (w writer) noTags() {
 }
 
 // logSlice writes a length and then a range of a log.
-func (w writer) logSlice(s message.Slice) {
+func (w writer) logSlice(s logview.Slice) {
 	w.length(s.Bytes)
 	if s.Bytes > 0 {
 		w.Slices = append(w.Slices, EmbeddedSlice{At: len(w.Bytes), Slice: s})

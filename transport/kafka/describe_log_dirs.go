@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // describeLogDirs describes the data directory and the size of each replica in it (S110). v4 has
@@ -85,7 +86,7 @@ func replicaSizes(c stage.Context, r *Request, g *fanIn, t *image.Topic, indexes
 		out.Partitions = append(out.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: index})
 		a := &out.Partitions[len(out.Partitions)-1]
 		g.pending++
-		r.view(c, t.PartitionID(index), func(c stage.Context, view message.View, _ message.Code) {
+		r.view(c, t.PartitionID(index), func(c stage.Context, view logview.View, _ message.Code) {
 			if view != nil {
 				a.Size = view.Bytes()
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/transport/kafka/session"
 )
 
@@ -156,7 +157,7 @@ func (f *fetch) fetchPartition(c stage.Context, p *session.Partition) {
 	if p.Result.Opening {
 		f.opening++
 		f.session.Dequeue(p)
-		f.r.conn.watchLog(c, p, message.Bounds{HighWatermark: -1}).opening = f
+		f.r.conn.watchLog(c, p, logview.Bounds{HighWatermark: -1}).opening = f
 	}
 }
 
@@ -174,7 +175,7 @@ func (f *fetch) readPartition(c stage.Context, p *session.Partition) session.Res
 	case failed != message.OK:
 		return session.Result{Code: failed}
 	}
-	view, _ := c.Published(message.PartitionAt(f.r.Node(), at.ID)).(message.View)
+	view, _ := c.Published(message.PartitionAt(f.r.Node(), at.ID)).(logview.View)
 	if view == nil {
 		return session.Result{Opening: true}
 	}
@@ -219,7 +220,7 @@ func checkLeaderEpoch(clientEpoch, epoch int32, otherwise message.Code) message.
 }
 
 // readView reads a partition's view: epochs, bounds, then batches.
-func (f *fetch) readView(c stage.Context, p *session.Partition, view message.View) session.Result {
+func (f *fetch) readView(c stage.Context, p *session.Partition, view logview.View) session.Result {
 	b := view.Bounds()
 	if !b.IsLeader && !p.Metadata.Follower {
 		return session.Result{Code: checkLeaderEpoch(p.LeaderEpoch, b.LeaderEpoch, message.NotLeaderOrFollower)}
@@ -258,7 +259,7 @@ func (f *fetch) readView(c stage.Context, p *session.Partition, view message.Vie
 
 // readBatches reads batches while there is room. The first partition with data returns one batch at
 // least (S31).
-func (f *fetch) readBatches(c stage.Context, p *session.Partition, view message.View, b message.Bounds) session.Result {
+func (f *fetch) readBatches(c stage.Context, p *session.Partition, view logview.View, b logview.Bounds) session.Result {
 	limit := b.HighWatermark
 	if f.readCommitted {
 		limit = b.LastStableOffset
@@ -298,7 +299,7 @@ func (f *fetch) readBatches(c stage.Context, p *session.Partition, view message.
 // readNonEmpty returns what view.Read finds, without emptied batches at its end. Some clients take
 // a response that ends with an emptied batch for one without records, and read elsewhere. If there
 // are only emptied batches up to the limit it returns them: the client has to get past them.
-func readNonEmpty(view message.View, offset, limit int64, most int, oneAtLeast bool) (message.Slice, error) {
+func readNonEmpty(view logview.View, offset, limit int64, most int, oneAtLeast bool) (logview.Slice, error) {
 	found, err := view.Read(offset, limit, most, oneAtLeast)
 	for s := found; err == nil && s.Bytes > 0; {
 		if trimmed := view.TrimEmpty(s); trimmed.Bytes > 0 {
@@ -314,14 +315,14 @@ func readNonEmpty(view message.View, offset, limit int64, most int, oneAtLeast b
 
 // readFailed logs unreadable bytes, once for each error, and returns the error code for the client.
 func (k *connection) readFailed(c stage.Context, p *session.Partition, err error) message.Code {
-	if errors.Is(err, message.ErrOffsetOutOfRange) {
+	if errors.Is(err, logview.ErrOffsetOutOfRange) {
 		return message.OffsetOutOfRange
 	}
 	if why := err.Error(); k.fetchState.lastDamage != why {
 		k.fetchState.lastDamage = why
 		c.Log().Error("fetch: the log cannot be read", "partition", p.Metadata.ID, "offset", p.Offset, "client", k.clientID, "err", err)
 	}
-	if damage := (*message.Damaged)(nil); errors.As(err, &damage) {
+	if damage := (*logview.Damaged)(nil); errors.As(err, &damage) {
 		c.Send(message.PartitionAt(k.opts.Node, p.Metadata.ID), damage)
 		return message.CorruptMessage
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/transport/kafka/oldformat"
 	"github.com/troupe-broker/troupe/transport/kafka/session"
 )
@@ -35,9 +36,9 @@ type conversion struct {
 
 type convertedPartition struct {
 	partition *session.Partition
-	slice     message.Slice
+	slice     logview.Slice
 	from      int64
-	aborted   []message.AbortedTxn
+	aborted   []logview.AbortedTxn
 
 	messages []byte
 	next     int64
@@ -123,11 +124,11 @@ func (f *fetch) respondConverted(c stage.Context, j *conversion) {
 			*o = session.Result{Code: f.conversionFailed(c, p)}
 			failed = true
 		case len(p.messages) > 0:
-			o.Slice = message.Slice{File: bytes.NewReader(p.messages), Bytes: len(p.messages), First: p.from, Next: p.next}
+			o.Slice = logview.Slice{File: bytes.NewReader(p.messages), Bytes: len(p.messages), First: p.from, Next: p.next}
 			f.convertedBytes += len(p.messages)
 		default:
 			f.bytes -= o.Slice.Bytes
-			o.Slice = message.Slice{}
+			o.Slice = logview.Slice{}
 			p.partition.SkipTo(p.next)
 		}
 	}

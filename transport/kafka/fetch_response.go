@@ -3,6 +3,7 @@ package kafka
 import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/transport/kafka/session"
 )
 
@@ -220,7 +221,7 @@ func (f *fetch) updateSession(c stage.Context) {
 				f.session.Dequeue(p)
 			}
 		}
-		o.Slice = message.Slice{}
+		o.Slice = logview.Slice{}
 		o.Aborted = nil
 	}
 	clear(f.examined)

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/transport/kafka/session"
 )
 
@@ -37,7 +38,7 @@ type logWatch struct {
 const watchTimeout = time.Hour
 
 // watchLog asks a partition to answer when its log has moved beyond the bounds.
-func (k *connection) watchLog(c stage.Context, p *session.Partition, b message.Bounds) *logWatch {
+func (k *connection) watchLog(c stage.Context, p *session.Partition, b logview.Bounds) *logWatch {
 	id := p.Metadata.ID
 	if a := k.fetchState.watches[id]; a != nil {
 		a.partition = p

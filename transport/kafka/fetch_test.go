@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // fetchOf returns a request for partitions of a topic from offset 0 on, outside of a session.
@@ -173,7 +174,7 @@ func TestOneBatchAlwaysFits(t *testing.T) {
 // (S34).
 func TestOffsetsAreCheckedAgainstTheBounds(t *testing.T) {
 	l := newLog(1, 1, 1, 1)
-	l.bounds = message.Bounds{LogStart: 1, LastStableOffset: 2, HighWatermark: 3, LogEnd: 4, LeaderEpoch: epoch, IsLeader: true}
+	l.bounds = logview.Bounds{LogStart: 1, LastStableOffset: 2, HighWatermark: 3, LogEnd: 4, LeaderEpoch: epoch, IsLeader: true}
 	one := len(newLog(1).bytes)
 	for _, c := range []struct {
 		offset    int64
@@ -296,7 +297,7 @@ func TestFetchReturnsTheNewLeader(t *testing.T) {
 // damage is logged once.
 func TestDamageIsReported(t *testing.T) {
 	h := library(t, 1, func(int) *log {
-		return &log{bounds: newLog(9).bounds, failing: &message.Damaged{File: "00.log", From: 1, To: 2, First: 3, Next: 4, Why: "checksum"}}
+		return &log{bounds: newLog(9).bounds, failing: &logview.Damaged{File: "00.log", From: 1, To: 2, First: 3, Next: 4, Why: "checksum"}}
 	})
 	for range 3 {
 		if p := call(h, fetchOf(500, 1, "t", 0), kmsg.NewPtrFetchResponse(), 12).Topics[0].Partitions[0]; p.ErrorCode != 2 {

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -251,19 +252,19 @@ func batch(n int, change ...func(*record.Builder)) record.Batch {
 
 // log is a view of batches in memory.
 type log struct {
-	bounds  message.Bounds
+	bounds  logview.Bounds
 	bytes   []byte
 	starts  []int64 // offsets of batches
 	at      []int   // their positions in bytes
 	epochs  [][2]int64
 	reads   int
-	aborted []message.AbortedTxn
+	aborted []logview.AbortedTxn
 	failing error
 }
 
 // newLog returns batches with that many records each, all committed.
 func newLog(counts ...int) *log {
-	l := &log{bounds: message.Bounds{Leader: me, LeaderEpoch: epoch, IsLeader: true}}
+	l := &log{bounds: logview.Bounds{Leader: me, LeaderEpoch: epoch, IsLeader: true}}
 	for _, n := range counts {
 		l.append(batch(n))
 	}
@@ -288,21 +289,21 @@ func (l *log) longer(n int) *log {
 	return &next
 }
 
-func (l *log) Bounds() message.Bounds                  { return l.bounds }
-func (l *log) TrimEmpty(s message.Slice) message.Slice { return s }
+func (l *log) Bounds() logview.Bounds                  { return l.bounds }
+func (l *log) TrimEmpty(s logview.Slice) logview.Slice { return s }
 func (l *log) Bytes() int64                            { return int64(len(l.bytes)) }
 
 func (l *log) ReadBatch(int64, int64, []byte) ([]byte, error) { panic("not used") }
 
-func (l *log) Read(offset, limit int64, maxBytes int, oneAtLeast bool) (message.Slice, error) {
+func (l *log) Read(offset, limit int64, maxBytes int, oneAtLeast bool) (logview.Slice, error) {
 	if l.reads++; l.failing != nil {
-		return message.Slice{}, l.failing
+		return logview.Slice{}, l.failing
 	}
 	first := 0
 	for first+1 < len(l.starts) && l.starts[first+1] <= offset {
 		first++
 	}
-	s := message.Slice{File: bytes.NewReader(l.bytes), Position: int64(l.at[first]), First: l.starts[first]}
+	s := logview.Slice{File: bytes.NewReader(l.bytes), Position: int64(l.at[first]), First: l.starts[first]}
 	for i := first; i < len(l.starts) && l.starts[i] < limit; i++ {
 		size := record.Batch(l.bytes[l.at[i]:]).Size()
 		if s.Bytes+size > maxBytes && !(oneAtLeast && s.Bytes == 0) {
@@ -315,20 +316,20 @@ func (l *log) Read(offset, limit int64, maxBytes int, oneAtLeast bool) (message.
 		}
 	}
 	if s.Bytes == 0 {
-		return message.Slice{}, nil
+		return logview.Slice{}, nil
 	}
 	return s, nil
 }
 
-func (l *log) OffsetForTime(millis, limit int64) (message.TimedOffset, bool, error) {
+func (l *log) OffsetForTime(millis, limit int64) (logview.TimedOffset, bool, error) {
 	if millis > noon.UnixMilli() || limit == 0 {
-		return message.TimedOffset{}, false, l.failing
+		return logview.TimedOffset{}, false, l.failing
 	}
-	return message.TimedOffset{Offset: l.bounds.LogStart, Timestamp: noon.UnixMilli(), LeaderEpoch: epoch}, true, l.failing
+	return logview.TimedOffset{Offset: l.bounds.LogStart, Timestamp: noon.UnixMilli(), LeaderEpoch: epoch}, true, l.failing
 }
 
-func (l *log) MaxTimestamp(limit int64) (message.TimedOffset, bool, error) {
-	return message.TimedOffset{Offset: limit - 1, Timestamp: noon.UnixMilli(), LeaderEpoch: epoch}, limit > 0, l.failing
+func (l *log) MaxTimestamp(limit int64) (logview.TimedOffset, bool, error) {
+	return logview.TimedOffset{Offset: limit - 1, Timestamp: noon.UnixMilli(), LeaderEpoch: epoch}, limit > 0, l.failing
 }
 
 // EpochEnd reads epochs, which are pairs of an epoch and its end. Without any, all records are of
@@ -346,7 +347,7 @@ func (l *log) EpochEnd(asked int32) (int32, int64) {
 	return found, end
 }
 
-func (l *log) AbortedTxns(from, to int64) ([]message.AbortedTxn, error) { return l.aborted, l.failing }
+func (l *log) AbortedTxns(from, to int64) ([]logview.AbortedTxn, error) { return l.aborted, l.failing }
 
 func (l *log) EpochAt(offset int64) int32 {
 	if offset < 0 || offset >= l.bounds.LogEnd {

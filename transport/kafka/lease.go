@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // A node without a lease may lack changes of users and rules. With access control it then serves
@@ -73,7 +74,7 @@ func needsNoLease(key int16) bool {
 
 // withholds reports whether a log may have records that were written after the client lost its
 // right. That of a leader which may be deposed has none, because it refuses writes.
-func (f *fetch) withholds(c stage.Context, id message.PartitionID, view message.View) bool {
+func (f *fetch) withholds(c stage.Context, id message.PartitionID, view logview.View) bool {
 	k := f.r.conn
 	if k.opts.policy == nil {
 		return false

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // listOffsetsAPI serves ListOffsets, which finds offsets by time (KIP-79). v0 lists several for a
@@ -84,7 +85,7 @@ const (
 
 // listOffset finds the offset for one partition, now or later, and then counts as arrived in g.
 func listOffset(c stage.Context, r *Request, isolation int8, topic string, q *kmsg.ListOffsetsRequestTopicPartition, rp *kmsg.ListOffsetsResponseTopicPartition, g *fanIn) {
-	r.leaderView(c, topic, q.Partition, q.CurrentLeaderEpoch, func(c stage.Context, view message.View, code message.Code) {
+	r.leaderView(c, topic, q.Partition, q.CurrentLeaderEpoch, func(c stage.Context, view logview.View, code message.Code) {
 		latestKnown := code == message.OK && r.latestOffsetKnown(c, r.Image.Topic(topic).PartitionID(q.Partition), view)
 		since, special := timestampVersions[q.Timestamp]
 		switch {
@@ -132,7 +133,7 @@ func listOffset(c stage.Context, r *Request, isolation int8, topic string, q *km
 // A new leader has all of that, below the first offset of its leader epoch. It does not know how
 // much of it is committed until its followers have fetched from it. A leader that may have a
 // successor already does not know what that one has acknowledged.
-func (r *Request) latestOffsetKnown(c stage.Context, id message.PartitionID, view message.View) bool {
+func (r *Request) latestOffsetKnown(c stage.Context, id message.PartitionID, view logview.View) bool {
 	b := view.Bounds()
 	return !r.Image.MaybeDeposed(id, b.LeaderEpoch, view, c.Now()) && b.HighWatermark >= ackedEnd(view)
 }
@@ -140,7 +141,7 @@ func (r *Request) latestOffsetKnown(c stage.Context, id message.PartitionID, vie
 // ackedEnd returns the offset below which a replica may have acknowledged records. It is above the
 // high watermark of a new leader, and of its followers, until the followers have fetched up to
 // there.
-func ackedEnd(view message.View) int64 {
+func ackedEnd(view logview.View) int64 {
 	b := view.Bounds()
 	_, start := view.EpochEnd(b.LeaderEpoch - 1)
 	return max(b.HighWatermark, start)
@@ -157,14 +158,14 @@ func (r *Request) latestOffsetUnknown() message.Code {
 
 // offsetSearchResult is the result of a search by time.
 type offsetSearchResult struct {
-	at    message.TimedOffset
+	at    logview.TimedOffset
 	found bool
 	err   error
 }
 
 // searchOffset searches the log off the actor: for the first record that is not older than millis,
 // or for the one with the largest timestamp. latestKnown: the search covers all that is committed.
-func searchOffset(c stage.Context, r *Request, view message.View, millis, limit int64, latestKnown bool, rp *kmsg.ListOffsetsResponseTopicPartition, g *fanIn) {
+func searchOffset(c stage.Context, r *Request, view logview.View, millis, limit int64, latestKnown bool, rp *kmsg.ListOffsetsResponseTopicPartition, g *fanIn) {
 	work := func() any {
 		s := &offsetSearchResult{}
 		if millis == maxTimestamp {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // listOffsetsV0 moves the offsets of a response to where version 0 of ListOffsets has them: a list
@@ -21,7 +22,7 @@ func listOffsetsV0(c stage.Context, r *Request, q *kmsg.ListOffsetsRequest, resp
 			if t == nil || p.ErrorCode != 0 {
 				continue
 			}
-			view, _ := c.Published(message.PartitionAt(r.Node(), t.PartitionID(p.Partition))).(message.View)
+			view, _ := c.Published(message.PartitionAt(r.Node(), t.PartitionID(p.Partition))).(logview.View)
 			if view == nil {
 				p.ErrorCode = int16(message.NotLeaderOrFollower)
 				continue
@@ -31,7 +32,7 @@ func listOffsetsV0(c stage.Context, r *Request, q *kmsg.ListOffsetsRequest, resp
 	}
 }
 
-func newestFirst(found int64, b message.Bounds, most int32) []int64 {
+func newestFirst(found int64, b logview.Bounds, most int32) []int64 {
 	if found < 0 {
 		found = b.HighWatermark
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // offsetForLeaderEpochAPI serves OffsetForLeaderEpoch, which returns the end of a leader epoch.
@@ -33,7 +34,7 @@ func onOffsetForLeaderEpoch(c stage.Context, r *Request, q *kmsg.OffsetForLeader
 				continue
 			}
 			g.pending++
-			r.leaderView(c, t.Topic, qp.Partition, qp.CurrentLeaderEpoch, func(c stage.Context, view message.View, code message.Code) {
+			r.leaderView(c, t.Topic, qp.Partition, qp.CurrentLeaderEpoch, func(c stage.Context, view logview.View, code message.Code) {
 				rp.ErrorCode = int16(code)
 				if code == message.OK {
 					rp.LeaderEpoch, rp.EndOffset = epochEnd(view, qp.LeaderEpoch)

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -219,7 +219,7 @@ func (g *vectoredWrite) add(b []byte) error {
 }
 
 // addSlice reads a slice into memory.
-func (g *vectoredWrite) addSlice(s *message.Slice) error {
+func (g *vectoredWrite) addSlice(s *logview.Slice) error {
 	b := bufpool.Get(s.Bytes)[:s.Bytes]
 	g.copies = append(g.copies, b)
 	if _, err := readFull(s.File, b, s.Position); err != nil {
@@ -257,7 +257,7 @@ func (o *output) setWriteDeadline() error {
 }
 
 // sendSlice sends a range of a file, without a copy if possible.
-func (o *output) sendSlice(s *message.Slice) error {
+func (o *output) sendSlice(s *logview.Slice) error {
 	if file, ok := s.File.(vfs.Sender); ok && o.raw != nil {
 		sent, err := o.sendFile(file, s.Position, s.Bytes)
 		if err == nil {
@@ -266,7 +266,7 @@ func (o *output) sendSlice(s *message.Slice) error {
 		if !errors.Is(err, errors.ErrUnsupported) {
 			return err
 		}
-		s = &message.Slice{File: s.File, Position: s.Position + int64(sent), Bytes: s.Bytes - sent}
+		s = &logview.Slice{File: s.File, Position: s.Position + int64(sent), Bytes: s.Bytes - sent}
 	}
 	b := bufpool.Get(vectoredWriteBytes)
 	defer bufpool.Put(b)

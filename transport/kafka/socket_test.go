@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
 )
@@ -177,7 +178,7 @@ type onDisk struct {
 	file io.ReaderAt
 }
 
-func (d *onDisk) Read(offset, limit int64, maxBytes int, oneAtLeast bool) (message.Slice, error) {
+func (d *onDisk) Read(offset, limit int64, maxBytes int, oneAtLeast bool) (logview.Slice, error) {
 	s, err := d.log.Read(offset, limit, maxBytes, oneAtLeast)
 	if s.Bytes > 0 {
 		s.File = d.file

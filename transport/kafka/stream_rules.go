@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/persistence/subject"
 	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // viewTimeout is how long a partition may take to open its log.
@@ -12,14 +13,14 @@ const viewTimeout = 10 * time.Second
 
 // view returns what a partition of this node publishes, and has the partition open its log if it
 // has not yet. Either view is not nil or code is not OK.
-func (r *Request) view(c stage.Context, id message.PartitionID, then func(c stage.Context, view message.View, code message.Code)) {
+func (r *Request) view(c stage.Context, id message.PartitionID, then func(c stage.Context, view logview.View, code message.Code)) {
 	at := message.PartitionAt(r.Node(), id)
-	if view, ok := c.Published(at).(message.View); ok {
+	if view, ok := c.Published(at).(logview.View); ok {
 		then(c, view, message.OK)
 		return
 	}
 	r.Ask(c, at, &message.WatchLog{HighWatermark: -1}, viewTimeout, func(c stage.Context, answer any) {
-		view, ok := c.Published(at).(message.View)
+		view, ok := c.Published(at).(logview.View)
 		code := watchError(answer)
 		if code == message.OK && !ok {
 			code = message.NotLeaderOrFollower
@@ -30,7 +31,7 @@ func (r *Request) view(c stage.Context, id message.PartitionID, then func(c stag
 
 // leaderView returns the view of a partition that this node leads, by the name of its topic. epoch
 // is the client's leader epoch, -1 if it has sent none.
-func (r *Request) leaderView(c stage.Context, topic string, index, epoch int32, then func(c stage.Context, view message.View, code message.Code)) {
+func (r *Request) leaderView(c stage.Context, topic string, index, epoch int32, then func(c stage.Context, view logview.View, code message.Code)) {
 	t, code := findTopic(r.Image, topic, message.TopicID{}, false)
 	if code != message.OK {
 		then(c, nil, code)
@@ -45,7 +46,7 @@ func (r *Request) leaderView(c stage.Context, topic string, index, epoch int32, 
 		then(c, nil, checkLeaderEpoch(epoch, at.LeaderEpoch, message.NotLeaderOrFollower))
 		return
 	}
-	r.view(c, t.PartitionID(index), func(c stage.Context, view message.View, code message.Code) {
+	r.view(c, t.PartitionID(index), func(c stage.Context, view logview.View, code message.Code) {
 		if code == message.OK {
 			b := view.Bounds()
 			// Otherwise the view is of an earlier leader epoch.
@@ -62,7 +63,7 @@ func (r *Request) leaderView(c stage.Context, topic string, index, epoch int32, 
 // epochEnd returns the largest leader epoch that is at most epoch, and its end offset. It returns
 // (-1, -1) if there is none, or if epoch has not begun. The current leader epoch counts even before
 // it has records.
-func epochEnd(view message.View, epoch int32) (found int32, end int64) {
+func epochEnd(view logview.View, epoch int32) (found int32, end int64) {
 	switch b := view.Bounds(); {
 	case epoch > b.LeaderEpoch:
 		return -1, -1

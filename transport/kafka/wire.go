@@ -1,8 +1,6 @@
 package kafka
 
-import (
-	"github.com/troupe-broker/troupe/actors/message"
-)
+import "github.com/troupe-broker/troupe/persistence/logview"
 
 // Frame is one request as the listener read it, sent to the connection actor.
 type Frame struct {
@@ -51,7 +49,7 @@ type Response struct {
 // order.
 type EmbeddedSlice struct {
 	At    int
-	Slice message.Slice
+	Slice logview.Slice
 }
 
 // Size returns the number of bytes to send.

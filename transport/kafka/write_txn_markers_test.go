@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -15,7 +16,7 @@ func TestReadCommittedGetsAbortedTransactions(t *testing.T) {
 	for version := int16(4); version <= 18; version++ {
 		for _, committed := range []int8{0, 1} {
 			l := newLog(1, 1)
-			l.aborted = []message.AbortedTxn{{ProducerID: 7, FirstOffset: 0, LastOffset: 1, LastStableOffset: 2}}
+			l.aborted = []logview.AbortedTxn{{ProducerID: 7, FirstOffset: 0, LastOffset: 1, LastStableOffset: 2}}
 			h := library(t, 1, func(int) *log { return l })
 			q := fetchOf(0, 1, "t", 0)
 			q.IsolationLevel = committed

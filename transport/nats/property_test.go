@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // layouts are the subjects that each topic can have. Those of different topics do not overlap. No

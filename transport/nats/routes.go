@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // routes finds the actors that get a message. The partitions of a topic share their routes, so that

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 

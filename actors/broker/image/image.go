@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // Image is the metadata at one index of the metadata log.
@@ -399,7 +400,7 @@ func (i *Image) Outdated(now time.Time) bool {
 // leader epoch. Signs of it are a controller that has not responded for long, and a replica here
 // that has resigned or knows another leader. view is what that replica publishes; nil: it is idle
 // and has done neither.
-func (i *Image) MaybeDeposed(id message.PartitionID, leaderEpoch int32, view message.View, now time.Time) bool {
+func (i *Image) MaybeDeposed(id message.PartitionID, leaderEpoch int32, view logview.View, now time.Time) bool {
 	if i != nil && i.Outdated(now) && i.hasSuccessor(id) {
 		return true
 	}

@@ -3,7 +3,7 @@ package image
 import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // OverlappingSubjects finds one of a topic's subjects that overlaps with another topic's. owner is

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stream/config"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // checkSubjects refuses subjects for a topic's streams that belong to another topic: both would get

@@ -35,11 +35,12 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 // remembered is how many batches of a producer are kept.
-const remembered = message.RememberedBatches
+const remembered = logview.RememberedBatches
 
 // Producers is the state of the idempotent producers of one partition. The zero value has no
 // producers and uses no memory.

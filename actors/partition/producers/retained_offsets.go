@@ -1,14 +1,14 @@
 package producers
 
-import "github.com/troupe-broker/troupe/actors/message"
+import "github.com/troupe-broker/troupe/persistence/logview"
 
 // RetainedOffsets returns, by producer id, where the remembered batches and the last marker of each
 // producer are. Compaction must keep a header of these. Without them a replica could not tell after
 // a crash which sequence is next, and which batch is a duplicate.
-func (p *Producers) RetainedOffsets() map[int64]message.ProducerOffsets {
-	all := make(map[int64]message.ProducerOffsets, len(p.byID))
+func (p *Producers) RetainedOffsets() map[int64]logview.ProducerOffsets {
+	all := make(map[int64]logview.ProducerOffsets, len(p.byID))
 	for id, known := range p.byID {
-		offsets := message.ProducerOffsets{FirstBatch: -1, LastBatch: -1, LastMarker: known.lastMarker}
+		offsets := logview.ProducerOffsets{FirstBatch: -1, LastBatch: -1, LastMarker: known.lastMarker}
 		if known.count > 0 {
 			offsets.FirstBatch = known.batches[0].base
 			offsets.LastBatch = known.batches[known.count-1].base

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -119,14 +120,14 @@ func (p *Producers) CheckTxnMarker(m *message.WriteTxnMarker) Verdict {
 
 // AbortedTxn returns the entry for the log's index of aborted transactions if a batch that is about
 // to be appended is a marker that aborts. A transaction without batches begins at its marker.
-func (p *Producers) AbortedTxn(b record.Batch) (a message.AbortedTxn, aborts bool) {
+func (p *Producers) AbortedTxn(b record.Batch) (a logview.AbortedTxn, aborts bool) {
 	if !b.Attributes().Has(record.Control) || b.ProducerID() < 0 {
 		return a, false
 	}
 	if m, ends := parseTxnMarker(b); !ends || m.Type != record.Abort {
 		return a, false
 	}
-	a = message.AbortedTxn{ProducerID: b.ProducerID(), FirstOffset: b.BaseOffset(), LastOffset: b.BaseOffset()}
+	a = logview.AbortedTxn{ProducerID: b.ProducerID(), FirstOffset: b.BaseOffset(), LastOffset: b.BaseOffset()}
 	start := none
 	if known := p.byID[a.ProducerID]; known != nil && known.txnStart != none {
 		start = known.txnStart

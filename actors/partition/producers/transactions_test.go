@@ -10,6 +10,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"pgregory.net/rapid"
+
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // transactional builds the header of a transactional batch.
@@ -179,10 +181,10 @@ func TestASnapshotWithoutMarkersIsRead(t *testing.T) {
 	b = slices.Delete(b, headSize+producerSize-9, headSize+producerSize-1)
 	seal(b)
 	q, offset, err := Decode(b)
-	if err != nil || offset != 3 || !slices.Equal(q.Describe(), p.Describe()) || !q.HasOpenTxn() || q.RetainedOffsets()[7] != (message.ProducerOffsets{FirstBatch: 0, LastBatch: 2, LastMarker: math.MaxInt64}) {
+	if err != nil || offset != 3 || !slices.Equal(q.Describe(), p.Describe()) || !q.HasOpenTxn() || q.RetainedOffsets()[7] != (logview.ProducerOffsets{FirstBatch: 0, LastBatch: 2, LastMarker: math.MaxInt64}) {
 		t.Errorf("%d %v %+v %+v", offset, err, q.Describe(), q.RetainedOffsets())
 	}
-	if r, _, err := Decode(p.Snapshot(3)); err != nil || r.RetainedOffsets()[7] != (message.ProducerOffsets{FirstBatch: 0, LastBatch: 2, LastMarker: 1}) {
+	if r, _, err := Decode(p.Snapshot(3)); err != nil || r.RetainedOffsets()[7] != (logview.ProducerOffsets{FirstBatch: 0, LastBatch: 2, LastMarker: 1}) {
 		t.Errorf("%v %+v", err, r.RetainedOffsets())
 	}
 }
@@ -319,7 +321,7 @@ func (s *story) checkAborted(t *rapid.T, p *Producers, b record.Batch, aborts bo
 		return
 	}
 	begun := s.openAt(s.end())
-	want := message.AbortedTxn{ProducerID: b.ProducerID(), FirstOffset: b.BaseOffset(), LastOffset: b.BaseOffset(), LastStableOffset: b.BaseOffset() + 1}
+	want := logview.AbortedTxn{ProducerID: b.ProducerID(), FirstOffset: b.BaseOffset(), LastOffset: b.BaseOffset(), LastStableOffset: b.BaseOffset() + 1}
 	if first, is := begun[want.ProducerID]; is {
 		want.FirstOffset = first
 	}

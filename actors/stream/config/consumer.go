@@ -10,8 +10,8 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stream/consumer"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // ackHeartbeat is the heartbeat of consumers that take the answers to flow control as

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // Contents describes the messages that a stream can have. It may describe more than it has.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/persistence/index"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // Consumer is the state of one consumer.

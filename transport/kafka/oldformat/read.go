@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -20,7 +20,7 @@ var ErrUnreadable = errors.New("the records cannot be read")
 type Reader struct {
 	Format int8
 	// Aborted has the aborted transactions of the range to read.
-	Aborted []message.AbortedTxn
+	Aborted []logview.AbortedTxn
 	// MaxDecompressedBytes bounds the decompressed records of a batch.
 	MaxDecompressedBytes int64
 
@@ -37,7 +37,7 @@ type Reader struct {
 // converted or left out.
 //
 // Read returns an error only if no message precedes the unreadable bytes.
-func (r *Reader) Read(set []byte, s message.Slice, from int64, maxBytes int) (grown []byte, next int64, err error) {
+func (r *Reader) Read(set []byte, s logview.Slice, from int64, maxBytes int) (grown []byte, next int64, err error) {
 	err = retryWithMemory(func(piece int64) error {
 		r.set = set
 		r.start = len(set)
@@ -51,7 +51,7 @@ func (r *Reader) Read(set []byte, s message.Slice, from int64, maxBytes int) (gr
 	return grown, r.next, err
 }
 
-func (r *Reader) read(s message.Slice) (err error) {
+func (r *Reader) read(s logview.Slice) (err error) {
 	r.window.open(s)
 	for err == nil && !r.full && r.window.more() && r.fits(0) {
 		err = r.readBatch()

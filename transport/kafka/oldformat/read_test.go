@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -32,8 +32,8 @@ func (d *disk) add(fill func(b *record.Builder)) record.Batch {
 	return batch
 }
 
-func (d *disk) slice() message.Slice {
-	return message.Slice{File: bytes.NewReader(d.bytes), Bytes: len(d.bytes), Next: d.next}
+func (d *disk) slice() logview.Slice {
+	return logview.Slice{File: bytes.NewReader(d.bytes), Bytes: len(d.bytes), Next: d.next}
 }
 
 // read reads a whole log and decodes it with the codec of another library.
@@ -151,7 +151,7 @@ func TestControlBatchesAndAbortedRecordsAreLeftOut(t *testing.T) {
 	marker(7, record.Commit)                                 // 4
 	d.add(func(b *record.Builder) { b.LastOffsetDelta = 4 }) // 5 to 9, emptied by compaction
 	marker(8, record.Commit)                                 // 10
-	aborted := []message.AbortedTxn{{ProducerID: 7, FirstOffset: 0, LastOffset: 2}}
+	aborted := []logview.AbortedTxn{{ProducerID: 7, FirstOffset: 0, LastOffset: 2}}
 	got, next := read(t, &Reader{Format: 1, Aborted: aborted}, d, 0, 1<<20)
 	same(t, "what is committed", got, []string{`1 "" "8" 1 0`, `3 "" "7" 1 0`})
 	if next != 11 {

@@ -3,7 +3,7 @@ package oldformat
 import (
 	"io"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -20,7 +20,7 @@ type window struct {
 // windowBytes is how much is read at a time, unless a batch is larger.
 const windowBytes = 64 << 10
 
-func (w *window) open(s message.Slice) {
+func (w *window) open(s logview.Slice) {
 	*w = window{file: s.File, at: s.Position, left: s.Bytes, bytes: w.bytes[:0], maxBytes: w.maxBytes}
 }
 

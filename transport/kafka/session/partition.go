@@ -3,6 +3,7 @@ package session
 import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // Key identifies a partition as a request does: by name up to version 12 of Fetch, by id from
@@ -34,13 +35,13 @@ type Metadata struct {
 // Result is what was found in one partition.
 type Result struct {
 	Code   message.Code
-	Bounds message.Bounds // when Code is OK
+	Bounds logview.Bounds // when Code is OK
 	// AckedEnd is the offset below which records may have been acknowledged. A new leader's high
 	// watermark may be lower.
 	AckedEnd int64
-	Slice    message.Slice
+	Slice    logview.Slice
 	// Aborted has the aborted transactions with batches in the slice, for read_committed.
-	Aborted  []message.AbortedTxn
+	Aborted  []logview.AbortedTxn
 	Opening  bool // the partition has no view yet
 	Deferred bool // there is data, but no room for it
 	// Diverging is set if the client's log diverges. The common part ends with leader epoch Epoch,

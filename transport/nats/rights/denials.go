@@ -8,8 +8,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stream/config"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // denial is a rule that denies subjects by name, wherever their messages are.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // LineMax is the longest line of a client, without its verb. Record keys may be longer than usual

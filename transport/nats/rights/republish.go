@@ -10,7 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // republish decides on a stream that publishes to the subjects of a filter. None of them may be a

@@ -13,8 +13,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/actors/message/subject"
 	"github.com/troupe-broker/troupe/actors/stream/config"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // Rules are the access rules of an image, and the subjects that they protect. They never change,

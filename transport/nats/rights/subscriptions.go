@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/troupe-broker/troupe/actors/message/subject"
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // privatePrefix begins the subjects on which JetStream responds to restricted sessions.

@@ -1,4 +1,4 @@
-package message
+package seqset
 
 import (
 	"testing"
@@ -9,7 +9,7 @@ import (
 func TestSequenceSet(t *testing.T) {
 	sequence := rapid.OneOf(rapid.Uint64Max(200), rapid.Uint64Range(ChunkSequences-70, ChunkSequences+70), rapid.Uint64Max(1<<40))
 	rapid.Check(t, func(t *rapid.T) {
-		set, model := SequenceSet{}, map[uint64]bool{}
+		set, model := Set{}, map[uint64]bool{}
 		for _, s := range rapid.SliceOf(sequence).Draw(t, "added") {
 			if set.Add(s) == model[s] {
 				t.Fatalf("%d was known: %v", s, model[s])
@@ -18,7 +18,7 @@ func TestSequenceSet(t *testing.T) {
 		}
 		from, to, end := sequence.Draw(t, "from"), sequence.Draw(t, "to"), sequence.Draw(t, "end")
 		for key, chunk := range set {
-			set[key] = DecodeSequenceChunk(chunk.Encode())
+			set[key] = DecodeChunk(chunk.Encode())
 			set[key].Cut(key, end)
 		}
 		want := 0

@@ -1,9 +1,13 @@
-package message
+// Package logview is a log as its readers see it. It opens no file, so messages and state machines
+// may use it; package log implements it.
+package logview
 
 import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/troupe-broker/troupe/persistence/ids"
 )
 
 // View is an immutable snapshot of a partition's log, published by its replica after every commit.
@@ -44,6 +48,16 @@ type View interface {
 	Bytes() int64
 }
 
+// InspectableView is the View of a log on disk.
+type InspectableView interface {
+	View
+	// Verify checks every batch in a range of offsets with its checksum. It returns the damaged
+	// ranges and how many bytes it read.
+	Verify(from, limit int64) (damaged []Damaged, read int64, err error)
+	// Unreadable is how many batches with unreadable records were found so far.
+	Unreadable() int
+}
+
 // Bounds are a log's offsets and its replica's leadership.
 type Bounds struct {
 	LogStart         int64
@@ -52,7 +66,7 @@ type Bounds struct {
 	LogEnd           int64
 	SyncedEnd        int64 // the log is durable below it; it may lag above the high watermark
 	SealedEnd        int64 // where the active segment begins
-	Leader           NodeID
+	Leader           ids.NodeID
 	LeaderEpoch      int32
 	IsLeader         bool
 	// Resigned: this leader has asked for another leader, and does not know yet whether there is

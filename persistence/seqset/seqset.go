@@ -1,25 +1,26 @@
-package message
+// Package seqset has sets of the sequences of a JetStream stream's messages, as bitmaps.
+package seqset
 
 import (
 	"encoding/binary"
 	"math/bits"
 )
 
-// SequenceSet is a set of a stream's sequences. A sequence is a record's offset plus one. The key
+// Set is a set of a stream's sequences. A sequence is a record's offset plus one. The key
 // is a sequence divided by ChunkSequences.
-type SequenceSet map[uint64]*SequenceChunk
+type Set map[uint64]*Chunk
 
-// SequenceChunk has a bit for each of ChunkSequences sequences.
-type SequenceChunk [64]uint64
+// Chunk has a bit for each of ChunkSequences sequences.
+type Chunk [64]uint64
 
 // ChunkSequences is the number of sequences in a chunk.
 const ChunkSequences = 64 * 64
 
 // Add adds a sequence, and reports whether it is new.
-func (s SequenceSet) Add(sequence uint64) bool {
+func (s Set) Add(sequence uint64) bool {
 	chunk := s[sequence/ChunkSequences]
 	if chunk == nil {
-		chunk = &SequenceChunk{}
+		chunk = &Chunk{}
 		s[sequence/ChunkSequences] = chunk
 	}
 	known := chunk.Has(sequence)
@@ -28,13 +29,13 @@ func (s SequenceSet) Add(sequence uint64) bool {
 }
 
 // Has reports whether the set has a sequence.
-func (s SequenceSet) Has(sequence uint64) bool {
+func (s Set) Has(sequence uint64) bool {
 	chunk := s[sequence/ChunkSequences]
 	return chunk != nil && chunk.Has(sequence)
 }
 
 // Count returns how many of the sequences from from up to, but without, to the set has.
-func (s SequenceSet) Count(from, to uint64) (n int) {
+func (s Set) Count(from, to uint64) (n int) {
 	if from >= to {
 		return 0
 	}
@@ -52,7 +53,7 @@ func (s SequenceSet) Count(from, to uint64) (n int) {
 	return n
 }
 
-func (c *SequenceChunk) count(key, from, to uint64) (n int) {
+func (c *Chunk) count(key, from, to uint64) (n int) {
 	for i, word := range c {
 		first := key*ChunkSequences + uint64(i)*64
 		n += bits.OnesCount64(word & bitsBelow(first, to) &^ bitsBelow(first, from))
@@ -69,18 +70,18 @@ func bitsBelow(first, end uint64) uint64 {
 }
 
 // Has reports whether the chunk has a sequence of its range.
-func (c *SequenceChunk) Has(sequence uint64) bool {
+func (c *Chunk) Has(sequence uint64) bool {
 	return c[sequence%ChunkSequences/64]>>(sequence%64)&1 != 0
 }
 
 // Remove removes a sequence of the chunk's range.
-func (c *SequenceChunk) Remove(sequence uint64) {
+func (c *Chunk) Remove(sequence uint64) {
 	c[sequence%ChunkSequences/64] &^= 1 << (sequence % 64)
 }
 
 // Cut removes the sequences from end on from the chunk with this key, and reports whether there
 // were any.
-func (c *SequenceChunk) Cut(key, end uint64) bool {
+func (c *Chunk) Cut(key, end uint64) bool {
 	before := *c
 	for i := range c {
 		c[i] &= bitsBelow(key*ChunkSequences+uint64(i)*64, end)
@@ -89,7 +90,7 @@ func (c *SequenceChunk) Cut(key, end uint64) bool {
 }
 
 // Encode returns the chunk as it is stored.
-func (c *SequenceChunk) Encode() string {
+func (c *Chunk) Encode() string {
 	b := make([]byte, 0, ChunkSequences/8)
 	for _, word := range c {
 		b = binary.BigEndian.AppendUint64(b, word)
@@ -97,12 +98,12 @@ func (c *SequenceChunk) Encode() string {
 	return string(b)
 }
 
-// DecodeSequenceChunk reads what Encode has returned; nil if it is something else.
-func DecodeSequenceChunk(stored string) *SequenceChunk {
+// DecodeChunk reads what Encode has returned; nil if it is something else.
+func DecodeChunk(stored string) *Chunk {
 	if len(stored) != ChunkSequences/8 {
 		return nil
 	}
-	c, b := &SequenceChunk{}, []byte(stored)
+	c, b := &Chunk{}, []byte(stored)
 	for i := range c {
 		c[i] = binary.BigEndian.Uint64(b[8*i:])
 	}
