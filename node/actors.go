@@ -12,11 +12,11 @@ import (
 	"github.com/troupe-broker/troupe/actors/coordinator/streamstate"
 	"github.com/troupe-broker/troupe/actors/coordinator/txn"
 	"github.com/troupe-broker/troupe/actors/disk"
+	"github.com/troupe-broker/troupe/actors/jetstream"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/partition"
 	"github.com/troupe-broker/troupe/actors/stage"
-	"github.com/troupe-broker/troupe/actors/stream"
 )
 
 // Parts configure a node's actors, on the real stage and on the simulated one.
@@ -74,7 +74,7 @@ func Raise(s stage.Stage, p Parts) {
 		})
 	})
 	if l.Text("nats.listener") != "" {
-		s.Spawn(message.StreamsAt(n), stream.NewStreams)
+		s.Spawn(message.StreamsAt(n), jetstream.NewStreams)
 	}
 	replica, groups, transactions := p.partitionOptions(l), groupSettings(l), txnSettings(l)
 	s.Spawn(message.BrokerAt(n), func() stage.Actor {
@@ -122,7 +122,7 @@ func (p *Parts) newStream(l setting.Layers) func(message.PartitionID) func() sta
 		if p.BeforeStream != nil {
 			p.BeforeStream()
 		}
-		return stream.New(stream.Options{ID: id, IndexBlock: p.IndexBlock, PartSequences: p.PartSequences, SubjectBytes: int(l.Number("nats.subjects.memory.bytes"))})
+		return jetstream.New(jetstream.Options{ID: id, IndexBlock: p.IndexBlock, PartSequences: p.PartSequences, SubjectBytes: int(l.Number("nats.subjects.memory.bytes"))})
 	}
 }
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
-	"github.com/troupe-broker/troupe/actors/stream/config"
 )
 
 // closeTimeout is how long a clean shutdown waits for partitions and for the disk. Acknowledged

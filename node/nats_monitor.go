@@ -14,9 +14,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/jetstream"
+	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/stream"
-	"github.com/troupe-broker/troupe/actors/stream/config"
 )
 
 // natsMonitor serves /varz and /jsz in the formats of a NATS server.
@@ -59,7 +59,7 @@ func (m *natsMonitor) varz(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	v.Name = stream.NodeName(m.node.config.ID)
+	v.Name = jetstream.NodeName(m.node.config.ID)
 	writeJSON(w, v)
 }
 

@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"sync"
 
+	"github.com/troupe-broker/troupe/actors/jetstream"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/stream"
 	"github.com/troupe-broker/troupe/transport/nats"
 )
 
@@ -39,7 +39,7 @@ func (n *Node) startStandby(s *clusterInfo) {
 	}
 	n.standby.server = server
 	n.registry().MustRegister(backlogCollector{n})
-	n.stage.Spawn(message.StreamsAt(n.config.ID), stream.NewStreams)
+	n.stage.Spawn(message.StreamsAt(n.config.ID), jetstream.NewStreams)
 	n.standby.opening.Go(func() {
 		if err := server.Open(); err != nil {
 			n.log.Error(failure, "err", err)

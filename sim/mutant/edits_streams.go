@@ -2,8 +2,8 @@ package mutant
 
 // streamEdits plant bugs in JetStream streams.
 var streamEdits = []edit{
-	{"actors/stream/publish.go", `message.Append{Batch: b, Acks: -1, MaxTimestamp: b.MaxTimestamp()}`, `message.Append{Batch: b, Acks: publishAcks(), MaxTimestamp: b.MaxTimestamp()}`},
-	{"actors/stream/publish.go", `const (
+	{"actors/jetstream/publish.go", `message.Append{Batch: b, Acks: -1, MaxTimestamp: b.MaxTimestamp()}`, `message.Append{Batch: b, Acks: publishAcks(), MaxTimestamp: b.MaxTimestamp()}`},
+	{"actors/jetstream/publish.go", `const (
 	inflightMax`, `func publishAcks() int16 {
 	if planted.Is("publish-leader-only") {
 		return 1
@@ -13,23 +13,23 @@ var streamEdits = []edit{
 
 const (
 	inflightMax`},
-	{"actors/stream/content/content.go", `if id != "" && c.Config.Duplicates > 0 {`, `if id != "" && c.Config.Duplicates > 0 && !planted.Is("publish-id-forgotten") {`},
-	{"actors/stream/publish.go", `if !refusals[m.Code] && !m.Unwritten || !s.active {`, `if (!refusals[m.Code] && !m.Unwritten || !s.active) && !planted.Is("append-outcome-assumed") {`},
-	{"actors/stream/control.go", `if s.definition.Stream.Retention != server.LimitsPolicy {`, `if s.definition.Stream.Retention != server.LimitsPolicy && !planted.Is("queue-keeps-acked") {`},
-	{"actors/stream/consumer/deliver.go", `if u.queued || now.Before(u.due) {`, `if u.queued || now.Before(u.due) && !planted.Is("stream-redelivery-early") {`},
-	{"actors/stream/control.go", `case isSaved(k) && (`, `case isSaved(k) && !planted.Is("stream-ack-unsaved") && (`},
-	{"actors/stream/consumers.go", `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy {`, `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy && !planted.Is("queue-delivery-unsaved") {`},
-	{"actors/stream/save.go", `if key, ok := deletedKey(name); ok {`, `if key, ok := deletedKey(name); ok && !planted.Is("stream-deletes-forgotten") {`},
-	{"actors/stream/consumer/state.go", `if stored.Progress == "" {`, `if stored.Progress == "" || planted.Is("stream-progress-forgotten") {`},
-	{"actors/stream/consumer/unacked.go", `s.touch(sequence)
+	{"actors/jetstream/content/content.go", `if id != "" && c.Config.Duplicates > 0 {`, `if id != "" && c.Config.Duplicates > 0 && !planted.Is("publish-id-forgotten") {`},
+	{"actors/jetstream/publish.go", `if !refusals[m.Code] && !m.Unwritten || !s.active {`, `if (!refusals[m.Code] && !m.Unwritten || !s.active) && !planted.Is("append-outcome-assumed") {`},
+	{"actors/jetstream/control.go", `if s.definition.Stream.Retention != server.LimitsPolicy {`, `if s.definition.Stream.Retention != server.LimitsPolicy && !planted.Is("queue-keeps-acked") {`},
+	{"actors/jetstream/consumer/deliver.go", `if u.queued || now.Before(u.due) {`, `if u.queued || now.Before(u.due) && !planted.Is("stream-redelivery-early") {`},
+	{"actors/jetstream/control.go", `case isSaved(k) && (`, `case isSaved(k) && !planted.Is("stream-ack-unsaved") && (`},
+	{"actors/jetstream/consumers.go", `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy {`, `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy && !planted.Is("queue-delivery-unsaved") {`},
+	{"actors/jetstream/save.go", `if key, ok := deletedKey(name); ok {`, `if key, ok := deletedKey(name); ok && !planted.Is("stream-deletes-forgotten") {`},
+	{"actors/jetstream/consumer/state.go", `if stored.Progress == "" {`, `if stored.Progress == "" || planted.Is("stream-progress-forgotten") {`},
+	{"actors/jetstream/consumer/unacked.go", `s.touch(sequence)
 s.byDue.Delete(u)`, `if !planted.Is("part-keeps-acked") {
 	s.touch(sequence)
 }
 s.byDue.Delete(u)`},
-	{"actors/stream/save.go", `parts[one][part] = entries[name]`, `if !planted.Is("parts-forgotten") {
+	{"actors/jetstream/save.go", `parts[one][part] = entries[name]`, `if !planted.Is("parts-forgotten") {
 	parts[one][part] = entries[name]
 }`},
-	{"actors/stream/consumer/deliver.go", `late = append(late, sequence)`, `if !planted.Is("stream-redelivery-lost") {
+	{"actors/jetstream/consumer/deliver.go", `late = append(late, sequence)`, `if !planted.Is("stream-redelivery-lost") {
 	late = append(late, sequence)
 }`},
 	{"persistence/index/subjects.go", `case t.olderMayHave(text):`, `case t.olderMayHave(text) && !planted.Is("subject-not-hidden"):`},
@@ -38,23 +38,23 @@ s.byDue.Delete(u)`},
 		f = t.sorted[len(t.sorted)-1-i]
 	}`},
 	{"persistence/index/merge.go", `if c.text <= first.text {`, `if c.text < first.text || c.text == first.text && !planted.Is("subjects-merged-wrongly") {`},
-	{"actors/stream/control.go", `if len(s.reader.outputs) == 0 {`, `if len(s.reader.outputs) == 0 || planted.Is("ack-confirmed-first") {`},
-	{"actors/stream/content/limits.go", `most > 1 && c.leading {`, `most > 1 && (c.leading || planted.Is("limits-before-deletions")) {`},
-	{"actors/stream/deleted.go", `if len(all) == 0 || !s.active || !s.definition.Stored {`, `if planted.Is("evictions-unstored") {
+	{"actors/jetstream/control.go", `if len(s.reader.outputs) == 0 {`, `if len(s.reader.outputs) == 0 || planted.Is("ack-confirmed-first") {`},
+	{"actors/jetstream/content/limits.go", `most > 1 && c.leading {`, `most > 1 && (c.leading || planted.Is("limits-before-deletions")) {`},
+	{"actors/jetstream/deleted.go", `if len(all) == 0 || !s.active || !s.definition.Stored {`, `if planted.Is("evictions-unstored") {
 	s.trimSoon(c)
 	return
 }
 if len(all) == 0 || !s.active || !s.definition.Stored {`},
-	{"actors/stream/sources.go", `if value != "" {`, `if value != "" && !planted.Is("source-position-forgotten") {`},
-	{"actors/stream/sources.go", `sequence > s.sources[key] {`, `sequence > s.sources[key] && !planted.Is("source-position-stale") {`},
-	{"actors/stream/copies.go", `state.checkRoom(&p) != nil {`, `state.checkRoom(&p) != nil && !planted.Is("copies-displace") {`},
-	{"actors/stream/copiers.go", `return m.Sequence >= one.next &&`, `return !planted.Is("copiers-ignored") && m.Sequence >= one.next &&`},
-	{"actors/stream/agenda.go", `if !due.IsZero() {`, `if !due.IsZero() && !planted.Is("stream-consumer-asleep") {`},
-	{"actors/stream/files.go", `opened.remember = uint64(at.Offset) + 1`, `if !planted.Is("index-ids-forgotten") {
+	{"actors/jetstream/sources.go", `if value != "" {`, `if value != "" && !planted.Is("source-position-forgotten") {`},
+	{"actors/jetstream/sources.go", `sequence > s.sources[key] {`, `sequence > s.sources[key] && !planted.Is("source-position-stale") {`},
+	{"actors/jetstream/copies.go", `state.checkRoom(&p) != nil {`, `state.checkRoom(&p) != nil && !planted.Is("copies-displace") {`},
+	{"actors/jetstream/copiers.go", `return m.Sequence >= one.next &&`, `return !planted.Is("copiers-ignored") && m.Sequence >= one.next &&`},
+	{"actors/jetstream/agenda.go", `if !due.IsZero() {`, `if !due.IsZero() && !planted.Is("stream-consumer-asleep") {`},
+	{"actors/jetstream/files.go", `opened.remember = uint64(at.Offset) + 1`, `if !planted.Is("index-ids-forgotten") {
 	opened.remember = uint64(at.Offset) + 1
 }`},
-	{"actors/stream/deleted.go", `message.DeleteRecords{Offset: int64(first) - 1}`, `message.DeleteRecords{Offset: trimOffset(first)}`},
-	{"actors/stream/deleted.go", `const trimPause = time.Second`, `const trimPause = time.Second
+	{"actors/jetstream/deleted.go", `message.DeleteRecords{Offset: int64(first) - 1}`, `message.DeleteRecords{Offset: trimOffset(first)}`},
+	{"actors/jetstream/deleted.go", `const trimPause = time.Second`, `const trimPause = time.Second
 
 func trimOffset(first uint64) int64 {
 	if planted.Is("stream-trim-one-more") {
@@ -62,31 +62,31 @@ func trimOffset(first uint64) int64 {
 	}
 	return int64(first) - 1
 }`},
-	{"actors/stream/publish.go", `if first := s.writer.ids[p.id]; first != nil {`, `if first := s.writer.ids[p.id]; first != nil && !planted.Is("publish-repeat-stored") {`},
-	{"actors/stream/consumer/deliver.go", `k.next = m.Sequence + 1`, `k.next = m.Sequence + 1
+	{"actors/jetstream/publish.go", `if first := s.writer.ids[p.id]; first != nil {`, `if first := s.writer.ids[p.id]; first != nil && !planted.Is("publish-repeat-stored") {`},
+	{"actors/jetstream/consumer/deliver.go", `k.next = m.Sequence + 1`, `k.next = m.Sequence + 1
 if planted.Is("stream-delivery-skipped") {
 	k.next++
 }`},
-	{"actors/stream/atomic.go", `b.messages = append(b.messages, *p)`, `b.messages = append(b.messages, *p)
+	{"actors/jetstream/atomic.go", `b.messages = append(b.messages, *p)`, `b.messages = append(b.messages, *p)
 if planted.Is("batch-early") {
 	s.writer.queue = append(s.writer.queue, *p)
 }`},
-	{"actors/stream/atomic.go", `case part.sequence != 1:`, `case part.sequence != 1 && !planted.Is("batch-end-enough"):`},
-	{"actors/stream/atomic.go", `case part.sequence != b.last+1, `, `case part.sequence != b.last+1 && !planted.Is("batch-end-enough"), `},
-	{"actors/stream/content/arrival.go", `!keepPast && r.Time < at-tolerance:`,
+	{"actors/jetstream/atomic.go", `case part.sequence != 1:`, `case part.sequence != 1 && !planted.Is("batch-end-enough"):`},
+	{"actors/jetstream/atomic.go", `case part.sequence != b.last+1, `, `case part.sequence != b.last+1 && !planted.Is("batch-end-enough"), `},
+	{"actors/jetstream/content/arrival.go", `!keepPast && r.Time < at-tolerance:`,
 		`!keepPast && r.Time < at-tolerance && !planted.Is("age-from-timestamp"):`},
-	{"actors/stream/content/arrival.go", `c.Arrivals = s.Arrivals`, `if !planted.Is("arrivals-forgotten") {
+	{"actors/jetstream/content/arrival.go", `c.Arrivals = s.Arrivals`, `if !planted.Is("arrivals-forgotten") {
 	c.Arrivals = s.Arrivals
 }`},
-	{"actors/stream/content/arrival.go", `!keepPast && from < run.To {`,
+	{"actors/jetstream/content/arrival.go", `!keepPast && from < run.To {`,
 		`!keepPast && from < run.To && !planted.Is("last-arrivals-assumed") {`},
-	{"actors/stream/record.go", `if m.fromKafka {`, `if m.fromKafka && !planted.Is("kafka-header-unescaped") {`},
-	{"actors/stream/record.go", `if a.ProducerID == b.ProducerID() &&`,
+	{"actors/jetstream/record.go", `if m.fromKafka {`, `if m.fromKafka && !planted.Is("kafka-header-unescaped") {`},
+	{"actors/jetstream/record.go", `if a.ProducerID == b.ProducerID() &&`,
 		`if !planted.Is("stream-shows-aborted") && a.ProducerID == b.ProducerID() &&`},
-	{"actors/stream/follow.go", `max(s.next(), b.HighWatermark) < s.follow.start:`,
+	{"actors/jetstream/follow.go", `max(s.next(), b.HighWatermark) < s.follow.start:`,
 		`max(s.next(), b.HighWatermark) < s.follow.start, planted.Is("stream-awaits-transaction") && s.lacksEarlierRecords():`},
-	{"actors/stream/held.go", `if s.awaitsTransaction(c) {`, `if s.awaitsTransaction(c) && !planted.Is("requests-await-transaction") {`},
-	{"actors/stream/publish.go", `&& !s.lacksEarlierRecords() {`,
+	{"actors/jetstream/held.go", `if s.awaitsTransaction(c) {`, `if s.awaitsTransaction(c) && !planted.Is("requests-await-transaction") {`},
+	{"actors/jetstream/publish.go", `&& !s.lacksEarlierRecords() {`,
 		`&& (!s.lacksEarlierRecords() || planted.Is("publish-ignores-held-records")) {`},
-	{"actors/stream/consumer/parts.go", `if u.delayed {`, `if u.delayed && !planted.Is("nak-delay-forgotten") {`},
+	{"actors/jetstream/consumer/parts.go", `if u.delayed {`, `if u.delayed && !planted.Is("nak-delay-forgotten") {`},
 }

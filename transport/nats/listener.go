@@ -1,7 +1,7 @@
 // Package nats is the listener for NATS clients: an embedded nats-server, with JetStream switched
 // off, and a bridge to the actors that answer JetStream's API instead.
 //
-//	clients ══ gate ══ nats-server ══ connection ══ bridge ─ ReceivedNATS ─▶ actors/stream
+//	clients ══ gate ══ nats-server ══ connection ══ bridge ─ ReceivedNATS ─▶ actors/jetstream
 //	                                                  ▲────── PublishNATS ───────┘
 //
 // The server has no port for clients and knows no users. The door accepts them, and the gate of

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/actors/stream/config"
 )
 
 // Access rules are applied by the subjects that a stream can have, and its messages outlast its

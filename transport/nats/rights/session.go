@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
-	"github.com/troupe-broker/troupe/actors/stream/config"
+	"github.com/troupe-broker/troupe/actors/jetstream/config"
 )
 
 // Session filters what one client and the server send to each other.

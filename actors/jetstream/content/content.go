@@ -1,0 +1,191 @@
+// Package content decides which records of a log a stream still has. Limits, roll-ups, the age of
+// messages and explicit deletes remove some of them. It also remembers message ids, by which
+// duplicates are recognised.
+//
+// All replicas apply the same records in the same order. Only the leader applies limits, because
+// their effect depends on deletions, which are not in the log.
+package content
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe-broker/troupe/actors/jetstream/config"
+	"github.com/troupe-broker/troupe/persistence/index"
+	"github.com/troupe-broker/troupe/persistence/record"
+)
+
+// Content is what a stream has.
+type Content struct {
+	*index.Index
+	Config server.StreamConfig
+	// FeaturesAt returns the features with which a message was stored; nil: those of Config.
+	FeaturesAt func(sequence uint64) config.Features
+	// leading is set by Lead.
+	leading bool
+
+	// ids are the message ids of the duplicate window, and idOrder the same from the oldest on.
+	ids     map[string]uint64
+	idOrder []messageID
+	// LastID is the message id of the last message; empty if it had none.
+	LastID string
+	// lastIDTime is the time of the last message that had one, in milliseconds.
+	lastIDTime int64
+
+	// kafkaRuns are the last messages that Kafka's clients wrote, in order. lastFromKafka is set if
+	// the last one of all is among them.
+	kafkaRuns     []kafkaRun
+	lastFromKafka bool
+
+	ages
+	schedules schedules
+	// Copied has the last sequence that was copied from each source, and CopiedFrom which of the
+	// streams with the source's name had it; empty: that is not known.
+	Copied     map[string]uint64
+	CopiedFrom map[string]string
+}
+
+type messageID struct {
+	id       string
+	sequence uint64
+	time     int64
+}
+
+// Record is a record of the log as a message.
+type Record struct {
+	Sequence uint64
+	Subject  string
+	Size     int
+	Time     int64 // milliseconds
+	Headers  []record.Header
+	// FromKafka is set if a Kafka client has written it.
+	FromKafka bool
+	// Unwanted is set if the message is about to be removed. It then needs no room.
+	Unwanted bool
+}
+
+// New returns an empty content. first is the lowest sequence that may follow.
+func New(c server.StreamConfig, first uint64, files index.Files) *Content {
+	files.History = historyOf(&c)
+	return &Content{Index: index.New(first, files), Config: c, ids: map[string]uint64{}, ages: ages{markers: map[uint64]bool{}}, schedules: newSchedules(), Copied: map[string]uint64{}, CopiedFrom: map[string]string{}}
+}
+
+// Apply adds a record, and removes what it replaces or what exceeds the limits.
+func (c *Content) Apply(r *Record) (added index.Message, removed []index.Message) {
+	c.LastID = ""
+	c.noteOrigin(r)
+	features := c.featuresAt(r.Sequence)
+	rollup := ""
+	note := index.Note{}
+	if len(r.Headers) > 0 {
+		c.Remember(r)
+		c.sweepNotes()
+		note = c.noteOf(r, features.TTL)
+		if features.Rollup { // copies and records of Kafka's clients were not checked
+			rollup = Rollup(r.Headers)
+		}
+		if text, ok := Get(r.Headers, server.JSStreamSource); ok && features.Sources {
+			c.rememberCopy(text)
+		}
+	}
+	switch rollup {
+	case server.JSMsgRollupAll:
+		removed = c.RemoveMatching(nil, 0, 0)
+	case server.JSMsgRollupSubject:
+		removed = c.RemoveMatching([]string{r.Subject}, 0, 0)
+	}
+	added = c.Index.Add(r.Sequence, r.Subject, r.Size, r.Time, note)
+	c.addNote(r.Sequence, note)
+	if features.Schedules {
+		removed = c.removeOne(removed, c.applySchedule(r))
+	}
+	removed = c.limitSubject(removed, added.Subject)
+	if r.Unwanted {
+		return added, removed
+	}
+	return added, c.limitTotals(removed)
+}
+
+// rememberCopy reads the header of a message that was copied from another stream: the stream, the
+// sequence, the filter, the destination, the subject, and perhaps an id of the stream.
+func (c *Content) rememberCopy(header string) {
+	f := strings.Split(header, " ")
+	if len(f) < 4 {
+		return
+	}
+	if sequence, err := strconv.ParseUint(f[1], 10, 64); err == nil {
+		source := f[0] + " " + f[2] + " " + f[3]
+		c.Copied[source] = sequence
+		c.CopiedFrom[source] = strings.Join(f[min(5, len(f)):], " ")
+	}
+}
+
+// Remember adds a record's message id, if it has one, to the duplicate window.
+func (c *Content) Remember(r *Record) {
+	id := Value(r.Headers, server.JSMsgId)
+	c.LastID = id
+	if id != "" && c.Config.Duplicates > 0 {
+		c.lastIDTime = r.Time
+		c.ids[id] = r.Sequence
+		c.idOrder = append(c.idOrder, messageID{id, r.Sequence, r.Time})
+	}
+}
+
+// ForgetIDs forgets the message ids from before the duplicate window.
+func (c *Content) ForgetIDs(now time.Time) {
+	oldest := now.Add(-c.Config.Duplicates).UnixMilli()
+	for len(c.idOrder) > 0 && c.idOrder[0].time < oldest {
+		if first := c.idOrder[0]; c.ids[first.id] == first.sequence {
+			delete(c.ids, first.id)
+		}
+		c.idOrder = c.idOrder[1:]
+	}
+}
+
+// FirstID returns the sequence of the first message with an id in the duplicate window, or the next
+// sequence.
+func (c *Content) FirstID(now time.Time) uint64 {
+	c.ForgetIDs(now)
+	if len(c.idOrder) == 0 {
+		return c.NextSequence()
+	}
+	return c.idOrder[0].sequence
+}
+
+// Duplicate returns the sequence of the message with this id, if the duplicate window has one.
+func (c *Content) Duplicate(id string, now time.Time) (sequence uint64, ok bool) {
+	c.ForgetIDs(now)
+	sequence, ok = c.ids[id]
+	return sequence, ok
+}
+
+func (c *Content) removeOne(removed []index.Message, sequence uint64) []index.Message {
+	if m, ok := c.Remove(sequence); ok {
+		removed = append(removed, m)
+	}
+	return removed
+}
+
+// RemoveMatching removes the messages whose subject matches one of the filters: those below the
+// sequence before, or all with 0, but not the last keep of each filter's messages.
+func (c *Content) RemoveMatching(filters []string, before, keep uint64) (removed []index.Message) {
+	if len(filters) == 0 && before == 0 && keep == 0 {
+		return c.RemoveAll()
+	}
+	left := uint64(0)
+	if keep > 0 {
+		left = c.Count(0, filters)
+	}
+	for at, selected := uint64(0), c.Select(filters); ; {
+		m, ok := selected.Next(at)
+		if !ok || before > 0 && m.Sequence >= before || keep > 0 && left <= keep {
+			return removed
+		}
+		removed = c.removeOne(removed, m.Sequence)
+		at = m.Sequence + 1
+		left--
+	}
+}

@@ -1,0 +1,303 @@
+package jetstream
+
+import (
+	"errors"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
+	"github.com/troupe-broker/troupe/actors/jetstream/content"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/index"
+	"github.com/troupe-broker/troupe/persistence/logview"
+)
+
+// follow is how far the index has followed the log.
+type follow struct {
+	// request is the read, the watch or the opening of the index that is under way; 0: none.
+	request stage.RequestID
+	// watching is set if request is a WatchLog.
+	watching bool
+	// leading is set once this replica has begun to lead in the leader epoch.
+	leading bool
+	// start is the log end at the begin of the leader epoch. The stream is active once the index has
+	// everything below it, or up to the first open transaction.
+	start int64
+	// incomplete is set while the stream is active without all records below start.
+	incomplete bool
+	// searched is how many of the first entries in the writer's queue are known to be no requests.
+	searched int
+	// remember is the sequence of the next message of which only the id is needed; 0: there is none.
+	remember uint64
+	// epoch is the leader epoch of the last record that was read; -1: unknown.
+	epoch int32
+	// logStart is the log start when the index was last compared with the log.
+	logStart int64
+}
+
+const (
+	watchTimeout = 10 * time.Second
+	followPause  = 100 * time.Millisecond
+	followBytes  = 1 << 20
+	followCost   = 2 * time.Millisecond
+	// followerPause is how long a follower gathers records, which it then reads at once.
+	followerPause = time.Second
+)
+
+// next is the offset of the next record that the index needs.
+func (s *Stream) next() int64 { return int64(s.content.NextSequence()) - 1 }
+
+// continueFollow reads the next part of the log, or waits for more. While own appends are under way
+// it reads only what precedes them: their answers bring the index up to date.
+//
+// Followers do the same, so that they can serve clients as soon as they lead.
+func (s *Stream) continueFollow(c stage.Context) {
+	if s.leadership == nil || s.follow.request != 0 && !s.follow.watching || len(s.writer.inflight) > 0 && s.active && !s.awaitsLog() {
+		return
+	}
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
+	if view == nil {
+		s.watch(c, &message.WatchLog{HighWatermark: -1})
+		return
+	}
+	b, leads := view.Bounds(), s.leads(c, s.leadership)
+	await := &message.WatchLog{HighWatermark: b.HighWatermark, LogStart: b.LogStart, LeaderEpoch: b.LeaderEpoch}
+	if leads && (!b.IsLeader || b.LeaderEpoch != s.leadership.LeaderEpoch) {
+		s.watch(c, await)
+		return
+	}
+	if s.content != nil && !s.follow.leading && s.hasDiverged(view, b) {
+		s.reset(c)
+	}
+	s.follow.logStart = b.LogStart
+	if s.content == nil {
+		if s.index.request == 0 { // a save of the last index removes files that the next would use
+			s.openIndex(c, view, b)
+		}
+		return
+	}
+	s.dropBefore(c, b.LogStart)
+	if leads && !s.follow.leading {
+		s.lead(b)
+	}
+	switch {
+	case s.next() < b.LastStableOffset && s.awaitsLog():
+		s.read(c, view, min(b.LastStableOffset, s.writer.inflight[0].base))
+	case s.next() < b.LastStableOffset || s.follow.remember > 0:
+		s.read(c, view, b.LastStableOffset)
+	case !leads, max(s.next(), b.HighWatermark) < s.follow.start:
+		s.watch(c, await)
+	case !s.loadState(c), !s.atFirst(c): // it continues with the answer
+	default:
+		if !s.active {
+			s.activate(c)
+		}
+		s.watch(c, await)
+		s.caughtUp(c)
+	}
+}
+
+// caughtUp continues what has waited for the index to reach the last stable offset.
+func (s *Stream) caughtUp(c stage.Context) {
+	lacked := s.follow.incomplete
+	s.follow.incomplete = s.lacksEarlierRecords()
+	if lacked && !s.follow.incomplete {
+		s.setUpstreams(c)
+	}
+	if lacked || len(s.writer.queue) > 0 || s.awaitsLog() {
+		s.flush(c)
+		s.advance(c)
+	}
+}
+
+// hasDiverged reports whether the log no longer has the records that the index was made of. That
+// happens after an unclean leader election.
+func (s *Stream) hasDiverged(view logview.View, b logview.Bounds) bool {
+	last, epoch := s.next()-1, s.follow.epoch
+	switch {
+	case b.LogStart < s.follow.logStart: // the replica has started over
+		return true
+	case last < b.LogStart: // the index may still have ids of lost messages
+		return epoch >= 0 && epoch < s.leadership.UncleanEpoch
+	}
+	return last >= b.LogEnd || epoch >= 0 && view.EpochAt(last) != epoch
+}
+
+// lead begins with what only a leader has.
+func (s *Stream) lead(b logview.Bounds) {
+	s.follow.leading = true
+	s.follow.start = b.LogEnd
+	s.consumers = map[string]*consumer.Consumer{}
+	s.agenda = newAgenda()
+	s.deleted = newDeletions()
+	s.trimmed = uint64(b.LogStart)
+}
+
+// atFirst reports whether the log has reached the first sequence that the stream's configuration
+// asks for. If not, it has the new log begin there.
+func (s *Stream) atFirst(c stage.Context) bool {
+	w, first := &s.writer, s.definition.Stream.FirstSeq
+	if s.active || s.definition.Restoring || s.content.NextSequence() >= first || s.content.State().LastTime > 0 {
+		return true
+	}
+	if len(w.inflight) > 0 {
+		return false
+	}
+	for next := s.content.NextSequence(); next < first; next += skipMax {
+		s.appendGap(c, int32(min(first-next, skipMax)))
+	}
+	return false
+}
+
+func (s *Stream) watch(c stage.Context, m *message.WatchLog) {
+	s.follow.watching = true
+	s.follow.request = c.Ask(message.PartitionAt(c.Self().Node, s.id), m, watchTimeout)
+}
+
+func (s *Stream) logChanged(c stage.Context, m *message.LogChanged) {
+	if c.Answers() != s.follow.request {
+		return
+	}
+	s.follow.request = 0
+	s.follow.watching = false
+	switch {
+	case m.Code != message.OK:
+		c.After(followPause, &followAgain{})
+	case !s.leads(c, s.leadership):
+		c.After(followerPause, &followAgain{})
+	default:
+		s.continueFollow(c)
+	}
+}
+
+// read reads records up to a limit.
+func (s *Stream) read(c stage.Context, view logview.View, limit int64) {
+	from, d, alone := s.next(), s.definition, len(s.leadership.Replicas) == 1
+	if s.follow.remember > 0 {
+		from = int64(s.follow.remember) - 1
+	}
+	s.follow.watching = false
+	s.follow.request = c.Offload(followCost, func() any {
+		r, next, _, err := readRecords(view, from, limit, followBytes, &d)
+		m := &followed{records: r, next: next, err: err}
+		if alone && errors.Is(err, errDamaged) {
+			m.skipDamage(view, from, limit)
+		}
+		m.epoch = view.EpochAt(m.next - 1)
+		return m
+	})
+}
+
+// skipDamage continues after the damaged records at an offset.
+func (m *followed) skipDamage(view logview.View, from, limit int64) {
+	log, ok := view.(logview.InspectableView)
+	if !ok {
+		return
+	}
+	if damaged, _, err := log.Verify(from, from+1); err == nil && len(damaged) > 0 {
+		m.next = min(damaged[0].Next, limit)
+		m.lost = m.err
+		m.err = nil
+	}
+}
+
+// followed are records that were read for the index.
+type followed struct {
+	records []Record
+	next    int64
+	epoch   int32 // the leader epoch of the last one
+	err     error
+	// lost is why the records before next cannot be read. No other replica can repair them.
+	lost error
+}
+
+func (s *Stream) followed(c stage.Context, m *followed) {
+	if c.Answers() != s.follow.request || s.content == nil {
+		return
+	}
+	s.follow.request = 0
+	if m.err != nil {
+		c.Log().Warn("stream: the log cannot be read, trying again", "offset", s.next(), "err", m.err)
+		c.After(followPause, &followAgain{})
+		return
+	}
+	if m.lost != nil {
+		c.Log().Error("stream: messages are lost, and the stream continues without them", "stream", s.name, "next", m.next+1, "err", m.lost)
+		reportSkipped(c, int(m.next-s.next()))
+	}
+	for i := range m.records {
+		r := &m.records[i]
+		switch {
+		case r.Offset >= s.next():
+			s.apply(c, r)
+		case s.follow.remember > 0: // else an own append has added it
+			s.content.Remember(&content.Record{Sequence: uint64(r.Offset) + 1, Time: min(r.Time, c.Now().UnixMilli()), Headers: r.Headers})
+		}
+	}
+	s.follow.epoch = m.epoch
+	if s.follow.remember > 0 {
+		s.follow.remember = uint64(m.next) + 1
+	}
+	if m.next >= s.next() {
+		s.follow.remember = 0
+	}
+	s.content.Skip(uint64(m.next) + 1)
+	s.content.ForgetIDs(c.Now())
+	s.appendedReady(c)
+	s.advance(c)
+	s.continueFollow(c)
+}
+
+// apply adds a record to the index.
+func (s *Stream) apply(c stage.Context, r *Record) {
+	before := uint64(0)
+	if s.active && s.republishing.source != "" {
+		before = s.content.Last(r.Subject)
+	}
+	sequence, unwanted := uint64(r.Offset)+1, false
+	if s.active && s.definition.Stream.Retention == server.InterestPolicy {
+		s.updateCopiers(c)
+		unwanted = !s.isNeeded(index.Message{Sequence: sequence, Subject: r.Subject})
+	}
+	next := content.Record{Sequence: sequence, Unwanted: unwanted, Subject: r.Subject, Size: r.counted(&s.definition.Stream), Time: r.Time,
+		Headers: r.Headers, FromKafka: r.fromKafka}
+	noted := s.content.Arrive(&next, c.Now(), !s.agesByArrival())
+	r.Time = next.Time
+	added, removed := s.content.Apply(&next)
+	s.arrived(c, &next, noted)
+	if len(removed) == 1 && removed[0].Subject == r.Subject && s.replacesByKey() {
+		s.replaced(c, removed[0])
+	} else {
+		s.removed(c, removed)
+	}
+	for _, k := range s.agenda.concerned(added) {
+		k.Added(added)
+	}
+	if s.active {
+		s.reader.keep(r)
+	}
+	if s.active && r.fits() {
+		s.republish(c, r, before)
+	} else if s.active {
+		c.Log().Warn("stream: a record is too large for NATS clients, which go on without it", "stream", s.name, "sequence", sequence,
+			"bytes", r.size(), "subject_bytes", len(r.Subject))
+	}
+	if unwanted {
+		s.removeDone(c, []uint64{sequence})
+	}
+}
+
+// dropBefore removes what the log has no more.
+func (s *Stream) dropBefore(c stage.Context, start int64) {
+	if s.follow.remember > 0 {
+		s.follow.remember = max(s.follow.remember, uint64(start)+1)
+	}
+	if uint64(start) >= s.content.NextSequence() {
+		s.removed(c, s.content.RemoveMatching(nil, 0, 0))
+		s.content.Skip(uint64(start) + 1)
+	} else if m, ok := s.content.Next(0, nil); ok && int64(m.Sequence) <= start {
+		s.removed(c, s.content.RemoveMatching(nil, uint64(start)+1, 0))
+	}
+}

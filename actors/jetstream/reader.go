@@ -1,0 +1,346 @@
+package jetstream
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/record"
+)
+
+// reader reads the messages that are to be sent, in order.
+type reader struct {
+	outputs []output
+	// cost is that of the deliveries among the outputs.
+	cost    int
+	request stage.RequestID // a read that is under way; 0: none
+	paused  bool            // after a read that failed, or while the listener has a backlog
+	// recent are the last messages that were appended, from the oldest on.
+	recent      []Record
+	recentBytes int
+	// chunk are the messages that were read last, and got those that were read one by one.
+	chunk, got []Record
+	// readFrom and readTo are the sequences that the last read has covered, without readTo. A message
+	// among them that is not in memory has no record any more.
+	readFrom, readTo uint64
+	// single is the last message that was not read with those after it.
+	single uint64
+	// next is the index in chunk at which the next message is expected.
+	next int
+	// buffer has the bytes of chunk. It is used again unless something else than deliveries has used
+	// them, which may keep them.
+	buffer []byte
+	// used are buffers that the listener returns when it has sent what is in them.
+	used [][]byte
+}
+
+// output is something to send: a message of the stream, or something without one.
+type output struct {
+	sequence uint64 // 0: no message is needed
+	// send sends it. r is nil if sequence is 0 or the message is gone. It may be too large for
+	// clients, and then lack its content (see Record.fits). If send is nil, delivery is sent.
+	send     func(c stage.Context, r *Record)
+	delivery consumer.Delivery
+}
+
+const (
+	recentBytesMax = 2 << 20
+	loadCost       = 100 * 1000 // nanoseconds
+)
+
+// backlogPause is how long nothing is read for consumers while the listener has a backlog.
+const backlogPause = time.Millisecond
+
+func isBacklogged(c stage.Context) bool {
+	l := listenerOf(c)
+	return l != nil && l.Backlogged()
+}
+
+// isFull reports whether consumers are to wait with more deliveries.
+func (d *reader) isFull() bool { return d.cost >= consumer.TurnCost }
+
+// takeOutput removes the first output.
+func (d *reader) takeOutput() output {
+	o := d.outputs[0]
+	d.outputs[0] = output{}
+	d.outputs = d.outputs[1:]
+	d.cost -= o.delivery.Cost
+	return o
+}
+
+// keep remembers a message that consumers are likely to need soon.
+func (d *reader) keep(r *Record) {
+	if n := len(d.recent); n > 0 && d.recent[n-1].Offset >= r.Offset {
+		return
+	}
+	d.recent = append(d.recent, *r)
+	d.recentBytes += r.size()
+	for d.recentBytes > recentBytesMax && len(d.recent) > 1 {
+		d.recentBytes -= d.recent[0].size()
+		d.recent[0] = Record{}
+		d.recent = d.recent[1:]
+	}
+}
+
+// find returns a message that is in memory. Most follow the one that was found last.
+func (d *reader) find(sequence uint64) *Record {
+	if d.next < len(d.chunk) && uint64(d.chunk[d.next].Offset)+1 == sequence {
+		d.next++
+		return &d.chunk[d.next-1]
+	}
+	for _, all := range [...][]Record{d.recent, d.chunk, d.got} {
+		i, ok := slices.BinarySearchFunc(all, int64(sequence)-1, func(r Record, offset int64) int { return int(r.Offset - offset) })
+		if ok {
+			d.next = i + 1
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+// nearby is how far apart messages may be for reading all records between them to pay.
+const nearby = 100
+
+// readBytes returns single for one message, and oneBatch for all of its batch.
+const (
+	single   = 0
+	oneBatch = 1
+)
+
+// readBytes returns how much is read for a message. The following ones are read, too, if the
+// next output is among them, or if it is for a consumer and the last read ended shortly before. A
+// client that asks for one message after the other gets them from whole batches.
+func (d *reader) readBytes(sequence uint64) int {
+	if i := slices.IndexFunc(d.outputs[1:min(len(d.outputs), singlesMax)], func(o output) bool { return o.sequence > 0 }); i >= 0 {
+		if next := d.outputs[1+i].sequence; next > sequence && next-sequence < nearby {
+			return followBytes
+		}
+	}
+	if d.outputs[0].send != nil {
+		if sequence == d.single+1 {
+			return oneBatch
+		}
+		return single
+	}
+	ends := []uint64{d.single}
+	if n := len(d.chunk); n > 0 {
+		ends = append(ends, uint64(d.chunk[n-1].Offset)+1)
+	}
+	if slices.ContainsFunc(ends, func(last uint64) bool { return last > 0 && sequence > last && sequence-last < nearby }) {
+		return followBytes
+	}
+	return single
+}
+
+// singlesMax is how many scattered messages are read in one job.
+const singlesMax = 64
+
+// singles returns the first outputs' sequences whose messages are not in memory.
+func (d *reader) singles() (all []uint64) {
+	for i := range d.outputs[:min(len(d.outputs), singlesMax)] {
+		if sequence := d.outputs[i].sequence; sequence > 0 && (i == 0 || d.find(sequence) == nil) {
+			all = append(all, sequence)
+		}
+	}
+	return all
+}
+
+// output queues something to send.
+func (s *Stream) output(sequence uint64, send func(c stage.Context, r *Record)) {
+	s.reader.outputs = append(s.reader.outputs, output{sequence: sequence, send: send})
+}
+
+// deliver queues what a consumer delivers.
+func (s *Stream) deliver(all []consumer.Delivery) {
+	s.reader.outputs = slices.Grow(s.reader.outputs, len(all))
+	for _, d := range all {
+		s.reader.outputs = append(s.reader.outputs, output{sequence: d.Sequence, delivery: d})
+		s.reader.cost += d.Cost
+	}
+}
+
+// sendOutput sends an output. r is its message, or nil.
+func (s *Stream) sendOutput(c stage.Context, o *output, r *Record) {
+	switch d := &o.delivery; {
+	case o.send != nil:
+		if r != nil {
+			s.reader.buffer = nil
+			r.Time = s.content.Arrivals.TimeOf(o.sequence, r.Time)
+		}
+		o.send(c, r)
+	case o.sequence == 0:
+		s.send(message.NATSMessage{Subject: d.To, Reply: d.Reply, Header: []byte(d.Header)})
+	case r != nil:
+		s.send(deliveryOf(d, r))
+	}
+}
+
+// deliveryOf returns the message that a client receives.
+func deliveryOf(d *consumer.Delivery, r *Record) message.NATSMessage {
+	m := message.NATSMessage{Subject: d.To, Reply: d.Reply, Data: r.Data}
+	var more []string
+	if d.Header != "" {
+		more = append(more, server.JSPullRequestNatsPinId, d.Header)
+	}
+	if d.HeadersOnly {
+		more = append(more, server.JSMsgSize, strconv.Itoa(len(r.Data)+r.omitted))
+		m.Data = nil
+	}
+	m.Header = r.header(more...)
+	if d.HeadersOnly && len(m.Header) > message.NATSMessageMax {
+		m.Header = (&Record{}).header(more...)
+	}
+	return m
+}
+
+// load sends everything whose message is in memory, and reads the next one that is not.
+func (s *Stream) load(c stage.Context) {
+	d := &s.reader
+	if d.request == 0 && !d.paused {
+		s.outgoing = slices.Grow(s.outgoing, min(len(d.outputs), max(len(d.chunk)-d.next, 0)))
+	}
+	for d.request == 0 && !d.paused && len(d.outputs) > 0 {
+		r := (*Record)(nil)
+		if sequence := d.outputs[0].sequence; sequence > 0 && s.content.Has(sequence) {
+			ready := false
+			r, ready = s.recordOf(c, sequence)
+			if !ready {
+				return
+			}
+		}
+		o := d.takeOutput()
+		s.sendOutput(c, &o, r)
+	}
+}
+
+// recordOf returns a message, or nil if it is gone. If it is not ready, the reader continues later.
+func (s *Stream) recordOf(c stage.Context, sequence uint64) (r *Record, ready bool) {
+	d := &s.reader
+	if r := d.find(sequence); r != nil {
+		return r, true
+	}
+	if d.readFrom <= sequence && sequence < d.readTo {
+		return s.compacted(c, sequence)
+	}
+	s.readMessage(c, sequence)
+	return nil, false
+}
+
+// loadAgain ends the reader's pause.
+type loadAgain struct{}
+
+// loaded are messages that were read from the log.
+type loaded struct {
+	sequence uint64
+	end      uint64 // the sequence after those that were read in a row
+	most     int    // what readBytes has returned
+	records  []Record
+	buffer   []byte
+	err      error
+}
+
+func (s *Stream) readMessage(c stage.Context, sequence uint64) {
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
+	if view == nil {
+		return // the replica is about to stop
+	}
+	d, bytes := s.definition, s.reader.readBytes(sequence)
+	if bytes == followBytes && isBacklogged(c) {
+		s.reader.paused = true
+		c.After(backlogPause, &loadAgain{})
+		return
+	}
+	var singles []uint64
+	if bytes == single {
+		singles = s.reader.singles()
+	}
+	s.reader.request = c.Offload(loadCost, func() any {
+		from, limit := int64(sequence)-1, view.Bounds().HighWatermark
+		if from >= limit { // an empty read would pass for compaction
+			return &loaded{sequence: sequence, most: bytes, err: errors.New("the high watermark has not reached it")}
+		}
+		if bytes == single {
+			r, err := readSingles(view, singles, limit, &d)
+			return &loaded{sequence: sequence, end: sequence + 1, most: bytes, records: r, err: err}
+		}
+		r, next, buffer, err := readRecords(view, from, limit, bytes, &d)
+		return &loaded{sequence: sequence, end: max(uint64(next), sequence) + 1, most: bytes, records: r, buffer: buffer, err: err}
+	})
+}
+
+func (s *Stream) loaded(c stage.Context, m *loaded) {
+	d := &s.reader
+	if c.Answers() != d.request || s.content == nil {
+		return
+	}
+	d.request = 0
+	if m.most == followBytes {
+		if d.buffer != nil {
+			d.used = append(d.used, d.buffer)
+		}
+		d.chunk = m.records
+		d.next = 0
+		d.buffer = m.buffer
+	} else {
+		d.got = m.records
+		if n := len(m.records); n > 0 {
+			d.single = uint64(m.records[n-1].Offset) + 1
+		}
+	}
+	d.readFrom = m.sequence
+	d.readTo = m.sequence
+	switch {
+	case m.err == nil:
+		d.readTo = m.end
+	case errors.Is(m.err, logview.ErrOffsetOutOfRange) && s.dropDeleted(c, m.sequence):
+	case errors.Is(m.err, errDamaged):
+		// The others go on. A consumer tries again when the time for the acknowledgement is over.
+		c.Log().Error("stream: a message cannot be read", "stream", s.name, "sequence", m.sequence, "err", m.err)
+		reportSkipped(c, 1)
+		o := d.takeOutput()
+		s.sendOutput(c, &o, nil)
+	default:
+		c.Log().Warn("stream: a message cannot be read, trying again", "stream", s.name, "sequence", m.sequence, "err", m.err)
+		d.paused = true
+		c.After(followPause, &loadAgain{})
+		return
+	}
+	s.advance(c)
+}
+
+// dropDeleted removes the messages before the log start, and reports whether one is among them. The
+// index does not learn of the log start while appends are under way.
+func (s *Stream) dropDeleted(c stage.Context, sequence uint64) bool {
+	if view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View); view != nil {
+		s.dropBefore(c, view.Bounds().LogStart)
+	}
+	return !s.content.Has(sequence)
+}
+
+// compacted is recordOf for a message whose record compaction has removed.
+//
+// The last one of a key in a bucket was a tombstone, and stays a marker. Clients may have its
+// sequence from a refused put, or count on it as a pending message.
+func (s *Stream) compacted(c stage.Context, sequence uint64) (r *Record, ready bool) {
+	m, _ := s.content.Get(sequence)
+	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
+	switch {
+	case view == nil || !s.leadership.Config.CleanupCompact || s.definition.Stream.MaxMsgsPer <= 0 || s.content.Last(m.Subject) != sequence:
+		s.content.Remove(sequence)
+		s.removed1(m)
+		return nil, true
+	case s.next() < min(view.Bounds().SealedEnd, view.Bounds().LastStableOffset):
+		// The index may lack a newer value.
+		s.reader.paused = true
+		c.After(backlogPause, &loadAgain{})
+		return nil, false
+	}
+	return &Record{Offset: int64(sequence) - 1, Subject: m.Subject, Time: m.Time, Headers: []record.Header{deleteHeader}}, true
+}
