@@ -11,7 +11,8 @@ import (
 	"github.com/troupe-broker/troupe/persistence/ids"
 )
 
-// Nearly every message names a node, a topic or a partition, so these names are also this package's.
+// Nearly every message names a node, a topic or a partition, so these names are also this
+// package's.
 type (
 	// NodeID is a broker's number in its cluster.
 	NodeID = ids.NodeID

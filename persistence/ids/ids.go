@@ -52,4 +52,3 @@ func (p PartitionID) String() string { return fmt.Sprintf("%s/%d", p.Topic, p.In
 
 // Dir is the folder of a replica's files in its data directory.
 func (p PartitionID) Dir() string { return fmt.Sprintf("topics/%s/%d", p.Topic, p.Index) }
-

@@ -1,5 +1,5 @@
-// Package logsync has the values by which a log becomes durable: the files that it needs synced, and
-// the entries that the journal replays over it. It opens no file, so messages may carry them.
+// Package logsync has the values by which a log becomes durable: the files that it needs synced,
+// and the entries that the journal replays over it. It opens no file, so messages may carry them.
 package logsync
 
 // Syncer is something whose bytes can be made durable: a file or a directory.
@@ -27,4 +27,3 @@ type JournalEntry struct {
 	Batch        []byte
 	MoveLogStart bool
 }
-
