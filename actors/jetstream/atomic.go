@@ -318,7 +318,7 @@ func (s *Stream) checkAtomic(c stage.Context, k *atomicCheck, p *publish) *serve
 	if err := k.checkExpected(p); err != nil {
 		return err
 	}
-	return k.checkRoom(p)
+	return k.checkRoomAfter(&earlierInBatch{messages: k.messages, bytes: k.bytes, inSubject: k.written[p.Subject]}, p)
 }
 
 // checkExpected checks what a message expects of the stream. Only the first message of a batch can
@@ -340,25 +340,6 @@ func (k *atomicCheck) checkExpected(p *publish) *server.ApiError {
 		return server.NewJSStreamRollupFailedError(errors.New("batch rollup all invalid"))
 	case e.lastOfFilter != "":
 		return checkSequence(e.lastOfFilter, k.lastOf(e.filter))
-	}
-	return nil
-}
-
-// checkRoom refuses a message for which a stream that discards new messages has no room. Unlike a
-// single message, one of a batch does not replace its subject's first one.
-func (k *atomicCheck) checkRoom(p *publish) *server.ApiError {
-	d := &k.content.Config
-	rolls := content.Rollup(p.Headers) != ""
-	inSubject := k.counts[p.Subject] + k.content.Subject(p.Subject).Count + k.written[p.Subject]
-	switch {
-	case d.Discard != server.DiscardNew:
-		return nil
-	case d.MaxMsgs > 0 && k.speculation.messages+k.messages >= uint64(d.MaxMsgs):
-		return server.NewJSStreamStoreFailedError(server.ErrMaxMsgs)
-	case d.MaxBytes > 0 && k.speculation.bytes+k.bytes+uint64(p.counted(d)) > uint64(d.MaxBytes):
-		return server.NewJSStreamStoreFailedError(server.ErrMaxBytes)
-	case d.DiscardNewPer && !rolls && inSubject >= uint64(d.MaxMsgsPer):
-		return server.NewJSStreamStoreFailedError(server.ErrMaxMsgsPerSubject)
 	}
 	return nil
 }

@@ -29,13 +29,9 @@ func (s *Stream) directGet(c stage.Context, m *message.NATSMessage) {
 		s.directBatch(m.Reply, &q)
 		return
 	}
-	found, err := s.findMessage(&q)
-	if err != nil {
-		text := "404 Message Not Found"
-		if !server.IsNatsErr(err, server.JSNoMessageFoundErr) {
-			text = "408 Bad Request"
-		}
-		s.directStatus(m.Reply, text)
+	found := s.findMessage(&q)
+	if found == 0 {
+		s.directStatus(m.Reply, "404 Message Not Found")
 		return
 	}
 	bare := q.NoHeaders
@@ -64,14 +60,25 @@ func readDirect(data []byte, q *server.JSApiMsgGetRequest) (problem string) {
 	if json.Unmarshal(data, q) != nil {
 		return "Malformed Request"
 	}
-	last, next, several, since := q.LastFor != "", q.NextFor != "", len(q.MultiLastFor) > 0, q.StartTime != nil
+	several := len(q.MultiLastFor) > 0
 	switch {
-	case q.Seq == 0 && !last && !next && !several && !since:
+	case selectsNothing(q) && !several:
 		return "Empty Request"
-	case last && (q.Seq > 0 || since || next || q.Batch > 0 || several), since && q.Seq > 0, next && several, q.UpToSeq > 0 && q.UpToTime != nil:
+	case selectorsConflict(q), q.LastFor != "" && (q.Batch > 0 || several), q.NextFor != "" && several, q.UpToSeq > 0 && q.UpToTime != nil:
 		return "Bad Request"
 	}
 	return ""
+}
+
+// selectsNothing reports whether a request has none of the fields that select one message.
+func selectsNothing(q *server.JSApiMsgGetRequest) bool {
+	return q.Seq == 0 && q.LastFor == "" && q.NextFor == "" && q.StartTime == nil
+}
+
+// selectorsConflict reports whether a request selects a message in ways that exclude each other.
+func selectorsConflict(q *server.JSApiMsgGetRequest) bool {
+	since := q.StartTime != nil
+	return since && q.Seq > 0 || q.LastFor != "" && (q.Seq > 0 || since || q.NextFor != "")
 }
 
 func (s *Stream) directStatus(to, text string) {
@@ -94,31 +101,22 @@ func filtersOf(subject string) []string {
 	return []string{subject}
 }
 
-// findMessage returns the sequence of the message that a request asks for.
-func (s *Stream) findMessage(q *server.JSApiMsgGetRequest) (sequence uint64, err error) {
+// findMessage returns the sequence of the message that a valid request asks for; 0 if there is
+// none.
+func (s *Stream) findMessage(q *server.JSApiMsgGetRequest) uint64 {
+	from := q.Seq
 	switch {
-	case q.StartTime != nil && (q.Seq > 0 || q.LastFor != ""):
-		return 0, server.NewJSBadRequestError()
-	case q.Seq > 0 && q.LastFor != "", q.Seq == 0 && q.LastFor == "" && q.NextFor == "" && q.StartTime == nil, q.LastFor != "" && q.NextFor != "":
-		return 0, server.NewJSBadRequestError()
 	case q.LastFor != "":
-		sequence = s.content.Last(q.LastFor)
-	case q.NextFor == "" && q.StartTime == nil:
-		if s.content.Has(q.Seq) {
-			sequence = q.Seq
-		}
-	default:
-		from := q.Seq
-		if q.StartTime != nil {
-			from = s.content.AtTime(q.StartTime.UnixMilli())
-		}
-		m, _ := s.content.Next(from, filtersOf(q.NextFor))
-		sequence = m.Sequence
+		return s.content.Last(q.LastFor)
+	case q.StartTime != nil:
+		from = s.content.AtTime(q.StartTime.UnixMilli())
+	case q.NextFor == "" && !s.content.Has(from):
+		return 0
+	case q.NextFor == "":
+		return from
 	}
-	if sequence == 0 {
-		return 0, server.NewJSNoMessageFoundError()
-	}
-	return sequence, nil
+	m, _ := s.content.Next(from, filtersOf(q.NextFor))
+	return m.Sequence
 }
 
 // These limit one answer with several messages. Its last status reports how many are left.

@@ -335,12 +335,14 @@ func (s *Stream) getMessage(c stage.Context, q *apiRequest) {
 	if !q.read(c, &ask, responseType) {
 		return
 	}
-	sequence, err := s.findMessage(&ask)
-	if ask.Batch > 0 || ask.MaxBytes > 0 { // only direct gets have these
-		err = server.NewJSBadRequestError()
+	// Only direct gets have Batch and MaxBytes.
+	if selectsNothing(&ask) || selectorsConflict(&ask) || ask.Batch > 0 || ask.MaxBytes > 0 {
+		q.respond(c, failed(responseType, server.NewJSBadRequestError()))
+		return
 	}
-	if err != nil {
-		q.respond(c, failed(responseType, err))
+	sequence := s.findMessage(&ask)
+	if sequence == 0 {
+		q.respond(c, failed(responseType, server.NewJSNoMessageFoundError()))
 		return
 	}
 	s.output(sequence, func(c stage.Context, r *Record) {

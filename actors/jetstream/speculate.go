@@ -124,21 +124,32 @@ func (x *speculation) check(p *publish) (err *server.ApiError) {
 	return err
 }
 
-// checkRoom refuses a message for which a stream that discards new messages has no room.
-func (x *speculation) checkRoom(p *publish) *server.ApiError {
+// checkRoom is checkRoomAfter for a message that is in no atomic batch.
+func (x *speculation) checkRoom(p *publish) *server.ApiError { return x.checkRoomAfter(nil, p) }
+
+// earlierInBatch counts what precedes a message in its atomic batch.
+type earlierInBatch struct{ messages, bytes, inSubject uint64 }
+
+// checkRoomAfter refuses a message for which a stream that discards new messages has no room.
+//
+// A single message, for which earlier is nil, replaces the first one of a full subject. A message
+// of an atomic batch does not, and the limit of its subject is checked last.
+func (x *speculation) checkRoomAfter(earlier *earlierInBatch, p *publish) *server.ApiError {
 	c := &x.content.Config
 	if c.Discard != server.DiscardNew {
 		return nil
 	}
-	inSubject := x.counts[p.Subject] + x.content.Subject(p.Subject).Count
-	replaces := c.MaxMsgsPer > 0 && inSubject >= uint64(c.MaxMsgsPer)
-	switch size := uint64(p.counted(c)); {
-	case c.DiscardNewPer && replaces && (!c.AllowRollup || content.Rollup(p.Headers) == ""):
-		return server.NewJSStreamStoreFailedError(server.ErrMaxMsgsPerSubject)
-	case c.MaxMsgs > 0 && x.messages >= uint64(c.MaxMsgs) && !replaces:
+	e, size := cmp.Or(earlier, &earlierInBatch{}), uint64(p.counted(c))
+	subjectFull := c.MaxMsgsPer > 0 && x.content.Subject(p.Subject).Count+x.counts[p.Subject]+e.inSubject >= uint64(c.MaxMsgsPer)
+	subjectRefuses := subjectFull && c.DiscardNewPer && (!c.AllowRollup || content.Rollup(p.Headers) == "")
+	replaces := subjectFull && earlier == nil
+	switch {
+	case c.MaxMsgs > 0 && x.messages+e.messages >= uint64(c.MaxMsgs) && !replaces:
 		return server.NewJSStreamStoreFailedError(server.ErrMaxMsgs)
-	case c.MaxBytes > 0 && x.bytes+size > uint64(c.MaxBytes) && (!replaces || x.firstSize(p.Subject) < size):
+	case c.MaxBytes > 0 && x.bytes+e.bytes+size > uint64(c.MaxBytes) && (!replaces || !subjectRefuses && x.firstSize(p.Subject) < size):
 		return server.NewJSStreamStoreFailedError(server.ErrMaxBytes)
+	case subjectRefuses:
+		return server.NewJSStreamStoreFailedError(server.ErrMaxMsgsPerSubject)
 	}
 	return nil
 }
