@@ -24,7 +24,7 @@ var driver string
 //
 // Blocks marked sh are run. Blocks marked bash are not: they are for people who change Troupe, and
 // take long or need other programs. A block marked properties that begins with "# NAME" is written
-// to the file NAME.
+// to the file NAME. The comment "# Stop node N." stops the server with the directory ./nN.
 func TestDocumentedCommands(t *testing.T) {
 	if err := exec.Command("unshare", "-rn", "true").Run(); err != nil {
 		broker.Need(t, true, "unshare cannot create a network namespace: run the test as root, or allow unshare -rn")
@@ -89,6 +89,8 @@ func commandsOf(t *testing.T, page string) (commands []string) {
 			file = "> " + name
 		case strings.HasPrefix(file, ">"):
 			commands = append(commands, "printf '%s\\n' '"+line+"' >"+file)
+		case inBlock && strings.HasPrefix(line, "# Stop node "):
+			commands = append(commands, line)
 		// The program is built from this clone already, and the tests are running.
 		case inBlock && line != "" && !strings.HasPrefix(line, "#") && !strings.HasPrefix(line, "go test "):
 			commands = append(commands, strings.Replace(line, "go run ./cmd/troupe ", "troupe ", 1))

@@ -3,6 +3,7 @@
 # what is tested is this checkout.
 ip link set lo up
 logs=()
+declare -A log_of job_of # by the number in --data ./nNUMBER
 ready() {
   for log in "${logs[@]}"; do
     for _ in $(seq 300); do grep -q '^ready' "$log" && break; sleep 0.1; done
@@ -15,13 +16,21 @@ while IFS= read -r command <&3; do
     "troupe server"* | "troupe cluster up "*)
       logs+=("$(mktemp)")
       eval "$command" >"${logs[-1]}" 2>&1 &
+      if [[ $command =~ --data\ \./n([0-9]+)\  ]]; then
+        log_of[${BASH_REMATCH[1]}]=${logs[-1]}
+        job_of[${BASH_REMATCH[1]}]=$!
+      fi
       continue
       ;;
   esac
   ready
   case $command in
     *"go install "*) ;;
-    "kcat "*) ! command -v kcat >/dev/null || timeout 30 bash -c "$command" || exit ;;
+    "# Stop node "*)
+      node=${command//[^0-9]/}
+      kill "$(sed -n 's/^ready.* pid=\([0-9]*\).*/\1/p' "${log_of[$node]}")" && wait "${job_of[$node]}" || exit
+      ;;
+    "kcat "* | "curl "*) ! command -v "${command%% *}" >/dev/null || timeout 60 bash -c "$command" || exit ;;
     "export "* | "cd "*) eval "$command" || exit ;;
     *) timeout 60 bash -c "$command" || exit ;;
   esac
