@@ -18,6 +18,7 @@ var updateAPI = flag.Bool("update-api", false, "write api.txt anew, for a releas
 // public.
 var public = map[string][]string{
 	"sdk":       nil,
+	"sdk/admin": nil,
 	"sdk/embed": nil,
 	"sdk/chaos": nil,
 	"node":      {"NewConfig", "Start", "Config", "Node", "Node.Close", "Node.Kafka"},

@@ -54,6 +54,7 @@ var layers = []layer{
 		allowed: []string{"sdk/keystore", storedValues, "persistence/(vfs|snapshot|bufpool)", "actors/message", "actors/message/.*",
 			"actors/stage", "actors/broker/(image|access)", "transport/audit", "transport/nats/rights", "own state machines"}},
 	{name: "node", packages: []string{"node", "node/*"}, allowed: []string{"actors/.*", "persistence/.*", "transport/.*", "node", "sdk/(keystore|jaas|properties|ssl)"}},
+	{name: "administration", packages: []string{"sdk/admin"}},
 	{name: "chaos", packages: []string{"sdk/chaos"}, allowed: []string{"sdk", "sdk/.*", "node", "sim/.*"}},
 	{name: "sdk", packages: []string{"sdk", "sdk/*"}, allowed: []string{"persistence/record", "sdk/.*", "node"}},
 	{name: "programs and tests", packages: []string{".", "sim", "sim/*", "cmd/*", "cmd/*/*", "examples/*", "docs", "docs/*", "tests", "tests/*", "tests/*/*"}, allowed: []string{".*"}},
@@ -211,6 +212,7 @@ func TestLayersRefuse(t *testing.T) {
 		{"persistence/log", module + "actors/message"},
 		{"persistence/record", module + "actors/message"},
 		{"node", module + "sim"},
+		{"sdk/admin", module + "node"},
 		{"actors/message", module + "persistence/vfs"},
 	} {
 		if refused(c.folder, layerOf(c.folder), c.target) == "" {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/ssl"
 )
 
@@ -125,4 +126,9 @@ func (b *clusterAddress) withClient(ctx context.Context, do func(*kgo.Client) er
 // withAdmin calls do with an admin client of the cluster.
 func (b *clusterAddress) withAdmin(ctx context.Context, do func(*kadm.Client) error) error {
 	return b.withClient(ctx, func(client *kgo.Client) error { return do(kadm.NewClient(client)) })
+}
+
+// withOperator calls do with a client of package admin, and adds the remedy to its error.
+func (b *clusterAddress) withOperator(ctx context.Context, do func(*admin.Client) error) error {
+	return b.withClient(ctx, func(client *kgo.Client) error { return withRemedy(do(admin.NewClient(client))) })
 }

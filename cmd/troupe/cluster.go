@@ -13,6 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
 func newCluster() *cobra.Command {
@@ -46,16 +48,16 @@ code is 1. With --watch the screen is redrawn until Ctrl-C; with --json as well,
 			if every <= 0 {
 				return usagef("--interval %s: write a time like 1s", every)
 			}
-			err := b.withClient(c.Context(), func(client *kgo.Client) error {
-				colour := isTerminal(c.OutOrStdout())
+			err := b.withClient(c.Context(), func(kafka *kgo.Client) error {
+				client, colour := admin.NewClient(kafka), isTerminal(c.OutOrStdout())
 				show := func(ctx context.Context, out io.Writer) error {
-					state, err := describeCluster(ctx, client)
-					if err == nil {
-						state.findShortTopics(ctx, client)
+					cluster, err := client.DescribeCluster(ctx)
+					if err != nil {
+						return withRemedy(err)
 					}
+					short, _ := client.ShortTopics(ctx, cluster) // without an answer none is shown
+					state := summarize(cluster, short)
 					switch {
-					case err != nil:
-						return err
 					case p.json && watch:
 						return json.NewEncoder(jsonWriter{out}).Encode(state)
 					case p.json:
@@ -64,7 +66,7 @@ code is 1. With --watch the screen is redrawn until Ctrl-C; with --json as well,
 						err = state.draw(out, colour)
 					}
 					if err == nil && !watch {
-						err = state.requireMajority()
+						err = withRemedy(cluster.CheckMajority())
 					}
 					return err
 				}
@@ -138,7 +140,7 @@ func (p *clusterState) draw(out io.Writer, colour bool) error {
 	fmt.Fprintln(out)
 	lineColours := []string{bold}
 	for _, m := range p.Nodes {
-		lineColours = append(lineColours, map[bool]string{true: "", false: red}[m.State == alive])
+		lineColours = append(lineColours, map[bool]string{true: "", false: red}[m.State == admin.Alive])
 	}
 	if err := drawColoured(out, paint, lineColours, func(out io.Writer) error { return nodeTable(out, p.Nodes) }); err != nil {
 		return err

@@ -6,39 +6,34 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
 // town returns a cluster of four nodes. Node 3 is fenced, and node 4 is known only from partitions.
 func town() *clusterState {
-	p := &clusterState{Cluster: "c", Controller: 1, Term: 7, Nodes: []nodeState{
-		{Node: 2, Address: "two:9092", Rack: "b", State: alive}, {Node: 1, Address: "one:9092", Rack: "a", State: alive, Role: "leader"}, {Node: 3, Address: "three:9092", Rack: "c", State: fenced}}}
-	p.all = []partitionState{
+	nodes := []admin.Node{
+		{ID: 1, Address: "one:9092", Rack: "a", State: admin.Alive, Role: "leader", Leads: 2, Replicas: 3},
+		{ID: 2, Address: "two:9092", Rack: "b", State: admin.Alive, Leads: 1, Replicas: 3},
+		{ID: 3, Address: "three:9092", Rack: "c", State: admin.Fenced, Replicas: 1, OutOfSync: 1},
+		{ID: 4, State: admin.Gone, Replicas: 1},
+	}
+	all := []admin.Partition{
 		{Topic: "t", Partition: 0, Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}},
 		{Topic: "t", Partition: 1, Leader: 2, Replicas: []int32{2, 1}, ISR: []int32{2, 1}},
 		{Topic: "u", Partition: 0, Leader: -1, Replicas: []int32{4}, ISR: []int32{4}},
 		{Topic: "v", Partition: 0, Leader: 1, Replicas: []int32{2, 1}, ISR: []int32{1}, Adding: []int32{2}, Removing: []int32{1}},
 	}
-	p.count()
-	return p
+	return summarize(&admin.Cluster{ID: "c", Controller: 1, Term: 7, Nodes: nodes, Partitions: all}, nil)
 }
 
 func TestClusterStateIsCounted(t *testing.T) {
 	p := town()
 	if p.Topics != 3 || p.Partitions != 4 || p.UnderReplicated != 1 || p.Leaderless != 1 || p.Moving != 1 || len(p.Troubled) != 2 {
 		t.Errorf("%+v", p)
-	}
-	want := []nodeState{
-		{Node: 1, Address: "one:9092", Rack: "a", State: alive, Role: "leader", Leads: 2, Replicas: 3},
-		{Node: 2, Address: "two:9092", Rack: "b", State: alive, Leads: 1, Replicas: 3},
-		{Node: 3, Address: "three:9092", Rack: "c", State: fenced, Replicas: 1, OutOfSync: 1},
-		{Node: 4, State: gone, Replicas: 1},
-	}
-	if !slices.Equal(p.Nodes, want) {
-		t.Errorf("%+v", p.Nodes)
 	}
 }
 
@@ -79,10 +74,9 @@ func TestClusterStateIsDrawn(t *testing.T) {
 
 func TestOneScreenIsEnough(t *testing.T) {
 	p := town()
-	for range 50 {
-		p.all = append(p.all, partitionState{Topic: "w", Leader: -1})
+	for range 52 {
+		p.Troubled = append(p.Troubled, admin.Partition{Topic: "w", Leader: -1})
 	}
-	p.Troubled = p.all
 	var out bytes.Buffer
 	if err := p.draw(&out, false); err != nil || strings.Count(out.String(), "\n") > 24 || !strings.Contains(out.String(), "and 44 more") {
 		t.Errorf("%v\n%s", err, out.String())

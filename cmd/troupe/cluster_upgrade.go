@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
 func newClusterUpgrade() *cobra.Command {
@@ -34,16 +35,20 @@ Without feature.level.hold this is not needed: the level rises by itself.`,
 }
 
 func raiseLevel(ctx context.Context, client *kgo.Client, out io.Writer) error {
-	state, err := describeWorkingCluster(ctx, client)
-	if err != nil {
-		return err
+	cluster, err := admin.NewClient(client).DescribeCluster(ctx)
+	if err == nil {
+		err = cluster.CheckMajority()
 	}
+	if err != nil {
+		return withRemedy(err)
+	}
+	state := summarize(cluster, nil)
 	newest := state.newestLevel()
 	if newest == 0 {
 		return errors.New("the nodes report no feature level: upgrade them first")
 	}
 	q := kmsg.NewPtrUpdateFeaturesRequest()
-	q.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: message.LevelFeature, MaxVersionLevel: int16(newest), UpgradeType: 1}}
+	q.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: message.LevelFeature, MaxVersionLevel: newest, UpgradeType: 1}}
 	r, err := q.RequestWith(ctx, client)
 	if err == nil {
 		err = withBrokerMessage(kerr.ErrorForCode(r.ErrorCode), stringOrEmpty(r.ErrorMessage))
@@ -57,42 +62,7 @@ func raiseLevel(ctx context.Context, client *kgo.Client, out io.Writer) error {
 	return err
 }
 
-// loadLevels reads the releases of the nodes from a response. Older nodes do not send them, so the
-// other nodes are asked then.
-func (p *clusterState) loadLevels(ctx context.Context, client *kgo.Client, r *kmsg.DescribeClusterResponse) {
-	levels := levelsIn(r)
-	for _, m := range p.Nodes {
-		if levels == nil && m.State == alive {
-			levels = levelsIn(describeClusterAt(ctx, client, m.Address))
-		}
-	}
-	if levels == nil {
-		return
-	}
-	p.Level = levels.Level
-	for i := range p.Nodes {
-		m := &p.Nodes[i]
-		release := levels.Nodes[message.NodeID(m.Node)]
-		m.Version = release.Version
-		m.Level = release.Level
-		m.Hold = release.Hold
-	}
-}
-
-// levelsIn returns the levels in a response; nil if it has none, or is nil.
-func levelsIn(r *kmsg.DescribeClusterResponse) (levels *message.ClusterLevels) {
-	if r == nil {
-		return nil
-	}
-	r.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == message.LevelsTag && json.Unmarshal(value, &levels) != nil {
-			levels = nil
-		}
-	})
-	return levels
-}
-
-func (p *clusterState) newestLevel() (newest message.Level) {
+func (p *clusterState) newestLevel() (newest int16) {
 	for _, m := range p.Nodes {
 		newest = max(newest, m.Level)
 	}
@@ -100,8 +70,8 @@ func (p *clusterState) newestLevel() (newest message.Level) {
 }
 
 // nodesBelow returns the registered nodes that are not known to have a level.
-func (p *clusterState) nodesBelow(level message.Level) []int32 {
-	return p.nodesWhere(func(m *nodeState) bool { return m.State != gone && m.Level < level })
+func (p *clusterState) nodesBelow(level int16) []int32 {
+	return p.nodesWhere(func(m *admin.Node) bool { return m.State != admin.Gone && m.Level < level })
 }
 
 // upgradeNote explains why the level in force is not the newest; empty if it is.
@@ -114,7 +84,7 @@ func (p *clusterState) upgradeNote() string {
 	if older := p.nodesBelow(newest); len(older) > 0 {
 		note += "; an older release is on " + nodeNames(older)
 	}
-	if holding := p.nodesWhere(func(m *nodeState) bool { return m.Hold != 0 && m.Hold < newest }); len(holding) > 0 {
+	if holding := p.nodesWhere(func(m *admin.Node) bool { return m.Hold != 0 && m.Hold < newest }); len(holding) > 0 {
 		note += "; held by " + nodeNames(holding) + " until 'troupe cluster upgrade'"
 	}
 	return note
@@ -126,12 +96,29 @@ func explainOldNode(ctx context.Context, client *kgo.Client, err error) error {
 	if err == nil || !strings.Contains(err.Error(), "broker is too old") {
 		return err
 	}
-	state, unknown := describeCluster(ctx, client)
+	cluster, unknown := admin.NewClient(client).DescribeCluster(ctx)
 	if unknown != nil {
 		return err
 	}
-	if older := state.nodesBelow(message.Level2); len(older) > 0 && state.Level != 0 {
+	if older := summarize(cluster, nil).nodesBelow(int16(message.Level2)); len(older) > 0 && cluster.Level != 0 {
 		return fmt.Errorf("the release on %s is older: upgrade or remove it first (%w)", nodeNames(older), err)
 	}
 	return err
+}
+
+func (p *clusterState) nodesWhere(is func(*admin.Node) bool) (nodes []int32) {
+	for i := range p.Nodes {
+		if is(&p.Nodes[i]) {
+			nodes = append(nodes, p.Nodes[i].ID)
+		}
+	}
+	return nodes
+}
+
+func nodeNames(nodes []int32) string {
+	ids := make([]message.NodeID, len(nodes))
+	for i, n := range nodes {
+		ids[i] = message.NodeID(n)
+	}
+	return image.NodeNames(ids)
 }

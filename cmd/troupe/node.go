@@ -2,13 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
 func newNode() *cobra.Command {
@@ -24,17 +24,17 @@ func newNodeList() *cobra.Command {
 		Use: "list", Short: "List nodes with their leaderships, replicas and versions", Args: cobra.NoArgs,
 		Example: "  troupe node list --json",
 		RunE: func(c *cobra.Command, _ []string) error {
-			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				state, err := describeCluster(c.Context(), client)
+			return b.withOperator(c.Context(), func(client *admin.Client) error {
+				state, err := client.DescribeCluster(c.Context())
 				if err != nil {
 					return err
 				}
-				if err := state.requireMajority(); err != nil {
+				if err := withRemedy(state.CheckMajority()); err != nil {
 					fmt.Fprintf(c.ErrOrStderr(), "troupe: %v\n", err)
 				}
 				return p.print(c.OutOrStdout(), state.Nodes, nodeColumns+" VERSION LEVEL", func(row func(...any)) {
 					for _, m := range state.Nodes {
-						row(append(m.cells(), dash(m.Version), m.level())...)
+						row(append(nodeCells(m), dash(m.Version), shownLevel(m))...)
 					}
 				})
 			})
@@ -45,8 +45,8 @@ func newNodeList() *cobra.Command {
 	return c
 }
 
-// level returns the node's feature level as tables show it.
-func (m *nodeState) level() string {
+// shownLevel returns the node's feature level as tables show it.
+func shownLevel(m admin.Node) string {
 	if m.Level == 0 {
 		return "-"
 	}
@@ -60,14 +60,6 @@ func nodeID(text string) (int32, error) {
 		return 0, usagef("%s is no node: write its number, like 2", text)
 	}
 	return int32(n), nil
-}
-
-// requireNode returns a node, or an error if there is none.
-func (p *clusterState) requireNode(id int32) (*nodeState, error) {
-	if m := p.findNode(id); m != nil {
-		return m, nil
-	}
-	return nil, fmt.Errorf("there is no node %d: 'troupe node list' shows those there are", id)
 }
 
 func newNodeRemove() *cobra.Command {
@@ -85,7 +77,7 @@ node is down. --force removes the node all the same.`,
 			if err != nil {
 				return err
 			}
-			return b.withClient(c.Context(), func(client *kgo.Client) error { return remove(c.Context(), client, id, force) })
+			return b.withOperator(c.Context(), func(client *admin.Client) error { return remove(c.Context(), client, id, force) })
 		},
 	}
 	b.flag(c)
@@ -93,27 +85,10 @@ node is down. --force removes the node all the same.`,
 	return c
 }
 
-func remove(ctx context.Context, client *kgo.Client, id int32, force bool) error {
-	state, err := describeWorkingCluster(ctx, client)
-	if err != nil {
-		return err
+func remove(ctx context.Context, client *admin.Client, id int32, force bool) error {
+	err := client.RemoveNode(ctx, id, admin.RemoveOptions{Force: force})
+	if errors.Is(err, admin.ErrNodeHasReplicas) {
+		return fmt.Errorf("%w: move them with 'troupe node drain %d', or use --force to leave the partitions without them", err, id)
 	}
-	m, err := state.requireNode(id)
-	switch {
-	case err != nil:
-		return err
-	case m.State == alive && describeClusterAt(ctx, client, m.Address) == nil:
-		return fmt.Errorf("node %d does not answer, but is not fenced yet: if it is stopped, try again after broker.session.timeout.ms", id)
-	case m.State == alive:
-		return fmt.Errorf("node %d takes part in the cluster: stop it before you remove it", id)
-	case m.Replicas > 0 && !force:
-		return fmt.Errorf("node %d has replicas of %d partitions: move them with 'troupe node drain %d', or use --force to leave the partitions without them", id, m.Replicas, id)
-	}
-	q := kmsg.NewPtrUnregisterBrokerRequest()
-	q.BrokerID = id
-	r, err := q.RequestWith(ctx, client)
-	if err != nil {
-		return err
-	}
-	return withBrokerMessage(kerr.ErrorForCode(r.ErrorCode), stringOrEmpty(r.ErrorMessage))
+	return err
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
 func newPartition() *cobra.Command {
@@ -34,20 +35,19 @@ func newPartitionList() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				from, _, err := chooseNode(c.Context(), client)
+			return b.withOperator(c.Context(), func(client *admin.Client) error {
+				list, err := client.ListPartitions(c.Context(), topics...)
 				if err != nil {
 					return err
 				}
-				all, err := listPartitions(c.Context(), from, topics...)
-				if err != nil {
-					return err
+				if len(list.Failed) > 0 {
+					return list.Failed[0]
 				}
-				if quorum := new(clusterState); quorum.loadQuorum(c.Context(), from) == nil && quorum.Controller < 0 {
+				if list.Stale {
 					fmt.Fprintln(c.ErrOrStderr(), "troupe: there is no controller, so the list may be out of date: see 'troupe cluster status'")
 				}
-				all = slices.DeleteFunc(all, func(s partitionState) bool {
-					return !wanted(s.Topic, s.Partition) || troubled && !s.troubled() || moving && !s.moving()
+				all := slices.DeleteFunc(list.Partitions, func(s admin.Partition) bool {
+					return !wanted(s.Topic, s.Partition) || troubled && !isTroubled(s) || moving && !s.Moving()
 				})
 				if p.json {
 					return p.print(c.OutOrStdout(), all, "", nil)
@@ -160,7 +160,7 @@ The new replicas catch up first, then the old ones are removed. Another move rep
 			if err != nil {
 				return err
 			}
-			return m.withClient(c.Context(), func(client *kgo.Client) error { return m.run(c.Context(), client, c.OutOrStdout(), set) })
+			return m.withOperator(c.Context(), func(a *admin.Client) error { return m.run(c.Context(), a, c.OutOrStdout(), set) })
 		},
 	}
 	m.clusterAddress.flag(c)
@@ -172,23 +172,22 @@ The new replicas catch up first, then the old ones are removed. Another move rep
 	return c
 }
 
-func (m *moveFlags) run(ctx context.Context, client *kgo.Client, out io.Writer, set kadm.TopicsSet) error {
-	var moves []reassignment
+func (m *moveFlags) run(ctx context.Context, client *admin.Client, out io.Writer, set kadm.TopicsSet) error {
+	var moves []admin.Move
 	for _, t := range set.Sorted() {
 		for _, n := range t.Partitions {
-			moves = append(moves, reassignment{t.Topic, n, m.to})
+			moves = append(moves, admin.Move{Topic: t.Topic, Partition: n, Replicas: m.to})
 		}
 	}
-	asking := ctx
-	if m.keep {
-		asking = kadm.ForbidAlterRf(ctx)
+	results, err := client.StartMoves(ctx, moves, admin.MoveOptions{KeepReplicaCount: m.keep})
+	if err == nil {
+		err = refusedMoves(results)
 	}
-	err := startMoves(asking, client, moves)
 	if err == nil && m.wait {
-		err = waitForMoves(ctx, client, func(s *partitionState) bool { return !set.Lookup(s.Topic, s.Partition) || !s.moving() }, func(int) {})
+		err = client.AwaitMoves(ctx, moves, nil)
 	}
 	if err == nil {
-		err = m.printJSON(out, moveResult{Moves: moveRows(moves), Done: m.wait})
+		err = m.printJSON(out, moveResult{Moves: results, Done: m.wait})
 	}
 	return err
 }

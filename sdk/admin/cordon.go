@@ -1,4 +1,4 @@
-package main
+package admin
 
 import (
 	"context"
@@ -6,24 +6,23 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/troupe-broker/troupe/actors/message/setting"
 )
+
+// cordonedDirs is the setting of a node that keeps new replicas away from it.
+const cordonedDirs = "cordoned.log.dirs"
 
 // cordon sets whether a node gets new replicas (KIP-1066). The request goes to another node if one
 // is alive, because the node itself may be down.
-func cordon(ctx context.Context, client *kgo.Client, p *clusterState, id int32, on bool) error {
-	m, through := p.findNode(id), int32(-1)
+func cordon(ctx context.Context, client *kgo.Client, p *Cluster, id int32, on bool) error {
+	m, through := p.Node(id), int32(-1)
 	for _, n := range p.Nodes {
-		if n.State == alive && (through < 0 || n.Node != id) {
-			through = n.Node
+		if n.State == Alive && (through < 0 || n.ID != id) {
+			through = n.ID
 		}
 	}
-	if m.State == gone || m.Cordoned == on && m.State == alive {
+	if m.State == Gone || m.Cordoned == on && m.State == Alive {
 		return nil
 	}
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
@@ -32,7 +31,7 @@ func cordon(ctx context.Context, client *kgo.Client, p *clusterState, id int32, 
 	r.ResourceName = strconv.Itoa(int(id))
 	change := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
 	change.Value = kmsg.StringPtr("*")
-	change.Name = setting.CordonedDirs
+	change.Name = cordonedDirs
 	change.Op = kmsg.IncrementalAlterConfigOpSet
 	if !on {
 		change.Op = kmsg.IncrementalAlterConfigOpDelete
@@ -45,7 +44,7 @@ func cordon(ctx context.Context, client *kgo.Client, p *clusterState, id int32, 
 		return fmt.Errorf("set whether node %d gets new replicas: %w", id, err)
 	}
 	for _, r := range resp.(*kmsg.IncrementalAlterConfigsResponse).Resources {
-		if err := withBrokerMessage(kerr.ErrorForCode(r.ErrorCode), stringOrEmpty(r.ErrorMessage)); err != nil {
+		if err := responseError(r.ErrorCode, r.ErrorMessage); err != nil {
 			return fmt.Errorf("set whether node %d gets new replicas: %w", id, err)
 		}
 	}
@@ -53,19 +52,19 @@ func cordon(ctx context.Context, client *kgo.Client, p *clusterState, id int32, 
 }
 
 // cordonTimeout is how long the nodes may take to answer whether they are cordoned. A node that has
-// just died should not delay the command for longer.
+// just died should not delay the caller for longer.
 const cordonTimeout = time.Second
 
 // loadCordoned asks every node that is alive whether it gets new replicas. For a node that does not
 // answer it is unknown; the controller would refuse to place a replica there.
-func (p *clusterState) loadCordoned(ctx context.Context, client *kgo.Client) {
+func (p *Cluster) loadCordoned(ctx context.Context, client *kgo.Client) {
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	for _, m := range p.Nodes {
-		if m.State == alive {
+		if m.State == Alive {
 			r := kmsg.NewDescribeConfigsRequestResource()
 			r.ResourceType = kmsg.ConfigResourceTypeBroker
-			r.ResourceName = strconv.Itoa(int(m.Node))
-			r.ConfigNames = []string{setting.CordonedDirs}
+			r.ResourceName = strconv.Itoa(int(m.ID))
+			r.ConfigNames = []string{cordonedDirs}
 			q.Resources = append(q.Resources, r)
 		}
 	}
@@ -78,39 +77,10 @@ func (p *clusterState) loadCordoned(ctx context.Context, client *kgo.Client) {
 		for _, r := range shard.Resp.(*kmsg.DescribeConfigsResponse).Resources {
 			id, _ := strconv.ParseInt(r.ResourceName, 10, 32)
 			for _, c := range r.Configs {
-				if m := p.findNode(int32(id)); m != nil && c.Source == kmsg.ConfigSourceDynamicBrokerConfig && stringOrEmpty(c.Value) != "" {
+				if m := p.Node(int32(id)); m != nil && c.Source == kmsg.ConfigSourceDynamicBrokerConfig && stringOrEmpty(c.Value) != "" {
 					m.Cordoned = true
 				}
 			}
 		}
 	}
-}
-
-// loadMinISR asks for min.insync.replicas of each topic.
-func (p *clusterState) loadMinISR(ctx context.Context, client *kgo.Client) error {
-	var topics []string
-	for i := range p.all {
-		if t := p.all[i].Topic; len(topics) == 0 || topics[len(topics)-1] != t {
-			topics = append(topics, t)
-		}
-	}
-	if len(topics) == 0 {
-		return nil
-	}
-	configs, err := kadm.NewClient(client).DescribeTopicConfigs(ctx, topics...)
-	if err != nil {
-		return fmt.Errorf("ask for the topics' min.insync.replicas: %w", err)
-	}
-	p.minISR = map[string]int{}
-	for _, r := range configs {
-		if r.Err != nil {
-			return fmt.Errorf("ask for the min.insync.replicas of %s: %w", r.Name, withBrokerMessage(r.Err, r.ErrMessage))
-		}
-		for _, c := range r.Configs {
-			if c.Key == "min.insync.replicas" {
-				p.minISR[r.Name], _ = strconv.Atoi(c.MaybeValue())
-			}
-		}
-	}
-	return nil
 }

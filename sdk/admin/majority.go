@@ -1,19 +1,14 @@
-package main
+package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net"
-	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/troupe-broker/troupe/actors/broker/image"
-	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // nodeTimeout is how long a node may take to answer before it counts as unreachable.
@@ -22,7 +17,7 @@ const nodeTimeout = 2 * time.Second
 // describeClusterAt asks the node at an address; nil if it does not answer. It uses a client of its
 // own, which does not first ask other nodes for metadata.
 func describeClusterAt(ctx context.Context, like *kgo.Client, address string) *kmsg.DescribeClusterResponse {
-	client, err := kgo.NewClient(append(slices.Clone(like.Opts()), kgo.SeedBrokers(address))...)
+	client, err := openClient(like, kgo.SeedBrokers(address))
 	if err != nil {
 		return nil
 	}
@@ -67,66 +62,52 @@ func chooseNode(ctx context.Context, client *kgo.Client) (kmsg.Requestor, *kmsg.
 
 // findUnreachable asks each node that the metadata has as alive. Only a controller fences nodes, so
 // without one the metadata is as old as the last.
-func (p *clusterState) findUnreachable(ctx context.Context, client *kgo.Client) {
+func (p *Cluster) findUnreachable(ctx context.Context, client *kgo.Client) {
 	var asked sync.WaitGroup
 	for i := range p.Nodes {
-		if m := &p.Nodes[i]; m.State == alive {
+		if m := &p.Nodes[i]; m.State == Alive {
 			asked.Go(func() {
 				if describeClusterAt(ctx, client, m.Address) == nil {
-					m.State = unreachable
+					m.State = Unreachable
 				}
 			})
 		}
 	}
 	asked.Wait()
-	voters := p.nodesWhere(func(m *nodeState) bool { return m.Role == voter })
-	missing := p.nodesWhere(func(m *nodeState) bool { return m.Role == voter && m.State != alive })
+	voters := p.namesOfNodes(func(m *Node) bool { return m.Role == Voter })
+	missing := p.namesOfNodes(func(m *Node) bool { return m.Role == Voter && m.State != Alive })
 	if len(missing) > 0 && 2*len(missing) >= len(voters) {
-		p.NoMajority = fmt.Sprintf("%d of %d voters are missing: %s", len(missing), len(voters), nodeNames(missing))
+		p.NoMajority = fmt.Sprintf("%d of %d voters are missing: %s", len(missing), len(voters), strings.Join(missing, ", "))
 	}
 }
 
-// requireMajority returns an error if the metadata quorum has no majority.
-func (p *clusterState) requireMajority() error {
+func (p *Cluster) namesOfNodes(is func(*Node) bool) (names []string) {
+	for i := range p.Nodes {
+		if is(&p.Nodes[i]) {
+			names = append(names, fmt.Sprintf("node %d", p.Nodes[i].ID))
+		}
+	}
+	return names
+}
+
+// CheckMajority returns [ErrNoMajority] if the metadata quorum has no majority.
+func (p *Cluster) CheckMajority() error {
 	if p.NoMajority == "" {
 		return nil
 	}
-	return fmt.Errorf("the metadata quorum has no majority (%s), so the metadata is out of date and cannot change: "+
-		"start the missing nodes; if they are lost, see docs/restore.md", p.NoMajority)
+	return fmt.Errorf("%w (%s), so the metadata is out of date and cannot change", ErrNoMajority, p.NoMajority)
 }
 
-// explainSilence adds to a timeout that the node may be waiting for others. It accepts connections
-// meanwhile, but cannot authenticate clients without the metadata.
-func explainSilence(err error) error {
-	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
-		return fmt.Errorf("%w\nA node that is starting answers only when a majority of the metadata quorum is there: "+
-			"its /readyz and its log name the missing nodes", err)
-	}
-	return err
-}
-
-// describeWorkingCluster is describeCluster for commands that change the metadata.
-func describeWorkingCluster(ctx context.Context, client *kgo.Client) (*clusterState, error) {
-	state, err := describeCluster(ctx, client)
+// describeForChange returns the state of the cluster and one of its nodes, if the metadata can
+// change.
+func (c *Client) describeForChange(ctx context.Context, id int32) (*Cluster, *Node, error) {
+	state, err := c.DescribeCluster(ctx)
 	if err == nil {
-		err = state.requireMajority()
+		err = state.CheckMajority()
 	}
-	return state, err
-}
-
-func (p *clusterState) nodesWhere(is func(*nodeState) bool) (nodes []int32) {
-	for i := range p.Nodes {
-		if is(&p.Nodes[i]) {
-			nodes = append(nodes, p.Nodes[i].Node)
-		}
+	if err != nil {
+		return nil, nil, err
 	}
-	return nodes
-}
-
-func nodeNames(nodes []int32) string {
-	ids := make([]message.NodeID, len(nodes))
-	for i, n := range nodes {
-		ids[i] = message.NodeID(n)
-	}
-	return image.NodeNames(ids)
+	node, err := state.requireNode(id)
+	return state, node, err
 }

@@ -1,23 +1,24 @@
-package main
+package admin
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"io"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// shortTopic is a topic with fewer replicas than its setting asks for.
-type shortTopic struct {
+// ShortTopic is a topic with fewer replicas than its setting asks for.
+type ShortTopic struct {
 	Topic string `json:"topic"`
 	// Replicas is that of the partition with the fewest. Replicas that are being added do not
 	// count.
 	Replicas int    `json:"replicas"`
-	Setting  string `json:"setting"`
-	Wanted   int    `json:"wanted"`
+	Setting  string `json:"setting"` // like default.replication.factor
+	Wanted   int    `json:"wanted"`  // the value of Setting
 }
 
 // replicationOf returns the setting for the default replication factor of a topic.
@@ -31,54 +32,52 @@ func replicationOf(topic string) string {
 	return "default.replication.factor"
 }
 
-// findShortTopics finds the topics that have fewer replicas than configured.
-func (p *clusterState) findShortTopics(ctx context.Context, client *kgo.Client) {
-	wanted := p.loadReplicationSettings(ctx, client)
-	for i := range p.all {
-		s := &p.all[i]
+// ShortTopics returns the topics of a cluster that have fewer replicas than configured.
+func (c *Client) ShortTopics(ctx context.Context, p *Cluster) ([]ShortTopic, error) {
+	wanted, err := p.loadReplicationSettings(ctx, c.kafka)
+	if err != nil {
+		return nil, fmt.Errorf("ask for the default replication factors: %w", err)
+	}
+	var short []ShortTopic
+	for i := range p.Partitions {
+		s := &p.Partitions[i]
 		name, has := replicationOf(s.Topic), len(s.Replicas)-len(s.Adding)
 		if has >= wanted[name] {
 			continue
 		}
-		if n := len(p.Short); n > 0 && p.Short[n-1].Topic == s.Topic {
-			p.Short[n-1].Replicas = min(p.Short[n-1].Replicas, has)
+		if n := len(short); n > 0 && short[n-1].Topic == s.Topic {
+			short[n-1].Replicas = min(short[n-1].Replicas, has)
 			continue
 		}
-		p.Short = append(p.Short, shortTopic{s.Topic, has, name, wanted[name]})
+		short = append(short, ShortTopic{s.Topic, has, name, wanted[name]})
 	}
+	return short, nil
 }
 
 // loadReplicationSettings asks the first node that answers for the default replication factors.
-// Without an answer they are 0, and no topic is short of replicas.
-func (p *clusterState) loadReplicationSettings(ctx context.Context, client *kgo.Client) map[string]int {
+func (p *Cluster) loadReplicationSettings(ctx context.Context, client *kgo.Client) (map[string]int, error) {
 	ctx, cancel := context.WithTimeout(ctx, cordonTimeout)
 	defer cancel()
-	wanted := map[string]int{}
+	failure := errors.New("no node is alive")
 	for _, m := range p.Nodes {
-		if m.State != alive {
+		if m.State != Alive {
 			continue
 		}
 		q, r := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
 		r.ResourceType = kmsg.ConfigResourceTypeBroker
-		r.ResourceName = strconv.Itoa(int(m.Node))
+		r.ResourceName = strconv.Itoa(int(m.ID))
 		r.ConfigNames = []string{replicationOf(""), replicationOf("__consumer_offsets"), replicationOf("__transaction_state")}
 		q.Resources = append(q.Resources, r)
 		answer, err := q.RequestWith(ctx, client)
 		if err != nil || len(answer.Resources) == 0 {
+			failure = cmp.Or(err, errors.New("the answer names no node"))
 			continue
 		}
+		wanted := map[string]int{}
 		for _, c := range answer.Resources[0].Configs {
 			wanted[c.Name], _ = strconv.Atoi(stringOrEmpty(c.Value))
 		}
-		break
+		return wanted, responseError(answer.Resources[0].ErrorCode, answer.Resources[0].ErrorMessage)
 	}
-	return wanted
-}
-
-func shortTable(out io.Writer, list []shortTopic) error {
-	return table(out, "TOPIC REPLICAS FEWER-THAN", func(row func(...any)) {
-		for _, s := range list {
-			row(s.Topic, s.Replicas, fmt.Sprintf("%s=%d", s.Setting, s.Wanted))
-		}
-	})
+	return nil, failure
 }

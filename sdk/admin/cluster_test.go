@@ -1,0 +1,106 @@
+package admin_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/embed"
+)
+
+// eventually calls check until it returns nil. Nodes learn of a change one after the other.
+func eventually(t *testing.T, check func() error) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+		err := check()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestMoveAndDrain(t *testing.T) {
+	t.Parallel()
+	ctx, cluster := t.Context(), embed.Start(t, embed.Nodes(3))
+	cluster.CreateTopic("orders", 1)
+	client := admin.NewClient(cluster.NewClient())
+	awaitState := func(is func(*admin.Cluster) bool) (state *admin.Cluster) {
+		t.Helper()
+		eventually(t, func() (err error) {
+			state, err = client.DescribeCluster(ctx)
+			if err == nil && !is(state) {
+				err = fmt.Errorf("the state is %+v", state)
+			}
+			return err
+		})
+		return state
+	}
+	state := awaitState(func(c *admin.Cluster) bool {
+		return len(c.Nodes) == 3 && len(c.Partitions) == 1 && c.Controller >= 0 && c.Level > 0 && c.Nodes[0].Level >= c.Level
+	})
+	if state.CheckMajority() != nil || state.Node(state.Controller).Role != admin.Leader {
+		t.Errorf("%+v", state)
+	}
+	node := state.Nodes[0].ID
+
+	moves := []admin.Move{{Topic: "orders", Replicas: []int32{node}}, {Topic: "missing", Replicas: []int32{node}}}
+	results, err := client.StartMoves(ctx, moves, admin.MoveOptions{})
+	if err != nil || results[0].Err != nil || !errors.Is(results[1].Err, kerr.UnknownTopicOrPartition) {
+		t.Fatalf("%+v, %v", results, err)
+	}
+	if err := client.AwaitMoves(ctx, moves, nil); err != nil {
+		t.Fatal(err)
+	}
+	for i := range cluster.Addrs() {
+		through := admin.NewClient(cluster.NewClient(kgo.SeedBrokers(cluster.Addrs()[i])))
+		eventually(t, func() error {
+			list, err := through.ListPartitions(ctx, "orders", "missing")
+			if err == nil && (len(list.Partitions) != 1 || !slices.Equal(list.Partitions[0].Replicas, []int32{node}) ||
+				len(list.Failed) != 1 || list.Failed[0].Topic != "missing") {
+				err = fmt.Errorf("the list is %+v", list)
+			}
+			return err
+		})
+	}
+	short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+	defer cancel()
+	if err := client.AwaitDrain(short, node, nil); err == nil {
+		t.Error("a node with a replica counts as drained")
+	}
+
+	drained, err := client.Drain(ctx, node, admin.DrainOptions{})
+	if err != nil || !drained.Cordoned || len(drained.Moves) != 1 || drained.Moves[0].Err != nil {
+		t.Fatalf("%+v, %v", drained, err)
+	}
+	left := -1
+	if err := client.AwaitDrain(ctx, node, func(n int) { left = n }); err != nil || left != 0 {
+		t.Fatalf("%d are left: %v", left, err)
+	}
+	awaitState(func(c *admin.Cluster) bool { return c.Node(node).Cordoned && c.Node(node).Replicas == 0 })
+	if err := client.RemoveNode(ctx, node, admin.RemoveOptions{}); !errors.Is(err, admin.ErrNodeNotFenced) {
+		t.Errorf("removing a running node: %v", err)
+	}
+	eventually(t, func() error {
+		if _, err := client.Undrain(ctx, node); err != nil {
+			return err
+		}
+		state, err := client.DescribeCluster(ctx)
+		if err == nil && state.Node(node).Cordoned {
+			err = errors.New("the node is still cordoned")
+		}
+		return err
+	})
+	if result, err := client.Drain(ctx, 99, admin.DrainOptions{}); !errors.Is(err, admin.ErrUnknownNode) || result.Cordoned {
+		t.Errorf("draining a missing node: %+v, %v", result, err)
+	}
+}

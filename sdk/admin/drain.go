@@ -1,0 +1,124 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// DrainOptions are the options of [Client.Drain].
+type DrainOptions struct {
+	// Force lets a partition continue with one replica less if no node is left for it, but not
+	// with fewer than its min.insync.replicas.
+	Force bool
+}
+
+// DrainResult is what [Client.Drain] has done, even if it has failed.
+type DrainResult struct {
+	// Cordoned is set if the node gets no new replicas until [Client.Undrain].
+	Cordoned bool
+	State    NodeState // of the node when the moves were planned
+	Moves    []MoveResult
+}
+
+// Drain keeps new replicas away from a node and starts to move its replicas to other nodes: to
+// those with the fewest, if possible in other racks than the rest of the partition. The node may
+// be down. If a partition cannot leave, nothing moves and the error is a [*DrainError].
+//
+// Drain plans twice. The first plan refuses what is impossible before anything changes. The second
+// one includes partitions that were created meanwhile.
+func (c *Client) Drain(ctx context.Context, node int32, options DrainOptions) (DrainResult, error) {
+	state, _, err := c.inspectAndPlanDrain(ctx, node, options.Force)
+	if err == nil {
+		err = cordon(ctx, c.kafka, state, node, true)
+	}
+	if err != nil {
+		return DrainResult{}, err
+	}
+	result := DrainResult{Cordoned: true}
+	state, moves, err := c.inspectAndPlanDrain(ctx, node, options.Force)
+	if err != nil {
+		return result, err
+	}
+	result.State = state.Node(node).State
+	result.Moves, err = c.StartMoves(ctx, moves, MoveOptions{})
+	return result, err
+}
+
+// AwaitDrain waits until a node has no replicas. progress may be nil. It gets the number of those
+// left, at first and after each change.
+func (c *Client) AwaitDrain(ctx context.Context, node int32, progress func(left int)) error {
+	return c.awaitPartitions(ctx, func(s Partition) bool { return !slices.Contains(s.Replicas, node) }, progress)
+}
+
+// Undrain lets a node get new replicas again, and cancels the moves away from it. It returns a
+// result for each of them. Replicas that have moved already stay where they are.
+func (c *Client) Undrain(ctx context.Context, node int32) ([]MoveResult, error) {
+	state, _, err := c.describeForChange(ctx, node)
+	if err == nil {
+		err = cordon(ctx, c.kafka, state, node, false)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var cancelled []Move
+	for _, s := range state.Partitions {
+		if slices.Contains(s.Removing, node) {
+			cancelled = append(cancelled, Move{Topic: s.Topic, Partition: s.Partition})
+		}
+	}
+	results, err := c.StartMoves(ctx, cancelled, MoveOptions{})
+	for i := range results {
+		if errors.Is(results[i].Err, kerr.NoReassignmentInProgress) {
+			results[i].Err = nil // the move has ended meanwhile
+		}
+	}
+	return results, err
+}
+
+// inspectAndPlanDrain gets the state of the cluster and plans the moves.
+func (c *Client) inspectAndPlanDrain(ctx context.Context, id int32, force bool) (*Cluster, []Move, error) {
+	state, _, err := c.describeForChange(ctx, id)
+	var minISR map[string]int
+	if err == nil && force {
+		minISR, err = c.loadMinISR(ctx, state)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	moves, err := state.planDrain(id, force, minISR)
+	return state, moves, err
+}
+
+// loadMinISR asks for min.insync.replicas of each topic.
+func (c *Client) loadMinISR(ctx context.Context, p *Cluster) (map[string]int, error) {
+	var topics []string
+	for i := range p.Partitions {
+		if t := p.Partitions[i].Topic; len(topics) == 0 || topics[len(topics)-1] != t {
+			topics = append(topics, t)
+		}
+	}
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	configs, err := c.kadm.DescribeTopicConfigs(ctx, topics...)
+	if err != nil {
+		return nil, fmt.Errorf("ask for the topics' min.insync.replicas: %w", err)
+	}
+	minISR := map[string]int{}
+	for _, r := range configs {
+		if r.Err != nil {
+			return nil, fmt.Errorf("ask for the min.insync.replicas of %s: %w", r.Name, withBrokerMessage(r.Err, r.ErrMessage))
+		}
+		for _, config := range r.Configs {
+			if config.Key == "min.insync.replicas" {
+				minISR[r.Name], _ = strconv.Atoi(config.MaybeValue())
+			}
+		}
+	}
+	return minISR, nil
+}

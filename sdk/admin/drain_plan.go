@@ -1,0 +1,127 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Obstacle is why a partition cannot leave a node.
+type Obstacle string
+
+// Obstacles to a drain, in the order in which they are reported.
+const (
+	// NoReplicaAlive means that all nodes of the partition are down.
+	NoReplicaAlive Obstacle = "no replica alive"
+	// OnlyReplicaInSync means that the node is down and has the only replica in sync.
+	OnlyReplicaInSync Obstacle = "only replica in sync"
+	// NoNodeLeft means that every candidate has a replica already: see [DrainOptions].
+	NoNodeLeft Obstacle = "no node left"
+	// LastReplica means that Force would leave no replica.
+	LastReplica Obstacle = "last replica"
+	// BelowMinISR means that Force would leave fewer replicas than min.insync.replicas.
+	BelowMinISR Obstacle = "below min.insync.replicas"
+)
+
+// DrainError is the first obstacle to a drain, with the partitions that it holds back.
+type DrainError struct {
+	Node       int32
+	Obstacle   Obstacle
+	Partitions []Partition
+	Candidates int // how many other nodes are alive and take replicas
+}
+
+// Error describes the obstacle and names the first partition.
+func (e *DrainError) Error() string {
+	which := fmt.Sprintf("%d partitions", len(e.Partitions))
+	if len(e.Partitions) > 0 {
+		which += fmt.Sprintf(" (%s first)", e.Partitions[0].Name())
+	}
+	switch e.Obstacle {
+	case NoReplicaAlive:
+		return which + " have no replica on a running node"
+	case OnlyReplicaInSync:
+		return fmt.Sprintf("of %s node %d, which is down, has the only replica in sync", which, e.Node)
+	case LastReplica:
+		return which + " have no other replica and nowhere to go"
+	case BelowMinISR:
+		return which + " would have fewer replicas than their min.insync.replicas"
+	}
+	return fmt.Sprintf("%s have nowhere to go: %d other nodes are alive and take replicas", which, e.Candidates)
+}
+
+// planDrain plans where the replicas of a node go. Each new replica takes the place of the old one
+// in the list, so that preferred leaders are spread like the replicas.
+func (p *Cluster) planDrain(id int32, force bool, minISR map[string]int) ([]Move, error) {
+	var moves []Move
+	blocked := map[Obstacle][]Partition{}
+	load, racks := map[int32]int{}, map[int32]string{}
+	for _, m := range p.Nodes {
+		racks[m.ID] = m.Rack
+		if m.State == Alive && !m.Cordoned && m.ID != id {
+			load[m.ID] = m.Replicas
+		}
+	}
+	down := !p.isAlive(id)
+	for _, s := range p.Partitions {
+		to := s.targetReplicas()
+		at := slices.Index(to, id)
+		if at < 0 {
+			continue
+		}
+		n, ok := leastLoaded(load, racks, to, id)
+		switch {
+		case down && slices.Equal(s.ISR, []int32{id}) && !slices.ContainsFunc(s.Replicas, p.isAlive):
+			blocked[NoReplicaAlive] = append(blocked[NoReplicaAlive], s)
+			continue
+		case down && slices.Equal(s.ISR, []int32{id}):
+			blocked[OnlyReplicaInSync] = append(blocked[OnlyReplicaInSync], s)
+			continue
+		case ok:
+			to[at] = n
+			load[n]++
+		case !force:
+			blocked[NoNodeLeft] = append(blocked[NoNodeLeft], s)
+			continue
+		case len(to) == 1:
+			blocked[LastReplica] = append(blocked[LastReplica], s)
+			continue
+		case len(to)-1 < minISR[s.Topic]:
+			blocked[BelowMinISR] = append(blocked[BelowMinISR], s)
+			continue
+		default:
+			to = slices.Delete(to, at, at+1)
+		}
+		moves = append(moves, Move{s.Topic, s.Partition, to})
+	}
+	for _, o := range []Obstacle{NoReplicaAlive, OnlyReplicaInSync, NoNodeLeft, LastReplica, BelowMinISR} {
+		if len(blocked[o]) > 0 {
+			return nil, &DrainError{Node: id, Obstacle: o, Partitions: blocked[o], Candidates: len(load)}
+		}
+	}
+	return moves, nil
+}
+
+func (p *Cluster) isAlive(id int32) bool {
+	n := p.Node(id)
+	return n != nil && n.State == Alive
+}
+
+// leastLoaded returns the node with the fewest replicas that has none of the partition yet. It
+// prefers a rack without other replicas of the partition.
+func leastLoaded(load map[int32]int, racks map[int32]string, taken []int32, leaving int32) (best int32, ok bool) {
+	crowded := func(n int32) bool {
+		return slices.ContainsFunc(taken, func(other int32) bool { return other != leaving && racks[other] == racks[n] })
+	}
+	better := func(n, than int32) bool {
+		if crowded(n) != crowded(than) {
+			return crowded(than)
+		}
+		return load[n] < load[than] || load[n] == load[than] && n < than
+	}
+	for n := range load {
+		if !slices.Contains(taken, n) && (!ok || better(n, best)) {
+			best, ok = n, true
+		}
+	}
+	return best, ok
+}

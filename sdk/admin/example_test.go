@@ -1,0 +1,46 @@
+package admin_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
+)
+
+func ExampleClient_DescribeCluster() {
+	kafka, err := kgo.NewClient(kgo.SeedBrokers("localhost:9092"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer kafka.Close()
+	cluster, err := admin.NewClient(kafka).DescribeCluster(context.Background())
+	if err != nil {
+		log.Print(err)
+		return
+	}
+	for _, p := range cluster.Partitions {
+		if p.UnderReplicated() {
+			fmt.Println(p.Name(), "waits for the nodes", p.OutOfSync())
+		}
+	}
+}
+
+func ExampleClient_Drain() {
+	var client *admin.Client // from admin.NewClient
+	ctx := context.Background()
+	result, err := client.Drain(ctx, 2, admin.DrainOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, m := range result.Moves {
+		if m.Err != nil {
+			log.Fatalf("%s/%d: %v", m.Topic, m.Partition, m.Err)
+		}
+	}
+	if err := client.AwaitDrain(ctx, 2, func(left int) { fmt.Println(left, "partitions are left") }); err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,128 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Partition is the leader and the replicas of a partition.
+type Partition struct {
+	Topic     string  `json:"topic"`
+	Partition int32   `json:"partition"`
+	Leader    int32   `json:"leader"` // -1: none
+	Epoch     int32   `json:"leader_epoch"`
+	Replicas  []int32 `json:"replicas"`           // the preferred leader first
+	ISR       []int32 `json:"isr"`                // the replicas in sync
+	Adding    []int32 `json:"adding,omitempty"`   // by a move in progress
+	Removing  []int32 `json:"removing,omitempty"` // by a move in progress
+}
+
+// Name returns topic and number, like orders/3.
+func (s Partition) Name() string { return fmt.Sprintf("%s/%d", s.Topic, s.Partition) }
+
+// Moving reports whether a move is in progress.
+func (s Partition) Moving() bool { return len(s.Adding)+len(s.Removing) > 0 }
+
+// Leaderless reports whether the partition has no leader.
+func (s Partition) Leaderless() bool { return s.Leader < 0 }
+
+// UnderReplicated reports whether a replica is out of sync.
+func (s Partition) UnderReplicated() bool { return len(s.OutOfSync()) > 0 }
+
+// OutOfSync returns the replicas that should be in sync and are not. Replicas that a move is
+// adding do not count.
+func (s Partition) OutOfSync() (nodes []int32) {
+	for _, n := range s.Replicas {
+		if !slices.Contains(s.ISR, n) && !slices.Contains(s.Adding, n) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// targetReplicas returns a partition's replicas, or those after its reassignment.
+func (s Partition) targetReplicas() []int32 {
+	return slices.DeleteFunc(slices.Clone(s.Replicas), func(n int32) bool { return slices.Contains(s.Removing, n) })
+}
+
+// PartitionList is the result of [Client.ListPartitions].
+type PartitionList struct {
+	Partitions []Partition   // by topic and number
+	Failed     []*TopicError // topics that could not be listed, such as missing ones
+	Stale      bool          // there is no controller, so the list may be out of date
+}
+
+// ListPartitions returns the partitions of the topics, of all topics if none is named.
+func (c *Client) ListPartitions(ctx context.Context, topics ...string) (PartitionList, error) {
+	from, _, err := chooseNode(ctx, c.kafka)
+	if err != nil {
+		return PartitionList{}, err
+	}
+	list, err := listPartitions(ctx, from, topics...)
+	if err != nil {
+		return PartitionList{}, err
+	}
+	var quorum Cluster
+	list.Stale = quorum.loadQuorum(ctx, from) == nil && quorum.Controller < 0
+	return list, nil
+}
+
+// allPartitions returns every partition, or an error if a topic could not be listed.
+func allPartitions(ctx context.Context, from kmsg.Requestor) ([]Partition, error) {
+	list, err := listPartitions(ctx, from)
+	if len(list.Failed) > 0 {
+		return nil, list.Failed[0]
+	}
+	return list.Partitions, err
+}
+
+// listPartitions returns the partitions of the topics, of all topics if none is named, with their
+// reassignments.
+func listPartitions(ctx context.Context, from kmsg.Requestor, topics ...string) (PartitionList, error) {
+	q := kmsg.NewPtrMetadataRequest()
+	for _, name := range topics {
+		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	listed, err := q.RequestWith(ctx, from)
+	if err != nil {
+		return PartitionList{}, fmt.Errorf("ask for the topics: %w", err)
+	}
+	moves, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, from)
+	if err == nil {
+		err = responseError(moves.ErrorCode, moves.ErrorMessage)
+	}
+	if err != nil {
+		return PartitionList{}, fmt.Errorf("ask for the reassignments: %w", err)
+	}
+	moving := map[string]kmsg.ListPartitionReassignmentsResponseTopicPartition{}
+	for _, t := range moves.Topics {
+		for _, m := range t.Partitions {
+			moving[fmt.Sprintf("%s/%d", t.Topic, m.Partition)] = m
+		}
+	}
+	all := []Partition{}
+	var failed []*TopicError
+	for _, t := range listed.Topics {
+		name := stringOrEmpty(t.Topic)
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+			failed = append(failed, &TopicError{name, err})
+			continue
+		}
+		for _, d := range t.Partitions {
+			s := Partition{Topic: name, Partition: d.Partition, Leader: d.Leader, Epoch: d.LeaderEpoch, Replicas: d.Replicas, ISR: d.ISR}
+			m := moving[s.Name()]
+			s.Adding = m.AddingReplicas
+			s.Removing = m.RemovingReplicas
+			all = append(all, s)
+		}
+	}
+	slices.SortFunc(all, func(a, b Partition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return PartitionList{Partitions: all, Failed: failed}, nil
+}
