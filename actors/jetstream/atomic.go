@@ -7,45 +7,18 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/actors/jetstream/batches"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
-// batchKey identifies an atomic or fast batch. The owner is empty without access control.
-type batchKey struct{ owner, id string }
-
-// atomicBatch is a batch whose messages become visible together or not at all. They wait in memory
-// until the client commits the batch, and then go into one record batch of the log.
-type atomicBatch struct {
-	batchKey
-	messages []publish
-	// last is the batch sequence of the last message that arrived.
-	last  uint64
-	bytes int
-	// due is when the batch is abandoned, unless another message arrives.
-	due time.Time
-}
-
-// atomicBatches are the batches that are not committed yet, from the one that waits longest on.
-type atomicBatches struct {
-	open  []*atomicBatch
-	bytes int
-}
-
-// The limits of nats-server, and one for the memory of a stream's open batches.
-const (
-	atomicMessagesMax = 1000
-	atomicOpenMax     = 50
-	atomicIDMax       = 64
-	atomicTimeout     = 10 * time.Second
-	atomicBytesMax    = 64 << 20
-)
+// atomicBatch is a committed atomic batch.
+type atomicBatch = batches.Atomic[publish]
 
 // recordOverhead is the most that a record has besides its key, value and headers, and
 // headerOverhead the same for a header.
@@ -63,138 +36,27 @@ func recordBytes(p *publish) int {
 	return n
 }
 
-func (a *atomicBatches) find(key batchKey) *atomicBatch {
-	if i := slices.IndexFunc(a.open, func(b *atomicBatch) bool { return b.batchKey == key }); i >= 0 {
-		return a.open[i]
-	}
-	return nil
-}
-
-func (a *atomicBatches) remove(b *atomicBatch) {
-	a.open = slices.DeleteFunc(a.open, func(o *atomicBatch) bool { return o == b })
-	a.bytes -= b.bytes
-}
-
-// due is when the next batch is abandoned; zero: there is none.
-func (a *atomicBatches) due() time.Time {
-	if len(a.open) == 0 {
-		return time.Time{}
-	}
-	return a.open[0].due
-}
-
-// atomicPart is what the headers of a message say about its place in an atomic batch.
-type atomicPart struct {
-	sequence uint64
-	// commits is set in the message that commits the batch, and invalid if it does so in no known way.
-	commits, invalid bool
-	// marker is set if that message is not part of the batch.
-	marker bool
-}
-
-// partOf reads the headers of a message in an atomic batch.
-func partOf(p *publish) (part atomicPart, ok bool) {
-	text := p.headerValue(server.JSBatchSeq)
-	sequence, err := strconv.ParseUint(text, 10, 64)
-	commit, commits := content.Get(p.Headers, server.JSBatchCommit)
-	part = atomicPart{sequence: sequence, commits: commits, marker: commit == "eob"}
-	part.invalid = commits && !part.marker && commit != "1"
-	return part, err == nil
-}
-
-// size is the number of messages up to this one.
-func (part *atomicPart) size() uint64 {
-	if part.marker {
-		return part.sequence - 1
-	}
-	return part.sequence
-}
-
 // publishAtomic takes a message of an atomic batch. The last one commits the batch.
-func (s *Stream) publishAtomic(c stage.Context, key batchKey, p *publish) {
-	part, ok := partOf(p)
-	err := server.NewJSAtomicPublishMissingSeqError()
-	switch {
-	case !s.definition.Stream.AllowAtomicPublish:
-		err = server.NewJSAtomicPublishDisabledError()
-	case len(key.id) > atomicIDMax:
-		err = server.NewJSAtomicPublishInvalidBatchIDError()
-	case ok:
-		err = s.addPart(c, key, &part, p)
-	}
-	if err != nil {
-		s.refuseAtomic(c, p.reply, err)
-	}
-}
-
-// addPart adds a message to its batch. A batch with a message that is refused is given up.
-func (s *Stream) addPart(c stage.Context, key batchKey, part *atomicPart, p *publish) *server.ApiError {
-	a := &s.writer.atomic
-	b := a.find(key)
-	switch {
-	case b != nil:
-		a.remove(b) // it returns at the end
-	case part.sequence != 1 && part.size() > atomicMessagesMax:
-		return server.NewJSAtomicPublishTooLargeBatchError(atomicMessagesMax)
-	case part.sequence != 1:
-		return server.NewJSAtomicPublishIncompleteBatchError()
-	case len(a.open) >= atomicOpenMax:
-		return server.NewJSAtomicPublishTooManyInflightError()
-	default:
-		b = &atomicBatch{batchKey: key}
-	}
-	if err := s.checkPart(b, part, p); err != nil {
-		if reason := abandonReasons[server.ErrorIdentifier(err.ErrCode)]; reason != "" {
-			s.adviseAbandoned(c, key.id, reason)
-		}
-		return err
-	}
-	b.last = part.sequence
+func (s *Stream) publishAtomic(c stage.Context, key batches.Key, p *publish) {
+	part := batches.AtomicPart{Key: key, Sequence: p.headerValue(server.JSBatchSeq), Unsupported: requiresHigherLevel(p.Headers)}
+	part.Commit, part.Commits = content.Get(p.Headers, server.JSBatchCommit)
 	reply := p.reply
-	if !part.marker {
-		p.reply = ""
-		b.messages = append(b.messages, *p)
-		b.bytes += recordBytes(p)
+	p.reply = ""
+	p.Headers = withoutLevel(p.Headers)
+	part.Bytes = recordBytes(p)
+	limits := batches.AtomicConfig{Allowed: s.definition.Stream.AllowAtomicPublish, MaxMessageBytes: int(s.leadership.Config.MaxMessageBytes)}
+	out := s.writer.atomic.Add(&part, *p, limits, c.Now())
+	if out.Abandoned != "" {
+		s.adviseAbandoned(c, key.ID, out.Abandoned)
 	}
-	if part.commits {
-		s.commitAtomic(c, b, reply, part.marker)
-		return nil
-	}
-	b.due = c.Now().Add(atomicTimeout)
-	a.open = append(a.open, b)
-	a.bytes += b.bytes
-	if reply != "" {
+	switch {
+	case out.Refusal != nil:
+		s.refuseAtomic(c, reply, out.Refusal)
+	case out.Committed != nil:
+		s.commitAtomic(c, out.Committed, reply)
+	case reply != "":
 		s.send(message.NATSMessage{Subject: reply})
 	}
-	return nil
-}
-
-// abandonReasons are the errors of messages after which the batch is reported as abandoned.
-var abandonReasons = map[server.ErrorIdentifier]server.BatchAbandonReason{
-	server.JSRequiredApiLevelErr: server.BatchRequirementsNotMet, server.JSAtomicPublishIncompleteBatchErr: server.BatchIncomplete,
-	server.JSAtomicPublishTooLargeBatchErrF: server.BatchLarge, server.JSStreamStoreFailedF: server.BatchLarge,
-}
-
-// checkPart returns why a message cannot be the next of its batch.
-func (s *Stream) checkPart(b *atomicBatch, part *atomicPart, p *publish) *server.ApiError {
-	if part.invalid {
-		return server.NewJSAtomicPublishInvalidBatchCommitError()
-	}
-	if err := checkLevel(p); err != nil {
-		return err
-	}
-	bytes := recordBytes(p)
-	switch {
-	case part.sequence != b.last+1, part.marker && len(b.messages) == 0:
-		return server.NewJSAtomicPublishIncompleteBatchError()
-	case part.size() > atomicMessagesMax:
-		return server.NewJSAtomicPublishTooLargeBatchError(atomicMessagesMax)
-	case record.HeaderSize+b.bytes+bytes > int(s.leadership.Config.MaxMessageBytes):
-		return server.NewJSStreamStoreFailedError(errors.New("the batch is larger than max.message.bytes"))
-	case s.writer.atomic.bytes+b.bytes+bytes > atomicBytesMax:
-		return server.NewJSAtomicPublishTooManyInflightError()
-	}
-	return nil
 }
 
 // refuseAtomic answers a message of an atomic batch with an error. A leader that may be deposed
@@ -207,19 +69,19 @@ func (s *Stream) refuseAtomic(c stage.Context, reply string, err *server.ApiErro
 }
 
 // commitAtomic queues the messages of a batch as one.
-func (s *Stream) commitAtomic(c stage.Context, b *atomicBatch, reply string, marked bool) {
-	last := &b.messages[len(b.messages)-1]
-	if marked {
+func (s *Stream) commitAtomic(c stage.Context, b *atomicBatch, reply string) {
+	last := &b.Messages[len(b.Messages)-1]
+	if b.Marked {
 		last.Headers = append(last.Headers, record.Header{Key: []byte(server.JSBatchCommit), Value: []byte("1")})
 	}
-	id, err := json.Marshal(b.id)
+	id, err := json.Marshal(b.ID)
 	if err != nil {
 		c.Fail(err)
 	}
 	last.reply = reply
-	last.result = `,"batch":` + string(id) + `,"count":` + strconv.Itoa(len(b.messages))
-	for i := range b.messages {
-		b.messages[i].Time = c.Now().UnixMilli()
+	last.result = `,"batch":` + string(id) + `,"count":` + strconv.Itoa(len(b.Messages))
+	for i := range b.Messages {
+		b.Messages[i].Time = c.Now().UnixMilli()
 	}
 	s.writer.enqueue(publish{atomic: b, reply: reply, checked: s.needsState(b)})
 }
@@ -227,7 +89,7 @@ func (s *Stream) commitAtomic(c stage.Context, b *atomicBatch, reply string, mar
 // needsState reports whether a batch can only be checked when everything before it is in the log.
 func (s *Stream) needsState(b *atomicBatch) bool {
 	d := &s.definition.Stream
-	return d.AllowMsgCounter || d.Discard == server.DiscardNew || slices.ContainsFunc(b.messages, func(p publish) bool {
+	return d.AllowMsgCounter || d.Discard == server.DiscardNew || slices.ContainsFunc(b.Messages, func(p publish) bool {
 		return slices.ContainsFunc(p.Headers, func(h record.Header) bool {
 			return string(h.Key) == server.JSMsgId || strings.HasPrefix(string(h.Key), content.ExpectedPrefix)
 		})
@@ -236,25 +98,16 @@ func (s *Stream) needsState(b *atomicBatch) bool {
 
 // abandonAtomic gives up the batches whose clients have sent nothing for too long.
 func (s *Stream) abandonAtomic(c stage.Context) {
-	for _, b := range s.writer.atomic.expire(c.Now()) {
-		s.adviseAbandoned(c, b.id, server.BatchTimeout)
+	for _, id := range s.writer.atomic.Expire(c.Now()) {
+		s.adviseAbandoned(c, id, server.BatchTimeout)
 	}
-}
-
-// expire removes the batches that are due.
-func (a *atomicBatches) expire(now time.Time) (expired []*atomicBatch) {
-	for len(a.open) > 0 && !now.Before(a.open[0].due) {
-		expired = append(expired, a.open[0])
-		a.remove(a.open[0])
-	}
-	return expired
 }
 
 // addAtomic adds the messages of an atomic batch to the record batch, or refuses them all.
 func (s *Stream) addAtomic(c stage.Context, state *speculation, batch *inflightBatch, b *atomicBatch, reply string) {
 	check := atomicCheck{speculation: state, written: map[string]uint64{}, ids: map[string]bool{}, changed: map[string]*counter{}}
-	for i := range b.messages {
-		p := &b.messages[i]
+	for i := range b.Messages {
+		p := &b.Messages[i]
 		err := s.checkAtomic(c, &check, p)
 		if err != nil {
 			s.refuseAtomic(c, reply, err)
@@ -262,8 +115,8 @@ func (s *Stream) addAtomic(c stage.Context, state *speculation, batch *inflightB
 		}
 		check.add(p)
 	}
-	for i := range b.messages {
-		s.writer.add(state, batch, &b.messages[i])
+	for i := range b.Messages {
+		s.writer.add(state, batch, &b.Messages[i])
 	}
 }
 

@@ -107,8 +107,8 @@ func (s *Stream) countersReady(i int) bool {
 // loadCounters reads the counters that a message or its batch changes, unless they are known.
 func (s *Stream) loadCounters(p *publish) {
 	if p.atomic != nil {
-		for i := range p.atomic.messages {
-			s.loadCounters(&p.atomic.messages[i])
+		for i := range p.atomic.Messages {
+			s.loadCounters(&p.atomic.Messages[i])
 		}
 		return
 	}

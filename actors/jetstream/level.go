@@ -24,11 +24,7 @@ func requiresHigherLevel(headers []record.Header) bool {
 	return err != nil || level > config.Level
 }
 
-// checkLevel refuses a message that requires a higher level. The header for that is not stored.
-func checkLevel(p *publish) *server.ApiError {
-	if requiresHigherLevel(p.Headers) {
-		return server.NewJSRequiredApiLevelError()
-	}
-	p.Headers = slices.DeleteFunc(p.Headers, func(h record.Header) bool { return string(h.Key) == server.JSRequiredApiLevel })
-	return nil
+// withoutLevel removes the header that requires a level, which is not stored.
+func withoutLevel(headers []record.Header) []record.Header {
+	return slices.DeleteFunc(headers, func(h record.Header) bool { return string(h.Key) == server.JSRequiredApiLevel })
 }

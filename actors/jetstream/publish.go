@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/actors/jetstream/batches"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -29,16 +30,16 @@ type writer struct {
 	builder  *record.Builder
 	// ids are the message ids in inflight batches, with the clients that sent each of them again.
 	ids      map[string]*repeats
-	atomic   atomicBatches
-	fast     fastBatches
+	atomic   batches.Atomics[publish]
+	fast     batches.Fasts
 	counters counterCache
 }
 
 // repeats are the replies of messages with an id that came while the first one was under way.
 type repeats struct {
 	replies []string
-	// fast are the messages of fast batches among them.
-	fast []*publish
+	// fast are the places of the messages of fast batches among them.
+	fast []batches.Place
 }
 
 // publish is a message that a client publishes.
@@ -61,9 +62,8 @@ type publish struct {
 	result string
 	// atomic is set instead of a message for a whole batch.
 	atomic *atomicBatch
-	// fast is the fast batch that the message belongs to, and number its place there.
-	fast   *fastBatch
-	number uint64
+	// fast is the message's place in a fast batch, if it belongs to one.
+	fast batches.Place
 	// request is set instead of a message for one that waits for the messages before it.
 	request *apiRequest
 	// counter is what the message changes in a stream of counters.
@@ -188,7 +188,7 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 	}
 	if err == nil {
 		if id := p.headerValue(server.JSBatchId); id != "" {
-			s.publishAtomic(c, batchKey{owner, id}, &p)
+			s.publishAtomic(c, batches.Key{Owner: owner, ID: id}, &p)
 			return
 		}
 		err = s.checkHeaders(&p)
@@ -269,8 +269,8 @@ func (s *Stream) refuse(c stage.Context, reply string, err *server.ApiError) {
 
 // refusePublish refuses a message that was queued.
 func (s *Stream) refusePublish(c stage.Context, p *publish, err *server.ApiError) {
-	if p.fast != nil {
-		s.fastRefused(c, p, err)
+	if p.fast.InBatch() {
+		s.respondFast(c, s.writer.fast.Refused(p.fast, err))
 		return
 	}
 	s.refuse(c, p.reply, err)
@@ -408,7 +408,7 @@ func (s *Stream) batchMax() int {
 // repeatsID reports whether an atomic batch has the id of a message that is under way. b may be
 // nil.
 func (w *writer) repeatsID(b *atomicBatch) bool {
-	return b != nil && slices.ContainsFunc(b.messages, func(m publish) bool {
+	return b != nil && slices.ContainsFunc(b.Messages, func(m publish) bool {
 		return w.ids[m.headerValue(server.JSMsgId)] != nil
 	})
 }
@@ -422,7 +422,7 @@ func (s *Stream) appendBatch(c stage.Context, b record.Batch) stage.RequestID {
 // bytes is the most that a message, or a whole atomic batch, adds to a record batch.
 func (p *publish) bytes() int {
 	if p.atomic != nil {
-		return p.atomic.bytes
+		return p.atomic.Bytes
 	}
 	return recordBytes(p)
 }
@@ -444,16 +444,15 @@ func (s *Stream) isDuplicate(c stage.Context, p *publish) bool {
 		return false
 	}
 	if first := s.writer.ids[p.id]; first != nil {
-		if p.fast != nil {
-			again := *p
-			first.fast = append(first.fast, &again)
+		if p.fast.InBatch() {
+			first.fast = append(first.fast, p.fast)
 		}
 		first.replies = append(first.replies, p.reply)
 		return true
 	}
 	sequence, ok := s.content.Duplicate(p.id, c.Now())
-	if ok && p.fast != nil {
-		s.fastInStream(c, p, sequence)
+	if ok && p.fast.InBatch() {
+		s.respondFast(c, s.writer.fast.Duplicate(p.fast, sequence))
 	}
 	if ok && p.reply != "" {
 		s.answer(c, p.reply, &server.PubAck{Stream: s.name, Sequence: sequence, Duplicate: true})
@@ -502,7 +501,7 @@ func (s *Stream) appendFailed(c stage.Context, i int, m *message.Appended) {
 		s.refusePublish(c, &p, why)
 		if p.repeats != nil {
 			for _, again := range p.repeats.fast {
-				s.fastRefused(c, again, why)
+				s.respondFast(c, s.writer.fast.Refused(again, why))
 			}
 		}
 	}
@@ -572,12 +571,12 @@ func (s *Stream) acknowledge(acks []message.NATSMessage, p *publish) []message.N
 
 // acknowledgeFast does the same for messages of fast batches.
 func (s *Stream) acknowledgeFast(c stage.Context, p *publish) {
-	if p.fast != nil {
-		s.fastStored(c, p, uint64(p.Offset)+1)
+	if p.fast.InBatch() {
+		s.respondFast(c, s.writer.fast.Stored(p.fast, uint64(p.Offset)+1))
 	}
 	if p.repeats != nil {
 		for _, again := range p.repeats.fast {
-			s.fastStored(c, again, uint64(p.Offset)+1)
+			s.respondFast(c, s.writer.fast.Stored(again, uint64(p.Offset)+1))
 		}
 	}
 }

@@ -22,7 +22,7 @@ const (
 func (w *writer) enqueue(p publish) {
 	p.cost = queueEntryBytes + p.size()
 	if p.atomic != nil {
-		p.cost += p.atomic.bytes
+		p.cost += p.atomic.Bytes
 	}
 	w.queued += p.cost
 	w.queue = append(w.queue, p)

@@ -368,7 +368,7 @@ func (s *Stream) expire(c stage.Context) {
 	s.publishMarkers(c, last)
 	s.publishScheduled(c)
 	s.abandonAtomic(c)
-	s.forgetFast(now)
+	s.writer.fast.Expire(now)
 	for _, k := range s.agenda.takeDue(now) {
 		s.expireConsumer(c, k)
 		if k.Inactive(now, clientsOf(c, s.name, k, interest)) {
@@ -428,8 +428,8 @@ func (s *Stream) due(now time.Time) time.Time {
 			due = t
 		}
 	}
-	earliest(s.writer.atomic.due())
-	earliest(s.writer.fast.checkAt)
+	earliest(s.writer.atomic.Due())
+	earliest(s.writer.fast.Due())
 	earliest(s.agenda.nextDue())
 	if len(s.agenda.awake) > 0 && !s.reader.isFull() {
 		earliest(now)

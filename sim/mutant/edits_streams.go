@@ -67,12 +67,12 @@ func trimOffset(first uint64) int64 {
 if planted.Is("stream-delivery-skipped") {
 	k.next++
 }`},
-	{"actors/jetstream/atomic.go", `b.messages = append(b.messages, *p)`, `b.messages = append(b.messages, *p)
-if planted.Is("batch-early") {
+	{"actors/jetstream/atomic.go", `if out.Abandoned != "" {`, `if out.Refusal == nil && part.Commit != "eob" && planted.Is("batch-early") {
 	s.writer.queue = append(s.writer.queue, *p)
-}`},
-	{"actors/jetstream/atomic.go", `case part.sequence != 1:`, `case part.sequence != 1 && !planted.Is("batch-end-enough"):`},
-	{"actors/jetstream/atomic.go", `case part.sequence != b.last+1, `, `case part.sequence != b.last+1 && !planted.Is("batch-end-enough"), `},
+}
+if out.Abandoned != "" {`},
+	{"actors/jetstream/batches/atomic.go", `case sequence != 1:`, `case sequence != 1 && !planted.Is("batch-end-enough"):`},
+	{"actors/jetstream/batches/atomic.go", `case sequence != b.last+1, `, `case sequence != b.last+1 && !planted.Is("batch-end-enough"), `},
 	{"actors/jetstream/content/arrival.go", `!keepPast && r.Time < at-tolerance:`,
 		`!keepPast && r.Time < at-tolerance && !planted.Is("age-from-timestamp"):`},
 	{"actors/jetstream/content/arrival.go", `c.Arrivals = s.Arrivals`, `if !planted.Is("arrivals-forgotten") {
