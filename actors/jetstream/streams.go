@@ -356,6 +356,9 @@ func finder(c stage.Context) config.Finder {
 	}
 }
 
+// subscribeWait is how long the leader of a new stream has to subscribe.
+const subscribeWait = 2 * time.Second
+
 // awaitReachable calls then when messages of clients reach a new stream from every node. The
 // subscriptions of its leader take a moment to be known on the others.
 func (a *Streams) awaitReachable(c stage.Context, img *image.Image, name string, then func(c stage.Context)) {

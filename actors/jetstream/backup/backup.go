@@ -3,6 +3,8 @@
 //
 // A backup is an archive that is compressed with S2. Its first entry is state.json with the
 // stream's state. The consumers follow, then the messages in order, and an empty entry as the end.
+//
+// Snapshot and Restore are the state machines that send a backup to a client and take one from it.
 package backup
 
 import (

@@ -1,0 +1,93 @@
+// Package playtest runs the plays of a stream's state machines. A play is a file in testdata with
+// one event a line, and the effects of each. The name of the file is its claim; go test -rewrite
+// writes the effects again.
+package playtest
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+)
+
+// Line is an event: a verb, then words and arguments like end=10.
+type Line struct {
+	Verb  string
+	Words []string
+	// Now is the time of the play. The line "sleep 5s" moves it.
+	Now time.Time
+
+	t    *testing.T
+	args map[string]string
+}
+
+// Text returns an argument; empty if the line does not have it.
+func (l Line) Text(name string) string { return l.args[name] }
+
+// Number returns an argument; 0 if the line does not have it.
+func (l Line) Number(name string) uint64 {
+	if all := l.Numbers(name); len(all) > 0 {
+		return all[0]
+	}
+	return 0
+}
+
+// Numbers returns an argument like 1,2,3.
+func (l Line) Numbers(name string) (all []uint64) {
+	for word := range strings.FieldsFuncSeq(l.args[name], func(r rune) bool { return r == ',' }) {
+		n, err := strconv.ParseUint(word, 10, 64)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		all = append(all, n)
+	}
+	return all
+}
+
+// Run runs the plays in a folder. newScene is called for each file. The function that it returns
+// handles a line, and returns its effects.
+func Run(t *testing.T, folder string, newScene func() func(*testing.T, Line) []string) {
+	datadriven.Walk(t, folder, func(t *testing.T, path string) {
+		play, now := newScene(), time.UnixMilli(1_700_000_000_000)
+		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
+			var out strings.Builder
+			for text := range strings.SplitSeq(d.Input, "\n") {
+				var effects []string
+				if l := parse(t, text, now); l.Verb == "sleep" {
+					now = now.Add(l.duration())
+				} else {
+					effects = play(t, l)
+				}
+				if len(effects) == 0 {
+					effects = []string{"-"}
+				}
+				fmt.Fprintf(&out, "%-44s %s\n", text, strings.Join(effects, ", "))
+			}
+			return out.String()
+		})
+	})
+}
+
+func parse(t *testing.T, text string, now time.Time) Line {
+	words := strings.Fields(text)
+	l := Line{Verb: words[0], Now: now, t: t, args: map[string]string{}}
+	for _, word := range words[1:] {
+		if name, value, ok := strings.Cut(word, "="); ok {
+			l.args[name] = value
+		} else {
+			l.Words = append(l.Words, word)
+		}
+	}
+	return l
+}
+
+func (l Line) duration() time.Duration {
+	d, err := time.ParseDuration(strings.Join(l.Words, ""))
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	return d
+}
