@@ -15,7 +15,7 @@ import (
 func newConfig() *cobra.Command {
 	return commandGroup("config", "Show and change the settings of topics, groups and brokers", `  troupe config describe topic orders
   troupe config set broker default log.retention.ms=3600000`,
-		newConfigDescribe(), newConfigSet(), newConfigUnset(), newConfigCheck(), newConfigReference(), newConfigMetrics())
+		newConfigDescribe(), newConfigSet(), newConfigUnset(), newConfigCheck(), newConfigReference(), newConfigMetrics(), newConfigCommands())
 }
 
 // configTarget is what settings belong to: a topic, a group, a broker, or all brokers.
