@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	nethttp "net/http"
-	"net/netip"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -53,8 +52,7 @@ func (n *Node) httpSecurity() (s http.Security) {
 // httpClient returns who has sent a request that httpSecurity has let in.
 func (n *Node) httpClient(r *nethttp.Request) access.Client {
 	port := n.config.otherPorts.http
-	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	who := access.Client{Principal: "User:ANONYMOUS", Address: from.Addr().Unmap().WithZone("")}
+	who := access.Client{Principal: "User:ANONYMOUS", Address: access.RemoteAddress(r.RemoteAddr)}
 	switch user, _, _ := r.BasicAuth(); {
 	case port.sasl != nil:
 		who.Principal = "User:" + user

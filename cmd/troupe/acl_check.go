@@ -45,7 +45,7 @@ The command reads the rules and the brokers' settings, and decides as a broker d
 				if err != nil {
 					return usagef("--host %s is no IP address", t.host)
 				}
-				who.Address = address.Unmap()
+				who.Address = access.NormalAddress(address)
 			}
 			return b.withClient(c.Context(), func(client *kgo.Client) error { return t.answer(c, client, &p, who) })
 		},

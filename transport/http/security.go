@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/transport/audit"
 )
 
@@ -49,9 +50,8 @@ func (s *Security) protect(next http.Handler) http.Handler {
 			writeText(w, http.StatusForbidden, "present a client certificate: ssl.client.auth is required")
 			return
 		}
-		from, _ := netip.ParseAddrPort(r.RemoteAddr)
 		user, password, given := r.BasicAuth()
-		if s.Login != nil && (!given || !s.Login(user, password, from.Addr().Unmap().WithZone(""))) {
+		if s.Login != nil && (!given || !s.Login(user, password, access.RemoteAddress(r.RemoteAddr))) {
 			w.Header().Set("WWW-Authenticate", `Basic realm="troupe", charset="UTF-8"`)
 			writeText(w, http.StatusUnauthorized, "log in with a user who may describe the cluster")
 			return

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"net/netip"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,8 +53,8 @@ func (k *connection) decide(img *image.Image, a access.Action) access.Decision {
 func (k *connection) currentAccess(img *image.Image) *accessCache {
 	s := &k.access
 	if s.rules != img.ACLVersion() || s.client.Principal != k.principal || s.decisions == nil {
-		remote, _ := netip.ParseAddrPort(k.clientConn.Remote())
-		*s = accessCache{client: access.Client{Principal: k.principal, Address: remote.Addr().Unmap().WithZone("")}, rules: img.ACLVersion(), decisions: map[access.Action]access.Decision{}}
+		client := access.Client{Principal: k.principal, Address: access.RemoteAddress(k.clientConn.Remote())}
+		*s = accessCache{client: client, rules: img.ACLVersion(), decisions: map[access.Action]access.Decision{}}
 	}
 	return s
 }

@@ -168,7 +168,7 @@ func (g *gate) certificateName() string {
 // addressOf returns the IP address of a client.
 func addressOf(remote net.Addr) netip.Addr {
 	if tcp, ok := remote.(*net.TCPAddr); ok {
-		return tcp.AddrPort().Addr().Unmap().WithZone("")
+		return access.NormalAddress(tcp.AddrPort().Addr())
 	}
 	return netip.Addr{}
 }

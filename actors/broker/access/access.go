@@ -38,7 +38,7 @@ func (p *Policy) IsSuperUser(principal string) bool { return p != nil && p.super
 type Client struct {
 	// Principal is like "User:alice".
 	Principal string
-	// Address is the client's IP address.
+	// Address is the client's IP address, as NormalAddress returns it.
 	Address netip.Addr
 }
 
@@ -151,7 +151,7 @@ func (c *Client) Concerns(a *message.ACL, op kmsg.ACLOperation) bool {
 // hasAddress compares addresses by value, because Kafka writes IPv6 addresses without "::".
 func (c *Client) hasAddress(host string) bool {
 	a, err := netip.ParseAddr(host)
-	return err == nil && a.Unmap().WithZone("") == c.Address
+	return err == nil && NormalAddress(a) == c.Address
 }
 
 // names reports whether a rule is about an operation itself.

@@ -104,5 +104,5 @@ func clientOfRules(first, second *message.ACL) access.Client {
 		host = second.Host
 	}
 	address, _ := netip.ParseAddr(host) // without one, only rules for all hosts apply
-	return access.Client{Principal: principal, Address: address.Unmap().WithZone("")}
+	return access.Client{Principal: principal, Address: access.NormalAddress(address)}
 }
