@@ -15,13 +15,8 @@ var addOffsetsToTxnAPI = api{key: 25, min: 0, max: 4, handle: decoded(onAddOffse
 func onAddOffsetsToTxn(c stage.Context, r *Request, q *kmsg.AddOffsetsToTxnRequest) {
 	resp := kmsg.NewPtrAddOffsetsToTxnResponse()
 	answer := func(c stage.Context) { r.Respond(c, resp) }
-	refused := r.checkTxn(c, kmsg.ACLOperationWrite, q.TransactionalID)
-	if refused == message.OK {
-		refused = r.checkGroup(c, kmsg.ACLOperationRead, q.Group)
-	}
-	if refused != message.OK {
-		resp.ErrorCode = int16(refused)
-		answer(c)
+	if r.respondIfRefused(c, r.checkTxn(c, kmsg.ACLOperationWrite, q.TransactionalID)) ||
+		r.respondIfRefused(c, r.checkGroup(c, kmsg.ACLOperationRead, q.Group)) {
 		return
 	}
 	r.awaitCoordinators(c, coordinatorOfGroup, func(c stage.Context) {

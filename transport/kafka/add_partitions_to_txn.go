@@ -15,12 +15,8 @@ var addPartitionsToTxnAPI = api{key: 24, min: 0, max: 5, handle: decoded(onAddPa
 
 func onAddPartitionsToTxn(c stage.Context, r *Request, q *kmsg.AddPartitionsToTxnRequest) {
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
-	if r.Version >= 4 {
-		if refused := r.checkCluster(c, kmsg.ACLOperationClusterAction); refused != message.OK {
-			resp.ErrorCode = int16(refused)
-			r.Respond(c, resp)
-			return
-		}
+	if r.Version >= 4 && r.respondIfRefused(c, r.checkCluster(c, kmsg.ACLOperationClusterAction)) {
+		return
 	}
 	g := newFanIn(func(c stage.Context) { r.Respond(c, resp) })
 	if r.Version < 4 {

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"reflect"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -113,6 +114,23 @@ func (r *Request) checkTxn(c stage.Context, op kmsg.ACLOperation, id string) mes
 // cluster.
 func (r *Request) checkCluster(c stage.Context, op kmsg.ACLOperation) message.Code {
 	return r.conn.check(c, r.Image, r.Key, access.OnCluster(op))
+}
+
+// respondIfRefused answers a request whose check has failed, and reports whether it did. The
+// response has only the error, and Kafka's message if it has a field for one. It is for requests
+// whose response has a top-level ErrorCode.
+func (r *Request) respondIfRefused(c stage.Context, refused message.Code) bool {
+	if refused == message.OK {
+		return false
+	}
+	resp := kmsg.ResponseForKey(r.Key)
+	fields := reflect.ValueOf(resp).Elem()
+	fields.FieldByName("ErrorCode").SetInt(int64(refused))
+	if text := fields.FieldByName("ErrorMessage"); text.IsValid() {
+		text.Set(reflect.ValueOf(stringOrNil(refusalTexts[refused])))
+	}
+	r.Respond(c, resp)
+	return true
 }
 
 // outrankedBy reports whether a principal is a super user and the client is not. No rule lets the

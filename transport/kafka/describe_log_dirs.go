@@ -19,10 +19,7 @@ var describeLogDirs = api{key: 35, min: 0, max: 5, schema: "(s [4])", handle: de
 type diskSpace struct{ total, free int64 }
 
 func onDescribeLogDirs(c stage.Context, r *Request, q *kmsg.DescribeLogDirsRequest) {
-	if refused := r.checkCluster(c, kmsg.ACLOperationDescribe); refused != message.OK {
-		resp := kmsg.NewPtrDescribeLogDirsResponse()
-		resp.ErrorCode = int16(refused)
-		r.Respond(c, resp)
+	if r.respondIfRefused(c, r.checkCluster(c, kmsg.ACLOperationDescribe)) {
 		return
 	}
 	dir := kmsg.NewDescribeLogDirsResponseDir()

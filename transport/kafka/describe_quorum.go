@@ -14,11 +14,7 @@ var describeQuorum = api{key: 55, min: 0, max: 2, schema: "(s (4))", handle: dec
 const metadataTopic = "__cluster_metadata"
 
 func onDescribeQuorum(c stage.Context, r *Request, q *kmsg.DescribeQuorumRequest) {
-	if refused := r.checkCluster(c, kmsg.ACLOperationDescribe); refused != message.OK {
-		resp := kmsg.NewPtrDescribeQuorumResponse()
-		resp.ErrorMessage = stringOrNil(refusalTexts[refused])
-		resp.ErrorCode = int16(refused)
-		r.Respond(c, resp)
+	if r.respondIfRefused(c, r.checkCluster(c, kmsg.ACLOperationDescribe)) {
 		return
 	}
 	askController(c, r, &message.DescribeQuorum{}, adminTimeout, func(c stage.Context, d *message.QuorumDescribed, p message.Problem) {

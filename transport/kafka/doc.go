@@ -14,8 +14,7 @@
 //	var describe = api{key: 99, min: 0, max: 1, schema: "[s] 1@1+", handle: decoded(onDescribe)}
 //
 //	func onDescribe(c stage.Context, r *Request, q *kmsg.DescribeThingsRequest) {
-//		if refused := r.checkCluster(c, kmsg.ACLOperationDescribe); refused != message.OK {
-//			r.Respond(c, &kmsg.DescribeThingsResponse{ErrorCode: int16(refused)})
+//		if r.respondIfRefused(c, r.checkCluster(c, kmsg.ACLOperationDescribe)) {
 //			return
 //		}
 //		broker := message.BrokerAt(r.Node())

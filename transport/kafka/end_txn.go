@@ -13,12 +13,7 @@ import (
 var endTxnAPI = api{key: 26, min: 0, max: 5, handle: decoded(onEndTxn), schema: "s 8 2 1"}
 
 func onEndTxn(c stage.Context, r *Request, q *kmsg.EndTxnRequest) {
-	if refused := r.checkTxn(c, kmsg.ACLOperationWrite, q.TransactionalID); refused != message.OK {
-		resp := kmsg.NewPtrEndTxnResponse()
-		resp.ProducerID = -1
-		resp.ProducerEpoch = -1
-		resp.ErrorCode = int16(refused)
-		r.Respond(c, resp)
+	if r.respondIfRefused(c, r.checkTxn(c, kmsg.ACLOperationWrite, q.TransactionalID)) {
 		return
 	}
 	ask := &message.EndTxn{TransactionalID: q.TransactionalID, ProducerID: q.ProducerID, ProducerEpoch: q.ProducerEpoch, Commit: q.Commit}

@@ -12,10 +12,7 @@ import (
 var heartbeatAPI = api{key: 12, min: 0, max: 4, handle: decoded(onHeartbeat), schema: "s 4 s s@3+"}
 
 func onHeartbeat(c stage.Context, r *Request, q *kmsg.HeartbeatRequest) {
-	if refused := r.checkGroup(c, kmsg.ACLOperationRead, q.Group); refused != message.OK {
-		resp := kmsg.NewPtrHeartbeatResponse()
-		resp.ErrorCode = int16(refused)
-		r.Respond(c, resp)
+	if r.respondIfRefused(c, r.checkGroup(c, kmsg.ACLOperationRead, q.Group)) {
 		return
 	}
 	ask := &message.GroupHeartbeat{Group: q.Group, Member: q.MemberID, Instance: stringOrEmpty(q.InstanceID), Generation: q.Generation, Hold: r.conn.holding()}

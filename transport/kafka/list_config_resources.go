@@ -17,9 +17,7 @@ var listConfigResources = api{key: 74, min: 0, max: 1, schema: "[1]@1+", handle:
 
 func onListConfigResources(c stage.Context, r *Request, q *kmsg.ListConfigResourcesRequest) {
 	resp := kmsg.NewPtrListConfigResourcesResponse()
-	if refused := r.checkCluster(c, kmsg.ACLOperationDescribeConfigs); refused != message.OK {
-		resp.ErrorCode = int16(refused)
-		r.Respond(c, resp)
+	if r.respondIfRefused(c, r.checkCluster(c, kmsg.ACLOperationDescribeConfigs)) {
 		return
 	}
 	kinds := []int8{int8(message.ResourceClientMetrics)}

@@ -15,9 +15,7 @@ var offsetDeleteAPI = api{key: 47, min: 0, max: 0, handle: decoded(onOffsetDelet
 
 func onOffsetDelete(c stage.Context, r *Request, q *kmsg.OffsetDeleteRequest) {
 	resp := kmsg.NewPtrOffsetDeleteResponse()
-	if refused := r.checkGroup(c, kmsg.ACLOperationDelete, q.Group); refused != message.OK {
-		resp.ErrorCode = int16(refused)
-		r.Respond(c, resp)
+	if r.respondIfRefused(c, r.checkGroup(c, kmsg.ACLOperationDelete, q.Group)) {
 		return
 	}
 	ask := &message.DeleteOffsets{Group: q.Group}

@@ -56,10 +56,7 @@ var listPartitionReassignments = api{key: 46, min: 0, max: 0, schema: "4 (s [4])
 func onListPartitionReassignments(c stage.Context, r *Request, q *kmsg.ListPartitionReassignmentsRequest) {
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
 	resp.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
-	if refused := r.checkCluster(c, kmsg.ACLOperationDescribe); refused != message.OK {
-		resp.ErrorMessage = stringOrNil(refusalTexts[refused])
-		resp.ErrorCode = int16(refused)
-		r.Respond(c, resp)
+	if r.respondIfRefused(c, r.checkCluster(c, kmsg.ACLOperationDescribe)) {
 		return
 	}
 	list := func(t *image.Topic, only []int32) {

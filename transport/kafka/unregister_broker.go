@@ -11,11 +11,7 @@ import (
 var unregisterBroker = api{key: 64, min: 0, max: 0, schema: "4", handle: decoded(onUnregisterBroker)}
 
 func onUnregisterBroker(c stage.Context, r *Request, q *kmsg.UnregisterBrokerRequest) {
-	if refused := r.checkCluster(c, kmsg.ACLOperationAlter); refused != message.OK {
-		resp := kmsg.NewPtrUnregisterBrokerResponse()
-		resp.ErrorMessage = stringOrNil(refusalTexts[refused])
-		resp.ErrorCode = int16(refused)
-		r.Respond(c, resp)
+	if r.respondIfRefused(c, r.checkCluster(c, kmsg.ACLOperationAlter)) {
 		return
 	}
 	ask := &message.UnregisterBroker{Node: message.NodeID(q.BrokerID)}

@@ -15,11 +15,7 @@ var updateFeatures = api{key: 57, min: 0, max: 2, schema: "4 (s 2 1@0 1@1+) 1@1+
 const updateFailedPrefix = "The update failed for all features since the following feature had an error: "
 
 func onUpdateFeatures(c stage.Context, r *Request, q *kmsg.UpdateFeaturesRequest) {
-	if refused := r.checkCluster(c, kmsg.ACLOperationAlter); refused != message.OK {
-		resp := kmsg.NewPtrUpdateFeaturesResponse()
-		resp.ErrorMessage = stringOrNil(refusalTexts[refused])
-		resp.ErrorCode = int16(refused)
-		r.Respond(c, resp)
+	if r.respondIfRefused(c, r.checkCluster(c, kmsg.ACLOperationAlter)) {
 		return
 	}
 	ask := &message.UpdateFeatures{ValidateOnly: q.ValidateOnly}
