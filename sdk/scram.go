@@ -6,7 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
-	"golang.org/x/text/secure/precis"
+
+	"github.com/troupe-broker/troupe/sdk/saslprep"
 )
 
 // newSCRAM returns the mechanism SCRAM-SHA-256 or SCRAM-SHA-512.
@@ -16,9 +17,8 @@ func newSCRAM(name string, typed scram.Auth) sasl.Mechanism {
 		mechanism = scram.Auth.AsSha256Mechanism
 	}
 	normal := typed
-	var err error
-	normal.Pass, err = precis.OpaqueString.String(typed.Pass)
-	if err != nil || normal.Pass == typed.Pass {
+	normal.Pass, _ = saslprep.Normalize(typed.Pass)
+	if normal.Pass == typed.Pass {
 		return mechanism(typed)
 	}
 	return &twoForms{forms: [2]sasl.Mechanism{mechanism(typed), mechanism(normal)}}

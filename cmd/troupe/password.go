@@ -10,7 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
-	"golang.org/x/text/secure/precis"
+
+	"github.com/troupe-broker/troupe/sdk/saslprep"
 )
 
 // passwordSource reads a password: from a file, a variable, or the terminal without echo. There is
@@ -110,11 +111,11 @@ func promptPassword(c *cobra.Command, terminal int, purpose string, confirm bool
 
 // checkTyped refuses a user's name or password that cannot be typed everywhere.
 func checkTyped(what, text string) error {
-	_, err := precis.OpaqueString.String(text)
+	_, ok := saslprep.Normalize(text)
 	switch {
 	case text == "":
 		return usagef("the %s is empty", what)
-	case err != nil:
+	case !ok:
 		return usagef("the %s has a character that cannot be typed everywhere, such as a tab: leave it out", what)
 	case len(text) > passwordBytesMax:
 		return usagef("the %s has %d bytes: use at most %d", what, len(text), passwordBytesMax)
@@ -125,21 +126,12 @@ func checkTyped(what, text string) error {
 // checkNewPassword refuses a password with which some clients could not log in. Java and librdkafka
 // hash a password as it is, and others hash its normal form, so the two must be the same.
 func checkNewPassword(password string) error {
-	if err := checkTyped("password", password); err != nil || normalForm(password) == password {
+	normal, _ := saslprep.Normalize(password)
+	if err := checkTyped("password", password); err != nil || normal == password {
 		return err
 	}
 	if strings.ContainsFunc(password, func(r rune) bool { return r != ' ' && unicode.IsSpace(r) }) {
 		return usagef("the password has a special blank, such as a no-break space, which clients treat differently: use an ordinary blank")
 	}
 	return usagef("the password has an accent apart from its letter, which clients treat differently: type it again, or save it as NFC")
-}
-
-// normalForm returns the one form of a text, however it was typed (RFC 8265, the successor of
-// SASLprep). A text without one stays as it is.
-func normalForm(text string) string {
-	normal, err := precis.OpaqueString.String(text)
-	if err != nil {
-		return text
-	}
-	return normal
 }

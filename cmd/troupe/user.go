@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/sdk/saslprep"
 )
 
 func newUser() *cobra.Command {
@@ -156,7 +158,7 @@ asks at the terminal, or reads the standard input. The cluster stores only what 
 // none.
 func findUser(ctx context.Context, a *kadm.Client, name string) (userRow, error) {
 	names := []string{name}
-	if normal := normalForm(name); normal != name {
+	if normal, _ := saslprep.Normalize(name); normal != name {
 		names = append(names, normal)
 	}
 	described, err := a.DescribeUserSCRAMs(ctx, names...)
