@@ -54,7 +54,7 @@ var layers = []layer{
 		allowed: []string{"sdk/keystore", storedValues, "persistence/(vfs|snapshot|bufpool)", "actors/message", "actors/message/.*",
 			"actors/stage", "actors/broker/(image|access)", "transport/audit", "transport/nats/rights", "own state machines"}},
 	{name: "node", packages: []string{"node", "node/*"}, allowed: []string{"actors/.*", "persistence/.*", "transport/.*", "node", "sdk/(keystore|jaas|properties|ssl)"}},
-	{name: "administration", packages: []string{"sdk/admin"}},
+	{name: "administration", packages: []string{"sdk/admin", "sdk/offsets"}, allowed: []string{"sdk/offsets"}},
 	{name: "chaos", packages: []string{"sdk/chaos"}, allowed: []string{"sdk", "sdk/.*", "node", "sim/.*"}},
 	{name: "sdk", packages: []string{"sdk", "sdk/*"}, allowed: []string{"persistence/record", "sdk/.*", "node"}},
 	{name: "programs and tests", packages: []string{".", "sim", "sim/*", "cmd/*", "cmd/*/*", "examples/*", "docs", "docs/*", "tests", "tests/*", "tests/*/*"}, allowed: []string{".*"}},

@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/offsets"
 )
 
 // consumeFlags are the flags of the command.
@@ -146,7 +148,8 @@ func (s *consumeFlags) ranges(ctx context.Context, topic string) (map[int32]*off
 }
 
 // waitForRanges resolves the ranges. If an end is wanted, it waits for partitions without a leader.
-func (s *consumeFlags) waitForRanges(ctx context.Context, a *kadm.Client, topic string, from, to offsetSpec, ranges map[int32]*offsetRange) error {
+func (s *consumeFlags) waitForRanges(ctx context.Context, a *kadm.Client, topic string, from, to offsets.Spec,
+	ranges map[int32]*offsetRange) error {
 	for {
 		err := resolveRanges(ctx, a, s.committed, topic, from, to, ranges)
 		if err == nil || !kerr.IsRetriable(err) || ctx.Err() != nil {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/offsets"
 )
 
 // groupConsumer reads as a member of a group. It commits what it has printed: every five seconds,
@@ -17,8 +19,8 @@ import (
 // none is left out.
 type groupConsumer struct {
 	*recordPrinter
-	from   offsetSpec    // for partitions without a committed offset
-	bounds *offsetBounds // of the topic at the start, to end there; nil: there is no end
+	from   offsets.Spec    // for partitions without a committed offset
+	bounds *offsets.Bounds // of the topic at the start, to end there; nil: there is no end
 
 	mu          sync.Mutex
 	nextOffsets map[int32]int64 // of the assigned partitions
@@ -30,7 +32,7 @@ const leaveTimeout = 10 * time.Second
 
 // groupFrom returns where to begin without a committed offset. It refuses flags for what the group
 // decides.
-func (s *consumeFlags) groupFrom() (offsetSpec, kgo.Offset, error) {
+func (s *consumeFlags) groupFrom() (offsets.Spec, kgo.Offset, error) {
 	from, err := parseOffsetSpec("--from", s.from)
 	switch {
 	case err != nil:
@@ -40,13 +42,13 @@ func (s *consumeFlags) groupFrom() (offsetSpec, kgo.Offset, error) {
 	case s.to != "" && !s.untilEnd:
 		return from, kgo.Offset{}, usagef("--to and --group do not go together: end with --until-end or --count")
 	}
-	switch from.kind {
-	case atStart:
+	switch from.Kind {
+	case offsets.AtStart:
 		return from, kgo.NewOffset().AtStart(), nil
-	case atEnd:
+	case offsets.AtEnd:
 		return from, kgo.NewOffset().AtEnd(), nil
-	case atTime:
-		return from, kgo.NewOffset().AfterMilli(from.n), nil
+	case offsets.AtTime:
+		return from, kgo.NewOffset().AfterMilli(from.N), nil
 	}
 	return from, kgo.Offset{}, usagef("--from %s: a group takes start, end, a time, or how long ago, for partitions without a committed offset; to read from elsewhere see 'troupe group reset'", s.from)
 }
@@ -99,11 +101,11 @@ func (s *consumeFlags) checkTopic(ctx context.Context, a *kadm.Client, topic str
 	if !s.untilEnd {
 		return nil
 	}
-	m.bounds, err = listOffsetBounds(ctx, a, s.committed, topic, m.from)
+	m.bounds, err = offsets.ListBounds(ctx, a, s.committed, topic, m.from)
 	if err != nil {
 		return err
 	}
-	return m.bounds.problems(topics[topic].Partitions.Numbers())
+	return m.bounds.Problems(topics[topic].Partitions.Numbers())
 }
 
 // assigned returns the callback for assigned partitions, which records where each is read on.
@@ -125,15 +127,15 @@ func (m *groupConsumer) positions(ctx context.Context, a *kadm.Client, name stri
 		return places
 	}
 	committed, err := a.FetchOffsets(ctx, name)
-	for _, p := range got[m.bounds.topic] {
-		o, ok := committed.Lookup(m.bounds.topic, p)
+	for _, p := range got[m.bounds.Topic] {
+		o, ok := committed.Lookup(m.bounds.Topic, p)
 		switch {
 		case err != nil || ok && o.Err != nil:
 			places[p] = -1
 		case ok && o.At >= 0:
 			places[p] = o.At
 		default:
-			places[p] = m.bounds.offset(p, m.from)
+			places[p] = m.bounds.Offset(p, m.from)
 		}
 	}
 	return places
@@ -170,7 +172,7 @@ func (m *groupConsumer) done() bool {
 		return false
 	}
 	for p, at := range m.nextOffsets {
-		if at < m.bounds.in(m.bounds.end, p) {
+		if at < m.bounds.In(m.bounds.End, p) {
 			return false
 		}
 	}

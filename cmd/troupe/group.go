@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
 func newGroup() *cobra.Command {
@@ -92,7 +94,7 @@ func explainGroupError(err error) error {
 	case errors.Is(err, kerr.NonEmptyGroup):
 		return fmt.Errorf("it has members: stop them first (%w)", err)
 	case errors.Is(err, kerr.GroupIDNotFound):
-		return fmt.Errorf("%w (%w)", errNoGroup, err)
+		return fmt.Errorf("%w (%w)", withRemedy(admin.ErrUnknownGroup), err)
 	}
 	return err
 }

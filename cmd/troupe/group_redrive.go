@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/offsets"
 	"github.com/troupe-broker/troupe/sdk/ssl"
 )
 
@@ -61,10 +62,10 @@ func parseMoment(flag, text string) (time.Time, error) {
 		return time.Time{}, nil
 	}
 	at, err := parseOffsetSpec(flag, text)
-	if err != nil || at.kind != atTime {
+	if err != nil || at.Kind != offsets.AtTime {
 		return time.Time{}, usagef("%s %s: write a time like 2026-11-20T12:00:00Z, or how long ago, like 1h30m", flag, text)
 	}
-	return time.UnixMilli(at.n), nil
+	return time.UnixMilli(at.N), nil
 }
 
 func (s *redriveFlags) run(c *cobra.Command, address, group string) error {

@@ -1,12 +1,13 @@
 package main
 
 import (
-	"context"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/offsets"
 )
 
 // seekFlags are the flags of the command.
@@ -35,7 +36,9 @@ offset, +N or -N (N records after or before the committed offset), a time like 2
 			if err != nil {
 				return err
 			}
-			return s.withAdmin(c.Context(), func(a *kadm.Client) error { return s.run(c, a, args[0], all) })
+			return s.withOperator(c.Context(), func(a *admin.Client) error {
+				return resetGroup(c, a, args[0], s.dryRun, &s.printer, all...)
+			})
 		},
 	}
 	s.clusterAddress.flag(c)
@@ -45,22 +48,15 @@ offset, +N or -N (N records after or before the committed offset), a time like 2
 	return c
 }
 
-// seekTarget is the new position in a partition, or in all partitions of a topic.
-type seekTarget struct {
-	topic     string
-	partition int32 // -1: all
-	to        resetTarget
-}
-
 // parseTargets parses the arguments. It refuses a partition that is named twice.
-func (s *seekFlags) parseTargets(args []string) (all []seekTarget, err error) {
+func (s *seekFlags) parseTargets(args []string) (all []admin.ResetTarget, err error) {
 	for _, arg := range args {
 		p, err := s.parseTarget(arg)
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(all, func(o seekTarget) bool {
-			return o.topic == p.topic && (o.partition == p.partition || o.partition < 0 || p.partition < 0)
+		if slices.ContainsFunc(all, func(o admin.ResetTarget) bool {
+			return o.Topic == p.Topic && (slices.Equal(o.Partitions, p.Partitions) || o.Partitions == nil || p.Partitions == nil)
 		}) {
 			return nil, usagef("%s: that partition is named twice", arg)
 		}
@@ -69,7 +65,7 @@ func (s *seekFlags) parseTargets(args []string) (all []seekTarget, err error) {
 	return all, nil
 }
 
-func (s *seekFlags) parseTarget(arg string) (p seekTarget, err error) {
+func (s *seekFlags) parseTarget(arg string) (p admin.ResetTarget, err error) {
 	name, place, placed := strings.Cut(arg, "=")
 	switch {
 	case placed && s.time != "":
@@ -77,35 +73,15 @@ func (s *seekFlags) parseTarget(arg string) (p seekTarget, err error) {
 	case !placed && s.time == "":
 		return p, usagef("%s: write TOPIC:PARTITION=PLACE or TOPIC=PLACE, or say --to-time", arg)
 	case placed:
-		p.to, err = parseResetTarget(place)
+		p.To, err = parsePosition(place)
 	default:
-		p.to, err = parseResetTarget(s.time)
-		if err == nil && p.to.kind != atTime {
+		p.To, err = parsePosition(s.time)
+		if at, _ := parseOffsetSpec("--to-time", s.time); err == nil && at.Kind != offsets.AtTime {
 			err = usagef("--to-time %s: write a time like 2026-11-20T12:00:00Z, or how long ago, like 1h30m", s.time)
 		}
 	}
 	if err == nil {
-		p.topic, p.partition, err = splitPartition(name)
+		p.Topic, p.Partitions, err = withPartition(name, nil)
 	}
 	return p, err
-}
-
-func (s *seekFlags) run(c *cobra.Command, a *kadm.Client, name string, all []seekTarget) error {
-	return commitIfEmpty(c, a, name, s.dryRun, &s.printer, func() ([]resetRow, error) { return seekRows(c.Context(), a, name, all) })
-}
-
-// seekRows returns the offsets to commit, in the order of the arguments.
-func seekRows(ctx context.Context, a *kadm.Client, name string, all []seekTarget) (rows []resetRow, err error) {
-	for _, p := range all {
-		one := resetFlags{topic: p.topic}
-		if p.partition >= 0 {
-			one.partitions = []int32{p.partition}
-		}
-		more, err := one.rows(ctx, a, name, p.to)
-		if err != nil {
-			return nil, err
-		}
-		rows = append(rows, more...)
-	}
-	return rows, nil
 }

@@ -21,6 +21,10 @@ func withRemedy(err error) error {
 		return fmt.Errorf("%w: start the missing nodes; if they are lost, see docs/restore.md", err)
 	case errors.Is(err, admin.ErrUnknownNode):
 		return fmt.Errorf("%w: 'troupe node list' shows those there are", err)
+	case errors.Is(err, admin.ErrUnknownGroup):
+		return fmt.Errorf("%w: see 'troupe group list'", err)
+	case errors.Is(err, admin.ErrNoCommittedOffset):
+		return fmt.Errorf("%w: name a place, like --to start", err)
 	}
 	return err
 }

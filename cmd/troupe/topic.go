@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/sdk/offsets"
 )
 
 func newTopic() *cobra.Command {
@@ -197,11 +198,11 @@ func describeTopics(ctx context.Context, a *kadm.Client, names []string) ([]topi
 			return nil, explainTopicError(name, t.Err)
 		}
 	}
-	starts, err := eachListed(a.ListStartOffsets(ctx, names...))
+	starts, err := offsets.EachListed(a.ListStartOffsets(ctx, names...))
 	if err != nil {
 		return nil, err
 	}
-	ends, err := eachListed(a.ListEndOffsets(ctx, names...))
+	ends, err := offsets.EachListed(a.ListEndOffsets(ctx, names...))
 	if err != nil {
 		return nil, err
 	}

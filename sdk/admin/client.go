@@ -16,7 +16,8 @@ type Client struct {
 // NewClient returns a client that sends its requests with kafka, which the caller closes.
 //
 // Some methods open short-lived clients with the same options. So kafka must not be set up to
-// consume, or have a transactional ID.
+// consume, or have a transactional ID. With [kgo.AllowAutoTopicCreation], naming a missing topic
+// may create it.
 func NewClient(kafka *kgo.Client) *Client {
 	return &Client{kafka: kafka, kadm: kadm.NewClient(kafka)}
 }

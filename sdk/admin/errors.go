@@ -13,6 +13,10 @@ var (
 	ErrUnknownNode     = errors.New("there is no such node")
 	ErrNodeNotFenced   = errors.New("the node is not fenced")
 	ErrNodeHasReplicas = errors.New("the node has replicas")
+
+	ErrUnknownGroup      = errors.New("there is no such group")
+	ErrGroupHasMembers   = errors.New("the group has members")
+	ErrNoCommittedOffset = errors.New("there is no committed offset")
 )
 
 // refusal is one of the reasons, with a text that has the details.

@@ -2,8 +2,10 @@ package admin_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -42,5 +44,20 @@ func ExampleClient_Drain() {
 	}
 	if err := client.AwaitDrain(ctx, 2, func(left int) { fmt.Println(left, "partitions are left") }); err != nil {
 		log.Fatal(err)
+	}
+}
+
+func ExampleClient_ResetGroup() {
+	var client *admin.Client // from admin.NewClient
+	target := admin.ResetTarget{Topic: "orders", To: admin.AtTime(time.Now().Add(-time.Hour))}
+	resets, err := client.ResetGroup(context.Background(), "billing", target)
+	if errors.Is(err, admin.ErrGroupHasMembers) {
+		log.Fatal("stop the billing service first")
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, r := range resets {
+		fmt.Println("partition", r.Partition, "continues at", r.To)
 	}
 }

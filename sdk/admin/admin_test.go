@@ -15,6 +15,17 @@ import (
 	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
+// connect returns a client that creates no topics, unlike those of package embed.
+func connect(t *testing.T, brokers ...string) *admin.Client {
+	t.Helper()
+	kafka, err := kgo.NewClient(kgo.SeedBrokers(brokers...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(kafka.Close)
+	return admin.NewClient(kafka)
+}
+
 // eventually calls check until it returns nil. Nodes learn of a change one after the other.
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
@@ -33,7 +44,7 @@ func TestMoveAndDrain(t *testing.T) {
 	t.Parallel()
 	ctx, cluster := t.Context(), embed.Start(t, embed.Nodes(3))
 	cluster.CreateTopic("orders", 1)
-	client := admin.NewClient(cluster.NewClient())
+	client := connect(t, cluster.Addrs()...)
 	awaitState := func(is func(*admin.Cluster) bool) (state *admin.Cluster) {
 		t.Helper()
 		eventually(t, func() (err error) {
@@ -61,8 +72,8 @@ func TestMoveAndDrain(t *testing.T) {
 	if err := client.AwaitMoves(ctx, moves, nil); err != nil {
 		t.Fatal(err)
 	}
-	for i := range cluster.Addrs() {
-		through := admin.NewClient(cluster.NewClient(kgo.SeedBrokers(cluster.Addrs()[i])))
+	for _, address := range cluster.Addrs() {
+		through := connect(t, address)
 		eventually(t, func() error {
 			list, err := through.ListPartitions(ctx, "orders", "missing")
 			if err == nil && (len(list.Partitions) != 1 || !slices.Equal(list.Partitions[0].Replicas, []int32{node}) ||
@@ -103,4 +114,54 @@ func TestMoveAndDrain(t *testing.T) {
 	if result, err := client.Drain(ctx, 99, admin.DrainOptions{}); !errors.Is(err, admin.ErrUnknownNode) || result.Cordoned {
 		t.Errorf("draining a missing node: %+v, %v", result, err)
 	}
+}
+
+func TestLagAndReset(t *testing.T) {
+	t.Parallel()
+	ctx, broker := t.Context(), embed.Start(t)
+	broker.CreateTopic("orders", 1)
+	hourAgo := time.Now().Add(-time.Hour)
+	broker.Write("orders", kgo.StringRecord("a"), &kgo.Record{Timestamp: hourAgo}, kgo.StringRecord("c"))
+	client := connect(t, broker.Addrs()...)
+	to := func(p admin.Position) admin.ResetTarget { return admin.ResetTarget{Topic: "orders", To: p} }
+
+	eventually(t, func() error { // the coordinator may still be loading
+		_, err := client.PlanReset(ctx, "billing", to(admin.AtStart()))
+		return err
+	})
+	if _, err := client.DescribeGroup(ctx, "billing"); !errors.Is(err, admin.ErrUnknownGroup) {
+		t.Errorf("after a plan alone: %v", err)
+	}
+	if _, err := client.ResetGroup(ctx, "billing", to(admin.ShiftBy(1))); !errors.Is(err, admin.ErrNoCommittedOffset) {
+		t.Errorf("a shift from nothing: %v", err)
+	}
+	if _, err := client.ResetGroup(ctx, "billing", to(admin.AtStart()), to(admin.AtEnd())); err == nil {
+		t.Error("a partition got two positions")
+	}
+	resets, err := client.ResetGroup(ctx, "billing", to(admin.AtOffset(1)))
+	if err != nil || !slices.Equal(resets, []admin.Reset{{Topic: "orders", To: 1}}) {
+		t.Fatalf("%+v, %v", resets, err)
+	}
+	_, err = client.ResetGroup(ctx, "billing", to(admin.AtEnd()), admin.ResetTarget{Topic: "missing"})
+	if !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		t.Errorf("with a missing topic: %v", err)
+	}
+	eventually(t, func() error {
+		group, err := client.DescribeGroup(ctx, "billing")
+		if err == nil {
+			err = client.MeasureAges(ctx, group)
+		}
+		if err == nil && (group.Lag != 2 || group.LagSeconds < 3600) {
+			err = fmt.Errorf("the group is %+v", group)
+		}
+		return err
+	})
+
+	broker.NewClient(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))
+	eventually(t, func() error {
+		if _, err := client.PlanReset(ctx, "billing", to(admin.AtStart())); !errors.Is(err, admin.ErrGroupHasMembers) {
+			return fmt.Errorf("with a member the error is %v", err)
+		}
+		return nil
+	})
 }

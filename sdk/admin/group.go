@@ -1,0 +1,124 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/sdk/offsets"
+)
+
+// Group is the description of a group.
+type Group struct {
+	Name         string   `json:"group"`
+	State        string   `json:"state"`
+	ProtocolType string   `json:"protocol_type"`
+	Protocol     string   `json:"protocol"` // how partitions are assigned
+	Coordinator  int32    `json:"coordinator"`
+	Members      []Member `json:"members"`
+	// Lag is in records, over all partitions with a committed offset.
+	Lag int64 `json:"lag"`
+	// LagSeconds is the age of the oldest unread record, after [Client.MeasureAges].
+	LagSeconds float64        `json:"lag_seconds"`
+	Partitions []PartitionLag `json:"partitions"`
+}
+
+// Member is a member of a group.
+type Member struct {
+	ID       string             `json:"id"`
+	Instance string             `json:"instance,omitempty"` // of a static member
+	Client   string             `json:"client"`
+	Host     string             `json:"host"`
+	Assigned map[string][]int32 `json:"assigned"` // partitions by topic
+}
+
+// DescribeGroup returns a group of either protocol with its members, and its lag in records in each
+// partition that is assigned or has a committed offset. A missing group is [ErrUnknownGroup].
+func (c *Client) DescribeGroup(ctx context.Context, name string) (*Group, error) {
+	s, err := findGroup(ctx, c.kadm, name)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	committed, err := c.kadm.FetchOffsets(ctx, name)
+	if err != nil {
+		return nil, fmt.Errorf("the offsets of %s: %w", name, err)
+	}
+	s.addPartitions(committed)
+	ends, err := offsets.EachListed(c.kadm.ListEndOffsets(ctx, s.topics()...))
+	if err != nil {
+		return nil, fmt.Errorf("the end offsets of what %s reads: %w", name, err)
+	}
+	starts, err := offsets.EachListed(c.kadm.ListStartOffsets(ctx, s.topics()...))
+	if err != nil {
+		return nil, fmt.Errorf("the start offsets of what %s reads: %w", name, err)
+	}
+	s.setLags(starts, ends)
+	return &s, nil
+}
+
+// findGroup describes a group and its members, of either protocol. It returns ErrUnknownGroup if
+// there is no such group.
+func findGroup(ctx context.Context, a *kadm.Client, name string) (Group, error) {
+	classic, err := a.DescribeGroups(ctx, name)
+	if err != nil {
+		return Group{}, err
+	}
+	s, err := classicGroup(classic[name])
+	if !errors.Is(err, ErrUnknownGroup) {
+		return s, err
+	}
+	// The older API does not find groups of KIP-848's protocol. A broker without the newer API has
+	// no such groups.
+	if consumers, err := a.DescribeConsumerGroups(ctx, name); err == nil && consumers[name].Err == nil && !dead(consumers[name].State) {
+		return consumerGroup(consumers[name]), nil
+	}
+	return s, err
+}
+
+// dead reports whether a state is that of a missing group, as brokers before Kafka 4.0 describe it.
+func dead(state string) bool { return state == "Dead" || state == "" }
+
+func classicGroup(d kadm.DescribedGroup) (Group, error) {
+	if errors.Is(d.Err, kerr.GroupIDNotFound) || d.Err == nil && dead(d.State) {
+		return Group{}, ErrUnknownGroup
+	}
+	s := Group{Name: d.Group, State: d.State, ProtocolType: d.ProtocolType, Protocol: d.Protocol,
+		Coordinator: d.Coordinator.NodeID, Members: []Member{}}
+	for _, m := range d.Members {
+		s.Members = append(s.Members, memberOf(m))
+	}
+	return s, withBrokerMessage(d.Err, d.ErrMessage)
+}
+
+func consumerGroup(d kadm.DescribedConsumerGroup) Group {
+	s := Group{Name: d.Group, State: d.State, ProtocolType: "consumer", Protocol: d.AssignorName,
+		Coordinator: d.Coordinator.NodeID, Members: []Member{}}
+	for _, m := range d.Members {
+		out := Member{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Assigned: map[string][]int32{}}
+		if m.InstanceID != nil {
+			out.Instance = *m.InstanceID
+		}
+		for _, t := range m.Assignment.Sorted() {
+			out.Assigned[t.Topic] = t.Partitions
+		}
+		s.Members = append(s.Members, out)
+	}
+	return s
+}
+
+func memberOf(m kadm.DescribedGroupMember) Member {
+	out := Member{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Assigned: map[string][]int32{}}
+	if m.InstanceID != nil {
+		out.Instance = *m.InstanceID
+	}
+	if assigned, ok := m.Assigned.AsConsumer(); ok {
+		for _, t := range assigned.Topics {
+			out.Assigned[t.Topic] = slices.Sorted(slices.Values(t.Partitions))
+		}
+	}
+	return out
+}
