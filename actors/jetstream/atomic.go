@@ -1,15 +1,14 @@
 package jetstream
 
 import (
-	"cmp"
 	"encoding/json"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/actors/jetstream/admission"
 	"github.com/troupe-broker/troupe/actors/jetstream/batches"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -104,95 +103,19 @@ func (s *Stream) abandonAtomic(c stage.Context) {
 }
 
 // addAtomic adds the messages of an atomic batch to the record batch, or refuses them all.
-func (s *Stream) addAtomic(c stage.Context, state *speculation, batch *inflightBatch, b *atomicBatch, reply string) {
-	check := atomicCheck{speculation: state, written: map[string]uint64{}, ids: map[string]bool{}, changed: map[string]*counter{}}
+func (s *Stream) addAtomic(c stage.Context, state *admission.State, batch *inflightBatch, b *atomicBatch, reply string) {
+	check := state.Atomic()
 	for i := range b.Messages {
 		p := &b.Messages[i]
-		err := s.checkAtomic(c, &check, p)
-		if err != nil {
+		m := p.candidate()
+		if err := check.Admit(&m, s.writer.ids[p.headerValue(server.JSMsgId)] != nil, c.Now()); err != nil {
 			s.refuseAtomic(c, reply, err)
 			return
 		}
-		check.add(p)
+		p.adopt(&m)
+		p.reportTotal()
 	}
 	for i := range b.Messages {
 		s.writer.add(state, batch, &b.Messages[i])
 	}
-}
-
-// atomicCheck is the state of the stream while the messages of an atomic batch are checked, in
-// order.
-type atomicCheck struct {
-	*speculation
-	// written has the number of messages of each subject in the batch.
-	written map[string]uint64
-	ids     map[string]bool
-	// changed are the counters that the batch has changed.
-	changed map[string]*counter
-	// messages and bytes are those of the batch.
-	messages, bytes uint64
-}
-
-func (k *atomicCheck) add(p *publish) {
-	k.written[p.Subject]++
-	k.messages++
-	k.bytes += uint64(p.counted(&k.content.Config))
-	if p.id != "" {
-		k.ids[p.id] = true
-	}
-	if p.counter != nil {
-		k.changed[p.Subject] = p.counter
-	}
-}
-
-// checkAtomic returns why a message cannot be in a batch, after those before it.
-func (s *Stream) checkAtomic(c stage.Context, k *atomicCheck, p *publish) *server.ApiError {
-	if p.headerValue(server.JSExpectedLastMsgId) != "" {
-		return server.NewJSAtomicPublishUnsupportedHeaderBatchError(server.JSExpectedLastMsgId)
-	}
-	if err := s.checkHeaders(p); err != nil {
-		return err
-	}
-	if p.id != "" {
-		_, stored := s.content.Duplicate(p.id, c.Now())
-		if stored || k.ids[p.id] || s.writer.ids[p.id] != nil {
-			return server.NewJSAtomicPublishContainsDuplicateMessageError()
-		}
-	}
-	if p.counter != nil {
-		before := k.changed[p.Subject]
-		if before == nil {
-			before = k.counter(p.Subject)
-		}
-		if err := s.count(p, before); err != nil {
-			return err
-		}
-	}
-	if err := k.checkExpected(p); err != nil {
-		return err
-	}
-	return k.checkRoomAfter(&earlierInBatch{messages: k.messages, bytes: k.bytes, inSubject: k.written[p.Subject]}, p)
-}
-
-// checkExpected checks what a message expects of the stream. Only the first message of a batch can
-// expect a last sequence or roll up the stream, and only the first of a subject can expect the
-// subject's last sequence or roll it up.
-func (k *atomicCheck) checkExpected(p *publish) *server.ApiError {
-	e, rollup := cmp.Or(p.expected, &expectations{}), content.Rollup(p.Headers)
-	if e.last != "" {
-		if err := checkSequence(e.last, k.last+k.messages); err != nil {
-			return err
-		}
-	}
-	switch {
-	case e.last != "" && k.messages > 0, e.lastOfFilter != "" && k.written[e.filter] > 0:
-		return server.NewJSStreamWrongLastSequenceConstantError()
-	case rollup == server.JSMsgRollupSubject && k.written[p.Subject] > 0:
-		return server.NewJSStreamRollupFailedError(errors.New("batch rollup sub invalid"))
-	case rollup == server.JSMsgRollupAll && k.messages > 0:
-		return server.NewJSStreamRollupFailedError(errors.New("batch rollup all invalid"))
-	case e.lastOfFilter != "":
-		return checkSequence(e.lastOfFilter, k.lastOf(e.filter))
-	}
-	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/actors/jetstream/admission"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -75,7 +76,7 @@ func (s *Stream) convertCopy(u *upstream, one *copied) bool {
 // queueCopies queues the messages that wait in an upstream. They go into one batch, as far as they
 // fit, and the others wait for its end. So none is stored after one that the partition has refused.
 func (s *Stream) queueCopies(c stage.Context, u *upstream) {
-	checked := u.mirror || s.alwaysChecks() || slices.ContainsFunc(u.waiting, func(one copied) bool { return one.id != "" })
+	checked := u.mirror || s.rules().AlwaysChecks() || slices.ContainsFunc(u.waiting, func(one copied) bool { return one.id != "" })
 	s.writer.enqueue(publish{upstream: u, checked: checked})
 	s.flush(c)
 	s.advance(c)
@@ -83,7 +84,7 @@ func (s *Stream) queueCopies(c stage.Context, u *upstream) {
 
 // addCopies adds the first of an upstream's waiting messages to the record batch. It stops at one
 // that cannot be stored now.
-func (s *Stream) addCopies(c stage.Context, state *speculation, batch *inflightBatch, u *upstream) {
+func (s *Stream) addCopies(c stage.Context, state *admission.State, batch *inflightBatch, u *upstream) {
 	batch.upstream = u
 	u.taken = 0
 	u.refusal = nil
@@ -92,10 +93,10 @@ func (s *Stream) addCopies(c stage.Context, state *speculation, batch *inflightB
 		if len(batch.messages) > 0 && s.writer.builder.Bytes()+recordBytes(&p) > s.batchMax() {
 			return
 		}
-		if u.mirror && place <= state.last || s.isDuplicate(c, &p) {
+		if u.mirror && place <= state.Last || s.isDuplicate(c, &p) {
 			continue
 		}
-		u.refusal = s.checkSize(&p, p.size()-len(p.Subject)-len(p.Data))
+		u.refusal = s.rules().CheckSize(p.size()-len(p.Subject)-len(p.Data), len(p.Data))
 		// Kafka's clients may write larger headers than those of NATS.
 		if u.refusal != nil && u.refusal.ErrCode == uint16(server.JSStreamHeaderExceedsMaximumErr) {
 			u.refusal = nil
@@ -108,14 +109,14 @@ func (s *Stream) addCopies(c stage.Context, state *speculation, batch *inflightB
 				return
 			}
 		} else {
-			if state.checkRoom(&p) != nil {
+			if m := p.candidate(); state.CheckRoom(&m) != nil {
 				return
 			}
 			p.Time = c.Now().UnixMilli()
 		}
 		if s.definition.Stream.AllowMsgCounter {
-			p.counter = &counter{copied: true}
-			if err := s.count(&p, state.counter(p.Subject)); err != nil {
+			p.counter = admission.CopiedCounter()
+			if err := p.count(state); err != nil {
 				s.refuse(c, "", err)
 				continue
 			}
@@ -126,16 +127,16 @@ func (s *Stream) addCopies(c stage.Context, state *speculation, batch *inflightB
 
 // skipTo leaves out offsets, so that a mirror's next message keeps its sequence. It returns false
 // if there are too many for this batch.
-func (s *Stream) skipTo(c stage.Context, state *speculation, batch *inflightBatch, p *publish, sequence uint64) bool {
+func (s *Stream) skipTo(c stage.Context, state *admission.State, batch *inflightBatch, p *publish, sequence uint64) bool {
 	if sequence-s.content.NextSequence() > skipMax {
 		if len(batch.messages) == 0 {
 			s.appendGap(c, skipMax)
 		}
 		return false
 	}
-	p.gap = int32(sequence - state.last - 1)
+	p.gap = int32(sequence - state.Last - 1)
 	s.writer.builder.Skip(p.gap)
-	state.last = sequence - 1
+	state.Last = sequence - 1
 	return true
 }
 

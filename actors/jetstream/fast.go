@@ -16,7 +16,7 @@ func (s *Stream) publishFast(c stage.Context, owner string, p *publish) {
 	p.fast = place
 	p.reply = ""
 	p.Headers = withoutLevel(p.Headers)
-	if err := s.checkHeaders(p); err != nil {
+	if err := p.checkHeaders(s.rules()); err != nil {
 		s.refusePublish(c, p, err)
 		return
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/actors/jetstream/admission"
 	"github.com/troupe-broker/troupe/actors/jetstream/batches"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -32,7 +33,7 @@ type writer struct {
 	ids      map[string]*repeats
 	atomic   batches.Atomics[publish]
 	fast     batches.Fasts
-	counters counterCache
+	counters admission.Counters
 }
 
 // repeats are the replies of messages with an id that came while the first one was under way.
@@ -50,7 +51,7 @@ type publish struct {
 	repeats *repeats // nil: the message has no id
 	// checked is set if the message asks for a certain state of the stream.
 	checked  bool
-	expected *expectations // nil: none
+	expected *admission.Expectations // nil: none
 	id       string
 	// marker is set if the message reports that its subject has lost its last message.
 	marker bool
@@ -67,7 +68,7 @@ type publish struct {
 	// request is set instead of a message for one that waits for the messages before it.
 	request *apiRequest
 	// counter is what the message changes in a stream of counters.
-	counter *counter
+	counter *admission.Counter
 	// cost is about the memory that it takes in the queue.
 	cost int
 }
@@ -178,7 +179,7 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 		return
 	}
 	p.key = key
-	err := s.checkSize(&p, len(header))
+	err := s.rules().CheckSize(len(header), len(p.Data))
 	if err == nil && !p.fits() {
 		err = server.NewJSStreamMessageExceedsMaximumError()
 	}
@@ -191,7 +192,7 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 			s.publishAtomic(c, batches.Key{Owner: owner, ID: id}, &p)
 			return
 		}
-		err = s.checkHeaders(&p)
+		err = p.checkHeaders(s.rules())
 	}
 	if err != nil {
 		s.refuse(c, p.reply, err)
@@ -200,64 +201,34 @@ func (s *Stream) publish(c stage.Context, m *message.NATSMessage) {
 	s.writer.enqueue(p)
 }
 
-// checkSize returns why a message cannot be in the stream at all.
-func (s *Stream) checkSize(p *publish, headerBytes int) *server.ApiError {
-	d := &s.definition.Stream
-	switch {
-	case d.Sealed:
-		return server.NewJSStreamSealedError()
-	case d.MaxMsgSize >= 0 && headerBytes+len(p.Data) > int(d.MaxMsgSize):
-		return server.NewJSStreamMessageExceedsMaximumError()
-	case headerBytes > 1<<16:
-		return server.NewJSStreamHeaderExceedsMaximumError()
-	}
-	return nil
+// rules returns the checks of the stream's present configuration.
+func (s *Stream) rules() admission.Rules {
+	return admission.Rules{Stream: s.name, Config: &s.definition.Stream}
 }
 
-// checkHeaders checks the headers that do not depend on other messages.
-func (s *Stream) checkHeaders(p *publish) *server.ApiError {
-	d := &s.definition.Stream
-	if d.AllowMsgCounter || len(p.Headers) > 0 {
-		if err := s.checkIncrement(p); err != nil {
-			return err
-		}
-	}
-	p.checked = s.alwaysChecks()
-	if len(p.Headers) == 0 {
-		return nil
-	}
-	p.id = p.headerValue(server.JSMsgId)
-	p.expected = expectationsOf(&p.Record)
-	p.checked = p.checked || p.expected != nil
-	stream, rollup := p.headerValue(server.JSExpectedStream), content.Rollup(p.Headers)
-	ttl, validTTL := content.ParseTTL(p.headerValue(server.JSMessageTTL))
-	switch {
-	case stream != "" && stream != s.name:
-		return server.NewJSStreamNotMatchError()
-	case p.headerValue(server.JSExpectedLastSubjSeqSubj) != "" && p.headerValue(server.JSExpectedLastSubjSeq) == "":
-		return server.NewJSStreamExpectedLastSeqPerSubjectInvalidError()
-	case rollup != "" && (!d.AllowRollup || d.DenyPurge):
-		return server.NewJSStreamRollupFailedError(errors.New("rollup not permitted"))
-	case rollup != "" && rollup != server.JSMsgRollupAll && rollup != server.JSMsgRollupSubject:
-		return server.NewJSStreamRollupFailedError(errors.New("rollup value invalid: " + strconv.Quote(rollup)))
-	case !validTTL:
-		return server.NewJSMessageTTLInvalidError()
-	case ttl != 0 && !d.AllowMsgTTL:
-		return server.NewJSMessageTTLDisabledError()
-	case p.headerValue(server.JSStreamSource) != "":
-		return server.NewJSMessageSourceHdrNotAllowedError()
-	}
-	return s.checkSchedule(p)
+// candidate returns the message as the checks need it.
+func (p *publish) candidate() admission.Message {
+	return admission.Message{Subject: p.Subject, Time: p.Time, Headers: p.Headers, Data: p.Data, Omitted: p.omitted,
+		ID: p.id, Checked: p.checked, Expected: p.expected, Counter: p.counter}
 }
 
-// alwaysChecks reports whether every message depends on the state of the stream.
-func (s *Stream) alwaysChecks() bool {
-	d := &s.definition.Stream
-	return d.AllowMsgCounter || d.Discard == server.DiscardNew && (d.MaxMsgs > 0 || d.MaxBytes > 0 || d.DiscardNewPer)
+// adopt takes over what a check has read from the message or changed in it.
+func (p *publish) adopt(m *admission.Message) {
+	p.Headers = m.Headers
+	p.Data = m.Data
+	p.id = m.ID
+	p.checked = m.Checked
+	p.expected = m.Expected
+	p.counter = m.Counter
 }
 
-// now is the time at which a message was received.
-func (s *Stream) now(p *publish) time.Time { return time.UnixMilli(p.Time) }
+// checkHeaders checks and reads the headers that do not depend on other messages.
+func (p *publish) checkHeaders(r admission.Rules) *server.ApiError {
+	m := p.candidate()
+	err := r.CheckHeaders(&m)
+	p.adopt(&m)
+	return err
+}
 
 // refuse answers a publish with an error.
 func (s *Stream) refuse(c stage.Context, reply string, err *server.ApiError) {
@@ -322,16 +293,17 @@ func (s *Stream) sendBatch(c stage.Context) {
 	}
 	w.builder.Reset(0)
 	batch := inflightBatch{base: -1, messages: make([]publish, 0, min(len(w.queue), 1024))}
-	state := s.speculate()
+	state := admission.NewState(s.rules(), s.content, &w.counters)
 	taken := 0
 	for i := range w.queue {
 		p := &w.queue[i]
-		if i > 0 && s.beginsBatch(i, state, &batch) {
+		if i > 0 && s.beginsBatch(i, &state, &batch) {
 			break
 		}
 		var refusal *server.ApiError
 		if p.checked && p.atomic == nil && p.upstream == nil {
-			refusal = state.check(p)
+			m := p.candidate()
+			refusal = state.Check(&m)
 		}
 		// A refusal may be due to the messages in the batch, which the partition may still refuse.
 		if len(batch.messages) > 0 && (refusal != nil || w.repeatsID(p.atomic)) {
@@ -339,7 +311,7 @@ func (s *Stream) sendBatch(c stage.Context) {
 		}
 		taken++
 		w.queued -= p.cost
-		s.addQueued(c, state, &batch, p, refusal)
+		s.addQueued(c, &state, &batch, p, refusal)
 	}
 	w.queue = w.queue[taken:]
 	s.follow.searched = 0
@@ -357,12 +329,12 @@ func (s *Stream) sendBatch(c stage.Context) {
 		c.Fail(err)
 	}
 	batch.request = s.appendBatch(c, b)
-	batch.subjects = state.subjects
+	batch.subjects = state.Subjects
 	w.inflight = append(w.inflight, batch)
 }
 
 // beginsBatch reports whether an entry of the queue has to wait for the next batch.
-func (s *Stream) beginsBatch(i int, state *speculation, batch *inflightBatch) bool {
+func (s *Stream) beginsBatch(i int, state *admission.State, batch *inflightBatch) bool {
 	w, most := &s.writer, publishBytes
 	if s.definition.Stream.MaxMsgsPer > 0 {
 		most = bucketBytes
@@ -373,13 +345,13 @@ func (s *Stream) beginsBatch(i int, state *speculation, batch *inflightBatch) bo
 	case p.upstream != nil, batch.upstream != nil: // copies have a batch of their own
 		return true
 	default:
-		return state.removes && (p.expected != nil || p.atomic != nil && p.checked)
+		return state.Removes && (p.expected != nil || p.atomic != nil && p.checked)
 	}
 }
 
 // addQueued adds an entry of the queue to a batch, or answers it. refusal is why a single message
 // does not fit the state of the stream; nil: it does.
-func (s *Stream) addQueued(c stage.Context, state *speculation, batch *inflightBatch, p *publish, refusal *server.ApiError) {
+func (s *Stream) addQueued(c stage.Context, state *admission.State, batch *inflightBatch, p *publish, refusal *server.ApiError) {
 	switch {
 	case p.request != nil:
 		batch.requests = append(batch.requests, p.request)
@@ -387,10 +359,10 @@ func (s *Stream) addQueued(c stage.Context, state *speculation, batch *inflightB
 		s.addAtomic(c, state, batch, p.atomic, p.reply)
 	case p.upstream != nil:
 		s.addCopies(c, state, batch, p.upstream)
-	case s.isDropped(c, p), s.isDuplicate(c, p), p.marker && state.lastOf(p.Subject) > 0:
+	case s.isDropped(c, p), s.isDuplicate(c, p), p.marker && state.LastOf(p.Subject) > 0:
 	default:
 		if refusal == nil && p.counter != nil {
-			refusal = s.count(p, state.counter(p.Subject))
+			refusal = p.count(state)
 		}
 		if refusal != nil {
 			s.refusePublish(c, p, refusal)
@@ -428,8 +400,9 @@ func (p *publish) bytes() int {
 }
 
 // add adds a message to the record batch.
-func (w *writer) add(state *speculation, batch *inflightBatch, p *publish) {
-	state.add(p)
+func (w *writer) add(state *admission.State, batch *inflightBatch, p *publish) {
+	m := p.candidate()
+	state.Add(&m)
 	if p.id != "" {
 		p.repeats = &repeats{}
 		w.ids[p.id] = p.repeats
@@ -529,8 +502,7 @@ func (s *Stream) appendedReady(c stage.Context) {
 				s.apply(c, &p.Record)
 			}
 			if p.counter != nil {
-				p.counter.sequence = uint64(p.Offset) + 1
-				w.counters.put(p.Subject, p.counter)
+				w.counters.Stored(p.Subject, uint64(p.Offset)+1, p.counter)
 			}
 			acks = s.acknowledge(acks, p)
 			s.acknowledgeFast(c, p)

@@ -35,34 +35,13 @@ type Record struct {
 }
 
 // size is the number of bytes of the message.
-func (r *Record) size() int {
-	n := len(r.Subject) + len(r.Data) + r.omitted
-	if len(r.Headers) > 0 {
-		n += len("NATS/1.0\r\n\r\n")
-	}
-	for _, h := range r.Headers {
-		n += len(h.Key) + len(h.Value) + len(": \r\n")
-	}
-	return n
-}
+func (r *Record) size() int { return content.Size(r.Subject, r.Headers, r.Data) + r.omitted }
 
-// counted is what a stream counts for the message. It is as much as the message takes in the files
-// or the memory of a NATS server, so that limits keep as many messages here as there.
-func (r *Record) counted(c *server.StreamConfig) int {
-	n := r.size() + overhead(c)
-	if len(r.Headers) > 0 && c.Storage != server.MemoryStorage {
-		n += 4
-	}
-	return n
-}
+// counted is what a stream counts for the message.
+func (r *Record) counted(c *server.StreamConfig) int { return content.Counted(r.size(), r.Headers, c) }
 
 // overhead is what is counted for a message besides its bytes.
-func overhead(c *server.StreamConfig) int {
-	if c.Storage == server.MemoryStorage {
-		return 16
-	}
-	return 30
-}
+func overhead(c *server.StreamConfig) int { return content.Counted(0, nil, c) }
 
 // headerValue returns the first value of a header; empty if there is none.
 func (r *Record) headerValue(name string) string { return content.Value(r.Headers, name) }

@@ -47,7 +47,7 @@ s.byDue.Delete(u)`},
 if len(all) == 0 || !s.active || !s.definition.Stored {`},
 	{"actors/jetstream/sources.go", `if value != "" {`, `if value != "" && !planted.Is("source-position-forgotten") {`},
 	{"actors/jetstream/sources.go", `sequence > s.sources[key] {`, `sequence > s.sources[key] && !planted.Is("source-position-stale") {`},
-	{"actors/jetstream/copies.go", `state.checkRoom(&p) != nil {`, `state.checkRoom(&p) != nil && !planted.Is("copies-displace") {`},
+	{"actors/jetstream/copies.go", `state.CheckRoom(&m) != nil {`, `state.CheckRoom(&m) != nil && !planted.Is("copies-displace") {`},
 	{"actors/jetstream/copiers.go", `return m.Sequence >= one.next &&`, `return !planted.Is("copiers-ignored") && m.Sequence >= one.next &&`},
 	{"actors/jetstream/agenda.go", `if !due.IsZero() {`, `if !due.IsZero() && !planted.Is("stream-consumer-asleep") {`},
 	{"actors/jetstream/files.go", `opened.remember = uint64(at.Offset) + 1`, `if !planted.Is("index-ids-forgotten") {
