@@ -122,7 +122,7 @@ func (s *Stream) acked(c stage.Context, k *consumer.Consumer, a *consumer.Acked,
 		s.removeDone(c, a.Done)
 	}
 	switch {
-	case isSaved(k) && (a.Changed || answer != nil && s.saver.unsaved(progressValue+k.Name)):
+	case isSaved(k) && (a.Changed || answer != nil && s.saver.Unsaved(progressValue+k.Name)):
 		s.save(c, answer, progressValue+k.Name)
 	case answer != nil:
 		answer(c)
@@ -147,7 +147,8 @@ func (s *Stream) removeDone(c stage.Context, sequences []uint64) {
 
 // isNeeded reports whether a consumer or a copier needs a message.
 func (s *Stream) isNeeded(m index.Message) bool {
-	return s.copiers.need(m) || slices.ContainsFunc(s.agenda.concerned(m), func(k *consumer.Consumer) bool { return k.NeedsAck(m) })
+	return s.copiers.Need(m.Sequence, m.Subject) ||
+		slices.ContainsFunc(s.agenda.concerned(m), func(k *consumer.Consumer) bool { return k.NeedsAck(m) })
 }
 
 // removed reports removed messages to the consumers, and has their records deleted.
@@ -161,7 +162,7 @@ func (s *Stream) removed(c stage.Context, all []index.Message) {
 // replaced reports a message to the consumers that a later one with its key has replaced.
 func (s *Stream) replaced(c stage.Context, m index.Message) {
 	if s.active {
-		s.trimSoon(c)
+		s.applyDeletion(c, s.deleted.TrimSoon())
 	}
 	s.removed1(m)
 }

@@ -57,8 +57,9 @@ func (s *Stream) convertCopy(u *upstream, one *copied) bool {
 	})
 	if !u.mirror {
 		one.Headers = content.WithoutRollupOfAll(one.Headers)
-		source, rest, _ := strings.Cut(u.identity, " ")
-		one.Headers = append(one.Headers, record.Header{Key: []byte(server.JSStreamSource), Value: fmt.Appendf(nil, "%s %d %s %s %s", source, one.place, rest, one.Subject, u.origin)})
+		source, rest, _ := strings.Cut(u.cursor.Identity, " ")
+		value := fmt.Appendf(nil, "%s %d %s %s %s", source, one.place, rest, one.Subject, u.cursor.Origin())
+		one.Headers = append(one.Headers, record.Header{Key: []byte(server.JSStreamSource), Value: value})
 		one.id = one.headerValue(server.JSMsgId)
 	}
 	to, ok := u.copySubject(one.Subject)
@@ -166,7 +167,8 @@ func (s *Stream) copiesEnded(c stage.Context, u *upstream, refusal *server.ApiEr
 		return
 	}
 	if !u.mirror {
-		s.noteSource(c, u, u.waiting[u.taken-1].place)
+		u.cursor.Stored(s.sources, u.waiting[u.taken-1].place)
+		s.saveSoon(c, sourcesValue)
 	}
 	u.waiting = u.waiting[u.taken:]
 	if len(u.waiting) == 0 {
@@ -177,7 +179,7 @@ func (s *Stream) copiesEnded(c stage.Context, u *upstream, refusal *server.ApiEr
 
 // hasCopies reports whether messages of a source are on their way to the log.
 func (w *writer) hasCopies(identity string) bool {
-	from := func(u *upstream) bool { return u != nil && u.identity == identity }
+	from := func(u *upstream) bool { return u != nil && u.cursor.Identity == identity }
 	return slices.ContainsFunc(w.queue, func(p publish) bool { return from(p.upstream) }) ||
 		slices.ContainsFunc(w.inflight, func(b inflightBatch) bool { return from(b.upstream) })
 }

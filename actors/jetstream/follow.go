@@ -131,8 +131,7 @@ func (s *Stream) lead(b logview.Bounds) {
 	s.follow.start = b.LogEnd
 	s.consumers = map[string]*consumer.Consumer{}
 	s.agenda = newAgenda()
-	s.deleted = newDeletions()
-	s.trimmed = uint64(b.LogStart)
+	s.deleted.Lead(b.LogStart)
 }
 
 // atFirst reports whether the log has reached the first sequence that the stream's configuration

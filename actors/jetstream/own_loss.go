@@ -1,9 +1,7 @@
 package jetstream
 
 import (
-	"maps"
 	"strconv"
-	"strings"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -49,17 +47,4 @@ func (s *Stream) compareState(c stage.Context, stored string) (loss stateLoss, o
 	}
 	kept := elections.Kept(storedElection(stored), view, view.Bounds().LogStart)
 	return stateLoss{otherHistory: true, kept: uint64(min(kept, s.follow.start))}, true
-}
-
-// copiesEndKey is where sourcePositions has the stream's last sequence when they were stored.
-const copiesEndKey = "\nend"
-
-// forgetBeyond forgets the positions if the copies that they stand for may be after a sequence, and
-// reports whether it did. The copies in the log then show where each source continues.
-func (p sourcePositions) forgetBeyond(kept uint64) bool {
-	if p[copiesEndKey] <= kept {
-		return false
-	}
-	maps.DeleteFunc(p, func(key string, _ uint64) bool { return !strings.HasSuffix(key, electionSuffix) })
-	return true
 }

@@ -414,11 +414,11 @@ func (s *Stream) requestFailed(c stage.Context) {
 		s.follow.request = 0
 		s.follow.watching = false
 		c.After(followPause, &followAgain{})
-	case id == s.saver.request:
-		s.coordinatorMissing(c)
+	case s.saver.Awaits(uint64(id)):
+		s.stateFailed(c)
 	case id == s.trimming:
 		s.trimming = 0
-		s.trimSoon(c)
+		s.applyDeletion(c, s.deleted.TrimFailed())
 	default:
 		for i := range s.writer.inflight {
 			if s.writer.inflight[i].request == id {

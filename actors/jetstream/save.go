@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
+	"github.com/troupe-broker/troupe/actors/jetstream/saving"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -18,31 +19,7 @@ import (
 
 // saver stores what the stream's log does not have: its consumers and the deleted messages. The
 // coordinator of the stream's state keeps it in an internal topic.
-//
-// One request is under way at a time. Everything that changes meanwhile goes into the next.
-type saver struct {
-	// loaded is set once the state of earlier leaders is known.
-	loaded  bool
-	entries map[string]string // while it is loading
-	// movingBack is set until the state that an unclean election has moved back is stored.
-	movingBack bool
-
-	// dirty are the names of values that changed since they were last sent.
-	dirty map[string]bool
-	// next are to be called when the next request is committed, and then those of the one under way.
-	next, then []func(c stage.Context)
-	// sent are the names in the request that is under way, in order.
-	sent    []string
-	request stage.RequestID
-	// timer is set while a change waits that is not urgent.
-	timer bool
-}
-
-// unsaved reports whether a value has changes that are not known to be stored.
-func (v *saver) unsaved(name string) bool {
-	_, sent := slices.BinarySearch(v.sent, name)
-	return sent || v.dirty[name]
-}
+type saver = saving.Saver[func(c stage.Context)]
 
 type saveLater struct{}
 
@@ -74,13 +51,15 @@ func (s *Stream) handleState(c stage.Context) {
 	case *message.StreamStateLoaded:
 		s.stateLoaded(c, m)
 	case *message.StreamStateSaved:
-		if c.Answers() == s.saver.request {
+		if s.saver.Awaits(uint64(c.Answers())) {
 			s.stateSaved(c, m.Code)
 		}
 	case *saveLater:
 		s.saveLater(c)
 	case *message.TopicsCreated, *message.CoordinatorInactive:
-		s.coordinatorMissing(c)
+		if s.saver.Awaits(uint64(c.Answers())) {
+			s.stateFailed(c)
+		}
 	}
 }
 
@@ -100,7 +79,7 @@ func (s *Stream) coordinator(c stage.Context) (at message.Address, exists bool) 
 }
 
 // stateTopic is the topic of the coordinators. It has the settings of the topic for groups.
-func (s *Stream) stateTopic(c stage.Context) message.NewTopic {
+func stateTopic(c stage.Context) message.NewTopic {
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
 	l := img.Layers(c.Self().Node, setting.Values{})
 	compact, segment := "compact", strconv.FormatInt(l.Number("offsets.topic.segment.bytes"), 10)
@@ -113,56 +92,45 @@ const statePartitions = 16
 
 // loadState reads the stored state. It reports whether that is done.
 func (s *Stream) loadState(c stage.Context) bool {
-	if s.saver.loaded || s.saver.request != 0 {
-		return s.saver.loaded && !s.saver.movingBack
+	after, ok := s.saver.NextPage()
+	if !ok {
+		return s.saver.Ready()
 	}
-	at, exists := s.coordinator(c)
-	if !exists {
-		s.restore(c)
-		return s.saver.loaded && !s.saver.movingBack
+	if at, exists := s.coordinator(c); exists {
+		ask := &message.LoadStreamState{Partition: s.id, LeaderEpoch: s.leadership.LeaderEpoch, After: after}
+		s.saver.Requested(uint64(c.Ask(at, ask, saveTimeout)))
+	} else {
+		s.restoreState(c)
 	}
-	after := ""
-	for name := range s.saver.entries {
-		after = max(after, name)
-	}
-	s.saver.request = c.Ask(at, &message.LoadStreamState{Partition: s.id, LeaderEpoch: s.leadership.LeaderEpoch, After: after}, saveTimeout)
-	return false
+	return s.saver.Ready()
 }
 
 func (s *Stream) stateLoaded(c stage.Context, m *message.StreamStateLoaded) {
-	if c.Answers() != s.saver.request || s.content == nil {
+	if !s.saver.Awaits(uint64(c.Answers())) || s.content == nil {
 		return
 	}
-	s.saver.request = 0
-	if m.Code != message.OK {
-		c.After(savePause, &followAgain{}) // another node leads, which the image will show soon
+	if m.Code != message.OK { // another node leads, which the image will show soon
+		s.stateFailed(c)
 		return
 	}
-	if s.saver.entries == nil {
-		s.saver.entries = map[string]string{}
-	}
-	for _, e := range m.Entries {
-		s.saver.entries[e.Name] = e.Value
-	}
+	s.saver.AddPage(m.Entries)
 	if !m.More {
-		s.restore(c)
-		if !s.saver.loaded {
-			return
-		}
+		s.restoreState(c)
 	}
-	s.continueFollow(c)
+	if m.More || s.saver.Loaded() {
+		s.continueFollow(c)
+	}
 }
 
-// restore applies the stored state to the index.
-func (s *Stream) restore(c stage.Context) {
-	entries := s.saver.entries
+// restoreState applies the stored state to the index.
+func (s *Stream) restoreState(c stage.Context) {
+	entries := s.saver.TakeEntries()
 	loss, ok := s.compareState(c, entries[electionValue])
 	if !ok {
-		s.saver.entries = nil
 		c.After(savePause, &followAgain{})
 		return
 	}
-	s.saver = saver{loaded: true, movingBack: loss.otherHistory}
+	s.saver.Restored(loss.otherHistory)
 	s.restoreSources(c, entries[sourcesValue])
 	s.arrivals.stored = entries[arrivalsValue]
 	names := slices.Sorted(maps.Keys(entries))
@@ -210,7 +178,7 @@ func (s *Stream) restore(c stage.Context) {
 // stream becomes active after that.
 func (s *Stream) saveMovedBack(c stage.Context, kept uint64) {
 	names := []string{electionValue}
-	if s.sources.forgetBeyond(kept) {
+	if s.sources.ForgetBeyond(kept) {
 		c.Log().Warn("stream: sources moved back: the log has lost copies", "stream", s.name, "next", kept+1)
 		names = append(names, sourcesValue)
 	}
@@ -219,7 +187,7 @@ func (s *Stream) saveMovedBack(c stage.Context, kept uint64) {
 		names = append(names, arrivalsValue)
 	}
 	s.save(c, func(c stage.Context) {
-		s.saver.movingBack = false
+		s.saver.MovedBack()
 		s.continueFollow(c)
 	}, names...)
 }
@@ -248,69 +216,50 @@ func (s *Stream) isUnusedPart(name string) bool {
 
 // save marks a value as changed. then is called when it is stored; it may be nil.
 func (s *Stream) save(c stage.Context, then func(c stage.Context), names ...string) {
-	v := &s.saver
-	if v.dirty == nil {
-		v.dirty = map[string]bool{}
-	}
-	for _, name := range names {
-		v.dirty[name] = true
-	}
+	s.saver.Change(names...)
 	if then != nil {
-		v.next = append(v.next, then)
+		s.saver.Wait(then)
 	}
 	s.sendState(c)
 }
 
 // saveSoon marks a value as changed that need not be stored at once.
 func (s *Stream) saveSoon(c stage.Context, name string) {
-	v := &s.saver
-	if v.dirty == nil {
-		v.dirty = map[string]bool{}
-	}
-	v.dirty[name] = true
-	if !v.timer && v.request == 0 {
-		v.timer = true
+	if s.saver.ChangeSoon(name) {
 		c.After(lazySave, &saveLater{})
 	}
 }
 
 // saveLater sends what has waited.
 func (s *Stream) saveLater(c stage.Context) {
-	s.saver.timer = false
-	if s.active || s.saver.movingBack {
+	s.saver.TimerFired()
+	if s.active || s.saver.MovingBack() {
 		s.sendState(c)
 	}
 }
 
 // sendState sends what has changed, unless a request is under way.
 func (s *Stream) sendState(c stage.Context) {
-	v := &s.saver
-	if v.request != 0 || len(v.dirty) == 0 && len(v.next) == 0 {
+	if !s.saver.Due() {
 		return
 	}
 	at, exists := s.coordinator(c)
 	if !exists {
-		v.request = c.Ask(message.ControllerAt(c.Self().Node), &message.CreateTopics{Topics: []message.NewTopic{s.stateTopic(c)}}, saveTimeout)
+		create := &message.CreateTopics{Topics: []message.NewTopic{stateTopic(c)}}
+		s.saver.Requested(uint64(c.Ask(message.ControllerAt(c.Self().Node), create, saveTimeout)))
 		return
 	}
 	s.markChangedParts(c)
-	v.sent = slices.Sorted(maps.Keys(v.dirty))
-	m := &message.SaveStreamState{Partition: s.id, LeaderEpoch: s.leadership.LeaderEpoch, Entries: s.stateEntries(v.sent)}
-	v.dirty = map[string]bool{}
-	v.then = append(v.then, v.next...)
-	v.next = nil
-	v.request = c.Ask(at, m, saveTimeout)
+	m := &message.SaveStreamState{Partition: s.id, LeaderEpoch: s.leadership.LeaderEpoch, Entries: s.stateEntries(s.saver.TakeChanged())}
+	s.saver.Requested(uint64(c.Ask(at, m, saveTimeout)))
 }
 
-// markChangedParts adds the changed parts of each dirty progress to the dirty values.
+// markChangedParts adds the changed parts of each changed progress to the changed values.
 func (s *Stream) markChangedParts(c stage.Context) {
-	v := &s.saver
-	for _, name := range slices.Collect(maps.Keys(v.dirty)) {
+	for _, name := range s.saver.Changed() {
 		if one, ok := strings.CutPrefix(name, progressValue); ok && s.consumers[one] != nil {
 			k := s.consumers[one]
-			for _, part := range partNames(k, k.ChangedParts(c.Now(), cmp.Or(s.options.PartSequences, consumer.DefaultPartSequences))) {
-				v.dirty[part] = true
-			}
+			s.saver.Change(partNames(k, k.ChangedParts(c.Now(), cmp.Or(s.options.PartSequences, consumer.DefaultPartSequences)))...)
 		}
 	}
 }
@@ -334,17 +283,15 @@ func (s *Stream) stateEntries(names []string) []message.StateEntry {
 	return slices.Concat(parts, others, unused)
 }
 
-// coordinatorMissing handles that there is no coordinator yet, or not where it was expected.
-func (s *Stream) coordinatorMissing(c stage.Context) {
-	if c.Answers() != s.saver.request || s.saver.request == 0 {
-		return
-	}
-	if !s.saver.loaded {
-		s.saver.request = 0
+// stateFailed handles that a request for the state has failed, and tries again after a pause. There
+// may be no coordinator yet, or not where it was expected.
+func (s *Stream) stateFailed(c stage.Context) {
+	s.saver.Failed()
+	if s.saver.Loaded() {
+		c.After(savePause, &saveLater{})
+	} else {
 		c.After(savePause, &followAgain{})
-		return
 	}
-	s.stateSaved(c, message.CoordinatorNotAvailable)
 }
 
 // stateValue returns the present value with a name; exists is false if there is none any more.
@@ -353,16 +300,15 @@ func (s *Stream) stateValue(name string) (value string, exists bool) {
 	case name == electionValue:
 		return strconv.Itoa(int(s.leadership.UncleanEpoch)), true
 	case name == sourcesValue:
-		s.sources[copiesEndKey] = s.content.NextSequence() - 1
-		return s.sources.encode(), true
-	case name == arrivalsValue && s.saver.movingBack:
+		return s.sources.Encode(s.content.NextSequence() - 1), true
+	case name == arrivalsValue && s.saver.MovingBack():
 		return s.arrivals.stored, true
 	case name == arrivalsValue:
 		return s.content.StoredArrivals(), true
 	}
 	one := name[len(consumerValue):]
 	if name[:len(deletedValue)] == deletedValue {
-		return s.deleted.value(name)
+		return deletedChunk(&s.deleted, name)
 	}
 	k := s.consumers[one]
 	switch {
@@ -374,22 +320,13 @@ func (s *Stream) stateValue(name string) (value string, exists bool) {
 	return k.Progress(), true
 }
 
-// stateSaved takes the answer to a request, or that there was none.
+// stateSaved takes the answer to a request.
 func (s *Stream) stateSaved(c stage.Context, code message.Code) {
-	v := &s.saver
-	v.request = 0
 	if code != message.OK {
-		for _, name := range v.sent {
-			v.dirty[name] = true
-		}
-		v.sent = nil
-		c.After(savePause, &saveLater{})
+		s.stateFailed(c)
 		return
 	}
-	then := v.then
-	v.sent = nil
-	v.then = nil
-	for _, f := range then {
+	for _, f := range s.saver.Saved() {
 		f(c)
 	}
 	s.sendState(c)

@@ -19,6 +19,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
+	"github.com/troupe-broker/troupe/actors/jetstream/copying"
+	"github.com/troupe-broker/troupe/actors/jetstream/deletion"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/logview"
@@ -65,8 +67,8 @@ type Stream struct {
 	// input maps the subjects of published messages, and republishing those of new ones.
 	input, republishing transform
 	upstreams           []*upstream
-	sources             sourcePositions
-	copiers             copiers
+	sources             copying.Positions
+	copiers             copying.Copiers
 	// partitionOf is the result of partitioner.
 	partitionOf func(published string) int32
 
@@ -76,15 +78,11 @@ type Stream struct {
 	refused int
 
 	saver    saver
-	deleted  deletions
+	deleted  deletion.Tracker
 	reloader reloader
 	arrivals arrivalSaver
-	// trimmed is the sequence up to which the log has deleted records, and trimming the request for
-	// more.
-	trimmed  uint64
+	// trimming is the request that moves the log start; 0: none.
 	trimming stage.RequestID
-	// trimTimer is set while a trimLog is on its way.
-	trimTimer bool
 
 	consumers map[string]*consumer.Consumer
 	// order has the names of the consumers, in order.
@@ -236,8 +234,8 @@ func (s *Stream) reset(c stage.Context) {
 	s.timer.Stop()
 	s.writer.refuseRequests(c)
 	s.closeIndexFiles()
-	*s = Stream{id: s.id, options: s.options, leadership: s.leadership, carried: s.carried, outgoing: s.outgoing, refused: s.refused, trimTimer: s.trimTimer,
-		copiers: copiers{timer: s.copiers.timer}, index: indexSaver{request: s.index.request}}
+	*s = Stream{id: s.id, options: s.options, leadership: s.leadership, carried: s.carried, outgoing: s.outgoing, refused: s.refused,
+		deleted: s.deleted.Reset(), copiers: s.copiers.Reset(), index: indexSaver{request: s.index.request}}
 }
 
 // close stops serving clients, and answers when everything is stored.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
+	"github.com/troupe-broker/troupe/actors/jetstream/copying"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -25,13 +27,7 @@ type upstream struct {
 	mirror     bool
 	filters    []string
 	transforms []transform
-	// identity is how the headers of copies name the source.
-	identity string
-	// origin is the beginning of the source's topic id. It changes when the source is created again.
-	// The header of each copy has it.
-	origin string
-	// next is the sequence from which on the stream is read; 0: it is not known yet.
-	next uint64
+	cursor     copying.Cursor
 	// request is the read that is under way; 0: none.
 	request stage.RequestID
 	// waiting are messages that were read and are not stored. Nothing is read until they are.
@@ -44,7 +40,6 @@ type upstream struct {
 	// missing is set while there is no such stream.
 	missing  bool
 	activeAt time.Time
-	loss     originLoss
 }
 
 // readUpstream is a message to self: continue to copy. An upstream has one of these under way, or
@@ -73,14 +68,17 @@ func (s *Stream) setUpstreams(c stage.Context) {
 	before := s.upstreams
 	s.upstreams = nil
 	for _, one := range all {
-		u := &upstream{config: one, mirror: one == d.Mirror, filters: copiedFilters(one), identity: identityOf(one)}
+		u := &upstream{config: one, mirror: one == d.Mirror, filters: copiedFilters(one)}
+		u.cursor = copying.Cursor{Identity: identityOf(one), Mirror: u.mirror, Start: one.OptStartSeq}
 		for _, t := range one.SubjectTransforms {
 			u.transforms = append(u.transforms, newTransform(t.Source, t.Destination))
 		}
-		if i := slices.IndexFunc(before, func(o *upstream) bool { return o.identity == u.identity && o.mirror == u.mirror }); i >= 0 {
+		same := func(o *upstream) bool { return o.cursor.Identity == u.cursor.Identity && o.mirror == u.mirror }
+		if i := slices.IndexFunc(before, same); i >= 0 {
 			kept := before[i]
 			before = slices.Delete(before, i, i+1)
 			kept.config = u.config
+			kept.cursor.Start = u.cursor.Start
 			kept.filters = u.filters
 			kept.transforms = u.transforms
 			s.upstreams = append(s.upstreams, kept)
@@ -119,7 +117,7 @@ func (s *Stream) readNext(c stage.Context, u *upstream) {
 	case len(u.waiting) > 0:
 		s.queueCopies(c, u)
 		return
-	case config.IsForeign(u.config), u.next == 0 && s.writer.hasCopies(u.identity):
+	case config.IsForeign(u.config), !u.cursor.Placed() && s.writer.hasCopies(u.cursor.Identity):
 		c.After(upstreamPause, &readUpstream{u})
 		return
 	}
@@ -130,33 +128,15 @@ func (s *Stream) readNext(c stage.Context, u *upstream) {
 		c.After(upstreamPause, &readUpstream{u})
 		return
 	}
-	if origin := hex.EncodeToString(t.ID[:4]); origin != u.origin {
-		u.origin = origin
-		u.next = 0
-		u.loss = originLoss{compared: int32(s.sources[u.electionKey()])}
-	}
+	u.cursor.SetOrigin(hex.EncodeToString(t.ID[:4]), s.sources)
 	if s.askForLoss(c, u, t, partition) {
 		return
 	}
-	ask := &message.ReadStream{From: int64(s.place(u)), Filters: u.filters}
+	ask := &message.ReadStream{From: int64(u.cursor.Place(s.sources, s.content.NextSequence())), Filters: u.filters}
 	if ask.From == 0 && u.config.OptStartTime != nil {
 		ask.Since = u.config.OptStartTime.UnixMilli()
 	}
 	u.request = c.Ask(message.StreamAt(t.Partition(partition).Leader, t.PartitionID(partition)), ask, upstreamTimeout)
-}
-
-// place returns the sequence from which on another stream is read. A source that was deleted and
-// created again is read from its beginning.
-func (s *Stream) place(u *upstream) uint64 {
-	if u.next == 0 {
-		u.next = u.config.OptStartSeq
-		if u.mirror {
-			u.next = max(u.next, s.content.NextSequence())
-		} else if last := s.sources.last(u); last > 0 {
-			u.next = last + 1
-		}
-	}
-	return u.next
 }
 
 // readStream answers the leader of a stream that copies this one.
@@ -217,7 +197,7 @@ func (s *Stream) streamRead(c stage.Context, m *message.StreamRead) {
 	if m.Code == message.OK && err == nil {
 		u.activeAt = c.Now()
 		u.lag = uint64(m.Left)
-		u.next = uint64(m.Next)
+		u.cursor.Read(uint64(m.Next))
 		u.waiting = all
 	}
 	if len(u.waiting) == 0 {
@@ -249,8 +229,12 @@ func (s *Stream) upstreamFailed(c stage.Context) bool {
 
 // sourceInfo returns an upstream as JetStream's API shows it.
 func (u *upstream) sourceInfo(now time.Time) *server.StreamSourceInfo {
-	i := &server.StreamSourceInfo{Name: u.config.Name, FilterSubject: u.config.FilterSubject, SubjectTransforms: u.config.SubjectTransforms, Active: -1, External: u.config.External,
-		Lag: u.lag + uint64(len(u.waiting)), Error: cmp.Or(u.refusal, u.loss.diverged)}
+	i := &server.StreamSourceInfo{Name: u.config.Name, FilterSubject: u.config.FilterSubject, SubjectTransforms: u.config.SubjectTransforms,
+		Active: -1, External: u.config.External, Lag: u.lag + uint64(len(u.waiting)), Error: u.refusal}
+	if first := u.cursor.Diverged(); first > 0 && i.Error == nil {
+		i.Error = server.NewJSStreamGeneralError(
+			fmt.Errorf("the origin has lost its messages from sequence %d on, and the mirror lacks those that replace them", first))
+	}
 	if u.missing {
 		i.Error = server.NewJSStreamNotFoundError()
 	}

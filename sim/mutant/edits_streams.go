@@ -41,14 +41,15 @@ s.byDue.Delete(u)`},
 	{"actors/jetstream/control.go", `if len(s.reader.outputs) == 0 {`, `if len(s.reader.outputs) == 0 || planted.Is("ack-confirmed-first") {`},
 	{"actors/jetstream/content/limits.go", `most > 1 && c.leading {`, `most > 1 && (c.leading || planted.Is("limits-before-deletions")) {`},
 	{"actors/jetstream/deleted.go", `if len(all) == 0 || !s.active || !s.definition.Stored {`, `if planted.Is("evictions-unstored") {
-	s.trimSoon(c)
+	s.applyDeletion(c, s.deleted.TrimSoon())
 	return
 }
 if len(all) == 0 || !s.active || !s.definition.Stored {`},
-	{"actors/jetstream/sources.go", `if value != "" {`, `if value != "" && !planted.Is("source-position-forgotten") {`},
-	{"actors/jetstream/sources.go", `sequence > s.sources[key] {`, `sequence > s.sources[key] && !planted.Is("source-position-stale") {`},
+	{"actors/jetstream/copying/positions.go", `if value != "" {`, `if value != "" && !planted.Is("source-position-forgotten") {`},
+	{"actors/jetstream/copying/positions.go", `sequence > p[key] {`, `sequence > p[key] && !planted.Is("source-position-stale") {`},
 	{"actors/jetstream/copies.go", `state.CheckRoom(&m) != nil {`, `state.CheckRoom(&m) != nil && !planted.Is("copies-displace") {`},
-	{"actors/jetstream/copiers.go", `return m.Sequence >= one.next &&`, `return !planted.Is("copiers-ignored") && m.Sequence >= one.next &&`},
+	{"actors/jetstream/copying/copiers.go", `return sequence >= one.next &&`,
+		`return !planted.Is("copiers-ignored") && sequence >= one.next &&`},
 	{"actors/jetstream/agenda.go", `if !due.IsZero() {`, `if !due.IsZero() && !planted.Is("stream-consumer-asleep") {`},
 	{"actors/jetstream/files.go", `opened.remember = uint64(at.Offset) + 1`, `if !planted.Is("index-ids-forgotten") {
 	opened.remember = uint64(at.Offset) + 1
