@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -143,6 +144,7 @@ func TestThreeFoundOneCluster(t *testing.T) {
 // TestAJoinerTakesTheClusterItFinds checks that a node may join one that is alone. A node of
 // another cluster, or with a node id that is in use, is refused.
 func TestAJoinerTakesTheClusterItFinds(t *testing.T) {
+	long.Skip(t)
 	defer goleak.VerifyNone(t)
 	r := newTrio(t)
 	join := "cluster.join=" + r.mesh[1]
@@ -179,6 +181,7 @@ func TestAJoinerTakesTheClusterItFinds(t *testing.T) {
 
 // TestJoiningNodesGetIDs checks that nodes without an id are assigned unused ones, and keep them.
 func TestJoiningNodesGetIDs(t *testing.T) {
+	long.Skip(t)
 	defer goleak.VerifyNone(t)
 	r := newTrio(t)
 	var joiners []string
@@ -231,6 +234,7 @@ func (r *trio) joinUnnumbered(settings []string) (nodes [2]*Node) {
 // TestAFirstNodeWithAnEmptyDiskFoundsNothing checks a first node that has lost its disk. Its
 // settings do not name the others, but the others try to connect to it.
 func TestAFirstNodeWithAnEmptyDiskFoundsNothing(t *testing.T) {
+	long.Skip(t)
 	defer goleak.VerifyNone(t)
 	r := newTrio(t)
 	join := "cluster.join=" + r.mesh[1]

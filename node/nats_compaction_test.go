@@ -13,11 +13,14 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // Compaction removes the records of messages that are deleted, or that a history has no room for.
 // The other records stay for both kinds of clients, also after a restart.
 func TestCompactionRemovesDeletedMessages(t *testing.T) {
+	long.Skip(t)
 	for _, history := range []int64{-1, 1, 2} {
 		t.Run(fmt.Sprint("history ", history), func(t *testing.T) {
 			data, ctx := t.TempDir(), t.Context()

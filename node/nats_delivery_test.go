@@ -15,6 +15,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // streamWith creates a stream with so many messages of a size, on the subject of its name.
@@ -166,6 +168,7 @@ func TestMonitoringNeedsALogin(t *testing.T) {
 // A client that asks for more than the server holds for one client, and then pauses, stays
 // connected and gets everything.
 func TestPausedPullLosesNothing(t *testing.T) {
+	long.Skip(t)
 	n, conn, js := startNATS(t, t.TempDir())
 	defer stopNATS(t, n, conn)
 	const messages = 100

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -125,6 +126,7 @@ func TestLeafNode(t *testing.T) {
 // A leaf node goes on at another node of the cluster if its own one stops. Its clients receive
 // nothing of what the nodes send to each other.
 func TestLeafNodeOfCluster(t *testing.T) {
+	long.Skip(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()
 	r := newTrio(t)

@@ -13,6 +13,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // sharedStream is the stream s on a node of its own, for clients of both protocols.
@@ -131,6 +133,7 @@ func TestRecordFromTheFutureStopsNoExpiry(t *testing.T) {
 // Consumers and mirrors go on after records that NATS clients cannot get, and read the others of
 // their batch, however large it is.
 func TestLargeRecordsStopNothing(t *testing.T) {
+	long.Skip(t)
 	s := startSharedStream(t, jetstream.StreamConfig{})
 	must[jetstream.Stream](t)(s.js.CreateStream(s.ctx, jetstream.StreamConfig{Name: "m", Mirror: &jetstream.StreamSource{Name: "s"}}))
 	k := s.producer(kgo.ProducerBatchCompression(kgo.Lz4Compression()), kgo.ProducerBatchMaxBytes(99<<20), kgo.ProducerLinger(time.Second))
@@ -157,6 +160,7 @@ func TestLargeRecordsStopNothing(t *testing.T) {
 }
 
 func TestLargestMessageCanBeRead(t *testing.T) {
+	long.Skip(t)
 	s := startSharedStream(t, jetstream.StreamConfig{})
 	data := make([]byte, 16<<20+1)
 	if _, err := s.js.Publish(s.ctx, "s.a", data); err == nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 func TestPartitionsAreCountedByTheirState(t *testing.T) {
@@ -39,6 +40,7 @@ func TestPartitionsAreCountedByTheirState(t *testing.T) {
 // TestReadinessIsAboutWrites checks that the stop of one node makes no other unready. With two of
 // three nodes down nothing can be written, and /readyz shows why.
 func TestReadinessIsAboutWrites(t *testing.T) {
+	long.Skip(t)
 	r := newTrio(t)
 	expect, join, session := "bootstrap.expect=3", "cluster.join="+r.mesh[1], "broker.session.timeout.ms=2000"
 	nodes, failed := r.start(map[int][]string{1: {expect, session}, 2: {expect, join, session}, 3: {expect, join, session}})

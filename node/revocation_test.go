@@ -29,6 +29,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/transport/testcert"
 )
 
@@ -166,6 +167,7 @@ func overwrite(t *testing.T, file string, content []byte) {
 
 // TestRevokedCertificates checks each way to revoke a certificate on each port.
 func TestRevokedCertificates(t *testing.T) {
+	long.Skip(t)
 	const short = 5 * time.Second
 	for _, way := range []string{"expired", "authority removed", "authority removed and key store broken", "session ended"} {
 		t.Run(way, func(t *testing.T) {

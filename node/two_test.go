@@ -8,11 +8,13 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestTwoClustersInOneProcess checks that two clusters in one process do not connect to each other,
 // and that nothing of them is left after they have stopped.
 func TestTwoClustersInOneProcess(t *testing.T) {
+	long.Skip(t)
 	red, blue := newTrio(t), newTrio(t)
 	round := func() {
 		reds, failed := red.start(founding(red))

@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/sim/workload"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestCoordinatorTopicsGrow checks that the topics of groups get their configured number of
 // replicas when two nodes join the first one, whatever happens meanwhile.
 func TestCoordinatorTopicsGrow(t *testing.T) {
-	grown := 0
-	for seed := uint64(0); grown < 6; seed++ {
+	grown, rounds := 0, long.Rounds(t, 6, 1)
+	for seed := uint64(0); grown < rounds; seed++ {
 		s := DrawCluster(seed, 3)
 		if !slices.ContainsFunc(s.Clients, func(c workload.Spec) bool { return c.Kind == workload.Member }) || s.damagesFiles() {
 			continue
@@ -32,8 +33,9 @@ func TestCoordinatorTopicsGrow(t *testing.T) {
 // TestClusterIsDeterministic checks that two runs of a seed have the same hash, and that tracing
 // changes nothing.
 func TestClusterIsDeterministic(t *testing.T) {
-	for _, nodes := range []int{2, 3, 5, 7} {
-		for seed := range uint64(6) {
+	seeds := long.Rounds[uint64](t, 6, 1)
+	for _, nodes := range []int{2, 3, 5, 7}[:long.Rounds(t, 4, 2)] {
+		for seed := range seeds {
 			s := DrawCluster(seed, nodes)
 			first, lines := Run(s, Options{}), 0
 			twin := Run(s.clone(), Options{Messages: true, Trace: func(string) { lines++ }})
@@ -49,7 +51,7 @@ func TestClusterIsDeterministic(t *testing.T) {
 
 // TestClusterOfOne checks that a cluster of one node is the same as a single node.
 func TestClusterOfOne(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range long.Rounds[uint64](t, 5, 1) {
 		if alone, one := Run(Draw(seed), Options{}), Run(DrawCluster(seed, 1), Options{}); alone.Hash != one.Hash {
 			t.Errorf("seed %d: hashes %x and %x", seed, alone.Hash, one.Hash)
 		}

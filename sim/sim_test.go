@@ -6,11 +6,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestSeeds runs each seed twice. Every invariant must hold, and both runs must have the same hash.
 func TestSeeds(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range long.Rounds[uint64](t, 60, 6) {
 		s := Draw(seed)
 		first, twin := Run(s, Options{}), Run(s, Options{})
 		if first.Violation != nil {
@@ -31,7 +33,7 @@ func TestRegressions(t *testing.T) {
 		if err != nil || len(found) == 0 {
 			t.Fatalf("%s: %d regressions: %v", pattern, len(found), err)
 		}
-		paths = append(paths, found...)
+		paths = append(paths, found[:long.Rounds(t, len(found), min(len(found), 4))]...)
 	}
 	for _, path := range paths {
 		r, err := LoadRegression(os.DirFS("."), path)

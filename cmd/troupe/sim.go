@@ -64,7 +64,7 @@ func newSim() *cobra.Command {
 	f.BoolVar(&s.messages, "messages", false, "with --trace: every message between actors, too")
 	f.BoolVar(&s.json, "json", false, "print the results of --seed, --seeds or --mutants as JSON")
 	f.StringVar(&s.html, "html", "", "draw the seed's timeline into this file")
-	f.BoolVar(&s.shrink, "shrink", false, "make a failing seed smaller and store it in sim/testdata, where go test ./sim runs it")
+	f.BoolVar(&s.shrink, "shrink", false, "make a failing seed smaller and store it in sim/testdata, where the long tests run it")
 	f.BoolVar(&s.mutants, "mutants", false, "plant bugs, one after the other, and see whether each is found")
 	f.BoolVar(&s.full, "full", false, "with --mutants: try all seeds from 0 on, rather than the known seed of each bug first")
 	f.StringVar(&s.mutant, "mutant", "", "with --mutants: only the one with this name")

@@ -3,12 +3,12 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 func TestRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes ten seconds and three nodes: run without -short")
-	}
+	long.Skip(t)
 	var out strings.Builder
 	if err := run(&out, ""); err != nil {
 		t.Fatalf("%v\n%s", err, &out)

@@ -8,12 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 func TestRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes ten seconds: run without -short")
-	}
+	long.Skip(t)
 	address := broker.Serve(t, nil)
 	client, err := kgo.NewClient(kgo.SeedBrokers(address))
 	if err != nil {

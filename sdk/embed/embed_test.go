@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // bill is an application: it reads orders in the group billing and writes a bill for each one,
@@ -271,10 +272,7 @@ func TestMisuse(t *testing.T) {
 
 // TestNothingIsLeft starts many brokers, one after the other. With TROUPE_FULL=1 they are 1,000.
 func TestNothingIsLeft(t *testing.T) {
-	brokers := 100
-	if os.Getenv("TROUPE_FULL") != "" {
-		brokers = 1000
-	}
+	brokers := long.Rounds(t, 1000, 100)
 	run := func() (first time.Duration) {
 		t.Run("one", func(t *testing.T) {
 			began := time.Now()

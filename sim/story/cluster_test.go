@@ -6,13 +6,14 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/sim"
 	"github.com/troupe-broker/troupe/sim/workload"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // runThreeNodes runs a scenario with three nodes and many seeds, twice each: one topic with three
 // replicas and min.insync.replicas of 2, an idempotent producer, and a consumer.
 func runThreeNodes(t *testing.T, faults ...sim.Fault) {
 	t.Helper()
-	for seed := range uint64(6) {
+	for seed := range long.Rounds[uint64](t, 6, 1) {
 		s := threeNodeScenario(seed, faults)
 		r, twin := sim.Run(s, sim.Options{}), sim.Run(s, sim.Options{})
 		switch {
@@ -76,6 +77,7 @@ func TestIsolatedFollowerDelaysProducersBriefly(t *testing.T) {
 // must not wait for the other for replica.lag.time.max.ms, which is longer here than the world
 // lasts.
 func TestTwoNodesCannotReachEachOther(t *testing.T) {
+	long.Skip(t)
 	for _, pair := range [][2]message.NodeID{{1, 2}, {1, 3}, {2, 3}} {
 		acked := func(faults ...sim.Fault) int {
 			s := threeNodeScenario(1, faults)

@@ -6,12 +6,13 @@ import (
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/sim"
 	"github.com/troupe-broker/troupe/sim/workload"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // runOneNode runs a scenario with many seeds: one topic, an idempotent producer, and a consumer.
 func runOneNode(t *testing.T, faults ...sim.Fault) {
 	t.Helper()
-	for seed := range uint64(12) {
+	for seed := range long.Rounds[uint64](t, 12, 2) {
 		s := oneNodeScenario(seed, faults)
 		if r := sim.Run(s, sim.Options{}); r.Violation != nil {
 			t.Errorf("seed %d: %v", seed, r.Violation)

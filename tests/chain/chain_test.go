@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 const (
@@ -61,6 +62,7 @@ func TestExactlyOnce(t *testing.T) {
 			t.Fatalf("TROUPE_CHAIN=%s is not a duration such as 5m", text)
 		}
 	} else {
+		long.Skip(t)
 		t.Log("running for 10 s; set TROUPE_CHAIN=5m or run tests/chain/run for longer")
 	}
 	c := newChain(t)

@@ -10,10 +10,12 @@ package exchange
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 const topic = "exchange"
@@ -43,7 +45,12 @@ var codecs = []string{"none", "gzip", "snappy", "lz4", "zstd"}
 
 // TestEveryDirection has each client write with each codec, and each client read everything.
 func TestEveryDirection(t *testing.T) {
-	clients := []client{newKcat(t), newConsole(t), troupe{}, franz{}}
+	clients := []client{newKcat(t), troupe{}, franz{}}
+	if long.Wanted() {
+		clients = slices.Insert(clients, 1, client(newConsole(t)))
+	} else {
+		t.Log("without Kafka's console clients: run with TROUPE_FULL=1 for all")
+	}
 	b := broker.New(t, t.TempDir())
 	b.Start()
 	b.CreateTopic(t, topic, 1, map[string]string{"max.message.bytes": messageBytesMax})

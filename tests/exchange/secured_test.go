@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -48,6 +49,7 @@ ssl.truststore.password=changeit
 // TestASecuredKafkaConfigurationWorksUnchanged starts a broker with the configuration of a secured
 // Kafka broker, and uses it with Kafka's tools and their usual settings.
 func TestASecuredKafkaConfigurationWorksUnchanged(t *testing.T) {
+	long.Skip(t)
 	tools := kafkaTools()
 	broker.Need(t, tools == "", "TROUPE_KAFKA_TOOLS must be the directory of Kafka's command-line tools")
 	_, err := exec.LookPath("keytool")

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/wire"
 )
 
@@ -22,11 +23,11 @@ import (
 // and on its own topic. The test logs a table like that in docs/faults.md. Variables choose how
 // much it does:
 //
-//	go test ./tests/faults                      the first fault of each group
-//	TROUPE_CI=1 …                               each short fault once, for seconds
+//	TROUPE_FULL=1 go test ./tests/faults        each short fault once, for seconds
 //	TROUPE_FAULTS=long …                        each fault once, at full length: tests/faults/run
 //	TROUPE_FAULTS_TABLE=FILE.json …             merges the table into a file, and writes FILE.md
 func TestCluster(t *testing.T) {
+	long.Skip(t)
 	all := &table{}
 	t.Run("processes", func(t *testing.T) {
 		newSuite(t, all, places(t, 3), nil).runAll(processFaults)
@@ -109,16 +110,13 @@ func newSuite(t *testing.T, all *table, at []broker.Place, w *wire.Wire) *suite 
 // runAll runs the faults. At the end it reads the topics of all of them again.
 func (h *suite) runAll(faults []fault) {
 	h.t.Helper()
-	long, ci := os.Getenv("TROUPE_FAULTS") == "long", os.Getenv("TROUPE_CI") != ""
+	atLength := os.Getenv("TROUPE_FAULTS") == "long"
 	for i, f := range faults {
 		h.t.Run(strings.ReplaceAll(f.name, " ", "-"), func(t *testing.T) {
-			switch {
-			case f.long && !long:
+			if f.long && !atLength {
 				t.Skip("run tests/faults/run for this fault")
-			case i > 0 && !long && !ci:
-				t.Skip("run with TROUPE_CI=1 for this fault, or tests/faults/run for all")
 			}
-			h.run(t, f, fmt.Sprintf("fault-%d", i), long)
+			h.run(t, f, fmt.Sprintf("fault-%d", i), atLength)
 		})
 		if h.t.Failed() {
 			// The next faults would only report the same failure.

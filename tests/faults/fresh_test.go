@@ -10,6 +10,8 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestConsumerOfNewTopic starts a consumer on a new topic and produces during its first fetches.
@@ -29,7 +31,7 @@ func TestConsumerOfNewTopic(t *testing.T) {
 			}
 		})
 	}
-	for round := range rounds(t, 600, 60) {
+	for round := range long.Rounds(t, 600, 60) {
 		numbers <- round
 	}
 	close(numbers)

@@ -11,10 +11,12 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // While the disk is full, NATS clients get an error for each message and can read the stream.
 func TestFullDiskWithNATS(t *testing.T) {
+	long.Skip(t)
 	disk := smallDisk(t, 24<<20)
 	b := broker.NewCluster(t, []broker.Place{{Data: filepath.Join(disk, "data"), NATS: true}}, "min.insync.replicas=1").Nodes[0]
 	conn, err := nats.Connect(b.NATS)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 const (
@@ -26,7 +27,7 @@ func TestKillUnderLoad(t *testing.T) {
 	b.CreateTopic(t, killTopic, killPartitions, nil)
 	load := startLoad(t, b)
 	slowest := time.Duration(0)
-	n := rounds(t, 50, 4)
+	n := long.Rounds(t, 50, 4)
 	for range n {
 		before := load.count()
 		time.Sleep(time.Duration(200+rand.IntN(400)) * time.Millisecond)

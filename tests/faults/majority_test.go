@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -57,6 +58,7 @@ func threeNodes(t *testing.T) *broker.Cluster {
 }
 
 func TestAMissingMajorityIsReportedAndReturnsWithoutTheFirstNode(t *testing.T) {
+	long.Skip(t)
 	c := threeNodes(t)
 	one, two, three := c.Node(1), c.Node(2), c.Node(3)
 	for _, b := range []*broker.Broker{two, three} {

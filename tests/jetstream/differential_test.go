@@ -19,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // startReference starts a NATS server with JetStream in this process.
@@ -236,7 +237,7 @@ func acknowledge(ctx context.Context, c *client) string {
 func TestStreamsAnswerLikeJetStream(t *testing.T) {
 	t.Parallel()
 	servers := []*client{connect(t, startReference(t)), connect(t, startTroupe(t))}
-	for seed := range uint64(30) {
+	for seed := range long.Rounds[uint64](t, 30, 3) {
 		r := rand.New(rand.NewPCG(seed, 14))
 		config := jetstream.StreamConfig{Name: fmt.Sprint("S", seed), Subjects: []string{"s.*"}, AllowAtomicPublish: seed%10 != 9, AllowRollup: true, MaxMsgsPerSubject: []int64{-1, 1, 3}[r.IntN(3)], MaxMsgs: []int64{-1, -1, 10}[r.IntN(3)],
 			Discard: []jetstream.DiscardPolicy{jetstream.DiscardOld, jetstream.DiscardNew}[r.IntN(2)], Retention: []jetstream.RetentionPolicy{jetstream.LimitsPolicy, jetstream.LimitsPolicy, jetstream.WorkQueuePolicy}[r.IntN(3)]}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // drawFastBatch draws the messages of a fast batch and how each is numbered. In most batches, one
@@ -101,7 +103,7 @@ func TestFastBatches(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for seed := range uint64(200) {
+	for seed := range long.Rounds[uint64](t, 200, 20) {
 		var got [2][]string
 		for i, c := range servers {
 			gaps, all, numbers := drawFastBatch(rand.New(rand.NewPCG(seed, 0)))

@@ -12,9 +12,19 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
-var configRounds = flag.Uint64("configs", 300, "how many random configurations of each kind are tried, and a tenth as many series of requests")
+var configsFlag = flag.Uint64("configs", 0, "how many random configurations of each kind are tried, and a tenth as many series of requests")
+
+// configRounds returns the value of -configs, or its default.
+func configRounds(t *testing.T) uint64 {
+	if *configsFlag > 0 {
+		return *configsFlag
+	}
+	return long.Rounds[uint64](t, 300, 40)
+}
 
 // fields are the values that the fields of a request can have, as JSON. A value may go on with
 // more fields. Values are left out to which Troupe answers otherwise on purpose.
@@ -168,7 +178,7 @@ func TestRandomStreamConfigurations(t *testing.T) {
 	t.Parallel()
 	servers := []*client{connect(t, startReference(t)), connect(t, startTroupe(t))}
 	bothAccept(t, servers, "", "STREAM.CREATE.M", `{"name":"M","subjects":["m"],"max_msg_size":3,"allow_direct":true}`)
-	for seed := range *configRounds {
+	for seed := range configRounds(t) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		first := streamFields.draw(r, 3)
 		second := []string{"", first}[r.IntN(2)] + streamFields.draw(r, 2)
@@ -189,7 +199,7 @@ func TestRandomConsumerConfigurations(t *testing.T) {
 	servers := []*client{connect(t, startReference(t)), connect(t, startTroupe(t))}
 	for i, stream := range []string{"", `,"retention":"workqueue"`, `,"consumer_limits":{"max_ack_pending":3,"inactive_threshold":60000000000}`} {
 		bothAccept(t, servers, "", "STREAM.CREATE.S", `{"name":"S","subjects":["s.>"]`+stream+"}")
-		for seed := range *configRounds {
+		for seed := range configRounds(t) {
 			r := rand.New(rand.NewPCG(seed, uint64(i)))
 			durable := []string{"", `"durable_name":"k", `}[r.IntN(2)]
 			request := func(config string) string {

@@ -136,7 +136,7 @@ func object(drawn string) string { return "{" + strings.TrimPrefix(drawn, ",") +
 func TestRandomRequests(t *testing.T) {
 	t.Parallel()
 	servers := []*client{connect(t, startReference(t)), connect(t, startTroupe(t))}
-	for seed := range *configRounds / 10 {
+	for seed := range configRounds(t) / 10 {
 		r := rand.New(rand.NewPCG(seed, 2))
 		stream, consumer := streamKinds.draw(r, 3), starts.draw(r, 2)
 		for _, c := range servers {

@@ -127,7 +127,7 @@ func TestRandomRetention(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	servers := []*client{connect(t, startReference(t)), connect(t, startTroupe(t))}
-	for seed := range *configRounds / 20 {
+	for seed := range configRounds(t) / 20 {
 		r := rand.New(rand.NewPCG(seed, 3))
 		history := []string{"limits", "interest", "workqueue"}[seed%3]
 		retention, filters := history, map[string]string{}

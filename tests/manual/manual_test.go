@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 func TestMain(m *testing.M) { broker.Main(m) }
@@ -41,6 +42,9 @@ func TestDocumentedCommands(t *testing.T) {
 		}
 		ran++
 		t.Run(filepath.Base(page), func(t *testing.T) {
+			if page != "../../README.md" {
+				long.Skip(t)
+			}
 			t.Parallel()
 			runCommands(t, commands)
 		})

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // electSecond crashes node 1, and elects node 2, which has not followed it.
@@ -30,6 +31,7 @@ func (c *cluster) electSecond() {
 // TestPositionsMoveBackWhenAnEarlierHistoryReturns has a group and a work queue's consumer take
 // positions in node 1's history. Then node 2's longer and older history wins.
 func TestPositionsMoveBackWhenAnEarlierHistoryReturns(t *testing.T) {
+	long.Skip(t)
 	c := newCluster(t, "offsets.topic.num.partitions=1")
 	c.awaitInSync()
 	conn, err := nats.Connect(c.Node(3).NATS, nats.IgnoreDiscoveredServers())

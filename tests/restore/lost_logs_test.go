@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 const lostLog = "log has lost committed records"
@@ -83,6 +84,7 @@ func TestReplicaWithLostFilesCatchesUp(t *testing.T) {
 }
 
 func TestEmptiedReplicaWaitsForAFullerOne(t *testing.T) {
+	long.Skip(t)
 	c := newPair(t)
 	c.troupe("topic", "alter", "pair", "--config", "unclean.leader.election.enable=true", "-b", c.Node(3).Addr)
 	client := c.NewClient(t)
@@ -105,6 +107,7 @@ func TestEmptiedReplicaWaitsForAFullerOne(t *testing.T) {
 }
 
 func TestOnlyReplicaWithLostFilesWaitsForAnOperator(t *testing.T) {
+	long.Skip(t)
 	c := newPair(t)
 	c.troupe("partition", "move", "pair/0", "--to", "2", "--wait", "-b", c.Node(3).Addr)
 	c.write(c.NewClient(t), "lost", 10)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // electUnclean repeats the election until a replica can lead.
@@ -26,6 +27,7 @@ func (c *cluster) wantPair(n int) {
 }
 
 func TestFilesThatWerePutBackNeedAnElection(t *testing.T) {
+	long.Skip(t)
 	c := newPair(t)
 	c.troupe("partition", "move", "pair/0", "--to", "2", "--wait", "-b", c.Node(3).Addr)
 	c.write(c.NewClient(t), "kept", 10)
@@ -44,6 +46,7 @@ func TestFilesThatWerePutBackNeedAnElection(t *testing.T) {
 }
 
 func TestLostOnlyReplicaIsReplacedByAnEmptyNode(t *testing.T) {
+	long.Skip(t)
 	c := newPair(t)
 	c.troupe("partition", "move", "pair/0", "--to", "2", "--wait", "-b", c.Node(3).Addr)
 	c.write(c.NewClient(t), "lost", 10)
@@ -56,6 +59,7 @@ func TestLostOnlyReplicaIsReplacedByAnEmptyNode(t *testing.T) {
 }
 
 func TestNodeThatStartedEmptyIsElectedLast(t *testing.T) {
+	long.Skip(t)
 	c := newPair(t)
 	client := c.NewClient(t)
 	c.write(client, "both", 10)

@@ -25,6 +25,7 @@ import (
 	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 func TestMain(m *testing.M) { broker.Main(m) }
@@ -203,6 +204,7 @@ func TestOlderCopyOfTheLastLeaderCatchesUp(t *testing.T) {
 // TestOlderCopyWithoutStampsCatchesUp holds the cluster below the level of stamps. The leader of
 // the quorum still knows what the node has acknowledged.
 func TestOlderCopyWithoutStampsCatchesUp(t *testing.T) {
+	long.Skip(t)
 	c := newCluster(t, "feature.level.hold=2")
 	c.produce()
 	leader, _, err := c.Quorum(t.Context(), c.NewClient(t))
@@ -224,6 +226,7 @@ func TestOlderCopyWithoutStampsCatchesUp(t *testing.T) {
 }
 
 func TestOlderCopiesOfAMajorityWaitForARecovery(t *testing.T) {
+	long.Skip(t)
 	c := newCluster(t)
 	second, third := c.backUpMajority()
 	c.Node(2).Kill()
@@ -305,6 +308,7 @@ func TestRecoveryFromOneSurvivor(t *testing.T) {
 // TestRecoveryOnABackupWithASurvivorElsewhere starts the survivor first. It knows that the
 // recovered directory is an older copy.
 func TestRecoveryOnABackupWithASurvivorElsewhere(t *testing.T) {
+	long.Skip(t)
 	c := newCluster(t)
 	second, _ := c.backUpMajority()
 	c.stop(2, 3, 1)
@@ -326,6 +330,7 @@ func TestRecoveryOnABackupWithASurvivorElsewhere(t *testing.T) {
 
 // TestDivergedNodeKeepsItsRecords restores a majority while the only witness is down.
 func TestDivergedNodeKeepsItsRecords(t *testing.T) {
+	long.Skip(t)
 	c := newCluster(t)
 	second, third := c.backUpMajority()
 	c.stop(1, 2, 3)
@@ -354,6 +359,7 @@ func TestDivergedNodeKeepsItsRecords(t *testing.T) {
 // TestRecoveryFromAStaleNodeSetsRecordsAside has node 2 return without high watermarks, as after a
 // crash right after the write.
 func TestRecoveryFromAStaleNodeSetsRecordsAside(t *testing.T) {
+	long.Skip(t)
 	c := newCluster(t)
 	c.produce()
 	c.stop(3)
@@ -394,6 +400,7 @@ func TestRecoveryFromAStaleNodeSetsRecordsAside(t *testing.T) {
 // TestReturningNodeKeepsWhatARecoveryLacks recovers from a backup. Node 3 then returns with a
 // topic, a partition and a replica that the backup does not know.
 func TestReturningNodeKeepsWhatARecoveryLacks(t *testing.T) {
+	long.Skip(t)
 	c := newCluster(t)
 	at := []string{"-b", c.Node(1).Addr}
 	run := func(args ...string) string { return c.troupe(append(args, at...)...) }
@@ -448,6 +455,7 @@ func TestReturningNodeKeepsWhatARecoveryLacks(t *testing.T) {
 // TestAMajorityServesAfterAPowerCut has only one replica in sync for acknowledgements, as by
 // default. The nodes that return have synced all that was acknowledged.
 func TestAMajorityServesAfterAPowerCut(t *testing.T) {
+	long.Skip(t)
 	c := newCluster(t, "min.insync.replicas=1")
 	c.produce()
 	for _, b := range c.Nodes {

@@ -15,9 +15,11 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 func TestRevertedRetentionSetsTheLogAside(t *testing.T) {
+	long.Skip(t)
 	c := newCluster(t, "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=100")
 	run := func(args ...string) string { return c.troupe(append(args, "-b", c.Node(1).Addr)...) }
 	run("topic", "create", "pair", "--partitions", "1", "--replicas", "1", "--config", "retention.ms=1")
@@ -55,6 +57,7 @@ func TestRevertedRetentionSetsTheLogAside(t *testing.T) {
 // TestAReplicaThatMissedATombstoneStartsOver has node 1 return to a leader that has never had the
 // tombstone: node 3 has copied the compacted log, a batch at a time.
 func TestAReplicaThatMissedATombstoneStartsOver(t *testing.T) {
+	long.Skip(t)
 	c := newPair(t, "log.cleaner.backoff.ms=20", "replica.fetch.max.bytes=100")
 	run := func(args ...string) string { return c.troupe(append(args, "-b", c.Node(3).Addr)...) }
 	run("topic", "alter", "pair", "--config", "cleanup.policy=compact", "--config", "segment.ms=1",

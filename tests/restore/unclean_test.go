@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // newPair returns a cluster whose topic pair has replicas on nodes 2 and 1, and needs only one.
@@ -84,6 +85,7 @@ func (c *cluster) recoverStale() {
 
 // afterEachLoss runs a test with both ways in which node 1 continues without node 2's records.
 func afterEachLoss(t *testing.T, test func(t *testing.T, lose func(*cluster))) {
+	long.Skip(t)
 	t.Parallel()
 	t.Run("election", func(t *testing.T) { test(t, (*cluster).electStale) })
 	t.Run("recovery", func(t *testing.T) { test(t, (*cluster).recoverStale) })
@@ -152,6 +154,7 @@ func testLostTail(t *testing.T, lose func(*cluster)) {
 
 // TestSavedHighWatermarksSetRecordsAside holds the cluster at a level that records no elections.
 func TestSavedHighWatermarksSetRecordsAside(t *testing.T) {
+	long.Skip(t)
 	c := newPair(t, "feature.level.hold=2")
 	client := c.NewClient(t)
 	c.write(client, "kept", 10)
@@ -170,6 +173,7 @@ func TestSavedHighWatermarksSetRecordsAside(t *testing.T) {
 // TestAReplicaThatMovedAfterAnUncleanElectionIsSetAside moves the partition off node 2, which has
 // missed the election. Node 1 has won it, and sets nothing aside when it is left too.
 func TestAReplicaThatMovedAfterAnUncleanElectionIsSetAside(t *testing.T) {
+	long.Skip(t)
 	t.Parallel()
 	for name, signal := range map[string]syscall.Signal{"crashed": syscall.SIGKILL, "frozen": syscall.SIGSTOP} {
 		t.Run(name, func(t *testing.T) {
@@ -253,6 +257,7 @@ func testLostMarkers(t *testing.T, lose func(*cluster)) {
 }
 
 func TestUncleanElectionMovesJetStreamConsumersBack(t *testing.T) {
+	long.Skip(t)
 	c := newCluster(t)
 	c.awaitInSync()
 	conn, err := nats.Connect(c.Node(3).NATS, nats.IgnoreDiscoveredServers())
@@ -341,6 +346,7 @@ func testCopiesAfterLoss(t *testing.T, lose func(*cluster)) {
 }
 
 func TestThePlanNamesALogThatWasMovedAway(t *testing.T) {
+	long.Skip(t)
 	c := newPair(t)
 	c.write(c.NewClient(t), "kept", 10)
 	c.stop(1)

@@ -6,11 +6,14 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestAccountTotals checks that each node knows the totals of all streams, also of those that
 // others lead.
 func TestAccountTotals(t *testing.T) {
+	long.Skip(t)
 	c := startCluster(t)
 	ctx, done := context.WithTimeout(t.Context(), recovery)
 	defer done()

@@ -7,11 +7,14 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestStreamIsReachable checks that a client can publish as soon as it has created a stream, which
 // most often is on another node.
 func TestStreamIsReachable(t *testing.T) {
+	long.Skip(t)
 	c := startCluster(t)
 	ctx, done := context.WithTimeout(t.Context(), recovery)
 	defer done()

@@ -12,6 +12,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestFloodDoesNotDelayNodes checks that NATS clients cannot slow down the traffic between nodes. A
@@ -22,6 +24,7 @@ import (
 // the flood shared a connection or a queue with the nodes, what waits there would grow, and a
 // record would soon take seconds.
 func TestFloodDoesNotDelayNodes(t *testing.T) {
+	long.Skip(t)
 	c := startCluster(t)
 	kafka := c.NewClient(t, kgo.DefaultProduceTopic("payments"))
 	if _, err := kadm.NewClient(kafka).CreateTopic(t.Context(), 1, 3, nil, "payments"); err != nil {

@@ -7,11 +7,14 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestUpdateChangesReplicas gives a stream more replicas and fewer again. In between it survives
 // the loss of its first leader.
 func TestUpdateChangesReplicas(t *testing.T) {
+	long.Skip(t)
 	c := startCluster(t)
 	config := jetstream.StreamConfig{Name: topic}
 	must(c.jetStream(t, 1).CreateStream(t.Context(), config))

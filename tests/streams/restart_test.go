@@ -5,11 +5,14 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestRestartedNodeIsConnected checks that a client reaches those of a node that was killed and
 // started again, where it listens at another port for the other nodes.
 func TestRestartedNodeIsConnected(t *testing.T) {
+	long.Skip(t)
 	c := startCluster(t)
 	for i, b := range c.Nodes {
 		b.Kill()

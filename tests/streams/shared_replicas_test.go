@@ -7,11 +7,14 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestUpdateKeepsOtherReplicas checks that an update takes replicas from a Kafka client's topic
 // only if it has a number, and only from the partition that it names.
 func TestUpdateKeepsOtherReplicas(t *testing.T) {
+	long.Skip(t)
 	c := startCluster(t)
 	js := c.jetStream(t, 1)
 	admin := kadm.NewClient(c.NewClient(t))

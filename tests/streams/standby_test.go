@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestLeaderWithoutListener checks that a stream works on nodes without nats.listener: after a move
 // there, and after a failover between them.
 func TestLeaderWithoutListener(t *testing.T) {
+	long.Skip(t)
 	c := &cluster{Cluster: broker.NewCluster(t, []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir(), NATS: true}, {Data: t.TempDir()}},
 		"min.insync.replicas=1")}
 	js := c.jetStream(t, 2)

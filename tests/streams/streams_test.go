@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 const (
@@ -57,6 +58,7 @@ func TestMain(m *testing.M) { broker.Main(m) }
 // TestLeaderKilled uses the Go clients. With TROUPE_STREAMS_CLIENTS, the folder in which the script
 // run installs the other libraries, it uses all four.
 func TestLeaderKilled(t *testing.T) {
+	long.Skip(t)
 	c := startCluster(t)
 	kafka := c.NewClient(t, kgo.DefaultProduceTopic(topic), kgo.RecordRetries(1<<30), kgo.AllowIdempotentProduceCancellation())
 	clients := []client{natsClient(c.urls), kafkaClient(kafka, func() []*kgo.Record { return c.ReadAll(t, topic, 1) })}

@@ -7,11 +7,14 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestManyUnackedMessages has more unacknowledged messages than one record can list. Their consumer
 // confirms acknowledgements, and a new leader knows all of them.
 func TestManyUnackedMessages(t *testing.T) {
+	long.Skip(t)
 	const messages, acked = 30_000, 10
 	c := startCluster(t, "message.max.bytes=50000")
 	ctx, done := context.WithTimeout(t.Context(), 2*time.Minute)
