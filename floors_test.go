@@ -48,7 +48,7 @@ var layers = []layer{
 	{name: "actors", packages: []string{"actors/*"},
 		allowed:   []string{"persistence/.*", "actors/message", "actors/message/.*", "actors/stage", "own state machines", "actors/broker/image"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
-	{name: "formats", packages: []string{"sdk/keystore", "sdk/jaas", "sdk/properties"}, forbidden: environment},
+	{name: "formats", packages: []string{"sdk/keystore", "sdk/jaas", "sdk/properties", "sdk/saslprep"}, forbidden: environment},
 	{name: "TLS of clients", packages: []string{"sdk/ssl"}, allowed: []string{"sdk/keystore"}},
 	{name: "transport", packages: []string{"transport/*"},
 		allowed: []string{"sdk/keystore", storedValues, "persistence/(vfs|snapshot|bufpool)", "actors/message", "actors/message/.*",
