@@ -85,7 +85,10 @@ func TestPositionsMoveBackWhenAnEarlierHistoryReturns(t *testing.T) {
 	c.electSecond()
 
 	c.eventually("the offset fetched", func() bool {
-		got, err := admin.FetchOffsets(c.context(), "group")
+		// A client that cannot dial its cached coordinator does not look for another one.
+		client := c.NewClient(t)
+		defer client.Close()
+		got, err := kadm.NewClient(client).FetchOffsets(c.context(), "group")
 		if at, _ := got.Lookup("pair", 0); err == nil && at.At != 2 {
 			t.Errorf("the group is at %d, want 2", at.At)
 		}
