@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/offsets"
 )
 
 // letterFilter selects dead letters. Times are milliseconds since 1970, and 0 is no limit.
@@ -84,21 +86,22 @@ func (p redrivePlace) metadata() string {
 }
 
 // fetchOffsets returns the committed offsets of a group.
-func (r *redrive) fetchOffsets(ctx context.Context, group string) (offsets kadm.OffsetResponses, err error) {
+func (r *redrive) fetchOffsets(ctx context.Context, group string) (committed kadm.OffsetResponses, err error) {
 	err = r.client.persist(ctx, func(ctx context.Context) (err error) {
 		if group == r.name() {
 			ctx = kadm.RequireStable(ctx)
 		}
-		offsets, err = r.admin.FetchOffsets(ctx, group)
+		committed, err = r.admin.FetchOffsets(ctx, group)
+		offsets.RefreshCoordinator(ctx, r.client.producer, group, err)
 		if errors.Is(err, kerr.GroupIDNotFound) {
 			return nil
 		}
-		return withRemedy(cmp.Or(err, offsets.Error()))
+		return withRemedy(cmp.Or(err, committed.Error()))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("group %s: %w", group, err)
 	}
-	return offsets, nil
+	return committed, nil
 }
 
 // loadPlace returns the stored place of a partition.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -293,9 +294,14 @@ func (p *txnProducer) commit(caller context.Context) error {
 // commit if the transaction is still open. The records were acknowledged, so the coordinator's
 // state is not that of an earlier transaction.
 func (p *txnProducer) outcome(ctx context.Context) (committed bool, unknown error) {
+	// For DescribeTransactions, franz-go would keep a cached coordinator that it cannot dial.
+	coordinator := kadm.NewClient(p.client.producer).FindTxnCoordinators(ctx, p.id)[p.id]
+	if coordinator.Err != nil {
+		return false, coordinator.Err
+	}
 	describe := kmsg.NewPtrDescribeTransactionsRequest()
 	describe.TransactionalIDs = []string{p.id}
-	described, err := describe.RequestWith(ctx, p.client.producer)
+	described, err := describe.RequestWith(ctx, p.client.producer.Broker(int(coordinator.NodeID)))
 	if err != nil || len(described.TransactionStates) != 1 {
 		return false, cmp.Or(err, error(kerr.UnknownServerError))
 	}

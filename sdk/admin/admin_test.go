@@ -165,3 +165,30 @@ func TestLagAndReset(t *testing.T) {
 		return nil
 	})
 }
+
+// Both clients have cached the coordinator before it is killed.
+func TestGroupOutlastsItsCoordinator(t *testing.T) {
+	t.Parallel()
+	ctx, cluster := t.Context(), embed.Start(t, embed.Nodes(3))
+	cluster.CreateTopic("orders", 1)
+	client := connect(t, cluster.Addrs()...)
+	var group *admin.Group
+	describe := func() (err error) {
+		group, err = client.DescribeGroup(ctx, "billing")
+		return err
+	}
+	eventually(t, func() error {
+		_, err := client.ResetGroup(ctx, "billing", admin.ResetTarget{Topic: "orders", To: admin.AtStart()})
+		return err
+	})
+	eventually(t, describe)
+	cluster.AwaitGroup("billing")
+
+	dead := group.Coordinator
+	cluster.Kill(int(dead))
+	eventually(t, describe)
+	if group.Coordinator == dead {
+		t.Errorf("the coordinator is still node %d", dead)
+	}
+	cluster.AwaitGroup("billing")
+}

@@ -39,7 +39,7 @@ type Member struct {
 // DescribeGroup returns a group of either protocol with its members, and its lag in records in each
 // partition that is assigned or has a committed offset. A missing group is [ErrUnknownGroup].
 func (c *Client) DescribeGroup(ctx context.Context, name string) (*Group, error) {
-	s, err := findGroup(ctx, c.kadm, name)
+	s, err := c.findGroup(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
@@ -62,8 +62,12 @@ func (c *Client) DescribeGroup(ctx context.Context, name string) (*Group, error)
 
 // findGroup describes a group and its members, of either protocol. It returns ErrUnknownGroup if
 // there is no such group.
-func findGroup(ctx context.Context, a *kadm.Client, name string) (Group, error) {
+func (c *Client) findGroup(ctx context.Context, name string) (Group, error) {
+	a := c.kadm
 	classic, err := a.DescribeGroups(ctx, name)
+	if offsets.RefreshCoordinator(ctx, c.kafka, name, err) {
+		classic, err = a.DescribeGroups(ctx, name)
+	}
 	if err != nil {
 		return Group{}, err
 	}

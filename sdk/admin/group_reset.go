@@ -60,7 +60,7 @@ type Reset struct {
 // PlanReset returns what [Client.ResetGroup] would commit, in the order of the targets. It changes
 // nothing. A group with members is [ErrGroupHasMembers].
 func (c *Client) PlanReset(ctx context.Context, group string, targets ...ResetTarget) ([]Reset, error) {
-	if err := validateReset(findGroup(ctx, c.kadm, group)); err != nil {
+	if err := validateReset(c.findGroup(ctx, group)); err != nil {
 		return nil, err
 	}
 	var all []Reset

@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/offsets"
 )
 
 const (
@@ -296,6 +298,7 @@ func (c *Client) AwaitGroup(group string) {
 			described := lags[group]
 			err = errors.Join(err, described.Error())
 			if err != nil {
+				offsets.RefreshCoordinator(ctx, client, group, err)
 				return false, err
 			}
 			lag, err := lagOf(&described)

@@ -1,5 +1,5 @@
 // Package offsets finds the offsets of places in a topic, such as its start or a time. It serves
-// package admin and the commands, and is no public API.
+// the SDK's packages and the commands, and is no public API.
 package offsets
 
 import (
