@@ -138,7 +138,9 @@ func testLostTail(t *testing.T, lose func(*cluster)) {
 		var got kadm.OffsetResponses
 		c.eventually("offsets fetched", func() bool {
 			var err error
-			got, err = kadm.NewClient(client).FetchOffsets(c.context(), group)
+			fresh := c.NewClient(t) // it has cached no coordinator that is down
+			defer fresh.Close()
+			got, err = kadm.NewClient(fresh).FetchOffsets(c.context(), group)
 			return err == nil
 		})
 		if at, _ := got.Lookup("pair", 0); at.At != want {
