@@ -63,10 +63,9 @@ func (c *Client) DescribeGroup(ctx context.Context, name string) (*Group, error)
 // findGroup describes a group and its members, of either protocol. It returns ErrUnknownGroup if
 // there is no such group.
 func (c *Client) findGroup(ctx context.Context, name string) (Group, error) {
-	a := c.kadm
-	classic, err := a.DescribeGroups(ctx, name)
+	classic, err := c.kadm.DescribeGroups(ctx, name)
 	if offsets.RefreshCoordinator(ctx, c.kafka, name, err) {
-		classic, err = a.DescribeGroups(ctx, name)
+		classic, err = c.kadm.DescribeGroups(ctx, name)
 	}
 	if err != nil {
 		return Group{}, err
@@ -77,7 +76,8 @@ func (c *Client) findGroup(ctx context.Context, name string) (Group, error) {
 	}
 	// The older API does not find groups of KIP-848's protocol. A broker without the newer API has
 	// no such groups.
-	if consumers, err := a.DescribeConsumerGroups(ctx, name); err == nil && consumers[name].Err == nil && !dead(consumers[name].State) {
+	consumers, newerErr := c.kadm.DescribeConsumerGroups(ctx, name)
+	if newerErr == nil && consumers[name].Err == nil && !dead(consumers[name].State) {
 		return consumerGroup(consumers[name]), nil
 	}
 	return s, err
