@@ -122,7 +122,8 @@ func (p *Parts) newStream(l setting.Layers) func(message.PartitionID) func() sta
 		if p.BeforeStream != nil {
 			p.BeforeStream()
 		}
-		return jetstream.New(jetstream.Options{ID: id, IndexBlock: p.IndexBlock, PartSequences: p.PartSequences, SubjectBytes: int(l.Number("nats.subjects.memory.bytes"))})
+		return jetstream.New(jetstream.Options{ID: id, IndexBlock: p.IndexBlock, PartSequences: p.PartSequences,
+			SubjectBytes: int(l.Number("nats.subjects.memory.bytes"))})
 	}
 }
 

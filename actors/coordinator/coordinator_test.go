@@ -73,7 +73,8 @@ func (p testPartition) Receive(c stage.Context) {
 }
 
 func (p testPartition) show(c stage.Context) {
-	c.Publish(&testView{bytes: bytes.Clone(p.bytes), b: logview.Bounds{HighWatermark: p.high, LogEnd: p.end, Leader: 1, LeaderEpoch: p.epoch, IsLeader: true, Resigned: p.resigned}})
+	c.Publish(&testView{bytes: bytes.Clone(p.bytes), b: logview.Bounds{HighWatermark: p.high, LogEnd: p.end, Leader: 1,
+		LeaderEpoch: p.epoch, IsLeader: true, Resigned: p.resigned}})
 }
 
 func (p testPartition) append(c stage.Context, m *message.Append) {

@@ -96,7 +96,8 @@ func benchmarkRound(b *testing.B, dir string, partitions, size int) {
 			if _, err := f.WriteAt(batch, at%(64<<20)); err != nil {
 				b.Fatal(err)
 			}
-			fake.deliver(message.PartitionAt(1, id(i)), &message.Commit{Partition: id(i), Incarnation: 1, BaseOffset: at, LogEnd: at + 1, Batch: batch, Files: []logsync.Syncer{f}})
+			fake.deliver(message.PartitionAt(1, id(i)), &message.Commit{Partition: id(i), Incarnation: 1, BaseOffset: at,
+				LogEnd: at + 1, Batch: batch, Files: []logsync.Syncer{f}})
 		}
 		at += int64(size)
 		for len(fake.Inbox)+len(fake.Work) > 0 {

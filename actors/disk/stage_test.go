@@ -57,7 +57,8 @@ func (n *node) startPartition(i int) {
 
 // commit appends a batch of this size to a partition and commits it.
 func (n *node) commit(i int, size int) {
-	n.send(i, &message.Commit{BaseOffset: n.ends[id(i)], LogEnd: n.ends[id(i)] + 1, Batch: makeBatch(n.ends[id(i)], 1, size, 1), Files: []logsync.Syncer{n.logs[id(i)]}})
+	n.send(i, &message.Commit{BaseOffset: n.ends[id(i)], LogEnd: n.ends[id(i)] + 1, Batch: makeBatch(n.ends[id(i)], 1, size, 1),
+		Files: []logsync.Syncer{n.logs[id(i)]}})
 	n.ends[id(i)]++
 }
 
@@ -180,7 +181,8 @@ func TestFullDiskAtDirectSyncFailsOnePartition(t *testing.T) {
 	n.send(0, &message.Commit{LogEnd: 1, Batch: makeBatch(0, 1, 20_000, 1), Files: []logsync.Syncer{n.logs[id(0)]}})
 	n.run(time.Second)
 	n.want(0) // this incarnation has failed
-	n.stage.Send(message.DiskAt(1), &message.Commit{Partition: id(0), Incarnation: 2, LogEnd: 1, Batch: makeBatch(0, 1, 20_000, 1), Files: []logsync.Syncer{n.logs[id(0)]}})
+	n.stage.Send(message.DiskAt(1), &message.Commit{Partition: id(0), Incarnation: 2, LogEnd: 1, Batch: makeBatch(0, 1, 20_000, 1),
+		Files: []logsync.Syncer{n.logs[id(0)]}})
 	n.run(time.Second)
 	n.want(0, "synced 1")
 }

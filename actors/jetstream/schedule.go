@@ -48,7 +48,8 @@ func (s *Stream) publishFor(c stage.Context, plan, from *Record) {
 	if !ok {
 		return
 	}
-	p := publish{key: key, Record: Record{Subject: target, Time: c.Now().UnixMilli(), Data: from.Data, Headers: content.ScheduledHeaders(plan.Headers, from.Headers, plan.Subject, c.Now())}}
+	p := publish{key: key, Record: Record{Subject: target, Time: c.Now().UnixMilli(), Data: from.Data,
+		Headers: content.ScheduledHeaders(plan.Headers, from.Headers, plan.Subject, c.Now())}}
 	s.writer.enqueue(p)
 	s.flush(c)
 }

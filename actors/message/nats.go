@@ -57,8 +57,8 @@ type AwaitNATS struct {
 // SubscribedNATS reports that a client has subscribed to the subject of an AwaitNATS.
 type SubscribedNATS struct{ Subject string }
 
-// NATSRulesChanged tells the actors with subscriptions that NATSInterest may withhold other
-// deliveries than before.
+// NATSRulesChanged reports a change of the access rules to the actors with subscriptions.
+// NATSInterest may then withhold other deliveries.
 type NATSRulesChanged struct{}
 
 // ReceivedNATS has messages for the actor's subscriptions, in order. Its bytes belong to the

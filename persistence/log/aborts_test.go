@@ -146,7 +146,8 @@ func covering(all []logview.AbortedTxn, b record.Batch) (logview.AbortedTxn, boo
 // FuzzAborts: the entries read from an index of aborted transactions ascend, and are encoded to the
 // same bytes.
 func FuzzAborts(f *testing.F) {
-	good, _ := encodeAborts([]logview.AbortedTxn{{ProducerID: 1, FirstOffset: 2, LastOffset: 5, LastStableOffset: 6}, {ProducerID: 7, FirstOffset: 3, LastOffset: 9, LastStableOffset: 3}})
+	good, _ := encodeAborts([]logview.AbortedTxn{{ProducerID: 1, FirstOffset: 2, LastOffset: 5, LastStableOffset: 6},
+		{ProducerID: 7, FirstOffset: 3, LastOffset: 9, LastStableOffset: 3}})
 	f.Add(good)
 	f.Add(good[:60])
 	f.Add([]byte{})

@@ -127,7 +127,8 @@ func (l *Log) StartCompaction(o CompactionOptions) (*Compaction, error) {
 	if l.broken != nil {
 		return nil, l.broken
 	}
-	c := &Compaction{dir: l.dir, view: l.view(logview.Bounds{}), rules: l.layout.rules, maxSegmentBytes: l.config.SegmentBytes, options: o, firstDirty: max(l.compaction.firstDirty, l.start), state: l.compaction, lastEpoch: anyEpoch}
+	c := &Compaction{dir: l.dir, view: l.view(logview.Bounds{}), rules: l.layout.rules, maxSegmentBytes: l.config.SegmentBytes,
+		options: o, firstDirty: max(l.compaction.firstDirty, l.start), state: l.compaction, lastEpoch: anyEpoch}
 	c.rules.gaps = true
 	c.dirtyProducers = map[int64]producerBatches{}
 	c.openTxns = map[int64]bool{}

@@ -85,7 +85,8 @@ func (d *diary) append(b *record.Builder) record.Batch {
 }
 
 func (d *diary) options() CompactionOptions {
-	o := CompactionOptions{End: math.MaxInt64, DedupeBufferBytes: 1 << 20, Producers: map[int64]logview.ProducerOffsets{}, DeleteRetention: time.Hour, Now: epoch0}
+	o := CompactionOptions{End: math.MaxInt64, DedupeBufferBytes: 1 << 20, Producers: map[int64]logview.ProducerOffsets{},
+		DeleteRetention: time.Hour, Now: epoch0}
 	for id, base := range d.last {
 		o.Producers[id] = logview.ProducerOffsets{FirstBatch: base, LastBatch: base, LastMarker: -1}
 	}

@@ -38,7 +38,8 @@ type fate struct {
 }
 
 func newLedger(t tb, segment int64) *ledger {
-	d := &ledger{t: t, fs: vfs.Memory(vfs.MemoryOptions{}), segment: segment, now: epoch0, open: openTxns{}, fates: map[int64]fate{}, latest: map[int64]logview.ProducerOffsets{}, pending: map[int64][]entryAt{}}
+	d := &ledger{t: t, fs: vfs.Memory(vfs.MemoryOptions{}), segment: segment, now: epoch0, open: openTxns{}, fates: map[int64]fate{},
+		latest: map[int64]logview.ProducerOffsets{}, pending: map[int64][]entryAt{}}
 	d.log, _ = mustOpen(t, keyed(d.fs, segment))
 	return d
 }
@@ -419,7 +420,8 @@ func TestProducersSurviveATruncation(t *testing.T) {
 	beyond := d.log.End()
 	write(4)
 	for range 2 { // in the second pass none of it is dirty
-		o := CompactionOptions{End: beyond, DedupeBufferBytes: 1 << 20, Producers: map[int64]logview.ProducerOffsets{7: {FirstBatch: beyond, LastBatch: beyond, LastMarker: -1}}, Now: d.now}
+		o := CompactionOptions{End: beyond, DedupeBufferBytes: 1 << 20,
+			Producers: map[int64]logview.ProducerOffsets{7: {FirstBatch: beyond, LastBatch: beyond, LastMarker: -1}}, Now: d.now}
 		c, err := d.log.StartCompaction(o)
 		if err == nil {
 			err = pass(d.log, c, math.MaxInt64)

@@ -429,7 +429,8 @@ func (r *recovery) continueAtRecoveryPoint(rest []*segment) error {
 	l := r.log
 	seg := l.active()
 	if !r.damagedToEnd {
-		d := logview.Damaged{File: seg.log.path(), From: l.activeSize, To: l.activeSize, First: l.end, Next: r.recoveryPoint, Why: "the file ends below the recovery point"}
+		d := logview.Damaged{File: seg.log.path(), From: l.activeSize, To: l.activeSize, First: l.end, Next: r.recoveryPoint,
+			Why: "the file ends below the recovery point"}
 		r.report.Quarantine = append(r.report.Quarantine, d)
 		l.layout.damaged = append(l.layout.damaged, d)
 	}

@@ -364,7 +364,8 @@ func (v *view) Verify(from, limit int64) (damaged []logview.Damaged, read int64,
 
 // walkAll visits every batch that ends at or after from and begins below limit. next is the method
 // that reads a batch. Damage is skipped; known damage stays known even if its bytes look right.
-func (v *view) walkAll(from, limit int64, next func(*walker) (record.Batch, error), each func(record.Batch, *walker) bool, skipped func(logview.Damaged), read *int64) error {
+func (v *view) walkAll(from, limit int64, next func(*walker) (record.Batch, error), each func(record.Batch, *walker) bool,
+	skipped func(logview.Damaged), read *int64) error {
 	limit = min(limit, v.bounds.LogEnd)
 	for i := v.layout.segmentAt(from); i < len(v.layout.segments); i++ {
 		p, err := v.segmentView(i)
@@ -389,7 +390,8 @@ func (v *view) walkAll(from, limit int64, next func(*walker) (record.Batch, erro
 	return nil
 }
 
-func (p *segmentView) walkBatches(w *walker, from, limit int64, next func(*walker) (record.Batch, error), each func(record.Batch, *walker) bool, skipped func(logview.Damaged)) (more bool, err error) {
+func (p *segmentView) walkBatches(w *walker, from, limit int64, next func(*walker) (record.Batch, error),
+	each func(record.Batch, *walker) bool, skipped func(logview.Damaged)) (more bool, err error) {
 	for w.next < limit {
 		b, d, err := p.nextBatch(w, next)
 		switch {

@@ -244,7 +244,8 @@ if planted.Is("mark-early") {
 }
 stable := max(p.producers.LastStableOffset(committed), p.log.Start())
 `},
-	{"actors/partition/view.go", `p.published = logview.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),`, `
+	{"actors/partition/view.go",
+		`p.published = logview.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),`, `
 if planted.Is("stable-uncopied") && !p.replica.Leads() {
 	stable = committed
 }

@@ -2,7 +2,8 @@ package mutant
 
 // streamEdits plant bugs in JetStream streams.
 var streamEdits = []edit{
-	{"actors/jetstream/publish.go", `message.Append{Batch: b, Acks: -1, MaxTimestamp: b.MaxTimestamp()}`, `message.Append{Batch: b, Acks: publishAcks(), MaxTimestamp: b.MaxTimestamp()}`},
+	{"actors/jetstream/publish.go", `message.Append{Batch: b, Acks: -1, MaxTimestamp: b.MaxTimestamp()}`,
+		`message.Append{Batch: b, Acks: publishAcks(), MaxTimestamp: b.MaxTimestamp()}`},
 	{"actors/jetstream/publish.go", `const (
 	inflightMax`, `func publishAcks() int16 {
 	if planted.Is("publish-leader-only") {
@@ -13,12 +14,17 @@ var streamEdits = []edit{
 
 const (
 	inflightMax`},
-	{"actors/jetstream/content/content.go", `if id != "" && c.Config.Duplicates > 0 {`, `if id != "" && c.Config.Duplicates > 0 && !planted.Is("publish-id-forgotten") {`},
-	{"actors/jetstream/publish.go", `if !refusals[m.Code] && !m.Unwritten || !s.active {`, `if (!refusals[m.Code] && !m.Unwritten || !s.active) && !planted.Is("append-outcome-assumed") {`},
-	{"actors/jetstream/control.go", `if s.definition.Stream.Retention != server.LimitsPolicy {`, `if s.definition.Stream.Retention != server.LimitsPolicy && !planted.Is("queue-keeps-acked") {`},
-	{"actors/jetstream/consumer/deliver.go", `if u.queued || now.Before(u.due) {`, `if u.queued || now.Before(u.due) && !planted.Is("stream-redelivery-early") {`},
+	{"actors/jetstream/content/content.go", `if id != "" && c.Config.Duplicates > 0 {`,
+		`if id != "" && c.Config.Duplicates > 0 && !planted.Is("publish-id-forgotten") {`},
+	{"actors/jetstream/publish.go", `if !refusals[m.Code] && !m.Unwritten || !s.active {`,
+		`if (!refusals[m.Code] && !m.Unwritten || !s.active) && !planted.Is("append-outcome-assumed") {`},
+	{"actors/jetstream/control.go", `if s.definition.Stream.Retention != server.LimitsPolicy {`,
+		`if s.definition.Stream.Retention != server.LimitsPolicy && !planted.Is("queue-keeps-acked") {`},
+	{"actors/jetstream/consumer/deliver.go", `if u.queued || now.Before(u.due) {`,
+		`if u.queued || now.Before(u.due) && !planted.Is("stream-redelivery-early") {`},
 	{"actors/jetstream/control.go", `case isSaved(k) && (`, `case isSaved(k) && !planted.Is("stream-ack-unsaved") && (`},
-	{"actors/jetstream/consumers.go", `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy {`, `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy && !planted.Is("queue-delivery-unsaved") {`},
+	{"actors/jetstream/consumers.go", `if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy {`,
+		`if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy && !planted.Is("queue-delivery-unsaved") {`},
 	{"actors/jetstream/save.go", `if key, ok := deletedKey(name); ok {`, `if key, ok := deletedKey(name); ok && !planted.Is("stream-deletes-forgotten") {`},
 	{"actors/jetstream/consumer/state.go", `if stored.Progress == "" {`, `if stored.Progress == "" || planted.Is("stream-progress-forgotten") {`},
 	{"actors/jetstream/consumer/unacked.go", `s.touch(sequence)
@@ -63,7 +69,8 @@ func trimOffset(first uint64) int64 {
 	}
 	return int64(first) - 1
 }`},
-	{"actors/jetstream/publish.go", `if first := s.writer.ids[p.id]; first != nil {`, `if first := s.writer.ids[p.id]; first != nil && !planted.Is("publish-repeat-stored") {`},
+	{"actors/jetstream/publish.go", `if first := s.writer.ids[p.id]; first != nil {`,
+		`if first := s.writer.ids[p.id]; first != nil && !planted.Is("publish-repeat-stored") {`},
 	{"actors/jetstream/consumer/deliver.go", `k.next = m.Sequence + 1`, `k.next = m.Sequence + 1
 if planted.Is("stream-delivery-skipped") {
 	k.next++

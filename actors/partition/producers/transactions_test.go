@@ -181,7 +181,8 @@ func TestASnapshotWithoutMarkersIsRead(t *testing.T) {
 	b = slices.Delete(b, headSize+producerSize-9, headSize+producerSize-1)
 	seal(b)
 	q, offset, err := Decode(b)
-	if err != nil || offset != 3 || !slices.Equal(q.Describe(), p.Describe()) || !q.HasOpenTxn() || q.RetainedOffsets()[7] != (logview.ProducerOffsets{FirstBatch: 0, LastBatch: 2, LastMarker: math.MaxInt64}) {
+	if err != nil || offset != 3 || !slices.Equal(q.Describe(), p.Describe()) || !q.HasOpenTxn() ||
+		q.RetainedOffsets()[7] != (logview.ProducerOffsets{FirstBatch: 0, LastBatch: 2, LastMarker: math.MaxInt64}) {
 		t.Errorf("%d %v %+v %+v", offset, err, q.Describe(), q.RetainedOffsets())
 	}
 	if r, _, err := Decode(p.Snapshot(3)); err != nil || r.RetainedOffsets()[7] != (logview.ProducerOffsets{FirstBatch: 0, LastBatch: 2, LastMarker: 1}) {
