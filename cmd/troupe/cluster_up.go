@@ -19,6 +19,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/sdk/text"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -121,7 +122,7 @@ func (u *clusterUpFlags) run(c *cobra.Command, count int) error {
 	}
 	bootstrap := strings.Join(addresses, ",")
 	if u.secure {
-		bootstrap = quoteForShell(newSecuredCluster(u.data).client)
+		bootstrap = text.Quote(newSecuredCluster(u.data).client)
 	}
 	fmt.Fprintf(c.OutOrStdout(), "export %s=%s\nready\n", bootstrapVariable, bootstrap)
 	return watchNodes(stopped, nodes, stderr)
@@ -323,16 +324,9 @@ func watchNodes(stopped context.Context, nodes []*nodeProcess, stderr *lineWrite
 func (n *nodeProcess) command() string {
 	quoted := []string{n.cmd.Path}
 	for _, a := range n.args {
-		quoted = append(quoted, quoteForShell(a))
+		quoted = append(quoted, text.Quote(a))
 	}
 	return strings.Join(quoted, " ")
-}
-
-func quoteForShell(word string) string {
-	if strings.ContainsAny(word, " '\"$\\;&|<>()*?") {
-		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-	}
-	return word
 }
 
 // stopNodes stops one node after the other, so that each can hand over its leaderships to those

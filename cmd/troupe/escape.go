@@ -5,36 +5,18 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/term"
+
+	"github.com/troupe-broker/troupe/sdk/text"
 )
 
-// Clients choose names and records. In a command's output, their control characters could add rows
-// to a table, or clear, recolour and reorder the terminal. So they are written as in a Go string.
-
 // escape returns a value as one line of text without control characters.
-func escape(value any) string { return escapeExcept(fmt.Sprint(value), "") }
-
-// escapeExcept escapes control characters that are not in kept, and bytes that are not UTF-8.
-func escapeExcept(text, kept string) string {
-	var b strings.Builder
-	for len(text) > 0 {
-		r, size := utf8.DecodeRuneInString(text)
-		invalid := r == utf8.RuneError && size == 1
-		if invalid || unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) && !strings.ContainsRune(kept, r) {
-			b.WriteString(strings.Trim(strconv.Quote(text[:size]), `"`))
-		} else {
-			b.WriteString(text[:size])
-		}
-		text = text[size:]
-	}
-	return b.String()
-}
+func escape(value any) string { return text.Escape(fmt.Sprint(value)) }
 
 // printEscaped is fmt.Fprintf with the texts and errors among the values escaped.
 func printEscaped(out io.Writer, format string, values ...any) {
@@ -53,16 +35,16 @@ func printEscaped(out io.Writer, format string, values ...any) {
 // errorText returns an error without control characters. Joined errors and suggestions have lines
 // of their own, which are indented so that none looks like another message.
 func errorText(err error) string {
-	return strings.ReplaceAll(escapeExcept(strings.TrimRight(err.Error(), "\n"), "\n\t"), "\n", "\n  ")
+	return strings.ReplaceAll(text.EscapeExcept(strings.TrimRight(err.Error(), "\n"), "\n\t"), "\n", "\n  ")
 }
 
 // escapingWriter escapes all control characters but line ends and tabs. Each write must have whole
 // characters.
 type escapingWriter struct{ to io.Writer }
 
-func (w escapingWriter) Write(text []byte) (int, error) {
-	_, err := io.WriteString(w.to, escapeExcept(string(text), "\n\t"))
-	return len(text), err
+func (w escapingWriter) Write(p []byte) (int, error) {
+	_, err := io.WriteString(w.to, text.EscapeExcept(string(p), "\n\t"))
+	return len(p), err
 }
 
 // forOutput returns a format that escapes records if they go to a terminal. Files and programs get
