@@ -74,7 +74,7 @@ func newRoot() *cobra.Command {
 	}
 	root.AddCommand(newServer(), newTopic(), newProduce(), newConsume(), newGroup(), newSchema(), newStreams(), newTxn(), newConfig(),
 		newLog(), newCluster(), newNode(), newPartition(), newMetadata(), newSalvage(), newUser(), newACL(), newCert(), newBench(), newSim(),
-		newVersion())
+		newConsole(), newVersion())
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SuggestionsMinimumDistance = 2
 	return root

@@ -53,9 +53,13 @@ func Command(t *testing.T, args ...string) *exec.Cmd {
 	return c
 }
 
-// Main runs a package's tests and removes the executable that they built.
-func Main(m *testing.M) {
+// Main runs a package's tests and removes the executable that they built. It calls after once they
+// have run.
+func Main(m *testing.M, after ...func()) {
 	code := m.Run()
+	for _, f := range after {
+		f()
+	}
 	if built {
 		if path, err := Executable(); err == nil {
 			os.RemoveAll(filepath.Dir(path))

@@ -1,0 +1,130 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// Names in forms and addresses.
+const (
+	// confirmKey has the token of the change that the user agrees to.
+	confirmKey = "confirm"
+	// doneKey has the token of the change whose result a page shows.
+	doneKey = "done"
+)
+
+// changeTimeout is how long a change may take. It continues if the browser leaves.
+const changeTimeout = time.Minute
+
+// Action changes something in three steps: a form, a question, and the change itself.
+type Action struct {
+	// Form returns a page with a [Form]. nil: the address has all that Plan needs.
+	Form PageFunc
+	// Plan checks the input and changes nothing. After an error the form is shown again.
+	Plan func(*Request) (*Change, error)
+}
+
+// Change is a change that waits for its confirmation. It stays on the server, so the user confirms
+// what the question has shown, once, and no password returns to the browser.
+type Change struct {
+	// Question is the title, such as "Delete topic orders?". Lead names the consequences.
+	Question, Lead string
+	Preview        []Block
+	// Commands do the same in a terminal.
+	Commands []text.Command
+	// Button is a verb with its object, such as "Delete topic".
+	Button string
+	// Destroys is set if the change cannot be undone.
+	Destroys bool
+	// Back is the address for cancelling.
+	Back string
+	// Do makes the change with the clients of its own request.
+	Do func(*Request) (Done, error)
+}
+
+// Done is the result of a change: a sentence, and the page that shows it.
+type Done struct{ Message, URL string }
+
+// isQuestion reports whether the request is one for an action.
+func (r *Request) isQuestion() bool {
+	return r.site != nil && r.site.routes[strings.TrimPrefix(r.HTTP.URL.Path, "/")].action != nil
+}
+
+func (s *Site) serveAction(w http.ResponseWriter, r *Request, a *Action) error {
+	isPost := r.HTTP.Method == http.MethodPost
+	if token := r.HTTP.PostForm.Get(confirmKey); isPost && token != "" {
+		return s.confirm(w, r, token)
+	}
+	if !isPost && a.Form != nil {
+		return s.servePage(w, r, a.Form)
+	}
+	defer r.limit(pageTimeout)()
+	change, err := a.Plan(r)
+	if err == nil {
+		s.write(w, r, questionPage(change, s.changes.add(r, change)))
+		return nil
+	}
+	if a.Form == nil || r.Context().Err() != nil {
+		return err
+	}
+	page, formErr := a.Form(r)
+	if formErr != nil {
+		return formErr
+	}
+	status, notice := describe(err)
+	page.Status = status
+	for i, b := range page.Blocks {
+		if form, ok := b.(*Form); ok && !form.IsQuery {
+			page.Blocks[i] = form.refill(r)
+		}
+	}
+	page.Blocks = append([]Block{notice}, page.Blocks...)
+	s.write(w, r, page)
+	return nil
+}
+
+// question is the block that asks for a confirmation.
+type question struct {
+	*Change
+	Token   string
+	Command Code
+}
+
+func (question) templateName() string { return "question" }
+
+func questionPage(c *Change, token string) *Page {
+	page := &Page{Title: c.Question, Lead: c.Lead}
+	page.Add(c.Preview...)
+	page.Add(question{c, token, Commands("The same in a terminal", c.Commands...)})
+	return page
+}
+
+// confirm makes a change. A second confirmation, as from a double click, gets the first one's
+// result.
+func (s *Site) confirm(w http.ResponseWriter, r *Request, token string) error {
+	pending := s.changes.find(r, token)
+	if pending == nil {
+		return Errorf(http.StatusGone, "This question is too old, and was not carried out now. Go back, and begin again.")
+	}
+	r.HTTP = r.HTTP.WithContext(context.WithoutCancel(r.Context()))
+	defer r.limit(changeTimeout)()
+	done, err := pending.do(r)
+	if err != nil {
+		return err
+	}
+	next, err := url.Parse(cmp.Or(done.URL, "./"))
+	if err != nil {
+		return err
+	}
+	query := next.Query()
+	query.Set(doneKey, token)
+	extendDeadline(w)
+	Redirect(w, address(strings.TrimPrefix(next.Path, "./"), query))
+	return nil
+}

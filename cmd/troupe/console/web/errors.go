@@ -1,0 +1,125 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// statusError is an error whose text is meant for the page as it is.
+type statusError struct {
+	status int
+	text   string
+}
+
+func (e *statusError) Error() string { return e.text }
+
+// Errorf returns an error with the status of its response. Its text is in whole sentences.
+func Errorf(status int, format string, values ...any) error {
+	return &statusError{status, fmt.Sprintf(format, values...)}
+}
+
+// Invalid returns the error for input that is wrong.
+func Invalid(format string, values ...any) error {
+	return Errorf(http.StatusBadRequest, format, values...)
+}
+
+// redirect is the error of a page that is elsewhere.
+type redirect string
+
+func (r redirect) Error() string { return "see " + string(r) }
+
+// GoTo returns the error with which a page sends the browser to a relative address.
+func GoTo(address string) error { return redirect(address) }
+
+// causes has the errors of clients that a page explains.
+var causes = []struct {
+	status int
+	errs   []error
+	advice string
+}{
+	{http.StatusForbidden, []error{kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed,
+		kerr.TransactionalIDAuthorizationFailed}, "You lack the right for this. An administrator can add a rule."},
+	{http.StatusNotFound, []error{kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.GroupIDNotFound, kerr.TransactionalIDNotFound,
+		admin.ErrUnknownGroup, admin.ErrUnknownNode}, "It does not exist, or has been deleted."},
+	{http.StatusServiceUnavailable, []error{context.DeadlineExceeded, io.EOF, admin.ErrNoMajority, kerr.RequestTimedOut,
+		kerr.LeaderNotAvailable, kerr.NotLeaderForPartition, kerr.BrokerNotAvailable, kerr.CoordinatorNotAvailable, kerr.NotCoordinator,
+		kerr.NotController}, unavailableAdvice},
+}
+
+const unavailableAdvice = "A node is down or does not answer. The overview shows which."
+
+// messageMax bounds the text of an error, which can quote what a client has sent.
+const messageMax = 2000
+
+// describe returns the status for an error, and its explanation.
+func describe(err error) (status int, n Notice) {
+	message := text.Clip(err.Error(), messageMax)
+	if known, ok := errors.AsType[*statusError](err); ok {
+		return known.status, Notice{Tone: toneOf(known.status), Text: message}
+	}
+	for _, c := range causes {
+		if slices.ContainsFunc(c.errs, func(one error) bool { return errors.Is(err, one) }) {
+			return c.status, Notice{Tone: toneOf(c.status), Text: c.advice, Detail: message}
+		}
+	}
+	if _, failed := errors.AsType[*net.OpError](err); failed || strings.Contains(message, "unknown broker") {
+		return http.StatusServiceUnavailable, Notice{Tone: Bad, Text: unavailableAdvice, Detail: message}
+	}
+	if _, refused := errors.AsType[*kerr.Error](err); refused {
+		return http.StatusBadRequest, Notice{Tone: Bad, Text: "The cluster has refused the request.", Detail: message}
+	}
+	return http.StatusBadGateway, Notice{Tone: Bad, Text: "The request has failed.", Detail: message}
+}
+
+func toneOf(status int) Tone {
+	switch status {
+	case http.StatusNotImplemented:
+		return Info
+	case http.StatusForbidden, http.StatusNotFound:
+		return Warning
+	}
+	return Bad
+}
+
+// Problem returns the notice for a part of a page that could not be loaded.
+func Problem(title string, err error) Notice {
+	_, n := describe(err)
+	n.Title = title
+	return n
+}
+
+// IsForbidden reports whether the user lacks a right.
+func IsForbidden(err error) bool {
+	if err == nil {
+		return false
+	}
+	status, _ := describe(err)
+	return status == http.StatusForbidden
+}
+
+var errorTitles = map[int]string{
+	http.StatusForbidden:          "Not allowed",
+	http.StatusNotFound:           "Not found",
+	http.StatusNotImplemented:     "Switched off",
+	http.StatusServiceUnavailable: "No answer",
+}
+
+func errorPage(err error) *Page {
+	status, notice := describe(err)
+	title, known := errorTitles[status]
+	if !known {
+		title = "That did not work"
+	}
+	return &Page{Title: title, Status: status, Blocks: []Block{notice}}
+}
