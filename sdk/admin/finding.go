@@ -1,0 +1,108 @@
+package admin
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Diagnosis is the result of [Client.Diagnose].
+type Diagnosis struct {
+	Findings []Finding `json:"findings"` // the most harmful first; none in a healthy cluster
+	// NotChecked lists the checks that lacked their facts. They have not passed.
+	NotChecked []SkippedCheck `json:"not_checked"`
+}
+
+// Severity returns that of the first finding. It is empty if there is none.
+func (d Diagnosis) Severity() Severity {
+	if len(d.Findings) == 0 {
+		return ""
+	}
+	return d.Findings[0].Severity
+}
+
+// Finding is one cause of trouble with its consequences. Its texts have no control characters.
+type Finding struct {
+	Kind     FindingKind `json:"kind"`
+	Severity Severity    `json:"severity"`
+	Summary  string      `json:"summary"`  // one sentence
+	Evidence []string    `json:"evidence"` // a sentence each
+	Remedy   string      `json:"remedy"`   // the step that mends it; it introduces Commands
+	Commands []string    `json:"commands"` // lines for a shell; none if no command helps
+
+	// The finding is about these. Their names are not escaped.
+	Nodes        []int32  `json:"nodes,omitempty"`
+	Topics       []string `json:"topics,omitempty"`
+	Groups       []string `json:"groups,omitempty"`
+	Transactions []string `json:"transactions,omitempty"` // transactional IDs
+}
+
+// SkippedCheck is a check that could not run, or not for the whole cluster.
+type SkippedCheck struct {
+	Check  string `json:"check"`  // what was not checked, such as "disks"
+	Reason string `json:"reason"` // such as "node 2 does not answer"
+}
+
+// Severity is how much harm a finding does.
+type Severity string
+
+// Severities, the worst first.
+const (
+	SeverityCritical Severity = "critical" // clients are stopped or records are lost, now or within hours
+	SeverityWarning  Severity = "warning"  // clients are slowed, or one more failure or some days will stop them
+	SeverityNotice   Severity = "notice"   // the cluster works, but not as well as it could
+)
+
+// FindingKind names a kind of finding for programs. The values do not change.
+type FindingKind string
+
+// Kinds of findings. docs/doctor.md has their thresholds.
+const (
+	FindingNoBroker           FindingKind = "no-broker"
+	FindingNoMajority         FindingKind = "no-majority"
+	FindingDiskFull           FindingKind = "disk-full"
+	FindingNodeDown           FindingKind = "node-down"
+	FindingNodeSilent         FindingKind = "node-silent"
+	FindingNoLeader           FindingKind = "no-leader"
+	FindingBelowMinISR        FindingKind = "below-min-isr"
+	FindingDamagedLog         FindingKind = "damaged-log"
+	FindingSlowDisk           FindingKind = "slow-disk"
+	FindingCertificate        FindingKind = "certificate"
+	FindingHangingTransaction FindingKind = "hanging-transaction"
+	FindingBlockedRebalance   FindingKind = "blocked-rebalance"
+	FindingStuckConsumer      FindingKind = "stuck-consumer"
+	FindingNodeNotReady       FindingKind = "node-not-ready"
+	FindingDiskFilling        FindingKind = "disk-filling"
+	FindingSetAside           FindingKind = "records-set-aside"
+	FindingOpenPort           FindingKind = "open-port"
+	FindingFragileQuorum      FindingKind = "fragile-quorum"
+	FindingAtMinISR           FindingKind = "at-min-isr"
+	FindingOutOfSync          FindingKind = "out-of-sync"
+	FindingOneReplica         FindingKind = "one-replica"
+	FindingOneRack            FindingKind = "one-rack"
+	FindingStuckMove          FindingKind = "stuck-move"
+	FindingClock              FindingKind = "clock"
+	FindingFewReplicas        FindingKind = "few-replicas"
+	FindingMixedVersions      FindingKind = "mixed-versions"
+	FindingLevelHeld          FindingKind = "level-held"
+	FindingLeaderSkew         FindingKind = "leader-skew"
+	FindingReplicaSkew        FindingKind = "replica-skew"
+	FindingDiskSkew           FindingKind = "disk-skew"
+	FindingPartitionSkew      FindingKind = "partition-skew"
+)
+
+// sortByHarm orders findings by severity, and then by kind.
+func sortByHarm(findings []Finding) {
+	severities := []Severity{SeverityCritical, SeverityWarning, SeverityNotice}
+	kinds := []FindingKind{
+		FindingNoBroker, FindingNoMajority, FindingDiskFull, FindingNodeDown, FindingNodeSilent, FindingNoLeader, FindingBelowMinISR,
+		FindingDamagedLog, FindingSlowDisk, FindingCertificate, FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
+		FindingNodeNotReady, FindingDiskFilling, FindingSetAside, FindingOpenPort, FindingFragileQuorum, FindingAtMinISR, FindingOutOfSync,
+		FindingOneReplica, FindingOneRack, FindingStuckMove, FindingClock, FindingFewReplicas, FindingMixedVersions, FindingLevelHeld,
+		FindingLeaderSkew, FindingReplicaSkew, FindingDiskSkew, FindingPartitionSkew,
+	}
+	slices.SortStableFunc(findings, func(a, b Finding) int {
+		return cmp.Or(
+			cmp.Compare(slices.Index(severities, a.Severity), slices.Index(severities, b.Severity)),
+			cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)))
+	})
+}
