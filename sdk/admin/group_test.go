@@ -118,7 +118,7 @@ func TestLags(t *testing.T) {
 		{"50", "60", "10", "3"}, {"-", "8", "-", "-"}, {"5", "30", "20", "-"}, {"99", "99", "0", "0"}, {"7", "-", "-", "-"},
 	} {
 		r := s.Partitions[i]
-		if text(r.Committed) != want.committed || text(r.End) != want.end || text(r.Lag) != want.lag || text(r.LagSeconds) != want.seconds {
+		if asText(r.Committed) != want.committed || asText(r.End) != want.end || asText(r.Lag) != want.lag || asText(r.LagSeconds) != want.seconds {
 			t.Errorf("partition %d: %+v", i, r)
 		}
 	}
@@ -138,7 +138,7 @@ func TestAgesAreNeverNegative(t *testing.T) {
 	}
 }
 
-// text formats a number, or returns a dash for an unknown one.
+// asText formats a number, or returns a dash for an unknown one.
 func text[N any](n *N) string {
 	if n == nil {
 		return "-"
