@@ -27,6 +27,8 @@ type Column[T any] struct {
 	Minor bool
 	// Searched columns count for the filter. The first always does.
 	Searched bool
+	// Unsorted columns cannot be sorted by, since they are loaded for [Table.Shown] alone.
+	Unsorted bool
 }
 
 // Table is a block with rows, which users filter, sort, page and export. The address has all these
@@ -63,7 +65,7 @@ func NewTable[T any](r *Request, id string, rows []T, columns ...Column[T]) *Tab
 		if i == 0 || c.Searched {
 			searched = append(searched, i)
 		}
-		t.heads = append(t.heads, t.newHead(c.Title, c.Numeric, c.Minor))
+		t.heads = append(t.heads, t.newHead(c.Title, c.Numeric, c.Minor, c.Unsorted))
 	}
 	t.filter(searched)
 	t.sort()
@@ -88,18 +90,20 @@ func (t *Table) Shown() []int {
 
 func (t *Table) key(name string) string { return t.id + "." + name }
 
-func (t *Table) newHead(title string, numeric, minor bool) tableHead {
+func (t *Table) newHead(title string, numeric, minor, unsorted bool) tableHead {
 	h := tableHead{Title: title}
 	if minor {
 		h.Class = "minor "
 	}
-	if title == "" {
+	if numeric {
+		h.Class += "numeric"
+	}
+	if title == "" || unsorted {
 		return h
 	}
 	up := strings.ToLower(title)
 	next := up
 	if numeric {
-		h.Class += "numeric"
 		next = "-" + up
 	}
 	switch t.request.Value(t.key("sort")) {

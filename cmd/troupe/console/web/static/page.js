@@ -82,6 +82,8 @@ document.addEventListener("keydown", (event) => {
   search.focus();
 });
 
+matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => document.dispatchEvent(new Event("troupe:theme")));
+
 // The result of a change is no part of an address that is shared.
 const here = new URL(location.href);
 if (here.searchParams.has("done")) {
