@@ -1,11 +1,8 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -13,9 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -33,6 +28,9 @@ type clusterUpFlags struct {
 	set      []string
 	// secure is set for TLS, users and access control.
 	secure bool
+	http   int
+	// demo is set to run a small shop in the cluster.
+	demo bool
 }
 
 func newClusterUp() *cobra.Command {
@@ -41,8 +39,8 @@ func newClusterUp() *cobra.Command {
 		Use: "up COUNT", Short: "Run a cluster of a few nodes on this machine, for trying out", Args: cobra.ExactArgs(1),
 		Long: `Run a cluster of a few nodes on this machine, for trying out: processes of this program with data directories of their own.
 
-The standard output gets a line for each node, node=NUMBER kafka=ADDRESS http=ADDRESS pid=NUMBER, then the addresses of all nodes
-as the commands take them, export TROUPE_BOOTSTRAP=ADDRESS,ADDRESS, and then: ready.
+The standard output gets a line for each node, node=NUMBER kafka=ADDRESS http=ADDRESS pid=NUMBER console=URL, then the addresses
+of all nodes as the commands take them, export TROUPE_BOOTSTRAP=ADDRESS,ADDRESS, and then: ready.
 Kafka clients connect to the port and those that follow it; the nodes connect to each other at the ports after those.
 With --nats, NATS clients connect to that port and those that follow it; the nodes' lines then have nats=ADDRESS, too.
 With --registry, the same holds for the schema registry and registry=ADDRESS.
@@ -53,8 +51,13 @@ With --secure, clients need TLS and a user, nodes authenticate each other by cer
 anything. The file client.properties in the directory has all that Kafka's tools, this program and others need to connect as the
 administrator. The last line but one is then export TROUPE_BOOTSTRAP=FILE.
 
+With --demo, a small shop runs in the cluster until it stops: topics with schemas, groups of which one lags, transactions, dead
+letters, a stream processor and JetStream. It has ports for NATS clients and the registry, and the first console is at port 9644
+if that is free. Only warnings and errors are logged.
+
 By default topics have three replicas, of which two must be in sync; with fewer nodes, as many as there are.`,
 		Example: `  troupe cluster up 3
+  troupe cluster up 3 --demo
   troupe cluster up 3 --nats 4222
   troupe cluster up 3 --registry 8081
   troupe cluster up 3 --secure
@@ -68,6 +71,9 @@ By default topics have three replicas, of which two must be in sync; with fewer 
 			if err != nil {
 				return err
 			}
+			if u.demo {
+				u.prepareDemo(count, c.Flags().Changed("http"))
+			}
 			return u.run(c, count)
 		},
 	}
@@ -78,6 +84,8 @@ By default topics have three replicas, of which two must be in sync; with fewer 
 	f.Lookup("nats").DefValue = "none"
 	f.IntVar(&u.registry, "registry", -1, "where the first node's schema registry listens; the others follow; 0 takes free `port`s")
 	f.Lookup("registry").DefValue = "none"
+	f.IntVar(&u.http, "http", 0, "where the first node has its console and metrics; the others follow; 0 takes free `port`s")
+	f.BoolVar(&u.demo, "demo", false, "run a small shop in the cluster, to have something to look at")
 	f.BoolVar(&u.secure, "secure", false, "encrypt all connections, and let nobody in without a user")
 	f.StringArrayVar(&u.set, "set", nil, "a setting of every node, `name=value`; may be repeated (docs/configuration.md)")
 	return c
@@ -85,16 +93,6 @@ By default topics have three replicas, of which two must be in sync; with fewer 
 
 // votersMax is how many nodes bootstrap the cluster. Further nodes join it.
 const votersMax = 5
-
-// nodeProcess is the process of a node.
-type nodeProcess struct {
-	number int
-	args   []string
-	cmd    *exec.Cmd
-	ready  chan string   // receives the node's ready line
-	ended  chan struct{} // closed when the process has ended
-	err    error         // how it has ended
-}
 
 func (u *clusterUpFlags) run(c *cobra.Command, count int) error {
 	nodes, err := u.nodes(c.Context(), count)
@@ -109,23 +107,50 @@ func (u *clusterUpFlags) run(c *cobra.Command, count int) error {
 			return err
 		}
 	}
-	var addresses []string
+	var ready []readyLine
 	for _, n := range nodes {
-		address, err := n.waitReady(stopped, c.OutOrStdout())
+		line, err := n.waitReady(stopped, c.OutOrStdout())
 		if err != nil {
 			return err
 		}
-		addresses = append(addresses, address)
+		ready = append(ready, line)
 	}
 	if stopped.Err() != nil {
 		return nil
 	}
-	bootstrap := strings.Join(addresses, ",")
+	if u.demo {
+		stopDemo, err := u.startDemo(stopped, ready, stderr)
+		if err != nil {
+			return unlessStopped(stopped, err)
+		}
+		defer stopDemo()
+	}
+	bootstrap := joinField(ready, "", "kafka")
 	if u.secure {
 		bootstrap = text.Quote(newSecuredCluster(u.data).client)
 	}
 	fmt.Fprintf(c.OutOrStdout(), "export %s=%s\nready\n", bootstrapVariable, bootstrap)
+	u.printConsole(ready[0]["console"], stderr)
 	return watchNodes(stopped, nodes, stderr)
+}
+
+// unlessStopped returns nil if the command was asked to stop, and else the error.
+func unlessStopped(stopped context.Context, err error) error {
+	if stopped.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// printConsole prints the address of the console, if there is one.
+func (u *clusterUpFlags) printConsole(url string, stderr *lineWriter) {
+	if !strings.HasPrefix(url, "http") {
+		return
+	}
+	stderr.printf("\nOpen the console: %s", url)
+	if u.secure {
+		stderr.printf("Log in as %s, with the password in %s", administrator, filepath.Join(newSecuredCluster(u.data).dir, administrator+".password"))
+	}
 }
 
 // nodes returns the processes of the nodes, not started yet.
@@ -146,6 +171,13 @@ func (u *clusterUpFlags) nodes(ctx context.Context, count int) ([]*nodeProcess, 
 	if err != nil {
 		return nil, err
 	}
+	consoles := slices.Repeat([]string{"127.0.0.1:0"}, count)
+	if u.http > 0 {
+		consoles, err = optionalPorts("--http", u.http, count, slices.Concat(addresses, nats, registries))
+		if err != nil {
+			return nil, err
+		}
+	}
 	secured, protocol := newSecuredCluster(u.data), "PLAINTEXT"
 	switch {
 	case u.secure:
@@ -161,7 +193,7 @@ func (u *clusterUpFlags) nodes(ctx context.Context, count int) ([]*nodeProcess, 
 	var nodes []*nodeProcess
 	for i := range count {
 		args := []string{"server", "--node-id", strconv.Itoa(i + 1), "--data", filepath.Join(u.data, strconv.Itoa(i+1)),
-			"--listeners", protocol + "://" + addresses[i], "--http", "127.0.0.1:0", "--cluster", addresses[count+i]}
+			"--listeners", protocol + "://" + addresses[i], "--http", consoles[i], "--cluster", addresses[count+i]}
 		if u.secure {
 			args = append(args, "--config", secured.server)
 		}
@@ -222,149 +254,4 @@ func freePorts(flag string, port, count int) ([]string, error) {
 		l.Close()
 	}
 	return all, nil
-}
-
-func (n *nodeProcess) start(stderr *lineWriter) error {
-	out, err := n.cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	problems, err := n.cmd.StderrPipe()
-	if err != nil {
-		return err
-	}
-	if err := n.cmd.Start(); err != nil {
-		close(n.ended)
-		return fmt.Errorf("node %d: %w", n.number, err)
-	}
-	go n.forwardOutput(out, problems, stderr)
-	return nil
-}
-
-// forwardOutput passes on the node's output until the process has ended.
-func (n *nodeProcess) forwardOutput(out, problems io.Reader, stderr *lineWriter) {
-	var read sync.WaitGroup
-	read.Go(func() {
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			if line, ready := strings.CutPrefix(lines.Text(), "ready "); ready {
-				n.ready <- line
-			}
-		}
-	})
-	read.Go(func() {
-		for lines := bufio.NewReader(problems); ; {
-			line, err := lines.ReadString('\n')
-			if line != "" {
-				stderr.printf("node=%d %s", n.number, strings.TrimSuffix(line, "\n"))
-			}
-			if err != nil {
-				return
-			}
-		}
-	})
-	read.Wait()
-	n.err = n.cmd.Wait()
-	close(n.ended)
-}
-
-// waitReady waits for a node and prints its ready line. It returns the node's address for Kafka
-// clients.
-func (n *nodeProcess) waitReady(stopped context.Context, out io.Writer) (kafka string, err error) {
-	select {
-	case line := <-n.ready:
-		for field := range strings.FieldsSeq(line) {
-			if address, ok := strings.CutPrefix(field, "kafka="); ok {
-				kafka = address
-			}
-		}
-		_, err := fmt.Fprintf(out, "node=%d %s\n", n.number, line)
-		return kafka, err
-	case <-n.ended:
-		return "", fmt.Errorf("node %d has ended before it was ready: %w", n.number, n.exitError())
-	case <-stopped.Done():
-		return "", nil
-	}
-}
-
-var errEnded = errors.New("without an error")
-
-func (n *nodeProcess) exitError() error {
-	if n.err == nil {
-		return errEnded
-	}
-	return n.err
-}
-
-// watchNodes reports nodes that end, until stopped ends or no node is left.
-func watchNodes(stopped context.Context, nodes []*nodeProcess, stderr *lineWriter) error {
-	ended := make(chan *nodeProcess, len(nodes))
-	for _, n := range nodes {
-		go func() {
-			<-n.ended
-			ended <- n
-		}()
-	}
-	for range nodes {
-		select {
-		case <-stopped.Done():
-			return nil
-		case n := <-ended:
-			if stopped.Err() == nil {
-				stderr.printf("troupe: node %d (pid %d) has ended: %v. To start it again:\n  %s", n.number, n.cmd.Process.Pid, n.exitError(), n.command())
-			}
-		}
-	}
-	if stopped.Err() == nil {
-		return errors.New("all nodes have ended")
-	}
-	return nil
-}
-
-// command returns the shell command that starts the node.
-func (n *nodeProcess) command() string {
-	quoted := []string{n.cmd.Path}
-	for _, a := range n.args {
-		quoted = append(quoted, text.Quote(a))
-	}
-	return strings.Join(quoted, " ")
-}
-
-// stopNodes stops one node after the other, so that each can hand over its leaderships to those
-// that still run.
-func stopNodes(nodes []*nodeProcess, stderr *lineWriter) {
-	for i := len(nodes) - 1; i >= 0; i-- {
-		n := nodes[i]
-		if n.cmd.Process == nil {
-			continue
-		}
-		_ = n.cmd.Process.Signal(syscall.SIGTERM) // it may have ended
-		for waiting := true; waiting; {
-			select {
-			case <-n.ended:
-				waiting = false
-			case <-time.After(10 * time.Second):
-				stderr.printf("troupe: node %d (pid %d) is still stopping", n.number, n.cmd.Process.Pid)
-			}
-		}
-	}
-}
-
-func signalAll(nodes []*nodeProcess, by syscall.Signal) {
-	for _, n := range nodes {
-		if n.cmd.Process != nil {
-			_ = n.cmd.Process.Signal(by) // it may have ended
-		}
-	}
-}
-
-// lineWriter writes whole lines from several nodes.
-type lineWriter struct {
-	mu sync.Mutex
-	to io.Writer
-}
-
-func (t *lineWriter) printf(format string, values ...any) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	fmt.Fprintf(t.to, format+"\n", values...)
 }

@@ -1,0 +1,108 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/streams"
+)
+
+// bill returns a member of the group that makes a payment of each order, exactly once. A few cards
+// are declined, and their orders become dead letters.
+func (s *Shop) bill(member string) service {
+	return func(ctx context.Context, client *sdk.Client) error {
+		payments := sdk.NewTopic(client, paymentsTopic, s.payments())
+		group := sdk.NewGroup(client, "billing", s.orders(), ordersTopic)
+		group.TransactionalID = member
+		return group.Transact(ctx, func(tx context.Context, r sdk.Record[order]) error {
+			if rand.IntN(100) == 0 {
+				return sdk.Final(errors.New(pick("the card was declined", "the card has expired")))
+			}
+			return payments.Produce(tx, r.Key, payment{r.Value.ID, r.Value.Cents, pick("card", "card", "invoice", "wallet"), r.Value.Country})
+		})
+	}
+}
+
+// ship makes a shipment of each payment, and notifies the customer over NATS.
+func (s *Shop) ship(ctx context.Context, client *sdk.Client) error {
+	encoder, err := s.shipmentEncoder(ctx)
+	if err != nil {
+		return err
+	}
+	shipments := sdk.NewTopic(client, shipmentsTopic, sdk.Bytes())
+	return sdk.NewGroup(client, "shipping", s.payments(), paymentsTopic).Consume(ctx, func(ctx context.Context, r sdk.Record[payment]) error {
+		p, carrier := r.Value, pick("POST", "COURIER", "PICKUP")
+		value, err := encoder.Encode(fmt.Appendf(nil, `{"order":"%d","carrier":%q,"country":%q}`, p.Order, carrier, p.Country))
+		if err != nil {
+			return sdk.Final(err)
+		}
+		if err := shipments.Produce(ctx, r.Key, value); err != nil {
+			return err
+		}
+		return s.nats.Publish(mailStream+".shipped."+p.Country, fmt.Appendf(nil, "Your order %d is on its way.", p.Order))
+	})
+}
+
+// lagMax is the lag at which the lagging consumer catches up, before retention removes its records.
+const lagMax = 10 * time.Minute
+
+// analyse is the lagging consumer: it handles half as many page views as arrive.
+func (s *Shop) analyse(ctx context.Context, client *sdk.Client) error {
+	group := sdk.NewGroup(client, "analytics", sdk.Bytes(), viewsTopic)
+	group.Parallel = 1
+	var hurryUntil time.Time
+	return group.Consume(ctx, func(ctx context.Context, r sdk.Record[[]byte]) error {
+		if time.Since(r.Time) > lagMax {
+			hurryUntil = time.Now()
+		}
+		if r.Time.After(hurryUntil) {
+			pause(ctx, 2*time.Second/viewsRate)
+		}
+		return nil
+	})
+}
+
+// sumSales is the stream processor: it adds up the sales of each product.
+func (s *Shop) sumSales(ctx context.Context, client *sdk.Client) error {
+	topology := streams.NewTopology()
+	orders := streams.From(topology, ordersTopic, sdk.String(), s.orders())
+	byProduct := streams.GroupBy(orders, "by-product", func(_ string, o order) string { return o.Product }, sdk.String())
+	add := func(_ string, o order, sum sales) sales {
+		return sales{sum.Items + int64(o.Quantity), sum.Cents + o.Cents}
+	}
+	streams.Aggregate(byProduct, "sales", add, sdk.JSON[sales]()).Stream().To(salesTopic)
+	app, err := streams.NewApp(client, "sales-report", topology, streams.Config{InMemory: true})
+	if err != nil {
+		return err
+	}
+	return app.Run(ctx)
+}
+
+// mail is a client of JetStream: it acknowledges notifications, and keeps a bucket up to date.
+func (s *Shop) mail(ctx context.Context, _ *sdk.Client) error {
+	js, err := jetstream.New(s.nats)
+	if err != nil {
+		return err
+	}
+	consumer, err := js.CreateOrUpdateConsumer(ctx, mailStream, jetstream.ConsumerConfig{Durable: "mailer"})
+	if err != nil {
+		return err
+	}
+	consuming, err := consumer.Consume(func(m jetstream.Msg) { _ = m.Ack() }) // else it is delivered again
+	if err != nil {
+		return err
+	}
+	defer consuming.Stop()
+	stock, err := js.KeyValue(ctx, stockBucket)
+	for err == nil && pause(ctx, time.Second) {
+		_, err = stock.PutString(ctx, pick(products...).ID, strconv.Itoa(20+rand.IntN(200)))
+	}
+	return err
+}
