@@ -45,7 +45,10 @@ type ConsumerGroupHeartbeatResponse struct {
 }
 
 // DescribeConsumerGroups asks for full descriptions of consumer groups (KIP-848).
-type DescribeConsumerGroups struct{ Groups []string }
+type DescribeConsumerGroups struct {
+	Groups   []string
+	Progress bool // it asks for their progress too
+}
 
 // ConsumerGroupsDescribed answers DescribeConsumerGroups, in the order of the request.
 type ConsumerGroupsDescribed struct{ Groups []DescribedConsumerGroup }
@@ -58,6 +61,7 @@ type DescribedConsumerGroup struct {
 	Group, State, Assignor      string
 	GroupEpoch, AssignmentEpoch int32
 	Members                     []DescribedConsumerMember
+	Progress                    *GroupProgress // nil unless it was requested
 }
 
 // DescribedConsumerMember is a member with its current and its target assignment.

@@ -242,7 +242,10 @@ type ListedGroup struct {
 }
 
 // DescribeGroups asks for full descriptions of classic groups.
-type DescribeGroups struct{ Groups []string }
+type DescribeGroups struct {
+	Groups   []string
+	Progress bool // it asks for their progress too
+}
 
 // GroupsDescribed answers DescribeGroups, in the order of the request.
 type GroupsDescribed struct{ Groups []DescribedGroup }
@@ -253,6 +256,7 @@ type DescribedGroup struct {
 	Group, State           string
 	ProtocolType, Protocol string
 	Members                []DescribedMember
+	Progress               *GroupProgress // nil unless it was requested
 }
 
 // DescribedMember is a member of a classic group.

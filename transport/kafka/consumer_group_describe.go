@@ -17,10 +17,11 @@ var consumerGroupDescribeAPI = api{key: 69, min: 0, max: 1, handle: decoded(onCo
 func onConsumerGroupDescribe(c stage.Context, r *Request, q *kmsg.ConsumerGroupDescribeRequest) {
 	resp := kmsg.NewPtrConsumerGroupDescribeResponse()
 	resp.Groups = make([]kmsg.ConsumerGroupDescribeResponseGroup, len(q.Groups))
+	progress := asksForTag(&q.UnknownTags, message.ProgressTag)
 	groupFanOut[message.ConsumerGroupsDescribed]{
 		groups:  q.Groups,
 		find:    r.authorizedCoordinator(c, kmsg.ACLOperationDescribe, r.namedGroupCoordinator),
-		request: func(groups []string) any { return &message.DescribeConsumerGroups{Groups: groups} },
+		request: func(groups []string) any { return &message.DescribeConsumerGroups{Groups: groups, Progress: progress} },
 		timeout: coordinatorTimeout,
 		count:   func(d *message.ConsumerGroupsDescribed) int { return len(d.Groups) },
 		set: func(place int, d *message.ConsumerGroupsDescribed, i int) {
@@ -55,6 +56,7 @@ func describedConsumers(r *Request, q *kmsg.ConsumerGroupDescribeRequest, d *mes
 	if q.IncludeAuthorizedOperations && d.Code == message.OK {
 		out.AuthorizedOperations = r.authorizedOperations(kmsg.ACLResourceTypeGroup, d.Group)
 	}
+	r.setProgress(&out.UnknownTags, d.Progress)
 	for i := range d.Members {
 		out.Members = append(out.Members, describedConsumer(r, &d.Members[i]))
 	}

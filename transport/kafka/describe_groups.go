@@ -15,10 +15,11 @@ var describeGroupsAPI = api{key: 15, min: 0, max: 6, handle: decoded(onDescribeG
 func onDescribeGroups(c stage.Context, r *Request, q *kmsg.DescribeGroupsRequest) {
 	resp := kmsg.NewPtrDescribeGroupsResponse()
 	resp.Groups = make([]kmsg.DescribeGroupsResponseGroup, len(q.Groups))
+	progress := asksForTag(&q.UnknownTags, message.ProgressTag)
 	groupFanOut[message.GroupsDescribed]{
 		groups:  q.Groups,
 		find:    r.authorizedCoordinator(c, kmsg.ACLOperationDescribe, r.groupCoordinator),
-		request: func(groups []string) any { return &message.DescribeGroups{Groups: groups} },
+		request: func(groups []string) any { return &message.DescribeGroups{Groups: groups, Progress: progress} },
 		timeout: coordinatorTimeout,
 		count:   func(d *message.GroupsDescribed) int { return len(d.Groups) },
 		set: func(place int, d *message.GroupsDescribed, i int) {
@@ -50,6 +51,7 @@ func describedGroup(r *Request, q *kmsg.DescribeGroupsRequest, d *message.Descri
 	if q.IncludeAuthorizedOperations && out.ErrorCode == int16(message.OK) {
 		out.AuthorizedOperations = r.authorizedOperations(kmsg.ACLResourceTypeGroup, d.Group)
 	}
+	r.setProgress(&out.UnknownTags, d.Progress)
 	for _, m := range d.Members {
 		out.Members = append(out.Members, kmsg.DescribeGroupsResponseGroupMember{MemberID: m.Member, InstanceID: stringOrNil(m.Instance), ClientID: m.ClientID, ClientHost: m.Host,
 			ProtocolMetadata: m.Metadata, MemberAssignment: m.Assignment})

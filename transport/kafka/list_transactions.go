@@ -72,11 +72,33 @@ func listTransactionsResponse(r *Request, q *kmsg.ListTransactionsRequest, lists
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, state)
 		}
 	}
+	complete := byte(1)
 	for _, l := range slices.Concat(lists...) {
-		if (pattern == nil || pattern.MatchString(l.TransactionalID)) && r.maySee(kmsg.ACLResourceTypeTransactionalId, l.TransactionalID) {
+		// The pattern comes second, so that the tag reveals nothing about a hidden ID.
+		if !r.maySee(kmsg.ACLResourceTypeTransactionalId, l.TransactionalID) {
+			complete = 0
+		} else if pattern == nil || pattern.MatchString(l.TransactionalID) {
 			resp.TransactionStates = append(resp.TransactionStates, kmsg.ListTransactionsResponseTransactionState{TransactionalID: l.TransactionalID,
 				ProducerID: l.ProducerID, TransactionState: l.State})
 		}
 	}
+	if asksForTag(&q.UnknownTags, message.CompleteTag) {
+		if r.lacksTxnCoordinator() {
+			complete = 0
+		}
+		resp.UnknownTags.Set(message.CompleteTag, []byte{complete})
+	}
 	return resp
+}
+
+// lacksTxnCoordinator reports whether a partition of the transactions' topic has no leader.
+func (r *Request) lacksTxnCoordinator() bool {
+	if t := r.Image.Topic(txnTopic); t != nil {
+		for i := range t.Partitions {
+			if t.Partitions[i].Leader == message.NoNode {
+				return true
+			}
+		}
+	}
+	return false
 }

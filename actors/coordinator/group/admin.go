@@ -3,6 +3,7 @@ package group
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -80,10 +81,13 @@ func matchesFilter(filter []string, name string) bool {
 	return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(f, name) })
 }
 
-func (g *Groups) describeGroups(m *message.DescribeGroups) *message.GroupsDescribed {
+func (g *Groups) describeGroups(now time.Time, m *message.DescribeGroups) *message.GroupsDescribed {
 	answer := &message.GroupsDescribed{Groups: make([]message.DescribedGroup, len(m.Groups))}
 	for i, name := range m.Groups {
 		answer.Groups[i] = g.describeGroup(name)
+		if m.Progress && answer.Groups[i].Code == message.OK {
+			answer.Groups[i].Progress = g.progress(now, g.byName[name])
+		}
 	}
 	return answer
 }

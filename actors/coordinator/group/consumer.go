@@ -62,6 +62,8 @@ type consumerMember struct {
 	pendingRevocation partitionSet
 	// assignedEpochs has the member epoch in which it received each of these partitions.
 	assignedEpochs map[message.PartitionID]int32
+	// reconciledAt is when its assignment or epoch last changed; zero after a replay.
+	reconciledAt time.Time
 
 	// deadline is the end of the session.
 	deadline time.Time

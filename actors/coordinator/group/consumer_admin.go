@@ -1,11 +1,18 @@
 package group
 
-import "github.com/troupe-broker/troupe/actors/message"
+import (
+	"time"
 
-func (g *Groups) describeConsumers(m *message.DescribeConsumerGroups) *message.ConsumerGroupsDescribed {
+	"github.com/troupe-broker/troupe/actors/message"
+)
+
+func (g *Groups) describeConsumers(now time.Time, m *message.DescribeConsumerGroups) *message.ConsumerGroupsDescribed {
 	answer := &message.ConsumerGroupsDescribed{Groups: make([]message.DescribedConsumerGroup, len(m.Groups))}
 	for i, name := range m.Groups {
 		answer.Groups[i] = g.describeConsumer(name)
+		if m.Progress && answer.Groups[i].Code == message.OK {
+			answer.Groups[i].Progress = g.progress(now, g.byName[name])
+		}
 	}
 	return answer
 }

@@ -108,7 +108,7 @@ func (g *Groups) Decide(now time.Time, from Caller, ask any) (out Effects, ok bo
 	case *message.ReleaseHeartbeat:
 		g.releaseHeartbeat(now, m)
 	case *message.DescribeConsumerGroups:
-		g.reply(from, g.describeConsumers(m))
+		g.reply(from, g.describeConsumers(now, m))
 	case *message.CommitOffsets:
 		g.reply(from, g.commitOffsets(now, m))
 	case *message.CommitTxnOffsets:
@@ -126,7 +126,7 @@ func (g *Groups) Decide(now time.Time, from Caller, ask any) (out Effects, ok bo
 	case *message.ListGroups:
 		g.reply(from, g.listGroups(m))
 	case *message.DescribeGroups:
-		g.reply(from, g.describeGroups(m))
+		g.reply(from, g.describeGroups(now, m))
 	default:
 		return Effects{}, false
 	}

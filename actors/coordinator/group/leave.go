@@ -70,6 +70,7 @@ func (g *Groups) heartbeat(now time.Time, m *message.GroupHeartbeat, extendSessi
 		return message.IllegalGeneration
 	}
 	if extendSession {
+		is.longestSilence = max(is.longestSilence, is.silence(now))
 		g.renewSession(now, o, is)
 	}
 	if o.state == preparing {

@@ -19,6 +19,9 @@ type offset struct {
 	// checkedEpoch is the last unclean election after which the offset was compared with the log. It
 	// is not stored.
 	checkedEpoch int32
+	// changeTime is the commitTime of the first commit of this offset, and changeInterval the
+	// milliseconds for which the offset before it stood; 0: unknown. They are not stored.
+	changeTime, changeInterval int64
 }
 
 // commitOffsets is S70-S72.
@@ -120,6 +123,8 @@ func (o *Group) setOffset(topic string, partition int32, is offset) {
 		of = map[int32]offset{}
 		o.offsets[topic] = of
 	}
+	was, existed := of[partition]
+	is.follow(was, existed)
 	of[partition] = is
 }
 

@@ -71,6 +71,7 @@ func (g *Groups) completeJoin(now time.Time, o *Group) {
 	}
 	o.rebalance = rebalance{}
 	o.generation++
+	o.noteRebalance(now)
 	g.markChanged(o)
 	if len(o.members) == 0 {
 		g.becomeEmpty(now, o)
@@ -113,6 +114,7 @@ func (g *Groups) syncGroup(now time.Time, from Caller, m *message.SyncGroup) {
 	}
 	g.renewSession(now, o, is)
 	is.synced = true
+	is.syncedAt = now
 	if !slices.ContainsFunc(o.members, func(m *member) bool { return !m.synced }) {
 		o.rebalance = rebalance{}
 	}

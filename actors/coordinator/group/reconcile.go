@@ -35,6 +35,7 @@ func (g *Groups) reconcile(now time.Time, o *Group, c *consumerMember, owned par
 	g.markChanged(o)
 	k.setAssignment(c, epoch, keep.union(get), give)
 	c.setEpoch(epoch, state)
+	c.reconciledAt = now
 	c.revocationDeadline = time.Time{}
 	if state == unrevokedPartitions && c.classic == nil {
 		c.revocationDeadline = now.Add(c.rebalanceTimeout)
@@ -89,6 +90,7 @@ func (g *Groups) updateTarget(now time.Time, o *Group) {
 	}
 	k.target.epoch = k.epoch
 	k.target.time = now.UnixMilli()
+	o.noteRebalance(now)
 	g.addRecord(targetAssignmentEpochRecord(o.name, k))
 }
 

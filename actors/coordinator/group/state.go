@@ -33,6 +33,8 @@ type Group struct {
 	// consumerGroup is nil for a classic group. Otherwise there are no classic members.
 	consumerGroup *consumerGroup
 	holds         heldHeartbeats
+	// rebalances are the times of the newest rebalances, the oldest first.
+	rebalances []time.Time
 }
 
 // emptyCopy returns a group of the same name without members, to change the type of the group.
@@ -84,6 +86,10 @@ type member struct {
 	isNew bool
 	// synced is true if the member has requested its assignment in this generation.
 	synced bool
+	// syncedAt is when it last did so.
+	syncedAt time.Time
+	// longestSilence is the longest time that has passed before one of its heartbeats.
+	longestSilence time.Duration
 	// droppedHolds counts how often the connection was lost while a heartbeat was held.
 	droppedHolds uint8
 	// deadline is the end of the session.
