@@ -1,0 +1,84 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// ExplainGroup tells why a group of either protocol is stuck, or that it is not. A missing group is
+// [ErrUnknownGroup]. It reads the headers of records that wait, which needs the right to read.
+func (c *Client) ExplainGroup(ctx context.Context, name string, o ExplainOptions) (*Explanation, error) {
+	seen := offsetHistory{}
+	return c.explain(ctx, o, func(in *inquiry) (*Explanation, error) {
+		g, err := in.group(ctx, name)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		if g.err != nil {
+			cause := in.noCoordinator(g.coordinator, groupStateTopic, "Members can neither join nor commit.")
+			return newExplanation("group", name, []Cause{cause}, ""), nil
+		}
+		backlog := in.loadBacklogs(ctx, []*groupFacts{g}, seen)[0]
+		causes := slices.Concat(in.memberCauses(g), in.backlogCauses(g, backlog), in.heldBackCauses(ctx, backlog))
+		e := newExplanation("group", name, causes, wellGroupText(g, backlog, len(in.unchecked) > 0))
+		e.Evidence = groupEvidence(g, backlog)
+		return e, nil
+	})
+}
+
+// heldBackCauses returns the transactions behind which a group waits.
+func (in *inquiry) heldBackCauses(ctx context.Context, backlog []*partitionBacklog) []Cause {
+	var held []topicPartition
+	for _, b := range backlog {
+		if b.heldBack() {
+			held = append(held, b.topicPartition)
+		}
+	}
+	causes := in.transactionCauses(ctx, held)
+	for i := range causes {
+		causes[i].Text = "The group has read up to the last stable offset. " + causes[i].Text
+	}
+	return causes
+}
+
+func totalLag(backlog []*partitionBacklog) (lag int64) {
+	for _, b := range backlog {
+		lag += b.lag()
+	}
+	return lag
+}
+
+// wellGroupText returns the reason why a group without causes is not stuck.
+func wellGroupText(g *groupFacts, backlog []*partitionBacklog, incomplete bool) string {
+	members := "It has " + text.Plural(len(g.members), "member") + " and no rebalance"
+	if len(g.members) == 0 {
+		members = "It has no members"
+	}
+	lag := totalLag(backlog)
+	switch {
+	case incomplete:
+		return members + ". Not everything could be checked."
+	case len(backlog) == 0:
+		return members + ", and reads no partitions."
+	case lag == 0:
+		return members + ", and no records wait."
+	case slices.ContainsFunc(backlog, func(b *partitionBacklog) bool { return b.lag() > 0 && b.moving }):
+		return fmt.Sprintf("%s. Its lag is %s, and its committed offsets advance.", members, text.Plural(lag, "record"))
+	case slices.ContainsFunc(backlog, (*partitionBacklog).waits):
+		return fmt.Sprintf("%s. Its lag is %s, and the next commit is not overdue.", members, text.Plural(lag, "record"))
+	}
+	return fmt.Sprintf("%s. Its lag of %s is only transaction markers or aborted records.", members, text.Count(lag))
+}
+
+func groupEvidence(g *groupFacts, backlog []*partitionBacklog) []string {
+	lines := []string{fmt.Sprintf("The group is %s with %s. Node %d coordinates it.",
+		nameText(g.state), text.Plural(len(g.members), "member"), g.coordinator)}
+	if len(backlog) > 0 {
+		lines = append(lines, fmt.Sprintf("Its lag is %s in %s.",
+			text.Plural(totalLag(backlog), "record"), text.Plural(len(backlog), "partition")))
+	}
+	return lines
+}

@@ -1,0 +1,175 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// freeBytesMin is the free space below which a disk counts as full.
+const freeBytesMin = 1 << 20
+
+// replicaDisk is a node's disk with the sizes of some of its replicas.
+type replicaDisk struct {
+	// free is -1 if it is unknown.
+	free  int64
+	sizes map[topicPartition]int64
+}
+
+// loadMoves adds the moves of a topic to its partitions.
+func (in *inquiry) loadMoves(ctx context.Context, topic string) {
+	q := kmsg.NewPtrListPartitionReassignmentsRequest()
+	q.TimeoutMillis = int32(nodeTimeout.Milliseconds())
+	q.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{{Topic: topic, Partitions: indexesByTopic(in.partitionsOf(topic))[topic]}}
+	response, err := in.askSeed(ctx, q)
+	r, _ := response.(*kmsg.ListPartitionReassignmentsResponse)
+	if err == nil {
+		err = kerr.ErrorForCode(r.ErrorCode)
+	}
+	if err != nil {
+		in.skip("Moves are unknown: %v", err)
+		return
+	}
+	for _, t := range r.Topics {
+		for _, m := range t.Partitions {
+			p := topicPartition{t.Topic, m.Partition}
+			s := in.partitions[p]
+			s.Adding = m.AddingReplicas
+			s.Removing = m.RemovingReplicas
+			in.partitions[p] = s
+		}
+	}
+}
+
+// loadDisks asks the nodes that have replicas of partitions.
+func (in *inquiry) loadDisks(ctx context.Context, partitions []topicPartition) map[int32]replicaDisk {
+	held := map[int32][]topicPartition{}
+	for _, p := range partitions {
+		for _, node := range in.partitions[p].Replicas {
+			if in.addresses[node] != "" {
+				held[node] = append(held[node], p)
+			}
+		}
+	}
+	disks := map[int32]replicaDisk{}
+	for node, r := range inquireNodes[*kmsg.DescribeLogDirsResponse](ctx, in, held, func(held []topicPartition) kmsg.Request {
+		q := kmsg.NewPtrDescribeLogDirsRequest()
+		for topic, indexes := range indexesByTopic(held) {
+			q.Topics = append(q.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: indexes})
+		}
+		return q
+	}) {
+		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+			in.skip("Disks are unknown: %v", err)
+			continue
+		}
+		d := replicaDisk{free: -1, sizes: map[topicPartition]int64{}}
+		for _, dir := range r.Dirs {
+			for _, t := range dir.Topics {
+				for _, p := range t.Partitions {
+					d.sizes[topicPartition{t.Topic, p.Partition}] = p.Size
+					if d.free < 0 || dir.UsableBytes < d.free {
+						d.free = dir.UsableBytes
+					}
+				}
+			}
+		}
+		disks[node] = d
+	}
+	return disks
+}
+
+func (in *inquiry) diskCauses(disks map[int32]replicaDisk) (causes []Cause) {
+	for _, node := range slices.Sorted(maps.Keys(disks)) {
+		if d := disks[node]; d.free >= 0 && d.free < freeBytesMin {
+			partitions := slices.SortedFunc(maps.Keys(d.sizes), topicPartition.compare)
+			causes = append(causes, Cause{Reason: ReasonDiskFull, Stuck: true,
+				Text: fmt.Sprintf("The disk of node %d is full, so its replicas of %s take no records.", node, partitionsText(partitions)),
+				Remedies: []Remedy{in.remedy("Enlarge the disk, or lower the retention of large topics. This shows the topic's settings:",
+					"config describe", []string{"topic", partitions[0].topic}, "--all")}})
+		}
+	}
+	return causes
+}
+
+// replicaGaps has by how many bytes the replicas of each node were behind at the first look.
+type replicaGaps map[replicaSet]int64
+
+// replicaSet are the replicas of a node that are out of sync, or else those that a move adds.
+type replicaSet struct {
+	node  int32
+	added bool
+}
+
+// replicaCauses returns a cause for each node whose replicas are not in sync.
+func (in *inquiry) replicaCauses(partitions []topicPartition, disks map[int32]replicaDisk, first replicaGaps) (causes []Cause) {
+	for _, added := range []bool{false, true} {
+		behind := map[int32][]topicPartition{}
+		for _, p := range partitions {
+			s := in.partitions[p]
+			for _, node := range s.Replicas {
+				if !s.Leaderless() && !slices.Contains(s.ISR, node) && slices.Contains(s.Adding, node) == added {
+					behind[node] = append(behind[node], p)
+				}
+			}
+		}
+		for _, node := range slices.Sorted(maps.Keys(behind)) {
+			causes = append(causes, in.replicaCause(replicaSet{node, added}, behind[node], disks, first))
+		}
+	}
+	return causes
+}
+
+func (in *inquiry) replicaCause(set replicaSet, partitions []topicPartition, disks map[int32]replicaDisk, first replicaGaps) Cause {
+	c := Cause{Reason: ReasonLaggingReplica}
+	gap, known := int64(0), false
+	var names []string
+	for _, p := range partitions {
+		names = append(names, in.partitions[p].Name())
+		line := in.replicaEvidence(p)
+		size, hasSize := disks[set.node].sizes[p]
+		if leaderSize, ok := disks[in.partitions[p].Leader].sizes[p]; ok && hasSize {
+			gap += max(leaderSize-size, 0)
+			known = true
+			line += fmt.Sprintf(" Node %d has %s of the leader's %s.", set.node, text.Bytes(size), text.Bytes(leaderSize))
+		}
+		c.Evidence = append(c.Evidence, line)
+	}
+	if _, ok := first[set]; !ok {
+		first[set] = gap
+	}
+	state := "It is " + text.Bytes(gap) + " behind"
+	switch {
+	case in.isDown(set.node):
+		c.Stuck = true
+		state = "The node is down or cut off from the cluster."
+	case !known:
+		state = "It is unknown how far it is behind."
+	case gap < first[set]:
+		state += ", and catching up."
+	case in.Watch > 0:
+		c.Stuck = true
+		c.tentative = true
+		state += ", and has not gained in " + spanText(time.Since(in.began)) + "."
+	default:
+		state += "."
+	}
+	c.Text = fmt.Sprintf("Node %d is out of sync in %s, so fewer copies are safe. %s", set.node, partitionsText(partitions), state)
+	c.Remedies = []Remedy{in.remedy(fmt.Sprintf("Start node %d, or mend its disk or network. This checks them:", set.node), "doctor", nil)}
+	if set.added {
+		c.Reason = ReasonStuckMove
+		c.Text = fmt.Sprintf("A move of %s waits for node %d. %s", partitionsText(partitions), set.node, state)
+		c.Remedies = append(c.Remedies, in.remedy("Or cancel the move:", "partition move", names, "--cancel"))
+	}
+	if !c.Stuck {
+		c.Remedies = nil
+	}
+	return c
+}

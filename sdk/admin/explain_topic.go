@@ -1,0 +1,154 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// ExplainTopic tells why writing, reading or replicating a topic is stuck, or that it is not. A
+// missing topic is a [TopicError]. Disks and moves need the right to describe the cluster.
+func (c *Client) ExplainTopic(ctx context.Context, name string, o ExplainOptions) (*Explanation, error) {
+	firstGaps := replicaGaps{}
+	return c.explain(ctx, o, func(in *inquiry) (*Explanation, error) {
+		if err := in.requireTopic(ctx, name); err != nil {
+			return nil, err
+		}
+		partitions := in.partitionsOf(name)
+		in.loadMoves(ctx, name)
+		disks := in.loadDisks(ctx, partitions)
+		var unstable []topicPartition
+		for p, b := range in.bounds(ctx, partitions) {
+			if b.stable < b.end {
+				unstable = append(unstable, p)
+			}
+		}
+		parts, _ := in.openParts(ctx, unstable)
+		transactions := in.tracedCauses(ctx, in.traceParts(ctx, parts))
+		causes := slices.Concat(in.diskCauses(disks), in.leaderCauses(partitions), in.minISRCauses(ctx, partitions),
+			transactions, in.replicaCauses(partitions, disks, firstGaps))
+		e := newExplanation("topic", name, causes,
+			"Every partition has a leader that answers, all replicas are in sync, and no old transaction is open.")
+		e.Evidence = append(e.Evidence, fmt.Sprintf("The topic has %s with %s each.",
+			text.Plural(len(partitions), "partition"), text.Plural(len(in.partitions[partitions[0]].targetReplicas()), "replica")))
+		if len(transactions) > 0 {
+			e.Evidence = append(e.Evidence, in.heldGroups(ctx, parts)...)
+		}
+		return e, nil
+	})
+}
+
+// nodeSetText names some nodes, each once.
+func nodeSetText(nodes []int32) string {
+	var names []string
+	for _, node := range slices.Compact(slices.Sorted(slices.Values(nodes))) {
+		names = append(names, strconv.Itoa(int(node)))
+	}
+	switch len(names) {
+	case 0:
+		return "no node"
+	case 1:
+		return "node " + names[0]
+	}
+	return "nodes " + text.List(names)
+}
+
+func (in *inquiry) replicaEvidence(p topicPartition) string {
+	s := in.partitions[p]
+	return fmt.Sprintf("%s has replicas on %s, in sync on %s.", p, nodeSetText(s.Replicas), nodeSetText(s.ISR))
+}
+
+// leaderCauses returns a cause if partitions have no leader, or one that does not answer.
+func (in *inquiry) leaderCauses(partitions []topicPartition) []Cause {
+	c := Cause{Reason: ReasonNoLeader, Stuck: true}
+	var stopped []topicPartition
+	var down []int32
+	var electable []string
+	for _, p := range partitions {
+		s, ok := in.partitions[p]
+		if !ok || !in.isDown(s.Leader) {
+			continue
+		}
+		stopped = append(stopped, p)
+		c.Evidence = append(c.Evidence, in.replicaEvidence(p))
+		away := slices.DeleteFunc(slices.Clone(s.Replicas), func(node int32) bool { return !in.isDown(node) })
+		down = append(down, away...)
+		if s.Leaderless() && len(away) < len(s.Replicas) {
+			electable = append(electable, s.Name())
+		}
+	}
+	if len(stopped) == 0 {
+		return nil
+	}
+	c.Text = "No leader answers for " + partitionsText(stopped) + ", so nobody can write or read there."
+	if len(down) > 0 {
+		c.Text += " The replicas on " + nodeSetText(down) + " are down."
+		c.Remedies = []Remedy{{Text: "Start " + nodeSetText(down) + "."}}
+	}
+	if len(electable) > 0 {
+		c.Remedies = append(c.Remedies, in.remedy("If the replicas in sync are lost, elect another. It may lack acknowledged records:",
+			"partition elect", electable, "--unclean"))
+	}
+	return []Cause{c}
+}
+
+// minISRCauses returns a cause if partitions have fewer replicas in sync than writes need.
+func (in *inquiry) minISRCauses(ctx context.Context, partitions []topicPartition) []Cause {
+	partitions = slices.DeleteFunc(slices.Clone(partitions), func(p topicPartition) bool {
+		return in.isDown(in.partitions[p].Leader) || !in.partitions[p].UnderReplicated()
+	})
+	least := in.minISRs(ctx, indexesByTopic(partitions))
+	c := Cause{Reason: ReasonBelowMinISR, Stuck: true}
+	var short []topicPartition
+	var missing []int32
+	for _, p := range partitions {
+		if s := in.partitions[p]; len(s.ISR) < least[p.topic] {
+			short = append(short, p)
+			missing = append(missing, s.OutOfSync()...)
+			c.Evidence = append(c.Evidence, in.replicaEvidence(p))
+		}
+	}
+	if len(short) == 0 {
+		return nil
+	}
+	topic := short[0].topic
+	c.Text = fmt.Sprintf("Fewer replicas than min.insync.replicas=%d are in sync in %s, so writes with acks=all fail there. "+
+		"The replicas on %s are missing.", least[topic], partitionsText(short), nodeSetText(missing))
+	c.Remedies = []Remedy{{Text: "Bring " + nodeSetText(missing) + " back."},
+		in.remedy("To write meanwhile, at the risk of losing records with the next failure:", "config set",
+			[]string{"topic", topic, "min.insync.replicas=1"})}
+	return []Cause{c}
+}
+
+// minISRs returns min.insync.replicas of the topics whose settings the user may see.
+func (in *inquiry) minISRs(ctx context.Context, topics map[string][]int32) map[string]int {
+	if len(topics) == 0 {
+		return nil
+	}
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	for topic := range topics {
+		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{"min.insync.replicas"}})
+	}
+	response, err := in.askSeed(ctx, q)
+	if err != nil {
+		in.skip("min.insync.replicas is unknown: %v.", err)
+		return nil
+	}
+	least := map[string]int{}
+	for _, r := range response.(*kmsg.DescribeConfigsResponse).Resources {
+		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+			in.skip("min.insync.replicas is unknown: %v", err)
+		}
+		for _, c := range r.Configs {
+			least[r.ResourceName], _ = strconv.Atoi(stringOrEmpty(c.Value)) // 0 is no limit
+		}
+	}
+	return least
+}

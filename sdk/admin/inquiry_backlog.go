@@ -1,0 +1,180 @@
+package admin
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"time"
+)
+
+// unknownAge is longer than any age that is known.
+const unknownAge = time.Duration(math.MaxInt64)
+
+// partitionBacklog is what a group has left to read in a partition.
+type partitionBacklog struct {
+	topicPartition
+	owner *memberFacts // nil: none
+	// bounds is nil if no leader has answered.
+	bounds *logBounds
+	// committed is -1 if there is no committed offset.
+	committed int64
+	// from is the offset from which records are known to wait; -1: none is known.
+	from int64
+	// unchanged is the time since the offset or the owner changed, and interval the time between
+	// the offset's last two changes; 0: unknown.
+	unchanged, interval time.Duration
+	// moving is set if the offset has changed within the patience.
+	moving bool
+	// first is nil if it was not looked for, or could not be read.
+	first *firstRecord
+}
+
+func (b *partitionBacklog) lag() int64 {
+	if b.bounds == nil || b.from < 0 {
+		return 0
+	}
+	return max(b.bounds.end-b.from, 0)
+}
+
+// unread returns the range that a consumer can read next. One that has passed the last stable
+// offset reads uncommitted records.
+func (b *partitionBacklog) unread() logRange {
+	if b.from > b.bounds.stable {
+		return logRange{b.topicPartition, b.from, b.bounds.end, false}
+	}
+	return logRange{b.topicPartition, b.from, b.bounds.stable, true}
+}
+
+// waits reports whether records wait, or may wait.
+func (b *partitionBacklog) waits() bool {
+	return b.lag() > 0 && (b.first == nil || b.first.offset >= 0)
+}
+
+// heldBack reports whether only records after the last stable offset are left.
+func (b *partitionBacklog) heldBack() bool {
+	return b.lag() > 0 && !b.waits() && b.from <= b.bounds.stable && b.bounds.stable < b.bounds.end
+}
+
+// recordAge is the age of the first record that waits; 0 if none is known. Producers choose
+// timestamps, so one that is missing or far ahead proves nothing.
+func (b *partitionBacklog) recordAge() time.Duration {
+	if b.first == nil || b.first.offset < 0 {
+		return 0
+	}
+	if age := time.Since(b.first.written); b.first.written.UnixMilli() > 0 && age > -time.Minute {
+		return max(age, 0)
+	}
+	return unknownAge
+}
+
+// waited is for how long records have waited without a commit.
+func (b *partitionBacklog) waited() time.Duration { return min(b.recordAge(), b.unchanged) }
+
+// offsetHistory has the offsets of one group in earlier looks, for brokers that report no times.
+type offsetHistory map[topicPartition]seenOffset
+
+type seenOffset struct {
+	offset  int64
+	changed time.Time // zero: before the first look
+}
+
+// unchanged notes an offset, and returns the time since it changed.
+func (h offsetHistory) unchanged(p topicPartition, offset int64) time.Duration {
+	seen, ok := h[p]
+	if ok && seen.offset != offset {
+		seen.changed = time.Now()
+	}
+	seen.offset = offset
+	h[p] = seen
+	return time.Since(seen.changed) // it saturates at unknownAge
+}
+
+// loadBacklogs returns the backlog of each group. With a history there is one group, and all of its
+// lag is looked at. Without one, records are read only for groups that may be stuck.
+func (in *inquiry) loadBacklogs(ctx context.Context, groups []*groupFacts, seen offsetHistory) [][]*partitionBacklog {
+	in.loadCommitted(ctx, groups)
+	backlogs, read := make([][]*partitionBacklog, len(groups)), map[topicPartition]bool{}
+	for i, g := range groups {
+		owners := g.owners()
+		for _, p := range in.partitionsRead(g) {
+			backlogs[i] = append(backlogs[i], in.newBacklog(g, p, owners[p], seen))
+			read[p] = true
+		}
+	}
+	bounds := in.bounds(ctx, slices.Collect(maps.Keys(read)))
+	all := slices.Concat(backlogs...)
+	for _, b := range all {
+		if known, ok := bounds[b.topicPartition]; ok {
+			b.bounds = &known
+			if b.committed >= 0 || b.owner == nil {
+				b.from = max(b.committed, known.start)
+			}
+		}
+	}
+	in.findUncommitted(ctx, all)
+	var examined []*partitionBacklog
+	for _, backlog := range backlogs {
+		if seen != nil || slices.ContainsFunc(backlog, func(b *partitionBacklog) bool { return b.lag() > 0 && b.unchanged > in.Patience }) {
+			examined = append(examined, backlog...)
+		}
+	}
+	in.findFirstRecords(ctx, examined)
+	return backlogs
+}
+
+func (in *inquiry) newBacklog(g *groupFacts, p topicPartition, owner *memberFacts, seen offsetHistory) *partitionBacklog {
+	b := &partitionBacklog{topicPartition: p, owner: owner, committed: -1, from: -1, unchanged: unknownAge}
+	if offset, ok := g.committed[p]; ok {
+		b.committed = offset
+	}
+	if g.progress == nil && seen != nil {
+		b.unchanged = seen.unchanged(p, b.committed)
+	} else if g.progress != nil && b.committed >= 0 {
+		// An offset that is missing here was committed a moment ago.
+		b.unchanged = g.progress.Offsets[p.topic][p.index].Unchanged
+		b.interval = g.progress.Offsets[p.topic][p.index].Interval
+	}
+	b.moving = b.unchanged <= in.Patience
+	if g.progress != nil && owner != nil {
+		b.unchanged = min(b.unchanged, g.progressOf(owner.ID).Assigned)
+	}
+	return b
+}
+
+// findUncommitted sets from for owners that have never committed. They may have begun at the end,
+// so only records since their assignment are known to wait.
+func (in *inquiry) findUncommitted(ctx context.Context, all []*partitionBacklog) {
+	since := map[topicPartition]int64{}
+	var uncommitted []*partitionBacklog
+	for _, b := range all {
+		if b.from < 0 && b.bounds != nil && b.bounds.end > b.bounds.start && b.unchanged > in.Patience && b.unchanged != unknownAge {
+			since[b.topicPartition] = max(since[b.topicPartition], time.Now().Add(-b.unchanged).UnixMilli())
+			uncommitted = append(uncommitted, b)
+		}
+	}
+	offsets := in.listOffsets(ctx, slices.Collect(maps.Keys(since)), false, func(p topicPartition) int64 { return since[p] })
+	for _, b := range uncommitted {
+		if offset, ok := offsets[b.topicPartition]; ok {
+			b.from = offset
+		}
+	}
+}
+
+func (in *inquiry) findFirstRecords(ctx context.Context, all []*partitionBacklog) {
+	all = slices.DeleteFunc(all, func(b *partitionBacklog) bool { return b.lag() == 0 })
+	var ranges []logRange
+	for _, b := range all {
+		if r := b.unread(); r.from < r.to {
+			ranges = append(ranges, r)
+		} else {
+			b.first = &firstRecord{offset: -1}
+		}
+	}
+	found := in.firstRecords(ctx, ranges)
+	for _, b := range all {
+		if first, ok := found[b.unread()]; ok {
+			b.first = &first
+		}
+	}
+}

@@ -1,0 +1,210 @@
+package admin
+
+import (
+	"context"
+	"encoding/binary"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// logBounds are the log start, the last stable offset and the high watermark of a partition.
+type logBounds struct{ start, stable, end int64 }
+
+// listOffsets returns the offsets for a timestamp of ListOffsets, as far as leaders have them.
+func (in *inquiry) listOffsets(ctx context.Context, partitions []topicPartition, committed bool,
+	timestamp func(topicPartition) int64) map[topicPartition]int64 {
+	responses := inquireNodes[*kmsg.ListOffsetsResponse](ctx, in, in.byLeader(partitions), func(led []topicPartition) kmsg.Request {
+		q := kmsg.NewPtrListOffsetsRequest()
+		if committed {
+			q.IsolationLevel = 1
+		}
+		for topic, indexes := range indexesByTopic(led) {
+			t := kmsg.ListOffsetsRequestTopic{Topic: topic}
+			for _, index := range indexes {
+				p := kmsg.NewListOffsetsRequestTopicPartition()
+				p.Partition = index
+				p.Timestamp = timestamp(topicPartition{topic, index})
+				t.Partitions = append(t.Partitions, p)
+			}
+			q.Topics = append(q.Topics, t)
+		}
+		return q
+	})
+	listed := map[topicPartition]int64{}
+	for _, r := range responses {
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+					in.skip("Offsets of %s are unknown: %v", t.Topic, err)
+				} else if p.Offset >= 0 {
+					listed[topicPartition{t.Topic, p.Partition}] = p.Offset
+				}
+			}
+		}
+	}
+	return listed
+}
+
+// bounds returns the bounds of the partitions whose leaders answer. Each partition is named once.
+func (in *inquiry) bounds(ctx context.Context, partitions []topicPartition) map[topicPartition]logBounds {
+	latest := func(topicPartition) int64 { return -1 }
+	starts := in.listOffsets(ctx, partitions, false, func(topicPartition) int64 { return -2 })
+	// The end comes first, so that only an open transaction keeps the stable offset below it.
+	ends := in.listOffsets(ctx, partitions, false, latest)
+	stable := in.listOffsets(ctx, partitions, true, latest)
+	all := map[topicPartition]logBounds{}
+	for p, end := range ends {
+		start, hasStart := starts[p]
+		if lso, ok := stable[p]; ok && hasStart {
+			all[p] = logBounds{start, min(lso, end), end}
+		}
+	}
+	return all
+}
+
+// logRange is a part of a log that a consumer has to read. With committed it lies below the last
+// stable offset, and aborted records do not count.
+type logRange struct {
+	topicPartition
+	from, to  int64
+	committed bool
+}
+
+// firstRecord is the first record of a range. Its offset is -1 if the range has only markers,
+// aborted records and gaps.
+type firstRecord struct {
+	offset int64
+	// written is the newest timestamp of its batch.
+	written time.Time
+}
+
+// Limits of the search for first records.
+const (
+	probeRounds         = 12
+	probeBytes          = 8 << 20
+	probePartitionBytes = 16 << 10
+)
+
+// firstRecords returns the first record of each range that it can read. A fetch names a partition
+// once, so ranges of one partition take turns.
+func (in *inquiry) firstRecords(ctx context.Context, ranges []logRange) map[logRange]firstRecord {
+	found, next := map[logRange]firstRecord{}, map[logRange]int64{}
+	for _, r := range ranges {
+		next[r] = r.from
+	}
+	for round := 0; round < probeRounds && len(next) > 0; round++ {
+		turn, offsets := map[topicPartition]logRange{}, map[topicPartition]int64{}
+		for r, at := range next {
+			turn[r.topicPartition] = r
+			offsets[r.topicPartition] = at
+		}
+		for _, committed := range []bool{true, false} {
+			partitions := slices.DeleteFunc(slices.Collect(maps.Keys(turn)), func(p topicPartition) bool { return turn[p].committed != committed })
+			fetched := in.fetch(ctx, partitions, offsets, committed, probePartitionBytes<<min(3*round, 6))
+			for _, p := range partitions {
+				r := turn[p]
+				delete(next, r)
+				if fetched[p] == nil {
+					continue
+				}
+				if first, at := scanBatches(fetched[p], offsets[p], r.to); first.offset >= 0 || at >= r.to {
+					found[r] = first
+				} else {
+					next[r] = at
+				}
+			}
+		}
+	}
+	if len(next) > 0 {
+		in.skip("Not all records that wait were looked at.")
+	}
+	return found
+}
+
+// fetch reads from partitions without waiting. It leaves out those that fail.
+func (in *inquiry) fetch(ctx context.Context, partitions []topicPartition, offsets map[topicPartition]int64, committed bool,
+	size int32) map[topicPartition]*kmsg.FetchResponseTopicPartition {
+	responses := inquireNodes[*kmsg.FetchResponse](ctx, in, in.byLeader(partitions), func(led []topicPartition) kmsg.Request {
+		q := kmsg.NewPtrFetchRequest()
+		q.MaxBytes = probeBytes
+		q.SessionEpoch = -1
+		if committed {
+			q.IsolationLevel = 1
+		}
+		for topic, indexes := range indexesByTopic(led) {
+			t := kmsg.FetchRequestTopic{Topic: topic, TopicID: in.topicIDs[topic]}
+			for _, index := range indexes {
+				p := kmsg.NewFetchRequestTopicPartition()
+				p.Partition = index
+				p.FetchOffset = offsets[topicPartition{topic, index}]
+				p.PartitionMaxBytes = size
+				t.Partitions = append(t.Partitions, p)
+			}
+			q.Topics = append(q.Topics, t)
+		}
+		return q
+	})
+	fetched := map[topicPartition]*kmsg.FetchResponseTopicPartition{}
+	for _, r := range responses {
+		for _, t := range r.Topics {
+			topic := in.topicName(t.Topic, t.TopicID)
+			for i, p := range t.Partitions {
+				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+					in.skip("The records that wait in %s cannot be read: %v", topic, err)
+				} else {
+					fetched[topicPartition{topic, p.Partition}] = &t.Partitions[i]
+				}
+			}
+		}
+	}
+	return fetched
+}
+
+// topicName returns the name of a topic in a response, whose newer versions have only an ID.
+func (in *inquiry) topicName(name string, id [16]byte) string {
+	if name != "" {
+		return name
+	}
+	return in.names[id]
+}
+
+// Positions in the header of a record batch, and its attributes.
+const (
+	batchLengthAt     = 8
+	batchAttributesAt = 21
+	batchLastDeltaAt  = 23
+	batchMaxTimeAt    = 35
+	batchProducerAt   = 43
+	batchCountAt      = 57
+	batchHeaderSize   = 61
+
+	batchTransactional = 1 << 4
+	batchControl       = 1 << 5
+)
+
+// scanBatches returns the first record from one offset to another, or else the offset at which to
+// continue. It reads only headers, so the size of records does not matter.
+func scanBatches(p *kmsg.FetchResponseTopicPartition, from, to int64) (first firstRecord, next int64) {
+	be, aborted := binary.BigEndian, slices.Clone(p.AbortedTransactions)
+	for b := p.RecordBatches; len(b) >= batchHeaderSize && from < to; {
+		base, producer := int64(be.Uint64(b)), int64(be.Uint64(b[batchProducerAt:]))
+		last, attributes := base+int64(be.Uint32(b[batchLastDeltaAt:])), be.Uint16(b[batchAttributesAt:])
+		covers := func(a kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
+			return a.ProducerID == producer && a.FirstOffset <= last
+		}
+		switch {
+		case attributes&batchControl != 0:
+			aborted = slices.DeleteFunc(aborted, covers)
+		case last < from, base >= to, be.Uint32(b[batchCountAt:]) == 0:
+		case attributes&batchTransactional == 0 || !slices.ContainsFunc(aborted, covers):
+			return firstRecord{max(base, from), time.UnixMilli(int64(be.Uint64(b[batchMaxTimeAt:])))}, from
+		}
+		from = max(from, last+1)
+		b = b[min(int64(len(b)), batchLengthAt+4+int64(be.Uint32(b[batchLengthAt:]))):]
+	}
+	return firstRecord{offset: -1}, from
+}

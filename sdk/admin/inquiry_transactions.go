@@ -1,0 +1,209 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// completeTag is the tagged field in which Troupe reports whether ListTransactions leaves nothing
+// out.
+const completeTag = 10_000
+
+// transaction describes a transactional ID. It returns the coordinator with an error too; -1: none.
+func (in *inquiry) transaction(ctx context.Context, id string) (*Transaction, int32, error) {
+	node, err := in.findCoordinator(ctx, txnCoordinator, id)
+	if err != nil {
+		return nil, -1, fmt.Errorf("%s: %w", id, err)
+	}
+	described, err := in.describeTransactions(ctx, map[int32][]string{node: {id}})
+	if len(described) == 0 {
+		return nil, node, fmt.Errorf("%s: %w", id, cmp.Or[error](err, kerr.TransactionalIDNotFound))
+	}
+	return &described[0], node, nil
+}
+
+// describeTransactions leaves out IDs that do not exist. The error is one of those of the others.
+func (in *inquiry) describeTransactions(ctx context.Context, ids map[int32][]string) (all []Transaction, failure error) {
+	responses := inquireNodes[*kmsg.DescribeTransactionsResponse](ctx, in, ids, func(ids []string) kmsg.Request {
+		q := kmsg.NewPtrDescribeTransactionsRequest()
+		q.TransactionalIDs = ids
+		return q
+	})
+	if len(responses) < len(ids) {
+		failure = kerr.CoordinatorNotAvailable
+	}
+	for node, r := range responses {
+		for _, d := range r.TransactionStates {
+			if err := kerr.ErrorForCode(d.ErrorCode); err != nil {
+				if !errors.Is(err, kerr.TransactionalIDNotFound) {
+					failure = err
+				}
+				continue
+			}
+			t := Transaction{ID: d.TransactionalID, State: d.State, Producer: d.ProducerID, Coordinator: node, Epoch: d.ProducerEpoch,
+				TimeoutMillis: d.TimeoutMillis, Partitions: map[string][]int32{}}
+			if d.StartTimestamp >= 0 {
+				t.Started = new(time.UnixMilli(d.StartTimestamp).UTC())
+			}
+			for _, topic := range d.Topics {
+				t.Partitions[topic.Topic] = slices.Sorted(slices.Values(topic.Partitions))
+			}
+			all = append(all, t)
+		}
+	}
+	return all, failure
+}
+
+// listTransactions describes the transactional IDs of producers, or all of them for nil. complete
+// is set if no coordinator has any other.
+func (in *inquiry) listTransactions(ctx context.Context, producers []int64) (all []Transaction, complete bool) {
+	responses := inquireNodes[*kmsg.ListTransactionsResponse](ctx, in, in.addresses, func(string) kmsg.Request {
+		q := kmsg.NewPtrListTransactionsRequest()
+		q.ProducerIDFilters = producers
+		q.UnknownTags.Set(completeTag, nil)
+		return q
+	})
+	complete = len(responses) == len(in.addresses)
+	ids, reported := map[int32][]string{}, true
+	for node, r := range responses {
+		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+			in.skip("Node %d does not list its transactions: %v", node, err)
+			complete = false
+		}
+		flag := taggedValue(&r.UnknownTags, completeTag)
+		reported = reported && len(flag) == 1
+		complete = complete && !slices.Equal(flag, []byte{0})
+		for _, t := range r.TransactionStates {
+			ids[node] = append(ids[node], t.TransactionalID)
+		}
+	}
+	for _, p := range in.partitionsOf(txnStateTopic) {
+		if in.isDown(in.partitions[p].Leader) {
+			in.skip("A coordinator of transactions is down.")
+			complete = false
+		}
+	}
+	all, err := in.describeTransactions(ctx, ids)
+	if err != nil {
+		in.skip("Some transactions cannot be described: %v", err)
+	}
+	return all, complete && err == nil && (reported || producers == nil || in.maySeeAnyTransaction(ctx))
+}
+
+// maySeeAnyTransaction reports whether the user may describe an ID that no rule names. Other
+// brokers do not report that a list leaves something out.
+func (in *inquiry) maySeeAnyTransaction(ctx context.Context) bool {
+	q := kmsg.NewPtrDescribeTransactionsRequest()
+	q.TransactionalIDs = []string{"?"}
+	response, err := in.askSeed(ctx, q)
+	return err == nil && !slices.ContainsFunc(response.(*kmsg.DescribeTransactionsResponse).TransactionStates,
+		func(d kmsg.DescribeTransactionsResponseTransactionState) bool {
+			return d.ErrorCode == kerr.TransactionalIDAuthorizationFailed.Code
+		})
+}
+
+// unstablePartitions returns the partitions whose last stable offset is below their end.
+func (in *inquiry) unstablePartitions(ctx context.Context) (unstable []topicPartition) {
+	all, latest := slices.Collect(maps.Keys(in.partitions)), func(topicPartition) int64 { return -1 }
+	ends := in.listOffsets(ctx, all, false, latest)
+	maps.DeleteFunc(ends, func(_ topicPartition, end int64) bool { return end == 0 })
+	for p, stable := range in.listOffsets(ctx, slices.Collect(maps.Keys(ends)), true, latest) {
+		if stable < ends[p] {
+			unstable = append(unstable, p)
+		}
+	}
+	return unstable
+}
+
+// openParts returns the open transactions in partitions, by partition and offset. The error is that
+// of a partition that is left out.
+func (in *inquiry) openParts(ctx context.Context, partitions []topicPartition) (parts []TransactionPart, failure error) {
+	responses := inquireNodes[*kmsg.DescribeProducersResponse](ctx, in, in.byLeader(partitions), func(led []topicPartition) kmsg.Request {
+		q := kmsg.NewPtrDescribeProducersRequest()
+		for topic, indexes := range indexesByTopic(led) {
+			q.Topics = append(q.Topics, kmsg.DescribeProducersRequestTopic{Topic: topic, Partitions: indexes})
+		}
+		return q
+	})
+	for _, p := range partitions {
+		if s, ok := in.partitions[p]; !ok {
+			failure = fmt.Errorf("%s: %w", p, kerr.UnknownTopicOrPartition)
+		} else if responses[s.Leader] == nil {
+			failure = fmt.Errorf("%s: %w", p, kerr.LeaderNotAvailable)
+		}
+	}
+	for _, r := range responses {
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+					in.skip("The producers of %s are unknown: %v", t.Topic, err)
+					failure = fmt.Errorf("%s: %w", topicPartition{t.Topic, p.Partition}, err)
+				}
+				for _, d := range p.ActiveProducers {
+					if d.CurrentTxnStartOffset >= 0 {
+						parts = append(parts, TransactionPart{t.Topic, p.Partition, d.ProducerID, int16(d.ProducerEpoch),
+							d.CurrentTxnStartOffset, time.UnixMilli(d.LastTimestamp).UTC(), d.CoordinatorEpoch})
+					}
+				}
+			}
+		}
+	}
+	slices.SortFunc(parts, func(a, b TransactionPart) int {
+		return cmp.Or(a.place().compare(b.place()), cmp.Compare(a.StartOffset, b.StartOffset))
+	})
+	return parts, failure
+}
+
+// tracedParts are open transactions of partitions, by what their coordinators know.
+type tracedParts struct {
+	// owners has the transactional ID of each producer that has one.
+	owners map[int64]*Transaction
+	// A coordinator will end the coordinated ones, and none will end the hanging ones. The unknown
+	// ones may be either.
+	coordinated, hanging, unknown []TransactionPart
+}
+
+// traceParts asks the coordinators about open transactions. One that they do not know may have
+// ended meanwhile, so it hangs only if its partition still has it afterwards.
+func (in *inquiry) traceParts(ctx context.Context, parts []TransactionPart) tracedParts {
+	traced := tracedParts{owners: map[int64]*Transaction{}}
+	if len(parts) == 0 {
+		return traced
+	}
+	var producers []int64
+	for _, p := range parts {
+		producers = append(producers, p.Producer)
+	}
+	known, complete := in.listTransactions(ctx, slices.Compact(slices.Sorted(slices.Values(producers))))
+	for i := range known {
+		traced.owners[known[i].Producer] = &known[i]
+	}
+	suspects := map[topicPartition][]TransactionPart{}
+	for _, p := range parts {
+		if traced.owners[p.Producer].includes(p) {
+			traced.coordinated = append(traced.coordinated, p)
+		} else {
+			suspects[p.place()] = append(suspects[p.place()], p)
+		}
+	}
+	again, _ := in.openParts(ctx, slices.Collect(maps.Keys(suspects)))
+	for _, p := range again {
+		switch {
+		case !slices.ContainsFunc(suspects[p.place()], p.isSame):
+		case complete || traced.owners[p.Producer] != nil:
+			traced.hanging = append(traced.hanging, p)
+		default:
+			in.skip("It is unknown whether transactions hang: %v.", ErrUnknownOutcome)
+			traced.unknown = append(traced.unknown, p)
+		}
+	}
+	return traced
+}
