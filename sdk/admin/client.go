@@ -11,6 +11,8 @@ import (
 type Client struct {
 	kafka *kgo.Client
 	kadm  *kadm.Client
+	// recorder is nil unless WithRecorder has made the client.
+	recorder *Recorder
 }
 
 // NewClient returns a client that sends its requests with kafka, which the caller closes.

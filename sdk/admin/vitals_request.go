@@ -1,0 +1,176 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/vitals"
+)
+
+const (
+	// firstNodeWait is how long one node is waited for before the others are asked too.
+	firstNodeWait = 200 * time.Millisecond
+	// fencedNodeTimeout is nodeTimeout for a node that is known to be silent.
+	fencedNodeTimeout = 500 * time.Millisecond
+	// exactRoundTrip is the longest round trip from which the skew of a clock is taken at once. A
+	// longer one may include a login.
+	exactRoundTrip = 200 * time.Millisecond
+)
+
+// nodeReply is one node's reply to a query. It is empty if err is set.
+type nodeReply struct {
+	vitals.Reply
+	node            kmsg.DescribeClusterResponseBroker
+	err             error
+	skew, roundTrip time.Duration
+}
+
+func (r *nodeReply) address() string {
+	return net.JoinHostPort(r.node.Host, strconv.Itoa(int(r.node.Port)))
+}
+
+// askNodes sends a query to all nodes at once, and returns their replies by ID.
+func (c *Client) askNodes(ctx context.Context, q vitals.Query) ([]nodeReply, error) {
+	_, cluster, err := c.promptNode(ctx)
+	if err != nil {
+		return nil, err
+	}
+	replies := make([]nodeReply, len(cluster.Brokers))
+	var asked sync.WaitGroup
+	for i, node := range cluster.Brokers {
+		replies[i].node = node
+		asked.Go(func() { replies[i].err = c.askOneNode(ctx, q, &replies[i]) })
+	}
+	asked.Wait()
+	slices.SortFunc(replies, func(a, b nodeReply) int { return cmp.Compare(a.node.NodeID, b.node.NodeID) })
+	return replies, ctx.Err()
+}
+
+// promptNode returns a node that answers now, with its list of nodes. It asks a seed, and all known
+// nodes if that fails or is slow. It cancels no request, since that would close a connection that
+// others share.
+func (c *Client) promptNode(ctx context.Context) (*kgo.Broker, *kmsg.DescribeClusterResponse, error) {
+	type answer struct {
+		from     *kgo.Broker
+		response *kmsg.DescribeClusterResponse
+		err      error
+	}
+	// The first seed is asked twice, since its connection may have ended meanwhile.
+	all := slices.Concat(c.kafka.SeedBrokers()[:1], c.kafka.SeedBrokers(), c.kafka.DiscoveredBrokers())
+	answers := make(chan answer, len(all))
+	ask := func(b *kgo.Broker) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*nodeTimeout)
+		defer cancel()
+		q := kmsg.NewPtrDescribeClusterRequest()
+		q.IncludeFencedBrokers = true
+		r, err := q.RequestWith(ctx, b)
+		if err == nil {
+			err = responseError(r.ErrorCode, r.ErrorMessage)
+		}
+		answers <- answer{b, r, err}
+	}
+	askRest := sync.OnceFunc(func() {
+		for _, b := range all[1:] {
+			go ask(b)
+		}
+	})
+	go ask(all[0])
+	defer time.AfterFunc(firstNodeWait, askRest).Stop()
+	var first error
+	for range all {
+		select {
+		case <-ctx.Done():
+			return nil, nil, ctx.Err()
+		case a := <-answers:
+			if a.err == nil {
+				return a.from, a.response, nil
+			}
+			first = cmp.Or(first, a.err)
+			askRest()
+		}
+	}
+	return nil, nil, fmt.Errorf("ask for the nodes: %w", first)
+}
+
+// askOneNode fills in the reply of r.node.
+func (c *Client) askOneNode(ctx context.Context, q vitals.Query, r *nodeReply) error {
+	to, timeout := c.kafka.Broker(int(r.node.NodeID)), nodeTimeout
+	if r.node.IsFenced { // the client's metadata leaves it out
+		own, err := openClient(c.kafka, kgo.SeedBrokers(r.address()))
+		if err != nil {
+			return err
+		}
+		defer own.Close()
+		to = own.SeedBrokers()[0]
+		timeout = fencedNodeTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	response, err := sendQuery(ctx, to, q, r)
+	if ctx.Err() == nil && (err != nil || q.Report && r.roundTrip > exactRoundTrip && r.roundTrip < timeout/3) {
+		response, err = sendQuery(ctx, to, q, r)
+	}
+	if err != nil {
+		return fmt.Errorf("node %d does not answer: %w", r.node.NodeID, cmp.Or(ctx.Err(), err))
+	}
+	reply, err := replyIn(response)
+	if err != nil {
+		return err
+	}
+	r.Reply = reply
+	r.skew = reply.Clock.Sub(time.Now().Add(-r.roundTrip / 2))
+	return nil
+}
+
+// sendQuery sends a query, and sets the round trip. It returns when the context ends, also while
+// the client connects or loads metadata for another request.
+func sendQuery(ctx context.Context, to *kgo.Broker, q vitals.Query, r *nodeReply) (*kmsg.DescribeClusterResponse, error) {
+	body, _ := json.Marshal(q) // it has only texts and truth values
+	request := kmsg.NewPtrDescribeClusterRequest()
+	request.UnknownTags.Set(vitals.Tag, body)
+	var response *kmsg.DescribeClusterResponse
+	sent, done := time.Now(), make(chan error, 1)
+	go func() {
+		var err error
+		response, err = request.RequestWith(ctx, to)
+		done <- err
+	}()
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case err := <-done:
+		r.roundTrip = time.Since(sent)
+		return response, err
+	}
+}
+
+// replyIn returns the reply in a response.
+func replyIn(r *kmsg.DescribeClusterResponse) (reply vitals.Reply, err error) {
+	var body []byte
+	r.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == vitals.Tag {
+			body = value
+		}
+	})
+	switch {
+	case body == nil:
+		return reply, ErrNotReported
+	case len(body) > vitals.ReplyBytesMax:
+		return reply, fmt.Errorf("the node's report has %d bytes, which is too many", len(body))
+	}
+	if err := json.Unmarshal(body, &reply); err != nil {
+		return vitals.Reply{}, fmt.Errorf("read the node's report: %w", err)
+	}
+	return reply, kerr.ErrorForCode(reply.Refused)
+}

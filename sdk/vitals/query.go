@@ -1,0 +1,87 @@
+// Package vitals has what a node reports about itself and its last hour, as it travels in a tagged
+// field of DescribeCluster. Nodes and clients share it; programs ask through package admin.
+//
+// A request has a [Query] as JSON in the field [Tag], and its response a [Reply]. Kafka and older
+// nodes ignore the field.
+package vitals
+
+import "time"
+
+// Tag is the tagged field of DescribeCluster.
+const Tag = 10_100
+
+// Limits of a query and its reply.
+const (
+	QueryBytesMax = 256 << 10
+	ReplyBytesMax = 32 << 20
+	// LaggingGroups is how many groups a node adds to its own history.
+	LaggingGroups = 5
+)
+
+// Query chooses the parts of a [Reply].
+type Query struct {
+	// Report asks for the node's state. It needs DESCRIBE on the cluster.
+	Report bool `json:"report,omitempty"`
+	// Node asks for the node's history, which needs the same, and that of its most lagging groups.
+	Node bool `json:"node,omitempty"`
+	// Topic and Group ask for the history of one. Each needs DESCRIBE on it.
+	Topic string `json:"topic,omitempty"`
+	Group string `json:"group,omitempty"`
+	// Trends asks for the newest values of all topics and groups that the client may describe.
+	Trends bool `json:"trends,omitempty"`
+	// ClientsOf names a topic. It needs DESCRIBE on the topic and on the cluster.
+	ClientsOf string `json:"clients_of,omitempty"`
+}
+
+// Reply answers a [Query].
+type Reply struct {
+	// Refused is Kafka's error code if the client lacks a right. The rest is empty then.
+	Refused int16 `json:"refused,omitempty"`
+	// Clock is the node's time when it replied.
+	Clock  time.Time `json:"clock"`
+	Report *Report   `json:"report,omitempty"`
+
+	// Traffic is that of the node, or of the topic in the query.
+	Traffic Series `json:"traffic,omitzero"`
+	Latency Series `json:"latency,omitzero"`
+	Disk    Series `json:"disk,omitzero"`
+	// Lag is that of all groups that the node coordinates, or of the group in the query.
+	Lag     Series            `json:"lag,omitzero"`
+	Lagging map[string]Series `json:"lagging,omitempty"`
+
+	Topics  map[string]Rates    `json:"topics,omitempty"`
+	Groups  map[string]GroupLag `json:"groups,omitempty"`
+	Clients []Client            `json:"clients,omitempty"`
+}
+
+// Rates are the traffic of a topic in a second, on average over the last ten seconds.
+type Rates struct {
+	BytesIn    float64 `json:"bytes_in,omitempty"`
+	BytesOut   float64 `json:"bytes_out,omitempty"`
+	RecordsIn  float64 `json:"records_in,omitempty"`
+	RecordsOut float64 `json:"records_out,omitempty"`
+}
+
+// GroupLag is how far a group is behind in the partitions with a committed offset.
+type GroupLag struct {
+	Records int64 `json:"records,omitempty"`
+	// Seconds is how long the oldest unread record has waited; 0 if there is none.
+	Seconds float64 `json:"seconds,omitempty"`
+	// AtLeast is set if the true values may be higher: the record is older than the coordinator's
+	// measurements, or a partition's end is unknown.
+	AtLeast bool `json:"at_least,omitempty"`
+	// Growth is by how many records the lag has changed in a second, over the last minute.
+	Growth float64 `json:"growth,omitempty"`
+	// StalledSeconds is how long the group has had a lag without committing a new offset.
+	StalledSeconds float64 `json:"stalled_seconds,omitempty"`
+}
+
+// Client is a Kafka client that has written records to a topic, or fetched some, in the last hour.
+type Client struct {
+	Principal string `json:"principal"`
+	ClientID  string `json:"client_id"`
+	Host      string `json:"host"`
+	// Writes is set for a producer, and not for a consumer.
+	Writes bool      `json:"writes"`
+	Last   time.Time `json:"last"`
+}

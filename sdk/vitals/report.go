@@ -1,0 +1,111 @@
+package vitals
+
+import "time"
+
+// Report is the state of a node.
+type Report struct {
+	Started time.Time `json:"started"`
+	Version string    `json:"version"`
+	// Unready is why the node accepts no writes; empty: it does. ReadyNote is a remark of a ready one.
+	Unready   string `json:"unready,omitempty"`
+	ReadyNote string `json:"ready_note,omitempty"`
+	// HasAuthorizer is set if access rules are checked.
+	HasAuthorizer bool `json:"has_authorizer"`
+
+	Disk         Disk          `json:"disk"`
+	Certificates []Certificate `json:"certificates"`
+	Ports        []Port        `json:"ports"`
+	Process      Process       `json:"process"`
+}
+
+// Disk is the state of the data directory. Counts are those since the start.
+type Disk struct {
+	Path string `json:"path"`
+	// Size and Free are the file system's bytes. Size is 0 if they are unknown.
+	Size int64 `json:"size"`
+	Free int64 `json:"free"`
+	Full bool  `json:"full"`
+	// Growth is by how many bytes the free space has shrunk in a second, over GrowthSpan: at most an
+	// hour. Other programs on the file system count too.
+	Growth     float64       `json:"growth"`
+	GrowthSpan time.Duration `json:"growth_span"`
+
+	// RecentSyncs are those of the last ten seconds, and Syncs those of the last five minutes.
+	RecentSyncs Syncs `json:"recent_syncs"`
+	Syncs       Syncs `json:"syncs"`
+	// Syncing is for how long the sync in progress has run; 0: there is none.
+	Syncing time.Duration `json:"syncing"`
+	// FailedSyncs counts failed syncs of logs, and failed writes of the journal.
+	FailedSyncs int64 `json:"failed_syncs"`
+	// Failed is set if nothing more is made durable until the node restarts.
+	Failed bool `json:"failed"`
+
+	// DamagedRanges are not repaired yet. Damaged names the first partitions with some, like orders/3.
+	DamagedRanges int      `json:"damaged_ranges"`
+	Damaged       []string `json:"damaged,omitempty"`
+	// SetAsideRecords are committed records that replicas had to give up.
+	SetAsideRecords int64 `json:"set_aside_records"`
+	// Uncleanable is the number of partitions that cannot be compacted.
+	Uncleanable int `json:"uncleanable"`
+}
+
+// Syncs are the syncs that acknowledgements have waited for. P50 and P99 are estimates from buckets
+// that double in size.
+type Syncs struct {
+	Count int64         `json:"count"`
+	Mean  time.Duration `json:"mean"`
+	P50   time.Duration `json:"p50"`
+	P99   time.Duration `json:"p99"`
+}
+
+// Certificate is a certificate in use.
+type Certificate struct {
+	// Port is the Name of the [Port] that uses it.
+	Port string `json:"port"`
+	// Authority is set if the port trusts it. Otherwise the port presents it, perhaps in a chain.
+	Authority bool      `json:"authority"`
+	Subject   string    `json:"subject"`
+	NotBefore time.Time `json:"not_before"`
+	NotAfter  time.Time `json:"not_after"`
+	// Source is the file, or the setting that has the certificate itself.
+	Source string `json:"source"`
+}
+
+// PortKind is what a port speaks.
+type PortKind string
+
+// Kinds of ports.
+const (
+	KafkaPort    PortKind = "kafka"
+	HTTPPort     PortKind = "http"
+	NATSPort     PortKind = "nats"
+	LeafPort     PortKind = "leaf" // for leaf nodes of NATS
+	RegistryPort PortKind = "registry"
+	ClusterPort  PortKind = "cluster" // for other nodes
+)
+
+// Port is an address on which a node listens.
+type Port struct {
+	Kind PortKind `json:"kind"`
+	// Name is that of the listener, such as PLAINTEXT, HTTP, NATS, REGISTRY or CLUSTER.
+	Name    string `json:"name"`
+	Address string `json:"address"`
+	// Local is set if only the node's own machine reaches it.
+	Local     bool `json:"local"`
+	Encrypted bool `json:"encrypted"`
+	// Login is set if every client needs a password, a token, a certificate or the cluster's secret.
+	Login bool `json:"login"`
+}
+
+// Process is what the node's process uses. A value that the system does not report is 0.
+type Process struct {
+	// Connections are those of Kafka and NATS clients.
+	Connections int `json:"connections"`
+	// Memory is the resident bytes.
+	Memory int64 `json:"memory"`
+	// CPU is the number of cores in use over the last ten seconds, of Cores.
+	CPU            float64 `json:"cpu"`
+	Cores          int     `json:"cores"`
+	Descriptors    int     `json:"descriptors"`
+	DescriptorsMax int     `json:"descriptors_max"`
+}
