@@ -66,7 +66,9 @@ func LagSecondsGraph(h *admin.History) web.Graph {
 }
 
 // Seconds returns a number of seconds as a duration in words.
-func Seconds(s float64) string { return text.Duration(time.Duration(min(s, 1e9) * float64(time.Second))) }
+func Seconds(s float64) string {
+	return text.Duration(time.Duration(min(s, 1e9) * float64(time.Second)))
+}
 
 // Recent returns the mean of a line's last ten seconds; NaN if it is unknown.
 func Recent(l admin.Line) float64 {
