@@ -25,6 +25,15 @@ type Group struct {
 	// LagSeconds is the age of the oldest unread record, after [Client.MeasureAges].
 	LagSeconds float64        `json:"lag_seconds"`
 	Partitions []PartitionLag `json:"partitions"`
+
+	// The other fields are set only in a [Survey].
+
+	// Type is "classic", "consumer" for KIP-848, or what else the broker lists.
+	Type string `json:"-"`
+	// Streams is true if a stream application has committed its offsets.
+	Streams bool   `json:"-"`
+	Rights  Rights `json:"-"`
+	Err     error  `json:"-"` // why its members or its offsets are unknown
 }
 
 // Member is a member of a group.
@@ -48,15 +57,15 @@ func (c *Client) DescribeGroup(ctx context.Context, name string) (*Group, error)
 		return nil, fmt.Errorf("the offsets of %s: %w", name, err)
 	}
 	s.addPartitions(committed)
-	ends, err := offsets.EachListed(c.kadm.ListEndOffsets(ctx, s.topics()...))
+	ends, err := offsets.EachListed(c.kadm.ListEndOffsets(ctx, s.Topics()...))
 	if err != nil {
 		return nil, fmt.Errorf("the end offsets of what %s reads: %w", name, err)
 	}
-	starts, err := offsets.EachListed(c.kadm.ListStartOffsets(ctx, s.topics()...))
+	starts, err := offsets.EachListed(c.kadm.ListStartOffsets(ctx, s.Topics()...))
 	if err != nil {
 		return nil, fmt.Errorf("the start offsets of what %s reads: %w", name, err)
 	}
-	s.setLags(starts, ends)
+	s.setLags(listedBounds(starts, ends))
 	return &s, nil
 }
 

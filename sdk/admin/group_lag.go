@@ -3,12 +3,10 @@ package admin
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/offsets"
 )
@@ -32,94 +30,112 @@ type PartitionLag struct {
 
 // addPartitions adds every partition that is assigned or has a committed offset.
 func (s *Group) addPartitions(committed kadm.OffsetResponses) {
-	rows := map[string]map[int32]*PartitionLag{}
-	row := func(topic string, partition int32) *PartitionLag {
-		if rows[topic] == nil {
-			rows[topic] = map[int32]*PartitionLag{}
-		}
-		if rows[topic][partition] == nil {
-			rows[topic][partition] = &PartitionLag{Topic: topic, Partition: partition}
-		}
-		return rows[topic][partition]
+	s.Partitions = []PartitionLag{}
+	committed.Each(func(o kadm.OffsetResponse) { s.addCommitted(o.Topic, o.Partition, o.At, o.Err) })
+	s.addAssigned()
+}
+
+// addCommitted adds a partition with its committed offset, which is negative if there is none.
+func (s *Group) addCommitted(topic string, partition int32, offset int64, err error) {
+	r := PartitionLag{Topic: topic, Partition: partition, Err: err}
+	if err == nil && offset >= 0 {
+		r.Committed = &offset
 	}
+	s.Partitions = append(s.Partitions, r)
+}
+
+// addAssigned adds the members' partitions to those with a committed offset, and sorts them.
+func (s *Group) addAssigned() {
+	order := func(a, b PartitionLag) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	}
+	slices.SortFunc(s.Partitions, order)
+	committed := len(s.Partitions)
 	for _, m := range s.Members {
 		for topic, partitions := range m.Assigned {
 			for _, p := range partitions {
-				row(topic, p).Member = m.ID
+				r := PartitionLag{Topic: topic, Partition: p, Member: m.ID}
+				if i, found := slices.BinarySearchFunc(s.Partitions[:committed], r, order); found {
+					s.Partitions[i].Member = m.ID
+				} else {
+					s.Partitions = append(s.Partitions, r)
+				}
 			}
 		}
 	}
-	committed.Each(func(o kadm.OffsetResponse) {
-		r := row(o.Topic, o.Partition)
-		if o.Err != nil {
-			r.Err = o.Err
-		} else if o.At >= 0 {
-			r.Committed = &o.At
-		}
-	})
-	s.Partitions = []PartitionLag{}
-	for _, topic := range slices.Sorted(maps.Keys(rows)) {
-		for _, p := range slices.Sorted(maps.Keys(rows[topic])) {
-			s.Partitions = append(s.Partitions, *rows[topic][p])
-		}
+	if len(s.Partitions) > committed {
+		slices.SortFunc(s.Partitions, order)
+		s.Partitions = slices.CompactFunc(s.Partitions, func(a, b PartitionLag) bool { return order(a, b) == 0 })
 	}
 }
 
-func (s *Group) topics() (names []string) {
+// Topics returns the topics of the group's partitions, in order.
+func (s *Group) Topics() (names []string) {
 	for i := range s.Partitions {
-		names = append(names, s.Partitions[i].Topic)
+		if topic := s.Partitions[i].Topic; i == 0 || topic != s.Partitions[i-1].Topic {
+			names = append(names, topic)
+		}
 	}
-	return slices.Compact(names)
+	return names
+}
+
+// boundsFunc returns the offsets of a partition, negative if they are unknown.
+type boundsFunc func(topic string, partition int32) (start, end int64, err error)
+
+func listedBounds(starts, ends kadm.ListedOffsets) boundsFunc {
+	return func(topic string, partition int32) (int64, int64, error) {
+		start, _ := starts.Lookup(topic, partition)
+		end, ok := ends.Lookup(topic, partition)
+		if !ok || end.Err != nil {
+			return start.Offset, -1, end.Err
+		}
+		return start.Offset, end.Offset, nil
+	}
 }
 
 // setLags sets the lags in records. Records that were deleted unread do not count.
-func (s *Group) setLags(starts, ends kadm.ListedOffsets) {
+func (s *Group) setLags(bounds boundsFunc) {
 	for i := range s.Partitions {
 		r := &s.Partitions[i]
-		end, ok := ends.Lookup(r.Topic, r.Partition)
-		if !ok || end.Err != nil {
-			r.Err = cmp.Or(r.Err, end.Err, offsets.ErrNotListed)
+		start, end, err := bounds(r.Topic, r.Partition)
+		if end < 0 {
+			r.Err = cmp.Or(r.Err, err, offsets.ErrNotListed)
 			continue
 		}
-		r.End = &end.Offset
+		r.End = &end
 		if r.Committed == nil {
 			continue
 		}
-		start, _ := starts.Lookup(r.Topic, r.Partition)
-		r.next = max(*r.Committed, start.Offset)
-		lag := max(end.Offset-r.next, 0)
+		r.next = max(*r.Committed, start)
+		lag := max(end-r.next, 0)
 		r.Lag = &lag
 		s.Lag += lag
 	}
 }
 
-// ageTimeout is how long to look for the first unread records. Compaction may have removed them.
+// ageTimeout is how long to look for the first unread records.
 const ageTimeout = 5 * time.Second
 
 // MeasureAges sets the lags in seconds of a group from [Client.DescribeGroup]. It reads the first
 // unread record of every partition, which needs the right to read the topics. The age of a record
 // that does not arrive within five seconds stays unknown.
 func (c *Client) MeasureAges(ctx context.Context, s *Group) error {
-	now := time.Now()
-	unread := map[string]map[int32]kgo.Offset{}
-	for i := range s.Partitions {
-		if r := &s.Partitions[i]; r.Lag != nil && *r.Lag > 0 {
-			if unread[r.Topic] == nil {
-				unread[r.Topic] = map[int32]kgo.Offset{}
-			}
-			unread[r.Topic][r.Partition] = kgo.NewOffset().At(r.next)
-		}
+	if len(s.Partitions) == 0 {
+		return ctx.Err()
 	}
-	times, err := recordTimes(ctx, c.kafka, unread)
+	survey, err := c.Survey(ctx, SurveyOptions{Topics: s.Topics()})
 	if err != nil {
 		return err
 	}
-	s.setAges(times, now)
+	limited, stop := context.WithTimeout(ctx, ageTimeout)
+	defer stop()
+	survey.MeasureAges(limited, s)
 	return ctx.Err()
 }
 
-// setAges sets the lags in seconds from the timestamps of the first unread records.
-func (s *Group) setAges(times map[string]map[int32]time.Time, now time.Time) {
+// setAges sets the lags in seconds from the timestamps of the first unread records, which are zero
+// if they are unknown.
+func (s *Group) setAges(now time.Time, firstUnread func(*PartitionLag) time.Time) {
 	for i := range s.Partitions {
 		r := &s.Partitions[i]
 		if r.Lag == nil {
@@ -127,8 +143,8 @@ func (s *Group) setAges(times map[string]map[int32]time.Time, now time.Time) {
 		}
 		seconds := 0.0
 		if *r.Lag > 0 {
-			at, ok := times[r.Topic][r.Partition]
-			if !ok {
+			at := firstUnread(r)
+			if at.IsZero() {
 				continue
 			}
 			seconds = max(now.Sub(at), 0).Seconds()
@@ -136,41 +152,4 @@ func (s *Group) setAges(times map[string]map[int32]time.Time, now time.Time) {
 		r.LagSeconds = &seconds
 		s.LagSeconds = max(s.LagSeconds, seconds)
 	}
-}
-
-// recordTimes returns the timestamps of the first records at or after the offsets, as far as they
-// arrive in time.
-func recordTimes(ctx context.Context, like *kgo.Client, at map[string]map[int32]kgo.Offset) (map[string]map[int32]time.Time, error) {
-	left := 0
-	for _, partitions := range at {
-		left += len(partitions)
-	}
-	found := map[string]map[int32]time.Time{}
-	if left == 0 {
-		return found, nil
-	}
-	client, err := openClient(like, kgo.ConsumePartitions(at), kgo.KeepControlRecords(),
-		kgo.FetchMaxPartitionBytes(1<<16), kgo.FetchMaxWait(500*time.Millisecond))
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	ctx, stop := context.WithTimeout(ctx, ageTimeout)
-	defer stop()
-	for left > 0 && ctx.Err() == nil {
-		client.PollFetches(ctx).EachPartition(func(p kgo.FetchTopicPartition) {
-			if len(p.Records) == 0 {
-				return
-			}
-			if found[p.Topic] == nil {
-				found[p.Topic] = map[int32]time.Time{}
-			}
-			if _, known := found[p.Topic][p.Partition]; !known {
-				found[p.Topic][p.Partition] = p.Records[0].Timestamp
-				client.PauseFetchPartitions(map[string][]int32{p.Topic: {p.Partition}})
-				left--
-			}
-		})
-	}
-	return found, nil
 }

@@ -97,7 +97,7 @@ func TestGroupDetails(t *testing.T) {
 	if m := s.Members[0]; m.Instance != "i" || !reflect.DeepEqual(m.Assigned, map[string][]int32{"t": {0, 1}, "u": {0}}) {
 		t.Errorf("%+v", m)
 	}
-	if !reflect.DeepEqual(s.topics(), []string{"t", "u"}) || len(s.Partitions) != 4 {
+	if !reflect.DeepEqual(s.Topics(), []string{"t", "u"}) || len(s.Partitions) != 4 {
 		t.Fatalf("%+v", s.Partitions)
 	}
 	if p := s.Partitions; p[0].Member != "m" || p[0].Committed != nil || p[1].Member != "m" || *p[1].Committed != 5 ||
@@ -111,9 +111,10 @@ func TestGroupDetails(t *testing.T) {
 func TestLags(t *testing.T) {
 	s := Group{Name: "g", State: "Empty"}
 	s.addPartitions(committedIn("t", 50, -1, 5, 99, 7))
-	s.setLags(listed("t", 0, 0, 10, 0), listed("t", 60, 8, 30, 99))
+	s.setLags(listedBounds(listed("t", 0, 0, 10, 0), listed("t", 60, 8, 30, 99)))
 	now := time.UnixMilli(1_000_000)
-	s.setAges(map[string]map[int32]time.Time{"t": {0: now.Add(-3 * time.Second), 3: now}}, now)
+	times := map[string]map[int32]time.Time{"t": {0: now.Add(-3 * time.Second), 3: now}}
+	s.setAges(now, func(p *PartitionLag) time.Time { return times[p.Topic][p.Partition] })
 	for i, want := range []struct{ committed, end, lag, seconds string }{
 		{"50", "60", "10", "3"}, {"-", "8", "-", "-"}, {"5", "30", "20", "-"}, {"99", "99", "0", "0"}, {"7", "-", "-", "-"},
 	} {
@@ -131,15 +132,16 @@ func TestLags(t *testing.T) {
 func TestAgesAreNeverNegative(t *testing.T) {
 	s := Group{}
 	s.addPartitions(committedIn("t", 1))
-	s.setLags(listed("t", 0), listed("t", 2))
+	s.setLags(listedBounds(listed("t", 0), listed("t", 2)))
 	now := time.UnixMilli(0)
-	if s.setAges(map[string]map[int32]time.Time{"t": {0: now.Add(time.Hour)}}, now); *s.Partitions[0].LagSeconds != 0 {
+	s.setAges(now, func(*PartitionLag) time.Time { return now.Add(time.Hour) })
+	if *s.Partitions[0].LagSeconds != 0 {
 		t.Errorf("%+v", s.Partitions[0])
 	}
 }
 
 // asText formats a number, or returns a dash for an unknown one.
-func text[N any](n *N) string {
+func asText[N any](n *N) string {
 	if n == nil {
 		return "-"
 	}

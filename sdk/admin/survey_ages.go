@@ -1,0 +1,139 @@
+package admin
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// place is an offset in a partition.
+type place struct {
+	log    *Log
+	offset int64
+}
+
+// Limits of the fetches for first unread records. A broker sends the first batch of a response
+// whole.
+const (
+	ageFetchBytes     = 4 << 20
+	agePartitionBytes = 2 << 10
+)
+
+// MeasureAges sets the lags in seconds of groups of the survey, as far as it gets until ctx ends.
+// It reads the first unread record of each partition that the user may read.
+func (s *Survey) MeasureAges(ctx context.Context, groups ...*Group) {
+	now := time.Now()
+	times := map[place]time.Time{}
+	unread := map[int32][]place{} // by leader
+	for _, g := range groups {
+		for i := range g.Partitions {
+			p := &g.Partitions[i]
+			t := s.byName[p.Topic]
+			at := place{t.Log(p.Partition), p.next}
+			if _, seen := times[at]; !seen && at.log != nil && p.Lag != nil && *p.Lag > 0 && t.Rights.Allow(kmsg.ACLOperationRead) {
+				times[at] = time.Time{}
+				unread[at.log.Leader] = append(unread[at.log.Leader], at)
+			}
+		}
+	}
+	s.eachNode(func(node int32) {
+		for left, size := unread[node], int32(agePartitionBytes); len(left) > 0 && ctx.Err() == nil; {
+			var wasCut bool
+			if left, wasCut = s.fetchTimes(ctx, node, left, size, times); wasCut {
+				size = min(16*size, ageFetchBytes)
+			}
+		}
+	})
+	for _, g := range groups {
+		g.setAges(now, func(p *PartitionLag) time.Time { return times[place{s.byName[p.Topic].Log(p.Partition), p.next}] })
+	}
+}
+
+// fetchTimes sends one fetch, which can name a partition once, and returns the places that are
+// left. wasCut is set if a batch was too large for it. The first place is never left.
+func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, size int32,
+	times map[place]time.Time) (left []place, wasCut bool) {
+	q := kmsg.NewPtrFetchRequest()
+	q.MaxBytes = ageFetchBytes
+	asked := map[*Log]int64{}
+	for _, at := range places {
+		if _, taken := asked[at.log]; taken {
+			left = append(left, at)
+			continue
+		}
+		asked[at.log] = at.offset
+		if n := len(q.Topics); n == 0 || q.Topics[n-1].Topic != at.log.Topic {
+			q.Topics = append(q.Topics, kmsg.FetchRequestTopic{Topic: at.log.Topic, TopicID: s.byName[at.log.Topic].ID})
+		}
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.Partition = at.log.Partition.Partition
+		p.FetchOffset = at.offset
+		p.PartitionMaxBytes = size
+		q.Topics[len(q.Topics)-1].Partitions = append(q.Topics[len(q.Topics)-1].Partitions, p)
+	}
+	r, err := q.RequestWith(ctx, s.kafka.Broker(int(node)))
+	if err != nil {
+		return nil, false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, fetched := range r.Topics {
+		t := s.byName[fetched.Topic]
+		if fetched.Topic == "" {
+			t = s.byID[fetched.TopicID]
+		}
+		for i := range fetched.Partitions {
+			p := &fetched.Partitions[i]
+			at := place{t.Log(p.Partition), asked[t.Log(p.Partition)]}
+			if p.ErrorCode != 0 || at.log == nil {
+				continue
+			}
+			var isKnown bool
+			if times[at], isKnown = firstTime(p, at.offset); !isKnown && at != places[0] {
+				left = append(left, at)
+				wasCut = true
+			}
+		}
+	}
+	return slices.Clip(left), wasCut
+}
+
+// Further parts of the header of a record batch.
+const (
+	batchMagicAt     = 16
+	batchFirstTimeAt = 27
+	logAppendTimeBit = 1 << 3
+	deleteHorizonBit = 1 << 6
+)
+
+// firstTime returns the timestamp of the first record at or after an offset; the zero time if it
+// has none. isKnown is false if it takes more bytes to find it. A batch is decoded only if its
+// header does not have the answer.
+func firstTime(p *kmsg.FetchResponseTopicPartition, offset int64) (at time.Time, isKnown bool) {
+	millis, b := int64(-1), p.RecordBatches
+	if len(b) >= batchHeaderSize && b[batchMagicAt] == 2 {
+		millis = int64(binary.BigEndian.Uint64(b[batchMaxTimeAt:]))
+		attributes := binary.BigEndian.Uint16(b[batchAttributesAt:])
+		isKnown = attributes&logAppendTimeBit != 0
+		if !isKnown && attributes&deleteHorizonBit == 0 && int64(binary.BigEndian.Uint64(b)) >= offset {
+			millis = int64(binary.BigEndian.Uint64(b[batchFirstTimeAt:]))
+			isKnown = true
+		}
+	}
+	if !isKnown {
+		options := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: offset}
+		decoded, next := kgo.ProcessFetchPartition(options, p, kgo.DefaultDecompressor(), nil)
+		if len(decoded.Records) > 0 {
+			millis = decoded.Records[0].Timestamp.UnixMilli()
+		}
+		isKnown = next > offset || decoded.Err != nil
+	}
+	if !isKnown || millis < 0 {
+		return time.Time{}, isKnown
+	}
+	return time.UnixMilli(millis), true
+}

@@ -1,0 +1,74 @@
+package admin_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/embed"
+)
+
+func TestSurvey(t *testing.T) {
+	t.Parallel()
+	ctx, cluster := t.Context(), embed.Start(t)
+	cluster.CreateTopic("orders", 1, "retention.ms=-1")
+	cluster.CreateTopic("quiet", 2)
+	var records []*kgo.Record
+	for i := range 4 {
+		records = append(records, &kgo.Record{Value: make([]byte, 9000), Timestamp: time.Now().Add(time.Duration(i-4) * time.Hour)})
+	}
+	cluster.Write("orders", records...)
+	for at := range 5 {
+		commit := kadm.Offsets{}
+		commit.AddOffset("orders", 0, int64(at), -1)
+		if err := kadm.NewClient(cluster.NewClient()).CommitAllOffsets(ctx, fmt.Sprint("at-", at), commit); err != nil {
+			t.Fatal(err)
+		}
+	}
+	client := connect(t, cluster.Addrs()...)
+	s, err := client.Survey(ctx, admin.SurveyOptions{Offsets: true, Sizes: true, Groups: true})
+	if err != nil || s.GroupsErr != nil || len(s.Groups) != 5 {
+		t.Fatalf("%+v, %v", s, err)
+	}
+	s.MeasureAges(ctx, s.Groups...)
+	for at, g := range s.Groups {
+		if hours := int(g.LagSeconds / 3600); g.Lag != int64(4-at) || hours != 4-at || g.Type != "classic" {
+			t.Errorf("%s lags by %d records and %d hours, want %d", g.Name, g.Lag, hours, 4-at)
+		}
+	}
+	orders := s.Topic("orders")
+	err = s.LoadSettings(ctx, s.Topics, "retention.ms")
+	if l := orders.Log(0); err != nil || l.Records() != 4 || l.Size <= 0 || orders.Settings["retention.ms"] != "-1" {
+		t.Errorf("%+v, %v", orders, err)
+	}
+	s, err = client.Survey(ctx, admin.SurveyOptions{Topics: []string{"quiet", "missing"}, Groups: true})
+	if err != nil || len(s.Groups) != 0 || !errors.Is(s.Topic("missing").Err, kerr.UnknownTopicOrPartition) {
+		t.Errorf("%+v, %v", s, err)
+	}
+}
+
+func TestASurveyLeavesOutOnlyWhatADeadNodeKnows(t *testing.T) {
+	t.Parallel()
+	cluster := embed.Start(t, embed.Nodes(3), embed.Set("broker.session.timeout.ms", "600000"))
+	cluster.CreateTopic("orders", 3)
+	client := connect(t, cluster.Addrs()...)
+	dead := int32(cluster.KillLeader("orders", 0))
+	eventually(t, func() error {
+		s, err := client.Survey(t.Context(), admin.SurveyOptions{Offsets: true, Sizes: true, Groups: true})
+		if err != nil {
+			return err
+		}
+		for _, l := range s.Topic("orders").Logs {
+			if isLost := l.Leader == dead; isLost != (l.End < 0) || isLost != (l.Err != nil) || isLost && s.Silent[dead] == nil {
+				return fmt.Errorf("%+v, with the silent nodes %v", l, s.SilentNodes())
+			}
+		}
+		return nil
+	})
+}
