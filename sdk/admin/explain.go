@@ -166,31 +166,31 @@ func nameText(name string) string { return text.Escape(text.Clip(name, 200)) }
 // spanText returns a duration in whole seconds.
 func spanText(d time.Duration) string { return text.Duration(max(d, 0).Round(time.Second)) }
 
-// topicPartition is a key for a partition.
-type topicPartition struct {
+// partitionRef is a key for a partition.
+type partitionRef struct {
 	topic string
 	index int32
 }
 
-func (p topicPartition) String() string { return fmt.Sprintf("%s/%d", nameText(p.topic), p.index) }
+func (p partitionRef) String() string { return fmt.Sprintf("%s/%d", nameText(p.topic), p.index) }
 
-func (p topicPartition) compare(other topicPartition) int {
+func (p partitionRef) compare(other partitionRef) int {
 	return cmp.Or(cmp.Compare(p.topic, other.topic), cmp.Compare(p.index, other.index))
 }
 
 // partitionsIn returns partitions by topic as a sorted list.
-func partitionsIn(byTopic map[string][]int32) (all []topicPartition) {
+func partitionsIn(byTopic map[string][]int32) (all []partitionRef) {
 	for topic, indexes := range byTopic {
 		for _, index := range indexes {
-			all = append(all, topicPartition{topic, index})
+			all = append(all, partitionRef{topic, index})
 		}
 	}
-	slices.SortFunc(all, topicPartition.compare)
+	slices.SortFunc(all, partitionRef.compare)
 	return all
 }
 
 // indexesByTopic is the reverse of partitionsIn.
-func indexesByTopic(partitions []topicPartition) map[string][]int32 {
+func indexesByTopic(partitions []partitionRef) map[string][]int32 {
 	byTopic := map[string][]int32{}
 	for _, p := range partitions {
 		byTopic[p.topic] = append(byTopic[p.topic], p.index)
@@ -199,7 +199,7 @@ func indexesByTopic(partitions []topicPartition) map[string][]int32 {
 }
 
 // partitionsText names the first of some partitions.
-func partitionsText(partitions []topicPartition) string {
+func partitionsText(partitions []partitionRef) string {
 	names := make([]string, len(partitions))
 	for i, p := range partitions {
 		names[i] = p.String()

@@ -17,10 +17,10 @@ const commitIntervalMax = 5 * time.Minute
 
 // backlogCauses returns the reasons why records of a group wait.
 func (in *inquiry) backlogCauses(g *groupFacts, backlog []*partitionBacklog) []Cause {
-	var partitions []topicPartition
+	var partitions []partitionRef
 	owned := map[*memberFacts][]*partitionBacklog{}
 	for _, b := range backlog {
-		partitions = append(partitions, b.topicPartition)
+		partitions = append(partitions, b.partitionRef)
 		owned[b.owner] = append(owned[b.owner], b)
 	}
 	causes := in.leaderCauses(partitions)
@@ -75,11 +75,11 @@ func (in *inquiry) stuckConsumer(g *groupFacts, m *memberFacts, owned []*partiti
 	c := Cause{Reason: ReasonStuckConsumer, Stuck: true, Member: m.handle(), tentative: true}
 	if g.progress != nil {
 		c.Text = fmt.Sprintf("The %s is alive, but has not got past offset %d of %s for %s, while %s waited.",
-			m.label(), b.first.offset, b.topicPartition, spanText(b.waited()), text.Plural(b.lag(), "record"))
+			m.label(), b.first.offset, b.partitionRef, spanText(b.waited()), text.Plural(b.lag(), "record"))
 	} else {
 		c.Text = fmt.Sprintf("The %s has not got past offset %d of %s in %s of watching, while %s waited. "+
 			"It is stuck or dead, unless it commits less often than that.",
-			m.label(), b.first.offset, b.topicPartition, spanText(time.Since(in.began)), text.Plural(b.lag(), "record"))
+			m.label(), b.first.offset, b.partitionRef, spanText(time.Since(in.began)), text.Plural(b.lag(), "record"))
 	}
 	if slices.ContainsFunc(owned, func(b *partitionBacklog) bool { return b.moving }) {
 		c.Text += " It advances in other partitions, so it probably fails on that record."
@@ -102,7 +102,7 @@ func (b *partitionBacklog) evidence() string {
 	if b.committed >= 0 {
 		committed = fmt.Sprintf("the committed offset %d", b.committed)
 	}
-	line := fmt.Sprintf("%s has %s and ends at %d.", b.topicPartition, committed, b.bounds.end)
+	line := fmt.Sprintf("%s has %s and ends at %d.", b.partitionRef, committed, b.bounds.end)
 	if age := b.recordAge(); age > 0 && age != unknownAge {
 		line += " The first record that waits is " + spanText(age) + " old."
 	}
@@ -115,12 +115,12 @@ func (in *inquiry) unowned(g *groupFacts, backlog []*partitionBacklog) []Cause {
 		return nil
 	}
 	var c Cause
-	var partitions []topicPartition
+	var partitions []partitionRef
 	var lag int64
 	for _, b := range backlog {
 		// Clients that assign partitions themselves commit without being members.
 		if b.waits() && !b.moving {
-			partitions = append(partitions, b.topicPartition)
+			partitions = append(partitions, b.partitionRef)
 			lag += b.lag()
 			c.Evidence = append(c.Evidence, b.evidence())
 			c.Stuck = c.Stuck || b.waited() > in.Patience
@@ -147,20 +147,20 @@ func (in *inquiry) unowned(g *groupFacts, backlog []*partitionBacklog) []Cause {
 func outOfRange(backlog []*partitionBacklog) []Cause {
 	c := Cause{Reason: ReasonOffsetOutOfRange, Remedies: []Remedy{{Text: "Consumers continue where their auto.offset.reset points, " +
 		"or fail if it is none. Raise the topic's retention if they fall behind again."}}}
-	var partitions []topicPartition
+	var partitions []partitionRef
 	for _, b := range backlog {
 		switch {
 		case b.bounds == nil || b.committed < 0:
 			continue
 		case b.committed < b.bounds.start:
 			c.Evidence = append(c.Evidence, fmt.Sprintf("%s starts at %d, after the committed offset %d: up to %s were deleted unread.",
-				b.topicPartition, b.bounds.start, b.committed, text.Plural(b.bounds.start-b.committed, "record")))
+				b.partitionRef, b.bounds.start, b.committed, text.Plural(b.bounds.start-b.committed, "record")))
 		case b.committed > b.bounds.end:
 			c.Evidence = append(c.Evidence, b.evidence())
 		default:
 			continue
 		}
-		partitions = append(partitions, b.topicPartition)
+		partitions = append(partitions, b.partitionRef)
 	}
 	if len(partitions) == 0 {
 		return nil
@@ -171,10 +171,10 @@ func outOfRange(backlog []*partitionBacklog) []Cause {
 
 // neverCommitted returns a cause if members of a group without any offset own older records.
 func (in *inquiry) neverCommitted(g *groupFacts, backlog []*partitionBacklog) []Cause {
-	var partitions []topicPartition
+	var partitions []partitionRef
 	for _, b := range backlog {
 		if b.from < 0 && b.bounds != nil && b.bounds.end > b.bounds.start && b.unchanged > in.Patience {
-			partitions = append(partitions, b.topicPartition)
+			partitions = append(partitions, b.partitionRef)
 		}
 	}
 	if len(g.committed) > 0 || len(partitions) == 0 {

@@ -31,10 +31,10 @@ func (c *Client) ExplainGroup(ctx context.Context, name string, o ExplainOptions
 
 // heldBackCauses returns the transactions behind which a group waits.
 func (in *inquiry) heldBackCauses(ctx context.Context, backlog []*partitionBacklog) []Cause {
-	var held []topicPartition
+	var held []partitionRef
 	for _, b := range backlog {
 		if b.heldBack() {
-			held = append(held, b.topicPartition)
+			held = append(held, b.partitionRef)
 		}
 	}
 	causes := in.transactionCauses(ctx, held)

@@ -20,7 +20,7 @@ const freeBytesMin = 1 << 20
 type replicaDisk struct {
 	// free is -1 if it is unknown.
 	free  int64
-	sizes map[topicPartition]int64
+	sizes map[partitionRef]int64
 }
 
 // loadMoves adds the moves of a topic to its partitions.
@@ -39,7 +39,7 @@ func (in *inquiry) loadMoves(ctx context.Context, topic string) {
 	}
 	for _, t := range r.Topics {
 		for _, m := range t.Partitions {
-			p := topicPartition{t.Topic, m.Partition}
+			p := partitionRef{t.Topic, m.Partition}
 			s := in.partitions[p]
 			s.Adding = m.AddingReplicas
 			s.Removing = m.RemovingReplicas
@@ -49,8 +49,8 @@ func (in *inquiry) loadMoves(ctx context.Context, topic string) {
 }
 
 // loadDisks asks the nodes that have replicas of partitions.
-func (in *inquiry) loadDisks(ctx context.Context, partitions []topicPartition) map[int32]replicaDisk {
-	held := map[int32][]topicPartition{}
+func (in *inquiry) loadDisks(ctx context.Context, partitions []partitionRef) map[int32]replicaDisk {
+	held := map[int32][]partitionRef{}
 	for _, p := range partitions {
 		for _, node := range in.partitions[p].Replicas {
 			if in.addresses[node] != "" {
@@ -59,7 +59,7 @@ func (in *inquiry) loadDisks(ctx context.Context, partitions []topicPartition) m
 		}
 	}
 	disks := map[int32]replicaDisk{}
-	for node, r := range inquireNodes[*kmsg.DescribeLogDirsResponse](ctx, in, held, func(held []topicPartition) kmsg.Request {
+	for node, r := range inquireNodes[*kmsg.DescribeLogDirsResponse](ctx, in, held, func(held []partitionRef) kmsg.Request {
 		q := kmsg.NewPtrDescribeLogDirsRequest()
 		for topic, indexes := range indexesByTopic(held) {
 			q.Topics = append(q.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: indexes})
@@ -70,11 +70,11 @@ func (in *inquiry) loadDisks(ctx context.Context, partitions []topicPartition) m
 			in.skip("Disks are unknown: %v", err)
 			continue
 		}
-		d := replicaDisk{free: -1, sizes: map[topicPartition]int64{}}
+		d := replicaDisk{free: -1, sizes: map[partitionRef]int64{}}
 		for _, dir := range r.Dirs {
 			for _, t := range dir.Topics {
 				for _, p := range t.Partitions {
-					d.sizes[topicPartition{t.Topic, p.Partition}] = p.Size
+					d.sizes[partitionRef{t.Topic, p.Partition}] = p.Size
 					if d.free < 0 || dir.UsableBytes < d.free {
 						d.free = dir.UsableBytes
 					}
@@ -89,7 +89,7 @@ func (in *inquiry) loadDisks(ctx context.Context, partitions []topicPartition) m
 func (in *inquiry) diskCauses(disks map[int32]replicaDisk) (causes []Cause) {
 	for _, node := range slices.Sorted(maps.Keys(disks)) {
 		if d := disks[node]; d.free >= 0 && d.free < freeBytesMin {
-			partitions := slices.SortedFunc(maps.Keys(d.sizes), topicPartition.compare)
+			partitions := slices.SortedFunc(maps.Keys(d.sizes), partitionRef.compare)
 			causes = append(causes, Cause{Reason: ReasonDiskFull, Stuck: true,
 				Text: fmt.Sprintf("The disk of node %d is full, so its replicas of %s take no records.", node, partitionsText(partitions)),
 				Remedies: []Remedy{in.remedy("Enlarge the disk, or lower the retention of large topics. This shows the topic's settings:",
@@ -109,9 +109,9 @@ type replicaSet struct {
 }
 
 // replicaCauses returns a cause for each node whose replicas are not in sync.
-func (in *inquiry) replicaCauses(partitions []topicPartition, disks map[int32]replicaDisk, first replicaGaps) (causes []Cause) {
+func (in *inquiry) replicaCauses(partitions []partitionRef, disks map[int32]replicaDisk, first replicaGaps) (causes []Cause) {
 	for _, added := range []bool{false, true} {
-		behind := map[int32][]topicPartition{}
+		behind := map[int32][]partitionRef{}
 		for _, p := range partitions {
 			s := in.partitions[p]
 			for _, node := range s.Replicas {
@@ -127,7 +127,7 @@ func (in *inquiry) replicaCauses(partitions []topicPartition, disks map[int32]re
 	return causes
 }
 
-func (in *inquiry) replicaCause(set replicaSet, partitions []topicPartition, disks map[int32]replicaDisk, first replicaGaps) Cause {
+func (in *inquiry) replicaCause(set replicaSet, partitions []partitionRef, disks map[int32]replicaDisk, first replicaGaps) Cause {
 	c := Cause{Reason: ReasonLaggingReplica}
 	gap, known := int64(0), false
 	var names []string

@@ -23,7 +23,7 @@ func (c *Client) ExplainTopic(ctx context.Context, name string, o ExplainOptions
 		partitions := in.partitionsOf(name)
 		in.loadMoves(ctx, name)
 		disks := in.loadDisks(ctx, partitions)
-		var unstable []topicPartition
+		var unstable []partitionRef
 		for p, b := range in.bounds(ctx, partitions) {
 			if b.stable < b.end {
 				unstable = append(unstable, p)
@@ -59,15 +59,15 @@ func nodeSetText(nodes []int32) string {
 	return "nodes " + text.List(names)
 }
 
-func (in *inquiry) replicaEvidence(p topicPartition) string {
+func (in *inquiry) replicaEvidence(p partitionRef) string {
 	s := in.partitions[p]
 	return fmt.Sprintf("%s has replicas on %s, in sync on %s.", p, nodeSetText(s.Replicas), nodeSetText(s.ISR))
 }
 
 // leaderCauses returns a cause if partitions have no leader, or one that does not answer.
-func (in *inquiry) leaderCauses(partitions []topicPartition) []Cause {
+func (in *inquiry) leaderCauses(partitions []partitionRef) []Cause {
 	c := Cause{Reason: ReasonNoLeader, Stuck: true}
-	var stopped []topicPartition
+	var stopped []partitionRef
 	var down []int32
 	var electable []string
 	for _, p := range partitions {
@@ -99,13 +99,13 @@ func (in *inquiry) leaderCauses(partitions []topicPartition) []Cause {
 }
 
 // minISRCauses returns a cause if partitions have fewer replicas in sync than writes need.
-func (in *inquiry) minISRCauses(ctx context.Context, partitions []topicPartition) []Cause {
-	partitions = slices.DeleteFunc(slices.Clone(partitions), func(p topicPartition) bool {
+func (in *inquiry) minISRCauses(ctx context.Context, partitions []partitionRef) []Cause {
+	partitions = slices.DeleteFunc(slices.Clone(partitions), func(p partitionRef) bool {
 		return in.isDown(in.partitions[p].Leader) || !in.partitions[p].UnderReplicated()
 	})
 	least := in.minISRs(ctx, indexesByTopic(partitions))
 	c := Cause{Reason: ReasonBelowMinISR, Stuck: true}
-	var short []topicPartition
+	var short []partitionRef
 	var missing []int32
 	for _, p := range partitions {
 		if s := in.partitions[p]; len(s.ISR) < least[p.topic] {

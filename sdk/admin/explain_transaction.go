@@ -60,7 +60,7 @@ func (in *inquiry) explainProducer(ctx context.Context, name string, producer in
 }
 
 // transactionCauses returns a cause for each transaction that is open in some partitions.
-func (in *inquiry) transactionCauses(ctx context.Context, partitions []topicPartition) []Cause {
+func (in *inquiry) transactionCauses(ctx context.Context, partitions []partitionRef) []Cause {
 	parts, _ := in.openParts(ctx, partitions)
 	return in.tracedCauses(ctx, in.traceParts(ctx, parts))
 }
@@ -89,7 +89,7 @@ func partsByProducer(parts []TransactionPart) (grouped [][]TransactionPart) {
 
 // describeParts returns the partitions of a transaction, a line for each, and the time since its
 // newest record.
-func describeParts(parts []TransactionPart) (partitions []topicPartition, evidence []string, idle time.Duration) {
+func describeParts(parts []TransactionPart) (partitions []partitionRef, evidence []string, idle time.Duration) {
 	idle = unknownAge
 	for _, p := range parts {
 		partitions = append(partitions, p.place())

@@ -36,7 +36,7 @@ type inquiry struct {
 
 	// addresses has the nodes that are not fenced.
 	addresses  map[int32]string
-	partitions map[topicPartition]Partition
+	partitions map[partitionRef]Partition
 	// counts has the number of partitions of each topic that the user may see.
 	counts   map[string]int32
 	topicIDs map[string][16]byte
@@ -88,7 +88,7 @@ func (in *inquiry) loadMetadata(ctx context.Context) error {
 	}
 	r := response.(*kmsg.MetadataResponse)
 	in.addresses = map[int32]string{}
-	in.partitions = map[topicPartition]Partition{}
+	in.partitions = map[partitionRef]Partition{}
 	in.counts = map[string]int32{}
 	in.topicIDs = map[string][16]byte{}
 	in.names = map[[16]byte]string{}
@@ -101,7 +101,7 @@ func (in *inquiry) loadMetadata(ctx context.Context) error {
 		in.topicIDs[name] = t.TopicID
 		in.names[t.TopicID] = name
 		for _, p := range t.Partitions {
-			in.partitions[topicPartition{name, p.Partition}] = Partition{
+			in.partitions[partitionRef{name, p.Partition}] = Partition{
 				Topic: name, Partition: p.Partition, Leader: p.Leader, Epoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR}
 		}
 	}
@@ -109,10 +109,10 @@ func (in *inquiry) loadMetadata(ctx context.Context) error {
 }
 
 // partitionsOf returns the partitions of topics. A missing topic has none.
-func (in *inquiry) partitionsOf(topics ...string) (all []topicPartition) {
+func (in *inquiry) partitionsOf(topics ...string) (all []partitionRef) {
 	for _, topic := range topics {
 		for index := range in.counts[topic] {
-			all = append(all, topicPartition{topic, index})
+			all = append(all, partitionRef{topic, index})
 		}
 	}
 	return all
@@ -194,8 +194,8 @@ func isConnectionFailure(err error) bool {
 }
 
 // byLeader groups partitions by their leaders. It leaves out those without one.
-func (in *inquiry) byLeader(partitions []topicPartition) map[int32][]topicPartition {
-	led := map[int32][]topicPartition{}
+func (in *inquiry) byLeader(partitions []partitionRef) map[int32][]partitionRef {
+	led := map[int32][]partitionRef{}
 	for _, p := range partitions {
 		if s, ok := in.partitions[p]; ok && !s.Leaderless() {
 			led[s.Leader] = append(led[s.Leader], p)

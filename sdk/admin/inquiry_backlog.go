@@ -13,7 +13,7 @@ const unknownAge = time.Duration(math.MaxInt64)
 
 // partitionBacklog is what a group has left to read in a partition.
 type partitionBacklog struct {
-	topicPartition
+	partitionRef
 	owner *memberFacts // nil: none
 	// bounds is nil if no leader has answered.
 	bounds *logBounds
@@ -41,9 +41,9 @@ func (b *partitionBacklog) lag() int64 {
 // offset reads uncommitted records.
 func (b *partitionBacklog) unread() logRange {
 	if b.from > b.bounds.stable {
-		return logRange{b.topicPartition, b.from, b.bounds.end, false}
+		return logRange{b.partitionRef, b.from, b.bounds.end, false}
 	}
-	return logRange{b.topicPartition, b.from, b.bounds.stable, true}
+	return logRange{b.partitionRef, b.from, b.bounds.stable, true}
 }
 
 // waits reports whether records wait, or may wait.
@@ -72,7 +72,7 @@ func (b *partitionBacklog) recordAge() time.Duration {
 func (b *partitionBacklog) waited() time.Duration { return min(b.recordAge(), b.unchanged) }
 
 // offsetHistory has the offsets of one group in earlier looks, for brokers that report no times.
-type offsetHistory map[topicPartition]seenOffset
+type offsetHistory map[partitionRef]seenOffset
 
 type seenOffset struct {
 	offset  int64
@@ -80,7 +80,7 @@ type seenOffset struct {
 }
 
 // unchanged notes an offset, and returns the time since it changed.
-func (h offsetHistory) unchanged(p topicPartition, offset int64) time.Duration {
+func (h offsetHistory) unchanged(p partitionRef, offset int64) time.Duration {
 	seen, ok := h[p]
 	if ok && seen.offset != offset {
 		seen.changed = time.Now()
@@ -94,7 +94,7 @@ func (h offsetHistory) unchanged(p topicPartition, offset int64) time.Duration {
 // lag is looked at. Without one, records are read only for groups that may be stuck.
 func (in *inquiry) loadBacklogs(ctx context.Context, groups []*groupFacts, seen offsetHistory) [][]*partitionBacklog {
 	in.loadCommitted(ctx, groups)
-	backlogs, read := make([][]*partitionBacklog, len(groups)), map[topicPartition]bool{}
+	backlogs, read := make([][]*partitionBacklog, len(groups)), map[partitionRef]bool{}
 	for i, g := range groups {
 		owners := g.owners()
 		for _, p := range in.partitionsRead(g) {
@@ -105,7 +105,7 @@ func (in *inquiry) loadBacklogs(ctx context.Context, groups []*groupFacts, seen 
 	bounds := in.bounds(ctx, slices.Collect(maps.Keys(read)))
 	all := slices.Concat(backlogs...)
 	for _, b := range all {
-		if known, ok := bounds[b.topicPartition]; ok {
+		if known, ok := bounds[b.partitionRef]; ok {
 			b.bounds = &known
 			if b.committed >= 0 || b.owner == nil {
 				b.from = max(b.committed, known.start)
@@ -123,8 +123,8 @@ func (in *inquiry) loadBacklogs(ctx context.Context, groups []*groupFacts, seen 
 	return backlogs
 }
 
-func (in *inquiry) newBacklog(g *groupFacts, p topicPartition, owner *memberFacts, seen offsetHistory) *partitionBacklog {
-	b := &partitionBacklog{topicPartition: p, owner: owner, committed: -1, from: -1, unchanged: unknownAge}
+func (in *inquiry) newBacklog(g *groupFacts, p partitionRef, owner *memberFacts, seen offsetHistory) *partitionBacklog {
+	b := &partitionBacklog{partitionRef: p, owner: owner, committed: -1, from: -1, unchanged: unknownAge}
 	if offset, ok := g.committed[p]; ok {
 		b.committed = offset
 	}
@@ -145,17 +145,17 @@ func (in *inquiry) newBacklog(g *groupFacts, p topicPartition, owner *memberFact
 // findUncommitted sets from for owners that have never committed. They may have begun at the end,
 // so only records since their assignment are known to wait.
 func (in *inquiry) findUncommitted(ctx context.Context, all []*partitionBacklog) {
-	since := map[topicPartition]int64{}
+	since := map[partitionRef]int64{}
 	var uncommitted []*partitionBacklog
 	for _, b := range all {
 		if b.from < 0 && b.bounds != nil && b.bounds.end > b.bounds.start && b.unchanged > in.Patience && b.unchanged != unknownAge {
-			since[b.topicPartition] = max(since[b.topicPartition], time.Now().Add(-b.unchanged).UnixMilli())
+			since[b.partitionRef] = max(since[b.partitionRef], time.Now().Add(-b.unchanged).UnixMilli())
 			uncommitted = append(uncommitted, b)
 		}
 	}
-	offsets := in.listOffsets(ctx, slices.Collect(maps.Keys(since)), false, func(p topicPartition) int64 { return since[p] })
+	offsets := in.listOffsets(ctx, slices.Collect(maps.Keys(since)), false, func(p partitionRef) int64 { return since[p] })
 	for _, b := range uncommitted {
-		if offset, ok := offsets[b.topicPartition]; ok {
+		if offset, ok := offsets[b.partitionRef]; ok {
 			b.from = offset
 		}
 	}

@@ -36,7 +36,7 @@ type groupFacts struct {
 	members                             []memberFacts
 	// subscribed has the topics that members name.
 	subscribed []string
-	committed  map[topicPartition]int64
+	committed  map[partitionRef]int64
 	// progress is nil if the broker does not report it.
 	progress *groupProgress
 	err      error
@@ -208,11 +208,11 @@ func (in *inquiry) loadCommitted(ctx context.Context, groups []*groupFacts) {
 				in.skip("Committed offsets are unknown: %v", err)
 				continue
 			}
-			g.committed = map[topicPartition]int64{}
+			g.committed = map[partitionRef]int64{}
 			for _, t := range fetched.Topics {
 				for _, p := range t.Partitions {
 					if p.ErrorCode == 0 && p.Offset >= 0 {
-						g.committed[topicPartition{in.topicName(t.Topic, t.TopicID), p.Partition}] = p.Offset
+						g.committed[partitionRef{in.topicName(t.Topic, t.TopicID), p.Partition}] = p.Offset
 					}
 				}
 			}
@@ -221,8 +221,8 @@ func (in *inquiry) loadCommitted(ctx context.Context, groups []*groupFacts) {
 }
 
 // owners returns the member of each assigned partition.
-func (g *groupFacts) owners() map[topicPartition]*memberFacts {
-	owners := map[topicPartition]*memberFacts{}
+func (g *groupFacts) owners() map[partitionRef]*memberFacts {
+	owners := map[partitionRef]*memberFacts{}
 	for i := range g.members {
 		for _, p := range partitionsIn(g.members[i].Assigned) {
 			owners[p] = &g.members[i]
@@ -233,7 +233,7 @@ func (g *groupFacts) owners() map[topicPartition]*memberFacts {
 
 // partitionsRead returns the partitions that a group has to read, sorted. Offsets of topics that
 // its members have given up do not count.
-func (in *inquiry) partitionsRead(g *groupFacts) []topicPartition {
+func (in *inquiry) partitionsRead(g *groupFacts) []partitionRef {
 	if g.committed == nil {
 		return nil
 	}
@@ -242,6 +242,6 @@ func (in *inquiry) partitionsRead(g *groupFacts) []topicPartition {
 		all = slices.Collect(maps.Keys(g.committed))
 	}
 	all = append(all, in.partitionsOf(g.subscribed...)...)
-	slices.SortFunc(all, topicPartition.compare)
-	return slices.DeleteFunc(slices.Compact(all), func(p topicPartition) bool { return p.index >= in.counts[p.topic] })
+	slices.SortFunc(all, partitionRef.compare)
+	return slices.DeleteFunc(slices.Compact(all), func(p partitionRef) bool { return p.index >= in.counts[p.topic] })
 }

@@ -15,9 +15,9 @@ import (
 type logBounds struct{ start, stable, end int64 }
 
 // listOffsets returns the offsets for a timestamp of ListOffsets, as far as leaders have them.
-func (in *inquiry) listOffsets(ctx context.Context, partitions []topicPartition, committed bool,
-	timestamp func(topicPartition) int64) map[topicPartition]int64 {
-	responses := inquireNodes[*kmsg.ListOffsetsResponse](ctx, in, in.byLeader(partitions), func(led []topicPartition) kmsg.Request {
+func (in *inquiry) listOffsets(ctx context.Context, partitions []partitionRef, committed bool,
+	timestamp func(partitionRef) int64) map[partitionRef]int64 {
+	responses := inquireNodes[*kmsg.ListOffsetsResponse](ctx, in, in.byLeader(partitions), func(led []partitionRef) kmsg.Request {
 		q := kmsg.NewPtrListOffsetsRequest()
 		if committed {
 			q.IsolationLevel = 1
@@ -27,21 +27,21 @@ func (in *inquiry) listOffsets(ctx context.Context, partitions []topicPartition,
 			for _, index := range indexes {
 				p := kmsg.NewListOffsetsRequestTopicPartition()
 				p.Partition = index
-				p.Timestamp = timestamp(topicPartition{topic, index})
+				p.Timestamp = timestamp(partitionRef{topic, index})
 				t.Partitions = append(t.Partitions, p)
 			}
 			q.Topics = append(q.Topics, t)
 		}
 		return q
 	})
-	listed := map[topicPartition]int64{}
+	listed := map[partitionRef]int64{}
 	for _, r := range responses {
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
 				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 					in.skip("Offsets of %s are unknown: %v", t.Topic, err)
 				} else if p.Offset >= 0 {
-					listed[topicPartition{t.Topic, p.Partition}] = p.Offset
+					listed[partitionRef{t.Topic, p.Partition}] = p.Offset
 				}
 			}
 		}
@@ -50,13 +50,13 @@ func (in *inquiry) listOffsets(ctx context.Context, partitions []topicPartition,
 }
 
 // bounds returns the bounds of the partitions whose leaders answer. Each partition is named once.
-func (in *inquiry) bounds(ctx context.Context, partitions []topicPartition) map[topicPartition]logBounds {
-	latest := func(topicPartition) int64 { return -1 }
-	starts := in.listOffsets(ctx, partitions, false, func(topicPartition) int64 { return -2 })
+func (in *inquiry) bounds(ctx context.Context, partitions []partitionRef) map[partitionRef]logBounds {
+	latest := func(partitionRef) int64 { return -1 }
+	starts := in.listOffsets(ctx, partitions, false, func(partitionRef) int64 { return -2 })
 	// The end comes first, so that only an open transaction keeps the stable offset below it.
 	ends := in.listOffsets(ctx, partitions, false, latest)
 	stable := in.listOffsets(ctx, partitions, true, latest)
-	all := map[topicPartition]logBounds{}
+	all := map[partitionRef]logBounds{}
 	for p, end := range ends {
 		start, hasStart := starts[p]
 		if lso, ok := stable[p]; ok && hasStart {
@@ -69,7 +69,7 @@ func (in *inquiry) bounds(ctx context.Context, partitions []topicPartition) map[
 // logRange is a part of a log that a consumer has to read. With committed it lies below the last
 // stable offset, and aborted records do not count.
 type logRange struct {
-	topicPartition
+	partitionRef
 	from, to  int64
 	committed bool
 }
@@ -97,13 +97,13 @@ func (in *inquiry) firstRecords(ctx context.Context, ranges []logRange) map[logR
 		next[r] = r.from
 	}
 	for round := 0; round < probeRounds && len(next) > 0; round++ {
-		turn, offsets := map[topicPartition]logRange{}, map[topicPartition]int64{}
+		turn, offsets := map[partitionRef]logRange{}, map[partitionRef]int64{}
 		for r, at := range next {
-			turn[r.topicPartition] = r
-			offsets[r.topicPartition] = at
+			turn[r.partitionRef] = r
+			offsets[r.partitionRef] = at
 		}
 		for _, committed := range []bool{true, false} {
-			partitions := slices.DeleteFunc(slices.Collect(maps.Keys(turn)), func(p topicPartition) bool { return turn[p].committed != committed })
+			partitions := slices.DeleteFunc(slices.Collect(maps.Keys(turn)), func(p partitionRef) bool { return turn[p].committed != committed })
 			fetched := in.fetch(ctx, partitions, offsets, committed, probePartitionBytes<<min(3*round, 6))
 			for _, p := range partitions {
 				r := turn[p]
@@ -126,9 +126,9 @@ func (in *inquiry) firstRecords(ctx context.Context, ranges []logRange) map[logR
 }
 
 // fetch reads from partitions without waiting. It leaves out those that fail.
-func (in *inquiry) fetch(ctx context.Context, partitions []topicPartition, offsets map[topicPartition]int64, committed bool,
-	size int32) map[topicPartition]*kmsg.FetchResponseTopicPartition {
-	responses := inquireNodes[*kmsg.FetchResponse](ctx, in, in.byLeader(partitions), func(led []topicPartition) kmsg.Request {
+func (in *inquiry) fetch(ctx context.Context, partitions []partitionRef, offsets map[partitionRef]int64, committed bool,
+	size int32) map[partitionRef]*kmsg.FetchResponseTopicPartition {
+	responses := inquireNodes[*kmsg.FetchResponse](ctx, in, in.byLeader(partitions), func(led []partitionRef) kmsg.Request {
 		q := kmsg.NewPtrFetchRequest()
 		q.MaxBytes = probeBytes
 		q.SessionEpoch = -1
@@ -140,7 +140,7 @@ func (in *inquiry) fetch(ctx context.Context, partitions []topicPartition, offse
 			for _, index := range indexes {
 				p := kmsg.NewFetchRequestTopicPartition()
 				p.Partition = index
-				p.FetchOffset = offsets[topicPartition{topic, index}]
+				p.FetchOffset = offsets[partitionRef{topic, index}]
 				p.PartitionMaxBytes = size
 				t.Partitions = append(t.Partitions, p)
 			}
@@ -148,7 +148,7 @@ func (in *inquiry) fetch(ctx context.Context, partitions []topicPartition, offse
 		}
 		return q
 	})
-	fetched := map[topicPartition]*kmsg.FetchResponseTopicPartition{}
+	fetched := map[partitionRef]*kmsg.FetchResponseTopicPartition{}
 	for _, r := range responses {
 		for _, t := range r.Topics {
 			topic := in.topicName(t.Topic, t.TopicID)
@@ -156,7 +156,7 @@ func (in *inquiry) fetch(ctx context.Context, partitions []topicPartition, offse
 				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 					in.skip("The records that wait in %s cannot be read: %v", topic, err)
 				} else {
-					fetched[topicPartition{topic, p.Partition}] = &t.Partitions[i]
+					fetched[partitionRef{topic, p.Partition}] = &t.Partitions[i]
 				}
 			}
 		}

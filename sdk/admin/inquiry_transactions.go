@@ -111,10 +111,10 @@ func (in *inquiry) maySeeAnyTransaction(ctx context.Context) bool {
 }
 
 // unstablePartitions returns the partitions whose last stable offset is below their end.
-func (in *inquiry) unstablePartitions(ctx context.Context) (unstable []topicPartition) {
-	all, latest := slices.Collect(maps.Keys(in.partitions)), func(topicPartition) int64 { return -1 }
+func (in *inquiry) unstablePartitions(ctx context.Context) (unstable []partitionRef) {
+	all, latest := slices.Collect(maps.Keys(in.partitions)), func(partitionRef) int64 { return -1 }
 	ends := in.listOffsets(ctx, all, false, latest)
-	maps.DeleteFunc(ends, func(_ topicPartition, end int64) bool { return end == 0 })
+	maps.DeleteFunc(ends, func(_ partitionRef, end int64) bool { return end == 0 })
 	for p, stable := range in.listOffsets(ctx, slices.Collect(maps.Keys(ends)), true, latest) {
 		if stable < ends[p] {
 			unstable = append(unstable, p)
@@ -125,8 +125,8 @@ func (in *inquiry) unstablePartitions(ctx context.Context) (unstable []topicPart
 
 // openParts returns the open transactions in partitions, by partition and offset. The error is that
 // of a partition that is left out.
-func (in *inquiry) openParts(ctx context.Context, partitions []topicPartition) (parts []TransactionPart, failure error) {
-	responses := inquireNodes[*kmsg.DescribeProducersResponse](ctx, in, in.byLeader(partitions), func(led []topicPartition) kmsg.Request {
+func (in *inquiry) openParts(ctx context.Context, partitions []partitionRef) (parts []TransactionPart, failure error) {
+	responses := inquireNodes[*kmsg.DescribeProducersResponse](ctx, in, in.byLeader(partitions), func(led []partitionRef) kmsg.Request {
 		q := kmsg.NewPtrDescribeProducersRequest()
 		for topic, indexes := range indexesByTopic(led) {
 			q.Topics = append(q.Topics, kmsg.DescribeProducersRequestTopic{Topic: topic, Partitions: indexes})
@@ -145,7 +145,7 @@ func (in *inquiry) openParts(ctx context.Context, partitions []topicPartition) (
 			for _, p := range t.Partitions {
 				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 					in.skip("The producers of %s are unknown: %v", t.Topic, err)
-					failure = fmt.Errorf("%s: %w", topicPartition{t.Topic, p.Partition}, err)
+					failure = fmt.Errorf("%s: %w", partitionRef{t.Topic, p.Partition}, err)
 				}
 				for _, d := range p.ActiveProducers {
 					if d.CurrentTxnStartOffset >= 0 {
@@ -186,7 +186,7 @@ func (in *inquiry) traceParts(ctx context.Context, parts []TransactionPart) trac
 	for i := range known {
 		traced.owners[known[i].Producer] = &known[i]
 	}
-	suspects := map[topicPartition][]TransactionPart{}
+	suspects := map[partitionRef][]TransactionPart{}
 	for _, p := range parts {
 		if traced.owners[p.Producer].includes(p) {
 			traced.coordinated = append(traced.coordinated, p)

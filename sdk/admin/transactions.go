@@ -68,7 +68,7 @@ type TransactionPart struct {
 	CoordinatorEpoch int32 `json:"coordinator_epoch"`
 }
 
-func (p TransactionPart) place() topicPartition { return topicPartition{p.Topic, p.Partition} }
+func (p TransactionPart) place() partitionRef { return partitionRef{p.Topic, p.Partition} }
 
 // isSame reports whether two descriptions are of one transaction in one partition.
 func (p TransactionPart) isSame(other TransactionPart) bool {

@@ -99,7 +99,7 @@ func (c *Client) AbortTransaction(ctx context.Context, part TransactionPart, o A
 		return err
 	}
 	defer in.close()
-	open, err := in.openParts(ctx, []topicPartition{part.place()})
+	open, err := in.openParts(ctx, []partitionRef{part.place()})
 	if err != nil {
 		return err
 	}
