@@ -27,6 +27,9 @@ type Config struct {
 	HTTP string
 	// Profile serves /debug/pprof there.
 	Profile bool
+	// Console returns the pages at the HTTP port; nil: there are none. The node calls it early in its
+	// start, unless console.enabled is false.
+	Console func(*ConsolePort) Console
 	// otherPorts are how the ports for operators, NATS clients and schemas are protected.
 	otherPorts struct{ http, nats, registry Listener }
 	Cluster    Cluster

@@ -37,7 +37,7 @@ func (n *Node) openMesh(s *clusterInfo) error {
 		remembered = nil
 	}
 	o := mesh.Options{Node: n.config.ID, Cluster: s.Cluster, Listen: s.listen, Advertise: c.Advertise, Join: remembered.appendTo(s.join, own),
-		Secret: s.secret, Bulk: c.Bulk, TLS: c.TLS.Config(), Log: n.log, PeerLacks: n.peerLacks, PeerStops: n.peerStops}
+		Secret: s.secret, Bulk: c.Bulk, TLS: c.TLS.Config(), Log: n.log, PeerLacks: n.peerLacks, PeerStops: n.peerStops, Tunnel: n.serveTunnel}
 	_, _ = rand.Read(o.Incarnation[:]) // it never fails (crypto/rand)
 	o.Receive = func(l stage.Envelope) {
 		<-n.actorsReady

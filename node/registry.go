@@ -48,7 +48,7 @@ func (n *Node) openRegistry(quotas *kafka.ClientQuotas, budget http.Descriptors,
 		return err
 	}
 	store, login := registry.NewStore(n.stage), n.newRegistryLogin()
-	n.schemaPort = &registryPort{server: server, store: store, port: registry.NewPort(registry.PortOptions{
+	n.schemaPort = &registryPort{server: server, store: store, port: registry.NewPort(withDirect(registry.PortOptions{
 		Routes: registry.Options{Store: store, Rules: subjects.Rules{Parser: n.schemas, BytesMax: l.Number("registry.max.bytes")},
 			ClusterID: n.clusterID, Version: Version()},
 		Login:       login.principal,
@@ -62,7 +62,7 @@ func (n *Node) openRegistry(quotas *kafka.ClientQuotas, budget http.Descriptors,
 		RequestsMax: min(registryRequestsMax, security.Connections*3/4),
 		MemoryBytes: min(memory/16, 1<<30),
 		Log:         n.log,
-	})}
+	}))}
 	return nil
 }
 

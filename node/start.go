@@ -87,6 +87,10 @@ type Node struct {
 	schemaPort *registryPort
 	// http is nil if it is switched off.
 	http *http.Server
+	// console is nil if there is none.
+	console *ConsolePort
+	// started is set once all ports serve.
+	started atomic.Bool
 }
 
 // readyTimeout is how long a start may take before it fails. Replaying a full journal takes most of
@@ -175,6 +179,7 @@ func (n *Node) start() error {
 		}
 	}
 	n.serveRegistry()
+	n.started.Store(true)
 	if n.http != nil {
 		n.http.Ready(n.readiness)
 	}
@@ -287,6 +292,9 @@ func (n *Node) openHTTP() (err error) {
 	if n.config.HTTP != "" {
 		n.gatherers.Add(n.registry())
 		n.http, err = http.Listen(n.config.HTTP, &n.gatherers, n.config.Profile, n.httpSecurity(), n.log)
+	}
+	if n.http != nil {
+		n.openConsole()
 	}
 	return err
 }
@@ -433,7 +441,8 @@ func problemError(p message.Problem) error {
 }
 
 // Ready returns the line by which scripts learn that the node serves: "ready kafka=ADDR http=ADDR
-// pid=N". With these ports, nats=ADDR and registry=ADDR come before the pid.
+// pid=N". With these ports, nats=ADDR and registry=ADDR come before the pid. With a console,
+// console=URL follows it.
 func (n *Node) Ready() string {
 	operators := "off"
 	if n.http != nil {
@@ -446,7 +455,11 @@ func (n *Node) Ready() string {
 	if n.schemaPort != nil {
 		clients += " registry=" + n.Registry()
 	}
-	return fmt.Sprintf("ready kafka=%s http=%s%s pid=%d", n.Kafka(), operators, clients, os.Getpid())
+	console := ""
+	if n.console != nil {
+		console = " console=" + n.consoleURL()
+	}
+	return fmt.Sprintf("ready kafka=%s http=%s%s pid=%d%s", n.Kafka(), operators, clients, os.Getpid(), console)
 }
 
 // Kafka returns the address of the first listener.

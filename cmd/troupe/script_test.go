@@ -76,7 +76,7 @@ func serve(ts *testscript.TestScript, neg bool, args []string) {
 	case text := <-line:
 		var kafka, http string
 		var pid int
-		if _, err := fmt.Sscanf(cutRegistry(ts, text), "ready kafka=%s http=%s pid=%d\n", &kafka, &http, &pid); err != nil || pid != c.Process.Pid {
+		if _, err := fmt.Sscanf(cutRegistry(ts, text), "ready kafka=%s http=%s pid=%d", &kafka, &http, &pid); err != nil || pid != c.Process.Pid {
 			ts.Fatalf("instead of the ready line it prints %q", strings.TrimSpace(text))
 		}
 		ts.Setenv("KAFKA", kafka)

@@ -32,7 +32,7 @@ func newServer() *cobra.Command {
 	var s serverFlags
 	c := &cobra.Command{
 		Use: "server", Short: "Run a broker", Args: cobra.NoArgs,
-		Long: `Run a broker. Once it serves clients it prints one line to the standard output: ready kafka=ADDRESS http=ADDRESS pid=NUMBER.
+		Long: `Run a broker. Once it serves clients it prints one line to the standard output: ready kafka=ADDRESS http=ADDRESS pid=NUMBER console=URL.
 With --nats and --registry, the line has nats=ADDRESS and registry=ADDRESS, too.
 
 SIGTERM, SIGHUP or an interrupt stops it cleanly, also while it starts; a second one, half a second later or more, ends it at once.
@@ -52,7 +52,7 @@ A broker whose disk has failed ends with exit code 1: start it again.`,
 	f.StringArrayVar(&s.sources.Set, "set", nil, "a setting, `name=value`; may be repeated (docs/configuration.md)")
 	f.StringVar(&s.data, "data", "", "the data `directory` (log.dirs; troupe-data)")
 	f.StringVar(&s.listen, "listeners", "", "where to listen for Kafka clients, `NAME://HOST:PORT` (listeners; PLAINTEXT://localhost:9092)")
-	f.StringVar(&s.http, "http", "", "where to listen for metrics and health, `HOST:PORT` (http.listener; localhost:9644)")
+	f.StringVar(&s.http, "http", "", "where to listen for the console, metrics and health, `HOST:PORT` (http.listener; localhost:9644)")
 	f.StringVar(&s.nats, "nats", "", "where to listen for NATS clients, `HOST:PORT` (nats.listener; none)")
 	f.StringVar(&s.schemas, "registry", "", "where the schema registry listens, `HOST:PORT` (registry.listener; none)")
 	f.Int32Var(&s.id, "node-id", 0, "the broker's `number` (node.id; 1, or what the cluster gives it if it joins one)")
@@ -66,6 +66,9 @@ func (s *serverFlags) run(c *cobra.Command) error {
 	stopped := stopOnSignal(c.Context(), c.ErrOrStderr(), nil)
 	config, err := s.config(c)
 	if err != nil {
+		return err
+	}
+	if err := addConsole(stopped, config); err != nil {
 		return err
 	}
 	if !config.Profile {

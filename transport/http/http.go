@@ -44,6 +44,8 @@ type Server struct {
 	listener  net.Listener
 	server    *http.Server
 	operators *http.ServeMux // the routes that Security protects
+	limited   *connections
+	console   atomic.Pointer[Console]
 	readiness atomic.Pointer[func() Readiness]
 }
 
@@ -68,10 +70,10 @@ func Listen(address string, metrics prometheus.Gatherer, profile bool, security 
 	}
 	problems := serverLog{log}.logger()
 	operators := http.NewServeMux()
-	s := &Server{listener: l, operators: operators}
+	s := &Server{listener: l, operators: operators, limited: limited}
 	s.Unready("starting")
 	mux := http.NewServeMux()
-	mux.Handle("/", limited.limit(security.protect(operators)))
+	mux.Handle("/", s.withConsole(&security, limited.limit(security.protect(operators))))
 	operators.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError, ErrorLog: problems, MaxRequestsInFlight: scrapesMax}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "alive") })
 	mux.HandleFunc("GET /readyz", s.readyz)

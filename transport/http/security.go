@@ -41,13 +41,20 @@ func withOptionalCertificate(c *tls.Config) *tls.Config {
 	return optional
 }
 
+// checkCertificate reports whether the client has the certificate that it needs, and else responds.
+func (s *Security) checkCertificate(w http.ResponseWriter, r *http.Request) bool {
+	if s.TLS == nil || s.TLS.ClientAuth != tls.RequireAndVerifyClientCert || len(r.TLS.VerifiedChains) > 0 {
+		return true
+	}
+	s.Audit.LoginFailed(connectionOf(r).auditClient(), "", "the client has no certificate")
+	writeText(w, http.StatusForbidden, "present a client certificate: ssl.client.auth is required")
+	return false
+}
+
 // protect asks for the certificate and the login that clients need before it serves.
 func (s *Security) protect(next http.Handler) http.Handler {
-	needsCertificate := s.TLS != nil && s.TLS.ClientAuth == tls.RequireAndVerifyClientCert
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if needsCertificate && len(r.TLS.VerifiedChains) == 0 {
-			s.Audit.LoginFailed(connectionOf(r).auditClient(), "", "the client has no certificate")
-			writeText(w, http.StatusForbidden, "present a client certificate: ssl.client.auth is required")
+		if !s.checkCertificate(w, r) {
 			return
 		}
 		user, password, given := r.BasicAuth()

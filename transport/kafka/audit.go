@@ -10,7 +10,11 @@ import (
 
 // auditClient returns the connection's client for the audit log.
 func (k *connection) auditClient() audit.Client {
-	return audit.Client{Listener: k.opts.Listener, Principal: k.principal, Remote: k.clientConn.Remote(), ID: k.clientID}
+	who := audit.Client{Listener: k.opts.Listener, Principal: k.principal, Remote: k.clientConn.Remote(), ID: k.clientID}
+	if k.opts.direct != nil {
+		who.Listener = DirectListener
+	}
+	return who
 }
 
 // logLoginFailure logs why a client was not authenticated. A connection ends after a failure, so

@@ -122,6 +122,9 @@ func newConnection(conn ClientConn, opts Options, v *versionTable) func() stage.
 		if opts.SASL != nil {
 			k.login = auth.New(opts.SASL)
 		}
+		if opts.direct != nil && opts.direct.Password != nil {
+			k.login = auth.Resume(*opts.direct.Password)
+		}
 		return k
 	}
 }
@@ -140,7 +143,9 @@ func (k *connection) Receive(c stage.Context) {
 	}
 	switch m := c.Message().(type) {
 	case stage.Started, *stage.Started:
-		if k.principal != anonymous { // the client has a certificate
+		if k.opts.direct != nil {
+			k.beginDirect(c)
+		} else if k.principal != anonymous { // the client has a certificate
 			k.opts.Audit.LoggedIn(k.auditClient())
 		}
 	case *Frame:

@@ -190,18 +190,24 @@ func (l *Listener) layers() setting.Layers {
 
 // startConnection starts the goroutine of a connection, which starts its actor.
 func (l *Listener) startConnection(conn net.Conn) {
-	s := newSocket(l, conn)
+	if !l.addSocket(newSocket(l, conn)) {
+		conn.Close()
+	}
+}
+
+// addSocket returns false if the listener is closed, or the socket's address has too many.
+func (l *Listener) addSocket(s *socket) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed || !l.limits.Connections.add(s.ip, l.layers().ConnectionsPerIP(s.ip)) {
-		conn.Close()
-		return
+		return false
 	}
 	l.lastNumber++
 	s.address = message.ConnectionAt(l.opts.Node, l.lastNumber)
 	l.sockets[s] = struct{}{}
 	l.opts.Metrics.Connections(1)
 	l.running.Go(s.run)
+	return true
 }
 
 func (l *Listener) removeSocket(s *socket) {

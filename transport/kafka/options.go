@@ -51,6 +51,7 @@ type Options struct {
 
 	requestMemory *budget        // the listener's budget; nil: nothing is counted
 	principal     string         // that of the client's certificate; empty: it has none
+	direct        *Direct        // nil: the listener has accepted the client
 	nonce         func() string  // nil: the stage's random numbers
 	policy        *access.Policy // nil: there is no authorizer
 }

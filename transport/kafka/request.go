@@ -68,6 +68,10 @@ func (r *Request) Topic(t *image.Topic) setting.Topic {
 // Endpoint returns a broker's advertised address for this client: that of the listener which the
 // client has used (S11). ok is false for a broker without that listener.
 func (r *Request) Endpoint(b *image.Broker) (host string, port int32, ok bool) {
+	if client := r.conn.opts.direct; client != nil && !client.IsAlone {
+		host, port = directEndpoint(r.Image, client.Listener, b)
+		return host, port, true
+	}
 	for _, e := range b.Endpoints {
 		if e.Listener != r.conn.opts.Listener {
 			continue

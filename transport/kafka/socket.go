@@ -24,6 +24,7 @@ type socket struct {
 	conn     net.Conn
 	raw      syscall.RawConn // nil: not a plain TCP connection
 	records  *recordBuffer   // between conn and the TCP connection; nil: it is not encrypted
+	direct   *Direct         // nil: the listener has accepted it
 	address  message.Address
 	ip       string
 	host     string
@@ -78,7 +79,11 @@ func (s *socket) Remote() string { return s.conn.RemoteAddr().String() }
 func (s *socket) run() {
 	opts := s.listener.opts
 	var err error
-	opts.principal, err = s.shakeHands()
+	if s.direct != nil {
+		opts = opts.forDirect(s.direct)
+	} else {
+		opts.principal, err = s.shakeHands()
+	}
 	if err != nil {
 		s.refuse(err)
 		return

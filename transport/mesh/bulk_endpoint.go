@@ -45,25 +45,26 @@ func decodeBulkEndpoint(b []byte) (e bulkEndpoint, ok bool) {
 	return e, err == nil
 }
 
-// handshake returns the bytes that a stream begins with.
-func (e *bulkEndpoint) handshake() []byte { return append([]byte(handshakeMagic), e.token[:]...) }
+// handshake returns the bytes that a stream or a tunnel begins with.
+func (e *bulkEndpoint) handshake(magic string) []byte { return append([]byte(magic), e.token[:]...) }
 
 // sendHandshake writes the handshake.
 func (e *bulkEndpoint) sendHandshake(w io.Writer) error {
-	_, err := w.Write(e.handshake())
+	_, err := w.Write(e.handshake(handshakeMagic))
 	return err
 }
 
 // checkHandshake reads the handshake and compares it in constant time.
-func (e *bulkEndpoint) checkHandshake(r io.Reader) error {
+func (e *bulkEndpoint) checkHandshake(r io.Reader) (isTunnel bool, err error) {
 	var b [handshakeSize]byte
 	if _, err := io.ReadFull(r, b[:]); err != nil {
-		return err
+		return false, err
 	}
-	if subtle.ConstantTimeCompare(b[:], e.handshake()) != 1 {
-		return errHandshake
+	isTunnel = subtle.ConstantTimeCompare(b[:], e.handshake(tunnelMagic)) == 1
+	if !isTunnel && subtle.ConstantTimeCompare(b[:], e.handshake(handshakeMagic)) != 1 {
+		return false, errHandshake
 	}
-	return nil
+	return isTunnel, nil
 }
 
 // listenBulk opens the listener of the bulk lane.

@@ -94,8 +94,12 @@ func (s *bulkListener) serve(conn net.Conn) {
 	if secure := s.mesh.tls.Load(); secure != nil {
 		conn = tls.Server(conn, secure)
 	}
-	err := s.authenticate(conn)
+	isTunnel, err := s.authenticate(conn)
 	<-s.unauthenticated
+	if isTunnel && err == nil {
+		s.mesh.serveTunnel(conn)
+		return
+	}
 	in := &bulkReceiver{mesh: s.mesh, reader: bufio.NewReaderSize(conn, receiveBufferBytes)}
 	admitted := err == nil
 	if admitted {
@@ -110,14 +114,15 @@ func (s *bulkListener) serve(conn net.Conn) {
 	}
 }
 
-func (s *bulkListener) authenticate(conn net.Conn) error {
+func (s *bulkListener) authenticate(conn net.Conn) (isTunnel bool, err error) {
 	if err := conn.SetDeadline(time.Now().Add(s.mesh.opts.Limits.SilenceTimeout)); err != nil {
-		return err
+		return false, err
 	}
-	if err := s.endpoint.checkHandshake(conn); err != nil {
-		return err
+	isTunnel, err = s.endpoint.checkHandshake(conn)
+	if err != nil {
+		return false, err
 	}
-	return conn.SetDeadline(time.Time{})
+	return isTunnel, conn.SetDeadline(time.Time{})
 }
 
 // bulkReceiver reads one stream.

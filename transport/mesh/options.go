@@ -55,6 +55,9 @@ type Options struct {
 	// PeerStops reports whether a node is in a controlled shutdown, so that the end of its link is
 	// no reason for a warning; nil: none is.
 	PeerStops func(message.NodeID) bool
+	// Tunnel gets each connection that another node makes with OpenTunnel, and closes it sooner or
+	// later; nil: the mesh closes it.
+	Tunnel func(net.Conn)
 	// Limits are those of each link. Zero values select the defaults.
 	Limits Limits
 }

@@ -25,6 +25,8 @@ type gate struct {
 	// socket is the TCP connection. tls is nil without encryption.
 	socket net.Conn
 	tls    *tls.Conn
+	// direct is the identity of a client that needs no login; nil for those of a port.
+	direct *identity
 	// open lasts until end is called, after the socket is closed.
 	open      context.Context
 	end       context.CancelFunc

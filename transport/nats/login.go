@@ -56,6 +56,9 @@ func auditClient(principal, remote string) audit.Client {
 
 // login finds out who the client is. It returns what it has read, which the server has yet to get.
 func (g *gate) login() (who identity, read []byte, err error) {
+	if g.direct != nil {
+		return *g.direct, nil, nil
+	}
 	security := &g.door.security
 	who.Client = access.Client{Principal: anonymous, Address: addressOf(g.RemoteAddr())}
 	_ = g.socket.SetDeadline(time.Now().Add(loginTimeout)) // a closed socket fails below

@@ -45,8 +45,9 @@ type Client struct {
 	// API sends requests with the client's login, timeouts and limits. Pass its errors to Explain.
 	API *sr.Client
 
-	address string
-	schemas cache.Cache[schemaKey, *Schema]
+	address   string
+	endpoints []endpoint
+	schemas   cache.Cache[schemaKey, *Schema]
 }
 
 // Open returns a client. It sends no request.
@@ -67,7 +68,11 @@ func Open(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{address: strings.Join(t.addresses(), ",")}
+	return newClient(t)
+}
+
+func newClient(t *transport) (c *Client, err error) {
+	c = &Client{address: strings.Join(t.addresses(), ","), endpoints: t.endpoints}
 	c.schemas.Limit = cacheBytes
 	c.schemas.Weight = (*Schema).Size
 	c.schemas.ErrorAge = ErrorAge

@@ -270,12 +270,17 @@ func (c *client) unclaimed(op kmsg.ACLOperation, s string) verdict {
 	return forbidden(op, s)
 }
 
+// OwnInbox returns the subject below which a principal has its private inboxes.
+func OwnInbox(principal string) string {
+	return inboxPrefix + tokenOf.Replace(strings.TrimPrefix(principal, "User:"))
+}
+
 // inbox decides on a subscription to responses.
 func (c *client) inbox(filter string) verdict {
 	if !namesInbox(filter) {
 		return forbidden(read, filter)
 	}
-	own := inboxPrefix + tokenOf.Replace(strings.TrimPrefix(c.who.Principal, "User:")) + "."
+	own := OwnInbox(c.who.Principal) + "."
 	if c.rules.privateInboxes && !strings.HasPrefix(filter, own) && !c.topic(read, unruled).Allowed {
 		return forbidden(read, filter)
 	}

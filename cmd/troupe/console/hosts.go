@@ -1,0 +1,103 @@
+package console
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// Hosts decides which browsers are served without a login and TLS.
+type Hosts struct {
+	// Own is the host that the console listens at, as the operator has written it.
+	Own string
+	// Listed are the names under which other machines are served, from ParseHosts.
+	Listed []string
+	// Advice tells a browser that is refused what to set.
+	Advice string
+}
+
+// ParseHosts returns the hosts of names, addresses or URLs.
+func ParseHosts(given []string) (all []string, err error) {
+	for _, one := range given {
+		address := strings.TrimSpace(one)
+		if _, rest, hasScheme := strings.Cut(address, "://"); hasScheme {
+			address = rest
+		}
+		address, _, _ = strings.Cut(address, "/")
+		host := hostOf(address)
+		_, notIP := netip.ParseAddr(host)
+		if host == "" || notIP != nil && strings.Trim(host, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
+			return nil, fmt.Errorf("%q is no host: list each name as a browser sends it, without wildcards, separated by commas", one)
+		}
+		all = append(all, host)
+	}
+	return all, nil
+}
+
+// hostOf returns the host of an address that may have a port, in one spelling.
+func hostOf(address string) string {
+	host := address
+	if _, err := netip.ParseAddr(address); err != nil {
+		host = (&url.URL{Host: address}).Hostname()
+	}
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.Unmap().String()
+	}
+	return strings.ToLower(strings.TrimSuffix(host, "."))
+}
+
+// proxyHeaders show that the client is not the browser.
+var proxyHeaders = []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip", "Via"}
+
+// admit reports whether a request is for a listed name, or of a browser on this machine.
+//
+// The Host must be known in any case: a website can let its own name resolve to this machine, and
+// its pages may then read responses and set any other header (DNS rebinding).
+func (h *Hosts) admit(r *http.Request) bool {
+	host := hostOf(r.Host)
+	if slices.Contains(h.Listed, host) {
+		return true
+	}
+	var local netip.Addr
+	if at, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok {
+		local = at.AddrPort().Addr().Unmap()
+	}
+	if !isLoopback(host) && host != local.String() && (h.Own == "" || host != hostOf(h.Own)) {
+		return false
+	}
+	if slices.ContainsFunc(proxyHeaders, func(name string) bool { return len(r.Header[name]) > 0 }) {
+		return slices.Contains(h.Listed, forwardedHost(r))
+	}
+	remote := remoteOf(r).Addr()
+	return remote.IsLoopback() || remote.IsValid() && remote == local
+}
+
+func isLoopback(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return err == nil && ip.IsLoopback() || host == "localhost" || strings.HasSuffix(host, ".localhost")
+}
+
+// forwardedHost returns the host that a proxy was asked for; empty if it reports none.
+func forwardedHost(r *http.Request) string { return hostOf(forwarded(r, "host", "X-Forwarded-Host")) }
+
+// isEncrypted reports whether the browser uses TLS, to the console or to a proxy.
+func isEncrypted(r *http.Request) bool {
+	return r.TLS != nil || strings.EqualFold(forwarded(r, "proto", "X-Forwarded-Proto"), "https")
+}
+
+// forwarded returns a parameter of the first proxy in Forwarded (RFC 7239), or else in an older
+// header.
+func forwarded(r *http.Request, parameter, older string) string {
+	first, _, _ := strings.Cut(r.Header.Get("Forwarded"), ",")
+	for pair := range strings.SplitSeq(first, ";") {
+		if name, value, _ := strings.Cut(strings.TrimSpace(pair), "="); strings.EqualFold(name, parameter) {
+			return strings.Trim(value, `"`)
+		}
+	}
+	first, _, _ = strings.Cut(r.Header.Get(older), ",")
+	return strings.TrimSpace(first)
+}

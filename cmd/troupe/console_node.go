@@ -1,0 +1,168 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/cmd/troupe/console"
+	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/node"
+	"github.com/troupe-broker/troupe/sdk/saslprep"
+	"github.com/troupe-broker/troupe/sdk/schema/rest"
+)
+
+const nodeHostsAdvice = "This console serves other machines, other names and proxies only if the operator allows it. " +
+	"Add the name in your address bar to the setting console.hosts (TROUPE_CONSOLE_HOSTS), " +
+	"or give the cluster logins and this port TLS (http.security.protocol)."
+
+// addConsole has a node serve the console until ctx ends.
+func addConsole(ctx context.Context, config *node.Config) error {
+	listed, err := console.ParseHosts(config.Layers().Strings("console.hosts"))
+	if err != nil {
+		return fmt.Errorf("console.hosts: %w", err)
+	}
+	config.Console = func(port *node.ConsolePort) node.Console {
+		return console.New(ctx, console.Options{Cluster: ownCluster{port}, Instance: config.Data, Slots: port.Slots(), Hold: port.Hold,
+			Hosts: console.Hosts{Own: port.Name(), Listed: listed, Advice: nodeHostsAdvice}})
+	}
+	return nil
+}
+
+// ownCluster is the cluster of the node that serves the console.
+type ownCluster struct{ port *node.ConsolePort }
+
+// Entry implements console.Cluster.
+func (c ownCluster) Entry(context.Context) (entry console.Entry, err error) {
+	if why := c.port.Unready(); why != "" {
+		err = fmt.Errorf("the node is not ready: %s", why)
+	}
+	return console.Entry{TakesPasswords: c.port.TakesPasswords(), Advice: c.port.Advice(), IsPublic: c.port.IsPublic()}, err
+}
+
+// Identify implements console.Cluster.
+func (c ownCluster) Identify(r *http.Request) (*console.Login, error) {
+	login, err := c.port.Identify(r)
+	if login == nil {
+		return nil, err
+	}
+	return ownLogin{login}.forConsole(), nil
+}
+
+// CheckPassword implements console.Cluster. The commands store the normal form of a password, and
+// Kafka's tools the one that was typed.
+func (c ownCluster) CheckPassword(r *http.Request, user, password string) (*console.Login, error) {
+	normal, _ := saslprep.Normalize(password)
+	for _, form := range slices.Compact([]string{normal, password}) {
+		if login := c.port.CheckPassword(r, user, form); login != nil {
+			return ownLogin{login}.forConsole(), nil
+		}
+	}
+	return nil, console.ErrWrongPassword
+}
+
+// ownLogin makes the clients of a login at the node.
+type ownLogin struct{ *node.ConsoleLogin }
+
+func (l ownLogin) forConsole() *console.Login {
+	return &console.Login{Principal: l.Principal, Key: l.Key, Lifetime: l.Lifetime, IsValid: l.IsValid, Open: l.open}
+}
+
+func (l ownLogin) open(remote netip.AddrPort) (*console.Clients, error) {
+	dial := func(ctx context.Context, _, address string) (net.Conn, error) {
+		return l.DialKafka(ctx, remote, address)
+	}
+	client, err := kgo.NewClient(append(console.KafkaOptions(), kgo.SeedBrokers(l.Seed()), kgo.Dialer(dial))...)
+	if err != nil {
+		return nil, err
+	}
+	kafka, schemas, streams := l.Ports()
+	c := &console.Clients{User: web.User{Kafka: client, KafkaFlags: l.kafkaFlags(kafka), Registry: noRegistry}}
+	if schemas.Address != "" {
+		address := withScheme(schemas, "http://", "https://")
+		c.User.RegistryFlags = append([]string{"--registry", address}, l.userFlag(schemas)...)
+		c.User.Registry = sync.OnceValues(func() (*rest.Client, error) {
+			transport, err := l.Registry(remote)
+			if err != nil {
+				return nil, explainClosedPort(err, "The schema registry")
+			}
+			return rest.OpenDirect(address, transport)
+		})
+	}
+	if streams.Address != "" {
+		c.User.NATSFlags = append([]string{"--server", withScheme(streams, "nats://", "tls://")}, l.userFlag(streams)...)
+		c.DialNATS = func(options ...nats.Option) (*nats.Conn, error) {
+			conn, err := l.DialNATS(remote)
+			if err != nil {
+				return nil, explainClosedPort(err, "The port for NATS clients")
+			}
+			return nats.Connect("", append(options, nats.InProcessServer(openConn{conn}), nats.CustomInboxPrefix(l.InboxPrefix()))...)
+		}
+	}
+	return c, nil
+}
+
+func noRegistry() (*rest.Client, error) { return nil, web.ErrNoRegistry }
+
+func explainClosedPort(err error, port string) error {
+	if errors.Is(err, node.ErrPortNeedsLogin) {
+		return web.Errorf(http.StatusForbidden, "%s needs a login, and this console has none. Give a Kafka listener or the HTTP port SASL.", port)
+	}
+	return err
+}
+
+// openConn hands a connection to a NATS client.
+type openConn struct{ conn net.Conn }
+
+// InProcessConn implements nats.InProcessConnProvider.
+func (o openConn) InProcessConn() (net.Conn, error) { return o.conn, nil }
+
+func withScheme(port node.PortAddress, plain, encrypted string) string {
+	if port.HasTLS {
+		return encrypted + port.Address
+	}
+	return plain + port.Address
+}
+
+func (l ownLogin) userFlag(port node.PortAddress) []string {
+	if len(port.Mechanisms) == 0 || l.Key != "" || l.Principal == console.Anonymous {
+		return nil
+	}
+	return []string{"--user", strings.TrimPrefix(l.Principal, "User:")}
+}
+
+func (l ownLogin) kafkaFlags(port node.PortAddress) []string {
+	flags := []string{"-b", port.Address}
+	if l.Key != "" { // a certificate or a token
+		return append(flags, "--command-config", "client.properties")
+	}
+	if port.HasTLS {
+		flags = append(flags, "--tls")
+	}
+	user, usable := l.userFlag(port), passwordMechanisms(port.Mechanisms)
+	if user != nil && len(usable) > 0 {
+		user = append(user, mechanismFlag(usable[0])...)
+	}
+	return append(flags, user...)
+}
+
+// passwordMechanisms returns those among the offered ones that take a password, the best first.
+func passwordMechanisms(offered []string) []string {
+	return slices.DeleteFunc([]string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}, func(m string) bool { return !slices.Contains(offered, m) })
+}
+
+func mechanismFlag(mechanism string) []string {
+	if mechanism == "SCRAM-SHA-512" { // the default
+		return nil
+	}
+	return []string{"--mechanism", mechanism}
+}

@@ -1,0 +1,139 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/transport/kafka"
+)
+
+// A user's connection to another node is a tunnel of the mesh. It begins with a kafka.Direct in
+// JSON, the other node answers with a tunnelReply, and Kafka's protocol follows.
+type tunnelReply struct {
+	// Refusal is empty if the connection is served.
+	Refusal string
+}
+
+const (
+	// tunnelTimeout is how long the beginning of a tunnel may take.
+	tunnelTimeout = 2 * time.Second
+	// tunnelHeadMax limits its first message in each direction, in bytes.
+	tunnelHeadMax = 256 << 10
+)
+
+var errLoginEnded = errors.New("the login has ended")
+
+// Seed returns the address with which a client of DialKafka begins.
+func (l *ConsoleLogin) Seed() string { return kafka.DirectAddress(l.node.config.ID) }
+
+// DialKafka returns a connection with the user's rights at a remote address. address is Seed or one
+// from a response. It only names a node: nothing connects to it.
+func (l *ConsoleLogin) DialKafka(ctx context.Context, remote netip.AddrPort, address string) (net.Conn, error) {
+	conn, err := l.dialKafka(ctx, remote, address)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	return conn, nil
+}
+
+func (l *ConsoleLogin) dialKafka(ctx context.Context, remote netip.AddrPort, address string) (conn net.Conn, err error) {
+	n, img := l.node, l.node.currentImage()
+	if img == nil || !l.IsValid() {
+		return nil, errLoginEnded
+	}
+	client := kafka.Direct{Principal: l.Principal, Remote: remote, Password: l.password, IsAlone: n.mesh == nil,
+		Listener: n.config.Listeners[n.listenerIndex(l.model.Name)].Name}
+	to := n.config.ID
+	if !client.IsAlone {
+		to, err = kafka.NodeAt(img, client.Listener, address)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if to == n.config.ID {
+		conn, served := net.Pipe()
+		return conn, n.serveDirect(served, client)
+	}
+	conn, err = n.openTunnel(ctx, to, client)
+	if err != nil {
+		return nil, fmt.Errorf("node %d: %w", to, err)
+	}
+	return conn, nil
+}
+
+// listenerIndex returns the index of the listener for Kafka clients with a name, or else 0.
+func (n *Node) listenerIndex(name string) int {
+	return max(0, slices.IndexFunc(n.config.Listeners, func(one Listener) bool { return one.Name == name }))
+}
+
+func (n *Node) serveDirect(conn net.Conn, client kafka.Direct) error {
+	if !n.started.Load() {
+		return errors.New("the node is starting")
+	}
+	return n.listeners[n.listenerIndex(client.Listener)].ServeDirect(conn, client)
+}
+
+func (n *Node) openTunnel(ctx context.Context, to message.NodeID, client kafka.Direct) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, tunnelTimeout)
+	defer cancel()
+	conn, err := n.mesh.OpenTunnel(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	keep := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	var reply tunnelReply
+	err = writeTunnelHead(conn, client)
+	if err == nil {
+		err = readTunnelHead(conn, &reply)
+	}
+	switch {
+	case !keep():
+		err = errors.New("it does not answer")
+	case err == nil && reply.Refusal != "":
+		err = errors.New(reply.Refusal)
+	case err == nil:
+		return conn, nil
+	}
+	_ = conn.Close()
+	return nil, err
+}
+
+// serveTunnel serves a tunnel that another node has opened. Nodes trust each other, so its claim of
+// a principal counts.
+func (n *Node) serveTunnel(conn net.Conn) {
+	var client kafka.Direct
+	late := time.AfterFunc(tunnelTimeout, func() { _ = conn.Close() })
+	defer late.Stop()
+	err := readTunnelHead(conn, &client)
+	if err == nil {
+		err = n.serveDirect(conn, client)
+	}
+	var reply tunnelReply
+	if err != nil {
+		reply.Refusal = err.Error()
+	}
+	if writeTunnelHead(conn, reply) != nil || err != nil {
+		_ = conn.Close()
+	}
+}
+
+func writeTunnelHead(conn net.Conn, head any) error {
+	encoded, err := json.Marshal(head)
+	if err == nil {
+		_, err = conn.Write(encoded)
+	}
+	return err
+}
+
+// readTunnelHead reads nothing beyond the message, since its sender waits for the other side.
+func readTunnelHead(conn net.Conn, head any) error {
+	return json.NewDecoder(io.LimitReader(conn, tunnelHeadMax)).Decode(head)
+}
