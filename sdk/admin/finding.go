@@ -10,6 +10,8 @@ type Diagnosis struct {
 	Findings []Finding `json:"findings"` // the most harmful first; none in a healthy cluster
 	// NotChecked lists the checks that lacked their facts. They have not passed.
 	NotChecked []SkippedCheck `json:"not_checked"`
+	// Err is the cause if no broker could be used, such as a refused login. It is also a finding.
+	Err error `json:"-"`
 }
 
 // Severity returns that of the first finding. It is empty if there is none.
@@ -52,6 +54,11 @@ const (
 	SeverityNotice   Severity = "notice"   // the cluster works, but not as well as it could
 )
 
+// rank is lower for a worse severity.
+func (s Severity) rank() int {
+	return slices.Index([]Severity{SeverityCritical, SeverityWarning, SeverityNotice}, s)
+}
+
 // FindingKind names a kind of finding for programs. The values do not change.
 type FindingKind string
 
@@ -60,6 +67,7 @@ const (
 	FindingNoBroker           FindingKind = "no-broker"
 	FindingNoMajority         FindingKind = "no-majority"
 	FindingDiskFull           FindingKind = "disk-full"
+	FindingDiskFailed         FindingKind = "disk-failed"
 	FindingNodeDown           FindingKind = "node-down"
 	FindingNodeSilent         FindingKind = "node-silent"
 	FindingNoLeader           FindingKind = "no-leader"
@@ -92,9 +100,9 @@ const (
 
 // sortByHarm orders findings by severity, and then by kind.
 func sortByHarm(findings []Finding) {
-	severities := []Severity{SeverityCritical, SeverityWarning, SeverityNotice}
 	kinds := []FindingKind{
-		FindingNoBroker, FindingNoMajority, FindingDiskFull, FindingNodeDown, FindingNodeSilent, FindingNoLeader, FindingBelowMinISR,
+		FindingNoBroker, FindingNoMajority, FindingDiskFull, FindingDiskFailed, FindingNodeDown, FindingNodeSilent, FindingNoLeader,
+		FindingBelowMinISR,
 		FindingDamagedLog, FindingSlowDisk, FindingCertificate, FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
 		FindingNodeNotReady, FindingDiskFilling, FindingSetAside, FindingOpenPort, FindingFragileQuorum, FindingAtMinISR, FindingOutOfSync,
 		FindingOneReplica, FindingOneRack, FindingStuckMove, FindingClock, FindingFewReplicas, FindingMixedVersions, FindingLevelHeld,
@@ -102,7 +110,7 @@ func sortByHarm(findings []Finding) {
 	}
 	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return cmp.Or(
-			cmp.Compare(slices.Index(severities, a.Severity), slices.Index(severities, b.Severity)),
+			cmp.Compare(a.Severity.rank(), b.Severity.rank()),
 			cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)))
 	})
 }

@@ -1,0 +1,117 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// Exit codes of doctor for its worst finding.
+const (
+	exitNotice   = 3
+	exitWarning  = 4
+	exitCritical = 5
+)
+
+func newDoctor() *cobra.Command {
+	var b clusterAddress
+	var p printer
+	c := &cobra.Command{
+		Use: "doctor", Short: "Find what is wrong with a cluster, and how to mend it", Args: cobra.NoArgs,
+		Long: `Check nodes, partitions, disks, certificates, ports, groups and transactions. It changes nothing.
+
+Findings are listed by harm, each with its evidence and the command or the step that mends it. Checks that could not run are listed
+at the end. docs/doctor.md has the thresholds.
+
+The exit code is 0 without a finding. Otherwise it is that of the worst: 3 for a notice, 4 for a warning, 5 if it is critical. A
+cluster that does not answer is critical. A refused login ends with 1, and a wrong command line with 2.`,
+		Example: `  troupe doctor
+  troupe doctor --json | jq -r '.findings[].kind'`,
+		RunE: func(c *cobra.Command, _ []string) error {
+			client, err := b.newClient()
+			if err != nil {
+				return err
+			}
+			defer client.Close()
+			d := admin.NewClient(client).Diagnose(c.Context(), admin.DiagnoseOptions{Flags: connectionFlags(c)})
+			if d.Err != nil && d.Findings[0].Kind == admin.FindingNoBroker {
+				remedy, certain := refusalRemedy(d.Err)
+				if certain {
+					return fmt.Errorf("%s (%w)", remedy, d.Err)
+				}
+				if remedy != "" {
+					d.Findings[0].Remedy = strings.ToUpper(remedy[:1]) + remedy[1:]
+				}
+			}
+			if !p.json {
+				drawDiagnosis(c.OutOrStdout(), d, isTerminal(c.OutOrStdout()))
+			}
+			if err := p.printJSON(c.OutOrStdout(), d); err != nil || len(d.Findings) == 0 {
+				return err
+			}
+			return exitWith(lookOf(d.Severity()).exit)
+		},
+	}
+	b.flag(c)
+	p.flag(c)
+	return c
+}
+
+// severityLook is how the command shows a severity.
+type severityLook struct {
+	colour string
+	exit   int
+}
+
+func lookOf(s admin.Severity) severityLook {
+	switch s {
+	case admin.SeverityCritical:
+		return severityLook{"1;" + red, exitCritical}
+	case admin.SeverityWarning:
+		return severityLook{"1;33", exitWarning}
+	}
+	return severityLook{"1;36", exitNotice}
+}
+
+// drawDiagnosis prints a paragraph for each finding. A command has a line of its own, so that it
+// can be copied.
+func drawDiagnosis(out io.Writer, d admin.Diagnosis, colour bool) {
+	paint := func(line, with string) string {
+		if !colour {
+			return line
+		}
+		return "\x1b[" + with + "m" + line + "\x1b[0m"
+	}
+	for _, f := range d.Findings {
+		fmt.Fprintf(out, "%s %s [%s]\n", paint(string(f.Severity)+":", lookOf(f.Severity).colour), paint(f.Summary, bold), f.Kind)
+		for _, line := range f.Evidence {
+			fmt.Fprintln(out, "  - "+line)
+		}
+		fmt.Fprintln(out, "  "+f.Remedy)
+		for _, line := range f.Commands {
+			fmt.Fprintln(out, "    "+paint(line, green))
+		}
+		fmt.Fprintln(out)
+	}
+	for _, s := range d.NotChecked {
+		fmt.Fprintf(out, "not checked: %s: %s\n", s.Check, s.Reason)
+	}
+	switch {
+	case len(d.Findings) > 0:
+		fmt.Fprintln(out, text.Plural(len(d.Findings), "finding")+".")
+	case len(d.NotChecked) > 0:
+		fmt.Fprintln(out, "No findings in what was checked.")
+	default:
+		fmt.Fprintln(out, paint("No findings.", green))
+	}
+}
+
+// exitWith ends a command that has printed its result, with an exit code.
+type exitWith int
+
+func (code exitWith) Error() string { return fmt.Sprintf("exit code %d", int(code)) }

@@ -1,0 +1,197 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// clusterFacts is all that the checks of a diagnosis read.
+type clusterFacts struct {
+	*Cluster
+	flags []string
+	// quorumUnknown is set if Cluster has only what every client may know: no roles, no moves.
+	quorumUnknown bool
+	nodes         map[int32]nodeFacts   // by ID
+	topics        map[string]settingMap // of the topics whose settings could be read
+	// clientFindings are those about groups and transactions.
+	clientFindings []Finding
+	skipped        []SkippedCheck
+}
+
+// settingMap has settings by name.
+type settingMap map[string]string
+
+// number returns the value of a setting, or a default if it is unknown.
+func (s settingMap) number(name string, unknown int64) int64 {
+	if n, err := strconv.ParseInt(s[name], 10, 64); err == nil {
+		return n
+	}
+	return unknown
+}
+
+// Limits for the steps of a diagnosis.
+const (
+	answerTimeout   = 3 * time.Second // for the requests to one node
+	describeTimeout = 6 * time.Second // for a step that waits for single nodes in turn
+	electionPause   = time.Second     // for an election of the controller to end
+)
+
+// gatherFacts asks the cluster. Its error means that no broker answers.
+func (c *Client) gatherFacts(ctx context.Context, options DiagnoseOptions) (*clusterFacts, error) {
+	f := &clusterFacts{Cluster: options.Cluster, flags: options.Flags}
+	if f.Cluster == nil {
+		if err := f.loadCluster(ctx, c); err != nil {
+			return nil, err
+		}
+	}
+	var asked sync.WaitGroup
+	var topicsErr, vitalsErr error
+	reports := options.Vitals
+	if reports == nil {
+		asked.Go(func() { reports, vitalsErr = c.Vitals(ctx) })
+	}
+	asked.Go(func() { f.nodes = c.gatherNodeFacts(ctx, f.Cluster) })
+	asked.Go(func() { f.topics, topicsErr = c.gatherTopicSettings(ctx, f.Cluster) })
+	var groups, transactions Diagnosis
+	if !f.hasNoController() {
+		asked.Go(func() { groups = diagnoseClients(ctx, f, c.groupFindings) })
+		asked.Go(func() { transactions = diagnoseClients(ctx, f, c.transactionFindings) })
+	}
+	asked.Wait()
+	f.clientFindings = slices.Concat(groups.Findings, transactions.Findings)
+	f.skipped = slices.Concat(f.skipped, groups.NotChecked, transactions.NotChecked)
+	if topicsErr != nil {
+		f.skip("min.insync.replicas and retention", topicsErr)
+	}
+	f.addVitals(reports, vitalsErr)
+	f.skipUnknown()
+	return f, nil
+}
+
+// diagnoseClients runs the check of groups or of transactions within a limit.
+func diagnoseClients(ctx context.Context, f *clusterFacts,
+	check func(context.Context, *Cluster, []string) ([]Finding, []SkippedCheck)) Diagnosis {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+	findings, skipped := check(ctx, f.Cluster, f.flags)
+	return Diagnosis{Findings: findings, NotChecked: skipped}
+}
+
+func (f *clusterFacts) skip(check string, cause error) {
+	f.skipped = append(f.skipped, SkippedCheck{check, skipReason(cause)})
+}
+
+// skipReason returns an error in few words.
+func skipReason(err error) string {
+	switch {
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		return "this user lacks a right on the cluster (DESCRIBE, DESCRIBE_CONFIGS)"
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return "this user lacks DESCRIBE_CONFIGS on some topics"
+	case errors.Is(err, ErrNotReported):
+		return "Kafka and older releases do not report them"
+	case errors.Is(err, context.DeadlineExceeded):
+		return "no answer in time"
+	}
+	return err.Error()
+}
+
+// skipUnknown lists the checks for which nodes have sent no facts. Nodes with one reason share an
+// entry.
+func (f *clusterFacts) skipUnknown() {
+	byReason := map[SkippedCheck][]int32{}
+	for _, m := range f.Nodes {
+		for _, s := range f.nodes[m.ID].skipped {
+			byReason[s] = append(byReason[s], m.ID)
+		}
+	}
+	byText := func(a, b SkippedCheck) int { return cmp.Compare(a.Check+a.Reason, b.Check+b.Reason) }
+	for _, s := range slices.SortedFunc(maps.Keys(byReason), byText) {
+		f.skipped = append(f.skipped, SkippedCheck{s.Check + " on " + nodesInWords(byReason[s]), s.Reason})
+	}
+	if f.quorumUnknown {
+		return
+	}
+	if f.Level == 0 {
+		f.skip("versions", errors.New("no node reports them"))
+	}
+	if f.Controller >= 0 && f.Node(f.Controller) == nil {
+		f.skip("voters of the metadata quorum", errors.New("the controllers are no brokers"))
+	}
+}
+
+// loadCluster loads the state of the cluster. If that is refused, it loads what every client may
+// know.
+func (f *clusterFacts) loadCluster(ctx context.Context, c *Client) error {
+	from, _, err := c.promptNode(ctx)
+	if err != nil {
+		seeds, _ := c.kafka.OptValue(kgo.SeedBrokers).([]string)
+		return fmt.Errorf("%s: %w", text.List(seeds), err)
+	}
+	f.Cluster, err = c.describeAfterElection(ctx)
+	if err == nil {
+		return nil
+	}
+	f.quorumUnknown = true
+	f.skip("the metadata quorum, versions, moves, and topics that this user cannot see", err)
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	listed, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, from)
+	if err != nil {
+		return fmt.Errorf("ask for the topics: %w", err)
+	}
+	f.Cluster = clusterInMetadata(listed)
+	return nil
+}
+
+// describeAfterElection describes the cluster, and once more if it is electing a controller.
+func (c *Client) describeAfterElection(ctx context.Context) (*Cluster, error) {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+	first, err := c.DescribeCluster(ctx)
+	if err != nil || first.Controller >= 0 || first.NoMajority != "" {
+		return first, err
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(electionPause):
+	}
+	if second, err := c.DescribeCluster(ctx); err == nil {
+		return second, nil
+	}
+	return first, nil
+}
+
+// clusterInMetadata returns a cluster without roles, versions and moves.
+func clusterInMetadata(r *kmsg.MetadataResponse) *Cluster {
+	p := &Cluster{Controller: r.ControllerID}
+	for _, b := range r.Brokers {
+		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		p.Nodes = append(p.Nodes, Node{ID: b.NodeID, Address: address, Rack: stringOrEmpty(b.Rack), State: Alive})
+	}
+	for _, t := range r.Topics {
+		for _, d := range t.Partitions {
+			p.Partitions = append(p.Partitions,
+				Partition{Topic: stringOrEmpty(t.Topic), Partition: d.Partition, Leader: d.Leader, Replicas: d.Replicas, ISR: d.ISR})
+		}
+	}
+	slices.SortFunc(p.Partitions, func(a, b Partition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	p.count()
+	return p
+}

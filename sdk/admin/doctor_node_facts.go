@@ -1,0 +1,195 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// nodeFacts is what a diagnosis knows from one node.
+type nodeFacts struct {
+	silence  error // nil: it answers
+	settings settingMap
+	dirs     []logDir
+	sizes    map[replicaKey]int64 // nil: unknown
+	vitals   *NodeVitals          // nil: unknown
+	skipped  []SkippedCheck
+}
+
+// logDir is a data directory. Only Kafka has several.
+type logDir struct {
+	path       string
+	size, free int64 // of its file system; size is not positive if they are unknown
+	offline    bool
+}
+
+type replicaKey struct {
+	topic     string
+	partition int32
+}
+
+// sizeOf returns the bytes of a partition on a node; 0 if they are unknown.
+func (f *clusterFacts) sizeOf(s Partition, node int32) int64 {
+	return f.nodes[node].sizes[replicaKey{s.Topic, s.Partition}]
+}
+
+// unreadiness returns why a node is not ready, unless the cause is other nodes' replicas.
+func (n nodeFacts) unreadiness() string {
+	if n.vitals == nil || strings.Contains(n.vitals.Unready, "min.insync.replicas") {
+		return ""
+	}
+	return n.vitals.Unready
+}
+
+// withConnection calls do with a connection of its own to a node. A request that waits for a bad
+// disk would hold up the others on a shared one, and the client's metadata may be out of reach.
+func (c *Client) withConnection(ctx context.Context, m Node, do func(context.Context, kmsg.Requestor) error) error {
+	own, err := openClient(c.kafka, kgo.SeedBrokers(m.Address))
+	if err != nil {
+		return err
+	}
+	defer own.Close()
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	defer context.AfterFunc(ctx, own.Close)()
+	if err := do(ctx, own.SeedBrokers()[0]); err != nil {
+		return cmp.Or(ctx.Err(), err)
+	}
+	return nil
+}
+
+// gatherNodeFacts asks all nodes that are alive at once.
+func (c *Client) gatherNodeFacts(ctx context.Context, p *Cluster) map[int32]nodeFacts {
+	facts := make([]nodeFacts, len(p.Nodes))
+	var asked sync.WaitGroup
+	for i, m := range p.Nodes {
+		if m.State != Alive {
+			continue
+		}
+		asked.Go(func() {
+			facts[i].silence = c.withConnection(ctx, m, func(ctx context.Context, to kmsg.Requestor) error { return facts[i].load(ctx, to, m.ID) })
+		})
+	}
+	asked.Wait()
+	byID := map[int32]nodeFacts{}
+	for i, m := range p.Nodes {
+		byID[m.ID] = facts[i]
+	}
+	return byID
+}
+
+// load asks a node for its settings and directories. It returns an error if the node is silent.
+func (n *nodeFacts) load(ctx context.Context, to kmsg.Requestor, id int32) error {
+	name := strconv.Itoa(int(id))
+	settings, err := describeSettings(ctx, to, kmsg.ConfigResourceTypeBroker, []string{name}, replicationOf(""),
+		replicationOf("__consumer_offsets"), replicationOf("__transaction_state"), "auto.leader.rebalance.enable",
+		"leader.replication.throttled.rate", "follower.replication.throttled.rate")
+	if settings == nil {
+		return err
+	}
+	n.settings = settings[name]
+	if err != nil {
+		n.skipped = append(n.skipped, SkippedCheck{"replication factors and throttles", skipReason(err)})
+	}
+	if err := n.loadDirs(ctx, to); err != nil {
+		n.skipped = append(n.skipped, SkippedCheck{"sizes of partitions", skipReason(cmp.Or(ctx.Err(), err))})
+	}
+	return nil
+}
+
+func (n *nodeFacts) loadDirs(ctx context.Context, to kmsg.Requestor) error {
+	r, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, to)
+	if err == nil {
+		err = kerr.ErrorForCode(r.ErrorCode)
+	}
+	if err != nil {
+		return err
+	}
+	n.sizes = map[replicaKey]int64{}
+	for _, d := range r.Dirs {
+		n.dirs = append(n.dirs, logDir{d.Dir, d.TotalBytes, d.UsableBytes, d.ErrorCode == kerr.KafkaStorageError.Code})
+		for _, t := range d.Topics {
+			for _, p := range t.Partitions {
+				n.sizes[replicaKey{t.Topic, p.Partition}] += p.Size
+			}
+		}
+	}
+	return nil
+}
+
+// gatherTopicSettings returns the settings of all topics from the first node that answers. With an
+// error it may return some.
+func (c *Client) gatherTopicSettings(ctx context.Context, p *Cluster) (map[string]settingMap, error) {
+	topics := partitionSet(p.Partitions).topics()
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	from, _, err := c.promptNode(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return describeSettings(ctx, from, kmsg.ConfigResourceTypeTopic, topics, "min.insync.replicas", "cleanup.policy", "retention.ms",
+		"retention.bytes", "segment.bytes", "segment.ms", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+}
+
+// describeSettings returns some settings of resources, and the first refusal. The map is nil if
+// there is no response.
+func describeSettings(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, resources []string, names ...string) (
+	map[string]settingMap, error,
+) {
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range resources {
+		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name, ConfigNames: names})
+	}
+	response, err := q.RequestWith(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]settingMap{}
+	var refused error
+	for _, r := range response.Resources {
+		if err := kerr.ErrorForCode(r.ErrorCode); !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			refused = cmp.Or(refused, err)
+		}
+		all[r.ResourceName] = settingMap{}
+		for _, c := range r.Configs {
+			all[r.ResourceName][c.Name] = stringOrEmpty(c.Value)
+		}
+	}
+	return all, refused
+}
+
+// addVitals adds the nodes' reports, and notes the checks for which one is lacking.
+func (f *clusterFacts) addVitals(reports []NodeVitals, failure error) {
+	for _, m := range f.Nodes {
+		n, err := f.nodes[m.ID], cmp.Or(failure, ErrNotReported)
+		if at := slices.IndexFunc(reports, func(v NodeVitals) bool { return v.ID == m.ID }); at >= 0 {
+			err = reports[at].Err
+			if err == nil {
+				n.vitals = &reports[at]
+			}
+		}
+		const reported = "syncs, damage, clock, certificates and ports"
+		hasSpace := slices.ContainsFunc(n.dirs, func(d logDir) bool { return d.size > 0 })
+		switch {
+		case err == nil:
+		case f.isMissing(m.ID):
+			n.skipped = append(n.skipped, SkippedCheck{"disk space, " + reported, "no answer"})
+		case hasSpace:
+			n.skipped = append(n.skipped, SkippedCheck{"disk growth, " + reported, skipReason(err)})
+		default:
+			n.skipped = append(n.skipped, SkippedCheck{"disk space, " + reported, skipReason(err)})
+		}
+		f.nodes[m.ID] = n
+	}
+}
