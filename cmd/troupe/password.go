@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
-	"unicode"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/troupe-broker/troupe/sdk/saslprep"
+	"github.com/troupe-broker/troupe/cmd/troupe/security"
 )
 
 // passwordSource reads a password: from a file, a variable, or the terminal without echo. There is
@@ -24,9 +22,6 @@ type passwordSource struct {
 
 	file string
 }
-
-// passwordBytesMax is the size of the longest password, in bytes.
-const passwordBytesMax = 1 << 10
 
 // read returns the password. The prompt at a terminal names what it is for. With confirm, the
 // password must be typed twice.
@@ -58,7 +53,7 @@ func (p *passwordSource) read(c *cobra.Command, purpose string, confirm bool) (s
 // readPassword reads a text whose only line is a password. Its line end, also that of Windows, does
 // not count; blanks do.
 func readPassword(in io.Reader, name string) (string, error) {
-	lines := newTextReader(io.LimitReader(in, 2*passwordBytesMax))
+	lines := newTextReader(io.LimitReader(in, 2*security.PasswordBytesMax))
 	first, err := lines.next()
 	switch {
 	case errors.Is(err, io.EOF), err == nil && len(first) == 0:
@@ -107,31 +102,4 @@ func promptPassword(c *cobra.Command, terminal int, purpose string, confirm bool
 		}
 	}
 	return password, nil
-}
-
-// checkTyped refuses a user's name or password that cannot be typed everywhere.
-func checkTyped(what, text string) error {
-	_, ok := saslprep.Normalize(text)
-	switch {
-	case text == "":
-		return usagef("the %s is empty", what)
-	case !ok:
-		return usagef("the %s has a character that cannot be typed everywhere, such as a tab: leave it out", what)
-	case len(text) > passwordBytesMax:
-		return usagef("the %s has %d bytes: use at most %d", what, len(text), passwordBytesMax)
-	}
-	return nil
-}
-
-// checkNewPassword refuses a password with which some clients could not log in. Java and librdkafka
-// hash a password as it is, and others hash its normal form, so the two must be the same.
-func checkNewPassword(password string) error {
-	normal, _ := saslprep.Normalize(password)
-	if err := checkTyped("password", password); err != nil || normal == password {
-		return err
-	}
-	if strings.ContainsFunc(password, func(r rune) bool { return r != ' ' && unicode.IsSpace(r) }) {
-		return usagef("the password has a special blank, such as a no-break space, which clients treat differently: use an ordinary blank")
-	}
-	return usagef("the password has an accent apart from its letter, which clients treat differently: type it again, or save it as NFC")
 }

@@ -20,17 +20,10 @@ type schemaDiffResult struct {
 	Old string `json:"old"`
 	New string `json:"new"`
 	// Equal is set if the normal forms are.
-	Equal    bool          `json:"equal"`
-	Fields   []fieldChange `json:"fields"`
-	Backward verdict       `json:"backward"`
-	Forward  verdict       `json:"forward"`
-}
-
-type fieldChange struct {
-	Change string `json:"change"` // added, removed or changed
-	Field  string `json:"field"`
-	Old    string `json:"old,omitempty"`
-	New    string `json:"new,omitempty"`
+	Equal    bool                       `json:"equal"`
+	Fields   []schemaformat.FieldChange `json:"fields"`
+	Backward verdict                    `json:"backward"`
+	Forward  verdict                    `json:"forward"`
 }
 
 func newSchemaDiff() *cobra.Command {
@@ -55,7 +48,7 @@ func (s *schemaDiffFlags) run(c *cobra.Command, args []string) error {
 		return err
 	}
 	old, next := schemas[0], schemas[1]
-	result := schemaDiffResult{Old: old.name, New: next.name, Fields: changedFields(old.Fields(), next.Fields())}
+	result := schemaDiffResult{Old: old.name, New: next.name, Fields: schemaformat.ChangedFields(old.Fields(), next.Fields())}
 	result.Equal = old.Type() == next.Type() && old.Normalized() == next.Normalized() && len(result.Fields) == 0
 	_, how, err := s.rules(c.Context(), subject, "")
 	if err != nil {
@@ -119,40 +112,6 @@ func (s *schemaDiffFlags) withPredecessor(ctx context.Context, v subjectVersion)
 		return pair, fmt.Errorf("%v is the first version: name a second schema to compare it with", all[0])
 	}
 	return [2]subjectVersion(all[i-1 : i+1]), nil
-}
-
-// changedFields returns the changes in the order of the new schema, and then the removed fields.
-func changedFields(old, next []schemaformat.Field) []fieldChange {
-	oldPaths, oldTypes := indexFields(old)
-	newPaths, newTypes := indexFields(next)
-	changes := []fieldChange{}
-	for _, path := range newPaths {
-		if before, existed := oldTypes[path]; !existed {
-			changes = append(changes, fieldChange{"added", path, "", newTypes[path]})
-		} else if before != newTypes[path] {
-			changes = append(changes, fieldChange{"changed", path, before, newTypes[path]})
-		}
-	}
-	for _, path := range oldPaths {
-		if _, stays := newTypes[path]; !stays {
-			changes = append(changes, fieldChange{"removed", path, oldTypes[path], ""})
-		}
-	}
-	return changes
-}
-
-// indexFields joins the types of a field that a JSON Schema describes in several places.
-func indexFields(fields []schemaformat.Field) (paths []string, types map[string]string) {
-	types = map[string]string{}
-	for _, f := range fields {
-		if earlier, repeated := types[f.Path]; repeated {
-			f.Type = earlier + " and " + f.Type
-		} else {
-			paths = append(paths, f.Path)
-		}
-		types[f.Path] = f.Type
-	}
-	return paths, types
 }
 
 func (r schemaDiffResult) print(out io.Writer) (err error) {

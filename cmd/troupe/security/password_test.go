@@ -1,4 +1,4 @@
-package main
+package security
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ func TestNewPasswordsWorkWithAllClients(t *testing.T) {
 	for password, want := range map[string]string{
 		"hunter p\u00e4ss": "<nil>", "hunter\u00a0pass": "no-break space", "hunter pa\u0308ss": "accent", "hunter\tpass": "tab",
 	} {
-		if got := fmt.Sprint(checkNewPassword(password)); !strings.Contains(got, want) || strings.Contains(got, "hunter") {
+		if got := fmt.Sprint(CheckNewPassword(password)); !strings.Contains(got, want) || strings.Contains(got, "hunter") {
 			t.Errorf("%q: got %s, want %s", password, got, want)
 		}
 	}

@@ -1,0 +1,165 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/cmd/troupe/security"
+)
+
+func newQuota() *cobra.Command {
+	return commandGroup("quota", "Limit what users, client ids and addresses use of each node", `  troupe quota set --for-user anna --produce 10MiB
+  troupe quota list
+  troupe quota unset --for-user anna`, newQuotaList(), newQuotaSet(), newQuotaUnset())
+}
+
+func newQuotaList() *cobra.Command {
+	var b clusterAddress
+	var p printer
+	c := &cobra.Command{
+		Use: "list", Short: "List the quotas", Args: cobra.NoArgs,
+		Example: `  troupe quota list
+  troupe quota list --json`,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return b.withClient(c.Context(), func(client *kgo.Client) error {
+				quotas, err := security.ListQuotas(c.Context(), client)
+				if err != nil {
+					return err
+				}
+				return p.printQuotas(c, quotas...)
+			})
+		},
+	}
+	b.flag(c)
+	p.flag(c)
+	return c
+}
+
+func (p *printer) printQuotas(c *cobra.Command, quotas ...security.Quota) error {
+	return p.print(c.OutOrStdout(), quotas, "USER CLIENT-ID IP LIMIT VALUE", func(row func(...any)) {
+		for _, q := range quotas {
+			for _, l := range security.Limits {
+				if value, set := q.Limits[l.Key]; set {
+					row(cmp.Or(q.User, "-"), cmp.Or(q.ClientID, "-"), cmp.Or(q.IP, "-"), l.Name, l.Format(value))
+				}
+			}
+		}
+	})
+}
+
+// quotaChange has the flags of the commands that change a quota.
+type quotaChange struct {
+	cluster clusterAddress
+	printer
+	security.Entity
+}
+
+func (q *quotaChange) flags(c *cobra.Command) {
+	q.cluster.flag(c)
+	q.printer.flag(c)
+	c.Flags().StringVar(&q.User, "for-user", "", "the `name` of the user; * is each user without a quota of their own")
+	c.Flags().StringVar(&q.ClientID, "for-client", "", "the client `id`, or *; with --for-user, only that user's clients")
+	c.Flags().StringVar(&q.IP, "for-ip", "", "the IP `address`, or *")
+}
+
+func newQuotaSet() *cobra.Command {
+	var q quotaChange
+	c := &cobra.Command{
+		Use: "set", Short: "Set limits of a user, a client id or an address", Args: cobra.NoArgs,
+		Long: `Set limits of a user, a client id or an address. Its other limits stay.
+
+Each limit holds on each node. A client that exceeds it is slowed down. KB and MB are powers of 1000; K, M, KiB and MiB of 1024.`,
+		Example: `  troupe quota set --for-user anna --produce 10MiB --consume 50MiB
+  troupe quota set --for-user '*' --cpu 50%
+  troupe quota set --for-ip 192.0.2.7 --connections 20`,
+		RunE: func(c *cobra.Command, _ []string) (err error) {
+			set := map[string]float64{}
+			for _, l := range security.Limits {
+				if f := c.Flags().Lookup(l.Name); f.Changed && err == nil {
+					set[l.Key], err = l.Parse(f.Value.String())
+				}
+			}
+			if err := cmp.Or(err, q.Check(set)); err != nil {
+				return usageError{err}
+			}
+			if len(set) == 0 {
+				return usagef("a limit is missing, such as --produce 10MiB")
+			}
+			return q.cluster.withClient(c.Context(), func(client *kgo.Client) error {
+				if err := security.AlterQuota(c.Context(), client, q.Entity, set, nil); err != nil {
+					return err
+				}
+				return q.printQuotas(c, security.Quota{Entity: q.Entity, Limits: set})
+			})
+		},
+	}
+	q.flags(c)
+	for _, l := range security.Limits {
+		c.Flags().String(l.Name, "", "the "+l.Meaning)
+	}
+	return c
+}
+
+func newQuotaUnset() *cobra.Command {
+	var q quotaChange
+	c := &cobra.Command{
+		Use: "unset [LIMIT...]", Short: "Remove the named limits of a user, a client id or an address, or all of them",
+		Example: `  troupe quota unset produce --for-user anna
+  troupe quota unset --for-ip 192.0.2.7`,
+		RunE: func(c *cobra.Command, names []string) error {
+			keys, err := quotaKeys(names)
+			if err := cmp.Or(err, q.Check(nil)); err != nil {
+				return usageError{err}
+			}
+			return q.cluster.withClient(c.Context(), func(client *kgo.Client) error { return q.unset(c, client, keys) })
+		},
+	}
+	q.flags(c)
+	return c
+}
+
+// quotaKeys returns Kafka's keys for names of limits, which may be such keys already.
+func quotaKeys(names []string) (keys []string, err error) {
+	for _, name := range names {
+		i := slices.IndexFunc(security.Limits, func(l security.Limit) bool { return l.Name == name || l.Key == name })
+		if i < 0 {
+			var known []string
+			for _, l := range security.Limits {
+				known = append(known, l.Name)
+			}
+			return nil, usagef("%q is no limit: write one of %s", name, strings.Join(known, ", "))
+		}
+		keys = append(keys, security.Limits[i].Key)
+	}
+	return keys, nil
+}
+
+// unset removes the limits with these keys, or all if there are no keys, and prints them.
+func (q *quotaChange) unset(c *cobra.Command, client *kgo.Client, keys []string) error {
+	quotas, err := security.ListQuotas(c.Context(), client)
+	if err != nil {
+		return err
+	}
+	removed := security.Quota{Entity: q.Entity, Limits: map[string]float64{}}
+	var remove []string
+	for _, quota := range quotas {
+		for key, value := range quota.Limits {
+			if quota.Entity == q.Entity && (len(keys) == 0 || slices.Contains(keys, key)) {
+				removed.Limits[key] = value
+				remove = append(remove, key)
+			}
+		}
+	}
+	if len(remove) == 0 {
+		return errors.New("there is no such quota: 'troupe quota list' shows those there are")
+	}
+	if err := security.AlterQuota(c.Context(), client, q.Entity, nil, remove); err != nil {
+		return err
+	}
+	return q.printQuotas(c, removed)
+}

@@ -1,0 +1,102 @@
+package security
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
+)
+
+// Policy has the settings that decide on access besides the rules.
+type Policy struct {
+	// SuperUsers are principals.
+	SuperUsers []string
+	// AllowsByDefault is set if everybody may use a resource that has no rule.
+	AllowsByDefault bool
+
+	decider *access.Policy
+}
+
+// NewPolicy returns the policy of a broker with these settings.
+func NewPolicy(settings map[string]string) Policy {
+	layers := setting.Layers{Static: setting.NewValues(settings)}
+	return Policy{SuperUsers: setting.SuperUsers(layers.Text("super.users")),
+		AllowsByDefault: layers.Bool("allow.everyone.if.no.acl.found"), decider: access.NewPolicy(layers)}
+}
+
+// LoadPolicy asks a broker for its settings.
+func LoadPolicy(ctx context.Context, client *kgo.Client) (Policy, error) {
+	about, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, client)
+	if err != nil {
+		return Policy{}, err
+	}
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	q.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker,
+		ResourceName: strconv.Itoa(int(about.ControllerID)),
+		ConfigNames:  []string{"authorizer.class.name", "super.users", "allow.everyone.if.no.acl.found"}}}
+	answer, err := q.RequestWith(ctx, client)
+	if err != nil {
+		return Policy{}, err
+	}
+	given := map[string]string{}
+	for _, r := range answer.Resources {
+		if r.ErrorCode != 0 {
+			return Policy{}, fmt.Errorf("read super.users and other settings: %w", responseError(r.ErrorCode, r.ErrorMessage))
+		}
+		for _, c := range r.Configs {
+			if c.Value != nil {
+				given[c.Name] = *c.Value
+			}
+		}
+	}
+	return NewPolicy(given), nil
+}
+
+// Answer is whether a user may do something, and why.
+type Answer struct {
+	Operation string `json:"operation"`
+	Allowed   bool   `json:"allowed"`
+	Reason    string `json:"reason"`
+}
+
+// Decide answers for each operation as a broker with these rules does. Unless the target's host is
+// an address, no rule for a single address applies.
+func (p Policy) Decide(rules []Rule, t Target) ([]Answer, error) {
+	records := make([]message.MetadataRecord, len(rules))
+	for i := range rules {
+		records[i] = &message.ACLRecord{ACL: rules[i]}
+	}
+	img, _, err := image.Empty().Apply(1, records...)
+	if err != nil {
+		return nil, err
+	}
+	address, _ := netip.ParseAddr(t.Host)
+	who := access.Client{Principal: t.Principal, Address: access.NormalAddress(address)}
+	answers := []Answer{}
+	for _, op := range t.Operations {
+		d := p.decider.Decide(img, who, access.Action{Operation: op, Type: t.Kind, Name: t.Name})
+		answers = append(answers, Answer{access.Word(op), d.Allowed, d.String()})
+	}
+	return answers, nil
+}
+
+// Test reads the cluster's rules and settings, and decides by them.
+func Test(ctx context.Context, client *kgo.Client, t Target) ([]Answer, error) {
+	rules, err := ListRules(ctx, client, t.Applicable())
+	if err != nil {
+		return nil, err
+	}
+	policy, err := LoadPolicy(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	return policy.Decide(rules, t)
+}

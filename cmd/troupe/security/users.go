@@ -1,0 +1,191 @@
+// Package security reads and changes users, access rules and quotas, for the commands and the
+// console. It decides on access with the broker's own code.
+package security
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/troupe-broker/troupe/sdk/saslprep"
+)
+
+// User is a user whose password the cluster stores.
+type User struct {
+	Name       string   `json:"name"`
+	Mechanisms []string `json:"mechanisms"`
+}
+
+// iterations is how often a password is hashed. Each login costs a client this work.
+const iterations = 8192
+
+func newUser(name string, credentials []kadm.CredInfo) User {
+	u := User{Name: name, Mechanisms: []string{}}
+	for _, c := range credentials {
+		u.Mechanisms = append(u.Mechanisms, mechanismName(c.Mechanism))
+	}
+	slices.Sort(u.Mechanisms)
+	return u
+}
+
+func mechanismName(m kadm.ScramMechanism) string {
+	switch m {
+	case kadm.ScramSha256:
+		return "SCRAM-SHA-256"
+	case kadm.ScramSha512:
+		return "SCRAM-SHA-512"
+	}
+	return fmt.Sprintf("mechanism %d", m)
+}
+
+// ListUsers returns all users by name.
+func ListUsers(ctx context.Context, client *kgo.Client) ([]User, error) {
+	described, err := kadm.NewClient(client).DescribeUserSCRAMs(ctx)
+	users := []User{}
+	for _, u := range described {
+		users = append(users, newUser(u.User, u.CredInfos))
+	}
+	slices.SortFunc(users, func(a, b User) int { return cmp.Compare(a.Name, b.Name) })
+	return users, err
+}
+
+// FindUser returns the user with a name as typed or in its normal form. The zero value stands for
+// none.
+func FindUser(ctx context.Context, client *kgo.Client, name string) (User, error) {
+	names := []string{name}
+	if normal, _ := saslprep.Normalize(name); normal != name {
+		names = append(names, normal)
+	}
+	described, err := kadm.NewClient(client).DescribeUserSCRAMs(ctx, names...)
+	if err != nil {
+		return User{}, err
+	}
+	for _, name := range names {
+		u := described[name]
+		if u.Err == nil && len(u.CredInfos) > 0 {
+			return newUser(name, u.CredInfos), nil
+		}
+		if u.Err != nil && !errors.Is(u.Err, kerr.ResourceNotFound) {
+			return User{}, withBrokerMessage(u.Err, u.ErrMessage)
+		}
+	}
+	return User{}, nil
+}
+
+// ErrNoUser returns the error for a name that no user has.
+func ErrNoUser(name string) error {
+	return fmt.Errorf("there is no user %s: see 'troupe user list'", name)
+}
+
+// mechanisms returns those of a password, that of the client's own login last. Kafka accepts one
+// change of a user in a request, and a change of the own login revokes it.
+func mechanisms(client *kgo.Client) []kadm.ScramMechanism {
+	own, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism)
+	if len(own) > 0 && own[0].Name() == mechanismName(kadm.ScramSha256) {
+		return []kadm.ScramMechanism{kadm.ScramSha512, kadm.ScramSha256}
+	}
+	return []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}
+}
+
+// SetPassword sets the password of a user, who has no mechanisms if new. It returns the user with
+// the mechanisms that have the password, also after an error.
+func SetPassword(ctx context.Context, client *kgo.Client, u User, password string) (User, error) {
+	order := mechanisms(client)
+	if len(u.Mechanisms) == 0 {
+		// The first administrator's login from the settings ends with the first stored password, so
+		// that must be one with which the client can log in again.
+		slices.Reverse(order)
+	}
+	var set []kadm.CredInfo
+	for _, m := range order {
+		change := kadm.UpsertSCRAM{User: u.Name, Mechanism: m, Iterations: iterations, Password: password}
+		if err := alterUser(ctx, client, u.Name, nil, []kadm.UpsertSCRAM{change}); err != nil {
+			return newUser(u.Name, set), fmt.Errorf("set the password for %s: %w", mechanismName(m), err)
+		}
+		set = append(set, kadm.CredInfo{Mechanism: m})
+	}
+	return newUser(u.Name, set), nil
+}
+
+func alterUser(ctx context.Context, client *kgo.Client, name string, remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
+	altered, err := kadm.NewClient(client).AlterUserSCRAMs(ctx, remove, set)
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) { // kadm leaves out the broker's message
+		return fmt.Errorf("%w It takes ALTER on the cluster, and a super user if %s is in super.users", err, name)
+	}
+	if err != nil {
+		return err
+	}
+	result, ok := altered[name]
+	if !ok {
+		return errors.New("the broker has not answered for the user")
+	}
+	return withBrokerMessage(result.Err, result.ErrMessage)
+}
+
+// DeleteUser deletes the passwords of a user, and ends the delegation tokens of the name.
+func DeleteUser(ctx context.Context, client *kgo.Client, name string) error {
+	found, err := FindUser(ctx, client, name)
+	if err != nil {
+		return err
+	}
+	if found.Name == "" {
+		return endTokens(ctx, client, name)
+	}
+	for _, m := range mechanisms(client) {
+		if slices.Contains(found.Mechanisms, mechanismName(m)) {
+			if err := alterUser(ctx, client, found.Name, []kadm.DeleteSCRAM{{User: found.Name, Mechanism: m}}, nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// endTokens ends the delegation tokens of a name without a password. The controller does that when
+// it is asked to delete one.
+func endTokens(ctx context.Context, client *kgo.Client, name string) error {
+	err := alterUser(ctx, client, name, []kadm.DeleteSCRAM{{User: name, Mechanism: kadm.ScramSha512}}, nil)
+	if errors.Is(err, kerr.ResourceNotFound) || errors.Is(err, kerr.UnacceptableCredential) {
+		return ErrNoUser(name)
+	}
+	return err
+}
+
+// Principal returns Kafka's form of a user's name.
+func Principal(user string) string {
+	if strings.HasPrefix(user, "User:") {
+		return user
+	}
+	return "User:" + user
+}
+
+// withBrokerMessage puts the broker's explanation before its error.
+func withBrokerMessage(err error, message string) error {
+	if err == nil || message == "" {
+		return err
+	}
+	return fmt.Errorf("%s (%w)", message, err)
+}
+
+// responseError returns the error in a response with its remedy; nil if there is none.
+func responseError(code int16, message *string) error {
+	err := kerr.ErrorForCode(code)
+	if message != nil {
+		err = withBrokerMessage(err, *message)
+	}
+	switch kerr.ErrorForCode(code) {
+	case kerr.SecurityDisabled:
+		return fmt.Errorf("%w: start the brokers with authorizer.class.name=acl", err)
+	case kerr.ClusterAuthorizationFailed:
+		return fmt.Errorf("%w: log in as a user in super.users, or as one who may alter the cluster", err)
+	}
+	return err
+}
