@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,14 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
 func newTxn() *cobra.Command {
-	return commandGroup("txn", "List and describe transactions, find those that hang, and abort them", `  troupe txn list --state Ongoing
+	return commandGroup("txn", "List and describe transactions, find those that hang, and end them", `  troupe txn list --state Ongoing
   troupe txn hanging
-  troupe txn abort orders:0 --start-offset 4711`,
-		newTxnList(), newTxnDescribe(), newTxnHanging(), newTxnAbort())
+  troupe txn end billing-0`,
+		newTxnList(), newTxnDescribe(), newTxnHanging(), newTxnEnd(), newTxnAbort())
 }
 
 // txnRow is a transactional id in a list.
@@ -65,17 +65,6 @@ func newTxnList() *cobra.Command {
 	return c
 }
 
-// txnDetails is the description of a transactional id.
-type txnDetails struct {
-	txnRow
-	Epoch         int16 `json:"producer_epoch"`
-	TimeoutMillis int32 `json:"timeout_ms"`
-	// Started is the start of the newest transaction, null if there was none.
-	Started *time.Time `json:"started"`
-	// Partitions are in the transaction and have no marker of its end yet.
-	Partitions map[string][]int32 `json:"partitions"`
-}
-
 func newTxnDescribe() *cobra.Command {
 	var b clusterAddress
 	var p printer
@@ -89,7 +78,7 @@ func newTxnDescribe() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				sheets := []txnDetails{}
+				sheets := []admin.Transaction{}
 				bad := reportEach(c, ids, func(id string) error {
 					d, ok := described[id]
 					if !ok {
@@ -109,8 +98,9 @@ func newTxnDescribe() *cobra.Command {
 	return c
 }
 
-func newTxnDetails(d kadm.DescribedTransaction) txnDetails {
-	s := txnDetails{txnRow: txnRow{d.TxnID, d.State, d.ProducerID, d.Coordinator}, Epoch: d.ProducerEpoch, TimeoutMillis: d.TimeoutMillis, Partitions: map[string][]int32{}}
+func newTxnDetails(d kadm.DescribedTransaction) admin.Transaction {
+	s := admin.Transaction{ID: d.TxnID, State: d.State, Producer: d.ProducerID, Coordinator: d.Coordinator,
+		Epoch: d.ProducerEpoch, TimeoutMillis: d.TimeoutMillis, Partitions: map[string][]int32{}}
 	if d.StartTimestamp >= 0 {
 		at := time.UnixMilli(d.StartTimestamp).UTC()
 		s.Started = &at
@@ -121,14 +111,14 @@ func newTxnDetails(d kadm.DescribedTransaction) txnDetails {
 	return s
 }
 
-func txnTable(c *cobra.Command, p *printer, sheets []txnDetails) error {
+func txnTable(c *cobra.Command, p *printer, sheets []admin.Transaction) error {
 	return p.print(c.OutOrStdout(), sheets, "TRANSACTIONAL-ID STATE PRODUCER EPOCH COORDINATOR TIMEOUT STARTED PARTITIONS", func(row func(...any)) {
 		for _, s := range sheets {
 			started := "-"
 			if s.Started != nil {
 				started = s.Started.Format(time.RFC3339)
 			}
-			row(s.ID, s.State, s.Producer, s.Epoch, s.Coordinator, time.Duration(s.TimeoutMillis)*time.Millisecond, started, dash(formatPartitions(s.Partitions)))
+			row(s.ID, s.State, s.Producer, s.Epoch, s.Coordinator, s.Timeout(), started, dash(formatPartitions(s.Partitions)))
 		}
 	})
 }
@@ -144,18 +134,6 @@ func formatPartitions(partitions map[string][]int32) (text string) {
 	return text
 }
 
-// openTxn is an open transaction in a partition.
-type openTxn struct {
-	Topic       string    `json:"topic"`
-	Partition   int32     `json:"partition"`
-	Producer    int64     `json:"producer_id"`
-	Epoch       int16     `json:"producer_epoch"`
-	StartOffset int64     `json:"start_offset"`
-	LastWritten time.Time `json:"last_written"`
-	// -1: the partition has no marker of the producer
-	CoordinatorEpoch int32 `json:"coordinator_epoch"`
-}
-
 func newTxnHanging() *cobra.Command {
 	var b clusterAddress
 	var p printer
@@ -163,12 +141,12 @@ func newTxnHanging() *cobra.Command {
 	c := &cobra.Command{
 		Use: "hanging [TOPIC...]", Short: "Find transactions that are open in a partition and that no coordinator will end",
 		Long: `Find transactions that are open in a partition and that no coordinator will end. Consumers with read_committed
-wait for their end; troupe txn abort ends them. Without topics all topics are searched.`,
+wait for their end; troupe txn end --producer ends them. Without topics all topics are searched.`,
 		Example: `  troupe txn hanging
   troupe txn hanging orders --older 1h --json`,
 		RunE: func(c *cobra.Command, topics []string) error {
-			return b.withAdmin(c.Context(), func(a *kadm.Client) error {
-				rows, err := hangingTxns(c.Context(), a, topics, older)
+			return b.withOperator(c.Context(), func(a *admin.Client) error {
+				rows, err := a.HangingTransactions(c.Context(), older, topics...)
 				if err != nil {
 					return err
 				}
@@ -186,76 +164,10 @@ wait for their end; troupe txn abort ends them. Without topics all topics are se
 	return c
 }
 
-// hangingTxns returns the open transactions that no coordinator knows.
-func hangingTxns(ctx context.Context, a *kadm.Client, topics []string, older time.Duration) ([]openTxn, error) {
-	wanted := kadm.TopicsSet{}
-	for _, t := range topics {
-		wanted.Add(t)
-	}
-	open, err := openTxns(ctx, a, wanted)
-	if err != nil {
-		return nil, err
-	}
-	open = slices.DeleteFunc(open, func(r openTxn) bool { return time.Since(r.LastWritten) < older })
-	if len(open) == 0 {
-		return []openTxn{}, nil
-	}
-	known, err := coordinatedTxns(ctx, a, open)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(open, func(r openTxn) bool {
-		return slices.ContainsFunc(known, func(d kadm.DescribedTransaction) bool {
-			return d.ProducerID == r.Producer && d.Topics.Lookup(r.Topic, r.Partition)
-		})
-	}), nil
-}
-
-// openTxns returns the open transactions in partitions, by partition.
-func openTxns(ctx context.Context, a *kadm.Client, in kadm.TopicsSet) (open []openTxn, err error) {
-	described, err := a.DescribeProducers(ctx, in)
-	if err != nil {
-		return nil, err
-	}
-	for _, p := range described.SortedPartitions() {
-		if p.Err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", p.Topic, p.Partition, p.Err)
-		}
-	}
-	for _, d := range described.SortedProducers() {
-		if d.CurrentTxnStartOffset >= 0 {
-			open = append(open, openTxn{d.Topic, d.Partition, d.ProducerID, d.ProducerEpoch, d.CurrentTxnStartOffset, time.UnixMilli(d.LastTimestamp).UTC(), d.CoordinatorEpoch})
-		}
-	}
-	return open, nil
-}
-
-// coordinatedTxns returns the transactions of producers as their coordinators describe them.
-func coordinatedTxns(ctx context.Context, a *kadm.Client, of []openTxn) (known []kadm.DescribedTransaction, err error) {
-	var producers []int64
-	for _, r := range of {
-		producers = append(producers, r.Producer)
-	}
-	listed, err := a.ListTransactions(ctx, producers, nil)
-	if err != nil || len(listed) == 0 {
-		return nil, err
-	}
-	described, err := a.DescribeTransactions(ctx, listed.TransactionalIDs()...)
-	if err != nil {
-		return nil, err
-	}
-	for _, d := range described.Sorted() {
-		if d.Err != nil && !errors.Is(d.Err, kerr.TransactionalIDNotFound) {
-			return nil, fmt.Errorf("%s: %w", d.TxnID, d.Err)
-		}
-		known = append(known, d)
-	}
-	return known, nil
-}
-
 func newTxnAbort() *cobra.Command {
 	var b clusterAddress
 	var p printer
+	var force bool
 	start, producer := int64(-1), int64(-1)
 	c := &cobra.Command{
 		Use: "abort TOPIC:PARTITION", Short: "Abort a transaction in one partition without its coordinator", Args: cobra.ExactArgs(1),
@@ -271,16 +183,24 @@ troupe txn hanging shows: any other transaction is ended by its coordinator, and
 			if (start < 0) == (producer < 0) {
 				return usagef("say either --start-offset or --producer, as troupe txn hanging shows them")
 			}
-			return b.withAdmin(c.Context(), func(a *kadm.Client) error {
-				one, err := findOpenTxn(c.Context(), a, topic, index, func(r openTxn) bool { return r.StartOffset == start || r.Producer == producer })
+			return b.withOperator(c.Context(), func(a *admin.Client) error {
+				open, err := a.OpenTransactions(c.Context(), map[string][]int32{topic: {index}})
 				if err != nil {
 					return err
 				}
-				if err := abortTxn(c.Context(), a, one); err != nil {
+				i := slices.IndexFunc(open, func(r admin.TransactionPart) bool { return r.StartOffset == start || r.Producer == producer })
+				if i < 0 {
+					return fmt.Errorf("no such transaction is open in %s:%d: see 'troupe txn hanging %s --older 0s'", topic, index, topic)
+				}
+				err = a.AbortTransaction(c.Context(), open[i], admin.AbortOptions{Ongoing: true, Unknown: force})
+				if errors.Is(err, admin.ErrUnknownOutcome) {
+					return fmt.Errorf("%w: start the missing nodes, or use --force", err)
+				}
+				if err != nil {
 					return err
 				}
-				p.printf(c.OutOrStdout(), "aborted the transaction of producer %d that began at offset %d of %s:%d\n", one.Producer, one.StartOffset, topic, index)
-				return p.printJSON(c.OutOrStdout(), one)
+				printAborted(&p, c.OutOrStdout(), open[i])
+				return p.printJSON(c.OutOrStdout(), open[i])
 			})
 		},
 	}
@@ -288,40 +208,6 @@ troupe txn hanging shows: any other transaction is ended by its coordinator, and
 	p.flag(c)
 	c.Flags().Int64Var(&start, "start-offset", -1, "the `offset` at which the transaction began in the partition")
 	c.Flags().Int64Var(&producer, "producer", -1, "the `id` of its producer")
+	c.Flags().BoolVar(&force, "force", false, "abort it although its coordinator cannot be asked, and may have decided to commit")
 	return c
-}
-
-// findOpenTxn returns the first open transaction in a partition that matches is.
-func findOpenTxn(ctx context.Context, a *kadm.Client, topic string, index int32, is func(openTxn) bool) (openTxn, error) {
-	in := kadm.TopicsSet{}
-	in.Add(topic, index)
-	open, err := openTxns(ctx, a, in)
-	if err != nil {
-		return openTxn{}, err
-	}
-	i := slices.IndexFunc(open, is)
-	if i < 0 {
-		return openTxn{}, fmt.Errorf("no such transaction is open in %s:%d: see 'troupe txn hanging %s --older 0s'", topic, index, topic)
-	}
-	return open[i], nil
-}
-
-func abortTxn(ctx context.Context, a *kadm.Client, r openTxn) error {
-	in := kadm.TopicsSet{}
-	in.Add(r.Topic, r.Partition)
-	described, err := a.WriteTxnMarkers(ctx, kadm.TxnMarkers{ProducerID: r.Producer, ProducerEpoch: r.Epoch, CoordinatorEpoch: max(r.CoordinatorEpoch, 0), Topics: in})
-	if err != nil {
-		return err
-	}
-	answered := false
-	described.EachPartition(func(p kadm.TxnMarkersPartitionResponse) {
-		answered = true
-		if err == nil {
-			err = p.Err
-		}
-	})
-	if !answered {
-		return fmt.Errorf("the broker has not answered for %s:%d", r.Topic, r.Partition)
-	}
-	return err
 }

@@ -133,6 +133,9 @@ func (c *Client) explain(ctx context.Context, o ExplainOptions, look func(*inqui
 			return nil, err
 		}
 		e.Unchecked = append(e.Unchecked, in.unchecked...)
+		if len(e.Causes) == 0 && len(e.Unchecked) > 0 {
+			e.Summary = "The " + e.Kind + " " + nameText(e.Name) + " shows no sign of being stuck, but not everything could be checked."
+		}
 		left := o.Watch - time.Since(in.began)
 		if left <= 0 || !slices.ContainsFunc(e.Causes, func(c Cause) bool { return c.tentative }) {
 			return e, nil

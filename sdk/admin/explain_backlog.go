@@ -71,30 +71,44 @@ func (in *inquiry) stuckConsumer(g *groupFacts, m *memberFacts, owned []*partiti
 		return nil
 	}
 	slices.SortStableFunc(stuck, func(a, b *partitionBacklog) int { return cmp.Compare(b.waited(), a.waited()) })
-	b := stuck[0]
-	c := Cause{Reason: ReasonStuckConsumer, Stuck: true, Member: m.handle(), tentative: true}
-	if g.progress != nil {
-		c.Text = fmt.Sprintf("The %s is alive, but has not got past offset %d of %s for %s, while %s waited.",
-			m.label(), b.first.offset, b.partitionRef, spanText(b.waited()), text.Plural(b.lag(), "record"))
-	} else {
-		c.Text = fmt.Sprintf("The %s has not got past offset %d of %s in %s of watching, while %s waited. "+
-			"It is stuck or dead, unless it commits less often than that.",
-			m.label(), b.first.offset, b.partitionRef, spanText(time.Since(in.began)), text.Plural(b.lag(), "record"))
-	}
+	c := in.stuckAt(g, m, stuck[0])
 	if slices.ContainsFunc(owned, func(b *partitionBacklog) bool { return b.moving }) {
-		c.Text += " It advances in other partitions, so it probably fails on that record."
+		c.Text += " It advances in other partitions, so it probably fails on a record."
 	}
 	for _, b := range stuck {
 		c.Evidence = append(c.Evidence, b.evidence())
 	}
-	index, offset := strconv.Itoa(int(b.index)), strconv.FormatInt(b.first.offset, 10)
+	return []Cause{c}
+}
+
+// stuckAt describes a member by the partition in which records have waited longest.
+func (in *inquiry) stuckAt(g *groupFacts, m *memberFacts, b *partitionBacklog) Cause {
+	c := Cause{Reason: ReasonStuckConsumer, Stuck: true, Member: m.handle(), tentative: true}
+	state := fmt.Sprintf("has not got past offset %d of %s", b.first.offset, b.partitionRef)
+	if b.committed < 0 {
+		state = "has committed nothing in " + b.partitionRef.String()
+	}
+	c.Text = fmt.Sprintf("The %s is alive, but %s for %s, while %s waited.",
+		m.label(), state, spanText(b.waited()), text.Plural(b.lag(), "record"))
+	if g.progress == nil {
+		c.Text = fmt.Sprintf("The %s %s in %s of watching, while %s waited. It is stuck or dead, unless it commits less often than that.",
+			m.label(), state, spanText(time.Since(in.began)), text.Plural(b.lag(), "record"))
+	}
+	restart := in.removal(g, m, "If the member hangs, restart it, or pass its partitions to the others:", "--force")
+	if b.committed < 0 {
+		// Its position is unknown, so a seek could skip records that it has not read.
+		c.Text += " That is harmless only if it keeps its offsets elsewhere."
+		c.Remedies = []Remedy{restart}
+		return c
+	}
 	c.Remedies = []Remedy{
-		in.remedy("Look at the member's log, and at the record:", "consume", []string{b.topic}, "--partition", index, "--from", offset, "-n", "1"),
-		in.removal(g, m, "If the member hangs, restart it, or pass its partitions to the others:", "--force"),
+		in.remedy("Look at the member's log, and at the record:", "consume", []string{b.topic},
+			"--partition", strconv.Itoa(int(b.index)), "--from", strconv.FormatInt(b.first.offset, 10), "-n", "1"),
+		restart,
 		in.remedy("If the record cannot be processed, stop all members and skip it:", "group seek",
 			[]string{g.name, fmt.Sprintf("%s:%d=%d", b.topic, b.index, b.first.offset+1)}),
 	}
-	return []Cause{c}
+	return c
 }
 
 func (b *partitionBacklog) evidence() string {
@@ -173,7 +187,7 @@ func outOfRange(backlog []*partitionBacklog) []Cause {
 func (in *inquiry) neverCommitted(g *groupFacts, backlog []*partitionBacklog) []Cause {
 	var partitions []partitionRef
 	for _, b := range backlog {
-		if b.from < 0 && b.bounds != nil && b.bounds.end > b.bounds.start && b.unchanged > in.Patience {
+		if b.lacksPosition(in.Patience) {
 			partitions = append(partitions, b.partitionRef)
 		}
 	}

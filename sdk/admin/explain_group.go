@@ -23,7 +23,7 @@ func (c *Client) ExplainGroup(ctx context.Context, name string, o ExplainOptions
 		}
 		backlog := in.loadBacklogs(ctx, []*groupFacts{g}, seen)[0]
 		causes := slices.Concat(in.memberCauses(g), in.backlogCauses(g, backlog), in.heldBackCauses(ctx, backlog))
-		e := newExplanation("group", name, causes, wellGroupText(g, backlog, len(in.unchecked) > 0))
+		e := newExplanation("group", name, causes, wellGroupText(g, backlog))
 		e.Evidence = groupEvidence(g, backlog)
 		return e, nil
 	})
@@ -52,15 +52,13 @@ func totalLag(backlog []*partitionBacklog) (lag int64) {
 }
 
 // wellGroupText returns the reason why a group without causes is not stuck.
-func wellGroupText(g *groupFacts, backlog []*partitionBacklog, incomplete bool) string {
+func wellGroupText(g *groupFacts, backlog []*partitionBacklog) string {
 	members := "It has " + text.Plural(len(g.members), "member") + " and no rebalance"
 	if len(g.members) == 0 {
 		members = "It has no members"
 	}
 	lag := totalLag(backlog)
 	switch {
-	case incomplete:
-		return members + ". Not everything could be checked."
 	case len(backlog) == 0:
 		return members + ", and reads no partitions."
 	case lag == 0:

@@ -136,9 +136,6 @@ func (in *inquiry) deadMember(g *groupFacts, m *memberFacts, p memberProgress) C
 
 // unreportedMemberCauses is memberCauses for a broker that reports only Kafka's description.
 func (in *inquiry) unreportedMemberCauses(g *groupFacts) (causes []Cause) {
-	if len(g.members) > 0 {
-		in.skip("This broker does not report heartbeats, so a dead member looks like one that does not commit.")
-	}
 	lasts := "is under way"
 	if in.Watch > 0 {
 		lasts = "has lasted for at least " + spanText(time.Since(in.began))

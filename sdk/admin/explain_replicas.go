@@ -58,6 +58,8 @@ func (in *inquiry) loadDisks(ctx context.Context, partitions []partitionRef) map
 			}
 		}
 	}
+	full := make(chan map[int32]bool, 1)
+	go func() { full <- NewClient(in.kafka).nodesWithFullDisks(ctx) }()
 	disks := map[int32]replicaDisk{}
 	for node, r := range inquireNodes[*kmsg.DescribeLogDirsResponse](ctx, in, held, func(held []partitionRef) kmsg.Request {
 		q := kmsg.NewPtrDescribeLogDirsRequest()
@@ -83,12 +85,31 @@ func (in *inquiry) loadDisks(ctx context.Context, partitions []partitionRef) map
 		}
 		disks[node] = d
 	}
+	for node := range <-full {
+		if d, ok := disks[node]; ok {
+			d.free = 0
+			disks[node] = d
+		}
+	}
 	return disks
+}
+
+// nodesWithFullDisks returns the nodes that report failed writes. A quota can stop them although
+// the disk has free space.
+func (c *Client) nodesWithFullDisks(ctx context.Context) map[int32]bool {
+	nodes, _ := c.Vitals(ctx) // without them, the free space decides
+	full := map[int32]bool{}
+	for i := range nodes {
+		if nodes[i].Disk.Full {
+			full[nodes[i].ID] = true
+		}
+	}
+	return full
 }
 
 func (in *inquiry) diskCauses(disks map[int32]replicaDisk) (causes []Cause) {
 	for _, node := range slices.Sorted(maps.Keys(disks)) {
-		if d := disks[node]; d.free >= 0 && d.free < freeBytesMin {
+		if d := disks[node]; len(d.sizes) > 0 && d.free >= 0 && d.free < freeBytesMin {
 			partitions := slices.SortedFunc(maps.Keys(d.sizes), partitionRef.compare)
 			causes = append(causes, Cause{Reason: ReasonDiskFull, Stuck: true,
 				Text: fmt.Sprintf("The disk of node %d is full, so its replicas of %s take no records.", node, partitionsText(partitions)),

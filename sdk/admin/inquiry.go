@@ -52,9 +52,9 @@ type inquiry struct {
 // inquire begins an inquiry, which the caller closes.
 func (c *Client) inquire(ctx context.Context, o ExplainOptions) (*inquiry, error) {
 	o.Patience = cmp.Or(o.Patience, DefaultPatience)
-	seed, _, err := chooseNode(ctx, c.kafka)
+	seed, _, err := c.promptNode(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("ask for the nodes: %w", err)
+		return nil, err
 	}
 	in := &inquiry{ExplainOptions: o, kafka: c.kafka, began: time.Now(), seed: seed,
 		silent: map[int32]error{}, opened: map[int32]*kgo.Client{}}
@@ -142,8 +142,10 @@ func (in *inquiry) broker(node int32) (*kgo.Broker, error) {
 	if in.isDown(node) {
 		return nil, cmp.Or[error](in.silent[node], kerr.BrokerNotAvailable)
 	}
-	known := in.kafka.Broker(int(node))
-	if slices.ContainsFunc(in.kafka.DiscoveredBrokers(), func(b *kgo.Broker) bool { return *b == *known }) {
+	// For an unknown node the client first asks any other, which may be frozen. Its only seed is not.
+	known, discovered := in.kafka.Broker(int(node)), in.kafka.DiscoveredBrokers()
+	if len(discovered) == 0 && len(in.kafka.SeedBrokers()) == 1 ||
+		slices.ContainsFunc(discovered, func(b *kgo.Broker) bool { return *b == *known }) {
 		return known, nil
 	}
 	if in.opened[node] == nil {

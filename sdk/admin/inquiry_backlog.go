@@ -5,7 +5,12 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
 // unknownAge is longer than any age that is known.
@@ -68,6 +73,12 @@ func (b *partitionBacklog) recordAge() time.Duration {
 	return unknownAge
 }
 
+// lacksPosition reports whether it is unknown which records an owner has to read, although it has
+// had the time to commit.
+func (b *partitionBacklog) lacksPosition(patience time.Duration) bool {
+	return b.from < 0 && b.bounds != nil && b.bounds.end > b.bounds.start && b.unchanged > patience
+}
+
 // waited is for how long records have waited without a commit.
 func (b *partitionBacklog) waited() time.Duration { return min(b.recordAge(), b.unchanged) }
 
@@ -114,7 +125,9 @@ func (in *inquiry) loadBacklogs(ctx context.Context, groups []*groupFacts, seen 
 	}
 	in.findUncommitted(ctx, all)
 	var examined []*partitionBacklog
+	readers := topicReaders{}
 	for _, backlog := range backlogs {
+		in.findFetched(ctx, backlog, readers)
 		if seen != nil || slices.ContainsFunc(backlog, func(b *partitionBacklog) bool { return b.lag() > 0 && b.unchanged > in.Patience }) {
 			examined = append(examined, backlog...)
 		}
@@ -148,7 +161,7 @@ func (in *inquiry) findUncommitted(ctx context.Context, all []*partitionBacklog)
 	since := map[partitionRef]int64{}
 	var uncommitted []*partitionBacklog
 	for _, b := range all {
-		if b.from < 0 && b.bounds != nil && b.bounds.end > b.bounds.start && b.unchanged > in.Patience && b.unchanged != unknownAge {
+		if b.lacksPosition(in.Patience) && b.unchanged != unknownAge {
 			since[b.partitionRef] = max(since[b.partitionRef], time.Now().Add(-b.unchanged).UnixMilli())
 			uncommitted = append(uncommitted, b)
 		}
@@ -157,6 +170,35 @@ func (in *inquiry) findUncommitted(ctx context.Context, all []*partitionBacklog)
 	for _, b := range uncommitted {
 		if offset, ok := offsets[b.partitionRef]; ok {
 			b.from = offset
+		}
+	}
+}
+
+// topicReaders has the recent clients of the topics that were asked for.
+type topicReaders map[string][]vitals.Client
+
+// readerTopicsMax bounds them, because each takes a request to every node.
+const readerTopicsMax = 4
+
+// findFetched sets from in a group that has neither committed nor got new records. An owner that
+// has fetched records since its assignment has not begun at the end.
+func (in *inquiry) findFetched(ctx context.Context, backlog []*partitionBacklog, readers topicReaders) {
+	if len(in.silent) > 0 || slices.ContainsFunc(backlog, func(b *partitionBacklog) bool { return b.from >= 0 }) {
+		return
+	}
+	for _, b := range backlog {
+		// The fetches of an inquiry would pass for those of a member with the same client ID.
+		if !b.lacksPosition(in.Patience) || b.unchanged == unknownAge || b.owner.Client == in.kafka.OptValue(kgo.ClientID) {
+			continue
+		}
+		if _, asked := readers[b.topic]; !asked && len(readers) < readerTopicsMax {
+			readers[b.topic], _ = NewClient(in.kafka).TopicClients(ctx, b.topic) // without them it stays unknown
+		}
+		if slices.ContainsFunc(readers[b.topic], func(c vitals.Client) bool {
+			return !c.Writes && c.ClientID == b.owner.Client && strings.TrimPrefix(c.Host, "/") == strings.TrimPrefix(b.owner.Host, "/") &&
+				time.Since(c.Last) < b.unchanged+2*time.Second
+		}) {
+			b.from = b.bounds.start
 		}
 	}
 }

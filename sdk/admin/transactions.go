@@ -125,10 +125,10 @@ func (c *Client) DescribeTransaction(ctx context.Context, id string) (*Transacti
 // answer, or to a transactional ID which the user may not see.
 var ErrUnknownOutcome = errors.New("not every coordinator and transactional ID can be seen")
 
-// HangingTransactions returns the transactions that are open in the topics, in all if none is
-// named, and that no coordinator will end. It fails unless it can be sure of each: see
-// [ErrUnknownOutcome].
-func (c *Client) HangingTransactions(ctx context.Context, topics ...string) ([]TransactionPart, error) {
+// HangingTransactions returns the transactions that no coordinator will end, and whose newest
+// record is older than older. Without topics it searches all. It fails unless it can be sure of
+// each: see [ErrUnknownOutcome].
+func (c *Client) HangingTransactions(ctx context.Context, older time.Duration, topics ...string) ([]TransactionPart, error) {
 	in, err := c.inquire(ctx, ExplainOptions{})
 	if err != nil {
 		return nil, err
@@ -146,9 +146,11 @@ func (c *Client) HangingTransactions(ctx context.Context, topics ...string) ([]T
 	if err != nil {
 		return nil, err
 	}
+	parts = slices.DeleteFunc(parts, func(p TransactionPart) bool { return older > 0 && time.Since(p.LastWritten) < older })
 	traced := in.traceParts(ctx, parts)
 	if len(traced.unknown) > 0 {
-		return nil, fmt.Errorf("the transaction of producer %d in %s: %w", traced.unknown[0].Producer, traced.unknown[0].place(), ErrUnknownOutcome)
+		p := traced.unknown[0]
+		return nil, fmt.Errorf("the transaction of producer %d in %s: %w", p.Producer, p.place(), ErrUnknownOutcome)
 	}
 	return append([]TransactionPart{}, traced.hanging...), nil
 }

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"context"
+	"io"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
+)
+
+func newExplain() *cobra.Command {
+	return commandGroup("explain", "Tell why a group, a topic or a transaction is stuck, and what mends it", `  troupe explain group billing
+  troupe explain topic orders --json
+  troupe explain transaction billing-0`,
+		newExplainOf("group GROUP", "Name the member, partition or transaction that holds up a group", "billing", (*admin.Client).ExplainGroup),
+		newExplainOf("topic TOPIC", "Name the node, replica or transaction that holds up a topic", "orders", (*admin.Client).ExplainTopic),
+		newExplainTransaction())
+}
+
+// explainer is a method of package admin that explains something by its name.
+type explainer func(*admin.Client, context.Context, string, admin.ExplainOptions) (*admin.Explanation, error)
+
+func newExplainOf(use, short, example string, explain explainer) *cobra.Command {
+	var b clusterAddress
+	var p printer
+	var o admin.ExplainOptions
+	kind, _, _ := strings.Cut(use, " ")
+	c := &cobra.Command{
+		Use: use, Short: short, Args: cobra.ExactArgs(1),
+		Long:    short + ".\n\nIt changes nothing. The exit code is 4 if the " + kind + " is stuck, and 0 if it is not.",
+		Example: "  troupe explain " + kind + " " + example,
+		RunE: func(c *cobra.Command, args []string) error {
+			if o.Patience <= 0 || o.Watch < 0 {
+				return usagef("--patience must be positive, and --watch must not be negative")
+			}
+			o.Flags = connectionFlags(c)
+			return b.withOperator(c.Context(), func(a *admin.Client) error {
+				e, err := explain(a, c.Context(), strings.Join(args, ""), o)
+				if err != nil {
+					return err
+				}
+				if !p.json {
+					printExplanation(c.OutOrStdout(), e)
+				}
+				if err := p.printJSON(c.OutOrStdout(), e); err != nil || !e.Stuck {
+					return err
+				}
+				return exitWith(exitWarning)
+			})
+		},
+	}
+	b.flag(c)
+	p.flag(c)
+	c.Flags().DurationVar(&o.Patience, "patience", admin.DefaultPatience, "how long something may stand still before it is stuck")
+	c.Flags().DurationVar(&o.Watch, "watch", admin.DefaultWatch, "how long to look again at something that may yet move")
+	return c
+}
+
+func newExplainTransaction() *cobra.Command {
+	var producer int64
+	c := newExplainOf("transaction [TRANSACTIONAL-ID]", "Tell why a transaction does not end, and whom it holds back", "billing-0",
+		func(a *admin.Client, ctx context.Context, id string, o admin.ExplainOptions) (*admin.Explanation, error) {
+			if producer >= 0 {
+				return a.ExplainProducer(ctx, producer, o)
+			}
+			return a.ExplainTransaction(ctx, id, o)
+		})
+	c.Aliases = []string{"txn"}
+	c.Example += "\n  troupe explain transaction --producer 12"
+	idOrProducer(c, &producer)
+	return c
+}
+
+func printExplanation(out io.Writer, e *admin.Explanation) {
+	printWrapped(out, "", "", e.Summary)
+	if len(e.Causes) == 0 {
+		printItems(out, "Evidence", e.Evidence)
+	}
+	for i, c := range e.Causes {
+		if i == 0 {
+			c.Evidence = append(c.Evidence, e.Evidence...)
+		} else {
+			printEscaped(out, "\n")
+			printWrapped(out, "", "", "Also: "+c.Text)
+		}
+		printItems(out, "Evidence", c.Evidence)
+		if len(c.Remedies) > 0 {
+			printEscaped(out, "\nRemedy\n")
+		}
+		for _, r := range c.Remedies {
+			printWrapped(out, "  ", "  ", r.Text)
+			if r.Command != "" {
+				printEscaped(out, "    %s\n", r.Command)
+			}
+		}
+	}
+	printItems(out, "Not checked", e.Unchecked)
+}
+
+func printItems(out io.Writer, title string, items []string) {
+	if len(items) > 0 {
+		printEscaped(out, "\n%s\n", title)
+	}
+	for _, item := range items {
+		printWrapped(out, "  - ", "    ", item)
+	}
+}
+
+// paragraphColumns is the width of a paragraph in a terminal.
+const paragraphColumns = 100
+
+// printWrapped prints a paragraph with the indents of its first line and of the others. Outside of
+// a terminal it stays one line, for grep.
+func printWrapped(out io.Writer, first, others, paragraph string) {
+	line, wraps := first, isTerminal(out)
+	for i, word := range strings.Split(paragraph, " ") {
+		if i > 0 && wraps && utf8.RuneCountInString(line+word) >= paragraphColumns {
+			printEscaped(out, "%s\n", line)
+			line = others
+		} else if i > 0 {
+			line += " "
+		}
+		line += word
+	}
+	printEscaped(out, "%s\n", line)
+}
