@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/deploy/monitoring"
 	"github.com/troupe-broker/troupe/node"
 )
 
@@ -15,8 +16,7 @@ func newConfigMetrics() *cobra.Command {
 		Use: "metrics", Short: "Write the reference page of every metric (docs/metrics.md)", Args: cobra.NoArgs,
 		Example: "  troupe config metrics > docs/metrics.md",
 		RunE: func(c *cobra.Command, _ []string) error {
-			writeMetrics(c.OutOrStdout())
-			return nil
+			return writeMetrics(c.OutOrStdout())
 		},
 	}
 }
@@ -47,27 +47,25 @@ Nodes must find each other before they are ready. On Kubernetes, set ` + "`publi
 
 ## Alerts
 
-| alert | expression |
-|---|---|
-| partitions have replicas that are not in sync | ` + "`sum(troupe_under_replicated_partitions) > 0`" + ` |
-| writes with acks=all are refused | ` + "`sum(troupe_under_min_isr_partitions) > 0`" + ` |
-| partitions have no leader | ` + "`max(troupe_leaderless_partitions) > 0`" + ` |
-| no controller is active, or several are | ` + "`sum(troupe_active_controller) != 1`" + ` |
-| a disk is nearly full | ` + "`troupe_disk_free_bytes / troupe_disk_size_bytes < 0.1`" + ` |
-| a disk is full | ` + "`troupe_disk_full > 0`" + ` |
-| a node accepts no writes | ` + "`troupe_ready == 0`" + ` |
-| consumers fall behind | ` + "`sum by (group, topic) (troupe_group_lag) > 10000`" + ` |
+These are the rules of [alerts.yaml](../deploy/monitoring/alerts.yaml). [Monitoring](monitoring.md) installs them and a dashboard.
 
-Let the first, the second and the last condition hold for some minutes before the alert fires (` + "`for:`" + ` in Prometheus).
-
-## All metrics
-
+| alert | expression | for | severity |
+|---|---|---|---|
 `
 
-// writeMetrics writes a table of all metrics.
-func writeMetrics(out io.Writer) {
-	fmt.Fprint(out, metricsPreface, "| name | type | labels | meaning |\n|---|---|---|---|\n")
+// writeMetrics writes a table of the alerts, and one of all metrics.
+func writeMetrics(out io.Writer) error {
+	alerts, err := monitoring.Alerts()
+	if err != nil {
+		return err
+	}
+	fmt.Fprint(out, metricsPreface)
+	for _, a := range alerts {
+		fmt.Fprintf(out, "| %s | `%s` | %s | %s |\n", a.Annotations.Summary, a.Expr, a.For, a.Labels.Severity)
+	}
+	fmt.Fprint(out, "\n## All metrics\n\n| name | type | labels | meaning |\n|---|---|---|---|\n")
 	for _, m := range node.Metrics() {
 		fmt.Fprintf(out, "| `%s` | %s | %s | %s |\n", m.Name, m.Type, strings.Join(m.Labels, ", "), strings.ReplaceAll(m.Help, "|", "\\|"))
 	}
+	return nil
 }

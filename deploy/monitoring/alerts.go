@@ -1,0 +1,31 @@
+// Package monitoring has the alert rules for Prometheus, from which the table in docs/metrics.md is
+// made.
+package monitoring
+
+import (
+	_ "embed"
+
+	"gopkg.in/yaml.v3"
+)
+
+//go:embed alerts.yaml
+var rules []byte
+
+// Alert is a rule of alerts.yaml.
+type Alert struct {
+	Name        string `yaml:"alert"`
+	Expr        string
+	For         string
+	Labels      struct{ Severity string }
+	Annotations struct{ Summary string }
+}
+
+// Alerts returns the rules in the order of the file.
+func Alerts() (all []Alert, err error) {
+	var file struct{ Groups []struct{ Rules []Alert } }
+	err = yaml.Unmarshal(rules, &file)
+	for _, group := range file.Groups {
+		all = append(all, group.Rules...)
+	}
+	return all, err
+}

@@ -1,0 +1,116 @@
+# Alert rules for Prometheus. Scrape each cluster with a job of its own that has "troupe" in its name.
+groups:
+  - name: troupe
+    rules:
+      - alert: TroupeNodeDown
+        expr: up{job=~".*troupe.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: a node does not answer
+          description: "Prometheus cannot scrape {{ $labels.instance }}. Start the node, or look at its log."
+      - alert: TroupeNodeNotReady
+        expr: troupe_ready == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: a node accepts no writes
+          description: "/readyz of {{ $labels.instance }} has the reason."
+      - alert: TroupeNoController
+        expr: sum by (job) (troupe_active_controller) != 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: no controller is active, or several are
+          description: "'troupe cluster status' names the nodes that are missing."
+      - alert: TroupeLeaderlessPartitions
+        expr: max by (job) (troupe_leaderless_partitions) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: partitions have no leader
+          description: "{{ $value }} partitions can be neither read nor written. 'troupe partition list' shows them."
+      - alert: TroupeUnderMinISR
+        expr: sum by (job) (troupe_under_min_isr_partitions) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: writes with acks=all are refused
+          description: "{{ $value }} partitions have fewer in-sync replicas than min.insync.replicas. 'troupe partition list' shows them."
+      - alert: TroupeUnderReplicated
+        expr: sum by (job) (troupe_under_replicated_partitions) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: partitions have replicas that are not in sync
+          description: "{{ $value }} partitions lack a replica. 'troupe partition list' shows them."
+      - alert: TroupeDiskFull
+        expr: troupe_disk_full > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: a disk is full
+          description: "Make room on {{ $labels.instance }}, or lower retention.ms or retention.bytes."
+      - alert: TroupeDiskNearlyFull
+        expr: troupe_disk_free_bytes / troupe_disk_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: a disk is nearly full
+          description: "{{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is free."
+      - alert: TroupeDiskFillsUp
+        expr: predict_linear(troupe_disk_free_bytes[6h], 86400) < 0 and troupe_disk_free_bytes / troupe_disk_size_bytes < 0.4
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: a disk will be full within a day
+          description: "Enlarge the disk of {{ $labels.instance }}, or lower retention.ms or retention.bytes."
+      - alert: TroupeSlowDisk
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(troupe_disk_sync_seconds_bucket[5m]))) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: syncs are slow
+          description: "One sync in a hundred takes {{ $value | humanizeDuration }} on {{ $labels.instance }}. Producers wait for them."
+      - alert: TroupeDamagedLog
+        expr: sum by (job, instance) (troupe_partition_damaged_ranges) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: a damaged log is not repaired
+          description: "No other replica has repaired the log on {{ $labels.instance }}. The node's log names the partition."
+      - alert: TroupeRecordsSetAside
+        expr: troupe_set_aside_records > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: committed records were set aside
+          description: "Run 'troupe salvage list' on {{ $labels.instance }}."
+      - alert: TroupeCompactionStuck
+        expr: troupe_compaction_uncleanable_partitions > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: logs cannot be compacted
+          description: "The log of {{ $labels.instance }} has the reason."
+      - alert: TroupeFileDescriptors
+        expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) troupe_ready
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: a node runs out of file descriptors
+          description: "Raise LimitNOFILE on {{ $labels.instance }}."
+      - alert: TroupeCertificateExpires
+        expr: troupe_mesh_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: a node's certificate expires within two weeks
+          description: "Renew cluster.tls.certificate of {{ $labels.instance }}."
+      - alert: TroupeGroupLag
+        expr: sum by (job, group, topic) (troupe_group_lag) > 10000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: consumers fall behind
+          description: "Group {{ $labels.group }} has not read {{ $value }} records of {{ $labels.topic }}. 'troupe explain group' shows why."
