@@ -28,6 +28,9 @@ func main() { os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
 // run executes a command line and returns the exit code.
 func run(args []string, in io.Reader, out, problems io.Writer) int {
 	root := newRoot()
+	if isCompletionRequest(args) {
+		addCompletions(root)
+	}
 	root.SetArgs(args)
 	root.SetIn(in)
 	root.SetOut(out)
@@ -37,6 +40,9 @@ func run(args []string, in io.Reader, out, problems io.Writer) int {
 	command, err := root.ExecuteContextC(context.Background())
 	if err == nil {
 		return exitOK
+	}
+	if code, ok := errors.AsType[exitWith](err); ok {
+		return int(code)
 	}
 	var usage usageError
 	if !began || errors.As(err, &usage) {
@@ -75,8 +81,7 @@ func newRoot() *cobra.Command {
 	root.AddCommand(newServer(), newTopic(), newProduce(), newConsume(), newGroup(), newSchema(), newStreams(), newTxn(), newConfig(),
 		newLog(), newCluster(), newNode(), newPartition(), newMetadata(), newSalvage(), newUser(), newACL(), newQuota(),
 		newCert(), newBench(), newSim(),
-		newConsole(), newVersion())
-	root.CompletionOptions.HiddenDefaultCmd = true
+		newConsole(), newDoctor(), newReady(), newCompletion(), newVersion())
 	root.SuggestionsMinimumDistance = 2
 	return root
 }
