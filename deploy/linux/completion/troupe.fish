@@ -1,0 +1,1 @@
+troupe completion fish | source

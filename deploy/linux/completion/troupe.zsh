@@ -1,0 +1,4 @@
+#compdef troupe
+unfunction _troupe
+source <(troupe completion zsh)
+_troupe "$@"
