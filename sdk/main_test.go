@@ -35,10 +35,13 @@ func withBroker(run func() int) (code int, err error) {
 		return 0, err
 	}
 	defer os.RemoveAll(dir)
-	executable = filepath.Join(dir, "troupe")
-	out, err := exec.Command("go", "build", "-o", executable, "../cmd/troupe").CombinedOutput()
-	if err != nil {
-		return 0, fmt.Errorf("go build: %w\n%s", err, out)
+	executable = os.Getenv("TROUPE_TEST_BINARY")
+	if executable == "" {
+		executable = filepath.Join(dir, "troupe")
+		out, err := exec.Command("go", "build", "-o", executable, "../cmd/troupe").CombinedOutput()
+		if err != nil {
+			return 0, fmt.Errorf("go build: %w\n%s", err, out)
+		}
 	}
 	broker, address, err := startBroker(filepath.Join(dir, "data"))
 	if err != nil {

@@ -128,7 +128,7 @@ function drawMark(kind, x, y) {
   if (kind === 'note') {
     pen.arc(x, y, 4, 0, 2 * Math.PI);
   } else if (kind === 'wrong') {
-    [[0, -8], [7, 0], [0, 8], [-7, 0]].forEach(([dx, dy]) => pen.lineTo(x + dx, y + dy));
+    for (const [dx, dy] of [[0, -8], [7, 0], [0, 8], [-7, 0]]) pen.lineTo(x + dx, y + dy);
     pen.closePath();
   } else {
     for (const dy of [-4.5, 4.5]) {
@@ -157,9 +157,12 @@ function drawEvents(row, y) {
       if (x - sent > 3) box(e.error ? 'error' : kind, sent, y + 22.5, Math.min(x, left + width) - sent, 1, 0.7);
     }
     if (kind !== 'error') pixels[kind].add(x);
-    if (e.error && x - lastError >= 6) pixels.error.add(lastError = x);
+    if (e.error && x - lastError >= 6) {
+      lastError = x;
+      pixels.error.add(x);
+    }
   }
-  for (const [kind, xs] of Object.entries(pixels)) xs.forEach(x => drawMark(kind, x, y));
+  for (const [kind, xs] of Object.entries(pixels)) for (const x of xs) drawMark(kind, x, y);
 }
 
 function drawChart() {
@@ -186,10 +189,12 @@ function drawChart() {
   pen.beginPath();
   pen.rect(left - 4, axis, width + 4, height);
   pen.clip();
-  rows.forEach((row, i) => row.spans.forEach((s, j) => {
-    if (s.to >= from && s.at <= to) drawSpan(s, axis + i * rowHeight, height, row.spans[j + 1]?.at ?? to);
-  }));
-  rows.forEach((row, i) => drawEvents(row, axis + i * rowHeight));
+  for (const [i, row] of rows.entries()) {
+    for (const [j, s] of row.spans.entries()) {
+      if (s.to >= from && s.at <= to) drawSpan(s, axis + i * rowHeight, height, row.spans[j + 1]?.at ?? to);
+    }
+  }
+  for (const [i, row] of rows.entries()) drawEvents(row, axis + i * rowHeight);
   const x = xOf(failedAt), early = x < left + 100;
   box('error', x - 1, axis, 2, height);
   label('error', 'the test fails', x + (early ? 6 : -6), axis + 9, early ? 'left' : 'right');
@@ -309,7 +314,7 @@ for (const [id, step] of [['previous', -pageSize], ['next', pageSize]]) {
     drawTable();
   };
 }
-onresize = matchMedia('(prefers-color-scheme: dark)').onchange = drawChart;
+window.onresize = matchMedia('(prefers-color-scheme: dark)').onchange = drawChart;
 
 $('more').textContent = run.Failure.split('\n').slice(1).join('\n');
 $('more').hidden = !$('more').textContent;

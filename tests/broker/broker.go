@@ -22,8 +22,11 @@ import (
 )
 
 // Executable builds the command once for all tests of a package and returns its path. Main removes
-// the file.
+// the file. If TROUPE_TEST_BINARY names a build with the file name troupe, that is used instead.
 var Executable = sync.OnceValues(func() (string, error) {
+	if path := os.Getenv("TROUPE_TEST_BINARY"); path != "" {
+		return path, nil
+	}
 	built = true
 	dir, err := os.MkdirTemp("", "troupe-tests-")
 	if err != nil {
@@ -37,7 +40,7 @@ var Executable = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// built reports whether Executable was called.
+// built reports whether Executable has built the command.
 var built bool
 
 // Command returns a command that runs the executable with args. It removes all TROUPE_ variables
