@@ -1,7 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"encoding/base64"
+	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -15,6 +18,8 @@ import (
 type produceFlags struct {
 	clusterAddress
 	separator   string
+	key         []byte // of every record; nil: none, or that of its line
+	base64      bool
 	headers     []string
 	compression string
 	acks        string
@@ -30,6 +35,7 @@ func newProduce() *cobra.Command {
 		Use: "produce TOPIC [FILE...]", Short: "Write records: each line of the standard input, or of files", Args: cobra.MinimumNArgs(1),
 		Example: `  echo 'hello' | troupe produce orders
   troupe produce orders --key-separator : --header source=shop --compression zstd orders.txt
+  echo NULL | troupe produce customers --key alice --null NULL
   troupe produce pictures --whole *.png
   troupe produce orders --schema orders-value --registry localhost:8081 orders.jsonl`,
 		Long: `Write records: each line of the standard input, or of files.
@@ -46,6 +52,8 @@ first line that does not fit, after it has written the lines before.`,
 	p.encoder.flags(c, &p.clusterAddress)
 	f := c.Flags()
 	f.StringVarP(&p.separator, "key-separator", "k", "", "what stands between key and value in a line; a line without it has no key")
+	f.String("key", "", "the key of every record")
+	f.BoolVar(&p.base64, "base64", false, "keys, values and the values of headers are written in base64; a header without = is null")
 	f.StringArrayVarP(&p.headers, "header", "H", nil, "a header of every record, `name=value`; may be repeated")
 	f.StringVarP(&p.compression, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&p.acks, "acks", "all", "whose acknowledgement to wait for: all, 1 (the leader's) or 0 (none)")
@@ -66,6 +74,12 @@ func (p *produceFlags) run(c *cobra.Command, name string, files []string) error 
 		}
 		p.partition = number
 	}
+	if key := c.Flags().Lookup("key"); key.Changed {
+		if p.separator != "" {
+			return usagef("--key and --key-separator both choose the key: choose one")
+		}
+		p.key = []byte(key.Value.String())
+	}
 	options, err := p.options(topic)
 	if err != nil {
 		return err
@@ -74,7 +88,7 @@ func (p *produceFlags) run(c *cobra.Command, name string, files []string) error 
 	if err != nil {
 		return err
 	}
-	if err := p.encoder.prepare(c, topic, p.separator != "" && !p.whole); err != nil {
+	if err := p.encoder.prepare(c, topic, p.key != nil || p.separator != "" && !p.whole); err != nil {
 		return err
 	}
 	p.wait.out = c.ErrOrStderr()
@@ -153,13 +167,33 @@ func (p *produceFlags) topicLimits(ctx context.Context, topic string) (l topicLi
 
 // template returns what all records have in common.
 func (p *produceFlags) template() (kgo.Record, error) {
-	r := kgo.Record{Partition: p.partition}
+	r := kgo.Record{Partition: p.partition, Key: p.key}
 	for _, h := range p.headers {
 		name, value, ok := strings.Cut(h, "=")
-		if !ok {
+		header := kgo.RecordHeader{Key: name}
+		if ok {
+			header.Value = []byte(value)
+		} else if !p.base64 {
 			return r, usagef("--header %s: write name=value", h)
 		}
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+		if err := p.decodeBase64(&header.Value); err != nil {
+			return r, usagef("--header %s: %v", h, err)
+		}
+		r.Headers = append(r.Headers, header)
 	}
 	return r, nil
+}
+
+// decodeBase64 replaces texts with their bytes if --base64 is set. Null stays null.
+func (p *produceFlags) decodeBase64(texts ...*[]byte) (err error) {
+	for _, t := range texts {
+		if !p.base64 || *t == nil {
+			continue
+		}
+		*t, err = base64.StdEncoding.AppendDecode([]byte{}, bytes.TrimSpace(*t))
+		if err != nil {
+			return fmt.Errorf("it is not base64: %w", err)
+		}
+	}
+	return nil
 }

@@ -160,7 +160,11 @@ func (s *recordSender) input(ctx context.Context, in io.Reader, name string) err
 }
 
 func (s *recordSender) encodeAndSend(ctx context.Context, r *kgo.Record, from recordOrigin) error {
-	if err := s.produce.encoder.encode(r); err != nil {
+	err := s.produce.decodeBase64(&r.Key, &r.Value)
+	if err == nil {
+		err = s.produce.encoder.encode(r)
+	}
+	if err != nil {
 		return withAdvice(fmt.Errorf("%v: %w", from, err), fmt.Sprintf("Records sent before it: %d. Nothing after it is sent.", s.sent))
 	}
 	s.sent++

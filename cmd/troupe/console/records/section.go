@@ -1,9 +1,33 @@
-// Package records has the console's pages for the records of a topic.
+// Package records has the console's pages for the records of a topic: search, live tail, export,
+// and the actions that write records.
 package records
 
-import "github.com/troupe-broker/troupe/cmd/troupe/console/web"
+import (
+	"embed"
+	"io/fs"
+
+	"github.com/troupe-broker/troupe/cmd/troupe/console/records/read"
+	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+)
+
+//go:embed files
+var files embed.FS
+
+// section has what the requests of all users share.
+type section struct {
+	limits *read.Limits
+	// redrives has a slot for each redrive, or preview of one, that may run.
+	redrives chan struct{}
+}
 
 // Section returns the pages and the actions.
 func Section() web.Section {
-	return web.Section{Path: "topics"}
+	s := &section{limits: read.NewLimits(), redrives: make(chan struct{}, 2)}
+	own, _ := fs.Sub(files, "files") // the name is valid
+	return web.Section{Path: "topics", Files: own,
+		Pages: map[string]web.PageFunc{"records": s.list, "record": s.record},
+		Streams: map[string]web.StreamFunc{"records-search": s.search, "records-tail": s.tail, "records-export": s.export,
+			"record-download": s.download},
+		Actions: map[string]web.Action{"produce": {Form: s.produceForm, Plan: planProduce}, "redrive": {Form: redriveForm, Plan: s.planRedrive}},
+	}
 }

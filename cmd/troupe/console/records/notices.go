@@ -1,0 +1,69 @@
+package records
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// omissions returns a notice for each reason why records of the selection may be missing.
+func (v *selection) omissions() (notices []web.Notice) {
+	var reasons []string
+	failed := map[string][]string{}
+	for _, p := range v.Partitions {
+		if p.Err == nil {
+			continue
+		}
+		reason := p.Err.Error()
+		if failed[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		failed[reason] = append(failed[reason], strconv.Itoa(int(p.ID)))
+	}
+	if len(reasons) > 0 {
+		lines := make([]string, len(reasons))
+		for i, reason := range reasons {
+			lines[i] = "partition " + text.List(failed[reason]) + ": " + reason
+		}
+		notices = append(notices, web.Notice{Tone: web.Warning, Title: "Some partitions cannot be read",
+			Text: "Their records are missing here.", Detail: text.Clip(strings.Join(lines, "\n"), 2000)})
+	}
+	if v.UnreadCount > 0 {
+		var lines []string
+		for _, u := range v.Unread {
+			lines = append(lines, u.String())
+		}
+		notices = append(notices, web.Notice{Tone: web.Warning, Title: "Some batches cannot be read",
+			Text: "The records of " + text.Count(v.UnreadCount) + " of them are missing here.", Detail: strings.Join(slices.Compact(lines), "\n")})
+	}
+	if err := v.decoder.Outage(); err != nil {
+		notices = append(notices, web.Notice{Tone: web.Warning, Title: "The schema registry does not answer",
+			Text: "Records with a schema are not decoded, and a search can miss them.", Detail: err.Error()})
+	}
+	return notices
+}
+
+// notices returns all that a list must add to its rows.
+func (v *selection) notices() web.Block {
+	notices := v.omissions()
+	if v.filter.Failures > 0 {
+		notices = append(notices, web.Notice{Tone: web.Neutral, Detail: text.Clip(v.filter.Failure.Error(), 300),
+			Text: "The filter had no result for some records, which do not match. has(value.name) tests for a field. The first reason:"})
+	}
+	var held int64
+	for _, p := range v.Partitions {
+		if p.Err == nil && !v.Uncommitted {
+			held += p.End - p.Stable
+		}
+	}
+	if held > 0 && !v.isLive() {
+		notices = append(notices, web.Notice{Tone: web.Neutral,
+			Text:  fmt.Sprintf("An open transaction holds back the newest %s.", text.Plural(held, "record")),
+			Links: []web.Link{{Text: "Show uncommitted records", URL: address(v.r, "records", "uncommitted", "on")}}})
+	}
+	return web.Custom{Template: "records-notices", Data: notices}
+}

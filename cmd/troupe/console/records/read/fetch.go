@@ -1,0 +1,193 @@
+package read
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// span is a range of a partition's offsets that is being read, from low to high.
+type span struct {
+	*Partition
+	// The offsets from first until before next have been read. It is done when next reaches end.
+	first, next, end int64
+	// widens lets first move down to the start of its batch, which is fetched anyway.
+	widens bool
+	// ask is the number of bytes to fetch, and fetched counts those of the batches that were used.
+	ask, fetched int64
+	// large is set if the batch at next needs more than the usual memory. pins keeps that memory until
+	// the topic is closed.
+	large, pins bool
+	// failures counts the fetches in a row without progress.
+	failures int
+
+	// visit gets each record, and returns false to pause after it. The bytes are valid until the call
+	// of flush that follows each batch.
+	visit func(*Record) (bool, error)
+	flush func()
+}
+
+// failuresMax is the number of failed fetches after which a partition is given up.
+const failuresMax = 3
+
+func (s *span) isDone() bool { return s.next >= s.end || s.Err != nil }
+
+// isolation returns the level for the next fetch. Only read_committed reports aborted transactions.
+func (s *span) isolation() int8 {
+	if s.next < s.Stable {
+		return readCommitted
+	}
+	return readUncommitted
+}
+
+// advance sends one fetch for spans with the same leader and isolation, and visits its records.
+func (t *Topic) advance(ctx context.Context, spans ...*span) error {
+	first, memory := spans[0], usualMemory
+	if first.large {
+		spans, memory = spans[:1], largeMemory
+	}
+	release, err := t.limits.acquire(ctx, t.user, memory)
+	if err != nil {
+		return err
+	}
+	pinned := first.large && first.pins
+	if pinned {
+		t.pinned = release
+	} else {
+		defer release()
+	}
+	response, err := t.fetch(ctx, spans)
+	if err != nil {
+		release()
+		return t.fetchFailed(ctx, first, err)
+	}
+	var stale bool
+	err = t.Work(ctx, func() (err error) {
+		stale, err = t.readResponse(ctx, response, spans)
+		return err
+	})
+	if !pinned || !first.isDone() {
+		release()
+	}
+	if err == nil && stale {
+		err = t.recover(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return Sleep(ctx, time.Duration(response.ThrottleMillis)*time.Millisecond)
+}
+
+func (t *Topic) fetch(ctx context.Context, spans []*span) (*kmsg.FetchResponse, error) {
+	broker, err := t.broker(spans[0].Leader, spans[0].large)
+	if err != nil {
+		return nil, err
+	}
+	topic := kmsg.FetchRequestTopic{Topic: t.Topic, TopicID: t.id}
+	for _, s := range spans {
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.Partition = s.ID
+		p.FetchOffset = s.next
+		p.PartitionMaxBytes = int32(min(s.ask, fetchBytes))
+		topic.Partitions = append(topic.Partitions, p)
+	}
+	request := kmsg.NewPtrFetchRequest()
+	request.MaxWaitMillis = 500
+	request.MinBytes = 1
+	request.MaxBytes = fetchBytes
+	request.IsolationLevel = spans[0].isolation()
+	request.SessionEpoch = -1
+	request.Topics = []kmsg.FetchRequestTopic{topic}
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	response, err := request.RequestWith(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	return response, kerr.ErrorForCode(response.ErrorCode)
+}
+
+// fetchFailed handles a fetch without a response. franz-go reports a large one only by its text.
+func (t *Topic) fetchFailed(ctx context.Context, s *span, err error) error {
+	switch isTooLarge := strings.Contains(err.Error(), "large response size"); {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case isTooLarge && !s.large:
+		s.large = true
+		return nil
+	case isTooLarge:
+		s.Err = fmt.Errorf("offset %d: %w", s.next, errTooLarge)
+		return nil
+	}
+	s.fail(nodeError(s.Leader, err))
+	return t.recover(ctx)
+}
+
+func (s *span) fail(err error) {
+	s.failures++
+	if s.failures >= failuresMax {
+		s.Err = err
+	}
+}
+
+// recover finds out what a failed fetch means: another leader, a dead node, or deleted records.
+func (t *Topic) recover(ctx context.Context) error {
+	if err := Sleep(ctx, 100*time.Millisecond); err != nil {
+		return err
+	}
+	return t.refresh(ctx, false)
+}
+
+// readResponse visits the records of a response for one time slice. It reports whether the topic's
+// leaders or offsets are stale.
+func (t *Topic) readResponse(ctx context.Context, response *kmsg.FetchResponse, spans []*span) (stale bool, err error) {
+	parts := map[int32]*kmsg.FetchResponseTopicPartition{}
+	hasData := false
+	for _, topic := range response.Topics {
+		for i, p := range topic.Partitions {
+			parts[p.Partition] = &topic.Partitions[i]
+			hasData = hasData || len(p.RecordBatches) > 0
+		}
+	}
+	deadline := time.Now().Add(timeSlice)
+	for i, s := range spans {
+		part := parts[s.ID]
+		if part == nil {
+			part = &kmsg.FetchResponseTopicPartition{}
+		}
+		before := s.next
+		switch refusal := kerr.ErrorForCode(part.ErrorCode); {
+		case errors.Is(refusal, kerr.TopicAuthorizationFailed):
+			return false, fmt.Errorf("topic %s: %w", t.Topic, refusal)
+		case refusal != nil:
+			s.fail(refusal)
+			stale = true
+		case i == 0 || time.Now().Before(deadline):
+			b := batches{topic: t, span: s, deadline: deadline, aborted: part.AbortedTransactions}
+			if err := b.read(ctx, part.RecordBatches); err != nil {
+				return false, err
+			}
+		}
+		switch {
+		case s.next != before:
+			s.failures = 0
+		case i == 0 && part.ErrorCode == 0 && response.ThrottleMillis == 0 && (!s.large || !hasData):
+			// Only the first partition of a fetch is sure to get a batch.
+			s.fail(fmt.Errorf("node %d sends no records from offset %d", s.Leader, s.next))
+		}
+	}
+	return stale, nil
+}
+
+// trim leaves out the offsets that the partition has lost since the span began.
+func (s *span) trim() {
+	s.next = max(s.next, min(s.Start, s.end))
+	if s.next >= s.End {
+		s.next = max(s.next, s.end)
+	}
+}
