@@ -71,8 +71,8 @@ type batches struct {
 	topic    *Topic
 	span     *span
 	deadline time.Time
-	// aborted has the aborted transactions that have not begun yet, and aborting the producers that are
-	// within one.
+	// aborted has the aborted transactions that have not begun yet, and aborting the producers that
+	// are within one.
 	aborted  []kmsg.FetchResponseTopicPartitionAbortedTransaction
 	aborting map[int64]bool
 	buffer   *[]byte

@@ -23,8 +23,8 @@ type lane[T any] struct {
 	found      []match[T]
 	fresh      []Record
 	hasDropped bool
-	// frontier is the timestamp of the last record in the order of the scan that has been examined, and
-	// nextFrontier is that after the current window.
+	// frontier is the timestamp of the last record in the order of the scan that has been examined,
+	// and nextFrontier is that after the current window.
 	frontier, nextFrontier int64
 }
 
