@@ -72,7 +72,7 @@ var layers = []layer{
 	{name: "chaos", packages: []string{"sdk/chaos"}, allowed: []string{"sdk", "sdk/.*", "node", "sim/.*"}},
 	{name: "sdk", packages: []string{"sdk", "sdk/*"}, allowed: []string{"persistence/record", "sdk/.*", "node"}},
 	{name: "console", packages: []string{"cmd/troupe/console", "cmd/troupe/console/*", "cmd/troupe/console/*/*"},
-		allowed: []string{"sdk", "sdk/.*", "cmd/troupe/console/.*", "cmd/troupe/security"}},
+		allowed: []string{"persistence/record", "sdk", "sdk/.*", "cmd/troupe/console/.*", "cmd/troupe/security"}},
 	{name: "programs and tests", packages: []string{".", "sim", "sim/*", "cmd/*", "cmd/*/*", "examples/*", "docs", "docs/*", "deploy/*",
 		"tests", "tests/*", "tests/*/*", "tests/*/*/*"}, allowed: []string{".*"}},
 }
