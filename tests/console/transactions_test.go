@@ -1,0 +1,115 @@
+package console
+
+import (
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/console/browser"
+)
+
+// txnBegin leaves a transaction open in orders.
+func txnBegin(t *testing.T, n *node, id string) *kgo.Client {
+	t.Helper()
+	client := n.NewClient(t, loginOf(administrator), kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute))
+	must(t, client.BeginTransaction())
+	must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("v")}).FirstErr())
+	return client
+}
+
+// txnRunShown runs the command of a question in bash, as the administrator.
+func txnRunShown(t *testing.T, tab *browser.Tab) {
+	t.Helper()
+	line := strings.TrimSpace(tab.Text("main pre"))
+	c := exec.CommandContext(t.Context(), "bash", "-c", `troupe() { "$0" "$@"; }; `+line, broker.Command(t).Path)
+	c.Env = append(os.Environ(), "TROUPE_PASSWORD="+passwordOf(administrator))
+	if out, err := c.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", line, err, out)
+	}
+}
+
+func TestTransactions(t *testing.T) {
+	n := startSecured(t, broker.NoVerification+"=false", "transaction.state.log.num.partitions=2")
+	for _, topic := range []string{"orders", "payments"} {
+		_, err := n.Admin.CreateTopic(t.Context(), 2, 1, nil, topic)
+		must(t, err)
+	}
+	tab := n.openAs(t, administrator)
+	tab.Visit("transactions")
+	tab.Expect("There is no transactional ID")
+	must(t, txnBegin(t, n, "audit-0").EndTransaction(t.Context(), kgo.TryCommit))
+	txnBegin(t, n, "billing-0")
+	txnBegin(t, n, browser.Hostile)
+	broker.HangTransaction(t, n.Kafka, "late", "payments")
+
+	tab.Visit("transactions")
+	tab.Expect("No coordinator knows these", "payments/0", "Committed", browser.Hostile)
+	if rows := tab.Text("main tbody"); strings.Index(rows, "billing-0") > strings.Index(rows, "audit-0") {
+		t.Errorf("open transactions are not first: %s", rows)
+	}
+	tab.Audit("transactions")
+	tab.Visit("transaction?id=late")
+	tab.Expect("hangs in payments/0")
+	tab.Audit("transaction-hanging")
+	tab.Visit("transaction?id=" + url.QueryEscape(browser.Hostile))
+	tab.Expect("has been open for", "orders/")
+	tab.Audit("transaction")
+
+	t.Run("few rights", func(t *testing.T) { txnTestFewRights(t, n) })
+
+	tab = n.openAs(t, administrator)
+	tab.Visit("transaction?id=" + url.QueryEscape(browser.Hostile))
+	tab.Follow("End transaction")
+	tab.Audit("transaction-end")
+	txnRunShown(t, tab)
+	if status := tab.Confirm(); status != http.StatusConflict {
+		t.Errorf("ending it again has the status %d", status)
+	}
+	tab.Visit("transaction?id=billing-0")
+	tab.Follow("End transaction")
+	tab.Confirm()
+	tab.Expect("The transaction has ended.", "No transaction is open")
+
+	tab.Visit("transactions")
+	tab.Follow("Abort")
+	tab.Audit("transaction-abort")
+	tab.Confirm()
+	tab.Expect("aborted in 1 partition")
+	broker.HangTransaction(t, n.Kafka, "later", "payments")
+	tab.Visit("transactions")
+	tab.Follow("Abort")
+	txnRunShown(t, tab)
+	list, err := admin.NewClient(n.Kafka).ListTransactions(t.Context())
+	if err != nil || len(list.Hanging) > 0 || list.Transactions[0].IsOpen() {
+		t.Errorf("%+v, %v", list, err)
+	}
+	if status := tab.Visit("transaction?id=nobody"); status != http.StatusNotFound {
+		t.Errorf("a missing ID has the status %d", status)
+	}
+}
+
+// txnTestFewRights checks that a transaction which a user may not see does not count as hanging.
+func txnTestFewRights(t *testing.T, n *node) {
+	n.addUser(t, "reader", kadm.NewACLs().Topics("orders", "payments").Operations(kadm.OpRead),
+		kadm.NewACLs().TransactionalIDs("billing-0", "late").Operations(kadm.OpDescribe))
+	tab := n.openAs(t, "reader")
+	tab.Visit("transactions")
+	tab.Expect("billing-0", "payments/0", "It is unknown whether transactions hang")
+	tab.ExpectNot("audit-0", "orders/", "transaction-abort")
+	if status := tab.Visit("transaction?id=audit-0"); status != http.StatusForbidden {
+		t.Errorf("a hidden ID has the status %d", status)
+	}
+	tab.Visit("transaction-end?id=billing-0")
+	if status := tab.Confirm(); status != http.StatusForbidden {
+		t.Errorf("ending without the right has the status %d", status)
+	}
+}
