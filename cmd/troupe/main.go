@@ -81,7 +81,7 @@ func newRoot() *cobra.Command {
 	root.AddCommand(newServer(), newTopic(), newProduce(), newConsume(), newGroup(), newSchema(), newStreams(), newTxn(), newConfig(),
 		newLog(), newCluster(), newNode(), newPartition(), newMetadata(), newSalvage(), newUser(), newACL(), newQuota(),
 		newCert(), newBench(), newSim(),
-		newConsole(), newDoctor(), newReady(), newCompletion(), newVersion())
+		newConsole(), newDoctor(), newExplain(), newReady(), newCompletion(), newVersion())
 	root.SuggestionsMinimumDistance = 2
 	return root
 }
