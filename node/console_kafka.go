@@ -15,8 +15,37 @@ import (
 	"github.com/troupe-broker/troupe/transport/kafka"
 )
 
-// A user's connection to another node is a tunnel of the mesh. It begins with a kafka.Direct in
-// JSON, the other node answers with a tunnelReply, and Kafka's protocol follows.
+// tunnelRequest begins a user's connection to another node, which is a tunnel of the mesh. The
+// other node answers with a tunnelReply, both in JSON, and Kafka's protocol follows. Names and keys
+// are bytes, since JSON would change a string that is no UTF-8.
+type tunnelRequest struct {
+	Principal []byte
+	Remote    netip.AddrPort
+	Listener  string
+	// User, Mechanism and StoredKey are those of a message.Login. User is empty without a password.
+	User, StoredKey []byte
+	Mechanism       message.SCRAMMechanism
+}
+
+func newTunnelRequest(client kafka.Direct) tunnelRequest {
+	q := tunnelRequest{Principal: []byte(client.Principal), Remote: client.Remote, Listener: client.Listener}
+	if p := client.Password; p != nil {
+		q.User = []byte(p.User)
+		q.StoredKey = []byte(p.StoredKey)
+		q.Mechanism = p.Mechanism
+	}
+	return q
+}
+
+func (q *tunnelRequest) client() kafka.Direct {
+	client := kafka.Direct{Principal: string(q.Principal), Remote: q.Remote, Listener: q.Listener}
+	if len(q.User) > 0 {
+		client.Password = &message.Login{SCRAMUser: message.SCRAMUser{User: string(q.User), Mechanism: q.Mechanism}, StoredKey: string(q.StoredKey)}
+	}
+	return client
+}
+
+// tunnelReply is the answer to a tunnelRequest.
 type tunnelReply struct {
 	// Refusal is empty if the connection is served.
 	Refusal string
@@ -90,7 +119,7 @@ func (n *Node) openTunnel(ctx context.Context, to message.NodeID, client kafka.D
 	}
 	keep := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	var reply tunnelReply
-	err = writeTunnelHead(conn, client)
+	err = writeTunnelHead(conn, newTunnelRequest(client))
 	if err == nil {
 		err = readTunnelHead(conn, &reply)
 	}
@@ -109,12 +138,12 @@ func (n *Node) openTunnel(ctx context.Context, to message.NodeID, client kafka.D
 // serveTunnel serves a tunnel that another node has opened. Nodes trust each other, so its claim of
 // a principal counts.
 func (n *Node) serveTunnel(conn net.Conn) {
-	var client kafka.Direct
+	var request tunnelRequest
 	late := time.AfterFunc(tunnelTimeout, func() { _ = conn.Close() })
 	defer late.Stop()
-	err := readTunnelHead(conn, &client)
+	err := readTunnelHead(conn, &request)
 	if err == nil {
-		err = n.serveDirect(conn, client)
+		err = n.serveDirect(conn, request.client())
 	}
 	var reply tunnelReply
 	if err != nil {

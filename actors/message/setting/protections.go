@@ -11,7 +11,7 @@ import (
 
 // protectiveName matches the settings in the table that keep somebody out.
 var protectiveName = regexp.MustCompile(`^(ssl|sasl|cluster\.tls|max\.connections?|delegation)\b|security\.protocol|\.class\.name$|` +
-	`^(super\.users|allow\.everyone\..*|cluster\.secret|connections\.max\.reauth\.ms|nats\.private\.inboxes|nats\.websocket\.origins)$`)
+	`^console\.|^(super\.users|allow\.everyone\..*|cluster\.secret|connections\.max\.reauth\.ms|nats\.private\.inboxes|nats\.websocket\.origins)$`)
 
 // protectiveWords matches unknown names that can only be meant to keep somebody out.
 var protectiveWords = regexp.MustCompile(`(?i)authori[sz]er|super.?user|client.?auth(entication)?$|` +
