@@ -35,7 +35,7 @@ func newProduce() *cobra.Command {
 		Use: "produce TOPIC [FILE...]", Short: "Write records: each line of the standard input, or of files", Args: cobra.MinimumNArgs(1),
 		Example: `  echo 'hello' | troupe produce orders
   troupe produce orders --key-separator : --header source=shop --compression zstd orders.txt
-  echo NULL | troupe produce customers --key alice --null NULL
+  echo NULL | troupe produce customers --record-key alice --null NULL
   troupe produce pictures --whole *.png
   troupe produce orders --schema orders-value --registry localhost:8081 orders.jsonl`,
 		Long: `Write records: each line of the standard input, or of files.
@@ -52,7 +52,7 @@ first line that does not fit, after it has written the lines before.`,
 	p.encoder.flags(c, &p.clusterAddress)
 	f := c.Flags()
 	f.StringVarP(&p.separator, "key-separator", "k", "", "what stands between key and value in a line; a line without it has no key")
-	f.String("key", "", "the key of every record")
+	f.String("record-key", "", "the key of every record")
 	f.BoolVar(&p.base64, "base64", false, "keys, values and the values of headers are written in base64; a header without = is null")
 	f.StringArrayVarP(&p.headers, "header", "H", nil, "a header of every record, `name=value`; may be repeated")
 	f.StringVarP(&p.compression, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
@@ -74,9 +74,9 @@ func (p *produceFlags) run(c *cobra.Command, name string, files []string) error 
 		}
 		p.partition = number
 	}
-	if key := c.Flags().Lookup("key"); key.Changed {
+	if key := c.Flags().Lookup("record-key"); key.Changed {
 		if p.separator != "" {
-			return usagef("--key and --key-separator both choose the key: choose one")
+			return usagef("--record-key and --key-separator both choose the key: choose one")
 		}
 		p.key = []byte(key.Value.String())
 	}

@@ -113,7 +113,7 @@ func (p *production) command(r *web.Request) text.Command {
 		c = c.With("--whole")
 	}
 	if p.key.given != nil {
-		c = c.With("--key", word(p.key.given))
+		c = c.With("--record-key", word(p.key.given))
 	}
 	for _, h := range p.headers {
 		if h.Value == nil {
