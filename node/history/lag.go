@@ -1,0 +1,177 @@
+package history
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/sdk/vitals"
+)
+
+const (
+	// workPerStep is how much work fits into a step, in committed offsets that are compared. A request
+	// counts as requestWork of them. More work makes the pauses longer, up to pauseMax.
+	workPerStep = 5000
+	requestWork = 10
+	pauseMax    = 30 * time.Second
+)
+
+// lagMeter measures the groups that this node coordinates. One goroutine uses it.
+type lagMeter struct {
+	sources *Sources
+	// coordinators are by partition of the topic with the offsets.
+	coordinators map[int32]*coordinated
+	partitions   map[message.PartitionID]*readPartition
+	// work is that of the last measurement.
+	work int
+}
+
+// coordinated has the groups of one coordinator.
+type coordinated struct {
+	// version is that of its log when the groups were listed.
+	version logVersion
+	groups  map[string]*readingGroup
+}
+
+// logVersion changes when a replica commits. end is -1 while its log is closed.
+type logVersion struct {
+	leaderEpoch int32
+	end         int64
+}
+
+// readingGroup is a group with its committed offsets.
+type readingGroup struct {
+	committed []message.PartitionCommitted
+	topics    []string
+	positions []position
+}
+
+// measuredGroup is the lag of a group in its topics.
+type measuredGroup struct {
+	name   string
+	topics []string
+	lag    vitals.GroupLag
+}
+
+func newLagMeter(s *Sources) *lagMeter {
+	return &lagMeter{sources: s, coordinators: map[int32]*coordinated{}, partitions: map[message.PartitionID]*readPartition{}}
+}
+
+// pause returns the time until the next measurement.
+func (m *lagMeter) pause() time.Duration { return min(step*time.Duration(1+m.work/workPerStep), pauseMax) }
+
+func (m *lagMeter) measure(now time.Time) (all []measuredGroup) {
+	m.work = 0
+	img := m.sources.image()
+	if img == nil || img.Topic(message.OffsetsTopic) == nil {
+		return nil
+	}
+	m.listGroups(img)
+	for _, p := range m.partitions {
+		p.lowest = math.MaxInt64
+	}
+	m.eachPosition(func(at *position) { at.partition.lowest = min(at.partition.lowest, at.offset) })
+	maps.DeleteFunc(m.partitions, func(_ message.PartitionID, p *readPartition) bool { return p.lowest == math.MaxInt64 })
+	m.readEnds(now, img)
+	m.inspectUnread(now)
+	for _, c := range m.coordinators {
+		for name, g := range c.groups {
+			one := measuredGroup{name: name, topics: g.topics}
+			for i := range g.positions {
+				g.positions[i].addLag(now, &one.lag)
+			}
+			m.work += len(g.positions)
+			if len(g.positions) > 0 {
+				all = append(all, one)
+			}
+		}
+	}
+	return all
+}
+
+func (m *lagMeter) eachPosition(do func(*position)) {
+	for _, c := range m.coordinators {
+		for _, g := range c.groups {
+			for i := range g.positions {
+				do(&g.positions[i])
+			}
+		}
+	}
+}
+
+func (m *lagMeter) askAll(all []request) {
+	m.work += requestWork * len(all)
+	m.sources.askAll(all)
+}
+
+// listGroups asks the coordinators whose logs have changed for their offsets.
+func (m *lagMeter) listGroups(img *image.Image) {
+	var asks []request
+	node, t := m.sources.Stage.Node(), img.Topic(message.OffsetsTopic)
+	for i := range int32(len(t.Partitions)) {
+		if !t.Partitions[i].IsLeader(node) {
+			delete(m.coordinators, i)
+			continue
+		}
+		version := logVersion{t.Partitions[i].LeaderEpoch, -1}
+		if view := m.sources.view(t.PartitionID(i)); view != nil {
+			version.end = view.Bounds().HighWatermark
+		}
+		if c := m.coordinators[i]; c != nil && c.version == version {
+			continue
+		}
+		asks = append(asks, request{message.CoordinatorAt(node, t.PartitionID(i)), &message.ListCommitted{}, func(answer any) {
+			if listed, ok := answer.(*message.CommittedListed); ok {
+				m.coordinators[i] = &coordinated{version, m.updateGroups(m.coordinators[i], listed)}
+			} else {
+				delete(m.coordinators, i)
+			}
+		}})
+	}
+	m.askAll(asks)
+}
+
+// updateGroups returns the listed groups, with what is known of the offsets that have not changed.
+// before may be nil.
+func (m *lagMeter) updateGroups(before *coordinated, listed *message.CommittedListed) map[string]*readingGroup {
+	img := m.sources.image() // it has every topic that the coordinator knew
+	groups := make(map[string]*readingGroup, len(listed.Groups))
+	for _, one := range listed.Groups {
+		old := &readingGroup{}
+		if before != nil && before.groups[one.Group] != nil {
+			old = before.groups[one.Group]
+		}
+		m.work += len(one.Offsets)
+		if slices.Equal(old.committed, one.Offsets) && !slices.ContainsFunc(old.positions, position.isDeleted) {
+			groups[one.Group] = old
+			continue
+		}
+		g := &readingGroup{committed: one.Offsets, positions: make([]position, 0, len(one.Offsets))}
+		for _, o := range one.Offsets {
+			t := img.Topic(o.Topic)
+			if t == nil || t.Partition(o.Partition) == nil || o.Offset < 0 || o.Offset == math.MaxInt64 {
+				continue
+			}
+			at := position{partition: m.partition(t.PartitionID(o.Partition)), offset: o.Offset}
+			if i := len(g.positions); i < len(old.positions) && old.positions[i].partition == at.partition && old.positions[i].offset == o.Offset {
+				at = old.positions[i]
+			}
+			g.positions = append(g.positions, at)
+			if len(g.topics) == 0 || g.topics[len(g.topics)-1] != t.Name {
+				g.topics = append(g.topics, t.Name)
+			}
+		}
+		groups[one.Group] = g
+	}
+	return groups
+}
+
+func (m *lagMeter) partition(id message.PartitionID) *readPartition {
+	if m.partitions[id] == nil {
+		m.partitions[id] = &readPartition{id: id}
+	}
+	return m.partitions[id]
+}

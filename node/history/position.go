@@ -1,0 +1,185 @@
+package history
+
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/sdk/vitals"
+)
+
+const (
+	// closedRecheck is how often the end of a closed log is asked for. An append opens it, so this
+	// only notices retention.
+	closedRecheck = time.Minute
+	// inspectionsMax bounds the positions whose logs are read in one measurement.
+	inspectionsMax = 200
+	// markersMax is how many transaction markers in a row are skipped.
+	markersMax = 8
+)
+
+// readPartition is a partition in which groups of this node have committed offsets.
+type readPartition struct {
+	id   message.PartitionID
+	ends vitals.Ends
+	// start is the first offset, as far as a replica on this node has shown it.
+	start int64
+	// lowest is the lowest committed offset.
+	lowest int64
+	// isLocal is set if this node has a replica in sync, and isCurrent if the end is the present one.
+	isLocal, isCurrent, isDeleted bool
+	// closedAt is when the end was asked for while the local log was closed; zero: it was open since.
+	closedAt time.Time
+}
+
+// position is a committed offset, with what is known of the first unread record.
+type position struct {
+	partition *readPartition
+	offset    int64
+	// next is the first unread offset that the fields below are about.
+	next int64
+	// behindSince is when there first was an unread record; zero: there is none.
+	behindSince time.Time
+	// arrived is when that record arrived. Without isExact it may have been earlier.
+	arrived time.Time
+	isExact bool
+	// isInspected is set once the log was read at next.
+	isInspected bool
+	// markersEnd is the offset below which only transaction markers are unread.
+	markersEnd int64
+}
+
+func (at position) isDeleted() bool { return at.partition.isDeleted }
+
+// readEnds takes each partition's end from the replica on this node, or else from its leader.
+func (m *lagMeter) readEnds(now time.Time, img *image.Image) {
+	var asks []request
+	for id, p := range m.partitions {
+		m.work++
+		_, state := img.Partition(id)
+		p.isDeleted = state == nil
+		if state == nil || state.Leader == message.NoNode {
+			p.isCurrent = false
+			continue
+		}
+		p.isLocal = state.InSync(m.sources.Stage.Node())
+		switch view := m.sources.view(id); {
+		case p.isLocal && view != nil:
+			b := view.Bounds()
+			p.start = b.LogStart
+			p.closedAt = time.Time{}
+			p.setEnd(now, b.HighWatermark)
+		case p.isLocal && p.isCurrent && now.Sub(p.closedAt) < closedRecheck:
+			p.setEnd(now, p.ends.End())
+		default:
+			asks = append(asks, request{message.PartitionAt(state.Leader, id), &message.ReadHighWatermark{}, func(answer any) {
+				p.isCurrent = false
+				if end, ok := answer.(*message.HighWatermarkRead); ok && end.Offset >= 0 {
+					p.closedAt = now
+					p.setEnd(now, end.Offset)
+				}
+			}})
+		}
+	}
+	m.askAll(asks)
+}
+
+func (p *readPartition) setEnd(now time.Time, end int64) {
+	p.isCurrent = true
+	p.ends.Set(now, end)
+	p.ends.Forget(max(p.lowest, p.start))
+}
+
+// update finds the first unread record among the arrivals, and reports whether there is one.
+func (at *position) update(now time.Time) bool {
+	p := at.partition
+	next := max(at.offset, p.start, at.markersEnd)
+	if p.isDeleted || next >= p.ends.End() {
+		at.behindSince = time.Time{}
+		return false
+	}
+	if at.behindSince.IsZero() || next != at.next {
+		at.next = next
+		at.isInspected = false
+		at.arrived, at.isExact = p.ends.Arrival(next)
+	}
+	if at.behindSince.IsZero() {
+		at.behindSince = now
+	}
+	return true
+}
+
+// addLag adds the position to the lag of its group. Transaction markers count as records, as they
+// do in every other tool, but no group waits for them.
+func (at *position) addLag(now time.Time, lag *vitals.GroupLag) {
+	p := at.partition
+	if p.isDeleted {
+		return
+	}
+	lag.AtLeast = lag.AtLeast || !p.isCurrent
+	lag.Records += max(p.ends.End()-max(at.offset, p.start), 0)
+	if at.update(now) {
+		lag.Seconds = max(lag.Seconds, now.Sub(at.arrived).Round(100*time.Millisecond).Seconds())
+		lag.StalledSeconds = max(lag.StalledSeconds, now.Sub(at.behindSince).Round(time.Second).Seconds())
+		lag.AtLeast = lag.AtLeast || !at.isExact
+	}
+}
+
+// inspectUnread reads the header of the first unread batch where the arrivals are not enough: the
+// batch is older than they are, or it stays unread and may be a marker. It needs a local replica.
+func (m *lagMeter) inspectUnread(now time.Time) {
+	var due []*position
+	var opens []request
+	opening := map[*readPartition]bool{}
+	m.eachPosition(func(at *position) {
+		p := at.partition
+		if !at.update(now) || at.isInspected || !p.isLocal || len(due) >= inspectionsMax {
+			return
+		}
+		if at.isExact && (at.behindSince.Equal(now) || p.ends.End()-at.next > markersMax) {
+			return
+		}
+		due = append(due, at)
+		if !opening[p] && m.sources.view(p.id) == nil {
+			opening[p] = true
+			opens = append(opens, request{message.PartitionAt(m.sources.Stage.Node(), p.id), &message.WatchLog{HighWatermark: -1}, func(any) {}})
+		}
+	})
+	m.askAll(opens)
+	for _, at := range due {
+		if view := m.sources.view(at.partition.id); view != nil {
+			at.inspect(now, view)
+		}
+	}
+}
+
+// inspect skips markers, and takes the batch's timestamp for an arrival that is not known.
+func (at *position) inspect(now time.Time, view logview.View) {
+	b := view.Bounds()
+	at.partition.start = b.LogStart
+	header := make(record.Batch, record.HeaderSize)
+	for range markersMax {
+		if !at.update(now) {
+			return
+		}
+		at.isInspected = true
+		s, err := view.Read(at.next, b.HighWatermark, 1, true)
+		if err != nil || s.File == nil {
+			return
+		}
+		if _, err := s.File.ReadAt(header, s.Position); err != nil {
+			return
+		}
+		if header.Attributes().Has(record.Control) {
+			at.markersEnd = header.NextOffset()
+			continue
+		}
+		if written := time.UnixMilli(header.MaxTimestamp()); !at.isExact && header.MaxTimestamp() > 0 && written.Before(at.arrived) {
+			at.arrived = written
+			at.isExact = true
+		}
+		return
+	}
+}

@@ -1,0 +1,151 @@
+package node
+
+import (
+	"fmt"
+	"math"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/disk"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/node/history"
+	"github.com/troupe-broker/troupe/persistence/aside"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/sdk/vitals"
+	"github.com/troupe-broker/troupe/transport/kafka"
+)
+
+const (
+	// damagedNamesMax is how many damaged partitions a report names.
+	damagedNamesMax = 10
+	// syncQueryTimeout is how long a report waits for the disk actor.
+	syncQueryTimeout = 500 * time.Millisecond
+)
+
+// reporter answers clients that ask for the node's vitals and history.
+type reporter struct {
+	node    *Node
+	started time.Time
+	traffic kafka.Traffic
+	history *history.History
+	// ports is nil until the node has started.
+	ports atomic.Pointer[[]vitals.Port]
+}
+
+// newReporter needs the node's stage and counters.
+func newReporter(n *Node) *reporter {
+	r := &reporter{node: n, started: time.Now()}
+	r.history = history.New(history.Sources{Stage: n.stage, Files: n.files, Counters: n.counters, Traffic: &r.traffic, CPU: processorTime})
+	return r
+}
+
+// start begins to measure, once all ports are open.
+func (r *reporter) start() {
+	r.ports.Store(new(r.node.openPorts()))
+	go r.history.Run(r.node.closed)
+}
+
+// answer is a kafka.VitalsFunc.
+func (r *reporter) answer(q vitals.Query, visible kafka.Visible) (reply vitals.Reply) {
+	r.history.Answer(q, visible, &reply)
+	if q.Report {
+		reply.Report = r.report(visible)
+	}
+	reply.Clock = time.Now()
+	return reply
+}
+
+func (r *reporter) report(visible kafka.Visible) *vitals.Report {
+	n := r.node
+	report := &vitals.Report{Started: r.started, Version: Version(), HasAuthorizer: access.NewPolicy(n.config.Layers()) != nil,
+		Disk: r.disk(visible), Certificates: n.config.certificates(), Process: readProcess()}
+	report.Process.Connections = n.counters.OpenConnections()
+	r.history.AddRecent(report)
+	ports := r.ports.Load()
+	switch {
+	case ports == nil:
+		report.Unready = n.startReadiness().Unready
+		return report
+	case n.closing.Load():
+		report.Unready = "stopping"
+	case n.hasFailed():
+		report.Unready = diskFailedText
+	default:
+		readiness := n.readiness()
+		report.Unready = readiness.Unready
+		report.ReadyNote = readiness.Note
+	}
+	report.Ports = *ports
+	if n.nats != nil {
+		report.Process.Connections += n.nats.Counts().Connections
+	}
+	return report
+}
+
+func (r *reporter) disk(visible kafka.Visible) vitals.Disk {
+	n := r.node
+	d := vitals.Disk{Path: n.config.Data}
+	if size, free, err := n.files.Usage(); err == nil {
+		d.Size = size
+		d.Free = free
+		d.Full = free < diskFreeMin
+	}
+	at := message.DiskAt(n.config.ID)
+	if s, ok := n.stage.Published(at).(*disk.Stats); ok {
+		d.FailedSyncs = int64(s.SyncFailures + s.JournalErrors)
+		d.Failed = s.ActorFailed
+		d.Uncleanable = s.Compactions.Uncleanable
+	}
+	if !d.Failed {
+		if round, ok := ask(n.stage, at, &message.DescribeSync{}, syncQueryTimeout).(*message.SyncDescribed); ok {
+			d.Syncing = round.Running
+		}
+	}
+	files, _ := aside.List(n.files) // none if they cannot be listed, as in the metrics
+	for _, f := range files {
+		d.SetAsideRecords += f.Next - f.First
+	}
+	r.addDamage(&d, visible)
+	return d
+}
+
+// addDamage adds the damaged ranges of the open logs.
+func (r *reporter) addDamage(d *vitals.Disk, visible kafka.Visible) {
+	n := r.node
+	for t := range n.currentImage().Topics() {
+		for i := range int32(len(t.Partitions)) {
+			view, ok := n.stage.Published(message.PartitionAt(n.config.ID, t.PartitionID(i))).(logview.View)
+			if !ok || view.Bounds().Damaged == 0 {
+				continue
+			}
+			d.DamagedRanges += view.Bounds().Damaged
+			if len(d.Damaged) < damagedNamesMax && visible(kmsg.ACLResourceTypeTopic, t.Name) {
+				d.Damaged = append(d.Damaged, fmt.Sprintf("%s/%d", t.Name, i))
+			}
+		}
+	}
+}
+
+// processMetrics reads what the operating system knows of the process.
+var processMetrics = sync.OnceValue(func() prometheus.Gatherer {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return registry
+})
+
+func readProcess() vitals.Process {
+	families, _ := processMetrics().Gather() // it returns what it could read
+	values := map[string]float64{}
+	for _, f := range families {
+		values[f.GetName()] = f.GetMetric()[0].GetGauge().GetValue()
+	}
+	return vitals.Process{Cores: runtime.NumCPU(), Memory: int64(values["process_resident_memory_bytes"]),
+		Descriptors: int(values["process_open_fds"]), DescriptorsMax: int(min(values["process_max_fds"], math.MaxInt32))}
+}

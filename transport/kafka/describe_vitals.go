@@ -1,0 +1,84 @@
+package kafka
+
+import (
+	"cmp"
+	"encoding/json"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/sdk/vitals"
+)
+
+// Visible reports whether a client may describe a topic or a group.
+type Visible func(kind kmsg.ACLResourceType, name string) bool
+
+// VitalsFunc answers a query whose rights are checked, except for those on the entries of lists. It
+// may block.
+type VitalsFunc func(q vitals.Query, visible Visible) vitals.Reply
+
+// respondWithVitals completes a DescribeCluster, with the reply to its query if it has one.
+func (r *Request) respondWithVitals(c stage.Context, q *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) {
+	var body []byte
+	q.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == vitals.Tag {
+			body = value
+		}
+	})
+	answer := r.conn.opts.Vitals
+	if answer == nil || body == nil {
+		r.Respond(c, resp)
+		return
+	}
+	var query vitals.Query
+	refused := message.InvalidRequest
+	if len(body) <= vitals.QueryBytesMax && json.Unmarshal(body, &query) == nil {
+		refused = r.checkVitals(c, query)
+	}
+	visible := r.visibleResources()
+	r.Offload(c, time.Millisecond, func() any {
+		reply := vitals.Reply{Refused: int16(refused)}
+		if refused == message.OK {
+			reply = answer(query, visible)
+		}
+		encoded, err := json.Marshal(reply)
+		if err != nil || len(encoded) > vitals.ReplyBytesMax {
+			encoded, _ = json.Marshal(vitals.Reply{Refused: int16(message.MessageTooLarge)})
+		}
+		return encoded
+	}, func(c stage.Context, encoded any) {
+		resp.UnknownTags.Set(vitals.Tag, encoded.([]byte))
+		r.Respond(c, resp)
+	})
+}
+
+// checkVitals returns the error for the first right that a query lacks.
+func (r *Request) checkVitals(c stage.Context, q vitals.Query) (refused message.Code) {
+	if q.Report || q.Node || q.ClientsOf != "" {
+		refused = r.checkCluster(c, kmsg.ACLOperationDescribe)
+	}
+	for _, topic := range []string{q.Topic, q.ClientsOf} {
+		if topic != "" {
+			refused = cmp.Or(refused, r.checkTopic(c, kmsg.ACLOperationDescribe, topic))
+		}
+	}
+	if q.Group != "" {
+		refused = cmp.Or(refused, r.checkGroup(c, kmsg.ACLOperationDescribe, q.Group))
+	}
+	return refused
+}
+
+// visibleResources decides by the ACLs that are in force now. Any goroutine may call the result.
+func (r *Request) visibleResources() Visible {
+	policy := r.conn.opts.policy
+	if policy == nil {
+		return func(kmsg.ACLResourceType, string) bool { return true }
+	}
+	img, client := r.Image, r.conn.currentAccess(r.Image).client
+	return func(kind kmsg.ACLResourceType, name string) bool {
+		return policy.Decide(img, client, access.Action{Operation: kmsg.ACLOperationDescribe, Type: kind, Name: name}).Allowed
+	}
+}
