@@ -38,6 +38,10 @@ type listenerTLS struct {
 	// hashes has the hash of each store from which current was made, by its kind.
 	hashes  map[string][sha256.Size]byte
 	current *tls.Config
+	// keySource and trustSource are the files or settings of the stores in use.
+	keySource, trustSource string
+	// authorities are those in current.
+	authorities []*x509.Certificate
 	// skipped has the cause for each entry of the stores that cannot be used.
 	skipped []error
 }
@@ -187,6 +191,7 @@ func (t *listenerTLS) addKey(c *tls.Config, s storeContent, now time.Time) error
 	if len(c.Certificates) == 0 {
 		return fmt.Errorf("%s: %w", s, checkValidity(keys[0].Leaf, now))
 	}
+	t.keySource = cmp.Or(s.file, s.as)
 	return nil
 }
 
@@ -215,6 +220,8 @@ func (t *listenerTLS) addAuthorities(c *tls.Config, s storeContent) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", s, err)
 	}
+	t.trustSource = cmp.Or(s.file, s.as)
+	t.authorities = store.Authorities(x509.ExtKeyUsageClientAuth)
 	return nil
 }
 

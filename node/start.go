@@ -69,6 +69,8 @@ type Node struct {
 	published atomic.Pointer[stage.Real]
 
 	counters *http.Counters
+	// reporter has the vitals and the history; nil before there are counters.
+	reporter *reporter
 	metrics  *prometheus.Registry
 	// gatherers are the sources of /metrics.
 	gatherers http.Gatherers
@@ -179,6 +181,7 @@ func (n *Node) start() error {
 		}
 	}
 	n.serveRegistry()
+	n.reporter.start()
 	n.started.Store(true)
 	if n.http != nil {
 		n.http.Ready(n.readiness)
@@ -312,6 +315,7 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 		return err
 	}
 	n.counters = http.NewCounters(func(key int16) string { return kmsg.NameForKey(key) })
+	n.reporter = newReporter(n)
 	n.registry().MustRegister(n.collectors()...)
 	if l.Bool("http.partition.metrics") {
 		n.gatherers.Add(http.Partitions{Node: n.config.ID, Views: n.stage})
@@ -367,6 +371,8 @@ func (n *Node) listenerOptions(i int, shared kafka.Options) kafka.Options {
 	}
 	o.Static = n.config.Values
 	o.Metrics = n.counters
+	o.Traffic = &n.reporter.traffic
+	o.Vitals = &n.reporter.queries
 	o.Log = n.log
 	o.Audit = n.audit
 	o.Validator = n.validator

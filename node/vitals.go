@@ -34,6 +34,7 @@ type reporter struct {
 	node    *Node
 	started time.Time
 	traffic kafka.Traffic
+	queries kafka.Vitals
 	history *history.History
 	// ports is nil until the node has started.
 	ports atomic.Pointer[[]vitals.Port]
@@ -42,6 +43,7 @@ type reporter struct {
 // newReporter needs the node's stage and counters.
 func newReporter(n *Node) *reporter {
 	r := &reporter{node: n, started: time.Now()}
+	r.queries.Answer = r.answer
 	r.history = history.New(history.Sources{Stage: n.stage, Files: n.files, Counters: n.counters, Traffic: &r.traffic, CPU: processorTime})
 	return r
 }
@@ -52,7 +54,6 @@ func (r *reporter) start() {
 	go r.history.Run(r.node.closed)
 }
 
-// answer is a kafka.VitalsFunc.
 func (r *reporter) answer(q vitals.Query, visible kafka.Visible) (reply vitals.Reply) {
 	r.history.Answer(q, visible, &reply)
 	if q.Report {

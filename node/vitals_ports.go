@@ -23,7 +23,9 @@ func (n *Node) openPorts() (all []vitals.Port) {
 	add := func(kind vitals.PortKind, name, address string, encrypted, login bool) {
 		all = append(all, vitals.Port{Kind: kind, Name: name, Address: address, Local: onlyLocal(address), Encrypted: encrypted, Login: login})
 	}
-	addListener := func(kind vitals.PortKind, l Listener, address string) { add(kind, l.Name, address, l.tls != nil, l.authenticates()) }
+	addListener := func(kind vitals.PortKind, l Listener, address string) {
+		add(kind, l.Name, address, l.tls != nil, l.authenticates())
+	}
 	for i, l := range n.config.Listeners {
 		addListener(vitals.KafkaPort, l, n.listeners[i].Addr().String())
 	}

@@ -218,6 +218,8 @@ func (d *Disk) Receive(c stage.Context) {
 	case *message.AwaitFailure: // answered by failedDisk, which replaces this actor after a failure
 	case *message.CloseDisk:
 		d.shutDown(c)
+	case *message.DescribeSync:
+		d.describeSync(c)
 	case *publishStats:
 		d.publish(c)
 	case *message.DirtyReport:

@@ -115,3 +115,12 @@ func (d *Disk) publish(c stage.Context) {
 	}
 	c.Publish(&s)
 }
+
+// describeSync reports for how long the round has run. Stats count a round only when it has ended.
+func (d *Disk) describeSync(c stage.Context) {
+	answer := &message.SyncDescribed{}
+	if d.round.running {
+		answer.Running = c.Now().Sub(d.round.began)
+	}
+	c.Answer(c.Caller(), answer)
+}

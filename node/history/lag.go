@@ -61,7 +61,9 @@ func newLagMeter(s *Sources) *lagMeter {
 }
 
 // pause returns the time until the next measurement.
-func (m *lagMeter) pause() time.Duration { return min(step*time.Duration(1+m.work/workPerStep), pauseMax) }
+func (m *lagMeter) pause() time.Duration {
+	return min(step*time.Duration(1+m.work/workPerStep), pauseMax)
+}
 
 func (m *lagMeter) measure(now time.Time) (all []measuredGroup) {
 	m.work = 0

@@ -60,7 +60,9 @@ func (m *trafficMeter) survey(img *image.Image) {
 		m.streams = map[message.TopicID]*streamGrowth{}
 	}
 	// A connection may have counted for a topic that is newer than img.
-	deleted := func(id message.TopicID) bool { return img.TopicByID(id) == nil && m.sources.image().TopicByID(id) == nil }
+	deleted := func(id message.TopicID) bool {
+		return img.TopicByID(id) == nil && m.sources.image().TopicByID(id) == nil
+	}
 	m.sources.Traffic.Forget(deleted)
 	maps.DeleteFunc(m.totals, func(id message.TopicID, _ kafka.TrafficTotals) bool { return deleted(id) })
 	maps.DeleteFunc(m.streams, func(id message.TopicID, _ *streamGrowth) bool { return deleted(id) })

@@ -69,6 +69,8 @@ type connection struct {
 	// fetchState is what one fetch leaves to the next.
 	fetchState  fetchState
 	schemaSyncs validation.Syncs
+	// topicUses are the topics that the client has written or fetched.
+	topicUses map[topicUse]notedUse
 }
 
 // pendingAsk is the handler of an answer that has not arrived, and the index it asked with.

@@ -38,7 +38,7 @@ func onDescribeCluster(c stage.Context, r *Request, q *kmsg.DescribeClusterReque
 			resp.UnknownTags.Set(tag, r.Image.Levels().Encode())
 		}
 	})
-	r.Respond(c, resp)
+	r.respondWithVitals(c, q, resp)
 }
 
 // mismatchedEndpointType is MISMATCHED_ENDPOINT_TYPE (KIP-919).

@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"encoding/json"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,9 +17,21 @@ import (
 // Visible reports whether a client may describe a topic or a group.
 type Visible func(kind kmsg.ACLResourceType, name string) bool
 
-// VitalsFunc answers a query whose rights are checked, except for those on the entries of lists. It
-// may block.
-type VitalsFunc func(q vitals.Query, visible Visible) vitals.Reply
+// Vitals answers the queries of all connections of a node.
+type Vitals struct {
+	// Answer gets a query whose rights are checked, except for those on the entries of lists. It may
+	// block.
+	Answer func(q vitals.Query, visible Visible) vitals.Reply
+
+	// running counts the queries that are offloaded.
+	running atomic.Int32
+}
+
+const (
+	// vitalsRunningMax leaves the goroutines for offloaded work to the disk, however many clients ask.
+	vitalsRunningMax = 2
+	vitalsBackoff    = 10 * time.Millisecond
+)
 
 // respondWithVitals completes a DescribeCluster, with the reply to its query if it has one.
 func (r *Request) respondWithVitals(c stage.Context, q *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) {
@@ -28,8 +41,7 @@ func (r *Request) respondWithVitals(c stage.Context, q *kmsg.DescribeClusterRequ
 			body = value
 		}
 	})
-	answer := r.conn.opts.Vitals
-	if answer == nil || body == nil {
+	if r.conn.opts.Vitals == nil || body == nil {
 		r.Respond(c, resp)
 		return
 	}
@@ -38,11 +50,22 @@ func (r *Request) respondWithVitals(c stage.Context, q *kmsg.DescribeClusterRequ
 	if len(body) <= vitals.QueryBytesMax && json.Unmarshal(body, &query) == nil {
 		refused = r.checkVitals(c, query)
 	}
-	visible := r.visibleResources()
+	r.offloadVitals(c, query, refused, resp)
+}
+
+// offloadVitals makes the reply off the actor, once it is the query's turn.
+func (r *Request) offloadVitals(c stage.Context, q vitals.Query, refused message.Code, resp *kmsg.DescribeClusterResponse) {
+	source, visible := r.conn.opts.Vitals, r.visibleResources()
+	if source.running.Add(1) > vitalsRunningMax {
+		source.running.Add(-1)
+		r.After(c, vitalsBackoff, func(c stage.Context) { r.offloadVitals(c, q, refused, resp) })
+		return
+	}
 	r.Offload(c, time.Millisecond, func() any {
+		defer source.running.Add(-1)
 		reply := vitals.Reply{Refused: int16(refused)}
 		if refused == message.OK {
-			reply = answer(query, visible)
+			reply = source.Answer(q, visible)
 		}
 		encoded, err := json.Marshal(reply)
 		if err != nil || len(encoded) > vitals.ReplyBytesMax {

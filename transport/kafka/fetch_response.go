@@ -88,6 +88,7 @@ func (f *fetch) writeTopics(w writer, list []*session.Partition) (named leaders)
 		}
 		w.length(n)
 		for _, p := range list[:n] {
+			f.r.countFetched(p)
 			p.MarkSent()
 			f.writePartition(w, p, &named)
 		}

@@ -32,6 +32,10 @@ type Options struct {
 	Quotas *ClientQuotas
 	// Metrics counts requests and connections. nil: nothing is counted.
 	Metrics Metrics
+	// Traffic counts the records of each topic. nil: they are not counted.
+	Traffic *Traffic
+	// Vitals reports the node's state and history. nil: queries for them are ignored.
+	Vitals *Vitals
 	// Tracer records spans. nil: nothing is traced.
 	Tracer Tracer
 	// Log is the listener's logger, slog.Default by default. Actors use the logger of their stage.

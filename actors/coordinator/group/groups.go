@@ -125,6 +125,8 @@ func (g *Groups) Decide(now time.Time, from Caller, ask any) (out Effects, ok bo
 		g.reply(from, g.deleteGroups(m))
 	case *message.ListGroups:
 		g.reply(from, g.listGroups(m))
+	case *message.ListCommitted:
+		g.reply(from, g.listCommitted())
 	case *message.DescribeGroups:
 		g.reply(from, g.describeGroups(now, m))
 	default:
