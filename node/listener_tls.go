@@ -191,7 +191,7 @@ func (t *listenerTLS) addKey(c *tls.Config, s storeContent, now time.Time) error
 	if len(c.Certificates) == 0 {
 		return fmt.Errorf("%s: %w", s, checkValidity(keys[0].Leaf, now))
 	}
-	t.keySource = cmp.Or(s.file, s.as)
+	t.keySource = cmp.Or(absolutePath(s.file), s.as)
 	return nil
 }
 
@@ -220,7 +220,7 @@ func (t *listenerTLS) addAuthorities(c *tls.Config, s storeContent) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", s, err)
 	}
-	t.trustSource = cmp.Or(s.file, s.as)
+	t.trustSource = cmp.Or(absolutePath(s.file), s.as)
 	t.authorities = store.Authorities(x509.ExtKeyUsageClientAuth)
 	return nil
 }

@@ -92,7 +92,7 @@ func (r *reporter) report(visible kafka.Visible) *vitals.Report {
 
 func (r *reporter) disk(visible kafka.Visible) vitals.Disk {
 	n := r.node
-	d := vitals.Disk{Path: n.config.Data}
+	d := vitals.Disk{Path: absolutePath(n.config.Data)}
 	if size, free, err := n.files.Usage(); err == nil {
 		d.Size = size
 		d.Free = free

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"path/filepath"
 	"slices"
 
 	"github.com/troupe-broker/troupe/sdk/keystore"
@@ -71,9 +72,9 @@ func (t *listenerTLS) certificates(port string) []vitals.Certificate {
 func (c *Credentials) certificates() []vitals.Certificate {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	all := describeChains(clusterPortName, c.files[0], c.current.Certificates)
+	all := describeChains(clusterPortName, absolutePath(c.files[0]), c.current.Certificates)
 	if trusted, err := keystore.Parse(c.content[2], keystore.Passwords{WithoutKeys: true}); err == nil {
-		all = append(all, describeAuthorities(clusterPortName, c.files[2], trusted.Trusted)...)
+		all = append(all, describeAuthorities(clusterPortName, absolutePath(c.files[2]), trusted.Trusted)...)
 	}
 	return all
 }
@@ -105,4 +106,12 @@ func describeCertificate(port, source string, c *x509.Certificate) vitals.Certif
 		subject = cmp.Or(subject, c.DNSNames[0])
 	}
 	return vitals.Certificate{Port: port, Subject: subject, NotBefore: c.NotBefore, NotAfter: c.NotAfter, Source: source}
+}
+
+// absolutePath returns a path that means the same in another directory. An empty one stays empty.
+func absolutePath(path string) string {
+	if absolute, err := filepath.Abs(path); err == nil && path != "" {
+		return absolute
+	}
+	return path
 }
