@@ -15,7 +15,8 @@ func newGroup() *cobra.Command {
 	return commandGroup("group", "List, describe, reset, seek and delete consumer groups, and return their dead letters",
 		`  troupe group describe billing
   troupe group reset billing --topic orders --to 1h --dry-run`,
-		newGroupList(), newGroupDescribe(), newGroupReset(), newGroupSeek(), newGroupRedrive(), newGroupRemoveMember(), newGroupDelete())
+		newGroupList(), newGroupDescribe(), newGroupReset(), newGroupSeek(), newGroupRedrive(), newGroupRemoveMember(),
+		newGroupDeleteOffsets(), newGroupDelete())
 }
 
 // groupRow is a group in a list.

@@ -19,7 +19,7 @@ import (
 func newTopic() *cobra.Command {
 	return commandGroup("topic", "Create, list, describe, alter and delete topics", `  troupe topic create orders --partitions 12
   troupe topic describe orders --json`,
-		newTopicCreate(), newTopicList(), newTopicDescribe(), newTopicAlter(), newTopicDelete())
+		newTopicCreate(), newTopicList(), newTopicDescribe(), newTopicAlter(), newTopicDeleteRecords(), newTopicDelete())
 }
 
 func newTopicCreate() *cobra.Command {

@@ -95,6 +95,12 @@ func (c *Client) ResetGroup(ctx context.Context, group string, targets ...ResetT
 	if err != nil {
 		return nil, err
 	}
+	return resets, c.CommitResets(ctx, group, resets)
+}
+
+// CommitResets commits exactly the offsets from [Client.PlanReset], and sets the error of each. It
+// returns the first of them.
+func (c *Client) CommitResets(ctx context.Context, group string, resets []Reset) error {
 	commit := kadm.Offsets{}
 	for _, r := range resets {
 		commit.Add(kadm.Offset{Topic: r.Topic, Partition: r.Partition, At: r.To, LeaderEpoch: -1})
@@ -109,7 +115,7 @@ func (c *Client) ResetGroup(ctx context.Context, group string, targets ...ResetT
 		}
 		first = cmp.Or(first, r.Err)
 	}
-	return resets, cmp.Or(first, err)
+	return cmp.Or(first, err)
 }
 
 // validateReset returns an error if a group cannot be reset: its members would overwrite the

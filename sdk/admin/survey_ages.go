@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"encoding/binary"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -43,7 +42,8 @@ func (s *Survey) MeasureAges(ctx context.Context, groups ...*Group) {
 	s.eachNode(func(node int32) {
 		for left, size := unread[node], int32(agePartitionBytes); len(left) > 0 && ctx.Err() == nil; {
 			var wasCut bool
-			if left, wasCut = s.fetchTimes(ctx, node, left, size, times); wasCut {
+			left, wasCut = s.fetchTimes(ctx, node, left, size, times)
+			if wasCut {
 				size = min(16*size, ageFetchBytes)
 			}
 		}
@@ -92,14 +92,15 @@ func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, siz
 			if p.ErrorCode != 0 || at.log == nil {
 				continue
 			}
-			var isKnown bool
-			if times[at], isKnown = firstTime(p, at.offset); !isKnown && at != places[0] {
+			first, isKnown := firstTime(p, at.offset)
+			times[at] = first
+			if !isKnown && at != places[0] {
 				left = append(left, at)
 				wasCut = true
 			}
 		}
 	}
-	return slices.Clip(left), wasCut
+	return left, wasCut
 }
 
 // Further parts of the header of a record batch.

@@ -212,6 +212,9 @@ func (s *Survey) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, er
 	return s.from.Request(ctx, q)
 }
 
+// Source returns the node that [Survey.Request] asks, without a limit of time.
+func (s *Survey) Source() kmsg.Requestor { return s.from }
+
 // Node returns the way to a node for further requests. Each takes two seconds at most, and fails at
 // once if the node is silent.
 func (s *Survey) Node(id int32) kmsg.Requestor { return surveyedNode{s, id} }
