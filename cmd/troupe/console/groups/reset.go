@@ -1,0 +1,145 @@
+package groups
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+func resetForm(r *web.Request) (*web.Page, error) {
+	g, err := loadForChange(r, kmsg.ACLOperationRead)
+	if err != nil {
+		return nil, err
+	}
+	page := &web.Page{Title: "Reset offsets", Lead: "Choose where the group continues. The next page shows each offset before it is committed.",
+		Parents: []web.Link{{Text: "Groups", URL: web.URL("groups")}, {Text: g.title(), URL: web.GroupURL(g.Name)}},
+		Scripts: []string{"groups-reset.js"}}
+	if reason := g.stillRunning(); reason != "" && r.HTTP.Method != http.MethodPost {
+		page.Add(web.Notice{Tone: web.Warning, Title: "Members would overwrite the offsets", Text: reason})
+	}
+	topics := web.Options(g.Topics()...)
+	if len(topics) > 1 {
+		topics = append(topics, web.Option{Label: "All its topics"})
+	}
+	topic := web.Field{Name: "topic", Label: "Topic", Kind: web.Choice, Options: topics, Short: true}
+	page.Add(&web.Form{Submit: "Preview", Cancel: web.GroupURL(g.Name), Fields: []web.Field{topic,
+		{Name: "partitions", Label: "Partitions", Short: true, Example: "all", Hint: "Such as 0, 3-5."},
+		{Name: "to", Label: "Continue at", Kind: web.Choice, Options: []web.Option{{Value: "start", Label: "The oldest record"},
+			{Value: "end", Label: "The end: skip all unread records"}, {Value: "time", Label: "A time"}, {Value: "offset", Label: "An offset"},
+			{Value: "shift", Label: "Some records before or after the committed offset"}}},
+		{Name: "time", Label: "Time", Short: true, Example: "2026-11-20 14:30", Hint: "Or how long ago, such as 2h or 1d."},
+		{Name: "zone", Label: "Time zone", Short: true, Example: "UTC", Hint: "Such as UTC, +02:00 or Europe/Paris."},
+		{Name: "offset", Label: "Offset"},
+		{Name: "shift", Label: "Records", Example: "-100", Hint: "A negative number reads again, and a positive one skips."},
+	}})
+	return page, nil
+}
+
+// targets returns what the form asks for.
+func (g group) targets(r *web.Request, to admin.Position) (targets []admin.ResetTarget, ids topicIDs, err error) {
+	topics := g.Topics()
+	if name := r.Value("topic"); name != "" {
+		topics = []string{name}
+	}
+	if len(topics) == 0 {
+		return nil, nil, web.Invalid("%s has no offsets to reset.", g.title())
+	}
+	ids = topicIDs{}
+	for _, name := range topics {
+		t := g.survey.Topic(name)
+		if t == nil {
+			return nil, nil, web.Errorf(http.StatusNotFound, "There is no topic %s, or you may not see it.", name)
+		}
+		partitions, err := parsePartitions(r.Typed("partitions"), t)
+		if err != nil {
+			return nil, nil, err
+		}
+		ids[name] = t.ID
+		targets = append(targets, admin.ResetTarget{Topic: name, Partitions: partitions, To: to})
+	}
+	return targets, ids, nil
+}
+
+func planReset(r *web.Request) (*web.Change, error) {
+	g, err := loadForChange(r, kmsg.ACLOperationRead)
+	if err != nil {
+		return nil, err
+	}
+	if reason := g.stillRunning(); reason != "" {
+		return nil, web.Errorf(http.StatusConflict, "%s", reason)
+	}
+	to, where, err := typedPosition(r)
+	if err != nil {
+		return nil, err
+	}
+	targets, ids, err := g.targets(r, to)
+	if err != nil {
+		return nil, err
+	}
+	name := g.Name
+	resets, err := r.Admin().PlanReset(r.Context(), name, targets...)
+	if errors.Is(err, admin.ErrNoCommittedOffset) {
+		return nil, web.Invalid("%v. Leave that partition out, or choose another place.", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	args := []string{name}
+	for _, reset := range resets {
+		args = append(args, fmt.Sprintf("%s/%d=%d", reset.Topic, reset.Partition, reset.To))
+	}
+	return &web.Change{Question: "Reset " + g.title() + " to " + where + "?", Lead: consequences(resets),
+		Preview: []web.Block{resetTable(r, resets)}, Commands: []text.Command{r.Command("group seek", args)},
+		Button: "Reset offsets", Destroys: true, Back: web.GroupURL(name), Do: func(r *web.Request) (web.Done, error) {
+			if err := ids.check(r); err != nil {
+				return web.Done{}, err
+			}
+			err := r.Admin().CommitResets(r.Context(), name, resets)
+			if errors.Is(err, admin.ErrGroupHasMembers) {
+				err = web.Errorf(http.StatusConflict, "A member has joined the group since the question. Stop it, and begin again.")
+			}
+			return web.Done{Message: "The offsets are reset.", URL: web.GroupURL(name)}, err
+		}}, nil
+}
+
+// consequences returns how many records a reset repeats and skips.
+func consequences(resets []admin.Reset) string {
+	var again, skipped int64
+	for _, r := range resets {
+		if r.Committed != nil {
+			again += max(*r.Committed-r.To, 0)
+			skipped += max(r.To-*r.Committed, 0)
+		}
+	}
+	lead := fmt.Sprintf("The group will read %s again, and skip %s.", text.Plural(again, "record"), text.Count(skipped))
+	if again > 0 && slices.ContainsFunc(resets, func(r admin.Reset) bool { return r.Streams }) {
+		lead += " It is a stream application: its stores keep their rows, so these count twice. 'troupe streams reset' empties them."
+	}
+	return lead
+}
+
+func resetTable(r *web.Request, resets []admin.Reset) *web.Table {
+	return web.NewTable(r, "partitions", resets, []web.Column[admin.Reset]{
+		{Title: "Partition", Cell: func(r admin.Reset) web.Cell { return web.Name(fmt.Sprintf("%s/%d", r.Topic, r.Partition), "") }},
+		{Title: "Now", Numeric: true, Cell: func(r admin.Reset) web.Cell { return countOrNone(r.Committed) }},
+		{Title: "Then", Numeric: true, Cell: func(r admin.Reset) web.Cell { return web.Count(r.To) }},
+		{Title: "Effect", Minor: true, Cell: func(r admin.Reset) web.Cell {
+			switch {
+			case r.Committed == nil:
+				return web.Muted("its first offset")
+			case r.To < *r.Committed:
+				return web.Badge("reads "+text.Count(*r.Committed-r.To)+" again", web.Info)
+			case r.To > *r.Committed:
+				return web.Badge("skips "+text.Count(r.To-*r.Committed), web.Warning)
+			}
+			return web.Muted("none")
+		}},
+	}...)
+}

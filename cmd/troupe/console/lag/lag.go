@@ -1,0 +1,184 @@
+// Package lag has what the pages of topics and of groups both show: the state and the lag of a
+// group, and what a survey could not load.
+package lag
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/troupe-broker/troupe/cmd/troupe/console/history"
+	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+const (
+	// Refresh is how often the pages load again.
+	Refresh = 5 * time.Second
+	// sideTimeout is how long a page waits for a part that it can do without.
+	sideTimeout = 2500 * time.Millisecond
+	// ageTimeout is how long a page looks for first unread records.
+	ageTimeout = time.Second
+)
+
+// Begin loads a part of a page beside the others. The result waits for it.
+func Begin[T any](r *web.Request, load func(context.Context) (T, error)) func() (T, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), sideTimeout)
+	result := sync.OnceValues(func() (T, error) {
+		defer cancel()
+		return load(ctx)
+	})
+	go func() {
+		defer func() { _ = recover() }() // the page's own call panics again, where the server recovers
+		_, _ = result()
+	}()
+	return result
+}
+
+// Problems returns a notice for what a survey lacks.
+func Problems(s *admin.Survey) (blocks []web.Block) {
+	for _, node := range s.SilentNodes() {
+		blocks = append(blocks, web.Notice{Tone: web.Warning, Title: fmt.Sprintf("Node %d does not answer", node),
+			Text: "The offsets of its partitions and the groups that it coordinates are missing here.", Detail: s.Silent[node].Error(),
+			Links: []web.Link{{Text: fmt.Sprint("Node ", node), URL: web.NodeURL(node)}}})
+	}
+	if len(blocks) == 0 && s.GroupsErr != nil {
+		blocks = append(blocks, web.Problem("Some groups are missing", s.GroupsErr))
+	}
+	return blocks
+}
+
+// ByTopic returns a copy of a group for each of its topics, with the partitions and the lag there.
+func ByTopic(g *admin.Group) (parts []*admin.Group) {
+	for rest := g.Partitions; len(rest) > 0; {
+		part, n := *g, 0
+		part.Lag = 0
+		part.LagSeconds = 0
+		for ; n < len(rest) && rest[n].Topic == rest[0].Topic; n++ {
+			if p := &rest[n]; p.Lag != nil {
+				part.Lag += *p.Lag
+			}
+			if p := &rest[n]; p.LagSeconds != nil {
+				part.LagSeconds = max(part.LagSeconds, *p.LagSeconds)
+			}
+		}
+		part.Partitions = rest[:n]
+		rest = rest[n:]
+		parts = append(parts, &part)
+	}
+	return parts
+}
+
+// Measure sets the lags in time of groups, as far as that is possible in a second.
+func Measure(r *web.Request, s *admin.Survey, groups ...*admin.Group) {
+	ctx, cancel := context.WithTimeout(r.Context(), ageTimeout)
+	defer cancel()
+	s.MeasureAges(ctx, groups...)
+}
+
+// Shown returns the rows on a table's page.
+func Shown[T any](t *web.Table, rows []T) (shown []T) {
+	for _, i := range t.Shown() {
+		shown = append(shown, rows[i])
+	}
+	return shown
+}
+
+// State returns the badge for a group's state.
+func State(g *admin.Group) web.Cell {
+	switch g.State {
+	case "Stable":
+		return web.Badge("Stable", web.Good)
+	case "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling":
+		c := web.Badge("Rebalancing", web.Warning)
+		c.Hint = g.State
+		return c
+	case "":
+		return web.None()
+	}
+	return web.Badge(g.State, web.Neutral)
+}
+
+// Records returns a group's lag in records. It is a lower bound if the end of a partition is
+// unknown.
+func Records(g *admin.Group) web.Cell {
+	if !slices.ContainsFunc(g.Partitions, func(p admin.PartitionLag) bool { return p.Lag != nil }) {
+		return web.None()
+	}
+	return AtLeast(web.Count(g.Lag), slices.ContainsFunc(g.Partitions, func(p admin.PartitionLag) bool { return p.Err != nil }))
+}
+
+// Age returns the age of a group's oldest unread record, after [Measure].
+func Age(g *admin.Group) web.Cell {
+	isPartial := slices.ContainsFunc(g.Partitions, func(p admin.PartitionLag) bool {
+		return p.Err != nil || p.Lag != nil && *p.Lag > 0 && p.LagSeconds == nil
+	})
+	if g.LagSeconds == 0 && (isPartial || Records(g).Text == web.None().Text) {
+		return web.None()
+	}
+	return AtLeast(Seconds(g.LagSeconds), isPartial)
+}
+
+// Seconds returns a cell with a lag in time.
+func Seconds(seconds float64) web.Cell {
+	return web.Measure(math.Round(seconds*1000)/1000, history.Seconds(seconds))
+}
+
+// AtLeast marks a sum from which parts are missing.
+func AtLeast(c web.Cell, isPartial bool) web.Cell {
+	if isPartial {
+		c.Text = "≥ " + c.Text
+	}
+	return c
+}
+
+// Trend returns whether a group's lag grows or shrinks. trends may be nil.
+func Trend(trends *admin.Trends, g *admin.Group) web.Cell {
+	// Smaller changes in a second are noise, and so are shorter pauses between commits.
+	const growthMin, stalledSecondsMin = 0.5, 30
+	if trends == nil {
+		return web.None()
+	}
+	t, known := trends.Groups[g.Name]
+	switch {
+	case !known:
+		return web.None()
+	case g.Lag == 0:
+		return web.Measure(0, "caught up").In(web.Neutral)
+	case t.StalledSeconds >= stalledSecondsMin && len(g.Members) > 0:
+		return web.Measure(t.Growth, "stalled for "+history.Seconds(math.Round(t.StalledSeconds))).In(web.Bad)
+	case t.Growth >= growthMin:
+		return web.Measure(t.Growth, "↑ "+text.Rounded(t.Growth)+"/s").In(web.Warning)
+	case t.Growth <= -growthMin:
+		return web.Measure(t.Growth, "↓ "+text.Rounded(-t.Growth)+"/s").In(web.Good)
+	}
+	return web.Measure(0, "steady").In(web.Neutral)
+}
+
+// Partitions returns sorted numbers in short: "0–3, 7".
+func Partitions(numbers []int32) string {
+	var out []byte
+	for i := 0; i < len(numbers); i++ {
+		if i > 0 {
+			out = append(out, ", "...)
+		}
+		out = fmt.Append(out, numbers[i])
+		first := i
+		for i+1 < len(numbers) && numbers[i+1] == numbers[i]+1 {
+			i++
+		}
+		if i > first {
+			out = fmt.Appendf(out, "–%d", numbers[i])
+		}
+	}
+	return string(out)
+}
+
+// Stat returns a number at the top of a page with the text of a cell.
+func Stat(label string, c web.Cell, note string) web.Stat {
+	return web.Stat{Label: label, Value: c.Text, Tone: c.Tone, Note: note}
+}

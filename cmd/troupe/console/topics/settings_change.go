@@ -1,0 +1,139 @@
+package topics
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// loadSetting loads the topic and the setting of the address.
+func loadSetting(r *web.Request) (topic, setting, error) {
+	t, err := loadForChange(r, kmsg.ACLOperationAlterConfigs, admin.SurveyOptions{})
+	if err != nil {
+		return t, setting{}, err
+	}
+	all, err := loadSettings(r.Context(), t.survey, t.Name)
+	if i := slices.IndexFunc(all, func(s setting) bool { return s.name == r.Value("setting") }); i >= 0 {
+		return t, all[i], nil
+	}
+	return t, setting{}, cmp.Or(err, web.Errorf(http.StatusNotFound, "Topics have no setting %s.", r.Value("setting")))
+}
+
+func settingForm(r *web.Request) (*web.Page, error) {
+	t, s, err := loadSetting(r)
+	if err != nil {
+		return nil, err
+	}
+	field := web.Field{Name: "value", Label: "Value", Value: s.value}
+	switch unitOf(s.name) {
+	case "ms":
+		field.Hint = "Now " + inUnits(s.name, s.value) + ". Milliseconds, or a duration such as 7d or 12h."
+	case "bytes":
+		field.Hint = "Now " + inUnits(s.name, s.value) + ". Bytes, or a size such as 1 GiB."
+	}
+	return t.formPage("Change "+s.name, s.meaning, &web.Form{Fields: []web.Field{field}, Cancel: t.url("topic-settings")}), nil
+}
+
+func planSetting(r *web.Request) (*web.Change, error) {
+	t, s, err := loadSetting(r)
+	if err != nil {
+		return nil, err
+	}
+	value, err := fromUnits(s.name, r.Typed("value"))
+	if err != nil {
+		return nil, err
+	}
+	return t.settingChange(r, s, &value, &web.Change{Question: "Change " + s.name + " of " + t.Name + "?", Button: "Change setting",
+		Commands: []text.Command{r.Command("config set topic", []string{t.Name, s.name + "=" + value})}})
+}
+
+func planSettingReset(r *web.Request) (*web.Change, error) {
+	t, s, err := loadSetting(r)
+	if err != nil {
+		return nil, err
+	}
+	return t.settingChange(r, s, nil, &web.Change{Question: "Reset " + s.name + " of " + t.Name + "?", Button: "Reset setting",
+		Commands: []text.Command{r.Command("config unset topic", []string{t.Name, s.name})}})
+}
+
+// settingChange completes a change. value is nil for a reset.
+func (t topic) settingChange(r *web.Request, s setting, value *string, c *web.Change) (*web.Change, error) {
+	if err := t.alterSetting(r.Context(), s.name, value, true); err != nil {
+		return nil, err
+	}
+	after := s.inherited
+	if value != nil {
+		after = *value
+	}
+	shown := valueCell(s.name, after)
+	if value == nil && after == "" {
+		shown = web.Muted("the cluster's value")
+	}
+	c.Lead, c.Destroys = consequence(s, after)
+	c.Preview = []web.Block{web.Facts{Items: []web.Fact{{Label: "Now", Value: valueCell(s.name, s.value)}, {Label: "Then", Value: shown}}}}
+	c.Back = t.url("topic-settings")
+	c.Do = t.onSameTopic(func(r *web.Request, t topic) (web.Done, error) {
+		if err := t.alterSetting(r.Context(), s.name, value, false); err != nil {
+			return web.Done{}, err
+		}
+		awaitNodes(r, t.survey, func(ctx context.Context, node kmsg.Requestor) bool {
+			all, err := loadSettings(ctx, node, t.Name)
+			return err != nil || slices.ContainsFunc(all, func(now setting) bool {
+				return now.name == s.name && now.isOwn() == (value != nil) && (value == nil || now.value == after || now.value != s.value)
+			})
+		})
+		return web.Done{Message: s.name + " is changed.", URL: t.url("topic-settings")}, nil
+	})
+	return c, nil
+}
+
+// consequence returns what a new value does to the records that exist. after is empty if it is
+// unknown.
+func consequence(s setting, after string) (lead string, destroys bool) {
+	old, _ := strconv.ParseInt(s.value, 10, 64)
+	limit, _ := strconv.ParseInt(after, 10, 64)
+	isLower := limit >= 0 && (old < 0 || limit < old)
+	adds := func(policy string) bool {
+		return !strings.Contains(s.value, policy) && (after == "" || strings.Contains(after, policy))
+	}
+	switch {
+	case strings.HasPrefix(s.name, "retention.") && after == "":
+		return "Records beyond the cluster's limit will be deleted, read or not.", true
+	case s.name == "retention.ms" && isLower:
+		return "Records older than " + inUnits(s.name, after) + " will be deleted, read or not.", true
+	case s.name == "retention.bytes" && isLower:
+		return "The oldest records of a partition with more than " + inUnits(s.name, after) + " will be deleted, read or not.", true
+	case s.name == "cleanup.policy" && adds("delete"):
+		return "Records beyond the topic's retention will be deleted, also the last of a key.", true
+	case s.name == "cleanup.policy" && adds("compact"):
+		return "Only the last record of each key will be kept, and records without a key will be refused.", true
+	case s.name == "min.insync.replicas":
+		return "A partition with fewer replicas in sync refuses writes with acks=all.", false
+	}
+	return "", false
+}
+
+// alterSetting sets a value, or removes the topic's own if it is nil.
+func (t topic) alterSetting(ctx context.Context, name string, value *string, validateOnly bool) error {
+	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: value}
+	if value == nil {
+		change.Op = kmsg.IncrementalAlterConfigOpDelete
+	}
+	q := kmsg.IncrementalAlterConfigsRequest{ValidateOnly: validateOnly, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change}}}}
+	r, err := q.RequestWith(ctx, t.survey.Source())
+	for i := 0; err == nil && i < len(r.Resources); i++ {
+		err = refusal(kerr.ErrorForCode(r.Resources[i].ErrorCode), orEmpty(r.Resources[i].ErrorMessage))
+	}
+	return err
+}

@@ -1,0 +1,114 @@
+package topics
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"net/http"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+func trimForm(r *web.Request) (*web.Page, error) {
+	t, err := loadForChange(r, kmsg.ACLOperationDelete, admin.SurveyOptions{})
+	if err != nil {
+		return nil, err
+	}
+	return t.formPage("Delete records", "Leave both fields empty to empty the topic. The next page shows what would be lost.",
+		&web.Form{Cancel: web.TopicURL(t.Name), Fields: []web.Field{
+			{Name: "partition", Label: "Partition", Short: true, Example: "all"},
+			{Name: "offset", Label: "Before offset", Short: true, Example: "the end", Hint: "The record at this offset stays."},
+		}}), nil
+}
+
+// cut is the part of a partition that is to be deleted.
+type cut struct {
+	partition     int32
+	start, before int64
+}
+
+// typedCuts returns the cuts that the form asks for, without empty ones.
+func (t topic) typedCuts(r *web.Request) (cuts []cut, err error) {
+	only, partitionErr := r.Number("partition", -1, 0, int64(len(t.Logs)-1))
+	offset, offsetErr := r.Number("offset", -1, 0, math.MaxInt64)
+	if err := cmp.Or(partitionErr, offsetErr); err != nil {
+		return nil, err
+	}
+	for i := range t.Logs {
+		switch l := &t.Logs[i]; {
+		case only >= 0 && only != int64(i):
+		case l.Err != nil:
+			return nil, fmt.Errorf("%s: %w", l.Name(), l.Err)
+		case offset > l.End:
+			return nil, web.Invalid("%s ends at offset %s.", l.Name(), text.Count(l.End))
+		case offset < 0 && l.End > l.Start:
+			cuts = append(cuts, cut{int32(i), l.Start, l.End})
+		case offset > l.Start:
+			cuts = append(cuts, cut{int32(i), l.Start, offset})
+		}
+	}
+	if len(cuts) == 0 {
+		return nil, web.Invalid("There are no records to delete there.")
+	}
+	return cuts, nil
+}
+
+func planTrim(r *web.Request) (*web.Change, error) {
+	t, err := loadForChange(r, kmsg.ACLOperationDelete, admin.SurveyOptions{Offsets: true, Groups: true})
+	if err != nil {
+		return nil, err
+	}
+	_ = t.survey.LoadSettings(r.Context(), t.survey.Topics, "cleanup.policy") // the broker checks it too
+	if policy, isKnown := t.Settings["cleanup.policy"]; isKnown && !strings.Contains(policy, "delete") {
+		return nil, web.Errorf(http.StatusConflict, "Records cannot be deleted from %s: its cleanup.policy lacks delete.", t.Name)
+	}
+	cuts, err := t.typedCuts(r)
+	if err != nil {
+		return nil, err
+	}
+	before, count, places := kadm.Offsets{}, int64(0), []string{}
+	for _, c := range cuts {
+		before.AddOffset(t.Name, c.partition, c.before, -1)
+		count += c.before - c.start
+		places = append(places, fmt.Sprintf("%s/%d=%d", t.Name, c.partition, c.before))
+	}
+	table := web.NewTable(r, "partitions", cuts, []web.Column[cut]{
+		{Title: "Partition", Cell: func(c cut) web.Cell { return web.ID(c.partition) }},
+		{Title: "Start now", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.start) }},
+		{Title: "Start then", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.before) }},
+		{Title: "Deleted", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.before - c.start) }},
+	}...)
+	return &web.Change{Question: "Delete " + text.Plural(count, "record") + " of " + t.Name + "?", Preview: []web.Block{table},
+		Lead:     "They are lost for good. Records that arrive meanwhile stay." + t.unreadBefore(before[t.Name]),
+		Commands: []text.Command{r.Command("topic delete-records", places)}, Button: "Delete records", Destroys: true,
+		Back: web.TopicURL(t.Name), Do: t.onSameTopic(func(r *web.Request, t topic) (web.Done, error) {
+			deleted, err := r.Kadm().DeleteRecords(r.Context(), before)
+			return web.Done{Message: "The records are deleted.", URL: t.url("partitions")}, cmp.Or(err, deleted.Error())
+		})}, nil
+}
+
+// unreadBefore returns a sentence about the groups that have not read up to the offsets.
+func (t topic) unreadBefore(before map[int32]kadm.Offset) string {
+	var losses []string
+	for _, g := range t.survey.Groups {
+		unread := int64(0)
+		for i := range g.Partitions {
+			if p := &g.Partitions[i]; p.Lag != nil {
+				unread += max(before[p.Partition].At-(*p.End-*p.Lag), 0)
+			}
+		}
+		if unread > 0 {
+			losses = append(losses, fmt.Sprintf("%s (%s)", text.Clip(g.Name, 60), text.Count(unread)))
+		}
+	}
+	if len(losses) == 0 {
+		return ""
+	}
+	return " These groups lose records that they have not read: " + text.List(losses) + "."
+}
