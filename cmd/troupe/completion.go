@@ -81,8 +81,6 @@ func argumentPlaceholder(c *cobra.Command, args []string) string {
 		return ""
 	case words[0] != "NAME" && words[0] != "NAME...":
 		return strings.ToUpper(args[len(args)-1]) // as in "config describe topic NAME"
-	case c.Parent().Name() == "explain":
-		return strings.ToUpper(c.Name())
 	}
 	return strings.ToUpper(c.Parent().Name())
 }

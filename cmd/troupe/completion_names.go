@@ -113,7 +113,7 @@ func listerOf(kind string) func(context.Context, *kadm.Client) []string {
 			groups, _ := c.ListGroups(ctx)
 			return groups.Groups()
 		}
-	case "TRANSACTIONAL-ID", "TRANSACTION", "TXN":
+	case "TRANSACTIONAL-ID", "TXN":
 		return func(ctx context.Context, c *kadm.Client) []string {
 			transactions, _ := c.ListTransactions(ctx, nil, nil)
 			return transactions.TransactionalIDs()

@@ -1,0 +1,162 @@
+package packages
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+)
+
+// engine stands in for a container engine. It runs the image of the Containerfile as its user, in
+// a read-only root, with a volume, and with an address on a bridge.
+type engine struct {
+	t    *testing.T
+	host *sandbox
+	// root has the files of the image, and image the instructions of its last stage.
+	root       string
+	image      map[string]string
+	containers []*container
+	addresses  int
+}
+
+// container keeps its volume and its names over restarts, and gets a new address with each.
+type container struct {
+	*sandbox
+	engine *engine
+	names  []string
+	env    []string
+	volume string
+	number atomic.Int32 // the last part of its address
+	server *exec.Cmd
+}
+
+func newEngine(t *testing.T) *engine {
+	needSandbox(t)
+	e := &engine{t: t, root: t.TempDir(), image: map[string]string{}}
+	file := read(t, deploy+"Containerfile")
+	contains(t, file, "RUN deploy/image-root /troupe /image ", "COPY --from=build /image/ /\n")
+	_, stage, _ := strings.Cut(file, "\nFROM scratch\n")
+	for line := range strings.Lines(stage) {
+		instruction, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
+		e.image[instruction] = rest
+	}
+	// The last COPY gives the volume to the user.
+	contains(t, e.image["COPY"], "--chown="+e.image["USER"], " "+e.list("VOLUME")[0])
+	output(t, exec.Command(deploy+"image-root", executable(t), e.root))
+	// The binary of the tests may not be static.
+	output(t, exec.Command("sh", "-c", `cd "$0" && chmod 755 . && mkdir proc ".$1" && ldd usr/bin/troupe | grep -o '/[^ ]*' |
+		xargs -r cp --parents --target-directory .`, e.root, e.list("VOLUME")[0]))
+	e.host = newSandbox(t, "ip link add name containers type bridge\nip address add 10.0.0.1/24 dev containers\nip link set containers up"+idle)
+	return e
+}
+
+// list returns the JSON array of an instruction.
+func (e *engine) list(instruction string) (words []string) {
+	text := e.image[instruction]
+	must(e.t, json.Unmarshal([]byte(text[max(0, strings.Index(text, "[")):]), &words))
+	return words
+}
+
+// run starts a container with the image's command.
+func (e *engine) run(env []string, names ...string) *container {
+	c := &container{engine: e, names: names, env: env, volume: e.t.TempDir()}
+	output(e.t, exec.Command("chown", e.image["USER"], c.volume))
+	e.containers = append(e.containers, c)
+	c.boot()
+	return c
+}
+
+func (c *container) boot() {
+	e := c.engine
+	e.addresses++
+	c.number.Store(int32(e.addresses + 1))
+	// The volume is the only place to write to.
+	c.sandbox = newSandbox(e.t, `mount --bind -o ro "$1" "$1"; mount -t proc proc "$1/proc"; mount --bind "$2" "$1$3"`+idle,
+		e.root, c.volume, e.list("VOLUME")[0])
+	output(e.t, exec.Command("nsenter", "--target", e.host.pid, "--net", "sh", "-ec",
+		`ip link add "$0" master containers up type veth peer name eth0 netns "$1"`, "veth"+strconv.Itoa(e.addresses), c.pid))
+	c.sh("ip address add " + c.ip() + "/24 dev eth0; ip link set eth0 up")
+	hosts := "127.0.0.1 localhost\n"
+	for _, other := range e.containers {
+		hosts += other.ip() + " " + strings.Join(other.names, " ") + "\n"
+	}
+	must(e.t, os.WriteFile(filepath.Join(e.root, "etc/hosts"), []byte(hosts), 0o644))
+	c.server = c.exec(slices.Concat(e.list("ENTRYPOINT"), e.list("CMD"))...)
+	c.start(c.server)
+}
+
+func (c *container) ip() string { return fmt.Sprint("10.0.0.", c.number.Load()) }
+
+// exec returns a command that runs in the container, with its variables.
+func (c *container) exec(args ...string) *exec.Cmd {
+	e := c.engine
+	user, group, _ := strings.Cut(e.image["USER"], ":")
+	command := c.command(append([]string{"unshare", "--root", e.root, "--wd", e.image["WORKDIR"], "--setuid", user, "--setgid", group}, args...)...)
+	command.Env = append(command.Env, c.env...)
+	return command
+}
+
+func (c *container) troupe(args ...string) *exec.Cmd {
+	return c.exec(append([]string{"troupe"}, args...)...)
+}
+
+// health runs the image's health check.
+func (c *container) health() error {
+	if out, err := c.exec(c.engine.list("HEALTHCHECK")...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", c.names[0], err, out)
+	}
+	return nil
+}
+
+// terminate sends SIGTERM, and expects a clean end.
+func (c *container) terminate() {
+	pid, err := strconv.Atoi(strings.TrimSpace(output(c.t, exec.Command("pgrep", "--parent", strconv.Itoa(c.server.Process.Pid)))))
+	must(c.t, err)
+	must(c.t, syscall.Kill(pid, syscall.SIGTERM))
+	must(c.t, c.server.Wait())
+	c.stop()
+}
+
+// checkCluster writes and reads through each client. It does that again after a restart of one
+// node, and after all were killed.
+func (e *engine) checkCluster(ready func(*container) error, clients ...func(args ...string) *exec.Cmd) {
+	written := ""
+	serves := func() {
+		for _, c := range e.containers {
+			eventually(e.t, func() error { return ready(c) })
+		}
+		for _, client := range clients {
+			record := fmt.Sprintln("record", len(written))
+			produce := client("produce", "orders")
+			produce.Stdin = strings.NewReader(record)
+			output(e.t, produce)
+			written += record
+			if got := output(e.t, client("consume", "orders", "--from", "start", "--until-end")); got != written {
+				e.t.Fatalf("read %q, want %q", got, written)
+			}
+		}
+	}
+	serves()
+	var listed []struct{ Replicas []int }
+	must(e.t, json.Unmarshal([]byte(output(e.t, clients[0]("partition", "list", "orders", "--json"))), &listed))
+	if len(listed) != 1 || len(listed[0].Replicas) != len(e.containers) {
+		e.t.Errorf("the partitions are %v, want a replica on each node", listed)
+	}
+	e.containers[0].terminate()
+	e.containers[0].boot()
+	serves()
+	for _, c := range e.containers {
+		c.stop()
+	}
+	for _, c := range e.containers {
+		c.boot()
+	}
+	serves()
+}

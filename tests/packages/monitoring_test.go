@@ -1,0 +1,141 @@
+package packages
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"gopkg.in/yaml.v3"
+
+	"github.com/troupe-broker/troupe/deploy/monitoring"
+	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/transport/freeport"
+)
+
+// query is an expression, and a text that is filled with the labels of its result.
+type query struct{ Expr, LegendFormat string }
+
+// queries returns those of the dashboard, with values for its variables, and those of the alerts.
+func queries(t *testing.T) (all []query) {
+	var dashboard struct {
+		Panels     []struct{ Targets []query }
+		Templating struct{ List []struct{ Query string } }
+	}
+	variables := strings.NewReplacer("$job", "troupe", "$instance", ".*", "$__rate_interval", "1m")
+	must(t, json.Unmarshal([]byte(variables.Replace(read(t, deploy+"monitoring/dashboard.json"))), &dashboard))
+	for _, p := range dashboard.Panels {
+		all = append(all, p.Targets...)
+	}
+	for _, v := range dashboard.Templating.List {
+		if m := regexp.MustCompile(`^label_values\((.*), (\w+)\)$`).FindStringSubmatch(v.Query); m != nil {
+			all = append(all, query{m[1], "{{" + m[2] + "}}"})
+		}
+	}
+	alerts, err := monitoring.Alerts()
+	must(t, err)
+	for _, a := range alerts {
+		all = append(all, query{Expr: a.Expr})
+	}
+	return all
+}
+
+// servedMetrics returns the lines of a node that has had every kind of client.
+func servedMetrics(t *testing.T) []string {
+	ports, err := freeport.Find(2)
+	must(t, err)
+	certificates := t.TempDir()
+	output(t, broker.Command(t, "cert", "create", "--nodes", "127.0.0.1", "--out", certificates))
+	own := filepath.Join(certificates, "127.0.0.1.pem")
+	b := broker.New(t, t.TempDir(), "--nats", ports[0], "--cluster", ports[1], "--set", "group.initial.rebalance.delay.ms=0",
+		"--set", "cluster.tls.certificate="+own, "--set", "cluster.tls.key="+own, "--set", "cluster.tls.authority="+certificates+"/ca.pem")
+	b.Start()
+	produce := broker.Command(t, "produce", "orders", "-b", b.Addr)
+	produce.Stdin = strings.NewReader("one\ntwo\n")
+	output(t, produce)
+	output(t, broker.Command(t, "consume", "orders", "--group", "billing", "--from", "start", "--count", "1", "-b", b.Addr))
+	conn, err := nats.Connect(ports[0])
+	must(t, err)
+	defer conn.Close()
+	js, err := jetstream.New(conn)
+	must(t, err)
+	stream, err := js.CreateStream(context.Background(), jetstream.StreamConfig{Name: "events"})
+	must(t, err)
+	_, err = stream.CreateConsumer(context.Background(), jetstream.ConsumerConfig{Durable: "audit"})
+	must(t, err)
+
+	var text []byte
+	eventually(t, func() error {
+		response, err := http.Get("http://" + b.HTTP + "/metrics")
+		must(t, err)
+		defer response.Body.Close()
+		text, err = io.ReadAll(response.Body)
+		for _, late := range []string{"troupe_group_lag{", "troupe_nats_consumer_pending_messages{", "troupe_disk_synced_bytes_total{"} {
+			if !strings.Contains(string(text), late) {
+				return fmt.Errorf("the node does not serve %s", late)
+			}
+		}
+		return err
+	})
+	return strings.Split(string(text), "\n")
+}
+
+// TestQueriesUseServedMetrics checks the metrics, the labels and the values of labels.
+func TestQueriesUseServedMetrics(t *testing.T) {
+	t.Parallel()
+	served := servedMetrics(t)
+	metric := regexp.MustCompile(`\b((?:troupe|process|go)_\w+)(?:\{([^}]*)\})?`)
+	labels := regexp.MustCompile(`\b(?:by|on) \(([^)]*)\)|\{\{(\w+)\}\}`)
+	ofPrometheus := regexp.MustCompile(`^$|^(job|instance)\b`)
+	for _, q := range queries(t) {
+		var wanted []string
+		for _, m := range labels.FindAllStringSubmatch(q.Expr+q.LegendFormat, -1) {
+			wanted = append(wanted, strings.Split(m[1]+m[2], ", ")...)
+		}
+		for _, m := range metric.FindAllStringSubmatch(q.Expr, -1) {
+			parts := slices.DeleteFunc(append(strings.Split(m[2], ", "), wanted...), ofPrometheus.MatchString)
+			fits := func(line string) bool {
+				rest, named := strings.CutPrefix(line, m[1])
+				return named && strings.IndexAny(rest, "{ ") == 0 && !slices.ContainsFunc(parts, func(part string) bool {
+					return !regexp.MustCompile(`[{,]` + regexp.QuoteMeta(part) + `[=,}]`).MatchString(rest)
+				})
+			}
+			if !slices.ContainsFunc(served, fits) {
+				t.Errorf("%s: the node serves no %s with %v", q.Expr, m[1], parts)
+			}
+		}
+	}
+}
+
+func TestQueriesParse(t *testing.T) {
+	t.Parallel()
+	var rules []map[string]string
+	for i, q := range queries(t) {
+		rules = append(rules, map[string]string{"record": fmt.Sprint("query", i), "expr": q.Expr})
+	}
+	text, err := yaml.Marshal(map[string]any{"groups": []any{map[string]any{"name": "all", "rules": rules}}})
+	must(t, err)
+	file := filepath.Join(t.TempDir(), "rules.yaml")
+	must(t, os.WriteFile(file, text, 0o600))
+	output(t, exec.Command(tool(t, "promtool"), "check", "rules", file, deploy+"monitoring/alerts.yaml"))
+}
+
+func TestAlertsFire(t *testing.T) {
+	t.Parallel()
+	output(t, exec.Command(tool(t, "promtool"), "test", "rules", "testdata/alerts.yaml"))
+	alerts, err := monitoring.Alerts()
+	must(t, err)
+	for _, a := range alerts {
+		contains(t, read(t, "testdata/alerts.yaml"), `alertname="`+a.Name+`"`)
+	}
+}

@@ -1,0 +1,76 @@
+# For "promtool test rules". Each fault is in one cluster. The other cluster is near the same limits, and has no alert.
+rule_files: [../../../deploy/monitoring/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="troupe-good",instance="good"}', values: 1x90}
+      - {series: 'up{job="troupe-bad",instance="bad"}', values: 0x90}
+      - {series: 'troupe_ready{job="troupe-good",instance="good"}', values: 1x85 0 0 0 1 1}
+      - {series: 'troupe_ready{job="troupe-bad",instance="bad"}', values: 0x90}
+      - {series: 'troupe_active_controller{job="troupe-good",instance="good"}', values: 1x90}
+      - {series: 'troupe_active_controller{job="troupe-bad",instance="bad"}', values: 0x90}
+      - {series: 'troupe_leaderless_partitions{job="troupe-good",instance="good"}', values: 0x90}
+      - {series: 'troupe_leaderless_partitions{job="troupe-bad",instance="bad"}', values: 2x90}
+      - {series: 'troupe_under_min_isr_partitions{job="troupe-good",instance="good"}', values: 0x90}
+      - {series: 'troupe_under_min_isr_partitions{job="troupe-bad",instance="bad"}', values: 3x90}
+      - {series: 'troupe_under_replicated_partitions{job="troupe-good",instance="good"}', values: 0x84 4x5}
+      - {series: 'troupe_under_replicated_partitions{job="troupe-bad",instance="bad"}', values: 4x90}
+      - {series: 'troupe_disk_full{job="troupe-good",instance="good"}', values: 0x90}
+      - {series: 'troupe_disk_full{job="troupe-bad",instance="bad"}', values: 1x90}
+      - {series: 'troupe_disk_size_bytes{job="troupe-good",instance="good"}', values: 10000x90}
+      - {series: 'troupe_disk_size_bytes{job="troupe-bad",instance="bad"}', values: 10000x90}
+      - {series: 'troupe_disk_free_bytes{job="troupe-good",instance="good"}', values: 1100x90}
+      - {series: 'troupe_disk_free_bytes{job="troupe-bad",instance="bad"}', values: 990-5x90}
+      - {series: 'troupe_disk_sync_seconds_bucket{job="troupe-good",instance="good",le="0.5"}', values: 0+995x90}
+      - {series: 'troupe_disk_sync_seconds_bucket{job="troupe-bad",instance="bad",le="0.5"}', values: 0+900x90}
+      - {series: 'troupe_disk_sync_seconds_bucket{job="troupe-good",instance="good",le="1"}', values: 0+1000x90}
+      - {series: 'troupe_disk_sync_seconds_bucket{job="troupe-bad",instance="bad",le="1"}', values: 0+1000x90}
+      - {series: 'troupe_disk_sync_seconds_bucket{job="troupe-good",instance="good",le="+Inf"}', values: 0+1000x90}
+      - {series: 'troupe_disk_sync_seconds_bucket{job="troupe-bad",instance="bad",le="+Inf"}', values: 0+1000x90}
+      - {series: 'troupe_partition_damaged_ranges{job="troupe-good",instance="good",topic="orders",partition="0"}', values: 0x90}
+      - {series: 'troupe_partition_damaged_ranges{job="troupe-bad",instance="bad",topic="orders",partition="0"}', values: 1x90}
+      - {series: 'troupe_set_aside_records{job="troupe-good",instance="good"}', values: 0x90}
+      - {series: 'troupe_set_aside_records{job="troupe-bad",instance="bad"}', values: 5x90}
+      - {series: 'troupe_compaction_uncleanable_partitions{job="troupe-good",instance="good"}', values: 0x90}
+      - {series: 'troupe_compaction_uncleanable_partitions{job="troupe-bad",instance="bad"}', values: 1x90}
+      - {series: 'process_max_fds{job="troupe-good",instance="good"}', values: 100x90}
+      - {series: 'process_max_fds{job="troupe-bad",instance="bad"}', values: 100x90}
+      - {series: 'process_open_fds{job="troupe-good",instance="good"}', values: 80x90}
+      - {series: 'process_open_fds{job="troupe-bad",instance="bad"}', values: 81x90}
+      - {series: 'troupe_mesh_certificate_expiry_timestamp_seconds{job="troupe-good",instance="good"}', values: 1296000x90}
+      - {series: 'troupe_mesh_certificate_expiry_timestamp_seconds{job="troupe-bad",instance="bad"}', values: 1123200x90}
+      - {series: 'troupe_group_lag{job="troupe-good",instance="good",group="billing",topic="orders"}', values: 10000x90}
+      - {series: 'troupe_group_lag{job="troupe-bad",instance="bad",group="billing",topic="orders"}', values: 10001x90}
+      # Other programs are not Troupe's concern.
+      - {series: 'up{job="other",instance="a"}', values: 0x90}
+      - {series: 'process_max_fds{job="other",instance="b"}', values: 100x90}
+      - {series: 'process_open_fds{job="other",instance="b"}', values: 99x90}
+    promql_expr_test:
+      - expr: sum by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 88m
+        exp_samples:
+          - {labels: '{alertname="TroupeNodeDown",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeNodeNotReady",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeNoController",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeLeaderlessPartitions",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeUnderMinISR",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeUnderReplicated",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeDiskFull",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeDiskNearlyFull",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeDiskFillsUp",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeSlowDisk",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeDamagedLog",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeRecordsSetAside",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeCompactionStuck",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeFileDescriptors",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeCertificateExpires",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeGroupLag",job="troupe-bad"}', value: 1}
+    alert_rule_test:
+      - alertname: TroupeGroupLag
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: troupe-bad, group: billing, topic: orders}
+            exp_annotations:
+              summary: consumers fall behind
+              description: Group billing has not read 10001 records of orders. 'troupe explain group' shows why.
