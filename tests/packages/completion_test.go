@@ -96,7 +96,7 @@ func checkShells(t *testing.T, address string) {
 			c := exec.Command(tool(t, shell), "-c", fmt.Sprintf("%s; echo completed (complete -C '%s') end", setup, line))
 			if shell != "fish" {
 				// After the Tab, Ctrl-A moves to the start of the line, so that echo prints it.
-				c = exec.Command(tool(t, "script"), "--quiet", "--command", shell+map[string]string{"bash": " --norc", "zsh": " -f"}[shell], "/dev/null")
+				c = atTerminal(t, map[string]string{"bash": "bash --norc", "zsh": "zsh -f"}[shell])
 				c.Stdin = strings.NewReader(setup + "\n" + line + "\tend\x01echo completed \nexit\n")
 			}
 			c.Env = env
@@ -120,8 +120,12 @@ func TestCompletionEndsWithoutNames(t *testing.T) {
 			t.Errorf("troupe %s<Tab> offers %q", start+flags, got)
 		}
 	}
-	atTerminal := output(t, exec.Command(tool(t, "script"), "--quiet", "--command", executable(t)+" __complete "+start+" --user anna ''", "/dev/null"))
-	if strings.Contains(atTerminal, "password") || !strings.Contains(atTerminal, ":4") {
-		t.Errorf("the completion prints %q at a terminal", atTerminal)
+	printed := output(t, atTerminal(t, executable(t)+" __complete "+start+" --user anna ''"))
+	if strings.Contains(printed, "password") || !strings.Contains(printed, ":4") {
+		t.Errorf("the completion prints %q at a terminal", printed)
 	}
+}
+
+func atTerminal(t *testing.T, line string) *exec.Cmd {
+	return exec.Command(tool(t, "script"), "--quiet", "--command", line, "/dev/null")
 }

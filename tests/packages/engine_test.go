@@ -53,7 +53,7 @@ func newEngine(t *testing.T) *engine {
 	// The binary of the tests may not be static.
 	output(t, exec.Command("sh", "-c", `cd "$0" && chmod 755 . && mkdir proc ".$1" && ldd usr/bin/troupe | grep -o '/[^ ]*' |
 		xargs -r cp --parents --target-directory .`, e.root, e.list("VOLUME")[0]))
-	e.host = newSandbox(t, "ip link add name containers type bridge\nip address add 10.0.0.1/24 dev containers\nip link set containers up"+idle)
+	e.host = newSandbox(t, "ip link add name containers up type bridge; ip address add 10.0.0.1/24 dev containers"+idle)
 	return e
 }
 
@@ -98,7 +98,8 @@ func (c *container) ip() string { return fmt.Sprint("10.0.0.", c.number.Load()) 
 func (c *container) exec(args ...string) *exec.Cmd {
 	e := c.engine
 	user, group, _ := strings.Cut(e.image["USER"], ":")
-	command := c.command(append([]string{"unshare", "--root", e.root, "--wd", e.image["WORKDIR"], "--setuid", user, "--setgid", group}, args...)...)
+	enter := []string{"unshare", "--root", e.root, "--wd", e.image["WORKDIR"], "--setuid", user, "--setgid", group}
+	command := c.command(append(enter, args...)...)
 	command.Env = append(command.Env, c.env...)
 	return command
 }
