@@ -48,7 +48,7 @@ func (e *recordEncoder) prepare(c *cobra.Command, topic string, hasKeys bool) er
 	case e.value.message != "" && e.value.schema == "", e.key.message != "" && e.key.schema == "":
 		return usagef("--message chooses a message of --schema, and --key-message one of --key-schema: name the schema")
 	case e.key.schema != "" && !hasKeys:
-		return usagef("--key-schema needs lines with keys: set --key-separator, and leave out --whole")
+		return usagef("--key-schema needs lines with keys: set --key-separator, and leave out --whole; or set --record-key")
 	case e.value.schema == "-", e.key.schema == "-":
 		return usagef("the standard input is for records: name the schema's file or subject")
 	case !e.isOn() && e.registry.url != "":

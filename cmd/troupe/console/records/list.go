@@ -129,7 +129,7 @@ func queryForm(r *web.Request) web.Block {
 		{Name: "partition", Label: "Partitions", Example: "All", Short: true},
 		{Name: "order", Label: "Order", Kind: web.Choice, Short: true,
 			Options: []web.Option{{Label: "Newest first"}, {Value: "oldest", Label: "Oldest first"}}},
-		{Name: "from", Label: "From", Example: "Offset, time or 15m", Short: true},
+		{Name: "from", Label: "From", Example: "Offset or time", Short: true},
 		web.Hidden("topic", ""), // the name of a topic has no line ends
 	}, More: []web.Field{
 		{Name: "filter", Label: "Filter in CEL", Example: "value.total > 100"},

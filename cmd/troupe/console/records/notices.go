@@ -40,6 +40,10 @@ func (v *selection) omissions() (notices []web.Notice) {
 		notices = append(notices, web.Notice{Tone: web.Warning, Title: "Some batches cannot be read",
 			Text: "The records of " + text.Count(v.UnreadCount) + " of them are missing here.", Detail: strings.Join(slices.Compact(lines), "\n")})
 	}
+	if err := v.filter.TooLarge; err != nil {
+		notices = append(notices, web.Notice{Tone: web.Warning, Title: "Some records were not examined",
+			Text: "A search for a text has no limit of size.", Detail: err.Error()})
+	}
 	if err := v.decoder.Outage(); err != nil {
 		notices = append(notices, web.Notice{Tone: web.Warning, Title: "The schema registry does not answer",
 			Text: "Records with a schema are not decoded, and a search can miss them.", Detail: err.Error()})
@@ -50,7 +54,7 @@ func (v *selection) omissions() (notices []web.Notice) {
 // notices returns all that a list must add to its rows.
 func (v *selection) notices() web.Block {
 	notices := v.omissions()
-	if v.filter.Failures > 0 {
+	if v.filter.Failure != nil {
 		notices = append(notices, web.Notice{Tone: web.Neutral, Detail: text.Clip(v.filter.Failure.Error(), 300),
 			Text: "The filter had no result for some records, which do not match. has(value.name) tests for a field. The first reason:"})
 	}

@@ -40,7 +40,8 @@ func planProduce(r *web.Request) (*web.Change, error) {
 	p := &production{topic: r.Value("topic")}
 	partition, err := r.Number("to", -1, 0, int64(len(described.Leaders)-1))
 	if err != nil {
-		return nil, web.Invalid("The partition is %q: write a number from 0 to %d, or nothing.", text.Clip(r.Typed("to"), 40), len(described.Leaders)-1)
+		return nil, web.Invalid("The partition is %q: write a number from 0 to %d, or nothing.",
+			text.Clip(r.Typed("to"), 40), len(described.Leaders)-1)
 	}
 	p.partition = int32(partition)
 	p.key, err = readPart(r, decode.Key)
@@ -57,7 +58,8 @@ func planProduce(r *web.Request) (*web.Change, error) {
 		return nil, web.Invalid("The record is larger than %s. Use troupe produce.", text.Bytes(web.BodyMax))
 	}
 	change := &web.Change{Question: "Produce a record to " + p.topic + "?", Lead: "Consumers get it at once, and it cannot be taken back.",
-		Preview: []web.Block{p.facts()}, Commands: []text.Command{p.command(r)}, Button: "Produce record", Back: web.RecordsURL(p.topic), Do: p.do}
+		Preview: []web.Block{p.facts()}, Commands: []text.Command{p.command(r)}, Button: "Produce record",
+		Back: web.RecordsURL(p.topic), Do: p.do}
 	if p.value.stored == nil {
 		change.Question = "Produce a tombstone to " + p.topic + "?"
 		change.Lead = "In a compacted topic it deletes the records with its key."
@@ -163,7 +165,8 @@ func (p *production) do(r *web.Request) (web.Done, error) {
 	case err = <-result:
 	case <-ctx.Done():
 		return web.Done{}, web.Errorf(http.StatusServiceUnavailable,
-			"No broker has acknowledged the record in %s. It may have been written: look before you produce it again.", text.Duration(produceTimeout))
+			"No broker has acknowledged the record in %s. It may have been written: look before you produce it again.",
+			text.Duration(produceTimeout))
 	}
 	switch {
 	case errors.Is(err, kerr.InvalidRecord):

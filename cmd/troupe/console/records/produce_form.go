@@ -28,7 +28,8 @@ const (
 )
 
 func notations(null string) []web.Option {
-	return []web.Option{{Value: asText, Label: "Text"}, {Value: asJSON, Label: "JSON"}, {Value: asSchema, Label: "JSON, by the topic's schema"},
+	return []web.Option{{Value: asText, Label: "Text"}, {Value: asJSON, Label: "JSON"},
+		{Value: asSchema, Label: "JSON, by the topic's schema"},
 		{Value: asHex, Label: "Hex"}, {Value: asBase64, Label: "Base64"}, {Value: asNull, Label: null}}
 }
 
@@ -58,7 +59,8 @@ func (s *section) produceForm(r *web.Request) (*web.Page, error) {
 		{Name: "key-as", Label: "The key is", Kind: web.Choice, Options: notations("Null"), Short: true},
 		{Name: "value-as", Label: "The value is", Kind: web.Choice, Options: notations("Null: a tombstone"), Short: true},
 		{Name: "new-value", Label: "Value", Kind: web.Area},
-		{Name: "headers", Label: "Headers", Kind: web.Area, Example: "source=console", Hint: "One name=value on each line. A name alone is null."},
+		{Name: "headers", Label: "Headers", Kind: web.Area, Example: "source=console",
+			Hint: "One name=value on each line. A name alone is null."},
 		{Name: "headers-as", Label: "The values of headers are", Kind: web.Choice, Short: true,
 			Options: []web.Option{{Value: asText, Label: "Text"}, {Value: asBase64, Label: "Base64"}}},
 		{Name: "to", Label: "Partition", Example: "By the key", Short: true},

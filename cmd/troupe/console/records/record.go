@@ -157,7 +157,8 @@ func (v *selection) newPartView(r *read.Record, part decode.Part) partView {
 	if isCut && size < shownBytesMax {
 		view.Links = []web.Link{{Text: "Show more", URL: v.recordAddress("record", r, "more", "on")}}
 	}
-	view.Links = append(view.Links, web.Link{Text: "Download " + part.String(), URL: v.recordAddress("record-download", r, "part", part.String())})
+	view.Links = append(view.Links, web.Link{Text: "Download " + part.String(),
+		URL: v.recordAddress("record-download", r, "part", part.String())})
 	return view
 }
 

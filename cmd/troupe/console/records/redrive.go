@@ -111,7 +111,8 @@ func (s *section) planRedrive(r *web.Request) (*web.Change, error) {
 			counted, err := s.redrive(r.Context(), r.User, group, options)
 			message := "Returned " + text.Plural(counted.returned, "letter") + ". " + counted.failures()
 			if err != nil && counted.returned > 0 {
-				err = web.Errorf(http.StatusBadGateway, "%sThen the redrive has stopped: %v. Another one continues, and returns no letter twice.", message, err)
+				err = web.Errorf(http.StatusBadGateway,
+					"%sThen the redrive has stopped: %v. Another one continues, and returns no letter twice.", message, err)
 			}
 			return web.Done{Message: message, URL: back}, err
 		}}, nil

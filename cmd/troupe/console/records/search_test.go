@@ -7,8 +7,10 @@ import (
 	"html"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -40,7 +42,8 @@ func TestRecordsAreDecodedAndFound(t *testing.T) {
 	s := newSite(t)
 	s.create("t", 1)
 	avro := s.encode("t-value", sr.Schema{Schema: `"long"`}, "123456")
-	protobuf := s.encode("other", sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax="proto3"; message M { int32 amount = 1; }`}, `{"amount":4711}`)
+	protobuf := s.encode("other", sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax="proto3"; message M { int32 amount = 1; }`},
+		`{"amount":4711}`)
 	packed, err := msgpack.Marshal(map[string]any{"id": uint64(math.MaxUint64)})
 	s.must(err)
 	s.produce(s.kafka, "t",
@@ -99,6 +102,21 @@ func TestAFilterCannotDoHarm(t *testing.T) {
 	}
 }
 
+func TestASearchStopsWhenItsPageIsLeft(t *testing.T) {
+	s := newSite(t)
+	s.create("t", 1)
+	s.produce(s.kafka, "t", values(slices.Repeat([]string{"[" + strings.Repeat("1,", 100) + "1]"}, 50_000)...)...)
+	s.events(web.URL("records-search", "topic", "t", "filter", "value.exists(a, value.exists(b, a != b))"), func(e event) bool {
+		s.expect(string(e.Footer), "Searching: 0 found in", "of 50,000 records")
+		return false
+	})
+	for deadline := time.Now().Add(20 * time.Second); s.running.Load() > 0; time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the search, which takes minutes, goes on")
+		}
+	}
+}
+
 func TestHugeRecordsAndBatchesDoNoHarm(t *testing.T) {
 	s := newSite(t)
 	s.create("t", 1)
@@ -115,6 +133,7 @@ func TestHugeRecordsAndBatchesDoNoHarm(t *testing.T) {
 	s.expectPlaces(l, "0/5 0/4 0/3 0/1 0/0")
 	s.expect(l.text, "offsets 2 to 2: the batch is larger")
 	s.expectPlaces(s.search("t", "text", "needle", "from", "1"), "0/1 0/0")
+	s.expect(s.search("t", "filter", "value == 1", "from", "0").text, "Some records were not examined")
 	for _, offset := range []int64{0, 3, 4, 5} {
 		if page := s.get(web.RecordURL("t", 0, offset)); len(page) > 200_000 || !strings.Contains(page, "Download value") {
 			t.Errorf("the page of offset %d has %d bytes: %.2000s", offset, len(page), page)

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -28,10 +29,12 @@ type site struct {
 	kafka    *kgo.Client
 	admin    *kadm.Client
 	registry *rest.Client
+	// running counts the requests that are being served.
+	running *atomic.Int64
 }
 
 func newSite(t testing.TB, with ...embed.Option) *site {
-	s := &site{TB: t, cluster: embed.Start(t, append(with, embed.Registry())...)}
+	s := &site{TB: t, running: new(atomic.Int64), cluster: embed.Start(t, append(with, embed.Registry())...)}
 	s.kafka = s.newClient()
 	s.admin = kadm.NewClient(s.kafka)
 	var err error
@@ -39,7 +42,11 @@ func newSite(t testing.TB, with ...embed.Option) *site {
 	s.must(err)
 	user := &web.User{Principal: "User:ann", Kafka: s.newClient(), Registry: func() (*rest.Client, error) { return s.registry, nil }}
 	pages := web.NewSite(Section())
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { pages.Serve(w, r, user) }))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.running.Add(1)
+		defer s.running.Add(-1)
+		pages.Serve(w, r, user)
+	}))
 	t.Cleanup(server.Close)
 	s.url = server.URL
 	return s

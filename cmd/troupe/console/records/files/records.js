@@ -49,6 +49,11 @@ class Feed {
   /** @type {EventSource | null} */
   #source = null;
   #isPaused = false;
+  /**
+   * The notices of a search from before this connection. Its events do not know them.
+   * @type {Element[]}
+   */
+  #earlier = [];
   #notices = "";
   #shown = 0;
   #skipped = 0;
@@ -69,6 +74,7 @@ class Feed {
     if (!this.#address || this.#isPaused || (this.#isLive && document.hidden)) {
       this.close();
     } else if (!this.#source) {
+      if (!this.#isLive) this.#earlier = [...document.querySelectorAll("#records-notices > *")];
       this.#source = new EventSource(this.#address);
       this.#source.onmessage = ({ data }) => this.#apply(JSON.parse(data));
       this.#source.onerror = () => {
@@ -113,7 +119,8 @@ class Feed {
     this.#addRows([...parse(event.rows).children], event.skipped ?? 0);
     if (event.notices !== this.#notices) {
       this.#notices = event.notices;
-      document.getElementById("records-notices")?.replaceChildren(...parse(event.notices).children);
+      const added = [...parse(event.notices).children].filter((one) => !this.#earlier.some((old) => old.isEqualNode(one)));
+      document.getElementById("records-notices")?.replaceChildren(...this.#earlier, ...added);
     }
     if (event.footer) this.#replaceFooter(parse(event.footer));
     this.#showState(this.#address ? "Live" : "Stopped", this.#address ? "good" : "bad");

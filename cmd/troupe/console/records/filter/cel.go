@@ -28,7 +28,7 @@ const (
 	nestingMax    = 32
 	costMax       = 1_000_000
 	elementsMax   = 4 << 20
-	timeMax       = time.Second
+	timeMax       = 2 * time.Second
 	// patternMax limits the instructions of a regular expression, and matchStepsMax their number times
 	// the length of the text: a match cannot be interrupted.
 	patternMax    = 1000
@@ -37,6 +37,9 @@ const (
 
 // ErrTooCostly is wrapped by the error for an expression that exceeds a limit for one record.
 var ErrTooCostly = errors.New("the filter needs too much time or memory")
+
+// errTooLarge is wrapped by the failure for a record that might match if it were smaller.
+var errTooLarge = errors.New("too large for the filter")
 
 // expression is a compiled expression. It can reach nothing but its record.
 type expression struct {
@@ -124,7 +127,7 @@ func (e *expression) checkCall(x ast.Expr) error {
 func (e *expression) matches(text, source ref.Val) ref.Val {
 	s, p := string(text.(types.String)), e.patterns[string(source.(types.String))]
 	if len(s)*p.instructions > matchStepsMax || time.Now().After(e.deadline) {
-		return types.NewErr("the text is too long for this regular expression")
+		return types.WrapErr(fmt.Errorf("%w: a text is too long for this regular expression", errTooLarge))
 	}
 	return types.Bool(p.MatchString(s))
 }

@@ -3,8 +3,10 @@ package filter
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
 	"strings"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/decode"
@@ -22,10 +24,9 @@ type Conditions struct {
 
 // Filter applies conditions, for one goroutine.
 type Filter struct {
-	// Failures counts the records for which the expression had no result, and Failure is the first
-	// reason. They do not match.
-	Failures int64
-	Failure  error
+	// Failure is the first reason why the expression had no result for a record, as for a missing
+	// field. TooLarge is the first that lies in a limit. Such records do not match.
+	Failure, TooLarge error
 
 	decoder *decode.Decoder
 	// keys has the forms that the wanted key can have.
@@ -62,11 +63,10 @@ func (f *Filter) Match(r *read.Record) (bool, error) {
 		return true, nil
 	}
 	matches, failure, err := f.expression.evaluate(r)
-	if failure != nil {
-		f.Failures++
-		if f.Failure == nil {
-			f.Failure = failure
-		}
+	if errors.Is(failure, errTooLarge) {
+		f.TooLarge = cmp.Or(f.TooLarge, failure)
+	} else {
+		f.Failure = cmp.Or(f.Failure, failure)
 	}
 	return matches, err
 }

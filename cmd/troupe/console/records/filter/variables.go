@@ -3,6 +3,7 @@ package filter
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"strconv"
 
 	"cel.dev/cel-go/cel"
@@ -86,7 +87,7 @@ func (v *variables) part(part decode.Part, asText bool) any {
 	d := v.decoder.Decode(v.record, part)
 	switch {
 	case len(d.Data) > decode.BytesMax:
-		return types.NewErr("the %s is larger than 1 MiB, the limit for filters", part)
+		return types.WrapErr(fmt.Errorf("%w: a %s has more than 1 MiB", errTooLarge, part))
 	case asText || d.Format == decode.Text:
 		return string(d.Data)
 	case d.Format == decode.Null:
@@ -132,7 +133,7 @@ func withNumbers(value any) any {
 // headersOf returns the last value of each name.
 func headersOf(r *read.Record) any {
 	if r.Headers.Len() > headersMax || len(r.Headers.Raw()) > decode.BytesMax {
-		return types.NewErr("the headers are too large for filters")
+		return types.WrapErr(fmt.Errorf("%w: a record has too many headers, or too long ones", errTooLarge))
 	}
 	headers := map[string]any{}
 	for h := range r.EachHeader {

@@ -196,8 +196,6 @@ func (b *batches) visit(ctx context.Context, batch record.Batch, plain []byte, s
 		if r.Offset >= s.end {
 			return true, nil
 		}
-		b.topic.Records++
-		b.topic.Bytes += int64(r.Size())
 		more, err := s.visit(&r)
 		if err != nil {
 			return false, err

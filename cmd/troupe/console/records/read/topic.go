@@ -38,8 +38,6 @@ type Topic struct {
 	Partitions []*Partition
 	// MayWrite is false if the broker reports that the user may not produce.
 	MayWrite bool
-	// Records and Bytes count what was examined.
-	Records, Bytes int64
 	// Unread has the first batches that could not be read, and UnreadCount counts all.
 	Unread      []Unread
 	UnreadCount int
