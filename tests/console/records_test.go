@@ -128,7 +128,8 @@ func recordsTail(t *testing.T, n *node) {
 	if first := tab.Text(".records-row:first-child"); !strings.Contains(first, "number 1099") {
 		t.Errorf("the first row is %q", first)
 	}
-	tab.Call(nil, `() => { for (const row of [...document.querySelectorAll(".records-row")].slice(5, 95)) row.remove() }`) // axe is slow
+	// An audit of many rows is slow.
+	tab.Call(nil, `() => { for (const row of [...document.querySelectorAll(".records-row")].slice(5, 95)) row.remove() }`)
 	tab.Audit("records-tail")
 }
 

@@ -112,7 +112,8 @@ func (e *exporter) shortfalls(lost int64, err error) (reasons []string) {
 
 // send writes the piece, and before the first one the head of the response.
 func (e *exporter) send() error {
-	_ = http.NewResponseController(e.w).SetWriteDeadline(time.Now().Add(writeTimeout)) // not every writer has one
+	// Not every writer has a deadline.
+	_ = http.NewResponseController(e.w).SetWriteDeadline(time.Now().Add(writeTimeout))
 	if e.w.Header().Get("Content-Disposition") == "" {
 		if e.table != nil {
 			web.BeginCSV(e.w, e.Topic.Topic)

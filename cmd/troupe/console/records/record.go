@@ -209,7 +209,8 @@ func (s *section) download(w http.ResponseWriter, r *web.Request) error {
 	}
 	web.Attach(w, "application/octet-stream", fmt.Sprintf("%s-%d-%d.%s", v.Topic.Topic, found.Partition, found.Offset, part))
 	w.Header().Set("Content-Length", strconv.Itoa(len(part.Of(found))))
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(downloadTimeout)) // not every writer has one
-	_, _ = w.Write(part.Of(found))                                                      // the length shows a cut
+	// Not every writer has a deadline, and the length shows the browser a failed write.
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(downloadTimeout))
+	_, _ = w.Write(part.Of(found))
 	return nil
 }
