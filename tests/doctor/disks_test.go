@@ -1,0 +1,92 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/tests/broker"
+)
+
+// keepWriting produces a few records a second to the topic "orders" until the test ends.
+func keepWriting(t *testing.T, client *kgo.Client) {
+	go func() {
+		for ctx := t.Context(); ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
+			limited, cancel := context.WithTimeout(ctx, 10*time.Second)
+			client.ProduceSync(limited, &kgo.Record{Topic: "orders", Value: make([]byte, 8<<10)}) // it may fail during the fault
+			cancel()
+		}
+	}()
+}
+
+func TestFullDisk(t *testing.T) {
+	t.Parallel()
+	const size = 32 << 20
+	disk := t.TempDir()
+	err := syscall.Mount("tmpfs", disk, "tmpfs", 0, fmt.Sprintf("size=%d", size))
+	broker.Need(t, err != nil, fmt.Sprintf("a small disk cannot be mounted (%v): run the test as root", err))
+	t.Cleanup(func() { syscall.Unmount(disk, syscall.MNT_DETACH) })
+	c, o := startCluster(t, 3, filepath.Join(disk, "data"))
+	o.run("topic", "create", "orders", "--partitions", "3")
+	keepWriting(t, c.NewClient(t, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression())))
+	o.await()
+
+	ballast := filepath.Join(disk, "ballast")
+	if err := os.WriteFile(ballast, make([]byte, size), 0o600); err == nil {
+		t.Fatal("the disk is not full")
+	}
+	o.wantText(o.await(admin.FindingDiskFull).Findings[0], "critical", "node 1 is full", disk)
+	if err := os.Remove(ballast); err != nil {
+		t.Fatal(err)
+	}
+	o.await()
+}
+
+// delaySyncs makes every sync of a node take longer, until the returned function is called.
+func delaySyncs(t *testing.T, node *broker.Broker, by time.Duration) (end func()) {
+	t.Helper()
+	c := exec.Command("strace", "-f", "-qq", "-o", os.DevNull, "-p", strconv.Itoa(node.PID()), "-e", "trace=fsync,fdatasync",
+		"-e", fmt.Sprintf("inject=fsync,fdatasync:delay_enter=%d", by.Microseconds()))
+	c.Stderr = os.Stderr
+	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := c.Start(); err != nil {
+		t.Fatal(err)
+	}
+	end = func() {
+		c.Process.Kill()
+		c.Wait()
+	}
+	t.Cleanup(end)
+	return end
+}
+
+func TestSlowDisk(t *testing.T) {
+	t.Parallel()
+	_, err := exec.LookPath("strace")
+	broker.Need(t, err != nil || os.Geteuid() != 0, "strace delays the syncs of a node: install it, and run the test as root")
+	node := broker.New(t, t.TempDir())
+	node.Start()
+	o := operator{t, []string{"-b", node.Addr}}
+	o.wantHealthy()
+	o.run("topic", "create", "orders")
+
+	end := delaySyncs(t, node, time.Second)
+	keepWriting(t, node.NewClient(t))
+	o.wantText(o.await(admin.FindingSlowDisk).Findings[0], "warning", "is slow", node.Data)
+	end()
+	o.await()
+
+	end = delaySyncs(t, node, time.Hour)
+	o.wantText(o.await(admin.FindingSlowDisk).Findings[0], "critical", "hangs")
+	end()
+	o.await()
+}
