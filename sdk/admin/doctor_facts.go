@@ -54,6 +54,12 @@ const (
 func (c *Client) gatherFacts(ctx context.Context, options DiagnoseOptions) (*clusterFacts, error) {
 	f := &clusterFacts{Cluster: options.Cluster, flags: options.Flags}
 	if f.Cluster == nil {
+		own, err := c.openAtPromptNode(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer own.Close()
+		c = NewClient(own)
 		if err := f.loadCluster(ctx, c); err != nil {
 			return nil, err
 		}
@@ -134,14 +140,29 @@ func (f *clusterFacts) skipUnknown() {
 	}
 }
 
+// openAtPromptNode returns a client whose only seed answers now. Otherwise the first request for
+// metadata could go to a frozen node, and those to all other nodes would wait for it.
+func (c *Client) openAtPromptNode(ctx context.Context) (*kgo.Client, error) {
+	seeds, _ := c.kafka.OptValue(kgo.SeedBrokers).([]string)
+	from, cluster, err := c.promptNode(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", text.List(seeds), err)
+	}
+	if at := slices.IndexFunc(c.kafka.SeedBrokers(), func(b *kgo.Broker) bool { return *b == *from }); at >= 0 && at < len(seeds) {
+		seeds = seeds[at : at+1]
+	}
+	for _, b := range cluster.Brokers {
+		if *c.kafka.Broker(int(b.NodeID)) == *from {
+			seeds = []string{net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
+		}
+	}
+	return openClient(c.kafka, kgo.SeedBrokers(seeds...))
+}
+
 // loadCluster loads the state of the cluster. If that is refused, it loads what every client may
 // know.
 func (f *clusterFacts) loadCluster(ctx context.Context, c *Client) error {
-	from, _, err := c.promptNode(ctx)
-	if err != nil {
-		seeds, _ := c.kafka.OptValue(kgo.SeedBrokers).([]string)
-		return fmt.Errorf("%s: %w", text.List(seeds), err)
-	}
+	var err error
 	f.Cluster, err = c.describeAfterElection(ctx)
 	if err == nil {
 		return nil
@@ -150,7 +171,7 @@ func (f *clusterFacts) loadCluster(ctx context.Context, c *Client) error {
 	f.skip("the metadata quorum, versions, moves, and topics that this user cannot see", err)
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	listed, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, from)
+	listed, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.kafka.SeedBrokers()[0])
 	if err != nil {
 		return fmt.Errorf("ask for the topics: %w", err)
 	}
