@@ -70,7 +70,20 @@ func (p *Cluster) loadCordoned(ctx context.Context, client *kgo.Client) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, cordonTimeout)
 	defer cancel()
-	for _, shard := range client.RequestSharded(ctx, q) {
+	// A request to a frozen node outlasts its context while the client connects.
+	answers := make(chan kgo.ResponseShard, len(q.Resources))
+	for i := range q.Resources {
+		one := *q
+		one.Resources = q.Resources[i : i+1]
+		go func() { answers <- client.RequestSharded(ctx, &one)[0] }()
+	}
+	for range q.Resources {
+		var shard kgo.ResponseShard
+		select {
+		case <-ctx.Done():
+			return
+		case shard = <-answers:
+		}
 		if shard.Err != nil {
 			continue
 		}

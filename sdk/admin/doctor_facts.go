@@ -23,10 +23,10 @@ import (
 type clusterFacts struct {
 	*Cluster
 	flags []string
-	// quorumUnknown is set if Cluster has only what every client may know: no roles, no moves.
-	quorumUnknown bool
-	nodes         map[int32]nodeFacts   // by ID
-	topics        map[string]settingMap // of the topics whose settings could be read
+	// quorumErr is why Cluster has only what every client may know: no roles, versions and moves.
+	quorumErr error
+	nodes     map[int32]nodeFacts   // by ID
+	topics    map[string]settingMap // of the topics whose settings could be read
 	// clientFindings are those about groups and transactions.
 	clientFindings []Finding
 	skipped        []SkippedCheck
@@ -45,9 +45,9 @@ func (s settingMap) number(name string, unknown int64) int64 {
 
 // Limits for the steps of a diagnosis.
 const (
-	answerTimeout   = 3 * time.Second // for the requests to one node
-	describeTimeout = 6 * time.Second // for a step that waits for single nodes in turn
-	electionPause   = time.Second     // for an election of the controller to end
+	answerTimeout = 3 * time.Second // for the requests to one node
+	stepTimeout   = 5 * time.Second // for a step that waits for single nodes in turn
+	electionPause = time.Second     // for an election of the controller to end
 )
 
 // gatherFacts asks the cluster. Its error means that no broker answers.
@@ -74,8 +74,8 @@ func (c *Client) gatherFacts(ctx context.Context, options DiagnoseOptions) (*clu
 	asked.Go(func() { f.topics, topicsErr = c.gatherTopicSettings(ctx, f.Cluster) })
 	var groups, transactions Diagnosis
 	if !f.hasNoController() {
-		asked.Go(func() { groups = diagnoseClients(ctx, f, c.groupFindings) })
-		asked.Go(func() { transactions = diagnoseClients(ctx, f, c.transactionFindings) })
+		asked.Go(func() { groups = diagnoseClients(ctx, f, "groups", c.groupFindings) })
+		asked.Go(func() { transactions = diagnoseClients(ctx, f, "transactions", c.transactionFindings) })
 	}
 	asked.Wait()
 	f.clientFindings = slices.Concat(groups.Findings, transactions.Findings)
@@ -83,18 +83,40 @@ func (c *Client) gatherFacts(ctx context.Context, options DiagnoseOptions) (*clu
 	if topicsErr != nil {
 		f.skip("min.insync.replicas and retention", topicsErr)
 	}
+	f.inferLostMajority()
 	f.addVitals(reports, vitalsErr)
 	f.skipUnknown()
 	return f, nil
 }
 
-// diagnoseClients runs the check of groups or of transactions within a limit.
-func diagnoseClients(ctx context.Context, f *clusterFacts,
+// diagnoseClients runs the check of groups or of transactions within a limit. It does not wait for
+// requests that outlast their context, as they do while the client connects to a frozen node.
+func diagnoseClients(ctx context.Context, f *clusterFacts, name string,
 	check func(context.Context, *Cluster, []string) ([]Finding, []SkippedCheck)) Diagnosis {
-	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	findings, skipped := check(ctx, f.Cluster, f.flags)
-	return Diagnosis{Findings: findings, NotChecked: skipped}
+	cluster, done := f.Cluster, make(chan Diagnosis, 1)
+	go func() {
+		findings, skipped := check(ctx, cluster, f.flags)
+		done <- Diagnosis{Findings: findings, NotChecked: skipped}
+	}()
+	select {
+	case <-ctx.Done():
+		return Diagnosis{NotChecked: []SkippedCheck{{name, skipReason(ctx.Err())}}}
+	case d := <-done:
+		return d
+	}
+}
+
+// inferLostMajority sets the cause if the quorum could not be described in time, and half of the
+// nodes are missing. A node waits for a frozen controller until it has noticed the loss.
+func (f *clusterFacts) inferLostMajority() {
+	missing := f.nodesWhere(func(m Node) bool { return f.isMissing(m.ID) })
+	if errors.Is(f.quorumErr, context.DeadlineExceeded) && 2*len(missing) >= len(f.Nodes) {
+		f.NoMajority = fmt.Sprintf("%d of %d nodes are missing, and the controller does not answer", len(missing), len(f.Nodes))
+		f.Controller = -1
+		f.quorumErr = nil
+	}
 }
 
 func (f *clusterFacts) skip(check string, cause error) {
@@ -129,7 +151,10 @@ func (f *clusterFacts) skipUnknown() {
 	for _, s := range slices.SortedFunc(maps.Keys(byReason), byText) {
 		f.skipped = append(f.skipped, SkippedCheck{s.Check + " on " + nodesInWords(byReason[s]), s.Reason})
 	}
-	if f.quorumUnknown {
+	if f.quorumErr != nil {
+		f.skip("the metadata quorum, versions and moves", f.quorumErr)
+	}
+	if f.quorumErr != nil || f.hasNoController() {
 		return
 	}
 	if f.Level == 0 {
@@ -162,36 +187,36 @@ func (c *Client) openAtPromptNode(ctx context.Context) (*kgo.Client, error) {
 // loadCluster loads the state of the cluster. If that is refused, it loads what every client may
 // know.
 func (f *clusterFacts) loadCluster(ctx context.Context, c *Client) error {
-	var err error
-	f.Cluster, err = c.describeAfterElection(ctx)
-	if err == nil {
+	f.Cluster, f.quorumErr = c.describeAfterElection(ctx)
+	if f.quorumErr == nil {
 		return nil
 	}
-	f.quorumUnknown = true
-	f.skip("the metadata quorum, versions, moves, and topics that this user cannot see", err)
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	listed, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.kafka.SeedBrokers()[0])
-	if err != nil {
-		return fmt.Errorf("ask for the topics: %w", err)
-	}
-	f.Cluster = clusterInMetadata(listed)
-	return nil
+	seeds, _ := c.kafka.OptValue(kgo.SeedBrokers).([]string)
+	return c.withConnection(ctx, seeds[0], func(ctx context.Context, to kmsg.Requestor) error {
+		listed, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, to)
+		if err == nil {
+			f.Cluster = clusterInMetadata(listed)
+		}
+		return err
+	})
 }
 
 // describeAfterElection describes the cluster, and once more if it is electing a controller.
 func (c *Client) describeAfterElection(ctx context.Context) (*Cluster, error) {
-	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	first, err := c.DescribeCluster(ctx)
-	if err != nil || first.Controller >= 0 || first.NoMajority != "" {
-		return first, err
+	if err != nil {
+		return nil, cmp.Or(ctx.Err(), err)
+	}
+	if first.Controller >= 0 || first.NoMajority != "" {
+		return first, nil
 	}
 	select {
 	case <-ctx.Done():
 	case <-time.After(electionPause):
 	}
-	if second, err := c.DescribeCluster(ctx); err == nil {
+	if second, err := c.DescribeCluster(ctx); err == nil && ctx.Err() == nil {
 		return second, nil
 	}
 	return first, nil

@@ -51,8 +51,8 @@ func (n nodeFacts) unreadiness() string {
 
 // withConnection calls do with a connection of its own to a node. A request that waits for a bad
 // disk would hold up the others on a shared one, and the client's metadata may be out of reach.
-func (c *Client) withConnection(ctx context.Context, m Node, do func(context.Context, kmsg.Requestor) error) error {
-	own, err := openClient(c.kafka, kgo.SeedBrokers(m.Address))
+func (c *Client) withConnection(ctx context.Context, address string, do func(context.Context, kmsg.Requestor) error) error {
+	own, err := openClient(c.kafka, kgo.SeedBrokers(address))
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,9 @@ func (c *Client) gatherNodeFacts(ctx context.Context, p *Cluster) map[int32]node
 			continue
 		}
 		asked.Go(func() {
-			facts[i].silence = c.withConnection(ctx, m, func(ctx context.Context, to kmsg.Requestor) error { return facts[i].load(ctx, to, m.ID) })
+			facts[i].silence = c.withConnection(ctx, m.Address, func(ctx context.Context, to kmsg.Requestor) error {
+				return facts[i].load(ctx, to, m.ID)
+			})
 		})
 	}
 	asked.Wait()

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
-func (f *clusterFacts) hasNoController() bool { return f.Controller < 0 && !f.quorumUnknown }
+func (f *clusterFacts) hasNoController() bool { return f.Controller < 0 && f.quorumErr == nil }
 
 func (f *clusterFacts) nodesWhere(is func(Node) bool) (ids []int32) {
 	for _, m := range f.Nodes {

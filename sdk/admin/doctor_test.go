@@ -120,6 +120,11 @@ func TestDiagnoseNodes(t *testing.T) {
 			f.Controller, f.NoMajority, v.Unready = -1, "2 of 3 voters are missing", "no controller"
 			f.Node(2).State, f.Node(3).State = Unreachable, Unreachable
 		}, "critical no-majority", "Start nodes 2 and 3"},
+		{"a majority has just frozen", func(f *clusterFacts, _ *NodeVitals) {
+			f.quorumErr = context.DeadlineExceeded
+			f.nodes[2], f.nodes[3] = nodeFacts{silence: f.quorumErr}, nodeFacts{silence: f.quorumErr}
+			f.inferLostMajority()
+		}, "critical no-majority", "Start nodes 2 and 3"},
 		{"no election", func(f *clusterFacts, _ *NodeVitals) { f.Controller = -1 }, "critical no-majority", "elected no leader"},
 		{"two voters", func(f *clusterFacts, _ *NodeVitals) { f.Node(3).Role = Observer }, "warning fragile-quorum", "2 voters"},
 		{"an upgrade", func(f *clusterFacts, _ *NodeVitals) { f.Node(2).Version, f.Node(2).Level = "", 2 },

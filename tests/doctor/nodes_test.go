@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -23,6 +24,9 @@ func TestDeadNodesAndALostMajority(t *testing.T) {
 	}
 
 	c.Node(1).Signal(syscall.SIGSTOP)
+	if found := o.diagnose().Findings; len(found) != 1 || !slices.Equal(found[0].Nodes, []int32{1}) {
+		t.Errorf("with node 1 frozen the findings are %+v", found)
+	}
 	o.wantText(o.await(admin.FindingNodeDown).Findings[0], "warning", "Node 1 is down", "30 partitions stop at the next failure",
 		"2 of 3 voters")
 	c.Node(1).Kill()
