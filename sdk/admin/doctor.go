@@ -23,8 +23,8 @@ type DiagnoseOptions struct {
 	Vitals []NodeVitals
 }
 
-// Diagnose checks the cluster and returns what is wrong with it. It changes nothing, and takes a
-// few seconds at most if nodes do not answer.
+// Diagnose checks the cluster and returns what is wrong with it. It changes nothing. Nodes that
+// do not answer delay it by seconds.
 //
 // It has no error: a cluster that does not answer is a finding, and a request that is refused
 // leaves its checks in [Diagnosis.NotChecked].

@@ -179,8 +179,8 @@ func loginSettingOf(kind vitals.PortKind) string {
 		return "use SASL_SSL in listeners"
 	case vitals.ClusterPort:
 		return "set cluster.secret"
-	case vitals.NATSPort, vitals.LeafPort:
-		return "set nats.security.protocol=SASL_SSL"
+	case vitals.LeafPort:
+		return "unset nats.leaf.listener"
 	}
 	return "set " + string(kind) + ".security.protocol=SASL_SSL"
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/tests/broker"
@@ -47,7 +48,8 @@ func TestSecuredCluster(t *testing.T) {
 	o := operator{t, []string{"-b", filepath.Join(dir, "client.properties")}}
 	o.wantHealthy()
 
-	operator{T: t}.run("cert", "create", "--nodes", "localhost", "--out", dir, "--renew", "--days", "3")
+	authority := filepath.Join(dir, "security")
+	operator{T: t}.run("cert", "create", "--nodes", "localhost", "--out", authority, "--renew", "--days", "3")
 	found := o.await(admin.FindingCertificate).Findings[0]
 	o.wantText(found, "warning", "expires in 3 days", "localhost.pem")
 	o.paste(found)
@@ -57,12 +59,16 @@ func TestSecuredCluster(t *testing.T) {
 	if err := os.WriteFile(password, []byte("a long password"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	anna := operator{t, []string{"-b", address, "--ca", filepath.Join(dir, "ca.pem"), "--user", "anna", "--password-file", password}}
+	anna := operator{t, []string{"-b", address, "--ca", filepath.Join(authority, "ca.pem"), "--user", "anna", "--password-file", password}}
 	if out, code := anna.try("doctor"); code != 1 || !strings.Contains(out, "refused the login") {
 		t.Errorf("for an unknown user doctor ended with %d: %s", code, out)
 	}
 	o.run("user", "add", "anna", "--new-password-file", password)
-	if out := anna.run("doctor"); !strings.Contains(out, "not checked: ") || !strings.Contains(out, "lacks a right") {
+	out, code := anna.try("doctor")
+	for began := time.Now(); code != 0 && time.Since(began) < patience; time.Sleep(100 * time.Millisecond) {
+		out, code = anna.try("doctor") // the user has not reached every node
+	}
+	if code != 0 || !strings.Contains(out, "not checked: ") || !strings.Contains(out, "lacks a right") {
 		t.Errorf("without rights doctor printed %s", out)
 	}
 }
