@@ -37,19 +37,24 @@ func newExplainOf(use, short, example string, explain explainer) *cobra.Command 
 				return usagef("--patience must be positive, and --watch must not be negative")
 			}
 			o.Flags = connectionFlags(c)
-			return b.withOperator(c.Context(), func(a *admin.Client) error {
-				e, err := explain(a, c.Context(), strings.Join(args, ""), o)
-				if err != nil {
-					return err
-				}
-				if !p.json {
-					printExplanation(c.OutOrStdout(), e)
-				}
-				if err := p.printJSON(c.OutOrStdout(), e); err != nil || !e.Stuck {
-					return err
-				}
-				return exitWith(exitWarning)
-			})
+			// A ping first would wait for a seed that is frozen.
+			client, err := b.newClient()
+			if err != nil {
+				return err
+			}
+			defer client.Close()
+			e, err := explain(admin.NewClient(client), c.Context(), strings.Join(args, ""), o)
+			if err != nil {
+				// This names a wrong address or login, and else adds the remedy.
+				return b.withOperator(c.Context(), func(*admin.Client) error { return err })
+			}
+			if !p.json {
+				printExplanation(c.OutOrStdout(), e)
+			}
+			if err := p.printJSON(c.OutOrStdout(), e); err != nil || !e.Stuck {
+				return err
+			}
+			return exitWith(exitWarning)
 		},
 	}
 	b.flag(c)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -112,4 +113,33 @@ func txnTestFewRights(t *testing.T, n *node) {
 	if status := tab.Confirm(); status != http.StatusForbidden {
 		t.Errorf("ending without the right has the status %d", status)
 	}
+}
+
+// A frozen coordinator stops no answer, also as the first seed, and its transactions do not hang.
+func TestTransactionsWithFrozenNode(t *testing.T) {
+	n, cluster := startThree(t, "broker.session.timeout.ms=120000", "transaction.state.log.num.partitions=3")
+	_, err := n.Admin.CreateTopic(t.Context(), 3, 3, nil, "orders")
+	must(t, err)
+	producer := cluster.NewClient(t, kgo.TransactionalID("billing"), kgo.TransactionTimeout(10*time.Minute))
+	must(t, producer.BeginTransaction())
+	must(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+	described, err := admin.NewClient(n.Kafka).DescribeTransaction(t.Context(), "billing")
+	must(t, err)
+	frozen, other := cluster.Node(described.Coordinator), cluster.Node(described.Coordinator%3+1)
+	tab := browser.Open(t, "http://"+other.HTTP)
+	tab.Visit("transactions")
+	frozen.Signal(syscall.SIGSTOP)
+	defer frozen.Signal(syscall.SIGCONT)
+
+	began := time.Now()
+	out, _ := broker.Command(t, "explain", "transaction", "billing", "-b", frozen.Addr+","+other.Addr).CombinedOutput()
+	t.Logf("after %v: %s", time.Since(began), out)
+	// The cluster may have replaced the coordinator meanwhile.
+	if !strings.Contains(string(out), "The transaction billing") || strings.Contains(string(out), "hangs") {
+		t.Errorf("%s", out)
+	}
+	if status := tab.Visit("transactions"); status != http.StatusOK {
+		t.Errorf("the list has the status %d", status)
+	}
+	tab.ExpectNot("transaction-abort")
 }

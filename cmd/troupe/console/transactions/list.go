@@ -25,10 +25,19 @@ func listPage(r *web.Request) (*web.Page, error) {
 	if len(list.Hanging) > 0 {
 		page.Add(hangingTable(r, list.Hanging))
 	}
+	hanging := map[int64]bool{}
+	for _, p := range list.Hanging {
+		hanging[p.Producer] = true
+	}
 	type column = web.Column[admin.Transaction]
 	table := web.NewTable(r, "transactions", list.Transactions,
 		column{Title: "Transactional ID", Cell: func(t admin.Transaction) web.Cell { return web.Name(t.ID, web.TransactionURL(t.ID)) }},
-		column{Title: "State", Searched: true, Cell: stateBadge},
+		column{Title: "State", Searched: true, Cell: func(t admin.Transaction) web.Cell {
+			if hanging[t.Producer] {
+				return hangingBadge()
+			}
+			return stateBadge(t)
+		}},
 		column{Title: "Open for", Numeric: true, Cell: openFor},
 		column{Title: "Timeout", Numeric: true, Minor: true, Cell: func(t admin.Transaction) web.Cell { return web.Duration(t.Timeout()) }},
 		column{Title: "Partitions", Numeric: true, Minor: true, Cell: func(t admin.Transaction) web.Cell {
@@ -111,6 +120,8 @@ func openFor(t admin.Transaction) web.Cell {
 	}
 	return web.Duration(t.Age().Round(100 * time.Millisecond))
 }
+
+func hangingBadge() web.Cell { return web.Badge("Hanging", web.Bad) }
 
 // stateBadge shows a state in plain words, with Kafka's name as its hint.
 func stateBadge(t admin.Transaction) web.Cell {

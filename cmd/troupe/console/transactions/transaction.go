@@ -28,6 +28,9 @@ func transactionPage(r *web.Request) (*web.Page, error) {
 		return nil, err
 	}
 	page.Badges = []web.Cell{stateBadge(*t)}
+	if e.Stuck && e.Causes[0].Reason == admin.ReasonHangingTransaction {
+		page.Badges[0] = hangingBadge()
+	}
 	if len(e.Causes) == 0 {
 		page.Lead = "No transaction is open, so it holds back no consumer."
 	} else {
