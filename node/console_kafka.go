@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -113,10 +114,16 @@ func (n *Node) serveDirect(conn net.Conn, client kafka.Direct) error {
 func (n *Node) openTunnel(ctx context.Context, to message.NodeID, client kafka.Direct) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, tunnelTimeout)
 	defer cancel()
-	conn, err := n.mesh.OpenTunnel(ctx, to)
+	budget := n.listeners[0].Descriptors()
+	if !budget.Take() {
+		return nil, errors.New("this node has no file descriptor for another connection: raise the limit of open files")
+	}
+	tunnel, err := n.mesh.OpenTunnel(ctx, to)
 	if err != nil {
+		budget.Release()
 		return nil, err
 	}
+	conn := budgetedConn{tunnel, sync.OnceFunc(budget.Release)}
 	keep := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	var reply tunnelReply
 	err = writeTunnelHead(conn, newTunnelRequest(client))
@@ -133,6 +140,18 @@ func (n *Node) openTunnel(ctx context.Context, to message.NodeID, client kafka.D
 	}
 	_ = conn.Close()
 	return nil, err
+}
+
+// budgetedConn returns its descriptor to the budget of clients when it is closed.
+type budgetedConn struct {
+	net.Conn
+	release func()
+}
+
+// Close implements net.Conn.
+func (c budgetedConn) Close() error {
+	defer c.release()
+	return c.Conn.Close()
 }
 
 // serveTunnel serves a tunnel that another node has opened. Nodes trust each other, so its claim of

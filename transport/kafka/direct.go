@@ -66,6 +66,9 @@ func (l *Listener) ServeDirect(conn net.Conn, client Direct) error {
 	return nil
 }
 
+// Descriptors returns the budget that the node's clients share.
+func (l *Listener) Descriptors() *ConnectionQuotas { return l.limits.Connections }
+
 // forDirect returns the options of a direct client's connection.
 func (o Options) forDirect(client *Direct) Options {
 	o.TLS = nil

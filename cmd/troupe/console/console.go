@@ -84,16 +84,26 @@ func (c *Console) admit(w http.ResponseWriter, r *http.Request) (entry Entry, ad
 	switch {
 	case !isKnown && !entry.IsPublic:
 		c.refuse(w, r, http.StatusForbidden, "For this machine only", c.Hosts.Advice)
-	case err != nil:
-		notice := web.Notice{Tone: web.Warning, Text: "The console cannot serve now. This page continues when it can."}
-		if isKnown {
-			notice.Detail = err.Error()
-		}
-		c.site().WritePage(w, r, &web.Page{Title: "Not ready", Status: http.StatusServiceUnavailable, Blocks: []web.Block{notice}})
+	case c.sessions.ctx.Err() != nil:
+		c.writeUnready(w, r, stoppingText)
+	case err != nil && isKnown:
+		c.writeUnready(w, r, err.Error())
+	case err != nil: // it can name brokers
+		c.writeUnready(w, r, "")
 	default:
 		return entry, true
 	}
 	return entry, false
+}
+
+const stoppingText = "the process that serves it is stopping"
+
+func (c *Console) writeUnready(w http.ResponseWriter, r *http.Request, why string) {
+	if r.Method == http.MethodGet {
+		w.Header().Set("Refresh", "3") // a page without navigation does not refresh by script
+	}
+	notice := web.Notice{Tone: web.Warning, Text: "The console cannot serve now. This page continues when it can.", Detail: why}
+	c.site().WritePage(w, r, &web.Page{Title: "Not ready", Status: http.StatusServiceUnavailable, Blocks: []web.Block{notice}})
 }
 
 // serveUser serves a page, an action or a stream with the rights of the request's user.
@@ -129,6 +139,8 @@ func (c *Console) serveUser(w http.ResponseWriter, r *http.Request, entry Entry,
 	}
 	switch {
 	case hasResponded(w) || r.Context().Err() != nil:
+	case c.sessions.ctx.Err() != nil:
+		c.writeUnready(w, r, stoppingText)
 	case s.open.Err() != nil:
 		c.askForLogin(w, r, entry, errors.New("the session has ended"))
 	case err != nil:
