@@ -41,7 +41,8 @@ func newTunnelRequest(client kafka.Direct) tunnelRequest {
 func (q *tunnelRequest) client() kafka.Direct {
 	client := kafka.Direct{Principal: string(q.Principal), Remote: q.Remote, Listener: q.Listener}
 	if len(q.User) > 0 {
-		client.Password = &message.Login{SCRAMUser: message.SCRAMUser{User: string(q.User), Mechanism: q.Mechanism}, StoredKey: string(q.StoredKey)}
+		client.Password = &message.Login{SCRAMUser: message.SCRAMUser{User: string(q.User), Mechanism: q.Mechanism},
+			StoredKey: string(q.StoredKey)}
 	}
 	return client
 }

@@ -31,11 +31,12 @@ import (
 
 // Addresses of browsers. Nothing connects to them.
 var (
-	officeBrowser = netip.MustParseAddrPort("192.0.2.1:1000")
-	homeBrowser   = netip.MustParseAddrPort("192.0.2.2:1000")
+	allowedBrowser = netip.MustParseAddrPort("192.0.2.1:1000")
+	otherBrowser   = netip.MustParseAddrPort("192.0.2.2:1000")
 )
 
-var consoleUsers = []string{"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256",
+var consoleUsers = []string{"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+	"sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256",
 	"sasl.jaas.config=" + scramAdmin, "authorizer.class.name=acl", "super.users=User:admin", "connection.failed.authentication.delay.ms=0"}
 
 func consolePortOf(n *Node) *ConsolePort {
@@ -81,18 +82,19 @@ func consoleClient(t *testing.T, login *ConsoleLogin, from netip.AddrPort) *kgo.
 
 func setPassword(t *testing.T, admin *kadm.Client, user, password string, mechanism kadm.ScramMechanism) {
 	t.Helper()
-	all, err := admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{{User: user, Password: password, Mechanism: mechanism, Iterations: 4096}})
+	all, err := admin.AlterUserSCRAMs(t.Context(), nil,
+		[]kadm.UpsertSCRAM{{User: user, Password: password, Mechanism: mechanism, Iterations: 4096}})
 	if err := errors.Join(err, all.Error()); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// addOfficeUser adds ann, who has rights only at officeBrowser.
-func addOfficeUser(t *testing.T, p *ConsolePort) (admin *kadm.Client, ann *ConsoleLogin) {
+// addUserOfOneAddress adds ann, who has rights only at allowedBrowser.
+func addUserOfOneAddress(t *testing.T, p *ConsolePort) (admin *kadm.Client, ann *ConsoleLogin) {
 	t.Helper()
-	admin = kadm.NewClient(consoleClient(t, consoleLogIn(t, p, "admin", "first"), homeBrowser))
+	admin = kadm.NewClient(consoleClient(t, consoleLogIn(t, p, "admin", "first"), otherBrowser))
 	must[kadm.CreateACLsResults](t)(admin.CreateACLs(t.Context(), kadm.NewACLs().Clusters().Topics("*").Allow("User:ann").
-		AllowHosts(officeBrowser.Addr().String()).ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpAll)))
+		AllowHosts(allowedBrowser.Addr().String()).ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpAll)))
 	setPassword(t, admin, "ann", "secret", kadm.ScramSha512)
 	return admin, consoleLogIn(t, p, "ann", "secret")
 }
@@ -110,7 +112,8 @@ func TestTheConsoleReachesAllNodesWhateverTheyAdvertise(t *testing.T) {
 	r, secure := newTrio(t), certificates(t)
 	settings := founding(r)
 	for i, host := range map[int]string{1: "same", 2: "same", 3: "third"} {
-		settings[i] = slices.Concat(settings[i], consoleUsers, secure, []string{"advertised.listeners=PLAINTEXT://" + host + ".invalid:9092"})
+		settings[i] = slices.Concat(settings[i], consoleUsers, secure,
+			[]string{"advertised.listeners=PLAINTEXT://" + host + ".invalid:9092"})
 	}
 	nodes, failed := r.start(settings)
 	defer r.stop(nodes)
@@ -118,11 +121,11 @@ func TestTheConsoleReachesAllNodesWhateverTheyAdvertise(t *testing.T) {
 		t.Fatal(err)
 	}
 	imageOf(t, nodes[1], 3)
-	admin, ann := addOfficeUser(t, consolePortOf(nodes[1]))
-	office, home := consoleClient(t, ann, officeBrowser), consoleClient(t, ann, homeBrowser)
+	admin, ann := addUserOfOneAddress(t, consolePortOf(nodes[1]))
+	allowed, other := consoleClient(t, ann, allowedBrowser), consoleClient(t, ann, otherBrowser)
 	for node := 1; node <= 3; node++ {
-		awaitConsole(t, fmt.Sprint("rights at node ", node), func() bool { return describeDisks(t, office, node) == nil })
-		if err := describeDisks(t, home, node); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		awaitConsole(t, fmt.Sprint("rights at node ", node), func() bool { return describeDisks(t, allowed, node) == nil })
+		if err := describeDisks(t, other, node); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			t.Errorf("node %d answers another address with %v", node, err)
 		}
 	}
@@ -130,17 +133,17 @@ func TestTheConsoleReachesAllNodesWhateverTheyAdvertise(t *testing.T) {
 	if len(brokers) != 3 || brokers[0].Host == brokers[1].Host || brokers[2].Host != "third.invalid" {
 		t.Errorf("the brokers are %+v", brokers)
 	}
-	if _, err := ann.DialKafka(t.Context(), officeBrowser, nodes[2].Kafka()); err == nil || !strings.Contains(err.Error(), "no node has") {
+	if _, err := ann.DialKafka(t.Context(), allowedBrowser, nodes[2].Kafka()); err == nil || !strings.Contains(err.Error(), "no node has") {
 		t.Errorf("an address that no response has named gives %v", err)
 	}
 
 	for _, node := range []int{3, 2} { // the second takes the majority with it
 		nodes[node].Close()
 		delete(nodes, node)
-		if err := describeDisks(t, office, node); err == nil {
+		if err := describeDisks(t, allowed, node); err == nil {
 			t.Errorf("node %d answers after its end", node)
 		}
-		if err := describeDisks(t, consoleClient(t, ann, officeBrowser), 1); err != nil {
+		if err := describeDisks(t, consoleClient(t, ann, allowedBrowser), 1); err != nil {
 			t.Errorf("without node %d: %v", node, err)
 		}
 	}
@@ -153,19 +156,23 @@ func (p pipeTo) InProcessConn() (net.Conn, error) { return p.Conn, nil }
 
 func TestTheConsoleHasAUsersRightsAtTheOtherPorts(t *testing.T) {
 	store, _ := keyStore(t, t.TempDir(), time.Hour)
-	p := startConsolePort(t, append([]string{"registry.listener=127.0.0.1:0", "nats.listener=127.0.0.1:0", "nats.security.protocol=SASL_SSL",
+	p := startConsolePort(t, append([]string{"registry.listener=127.0.0.1:0", "nats.listener=127.0.0.1:0",
+		"nats.security.protocol=SASL_SSL",
 		"nats.private.inboxes=true", "ssl.keystore.type=PEM", "ssl.keystore.location=" + store}, consoleUsers...)...)
-	admin, ann := addOfficeUser(t, p)
-	for from, isAllowed := range map[netip.AddrPort]bool{officeBrowser: true, homeBrowser: false} {
-		q := must[*http.Request](t)(http.NewRequest("POST", "http://registry/subjects/orders-value/versions", strings.NewReader(`{"schema":"\"int\""}`)))
+	admin, ann := addUserOfOneAddress(t, p)
+	for from, isAllowed := range map[netip.AddrPort]bool{allowedBrowser: true, otherBrowser: false} {
+		q := must[*http.Request](t)(http.NewRequest("POST", "http://registry/subjects/orders-value/versions",
+			strings.NewReader(`{"schema":"\"int\""}`)))
 		response := must[*http.Response](t)(must[http.RoundTripper](t)(ann.Registry(from)).RoundTrip(q))
 		if response.StatusCode != map[bool]int{true: 200, false: 403}[isAllowed] {
 			t.Errorf("the registry answers %v with %d", from, response.StatusCode)
 		}
-		conn := must[*nats.Conn](t)(nats.Connect("", nats.InProcessServer(pipeTo{must[net.Conn](t)(ann.DialNATS(from))}), nats.NoReconnect(),
+		conn := must[*nats.Conn](t)(nats.Connect("", nats.InProcessServer(pipeTo{must[net.Conn](t)(ann.DialNATS(from))}),
+			nats.NoReconnect(),
 			nats.CustomInboxPrefix(ann.InboxPrefix()), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
 		if isAllowed {
-			if m := must[*nats.Msg](t)(conn.Request("$JS.API.STREAM.CREATE.shop", []byte(`{"name":"shop"}`), time.Minute)); strings.Contains(string(m.Data), `"error"`) {
+			m := must[*nats.Msg](t)(conn.Request("$JS.API.STREAM.CREATE.shop", []byte(`{"name":"shop"}`), time.Minute))
+			if strings.Contains(string(m.Data), `"error"`) {
 				t.Errorf("no stream is created: %s", m.Data)
 			}
 		} else {
@@ -176,22 +183,23 @@ func TestTheConsoleHasAUsersRightsAtTheOtherPorts(t *testing.T) {
 	}
 
 	// The user's own change takes two requests, and ends the login.
-	own := kadm.NewClient(consoleClient(t, ann, officeBrowser))
+	own := kadm.NewClient(consoleClient(t, ann, allowedBrowser))
 	setPassword(t, own, "ann", "second", kadm.ScramSha512)
 	setPassword(t, own, "ann", "second", kadm.ScramSha256)
 	awaitConsole(t, "the end of the login", func() bool { return !ann.IsValid() })
-	_, kafkaErr := ann.DialKafka(t.Context(), officeBrowser, ann.Seed())
-	_, natsErr := ann.DialNATS(officeBrowser)
-	if _, err := ann.Registry(officeBrowser); err == nil || kafkaErr == nil || natsErr == nil {
+	_, kafkaErr := ann.DialKafka(t.Context(), allowedBrowser, ann.Seed())
+	_, natsErr := ann.DialNATS(allowedBrowser)
+	if _, err := ann.Registry(allowedBrowser); err == nil || kafkaErr == nil || natsErr == nil {
 		t.Errorf("a login that has ended gets connections: %v, %v, %v", err, kafkaErr, natsErr)
 	}
 
 	// A connection that is still open cannot undo a revocation.
 	ann = consoleLogIn(t, p, "ann", "second")
-	own = kadm.NewClient(consoleClient(t, ann, officeBrowser))
+	own = kadm.NewClient(consoleClient(t, ann, allowedBrowser))
 	setPassword(t, own, "bob", "secret", kadm.ScramSha512)
 	setPassword(t, admin, "ann", "third", kadm.ScramSha512)
-	all, err := own.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{{User: "ann", Password: "mine", Mechanism: kadm.ScramSha512, Iterations: 4096}})
+	all, err := own.AlterUserSCRAMs(t.Context(), nil,
+		[]kadm.UpsertSCRAM{{User: "ann", Password: "mine", Mechanism: kadm.ScramSha512, Iterations: 4096}})
 	if err == nil && all.Error() == nil {
 		t.Error("a revoked login has set a password")
 	}
@@ -211,7 +219,8 @@ func TestTheConsoleOpensNothingThatWasClosed(t *testing.T) {
 		{"PLAINTEXT://localhost:9092", "SASL_SSL", "false [HTTP]"},
 		{"PLAINTEXT://:9092", "SASL_SSL", "true [HTTP]"},
 	} {
-		config := configured(t, t.TempDir(), append(users, "listeners="+c.listeners, "http.listener=:9644", "http.security.protocol="+c.http)...)
+		config := configured(t, t.TempDir(),
+			append(users, "listeners="+c.listeners, "http.listener=:9644", "http.security.protocol="+c.http)...)
 		var names []string
 		for _, one := range config.consoleModels() {
 			names = append(names, one.Name)
@@ -224,8 +233,8 @@ func TestTheConsoleOpensNothingThatWasClosed(t *testing.T) {
 	p := startConsolePort(t, "sasl.enabled.mechanisms=SCRAM-SHA-512", "registry.listener=127.0.0.1:0", "nats.listener=127.0.0.1:0",
 		"registry.security.protocol=SASL_PLAINTEXT", "nats.security.protocol=SASL_PLAINTEXT")
 	anybody := must[*ConsoleLogin](t)(p.Identify(consoleRequest()))
-	_, natsErr := anybody.DialNATS(officeBrowser)
-	if _, err := anybody.Registry(officeBrowser); !errors.Is(err, ErrPortNeedsLogin) || !errors.Is(natsErr, ErrPortNeedsLogin) {
+	_, natsErr := anybody.DialNATS(allowedBrowser)
+	if _, err := anybody.Registry(allowedBrowser); !errors.Is(err, ErrPortNeedsLogin) || !errors.Is(natsErr, ErrPortNeedsLogin) {
 		t.Errorf("without a login, the registry gives %v and NATS %v", err, natsErr)
 	}
 }
@@ -249,7 +258,7 @@ func TestTheConsoleAsksForTheCertificatesOfAListener(t *testing.T) {
 
 	p := startConsolePort(t, append(common, "listeners=SSL://127.0.0.1:0", "listener.name.ssl.ssl.client.auth=required")...)
 	ann := must[*ConsoleLogin](t)(p.Identify(with(trusted)))
-	if err := describeDisks(t, consoleClient(t, ann, homeBrowser), 1); err != nil || ann.Principal != "User:CN=ann" {
+	if err := describeDisks(t, consoleClient(t, ann, otherBrowser), 1); err != nil || ann.Principal != "User:CN=ann" {
 		t.Errorf("%s gets %v", ann.Principal, err)
 	}
 	for _, r := range []*http.Request{with(other), consoleRequest()} {

@@ -92,7 +92,7 @@ func (f *consoleFlags) run(c *cobra.Command) error {
 	}
 	server.Serve(console.New(stopped, console.Options{Cluster: cluster, Hosts: hosts, Slots: consoleSlots, Hold: server.Hold}))
 	if cluster.hasOwnLogin {
-		fmt.Fprintln(c.ErrOrStderr(), "troupe: the console has your own login: it serves this machine only, and everybody on it has your rights")
+		fmt.Fprintln(c.ErrOrStderr(), "troupe: the console has your own login: it serves only this machine, whose users get your rights")
 	}
 	fmt.Fprintf(c.OutOrStdout(), "ready console=%s\n", f.url(hosts.Own, server.Address()))
 	<-stopped.Done()

@@ -146,11 +146,13 @@ func parseNATS(address string) (*url.URL, error) {
 // dialNATS sends the user's password only where the network cannot read it.
 func (l *otherLogin) dialNATS(address *url.URL, options []nats.Option) (*nats.Conn, error) {
 	if user := l.settings.properties["sasl.username"]; user != "" && (address.Scheme == "tls" || isThisMachine(address.Hostname())) {
-		options = append(options, nats.UserInfo(user, l.settings.properties["sasl.password"]), nats.CustomInboxPrefix(rights.OwnInbox("User:"+user)))
+		options = append(options, nats.UserInfo(user, l.settings.properties["sasl.password"]),
+			nats.CustomInboxPrefix(rights.OwnInbox("User:"+user)))
 	}
 	if brokers := l.cluster.encryption; brokers != nil {
 		options = append(options, func(o *nats.Options) error {
-			o.TLSConfig = &tls.Config{RootCAs: brokers.RootCAs, Certificates: brokers.Certificates, GetClientCertificate: brokers.GetClientCertificate}
+			o.TLSConfig = &tls.Config{RootCAs: brokers.RootCAs, Certificates: brokers.Certificates,
+				GetClientCertificate: brokers.GetClientCertificate}
 			return nil
 		})
 	}
@@ -171,7 +173,8 @@ func (l *otherLogin) kafkaFlags(client *kgo.Client) []string {
 	if given.login.tls {
 		flags = append(flags, "--tls")
 	}
-	files := [][]string{{"--command-config", given.login.config}, {"--ca", given.login.ca}, {"--cert", given.login.cert}, {"--key", given.login.key}}
+	files := [][]string{{"--command-config", given.login.config}, {"--ca", given.login.ca},
+		{"--cert", given.login.cert}, {"--key", given.login.key}}
 	for _, flag := range files {
 		if flag[1] != "" {
 			flags = append(flags, flag...)

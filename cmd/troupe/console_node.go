@@ -115,7 +115,8 @@ func noRegistry() (*rest.Client, error) { return nil, web.ErrNoRegistry }
 
 func explainClosedPort(err error, port string) error {
 	if errors.Is(err, node.ErrPortNeedsLogin) {
-		return web.Errorf(http.StatusForbidden, "%s needs a login, and this console has none. Give a Kafka listener or the HTTP port SASL.", port)
+		return web.Errorf(http.StatusForbidden,
+			"%s needs a login, and this console has none. Give a Kafka listener or the HTTP port SASL.", port)
 	}
 	return err
 }
@@ -157,7 +158,8 @@ func (l ownLogin) kafkaFlags(port node.PortAddress) []string {
 
 // passwordMechanisms returns those among the offered ones that take a password, the best first.
 func passwordMechanisms(offered []string) []string {
-	return slices.DeleteFunc([]string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}, func(m string) bool { return !slices.Contains(offered, m) })
+	return slices.DeleteFunc([]string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"},
+		func(m string) bool { return !slices.Contains(offered, m) })
 }
 
 func mechanismFlag(mechanism string) []string {

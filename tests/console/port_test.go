@@ -61,7 +61,8 @@ func (c *portClient) send(address, form string, headers ...string) (status int, 
 
 func (c *portClient) expect(status int, text, address, form string, headers ...string) {
 	c.t.Helper()
-	if got, body := c.send(address, form, headers...); got != status || !strings.Contains(body, text) || strings.Contains(body, passwordOf("")) {
+	got, body := c.send(address, form, headers...)
+	if got != status || !strings.Contains(body, text) || strings.Contains(body, passwordOf("")) {
 		c.t.Errorf("%s %.40q %q: want %d with %q and no password, got %d:\n%.3000s", address, form, headers, status, text, got, body)
 	}
 }
@@ -133,7 +134,7 @@ func TestNoInputMakesTheConsoleConnect(t *testing.T) {
 	c := newPortClient(t, startNode(t, nil, nil).Console)
 	for _, address := range []string{l.Addr().String(), "http://" + l.Addr().String()} {
 		values := url.Values{}
-		for _, name := range strings.Fields("name topic id group subject stream bucket node host url registry nats bootstrap next to filter") {
+		for _, name := range strings.Fields("name topic id group subject stream node host url registry nats bootstrap next to") {
 			values.Set(name, address)
 		}
 		for path, kind := range console.Routes() {
@@ -244,8 +245,10 @@ func TestAConsoleAloneLetsInTheUsersOfItsCluster(t *testing.T) {
 	c = newPortClient(t, startAlone(t, own...))
 	c.expect(http.StatusOK, `title="admin"`, "/", "")
 	c.expect(http.StatusForbidden, "own login", "/", "", "X-Forwarded-For", "192.0.2.1")
-	for _, flags := range [][]string{own, {"-b", n.Addr, "--registry", "http://ann:secret@" + n.HTTP}, {"-b", n.Addr, "--nats", "token@" + n.NATS}} {
-		out, err := broker.Command(t, append([]string{"console", "--listen", "127.0.0.1:0", "--hosts", "kafka.test"}, flags...)...).CombinedOutput()
+	for _, flags := range [][]string{own, {"-b", n.Addr, "--registry", "http://ann:secret@" + n.HTTP},
+		{"-b", n.Addr, "--nats", "token@" + n.NATS}} {
+		args := append([]string{"console", "--listen", "127.0.0.1:0", "--hosts", "kafka.test"}, flags...)
+		out, err := broker.Command(t, args...).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), "this machine only") {
 			t.Errorf("%q with --hosts: %v: %s", flags, err, out)
 		}

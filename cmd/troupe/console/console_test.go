@@ -47,7 +47,8 @@ func TestWhichBrowsersAreServedWithoutLoginAndTLS(t *testing.T) {
 	} {
 		ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(192, 0, 2, 9)})
 		r := httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil)
-		r.RemoteAddr, r.Host = c.remote, c.host
+		r.RemoteAddr = c.remote
+		r.Host = c.host
 		if name, value, ok := strings.Cut(c.header, ": "); ok {
 			r.Header.Set(name, value)
 		}
