@@ -13,7 +13,8 @@ import (
 )
 
 func newQuota() *cobra.Command {
-	return commandGroup("quota", "Limit what users, client ids and addresses use of each node", `  troupe quota set --for-user anna --produce 10MiB
+	return commandGroup("quota", "Limit what users, client ids and addresses use of each node",
+		`  troupe quota set --for-user anna --produce 10MiB
   troupe quota list
   troupe quota unset --for-user anna`, newQuotaList(), newQuotaSet(), newQuotaUnset())
 }

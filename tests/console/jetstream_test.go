@@ -81,7 +81,8 @@ func TestJetStreamPages(t *testing.T) {
 		changeBucket(w, js, "cache"+suffix)
 	})
 
-	n.addUser(t, "ann", kadm.NewACLs().Topics("orders").Operations(kadm.OpRead), kadm.NewACLs().Topics("KV_settings").Operations(kadm.OpDescribe))
+	n.addUser(t, "ann", kadm.NewACLs().Topics("orders").Operations(kadm.OpRead),
+		kadm.NewACLs().Topics("KV_settings").Operations(kadm.OpDescribe))
 	tab = n.openAs(t, "ann")
 	tab.Visit("jetstream")
 	tab.ExpectNot("archive")

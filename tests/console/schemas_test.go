@@ -90,7 +90,8 @@ func TestSchemaPages(t *testing.T) {
 	}
 	references := []sr.SchemaReference{{Name: "shop.Address", Subject: "address", Version: 1}}
 	register("orders-value", sr.Schema{Schema: schemaOfOrder(`,{"name":"fax","type":"string"}`), References: references})
-	register("orders-value", sr.Schema{Schema: schemaOfOrder(`,{"name":"note","type":["null","string"],"default":null}`), References: references})
+	register("orders-value", sr.Schema{Schema: schemaOfOrder(`,{"name":"note","type":["null","string"],"default":null}`),
+		References: references})
 	register("bills-value", sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message Bill { repeated int64 cents = 1; }`})
 	register("huge", sr.Schema{Type: sr.TypeJSON, Schema: `{"examples":[` + strings.Repeat(`"<b class=injected>",`, 40_000) + `1]}`})
 

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/sdk/anynode"
 )
 
 // Policy has the settings that decide on access besides the rules.
@@ -34,7 +35,7 @@ func NewPolicy(settings map[string]string) Policy {
 
 // LoadPolicy asks a broker for its settings.
 func LoadPolicy(ctx context.Context, client *kgo.Client) (Policy, error) {
-	about, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, client)
+	about, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, anynode.Of(client))
 	if err != nil {
 		return Policy{}, err
 	}

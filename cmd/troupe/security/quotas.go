@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/anynode"
 )
 
 // Default stands in an [Entity] for each one that has no quota of its own.
@@ -60,7 +62,7 @@ func (e Entity) Check(set map[string]float64) error {
 
 // ListQuotas returns all quotas by entity.
 func ListQuotas(ctx context.Context, client *kgo.Client) ([]Quota, error) {
-	answer, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, client)
+	answer, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, anynode.Of(client))
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/sdk/anynode"
 )
 
 type (
@@ -75,7 +76,7 @@ func CreateRules(ctx context.Context, client *kgo.Client, rules []Rule) error {
 func ListRules(ctx context.Context, client *kgo.Client, f Filter) (rules []Rule, err error) {
 	q := &kmsg.DescribeACLsRequest{ResourceType: f.ResourceType, ResourcePatternType: f.Pattern, ResourceName: f.Name,
 		Principal: f.Principal, Host: f.Host, Operation: f.Operation, PermissionType: f.Permission}
-	answer, err := q.RequestWith(ctx, client)
+	answer, err := q.RequestWith(ctx, anynode.Of(client))
 	if err != nil {
 		return nil, err
 	}

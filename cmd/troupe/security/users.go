@@ -13,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/troupe-broker/troupe/sdk/anynode"
 	"github.com/troupe-broker/troupe/sdk/saslprep"
 )
 
@@ -27,10 +29,10 @@ type User struct {
 // iterations is how often a password is hashed. Each login costs a client this work.
 const iterations = 8192
 
-func newUser(name string, credentials []kadm.CredInfo) User {
+func newUser(name string, has []kadm.ScramMechanism) User {
 	u := User{Name: name, Mechanisms: []string{}}
-	for _, c := range credentials {
-		u.Mechanisms = append(u.Mechanisms, mechanismName(c.Mechanism))
+	for _, m := range has {
+		u.Mechanisms = append(u.Mechanisms, mechanismName(m))
 	}
 	slices.Sort(u.Mechanisms)
 	return u
@@ -46,38 +48,42 @@ func mechanismName(m kadm.ScramMechanism) string {
 	return fmt.Sprintf("mechanism %d", m)
 }
 
-// ListUsers returns all users by name.
-func ListUsers(ctx context.Context, client *kgo.Client) ([]User, error) {
-	described, err := kadm.NewClient(client).DescribeUserSCRAMs(ctx)
+// ListUsers returns the users with some names, or else all, sorted by name.
+func ListUsers(ctx context.Context, client *kgo.Client, names ...string) ([]User, error) {
+	q := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	for _, name := range names {
+		q.Users = append(q.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
+	}
+	answer, err := q.RequestWith(ctx, anynode.Of(client))
+	if err != nil {
+		return nil, err
+	}
 	users := []User{}
-	for _, u := range described {
-		users = append(users, newUser(u.User, u.CredInfos))
+	for _, u := range answer.Results {
+		if u.ErrorCode != 0 && u.ErrorCode != kerr.ResourceNotFound.Code {
+			return nil, responseError(u.ErrorCode, u.ErrorMessage)
+		}
+		var has []kadm.ScramMechanism
+		for _, c := range u.CredentialInfos {
+			has = append(has, kadm.ScramMechanism(c.Mechanism))
+		}
+		if len(has) > 0 {
+			users = append(users, newUser(u.User, has))
+		}
 	}
 	slices.SortFunc(users, func(a, b User) int { return cmp.Compare(a.Name, b.Name) })
-	return users, err
+	return users, responseError(answer.ErrorCode, answer.ErrorMessage)
 }
 
-// FindUser returns the user with a name as typed or in its normal form. The zero value stands for
-// none.
+// FindUser returns the user with a name as typed or else in its normal form. The zero value stands
+// for none.
 func FindUser(ctx context.Context, client *kgo.Client, name string) (User, error) {
-	names := []string{name}
-	if normal, _ := saslprep.Normalize(name); normal != name {
-		names = append(names, normal)
-	}
-	described, err := kadm.NewClient(client).DescribeUserSCRAMs(ctx, names...)
-	if err != nil {
+	normal, _ := saslprep.Normalize(name)
+	users, err := ListUsers(ctx, client, slices.Compact([]string{name, normal})...)
+	if len(users) == 0 {
 		return User{}, err
 	}
-	for _, name := range names {
-		u := described[name]
-		if u.Err == nil && len(u.CredInfos) > 0 {
-			return newUser(name, u.CredInfos), nil
-		}
-		if u.Err != nil && !errors.Is(u.Err, kerr.ResourceNotFound) {
-			return User{}, withBrokerMessage(u.Err, u.ErrMessage)
-		}
-	}
-	return User{}, nil
+	return users[max(0, slices.IndexFunc(users, func(u User) bool { return u.Name == name }))], err
 }
 
 // ErrNoUser returns the error for a name that no user has.
@@ -104,15 +110,13 @@ func SetPassword(ctx context.Context, client *kgo.Client, u User, password strin
 		// that must be one with which the client can log in again.
 		slices.Reverse(order)
 	}
-	var set []kadm.CredInfo
-	for _, m := range order {
+	for i, m := range order {
 		change := kadm.UpsertSCRAM{User: u.Name, Mechanism: m, Iterations: iterations, Password: password}
 		if err := alterUser(ctx, client, u.Name, nil, []kadm.UpsertSCRAM{change}); err != nil {
-			return newUser(u.Name, set), fmt.Errorf("set the password for %s: %w", mechanismName(m), err)
+			return newUser(u.Name, order[:i]), fmt.Errorf("set the password for %s: %w", mechanismName(m), err)
 		}
-		set = append(set, kadm.CredInfo{Mechanism: m})
 	}
-	return newUser(u.Name, set), nil
+	return newUser(u.Name, order), nil
 }
 
 func alterUser(ctx context.Context, client *kgo.Client, name string, remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {

@@ -18,7 +18,8 @@ func previewRules(r *web.Request, changed []security.Rule, adds bool) (blocks []
 	policy := loadPolicy(r)
 	var lost []string
 	var locksOut bool
-	for _, rule := range slices.CompactFunc(slices.Clone(changed), func(a, b security.Rule) bool { return resourceText(a) == resourceText(b) }) {
+	shareResource := func(a, b security.Rule) bool { return resourceText(a) == resourceText(b) }
+	for _, rule := range slices.CompactFunc(slices.Clone(changed), shareResource) {
 		t := security.Target{Principal: r.User.Principal, Kind: rule.ResourceType, Name: rule.Name, Host: rule.Host}
 		before, err := security.ListRules(r.Context(), r.User.Kafka, t.Applicable())
 		if errors.Is(err, kerr.SecurityDisabled) {
@@ -38,7 +39,8 @@ func previewRules(r *web.Request, changed []security.Rule, adds bool) (blocks []
 		}
 	}
 	if sentence := "You lose " + strings.Join(lost, "; ") + "."; locksOut {
-		blocks = append(blocks, web.Notice{Tone: web.Bad, Title: "This locks you out", Text: sentence + " Only another administrator can undo it."})
+		blocks = append(blocks, web.Notice{Tone: web.Bad, Title: "This locks you out",
+			Text: sentence + " Only another administrator can undo it."})
 	} else if len(lost) > 0 {
 		blocks = append(blocks, web.Notice{Tone: web.Warning, Title: "This takes rights from you", Text: sentence})
 	}

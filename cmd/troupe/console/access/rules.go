@@ -2,11 +2,13 @@ package access
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,7 +32,9 @@ func rulesProblem(err error) web.Notice {
 // loadPolicy returns the brokers' policy. If the user may not read it, it is one without super
 // users, which is true of this user.
 func loadPolicy(r *web.Request) security.Policy {
-	policy, err := security.LoadPolicy(r.Context(), r.User.Kafka)
+	ctx, cancel := context.WithTimeout(r.Context(), 2*time.Second) // one node has to answer
+	defer cancel()
+	policy, err := security.LoadPolicy(ctx, r.User.Kafka)
 	if err != nil {
 		return security.NewPolicy(map[string]string{"authorizer.class.name": "acl"})
 	}
@@ -127,12 +131,11 @@ func rulesTable(r *web.Request, rules []security.Rule, mayRemove bool) *web.Tabl
 			}
 			return web.Badge(w.Permission+" "+w.Operation, tone)
 		}},
-		{Title: "On", Searched: true, Cell: func(a security.Rule) web.Cell { return web.Text(resourceText(a)) }},
-		{Title: "From", Searched: true, Cell: func(a security.Rule) web.Cell {
+		{Title: "On", Searched: true, Cell: func(a security.Rule) web.Cell {
 			if a.Host == "*" {
-				return web.Muted("anywhere")
+				return web.Text(resourceText(a))
 			}
-			return web.Text(a.Host)
+			return web.Text(resourceText(a) + ", from " + a.Host)
 		}},
 	}
 	if mayRemove {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/sdk/anynode"
 )
 
 const icon = "M12 3 5 6v5c0 4.5 3 8 7 10 4-2 7-5.5 7-10V6zM9.5 12l2 2 3.5-4"
@@ -53,7 +54,7 @@ func invalid(err error) error {
 func clusterRights(r *web.Request) int32 {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.IncludeClusterAuthorizedOperations = true
-	answer, err := q.RequestWith(r.Context(), r.User.Kafka)
+	answer, err := q.RequestWith(r.Context(), anynode.Of(r.User.Kafka))
 	if err != nil || answer.ErrorCode != 0 || answer.ClusterAuthorizedOperations < 0 {
 		return -1
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/cmd/troupe/security"
+	"github.com/troupe-broker/troupe/sdk/anynode"
 )
 
 // account is a name with a stored password, with rules, or in super.users.
@@ -85,7 +86,8 @@ func usersPage(r *web.Request) (*web.Page, error) {
 	d, err := loadDirectory(r)
 	if web.IsForbidden(err) {
 		page.Lead = ""
-		page.Add(web.Notice{Title: "You see only your own rights", Text: "To see users and rules, you need describe on the cluster."}, ownRights(r))
+		page.Add(web.Notice{Title: "You see only your own rights",
+			Text: "To see users and rules, you need describe on the cluster."}, ownRights(r))
 		return page, nil
 	}
 	if err != nil {
@@ -157,7 +159,7 @@ func userPage(r *web.Request) (*web.Page, error) {
 func ownRights(r *web.Request) web.Block {
 	q := kmsg.NewPtrMetadataRequest()
 	q.IncludeTopicAuthorizedOperations = true
-	answer, err := q.RequestWith(r.Context(), r.User.Kafka)
+	answer, err := q.RequestWith(r.Context(), anynode.Of(r.User.Kafka))
 	if err != nil {
 		return web.Problem("Your topics", err)
 	}

@@ -138,7 +138,8 @@ func (c client) subjects(name, filter string) (*stream, []web.Block, error) {
 	if from == 0 && end >= s.Total {
 		return s, nil, nil
 	}
-	notice := web.Notice{Text: "The table and its filter cover " + text.Count(from+1) + " to " + text.Count(end) + " of " + text.Count(s.Total) + "."}
+	notice := web.Notice{Text: "The table and its filter cover " + text.Count(from+1) + " to " + text.Count(end) +
+		" of " + text.Count(s.Total) + "."}
 	part := func(label string, from int64) {
 		notice.Links = append(notice.Links, web.Link{Text: label, URL: c.Here("from", text.Count(from))})
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/sdk/anynode"
 )
 
 // These types have what the pages show of JetStream's responses. Those of nats.go refuse policies
@@ -147,9 +148,10 @@ func (c client) topics(wanted ...kmsg.MetadataRequestTopic) (all []topic) {
 	if !strings.HasPrefix(c.conn.ConnectedServerName(), "troupe-") {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(c.Context(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
 	defer cancel()
-	answer, err := (&kmsg.MetadataRequest{Topics: wanted, IncludeTopicAuthorizedOperations: true}).RequestWith(ctx, c.User.Kafka)
+	q := &kmsg.MetadataRequest{Topics: wanted, IncludeTopicAuthorizedOperations: true}
+	answer, err := q.RequestWith(ctx, anynode.Of(c.User.Kafka))
 	if err != nil {
 		return nil
 	}

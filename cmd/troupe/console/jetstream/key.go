@@ -164,7 +164,8 @@ func putForm(c client) (*web.Page, error) {
 		value.Hint = "The present value cannot be edited here: it is large or binary, or has line ends that a browser would change."
 	}
 	return &web.Page{Title: "Put a key into " + bucket, Parents: []web.Link{streamsLink(), bucketsLink()}, Blocks: []web.Block{
-		&web.Form{Cancel: web.URL("bucket", "name", bucket), Fields: []web.Field{{Name: "key", Label: "Key", Value: key, Required: true}, value}}}}, nil
+		&web.Form{Cancel: web.URL("bucket", "name", bucket),
+			Fields: []web.Field{{Name: "key", Label: "Key", Value: key, Required: true}, value}}}}, nil
 }
 
 // keyChange returns a change that publishes a message for a key. It shows the present value.

@@ -173,7 +173,8 @@ func consumerPage(c client) (*web.Page, error) {
 	}
 	page := &web.Page{Title: k.Name, Parents: []web.Link{streamsLink(), {Text: k.Stream, URL: streamURL(k.Stream)}},
 		Lead: k.Config.Description, Badges: []web.Cell{k.state()}, Refresh: refreshInterval,
-		Actions: []web.Link{{Text: "Pause", URL: k.url("pause-consumer")}, {Text: "Delete consumer", URL: k.url("delete-consumer"), Tone: web.Bad}}}
+		Actions: []web.Link{{Text: "Pause", URL: k.url("pause-consumer")},
+			{Text: "Delete consumer", URL: k.url("delete-consumer"), Tone: web.Bad}}}
 	progress := web.Facts{Title: "Progress", Items: []web.Fact{
 		{Label: "Delivered up to sequence", Value: web.Count(k.Delivered.Sequence)}, {Label: "Last delivery", Value: timeCell(k.Delivered.Time)},
 		{Label: "Acknowledged up to sequence", Value: web.Count(k.AckFloor.Sequence)},

@@ -79,7 +79,8 @@ func planPurge(c client) (*web.Change, error) {
 		flags = append(flags, "--seq", strconv.FormatInt(s.State.Last+1, 10))
 	}
 	return &web.Change{Question: "Purge stream " + name + "?", Button: "Purge stream", Destroys: true, Back: streamURL(name),
-		Lead: which + " are removed for good, also those that a consumer has not got yet.", Preview: []web.Block{s.contents()},
+		Lead:     which + " are gone for NATS clients for good, also those that a consumer has not got yet.",
+		Preview:  []web.Block{s.contents()},
 		Commands: []text.Command{c.command("stream purge", []string{name}, flags...)},
 		Do:       s.do("STREAM.PURGE", body, web.Done{Message: "The stream is purged.", URL: streamURL(name)})}, nil
 }

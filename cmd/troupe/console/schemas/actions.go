@@ -102,7 +102,8 @@ func deleteForm(r registry) (*web.Page, error) {
 	v, name, err := r.deletion()
 	return &web.Page{Title: "Delete " + name, Parents: parents(v.Subject), Lead: softEffect, Blocks: []web.Block{&web.Form{
 		Cancel: web.SubjectURL(v.Subject),
-		Fields: []web.Field{{Name: "permanent", Label: "Delete it permanently, for consumers too", Kind: web.Checkbox, Hint: permanentEffect}}}}}, err
+		Fields: []web.Field{{Name: "permanent", Label: "Delete it permanently, for consumers too", Kind: web.Checkbox,
+			Hint: permanentEffect}}}}}, err
 }
 
 func planDelete(r registry) (*web.Change, error) {
@@ -110,8 +111,10 @@ func planDelete(r registry) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	if referrers, _, _ := r.referrers(v); len(referrers) > 0 && (v.Number > 0 || referrers[0].Subject != v.Subject) { // the registry checks too
-		return nil, web.Errorf(http.StatusConflict, "It cannot be deleted while %s of %s refers to it.", referrers[0].name(), referrers[0].Subject)
+	referrers, _, _ := r.referrers(v) // the registry checks too, and for all versions
+	if len(referrers) > 0 && (v.Number > 0 || referrers[0].Subject != v.Subject) {
+		return nil, web.Errorf(http.StatusConflict, "It cannot be deleted while %s of %s refers to it.",
+			referrers[0].name(), referrers[0].Subject)
 	}
 	numbers, err := r.numbers(v.Subject)
 	path, done := subjectPath(v.Subject), web.Done{Message: "Deleted " + name + ".", URL: listLink().URL}
@@ -121,7 +124,8 @@ func planDelete(r registry) (*web.Change, error) {
 	if v.Number > 0 && len(numbers) > 1 {
 		done.URL = web.SubjectURL(v.Subject)
 	}
-	change := &web.Change{Question: "Delete " + name + "?", Lead: softEffect, Button: "Delete", Destroys: true, Back: web.SubjectURL(v.Subject),
+	change := &web.Change{Question: "Delete " + name + "?", Lead: softEffect, Button: "Delete", Destroys: true,
+		Back:     web.SubjectURL(v.Subject),
 		Commands: []text.Command{r.command("delete", v.Subject, v.Number)}}
 	isPermanent := r.Value("permanent") != ""
 	if isPermanent {

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/sdk/anynode"
 	"github.com/troupe-broker/troupe/sdk/schema/format"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
@@ -152,9 +153,9 @@ type topicSet map[string]bool
 
 // topics returns some topics or else all; none if no broker answers soon.
 func (r registry) topics(wanted ...kmsg.MetadataRequestTopic) topicSet {
-	ctx, cancel := context.WithTimeout(r.Context(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(r.Context(), 3*time.Second)
 	defer cancel()
-	answer, err := (&kmsg.MetadataRequest{Topics: wanted}).RequestWith(ctx, r.User.Kafka)
+	answer, err := (&kmsg.MetadataRequest{Topics: wanted}).RequestWith(ctx, anynode.Of(r.User.Kafka))
 	if err != nil {
 		return nil
 	}

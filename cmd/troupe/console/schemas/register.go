@@ -126,7 +126,8 @@ func planRegister(r registry) (*web.Change, error) {
 	change.Do = opened(func(r registry) (web.Done, error) {
 		var stored version
 		err := r.send(http.MethodPost, subjectPath(v.Subject)+"/versions", v.body(), &stored)
-		return web.Done{Message: "The schema is registered, with the ID " + strconv.Itoa(int(stored.ID)) + ".", URL: web.SubjectURL(v.Subject)}, err
+		return web.Done{Message: "The schema is registered, with the ID " + strconv.Itoa(int(stored.ID)) + ".",
+			URL: web.SubjectURL(v.Subject)}, err
 	})
 	return change, err
 }
@@ -148,7 +149,8 @@ func (r registry) previewVersion(latest, v version) ([]web.Block, error) {
 	config, _ := r.setting("/config", v.Subject) // it only adds to the words
 	level := cmp.Or(string(config.Level), "of the subject")
 	if !verdict.Compatible {
-		return nil, web.Errorf(http.StatusConflict, "The schema is not compatible at the level %s. %s.", level, strings.Join(verdict.Messages, ". "))
+		return nil, web.Errorf(http.StatusConflict, "The schema is not compatible at the level %s. %s.",
+			level, strings.Join(verdict.Messages, ". "))
 	}
 	blocks := []web.Block{compatibleNotice("Compatible at the level "+level, guarantee(config.Level), verdict.Messages)}
 	if config.Level == "NONE" {

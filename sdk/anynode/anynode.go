@@ -1,0 +1,29 @@
+// Package anynode sends requests that every broker can answer. It is no stable API.
+package anynode
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// seedTimeout is how long the seed has before another broker is asked.
+const seedTimeout = 2 * time.Second
+
+// Of returns a requestor for requests that change nothing. It asks the client's first seed, which
+// for the console of a node is that node. The client itself takes the brokers in turn, and would
+// wait for a frozen one.
+func Of(client *kgo.Client) kmsg.Requestor { return requestor{client} }
+
+type requestor struct{ client *kgo.Client }
+
+func (r requestor) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+	soon, cancel := context.WithTimeout(ctx, seedTimeout)
+	defer cancel()
+	if response, err := r.client.SeedBrokers()[0].Request(soon, q); err == nil || ctx.Err() != nil {
+		return response, err
+	}
+	return r.client.Request(ctx, q)
+}
