@@ -64,12 +64,17 @@ func TestAccessPages(t *testing.T) {
 	tab.Expect("This locks you out", "alter, describe on the cluster")
 	tab.Visit("delete-user?name=olga")
 	tab.Expect("This locks you out")
-	tab.Visit("change-password?name=olga")
-	tab.Fill("password", passwordOf("new"), "again", passwordOf("new"))
-	tab.Follow("Continue")
-	tab.Expect("This is your own login")
-	tab.Confirm()
-	n.expectPassword(t, "olga", passwordOf("new"))
+	for _, password := range []string{passwordOf("olga"), passwordOf("new")} { // with one mechanism, then with both
+		if password != passwordOf("olga") {
+			tab = n.openAs(t, "olga")
+		}
+		tab.Visit("change-password?name=olga")
+		tab.Fill("password", password, "again", password)
+		tab.Follow("Continue")
+		tab.Expect("This is your own login")
+		tab.Confirm()
+		n.expectPassword(t, "olga", password)
+	}
 }
 
 func changeRules(w changeWay, n *node, user string) {

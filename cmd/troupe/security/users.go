@@ -105,9 +105,9 @@ func mechanisms(client *kgo.Client) []kadm.ScramMechanism {
 // the mechanisms that have the password, also after an error.
 func SetPassword(ctx context.Context, client *kgo.Client, u User, password string) (User, error) {
 	order := mechanisms(client)
-	if len(u.Mechanisms) == 0 {
-		// The first administrator's login from the settings ends with the first stored password, so
-		// that must be one with which the client can log in again.
+	if !slices.Contains(u.Mechanisms, mechanismName(order[1])) {
+		// The user's own login cannot have this mechanism, unless it is the first administrator's from
+		// the settings. That ends with the first stored password, which must let the client in again.
 		slices.Reverse(order)
 	}
 	for i, m := range order {

@@ -96,8 +96,13 @@ func passwordChange(r *web.Request, command string, u security.User, done string
 	change := &web.Change{Lead: "In a terminal, the command asks for the password.",
 		Commands: []text.Command{r.Command(command, []string{u.Name})}}
 	if isSelf {
-		change.Preview = []web.Block{web.Notice{Tone: web.Warning, Title: "This is your own login",
-			Text: "It ends with the change. Log in again with the new password."}}
+		warning := web.Notice{Tone: web.Warning, Title: "This is your own login",
+			Text: "It ends with the change. Log in again with the new password."}
+		if isNew {
+			warning.Text += " A login from the node's settings ends before both mechanisms have the password, " +
+				"so change it once more before you rely on either."
+		}
+		change.Preview = []web.Block{warning}
 	}
 	change.Do = func(r *web.Request) (web.Done, error) {
 		var err error // the user may have been added or deleted since the question
