@@ -64,7 +64,8 @@ func TestAccessPages(t *testing.T) {
 	tab.Expect("This locks you out", "alter, describe on the cluster")
 	tab.Visit("delete-user?name=olga")
 	tab.Expect("This locks you out")
-	for _, password := range []string{passwordOf("olga"), passwordOf("new")} { // with one mechanism, then with both
+	// She has one mechanism at first, and then both.
+	for _, password := range []string{passwordOf("olga"), passwordOf("new")} {
 		if password != passwordOf("olga") {
 			tab = n.openAs(t, "olga")
 		}

@@ -134,7 +134,8 @@ func planQuota(r *web.Request) (*web.Change, error) {
 	var flags, removedKeys, removedNames []string
 	for _, l := range security.Limits {
 		if typed := r.Typed(l.Name); typed != "" {
-			if set[l.Key], err = l.Parse(typed); err != nil {
+			set[l.Key], err = l.Parse(typed)
+			if err != nil {
 				return nil, invalid(err)
 			}
 			flags = append(flags, "--"+l.Name, l.Format(set[l.Key]))

@@ -178,7 +178,8 @@ func rightsPage(r *web.Request) (*web.Page, error) {
 		{Name: "name", Label: "Name", Value: r.Value("name"), Example: "orders"},
 		{Name: "host", Label: "From", Value: r.Value("host"), Example: "any IP address"}}})
 	t := security.Target{Host: r.Typed("host")}
-	if r.Typed("user") == "" || r.Value("resource") == "" { // this only finds out whether there are rules
+	if r.Typed("user") == "" || r.Value("resource") == "" {
+		// Without a question, this only finds out whether rules can be read.
 		_ = t.ParseResource("cluster") // it is valid
 		if _, err := security.ListRules(r.Context(), r.User.Kafka, t.Applicable()); err != nil {
 			return withProblem(page, err)

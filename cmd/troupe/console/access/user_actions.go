@@ -115,7 +115,8 @@ func passwordChange(r *web.Request, command string, u security.User, done string
 			return web.Done{}, err
 		}
 		set, err := security.SetPassword(r.Context(), r.User.Kafka, u, password)
-		if err != nil && isSelf && isNew && len(set.Mechanisms) > 0 { // the first password has ended the login
+		if err != nil && isSelf && isNew && len(set.Mechanisms) > 0 {
+			// The first password has ended the login.
 			return web.Done{Message: "The password is set for " + set.Mechanisms[0] + " only. Change it to set it for both mechanisms.",
 				URL: userURL(u.Name)}, nil
 		}

@@ -74,7 +74,9 @@ func newEntry(name, subject string) *entry {
 
 // fill takes a revision of a key.
 func (e *entry) fill(m message) {
-	e.size, e.rev, e.time = web.Bytes(len(m.Data)), web.Count(m.Sequence), web.Time(m.Time)
+	e.size = web.Bytes(len(m.Data))
+	e.rev = web.Count(m.Sequence)
+	e.time = web.Time(m.Time)
 	switch {
 	case m.removal() != "":
 		e.value = web.Badge(m.removal(), web.Neutral)

@@ -109,7 +109,8 @@ func (c client) history(s *stream, bucket, key string) web.Block {
 	var entries []*entry
 	for loaded := 0; err == nil && len(entries) <= revisionsMax && loaded <= loadedBytesMax; {
 		var m message
-		if m, err = c.get(s.Config.Name, fields{"seq": next, "next_by_subj": s.keyPrefix() + key}); err == nil {
+		m, err = c.get(s.Config.Name, fields{"seq": next, "next_by_subj": s.keyPrefix() + key})
+		if err == nil {
 			e := newEntry(key, m.Subject)
 			e.fill(m)
 			entries = append(entries, e)
@@ -144,7 +145,8 @@ func downloadValue(w http.ResponseWriter, r *web.Request) error {
 	if err != nil {
 		return err
 	}
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(timeout)) // not every writer has a deadline
+	// Not every writer has a deadline.
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(timeout))
 	web.Attach(w, "application/octet-stream", "value")
 	_, _ = w.Write(m.Data) // it fails only if the browser has left
 	return nil

@@ -59,7 +59,8 @@ func page(build func(client) (*web.Page, error)) web.PageFunc {
 // command returns one of the program nats, such as "stream rm".
 func (c client) command(name string, args []string, flags ...string) text.Command {
 	command := text.Command{Name: "nats " + name, Args: args, Flags: flags}.With(c.User.NATSFlags...)
-	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "@") }) { // it would read a file
+	// The program would read a file with that name.
+	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "@") }) {
 		command = command.With("--").With(args...)
 		command.Args = nil
 	}

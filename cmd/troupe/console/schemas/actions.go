@@ -129,7 +129,9 @@ func planDelete(r registry) (*web.Change, error) {
 		Commands: []text.Command{r.command("delete", v.Subject, v.Number)}}
 	isPermanent := r.Value("permanent") != ""
 	if isPermanent {
-		change.Question, change.Lead, change.Button = "Delete "+name+" permanently?", permanentEffect, "Delete permanently"
+		change.Question = "Delete " + name + " permanently?"
+		change.Lead = permanentEffect
+		change.Button = "Delete permanently"
 		change.Commands[0] = r.command("delete", v.Subject, v.Number, "--permanent", "--yes")
 	}
 	if v.Number == 0 {

@@ -57,7 +57,8 @@ func diffPage(r registry) (*web.Page, error) {
 }
 
 func (r registry) parseBoth(old, next version) (before, after format.Schema, err error) {
-	if before, err = r.parse(old); err == nil {
+	before, err = r.parse(old)
+	if err == nil {
 		after, err = r.parse(next)
 	}
 	return before, after, err

@@ -80,7 +80,8 @@ func newDiff(title string, old, next version) *listing {
 	for source := range strings.Lines(string(diff.Diff("", []byte(readable(old)+"\n"), "", []byte(readable(next)+"\n")))) {
 		switch rest := strings.TrimSuffix(source[1:], "\n"); {
 		case source[0] == '@':
-			_, _ = fmt.Sscanf(source, "@@ -%d,%d +%d", &oldNumber, new(int), &newNumber) // that is its format
+			// This is its format.
+			_, _ = fmt.Sscanf(source, "@@ -%d,%d +%d", &oldNumber, new(int), &newNumber)
 			if newNumber > 1 {
 				l.add(0, "gap", "⋯")
 			}

@@ -28,7 +28,8 @@ func registerForm(r registry) (*web.Page, error) {
 			Value: r.Value("subject"), Hint: "Those of a topic are TOPIC-value and TOPIC-key."}}
 	} else {
 		var err error
-		if v, err = r.addressed("version"); err != nil {
+		v, err = r.addressed("version")
+		if err != nil {
 			return nil, err
 		}
 		page.Title = "New version of " + v.Subject
@@ -109,9 +110,12 @@ func planRegister(r registry) (*web.Change, error) {
 		Lead: "Producers that use the latest version will write with this one."}
 	latest, err := r.version(v.Subject, 0)
 	if isNotFound(err) {
-		change.Question, change.Lead, change.Back = "Create subject "+v.Subject+"?", "This is its first version.", listLink().URL
+		change.Question = "Create subject " + v.Subject + "?"
+		change.Lead = "This is its first version."
+		change.Back = listLink().URL
 		change.Preview = []web.Block{newListing("Schema", v).block()}
-		if _, err = r.parse(v); err != nil {
+		_, err = r.parse(v)
+		if err != nil {
 			err = web.Invalid("This is no valid schema of the type %s: %v.", typeName(v.Type), err)
 		}
 	} else if err == nil {
@@ -140,7 +144,8 @@ func (r registry) previewVersion(latest, v version) ([]web.Block, error) {
 		Messages   []string
 	}
 	err := r.send(http.MethodPost, "/compatibility"+subjectPath(v.Subject)+"/versions", v.body(), &verdict, sr.Verbose)
-	if e, _ := errors.AsType[refusal](err); e.status == http.StatusNotFound || e.status == http.StatusMethodNotAllowed { // an older registry
+	// An older registry checks only against one version.
+	if e, _ := errors.AsType[refusal](err); e.status == http.StatusNotFound || e.status == http.StatusMethodNotAllowed {
 		err = r.send(http.MethodPost, "/compatibility"+versionPath(v.Subject, 0), v.body(), &verdict, sr.Verbose)
 	}
 	if err != nil {

@@ -157,7 +157,8 @@ func download(w http.ResponseWriter, r *web.Request) error {
 		return err
 	}
 	extension := map[format.Type]string{format.Avro: ".avsc", format.Protobuf: ".proto"}[v.Type]
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(timeout)) // not every writer has a deadline
+	// Not every writer has a deadline.
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(timeout))
 	web.Attach(w, "text/plain; charset=utf-8", fmt.Sprint("schema-", v.ID, cmp.Or(extension, ".json")))
 	_, _ = w.Write([]byte(v.Text)) // it fails only if the browser has left
 	return nil
