@@ -31,7 +31,8 @@ func loadState(r *web.Request, withTrends bool) (*state, error) {
 	s, c, deadline := &state{}, checkers.Of(r), time.Now().Add(checkWait)
 	var loads sync.WaitGroup
 	defer loads.Wait()
-	loads.Go(func() { s.history, _ = history.Client(r).ClusterHistory(r.Context()) }) // the vitals have the same errors
+	// The vitals have the same errors.
+	loads.Go(func() { s.history, _ = history.Client(r).ClusterHistory(r.Context()) })
 	if withTrends {
 		loads.Go(func() { s.trends = c.loadTrends(r) })
 	}
