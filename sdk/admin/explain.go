@@ -129,7 +129,7 @@ func (c *Client) explain(ctx context.Context, o ExplainOptions, look func(*inqui
 	for {
 		in.unchecked = nil
 		e, err := look(in)
-		if err = cmp.Or(err, ctx.Err()); err != nil {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
 		e.Unchecked = append(e.Unchecked, in.unchecked...)

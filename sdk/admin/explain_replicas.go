@@ -94,8 +94,7 @@ func (in *inquiry) loadDisks(ctx context.Context, partitions []partitionRef) map
 	return disks
 }
 
-// nodesWithFullDisks returns the nodes that report failed writes. A quota can stop them although
-// the disk has free space.
+// nodesWithFullDisks returns the nodes that report their disks as full, so that doctor agrees.
 func (c *Client) nodesWithFullDisks(ctx context.Context) map[int32]bool {
 	nodes, _ := c.Vitals(ctx) // without them, the free space decides
 	full := map[int32]bool{}

@@ -192,7 +192,8 @@ func (in *inquiry) findFetched(ctx context.Context, backlog []*partitionBacklog,
 			continue
 		}
 		if _, asked := readers[b.topic]; !asked && len(readers) < readerTopicsMax {
-			readers[b.topic], _ = NewClient(in.kafka).TopicClients(ctx, b.topic) // without them it stays unknown
+			// Without them the position stays unknown.
+			readers[b.topic], _ = NewClient(in.kafka).TopicClients(ctx, b.topic)
 		}
 		if slices.ContainsFunc(readers[b.topic], func(c vitals.Client) bool {
 			return !c.Writes && c.ClientID == b.owner.Client && strings.TrimPrefix(c.Host, "/") == strings.TrimPrefix(b.owner.Host, "/") &&
