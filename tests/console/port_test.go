@@ -101,6 +101,7 @@ func TestEveryRouteRefusesStrangersOtherSitesAndLargeForms(t *testing.T) {
 	for path, kind := range console.Routes() {
 		admin.expect(http.StatusForbidden, "other sites", path, "a=b", "Sec-Fetch-Site", "same-site")
 		admin.expect(http.StatusForbidden, "other sites", path, "a=b", "Origin", "http://localhost:1")
+		admin.expect(http.StatusForbidden, "other sites", path, "a=b", "Origin", "http://other.test", "X-Forwarded-Host", "kafka.test")
 		stranger.expect(http.StatusForbidden, "console.hosts", path, "", "Host", "rebound.test")
 		stranger.expect(http.StatusForbidden, "console.hosts", path, "", "X-Forwarded-For", "192.0.2.1")
 		if kind != console.Session {

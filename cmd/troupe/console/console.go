@@ -75,7 +75,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // admit responds to a request that nobody may send from where it comes, or not now.
 func (c *Console) admit(w http.ResponseWriter, r *http.Request) (entry Entry, admitted bool) {
-	if c.origins.Check(r) != nil {
+	if !c.isOwnOrigin(r) {
 		c.refuse(w, r, http.StatusForbidden, "Not allowed", "The console takes no changes from the pages of other sites.")
 		return entry, false
 	}
@@ -94,6 +94,19 @@ func (c *Console) admit(w http.ResponseWriter, r *http.Request) (entry Entry, ad
 		return entry, true
 	}
 	return entry, false
+}
+
+// isOwnOrigin reports whether a request changes nothing, or is from a page of the console.
+//
+// Without TLS a browser sends only Origin, which is compared with the host that it has asked for. A
+// proxy may have moved that to a header, which the page of another site cannot set.
+func (c *Console) isOwnOrigin(r *http.Request) bool {
+	if c.origins.Check(r) == nil {
+		return true
+	}
+	original := *r
+	original.Host = forwardedAddress(r)
+	return original.Host != "" && c.origins.Check(&original) == nil
 }
 
 const stoppingText = "the process that serves it is stopping"

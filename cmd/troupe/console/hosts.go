@@ -70,7 +70,7 @@ func (h *Hosts) admit(r *http.Request) bool {
 		return false
 	}
 	if slices.ContainsFunc(proxyHeaders, func(name string) bool { return len(r.Header[name]) > 0 }) {
-		return slices.Contains(h.Listed, forwardedHost(r))
+		return slices.Contains(h.Listed, hostOf(forwardedAddress(r)))
 	}
 	remote := remoteOf(r).Addr()
 	return remote.IsLoopback() || remote.IsValid() && remote == local
@@ -81,8 +81,8 @@ func isLoopback(host string) bool {
 	return err == nil && ip.IsLoopback() || host == "localhost" || strings.HasSuffix(host, ".localhost")
 }
 
-// forwardedHost returns the host that a proxy was asked for; empty if it reports none.
-func forwardedHost(r *http.Request) string { return hostOf(forwarded(r, "host", "X-Forwarded-Host")) }
+// forwardedAddress returns the Host that a proxy was asked for; empty if it reports none.
+func forwardedAddress(r *http.Request) string { return forwarded(r, "host", "X-Forwarded-Host") }
 
 // isEncrypted reports whether the browser uses TLS, to the console or to a proxy.
 func isEncrypted(r *http.Request) bool {
