@@ -14,7 +14,8 @@ func TestDiagnoseDisks(t *testing.T) {
 	const ms = time.Millisecond
 	runDiagnosisCases(t, []diagnosisCase{
 		{"full", func(f *clusterFacts, v *NodeVitals) {
-			v.Disk.Full, v.Unready = true, "the disk is full"
+			v.Disk.Full = true
+			v.Unready = "the disk is full"
 			f.setTestISR(2, 3)
 		}, "critical disk-full", "6 partitions stop"},
 		{"full on Kafka", func(f *clusterFacts, _ *NodeVitals) {
@@ -25,7 +26,9 @@ func TestDiagnoseDisks(t *testing.T) {
 		{"nearly full", func(_ *clusterFacts, v *NodeVitals) { v.Disk.Free = 5 << 30 }, "warning disk-filling", "nearly full"},
 		{"a tenth of a large disk", func(_ *clusterFacts, v *NodeVitals) { v.Disk.Free = 15 << 30 }, "", ""},
 		{"noisy syncs", func(_ *clusterFacts, v *NodeVitals) {
-			v.Disk.RecentSyncs, v.Disk.Syncs, v.Disk.Syncing = syncs(50, 20*ms, 150*ms), syncs(900, 10*ms, 120*ms), 2*time.Second
+			v.Disk.RecentSyncs = syncs(50, 20*ms, 150*ms)
+			v.Disk.Syncs = syncs(900, 10*ms, 120*ms)
+			v.Disk.Syncing = 2 * time.Second
 		}, "", ""},
 		{"one slow sync", func(_ *clusterFacts, v *NodeVitals) { v.Disk.RecentSyncs = syncs(1, time.Second, time.Second) }, "", ""},
 		{"very slow", func(_ *clusterFacts, v *NodeVitals) { v.Disk.RecentSyncs = syncs(5, time.Second, time.Second) }, "warning slow-disk",
@@ -33,13 +36,17 @@ func TestDiagnoseDisks(t *testing.T) {
 		{"slow for long", func(_ *clusterFacts, v *NodeVitals) { v.Disk.Syncs = syncs(900, 200*ms, 200*ms) }, "warning slow-disk",
 			"five minutes"},
 		{"fast again", func(_ *clusterFacts, v *NodeVitals) {
-			v.Disk.Syncs, v.Disk.RecentSyncs = syncs(900, 200*ms, 200*ms), syncs(9, ms, ms)
+			v.Disk.Syncs = syncs(900, 200*ms, 200*ms)
+			v.Disk.RecentSyncs = syncs(9, ms, ms)
 		}, "", ""},
 		{"hanging", func(f *clusterFacts, v *NodeVitals) {
 			v.Disk.Syncing = time.Minute
 			f.setTestISR(2, 3)
 		}, "critical slow-disk", "hangs"},
-		{"damage", func(_ *clusterFacts, v *NodeVitals) { v.Disk.DamagedRanges, v.Disk.Damaged = 2, []string{"orders/1"} },
+		{"damage", func(_ *clusterFacts, v *NodeVitals) {
+			v.Disk.DamagedRanges = 2
+			v.Disk.Damaged = []string{"orders/1"}
+		},
 			"critical damaged-log", "orders/1"},
 		{"set aside", func(_ *clusterFacts, v *NodeVitals) { v.Disk.SetAsideRecords = 10 }, "warning records-set-aside",
 			"salvage list --data /data]"},
@@ -52,7 +59,8 @@ func TestForecastOfAFullDisk(t *testing.T) {
 		return func(f *clusterFacts, v *NodeVitals) {
 			f.setTestSizes("orders", 1<<30)
 			f.topics["orders"][setting] = value
-			v.Disk.Growth, v.Disk.GrowthSpan = gibAnHour*(1<<30)/3600, span
+			v.Disk.Growth = gibAnHour * (1 << 30) / 3600
+			v.Disk.GrowthSpan = span
 		}
 	}
 	runDiagnosisCases(t, []diagnosisCase{
@@ -92,7 +100,10 @@ func TestDiagnoseCertificatesClocksAndPorts(t *testing.T) {
 				{Authority: true, NotAfter: factsTime.Add(99 * day)}}
 		}, "notice certificate", "expired"},
 		{"a node's clock", func(_ *clusterFacts, v *NodeVitals) { v.Skew = 5 * time.Second }, "warning clock", "node 1 is 5 s ahead"},
-		{"a slow answer", func(_ *clusterFacts, v *NodeVitals) { v.Skew, v.RoundTrip = 3*time.Second, 2*time.Second }, "", ""},
+		{"a slow answer", func(_ *clusterFacts, v *NodeVitals) {
+			v.Skew = 3 * time.Second
+			v.RoundTrip = 2 * time.Second
+		}, "", ""},
 		{"the client's clock", func(f *clusterFacts, _ *NodeVitals) {
 			for _, v := range f.reports() {
 				v.Skew = -time.Hour

@@ -97,7 +97,8 @@ func TestDiagnoseNodes(t *testing.T) {
 	runDiagnosisCases(t, []diagnosisCase{
 		{"healthy", func(*clusterFacts, *NodeVitals) {}, "", ""},
 		{"a single node", func(f *clusterFacts, _ *NodeVitals) {
-			f.Nodes, f.Partitions = f.Nodes[:1], nil
+			f.Nodes = f.Nodes[:1]
+			f.Partitions = nil
 			f.addTestTopic("orders", 20, 1)
 		}, "", ""},
 		{"a dead node has its consequences", func(f *clusterFacts, _ *NodeVitals) {
@@ -117,8 +118,11 @@ func TestDiagnoseNodes(t *testing.T) {
 			f.setTestISR(2, 3)
 		}, "warning node-not-ready", "6 partitions stop"},
 		{"no majority", func(f *clusterFacts, v *NodeVitals) {
-			f.Controller, f.NoMajority, v.Unready = -1, "2 of 3 voters are missing", "no controller"
-			f.Node(2).State, f.Node(3).State = Unreachable, Unreachable
+			f.Controller = -1
+			f.NoMajority = "2 of 3 voters are missing"
+			v.Unready = "no controller"
+			f.Node(2).State = Unreachable
+			f.Node(3).State = Unreachable
 		}, "critical no-majority", "Start nodes 2 and 3"},
 		{"a majority has just frozen", func(f *clusterFacts, _ *NodeVitals) {
 			f.quorumErr = context.DeadlineExceeded
@@ -127,9 +131,15 @@ func TestDiagnoseNodes(t *testing.T) {
 		}, "critical no-majority", "Start nodes 2 and 3"},
 		{"no election", func(f *clusterFacts, _ *NodeVitals) { f.Controller = -1 }, "critical no-majority", "elected no leader"},
 		{"two voters", func(f *clusterFacts, _ *NodeVitals) { f.Node(3).Role = Observer }, "warning fragile-quorum", "2 voters"},
-		{"an upgrade", func(f *clusterFacts, _ *NodeVitals) { f.Node(2).Version, f.Node(2).Level = "", 2 },
+		{"an upgrade", func(f *clusterFacts, _ *NodeVitals) {
+			f.Node(2).Version = ""
+			f.Node(2).Level = 2
+		},
 			"notice mixed-versions", "an older release (feature level 2) on node 2"},
-		{"a held level", func(f *clusterFacts, _ *NodeVitals) { f.Level, f.Node(1).Hold = 2, 2 }, "notice level-held",
+		{"a held level", func(f *clusterFacts, _ *NodeVitals) {
+			f.Level = 2
+			f.Node(1).Hold = 2
+		}, "notice level-held",
 			"troupe cluster upgrade -b a:1"},
 		{"a hold after the upgrade", func(f *clusterFacts, _ *NodeVitals) { f.Node(1).Hold = 2 }, "", ""},
 	})
@@ -156,9 +166,16 @@ func TestDiagnosePartitions(t *testing.T) {
 		}, "notice few-replicas", "[x has 2 replicas, and default.replication.factor is 3.]"},
 		{"one rack", func(f *clusterFacts, _ *NodeVitals) {
 			f.addTestNode(Observer)
-			f.Node(1).Rack, f.Node(2).Rack, f.Node(3).Rack, f.Node(4).Rack = "a", "a", "a", "b"
+			f.Node(1).Rack = "a"
+			f.Node(2).Rack = "a"
+			f.Node(3).Rack = "a"
+			f.Node(4).Rack = "b"
 		}, "warning one-rack", "--to 1,2,4"},
-		{"no other rack", func(f *clusterFacts, _ *NodeVitals) { f.Node(1).Rack, f.Node(2).Rack, f.Node(3).Rack = "a", "a", "a" }, "", ""},
+		{"no other rack", func(f *clusterFacts, _ *NodeVitals) {
+			f.Node(1).Rack = "a"
+			f.Node(2).Rack = "a"
+			f.Node(3).Rack = "a"
+		}, "", ""},
 		{"a move", func(f *clusterFacts, _ *NodeVitals) { f.startTestMove() }, "", ""},
 		{"a move to a dead node", func(f *clusterFacts, _ *NodeVitals) {
 			f.startTestMove()

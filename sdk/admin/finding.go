@@ -49,8 +49,8 @@ type Severity string
 
 // Severities, the worst first.
 const (
-	SeverityCritical Severity = "critical" // clients are stopped or records are lost, now or within hours
-	SeverityWarning  Severity = "warning"  // clients are slowed, or one more failure or some days will stop them
+	SeverityCritical Severity = "critical" // clients stop or records are lost, now or in hours
+	SeverityWarning  Severity = "warning"  // clients are slowed, or may soon be stopped
 	SeverityNotice   Severity = "notice"   // the cluster works, but not as well as it could
 )
 

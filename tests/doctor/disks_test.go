@@ -18,11 +18,12 @@ import (
 )
 
 // keepWriting produces a few records a second to the topic "orders" until the test ends.
+// Writes may fail during a fault.
 func keepWriting(t *testing.T, client *kgo.Client) {
 	go func() {
 		for ctx := t.Context(); ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
 			limited, cancel := context.WithTimeout(ctx, 10*time.Second)
-			client.ProduceSync(limited, &kgo.Record{Topic: "orders", Value: make([]byte, 8<<10)}) // it may fail during the fault
+			client.ProduceSync(limited, &kgo.Record{Topic: "orders", Value: make([]byte, 8<<10)})
 			cancel()
 		}
 	}()
