@@ -143,7 +143,8 @@ func (c *Console) serveUser(w http.ResponseWriter, r *http.Request, entry Entry,
 	defer release()
 	defer c.Hold(r)()
 	if r.ContentLength != 0 {
-		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(formTimeout)) // not every writer has a deadline
+		// Not every writer has a deadline.
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(formTimeout))
 	}
 	user, done, err := c.sessions.clientsOf(s, remoteOf(r))
 	if err == nil {
