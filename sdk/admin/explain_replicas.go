@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
-// freeBytesMin is the free space below which a disk counts as full.
+// freeBytesMin is the free space below which a disk counts as full, as it does for a node.
 const freeBytesMin = 1 << 20
 
 // replicaDisk is a node's disk with the sizes of some of its replicas.
@@ -58,8 +58,6 @@ func (in *inquiry) loadDisks(ctx context.Context, partitions []partitionRef) map
 			}
 		}
 	}
-	full := make(chan map[int32]bool, 1)
-	go func() { full <- NewClient(in.kafka).nodesWithFullDisks(ctx) }()
 	disks := map[int32]replicaDisk{}
 	for node, r := range inquireNodes[*kmsg.DescribeLogDirsResponse](ctx, in, held, func(held []partitionRef) kmsg.Request {
 		q := kmsg.NewPtrDescribeLogDirsRequest()
@@ -85,25 +83,7 @@ func (in *inquiry) loadDisks(ctx context.Context, partitions []partitionRef) map
 		}
 		disks[node] = d
 	}
-	for node := range <-full {
-		if d, ok := disks[node]; ok {
-			d.free = 0
-			disks[node] = d
-		}
-	}
 	return disks
-}
-
-// nodesWithFullDisks returns the nodes that report their disks as full, so that doctor agrees.
-func (c *Client) nodesWithFullDisks(ctx context.Context) map[int32]bool {
-	nodes, _ := c.Vitals(ctx) // without them, the free space decides
-	full := map[int32]bool{}
-	for i := range nodes {
-		if nodes[i].Disk.Full {
-			full[nodes[i].ID] = true
-		}
-	}
-	return full
 }
 
 func (in *inquiry) diskCauses(disks map[int32]replicaDisk) (causes []Cause) {
