@@ -73,7 +73,8 @@ func resolveCuts(ctx context.Context, a *kadm.Client, cuts []recordCut) (kadm.Of
 	bounds, before := map[string]*offsets.Bounds{}, kadm.Offsets{}
 	for topic := range places {
 		b, err := offsets.ListBounds(ctx, a, false, topic, places[topic]...)
-		if err := cmp.Or(err, b.End[topic][-1].Err); err != nil { // kadm lists a topic's error as partition -1
+		// Package kadm lists a topic's error as that of partition -1.
+		if err := cmp.Or(err, b.End[topic][-1].Err); err != nil {
 			return nil, explainTopicError(topic, err)
 		}
 		bounds[topic] = b

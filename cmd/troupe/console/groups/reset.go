@@ -13,12 +13,15 @@ import (
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
+// allTopics is the choice of all topics of a group. No topic has this name.
+const allTopics = "*"
+
 func resetForm(r *web.Request) (*web.Page, error) {
 	g, err := loadForChange(r, kmsg.ACLOperationRead)
 	if err != nil {
 		return nil, err
 	}
-	page := &web.Page{Title: "Reset offsets", Lead: "Choose where the group continues. The next page shows each offset before it is committed.",
+	page := &web.Page{Title: "Reset offsets", Lead: "Choose where the group continues. The next page shows each offset first.",
 		Parents: []web.Link{{Text: "Groups", URL: web.URL("groups")}, {Text: g.title(), URL: web.GroupURL(g.Name)}},
 		Scripts: []string{"groups-reset.js"}}
 	if reason := g.stillRunning(); reason != "" && r.HTTP.Method != http.MethodPost {
@@ -26,7 +29,7 @@ func resetForm(r *web.Request) (*web.Page, error) {
 	}
 	topics := web.Options(g.Topics()...)
 	if len(topics) > 1 {
-		topics = append(topics, web.Option{Label: "All its topics"})
+		topics = append(topics, web.Option{Value: allTopics, Label: "All its topics"})
 	}
 	topic := web.Field{Name: "topic", Label: "Topic", Kind: web.Choice, Options: topics, Short: true}
 	page.Add(&web.Form{Submit: "Preview", Cancel: web.GroupURL(g.Name), Fields: []web.Field{topic,
@@ -45,7 +48,7 @@ func resetForm(r *web.Request) (*web.Page, error) {
 // targets returns what the form asks for.
 func (g group) targets(r *web.Request, to admin.Position) (targets []admin.ResetTarget, ids topicIDs, err error) {
 	topics := g.Topics()
-	if name := r.Value("topic"); name != "" {
+	if name := r.Value("topic"); name != "" && name != allTopics {
 		topics = []string{name}
 	}
 	if len(topics) == 0 {

@@ -97,7 +97,7 @@ func (g group) partitionTable(r *web.Request) *web.Table {
 	}
 	return web.NewTable(r, "partitions", rows, []web.Column[row]{
 		{Title: "Topic", Cell: func(p row) web.Cell { return web.Name(p.Topic, "") }},
-		{Title: "Partition", Numeric: true, Cell: func(p row) web.Cell { return web.ID(p.Partition) }},
+		{Title: "Partition", Cell: func(p row) web.Cell { return web.ID(p.Partition) }},
 		{Title: "Owner", Searched: true, Minor: true, Cell: func(p row) web.Cell {
 			c := textOrNone(text.Clip(owners[p.Member], 100))
 			c.Hint = p.Member

@@ -150,7 +150,8 @@ func planMoveCancel(r *web.Request) (*web.Change, error) {
 func (t topic) move(l *admin.Log, nodes []int32, message string) func(*web.Request) (web.Done, error) {
 	moves := []admin.Move{{Topic: t.Name, Partition: l.Partition.Partition, Replicas: nodes}}
 	return t.onSameTopic(func(r *web.Request, t topic) (web.Done, error) {
-		results, _ := r.Admin().StartMoves(r.Context(), moves, admin.MoveOptions{}) // each result has the error too
+		// Each result has the error too.
+		results, _ := r.Admin().StartMoves(r.Context(), moves, admin.MoveOptions{})
 		return web.Done{Message: message, URL: t.url("partitions")}, results[0].Err
 	})
 }

@@ -51,7 +51,7 @@ var markup = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`</?(a|b|br|code|em|i|li|ol|p|strong|ul)( [^>]*)?/?>`)
 })
 
-// loadSettings returns a topic's settings, the changed ones first.
+// loadSettings returns a topic's settings: the changed ones first, then the common ones.
 func loadSettings(ctx context.Context, from kmsg.Requestor, topic string) (all []setting, err error) {
 	q := kmsg.DescribeConfigsRequest{IncludeSynonyms: true, IncludeDocumentation: true,
 		Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}}}
@@ -71,10 +71,11 @@ func loadSettings(ctx context.Context, from kmsg.Requestor, topic string) (all [
 		}
 		all = append(all, s)
 	}
+	common := []string{"max.message.bytes", "durability", "min.insync.replicas", "retention.bytes", "retention.ms", "cleanup.policy"}
 	slices.SortFunc(all, func(a, b setting) int {
 		_, rankA := a.origin()
 		_, rankB := b.origin()
-		return cmp.Or(cmp.Compare(rankA, rankB), cmp.Compare(a.name, b.name))
+		return cmp.Or(cmp.Compare(rankA, rankB), slices.Index(common, b.name)-slices.Index(common, a.name), cmp.Compare(a.name, b.name))
 	})
 	return all, refusal(kerr.ErrorForCode(r.Resources[0].ErrorCode), orEmpty(r.Resources[0].ErrorMessage))
 }

@@ -64,7 +64,8 @@ func planTrim(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = t.survey.LoadSettings(r.Context(), t.survey.Topics, "cleanup.policy") // the broker checks it too
+	// Without the setting, the broker checks the policy.
+	_ = t.survey.LoadSettings(r.Context(), t.survey.Topics, "cleanup.policy")
 	if policy, isKnown := t.Settings["cleanup.policy"]; isKnown && !strings.Contains(policy, "delete") {
 		return nil, web.Errorf(http.StatusConflict, "Records cannot be deleted from %s: its cleanup.policy lacks delete.", t.Name)
 	}
