@@ -88,11 +88,16 @@ func diskGraph(h *admin.ClusterHistory) web.Graph {
 		}
 	}
 	g := history.Graph("Disk used", web.UnitBytes, &h.History, lines...)
-	if used := h.DiskUsed.Last(); !math.IsNaN(used) {
-		g.Summary = text.Bytes(used)
-		if len(h.Nodes) > 1 {
-			g.Summary += " on all nodes"
+	// A sum would count a file system twice that nodes share.
+	most := -1.0
+	for _, n := range h.Nodes {
+		if used := n.DiskUsed.Last(); used > most {
+			most = used
+			g.Summary = text.Bytes(used)
 		}
+	}
+	if most >= 0 && len(h.Nodes) > 1 {
+		g.Summary = "up to " + g.Summary + " on a node"
 	}
 	return g
 }
