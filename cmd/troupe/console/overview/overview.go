@@ -136,6 +136,10 @@ func rateStat(label string, bytes, records float64) web.Stat {
 
 func lagStat(t *admin.Trends) web.Stat {
 	stat := web.Stat{Label: "Longest lag", Value: "0 s", Note: "no group is behind", URL: web.URL("groups")}
+	if len(t.Missing) > 0 {
+		stat.Value = "–"
+		stat.Note = "not all nodes report"
+	}
 	if names := groupsByLag(t); len(names) > 0 && t.Groups[names[0]].Seconds > 0 {
 		stat.Value = lagSeconds(t.Groups[names[0]]).Text
 		stat.Note = text.Clip(names[0], 24)

@@ -143,6 +143,10 @@ func groupsTable(r *web.Request, t *admin.Trends) *web.Table {
 		column{Title: "Behind by", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell { return lagSeconds(t.Groups[name]) }},
 	).Titled("Groups furthest behind")
 	table.Empty = "No group has committed an offset."
+	if len(t.Missing) > 0 {
+		table.Lead = "The groups of nodes that do not report are missing."
+		table.Empty = "No group is known."
+	}
 	table.Actions = []web.Link{{Text: "All groups", URL: web.URL("groups")}}
 	return table
 }
@@ -176,7 +180,7 @@ func riskTable(r *web.Request, cluster *admin.Cluster) *web.Table {
 		column{Title: "Partition", Cell: func(p admin.Partition) web.Cell { return web.Name(p.Name(), web.URL("partitions", "topic", p.Topic)) }},
 		column{Title: "Risk", Searched: true, Cell: riskCell},
 		column{Title: "Leader", Minor: true, Cell: func(p admin.Partition) web.Cell { return nodeLinks(p.Leader) }},
-		column{Title: "Out of sync", Cell: func(p admin.Partition) web.Cell { return nodeLinks(p.OutOfSync()...) }},
+		column{Title: "Out of sync", Minor: true, Cell: func(p admin.Partition) web.Cell { return nodeLinks(p.OutOfSync()...) }},
 	).Titled("Partitions at risk")
 	if cluster.Controller < 0 {
 		table.Lead = "There is no controller, so this list is out of date."
