@@ -209,10 +209,19 @@ func TestTopicsWithAFrozenNode(t *testing.T) {
 	ask("1, 9")
 	tab.Expect(`"9" is not the number of a running node`)
 	ask("1")
+	tab.Confirm()
+	await("partitions?topic=orders", "0\tnode 1\t")
+	ask("2")
 	topicsShown(t, tab)()
-	await("partitions?topic=orders", "0\tnode 1\t1\t")
-	cluster.Node(3).Signal(syscall.SIGSTOP)
-	defer cluster.Node(3).Signal(syscall.SIGCONT)
+	await("partitions?topic=orders", "0\tnode 2\t")
+	controller, _, err := cluster.Quorum(t.Context(), n.Kafka)
+	must(t, err)
+	frozen := int32(3)
+	if controller == frozen {
+		frozen = 2
+	}
+	cluster.Node(frozen).Signal(syscall.SIGSTOP)
+	defer cluster.Node(frozen).Signal(syscall.SIGCONT)
 	tab.Visit("topics")
-	tab.Expect("Node 3 does not answer", "orders")
+	tab.Expect(fmt.Sprintf("Node %d does not answer", frozen), "orders")
 }
