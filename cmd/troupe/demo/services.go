@@ -14,6 +14,9 @@ import (
 	"github.com/troupe-broker/troupe/sdk/streams"
 )
 
+// declinedEvery is the distance between two orders of a partition that cannot be paid.
+const declinedEvery = 100
+
 // bill returns a member of the group that makes a payment of each order, exactly once. A few cards
 // are declined, and their orders become dead letters.
 func (s *Shop) bill(member string) service {
@@ -22,7 +25,7 @@ func (s *Shop) bill(member string) service {
 		group := sdk.NewGroup(client, "billing", s.orders(), ordersTopic)
 		group.TransactionalID = member
 		return group.Transact(ctx, func(tx context.Context, r sdk.Record[order]) error {
-			if rand.IntN(100) == 0 {
+			if r.Offset%declinedEvery == 1 {
 				return sdk.Final(errors.New(pick("the card was declined", "the card has expired")))
 			}
 			return payments.Produce(tx, r.Key, payment{r.Value.ID, r.Value.Cents, pick("card", "card", "invoice", "wallet"), r.Value.Country})
@@ -95,7 +98,8 @@ func (s *Shop) mail(ctx context.Context, _ *sdk.Client) error {
 	if err != nil {
 		return err
 	}
-	consuming, err := consumer.Consume(func(m jetstream.Msg) { _ = m.Ack() }) // else it is delivered again
+	// A message whose acknowledgement fails is delivered again.
+	consuming, err := consumer.Consume(func(m jetstream.Msg) { _ = m.Ack() })
 	if err != nil {
 		return err
 	}

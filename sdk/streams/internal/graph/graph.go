@@ -5,8 +5,8 @@ package graph
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -90,12 +90,19 @@ type Store struct {
 // Changelog returns the name of the store's changelog in an application.
 func (s *Store) Changelog(app string) string { return app + "-" + s.Name + "-changelog" }
 
-// validName matches names that can be a part of a topic's name.
-var validName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
+// A part of a topic's name has at most nameMax of nameCharacters.
+const (
+	nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+	nameMax        = 249
+)
+
+func isValidName(name string) bool {
+	return name != "" && len(name) <= nameMax && strings.Trim(name, nameCharacters) == ""
+}
 
 // CheckName returns an error if a name cannot be a part of a topic's name.
 func CheckName(what, name string) error {
-	if !validName.MatchString(name) || name == "." || name == ".." {
+	if !isValidName(name) || name == "." || name == ".." {
 		return fmt.Errorf("%q cannot be the name of %s: use letters, digits, '.', '_' and '-'", name, what)
 	}
 	return nil

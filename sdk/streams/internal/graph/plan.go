@@ -143,7 +143,7 @@ func (p *Plan) check() error {
 		internal = append(internal, Topic{Repartition: r}.In(p.App))
 	}
 	for _, name := range internal {
-		if !validName.MatchString(name) {
+		if !isValidName(name) {
 			return fmt.Errorf("the name of the topic %s would have more than 249 characters: choose shorter names", name)
 		}
 	}

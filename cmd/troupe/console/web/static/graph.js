@@ -88,7 +88,7 @@ class TroupeGraph extends HTMLElement {
     return {
       width: this.clientWidth,
       height,
-      padding: [10, 20, 0, 0],
+      padding: [10, 28, 0, 0],
       cursor: { y: false, drag: { x: false } },
       legend: { markers: { width: 0, fill: (_, i) => colour(i - 1) } },
       scales: { y: { range: (_, __, most) => [0, most > 0 ? most * 1.15 : 1] } },
