@@ -2,6 +2,7 @@ package node
 
 import (
 	"crypto/sha256"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	nethttp "net/http"
@@ -19,7 +20,7 @@ import (
 // ConsoleLogin is somebody who has proven who they are.
 type ConsoleLogin struct {
 	Principal string
-	// Key is the same for requests with the same certificate or token.
+	// Key is the same for requests with the same certificate and token.
 	Key string
 	// Lifetime is connections.max.reauth.ms for a password; 0: there is no limit.
 	Lifetime time.Duration
@@ -27,6 +28,8 @@ type ConsoleLogin struct {
 	node *Node
 	// model is the listener that would have let the user in.
 	model Listener
+	// certificate is nil if the listener has taken none.
+	certificate *x509.Certificate
 	// password is nil for other proofs.
 	password *message.Login
 	// proofs report whether the password, the token and the certificate still count.
@@ -36,6 +39,12 @@ type ConsoleLogin struct {
 // IsValid reports whether the login would succeed again.
 func (l *ConsoleLogin) IsValid() bool {
 	return !slices.ContainsFunc(l.proofs, func(counts func() bool) bool { return !counts() })
+}
+
+// Accepts reports whether a later request has the login's certificate, if there is one. A cookie
+// stands for the password alone.
+func (l *ConsoleLogin) Accepts(r *nethttp.Request) bool {
+	return l.certificate == nil || r.TLS != nil && len(r.TLS.PeerCertificates) > 0 && l.certificate.Equal(r.TLS.PeerCertificates[0])
 }
 
 // TakesPasswords reports whether somebody can log in with a password.
@@ -100,6 +109,7 @@ func (p *ConsolePort) beginLogin(r *nethttp.Request, model Listener) (login *Con
 			return err == nil
 		}
 		if isTrusted() {
+			login.certificate = chain[0]
 			login.proofs = append(login.proofs, isTrusted)
 			return login, true
 		}
@@ -116,7 +126,7 @@ func (p *ConsolePort) byCertificate(r *nethttp.Request, login *ConsoleLogin) err
 		return errors.New("the certificate gives no user: see ssl.principal.mapping.rules")
 	}
 	login.Principal = principal
-	login.Key = fmt.Sprintf("%x", sha256.Sum256(r.TLS.PeerCertificates[0].Raw))
+	login.Key = fmt.Sprintf("%x", sha256.Sum256(login.certificate.Raw))
 	return nil
 }
 
@@ -127,6 +137,9 @@ func (p *ConsolePort) byToken(r *nethttp.Request, login *ConsoleLogin, token str
 	}
 	login.Principal = principal
 	login.Key = fmt.Sprintf("%x", sha256.Sum256([]byte(token)))
+	if login.certificate != nil {
+		login.Key += fmt.Sprintf(" %x", sha256.Sum256(login.certificate.Raw))
+	}
 	rules := login.model.sasl.Tokens()
 	login.proofs = append(login.proofs, func() bool {
 		_, err := rules.User(time.Now(), token)

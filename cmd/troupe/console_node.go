@@ -74,7 +74,7 @@ func (c ownCluster) CheckPassword(r *http.Request, user, password string) (*cons
 type ownLogin struct{ *node.ConsoleLogin }
 
 func (l ownLogin) forConsole() *console.Login {
-	return &console.Login{Principal: l.Principal, Key: l.Key, Lifetime: l.Lifetime, IsValid: l.IsValid, Open: l.open}
+	return &console.Login{Principal: l.Principal, Key: l.Key, Lifetime: l.Lifetime, IsValid: l.IsValid, Accepts: l.Accepts, Open: l.open}
 }
 
 func (l ownLogin) open(remote netip.AddrPort) (*console.Clients, error) {

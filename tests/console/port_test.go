@@ -174,10 +174,11 @@ func TestSessionsEndWithTheirPasswordsAndFailuresAreAudited(t *testing.T) {
 	bob.await(http.StatusUnauthorized)
 
 	cookies := bob.begin("/login", loginForm(administrator), "Host", "kafka.test", "X-Forwarded-Proto", "https").Cookies()
-	if len(cookies) != 1 || !cookies[0].HttpOnly || !cookies[0].Secure || cookies[0].SameSite != http.SameSiteLaxMode {
+	if len(cookies) != 2 || !cookies[0].HttpOnly || !cookies[0].Secure || cookies[0].SameSite != http.SameSiteLaxMode {
 		t.Fatalf("the cookies are %v", cookies)
 	}
-	stolen := []string{"Host", "kafka.test", "Cookie", cookies[0].Name + "=" + cookies[0].Value}
+	stolen := []string{"Host", "kafka.test", "Cookie", cookies[0].Name + "=" + cookies[0].Value, "X-Forwarded-Proto", "https"}
+	ann.expect(http.StatusUnauthorized, "Log in", "/", "", stolen[:4]...)
 	ann.expect(http.StatusOK, administrator, "/", "", stolen...)
 	ann.expect(http.StatusSeeOther, "", "/logout", "a=b", stolen...)
 	ann.expect(http.StatusUnauthorized, "Log in", "/", "", stolen...)

@@ -44,6 +44,9 @@ type Login struct {
 	Lifetime time.Duration
 	// IsValid reports whether the proof still counts. It does not wait.
 	IsValid func() bool
+	// Accepts reports whether a request with the session's cookie has the other proofs of the login,
+	// such as its certificate; nil: there are none.
+	Accepts func(*http.Request) bool
 	// Open returns the user's clients for a browser's address. It does not wait.
 	Open func(remote netip.AddrPort) (*Clients, error)
 }

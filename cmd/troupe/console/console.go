@@ -39,6 +39,7 @@ type Console struct {
 	origins  http.CrossOriginProtection
 	sessions *sessions
 	failures throttle
+	browsers browserMarks
 	// logins is shared by addresses, the others by users.
 	pages, streams, logins *slots
 }
@@ -47,7 +48,7 @@ type Console struct {
 // sessions and requests.
 func New(ctx context.Context, o Options) *Console {
 	return &Console{Options: o, sessions: newSessions(ctx), site: sync.OnceValue(func() *web.Site { return web.NewSite(sections()...) }),
-		pages: newSlots(o.Slots / 2), streams: newSlots(o.Slots / 2), logins: newSlots(loginSlots)}
+		browsers: newBrowserMarks(), pages: newSlots(o.Slots / 2), streams: newSlots(o.Slots / 2), logins: newSlots(loginSlots)}
 }
 
 // ServeHTTP implements http.Handler.

@@ -88,7 +88,7 @@ func TestSessionsExpireAlthoughPagesRefresh(t *testing.T) {
 			r := httptest.NewRequest(http.MethodGet, "/", nil)
 			r.Header.Set(header, "text/event-stream")
 			r.AddCookie(&http.Cookie{Name: c.cookie(r).Name, Value: header})
-			c.sessions.add(cookieKey(header), loginFor("User:ann", new(atomic.Bool)))
+			c.sessions.add(cookieKey(header, false), loginFor("User:ann", new(atomic.Bool)))
 			began := time.Now()
 			for c.cookieSession(r) != nil {
 				time.Sleep(time.Minute)
@@ -103,7 +103,7 @@ func TestSessionsExpireAlthoughPagesRefresh(t *testing.T) {
 func TestARevocationEndsRequestsAndThenClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all, revoked := newSessions(t.Context()), new(atomic.Bool)
-		s := all.add(cookieKey("a"), loginFor("User:ann", revoked))
+		s := all.add(cookieKey("a", false), loginFor("User:ann", revoked))
 		idle, done, _ := all.clientsOf(s, netip.MustParseAddrPort("192.0.2.1:1"))
 		done()
 		busy, done, _ := all.clientsOf(s, netip.MustParseAddrPort("192.0.2.2:1"))
@@ -129,7 +129,7 @@ func TestAFloodOfLoginsHarmsNobodyElse(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		all := newSessions(ctx)
 		logIn := func(principal string, n int) (*session, *web.User) {
-			s := all.add(cookieKey(fmt.Sprint(principal, n)), loginFor(principal, new(atomic.Bool)))
+			s := all.add(cookieKey(fmt.Sprint(principal, n), false), loginFor(principal, new(atomic.Bool)))
 			if n > 2*clientsMax {
 				return s, nil
 			}
@@ -174,7 +174,7 @@ func TestFailedLoginsAreThrottled(t *testing.T) {
 	now := time.Now()
 	count := func(network string, user func(int) string, succeeds bool) (n int) {
 		for i := range 100 {
-			if refund, allowed := failures.charge(network, user(i), now); allowed {
+			if refund, allowed := failures.charge(origin{network: network}, user(i), now); allowed {
 				n++
 				if succeeds {
 					refund()
@@ -185,14 +185,29 @@ func TestFailedLoginsAreThrottled(t *testing.T) {
 	}
 	ann, many := func(int) string { return "ann" }, func(i int) string { return fmt.Sprint(i) }
 	got := fmt.Sprint(count("a", ann, false), count("a", many, true), count("b", ann, true), count("b", many, false))
-	now = now.Add(userInterval)
+	now = now.Add(userLimit.interval)
 	if later := count("a", ann, false); got != "5 100 100 60" || later != 1 {
 		t.Errorf("the allowed attempts are %s, and later %d", got, later)
 	}
 	for i := range debtsMax {
-		failures.charge(many(i), "ann", now)
+		failures.charge(origin{network: many(i)}, "ann", now)
 	}
-	if len(failures.debts) > debtsMax+1 || count("a", ann, false) != 0 {
+	if len(failures.debts) > debtsMax+3 || count("a", ann, false) != 0 {
 		t.Errorf("a flood leaves %d entries, or lifts a limit", len(failures.debts))
+	}
+}
+
+func TestForgedAddressesHaveABoundedTotal(t *testing.T) {
+	var failures throttle
+	now, allowed := time.Now(), 0
+	for i := range 100 {
+		r := httptest.NewRequest(http.MethodPost, "/", nil)
+		r.Header.Set("Forwarded", fmt.Sprintf(`for=192.0.2.1, for="[2001:db8:%d::1]:80"`, i))
+		if _, ok := failures.charge(origin{"a", forwardedNetwork(r)}, "ann", now); ok {
+			allowed++
+		}
+	}
+	if allowed != proxyUserLimit.failures {
+		t.Errorf("%d attempts are allowed", allowed)
 	}
 }

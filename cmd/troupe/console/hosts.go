@@ -93,11 +93,34 @@ func isEncrypted(r *http.Request) bool {
 // header.
 func forwarded(r *http.Request, parameter, older string) string {
 	first, _, _ := strings.Cut(r.Header.Get("Forwarded"), ",")
-	for pair := range strings.SplitSeq(first, ";") {
+	if value := parameterIn(first, parameter); value != "" {
+		return value
+	}
+	first, _, _ = strings.Cut(r.Header.Get(older), ",")
+	return strings.TrimSpace(first)
+}
+
+// forwardedNetwork returns the browser's network as the nearest proxy reports it; empty if none
+// does. A proxy appends to what the client has sent, so only the last entry counts.
+func forwardedNetwork(r *http.Request) string {
+	last := func(header string) string {
+		all := strings.Join(r.Header.Values(header), ",")
+		return strings.TrimSpace(all[strings.LastIndex(all, ",")+1:])
+	}
+	for _, given := range []string{last("X-Forwarded-For"), parameterIn(last("Forwarded"), "for"), last("X-Real-Ip")} {
+		if address, err := netip.ParseAddr(hostOf(given)); err == nil {
+			return networkOf(address.WithZone(""))
+		}
+	}
+	return ""
+}
+
+// parameterIn returns a parameter of one proxy's entry in Forwarded; empty if it has none.
+func parameterIn(entry, parameter string) string {
+	for pair := range strings.SplitSeq(entry, ";") {
 		if name, value, _ := strings.Cut(strings.TrimSpace(pair), "="); strings.EqualFold(name, parameter) {
 			return strings.Trim(value, `"`)
 		}
 	}
-	first, _, _ = strings.Cut(r.Header.Get(older), ",")
-	return strings.TrimSpace(first)
+	return ""
 }

@@ -37,15 +37,19 @@ func (c *Console) cookie(r *http.Request) *http.Cookie {
 	return &http.Cookie{Name: name, HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: isEncrypted(r)}
 }
 
-func cookieKey(token string) sessionKey { return sessionKey{secret: sha256.Sum256([]byte(token))} }
+// cookieKey finds a session that has begun with TLS only for requests with TLS.
+func cookieKey(token string, isEncrypted bool) sessionKey {
+	return sessionKey{secret: sha256.Sum256([]byte(token)), isEncrypted: isEncrypted}
+}
 
 // cookieSession returns the session of a request's cookie; nil if there is none.
 func (c *Console) cookieSession(r *http.Request) *session {
 	// A page that is left open must not keep its session.
 	isUse := r.Header.Get("Troupe-Refresh") == "" && r.Header.Get("Accept") != "text/event-stream"
 	for _, cookie := range r.CookiesNamed(c.cookie(r).Name) {
-		if s := c.sessions.find(cookieKey(cookie.Value), isUse); s != nil {
-			return s
+		key := cookieKey(cookie.Value, isEncrypted(r))
+		if s := c.sessions.find(key, false); s != nil && (s.login.Accepts == nil || s.login.Accepts(r)) {
+			return c.sessions.find(key, isUse)
 		}
 	}
 	return nil
@@ -122,14 +126,18 @@ func (c *Console) serveLogin(w http.ResponseWriter, r *http.Request, entry Entry
 	if err != nil {
 		page := loginPage(entry, next, user, err)
 		page.Status = loginStatus(err)
+		if page.Status == http.StatusTooManyRequests {
+			w.Header().Set("Retry-After", fmt.Sprint(userLimit.interval.Seconds()))
+		}
 		c.site().WritePage(w, r, page)
 		return
 	}
 	c.sessions.end(c.cookieSession(r))
 	cookie := c.cookie(r)
 	cookie.Value = rand.Text()
-	c.sessions.add(cookieKey(cookie.Value), login)
+	c.sessions.add(cookieKey(cookie.Value, isEncrypted(r)), login)
 	http.SetCookie(w, cookie)
+	http.SetCookie(w, c.browsers.mark(c.cookie(r), user))
 	w.Header().Set("Cache-Control", "no-store")
 	web.Redirect(w, next)
 }
@@ -146,14 +154,17 @@ func loginStatus(err error) int {
 	return http.StatusServiceUnavailable
 }
 
-// checkPassword asks the cluster, unless the address has failed too often.
+// checkPassword asks the cluster, unless the address or the browser has failed too often.
 func (c *Console) checkPassword(r *http.Request, user, password string) (*Login, error) {
-	from := networkOf(remoteOf(r).Addr())
+	from := origin{network: networkOf(remoteOf(r).Addr()), forwarded: forwardedNetwork(r)}
+	if id := c.browsers.recognize(r, c.cookie(r), user); id != "" {
+		from = origin{network: id}
+	}
 	refund, allowed := c.failures.charge(from, user, time.Now())
 	if !allowed {
 		return nil, errThrottled
 	}
-	release, ok := c.logins.take(r.Context(), from)
+	release, ok := c.logins.take(r.Context(), from.network)
 	if !ok {
 		refund()
 		return nil, errLoginsBusy

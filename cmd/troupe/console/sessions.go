@@ -32,6 +32,8 @@ const (
 type sessionKey struct {
 	principal string
 	secret    [sha256.Size]byte
+	// isEncrypted is set for a cookie that was given over TLS.
+	isEncrypted bool
 }
 
 // session is a login in use.

@@ -4,19 +4,29 @@ import (
 	"hash/maphash"
 	"maps"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 )
 
-// An address may fail a few times at once, and then once in an interval. The limit for one user at
-// that address is lower, so that people behind a proxy do not lock each other out. No limit is for
-// a user alone, with which anybody could lock that user out.
-const (
-	addressFailures, addressInterval = 60, time.Second
-	userFailures, userInterval       = 5, 12 * time.Second
-	// debtsMax is how many addresses and users are remembered.
-	debtsMax = 10_000
+// limit allows some failures at once, and then one in an interval.
+type limit struct {
+	failures int
+	interval time.Duration
+}
+
+// The limits for one user are lower than those for all, so that people at one address do not lock
+// each other out. No limit is for a user alone, with which anybody could lock that user out. A
+// client can forge a forwarded address, so the limits of the proxy's address hold too.
+var (
+	addressLimit   = limit{60, time.Second}
+	forwardedLimit = limit{30, 2 * time.Second}
+	proxyUserLimit = limit{20, 3 * time.Second}
+	userLimit      = limit{5, 12 * time.Second}
 )
+
+// debtsMax is how many addresses and users are remembered.
+const debtsMax = 10_000
 
 // throttle limits failed logins.
 type throttle struct {
@@ -26,10 +36,19 @@ type throttle struct {
 	seed  maphash.Seed
 }
 
-// debtor is an address, with the hash of a user's name or with 0.
-type debtor struct {
+// origin is where a login comes from.
+type origin struct {
+	// network is that of the connection, or the ID of a browser in which the user has logged in.
 	network string
-	user    uint64
+	// forwarded is the network that a proxy reports; empty if none does.
+	forwarded string
+}
+
+// debtor is what a limit applies to. user is the hash of a name, or 0 for all users.
+type debtor struct {
+	origin
+	limit
+	user uint64
 }
 
 // networkOf returns an address, or the network of an IPv6 address, which one machine can have.
@@ -41,32 +60,38 @@ func networkOf(address netip.Addr) string {
 }
 
 // charge counts an attempt as a failure, unless it is not allowed. refund undoes that.
-func (t *throttle) charge(network, user string, now time.Time) (refund func(), allowed bool) {
+func (t *throttle) charge(from origin, user string, now time.Time) (refund func(), allowed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.debts == nil {
 		t.debts = map[debtor]time.Time{}
 		t.seed = maphash.MakeSeed()
 	}
-	all, one := debtor{network, 0}, debtor{network, maphash.String(t.seed, user) | 1}
-	allDebt, oneDebt := max(t.debts[all].Sub(now), 0)+addressInterval, max(t.debts[one].Sub(now), 0)+userInterval
-	if allDebt > addressFailures*addressInterval || oneDebt > userFailures*userInterval {
+	name, direct := maphash.String(t.seed, user)|1, origin{network: from.network}
+	debtors := []debtor{{direct, addressLimit, 0}, {direct, proxyUserLimit, name}, {from, userLimit, name}}
+	if from.forwarded != "" {
+		debtors = append(debtors, debtor{from, forwardedLimit, 0})
+	}
+	next := func(d debtor) time.Duration { return max(t.debts[d].Sub(now), 0) + d.interval }
+	if slices.ContainsFunc(debtors, func(d debtor) bool { return next(d) > time.Duration(d.failures)*d.interval }) {
 		return nil, false
 	}
 	t.makeRoom(now)
-	t.debts[all] = now.Add(allDebt)
-	t.debts[one] = now.Add(oneDebt)
+	for _, d := range debtors {
+		t.debts[d] = now.Add(next(d))
+	}
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.debts[all] = t.debts[all].Add(-addressInterval)
-		t.debts[one] = t.debts[one].Add(-userInterval)
+		for _, d := range debtors {
+			t.debts[d] = t.debts[d].Add(-d.interval)
+		}
 	}, true
 }
 
 // makeRoom forgets the smallest debts of a full table.
 func (t *throttle) makeRoom(now time.Time) {
-	for until := now; len(t.debts) >= debtsMax; until = until.Add(userInterval) {
+	for until := now; len(t.debts) >= debtsMax; until = until.Add(userLimit.interval) {
 		maps.DeleteFunc(t.debts, func(_ debtor, end time.Time) bool { return !end.After(until) })
 	}
 }
