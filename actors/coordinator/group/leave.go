@@ -82,10 +82,39 @@ func (g *Groups) heartbeat(now time.Time, m *message.GroupHeartbeat, extendSessi
 // leaveGroup is S65.
 func (g *Groups) leaveGroup(now time.Time, m *message.LeaveGroup) *message.GroupLeft {
 	o, answer := g.byName[m.Group], &message.GroupLeft{Codes: make([]message.Code, len(m.Members))}
+	var before []*member
+	if o != nil {
+		before = slices.Clone(o.members)
+	}
 	for i, l := range m.Members {
 		answer.Codes[i] = g.leaveMember(now, o, l)
 	}
+	if len(before) > 0 {
+		g.storeRemoval(o, before)
+	}
 	return answer
+}
+
+// storeRemoval writes the record of a classic group that has lost some of the members in before.
+// Otherwise a failover before the end of the rebalance would restore them for a whole session.
+//
+// Kafka's record cannot express that a rebalance is due. So one removed member stays in it, with a
+// session timeout of 0. A coordinator of any release expires it on loading, and rebalances.
+func (g *Groups) storeRemoval(o *Group, before []*member) {
+	remains := make(map[*member]bool, len(o.members))
+	for _, m := range o.members {
+		remains[m] = true
+	}
+	removed := slices.IndexFunc(before, func(m *member) bool { return !m.isNew && !remains[m] })
+	if removed < 0 || o.state == empty { // the log has no such member, or has the empty group
+		return
+	}
+	stored := *o
+	stored.members = slices.DeleteFunc(slices.Clone(o.members), func(m *member) bool { return m.isNew })
+	stored.members = append(stored.members, &member{id: before[removed].id, protocols: before[removed].protocols})
+	if r := stored.metadataRecord(); r.Size() <= g.settings.BatchBytesMax {
+		g.addRecord(r)
+	}
 }
 
 func (g *Groups) leaveMember(now time.Time, o *Group, l message.LeavingMember) message.Code {
