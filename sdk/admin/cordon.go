@@ -75,7 +75,7 @@ func (p *Cluster) loadCordoned(ctx context.Context, client *kgo.Client) {
 	for i := range q.Resources {
 		one := *q
 		one.Resources = q.Resources[i : i+1]
-		go func() { answers <- client.RequestSharded(ctx, &one)[0] }()
+		go func() { answers <- requestOneShard(ctx, client, &one) }()
 	}
 	for range q.Resources {
 		var shard kgo.ResponseShard

@@ -7,11 +7,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 // nodeFacts is what a diagnosis knows from one node.
@@ -69,7 +70,7 @@ func (c *Client) withConnection(ctx context.Context, address string, do func(con
 // gatherNodeFacts asks all nodes that are alive at once.
 func (c *Client) gatherNodeFacts(ctx context.Context, p *Cluster) map[int32]nodeFacts {
 	facts := make([]nodeFacts, len(p.Nodes))
-	var asked sync.WaitGroup
+	var asked panics.Group
 	for i, m := range p.Nodes {
 		if m.State != Alive {
 			continue

@@ -9,13 +9,13 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -165,7 +165,7 @@ func inquireNodes[R kmsg.Response, T any](ctx context.Context, in *inquiry, item
 	defer cancel()
 	nodes := slices.Sorted(maps.Keys(items))
 	responses, errs := make([]kmsg.Response, len(nodes)), make([]error, len(nodes))
-	var asked sync.WaitGroup
+	var asked panics.Group
 	for i, node := range nodes {
 		b, err := in.broker(node)
 		errs[i] = err

@@ -4,11 +4,12 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 // nodeTimeout is how long a node may take to answer before it counts as unreachable.
@@ -38,7 +39,7 @@ func firstToAnswer(ctx context.Context, brokers []*kgo.Broker) (*kgo.Broker, *km
 	answers := make(chan answer, len(brokers))
 	for _, b := range brokers {
 		go func() {
-			r, err := describeClusterRequest().RequestWith(ctx, b)
+			r, err := panics.Get(func() (*kmsg.DescribeClusterResponse, error) { return describeClusterRequest().RequestWith(ctx, b) })
 			answers <- answer{b, r, err}
 		}()
 	}
@@ -63,7 +64,7 @@ func chooseNode(ctx context.Context, client *kgo.Client) (kmsg.Requestor, *kmsg.
 // findUnreachable asks each node that the metadata has as alive. Only a controller fences nodes, so
 // without one the metadata is as old as the last.
 func (p *Cluster) findUnreachable(ctx context.Context, client *kgo.Client) {
-	var asked sync.WaitGroup
+	var asked panics.Group
 	for i := range p.Nodes {
 		if m := &p.Nodes[i]; m.State == Alive {
 			asked.Go(func() {

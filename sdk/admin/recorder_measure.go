@@ -3,11 +3,11 @@ package admin
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -51,7 +51,7 @@ func (c *Client) measureCluster(ctx context.Context) (*measurement, error) {
 	// Each of these returns what it has along with an error.
 	var ends kadm.ListedOffsets
 	var dirs kadm.DescribedAllLogDirs
-	var asked sync.WaitGroup
+	var asked panics.Group
 	asked.Go(func() { ends, _ = c.kadm.ListEndOffsets(ctx) })
 	asked.Go(func() { dirs, _ = c.kadm.DescribeAllLogDirs(ctx, nil) })
 	asked.Go(func() { m.committed = c.allCommitted(ctx) })

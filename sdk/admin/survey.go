@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 // SurveyOptions choose what [Client.Survey] loads beside the metadata of topics.
@@ -96,7 +98,7 @@ func (s *Survey) SilentNodes() []int32 { return slices.Sorted(maps.Keys(s.Silent
 
 // eachNode calls do for all nodes at once, and waits.
 func (s *Survey) eachNode(do func(node int32)) {
-	var all sync.WaitGroup
+	var all panics.Group
 	for _, node := range s.Nodes {
 		all.Go(func() { do(node) })
 	}
@@ -147,20 +149,34 @@ func (s *Survey) requestMetadata(ctx context.Context, q kmsg.MetadataRequest) (*
 	}
 	answers, first, second := make(chan answer, 2), q, q
 	go func() {
-		shard := s.kafka.RequestSharded(ctx, &first)[0]
+		shard := requestOneShard(ctx, s.kafka, &first)
 		answers <- answer{s.kafka.Broker(int(shard.Meta.NodeID)), shard.Resp, shard.Err}
 	}()
 	defer time.AfterFunc(secondNodeDelay, func() {
-		if from, _, err := NewClient(s.kafka).promptNode(ctx); err == nil {
-			if response, err := from.Request(ctx, &second); err == nil {
-				answers <- answer{from, response, nil}
+		a, err := panics.Get(func() (a answer, err error) {
+			a.from, _, err = NewClient(s.kafka).promptNode(ctx)
+			if err == nil {
+				a.response, err = a.from.Request(ctx, &second)
 			}
+			return a, err
+		})
+		if err == nil {
+			answers <- a
 		}
 	}).Stop()
 	a := <-answers
 	s.from = a.from
 	response, _ := a.response.(*kmsg.MetadataResponse)
 	return response, a.err
+}
+
+// requestOneShard sends a request that goes to one node. A panic becomes the shard's error.
+func requestOneShard(ctx context.Context, client *kgo.Client, q kmsg.Request) kgo.ResponseShard {
+	shard, err := panics.Get(func() (kgo.ResponseShard, error) { return client.RequestSharded(ctx, q)[0], nil })
+	if err != nil {
+		shard.Err = err
+	}
+	return shard
 }
 
 // loadRights leaves the rights unknown if the node does not report them.

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -47,7 +48,7 @@ func (c *Client) askNodes(ctx context.Context, q vitals.Query) ([]nodeReply, err
 		return nil, err
 	}
 	replies := make([]nodeReply, len(cluster.Brokers))
-	var asked sync.WaitGroup
+	var asked panics.Group
 	for i, node := range cluster.Brokers {
 		replies[i].node = node
 		asked.Go(func() { replies[i].err = c.askOneNode(ctx, q, &replies[i]) })
@@ -74,7 +75,7 @@ func (c *Client) promptNode(ctx context.Context) (*kgo.Broker, *kmsg.DescribeClu
 		defer cancel()
 		q := kmsg.NewPtrDescribeClusterRequest()
 		q.IncludeFencedBrokers = true
-		r, err := q.RequestWith(ctx, b)
+		r, err := panics.Get(func() (*kmsg.DescribeClusterResponse, error) { return q.RequestWith(ctx, b) })
 		if err == nil {
 			err = responseError(r.ErrorCode, r.ErrorMessage)
 		}
@@ -142,9 +143,10 @@ func sendQuery(ctx context.Context, to *kgo.Broker, q vitals.Query, r *nodeReply
 	var response *kmsg.DescribeClusterResponse
 	sent, done := time.Now(), make(chan error, 1)
 	go func() {
-		var err error
-		response, err = request.RequestWith(ctx, to)
-		done <- err
+		done <- panics.Try(func() (err error) {
+			response, err = request.RequestWith(ctx, to)
+			return err
+		})
 	}()
 	select {
 	case <-ctx.Done():

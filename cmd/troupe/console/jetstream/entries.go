@@ -9,9 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -93,25 +92,23 @@ func (e *entry) fill(m message) {
 // loadShown gives fill the last message of each entry that a table shows, within the limits.
 func (c client) loadShown(stream string, table *web.Table, entries []*entry, fill func(*entry, message)) {
 	var loaded atomic.Int64
-	var group errgroup.Group
-	group.SetLimit(parallelRequests)
+	group := panics.Group{Limit: parallelRequests}
 	shown := table.Shown()
 	for _, row := range shown[:min(len(shown), loadedMax)] {
-		group.Go(func() error {
+		group.Go(func() {
 			if loaded.Load() > loadedBytesMax || c.Context().Err() != nil {
-				return nil
+				return
 			}
 			m, err := c.get(stream, fields{"last_by_subj": entries[row].subject})
 			if err != nil {
 				entries[row].value = web.Muted("not loaded").WithNote(err.Error())
-				return nil
+				return
 			}
 			loaded.Add(int64(len(m.Data) + len(m.Header)))
 			fill(entries[row], m)
-			return nil
 		})
 	}
-	_ = group.Wait() // each row has its own error
+	group.Wait()
 }
 
 // isFilter reports whether a text is a subject, with or without wildcards.

@@ -9,9 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -53,24 +52,22 @@ func probeStreams(c client) (l list[*stream]) {
 		}
 		return !errors.Is(err, errNotFound) && c.Context().Err() == nil
 	}
-	var group errgroup.Group
-	group.SetLimit(4 * parallelRequests)
+	group := panics.Group{Limit: 4 * parallelRequests}
 	for _, t := range topics[:min(len(topics), probedMax)] {
-		group.Go(func() error {
+		group.Go(func() {
 			name := strings.ReplaceAll(t.name, ".", "%2E")
 			if t.partitions == 1 {
 				probe(name)
-				return nil
+				return
 			}
 			for partition := range t.partitions {
 				if !probe(fmt.Sprint(name, ":", partition)) {
 					break
 				}
 			}
-			return nil
 		})
 	}
-	_ = group.Wait() // no probe fails
+	group.Wait()
 	return l
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/history"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -30,12 +31,9 @@ func Begin[T any](r *web.Request, load func(context.Context) (T, error)) func() 
 	ctx, cancel := context.WithTimeout(r.Context(), sideTimeout)
 	result := sync.OnceValues(func() (T, error) {
 		defer cancel()
-		return load(ctx)
+		return panics.Get(func() (T, error) { return load(ctx) })
 	})
-	go func() {
-		defer func() { _ = recover() }() // the page's own call panics again, where the server recovers
-		_, _ = result()
-	}()
+	go result()
 	return result
 }
 

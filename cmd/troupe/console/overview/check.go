@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/history"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 const (
@@ -107,11 +108,14 @@ func (c *checker) run(user *web.User, nodes []admin.NodeVitals, signs string) {
 	ctx, cancel := context.WithTimeout(context.Background(), checkTimeout)
 	defer cancel()
 	client, next := admin.NewClient(user.Kafka), &check{began: time.Now(), signs: signs}
-	next.cluster, next.err = client.DescribeCluster(ctx)
-	if next.err == nil {
-		next.rights = clusterRights(ctx, user, nodes)
-		next.diagnosis = client.Diagnose(ctx, admin.DiagnoseOptions{Flags: user.KafkaFlags, Cluster: next.cluster, Vitals: nodes})
-	}
+	next.cluster, next.err = panics.Get(func() (*admin.Cluster, error) {
+		cluster, err := client.DescribeCluster(ctx)
+		if err == nil {
+			next.rights = clusterRights(ctx, user, nodes)
+			next.diagnosis = client.Diagnose(ctx, admin.DiagnoseOptions{Flags: user.KafkaFlags, Cluster: cluster, Vitals: nodes})
+		}
+		return cluster, err
+	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.latest = next

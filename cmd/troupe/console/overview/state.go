@@ -3,12 +3,12 @@ package overview
 import (
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/history"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 // checkWait is for how long after its start a page waits for a check.
@@ -29,7 +29,7 @@ type state struct {
 // loadState asks for all parts at once, so that a silent node is waited for only once.
 func loadState(r *web.Request, withTrends bool) (*state, error) {
 	s, c, deadline := &state{}, checkers.Of(r), time.Now().Add(checkWait)
-	var loads sync.WaitGroup
+	var loads panics.Group
 	defer loads.Wait()
 	// The vitals have the same errors.
 	loads.Go(func() { s.history, _ = history.Client(r).ClusterHistory(r.Context()) })

@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sr"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/anynode"
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/schema/format"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
@@ -119,14 +119,14 @@ func (r registry) loadLatest(rows []*row) {
 
 // loadDetails gets what rows lack. A subject that is deleted or forbidden by now is no error.
 func (r registry) loadDetails(rows []*row) error {
-	var group errgroup.Group
-	group.SetLimit(parallelRequests)
+	group, errs := panics.Group{Limit: parallelRequests}, make([]error, len(rows))
 	var inherited sync.Map // by context
-	for _, s := range rows {
-		group.Go(func() (err error) {
+	for i, s := range rows {
+		group.Go(func() {
 			if checkSubject(s.subject) != nil {
-				return nil
+				return
 			}
+			var err error
 			if s.latest.Number == 0 {
 				s.latest, err = r.version(s.subject, 0)
 				s.latest.Text = ""
@@ -139,13 +139,13 @@ func (r registry) loadDetails(rows []*row) error {
 					sync.OnceValues(func() (setting, error) { return r.inherited("/config", s.subject) }))
 				s.compatibility, err = load.(func() (setting, error))()
 			}
-			if isNotFound(err) || web.IsForbidden(err) {
-				return nil
+			if !isNotFound(err) && !web.IsForbidden(err) {
+				errs[i] = err
 			}
-			return err
 		})
 	}
-	return group.Wait()
+	group.Wait()
+	return cmp.Or(errs...)
 }
 
 // topicSet has the topics that the user can see.

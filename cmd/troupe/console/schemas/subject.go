@@ -12,9 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sr"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/schema/format"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
 	"github.com/troupe-broker/troupe/sdk/text"
@@ -121,19 +121,17 @@ func (r registry) referrers(v version) ([]version, int, error) {
 		return nil, 0, err
 	}
 	found := make([][]version, min(len(ids), referrersMax))
-	var group errgroup.Group
-	group.SetLimit(parallelRequests)
+	group, errs := panics.Group{Limit: parallelRequests}, make([]error, len(found))
 	for i := range found {
-		group.Go(func() error {
+		group.Go(func() {
 			err := r.get(fmt.Sprintf("/schemas/ids/%d/versions", ids[i]), &found[i], sr.Subject(rest.ContextOf(v.Subject)))
-			if isNotFound(err) || web.IsForbidden(err) {
-				return nil
+			if !isNotFound(err) && !web.IsForbidden(err) {
+				errs[i] = err
 			}
-			return err
 		})
 	}
-	err := group.Wait()
-	return slices.Concat(found...), len(ids), err
+	group.Wait()
+	return slices.Concat(found...), len(ids), cmp.Or(errs...)
 }
 
 func referrersTable(r registry, referrers []version, count int) *web.Table {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/lag"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -93,7 +93,7 @@ func (t topic) producers(ctx context.Context) []*producer {
 	for i := range t.Logs {
 		led[t.Logs[i].Leader] = append(led[t.Logs[i].Leader], int32(i))
 	}
-	var asked sync.WaitGroup
+	var asked panics.Group
 	described := make([][]kmsg.DescribeProducersResponseTopicPartition, len(t.survey.Nodes))
 	for i, node := range t.survey.Nodes {
 		asked.Go(func() {

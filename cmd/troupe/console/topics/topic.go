@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/lag"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -72,7 +72,7 @@ func (t topic) onSameTopic(do func(*web.Request, topic) (web.Done, error)) func(
 func awaitNodes(r *web.Request, s *admin.Survey, knows func(context.Context, kmsg.Requestor) bool) {
 	ctx, cancel := context.WithTimeout(r.Context(), 2*time.Second)
 	defer cancel()
-	var all sync.WaitGroup
+	var all panics.Group
 	for _, node := range s.Nodes {
 		all.Go(func() {
 			for !knows(ctx, s.Node(node)) && ctx.Err() == nil {

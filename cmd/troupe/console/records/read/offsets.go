@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 // Timestamps with a meaning of their own, and isolation levels.
@@ -37,7 +38,7 @@ func (t *Topic) list(ctx context.Context, listings ...listing) error {
 		}
 		byLeader[p.Leader][p.ID] = p
 	}
-	var all sync.WaitGroup
+	var all panics.Group
 	for node, partitions := range byLeader {
 		broker, err := t.broker(node, false)
 		all.Go(func() {

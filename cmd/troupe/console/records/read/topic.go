@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 // ErrRecreated is the error for a topic that was deleted and created again.
@@ -213,7 +215,7 @@ func requestMetadata(ctx context.Context, client *kgo.Client, topic string) (*km
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), fetchTimeout)
 		defer cancel()
 		r := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, IncludeTopicAuthorizedOperations: true}
-		response, err := r.RequestWith(ctx, to)
+		response, err := panics.Get(func() (*kmsg.MetadataResponse, error) { return r.RequestWith(ctx, to) })
 		results <- result{response, err}
 	}
 	go request(client)
