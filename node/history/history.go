@@ -86,10 +86,10 @@ func (h *History) Run(stop <-chan struct{}) {
 			h.mu.Unlock()
 		}
 	})
-	traffic := trafficMeter{sources: &h.sources}
+	traffic, sizes := trafficMeter{sources: &h.sources}, sizeMeter{sources: &h.sources}
 	for awaitStep(stop, step) {
 		if img := h.sources.image(); img != nil {
-			h.sample(img, traffic.measure(img))
+			h.sample(img, traffic.measure(img), sizes.measure(img))
 		}
 	}
 }
@@ -110,7 +110,7 @@ func awaitStep(stop <-chan struct{}, pause time.Duration) bool {
 // stepOf returns the time of a measurement in a series.
 func stepOf(t time.Time) int64 { return t.Add(step / 10).Truncate(step).Unix() }
 
-func (h *History) sample(img *image.Image, traffic map[message.TopicID]kafka.TrafficTotals) {
+func (h *History) sample(img *image.Image, traffic map[message.TopicID]kafka.TrafficTotals, logBytes int64) {
 	totals, now := readNodeTotals(&h.sources), time.Now()
 	size, free, err := h.sources.Files.Usage()
 	h.mu.Lock()
@@ -118,7 +118,7 @@ func (h *History) sample(img *image.Image, traffic map[message.TopicID]kafka.Tra
 	totals.traffic = h.topics.record(now, img, traffic)
 	h.node.record(now, totals)
 	if err == nil {
-		h.node.recordDisk(now, size, free)
+		h.node.recordDisk(now, size, free, logBytes)
 	}
 }
 

@@ -63,8 +63,8 @@ func (n *nodeSeries) record(now time.Time, totals nodeTotals) {
 	})
 }
 
-func (n *nodeSeries) recordDisk(now time.Time, size, free int64) {
-	n.disk.Set(stepOf(now), vitals.Values{float32(size - free), float32(free)})
+func (n *nodeSeries) recordDisk(now time.Time, size, free, logBytes int64) {
+	n.disk.Set(stepOf(now), vitals.Values{float32(size - free), float32(free), float32(logBytes)})
 }
 
 func producesBetween(from, to *http.Latency) durations {

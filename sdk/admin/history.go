@@ -28,9 +28,9 @@ type History struct {
 	BytesIn, BytesOut, RecordsIn, RecordsOut Line
 	// The seconds that produce requests and syncs took. Those of a cluster are its slowest node's.
 	ProduceP50, ProduceP99, SyncP50, SyncP99 Line
-	// DiskUsed is in bytes of the file systems.
-	DiskUsed Line
-	// Lag is in records, and LagSeconds is how long the oldest unread record had waited.
+	// DiskUsed is in bytes of the file systems, and LogBytes is the size of the replicas' logs.
+	DiskUsed, LogBytes Line
+	// Lag is in records, and LagSeconds is the time since the oldest unread record has arrived.
 	Lag, LagSeconds Line
 	// Missing are the nodes whose part is not included.
 	Missing []int32
@@ -143,7 +143,7 @@ func sumOf(a, b float64) float64 { return a + b }
 func (h *History) addReply(r *nodeReply, joinLag func(a, b float64) float64) {
 	h.addSeries(r.Traffic, r.skew, sumOf, &h.BytesIn, &h.BytesOut, &h.RecordsIn, &h.RecordsOut)
 	h.addSeries(r.Latency, r.skew, math.Max, &h.ProduceP50, &h.ProduceP99, &h.SyncP50, &h.SyncP99)
-	h.addSeries(r.Disk, r.skew, sumOf, &h.DiskUsed)
+	h.addSeries(r.Disk, r.skew, sumOf, &h.DiskUsed, nil, &h.LogBytes)
 	h.addSeries(r.Lag, r.skew, joinLag, &h.Lag)
 	h.addSeries(r.Lag, r.skew, math.Max, nil, &h.LagSeconds)
 }

@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"context"
+	"crypto/rand"
 	"math"
 	"slices"
 	"testing"
@@ -102,11 +103,28 @@ func TestHistoryOfTraffic(t *testing.T) {
 	awaitMeasured(t, "the cluster's history", client.ClusterHistory, func(h *admin.ClusterHistory) bool {
 		return hasTraffic(&h.History) && len(h.Nodes) == 3 && h.ProduceP99 != nil && h.SyncP99 != nil && h.Nodes[2].DiskUsed != nil
 	})
+	awaitMeasured(t, "the size of the logs", client.ClusterHistory, func(h *admin.ClusterHistory) bool {
+		return h.LogBytes.Last() > 300 && h.LogBytes.Last() < 1<<20
+	})
 	clients, err := client.TopicClients(t.Context(), "orders")
 	writer := slices.IndexFunc(clients, func(c vitals.Client) bool { return c.Writes })
 	if err != nil || len(clients) != 2 || writer < 0 || clients[writer].ClientID != "checkout" || clients[writer].Host != "127.0.0.1" {
 		t.Errorf("the clients are %+v, %v", clients, err)
 	}
+}
+
+func TestSizeOfClosedLogs(t *testing.T) {
+	t.Parallel()
+	cluster := embed.Start(t)
+	cluster.CreateTopic("orders", 1)
+	value := make([]byte, 100_000)
+	rand.Read(value)
+	cluster.Write("orders", &kgo.Record{Value: value})
+	cluster.Kill(1)
+	cluster.Restart(1)
+	awaitMeasured(t, "the size of the logs", connect(t, cluster.Addrs()...).ClusterHistory, func(h *admin.ClusterHistory) bool {
+		return h.LogBytes.Last() > 100_000 && h.LogBytes.Last() < 101_000
+	})
 }
 
 func TestLagInSeconds(t *testing.T) {

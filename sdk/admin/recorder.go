@@ -138,7 +138,7 @@ func (r *Recorder) recordTraffic(m *measurement) {
 			r.nodes[id] = &recordedNode{}
 		}
 		if used, known := m.used[id]; known {
-			r.nodes[id].disk.Set(m.step(), vitals.Values{float32(used), -1})
+			r.nodes[id].disk.Set(m.step(), vitals.Values{-1, -1, float32(used)})
 		}
 		if r.last != nil {
 			r.nodes[id].traffic.Set(r.last.step(), values(nodes[id]))

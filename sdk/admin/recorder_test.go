@@ -40,7 +40,7 @@ func TestARecorderMeasuresWithOrdinaryRequests(t *testing.T) {
 		t.Errorf("the lag is %+v", lag)
 	}
 	recordAt(600)
-	if node := r.nodeReplies()[0]; node.Disk.Coarse.At(began.Unix() + 300)[0] >= 0 || node.Disk.Fine.At(began.Unix() + 600)[0] <= 0 {
+	if node := r.nodeReplies()[0]; node.Disk.Coarse.At(began.Unix() + 300)[2] >= 0 || node.Disk.Fine.At(began.Unix() + 600)[2] <= 0 {
 		t.Errorf("want a gap while nobody asked, got %v", node.Disk)
 	}
 }

@@ -17,7 +17,7 @@ const (
 //
 //	traffic  bytes in, bytes out, records in, records out; each in a second
 //	latency  seconds of produce requests at p50 and p99, and those of syncs
-//	disk     bytes used, bytes free
+//	disk     bytes used and bytes free of the file system, bytes of the logs
 //	lag      records, seconds
 type Values [4]float32
 

@@ -79,25 +79,20 @@ func lagGraph(h *admin.ClusterHistory) web.Graph {
 	return g
 }
 
-func diskGraph(h *admin.ClusterHistory) web.Graph {
-	lines := []web.Series{{Name: "All nodes", Values: h.DiskUsed}}
+func sizeGraph(h *admin.ClusterHistory) web.Graph {
+	lines := []web.Series{{Name: "All nodes", Values: h.LogBytes}}
 	if len(h.Nodes) <= nodeLinesMax {
 		lines = nil
 		for _, id := range slices.Sorted(maps.Keys(h.Nodes)) {
-			lines = append(lines, web.Series{Name: nodeName(id), Values: h.Nodes[id].DiskUsed})
+			lines = append(lines, web.Series{Name: nodeName(id), Values: h.Nodes[id].LogBytes})
 		}
 	}
-	g := history.Graph("Disk used", web.UnitBytes, &h.History, lines...)
-	// A sum would count a file system twice that nodes share.
-	most := -1.0
-	for _, n := range h.Nodes {
-		if used := n.DiskUsed.Last(); used > most {
-			most = used
-			g.Summary = text.Bytes(used)
+	g := history.Graph("Size of the logs", web.UnitBytes, &h.History, lines...)
+	if total := h.LogBytes.Last(); !math.IsNaN(total) {
+		g.Summary = text.Bytes(total)
+		if len(h.Nodes) > 1 {
+			g.Summary += " on " + text.Plural(len(h.Nodes), "node")
 		}
-	}
-	if most >= 0 && len(h.Nodes) > 1 {
-		g.Summary = "up to " + g.Summary + " on a node"
 	}
 	return g
 }

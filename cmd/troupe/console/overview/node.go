@@ -66,8 +66,8 @@ func nodePage(r *web.Request) (*web.Page, error) {
 	}
 	page.Add(nodeFacts(n))
 	if h := n.history; h != nil {
-		disk := diskGraph(&admin.ClusterHistory{History: *h, Nodes: map[int32]*admin.History{id: h}})
-		page.Add(graphRows(history.BytesGraph(h), history.RecordsGraph(h), latencyGraph(h), disk)...)
+		size := sizeGraph(&admin.ClusterHistory{History: *h, Nodes: map[int32]*admin.History{id: h}})
+		page.Add(graphRows(history.BytesGraph(h), history.RecordsGraph(h), latencyGraph(h), size)...)
 	}
 	if n.reports() {
 		page.Add(portsTable(r, n.vitals))

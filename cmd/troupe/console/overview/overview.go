@@ -31,7 +31,7 @@ func overviewPage(r *web.Request) (*web.Page, error) {
 	}
 	page.Add(verdictOf(s).block(), keyNumbers(s))
 	if h := s.history; h != nil {
-		page.Add(graphRows(trafficGraph(&h.History), latencyGraph(&h.History), lagGraph(h), diskGraph(h))...)
+		page.Add(graphRows(trafficGraph(&h.History), latencyGraph(&h.History), lagGraph(h), sizeGraph(h))...)
 	}
 	page.Add(nodesTable(r, s))
 	if s.trends != nil {
