@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
 // logBounds are the log start, the last stable offset and the high watermark of a partition.
@@ -132,6 +134,7 @@ func (in *inquiry) fetch(ctx context.Context, partitions []partitionRef, offsets
 		q := kmsg.NewPtrFetchRequest()
 		q.MaxBytes = probeBytes
 		q.SessionEpoch = -1
+		q.Rack = vitals.ProbeRack
 		if committed {
 			q.IsolationLevel = 1
 		}
@@ -187,7 +190,7 @@ const (
 )
 
 // scanBatches returns the first record from one offset to another, or else the offset at which to
-// continue. It reads only headers, so the size of records does not matter.
+// continue. It needs only headers, so the size of records does not matter.
 func scanBatches(p *kmsg.FetchResponseTopicPartition, from, to int64) (first firstRecord, next int64) {
 	be, aborted := binary.BigEndian, slices.Clone(p.AbortedTransactions)
 	for b := p.RecordBatches; len(b) >= batchHeaderSize && from < to; {
@@ -201,10 +204,25 @@ func scanBatches(p *kmsg.FetchResponseTopicPartition, from, to int64) (first fir
 			aborted = slices.DeleteFunc(aborted, covers)
 		case last < from, base >= to, be.Uint32(b[batchCountAt:]) == 0:
 		case attributes&batchTransactional == 0 || !slices.ContainsFunc(aborted, covers):
-			return firstRecord{max(base, from), time.UnixMilli(int64(be.Uint64(b[batchMaxTimeAt:])))}, from
+			return firstRecord{max(base, from), timeInBatch(b, max(base, from))}, from
 		}
 		from = max(from, last+1)
 		b = b[min(int64(len(b)), batchLengthAt+4+int64(be.Uint32(b[batchLengthAt:]))):]
 	}
 	return firstRecord{offset: -1}, from
+}
+
+// timeInBatch returns the timestamp of a record in the first batch of b, or the batch's highest one
+// if that is near enough or the batch is cut short.
+func timeInBatch(b []byte, offset int64) time.Time {
+	be := binary.BigEndian
+	first, highest := time.UnixMilli(int64(be.Uint64(b[batchFirstTimeAt:]))), time.UnixMilli(int64(be.Uint64(b[batchMaxTimeAt:])))
+	if highest.Sub(first) < time.Second {
+		return highest
+	}
+	b = b[:min(int64(len(b)), batchLengthAt+4+int64(be.Uint32(b[batchLengthAt:])))]
+	if at, _ := firstTime(&kmsg.FetchResponseTopicPartition{RecordBatches: b}, offset); !at.IsZero() {
+		return at
+	}
+	return highest
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
 // place is an offset in a partition.
@@ -59,6 +61,7 @@ func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, siz
 	times map[place]time.Time) (left []place, wasCut bool) {
 	q := kmsg.NewPtrFetchRequest()
 	q.MaxBytes = ageFetchBytes
+	q.Rack = vitals.ProbeRack
 	asked := map[*Log]int64{}
 	for _, at := range places {
 		if _, taken := asked[at.log]; taken {

@@ -3,6 +3,7 @@ package admin_test
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -41,6 +42,13 @@ func TestSurvey(t *testing.T) {
 		if hours := int(g.LagSeconds / 3600); g.Lag != int64(4-at) || hours != 4-at || g.Type != "classic" {
 			t.Errorf("%s lags by %d records and %d hours, want %d", g.Name, g.Lag, hours, 4-at)
 		}
+	}
+	explained, err := client.ExplainGroup(ctx, "at-1", admin.ExplainOptions{Patience: time.Nanosecond})
+	if err != nil || !strings.Contains(fmt.Sprint(explained), "waits is 3 h old") {
+		t.Errorf("want the age of the record, not that of its batch: %+v, %v", explained, err)
+	}
+	if clients, err := client.TopicClients(ctx, "orders"); err != nil || len(clients) != 1 || !clients[0].Writes {
+		t.Errorf("want only the producer as a client: %+v, %v", clients, err)
 	}
 	orders := s.Topic("orders")
 	err = s.LoadSettings(ctx, s.Topics, "retention.ms")

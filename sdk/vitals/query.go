@@ -10,6 +10,10 @@ import "time"
 // Tag is the tagged field of DescribeCluster.
 const Tag = 10_100
 
+// ProbeRack is the rack in a Fetch that only looks at a record's age. A node counts such a request
+// neither as traffic nor as a client of the topic.
+const ProbeRack = "troupe-probe"
+
 // Limits of a query and its reply.
 const (
 	QueryBytesMax = 256 << 10

@@ -45,6 +45,8 @@ type fetch struct {
 	readCommitted bool
 	// unknownIsolation is set for an isolation level that does not exist.
 	unknownIsolation bool
+	// isProbe is set if the records do not count as traffic.
+	isProbe bool
 	// fullResponse is set if the response names every partition, not only those with news.
 	fullResponse bool
 	// rack is the client's, empty if the client may not be sent to a replica there (KIP-392).

@@ -88,7 +88,9 @@ func (f *fetch) writeTopics(w writer, list []*session.Partition) (named leaders)
 		}
 		w.length(n)
 		for _, p := range list[:n] {
-			f.r.countFetched(p)
+			if !f.isProbe {
+				f.r.countFetched(p)
+			}
 			p.MarkSent()
 			f.writePartition(w, p, &named)
 		}

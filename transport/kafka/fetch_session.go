@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/sdk/vitals"
 	"github.com/troupe-broker/troupe/transport/kafka/session"
 )
 
@@ -58,8 +59,12 @@ func (k *connection) readFetch(c stage.Context, r *Request) (*fetch, message.Cod
 	} else if code := k.continueSession(c, r, &d, id, epoch); code != message.OK {
 		return f, code
 	}
-	if r.Version >= followerFetchVersion && k.resolveSettings(r.Image).parsed.fetchFromClosest {
-		f.rack = string(d.text())
+	if r.Version >= followerFetchVersion {
+		rack := d.text()
+		f.isProbe = string(rack) == vitals.ProbeRack
+		if k.resolveSettings(r.Image).parsed.fetchFromClosest {
+			f.rack = string(rack)
+		}
 	}
 	return f, message.OK
 }

@@ -127,7 +127,7 @@ func (g group) removal(member, label string) []web.Link {
 func (g group) stats(trends *admin.Trends) (stats web.Stats) {
 	if len(g.Partitions) > 0 {
 		stats = web.Stats{lag.Stat("Lag", lag.Records(g.Group), "unread records"),
-			lag.Stat("Behind", lag.Age(g.Group), "the oldest of them"), lag.Stat("Trend", lag.Trend(trends, g.Group), "of the last minute")}
+			lag.Stat("Behind", lag.Age(g.Group), "by the oldest timestamp"), lag.Stat("Trend", lag.Trend(trends, g.Group), "of the last minute")}
 	}
 	return append(stats, web.Stat{Label: "Members", Value: text.Count(len(g.Members)), Note: g.Protocol},
 		web.Stat{Label: "Coordinator", Value: fmt.Sprint("node ", g.Coordinator), URL: web.NodeURL(g.Coordinator)})

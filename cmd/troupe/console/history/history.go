@@ -58,7 +58,8 @@ func LagGraph(h *admin.History) web.Graph {
 
 // LagSecondsGraph returns the graph of how long the oldest unread record has waited.
 func LagSecondsGraph(h *admin.History) web.Graph {
-	g := Graph("Lag in time", web.UnitSeconds, h, web.Series{Name: "Oldest unread record", Values: h.LagSeconds})
+	g := Graph("Waiting time", web.UnitSeconds, h, web.Series{Name: "Oldest unread record", Values: h.LagSeconds})
+	g.Note = "Counted from a record's arrival, or from when measuring began. “Behind” uses its timestamp, and can differ."
 	if v := h.LagSeconds.Last(); !math.IsNaN(v) {
 		g.Summary = Seconds(v)
 	}

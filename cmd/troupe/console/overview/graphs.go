@@ -67,6 +67,7 @@ func lagGraph(h *admin.ClusterHistory) web.Graph {
 	slices.Sort(names) // so that a group keeps its colour
 	g := history.LagSecondsGraph(&h.History)
 	g.Title = "Consumer lag"
+	g.Note = ""
 	if g.Summary != "" {
 		g.Summary += ", " + history.LagGraph(&h.History).Summary
 	}

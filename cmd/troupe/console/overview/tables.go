@@ -140,7 +140,7 @@ func groupsTable(r *web.Request, t *admin.Trends) *web.Table {
 	table := web.NewTable(r, "groups", names[:min(len(names), topRows)],
 		column{Title: "Group", Unsorted: true, Cell: func(name string) web.Cell { return web.Name(name, web.GroupURL(name)) }},
 		column{Title: "Records", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell { return web.Count(t.Groups[name].Records) }},
-		column{Title: "Behind by", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell { return lagSeconds(t.Groups[name]) }},
+		column{Title: "Waiting for", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell { return lagSeconds(t.Groups[name]) }},
 	).Titled("Groups furthest behind")
 	table.Empty = "No group has committed an offset."
 	if len(t.Missing) > 0 {

@@ -23,7 +23,9 @@ type Graph struct {
 	Title string
 	// Summary is the newest value in words. It also stands for the picture in a screen reader.
 	Summary string
-	Unit    Unit
+	// Note is a sentence below the picture.
+	Note string
+	Unit Unit
 	// Times rise. Each series has a value for each of them, NaN if it is unknown.
 	Times  []time.Time
 	Series []Series
