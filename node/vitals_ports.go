@@ -33,6 +33,7 @@ func (n *Node) openPorts() (all []vitals.Port) {
 	others := &n.config.otherPorts
 	if n.http != nil {
 		addListener(vitals.HTTPPort, others.http, n.http.Address())
+		all[len(all)-1].ConsoleLogin = n.console != nil && slices.ContainsFunc(n.console.models, Listener.authenticates)
 	}
 	if n.nats != nil {
 		addListener(vitals.NATSPort, others.nats, n.NATS())

@@ -95,6 +95,8 @@ type Port struct {
 	Encrypted bool `json:"encrypted"`
 	// Login is set if every client needs a password, a token, a certificate or the cluster's secret.
 	Login bool `json:"login"`
+	// ConsoleLogin is set for an HTTP port whose console asks for a login, whatever /metrics does.
+	ConsoleLogin bool `json:"console_login,omitempty"`
 }
 
 // Process is what the node's process uses. A value that the system does not report is 0.

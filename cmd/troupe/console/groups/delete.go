@@ -20,7 +20,7 @@ const withoutOffsets = "Consumers that return begin at the start or at the end, 
 func (g group) stillRunning() string {
 	var names []string
 	for i := range g.Members {
-		names = append(names, text.Clip(nameOf(&g.Members[i]), 60)+" at "+g.Members[i].Host)
+		names = append(names, text.Clip(nameOf(&g.Members[i]), 60)+" at "+lag.Host(&g.Members[i]))
 	}
 	if len(names) == 0 {
 		return ""
@@ -122,7 +122,7 @@ func planRemoval(r *web.Request) (*web.Change, error) {
 		lead = "It is alive, and will join again. " + lead
 		command = command.With("--force")
 	}
-	facts := []web.Fact{{Label: "Member", Value: web.Text(m.ID)}, {Label: "Host", Value: web.Text(m.Host)},
+	facts := []web.Fact{{Label: "Member", Value: web.Text(m.ID)}, {Label: "Host", Value: web.Text(lag.Host(m))},
 		{Label: "Partitions", Value: assignment(*m)}}
 	if removal.Known {
 		facts = append(facts, web.Fact{Label: "Since its last heartbeat", Value: web.Duration(removal.Silent)})

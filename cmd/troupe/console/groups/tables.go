@@ -26,7 +26,7 @@ func (g group) memberTable(r *web.Request) *web.Table {
 	table := web.NewTable(r, "members", members, []web.Column[admin.Member]{
 		{Title: "Client", Cell: func(m admin.Member) web.Cell { return web.Name(m.Client, "").WithNote(text.Clip(m.ID, 100)) }},
 		{Title: "Instance", Searched: true, Minor: true, Cell: func(m admin.Member) web.Cell { return textOrNone(m.Instance) }},
-		{Title: "Host", Searched: true, Minor: true, Cell: func(m admin.Member) web.Cell { return web.Text(m.Host) }},
+		{Title: "Host", Searched: true, Minor: true, Cell: func(m admin.Member) web.Cell { return web.Text(lag.Host(&m)) }},
 		{Title: "Partitions", Searched: true, Minor: true, Cell: assignment},
 		{Title: "Lag", Numeric: true, Cell: func(m admin.Member) web.Cell {
 			if n, isKnown := lags[m.ID]; isKnown {

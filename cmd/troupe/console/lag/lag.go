@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -175,6 +176,9 @@ func Partitions(numbers []int32) string {
 	}
 	return string(out)
 }
+
+// Host returns a member's address without the slash that brokers put before it.
+func Host(m *admin.Member) string { return strings.TrimPrefix(m.Host, "/") }
 
 // Stat returns a number at the top of a page with the text of a cell.
 func Stat(label string, c web.Cell, note string) web.Stat {

@@ -209,7 +209,12 @@ func portsTable(r *web.Request, v *admin.NodeVitals) *web.Table {
 			return web.Text(map[bool]string{true: "This machine", false: "The network"}[p.Local])
 		}},
 		column{Title: "Encryption", Cell: func(p vitals.Port) web.Cell { return protection(p, p.Encrypted, "TLS") }},
-		column{Title: "Login", Cell: func(p vitals.Port) web.Cell { return protection(p, p.Login, "Required") }},
+		column{Title: "Login", Cell: func(p vitals.Port) web.Cell {
+			if p.ConsoleLogin && !p.Login {
+				return web.Badge("Console only", web.Neutral).WithNote("Metrics need none")
+			}
+			return protection(p, p.Login, "Required")
+		}},
 	).Titled("Ports")
 }
 

@@ -6,7 +6,6 @@ import (
 	"math"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -112,7 +111,7 @@ func topicsStat(cluster *admin.Cluster) web.Stat {
 	topics, partitions, last := 0, 0, ""
 	for i := range cluster.Partitions {
 		name := cluster.Partitions[i].Topic
-		if strings.HasPrefix(name, "__") {
+		if web.IsInternalTopic(name) {
 			continue
 		}
 		partitions++

@@ -72,7 +72,7 @@ func (t topic) memberTable(r *web.Request) *web.Table {
 	table := web.NewTable(r, "members", readers, []web.Column[reader]{
 		{Title: "Group", Cell: func(m reader) web.Cell { return web.Name(m.group, web.GroupURL(m.group)) }},
 		{Title: "Client", Searched: true, Cell: func(m reader) web.Cell { return web.Text(m.Client) }},
-		{Title: "Host", Searched: true, Minor: true, Cell: func(m reader) web.Cell { return web.Text(m.Host) }},
+		{Title: "Host", Searched: true, Minor: true, Cell: func(m reader) web.Cell { return web.Text(lag.Host(m.Member)) }},
 		{Title: "Partitions", Minor: true, Cell: func(m reader) web.Cell { return web.Text(lag.Partitions(m.Assigned[t.Name])) }},
 	}...).Titled("Members of groups")
 	table.Empty = "No member of a group has partitions of this topic now."

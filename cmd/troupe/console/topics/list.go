@@ -1,8 +1,10 @@
 package topics
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/history"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/lag"
@@ -11,10 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
-// isInternal also knows the topics that brokers do not mark, such as _schemas.
-func isInternal(t *admin.Topic) bool {
-	return t.Internal || strings.HasPrefix(t.Name, "__") || t.Name == "_schemas"
-}
+func isInternal(t *admin.Topic) bool { return t.Internal || web.IsInternalTopic(t.Name) }
 
 func listPage(r *web.Request) (*web.Page, error) {
 	loadTrends := lag.Begin(r, history.Client(r).Trends)
@@ -125,7 +124,9 @@ func listColumns(trends *admin.Trends, slowest map[string]*admin.Group) []web.Co
 }
 
 // policySettings returns the settings that policy needs.
-func policySettings() []string { return []string{"cleanup.policy", "retention.ms", "retention.bytes"} }
+func policySettings() []string {
+	return []string{"cleanup.policy", "retention.ms", "retention.bytes", "nats.stream"}
+}
 
 // policy returns which records a topic keeps.
 func policy(t *admin.Topic) web.Cell {
@@ -142,8 +143,40 @@ func policy(t *admin.Topic) web.Cell {
 			limits = append(limits, inUnits(name, value))
 		}
 	}
+	limits = append(limits, streamLimits(t.Settings["nats.stream"])...)
 	if len(limits) == 0 {
 		return web.Text("everything")
 	}
 	return web.Text(strings.Join(limits, ", "))
+}
+
+// streamLimits returns the limits of a JetStream stream in a value of nats.stream.
+func streamLimits(setting string) (limits []string) {
+	var stream struct {
+		Config struct {
+			Age        time.Duration `json:"max_age"`
+			Bytes      int64         `json:"max_bytes"`
+			Messages   int64         `json:"max_msgs"`
+			PerSubject int64         `json:"max_msgs_per_subject"`
+			Retention  string
+		}
+	}
+	_ = json.Unmarshal([]byte(setting), &stream) // other topics have no such limits
+	c := stream.Config
+	if c.Retention == "workqueue" || c.Retention == "interest" {
+		limits = append(limits, "until acknowledged")
+	}
+	if c.Age > 0 {
+		limits = append(limits, text.Duration(c.Age))
+	}
+	if c.Bytes > 0 {
+		limits = append(limits, text.Bytes(c.Bytes))
+	}
+	if c.Messages > 0 {
+		limits = append(limits, text.Plural(c.Messages, "message"))
+	}
+	if c.PerSubject > 0 {
+		limits = append(limits, text.Count(c.PerSubject)+" of each subject")
+	}
+	return limits
 }

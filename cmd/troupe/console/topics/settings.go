@@ -41,7 +41,7 @@ func (s setting) origin() (name string, rank int64) {
 	case kmsg.ConfigSourceDynamicDefaultBrokerConfig:
 		return "The cluster", 2
 	case kmsg.ConfigSourceStaticBrokerConfig:
-		return "The node's start", 3
+		return "The node's file or flags", 3
 	}
 	return "Default", 4
 }

@@ -1,6 +1,9 @@
 package web
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // Sections do not import each other. These are the addresses by which they refer to each other.
 
@@ -26,6 +29,9 @@ func TransactionURL(id string) string { return URL("transaction", "id", id) }
 
 // SubjectURL returns the address of a subject's latest schema.
 func SubjectURL(subject string) string { return URL("subject", "name", subject) }
+
+// IsInternalTopic reports whether lists and counts leave out a topic. Brokers do not mark _schemas.
+func IsInternalTopic(name string) bool { return strings.HasPrefix(name, "__") || name == "_schemas" }
 
 // TopicPage returns a page of a topic with the tabs that lead to the others.
 func TopicPage(topic string) *Page {
