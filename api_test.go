@@ -15,7 +15,7 @@ import (
 var updateAPI = flag.Bool("update-api", false, "write api.txt anew, for a release")
 
 // public are the packages that other programs may use. Of those with a list, only these names are
-// public.
+// public. "T.*" is a type with all its fields and methods.
 var public = map[string][]string{
 	"sdk":         nil,
 	"sdk/admin":   nil,
@@ -23,8 +23,10 @@ var public = map[string][]string{
 	"sdk/chaos":   nil,
 	"sdk/streams": nil,
 	"sdk/schema":  nil,
-	"node":        {"NewConfig", "Start", "Config", "Node", "Node.Close", "Node.Kafka"},
-	"sim":         {"Draw", "Run", "Options", "Result", "Result.Violation"},
+	"sdk/vitals": {"Report.*", "Disk.*", "Syncs.*", "Certificate.*", "Port.*", "Process.*", "Rates.*", "GroupLag.*", "Client.*",
+		"PortKind", "KafkaPort", "HTTPPort", "NATSPort", "LeafPort", "RegistryPort", "ClusterPort"},
+	"node": {"NewConfig", "Start", "Config", "Node", "Node.Close", "Node.Kafka"},
+	"sim":  {"Draw", "Run", "Options", "Result", "Result.Violation"},
 }
 
 // TestPublicAPI compares what these packages export with api.txt, which has the API of the last
@@ -80,7 +82,8 @@ type apiLister struct {
 }
 
 func (l *apiLister) add(name, format string, args ...any) {
-	if l.names == nil || slices.Contains(l.names, name) {
+	owner, _, _ := strings.Cut(name, ".")
+	if l.names == nil || slices.Contains(l.names, name) || slices.Contains(l.names, owner+".*") {
 		l.lines = append(l.lines, strings.TrimPrefix(l.pkg.Path(), module)+": "+fmt.Sprintf(format, args...))
 	}
 }
