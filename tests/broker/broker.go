@@ -58,7 +58,7 @@ func Command(t *testing.T, args ...string) *exec.Cmd {
 
 // Main runs a package's tests and removes the executable that they built. It calls after once they
 // have run.
-func Main(m *testing.M, after ...func()) {
+func Main(m interface{ Run() int }, after ...func()) {
 	code := m.Run()
 	for _, f := range after {
 		f()

@@ -19,7 +19,7 @@ import (
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
-func TestMain(m *testing.M) { broker.Main(m, browser.Close) }
+func TestMain(m *testing.M) { broker.Main(routeTests{m}, browser.Close) }
 
 // node is a broker with a schema registry, a port for NATS clients, and its console.
 type node struct {

@@ -112,8 +112,23 @@ func topicsPages(t *testing.T, n *node) {
 		tab.Expect(page[1])
 		tab.Audit("topic-" + strings.ToLower(page[0]))
 	}
+	topicsOnAPhone(t, tab)
+	tab.Visit("node?id=1")
+	tab.Expect("Console only")
 	if status := tab.Visit("topic?name=missing"); status != http.StatusNotFound || topicsState(t, n, "missing") != "" {
 		t.Errorf("a missing topic has the status %d, or was created", status)
+	}
+}
+
+// topicsOnAPhone checks the page with a topic's settings.
+func topicsOnAPhone(t *testing.T, tab *browser.Tab) {
+	tab.Resize(browser.Phone, false)
+	defer tab.Resize(browser.Wide, false)
+	var fits bool
+	tab.Call(&fits, `() => new Set([...document.querySelectorAll(".tabs a")].map((a) => a.offsetTop)).size === 1 &&
+		[...document.querySelectorAll("#settings .button")].every((a) => a.getBoundingClientRect().right < innerWidth)`)
+	if !fits {
+		t.Error("on a phone the tabs wrap, or a button is out of sight")
 	}
 }
 
