@@ -76,7 +76,7 @@ func TestOverviewOfACluster(t *testing.T) {
 	tab.Follow("Node 3")
 	tab.Expect("Kafka clients", "Other nodes", "Data directory")
 	tab.Follow("Settings")
-	tab.Expect("offsets.topic.num.partitions", "Given at the start")
+	tab.Expect("offsets.topic.num.partitions", "Set in its file or flags")
 	tab.Audit("node-settings")
 	for address, want := range map[string]int{"node?id=9": http.StatusNotFound, "node?id=x": http.StatusBadRequest} {
 		if got := tab.Visit(address); got != want {

@@ -26,7 +26,7 @@ var origins = []struct {
 }{
 	{kmsg.ConfigSourceDynamicBrokerConfig, "Set for this node"},
 	{kmsg.ConfigSourceDynamicDefaultBrokerConfig, "Set for the cluster"},
-	{kmsg.ConfigSourceStaticBrokerConfig, "Given at the start"},
+	{kmsg.ConfigSourceStaticBrokerConfig, "Set in its file or flags"},
 }
 
 func settingsPage(r *web.Request) (*web.Page, error) {
