@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/http"
 )
 
@@ -87,6 +88,21 @@ func (p *ConsolePort) Unready() string {
 		return cmp.Or(n.http.Readiness().Unready, "starting")
 	}
 	return ""
+}
+
+// OlderNodes returns the other nodes whose release takes no connections of DialKafka.
+func (p *ConsolePort) OlderNodes() (ids []int32) {
+	img := p.node.currentImage()
+	if img == nil {
+		return nil
+	}
+	for _, id := range img.Lacking(message.Level3) {
+		if id != p.node.config.ID {
+			ids = append(ids, int32(id))
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // consoleURL returns the address at which a browser on this machine finds the console.

@@ -17,6 +17,7 @@ type PartitionLag struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Committed *int64 `json:"committed"`
+	Start     *int64 `json:"-"` // of the partition
 	End       *int64 `json:"end"`
 	Lag       *int64 `json:"lag"`
 	// LagSeconds is the age of the first unread record, 0 if there is none.
@@ -103,6 +104,9 @@ func (s *Group) setLags(bounds boundsFunc) {
 			continue
 		}
 		r.End = &end
+		if start >= 0 {
+			r.Start = &start
+		}
 		if r.Committed == nil {
 			continue
 		}

@@ -73,6 +73,10 @@ func (c *Client) Survey(ctx context.Context, o SurveyOptions) (*Survey, error) {
 		s.loadRights(ctx)
 	}
 	hasSizes := o.Sizes && s.Rights.Allow(kmsg.ACLOperationDescribe)
+	var moves panics.Group // they come from the controller, which may be the silent node
+	if hasSizes {
+		moves.Go(func() { s.loadMoves(ctx) })
+	}
 	s.eachNode(func(node int32) {
 		if o.Groups || o.Group != "" {
 			s.loadGroups(ctx, node, o)
@@ -81,9 +85,7 @@ func (c *Client) Survey(ctx context.Context, o SurveyOptions) (*Survey, error) {
 			s.loadSizes(ctx, node, len(o.Topics) == 0)
 		}
 	})
-	if hasSizes {
-		s.loadMoves(ctx)
-	}
+	moves.Wait()
 	// The ends are newer than the committed offsets, so that no group seems to be beyond them.
 	s.loadOffsets(ctx, o.Offsets)
 	s.finishGroups()
@@ -164,10 +166,14 @@ func (s *Survey) requestMetadata(ctx context.Context, q kmsg.MetadataRequest) (*
 			answers <- a
 		}
 	}).Stop()
-	a := <-answers
-	s.from = a.from
-	response, _ := a.response.(*kmsg.MetadataResponse)
-	return response, a.err
+	select {
+	case <-ctx.Done(): // the client ignores it while it waits for the first response on a connection
+		return nil, ctx.Err()
+	case a := <-answers:
+		s.from = a.from
+		response, _ := a.response.(*kmsg.MetadataResponse)
+		return response, a.err
+	}
 }
 
 // requestOneShard sends a request that goes to one node. A panic becomes the shard's error.

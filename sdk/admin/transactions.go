@@ -83,6 +83,8 @@ type TransactionList struct {
 	Hanging []TransactionPart
 	// Unchecked names the facts that were missing, such as those of a node that does not answer.
 	Unchecked []string
+	// IsPartial is set if transactional IDs may be missing for such a reason.
+	IsPartial bool
 }
 
 // ListTransactions returns the transactional IDs and the hanging transactions that the user may
@@ -95,6 +97,7 @@ func (c *Client) ListTransactions(ctx context.Context) (*TransactionList, error)
 	defer in.close()
 	list := &TransactionList{}
 	list.Transactions, _ = in.listTransactions(ctx, nil)
+	list.IsPartial = len(in.unchecked) > 0
 	slices.SortFunc(list.Transactions, func(a, b Transaction) int {
 		began := func(t Transaction) int64 {
 			if t.IsOpen() && t.Started != nil {

@@ -150,7 +150,7 @@ func (c *Console) serveUser(w http.ResponseWriter, r *http.Request, entry Entry,
 	user, done, err := c.sessions.clientsOf(s, remoteOf(r))
 	if err == nil {
 		defer done()
-		c.site().Serve(w, r.WithContext(ctx), user)
+		c.serveSite(w, r.WithContext(ctx), user, entry.OlderNodes)
 	}
 	switch {
 	case hasResponded(w) || r.Context().Err() != nil:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,8 +36,8 @@ func loadGroup(r *web.Request, name string) (group, error) {
 		return group{}, err
 	case len(s.Groups) > 0:
 		return group{s.Groups[0], s}, nil
-	case s.GroupsErr != nil:
-		return group{}, web.Errorf(http.StatusServiceUnavailable, "The group is not among those that could be listed: %v.", s.GroupsErr)
+	case lag.MissingGroups(s) != nil:
+		return group{}, web.Errorf(http.StatusServiceUnavailable, "The group is not among those that could be listed: %v.", lag.MissingGroups(s))
 	}
 	return group{}, web.Errorf(http.StatusNotFound, "There is no group %s, or you may not see it.", text.Clip(name, 200))
 }
@@ -89,6 +90,7 @@ func groupPage(r *web.Request) (*web.Page, error) {
 	if e, err := explain(); err == nil && e.Stuck {
 		page.Add(explained.Blocks(e, func(c admin.Cause) []web.Link { return g.removal(c.Member, "Remove member") })...)
 	}
+	page.Add(g.outside()...)
 	trends, _ := loadTrends() // without them there is no trend
 	page.Add(g.stats(trends))
 	page.Add(g.deadLetters(r)...)
@@ -107,6 +109,9 @@ func groupPage(r *web.Request) (*web.Page, error) {
 }
 
 func (g group) buttons() (links []web.Link) {
+	if g.Err != nil { // its rights are unknown, and every action would fail
+		return nil
+	}
 	if g.Rights.Allow(kmsg.ACLOperationRead) && slices.ContainsFunc(g.Topics(), g.mayRead) {
 		links = append(links, web.Link{Text: "Reset offsets", URL: g.url("reset-offsets")})
 	}
@@ -129,8 +134,26 @@ func (g group) stats(trends *admin.Trends) (stats web.Stats) {
 		stats = web.Stats{lag.Stat("Lag", lag.Records(g.Group), "unread records"),
 			lag.Stat("Behind", lag.Age(g.Group), "by the oldest timestamp"), lag.Stat("Trend", lag.Trend(trends, g.Group), "of the last minute")}
 	}
-	return append(stats, web.Stat{Label: "Members", Value: text.Count(len(g.Members)), Note: g.Protocol},
+	return append(stats, web.Stat{Label: "Members", Value: lag.Members(g.Group).Text, Note: g.Protocol},
 		web.Stat{Label: "Coordinator", Value: fmt.Sprint("node ", g.Coordinator), URL: web.NodeURL(g.Coordinator)})
+}
+
+// outside returns a notice if committed offsets are outside their logs.
+func (g group) outside() []web.Block {
+	const namedMax = 5
+	var lines []string
+	for _, p := range g.Partitions {
+		if len(lines) < namedMax && lag.OdditiesOf(p).IsOutside() {
+			lines = append(lines, fmt.Sprintf("%s/%d starts at %d and ends at %d, but %d is committed.", p.Topic, p.Partition, *p.Start, *p.End,
+				*p.Committed))
+		}
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return []web.Block{web.Notice{Tone: web.Bad, Title: "A committed offset is outside the log", Detail: strings.Join(lines, " "),
+		Text: "A consumer that begins there jumps to the start or the end, or fails, as its auto.offset.reset says. " +
+			"Reset the offsets to choose where the group continues."}}
 }
 
 // deadLetters returns a notice if the topics for the group's dead letters have records.

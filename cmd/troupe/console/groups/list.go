@@ -27,22 +27,24 @@ func listPage(r *web.Request) (*web.Page, error) {
 		{Title: "Name", Cell: func(g *admin.Group) web.Cell { return web.Name(g.Name, web.GroupURL(g.Name)) }},
 		{Title: "State", Searched: true, Cell: lag.State},
 		{Title: "Protocol", Minor: true, Cell: func(g *admin.Group) web.Cell { return web.Muted(protocol(g)) }},
-		{Title: "Members", Numeric: true, Minor: true, Cell: func(g *admin.Group) web.Cell { return web.Count(len(g.Members)) }},
+		{Title: "Members", Numeric: true, Minor: true, Cell: lag.Members},
 		{Title: "Topics", Searched: true, Minor: true, Cell: topicsCell},
 		{Title: "Lag", Numeric: true, Cell: lag.Records},
 		{Title: "Behind", Numeric: true, Minor: true, Cell: lag.Age},
 		{Title: "Trend", Numeric: true, Minor: true, Cell: func(g *admin.Group) web.Cell { return lag.Trend(trends, g) }},
 	}...)
 	table.Empty = "There are no groups yet, or none that you may see. A group appears when a consumer joins it."
+	table.IsPartial = lag.MissingGroups(s) != nil
 	if !isByAge {
 		lag.Measure(r, s, lag.Shown(table, s.Groups)...)
 	}
 	page := &web.Page{Title: "Groups", Refresh: lag.Refresh, Blocks: lag.Problems(s)}
-	page.Add(listStats(s.Groups), table)
+	page.Add(listStats(s.Groups, table.IsPartial), table)
 	return page, nil
 }
 
-func listStats(groups []*admin.Group) web.Stats {
+func listStats(groups []*admin.Group, lacksGroups bool) web.Stats {
+	lacksMembers, lacksLag := lacksGroups, lacksGroups
 	var active, members int
 	var sum int64
 	slowest := &admin.Group{}
@@ -50,12 +52,14 @@ func listStats(groups []*admin.Group) web.Stats {
 		active += min(len(g.Members), 1)
 		members += len(g.Members)
 		sum += g.Lag
+		lacksMembers = lacksMembers || g.Err != nil
+		lacksLag = lacksLag || lag.IsPartial(g)
 		if g.Lag > slowest.Lag {
 			slowest = g
 		}
 	}
-	stats := web.Stats{{Label: "Groups", Value: text.Count(len(groups)), Note: text.Count(active) + " with members"},
-		{Label: "Members", Value: text.Count(members)}, {Label: "Unread records", Value: text.Count(sum)}}
+	stats := web.Stats{{Label: "Groups", Value: web.Sum(len(groups), lacksGroups), Note: web.Sum(active, lacksMembers) + " with members"},
+		{Label: "Members", Value: web.Sum(members, lacksMembers)}, {Label: "Unread records", Value: web.Sum(sum, lacksLag)}}
 	if slowest.Lag > 0 {
 		stats = append(stats, web.Stat{Label: "Largest lag", Value: text.Count(slowest.Lag), Note: text.Clip(slowest.Name, 60),
 			URL: web.GroupURL(slowest.Name)})

@@ -37,6 +37,7 @@ func (g group) memberTable(r *web.Request) *web.Table {
 		{Numeric: true, Cell: func(m admin.Member) web.Cell { return web.Buttons(g.removal(m.Instance, "Remove")...) }},
 	}...).Titled("Members")
 	table.Empty = "No consumer is in the group now."
+	table.IsPartial = g.Err != nil && len(members) == 0
 	return table
 }
 
@@ -107,7 +108,7 @@ func (g group) partitionTable(r *web.Request) *web.Table {
 		{Title: "End", Numeric: true, Minor: true, Cell: func(p row) web.Cell { return countOrNone(p.End) }},
 		{Title: "Lag", Numeric: true, Cell: func(p row) web.Cell { return g.lagCell(p, largest) }},
 		{Title: "Behind", Numeric: true, Minor: true, Cell: func(p row) web.Cell {
-			if p.LagSeconds == nil {
+			if p.LagSeconds == nil || lag.OdditiesOf(*p).Beyond > 0 {
 				return web.None()
 			}
 			return lag.Seconds(*p.LagSeconds)
@@ -117,14 +118,15 @@ func (g group) partitionTable(r *web.Request) *web.Table {
 
 // lagCell leads to the first unread record.
 func (g group) lagCell(p *admin.PartitionLag, largest int64) web.Cell {
+	o := lag.OdditiesOf(*p)
 	if p.Lag == nil {
-		c := web.None()
+		c := o.WithoutCommit()
 		if p.Err != nil {
 			c.Hint = p.Err.Error()
 		}
 		return c
 	}
-	c := web.Count(*p.Lag).WithBar(float64(*p.Lag), float64(largest))
+	c := o.Mark(web.Count(*p.Lag)).WithBar(float64(*p.Lag), float64(largest))
 	if *p.Lag > 0 && g.mayRead(p.Topic) {
 		c.URL = web.RecordURL(p.Topic, p.Partition, *p.End-*p.Lag)
 		c.Hint = "Show the first unread record"

@@ -21,7 +21,7 @@ const refreshInterval = 5 * time.Second
 const probedMax = 200
 
 // listPage returns a page with tabs, and the streams by name.
-func listPage(c client) (*web.Page, []*stream, error) {
+func listPage(c client) (*web.Page, list[*stream], error) {
 	page := &web.Page{Title: "JetStream", Refresh: refreshInterval,
 		Tabs: []web.Link{{Text: "Streams", URL: web.URL("jetstream")}, bucketsLink()}}
 	l, err := loadList[*stream](c, "STREAM.LIST")
@@ -33,7 +33,7 @@ func listPage(c client) (*web.Page, []*stream, error) {
 	page.Add(l.gaps("stream")...)
 	l.items = slices.DeleteFunc(l.items, func(s *stream) bool { return s == nil })
 	slices.SortFunc(l.items, func(a, b *stream) int { return cmp.Compare(a.Config.Name, b.Config.Name) })
-	return page, l.items, err
+	return page, l, err
 }
 
 // probeStreams finds the streams of a user who may not list them, among the user's topics.
@@ -86,11 +86,11 @@ func timeCell(t time.Time) web.Cell {
 }
 
 func streamsPage(c client) (*web.Page, error) {
-	page, streams, err := listPage(c)
+	page, l, err := listPage(c)
 	if err != nil {
 		return nil, err
 	}
-	streams = slices.DeleteFunc(streams, func(s *stream) bool {
+	streams := slices.DeleteFunc(l.items, func(s *stream) bool {
 		bucket, _ := s.bucket()
 		return bucket != ""
 	})
@@ -101,8 +101,9 @@ func streamsPage(c client) (*web.Page, error) {
 		sizeColumn(),
 		streamColumn{Title: "Consumers", Numeric: true, Minor: true, Cell: func(s *stream) web.Cell { return web.Count(s.State.Consumers) }},
 		streamColumn{Title: "Last message", Minor: true, Cell: func(s *stream) web.Cell { return timeCell(s.State.LastTime) }})
+	table.IsPartial = len(l.missing) > 0
 	page.Add(table)
-	if len(streams) == 0 {
+	if len(streams) == 0 && !table.IsPartial {
 		page.Add(web.Commands("Create a stream", c.command("stream add", []string{"events"}, "--subjects", "events.>", "--defaults")))
 	}
 	return page, nil
@@ -121,16 +122,16 @@ func (c streamConfig) inputs() string {
 }
 
 func bucketsPage(c client) (*web.Page, error) {
-	page, streams, err := listPage(c)
+	page, l, err := listPage(c)
 	if err != nil {
 		return nil, err
 	}
-	streams = slices.DeleteFunc(streams, func(s *stream) bool {
+	streams := slices.DeleteFunc(l.items, func(s *stream) bool {
 		bucket, _ := s.bucket()
 		return bucket == ""
 	})
 	hasKeys := func(s *stream) bool { return strings.HasPrefix(s.Config.Name, keysPrefix) }
-	page.Add(web.NewTable(c.Request, "buckets", streams,
+	table := web.NewTable(c.Request, "buckets", streams,
 		streamColumn{Title: "Bucket", Cell: func(s *stream) web.Cell { return web.Name(s.bucket()) }},
 		streamColumn{Title: "Kind", Searched: true, Cell: func(s *stream) web.Cell {
 			if hasKeys(s) {
@@ -145,8 +146,10 @@ func bucketsPage(c client) (*web.Page, error) {
 			return web.None()
 		}},
 		sizeColumn(),
-		streamColumn{Title: "Last change", Minor: true, Cell: func(s *stream) web.Cell { return timeCell(s.State.LastTime) }}))
-	if len(streams) == 0 {
+		streamColumn{Title: "Last change", Minor: true, Cell: func(s *stream) web.Cell { return timeCell(s.State.LastTime) }})
+	table.IsPartial = len(l.missing) > 0
+	page.Add(table)
+	if len(streams) == 0 && !table.IsPartial {
 		page.Add(web.Commands("Create a bucket", c.command("kv add", []string{"settings"}, "--history", "5")))
 	}
 	return page, nil

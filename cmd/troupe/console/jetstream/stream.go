@@ -44,7 +44,9 @@ func streamPage(c client) (*web.Page, error) {
 		page.Add(web.Problem("The consumers cannot be read", err))
 	} else {
 		page.Add(consumers.gaps("consumer")...)
-		page.Add(consumersTable(c, consumers.items))
+		table := consumersTable(c, consumers.items)
+		table.IsPartial = len(consumers.missing) > 0
+		page.Add(table)
 	}
 	if s.Mirror != nil {
 		page.Add(sourcesTable(c, []source{*s.Mirror}).Titled("Mirror of"))

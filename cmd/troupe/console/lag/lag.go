@@ -3,18 +3,19 @@
 package lag
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/history"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/admin"
-	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -30,12 +31,22 @@ const (
 // Begin loads a part of a page beside the others. The result waits for it.
 func Begin[T any](r *web.Request, load func(context.Context) (T, error)) func() (T, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), sideTimeout)
-	result := sync.OnceValues(func() (T, error) {
+	result := web.Begin(ctx, func() (T, error) { return load(ctx) })
+	return func() (T, error) {
 		defer cancel()
-		return panics.Get(func() (T, error) { return load(ctx) })
-	})
-	go result()
-	return result
+		return result()
+	}
+}
+
+// MissingGroups returns why a survey may lack groups; nil if it has all. No node lists the groups
+// whose partition of the offsets has no leader.
+func MissingGroups(s *admin.Survey) error {
+	offsets := s.Topic("__consumer_offsets")
+	isOffline := func(l admin.Log) bool { return !slices.Contains(s.Nodes, l.Leader) }
+	if s.GroupsErr == nil && (len(s.Nodes) == 0 || offsets != nil && slices.ContainsFunc(offsets.Logs, isOffline)) {
+		return kerr.CoordinatorNotAvailable
+	}
+	return s.GroupsErr
 }
 
 // Problems returns a notice for what a survey lacks.
@@ -45,8 +56,8 @@ func Problems(s *admin.Survey) (blocks []web.Block) {
 			Text: "The offsets of its partitions and the groups that it coordinates are missing here.", Detail: s.Silent[node].Error(),
 			Links: []web.Link{{Text: fmt.Sprint("Node ", node), URL: web.NodeURL(node)}}})
 	}
-	if len(blocks) == 0 && s.GroupsErr != nil {
-		blocks = append(blocks, web.Problem("Some groups are missing", s.GroupsErr))
+	if err := MissingGroups(s); len(blocks) == 0 && err != nil {
+		blocks = append(blocks, web.Problem("Some groups are missing", err))
 	}
 	return blocks
 }
@@ -102,21 +113,38 @@ func State(g *admin.Group) web.Cell {
 	return web.Badge(g.State, web.Neutral)
 }
 
-// Records returns a group's lag in records. It is a lower bound if the end of a partition is
-// unknown.
-func Records(g *admin.Group) web.Cell {
-	if !slices.ContainsFunc(g.Partitions, func(p admin.PartitionLag) bool { return p.Lag != nil }) {
+// Members returns the number of a group's members.
+func Members(g *admin.Group) web.Cell {
+	if g.Err != nil && len(g.Members) == 0 {
 		return web.None()
 	}
-	return AtLeast(web.Count(g.Lag), slices.ContainsFunc(g.Partitions, func(p admin.PartitionLag) bool { return p.Err != nil }))
+	return web.Count(len(g.Members))
+}
+
+// IsPartial reports whether a part of a group's lag could not be loaded.
+func IsPartial(g *admin.Group) bool {
+	return g.Err != nil || slices.ContainsFunc(g.Partitions, func(p admin.PartitionLag) bool { return p.Err != nil })
+}
+
+// Records returns a group's lag in records. It is a lower bound if the end of a partition is
+// unknown, and an upper bound if the group has no commit.
+func Records(g *admin.Group) web.Cell {
+	o := OdditiesOf(g.Partitions...)
+	switch {
+	case slices.ContainsFunc(g.Partitions, func(p admin.PartitionLag) bool { return p.Lag != nil }):
+		return o.Mark(AtLeast(web.Count(g.Lag), IsPartial(g)))
+	case IsPartial(g):
+		return web.None()
+	}
+	return o.WithoutCommit()
 }
 
 // Age returns the age of a group's oldest unread record, after [Measure].
 func Age(g *admin.Group) web.Cell {
-	isPartial := slices.ContainsFunc(g.Partitions, func(p admin.PartitionLag) bool {
-		return p.Err != nil || p.Lag != nil && *p.Lag > 0 && p.LagSeconds == nil
+	isPartial := IsPartial(g) || slices.ContainsFunc(g.Partitions, func(p admin.PartitionLag) bool {
+		return p.Lag != nil && *p.Lag > 0 && p.LagSeconds == nil
 	})
-	if g.LagSeconds == 0 && (isPartial || Records(g).Text == web.None().Text) {
+	if g.LagSeconds == 0 && (isPartial || Records(g).Text == web.None().Text || OdditiesOf(g.Partitions...) != Oddities{}) {
 		return web.None()
 	}
 	return AtLeast(Seconds(g.LagSeconds), isPartial)
@@ -130,7 +158,7 @@ func Seconds(seconds float64) web.Cell {
 // AtLeast marks a sum from which parts are missing.
 func AtLeast(c web.Cell, isPartial bool) web.Cell {
 	if isPartial {
-		c.Text = "≥ " + c.Text
+		return c.Bound("≥")
 	}
 	return c
 }
@@ -139,12 +167,16 @@ func AtLeast(c web.Cell, isPartial bool) web.Cell {
 func Trend(trends *admin.Trends, g *admin.Group) web.Cell {
 	// Smaller changes in a second are noise, and so are shorter pauses between commits.
 	const growthMin, stalledSecondsMin = 0.5, 30
+	o := OdditiesOf(g.Partitions...)
+	if o.IsOutside() {
+		return web.Measure(0, "outside the log").In(web.Bad)
+	}
 	if trends == nil {
 		return web.None()
 	}
 	t, known := trends.Groups[g.Name]
 	switch {
-	case !known:
+	case !known, g.Lag == 0 && (IsPartial(g) || o.Uncommitted > 0):
 		return web.None()
 	case g.Lag == 0:
 		return web.Measure(0, "caught up").In(web.Neutral)
@@ -182,5 +214,5 @@ func Host(m *admin.Member) string { return strings.TrimPrefix(m.Host, "/") }
 
 // Stat returns a number at the top of a page with the text of a cell.
 func Stat(label string, c web.Cell, note string) web.Stat {
-	return web.Stat{Label: label, Value: c.Text, Tone: c.Tone, Note: note}
+	return web.Stat{Label: label, Value: c.Text, Tone: c.Tone, Note: cmp.Or(c.Note, note)}
 }

@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"math"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -21,6 +23,9 @@ import (
 
 // parallelRequests is how many requests a page sends at once.
 const parallelRequests = 8
+
+// readTimeout is how long a read waits. A registry without a leader would let it wait for one.
+const readTimeout = 3 * time.Second
 
 // registry is a request of a user with the user's client.
 type registry struct {
@@ -71,7 +76,15 @@ func (r registry) send(method, path string, body, response any, params ...sr.Par
 }
 
 func (r registry) get(path string, response any, params ...sr.Param) error {
-	return r.send(http.MethodGet, path, nil, response, params...)
+	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
+	defer cancel()
+	limited := *r.Request
+	limited.HTTP = r.HTTP.WithContext(ctx)
+	err := registry{&limited, r.client}.send(http.MethodGet, path, nil, response, params...)
+	if err != nil && ctx.Err() != nil {
+		return web.Errorf(http.StatusServiceUnavailable, "The schema registry does not answer. Nodes may be down: the overview shows which.")
+	}
+	return err
 }
 
 // checkSubject refuses a name that would change the path of a request, or names a whole context.

@@ -26,13 +26,17 @@ func clientsPage(r *web.Request) (*web.Page, error) {
 	}
 	page := t.page()
 	if clients, err := loadClients(); err == nil {
-		page.Add(clientTable(r, clients))
+		table := clientTable(r, clients)
+		table.IsPartial = len(t.survey.Silent) > 0
+		page.Add(table)
 	} else if !errors.Is(err, admin.ErrNotReported) && !web.IsForbidden(err) {
 		page.Add(web.Problem("The clients are missing", err))
 	}
 	page.Add(t.memberTable(r))
 	if t.Rights.Allow(kmsg.ACLOperationRead) {
-		page.Add(producerTable(r, t.producers(r.Context())))
+		table := producerTable(r, t.producers(r.Context()))
+		table.IsPartial = slices.ContainsFunc(t.Logs, func(l admin.Log) bool { return l.Leaderless() || t.survey.Silent[l.Leader] != nil })
+		page.Add(table)
 	}
 	return page, nil
 }
@@ -76,6 +80,7 @@ func (t topic) memberTable(r *web.Request) *web.Table {
 		{Title: "Partitions", Minor: true, Cell: func(m reader) web.Cell { return web.Text(lag.Partitions(m.Assigned[t.Name])) }},
 	}...).Titled("Members of groups")
 	table.Empty = "No member of a group has partitions of this topic now."
+	table.IsPartial = lag.MissingGroups(t.survey) != nil
 	return table
 }
 

@@ -46,7 +46,7 @@ func listPage(r *web.Request) (*web.Page, error) {
 	if err := s.LoadSettings(r.Context(), shown, policySettings()...); err != nil {
 		page.Add(web.Problem("The settings are missing", err))
 	}
-	page.Add(listStats(rows), table)
+	page.Add(listStats(s, rows), table)
 	return page, nil
 }
 
@@ -63,10 +63,11 @@ func slowestReaders(groups []*admin.Group) map[string]*admin.Group {
 	return slowest
 }
 
-func listStats(topics []*admin.Topic) web.Stats {
+func listStats(s *admin.Survey, topics []*admin.Topic) web.Stats {
+	isAbsent := func(node int32) bool { return s.Silent[node] != nil || !slices.Contains(s.Nodes, node) }
 	var partitions, troubled int
 	var count, bytes int64
-	hasSizes := false
+	var hasSizes, lacksRecords, lacksSizes bool
 	for _, t := range topics {
 		partitions += len(t.Logs)
 		for i := range t.Logs {
@@ -74,19 +75,21 @@ func listStats(topics []*admin.Topic) web.Stats {
 			count += max(l.Records(), 0)
 			bytes += max(l.DiskSize, 0)
 			hasSizes = hasSizes || l.DiskSize >= 0
+			lacksRecords = lacksRecords || l.Records() < 0
+			lacksSizes = lacksSizes || slices.ContainsFunc(l.Replicas, isAbsent)
 			if l.Leaderless() || l.UnderReplicated() {
 				troubled++
 			}
 		}
 	}
 	stats := web.Stats{{Label: "Topics", Value: text.Count(len(topics))}, {Label: "Partitions", Value: text.Count(partitions)},
-		{Label: "Records", Value: text.Count(count)}}
+		{Label: "Records", Value: web.Sum(count, lacksRecords)}}
 	if troubled > 0 {
 		stats[1].Note = text.Count(troubled) + " offline or out of sync"
 		stats[1].Tone = web.Warning
 	}
 	if hasSizes {
-		stats = append(stats, web.Stat{Label: "On disk, with replicas", Value: text.Bytes(bytes)})
+		stats = append(stats, web.Stat{Label: "On disk, with replicas", Value: lag.AtLeast(web.Bytes(bytes), lacksSizes).Text})
 	}
 	return stats
 }
@@ -115,7 +118,8 @@ func listColumns(trends *admin.Trends, slowest map[string]*admin.Group) []web.Co
 				return web.None()
 			}
 			rate := trends.Topics[t.Name].RecordsIn
-			return web.Measure(rate, text.Rounded(rate)+"/s")
+			isPartial := slices.ContainsFunc(t.Logs, func(l admin.Log) bool { return l.Err != nil })
+			return lag.AtLeast(web.Measure(rate, text.Rounded(rate)+"/s"), isPartial)
 		}},
 		{Title: "Lag", Numeric: true, Cell: ofSlowest(lag.Records)},
 		{Title: "Behind", Numeric: true, Minor: true, Unsorted: true, Cell: ofSlowest(lag.Age)},

@@ -105,12 +105,13 @@ func (t topic) groupTable(r *web.Request, trends *admin.Trends) *web.Table {
 	table := web.NewTable(r, "groups", groups, []web.Column[*admin.Group]{
 		{Title: "Group", Cell: func(g *admin.Group) web.Cell { return web.Name(g.Name, web.GroupURL(g.Name)) }},
 		{Title: "State", Cell: lag.State},
-		{Title: "Members", Numeric: true, Minor: true, Cell: func(g *admin.Group) web.Cell { return web.Count(len(g.Members)) }},
+		{Title: "Members", Numeric: true, Minor: true, Cell: lag.Members},
 		{Title: "Lag", Numeric: true, Cell: lag.Records},
 		{Title: "Behind", Numeric: true, Minor: true, Unsorted: true, Cell: lag.Age},
 		{Title: "Trend of the group", Numeric: true, Minor: true, Cell: func(g *admin.Group) web.Cell { return lag.Trend(trends, g) }},
 	}...).Titled("Groups that read it")
 	table.Empty = "No group that you may see reads this topic."
+	table.IsPartial = lag.MissingGroups(t.survey) != nil
 	lag.Measure(r, t.survey, lag.Shown(table, groups)...)
 	return table
 }

@@ -49,6 +49,7 @@ func listPage(r *web.Request) (*web.Page, error) {
 		column{Title: "Coordinator", Numeric: true, Minor: true, Cell: coordinator},
 	).Titled("Transactional IDs")
 	table.Empty = "There is no transactional ID that you may see. A producer makes one with the setting transactional.id."
+	table.IsPartial = list.IsPartial
 	page.Add(table)
 	return page, nil
 }
@@ -65,12 +66,12 @@ func listStats(list *admin.TransactionList) web.Stats {
 		t := list.Transactions[0]
 		oldest = web.Stat{Label: oldest.Label, Value: openFor(t).Text, Note: text.Clip(t.ID, 40), URL: web.TransactionURL(t.ID)}
 	}
-	hanging := web.Stat{Label: "Hanging", Value: text.Count(len(list.Hanging))}
+	hanging := web.Stat{Label: "Hanging", Value: web.Sum(len(list.Hanging), len(list.Unchecked) > 0)}
 	if len(list.Hanging) > 0 {
 		hanging.Tone = web.Bad
 	}
-	return web.Stats{{Label: "Transactional IDs", Value: text.Count(len(list.Transactions))},
-		{Label: "Open", Value: text.Count(open)}, oldest, hanging}
+	return web.Stats{{Label: "Transactional IDs", Value: web.Sum(len(list.Transactions), list.IsPartial)},
+		{Label: "Open", Value: web.Sum(open, list.IsPartial)}, oldest, hanging}
 }
 
 func uncheckedNotice(unchecked []string) []web.Block {

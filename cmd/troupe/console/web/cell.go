@@ -54,6 +54,17 @@ func number(shown string, n int64) Cell {
 // Count returns a cell with an exact amount or offset.
 func Count[N text.Integer](n N) Cell { return number(text.Count(n), int64(n)) }
 
+// Sum returns the text of a number from which parts may be missing.
+func Sum[N text.Integer](n N, isPartial bool) string {
+	switch {
+	case !isPartial:
+		return text.Count(n)
+	case n == 0:
+		return None().Text
+	}
+	return Count(n).Bound("≥").Text
+}
+
 // ID returns a cell with the number of a node, a partition or a producer.
 func ID[N text.Integer](n N) Cell { return number(strconv.FormatInt(int64(n), 10), int64(n)) }
 
@@ -117,6 +128,13 @@ func (c Cell) WithBar(part, whole float64) Cell {
 	if whole > 0 {
 		c.Share = int(math.Round(100 * min(max(part/whole, 0), 1)))
 	}
+	return c
+}
+
+// Bound returns the cell with a sign such as "≥" before its number, also in an export.
+func (c Cell) Bound(sign string) Cell {
+	c.Text = sign + " " + c.Text
+	c.exact = sign + " " + c.exact
 	return c
 }
 

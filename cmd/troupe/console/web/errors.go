@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/text"
@@ -73,7 +74,7 @@ func describe(err error) (status int, n Notice) {
 			return c.status, Notice{Tone: toneOf(c.status), Text: c.advice, Detail: message}
 		}
 	}
-	if _, failed := errors.AsType[*net.OpError](err); failed || strings.Contains(message, "unknown broker") {
+	if _, failed := errors.AsType[*net.OpError](err); failed || kgo.IsRetryableBrokerErr(err) || strings.Contains(message, "unknown broker") {
 		return http.StatusServiceUnavailable, Notice{Tone: Bad, Text: unavailableAdvice, Detail: message}
 	}
 	if _, refused := errors.AsType[*kerr.Error](err); refused {

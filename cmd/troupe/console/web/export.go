@@ -17,6 +17,9 @@ func exportTable(w http.ResponseWriter, page *Page, id string) error {
 	if t == nil {
 		return Errorf(http.StatusNotFound, "The page has no such table now.")
 	}
+	if t.IsPartial {
+		return Errorf(http.StatusServiceUnavailable, "The file would lack rows. The page of the table has the cause.")
+	}
 	extendDeadline(w)
 	out := BeginCSV(w, id)
 	line := func(value func(column int) string) {

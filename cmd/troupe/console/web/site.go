@@ -131,7 +131,7 @@ func (s *Site) Serve(w http.ResponseWriter, raw *http.Request, user *User) {
 
 func (s *Site) servePage(w http.ResponseWriter, r *Request, build PageFunc) error {
 	defer r.limit(pageTimeout)()
-	page, err := build(r)
+	page, err := Begin(r.Context(), func() (*Page, error) { return build(r) })()
 	if moved, ok := errors.AsType[redirect](err); ok {
 		Redirect(w, string(moved))
 		return nil

@@ -40,6 +40,9 @@ type Table struct {
 	Lead, Empty string
 	// Actions are buttons or choices above the table.
 	Actions []Link
+	// IsPartial is set if rows may be missing, for which the page has a notice. Such a table does
+	// not claim to be empty, and has no export.
+	IsPartial bool
 
 	id      string
 	request *Request
@@ -173,6 +176,9 @@ type tableView struct {
 
 func (t *Table) view() any {
 	r, page := t.request, t.page()
+	if t.IsPartial {
+		t.Empty = "They are not known: the notice above has the cause."
+	}
 	v := tableView{Table: t, ID: t.id, Heads: slices.Clone(t.heads), FilterKey: t.key("filter"), Filter: r.Value(t.key("filter"))}
 	for _, row := range t.Shown() {
 		cells := make([]Cell, len(t.heads))
@@ -199,7 +205,7 @@ func (t *Table) view() any {
 		first := (page - 1) * pageRows
 		v.Range = text.Count(first+1) + "–" + text.Count(first+len(v.Rows)) + " of " + text.Count(len(t.order))
 	}
-	if len(v.Rows) > 0 {
+	if len(v.Rows) > 0 && !t.IsPartial {
 		v.Export = r.Here(exportKey, t.id, t.key("page"), "")
 	}
 	if page > 1 {
