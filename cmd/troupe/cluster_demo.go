@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -68,6 +70,31 @@ func (u *clusterUpFlags) startDemo(ctx context.Context, ready []readyLine, stder
 
 // demoStopTimeout is how long the shop may take to commit and leave its groups. Nodes may be down.
 const demoStopTimeout = 5 * time.Second
+
+// demoSilenceMax is how long the shop runs without any node, so that the last one can be restarted.
+const demoSilenceMax = 10 * time.Second
+
+// awaitSilence returns when no node has accepted a connection for some time, or stopped ends. Nodes
+// that were restarted by hand are no children of this process.
+func awaitSilence(stopped context.Context, nodes []readyLine, silence time.Duration) {
+	accepts := func(node readyLine) bool {
+		conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(stopped, "tcp", node["kafka"])
+		if err == nil {
+			conn.Close()
+		}
+		return err == nil
+	}
+	for last := time.Now(); time.Since(last) < silence; {
+		select {
+		case <-stopped.Done():
+			return
+		case <-time.After(silence / 5):
+		}
+		if slices.ContainsFunc(nodes, accepts) {
+			last = time.Now()
+		}
+	}
+}
 
 // natsOptions returns the options with which the administrator connects as a NATS client.
 func (s *securedCluster) natsOptions() ([]nats.Option, error) {

@@ -131,7 +131,12 @@ func (u *clusterUpFlags) run(c *cobra.Command, count int) error {
 	}
 	fmt.Fprintf(c.OutOrStdout(), "export %s=%s\nready\n", bootstrapVariable, bootstrap)
 	u.printConsole(ready[0]["console"], stderr)
-	return watchNodes(stopped, nodes, stderr)
+	err = watchNodes(stopped, nodes, stderr)
+	if err != nil && u.demo {
+		stderr.printf("troupe: the shop runs for as long as a node answers")
+		awaitSilence(stopped, ready, demoSilenceMax)
+	}
+	return unlessStopped(stopped, err)
 }
 
 // unlessStopped returns nil if the command was asked to stop, and else the error.
