@@ -64,9 +64,22 @@ func (c *Client) gatherFacts(ctx context.Context, options DiagnoseOptions) (*clu
 			return nil, err
 		}
 	}
+	f.askNodes(ctx, c, options.Vitals)
+	if !f.hasNoController() && f.missesMajority() {
+		if later := c.awaitLostController(ctx); later != nil {
+			f = &clusterFacts{Cluster: later, flags: options.Flags}
+			f.askNodes(ctx, c, nil)
+		}
+	}
+	f.inferLostMajority()
+	f.skipUnknown()
+	return f, nil
+}
+
+// askNodes adds all facts but the state of the cluster. It asks for reports if they are nil.
+func (f *clusterFacts) askNodes(ctx context.Context, c *Client, reports []NodeVitals) {
 	var asked sync.WaitGroup
 	var topicsErr, vitalsErr error
-	reports := options.Vitals
 	if reports == nil {
 		asked.Go(func() { reports, vitalsErr = c.Vitals(ctx) })
 	}
@@ -83,10 +96,7 @@ func (c *Client) gatherFacts(ctx context.Context, options DiagnoseOptions) (*clu
 	if topicsErr != nil {
 		f.skip("min.insync.replicas and retention", topicsErr)
 	}
-	f.inferLostMajority()
 	f.addVitals(reports, vitalsErr)
-	f.skipUnknown()
-	return f, nil
 }
 
 // diagnoseClients runs the check of groups or of transactions within a limit. It does not wait for
@@ -108,17 +118,6 @@ func diagnoseClients(ctx context.Context, f *clusterFacts, name string,
 	}
 }
 
-// inferLostMajority sets the cause if the quorum could not be described in time, and half of the
-// nodes are missing. A node waits for a frozen controller until it has noticed the loss.
-func (f *clusterFacts) inferLostMajority() {
-	missing := f.nodesWhere(func(m Node) bool { return f.isMissing(m.ID) })
-	if errors.Is(f.quorumErr, context.DeadlineExceeded) && 2*len(missing) >= len(f.Nodes) {
-		f.NoMajority = fmt.Sprintf("%d of %d nodes are missing, and the controller does not answer", len(missing), len(f.Nodes))
-		f.Controller = -1
-		f.quorumErr = nil
-	}
-}
-
 func (f *clusterFacts) skip(check string, cause error) {
 	f.skipped = append(f.skipped, SkippedCheck{check, skipReason(cause)})
 }
@@ -127,7 +126,7 @@ func (f *clusterFacts) skip(check string, cause error) {
 func skipReason(err error) string {
 	switch {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return "this user lacks a right on the cluster (DESCRIBE, DESCRIBE_CONFIGS)"
+		return "this user lacks a right on the cluster (DESCRIBE)"
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return "this user lacks DESCRIBE_CONFIGS on some topics"
 	case errors.Is(err, ErrNotReported):
@@ -188,6 +187,9 @@ func (c *Client) openAtPromptNode(ctx context.Context) (*kgo.Client, error) {
 // know.
 func (f *clusterFacts) loadCluster(ctx context.Context, c *Client) error {
 	f.Cluster, f.quorumErr = c.describeAfterElection(ctx)
+	if errors.Is(f.quorumErr, context.DeadlineExceeded) { // the node may have given up a frozen controller by now
+		f.Cluster, f.quorumErr = c.describeAfterElection(ctx)
+	}
 	if f.quorumErr == nil {
 		return nil
 	}

@@ -1,10 +1,12 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
@@ -40,6 +42,30 @@ func TestDeadNodesAndALostMajority(t *testing.T) {
 	o.wantText(o.await(admin.FindingNoBroker).Findings[0], "critical", "connection refused")
 	c.StartAll()
 	o.await()
+}
+
+// The first diagnosis has the cause, though the last node has not noticed the loss yet.
+func TestMajorityJustLost(t *testing.T) {
+	t.Parallel()
+	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
+		t.Run(signal.String(), func(t *testing.T) {
+			t.Parallel()
+			c, o := startCluster(t, 3)
+			o.run("topic", "create", "orders", "--partitions", "3")
+			o.await()
+			c.Node(2).Signal(signal)
+			c.Node(3).Signal(signal)
+			began := time.Now()
+			d := o.diagnose()
+			t.Logf("after %v: %+v", time.Since(began), d)
+			if len(d.Findings) != 1 || d.Findings[0].Kind != admin.FindingNoMajority || !slices.Equal(d.Findings[0].Nodes, []int32{2, 3}) ||
+				strings.Contains(fmt.Sprint(d), "Node 1 does not answer") {
+				t.Errorf("the diagnosis is %+v", d)
+			}
+			c.Node(2).Kill()
+			c.Node(3).Kill()
+		})
+	}
 }
 
 func TestCommandsMendThePlacement(t *testing.T) {
