@@ -83,6 +83,7 @@ func TestExplainBlockedRebalance(t *testing.T) {
 		p.write(p.producer(), "orders", 1, "b")
 		p.consume("orders", "", protocol)
 		e := p.await(exitWarning, "group", "orders", "A rebalance has waited", "client blocker", "gives up on it in 4 min")
+		p.awaitFinding(admin.FindingBlockedRebalance)
 		p.mend(e, "group remove-member")
 		p.await(exitOK, "group", "orders", "1 member", "no records wait")
 	})
@@ -121,6 +122,30 @@ func TestExplainGroupWithoutCommits(t *testing.T) {
 	p.await(exitOK, "group", "quiet", "has never committed")
 	p.write(p.producer(), "quiet", 0, "new")
 	p.await(exitWarning, "group", "quiet", "has committed nothing in quiet/0", "1 record waited")
+}
+
+func TestExplainMemberThatOnlyFetches(t *testing.T) {
+	t.Parallel()
+	p := patient{startPatient(t), t}
+	p.CreateTopic("orders", 1)
+	producer, member := p.producer(), p.join("orders")
+	working, stop := context.WithCancel(t.Context())
+	defer stop()
+	go func() {
+		for ctx := t.Context(); ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+			producer.Produce(ctx, &kgo.Record{Topic: "orders"}, nil)
+		}
+	}()
+	go func() {
+		for working.Err() == nil {
+			member.PollFetches(working)
+		}
+	}()
+	p.await(exitOK, "group", "orders", "keeps fetching records")
+	stop()
+	if e := p.await(exitWarning, "group", "orders", "has committed nothing"); e.Causes[0].Remedies[0].Command != "" {
+		t.Errorf("weak evidence has the remedies %+v", e.Causes[0].Remedies)
+	}
 }
 
 func TestExplainOffsetsAndOwners(t *testing.T) {

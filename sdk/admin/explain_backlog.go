@@ -15,6 +15,10 @@ import (
 // of max.poll.interval.ms.
 const commitIntervalMax = 5 * time.Minute
 
+// firstCommitInterval is assumed for a member that keeps fetching and has not committed since its
+// assignment. Few clients are set to commit less often.
+const firstCommitInterval = time.Minute
+
 // backlogCauses returns the reasons why records of a group wait.
 func (in *inquiry) backlogCauses(g *groupFacts, backlog []*partitionBacklog) []Cause {
 	var partitions []partitionRef
@@ -47,6 +51,8 @@ func (in *inquiry) commitPatience(g *groupFacts, m *memberFacts, owned []*partit
 	}
 	switch {
 	case interval > 0:
+	case slices.ContainsFunc(owned, func(b *partitionBacklog) bool { return b.fetching }):
+		interval = firstCommitInterval
 	case g.protocol == "stream": // the default of Kafka Streams
 		interval = 30 * time.Second
 	case strings.HasPrefix(m.Client, "connector-consumer-"): // the default of Kafka Connect
@@ -58,6 +64,10 @@ func (in *inquiry) commitPatience(g *groupFacts, m *memberFacts, owned []*partit
 // stuckConsumer returns a cause if a member leaves records waiting. A member that advances through
 // old records in another partition is slow: clients work on one partition at a time.
 func (in *inquiry) stuckConsumer(g *groupFacts, m *memberFacts, owned []*partitionBacklog) []Cause {
+	if fetchesWithoutCommits(owned) {
+		return []Cause{{Reason: ReasonNoCommit, Text: "The " + m.label() + " keeps fetching records, and has not committed yet. " +
+			"It commits seldom, keeps its offsets elsewhere, or only fills its buffer."}}
+	}
 	patience := in.commitPatience(g, m, owned)
 	var stuck []*partitionBacklog
 	for _, b := range owned {
@@ -71,7 +81,7 @@ func (in *inquiry) stuckConsumer(g *groupFacts, m *memberFacts, owned []*partiti
 		return nil
 	}
 	slices.SortStableFunc(stuck, func(a, b *partitionBacklog) int { return cmp.Compare(b.waited(), a.waited()) })
-	c := in.stuckAt(g, m, stuck[0])
+	c := in.stuckAt(g, m, stuck[0], slices.ContainsFunc(owned, func(b *partitionBacklog) bool { return b.interval > 0 }))
 	if slices.ContainsFunc(owned, func(b *partitionBacklog) bool { return b.moving }) {
 		c.Text += " It advances in other partitions, so it probably fails on a record."
 	}
@@ -81,9 +91,16 @@ func (in *inquiry) stuckConsumer(g *groupFacts, m *memberFacts, owned []*partiti
 	return []Cause{c}
 }
 
-// stuckAt describes a member by the partition in which records have waited longest.
-func (in *inquiry) stuckAt(g *groupFacts, m *memberFacts, b *partitionBacklog) Cause {
-	c := Cause{Reason: ReasonStuckConsumer, Stuck: true, Member: m.handle(), tentative: true}
+// fetchesWithoutCommits reports whether a member keeps fetching, and has no committed offset.
+func fetchesWithoutCommits(owned []*partitionBacklog) bool {
+	return slices.ContainsFunc(owned, func(b *partitionBacklog) bool { return b.fetching }) &&
+		!slices.ContainsFunc(owned, func(b *partitionBacklog) bool { return b.committed >= 0 })
+}
+
+// stuckAt describes a member by the partition in which records have waited longest. It offers to
+// remove the member only if its time between commits is known.
+func (in *inquiry) stuckAt(g *groupFacts, m *memberFacts, b *partitionBacklog, knowsInterval bool) Cause {
+	c := Cause{Reason: ReasonStuckConsumer, Stuck: true, tentative: true}
 	state := fmt.Sprintf("has not got past offset %d of %s", b.first.offset, b.partitionRef)
 	if b.committed < 0 {
 		state = "has committed nothing in " + b.partitionRef.String()
@@ -94,10 +111,14 @@ func (in *inquiry) stuckAt(g *groupFacts, m *memberFacts, b *partitionBacklog) C
 		c.Text = fmt.Sprintf("The %s %s in %s of watching, while %s waited. It is stuck or dead, unless it commits less often than that.",
 			m.label(), state, spanText(time.Since(in.began)), text.Plural(b.lag(), "record"))
 	}
-	restart := in.removal(g, m, "If the member hangs, restart it, or pass its partitions to the others:", "--force")
+	restart := Remedy{Text: "If the member's log shows that it hangs, restart it."}
+	if knowsInterval {
+		c.Member = m.handle()
+		restart = in.removal(g, m, "If the member hangs, restart it, or pass its partitions to the others:", "--force")
+	}
 	if b.committed < 0 {
 		// Its position is unknown, so a seek could skip records that it has not read.
-		c.Text += " That is harmless only if it keeps its offsets elsewhere."
+		c.Text += " That is harmless only if it commits seldom, or keeps its offsets elsewhere."
 		c.Remedies = []Remedy{restart}
 		return c
 	}

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -35,6 +37,38 @@ func TestSlowIsNotStuck(t *testing.T) {
 		in := &inquiry{ExplainOptions: ExplainOptions{Patience: DefaultPatience}}
 		if causes := in.stuckConsumer(&groupFacts{progress: &groupProgress{}}, &memberFacts{}, c.owned); len(causes) > 0 != c.stuck {
 			t.Errorf("%s: %+v", name, causes)
+		}
+	}
+}
+
+func TestFirstCommits(t *testing.T) {
+	const s, none = time.Second, -1
+	for name, c := range map[string]struct {
+		assigned, committed    time.Duration // how long ago
+		fetching, stuck, force bool
+	}{
+		"in its first interval":         {50 * s, none, true, false, false},
+		"keeps its offsets elsewhere":   {time.Hour, none, true, false, false},
+		"neither fetches nor commits":   {15 * s, none, false, true, false},
+		"in its second interval":        {110 * s, 55 * s, false, false, false},
+		"has stopped after one commit":  {20 * s, 15 * s, true, true, true},
+		"goes on from an old offset":    {50 * s, time.Hour, true, false, false},
+		"only fills its buffer from it": {130 * s, time.Hour, true, true, false},
+	} {
+		in := &inquiry{ExplainOptions: ExplainOptions{Patience: DefaultPatience}}
+		m, p := &memberFacts{Member: Member{ID: "m"}}, partitionRef{"orders", 0}
+		g := &groupFacts{progress: &groupProgress{Members: map[string]memberProgress{"m": {Assigned: c.assigned}}}}
+		if c.committed != none {
+			g.committed = map[partitionRef]int64{p: 5}
+			g.progress.Offsets = map[string]map[int32]struct{ Unchanged, Interval time.Duration }{"orders": {0: {Unchanged: c.committed}}}
+		}
+		b := in.newBacklog(g, p, m, nil)
+		b.bounds = &logBounds{0, 10, 10}
+		b.first = &firstRecord{5, time.Now().Add(-time.Hour)}
+		b.fetching = c.fetching
+		e := newExplanation("group", "g", in.stuckConsumer(g, m, []*partitionBacklog{b}), "")
+		if e.Stuck != c.stuck || strings.Contains(fmt.Sprint(e.Causes), "--force") != c.force {
+			t.Errorf("%s: %+v", name, e.Causes)
 		}
 	}
 }

@@ -44,6 +44,8 @@ type inquiry struct {
 
 	// silent has the error of each node that has not answered.
 	silent map[int32]error
+	// readersAreSlow is set once a request for a topic's clients has waited for a node.
+	readersAreSlow bool
 	// opened has clients for nodes that kafka does not know yet.
 	opened    map[int32]*kgo.Client
 	unchecked []string

@@ -5,12 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
 // unknownAge is longer than any age that is known.
@@ -27,10 +22,13 @@ type partitionBacklog struct {
 	// from is the offset from which records are known to wait; -1: none is known.
 	from int64
 	// unchanged is the time since the offset or the owner changed, and interval the time between
-	// the offset's last two changes; 0: unknown.
+	// the offset's last two changes, or from the assignment to its first commit; 0: unknown.
 	unchanged, interval time.Duration
 	// moving is set if the offset has changed within the patience.
 	moving bool
+	// fetching is set if the owner keeps fetching the topic. It is looked for only while the owner's
+	// time between commits is unknown.
+	fetching bool
 	// first is nil if it was not looked for, or could not be read.
 	first *firstRecord
 }
@@ -133,6 +131,7 @@ func (in *inquiry) loadBacklogs(ctx context.Context, groups []*groupFacts, seen 
 		}
 	}
 	in.findFirstRecords(ctx, examined)
+	in.findFetching(ctx, examined, readers)
 	return backlogs
 }
 
@@ -150,7 +149,11 @@ func (in *inquiry) newBacklog(g *groupFacts, p partitionRef, owner *memberFacts,
 	}
 	b.moving = b.unchanged <= in.Patience
 	if g.progress != nil && owner != nil {
-		b.unchanged = min(b.unchanged, g.progressOf(owner.ID).Assigned)
+		assigned := g.progressOf(owner.ID).Assigned
+		if b.interval == 0 && b.unchanged < assigned {
+			b.interval = assigned - b.unchanged
+		}
+		b.unchanged = min(b.unchanged, assigned)
 	}
 	return b
 }
@@ -174,38 +177,8 @@ func (in *inquiry) findUncommitted(ctx context.Context, all []*partitionBacklog)
 	}
 }
 
-// topicReaders has the recent clients of the topics that were asked for.
-type topicReaders map[string][]vitals.Client
-
-// readerTopicsMax bounds them, because each takes a request to every node.
-const readerTopicsMax = 4
-
-// findFetched sets from in a group that has neither committed nor got new records. An owner that
-// has fetched records since its assignment has not begun at the end.
-func (in *inquiry) findFetched(ctx context.Context, backlog []*partitionBacklog, readers topicReaders) {
-	if len(in.silent) > 0 || slices.ContainsFunc(backlog, func(b *partitionBacklog) bool { return b.from >= 0 }) {
-		return
-	}
-	for _, b := range backlog {
-		// The fetches of an inquiry would pass for those of a member with the same client ID.
-		if !b.lacksPosition(in.Patience) || b.unchanged == unknownAge || b.owner.Client == in.kafka.OptValue(kgo.ClientID) {
-			continue
-		}
-		if _, asked := readers[b.topic]; !asked && len(readers) < readerTopicsMax {
-			// Without them the position stays unknown.
-			readers[b.topic], _ = NewClient(in.kafka).TopicClients(ctx, b.topic)
-		}
-		if slices.ContainsFunc(readers[b.topic], func(c vitals.Client) bool {
-			return !c.Writes && c.ClientID == b.owner.Client && strings.TrimPrefix(c.Host, "/") == strings.TrimPrefix(b.owner.Host, "/") &&
-				time.Since(c.Last) < b.unchanged+2*time.Second
-		}) {
-			b.from = b.bounds.start
-		}
-	}
-}
-
 func (in *inquiry) findFirstRecords(ctx context.Context, all []*partitionBacklog) {
-	all = slices.DeleteFunc(all, func(b *partitionBacklog) bool { return b.lag() == 0 })
+	all = slices.DeleteFunc(slices.Clone(all), func(b *partitionBacklog) bool { return b.lag() == 0 })
 	var ranges []logRange
 	for _, b := range all {
 		if r := b.unread(); r.from < r.to {
