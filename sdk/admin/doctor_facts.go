@@ -9,13 +9,13 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -78,7 +78,7 @@ func (c *Client) gatherFacts(ctx context.Context, options DiagnoseOptions) (*clu
 
 // askNodes adds all facts but the state of the cluster. It asks for reports if they are nil.
 func (f *clusterFacts) askNodes(ctx context.Context, c *Client, reports []NodeVitals) {
-	var asked sync.WaitGroup
+	var asked panics.Group
 	var topicsErr, vitalsErr error
 	if reports == nil {
 		asked.Go(func() { reports, vitalsErr = c.Vitals(ctx) })
@@ -107,8 +107,14 @@ func diagnoseClients(ctx context.Context, f *clusterFacts, name string,
 	defer cancel()
 	cluster, done := f.Cluster, make(chan Diagnosis, 1)
 	go func() {
-		findings, skipped := check(ctx, cluster, f.flags)
-		done <- Diagnosis{Findings: findings, NotChecked: skipped}
+		d, err := panics.Get(func() (d Diagnosis, _ error) {
+			d.Findings, d.NotChecked = check(ctx, cluster, f.flags)
+			return d, nil
+		})
+		if err != nil {
+			d.NotChecked = []SkippedCheck{{name, skipReason(err)}}
+		}
+		done <- d
 	}()
 	select {
 	case <-ctx.Done():
