@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -25,8 +23,7 @@ const (
 // lastFetch returns when a client with the ID and the host of a partition's owner last fetched
 // records of the topic; zero: never, or unknown.
 func (in *inquiry) lastFetch(ctx context.Context, b *partitionBacklog, readers topicReaders) (last time.Time) {
-	// The fetches of an inquiry would pass for those of a member with the same client ID.
-	if b.unchanged == unknownAge || b.owner.Client == in.kafka.OptValue(kgo.ClientID) {
+	if b.unchanged == unknownAge {
 		return last
 	}
 	if _, asked := readers[b.topic]; !asked && len(readers) < readerTopicsMax {
