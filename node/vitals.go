@@ -67,6 +67,7 @@ func (r *reporter) report(visible kafka.Visible) *vitals.Report {
 	n := r.node
 	report := &vitals.Report{Started: r.started, Version: Version(), HasAuthorizer: access.NewPolicy(n.config.Layers()) != nil,
 		Disk: r.disk(visible), Certificates: n.config.certificates(), Process: readProcess()}
+	report.HidesTopics = report.HasAuthorizer && r.hidesTopics(visible)
 	report.Process.Connections = n.counters.OpenConnections()
 	r.history.AddRecent(report)
 	ports := r.ports.Load()
@@ -115,6 +116,16 @@ func (r *reporter) disk(visible kafka.Visible) vitals.Disk {
 	}
 	r.addDamage(&d, visible)
 	return d
+}
+
+// hidesTopics reports whether there is a topic that the client may not describe.
+func (r *reporter) hidesTopics(visible kafka.Visible) bool {
+	for t := range r.node.currentImage().Topics() {
+		if !visible(kmsg.ACLResourceTypeTopic, t.Name) {
+			return true
+		}
+	}
+	return false
 }
 
 // addDamage adds the damaged ranges of the open logs.

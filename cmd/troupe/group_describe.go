@@ -16,6 +16,9 @@ import (
 // groupDetails is a group as the command shows it.
 type groupDetails struct {
 	*admin.Group
+	// Lag and LagSeconds are nil if they are unknown.
+	Lag        *int64         `json:"lag"`
+	LagSeconds *float64       `json:"lag_seconds"`
 	Partitions []partitionLag `json:"partitions"`
 }
 
@@ -26,7 +29,13 @@ type partitionLag struct {
 }
 
 func detailsOf(g *admin.Group) groupDetails {
-	s := groupDetails{g, make([]partitionLag, len(g.Partitions))}
+	s := groupDetails{g, &g.Lag, &g.LagSeconds, make([]partitionLag, len(g.Partitions))}
+	if g.Lag == 0 && slices.ContainsFunc(g.Partitions, lacksLag) {
+		s.Lag = nil
+	}
+	if g.LagSeconds == 0 && slices.ContainsFunc(g.Partitions, lacksAge) {
+		s.LagSeconds = nil
+	}
 	for i, p := range g.Partitions {
 		s.Partitions[i].PartitionLag = p
 		if p.Err != nil {
@@ -34,6 +43,17 @@ func detailsOf(g *admin.Group) groupDetails {
 		}
 	}
 	return s
+}
+
+func lacksLag(p admin.PartitionLag) bool { return p.Err != nil }
+func lacksAge(p admin.PartitionLag) bool { return lacksLag(p) || p.Lag != nil && p.LagSeconds == nil }
+
+// totalText formats a value over all partitions, and marks it if that of some is unknown.
+func totalText[N any](total *N, format string, isPartial bool) string {
+	if total != nil && isPartial {
+		format = "at least " + format
+	}
+	return formatOrDash(total, format)
 }
 
 func newGroupDescribe() *cobra.Command {
@@ -89,8 +109,10 @@ func describeGroups(ctx context.Context, a *admin.Client, names []string) (sheet
 }
 
 func (s *groupDetails) print(out io.Writer) error {
-	printEscaped(out, "%s  %s  protocol %s  coordinator %d  members %d  lag %d records, %.1f s\n",
-		s.Name, s.State, dash(s.Protocol), s.Coordinator, len(s.Members), s.Lag, s.LagSeconds)
+	printEscaped(out, "%s  %s  protocol %s  coordinator %d  members %d  lag %s records, %s s\n",
+		s.Name, s.State, dash(s.Protocol), s.Coordinator, len(s.Members),
+		totalText(s.Lag, "%d", slices.ContainsFunc(s.Group.Partitions, lacksLag)),
+		totalText(s.LagSeconds, "%.1f", slices.ContainsFunc(s.Group.Partitions, lacksAge)))
 	if len(s.Members) > 0 {
 		if err := table(out, "MEMBER CLIENT HOST ASSIGNED", func(row func(...any)) {
 			for i := range s.Members {

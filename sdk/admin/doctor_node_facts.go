@@ -100,7 +100,11 @@ func (n *nodeFacts) load(ctx context.Context, to kmsg.Requestor, id int32) error
 	}
 	n.settings = settings[name]
 	if err != nil {
-		n.skipped = append(n.skipped, SkippedCheck{"replication factors and throttles", skipReason(err)})
+		reason := skipReason(err)
+		if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			reason = "this user lacks a right on the cluster (DESCRIBE_CONFIGS)"
+		}
+		n.skipped = append(n.skipped, SkippedCheck{"replication factors and throttles", reason})
 	}
 	if err := n.loadDirs(ctx, to); err != nil {
 		n.skipped = append(n.skipped, SkippedCheck{"sizes of partitions", skipReason(cmp.Or(ctx.Err(), err))})
@@ -174,6 +178,9 @@ func describeSettings(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigRe
 
 // addVitals adds the nodes' reports, and notes the checks for which one is lacking.
 func (f *clusterFacts) addVitals(reports []NodeVitals, failure error) {
+	if slices.ContainsFunc(reports, func(v NodeVitals) bool { return v.HidesTopics }) {
+		f.skipped = append(f.skipped, SkippedCheck{"the partitions of some topics", "this user lacks DESCRIBE on them"})
+	}
 	for _, m := range f.Nodes {
 		n, err := f.nodes[m.ID], cmp.Or(failure, ErrNotReported)
 		if at := slices.IndexFunc(reports, func(v NodeVitals) bool { return v.ID == m.ID }); at >= 0 {

@@ -22,11 +22,33 @@ func (c *Client) ExplainGroup(ctx context.Context, name string, o ExplainOptions
 			return newExplanation("group", name, []Cause{cause}, ""), nil
 		}
 		backlog := in.loadBacklogs(ctx, []*groupFacts{g}, seen)[0]
+		in.skipHiddenTopics(g)
 		causes := slices.Concat(in.memberCauses(g), in.backlogCauses(g, backlog), in.heldBackCauses(ctx, backlog))
 		e := newExplanation("group", name, causes, wellGroupText(g, backlog))
 		e.Evidence = groupEvidence(g, backlog)
 		return e, nil
 	})
+}
+
+// skipHiddenTopics notes the topics of a group that the metadata lacks. A coordinator leaves out
+// their offsets without an error.
+func (in *inquiry) skipHiddenTopics(g *groupFacts) {
+	topics := slices.Clone(g.subscribed)
+	for p := range g.owners() {
+		topics = append(topics, p.topic)
+	}
+	var hidden []string
+	for _, topic := range slices.Compact(slices.Sorted(slices.Values(topics))) {
+		if in.counts[topic] == 0 {
+			hidden = append(hidden, nameText(topic))
+		}
+	}
+	switch {
+	case len(hidden) > 0:
+		in.skip("The lag is unknown in topics that do not exist, or on which this user lacks DESCRIBE: %s.", text.List(hidden))
+	case len(in.counts) == 0:
+		in.skip("The lag is unknown: there are no topics, or this user lacks DESCRIBE on them.")
+	}
 }
 
 // heldBackCauses returns the transactions behind which a group waits.
@@ -60,7 +82,7 @@ func wellGroupText(g *groupFacts, backlog []*partitionBacklog) string {
 	lag := totalLag(backlog)
 	switch {
 	case len(backlog) == 0:
-		return members + ", and reads no partitions."
+		return members + ", and reads no partitions that this user may describe."
 	case lag == 0:
 		return members + ", and no records wait."
 	case slices.ContainsFunc(backlog, func(b *partitionBacklog) bool { return b.lag() > 0 && b.moving }):

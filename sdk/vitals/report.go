@@ -11,6 +11,8 @@ type Report struct {
 	ReadyNote string `json:"ready_note,omitempty"`
 	// HasAuthorizer is set if access rules are checked.
 	HasAuthorizer bool `json:"has_authorizer"`
+	// HidesTopics is set if there are topics that the client may not describe.
+	HidesTopics bool `json:"hides_topics,omitempty"`
 
 	Disk         Disk          `json:"disk"`
 	Certificates []Certificate `json:"certificates"`

@@ -224,9 +224,9 @@ func (r *Request) authorizedOperations(kind kmsg.ACLResourceType, name string) i
 }
 
 // authorizedClusterOperations is authorizedOperations for the cluster. A client that may not
-// describe the cluster sees none.
-func (r *Request) authorizedClusterOperations(c stage.Context) int32 {
-	if r.checkCluster(c, kmsg.ACLOperationDescribe) != message.OK {
+// describe the cluster sees none. Asking for rights is no denial for the audit log.
+func (r *Request) authorizedClusterOperations() int32 {
+	if !r.mayCluster(kmsg.ACLOperationDescribe) {
 		return 0
 	}
 	return r.authorizedOperations(kmsg.ACLResourceTypeCluster, message.ClusterResource)

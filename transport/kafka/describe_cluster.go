@@ -18,7 +18,7 @@ func onDescribeCluster(c stage.Context, r *Request, q *kmsg.DescribeClusterReque
 	resp.ControllerID = int32(r.controller())
 	resp.ClusterAuthorizedOperations = operationsNotRequested
 	if q.IncludeClusterAuthorizedOperations {
-		resp.ClusterAuthorizedOperations = r.authorizedClusterOperations(c)
+		resp.ClusterAuthorizedOperations = r.authorizedClusterOperations()
 	}
 	if r.Version >= 1 && q.EndpointType != 1 {
 		resp.ErrorMessage = stringOrNil("The request was sent to an endpoint of type BROKER, but we wanted an endpoint of another type.")
@@ -34,7 +34,7 @@ func onDescribeCluster(c stage.Context, r *Request, q *kmsg.DescribeClusterReque
 		}
 	}
 	q.UnknownTags.Each(func(tag uint32, _ []byte) {
-		if tag == message.LevelsTag && r.checkCluster(c, kmsg.ACLOperationDescribe) == message.OK {
+		if tag == message.LevelsTag && r.mayCluster(kmsg.ACLOperationDescribe) {
 			resp.UnknownTags.Set(tag, r.Image.Levels().Encode())
 		}
 	})

@@ -80,8 +80,9 @@ func (r *Request) offloadVitals(c stage.Context, q vitals.Query, refused message
 
 // checkVitals returns the error for the first right that a query lacks.
 func (r *Request) checkVitals(c stage.Context, q vitals.Query) (refused message.Code) {
-	if q.Report || q.Node || q.ClientsOf != "" {
-		refused = r.checkCluster(c, kmsg.ACLOperationDescribe)
+	// Clients do without this right, and DescribeCluster reports it to everybody, so it is not audited.
+	if (q.Report || q.Node || q.ClientsOf != "") && !r.mayCluster(kmsg.ACLOperationDescribe) {
+		return message.ClusterAuthorizationFailed
 	}
 	for _, topic := range []string{q.Topic, q.ClientsOf} {
 		if topic != "" {

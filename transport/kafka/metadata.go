@@ -96,7 +96,7 @@ func metadataResponse(c stage.Context, r *Request, q *kmsg.MetadataRequest, refu
 				resp.Topics = append(resp.Topics, describeTopic(r, t))
 			}
 		}
-		setAuthorizedOperations(c, r, q, resp)
+		setAuthorizedOperations(r, q, resp)
 		return resp
 	}
 	seen := map[topicKey]bool{}
@@ -106,14 +106,14 @@ func metadataResponse(c stage.Context, r *Request, q *kmsg.MetadataRequest, refu
 			resp.Topics = append(resp.Topics, requestedTopic(c, r, &q.Topics[i], refused))
 		}
 	}
-	setAuthorizedOperations(c, r, q, resp)
+	setAuthorizedOperations(r, q, resp)
 	return resp
 }
 
 // setAuthorizedOperations adds the authorized operations where the client asks for them (S45).
-func setAuthorizedOperations(c stage.Context, r *Request, q *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
+func setAuthorizedOperations(r *Request, q *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	if q.IncludeClusterAuthorizedOperations {
-		resp.AuthorizedOperations = r.authorizedClusterOperations(c)
+		resp.AuthorizedOperations = r.authorizedClusterOperations()
 	}
 	for i := range resp.Topics {
 		refused := resp.Topics[i].ErrorCode == int16(message.TopicAuthorizationFailed)

@@ -44,6 +44,10 @@ func previewRules(r *web.Request, changed []security.Rule, adds bool) (blocks []
 	} else if len(lost) > 0 {
 		blocks = append(blocks, web.Notice{Tone: web.Warning, Title: "This takes rights from you", Text: sentence})
 	}
+	if adds && changed[0].Principal == "User:*" {
+		blocks = append(blocks, web.Notice{Tone: web.Warning, Title: "This is for everybody",
+			Text: "The user * stands for all users, also for future ones and for clients without a login."})
+	}
 	if policy.AllowsByDefault {
 		blocks = append(blocks, openByDefault())
 	}

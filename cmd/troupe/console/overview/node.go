@@ -152,8 +152,8 @@ func nodeFacts(n node) web.Facts {
 	}
 	if m := n.member; m != nil {
 		add("Quorum", roleCell(m))
-		add("Leads", web.Text(text.Plural(m.Leads, "partition")))
-		add("Replicas", replicasCell(m))
+		add("Leads", n.leadsCell())
+		add("Replicas", n.replicasCell())
 	}
 	if !n.reports() {
 		return facts

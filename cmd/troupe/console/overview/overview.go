@@ -63,14 +63,18 @@ func addLimitedOverview(r *web.Request, page *web.Page, s *state) {
 	if !errors.Is(s.vitals[0].Err, admin.ErrNotReported) {
 		stats = append(stats, rateStat("Read", sum.BytesOut, sum.RecordsOut))
 	}
-	page.Add(append(stats, lagStat(s.trends)), web.Row{topicsTable(r, s.trends), groupsTable(r, s.trends)})
+	page.Add(append(stats, lagStat(s)), web.Row{topicsTable(r, s.trends), groupsTable(r, s.trends)})
 }
 
 // keyNumbers returns those that are known.
 func keyNumbers(s *state) web.Stats {
 	stats := web.Stats{nodesStat(s)}
 	if cluster := s.cluster(); cluster != nil {
-		stats = append(stats, topicsStat(cluster))
+		stat := topicsStat(cluster)
+		if s.hidesTopics() {
+			stat.Label = "Topics you may see"
+		}
+		stats = append(stats, stat)
 	}
 	if h := s.history; h != nil {
 		stats = append(stats, rateStat("Written", history.Recent(h.BytesIn), history.Recent(h.RecordsIn)))
@@ -79,7 +83,7 @@ func keyNumbers(s *state) web.Stats {
 		}
 	}
 	if s.trends != nil {
-		stats = append(stats, lagStat(s.trends))
+		stats = append(stats, lagStat(s))
 	}
 	if stat, known := diskStat(s.vitals); known {
 		stats = append(stats, stat)
@@ -133,8 +137,17 @@ func rateStat(label string, bytes, records float64) web.Stat {
 	return web.Stat{Label: label, Value: text.Bytes(bytes) + "/s", Note: text.Rounded(records) + " records/s"}
 }
 
-func lagStat(t *admin.Trends) web.Stat {
+// lagStat names a group only if the user may see it. The cluster's history has all groups.
+func lagStat(s *state) web.Stat {
+	const skewSeconds = 10 // history and trends can be from different samples
+	t, longest := s.trends, 0.0
 	stat := web.Stat{Label: "Longest lag", Value: "0 s", Note: "no group is behind", URL: web.URL("groups")}
+	if s.refusal != nil {
+		stat.Note = "of the groups you may see"
+		if len(t.Groups) == 0 {
+			stat.Value = "–"
+		}
+	}
 	if len(t.Missing) > 0 {
 		stat.Value = "–"
 		stat.Note = "not all nodes report"
@@ -143,6 +156,10 @@ func lagStat(t *admin.Trends) web.Stat {
 		stat.Value = lagSeconds(t.Groups[names[0]]).Text
 		stat.Note = text.Clip(names[0], 24)
 		stat.URL = web.GroupURL(names[0])
+		longest = t.Groups[names[0]].Seconds + skewSeconds
+	}
+	if h := s.history; h != nil && h.LagSeconds.Last() > longest {
+		return web.Stat{Label: stat.Label, Value: history.Seconds(h.LagSeconds.Last()), Note: "of all groups", URL: web.URL("groups")}
 	}
 	return stat
 }

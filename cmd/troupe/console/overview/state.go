@@ -60,6 +60,11 @@ func (s *state) cluster() *admin.Cluster {
 	return s.check.cluster
 }
 
+// hidesTopics reports whether there are topics that the user may not see.
+func (s *state) hidesTopics() bool {
+	return slices.ContainsFunc(s.vitals, func(n admin.NodeVitals) bool { return n.HidesTopics })
+}
+
 // isSilent reports whether a node has not answered at all.
 func isSilent(n *admin.NodeVitals) bool {
 	return n.Err != nil && !errors.Is(n.Err, admin.ErrNotReported) && !web.IsForbidden(n.Err)
@@ -71,6 +76,8 @@ type node struct {
 	member  *admin.Node
 	vitals  *admin.NodeVitals
 	history *admin.History
+	// isPartial is set if the counts of member lack topics that the user may not see.
+	isPartial bool
 }
 
 // nodes returns the registered nodes, and those that only have replicas, by ID.
@@ -88,7 +95,9 @@ func (s *state) nodes() (all []node) {
 			all[at].member = &cluster.Nodes[i]
 		}
 	}
+	isPartial := s.hidesTopics()
 	for i := range all {
+		all[i].isPartial = isPartial
 		if s.history != nil {
 			all[i].history = s.history.Nodes[all[i].id]
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/history"
+	"github.com/troupe-broker/troupe/cmd/troupe/console/lag"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/text"
@@ -27,8 +28,8 @@ func nodesTable(r *web.Request, s *state) *web.Table {
 		}},
 		{Title: "State", Cell: node.status, Searched: true},
 		{Title: "Quorum", Minor: true, Cell: ofMember(roleCell)},
-		{Title: "Leads", Numeric: true, Cell: ofMember(func(m *admin.Node) web.Cell { return web.Count(m.Leads) })},
-		{Title: "Replicas", Numeric: true, Minor: true, Cell: ofMember(replicasCell)},
+		{Title: "Leads", Numeric: true, Cell: node.leadsCell},
+		{Title: "Replicas", Numeric: true, Minor: true, Cell: node.replicasCell},
 		{Title: "Written", Numeric: true, Minor: true, Cell: func(n node) web.Cell {
 			if n.history == nil {
 				return web.None()
@@ -81,11 +82,34 @@ func roleCell(m *admin.Node) web.Cell {
 	return web.None()
 }
 
-func replicasCell(m *admin.Node) web.Cell {
-	if m.OutOfSync > 0 {
-		return web.Count(m.Replicas).In(web.Warning).WithNote(text.Count(m.OutOfSync) + " out of sync")
+// visibleCount returns a number of partitions, which may lack those that the user may not see.
+func (n node) visibleCount(count int) web.Cell {
+	if !n.isPartial {
+		return web.Count(count)
 	}
-	return web.Count(m.Replicas)
+	c := web.None()
+	if count > 0 {
+		c = lag.AtLeast(web.Count(count), true)
+	}
+	c.Hint = "Topics that you may not see are not counted"
+	return c
+}
+
+func (n node) leadsCell() web.Cell {
+	if n.member == nil {
+		return web.None()
+	}
+	return n.visibleCount(n.member.Leads)
+}
+
+func (n node) replicasCell() web.Cell {
+	switch m := n.member; {
+	case m == nil:
+		return web.None()
+	case m.OutOfSync > 0:
+		return n.visibleCount(m.Replicas).In(web.Warning).WithNote(text.Count(m.OutOfSync) + " out of sync")
+	}
+	return n.visibleCount(n.member.Replicas)
 }
 
 func diskCell(v *admin.NodeVitals) web.Cell {
@@ -121,7 +145,7 @@ func topicsTable(r *web.Request, t *admin.Trends) *web.Table {
 		column{Title: "Written", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell {
 			return bytesRate(t.Topics[name].BytesIn).WithBar(t.Topics[name].BytesIn, t.Topics[names[0]].BytesIn)
 		}}).Titled("Busiest topics")
-	table.Empty = "No topic is written or read right now."
+	table.Empty = "No topic that you may see is written or read right now."
 	table.Actions = []web.Link{{Text: "All topics", URL: web.URL("topics")}}
 	return table
 }
@@ -142,7 +166,7 @@ func groupsTable(r *web.Request, t *admin.Trends) *web.Table {
 		column{Title: "Records", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell { return web.Count(t.Groups[name].Records) }},
 		column{Title: "Waiting for", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell { return lagSeconds(t.Groups[name]) }},
 	).Titled("Groups furthest behind")
-	table.Empty = "No group has committed an offset."
+	table.Empty = "No group that you may see has committed an offset."
 	if len(t.Missing) > 0 {
 		table.Lead = "The groups of nodes that do not report are missing."
 		table.Empty = "No group is known."
@@ -151,11 +175,8 @@ func groupsTable(r *web.Request, t *admin.Trends) *web.Table {
 	return table
 }
 
-func lagSeconds(lag vitals.GroupLag) web.Cell {
-	if lag.AtLeast {
-		return web.Measure(lag.Seconds, "≥ "+history.Seconds(lag.Seconds))
-	}
-	return web.Measure(lag.Seconds, history.Seconds(lag.Seconds))
+func lagSeconds(l vitals.GroupLag) web.Cell {
+	return lag.AtLeast(web.Measure(l.Seconds, history.Seconds(l.Seconds)), l.AtLeast)
 }
 
 // riskTable lists the partitions that lack a leader or a replica in sync; nil if there are none.
