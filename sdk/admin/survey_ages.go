@@ -2,10 +2,8 @@ package admin
 
 import (
 	"context"
-	"encoding/binary"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/sdk/vitals"
@@ -104,40 +102,4 @@ func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, siz
 		}
 	}
 	return left, wasCut
-}
-
-// Further parts of the header of a record batch.
-const (
-	batchMagicAt     = 16
-	batchFirstTimeAt = 27
-	logAppendTimeBit = 1 << 3
-	deleteHorizonBit = 1 << 6
-)
-
-// firstTime returns the timestamp of the first record at or after an offset; the zero time if it
-// has none. isKnown is false if it takes more bytes to find it. A batch is decoded only if its
-// header does not have the answer.
-func firstTime(p *kmsg.FetchResponseTopicPartition, offset int64) (at time.Time, isKnown bool) {
-	millis, b := int64(-1), p.RecordBatches
-	if len(b) >= batchHeaderSize && b[batchMagicAt] == 2 {
-		millis = int64(binary.BigEndian.Uint64(b[batchMaxTimeAt:]))
-		attributes := binary.BigEndian.Uint16(b[batchAttributesAt:])
-		isKnown = attributes&logAppendTimeBit != 0
-		if !isKnown && attributes&deleteHorizonBit == 0 && int64(binary.BigEndian.Uint64(b)) >= offset {
-			millis = int64(binary.BigEndian.Uint64(b[batchFirstTimeAt:]))
-			isKnown = true
-		}
-	}
-	if !isKnown {
-		options := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: offset}
-		decoded, next := kgo.ProcessFetchPartition(options, p, kgo.DefaultDecompressor(), nil)
-		if len(decoded.Records) > 0 {
-			millis = decoded.Records[0].Timestamp.UnixMilli()
-		}
-		isKnown = next > offset || decoded.Err != nil
-	}
-	if !isKnown || millis < 0 {
-		return time.Time{}, isKnown
-	}
-	return time.UnixMilli(millis), true
 }
