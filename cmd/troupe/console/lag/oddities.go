@@ -37,20 +37,20 @@ func (o Oddities) IsOutside() bool { return o.Beyond > 0 || o.Deleted > 0 }
 
 // Mark adds to the cell of a lag what that leaves out.
 func (o Oddities) Mark(c web.Cell) web.Cell {
-	var notes []string
+	var remarks []string
 	if o.Beyond > 0 {
-		notes = append(notes, "committed beyond the end")
+		remarks = append(remarks, "committed beyond the end")
 	}
 	if o.Deleted > 0 {
-		notes = append(notes, "up to "+text.Count(o.Deleted)+" deleted unread")
+		remarks = append(remarks, "up to "+text.Count(o.Deleted)+" deleted unread")
 	}
 	if o.Uncommitted > 0 {
-		notes = append(notes, "up to "+text.Count(o.Uncommitted)+" more without a commit")
+		remarks = append(remarks, "up to "+text.Count(o.Uncommitted)+" more without a commit")
 	}
 	if o.IsOutside() {
 		c = c.In(web.Bad)
 	}
-	return c.WithNote(strings.Join(notes, ", "))
+	return c.WithNote(strings.Join(remarks, ", "))
 }
 
 // WithoutCommit returns the cell for the lag of partitions of which none has a commit.
