@@ -193,7 +193,7 @@ func (c *Client) openAtPromptNode(ctx context.Context) (*kgo.Client, error) {
 // know.
 func (f *clusterFacts) loadCluster(ctx context.Context, c *Client) error {
 	f.Cluster, f.quorumErr = c.describeAfterElection(ctx)
-	if errors.Is(f.quorumErr, context.DeadlineExceeded) { // the node may have given up a frozen controller by now
+	if errors.Is(f.quorumErr, context.DeadlineExceeded) { // a frozen controller may be gone now
 		f.Cluster, f.quorumErr = c.describeAfterElection(ctx)
 	}
 	if f.quorumErr == nil {

@@ -42,7 +42,8 @@ func TestStuckConsumerAmongHealthyOnes(t *testing.T) {
 	consume(working, t, c, "stuck", kgo.AutoCommitInterval(time.Second))
 	consume(t.Context(), t, c, "seldom", kgo.AutoCommitInterval(14*time.Second))
 	consume(t.Context(), t, c, "never", kgo.DisableAutoCommit())
-	for began := time.Now(); time.Since(began) < 30*time.Second; time.Sleep(time.Second) { // two intervals of seldom
+	// This covers two intervals of the group seldom.
+	for began := time.Now(); time.Since(began) < 30*time.Second; time.Sleep(time.Second) {
 		o.wantHealthy()
 	}
 	hang()
