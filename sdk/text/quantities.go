@@ -2,12 +2,18 @@ package text
 
 import (
 	"math/big"
+	"slices"
 	"strings"
 	"time"
+	"unicode"
 )
 
-// ParseMillis returns the milliseconds of a duration such as "7d", "1.5 hours" or "1h 30min".
+// ParseMillis returns the milliseconds of a duration such as "7d", "1.5 hours" or "1h 30min". It
+// refuses the unit "M", by which people mean months as well as minutes.
 func ParseMillis(typed string) (millis int64, ok bool) {
+	if slices.Contains(strings.FieldsFunc(typed, func(r rune) bool { return !unicode.IsLetter(r) }), "M") {
+		return 0, false
+	}
 	return parseQuantity(typed, func(unit string) int64 {
 		switch unit {
 		case "ms":

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -153,7 +154,7 @@ func planQuota(r *web.Request) (*web.Change, error) {
 		return nil, web.Invalid("Set at least one limit.")
 	}
 	change := &web.Change{Question: "Set the quota for " + entityText(q.Entity) + "?", Button: "Set quota", Back: web.URL("quotas"),
-		Lead: "It holds on each node, also for clients that are connected.", Preview: []web.Block{facts},
+		Lead: "It holds on each node, also for clients that are connected.", Preview: []web.Block{facts}, Basis: fmt.Sprint(q.Limits),
 		Do: func(r *web.Request) (web.Done, error) {
 			return web.Done{Message: "The quota is set.", URL: web.URL("quotas")},
 				security.AlterQuota(r.Context(), r.User.Kafka, q.Entity, set, removedKeys)
@@ -173,7 +174,7 @@ func planRemoveQuota(r *web.Request) (*web.Change, error) {
 		err = web.Invalid("The address names no quota.")
 	}
 	return &web.Change{Question: "Remove the quota for " + entityText(q.Entity) + "?", Button: "Remove quota", Destroys: true,
-		Lead: "A more general quota applies then, if there is one.", Back: web.URL("quotas"),
+		Lead: "A more general quota applies then, if there is one.", Back: web.URL("quotas"), Basis: fmt.Sprint(q.Limits),
 		Preview:  []web.Block{quotasTable(r, []security.Quota{q}, false)},
 		Commands: []text.Command{quotaCommand(r, "unset", q.Entity, nil)},
 		Do: func(r *web.Request) (web.Done, error) {

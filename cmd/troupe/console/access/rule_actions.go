@@ -111,10 +111,22 @@ func (a *addition) change(r *web.Request) (*web.Change, error) {
 	name, count := security.WordsOf(a.rules[0]).User, text.Plural(len(a.rules), "rule")
 	return &web.Change{Question: "Add " + count + " for " + name + "?", Button: "Add " + count, Back: web.URL("rules"),
 		Lead: "Rules take effect at once, also for clients that are connected.", Preview: preview, Commands: a.commands,
+		Basis: warningsIn(preview),
 		Do: func(r *web.Request) (web.Done, error) {
 			return web.Done{Message: "Added " + count + " for " + name + ".", URL: web.URL("rules", "rules.filter", name)},
 				security.CreateRules(r.Context(), r.User.Kafka, a.rules)
 		}}, err
+}
+
+// warningsIn returns the warnings of a preview as the basis of a change.
+func warningsIn(preview []web.Block) string {
+	basis := "warnings:"
+	for _, b := range preview {
+		if n, ok := b.(web.Notice); ok {
+			basis += n.Title + n.Text
+		}
+	}
+	return basis
 }
 
 func removalURL(rule security.Rule) string {
@@ -147,7 +159,7 @@ func planRemoveRule(r *web.Request) (*web.Change, error) {
 	target := security.Target{Prefix: rule.Pattern == kmsg.ACLResourcePatternTypePrefixed, Host: rule.Host}
 	preview, err := previewRules(r, []security.Rule{rule}, false)
 	return &web.Change{Question: "Remove this rule of " + w.User + "?", Button: "Remove rule", Destroys: true, Back: web.URL("rules"),
-		Lead: "This takes effect at once, also for clients that are connected.", Preview: preview,
+		Lead: "This takes effect at once, also for clients that are connected.", Preview: preview, Basis: warningsIn(preview),
 		Commands: []text.Command{ruleCommand(r, "remove", args, target, flags...)},
 		Do: func(r *web.Request) (web.Done, error) {
 			_, err := security.RemoveRules(r.Context(), r.User.Kafka, security.Exactly(rule))

@@ -1,7 +1,9 @@
 package access
 
 import (
+	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/cmd/troupe/security"
@@ -35,11 +37,18 @@ func planAddUser(r *web.Request) (*web.Change, error) {
 	change.Back = web.URL("users")
 	filter := security.AnyRule()
 	filter.Principal = new("User:" + name)
-	if rules, err := security.ListRules(r.Context(), r.User.Kafka, filter); err != nil {
+	rules, err := security.ListRules(r.Context(), r.User.Kafka, filter)
+	if err != nil {
 		change.Preview = append(change.Preview, rulesProblem(err))
 	} else if len(rules) > 0 {
 		change.Preview = append(change.Preview, rulesTable(r, rules, false).Titled("The name has these rules already"))
 	}
+	var words []string
+	for _, rule := range rules {
+		words = append(words, fmt.Sprint(rule))
+	}
+	slices.Sort(words)
+	change.Basis = fmt.Sprint(words)
 	return change, nil
 }
 
@@ -132,7 +141,7 @@ func planDeleteUser(r *web.Request) (*web.Change, error) {
 	}
 	change := &web.Change{Question: "Delete user " + u.Name + "?", Button: "Delete user", Destroys: true, Back: userURL(u.Name),
 		Lead:     "The user cannot log in any more, and the user's delegation tokens end. The rules and quotas of the name stay.",
-		Commands: []text.Command{r.Command("user delete", []string{u.Name})},
+		Commands: []text.Command{r.Command("user delete", []string{u.Name})}, Basis: fmt.Sprint(u),
 		Do: func(r *web.Request) (web.Done, error) {
 			return web.Done{Message: "The user " + u.Name + " is deleted.", URL: web.URL("users")},
 				security.DeleteUser(r.Context(), r.User.Kafka, u.Name)

@@ -29,6 +29,15 @@ func (g group) stillRunning() string {
 		text.Plural(len(names), "member"), text.List(names))
 }
 
+// committed returns the group's offsets as the basis of a change.
+func (g group) committed() string {
+	basis := []byte("offsets")
+	for _, p := range g.Partitions {
+		basis = fmt.Appendf(basis, " %s/%d=%s", p.Topic, p.Partition, countOrNone(p.Committed).Text)
+	}
+	return string(basis)
+}
+
 func planDelete(r *web.Request) (*web.Change, error) {
 	g, err := loadForChange(r, kmsg.ACLOperationDelete)
 	if err != nil {
@@ -40,6 +49,7 @@ func planDelete(r *web.Request) (*web.Change, error) {
 	name, title := g.Name, g.title()
 	change := &web.Change{Question: "Delete group " + title + "?", Lead: "Its committed offsets are lost. " + withoutOffsets,
 		Commands: []text.Command{r.Command("group delete", []string{name})}, Button: "Delete group", Destroys: true, Back: web.GroupURL(name),
+		Basis: g.committed(),
 		Do: func(r *web.Request) (web.Done, error) {
 			_, err := r.Kadm().DeleteGroup(r.Context(), name)
 			return web.Done{Message: title + " is deleted.", URL: web.URL("groups")}, err
@@ -69,7 +79,7 @@ func planOffsetDeletion(r *web.Request) (*web.Change, error) {
 	return &web.Change{Question: "Delete the offsets of " + g.title() + " in " + topic.Name + "?", Lead: withoutOffsets,
 		Preview:  []web.Block{g.partitionTable(r)},
 		Commands: []text.Command{r.Command("group delete-offsets", []string{name, topic.Name})},
-		Button:   "Delete offsets", Destroys: true, Back: web.GroupURL(name),
+		Button:   "Delete offsets", Destroys: true, Back: web.GroupURL(name), Basis: g.committed(),
 		Do: func(r *web.Request) (web.Done, error) {
 			if err := ids.check(r); err != nil {
 				return web.Done{}, err
@@ -117,8 +127,9 @@ func planRemoval(r *web.Request) (*web.Change, error) {
 		return nil, err
 	}
 	m, command := &removal.Member, r.Command("group remove-member", []string{g.Name, member})
-	lead := "The other members get its partitions, and read again what it has not committed."
+	lead, basis := "The other members get its partitions, and read again what it has not committed.", m.ID
 	if removal.Alive {
+		basis = "" // it differs from that of a silent member, and needs no second look
 		lead = "It is alive, and will join again. " + lead
 		command = command.With("--force")
 	}
@@ -129,7 +140,8 @@ func planRemoval(r *web.Request) (*web.Change, error) {
 	}
 	return &web.Change{Question: "Remove " + text.Clip(nameOf(m), 100) + " from " + g.title() + "?", Lead: lead,
 		Preview: []web.Block{web.Facts{Items: facts}}, Commands: []text.Command{command}, Button: "Remove member", Destroys: true,
-		Back: web.GroupURL(g.Name), Do: func(r *web.Request) (web.Done, error) {
+		Basis: basis,
+		Back:  web.GroupURL(g.Name), Do: func(r *web.Request) (web.Done, error) {
 			return web.Done{Message: "The member is removed.", URL: web.GroupURL(removal.Group)}, r.Admin().RemoveMember(r.Context(), removal)
 		}}, nil
 }

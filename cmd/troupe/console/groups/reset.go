@@ -100,6 +100,7 @@ func planReset(r *web.Request) (*web.Change, error) {
 	}
 	return &web.Change{Question: "Reset " + g.title() + " to " + where + "?", Lead: consequences(resets),
 		Preview: []web.Block{resetTable(r, resets)}, Commands: []text.Command{r.Command("group seek", args)},
+		Basis:  g.committed(),
 		Button: "Reset offsets", Destroys: true, Back: web.GroupURL(name), Do: func(r *web.Request) (web.Done, error) {
 			if err := ids.check(r); err != nil {
 				return web.Done{}, err

@@ -5,9 +5,11 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"math"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -187,7 +189,12 @@ func (c client) keyChange(key string, m *nats.Msg, done string) (*web.Change, er
 		return web.Done{Message: done, URL: keyURL("bucket-key", bucket, key)}, c.exchange(m, &struct{}{})
 	})}
 	// A user who may only write sees no value.
-	if old, err := c.revision(s, key, 0); err == nil && old.removal() == "" {
+	old, err := c.revision(s, key, 0)
+	change.Basis = fmt.Sprint(s.Created.UnixNano(), s.Config.MaxPerSubject, old.Sequence)
+	if err == nil || errors.Is(err, errNotFound) {
+		m.Header.Set(nats.ExpectedLastSubjSeqHdr, strconv.FormatInt(old.Sequence, 10))
+	}
+	if err == nil && old.removal() == "" {
 		change.Preview = []web.Block{valueBlock("Present value", old.Data)}
 		change.Destroys = s.Config.MaxPerSubject == 1
 		change.Lead = "The present value stays in the key's history for a while."
@@ -200,7 +207,7 @@ func (c client) keyChange(key string, m *nats.Msg, done string) (*web.Change, er
 
 func planPut(c client) (*web.Change, error) {
 	bucket, key, value := c.Value("bucket"), c.Typed("key"), c.Lines("value")
-	change, err := c.keyChange(key, &nats.Msg{Data: []byte(value)}, "The value is stored.")
+	change, err := c.keyChange(key, &nats.Msg{Header: nats.Header{}, Data: []byte(value)}, "The value is stored.")
 	if err != nil {
 		return nil, err
 	}

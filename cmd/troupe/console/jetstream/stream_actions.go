@@ -2,6 +2,7 @@ package jetstream
 
 import (
 	"cmp"
+	"errors"
 	"math"
 	"net/http"
 	"strconv"
@@ -26,14 +27,45 @@ func (c client) streamFor(name string, op kmsg.ACLOperation) (*stream, error) {
 var errReplaced = web.Errorf(http.StatusConflict, "It was deleted and created again since the question, so nothing was changed.")
 
 // do returns the function that sends a request for the stream, unless another has its name by then.
-func (s *stream) do(api string, body fields, done web.Done) func(*web.Request) (web.Done, error) {
+// body gets the stream as it is then, and may refuse.
+func (s *stream) do(api string, body func(client, *stream) (fields, error), done web.Done) func(*web.Request) (web.Done, error) {
 	return connected(func(c client) (web.Done, error) {
 		now, err := c.stream(s.Config.Name)
 		if err != nil || !now.Created.Equal(s.Created) {
 			return done, cmp.Or(err, errReplaced)
 		}
-		return done, c.call(api, body, nil, s.Config.Name)
+		request, err := body(c, now)
+		if err != nil {
+			return done, err
+		}
+		return done, c.call(api, request, nil, s.Config.Name)
 	})
+}
+
+// purging returns the body of a purge. The messages that have arrived since the question do not
+// count among those to keep, or they would push out others.
+func (s *stream) purging(body fields, subject string, keep int64) func(client, *stream) (fields, error) {
+	return func(c client, now *stream) (fields, error) {
+		switch arrived := now.State.Last - s.State.Last; {
+		case keep == 0 || arrived <= 0:
+		case subject == "":
+			body["keep"] = keep + min(arrived, math.MaxInt64-keep)
+		default:
+			last, err := c.get(s.Config.Name, fields{"last_by_subj": subject})
+			if err != nil && !errors.Is(err, errNotFound) || last.Sequence > s.State.Last {
+				return nil, web.Stale("Messages have arrived, so others would be removed.")
+			}
+		}
+		return body, nil
+	}
+}
+
+// deleting refuses to delete a stream that has come into use since the question.
+func (s *stream) deleting(_ client, now *stream) (fields, error) {
+	if s.State.Messages == 0 && now.State.Messages > 0 || now.State.Consumers > s.State.Consumers {
+		return nil, web.Stale("It has got its first messages, or new consumers.")
+	}
+	return nil, nil
 }
 
 func (s *stream) contents() web.Stats {
@@ -82,7 +114,7 @@ func planPurge(c client) (*web.Change, error) {
 		Lead:     which + " are gone for NATS clients for good, also those that a consumer has not got yet.",
 		Preview:  []web.Block{s.contents()},
 		Commands: []text.Command{c.command("stream purge", []string{name}, flags...)},
-		Do:       s.do("STREAM.PURGE", body, web.Done{Message: "The stream is purged.", URL: streamURL(name)})}, nil
+		Do:       s.do("STREAM.PURGE", s.purging(body, subject, keep), web.Done{Message: "The stream is purged.", URL: streamURL(name)})}, nil
 }
 
 func planDeleteStream(c client) (*web.Change, error) {
@@ -102,7 +134,7 @@ func planDeleteStream(c client) (*web.Change, error) {
 	return &web.Change{Question: "Delete " + noun + " " + name + "?", Button: "Delete " + noun, Destroys: true, Back: back,
 		Lead: "All its messages and consumers are deleted for good, for Kafka's clients too.", Preview: []web.Block{s.contents()},
 		Commands: []text.Command{c.command(command, []string{name}, "--force")},
-		Do:       s.do("STREAM.DELETE", nil, web.Done{Message: "The " + noun + " " + name + " is deleted.", URL: next.URL})}, nil
+		Do:       s.do("STREAM.DELETE", s.deleting, web.Done{Message: "The " + noun + " " + name + " is deleted.", URL: next.URL})}, nil
 }
 
 // change returns a change of the consumer. verb is that of the question, such as "Pause". body is

@@ -51,9 +51,13 @@ func planDrain(r *web.Request) (*web.Change, error) {
 		column{Title: "Partition", Cell: func(m admin.Move) web.Cell { return web.Name(fmt.Sprintf("%s/%d", m.Topic, m.Partition), "") }},
 		column{Title: "Replicas afterwards", Cell: func(m admin.Move) web.Cell { return nodeLinks(m.Replicas...) }})
 	preview.Empty = "The node has no replicas."
+	basis := []byte("moves")
+	for _, m := range moves {
+		basis = fmt.Appendf(basis, " %s/%d:%d", m.Topic, m.Partition, len(m.Replicas))
+	}
 	return &web.Change{Question: fmt.Sprintf("Drain node %d?", id), Button: "Drain node", Back: web.NodeURL(id),
 		Lead:    "It gets no new replicas, and gives up " + text.Plural(len(moves), "replica") + ". Clients keep working meanwhile.",
-		Preview: []web.Block{preview}, Commands: []text.Command{command},
+		Preview: []web.Block{preview}, Commands: []text.Command{command}, Basis: string(basis),
 		Do: func(r *web.Request) (web.Done, error) {
 			defer noteChange(r)
 			result, err := r.Admin().Drain(r.Context(), id, options)

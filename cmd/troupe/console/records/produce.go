@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/decode"
+	"github.com/troupe-broker/troupe/cmd/troupe/console/records/read"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/refusal"
 	"github.com/troupe-broker/troupe/sdk/text"
@@ -25,7 +26,8 @@ const produceTimeout = 20 * time.Second
 
 // production is a record that waits for its confirmation.
 type production struct {
-	topic string
+	topic   string
+	topicID [16]byte
 	// partition is -1 for the partitioner's choice.
 	partition  int32
 	key, value inputPart
@@ -37,7 +39,7 @@ func planProduce(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &production{topic: r.Value("topic")}
+	p := &production{topic: r.Value("topic"), topicID: described.ID}
 	partition, err := r.Number("to", -1, 0, int64(len(described.Leaders)-1))
 	if err != nil {
 		return nil, web.Invalid("The partition is %q: write a number from 0 to %d, or nothing.",
@@ -144,7 +146,19 @@ func (p *production) withSchemas(c text.Command, registryFlags []string) text.Co
 	return c
 }
 
+// checkSameTopic fails unless a topic still has the ID that it had at the question.
+func checkSameTopic(r *web.Request, topic string, id [16]byte) error {
+	now, err := read.Describe(r.Context(), r.User.Kafka, topic)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) || err == nil && now.ID != id {
+		return web.Stale("The topic " + topic + " was deleted, or deleted and created again.")
+	}
+	return err
+}
+
 func (p *production) do(r *web.Request) (web.Done, error) {
+	if err := checkSameTopic(r, p.topic, p.topicID); err != nil {
+		return web.Done{}, err
+	}
 	var refusals refusal.Log
 	options := slices.Concat(r.User.Kafka.Opts(), refusals.Options(r.User.Kafka), []kgo.Opt{kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(2 * web.BodyMax)})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -26,7 +27,7 @@ const (
 	letterBatchBytesMax = 12 << 20
 )
 
-func redriveForm(r *web.Request) (*web.Page, error) {
+func (s *section) redriveForm(r *web.Request) (*web.Page, error) {
 	page := &web.Page{Title: "Redrive dead letters", Parents: []web.Link{{Text: "Topics", URL: web.URL("topics")}},
 		Lead: "A group's dead letters return to the partitions that they came from, as new records. The next page counts them."}
 	form := &web.Form{Cancel: redriveOrigin(r), Fields: []web.Field{
@@ -37,13 +38,41 @@ func redriveForm(r *web.Request) (*web.Page, error) {
 	if group := r.HTTP.URL.Query().Get("group"); group != "" {
 		page.Title += " of " + group
 	} else {
-		form.Fields = slices.Insert(form.Fields, 0, web.Field{Name: "group", Label: "Group", Required: true})
+		form.Fields = slices.Insert(form.Fields, 0, s.groupField(r))
 	}
 	if topic := r.Value("topic"); topic != "" {
 		page.Parents = append(page.Parents, web.Link{Text: topic, URL: web.RecordsURL(topic)})
 	}
 	page.Add(form)
 	return page, nil
+}
+
+// groupField suggests the groups of the topic's newest letters, and those that read its origin.
+func (s *section) groupField(r *web.Request) web.Field {
+	var groups []string
+	if v, err := s.open(r, false); err == nil {
+		defer v.Close()
+		rows, _, _ := v.newest(v.start(), v.end(), 10*pageRows) // they are only suggestions
+		for _, row := range rows {
+			groups = append(groups, row.group)
+		}
+	}
+	if origin, ok := strings.CutSuffix(r.Value("topic"), ".dead-letters"); ok {
+		if survey, err := r.Admin().Survey(r.Context(), admin.SurveyOptions{Topics: []string{origin}, Groups: true}); err == nil {
+			for _, g := range survey.Groups {
+				groups = append(groups, g.Name)
+			}
+		}
+	}
+	slices.Sort(groups)
+	groups = slices.DeleteFunc(slices.Compact(groups), func(name string) bool { return name == "" })
+	field := web.Field{Name: "group", Label: "Group", Required: true, Options: web.Options(groups...),
+		Hint: "No group was found. A letter names its group in the header " + groupHeader + "."}
+	if len(groups) > 0 {
+		field.Value = groups[0]
+		field.Hint = "The group whose letters return. Found: " + text.List(groups) + "."
+	}
+	return field
 }
 
 // redriveOrigin returns the address of the page that has offered a redrive.
@@ -88,14 +117,14 @@ func (s *section) planRedrive(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	preview := options
-	preview.DryRun = true
-	ctx, cancel := context.WithTimeout(r.Context(), previewPatience)
-	defer cancel()
-	counted, err := s.redrive(ctx, r.User, group, preview)
+	if group == "" {
+		return nil, web.Invalid("Name the group whose letters are to return.")
+	}
+	asked := time.Now()
+	counted, err := s.count(r, group, options)
 	amount := text.Plural(counted.returned, "dead letter")
 	switch {
-	case ctx.Err() != nil && counted.returned > 0:
+	case counted.isPartial:
 		amount = "at least " + amount
 	case err != nil:
 		return nil, err
@@ -104,11 +133,19 @@ func (s *section) planRedrive(r *web.Request) (*web.Change, error) {
 	case counted.returned == 0:
 		return nil, web.Errorf(http.StatusNotFound, "The group has no such dead letters, or all have been returned.")
 	}
+	shown := shownLetters{letters: counted, group: group, asked: asked}
+	if err := shown.loadTopics(r); err != nil {
+		return nil, err
+	}
 	return &web.Change{Question: "Return " + amount + " of " + group + "?", Preview: counted.blocks(r), Button: "Return letters", Back: back,
-		Lead:     "Letters that arrive until you confirm return too. Other groups of these topics get the records again. No letter is deleted.",
+		Lead:     "Letters that arrive until you confirm stay. Other groups of these topics get the records again. No letter is deleted.",
 		Commands: []text.Command{r.Command("group redrive", []string{group}, flags...)},
 		Do: func(r *web.Request) (web.Done, error) {
-			counted, err := s.redrive(r.Context(), r.User, group, options)
+			limited, err := s.limitToShown(r, shown, options)
+			if err != nil {
+				return web.Done{}, err
+			}
+			counted, err := s.redrive(r.Context(), r.User, group, limited)
 			message := "Returned " + text.Plural(counted.returned, "letter") + ". " + counted.failures()
 			if err != nil && counted.returned > 0 {
 				err = web.Errorf(http.StatusBadGateway,
@@ -133,6 +170,7 @@ func (s *section) redrive(ctx context.Context, user *web.User, group string, opt
 		return counted, err
 	}
 	defer client.Close()
+	counted.topics = map[string][16]byte{}
 	options.Report = counted.add
 	_, err = client.Redrive(ctx, group, options)
 	if errors.Is(err, sdk.ErrFenced) {
@@ -147,6 +185,11 @@ type letters struct {
 	// failure is why the first of the failed ones cannot be returned.
 	failure error
 	reasons []*reasonCount
+	// topics has those to which letters return, and newest is the latest time of a letter.
+	topics map[string][16]byte
+	newest time.Time
+	// isPartial is set if the count has run out of time.
+	isPartial bool
 }
 
 type reasonCount struct {
@@ -161,6 +204,10 @@ func (l *letters) add(letter sdk.Letter) {
 		return
 	}
 	l.returned++
+	l.topics[letter.Topic] = [16]byte{}
+	if letter.Time.After(l.newest) {
+		l.newest = letter.Time
+	}
 	topic, reason := letter.Topic, strings.Clone(text.Clip(letter.Reason, previewBytes))
 	at := slices.IndexFunc(l.reasons, func(r *reasonCount) bool { return r.topic == topic && r.reason == reason })
 	if at < 0 && len(l.reasons) >= reasonsMax {

@@ -28,6 +28,7 @@ func Section() web.Section {
 		Pages: map[string]web.PageFunc{"records": s.list, "record": s.record},
 		Streams: map[string]web.StreamFunc{"records-search": s.search, "records-tail": s.tail, "records-export": s.export,
 			"record-download": s.download},
-		Actions: map[string]web.Action{"produce": {Form: s.produceForm, Plan: planProduce}, "redrive": {Form: redriveForm, Plan: s.planRedrive}},
+		Actions: map[string]web.Action{"produce": {Form: s.produceForm, Plan: planProduce},
+			"redrive": {Form: s.redriveForm, Plan: s.planRedrive}},
 	}
 }

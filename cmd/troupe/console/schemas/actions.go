@@ -1,8 +1,11 @@
 package schemas
 
 import (
+	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -57,9 +60,13 @@ func planCompatibility(r registry) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	config, _ := r.setting("/config", v.Subject) // a user who may not read them sees none
+	mode, _ := r.setting("/mode", v.Subject)
+	basis := fmt.Sprint(config, mode)
 	scope, done := "/"+url.PathEscape(v.Subject), web.Done{Message: "The compatibility is set.", URL: web.SubjectURL(v.Subject)}
 	if r.Value("level") == inherit {
 		return &web.Change{Question: "Remove the settings of " + v.Subject + "?", Button: "Remove settings", Back: done.URL,
+			Basis:    basis,
 			Lead:     "The subject loses its own level, mode and other settings. Those of its context or of the registry apply then.",
 			Commands: []text.Command{r.command("config", v.Subject, 0, "--reset")},
 			Do: opened(func(r registry) (web.Done, error) {
@@ -76,7 +83,7 @@ func planCompatibility(r registry) (*web.Change, error) {
 		return nil, web.Invalid("%v.", err)
 	}
 	return &web.Change{Question: "Set the compatibility of " + v.Subject + " to " + string(level) + "?", Button: "Set compatibility",
-		Lead: guarantee(level) + " The versions that exist are not checked again.", Back: done.URL,
+		Lead: guarantee(level) + " The versions that exist are not checked again.", Back: done.URL, Basis: basis,
 		Commands: []text.Command{r.command("config", v.Subject, 0, "--compatibility", string(level))},
 		Do: opened(func(r registry) (web.Done, error) {
 			return done, r.send(http.MethodPut, "/config"+scope, map[string]format.Level{"compatibility": level}, nil)
@@ -134,17 +141,42 @@ func planDelete(r registry) (*web.Change, error) {
 		change.Button = "Delete permanently"
 		change.Commands[0] = r.command("delete", v.Subject, v.Number, "--permanent", "--yes")
 	}
-	if v.Number == 0 {
-		change.Lead = "It has " + text.Plural(len(numbers), "version") + ". " + change.Lead
+	change.Basis = fmt.Sprint(v.ID)
+	if v.Number == 0 && err == nil {
+		err = r.describeVersions(change, v.Subject, numbers, isPermanent)
 	}
-	change.Do = opened(func(r registry) (web.Done, error) {
-		if err := r.send(http.MethodDelete, path, nil, nil); err != nil || !isPermanent {
-			return done, err
-		}
-		if err := r.send(http.MethodDelete, path, nil, nil, sr.RawParams(url.Values{"permanent": {"true"}})); err != nil {
-			return done, web.Errorf(http.StatusBadGateway, "The deletion is only soft, so consumers still get the schema: %v", err)
-		}
-		return done, nil
-	})
+	change.Do = opened(func(r registry) (web.Done, error) { return done, r.remove(path, numbers, isPermanent) })
 	return change, err
+}
+
+// describeVersions adds the versions of a subject to the question about its deletion. A permanent
+// one also removes those that were deleted softly before.
+func (r registry) describeVersions(c *web.Change, subject string, numbers []int, isPermanent bool) (err error) {
+	var all []int
+	if isPermanent {
+		err = r.get(subjectPath(subject)+"/versions", &all, sr.ShowDeleted)
+	}
+	has := "It has " + text.Plural(len(numbers), "version")
+	if len(all) > len(numbers) {
+		has += ", and " + text.Count(len(all)-len(numbers)) + " more that only consumers still get"
+	}
+	c.Lead = has + ". " + c.Lead
+	c.Basis += fmt.Sprint(numbers, len(all))
+	return err
+}
+
+// remove deletes a subject or a version. Only the versions with the numbers are deleted for good.
+func (r registry) remove(path string, numbers []int, isPermanent bool) error {
+	var response json.RawMessage
+	if err := r.send(http.MethodDelete, path, nil, &response); err != nil || !isPermanent {
+		return err
+	}
+	var deleted []int
+	if json.Unmarshal(response, &deleted) == nil && len(deleted) > 0 && slices.Max(deleted) > slices.Max(append(numbers, 0)) {
+		return web.Errorf(http.StatusConflict, "A version was registered at this moment, so the deletion is only soft.")
+	}
+	if err := r.send(http.MethodDelete, path, nil, nil, sr.RawParams(url.Values{"permanent": {"true"}})); err != nil {
+		return web.Errorf(http.StatusBadGateway, "The deletion is only soft, so consumers still get the schema: %v", err)
+	}
+	return nil
 }

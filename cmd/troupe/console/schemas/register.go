@@ -3,6 +3,7 @@ package schemas
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -109,6 +110,7 @@ func planRegister(r registry) (*web.Change, error) {
 	change := &web.Change{Question: "Register a new version of " + v.Subject + "?", Button: "Register schema", Back: web.SubjectURL(v.Subject),
 		Lead: "Producers that use the latest version will write with this one."}
 	latest, err := r.version(v.Subject, 0)
+	change.Basis = fmt.Sprint(latest.Number, latest.ID, v.References)
 	if isNotFound(err) {
 		change.Question = "Create subject " + v.Subject + "?"
 		change.Lead = "This is its first version."

@@ -119,6 +119,9 @@ func planDelete(r *web.Request) (*web.Change, error) {
 		Lead:     "All its records are lost for good, and so are the offsets that groups have committed in it." + t.readers(),
 		Preview:  []web.Block{t.stats()},
 		Commands: []text.Command{r.Command("topic delete", []string{t.Name})}, Do: t.onSameTopic(deleteTopic)}
+	// Further records do not count, or no topic in use could be deleted.
+	isEmpty := !slices.ContainsFunc(t.Logs, func(l admin.Log) bool { return l.Records() > 0 })
+	change.Basis = fmt.Sprint(len(t.Logs), isEmpty, len(t.survey.Groups), t.readers())
 	if len(t.survey.Groups) > 0 {
 		change.Preview = append(change.Preview, t.groupTable(r, nil))
 	}

@@ -47,7 +47,7 @@ func planGrowth(r *web.Request) (*web.Change, error) {
 	lead := fmt.Sprintf("About %s%% of the keys will go to another partition, so their new records may be read before their old ones. "+
 		"Partitions cannot be removed.", text.Rounded(100*movedKeys(had, count)))
 	return &web.Change{Question: fmt.Sprintf("Grow %s from %s to %s?", t.Name, text.Count(had), text.Plural(count, "partition")),
-		Lead: lead + t.readers(), Button: "Add partitions", Destroys: true, Back: t.url("partitions"),
+		Lead: lead + t.readers(), Button: "Add partitions", Destroys: true, Back: t.url("partitions"), Basis: fmt.Sprint(had),
 		Commands: []text.Command{r.Command("topic alter", []string{t.Name}, "--partitions", fmt.Sprint(count))},
 		Do: t.onSameTopic(func(r *web.Request, t topic) (web.Done, error) {
 			grown, err := r.Kadm().UpdatePartitions(r.Context(), int(count), t.Name)
@@ -130,6 +130,7 @@ func planMove(r *web.Request) (*web.Change, error) {
 		{Label: "Size of a replica", Value: known(l.Size, web.Bytes)}}
 	return &web.Change{Question: "Move " + l.Name() + "?", Lead: lead, Preview: []web.Block{web.Facts{Items: facts}},
 		Commands: []text.Command{r.Command("partition move", []string{l.Name()}, "--to", joinNodes(nodes, ","))},
+		Basis:    fmt.Sprint(l.Replicas, l.Adding),
 		Button:   "Move partition", Back: t.url("partitions"), Do: t.move(l, nodes, "The move of "+l.Name()+" has begun.")}, nil
 }
 
@@ -144,6 +145,7 @@ func planMoveCancel(r *web.Request) (*web.Change, error) {
 	return &web.Change{Question: "Cancel the move of " + l.Name() + "?", Lead: "The joining replicas are removed, and the old ones stay.",
 		Preview:  []web.Block{web.Facts{Items: []web.Fact{{Label: "Now", Value: replicaBadges(l)}}}},
 		Commands: []text.Command{r.Command("partition move", []string{l.Name()}, "--cancel")},
+		Basis:    fmt.Sprint(l.Replicas, l.Adding),
 		Button:   "Cancel move", Back: t.url("partitions"), Do: t.move(l, nil, "The move of "+l.Name()+" is cancelled.")}, nil
 }
 

@@ -81,6 +81,7 @@ func (t topic) settingChange(r *web.Request, s setting, value *string, c *web.Ch
 	}
 	c.Lead, c.Destroys = consequence(s, after)
 	c.Preview = []web.Block{web.Facts{Items: []web.Fact{{Label: "Now", Value: valueCell(s.name, s.value)}, {Label: "Then", Value: shown}}}}
+	c.Basis = s.value + " to " + after
 	c.Back = t.url("topic-settings")
 	c.Do = t.onSameTopic(func(r *web.Request, t topic) (web.Done, error) {
 		if err := t.alterSetting(r.Context(), s.name, value, false); err != nil {

@@ -38,8 +38,11 @@ func planEnd(r *web.Request) (*web.Change, error) {
 		Button:   "End transaction", Destroys: true, Back: web.TransactionURL(id),
 		Do: func(r *web.Request) (web.Done, error) {
 			now, err := r.Admin().DescribeTransaction(r.Context(), id)
+			if err == nil {
+				err = now.CheckEnd()
+			}
 			if err != nil {
-				return web.Done{}, err
+				return web.Done{}, explainRefusal(err)
 			}
 			if now.IsOpen() && (now.Producer != t.Producer || now.Epoch != t.Epoch || t.Age()-now.Age() > time.Millisecond) {
 				return web.Done{}, web.Errorf(http.StatusConflict, "That transaction has ended, and a producer is alive. Nothing was changed.")

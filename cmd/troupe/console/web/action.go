@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"strings"
@@ -44,6 +45,9 @@ type Change struct {
 	Destroys bool
 	// Back is the address for cancelling.
 	Back string
+	// Basis has the facts on which the question rests, such as the versions that it deletes. If it is
+	// set, the confirmation plans again, and is refused unless the basis is the same.
+	Basis string
 	// Do makes the change with the clients of its own request.
 	Do func(*Request) (Done, error)
 }
@@ -67,6 +71,7 @@ func (s *Site) serveAction(w http.ResponseWriter, r *Request, a *Action) error {
 	defer r.limit(pageTimeout)()
 	change, err := a.Plan(r)
 	if err == nil {
+		a.guard(r, change)
 		s.write(w, r, questionPage(change, s.changes.add(r, change)))
 		return nil
 	}
@@ -87,6 +92,34 @@ func (s *Site) serveAction(w http.ResponseWriter, r *Request, a *Action) error {
 	page.Blocks = append([]Block{notice}, page.Blocks...)
 	s.write(w, r, page)
 	return nil
+}
+
+// Stale returns the error for a confirmation whose question no longer holds. reason is a sentence.
+func Stale(reason string) error {
+	return Errorf(http.StatusConflict, "Things have changed since the question, so nothing was done. %s", reason)
+}
+
+// guard makes a change check its basis first.
+func (a *Action) guard(asked *Request, c *Change) {
+	if c.Basis == "" {
+		return
+	}
+	basis, do, input := c.Basis, c.Do, asked.HTTP.Clone(context.Background())
+	c.Do = func(r *Request) (Done, error) {
+		again := *r
+		again.HTTP = input.WithContext(r.Context())
+		now, err := a.Plan(&again)
+		if e, ok := errors.AsType[*statusError](err); ok && e.status < http.StatusInternalServerError && !IsForbidden(err) {
+			return Done{}, Stale(err.Error())
+		}
+		if err != nil {
+			return Done{}, err
+		}
+		if now.Basis != basis {
+			return Done{}, Stale("Go back and begin again, to see what the change would do now.")
+		}
+		return do(r)
+	}
 }
 
 // question is the block that asks for a confirmation.

@@ -135,7 +135,7 @@ func (t *Topic) refresh(ctx context.Context, retryFailed bool) error {
 	if err != nil {
 		return err
 	}
-	if t.Count > 0 && (described.id != t.id || len(described.Leaders) < t.Count) {
+	if t.Count > 0 && (described.ID != t.id || len(described.Leaders) < t.Count) {
 		return ErrRecreated
 	}
 	for id := int32(t.Count); int(id) < len(described.Leaders); id++ {
@@ -143,7 +143,7 @@ func (t *Topic) refresh(ctx context.Context, retryFailed bool) error {
 			t.Partitions = append(t.Partitions, &Partition{ID: id})
 		}
 	}
-	t.id = described.id
+	t.id = described.ID
 	t.Count = len(described.Leaders)
 	t.MayWrite = described.MayWrite
 	t.addresses = described.addresses
@@ -168,8 +168,9 @@ type Description struct {
 	// Leaders has a node for each partition, or -1.
 	Leaders  []int32
 	MayWrite bool
+	// ID differs between topics that have had the same name.
+	ID [16]byte
 
-	id        [16]byte
 	addresses map[int32]string
 }
 
@@ -187,7 +188,7 @@ func Describe(ctx context.Context, client *kgo.Client, topic string) (d Descript
 		return d, fmt.Errorf("topic %s: %w", topic, err)
 	}
 	rights := described.AuthorizedOperations
-	d = Description{Leaders: make([]int32, len(described.Partitions)), id: described.TopicID, addresses: map[int32]string{},
+	d = Description{Leaders: make([]int32, len(described.Partitions)), ID: described.TopicID, addresses: map[int32]string{},
 		MayWrite: !described.IsInternal && (rights == math.MinInt32 || rights&(1<<kmsg.ACLOperationWrite) != 0)}
 	for _, p := range described.Partitions {
 		if p.Partition >= 0 && int(p.Partition) < len(d.Leaders) {
