@@ -56,11 +56,13 @@ func TestAChangeDoesNoMoreThanItsQuestionShowed(t *testing.T) {
 	refused("register-schema", "subject=s&type=AVRO&schema="+url.QueryEscape(`"long"`), register(`"int"`))
 	refused("delete-schema?name=s", "permanent=on", register(`"double"`))
 
-	topicsFill(t, n, "t", 5)
-	refused("produce?topic=t", "key-as=text&value-as=text", func() {
-		check(n.Admin.DeleteTopic(t.Context(), "t"))
-		topicsFill(t, n, "t", 5)
+	create := func() { check(n.Admin.CreateTopic(t.Context(), 1, 1, nil, "again")) }
+	create()
+	refused("produce?topic=again", "key-as=text&value-as=text", func() {
+		check(n.Admin.DeleteTopic(t.Context(), "again"))
+		create()
 	})
+	check(n.Admin.CreateTopic(t.Context(), 1, 1, nil, "t"))
 	topicsCommit(t, n, "g", "t", 1)
 	refused("reset-offsets?group=g", "to=start", func() { topicsCommit(t, n, "g", "t", 2) })
 	refused("delete-group?group=g", "", func() { topicsCommit(t, n, "g", "t", 3) })

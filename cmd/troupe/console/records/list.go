@@ -43,7 +43,7 @@ func (s *section) list(r *web.Request) (*web.Page, error) {
 		return page, nil
 	}
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || r.Context().Err() != nil || r.Value("topic") == "" {
-		return nil, err
+		return nil, explain(err)
 	}
 	notice := problem(err)
 	page.Status = http.StatusBadRequest
@@ -51,7 +51,7 @@ func (s *section) list(r *web.Request) (*web.Page, error) {
 	case web.IsForbidden(err):
 		page.Status = http.StatusForbidden
 		page.Blocks = nil
-	case errors.Is(err, read.ErrBusy):
+	case web.StatusOf(explain(err)) == http.StatusTooManyRequests:
 		page.Status = http.StatusTooManyRequests
 	case errors.Is(err, read.ErrRecreated), errors.Is(err, read.ErrCursor):
 		notice.Links = []web.Link{{Text: "Show the first page", URL: address(r, "records")}}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/cmd/troupe/console/records/filter"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
@@ -44,6 +45,15 @@ func (v *selection) omissions() (notices []web.Notice) {
 		notices = append(notices, web.Notice{Tone: web.Warning, Title: "Some records were not examined",
 			Text: "A search for a text has no limit of size.", Detail: err.Error()})
 	}
+	if v.isTimeUnsure {
+		notices = append(notices, web.Notice{Tone: web.Neutral, Title: "The time in From is not an exact boundary",
+			Text:   "Each partition keeps its order, so newer records can be among these. Without From, a filter on timestamp is exact.",
+			Detail: "timestamps are out of order or could not all be checked, so older records may lie after this place"})
+	}
+	if err := v.decoder.Refusal(); err != nil {
+		notices = append(notices, web.Notice{Tone: web.Warning, Title: "The schema registry has refused a schema",
+			Text: "You may lack the right to read it. Its records are not decoded, and a search can miss them.", Detail: err.Error()})
+	}
 	if err := v.decoder.Outage(); err != nil {
 		notices = append(notices, web.Notice{Tone: web.Warning, Title: "The schema registry does not answer",
 			Text: "Records with a schema are not decoded, and a search can miss them.", Detail: err.Error()})
@@ -55,8 +65,14 @@ func (v *selection) omissions() (notices []web.Notice) {
 func (v *selection) notices() web.Block {
 	notices := v.omissions()
 	if v.filter.Failure != nil {
-		notices = append(notices, web.Notice{Tone: web.Neutral, Detail: text.Clip(v.filter.Failure.Error(), 300),
-			Text: "The filter had no result for some records, which do not match. has(value.name) tests for a field. The first reason:"})
+		reason, advice := v.filter.Failure.Error(), ""
+		if filter.IsMissingField(v.filter.Failure) {
+			advice = "has(value.name) tests for a field. "
+		} else if strings.HasPrefix(reason, "no such overload") {
+			advice = "A value has another type than its function needs: int(x), double(x), string(x) and timestamp(x) convert it. "
+		}
+		notices = append(notices, web.Notice{Tone: web.Neutral, Detail: text.Clip(reason, 300),
+			Text: "The filter had no result for some records, which do not match. " + advice + "The first reason:"})
 	}
 	var held int64
 	for _, p := range v.Partitions {

@@ -105,10 +105,10 @@ func (p *pager) footer(isRunning bool) web.Block {
 	case p.shown == 0:
 		f.Status = "There are no records here."
 	}
-	if newer > 0 {
+	if newer > 0 && (isRunning || p.MayHaveRecords(p.r.Context(), high, p.end(), false)) {
 		f.Pages = append(f.Pages, web.Link{Text: "Newer", URL: address(p.r, "records", "after", high.String())})
 	}
-	if older > 0 {
+	if older > 0 && (isRunning || p.MayHaveRecords(p.r.Context(), low, p.start(), true)) {
 		f.Pages = append(f.Pages, web.Link{Text: "Older", URL: address(p.r, "records", "before", low.String())})
 	}
 	if len(f.Pages) == 2 && !p.isNewestFirst() {

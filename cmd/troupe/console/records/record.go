@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/decode"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/read"
@@ -112,7 +111,7 @@ func (s *section) record(r *web.Request) (*web.Page, error) {
 		{Label: "Time", Value: web.Time(found.Time()).WithNote(strconv.FormatInt(found.Timestamp, 10) + " ms")},
 		{Label: "Size", Value: web.Bytes(found.Size())}}},
 		web.Custom{Template: "records-record", Data: view}, decoderForm(r))
-	return page, err
+	return page, explain(err)
 }
 
 func decoderForm(r *web.Request) web.Block {
@@ -191,26 +190,4 @@ func newHeaderViews(r *read.Record) (views []headerView) {
 		views = append(views, view)
 	}
 	return views
-}
-
-// downloadTimeout limits a download, since a large one keeps other large records waiting.
-const downloadTimeout = 2 * time.Minute
-
-// download sends the bytes of a key or a value as a file.
-func (s *section) download(w http.ResponseWriter, r *web.Request) error {
-	v, found, err := s.openRecord(r)
-	if err != nil {
-		return err
-	}
-	defer v.Close()
-	part := decode.Value
-	if r.Value("part") == "key" {
-		part = decode.Key
-	}
-	web.Attach(w, "application/octet-stream", fmt.Sprintf("%s-%d-%d.%s", v.Topic.Topic, found.Partition, found.Offset, part))
-	w.Header().Set("Content-Length", strconv.Itoa(len(part.Of(found))))
-	// Not every writer has a deadline, and the length shows the browser a failed write.
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(downloadTimeout))
-	_, _ = w.Write(part.Of(found))
-	return nil
 }

@@ -24,6 +24,8 @@ type selection struct {
 	filter  *filter.Filter
 	// isFiltered is set if records must meet a condition.
 	isFiltered bool
+	// isTimeUnsure is set if records that are older than the time in From may lie after the beginning.
+	isTimeUnsure bool
 }
 
 // choiceNames are the names in an address that choose records and how they are shown.
@@ -66,7 +68,7 @@ func (s *section) open(r *web.Request, uncommitted bool) (*selection, error) {
 	}
 	if err != nil {
 		v.Close()
-		return nil, err
+		return nil, explain(err)
 	}
 	return v, nil
 }
@@ -79,6 +81,9 @@ func explain(err error) error {
 	switch {
 	case errors.Is(err, read.ErrBusy):
 		return web.Errorf(http.StatusTooManyRequests, "Too many searches and live tails are running. Close some, and try again.")
+	case errors.Is(err, read.ErrWaited):
+		return web.Errorf(http.StatusTooManyRequests,
+			"The console has waited too long for its own memory or processor, which other searches and large records use. Try again.")
 	case errors.Is(err, read.ErrRecreated):
 		return web.Errorf(http.StatusGone, "The topic was deleted and created again, so the place in this address no longer exists.")
 	case errors.Is(err, read.ErrCursor):
@@ -137,9 +142,12 @@ func parsePartitions(list string) (func(int32) bool, error) {
 
 // parseTime reads a time, which is in UTC unless it has a zone, or how long ago it was.
 func parseTime(typed string) (time.Time, bool) {
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", "2006-01-02T15:04", time.DateOnly} {
-		if t, err := time.Parse(layout, strings.Replace(typed, " ", "T", 1)); err == nil {
-			return t, true
+	plain := strings.NewReplacer(" UTC+", "+", " UTC-", "-", " UTC", "Z", " +", "+", " -", "-", "T", " ").Replace(strings.ToUpper(typed))
+	for _, layout := range []string{time.DateTime, "2006-01-02 15:04", time.DateOnly} {
+		for _, zone := range []string{"", "Z07:00", "Z0700", "Z07"} {
+			if t, err := time.Parse(layout+zone, plain); err == nil {
+				return t, true
+			}
 		}
 	}
 	typed, unit := strings.ReplaceAll(strings.TrimSuffix(typed, "ago"), " ", ""), time.Duration(1)
@@ -175,10 +183,15 @@ func (v *selection) beginning() (read.Cursor, error) {
 	if offset, err := v.r.Number("from", 0, 0, math.MaxInt64-1); err == nil {
 		return v.At(offset + beyond), nil
 	}
-	if at, ok := parseTime(typed); ok {
-		return v.AtTime(v.r.Context(), at.Add(time.Duration(beyond)*time.Millisecond))
+	at, ok := parseTime(typed)
+	if !ok {
+		return read.Cursor{}, web.Invalid("From is %q: write an offset, %s.", text.Clip(typed, 40), timeAdvice)
 	}
-	return read.Cursor{}, web.Invalid("From is %q: write an offset, %s.", text.Clip(typed, 40), timeAdvice)
+	c, err := v.AtTime(v.r.Context(), at.Add(time.Duration(beyond)*time.Millisecond))
+	if err == nil && v.isNewestFirst() && v.r.Value("before")+v.r.Value("after") == "" {
+		c, v.isTimeUnsure, err = v.AfterOlder(v.r.Context(), c, at)
+	}
+	return c, err
 }
 
 // cursor returns the cursor with a name in the address. standard has the places that it lacks.

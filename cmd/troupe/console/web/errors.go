@@ -100,14 +100,14 @@ func Problem(title string, err error) Notice {
 	return n
 }
 
-// IsForbidden reports whether the user lacks a right.
-func IsForbidden(err error) bool {
-	if err == nil {
-		return false
-	}
+// StatusOf returns the status of the response for an error.
+func StatusOf(err error) int {
 	status, _ := describe(err)
-	return status == http.StatusForbidden
+	return status
 }
+
+// IsForbidden reports whether the user lacks a right.
+func IsForbidden(err error) bool { return err != nil && StatusOf(err) == http.StatusForbidden }
 
 var errorTitles = map[int]string{
 	http.StatusForbidden:          "Not allowed",

@@ -2,6 +2,7 @@ package web
 
 import (
 	"encoding/csv"
+	"encoding/json"
 	"mime"
 	"net/http"
 	"strings"
@@ -78,6 +79,9 @@ func BeginCSV(w http.ResponseWriter, name string) *csv.Writer {
 // before one. Spreadsheets in many countries also begin a cell after a semicolon, a tab or a line
 // end, since they do not take the quotes between commas for quotes.
 func CSVText(s string) string {
+	if strings.HasPrefix(s, "-") && json.Valid([]byte(s)) { // a number
+		return s
+	}
 	var safe strings.Builder
 	done, atStart := 0, true
 	for at, r := range s {

@@ -12,6 +12,7 @@ import (
 func TestNoCellBeginsAFormula(t *testing.T) {
 	for given, want := range map[string]string{
 		"plain-1=2": "plain-1=2", "=1": "'=1", " \t@x": " \t'@x", "\x00+1": "\x00'+1", `a;"=1`: `a;"'=1`, "a\n-1": "a\n'-1", "＝1": "'＝1",
+		"-5": "-5", "-1.5e3": "-1.5e3", "-5+A1": "'-5+A1",
 	} {
 		if got := CSVText(given); got != want {
 			t.Errorf("%q becomes %q, want %q", given, got, want)

@@ -66,6 +66,25 @@ type Decoded struct {
 	Schema *Registered
 	// Err is why the format that was chosen, or that the record names, does not apply.
 	Err error
+
+	// completer is set if the JSON of the payload hides its numbers or default values.
+	completer completer
+	payload   []byte
+}
+
+// completer is a message of Protobuf.
+type completer interface {
+	CompleteJSON(value any, payload []byte) (any, error)
+}
+
+// Value parses Data, which is JSON. Its numbers are of the type json.Number.
+func (d Decoded) Value() (value any, err error) {
+	parser := json.NewDecoder(bytes.NewReader(d.Data))
+	parser.UseNumber()
+	if err := parser.Decode(&value); err != nil || d.completer == nil {
+		return value, err
+	}
+	return d.completer.CompleteJSON(value, d.payload)
 }
 
 // IsJSON reports whether Data is JSON.
@@ -137,7 +156,7 @@ func (d *Decoder) Convert(r *read.Record, part Part) (result Decoded, ok bool) {
 		out, result.Err = appendInteger(out, data, format)
 	case format == Schema || format == Auto && namesSchema(r, part):
 		result.Format = Schema
-		out, result.Schema, result.Err = d.schemas.appendJSON(out, r, part, format == Auto)
+		out, result.Err = d.schemas.appendJSON(out, r, part, format == Auto, &result)
 	case format == Msgpack || format == Auto && beginsMsgpack(data):
 		result.Format = Msgpack
 		out, result.Err = appendMsgpack(out, data)
@@ -154,6 +173,9 @@ func (d *Decoder) Convert(r *read.Record, part Part) (result Decoded, ok bool) {
 
 // Outage returns the error of a registry that has failed, so that records were not decoded.
 func (d *Decoder) Outage() error { return d.schemas.outage }
+
+// Refusal returns the error of a registry that has refused a schema, as for lack of a right.
+func (d *Decoder) Refusal() error { return d.schemas.refusal }
 
 func appendInteger(out, data []byte, format Format) ([]byte, error) {
 	switch {

@@ -49,6 +49,7 @@ type schemas struct {
 	registry func() (*rest.Client, error)
 	known    map[lookup]*Registered
 
+	refusal error
 	outage  error
 	retryAt time.Time
 }
@@ -70,8 +71,9 @@ func namesSchema(r *read.Record, part Part) bool {
 	return len(header) > 0
 }
 
-// appendJSON decodes a part by its schema. isGuess is set if nobody has chosen that format.
-func (s *schemas) appendJSON(out []byte, r *read.Record, part Part, isGuess bool) ([]byte, *Registered, error) {
+// appendJSON decodes a part by its schema, and adds that to the result. isGuess is set if nobody
+// has chosen that format.
+func (s *schemas) appendJSON(out []byte, r *read.Record, part Part, isGuess bool, result *Decoded) ([]byte, error) {
 	p := rest.Part{IsKey: part == Key, Data: part.Of(r)}
 	if name, header := schemaHeader(r, part); len(header) > 0 {
 		p.Headers = []kgo.RecordHeader{{Key: name, Value: header}}
@@ -79,22 +81,22 @@ func (s *schemas) appendJSON(out []byte, r *read.Record, part Part, isGuess bool
 	}
 	id, err := p.SchemaID()
 	if err != nil {
-		return out, nil, err
+		return out, err
 	}
 	// A 64-bit integer begins with a zero too, and what follows can fit a schema of another topic.
 	mayBeInteger := isGuess && len(p.Data) == 8
 	l := lookup{id, part}
 	if isGuess && (mayBeInteger || id.IsGUID) && s.known[l] == nil && len(s.known) >= lookupsMax/2 {
-		return out, nil, errChance // the other half is for likelier ids
+		return out, errChance // the other half is for likelier ids
 	}
 	found := s.find(l)
 	switch {
 	case mayBeInteger && found.Subject != s.subject(part), isGuess && id.IsGUID && found.err != nil:
-		return out, nil, errChance
+		return out, errChance
 	case found.err != nil:
-		return out, nil, found.err
+		return out, found.err
 	case len(p.Data) > BytesMax:
-		return out, nil, errTooLarge
+		return out, errTooLarge
 	}
 	indexes, payload, err := p.Payload(found.schema.Type())
 	var message format.Message
@@ -105,9 +107,12 @@ func (s *schemas) appendJSON(out []byte, r *read.Record, part Part, isGuess bool
 		out, err = message.AppendJSON(out, payload)
 	}
 	if err != nil {
-		return out, nil, fmt.Errorf("it does not fit schema %s: %w", found.ID, err)
+		return out, fmt.Errorf("it does not fit schema %s: %w", found.ID, err)
 	}
-	return out, found, nil
+	result.Schema = found
+	result.completer, _ = message.(completer)
+	result.payload = payload
+	return out, nil
 }
 
 func (s *schemas) subject(part Part) string { return s.topic + "-" + part.String() }
@@ -124,7 +129,9 @@ func (s *schemas) find(l lookup) *Registered {
 		return &Registered{err: s.outage}
 	}
 	found := s.load(l)
-	if _, failed := errors.AsType[*rest.AccessError](found.err); failed || errors.Is(found.err, context.DeadlineExceeded) {
+	if access, failed := errors.AsType[*rest.AccessError](found.err); failed && access.Refused {
+		s.refusal = found.err
+	} else if failed || errors.Is(found.err, context.DeadlineExceeded) {
 		s.outage = found.err
 		s.retryAt = time.Now().Add(outagePause)
 		return found

@@ -87,8 +87,12 @@ func compile(ctx context.Context, source string, decoder *decode.Decoder) (*expr
 func (e *expression) library() []cel.EnvOption {
 	two := []*cel.Type{cel.StringType, cel.StringType}
 	lower := func(v ref.Val) ref.Val { return types.String(strings.ToLower(string(v.(types.String)))) }
+	replaced := []*env.Function{{Name: "matches"}}
+	for _, name := range lenientOperators {
+		replaced = append(replaced, &env.Function{Name: name})
+	}
 	return []cel.EnvOption{
-		cel.StdLib(cel.StdLibSubset(&env.LibrarySubset{ExcludeFunctions: []*env.Function{{Name: "matches"}}})),
+		cel.StdLib(cel.StdLibSubset(&env.LibrarySubset{ExcludeFunctions: replaced})), declareLenientOperators,
 		cel.CrossTypeNumericComparisons(true), cel.ParserRecursionLimit(nestingMax), cel.EnableIdentifierEscapeSyntax(),
 		cel.Function("matches", cel.MemberOverload("text_matches", two, cel.BoolType, cel.BinaryBinding(e.matches)),
 			cel.Overload("matches_text", two, cel.BoolType, cel.BinaryBinding(e.matches))),

@@ -14,7 +14,7 @@ import (
 // finder finds a text in upper or lower case, also if JSON has written it with escapes.
 type finder struct {
 	// needles has the text in lower case. If it was copied from indented JSON, it also has it without
-	// the blanks after names.
+	// the blanks after names and commas.
 	needles [][]byte
 	isASCII bool
 	// lowered and unescaped are buffers.
@@ -26,7 +26,11 @@ const chunkBytes = 64 << 10
 
 func newFinder(text string) *finder {
 	f := &finder{isASCII: !strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf })}
-	for _, form := range slices.Compact([]string{text, strings.ReplaceAll(text, `": `, `":`)}) {
+	forms := []string{text, strings.ReplaceAll(text, `": `, `":`)}
+	if strings.ContainsAny(text, `"[]`) {
+		forms = append(forms, strings.ReplaceAll(forms[1], `, "`, `,"`), strings.ReplaceAll(forms[1], ", ", ","))
+	}
+	for _, form := range slices.Compact(forms) {
 		f.needles = append(f.needles, bytes.Clone(f.lower([]byte(form))))
 	}
 	return f

@@ -1,7 +1,6 @@
 package filter
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -95,10 +94,8 @@ func (v *variables) part(part decode.Part, asText bool) any {
 	case d.Format == decode.Hex:
 		return d.Data
 	}
-	parser := json.NewDecoder(bytes.NewReader(d.Data))
-	parser.UseNumber()
-	var value any
-	if err := parser.Decode(&value); err != nil {
+	value, err := d.Value()
+	if err != nil {
 		return types.WrapErr(err)
 	}
 	return withNumbers(value)

@@ -132,6 +132,9 @@ func (b *batches) stateOf(batch record.Batch) State {
 // readBatch reports whether it has reached the end of the batch.
 func (b *batches) readBatch(ctx context.Context, batch record.Batch) (bool, error) {
 	s, state := b.span, b.stateOf(batch)
+	if batch.Attributes().Has(record.Transactional) {
+		b.topic.HasTransactions = true
+	}
 	isHidden := batch.Attributes().Has(record.Control) || batch.Count() == 0 || state != "" && !b.topic.Uncommitted
 	if !isHidden && batch.BaseOffset() < s.end && batch.LastOffset() >= s.next {
 		plain, err := b.decompress(batch)

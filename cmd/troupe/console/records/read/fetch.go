@@ -58,6 +58,7 @@ func (t *Topic) advance(ctx context.Context, spans ...*span) error {
 	pinned := first.large && first.pins
 	if pinned {
 		t.pinned = release
+		t.isPinned = true
 	} else {
 		defer release()
 	}

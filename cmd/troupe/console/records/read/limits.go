@@ -8,6 +8,7 @@ import (
 	"errors"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,9 @@ const (
 	nodeTimeout  = 2 * time.Second
 	fetchTimeout = 8 * time.Second
 
+	// waitMax is how long a page waits for a resource. It leaves the page time for its fetch.
+	waitMax = 6 * time.Second
+
 	// readersMax limits the open topics, and userReadersMax those of one user.
 	readersMax     = 48
 	userReadersMax = 16
@@ -33,11 +37,16 @@ const (
 // ErrBusy is the error of [Open] while too many topics are open.
 var ErrBusy = errors.New("too many searches and live tails are running")
 
+// ErrWaited is the error for a reader whose time has run out while others had a resource.
+var ErrWaited = errors.New("other readers use the console's memory or processor")
+
 // Limits bound the memory and the processor time of all readers together. Users take turns, however
 // many readers each has.
 type Limits struct {
 	// gates has a slot for each holder of a resource.
 	gates [resources]chan struct{}
+	// waiting counts the readers that wait for each.
+	waiting [resources]atomic.Int32
 
 	mu      sync.Mutex
 	readers int
@@ -99,18 +108,35 @@ func (l *Limits) leave(principal string) {
 
 // acquire waits for a resource. Channels serve their waiters in order.
 func (l *Limits) acquire(ctx context.Context, u *user, r resource) (release func(), err error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if _, isPage := ctx.Deadline(); isPage {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, waitMax)
+		defer cancel()
+	}
+	l.waiting[r].Add(1)
+	defer l.waiting[r].Add(-1)
 	select {
 	case u.turns[r] <- struct{}{}:
 		defer func() { <-u.turns[r] }()
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return nil, waitError(ctx)
 	}
 	select {
 	case l.gates[r] <- struct{}{}:
 		return sync.OnceFunc(func() { <-l.gates[r] }), nil
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return nil, waitError(ctx)
 	}
+}
+
+func waitError(ctx context.Context) error {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return ErrWaited
+	}
+	return ctx.Err()
 }
 
 // Work runs a costly function as one of the topic's turns on the processor.

@@ -1,6 +1,7 @@
 package read
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -26,6 +27,19 @@ func TestUsersTakeTurns(t *testing.T) {
 		synctest.Wait()
 		if order != "abaa" {
 			t.Errorf("the turns are %s", order)
+		}
+	})
+}
+
+func TestALongWaitIsNoOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := NewLimits()
+		u, _ := l.admit("a")
+		_, _ = l.acquire(t.Context(), u, largeMemory)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*waitMax)
+		defer cancel()
+		if _, err := l.acquire(ctx, u, largeMemory); !errors.Is(err, ErrWaited) {
+			t.Errorf("the error is %v", err)
 		}
 	})
 }

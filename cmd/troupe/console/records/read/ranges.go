@@ -8,7 +8,7 @@ import (
 // ErrNoRecord is the error for an offset without a record.
 var ErrNoRecord = errors.New("there is no record at the offset")
 
-// Get returns a record, which is valid until the topic is closed. It is called once for a topic.
+// Get returns a record, which is valid until Release or Close. One of them precedes the next call.
 func (t *Topic) Get(ctx context.Context, p *Partition, offset int64) (found *Record, err error) {
 	if p.Err == nil && (offset < p.Start || offset >= t.end(p)) {
 		return nil, ErrNoRecord
@@ -32,6 +32,17 @@ func (t *Topic) Get(ctx context.Context, p *Partition, offset int64) (found *Rec
 		return nil, t.Unread[0].Err
 	}
 	return nil, ErrNoRecord
+}
+
+// Release gives up the memory of the record that Get has returned.
+func (t *Topic) Release() {
+	t.pinned()
+	t.isPinned = false
+}
+
+// KeepsOthersWaiting reports whether other readers wait for the memory of that record.
+func (t *Topic) KeepsOthersWaiting() bool {
+	return t.isPinned && t.limits.waiting[largeMemory].Load() > 0
 }
 
 // Each visits the records between two cursors, one partition after the other. If visit returns

@@ -43,6 +43,8 @@ type Topic struct {
 	// Unread has the first batches that could not be read, and UnreadCount counts all.
 	Unread      []Unread
 	UnreadCount int
+	// HasTransactions is set once a batch of a transaction has been read.
+	HasTransactions bool
 
 	id        [16]byte
 	limits    *Limits
@@ -50,7 +52,8 @@ type Topic struct {
 	addresses map[int32]string
 	clients   map[connection]*kgo.Client
 	// pinned releases the memory of a large record that Get has returned.
-	pinned func()
+	pinned   func()
+	isPinned bool
 }
 
 // Partition is a partition with its offsets.
