@@ -109,11 +109,11 @@ func (a *addition) add(r *web.Request, args []string, isPrefix bool) error {
 func (a *addition) change(r *web.Request) (*web.Change, error) {
 	preview, err := previewRules(r, a.rules, true)
 	name, count := security.WordsOf(a.rules[0]).User, text.Plural(len(a.rules), "rule")
-	return &web.Change{Question: "Add " + count + " for " + name + "?", Button: "Add " + count, Back: web.URL("rules"),
+	return &web.Change{Question: "Add " + count + " for " + whom(name) + "?", Button: "Add " + count, Back: web.URL("rules"),
 		Lead: "Rules take effect at once, also for clients that are connected.", Preview: preview, Commands: a.commands,
 		Basis: warningsIn(preview),
 		Do: func(r *web.Request) (web.Done, error) {
-			return web.Done{Message: "Added " + count + " for " + name + ".", URL: web.URL("rules", "rules.filter", name)},
+			return web.Done{Message: "Added " + count + " for " + whom(name) + ".", URL: web.URL("rules", "rules.filter", name)},
 				security.CreateRules(r.Context(), r.User.Kafka, a.rules)
 		}}, err
 }
@@ -127,6 +127,14 @@ func warningsIn(preview []web.Block) string {
 		}
 	}
 	return basis
+}
+
+// whom returns the user of a rule for a sentence.
+func whom(user string) string {
+	if user == "*" {
+		return "everybody (*)"
+	}
+	return user
 }
 
 func removalURL(rule security.Rule) string {
@@ -158,7 +166,7 @@ func planRemoveRule(r *web.Request) (*web.Change, error) {
 	}
 	target := security.Target{Prefix: rule.Pattern == kmsg.ACLResourcePatternTypePrefixed, Host: rule.Host}
 	preview, err := previewRules(r, []security.Rule{rule}, false)
-	return &web.Change{Question: "Remove this rule of " + w.User + "?", Button: "Remove rule", Destroys: true, Back: web.URL("rules"),
+	return &web.Change{Question: "Remove this rule of " + whom(w.User) + "?", Button: "Remove rule", Destroys: true, Back: web.URL("rules"),
 		Lead: "This takes effect at once, also for clients that are connected.", Preview: preview, Basis: warningsIn(preview),
 		Commands: []text.Command{ruleCommand(r, "remove", args, target, flags...)},
 		Do: func(r *web.Request) (web.Done, error) {

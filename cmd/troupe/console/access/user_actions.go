@@ -25,6 +25,9 @@ func planAddUser(r *web.Request) (*web.Change, error) {
 	if err := security.CheckTyped("name", name); err != nil {
 		return nil, invalid(err)
 	}
+	if name == "*" || name == "User:*" {
+		return nil, web.Invalid("In rules, * stands for everybody, so it cannot name one user. Choose another name.")
+	}
 	if err := checkFree(r, name); err != nil {
 		return nil, err
 	}
