@@ -123,6 +123,8 @@ type GroupHeartbeatResponse struct{ Code Code }
 type LeaveGroup struct {
 	Group   string
 	Members []LeavingMember
+	// ByAdministrator is set if the members do not leave by themselves.
+	ByAdministrator bool
 }
 
 // LeavingMember identifies a member that leaves by its id, its instance, or both.

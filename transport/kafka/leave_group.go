@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -22,6 +24,10 @@ func onLeaveGroup(c stage.Context, r *Request, q *kmsg.LeaveGroupRequest) {
 		ask.Members = make([]message.LeavingMember, len(q.Members))
 		for i, m := range q.Members {
 			ask.Members[i] = message.LeavingMember{Member: m.MemberID, Instance: stringOrEmpty(m.InstanceID)}
+			// Kafka's tools and ours give a reason such as "member was removed by an admin".
+			if m.MemberID == "" || strings.Contains(stringOrEmpty(m.Reason), "by an admin") {
+				ask.ByAdministrator = true
+			}
 		}
 	}
 	askGroupCoordinator(c, r, q.Group, ask, coordinatorTimeout, message.CoordinatorNotAvailable, func(c stage.Context, left *message.GroupLeft, code message.Code) {

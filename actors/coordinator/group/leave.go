@@ -83,7 +83,7 @@ func (g *Groups) heartbeat(now time.Time, m *message.GroupHeartbeat, extendSessi
 func (g *Groups) leaveGroup(now time.Time, m *message.LeaveGroup) *message.GroupLeft {
 	o, answer := g.byName[m.Group], &message.GroupLeft{Codes: make([]message.Code, len(m.Members))}
 	var before []*member
-	if o != nil {
+	if o != nil && m.ByAdministrator {
 		before = slices.Clone(o.members)
 	}
 	for i, l := range m.Members {
@@ -97,6 +97,7 @@ func (g *Groups) leaveGroup(now time.Time, m *message.LeaveGroup) *message.Group
 
 // storeRemoval writes the record of a classic group that has lost some of the members in before.
 // Otherwise a failover before the end of the rebalance would restore them for a whole session.
+// Members that leave by themselves get no record, since a large group would write one for each.
 //
 // Kafka's record cannot express that a rebalance is due. So one removed member stays in it, with a
 // session timeout of 0. A coordinator of any release expires it on loading, and rebalances.

@@ -10,7 +10,7 @@ func TestRemovalSurvivesAFailover(t *testing.T) {
 	s := newHarness(t)
 	ids := s.gather(4)
 	for _, id := range ids[:2] { // from a stable group, and then during the rebalance
-		answer[*message.GroupLeft](s, &message.LeaveGroup{Group: "g", Members: []message.LeavingMember{{Member: id}}})
+		answer[*message.GroupLeft](s, &message.LeaveGroup{Group: "g", Members: []message.LeavingMember{{Member: id}}, ByAdministrator: true})
 	}
 	for range 2 {
 		s.again()
