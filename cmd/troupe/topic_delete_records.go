@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,12 +15,14 @@ import (
 
 func newTopicDeleteRecords() *cobra.Command {
 	var b clusterAddress
+	var p printer
 	c := &cobra.Command{
 		Use: "delete-records POSITION...", Short: "Delete the records before given positions", Args: cobra.MinimumNArgs(1),
 		Long: `Delete the records before given positions, for good. The record at a position stays.
 
 A position is TOPIC/PARTITION=PLACE, or TOPIC=PLACE for all partitions of a topic. A place is end, an offset, -N (the last N records
-stay), a time like 2026-11-20T12:00:00Z, or how long ago, like 1h30m. An offset beyond the end is refused.`,
+stay), a time like 2026-11-20T12:00:00Z, or how long ago, like 1h30m. An offset beyond the end is refused, and so is a time
+in the future. The result is printed for each partition.`,
 		Example: `  troupe topic delete-records orders/3=1500
   troupe topic delete-records orders=end`,
 		RunE: func(c *cobra.Command, args []string) error {
@@ -32,17 +35,48 @@ stay), a time like 2026-11-20T12:00:00Z, or how long ago, like 1h30m. An offset 
 				cuts = append(cuts, cut)
 			}
 			return b.withAdmin(c.Context(), func(a *kadm.Client) error {
-				before, err := resolveCuts(c.Context(), a, cuts)
+				before, bounds, err := resolveCuts(c.Context(), a, cuts)
 				if err != nil {
 					return err
 				}
-				deleted, err := a.DeleteRecords(c.Context(), before)
-				return cmp.Or(err, deleted.Error())
+				return p.printDeletions(c, bounds, offsets.DeleteBefore(c.Context(), a, before))
 			})
 		},
 	}
 	b.flag(c)
+	p.flag(c)
 	return c
+}
+
+// deletionRow is the result of a deletion in a partition. A number that is unknown is -1.
+type deletionRow struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	OldStart  int64  `json:"old_start"`
+	Start     int64  `json:"start"`
+	Deleted   int64  `json:"deleted"`
+	Problem   string `json:"problem,omitempty"`
+}
+
+func (p *printer) printDeletions(c *cobra.Command, bounds map[string]*offsets.Bounds, deleted kadm.DeleteRecordsResponses) error {
+	var rows []deletionRow
+	for _, d := range deleted.Sorted() {
+		b := bounds[d.Topic]
+		row := deletionRow{Topic: d.Topic, Partition: d.Partition, OldStart: b.In(b.Start, d.Partition), Start: -1, Deleted: -1}
+		if d.Err != nil {
+			row.Problem = d.Err.Error()
+		} else {
+			row.Start = d.LowWatermark
+			row.Deleted = max(row.Start-row.OldStart, 0)
+		}
+		rows = append(rows, row)
+	}
+	err := p.print(c.OutOrStdout(), rows, "TOPIC PARTITION OLD-START START DELETED", func(row func(...any)) {
+		for _, r := range rows {
+			row(r.Topic, r.Partition, r.OldStart, orDash(r.Start), orDash(r.Deleted), r.Problem)
+		}
+	})
+	return cmp.Or(err, deleted.Error())
 }
 
 // recordCut is the place before which records are deleted. partition is -1 for all.
@@ -61,11 +95,19 @@ func parseRecordCut(arg string) (cut recordCut, err error) {
 	if err == nil {
 		cut.place, err = parseOffsetSpec(name+":", place)
 	}
+	if err == nil && cut.place.Kind == offsets.AtTime {
+		if strings.HasPrefix(place, "-") {
+			return cut, usagef("%s: a duration has no minus: write 1h for an hour ago, or -N to keep the last N records", arg)
+		}
+		if cut.place.N > time.Now().UnixMilli() {
+			return cut, usagef("%s: the time is in the future: write =end to delete all records", arg)
+		}
+	}
 	return cut, err
 }
 
-// resolveCuts returns the offsets of the cuts, or an error if one of them is wrong.
-func resolveCuts(ctx context.Context, a *kadm.Client, cuts []recordCut) (kadm.Offsets, error) {
+// resolveCuts returns the offsets of the cuts and their topics, or an error if a cut is wrong.
+func resolveCuts(ctx context.Context, a *kadm.Client, cuts []recordCut) (kadm.Offsets, map[string]*offsets.Bounds, error) {
 	places := map[string][]offsets.Spec{}
 	for _, cut := range cuts {
 		places[cut.topic] = append(places[cut.topic], cut.place)
@@ -75,7 +117,7 @@ func resolveCuts(ctx context.Context, a *kadm.Client, cuts []recordCut) (kadm.Of
 		b, err := offsets.ListBounds(ctx, a, false, topic, places[topic]...)
 		// Package kadm lists a topic's error as that of partition -1.
 		if err := cmp.Or(err, b.End[topic][-1].Err); err != nil {
-			return nil, explainTopicError(topic, err)
+			return nil, nil, explainTopicError(topic, err)
 		}
 		bounds[topic] = b
 	}
@@ -89,14 +131,14 @@ func resolveCuts(ctx context.Context, a *kadm.Client, cuts []recordCut) (kadm.Of
 			_, twice := before.Lookup(cut.topic, p)
 			switch err := b.Problem(p); {
 			case err != nil:
-				return nil, err
+				return nil, nil, err
 			case twice:
-				return nil, usagef("%s/%d is named twice", cut.topic, p)
+				return nil, nil, usagef("%s/%d is named twice", cut.topic, p)
 			case at > end:
-				return nil, fmt.Errorf("%s/%d ends at offset %d: write =end to delete all of its records", cut.topic, p, end)
+				return nil, nil, fmt.Errorf("%s/%d ends at offset %d: write =end to delete all of its records", cut.topic, p, end)
 			}
 			before.AddOffset(cut.topic, p, at, -1)
 		}
 	}
-	return before, nil
+	return before, bounds, nil
 }

@@ -3,6 +3,7 @@ package groups
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -105,12 +106,39 @@ func planReset(r *web.Request) (*web.Change, error) {
 			if err := ids.check(r); err != nil {
 				return web.Done{}, err
 			}
-			err := r.Admin().CommitResets(r.Context(), name, resets)
-			if errors.Is(err, admin.ErrGroupHasMembers) {
-				err = web.Errorf(http.StatusConflict, "A member has joined the group since the question. Stop it, and begin again.")
+			if err := checkInLogs(r, slices.Collect(maps.Keys(ids)), resets); err != nil {
+				return web.Done{}, err
 			}
-			return web.Done{Message: "The offsets are reset.", URL: web.GroupURL(name)}, err
+			return web.Done{Message: "The offsets are reset.", URL: web.GroupURL(name)}, commitResets(r, name, resets)
 		}}, nil
+}
+
+// checkInLogs returns an error if an offset of the preview is no longer in its partition.
+func checkInLogs(r *web.Request, topics []string, resets []admin.Reset) error {
+	s, err := r.Admin().Survey(r.Context(), admin.SurveyOptions{Topics: topics, Offsets: true})
+	if err != nil {
+		return err
+	}
+	for _, reset := range resets {
+		switch l := s.Topic(reset.Topic).Log(reset.Partition); {
+		case l == nil:
+			return web.Stale("The topic " + reset.Topic + " is gone.")
+		case l.Err != nil:
+			return fmt.Errorf("%s: %w", l.Name(), l.Err)
+		case reset.To < l.Start || reset.To > l.End:
+			return web.Stale(fmt.Sprintf("%s now starts at %d and ends at %d, so offset %d is not in it.", l.Name(), l.Start, l.End, reset.To))
+		}
+	}
+	return nil
+}
+
+func commitResets(r *web.Request, group string, resets []admin.Reset) error {
+	err := r.Admin().CommitResets(r.Context(), group, resets)
+	if errors.Is(err, admin.ErrGroupHasMembers) {
+		return web.Errorf(http.StatusConflict, "A member has joined the group since the question. Stop it, and begin again.")
+	}
+	done := slices.DeleteFunc(slices.Clone(resets), func(r admin.Reset) bool { return r.Err != nil })
+	return web.Partly(len(done), len(resets), "partitions are reset", err)
 }
 
 // consequences returns how many records a reset repeats and skips.

@@ -70,12 +70,16 @@ func planDrain(r *web.Request) (*web.Change, error) {
 
 // refusedMove returns the error of the first move that was refused.
 func refusedMove(moves []admin.MoveResult) error {
+	var first error
+	done := 0
 	for _, m := range moves {
-		if m.Err != nil {
-			return fmt.Errorf("move %s/%d: %w", m.Topic, m.Partition, m.Err)
+		if m.Err == nil {
+			done++
+		} else if first == nil {
+			first = fmt.Errorf("move %s/%d: %w", m.Topic, m.Partition, m.Err)
 		}
 	}
-	return nil
+	return web.Partly(done, len(moves), "moves were accepted", first)
 }
 
 func planUndrain(r *web.Request) (*web.Change, error) {
@@ -152,12 +156,16 @@ func planElection(r *web.Request) (*web.Change, error) {
 func elect(r *web.Request, set kadm.TopicsSet) error {
 	defer noteChange(r)
 	results, err := r.Kadm().ElectLeaders(r.Context(), kadm.ElectPreferredReplica, set)
+	done, all := 0, 0
 	for topic, partitions := range results {
+		all += len(partitions)
 		for index, result := range partitions {
-			if result.Err != nil && !errors.Is(result.Err, kerr.ElectionNotNeeded) {
-				return fmt.Errorf("elect the leader of %s/%d: %w", topic, index, result.Err)
+			if result.Err == nil || errors.Is(result.Err, kerr.ElectionNotNeeded) {
+				done++
+			} else if err == nil {
+				err = fmt.Errorf("elect the leader of %s/%d: %w", topic, index, result.Err)
 			}
 		}
 	}
-	return err
+	return web.Partly(done, all, "partitions have their preferred leader", err)
 }

@@ -38,6 +38,9 @@ func describeWritable(r *web.Request) (read.Description, error) {
 	if r.Value("topic") == "" {
 		return read.Description{}, web.Invalid("The address names no topic.")
 	}
+	if err := web.ProtectOwnTopic(r.Value("topic")); err != nil {
+		return read.Description{}, err
+	}
 	d, err := read.Describe(r.Context(), r.User.Kafka, r.Value("topic"))
 	if err == nil && !d.MayWrite {
 		err = kerr.TopicAuthorizationFailed

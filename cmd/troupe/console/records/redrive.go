@@ -86,7 +86,7 @@ func redriveOrigin(r *web.Request) string {
 	return web.URL("topics")
 }
 
-// readRedrive returns the options of the form, and the flags for them.
+// readRedrive returns the options of the form, and the flags for all but Until.
 func readRedrive(r *web.Request) (options sdk.RedriveOptions, flags []string, err error) {
 	if topic := r.Value("topic"); topic != "" {
 		options.DeadLetters = []string{topic}
@@ -106,7 +106,9 @@ func readRedrive(r *web.Request) (options sdk.RedriveOptions, flags []string, er
 			return options, nil, web.Invalid("A time is %q: write %s.", text.Clip(r.Typed(name), 40), timeAdvice)
 		}
 		*moment = at.Truncate(time.Millisecond)
-		flags = append(flags, "--"+name, web.Time(at).Text)
+	}
+	if !options.Since.IsZero() {
+		flags = append(flags, "--since", web.Time(options.Since).Text)
 	}
 	return options, flags, nil
 }
@@ -137,6 +139,7 @@ func (s *section) planRedrive(r *web.Request) (*web.Change, error) {
 	if err := shown.loadTopics(r); err != nil {
 		return nil, err
 	}
+	flags = append(flags, "--until", web.Time(shown.until(options.Until)).Text)
 	return &web.Change{Question: "Return " + amount + " of " + group + "?", Preview: counted.blocks(r), Button: "Return letters", Back: back,
 		Lead:     "Letters that arrive until you confirm stay. Other groups of these topics get the records again. No letter is deleted.",
 		Commands: []text.Command{r.Command("group redrive", []string{group}, flags...)},

@@ -32,6 +32,9 @@ func (s *section) count(r *web.Request, group string, options sdk.RedriveOptions
 // loadTopics adds the IDs to the topics of the letters.
 func (l shownLetters) loadTopics(r *web.Request) error {
 	for topic := range l.topics {
+		if err := web.ProtectOwnTopic(topic); err != nil {
+			return err
+		}
 		described, err := read.Describe(r.Context(), r.User.Kafka, topic)
 		if err != nil {
 			return err
@@ -39,6 +42,18 @@ func (l shownLetters) loadTopics(r *web.Request) error {
 		l.topics[topic] = described.ID
 	}
 	return nil
+}
+
+// until returns the time before which the letters are, at most the user's own limit.
+func (l shownLetters) until(typed time.Time) time.Time {
+	until := time.UnixMilli(l.newest.UnixMilli() + 1)
+	if l.isPartial && l.asked.After(until) {
+		until = l.asked
+	}
+	if !typed.IsZero() && typed.Before(until) {
+		return typed
+	}
+	return until
 }
 
 // limitToShown returns options that leave out the letters which have arrived since a question. It
@@ -49,18 +64,14 @@ func (s *section) limitToShown(r *web.Request, shown shownLetters, options sdk.R
 			return options, err
 		}
 	}
-	until := time.UnixMilli(shown.newest.UnixMilli() + 1)
+	until := shown.until(options.Until)
 	if !shown.isPartial {
 		now, err := s.count(r, shown.group, options)
 		if err != nil || !now.isPartial && now.returned <= shown.returned && now.newest.Before(until) {
 			return options, err
 		}
-	} else if shown.asked.After(until) {
-		until = shown.asked
 	}
-	if options.Until.IsZero() || until.Before(options.Until) {
-		options.Until = until
-	}
+	options.Until = until
 	if shown.isPartial {
 		return options, nil
 	}

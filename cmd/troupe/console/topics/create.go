@@ -111,7 +111,7 @@ func createError(r kadm.CreateTopicResponse) error {
 }
 
 func planDelete(r *web.Request) (*web.Change, error) {
-	t, err := loadForChange(r, kmsg.ACLOperationDelete, admin.SurveyOptions{Offsets: true, Sizes: true, Groups: true})
+	t, err := loadForDamage(r, kmsg.ACLOperationDelete, admin.SurveyOptions{Offsets: true, Sizes: true, Groups: true})
 	if err != nil {
 		return nil, err
 	}
@@ -119,9 +119,16 @@ func planDelete(r *web.Request) (*web.Change, error) {
 		Lead:     "All its records are lost for good, and so are the offsets that groups have committed in it." + t.readers(),
 		Preview:  []web.Block{t.stats()},
 		Commands: []text.Command{r.Command("topic delete", []string{t.Name})}, Do: t.onSameTopic(deleteTopic)}
+	warning := t.loadPurpose(r).warning
+	change.Lead += warning
+	if slices.ContainsFunc(t.Logs, func(l admin.Log) bool { return l.Err != nil }) {
+		change.Lead += " How much it holds is unknown, since not all of its partitions answer."
+		others := slices.DeleteFunc(t.stats(), func(s web.Stat) bool { return s.Label == "Size" })
+		change.Preview[0] = slices.Insert(others, 1, web.Stat{Label: "Size", Value: "unknown"})
+	}
 	// Further records do not count, or no topic in use could be deleted.
 	isEmpty := !slices.ContainsFunc(t.Logs, func(l admin.Log) bool { return l.Records() > 0 })
-	change.Basis = fmt.Sprint(len(t.Logs), isEmpty, len(t.survey.Groups), t.readers())
+	change.Basis = fmt.Sprint(len(t.Logs), isEmpty, len(t.survey.Groups), t.readers(), warning)
 	if len(t.survey.Groups) > 0 {
 		change.Preview = append(change.Preview, t.groupTable(r, nil))
 	}

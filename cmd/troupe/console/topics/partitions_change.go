@@ -18,7 +18,7 @@ import (
 )
 
 func growForm(r *web.Request) (*web.Page, error) {
-	t, err := loadForChange(r, kmsg.ACLOperationAlter, admin.SurveyOptions{})
+	t, err := loadForDamage(r, kmsg.ACLOperationAlter, admin.SurveyOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +28,7 @@ func growForm(r *web.Request) (*web.Page, error) {
 }
 
 func planGrowth(r *web.Request) (*web.Change, error) {
-	t, err := loadForChange(r, kmsg.ACLOperationAlter, admin.SurveyOptions{Groups: true})
+	t, err := loadForDamage(r, kmsg.ACLOperationAlter, admin.SurveyOptions{Groups: true})
 	if err != nil {
 		return nil, err
 	}
@@ -46,6 +46,7 @@ func planGrowth(r *web.Request) (*web.Change, error) {
 	}
 	lead := fmt.Sprintf("About %s%% of the keys will go to another partition, so their new records may be read before their old ones. "+
 		"Partitions cannot be removed.", text.Rounded(100*movedKeys(had, count)))
+	lead += t.growthWarning(r)
 	return &web.Change{Question: fmt.Sprintf("Grow %s from %s to %s?", t.Name, text.Count(had), text.Plural(count, "partition")),
 		Lead: lead + t.readers(), Button: "Add partitions", Destroys: true, Back: t.url("partitions"), Basis: fmt.Sprint(had),
 		Commands: []text.Command{r.Command("topic alter", []string{t.Name}, "--partitions", fmt.Sprint(count))},

@@ -68,18 +68,24 @@ func planSettingReset(r *web.Request) (*web.Change, error) {
 
 // settingChange completes a change. value is nil for a reset.
 func (t topic) settingChange(r *web.Request, s setting, value *string, c *web.Change) (*web.Change, error) {
-	if err := t.alterSetting(r.Context(), s.name, value, true); err != nil {
-		return nil, err
-	}
 	after := s.inherited
 	if value != nil {
 		after = *value
+	}
+	c.Lead, c.Destroys = consequence(s, after)
+	if err := web.ProtectOwnTopic(t.Name); err != nil && (c.Destroys || changesWhatIsKept(s.name)) {
+		return nil, err
+	}
+	if err := t.alterSetting(r.Context(), s.name, value, true); err != nil {
+		return nil, err
+	}
+	if c.Destroys {
+		c.Lead += t.loadPurpose(r).warning
 	}
 	shown := valueCell(s.name, after)
 	if value == nil && after == "" {
 		shown = web.Muted("the cluster's value")
 	}
-	c.Lead, c.Destroys = consequence(s, after)
 	c.Preview = []web.Block{web.Facts{Items: []web.Fact{{Label: "Now", Value: valueCell(s.name, s.value)}, {Label: "Then", Value: shown}}}}
 	c.Basis = s.value + " to " + after
 	c.Back = t.url("topic-settings")
@@ -96,6 +102,12 @@ func (t topic) settingChange(r *web.Request, s setting, value *string, c *web.Ch
 		return web.Done{Message: s.name + " is changed.", URL: t.url("topic-settings")}, nil
 	})
 	return c, nil
+}
+
+// changesWhatIsKept reports whether a setting, besides retention, decides which records stay or who
+// else may remove them.
+func changesWhatIsKept(name string) bool {
+	return name == "cleanup.policy" || name == "delete.retention.ms" || strings.HasPrefix(name, "nats.")
 }
 
 // consequence returns what a new value does to the records that exist. after is empty if it is

@@ -52,6 +52,14 @@ func loadForChange(r *web.Request, operation kmsg.ACLOperation, o admin.SurveyOp
 	return t, err
 }
 
+// loadForDamage is loadForChange for a change that the cluster's own topics must be spared.
+func loadForDamage(r *web.Request, operation kmsg.ACLOperation, o admin.SurveyOptions) (topic, error) {
+	if err := web.ProtectOwnTopic(r.Value("topic")); err != nil {
+		return topic{}, err
+	}
+	return loadForChange(r, operation, o)
+}
+
 // onSameTopic returns a change that is refused if the topic has been deleted and created again. The
 // change keeps no survey while it waits.
 func (t topic) onSameTopic(do func(*web.Request, topic) (web.Done, error)) func(*web.Request) (web.Done, error) {
@@ -119,7 +127,8 @@ func (t topic) formPage(title, lead string, form *web.Form) *web.Page {
 
 // button returns the button for an action on the topic, if the user may do its operation.
 func (t topic) button(operation kmsg.ACLOperation, label, path string, tone web.Tone) []web.Link {
-	if !t.Rights.Allow(operation) || t.Internal && operation != kmsg.ACLOperationAlterConfigs {
+	isOwn := t.Internal || web.ProtectOwnTopic(t.Name) != nil
+	if !t.Rights.Allow(operation) || isOwn && operation != kmsg.ACLOperationAlterConfigs {
 		return nil
 	}
 	return []web.Link{{Text: label, URL: t.url(path), Tone: tone}}

@@ -12,12 +12,16 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/offsets"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 func trimForm(r *web.Request) (*web.Page, error) {
-	t, err := loadForChange(r, kmsg.ACLOperationDelete, admin.SurveyOptions{})
+	t, err := loadForDamage(r, kmsg.ACLOperationDelete, admin.SurveyOptions{})
 	if err != nil {
+		return nil, err
+	}
+	if err := t.loadPurpose(r).protectBucket(); err != nil {
 		return nil, err
 	}
 	return t.formPage("Delete records", "Leave both fields empty to empty the topic. The next page shows what would be lost.",
@@ -60,12 +64,15 @@ func (t topic) typedCuts(r *web.Request) (cuts []cut, err error) {
 }
 
 func planTrim(r *web.Request) (*web.Change, error) {
-	t, err := loadForChange(r, kmsg.ACLOperationDelete, admin.SurveyOptions{Offsets: true, Groups: true})
+	t, err := loadForDamage(r, kmsg.ACLOperationDelete, admin.SurveyOptions{Offsets: true, Groups: true})
 	if err != nil {
 		return nil, err
 	}
+	use := t.loadPurpose(r)
+	if err := use.protectBucket(); err != nil {
+		return nil, err
+	}
 	// Without the setting, the broker checks the policy.
-	_ = t.survey.LoadSettings(r.Context(), t.survey.Topics, "cleanup.policy")
 	if policy, isKnown := t.Settings["cleanup.policy"]; isKnown && !strings.Contains(policy, "delete") {
 		return nil, web.Errorf(http.StatusConflict, "Records cannot be deleted from %s: its cleanup.policy lacks delete.", t.Name)
 	}
@@ -86,12 +93,31 @@ func planTrim(r *web.Request) (*web.Change, error) {
 		{Title: "Deleted", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.before - c.start) }},
 	}...)
 	return &web.Change{Question: "Delete " + text.Plural(count, "record") + " of " + t.Name + "?", Preview: []web.Block{table},
-		Lead:     "They are lost for good. Records that arrive meanwhile stay." + t.unreadBefore(before[t.Name]),
+		Lead:     "They are lost for good. Records that arrive meanwhile stay." + use.warning + t.unreadBefore(before[t.Name]),
 		Commands: []text.Command{r.Command("topic delete-records", places)}, Button: "Delete records", Destroys: true,
 		Back: web.TopicURL(t.Name), Do: t.onSameTopic(func(r *web.Request, t topic) (web.Done, error) {
-			deleted, err := r.Kadm().DeleteRecords(r.Context(), before)
-			return web.Done{Message: "The records are deleted.", URL: t.url("partitions")}, cmp.Or(err, deleted.Error())
+			deleted := offsets.DeleteBefore(r.Context(), r.Kadm(), before)
+			return web.Done{Message: "The records are deleted.", URL: t.url("partitions")}, trimError(deleted)
 		})}, nil
+}
+
+// trimError names the result in each partition, if one has failed.
+func trimError(deleted kadm.DeleteRecordsResponses) error {
+	var first error
+	var failed, done []int32
+	for _, d := range deleted.Sorted() {
+		first = cmp.Or(first, d.Err)
+		if d.Err != nil {
+			failed = append(failed, d.Partition)
+		} else {
+			done = append(done, d.Partition)
+		}
+	}
+	if first == nil {
+		return nil
+	}
+	return web.Errorf(web.StatusOf(first), "Partitions whose records are deleted: %s. Partitions that have not confirmed it: %s (%v). "+
+		"One that did not answer may still delete them.", cmp.Or(joinNodes(done, ", "), "none"), joinNodes(failed, ", "), first)
 }
 
 // unreadBefore returns a sentence about the groups that have not read up to the offsets.

@@ -77,9 +77,9 @@ func planAbort(r *web.Request) (*web.Change, error) {
 		Commands: []text.Command{r.Command("txn end", nil, "--producer", strconv.FormatInt(producer, 10))},
 		Button:   "Abort transaction", Destroys: true, Back: web.URL("transactions"),
 		Do: func(r *web.Request) (web.Done, error) {
-			for _, p := range parts {
+			for i, p := range parts {
 				if err := r.Admin().AbortTransaction(r.Context(), p, admin.AbortOptions{}); err != nil {
-					return web.Done{}, explainRefusal(err)
+					return web.Done{}, web.Partly(i, len(parts), "partitions have aborted the transaction", explainRefusal(err))
 				}
 			}
 			message := "The transaction is aborted in " + text.Plural(len(parts), "partition") + "."

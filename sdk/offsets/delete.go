@@ -1,0 +1,63 @@
+package offsets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+const (
+	// deletionPatience is how long a deletion waits for new leaders.
+	deletionPatience = 30 * time.Second
+	// attemptTimeout is how long one leader may take.
+	attemptTimeout = 5 * time.Second
+)
+
+// DeleteBefore deletes the records before offsets, and returns a result for every partition. If a
+// leader does not answer, it tries again, at the next leader if there is one.
+func DeleteBefore(ctx context.Context, a *kadm.Client, before kadm.Offsets) kadm.DeleteRecordsResponses {
+	ctx, cancel := context.WithTimeout(ctx, deletionPatience)
+	defer cancel()
+	results := kadm.DeleteRecordsResponses{}
+	for topic := range before {
+		results[topic] = map[int32]kadm.DeleteRecordsResponse{}
+	}
+	for {
+		before = tryDeletion(ctx, a, before, results)
+		if len(before) == 0 {
+			return results
+		}
+		select {
+		case <-ctx.Done():
+			return results
+		case <-time.After(250 * time.Millisecond):
+		}
+	}
+}
+
+// tryDeletion stores the results of one attempt, and returns the offsets that are worth another.
+func tryDeletion(ctx context.Context, a *kadm.Client, before kadm.Offsets, results kadm.DeleteRecordsResponses) (again kadm.Offsets) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	deleted, err := a.DeleteRecords(ctx, before)
+	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
+		err = shards.Errs[0].Err
+	}
+	before.Each(func(o kadm.Offset) {
+		r, ok := deleted.Lookup(o.Topic, o.Partition)
+		if !ok {
+			r = kadm.DeleteRecordsResponse{Topic: o.Topic, Partition: o.Partition, LowWatermark: -1, Err: cmp.Or(err, ErrNotListed)}
+		}
+		results[o.Topic][o.Partition] = r
+		// A topic that is missing could return as another one.
+		code, isRefusal := errors.AsType[*kerr.Error](r.Err)
+		if r.Err != nil && (!isRefusal || code.Retriable && code != kerr.UnknownTopicOrPartition) {
+			again.Add(o)
+		}
+	})
+	return again
+}
