@@ -28,12 +28,14 @@ type ConsoleLogin struct {
 	node *Node
 	// model is the listener that would have let the user in.
 	model Listener
-	// certificate is nil if the listener has taken none.
+	// certificate is nil if neither the listener nor another port has taken one.
 	certificate *x509.Certificate
 	// password is nil for other proofs.
 	password *message.Login
 	// proofs report whether the password, the token and the certificate still count.
 	proofs []func() bool
+	// lacks has, by the name of a port, what the user has not proven for it.
+	lacks map[string]string
 }
 
 // IsValid reports whether the login would succeed again.
@@ -73,9 +75,11 @@ func (p *ConsolePort) Advice() string {
 // one if none is needed. It returns nil if the user has to log in.
 func (p *ConsolePort) Identify(r *nethttp.Request) (*ConsoleLogin, error) {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	token = strings.TrimSpace(token)
 	var refusal error
 	for _, model := range p.models {
 		var err error
+		given := credentials{chain: certificatesOf(r)}
 		login, shown := p.beginLogin(r, model)
 		switch {
 		case login == nil:
@@ -83,19 +87,21 @@ func (p *ConsolePort) Identify(r *nethttp.Request) (*ConsoleLogin, error) {
 		case model.sasl == nil && shown:
 			err = p.byCertificate(r, login)
 		case model.takesTokens() && strings.EqualFold(scheme, "Bearer"):
-			err = p.byToken(r, login, strings.TrimSpace(token))
+			given.token = token
+			err = p.byToken(r, login, token)
 		default:
 			continue
 		}
 		if err == nil {
-			return login, nil
+			return login.proveAtPorts(given), nil
 		}
 		refusal = err
 	}
 	if refusal != nil || slices.ContainsFunc(p.models, Listener.authenticates) {
 		return nil, refusal
 	}
-	return &ConsoleLogin{Principal: registry.Anonymous, node: p.node, model: p.node.config.Listeners[0]}, nil
+	anybody := &ConsoleLogin{Principal: registry.Anonymous, node: p.node, model: p.node.config.Listeners[0]}
+	return anybody.proveAtPorts(credentials{}), nil
 }
 
 // beginLogin checks the request's certificate as a listener would. It returns nil if the listener
@@ -159,19 +165,21 @@ func (p *ConsolePort) checker(model Listener) *registryLogin {
 func (p *ConsolePort) CheckPassword(r *nethttp.Request, user, password string) *ConsoleLogin {
 	who := audit.Client{Listener: kafka.DirectListener, Remote: r.RemoteAddr, ID: r.UserAgent()}
 	img, delay, why := p.node.currentImage(), time.Duration(0), "the client has no certificate"
+	hasPasswordOf := func(port Listener) bool {
+		p.hashing.Lock()
+		defer p.hashing.Unlock()
+		return port.sasl.CheckPassword(img, user, password)
+	}
 	for _, model := range p.models {
 		login, _ := p.beginLogin(r, model)
 		if login == nil || img == nil || !model.takesPasswords() {
 			continue
 		}
-		p.hashing.Lock()
-		isRight := model.sasl.CheckPassword(img, user, password)
-		p.hashing.Unlock()
-		if isRight {
+		if hasPasswordOf(model) {
 			login.setPassword(img, user)
 			who.Principal = login.Principal
 			p.node.audit.LoggedIn(who)
-			return login
+			return login.proveAtPorts(credentials{chain: certificatesOf(r), hasPasswordOf: hasPasswordOf})
 		}
 		delay, why = max(delay, model.sasl.FailureDelay), "wrong user or password"
 	}
@@ -195,7 +203,12 @@ func (l *ConsoleLogin) setPassword(img *image.Image, user string) {
 			return now != nil && storedKey(now, user, mechanism) == key
 		})
 	}
-	for _, m := range l.model.sasl.Mechanisms { // the user names none, so the shortest limit counts
+	l.limitLifetime(l.model)
+}
+
+// limitLifetime applies connections.max.reauth.ms of a port with SASL.
+func (l *ConsoleLogin) limitLifetime(port Listener) {
+	for _, m := range port.sasl.Mechanisms { // the user names none, so the shortest limit counts
 		if m.MaxReauth > 0 && (l.Lifetime == 0 || m.MaxReauth < l.Lifetime) {
 			l.Lifetime = m.MaxReauth
 		}

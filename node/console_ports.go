@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -16,9 +15,6 @@ import (
 	"github.com/troupe-broker/troupe/transport/nats/rights"
 	"github.com/troupe-broker/troupe/transport/registry"
 )
-
-// ErrPortNeedsLogin is the error for a user without a login, at a port whose clients need one.
-var ErrPortNeedsLogin = errors.New("the port needs a login")
 
 // PortAddress describes a port for a command that is to reach it as the console's user.
 type PortAddress struct {
@@ -58,21 +54,10 @@ func (l Listener) describe(address string) PortAddress {
 	return p
 }
 
-// checkPort refuses a user who has proven nothing at a port that would ask for a proof.
-func (l *ConsoleLogin) checkPort(port Listener) error {
-	switch {
-	case len(l.proofs) == 0 && port.authenticates():
-		return ErrPortNeedsLogin
-	case !l.IsValid():
-		return errLoginEnded
-	}
-	return nil
-}
-
 // DialNATS returns a connection to the port for NATS clients, with the user's rights at a remote
 // address. There must be such a port. The caller closes it when the login is no longer valid.
 func (l *ConsoleLogin) DialNATS(remote netip.AddrPort) (net.Conn, error) {
-	if err := l.checkPort(l.node.config.otherPorts.nats); err != nil {
+	if err := l.checkPort(l.node.config.otherPorts.nats, remote); err != nil {
 		return nil, err
 	}
 	return l.node.nats.DialDirect(l.Principal, remote), nil
@@ -84,7 +69,7 @@ func (l *ConsoleLogin) InboxPrefix() string { return rights.OwnInbox(l.Principal
 // Registry returns a transport to the schema registry, with the user's rights at a remote address.
 // There must be a registry.
 func (l *ConsoleLogin) Registry(remote netip.AddrPort) (nethttp.RoundTripper, error) {
-	return directRegistry{l, remote}, l.checkPort(l.node.config.otherPorts.registry)
+	return directRegistry{l, remote}, l.checkPort(l.node.config.otherPorts.registry, remote)
 }
 
 // directRegistry passes requests to the registry's port without a socket.

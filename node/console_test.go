@@ -234,7 +234,7 @@ func TestTheConsoleOpensNothingThatWasClosed(t *testing.T) {
 		"registry.security.protocol=SASL_PLAINTEXT", "nats.security.protocol=SASL_PLAINTEXT")
 	anybody := must[*ConsoleLogin](t)(p.Identify(consoleRequest()))
 	_, natsErr := anybody.DialNATS(allowedBrowser)
-	if _, err := anybody.Registry(allowedBrowser); !errors.Is(err, ErrPortNeedsLogin) || !errors.Is(natsErr, ErrPortNeedsLogin) {
+	if _, err := anybody.Registry(allowedBrowser); !needs(err, "a login") || !needs(natsErr, "a login") {
 		t.Errorf("without a login, the registry gives %v and NATS %v", err, natsErr)
 	}
 }
@@ -280,7 +280,8 @@ func TestTheConsoleTakesTokens(t *testing.T) {
 	key := newKey(t)
 	keys := inFile(t, "keys.json", string(jwks(map[string]*ecdsa.PrivateKey{"a": key})))
 	p := startConsolePort(t, "listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=OAUTHBEARER",
-		"sasl.oauthbearer.jwks.endpoint.url=file://"+keys, "connection.failed.authentication.delay.ms=0")
+		"sasl.oauthbearer.jwks.endpoint.url=file://"+keys, "connection.failed.authentication.delay.ms=0", "registry.listener=127.0.0.1:0",
+		"nats.listener=127.0.0.1:0", "nats.security.protocol=SASL_PLAINTEXT", "listener.name.nats.sasl.enabled.mechanisms=SCRAM-SHA-512")
 	signer := must[jose.Signer](t)(jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: jose.JSONWebKey{Key: key, KeyID: "a"}}, nil))
 	identify := func(valid time.Duration) (*ConsoleLogin, error) {
 		r, claims := consoleRequest(), jwt.Claims{Subject: "ann", Expiry: jwt.NewNumericDate(time.Now().Add(valid))}
@@ -294,6 +295,7 @@ func TestTheConsoleTakesTokens(t *testing.T) {
 	if ann.Principal != "User:ann" || !ann.IsValid() {
 		t.Errorf("the token gives %+v", ann)
 	}
+	expectPorts(t, ann, allowedBrowser, "", "a password")
 	overwrite(t, keys, []byte(`{"keys":[]}`))
 	if err := p.node.config.Listeners[0].keys.load(t.Context()); !errors.Is(err, errNoKeys) || ann.IsValid() {
 		t.Errorf("the login outlasts its key: %v", err)

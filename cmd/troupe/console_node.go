@@ -115,9 +115,8 @@ func (l ownLogin) open(remote netip.AddrPort) (*console.Clients, error) {
 func noRegistry() (*rest.Client, error) { return nil, web.ErrNoRegistry }
 
 func explainClosedPort(err error, port string) error {
-	if errors.Is(err, node.ErrPortNeedsLogin) {
-		return web.Errorf(http.StatusForbidden,
-			"%s needs a login, and this console has none. Give a Kafka listener or the HTTP port SASL.", port)
+	if closed, ok := errors.AsType[*node.ClosedPortError](err); ok {
+		return web.Errorf(http.StatusForbidden, "%s needs %s.", port, closed.Needs)
 	}
 	return err
 }
