@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/audit"
@@ -41,6 +42,12 @@ type ConsoleLogin struct {
 // IsValid reports whether the login would succeed again.
 func (l *ConsoleLogin) IsValid() bool {
 	return !slices.ContainsFunc(l.proofs, func(counts func() bool) bool { return !counts() })
+}
+
+// CutOff returns the node, and whether its access rules are too old to be applied to the user.
+func (l *ConsoleLogin) CutOff() (node int32, isCutOff bool) {
+	img, policy := l.node.currentImage(), access.NewPolicy(l.node.config.Layers())
+	return int32(l.node.config.ID), img != nil && policy != nil && img.Outdated(time.Now()) && !policy.IsSuperUser(l.Principal)
 }
 
 // Accepts reports whether a later request has the login's certificate, if there is one. A cookie

@@ -87,7 +87,7 @@ func (l ownLogin) open(remote netip.AddrPort) (*console.Clients, error) {
 		return nil, err
 	}
 	kafka, schemas, streams := l.Ports()
-	c := &console.Clients{User: web.User{Kafka: client, KafkaFlags: l.kafkaFlags(kafka), Registry: noRegistry}}
+	c := &console.Clients{User: web.User{Kafka: client, KafkaFlags: l.kafkaFlags(kafka), Registry: noRegistry, CutOff: l.CutOff}}
 	if schemas.Address != "" {
 		address := withScheme(schemas, "http://", "https://")
 		c.User.RegistryFlags = append([]string{"--registry", address}, l.userFlag(schemas)...)
@@ -105,6 +105,10 @@ func (l ownLogin) open(remote netip.AddrPort) (*console.Clients, error) {
 			conn, err := l.DialNATS(remote)
 			if err != nil {
 				return nil, explainClosedPort(err, "The port for NATS clients")
+			}
+			if _, isCutOff := l.CutOff(); isCutOff {
+				_ = conn.Close() // the port would end it
+				return nil, web.Errorf(http.StatusServiceUnavailable, web.CutOffAdvice)
 			}
 			return nats.Connect("", append(options, nats.InProcessServer(openConn{conn}), nats.CustomInboxPrefix(l.InboxPrefix()))...)
 		}

@@ -62,6 +62,19 @@ func TestWhatIsUnknownWithoutAMajorityIsNotShownAsNone(t *testing.T) {
 	}
 }
 
+func TestANodeWithoutAMajorityExplainsWhyItRefusesAUser(t *testing.T) {
+	cluster := newThree(t, "authorizer.class.name=acl", "allow.everyone.if.no.acl.found=true")
+	_, err := kadm.NewClient(cluster.NewClient(t)).CreateTopic(t.Context(), 3, 3, nil, "orders")
+	must(t, err)
+	c := newPortClient(t, "http://"+cluster.Node(1).HTTP)
+	outageShows(t, c, "/topics", "orders")
+	cluster.Node(2).Kill()
+	cluster.Node(3).Kill()
+	outageShows(t, c, "/topics", "Node 1 has lost the controller")
+	outageShows(t, c, "/bucket?name=cfg", "No answer", "no contact with the controller")
+	outageShows(t, c, "/records?topic=orders", "No records could be read")
+}
+
 func TestOffsetsOutsideTheLogDoNotLookHealthy(t *testing.T) {
 	n := startSecuredWithoutBrowser(t, "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
 	topicsFill(t, n, "orders", 10)

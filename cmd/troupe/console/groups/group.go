@@ -83,7 +83,8 @@ func groupPage(r *web.Request) (*web.Page, error) {
 	})
 	lag.Measure(r, g.survey, g.Group)
 	page := &web.Page{Title: name, Parents: []web.Link{{Text: "Groups", URL: web.URL("groups")}}, Refresh: lag.Refresh,
-		Badges: []web.Cell{lag.State(g.Group), web.Badge(protocol(g.Group), web.Neutral)}, Actions: g.buttons(), Blocks: lag.Problems(g.survey)}
+		Badges: []web.Cell{lag.State(g.Group), web.Badge(protocol(g.Group), web.Neutral)}, Actions: g.buttons(),
+		Blocks: lag.Problems(r.User, g.survey)}
 	if g.Err != nil {
 		page.Add(web.Problem("Members or offsets are missing", g.Err))
 	}

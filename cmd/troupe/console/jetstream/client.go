@@ -70,7 +70,8 @@ func (c client) send(m *nats.Msg) ([]byte, error) {
 	case err == nil:
 		return response.Data, nil
 	case errors.Is(err, context.Canceled) && c.Context().Err() == nil:
-		return nil, web.Errorf(http.StatusForbidden, "You lack the right for this. The rights on a stream are those on its topic.")
+		return nil, web.Errorf(http.StatusForbidden,
+			"You lack the right for this. The rights on a stream are those on its topic, and a rule can also deny you some of its subjects.")
 	case errors.Is(err, nats.ErrNoResponders), errors.Is(err, context.DeadlineExceeded):
 		return nil, web.Errorf(http.StatusServiceUnavailable,
 			"JetStream does not answer. The node that leads the stream may be down: the overview shows which.")

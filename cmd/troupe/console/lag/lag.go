@@ -50,11 +50,17 @@ func MissingGroups(s *admin.Survey) error {
 }
 
 // Problems returns a notice for what a survey lacks.
-func Problems(s *admin.Survey) (blocks []web.Block) {
+func Problems(user *web.User, s *admin.Survey) (blocks []web.Block) {
 	for _, node := range s.SilentNodes() {
-		blocks = append(blocks, web.Notice{Tone: web.Warning, Title: fmt.Sprintf("Node %d does not answer", node),
+		n := web.Notice{Tone: web.Warning, Title: fmt.Sprintf("Node %d does not answer", node),
 			Text: "The offsets of its partitions and the groups that it coordinates are missing here.", Detail: s.Silent[node].Error(),
-			Links: []web.Link{{Text: fmt.Sprint("Node ", node), URL: web.NodeURL(node)}}})
+			Links: []web.Link{{Text: fmt.Sprint("Node ", node), URL: web.NodeURL(node)}}}
+		if user.CutOff != nil {
+			if own, isCutOff := user.CutOff(); isCutOff && own == node {
+				n.Title, n.Text, n.Detail = fmt.Sprintf("Node %d has lost the controller", node), web.CutOffAdvice+" "+n.Text, ""
+			}
+		}
+		blocks = append(blocks, n)
 	}
 	if err := MissingGroups(s); len(blocks) == 0 && err != nil {
 		blocks = append(blocks, web.Problem("Some groups are missing", err))

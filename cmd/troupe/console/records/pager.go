@@ -1,6 +1,7 @@
 package records
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/read"
@@ -102,6 +103,8 @@ func (p *pager) footer(isRunning bool) web.Block {
 		f.Status = "Searching: " + text.Count(p.shown) + " found in " + text.Count(passed) + " of " + text.Plural(passed+left, "record")
 	case p.isFiltered:
 		f.Status = text.Count(p.shown) + " found in " + text.Plural(passed, "record")
+	case p.shown == 0 && (p.UnreadCount > 0 || slices.ContainsFunc(p.Partitions, func(one *read.Partition) bool { return one.Err != nil })):
+		f.Status = "No records could be read."
 	case p.shown == 0:
 		f.Status = "There are no records here."
 	}

@@ -41,7 +41,7 @@ func listPage(r *web.Request) (*web.Page, error) {
 		}
 	}
 	lag.Measure(r, s, readers...)
-	page := &web.Page{Title: "Topics", Refresh: lag.Refresh, Blocks: lag.Problems(s),
+	page := &web.Page{Title: "Topics", Refresh: lag.Refresh, Blocks: lag.Problems(r.User, s),
 		Actions: []web.Link{{Text: "Create topic", URL: web.URL("create-topic"), Tone: web.Info}}}
 	if err := s.LoadSettings(r.Context(), shown, policySettings()...); err != nil {
 		page.Add(web.Problem("The settings are missing", err))

@@ -25,6 +25,7 @@ import (
 type topic struct {
 	*admin.Topic
 	survey *admin.Survey
+	user   *web.User
 }
 
 func loadTopic(r *web.Request, name string, o admin.SurveyOptions) (topic, error) {
@@ -40,7 +41,7 @@ func loadTopic(r *web.Request, name string, o admin.SurveyOptions) (topic, error
 	if t == nil || errors.Is(t.Err, kerr.UnknownTopicOrPartition) || errors.Is(t.Err, kerr.InvalidTopicException) {
 		return topic{}, web.Errorf(http.StatusNotFound, "There is no topic %s.", name)
 	}
-	return topic{t, s}, t.Err
+	return topic{t, s, r.User}, t.Err
 }
 
 // loadForChange loads the topic of the address, if the user may do an operation on it.
@@ -115,7 +116,7 @@ func (t topic) page() *web.Page {
 		page.Badges = append(page.Badges, web.Badge("Internal", web.Neutral))
 	}
 	page.Refresh = lag.Refresh
-	page.Add(lag.Problems(t.survey)...)
+	page.Add(lag.Problems(t.user, t.survey)...)
 	return page
 }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -53,9 +54,9 @@ var causes = []struct {
 		kerr.TransactionalIDAuthorizationFailed}, "You lack the right for this. An administrator can add a rule."},
 	{http.StatusNotFound, []error{kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.GroupIDNotFound, kerr.TransactionalIDNotFound,
 		admin.ErrUnknownGroup, admin.ErrUnknownNode}, "It does not exist, or has been deleted."},
-	{http.StatusServiceUnavailable, []error{context.DeadlineExceeded, io.EOF, admin.ErrNoMajority, kerr.RequestTimedOut,
-		kerr.LeaderNotAvailable, kerr.NotLeaderForPartition, kerr.BrokerNotAvailable, kerr.CoordinatorNotAvailable, kerr.NotCoordinator,
-		kerr.NotController}, unavailableAdvice},
+	{http.StatusServiceUnavailable, []error{context.DeadlineExceeded, io.EOF, io.ErrClosedPipe, nats.ErrConnectionClosed,
+		admin.ErrNoMajority, kerr.RequestTimedOut, kerr.LeaderNotAvailable, kerr.NotLeaderForPartition, kerr.BrokerNotAvailable,
+		kerr.CoordinatorNotAvailable, kerr.NotCoordinator, kerr.NotController}, unavailableAdvice},
 }
 
 const unavailableAdvice = "A node is down or does not answer. The overview shows which."

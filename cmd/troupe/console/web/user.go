@@ -24,10 +24,17 @@ type User struct {
 	Registry func() (*rest.Client, error)
 	// NATS returns a connection to the port for NATS clients, or ErrNoNATS.
 	NATS func(context.Context) (*nats.Conn, error)
+	// CutOff returns the node that serves the console, and whether it refuses the user for lack of
+	// contact with the controller. It is nil in a console that runs alone.
+	CutOff func() (node int32, isCutOff bool)
 
 	// These flags let a command in a terminal reach the same cluster. They have no password.
 	KafkaFlags, RegistryFlags, NATSFlags []string
 }
+
+// CutOffAdvice explains a node for which User.CutOff is true.
+const CutOffAdvice = "This node has no contact with the controller: it is cut off, or a majority of the nodes is down. " +
+	"Since its access rules may be out of date, it refuses most requests of all but super users."
 
 // Errors for parts of a cluster that are switched off.
 var (

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/read"
+	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/schema/format"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
 	"github.com/troupe-broker/troupe/sdk/schema/wire"
@@ -129,7 +130,7 @@ func (s *schemas) find(l lookup) *Registered {
 		return &Registered{err: s.outage}
 	}
 	found := s.load(l)
-	if access, failed := errors.AsType[*rest.AccessError](found.err); failed && access.Refused {
+	if access, failed := errors.AsType[*rest.AccessError](found.err); failed && access.Refused || web.IsForbidden(found.err) {
 		s.refusal = found.err
 	} else if failed || errors.Is(found.err, context.DeadlineExceeded) {
 		s.outage = found.err
