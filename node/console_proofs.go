@@ -34,8 +34,8 @@ func certificatesOf(r *nethttp.Request) []*x509.Certificate {
 	return r.TLS.PeerCertificates
 }
 
-// proveAtPorts notes what the login lacks at the registry's port and at that for NATS clients. What
-// they accept becomes part of the login, which ends with it, and so do its connections.
+// proveAtPorts notes what the login lacks at the registry's port and at that for NATS clients.
+// The login and its connections end when a proof that they have accepted no longer counts.
 func (l *ConsoleLogin) proveAtPorts(shown credentials) *ConsoleLogin {
 	l.lacks = map[string]string{}
 	for _, port := range []Listener{l.node.config.otherPorts.registry, l.node.config.otherPorts.nats} {

@@ -57,7 +57,9 @@ func Problems(user *web.User, s *admin.Survey) (blocks []web.Block) {
 			Links: []web.Link{{Text: fmt.Sprint("Node ", node), URL: web.NodeURL(node)}}}
 		if user.CutOff != nil {
 			if own, isCutOff := user.CutOff(); isCutOff && own == node {
-				n.Title, n.Text, n.Detail = fmt.Sprintf("Node %d has lost the controller", node), web.CutOffAdvice+" "+n.Text, ""
+				n.Title = fmt.Sprintf("Node %d has lost the controller", node)
+				n.Text = web.CutOffAdvice + " " + n.Text
+				n.Detail = ""
 			}
 		}
 		blocks = append(blocks, n)
