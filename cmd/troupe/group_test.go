@@ -33,7 +33,7 @@ func TestParsePosition(t *testing.T) {
 func TestGroupsAreShown(t *testing.T) {
 	s := detailsOf(&admin.Group{Name: "g", Lag: 30, LagSeconds: 3, Partitions: []admin.PartitionLag{{Topic: "t", Err: errors.New("lost")}}})
 	var out bytes.Buffer
-	if err := s.print(&out); err != nil || !strings.Contains(out.String(), "lag 30 records, 3.0 s") {
+	if err := s.print(&out); err != nil || !strings.Contains(out.String(), "lag at least 30 records, at least 3.0 s") {
 		t.Errorf("%v:\n%s", err, out.String())
 	}
 	const want = `{"group":"g","state":"","protocol_type":"","protocol":"","coordinator":0,"members":null,"lag":30,"lag_seconds":3,` +
