@@ -88,8 +88,8 @@ func (in *inquiry) leaderCauses(partitions []partitionRef) []Cause {
 	}
 	c.Text = "No leader answers for " + partitionsText(stopped) + ", so nobody can write or read there."
 	if len(down) > 0 {
-		c.Text += " The replicas on " + nodeSetText(down) + " are down."
-		c.Remedies = []Remedy{{Text: "Start " + nodeSetText(down) + "."}}
+		c.Text += " The replicas on " + nodeSetText(down) + " are down, or have lost the controller."
+		c.Remedies = []Remedy{{Text: "Check " + nodeSetText(down) + ", and start any that is down."}}
 	}
 	if len(electable) > 0 {
 		c.Remedies = append(c.Remedies, in.remedy("If the replicas in sync are lost, elect another. It may lack acknowledged records:",

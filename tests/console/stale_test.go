@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
@@ -67,6 +68,11 @@ func TestAChangeDoesNoMoreThanItsQuestionShowed(t *testing.T) {
 	refused("reset-offsets?group=g", "to=start", func() { topicsCommit(t, n, "g", "t", 2) })
 	refused("delete-group?group=g", "", func() { topicsCommit(t, n, "g", "t", 3) })
 	refused("add-partitions?topic=t", "partitions=4", func() { check(n.Admin.UpdatePartitions(t.Context(), 2, "t")) })
+	compact, short := "compact", "1000"
+	check(n.Admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": &compact}, "table"))
+	refused("set-topic-setting?setting=cleanup.policy&topic=table", "value=delete", func() {
+		check(n.Admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: &short}}, "table"))
+	})
 	refused("delete-topic?topic=t", "", func() { topicsCommit(t, n, "new", "t", 1) })
 
 	conn, err := nats.Connect(n.NATS)

@@ -57,8 +57,8 @@ func (t topic) stats() web.Stats {
 	}
 	stats = append(stats, web.Stat{Label: "Partitions", Value: text.Count(len(t.Logs)), URL: t.url("partitions")},
 		lag.Stat("Replicas", replicas(t.Topic), ""))
-	if t.Settings != nil {
-		stats[len(stats)-1].Note = "min.insync.replicas is " + t.Settings["min.insync.replicas"]
+	if least, isKnown := t.Settings["min.insync.replicas"]; isKnown {
+		stats[len(stats)-1].Note = "min.insync.replicas is " + least
 		stats = append(stats, web.Stat{Label: "Keeps", Value: policy(t.Topic).Text, URL: t.url("topic-settings")})
 	}
 	return stats

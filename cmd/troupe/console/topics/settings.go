@@ -27,6 +27,8 @@ type setting struct {
 	readOnly             bool
 	// inherited is the value without the topic's own; empty if it is unknown.
 	inherited string
+	// retention has those of the topic's retentionSettings, if this is one of them.
+	retention []setting
 }
 
 func (s setting) isOwn() bool { return s.source == kmsg.ConfigSourceDynamicTopicConfig }

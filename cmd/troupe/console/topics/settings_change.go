@@ -16,6 +16,9 @@ import (
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
+// retentionSettings decide together which records stay.
+var retentionSettings = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"}
+
 // loadSetting loads the topic and the setting of the address.
 func loadSetting(r *web.Request) (topic, setting, error) {
 	t, err := loadForChange(r, kmsg.ACLOperationAlterConfigs, admin.SurveyOptions{})
@@ -24,7 +27,11 @@ func loadSetting(r *web.Request) (topic, setting, error) {
 	}
 	all, err := loadSettings(r.Context(), t.survey, t.Name)
 	if i := slices.IndexFunc(all, func(s setting) bool { return s.name == r.Value("setting") }); i >= 0 {
-		return t, all[i], nil
+		s := all[i]
+		if slices.Contains(retentionSettings, s.name) {
+			s.retention = slices.DeleteFunc(all, func(o setting) bool { return o.name == s.name || !slices.Contains(retentionSettings, o.name) })
+		}
+		return t, s, nil
 	}
 	return t, setting{}, cmp.Or(err, web.Errorf(http.StatusNotFound, "Topics have no setting %s.", r.Value("setting")))
 }
@@ -82,12 +89,7 @@ func (t topic) settingChange(r *web.Request, s setting, value *string, c *web.Ch
 	if c.Destroys {
 		c.Lead += t.loadPurpose(r).warning
 	}
-	shown := valueCell(s.name, after)
-	if value == nil && after == "" {
-		shown = web.Muted("the cluster's value")
-	}
-	c.Preview = []web.Block{web.Facts{Items: []web.Fact{{Label: "Now", Value: valueCell(s.name, s.value)}, {Label: "Then", Value: shown}}}}
-	c.Basis = s.value + " to " + after
+	c.Preview, c.Basis = previewSetting(s, after, value == nil)
 	c.Back = t.url("topic-settings")
 	c.Do = t.onSameTopic(func(r *web.Request, t topic) (web.Done, error) {
 		if err := t.alterSetting(r.Context(), s.name, value, false); err != nil {
@@ -102,6 +104,25 @@ func (t topic) settingChange(r *web.Request, s setting, value *string, c *web.Ch
 		return web.Done{Message: s.name + " is changed.", URL: t.url("topic-settings")}, nil
 	})
 	return c, nil
+}
+
+// previewSetting returns the values that a question shows, and the same as its basis.
+func previewSetting(s setting, after string, isReset bool) (preview []web.Block, basis string) {
+	shown := valueCell(s.name, after)
+	if isReset && after == "" {
+		shown = web.Muted("the cluster's value")
+	}
+	preview = []web.Block{web.Facts{Items: []web.Fact{{Label: "Now", Value: valueCell(s.name, s.value)}, {Label: "Then", Value: shown}}}}
+	basis = s.value + " to " + after
+	others := web.Facts{Title: "These also decide which records stay"}
+	for _, o := range s.retention {
+		others.Items = append(others.Items, web.Fact{Label: o.name, Value: valueCell(o.name, o.value)})
+		basis += " " + o.name + "=" + o.value
+	}
+	if len(others.Items) > 0 {
+		preview = append(preview, others)
+	}
+	return preview, basis
 }
 
 // changesWhatIsKept reports whether a setting, besides retention, decides which records stay or who
@@ -130,6 +151,8 @@ func consequence(s setting, after string) (lead string, destroys bool) {
 		return "Records beyond the topic's retention will be deleted, also the last of a key.", true
 	case s.name == "cleanup.policy" && adds("compact"):
 		return "Only the last record of each key will be kept, and records without a key will be refused.", true
+	case s.name == "unclean.leader.election.enable" && strings.EqualFold(after, "true"):
+		return "If all replicas in sync are down, another will lead. It may lack acknowledged records.", true
 	case s.name == "min.insync.replicas":
 		return "A partition with fewer replicas in sync refuses writes with acks=all.", false
 	}
