@@ -45,7 +45,7 @@ func TestTheDemoHasSomethingOnEveryPage(t *testing.T) {
 	console := startDemo(t)
 	deadline := time.Now().Add(2 * time.Minute)
 	for address, texts := range map[string][]string{
-		"topics":                            {"orders", "page-views", "sales-by-product"},
+		"topics":                            {"orders", "page-views", "sales"},
 		"groups":                            {"analytics", "billing", "shipping", "sales-report"},
 		"transactions":                      {"billing-"},
 		"schemas":                           {"orders-value", "payments-value", "shipments-value"},
@@ -53,7 +53,7 @@ func TestTheDemoHasSomethingOnEveryPage(t *testing.T) {
 		"records?topic=orders":              {"quantity"},
 		"records?topic=page-views":          {"referrer"},
 		"records?topic=shipments":           {"country"},
-		"records?topic=sales-by-product":    {"items"},
+		"records?topic=sales":               {"items"},
 		"records?topic=orders.dead-letters": {"the card"},
 	} {
 		for _, text := range texts {

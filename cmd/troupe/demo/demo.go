@@ -72,7 +72,7 @@ const restartPause = 3 * time.Second
 func (s *Shop) Run(ctx context.Context) {
 	services := map[string]service{
 		"storefront": s.browse, "checkout": s.checkOut, "billing-1": s.bill("billing-1"), "billing-2": s.bill("billing-2"),
-		"warehouse": s.ship, "analytics": s.analyse, "sales-report": s.sumSales, "mailer": s.mail,
+		"warehouse": s.ship, "analytics": s.analyse, "sales-report": s.reportSales, "mailer": s.mail,
 	}
 	var running sync.WaitGroup
 	for name, run := range services {

@@ -53,10 +53,12 @@ type payment struct {
 	Country string `json:"country"`
 }
 
-// sales is a row of the compacted topic sales-by-product.
-type sales struct {
-	Items int64 `json:"items"`
-	Cents int64 `json:"cents"`
+// sale is a record of sales: an order with the name of its product.
+type sale struct {
+	Product string `json:"product"`
+	Items   int32  `json:"items"`
+	Cents   int64  `json:"cents"`
+	Country string `json:"country"`
 }
 
 // shipmentSchema is that of the records of shipments.

@@ -11,7 +11,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/troupe-broker/troupe/sdk"
-	"github.com/troupe-broker/troupe/sdk/streams"
 )
 
 // declinedEvery is the distance between two orders of a partition that cannot be paid.
@@ -72,20 +71,24 @@ func (s *Shop) analyse(ctx context.Context, client *sdk.Client) error {
 	})
 }
 
-// sumSales is the stream processor: it adds up the sales of each product.
-func (s *Shop) sumSales(ctx context.Context, client *sdk.Client) error {
-	topology := streams.NewTopology()
-	orders := streams.From(topology, ordersTopic, sdk.String(), s.orders())
-	byProduct := streams.GroupBy(orders, "by-product", func(_ string, o order) string { return o.Product }, sdk.String())
-	add := func(_ string, o order, sum sales) sales {
-		return sales{sum.Items + int64(o.Quantity), sum.Cents + o.Cents}
-	}
-	streams.Aggregate(byProduct, "sales", add, sdk.JSON[sales]()).Stream().To(salesTopic)
-	app, err := streams.NewApp(client, "sales-report", topology, streams.Config{InMemory: true})
+// reportSales is the stream processor: it joins each order with the table of products, exactly
+// once. It does not use package streams, whose database would add to the memory of every node.
+func (s *Shop) reportSales(ctx context.Context, client *sdk.Client) error {
+	table, err := sdk.NewTopic(client, productsTopic, sdk.JSON[product]()).Table(ctx)
 	if err != nil {
 		return err
 	}
-	return app.Run(ctx)
+	defer table.Close()
+	sales := sdk.NewTopic(client, salesTopic, sdk.JSON[sale]())
+	group := sdk.NewGroup(client, "sales-report", s.orders(), ordersTopic)
+	group.TransactionalID = "sales-report"
+	return group.Transact(ctx, func(tx context.Context, r sdk.Record[order]) error {
+		p, isKnown := table.Get(r.Value.Product)
+		if !isKnown {
+			return sdk.Final(errors.New("the product is unknown"))
+		}
+		return sales.Produce(tx, p.ID, sale{Product: p.Name, Items: r.Value.Quantity, Cents: r.Value.Cents, Country: r.Value.Country})
+	})
 }
 
 // mail is a client of JetStream: it acknowledges notifications, and keeps a bucket up to date.

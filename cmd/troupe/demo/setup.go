@@ -21,7 +21,7 @@ const (
 	ordersTopic    = "orders"
 	paymentsTopic  = "payments"
 	shipmentsTopic = "shipments"
-	salesTopic     = "sales-by-product"
+	salesTopic     = "sales"
 	mailStream     = "notifications"
 	stockBucket    = "stock"
 )
@@ -55,7 +55,7 @@ func createTopics(ctx context.Context, client *sdk.Client) error {
 	for name, spec := range map[string]sdk.TopicSpec{
 		viewsTopic: {Partitions: 6, Settings: hour}, ordersTopic: {Partitions: 6, Settings: hour},
 		paymentsTopic: {Partitions: 3, Settings: hour}, shipmentsTopic: {Partitions: 3, Settings: hour},
-		productsTopic: {Partitions: 1, Settings: compacted}, salesTopic: {Partitions: 1, Settings: compacted},
+		productsTopic: {Partitions: 1, Settings: compacted}, salesTopic: {Partitions: 3, Settings: hour},
 	} {
 		err := sdk.NewTopic(client, name, sdk.Bytes()).Ensure(ctx, spec)
 		if err != nil && !errors.Is(err, sdk.ErrTopicDiffers) {
