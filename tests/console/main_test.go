@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -150,6 +151,25 @@ func newThree(t *testing.T, settings ...string) *broker.Cluster {
 	t.Helper()
 	places := []broker.Place{{Data: t.TempDir(), NATS: true}, {Data: t.TempDir(), NATS: true}, {Data: t.TempDir(), NATS: true}}
 	return broker.NewCluster(t, places, append(settings, "group.initial.rebalance.delay.ms=0")...)
+}
+
+// awaitTopic waits until every node knows a new topic.
+func awaitTopic(t *testing.T, client *kgo.Client, topic string) {
+	t.Helper()
+	nodes, err := kadm.NewClient(client).ListBrokers(t.Context())
+	must(t, err)
+	end := time.Now().Add(time.Minute)
+	for _, id := range nodes.NodeIDs() {
+		for ; ; time.Sleep(10 * time.Millisecond) {
+			leaders, _, err := broker.Topic(t.Context(), client.Broker(int(id)), topic)
+			if err == nil && !slices.Contains(leaders, -1) {
+				break
+			}
+			if time.Now().After(end) {
+				t.Fatalf("node %d has the leaders %v of %s: %v", id, leaders, topic, err)
+			}
+		}
+	}
 }
 
 // startAlone runs "troupe console", and returns its URL. It must stop cleanly when the test ends.

@@ -49,6 +49,7 @@ func overviewLagging(t *testing.T, n *node, topic, group string) {
 	t.Helper()
 	_, err := n.Admin.CreateTopic(t.Context(), 3, -1, nil, topic)
 	must(t, err)
+	awaitTopic(t, n.Kafka, topic)
 	first, second := &kgo.Record{Topic: topic, Key: []byte("a")}, &kgo.Record{Topic: topic, Key: []byte("a")}
 	must(t, n.Kafka.ProduceSync(t.Context(), first, second).FirstErr())
 	var offsets kadm.Offsets

@@ -17,6 +17,7 @@ func TestTailsEndWithTheirSessionsAndWithTheNode(t *testing.T) {
 	n := startSecuredWithoutBrowser(t)
 	_, err := n.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders")
 	must(t, err)
+	awaitTopic(t, n.Kafka, "orders")
 	n.addUser(t, "ann", kadm.NewACLs().Topics("orders").Operations(kadm.OpRead).AllowHosts("127.0.0.1"))
 	n.addUser(t, "bob", kadm.NewACLs().Topics("orders").Operations(kadm.OpRead).AllowHosts("192.0.2.1"))
 	newPortClient(t, n.Console).logIn("bob").expect(http.StatusForbidden, "", "/records?topic=orders", "")
@@ -52,6 +53,7 @@ func TestRecordsOfOtherNodesAreReadWithOneDead(t *testing.T) {
 	client := c.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	_, err := kadm.NewClient(client).CreateTopic(t.Context(), 3, 3, nil, "orders")
 	must(t, err)
+	awaitTopic(t, client, "orders")
 	values := []string{"first-value", "second-value", "third-value"}
 	for i, value := range values {
 		must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: int32(i), Value: []byte(value)}).FirstErr())

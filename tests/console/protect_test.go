@@ -20,6 +20,7 @@ func protectFill(t *testing.T, n *node, topic string, partitions int32, replicas
 	t.Helper()
 	_, err := n.Admin.CreateTopic(t.Context(), partitions, replicas, nil, topic)
 	must(t, err)
+	awaitTopic(t, n.Kafka, topic)
 	var records []*kgo.Record
 	for i := range 20 * partitions {
 		records = append(records, &kgo.Record{Topic: topic, Partition: i % partitions})
@@ -76,6 +77,7 @@ func TestRecordsAreDeletedAtTheNewLeader(t *testing.T) {
 	protectFill(t, n, "orders", 3, 3)
 	_, err := n.Admin.CreateTopic(t.Context(), 3, 1, nil, "single")
 	must(t, err)
+	awaitTopic(t, n.Kafka, "single")
 	defer cluster.Node(3).Kill()
 	staleAsk(t, n, "delete-records?topic=orders", "offset=", http.StatusOK, func() { cluster.Node(3).Signal(syscall.SIGSTOP) })
 	page := outageShows(t, newPortClient(t, n.Console), "/delete-topic?topic=single", "How much it holds is unknown")

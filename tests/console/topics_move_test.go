@@ -15,6 +15,7 @@ func TestCancelMove(t *testing.T) {
 	n, cluster := startThree(t)
 	_, err := n.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders")
 	must(t, err)
+	awaitTopic(t, n.Kafka, "orders")
 	client := admin.NewClient(n.Kafka)
 	moves := []admin.Move{{Topic: "orders", Replicas: []int32{1}}}
 	_, err = client.StartMoves(t.Context(), moves, admin.MoveOptions{})

@@ -37,6 +37,7 @@ func topicsFill(t *testing.T, n *node, topic string, counts ...int) {
 	t.Helper()
 	_, err := n.Admin.CreateTopic(t.Context(), int32(len(counts)), 1, nil, topic)
 	must(t, err)
+	awaitTopic(t, n.Kafka, topic)
 	var records []*kgo.Record
 	for p, count := range counts {
 		for i := range count {
@@ -206,6 +207,7 @@ func TestTopicsWithAFrozenNode(t *testing.T) {
 	n, cluster := startThree(t, "broker.session.timeout.ms=600000")
 	_, err := n.Admin.CreateTopic(t.Context(), 3, 1, nil, "orders")
 	must(t, err)
+	awaitTopic(t, n.Kafka, "orders")
 	tab := n.open(t)
 	await := func(page, text string) {
 		t.Helper()

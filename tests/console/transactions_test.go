@@ -43,6 +43,7 @@ func TestTransactions(t *testing.T) {
 	for _, topic := range []string{"orders", "payments"} {
 		_, err := n.Admin.CreateTopic(t.Context(), 2, 1, nil, topic)
 		must(t, err)
+		awaitTopic(t, n.Kafka, topic)
 	}
 	tab := n.openAs(t, administrator)
 	tab.Visit("transactions")
@@ -120,6 +121,7 @@ func TestTransactionsWithFrozenNode(t *testing.T) {
 	n, cluster := startThree(t, "broker.session.timeout.ms=120000", "transaction.state.log.num.partitions=3")
 	_, err := n.Admin.CreateTopic(t.Context(), 3, 3, nil, "orders")
 	must(t, err)
+	awaitTopic(t, n.Kafka, "orders")
 	producer := cluster.NewClient(t, kgo.TransactionalID("billing"), kgo.TransactionTimeout(10*time.Minute))
 	must(t, producer.BeginTransaction())
 	must(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -87,7 +88,12 @@ func TestSlowDisk(t *testing.T) {
 	o.await()
 
 	end = delaySyncs(t, node, time.Hour)
-	o.wantText(o.await(admin.FindingSlowDisk).Findings[0], "critical", "hangs")
+	// The slow syncs from before can be a warning again, until this one has lasted.
+	finding := o.await(admin.FindingSlowDisk).Findings[0]
+	for began := time.Now(); !strings.Contains(finding.Summary, "hangs") && time.Since(began) < patience; {
+		finding = o.await(admin.FindingSlowDisk).Findings[0]
+	}
+	o.wantText(finding, "critical", "hangs")
 	end()
 	o.await()
 }
