@@ -115,12 +115,8 @@ func (p *ConsolePort) Identify(r *nethttp.Request) (*ConsoleLogin, error) {
 // would refuse the connection, and whether there is a certificate that it trusts.
 func (p *ConsolePort) beginLogin(r *nethttp.Request, model Listener) (login *ConsoleLogin, shown bool) {
 	login = &ConsoleLogin{node: p.node, model: model}
-	if model.tls.takesCertificates() && r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
-		chain := r.TLS.PeerCertificates
-		isTrusted := func() bool {
-			_, err := remainingValidity(chain, model.tls.Config().ClientCAs)
-			return err == nil
-		}
+	if chain := certificatesOf(r); model.tls.takesCertificates() && len(chain) > 0 {
+		isTrusted := model.trustProof(chain)
 		if isTrusted() {
 			login.certificate = chain[0]
 			login.proofs = append(login.proofs, isTrusted)

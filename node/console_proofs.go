@@ -34,6 +34,14 @@ func certificatesOf(r *nethttp.Request) []*x509.Certificate {
 	return r.TLS.PeerCertificates
 }
 
+// trustProof returns the function that reports whether the listener trusts a chain at that time.
+func (l Listener) trustProof(chain []*x509.Certificate) func() bool {
+	return func() bool {
+		_, err := remainingValidity(chain, l.tls.Config().ClientCAs)
+		return err == nil
+	}
+}
+
 // proveAtPorts notes what the login lacks at the registry's port and at that for NATS clients.
 // The login and its connections end when a proof that they have accepted no longer counts.
 func (l *ConsoleLogin) proveAtPorts(shown credentials) *ConsoleLogin {
@@ -60,10 +68,7 @@ func (l *ConsoleLogin) proveCertificate(port Listener, chain []*x509.Certificate
 		return "a client certificate, and this session has none. Import yours into the browser and log in again; the node asks for it " +
 			"with http.security.protocol=SSL and listener.name.http.ssl.client.auth=requested"
 	}
-	isTrusted := func() bool {
-		_, err := remainingValidity(chain, port.tls.Config().ClientCAs)
-		return err == nil
-	}
+	isTrusted := port.trustProof(chain)
 	if !isTrusted() {
 		return "a client certificate that it trusts, and yours is of another authority"
 	}
