@@ -143,18 +143,7 @@ func (n *Node) start() error {
 	if err := n.openMesh(cluster); err != nil {
 		return err
 	}
-	o := stage.Options{Node: n.config.ID, FS: vfs.Cached(files, openFilesMax(l.Number("files.open.max"))), Log: n.log, Seed: seed()}
-	if n.peers != nil {
-		o.Transport = n.peers
-	}
-	n.stage = stage.NewReal(o)
-	n.published.Store(n.stage)
-	n.schemas = newSchemaCache()
-	n.validator = NewValidator(n.config, n.schemas, n.schemaRefusals.count)
-	n.validator.IsOverdue = n.isValidationOverdue
-	if p, ok := n.peers.(*networkPort); ok {
-		p.join(n.stage)
-	}
+	n.openStage(files, l)
 	// The listeners come first: an address that is in use is found before anything is written, and
 	// clients that connect early wait.
 	if err := n.openListeners(cluster); err != nil {
@@ -175,6 +164,27 @@ func (n *Node) start() error {
 	if err := n.saveClusterID(files, cluster.Format); err != nil {
 		return err
 	}
+	return n.beginServing()
+}
+
+// openStage creates the stage, and what its actors share.
+func (n *Node) openStage(files vfs.FS, l setting.Layers) {
+	o := stage.Options{Node: n.config.ID, FS: vfs.Cached(files, openFilesMax(l.Number("files.open.max"))), Log: n.log, Seed: seed()}
+	if n.peers != nil {
+		o.Transport = n.peers
+	}
+	n.stage = stage.NewReal(o)
+	n.published.Store(n.stage)
+	n.schemas = newSchemaCache()
+	n.validator = NewValidator(n.config, n.schemas, n.schemaRefusals.count)
+	n.validator.IsOverdue = n.isValidationOverdue
+	if p, ok := n.peers.(*networkPort); ok {
+		p.join(n.stage)
+	}
+}
+
+// beginServing lets the ports serve that have waited for the broker, and reports readiness.
+func (n *Node) beginServing() error {
 	if n.nats != nil {
 		if err := n.nats.Open(); err != nil {
 			return err
