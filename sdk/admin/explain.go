@@ -29,7 +29,7 @@ type ExplainOptions struct {
 	Watch time.Duration
 }
 
-// Explanation tells why a group, a topic or a transaction is stuck, or that it is not. Its
+// Explanation reports why a group, a topic or a transaction is stuck, or that it is not. Its
 // sentences have no control characters.
 type Explanation struct {
 	Kind  string `json:"kind"` // "group", "topic" or "transaction"

@@ -8,8 +8,8 @@ import (
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
-// ExplainGroup tells why a group of either protocol is stuck, or that it is not. A missing group is
-// [ErrUnknownGroup]. It reads the headers of records that wait, which needs the right to read.
+// ExplainGroup reports why a group of either protocol is stuck, or that it is not. A missing group
+// is [ErrUnknownGroup]. It reads the headers of records that wait, which needs the right to read.
 func (c *Client) ExplainGroup(ctx context.Context, name string, o ExplainOptions) (*Explanation, error) {
 	seen := offsetHistory{}
 	return c.explain(ctx, o, func(in *inquiry) (*Explanation, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
-// ExplainTopic tells why writing, reading or replicating a topic is stuck, or that it is not. A
+// ExplainTopic reports why writing, reading or replicating a topic is stuck, or that it is not. A
 // missing topic is a [TopicError]. Disks and moves need the right to describe the cluster.
 func (c *Client) ExplainTopic(ctx context.Context, name string, o ExplainOptions) (*Explanation, error) {
 	firstGaps := replicaGaps{}

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
-// ExplainTransaction tells why the transaction of a transactional ID is stuck, and whom it holds
+// ExplainTransaction reports why the transaction of a transactional ID is stuck, and whom it holds
 // back. An unknown ID is kerr.TransactionalIDNotFound.
 func (c *Client) ExplainTransaction(ctx context.Context, id string, o ExplainOptions) (*Explanation, error) {
 	return c.explain(ctx, o, func(in *inquiry) (*Explanation, error) {

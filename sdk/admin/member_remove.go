@@ -32,7 +32,7 @@ type Removal struct {
 const heartbeatWait = 7 * time.Second
 
 // PlanRemoval finds a member by its group.instance.id or its member ID, and changes nothing. It
-// waits up to seven seconds for a heartbeat, to tell a member that has just died from a live one.
+// waits up to seven seconds for a heartbeat, since a member that has just died looks alive.
 func (c *Client) PlanRemoval(ctx context.Context, group, member string) (*Removal, error) {
 	in, err := c.inquire(ctx, ExplainOptions{})
 	if err != nil {

@@ -51,13 +51,17 @@ var brokerOwn = []Setting{
 	{Name: "registry.max.bytes", Type: Long, Default: "536870912", Min: 1, MinSet: true, TroupeOnly: true,
 		Doc: "Memory that the schemas may take on each node. From there on, the registry takes only deletions."},
 	{Name: "http.security.protocol", Type: String, Default: "PLAINTEXT", Valid: SecurityProtocols, TroupeOnly: true,
-		Doc: "How http.listener encrypts connections and authenticates clients, with the settings of a Kafka listener that is named HTTP. With SASL, all but /healthz, /readyz and the console, which has its own, need a login (basic authentication), and the right to describe the cluster."},
+		Doc: "How http.listener encrypts connections and authenticates clients, with the settings of a Kafka listener that is named HTTP. " +
+			"With SASL, all but /healthz, /readyz and the console, which has its own, need a login (basic authentication), " +
+			"and the right to describe the cluster."},
 	{Name: "http.listener", Type: String, Default: "localhost:9644", TroupeOnly: true,
 		Doc: "Address of the console, /metrics, /healthz and /readyz. An empty host means every address. An empty value switches them off."},
 	{Name: "console.enabled", Type: Boolean, Default: "true", TroupeOnly: true,
 		Doc: "Whether the web console is served at http.listener."},
 	{Name: "console.hosts", Type: List, Default: "", TroupeOnly: true,
-		Doc: "Host names under which the console also serves other machines and proxies, as in their address bar. Without it, they are served only with a login and TLS. If no listener has logins, everybody who reaches http.listener can then do everything."},
+		Doc: "Host names under which the console also serves other machines and proxies, as in their address bar. " +
+			"Without it, they are served only with a login and TLS. " +
+			"If no listener has logins, everybody who reaches http.listener can then do everything."},
 	{Name: "http.profile", Type: Boolean, Default: "false", TroupeOnly: true,
 		Doc: "Whether /debug/pprof is served at http.listener, with Go's CPU and memory profiles."},
 	{Name: "http.partition.metrics", Type: Boolean, Default: "true", TroupeOnly: true,

@@ -24,7 +24,7 @@ const formTimeout = 30 * time.Second
 type Options struct {
 	Cluster Cluster
 	Hosts   Hosts
-	// Instance tells the cookies of consoles at one host apart.
+	// Instance differs between consoles at one host, and so do their cookies.
 	Instance string
 	// Slots is how many requests of users are served at a time: half for pages, half for streams.
 	Slots int

@@ -16,7 +16,7 @@ type Hosts struct {
 	Own string
 	// Listed are the names under which other machines are served, from ParseHosts.
 	Listed []string
-	// Advice tells a browser that is refused what to set.
+	// Advice is the text of a refusal. It names the setting that allows the browser.
 	Advice string
 }
 
