@@ -49,18 +49,22 @@ func TestWhatIsUnknownWithoutAMajorityIsNotShownAsNone(t *testing.T) {
 	cluster.Node(3).Signal(syscall.SIGSTOP)
 	defer cluster.Node(3).Kill()
 
-	for address, want := range map[string]string{"/groups": "does not answer", "/groups?export=groups": "would lack rows",
-		"/topics": "≥", "/topic?name=orders": "does not answer", "/topic-clients?topic=orders": "not known",
-		"/jetstream": "No answer from", "/buckets": "not known", "/transactions": "not known"} {
-		t.Run(address[1:], func(t *testing.T) {
+	claimNothing := func(pages map[string]string) {
+		for address, want := range pages {
 			page := outageShows(t, newPortClient(t, "http://"+n.HTTP), address, want)
 			for _, claim := range []string{"There are no", "There is no", "No group", "No member", "Create a"} {
 				if strings.Contains(page, claim) {
-					t.Errorf("the page claims %q", claim)
+					t.Errorf("%s claims %q", address, claim)
 				}
 			}
-		})
+		}
 	}
+	// NATS gives a request to any node, also to a frozen one. The whole list is then missing.
+	claimNothing(map[string]string{"/groups": "does not answer", "/groups?export=groups": "would lack rows", "/topics": "≥",
+		"/topic?name=orders": "does not answer", "/topic-clients?topic=orders": "not known", "/transactions": "not known",
+		"/jetstream": "No answer"})
+	cluster.Node(3).Kill()
+	claimNothing(map[string]string{"/jetstream": "No answer from", "/buckets": "not known"})
 }
 
 func TestANodeWithoutAMajorityExplainsWhyItRefusesAUser(t *testing.T) {
