@@ -41,7 +41,11 @@ func planDrain(r *web.Request) (*web.Change, error) {
 	}
 	moves, err := r.Admin().PlanDrain(r.Context(), id, options)
 	if _, refused := errors.AsType[*admin.DrainError](err); refused {
-		return nil, web.Invalid("Node %d cannot be drained: %v. Add a node, or allow fewer replicas.", id, err)
+		remedy := "allow fewer replicas"
+		if options.Force {
+			remedy = "lower min.insync.replicas of such topics"
+		}
+		return nil, web.Invalid("Node %d cannot be drained: %v. Add a node, or %s.", id, err, remedy)
 	}
 	if err != nil {
 		return nil, err

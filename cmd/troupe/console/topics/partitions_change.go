@@ -127,6 +127,9 @@ func planMove(r *web.Request) (*web.Change, error) {
 	if had := len(l.Replicas) - len(l.Adding); had != len(nodes) {
 		lead += fmt.Sprintf(" The number of replicas changes from %d to %d.", had, len(nodes))
 	}
+	if !slices.ContainsFunc(nodes, func(n int32) bool { return slices.Contains(t.survey.Nodes, n) }) {
+		return nil, web.Invalid("None of these nodes is running, so the partition would have no leader. Name one that is.")
+	}
 	facts := []web.Fact{{Label: "Now", Value: replicaBadges(l)}, {Label: "Then", Value: web.Text(joinNodes(nodes, ", "))},
 		{Label: "Size of a replica", Value: known(l.Size, web.Bytes)}}
 	return &web.Change{Question: "Move " + l.Name() + "?", Lead: lead, Preview: []web.Block{web.Facts{Items: facts}},
