@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +24,8 @@ func newTopicDeleteRecords() *cobra.Command {
 
 A position is TOPIC/PARTITION=PLACE, or TOPIC=PLACE for all partitions of a topic. A place is end, an offset, -N (the last N records
 stay), a time like 2026-11-20T12:00:00Z, or how long ago, like 1h30m. An offset beyond the end is refused, and so is a time
-in the future. The result is printed for each partition.`,
+in the future. An open transaction is never cut: end and -N stop before it, and another place after its beginning is refused.
+The result is printed for each partition.`,
 		Example: `  troupe topic delete-records orders/3=1500
   troupe topic delete-records orders=end`,
 		RunE: func(c *cobra.Command, args []string) error {
@@ -37,6 +40,9 @@ in the future. The result is printed for each partition.`,
 			return b.withAdmin(c.Context(), func(a *kadm.Client) error {
 				before, bounds, err := resolveCuts(c.Context(), a, cuts)
 				if err != nil {
+					return err
+				}
+				if err := spareOpenTransactions(c, a, cuts, before); err != nil {
 					return err
 				}
 				return p.printDeletions(c, bounds, offsets.DeleteBefore(c.Context(), a, before))
@@ -141,4 +147,36 @@ func resolveCuts(ctx context.Context, a *kadm.Client, cuts []recordCut) (kadm.Of
 		}
 	}
 	return before, bounds, nil
+}
+
+// spareOpenTransactions lowers the offsets that count from the end to the beginning of an open
+// transaction, and refuses others after it.
+func spareOpenTransactions(c *cobra.Command, a *kadm.Client, cuts []recordCut, before kadm.Offsets) error {
+	held := map[string]map[int32]offsets.Held{}
+	for topic := range before {
+		listed, err := offsets.ListHeld(c.Context(), a, topic)
+		if err != nil {
+			return err
+		}
+		held[topic] = listed
+	}
+	for _, cut := range cuts {
+		for _, p := range slices.Sorted(maps.Keys(before[cut.topic])) {
+			o, h := before[cut.topic][p], held[cut.topic][p]
+			switch {
+			case cut.partition >= 0 && cut.partition != p:
+			case h.Err != nil:
+				return h.Err
+			case o.At <= h.Stable:
+			case cut.place.Kind == offsets.AtEnd || cut.place.Kind == offsets.BeforeEnd:
+				c.PrintErrf("%s/%d: an open transaction begins at offset %d, so the records from there on stay\n", cut.topic, p, h.Stable)
+				o.At = h.Stable
+				before[cut.topic][p] = o
+			default:
+				return fmt.Errorf("%s/%d: an open transaction begins at offset %d, and its commit would deliver only a part: "+
+					"wait until it ends, or see 'troupe explain topic %[1]s'", cut.topic, p, h.Stable)
+			}
+		}
+	}
+	return nil
 }

@@ -39,7 +39,7 @@ func TestSlipsDeleteNothing(t *testing.T) {
 	c := newPortClient(t, n.Console)
 	for _, topic := range []string{"_schemas", "__consumer_offsets"} {
 		for _, action := range []string{"delete-topic?", "delete-records?", "add-partitions?", "produce?",
-			"set-topic-setting?setting=cleanup.policy&", "set-topic-setting?setting=retention.bytes&"} {
+			"set-topic-setting?setting=cleanup.policy&", "set-topic-setting?setting=max.message.bytes&"} {
 			c.expect(http.StatusConflict, "own topic", "/"+action+"topic="+topic, "value=1")
 		}
 	}

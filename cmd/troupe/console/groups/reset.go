@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/offsets"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -99,7 +100,11 @@ func planReset(r *web.Request) (*web.Change, error) {
 	for _, reset := range resets {
 		args = append(args, fmt.Sprintf("%s/%d=%d", reset.Topic, reset.Partition, reset.To))
 	}
-	return &web.Change{Question: "Reset " + g.title() + " to " + where + "?", Lead: consequences(resets),
+	torn, err := skippedOpenTransactions(r, resets)
+	if err != nil {
+		return nil, err
+	}
+	return &web.Change{Question: "Reset " + g.title() + " to " + where + "?", Lead: consequences(resets) + torn,
 		Preview: []web.Block{resetTable(r, resets)}, Commands: []text.Command{r.Command("group seek", args)},
 		Basis:  g.committed(),
 		Button: "Reset offsets", Destroys: true, Back: web.GroupURL(name), Do: func(r *web.Request) (web.Done, error) {
@@ -155,6 +160,29 @@ func consequences(resets []admin.Reset) string {
 		lead += " It is a stream application: its stores keep their rows, so these count twice. 'troupe streams reset' empties them."
 	}
 	return lead
+}
+
+// skippedOpenTransactions returns a sentence about the partitions in which the group would continue
+// after the beginning of an open transaction; empty if there are none.
+func skippedOpenTransactions(r *web.Request, resets []admin.Reset) (string, error) {
+	held := map[string]map[int32]offsets.Held{}
+	var places []string
+	for _, reset := range resets {
+		if held[reset.Topic] == nil {
+			listed, err := offsets.ListHeld(r.Context(), r.Kadm(), reset.Topic)
+			if err != nil {
+				return "", err
+			}
+			held[reset.Topic] = listed
+		}
+		if h := held[reset.Topic][reset.Partition]; h.Count() > 0 && reset.To > h.Stable {
+			places = append(places, fmt.Sprintf("%s/%d", reset.Topic, reset.Partition))
+		}
+	}
+	if len(places) == 0 {
+		return "", nil
+	}
+	return " In " + text.List(places) + " it skips the beginning of an open transaction, and gets only the rest after its commit.", nil
 }
 
 func resetTable(r *web.Request, resets []admin.Reset) *web.Table {

@@ -101,6 +101,9 @@ func (e *exporter) shortfalls(lost int64, err error) (reasons []string) {
 	for _, notice := range e.omissions() {
 		reasons = append(reasons, notice.Title+": "+notice.Detail)
 	}
+	if held, isOnePage := e.held(), e.r.Value("before") != ""; held > 0 && !isOnePage {
+		reasons = append(reasons, "an open transaction holds back the newest "+text.Plural(held, "record")+", committed ones too")
+	}
 	if lost > 0 {
 		reasons = append(reasons, text.Plural(lost, "record")+" had been deleted before the export reached them")
 	}

@@ -61,6 +61,16 @@ func (v *selection) omissions() (notices []web.Notice) {
 	return notices
 }
 
+// held returns how many records of the selected partitions an open transaction holds back.
+func (v *selection) held() (count int64) {
+	for _, p := range v.Partitions {
+		if p.Err == nil && !v.Uncommitted {
+			count += p.End - p.Stable
+		}
+	}
+	return count
+}
+
 // notices returns all that a list must add to its rows.
 func (v *selection) notices() web.Block {
 	notices := v.omissions()
@@ -74,13 +84,7 @@ func (v *selection) notices() web.Block {
 		notices = append(notices, web.Notice{Tone: web.Neutral, Detail: text.Clip(reason, 300),
 			Text: "The filter had no result for some records, which do not match. " + advice + "The first reason:"})
 	}
-	var held int64
-	for _, p := range v.Partitions {
-		if p.Err == nil && !v.Uncommitted {
-			held += p.End - p.Stable
-		}
-	}
-	if held > 0 && !v.isLive() {
+	if held := v.held(); held > 0 && !v.isLive() {
 		notices = append(notices, web.Notice{Tone: web.Neutral,
 			Text:  fmt.Sprintf("An open transaction holds back the newest %s.", text.Plural(held, "record")),
 			Links: []web.Link{{Text: "Show uncommitted records", URL: address(v.r, "records", "uncommitted", "on")}}})

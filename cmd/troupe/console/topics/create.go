@@ -120,7 +120,7 @@ func planDelete(r *web.Request) (*web.Change, error) {
 		Preview:  []web.Block{t.stats()},
 		Commands: []text.Command{r.Command("topic delete", []string{t.Name})}, Do: t.onSameTopic(deleteTopic)}
 	warning := t.loadPurpose(r).warning
-	change.Lead += warning
+	change.Lead += warning + t.openTransactions(r)
 	if slices.ContainsFunc(t.Logs, func(l admin.Log) bool { return l.Err != nil }) {
 		change.Lead += " How much it holds is unknown, since not all of its partitions answer."
 		others := slices.DeleteFunc(t.stats(), func(s web.Stat) bool { return s.Label == "Size" })

@@ -80,14 +80,14 @@ func (t topic) settingChange(r *web.Request, s setting, value *string, c *web.Ch
 		after = *value
 	}
 	c.Lead, c.Destroys = consequence(s, after)
-	if err := web.ProtectOwnTopic(t.Name); err != nil && (c.Destroys || changesWhatIsKept(s.name)) {
+	if err := web.ProtectOwnTopic(t.Name); err != nil && (c.Destroys || changesWhatIsKept(s.name) || refusesWrites(s, after)) {
 		return nil, err
 	}
 	if err := t.alterSetting(r.Context(), s.name, value, true); err != nil {
 		return nil, err
 	}
 	if c.Destroys {
-		c.Lead += t.loadPurpose(r).warning
+		c.Lead += t.loadPurpose(r).warning + t.openTransactions(r)
 	}
 	c.Preview, c.Basis = previewSetting(s, after, value == nil)
 	c.Back = t.url("topic-settings")
@@ -131,6 +131,14 @@ func changesWhatIsKept(name string) bool {
 	return name == "cleanup.policy" || name == "delete.retention.ms" || strings.HasPrefix(name, "nats.")
 }
 
+// refusesWrites reports whether a new value can make a topic refuse records that it takes now.
+func refusesWrites(s setting, after string) bool {
+	old, _ := strconv.ParseInt(s.value, 10, 64)
+	limit, err := strconv.ParseInt(after, 10, 64)
+	isLimit := s.name == "max.message.bytes" || strings.HasPrefix(s.name, "message.timestamp.")
+	return isLimit && err == nil && limit < old || strings.HasSuffix(s.name, ".validation") && strings.EqualFold(after, "true")
+}
+
 // consequence returns what a new value does to the records that exist. after is empty if it is
 // unknown.
 func consequence(s setting, after string) (lead string, destroys bool) {
@@ -140,7 +148,10 @@ func consequence(s setting, after string) (lead string, destroys bool) {
 	adds := func(policy string) bool {
 		return !strings.Contains(s.value, policy) && (after == "" || strings.Contains(after, policy))
 	}
+	isOnlyCompacted := slices.ContainsFunc(s.retention, func(o setting) bool { return o.name == "cleanup.policy" && o.value == "compact" })
 	switch {
+	case strings.HasPrefix(s.name, "retention.") && isOnlyCompacted:
+		return "This has no effect while cleanup.policy lacks delete.", false
 	case strings.HasPrefix(s.name, "retention.") && after == "":
 		return "Records beyond the cluster's limit will be deleted, read or not.", true
 	case s.name == "retention.ms" && isLower:

@@ -17,3 +17,10 @@ func TestAQuestionNamesTheRecordsThatASettingLoses(t *testing.T) {
 		}
 	}
 }
+
+func TestRetentionLosesNothingOfATopicThatIsOnlyCompacted(t *testing.T) {
+	s := setting{name: "retention.ms", value: "-1", retention: []setting{{name: "cleanup.policy", value: "compact"}}}
+	if lead, destroys := consequence(s, "1000"); destroys || !strings.Contains(lead, "no effect") {
+		t.Errorf("it asks %q (destroys: %t)", lead, destroys)
+	}
+}

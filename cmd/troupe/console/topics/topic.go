@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/lag"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/offsets"
 	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
@@ -149,6 +150,23 @@ func (t topic) readers() string {
 		return ""
 	}
 	return " It is read by " + text.List(names) + "."
+}
+
+// openTransactions returns a sentence for a question that deletes records whatever their state;
+// empty if no transaction is open, as far as the partitions answer.
+func (t topic) openTransactions(r *web.Request) string {
+	ctx, cancel := context.WithTimeout(r.Context(), 2*time.Second)
+	defer cancel()
+	held, err := offsets.ListHeld(ctx, r.Kadm(), t.Name)
+	if err != nil {
+		return " Whether a transaction is open in it is unknown."
+	}
+	for _, h := range held {
+		if h.Count() > 0 {
+			return " A transaction is open in it. Its commit succeeds without the records that are deleted, and consumers get the rest."
+		}
+	}
+	return ""
 }
 
 // health returns the badge for the worst state among a topic's partitions.

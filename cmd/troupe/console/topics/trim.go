@@ -37,31 +37,51 @@ type cut struct {
 	start, before int64
 }
 
-// typedCuts returns the cuts that the form asks for, without empty ones.
-func (t topic) typedCuts(r *web.Request) (cuts []cut, err error) {
+// typedCuts returns the cuts that the form asks for, without empty ones. No cut reaches into an
+// open transaction, and spared counts the records that stay for that reason.
+func (t topic) typedCuts(r *web.Request) (cuts []cut, spared int64, err error) {
 	only, partitionErr := r.Number("partition", -1, 0, int64(len(t.Logs)-1))
 	offset, offsetErr := r.Number("offset", -1, 0, math.MaxInt64)
 	if err := cmp.Or(partitionErr, offsetErr); err != nil {
-		return nil, err
+		return nil, 0, err
+	}
+	held, err := offsets.ListHeld(r.Context(), r.Kadm(), t.Name)
+	if err != nil {
+		return nil, 0, err
 	}
 	for i := range t.Logs {
-		switch l := &t.Logs[i]; {
+		l, h := &t.Logs[i], held[int32(i)]
+		stable := max(min(h.Stable, l.End), l.Start)
+		switch {
 		case only >= 0 && only != int64(i):
 		case l.Err != nil:
-			return nil, fmt.Errorf("%s: %w", l.Name(), l.Err)
+			return nil, 0, fmt.Errorf("%s: %w", l.Name(), l.Err)
+		case h.Err != nil:
+			return nil, 0, h.Err
 		case offset > l.End:
-			return nil, web.Invalid("%s ends at offset %s.", l.Name(), text.Count(l.End))
-		case offset < 0 && l.End > l.Start:
-			cuts = append(cuts, cut{int32(i), l.Start, l.End})
+			return nil, 0, web.Invalid("%s ends at offset %s.", l.Name(), text.Count(l.End))
+		case offset > stable:
+			return nil, 0, web.Errorf(http.StatusConflict, "An open transaction begins at offset %s of %s. %s", text.Count(stable), l.Name(),
+				openTransactionAdvice)
+		case offset < 0:
+			spared += l.End - stable
+			if stable > l.Start {
+				cuts = append(cuts, cut{int32(i), l.Start, stable})
+			}
 		case offset > l.Start:
 			cuts = append(cuts, cut{int32(i), l.Start, offset})
 		}
 	}
-	if len(cuts) == 0 {
-		return nil, web.Invalid("There are no records to delete there.")
+	switch {
+	case len(cuts) > 0:
+		return cuts, spared, nil
+	case spared > 0:
+		return nil, 0, web.Errorf(http.StatusConflict, "The records there begin with an open transaction. %s", openTransactionAdvice)
 	}
-	return cuts, nil
+	return nil, 0, web.Invalid("There are no records to delete there.")
 }
+
+const openTransactionAdvice = "Its commit would deliver only a part of it. Wait until it ends, or end it under Transactions."
 
 func planTrim(r *web.Request) (*web.Change, error) {
 	t, err := loadForDamage(r, kmsg.ACLOperationDelete, admin.SurveyOptions{Offsets: true, Groups: true})
@@ -76,7 +96,7 @@ func planTrim(r *web.Request) (*web.Change, error) {
 	if policy, isKnown := t.Settings["cleanup.policy"]; isKnown && !strings.Contains(policy, "delete") {
 		return nil, web.Errorf(http.StatusConflict, "Records cannot be deleted from %s: its cleanup.policy lacks delete.", t.Name)
 	}
-	cuts, err := t.typedCuts(r)
+	cuts, spared, err := t.typedCuts(r)
 	if err != nil {
 		return nil, err
 	}
@@ -92,8 +112,12 @@ func planTrim(r *web.Request) (*web.Change, error) {
 		{Title: "Start then", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.before) }},
 		{Title: "Deleted", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.before - c.start) }},
 	}...)
+	lead := "They are lost for good. Records that arrive meanwhile stay."
+	if spared > 0 {
+		lead += " An open transaction holds back the newest " + text.Plural(spared, "record") + ". They stay too."
+	}
 	return &web.Change{Question: "Delete " + text.Plural(count, "record") + " of " + t.Name + "?", Preview: []web.Block{table},
-		Lead:     "They are lost for good. Records that arrive meanwhile stay." + use.warning + t.unreadBefore(before[t.Name]),
+		Lead:     lead + use.warning + t.unreadBefore(before[t.Name]),
 		Commands: []text.Command{r.Command("topic delete-records", places)}, Button: "Delete records", Destroys: true,
 		Back: web.TopicURL(t.Name), Do: t.onSameTopic(func(r *web.Request, t topic) (web.Done, error) {
 			deleted := offsets.DeleteBefore(r.Context(), r.Kadm(), before)
