@@ -1,0 +1,44 @@
+package connect
+
+import "context"
+
+// Class is a kind of converter, transform or predicate.
+type Class[T any] struct {
+	// Name is its name in the settings, and Aliases are further ones. The part after the last dot is
+	// accepted too.
+	Name    string
+	Aliases []string
+	// Settings are named without their prefix, such as "transforms.mask.".
+	Settings []Setting
+	// New returns one for a task, which calls it from one goroutine at a time. New makes no
+	// connection. It returns errors of [Invalid], joined by errors.Join.
+	New func(Use) (T, error)
+}
+
+// Use is what a converter, transform or predicate is made for.
+type Use struct {
+	Config Config
+	// IsKey is set for the converter of keys.
+	IsKey bool
+	// IsDefault is set for a converter that neither the connector nor the worker has named.
+	IsDefault bool
+	// IsSink is set if records go from a topic to a connector.
+	IsSink bool
+	// Directories are those in which it may read files.
+	Directories Directories
+}
+
+// Converter turns keys or values into bytes and back. nil stays nil. An error counts as a bad
+// record, unless it is [Unavailable].
+type Converter interface {
+	Encode(ctx context.Context, topic string, d Data) ([]byte, error)
+	// Decode may keep data.
+	Decode(ctx context.Context, topic string, data []byte, headers []Header) (Data, error)
+}
+
+// Transform changes a record, or drops it. It replaces keys, values and the slice of headers, and
+// never changes what they refer to.
+type Transform func(r *Record) (keep bool, err error)
+
+// Predicate decides whether a transform applies to a record.
+type Predicate func(r *Record) bool

@@ -1,0 +1,139 @@
+package connect
+
+import (
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Config has valid values of settings. Its methods return the default for one that is not given.
+type Config struct {
+	settings []Setting
+	// values are those that are given, by the first name of each setting.
+	values map[string]string
+}
+
+// NewConfig checks values. Its error joins a *SettingError for each one that is wrong, missing or
+// unknown. The Config has the others in any case.
+func NewConfig(settings []Setting, values map[string]string) (Config, error) {
+	c := Config{settings, map[string]string{}}
+	var errs []error
+	faulty := map[string]bool{}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		s := c.setting(name)
+		if s == nil {
+			errs = append(errs, unknownSetting(settings, name))
+			continue
+		}
+		first := s.Name
+		if strings.HasSuffix(first, "*") {
+			first = name
+		}
+		value, err := s.normal(name, values[name])
+		if other, isTwice := c.values[first]; err == nil && isTwice && other != value {
+			err = errors.New("it is also given under another name, with another value")
+		}
+		if err != nil {
+			faulty[first] = true
+			errs = append(errs, Invalid(name, "%v", err))
+			continue
+		}
+		c.values[first] = value
+	}
+	for _, s := range settings {
+		if s.IsRequired && !faulty[s.Name] && strings.TrimSpace(c.Text(s.Name)) == "" {
+			errs = append(errs, Invalid(s.Name, "it is required"))
+		}
+	}
+	return c, errors.Join(errs...)
+}
+
+// setting returns the first that matches a name, or nil.
+func (c Config) setting(name string) *Setting {
+	for i := range c.settings {
+		if c.settings[i].Matches(name) {
+			return &c.settings[i]
+		}
+	}
+	return nil
+}
+
+// Has reports whether a setting is given.
+func (c Config) Has(name string) bool {
+	_, has := c.values[name]
+	return has
+}
+
+// Text returns a value. A choice is spelled as in Choices.
+func (c Config) Text(name string) string {
+	if value, has := c.values[name]; has {
+		return value
+	}
+	if s := c.setting(name); s != nil {
+		return s.Default
+	}
+	return ""
+}
+
+// Bool returns the value of a Boolean.
+func (c Config) Bool(name string) bool { return c.Text(name) == "true" }
+
+// Int returns the value of an Integer, 0 if it has none.
+func (c Config) Int(name string) int64 {
+	n, _ := strconv.ParseInt(c.Text(name), 10, 64)
+	return n
+}
+
+// Duration returns the value of an Integer with milliseconds.
+func (c Config) Duration(name string) time.Duration {
+	return time.Duration(min(c.Int(name), int64(math.MaxInt64/time.Millisecond))) * time.Millisecond
+}
+
+// List returns the items of a List, without blanks around them.
+func (c Config) List(name string) []string { return splitList(c.Text(name)) }
+
+// Below returns the given settings that begin with a prefix, by the rest of their names.
+func (c Config) Below(prefix string) map[string]string {
+	all := map[string]string{}
+	for name, value := range c.values {
+		if rest, ok := strings.CutPrefix(name, prefix); ok {
+			all[rest] = value
+		}
+	}
+	return all
+}
+
+// unknownSetting returns the error for a name, with a similar one if there is any.
+func unknownSetting(settings []Setting, name string) error {
+	const distanceMax, lengthMax = 2, 100
+	for _, s := range settings {
+		if len(name) <= lengthMax && !s.IsIgnored && editDistance(strings.ToLower(name), strings.ToLower(s.Name)) <= distanceMax {
+			return Invalid(name, "there is no such setting: is %s meant?", s.Name)
+		}
+	}
+	return Invalid(name, "this setting is not supported: remove it")
+}
+
+func editDistance(a, b string) int {
+	row := make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		diagonal := row[0]
+		row[0] = i + 1
+		for j := range len(b) {
+			replace := diagonal
+			if a[i] != b[j] {
+				replace++
+			}
+			diagonal = row[j+1]
+			row[j+1] = min(replace, row[j]+1, row[j+1]+1)
+		}
+	}
+	return row[len(b)]
+}

@@ -1,0 +1,62 @@
+package connect
+
+import (
+	"context"
+	"hash/fnv"
+	"log/slog"
+)
+
+// Connector is a kind of source or sink. It has OpenSource or OpenSink. All other functions can be
+// nil.
+type Connector struct {
+	// Class is its name in connector.class, and Aliases are further ones. The part after the last
+	// dot is accepted too, also without "Connector" at its end.
+	Class   string
+	Aliases []string
+	// Settings are its own. Any setting that neither it nor the framework has is refused.
+	Settings []Setting
+	// TasksMax is the number of tasks among which it can divide its work. 0 is one task for a
+	// source, and any number for a sink.
+	TasksMax int
+	// IsAtLeastOnce marks a connector that repeats records after a failure.
+	IsAtLeastOnce bool
+
+	// OpenSource and OpenSink begin a task. Earlier tasks are fenced by then: they may still run,
+	// but cannot commit. ctx ends when the task has been closed.
+	OpenSource func(ctx context.Context, t *SourceTask) (Source, error)
+	OpenSink   func(ctx context.Context, t *SinkTask) (Sink, error)
+
+	// Check validates the settings as a whole, and tries the connection. It changes nothing. It
+	// returns errors of [Invalid], joined by errors.Join.
+	Check func(ctx context.Context, t *Task) error
+	// CheckOffset validates an offset that an operator gives a source.
+	CheckOffset func(Offset) error
+	// Inspect returns facts about the other system for the status, such as the log that a database
+	// retains. It is called every few seconds, also while the connector is stopped.
+	Inspect func(ctx context.Context, t *Task) (map[string]string, error)
+	// Remove deletes what the connector has made for itself in the other system, such as a
+	// replication slot. It is called only if the operator asks for it.
+	Remove func(ctx context.Context, t *Task) error
+}
+
+// Task is one of the parts in which a connector runs.
+type Task struct {
+	// Group is that of the workers, and Name the connector's within it.
+	Group, Name string
+	// Index counts from 0 and is below Count.
+	Index, Count int
+	Config       Config
+	// Directories are those in which the task may use files.
+	Directories Directories
+	Log         *slog.Logger
+	// Report sets a fact in the task's status, such as its progress. An empty value removes it. Any
+	// goroutine can call it.
+	Report func(name, value string)
+}
+
+// Owns reports whether a piece of work, such as a file, falls to this task.
+func (t *Task) Owns(name string) bool {
+	hash := fnv.New32a()
+	hash.Write([]byte(name))
+	return int(hash.Sum32()%uint32(t.Count)) == t.Index
+}

@@ -1,0 +1,10 @@
+// Package connect is the framework for connectors, which copy data between Kafka topics and other
+// systems. It has what a connector is written with, and does no input or output of its own.
+//
+// A [Connector] describes its settings, and opens a [Source] or a [Sink] for each task. Package
+// worker runs the tasks with any Kafka broker. It converts and transforms their records, keeps
+// their offsets, and opens a task again after any error.
+//
+// A source gets exactly-once delivery by returning its offsets with its records: both are written
+// in one transaction. A sink gets it by storing the offsets of Flush together with its data.
+package connect

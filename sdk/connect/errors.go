@@ -1,0 +1,34 @@
+package connect
+
+import (
+	"errors"
+	"fmt"
+)
+
+// SettingError is the fault of one setting.
+type SettingError struct {
+	Setting string
+	// Message has the cause and the remedy, and no secret.
+	Message string
+}
+
+func (e *SettingError) Error() string { return e.Setting + ": " + e.Message }
+
+// Invalid returns a *SettingError.
+func Invalid(setting, format string, args ...any) error {
+	return &SettingError{setting, fmt.Sprintf(format, args...)}
+}
+
+type unavailable struct{ error }
+
+func (u unavailable) Unwrap() error { return u.error }
+
+// Unavailable marks an error of a converter or a transform as an outage, such as that of a schema
+// registry. The record is then tried again, whatever errors.tolerance allows.
+func Unavailable(err error) error { return unavailable{err} }
+
+// IsUnavailable reports whether an error is marked by [Unavailable].
+func IsUnavailable(err error) bool {
+	_, is := errors.AsType[unavailable](err)
+	return is
+}

@@ -1,0 +1,53 @@
+package connect
+
+import "context"
+
+// Sink writes to another system. One goroutine calls its methods. After an error it is closed, and
+// later opened again at its committed checkpoints. No more records are read while a method waits.
+type Sink interface {
+	// Put takes records, those of a partition in their order. It may keep them, but not the slice.
+	Put(ctx context.Context, records []Record) error
+	// Flush makes the records durable. It is called soon after Put, and once a second without one.
+	//
+	// c has the place after all records so far, and is committed when Flush returns. A sink that
+	// still holds records back lowers Next to the first of them. It can also set State.
+	Flush(ctx context.Context, c Checkpoints) error
+	Close() error
+}
+
+// Finisher is a sink that holds records back. Before an orderly end, Finish is called and then
+// Flush. Both have a few seconds.
+type Finisher interface {
+	Finish(ctx context.Context) error
+}
+
+// Checkpoints has an entry for each partition of a task.
+type Checkpoints map[Partition]Checkpoint
+
+// Checkpoint is the place at which a sink continues in a partition.
+type Checkpoint struct {
+	// Next is the offset of the first record that is not durable.
+	Next int64
+	// State is a note of the sink, such as the length of its file. It is committed with Next.
+	State string
+	// Lineage changes when an operator sets the offset, or the topic is created again. State is then
+	// empty, and an offset that the sink has stored under another lineage is void.
+	Lineage string
+}
+
+// SinkTask is a task of a sink. Its partitions never change: if topics come, go or grow, the task
+// is opened again.
+type SinkTask struct {
+	Task
+	// Checkpoints are the committed ones. OpenSink can lower a Next, to read records again that the
+	// other system has lost.
+	Checkpoints Checkpoints
+	// Commit commits some checkpoints at once, from within a method of the sink. It fails if the
+	// task is fenced. So a sink can note what it is about to do, and repeat that after a crash.
+	Commit func(ctx context.Context, c Checkpoints) error
+	// Reject reports a record that the other system will never take. With errors.tolerance=all it
+	// returns nil when the dead letter is durable. Otherwise the sink must return its error.
+	//
+	// The record must have been put since the last Flush.
+	Reject func(ctx context.Context, r *Record, reason error) error
+}

@@ -1,0 +1,81 @@
+package connect
+
+import (
+	"context"
+	"encoding/json"
+)
+
+// Source reads from another system. After an error it is closed, and later opened again at its
+// committed offsets.
+type Source interface {
+	// Poll waits until there are records or new offsets, or ctx ends. It returns io.EOF, with or
+	// without a last batch, if there will never be more.
+	Poll(ctx context.Context) (Batch, error)
+	// Close is called after the last Poll has returned and all batches are done.
+	Close() error
+}
+
+// Batch is written in one transaction, perhaps together with others. It should have a few
+// megabytes at most. The source must not change it afterwards.
+type Batch struct {
+	Records []Record
+	// Offsets are where the source continues after these records.
+	Offsets []Offset
+	// IsAwaited is set if somebody waits for the batch. It is then committed without a pause in
+	// which others could join it.
+	IsAwaited bool
+	// Done, unless it is nil, is called once, in the order of the batches and while Poll may run.
+	// Without an error the batch is durable, but for the records that errors.tolerance has skipped.
+	// After an error it may be durable or not. Done must not block.
+	Done func(skipped int, err error)
+}
+
+// Offset is a place in the other system, as the REST API shows it.
+type Offset struct {
+	// Partition names a sequence, such as {"filename": "a.log"}.
+	Partition Fields `json:"partition"`
+	// Position is the place in it, such as {"position": 120}. nil deletes the offset.
+	Position Fields `json:"offset"`
+}
+
+// Fields are stored as JSON. Numbers return as json.Number.
+type Fields map[string]any
+
+// Int returns a field that is an integer, or 0.
+func (f Fields) Int(name string) int64 {
+	switch n := f[name].(type) {
+	case json.Number:
+		i, _ := n.Int64()
+		return i
+	case int64:
+		return n
+	case int:
+		return int64(n)
+	}
+	return 0
+}
+
+// Text returns a field that is a string, or "".
+func (f Fields) Text(name string) string {
+	text, _ := f[name].(string)
+	return text
+}
+
+// SourceTask is a task of a source.
+type SourceTask struct {
+	Task
+	// Offsets are those that all tasks of the connector had committed when this one was opened.
+	Offsets []Offset
+}
+
+// Position returns the committed position in a partition, nil if there is none. It searches all
+// offsets, so a source with many partitions should go through Offsets once.
+func (t *SourceTask) Position(partition Fields) Fields {
+	want, _ := json.Marshal(partition)
+	for _, o := range t.Offsets {
+		if have, _ := json.Marshal(o.Partition); string(have) == string(want) {
+			return o.Position
+		}
+	}
+	return nil
+}
