@@ -1,0 +1,9 @@
+// Package builtin lists the connectors of "troupe connect". Importing it links their drivers.
+package builtin
+
+import "github.com/troupe-broker/troupe/sdk/connect"
+
+// Connectors returns all of them.
+func Connectors() []*connect.Connector {
+	return []*connect.Connector{}
+}

@@ -1,0 +1,63 @@
+// Package plan turns the settings of a connector into what its tasks run with: the connector's own
+// settings, converters, transforms and the handling of bad records.
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// Catalog is what a worker offers to connectors.
+type Catalog struct {
+	Connectors []*connect.Connector
+	// Converters begins with the default.
+	Converters []*connect.Class[connect.Converter]
+	Transforms []*connect.Class[connect.Transform]
+	Predicates []*connect.Class[connect.Predicate]
+	// Defaults has the worker's key.converter and value.converter with their settings.
+	Defaults    map[string]string
+	Directories connect.Directories
+	Secrets     Secrets
+	// OwnTopics are the workers' topics, which no connector may read or write.
+	OwnTopics []string
+}
+
+// Connector returns the connector of a class name.
+func (c *Catalog) Connector(class string) (*connect.Connector, error) {
+	return find(c.Connectors, class, "Connector", func(k *connect.Connector) (string, []string) { return k.Class, k.Aliases })
+}
+
+// FindClass returns the converter, transform or predicate of a name.
+func FindClass[T any](all []*connect.Class[T], name string) (*connect.Class[T], error) {
+	return find(all, name, "Converter", func(k *connect.Class[T]) (string, []string) { return k.Name, k.Aliases })
+}
+
+// find prefers a full name to a short one, which may lack the suffix.
+func find[T any](all []*T, wanted, suffix string, names func(*T) (first string, aliases []string)) (*T, error) {
+	wanted = strings.TrimSpace(wanted)
+	isShort := func(name string) bool {
+		return strings.EqualFold(shortName(name), wanted) || strings.EqualFold(shortName(name), wanted+suffix)
+	}
+	for _, matches := range []func(string) bool{func(name string) bool { return name == wanted }, isShort} {
+		for _, one := range all {
+			if first, aliases := names(one); matches(first) || slices.ContainsFunc(aliases, matches) {
+				return one, nil
+			}
+		}
+	}
+	var known []string
+	for _, one := range all {
+		first, _ := names(one)
+		known = append(known, shortName(first))
+	}
+	return nil, fmt.Errorf("there is no class %q: choose among %s", text.Clip(wanted, 200), strings.Join(known, ", "))
+}
+
+func shortName(class string) string { return class[strings.LastIndexByte(class, '.')+1:] }
+
+// IsSink reports whether a connector reads topics.
+func IsSink(c *connect.Connector) bool { return c.OpenSink != nil }

@@ -1,0 +1,175 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/properties"
+)
+
+// Hidden stands for a secret wherever settings are shown.
+const Hidden = "[hidden]"
+
+// Secrets is where a worker lets settings take values from.
+type Secrets struct {
+	Directories connect.Directories
+	// Variables has patterns for the names of environment variables, such as "CONNECT_*".
+	Variables []string
+}
+
+// reference matches ${env:NAME}, ${file:PATH}, ${file:PATH:KEY} and ${directory:PATH:FILE}.
+var reference = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\$\{(env|file|directory|dir):([^}]*)\}`) })
+
+// passwordInValue matches the password in a URL or in a connection string, as its second group.
+var passwordInValue = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)(://[^/:@\s]*:|\b\w*(?:password|secret|token|api_?key|signature)=)((?:[^\s/]*@)|'[^']*'|[^&;\s]+)`)
+})
+
+// resolve replaces the references in settings, and returns the values that they stand for.
+func (s Secrets) resolve(settings map[string]string) (values map[string]string, secrets []string, err error) {
+	values = map[string]string{}
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		values[name] = reference().ReplaceAllStringFunc(settings[name], func(found string) string {
+			parts := reference().FindStringSubmatch(found)
+			secret, err := s.lookUp(parts[1], parts[2])
+			if err != nil {
+				errs = append(errs, connect.Invalid(name, "%s: %v", found, err))
+			}
+			secrets = append(secrets, secret)
+			return secret
+		})
+	}
+	return values, secrets, errors.Join(errs...)
+}
+
+func (s Secrets) lookUp(provider, place string) (string, error) {
+	if provider == "env" {
+		return s.variable(strings.TrimPrefix(place, ":"))
+	}
+	file, key, hasKey := strings.Cut(place, ":")
+	if provider != "file" {
+		file, hasKey = filepath.Join(file, key), false
+	}
+	content, err := s.Directories.ReadFile(file)
+	if err != nil || !hasKey {
+		return strings.TrimRight(strings.TrimPrefix(string(content), "\ufeff"), "\r\n"), err
+	}
+	all, err := properties.Parse(content)
+	for _, p := range slices.Backward(all) {
+		if p.Name == key {
+			return p.Value, nil
+		}
+	}
+	return "", cmp.Or(err, fmt.Errorf("the file has no property %s", key))
+}
+
+func (s Secrets) variable(name string) (string, error) {
+	allows := func(pattern string) bool {
+		matches, _ := path.Match(pattern, name)
+		return matches
+	}
+	if !slices.ContainsFunc(s.Variables, allows) {
+		return "", errors.New("the worker does not allow this variable: start it with --allow-env")
+	}
+	value, isSet := os.LookupEnv(name)
+	if !isSet {
+		return "", errors.New("the variable is not set")
+	}
+	return value, nil
+}
+
+// isSecret reports whether a setting is a secret, by its definition or else by its name.
+func isSecret(definitions []connect.Setting, name string) bool {
+	if i := slices.IndexFunc(definitions, func(s connect.Setting) bool { return s.Matches(name) }); i >= 0 {
+		if definitions[i].Kind == connect.Password || !strings.HasSuffix(definitions[i].Name, "*") {
+			return definitions[i].Kind == connect.Password
+		}
+	}
+	return slices.ContainsFunc([]string{"password", "secret", "token", "user.info", "jaas.config", "keystore.key"}, func(word string) bool {
+		return strings.Contains(strings.ToLower(name), word)
+	})
+}
+
+// Hide returns settings as they may be shown. References to files and variables stay.
+func (c *Catalog) Hide(settings map[string]string) map[string]string {
+	shown := map[string]string{}
+	c.eachSecret(settings, func(name, hidden string, _ []string) { shown[name] = hidden })
+	return shown
+}
+
+// Unhide returns settings in which those that are sent back as Hide shows them have their stored
+// values again.
+func (c *Catalog) Unhide(settings, stored map[string]string) (map[string]string, error) {
+	shown, all := c.Hide(stored), maps.Clone(settings)
+	var problems Problems
+	for name, value := range settings {
+		switch {
+		case !strings.Contains(value, Hidden):
+		case value == shown[name]:
+			all[name] = stored[name]
+		default:
+			problems.add("", connect.Invalid(name, "it has %s in the place of a secret: write the secret, or a reference to it", Hidden))
+		}
+	}
+	if len(problems) > 0 {
+		return nil, problems
+	}
+	return all, nil
+}
+
+// literalSecrets returns the secrets that are written out in settings.
+func (c *Catalog) literalSecrets(settings map[string]string) (all []string) {
+	c.eachSecret(settings, func(_, _ string, secrets []string) { all = append(all, secrets...) })
+	return all
+}
+
+// eachSecret calls visit for each setting, with the value to show and the secrets that it lacks.
+func (c *Catalog) eachSecret(settings map[string]string, visit func(name, hidden string, secrets []string)) {
+	var definitions []connect.Setting
+	if connector, err := c.Connector(settings["connector.class"]); err == nil {
+		definitions = Settings(connector)
+	}
+	isLiteral := func(value string) bool { return reference().ReplaceAllString(value, "") != "" }
+	for name, value := range settings {
+		if isSecret(definitions, name) && isLiteral(value) {
+			visit(name, Hidden, []string{value})
+			continue
+		}
+		var secrets []string
+		hidden := passwordInValue().ReplaceAllStringFunc(value, func(found string) string {
+			parts := passwordInValue().FindStringSubmatch(found)
+			secret, isInURL := strings.CutSuffix(parts[2], "@")
+			if !isLiteral(secret) || strings.HasPrefix(parts[1], ":") && !isInURL {
+				return found
+			}
+			secrets = append(secrets, secret)
+			return parts[1] + Hidden + parts[2][len(secret):]
+		})
+		visit(name, hidden, secrets)
+	}
+}
+
+// redactor returns a function that hides secrets in a text. A very short one stays, since its
+// letters would be replaced in every word.
+func redactor(secrets []string) func(string) string {
+	const lengthMin = 4
+	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })
+	var pairs []string
+	for _, secret := range secrets {
+		if len(secret) >= lengthMin {
+			pairs = append(pairs, secret, Hidden)
+		}
+	}
+	return strings.NewReplacer(pairs...).Replace
+}

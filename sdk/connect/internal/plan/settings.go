@@ -1,0 +1,89 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// TasksMax bounds tasks.max.
+const TasksMax = 256
+
+// Settings returns those of the framework for a connector, followed by its own.
+func Settings(c *connect.Connector) []connect.Setting {
+	if IsSink(c) {
+		return slices.Concat(commonSettings(), sinkSettings(), c.Settings)
+	}
+	return slices.Concat(commonSettings(), sourceSettings(), c.Settings)
+}
+
+func commonSettings() []connect.Setting {
+	return []connect.Setting{
+		{Name: "name", IsRequired: true, Doc: "The name of the connector."},
+		{Name: "connector.class", IsRequired: true, Doc: "The kind of connector."},
+		{Name: "tasks.max", Kind: connect.Integer, Default: "1", Min: 1, Max: TasksMax, Doc: "The most tasks among which the work is divided."},
+		{Name: "key.converter", Doc: "The converter of keys. The default is the worker's."},
+		{Name: "key.converter.*", Doc: "Settings of the converter of keys."},
+		{Name: "value.converter", Doc: "The converter of values. The default is the worker's."},
+		{Name: "value.converter.*", Doc: "Settings of the converter of values."},
+		{Name: "header.converter", Choices: []string{"org.apache.kafka.connect.storage.SimpleHeaderConverter",
+			"org.apache.kafka.connect.storage.StringConverter", "org.apache.kafka.connect.converters.ByteArrayConverter"},
+			Doc: "Headers stay the bytes that they are."},
+		{Name: "transforms", Kind: connect.List, Doc: "Names of transforms, in their order."},
+		{Name: "transforms.*", Doc: "NAME.type is the class of a transform, and NAME.predicate and NAME.negate make it conditional."},
+		{Name: "predicates", Kind: connect.List, Doc: "Names of predicates."},
+		{Name: "predicates.*", Doc: "NAME.type is the class of a predicate."},
+		{Name: "errors.tolerance", Default: "none", Choices: []string{"none", "all"},
+			Doc: "With all, a bad record is logged, counted and skipped. With none it fails the task. An outage never skips one."},
+		{Name: "errors.log.enable", IsIgnored: true},
+		{Name: "errors.log.include.messages", IsIgnored: true},
+		{Name: "errors.retry.timeout", IsIgnored: true},
+		{Name: "errors.retry.delay.max.ms", IsIgnored: true},
+		{Name: "tasks.max.enforce", IsIgnored: true},
+		{Name: "config.action.reload", IsIgnored: true},
+		{Name: "config.providers", IsIgnored: true},
+	}
+}
+
+func sourceSettings() []connect.Setting {
+	return []connect.Setting{
+		{Name: "exactly.once.support", Default: "requested", Choices: []string{"requested", "required"},
+			Doc: "With required, a connector that can repeat records is refused."},
+		{Name: "transaction.boundary", Default: "poll", Choices: []string{"poll", "interval"},
+			Doc: "Either way a transaction has whole batches, and ends within a fraction of a second."},
+		{Name: "transaction.boundary.interval.ms", IsIgnored: true},
+		{Name: "topic.creation.enable", IsIgnored: true},
+		{Name: "topic.creation.default.partitions", Kind: connect.Integer, Default: "-1", Min: -1, Max: 1 << 20,
+			Doc: "Partitions of the topics that the connector creates; -1 is the broker's default."},
+		{Name: "topic.creation.default.replication.factor", Kind: connect.Integer, Default: "-1", Min: -1, Max: 1000,
+			Doc: "Replicas of the topics that the connector creates; -1 is the broker's default."},
+		{Name: "topic.creation.default.*", Doc: "Settings of the topics that the connector creates."},
+		{Name: "producer.override.compression.type", Choices: []string{"none", "gzip", "snappy", "lz4", "zstd"},
+			Doc: "The compression of batches. The default is the worker's."},
+		{Name: "producer.override.max.request.size", IsIgnored: true},
+		{Name: "producer.override.batch.size", IsIgnored: true},
+		{Name: "producer.override.linger.ms", IsIgnored: true},
+		{Name: "producer.override.buffer.memory", IsIgnored: true},
+	}
+}
+
+func sinkSettings() []connect.Setting {
+	return []connect.Setting{
+		{Name: "topics", Kind: connect.List, Doc: "The topics to read."},
+		{Name: "topics.regex", Doc: "An expression for the whole names of the topics to read."},
+		{Name: "errors.deadletterqueue.topic.name", Doc: "The topic for the records that errors.tolerance=all skips."},
+		{Name: "errors.deadletterqueue.topic.replication.factor", Kind: connect.Integer, Default: "-1", Min: -1, Max: 1000,
+			Doc: "Replicas of that topic, if it is created; -1 is the broker's default."},
+		{Name: "errors.deadletterqueue.context.headers.enable", Kind: connect.Boolean, Default: "false",
+			Doc: "Adds headers with the origin and the error to each dead letter."},
+		{Name: "consumer.override.auto.offset.reset", Default: "earliest", Choices: []string{"earliest", "latest"},
+			Doc: "Where a partition without an offset begins."},
+		{Name: "consumer.override.isolation.level", Default: "read_committed", Choices: []string{"read_committed"},
+			Doc: "Sinks read only committed records."},
+		{Name: "consumer.override.max.poll.records", IsIgnored: true},
+		{Name: "consumer.override.max.poll.interval.ms", IsIgnored: true},
+		{Name: "consumer.override.session.timeout.ms", IsIgnored: true},
+		{Name: "consumer.override.fetch.*", IsIgnored: true},
+		{Name: "consumer.override.max.partition.fetch.bytes", IsIgnored: true},
+	}
+}
