@@ -1,0 +1,84 @@
+// Package state keeps what workers share in compacted topics: the settings of connectors, their
+// offsets, and the status of their tasks. Keys and values are JSON, and a stored format.
+package state
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/internal/link"
+)
+
+// Cluster is the Kafka cluster of a group of workers.
+type Cluster struct {
+	Client *sdk.Client
+	Inner  link.Client
+	Admin  *kadm.Client
+	Group  string
+}
+
+// NewCluster sends no request.
+func NewCluster(client *sdk.Client, group string) *Cluster {
+	return &Cluster{Client: client, Inner: link.SDK.Client(client), Admin: kadm.NewClient(client.Kafka()), Group: group}
+}
+
+// Suffixes of the topics of a group.
+const (
+	configsSuffix = "-configs"
+	offsetsSuffix = "-offsets"
+	statusSuffix  = "-status"
+)
+
+// Topics returns those of the group.
+func (c *Cluster) Topics() []string {
+	return []string{c.Group + configsSuffix, c.Group + offsetsSuffix, c.Group + statusSuffix}
+}
+
+// TaskID names a task.
+type TaskID struct {
+	Connector string `json:"connector"`
+	Task      int    `json:"task"`
+}
+
+// TransactionalID returns that of a task, as Kafka Connect forms it.
+func (c *Cluster) TransactionalID(id TaskID) string {
+	return fmt.Sprintf("%s-%s-%d", c.Group, id.Connector, id.Task)
+}
+
+// SinkGroup returns the consumer group that has the offsets of a sink.
+func SinkGroup(connector string) string { return "connect-" + connector }
+
+// CreateTopic creates a topic if it is missing. One that exists may differ from spec.
+func (c *Cluster) CreateTopic(ctx context.Context, name string, spec sdk.TopicSpec) error {
+	described, err := c.Inner.Describe(ctx, name)
+	if err != nil || described.Partitions > 0 {
+		return link.SDK.Explain(name, err)
+	}
+	err = sdk.NewTopic(c.Client, name, sdk.Bytes()).Ensure(ctx, spec)
+	if errors.Is(err, sdk.ErrTopicDiffers) {
+		return nil
+	}
+	return err
+}
+
+// openTable creates a topic of the group if it is missing, and reads it.
+func openTable[V any](ctx context.Context, c *Cluster, suffix string, codec sdk.Codec[V]) (*sdk.Table[V], error) {
+	const replicas = 3
+	topic := sdk.NewTopic(c.Client, c.Group+suffix, codec)
+	required := sdk.TopicSpec{Partitions: 1, Settings: map[string]string{"cleanup.policy": "compact"}}
+	created := sdk.TopicSpec{Partitions: 1, Settings: map[string]string{"cleanup.policy": "compact", "segment.bytes": "16777216"}}
+	if brokers, err := c.Admin.ListBrokers(ctx); err == nil && len(brokers) >= replicas {
+		created.Replicas = replicas
+	}
+	if err := c.CreateTopic(ctx, topic.Name(), created); err != nil {
+		return nil, err
+	}
+	if err := topic.Ensure(ctx, required); err != nil {
+		return nil, fmt.Errorf("workers need a compacted topic of their own, so choose another group or mend it: %w", err)
+	}
+	return topic.Table(ctx)
+}

@@ -1,0 +1,127 @@
+package state
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// Offsets follows the topic GROUP-offsets, which is written only in transactions. Its keys are:
+//
+//	["NAME",{...}]                              a source's position, as Kafka Connect stores it
+//	{"sink":"NAME","topic":"T","partition":0}   a sink's Progress
+//	{"tasks":"NAME"}                            a Generation
+type Offsets struct {
+	cluster *Cluster
+	table   *sdk.Table[[]byte]
+}
+
+// OpenOffsets reads the topic. Close must follow.
+func OpenOffsets(ctx context.Context, c *Cluster) (*Offsets, error) {
+	table, err := openTable(ctx, c, offsetsSuffix, sdk.Bytes())
+	return &Offsets{c, table}, err
+}
+
+// Close stops following the topic.
+func (o *Offsets) Close() { o.table.Close() }
+
+// Sync waits for everything that was committed before the call.
+func (o *Offsets) Sync(ctx context.Context) error { return o.table.Sync(ctx) }
+
+// record returns one for the topic; a tombstone if isDeleted.
+func (o *Offsets) record(key, value any, isDeleted bool) (*kgo.Record, error) {
+	r := &kgo.Record{Topic: o.cluster.Group + offsetsSuffix}
+	var keyErr, valueErr error
+	r.Key, keyErr = json.Marshal(key)
+	if !isDeleted {
+		r.Value, valueErr = json.Marshal(value)
+	}
+	return r, cmp.Or(keyErr, valueErr)
+}
+
+// decode reads JSON with exact numbers. An offset that cannot be read must not pass for none.
+func (o *Offsets) decode(key string, data []byte, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	if err := decoder.Decode(into); err != nil {
+		return fmt.Errorf("%s%s has an unreadable record with the key %.200s: %w", o.cluster.Group, offsetsSuffix, key, err)
+	}
+	return nil
+}
+
+// rows returns the rows whose keys begin with a text and the connector's name.
+func (o *Offsets) rows(before, connector string) map[string][]byte {
+	name, _ := json.Marshal(connector) // a string cannot fail
+	prefix, found := before+string(name)+",", map[string][]byte{}
+	for key, value := range o.table.All() {
+		if strings.HasPrefix(key, prefix) {
+			found[key] = value
+		}
+	}
+	return found
+}
+
+// Source returns the offsets of a source, in the order of their keys.
+func (o *Offsets) Source(connector string) ([]connect.Offset, error) {
+	rows := o.rows("[", connector)
+	all := make([]connect.Offset, len(rows))
+	for i, key := range slices.Sorted(maps.Keys(rows)) {
+		parts := [2]any{new(string), &all[i].Partition}
+		if err := cmp.Or(o.decode(key, []byte(key), &parts), o.decode(key, rows[key], &all[i].Position)); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// SourceRecord returns the record that stores an offset of a source.
+func (o *Offsets) SourceRecord(connector string, offset connect.Offset) (*kgo.Record, error) {
+	return o.record([]any{connector, offset.Partition}, offset.Position, offset.Position == nil)
+}
+
+// Tombstones returns the records that delete all offsets of a connector.
+func (o *Offsets) Tombstones(connector string) (all []*kgo.Record) {
+	for _, before := range []string{"[", `{"sink":`} {
+		for key := range o.rows(before, connector) {
+			all = append(all, &kgo.Record{Topic: o.cluster.Group + offsetsSuffix, Key: []byte(key)})
+		}
+	}
+	return all
+}
+
+// Generation reports that no task of earlier settings can commit any more. A connector without one
+// has never had more than one task.
+type Generation struct {
+	// Version is that of the settings.
+	Version string `json:"version"`
+	Tasks   int    `json:"tasks"`
+}
+
+func generationKey(connector string) map[string]string { return map[string]string{"tasks": connector} }
+
+// Generation returns that of a connector.
+func (o *Offsets) Generation(connector string) (Generation, error) {
+	g := Generation{Tasks: 1}
+	key, _ := json.Marshal(generationKey(connector)) // strings cannot fail
+	if value, ok := o.table.Get(string(key)); ok {
+		err := o.decode(string(key), value, &g)
+		return g, err
+	}
+	return g, nil
+}
+
+// GenerationRecord returns the record that stores a generation.
+func (o *Offsets) GenerationRecord(connector string, g Generation) *kgo.Record {
+	r, _ := o.record(generationKey(connector), g, false) // strings and numbers cannot fail
+	return r
+}

@@ -1,0 +1,192 @@
+package state
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/internal/link"
+	"github.com/troupe-broker/troupe/sdk/internal/txn"
+)
+
+// TransactionTimeout is how long a transaction may take. That of a dead worker holds up readers for
+// so long, unless its task starts elsewhere.
+const TransactionTimeout = 30 * time.Second
+
+// Producer writes the transactions of one transactional ID. It must be closed after any error. The
+// next producer of the ID then settles the outcome.
+type Producer struct {
+	client link.Client
+	id     string
+	kafka  *kgo.Client
+	kill   context.CancelFunc
+	// isOpen is set while a transaction may be open at the brokers.
+	isOpen bool
+}
+
+// NewProducer returns a producer when all earlier ones of the ID are fenced, and their
+// transactions have ended.
+func (c *Cluster) NewProducer(ctx context.Context, id string, options ...kgo.Opt) (*Producer, error) {
+	alive, kill := context.WithCancel(context.Background())
+	kafka, err := c.Inner.NewKafka(append([]kgo.Opt{kgo.WithContext(alive), kgo.TransactionalID(id), kgo.TransactionTimeout(TransactionTimeout),
+		kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0), kgo.WithLogger(nil), kgo.RecordPartitioner(partitioner{}),
+		txn.OneAttempt(func(int16) time.Duration { return TransactionTimeout })}, options...)...)
+	if err != nil {
+		kill()
+		return nil, fmt.Errorf("the client's options do not fit transactions: %w", err)
+	}
+	p := &Producer{client: c.Inner, id: id, kafka: kafka, kill: kill}
+	ctx, cancel := context.WithTimeout(ctx, TransactionTimeout)
+	defer cancel()
+	if _, _, err := kafka.ProducerID(ctx); err != nil {
+		p.Close()
+		return nil, p.explain(err)
+	}
+	return p, nil
+}
+
+// Fence fences the producers of an ID.
+func (c *Cluster) Fence(ctx context.Context, id string) error {
+	p, err := c.NewProducer(ctx, id)
+	if err == nil {
+		p.Close()
+	}
+	return err
+}
+
+// ErrFenced is wrapped by the errors of a producer whose ID another one has taken.
+var ErrFenced = errors.New("the task has started elsewhere, or its transaction has timed out")
+
+func (p *Producer) explain(err error) error {
+	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) {
+		return fmt.Errorf("%w (%w)", ErrFenced, err)
+	}
+	return link.SDK.Explain("transactional ID "+p.id, err)
+}
+
+// Transaction is an open transaction.
+type Transaction struct {
+	*txn.Writer
+	producer *Producer
+	ctx      context.Context
+	cancel   context.CancelFunc
+}
+
+// Begin opens a transaction, which must be ended with Commit.
+func (p *Producer) Begin(ctx context.Context) (*Transaction, error) {
+	if err := p.kafka.BeginTransaction(); err != nil {
+		return nil, p.explain(err)
+	}
+	p.isOpen = true
+	t := &Transaction{producer: p}
+	t.ctx, t.cancel = context.WithTimeout(ctx, TransactionTimeout)
+	t.Writer = txn.NewWriter(t.ctx, p.kafka, func(r *kgo.Record, err error) error {
+		if explained := p.explain(err); errors.Is(explained, ErrFenced) {
+			return explained
+		}
+		return link.SDK.ExplainWrite(r.Topic, p.client.WithReason(r, err))
+	})
+	return t, nil
+}
+
+// GroupOffsets are offsets that a transaction commits for a group without members.
+type GroupOffsets struct {
+	Group   string
+	Offsets map[connect.Partition]Progress
+}
+
+// Commit returns when the transaction is durable. With offsets, it must have a record too.
+func (t *Transaction) Commit(offsets GroupOffsets) error {
+	defer t.cancel()
+	p := t.producer
+	if err := t.Wait(); errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("the brokers have not acknowledged a transaction within %v: %w", TransactionTimeout, err)
+	} else if err != nil {
+		return err
+	}
+	if len(offsets.Offsets) > 0 {
+		if err := p.sendOffsets(t.ctx, offsets); err != nil {
+			return fmt.Errorf("group %s: %w", offsets.Group, p.explain(err))
+		}
+	}
+	if err := p.kafka.EndTransaction(t.ctx, kgo.TryCommit); err != nil {
+		return p.explain(err)
+	}
+	p.isOpen = false
+	return nil
+}
+
+// Write commits records and offsets in one transaction.
+func (p *Producer) Write(ctx context.Context, offsets GroupOffsets, records ...*kgo.Record) error {
+	t, err := p.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range records {
+		t.Produce(r)
+	}
+	return t.Commit(offsets)
+}
+
+func (p *Producer) sendOffsets(ctx context.Context, offsets GroupOffsets) error {
+	id, epoch, err := p.kafka.ProducerID(ctx)
+	if err != nil {
+		return err
+	}
+	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: p.id, ProducerID: id, ProducerEpoch: epoch, Group: offsets.Group}
+	err = txn.AddOffsets(ctx, p.kafka, add)
+	for errors.Is(err, kerr.ConcurrentTransactions) && Sleep(ctx, 10*time.Millisecond) {
+		err = txn.AddOffsets(ctx, p.kafka, add)
+	}
+	if err != nil {
+		return err
+	}
+	request := kmsg.NewPtrTxnOffsetCommitRequest()
+	request.TransactionalID = p.id
+	request.Group = offsets.Group
+	request.ProducerID = id
+	request.ProducerEpoch = epoch
+	places := map[string]int{}
+	for partition, progress := range offsets.Offsets {
+		if _, isListed := places[partition.Topic]; !isListed {
+			places[partition.Topic] = len(request.Topics)
+			request.Topics = append(request.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: partition.Topic, TopicID: progress.TopicID})
+		}
+		topic := &request.Topics[places[partition.Topic]]
+		topic.Partitions = append(topic.Partitions, kmsg.TxnOffsetCommitRequestTopicPartition{Partition: partition.Number,
+			Offset: progress.Next, LeaderEpoch: -1, Metadata: new(lineagePrefix + progress.Lineage)})
+	}
+	return txn.CommitOffsets(ctx, p.kafka, request)
+}
+
+// Close tries for a moment to abort an open transaction, which would hold up readers.
+func (p *Producer) Close() {
+	if p.isOpen {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		stop := context.AfterFunc(ctx, p.kill)
+		if p.kafka.AbortBufferedRecords(ctx) == nil {
+			_ = p.kafka.EndTransaction(ctx, kgo.TryAbort) // else the next producer or the timeout aborts it
+		}
+		stop()
+		cancel()
+	}
+	p.kill()
+	p.kafka.Close()
+}
+
+// Sleep waits for a time. It returns false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

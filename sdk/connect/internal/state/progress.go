@@ -1,0 +1,114 @@
+package state
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/internal/link"
+)
+
+// Progress is the place of a sink in a partition. Each transaction stores it in the topic of
+// offsets, and commits Next in the group connect-NAME. The group serves tools that show a lag or
+// reset offsets. The topic outlasts the expiry of a group's offsets.
+type Progress struct {
+	Next    int64  `json:"next"`
+	State   []byte `json:"state,omitempty"`
+	Lineage string `json:"lineage"`
+	// Read is the offset below which bad records have their dead letters.
+	Read int64 `json:"read"`
+	// Lost counts the offsets that were deleted from the topic before the sink had read them.
+	Lost    int64   `json:"lost,omitempty"`
+	TopicID TopicID `json:"topic_id"`
+}
+
+// TopicID distinguishes topics that have had the same name.
+type TopicID = [16]byte
+
+// lineagePrefix begins the metadata of the offsets that workers commit. The lineage follows.
+const lineagePrefix = "troupe-connect:"
+
+// NewProgress returns one with a new lineage.
+func NewProgress(topic TopicID, next int64) Progress {
+	return Progress{Next: next, Read: next, Lineage: rand.Text(), TopicID: topic}
+}
+
+type progressKey struct {
+	Sink      string `json:"sink"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+}
+
+// ProgressRecord returns the record that stores a sink's progress, or deletes it if that is nil.
+func (o *Offsets) ProgressRecord(connector string, p connect.Partition, progress *Progress) *kgo.Record {
+	r, _ := o.record(progressKey{connector, p.Topic, p.Number}, progress, progress == nil) // none of its types can fail
+	return r
+}
+
+// SinkOffsets are a sink's offsets in the topic and in its group.
+type SinkOffsets struct {
+	stored    map[connect.Partition]Progress
+	committed map[connect.Partition]kadm.Offset
+}
+
+// Sink returns the offsets of a sink.
+func (o *Offsets) Sink(ctx context.Context, connector string) (SinkOffsets, error) {
+	all := SinkOffsets{map[connect.Partition]Progress{}, map[connect.Partition]kadm.Offset{}}
+	for key, value := range o.rows(`{"sink":`, connector) {
+		var place progressKey
+		var progress Progress
+		if err := cmp.Or(o.decode(key, []byte(key), &place), o.decode(key, value, &progress)); err != nil {
+			return all, err
+		}
+		all.stored[connect.Partition{Topic: place.Topic, Number: place.Partition}] = progress
+	}
+	fetched, err := o.cluster.Admin.FetchOffsets(kadm.RequireStable(ctx), SinkGroup(connector))
+	if failure := cmp.Or(err, fetched.Error()); failure != nil && !errors.Is(failure, kerr.GroupIDNotFound) {
+		return all, link.SDK.Explain("group "+SinkGroup(connector), failure)
+	}
+	fetched.Each(func(r kadm.OffsetResponse) {
+		if r.At >= 0 {
+			all.committed[connect.Partition{Topic: r.Topic, Number: r.Partition}] = r.Offset
+		}
+	})
+	return all, nil
+}
+
+// Partitions returns those that have an offset in either place.
+func (s SinkOffsets) Partitions() (all []connect.Partition) {
+	for p := range s.stored {
+		all = append(all, p)
+	}
+	for p := range s.committed {
+		if _, isStored := s.stored[p]; !isStored {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// Resume returns where the sink continues in a partition of the topic with an ID. found is false if
+// it has no offset there, and isStored is false if the result must be committed before its use.
+//
+// An offset that no worker has committed comes first: it is an operator's, or that of Java's
+// connector. That of a worker with another lineage belongs to another group of workers.
+func (s SinkOffsets) Resume(p connect.Partition, topic TopicID) (progress Progress, found, isStored bool) {
+	stored, hasStored := s.stored[p]
+	committed, hasCommitted := s.committed[p]
+	lineage, isByWorker := strings.CutPrefix(committed.Metadata, lineagePrefix)
+	isReset := hasCommitted && (!isByWorker || !hasStored || lineage == stored.Lineage && committed.At != stored.Next)
+	switch {
+	case isReset:
+		return NewProgress(topic, committed.At), true, false
+	case hasStored && stored.TopicID == topic:
+		return stored, true, hasCommitted
+	}
+	return Progress{}, false, false
+}

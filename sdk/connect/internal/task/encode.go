@@ -1,0 +1,121 @@
+package task
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
+)
+
+// encoded is a batch of a source as Kafka's records.
+type encoded struct {
+	records []kgo.Record
+	offsets []*kgo.Record
+	// bytes is about the memory of both.
+	bytes     int
+	skipped   int
+	isAwaited bool
+	done      func(skipped int, err error)
+}
+
+// weight is the batch's share of the queue. A batch that is larger than the queue passes alone.
+func (b *encoded) weight() int64 { return int64(min(b.bytes, queueBytes)) }
+
+func (b *encoded) finish(err error) {
+	if b.done != nil {
+		b.done(b.skipped, err)
+	}
+}
+
+// encoder converts the batches of a source, and creates their topics.
+type encoder struct {
+	*run
+	spec sdk.TopicSpec
+	// topic is that of the batch's last record, and limit its max.message.bytes.
+	topic string
+	limit int32
+}
+
+func newEncoder(u *run) *encoder {
+	const prefix = "topic.creation.default."
+	config := u.plan.Config
+	spec := sdk.TopicSpec{Partitions: int32(max(config.Int(prefix+"partitions"), 0)),
+		Replicas: int16(max(config.Int(prefix+"replication.factor"), 0)), Settings: config.Below(prefix)}
+	delete(spec.Settings, "partitions")
+	delete(spec.Settings, "replication.factor")
+	return &encoder{run: u, spec: spec}
+}
+
+// encode returns a batch also with an error, so that it can be finished.
+func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, error) {
+	b := &encoded{records: make([]kgo.Record, 0, len(batch.Records)), isAwaited: batch.IsAwaited, done: batch.Done}
+	e.topic = ""
+	for i := range batch.Records {
+		r, out := &batch.Records[i], &b.records[:len(b.records)+1][len(b.records)]
+		keep, failure, err := e.encodeRecord(ctx, r, out)
+		if failure != nil && ctx.Err() == nil {
+			b.skipped++
+			err = e.tolerate(describeSourceRecord(r, batch), failure)
+		} else if failure != nil {
+			err = ctx.Err()
+		}
+		if err != nil {
+			return b, err
+		}
+		if keep {
+			b.records = b.records[:len(b.records)+1]
+			b.bytes += sizeOf(out)
+		}
+	}
+	for _, offset := range batch.Offsets {
+		r, err := e.env.Offsets.SourceRecord(e.id.Connector, offset)
+		if err != nil {
+			return b, fmt.Errorf("an offset cannot be stored: %w", err)
+		}
+		b.offsets = append(b.offsets, r)
+		b.bytes += sizeOf(r)
+	}
+	return b, nil
+}
+
+// encodeRecord returns a failure for a bad record, and an error if the brokers do not answer.
+func (e *encoder) encodeRecord(ctx context.Context, r *connect.Record, out *kgo.Record) (keep bool, failure *plan.Failure, err error) {
+	keep, failure = e.plan.Encode(ctx, r, out)
+	if !keep {
+		return false, failure, nil
+	}
+	refuse := func(err error) (bool, *plan.Failure, error) {
+		return false, &plan.Failure{Stage: plan.StageProduce, Class: e.plan.Connector.Class, Err: err}, nil
+	}
+	if r.Topic != e.topic || r.Topic == "" {
+		if err := e.plan.CheckTopic(r.Topic); err != nil {
+			return refuse(err)
+		}
+		e.limit, err = e.limits.prepare(ctx, r.Topic, e.spec)
+		if err != nil {
+			return false, nil, err
+		}
+		e.topic = r.Topic
+		e.report.useTopic(r.Topic)
+	}
+	if sizeOf(out) > int(e.limit) {
+		return refuse(tooLarge(out, e.limit))
+	}
+	if r.Partition != nil {
+		state.ChoosePartition(out, *r.Partition)
+	}
+	return true, nil, nil
+}
+
+func describeSourceRecord(r *connect.Record, batch connect.Batch) string {
+	if len(batch.Offsets) == 0 {
+		return fmt.Sprintf("a record for %.300q", r.Topic)
+	}
+	last := batch.Offsets[len(batch.Offsets)-1]
+	return fmt.Sprintf("a record for %.300q, in the batch before %.300s", r.Topic, fmt.Sprint(map[string]any(last.Partition), map[string]any(last.Position)))
+}

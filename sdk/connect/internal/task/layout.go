@@ -1,0 +1,98 @@
+package task
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
+	"github.com/troupe-broker/troupe/sdk/internal/link"
+	"github.com/troupe-broker/troupe/sdk/offsets"
+)
+
+// layout has the existing topics of a sink, by name.
+type layout map[string]link.Topic
+
+// glanceAtLayout asks one broker, whose metadata can be old.
+func glanceAtLayout(ctx context.Context, c *state.Cluster, p *plan.Plan) (layout, error) {
+	listed, err := c.Admin.ListTopicsWithInternal(ctx, p.Config.List("topics")...)
+	if err != nil {
+		return nil, link.SDK.Explain("the topics", err)
+	}
+	l := layout{}
+	for name, topic := range listed {
+		switch {
+		case !p.Reads(name) || errors.Is(topic.Err, kerr.UnknownTopicOrPartition):
+		case topic.Err != nil:
+			return nil, link.SDK.Explain(name, topic.Err)
+		default:
+			l[name] = link.Topic{Name: name, ID: topic.ID, Partitions: int32(len(topic.Partitions))}
+		}
+	}
+	return l, nil
+}
+
+// loadLayout returns the topics as most brokers have them. An old ID would void the offsets.
+func loadLayout(ctx context.Context, c *state.Cluster, p *plan.Plan) (layout, error) {
+	l, err := glanceAtLayout(ctx, c, p)
+	for name := range l {
+		l[name], err = c.Inner.Describe(ctx, name)
+		if err != nil {
+			return nil, link.SDK.Explain(name, err)
+		}
+	}
+	maps.DeleteFunc(l, func(_ string, t link.Topic) bool { return t.Partitions == 0 })
+	return l, err
+}
+
+// partitions returns those of one task among count. A partition stays with its task when topics
+// come, go or grow.
+func (l layout) partitions(index, count int) (all []connect.Partition) {
+	for name, topic := range l {
+		hash := fnv.New32a()
+		hash.Write([]byte(name))
+		for number := range topic.Partitions {
+			if (int64(hash.Sum32())+int64(number))%int64(count) == int64(index) {
+				all = append(all, connect.Partition{Topic: name, Number: number})
+			}
+		}
+	}
+	return all
+}
+
+// bounds has the first offsets of partitions, and their ends.
+type bounds struct{ starts, ends kadm.ListedOffsets }
+
+// loadBounds lists the ends with listEnds.
+func (l layout) loadBounds(ctx context.Context, c *state.Cluster,
+	listEnds func(context.Context, ...string) (kadm.ListedOffsets, error)) (b bounds, err error) {
+	if len(l) == 0 {
+		return b, nil
+	}
+	names := slices.Collect(maps.Keys(l))
+	b.starts, err = offsets.EachListed(c.Admin.ListStartOffsets(ctx, names...))
+	if err == nil {
+		b.ends, err = offsets.EachListed(listEnds(ctx, names...))
+	}
+	return b, err
+}
+
+func (b bounds) of(p connect.Partition) (start, end int64, err error) {
+	first, hasStart := b.starts.Lookup(p.Topic, p.Number)
+	last, hasEnd := b.ends.Lookup(p.Topic, p.Number)
+	if err := errors.Join(first.Err, last.Err); err != nil {
+		return 0, 0, link.SDK.Explain(p.String(), err)
+	}
+	if !hasStart || !hasEnd {
+		return 0, 0, fmt.Errorf("%s: %w", p, offsets.ErrNotListed)
+	}
+	return first.Offset, last.Offset, nil
+}

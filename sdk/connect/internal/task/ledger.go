@@ -1,0 +1,137 @@
+package task
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// ledger has the places of a sink task in its partitions, and commits them with the dead letters.
+type ledger struct {
+	*run
+	places map[connect.Partition]*place
+	// letters are written by the next commit, and skipped counts the bad records since the last.
+	letters []*kgo.Record
+	skipped int
+}
+
+// place is the state of one partition.
+type place struct {
+	progress state.Progress
+	// isStored is set if progress is committed.
+	isStored bool
+	// read is the offset after the last record that was fetched.
+	read       int64
+	start, end int64
+}
+
+// openLedger finds where each partition continues, and commits that if it is new. A sink thus sees
+// only lineages that outlast a crash.
+func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
+	offsets, err := u.env.Offsets.Sink(ctx, u.id.Connector)
+	if err != nil {
+		return nil, err
+	}
+	bounds, err := topics.loadBounds(ctx, u.env.Cluster, u.env.Cluster.Admin.ListEndOffsets)
+	if err != nil {
+		return nil, err
+	}
+	l := &ledger{run: u, places: map[connect.Partition]*place{}}
+	beginsAtEnd := u.plan.Config.Text("consumer.override.auto.offset.reset") == "latest"
+	for _, p := range topics.partitions(u.id.Task, u.connector.Tasks) {
+		at, found := &place{}, false
+		at.start, at.end, err = bounds.of(p)
+		if err != nil {
+			return nil, err
+		}
+		at.progress, found, at.isStored = offsets.Resume(p, topics[p.Topic].ID)
+		if !found {
+			at.progress = state.NewProgress(topics[p.Topic].ID, at.start)
+		}
+		if !found && beginsAtEnd {
+			at.progress = state.NewProgress(topics[p.Topic].ID, at.end)
+		}
+		at.read = at.progress.Next
+		l.places[p] = at
+	}
+	return l, l.commit(ctx, nil)
+}
+
+// checkpoints returns the places after all records that were read.
+func (l *ledger) checkpoints() connect.Checkpoints {
+	all := make(connect.Checkpoints, len(l.places))
+	for p, at := range l.places {
+		all[p] = connect.Checkpoint{Next: at.read, State: string(at.progress.State), Lineage: at.progress.Lineage}
+	}
+	return all
+}
+
+// seek returns where reading begins, after the sink has lowered the checkpoints that it wants.
+func (l *ledger) seek(wanted connect.Checkpoints) (map[string]map[int32]kgo.Offset, error) {
+	all, lost := map[string]map[int32]kgo.Offset{}, int64(0)
+	for p, at := range l.places {
+		if c, ok := wanted[p]; ok {
+			at.read = max(min(at.read, c.Next), 0)
+		}
+		if at.read > at.end {
+			return nil, fmt.Errorf("%s ends at offset %d, but the connector was at %d: stop it and set its offsets", p, at.end, at.read)
+		}
+		if missing := at.start - at.read; missing > 0 {
+			l.log.Warn("records were deleted before the sink had written them", "topic", p.Topic, "partition", p.Number, "from", at.read,
+				"before", at.start)
+			at.progress.Lost += missing
+			at.read = at.start
+		}
+		lost += at.progress.Lost
+		if all[p.Topic] == nil {
+			all[p.Topic] = map[int32]kgo.Offset{}
+		}
+		all[p.Topic][p.Number] = kgo.NoResetOffset().At(at.read)
+	}
+	l.report.setDetail("lost", "")
+	if lost > 0 {
+		l.report.setDetail("lost", "up to "+text.Plural(lost, "record")+" left the topics before they were written: raise the retention")
+	}
+	return all, nil
+}
+
+// commit writes the dead letters so far, and the checkpoints that have changed.
+func (l *ledger) commit(ctx context.Context, c connect.Checkpoints) error {
+	changed := state.GroupOffsets{Group: state.SinkGroup(l.id.Connector), Offsets: map[connect.Partition]state.Progress{}}
+	records := l.letters
+	for p, at := range l.places {
+		next := at.progress
+		if checkpoint, ok := c[p]; ok {
+			if checkpoint.Next < 0 || checkpoint.Next > max(at.read, next.Next) {
+				return fmt.Errorf("the sink commits offset %d of %s, but has got the records only up to %d", checkpoint.Next, p, at.read)
+			}
+			next.Next = checkpoint.Next
+			next.State = []byte(checkpoint.State)
+		}
+		if !at.isStored || next.Next != at.progress.Next || !slices.Equal(next.State, at.progress.State) ||
+			l.skipped > 0 && at.read > next.Read {
+			next.Read = max(next.Read, at.read)
+			changed.Offsets[p] = next
+			records = append(records, l.env.Offsets.ProgressRecord(l.id.Connector, p, &next))
+		}
+	}
+	if len(records) > 0 {
+		if err := l.producer.Write(ctx, changed, records...); err != nil {
+			return err
+		}
+	}
+	for p, progress := range changed.Offsets {
+		l.places[p].progress = progress
+		l.places[p].isStored = true
+	}
+	l.report.count(0, l.skipped)
+	l.letters = nil
+	l.skipped = 0
+	return nil
+}

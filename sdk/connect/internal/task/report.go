@@ -1,0 +1,91 @@
+package task
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// Limits of a status, which is one record.
+const (
+	errorBytesMax  = 4000
+	detailBytesMax = 1000
+	detailsMax     = 32
+)
+
+// report is the status of a task, which several goroutines change.
+type report struct {
+	changed func()
+
+	mu     sync.Mutex
+	status state.Status
+	topics map[string]bool
+}
+
+func (r *report) update(change func(*state.Status)) {
+	r.mu.Lock()
+	before := r.status
+	change(&r.status)
+	isNews := r.status.State != before.State || r.status.IsFinished != before.IsFinished
+	r.mu.Unlock()
+	if isNews {
+		r.changed()
+	}
+}
+
+func (r *report) snapshot() state.Status {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.status
+	s.Details = maps.Clone(s.Details)
+	return s
+}
+
+func (r *report) setState(to string) { r.update(func(s *state.Status) { s.State = to }) }
+
+func (r *report) setError(message string) {
+	r.update(func(s *state.Status) {
+		s.Error = text.Clip(message, errorBytesMax)
+		s.ErrorTime = time.Now().UnixMilli()
+	})
+}
+
+func (r *report) setDetail(name, value string) {
+	r.update(func(s *state.Status) {
+		if s.Details == nil {
+			s.Details = map[string]string{}
+		}
+		delete(s.Details, name)
+		if value != "" && len(s.Details) < detailsMax {
+			s.Details[name] = text.Clip(value, detailBytesMax)
+		}
+	})
+}
+
+// count adds records that are committed.
+func (r *report) count(records, skipped int) {
+	r.update(func(s *state.Status) {
+		s.Records += int64(records)
+		s.Skipped += int64(skipped)
+	})
+}
+
+func (r *report) useTopic(topic string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.topics == nil {
+		r.topics = map[string]bool{}
+	}
+	r.topics[topic] = true
+}
+
+func (r *report) takeTopics() map[string]bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	taken := r.topics
+	r.topics = nil
+	return taken
+}

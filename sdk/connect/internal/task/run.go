@@ -1,0 +1,183 @@
+package task
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
+)
+
+// recoveryTime is how long a task that has failed must run without a commit to count as recovered.
+const recoveryTime = 3 * time.Second
+
+// run is a task from one producer epoch to its end.
+type run struct {
+	*runner
+	plan *plan.Plan
+	// work ends stopGrace after the task is stopped, or with the run.
+	work    context.Context
+	endWork context.CancelFunc
+	limits  topicLimits
+	skips   skipLog
+
+	producer *state.Producer
+
+	mu sync.Mutex
+	// hasWorked is set after a commit or recoveryTime, and isOver when the run has ended.
+	hasWorked, isOver bool
+}
+
+func newRun(r *runner, p *plan.Plan) *run {
+	u := &run{runner: r, plan: p, limits: topicLimits{cluster: r.env.Cluster}}
+	u.work, u.endWork = context.WithCancel(context.Background())
+	stop := context.AfterFunc(r.ctx, func() { time.AfterFunc(stopGrace, u.endWork) })
+	context.AfterFunc(u.work, func() { stop() })
+	return u
+}
+
+// close reports whether the run has worked.
+func (u *run) close() bool {
+	u.endWork()
+	if u.producer != nil {
+		u.producer.Close()
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.isOver = true
+	return u.hasWorked
+}
+
+// task returns what the connector learns about the run.
+func (u *run) task() connect.Task {
+	t := u.plan.Task(u.env.Cluster.Group, u.id.Task)
+	t.Log = u.log
+	t.Report = func(name, value string) { u.report.setDetail(name, u.plan.Redact(value)) }
+	return t
+}
+
+// opened notes that the connector is open. A task that has failed stays so until it has worked.
+func (u *run) opened() {
+	if u.report.snapshot().State != state.Failed {
+		u.report.setState(state.Running)
+	}
+	time.AfterFunc(recoveryTime, u.worked)
+}
+
+func (u *run) worked() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if !u.isOver && !u.hasWorked {
+		u.hasWorked = true
+		u.report.setState(state.Running)
+	}
+}
+
+// fence returns when no earlier task can commit what this one will, and the offsets are read.
+//
+// Its own transactional ID fences earlier runs of this task. With other settings, any task can have
+// had its work. So task 0 fences all, and stores a generation for which the others wait. A task
+// that takes its ID later than that finds its settings outdated.
+func (u *run) fence(options ...kgo.Opt) error {
+	if err := u.awaitGeneration(); err != nil {
+		return err
+	}
+	var err error
+	options = append(options, kgo.ProducerBatchMaxBytesFn(u.limits.batchBytes))
+	u.producer, err = u.env.Cluster.NewProducer(u.ctx, u.env.Cluster.TransactionalID(u.id), options...)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(u.ctx, 2*state.TransactionTimeout)
+	defer cancel()
+	newest, exists, err := u.env.Newest(ctx, u.id.Connector)
+	if err != nil {
+		return err
+	}
+	if !exists || newest.Target != state.Running || newest.Version() != u.connector.Version() {
+		return errReopen
+	}
+	return u.beginGeneration(ctx)
+}
+
+func (u *run) awaitGeneration() error {
+	for u.id.Task > 0 {
+		g, err := u.env.Offsets.Generation(u.id.Connector)
+		if err != nil || g.Version == u.connector.Version() {
+			return err
+		}
+		if !state.Sleep(u.ctx, 50*time.Millisecond) {
+			return u.ctx.Err()
+		}
+	}
+	return nil
+}
+
+// beginGeneration fences the tasks of other settings if this is task 0, and reads the offsets.
+func (u *run) beginGeneration(ctx context.Context) error {
+	offsets, name := u.env.Offsets, u.id.Connector
+	if err := offsets.Sync(ctx); err != nil {
+		return err
+	}
+	own := state.Generation{Version: u.connector.Version(), Tasks: u.connector.Tasks}
+	last, err := offsets.Generation(name)
+	switch {
+	case err != nil || last == own || last.Tasks == 1 && own.Tasks == 1:
+		return err
+	case u.id.Task > 0:
+		return errReopen
+	}
+	for index := 1; index < last.Tasks; index++ {
+		if err := u.env.Cluster.Fence(ctx, u.env.Cluster.TransactionalID(state.TaskID{Connector: name, Task: index})); err != nil {
+			return err
+		}
+	}
+	if err := u.producer.Write(ctx, state.GroupOffsets{}, offsets.GenerationRecord(name, own)); err != nil {
+		return err
+	}
+	return offsets.Sync(ctx)
+}
+
+// tolerate returns nil if a bad record may be skipped, and logs that. place names the record.
+func (u *run) tolerate(place string, failure *plan.Failure) error {
+	if connect.IsUnavailable(failure) || u.work.Err() != nil {
+		return fmt.Errorf("%s: %w", place, failure)
+	}
+	if u.plan.Config.Text("errors.tolerance") != "all" {
+		return fmt.Errorf("%s: %w (errors.tolerance=all would skip it)", place, failure)
+	}
+	message := u.plan.Redact(place + ": " + failure.Error())
+	u.report.setError("skipped " + message)
+	if unlogged, logs := u.skips.admit(time.Now()); logs {
+		u.log.Warn("a bad record is skipped", "err", message, "unlogged_before", unlogged)
+	}
+	return nil
+}
+
+// skipLog limits the lines about skipped records to ten a second.
+type skipLog struct {
+	second           time.Time
+	logged, unlogged int
+}
+
+// admit reports whether a line is written, and how many were not since the last.
+func (l *skipLog) admit(now time.Time) (unlogged int, logs bool) {
+	const linesMax = 10
+	if now.Sub(l.second) >= time.Second {
+		l.second = now
+		l.logged = 0
+	}
+	if l.logged == linesMax {
+		l.unlogged++
+		return 0, false
+	}
+	l.logged++
+	unlogged = l.unlogged
+	l.unlogged = 0
+	return unlogged, true
+}

@@ -1,0 +1,149 @@
+package task
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
+)
+
+// The pause after a failure doubles from the first to the last.
+const (
+	pauseFirst = 250 * time.Millisecond
+	pauseLast  = 10 * time.Second
+)
+
+// errReopen ends a run that has not failed, such as that of a sink whose topics have changed.
+var errReopen = errors.New("the task is opened again")
+
+// runner keeps one task doing what one order asks for.
+type runner struct {
+	env       *Environment
+	id        state.TaskID
+	connector state.Connector
+	order     string
+	log       *slog.Logger
+	report    report
+
+	// ctx ends when the task is to stop, and abandoned when it has had its time for that.
+	ctx       context.Context
+	cancel    context.CancelFunc
+	abandoned chan struct{}
+	ended     chan struct{}
+}
+
+// startRunner starts a task when its predecessor in this process has ended. That can be nil.
+func startRunner(env *Environment, id state.TaskID, c state.Connector, predecessor *runner) *runner {
+	r := &runner{env: env, id: id, connector: c, order: Order(c, id.Task), log: env.Log.With("connector", id.Connector, "task", id.Task),
+		abandoned: make(chan struct{}), ended: make(chan struct{})}
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.report.changed = env.Changed
+	r.report.status = state.Status{State: state.Unassigned, Order: r.order}
+	if predecessor != nil {
+		r.report.status.State = state.Restarting
+	}
+	go func() {
+		defer close(r.ended)
+		if predecessor != nil {
+			predecessor.awaitEnd()
+		}
+		var inspecting sync.WaitGroup
+		if id.Task == 0 {
+			inspecting.Go(r.inspect)
+		}
+		r.keepRunning()
+		inspecting.Wait()
+	}()
+	return r
+}
+
+func (r *runner) stop() {
+	r.cancel()
+	time.AfterFunc(2*stopGrace, func() { close(r.abandoned) })
+}
+
+func (r *runner) hasEnded() bool {
+	select {
+	case <-r.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+func (r *runner) awaitEnd() {
+	select {
+	case <-r.ended:
+	case <-r.abandoned:
+	}
+}
+
+func (r *runner) keepRunning() {
+	if r.connector.Target != state.Running {
+		r.report.setState(r.connector.Target)
+		return
+	}
+	for pause := pauseFirst; r.ctx.Err() == nil; {
+		hasWorked, err := r.runOnce()
+		if hasWorked {
+			pause = pauseFirst
+		}
+		switch {
+		case err == nil:
+			return
+		case errors.Is(err, errReopen):
+			state.Sleep(r.ctx, pauseFirst)
+			continue
+		case r.ctx.Err() != nil:
+			r.log.Debug("the task has stopped with an error", "err", err)
+			return
+		}
+		r.log.Warn("the task has failed, and starts again", "err", err, "pause", pause)
+		r.report.setError(err.Error())
+		r.report.update(func(s *state.Status) {
+			s.State = state.Failed
+			s.Failures++
+		})
+		state.Sleep(r.ctx, pause)
+		pause = min(2*pause, pauseLast)
+	}
+}
+
+// runOnce runs the task until it fails, is stopped or has finished. Its error has no secret.
+func (r *runner) runOnce() (hasWorked bool, err error) {
+	p, err := r.env.Catalog.Plan(r.connector.Settings) // secrets can have changed
+	if err != nil {
+		return false, err
+	}
+	if p.Tasks != r.connector.Tasks {
+		return false, fmt.Errorf("this worker would run %d tasks instead of %d: store the connector's settings again", p.Tasks, r.connector.Tasks)
+	}
+	run := newRun(r, p)
+	err = Guard(func() error {
+		if plan.IsSink(p.Connector) {
+			return runSink(run)
+		}
+		return runSource(run)
+	})
+	hasWorked = run.close()
+	if err != nil && !errors.Is(err, errReopen) {
+		err = errors.New(p.Redact(err.Error()))
+	}
+	return hasWorked, err
+}
+
+// Guard turns a panic of a connector into an error, so that other tasks go on.
+func Guard(do func() error) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
+		}
+	}()
+	return do()
+}
