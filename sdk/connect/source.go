@@ -21,6 +21,9 @@ type Batch struct {
 	Records []Record
 	// Offsets are where the source continues after these records.
 	Offsets []Offset
+	// Skipped has an error for each bad record that Offsets pass over, with its place. Without
+	// errors.tolerance=all the task fails, and none of the batch is written.
+	Skipped []error
 	// IsAwaited is set if somebody waits for the batch. It is then committed without a pause in
 	// which others could join it.
 	IsAwaited bool

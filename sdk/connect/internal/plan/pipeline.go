@@ -19,6 +19,7 @@ const (
 	StageValue     = "VALUE_CONVERTER"
 	StageTransform = "TRANSFORMATION"
 	StageProduce   = "KAFKA_PRODUCE"
+	StagePoll      = "TASK_POLL"
 	StagePut       = "TASK_PUT"
 )
 

@@ -55,6 +55,12 @@ func newEncoder(u *run) *encoder {
 func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, error) {
 	b := &encoded{records: make([]kgo.Record, 0, len(batch.Records)), isAwaited: batch.IsAwaited, done: batch.Done}
 	e.topic = ""
+	for _, reason := range batch.Skipped {
+		b.skipped++
+		if err := e.tolerate("a record", &plan.Failure{Stage: plan.StagePoll, Class: e.plan.Connector.Class, Err: reason}); err != nil {
+			return b, err
+		}
+	}
 	for i := range batch.Records {
 		r, out := &batch.Records[i], &b.records[:len(b.records)+1][len(b.records)]
 		keep, failure, err := e.encodeRecord(ctx, r, out)
