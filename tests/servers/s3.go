@@ -1,0 +1,100 @@
+package servers
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/transport/freeport"
+)
+
+// minioPackage has a fixed version, in which the switches against updates and call-home work.
+const minioPackage = "minio-server-2025.01.20.14.49.07"
+
+// S3 is a MinIO server with one bucket.
+type S3 struct {
+	// Endpoint is http://127.0.0.1:PORT.
+	Endpoint             string
+	Bucket               string
+	AccessKey, SecretKey string
+	// Client has the keys.
+	Client *minio.Client
+
+	t            *testing.T
+	program, dir string
+	process      *exec.Cmd
+}
+
+// StartS3 starts a server with an empty bucket. It ends with the test.
+func StartS3(t *testing.T) *S3 {
+	t.Helper()
+	cache := os.Getenv("XDG_CACHE_HOME")
+	if cache == "" {
+		cache = filepath.Join(os.Getenv("HOME"), ".cache")
+	}
+	prefix := filepath.Join(cache, "troupe-peers", minioPackage)
+	s := &S3{Bucket: "troupe", AccessKey: "test-access", SecretKey: "test-secret", t: t, program: filepath.Join(prefix, "bin", "minio")}
+	_, err := os.Stat(s.program)
+	broker.Need(t, err != nil, "install conda-forge's "+minioPackage+" in "+prefix)
+	addresses, err := freeport.Find(1)
+	must(t, err)
+	s.Endpoint = "http://" + addresses[0]
+	s.dir = t.TempDir()
+	s.Client, err = minio.New(addresses[0],
+		&minio.Options{Creds: credentials.NewStaticV4(s.AccessKey, s.SecretKey, ""), Region: "us-east-1", MaxRetries: 1})
+	must(t, err)
+	t.Cleanup(s.Kill)
+	s.Start()
+	return s
+}
+
+// Settings returns those with which a connector reaches the bucket, as NAME=VALUE.
+func (s *S3) Settings() []string {
+	return []string{"store.url=" + s.Endpoint, "s3.bucket.name=" + s.Bucket, "aws.access.key.id=" + s.AccessKey,
+		"aws.secret.access.key=" + s.SecretKey}
+}
+
+// Start starts the server again, and waits until it has the bucket.
+func (s *S3) Start() {
+	s.t.Helper()
+	log, err := os.Create(filepath.Join(s.dir, "log"))
+	must(s.t, err)
+	defer log.Close()
+	c := exec.Command(s.program, "server", "--quiet", "--address", s.Client.EndpointURL().Host, filepath.Join(s.dir, "data"))
+	// The server finds no keys and no proxy of the user.
+	c.Env = []string{"HOME=" + s.dir, "MINIO_UPDATE=off", "MINIO_CALLHOME_ENABLE=off", "MINIO_BROWSER=off",
+		"MINIO_ROOT_USER=" + s.AccessKey, "MINIO_ROOT_PASSWORD=" + s.SecretKey}
+	c.Stdout = log
+	c.Stderr = log
+	must(s.t, c.Start())
+	s.process = c
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	for {
+		err := s.Client.MakeBucket(ctx, s.Bucket, minio.MakeBucketOptions{})
+		if err == nil || minio.ToErrorResponse(err).Code == minio.BucketAlreadyOwnedByYou {
+			return
+		}
+		if ctx.Err() != nil {
+			output, _ := os.ReadFile(log.Name())
+			s.t.Fatalf("MinIO does not start: %v\n%s", err, output)
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+// Kill ends the server with SIGKILL, unless it is down.
+func (s *S3) Kill() {
+	if s.process != nil {
+		_ = s.process.Process.Kill() // it may have ended
+		_ = s.process.Wait()         // the error is the signal
+		s.process = nil
+	}
+}
