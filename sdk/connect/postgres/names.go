@@ -1,0 +1,52 @@
+// Package postgres has what the source and the sink for PostgreSQL share: connections, and the names
+// in change events. It has no stable API.
+package postgres
+
+// Names of Debezium's logical types. Each comment has the physical type and its meaning.
+const (
+	DateName           = "io.debezium.time.Date"           // int32, days since 1970
+	TimeName           = "io.debezium.time.Time"           // int32, milliseconds since midnight
+	MicroTimeName      = "io.debezium.time.MicroTime"      // int64
+	NanoTimeName       = "io.debezium.time.NanoTime"       // int64
+	TimestampName      = "io.debezium.time.Timestamp"      // int64, milliseconds since 1970
+	MicroTimestampName = "io.debezium.time.MicroTimestamp" // int64
+	NanoTimestampName  = "io.debezium.time.NanoTimestamp"  // int64
+	ZonedTimeName      = "io.debezium.time.ZonedTime"      // string, 10:34:56.5Z
+	ZonedTimestampName = "io.debezium.time.ZonedTimestamp" // string, ISO 8601, infinity or -infinity
+	IsoDateName        = "io.debezium.time.IsoDate"        // string, 2024-02-29Z
+	IsoTimeName        = "io.debezium.time.IsoTime"        // string, 12:34:56.5Z
+	IsoTimestampName   = "io.debezium.time.IsoTimestamp"   // string, 2024-02-29T12:34:56.5Z
+	MicroDurationName  = "io.debezium.time.MicroDuration"  // int64, with months of 30.4375 days
+	IntervalName       = "io.debezium.time.Interval"       // string, P1Y2M3DT4H5M6.7S
+
+	VariableDecimalName = "io.debezium.data.VariableScaleDecimal" // struct of scale and value
+	UUIDName            = "io.debezium.data.Uuid"                 // string
+	JSONName            = "io.debezium.data.Json"                 // string
+	XMLName             = "io.debezium.data.Xml"                  // string
+	LtreeName           = "io.debezium.data.Ltree"                // string
+	EnumName            = "io.debezium.data.Enum"                 // string, with the parameter "allowed"
+	BitsName            = "io.debezium.data.Bits"                 // bytes, little-endian, with the parameter "length"
+	PointName           = "io.debezium.data.geometry.Point"       // struct of x, y, wkb and srid
+)
+
+// Unavailable stands for a long value that an update has left unchanged, which PostgreSQL does not
+// send. A string has this text, and bytes other than a decimal have its bytes. A column of any other
+// type is named by an [UnchangedHeader].
+const Unavailable = "__debezium_unavailable_value"
+
+// Prefixes of headers. The name of a column follows each.
+const (
+	// ValueHeader has PostgreSQL's text of a value in "after" that its field cannot hold, such as a
+	// decimal NaN or an array of two dimensions. The field is null or an approximation.
+	ValueHeader = "__troupe.value."
+	// BeforeHeader is the same for a value in "before".
+	BeforeHeader = "__troupe.before."
+	// UnchangedHeader names a column whose field in "after" is not its value, which is unchanged.
+	UnchangedHeader = "__troupe.unchanged."
+)
+
+// Headers with the other key, as JSON without a schema, if an update has changed the key.
+const (
+	NewKeyHeader = "__debezium.newkey" // of the delete and its tombstone
+	OldKeyHeader = "__debezium.oldkey" // of the create
+)
