@@ -128,6 +128,20 @@ func recordsTail(t *testing.T, n *node) {
 	if first := tab.Text(".records-row:first-child"); !strings.Contains(first, "number 1099") {
 		t.Errorf("the first row is %q", first)
 	}
+	// A browser has six connections to a host.
+	var status int
+	tab.Call(&status, `async () => {
+		const tails = Array.from({length: 6}, () => new EventSource("records-tail?topic=busy&live=on"));
+		await Promise.all(tails.slice(0, 5).map((tail) => new Promise((opened) => { tail.onmessage = opened })));
+		const response = await fetch("topics");
+		for (const tail of tails) tail.close();
+		return response.status;
+	}`)
+	if status != 200 {
+		t.Errorf("beside many tails, a page has the status %d", status)
+	}
+	recordsProduce(t, n, "busy", 0, kgo.StringRecord("after a turn"))
+	tab.Expect("after a turn", "102 new")
 	// An audit of many rows is slow.
 	tab.Call(nil, `() => { for (const row of [...document.querySelectorAll(".records-row")].slice(5, 95)) row.remove() }`)
 	tab.Audit("records-tail")

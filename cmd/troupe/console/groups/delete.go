@@ -47,7 +47,8 @@ func planDelete(r *web.Request) (*web.Change, error) {
 		return nil, web.Errorf(http.StatusConflict, "%s", reason)
 	}
 	name, title := g.Name, g.title()
-	change := &web.Change{Question: "Delete group " + title + "?", Lead: "Its committed offsets are lost. " + withoutOffsets,
+	change := &web.Change{Question: "Delete group " + title + "?",
+		Lead:     "All its committed offsets are lost, also those in topics that you may not see. " + withoutOffsets,
 		Commands: []text.Command{r.Command("group delete", []string{name})}, Button: "Delete group", Destroys: true, Back: web.GroupURL(name),
 		Basis: g.committed(),
 		Do: func(r *web.Request) (web.Done, error) {

@@ -17,8 +17,6 @@ const (
 	writeTimeout = 30 * time.Second
 	// progressInterval is the time between the events of a search.
 	progressInterval = 200 * time.Millisecond
-	// streamLifetime ends a stream of events. The browser opens the next one, which checks its login.
-	streamLifetime = 5 * time.Minute
 
 	// tailRate is how many records a tail shows in a second, and tailBurst how many at once.
 	tailRate  = 50
@@ -40,12 +38,16 @@ type event struct {
 	Skipped int64 `json:"skipped,omitempty"`
 	// Resume is the address of the events after this one; empty: there are none.
 	Resume string `json:"resume,omitempty"`
+	// IsLast is set if the browser is to connect to Resume now.
+	IsLast bool `json:"last,omitempty"`
 }
 
 // eventStream sends server-sent events.
 type eventStream struct {
 	w http.ResponseWriter
 	r *web.Request
+	// isOver reports whether the next event must be the last.
+	isOver func() bool
 }
 
 func (s eventStream) send(e event, rows []row, notices, footer web.Block) (err error) {
@@ -75,7 +77,9 @@ func (s *section) stream(w http.ResponseWriter, r *web.Request, run func(*select
 	if r.HTTP.Method == http.MethodHead {
 		return nil
 	}
-	events := eventStream{w, r}
+	isOver, end := s.turns.begin(r)
+	defer end()
+	events := eventStream{w, r, isOver}
 	v, err := s.open(r, r.Value("uncommitted") != "")
 	if err == nil {
 		defer v.Close()
@@ -95,7 +99,7 @@ func (s *section) search(w http.ResponseWriter, r *web.Request) error {
 		if err != nil {
 			return err
 		}
-		for began := time.Now(); time.Since(began) < streamLifetime; {
+		for {
 			var rows []row
 			for sent := time.Now(); !p.scan.IsDone() && time.Since(sent) < progressInterval; {
 				more, err := p.step()
@@ -108,11 +112,11 @@ func (s *section) search(w http.ResponseWriter, r *web.Request) error {
 			if p.scan.IsDone() {
 				return events.send(event{}, rows, v.notices(), p.footer(false))
 			}
-			if err := events.send(event{Resume: p.resumeAddress()}, rows, v.notices(), p.footer(true)); err != nil {
+			e := event{Resume: p.resumeAddress(), IsLast: events.isOver()}
+			if err := events.send(e, rows, v.notices(), p.footer(true)); err != nil || e.IsLast {
 				return err
 			}
 		}
-		return nil
 	})
 }
 
@@ -122,13 +126,22 @@ func (s *section) tail(w http.ResponseWriter, r *web.Request) error {
 	return s.stream(w, r, func(v *selection, events eventStream) error {
 		last, err := v.cursor("after", v.end())
 		allowance := float64(tailBurst)
-		for began := time.Now(); err == nil && time.Since(began) < streamLifetime; {
+		if r.Value("turn") != "" {
+			allowance = tailRate * tailPause.Seconds()
+		}
+		for err == nil {
 			end := v.end().Or(last)
 			var rows []row
-			e := event{Resume: address(r, "records-tail", "live", "on", "after", end.String())}
+			e := event{Resume: address(r, "records-tail", "live", "on", "after", end.String()), IsLast: events.isOver()}
+			if e.IsLast {
+				e.Resume += "&turn=on"
+			}
 			rows, e.Skipped, err = v.newest(last.Or(end), end, int(allowance))
 			if err == nil {
 				err = events.send(e, rows, v.notices(), nil)
+			}
+			if e.IsLast {
+				return err
 			}
 			pause := tailPause + time.Duration(v.Count)*tailPartitionPause
 			if err == nil {

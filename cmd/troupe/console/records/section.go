@@ -18,11 +18,12 @@ type section struct {
 	limits *read.Limits
 	// redrives has a slot for each redrive, or preview of one, that may run.
 	redrives chan struct{}
+	turns    turns
 }
 
 // Section returns the pages and the actions.
 func Section() web.Section {
-	s := &section{limits: read.NewLimits(), redrives: make(chan struct{}, 2)}
+	s := &section{limits: read.NewLimits(), redrives: make(chan struct{}, 2), turns: turns{open: map[string]int{}}}
 	own, _ := fs.Sub(files, "files") // the name is valid
 	return web.Section{Path: "topics", Files: own,
 		Pages: map[string]web.PageFunc{"records": s.list, "record": s.record},

@@ -124,6 +124,9 @@ func planMove(r *web.Request) (*web.Change, error) {
 		return nil, err
 	}
 	lead := "New replicas copy the partition first, then the old ones are removed. Clients keep working."
+	if l.Leaderless() {
+		lead = "The partition has no leader. The move waits until a replica with its records is back, and clients wait too."
+	}
 	if had := len(l.Replicas) - len(l.Adding); had != len(nodes) {
 		lead += fmt.Sprintf(" The number of replicas changes from %d to %d.", had, len(nodes))
 	}

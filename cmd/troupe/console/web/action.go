@@ -116,7 +116,7 @@ func (a *Action) guard(asked *Request, c *Change) {
 			return Done{}, err
 		}
 		if now.Basis != basis {
-			return Done{}, Stale("Go back and begin again, to see what the change would do now.")
+			return Done{}, Stale("Or a node has stopped answering. Go back and begin again, to see what the change would do now.")
 		}
 		return do(r)
 	}

@@ -3,7 +3,7 @@ import { prepare } from "./page.js";
 
 /**
  * An event of the server. Its markup comes from the server's templates, which escape all texts.
- * @typedef {{rows: string, notices: string, footer?: string, skipped?: number, resume?: string}} ListEvent
+ * @typedef {{rows: string, notices: string, footer?: string, skipped?: number, resume?: string, last?: boolean}} ListEvent
  */
 
 /** The number of rows that a tail keeps. */
@@ -80,9 +80,16 @@ class Feed {
       this.#source.onerror = () => {
         this.close();
         this.#showState("Connecting", "warning");
-        setTimeout(() => this.update(), retryMillis);
+        setTimeout(() => void this.#reconnect(), retryMillis);
       };
     }
+  }
+
+  /** A stream does not report why it has failed. Without a session, the page asks for a login. */
+  async #reconnect() {
+    const response = await fetch(this.#address, { method: "HEAD", redirect: "manual", headers: { "Troupe-Refresh": "1" } }).catch(() => null);
+    if (response?.type === "opaqueredirect" || response?.status === 401) location.reload();
+    else this.update();
   }
 
   close() {
@@ -124,6 +131,7 @@ class Feed {
     }
     if (event.footer) this.#replaceFooter(parse(event.footer));
     this.#showState(this.#address ? "Live" : "Stopped", this.#address ? "good" : "bad");
+    if (event.last) this.close();
     this.update();
   }
 
