@@ -1,31 +1,29 @@
-// Package convert has the converters of Kafka Connect. It is no stable API.
+// Package convert has the converters of Kafka Connect, and the JSON and the decimals that
+// connectors share with them. It is no stable API.
 package convert
 
-import (
-	"context"
-	"fmt"
+import "github.com/troupe-broker/troupe/sdk/connect"
 
-	"github.com/troupe-broker/troupe/sdk/connect"
-)
+type class = connect.Class[connect.Converter]
 
 // Classes returns all converters. The first is the default.
 func Classes() []*connect.Class[connect.Converter] {
-	return []*connect.Class[connect.Converter]{{Name: "org.apache.kafka.connect.storage.StringConverter",
-		New: func(connect.Use) (connect.Converter, error) { return stringConverter{}, nil }}}
+	return append([]*class{jsonClass(), stringClass(), bytesClass()}, numberClasses()...)
 }
 
-type stringConverter struct{}
-
-func (stringConverter) Encode(_ context.Context, _ string, d connect.Data) ([]byte, error) {
-	if d.Value == nil {
-		return nil, nil
-	}
-	return fmt.Append([]byte{}, d.Value), nil
+// cache is a map that starts anew when its entries would weigh more than cacheBytesMax.
+type cache[K comparable, V any] struct {
+	entries map[K]V
+	bytes   int
 }
 
-func (stringConverter) Decode(_ context.Context, _ string, data []byte, _ []connect.Header) (connect.Data, error) {
-	if data == nil {
-		return connect.Data{}, nil
+const cacheBytesMax = 16 << 20
+
+func (c *cache[K, V]) put(key K, value V, bytes int) {
+	const entryBytes = 256
+	if c.entries == nil || c.bytes+bytes > cacheBytesMax {
+		*c = cache[K, V]{entries: map[K]V{}}
 	}
-	return connect.String(string(data)), nil
+	c.entries[key] = value
+	c.bytes += bytes + entryBytes
 }

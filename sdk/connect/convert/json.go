@@ -1,0 +1,245 @@
+package convert
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+func jsonClass() *class {
+	return &class{Name: "org.apache.kafka.connect.json.JsonConverter", New: newJSONConverter, Settings: []connect.Setting{
+		{Name: "schemas.enable", Kind: connect.Boolean,
+			Doc: "Whether records are envelopes of schema and payload. Without it both forms are read, and schemas are written."},
+		{Name: "schema.content", Doc: "The schema by which plain JSON is read, as an envelope has it."},
+		decimalFormatSetting(), replaceNullSetting(),
+		{Name: "schemas.cache.size", IsIgnored: true},
+	}}
+}
+
+func decimalFormatSetting() connect.Setting {
+	return connect.Setting{Name: "decimal.format", Default: "BASE64", Choices: []string{"BASE64", "NUMERIC"},
+		Doc: "How decimals are written. Both forms are read."}
+}
+
+func replaceNullSetting() connect.Setting {
+	return connect.Setting{Name: "replace.null.with.default", Kind: connect.Boolean, Default: "false",
+		Doc: "Whether null becomes the default of an optional field."}
+}
+
+func jsonWriterOf(c connect.Config) jsonWriter {
+	return jsonWriter{hasNumericDecimals: c.Text("decimal.format") == "NUMERIC", prefersDefault: c.Bool("replace.null.with.default")}
+}
+
+type jsonConverter struct {
+	writer jsonWriter
+	// isEnveloped and isPlain are both false without schemas.enable.
+	isEnveloped bool
+	isPlain     bool
+	// readsText is set if bytes that are no JSON are a string.
+	readsText bool
+	// content is the schema of all payloads, or nil.
+	content *connect.Schema
+	// heads has the text of an envelope before its payload.
+	heads cache[*connect.Schema, []byte]
+	// schemas has schemas by their text.
+	schemas cache[string, *connect.Schema]
+	// lastHeads has the head of the last envelope of each topic.
+	lastHeads cache[string, envelopeHead]
+	buffer    []byte
+}
+
+type envelopeHead struct {
+	text   []byte
+	schema *connect.Schema
+}
+
+func newJSONConverter(use connect.Use) (connect.Converter, error) {
+	enable := use.Config.Text("schemas.enable")
+	c := &jsonConverter{writer: jsonWriterOf(use.Config), isEnveloped: enable == "true", isPlain: enable == "false",
+		readsText: use.IsDefault && use.IsKey}
+	content := strings.TrimSpace(use.Config.Text("schema.content"))
+	if content == "" {
+		return c, nil
+	}
+	if c.isPlain {
+		return nil, connect.Invalid("schema.content", "it has no effect with schemas.enable=false: remove one of them")
+	}
+	parsed, err := ParseJSON([]byte(content))
+	if err == nil {
+		c.content, err = parseEnvelopeSchema(parsed)
+	}
+	if err != nil {
+		return nil, connect.Invalid("schema.content", "%v", err)
+	}
+	return c, nil
+}
+
+func (c *jsonConverter) Encode(_ context.Context, _ string, d connect.Data) ([]byte, error) {
+	const keptBytesMax = 1 << 20
+	if d.Value == nil {
+		return nil, nil
+	}
+	payload, err := c.writer.appendValue(c.buffer[:0], d.Schema, d.Value)
+	if err != nil {
+		return nil, err
+	}
+	if cap(payload) <= keptBytesMax {
+		c.buffer = payload
+	}
+	if c.isPlain || d.Schema == nil && !c.isEnveloped {
+		return bytes.Clone(payload), nil
+	}
+	head, err := c.head(d.Schema)
+	if err != nil {
+		return nil, err
+	}
+	return bytes.Join([][]byte{head, payload, []byte("}")}, nil), nil
+}
+
+func (c *jsonConverter) head(s *connect.Schema) (head []byte, err error) {
+	if known, ok := c.heads.entries[s]; ok {
+		return known, nil
+	}
+	var described any
+	if s != nil {
+		described, err = c.writer.envelopeSchema(s)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("a default of the schema: %w", err)
+	}
+	head, err = AppendJSON([]byte(`{"schema":`), connect.Data{Value: described})
+	if err != nil {
+		return nil, err
+	}
+	head = append(head, `,"payload":`...)
+	c.heads.put(s, head, len(head))
+	return head, nil
+}
+
+func (c *jsonConverter) Decode(_ context.Context, topic string, data []byte, _ []connect.Header) (connect.Data, error) {
+	if data == nil {
+		return connect.Data{}, nil
+	}
+	d, err := c.decode(topic, withoutMark(data))
+	switch {
+	case err == nil:
+		return d, nil
+	case len(data) >= 5 && data[0] == 0 && !c.readsText:
+		return connect.Data{}, errors.New("it is no JSON, and begins with the magic byte of a schema registry: " +
+			"name AvroConverter, ProtobufConverter or JsonSchemaConverter as its converter, with schema.registry.url")
+	case c.readsText:
+		if _, err := ParseJSON(data); err != nil {
+			return connect.String(string(data)), nil
+		}
+	}
+	return connect.Data{}, err
+}
+
+func (c *jsonConverter) decode(topic string, data []byte) (connect.Data, error) {
+	if c.isPlain || c.content != nil {
+		return c.payload(data, 0, c.content)
+	}
+	if last, ok := c.lastHeads.entries[topic]; ok && bytes.HasPrefix(data, last.text) && data[len(data)-1] == '}' {
+		if d, err := c.payload(data[:len(data)-1], len(last.text), last.schema); err == nil {
+			return d, nil
+		}
+	}
+	if schema, payload, ok := splitEnvelope(data); ok {
+		s, isSchema, err := c.schema(data[:schema.end], schema.start)
+		if err != nil && (isSchema || c.isEnveloped) {
+			return connect.Data{}, fmt.Errorf("the schema of the envelope: %w", err)
+		}
+		if err == nil {
+			if schema.start < payload.start {
+				c.lastHeads.put(topic, envelopeHead{bytes.Clone(data[:payload.start]), s}, payload.start)
+			}
+			return c.payload(data[:payload.end], payload.start, s)
+		}
+	}
+	d, err := c.payload(data, 0, nil)
+	if err == nil && c.isEnveloped {
+		return d, errors.New(`with schemas.enable=true a record has exactly the members "schema" and "payload": ` +
+			"set schemas.enable=false for plain JSON, or remove the setting to read both")
+	}
+	return d, err
+}
+
+func (c *jsonConverter) payload(data []byte, start int, s *connect.Schema) (connect.Data, error) {
+	value, err := readJSON(data, start, s, c.writer.prefersDefault)
+	return connect.Data{Schema: s, Value: value}, err
+}
+
+// schema returns the schema in data[start:]. isSchema is false for JSON that has none of its types.
+func (c *jsonConverter) schema(data []byte, start int) (s *connect.Schema, isSchema bool, err error) {
+	if known, ok := c.schemas.entries[string(data[start:])]; ok {
+		return known, true, nil
+	}
+	parsed, err := readJSON(data, start, nil, false)
+	if err != nil || parsed == nil {
+		return nil, true, err
+	}
+	s, err = parseEnvelopeSchema(parsed)
+	if err == nil {
+		c.schemas.put(string(data[start:]), s, len(data)-start)
+	}
+	return s, typeNamed(member[string](parsed, "type")) != 0, err
+}
+
+type span struct{ start, end int }
+
+// splitEnvelope finds the two members of an envelope, in either order. It checks all but their
+// values.
+func splitEnvelope(data []byte) (schema, payload span, ok bool) {
+	at := 0
+	accept := func(token string) bool {
+		for at < len(data) && isBlank(data[at]) {
+			at++
+		}
+		if !bytes.HasPrefix(data[at:], []byte(token)) {
+			return false
+		}
+		at += len(token)
+		return true
+	}
+	for _, before := range []string{"{", ","} {
+		var found *span
+		switch {
+		case !accept(before):
+		case accept(`"schema"`):
+			found = &schema
+		case accept(`"payload"`):
+			found = &payload
+		}
+		if found == nil || found.start > 0 || !accept(":") {
+			return schema, payload, false
+		}
+		*found = span{at, valueEnd(data, at)}
+		at = found.end
+	}
+	return schema, payload, accept("}") && accept("") && at == len(data)
+}
+
+// valueEnd returns the position of the comma or the brace after the value of a member.
+func valueEnd(data []byte, at int) int {
+	for depth := 0; at < len(data); at++ {
+		switch c := data[at]; {
+		case c == '"':
+			for at++; at < len(data) && data[at] != '"'; at++ {
+				if data[at] == '\\' {
+					at++
+				}
+			}
+		case c == '{' || c == '[':
+			depth++
+		case depth == 0 && (c == ',' || c == '}'):
+			return at
+		case c == '}' || c == ']':
+			depth--
+		}
+	}
+	return len(data)
+}

@@ -1,0 +1,220 @@
+package convert
+
+import (
+	"bytes"
+	"encoding/base64"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// AppendJSON appends data as JsonConverter writes a payload. Bytes and decimals are base64. NaN and
+// the infinities are strings. A map with other keys than strings is an array of pairs.
+func AppendJSON(dst []byte, d connect.Data) ([]byte, error) {
+	return jsonWriter{}.appendData(dst, d)
+}
+
+// AppendReadableJSON is like [AppendJSON], but decimals are exact numbers, also those with a
+// variable scale.
+func AppendReadableJSON(dst []byte, d connect.Data) ([]byte, error) {
+	return jsonWriter{hasNumericDecimals: true, hasNumericVariables: true}.appendData(dst, d)
+}
+
+type jsonWriter struct {
+	hasNumericDecimals  bool
+	hasNumericVariables bool
+	prefersDefault      bool
+}
+
+func (w jsonWriter) appendData(dst []byte, d connect.Data) ([]byte, error) {
+	if d.Value == nil {
+		return append(dst, "null"...), nil
+	}
+	return w.appendValue(dst, d.Schema, d.Value)
+}
+
+func (w jsonWriter) appendValue(dst []byte, s *connect.Schema, value any) ([]byte, error) {
+	value, err := checked(s, value, w.prefersDefault)
+	if err != nil {
+		return nil, err
+	}
+	switch v := value.(type) {
+	case nil:
+		return append(dst, "null"...), nil
+	case string:
+		return appendString(dst, v), nil
+	case bool:
+		return strconv.AppendBool(dst, v), nil
+	case int8:
+		return strconv.AppendInt(dst, int64(v), 10), nil
+	case int16:
+		return strconv.AppendInt(dst, int64(v), 10), nil
+	case int32:
+		return strconv.AppendInt(dst, int64(v), 10), nil
+	case int64:
+		return strconv.AppendInt(dst, v, 10), nil
+	case float32:
+		return appendFloat(dst, float64(v), 32), nil
+	case float64:
+		return appendFloat(dst, v, 64), nil
+	case connect.Number:
+		return append(dst, v...), nil
+	case []byte:
+		if w.hasNumericDecimals && s != nil && s.Name == connect.DecimalName {
+			return appendDecimal(dst, s, value)
+		}
+		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), v), '"'), nil
+	case []any:
+		return w.appendArray(dst, s, v)
+	case connect.Map:
+		return w.appendMap(dst, s, v)
+	case *connect.Struct:
+		if s == nil {
+			s = v.Schema
+		}
+		if w.hasNumericVariables && s.Name == VariableDecimalName {
+			return appendDecimal(dst, s, value)
+		}
+		return w.appendStruct(dst, s, v)
+	}
+	return nil, fmt.Errorf("%T is no type of Kafka Connect", value)
+}
+
+func appendDecimal(dst []byte, s *connect.Schema, value any) ([]byte, error) {
+	unscaled, scale, ok := Decimal(connect.Data{Schema: s, Value: value})
+	if !ok {
+		return nil, fmt.Errorf("a decimal needs a scale, and has at most %d bytes", decimalBytesMax)
+	}
+	return append(dst, DecimalText(unscaled, scale)...), nil
+}
+
+func (w jsonWriter) appendArray(dst []byte, s *connect.Schema, items []any) (_ []byte, err error) {
+	if s != nil {
+		s = s.Items
+	}
+	dst = append(dst, '[')
+	for _, item := range items {
+		dst, err = w.appendValue(dst, s, item)
+		if err != nil {
+			return nil, err
+		}
+		dst = append(dst, ',')
+	}
+	return closeWith(dst, ']'), nil
+}
+
+func (w jsonWriter) appendMap(dst []byte, s *connect.Schema, entries connect.Map) (_ []byte, err error) {
+	var keys, items *connect.Schema
+	isObject := !slices.ContainsFunc(entries, func(e connect.Entry) bool { return typeOf(e.Key) != connect.TypeString })
+	if s != nil {
+		keys, items = s.Keys, s.Items
+		isObject = isObject && keys.Type == connect.TypeString
+	}
+	open, before, between, after, end := "[", "[", ",", "],", byte(']')
+	if isObject {
+		open, before, between, after, end = "{", "", ":", ",", '}'
+	}
+	dst = append(dst, open...)
+	for _, e := range entries {
+		dst, err = w.appendValue(append(dst, before...), keys, e.Key)
+		if err != nil {
+			return nil, err
+		}
+		dst, err = w.appendValue(append(dst, between...), items, e.Value)
+		if err != nil {
+			return nil, err
+		}
+		dst = append(dst, after...)
+	}
+	return closeWith(dst, end), nil
+}
+
+func (w jsonWriter) appendStruct(dst []byte, s *connect.Schema, v *connect.Struct) (_ []byte, err error) {
+	dst = append(dst, '{')
+	for i, f := range s.Fields {
+		dst, err = w.appendValue(append(appendString(dst, f.Name), ':'), f.Schema, v.Values[i])
+		if err != nil {
+			return nil, inField(f.Name, err)
+		}
+		dst = append(dst, ',')
+	}
+	return closeWith(dst, '}'), nil
+}
+
+// closeWith ends an array or an object, in place of the comma after its last member.
+func closeWith(dst []byte, end byte) []byte {
+	if dst[len(dst)-1] == ',' {
+		dst = dst[:len(dst)-1]
+	}
+	return append(dst, end)
+}
+
+// appendString escapes as Jackson does. A byte that is no UTF-8 becomes U+FFFD.
+func appendString(dst []byte, s string) []byte {
+	const short, letters, hex = "\"\\\b\f\n\r\t", `"\bfnrt`, "0123456789ABCDEF"
+	dst = append(dst, '"')
+	start := 0
+	for i := 0; i < len(s); i++ {
+		c := s[i]
+		if isPlain(c) {
+			continue
+		}
+		if c >= utf8.RuneSelf {
+			if _, size := utf8.DecodeRuneInString(s[i:]); size > 1 {
+				i += size - 1
+				continue
+			}
+		}
+		dst = append(dst, s[start:i]...)
+		start = i + 1
+		switch k := bytes.IndexByte([]byte(short), c); {
+		case c >= utf8.RuneSelf:
+			dst = utf8.AppendRune(dst, utf8.RuneError)
+		case k >= 0:
+			dst = append(dst, '\\', letters[k])
+		default:
+			dst = append(dst, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
+		}
+	}
+	return append(append(dst, s[start:]...), '"')
+}
+
+// isPlain reports whether a byte is ASCII that stands for itself in a string.
+func isPlain(c byte) bool { return c-' ' < utf8.RuneSelf-' ' && c != '"' && c != '\\' }
+
+func appendFloat(dst []byte, f float64, bits int) []byte {
+	if math.IsNaN(f) || math.IsInf(f, 0) {
+		return append(appendJavaFloat(append(dst, '"'), f, bits), '"')
+	}
+	return appendJavaFloat(dst, f, bits)
+}
+
+// appendJavaFloat writes as Java's Double.toString does: 1.0, 0.001, 1.0E-4, 1.0E7, NaN.
+func appendJavaFloat(dst []byte, f float64, bits int) []byte {
+	var buffer [32]byte
+	format := byte('E')
+	switch size := math.Abs(f); {
+	case math.IsNaN(f):
+		return append(dst, "NaN"...)
+	case math.IsInf(f, 1):
+		return append(dst, "Infinity"...)
+	case math.IsInf(f, -1):
+		return append(dst, "-Infinity"...)
+	case size == 0 || size >= 1e-3 && size < 1e7:
+		format = 'f'
+	}
+	digits, exponent, hasExponent := bytes.Cut(strconv.AppendFloat(buffer[:0], f, format, -1, bits), []byte("E"))
+	dst = append(dst, digits...)
+	if bytes.IndexByte(digits, '.') < 0 {
+		dst = append(dst, ".0"...)
+	}
+	if hasExponent {
+		n, _ := strconv.Atoi(string(exponent))
+		dst = strconv.AppendInt(append(dst, 'E'), int64(n), 10)
+	}
+	return dst
+}
