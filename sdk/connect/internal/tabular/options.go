@@ -1,0 +1,70 @@
+// Package tabular reads lines, CSV and JSON Lines as people save them, for the sources of files and
+// objects. A reader continues at a position, and follows a file that grows.
+package tabular
+
+import (
+	"log/slog"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// Format is the way in which a file is divided into records.
+type Format string
+
+// The formats.
+const (
+	// Lines gives a string for each line, also for an empty one.
+	Lines Format = "lines"
+	// CSV gives a struct of strings for each row.
+	CSV Format = "csv"
+	// JSON gives a value without a schema for each value, or for each object of a top-level array.
+	JSON Format = "jsonl"
+)
+
+// Settings returns those that [NewOptions] reads. The format is the connector's own setting.
+func Settings() []connect.Setting {
+	return []connect.Setting{
+		{Name: "file.encoding", Default: "auto", Choices: []string{"auto", "utf-8", "utf-16le", "utf-16be", "windows-1250", "windows-1251",
+			"windows-1252", "iso-8859-1", "macintosh"}, Doc: "With auto, it is UTF-8 or UTF-16, and other bytes are Windows-1252."},
+		{Name: "record.max.bytes", Kind: connect.Integer, Default: "1048576", Min: 16, Max: 64 << 20, Doc: "The longest line, row or value."},
+		{Name: "csv.separator", Doc: "One character, or tab. The default finds a comma, semicolon, tab or pipe."},
+		{Name: "csv.quotes", Kind: connect.Boolean, Default: "true", Doc: "With false, a double quote is a character like any other."},
+		{Name: "csv.header.line", Kind: connect.Integer, Max: 1000, Doc: "The line of the header, from 1. The default finds it below a title."},
+		{Name: "csv.columns", Kind: connect.List, Doc: "Names of the columns. The file then has no header, unless csv.header.line is set."},
+		{Name: "csv.short.rows", Default: "refuse", Choices: []string{"refuse", "pad"}, Doc: "With pad, missing last columns are null."},
+	}
+}
+
+// Options are checked settings.
+type Options struct {
+	format     Format
+	encoding   string
+	recordMax  int
+	separator  byte
+	hasQuotes  bool
+	headerLine int64
+	columns    []string
+	padsRows   bool
+	log        *slog.Logger
+}
+
+// NewOptions reads [Settings] from a task. Its error is one of connect.Invalid.
+func NewOptions(format Format, t *connect.Task) (Options, error) {
+	c := t.Config
+	o := Options{format: format, encoding: c.Text("file.encoding"), recordMax: int(c.Int("record.max.bytes")), hasQuotes: c.Bool("csv.quotes"),
+		headerLine: c.Int("csv.header.line"), columns: c.List("csv.columns"), padsRows: c.Text("csv.short.rows") == "pad", log: t.Log}
+	switch separator := c.Text("csv.separator"); {
+	case separator == "":
+	case separator == `\t` || strings.EqualFold(separator, "tab"):
+		o.separator = '\t'
+	case len(separator) == 1 && !strings.ContainsAny(separator, "\"\r\n\x00"):
+		o.separator = separator[0]
+	default:
+		return o, connect.Invalid("csv.separator", "%.20q is not supported: write one ASCII character, or tab", separator)
+	}
+	if name := repeatedName(o.columns); name != "" {
+		return o, connect.Invalid("csv.columns", "%.60q is there twice", name)
+	}
+	return o, nil
+}

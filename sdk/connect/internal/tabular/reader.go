@@ -1,0 +1,268 @@
+package tabular
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// Position is a place between two records. Its zero value is the start of a file.
+type Position struct {
+	// Byte counts the bytes before it. It is the only field that is needed.
+	Byte int64
+	// Line is the number of its line, from 1. It is 0 if that is unknown.
+	Line int64
+	// Separator and HeaderLine keep what was found in a CSV file, which may grow and look different.
+	Separator  byte
+	HeaderLine int64
+}
+
+// PositionOf reads what [Position.Fields] has returned.
+func PositionOf(f connect.Fields) Position {
+	p := Position{Byte: max(f.Int("position"), 0), Line: max(f.Int("line"), 0), HeaderLine: f.Int("header_line")}
+	if separator := f.Text("separator"); len(separator) == 1 {
+		p.Separator = separator[0]
+	}
+	return p
+}
+
+// Fields returns the position for an offset, to which the caller can add.
+func (p Position) Fields() connect.Fields {
+	f := connect.Fields{"position": p.Byte, "line": p.Line}
+	if p.Separator != 0 {
+		f["separator"] = string(rune(p.Separator))
+		f["header_line"] = p.HeaderLine
+	}
+	return f
+}
+
+// RowError is a bad row, which belongs in Batch.Skipped. The reader continues after it.
+type RowError struct{ error }
+
+// errMore means that the text ends before the record does.
+var errMore = errors.New("the record is unfinished")
+
+// Reader reads the records of one file.
+type Reader struct {
+	// IsGrowing holds an unfinished last record back. Next can then be called again after io.EOF,
+	// also with IsGrowing cleared once the file is finished.
+	IsGrowing bool
+
+	Options
+	input
+	name string
+	// position is the place after the last record. The input's own can be within a long bad one.
+	position Position
+	// parse reads one record from the text. It is nil until the start of the file has been read.
+	parse func() (connect.Data, error)
+	// tooLong is the error of the line whose rest is being discarded.
+	tooLong error
+	// isUncounted is set if the number of the line is unknown.
+	isUncounted bool
+	table       table
+	array       arrayState
+}
+
+// NewReader returns a reader of the records after a position. in must be at the start of the file,
+// where the encoding and the header are. The reader then seeks if in is an io.Seeker, and otherwise
+// discards. name is for messages.
+func NewReader(in io.Reader, name string, o Options, from Position) *Reader {
+	return &Reader{Options: o, input: input{in: in}, name: name, position: from}
+}
+
+// Position returns the place after the last record or bad row.
+func (r *Reader) Position() Position { return r.position }
+
+// IsHolding reports, after io.EOF, whether an unfinished record is held back.
+func (r *Reader) IsHolding() bool { return r.tooLong != nil || strings.TrimSpace(r.text) != "" }
+
+// Next returns a record's value, or io.EOF, or a *RowError. Any other error ends the reading.
+func (r *Reader) Next() (connect.Data, error) {
+	r.isFinal = false
+	for {
+		d, err := r.step()
+		if err != errMore {
+			return d, err
+		}
+		if r.isFinal {
+			return d, io.EOF
+		}
+		n, err := r.fill()
+		switch {
+		case err != nil:
+			return d, fmt.Errorf("%s: %w", r.name, err)
+		case n > 0:
+		case r.IsGrowing:
+			return d, io.EOF
+		default:
+			r.finish()
+		}
+	}
+}
+
+// Append adds records for a topic and bad rows to a batch, until it has a good size. It returns
+// io.EOF at the end of the file. After any other error the batch must be dropped.
+func (r *Reader) Append(b *connect.Batch, topic string) error {
+	const recordsMax, skippedMax, bytesMax = 4096, 256, 1 << 20
+	for start := r.position.Byte; len(b.Records) < recordsMax && len(b.Skipped) < skippedMax && r.position.Byte-start < bytesMax; {
+		d, err := r.Next()
+		if err != nil {
+			if _, isRow := errors.AsType[*RowError](err); !isRow {
+				return err
+			}
+			b.Skipped = append(b.Skipped, err)
+			continue
+		}
+		if b.Records == nil {
+			b.Records = make([]connect.Record, 0, min(recordsMax, 1+strings.Count(r.text[:min(len(r.text), bytesMax)], "\n")))
+		}
+		b.Records = append(b.Records, connect.Record{Topic: topic, Value: d})
+		if len(b.Records) == cap(b.Records) && len(b.Records) >= recordsMax/4 {
+			break
+		}
+	}
+	return nil
+}
+
+func (r *Reader) step() (connect.Data, error) {
+	if r.parse == nil {
+		if err := r.begin(); err != nil {
+			return connect.Data{}, err
+		}
+	}
+	if r.tooLong != nil {
+		return connect.Data{}, r.discardLine()
+	}
+	return r.parse()
+}
+
+// begin reads the start of the file, and goes to the position.
+func (r *Reader) begin() error {
+	if !r.detectEncoding(r.encoding) {
+		return errMore
+	}
+	if kind := binaryKind(r.text); kind != "" && r.byte == 0 {
+		return fmt.Errorf("%s is %s, and not text: unpack or export it", r.name, kind)
+	}
+	parse := r.parseLine
+	switch r.format {
+	case CSV:
+		if err := r.readHeader(); err != nil {
+			return err
+		}
+		parse = r.parseRow
+	case JSON:
+		if err := r.detectArray(); err != nil {
+			return err
+		}
+		parse = r.parseValue
+	}
+	if r.position.Byte > r.byte {
+		if err := r.seek(r.position.Byte); err != nil {
+			return fmt.Errorf("%s: going to position %d: %w", r.name, r.position.Byte, err)
+		}
+		r.line = r.position.Line - 1
+		r.isUncounted = r.position.Line == 0
+	}
+	r.parse = parse
+	return nil
+}
+
+// pass consumes text, and sets the position after it.
+func (r *Reader) pass(bytes, lines int) {
+	r.consume(bytes, lines)
+	r.position.Byte = r.byte
+	if !r.isUncounted {
+		r.position.Line = r.line + 1
+	}
+}
+
+// errorf returns an error at the start of the text.
+func (r *Reader) errorf(format string, args ...any) error {
+	if r.isUncounted {
+		return fmt.Errorf("%s, byte %d: %s", r.name, r.byte, fmt.Sprintf(format, args...))
+	}
+	return fmt.Errorf("%s, line %d: %s", r.name, r.line+1, fmt.Sprintf(format, args...))
+}
+
+// refuse passes a bad row, and returns its error.
+func (r *Reader) refuse(bytes, lines int, cause error) (connect.Data, error) {
+	err := &RowError{r.errorf("%v", cause)}
+	r.pass(bytes, lines)
+	return connect.Data{}, err
+}
+
+func (r *Reader) parseLine() (connect.Data, error) {
+	end, next := lineEnd(r.text, r.isFinal)
+	if end > r.recordMax {
+		return r.refuseLongLine()
+	}
+	if next == 0 {
+		return connect.Data{}, errMore
+	}
+	line, err := r.decode(r.text[:end])
+	if err != nil {
+		return r.refuse(next, 1, err)
+	}
+	r.pass(next, 1)
+	return connect.String(line), nil
+}
+
+func (r *Reader) refuseLongLine() (connect.Data, error) {
+	r.tooLong = &RowError{r.errorf("it is longer than %d bytes: raise record.max.bytes", r.recordMax)}
+	return connect.Data{}, r.discardLine()
+}
+
+// discardLine returns tooLong when the line has ended.
+func (r *Reader) discardLine() error {
+	end, next := lineEnd(r.text, r.isFinal)
+	if next == 0 && !r.isFinal {
+		r.consume(end, 0)
+		return errMore
+	}
+	r.pass(next, 1)
+	err := r.tooLong
+	r.tooLong = nil
+	return err
+}
+
+// lineEnd returns the length of the first line without and with its LF, CRLF or CR. next is 0 if
+// there is no whole line.
+func lineEnd(text string, isFinal bool) (end, next int) {
+	const window = 512 // bounds the search for an LF in a file that has none
+	for ; end < len(text); end = min(end+window, len(text)) {
+		part := text[end:min(end+window, len(text))]
+		lf := strings.IndexByte(part, '\n')
+		if lf >= 0 {
+			part = part[:lf]
+		}
+		if cr := strings.IndexByte(part, '\r'); cr >= 0 {
+			return end + cr, afterCR(text, end+cr, isFinal)
+		}
+		if lf >= 0 {
+			return end + lf, end + lf + 1
+		}
+	}
+	if isFinal {
+		return end, end
+	}
+	return end, 0
+}
+
+// afterCR returns the place after a line end that begins with a CR, or 0 if an LF may yet follow.
+func afterCR(text string, cr int, isFinal bool) int {
+	switch {
+	case cr+1 == len(text) && !isFinal:
+		return 0
+	case cr+1 < len(text) && text[cr+1] == '\n':
+		return cr + 2
+	}
+	return cr + 1
+}
+
+func countLines(text string) int {
+	return strings.Count(text, "\n") + strings.Count(text, "\r") - strings.Count(text, "\r\n")
+}
