@@ -1,4 +1,7 @@
 // Package connecttest tests connectors with a real broker and a real worker in the test's process.
+//
+// [TestSource] and [TestSink] are the conformance test: they check offsets, restarts and fencing.
+// [Start] gives a cluster for tests of one's own.
 package connecttest
 
 import (
@@ -30,6 +33,7 @@ type Cluster struct {
 
 	t       *testing.T
 	options worker.Options
+	admin   *kadm.Client
 }
 
 // Start starts a broker, and a worker with these connectors. Both end with the test.
@@ -41,10 +45,17 @@ func Start(t *testing.T, connectors ...*connect.Connector) *Cluster {
 // StartWith is Start with a worker's options. It sets Client, and adds Dir to Directories.
 func StartWith(t *testing.T, o worker.Options, broker ...embed.Option) *Cluster {
 	t.Helper()
+	c := newCluster(t, o, broker...)
+	c.Worker = c.AddWorker(cmp.Or(o.Name, "worker"))
+	return c
+}
+
+// newCluster returns one without a worker.
+func newCluster(t *testing.T, o worker.Options, broker ...embed.Option) *Cluster {
 	c := &Cluster{Dir: t.TempDir(), Broker: embed.Start(t, broker...), t: t, options: o}
+	c.admin = kadm.NewClient(c.Broker.NewClient())
 	c.options.Directories = append(slices.Clip(o.Directories), c.Dir)
 	c.options.Log = cmp.Or(o.Log, slog.New(slog.NewTextHandler(t.Output(), nil)))
-	c.Worker = c.AddWorker(cmp.Or(o.Name, "worker"))
 	return c
 }
 
@@ -93,10 +104,16 @@ func (c *Cluster) Await(what string, holds func() bool) {
 	c.t.Helper()
 	for end := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
-			for _, name := range c.Worker.Names() {
-				c.t.Logf("%+v", c.Status(name))
-			}
+			c.logStatuses()
 			c.t.Fatalf("waited in vain for %s", what)
+		}
+	}
+}
+
+func (c *Cluster) logStatuses() {
+	if c.Worker != nil {
+		for _, name := range c.Worker.Names() {
+			c.t.Logf("%+v", c.Status(name))
 		}
 	}
 }
@@ -124,9 +141,8 @@ func (c *Cluster) must(err error) {
 // values of all.
 func (c *Cluster) AwaitValues(topic string, count int) (values []string) {
 	c.t.Helper()
-	admin := kadm.NewClient(c.Broker.NewClient())
 	c.Await(fmt.Sprintf("%d records in %s", count, topic), func() bool {
-		if topics, err := admin.ListTopics(c.t.Context()); err != nil || !topics.Has(topic) {
+		if topics, err := c.admin.ListTopics(c.t.Context()); err != nil || !topics.Has(topic) {
 			return false
 		}
 		values = embed.Values(c.Broker.ReadAll(topic))
