@@ -36,11 +36,12 @@ func Run(ctx context.Context, o Options, connectors ...map[string]string) (*Fore
 			errs = append(errs, fmt.Errorf("connector %.200s:\n%w", settings["name"], err))
 		}
 	}
-	if len(errs) > 0 {
-		return nil, errors.Join(errs...)
+	err = errors.Join(errs...)
+	if err == nil {
+		env.Offsets, err = state.OpenOffsets(ctx, env.Cluster)
 	}
-	env.Offsets, err = state.OpenOffsets(ctx, env.Cluster)
 	if err != nil {
+		env.Cluster.Close()
 		return nil, err
 	}
 	env.Changed = func() {}
@@ -55,6 +56,7 @@ func Run(ctx context.Context, o Options, connectors ...map[string]string) (*Fore
 	}
 	f.supervisor.Set(wanted)
 	f.close = sync.OnceValue(func() []Status {
+		defer env.Cluster.Close()
 		defer env.Offsets.Close()
 		return f.statuses(f.supervisor.Close())
 	})
@@ -90,5 +92,17 @@ func (f *Foreground) statuses(reported map[state.TaskID]state.Status) (all []Sta
 	return all
 }
 
-// Close lets the tasks commit and end, and returns their last statuses.
+// IsCaughtUp reports whether every sink has got all that its topics hold now. It may still hold
+// records back until Close.
+func (f *Foreground) IsCaughtUp(ctx context.Context) bool {
+	for name, c := range f.connectors {
+		if typeOf(f.env.Catalog, c) == "sink" && !f.supervisor.HasRead(ctx, name, c) {
+			return false
+		}
+	}
+	return true
+}
+
+// Close lets the tasks commit and end, and returns their last statuses. A task for which that
+// fails is Failed.
 func (f *Foreground) Close() []Status { return f.close() }

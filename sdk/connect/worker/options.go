@@ -56,12 +56,12 @@ type Options struct {
 	Log *slog.Logger
 }
 
-// environment returns that of the tasks, without its offsets and functions.
+// environment returns that of the tasks, without its offsets and functions. Its cluster must be
+// closed.
 func (o Options) environment() (*task.Environment, error) {
 	if o.Client == nil {
 		return nil, errors.New("a worker needs a client")
 	}
-	cluster := state.NewCluster(o.Client, cmp.Or(o.Group, DefaultGroup))
 	if len(o.Directories) == 0 {
 		o.Directories = []string{"."}
 	}
@@ -74,6 +74,10 @@ func (o Options) environment() (*task.Environment, error) {
 		if (c.OpenSource == nil) == (c.OpenSink == nil) || c.Class == "" {
 			return nil, fmt.Errorf("the connector %q needs a class, and either OpenSource or OpenSink", c.Class)
 		}
+	}
+	cluster, err := state.NewCluster(o.Client, cmp.Or(o.Group, DefaultGroup))
+	if err != nil {
+		return nil, err
 	}
 	catalog := &plan.Catalog{Connectors: o.Connectors, Converters: slices.Concat(convert.Classes(), o.Converters),
 		Transforms: slices.Concat(transform.Classes(), o.Transforms), Predicates: slices.Concat(transform.Predicates(), o.Predicates),

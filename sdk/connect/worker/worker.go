@@ -51,11 +51,13 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 	w := &Worker{env: env, ordered: make(signal, 1), reported: make(signal, 1), rebalance: make(signal, 1)}
 	kafka, err := env.Cluster.Inner.NewKafka(kgo.WithLogger(nil))
 	if err != nil {
+		env.Cluster.Close()
 		return nil, err
 	}
 	closeTopics, err := w.openTopics(ctx)
 	if err != nil {
 		kafka.Close()
+		env.Cluster.Close()
 		return nil, err
 	}
 	env.Newest = w.newest
@@ -72,6 +74,7 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 		w.member.Leave()
 		kafka.Close()
 		closeTopics()
+		env.Cluster.Close()
 	})
 	return w, nil
 }

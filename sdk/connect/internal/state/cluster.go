@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/internal/link"
@@ -17,14 +18,23 @@ import (
 type Cluster struct {
 	Client *sdk.Client
 	Inner  link.Client
-	Admin  *kadm.Client
-	Group  string
+	// Admin has a connection of its own, whose requests for metadata create no topic.
+	Admin *kadm.Client
+	Group string
 }
 
-// NewCluster sends no request.
-func NewCluster(client *sdk.Client, group string) *Cluster {
-	return &Cluster{Client: client, Inner: link.SDK.Client(client), Admin: kadm.NewClient(client.Kafka()), Group: group}
+// NewCluster sends no request. Close must follow.
+func NewCluster(client *sdk.Client, group string) (*Cluster, error) {
+	inner := link.SDK.Client(client)
+	kafka, err := inner.NewKafka(kgo.WithLogger(nil))
+	if err != nil {
+		return nil, err
+	}
+	return &Cluster{Client: client, Inner: inner, Admin: kadm.NewClient(kafka), Group: group}, nil
 }
+
+// Close leaves Client open.
+func (c *Cluster) Close() { c.Admin.Close() }
 
 // Suffixes of the topics of a group.
 const (

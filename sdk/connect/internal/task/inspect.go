@@ -81,3 +81,28 @@ func (r *runner) loadFacts(p *plan.Plan) map[string]string {
 	}
 	return facts
 }
+
+// HasRead reports whether this process's tasks of a sink have flushed all that its topics hold.
+func (s *Supervisor) HasRead(ctx context.Context, name string, c state.Connector) bool {
+	p, err := s.env.Catalog.Plan(c.Settings)
+	if err != nil {
+		return false
+	}
+	cluster := s.env.Cluster
+	topics, err := glanceAtLayout(ctx, cluster, p)
+	bounds, boundsErr := topics.loadBounds(ctx, cluster, cluster.Admin.ListEndOffsets)
+	if err != nil || boundsErr != nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for index := range c.Tasks {
+		r := s.tasks[state.TaskID{Connector: name, Task: index}]
+		for _, partition := range topics.partitions(index, c.Tasks) {
+			if start, end, err := bounds.of(partition); err != nil || r == nil || end > max(start, r.report.readUpTo(partition)) {
+				return false
+			}
+		}
+	}
+	return true
+}

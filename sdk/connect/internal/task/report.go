@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
@@ -23,6 +24,8 @@ type report struct {
 	mu     sync.Mutex
 	status state.Status
 	topics map[string]bool
+	// read has the places of a sink's last flush, before the sink has lowered them.
+	read connect.Checkpoints
 }
 
 func (r *report) update(change func(*state.Status)) {
@@ -51,6 +54,26 @@ func (r *report) setError(message string) {
 		s.Error = text.Clip(message, errorBytesMax)
 		s.ErrorTime = time.Now().UnixMilli()
 	})
+}
+
+func (r *report) fail(message string) {
+	r.setError(message)
+	r.update(func(s *state.Status) {
+		s.State = state.Failed
+		s.Failures++
+	})
+}
+
+func (r *report) setRead(read connect.Checkpoints) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.read = read
+}
+
+func (r *report) readUpTo(p connect.Partition) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.read[p].Next
 }
 
 func (r *report) setDetail(name, value string) {

@@ -22,6 +22,9 @@ const (
 // errReopen ends a run that has not failed, such as that of a sink whose topics have changed.
 var errReopen = errors.New("the task is opened again")
 
+// errUnfinished is for a task that was stopped, and could not write or commit what it had.
+var errUnfinished = errors.New("its last records are not committed")
+
 // runner keeps one task doing what one order asks for.
 type runner struct {
 	env       *Environment
@@ -100,16 +103,15 @@ func (r *runner) keepRunning() {
 		case errors.Is(err, errReopen):
 			state.Sleep(r.ctx, pauseFirst)
 			continue
+		case errors.Is(err, errUnfinished):
+			r.log.Warn("the task has stopped, and continues at its last commit when it starts again", "err", err)
+			r.report.fail(err.Error())
+			return
 		case r.ctx.Err() != nil:
-			r.log.Debug("the task has stopped with an error", "err", err)
 			return
 		}
 		r.log.Warn("the task has failed, and starts again", "err", err, "pause", pause)
-		r.report.setError(err.Error())
-		r.report.update(func(s *state.Status) {
-			s.State = state.Failed
-			s.Failures++
-		})
+		r.report.fail(err.Error())
 		state.Sleep(r.ctx, pause)
 		pause = min(2*pause, pauseLast)
 	}
@@ -132,11 +134,20 @@ func (r *runner) runOnce() (hasWorked bool, err error) {
 		return runSource(run)
 	})
 	hasWorked = run.close()
-	if err != nil && !errors.Is(err, errReopen) {
-		err = errors.New(p.Redact(err.Error()))
+	if err != nil {
+		err = redacted{err, p.Redact(err.Error())}
 	}
 	return hasWorked, err
 }
+
+// redacted is an error with a message that has no secrets.
+type redacted struct {
+	cause   error
+	message string
+}
+
+func (r redacted) Error() string { return r.message }
+func (r redacted) Unwrap() error { return r.cause }
 
 // Guard turns a panic of a connector into an error, so that other tasks go on.
 func Guard(do func() error) (err error) {

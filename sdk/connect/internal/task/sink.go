@@ -64,6 +64,12 @@ func runSink(u *run) error {
 		return err
 	}
 	err = Guard(func() error { return s.copy(t.Checkpoints) })
+	if err != nil {
+		u.report.setRead(nil)
+	}
+	if err != nil && u.ctx.Err() != nil && !errors.Is(err, errReopen) {
+		err = fmt.Errorf("%w: %v", errUnfinished, err)
+	}
 	return cmp.Or(err, s.sink.Close())
 }
 
@@ -235,6 +241,7 @@ func (s *sinkRun) flush() error {
 		s.worked()
 	}
 	s.report.count(s.unflushed, 0)
+	s.report.setRead(s.checkpoints())
 	clear(s.originals)
 	s.unflushed = 0
 	s.unflushedBytes = 0

@@ -1,8 +1,10 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -76,10 +78,10 @@ func (s *sourceRun) copy() error {
 	for b := range s.queue {
 		b.finish(err)
 	}
-	if err != nil {
-		return err
+	if err != nil && s.ctx.Err() != nil {
+		return fmt.Errorf("%w: %v", errUnfinished, err)
 	}
-	return pollErr
+	return cmp.Or(err, pollErr)
 }
 
 func (s *sourceRun) poll(ctx context.Context) error {

@@ -103,6 +103,9 @@ func (s *Supervisor) Close() map[state.TaskID]state.Status {
 	last := map[state.TaskID]state.Status{}
 	for id, r := range leaving {
 		r.awaitEnd()
+		if !r.hasEnded() {
+			r.report.fail("the task has not ended in time")
+		}
 		last[id] = r.report.snapshot()
 	}
 	return last

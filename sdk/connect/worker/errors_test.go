@@ -1,0 +1,161 @@
+package worker_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+	"github.com/troupe-broker/troupe/sdk/connect/worker"
+)
+
+func records(values ...string) (all []*kgo.Record) {
+	for _, value := range values {
+		all = append(all, kgo.StringRecord(value))
+	}
+	return all
+}
+
+// picky fails for the value "bad", and has an outage for "later" while isDown is set.
+func picky(isDown *atomic.Bool) *connect.Class[connect.Transform] {
+	return &connect.Class[connect.Transform]{Name: "test.Picky", New: func(connect.Use) (connect.Transform, error) {
+		return func(r *connect.Record) (bool, error) {
+			switch value := r.Value.Value; {
+			case value == "bad":
+				return false, errors.New("it is bad")
+			case value == "panic":
+				panic("it panics")
+			case value == "later" && isDown.Load():
+				return false, connect.Unavailable(errors.New("it is down"))
+			}
+			return true, nil
+		}, nil
+	}}
+}
+
+var textSink = []string{"connector.class=CollectorSink", "topics=in", "value.converter=StringConverter"}
+
+func TestBadRecordsFailOrBecomeDeadLettersButOutagesSkipNone(t *testing.T) {
+	t.Parallel()
+	sink, isDown := &collector{}, &atomic.Bool{}
+	isDown.Store(true)
+	c := connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{sink.connector()},
+		Transforms: []*connect.Class[connect.Transform]{picky(isDown)}})
+	c.Broker.CreateTopic("in", 1)
+	c.Broker.Write("in", records("a", "bad", "later")...)
+	settings := slices.Concat(textSink, []string{"transforms=p", "transforms.p.type=Picky"})
+	c.Put("out", settings...)
+	c.AwaitError("out", "offset 1 of in/0: Picky (TRANSFORMATION): it is bad")
+
+	c.Put("out", append(settings, "errors.tolerance=all", "errors.deadletterqueue.topic.name=letters",
+		"errors.deadletterqueue.context.headers.enable=true")...)
+	c.AwaitError("out", "it is down")
+	isDown.Store(false)
+	c.Await("the record after the outage", func() bool {
+		task := c.Status("out").Tasks[0]
+		return slices.Contains(sink.sorted(), "later") && task.State == worker.Running && task.Skipped == 1
+	})
+	letters := c.Broker.ReadAll("letters")
+	if len(letters) != 1 || string(letters[0].Value) != "bad" || !strings.Contains(fmt.Sprintf("%s", letters[0].Headers), "errors.offset 1}") {
+		t.Errorf("the dead letters are %v", letters)
+	}
+	c.Broker.Write("in", records("panic")...)
+	c.AwaitError("out", "panic: it panics")
+}
+
+func TestASinkFollowsItsTopics(t *testing.T) {
+	t.Parallel()
+	sink := &collector{}
+	c := connecttest.Start(t, sink.connector())
+	admin := kadm.NewClient(c.Broker.NewClient())
+	check := func(_ any, err error) { must(t, err) }
+	arrive := func(want ...string) {
+		t.Helper()
+		c.Await(fmt.Sprint(want), func() bool { return slices.Equal(sink.sorted(), want) })
+		must(t, c.Worker.SetState(t.Context(), "out", worker.Paused))
+		c.Await("the pause", func() bool { return c.Status("out").State == worker.Paused })
+	}
+	resume := func() { must(t, c.Worker.SetState(t.Context(), "out", worker.Running)) }
+	c.Put("out", textSink...)
+	c.Await("a hint", func() bool { return strings.Contains(c.Status("out").Tasks[0].Details["waiting"], "no topic in") })
+	c.Broker.CreateTopic("in", 1)
+	c.Broker.Write("in", records("a", "b")...)
+	arrive("a", "b")
+
+	check(admin.DeleteTopic(t.Context(), "in"))
+	c.Broker.CreateTopic("in", 1)
+	c.Broker.Write("in", records("c", "d", "e")...)
+	resume()
+	arrive("a", "b", "c", "d", "e")
+
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("in", 0, 2, -1)
+	must(t, admin.CommitAllOffsets(t.Context(), "connect-out", offsets))
+	resume()
+	arrive("a", "b", "c", "d", "e", "e")
+
+	c.Broker.Write("in", records("lost", "f")...)
+	check(admin.DeleteGroup(t.Context(), "connect-out")) // as if its offsets had expired
+	offsets.AddOffset("in", 0, 4, -1)
+	check(admin.DeleteRecords(t.Context(), offsets))
+	resume()
+	c.Await("the loss", func() bool { return strings.Contains(c.Status("out").Tasks[0].Details["lost"], "up to 1 record ") })
+	arrive("a", "b", "c", "d", "e", "e", "f")
+}
+
+func TestSecretsComeFromFilesAndAreNeverShown(t *testing.T) {
+	t.Parallel()
+	leaky := &connect.Connector{Class: "Leaky", Settings: []connect.Setting{{Name: "key", Kind: connect.Password}, {Name: "url"}},
+		OpenSource: func(_ context.Context, t *connect.SourceTask) (connect.Source, error) {
+			return nil, fmt.Errorf("%s refuses %s of length %d", t.Config.Text("url"), t.Config.Text("key"), len(t.Config.Text("key")))
+		}}
+	c := connecttest.Start(t, leaky)
+	c.Put("in", "connector.class=Leaky", "key=written out", "url=postgres://ann:pass@word@db:5432/shop?password=again&a=b")
+	info, err := c.Worker.Info("in")
+	const url = "postgres://ann:[hidden]@db:5432/shop?password=[hidden]&a=b"
+	if must(t, err); info.Settings["key"] != "[hidden]" || info.Settings["url"] != url {
+		t.Errorf("the settings are %v", info.Settings)
+	}
+	_, _, err = c.Worker.Put(t.Context(), "in", info.Settings)
+	must(t, err)
+	c.AwaitError("in", url+" refuses [hidden] of length 11")
+
+	file := filepath.Join(c.Dir, "secrets")
+	must(t, os.WriteFile(file, []byte("db=from a file!\n"), 0o600))
+	c.Put("in", "connector.class=Leaky", "key=${file:"+file+":db}")
+	c.AwaitError("in", "refuses [hidden] of length 12")
+	outside := filepath.Join(t.TempDir(), "secret")
+	must(t, os.WriteFile(outside, []byte("outside"), 0o600))
+	must(t, os.Symlink(outside, file+".link"))
+	for _, reference := range []string{"${env:PATH}", "${file:" + outside + "}", "${file:" + file + ".link}", "${file:" + file + ":none}"} {
+		if problems := c.Worker.Validate(t.Context(), connecttest.Settings("name=x", "connector.class=Leaky", "key="+reference)); len(problems) != 1 {
+			t.Errorf("%s has the problems %v", reference, problems)
+		}
+	}
+}
+
+func TestValidationNamesEveryWrongSetting(t *testing.T) {
+	t.Parallel()
+	c := connecttest.Start(t, (&collector{}).connector())
+	var named []string
+	for _, p := range c.Worker.Validate(t.Context(), connecttest.Settings("name=x", "connector.class=CollectorSink", "task.max=2",
+		"topics=troupe-connect-configs", "errors.tolerance=some", "value.converter=Nothing", "transforms=a", "transforms.a.type=Nothing",
+		"transforms.b.type=Nothing", "errors.deadletterqueue.topic.name=a b")) {
+		named = append(named, p.Setting)
+	}
+	slices.Sort(named)
+	if want := []string{"errors.deadletterqueue.topic.name", "errors.tolerance", "task.max", "topics", "transforms.a.type", "transforms.b.type",
+		"value.converter"}; !slices.Equal(named, want) {
+		t.Errorf("it names %v, want %v", named, want)
+	}
+}
