@@ -42,8 +42,10 @@ type SinkTask struct {
 	// Checkpoints are the committed ones. OpenSink can lower a Next, to read records again that the
 	// other system has lost.
 	Checkpoints Checkpoints
-	// Commit commits some checkpoints at once, from within a method of the sink. It fails if the
-	// task is fenced. So a sink can note what it is about to do, and repeat that after a crash.
+	// Partitions has the number of partitions of each topic that any task of the connector reads.
+	Partitions map[string]int32
+	// Commit commits some checkpoints at once, from within OpenSink or a method of the sink. It fails
+	// if the task is fenced. So a sink can note what it is about to do, and repeat that after a crash.
 	Commit func(ctx context.Context, c Checkpoints) error
 	// Reject reports a record that the other system will never take. With errors.tolerance=all it
 	// returns nil when the dead letter is durable. Otherwise the sink must return its error.

@@ -101,6 +101,16 @@ func (l *ledger) seek(wanted connect.Checkpoints) (map[string]map[int32]kgo.Offs
 	return all, nil
 }
 
+// confirm is commit that also writes unchanged checkpoints, and so fails for a fenced task.
+func (l *ledger) confirm(ctx context.Context, c connect.Checkpoints) error {
+	for p := range c {
+		if at := l.places[p]; at != nil {
+			at.isStored = false
+		}
+	}
+	return l.commit(ctx, c)
+}
+
 // commit writes the dead letters so far, and the checkpoints that have changed.
 func (l *ledger) commit(ctx context.Context, c connect.Checkpoints) error {
 	changed := state.GroupOffsets{Group: state.SinkGroup(l.id.Connector), Offsets: map[connect.Partition]state.Progress{}}

@@ -55,7 +55,11 @@ func runSink(u *run) error {
 	if err := s.load(u); err != nil {
 		return err
 	}
-	t := &connect.SinkTask{Task: u.task(), Checkpoints: s.checkpoints(), Commit: s.commit, Reject: s.reject}
+	t := &connect.SinkTask{Task: u.task(), Checkpoints: s.checkpoints(), Partitions: map[string]int32{}, Commit: s.confirm,
+		Reject: s.reject}
+	for name, topic := range s.topics {
+		t.Partitions[name] = topic.Partitions
+	}
 	var err error
 	isOpening := context.AfterFunc(u.ctx, u.endWork) // nothing is to be committed yet
 	s.sink, err = u.plan.Connector.OpenSink(u.work, t)
