@@ -93,7 +93,7 @@ func flagPlaceholder(c *cobra.Command, f *pflag.Flag) string {
 		return "FILE"
 	case f.Name == "topic" && c.Parent().Name() != "log":
 		return "TOPIC"
-	case f.Name == "set":
+	case f.Name == "set" && c.Parent().Name() != "connect":
 		return "broker SETTING=VALUE"
 	case flag == "topic --config":
 		return "topic SETTING=VALUE"

@@ -78,8 +78,8 @@ func newRoot() *cobra.Command {
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
-	root.AddCommand(newServer(), newTopic(), newProduce(), newConsume(), newGroup(), newSchema(), newStreams(), newTxn(), newConfig(),
-		newLog(), newCluster(), newNode(), newPartition(), newMetadata(), newSalvage(), newUser(), newACL(), newQuota(),
+	root.AddCommand(newServer(), newTopic(), newProduce(), newConsume(), newGroup(), newSchema(), newStreams(), newConnect(), newTxn(),
+		newConfig(), newLog(), newCluster(), newNode(), newPartition(), newMetadata(), newSalvage(), newUser(), newACL(), newQuota(),
 		newCert(), newBench(), newSim(),
 		newConsole(), newDoctor(), newExplain(), newReady(), newCompletion(), newVersion())
 	root.SuggestionsMinimumDistance = 2

@@ -1,0 +1,107 @@
+// Package program makes a binary of one's own connectors. It has the commands "run" and "worker" of
+// "troupe connect", and links none of the built-in connectors unless it is given them.
+package program
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/cli"
+	"github.com/troupe-broker/troupe/sdk/ssl"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// Main runs the command line with these connectors, and ends the process. The exit code is 1 after
+// a failure, and 2 for a wrong command line. TLS and the login at the brokers come from a
+// client.properties file, which --bootstrap can name.
+func Main(connectors ...*connect.Connector) {
+	p := cli.Program{Name: filepath.Base(os.Args[0]), Version: version, Connectors: func() []*connect.Connector { return connectors },
+		Brokers: brokers, StopOnSignal: stopOnSignal}
+	hasBegun := false
+	root := &cobra.Command{Use: p.Name, Short: "Connectors for Kafka", SilenceErrors: true, SilenceUsage: true,
+		PersistentPreRun: func(*cobra.Command, []string) { hasBegun = true }}
+	root.AddCommand(cli.Run(p), cli.Worker(p))
+	c, err := root.ExecuteContextC(context.Background())
+	if err == nil {
+		os.Exit(0)
+	}
+	fmt.Fprintf(os.Stderr, "%s: %s\n", p.Name, strings.ReplaceAll(text.EscapeExcept(err.Error(), "\n\t"), "\n", "\n  "))
+	if _, isUsage := errors.AsType[cli.UsageError](err); isUsage || !hasBegun {
+		fmt.Fprintf(os.Stderr, "See '%s --help'.\n", c.CommandPath())
+		os.Exit(2)
+	}
+	os.Exit(1)
+}
+
+func version() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		return info.Main.Version
+	}
+	return ""
+}
+
+// stopOnSignal lets a later signal end the process at once. One within half a second counts as the
+// same, since timeout(1) signals a process and then its group.
+func stopOnSignal(c *cobra.Command) context.Context {
+	ctx, restore := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, func() { time.AfterFunc(500*time.Millisecond, restore) })
+	return ctx
+}
+
+func brokers(c *cobra.Command, patience time.Duration) cli.Dial {
+	address := c.Flags().StringP("bootstrap", "b", "", "`HOST:PORT` of one or more brokers, separated by commas, or a client.properties file; "+
+		"if it is not given, $TROUPE_BOOTSTRAP and ./client.properties, or localhost:9092")
+	c.Flags().DurationVar(&patience, "timeout", patience, "give up when no broker has answered for this long; 0 waits for ever")
+	return func(ctx context.Context, properties map[string]string) (*sdk.Client, error) {
+		if *address != "" {
+			properties = maps.Clone(properties)
+			delete(properties, "bootstrap.servers")
+		}
+		options, err := sdk.OptionsWith(*address, properties)
+		if err != nil {
+			return nil, err
+		}
+		return dial(ctx, ssl.KafkaOptions(options, nil), patience)
+	}
+}
+
+// dial logs every few seconds why it still waits.
+func dial(ctx context.Context, options []kgo.Opt, patience time.Duration) (*sdk.Client, error) {
+	const attemptTime = 12 * time.Second // franz-go turns to the next broker after 10
+	probe, err := kgo.NewClient(options...)
+	if err != nil {
+		return nil, err
+	}
+	seeds, _ := probe.OptValue(kgo.SeedBrokers).([]string)
+	probe.Close()
+	if patience > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, patience)
+		defer cancel()
+	}
+	for {
+		attempt, cancel := context.WithTimeout(ctx, time.Duration(len(seeds))*attemptTime)
+		client, err := sdk.Connect(attempt, strings.Join(seeds, ","), options...)
+		isOver := attempt.Err() != nil
+		cancel()
+		if err == nil || !isOver || ctx.Err() != nil {
+			return client, err
+		}
+		slog.Warn("waiting for the brokers", "err", err)
+	}
+}
