@@ -103,6 +103,8 @@ func plainJSON(content string) string {
 		switch content[i] {
 		case ' ', '\t', '\n':
 			continue
+		case '/': // a fault, which checkJSON reports
+			return string(plain)
 		case ',':
 			comma = i
 			continue
@@ -122,12 +124,12 @@ func plainJSON(content string) string {
 	return string(plain)
 }
 
-// commentLength returns that of the comment with which a text begins, or 0. One without an end
-// takes the rest.
+// commentLength returns that of the comment with which a text begins, or 0.
 func commentLength(rest string) int {
 	if strings.HasPrefix(rest, "/*") {
-		_, after, _ := strings.Cut(rest[2:], "*/")
-		return len(rest) - len(after)
+		if end := strings.Index(rest[2:], "*/"); end >= 0 {
+			return end + len("/**/")
+		}
 	}
 	if rest[0] == '#' || strings.HasPrefix(rest, "//") {
 		comment, _, _ := strings.Cut(rest, "\n")
