@@ -89,7 +89,7 @@ func (c *Client) Purge(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if server.Troupe == "" {
+	if !strings.HasPrefix(server.Commit, CommitPrefix) {
 		return errors.New("only Troupe's workers can purge: stop the connector, reset its offsets, and delete it")
 	}
 	return c.do(ctx, http.MethodDelete, Path(name)+"?purge=true")
@@ -150,7 +150,8 @@ func (c *Client) ResetOffsets(ctx context.Context, name string) error {
 
 // Plugins returns the classes of connectors, or also those of converters, transforms and predicates.
 func (c *Client) Plugins(ctx context.Context, connectorsOnly bool) ([]Plugin, error) {
-	return call[[]Plugin](ctx, c, http.MethodGet, fmt.Sprintf("/connector-plugins?connectorsOnly=%t", connectorsOnly), nil)
+	all, err := call[[]Plugin](ctx, c, http.MethodGet, fmt.Sprintf("/connector-plugins?connectorsOnly=%t", connectorsOnly), nil)
+	return slices.DeleteFunc(all, func(p Plugin) bool { return p.AliasOf != "" }), err
 }
 
 // Definitions returns the settings of a class.

@@ -18,13 +18,14 @@ type Problem struct {
 	Message string `json:"message"`
 }
 
-// Server describes a worker.
+// CommitPrefix precedes the release in the Commit of Troupe's workers.
+const CommitPrefix = "troupe-"
+
+// Server describes a worker. At Troupe's, Version is that of the API.
 type Server struct {
 	Version   string `json:"version"`
 	Commit    string `json:"commit"`
 	ClusterID string `json:"kafka_cluster_id"`
-	// Troupe is the release of Troupe's worker, whose Version is that of the API; empty for Java's.
-	Troupe string `json:"troupe_version,omitempty"`
 }
 
 // Creation is the request for a new connector.
@@ -131,8 +132,10 @@ type Plugin struct {
 	// Type is "source", "sink", "converter", "transformation" or "predicate".
 	Type    string `json:"type"`
 	Version string `json:"version"`
-	// Aliases are further names. Only Troupe's workers send them.
+	// Aliases are further names. Only Troupe's workers send them. Tools look for Java's names in the
+	// list, so each also has an entry of its own, with AliasOf. The client leaves those out.
 	Aliases []string `json:"aliases,omitempty"`
+	AliasOf string   `json:"alias_of,omitempty"`
 }
 
 // Definition describes a setting.
@@ -160,7 +163,7 @@ type Value struct {
 	IsVisible   bool     `json:"visible"`
 }
 
-// Setting is an entry of a Validation. Definition is nil for a name that the class does not know.
+// Setting is an entry of a Validation. Java's workers leave Definition nil for an unknown name.
 type Setting struct {
 	Definition *Definition `json:"definition"`
 	Value      Value       `json:"value"`
