@@ -22,8 +22,10 @@ type Progress struct {
 	Next    int64  `json:"next"`
 	State   []byte `json:"state,omitempty"`
 	Lineage string `json:"lineage"`
-	// Read is the offset below which bad records have their dead letters.
-	Read int64 `json:"read"`
+	// Read is the offset below which the records that are bad under the settings of Version have
+	// their dead letters.
+	Read    int64  `json:"read"`
+	Version string `json:"version,omitempty"`
 	// Lost counts the offsets that were deleted from the topic before the sink had read them.
 	Lost    int64   `json:"lost,omitempty"`
 	TopicID TopicID `json:"topic_id"`

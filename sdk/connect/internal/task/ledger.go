@@ -43,6 +43,7 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		return nil, err
 	}
 	l := &ledger{run: u, places: map[connect.Partition]*place{}}
+	version := u.connector.Version()
 	beginsAtEnd := u.plan.Config.Text("consumer.override.auto.offset.reset") == "latest"
 	for _, p := range topics.partitions(u.id.Task, u.connector.Tasks) {
 		at, found := &place{}, false
@@ -56,6 +57,10 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		}
 		if !found && beginsAtEnd {
 			at.progress = state.NewProgress(topics[p.Topic].ID, at.end)
+		}
+		if at.progress.Version != version {
+			at.progress.Version = version
+			at.progress.Read = at.progress.Next
 		}
 		at.read = at.progress.Next
 		l.places[p] = at

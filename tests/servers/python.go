@@ -1,0 +1,25 @@
+package servers
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/troupe-broker/troupe/tests/broker"
+)
+
+// Python returns the path of an interpreter that has pyarrow and kafka-connect-py.
+func Python(t *testing.T) string {
+	t.Helper()
+	return installed(t, "troupe-suites/connect-python/venv/bin/python")
+}
+
+// installed returns the path of a program in the user's cache.
+func installed(t *testing.T, program string) string {
+	t.Helper()
+	path := filepath.Join(cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(os.Getenv("HOME"), ".cache")), program)
+	_, err := os.Stat(path)
+	broker.Need(t, err != nil, "run .ci/connect-tools, which installs "+program)
+	return path
+}
