@@ -1,0 +1,220 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+var errNoRow = errors.New("an update lacks unchanged long values, and the table lacks the row: " +
+	"take a snapshot, or set REPLICA IDENTITY FULL in the source")
+
+// change is what a record does to a table.
+type change struct {
+	shape *shape
+	// line is in COPY's text format, and its first keyBytes are the key.
+	line     []byte
+	keyBytes int
+	// isUpdate is set if the row probably exists.
+	isUpdate bool
+	record   connect.Record
+}
+
+// statement applies changes of one shape. Unless they are inserts, each key is there once.
+type statement struct {
+	shape *shape
+	// lines has nil for a change that a later one has replaced.
+	lines      [][]byte
+	count      int
+	hasUpdates bool
+}
+
+// planner groups changes into few statements, which have the effect of the changes in their order.
+type planner struct {
+	statements []statement
+	// open has the last statement of each shape.
+	open map[*shape]int
+	// shapes has that of the last change of each table.
+	shapes map[*table]*shape
+	// latest has the last place of each key.
+	latest map[rowKey]int
+	// places begins with an unused one, so that 0 is none.
+	places []place
+}
+
+type rowKey struct {
+	table *table
+	key   string
+}
+
+// place is that of a change in the statements. earlier is the place before it of the same key.
+type place struct{ statement, line, earlier int }
+
+func plan(changes []change) []statement {
+	p := planner{open: map[*shape]int{}, shapes: map[*table]*shape{}, places: make([]place, 1, len(changes)+1)}
+	if slices.ContainsFunc(changes, func(c change) bool { return c.shape.op != opInsert }) {
+		p.latest = make(map[rowKey]int, len(changes))
+	}
+	for i := range changes {
+		p.add(&changes[i])
+	}
+	return p.statements
+}
+
+func (p *planner) add(c *change) {
+	s := c.shape
+	if s.op == opTruncate || s.op == opMove {
+		p.statements = append(p.statements, statement{shape: s, lines: [][]byte{c.line}, count: 1})
+		clear(p.open)
+		clear(p.latest)
+		return
+	}
+	p.separateKeys(s)
+	var key rowKey
+	earlier := 0
+	if p.latest != nil && s.keys > 0 {
+		key = rowKey{s.table, string(c.line[:c.keyBytes])}
+		earlier = p.dropReplaced(s, p.latest[key])
+	}
+	at, isOpen := p.open[s]
+	if !isOpen || s.table.isOrdered && at != len(p.statements)-1 || earlier != 0 && p.mustFollow(at, s, earlier) {
+		at = len(p.statements)
+		p.open[s] = at
+		p.statements = append(p.statements, statement{shape: s})
+	}
+	st := &p.statements[at]
+	if key.table != nil {
+		p.latest[key] = len(p.places)
+		p.places = append(p.places, place{at, len(st.lines), earlier})
+	}
+	st.lines = append(st.lines, c.line)
+	st.count++
+	st.hasUpdates = st.hasUpdates || c.isUpdate
+}
+
+// separateKeys closes all statements when the changes of a table go by other columns than before,
+// as with inserts without a key and tombstones. It is then unknown which of them meet in one row.
+func (p *planner) separateKeys(s *shape) {
+	before := p.shapes[s.table]
+	if before == s {
+		return
+	}
+	p.shapes[s.table] = s
+	if before != nil && !slices.Equal(before.columns[:before.keys], s.columns[:s.keys]) {
+		clear(p.open)
+		clear(p.latest)
+	}
+}
+
+// dropReplaced drops the changes of a key that one of a shape replaces, and returns the place of
+// the last that remains. In an ordered table another change may depend on the earlier one.
+func (p *planner) dropReplaced(s *shape, at int) int {
+	for ; at != 0; at = p.places[at].earlier {
+		earlier := p.places[at]
+		st := &p.statements[earlier.statement]
+		isLast := earlier.statement == len(p.statements)-1 && st.shape == s
+		if !s.replaces(st.shape) || s.table.isOrdered && !isLast {
+			break
+		}
+		st.lines[earlier.line] = nil
+		st.count--
+	}
+	return at
+}
+
+// mustFollow reports whether a statement is too early for a change after the one at a place.
+func (p *planner) mustFollow(at int, s *shape, earlier int) bool {
+	return at < p.places[earlier].statement || at == p.places[earlier].statement && s.op != opInsert
+}
+
+// Read returns the lines, once.
+func (st *statement) Read(buffer []byte) (n int, err error) {
+	for len(st.lines) > 0 && n < len(buffer) {
+		copied := copy(buffer[n:], st.lines[0])
+		n += copied
+		st.lines[0] = st.lines[0][copied:]
+		if len(st.lines[0]) == 0 {
+			st.lines = st.lines[1:]
+		}
+	}
+	if n == 0 {
+		return 0, io.EOF
+	}
+	return n, nil
+}
+
+// apply applies all changes or none. After an error for which isRefusal holds, the transaction
+// goes on. Deferred constraints are checked at the end, since a failed commit would name no row.
+func (db *database) apply(ctx context.Context, changes []change) error {
+	_, err := db.exec(ctx, "SAVEPOINT batch; SET CONSTRAINTS ALL DEFERRED")
+	statements := plan(changes)
+	for i := 0; i < len(statements) && err == nil; i++ {
+		err = explain(statements[i].shape.table, db.run(ctx, &statements[i]))
+	}
+	if err == nil {
+		_, err = db.exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE; RELEASE batch")
+	}
+	if !isRefusal(err) {
+		return err
+	}
+	if _, err := db.exec(ctx, "ROLLBACK TO batch; RELEASE batch"); err != nil {
+		return err
+	}
+	return err
+}
+
+// errConflict is a wrong guess that upserts have only new keys. The next attempt does not guess.
+var errConflict = errors.New("a key exists")
+
+func (db *database) run(ctx context.Context, st *statement) error {
+	s := st.shape
+	switch {
+	case st.count == 0:
+		return nil
+	case s.copySQL != "" && s.op == opInsert:
+		return db.copyFrom(ctx, s.copySQL, st)
+	case s.copySQL != "" && !st.hasUpdates && !s.table.hasConflicts:
+		err := db.copyFrom(ctx, s.copySQL, st)
+		if strings.HasPrefix(sqlState(err), "23") {
+			s.table.hasConflicts = true
+			return errConflict
+		}
+		return err
+	case s.stageSQL != "":
+		if err := db.copyFrom(ctx, s.stageSQL, st); err != nil {
+			return err
+		}
+	}
+	changed, err := db.exec(ctx, s.applySQL)
+	if err == nil && s.op == opPatch && changed < int64(st.count) {
+		return errNoRow
+	}
+	return err
+}
+
+func explain(t *table, err error) error {
+	if err == nil {
+		return nil
+	}
+	if sqlState(err) == "42P10" {
+		return fmt.Errorf("the table %s needs a primary key or unique index on the key's columns: %w", t.sql, err)
+	}
+	return fmt.Errorf("the table %s: %w", t.sql, err)
+}
+
+// isBadRow reports whether the database refuses a row for its data.
+func isBadRow(err error) bool {
+	code := sqlState(err)
+	return strings.HasPrefix(code, "22") || strings.HasPrefix(code, "23") || errors.Is(err, errNoRow)
+}
+
+// isRefusal reports whether fewer changes at once may succeed. 21000 is raised for one key in two
+// spellings, such as 1.0 and 1.00.
+func isRefusal(err error) bool {
+	return isBadRow(err) || sqlState(err) == "21000" || errors.Is(err, errConflict)
+}

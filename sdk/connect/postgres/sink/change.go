@@ -1,0 +1,178 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/convert"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+)
+
+// add turns a record into a change. It returns a badRecord, unwrapped, for one that cannot be any.
+func (s *sink) add(ctx context.Context, record *connect.Record) error {
+	r := &s.row
+	if err := s.options.readRow(r, record); err != nil {
+		return badRecord{err}
+	}
+	if r.op == opSkip {
+		s.counts["skipped"]++
+		return nil
+	}
+	d, err := s.findTable(ctx, r.from)
+	if err != nil {
+		return err
+	}
+	switch {
+	case d.table == nil && s.options.creates && (r.op == opDelete || r.op == opTruncate):
+		return nil // there are no rows yet
+	case d.table != nil && r.isTombstone && s.options.keyMode == "" && s.options.deletes == "" && !d.table.hasPrimaryKey(r):
+		s.counts["skipped"]++
+		return nil
+	case r.op == opTruncate:
+		err = s.checkTruncate(record, d.name)
+	case r.op == opDelete && s.canMove(record):
+		err = s.addMove(ctx, d, record)
+	case r.op == opPatch && header(record, postgres.OldKeyHeader) != nil && !s.canMove(record):
+		r.op = opUpsert
+		s.counts["incomplete"]++
+		s.task.Log.Warn("a row with a new key lacks its long values: set REPLICA IDENTITY FULL in the source",
+			"topic", record.From.Topic, "partition", record.From.Number, "offset", record.Offset)
+	}
+	if err != nil {
+		return err
+	}
+	return s.addChange(ctx, d, record, r)
+}
+
+// addChange adds a change with a line for each row. All rows have the same fields.
+func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Record, rows ...*row) error {
+	sh, err := s.findShape(ctx, d, rows[0])
+	if err != nil {
+		return err
+	}
+	c := change{shape: sh, isUpdate: rows[0].event == "u", record: *record}
+	lines := s.filling.lines
+	for _, r := range rows {
+		lines, c.keyBytes, err = encoder{r.isEvent, s.options.decimals}.appendLine(lines, sh, r)
+		if err != nil {
+			return badRecord{fmt.Errorf("the table %s: %w", sh.table.sql, err)}
+		}
+	}
+	c.line = lines[len(s.filling.lines):]
+	s.filling.lines = lines
+	s.filling.changes = append(s.filling.changes, c)
+	return nil
+}
+
+func (e encoder) appendLine(dst []byte, sh *shape, r *row) (_ []byte, keyBytes int, err error) {
+	start := len(dst)
+	for i, c := range sh.slots {
+		if c == nil {
+			continue
+		}
+		dst, err = e.appendField(dst, c, &r.fields[i])
+		if err != nil {
+			return nil, 0, err
+		}
+		if i < sh.keys {
+			keyBytes = len(dst) - start
+		}
+		dst = append(dst, '\t')
+	}
+	if len(dst) > start {
+		dst[len(dst)-1] = '\n'
+	}
+	return dst, keyBytes, nil
+}
+
+// findShape returns the shape of a row, after giving its table the columns for it.
+func (s *sink) findShape(ctx context.Context, d *destination, r *row) (*shape, error) {
+	if d.table != nil {
+		s.signature = r.appendSignature(s.signature[:0], d.table)
+		if sh := d.table.shapes[string(s.signature)]; sh != nil {
+			return sh, nil
+		}
+	}
+	if err := r.checkFields(); err != nil {
+		return nil, badRecord{err}
+	}
+	// A second round is needed if another task has created the table with other columns.
+	for d.table == nil || missingFields(d.table, r) != nil {
+		if err := s.extendTable(ctx, d, r); err != nil {
+			return nil, err
+		}
+	}
+	sh, err := newShape(d.table, r)
+	if err != nil {
+		return nil, badRecord{err}
+	}
+	s.shapes++
+	if s.shapes > cachedMax {
+		s.shapes = 0
+		for _, t := range s.tables {
+			clear(t.shapes)
+		}
+	}
+	d.table.shapes[string(r.appendSignature(s.signature[:0], d.table))] = sh
+	return sh, nil
+}
+
+// canMove reports whether the delete and the create of a changed key arrive in order, and whether
+// the key in their headers is that of the table.
+func (s *sink) canMove(record *connect.Record) bool {
+	o := s.options
+	return s.task.Partitions[record.From.Topic] == 1 && !o.transformsKeys && (o.keyMode == "" || o.keyMode == "record_key") &&
+		(o.insertMode == "" || o.insertMode == "upsert")
+}
+
+// addMove keeps the values of a row whose key changes, since the create that follows the delete can
+// lack the long ones.
+func (s *sink) addMove(ctx context.Context, d *destination, record *connect.Record) error {
+	encoded := header(record, postgres.NewKeyHeader)
+	if encoded == nil || d.table == nil {
+		return nil
+	}
+	key, _ := convert.ParseJSON(encoded)
+	from, to := s.row, row{isEvent: true}
+	from.op = opMove
+	if s.options.pickKey(&to, connect.Data{Value: key}, "key") != nil || len(to.fields) != from.keys {
+		return nil
+	}
+	for i, f := range from.fields {
+		j := slices.IndexFunc(to.fields, func(other field) bool { return other.name == f.name })
+		if j < i {
+			return nil
+		}
+		to.fields[i], to.fields[j] = to.fields[j], to.fields[i]
+		if _, isInteger := integer(f.Value); isInteger {
+			to.fields[i].Schema = f.Schema // for the unit of a time
+		}
+	}
+	err := s.addChange(ctx, d, record, &from, &to)
+	if _, isBad := err.(badRecord); isBad {
+		return nil
+	}
+	return err
+}
+
+// checkTruncate refuses a truncate whose order among the other changes of its table is unknown.
+func (s *sink) checkTruncate(record *connect.Record, name tableName) error {
+	if count := s.task.Partitions[record.From.Topic]; count != 1 {
+		return fmt.Errorf("offset %d of %s is a truncate, which could delete newer rows of the topic's other partitions: "+
+			"use a topic with one partition, or set truncate.enabled to false", record.Offset, record.From)
+	}
+	for topic := range s.task.Partitions {
+		if topic == record.From.Topic || s.options.truncates == "true" {
+			continue
+		}
+		from := topicOrigin(topic)
+		from.db = s.row.from.db
+		if other, _ := s.options.tableName(from); other == name || record.Topic != record.From.Topic {
+			return fmt.Errorf("offset %d of %s is a truncate, and the table %s may also have rows of the topic %s: "+
+				"set truncate.enabled to true or false", record.Offset, record.From, name, topic)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,106 @@
+package sink
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+)
+
+func isObject(d connect.Data) bool {
+	switch d.Value.(type) {
+	case *connect.Struct, connect.Map:
+		return true
+	}
+	return false
+}
+
+// eachField visits the fields of a struct, or the entries of a map.
+func eachField(d connect.Data, visit func(name string, d connect.Data)) {
+	switch v := d.Value.(type) {
+	case *connect.Struct:
+		for i, f := range v.Schema.Fields {
+			visit(f.Name, connect.Data{Schema: f.Schema, Value: v.Values[i]})
+		}
+	case connect.Map:
+		for _, e := range v {
+			name, isText := e.Key.(string)
+			if !isText {
+				name = fmt.Sprint(e.Key)
+			}
+			visit(name, connect.Data{Schema: items(d.Schema), Value: e.Value})
+		}
+	}
+}
+
+func textField(d connect.Data, name string) string {
+	f, _ := d.Field(name)
+	text, _ := f.Value.(string)
+	return text
+}
+
+func hasFields(d connect.Data, names ...string) bool {
+	m, _ := d.Value.(connect.Map)
+	return len(m) == len(names) && !slices.ContainsFunc(names, func(name string) bool {
+		_, has := d.Field(name)
+		return !has
+	})
+}
+
+func items(s *connect.Schema) *connect.Schema {
+	if s == nil {
+		return nil
+	}
+	return s.Items
+}
+
+func logicalName(s *connect.Schema) string {
+	if s == nil {
+		return ""
+	}
+	return s.Name
+}
+
+func integer(value any) (n int64, ok bool) {
+	switch v := value.(type) {
+	case int64:
+		return v, true
+	case int32:
+		return int64(v), true
+	case int16:
+		return int64(v), true
+	case int8:
+		return int64(v), true
+	}
+	return 0, false
+}
+
+// Further forms in which Debezium writes [postgres.Unavailable].
+const (
+	unavailableBase64 = "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="
+	unavailableHex    = "5f5f646562657a69756d5f756e617661696c61626c655f76616c7565"
+	unavailableHstore = `{"` + postgres.Unavailable + `":"` + postgres.Unavailable + `"}`
+	unavailableUUID   = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
+)
+
+// isPlaceholder reports whether a value stands for a long one that an update has left unchanged.
+func isPlaceholder(value any) bool {
+	switch v := value.(type) {
+	case string:
+		return v == postgres.Unavailable || v == unavailableBase64 || v == unavailableHex || v == unavailableHstore
+	case []byte:
+		return string(v) == postgres.Unavailable
+	case connect.Map:
+		return len(v) == 1 && v[0].Key == postgres.Unavailable
+	case []any:
+		if len(v) == 1 {
+			return v[0] == unavailableUUID || isPlaceholder(v[0])
+		}
+		return len(v) == len(postgres.Unavailable) && slices.EqualFunc(v, []byte(postgres.Unavailable), func(item any, b byte) bool {
+			n, _ := integer(item)
+			return n == int64(b)
+		})
+	}
+	return false
+}

@@ -1,0 +1,166 @@
+package sink
+
+import (
+	"bytes"
+	"errors"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+var (
+	errRounded = errors.New("the value would be rounded: give the column a wider type, or round it before")
+	errCut     = errors.New("a part of the value would be lost: give the column a wider type")
+)
+
+// checkFit returns an error for a text that PostgreSQL would round or cut for a column. It passes
+// the texts that PostgreSQL refuses by itself.
+func (c *column) checkFit(text []byte) error {
+	switch c.kind {
+	case "numeric", "money":
+		if scale, hasScale := c.scale(); hasScale && needsScale(text) > scale {
+			return errRounded
+		}
+	case "float4":
+		return checkFloat(text, 32)
+	case "float8":
+		return checkFloat(text, 64)
+	case "date", "time", "timetz", "timestamp", "timestamptz", "interval":
+		return c.checkTime(text)
+	case "varchar": // PostgreSQL cuts blanks at the end
+		if c.modifier >= 0 && len(text) > c.modifier-4 && utf8.RuneCount(text) > c.modifier-4 {
+			return errCut
+		}
+	case "name":
+		if len(text) > nameBytesMax {
+			return errCut
+		}
+	case "char":
+		if len(text) > 1 && (len(text) != 4 || text[0] != '\\') {
+			return errCut
+		}
+	}
+	return nil
+}
+
+// scale returns the number of digits after the point, if the column has a fixed one.
+func (c *column) scale() (scale int, ok bool) {
+	if c.kind == "money" {
+		return 2, true
+	}
+	return ((c.modifier-4)&0x7ff ^ 0x400) - 0x400, c.modifier >= 4
+}
+
+// splitNumber returns the digits of a number without zeros at either end, and the power of ten of
+// the last one.
+func splitNumber(dst, text []byte) (digits []byte, power int) {
+	isFraction := false
+	for i, b := range text {
+		if b == 'e' || b == 'E' {
+			exponent, _ := strconv.ParseInt(string(bytes.TrimSpace(text[i+1:])), 10, 32)
+			power += int(exponent)
+			break
+		}
+		isDigit := '0' <= b && b <= '9'
+		if isDigit && isFraction {
+			power--
+		}
+		if isDigit && (b != '0' || len(dst) > 0) {
+			dst = append(dst, b)
+		}
+		isFraction = isFraction || b == '.'
+	}
+	digits = bytes.TrimRight(dst, "0")
+	return digits, power + len(dst) - len(digits)
+}
+
+// needsScale returns the least scale that holds a number.
+func needsScale(text []byte) int {
+	const scaleMin = -1000
+	digits, power := splitNumber(make([]byte, 0, 40), text)
+	if len(digits) == 0 {
+		return scaleMin
+	}
+	return -power
+}
+
+// trimWhole rewrites a whole number such as 1.0 or 1e3 in dst[start:], so that an integer takes it.
+func trimWhole(dst []byte, start int) []byte {
+	const digitsMax = 19
+	text := dst[start:]
+	if !bytes.ContainsAny(text, ".eE") {
+		return dst
+	}
+	digits, power := splitNumber(nil, text)
+	if len(digits) == 0 {
+		digits, power = []byte("0"), 0
+	}
+	if _, err := strconv.ParseFloat(string(text), 64); err != nil || power < 0 || power > digitsMax || bytes.ContainsAny(text, "xX") {
+		return dst
+	}
+	if text[0] == '-' {
+		start++
+	}
+	return append(append(dst[:start], digits...), strings.Repeat("0", power)...)
+}
+
+// checkFloat passes a number if the nearest float, printed with as many digits, gives it back.
+func checkFloat(text []byte, bits int) error {
+	const digitsMax = 800
+	digits, _ := splitNumber(make([]byte, 0, 40), text)
+	if len(digits) <= 6 || bits == 64 && len(digits) <= 15 {
+		return nil
+	}
+	f, err := strconv.ParseFloat(string(bytes.TrimSpace(text)), bits)
+	if err != nil {
+		return nil
+	}
+	for _, precision := range []int{-1, min(len(digits), digitsMax) - 1} {
+		printed, _ := splitNumber(make([]byte, 0, 40), strconv.AppendFloat(make([]byte, 0, 40), f, 'e', precision, bits))
+		if bytes.Equal(printed, digits) {
+			return nil
+		}
+	}
+	return errRounded
+}
+
+// checkTime refuses too many digits of a second, and a date, time or zone that a column lacks.
+func (c *column) checkTime(text []byte) error {
+	precision := 6
+	if c.modifier >= 0 {
+		precision = min(c.modifier&0xffff, precision)
+	}
+	colon := bytes.IndexByte(text, ':')
+	clock := text[max(colon-2, 0):]
+	if _, fraction, ok := bytes.Cut(clock, []byte(".")); ok && (colon >= 0 || c.kind == "interval") {
+		fraction = fraction[:len(fraction)-len(bytes.TrimLeft(fraction, "0123456789"))]
+		if len(bytes.TrimRight(fraction, "0")) > precision {
+			return errRounded
+		}
+	}
+	if colon < 0 || c.kind == "interval" || c.kind == "timestamptz" {
+		return nil
+	}
+	zone := bytes.TrimLeft(clock, "0123456789:. T")
+	isMidnight := !bytes.ContainsAny(clock[:len(clock)-len(zone)], "123456789")
+	switch {
+	case c.kind == "date" && !isMidnight, c.kind != "timetz" && !isUTC(zone), (c.kind == "time" || c.kind == "timetz") && colon > 3:
+		return errCut
+	}
+	return nil
+}
+
+// isUTC reports whether the text after a time of day names no other zone than UTC.
+func isUTC(rest []byte) bool {
+	if len(rest) == 0 {
+		return true
+	}
+	for word := range strings.FieldsSeq(strings.ToUpper(string(rest))) {
+		switch strings.Trim(word, "+-0:") {
+		case "", "Z", "UTC", "GMT", "AM", "PM", "BC", "AD":
+		default:
+			return false
+		}
+	}
+	return true
+}

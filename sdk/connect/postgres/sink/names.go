@@ -1,0 +1,125 @@
+package sink
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// nameBytesMax is the length beyond which PostgreSQL would cut a name.
+const nameBytesMax = 63
+
+// tableName names a table. Without a schema the search path decides.
+type tableName struct{ schema, table string }
+
+// String returns the name for SQL.
+func (n tableName) String() string {
+	if n.schema == "" {
+		return quote(n.table)
+	}
+	return quote(n.schema) + "." + quote(n.table)
+}
+
+func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+func checkName(name string) error {
+	if name == "" || len(name) > nameBytesMax || !utf8.ValidString(name) || strings.ContainsRune(name, 0) {
+		return fmt.Errorf("%q is no name for PostgreSQL, which takes 1 to %d bytes of UTF-8", text.Clip(name, 100), nameBytesMax)
+	}
+	return nil
+}
+
+// fold returns a name in lower case if the settings ask for it. Like PostgreSQL, it changes only
+// ASCII.
+func (o *options) fold(name string) string {
+	if !o.foldsCase {
+		return name
+	}
+	return strings.Map(func(r rune) rune {
+		if 'A' <= r && r <= 'Z' {
+			return r + 'a' - 'A'
+		}
+		return r
+	}, name)
+}
+
+// origin has all of a record that can decide its table.
+type origin struct{ topic, schema, table, db, name string }
+
+// expand replaces placeholders. Their values are never searched for further ones.
+func (from origin) expand(format string) string {
+	return strings.NewReplacer("${topic}", strings.ReplaceAll(from.topic, ".", "_"), "${source.schema}", from.schema,
+		"${source.table}", from.table, "${source.db}", from.db, "${source.name}", from.name).Replace(format)
+}
+
+// topicOrigin reads a topic's name as PREFIX.SCHEMA.TABLE.
+func topicOrigin(topic string) origin {
+	parts := strings.Split(".."+topic, ".")
+	last := len(parts) - 1
+	return origin{topic: topic, name: parts[last-2], schema: parts[last-1], table: parts[last]}
+}
+
+// nameFormat is a tableName with placeholders.
+type nameFormat tableName
+
+func (f nameFormat) usesSource() bool {
+	return strings.Contains(f.schema, "${source.") || strings.Contains(f.table, "${source.")
+}
+
+// parseFormat divides [[DATABASE.]SCHEMA.]TABLE at the dots outside of placeholders and quotes.
+func parseFormat(format string) (nameFormat, error) {
+	parts := []string{""}
+	inPlaceholder, inQuotes := false, false
+	for _, r := range strings.TrimSpace(format) {
+		inPlaceholder = r == '{' || inPlaceholder && r != '}'
+		switch {
+		case r == '"':
+			inQuotes = !inQuotes
+		case r == '.' && !inPlaceholder && !inQuotes:
+			parts = append(parts, "")
+		default:
+			parts[len(parts)-1] += string(r)
+		}
+	}
+	if len(parts) > 3 || inQuotes {
+		return nameFormat{}, errors.New("write TABLE or SCHEMA.TABLE")
+	}
+	for _, part := range parts {
+		sample := origin{"x", "x", "x", "x", "x"}.expand(part)
+		if strings.ContainsAny(sample, "{}") {
+			return nameFormat{}, errors.New("the placeholders are ${topic}, ${source.schema}, ${source.table}, ${source.db} and ${source.name}")
+		}
+		if err := checkName(sample); err != nil {
+			return nameFormat{}, err
+		}
+	}
+	parts = append([]string{""}, parts...)
+	return nameFormat{parts[len(parts)-2], parts[len(parts)-1]}, nil
+}
+
+// tableName returns the table for records of an origin. Confluent's class reads the dots of a bare
+// topic as those of SQL. In all other cases they become underscores, as with Debezium's class.
+func (o *options) tableName(from origin) (tableName, error) {
+	name := tableName{from.expand(o.format.schema), from.expand(o.format.table)}
+	if o.format == (nameFormat{table: "${topic}"}) && !o.isDebezium {
+		from = topicOrigin(from.topic)
+		name = tableName{from.schema, from.table}
+	}
+	name = tableName{o.fold(name.schema), o.fold(name.table)}
+	if name.schema != "" || o.format.schema != "" {
+		if err := checkName(name.schema); err != nil {
+			return name, err
+		}
+	}
+	if name.table == o.offsetsTable.table || isSystemSchema(name.schema) {
+		return name, fmt.Errorf("the table %q is reserved", text.Clip(name.table, 100))
+	}
+	return name, checkName(name.table)
+}
+
+func isSystemSchema(name string) bool {
+	return strings.HasPrefix(name, "pg_") || name == "information_schema"
+}

@@ -1,0 +1,219 @@
+package sink
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// operation is what a change does to its table.
+type operation uint8
+
+const (
+	// opSkip is for a record that the settings leave out.
+	opSkip operation = iota
+	opInsert
+	opUpsert
+	opUpdate
+	// opPatch is an upsert that lacks unchanged values, so its row must exist.
+	opPatch
+	opDelete
+	// opMove gives a row a new key.
+	opMove
+	opTruncate
+)
+
+var errNoFields = errors.New("the record has no field to write")
+
+type field struct {
+	name string
+	connect.Data
+	// exact, unless it is nil, is PostgreSQL's own text of the value.
+	exact []byte
+}
+
+// row is a record as columns.
+type row struct {
+	op   operation
+	from origin
+	// fields begins with those of the key, and keys is their number.
+	fields []field
+	keys   int
+	// event is the op of a change event.
+	event                string
+	isEvent, isTombstone bool
+	// lacksValues is set if unchanged values were taken out of fields.
+	lacksValues bool
+}
+
+func (r *row) hasKey(name string) bool {
+	return slices.ContainsFunc(r.fields[:r.keys], func(f field) bool { return f.name == name })
+}
+
+// readRow fills r with a record. Any error is that of a bad record.
+func (o *options) readRow(r *row, record *connect.Record) error {
+	*r = row{fields: r.fields[:0], from: origin{topic: record.Topic}, isTombstone: record.Value.Value == nil}
+	value := o.openEnvelope(r, record.Value)
+	isDelete := r.isTombstone || r.event == "d"
+	switch {
+	case r.event == "m", r.event == "t" && o.truncates == "false", isDelete && o.deletes == "false",
+		r.isTombstone && (record.Key.Value == nil || o.format.usesSource() || o.keyMode != "" && o.keyMode != "record_key"):
+		return nil
+	case !r.isEvent && o.format.usesSource():
+		return errors.New("table.name.format names the source, but the record is no change event")
+	case r.event == "t":
+		r.op = opTruncate
+		return nil
+	case !isDelete && !isObject(value):
+		return errors.New("the value is no struct or JSON object: check value.converter, or wrap it with the transform HoistField")
+	}
+	if err := o.readKey(r, record, value); err != nil {
+		return err
+	}
+	if err := o.chooseOperation(r); err != nil {
+		return err
+	}
+	prefix := postgres.BeforeHeader
+	if !isDelete {
+		prefix = postgres.ValueHeader
+		o.readValue(r, record, value)
+	}
+	for _, h := range record.Headers {
+		if name, ok := strings.CutPrefix(h.Key, prefix); ok {
+			if i := slices.IndexFunc(r.fields, func(f field) bool { return f.name == o.fold(name) }); i >= 0 {
+				r.fields[i].exact = h.Value
+			}
+		}
+	}
+	if r.keys > 0 && slices.ContainsFunc(r.fields[:r.keys], func(f field) bool { return f.Value == nil && f.exact == nil }) {
+		return errors.New("a field of the key is null")
+	}
+	return nil
+}
+
+// openEnvelope returns the row of a change event, or else the value itself.
+func (o *options) openEnvelope(r *row, value connect.Data) connect.Data {
+	op, _ := value.Field("op")
+	event, _ := op.Value.(string)
+	if len(event) != 1 || !strings.Contains("rcudtm", event) {
+		return value
+	}
+	source, _ := value.Field("source")
+	after, hasAfter := value.Field("after")
+	before, hasBefore := value.Field("before")
+	if !isObject(source) || !hasAfter && !hasBefore && textField(source, "connector") == "" {
+		return value
+	}
+	r.isEvent = true
+	r.event = event
+	if o.format.usesSource() {
+		r.from = origin{r.from.topic, textField(source, "schema"), textField(source, "table"), textField(source, "db"), textField(source, "name")}
+	}
+	if event == "d" {
+		return before
+	}
+	return after
+}
+
+func (o *options) readKey(r *row, record *connect.Record, value connect.Data) (err error) {
+	switch {
+	case o.keyMode == "kafka":
+		r.fields = append(r.fields, field{name: o.fold(o.keyFields[0]), Data: connect.String(record.From.Topic)},
+			field{name: o.fold(o.keyFields[1]), Data: connect.Data{Value: record.From.Number}},
+			field{name: o.fold(o.keyFields[2]), Data: connect.Data{Value: record.Offset}})
+	case o.keyMode == "record_value":
+		err = o.pickKey(r, value, "value")
+	case o.keyMode == "none":
+	case o.keyMode == "" && r.isEvent && record.Key.Value == nil:
+	case o.keyMode == "" && !r.isEvent && !r.isTombstone && o.insertMode != "upsert" && o.insertMode != "update":
+	case record.Key.Value == nil:
+		err = errors.New("the record has no key: set pk.mode to record_value, and pk.fields")
+	case isObject(record.Key):
+		err = o.pickKey(r, record.Key, "key")
+	case len(o.keyFields) == 1:
+		r.fields = append(r.fields, field{name: o.fold(o.keyFields[0]), Data: record.Key})
+	case o.keyMode != "" || !r.isTombstone:
+		err = errors.New("the key is no struct or JSON object: name its column in pk.fields, or check key.converter")
+	}
+	r.keys = len(r.fields)
+	return err
+}
+
+func (o *options) pickKey(r *row, from connect.Data, what string) error {
+	if len(o.keyFields) == 0 {
+		eachField(from, func(name string, d connect.Data) { r.fields = append(r.fields, field{name: o.fold(name), Data: d}) })
+		if from.Schema == nil { // the order of JSON's members means nothing
+			slices.SortFunc(r.fields, func(a, b field) int { return strings.Compare(a.name, b.name) })
+		}
+	}
+	for _, name := range o.keyFields {
+		d, ok := from.Field(name)
+		if !ok {
+			return fmt.Errorf("the %s lacks the field %q of pk.fields", what, text.Clip(name, 100))
+		}
+		r.fields = append(r.fields, field{name: o.fold(name), Data: d})
+	}
+	if len(r.fields) == 0 {
+		return fmt.Errorf("the %s has no fields for the key", what)
+	}
+	return nil
+}
+
+func (o *options) chooseOperation(r *row) error {
+	isLog := o.keyMode == "none" || o.keyMode == "kafka" || o.insertMode == "insert"
+	switch {
+	case r.isTombstone && r.keys == 0:
+	case r.event == "d" && (r.keys == 0 || o.keyMode == "kafka"):
+		return errors.New("a delete event has no key: set pk.mode to record_value with pk.fields, or delete.enabled to false")
+	case r.isTombstone || r.event == "d":
+		r.op = opDelete
+	case r.keys == 0 && !isLog && (r.event == "u" || o.insertMode == "update"):
+		return errors.New("an update event has no key: set pk.mode to record_value with pk.fields")
+	case r.keys == 0 || o.insertMode == "insert" || o.insertMode == "" && !r.isEvent:
+		r.op = opInsert
+	case o.insertMode == "update":
+		r.op = opUpdate
+	default:
+		r.op = opUpsert
+	}
+	return nil
+}
+
+// readValue adds the fields of a value, but for those of the key and those that are unchanged.
+func (o *options) readValue(r *row, record *connect.Record, value connect.Data) {
+	isFiltered := len(o.included)+len(o.excluded) > 0
+	mayBeUnchanged := r.op != opInsert && r.event != "r"
+	var unchanged []string
+	for _, h := range record.Headers {
+		if name, ok := strings.CutPrefix(h.Key, postgres.UnchangedHeader); ok {
+			unchanged = append(unchanged, name)
+		}
+	}
+	eachField(value, func(name string, d connect.Data) {
+		folded := o.fold(name)
+		switch {
+		case r.hasKey(folded), isFiltered && !o.writes(record.Topic, name):
+		case slices.Contains(unchanged, name), mayBeUnchanged && isPlaceholder(d.Value):
+			r.lacksValues = true
+		default:
+			r.fields = append(r.fields, field{name: folded, Data: d})
+		}
+	})
+	if r.lacksValues && r.op == opUpsert {
+		r.op = opPatch
+	}
+}
+
+func header(record *connect.Record, key string) []byte {
+	for _, h := range record.Headers {
+		if h.Key == key {
+			return h.Value
+		}
+	}
+	return nil
+}

@@ -1,0 +1,233 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"strconv"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+)
+
+// batchBytesMax ends a batch of long rows early.
+const batchBytesMax = 8 << 20
+
+// badRecord is the error of a record that can never be written.
+type badRecord struct{ error }
+
+type sink struct {
+	task    *connect.SinkTask
+	options *options
+	db      *database
+	offsets *offsets
+
+	destinations map[origin]*destination
+	tables       map[tableName]*table
+	// stages counts the temporary tables, to name them, and shapes those in the tables' caches.
+	stages, shapes int
+	// row and signature are reused for each record.
+	row       row
+	signature []byte
+
+	// filling takes the next changes. While result is not nil, another goroutine applies running,
+	// and has the connection.
+	filling, running batch
+	result           chan error
+	cancel           context.CancelFunc
+
+	// applied has the offsets after the records that are written, rejected or skipped, with none
+	// missing before them.
+	applied map[connect.Partition]int64
+	// transaction counts the commits, and isOpen is set between BEGIN and COMMIT.
+	transaction int64
+	isOpen      bool
+	// counts are the facts of the task's status.
+	counts map[string]int64
+}
+
+type batch struct {
+	changes []change
+	// lines holds the lines of the changes.
+	lines []byte
+}
+
+func open(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
+	o, err := newOptions(&t.Task)
+	if err != nil {
+		return nil, err
+	}
+	db, err := dial(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	offsets, err := claimOffsets(ctx, db, t, o.offsetsTable)
+	if err != nil {
+		postgres.Close(db.conn)
+		return nil, err
+	}
+	return &sink{task: t, options: o, db: db, offsets: offsets, destinations: map[origin]*destination{}, tables: map[tableName]*table{},
+		applied: map[connect.Partition]int64{}, counts: map[string]int64{}}, nil
+}
+
+func (s *sink) Put(ctx context.Context, records []connect.Record) error {
+	for i := range records {
+		record := &records[i]
+		if record.Offset < s.offsets.stored[record.From] {
+			continue
+		}
+		err := s.add(ctx, record)
+		if bad, isBad := err.(badRecord); isBad {
+			err = s.drain(ctx)
+			if err == nil {
+				err = s.reject(ctx, record, bad.error)
+			}
+		}
+		if err == nil && (len(s.filling.changes) >= s.options.batchRows || len(s.filling.lines) >= batchBytesMax) {
+			err = s.send(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Flush also checks the offsets of an idle task, which thus notices a database that has lost rows.
+func (s *sink) Flush(ctx context.Context, checkpoints connect.Checkpoints) error {
+	if err := s.drain(ctx); err != nil {
+		return err
+	}
+	for name, count := range s.counts {
+		s.task.Report(name, strconv.FormatInt(count, 10))
+	}
+	for p, c := range checkpoints {
+		s.applied[p] = c.Next
+		if c.Next <= s.offsets.stored[p] {
+			continue
+		}
+		if err := s.begin(ctx); err != nil {
+			return err
+		}
+	}
+	if !s.isOpen {
+		s.transaction++
+		return s.offsets.verify(ctx)
+	}
+	return s.commit(ctx)
+}
+
+func (s *sink) Close() error {
+	if s.result != nil {
+		s.cancel()
+		<-s.result
+	}
+	postgres.Close(s.db.conn)
+	return nil
+}
+
+func (s *sink) begin(ctx context.Context) error {
+	if s.isOpen {
+		return nil
+	}
+	s.isOpen = true
+	return s.offsets.begin(ctx)
+}
+
+// commit commits all changes so far.
+func (s *sink) commit(ctx context.Context) error {
+	if err := s.drain(ctx); err != nil {
+		return err
+	}
+	return s.commitApplied(ctx)
+}
+
+func (s *sink) commitApplied(ctx context.Context) error {
+	s.transaction++
+	if !s.isOpen {
+		return nil
+	}
+	s.isOpen = false
+	return s.offsets.commit(ctx, s.applied)
+}
+
+// send begins to apply the changes so far, so that the database works while more are decoded.
+func (s *sink) send(ctx context.Context) error {
+	if err := s.await(ctx); err != nil || len(s.filling.changes) == 0 {
+		return err
+	}
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	s.filling, s.running = s.running, s.filling
+	result, changes := make(chan error, 1), s.running.changes
+	s.result = result
+	ctx, s.cancel = context.WithCancel(ctx)
+	go func() { result <- s.db.apply(ctx, changes) }()
+	return nil
+}
+
+// await waits until the running batch is applied, but for its bad rows.
+func (s *sink) await(ctx context.Context) error {
+	if s.result == nil {
+		return nil
+	}
+	err := <-s.result
+	s.result = nil
+	s.cancel()
+	err = s.bisect(ctx, s.running.changes, err)
+	clear(s.running.changes)
+	s.running = batch{s.running.changes[:0], s.running.lines[:0]}
+	return err
+}
+
+// drain applies all changes so far.
+func (s *sink) drain(ctx context.Context) error {
+	if err := s.send(ctx); err != nil {
+		return err
+	}
+	return s.await(ctx)
+}
+
+// bisect handles the result of applying changes. It halves those that were refused, until a bad row
+// is alone. Changes that only fail together, such as a swap of unique values, succeed on the way.
+func (s *sink) bisect(ctx context.Context, changes []change, err error) error {
+	for errors.Is(err, errConflict) {
+		err = s.db.apply(ctx, changes)
+	}
+	switch {
+	case err == nil:
+		s.markApplied(changes)
+		return nil
+	case len(changes) == 1 && isBadRow(err):
+		if changes[0].shape.op == opMove { // the delete of the same record follows
+			return nil
+		}
+		return s.reject(ctx, &changes[0].record, err)
+	case len(changes) == 1 || !isRefusal(err):
+		return err
+	}
+	for _, half := range [][]change{changes[:len(changes)/2], changes[len(changes)/2:]} {
+		if err := s.bisect(ctx, half, s.db.apply(ctx, half)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *sink) markApplied(changes []change) {
+	for i := range changes {
+		if r := &changes[i].record; i == len(changes)-1 || changes[i+1].record.From != r.From {
+			s.applied[r.From] = r.Offset + 1
+		}
+	}
+}
+
+// reject reports a record after all earlier ones are applied. If that ends the task, they are
+// committed first, so that an operator can step over this record alone.
+func (s *sink) reject(ctx context.Context, r *connect.Record, reason error) error {
+	if err := s.task.Reject(ctx, r, reason); err != nil {
+		return errors.Join(err, s.commitApplied(ctx))
+	}
+	s.applied[r.From] = r.Offset + 1
+	return nil
+}

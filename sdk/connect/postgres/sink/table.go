@@ -1,0 +1,122 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+)
+
+// table is a table as the catalog describes it.
+type table struct {
+	name tableName
+	// sql is its name with the schema, quoted.
+	sql     string
+	columns []*column
+	byName  map[string]*column
+	// key has the sorted names of the primary key.
+	key []string
+	// isOrdered is set for a table with triggers or foreign keys, which can see the order of changes
+	// to different keys.
+	isOrdered    bool
+	isReferenced bool
+	// takesCopy is not set for views and under row-level security.
+	takesCopy bool
+	// definition has the catalog's rows, to notice a change.
+	definition [][]string
+
+	// checkedIn is the transaction in which the definition was last read.
+	checkedIn int64
+	// stage is the name of the temporary table with the same columns.
+	stage  string
+	shapes map[string]*shape
+	// hasConflicts is set once COPY has met an existing key in place of an upsert.
+	hasConflicts bool
+}
+
+type column struct {
+	name string
+	// typeSQL is the type, or the base type of a domain.
+	typeSQL string
+	// kind is the name of that type in pg_type, or that of its items.
+	kind string
+	// modifier is atttypmod, which has the length, precision or scale. It is -1 without one.
+	modifier    int
+	isArray     bool
+	isGenerated bool
+	// isIdentity is set for GENERATED ALWAYS AS IDENTITY, which no update can set.
+	isIdentity bool
+}
+
+// describeSQL returns a row for each column, or one for a table without any. It follows domains,
+// and an array to its items, until it reaches a base type.
+const describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
+	EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid), c.relkind IN ('r', 'p') AND NOT c.relrowsecurity,
+	a.attname, a.attgenerated <> '', a.attidentity = 'a',
+	EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p' AND a.attnum = ANY (conkey)),
+	base.typname, base.modifier, base.is_array, format_type(base.oid, base.modifier)
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+LEFT JOIN LATERAL (
+	WITH RECURSIVE chain(oid, modifier, is_array, depth) AS (
+		SELECT a.atttypid, a.atttypmod, false, 0
+		UNION ALL
+		SELECT CASE t.typtype WHEN 'd' THEN t.typbasetype ELSE t.typelem END, greatest(modifier, t.typtypmod),
+			is_array OR t.typtype <> 'd', depth + 1
+		FROM chain JOIN pg_type t USING (oid) WHERE t.typtype = 'd' OR t.typcategory = 'A' AND t.typelem <> 0)
+	SELECT chain.*, (SELECT typname FROM pg_type WHERE oid = chain.oid) FROM chain ORDER BY depth DESC LIMIT 1) base ON true
+WHERE c.oid = to_regclass($1) ORDER BY a.attnum`
+
+// describe returns nil if there is no such table.
+func (db *database) describe(ctx context.Context, name tableName) (*table, error) {
+	rows, err := db.query(ctx, describeSQL, name.String())
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	first := rows[0]
+	t := &table{name: tableName{first[0], first[1]}, isOrdered: first[2] == "t", isReferenced: first[3] == "t", takesCopy: first[4] == "t",
+		definition: rows, byName: map[string]*column{}, shapes: map[string]*shape{}}
+	t.sql = t.name.String()
+	for _, row := range rows {
+		if row[5] == "" {
+			continue
+		}
+		c := &column{name: row[5], isGenerated: row[6] == "t", isIdentity: row[7] == "t", kind: row[9], isArray: row[11] == "t", typeSQL: row[12]}
+		c.modifier, _ = strconv.Atoi(row[10])
+		if c.isArray {
+			c.typeSQL += "[]"
+		}
+		if row[8] == "t" {
+			t.key = append(t.key, c.name)
+		}
+		t.columns = append(t.columns, c)
+		t.byName[c.name] = c
+	}
+	slices.Sort(t.key)
+	return t, nil
+}
+
+func (db *database) describeExisting(ctx context.Context, name tableName) (*table, error) {
+	t, err := db.describe(ctx, name)
+	if err == nil && t == nil {
+		err = fmt.Errorf("the table %s is gone", name)
+	}
+	return t, err
+}
+
+// lockDefinitions makes tasks create and extend tables one after the other. The number is "troupe".
+const lockDefinitions = "SELECT pg_advisory_xact_lock(x'74726f757065'::bigint)"
+
+// createTable creates a table with its schema, unless they exist. It needs lockDefinitions.
+func (db *database) createTable(ctx context.Context, name tableName, columns string) error {
+	sql := "CREATE TABLE IF NOT EXISTS " + name.String() + " (" + columns + ")"
+	rows, err := db.query(ctx, "SELECT 1 FROM pg_namespace WHERE nspname = $1", name.schema)
+	if err != nil {
+		return err
+	}
+	if name.schema != "" && len(rows) == 0 { // IF NOT EXISTS would need the right to create one
+		sql = "CREATE SCHEMA " + quote(name.schema) + "; " + sql
+	}
+	_, err = db.exec(ctx, sql)
+	return err
+}

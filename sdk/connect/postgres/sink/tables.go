@@ -1,0 +1,181 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const (
+	// cachedMax bounds the origins and the shapes of a task.
+	cachedMax = 2048
+	// columnsMax is PostgreSQL's limit.
+	columnsMax = 1600
+)
+
+// destination is the table of an origin.
+type destination struct {
+	name tableName
+	// table is nil while it does not exist.
+	table *table
+}
+
+// findTable returns the destination of an origin. It reads the definition once in each transaction,
+// since a value must be judged by the column's present type.
+func (s *sink) findTable(ctx context.Context, from origin) (*destination, error) {
+	d := s.destinations[from]
+	if d == nil {
+		name, err := s.options.tableName(from)
+		if err != nil {
+			return nil, badRecord{err}
+		}
+		if len(s.destinations) >= cachedMax {
+			if err := s.forgetTables(ctx); err != nil {
+				return nil, err
+			}
+		}
+		d = &destination{name: name}
+		s.destinations[from] = d
+	}
+	if d.table != nil && d.table.checkedIn == s.transaction {
+		return d, nil
+	}
+	if err := s.await(ctx); err != nil {
+		return nil, err
+	}
+	return d, s.loadTable(ctx, d)
+}
+
+func (s *sink) forgetTables(ctx context.Context) error {
+	if err := s.commit(ctx); err != nil {
+		return err
+	}
+	clear(s.destinations)
+	clear(s.tables)
+	_, err := s.db.exec(ctx, "DISCARD TEMP")
+	return err
+}
+
+// loadTable reads a definition. Origins with one table share it, so that their changes keep their
+// order.
+func (s *sink) loadTable(ctx context.Context, d *destination) error {
+	d.table = nil
+	t, err := s.db.describe(ctx, d.name)
+	if err != nil || t == nil {
+		return err
+	}
+	if isSystemSchema(t.name.schema) {
+		return badRecord{fmt.Errorf("the table %s is reserved", t.sql)}
+	}
+	known := s.tables[t.name]
+	if known == nil || !slices.EqualFunc(known.definition, t.definition, slices.Equal) {
+		if err := s.retire(ctx, known); err != nil {
+			return err
+		}
+		s.stages++
+		t.stage = fmt.Sprintf("pg_temp.troupe_stage_%d", s.stages)
+		s.tables[t.name] = t
+	}
+	d.table = s.tables[t.name]
+	d.table.checkedIn = s.transaction
+	return nil
+}
+
+// retire writes the changes for an outdated definition, if there is one.
+func (s *sink) retire(ctx context.Context, t *table) error {
+	if t == nil {
+		return nil
+	}
+	if err := s.commit(ctx); err != nil {
+		return err
+	}
+	_, err := s.db.exec(ctx, "DROP TABLE IF EXISTS "+t.stage)
+	return err
+}
+
+// missingFields returns those of a row that need a new column. A null without a schema needs none,
+// and has no type for one.
+func missingFields(t *table, r *row) (missing []field) {
+	for _, f := range r.fields {
+		if (t == nil || t.byName[f.name] == nil) && (f.Value != nil || f.Schema != nil) {
+			missing = append(missing, f)
+		}
+	}
+	return missing
+}
+
+// extendTable creates or extends a table for a row. It commits first: two tasks that held locks on
+// a table and both wanted to alter it would deadlock.
+func (s *sink) extendTable(ctx context.Context, d *destination, r *row) error {
+	if err := s.commit(ctx); err != nil {
+		return err
+	}
+	if err := s.loadTable(ctx, d); err != nil || d.table != nil && missingFields(d.table, r) == nil {
+		return err
+	}
+	columns, err := s.newColumns(d, r)
+	if err != nil {
+		return err
+	}
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	if _, err := s.db.exec(ctx, lockDefinitions); err != nil {
+		return err
+	}
+	if d.table == nil {
+		err = s.db.createTable(ctx, d.name, strings.Join(append(columns, primaryKey(r)...), ", "))
+	} else {
+		_, err = s.db.exec(ctx, "ALTER TABLE "+d.table.sql+" ADD IF NOT EXISTS "+strings.Join(columns, ", ADD IF NOT EXISTS "))
+	}
+	if err != nil {
+		return fmt.Errorf("creating or extending the table %s: %w", d.name, err)
+	}
+	s.task.Log.Info("created or extended a table", "table", d.name.String(), "columns", len(columns))
+	if err := s.commit(ctx); err != nil {
+		return err
+	}
+	if err := s.loadTable(ctx, d); err != nil || d.table != nil {
+		return err
+	}
+	return fmt.Errorf("the table %s is gone", d.name)
+}
+
+// newColumns returns the definitions of the columns that a row lacks.
+func (s *sink) newColumns(d *destination, r *row) (columns []string, err error) {
+	missing := missingFields(d.table, r)
+	switch {
+	case d.table == nil && !s.options.creates:
+		return nil, fmt.Errorf("there is no table %s: create it, or set auto.create or table.name.format", d.name)
+	case d.table == nil && !s.options.evolves:
+		missing = r.fields // no column can be added later
+	case d.table == nil:
+	case !s.options.evolves:
+		return nil, fmt.Errorf("the table %s has no column %q: add it, or set auto.evolve or fields.whitelist", d.table.sql, missing[0].name)
+	case len(d.table.columns)+len(missing) > columnsMax:
+		return nil, badRecord{fmt.Errorf("the table %s would have over %d columns", d.table.sql, columnsMax)}
+	}
+	for _, f := range missing {
+		if slices.Contains([]string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}, f.name) {
+			return nil, badRecord{fmt.Errorf("PostgreSQL reserves the column %q: rename the field", f.name)}
+		}
+		columns = append(columns, quote(f.name)+" "+columnType(f.Data, r.hasKey(f.name), r.isEvent))
+	}
+	if len(columns) == 0 {
+		return nil, badRecord{errNoFields}
+	}
+	return columns, nil
+}
+
+// primaryKey returns the constraint for a row's key, if it has one.
+func primaryKey(r *row) []string {
+	if r.keys == 0 {
+		return nil
+	}
+	names := make([]string, r.keys)
+	for i := range names {
+		names[i] = quote(r.fields[i].name)
+	}
+	return []string{"PRIMARY KEY (" + strings.Join(names, ", ") + ")"}
+}
