@@ -1,9 +1,14 @@
 // Package builtin lists the connectors of "troupe connect". Importing it links their drivers.
 package builtin
 
-import "github.com/troupe-broker/troupe/sdk/connect"
+import (
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres/sink"
+)
 
 // Connectors returns all of them.
 func Connectors() []*connect.Connector {
-	return []*connect.Connector{}
+	return []*connect.Connector{
+		sink.Connector(),
+	}
 }
