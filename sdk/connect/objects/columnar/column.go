@@ -1,0 +1,204 @@
+// Package columnar writes Connect's records as Parquet, and reads them back. It is no stable API.
+package columnar
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"iter"
+	"reflect"
+
+	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/compress"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+const (
+	columnsMax = 2000
+	// depthMax is the nesting from which values are JSON.
+	depthMax = 24
+	// valueColumn has a value that is no struct.
+	valueColumn = "value"
+)
+
+var errType = errors.New("the value does not have the type of its schema")
+
+// column is a node of a Parquet schema. It is optional, unless it is the key of a map.
+type column struct {
+	name string
+	// kind is TypeStruct, TypeArray or TypeMap, and 0 for a leaf.
+	kind     connect.Type
+	children []*column
+	isKey    bool
+	// positions has those of the children by name, for an object of JSON.
+	positions map[string]int
+
+	// leaf, value and index are set for a leaf.
+	leaf  parquet.Node
+	value func(any) (parquet.Value, error)
+	index int
+}
+
+// group is a parquet.Group that keeps the order of its fields.
+type group struct {
+	parquet.Group
+	fields []parquet.Field
+}
+
+func (g group) Fields() []parquet.Field { return g.fields }
+
+// GoType returns none in particular: rows are written without reflection.
+func (group) GoType() reflect.Type { return reflect.TypeFor[any]() }
+
+type field struct {
+	parquet.Node
+	name string
+}
+
+func (f field) Name() string                    { return f.name }
+func (field) Value(reflect.Value) reflect.Value { return reflect.Value{} }
+
+// table turns values into rows.
+type table struct {
+	root parquet.Node
+	top  *column
+	// leaves has the values of one row, by column.
+	leaves [][]parquet.Value
+}
+
+func newTable(top *column) *table {
+	t := &table{top: top}
+	t.root = t.node(top)
+	return t
+}
+
+// node returns the schema of a column, and numbers its leaves.
+func (t *table) node(c *column) parquet.Node {
+	switch c.kind {
+	case connect.TypeArray:
+		return parquet.List(parquet.Optional(t.node(c.children[0])))
+	case connect.TypeMap:
+		return parquet.Map(t.node(c.children[0]), parquet.Optional(t.node(c.children[1])))
+	case connect.TypeStruct:
+		g := group{Group: parquet.Group{}}
+		for _, child := range c.children {
+			g.Group[child.name] = parquet.Optional(t.node(child))
+			g.fields = append(g.fields, field{g.Group[child.name], child.name})
+		}
+		return g
+	}
+	c.index = len(t.leaves)
+	t.leaves = append(t.leaves, nil)
+	return c.leaf
+}
+
+// levels are Parquet's for the next value. depth counts the lists and maps around it.
+type levels struct{ repetition, definition, depth int }
+
+// appendRow appends the row of a struct or an object. It can refer to their bytes.
+func (t *table) appendRow(row parquet.Row, v any) (parquet.Row, error) {
+	for i := range t.leaves {
+		t.leaves[i] = t.leaves[i][:0]
+	}
+	err := t.addFields(t.top, v, levels{})
+	for _, values := range t.leaves {
+		row = append(row, values...)
+	}
+	return row, err
+}
+
+func (t *table) add(c *column, v any, at levels) error {
+	switch {
+	case v == nil && c.isKey:
+		return errors.New("a key of a map is null")
+	case v == nil:
+		t.addNull(c, at)
+		return nil
+	case !c.isKey:
+		at.definition++
+	}
+	switch c.kind {
+	case connect.TypeStruct:
+		return t.addFields(c, v, at)
+	case connect.TypeArray:
+		return addItems(t, c, v, at, func(items []any, i int, at levels) error { return t.add(c.children[0], items[i], at) })
+	case connect.TypeMap:
+		return addItems(t, c, v, at, func(entries connect.Map, i int, at levels) error {
+			return errors.Join(t.add(c.children[0], entries[i].Key, at), t.add(c.children[1], entries[i].Value, at))
+		})
+	}
+	value, err := c.value(v)
+	t.leaves[c.index] = append(t.leaves[c.index], value.Level(at.repetition, at.definition, c.index))
+	return err
+}
+
+func (t *table) addNull(c *column, at levels) {
+	if c.kind == 0 {
+		t.leaves[c.index] = append(t.leaves[c.index], parquet.Value{}.Level(at.repetition, at.definition, c.index))
+	}
+	for _, child := range c.children {
+		t.addNull(child, at)
+	}
+}
+
+func (t *table) addFields(c *column, v any, at levels) error {
+	var values []any
+	if s, isStruct := v.(*connect.Struct); isStruct {
+		values = s.Values
+	} else if entries, isMap := v.(connect.Map); isMap && c.positions != nil {
+		values = make([]any, len(c.children))
+		for _, e := range entries {
+			values[c.positions[e.Key.(string)]] = e.Value
+		}
+	}
+	if len(values) != len(c.children) {
+		return errType
+	}
+	for i, child := range c.children {
+		if err := t.add(child, values[i], at); err != nil {
+			return fmt.Errorf("field %.60q: %w", child.name, err)
+		}
+	}
+	return nil
+}
+
+func addItems[S ~[]E, E any](t *table, c *column, v any, at levels, add func(S, int, levels) error) error {
+	items, ok := v.(S)
+	if !ok {
+		return errType
+	}
+	if len(items) == 0 {
+		t.addNull(c, at)
+	}
+	at.definition++
+	at.depth++
+	for i := range items {
+		if err := add(items, i, at); err != nil {
+			return err
+		}
+		at.repetition = at.depth
+	}
+	return nil
+}
+
+// write returns a file with one row group.
+func (t *table) write(codec string, rows iter.Seq2[parquet.Row, error]) ([]byte, error) {
+	const pagesBytes, pageBytesMax = 8 << 20, 256 << 10
+	codecs := map[string]compress.Codec{"snappy": &parquet.Snappy, "gzip": &parquet.Gzip, "zstd": &parquet.Zstd, "none": &parquet.Uncompressed}
+	var out bytes.Buffer
+	w := parquet.NewWriter(&out, parquet.NewSchema("record", t.root), parquet.Compression(codecs[codec]), parquet.DataPageVersion(1),
+		parquet.PageBufferSize(min(pagesBytes/len(t.leaves), pageBytesMax)), parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain))
+	one := make([]parquet.Row, 1)
+	for row, err := range rows {
+		if err == nil {
+			one[0] = row
+			_, err = w.WriteRows(one)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	err := w.Close()
+	return out.Bytes(), err
+}

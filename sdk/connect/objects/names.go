@@ -1,0 +1,47 @@
+package objects
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// nameBytesMax and keyBytesMax leave room for a suffix, within the limits of files and of S3.
+const (
+	nameBytesMax = 240
+	keyBytesMax  = 1000
+)
+
+// appendName appends a text so that it stays one name of a key. The escapes are those of Hive.
+func appendName(dst []byte, name string) []byte {
+	for i := 0; i < len(name); {
+		r, size := utf8.DecodeRuneInString(name[i:])
+		if !unicode.IsPrint(r) || r == utf8.RuneError || strings.ContainsRune(`/\%=:*?"<>|#`, r) || r == '.' && (i == 0 || name[i-1] == '.') {
+			for _, b := range []byte(name[i : i+size]) {
+				dst = fmt.Appendf(dst, "%%%02X", b)
+			}
+		} else {
+			dst = append(dst, name[i:i+size]...)
+		}
+		i += size
+	}
+	return dst
+}
+
+// checkKey returns an error for a key that some store cannot have, or that leaves its prefix.
+func checkKey(key string) error {
+	if len(key) > keyBytesMax {
+		return fmt.Errorf("the object's key would have more than %d bytes", keyBytesMax)
+	}
+	for name := range strings.SplitSeq(key, "/") {
+		switch {
+		case len(name) > nameBytesMax:
+			return fmt.Errorf("a name in the object's key would have more than %d bytes", nameBytesMax)
+		case name == "" || name == "." || name == ".." || strings.ContainsFunc(name, unicode.IsControl):
+			return errors.New("a name in the object's key would be empty, only dots, or have a control character")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/objects/store"
+)
+
+// repeat collects the records of an intent again, for those of its objects that are missing. An
+// object that exists stays: compaction or retention may have left fewer records than it has.
+type repeat struct {
+	*batch
+	// next is the run of the next record.
+	next int
+}
+
+func openRepeat(ctx context.Context, from store.Store, state string) (*repeat, error) {
+	b, err := parseIntent(state)
+	if err != nil {
+		return nil, err
+	}
+	return &repeat{batch: b}, each(ctx, b.objects, func(ctx context.Context, o *object) (err error) {
+		o.isWritten, err = from.Recover(ctx, o.key)
+		return err
+	})
+}
+
+// add adds a record before the end of the batch. One outside the runs was ignored or rejected when
+// the batch was made. An error is the record's fault.
+func (b *repeat) add(r *connect.Record) error {
+	const remedy = "the settings have changed while its object was being written: restore them until the object exists"
+	for b.runs[b.next].end <= r.Offset {
+		b.next++
+	}
+	o := b.objects[b.runs[b.next].object]
+	switch {
+	case r.Offset < b.runs[b.next].first || o.isWritten:
+		return nil
+	case r.Value.Value == nil || o.buffer != nil && !o.buffer.Fits(r.Value):
+		return errors.New(remedy)
+	}
+	buffer := o.buffer
+	if buffer == nil {
+		buffer = b.format.NewBuffer(r.Value)
+	}
+	if err := buffer.Add(r.Value); err != nil {
+		return errors.Join(err, errors.New(remedy))
+	}
+	o.buffer = buffer
+	return nil
+}
+
+// endRepeat writes the repeated batch of a partition, if all of it is before an offset.
+func (s *sink) endRepeat(ctx context.Context, p *partition, offset int64) error {
+	if p.repeat == nil || offset < p.repeat.end() {
+		return nil
+	}
+	missing := slices.DeleteFunc(p.repeat.objects, func(o *object) bool { return o.buffer == nil })
+	p.repeat = nil
+	s.written += len(missing)
+	return each(ctx, missing, func(ctx context.Context, o *object) error {
+		data, err := o.buffer.Encode()
+		if err == nil {
+			err = s.store.Create(ctx, o.key, data)
+		}
+		if errors.Is(err, fs.ErrExist) { // the fenced task has written it
+			_, err = s.store.Recover(ctx, o.key)
+		}
+		return err
+	})
+}
