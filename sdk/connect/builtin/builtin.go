@@ -3,12 +3,14 @@ package builtin
 
 import (
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/objects"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres/sink"
 )
 
 // Connectors returns all of them.
 func Connectors() []*connect.Connector {
 	return []*connect.Connector{
+		objects.Sink(), objects.Source(),
 		sink.Connector(),
 	}
 }
