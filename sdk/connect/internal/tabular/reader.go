@@ -60,6 +60,9 @@ type Reader struct {
 	parse func() (connect.Data, error)
 	// tooLong is the error of the line whose rest is being discarded.
 	tooLong error
+	// postponed is the error for the next batch, and afterPostponed the position after it.
+	postponed      error
+	afterPostponed Position
 	// isUncounted is set if the number of the line is unknown.
 	isUncounted bool
 	table       table
@@ -104,11 +107,15 @@ func (r *Reader) Next() (connect.Data, error) {
 }
 
 // Append adds records for a topic and bad rows to a batch, until it has a good size. It returns
-// io.EOF at the end of the file. After any other error the batch must be dropped.
+// io.EOF at the end of the file. The first error waits for the next call, with the next batch, so
+// that the records before it are written in any case. Append and Next are not used together.
 func (r *Reader) Append(b *connect.Batch, topic string) error {
 	const recordsMax, skippedMax, bytesMax = 4096, 256, 1 << 20
 	for start := r.position.Byte; len(b.Records) < recordsMax && len(b.Skipped) < skippedMax && r.position.Byte-start < bytesMax; {
-		d, err := r.Next()
+		d, err := r.nextInBatch(len(b.Records) > 0 && len(b.Skipped) == 0)
+		if r.postponed != nil {
+			break
+		}
 		if err != nil {
 			if _, isRow := errors.AsType[*RowError](err); !isRow {
 				return err
@@ -125,6 +132,22 @@ func (r *Reader) Append(b *connect.Batch, topic string) error {
 		}
 	}
 	return nil
+}
+
+func (r *Reader) nextInBatch(postpones bool) (connect.Data, error) {
+	if err := r.postponed; err != nil {
+		r.postponed = nil
+		r.position = r.afterPostponed
+		return connect.Data{}, err
+	}
+	before := r.position
+	d, err := r.Next()
+	if err != nil && err != io.EOF && postpones {
+		r.postponed = err
+		r.afterPostponed = r.position
+		r.position = before
+	}
+	return d, err
 }
 
 func (r *Reader) step() (connect.Data, error) {
@@ -193,76 +216,4 @@ func (r *Reader) refuse(bytes, lines int, cause error) (connect.Data, error) {
 	err := &RowError{r.errorf("%v", cause)}
 	r.pass(bytes, lines)
 	return connect.Data{}, err
-}
-
-func (r *Reader) parseLine() (connect.Data, error) {
-	end, next := lineEnd(r.text, r.isFinal)
-	if end > r.recordMax {
-		return r.refuseLongLine()
-	}
-	if next == 0 {
-		return connect.Data{}, errMore
-	}
-	line, err := r.decode(r.text[:end])
-	if err != nil {
-		return r.refuse(next, 1, err)
-	}
-	r.pass(next, 1)
-	return connect.String(line), nil
-}
-
-func (r *Reader) refuseLongLine() (connect.Data, error) {
-	r.tooLong = &RowError{r.errorf("it is longer than %d bytes: raise record.max.bytes", r.recordMax)}
-	return connect.Data{}, r.discardLine()
-}
-
-// discardLine returns tooLong when the line has ended.
-func (r *Reader) discardLine() error {
-	end, next := lineEnd(r.text, r.isFinal)
-	if next == 0 && !r.isFinal {
-		r.consume(end, 0)
-		return errMore
-	}
-	r.pass(next, 1)
-	err := r.tooLong
-	r.tooLong = nil
-	return err
-}
-
-// lineEnd returns the length of the first line without and with its LF, CRLF or CR. next is 0 if
-// there is no whole line.
-func lineEnd(text string, isFinal bool) (end, next int) {
-	const window = 512 // bounds the search for an LF in a file that has none
-	for ; end < len(text); end = min(end+window, len(text)) {
-		part := text[end:min(end+window, len(text))]
-		lf := strings.IndexByte(part, '\n')
-		if lf >= 0 {
-			part = part[:lf]
-		}
-		if cr := strings.IndexByte(part, '\r'); cr >= 0 {
-			return end + cr, afterCR(text, end+cr, isFinal)
-		}
-		if lf >= 0 {
-			return end + lf, end + lf + 1
-		}
-	}
-	if isFinal {
-		return end, end
-	}
-	return end, 0
-}
-
-// afterCR returns the place after a line end that begins with a CR, or 0 if an LF may yet follow.
-func afterCR(text string, cr int, isFinal bool) int {
-	switch {
-	case cr+1 == len(text) && !isFinal:
-		return 0
-	case cr+1 < len(text) && text[cr+1] == '\n':
-		return cr + 2
-	}
-	return cr + 1
-}
-
-func countLines(text string) int {
-	return strings.Count(text, "\n") + strings.Count(text, "\r") - strings.Count(text, "\r\n")
 }

@@ -1,0 +1,52 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// printing admits one write to standard output, so that a reader that hangs holds one buffer only.
+var printing = make(chan struct{}, 1)
+
+// printer writes lines to standard output, at least once.
+type printer struct {
+	lines
+	task *connect.SinkTask
+	out  io.Writer
+}
+
+func (p *printer) Put(ctx context.Context, records []connect.Record) error {
+	p.reset()
+	for i := range records {
+		if err := p.add(ctx, p.task, &records[i]); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("nothing reads the worker's standard output"))
+	defer cancel()
+	done := make(chan error, 1)
+	select {
+	case printing <- struct{}{}:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	go func() {
+		_, err := p.out.Write(p.buffer)
+		<-printing
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (*printer) Flush(context.Context, connect.Checkpoints) error { return nil }
+
+func (*printer) Close() error { return nil }

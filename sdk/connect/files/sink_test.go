@@ -1,0 +1,130 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+)
+
+// writer drives a sink, and decides which of its flushes are committed.
+type writer struct {
+	*folder
+	committed connect.Checkpoints
+}
+
+// open opens a sink for one partition of a topic.
+func (w writer) open(ctx context.Context, topic string, commitErr error) (connect.Sink, error) {
+	p := connect.Partition{Topic: topic}
+	return openSink(ctx, &connect.SinkTask{Task: w.task(Sink(), "out"), Checkpoints: connect.Checkpoints{p: w.committed[p]},
+		Commit: func(_ context.Context, c connect.Checkpoints) error {
+			if commitErr == nil {
+				maps.Copy(w.committed, c)
+			}
+			return commitErr
+		}})
+}
+
+// run writes and commits some words, and then writes others without a commit.
+func (w writer) run(topic, committed, uncommitted string) {
+	s, err := w.open(w.Context(), topic, nil)
+	w.must(err)
+	defer s.Close()
+	for i, words := range []string{committed, uncommitted} {
+		for word := range strings.FieldsSeq(words) {
+			w.must(s.Put(w.Context(), []connect.Record{{Value: connect.String(word)}}))
+		}
+		p := connect.Partition{Topic: topic}
+		c := connect.Checkpoints{p: w.committed[p]}
+		w.must(s.Flush(w.Context(), c))
+		if i == 0 {
+			maps.Copy(w.committed, c)
+		}
+	}
+}
+
+func TestSinkCutsOnlyItsOwnTail(t *testing.T) {
+	cut := func(w writer, length int64) { w.must(os.Truncate(w.path("out"), length)) }
+	for name, c := range map[string]struct {
+		meanwhile func(writer)
+		want      string
+	}{
+		"whole lines":     {func(writer) {}, "old a new"},
+		"torn line":       {func(w writer) { cut(w, 12) }, "old a new"},
+		"torn first line": {func(w writer) { cut(w, 8) }, "old a new"},
+		"foreign line":    {func(w writer) { w.append("out", "theirs\n") }, "old a bbb ccc theirs new"},
+		"only foreign":    {func(w writer) { cut(w, 6); w.append("out", "x") }, "old a x new"},
+		"overwritten":     {func(w writer) { cut(w, 0); w.append("out", "12345\nxxx\nyyy\n") }, "12345 xxx yyy new"},
+		"other partition": {func(w writer) { w.run("t", "", ""); w.run("u", "bbb ccc", "") }, "old a bbb ccc new"},
+		"offsets reset":   {func(w writer) { clear(w.committed) }, "old a bbb ccc new"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := writer{newFolder(t), connect.Checkpoints{}}
+			w.append("out", "old")
+			w.run("t", "a", "bbb ccc")
+			c.meanwhile(w)
+			w.run("t", "new", "")
+			if got := w.text("out"); got != strings.ReplaceAll(c.want, " ", "\n")+"\n" {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestSinkRotationAndFencing(t *testing.T) {
+	w := writer{newFolder(t), connect.Checkpoints{}}
+	w.run("t", "a", "b")
+	w.rename("out", "out.1")
+	s, err := w.open(t.Context(), "t", nil)
+	w.must(err)
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := w.open(ended, "t", nil); err == nil || !strings.Contains(err.Error(), "another task writes") {
+		t.Errorf("a second sink gives %v", err)
+	}
+	w.rename("out", "out.2")
+	w.must(s.Put(t.Context(), []connect.Record{{Value: connect.String("b")}, {}, {Value: connect.Bytes([]byte("raw"))}}))
+	w.must(s.Flush(t.Context(), w.committed))
+	w.must(s.Close())
+	if _, err := w.open(t.Context(), "t", errors.New("fenced")); err == nil {
+		t.Error("a fenced task opens")
+	}
+	if got := []string{w.text("out.1"), w.text("out.2"), w.text("out")}; !slices.Equal(got, []string{"a\n", "", "b\nnull\nraw\n"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestPrinter(t *testing.T) {
+	var out strings.Builder
+	err := (&printer{out: &out}).Put(t.Context(), []connect.Record{{Value: connect.Data{Value: connect.Map{{Key: "a", Value: int64(1)}}}}})
+	if err != nil || out.String() != "{\"a\":1}\n" {
+		t.Errorf("got %q, %v", out.String(), err)
+	}
+}
+
+func TestFileToTopicToFile(t *testing.T) {
+	t.Parallel()
+	c := connecttest.Start(t, Source(), Sink())
+	f := newFolder(t)
+	f.dir = c.Dir
+	f.append("in.csv", "Title\r\nid;name\r\n1;Zo\xeb\r\n2;b;c\r\n3;last")
+	json := []string{"value.converter=org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable=true"}
+	settings := append(json, "connector.class=FileStreamSource", "file="+f.path("*.csv"), "topic=rows", "format=csv", "stop.at.end=true")
+	c.Put("in", settings...)
+	c.AwaitError("in", "in.csv, line 4: the row has 3 columns")
+	c.AwaitValues("rows", 1)
+	c.Put("in", append(settings, "errors.tolerance=all")...)
+	c.AwaitValues("rows", 2)
+	c.Put("out", append(json, "connector.class=FileStreamSink", "file="+f.path("out"), "topics=rows")...)
+	c.Await("the rows", func() bool {
+		got, _ := os.ReadFile(f.path("out"))
+		return string(got) == `{"id":"1","name":"Zoë"}`+"\n"+`{"id":"3","name":"last"}`+"\n"
+	})
+}

@@ -1,0 +1,134 @@
+package files
+
+import (
+	"cmp"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/tabular"
+)
+
+// entry is a file in a directory.
+type entry struct {
+	name  string
+	inode uint64
+	size  int64
+	// modified is in nanoseconds since 1970.
+	modified int64
+}
+
+func entryOf(name string, info fs.FileInfo) entry {
+	return entry{name, inode(info), info.Size(), info.ModTime().UnixNano()}
+}
+
+// compareAge sorts older files first. Within one tick of the clock, a.log.2 is older than a.log.1.
+func compareAge(a, b entry) int {
+	number := func(name string) int {
+		n, _ := strconv.ParseUint(strings.TrimPrefix(filepath.Ext(strings.TrimSuffix(name, ".gz")), "."), 10, 10)
+		return int(n)
+	}
+	if a.modified != b.modified {
+		return cmp.Compare(a.modified, b.modified)
+	}
+	return cmp.Or(number(b.name)-number(a.name), strings.Compare(a.name, b.name))
+}
+
+// isRotationOf reports whether a name is such as a.log.1 or a.log-20240131.gz for a.log. With
+// allowsInfix it can also be such as a-2024-01-31.log.
+func isRotationOf(name, origin string, allowsInfix bool) bool {
+	isStamp := func(stamp string) bool {
+		return len(stamp) > 1 && strings.Contains(".-_", stamp[:1]) && strings.Trim(stamp, "0123456789.-_:TZ") == ""
+	}
+	name = strings.TrimSuffix(name, ".gz")
+	if stamp, ok := strings.CutPrefix(name, origin); ok {
+		return isStamp(stamp)
+	}
+	extension := filepath.Ext(origin)
+	rest, hasStem := strings.CutPrefix(name, strings.TrimSuffix(origin, extension))
+	stamp, hasExtension := strings.CutSuffix(rest, extension)
+	return allowsInfix && hasStem && hasExtension && isStamp(stamp)
+}
+
+// track is the progress in one content, which keeps it when it is renamed, copied or packed. Its
+// offset is stored under its present name.
+type track struct {
+	// entry is the file as it was last seen.
+	entry
+	// origin is the name under which it was written.
+	origin   string
+	position tabular.Position
+	// print is of the bytes before the position, unless isUnbound marks an operator's position,
+	// which applies to whatever file has the name.
+	print     fingerprint
+	isUnbound bool
+	// isDrained is set if the file was read to its end since it last changed. isComplete is set if
+	// no unfinished record was there.
+	isDrained, isComplete bool
+	// isMissing is set if the file is gone. The track stays for the case that it returns.
+	isMissing bool
+	// isDetached is set if the file is gone, but still open.
+	isDetached bool
+
+	file   *os.File
+	reader *tabular.Reader
+}
+
+func loadTrack(o connect.Offset) *track {
+	name, f := o.Partition.Text("filename"), o.Position
+	t := &track{entry: entry{name: name}, origin: cmp.Or(f.Text("rotated_from"), name), position: tabular.PositionOf(f)}
+	stored, ok := parseFingerprint(f.Text("fingerprint"))
+	if !ok || stored.position != t.position.Byte {
+		t.position = tabular.Position{Byte: t.position.Byte}
+		t.isUnbound = true
+		return t
+	}
+	t.print = stored
+	t.inode, _ = strconv.ParseUint(f.Text("inode"), 10, 64)
+	t.size = f.Int("size")
+	modified, _ := time.Parse(time.RFC3339Nano, f.Text("modified"))
+	t.modified = modified.UnixNano()
+	t.isComplete = f["complete"] == true
+	t.isDrained = t.isComplete
+	t.isMissing = f["missing"] == true
+	return t
+}
+
+func (t *track) offset() connect.Offset {
+	f := t.position.Fields()
+	f["fingerprint"] = t.print.String()
+	f["inode"] = strconv.FormatUint(t.inode, 10)
+	f["size"] = t.size
+	f["modified"] = time.Unix(0, t.modified).UTC().Format(time.RFC3339Nano)
+	f["complete"] = t.isComplete
+	if t.isMissing {
+		f["missing"] = true
+	}
+	if t.isRotated() {
+		f["rotated_from"] = t.origin
+	}
+	return connect.Offset{Partition: connect.Fields{"filename": t.name}, Position: f}
+}
+
+func (t *track) isRotated() bool { return t.name != t.origin }
+
+// see notes the present state of the track's file.
+func (t *track) see(e entry) {
+	if e.size != t.size || e.modified != t.modified {
+		t.isDrained = false
+		t.isComplete = false
+	}
+	t.entry = e
+}
+
+func (t *track) close() {
+	if t.file != nil {
+		t.file.Close()
+	}
+	t.file = nil
+	t.reader = nil
+}
