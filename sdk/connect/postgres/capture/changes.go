@@ -1,0 +1,236 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+var errMalformed = errors.New("the server has sent a malformed message")
+
+// transaction is one that is being received.
+type transaction struct {
+	id     uint32
+	commit pglogrepl.LSN
+	// changes counts those so far. The first of them, up to skip, are in the topics already.
+	changes, skip int64
+	// source has the values of the field "source".
+	source [16]any
+	// isVisible is set once other sessions are known to see it.
+	isVisible bool
+}
+
+// relation is a table as the stream has described it last.
+type relation struct {
+	described *pglogrepl.RelationMessage
+	// isWanted is set if the settings name it, as it was called then or is called now.
+	isWanted bool
+	// table is nil until a change needs it.
+	table *table
+}
+
+// apply handles a message of pgoutput.
+func (r *stream) apply(ctx context.Context, lsn pglogrepl.LSN, data []byte) (err error) {
+	if data[0] == 'R' {
+		return r.noteRelation(data)
+	}
+	m, t := message{rest: r.keep(data[1:])}, &r.transaction
+	switch data[0] {
+	case 'B':
+		r.begin(&m)
+	case 'O':
+		t.source[sourceOriginLSN] = int64(m.number(8))
+		t.source[sourceOrigin] = strings.TrimSuffix(m.rest, "\x00")
+	case 'C':
+		m.bytes(9) // flags, and the position of the commit
+		r.advance(pglogrepl.LSN(m.number(8)))
+		t.commit = 0
+	case 'I', 'U', 'D', 'T':
+		t.changes++
+		if t.changes <= t.skip {
+			return nil
+		}
+		if data[0] == 'T' {
+			err = r.truncate(ctx, lsn, &m)
+		} else {
+			err = r.change(ctx, lsn, data[0], &m)
+		}
+		r.at.Commit = t.commit
+		r.at.Changes = t.changes
+	}
+	if m.isShort {
+		return errMalformed
+	}
+	return err
+}
+
+func (r *stream) begin(m *message) {
+	commit, micros, id := pglogrepl.LSN(m.number(8)), int64(m.number(8)), uint32(m.number(4))
+	if r.until != 0 && commit >= r.until {
+		r.advance(r.until)
+		return
+	}
+	r.transaction = transaction{id: id, commit: commit,
+		source: r.sourceValues(r.server.Database.Text, time.UnixMicro(micros+epochMicros), int64(id))}
+	if commit == r.at.Commit {
+		r.transaction.skip = r.at.Changes
+	}
+}
+
+func (r *stream) noteRelation(data []byte) error {
+	parsed, err := pglogrepl.Parse(data)
+	described, ok := parsed.(*pglogrepl.RelationMessage)
+	if err != nil || !ok {
+		return errMalformed
+	}
+	oid, isNamed := described.RelationID, r.captures(described.Namespace, described.RelationName)
+	r.relations[oid] = &relation{described: described, isWanted: isNamed || r.known.captured[oid] != nil}
+	if _, isRead := r.read[oid]; !isRead && isNamed && r.known.isAllTables && r.known.all[oid] == nil {
+		r.setRead(oid, 0) // it is new, and the stream has all its changes
+	}
+	return nil
+}
+
+// table returns the one of a change, or nil if it is not captured or none of it has been read.
+func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
+	found := r.relations[oid]
+	if found == nil {
+		return nil, errMalformed
+	}
+	if _, isRead := r.read[oid]; !found.isWanted || !isRead && r.borderOf(oid) == nil {
+		return nil, nil
+	}
+	if found.table == nil {
+		found.table, err = r.db.describe(ctx, found.described)
+	}
+	return found.table, err
+}
+
+// borderOf returns nil unless a table has been read in part.
+func (r *stream) borderOf(oid uint32) *border {
+	if b := r.at.Border; b != nil && b.Table == oid {
+		return b
+	}
+	return nil
+}
+
+func (r *stream) sourceAt(t *table, lsn pglogrepl.LSN) *connect.Struct {
+	var buffer [64]byte
+	sequence := strconv.AppendUint(append(buffer[:0], `["`...), uint64(r.at.LSN), 10)
+	sequence = append(strconv.AppendUint(append(sequence, `","`...), uint64(lsn), 10), `"]`...)
+	source := r.newSource(t, &r.transaction.source)
+	source.Values[sourceSequence] = r.keep(sequence)
+	source.Values[sourceLSN] = int64(lsn)
+	return source
+}
+
+func (r *stream) truncate(ctx context.Context, lsn pglogrepl.LSN, m *message) error {
+	count := m.number(4)
+	m.bytes(1) // options
+	for ; count > 0 && !m.isShort; count-- {
+		t, err := r.table(ctx, uint32(m.number(4)))
+		if err != nil {
+			return err
+		}
+		if t == nil {
+			continue
+		}
+		if b := r.borderOf(t.oid); b != nil {
+			b.Ties = 0
+		}
+		if !r.skips("t") {
+			r.add(t, "t", nil, nil, r.sourceAt(t, lsn))
+			continue
+		}
+		r.truncates++
+		r.task.Log.Warn("a truncate is skipped: set skipped.operations=none to capture it", "table", t.String())
+		r.task.Report("skipped truncates", fmt.Sprintf("%d, the last of %s: skipped.operations=none captures them", r.truncates,
+			text.Escape(t.String())))
+	}
+	return nil
+}
+
+// readRows returns the rows of a change. Either can be nil. An unchanged long value of the new row
+// comes from the old one, if that has it.
+func (r *stream) readRows(t *table, m *message) (before, after []cell, err error) {
+	for m.rest != "" && !m.isShort {
+		if m.number(1) == 'N' {
+			r.newRow = m.row(r.newRow)
+			after = r.newRow
+		} else {
+			r.oldRow = m.row(r.oldRow)
+			before = r.oldRow
+		}
+	}
+	if m.isShort || before != nil && len(before) != len(t.columns) || after != nil && len(after) != len(t.columns) {
+		return nil, nil, errMalformed
+	}
+	for i := range min(len(before), len(after)) {
+		if after[i].kind == unchangedCell && before[i].kind == textCell {
+			after[i] = before[i]
+		}
+	}
+	return before, after, nil
+}
+
+// change adds the events of an insert, update or delete. A row that moves across a border appears or
+// disappears.
+func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *message) error {
+	t, err := r.table(ctx, uint32(m.number(4)))
+	if t == nil {
+		return err
+	}
+	before, after, err := r.readRows(t, m)
+	if err != nil {
+		return err
+	}
+	old := before
+	if old == nil {
+		old = after // the identity has not changed
+	}
+	hasOld, hasNew := kind != 'I', kind != 'D'
+	if b := r.borderOf(t.oid); b != nil {
+		if hasOld {
+			hasOld, err = b.covers(ctx, r.db, t, old, true)
+		}
+		if hasNew && err == nil {
+			hasNew, err = b.covers(ctx, r.db, t, after, false)
+		}
+	}
+	if err != nil || !hasOld && !hasNew || kind == 'I' && r.skips("c") || kind == 'U' && r.skips("u") || kind == 'D' && r.skips("d") {
+		return err
+	}
+	source := r.sourceAt(t, lsn)
+	switch {
+	case !hasNew:
+		r.addDelete(t, old, source)
+		return nil
+	case hasOld && (before == nil || !t.changesKey(before, after)):
+		r.add(t, "u", before, after, source)
+		return nil
+	}
+	if err := r.complete(ctx, t, after); err != nil {
+		return err
+	}
+	if hasOld {
+		r.addHeader(postgres.NewKeyHeader, r.keyJSON(t, after))
+		r.addDelete(t, before, source)
+		r.addHeader(postgres.OldKeyHeader, r.keyJSON(t, before))
+	}
+	r.add(t, "c", nil, after, source)
+	return nil
+}
+
+func (t *table) changesKey(before, after []cell) bool {
+	return slices.ContainsFunc(t.key, func(i int) bool { return t.columns[i].isIdentity && before[i] != after[i] })
+}

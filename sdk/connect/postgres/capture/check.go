@@ -1,0 +1,148 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// visit calls a function with a session that belongs to no task.
+func visit(ctx context.Context, t *connect.Task, use func(*database) error) error {
+	o, invalid := newOptions(t)
+	d, err := o.connect(ctx, "troupe connect")
+	if err != nil {
+		return errors.Join(invalid, err)
+	}
+	defer d.close()
+	if invalid != nil {
+		return invalid
+	}
+	return use(d)
+}
+
+func check(ctx context.Context, t *connect.Task) error {
+	return visit(ctx, t, func(d *database) error {
+		p, err := d.findPublication(ctx)
+		if err != nil {
+			return err
+		}
+		s, err := d.readSlot(ctx)
+		if err != nil {
+			return err
+		}
+		l, err := d.list(ctx, p, false)
+		if err != nil {
+			return err
+		}
+		return errors.Join(slices.Concat(d.checkServer(ctx, p), d.checkTables(l), d.checkKeys(ctx, l), []error{d.checkOwner(s, p)})...)
+	})
+}
+
+func (d *database) checkServer(ctx context.Context, p *publication) (errs []error) {
+	var level string
+	var mayCreate bool
+	err := d.scan(ctx, `SELECT current_setting('wal_level'), has_database_privilege(current_database(), 'CREATE')`, nil, &level, &mayCreate)
+	if err != nil {
+		return []error{err}
+	}
+	if level != "logical" {
+		errs = append(errs, connect.Invalid("database.hostname",
+			"the server has wal_level=%s: run ALTER SYSTEM SET wal_level = logical, and restart it", level))
+	}
+	if p.isMissing && !mayCreate {
+		errs = append(errs, connect.Invalid("publication.name",
+			"the user cannot create the publication %s: grant CREATE on the database, or create it as another user", p.name))
+	}
+	r, err := d.dialReplication(ctx, "troupe connect")
+	if err != nil {
+		return append(errs, err)
+	}
+	r.close()
+	return errs
+}
+
+// checkTables names the tables that table.include.list has by name, and that cannot be captured in
+// full. Those that only match an expression appear in the status.
+func (o *options) checkTables(l *listing) (errs []error) {
+	const setting = "table.include.list"
+	include := o.tables.include
+	for _, t := range sorted(l.captured) {
+		if include.names(t.String()) && !t.hasIdentity && !(o.skips("u") && o.skips("d")) {
+			errs = append(errs, connect.Invalid(setting, "%s has no primary key or replica identity: add a key, run ALTER TABLE %s "+
+				"REPLICA IDENTITY FULL, or capture only inserts with skipped.operations=u,d", t, quote(t.schema, t.name)))
+		}
+	}
+	for _, t := range l.uncaptured {
+		isEmptyOnPurpose := o.Text("publication.autocreate.mode") == "no_tables"
+		if (include.names(t.String()) || len(l.captured) == 0) && !isEmptyOnPurpose && len(errs) < 20 {
+			errs = append(errs, connect.Invalid(setting, "%s cannot be captured: %s", t, t.obstacle))
+		}
+	}
+	if include != nil && len(l.captured)+len(l.uncaptured) == 0 && !slices.ContainsFunc(include, func(p pattern) bool { return p.name == "" }) {
+		errs = append(errs, connect.Invalid(setting, "the database has none of these tables: write each as SCHEMA.TABLE, such as public.orders"))
+	}
+	return errs
+}
+
+// checkKeys refuses keys of message.key.columns that a delete would lack.
+func (d *database) checkKeys(ctx context.Context, l *listing) (errs []error) {
+	const setting = "message.key.columns"
+	for _, custom := range d.keys {
+		for _, found := range sorted(l.captured) {
+			if !custom.table.match(found.String()) {
+				continue
+			}
+			columns, err := d.readColumns(ctx, found.oid)
+			if err != nil {
+				return append(errs, err)
+			}
+			t := &table{schema: found.schema, name: found.name, columns: columns}
+			for _, p := range custom.columns {
+				if p.name != "" && custom.table.names(t.String()) && !slices.ContainsFunc(columns, func(c column) bool { return p.MatchString(c.name) }) {
+					errs = append(errs, connect.Invalid(setting, "%s has no column %s", t, p.name))
+				}
+			}
+			if found.hasIdentity && !t.identifies(d.keyOf(t)) && !d.skips("d") {
+				errs = append(errs, connect.Invalid(setting, "PostgreSQL does not send this key with a delete: run ALTER TABLE %s "+
+					"REPLICA IDENTITY FULL", quote(t.schema, t.name)))
+			}
+		}
+	}
+	return errs
+}
+
+func inspect(ctx context.Context, t *connect.Task) (facts map[string]string, err error) {
+	err = visit(ctx, t, func(d *database) error {
+		s, err := d.readSlot(ctx)
+		state := "inactive"
+		switch {
+		case err != nil:
+			return err
+		case !s.exists:
+			facts = map[string]string{"slot": d.slot + " (missing)"}
+			return nil
+		case s.isLost:
+			state = "invalidated"
+		case s.process != 0:
+			state = "active"
+		}
+		facts = map[string]string{
+			"slot": fmt.Sprintf("%s (%s)", d.slot, state),
+			"hint": "the slot retains WAL until it is dropped: troupe connect delete " + text.Quote(t.Name) + " --purge",
+		}
+		if s.restart != 0 && s.confirmed != 0 {
+			facts["retained WAL"] = text.Bytes(max(int64(s.end-s.restart), 0))
+			facts["unconfirmed WAL"] = text.Bytes(max(int64(s.end-s.confirmed), 0))
+		}
+		return nil
+	})
+	return facts, err
+}
+
+func remove(ctx context.Context, t *connect.Task) error {
+	return visit(ctx, t, func(d *database) error { return d.dropOwn(ctx) })
+}

@@ -1,0 +1,103 @@
+package capture
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/convert"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+)
+
+// numericModifier returns the parts of a modifier. The scale has 11 bits and a sign.
+func numericModifier(modifier int32) (precision, scale int) {
+	return int(modifier-4) >> 16, (int(modifier-4)&0x7ff ^ 0x400) - 0x400
+}
+
+func (o *options) numericCodec(modifier int32) codec {
+	if modifier < 0 {
+		return o.decimalCodec(0, false)
+	}
+	precision, scale := numericModifier(modifier)
+	c := o.decimalCodec(scale, true)
+	if c.Name == connect.DecimalName {
+		c = c.with("connect.decimal.precision", strconv.Itoa(precision))
+	}
+	return c
+}
+
+func (o *options) decimalCodec(scale int, isFixed bool) codec {
+	switch mode := o.Text("decimal.handling.mode"); {
+	case mode == "double":
+		return floatCodec[float64](connect.TypeFloat64, 64)
+	case mode == "string":
+		return newCodec(connect.TypeString, "", func(text string) (any, bool) { return decimalText(text, scale) })
+	case !isFixed:
+		return o.variableDecimalCodec()
+	}
+	return newCodec(connect.TypeBytes, connect.DecimalName, func(text string) (any, bool) {
+		unscaled, err := convert.ParseDecimal(text, scale)
+		if err != nil {
+			return nil, false
+		}
+		return unscaled, true
+	}).with("scale", strconv.Itoa(scale))
+}
+
+// decimalText returns a number with at least a scale, or Debezium's word for a special value.
+func decimalText(text string, scale int) (any, bool) {
+	switch text {
+	case "NaN":
+		return "NAN", true
+	case "Infinity":
+		return "POSITIVE_INFINITY", false
+	case "-Infinity":
+		return "NEGATIVE_INFINITY", false
+	}
+	if whole, fraction, _ := strings.Cut(text, "."); len(fraction) < scale {
+		return whole + "." + fraction + strings.Repeat("0", scale-len(fraction)), true
+	}
+	return text, true
+}
+
+func (o *options) variableDecimalCodec() codec {
+	c := newCodec(connect.TypeStruct, postgres.VariableDecimalName, nil)
+	c.Doc = "Variable scaled decimal"
+	c.Fields = []connect.Field{required("scale", connect.TypeInt32), required("value", connect.TypeBytes)}
+	c.decode = func(text string) (any, bool) {
+		short := text
+		if strings.Contains(text, ".") {
+			short = strings.TrimRight(text, "0")
+		}
+		unscaled, scale, err := convert.ParseVariableDecimal(short)
+		if err != nil {
+			return nil, false
+		}
+		return &connect.Struct{Schema: &c.Schema, Values: []any{int32(scale), unscaled}}, short == text || !o.hasExactHeaders
+	}
+	return c
+}
+
+// moneyCodec reads only the digits and the sign, since the rest depends on lc_monetary.
+func (d *database) moneyCodec() codec {
+	c := d.decimalCodec(int(d.Int("money.fraction.digits")), true)
+	decode := c.decode
+	c.decode = func(text string) (any, bool) {
+		digits := strings.Repeat("0", d.moneyScale) + strings.Map(func(r rune) rune {
+			if r < '0' || r > '9' {
+				return -1
+			}
+			return r
+		}, text)
+		point := len(digits) - d.moneyScale
+		number := strings.TrimLeft(digits[:point], "0")
+		if number == "" {
+			number = "0"
+		}
+		if strings.ContainsAny(text, "-(") {
+			number = "-" + number
+		}
+		return decode(strings.TrimSuffix(number+"."+digits[point:], "."))
+	}
+	return c
+}

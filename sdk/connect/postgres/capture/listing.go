@@ -1,0 +1,152 @@
+package capture
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// membership is the OID of a table's entry in a publication, so it changes if the table has left it
+// for a while. It is negative if updates are not published, and 0 if there is no such entry.
+type membership int64
+
+// listed is a table in the catalog.
+type listed struct {
+	oid          uint32
+	schema, name string
+	// root is the top of the partitioned table that it is, or is a part of; otherwise 0.
+	root          uint32
+	isPartitioned bool
+	// hasIdentity is set if its updates and deletes can be published.
+	hasIdentity, hasKey bool
+	// obstacle is why it cannot be captured, or empty.
+	obstacle string
+	// isOwned is set if the user can add it to a publication.
+	isOwned bool
+
+	membership membership
+	// rowFilter and columns are the limits that a publication sets. They can be empty.
+	rowFilter string
+	columns   []string
+}
+
+func (l *listed) String() string { return l.schema + "." + l.name }
+
+// listing is the state of the database's tables at one time. It does not change once it is shared.
+type listing struct {
+	// all has every table, and captured those whose changes are wanted and published.
+	all, captured map[uint32]*listed
+	// uncaptured has the others that are wanted, with their obstacle.
+	uncaptured []*listed
+	// isAllTables is set for a publication FOR ALL TABLES.
+	isAllTables bool
+}
+
+func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err error) {
+	all = map[uint32]*listed{}
+	var l listed
+	err = d.each(ctx, `SELECT c.oid, nspname, relname, relkind = 'p',
+			CASE WHEN relispartition OR relkind = 'p' THEN coalesce(pg_partition_root(c.oid)::oid, 0) ELSE 0 END,
+			relreplident = 'f' AND (relkind = 'r' OR p.indrelid IS NOT NULL) AND (current_setting('server_version_num')::int < 180000
+				OR NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '')) OR i.indrelid IS NOT NULL,
+			coalesce(p.indrelid, i.indrelid) IS NOT NULL, pg_has_role(relowner, 'USAGE'),
+			CASE WHEN relpersistence <> 'p' THEN 'it is unlogged'
+				WHEN $1 AND NOT (has_any_column_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'))
+				THEN 'the user lacks SELECT on it, or USAGE on its schema' ELSE '' END
+		FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+			LEFT JOIN pg_index p ON p.indrelid = c.oid AND p.indisprimary
+			LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
+				AND (relreplident = 'd' AND i.indisprimary OR relreplident = 'i' AND i.indisreplident)
+		WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' AND nspname <> 'information_schema'
+			AND relname <> 'spatial_ref_sys'`, []any{d.readsAtFirst()},
+		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle},
+		func() { all[l.oid] = new(l) })
+	for _, part := range all {
+		if root := all[part.root]; root != nil && !part.isPartitioned && !part.hasIdentity {
+			root.hasIdentity = false
+		}
+	}
+	return all, err
+}
+
+// readsAtFirst reports whether the first start reads the rows that exist.
+func (o *options) readsAtFirst() bool {
+	mode := o.Text("snapshot.mode")
+	return mode != "no_data" && mode != "never"
+}
+
+// choose returns the tables that the settings name. A partitioned table stands for its partitions if
+// publish.via.partition.root is set, or if only its own name matches.
+func (o *options) choose(all map[uint32]*listed) (chosen []*listed) {
+	hasChosenPart := map[uint32]bool{}
+	isViaRoot := o.Bool("publish.via.partition.root")
+	for _, l := range sorted(all) {
+		if l.isPartitioned || !o.captures(l.schema, l.name) {
+			continue
+		}
+		root := all[l.root]
+		if root == nil || !o.tables.exclude.match(root.String()) && !(isViaRoot && o.captures(root.schema, root.name)) {
+			chosen = append(chosen, l)
+			hasChosenPart[l.root] = true
+		}
+	}
+	for _, l := range sorted(all) {
+		if l.root == l.oid && !hasChosenPart[l.oid] && o.captures(l.schema, l.name) && (isViaRoot || o.tables.include != nil) {
+			chosen = append(chosen, l)
+		}
+	}
+	return chosen
+}
+
+func sorted(tables map[uint32]*listed) []*listed {
+	all := make([]*listed, 0, len(tables))
+	for _, l := range tables {
+		all = append(all, l)
+	}
+	slices.SortFunc(all, func(a, b *listed) int {
+		if a.schema != b.schema {
+			return strings.Compare(a.schema, b.schema)
+		}
+		return strings.Compare(a.name, b.name)
+	})
+	return all
+}
+
+// facts returns what an operator should know about the tables, by the names in the status.
+func (l *listing) facts() map[string]string {
+	var keyless, uncaptured, shared []string
+	topics := map[string]bool{}
+	for _, t := range sorted(l.captured) {
+		if !t.hasIdentity {
+			keyless = append(keyless, t.String())
+		}
+		if topics[topicName(t.String())] {
+			shared = append(shared, t.String())
+		}
+		topics[topicName(t.String())] = true
+	}
+	for _, t := range l.uncaptured {
+		uncaptured = append(uncaptured, fmt.Sprintf("%s (%s)", t, t.obstacle))
+	}
+	return map[string]string{
+		"tables":       fmt.Sprint(len(l.captured)),
+		"inserts only": abridge(keyless, ": updates and deletes are not captured without a primary key or REPLICA IDENTITY FULL"),
+		"not captured": abridge(uncaptured, ""),
+		"shared topic": abridge(shared, ": another table's name gives the same topic"),
+	}
+}
+
+// abridge joins the first names, and appends a text. It returns "" without names.
+func abridge(names []string, end string) string {
+	const namesMax = 10
+	if len(names) == 0 {
+		return ""
+	}
+	if len(names) > namesMax {
+		names = append(names[:namesMax:namesMax], fmt.Sprintf("%d more", len(names)-namesMax))
+	}
+	return text.Escape(strings.Join(names, ", ")) + end
+}

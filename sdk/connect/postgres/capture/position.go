@@ -1,0 +1,96 @@
+package capture
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pglogrepl"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// position is what the topics hold. It is the connector's offset.
+type position struct {
+	// LSN is the place in the log before which all commits are complete in the topics.
+	LSN pglogrepl.LSN `json:"lsn"`
+	// Changes is the number of changes that are complete of the transaction that commits at Commit.
+	// It counts those that were filtered out too.
+	Commit  pglogrepl.LSN `json:"lsn_commit"`
+	Changes int64         `json:"changes"`
+	// Database is the identity of the database.
+	Database string `json:"database"`
+	// Tables lists those that have been read, as OID:MEMBERSHIP between commas. If it is nil, as in
+	// an offset of Debezium, all count as read.
+	Tables *string `json:"tables"`
+	// IsSnapshot is set while tables are being read.
+	IsSnapshot bool `json:"snapshot_running"`
+	// Border is nil unless a table has been read in part.
+	Border *border `json:"border"`
+	// IsFinal is set when snapshot.mode=initial_only has read everything.
+	IsFinal bool `json:"final"`
+}
+
+// parsePosition returns a position, and the tables that it lists.
+func parsePosition(fields connect.Fields) (p position, read map[uint32]membership, err error) {
+	stored, err := json.Marshal(fields)
+	if err == nil {
+		err = json.Unmarshal(stored, &p)
+	}
+	if err != nil || p.LSN == 0 || p.Changes < 0 || p.Border != nil && !p.Border.isValid() {
+		return p, nil, errors.New(`the offset is malformed: write {"lsn": NUMBER}, or one that the connector has stored`)
+	}
+	if fields["snapshot"] != nil && fields["snapshot"] != false && fields["snapshot_completed"] != true {
+		p.Tables = new("") // Debezium had not finished its snapshot
+	}
+	read = map[uint32]membership{}
+	if p.Tables == nil || *p.Tables == "" {
+		return p, read, nil
+	}
+	for entry := range strings.SplitSeq(*p.Tables, ",") {
+		var oid uint32
+		var m membership
+		if _, err := fmt.Sscanf(entry, "%d:%d", &oid, &m); err != nil {
+			return p, nil, errors.New(`the offset's "tables" is malformed: remove it, or leave it as the connector has stored it`)
+		}
+		read[oid] = m
+	}
+	return p, read, nil
+}
+
+// fields returns the position as it is stored.
+func (p *position) fields(read map[uint32]membership) connect.Fields {
+	if p.Tables == nil {
+		var list []byte
+		for _, oid := range slices.Sorted(maps.Keys(read)) {
+			list = strconv.AppendInt(append(strconv.AppendInt(append(list, ','), int64(oid), 10), ':'), int64(read[oid]), 10)
+		}
+		p.Tables = new(strings.TrimPrefix(string(list), ","))
+	}
+	f := connect.Fields{"lsn": int64(p.LSN), "lsn_commit": int64(p.Commit), "changes": p.Changes, "database": p.Database, "tables": *p.Tables}
+	if p.IsSnapshot {
+		f["snapshot_running"] = true
+	}
+	if p.Border != nil {
+		f["border"] = *p.Border
+	}
+	if p.IsFinal {
+		f["final"] = true
+	}
+	return f
+}
+
+func checkOffset(o connect.Offset) error {
+	if len(o.Partition) != 1 || o.Partition.Text("server") == "" {
+		return errors.New(`the partition is {"server": TOPIC_PREFIX}`)
+	}
+	if o.Position == nil {
+		return nil
+	}
+	_, _, err := parsePosition(o.Position)
+	return err
+}

@@ -1,0 +1,129 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// slot is the state of the replication slot.
+type slot struct {
+	exists bool
+	// isUsable is set for a slot of pgoutput in this database.
+	isUsable bool
+	// isLost is set if PostgreSQL has removed log that the slot needs.
+	isLost bool
+	// process is the one that uses the slot, or 0, and application is its application_name.
+	process     int32
+	application string
+	// restart is the oldest log that the slot retains, and confirmed is where it continues.
+	restart, confirmed pglogrepl.LSN
+	// end is that of the server's log.
+	end pglogrepl.LSN
+}
+
+func (d *database) readSlot(ctx context.Context) (s slot, err error) {
+	var restart, confirmed, end int64
+	err = d.scan(ctx, `SELECT coalesce(database = current_database() AND plugin = 'pgoutput', false), coalesce(wal_status = 'lost', false),
+			coalesce(active_pid, 0), coalesce(application_name, ''), coalesce(restart_lsn - '0/0', 0)::int8,
+			coalesce(confirmed_flush_lsn - '0/0', 0)::int8,
+			(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - '0/0')::int8
+		FROM pg_replication_slots LEFT JOIN pg_stat_activity ON pid = active_pid WHERE slot_name = $1`, []any{d.slot},
+		&s.isUsable, &s.isLost, &s.process, &s.application, &restart, &confirmed, &end)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return slot{}, nil
+	}
+	s.exists = true
+	s.restart = pglogrepl.LSN(restart)
+	s.confirmed = pglogrepl.LSN(confirmed)
+	s.end = pglogrepl.LSN(end)
+	return s, err
+}
+
+// checkOwner returns an error if the slot is another's.
+func (o *options) checkOwner(s slot, p *publication) error {
+	const remedy = "each connector needs a slot of its own, so choose another name"
+	switch {
+	case !s.exists:
+	case !s.isUsable:
+		return connect.Invalid("slot.name", "the slot %s belongs to another database or plugin: %s", o.slot, remedy)
+	case p.slotOwner != "":
+		return connect.Invalid("slot.name", "the slot %s belongs to the connector %s: %s", o.slot, text.Escape(p.slotOwner), remedy)
+	case s.process != 0 && s.application != "" && s.application != o.application():
+		return connect.Invalid("slot.name", "the slot %s is in use by process %d (%s): %s", o.slot, s.process, s.application, remedy)
+	}
+	return nil
+}
+
+// gap returns why changes after a position may be missing, or "".
+func (d *database) gap(at *position, s slot, p *publication) string {
+	switch {
+	case at.Database != "" && at.Database != d.identity:
+		return fmt.Sprintf("%s is another database than the one of the offsets", &d.server)
+	case !s.exists:
+		return fmt.Sprintf("the slot %s is gone", d.slot)
+	case s.isLost:
+		return fmt.Sprintf("the slot %s has been invalidated, as by max_slot_wal_keep_size", d.slot)
+	case s.confirmed > at.LSN:
+		return fmt.Sprintf("the slot %s is at %s, ahead of the offset %s", d.slot, s.confirmed, at.LSN)
+	case s.end < at.LSN:
+		return fmt.Sprintf("the database's log ends at %s, before the offset %s, as after a restore", s.end, at.LSN)
+	case p.isMissing:
+		return fmt.Sprintf("the publication %s is gone", p.name)
+	}
+	return ""
+}
+
+func gapError(gap string) error {
+	return fmt.Errorf("%s, so changes may be missing: to read all tables again, set snapshot.mode=when_needed or reset the offsets", gap)
+}
+
+// endEarlierSessions ends those of the connector's earlier tasks, which may be frozen. They would
+// hold the slot, and could alter the publication by their old settings.
+func (d *database) endEarlierSessions(ctx context.Context) error {
+	for range 200 {
+		var count int
+		err := d.scan(ctx, `SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
+			WHERE application_name = $1 AND usename = current_user AND datname = current_database() AND pid <> pg_backend_pid()`,
+			[]any{d.application()}, &count)
+		if err != nil || count == 0 {
+			return err
+		}
+		if err := sleep(ctx, 50*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return errors.New("the sessions of an earlier task do not end")
+}
+
+func (d *database) dropSlot(ctx context.Context) error {
+	return d.exec(ctx, "SELECT pg_drop_replication_slot($1)", d.slot)
+}
+
+// dropOwn drops the slot unless it is another's, and the publications that the connector has made.
+func (d *database) dropOwn(ctx context.Context) error {
+	if err := d.endEarlierSessions(ctx); err != nil {
+		return err
+	}
+	p, err := d.findPublication(ctx)
+	if _, isOfSetting := errors.AsType[*connect.SettingError](err); err != nil && !isOfSetting {
+		return err
+	}
+	s, err := d.readSlot(ctx)
+	if err == nil && s.isUsable && p.slotOwner == "" {
+		err = d.dropSlot(ctx)
+	}
+	for name, mark := range p.marks {
+		if err == nil && mark == d.mark() {
+			err = d.exec(ctx, "DROP PUBLICATION IF EXISTS "+quote(name))
+		}
+	}
+	return err
+}

@@ -1,0 +1,249 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// source has one goroutine that makes the batches, and one that watches the tables.
+type source struct {
+	*events
+	task        *connect.SourceTask
+	db          *database
+	publication *publication
+
+	// at is the position after the records so far. read has its tables: [source.setRead] changes it.
+	at   position
+	read map[uint32]membership
+	// rereadsAll is set until snapshot.mode=always has begun its snapshot.
+	rereadsAll bool
+	// truncates counts those that were skipped.
+	truncates int
+
+	listing atomic.Pointer[listing]
+	// confirmed is the LSN of the last offset that is durable. The slot never gets a later one.
+	confirmed atomic.Uint64
+	// isFinal is set when the last offset of snapshot.mode=initial_only is durable.
+	isFinal atomic.Bool
+
+	batches chan connect.Batch
+	// life ends with the first error of either goroutine, or with io.EOF.
+	life    context.Context
+	end     context.CancelCauseFunc
+	running sync.WaitGroup
+}
+
+func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
+	o, err := newOptions(&t.Task)
+	if err != nil {
+		return nil, err
+	}
+	s := &source{events: newEvents(o), task: t, read: map[uint32]membership{}, batches: make(chan connect.Batch)}
+	if stored := t.Position(s.partition()); stored != nil {
+		s.at, s.read, err = parsePosition(stored)
+		if err != nil {
+			return nil, err
+		}
+	}
+	s.db, err = o.connect(ctx, o.application())
+	if err != nil {
+		return nil, err
+	}
+	s.life, s.end = context.WithCancelCause(ctx)
+	if o.Text("snapshot.mode") == "initial_only" && s.at.LSN != 0 && !s.at.IsSnapshot {
+		s.publication, err = s.db.findPublication(ctx)
+		s.isFinal.Store(s.at.IsFinal && err == nil)
+		s.end(io.EOF)
+		return s, nil
+	}
+	first, err := s.prepare(ctx)
+	if err != nil {
+		s.end(err)
+		s.db.close()
+		return nil, err
+	}
+	s.spawn(func() error { return s.run(s.life, first) })
+	s.spawn(func() error { return s.watch(s.life) })
+	return s, nil
+}
+
+func (s *source) spawn(work func() error) {
+	s.running.Go(func() {
+		defer func() {
+			if cause := recover(); cause != nil {
+				s.end(fmt.Errorf("panic: %v", cause))
+			}
+		}()
+		s.end(work())
+	})
+}
+
+func (s *source) partition() connect.Fields { return connect.Fields{"server": s.prefix} }
+
+// prepare checks that the stream continues the offsets, and makes what is missing. The publication
+// comes before the slot, because pgoutput looks it up as it was at each change. It returns the
+// snapshot of a new slot, or nil.
+func (s *source) prepare(ctx context.Context) (first *snapshot, err error) {
+	state, err := s.resume(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.db.createPublication(ctx, s.publication); err != nil {
+		return nil, err
+	}
+	l, err := s.db.list(ctx, s.publication, true)
+	if err != nil {
+		return nil, err
+	}
+	s.share(l)
+	isNew := s.at.LSN == 0
+	s.confirmed.Store(uint64(s.at.LSN))
+	s.rereadsAll = !isNew && !s.at.IsSnapshot && s.Text("snapshot.mode") == "always"
+	if isNew && !s.readsAtFirst() || !isNew && s.at.Tables == nil {
+		for _, t := range l.captured {
+			s.setRead(t.oid, t.membership)
+		}
+	}
+	s.at.Database = s.db.identity
+	if isNew {
+		s.at.IsSnapshot = s.readsAtFirst()
+		s.at.LSN = state.confirmed
+	}
+	if !state.exists || s.publication.isMissing {
+		first, err = s.beginSnapshot(ctx, l, state.exists, 0)
+		if err == nil {
+			s.at.LSN = first.lsn
+		}
+	}
+	return first, err
+}
+
+// resume finds the publication and the slot. It forgets the position if snapshot.mode=when_needed
+// must begin again.
+func (s *source) resume(ctx context.Context) (state slot, err error) {
+	if err := s.db.endEarlierSessions(ctx); err != nil {
+		return state, err
+	}
+	s.publication, err = s.db.findPublication(ctx)
+	if err != nil {
+		return state, err
+	}
+	state, err = s.db.readSlot(ctx)
+	if err == nil {
+		err = s.checkOwner(state, s.publication)
+	}
+	if err != nil {
+		return state, err
+	}
+	if gap := s.db.gap(&s.at, state, s.publication); gap != "" && s.at.LSN != 0 {
+		if s.Text("snapshot.mode") != "when_needed" {
+			return state, gapError(gap)
+		}
+		s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", gap)
+		s.task.Report("read again", gap)
+		s.at = position{}
+		clear(s.read)
+	}
+	if state.isLost {
+		return slot{}, s.db.dropSlot(ctx)
+	}
+	return state, nil
+}
+
+func (s *source) setRead(table uint32, m membership) {
+	s.read[table] = m
+	s.at.Tables = nil
+}
+
+// isCurrent reports whether just the captured tables have been read.
+func (s *source) isCurrent(l *listing) bool {
+	return !s.at.IsSnapshot && !s.rereadsAll &&
+		maps.EqualFunc(s.read, l.captured, func(m membership, t *listed) bool { return m == t.membership })
+}
+
+// run alternates between snapshots and the stream.
+func (s *source) run(ctx context.Context, next *snapshot) error {
+	const patienceMin, patienceMax = 2 * time.Second, 10 * time.Minute
+	for patience := patienceMin; ; next = nil {
+		var err error
+		l := s.listing.Load()
+		if next == nil && !s.isCurrent(l) {
+			next, err = s.beginSnapshot(ctx, l, true, patience)
+		}
+		var pause time.Duration
+		switch {
+		case code(err) == lockTimeout: // the stream should not wait for a long transaction
+			s.task.Report("snapshot", "waits for open transactions to end")
+			pause, patience = 2*patience, min(2*patience, patienceMax)
+			if len(s.read) == 0 {
+				continue
+			}
+		case err != nil:
+			return err
+		case next != nil:
+			err = s.readSnapshot(ctx, next)
+			next.close()
+			if errors.Is(err, errStale) {
+				err = sleep(ctx, time.Second)
+			}
+			if err != nil {
+				return err
+			}
+			if s.at.IsFinal {
+				return io.EOF
+			}
+			patience = patienceMin
+			continue
+		}
+		if err := s.follow(ctx, l, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// flush hands the records so far to Poll, with the position after them.
+func (s *source) flush(ctx context.Context) error {
+	lsn, isFinal := uint64(s.at.LSN), s.at.IsFinal
+	batch := connect.Batch{Records: s.cut(), Offsets: []connect.Offset{{Partition: s.partition(), Position: s.at.fields(s.read)}},
+		Done: func(_ int, err error) {
+			if err == nil {
+				s.confirmed.Store(lsn)
+				s.isFinal.Store(isFinal)
+			}
+		}}
+	select {
+	case s.batches <- batch:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (s *source) Poll(ctx context.Context) (connect.Batch, error) {
+	select {
+	case batch := <-s.batches:
+		return batch, nil
+	case <-s.life.Done():
+		return connect.Batch{}, context.Cause(s.life)
+	case <-ctx.Done():
+		return connect.Batch{}, ctx.Err()
+	}
+}
+
+func (s *source) Close() error {
+	s.end(context.Canceled)
+	s.running.Wait()
+	defer s.db.close()
+	if s.isFinal.Load() && s.publication.isOurs {
+		return s.db.dropOwn(context.Background())
+	}
+	return nil
+}

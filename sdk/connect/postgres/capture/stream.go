@@ -1,0 +1,215 @@
+package capture
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+const (
+	// linger is how long a batch waits for more changes.
+	linger = 10 * time.Millisecond
+	// idleTick is the longest wait for a message before the stream looks at its context.
+	idleTick = 200 * time.Millisecond
+	// statusInterval is the time between status messages, and between offsets without records.
+	statusInterval = 500 * time.Millisecond
+	// silenceMax is how long the server may send nothing. It answers within half of its
+	// wal_sender_timeout even while it decodes a large transaction.
+	silenceMax = 2 * time.Minute
+)
+
+// stream reads the slot from the source's position.
+type stream struct {
+	*source
+	*replication
+	// known is the listing at the beginning.
+	known *listing
+	// until is the position at which the stream ends, or 0.
+	until pglogrepl.LSN
+
+	relations map[uint32]*relation
+	// transaction is the one that is being received; its commit is 0 between transactions.
+	transaction transaction
+	// oldRow and newRow are buffers.
+	oldRow, newRow []cell
+
+	// flushed is the LSN of the last batch, at flushedAt.
+	flushed   pglogrepl.LSN
+	flushedAt time.Time
+	// silence is the time that reads have waited since the last message.
+	silence     time.Duration
+	heartbeat   func() connect.Record
+	heartbeatAt time.Time
+}
+
+// catchUp streams the changes before a snapshot.
+func (s *source) catchUp(ctx context.Context, n *snapshot) error {
+	r := &stream{source: s, known: n.listing, until: n.lsn}
+	return r.run(ctx, func() bool { return false })
+}
+
+// follow streams until a snapshot is needed, and for some time at least.
+func (s *source) follow(ctx context.Context, l *listing, atLeast time.Duration) error {
+	r, end, checked := &stream{source: s, known: l}, time.Now().Add(atLeast), (*listing)(nil)
+	return r.run(ctx, func() bool {
+		latest := s.listing.Load()
+		if latest == checked || time.Now().Before(end) {
+			return false
+		}
+		checked = latest
+		return !s.isCurrent(latest)
+	})
+}
+
+// run streams up to r.until, or until isOver, which it calls between transactions.
+func (r *stream) run(ctx context.Context, isOver func() bool) error {
+	if err := r.open(ctx); err != nil {
+		return err
+	}
+	defer r.close()
+	defer r.keepAlive(ctx)()
+	r.relations = map[uint32]*relation{}
+	r.heartbeat = r.heartbeats()
+	r.wait(linger)
+	for r.until == 0 || r.at.LSN < r.until {
+		received, err := r.conn.ReceiveMessage(context.Background())
+		switch m := received.(type) {
+		case *pgproto3.CopyData:
+			r.silence = 0
+			err = r.receive(ctx, m.Data)
+		case *pgproto3.ErrorResponse:
+			err = pgconn.ErrorResponseToPgError(m)
+		case *pgproto3.CopyDone, *pgproto3.CommandComplete:
+			err = errors.New("the server shuts down")
+		case nil:
+			if pgconn.Timeout(err) {
+				err = r.tick(ctx)
+			}
+		}
+		if err != nil {
+			return fmt.Errorf("the stream of the slot %s has ended: %w", r.slot, err)
+		}
+		if r.transaction.commit == 0 && isOver() {
+			break
+		}
+	}
+	return r.flush(ctx)
+}
+
+// open begins the stream. Another client could have moved the slot until then.
+func (r *stream) open(ctx context.Context) (err error) {
+	r.replication, err = r.dialReplication(ctx, r.application())
+	if err != nil {
+		return err
+	}
+	state, err := r.db.readSlot(ctx)
+	for i := 0; err == nil && state.process != 0 && i < 100; i++ { // our last session may still be ending
+		err = sleep(ctx, 50*time.Millisecond)
+		if err == nil {
+			state, err = r.db.readSlot(ctx)
+		}
+	}
+	if err == nil {
+		err = r.start(ctx, r.slot, r.at.LSN, r.publication)
+	}
+	if code(err) == objectInUse {
+		err = fmt.Errorf("the slot %s is in use: end its client, or choose another slot.name: %w", r.slot, err)
+	}
+	if err == nil {
+		state, err = r.db.readSlot(ctx)
+	}
+	if gap := r.db.gap(&r.at, state, &publication{}); err == nil && gap != "" {
+		err = gapError(gap)
+	}
+	if err != nil {
+		r.close()
+	}
+	return err
+}
+
+// keepAlive confirms what is durable, also while the stream waits for Kafka. The function that it
+// returns ends it, after a last status.
+func (r *stream) keepAlive(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		for isLast := false; r.sendStatus(r.confirmed.Load()) == nil && !isLast; { // the reader notices a broken connection
+			isLast = sleep(ctx, statusInterval) != nil
+		}
+	})
+	return func() {
+		cancel()
+		sending.Wait()
+	}
+}
+
+// wait sets the time until the next tick.
+func (r *stream) wait(d time.Duration) {
+	_ = r.conn.Conn().SetReadDeadline(time.Now().Add(d)) // the read fails too
+}
+
+// tick ends a batch that has lingered, or stores a position that has moved without records.
+func (r *stream) tick(ctx context.Context) (err error) {
+	r.silence += idleTick
+	if r.silence > silenceMax {
+		return fmt.Errorf("the server has sent nothing for %v", silenceMax)
+	}
+	if interval := r.Duration("heartbeat.interval.ms"); interval > 0 && time.Since(r.heartbeatAt) >= interval {
+		r.heartbeatAt = time.Now()
+		r.records = append(r.records, r.heartbeat())
+	}
+	if len(r.records) > 0 || r.at.LSN != r.flushed && time.Since(r.flushedAt) >= statusInterval {
+		r.flushed = r.at.LSN
+		r.flushedAt = time.Now()
+		err = r.flush(ctx)
+	}
+	r.wait(idleTick)
+	if err == nil {
+		err = context.Cause(ctx)
+	}
+	return err
+}
+
+// receive handles a keepalive, or a message of pgoutput.
+func (r *stream) receive(ctx context.Context, data []byte) error {
+	const keepaliveBytes, headerBytes = 18, 25
+	switch {
+	case len(data) == keepaliveBytes && data[0] == 'k':
+		if r.transaction.commit == 0 {
+			r.advance(pglogrepl.LSN(binary.BigEndian.Uint64(data[1:])))
+		}
+		return nil
+	case len(data) <= headerBytes || data[0] != 'w':
+		return errMalformed
+	}
+	wasEmpty := len(r.records) == 0
+	if err := r.apply(ctx, pglogrepl.LSN(binary.BigEndian.Uint64(data[1:])), data[headerBytes:]); err != nil {
+		return err
+	}
+	switch {
+	case len(r.records) == 0:
+		r.bytes = 0
+	case r.isFull():
+		return r.tick(ctx)
+	case wasEmpty:
+		r.wait(linger)
+	}
+	return nil
+}
+
+// advance notes that all commits before a position have been received.
+func (r *stream) advance(to pglogrepl.LSN) {
+	if r.until != 0 {
+		to = min(to, r.until)
+	}
+	r.at.LSN = max(r.at.LSN, to)
+}

@@ -1,0 +1,58 @@
+package capture
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// watch keeps the publication and the listing up to date, also while the stream waits. Its queries
+// have a timeout, so it also ends a snapshot whose server is frozen.
+func (s *source) watch(ctx context.Context) error {
+	d, err := s.connect(ctx, s.application())
+	if err != nil {
+		return err
+	}
+	defer d.close()
+	if err := d.exec(ctx, "SET lock_timeout = '2s'"); err != nil {
+		return err
+	}
+	action, interval := s.Text("heartbeat.action.query"), s.Duration("heartbeat.interval.ms")
+	var acted time.Time
+	for pause := time.Second; ; {
+		if err := sleep(ctx, pause); err != nil {
+			return err
+		}
+		began := time.Now()
+		switch l, err := d.list(ctx, s.publication, true); {
+		case err == nil:
+			s.share(l)
+		case code(err) != lockTimeout:
+			return fmt.Errorf("the tables cannot be listed: %w", err)
+		}
+		pause = min(max(time.Second, 20*time.Since(began)), 10*time.Second)
+		if action != "" && interval > 0 && time.Since(acted) >= interval {
+			acted = time.Now()
+			if err := d.exec(ctx, action); err != nil {
+				return fmt.Errorf("heartbeat.action.query has failed: %w", err)
+			}
+		}
+	}
+}
+
+// share makes a listing the current one, and reports what has changed in it.
+func (s *source) share(l *listing) {
+	var before map[string]string
+	if old := s.listing.Swap(l); old != nil {
+		before = old.facts()
+	}
+	for name, fact := range l.facts() {
+		if before != nil && fact == before[name] {
+			continue
+		}
+		s.task.Report(name, fact)
+		if fact != "" && name != "tables" {
+			s.task.Log.Warn("tables need attention", "problem", name, "tables", fact)
+		}
+	}
+}
