@@ -95,8 +95,9 @@ func (r *stream) noteRelation(data []byte) error {
 	}
 	oid, isNamed := described.RelationID, r.captures(described.Namespace, described.RelationName)
 	r.relations[oid] = &relation{described: described, isWanted: isNamed || r.known.captured[oid] != nil}
-	if _, isRead := r.read[oid]; !isRead && isNamed && r.known.isAllTables && r.known.all[oid] == nil {
+	if _, isRead := r.read[oid]; !isRead && isNamed && r.until == 0 && r.known.isAllTables && r.known.all[oid] == nil {
 		r.setRead(oid, 0) // it is new, and the stream has all its changes
+		r.staleBefore = time.Now().Add(idleTick)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/sdk/text"
 )
@@ -37,6 +38,8 @@ func (l *listed) String() string { return l.schema + "." + l.name }
 
 // listing is the state of the database's tables at one time. It does not change once it is shared.
 type listing struct {
+	// began is a time before the catalog was read.
+	began time.Time
 	// all has every table, and captured those whose changes are wanted and published.
 	all, captured map[uint32]*listed
 	// uncaptured has the others that are wanted, with their obstacle.

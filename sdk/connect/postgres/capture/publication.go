@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -136,6 +137,7 @@ func (d *database) readMembers(ctx context.Context, p *publication, all map[uint
 // list returns the tables. With mayAlter it first brings a managed publication up to date, and
 // without it the tables that would be added count as captured.
 func (d *database) list(ctx context.Context, p *publication, mayAlter bool) (*listing, error) {
+	began := time.Now()
 	all, err := d.readTables(ctx)
 	if err != nil {
 		return nil, err
@@ -151,7 +153,7 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool) (*li
 			return nil, err
 		}
 	}
-	l := &listing{all: all, captured: map[uint32]*listed{}, isAllTables: p.isAllTables}
+	l := &listing{began: began, all: all, captured: map[uint32]*listed{}, isAllTables: p.isAllTables}
 	if !d.manages(p) {
 		for _, t := range members {
 			if t.obstacle == "" && d.captures(t.schema, t.name) {

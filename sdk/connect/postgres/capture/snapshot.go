@@ -24,6 +24,8 @@ var errStale = errors.New("a table has been altered since the snapshot began")
 type snapshot struct {
 	*database
 	lsn pglogrepl.LSN
+	// began is a time after that of lsn.
+	began time.Time
 	// listing is older than the snapshot, so all later changes of its tables are published.
 	listing *listing
 	// source has the values of the field "source".
@@ -63,7 +65,8 @@ func (s *source) beginSnapshot(ctx context.Context, l *listing, isTemporary bool
 		d.close()
 		return nil, err
 	}
-	n := &snapshot{database: d, lsn: lsn, listing: l, source: s.sourceValues(s.server.Database.Text, time.Now().Truncate(time.Microsecond), next)}
+	n := &snapshot{database: d, lsn: lsn, began: time.Now(), listing: l}
+	n.source = s.sourceValues(s.server.Database.Text, n.began.Truncate(time.Microsecond), next)
 	n.source[sourceSequence] = fmt.Sprintf(`[null,"%d"]`, uint64(lsn))
 	n.source[sourceLSN] = int64(lsn)
 	return n, nil

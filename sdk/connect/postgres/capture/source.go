@@ -29,6 +29,8 @@ type source struct {
 	truncates int
 
 	listing atomic.Pointer[listing]
+	// staleBefore is the time before which a listing may lack a table that the position has passed.
+	staleBefore time.Time
 	// confirmed is the LSN of the last offset that is durable. The slot never gets a later one.
 	confirmed atomic.Uint64
 	// isFinal is set when the last offset of snapshot.mode=initial_only is durable.
@@ -173,9 +175,8 @@ func (s *source) isCurrent(l *listing) bool {
 func (s *source) run(ctx context.Context, next *snapshot) error {
 	const patienceMin, patienceMax = 2 * time.Second, 10 * time.Minute
 	for patience := patienceMin; ; next = nil {
-		var err error
-		l := s.listing.Load()
-		if next == nil && !s.isCurrent(l) {
+		l, err := s.freshListing(ctx)
+		if err == nil && next == nil && !s.isCurrent(l) {
 			next, err = s.beginSnapshot(ctx, l, true, patience)
 		}
 		var pause time.Duration
@@ -186,11 +187,10 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 			if len(s.read) == 0 {
 				continue
 			}
-		case err != nil:
-			return err
 		case next != nil:
 			err = s.readSnapshot(ctx, next)
 			next.close()
+			s.staleBefore = next.began
 			if errors.Is(err, errStale) {
 				err = sleep(ctx, time.Second)
 			}
@@ -202,6 +202,8 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 			}
 			patience = patienceMin
 			continue
+		case err != nil:
+			return err
 		}
 		if err := s.follow(ctx, l, pause); err != nil {
 			return err

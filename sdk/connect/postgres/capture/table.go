@@ -44,6 +44,7 @@ func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage) (
 		return nil, err
 	}
 	columns := make([]column, len(r.Columns))
+	hasIdentity := slices.ContainsFunc(r.Columns, func(c *pglogrepl.RelationMessageColumn) bool { return c.Flags&1 != 0 })
 	for i, sent := range r.Columns {
 		c := column{name: sent.Name, typeOID: sent.DataType}
 		if at := findColumn(current, c.name); at >= 0 && current[at].typeOID == c.typeOID {
@@ -56,7 +57,8 @@ func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage) (
 		} else if c.identity == 0 {
 			c.identity = len(columns) + i + 1
 		}
-		if r.ReplicaIdentity == 'd' && slices.ContainsFunc(r.Columns, func(c *pglogrepl.RelationMessageColumn) bool { return c.Flags&1 != 0 }) {
+		c.isRequired = c.isRequired || c.identity > 0
+		if r.ReplicaIdentity == 'd' && hasIdentity {
 			c.primary = c.identity
 		} else if at := findColumn(current, c.name); at >= 0 {
 			c.primary = current[at].primary
