@@ -1,20 +1,21 @@
 package rest
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
-	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/servers"
 )
 
 const class = `"connector.class":"Greeter"`
@@ -26,7 +27,8 @@ func TestAPI(t *testing.T) {
 	f.expect(t, "GET /connectors", 200, "[]")
 	for name, test := range map[string]func(*testing.T, *fixture){"requests": testRequests, "unknown connector": testUnknown,
 		"wrong settings": testWrongSettings, "life": testLife, "names": testNames, "failure": testFailure, "plugins": testPlugins,
-		"loggers": testLoggers, "origins": testOrigins, "users": testUsers, "guesses": testGuesses, "TLS": testTLS, "connections": testConnections} {
+		"loggers": testLoggers, "origins": testOrigins, "users": testUsers, "guesses": testGuesses, "TLS": testTLS,
+		"connections": testConnections} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, f)
@@ -57,7 +59,8 @@ func testRequests(t *testing.T, f *fixture) {
 }
 
 func testUnknown(t *testing.T, f *fixture) {
-	for _, line := range []string{"GET C", "DELETE C", "DELETE C?purge=true", "GET C/config", "PATCH C/config {}", "GET C/tasks", "GET C/offsets",
+	for _, line := range []string{"GET C", "DELETE C", "DELETE C?purge=true", "GET C/config", "PATCH C/config {}", "GET C/tasks",
+		"GET C/offsets",
 		"DELETE C/offsets", `PATCH C/offsets {"offsets":[{"partition":{}}]}`, "POST C/restart", "POST C/tasks/0/restart"} {
 		f.expect(t, strings.Replace(line, " C", " /connectors/no", 1), 404, `"Connector no not found"`)
 	}
@@ -155,10 +158,12 @@ func testPlugins(t *testing.T, f *fixture) {
 	f.expect(t, "PUT /connector-plugins/Drain/config/validate {"+class+"}", 400, "type Greeter does not match request type Drain")
 	const validate = "PUT /connector-plugins/org.example.OldConnector/config/validate {" + class
 	f.expect(t, validate+`,"name":"v"}`, 200, `{"name":"Greeter","error_count":0,"groups":["Common",`)
+	f.expect(t, validate+"}", 200, `"errors":["Missing required configuration \"name\" which has no default value."]`)
 	f.expect(t, validate+`,"key":"sesame"}`, 200, `{"name":"key","value":"[hidden]","recommended_values":[],"errors":[],"visible":true}`)
 	f.expect(t, validate+`,"kye":"sesame"}`, 200, `{"name":"kye","value":null,"recommended_values":[],"errors":["`)
 
-	v := must(f.client(t, client.Options{}).Validate(t.Context(), connecttest.Settings("connector.class=Greeter", "fail=x", "kye=1", "transforms=t")))
+	settings := connecttest.Settings("connector.class=Greeter", "fail=x", "kye=1", "transforms=t")
+	v := must(f.client(t, client.Options{}).Validate(t.Context(), settings))
 	var wrong []string
 	for _, p := range v.Problems() {
 		wrong = append(wrong, p.Setting)
@@ -224,17 +229,39 @@ func TestClient(t *testing.T) {
 	}
 }
 
+// TestSlowChanges fills all places for changes with requests whose client leaves.
+func TestSlowChanges(t *testing.T) {
+	t.Parallel()
+	slow, begun, finish := connectors()[0], make(chan struct{}, changesMax), make(chan struct{})
+	slow.Check = func(ctx context.Context, _ *connect.Task) error {
+		begun <- struct{}{}
+		<-finish
+		return ctx.Err()
+	}
+	f := serve(t, connecttest.Start(t, slow).Worker, Options{})
+	c := f.client(t, client.Options{})
+	ctx, leave := context.WithCancel(t.Context())
+	go c.Create(ctx, client.Creation{Name: "slow", Config: connecttest.Settings("connector.class=Greeter")})
+	for range changesMax - 1 {
+		go c.Validate(ctx, connecttest.Settings("connector.class=Greeter", "name=other"))
+	}
+	for range changesMax {
+		<-begun
+	}
+	leave()
+	f.expect(t, "GET /connectors", 200, "[]")
+	if len(f.changes) != changesMax {
+		t.Errorf("%d changes are in progress", len(f.changes))
+	}
+	close(finish)
+	f.await(t, "GET /connectors", `["slow"]`)
+}
+
 func TestPythonClient(t *testing.T) {
 	t.Parallel()
-	cache := os.Getenv("XDG_CACHE_HOME")
-	if cache == "" {
-		cache = filepath.Join(must(os.UserHomeDir()), ".cache")
-	}
-	venv := filepath.Join(cache, "troupe-suites", "connect-python", "venv")
-	_, err := os.Stat(filepath.Join(venv, "bin", "kc"))
-	broker.Need(t, err != nil, "Install kafka-connect-py==1.0.0 in the virtual environment "+venv+".")
+	python := servers.Python(t)
 	f := serve(t, connecttest.Start(t, connectors()...).Worker, Options{UsersFile: write(t, "users", "ada: sesame")})
-	script := exec.CommandContext(t.Context(), filepath.Join(venv, "bin", "python"), "testdata/client.py", f.URL(), "ada:sesame")
+	script := exec.CommandContext(t.Context(), python, "testdata/client.py", f.URL(), "ada:sesame")
 	script.Env = append(os.Environ(), "no_proxy=127.0.0.1")
 	if output, err := script.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, output)

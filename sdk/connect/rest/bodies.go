@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
 
@@ -42,6 +43,9 @@ func (r *request) decode(into any, shape string) error {
 	return nil
 }
 
+// problemsMax bounds the faults in the JSON of settings that a response lists.
+const problemsMax = 100
+
 // rawSettings are settings as JSON has them.
 type rawSettings map[string]any
 
@@ -68,7 +72,7 @@ func (raw rawSettings) texts() (settings map[string]string, problems worker.Prob
 			problems = append(problems, connect.SettingError{Setting: name, Message: `it must be a text: write a list as "a,b"`})
 		}
 	}
-	return settings, problems
+	return settings, problems[:min(len(problems), problemsMax)]
 }
 
 // allProblems adds the faults that the worker finds in settings to those of their JSON.
@@ -80,4 +84,25 @@ func (s *Server) allProblems(r *request, settings map[string]string, known worke
 		}
 	}
 	return all
+}
+
+// invalid returns the refusal of wrong settings.
+func invalid(problems worker.Problems) *client.Error {
+	e := &client.Error{Code: http.StatusBadRequest}
+	lines := []string{fmt.Sprintf("Connector configuration is invalid and contains the following %d error(s):", len(problems))}
+	for _, p := range problems {
+		e.Problems = append(e.Problems, client.Problem(p))
+		lines = append(lines, p.Setting+": "+javaMessage(p))
+	}
+	lines = append(lines, "You can also find the above list of errors at the endpoint `/connector-plugins/{connectorType}/config/validate`")
+	e.Message = strings.Join(lines, "\n")
+	return e
+}
+
+// javaMessage returns Java's words for a missing setting, which tools look for.
+func javaMessage(p connect.SettingError) string {
+	if p.Message == "it is required" {
+		return fmt.Sprintf("Missing required configuration %q which has no default value.", p.Setting)
+	}
+	return p.Message
 }

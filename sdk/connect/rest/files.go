@@ -58,7 +58,7 @@ func (w *watched[T]) get() (*T, error) {
 }
 
 // newTLS returns nil without a certificate. While its files do not fit, as in the middle of a
-// renewal, the last certificate is used. While that of the authorities is wrong, no client is let in.
+// renewal, the last one is used. While the file of the authorities is wrong, no client is let in.
 func newTLS(o Options, log *slog.Logger) (*tls.Config, error) {
 	if o.CertFile == "" {
 		return nil, nil

@@ -200,16 +200,6 @@ func (r *request) explain(err error) *client.Error {
 	return e
 }
 
-func invalid(problems worker.Problems) *client.Error {
-	e := &client.Error{Code: http.StatusBadRequest, Message: fmt.Sprintf("Connector configuration is invalid and contains the following "+
-		"%d error(s):\n%v\nYou can also find the above list of errors at the endpoint `/connector-plugins/{connectorType}/config/validate`",
-		len(problems), problems)}
-	for _, p := range problems {
-		e.Problems = append(e.Problems, client.Problem(p))
-	}
-	return e
-}
-
 func writeResponse(w http.ResponseWriter, result response) {
 	header := w.Header()
 	header.Set("X-Content-Type-Options", "nosniff")

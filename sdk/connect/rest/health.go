@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/internal/metric"
 )
 
-// apiVersion is the release of Kafka Connect whose API is served. Tools choose their requests by it.
+// apiVersion is the release of Kafka Connect whose API is served. Tools choose requests by it.
 const apiVersion = "4.3.1"
 
 func (s *Server) describe(r *request) (response, error) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,9 @@ type kafkaUsers struct {
 	mechanisms []string
 	// seed is the index of the broker that is asked first.
 	seed atomic.Int64
+	// accepted has the index of the mechanism with which each user has logged in. It is tried first,
+	// since brokers log and delay every failure.
+	accepted sync.Map
 }
 
 func newKafkaUsers(ctx context.Context, client *sdk.Client) (*kafkaUsers, error) {
@@ -83,8 +87,12 @@ func (k *kafkaUsers) ask(ctx context.Context, login []sasl.Mechanism, request fu
 
 // check returns a user's rights on the cluster. A user may have a password for only one mechanism.
 func (k *kafkaUsers) check(ctx context.Context, name, password string) (granted rights, err error) {
-	for _, mechanism := range k.mechanisms {
-		err = k.ask(ctx, []sasl.Mechanism{newMechanism(mechanism, name, password)}, func(ctx context.Context, seed *kgo.Broker) error {
+	last, _ := k.accepted.Load(name)
+	first, _ := last.(int)
+	for i := range k.mechanisms {
+		index := (first + i) % len(k.mechanisms)
+		login := []sasl.Mechanism{newMechanism(k.mechanisms[index], name, password)}
+		err = k.ask(ctx, login, func(ctx context.Context, seed *kgo.Broker) error {
 			request := kmsg.NewPtrDescribeClusterRequest()
 			request.IncludeClusterAuthorizedOperations = true
 			response, err := request.RequestWith(ctx, seed)
@@ -97,6 +105,9 @@ func (k *kafkaUsers) check(ctx context.Context, name, password string) (granted 
 			granted = rights{mayRead: allows(kmsg.ACLOperationDescribe), mayChange: allows(kmsg.ACLOperationAlter)}
 			return kerr.ErrorForCode(response.ErrorCode)
 		})
+		if err == nil {
+			k.accepted.Store(name, index)
+		}
 		if !errors.Is(err, kerr.SaslAuthenticationFailed) {
 			return granted, err
 		}

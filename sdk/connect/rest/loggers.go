@@ -76,7 +76,8 @@ func (l *loggers) set(name, level string) (changed []string, err error) {
 	defer l.mu.Unlock()
 	all, now, lowest := l.all(), time.Now().UnixMilli(), len(levelNames())
 	if _, exists := all[name]; !exists && (len(all) >= loggersMax || len(name) > loggerNameBytesMax) {
-		return nil, refusal(http.StatusBadRequest, "A worker has at most %d loggers, with names of up to %d bytes", loggersMax, loggerNameBytesMax)
+		return nil, refusal(http.StatusBadRequest, "A worker has at most %d loggers, with names of up to %d bytes",
+			loggersMax, loggerNameBytesMax)
 	}
 	all[name] = logger{}
 	for _, other := range slices.Sorted(maps.Keys(all)) {

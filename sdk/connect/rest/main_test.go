@@ -101,7 +101,7 @@ func (f *fixture) client(t *testing.T, o client.Options) *client.Client {
 	return c
 }
 
-// send returns the response to "METHOD PATH BODY" and its body. headers are names and values in turn.
+// send returns the response to "METHOD PATH BODY". headers are names and values in turn.
 func (f *fixture) send(line string, headers ...string) (*http.Response, string) {
 	parts := append(strings.SplitN(line, " ", 3), "")
 	r := must(http.NewRequest(parts[0], f.URL()+parts[1], strings.NewReader(parts[2])))

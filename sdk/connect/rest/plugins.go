@@ -140,7 +140,7 @@ func newValidation(class string, defined []connect.Setting, shown map[string]str
 		if !hasEntry && faults[p.Setting] == nil {
 			settings = append(settings, connect.Setting{Name: p.Setting})
 		}
-		faults[p.Setting] = append(faults[p.Setting], p.Message)
+		faults[p.Setting] = append(faults[p.Setting], javaMessage(p))
 	}
 	v := client.Validation{Name: class, ErrorCount: len(problems)}
 	for i, d := range newDefinitions(settings) {

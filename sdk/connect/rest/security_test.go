@@ -73,7 +73,8 @@ func testUsers(t *testing.T, f *fixture) {
 	}
 	err := f.client(t, client.Options{User: "ada", Password: "sesame"}).Pause(t.Context(), "no")
 	log := f.logged()
-	if !client.HasStatus(err, 404) || !strings.Contains(log, `"REST request" user=ada`) || !strings.Contains(log, `login failed" user=nobody`) ||
+	if !client.HasStatus(err, 404) || !strings.Contains(log, `"REST request" user=ada`) ||
+		!strings.Contains(log, `login failed" user=nobody`) ||
 		strings.Contains(log, "two words") {
 		t.Errorf("got %v, and the log %s", err, log)
 	}
@@ -129,7 +130,8 @@ func testTLS(t *testing.T, f *fixture) {
 	first, firstCertificate, firstKey := newCertificate(t, "first")
 	second, secondCertificate, secondKey := newCertificate(t, "second")
 	ada, adaCertificate, _ := newCertificate(t, "ada")
-	o := Options{CertFile: write(t, "cert", firstCertificate), KeyFile: write(t, "key", firstKey), ClientCAFile: write(t, "ca", adaCertificate)}
+	o := Options{CertFile: write(t, "cert", firstCertificate), KeyFile: write(t, "key", firstKey),
+		ClientCAFile: write(t, "ca", adaCertificate)}
 	f = serve(t, f.worker, o)
 	works := func(trusted tls.Certificate, own ...tls.Certificate) bool {
 		c := f.client(t, client.Options{TLS: &tls.Config{RootCAs: testcert.Pool(trusted), Certificates: own}})
@@ -181,16 +183,19 @@ func TestRefusedOptions(t *testing.T) {
 func TestKafkaLogins(t *testing.T) {
 	t.Parallel()
 	own, certificate, key := newCertificate(t, "broker")
-	address := broker.Serve(t, map[string]string{"listeners": "SASL_SSL://127.0.0.1:0", "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
-		"ssl.keystore.type": "PEM", "ssl.keystore.location": write(t, "broker.pem", key+certificate),
+	address := broker.Serve(t, map[string]string{"listeners": "SASL_SSL://127.0.0.1:0",
+		"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+		"ssl.keystore.type":       "PEM", "ssl.keystore.location": write(t, "broker.pem", key+certificate),
 		"authorizer.class.name": "acl", "super.users": "User:worker",
 		"listener.name.sasl_ssl.plain.sasl.jaas.config": `PlainLoginModule required user_worker="w" user_reader="r" user_guest="g";`})
 	kafka := must(sdk.Connect(t.Context(), address, kgo.SASL(newMechanism("PLAIN", "worker", "w")),
 		kgo.DialTLSConfig(&tls.Config{RootCAs: testcert.Pool(own)})))
 	t.Cleanup(func() { kafka.Close() })
 	admin := kadm.NewClient(link.SDK.Client(kafka).Kafka())
-	must(admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{{User: "ada", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "a"}}))
-	must(admin.CreateACLs(t.Context(), kadm.NewACLs().Clusters().Allow("User:ada").Operations(kadm.OpAlter).ResourcePatternType(kadm.ACLPatternLiteral)))
+	must(admin.AlterUserSCRAMs(t.Context(), nil,
+		[]kadm.UpsertSCRAM{{User: "ada", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "a"}}))
+	must(admin.CreateACLs(t.Context(),
+		kadm.NewACLs().Clusters().Allow("User:ada").Operations(kadm.OpAlter).ResourcePatternType(kadm.ACLPatternLiteral)))
 	must(admin.CreateACLs(t.Context(),
 		kadm.NewACLs().Clusters().Allow("User:reader").Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral)))
 	w := must(worker.Start(t.Context(), worker.Options{Client: kafka, Connectors: connectors(), Log: slog.New(slog.DiscardHandler)}))

@@ -48,11 +48,11 @@ func (s *Server) awaitTasks(r *request) {
 	ctx, cancel := context.WithTimeout(r.ctx, startTimeout)
 	defer cancel()
 	for {
-		status, _ := s.worker.Status(r.name)
-		isPending := status.State == worker.Unassigned || slices.ContainsFunc(status.Tasks, func(t worker.TaskStatus) bool {
+		status, err := s.worker.Status(r.name)
+		isPending := status.Worker == "" || slices.ContainsFunc(status.Tasks, func(t worker.TaskStatus) bool {
 			return t.State != status.State && t.State != worker.Failed
 		})
-		if !isPending || !state.Sleep(ctx, 10*time.Millisecond) {
+		if err != nil || !isPending || !state.Sleep(ctx, 10*time.Millisecond) {
 			return
 		}
 	}

@@ -148,7 +148,7 @@ func (c *Client) ResetOffsets(ctx context.Context, name string) error {
 	return c.do(ctx, http.MethodDelete, Path(name)+"/offsets")
 }
 
-// Plugins returns the classes of connectors, or also those of converters, transforms and predicates.
+// Plugins returns the classes of connectors, or those of all kinds.
 func (c *Client) Plugins(ctx context.Context, connectorsOnly bool) ([]Plugin, error) {
 	all, err := call[[]Plugin](ctx, c, http.MethodGet, fmt.Sprintf("/connector-plugins?connectorsOnly=%t", connectorsOnly), nil)
 	return slices.DeleteFunc(all, func(p Plugin) bool { return p.AliasOf != "" }), err

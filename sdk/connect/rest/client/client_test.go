@@ -11,7 +11,8 @@ import (
 )
 
 func TestURLs(t *testing.T) {
-	for typed, want := range map[string]string{"a, b:1,": "[http://a:8083 http://b:1]", ":9": "[http://localhost:9]", "[::1]": "[http://[::1]:8083]",
+	for typed, want := range map[string]string{"a, b:1,": "[http://a:8083 http://b:1]", ":9": "[http://localhost:9]",
+		"[::1]":                 "[http://[::1]:8083]",
 		"HTTPS://u:sesame@a/x/": "[https://a/x]", "http://a:1/connectors/": "[http://a:1]", "": "is missing", "ftp://u:sesame@a": "is no URL",
 		"http://u:sesame%@a": "is no URL"} {
 		c, err := New(Options{URLs: []string{typed}})
