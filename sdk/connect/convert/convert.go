@@ -8,7 +8,7 @@ type class = connect.Class[connect.Converter]
 
 // Classes returns all converters. The first is the default.
 func Classes() []*connect.Class[connect.Converter] {
-	return append([]*class{jsonClass(), stringClass(), bytesClass()}, numberClasses()...)
+	return append([]*class{jsonClass(), stringClass(), bytesClass(), avroClass(), protobufClass(), jsonSchemaClass()}, numberClasses()...)
 }
 
 // cache is a map that starts anew when its entries would weigh more than cacheBytesMax.
@@ -17,7 +17,11 @@ type cache[K comparable, V any] struct {
 	bytes   int
 }
 
-const cacheBytesMax = 16 << 20
+const (
+	cacheBytesMax = 32 << 20
+	// bufferBytesMax is the size of the largest buffer that a converter keeps between records.
+	bufferBytesMax = 1 << 20
+)
 
 func (c *cache[K, V]) put(key K, value V, bytes int) {
 	const entryBytes = 256

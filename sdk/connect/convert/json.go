@@ -79,7 +79,6 @@ func newJSONConverter(use connect.Use) (connect.Converter, error) {
 }
 
 func (c *jsonConverter) Encode(_ context.Context, _ string, d connect.Data) ([]byte, error) {
-	const keptBytesMax = 1 << 20
 	if d.Value == nil {
 		return nil, nil
 	}
@@ -87,7 +86,7 @@ func (c *jsonConverter) Encode(_ context.Context, _ string, d connect.Data) ([]b
 	if err != nil {
 		return nil, err
 	}
-	if cap(payload) <= keptBytesMax {
+	if cap(payload) <= bufferBytesMax {
 		c.buffer = payload
 	}
 	if c.isPlain || d.Schema == nil && !c.isEnveloped {

@@ -22,7 +22,7 @@ func withoutMark(data []byte) []byte { return bytes.TrimPrefix(data, []byte("\uF
 
 // readJSON reads the value that fills data[start:]. The schema can be nil.
 func readJSON(data []byte, start int, s *connect.Schema, prefersDefault bool) (any, error) {
-	r := jsonReader{scanner{text: string(data[start:]), before: data[:start]}, prefersDefault}
+	r := jsonReader{scanner{text: string(data[start:]), before: data[:start]}, allowanceFor(data), prefersDefault}
 	value, err := r.value(s)
 	if err != nil {
 		return nil, err
@@ -32,6 +32,7 @@ func readJSON(data []byte, start int, s *connect.Schema, prefersDefault bool) (a
 
 type jsonReader struct {
 	scanner
+	allowance
 	prefersDefault bool
 }
 
@@ -205,32 +206,50 @@ func distinct(entries connect.Map) connect.Map {
 
 func (r *jsonReader) pairs(s *connect.Schema) (connect.Map, error) {
 	entries := connect.Map{}
+	entry := entrySchema(s)
 	err := r.members('[', func(string) error {
-		var pair []any
-		err := r.members('[', func(string) error {
-			value, err := r.value([]*connect.Schema{s.Keys, s.Items}[len(pair)%2])
-			pair = append(pair, value)
-			return err
-		})
-		if err != nil {
-			return err
+		pair, err := r.pair(entry)
+		if err == nil {
+			entries = append(entries, connect.Entry{Key: pair[0], Value: pair[1]})
 		}
-		if len(pair) != 2 {
-			return r.fault("an entry of a map is an array of a key and a value")
-		}
-		entries = append(entries, connect.Entry{Key: pair[0], Value: pair[1]})
-		return nil
+		return err
 	})
 	return entries, err
 }
 
+// pair reads an entry of a map: an array of two, or an object of "key" and "value".
+func (r *jsonReader) pair(entry *connect.Schema) (pair []any, err error) {
+	if r.peek() == '{' {
+		object, err := r.fields(entry)
+		if err != nil {
+			return nil, err
+		}
+		return object.Values, nil
+	}
+	err = r.members('[', func(string) error {
+		value, err := r.value(entry.Fields[len(pair)%2].Schema)
+		pair = append(pair, value)
+		return err
+	})
+	if err == nil && len(pair) != 2 {
+		err = r.fault("an entry of a map is an array of a key and a value")
+	}
+	return pair, err
+}
+
 // fields reads a struct. Members that the schema lacks are skipped, as in Java.
 func (r *jsonReader) fields(s *connect.Schema) (*connect.Struct, error) {
+	if err := r.spend(len(s.Fields)); err != nil {
+		return nil, err
+	}
 	values := make([]any, len(s.Fields))
 	next := 0
 	err := r.members('{', func(name string) (err error) {
 		i := next
 		if i >= len(s.Fields) || s.Fields[i].Name != name {
+			if err := r.spend(len(s.Fields) / 32); err != nil {
+				return err
+			}
 			i = s.Index(name)
 		}
 		if i < 0 {

@@ -28,6 +28,8 @@ type jsonWriter struct {
 	hasNumericDecimals  bool
 	hasNumericVariables bool
 	prefersDefault      bool
+	// hasEntryObjects writes {"key":…,"value":…} in place of pairs, as JsonSchemaConverter does.
+	hasEntryObjects bool
 }
 
 func (w jsonWriter) appendData(dst []byte, d connect.Data) ([]byte, error) {
@@ -112,11 +114,13 @@ func (w jsonWriter) appendMap(dst []byte, s *connect.Schema, entries connect.Map
 	isObject := !slices.ContainsFunc(entries, func(e connect.Entry) bool { return typeOf(e.Key) != connect.TypeString })
 	if s != nil {
 		keys, items = s.Keys, s.Items
-		isObject = isObject && keys.Type == connect.TypeString
+		isObject = isObject && keys.Type == connect.TypeString && !(w.hasEntryObjects && keys.Optional)
 	}
 	open, before, between, after, end := "[", "[", ",", "],", byte(']')
 	if isObject {
 		open, before, between, after, end = "{", "", ":", ",", '}'
+	} else if w.hasEntryObjects {
+		before, between, after = `{"key":`, `,"value":`, "},"
 	}
 	dst = append(dst, open...)
 	for _, e := range entries {

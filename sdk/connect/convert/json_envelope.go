@@ -133,8 +133,8 @@ func parseEnvelopeSchema(m any) (*connect.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, hasScale := DecimalScale(s); s.Name == connect.DecimalName && !hasScale {
-		return nil, errors.New(`a decimal needs the type bytes and the parameter "scale"`)
+	if err := checkDecimal(s); err != nil {
+		return nil, err
 	}
 	if given := member[any](m, "default"); given != nil {
 		s.Default, err = valueBy(s, given)

@@ -1,0 +1,142 @@
+package convert
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/sdk/schema/wire"
+)
+
+// language maps between the schemas of Kafka Connect and those of one type in a registry.
+type language struct {
+	typ format.Type
+	// describe returns the text to register.
+	describe func(connect.Config, *connect.Schema) (string, error)
+	compile  func(connect.Config, format.Schema, format.Message) (*codec, error)
+}
+
+// codec reads and writes the payloads of one schema of a registry.
+type codec struct {
+	// schema is nil if the values have none.
+	schema *connect.Schema
+	encode func(dst []byte, d connect.Data) ([]byte, error)
+	decode func(payload []byte) (any, error)
+	// nodes is the number of types in it.
+	nodes int
+}
+
+// nodeBytes estimates the memory of a type in a codec.
+const nodeBytes = 300
+
+func registryClass(name string, l language, settings ...connect.Setting) *class {
+	return &class{Name: name, Settings: append(registrySettings(), settings...), New: func(use connect.Use) (connect.Converter, error) {
+		client, err := openRegistry(use)
+		if err != nil {
+			return nil, err
+		}
+		c := &registryConverter{language: l, client: client, config: use.Config, part: "value",
+			prefersDefault: use.Config.Bool("replace.null.with.default")}
+		if use.IsKey {
+			c.part = "key"
+		}
+		c.strategy = use.Config.Text(c.part + ".subject.name.strategy")
+		return c, nil
+	}}
+}
+
+type registryConverter struct {
+	language
+	client *rest.Client
+	config connect.Config
+	// part is "key" or "value".
+	part           string
+	strategy       string
+	prefersDefault bool
+	writers        cache[writerKey, *writer]
+	// targets spares requests for equal schemas at other addresses.
+	targets cache[targetKey, *target]
+	readers cache[readerKey, *codec]
+	buffer  []byte
+}
+
+type readerKey struct {
+	schema  *rest.Schema
+	indexes string
+}
+
+func (c *registryConverter) codec(s format.Schema, indexes []int) (*codec, format.Message, error) {
+	if s.Type() != c.typ {
+		names := map[format.Type]string{format.Avro: "Avro", format.Protobuf: "Protobuf", format.JSON: "JsonSchema"}
+		return nil, nil, fmt.Errorf("the schema has the type %s: use %sConverter", s.Type(), names[s.Type()])
+	}
+	message, err := s.Message(indexes)
+	if err != nil {
+		return nil, nil, err
+	}
+	compiled, err := c.compile(c.config, s, message)
+	if errors.Is(err, errTooComplex) {
+		err = errTooComplex // without the long path
+	}
+	return compiled, message, err
+}
+
+func (c *registryConverter) Decode(ctx context.Context, topic string, data []byte, headers []connect.Header) (connect.Data, error) {
+	if data == nil {
+		return connect.Data{}, nil
+	}
+	part := rest.Part{IsKey: c.part == "key", Data: data}
+	if c.strategy == topicStrategy {
+		part.Subject = topic + "-" + c.part
+	}
+	for _, h := range headers {
+		if h.Key == wire.KeyHeader || h.Key == wire.ValueHeader {
+			part.Headers = append(part.Headers, kgo.RecordHeader(h))
+		}
+	}
+	p, err := c.client.Payload(ctx, part)
+	if err != nil {
+		return connect.Data{}, readError(ctx, err)
+	}
+	d, err := c.read(p)
+	if err != nil {
+		return connect.Data{}, fmt.Errorf("schema %s: %w", rest.Name(p.ID), err)
+	}
+	return d, nil
+}
+
+// readError marks the errors that are not the record's fault.
+func readError(ctx context.Context, err error) error {
+	_, isAccess := errors.AsType[*rest.AccessError](err)
+	switch {
+	case isAccess, rest.Code(err) != 0, ctx.Err() != nil, errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+		return connect.Unavailable(err)
+	case errors.Is(err, rest.ErrNoSchemaID):
+		return fmt.Errorf("%w: for data without a registry, use JsonConverter, StringConverter or ByteArrayConverter", err)
+	}
+	return err
+}
+
+func (c *registryConverter) read(p rest.Payload) (d connect.Data, err error) {
+	key := readerKey{p.Schema, string(wire.AppendIndexes(nil, p.Indexes))}
+	reader := c.readers.entries[key]
+	if reader == nil {
+		reader, _, err = c.codec(p.Schema.Schema, p.Indexes)
+		if err != nil { // it is kept, so that a flood of records does not repeat the work
+			cause := err
+			reader = &codec{decode: func([]byte) (any, error) { return nil, cause }}
+		}
+		c.readers.put(key, reader, p.Schema.Size()+reader.nodes*nodeBytes)
+	}
+	d.Schema = reader.schema
+	d.Value, err = reader.decode(p.Data)
+	if err == nil && c.prefersDefault && d.Schema != nil {
+		d.Value, err = conform(d.Schema, d, true)
+	}
+	return d, err
+}
