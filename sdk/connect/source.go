@@ -31,6 +31,9 @@ type Batch struct {
 	// Without an error the batch is durable, but for the records that errors.tolerance has skipped.
 	// After an error it may be durable or not. Done must not block.
 	Done func(skipped int, err error)
+	// Refuse, unless it is nil, is called instead of Done if a record is bad. None of the batch is
+	// then written, and the task goes on, whatever errors.tolerance allows. It must not block.
+	Refuse func(reason error)
 }
 
 // Offset is a place in the other system, as the REST API shows it.

@@ -50,7 +50,7 @@ func StartPostgres(t *testing.T, settings ...string) *Postgres {
 		must(t, exec.Command("chown", "nobody", p.dir).Run())
 	}
 	must(t, p.run("initdb", "-D", p.dir, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"))
-	config := fmt.Sprintf("listen_addresses=127.0.0.1\nport=%s\nunix_socket_directories=''\nwal_level=logical\nfsync=off\ntimezone=UTC\n"+
+	config := fmt.Sprintf("listen_addresses='127.0.0.1'\nport=%s\nunix_socket_directories=''\nwal_level=logical\nfsync=off\ntimezone=UTC\n"+
 		"max_replication_slots=64\nmax_wal_senders=64\n", p.Port)
 	for _, setting := range settings {
 		config += setting + "\n"

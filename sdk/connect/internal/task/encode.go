@@ -2,6 +2,7 @@ package task
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -64,6 +65,10 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 	for i := range batch.Records {
 		r, out := &batch.Records[i], &b.records[:len(b.records)+1][len(b.records)]
 		keep, failure, err := e.encodeRecord(ctx, r, out)
+		if failure != nil && batch.Refuse != nil && ctx.Err() == nil && !connect.IsUnavailable(failure) {
+			batch.Refuse(errors.New(e.plan.Redact(failure.Error())))
+			return &encoded{}, nil
+		}
 		if failure != nil && ctx.Err() == nil {
 			b.skipped++
 			err = e.tolerate(describeSourceRecord(r, batch), failure)
