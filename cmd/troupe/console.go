@@ -33,13 +33,15 @@ const (
 
 // consoleFlags are the flags of the command.
 type consoleFlags struct {
-	cluster  clusterAddress
-	listen   string
-	registry string
-	nats     string
-	hosts    []string
-	cert     string
-	key      string
+	cluster   clusterAddress
+	listen    string
+	registry  string
+	nats      string
+	connect   string
+	connectCA string
+	hosts     []string
+	cert      string
+	key       string
 }
 
 func newConsole() *cobra.Command {
@@ -62,6 +64,8 @@ Other machines and proxies are served with logins and --https-cert, or under the
 	flags.StringVar(&f.listen, "listen", "localhost:9645", "where to listen for browsers, `HOST:PORT`")
 	flags.StringVar(&f.registry, "registry", "", "the `URL` of the schema registry; if it is not given, that of the client's properties")
 	flags.StringVar(&f.nats, "nats", "", "the `URL` of the port for NATS clients")
+	flags.StringVar(&f.connect, "connect", "", "the `URL` of a worker of troupe connect or Kafka Connect, or several with commas")
+	flags.StringVar(&f.connectCA, "connect-ca", "", "the PEM `file` with the authority of the workers' certificates, instead of the system's")
 	flags.StringSliceVar(&f.hosts, "hosts", nil, "the `names` under which other machines and proxies are served, separated by commas")
 	flags.StringVar(&f.cert, "https-cert", "", "the PEM `file` with the certificate for browsers")
 	flags.StringVar(&f.key, "https-key", "", "the PEM `file` with its private key, unless it is in the same one")

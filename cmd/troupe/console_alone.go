@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console"
+	"github.com/troupe-broker/troupe/cmd/troupe/console/connectors"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
 	"github.com/troupe-broker/troupe/transport/audit"
 )
@@ -31,6 +32,8 @@ const (
 type otherCluster struct {
 	flags *consoleFlags
 	audit *audit.Log
+	// workers is nil without --connect.
+	workers *connectors.Workers
 	// operator has the settings of the flags.
 	operator *otherLogin
 	// encryption is that of connections to brokers; nil: there is none.
@@ -47,6 +50,10 @@ func newOtherCluster(f *consoleFlags, log *audit.Log) (*otherCluster, error) {
 		return nil, err
 	}
 	c := &otherCluster{flags: f, audit: log}
+	c.workers, err = connectors.NewWorkers(withHost(f.connect), f.connectCA)
+	if err != nil {
+		return nil, usagef("--connect: %w", err)
+	}
 	c.operator, err = c.newLogin(settings)
 	if err != nil {
 		return nil, err

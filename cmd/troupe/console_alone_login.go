@@ -109,6 +109,7 @@ func (l *otherLogin) open(netip.AddrPort) (*console.Clients, error) {
 		return nil, err
 	}
 	c := &console.Clients{User: web.User{Kafka: client, KafkaFlags: l.kafkaFlags(client), Registry: noRegistry}}
+	c.User.Connect = l.cluster.workers.As(l.settings.properties["sasl.username"], l.settings.properties["sasl.password"])
 	if registry, err := l.openRegistry(); !errors.Is(err, rest.ErrNoURL) {
 		c.User.Registry = func() (*rest.Client, error) { return registry, err }
 		if err == nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console"
+	"github.com/troupe-broker/troupe/cmd/troupe/console/connectors"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/sdk/saslprep"
@@ -31,15 +32,23 @@ func addConsole(ctx context.Context, config *node.Config) error {
 	if err != nil {
 		return fmt.Errorf("console.hosts: %w", err)
 	}
+	layers := config.Layers()
+	workers, err := connectors.NewWorkers(strings.Join(layers.Strings("console.connect.url"), ","), layers.Text("console.connect.ca"))
+	if err != nil {
+		return fmt.Errorf("console.connect.url: %w", err)
+	}
 	config.Console = func(port *node.ConsolePort) node.Console {
-		return console.New(ctx, console.Options{Cluster: ownCluster{port}, Instance: config.Data, Slots: port.Slots(), Hold: port.Hold,
-			Hosts: console.Hosts{Own: port.Name(), Listed: listed, Advice: nodeHostsAdvice}})
+		return console.New(ctx, console.Options{Cluster: ownCluster{port, workers}, Instance: config.Data, Slots: port.Slots(),
+			Hold: port.Hold, Hosts: console.Hosts{Own: port.Name(), Listed: listed, Advice: nodeHostsAdvice}})
 	}
 	return nil
 }
 
 // ownCluster is the cluster of the node that serves the console.
-type ownCluster struct{ port *node.ConsolePort }
+type ownCluster struct {
+	port    *node.ConsolePort
+	workers *connectors.Workers
+}
 
 // Entry implements console.Cluster.
 func (c ownCluster) Entry(context.Context) (entry console.Entry, err error) {
@@ -56,7 +65,7 @@ func (c ownCluster) Identify(r *http.Request) (*console.Login, error) {
 	if login == nil {
 		return nil, err
 	}
-	return ownLogin{login}.forConsole(), nil
+	return ownLogin{login, c.workers.As("", "")}.forConsole(), nil
 }
 
 // CheckPassword implements console.Cluster. The commands store the normal form of a password, and
@@ -65,14 +74,17 @@ func (c ownCluster) CheckPassword(r *http.Request, user, password string) (*cons
 	normal, _ := saslprep.Normalize(password)
 	for _, form := range slices.Compact([]string{normal, password}) {
 		if login := c.port.CheckPassword(r, user, form); login != nil {
-			return ownLogin{login}.forConsole(), nil
+			return ownLogin{login, c.workers.As(user, form)}.forConsole(), nil
 		}
 	}
 	return nil, console.ErrWrongPassword
 }
 
 // ownLogin makes the clients of a login at the node.
-type ownLogin struct{ *node.ConsoleLogin }
+type ownLogin struct {
+	*node.ConsoleLogin
+	connect *web.Connect
+}
 
 func (l ownLogin) forConsole() *console.Login {
 	return &console.Login{Principal: l.Principal, Key: l.Key, Lifetime: l.Lifetime, IsValid: l.IsValid, Accepts: l.Accepts, Open: l.open}
@@ -87,7 +99,8 @@ func (l ownLogin) open(remote netip.AddrPort) (*console.Clients, error) {
 		return nil, err
 	}
 	kafka, schemas, streams := l.Ports()
-	c := &console.Clients{User: web.User{Kafka: client, KafkaFlags: l.kafkaFlags(kafka), Registry: noRegistry, CutOff: l.CutOff}}
+	c := &console.Clients{User: web.User{Kafka: client, KafkaFlags: l.kafkaFlags(kafka), Registry: noRegistry, CutOff: l.CutOff,
+		Connect: l.connect}}
 	if schemas.Address != "" {
 		address := withScheme(schemas, "http://", "https://")
 		c.User.RegistryFlags = append([]string{"--registry", address}, l.userFlag(schemas)...)

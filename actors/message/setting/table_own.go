@@ -58,6 +58,11 @@ var brokerOwn = []Setting{
 		Doc: "Address of the console, /metrics, /healthz and /readyz. An empty host means every address. An empty value switches them off."},
 	{Name: "console.enabled", Type: Boolean, Default: "true", TroupeOnly: true,
 		Doc: "Whether the web console is served at http.listener."},
+	{Name: "console.connect.url", Type: List, Default: "", TroupeOnly: true,
+		Doc: "URLs of the workers of one group of troupe connect or Kafka Connect, whose connectors the console shows. " +
+			"They get each user's own password, if all have https or are on localhost."},
+	{Name: "console.connect.ca", Type: String, Default: "", TroupeOnly: true,
+		Doc: "PEM file with the authority of the certificates at console.connect.url. Without it, those of the system count."},
 	{Name: "console.hosts", Type: List, Default: "", TroupeOnly: true,
 		Doc: "Host names under which the console also serves other machines and proxies, as in their address bar. " +
 			"Without it, they are served only with a login and TLS. " +

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/access"
+	"github.com/troupe-broker/troupe/cmd/troupe/console/connectors"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/groups"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/jetstream"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/overview"
@@ -17,7 +18,7 @@ import (
 
 func sections() []web.Section {
 	return []web.Section{overview.Section(), topics.Section(), records.Section(), groups.Section(), transactions.Section(),
-		schemas.Section(), jetstream.Section(), access.Section()}
+		schemas.Section(), connectors.Section(), jetstream.Section(), access.Section()}
 }
 
 // Kind is the kind of a route.

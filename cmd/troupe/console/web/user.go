@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 
@@ -24,12 +25,23 @@ type User struct {
 	Registry func() (*rest.Client, error)
 	// NATS returns a connection to the port for NATS clients, or ErrNoNATS.
 	NATS func(context.Context) (*nats.Conn, error)
+	// Connect is nil if no worker is set. A worker may check no rights, so its pages do.
+	Connect *Connect
 	// CutOff returns the node that serves the console, and whether it refuses the user for lack of
 	// contact with the controller. It is nil in a console that runs alone.
 	CutOff func() (node int32, isCutOff bool)
 
 	// These flags let a command in a terminal reach the same cluster. They have no password.
 	KafkaFlags, RegistryFlags, NATSFlags []string
+}
+
+// Connect is a user's client of Kafka Connect's workers.
+type Connect struct {
+	*client.Client
+	// HasLogin is set if its requests have the user's name and password.
+	HasLogin bool
+	// Flags let a command in a terminal reach the same workers.
+	Flags []string
 }
 
 // CutOffAdvice explains a node for which User.CutOff is true.
