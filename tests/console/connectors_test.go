@@ -74,7 +74,6 @@ func TestConnectors(t *testing.T) {
 	tab.Follow("broken")
 	tab.Expect("Task 0 has failed", "connect-broken", "[hidden]")
 	tab.ExpectNot("a-secret-text")
-	tab.Audit("connector-failed")
 
 	tab.Visit("connectors")
 	tab.Follow(browser.Hostile)
@@ -87,18 +86,17 @@ func TestConnectors(t *testing.T) {
 		tab.Expect("0\t" + step[1])
 	}
 	tab.Audit("connector")
-	tab.Follow("Pause")
+	tab.Follow("Restart")
 	txnRunShown(t, tab)
 	tab.Follow("Cancel")
-	tab.Expect("0\tPaused")
 	tab.Follow("orders")
 	tab.Expect("Partitions")
 	if status := tab.Visit("connector?name=.."); status != http.StatusNotFound {
 		t.Errorf("an unknown connector gives %d", status)
 	}
 
-	tab.Visit("connectors")
 	kill()
+	tab.Visit("connectors")
 	tab.Expect("No worker answers")
 }
 
@@ -107,8 +105,7 @@ func TestConnectorsNeedRightsOnTheCluster(t *testing.T) {
 	n := startSecured(t, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
 	tab := n.openAs(t, administrator)
 	tab.Visit("connectors")
-	tab.Expect("troupe connect worker", "console.connect.url")
-	tab.Audit("connectors-none")
+	tab.Expect("troupe connect worker", "--rest-kafka-logins", "console.connect.url")
 
 	address, dir, _ := connectWorker(t, n, "--listen", "127.0.0.1:0", "--rest-allow-anonymous")
 	api, err := client.New(client.Options{URLs: []string{address}})

@@ -49,7 +49,9 @@ func listPage(ctx context.Context, r *web.Request, _ bool) (*web.Page, error) {
 
 func typeCell(c client.Connector) web.Cell {
 	class := c.Info.Config["connector.class"]
-	return web.Text(c.Status.Type).WithNote(text.Clip(class[strings.LastIndexByte(class, '.')+1:], 60))
+	short := strings.TrimSuffix(class[strings.LastIndexByte(class, '.')+1:], "Connector")
+	short = strings.TrimSuffix(strings.TrimSuffix(short, "Sink"), "Source")
+	return web.Text(c.Status.Type).WithNote(text.Clip(short, 60))
 }
 
 func lastError(c client.Connector) web.Cell {

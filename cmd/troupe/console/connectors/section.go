@@ -86,10 +86,14 @@ func workerPage(build func(ctx context.Context, r *web.Request, mayChange bool) 
 }
 
 func setupPage(r *web.Request) *web.Page {
+	worker := r.Command("connect worker", nil, "--listen", "localhost:8083")
+	if r.User.HasSession { // else its port would lend the user's rights to everybody on the machine
+		worker = worker.With("--rest-kafka-logins")
+	}
 	return &web.Page{Title: "Connectors", Lead: "Connectors copy records between topics and databases, buckets, files and HTTP.",
 		Blocks: []web.Block{
 			web.Notice{Tone: web.Info, Title: "No worker is set", Text: "Connectors run in workers, Troupe's or Java's. Start one:",
-				Commands: []string{r.Command("connect worker", nil, "--listen", "localhost:8083").String()}},
+				Commands: []string{worker.String()}},
 			web.Notice{Tone: web.Info, Text: "Then start the nodes with its address, or troupe console with --connect and the address:",
 				Commands: []string{"--set console.connect.url=http://localhost:8083"}},
 		}}
