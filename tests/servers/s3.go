@@ -11,14 +11,13 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
 // minioPackage has a fixed version, in which the switches against updates and call-home work.
 const minioPackage = "minio-server-2025.01.20.14.49.07"
 
-// S3 is a MinIO server with one bucket.
+// S3 is a MinIO server with one bucket, in the region us-east-1.
 type S3 struct {
 	// Endpoint is http://127.0.0.1:PORT.
 	Endpoint             string
@@ -35,14 +34,8 @@ type S3 struct {
 // StartS3 starts a server with an empty bucket. It ends with the test.
 func StartS3(t *testing.T) *S3 {
 	t.Helper()
-	cache := os.Getenv("XDG_CACHE_HOME")
-	if cache == "" {
-		cache = filepath.Join(os.Getenv("HOME"), ".cache")
-	}
-	prefix := filepath.Join(cache, "troupe-peers", minioPackage)
-	s := &S3{Bucket: "troupe", AccessKey: "test-access", SecretKey: "test-secret", t: t, program: filepath.Join(prefix, "bin", "minio")}
-	_, err := os.Stat(s.program)
-	broker.Need(t, err != nil, "install conda-forge's "+minioPackage+" in "+prefix)
+	s := &S3{Bucket: "troupe", AccessKey: "test-access", SecretKey: "test-secret", t: t,
+		program: installed(t, "troupe-peers/"+minioPackage+"/bin/minio")}
 	addresses, err := freeport.Find(1)
 	must(t, err)
 	s.Endpoint = "http://" + addresses[0]
@@ -69,7 +62,7 @@ func (s *S3) Start() {
 	defer log.Close()
 	c := exec.Command(s.program, "server", "--quiet", "--address", s.Client.EndpointURL().Host, filepath.Join(s.dir, "data"))
 	// The server finds no keys and no proxy of the user.
-	c.Env = []string{"HOME=" + s.dir, "MINIO_UPDATE=off", "MINIO_CALLHOME_ENABLE=off", "MINIO_BROWSER=off",
+	c.Env = []string{"HOME=" + s.dir, "MINIO_UPDATE=off", "MINIO_CALLHOME_ENABLE=off", "MINIO_BROWSER=off", "MINIO_SITE_REGION=us-east-1",
 		"MINIO_ROOT_USER=" + s.AccessKey, "MINIO_ROOT_PASSWORD=" + s.SecretKey}
 	c.Stdout = log
 	c.Stderr = log

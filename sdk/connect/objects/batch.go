@@ -30,6 +30,8 @@ type batch struct {
 // object is one that is about to be written.
 type object struct {
 	key string
+	// taken is the key that it would have, if an older object had not.
+	taken string
 	// buffer is nil if there is nothing to write, or nothing more.
 	buffer format.Buffer
 	// isWritten is set if a repeated batch has found it in the store.

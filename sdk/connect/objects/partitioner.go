@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	_ "time/tzdata" // all workers must know a time zone, also on machines without any
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/datepattern"
@@ -46,18 +47,16 @@ type partitioner struct {
 func newPartitioner(c connect.Config) (p partitioner, err error) {
 	p = partitioner{extractor: c.Text("timestamp.extractor"), timeField: c.Text("timestamp.field")}
 	var zoneErr error
-	p.zone, err = time.LoadLocation(strings.TrimSpace(c.Text("timezone")))
-	if err != nil {
+	p.zone, zoneErr = time.LoadLocation(strings.TrimSpace(c.Text("timezone")))
+	if zoneErr != nil {
 		zoneErr = connect.Invalid("timezone", "there is no such zone: write a name such as UTC or Europe/Paris")
 	}
 	switch shortName(c.Text("partitioner.class"), "partitioner") {
 	case "default":
-		err = nil
 		if c.Text("partition.field.name") != "" {
 			err = connect.Invalid("partition.field.name", "it needs partitioner.class=Field")
 		}
 	case "field":
-		err = nil
 		p.fields = c.List("partition.field.name")
 		if len(p.fields) == 0 {
 			err = connect.Invalid("partition.field.name", "the Field partitioner requires it")

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -9,7 +10,6 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -30,9 +30,9 @@ func (s *sink) writeDue(ctx context.Context) error {
 			objects = append(objects, p.due.objects...)
 		}
 	}
-	for count := len(objects); count > 0; count = len(objects) {
+	for len(objects) > 0 {
 		// A key must be free when it is committed: a later task takes any object there for the batch's.
-		if err := s.freeKeys(ctx, objects); err != nil {
+		if err := each(ctx, objects, s.freeKey); err != nil {
 			return err
 		}
 		intents := connect.Checkpoints{}
@@ -46,9 +46,9 @@ func (s *sink) writeDue(ctx context.Context) error {
 			return err
 		}
 		objects = slices.DeleteFunc(objects, func(o *object) bool { return o.buffer == nil })
-		s.written += count - len(objects)
 	}
 	for _, p := range due {
+		s.count(p.due)
 		s.bytes -= p.due.bytes
 		p.due = nil
 	}
@@ -75,25 +75,29 @@ func each(ctx context.Context, objects []*object, do func(context.Context, *obje
 	return group.Wait()
 }
 
-// freeKeys gives a random suffix to each key that an object has, such as one of an earlier topic
-// with the same name.
-func (s *sink) freeKeys(ctx context.Context, objects []*object) error {
-	var renamed atomic.Int64
-	err := each(ctx, objects, func(ctx context.Context, o *object) error {
-		_, err := s.store.Stat(ctx, o.key)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		if err == nil {
-			taken := o.key
-			o.key = strings.TrimSuffix(taken, s.extension) + "+" + strings.ToLower(rand.Text()[:10]) + s.extension
-			s.task.Log.Warn("an older object has the name of a new one, and both are kept", "older", taken, "new", o.key)
-			renamed.Add(1)
-		}
-		return err
-	})
-	s.renamed += int(renamed.Load())
+// freeKey adds a random suffix to a key that an object has, such as one of an earlier topic with
+// the same name.
+func (s *sink) freeKey(ctx context.Context, o *object) error {
+	_, err := s.store.Stat(ctx, o.key)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		o.taken = cmp.Or(o.taken, o.key)
+		o.key = strings.TrimSuffix(o.taken, s.extension) + "+" + strings.ToLower(rand.Text()[:10]) + s.extension
+	}
 	return err
+}
+
+// count notes the objects of a written batch for the status.
+func (s *sink) count(b *batch) {
+	s.written += len(b.objects)
+	for _, o := range b.objects {
+		if o.taken != "" {
+			s.renamed++
+			s.task.Log.Warn("an older object has the name of a new one, and both are kept", "older", o.taken, "new", o.key)
+		}
+	}
 }
 
 // create writes an object and drops its buffer. The buffer stays if another writer has taken the

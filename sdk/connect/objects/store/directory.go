@@ -162,7 +162,7 @@ func (d *directory) ReadAt(ctx context.Context, o Object, p []byte, offset int64
 func (d *directory) List(ctx context.Context, prefix string, settle time.Duration, visit func(Object, bool) error) error {
 	return d.eachEntry(ctx, d.path(prefix), func(entry fs.DirEntry) error {
 		key := prefix + entry.Name()
-		if entry.IsDir() && strings.HasPrefix(entry.Name(), ".") {
+		if entry.IsDir() && (strings.HasPrefix(entry.Name(), ".") || entry.Name() == "lost+found") {
 			return nil
 		}
 		if entry.IsDir() {
