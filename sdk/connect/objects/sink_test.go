@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -129,6 +130,8 @@ func TestFlushSizeNamesObjectsAndHoldsTheRest(t *testing.T) {
 	equal(t, b.committed[orders], connect.Checkpoint{Next: 5})
 	equal(t, []string{b.status["ignored"], b.status["held"]}, "[1 tombstone 1 record until the next rotation]")
 	equal(t, []time.Duration{s.schedule, b.open().schedule}, "[1m0s 10s]")
+	must(t, b.open("behavior.on.null.values=fail").Put(t.Context(), jsonRecords("null")))
+	equal(t, b.rejected, "[0 it is a tombstone, and behavior.on.null.values is fail]")
 }
 
 func TestACrashRepeatsTheIntentWhateverHasChanged(t *testing.T) {
@@ -166,6 +169,9 @@ func TestARepeatEndsWithoutItsLastRecords(t *testing.T) {
 	if b.open("flush.size=3").Put(t.Context(), jsonRecords("0", "1", "2")) == nil || len(filesIn(b.dir)) > 0 {
 		t.Fatal("an object was written without a commit")
 	}
+	const key = "topics/orders/partition=0/orders+0+0000000000.json"
+	sum := sha256.Sum256([]byte(key))
+	b.save(fmt.Sprintf("topics/orders/partition=0/.troupe-%x-unfinished", sum[:12]), "0")
 	s := b.open()
 	must(t, s.Put(t.Context(), jsonRecords("0", "1")))
 	b.flush(s, 4)

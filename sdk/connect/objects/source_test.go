@@ -94,14 +94,16 @@ func TestSourceNamesUnreadableObjects(t *testing.T) {
 	b.save("a.json.gz", zipped[:len(zipped)-3])
 	b.save("b.parquet", "PAR1 and nothing else")
 	b.save("c.xlsx", "PK")
+	b.save("claims.parquet", "PAR1\x29\xfc\xff\xff\xff\xff\x07\x07\x00\x00\x00PAR1") // a schema of 2^31-1 elements
 	b.save("d.txt", "fine")
 	all := strings.Join(b.poll("topic=t", "errors.tolerance=all"), "\n")
-	for _, want := range []string{"a.json.gz: unexpected EOF", "b.parquet: it is no whole Parquet", "c.xlsx: its name shows no format", `"fine"`} {
+	for _, want := range []string{"a.json.gz: unexpected EOF", "b.parquet: it is no whole Parquet", "c.xlsx: its name shows no format",
+		"claims.parquet: its metadata is damaged", `"fine"`} {
 		if strings.Count(all, want) != 1 {
 			t.Errorf("%q is not once in:\n%s", want, all)
 		}
 	}
-	equal(t, b.status["unreadable"], "3 objects: a.json.gz: unexpected EOF")
+	equal(t, b.status["unreadable"], "4 objects: a.json.gz: unexpected EOF")
 }
 
 func TestSourceBoundsItsOffsets(t *testing.T) {

@@ -2,8 +2,6 @@ package columnar
 
 import (
 	"cmp"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -16,8 +14,10 @@ import (
 
 // Reader reads the rows of a file as structs.
 type Reader struct {
-	top    *source
-	groups []parquet.RowGroup
+	file *parquet.File
+	top  *source
+	// next is the number of the next row group.
+	next int
 	// rows reads a row group, of which left rows are unread.
 	rows parquet.Rows
 	left int64
@@ -35,14 +35,10 @@ func guard(err *error) {
 
 // NewReader reads the footer of a file. Close must follow.
 func NewReader(in io.ReaderAt, size int64) (r *Reader, err error) {
-	const footerBytesMax, buffersBytes, bufferBytesMax = 16 << 20, 32 << 20, 1 << 20
+	const buffersBytes, bufferBytesMax = 32 << 20, 1 << 20
 	defer guard(&err)
-	var end [8]byte
-	if n, _ := in.ReadAt(end[:], size-8); n < len(end) || string(end[4:]) != "PAR1" {
-		return nil, errors.New("it is no whole Parquet file")
-	}
-	if binary.LittleEndian.Uint32(end[:]) > footerBytesMax {
-		return nil, errors.New("its footer has more than 16 MiB")
+	if err := checkFooter(in, size); err != nil {
+		return nil, err
 	}
 	open := func(bufferBytes int) (*parquet.File, error) {
 		return parquet.OpenFile(in, size, parquet.SkipMagicBytes(true), parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true),
@@ -62,7 +58,7 @@ func NewReader(in io.ReaderAt, size int64) (r *Reader, err error) {
 			return nil, err
 		}
 	}
-	r = &Reader{top: newSource(f.Root()), groups: f.RowGroups(), row: make([]parquet.Row, 1), leaves: make([][]parquet.Value, columns)}
+	r = &Reader{file: f, top: newSource(f.Root()), row: make([]parquet.Row, 1), leaves: make([][]parquet.Value, columns)}
 	r.top.schema.Optional = false
 	return r, nil
 }
@@ -80,12 +76,19 @@ func (r *Reader) Next() (d connect.Data, err error) {
 	defer guard(&err)
 	for r.left <= 0 {
 		r.Close()
-		if len(r.groups) == 0 {
+		if r.next == len(r.file.RowGroups()) {
 			return d, io.EOF
 		}
-		r.rows = r.groups[0].Rows()
-		r.left = r.groups[0].NumRows()
-		r.groups = r.groups[1:]
+		group, metadata := r.file.RowGroups()[r.next], &r.file.Metadata().RowGroups[r.next]
+		r.next++
+		if group.NumRows() == 0 {
+			continue
+		}
+		if err := checkPages(r.file, metadata); err != nil {
+			return d, err
+		}
+		r.rows = group.Rows()
+		r.left = group.NumRows()
 	}
 	if n, err := r.rows.ReadRows(r.row); n == 0 || err != nil && err != io.EOF {
 		return d, fmt.Errorf("%d rows of a row group cannot be read: %v", r.left, cmp.Or(err, io.ErrNoProgress))

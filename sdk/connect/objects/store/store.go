@@ -92,7 +92,7 @@ type Reader struct {
 	Context context.Context
 	Store   Store
 	Object  Object
-	// Err is the store's first error. It tells an outage from an object with a wrong content.
+	// Err is the store's first error. It distinguishes an outage from an object with a wrong content.
 	Err error
 }
 
