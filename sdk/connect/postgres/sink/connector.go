@@ -85,6 +85,9 @@ func check(ctx context.Context, t *connect.Task) error {
 	case "update":
 		rights = []string{"SELECT", "UPDATE"}
 	}
+	if o.deletes == "true" {
+		rights = append(rights, "DELETE")
+	}
 	for _, topic := range t.Config.List("topics") {
 		name, err := o.tableName(origin{topic: topic})
 		if err != nil {
@@ -121,7 +124,7 @@ func (db *database) checkRights(ctx context.Context, setting string, name tableN
 	}
 	for i := 0; t != nil && err == nil && i < len(rights); i++ {
 		err = ask(fmt.Sprintf("the user lacks a right: GRANT %s ON %s", rights[i], t.sql),
-			"SELECT has_any_column_privilege($1, $2)", t.sql, rights[i])
+			"SELECT CASE $2::text WHEN 'DELETE' THEN has_table_privilege($1, $2) ELSE has_any_column_privilege($1, $2) END", t.sql, rights[i])
 	}
 	return err
 }

@@ -26,8 +26,10 @@ func dial(ctx context.Context, o *options) (*database, error) {
 	}
 	db := &database{conn.PgConn(), o.timeout + 5*time.Second}
 	millis := o.timeout.Milliseconds()
+	// The cost makes joins with a batch use the index. A scan of the table for each batch is slower.
 	_, err = db.exec(ctx, fmt.Sprintf("SET statement_timeout = %d; SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d; "+
-		"SET client_min_messages = error; SET lc_monetary = 'C'; SET jit = off; SET default_transaction_isolation = 'read committed'",
+		"SET client_min_messages = error; SET lc_monetary = 'C'; SET jit = off; SET random_page_cost = 1; "+
+		"SET default_transaction_isolation = 'read committed'",
 		millis, millis/4, max(millis, time.Minute.Milliseconds())))
 	if err != nil {
 		postgres.Close(db.conn)

@@ -37,6 +37,9 @@ type field struct {
 	exact []byte
 }
 
+// isBareNull reports a null without a schema. It needs no column, and has no type for one.
+func (f *field) isBareNull() bool { return f.Value == nil && f.Schema == nil && f.exact == nil }
+
 // row is a record as columns.
 type row struct {
 	op   operation

@@ -31,7 +31,7 @@ func (r *row) appendSignature(dst []byte, t *table) []byte {
 		f := &r.fields[i]
 		size := min(len(f.name), nameBytesMax+1)
 		dst = append(append(dst, byte(size)), f.name[:size]...)
-		if f.Value == nil && f.Schema == nil && t.byName[f.name] == nil {
+		if f.isBareNull() && t.byName[f.name] == nil {
 			dst = append(dst, 0xff)
 		}
 	}

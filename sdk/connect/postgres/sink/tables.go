@@ -94,11 +94,10 @@ func (s *sink) retire(ctx context.Context, t *table) error {
 	return err
 }
 
-// missingFields returns those of a row that need a new column. A null without a schema needs none,
-// and has no type for one.
+// missingFields returns those of a row that need a new column.
 func missingFields(t *table, r *row) (missing []field) {
 	for _, f := range r.fields {
-		if (t == nil || t.byName[f.name] == nil) && (f.Value != nil || f.Schema != nil) {
+		if (t == nil || t.byName[f.name] == nil) && !f.isBareNull() {
 			missing = append(missing, f)
 		}
 	}
@@ -160,7 +159,7 @@ func (s *sink) newColumns(d *destination, r *row) (columns []string, err error) 
 		if slices.Contains([]string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}, f.name) {
 			return nil, badRecord{fmt.Errorf("PostgreSQL reserves the column %q: rename the field", f.name)}
 		}
-		columns = append(columns, quote(f.name)+" "+columnType(f.Data, r.hasKey(f.name), r.isEvent))
+		columns = append(columns, quote(f.name)+" "+columnType(f, r.hasKey(f.name), r.isEvent))
 	}
 	if len(columns) == 0 {
 		return nil, badRecord{errNoFields}

@@ -10,11 +10,14 @@ import (
 
 // columnType returns the type of a new column. It has no length or scale, so that later values fit
 // too. No text of a record is part of it.
-func columnType(d connect.Data, isKey, isEvent bool) string {
-	if d.Schema == nil {
-		return inferredType(d, isKey, isEvent)
+func columnType(f field, isKey, isEvent bool) string {
+	if f.Schema == nil && f.exact != nil {
+		return "text"
 	}
-	name := schemaType(d.Schema)
+	if f.Schema == nil {
+		return inferredType(f.Data, isKey, isEvent)
+	}
+	name := schemaType(f.Schema)
 	if isKey && name == "json" {
 		return "jsonb" // json has no equality
 	}

@@ -146,7 +146,7 @@ func (e encoder) appendText(dst []byte, c *column, d connect.Data) ([]byte, erro
 	case []byte:
 		return appendBytes(dst, c, d.Schema, v)
 	}
-	return e.appendObject(dst, c, d)
+	return appendObject(dst, c, d)
 }
 
 func appendFloat(dst []byte, f float64, bits int) []byte {
@@ -172,7 +172,7 @@ func (e encoder) appendString(dst []byte, c *column, s *connect.Schema, text str
 		return e.appendEventDecimal(dst, c, text)
 	case c.kind == "hstore" && strings.HasPrefix(text, "{"):
 		if object, err := convert.ParseJSON([]byte(text)); err == nil {
-			return e.appendObject(dst, c, connect.Data{Value: object})
+			return appendObject(dst, c, connect.Data{Value: object})
 		}
 	case c.kind == "timestamptz" || c.kind == "timestamp" || c.kind == "date":
 		return appendISO(dst, text), nil
@@ -236,14 +236,12 @@ func appendBits(dst []byte, c *column, s *connect.Schema, value []byte) ([]byte,
 }
 
 // appendObject appends a struct, a map or an array for a column that is neither JSON nor an array.
-func (e encoder) appendObject(dst []byte, c *column, d connect.Data) (_ []byte, err error) {
+func appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
 	switch {
 	case c.kind == "point":
 		x, _ := d.Field("x")
 		y, _ := d.Field("y")
-		dst, _ = convert.AppendJSON(append(dst, '('), x)
-		dst, err = convert.AppendJSON(append(dst, ','), y)
-		return append(dst, ')'), err
+		return fmt.Appendf(dst, "(%v,%v)", x.Value, y.Value), nil
 	case c.kind == "numeric" && hasFields(d, "scale", "value"):
 		scale, _ := d.Field("scale")
 		n, isInteger := integer(scale.Value)
