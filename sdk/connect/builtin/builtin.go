@@ -4,6 +4,7 @@ package builtin
 import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/objects"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres/capture"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres/sink"
 )
 
@@ -11,6 +12,7 @@ import (
 func Connectors() []*connect.Connector {
 	return []*connect.Connector{
 		objects.Sink(), objects.Source(),
+		capture.Connector(),
 		sink.Connector(),
 	}
 }
