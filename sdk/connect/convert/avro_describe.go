@@ -138,7 +138,8 @@ func (d *avroDescriber) named(kind, wanted string, s *connect.Schema) (m connect
 	wanted = scrubFull(wanted)
 	name = wanted
 	for n := 2; d.defined[name] != nil; n++ {
-		if strings.Contains(name, ".") && sameDefinition(d.defined[name], s) { // a simple name would get the namespace around it
+		// A reference by a simple name would get the namespace around it.
+		if strings.Contains(name, ".") && sameDefinition(d.defined[name], s) {
 			return nil, name
 		}
 		name = wanted + strconv.Itoa(n)

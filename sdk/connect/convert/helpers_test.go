@@ -168,7 +168,7 @@ func (g generator) value(s *connect.Schema) any {
 	return value
 }
 
-// roundTrips checks random data. It also reads each record with a changed byte, which must not panic.
+// roundTrips checks random data. A record with a changed byte must cause no panic.
 func roundTrips(t *testing.T, c connect.Converter, topic string, count int, isFlat bool) {
 	g := generator{rand.New(rand.NewPCG(1, 2)), isFlat}
 	for i := 0; i < count && !t.Failed(); i++ {

@@ -214,8 +214,8 @@ func isProtobufWord(name string) bool {
 	return strings.Contains(words, " "+name+" ")
 }
 
-// params returns the attributes of a schema that Protobuf lacks. isImplied is set if the field shows
-// whether it is optional.
+// params returns the attributes of a schema that Protobuf lacks. isImplied is set if the field
+// shows whether it is optional.
 func (d *protobufDescriber) params(s *connect.Schema, prefix string, isImplied bool) map[string]string {
 	params := map[string]string{prefix + "name": s.Name, prefix + "doc": s.Doc}
 	if s.Version != 0 {

@@ -97,8 +97,8 @@ func withNulls(value any, nulls []any) (any, error) {
 
 const dayMillis = 24 * 60 * 60 * 1000
 
-// asWellKnown makes a scalar of a message that stands for one, and reports whether it does. A schema
-// can declare other fields under such a name.
+// asWellKnown makes a scalar of a message that stands for one, and reports whether it does. A
+// schema can declare other fields under such a name.
 func (m *protoMessage) asWellKnown(name string, params map[string]string, unwraps bool) bool {
 	has := func(types ...connect.Type) bool {
 		return slices.EqualFunc(m.fields, types, func(f *protoField, t connect.Type) bool { return f.schema.Type == t && !f.HasPresence })

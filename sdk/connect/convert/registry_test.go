@@ -49,6 +49,7 @@ func TestRegistry(t *testing.T) {
 	t.Run("foreign", r.testForeignSchemas)
 	t.Run("settings", r.testSettings)
 	t.Run("latest", r.testLatest)
+	t.Run("reading", r.testReadingSettings)
 	t.Run("faults", r.testFaults)
 	t.Run("access", r.testAccess)
 }
@@ -139,6 +140,22 @@ func (r registry) testLatest(t *testing.T) {
 		fails(t, err, fault)
 		equal(t, connect.IsUnavailable(err), false)
 	}
+}
+
+func (r registry) testReadingSettings(t *testing.T) {
+	const schema = `syntax="proto3"; enum E { Z = 0; A = 5; } message R { oneof u { E e = 1; } }`
+	data := r.written(t, "reading", sr.TypeProtobuf, schema, `{"e":"A"}`)
+	for setting, want := range map[string]string{"int.for.enums=true": `{"u_0":{"e":5}}`, "flatten.unions=true": `{"e":"A"}`,
+		"generate.index.for.unions=false": `{"u":{"e":"A"}}`} {
+		equal(t, readable(must(r.open("Protobuf", setting).Decode(t.Context(), "reading", data, nil))), want)
+	}
+	id, _, _ := wire.Cut(r.written(t, "valid", sr.TypeJSON, `{"type":"integer","maximum":5}`, `1`))
+	c := r.open("JsonSchema", "json.fail.invalid.schema=true", fmt.Sprint("use.schema.id=", id.ID))
+	equal(t, string(must(c.Encode(t.Context(), "valid", connect.Data{Value: int64(5)}))), string(id.Append(nil))+"5")
+	_, err := c.Encode(t.Context(), "valid", connect.Data{Value: int64(6)})
+	fails(t, err, "5")
+	_, err = c.Decode(t.Context(), "valid", append(id.Append(nil), '6'), nil)
+	fails(t, err, "5")
 }
 
 func (r registry) testFaults(t *testing.T) {
