@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -138,16 +139,16 @@ func (m *Member) join(ctx context.Context) error {
 		return err
 	}
 	m.generation = joined.Generation
-	sync := kmsg.SyncGroupRequest{Group: m.Group, Generation: m.generation, MemberID: m.id, ProtocolType: new(protocolType),
+	request := kmsg.SyncGroupRequest{Group: m.Group, Generation: m.generation, MemberID: m.id, ProtocolType: new(protocolType),
 		Protocol: new(protocolName)}
 	isLeader := joined.LeaderID == m.id
 	if isLeader {
-		sync.GroupAssignment, err = m.divide(ctx, joined.Members)
+		request.GroupAssignment, err = m.divide(ctx, joined.Members)
 		if err != nil {
 			return err
 		}
 	}
-	synced, err := sync.RequestWith(ctx, m.Kafka)
+	synced, err := request.RequestWith(ctx, m.Kafka)
 	if err == nil {
 		err = kerr.ErrorForCode(synced.ErrorCode)
 	}
@@ -206,16 +207,27 @@ func (m *Member) install(data []byte, isLeader bool) error {
 
 // heartbeat returns when the member must join again. The leader does so when tasks come or go.
 func (m *Member) heartbeat(ctx context.Context) error {
-	for !m.isOutdated(ctx) {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-m.Wake:
-		case <-time.After(heartbeatInterval):
+	ctx, rejoin := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer rejoin()
+	watching.Go(func() { // a broker can hold a heartbeat until there is a rebalance
+		defer rejoin()
+		for !m.isOutdated(ctx) {
+			select {
+			case <-ctx.Done():
+				return
+			case <-m.Wake:
+			}
 		}
+	})
+	for state.Sleep(ctx, heartbeatInterval) {
 		limited, cancel := context.WithTimeout(ctx, requestTimeout)
 		response, err := (&kmsg.HeartbeatRequest{Group: m.Group, Generation: m.generation, MemberID: m.id}).RequestWith(limited, m.Kafka)
 		cancel()
+		if ctx.Err() != nil {
+			break
+		}
 		if err == nil {
 			err = kerr.ErrorForCode(response.ErrorCode)
 			if !kerr.IsRetriable(err) {

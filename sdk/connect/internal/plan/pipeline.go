@@ -140,13 +140,16 @@ type builder struct {
 }
 
 // converter makes the one of a setting. The worker's settings for it count unless the connector
-// names a class.
+// names a class, or a URL, which must not get the worker's login.
 func (b builder) converter(setting string) converter {
 	name, values := b.config.Text(setting), map[string]string{}
-	if name == "" {
-		name, values = b.catalog.Defaults[setting], below(b.catalog.Defaults, setting+".")
+	own := b.config.Below(setting + ".")
+	namesAddress := slices.ContainsFunc(slices.Collect(maps.Keys(own)), func(name string) bool { return strings.HasSuffix(name, ".url") })
+	if name == "" && !namesAddress {
+		values = below(b.catalog.Defaults, setting+".")
 	}
-	maps.Copy(values, b.config.Below(setting+"."))
+	name = cmp.Or(name, b.catalog.Defaults[setting])
+	maps.Copy(values, own)
 	b.use.IsKey = setting == "key.converter"
 	b.use.IsDefault = name == ""
 	class, err := FindClass(b.catalog.Converters, cmp.Or(name, b.catalog.Converters[0].Name))
