@@ -3,14 +3,18 @@ package builtin
 
 import (
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/files"
 	"github.com/troupe-broker/troupe/sdk/connect/objects"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres/capture"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres/sink"
+	"github.com/troupe-broker/troupe/sdk/connect/web"
 )
 
 // Connectors returns all of them.
 func Connectors() []*connect.Connector {
 	return []*connect.Connector{
+		files.Source(), files.Sink(),
+		web.Source(), web.Sink(),
 		objects.Sink(), objects.Source(),
 		capture.Connector(),
 		sink.Connector(),

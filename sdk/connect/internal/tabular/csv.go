@@ -151,7 +151,7 @@ func (r *Reader) values(cells []string) ([]any, error) {
 	fields := r.table.schema.Fields
 	switch {
 	case usedWidth(cells) > len(fields):
-		return nil, fmt.Errorf("the row has %d columns, not %d: quote values that have a %q, or set csv.separator or csv.columns",
+		return nil, fmt.Errorf("the row has %d columns, not %d: quote values that have a %q, or set csv.separator or csv.header.line",
 			usedWidth(cells), len(fields), r.table.separator)
 	case len(cells) < len(fields) && !r.padsRows:
 		return nil, fmt.Errorf("the row has %d of %d columns: complete it, or set csv.short.rows=pad", len(cells), len(fields))
