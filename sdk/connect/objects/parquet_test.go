@@ -70,7 +70,8 @@ func TestPyarrowReadsParquet(t *testing.T) {
 	for i := range 1001 {
 		wide = append(wide, fmt.Sprintf(`"%d":0`, i))
 	}
-	b.run(jsonRecords("0", "0", "0", "0", "0", "0", `{"wide":{`+strings.Join(wide, ",")+`}}`)[6:], "format.class=parquet", "parquet.codec=zstd")
+	b.run(jsonRecords("0", "0", "0", "0", "0", "0", `{"wide":{`+strings.Join(wide, ",")+`}}`)[6:],
+		"format.class=parquet", "parquet.codec=zstd")
 
 	python := exec.Command(servers.Python(t), "-X", "utf8", "-c", judge)
 	python.Dir = b.dir

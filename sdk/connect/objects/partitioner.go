@@ -178,7 +178,8 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 		}
 		return time.UnixMilli(v), nil
 	case string:
-		for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07", "2006-01-02T15:04:05", time.DateOnly} {
+		const local = "2006-01-02T15:04:05"
+		for _, layout := range []string{time.RFC3339, local + "Z0700", local + "Z07", local, time.DateOnly} {
 			if t, err := time.ParseInLocation(layout, strings.Replace(v, " ", "T", 1), p.zone); err == nil {
 				return t, nil
 			}

@@ -126,7 +126,8 @@ func TestFlushSizeNamesObjectsAndHoldsTheRest(t *testing.T) {
 	s := b.open("flush.size=2")
 	must(t, s.Put(t.Context(), jsonRecords("0", "1", "null", "3", "4", "5")))
 	b.flush(s, 6)
-	equal(t, filesIn(b.dir), map[string]string{"partition=0/orders+0+0000000000.json": "0\n1\n", "partition=0/orders+0+0000000003.json": "3\n4\n"})
+	equal(t, filesIn(b.dir), map[string]string{"partition=0/orders+0+0000000000.json": "0\n1\n",
+		"partition=0/orders+0+0000000003.json": "3\n4\n"})
 	equal(t, b.committed[orders], connect.Checkpoint{Next: 5})
 	equal(t, []string{b.status["ignored"], b.status["held"]}, "[1 tombstone 1 record until the next rotation]")
 	equal(t, []time.Duration{s.schedule, b.open().schedule}, "[1m0s 10s]")
@@ -199,7 +200,8 @@ func TestValuesStayNames(t *testing.T) {
 	records := jsonRecords(`{"a":{"k":"../../x"}}`, `{"a":null}`, `{"a":{"k":"ü \u001b\\"}}`, `{"a":{"k":"`+strings.Repeat("x", 300)+`"}}`,
 		`{"a":{"k":1.5}}`)
 	records[4].Topic = ".."
-	equal(t, namesOf(b.run(records, "partitioner.class=io.confluent.connect.storage.partitioner.FieldPartitioner", "partition.field.name=a.k")),
+	equal(t, namesOf(b.run(records, "partitioner.class=io.confluent.connect.storage.partitioner.FieldPartitioner",
+		"partition.field.name=a.k")),
 		[]string{"a.k=%2E%2E%2F.%2E%2Fx/orders+0+0000000000.json", "a.k=__HIVE_DEFAULT_PARTITION__/orders+0+0000000001.json",
 			"a.k=ü %1B%5C/orders+0+0000000002.json", "topics/%2E%2E/a.k=1.5/orders+0+0000000004.json"})
 	equal(t, b.rejected, "[3 a name in the object's key would have more than 240 bytes]")

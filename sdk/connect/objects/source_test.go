@@ -94,7 +94,8 @@ func TestSourceNamesUnreadableObjects(t *testing.T) {
 	b.save("a.json.gz", zipped[:len(zipped)-3])
 	b.save("b.parquet", "PAR1 and nothing else")
 	b.save("c.xlsx", "PK")
-	b.save("claims.parquet", "PAR1\x29\xfc\xff\xff\xff\xff\x07\x07\x00\x00\x00PAR1") // a schema of 2^31-1 elements
+	// This footer claims a schema of 2^31-1 elements.
+	b.save("claims.parquet", "PAR1\x29\xfc\xff\xff\xff\xff\x07\x07\x00\x00\x00PAR1")
 	b.save("d.txt", "fine")
 	all := strings.Join(b.poll("topic=t", "errors.tolerance=all"), "\n")
 	for _, want := range []string{"a.json.gz: unexpected EOF", "b.parquet: it is no whole Parquet", "c.xlsx: its name shows no format",
