@@ -27,7 +27,7 @@ func TestPostgres(t *testing.T) {
 		"modes": testModes, "names": testNames, "columns": testSpecialColumns, "placeholders": testPlaceholders, "truncate": testTruncate,
 		"random": testRandomChanges, "constraints": testConstraints, "bad_rows": testBadRows, "failures": testFailures,
 		"fencing": testFencing, "lost": testLostCommits, "together": testCreatingTogether, "checks": testCheck,
-		"conformance": testConformance, "worker": testWorker,
+		"conformance": testConformance, "worker": testWorker, "copies": testCopies,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
