@@ -17,7 +17,7 @@ import (
 
 // encoder writes values as PostgreSQL's text for their columns.
 type encoder struct {
-	// isEvent lets a column's type decide how a value without a schema is encoded, by Debezium's rules.
+	// isEvent makes a value without a schema follow Debezium's rules for the type of its column.
 	isEvent bool
 	// decimals is decimal.handling.mode.
 	decimals string
