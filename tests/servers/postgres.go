@@ -29,7 +29,7 @@ type Postgres struct {
 func StartPostgres(t *testing.T, settings ...string) *Postgres {
 	t.Helper()
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
-	if path, err := exec.LookPath("initdb"); err == nil {
+	if path, err := exec.LookPath("initdb"); err == nil && len(found) == 0 {
 		found = append(found, path)
 	}
 	broker.Need(t, len(found) == 0, "install PostgreSQL, such as Debian's package postgresql")

@@ -1,0 +1,172 @@
+package connect
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/servers"
+)
+
+var (
+	plugins = flag.String("connect.speed", "", "measure beside Java's Connect, with Debezium's connector in this `directory`")
+	rows    = flag.Int("connect.rows", 1_000_000, "the rows of a measurement")
+)
+
+const accountsTable = `CREATE TABLE %s (id integer PRIMARY KEY, owner text, balance numeric(12, 2), opened timestamptz, is_active boolean);`
+
+// TestSpeed prints the figures of docs/speed.md. Both workers use one broker, one after the other.
+func TestSpeed(t *testing.T) {
+	if *plugins == "" {
+		t.Skip("a measurement: run it with -connect.speed DIRECTORY")
+	}
+	b := broker.New(t, t.TempDir(), "--set", "group.initial.rebalance.delay.ms=0")
+	b.Start()
+	m := measurement{admin: kadm.NewClient(b.NewClient(t)), database: servers.StartPostgres(t, "max_wal_size=8GB"), dir: t.TempDir()}
+	for _, name := range []string{"troupe", "java"} {
+		t.Run(name, func(t *testing.T) {
+			m.t = t
+			m.name = name
+			began := time.Now()
+			if name == "java" {
+				m.worker = startJava(t, b.Addr)
+			} else {
+				m.worker = startWorker(t, b.Addr, m.dir)
+			}
+			started := time.Since(began)
+			time.Sleep(3 * time.Second)
+			t.Logf("idle: %v to start, %s", started.Round(time.Millisecond), m.memory())
+			m.capture()
+			m.files()
+			if name == "troupe" {
+				m.sink()
+			}
+		})
+	}
+}
+
+func startJava(t *testing.T, brokers string) workerProcess {
+	address, dir := freeAddress(t), t.TempDir()
+	properties := filepath.Join(dir, "worker.properties")
+	must(t, os.WriteFile(properties, []byte(strings.Join([]string{"bootstrap.servers=" + brokers, "listeners=http://" + address,
+		"plugin.path=" + *plugins, "plugin.discovery=service_load", "offset.storage.file.filename=" + dir + "/offsets",
+		"key.converter=org.apache.kafka.connect.json.JsonConverter", "value.converter=org.apache.kafka.connect.json.JsonConverter"}, "\n")), 0o600))
+	p := startProcess(t, func() *exec.Cmd { return exec.Command("../peers/kafka", "connect-standalone", properties) })
+	return workerProcess{p, awaitREST(t, address)}
+}
+
+type measurement struct {
+	t         *testing.T
+	admin     *kadm.Client
+	database  *servers.Postgres
+	worker    workerProcess
+	name, dir string
+}
+
+func (m *measurement) proc(file string) string {
+	content, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", m.worker.running.Process.Pid, file))
+	must(m.t, err)
+	return string(content)
+}
+
+func (m *measurement) memory() string {
+	_, rest, _ := strings.Cut(m.proc("status"), "VmRSS:")
+	return strings.Fields(rest)[0] + " KiB resident"
+}
+
+// cpu returns the seconds of the worker's process.
+func (m *measurement) cpu() (seconds float64) {
+	_, rest, _ := strings.Cut(m.proc("stat"), ") ")
+	for _, ticks := range strings.Fields(rest)[11:13] {
+		n, _ := strconv.Atoi(ticks)
+		seconds += float64(n) / 100
+	}
+	return seconds
+}
+
+// timed starts work, and returns the seconds and the worker's CPU seconds until it is done.
+func (m *measurement) timed(start func(), isDone func() bool) (seconds, cpu float64) {
+	began, before := time.Now(), m.cpu()
+	start()
+	await(m.t, 20*time.Minute, func() string { return map[bool]string{false: "the work is not done"}[isDone()] })
+	return time.Since(began).Seconds(), m.cpu() - before
+}
+
+// reaches reports whether a topic has a number of offsets. Markers add less than one in 1,000.
+func (m *measurement) reaches(topic string, count int) func() bool {
+	return func() bool {
+		ends, _ := m.admin.ListCommittedOffsets(m.t.Context(), topic)
+		return ends[topic][0].Offset >= int64(count)
+	}
+}
+
+func (m *measurement) capture() {
+	table, topic := m.name, m.name+".public."+m.name
+	sql(m.t, m.database, fmt.Sprintf(accountsTable+`INSERT INTO %[1]s SELECT n, md5(n::text), n / 100.0, now(), true FROM generate_series(1, %d) n`,
+		table, *rows))
+	_, err := m.admin.CreateTopic(m.t.Context(), 1, 1, nil, topic)
+	must(m.t, err)
+	seconds, cpu := m.timed(func() { put(m.t, m.worker.rest, "capture", captureSettings(m.database, m.name, table)) }, m.reaches(topic, *rows))
+	m.t.Logf("snapshot: %.0f rows a second, %.1f s of CPU time for a million", float64(*rows)/seconds, cpu*1e6/float64(*rows))
+	var updates strings.Builder
+	for first := 1; first <= *rows; first += 100 {
+		fmt.Fprintf(&updates, "UPDATE %s SET balance = balance + 1 WHERE id BETWEEN %d AND %d;\n", table, first, first+99)
+	}
+	_, cpu = m.timed(func() { sql(m.t, m.database, updates.String()) }, m.reaches(topic, 2**rows))
+	m.t.Logf("changes: %.1f s of CPU time for a million; %s", cpu*1e6/float64(*rows), m.memory())
+	must(m.t, m.worker.rest.Delete(m.t.Context(), "capture"))
+}
+
+func (m *measurement) files() {
+	in, out, topic := filepath.Join(m.dir, m.name+".in"), filepath.Join(m.dir, m.name+".out"), m.name+"-lines"
+	var lines bytes.Buffer
+	for n := range 5 * *rows {
+		fmt.Fprintf(&lines, "%012d GET /shop/items/%020d 200 %048x\n", n, uint64(n)*2654435761, uint64(n)*11400714819323198485)
+	}
+	must(m.t, os.WriteFile(in, lines.Bytes(), 0o600))
+	common := []string{"value.converter=org.apache.kafka.connect.storage.StringConverter",
+		"key.converter=org.apache.kafka.connect.storage.StringConverter"}
+	seconds, cpu := m.timed(func() {
+		put(m.t, m.worker.rest, m.name+"-in", common, []string{"connector.class=FileStreamSource", "file=" + in, "topic=" + topic})
+		put(m.t, m.worker.rest, m.name+"-out", common, []string{"connector.class=FileStreamSink", "file=" + out, "topics=" + topic})
+	}, func() bool {
+		info, err := os.Stat(out)
+		return err == nil && info.Size() >= int64(lines.Len())
+	})
+	m.t.Logf("file to topic to file: %.1f s of CPU time for each GB; %d MB in %.1f s", cpu*1e9/float64(lines.Len()), lines.Len()/1e6, seconds)
+}
+
+// sink inserts rows of plain JSON, beside COPY of the same rows from a file.
+func (m *measurement) sink() {
+	const topic = "accounts"
+	var lines, table bytes.Buffer
+	for n := range *rows {
+		owner, balance := fmt.Sprintf("%032x", n), fmt.Sprintf("%d.%02d", n/100, n%100)
+		line, _ := json.Marshal(map[string]any{"id": n, "owner": owner, "balance": json.Number(balance), "opened": "2026-01-02T03:04:05Z", "is_active": true})
+		lines.Write(append(line, '\n'))
+		fmt.Fprintf(&table, "%d\t%s\t%s\t2026-01-02T03:04:05Z\tt\n", n, owner, balance)
+	}
+	in, copied := filepath.Join(m.dir, "accounts.jsonl"), filepath.Join(m.dir, "accounts.tsv")
+	must(m.t, os.WriteFile(in, lines.Bytes(), 0o600))
+	must(m.t, os.WriteFile(copied, table.Bytes(), 0o600))
+	put(m.t, m.worker.rest, "fill", []string{"connector.class=FileStreamSource", "file=" + in, "topic=" + topic, "value.converter=StringConverter"})
+	m.timed(func() { sql(m.t, m.database, fmt.Sprintf(accountsTable+accountsTable, "by_copy", "by_sink")) }, m.reaches(topic, *rows))
+	byCopy, _ := m.timed(func() { sql(m.t, m.database, `\copy by_copy FROM '`+copied+`'`) }, func() bool { return true })
+	conn := m.database.Connect(m.t, "postgres")
+	bySink, cpu := m.timed(func() { put(m.t, m.worker.rest, "insert", databaseSinkSettings(m.database, topic, "by_sink")) }, func() (has bool) {
+		must(m.t, conn.QueryRow(m.t.Context(), "SELECT count(*) > 0 FROM by_sink WHERE id = $1", *rows-1).Scan(&has))
+		return has
+	})
+	m.t.Logf("PostgreSQL sink: %.0f rows a second, %.1f s of CPU time; COPY: %.0f rows a second", float64(*rows)/bySink, cpu, float64(*rows)/byCopy)
+}
