@@ -5,6 +5,7 @@
 // break:
 //
 //   - sdk, sdk/admin, sdk/embed, sdk/chaos, sdk/streams and sdk/schema;
+//   - sdk/connect, with its packages worker, builtin, program and connecttest;
 //   - sdk/vitals, as far as its types appear in sdk/admin;
 //   - node, as far as examples/embedded uses it;
 //   - sim, as far as examples/simulate uses it.
