@@ -26,8 +26,9 @@ func TestMain(m *testing.M) { testscript.Main(m, map[string]func(){"troupe": mai
 // and $PID1, $PID2 … to the nodes' processes; its log is ./cluster.log, and "halt" ends it.
 // "eventually PATTERN ARGS" repeats "troupe ARGS" until it succeeds and its output matches, or with
 // "!" does not match. "exits CODE ARGS" runs "troupe ARGS", which must fail with that exit code.
-// $REGISTRY is the address of a registry. Commands of testscript have priority: "stop" would end
-// the script.
+// $REGISTRY is the address of a registry. "await FILE PATTERN" waits until a file matches, and sets
+// $FOUND to the pattern's last group. Commands of testscript have priority: "stop" would end the
+// script.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
@@ -36,6 +37,7 @@ func TestScripts(t *testing.T) {
 			"up":         upScript,
 			"eventually": eventuallyScript,
 			"exits":      exitsScript,
+			"await":      awaitScript,
 			"halt":       func(ts *testscript.TestScript, neg bool, _ []string) { end(ts, neg, syscall.SIGTERM) },
 			"crash":      func(ts *testscript.TestScript, neg bool, _ []string) { end(ts, neg, syscall.SIGKILL) },
 		},
@@ -163,6 +165,24 @@ func eventuallyScript(ts *testscript.TestScript, neg bool, args []string) {
 		}
 		if time.Now().After(late) {
 			ts.Fatalf("not as expected within %v; the last error is %v", scriptPatience, err)
+		}
+	}
+}
+
+func awaitScript(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("write await FILE PATTERN")
+	}
+	pattern, err := regexp.Compile("(?m)" + args[1])
+	ts.Check(err)
+	for late := time.Now().Add(scriptPatience); ; time.Sleep(20 * time.Millisecond) {
+		content, err := os.ReadFile(ts.MkAbs(args[0]))
+		if found := pattern.FindSubmatch(content); found != nil {
+			ts.Setenv("FOUND", string(found[len(found)-1]))
+			return
+		}
+		if time.Now().After(late) {
+			ts.Fatalf("no match within %v (%v):\n%s", scriptPatience, err, content)
 		}
 	}
 }

@@ -39,7 +39,7 @@ func TestFormsGiveTheSameSettings(t *testing.T) {
 		windows := strings.ReplaceAll(form.content, "\n", "\r\n")
 		little, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
 		big, _ := unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewEncoder().String(windows)
-		for i, content := range []string{form.content, "\ufeff" + windows, little, big} {
+		for i, content := range []string{form.content, "```\n" + form.content + "\n```", "\ufeff" + windows, little, big} {
 			for _, name := range []string{"orders" + form.extension, "orders.txt"} {
 				all, err := load(t, name, content)
 				if err != nil || len(all) != 1 || !maps.Equal(all[0].Settings, want) {
@@ -83,6 +83,7 @@ func TestRefusalsNameLineAndCause(t *testing.T) {
 		{"a.yaml", "a: 1\npassword: !s3cret", "line 2: a value that begins with ! or & needs quotes"},
 		{"a.yaml", "password: &s3cret", "needs quotes"},
 		{"a.yaml", "password: *s3cret", "put it in quotes"},
+		{"a.yaml", "a:\u00a01\nb: 2", "line 1 has a no-break space"},
 		{"a.yaml", "a:\n\tb: 1", "not tabs"},
 		{"a.yaml", "transforms:\n- type: x", "line 2: a single value is expected"},
 		{"a.yaml", "apiVersion: v1\nkind: KafkaTopic", "this KafkaTopic is no KafkaConnector"},

@@ -69,6 +69,9 @@ func decode(content []byte) (_ string, err error) {
 			return "", fmt.Errorf("line %d: it is neither UTF-8 nor UTF-16: save the file as UTF-8", i+1)
 		}
 		lines[i] = strings.TrimLeft(line, byteOrderMark) // files that are joined have several
+		if strings.HasPrefix(lines[i], "```") {          // pasted from Markdown
+			lines[i] = ""
+		}
 	}
 	return strings.Join(lines, "\n"), nil
 }

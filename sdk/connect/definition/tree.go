@@ -2,9 +2,7 @@ package definition
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -18,26 +16,6 @@ const (
 	// settingsBytesMax bounds the names and values of all its connectors.
 	settingsBytesMax = 4 * fileBytesMax
 )
-
-func parseYAML(content string) (documents []*yaml.Node, err error) {
-	decoder := yaml.NewDecoder(strings.NewReader(content))
-	for {
-		var document yaml.Node
-		switch err := decoder.Decode(&document); {
-		case err == io.EOF:
-			return documents, nil
-		case err != nil && strings.Contains(err.Error(), "unknown anchor"): // its name can be a password
-			return nil, errors.New("a value begins with * and is no alias: put it in quotes")
-		case err != nil && strings.Contains(content, "\n\t"):
-			return nil, fmt.Errorf("%s (YAML is indented with blanks, not tabs)", strings.TrimPrefix(err.Error(), "yaml: "))
-		case err != nil:
-			return nil, fmt.Errorf("%s (YAML)", strings.TrimPrefix(err.Error(), "yaml: "))
-		}
-		if root := document.Content[0]; root.Kind != yaml.ScalarNode || root.Value != "" {
-			documents = append(documents, root)
-		}
-	}
-}
 
 // walker finds the connectors in trees. It keeps its first error, and does nothing after it.
 type walker struct {
