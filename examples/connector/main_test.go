@@ -59,3 +59,15 @@ func TestEachVersionIsWrittenOnce(t *testing.T) {
 		t.Errorf("the topic has %q", values)
 	}
 }
+
+func TestNoDriverIsLinked(t *testing.T) {
+	packages, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, unwanted := range []string{"jackc/pgx", "minio-go", "parquet-go", "troupe/node"} {
+		if strings.Contains(string(packages), unwanted) {
+			t.Errorf("a program of one's own links %s", unwanted)
+		}
+	}
+}

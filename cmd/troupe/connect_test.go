@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+	"github.com/troupe-broker/troupe/sdk/connect/rest"
+)
+
+func TestConnectDeleteShowsWhatStays(t *testing.T) {
+	var removals atomic.Int32
+	cluster := connecttest.Start(t, &connect.Connector{
+		Class:      "Slot",
+		OpenSource: func(context.Context, *connect.SourceTask) (connect.Source, error) { return nil, errors.New("down\x1b[2J") },
+		Inspect: func(context.Context, *connect.Task) (map[string]string, error) {
+			return map[string]string{"slot": "orders\x1b[2J"}, nil
+		},
+		Remove: func(context.Context, *connect.Task) error {
+			removals.Add(1)
+			return nil
+		},
+	})
+	server, err := rest.Listen(t.Context(), rest.Options{Listen: "127.0.0.1:0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	server.Serve(cluster.Worker)
+	expect := func(want string, args ...string) {
+		t.Helper()
+		code, out, problems := command(append([]string{"connect", "--url", server.URL()}, args...)...)
+		if all := out + problems; code != exitOK || !strings.Contains(all, want) || strings.Contains(all, "\x1b") {
+			t.Errorf("%v: exit code %d, want %q in %q", args, code, want, all)
+		}
+	}
+	cluster.Put("my orders", "connector.class=Slot")
+	cluster.AwaitError("my orders", "down")
+	cluster.Await("the facts", func() bool {
+		status := cluster.Status("my orders")
+		return len(status.Facts) > 0 && status.Tasks[0].Failures > 0
+	})
+	expect("FAILED  0/1", "list")
+	expect(`ago: down\x1b[2J`, "status", "my orders")
+	expect("slot: orders\\x1b[2J\nTo remove that too", "delete", "my orders")
+	if removals.Load() != 0 {
+		t.Error("delete has removed the slot")
+	}
+	cluster.Put("my orders", "connector.class=Slot")
+	expect("my orders: deleted with its offsets", "delete", "my orders", "--purge")
+	if removals.Load() != 1 {
+		t.Error("delete --purge has left the slot")
+	}
+}
