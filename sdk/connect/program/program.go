@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk"
@@ -80,28 +81,42 @@ func brokers(c *cobra.Command, patience time.Duration) cli.Dial {
 	}
 }
 
-// dial logs every few seconds why it still waits.
 func dial(ctx context.Context, options []kgo.Opt, patience time.Duration) (*sdk.Client, error) {
-	const attemptTime = 12 * time.Second // franz-go turns to the next broker after 10
 	probe, err := kgo.NewClient(options...)
 	if err != nil {
 		return nil, err
 	}
+	defer probe.Close()
 	seeds, _ := probe.OptValue(kgo.SeedBrokers).([]string)
-	probe.Close()
+	address := strings.Join(seeds, ",")
+	if err := awaitBroker(ctx, probe, patience); err != nil {
+		return nil, fmt.Errorf("the brokers at %s cannot be used: %w", address, err)
+	}
+	return sdk.Connect(ctx, address, options...)
+}
+
+// awaitBroker logs now and then why it still waits. It does not repeat a login that is refused.
+func awaitBroker(ctx context.Context, probe *kgo.Client, patience time.Duration) error {
+	const pause, logInterval = 250 * time.Millisecond, 10 * time.Second
 	if patience > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, patience)
 		defer cancel()
 	}
+	var logged time.Time
 	for {
-		attempt, cancel := context.WithTimeout(ctx, time.Duration(len(seeds))*attemptTime)
-		client, err := sdk.Connect(attempt, strings.Join(seeds, ","), options...)
-		isOver := attempt.Err() != nil
-		cancel()
-		if err == nil || !isOver || ctx.Err() != nil {
-			return client, err
+		err := sdk.Ping(ctx, probe)
+		if err == nil || errors.Is(err, kerr.SaslAuthenticationFailed) {
+			return err
 		}
-		slog.Warn("waiting for the brokers", "err", err)
+		if time.Since(logged) >= logInterval {
+			slog.Warn("waiting for the brokers", "err", err)
+			logged = time.Now()
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(pause):
+		}
 	}
 }
