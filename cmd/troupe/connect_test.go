@@ -15,8 +15,10 @@ import (
 func TestConnectDeleteShowsWhatStays(t *testing.T) {
 	var removals atomic.Int32
 	cluster := connecttest.Start(t, &connect.Connector{
-		Class:      "Slot",
-		OpenSource: func(context.Context, *connect.SourceTask) (connect.Source, error) { return nil, errors.New("down\x1b[2J") },
+		Class: "Slot",
+		OpenSource: func(context.Context, *connect.SourceTask) (connect.Source, error) {
+			return nil, errors.New("down\x1b[2J")
+		},
 		Inspect: func(context.Context, *connect.Task) (map[string]string, error) {
 			return map[string]string{"slot": "orders\x1b[2J"}, nil
 		},

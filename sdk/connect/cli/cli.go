@@ -61,7 +61,7 @@ func (t *taskFlags) add(c *cobra.Command, p Program, patience time.Duration, log
 	f.StringVar(&t.logLevel, "log-level", logLevel, "the least `level` of the log's lines: debug, info, warn or error")
 }
 
-// complete checks the flags and sets the options, but for their client. The log becomes the default.
+// complete checks the flags, and sets the options but for their client. Its log is the default.
 func (t *taskFlags) complete(log io.Writer) error {
 	if err := t.level.UnmarshalText([]byte(t.logLevel)); err != nil {
 		return usagef("--log-level %s: write debug, info, warn or error", t.logLevel)
