@@ -65,7 +65,7 @@ Other machines and proxies are served with logins and --https-cert, or under the
 	flags.StringVar(&f.registry, "registry", "", "the `URL` of the schema registry; if it is not given, that of the client's properties")
 	flags.StringVar(&f.nats, "nats", "", "the `URL` of the port for NATS clients")
 	flags.StringVar(&f.connect, "connect", "", "the `URL` of a worker of troupe connect or Kafka Connect, or several with commas")
-	flags.StringVar(&f.connectCA, "connect-ca", "", "the PEM `file` with the authority of the workers' certificates, instead of the system's")
+	flags.StringVar(&f.connectCA, "connect-ca", "", "the PEM `file` with the authority of the workers' certificates")
 	flags.StringSliceVar(&f.hosts, "hosts", nil, "the `names` under which other machines and proxies are served, separated by commas")
 	flags.StringVar(&f.cert, "https-cert", "", "the PEM `file` with the certificate for browsers")
 	flags.StringVar(&f.key, "https-key", "", "the PEM `file` with its private key, unless it is in the same one")

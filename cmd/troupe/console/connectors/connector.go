@@ -72,7 +72,8 @@ func facts(ctx context.Context, r *web.Request, c client.Connector) web.Facts {
 	items := []web.Fact{{Label: "Type", Value: typeCell(c)}, {Label: "Tasks running", Value: web.Text(tasksText(s))}}
 	if s.Type == "sink" {
 		group := cmp.Or(c.Info.Config["consumer.override.group.id"], "connect-"+s.Name)
-		items = append(items, web.Fact{Label: "Lag", Value: lagCell(s)}, web.Fact{Label: "Group", Value: web.Name(group, web.GroupURL(group))})
+		items = append(items, web.Fact{Label: "Lag", Value: lagCell(s)},
+			web.Fact{Label: "Group", Value: web.Name(group, web.GroupURL(group))})
 	}
 	items = append(items, web.Fact{Label: "Topics", Value: topicsCell(ctx, r, s.Name)})
 	if topic := c.Info.Config["errors.deadletterqueue.topic.name"]; topic != "" {
@@ -118,7 +119,9 @@ func taskTable(r *web.Request, tasks []client.TaskStatus) *web.Table {
 		columns = append(columns,
 			column{Title: "Records", Numeric: true, Cell: func(t client.TaskStatus) web.Cell { return web.Count(t.Records) }},
 			column{Title: "Skipped", Numeric: true, Minor: true, Cell: func(t client.TaskStatus) web.Cell { return web.Count(t.Skipped) }},
-			column{Title: "Failures", Numeric: true, Minor: true, Cell: func(t client.TaskStatus) web.Cell { return web.Count(t.Failures) }},
+			column{Title: "Failures", Numeric: true, Minor: true, Cell: func(t client.TaskStatus) web.Cell {
+				return web.Count(t.Failures)
+			}},
 			column{Title: "Details", Minor: true, Cell: detailsCell})
 	}
 	return web.NewTable(r, "tasks", tasks, columns...).Titled("Tasks")

@@ -37,7 +37,7 @@ func connectorURL(name string) string { return web.URL("connector", "name", name
 // so a user whose rights are unknown has none.
 func authorize(r *web.Request, isChange bool) (mayChange bool, err error) {
 	if r.User.Connect == nil {
-		return false, web.Errorf(http.StatusNotImplemented, "No worker is set. Set console.connect.url, or start the console with --connect.")
+		return false, web.Errorf(http.StatusNotImplemented, "No worker is set. Set console.connect.url, or give troupe console --connect.")
 	}
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeClusterAuthorizedOperations = true
@@ -111,6 +111,6 @@ func explain(r *web.Request, err error) error {
 	case refusal.Code == http.StatusUnauthorized:
 		return web.Errorf(http.StatusForbidden, "The worker does not take your Kafka login. Start it with --rest-kafka-logins.")
 	}
-	return web.Errorf(min(max(refusal.Code, http.StatusBadRequest), http.StatusServiceUnavailable), "The worker has refused the request: %s",
-		refusal.Message)
+	status := min(max(refusal.Code, http.StatusBadRequest), http.StatusServiceUnavailable)
+	return web.Errorf(status, "The worker has refused the request: %s", refusal.Message)
 }

@@ -29,7 +29,8 @@ func TestSecretsOfJavasWorkerAreHidden(t *testing.T) {
 	hideSecrets(&c, []client.Definition{{Name: "pin", Type: "PASSWORD"}})
 	want := map[string]string{"pin": "[hidden]", "database.password": "[hidden]", "api.key": "[hidden]", "user": "ann",
 		"url": "jdbc:postgresql://db/shop?password=[hidden]", "sasl.password": "${file:secrets:sasl}"}
-	if trace := c.Status.Tasks[0].Trace; !maps.Equal(c.Info.Config, want) || trace != "Exception: [hidden] is wrong\nCaused by: "+want["url"] {
+	trace := c.Status.Tasks[0].Trace
+	if !maps.Equal(c.Info.Config, want) || trace != "Exception: [hidden] is wrong\nCaused by: "+want["url"] {
 		t.Error(c.Info.Config, trace)
 	}
 }
