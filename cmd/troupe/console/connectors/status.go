@@ -29,7 +29,7 @@ func hideSecrets(c *client.Connector, definitions []client.Definition) {
 	settings, shown := c.Info.Config, client.Hide(c.Info.Config, definitions)
 	var pairs []string
 	for _, name := range slices.SortedFunc(maps.Keys(settings), func(a, b string) int { return len(settings[b]) - len(settings[a]) }) {
-		if settings[name] != shown[name] && len(settings[name]) >= 4 { // a shorter one is a part of many words
+		if settings[name] != shown[name] && len(settings[name]) >= 4 { // shorter ones are in words
 			pairs = append(pairs, settings[name], shown[name])
 		}
 	}

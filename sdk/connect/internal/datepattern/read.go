@@ -22,8 +22,8 @@ type reading struct {
 }
 
 // Read reads a time, which is in a location unless the text has an offset. Missing fields are those
-// of 1970-01-01, and Y is the year. Like Java, it ignores text after the pattern's end. Unlike Java,
-// it refuses dates that do not exist, and an offset that it would ignore. Errors lack the text.
+// of 1970-01-01, and Y is the year. Like Java, it ignores text after the pattern's end. Unlike
+// Java, it refuses days that do not exist, and an offset that it would ignore.
 func (p *Pattern) Read(text string, location *time.Location) (time.Time, error) {
 	r := reading{rest: strings.TrimSpace(text), year: 1970, month: 1, day: 1}
 	length := len(r.rest)
