@@ -50,7 +50,7 @@ func withUsageErrors(c *cobra.Command) *cobra.Command {
 func connectBrokers(c *cobra.Command, patience time.Duration) cli.Dial {
 	b := &clusterAddress{wait: &brokerWait{}}
 	b.flag(c)
-	c.Flags().DurationVar(&b.wait.limit, "timeout", patience, "give up when no broker has answered at the start for this long; 0 waits for ever")
+	c.Flags().DurationVar(&b.wait.limit, "timeout", patience, "how long to wait for a broker at the start; 0 waits for ever")
 	return func(ctx context.Context, properties map[string]string) (*sdk.Client, error) {
 		s, err := b.settings()
 		if err != nil {

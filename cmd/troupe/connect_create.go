@@ -52,7 +52,8 @@ func newConnectValidate() *cobra.Command {
 	}, func(w workerCall, paths []string) error {
 		return w.eachInFiles(paths, func(c definition.Connector) (string, error) {
 			if c.Settings["connector.class"] == "" { // the request's path has the class
-				return "", &client.Error{Code: http.StatusBadRequest, Problems: []client.Problem{{Setting: "connector.class", Message: "it is missing"}}}
+				missing := client.Problem{Setting: "connector.class", Message: "it is missing"}
+				return "", &client.Error{Code: http.StatusBadRequest, Problems: []client.Problem{missing}}
 			}
 			validation, err := w.Validate(w.ctx, c.Settings)
 			if problems := validation.Problems(); len(problems) > 0 {

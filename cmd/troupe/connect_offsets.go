@@ -60,8 +60,8 @@ func newConnectOffsetsReset() *cobra.Command {
 func newConnectOffsetsSet() *cobra.Command {
 	return withWorker(&cobra.Command{
 		Use: "set CONNECTOR FILE", Short: "Set offsets of a stopped connector", Args: cobra.ExactArgs(2),
-		Long: `Set offsets of a stopped connector. FILE has JSON as 'offsets show --json' writes it; - is the standard input. The offset null deletes
-that of its partition. Partitions that the file does not name keep theirs.`,
+		Long: `Set offsets of a stopped connector. FILE has JSON as 'offsets show --json' writes it; - is the standard input. The offset null
+deletes that of its partition. Partitions that the file does not name keep theirs.`,
 		Example: `  troupe connect offsets set orders offsets.json
   echo '{"offsets":[{"partition":{"kafka_topic":"orders","kafka_partition":0},"offset":{"kafka_offset":42}}]}' |
     troupe connect offsets set archive -`,
@@ -109,7 +109,8 @@ func parseConnectorOffsets(content string) (all []client.Offset, err error) {
 func (w workerCall) checkStopped(name string) error {
 	status, err := w.Status(w.ctx, name)
 	if err == nil && status.Connector.State != worker.Stopped {
-		return fmt.Errorf("%s is %s, and only a stopped connector can get other offsets: %s", name, status.Connector.State, w.suggest("stop", name))
+		return fmt.Errorf("%s is %s, and only a stopped connector can get other offsets: %s",
+			name, status.Connector.State, w.suggest("stop", name))
 	}
 	return err
 }

@@ -134,7 +134,8 @@ func printConnectorTasks(out io.Writer, tasks []client.TaskStatus) error {
 
 func newConnectPlugins() *cobra.Command {
 	return withWorker(&cobra.Command{
-		Use: "plugins [CLASS]", Short: "List a worker's connectors, converters and transforms, or the settings of one", Args: cobra.MaximumNArgs(1),
+		Use: "plugins [CLASS]", Short: "List a worker's connectors, converters and transforms, or the settings of one",
+		Args: cobra.MaximumNArgs(1),
 		Example: `  troupe connect plugins
   troupe connect plugins JsonConverter`,
 	}, func(w workerCall, args []string) error {

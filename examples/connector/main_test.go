@@ -40,7 +40,8 @@ func TestEachVersionIsWrittenOnce(t *testing.T) {
 	for _, want := range []string{"watch source STOPPED 2 0 1", "watch source STOPPED 0 0 0"} {
 		var out strings.Builder
 		c := exec.CommandContext(t.Context(), os.Args[0], "run", "-", "-b", cluster.Addrs()[0])
-		c.Stdin = strings.NewReader("name=watch\nconnector.class=Watch\ntopic=pages\npoll.interval.ms=10\nvalue.converter=StringConverter\nurl=" + site.URL)
+		c.Stdin = strings.NewReader("name=watch\nconnector.class=Watch\ntopic=pages\npoll.interval.ms=10\n" +
+			"value.converter=StringConverter\nurl=" + site.URL)
 		c.Stdout = &out
 		c.Stderr = t.Output()
 		enough := requests.Load() + int64(len(versions))

@@ -57,7 +57,8 @@ func (t *taskFlags) add(c *cobra.Command, p Program, patience time.Duration, log
 	f := c.Flags()
 	f.StringVar(&t.options.Group, "group", worker.DefaultGroup, "the `name` of the group of workers, with which the names of its topics begin")
 	f.StringArrayVar(&t.options.SecretDirectories, "secret-dir", nil, "a `directory` that only ${file:PATH} in settings can read")
-	f.StringArrayVar(&t.defaults, "set", nil, "`NAME=VALUE` of key.converter, value.converter or one of their settings, for connectors that name none")
+	f.StringArrayVar(&t.defaults, "set", nil,
+		"`NAME=VALUE` of key.converter, value.converter or one of their settings, for connectors that name none")
 	f.StringVar(&t.logLevel, "log-level", logLevel, "the least `level` of the log's lines: debug, info, warn or error")
 }
 

@@ -44,8 +44,10 @@ Settings can use any variable as ${env:NAME}, and files in the working directory
 	}
 	r.add(c, p, runPatience, "warn")
 	f := c.Flags()
-	f.StringArrayVar(&r.options.Directories, "allow-dir", nil, "a `directory` in which connectors may use files, besides the working directory")
-	f.DurationVar(&r.untilIdle, "until-idle", 0, "also end once nothing was copied for this long, and the sinks have read everything or failed")
+	f.StringArrayVar(&r.options.Directories, "allow-dir", nil,
+		"a `directory` in which connectors may use files, besides the working directory")
+	f.DurationVar(&r.untilIdle, "until-idle", 0,
+		"also end once nothing was copied for this long, and the sinks have read everything or failed")
 	f.BoolVar(&r.isJSON, "json", false, "write the summary as JSON")
 	return c
 }

@@ -28,8 +28,8 @@ func Worker(p Program) *cobra.Command {
 	var w workerFlags
 	c := &cobra.Command{
 		Use: "worker [FILE]", Short: "Run a worker with Kafka Connect's REST API", Args: cobra.MaximumNArgs(1),
-		Long: `Run a worker with Kafka Connect's REST API. Workers of one group share the tasks of its connectors, and keep settings and offsets in
-the brokers. It waits for the brokers, and then prints one line to the standard output: ready url=URL pid=NUMBER.
+		Long: `Run a worker with Kafka Connect's REST API. Workers of one group share the tasks of its connectors, and keep settings and offsets
+in the brokers. It waits for the brokers, and then prints one line to the standard output: ready url=URL pid=NUMBER.
 
 FILE has the properties of a Java worker. Flags take precedence over it.
 
@@ -44,11 +44,12 @@ FILE has the properties of a Java worker. Flags take precedence over it.
 	f := c.Flags()
 	f.StringVar(&w.rest.Listen, "listen", "localhost:8083", "`HOST:PORT` of the REST API; port 0 is a free one")
 	f.StringVar(&w.advertise, "advertise", "", "the `HOST:PORT` by which statuses name this worker, if it is not that of --listen")
-	f.StringArrayVar(&w.options.Directories, "allow-dir", nil, "a `directory` in which connectors may use files, instead of the working directory")
+	f.StringArrayVar(&w.options.Directories, "allow-dir", nil,
+		"a `directory` in which connectors may use files, instead of the working directory")
 	f.StringSliceVar(&w.options.SecretVariables, "allow-env", []string{"CONNECT_*"}, "`patterns` of the variables that ${env:NAME} can read")
 	f.StringVar(&w.rest.CertFile, "rest-cert", "", "the `file` with the certificate of the REST API, which turns on TLS")
 	f.StringVar(&w.rest.KeyFile, "rest-key", "", "the `file` with that certificate's private key")
-	f.StringVar(&w.rest.ClientCAFile, "rest-client-ca", "", "the `file` with the authority of the certificates that clients of the API must show")
+	f.StringVar(&w.rest.ClientCAFile, "rest-client-ca", "", "the `file` with the authority of the certificates that its clients must show")
 	f.StringVar(&w.rest.UsersFile, "rest-users", "", "the `file` with the names and passwords of the API's users")
 	f.BoolVar(&w.rest.KafkaLogins, "rest-kafka-logins", false, "let the users of the brokers log in to the API")
 	f.BoolVar(&w.rest.AllowAnonymous, "rest-allow-anonymous", false, "serve other machines without a login")
