@@ -241,5 +241,6 @@ func testStatus(r *rig) {
 	_, _, err = c.Worker.Put(r.Context(), "other", connecttest.Settings(r.workerSettings()...))
 	r.contains(err, "slot.name: the slot status belongs to the connector")
 	r.must(c.Worker.Purge(r.Context(), "shop"))
-	r.equal(r.value("SELECT count(*) FROM pg_replication_slots WHERE database = 'status'")+r.value("SELECT count(*) FROM pg_publication"), "00")
+	r.equal(r.value("SELECT count(*) FROM pg_replication_slots WHERE database = 'status'"), "0")
+	r.equal(r.value("SELECT count(*) FROM pg_publication"), "0")
 }

@@ -82,7 +82,8 @@ func (o *options) checkTables(l *listing) (errs []error) {
 			errs = append(errs, connect.Invalid(setting, "%s cannot be captured: %s", t, t.obstacle))
 		}
 	}
-	if include != nil && len(l.captured)+len(l.uncaptured) == 0 && !slices.ContainsFunc(include, func(p pattern) bool { return p.name == "" }) {
+	hasOnlyNames := include != nil && !slices.ContainsFunc(include, func(p pattern) bool { return p.name == "" })
+	if hasOnlyNames && len(l.captured)+len(l.uncaptured) == 0 {
 		errs = append(errs, connect.Invalid(setting, "the database has none of these tables: write each as SCHEMA.TABLE, such as public.orders"))
 	}
 	return errs
@@ -102,7 +103,8 @@ func (d *database) checkKeys(ctx context.Context, l *listing) (errs []error) {
 			}
 			t := &table{schema: found.schema, name: found.name, columns: columns}
 			for _, p := range custom.columns {
-				if p.name != "" && custom.table.names(t.String()) && !slices.ContainsFunc(columns, func(c column) bool { return p.MatchString(c.name) }) {
+				exists := slices.ContainsFunc(columns, func(c column) bool { return p.MatchString(c.name) })
+				if p.name != "" && custom.table.names(t.String()) && !exists {
 					errs = append(errs, connect.Invalid(setting, "%s has no column %s", t, p.name))
 				}
 			}

@@ -18,6 +18,7 @@ const queryTimeout = 30 * time.Second
 // Codes of PostgreSQL's errors.
 const (
 	lockTimeout    = "55P03"
+	noPrivilege    = "42501"
 	objectInUse    = "55006"
 	undefinedTable = "42P01"
 )

@@ -1,6 +1,8 @@
 package capture
 
 import (
+	"encoding/binary"
+	"math/bits"
 	"strconv"
 	"strings"
 
@@ -36,12 +38,30 @@ func (o *options) decimalCodec(scale int, isFixed bool) codec {
 		return o.variableDecimalCodec()
 	}
 	return newCodec(connect.TypeBytes, connect.DecimalName, func(text string) (any, bool) {
+		if unscaled := shortDecimal(text, scale); unscaled != nil {
+			return unscaled, true
+		}
 		unscaled, err := convert.ParseDecimal(text, scale)
 		if err != nil {
 			return nil, false
 		}
 		return unscaled, true
 	}).with("scale", strconv.Itoa(scale))
+}
+
+// shortDecimal is the fast way to a number that fits int64 and is written in its scale. It returns
+// nil for all others.
+func shortDecimal(text string, scale int) []byte {
+	whole, fraction, _ := strings.Cut(text, ".")
+	if len(fraction) != scale || len(text) > 18 {
+		return nil
+	}
+	n, err := strconv.ParseInt(whole+fraction, 10, 64)
+	if err != nil {
+		return nil
+	}
+	size := bits.Len64(uint64(n^n>>63))/8 + 1
+	return binary.BigEndian.AppendUint64(make([]byte, 0, 8), uint64(n))[8-size:]
 }
 
 // decimalText returns a number with at least a scale, or Debezium's word for a special value.

@@ -31,6 +31,8 @@ func testTypes(r *rig) {
 		{"timestamp", "294276-01-01", "MicroTimestamp", "9223372036854775807!"},
 		{"timestamptz", "0044-03-15 13:00:00.5+01 BC", "ZonedTimestamp", `"-0043-03-15T12:00:00.500000Z"`},
 		{"timestamptz", "12345-01-01Z", "ZonedTimestamp", `"+12345-01-01T00:00:00.000000Z"`},
+		{"timestamptz", "2024-02-29 01:00+01", "ZonedTimestamp", `"2024-02-29T00:00:00.000000Z"`},
+		{"numeric(4,2)", "-1.28", "Decimal", `"gA=="`}, {"numeric(4,2)", "1.28", "Decimal", `"AIA="`},
 		{"interval", "-1 year -2 days +1.5 s", "MicroDuration", "-31730398500000"}, {"int4range", "[1,9]", "", `"[1,10)"`},
 		{"hstore", `a=>"x\"y", b=>NULL`, "Json", `"{\"a\":\"x\\\"y\",\"b\":null}"`},
 		{"text[]", `{"a,}\"",NULL,"NULL",""}`, "", `["a,}\"",null,"NULL",""]`}, {"int[]", "{{1,2},{3,4}}", "", "[1,2,3,4]!"},
@@ -95,7 +97,8 @@ func testChanges(r *rig) {
 		"notes c {id:2} null {id:2,title:b,"+longs+" __debezium.oldkey={id:1}")
 
 	r.stop() // the catalog is ahead of the stream
-	r.exec(`INSERT INTO "odd näme" VALUES (1, 2)`, `ALTER TABLE "odd näme" ADD c int DEFAULT 7`, `INSERT INTO "odd näme" VALUES (3, 4, NULL)`,
+	r.exec(`INSERT INTO "odd näme" VALUES (1, 2)`, `ALTER TABLE "odd näme" ADD c int DEFAULT 7`,
+		`INSERT INTO "odd näme" VALUES (3, 4, NULL)`,
 		`ALTER TABLE "odd näme" DROP c`, "TRUNCATE notes", "INSERT INTO full_rows VALUES (1, 'k')", "UPDATE full_rows SET a = 2",
 		"DELETE FROM full_rows")
 	r.start("tombstones.on.delete=false")
@@ -114,20 +117,23 @@ func testDebezium(r *rig) {
 		r.Skip("TROUPE_SHARED names no folder with Debezium's events")
 	}
 	dir := filepath.Join(os.Getenv("TROUPE_SHARED"), "connect")
-	psql := func(file string) {
-		r.must(r.server.Command(r.Context(), "psql", "-X", "-v", "ON_ERROR_STOP=1", "-d", "debezium", "-f", filepath.Join(dir, file)).Run())
+	run := func(file string) {
+		script, err := os.ReadFile(filepath.Join(dir, file))
+		r.must(err)
+		r.exec(strings.Split(string(script), ";\n")...)
 	}
-	psql("schema.sql")
+	run("schema.sql")
 	c := connecttest.Start(r.T, Connector())
 	c.Put("shop", append(r.workerSettings(), "skipped.operations=none", "key.converter=JsonConverter", "value.converter=JsonConverter")...)
 	c.AwaitValues("shop.public.kinds", 2)
-	psql("changes.sql")
+	run("changes.sql")
 	c.AwaitValues("shop.public.notes_full", 4)
 	recorded, err := os.ReadFile(filepath.Join(dir, "events.jsonl"))
 	r.must(err)
 	lines := bytes.Split(bytes.TrimSpace(recorded), []byte("\n"))
 	var differences []string
-	ours := slices.Concat(c.Broker.ReadAll("shop.public.kinds"), c.Broker.ReadAll("shop.public.notes"), c.Broker.ReadAll("shop.public.notes_full"))
+	ours := slices.Concat(c.Broker.ReadAll("shop.public.kinds"), c.Broker.ReadAll("shop.public.notes"),
+		c.Broker.ReadAll("shop.public.notes_full"))
 	r.equal(fmt.Sprint(len(ours)), fmt.Sprint(len(lines)))
 	for i, record := range ours {
 		headers := []any{}

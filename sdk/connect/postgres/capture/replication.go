@@ -70,7 +70,8 @@ func (p *pacedConn) Read(into []byte) (int, error) {
 // createSlot returns the slot's position, and the name of a snapshot that has just the commits before
 // it. The name is valid until the session's next command. It waits for all open transactions that
 // have written, for patience at most unless that is 0.
-func (r *replication) createSlot(ctx context.Context, name string, isTemporary bool, patience time.Duration) (pglogrepl.LSN, string, error) {
+func (r *replication) createSlot(ctx context.Context, name string, isTemporary bool, patience time.Duration) (
+	pglogrepl.LSN, string, error) {
 	if err := r.conn.Exec(ctx, fmt.Sprintf("SET lock_timeout = %d", patience.Milliseconds())).Close(); err != nil {
 		return 0, "", err
 	}

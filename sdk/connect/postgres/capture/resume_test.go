@@ -62,7 +62,7 @@ func testResume(r *rig) {
 		r.exec(strings.ReplaceAll(`UPDATE a_numbers SET n = n + 1 WHERE id % 97 = #; DELETE FROM a_numbers WHERE id % 101 = #;
 			UPDATE a_numbers SET id = 9001 - id WHERE id % 202 = 2 * # + 40; INSERT INTO a_numbers VALUES (-10000 - #, 0), (20000 + #, 0);
 			UPDATE b_words SET n = n + 1 WHERE id LIKE '%1#'; DELETE FROM b_words WHERE id LIKE '%2#';
-			UPDATE b_words SET id = translate(id, 'AaZz', 'zZaA') WHERE id LIKE '%3#';
+			UPDATE b_words SET id = translate(id, 'AaZz', 'zZaA') WHERE id ~ '^[AaZz].*#$';
 			INSERT INTO c_alike SELECT DISTINCT * FROM c_alike;
 			UPDATE c_alike SET id = (id + 1) % 7 WHERE ctid IN (SELECT ctid FROM c_alike LIMIT 30);
 			DELETE FROM c_alike WHERE ctid IN (SELECT ctid FROM c_alike LIMIT 20)`, "#", fmt.Sprint(round)))

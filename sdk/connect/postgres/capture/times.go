@@ -168,6 +168,10 @@ func sinceEpoch(unit int64) decoder {
 
 func zonedTimestampCodec() codec {
 	return newCodec(connect.TypeString, postgres.ZonedTimestampName, func(text string) (any, bool) {
+		const day, second, fraction = len("2006-01-02"), len("2006-01-02 15:04:05"), ".000000"
+		if local, isAD := strings.CutSuffix(text, "+00"); isAD && len(local) >= second && local[day] == ' ' { // the usual case, faster
+			return local[:day] + "T" + local[day+1:] + fraction[min(len(local)-second, len(fraction)):] + "Z", true
+		}
 		if t, isFinite := parseTime(text); isFinite {
 			return formatISO(t, "2006-01-02T15:04:05.000000Z"), true
 		}

@@ -38,7 +38,9 @@ func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 	}
 	values, err := r.db.texts(ctx, fmt.Sprintf("SELECT %s FROM %s WHERE (%s) = (%s)", strings.Join(results, ", "), current.from(),
 		strings.Join(keyNames, ", "), castParameters(t, key, 1)), keyValues)
-	if err != nil {
+	if code(err) == noPrivilege {
+		r.task.Report("placeholders", "the user cannot read the long values of rows with a new key: grant SELECT on "+quote(t.schema, t.name))
+	} else if err != nil {
 		return fmt.Errorf("the long values of a row of %s with a new key cannot be read: %w", t, err)
 	}
 	for n, value := range values {

@@ -1,0 +1,159 @@
+package capture
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// from returns the table's name for a statement.
+func (l *listed) from() string {
+	if l.isPartitioned {
+		return quote(l.schema, l.name)
+	}
+	return "ONLY " + quote(l.schema, l.name)
+}
+
+// lock keeps a table from being altered, and returns it with its size. A table that has been
+// rewritten since the snapshot began would look empty in it.
+func (n *snapshot) lock(ctx context.Context, l *listed) (t *table, bytes int64, err error) {
+	_, err = n.conn.Exec(ctx, "SELECT FROM "+l.from()+" LIMIT 0")
+	var isSame bool
+	if err == nil {
+		err = n.scan(ctx, `SELECT coalesce(bool_and(relfilenode = coalesce(pg_relation_filenode(oid), 0)) AND to_regclass($2)::oid = $1, false),
+				coalesce(sum(pg_table_size(oid)), 0)::int8
+			FROM pg_class WHERE oid = $1::oid OR oid IN (SELECT relid FROM pg_partition_tree($1::oid))`,
+			[]any{l.oid, quote(l.schema, l.name)}, &isSame, &bytes)
+	}
+	if code(err) == undefinedTable || err == nil && !isSame {
+		err = errStale
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	columns, err := n.readColumns(ctx, l.oid)
+	if err != nil {
+		return nil, 0, err
+	}
+	columns = slices.DeleteFunc(columns, func(c column) bool { return l.columns != nil && !slices.Contains(l.columns, c.name) })
+	t, err = n.newTable(ctx, l.oid, l.schema, l.name, columns)
+	return t, bytes, err
+}
+
+// selectRows returns the query for the rows after a border. It has a result for each column, and
+// then the hash.
+func selectRows(t *table, l *listed, b *border, isSorted bool) string {
+	var results []string
+	for i, c := range t.columns {
+		if slices.Contains(t.fields, i) || slices.Contains(t.key, i) || slices.Contains(b.Columns, c.name) {
+			results = append(results, quote(c.name))
+		} else {
+			results = append(results, "NULL")
+		}
+	}
+	if b.IsHashed && isSorted {
+		results = append(results, b.order())
+	}
+	query := fmt.Sprintf("SELECT %s FROM %s WHERE (%s)", strings.Join(results, ", "), l.from(), cmp.Or(l.rowFilter, "true"))
+	if columns, _ := b.find(t); b.Last != nil && b.IsHashed {
+		query += fmt.Sprintf(" AND %s >= $1", b.order())
+	} else if b.Last != nil {
+		query += fmt.Sprintf(" AND (%s) > (%s)", b.order(), castParameters(t, columns, 1))
+	}
+	if isSorted {
+		query += " ORDER BY " + b.order()
+	}
+	return query
+}
+
+// continueBorder returns a copy of the position's border if it fits a table, or else a new one.
+func (s *source) continueBorder(t *table, l *listed) *border {
+	b := newBorder(t, l.membership)
+	if old := s.at.Border; old != nil {
+		if _, ok := old.find(t); ok && (old.IsHashed || slices.Equal(old.Columns, b.Columns)) {
+			return new(*old)
+		}
+		s.task.Log.Warn("a table is read from its beginning, because its key has changed", "table", t.String())
+	}
+	s.at.Border = nil
+	return b
+}
+
+func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress string) error {
+	const smallBytes = 256 << 10
+	t, bytes, err := n.lock(ctx, l)
+	if err != nil {
+		return err
+	}
+	b := s.continueBorder(t, l)
+	isSorted := !b.IsHashed || b.Last != nil || bytes > smallBytes // otherwise it is in one batch
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	rows := n.conn.PgConn().ExecParams(ctx, selectRows(t, l, b, isSorted), parameters(b.Last), nil, nil, nil)
+	keyColumns, _ := b.find(t)
+	row, source, skip := make([]cell, len(t.columns)), n.newSource(s.events, t, "true"), b.Ties
+	s.task.Report("snapshot", progress)
+	for count := 0; rows.NextRow(); count++ {
+		values := rows.Values()
+		if skip > 0 && string(values[len(row)]) == b.Last[0] {
+			skip--
+			count--
+			continue
+		}
+		if count == 0 {
+			n.markLast("last_in_data_collection")
+		}
+		if s.isFull() && (isSorted || count == 0) {
+			if count > 0 {
+				s.at.Border = b.after(row, keyColumns)
+			}
+			s.task.Report("snapshot", progress+", "+text.Plural(n.rows, "row"))
+			if err := s.flush(ctx); err != nil {
+				return err
+			}
+		}
+		s.copyRow(row, values)
+		if len(values) > len(row) {
+			b.count(values[len(row)])
+		}
+		n.last = s.add(t, "r", nil, row, source)
+		if n.rows == 0 {
+			n.markLast("first")
+		} else if count == 0 {
+			n.markLast("first_in_data_collection")
+		}
+		n.rows++
+	}
+	_, err = rows.Close()
+	return err
+}
+
+func (e *events) copyRow(row []cell, values [][]byte) {
+	for i := range row {
+		row[i] = cell{kind: nullCell}
+		if values[i] != nil {
+			row[i] = cell{textCell, e.keep(values[i])}
+		}
+	}
+}
+
+func (n *snapshot) newSource(e *events, t *table, mark string) *connect.Struct {
+	source := e.newSource(t, &n.source)
+	source.Values[sourceSnapshot] = mark
+	return source
+}
+
+// markLast sets source.snapshot of the latest row.
+func (n *snapshot) markLast(mark string) {
+	if n.last != nil {
+		source := *n.last.Values[envelopeSource].(*connect.Struct)
+		source.Values = slices.Clone(source.Values)
+		source.Values[sourceSnapshot] = mark
+		n.last.Values[envelopeSource] = &source
+	}
+}

@@ -1,0 +1,75 @@
+package postgres
+
+import (
+	"crypto/tls"
+	"encoding/pem"
+	"fmt"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestURLs(t *testing.T) {
+	for name, value := range map[string]string{"PGHOST": "env", "PGPORT": "x", "PGPASSWORD": "env", "PGDATABASE": "env", "PGOPTIONS": "env",
+		"PGSSLMODE": "require", "PGSSLROOTCERT": "absent"} {
+		t.Setenv(name, value)
+	}
+	for url, want := range map[string]string{
+		"jdbc:postgresql://db/shop?user=u&sslmode=disable":             "db:5432/shop u: tls=false others=0",
+		"postgres://u:s%40cret@[::1]:7":                                "::1:7/ u:s@cret tls=true others=1",
+		"postgresql://u@a:1,b:2/shop?ssl=true&stringtype=unspecified":  "a:1/shop u: tls=true others=1",
+		"jdbc:postgresql://db/shop":                                    "url: a user is required",
+		"jdbc:mysql://u:secret@db/shop":                                "url: write jdbc:postgresql://",
+		"postgres://u:secret/x@db/shop":                                "url: write jdbc:postgresql://",
+		"postgres://u:secret@db:port/shop":                             "url: the port is no number",
+		"postgres:///shop?user=u":                                      "url: a host's name",
+		"postgres://u@db/shop?passfile=x":                              `url: the parameter "passfile" is not supported`,
+		"postgres://u@db/shop?sslmode=verify-full&sslrootcert=/ca.pem": "url: /ca.pem is outside the directories",
+	} {
+		var s Server
+		got := fmt.Sprint(s.SetURL(Value{"url", url}))
+		if got == "<nil>" {
+			c, err := s.Config()
+			got = fmt.Sprint(err)
+			if err == nil {
+				got = fmt.Sprintf("%s:%d/%s %s:%s tls=%t others=%d", c.Host, c.Port, c.Database, c.User, c.Password, c.TLSConfig != nil,
+					len(c.Fallbacks)) + c.RuntimeParams["options"]
+			}
+		}
+		if !strings.HasPrefix(got, want) || strings.Contains(got, "secret") || strings.Contains(got, "env") {
+			t.Errorf("%s gives %q, want %q", url, got, want)
+		}
+	}
+}
+
+func TestVerification(t *testing.T) {
+	peer := httptest.NewTLSServer(nil) // its certificate is for example.com
+	defer peer.Close()
+	dir := t.TempDir()
+	authority := filepath.Join(dir, "ca.pem")
+	if err := os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: peer.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		mode, name, root string
+		isTrusted        bool
+	}{
+		{"require", "other", "", true}, {"verify-ca", "other", authority, true}, {"verify-full", "other", authority, false},
+		{"verify-full", "example.com", authority, true}, {"verify-full", "example.com", "", false},
+	} {
+		s := Server{SSLMode: Value{"mode", c.mode}, RootCert: Value{"root", c.root}, Directories: []string{dir}}
+		configs, err := s.tlsConfigs(c.name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn, err := tls.Dial("tcp", peer.Listener.Addr().String(), configs[0])
+		if err == nil {
+			conn.Close()
+		}
+		if (err == nil) != c.isTrusted || err != nil && !strings.HasPrefix(s.Blame(err).Error(), "root: ") {
+			t.Errorf("%+v gives %v", c, err)
+		}
+	}
+}
