@@ -1,5 +1,5 @@
-// Package postgres has what the source and the sink for PostgreSQL share: connections, and the names
-// in change events. It has no stable API.
+// Package postgres has what the source and the sink for PostgreSQL share: connections, and the
+// names in change events. It has no stable API.
 package postgres
 
 // Names of Debezium's logical types. Each comment has the physical type and its meaning.
@@ -24,14 +24,14 @@ const (
 	JSONName            = "io.debezium.data.Json"                 // string
 	XMLName             = "io.debezium.data.Xml"                  // string
 	LtreeName           = "io.debezium.data.Ltree"                // string
-	EnumName            = "io.debezium.data.Enum"                 // string, with the parameter "allowed"
-	BitsName            = "io.debezium.data.Bits"                 // bytes, little-endian, with the parameter "length"
+	EnumName            = "io.debezium.data.Enum"                 // string, one of "allowed"
+	BitsName            = "io.debezium.data.Bits"                 // bytes, little-endian
 	PointName           = "io.debezium.data.geometry.Point"       // struct of x, y, wkb and srid
 )
 
 // Unavailable stands for a long value that an update has left unchanged, which PostgreSQL does not
-// send. A string has this text, and bytes other than a decimal have its bytes. A column of any other
-// type is named by an [UnchangedHeader].
+// send. A string has this text, and bytes other than a decimal have its bytes. A column of any
+// other type is named by an [UnchangedHeader].
 const Unavailable = "__debezium_unavailable_value"
 
 // Prefixes of headers. The name of a column follows each.

@@ -15,7 +15,8 @@ func (s *Server) SetURL(u Value) error {
 	scheme, rest, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(u.Text), "jdbc:"), "://")
 	end := strings.IndexAny(rest+"/", "/?")
 	at := strings.LastIndexByte(rest[:end], '@') + 1
-	parsed, err := url.Parse("postgres://" + rest[:at] + "host" + rest[end:]) // it cannot parse several hosts
+	// It cannot parse several hosts.
+	parsed, err := url.Parse("postgres://" + rest[:at] + "host" + rest[end:])
 	if err != nil || scheme != "postgres" && scheme != "postgresql" || parsed.Fragment != "" || strings.Contains(parsed.Path, "@") {
 		return connect.Invalid(u.Setting, "write jdbc:postgresql://HOST:PORT/DATABASE, with %%XX for special characters")
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 // border divides a table into the rows that have been read and the others. Rows are read in the
-// order of their key. A table without a key, or with one of an extension's type, is read in the order
-// of a hash, which a change has too.
+// order of their key. A table without a key, or with one of an extension's type, is read in the
+// order of a hash, which a change has too.
 type border struct {
 	Table      uint32     `json:"table"`
 	Membership membership `json:"membership"`

@@ -184,8 +184,8 @@ func (r *stream) readRows(t *table, m *message) (before, after []cell, err error
 	return before, after, nil
 }
 
-// change adds the events of an insert, update or delete. A row that moves across a border appears or
-// disappears.
+// change adds the events of an insert, update or delete. A row that moves across a border appears
+// or disappears.
 func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *message) error {
 	t, err := r.table(ctx, uint32(m.number(4)))
 	if t == nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
-// cutItem returns the item at the beginning of an array's or hstore's text. It is in quotes, or ends
-// before one of some characters.
+// cutItem returns the item at the beginning of an array's or hstore's text. It is in quotes, or
+// ends before one of some characters.
 func cutItem(text, ends string) (item string, isNull bool, rest string) {
 	if !strings.HasPrefix(text, `"`) {
 		end := strings.IndexAny(text, ends)

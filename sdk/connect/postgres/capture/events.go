@@ -159,7 +159,8 @@ func (e *events) keyJSON(t *table, row []cell) string {
 			key[field].Value, _ = t.columns[i].codec.decode(row[i].text)
 		}
 	}
-	text, _ := convert.AppendJSON(nil, connect.Data{Value: key}) // the decoders return only Connect's types
+	// The decoders return only Connect's types.
+	text, _ := convert.AppendJSON(nil, connect.Data{Value: key})
 	return string(text)
 }
 
@@ -204,7 +205,8 @@ func (e *events) add(t *table, op any, before, after []cell, source *connect.Str
 	return envelope
 }
 
-// apply gives an event these schemas. A key keeps its own if it can, since they choose its partition.
+// apply gives an event these schemas. A key keeps its own if it can, since they choose its
+// partition.
 func (s *shape) apply(key, envelope *connect.Struct) {
 	envelope.Schema = s.envelope
 	for _, value := range envelope.Values[:2] {

@@ -81,8 +81,8 @@ func (o *options) readsAtFirst() bool {
 	return mode != "no_data" && mode != "never"
 }
 
-// choose returns the tables that the settings name. A partitioned table stands for its partitions if
-// publish.via.partition.root is set, or if only its own name matches.
+// choose returns the tables that the settings name. A partitioned table stands for its partitions
+// if publish.via.partition.root is set, or if only its own name matches.
 func (o *options) choose(all map[uint32]*listed) (chosen []*listed) {
 	hasChosenPart := map[uint32]bool{}
 	isViaRoot := o.Bool("publish.via.partition.root")

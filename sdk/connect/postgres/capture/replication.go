@@ -47,8 +47,8 @@ func (o *options) dialReplication(ctx context.Context, application string) (*rep
 
 func (r *replication) close() { postgres.Close(r.conn) }
 
-// pacedConn pauses after a short read. PostgreSQL sends each change by itself, and a system call for
-// each would cost more than the rest of the work.
+// pacedConn pauses after a short read. PostgreSQL sends each change by itself, and a system call
+// for each would cost more than the rest of the work.
 type pacedConn struct {
 	net.Conn
 	buffer  *bufio.Reader
@@ -67,9 +67,9 @@ func (p *pacedConn) Read(into []byte) (int, error) {
 	return n, err
 }
 
-// createSlot returns the slot's position, and the name of a snapshot that has just the commits before
-// it. The name is valid until the session's next command. It waits for all open transactions that
-// have written, for patience at most unless that is 0.
+// createSlot returns the slot's position, and the name of a snapshot that has just the commits
+// before it. The name is valid until the session's next command. It waits for all open transactions
+// that have written, for patience at most unless that is 0.
 func (r *replication) createSlot(ctx context.Context, name string, isTemporary bool, patience time.Duration) (
 	pglogrepl.LSN, string, error) {
 	if err := r.conn.Exec(ctx, fmt.Sprintf("SET lock_timeout = %d", patience.Milliseconds())).Close(); err != nil {

@@ -38,8 +38,8 @@ func TestServerCrash(t *testing.T) {
 	r.equal(fmt.Sprint(len(r.drain())), r.value("SELECT count(*) FROM items"))
 }
 
-// testResume crashes after each batch of a snapshot, and changes rows on both sides of its border. A
-// copy that is made of the events must equal the tables, and no event may repeat or lack its row.
+// testResume crashes after each batch of a snapshot, and changes rows on both sides of its border.
+// A copy that is made of the events must equal the tables, and no event may repeat or lack its row.
 func testResume(r *rig) {
 	const rows = 2*batchRecords + 500
 	r.exec(fmt.Sprintf(`CREATE TABLE a_numbers (id int PRIMARY KEY, n int);

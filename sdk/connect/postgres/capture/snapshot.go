@@ -35,7 +35,8 @@ type snapshot struct {
 	last *connect.Struct
 }
 
-// beginSnapshot creates the connector's slot, or a temporary one, for the snapshot that comes with it.
+// beginSnapshot creates the connector's slot, or a temporary one, for the snapshot that comes with
+// it.
 func (s *source) beginSnapshot(ctx context.Context, l *listing, isTemporary bool, patience time.Duration) (*snapshot, error) {
 	s.task.Report("snapshot", "waits for open transactions to end")
 	r, err := s.dialReplication(ctx, s.application())
@@ -71,7 +72,8 @@ func (s *source) beginSnapshot(ctx context.Context, l *listing, isTemporary bool
 	return n, nil
 }
 
-// readSnapshot brings the rows that have been read up to a snapshot, and then reads the others in it.
+// readSnapshot brings the rows that have been read up to a snapshot, and then reads the others in
+// it.
 func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
 	if s.at.LSN < n.lsn && (len(s.read) > 0 || s.at.Border != nil) {
 		s.task.Report("snapshot", "waits for the changes before it")

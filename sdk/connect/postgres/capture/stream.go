@@ -112,7 +112,8 @@ func (r *stream) open(ctx context.Context) (err error) {
 		return err
 	}
 	state, err := r.db.readSlot(ctx)
-	for i := 0; err == nil && state.process != 0 && i < 100; i++ { // our last session may still be ending
+	// Our last session may still be ending.
+	for i := 0; err == nil && state.process != 0 && i < 100; i++ {
 		err = sleep(ctx, 50*time.Millisecond)
 		if err == nil {
 			state, err = r.db.readSlot(ctx)
@@ -142,7 +143,8 @@ func (r *stream) keepAlive(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var sending sync.WaitGroup
 	sending.Go(func() {
-		for isLast := false; r.sendStatus(r.confirmed.Load()) == nil && !isLast; { // the reader notices a broken connection
+		// The reader notices a broken connection.
+		for isLast := false; r.sendStatus(r.confirmed.Load()) == nil && !isLast; {
 			isLast = sleep(ctx, statusInterval) != nil
 		}
 	})

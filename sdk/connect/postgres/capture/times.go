@@ -169,7 +169,8 @@ func sinceEpoch(unit int64) decoder {
 func zonedTimestampCodec() codec {
 	return newCodec(connect.TypeString, postgres.ZonedTimestampName, func(text string) (any, bool) {
 		const day, second, fraction = len("2006-01-02"), len("2006-01-02 15:04:05"), ".000000"
-		if local, isAD := strings.CutSuffix(text, "+00"); isAD && len(local) >= second && local[day] == ' ' { // the usual case, faster
+		// The usual case, faster.
+		if local, isAD := strings.CutSuffix(text, "+00"); isAD && len(local) >= second && local[day] == ' ' {
 			return local[:day] + "T" + local[day+1:] + fraction[min(len(local)-second, len(fraction)):] + "Z", true
 		}
 		if t, isFinite := parseTime(text); isFinite {
@@ -179,8 +180,8 @@ func zonedTimestampCodec() codec {
 	})
 }
 
-// parseInterval reads a text such as P1Y2M3DT4H5M6.7S. Its parts are the years, months, days, hours,
-// minutes and microseconds.
+// parseInterval reads a text such as P1Y2M3DT4H5M6.7S. Its parts are the years, months, days,
+// hours, minutes and microseconds.
 func parseInterval(text string) (parts [6]int64) {
 	units, first := "YMD", 0
 	for text = strings.TrimPrefix(text, "P"); ; {

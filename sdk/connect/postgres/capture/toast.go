@@ -11,8 +11,8 @@ import (
 )
 
 // complete reads the unchanged long values of a row that has got a new key, since no consumer has
-// them under that key. They are those of now: a later change of them follows in the stream. They stay
-// placeholders if the row has been deleted or has yet another key, which also follows.
+// them under that key. They are those of now: a later change of them follows in the stream. They
+// stay placeholders if the row has been deleted or has yet another key, which also follows.
 func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 	var missing []int
 	var results, keyNames, keyValues []string
@@ -49,8 +49,8 @@ func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 	return nil
 }
 
-// awaitVisible waits until other sessions see the transaction. Its commit is in the log before that,
-// and for long if it waits for a synchronous standby.
+// awaitVisible waits until other sessions see the transaction. Its commit is in the log before
+// that, and for long if it waits for a synchronous standby.
 func (r *stream) awaitVisible(ctx context.Context) error {
 	for end := time.Now().Add(queryTimeout); ; {
 		if !r.transaction.isVisible {
