@@ -23,6 +23,13 @@ var public = map[string][]string{
 	"sdk/chaos":   nil,
 	"sdk/streams": nil,
 	"sdk/schema":  nil,
+
+	"sdk/connect":             nil,
+	"sdk/connect/worker":      nil,
+	"sdk/connect/builtin":     nil,
+	"sdk/connect/program":     nil,
+	"sdk/connect/connecttest": nil,
+
 	"sdk/vitals": {"Report.*", "Disk.*", "Syncs.*", "Certificate.*", "Port.*", "Process.*", "Rates.*", "GroupLag.*", "Client.*",
 		"PortKind", "KafkaPort", "HTTPPort", "NATSPort", "LeafPort", "RegistryPort", "ClusterPort"},
 	"node": {"NewConfig", "Start", "Config", "Node", "Node.Close", "Node.Kafka"},

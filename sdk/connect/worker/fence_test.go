@@ -1,0 +1,73 @@
+package worker_test
+
+import (
+	"context"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+	"github.com/troupe-broker/troupe/sdk/connect/worker"
+)
+
+// heldSource is a counter whose task 1 waits before its first batch.
+type heldSource struct {
+	connect.Source
+	held, released chan struct{}
+}
+
+func (s *heldSource) Poll(ctx context.Context) (connect.Batch, error) {
+	if s.held != nil {
+		close(s.held)
+		s.held = nil
+		<-s.released
+	}
+	return s.Source.Poll(ctx)
+}
+
+func TestFewerTasksFenceAllEarlierOnes(t *testing.T) {
+	t.Parallel()
+	c := connecttest.Start(t, counterSource)
+	held, released := make(chan struct{}), make(chan struct{})
+	holding := *counterSource
+	holding.OpenSource = func(ctx context.Context, task *connect.SourceTask) (connect.Source, error) {
+		source, err := counterSource.OpenSource(ctx, task)
+		if task.Index == 1 {
+			source = &heldSource{source, held, released}
+		}
+		return source, err
+	}
+	client, err := sdk.Connect(t.Context(), c.Broker.Addrs()[0])
+	must(t, err)
+	defer client.Close()
+	settings := []string{"name=in", "connector.class=CounterSource", "topic=numbers", "value.converter=StringConverter"}
+	old, err := worker.Run(t.Context(), worker.Options{Client: client, Connectors: []*connect.Connector{&holding}},
+		connecttest.Settings(append(settings, "tasks.max=2", "count=1")...))
+	must(t, err)
+	defer old.Close()
+	<-held
+	c.AwaitValues("numbers", 1)
+	c.Put("in", append(settings, "tasks.max=1", "count=2")...)
+	c.AwaitValues("numbers", 2)
+	close(released)
+	c.Await("the old task's failure", func() bool { return strings.Contains(old.Statuses()[0].Tasks[1].Error, "started elsewhere") })
+	if values := c.AwaitValues("numbers", 2); !slices.Equal(values, []string{"0:0", "0:1"}) {
+		t.Errorf("the topic has %v", values)
+	}
+}
+
+func TestOnlyTheConnectorsLinkDrivers(t *testing.T) {
+	t.Parallel()
+	packages, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".", "../..", "../../admin", "../../embed").CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, packages)
+	}
+	for _, driver := range []string{"jackc/pgx", "minio-go", "parquet-go"} {
+		if strings.Contains(string(packages), driver) {
+			t.Errorf("the SDK or the worker imports %s", driver)
+		}
+	}
+}
