@@ -111,7 +111,9 @@ func (p *pipeline) load() (stop func()) {
 	return func() {
 		cancel()
 		<-ended
-		await(p.t, patience, func() string { return sql(p.t, p.source, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pgbench'") })
+		await(p.t, patience, func() string {
+			return sql(p.t, p.source, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pgbench'")
+		})
 	}
 }
 

@@ -61,7 +61,8 @@ func startJava(t *testing.T, brokers string) workerProcess {
 	properties := filepath.Join(dir, "worker.properties")
 	must(t, os.WriteFile(properties, []byte(strings.Join([]string{"bootstrap.servers=" + brokers, "listeners=http://" + address,
 		"plugin.path=" + *plugins, "plugin.discovery=service_load", "offset.storage.file.filename=" + dir + "/offsets",
-		"key.converter=org.apache.kafka.connect.json.JsonConverter", "value.converter=org.apache.kafka.connect.json.JsonConverter"}, "\n")), 0o600))
+		"key.converter=org.apache.kafka.connect.json.JsonConverter", "value.converter=org.apache.kafka.connect.json.JsonConverter"}, "\n")),
+		0o600))
 	p := startProcess(t, func() *exec.Cmd { return exec.Command("../peers/kafka", "connect-standalone", properties) })
 	return workerProcess{p, awaitREST(t, address)}
 }
@@ -153,20 +154,24 @@ func (m *measurement) sink() {
 	var lines, table bytes.Buffer
 	for n := range *rows {
 		owner, balance := fmt.Sprintf("%032x", n), fmt.Sprintf("%d.%02d", n/100, n%100)
-		line, _ := json.Marshal(map[string]any{"id": n, "owner": owner, "balance": json.Number(balance), "opened": "2026-01-02T03:04:05Z", "is_active": true})
+		line, _ := json.Marshal(map[string]any{"id": n, "owner": owner, "balance": json.Number(balance), "opened": "2026-01-02T03:04:05Z",
+			"is_active": true})
 		lines.Write(append(line, '\n'))
 		fmt.Fprintf(&table, "%d\t%s\t%s\t2026-01-02T03:04:05Z\tt\n", n, owner, balance)
 	}
 	in, copied := filepath.Join(m.dir, "accounts.jsonl"), filepath.Join(m.dir, "accounts.tsv")
 	must(m.t, os.WriteFile(in, lines.Bytes(), 0o600))
 	must(m.t, os.WriteFile(copied, table.Bytes(), 0o600))
-	put(m.t, m.worker.rest, "fill", []string{"connector.class=FileStreamSource", "file=" + in, "topic=" + topic, "value.converter=StringConverter"})
+	put(m.t, m.worker.rest, "fill", []string{"connector.class=FileStreamSource", "file=" + in, "topic=" + topic,
+		"value.converter=StringConverter"})
 	m.timed(func() { sql(m.t, m.database, fmt.Sprintf(accountsTable+accountsTable, "by_copy", "by_sink")) }, m.reaches(topic, *rows))
 	byCopy, _ := m.timed(func() { sql(m.t, m.database, `\copy by_copy FROM '`+copied+`'`) }, func() bool { return true })
 	conn := m.database.Connect(m.t, "postgres")
-	bySink, cpu := m.timed(func() { put(m.t, m.worker.rest, "insert", databaseSinkSettings(m.database, topic, "by_sink")) }, func() (has bool) {
-		must(m.t, conn.QueryRow(m.t.Context(), "SELECT count(*) > 0 FROM by_sink WHERE id = $1", *rows-1).Scan(&has))
-		return has
-	})
-	m.t.Logf("PostgreSQL sink: %.0f rows a second, %.1f s of CPU time; COPY: %.0f rows a second", float64(*rows)/bySink, cpu, float64(*rows)/byCopy)
+	bySink, cpu := m.timed(func() { put(m.t, m.worker.rest, "insert", databaseSinkSettings(m.database, topic, "by_sink")) },
+		func() (has bool) {
+			must(m.t, conn.QueryRow(m.t.Context(), "SELECT count(*) > 0 FROM by_sink WHERE id = $1", *rows-1).Scan(&has))
+			return has
+		})
+	m.t.Logf("PostgreSQL sink: %.0f rows a second, %.1f s of CPU time; COPY: %.0f rows a second", float64(*rows)/bySink, cpu,
+		float64(*rows)/byCopy)
 }

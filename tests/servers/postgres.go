@@ -88,7 +88,9 @@ func (p *Postgres) Start() {
 }
 
 // Kill ends all processes of the server without a checkpoint, so that the next start recovers.
-func (p *Postgres) Kill() { _ = p.run("pg_ctl", "stop", "-w", "-D", p.dir, "-m", "immediate") } // it may be down
+func (p *Postgres) Kill() {
+	_ = p.run("pg_ctl", "stop", "-w", "-D", p.dir, "-m", "immediate") // it may be down
+}
 
 // URL returns that of a database.
 func (p *Postgres) URL(database string) string {

@@ -138,7 +138,8 @@ func TestSecretsComeFromFilesAndAreNeverShown(t *testing.T) {
 	must(t, os.WriteFile(outside, []byte("outside"), 0o600))
 	must(t, os.Symlink(outside, file+".link"))
 	for _, reference := range []string{"${env:PATH}", "${file:" + outside + "}", "${file:" + file + ".link}", "${file:" + file + ":none}"} {
-		if problems := c.Worker.Validate(t.Context(), connecttest.Settings("name=x", "connector.class=Leaky", "key="+reference)); len(problems) != 1 {
+		if problems := c.Worker.Validate(t.Context(), connecttest.Settings("name=x", "connector.class=Leaky",
+			"key="+reference)); len(problems) != 1 {
 			t.Errorf("%s has the problems %v", reference, problems)
 		}
 	}
@@ -154,7 +155,8 @@ func TestValidationNamesEveryWrongSetting(t *testing.T) {
 		named = append(named, p.Setting)
 	}
 	slices.Sort(named)
-	if want := []string{"errors.deadletterqueue.topic.name", "errors.tolerance", "task.max", "topics", "transforms.a.type", "transforms.b.type",
+	if want := []string{"errors.deadletterqueue.topic.name", "errors.tolerance", "task.max", "topics", "transforms.a.type",
+		"transforms.b.type",
 		"value.converter"}; !slices.Equal(named, want) {
 		t.Errorf("it names %v, want %v", named, want)
 	}

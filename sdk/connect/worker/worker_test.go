@@ -51,7 +51,10 @@ type collector struct {
 }
 
 func (c *collector) connector() *connect.Connector {
-	return &connect.Connector{Class: "test.CollectorSink", OpenSink: func(context.Context, *connect.SinkTask) (connect.Sink, error) { return c, nil }}
+	return &connect.Connector{Class: "test.CollectorSink", OpenSink: func(context.Context, *connect.SinkTask) (connect.Sink,
+		error) {
+		return c, nil
+	}}
 }
 
 func (c *collector) Put(_ context.Context, records []connect.Record) error {
@@ -130,7 +133,8 @@ func TestTwoWorkersShareASourceAndASink(t *testing.T) {
 		t.Errorf("a reset of a running connector gives %v", err)
 	}
 	must(t, one.SetState(t.Context(), "in", worker.Stopped))
-	must(t, two.AlterOffsets(t.Context(), "in", []connect.Offset{{Partition: connect.Fields{"task": 1}, Position: connect.Fields{"next": 90}}}))
+	must(t, two.AlterOffsets(t.Context(), "in", []connect.Offset{{Partition: connect.Fields{"task": 1},
+		Position: connect.Fields{"next": 90}}}))
 	two.Close()
 	must(t, one.SetState(t.Context(), "in", worker.Running))
 	await(t, "ten records again", func() bool { return len(broker.ReadAll("numbers")) == 210 })
@@ -162,7 +166,8 @@ func TestOnlyOneOfManyCreationsSucceeds(t *testing.T) {
 		})
 	}
 	creating.Wait()
-	if rest := slices.DeleteFunc(slices.Clone(results), func(err error) bool { return errors.Is(err, worker.ErrExists) }); len(rest) != 1 || rest[0] != nil {
+	if rest := slices.DeleteFunc(slices.Clone(results), func(err error) bool { return errors.Is(err, worker.ErrExists) }); len(rest) != 1 ||
+		rest[0] != nil {
 		t.Errorf("the results are %v", results)
 	}
 }

@@ -124,7 +124,7 @@ func (m *Member) Leave() {
 func (m *Member) join(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*m.SessionTimeout+requestTimeout)
 	defer cancel()
-	metadata, _ := json.Marshal(Worker{Name: m.Name, Tasks: m.owned}) // strings and numbers cannot fail
+	metadata, _ := json.Marshal(Worker{Name: m.Name, Tasks: m.owned}) // it cannot fail
 	timeout := int32(m.SessionTimeout.Milliseconds())
 	join := kmsg.JoinGroupRequest{Group: m.Group, MemberID: m.id, SessionTimeoutMillis: timeout, RebalanceTimeoutMillis: timeout,
 		ProtocolType: protocolType, Protocols: []kmsg.JoinGroupRequestProtocol{{Name: protocolName, Metadata: metadata}}}
@@ -159,7 +159,7 @@ func (m *Member) join(ctx context.Context) error {
 }
 
 // divide returns the whole assignment for each member, since each answers for all tasks.
-func (m *Member) divide(ctx context.Context, members []kmsg.JoinGroupResponseMember) (all []kmsg.SyncGroupRequestGroupAssignment, err error) {
+func (m *Member) divide(ctx context.Context, members []kmsg.JoinGroupResponseMember) ([]kmsg.SyncGroupRequestGroupAssignment, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	tasks, err := m.Tasks(ctx, true)
@@ -179,6 +179,7 @@ func (m *Member) divide(ctx context.Context, members []kmsg.JoinGroupResponseMem
 	}
 	assign(workers, tasks)
 	data, _ := json.Marshal(workers) // strings and numbers cannot fail
+	var all []kmsg.SyncGroupRequestGroupAssignment
 	for _, member := range members {
 		all = append(all, kmsg.SyncGroupRequestGroupAssignment{MemberID: member.MemberID, MemberAssignment: data})
 	}

@@ -50,7 +50,8 @@ type progressKey struct {
 
 // ProgressRecord returns the record that stores a sink's progress, or deletes it if that is nil.
 func (o *Offsets) ProgressRecord(connector string, p connect.Partition, progress *Progress) *kgo.Record {
-	r, _ := o.record(progressKey{connector, p.Topic, p.Number}, progress, progress == nil) // none of its types can fail
+	key := progressKey{connector, p.Topic, p.Number}
+	r, _ := o.record(key, progress, progress == nil) // none of its types can fail
 	return r
 }
 

@@ -128,5 +128,6 @@ func describeSourceRecord(r *connect.Record, batch connect.Batch) string {
 		return fmt.Sprintf("a record for %.300q", r.Topic)
 	}
 	last := batch.Offsets[len(batch.Offsets)-1]
-	return fmt.Sprintf("a record for %.300q, in the batch before %.300s", r.Topic, fmt.Sprint(map[string]any(last.Partition), map[string]any(last.Position)))
+	return fmt.Sprintf("a record for %.300q, in the batch before %.300s", r.Topic, fmt.Sprint(map[string]any(last.Partition),
+		map[string]any(last.Position)))
 }

@@ -80,5 +80,6 @@ func sizeOf(r *kgo.Record) int {
 }
 
 func tooLarge(r *kgo.Record, limit int32) error {
-	return fmt.Errorf("it has %s bytes, and %s takes %s: raise the topic's max.message.bytes", text.Count(sizeOf(r)), r.Topic, text.Count(limit))
+	return fmt.Errorf("it has %s bytes, and %s takes %s: raise the topic's max.message.bytes", text.Count(sizeOf(r)), r.Topic,
+		text.Count(limit))
 }
