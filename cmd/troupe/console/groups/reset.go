@@ -156,6 +156,9 @@ func consequences(resets []admin.Reset) string {
 		}
 	}
 	lead := fmt.Sprintf("The group will read %s again, and skip %s.", text.Plural(again, "record"), text.Count(skipped))
+	if slices.ContainsFunc(resets, func(r admin.Reset) bool { return r.Committed == nil && r.To > 0 }) {
+		lead += " In the partitions without an offset so far, it also skips every record before the new one."
+	}
 	if again > 0 && slices.ContainsFunc(resets, func(r admin.Reset) bool { return r.Streams }) {
 		lead += " It is a stream application: its stores keep their rows, so these count twice. 'troupe streams reset' empties them."
 	}
@@ -193,7 +196,7 @@ func resetTable(r *web.Request, resets []admin.Reset) *web.Table {
 		{Title: "Effect", Minor: true, Cell: func(r admin.Reset) web.Cell {
 			switch {
 			case r.Committed == nil:
-				return web.Muted("its first offset")
+				return web.Muted("skips all before it")
 			case r.To < *r.Committed:
 				return web.Badge("reads "+text.Count(*r.Committed-r.To)+" again", web.Info)
 			case r.To > *r.Committed:

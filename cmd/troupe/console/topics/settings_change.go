@@ -162,6 +162,8 @@ func consequence(s setting, after string) (lead string, destroys bool) {
 		return "Records beyond the topic's retention will be deleted, also the last of a key.", true
 	case s.name == "cleanup.policy" && adds("compact"):
 		return "Only the last record of each key will be kept. Existing records without a key will be deleted, and new ones refused.", true
+	case s.name == "delete.retention.ms" && after != "" && isLower:
+		return "A consumer that is more than " + inUnits(s.name, after) + " behind can miss tombstones, and then keeps deleted keys.", true
 	case s.name == "unclean.leader.election.enable" && strings.EqualFold(after, "true"):
 		return "If all replicas in sync are down, another will lead. It may lack acknowledged records.", true
 	case s.name == "min.insync.replicas":

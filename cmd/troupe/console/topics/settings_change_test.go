@@ -10,6 +10,7 @@ func TestAQuestionNamesTheRecordsThatASettingLoses(t *testing.T) {
 		{"cleanup.policy", "delete", "compact", "Existing records without a key will be deleted"},
 		{"cleanup.policy", "compact", "delete", "also the last of a key"},
 		{"retention.ms", "-1", "3600000", "older than 1 h"},
+		{"delete.retention.ms", "86400000", "0", "can miss tombstones"},
 		{"unclean.leader.election.enable", "false", "true", "may lack acknowledged records"},
 	} {
 		if lead, destroys := consequence(setting{name: c.name, value: c.before}, c.after); !destroys || !strings.Contains(lead, c.want) {
