@@ -11,7 +11,7 @@ import (
 // missingMax bounds the tracks that are kept for files that are gone.
 const missingMax = 1000
 
-// apply changes the tracks. Their offsets are committed together, as names pass from one to another.
+// apply changes the tracks. Their offsets are committed together, since names pass between them.
 func (m *matching) apply() {
 	next := map[string]*track{}
 	var gone, changed []*track

@@ -112,7 +112,8 @@ func openRegular(d connect.Directories, name string, flags int) (*os.File, fs.Fi
 	}
 	defer root.Close()
 	info, err := root.Stat(within)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a root follows no absolute link, and none to another root
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		// A root follows no absolute link, and none to another allowed directory.
 		if target, linkErr := filepath.EvalSymlinks(name); linkErr == nil && target != filepath.Clean(name) {
 			return openRegular(d, target, flags)
 		}

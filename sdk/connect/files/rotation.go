@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -17,6 +18,8 @@ const copySlack = time.Minute
 type matching struct {
 	*source
 	files listing
+	// names are those of the files, sorted.
+	names []string
 	// sorted has the files by age, and byInode the names of each.
 	sorted  []entry
 	byInode map[uint64][]entry
@@ -39,6 +42,7 @@ func (s *source) reconcile() (isStable bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	m.names = slices.Sorted(maps.Keys(m.files))
 	m.sorted = m.files.byAge()
 	for _, e := range m.sorted {
 		m.byInode[e.inode] = append(m.byInode[e.inode], e)
@@ -66,12 +70,13 @@ func (m *matching) hasMoved(again listing) bool {
 			return true
 		}
 	}
+	maps.DeleteFunc(again, func(name string, e entry) bool { return m.files[name].inode == e.inode })
 	for _, t := range m.tracks {
 		if _, isFound := m.found[t]; isFound || t.isMissing {
 			continue
 		}
 		for name, e := range again {
-			if m.files[name].inode != e.inode && (e.inode == t.inode || isRotationOf(name, t.origin, true)) {
+			if e.inode == t.inode || isRotationOf(name, t.origin, true) {
 				return true
 			}
 		}
@@ -139,12 +144,16 @@ func (m *matching) copied(t *track) (candidates []entry) {
 		return nil
 	}
 	if !t.isMissing {
-		for _, e := range m.sorted {
+		stem := strings.TrimSuffix(t.origin, filepath.Ext(t.origin))
+		first, _ := slices.BinarySearch(m.names, stem)
+		for i := first; i < len(m.names) && strings.HasPrefix(m.names[i], stem); i++ {
+			e := m.files[m.names[i]]
 			isCopy := e.name == t.name+".gz" || e.name == t.origin+".old" || isRotationOf(e.name, t.origin, true)
 			if isCopy && e.name != t.name && e.modified >= t.modified-int64(copySlack) {
 				candidates = append(candidates, e)
 			}
 		}
+		slices.SortFunc(candidates, compareAge)
 	}
 	if e, exists := m.files[t.name]; exists {
 		candidates = append(candidates, e)

@@ -50,18 +50,25 @@ func (w writer) run(topic, committed, uncommitted string) {
 }
 
 func TestSinkCutsOnlyItsOwnTail(t *testing.T) {
-	cut := func(w writer, length int64) { w.must(os.Truncate(w.path("out"), length)) }
+	replace := func(w writer, length int64, text string) {
+		w.must(os.Truncate(w.path("out"), length))
+		w.append("out", text)
+	}
+	changePartitions := func(w writer) {
+		w.run("t", "", "")
+		w.run("u", "bbb ccc", "")
+	}
 	for name, c := range map[string]struct {
 		meanwhile func(writer)
 		want      string
 	}{
 		"whole lines":     {func(writer) {}, "old a new"},
-		"torn line":       {func(w writer) { cut(w, 12) }, "old a new"},
-		"torn first line": {func(w writer) { cut(w, 8) }, "old a new"},
+		"torn line":       {func(w writer) { replace(w, 12, "") }, "old a new"},
+		"torn first line": {func(w writer) { replace(w, 8, "") }, "old a new"},
 		"foreign line":    {func(w writer) { w.append("out", "theirs\n") }, "old a bbb ccc theirs new"},
-		"only foreign":    {func(w writer) { cut(w, 6); w.append("out", "x") }, "old a x new"},
-		"overwritten":     {func(w writer) { cut(w, 0); w.append("out", "12345\nxxx\nyyy\n") }, "12345 xxx yyy new"},
-		"other partition": {func(w writer) { w.run("t", "", ""); w.run("u", "bbb ccc", "") }, "old a bbb ccc new"},
+		"only foreign":    {func(w writer) { replace(w, 6, "x") }, "old a x new"},
+		"overwritten":     {func(w writer) { replace(w, 0, "12345\nxxx\nyyy\n") }, "12345 xxx yyy new"},
+		"other partition": {changePartitions, "old a bbb ccc new"},
 		"offsets reset":   {func(w writer) { clear(w.committed) }, "old a bbb ccc new"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -170,7 +170,8 @@ func (s *source) read(t turn) (connect.Batch, error) {
 	if err != nil {
 		return connect.Batch{}, err
 	}
-	if t.isDrained || !t.isFinished && t.position.Byte > t.size { // a fast writer leaves others their turn
+	// The size bounds a turn, so that a fast writer leaves other files theirs.
+	if t.isDrained || !t.isFinished && t.position.Byte > t.size {
 		s.queue = s.queue[1:]
 	}
 	if t.isDrained && !t.isDetached && (isPacked(t.name) || len(s.queue) > openFilesMax) {

@@ -82,7 +82,8 @@ func (g guard) isSigned(r *http.Request, body []byte) bool {
 }
 
 func isHeaderName(name string) bool {
-	return name != "" && !strings.ContainsFunc(name, func(c rune) bool { return c <= ' ' || c > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, c) })
+	isWrong := func(c rune) bool { return c <= ' ' || c > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, c) }
+	return name != "" && !strings.ContainsFunc(name, isWrong)
 }
 
 // checkHeaderNames keeps credentials out of records.
@@ -95,7 +96,8 @@ func checkHeaderNames(c connect.Config) error {
 			if !isHeaderName(name) {
 				errs = append(errs, connect.Invalid(setting, "%.60q is no name of a header", name))
 			}
-			if strings.EqualFold(name, c.Text("hmac.header")) || slices.ContainsFunc(words, func(w string) bool { return strings.Contains(lower, w) }) {
+			if strings.EqualFold(name, c.Text("hmac.header")) ||
+				slices.ContainsFunc(words, func(w string) bool { return strings.Contains(lower, w) }) {
 				errs = append(errs, connect.Invalid(setting, "%.60s has credentials, which never go into records: remove it", name))
 			}
 		}

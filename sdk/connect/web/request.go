@@ -106,7 +106,8 @@ func (s *sink) try(ctx context.Context, r request) error {
 	if in.StatusCode/100 == 2 || isAbsent && s.Config.Text("delete.missing") == "ignore" {
 		return nil
 	}
-	message := fmt.Sprintf("%s answers %s with %d %s%s", s.base.Host, r.method, in.StatusCode, http.StatusText(in.StatusCode), s.excerpt(body))
+	message := fmt.Sprintf("%s answers %s with %d %s%s", s.base.Host, r.method, in.StatusCode, http.StatusText(in.StatusCode),
+		s.excerpt(body))
 	switch {
 	case isAbsent:
 		message += ": check http.api.url, or set delete.missing=ignore"

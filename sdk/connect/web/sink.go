@@ -160,8 +160,8 @@ func (s *sink) deliver(ctx context.Context, batch []item) error {
 	if response, ok := errors.AsType[*responseError](err); ok && response.isBadContent() {
 		if len(batch) == 1 {
 			err = s.Reject(ctx, batch[0].record, err)
-		} else if err = s.deliver(ctx, batch[:len(batch)/2]); err == nil {
-			err = s.deliver(ctx, batch[len(batch)/2:])
+		} else {
+			err = s.deliverHalves(ctx, batch)
 		}
 	}
 	if err != nil {
@@ -174,6 +174,13 @@ func (s *sink) deliver(ctx context.Context, batch []item) error {
 		return nil
 	}
 	return s.commitProgress(ctx)
+}
+
+func (s *sink) deliverHalves(ctx context.Context, batch []item) error {
+	if err := s.deliver(ctx, batch[:len(batch)/2]); err != nil {
+		return err
+	}
+	return s.deliver(ctx, batch[len(batch)/2:])
 }
 
 // newRequest derives the Idempotency-Key from the places of the records and from the request.

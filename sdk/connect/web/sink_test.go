@@ -121,13 +121,15 @@ func TestRetriesKeepOrderAndKey(t *testing.T) {
 	r := newReceiver(t, func(n int, _ string) int { return []int{503, 408, 429, 200, 200}[n] })
 	start := time.Now()
 	must(t, r.put(t, "/", "=1 =1"))
-	if keys := slices.Compact(slices.Clone(r.keys)); len(r.keys) != 5 || len(keys) != 2 || r.keys[3] != keys[0] || time.Since(start) < time.Second {
+	if keys := slices.Compact(slices.Clone(r.keys)); len(r.keys) != 5 || len(keys) != 2 || r.keys[3] != keys[0] ||
+		time.Since(start) < time.Second {
 		t.Errorf("got %q in %v", r.keys, time.Since(start))
 	}
 }
 
 func TestOutagesSkipNothing(t *testing.T) {
-	for status, want := range map[int]string{307: "redirects are not followed", 401: "auth.type", 403: "auth.type", 404: "http.api.url", 500: "500"} {
+	for status, want := range map[int]string{307: "redirects are not followed", 401: "auth.type", 403: "auth.type",
+		404: "http.api.url", 500: "500"} {
 		r := newReceiver(t, func(n int, _ string) int { return []int{200, status}[min(n, 1)] })
 		err := r.put(t, "/", "=1 =2 =3", "max.retries=0", "auth.type=BEARER", "bearer.token=hidden")
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), `"Bearer *"`) ||

@@ -104,7 +104,8 @@ func listenAddress(typed string, mayBePublic bool) (string, error) {
 		host = "127.0.0.1"
 	}
 	if ip, _ := netip.ParseAddr(host); !ip.IsLoopback() && host != "localhost" && !mayBePublic {
-		return "", connect.Invalid("listen", "anybody could write to the topic: set auth.token, auth.user or hmac.secret, or allow.anonymous=true")
+		return "", connect.Invalid("listen",
+			"anybody could write to the topic: set auth.token, auth.user or hmac.secret, or allow.anonymous=true")
 	}
 	return net.JoinHostPort(host, port), nil
 }

@@ -144,7 +144,8 @@ func (r *Reader) refuseLongRow(size int) (connect.Data, error) {
 	if end, _ := lineEnd(r.text, false); end >= r.recordMax {
 		return r.refuseLongLine()
 	}
-	return connect.Data{}, r.errorf("a quote is not closed within %d bytes: close it, raise record.max.bytes, or set csv.quotes=false", r.recordMax)
+	return connect.Data{}, r.errorf("a quote is not closed within %d bytes: close it, raise record.max.bytes, or set csv.quotes=false",
+		r.recordMax)
 }
 
 func (r *Reader) values(cells []string) ([]any, error) {

@@ -128,7 +128,10 @@ func (in *input) seek(to int64) (err error) {
 	}
 	if seeker, ok := in.in.(io.Seeker); ok {
 		_, err = seeker.Seek(to, io.SeekStart)
-	} else if _, err = io.CopyN(io.Discard, in.in, to-in.read); err == io.EOF {
+	} else {
+		_, err = io.CopyN(io.Discard, in.in, to-in.read)
+	}
+	if err == io.EOF {
 		err = errors.New("the file is shorter")
 	}
 	in.text = ""

@@ -30,7 +30,8 @@ func Settings() []connect.Setting {
 		{Name: "record.max.bytes", Kind: connect.Integer, Default: "1048576", Min: 16, Max: 64 << 20, Doc: "The longest line, row or value."},
 		{Name: "csv.separator", Doc: "One character, or tab. The default finds a comma, semicolon, tab or pipe."},
 		{Name: "csv.quotes", Kind: connect.Boolean, Default: "true", Doc: "With false, a double quote is a character like any other."},
-		{Name: "csv.header.line", Kind: connect.Integer, Max: 1000, Doc: "The line of the header, from 1. The default finds it below a title."},
+		{Name: "csv.header.line", Kind: connect.Integer, Max: 1000,
+			Doc: "The line of the header, from 1. The default finds it below a title."},
 		{Name: "csv.columns", Kind: connect.List, Doc: "Names of the columns. The file then has no header, unless csv.header.line is set."},
 		{Name: "csv.short.rows", Default: "refuse", Choices: []string{"refuse", "pad"}, Doc: "With pad, missing last columns are null."},
 	}
@@ -52,8 +53,9 @@ type Options struct {
 // NewOptions reads [Settings] from a task. Its error is one of connect.Invalid.
 func NewOptions(format Format, t *connect.Task) (Options, error) {
 	c := t.Config
-	o := Options{format: format, encoding: c.Text("file.encoding"), recordMax: int(c.Int("record.max.bytes")), hasQuotes: c.Bool("csv.quotes"),
-		headerLine: c.Int("csv.header.line"), columns: c.List("csv.columns"), padsRows: c.Text("csv.short.rows") == "pad", log: t.Log}
+	o := Options{format: format, encoding: c.Text("file.encoding"), recordMax: int(c.Int("record.max.bytes")),
+		hasQuotes: c.Bool("csv.quotes"), headerLine: c.Int("csv.header.line"), columns: c.List("csv.columns"),
+		padsRows: c.Text("csv.short.rows") == "pad", log: t.Log}
 	switch separator := c.Text("csv.separator"); {
 	case separator == "":
 	case separator == `\t` || strings.EqualFold(separator, "tab"):
