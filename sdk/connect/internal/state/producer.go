@@ -92,6 +92,9 @@ func (p *Producer) Begin(ctx context.Context) (*Transaction, error) {
 		if explained := p.explain(err); errors.Is(explained, ErrFenced) {
 			return explained
 		}
+		if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
+			return fmt.Errorf("the topic %s was deleted, and is created again (%w)", r.Topic, err)
+		}
 		return link.SDK.ExplainWrite(r.Topic, p.client.WithReason(r, err))
 	})
 	return t, nil

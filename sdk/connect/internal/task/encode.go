@@ -9,8 +9,10 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
+	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // encoded is a batch of a source as Kafka's records.
@@ -71,7 +73,7 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 		}
 		if failure != nil && ctx.Err() == nil {
 			b.skipped++
-			err = e.tolerate(describeSourceRecord(r, batch), failure)
+			err = e.tolerate(describeSourceRecord(r), failure)
 		} else if failure != nil {
 			err = ctx.Err()
 		}
@@ -123,11 +125,11 @@ func (e *encoder) encodeRecord(ctx context.Context, r *connect.Record, out *kgo.
 	return true, nil, nil
 }
 
-func describeSourceRecord(r *connect.Record, batch connect.Batch) string {
-	if len(batch.Offsets) == 0 {
+// describeSourceRecord names a record by its topic and key.
+func describeSourceRecord(r *connect.Record) string {
+	if r.Key.Value == nil {
 		return fmt.Sprintf("a record for %.300q", r.Topic)
 	}
-	last := batch.Offsets[len(batch.Offsets)-1]
-	return fmt.Sprintf("a record for %.300q, in the batch before %.300s", r.Topic, fmt.Sprint(map[string]any(last.Partition),
-		map[string]any(last.Position)))
+	key, _ := convert.AppendReadableJSON(nil, r.Key) // a key that cannot be shown is left out
+	return fmt.Sprintf("the record for %.300q with the key %s", r.Topic, text.Clip(string(key), 200))
 }
