@@ -24,6 +24,9 @@ func (d Directories) Root(path string) (root *os.Root, within string, err error)
 			return root, within, err
 		}
 	}
+	if len(d) == 0 {
+		return nil, "", fmt.Errorf("%s: the worker allows no directory: start it with --allow-dir", path)
+	}
 	return nil, "", fmt.Errorf("%s is outside the directories that the worker allows (%s): start it with --allow-dir",
 		path, strings.Join(d, ", "))
 }

@@ -108,3 +108,11 @@ func checkDirectories(flag string, paths []string) error {
 	}
 	return nil
 }
+
+// closeClient does not wait for brokers that are down. Tasks have committed by then, so only
+// statuses can be left.
+func closeClient(client *sdk.Client) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = client.Shutdown(ctx)
+}

@@ -71,7 +71,7 @@ func (r *runFlags) run(c *cobra.Command, paths []string) error {
 	if err != nil {
 		return err
 	}
-	defer r.options.Client.Close()
+	defer closeClient(r.options.Client)
 	ctx := r.program.StopOnSignal(c)
 	foreground, err := worker.Run(ctx, r.options, connectors...)
 	if err != nil {

@@ -36,7 +36,7 @@ FILE has the properties of a Java worker. Flags take precedence over it.
 --tls, --ca, --cert and --user are for the brokers. The flags that begin with --rest are for the API, which needs logins or
 --rest-allow-anonymous if other machines can reach it.`,
 		Example: strings.ReplaceAll(`  PROGRAM worker -b localhost:9092
-  PROGRAM worker --listen :8083 --rest-cert api.pem --rest-key api.key --rest-users users.txt
+  PROGRAM worker --listen :8083 --rest-cert api.pem --rest-key api.key --rest-users users.txt --allow-dir data
   PROGRAM worker connect-distributed.properties --listen localhost:8083`, "PROGRAM", p.Name),
 		RunE: w.run,
 	}
@@ -103,7 +103,10 @@ func (w *workerFlags) configure(c *cobra.Command, file *workerFile) error {
 	w.advertise = cmp.Or(w.advertise, file.advertise)
 	w.defaults = append(file.defaults, w.defaults...)
 	w.options.SessionTimeout = file.sessionTimeout
-	return cmp.Or(file.checkTopics(w.options.Group), w.complete(c.ErrOrStderr()))
+	if err := cmp.Or(file.checkTopics(w.options.Group), w.complete(c.ErrOrStderr())); err != nil {
+		return err
+	}
+	return w.protectFiles()
 }
 
 // serve runs the worker until ctx ends.
@@ -112,7 +115,7 @@ func (w *workerFlags) serve(ctx context.Context, c *cobra.Command, properties ma
 	if err != nil {
 		return err
 	}
-	defer client.Close()
+	defer closeClient(client)
 	advertised := w.advertised()
 	w.rest.Client = client
 	w.rest.Version = w.program.Version()

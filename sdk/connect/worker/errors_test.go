@@ -145,6 +145,33 @@ func TestSecretsComeFromFilesAndAreNeverShown(t *testing.T) {
 	}
 }
 
+func TestPasswordsInAddressesAreHidden(t *testing.T) {
+	t.Parallel()
+	c := connecttest.Start(t)
+	for value, want := range map[string]string{
+		"jdbc:postgresql://db:5432/shop?user=ann&password=s@cret": "jdbc:postgresql://db:5432/shop?user=ann&password=[hidden]",
+		"http://host:80/hook?access_token=abc&a=b":                "http://host:80/hook?access_token=[hidden]&a=b",
+		"host=db password='two words' port=1":                     "host=db password=[hidden] port=1",
+		"postgres://ann:${env:CONNECT_X}@db:5432/shop":            "postgres://ann:${env:CONNECT_X}@db:5432/shop",
+	} {
+		if shown := c.Worker.Hide(map[string]string{"url": value})["url"]; shown != want {
+			t.Errorf("%s is shown as %s", value, shown)
+		}
+	}
+}
+
+func TestAWorkerReportsThatItsTopicIsDeleted(t *testing.T) {
+	t.Parallel()
+	c := connecttest.Start(t, counterSource)
+	_, err := kadm.NewClient(c.Broker.NewClient()).DeleteTopic(t.Context(), "troupe-connect-configs")
+	must(t, err)
+	c.Await("bad health", func() bool { return strings.Contains(fmt.Sprint(c.Worker.Health()), "configs has been deleted") })
+	_, _, err = c.Worker.Put(t.Context(), "in", connecttest.Settings("connector.class=CounterSource", "count=1", "topic=t"))
+	if !strings.Contains(fmt.Sprint(err), "has been deleted") {
+		t.Errorf("a change gives %v", err)
+	}
+}
+
 func TestValidationNamesEveryWrongSetting(t *testing.T) {
 	t.Parallel()
 	c := connecttest.Start(t, (&collector{}).connector())

@@ -43,7 +43,7 @@ type Options struct {
 	// Defaults has key.converter and value.converter with their settings, for connectors that name
 	// none.
 	Defaults map[string]string
-	// Directories are those in which connectors may use files. The default is the working directory.
+	// Directories are those in which connectors may use files. nil is the working directory.
 	Directories []string
 	// SecretDirectories are further ones, which only references such as ${file:PATH:KEY} can read.
 	SecretDirectories []string
@@ -62,7 +62,7 @@ func (o Options) environment() (*task.Environment, error) {
 	if o.Client == nil {
 		return nil, errors.New("a worker needs a client")
 	}
-	if len(o.Directories) == 0 {
+	if o.Directories == nil {
 		o.Directories = []string{"."}
 	}
 	directories, err := absolute(o.Directories)
@@ -82,7 +82,7 @@ func (o Options) environment() (*task.Environment, error) {
 	catalog := &plan.Catalog{Connectors: o.Connectors, Converters: slices.Concat(convert.Classes(), o.Converters),
 		Transforms: slices.Concat(transform.Classes(), o.Transforms), Predicates: slices.Concat(transform.Predicates(), o.Predicates),
 		Defaults: o.Defaults, Directories: directories, Secrets: plan.Secrets{Directories: secrets, Variables: o.SecretVariables},
-		OwnTopics: cluster.Topics()}
+		Group: cluster.Group, OwnTopics: cluster.Topics()}
 	return &task.Environment{Cluster: cluster, Catalog: catalog, Log: cmp.Or(o.Log, slog.Default())}, nil
 }
 

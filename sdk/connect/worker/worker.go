@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,6 +26,8 @@ type Worker struct {
 	statuses   *state.Statuses
 	member     *member.Member
 	supervisor *task.Supervisor
+	// deletedTopic has the last result of CheckTopics.
+	deletedTopic atomic.Pointer[error]
 
 	// ordered, reported and rebalance wake the goroutines for tasks, statuses and the group.
 	ordered, reported, rebalance signal
@@ -66,7 +69,7 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 	w.member = &member.Member{Kafka: kafka, Group: env.Cluster.Group, Name: cmp.Or(o.Name, "worker"), Log: env.Log, Tasks: w.allTasks,
 		SessionTimeout: cmp.Or(o.SessionTimeout, defaultSessionTimeout), Changed: w.ordered.send, Wake: w.rebalance}
 	stopMember := background(w.member.Run)
-	stopOthers := background(w.followConfigs, w.orderTasks, w.publishStatuses)
+	stopOthers := background(w.followConfigs, w.orderTasks, w.publishStatuses, w.watchTopics)
 	w.close = sync.OnceFunc(func() {
 		stopOthers()
 		w.supervisor.Close()
@@ -117,7 +120,23 @@ func (w *Worker) openTopics(ctx context.Context) (closeAll func(), err error) {
 func (w *Worker) Close() { w.close() }
 
 // Health returns why the worker cannot run tasks, or nil.
-func (w *Worker) Health() error { return errors.Join(w.member.Problem(), w.configs.Err()) }
+func (w *Worker) Health() error {
+	var deleted error
+	if err := w.deletedTopic.Load(); err != nil {
+		deleted = *err
+	}
+	return errors.Join(w.member.Problem(), w.configs.Err(), deleted)
+}
+
+func (w *Worker) watchTopics(ctx context.Context) {
+	const interval = 3 * time.Second
+	for state.Sleep(ctx, interval) {
+		err := w.env.Cluster.CheckTopics(ctx)
+		if before := w.deletedTopic.Swap(&err); err != nil && (before == nil || *before == nil) {
+			w.env.Log.Error("a topic of the workers is missing", "err", err)
+		}
+	}
+}
 
 // ClusterID returns that of the brokers.
 func (w *Worker) ClusterID(ctx context.Context) (string, error) {

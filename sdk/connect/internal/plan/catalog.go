@@ -22,7 +22,8 @@ type Catalog struct {
 	Defaults    map[string]string
 	Directories connect.Directories
 	Secrets     Secrets
-	// OwnTopics are the workers' topics, which no connector may read or write.
+	// Group and OwnTopics are those of the workers. No connector may use them.
+	Group     string
 	OwnTopics []string
 }
 

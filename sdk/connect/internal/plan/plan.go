@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -56,9 +57,9 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	problems.add("", checkName(p.Name))
 	p.Tasks = taskCount(connector, int(p.Config.Int("tasks.max")))
 	if IsSink(connector) {
-		problems.add("", p.chooseTopics())
-	} else if connector.IsAtLeastOnce && p.Config.Text("exactly.once.support") == "required" {
-		problems.add("", connect.Invalid("exactly.once.support", "this connector can repeat records"))
+		problems.add("", p.checkSink(c.Group))
+	} else {
+		problems.add("", p.checkSource())
 	}
 	p.Pipeline = c.pipeline(p.Config, IsSink(connector), &problems)
 	if len(problems) > 0 {
@@ -98,8 +99,23 @@ func taskCount(c *connect.Connector, wanted int) int {
 	return max(min(wanted, c.TasksMax), 1)
 }
 
-func (p *Plan) chooseTopics() error {
+func (p *Plan) checkSource() error {
 	var errs []error
+	if p.Connector.IsAtLeastOnce && p.Config.Text("exactly.once.support") == "required" {
+		errs = append(errs, connect.Invalid("exactly.once.support", "this connector can repeat records"))
+	}
+	if topic := p.Config.Text("topic"); slices.Contains(p.ownTopics, topic) {
+		errs = append(errs, connect.Invalid("topic", "%v", p.CheckTopic(topic)))
+	}
+	return errors.Join(errs...)
+}
+
+// checkSink also compiles the pattern of its topics.
+func (p *Plan) checkSink(workers string) error {
+	var errs []error
+	if state.SinkGroup(p.Name) == workers {
+		errs = append(errs, connect.Invalid("name", "the sink's consumer group would be that of the workers: choose another name"))
+	}
 	topics, expression := p.Config.List("topics"), p.Config.Text("topics.regex")
 	for _, topic := range topics {
 		if err := p.CheckTopic(topic); err != nil {
@@ -185,7 +201,7 @@ func (p *Problems) add(prefix string, err error) {
 
 func (p Problems) redacted(redact func(string) string) Problems {
 	for i := range p {
-		p[i].Message = redact(p[i].Message)
+		p[i] = connect.SettingError{Setting: redact(p[i].Setting), Message: redact(p[i].Message)}
 	}
 	return p
 }

@@ -30,9 +30,11 @@ type Secrets struct {
 // reference matches ${env:NAME}, ${file:PATH}, ${file:PATH:KEY} and ${directory:PATH:FILE}.
 var reference = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\$\{(env|file|directory|dir):([^}]*)\}`) })
 
-// passwordInValue matches the password in a URL or in a connection string, as its second group.
-var passwordInValue = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?i)(://[^/:@\s]*:|\b\w*(?:password|secret|token|api_?key|signature)=)((?:[^\s/]*@)|'[^']*'|[^&;\s]+)`)
+// passwordsInValue match a password in a URL's login, and in a query or a connection string. It is
+// the second of three groups.
+var passwordsInValue = sync.OnceValue(func() []*regexp.Regexp {
+	return []*regexp.Regexp{regexp.MustCompile(`(://[^/:@\s]*:)([^\s/]*)(@)`),
+		regexp.MustCompile(`(?i)((?:password|secret|token|api[_-]?key|signature|[?&]sig|[?&]key)=)('[^']*'|[^&;\s]+)()`)}
 })
 
 // resolve replaces the references in settings, and returns the values that they stand for.
@@ -147,16 +149,17 @@ func (c *Catalog) eachSecret(settings map[string]string, visit func(name, hidden
 			continue
 		}
 		var secrets []string
-		hidden := passwordInValue().ReplaceAllStringFunc(value, func(found string) string {
-			parts := passwordInValue().FindStringSubmatch(found)
-			secret, isInURL := strings.CutSuffix(parts[2], "@")
-			if !isLiteral(secret) || strings.HasPrefix(parts[1], ":") && !isInURL {
-				return found
-			}
-			secrets = append(secrets, secret)
-			return parts[1] + Hidden + parts[2][len(secret):]
-		})
-		visit(name, hidden, secrets)
+		for _, password := range passwordsInValue() {
+			value = password.ReplaceAllStringFunc(value, func(found string) string {
+				parts := password.FindStringSubmatch(found)
+				if !isLiteral(parts[2]) {
+					return found
+				}
+				secrets = append(secrets, parts[2])
+				return parts[1] + Hidden + parts[3]
+			})
+		}
+		visit(name, value, secrets)
 	}
 }
 

@@ -48,6 +48,17 @@ func (c *Cluster) Topics() []string {
 	return []string{c.Group + configsSuffix, c.Group + offsetsSuffix, c.Group + statusSuffix}
 }
 
+// CheckTopics returns an error if a topic of the group has been deleted. Workers create them only
+// when they start, since connectors without their offsets would copy everything again.
+func (c *Cluster) CheckTopics(ctx context.Context) error {
+	for _, name := range c.Topics() {
+		if topic, err := c.Inner.Describe(ctx, name); err == nil && topic.Partitions == 0 {
+			return fmt.Errorf("the topic %s has been deleted: restore it, or restart a worker to begin without its content", name)
+		}
+	}
+	return nil
+}
+
 // TaskID names a task.
 type TaskID struct {
 	Connector string `json:"connector"`
@@ -66,7 +77,7 @@ func SinkGroup(connector string) string { return "connect-" + connector }
 func (c *Cluster) CreateTopic(ctx context.Context, name string, spec sdk.TopicSpec) error {
 	described, err := c.Inner.Describe(ctx, name)
 	if err != nil || described.Partitions > 0 {
-		return link.SDK.Explain(name, err)
+		return link.SDK.ExplainWrite(name, err)
 	}
 	err = sdk.NewTopic(c.Client, name, sdk.Bytes()).Ensure(ctx, spec)
 	if errors.Is(err, sdk.ErrTopicDiffers) {

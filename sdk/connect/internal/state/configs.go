@@ -100,6 +100,9 @@ func (c *Configs) Change(ctx context.Context, name string, decide func(ctx conte
 	case <-ctx.Done():
 		return fmt.Errorf("another change is still waiting for the brokers: %w", ctx.Err())
 	}
+	if err := c.cluster.CheckTopics(ctx); err != nil {
+		return err
+	}
 	a := attempt{configs: c, name: name, id: rand.Text(), decide: decide}
 	for failures := 1; ; failures++ {
 		isFinal, err := a.try(ctx)

@@ -1,12 +1,14 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,7 +27,7 @@ type layout map[string]link.Topic
 func glanceAtLayout(ctx context.Context, c *state.Cluster, p *plan.Plan) (layout, error) {
 	listed, err := c.Admin.ListTopicsWithInternal(ctx, p.Config.List("topics")...)
 	if err != nil {
-		return nil, link.SDK.Explain("the topics", err)
+		return nil, link.SDK.Explain(cmp.Or(strings.Join(p.Config.List("topics"), " or "), "topics.regex"), err)
 	}
 	l := layout{}
 	for name, topic := range listed {
