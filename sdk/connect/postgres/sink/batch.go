@@ -1,18 +1,11 @@
 package sink
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
-
-var errNoRow = errors.New("an update lacks unchanged long values, and the table lacks the row: " +
-	"take a snapshot, or set REPLICA IDENTITY FULL in the source")
 
 // change is what a record does to a table.
 type change struct {
@@ -22,6 +15,8 @@ type change struct {
 	keyBytes int
 	// isUpdate is set if the row probably exists.
 	isUpdate bool
+	// isCreate is set if the row may be missing, though the change lacks values.
+	isCreate bool
 	record   connect.Record
 }
 
@@ -146,75 +141,4 @@ func (st *statement) Read(buffer []byte) (n int, err error) {
 		return 0, io.EOF
 	}
 	return n, nil
-}
-
-// apply applies all changes or none. After an error for which isRefusal holds, the transaction
-// goes on. Deferred constraints are checked at the end, since a failed commit would name no row.
-func (db *database) apply(ctx context.Context, changes []change) error {
-	_, err := db.exec(ctx, "SAVEPOINT batch; SET CONSTRAINTS ALL DEFERRED")
-	statements := plan(changes)
-	for i := 0; i < len(statements) && err == nil; i++ {
-		err = explain(statements[i].shape.table, db.run(ctx, &statements[i]))
-	}
-	if err == nil {
-		_, err = db.exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE; RELEASE batch")
-	}
-	if !isRefusal(err) {
-		return err
-	}
-	if _, err := db.exec(ctx, "ROLLBACK TO batch; RELEASE batch"); err != nil {
-		return err
-	}
-	return err
-}
-
-// errConflict is a wrong guess that upserts have only new keys. The next attempt does not guess.
-var errConflict = errors.New("a key exists")
-
-func (db *database) run(ctx context.Context, st *statement) error {
-	s := st.shape
-	switch {
-	case st.count == 0:
-		return nil
-	case s.copySQL != "" && s.op == opInsert:
-		return db.copyFrom(ctx, s.copySQL, st)
-	case s.copySQL != "" && !st.hasUpdates && !s.table.hasConflicts:
-		err := db.copyFrom(ctx, s.copySQL, st)
-		if strings.HasPrefix(sqlState(err), "23") {
-			s.table.hasConflicts = true
-			return errConflict
-		}
-		return err
-	case s.stageSQL != "":
-		if err := db.copyFrom(ctx, s.stageSQL, st); err != nil {
-			return err
-		}
-	}
-	changed, err := db.exec(ctx, s.applySQL)
-	if err == nil && s.op == opPatch && changed < int64(st.count) {
-		return errNoRow
-	}
-	return err
-}
-
-func explain(t *table, err error) error {
-	if err == nil {
-		return nil
-	}
-	if sqlState(err) == "42P10" {
-		return fmt.Errorf("the table %s needs a primary key or unique index on the key's columns: %w", t.sql, err)
-	}
-	return fmt.Errorf("the table %s: %w", t.sql, err)
-}
-
-// isBadRow reports whether the database refuses a row for its data.
-func isBadRow(err error) bool {
-	code := sqlState(err)
-	return strings.HasPrefix(code, "22") || strings.HasPrefix(code, "23") || errors.Is(err, errNoRow)
-}
-
-// isRefusal reports whether fewer changes at once may succeed. 21000 is raised for one key in two
-// spellings, such as 1.0 and 1.00.
-func isRefusal(err error) bool {
-	return isBadRow(err) || sqlState(err) == "21000" || errors.Is(err, errConflict)
 }

@@ -34,11 +34,9 @@ func (s *sink) add(ctx context.Context, record *connect.Record) error {
 		err = s.checkTruncate(record, d.name)
 	case r.op == opDelete && s.canMove(record):
 		err = s.addMove(ctx, d, record)
-	case r.op == opPatch && header(record, postgres.OldKeyHeader) != nil && !s.canMove(record):
-		r.op = opUpsert
-		s.counts["incomplete"]++
-		s.task.Log.Warn("a row with a new key lacks its long values: set REPLICA IDENTITY FULL in the source",
-			"topic", record.From.Topic, "partition", record.From.Number, "offset", record.Offset)
+	case r.op == opPatch && hasNewKey(record) && !s.canMove(record):
+		r.op = opIncomplete
+		s.reportIncomplete(record)
 	}
 	if err != nil {
 		return err
@@ -53,6 +51,7 @@ func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Re
 		return err
 	}
 	c := change{shape: sh, isUpdate: rows[0].event == "u", record: *record}
+	c.isCreate = sh.op == opPatch && (rows[0].event == "c" || hasNewKey(record))
 	lines := s.filling.lines
 	for _, r := range rows {
 		lines, c.keyBytes, err = encoder{r.isEvent, s.options.decimals}.appendLine(lines, sh, r)
@@ -103,6 +102,9 @@ func (s *sink) findShape(ctx context.Context, d *destination, r *row) (*shape, e
 		if err := s.extendTable(ctx, d, r); err != nil {
 			return nil, err
 		}
+	}
+	if err := s.addPrimaryKey(ctx, d, r); err != nil {
+		return nil, err
 	}
 	sh, err := newShape(d.table, r)
 	if err != nil {

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
@@ -47,6 +49,14 @@ func (db *database) exec(ctx context.Context, sql string) (int64, error) {
 		return 0, err
 	}
 	return results[len(results)-1].CommandTag.RowsAffected(), nil
+}
+
+// execStaged is exec for one statement, in which $1 may be the number of staged lines.
+func (db *database) execStaged(ctx context.Context, sql string, lines int) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, db.timeout)
+	defer cancel()
+	tag, err := db.conn.ExecParams(ctx, sql, [][]byte{[]byte(strconv.Itoa(lines))}, []uint32{pgtype.Int8OID}, nil, nil).Close()
+	return tag.RowsAffected(), err
 }
 
 // query runs a statement with arguments. NULL returns as an empty text.

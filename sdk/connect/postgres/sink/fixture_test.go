@@ -27,7 +27,8 @@ func TestPostgres(t *testing.T) {
 		"modes": testModes, "names": testNames, "columns": testSpecialColumns, "placeholders": testPlaceholders, "truncate": testTruncate,
 		"random": testRandomChanges, "constraints": testConstraints, "bad_rows": testBadRows, "failures": testFailures,
 		"fencing": testFencing, "lost": testLostCommits, "together": testCreatingTogether, "checks": testCheck,
-		"conformance": testConformance, "worker": testWorker, "copies": testCopies,
+		"conformance": testConformance, "worker": testWorker, "copies": testCopies, "literals": testLiteralPlaceholders,
+		"incomplete": testIncomplete, "identities": testIdentities, "new_key": testNewPrimaryKey, "many_bad": testManyBadRows,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

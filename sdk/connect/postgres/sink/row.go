@@ -22,6 +22,8 @@ const (
 	opUpdate
 	// opPatch is an upsert that lacks unchanged values, so its row must exist.
 	opPatch
+	// opIncomplete is an upsert that lacks values which no row has either.
+	opIncomplete
 	opDelete
 	// opMove gives a row a new key.
 	opMove
@@ -190,18 +192,11 @@ func (o *options) chooseOperation(r *row) error {
 // readValue adds the fields of a value, but for those of the key and those that are unchanged.
 func (o *options) readValue(r *row, record *connect.Record, value connect.Data) {
 	isFiltered := len(o.included)+len(o.excluded) > 0
-	mayBeUnchanged := r.op != opInsert && r.event != "r"
-	var unchanged []string
-	for _, h := range record.Headers {
-		if name, ok := strings.CutPrefix(h.Key, postgres.UnchangedHeader); ok {
-			unchanged = append(unchanged, name)
-		}
-	}
 	eachField(value, func(name string, d connect.Data) {
 		folded := o.fold(name)
 		switch {
 		case r.hasKey(folded), isFiltered && !o.writes(record.Topic, name):
-		case slices.Contains(unchanged, name), mayBeUnchanged && isPlaceholder(d.Value):
+		case r.isUnchanged(record, name, d.Value):
 			r.lacksValues = true
 		default:
 			r.fields = append(r.fields, field{name: folded, Data: d})

@@ -22,6 +22,8 @@ type shape struct {
 	copySQL string
 	// stageSQL copies lines into the temporary table, and applySQL applies them from there.
 	stageSQL, applySQL string
+	// identities are the columns beside the key that no update can set.
+	identities []*column
 }
 
 // appendSignature appends a text that is equal for the rows of one shape.
@@ -102,24 +104,23 @@ func (s *shape) writeSQL() {
 	t, key := s.table, s.columns[:s.keys]
 	inserted := without(s.columns, isGenerated)
 	updated := without(s.columns[s.keys:], func(c *column) bool { return c.isIdentity })
-	definitions := make([]string, len(t.columns))
-	for i, c := range t.columns {
-		definitions[i] = quote(c.name) + " " + c.typeSQL
+	if s.op != opInsert {
+		s.identities = without(s.columns[s.keys:], func(c *column) bool { return !c.isIdentity })
 	}
-	s.stageSQL = fmt.Sprintf("CREATE TEMP TABLE IF NOT EXISTS %[1]s (%[2]s) ON COMMIT DELETE ROWS; DELETE FROM %[1]s; "+
-		"COPY %[1]s (%[3]s) FROM STDIN", t.stage, strings.Join(definitions, ", "), list(s.columns, "@", ", "))
+	s.stageSQL = fmt.Sprintf("COPY %s (%s) FROM STDIN", t.stage, list(s.columns, "@", ", "))
 	if t.takesCopy && len(inserted) == len(s.columns) && (s.op == opInsert || s.op == opUpsert && s.isPrimary && !t.isOrdered) {
 		s.copySQL = fmt.Sprintf("COPY %s (%s) FROM STDIN", t.sql, list(s.columns, "@", ", "))
 	}
-	insert := fmt.Sprintf("INSERT INTO %s (%[2]s) OVERRIDING SYSTEM VALUE SELECT %[2]s FROM %[3]s", t.sql, list(inserted, "@", ", "), t.stage)
+	insert := s.insertSQL(inserted)
+	isUpsert := s.op == opUpsert || s.op == opIncomplete
 	upsert := insert + " ON CONFLICT (" + list(key, "@", ", ") + ") DO "
-	match := fmt.Sprintf("%s s WHERE %s", t.stage, list(key, "t.@ = s.@", " AND "))
+	match := s.matchSQL()
 	switch {
 	case s.op == opInsert:
 		s.applySQL = insert
-	case s.op == opUpsert && len(updated) == 0:
+	case isUpsert && len(updated) == 0:
 		s.applySQL = upsert + "NOTHING"
-	case s.op == opUpsert:
+	case isUpsert:
 		s.applySQL = upsert + "UPDATE SET " + list(updated, "@ = excluded.@", ", ")
 	case s.op == opDelete:
 		s.applySQL = "DELETE FROM " + t.sql + " t USING " + match
@@ -130,6 +131,24 @@ func (s *shape) writeSQL() {
 	default:
 		s.applySQL = "UPDATE " + t.sql + " t SET " + list(updated, "@ = s.@", ", ") + " FROM " + match
 	}
+}
+
+func (s *shape) insertSQL(columns []*column) string {
+	names := list(columns, "@", ", ")
+	values := names
+	for _, c := range s.table.columns {
+		if s.op == opIncomplete && c.isRequired && c.standIn() != "" && !slices.Contains(columns, c) {
+			names += ", " + quote(c.name)
+			values += ", " + c.standIn()
+		}
+	}
+	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s", s.table.sql, names, values, s.table.stage)
+}
+
+// matchSQL joins the table t with the staged lines s. $1 is their number, without which the planner
+// would expect thousands, and read the whole table for a single line.
+func (s *shape) matchSQL() string {
+	return fmt.Sprintf("(SELECT * FROM %s LIMIT $1) s WHERE %s", s.table.stage, list(s.columns[:s.keys], "t.@ = s.@", " AND "))
 }
 
 // moveSQL returns a statement for two staged lines, the old key and the new one. It deletes and

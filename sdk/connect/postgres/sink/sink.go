@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
@@ -11,6 +12,9 @@ import (
 
 // batchBytesMax ends a batch of long rows early.
 const batchBytesMax = 8 << 20
+
+// rejectCommitInterval is the least time between two commits for bad records.
+const rejectCommitInterval = 100 * time.Millisecond
 
 // badRecord is the error of a record that can never be written.
 type badRecord struct{ error }
@@ -41,6 +45,8 @@ type sink struct {
 	// transaction counts the commits, and isOpen is set between BEGIN and COMMIT.
 	transaction int64
 	isOpen      bool
+	// rejectCommitted is the time of the last commit for a bad record.
+	rejectCommitted time.Time
 	// counts are the facts of the task's status.
 	counts map[string]int64
 }
@@ -188,11 +194,22 @@ func (s *sink) drain(ctx context.Context) error {
 	return s.await(ctx)
 }
 
+// apply applies changes while no batch is running.
+func (s *sink) apply(ctx context.Context, changes []change) error {
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	return s.db.apply(ctx, changes)
+}
+
 // bisect handles the result of applying changes. It halves those that were refused, until a bad row
 // is alone. Changes that only fail together, such as a swap of unique values, succeed on the way.
 func (s *sink) bisect(ctx context.Context, changes []change, err error) error {
 	for errors.Is(err, errConflict) {
-		err = s.db.apply(ctx, changes)
+		err = s.apply(ctx, changes)
+	}
+	if len(changes) == 1 {
+		err = s.insertIncomplete(ctx, changes[0], err)
 	}
 	switch {
 	case err == nil:
@@ -207,7 +224,7 @@ func (s *sink) bisect(ctx context.Context, changes []change, err error) error {
 		return err
 	}
 	for _, half := range [][]change{changes[:len(changes)/2], changes[len(changes)/2:]} {
-		if err := s.bisect(ctx, half, s.db.apply(ctx, half)); err != nil {
+		if err := s.bisect(ctx, half, s.apply(ctx, half)); err != nil {
 			return err
 		}
 	}
@@ -223,11 +240,17 @@ func (s *sink) markApplied(changes []change) {
 }
 
 // reject reports a record after all earlier ones are applied. If that ends the task, they are
-// committed first, so that an operator can step over this record alone.
+// committed first, so that an operator can step over this record alone. Otherwise it commits now and
+// then, so that many bad records do not keep a transaction open.
 func (s *sink) reject(ctx context.Context, r *connect.Record, reason error) error {
 	if err := s.task.Reject(ctx, r, reason); err != nil {
 		return errors.Join(err, s.commitApplied(ctx))
 	}
 	s.applied[r.From] = r.Offset + 1
-	return nil
+	if time.Since(s.rejectCommitted) < rejectCommitInterval {
+		return nil
+	}
+	err := s.commitApplied(ctx)
+	s.rejectCommitted = time.Now()
+	return err
 }

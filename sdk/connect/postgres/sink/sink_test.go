@@ -37,6 +37,26 @@ func testBadRows(f *fixture) {
 	f.want("SELECT max(n), max(next_offset) FROM t, troupe_connect_offsets", "104|105")
 }
 
+func testManyBadRows(f *fixture) {
+	f.exec("CREATE TABLE t (id int PRIMARY KEY, v int, body text); INSERT INTO t SELECT generate_series(1, 1000)")
+	var records []connect.Record
+	for id := range 1000 {
+		if id%100 == 50 {
+			id = -id
+		}
+		records = append(records, event("u", id+1, `"v":1,"body":`+unchanged))
+	}
+	d := f.open("t")
+	f.must(d.put(records...))
+	f.must(d.Sink.(*sink).drain(f.Context()))
+	f.want("SELECT count(v) >= 50, count(v) = (SELECT next_offset - (next_offset + 49) / 100 FROM troupe_connect_offsets) FROM t", "t|t")
+	if len(d.rejected) != 10 {
+		f.Errorf("%d records are rejected, want 10", len(d.rejected))
+	}
+	d.write()
+	f.want("SELECT count(v) FROM t", "990")
+}
+
 // testFailures checks that faults of the database fail the task, and reject nothing.
 func testFailures(f *fixture) {
 	f.exec("CREATE TABLE t (n int)")

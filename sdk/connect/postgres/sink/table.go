@@ -32,6 +32,10 @@ type table struct {
 	shapes map[string]*shape
 	// hasConflicts is set once COPY has met an existing key in place of an upsert.
 	hasConflicts bool
+	// staged counts the rows that the temporary table has got since it was truncated.
+	staged int
+	// hasUniqueKey is set once an index was found for the upserts of a table without a primary key.
+	hasUniqueKey bool
 }
 
 type column struct {
@@ -46,6 +50,8 @@ type column struct {
 	isGenerated bool
 	// isIdentity is set for GENERATED ALWAYS AS IDENTITY, which no update can set.
 	isIdentity bool
+	// isRequired is set for NOT NULL without a default.
+	isRequired bool
 }
 
 // describeSQL returns a row for each column, or one for a table without any. It follows domains,
@@ -54,7 +60,8 @@ const describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
 	EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid), c.relkind IN ('r', 'p') AND NOT c.relrowsecurity,
 	a.attname, a.attgenerated <> '', a.attidentity = 'a',
 	EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p' AND a.attnum = ANY (conkey)),
-	base.typname, base.modifier, base.is_array, format_type(base.oid, base.modifier)
+	base.typname, base.modifier, base.is_array, format_type(base.oid, base.modifier),
+	a.attnotnull AND NOT a.atthasdef AND a.attidentity = ''
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 LEFT JOIN LATERAL (
@@ -82,6 +89,7 @@ func (db *database) describe(ctx context.Context, name tableName) (*table, error
 			continue
 		}
 		c := &column{name: row[5], isGenerated: row[6] == "t", isIdentity: row[7] == "t", kind: row[9], isArray: row[11] == "t", typeSQL: row[12]}
+		c.isRequired = row[13] == "t"
 		c.modifier, _ = strconv.Atoi(row[10])
 		if c.isArray {
 			c.typeSQL += "[]"

@@ -132,6 +132,11 @@ func (s *sink) extendTable(ctx context.Context, d *destination, r *row) error {
 		return fmt.Errorf("creating or extending the table %s: %w", d.name, err)
 	}
 	s.task.Log.Info("created or extended a table", "table", d.name.String(), "columns", len(columns))
+	return s.commitDefinition(ctx, d)
+}
+
+// commitDefinition commits a change of a table's definition, and reads the new one.
+func (s *sink) commitDefinition(ctx context.Context, d *destination) error {
 	if err := s.commit(ctx); err != nil {
 		return err
 	}
@@ -177,4 +182,34 @@ func primaryKey(r *row) []string {
 		names[i] = quote(r.fields[i].name)
 	}
 	return []string{"PRIMARY KEY (" + strings.Join(names, ", ") + ")"}
+}
+
+// addPrimaryKey gives a table without one the key of an upsert, if the settings allow that. A mere
+// unique index would keep the rows without a key, which a source sends again with theirs.
+func (s *sink) addPrimaryKey(ctx context.Context, d *destination, r *row) error {
+	t := d.table
+	if !s.options.evolves || r.op != opUpsert && r.op != opIncomplete || len(t.key) > 0 || t.hasUniqueKey || !t.takesCopy {
+		return nil
+	}
+	if err := s.commit(ctx); err != nil {
+		return err
+	}
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	key := primaryKey(r)[0]
+	_, err := s.db.exec(ctx, lockDefinitions+"; SAVEPOINT probe; EXPLAIN INSERT INTO "+t.sql+" DEFAULT VALUES ON CONFLICT "+
+		strings.TrimPrefix(key, "PRIMARY KEY ")+" DO NOTHING")
+	t.hasUniqueKey = err == nil
+	if sqlState(err) == noUniqueIndex {
+		alter := "ALTER TABLE " + t.sql + " ADD " + key
+		if _, err := s.db.exec(ctx, "ROLLBACK TO probe; "+alter); err != nil {
+			return fmt.Errorf("the records have a key that the table lacks: delete the rows whose key is null or repeated, "+
+				"or all if the source sends them again, and run %s: %w", alter, err)
+		}
+		s.task.Log.Info("added a primary key", "table", t.sql)
+	} else if err != nil {
+		return err
+	}
+	return s.commitDefinition(ctx, d)
 }

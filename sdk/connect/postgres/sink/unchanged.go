@@ -1,0 +1,110 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+)
+
+// Further forms in which Debezium writes [postgres.Unavailable].
+const (
+	unavailableBase64 = "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="
+	unavailableHex    = "5f5f646562657a69756d5f756e617661696c61626c655f76616c7565"
+	unavailableHstore = `{"` + postgres.Unavailable + `":"` + postgres.Unavailable + `"}`
+	unavailableUUID   = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
+)
+
+// isPlaceholder reports whether a value stands for a long one that an update has left unchanged.
+func isPlaceholder(value any) bool {
+	switch v := value.(type) {
+	case string:
+		return v == postgres.Unavailable || v == unavailableBase64 || v == unavailableHex || v == unavailableHstore
+	case []byte:
+		return string(v) == postgres.Unavailable
+	case connect.Map:
+		return len(v) == 1 && v[0].Key == postgres.Unavailable
+	case []any:
+		if len(v) == 1 {
+			return v[0] == unavailableUUID || isPlaceholder(v[0])
+		}
+		return len(v) == len(postgres.Unavailable) && slices.EqualFunc(v, []byte(postgres.Unavailable), func(item any, b byte) bool {
+			n, _ := integer(item)
+			return n == int64(b)
+		})
+	}
+	return false
+}
+
+// isUnchanged reports whether a field of a row stands for a value that the record lacks.
+func (r *row) isUnchanged(record *connect.Record, name string, value any) bool {
+	if hasHeader(record, postgres.UnchangedHeader, name) {
+		return true
+	}
+	if r.op == opInsert || !isPlaceholder(value) || hasHeader(record, postgres.ValueHeader, name) {
+		return false
+	}
+	if r.isEvent {
+		return r.event == "u" || r.event == "c" && hasNewKey(record)
+	}
+	return isFlattened(record)
+}
+
+func hasHeader(record *connect.Record, prefix, name string) bool {
+	return slices.ContainsFunc(record.Headers, func(h connect.Header) bool {
+		rest, ok := strings.CutPrefix(h.Key, prefix)
+		return ok && rest == name
+	})
+}
+
+// hasNewKey reports whether a record is the create of a key change.
+func hasNewKey(record *connect.Record) bool { return header(record, postgres.OldKeyHeader) != nil }
+
+// isFlattened reports whether a record shows that it was made from a change event.
+func isFlattened(record *connect.Record) bool {
+	_, hasOp := record.Value.Field("__op")
+	_, hasDeleted := record.Value.Field("__deleted")
+	return hasOp || hasDeleted || strings.HasSuffix(logicalName(record.Value.Schema), ".Value") ||
+		slices.ContainsFunc(record.Headers, func(h connect.Header) bool { return strings.HasPrefix(h.Key, "__debezium.") })
+}
+
+// standIn returns the literal for a NOT NULL column whose value is unknown, or "" if there is none.
+func (c *column) standIn() string {
+	switch {
+	case c.isArray:
+		return "'{}'"
+	case c.kind == "json", c.kind == "jsonb":
+		return `'"` + postgres.Unavailable + `"'`
+	case c.kind == "hstore":
+		return "''"
+	case slices.Contains([]string{"text", "varchar", "bpchar", "citext", "bytea", "xml", "tsvector"}, c.kind):
+		return "'" + postgres.Unavailable + "'"
+	}
+	return ""
+}
+
+// insertIncomplete handles the refusal of a change. A create that lacks the values of a row which
+// was never here inserts what it has.
+func (s *sink) insertIncomplete(ctx context.Context, c change, refusal error) error {
+	if !errors.Is(refusal, errNoRow) || !c.isCreate {
+		return refusal
+	}
+	incomplete := *c.shape
+	incomplete.op = opIncomplete
+	incomplete.writeSQL()
+	c.shape = &incomplete
+	err := s.apply(ctx, []change{c})
+	if err == nil {
+		s.reportIncomplete(&c.record)
+	}
+	return err
+}
+
+func (s *sink) reportIncomplete(record *connect.Record) {
+	s.counts["incomplete"]++
+	s.task.Log.Warn("a row with a new key lacks its long values: set REPLICA IDENTITY FULL in the source",
+		"topic", record.From.Topic, "partition", record.From.Number, "offset", record.Offset)
+}
