@@ -28,6 +28,7 @@ type transaction struct {
 	source [16]any
 	// isVisible is set once other sessions are known to see it.
 	isVisible bool
+	claims    claims
 }
 
 // relation is a table as the stream has described it last.
@@ -58,7 +59,7 @@ func (r *stream) apply(ctx context.Context, lsn pglogrepl.LSN, data []byte) (err
 	case 'I', 'U', 'D', 'T':
 		t.changes++
 		if t.changes <= t.skip {
-			return nil
+			return r.replay(ctx, data[0], &m)
 		}
 		if data[0] == 'T' {
 			err = r.truncate(ctx, lsn, &m)
@@ -112,9 +113,13 @@ func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
 		return nil, nil
 	}
 	if found.table == nil {
-		found.table, err = r.db.describe(ctx, found.described)
+		found.table, err = r.db.describe(ctx, found.described, r.at.Known[oid])
+		if err != nil {
+			return nil, err
+		}
+		r.checkUnique(found.table)
 	}
-	return found.table, err
+	return found.table, nil
 }
 
 // borderOf returns nil unless a table has been read in part.
@@ -154,6 +159,7 @@ func (r *stream) truncate(ctx context.Context, lsn pglogrepl.LSN, m *message) er
 			continue
 		}
 		r.truncates++
+		r.noteStale(t.String(), "a truncate was skipped")
 		r.task.Log.Warn("a truncate is skipped: set skipped.operations=none to capture it", "table", t.String())
 		r.task.Report("skipped truncates", fmt.Sprintf("%d, the last of %s: skipped.operations=none captures them", r.truncates,
 			text.Escape(t.String())))
@@ -195,6 +201,7 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 	if err != nil {
 		return err
 	}
+	holder := r.transaction.claims.note(t, before, after)
 	old := before
 	if old == nil {
 		old = after // the identity has not changed
@@ -214,8 +221,7 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 	source := r.sourceAt(t, lsn)
 	switch {
 	case !hasNew:
-		r.addDelete(t, old, source)
-		return nil
+		return r.release(ctx, t, old, holder, source)
 	case hasOld && (before == nil || !t.changesKey(before, after)):
 		r.add(t, "u", before, after, source)
 		return nil
@@ -223,13 +229,17 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 	if err := r.complete(ctx, t, after); err != nil {
 		return err
 	}
-	if hasOld {
+	if hasOld && t.uniqueness == uniqueAtCommit { // without the headers, as the new key may be taken
+		err = r.release(ctx, t, before, holder, source)
+	} else if hasOld {
 		r.addHeader(postgres.NewKeyHeader, r.keyJSON(t, after))
 		r.addDelete(t, before, source)
 		r.addHeader(postgres.OldKeyHeader, r.keyJSON(t, before))
+	} else {
+		r.markUnchanged(t, after)
 	}
 	r.add(t, "c", nil, after, source)
-	return nil
+	return err
 }
 
 func (t *table) changesKey(before, after []cell) bool {

@@ -3,7 +3,9 @@ package capture
 import (
 	"cmp"
 	"context"
+	"crypto/md5"
 	"encoding/hex"
+	"fmt"
 	"math"
 	"regexp"
 	"strconv"
@@ -122,37 +124,45 @@ func (c *column) propagateType() {
 
 // placeholder returns the field for an unchanged long value, and whether it needs no header. Arrays
 // and maps have Debezium's form, as far as it has one.
-func (c *column) placeholder() (value any, isPlain bool) {
+func (c *column) placeholder(text string) (value any, isPlain bool) {
 	s := &c.codec.Schema
 	switch {
 	case c.dataType.name == "bytea":
-		value, _ = c.codec.decode(hex.EncodeToString([]byte(postgres.Unavailable)))
+		value, _ = c.codec.decode(hex.EncodeToString([]byte(text)))
 		return value, s.Type == connect.TypeBytes
 	case s.Type == connect.TypeString:
-		return postgres.Unavailable, true
+		return text, true
 	case s.Name == postgres.BitsName:
-		return []byte(postgres.Unavailable), true
+		return []byte(text), true
 	case s.Type == connect.TypeMap:
-		return connect.Map{{Key: postgres.Unavailable, Value: postgres.Unavailable}}, false
+		return connect.Map{{Key: text, Value: text}}, false
 	case s.Type != connect.TypeArray:
 		return nil, false
 	case s.Items.Name == postgres.UUIDName:
-		return []any{"b68a35a7-17ad-35b3-af2a-ae46edb4545a"}, false // the placeholder's UUID of version 3
+		return []any{placeholderUUID(text)}, false
 	case s.Items.Type == connect.TypeString:
-		return []any{postgres.Unavailable}, false
+		return []any{text}, false
 	case s.Items.Type == connect.TypeBytes && s.Items.Name == "":
-		return []any{[]byte(postgres.Unavailable)}, false
+		return []any{[]byte(text)}, false
 	case s.Items.Type == connect.TypeInt32:
-		return placeholderNumbers[int32](), false
+		return placeholderNumbers[int32](text), false
 	case s.Items.Type == connect.TypeInt64:
-		return placeholderNumbers[int64](), false
+		return placeholderNumbers[int64](text), false
 	}
 	return nil, false
 }
 
-func placeholderNumbers[N int32 | int64]() (items []any) {
-	for _, b := range []byte(postgres.Unavailable) {
+func placeholderNumbers[N int32 | int64](text string) (items []any) {
+	for _, b := range []byte(text) {
 		items = append(items, N(b))
 	}
 	return items
+}
+
+// placeholderUUID returns the UUID of version 3 for a text.
+func placeholderUUID(text string) string {
+	id := md5.Sum([]byte(text))
+	id[6] = id[6]&0x0f | 0x30
+	id[8] = id[8]&0x3f | 0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 }

@@ -68,10 +68,12 @@ func settings() []connect.Setting {
 		choice("binary.handling.mode", "The form of bytea.", "bytes", "base64", "base64-url-safe", "hex"),
 		choice("hstore.handling.mode", "The form of hstore.", "json", "map"),
 		{Name: "money.fraction.digits", Kind: connect.Integer, Default: "2", Max: 18, Doc: "The scale of money."},
+		{Name: "unavailable.value.placeholder", Aliases: []string{"toasted.value.placeholder"}, Default: postgres.Unavailable,
+			Doc: "What stands for an unchanged long value: a text, or hex: and its bytes."},
 		{Name: "exact.value.headers", Kind: connect.Boolean, Default: "false",
 			Doc: "Whether headers also have the values that Debezium's format rounds, such as intervals with months."},
 		{Name: "optional.columns", Kind: connect.Boolean,
-			Doc: "Whether all fields outside the key are optional. The default is true with value.converter.schema.registry.url."},
+			Doc: "Whether all fields of a row are optional. The default is true with value.converter.schema.registry.url."},
 		choice("schema.name.adjustment.mode", "Whether the names of schemas are made valid for Avro.", "none", "avro"),
 		{Name: "heartbeat.interval.ms", Kind: connect.Integer, Default: "0", Doc: "The time between heartbeat records; 0 for none."},
 		{Name: "topic.heartbeat.prefix", Aliases: []string{"heartbeat.topics.prefix"}, Default: "__debezium-heartbeat",
@@ -84,7 +86,7 @@ func settings() []connect.Setting {
 func foreignSettings() (all []connect.Setting) {
 	for _, s := range [][2]string{
 		{"plugin.name", "pgoutput"}, {"slot.drop.on.stop", "false"}, {"slot.failover", "false"}, {"provide.transaction.metadata", "false"},
-		{"field.name.adjustment.mode", "none"}, {"topic.delimiter", "."}, {"unavailable.value.placeholder", postgres.Unavailable},
+		{"field.name.adjustment.mode", "none"}, {"topic.delimiter", "."},
 		{"topic.naming.strategy", "io.debezium.schema.SchemaTopicNamingStrategy"}, {"skip.messages.without.change", "false"},
 		{"event.processing.failure.handling.mode", "fail"}, {"extended.headers.enabled", "true"}, {"table.ignore.builtin", "true"},
 	} {

@@ -124,12 +124,12 @@ func (e *events) decode(t *table, s *connect.Schema, columns []int, row []cell, 
 		switch row[i].kind {
 		case textCell:
 			value, isExact = c.codec.decode(row[i].text)
-			if !isExact {
+			if !isExact || postgres.IsPlaceholder(value) {
 				e.addHeader(prefix+c.name, row[i].text)
 			}
 		case unchangedCell:
-			value, isExact = c.placeholder()
-			if !isExact {
+			value, isExact = c.placeholder(e.unavailable)
+			if !isExact || e.unavailable != postgres.Unavailable {
 				e.addHeader(postgres.UnchangedHeader+c.name, postgres.Unavailable)
 			}
 		}

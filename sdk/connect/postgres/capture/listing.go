@@ -23,6 +23,12 @@ type listed struct {
 	isPartitioned bool
 	// hasIdentity is set if its updates and deletes can be published.
 	hasIdentity, hasKey bool
+	// fullKey has the primary key under REPLICA IDENTITY FULL, and isDeferred is set if it is
+	// deferrable.
+	fullKey    []string
+	isDeferred bool
+	// files has those of its partitions, in order. A truncate replaces them.
+	files []uint32
 	// obstacle is why it cannot be captured, or empty.
 	obstacle string
 	// isOwned is set if the user can add it to a publication.
@@ -51,6 +57,8 @@ type listing struct {
 func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err error) {
 	all = map[uint32]*listed{}
 	var l listed
+	var file uint32
+	files := map[uint32][]uint32{}
 	err = d.each(ctx, `SELECT c.oid, nspname, relname, relkind = 'p',
 			CASE WHEN relispartition OR relkind = 'p' THEN coalesce(pg_partition_root(c.oid)::oid, 0) ELSE 0 END,
 			relreplident = 'f' AND (relkind = 'r' OR p.indrelid IS NOT NULL) AND (current_setting('server_version_num')::int < 180000
@@ -58,16 +66,27 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 			coalesce(p.indrelid, i.indrelid) IS NOT NULL, pg_has_role(relowner, 'USAGE'),
 			CASE WHEN relpersistence <> 'p' THEN 'it is unlogged'
 				WHEN $1 AND NOT (has_any_column_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'))
-				THEN 'the user lacks SELECT on it, or USAGE on its schema' ELSE '' END
+				THEN 'the user lacks SELECT on it, or USAGE on its schema' ELSE '' END,
+			CASE WHEN relreplident = 'f' THEN (SELECT array_agg(attname::text ORDER BY array_position(p.indkey::int2[], attnum))
+				FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((p.indkey::int2[])[:p.indnkeyatts - 1])) END,
+			coalesce(NOT p.indimmediate, false), relfilenode
 		FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 			LEFT JOIN pg_index p ON p.indrelid = c.oid AND p.indisprimary
 			LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
 				AND (relreplident = 'd' AND i.indisprimary OR relreplident = 'i' AND i.indisreplident)
 		WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' AND nspname <> 'information_schema'
 			AND relname <> 'spatial_ref_sys'`, []any{d.readsAtFirst()},
-		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle},
-		func() { all[l.oid] = new(l) })
+		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle, &l.fullKey,
+			&l.isDeferred, &file}, func() {
+			all[l.oid] = new(l)
+			l.fullKey = nil
+			if l.root != 0 && file != 0 {
+				files[l.root] = append(files[l.root], file)
+			}
+		})
 	for _, part := range all {
+		part.files = files[part.oid]
+		slices.Sort(part.files)
 		if root := all[part.root]; root != nil && !part.isPartitioned && !part.hasIdentity {
 			root.hasIdentity = false
 		}

@@ -2,12 +2,14 @@ package capture
 
 import (
 	"cmp"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
@@ -21,6 +23,8 @@ type options struct {
 	// owner is the connector as GROUP/NAME.
 	owner        string
 	prefix, slot string
+	// unavailable stands for an unchanged long value.
+	unavailable string
 
 	schemas, tables, columns filter
 	typedColumns, typedTypes patterns
@@ -71,6 +75,14 @@ func newOptions(t *connect.Task) (*options, error) {
 		hasTombstones:   c.Bool("tombstones.on.delete"),
 		hasExactHeaders: c.Bool("exact.value.headers"),
 		isAllOptional:   c.Bool("optional.columns") || c.Text("optional.columns") == "" && c.Has("value.converter.schema.registry.url"),
+	}
+	o.unavailable = cmp.Or(c.Text("unavailable.value.placeholder"), postgres.Unavailable)
+	if digits, isHex := strings.CutPrefix(o.unavailable, "hex:"); isHex {
+		decoded, err := hex.DecodeString(digits)
+		if err != nil || !utf8.Valid(decoded) {
+			errs = append(errs, connect.Invalid("unavailable.value.placeholder", "after hex: the digits of a text in UTF-8 are required"))
+		}
+		o.unavailable = string(decoded)
 	}
 	for entry := range strings.SplitSeq(c.Text("message.key.columns"), ";") {
 		if colon := strings.LastIndexByte(entry, ':'); colon > 0 {

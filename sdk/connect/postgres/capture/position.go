@@ -27,6 +27,10 @@ type position struct {
 	// Tables lists those that have been read, as OID:MEMBERSHIP between commas. If it is nil, as in
 	// an offset of Debezium, all count as read.
 	Tables *string `json:"tables"`
+	// Known describes the captured tables. Stale names the latest whose topics may lack deletes, with
+	// the cause. Both are replaced, never changed.
+	Known map[uint32]known `json:"known"`
+	Stale []string         `json:"missing_deletes"`
 	// IsSnapshot is set while tables are being read.
 	IsSnapshot bool `json:"snapshot_running"`
 	// Border is nil unless a table has been read in part.
@@ -72,6 +76,12 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 		p.Tables = new(strings.TrimPrefix(string(list), ","))
 	}
 	f := connect.Fields{"lsn": int64(p.LSN), "lsn_commit": int64(p.Commit), "changes": p.Changes, "database": p.Database, "tables": *p.Tables}
+	if len(p.Known) > 0 {
+		f["known"] = p.Known
+	}
+	if len(p.Stale) > 0 {
+		f["missing_deletes"] = p.Stale
+	}
 	if p.IsSnapshot {
 		f["snapshot_running"] = true
 	}

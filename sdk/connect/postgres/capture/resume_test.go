@@ -148,6 +148,7 @@ func testGaps(r *rig) {
 func testSnapshotModes(r *rig) {
 	r.exec("CREATE TABLE items (id int PRIMARY KEY); INSERT INTO items VALUES (1)")
 	r.start("snapshot.mode=no_data")
+	r.expect(r.drain())
 	r.exec("INSERT INTO items VALUES (2)")
 	r.expect(r.drain(), "items c {id:2} null {id:2}")
 	r.stop()

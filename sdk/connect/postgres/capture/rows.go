@@ -79,6 +79,7 @@ func (s *source) continueBorder(t *table, l *listed) *border {
 			return new(*old)
 		}
 		s.task.Log.Warn("a table is read from its beginning, because its key has changed", "table", t.String())
+		s.noteStale(t.String(), "read again with another key")
 	}
 	s.at.Border = nil
 	return b
@@ -90,6 +91,7 @@ func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress
 	if err != nil {
 		return err
 	}
+	s.checkUnique(t)
 	b := s.continueBorder(t, l)
 	isSorted := !b.IsHashed || b.Last != nil || bytes > smallBytes // otherwise it is in one batch
 	ctx, cancel := context.WithCancel(ctx)

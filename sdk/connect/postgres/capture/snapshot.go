@@ -110,11 +110,16 @@ func continues(old membership, l *listed) bool {
 // read. One that has been read in part is the first.
 func (s *source) unread(l *listing) (tables []*listed) {
 	maps.DeleteFunc(s.read, func(oid uint32, m membership) bool {
-		return s.rereadsAll || l.captured[oid] == nil || !continues(m, l.captured[oid])
+		hasLeft := l.captured[oid] == nil || !continues(m, l.captured[oid])
+		if hasLeft {
+			s.warnLeft(oid, l)
+		}
+		return s.rereadsAll || hasLeft
 	})
 	s.at.Tables = nil
 	s.rereadsAll = false
 	if b := s.at.Border; b != nil && (b.IsVoid || l.captured[b.Table] == nil || !continues(b.Membership, l.captured[b.Table])) {
+		s.warnLeft(b.Table, l)
 		s.at.Border = nil
 	}
 	for _, t := range sorted(l.captured) {

@@ -27,8 +27,12 @@ type source struct {
 	rereadsAll bool
 	// truncates counts those that were skipped.
 	truncates int
+	// sharedKeys names the tables whose key has no unique index.
+	sharedKeys []string
 
 	listing atomic.Pointer[listing]
+	// remembered is the listing that the position knows.
+	remembered *listing
 	// staleBefore is the time before which a listing may lack a table that the position has passed.
 	staleBefore time.Time
 	// confirmed is the LSN of the last offset that is durable. The slot never gets a later one.
@@ -66,14 +70,14 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 		s.end(io.EOF)
 		return s, nil
 	}
-	first, err := s.prepare(ctx)
+	s.reportStale()
+	begin, err := s.prepare(ctx)
 	if err != nil {
 		s.end(err)
 		s.db.close()
 		return nil, err
 	}
-	s.spawn(func() error { return s.run(s.life, first) })
-	s.spawn(func() error { return s.watch(s.life) })
+	s.launch(begin)
 	return s, nil
 }
 
@@ -89,76 +93,6 @@ func (s *source) spawn(work func() error) {
 }
 
 func (s *source) partition() connect.Fields { return connect.Fields{"server": s.prefix} }
-
-// prepare checks that the stream continues the offsets, and makes what is missing. The publication
-// comes before the slot, because pgoutput looks it up as it was at each change. It returns the
-// snapshot of a new slot, or nil.
-func (s *source) prepare(ctx context.Context) (first *snapshot, err error) {
-	state, err := s.resume(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.db.createPublication(ctx, s.publication); err != nil {
-		return nil, err
-	}
-	l, err := s.db.list(ctx, s.publication, true)
-	if err != nil {
-		return nil, err
-	}
-	s.share(l)
-	isNew := s.at.LSN == 0
-	s.confirmed.Store(uint64(s.at.LSN))
-	s.rereadsAll = !isNew && !s.at.IsSnapshot && s.Text("snapshot.mode") == "always"
-	if isNew && !s.readsAtFirst() || !isNew && s.at.Tables == nil {
-		for _, t := range l.captured {
-			s.setRead(t.oid, t.membership)
-		}
-	}
-	s.at.Database = s.db.identity
-	if isNew {
-		s.at.IsSnapshot = s.readsAtFirst()
-		s.at.LSN = state.confirmed
-	}
-	if !state.exists || s.publication.isMissing {
-		first, err = s.beginSnapshot(ctx, l, state.exists, 0)
-		if err == nil {
-			s.at.LSN = first.lsn
-		}
-	}
-	return first, err
-}
-
-// resume finds the publication and the slot. It forgets the position if snapshot.mode=when_needed
-// must begin again.
-func (s *source) resume(ctx context.Context) (state slot, err error) {
-	if err := s.db.endEarlierSessions(ctx); err != nil {
-		return state, err
-	}
-	s.publication, err = s.db.findPublication(ctx)
-	if err != nil {
-		return state, err
-	}
-	state, err = s.db.readSlot(ctx)
-	if err == nil {
-		err = s.checkOwner(state, s.publication)
-	}
-	if err != nil {
-		return state, err
-	}
-	if gap := s.db.gap(&s.at, state, s.publication); gap != "" && s.at.LSN != 0 {
-		if s.Text("snapshot.mode") != "when_needed" {
-			return state, gapError(gap)
-		}
-		s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", gap)
-		s.task.Report("read again", gap)
-		s.at = position{}
-		clear(s.read)
-	}
-	if state.isLost {
-		return slot{}, s.db.dropSlot(ctx)
-	}
-	return state, nil
-}
 
 func (s *source) setRead(table uint32, m membership) {
 	s.read[table] = m
@@ -213,6 +147,7 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 
 // flush hands the records so far to Poll, with the position after them.
 func (s *source) flush(ctx context.Context) error {
+	s.remember()
 	lsn, isFinal := uint64(s.at.LSN), s.at.IsFinal
 	batch := connect.Batch{Records: s.cut(), Offsets: []connect.Offset{{Partition: s.partition(), Position: s.at.fields(s.read)}},
 		Done: func(_ int, err error) {

@@ -169,7 +169,7 @@ func (r *stream) tick(ctx context.Context) (err error) {
 		r.heartbeatAt = time.Now()
 		r.records = append(r.records, r.heartbeat())
 	}
-	if len(r.records) > 0 || r.at.LSN != r.flushed && time.Since(r.flushedAt) >= statusInterval {
+	if r.remember() || len(r.records) > 0 || r.at.LSN != r.flushed && time.Since(r.flushedAt) >= statusInterval {
 		r.flushed = r.at.LSN
 		r.flushedAt = time.Now()
 		err = r.flush(ctx)

@@ -21,6 +21,9 @@ type table struct {
 	columns    []column
 	// fields and key have the places in columns of the fields of a row and of a key.
 	fields, key []int
+	uniqueness  uniqueness
+	// isAllOptional makes each field of a row optional, so that a new key does not change its schema.
+	isAllOptional bool
 	// shape has the schemas of most events.
 	shape *shape
 	// variants has further ones, by the required fields that they make optional.
@@ -37,8 +40,8 @@ type shape struct{ key, row, envelope *connect.Schema }
 func (t *table) String() string { return t.schema + "." + t.name }
 
 // describe returns a table as the stream describes it. The catalog adds what the stream lacks, for
-// the columns that still have their name and type.
-func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage) (*table, error) {
+// the columns that still have their name and type. The key of a dropped table is the known one.
+func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage, k known) (*table, error) {
 	current, err := d.readColumns(ctx, r.RelationID)
 	if err != nil {
 		return nil, err
@@ -62,10 +65,17 @@ func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage) (
 			c.primary = c.identity
 		} else if at := findColumn(current, c.name); at >= 0 {
 			c.primary = current[at].primary
+		} else if current == nil && r.ReplicaIdentity == 'f' {
+			c.primary = slices.Index(k.Key, c.name) + 1
+			c.isRequired = c.primary > 0
 		}
 		columns[i] = c
 	}
-	return d.newTable(ctx, r.RelationID, r.Namespace, r.RelationName, columns)
+	t, err := d.newTable(ctx, r.RelationID, r.Namespace, r.RelationName, columns)
+	if err == nil && current == nil && k.IsDeferred && slices.Equal(t.key, t.ownKey()) && t.key != nil {
+		t.uniqueness = uniqueAtCommit
+	}
+	return t, err
 }
 
 func findColumn(columns []column, name string) int {
@@ -90,8 +100,11 @@ func (d *database) newTable(ctx context.Context, oid uint32, schema, name string
 			t.fields = append(t.fields, i)
 		}
 	}
+	t.isAllOptional = d.isAllOptional
 	t.shape = t.newShape(make([]byte, len(columns)))
-	return t, nil
+	var err error
+	t.uniqueness, err = d.readUniqueness(ctx, t)
+	return t, err
 }
 
 // keyOf returns the columns of message.key.columns, or else the table's own key.
@@ -155,7 +168,7 @@ func (t *table) newShape(isNull []byte) *shape {
 		s := &connect.Schema{Type: connect.TypeStruct, Name: t.schemaName + suffix}
 		for _, i := range columns {
 			field := &t.columns[i].codec.Schema
-			if isNull[i] != 0 {
+			if isNull[i] != 0 || t.isAllOptional && suffix == ".Value" {
 				field = new(*field)
 				field.Optional = true
 			}

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
 // complete reads the unchanged long values of a row that has got a new key, since no consumer has
@@ -15,7 +18,7 @@ import (
 // stay placeholders if the row has been deleted or has yet another key, which also follows.
 func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 	var missing []int
-	var results, keyNames, keyValues []string
+	var results []string
 	for i := range row {
 		if c := &t.columns[i]; row[i].kind == unchangedCell && c.cast != "" && slices.Contains(t.fields, i) {
 			missing = append(missing, i)
@@ -25,19 +28,7 @@ func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 	if missing == nil {
 		return nil
 	}
-	key, current := t.ownKey(), r.listing.Load().all[t.oid]
-	if key == nil || current == nil || slices.ContainsFunc(key, func(i int) bool { return t.columns[i].cast == "" }) {
-		return nil
-	}
-	for _, i := range key {
-		keyNames = append(keyNames, quote(t.columns[i].name))
-		keyValues = append(keyValues, row[i].text)
-	}
-	if err := r.awaitVisible(ctx); err != nil {
-		return err
-	}
-	values, err := r.db.texts(ctx, fmt.Sprintf("SELECT %s FROM %s WHERE (%s) = (%s)", strings.Join(results, ", "), current.from(),
-		strings.Join(keyNames, ", "), castParameters(t, key, 1)), keyValues)
+	values, err := r.lookUp(ctx, t, t.ownKey(), row, strings.Join(results, ", "))
 	if code(err) == noPrivilege {
 		r.task.Report("placeholders", "the user cannot read the long values of rows with a new key: grant SELECT on "+quote(t.schema, t.name))
 	} else if err != nil {
@@ -47,6 +38,35 @@ func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 		r.copyRow(row[missing[n]:][:1], [][]byte{value})
 	}
 	return nil
+}
+
+// markUnchanged names each placeholder in a header. A create without an old key needs that, since
+// consumers expect none there.
+func (e *events) markUnchanged(t *table, row []cell) {
+	for _, i := range t.fields {
+		if row[i].kind == unchangedCell {
+			e.addHeader(postgres.UnchangedHeader+t.columns[i].name, postgres.Unavailable)
+		}
+	}
+}
+
+// lookUp returns some results of the row that has a key now, or nil.
+func (r *stream) lookUp(ctx context.Context, t *table, key []int, row []cell, results string) ([][]byte, error) {
+	current := r.listing.Load().all[t.oid]
+	isMissing := func(i int) bool { return t.columns[i].cast == "" || row[i].kind != textCell }
+	if key == nil || current == nil || slices.ContainsFunc(key, isMissing) {
+		return nil, nil
+	}
+	var names, values []string
+	for _, i := range key {
+		names = append(names, quote(t.columns[i].name))
+		values = append(values, row[i].text)
+	}
+	if err := r.awaitVisible(ctx); err != nil {
+		return nil, err
+	}
+	return r.db.texts(ctx, fmt.Sprintf("SELECT %s FROM %s WHERE (%s) = (%s) AND (%s) LIMIT 1", results, current.from(),
+		strings.Join(names, ", "), castParameters(t, key, 1), cmp.Or(current.rowFilter, "true")), values)
 }
 
 // awaitVisible waits until other sessions see the transaction. Its commit is in the log before

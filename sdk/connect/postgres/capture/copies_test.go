@@ -1,0 +1,111 @@
+package capture
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/tests/servers"
+)
+
+func testDeferredKeys(r *rig) {
+	r.exec(`CREATE TABLE d (id int PRIMARY KEY DEFERRABLE INITIALLY DEFERRED, v text); ALTER TABLE d REPLICA IDENTITY FULL;
+		CREATE TABLE shared (k int); ALTER TABLE shared REPLICA IDENTITY FULL; INSERT INTO d VALUES (1, 'a'), (2, 'b')`)
+	r.start("tombstones.on.delete=false", "message.key.columns=public.shared:k")
+	r.drain()
+	r.contains(r.detail("key not unique"), "public.shared: ")
+	r.exec("UPDATE d SET id = id + 1")
+	r.expect(r.drain(), "d d {id:1} {id:1,v:a} null", "d c {id:2} null {id:2,v:a}", "d c {id:3} null {id:3,v:b}")
+	r.exec("INSERT INTO d VALUES (3, 'guest'); DELETE FROM d WHERE v = 'guest'")
+	r.expect(r.drain(), "d c {id:3} null {id:3,v:guest}", "d d {id:3} {id:3,v:guest} null", "d c {id:3} null {id:3,v:b}")
+
+	r.exec(fmt.Sprintf("DELETE FROM d; INSERT INTO d SELECT i, i FROM generate_series(1, %d) i", batchRecords+100))
+	r.drain()
+	r.exec("UPDATE d SET id = id + 1")
+	records := r.take(1)
+	r.stop() // within the transaction, and then the catalog loses the key
+	r.exec("DROP TABLE d")
+	r.start()
+	records = append(records, r.drain()...)
+	r.equal(fmt.Sprint(len(records)), fmt.Sprint(batchRecords+101))
+	for i, record := range records[1:] {
+		r.equal(r.json(record.Value, "op")+r.json(record.Key), fmt.Sprintf(`"c"{"id":%d}`, i+2))
+	}
+}
+
+func testMissingDeletes(r *rig) {
+	r.exec(`CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); CREATE TABLE c (id int PRIMARY KEY);
+		CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1);
+		INSERT INTO a VALUES (1), (2); CREATE PUBLICATION dbz_publication FOR TABLE a, b, c, p WITH (publish_via_partition_root)`)
+	r.start()
+	r.drain()
+	r.exec("CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2)")
+	r.start("snapshot.mode=always")
+	r.take(2)
+	r.equal(fmt.Sprint(r.detail("missing deletes")), "<nil>")
+	r.stop()
+	r.exec("ALTER PUBLICATION dbz_publication DROP TABLE a", "DELETE FROM a WHERE id = 2", "ALTER PUBLICATION dbz_publication ADD TABLE a",
+		"DROP TABLE b", "TRUNCATE p1")
+	r.start("snapshot.mode=initial", "table.exclude.list=public.c")
+	r.expect(r.take(1), "a r {id:1} null {id:1}")
+	r.stop()
+	r.details.Clear()
+	r.start()
+	for _, want := range []string{"a (read again after a gap)", "b (dropped)", "c (left the capture)", "p (a partition was"} {
+		r.contains(r.detail("missing deletes"), "public."+want)
+	}
+}
+
+func testPlaceholders(r *rig) {
+	const text = "__debezium_unavailable_value"
+	r.exec("CREATE TABLE a (id int PRIMARY KEY, t text, b bytea, l text[]); ALTER TABLE a ALTER t SET STORAGE EXTERNAL")
+	r.start("unavailable.value.placeholder=hex:3f3f", "optional.columns=true")
+	r.drain()
+	r.exec(strings.ReplaceAll("INSERT INTO a VALUES (1, '#', '#', '{#}')", "#", text))
+	record := r.take(1)[0]
+	r.equal(fmt.Sprintf("%s", record.Headers[:3]),
+		fmt.Sprintf(`[{__troupe.value.t %s} {__troupe.value.b \x%[1]x} {__troupe.value.l {%[1]s}}]`, text))
+	r.equal(fmt.Sprint(record.Key.Schema.Fields[0].Schema.Optional, record.Value.Schema.Fields[1].Schema.Fields[0].Schema.Optional),
+		"false true")
+	r.exec("INSERT INTO a VALUES (2, repeat('x', 3000))", "UPDATE a SET b = NULL WHERE id = 2")
+	r.expect(r.take(2)[1:], "a u {id:2} null {id:2,t:??,b:null,l:null} __troupe.unchanged.t="+text)
+	r.equal(placeholderUUID(text), "b68a35a7-17ad-35b3-af2a-ae46edb4545a")
+}
+
+func testDebeziumOffset(r *rig) {
+	r.exec("CREATE TABLE a (id int PRIMARY KEY); CREATE PUBLICATION dbz_publication FOR ALL TABLES",
+		"SELECT pg_create_logical_replication_slot('takeover', 'pgoutput')", "INSERT INTO a VALUES (1)")
+	var lsn int64
+	r.must(r.db.QueryRow(r.Context(), "SELECT (pg_current_wal_lsn() - '0/0')::int8").Scan(&lsn))
+	r.exec("INSERT INTO a VALUES (2)")
+	r.offsets = []connect.Offset{{Partition: connect.Fields{"server": "shop"}, Position: connect.Fields{"lsn": lsn, "lsn_proc": lsn,
+		"lsn_commit": lsn, "txId": 750, "ts_usec": 1700000000000000, "messageType": "INSERT", "transaction_id": nil}}}
+	r.start()
+	r.expect(r.drain(), "a c {id:2} null {id:2}")
+}
+
+// testCrossing moves unread rows with a long value into the part of a table that has been read.
+func testCrossing(r *rig) {
+	r.exec(`CREATE TABLE a (id int PRIMARY KEY, b text); ALTER TABLE a ALTER b SET STORAGE EXTERNAL;
+		INSERT INTO a SELECT generate_series(1, 2100); INSERT INTO a VALUES (5000, repeat('x', 3000))`)
+	r.start("tombstones.on.delete=false")
+	r.take(1)
+	r.stop()
+	r.exec("UPDATE a SET id = -1 WHERE id = 5000", "UPDATE a SET id = -2 WHERE id = -1")
+	r.start()
+	r.expect(r.drain()[:3], "a c {id:-1} null {id:-1,b:__debezium_unavailable_value} __troupe.unchanged.b=__debezium_unavailable_value",
+		"a d {id:-1} {id:-1,b:null} null __debezium.newkey={id:-2}",
+		"a c {id:-2} null {id:-2,b:"+strings.Repeat("x", 3000)+"} __debezium.oldkey={id:-1}")
+}
+
+// TestOpenTransaction has its own server, since each new slot waits for the transaction.
+func TestOpenTransaction(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, servers.StartPostgres(t), "waiting")
+	r.exec("CREATE TABLE a (id int PRIMARY KEY)", "BEGIN; INSERT INTO a VALUES (1)")
+	r.start()
+	r.await("the report", func() bool { return r.detail("snapshot") == "waits for open transactions to end" })
+	r.exec("COMMIT")
+	r.expect(r.drain(), "a r {id:1} null {id:1}")
+}

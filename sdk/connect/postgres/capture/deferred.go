@@ -1,0 +1,161 @@
+package capture
+
+import (
+	"context"
+	"fmt"
+	"hash/maphash"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// uniqueness is when no two rows have the same key.
+type uniqueness int
+
+const (
+	uniqueNever uniqueness = iota
+	uniqueAtCommit
+	uniqueAlways
+)
+
+// readUniqueness returns what the indexes of a table ensure for its key.
+func (d *database) readUniqueness(ctx context.Context, t *table) (u uniqueness, err error) {
+	if t.key == nil || slices.Equal(t.key, t.ordered(func(c *column) int { return c.identity })) {
+		return uniqueAlways, nil
+	}
+	var names []string
+	for _, i := range t.key {
+		names = append(names, t.columns[i].name)
+	}
+	err = d.scan(ctx, `SELECT coalesce(max(1 + indimmediate::int), 0) FROM pg_index
+		WHERE indrelid = $1 AND indisunique AND indisvalid AND indpred IS NULL AND (indkey::int2[])[:indnkeyatts - 1]
+			<@ ARRAY(SELECT attnum FROM pg_attribute WHERE attrelid = $1 AND attname::text = ANY ($2))`, []any{t.oid, names}, &u)
+	return u, err
+}
+
+// holder is who has a deferrable key after a row has left it.
+type holder int
+
+const (
+	holderNone holder = iota
+	// holderLatest is the row of the key's latest event, which a delete would remove from copies.
+	holderLatest
+	holderUnknown
+)
+
+// claimsMax bounds the keys that are remembered of one transaction.
+const claimsMax = 1 << 18
+
+// claims has the deferrable keys that rows have taken in a transaction, by their hash.
+type claims struct {
+	seed   maphash.Seed
+	latest map[uint64]claim
+}
+
+// claim is the row of a key's latest event. It is zero if that row has left.
+type claim struct {
+	table *table
+	row   uint64
+}
+
+// note follows a change, and returns who has the old row's key after it. Either row can be nil.
+func (c *claims) note(t *table, before, after []cell) (h holder) {
+	if t.uniqueness != uniqueAtCommit {
+		return holderNone
+	}
+	if c.latest == nil {
+		*c = claims{maphash.MakeSeed(), map[uint64]claim{}}
+	}
+	isFull := len(c.latest) >= claimsMax
+	if before != nil {
+		key, row := c.hash(t, before)
+		switch latest, isClaimed := c.latest[key]; {
+		case latest.table == t && latest.row != row:
+			h = holderLatest
+		case isClaimed:
+			h = holderUnknown
+			c.latest[key] = claim{}
+		case isFull:
+			h = holderUnknown
+		}
+	}
+	if after != nil {
+		key, row := c.hash(t, after)
+		if _, isClaimed := c.latest[key]; isClaimed || !isFull {
+			c.latest[key] = claim{t, row}
+		}
+	}
+	return h
+}
+
+func (c *claims) hash(t *table, cells []cell) (key, row uint64) {
+	type link struct {
+		sum  uint64
+		cell cell
+	}
+	key = uint64(t.oid)
+	for _, i := range t.key {
+		key = maphash.Comparable(c.seed, link{key, cells[i]})
+	}
+	for i := range cells {
+		if t.columns[i].isIdentity {
+			row = maphash.Comparable(c.seed, link{row, cells[i]})
+		}
+	}
+	return key, row
+}
+
+// release adds the events for a key that a row has left. If another row may still have it, that is
+// read as it is now: its later changes follow in the stream.
+func (r *stream) release(ctx context.Context, t *table, old []cell, h holder, source *connect.Struct) error {
+	if h == holderLatest && !r.skips("c") && !r.skips("u") {
+		return nil
+	}
+	r.addDelete(t, old, source)
+	if h == holderNone || r.skips("c") {
+		return nil
+	}
+	results := make([]string, len(t.columns))
+	for i, c := range t.columns {
+		results[i] = "NULL"
+		if c.cast != "" && (slices.Contains(t.fields, i) || slices.Contains(t.key, i)) {
+			results[i] = quote(c.name)
+		}
+	}
+	values, err := r.lookUp(ctx, t, t.key, old, strings.Join(results, ", "))
+	if err != nil {
+		return fmt.Errorf("a row of %s, whose key is deferrable, cannot be read: %w", t, err)
+	}
+	if values != nil {
+		row := make([]cell, len(t.columns))
+		r.copyRow(row, values)
+		r.add(t, "c", nil, row, source)
+	}
+	return nil
+}
+
+// checkUnique reports a key that rows can share, since a copy by key has only one of them.
+func (s *source) checkUnique(t *table) {
+	name := text.Escape(t.String())
+	if t.uniqueness == uniqueNever && !slices.Contains(s.sharedKeys, t.String()) && s.listing.Load().all[t.oid] != nil {
+		s.sharedKeys = append(s.sharedKeys, t.String())
+		s.task.Log.Warn("tables need attention", "problem", "key not unique", "tables", name)
+		s.task.Report("key not unique", abridge(s.sharedKeys, ": without a unique index, a copy by key loses rows that share one"))
+	}
+}
+
+// replay notes the claims of a change that is in the topics already.
+func (r *stream) replay(ctx context.Context, kind byte, m *message) error {
+	if kind == 'T' {
+		return nil
+	}
+	t, err := r.table(ctx, uint32(m.number(4)))
+	if t == nil || t.uniqueness != uniqueAtCommit {
+		return err
+	}
+	before, after, err := r.readRows(t, m)
+	r.transaction.claims.note(t, before, after)
+	return err
+}

@@ -1,0 +1,98 @@
+package capture
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// known is what the offset keeps of a table, since the catalog can lose it.
+type known struct {
+	Name string `json:"name"`
+	// Key has the columns of the primary key under REPLICA IDENTITY FULL, where the stream lacks it.
+	Key        []string `json:"key,omitempty"`
+	IsDeferred bool     `json:"deferrable,omitempty"`
+	// Files has those of a partitioned table's partitions.
+	Files []uint32 `json:"files,omitempty"`
+}
+
+func (k known) equal(other known) bool {
+	return k.Name == other.Name && k.IsDeferred == other.IsDeferred && slices.Equal(k.Key, other.Key) && slices.Equal(k.Files, other.Files)
+}
+
+// remember brings the position up to the latest listing, and reports whether that has changed it.
+func (s *source) remember() bool {
+	l := s.listing.Load()
+	if l == s.remembered {
+		return false
+	}
+	s.remembered = l
+	all := map[uint32]known{}
+	for oid, k := range s.at.Known {
+		if s.hasRows(oid) {
+			all[oid] = k
+		}
+	}
+	for oid, t := range l.captured {
+		old, isKnown := all[oid]
+		if isKnown && old.Name != t.String() {
+			s.warnStale(old.Name, "renamed")
+		}
+		isGone := func(file uint32) bool {
+			_, exists := slices.BinarySearch(t.files, file)
+			return !exists
+		}
+		if slices.ContainsFunc(old.Files, isGone) {
+			s.warnStale(t.String(), "a partition was detached, dropped, truncated or rewritten")
+		}
+		all[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files}
+	}
+	isSame := maps.EqualFunc(all, s.at.Known, known.equal)
+	s.at.Known = all
+	return !isSame
+}
+
+// hasRows reports whether any of a table has been read.
+func (s *source) hasRows(oid uint32) bool {
+	_, isRead := s.read[oid]
+	return isRead || s.at.Border != nil && s.at.Border.Table == oid
+}
+
+// warnLeft notes that the topic of a table does not continue in a listing.
+func (s *source) warnLeft(oid uint32, l *listing) {
+	name := s.at.Known[oid].Name
+	if name == "" {
+		name = fmt.Sprint("the table with the OID ", oid)
+	}
+	switch {
+	case l.all[oid] == nil:
+		s.warnStale(name, "dropped")
+	case l.captured[oid] == nil:
+		s.warnStale(name, "left the capture")
+	default:
+		s.warnStale(name, "read again after a gap")
+	}
+}
+
+// warnStale notes that a table's topic may lack deletes.
+func (s *source) warnStale(table, cause string) {
+	s.task.Log.Warn("a topic may lack deletes, so copies can have rows that are gone", "table", table, "cause", cause)
+	s.noteStale(table, cause)
+}
+
+func (s *source) noteStale(table, cause string) {
+	const staleMax = 50
+	entry := table + " (" + cause + ")"
+	others := slices.DeleteFunc(slices.Clone(s.at.Stale), func(other string) bool { return other == entry })
+	s.at.Stale = append(others[max(0, len(others)+1-staleMax):], entry)
+	s.reportStale()
+}
+
+func (s *source) reportStale() {
+	if len(s.at.Stale) > 0 {
+		s.task.Report("missing deletes", text.Escape(strings.Join(s.at.Stale, ", "))+": copies can have rows that are gone")
+	}
+}

@@ -1,0 +1,99 @@
+package capture
+
+import (
+	"context"
+	"time"
+)
+
+// launch spawns the goroutines. A new slot waits for open transactions, so it waits only briefly for
+// that: the task should run, and show why it has no records.
+func (s *source) launch(begin func() (*snapshot, error)) {
+	const slotWait = 2 * time.Second
+	begun := make(chan struct{})
+	s.spawn(func() error {
+		first, err := begin()
+		close(begun)
+		if err != nil {
+			return err
+		}
+		s.spawn(func() error { return s.watch(s.life) })
+		return s.run(s.life, first)
+	})
+	select {
+	case <-begun:
+	case <-time.After(slotWait):
+	}
+}
+
+// prepare checks that the stream continues the offsets, and makes what is missing. The publication
+// comes before the slot, because pgoutput looks it up as it was at each change. begin returns the
+// snapshot of a new slot, or nil.
+func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), err error) {
+	state, err := s.resume(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.db.createPublication(ctx, s.publication); err != nil {
+		return nil, err
+	}
+	l, err := s.db.list(ctx, s.publication, true)
+	if err != nil {
+		return nil, err
+	}
+	s.share(l)
+	isNew := s.at.LSN == 0
+	s.confirmed.Store(uint64(s.at.LSN))
+	s.rereadsAll = !isNew && !s.at.IsSnapshot && s.Text("snapshot.mode") == "always"
+	if isNew && !s.readsAtFirst() || !isNew && s.at.Tables == nil {
+		for _, t := range l.captured {
+			s.setRead(t.oid, t.membership)
+		}
+	}
+	s.at.Database = s.db.identity
+	if isNew {
+		s.at.IsSnapshot = s.readsAtFirst()
+		s.at.LSN = state.confirmed
+	}
+	return func() (first *snapshot, err error) {
+		if !state.exists || s.publication.isMissing {
+			first, err = s.beginSnapshot(s.life, l, state.exists, 0)
+		}
+		if first != nil {
+			s.at.LSN = first.lsn
+		}
+		return first, err
+	}, nil
+}
+
+// resume finds the publication and the slot. It forgets the position if snapshot.mode=when_needed
+// must begin again.
+func (s *source) resume(ctx context.Context) (state slot, err error) {
+	if err := s.db.endEarlierSessions(ctx); err != nil {
+		return state, err
+	}
+	s.publication, err = s.db.findPublication(ctx)
+	if err != nil {
+		return state, err
+	}
+	state, err = s.db.readSlot(ctx)
+	if err == nil {
+		err = s.checkOwner(state, s.publication)
+	}
+	if err != nil {
+		return state, err
+	}
+	if gap := s.db.gap(&s.at, state, s.publication); gap != "" && s.at.LSN != 0 {
+		if s.Text("snapshot.mode") != "when_needed" {
+			return state, gapError(gap)
+		}
+		s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", gap)
+		s.task.Report("read again", gap)
+		s.at = position{Stale: s.at.Stale}
+		s.noteStale("all tables", "read again after a gap")
+		clear(s.read)
+	}
+	if state.isLost {
+		return slot{}, s.db.dropSlot(ctx)
+	}
+	return state, nil
+}
