@@ -56,12 +56,18 @@ func (m *matching) apply() {
 		m.changes = append(m.changes, t.offset())
 	}
 	m.tracks = next
+	if n := len(m.unread); n > 0 {
+		names := strings.Join(m.unread[:min(n, 10)], ", ")
+		m.Log.Warn("files that look like rotations are not read", "count", n, "files", names)
+		m.Report("lost", "files that look like rotations are not read, because of their names or compression: "+names)
+	}
 }
 
 func (m *matching) move(t *track, e entry) {
 	if isShortCopy(e, t) {
 		t.position.Byte = e.size
 		t.print = fingerprint{e.size, t.print.head, 0}
+		t.digest = digest{}
 	}
 	if e.inode != t.inode || t.isDetached {
 		t.close()

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"math"
 	"os"
-	"strings"
 )
 
 // markBytes is the length of each of the two parts of a fingerprint.
@@ -28,17 +26,6 @@ func (f fingerprint) String() string {
 func parseFingerprint(text string) (f fingerprint, ok bool) {
 	_, err := fmt.Sscanf(text, fingerprintFormat, &f.position, &f.head, &f.tail)
 	return f, err == nil
-}
-
-func isPacked(name string) bool { return strings.HasSuffix(name, ".gz") }
-
-// content returns the bytes of a file from its start, without compression.
-func content(file *os.File, packed bool) (io.Reader, error) {
-	raw := io.NewSectionReader(file, 0, math.MaxInt64)
-	if packed {
-		return gzip.NewReader(raw)
-	}
-	return raw, nil
 }
 
 // checksum returns that of the markBytes before a position, or io.EOF if the content is shorter.
@@ -83,4 +70,44 @@ func (f fingerprint) matches(file *os.File, packed bool) (bool, error) {
 		return false, nil
 	}
 	return err == nil && head == f.head && tail == f.tail, err
+}
+
+// digest is the checksum of all bytes before a position.
+type digest struct {
+	position int64
+	sum      uint32
+}
+
+const digestFormat = "%d-%x"
+
+func (d digest) String() string { return fmt.Sprintf(digestFormat, d.position, d.sum) }
+
+// parseDigest returns the digest of no bytes if the text is none.
+func parseDigest(text string) (d digest) {
+	if _, err := fmt.Sscanf(text, digestFormat, &d.position, &d.sum); err != nil || d.position < 0 {
+		return digest{}
+	}
+	return d
+}
+
+// extend adds the bytes up to a position. It returns io.EOF if the file is shorter.
+func (d digest) extend(file *os.File, to int64) (digest, error) {
+	buffer := make([]byte, min(max(to-d.position, 0), 64<<10))
+	for d.position < to {
+		part := buffer[:min(to-d.position, int64(len(buffer)))]
+		if _, err := file.ReadAt(part, d.position); err != nil {
+			return d, err
+		}
+		d.sum = crc32.Update(d.sum, crc32.IEEETable, part)
+		d.position += int64(len(part))
+	}
+	return d, nil
+}
+
+func (d digest) matches(file *os.File) (bool, error) {
+	other, err := digest{}.extend(file, d.position)
+	if err == io.EOF {
+		return false, nil
+	}
+	return err == nil && other == d, err
 }

@@ -2,6 +2,7 @@ package files
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -13,11 +14,24 @@ type family struct {
 	known entry
 	// hasInfix is set if its rotated files are named as a-1.log is.
 	hasInfix bool
+	// seen is the latest time of modification that its files had at the last scan.
+	seen int64
 }
 
 // hasMissed reports whether a file had the family's name while nobody looked.
 func (f family) hasMissed(e entry) bool {
 	return isRotationOf(e.name, f.origin, f.hasInfix) && compareAge(e, f.known) > 0
+}
+
+// mayHaveMissed reports whether a file is new, and named such as a.log.1.xz or a-1.log for a.log.
+func (f family) mayHaveMissed(e entry) bool {
+	extension := filepath.Ext(f.origin)
+	rest, hasStem := strings.CutPrefix(e.name, strings.TrimSuffix(f.origin, extension))
+	if !hasStem || e.modified <= f.seen || !strings.Contains(rest, extension) || strings.ContainsRune(rest, filepath.Separator) {
+		return false
+	}
+	rest = strings.TrimPrefix(rest, extension)
+	return len(rest) > 1 && strings.Contains(".-_", rest[:1]) && strings.Contains("0123456789", rest[1:2])
 }
 
 // rotatedFamilies returns the names of all but those files that are provably still in place.
@@ -37,6 +51,7 @@ func (m *matching) rotatedFamilies() (families []family) {
 			f.known = known
 		}
 		f.origin = t.origin
+		f.seen = max(f.seen, t.modified)
 		f.hasInfix = f.hasInfix || isRotationOf(known.name, t.origin, true) && !isRotationOf(known.name, t.origin, false)
 		byOrigin[t.origin] = f
 	}
@@ -51,7 +66,7 @@ func (m *matching) rotatedFamilies() (families []family) {
 func (m *matching) addNewFiles() error {
 	families := m.rotatedFamilies()
 	for _, e := range m.sorted {
-		_, isBeingPacked := m.files[strings.TrimSuffix(e.name, ".gz")]
+		_, isBeingPacked := m.files[unpackedName(e.name)]
 		if m.taken[e.name] || isPacked(e.name) && isBeingPacked {
 			continue
 		}
@@ -59,6 +74,11 @@ func (m *matching) addNewFiles() error {
 		if i := slices.IndexFunc(families, func(f family) bool { return f.hasMissed(e) }); i >= 0 {
 			origin = families[i].origin
 		} else if !m.isNamed(e.name) {
+			plain := strings.TrimSuffix(e.name, filepath.Ext(e.name))
+			isTwin := m.taken[plain] && !m.isNamed(plain) // as a.log.1.xz is while a.log.1 is packed
+			if !isTwin && slices.ContainsFunc(families, func(f family) bool { return f.mayHaveMissed(e) }) {
+				m.unread = append(m.unread, e.name)
+			}
 			continue
 		}
 		isCopy, err := m.isCopyOfOriginal(e)
@@ -76,7 +96,7 @@ func (m *matching) addNewFiles() error {
 // isCopyOfOriginal reports whether a file such as a.log.1 has only bytes that a.log still has. That
 // is so between the two steps of copytruncate.
 func (m *matching) isCopyOfOriginal(e entry) (bool, error) {
-	for i := len(strings.TrimRight(e.name, "0123456789.-_:TZ")); i < len(e.name); i++ {
+	for i := len(strings.TrimRight(withoutWord(e.name), "0123456789.-_:TZ")); i < len(e.name); i++ {
 		original, exists := m.files[e.name[:i]]
 		if !exists || !m.isNamed(original.name) || !isRotationOf(e.name, original.name, false) || original.size < e.size {
 			continue

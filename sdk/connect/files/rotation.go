@@ -27,6 +27,8 @@ type matching struct {
 	// taken has the names that belong to a track, also as further links to its file.
 	taken map[string]bool
 	added []*track
+	// unread has the names of files that look like missed rotations, and get no track.
+	unread []string
 }
 
 // reconcile finds the file of each track, and begins tracks for new files. It returns false, and
@@ -148,7 +150,7 @@ func (m *matching) copied(t *track) (candidates []entry) {
 		first, _ := slices.BinarySearch(m.names, stem)
 		for i := first; i < len(m.names) && strings.HasPrefix(m.names[i], stem); i++ {
 			e := m.files[m.names[i]]
-			isCopy := e.name == t.name+".gz" || e.name == t.origin+".old" || isRotationOf(e.name, t.origin, true)
+			isCopy := unpackedName(e.name) == t.name || e.name == t.origin+".old" || isRotationOf(e.name, t.origin, true)
 			if isCopy && e.name != t.name && e.modified >= t.modified-int64(copySlack) {
 				candidates = append(candidates, e)
 			}

@@ -15,6 +15,9 @@ import (
 // filesMax bounds the files that a pattern matches.
 const filesMax = 100_000
 
+// recheckBytesMax bounds the bytes that are compared in whole in a file that has kept its inode.
+const recheckBytesMax = 16 << 20
+
 // listing has regular files by their names.
 type listing map[string]entry
 
@@ -146,5 +149,13 @@ func (s *source) holds(e entry, t *track) (bool, error) {
 	if e == t.entry && s.isScanned {
 		return true, nil
 	}
-	return s.inspect(e, func(file *os.File) (bool, error) { return t.print.matches(file, isPacked(e.name)) })
+	// While a file is closed, another can get its inode.
+	isDoubtful := e.inode != t.inode || e != t.entry && t.file == nil && t.digest.position <= recheckBytesMax
+	return s.inspect(e, func(file *os.File) (bool, error) {
+		isSame, err := t.print.matches(file, isPacked(e.name))
+		if isSame && isDoubtful && !isPacked(e.name) {
+			return t.digest.matches(file)
+		}
+		return isSame, err
+	})
 }

@@ -207,7 +207,7 @@ func (s *source) prepare(t *track) (before fingerprint, err error) {
 	if err == nil && t.reader == nil {
 		in, err := content(t.file, isPacked(t.name))
 		if err != nil {
-			return before, fmt.Errorf("%s is no whole gzip file: %v", t.name, err)
+			return before, fmt.Errorf("%s is no whole gzip, bzip2 or zstd file: %v", t.name, err)
 		}
 		t.reader = tabular.NewReader(in, t.name, s.options, t.position)
 	}
@@ -219,6 +219,10 @@ func (s *source) readBatch(t *track, before fingerprint, batch *connect.Batch) e
 	readErr := t.reader.Append(batch, s.topic)
 	position, packed := t.reader.Position(), isPacked(t.name)
 	after, err := takeFingerprint(t.file, packed, position.Byte)
+	whole := t.digest
+	if err == nil && !packed {
+		whole, err = whole.extend(t.file, position.Byte)
+	}
 	isSame := err == nil
 	if isSame && !packed {
 		isSame, err = before.matches(t.file, false)
@@ -233,6 +237,7 @@ func (s *source) readBatch(t *track, before fingerprint, batch *connect.Batch) e
 	}
 	t.position = position
 	t.print = after
+	t.digest = whole
 	t.isDrained = readErr == io.EOF
 	t.isComplete = t.isDrained && (!t.reader.IsGrowing || !t.reader.IsHolding())
 	if t.isDrained && t.reader.IsHolding() { // its writer may take an unfinished record back

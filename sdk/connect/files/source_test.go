@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 )
@@ -199,6 +201,63 @@ func testRotation(f *follower, way string, isDown bool) {
 	if f.details["lost"] != "" {
 		f.Error(f.details["lost"])
 	}
+}
+
+func TestMissedRotations(t *testing.T) {
+	const bzipped = "\x42\x5a\x68\x39\x31\x41\x59\x26\x53\x59\x40\xc2\x7e\x6e\x00\x00\x00\xc8\x00\x00" +
+		"\x10\x10\x00\x20\x00\x21\x00\x82\xb1\x77\x24\x53\x85\x09\x04\x0c\x27\xe6\xe0"
+	encoder, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
+	for name, text := range map[string]string{"a.log.1.bz2": bzipped, "a.log.1.zst": string(encoder.EncodeAll([]byte("2\n"), nil)),
+		"a.log.1.log": "2\n", "a.log.1.xz": "", "a-2024-01-31.log": ""} {
+		f := follow(t, "a.log")
+		f.append("a.log.3.xz", "old")
+		f.append("a.log", "1\n")
+		f.expect("1")
+		f.stop()
+		f.rename("a.log", "a.log.2")
+		f.append(name, text)
+		f.append("a.log", "3\n")
+		if text != "" {
+			f.expect("2 3")
+		} else {
+			f.expect("3")
+		}
+		if lost := f.details["lost"]; strings.HasSuffix(lost, ": "+f.path(name)) != (text == "") || text != "" && lost != "" {
+			t.Errorf("%s gives %q", name, lost)
+		}
+	}
+}
+
+func TestHoleAfterTruncation(t *testing.T) {
+	f := follow(t, "a.log")
+	f.append("a.log", "0\n")
+	f.expect("0")
+	for _, size := range []int64{2 << 20, 3 << 20} {
+		f.rotate("copytruncate")
+		f.must(os.Truncate(f.path("a.log"), size))
+		f.append("a.log", "1\n")
+		f.expect("1")
+		f.stop()
+		f.append("a.log", "2\n")
+		f.expect("2")
+	}
+}
+
+func TestReplacementIsComparedInWhole(t *testing.T) {
+	f := follow(t, "a.log")
+	edge := strings.Repeat("x", markBytes) + "\n"
+	f.append("a.log", edge+"1\n"+edge)
+	f.expect(edge + "1\n" + edge)
+	f.append("new", edge+"1\n"+edge+"more\n")
+	f.rename("new", "a.log")
+	f.expect("more")
+	f.append("new", edge+"2\n"+edge+"more\n")
+	f.rename("new", "a.log")
+	f.expect(f.text("a.log"))
+	f.stop()
+	f.must(os.Truncate(f.path("a.log"), 0))
+	f.append("a.log", edge+"3\n"+edge+"more\n")
+	f.expect(f.text("a.log"))
 }
 
 func TestWriterFinishesRenamedFile(t *testing.T) {

@@ -29,7 +29,7 @@ func entryOf(name string, info fs.FileInfo) entry {
 // compareAge sorts older files first. Within one tick of the clock, a.log.2 is older than a.log.1.
 func compareAge(a, b entry) int {
 	number := func(name string) int {
-		n, _ := strconv.ParseUint(strings.TrimPrefix(filepath.Ext(strings.TrimSuffix(name, ".gz")), "."), 10, 10)
+		n, _ := strconv.ParseUint(strings.TrimPrefix(filepath.Ext(withoutWord(unpackedName(name))), "."), 10, 10)
 		return int(n)
 	}
 	if a.modified != b.modified {
@@ -38,17 +38,25 @@ func compareAge(a, b entry) int {
 	return cmp.Or(number(b.name)-number(a.name), strings.Compare(a.name, b.name))
 }
 
-// isRotationOf reports whether a name is such as a.log.1 or a.log-20240131.gz for a.log. With
-// allowsInfix it can also be such as a-2024-01-31.log.
+// withoutWord returns a name without an extension that has no digit.
+func withoutWord(name string) string {
+	if extension := filepath.Ext(name); !strings.ContainsAny(extension, "0123456789") {
+		return strings.TrimSuffix(name, extension)
+	}
+	return name
+}
+
+// isRotationOf reports whether a name is such as a.log.1, a.log.1.log or a.log-20240131.gz for
+// a.log. With allowsInfix it can also be such as a-2024-01-31.log.
 func isRotationOf(name, origin string, allowsInfix bool) bool {
 	isStamp := func(stamp string) bool {
 		return len(stamp) > 1 && strings.Contains(".-_", stamp[:1]) && strings.Trim(stamp, "0123456789.-_:TZ") == ""
 	}
-	name = strings.TrimSuffix(name, ".gz")
-	if stamp, ok := strings.CutPrefix(name, origin); ok {
-		return isStamp(stamp)
-	}
+	name = unpackedName(name)
 	extension := filepath.Ext(origin)
+	if stamp, ok := strings.CutPrefix(name, origin); ok {
+		return isStamp(strings.TrimSuffix(stamp, extension))
+	}
 	rest, hasStem := strings.CutPrefix(name, strings.TrimSuffix(origin, extension))
 	stamp, hasExtension := strings.CutSuffix(rest, extension)
 	return allowsInfix && hasStem && hasExtension && isStamp(stamp)
@@ -66,6 +74,8 @@ type track struct {
 	// which applies to whatever file has the name.
 	print     fingerprint
 	isUnbound bool
+	// digest can end before the position, as it does in a packed file.
+	digest digest
 	// isDrained is set if the file was read to its end since it last changed. isComplete is set if
 	// no unfinished record was there.
 	isDrained, isComplete bool
@@ -88,6 +98,7 @@ func loadTrack(o connect.Offset) *track {
 		return t
 	}
 	t.print = stored
+	t.digest = parseDigest(f.Text("checksum"))
 	t.inode, _ = strconv.ParseUint(f.Text("inode"), 10, 64)
 	t.size = f.Int("size")
 	modified, _ := time.Parse(time.RFC3339Nano, f.Text("modified"))
@@ -101,6 +112,7 @@ func loadTrack(o connect.Offset) *track {
 func (t *track) offset() connect.Offset {
 	f := t.position.Fields()
 	f["fingerprint"] = t.print.String()
+	f["checksum"] = t.digest.String()
 	f["inode"] = strconv.FormatUint(t.inode, 10)
 	f["size"] = t.size
 	f["modified"] = time.Unix(0, t.modified).UTC().Format(time.RFC3339Nano)

@@ -9,8 +9,10 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/ssl"
@@ -73,7 +75,9 @@ type endpoint struct {
 
 func newEndpoint(t *connect.Task) (*endpoint, error) {
 	e := &endpoint{template: strings.TrimSpace(t.Config.Text("http.api.url")), header: http.Header{}}
-	return e, errors.Join(e.readURL(), e.readHeaders(t.Config), e.readLogin(t.Config), e.readTLS(t))
+	err := errors.Join(e.readURL(), e.readHeaders(t.Config), e.readLogin(t.Config), e.readTLS(t))
+	slices.SortFunc(e.secrets, func(a, b string) int { return len(b) - len(a) }) // one can be a part of another
+	return e, err
 }
 
 func (e *endpoint) readURL() (err error) {
@@ -89,7 +93,27 @@ func (e *endpoint) readURL() (err error) {
 	case e.base.User != nil:
 		return connect.Invalid(setting, "move the login to auth.type=BASIC, connection.user and connection.password")
 	}
+	e.secrets = append(e.secrets, urlSecrets(e.base)...)
 	return nil
+}
+
+// urlSecrets returns the path and the query, and their words, which an echo has however it is escaped.
+func urlSecrets(u *url.URL) []string {
+	query, _ := url.QueryUnescape(u.RawQuery)
+	secrets := []string{u.RequestURI(), u.EscapedPath(), u.Path, u.RawQuery, query}
+	isBreak := func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }
+	secrets = append(secrets, strings.FieldsFunc(strings.Join(secrets, " "), isBreak)...)
+	return slices.DeleteFunc(secrets, func(secret string) bool { return len(secret) < 3 })
+}
+
+// hide removes the secrets from a server's text.
+func (e *endpoint) hide(text string) string {
+	for _, secret := range e.secrets {
+		if secret != "" {
+			text = strings.ReplaceAll(text, secret, "*")
+		}
+	}
+	return text
 }
 
 // fill replaces the placeholders, so that each stays within its part of a path or a query.

@@ -97,6 +97,9 @@ func (s *sink) try(ctx context.Context, r request) error {
 	out.Header.Set("Idempotency-Key", r.key)
 	out.Host = cmp.Or(s.header.Get("Host"), out.Host)
 	in, err := s.transport.RoundTrip(out)
+	if err != nil && strings.Contains(err.Error(), `"`) { // it quotes a malformed response
+		err = errors.New(s.hide(err.Error()))
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.base.Host, err)
 	}
@@ -125,12 +128,7 @@ var errNoResponse = errors.New("there is no response within http.request.timeout
 
 // excerpt returns the start of a response for a message.
 func (s *sink) excerpt(body []byte) string {
-	shown := strings.TrimSpace(string(body))
-	for _, secret := range s.secrets {
-		if secret != "" {
-			shown = strings.ReplaceAll(shown, secret, "*")
-		}
-	}
+	shown := s.hide(strings.TrimSpace(string(body)))
 	if shown == "" {
 		return ""
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -141,6 +142,25 @@ func TestOutagesSkipNothing(t *testing.T) {
 	err := newReceiver(t, func(int, string) int { return 0 }).put(t, "/", "=1", "max.retries=0", "http.request.timeout.ms=50")
 	if err == nil || !strings.Contains(err.Error(), "http.request.timeout.ms") {
 		t.Errorf("a frozen server gives %v", err)
+	}
+}
+
+func TestEchoOfURLIsHidden(t *testing.T) {
+	for _, isMalformed := range []bool{false, true} {
+		r := newReceiver(t, accept)
+		r.Config.Handler = http.HandlerFunc(func(out http.ResponseWriter, in *http.Request) {
+			if isMalformed {
+				conn, _, _ := http.NewResponseController(out).Hijack()
+				io.WriteString(conn, in.RequestURI+"\r\n")
+				conn.Close()
+				return
+			}
+			http.Error(out, "no "+in.RequestURI+url.QueryEscape(in.RequestURI)+in.FormValue("sig"), http.StatusNotFound)
+		})
+		err := r.put(t, "/hooks/${topic}/SECRET1?sig=SECRET2%2FSECRET3", "=1", "max.retries=0")
+		if err == nil || !strings.Contains(err.Error(), "*") || strings.Contains(err.Error(), "SECRET") || strings.Contains(err.Error(), "hooks") {
+			t.Errorf("got %v", err)
+		}
 	}
 }
 

@@ -18,7 +18,9 @@ type table struct {
 	schema *connect.Schema
 	// isPadded is set if the header has blanks around its separators, which values then lose too.
 	isPadded bool
-	cells    []string
+	// headerWidth also counts the columns without a name at the end of the header.
+	headerWidth int
+	cells       []string
 }
 
 // dialect divides text into rows and cells.
@@ -123,7 +125,7 @@ func (r *Reader) parseRow() (connect.Data, error) {
 			return r.refuse(next, 1, err)
 		}
 		lines := max(countLines(r.text[:size]), 1)
-		if usedWidth(cells) == 0 || r.text[:size] == "\x1a" {
+		if r.isEmptyRow(cells, r.text[:size]) || r.text[:size] == "\x1a" {
 			r.pass(size, lines)
 			continue
 		}
@@ -134,6 +136,11 @@ func (r *Reader) parseRow() (connect.Data, error) {
 		r.pass(size, lines)
 		return connect.Data{Schema: r.table.schema, Value: &connect.Struct{Schema: r.table.schema, Values: values}}, nil
 	}
+}
+
+// isEmptyRow reports whether a row is no record. One with all columns and a quoted value is one.
+func (r *Reader) isEmptyRow(cells []string, text string) bool {
+	return usedWidth(cells) == 0 && (len(cells) < len(r.table.schema.Fields) || !strings.Contains(text, `"`))
 }
 
 // refuseLongRow passes a row of a size, which is 0 if its end has not been read.
@@ -151,13 +158,16 @@ func (r *Reader) refuseLongRow(size int) (connect.Data, error) {
 func (r *Reader) values(cells []string) ([]any, error) {
 	fields := r.table.schema.Fields
 	switch {
+	case usedWidth(cells) > len(fields) && usedWidth(cells) <= r.table.headerWidth:
+		return nil, fmt.Errorf("column %d has a value, but no name in the header: name it there, or set csv.columns and csv.header.line",
+			usedWidth(cells))
 	case usedWidth(cells) > len(fields):
 		return nil, fmt.Errorf("the row has %d columns, not %d: quote values that have a %q, or set csv.separator or csv.header.line",
 			usedWidth(cells), len(fields), r.table.separator)
 	case len(cells) < len(fields) && !r.padsRows:
 		return nil, fmt.Errorf("the row has %d of %d columns: complete it, or set csv.short.rows=pad", len(cells), len(fields))
 	case len(fields) > 1 && slices.EqualFunc(cells, fields, isName):
-		return nil, errors.New("the row repeats the header: remove it, or skip it with errors.tolerance=all")
+		return nil, errors.New("the row repeats the header: remove it")
 	}
 	values := make([]any, len(fields))
 	for i, cell := range cells[:min(len(cells), len(fields))] {

@@ -51,8 +51,9 @@ func (r *Reader) readHeader() error {
 		if err != nil {
 			return err
 		}
-		if line == 0 && header.line > g.rows[0].line && r.log != nil {
-			r.log.Info("the lines above the header are taken as a title; csv.header.line decides otherwise", "file", r.name, "line", header.line)
+		r.reportTitle(header)
+		if r.columns == nil {
+			r.table.headerWidth = len(header.cells)
 		}
 		r.position.HeaderLine = header.line
 		r.consume(header.size, header.lines)
@@ -137,7 +138,8 @@ func (r *Reader) sample(d dialect) guess {
 		lines += max(countLines(text[:size]), 1)
 		row.size = at
 		row.lines = lines
-		isApart = cells != nil && usedWidth(cells) == 0
+		isEmptyValue := len(cells) == 1 && len(g.rows) > 0 && strings.Contains(text[:size], `"`)
+		isApart = cells != nil && usedWidth(cells) == 0 && !isEmptyValue
 		if !isApart && row.line >= first {
 			g.rows = append(g.rows, row)
 		}
@@ -168,31 +170,6 @@ func (g *guess) rate() {
 		g.score = 0
 		g.width = 0
 	}
-}
-
-// findHeader returns the row at a line. With line 0 it is the first that is no title or comment.
-func (r *Reader) findHeader(g guess, line int64) (sampleRow, error) {
-	if line > 0 {
-		if g.rows[0].line != line {
-			return sampleRow{}, fmt.Errorf("%s, line %d: there is no header: correct csv.header.line", r.name, line)
-		}
-		return g.rows[0], nil
-	}
-	i := slices.IndexFunc(g.rows, func(row sampleRow) bool {
-		filled := len(slices.DeleteFunc(slices.Clone(row.cells), func(cell string) bool { return strings.TrimSpace(cell) == "" }))
-		return !row.isComment && (g.width == 0 || len(row.cells) >= g.width && filled > 1)
-	})
-	if i < 0 {
-		return g.rows[0], nil
-	}
-	if i > 0 && !g.rows[i].isApart {
-		above, width := g.rows[i-1], usedWidth(g.rows[i].cells)
-		if n := usedWidth(above.cells); n > 1 && (n == width || !above.isComment && 2*n > width) {
-			return above, fmt.Errorf("%s, line %d: this line (%d columns) or line %d (%d columns) could be the header: set csv.header.line",
-				r.name, above.line, n, g.rows[i].line, width)
-		}
-	}
-	return g.rows[i], nil
 }
 
 // columnNames reads a header. Unless isCertain is set, it refuses one that looks like values.

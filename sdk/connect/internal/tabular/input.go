@@ -142,6 +142,14 @@ func (in *input) seek(to int64) (err error) {
 	return err
 }
 
+// skipHole passes the NULs at the start of a file that was truncated under a writer without
+// O_APPEND. A single one is half a character of UTF-16.
+func (in *input) skipHole() {
+	if !in.isDetected && (in.byte > 0 || strings.HasPrefix(in.text, "\x00\x00")) {
+		in.consume(len(in.text)-len(strings.TrimLeft(in.text, "\x00")), 0)
+	}
+}
+
 // detectEncoding passes a byte order mark. It returns false if there are too few bytes.
 func (in *input) detectEncoding(name string) bool {
 	const mark = "\xef\xbb\xbf"

@@ -48,6 +48,7 @@ type Options struct {
 	columns    []string
 	padsRows   bool
 	log        *slog.Logger
+	report     func(name, value string)
 }
 
 // NewOptions reads [Settings] from a task. Its error is one of connect.Invalid.
@@ -55,7 +56,7 @@ func NewOptions(format Format, t *connect.Task) (Options, error) {
 	c := t.Config
 	o := Options{format: format, encoding: c.Text("file.encoding"), recordMax: int(c.Int("record.max.bytes")),
 		hasQuotes: c.Bool("csv.quotes"), headerLine: c.Int("csv.header.line"), columns: c.List("csv.columns"),
-		padsRows: c.Text("csv.short.rows") == "pad", log: t.Log}
+		padsRows: c.Text("csv.short.rows") == "pad", log: t.Log, report: t.Report}
 	switch separator := c.Text("csv.separator"); {
 	case separator == "":
 	case separator == `\t` || strings.EqualFold(separator, "tab"):

@@ -164,6 +164,7 @@ func (r *Reader) step() (connect.Data, error) {
 
 // begin reads the start of the file, and goes to the position.
 func (r *Reader) begin() error {
+	r.skipHole()
 	if !r.detectEncoding(r.encoding) {
 		return errMore
 	}

@@ -104,6 +104,20 @@ func sampleFiles() []sampleFile {
 		{CSV, "", "a,a\n3,4\n", `!!f, line 1: the header has "a" twice`},
 		{CSV, "", "a,b;c\n1,2;3\n", `!!f, line 1: both ',' and ';'`},
 		{CSV, "", "a,b\nx,y,z\nx,y,z\n", "!!f, line 1: this line (2 columns) or line 2"},
+		{CSV, "", "name\nSmith, John\nDoe, Jane\nMiller, Bob\n", "!!f, line 1: this line (1 columns) or line 2"},
+		{CSV, "csv.header.line=1 csv.separator=tab", "name\nSmith, John\n", "name=Smith, John"},
+		{CSV, "", "name,,\nal,be,ce\nde,ef,gh\n", "!!f, line 1: this line (1 columns) or line 2"},
+		{CSV, "", "Report,Q1\n\nid,name\nx,y\n", "!!f, line 1: this line (2 columns) or line 3"},
+		{CSV, "", "Report\n\nname\nx\n", "!!f, line 1: this line (1 columns) or line 3"},
+		{CSV, "", "Account,DE12\nOwner,Al\n\nday,sum\n2024-01-31,5\n", "!!f, line 1: this line (2 columns) or line 4"},
+		{CSV, "", "Account,DE12,\n\nday,to,sum\n2024-01-31,Al,5\n", "day=2024-01-31 to=Al sum=5"},
+		{CSV, "", "Report\n" + clean, rows},
+		{CSV, "", "Report\n\na,b\nx,y\n\nz,w\n", "a=x b=y|a=z b=w"},
+		{CSV, "", "a,b\r\r\nx,y\r\r\nz,w\r\r\n", "a=x b=y|a=z b=w"},
+		{CSV, "", "a\n\"\"\nx\n\n\"\"\n", "a=|a=x|a="},
+		{CSV, "", "a,b\n1,2\n\"\",\"\"\n,\n", "a=1 b=2|a= b="},
+		{CSV, "", "name,city,\nal,be,note\n", "!f, line 2: column 3 has a value, but no name"},
+		{Lines, "record.max.bytes=20", strings.Repeat("\x00", 41) + "a\nb\n", "a|b"},
 		{JSON, "", "{\"a\":1}\r\n\r\n{\"a\":[\"x\",\"}\"]}", values},
 		{JSON, "", "\ufeff[\n  {\"a\": 1},\n  {\n    \"a\": [\"x\", \"}\"]\n  }\n]\n", values},
 		{JSON, "", "{\n  \"a\": 1\n}\n{\n  \"a\": [\n\"x\", \"}\"]\n}\n", values},
@@ -158,6 +172,18 @@ func TestPositionsBeyondOneChunk(t *testing.T) {
 			if !slices.Equal(rest, []string{"n=2 v=last"}) || after[0].Byte != int64(len(file)) || after[0].Line != 80003 {
 				t.Errorf("got %q, then %+v", rest, after)
 			}
+		}
+	}
+}
+
+func TestTitleIsReported(t *testing.T) {
+	o, got := options(t, CSV, ""), ""
+	o.report = func(name, value string) { got = name + " " + value }
+	for _, from := range []Position{{}, {Byte: 19, Line: 6, Separator: ',', HeaderLine: 5}} {
+		got = ""
+		readAll(NewReader(strings.NewReader("\nReport\nby Al\n\na,b\n1,2\n"), "f", o, from))
+		if got != "title f: left out lines 2 to 3, above the header in line 5" {
+			t.Errorf("from %v the status has %q", from, got)
 		}
 	}
 }
