@@ -15,6 +15,9 @@ import (
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
+// recordMemory is about what the client needs for a record beyond sizeOf.
+const recordMemory = 160
+
 // encoded is a batch of a source as Kafka's records.
 type encoded struct {
 	records []kgo.Record
@@ -82,7 +85,7 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 		}
 		if keep {
 			b.records = b.records[:len(b.records)+1]
-			b.bytes += sizeOf(out)
+			b.bytes += sizeOf(out) + recordMemory
 		}
 	}
 	for _, offset := range batch.Offsets {

@@ -17,7 +17,7 @@ import (
 
 const (
 	// queueBytes bounds the batches between the source and their commit, and queueLength their number.
-	queueBytes  = 32 << 20
+	queueBytes  = 16 << 20
 	queueLength = 4096
 	// transactionBytes ends a transaction, so that the next one fills while it commits.
 	transactionBytes = queueBytes / 2
