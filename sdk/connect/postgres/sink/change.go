@@ -51,7 +51,7 @@ func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Re
 		return err
 	}
 	c := change{shape: sh, isUpdate: rows[0].event == "u", record: *record}
-	c.isCreate = sh.op == opPatch && (rows[0].event == "c" || hasNewKey(record))
+	c.isCreate = sh.op == opPatch && (rows[0].event == "c" || textField(record.Value, "__op") == "c" || hasNewKey(record))
 	lines := s.filling.lines
 	for _, r := range rows {
 		lines, c.keyBytes, err = encoder{r.isEvent, s.options.decimals}.appendLine(lines, sh, r)

@@ -75,7 +75,7 @@ func testSpecialColumns(f *fixture) {
 
 func testPlaceholders(f *fixture) {
 	f.exec("CREATE TABLE t (id int PRIMARY KEY, v int, body text NOT NULL, image bytea, ints int[])")
-	const rest = `,"body":` + unchanged + `,"image":"` + unavailableBase64 + `","ints":null`
+	const rest = `,"body":` + unchanged + `,"image":"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==","ints":null`
 	d := f.open("t")
 	d.write(event("c", 1, `"v":1,"body":"long","image":"AQ==","ints":[1]`), event("u", 1, `"v":2`+rest, "__troupe.unchanged.ints="))
 	f.want("TABLE t", `1|2|long|\x01|{1}`)

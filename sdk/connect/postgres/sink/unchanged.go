@@ -10,41 +10,12 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
-// Further forms in which Debezium writes [postgres.Unavailable].
-const (
-	unavailableBase64 = "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="
-	unavailableHex    = "5f5f646562657a69756d5f756e617661696c61626c655f76616c7565"
-	unavailableHstore = `{"` + postgres.Unavailable + `":"` + postgres.Unavailable + `"}`
-	unavailableUUID   = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
-)
-
-// isPlaceholder reports whether a value stands for a long one that an update has left unchanged.
-func isPlaceholder(value any) bool {
-	switch v := value.(type) {
-	case string:
-		return v == postgres.Unavailable || v == unavailableBase64 || v == unavailableHex || v == unavailableHstore
-	case []byte:
-		return string(v) == postgres.Unavailable
-	case connect.Map:
-		return len(v) == 1 && v[0].Key == postgres.Unavailable
-	case []any:
-		if len(v) == 1 {
-			return v[0] == unavailableUUID || isPlaceholder(v[0])
-		}
-		return len(v) == len(postgres.Unavailable) && slices.EqualFunc(v, []byte(postgres.Unavailable), func(item any, b byte) bool {
-			n, _ := integer(item)
-			return n == int64(b)
-		})
-	}
-	return false
-}
-
 // isUnchanged reports whether a field of a row stands for a value that the record lacks.
 func (r *row) isUnchanged(record *connect.Record, name string, value any) bool {
 	if hasHeader(record, postgres.UnchangedHeader, name) {
 		return true
 	}
-	if r.op == opInsert || !isPlaceholder(value) || hasHeader(record, postgres.ValueHeader, name) {
+	if r.op == opInsert || !postgres.IsPlaceholder(value) || hasHeader(record, postgres.ValueHeader, name) {
 		return false
 	}
 	if r.isEvent {
