@@ -240,8 +240,8 @@ func (s *sink) markApplied(changes []change) {
 }
 
 // reject reports a record after all earlier ones are applied. If that ends the task, they are
-// committed first, so that an operator can step over this record alone. Otherwise it commits now and
-// then, so that many bad records do not keep a transaction open.
+// committed first, so that an operator can step over this record alone. Otherwise it commits now
+// and then, so that many bad records do not keep a transaction open.
 func (s *sink) reject(ctx context.Context, r *connect.Record, reason error) error {
 	if err := s.task.Reject(ctx, r, reason); err != nil {
 		return errors.Join(err, s.commitApplied(ctx))
