@@ -39,8 +39,8 @@ func content(file *os.File, packed bool) (io.Reader, error) {
 	switch {
 	case string(magic[:3]) == "BZh":
 		return bzip2.NewReader(raw), nil
-	case string(magic[:]) == "\x28\xb5\x2f\xfd" || string(magic[1:]) == "\x2a\x4d\x18": // a frame, or a skippable one
-		// Without concurrency it has no goroutine, and needs no Close.
+	case string(magic[:]) == "\x28\xb5\x2f\xfd" || string(magic[1:]) == "\x2a\x4d\x18":
+		// The second is a skippable frame. Without concurrency the reader needs no Close.
 		return zstd.NewReader(raw, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowMax))
 	}
 	return gzip.NewReader(raw)

@@ -76,7 +76,7 @@ type endpoint struct {
 func newEndpoint(t *connect.Task) (*endpoint, error) {
 	e := &endpoint{template: strings.TrimSpace(t.Config.Text("http.api.url")), header: http.Header{}}
 	err := errors.Join(e.readURL(), e.readHeaders(t.Config), e.readLogin(t.Config), e.readTLS(t))
-	slices.SortFunc(e.secrets, func(a, b string) int { return len(b) - len(a) }) // one can be a part of another
+	slices.SortFunc(e.secrets, func(a, b string) int { return len(b) - len(a) }) // longest first
 	return e, err
 }
 
@@ -97,7 +97,7 @@ func (e *endpoint) readURL() (err error) {
 	return nil
 }
 
-// urlSecrets returns the path and the query, and their words, which an echo has however it is escaped.
+// urlSecrets returns the path, the query and their words, which escaping leaves as they are.
 func urlSecrets(u *url.URL) []string {
 	query, _ := url.QueryUnescape(u.RawQuery)
 	secrets := []string{u.RequestURI(), u.EscapedPath(), u.Path, u.RawQuery, query}

@@ -138,7 +138,7 @@ func (r *Reader) sample(d dialect) guess {
 		lines += max(countLines(text[:size]), 1)
 		row.size = at
 		row.lines = lines
-		isEmptyValue := len(cells) == 1 && len(g.rows) > 0 && strings.Contains(text[:size], `"`)
+		isEmptyValue := len(g.rows) > 0 && strings.Contains(text[:size], `"`) && usedWidth(cells) == 0 && !g.rows[len(g.rows)-1].mayBeTitle()
 		isApart = cells != nil && usedWidth(cells) == 0 && !isEmptyValue
 		if !isApart && row.line >= first {
 			g.rows = append(g.rows, row)

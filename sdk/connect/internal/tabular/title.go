@@ -137,3 +137,9 @@ func (r *Reader) reportTitle(header sampleRow) {
 		r.report("title", fmt.Sprintf("%s: left out %s, above the header in line %d", r.name, lines, header.line))
 	}
 }
+
+// mayBeTitle reports whether a row is a comment, one of several cells, or several words in one.
+// A row of "" below it can then be a gap, and not a record.
+func (row sampleRow) mayBeTitle() bool {
+	return row.isComment || row.filled() == 1 && (len(row.cells) > 1 || strings.Contains(row.cells[0], " "))
+}
