@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -44,4 +45,15 @@ func checkKey(key string) error {
 		}
 	}
 	return nil
+}
+
+func randomName() string { return strings.ToLower(rand.Text()[:10]) }
+
+// withSuffix puts a suffix between the offset in an object's key and its extension.
+func withSuffix(key, suffix string) string {
+	end := strings.LastIndexByte(key, '+') + 1
+	for end < len(key) && key[end] != '.' {
+		end++
+	}
+	return key[:end] + "+" + suffix + key[end:]
 }

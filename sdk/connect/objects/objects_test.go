@@ -73,8 +73,11 @@ func TestS3(t *testing.T) {
 		bucket, err := store.Open(&task)
 		must(t, err)
 		defer bucket.Close()
-		must(t, bucket.Create(t.Context(), "a b+%2F", []byte("first")))
-		equal(t, bucket.Create(t.Context(), "a b+%2F", []byte("second")), fs.ErrExist)
+		must(t, bucket.Create(t.Context(), "a b+%2F", "one", []byte("first")))
+		equal(t, bucket.Create(t.Context(), "a b+%2F", "two", []byte("second")), fs.ErrExist)
+		writer, err := bucket.Writer(t.Context(), "a b+%2F")
+		must(t, err)
+		equal(t, writer, "one")
 		var listed []store.Object
 		must(t, bucket.List(t.Context(), "", 0, func(o store.Object, _ bool) error {
 			listed = append(listed, o)

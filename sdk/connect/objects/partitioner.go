@@ -30,6 +30,7 @@ func partitionerSettings() []connect.Setting {
 		{Name: "timestamp.extractor", Default: "Wallclock", Choices: []string{"Wallclock", "Record", "RecordField"},
 			Doc: "The time for directories and for rotate.interval.ms."},
 		{Name: "timestamp.field", Default: "timestamp", Doc: "The field for RecordField: milliseconds, a timestamp, or ISO text."},
+		{Name: "timestamp.format", Doc: "The pattern of Java for a text in timestamp.field, such as dd/MM/yyyy HH:mm. The default is ISO."},
 	}
 }
 
@@ -42,11 +43,14 @@ type partitioner struct {
 	zone    *time.Location
 
 	extractor, timeField string
+	// timeFormat is nil for ISO.
+	timeFormat *datepattern.Pattern
 }
 
 func newPartitioner(c connect.Config) (p partitioner, err error) {
 	p = partitioner{extractor: c.Text("timestamp.extractor"), timeField: c.Text("timestamp.field")}
-	var zoneErr error
+	var zoneErr, formatErr error
+	p.timeFormat, formatErr = parseTimeFormat(c)
 	p.zone, zoneErr = time.LoadLocation(strings.TrimSpace(c.Text("timezone")))
 	if zoneErr != nil {
 		zoneErr = connect.Invalid("timezone", "there is no such zone: write a name such as UTC or Europe/Paris")
@@ -71,7 +75,7 @@ func newPartitioner(c connect.Config) (p partitioner, err error) {
 	default:
 		err = connect.Invalid("partitioner.class", "this partitioner is not supported: write Default, Field, TimeBased, Daily or Hourly")
 	}
-	return p, errors.Join(zoneErr, err)
+	return p, errors.Join(zoneErr, formatErr, err)
 }
 
 func parsePath(c connect.Config) (*datepattern.Pattern, error) {
@@ -124,21 +128,6 @@ func (p *partitioner) appendDirectory(dst []byte, r *connect.Record, at time.Tim
 	return dst, nil
 }
 
-// floor rounds a time down to a multiple of a span on the clock of its zone.
-func floor(t time.Time, span time.Duration) time.Time {
-	if span < time.Millisecond {
-		return t
-	}
-	_, offset := t.Zone()
-	millis, step := t.UnixMilli()+int64(offset)*1000, span.Milliseconds()
-	rest := (millis%step + step) % step
-	rounded := time.UnixMilli(t.UnixMilli() - rest).In(t.Location())
-	if _, earlier := rounded.Zone(); earlier != offset { // the clock was changed in between
-		return rounded.In(time.FixedZone("", offset))
-	}
-	return rounded
-}
-
 // fieldAt returns a field by its name, or by names between dots. All fields within null are null.
 func fieldAt(d connect.Data, path string) (connect.Data, bool) {
 	if field, ok := d.Field(path); ok || d.Value == nil {
@@ -149,41 +138,4 @@ func fieldAt(d connect.Data, path string) (connect.Data, bool) {
 		return fieldAt(outer, rest)
 	}
 	return connect.Data{}, false
-}
-
-// timeOf returns the time of a record that has arrived now.
-func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error) {
-	switch p.extractor {
-	case "Wallclock":
-		return now, nil
-	case "Record":
-		return r.Time, nil
-	}
-	field, _ := fieldAt(r.Value, p.timeField)
-	unit := ""
-	if field.Schema != nil {
-		unit = shortName(field.Schema.Name, "timestamp")
-	}
-	switch v := field.Value.(type) {
-	case int32:
-		if unit == "date" {
-			return time.Date(1970, 1, 1+int(v), 0, 0, 0, 0, p.zone), nil
-		}
-	case int64:
-		switch unit {
-		case "micro":
-			return time.UnixMicro(v), nil
-		case "nano":
-			return time.Unix(0, v), nil
-		}
-		return time.UnixMilli(v), nil
-	case string:
-		const local = "2006-01-02T15:04:05"
-		for _, layout := range []string{time.RFC3339, local + "Z0700", local + "Z07", local, time.DateOnly} {
-			if t, err := time.ParseInLocation(layout, strings.Replace(v, " ", "T", 1), p.zone); err == nil {
-				return t, nil
-			}
-		}
-	}
-	return now, fmt.Errorf("it has no time in the field %q, which timestamp.field names", p.timeField)
 }

@@ -40,6 +40,8 @@ type reading struct {
 	hash   xxhash.Digest
 	// encoded has the last value as JSON.
 	encoded []byte
+	// isReread is set when records were read earlier, and the reading starts at the first anyway.
+	isReread bool
 }
 
 func (r *reading) close() {
@@ -132,6 +134,7 @@ func (r *reading) resume() error {
 	if r.sum() == r.earlier.digest && r.rows <= r.earlier.rows {
 		return nil
 	}
+	r.isReread = r.earlier.records > 0
 	return r.open()
 }
 

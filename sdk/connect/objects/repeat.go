@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/objects/store"
 )
 
 // repeat collects the records of an intent again, for those of its objects that are missing. An
@@ -18,15 +17,28 @@ type repeat struct {
 	next int
 }
 
-func openRepeat(ctx context.Context, from store.Store, state string) (*repeat, error) {
+func (s *sink) openRepeat(ctx context.Context, state string) (*repeat, error) {
 	b, err := parseIntent(state)
 	if err != nil {
 		return nil, err
 	}
-	return &repeat{batch: b}, each(ctx, b.objects, func(ctx context.Context, o *object) (err error) {
-		o.isWritten, err = from.Recover(ctx, o.key)
+	return &repeat{batch: b}, each(ctx, b.objects, func(ctx context.Context, o *object) error { return s.locate(ctx, o, b.writer) })
+}
+
+// locate finds out whether an object of an intent is written. If another writer has taken its key,
+// it gets one that all tasks derive alike from the intent.
+func (s *sink) locate(ctx context.Context, o *object, writer string) (err error) {
+	o.isWritten, err = s.store.Recover(ctx, o.key)
+	if err != nil || !o.isWritten || writer == "" || o.taken != "" {
 		return err
-	})
+	}
+	mark, err := s.store.Writer(ctx, o.key)
+	if err != nil || mark == "" || mark == writer {
+		return err
+	}
+	o.taken = o.key
+	o.key = withSuffix(o.key, writer)
+	return s.locate(ctx, o, writer)
 }
 
 // add adds a record before the end of the batch. One outside the runs was ignored or rejected when
@@ -60,16 +72,21 @@ func (s *sink) endRepeat(ctx context.Context, p *partition, offset int64) error 
 		return nil
 	}
 	missing := slices.DeleteFunc(p.repeat.objects, func(o *object) bool { return o.buffer == nil })
+	writer := p.repeat.writer
 	p.repeat = nil
-	s.written += len(missing)
-	return each(ctx, missing, func(ctx context.Context, o *object) error {
+	err := each(ctx, missing, func(ctx context.Context, o *object) error {
 		data, err := o.buffer.Encode()
-		if err == nil {
-			err = s.store.Create(ctx, o.key, data)
-		}
-		if errors.Is(err, fs.ErrExist) { // the fenced task has written it
-			_, err = s.store.Recover(ctx, o.key)
+		for err == nil && !o.isWritten {
+			err = s.store.Create(ctx, o.key, writer, data)
+			if !errors.Is(err, fs.ErrExist) {
+				break
+			}
+			err = s.locate(ctx, o, writer) // the fenced task has written it, or another connector
 		}
 		return err
 	})
+	if err == nil {
+		s.count(missing)
+	}
+	return err
 }

@@ -20,6 +20,8 @@ type sink struct {
 	task       *connect.SinkTask
 	store      store.Store
 	partitions map[connect.Partition]*partition
+	// writer is a random name, which marks the objects of its batches.
+	writer string
 	// bytes is the memory of all batches that are not repeated.
 	bytes int
 	// directory is reused for each record.
@@ -28,28 +30,12 @@ type sink struct {
 	written, tombstones, renamed int
 }
 
-// partition has the records of one that are not written yet.
-type partition struct {
-	connect.Partition
-	// repeat is the batch of an earlier task. No other begins before it is written.
-	repeat *repeat
-	// due is written at the end of Put, so that many rotations share one commit. open has the records
-	// after those. Either can be nil.
-	due, open *batch
-	// directories has the numbers of the objects of open that take records.
-	directories map[string]int
-	// began is the time of the first record of open.
-	began time.Time
-	// deadline is the next time of the schedule.
-	deadline time.Time
-}
-
 func openSink(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
 	options, err := newSinkOptions(t.Config)
 	if err != nil {
 		return nil, err
 	}
-	s := &sink{sinkOptions: options, task: t, partitions: map[connect.Partition]*partition{}}
+	s := &sink{sinkOptions: options, task: t, writer: randomName(), partitions: map[connect.Partition]*partition{}}
 	s.store, err = store.Open(&t.Task)
 	if err != nil {
 		return nil, err
@@ -60,7 +46,7 @@ func openSink(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
 		if checkpoint.State == "" {
 			continue
 		}
-		p.repeat, err = openRepeat(ctx, s.store, checkpoint.State)
+		p.repeat, err = s.openRepeat(ctx, checkpoint.State)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("%s: %w", id, err), s.Close())
 		}
@@ -159,7 +145,7 @@ func (s *sink) addObject(p *partition, r *connect.Record, at, now time.Time) err
 		return err
 	}
 	if p.open == nil {
-		p.open = &batch{format: s.format}
+		p.open = &batch{format: s.format, writer: s.writer}
 		p.directories = map[string]int{}
 		p.began = at
 		p.deadline = floor(now.In(s.zone), s.schedule).Add(s.schedule)
@@ -171,17 +157,6 @@ func (s *sink) addObject(p *partition, r *connect.Record, at, now time.Time) err
 	p.directories[string(s.directory)] = number
 	s.bytes += p.open.bytes - before
 	return nil
-}
-
-// rotate makes the open objects due.
-func (p *partition) rotate() {
-	if p.due == nil {
-		p.due = p.open
-	} else if p.open != nil {
-		p.due.join(p.open)
-	}
-	p.open = nil
-	p.directories = nil
 }
 
 // makeRoom writes the due batches, and the largest open ones until a quarter of the buffer is free.

@@ -195,6 +195,33 @@ func TestOlderObjectsAreKept(t *testing.T) {
 	equal(t, slices.Sorted(maps.Values(b.run(jsonRecords("0", "1")[1:]))), "[\"new\"\n \"old\"\n 1\n other]")
 }
 
+func TestARepeatDoesNotTakeTheObjectOfAnotherConnector(t *testing.T) {
+	b := newBench(t)
+	b.afterCommit = func() error { return errors.New("crash") }
+	crashed := b.open("flush.size=2")
+	equal(t, crashed.Put(t.Context(), jsonRecords("0", "1")), "crash")
+	intent := maps.Clone(b.committed)
+	b.afterCommit = func() error { return nil }
+	b.committed = connect.Checkpoints{orders: {}}
+	b.run(jsonRecords(`"other"`))
+	if mark, _ := crashed.store.Writer(t.Context(), "topics/orders/partition=0/orders+0+0000000000.json"); mark == "" {
+		t.Skip("the file system has no extended attributes")
+	}
+	for range 2 {
+		b.committed = maps.Clone(intent)
+		equal(t, b.run(jsonRecords("0", "1")), map[string]string{"partition=0/orders+0+0000000000.json": "\"other\"\n",
+			"partition=0/orders+0+0000000000+" + crashed.writer + ".json": "0\n1\n"})
+	}
+}
+
+func TestTimestampFormat(t *testing.T) {
+	b := newBench(t)
+	files := b.run(jsonRecords(`{"timestamp":"31/12/2024 23:10"}`, `{"timestamp":"soon"}`), "partitioner.class=Hourly",
+		"timezone=Asia/Tokyo", "timestamp.extractor=RecordField", "timestamp.format=dd/MM/yyyy HH:mm")
+	equal(t, namesOf(files), "[year=2024/month=12/day=31/hour=23/orders+0+0000000000.json]")
+	equal(t, len(b.rejected), 1)
+}
+
 func TestValuesStayNames(t *testing.T) {
 	b := newBench(t)
 	records := jsonRecords(`{"a":{"k":"../../x"}}`, `{"a":null}`, `{"a":{"k":"ü \u001b\\"}}`, `{"a":{"k":"`+strings.Repeat("x", 300)+`"}}`,

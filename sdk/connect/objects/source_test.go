@@ -81,7 +81,17 @@ func TestSourceFollowsChanges(t *testing.T) {
 	for _, step := range [][2]string{{"a\n", `["a"]`}, {"a\n", "[]"}, {"a\nb\n", `["b"]`}, {"c\nb\n", `["c" "b"]`}, {"c\n", `["c"]`}} {
 		b.save("f.txt", step[0])
 		equal(t, b.poll("topic=t"), step[1])
+		equal(t, b.status["reread"] == "1 changed object, so records can repeat; the last is f.txt", step[0][0] == 'c')
 	}
+}
+
+func TestAnOutageDoesNotLengthenThePause(t *testing.T) {
+	s := &source{sourceOptions: sourceOptions{poll: time.Second}}
+	var pauses []time.Duration
+	for _, seconds := range []time.Duration{0, 45, 2, 3, 60, 60} {
+		pauses = append(pauses, s.pauseAfter(seconds*time.Second))
+	}
+	equal(t, pauses, "[1s 1s 8s 8s 12s 30s]")
 }
 
 func TestSourceNamesUnreadableObjects(t *testing.T) {

@@ -4,12 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
-	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -31,7 +29,7 @@ func (s *sink) writeDue(ctx context.Context) error {
 		}
 	}
 	for len(objects) > 0 {
-		// A key must be free when it is committed: a later task takes any object there for the batch's.
+		// A key must be free when it is committed: a later task takes an unmarked object for the batch's.
 		if err := each(ctx, objects, s.freeKey); err != nil {
 			return err
 		}
@@ -48,7 +46,7 @@ func (s *sink) writeDue(ctx context.Context) error {
 		objects = slices.DeleteFunc(objects, func(o *object) bool { return o.buffer == nil })
 	}
 	for _, p := range due {
-		s.count(p.due)
+		s.count(p.due.objects)
 		s.bytes -= p.due.bytes
 		p.due = nil
 	}
@@ -84,15 +82,15 @@ func (s *sink) freeKey(ctx context.Context, o *object) error {
 	}
 	if err == nil {
 		o.taken = cmp.Or(o.taken, o.key)
-		o.key = strings.TrimSuffix(o.taken, s.extension) + "+" + strings.ToLower(rand.Text()[:10]) + s.extension
+		o.key = withSuffix(o.taken, randomName())
 	}
 	return err
 }
 
-// count notes the objects of a written batch for the status.
-func (s *sink) count(b *batch) {
-	s.written += len(b.objects)
-	for _, o := range b.objects {
+// count notes written objects for the status.
+func (s *sink) count(objects []*object) {
+	s.written += len(objects)
+	for _, o := range objects {
 		if o.taken != "" {
 			s.renamed++
 			s.task.Log.Warn("an older object has the name of a new one, and both are kept", "older", o.taken, "new", o.key)
@@ -107,10 +105,10 @@ func (s *sink) create(ctx context.Context, o *object) error {
 	if err != nil {
 		return err
 	}
-	err = s.store.Create(ctx, o.key, data)
+	err = s.store.Create(ctx, o.key, s.writer, data)
 	isWritten := err == nil
 	if errors.Is(err, fs.ErrExist) { // the response to a first request can have been lost
-		isWritten, err = s.hasContent(ctx, o.key, data)
+		isWritten, err = s.isOwn(ctx, o.key, data)
 	}
 	if isWritten {
 		o.buffer = nil
@@ -118,7 +116,11 @@ func (s *sink) create(ctx context.Context, o *object) error {
 	return err
 }
 
-func (s *sink) hasContent(ctx context.Context, key string, data []byte) (bool, error) {
+// isOwn reports whether an object has the sink's mark, or else no mark and the same content.
+func (s *sink) isOwn(ctx context.Context, key string, data []byte) (bool, error) {
+	if writer, err := s.store.Writer(ctx, key); err != nil || writer != "" {
+		return writer == s.writer, err
+	}
 	o, err := s.store.Stat(ctx, key)
 	if err != nil || o.Size != int64(len(data)) {
 		return false, err

@@ -1,12 +1,15 @@
 package columnar
 
 import (
+	"encoding/binary"
 	"fmt"
+	"math"
 	"math/big"
 	"strconv"
 	"time"
 
 	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -21,7 +24,14 @@ func logicalOf(t parquet.Type) format.LogicalTypeValue {
 }
 
 // leafSource returns a new schema for the values of a column, and the function that reads one.
-func leafSource(t parquet.Type) (*connect.Schema, func(parquet.Value) any) {
+func leafSource(t parquet.Type, e *format.SchemaElement) (*connect.Schema, func(parquet.Value) any) {
+	// The library's types do not show these two.
+	if _, isHalf := e.LogicalType.Value.(*format.Float16Type); isHalf {
+		return &connect.Schema{Type: connect.TypeFloat32}, float16Value
+	}
+	if e.ConvertedType.Valid && e.ConvertedType.V == deprecated.Interval {
+		return &connect.Schema{Type: connect.TypeString}, intervalText
+	}
 	name := ""
 	switch logical := logicalOf(t).(type) {
 	case *format.StringType, *format.EnumType, *format.JsonType:
@@ -94,4 +104,24 @@ func int96Micros(v parquet.Value) any {
 	const julian1970, microsPerDay = 2440588, 86_400_000_000
 	parts := v.Int96()
 	return (int64(parts[2])-julian1970)*microsPerDay + (int64(parts[1])<<32|int64(parts[0]))/1000
+}
+
+// float16Value reads a sign, 5 bits of exponent and 10 of fraction.
+func float16Value(v parquet.Value) any {
+	bits := uint32(binary.LittleEndian.Uint16(v.ByteArray()))
+	sign, exponent, fraction := bits>>15<<31, bits>>10&31, bits&1023
+	switch exponent {
+	case 0:
+		return math.Float32frombits(sign | math.Float32bits(float32(fraction)/(1<<24)))
+	case 31:
+		return math.Float32frombits(sign | 255<<23 | fraction<<13)
+	}
+	return math.Float32frombits(sign | (exponent+127-15)<<23 | fraction<<13)
+}
+
+// intervalText reads months, days and milliseconds.
+func intervalText(v parquet.Value) any {
+	b, order := v.ByteArray(), binary.LittleEndian
+	millis := order.Uint32(b[8:])
+	return fmt.Sprintf("P%dM%dDT%d.%03dS", order.Uint32(b), order.Uint32(b[4:]), millis/1000, millis%1000)
 }

@@ -2,6 +2,7 @@ package columnar
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 )
 
@@ -25,17 +26,23 @@ type walker struct {
 	// visit gets each integer with the numbers of the fields that lead to it. It also gets the end
 	// of each struct, as field 0.
 	visit func(path []int64, n int64)
-	// bytes and items count what has been passed.
-	bytes int64
+	// items counts the structs.
 	items int
 	err   error
+	// passed gets a copy of the input, unless it is nil.
+	passed *bytes.Buffer
 }
 
 // ReadByte implements io.ByteReader. It returns 0 after an error, which ends any struct.
 func (w *walker) ReadByte() (b byte, err error) {
 	if w.err == nil {
 		b, w.err = w.in.ReadByte()
-		w.bytes++
+		if w.passed != nil {
+			w.passed.WriteByte(b)
+			if w.passed.Len() > footerBytesMax {
+				w.fail()
+			}
+		}
 	}
 	return b, w.err
 }
@@ -59,11 +66,10 @@ func (w *walker) integer() int64 {
 	return n
 }
 
-func (w *walker) skip(bytes int) {
-	if _, err := w.in.Discard(bytes); err != nil {
-		w.fail()
+func (w *walker) skip(count int) {
+	for ; count > 0 && w.err == nil; count-- {
+		_, _ = w.ReadByte() // it keeps the error
 	}
-	w.bytes += int64(bytes)
 }
 
 func (w *walker) value(kind byte, path []int64) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -108,8 +109,10 @@ func (t *table) Add(d connect.Data) (err error) {
 	return err
 }
 
-// appendRow appends cells. Null is nothing, and an empty text is two quotes.
+// appendRow appends cells. Null is nothing, and an empty text is two quotes. A row of only nulls
+// begins with two quotes too, since readers leave out empty rows.
 func (t *table) appendRow(dst []byte, cells []connect.Data) (_ []byte, err error) {
+	hasValue := slices.ContainsFunc(cells, func(d connect.Data) bool { return d.Value != nil })
 	for i, cell := range cells {
 		if i > 0 {
 			dst = append(dst, ',')
@@ -122,13 +125,18 @@ func (t *table) appendRow(dst []byte, cells []connect.Data) (_ []byte, err error
 		switch {
 		case err != nil:
 			return nil, err
-		case bytes.ContainsAny(t.text, ",;\t\"\r\n") || len(t.text) == 0 && (cell.Value != nil || len(cells) == 1):
+		case cell.Value != nil && needsQuotes(t.text) || !hasValue && i == 0:
 			dst = append(append(append(dst, '"'), bytes.ReplaceAll(t.text, []byte(`"`), []byte(`""`))...), '"')
 		default:
 			dst = append(dst, t.text...)
 		}
 	}
 	return dst, nil
+}
+
+// needsQuotes reports whether a reader could take a text for separators, a comment or nothing.
+func needsQuotes(text []byte) bool {
+	return len(bytes.TrimSpace(text)) == 0 || text[0] == '#' || bytes.ContainsAny(text, ",;|\t\"\r\n")
 }
 
 // isFormula reports whether a spreadsheet could run a text. A number with a sign is none.

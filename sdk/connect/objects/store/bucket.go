@@ -24,6 +24,8 @@ const (
 	// requestTimeout limits a request without a body. A body adds a second for each bytesPerSecond.
 	requestTimeout = 30 * time.Second
 	bytesPerSecond = 128 << 10
+
+	writerMetadata = "Troupe-Writer"
 )
 
 // bucket is a bucket of a server with S3's protocol.
@@ -116,7 +118,7 @@ func (b *bucket) Stat(ctx context.Context, key string) (Object, error) {
 	return Object{key, info.Size, info.ETag}, b.explain(err)
 }
 
-func (b *bucket) Create(ctx context.Context, key string, data []byte) error {
+func (b *bucket) Create(ctx context.Context, key, writer string, data []byte) error {
 	ctx, cancel := withTimeout(ctx, len(data))
 	defer cancel()
 	put := func(options minio.PutObjectOptions) error {
@@ -124,7 +126,8 @@ func (b *bucket) Create(ctx context.Context, key string, data []byte) error {
 		return err
 	}
 	// One request leaves no parts behind after a crash.
-	plain := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true}
+	plain := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true,
+		UserMetadata: map[string]string{writerMetadata: writer}}
 	conditional := plain
 	conditional.SetMatchETagExcept("*")
 	err := put(conditional)
@@ -135,6 +138,13 @@ func (b *bucket) Create(ctx context.Context, key string, data []byte) error {
 		err = put(plain)
 	}
 	return b.explain(err)
+}
+
+func (b *bucket) Writer(ctx context.Context, key string) (string, error) {
+	ctx, cancel := withTimeout(ctx, 0)
+	defer cancel()
+	info, err := b.client.StatObject(ctx, b.name, key, minio.StatObjectOptions{})
+	return info.UserMetadata[writerMetadata], b.explain(err)
 }
 
 func (b *bucket) Recover(ctx context.Context, key string) (bool, error) {

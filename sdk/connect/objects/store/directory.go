@@ -67,7 +67,7 @@ func temporaryPrefix(key string) string {
 	return fmt.Sprintf(".troupe-%x-", sum[:12])
 }
 
-func (d *directory) Create(ctx context.Context, key string, data []byte) error {
+func (d *directory) Create(ctx context.Context, key, writer string, data []byte) error {
 	name := d.path(key)
 	if err := cmp.Or(ctx.Err(), d.root.MkdirAll(path.Dir(name), 0o777)); err != nil {
 		return fmt.Errorf("the directory of %s: %v", key, err) // it must not pass for fs.ErrExist
@@ -78,6 +78,7 @@ func (d *directory) Create(ctx context.Context, key string, data []byte) error {
 		return err
 	}
 	_, err = f.Write(data)
+	setWriter(f, writer)
 	err = cmp.Or(err, f.Sync(), f.Close())
 	if err == nil {
 		err = d.renameNew(temporary, name)
@@ -91,6 +92,15 @@ func (d *directory) Create(ctx context.Context, key string, data []byte) error {
 		return errors.Join(err, d.root.Remove(name))
 	}
 	return nil
+}
+
+func (d *directory) Writer(_ context.Context, key string) (string, error) {
+	f, err := d.root.OpenFile(d.path(key), os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	return writerOf(f), nil
 }
 
 // renameNew gives a file a name that none has. It takes two steps on a file system without links.

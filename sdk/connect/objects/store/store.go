@@ -32,7 +32,10 @@ type Store interface {
 	// Stat returns fs.ErrNotExist if there is no such object.
 	Stat(ctx context.Context, key string) (Object, error)
 	// Create writes a whole object durably. It replaces none, and returns fs.ErrExist instead.
-	Create(ctx context.Context, key string, data []byte) error
+	// The object is marked with its writer, if the store can do that.
+	Create(ctx context.Context, key, writer string, data []byte) error
+	// Writer returns the mark of an object, or "" if it has none.
+	Writer(ctx context.Context, key string) (string, error)
 	// Recover reports whether a Create that a crash may have interrupted has left a durable object.
 	Recover(ctx context.Context, key string) (exists bool, err error)
 	// ReadAt fills p from a place within one version of an object.

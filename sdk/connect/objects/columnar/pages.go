@@ -1,0 +1,105 @@
+package columnar
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/parquet-go/parquet-go/encoding/thrift"
+	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+var errPageHeader = errors.New("the header of a page is damaged")
+
+// pageChecker reads pages before the library does, which unpacks them without a limit.
+type pageChecker struct {
+	unpacker
+	in     *bufio.Reader
+	header bytes.Buffer
+	body   []byte
+}
+
+// checkPages checks the declared and the real sizes of the pages of a row group. The library takes
+// the codecs of the first group for all.
+func checkPages(in io.ReaderAt, group, first *format.RowGroup) error {
+	c := &pageChecker{in: bufio.NewReaderSize(nil, 1<<20)}
+	defer c.close()
+	total := int64(0)
+	for i := range group.Columns {
+		chunk := &group.Columns[i].MetaData
+		if chunk.Codec != first.Columns[i].MetaData.Codec {
+			return errors.New("a column changes its codec between row groups, which is not supported")
+		}
+		c.in.Reset(io.NewSectionReader(in, cmp.Or(chunk.DictionaryPageOffset, chunk.DataPageOffset), chunk.TotalCompressedSize))
+		largest, err := c.checkChunk(chunk.Codec, total)
+		if err != nil {
+			return err
+		}
+		total += largest
+	}
+	return nil
+}
+
+// checkChunk returns the memory of a column's largest page. others is that of the columns before.
+func (c *pageChecker) checkChunk(codec format.CompressionCodec, others int64) (largest int64, err error) {
+	for {
+		if _, err := c.in.Peek(1); err == io.EOF {
+			return largest, nil
+		}
+		h, err := c.readHeader()
+		if err != nil {
+			return 0, err
+		}
+		largest = max(largest, pageMemory(h))
+		if others+largest > pagesBytesMax {
+			return 0, fmt.Errorf("its pages need at least %s of memory: write it with smaller pages", text.Bytes(others+largest))
+		}
+		if err := c.checkBody(codec, h); err != nil {
+			return 0, err
+		}
+	}
+}
+
+func (c *pageChecker) readHeader() (*format.PageHeader, error) {
+	c.header.Reset()
+	w := &walker{in: c.in, passed: &c.header, visit: func([]int64, int64) {}}
+	w.fields(make([]int64, 0, 32))
+	h := &format.PageHeader{}
+	if w.err != nil || thrift.Unmarshal(&thrift.CompactProtocol{}, c.header.Bytes(), h) != nil ||
+		min(h.CompressedPageSize, h.UncompressedPageSize) < 0 {
+		return nil, errPageHeader
+	}
+	return h, nil
+}
+
+func pageMemory(h *format.PageHeader) int64 {
+	const valueBytes = 8
+	values := max(uint32(h.DataPageHeader.V.NumValues), uint32(h.DataPageHeaderV2.V.NumValues), uint32(h.DictionaryPageHeader.V.NumValues))
+	return max(int64(h.CompressedPageSize), int64(h.UncompressedPageSize), int64(values)*valueBytes)
+}
+
+func (c *pageChecker) checkBody(codec format.CompressionCodec, h *format.PageHeader) error {
+	c.body = slices.Grow(c.body[:0], int(h.CompressedPageSize))[:h.CompressedPageSize]
+	if _, err := io.ReadFull(c.in, c.body); err != nil {
+		return errPageHeader
+	}
+	packed := c.body
+	if h.Type == format.DataPageV2 { // its levels are never compressed
+		v2 := &h.DataPageHeaderV2.V
+		levels := int64(uint32(v2.RepetitionLevelsByteLength)) + int64(uint32(v2.DefinitionLevelsByteLength))
+		if levels > int64(len(packed)) {
+			return errPageHeader
+		}
+		if v2.IsCompressed.Valid && !v2.IsCompressed.V {
+			return nil
+		}
+		packed = packed[levels:]
+	}
+	return c.check(codec, packed, int(h.UncompressedPageSize))
+}

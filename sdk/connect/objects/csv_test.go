@@ -1,0 +1,23 @@
+package objects
+
+import (
+	"os/exec"
+	"testing"
+
+	"github.com/troupe-broker/troupe/tests/servers"
+)
+
+func TestEmptyRowsOfCSVComeBack(t *testing.T) {
+	b := newBench(t)
+	b.run(jsonRecords(`{"a":null}`, `{"a":""}`, `{"a":" "}`, `{"a":null}`,
+		`{"a":null}`, `{"a":null,"b":null}`, `{"a":null,"b":""}`, `{"a":null,"b":null}`), "format.class=csv", "flush.size=4")
+	python := exec.Command(servers.Python(t), "-c", `
+import glob, pyarrow.csv
+print([pyarrow.csv.read_csv(name).to_pydict() for name in sorted(glob.glob("topics/*/*/*"))], end="")`)
+	python.Dir = b.dir
+	out, err := python.CombinedOutput()
+	equal(t, string(out), `[{'a': ['', '', ' ', '']}, {'a': [None, None, None, None], 'b': [None, None, None, None]}]`)
+	must(t, err)
+	equal(t, b.poll("topic=t", "file.settle.ms=0"),
+		`[{"a":""} {"a":""} {"a":" "} {"a":""} {"a":"","b":""} {"a":"","b":""} {"a":"","b":""} {"a":"","b":""}]`)
+}
