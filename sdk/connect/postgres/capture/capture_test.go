@@ -48,6 +48,8 @@ type rig struct {
 	offsets  []connect.Offset
 	records  []connect.Record
 	details  sync.Map
+
+	directories connect.Directories
 }
 
 func newRig(t *testing.T, server *servers.Postgres, name string) *rig {
@@ -101,7 +103,7 @@ func (r *rig) task(settings ...string) *connect.Task {
 	r.Helper()
 	config, err := connect.NewConfig(Connector().Settings, connecttest.Settings(slices.Concat(r.settings, settings)...))
 	r.must(err)
-	return &connect.Task{Group: "group", Name: "shop", Count: 1, Config: config, Log: slog.New(slog.DiscardHandler),
+	return &connect.Task{Group: "group", Name: "shop", Count: 1, Config: config, Log: slog.New(slog.DiscardHandler), Directories: r.directories,
 		Report: func(name, value string) { r.details.Store(name, value) }}
 }
 

@@ -99,10 +99,15 @@ func testCrossing(r *rig) {
 		"a c {id:-2} null {id:-2,b:"+strings.Repeat("x", 3000)+"} __debezium.oldkey={id:-1}")
 }
 
-// TestOpenTransaction has its own server, since each new slot waits for the transaction.
-func TestOpenTransaction(t *testing.T) {
+// TestAlone has the cases that would disturb others on their server.
+func TestAlone(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, servers.StartPostgres(t), "waiting")
+	server := servers.StartPostgres(t)
+	t.Run("waiting", func(t *testing.T) { testOpenTransaction(newRig(t, server, "waiting")) })
+	t.Run("tls", func(t *testing.T) { testTLS(newRig(t, server, "tls")) })
+}
+
+func testOpenTransaction(r *rig) {
 	r.exec("CREATE TABLE a (id int PRIMARY KEY)", "BEGIN; INSERT INTO a VALUES (1)")
 	r.start()
 	r.await("the report", func() bool { return r.detail("snapshot") == "waits for open transactions to end" })

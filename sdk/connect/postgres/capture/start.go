@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// launch spawns the goroutines. A new slot waits for open transactions, so it waits only briefly for
-// that: the task should run, and show why it has no records.
+// launch spawns the goroutines. It waits only briefly for a new slot, which waits for open
+// transactions: the task should run, and show why it has no records.
 func (s *source) launch(begin func() (*snapshot, error)) {
 	const slotWait = 2 * time.Second
 	begun := make(chan struct{})
