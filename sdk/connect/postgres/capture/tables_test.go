@@ -63,7 +63,7 @@ func testCheck(r *rig) {
 		"database.dbname=absent":               "database.dbname: PostgreSQL refuses",
 		"database.user=reader":                 "database.user: PostgreSQL refuses the connection",
 		"database.sslmode=require":             "database.sslmode: the server offers no TLS",
-		"database.sslrootcert=ca.pem":          "database.sslrootcert: ca.pem is outside the directories",
+		"database.sslrootcert=ca.pem":          "database.sslrootcert: ca.pem: the worker allows no directory",
 	} {
 		r.contains(check(r.Context(), r.task(setting)), want)
 	}
