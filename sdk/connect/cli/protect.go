@@ -6,7 +6,7 @@ import (
 )
 
 // protectFiles keeps connectors from the worker's secrets, which they could copy to a topic or
-// overwrite. An allowed directory that has one is refused, and the working directory is not allowed.
+// overwrite. An --allow-dir with one is refused, and a working directory with one is not allowed.
 func (w *workerFlags) protectFiles() error {
 	o := &w.options
 	for _, path := range slices.Concat(o.SecretDirectories, []string{w.rest.UsersFile, w.rest.KeyFile, w.rest.ClientCAFile}) {
