@@ -15,7 +15,7 @@ import (
 var settingTables = regexp.MustCompile(`^actors/message/setting/(table_.*|pairs|group)\.go$`)
 
 // product matches the folders of the broker itself.
-var product = regexp.MustCompile(`^(actors|node|persistence|transport)\b`)
+var product = regexp.MustCompile(`^(actors|node|persistence|transport)\b|^cmd/troupe$`)
 
 // composedNames matches settings that the code uses, but whose names it composes at run time.
 var composedNames = regexp.MustCompile(`^(offsets\.topic|transaction\.state\.log)\.(num\.partitions|replication\.factor|segment\.bytes|min\.isr)$` +

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -24,11 +25,8 @@ func (d Directories) Root(path string) (root *os.Root, within string, err error)
 			return root, within, err
 		}
 	}
-	if len(d) == 0 {
-		return nil, "", fmt.Errorf("%s: the worker allows no directory: start it with --allow-dir", path)
-	}
 	return nil, "", fmt.Errorf("%s is outside the directories that the worker allows (%s): start it with --allow-dir",
-		path, strings.Join(d, ", "))
+		path, cmp.Or(strings.Join(d, ", "), "none"))
 }
 
 // ReadFile returns the content of a regular file of at most 1 MiB, such as a certificate.
