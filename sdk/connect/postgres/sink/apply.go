@@ -96,7 +96,7 @@ func (t *table) clearStageSQL(rows int) string {
 func (db *database) setIdentities(ctx context.Context, st *statement) error {
 	s, t := st.shape, st.shape.table
 	match := s.matchSQL() + " AND (" + list(s.identities, "t.@ IS DISTINCT FROM s.@", " OR ") + ")"
-	differing, err := db.execStaged(ctx, "SELECT FROM "+t.sql+" t, "+match, st.count)
+	differing, err := db.execStaged(ctx, "SELECT FROM "+t.only+" t, "+match, st.count)
 	if err != nil || differing == 0 {
 		return err
 	}
@@ -106,25 +106,9 @@ func (db *database) setIdentities(ctx context.Context, st *statement) error {
 	kept := without(t.columns, func(c *column) bool { return c.isGenerated || slices.Contains(s.identities, c) })
 	values := strings.TrimSuffix(list(s.identities, "s.@", ", ")+", "+list(kept, "t.@", ", "), ", ")
 	_, err = db.execStaged(ctx, fmt.Sprintf("WITH old AS (DELETE FROM %[1]s t USING %[2]s RETURNING %[3]s) "+
-		"INSERT INTO %[1]s (%[4]s) OVERRIDING SYSTEM VALUE TABLE old",
-		t.sql, match, values, list(slices.Concat(s.identities, kept), "@", ", ")), st.count)
+		"INSERT INTO %[5]s (%[4]s) OVERRIDING SYSTEM VALUE TABLE old",
+		t.only, match, values, list(slices.Concat(s.identities, kept), "@", ", "), t.sql), st.count)
 	return err
-}
-
-func explain(s *shape, err error) error {
-	t := s.table
-	if err == nil {
-		return nil
-	}
-	if sqlState(err) == noUniqueIndex {
-		constraint := "PRIMARY KEY"
-		if len(t.key) > 0 {
-			constraint = "UNIQUE"
-		}
-		return fmt.Errorf("the table needs a primary key or unique index on the key's columns: run ALTER TABLE %s ADD %s (%s): %w",
-			t.sql, constraint, list(s.columns[:s.keys], "@", ", "), err)
-	}
-	return fmt.Errorf("the table %s: %w", t.sql, err)
 }
 
 // isBadRow reports whether the database refuses a row for its data.

@@ -17,7 +17,9 @@ type change struct {
 	isUpdate bool
 	// isCreate is set if the row may be missing, though the change lacks values.
 	isCreate bool
-	record   connect.Record
+	// isCaptured is set for a change event, also a flattened one.
+	isCaptured bool
+	record     connect.Record
 }
 
 // statement applies changes of one shape. Unless they are inserts, each key is there once.

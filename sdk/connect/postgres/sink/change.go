@@ -52,6 +52,10 @@ func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	}
 	c := change{shape: sh, isUpdate: rows[0].event == "u", record: *record}
 	c.isCreate = sh.op == opPatch && (rows[0].event == "c" || textField(record.Value, "__op") == "c" || hasNewKey(record))
+	c.isCaptured = rows[0].isEvent || isFlattened(record)
+	if c.isCaptured && sh.op != opInsert && sh.table.captureRefusal != nil {
+		return sh.table.captureRefusal
+	}
 	lines := s.filling.lines
 	for _, r := range rows {
 		lines, c.keyBytes, err = encoder{r.isEvent, s.options.decimals}.appendLine(lines, sh, r)

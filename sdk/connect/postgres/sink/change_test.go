@@ -111,7 +111,7 @@ func testIncomplete(f *fixture) {
 
 func testIdentities(f *fixture) {
 	f.exec(`CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n int GENERATED ALWAYS AS IDENTITY, body text);
-		CREATE TABLE parent (LIKE t INCLUDING ALL); CREATE TABLE child (id int REFERENCES parent ON DELETE CASCADE)`)
+		CREATE TABLE parent (LIKE t INCLUDING ALL); CREATE TABLE child (id int REFERENCES parent)`)
 	d := f.open("t")
 	d.write(event("c", 1, `"n":1,"body":"a"`), event("c", 2, `"n":2,"body":"b"`))
 	d.write(event("u", 1, `"n":3,"body":"c"`), event("d", 2, "", `__debezium.newkey={"id":5}`),
@@ -186,12 +186,12 @@ func testRandomChanges(f *fixture) {
 
 func testConstraints(f *fixture) {
 	f.exec(`CREATE TABLE seats (id int PRIMARY KEY, seat int UNIQUE); INSERT INTO seats VALUES (1, 1), (2, 2);
-		CREATE TABLE tree (id int PRIMARY KEY, parent int REFERENCES tree ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED);
+		CREATE TABLE tree (id int PRIMARY KEY, parent int REFERENCES tree DEFERRABLE INITIALLY DEFERRED);
 		INSERT INTO tree VALUES (1, NULL), (2, 1), (3, 2), (4, NULL)`)
 	f.open("seats").write(event("u", 1, `"seat":3`), event("u", 2, `"seat":1`), event("u", 1, `"seat":2`))
 	f.want("TABLE seats ORDER BY id", "1|2;2|1")
 	d := f.open("tree")
 	d.write(event("d", 4, ""), event("u", 2, `"parent":null`), event("d", 1, ""))
-	d.wantRejected(event("c", 5, `"parent":9`), "foreign key")
+	d.wantRejected(plain(`{"id":5,"parent":9}`), "foreign key")
 	f.want("TABLE tree ORDER BY id", "2|NULL;3|2")
 }

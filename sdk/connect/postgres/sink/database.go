@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
@@ -31,8 +32,15 @@ func dial(ctx context.Context, o *options) (*database, error) {
 	// The cost makes joins with a batch use the index. A scan of the table for each batch is slower.
 	_, err = db.exec(ctx, fmt.Sprintf("SET statement_timeout = %d; SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d; "+
 		"SET client_min_messages = error; SET lc_monetary = 'C'; SET jit = off; SET random_page_cost = 1; "+
-		"SET default_transaction_isolation = 'read committed'",
+		"SET default_transaction_isolation = 'read committed'; SET row_security = off",
 		millis, millis/4, max(millis, time.Minute.Milliseconds())))
+	if err == nil && o.isReplica {
+		_, err = db.exec(ctx, "SET session_replication_role = replica")
+		if err != nil {
+			err = connect.Invalid("session.replication.role", "the user needs GRANT SET ON PARAMETER session_replication_role, "+
+				"or before PostgreSQL 15 to be a superuser: %v", err)
+		}
+	}
 	if err != nil {
 		postgres.Close(db.conn)
 		return nil, err

@@ -9,13 +9,17 @@ import (
 )
 
 var (
-	errRounded = errors.New("the value would be rounded: give the column a wider type, or round it before")
-	errCut     = errors.New("a part of the value would be lost: give the column a wider type")
+	errRounded  = errors.New("the value would be rounded: give the column a wider type, or round it before")
+	errCut      = errors.New("a part of the value would be lost: give the column a wider type")
+	errRelative = errors.New("the value would depend on the time of writing: send the date or time itself")
 )
 
 // checkFit returns an error for a text that PostgreSQL would round or cut for a column. It passes
 // the texts that PostgreSQL refuses by itself.
 func (c *column) checkFit(text []byte) error {
+	if c.isRelative(text) {
+		return errRelative
+	}
 	switch c.kind {
 	case "numeric", "money":
 		if scale, hasScale := c.scale(); hasScale && needsScale(text) > scale {
@@ -41,6 +45,22 @@ func (c *column) checkFit(text []byte) error {
 		}
 	}
 	return nil
+}
+
+// isRelative reports whether PostgreSQL would read a text by its clock.
+func (c *column) isRelative(text []byte) bool {
+	isTime := strings.HasPrefix(c.kind, "time") || strings.HasPrefix(c.kind, "date") ||
+		strings.HasPrefix(c.kind, "ts") && strings.HasSuffix(c.kind, "range")
+	if !isTime || !bytes.ContainsAny(text, "oOyY") {
+		return false
+	}
+	for word := range bytes.FieldsFuncSeq(bytes.ToLower(text), func(r rune) bool { return r < 'a' || r > 'z' }) {
+		switch string(word) {
+		case "now", "today", "tomorrow", "yesterday":
+			return true
+		}
+	}
+	return false
 }
 
 // scale returns the number of digits after the point, if the column has a fixed one.

@@ -37,6 +37,8 @@ func settings() []connect.Setting {
 			Doc: "With false, names are turned into lower case. That is the default of Debezium's class."},
 		{Name: "decimal.handling.mode", Choices: []string{"precise", "string", "double"},
 			Doc: "The source's setting, for change events without schemas."},
+		{Name: "session.replication.role", Default: "origin", Choices: []string{"origin", "replica"},
+			Doc: "With replica, foreign keys, deferrable constraints, triggers and rules are off, as in PostgreSQL's logical replication."},
 		{Name: "offsets.table.name", Default: "troupe_connect_offsets", Doc: "TABLE or SCHEMA.TABLE for the offsets."},
 		{Name: "batch.size", Kind: connect.Integer, Default: "4096", Min: 0, Doc: "The most rows of a statement; 0 is one."},
 		{Name: "statement.timeout.ms", Kind: connect.Integer, Default: "120000", Min: 1000, Max: 86400000,
@@ -56,8 +58,9 @@ func settings() []connect.Setting {
 // options are the settings in the form that the sink uses. An empty text is a setting not given.
 type options struct {
 	// server is nil if the URL is wrong.
-	server  *postgres.Server
-	timeout time.Duration
+	server    *postgres.Server
+	timeout   time.Duration
+	isReplica bool
 
 	format       nameFormat
 	offsetsTable tableName
@@ -82,6 +85,7 @@ func newOptions(t *connect.Task) (*options, error) {
 	o := &options{
 		timeout:    c.Duration("statement.timeout.ms"),
 		isDebezium: strings.TrimSpace(c.Text("connector.class")) == debeziumClass,
+		isReplica:  c.Text("session.replication.role") == "replica",
 		insertMode: c.Text("insert.mode"),
 		keyMode:    c.Text("pk.mode"),
 		keyFields:  c.List("pk.fields"),

@@ -68,9 +68,9 @@ func newShape(t *table, r *row) (*shape, error) {
 		}
 	}
 	if r.op == opTruncate {
-		s.applySQL = "TRUNCATE " + t.sql
+		s.applySQL = "TRUNCATE " + t.only
 		if t.isReferenced || !t.takesCopy {
-			s.applySQL = "DELETE FROM " + t.sql
+			s.applySQL = "DELETE FROM " + t.only
 		}
 		return s, nil
 	}
@@ -123,16 +123,18 @@ func (s *shape) writeSQL() {
 	case isUpsert:
 		s.applySQL = upsert + "UPDATE SET " + list(updated, "@ = excluded.@", ", ")
 	case s.op == opDelete:
-		s.applySQL = "DELETE FROM " + t.sql + " t USING " + match
+		s.applySQL = "DELETE FROM " + t.only + " t USING " + match
 	case s.op == opMove:
 		s.applySQL = s.moveSQL()
 	case len(updated) == 0:
-		s.applySQL = "SELECT FROM " + t.sql + " t, " + match
+		s.applySQL = "SELECT FROM " + t.only + " t, " + match
 	default:
-		s.applySQL = "UPDATE " + t.sql + " t SET " + list(updated, "@ = s.@", ", ") + " FROM " + match
+		s.applySQL = "UPDATE " + t.only + " t SET " + list(updated, "@ = s.@", ", ") + " FROM " + match
 	}
 }
 
+// insertSQL gives absent columns a value where NULL could be refused. PostgreSQL checks the new row
+// of an upsert before it looks for a conflict, so that gets the values of the existing row.
 func (s *shape) insertSQL(columns []*column) string {
 	names := list(columns, "@", ", ")
 	values := names
@@ -141,8 +143,12 @@ func (s *shape) insertSQL(columns []*column) string {
 			names += ", " + quote(c.name)
 			values += ", " + c.standIn()
 		}
+		if s.op == opUpsert && c.isChecked && !slices.Contains(columns, c) {
+			names += ", " + quote(c.name)
+			values += fmt.Sprintf(", (SELECT t.%s FROM %s t WHERE %s)", quote(c.name), s.table.only, list(s.columns[:s.keys], "t.@ = s.@", " AND "))
+		}
 	}
-	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s", s.table.sql, names, values, s.table.stage)
+	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s s", s.table.sql, names, values, s.table.stage)
 }
 
 // matchSQL joins the table t with the staged lines s. $1 is their number, without which the planner
@@ -158,8 +164,9 @@ func (s *shape) moveSQL() string {
 	others := without(t.columns, func(c *column) bool { return c.isGenerated || slices.Contains(key, c) })
 	values := strings.Trim(list(key, "n.@", ", ")+", "+list(others, "moved.@", ", "), ", ")
 	return fmt.Sprintf("WITH moved AS (DELETE FROM %[1]s t USING (SELECT * FROM %[2]s ORDER BY ctid LIMIT 1) s WHERE %[3]s RETURNING t.*) "+
-		"INSERT INTO %[1]s (%[4]s) OVERRIDING SYSTEM VALUE SELECT %[5]s FROM moved, (SELECT * FROM %[2]s ORDER BY ctid DESC LIMIT 1) n "+
-		"ON CONFLICT DO NOTHING", t.sql, t.stage, list(s.columns, "t.@ = s.@", " AND "), list(slices.Concat(key, others), "@", ", "), values)
+		"INSERT INTO %[6]s (%[4]s) OVERRIDING SYSTEM VALUE SELECT %[5]s FROM moved, (SELECT * FROM %[2]s ORDER BY ctid DESC LIMIT 1) n "+
+		"WHERE NOT EXISTS (SELECT FROM %[1]s t WHERE %[7]s)", t.only, t.stage, list(s.columns, "t.@ = s.@", " AND "),
+		list(slices.Concat(key, others), "@", ", "), values, t.sql, list(s.columns, "t.@ = n.@", " AND "))
 }
 
 // replaces reports whether a change of this shape makes an earlier one of the same key needless.

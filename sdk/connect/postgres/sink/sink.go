@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -219,7 +220,7 @@ func (s *sink) bisect(ctx context.Context, changes []change, err error) error {
 		if changes[0].shape.op == opMove { // the delete of the same record follows
 			return nil
 		}
-		return s.reject(ctx, &changes[0].record, err)
+		return s.refuse(ctx, &changes[0], err)
 	case len(changes) == 1 || !isRefusal(err):
 		return err
 	}
@@ -229,6 +230,15 @@ func (s *sink) bisect(ctx context.Context, changes []change, err error) error {
 		}
 	}
 	return nil
+}
+
+// refuse rejects a change that the database refuses, unless the order of changes may be the cause.
+func (s *sink) refuse(ctx context.Context, c *change, reason error) error {
+	err := explainOrder(c.shape, reason)
+	if err == nil || !c.isCaptured && c.shape.op != opDelete {
+		return s.reject(ctx, &c.record, reason)
+	}
+	return errors.Join(fmt.Errorf("offset %d of %s: %w", c.record.Offset, c.record.From, err), s.commitApplied(ctx))
 }
 
 func (s *sink) markApplied(changes []change) {

@@ -11,17 +11,25 @@ import (
 type table struct {
 	name tableName
 	// sql is its name with the schema, quoted.
-	sql     string
+	sql string
+	// only is sql without the tables that inherit from it. Partitions belong to it.
+	only    string
 	columns []*column
 	byName  map[string]*column
 	// key has the sorted names of the primary key.
 	key []string
+	// keyName is the name of that constraint.
+	keyName string
 	// isOrdered is set for a table with triggers or foreign keys, which can see the order of changes
 	// to different keys.
 	isOrdered    bool
 	isReferenced bool
-	// takesCopy is not set for views and under row-level security.
+	// takesCopy is not set for views, with rules, and under row-level security.
 	takesCopy bool
+	// effects describes what the database does beside the sink's statements.
+	effects string
+	// captureRefusal is set if such an effect would make a copy differ from its source.
+	captureRefusal error
 	// definition has the catalog's rows, to notice a change.
 	definition [][]string
 
@@ -52,16 +60,22 @@ type column struct {
 	isIdentity bool
 	// isRequired is set for NOT NULL without a default.
 	isRequired bool
+	// isChecked is set if there is no default, and a constraint may refuse NULL.
+	isChecked bool
 }
 
 // describeSQL returns a row for each column, or one for a table without any. It follows domains,
 // and an array to its items, until it reaches a base type.
 const describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
-	EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid), c.relkind IN ('r', 'p') AND NOT c.relrowsecurity,
+	EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid), c.relkind IN ('r', 'p') AND NOT c.relrowsecurity AND NOT c.relhasrules,
 	a.attname, a.attgenerated <> '', a.attidentity = 'a',
 	EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p' AND a.attnum = ANY (conkey)),
 	base.typname, base.modifier, base.is_array, format_type(base.oid, base.modifier),
-	a.attnotnull AND NOT a.atthasdef AND a.attidentity = ''
+	a.attnotnull AND NOT a.atthasdef AND a.attidentity = '',
+	c.relkind, (SELECT conname FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'),
+	c.relkind IN ('r', 'p') AND NOT a.atthasdef AND a.attidentity = '' AND (SELECT typdefault IS NULL AND (a.attnotnull OR typtype = 'd'
+		OR EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'c' AND a.attnum = ANY (conkey)))
+		FROM pg_type WHERE oid = a.atttypid)
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 LEFT JOIN LATERAL (
@@ -84,12 +98,18 @@ func (db *database) describe(ctx context.Context, name tableName) (*table, error
 	t := &table{name: tableName{first[0], first[1]}, isOrdered: first[2] == "t", isReferenced: first[3] == "t", takesCopy: first[4] == "t",
 		definition: rows, byName: map[string]*column{}, shapes: map[string]*shape{}}
 	t.sql = t.name.String()
+	t.only = t.sql
+	if first[14] != "p" {
+		t.only = "ONLY " + t.sql
+	}
+	t.keyName = first[15]
 	for _, row := range rows {
 		if row[5] == "" {
 			continue
 		}
 		c := &column{name: row[5], isGenerated: row[6] == "t", isIdentity: row[7] == "t", kind: row[9], isArray: row[11] == "t", typeSQL: row[12]}
 		c.isRequired = row[13] == "t"
+		c.isChecked = row[16] == "t"
 		c.modifier, _ = strconv.Atoi(row[10])
 		if c.isArray {
 			c.typeSQL += "[]"

@@ -68,11 +68,15 @@ func (s *sink) loadTable(ctx context.Context, d *destination) error {
 	if isSystemSchema(t.name.schema) {
 		return badRecord{fmt.Errorf("the table %s is reserved", t.sql)}
 	}
+	if err := s.db.loadEffects(ctx, t); err != nil {
+		return err
+	}
 	known := s.tables[t.name]
 	if known == nil || !slices.EqualFunc(known.definition, t.definition, slices.Equal) {
 		if err := s.retire(ctx, known); err != nil {
 			return err
 		}
+		s.reportEffects(t, known)
 		s.stages++
 		t.stage = fmt.Sprintf("pg_temp.troupe_stage_%d", s.stages)
 		s.tables[t.name] = t
@@ -148,6 +152,11 @@ func (s *sink) commitDefinition(ctx context.Context, d *destination) error {
 
 // newColumns returns the definitions of the columns that a row lacks.
 func (s *sink) newColumns(d *destination, r *row) (columns []string, err error) {
+	if d.table != nil {
+		if err := d.table.checkKeyColumns(r); err != nil {
+			return nil, err
+		}
+	}
 	missing := missingFields(d.table, r)
 	switch {
 	case d.table == nil && !s.options.creates:

@@ -71,6 +71,9 @@ func (e encoder) appendArray(dst []byte, c *column, d connect.Data) (_ []byte, e
 	values, isArray := d.Value.([]any)
 	if !isArray {
 		if literal, isText := d.Value.(string); isText {
+			if c.isRelative([]byte(literal)) {
+				return nil, errRelative
+			}
 			return append(dst, literal...), nil
 		}
 		return nil, errors.New("the value is no array")

@@ -1,0 +1,101 @@
+package sink
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// explain adds the table to the error of a statement, and the remedy if one is known.
+func explain(s *shape, err error) error {
+	if err == nil {
+		return nil
+	}
+	t := s.table
+	refusal, isServers := errors.AsType[*pgconn.PgError](err)
+	switch {
+	case !isServers:
+	case refusal.Code == noUniqueIndex && len(t.key) > 0:
+		return fmt.Errorf("%s; to keep both keys, run ALTER TABLE %s ADD UNIQUE (%s): %w",
+			s.newKeyRemedy(), t.sql, list(s.columns[:s.keys], "@", ", "), err)
+	case refusal.Code == noUniqueIndex:
+		return fmt.Errorf("the table needs a primary key or unique index on the key's columns: run ALTER TABLE %s ADD PRIMARY KEY (%s): %w",
+			t.sql, list(s.columns[:s.keys], "@", ", "), err)
+	case refusal.Routine == "check_enable_rls":
+		return fmt.Errorf("row-level security could hide rows of the table %s from updates and deletes: "+
+			"disable it, or give the user BYPASSRLS: %w", t.sql, err)
+	}
+	return fmt.Errorf("the table %s: %w", t.sql, err)
+}
+
+// explainOrder returns an error with a remedy if a constraint between rows has refused a change,
+// and otherwise nil. The source has accepted that change, so it is not bad.
+func explainOrder(s *shape, err error) error {
+	refusal, isServers := errors.AsType[*pgconn.PgError](err)
+	if !isServers || !slices.Contains([]string{"23001", "23503", "23505", "23P01"}, refusal.Code) {
+		return nil
+	}
+	isKey := refusal.ConstraintName == s.table.keyName
+	remedy := "drop the constraint or index " + quote(refusal.ConstraintName) + " in the copy"
+	switch {
+	case isKey && s.op == opInsert:
+		return fmt.Errorf("change events repeat a key: set insert.mode to upsert with a pk.mode, or %s: %w", remedy, err)
+	case isKey && !s.isPrimary:
+		return fmt.Errorf("%s: %w", s.newKeyRemedy(), err)
+	case refusal.Code == "23001" || refusal.Code == "23503":
+		remedy += ", or set session.replication.role to replica"
+	default:
+		remedy += "; or, if it is deferrable, set session.replication.role to replica, and if not, use a topic with one partition"
+	}
+	return fmt.Errorf("a change event can arrive before another that it depends on: %s: %w", remedy, err)
+}
+
+func (s *shape) newKeyRemedy() string {
+	names := make([]string, len(s.columns))
+	for i, c := range s.columns {
+		names[i] = c.name
+	}
+	return s.table.newKeyRemedy(names[:s.keys], names)
+}
+
+// newKeyRemedy explains how a table's primary key becomes that of records with some fields.
+func (t *table) newKeyRemedy(key, fields []string) string {
+	var quoted, added, gone []string
+	for _, name := range key {
+		quoted = append(quoted, quote(name))
+		if !slices.Contains(t.key, name) {
+			added = append(added, name)
+		}
+	}
+	alter := "DROP CONSTRAINT " + quote(t.keyName)
+	for _, name := range t.key {
+		if !slices.Contains(fields, name) {
+			gone = append(gone, name)
+		}
+		if !slices.Contains(key, name) && !t.byName[name].isIdentity {
+			alter += ", ALTER " + quote(name) + " DROP NOT NULL"
+		}
+	}
+	remedy := "the records' key is not the table's primary key: "
+	if len(added) == 1 && len(gone) == 1 && t.byName[added[0]] == nil {
+		remedy += fmt.Sprintf("if the source has renamed it, run ALTER TABLE %s RENAME %s TO %s; ", t.sql, quote(gone[0]), quote(added[0]))
+	}
+	return remedy + fmt.Sprintf("if the source has a new key, add and fill its columns as they are there, "+
+		"and run ALTER TABLE %s %s, ADD PRIMARY KEY (%s)", t.sql, alter, strings.Join(quoted, ", "))
+}
+
+// checkKeyColumns refuses a row whose key needs a new column beside the primary key. That column
+// would be null in all rows, so updates and deletes would miss them.
+func (t *table) checkKeyColumns(r *row) error {
+	if len(t.key) == 0 || r.op == opInsert || !slices.ContainsFunc(r.fields[:r.keys], func(f field) bool { return t.byName[f.name] == nil }) {
+		return nil
+	}
+	names := make([]string, len(r.fields))
+	for i, f := range r.fields {
+		names[i] = f.name
+	}
+	return errors.New(t.newKeyRemedy(names[:r.keys], names))
+}
