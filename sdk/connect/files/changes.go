@@ -21,7 +21,7 @@ func (m *matching) apply() {
 			gone = append(gone, t)
 			continue
 		}
-		if e.name != t.name || e.inode != t.inode || t.isMissing || t.isUnbound {
+		if e.name != t.name || !e.isSameFile(t.entry) || t.isMissing || t.isUnbound {
 			m.move(t, e)
 			changed = append(changed, t)
 		}
@@ -56,11 +56,7 @@ func (m *matching) apply() {
 		m.changes = append(m.changes, t.offset())
 	}
 	m.tracks = next
-	if n := len(m.unread); n > 0 {
-		names := strings.Join(m.unread[:min(n, 10)], ", ")
-		m.Log.Warn("files that look like rotations are not read", "count", n, "files", names)
-		m.Report("lost", "files that look like rotations are not read, because of their names or compression: "+names)
-	}
+	m.reportFiles()
 }
 
 func (m *matching) move(t *track, e entry) {
@@ -69,7 +65,10 @@ func (m *matching) move(t *track, e entry) {
 		t.print = fingerprint{e.size, t.print.head, 0}
 		t.digest = digest{}
 	}
-	if e.inode != t.inode || t.isDetached {
+	if !e.isSameFile(t.entry) && !t.isUnbound && t.position.Byte > 0 {
+		m.reportCopy(e.name, t.position.Byte)
+	}
+	if !e.isSameFile(t.entry) || t.isDetached {
 		t.close()
 	}
 	t.reader = nil
@@ -92,7 +91,7 @@ func (m *matching) lose(t *track, isReplaced bool) {
 		isOpen, _ = t.print.matches(t.file, isPacked(t.name))
 		isOpen = isOpen && err == nil
 		if isOpen {
-			t.see(entryOf(t.name, info))
+			t.see(entry{t.name, t.inode, info.Size(), info.ModTime().UnixNano(), t.born})
 		}
 	}
 	if isOpen && !isPacked(t.name) && (!t.isComplete || isReplaced || t.isDetached && t.idle() < rotationGrace) {

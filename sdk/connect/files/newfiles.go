@@ -66,8 +66,13 @@ func (m *matching) rotatedFamilies() (families []family) {
 func (m *matching) addNewFiles() error {
 	families := m.rotatedFamilies()
 	for _, e := range m.sorted {
-		_, isBeingPacked := m.files[unpackedName(e.name)]
-		if m.taken[e.name] || isPacked(e.name) && isBeingPacked {
+		if m.taken[e.name] {
+			continue
+		}
+		if _, isBeingPacked := m.files[unpackedName(e.name)]; isPacked(e.name) && isBeingPacked {
+			if m.isNamed(e.name) {
+				m.copies[e.name] = e
+			}
 			continue
 		}
 		origin := e.name
@@ -81,16 +86,24 @@ func (m *matching) addNewFiles() error {
 			}
 			continue
 		}
-		isCopy, err := m.isCopyOfOriginal(e)
-		if err != nil {
+		if err := m.addFile(e, origin); err != nil {
 			return err
-		}
-		if !isCopy {
-			m.take(e)
-			m.added = append(m.added, &track{entry: e, origin: origin})
 		}
 	}
 	return nil
+}
+
+func (m *matching) addFile(e entry, origin string) error {
+	isCopy, err := m.isCopyOfOriginal(e)
+	if isCopy && e.size > 0 {
+		m.copies[e.name] = e
+	}
+	if isCopy || err != nil {
+		return err
+	}
+	m.take(e)
+	m.added = append(m.added, &track{entry: e, origin: origin})
+	return m.noteReplacement(e)
 }
 
 // isCopyOfOriginal reports whether a file such as a.log.1 has only bytes that a.log still has. That
@@ -102,11 +115,21 @@ func (m *matching) isCopyOfOriginal(e entry) (bool, error) {
 			continue
 		}
 		return m.inspect(e, func(duplicate *os.File) (bool, error) {
-			whole, err := takeFingerprint(duplicate, false, e.size)
+			ends, err := takeFingerprint(duplicate, false, e.size)
 			if err != nil {
 				return false, errReplaced
 			}
-			return m.inspect(original, func(file *os.File) (bool, error) { return whole.matches(file, false) })
+			return m.inspect(original, func(file *os.File) (bool, error) {
+				isSame, err := ends.matches(file, false)
+				if !isSame || m.knownCopies[e.name] == e {
+					return isSame, err
+				}
+				whole, err := digest{}.extend(duplicate, e.size)
+				if err != nil {
+					return false, errReplaced
+				}
+				return whole.matches(file)
+			})
 		})
 	}
 	return false, nil

@@ -29,6 +29,10 @@ type matching struct {
 	added []*track
 	// unread has the names of files that look like missed rotations, and get no track.
 	unread []string
+	// passed has those that a link may have moved past, and reread those that repeat known bytes.
+	passed, reread []string
+	// copies has the files that get no track, since another file has their content.
+	copies listing
 }
 
 // reconcile finds the file of each track, and begins tracks for new files. It returns false, and
@@ -39,7 +43,7 @@ func (s *source) reconcile() (isStable bool, err error) {
 		prefix, _ := filepath.Split(t.origin)
 		directories[prefix] = true
 	}
-	m := matching{source: s, byInode: map[uint64][]entry{}, found: map[*track]entry{}, taken: map[string]bool{}}
+	m := matching{source: s, byInode: map[uint64][]entry{}, found: map[*track]entry{}, taken: map[string]bool{}, copies: listing{}}
 	m.files, err = s.list(directories)
 	if err != nil {
 		return false, err
@@ -68,7 +72,7 @@ func (s *source) reconcile() (isStable bool, err error) {
 func (m *matching) hasMoved(again listing) bool {
 	for name, e := range m.files {
 		now, exists := again[name]
-		if (m.taken[name] || m.isNamed(name)) && (!exists || now.inode != e.inode || now.size < e.size) {
+		if (m.taken[name] || m.isNamed(name)) && (!exists || !now.isSameFile(e) || now.size < e.size) {
 			return true
 		}
 	}
@@ -89,7 +93,7 @@ func (m *matching) hasMoved(again listing) bool {
 func (m *matching) take(e entry) {
 	m.taken[e.name] = true
 	for _, link := range m.byInode[e.inode] {
-		if e.inode != 0 && link.size == e.size && link.modified == e.modified {
+		if e.inode != 0 && link.isSameFile(e) && link.size == e.size && link.modified == e.modified {
 			m.taken[link.name] = true
 		}
 	}
@@ -123,7 +127,9 @@ func (m *matching) findTracks() error {
 }
 
 func (m *matching) unmoved(t *track) []entry {
-	if e, exists := m.files[t.name]; exists && (t.isUnbound || e.inode == t.inode) {
+	e, exists := m.files[t.name]
+	mayBeNew := t.isMissing && !e.isSurely(t.entry) && e.modified != t.modified
+	if exists && (t.isUnbound || e.isSameFile(t.entry) && !mayBeNew) {
 		return []entry{e}
 	}
 	return nil
@@ -136,7 +142,8 @@ func (m *matching) renamed(t *track) []entry {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(m.byInode[t.inode]), func(e entry) bool {
-		return t.position.Byte == 0 && !isRotationOf(e.name, t.origin, true)
+		isProven := t.position.Byte > 0 && (e.isSurely(t.entry) || t.file != nil)
+		return !e.isSameFile(t.entry) || !isProven && !isRotationOf(e.name, t.origin, true)
 	})
 }
 
@@ -150,17 +157,24 @@ func (m *matching) copied(t *track) (candidates []entry) {
 		first, _ := slices.BinarySearch(m.names, stem)
 		for i := first; i < len(m.names) && strings.HasPrefix(m.names[i], stem); i++ {
 			e := m.files[m.names[i]]
-			isCopy := unpackedName(e.name) == t.name || e.name == t.origin+".old" || isRotationOf(e.name, t.origin, true)
-			if isCopy && e.name != t.name && e.modified >= t.modified-int64(copySlack) {
+			if m.isNamedAsCopy(e, t) && e.name != t.name && e.modified >= t.modified-int64(copySlack) {
 				candidates = append(candidates, e)
 			}
 		}
 		slices.SortFunc(candidates, compareAge)
 	}
-	if e, exists := m.files[t.name]; exists {
+	if e, exists := m.files[t.name]; exists && m.options.ContinuesReplaced {
 		candidates = append(candidates, e)
 	}
 	return candidates
+}
+
+// isNamedAsCopy reports whether a rotation can have given a track's content the name of a file. If
+// the pattern matches a-2.csv, that is a file of its own, unless a.csv was truncated or renamed.
+func (m *matching) isNamedAsCopy(e entry, t *track) bool {
+	original, exists := m.files[t.name]
+	allowsInfix := !m.isNamed(e.name) || isPacked(e.name) || e.isSurely(t.entry) || exists && original.isSameFile(t.entry)
+	return unpackedName(e.name) == t.name || e.name == t.origin+".old" || isRotationOf(e.name, t.origin, allowsInfix)
 }
 
 // continues reports whether a track goes on in a file. It binds an operator's position to the file.
@@ -183,5 +197,5 @@ func (m *matching) continues(e entry, t *track) (bool, error) {
 // isShortCopy reports whether a file can be a copy that lacks the last lines that were read.
 func isShortCopy(e entry, t *track) bool {
 	return !t.isRotated() && !t.isMissing && e.size < t.position.Byte && e.size >= markBytes && !isPacked(e.name) &&
-		e.inode != t.inode && isRotationOf(e.name, t.origin, false)
+		!e.isSameFile(t.entry) && isRotationOf(e.name, t.origin, false)
 }

@@ -110,7 +110,7 @@ func (s *source) haveOnlyGrown(l listing) (bool, error) {
 		if t.isMissing {
 			continue
 		}
-		if !exists || e.inode != t.inode || e != t.entry && t.position.Byte == 0 {
+		if !exists || !e.isSameFile(t.entry) || e != t.entry && t.position.Byte == 0 {
 			return false, nil
 		}
 		if isSame, err := s.holds(e, t); !isSame {
@@ -138,7 +138,7 @@ func (s *source) inspect(e entry, look func(*os.File) (bool, error)) (bool, erro
 		return false, err
 	}
 	defer file.Close()
-	if inode(info) != e.inode {
+	if !e.isSameFile(entryOf(e.name, info)) {
 		return false, errReplaced
 	}
 	return look(file)
@@ -150,7 +150,7 @@ func (s *source) holds(e entry, t *track) (bool, error) {
 		return true, nil
 	}
 	// While a file is closed, another can get its inode.
-	isDoubtful := e.inode != t.inode || e != t.entry && t.file == nil && t.digest.position <= recheckBytesMax
+	isDoubtful := !e.isSameFile(t.entry) || e != t.entry && t.file == nil && t.digest.position <= recheckBytesMax
 	return s.inspect(e, func(file *os.File) (bool, error) {
 		isSame, err := t.print.matches(file, isPacked(e.name))
 		if isSame && isDoubtful && !isPacked(e.name) {

@@ -37,6 +37,8 @@ type source struct {
 	tracks map[string]*track
 	// isScanned is set if a file with an unchanged size and time need not be checked.
 	isScanned bool
+	// knownCopies has the files that were last left unread as copies.
+	knownCopies listing
 	// changes has the offsets that the last scan has changed.
 	changes  []connect.Offset
 	queue    []turn
@@ -190,7 +192,7 @@ func (s *source) prepare(t *track) (before fingerprint, err error) {
 		if err != nil {
 			return before, err
 		}
-		if inode(info) != t.inode {
+		if !t.isSameFile(entryOf(t.name, info)) {
 			file.Close()
 			return before, errReplaced
 		}

@@ -244,7 +244,7 @@ func TestHoleAfterTruncation(t *testing.T) {
 }
 
 func TestReplacementIsComparedInWhole(t *testing.T) {
-	f := follow(t, "a.log")
+	f := follow(t, "a.log", "file.replaced=continue")
 	edge := strings.Repeat("x", markBytes) + "\n"
 	f.append("a.log", edge+"1\n"+edge)
 	f.expect(edge + "1\n" + edge)

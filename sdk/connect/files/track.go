@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/filetime"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/tabular"
 )
 
@@ -18,12 +19,23 @@ type entry struct {
 	name  string
 	inode uint64
 	size  int64
-	// modified is in nanoseconds since 1970.
-	modified int64
+	// modified and born are in nanoseconds since 1970. born is 0 if it is unknown.
+	modified, born int64
 }
 
 func entryOf(name string, info fs.FileInfo) entry {
-	return entry{name, inode(info), info.Size(), info.ModTime().UnixNano()}
+	return entry{name, inode(info), info.Size(), info.ModTime().UnixNano(), filetime.Birth(name, info)}
+}
+
+// isSameFile reports whether nothing sets two files apart. Without times of birth, one can still
+// have got the inode of the other after a deletion.
+func (e entry) isSameFile(other entry) bool {
+	return e.inode == other.inode && !filetime.Differ(e.born, other.born)
+}
+
+// isSurely reports whether two entries are proven to be of one file.
+func (e entry) isSurely(other entry) bool {
+	return e.inode == other.inode && e.born == other.born && e.born != 0
 }
 
 // compareAge sorts older files first. Within one tick of the clock, a.log.2 is older than a.log.1.
@@ -100,6 +112,7 @@ func loadTrack(o connect.Offset) *track {
 	t.print = stored
 	t.digest = parseDigest(f.Text("checksum"))
 	t.inode, _ = strconv.ParseUint(f.Text("inode"), 10, 64)
+	t.born, _ = strconv.ParseInt(f.Text("born"), 10, 64)
 	t.size = f.Int("size")
 	modified, _ := time.Parse(time.RFC3339Nano, f.Text("modified"))
 	t.modified = modified.UnixNano()
@@ -114,6 +127,7 @@ func (t *track) offset() connect.Offset {
 	f["fingerprint"] = t.print.String()
 	f["checksum"] = t.digest.String()
 	f["inode"] = strconv.FormatUint(t.inode, 10)
+	f["born"] = strconv.FormatInt(t.born, 10)
 	f["size"] = t.size
 	f["modified"] = time.Unix(0, t.modified).UTC().Format(time.RFC3339Nano)
 	f["complete"] = t.isComplete

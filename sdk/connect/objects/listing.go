@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/filetime"
 	"github.com/troupe-broker/troupe/sdk/connect/objects/store"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
@@ -39,7 +40,7 @@ func (s *source) list(ctx context.Context) ([]connect.Offset, error) {
 			return connect.Invalid("objects.max", "a task has more than %d objects: raise it or tasks.max, or delete objects that were read",
 				s.objectsMax)
 		}
-		isRead := p.isDone && p.version == o.Version && (p.fault == "" || s.skipsBad)
+		isRead := p.isDone && p.version == o.Version && !filetime.Differ(p.born, o.Born) && (p.fault == "" || s.skipsBad)
 		if isSettled && o.Size > 0 && !isRead {
 			s.waiting = append(s.waiting, o)
 		}

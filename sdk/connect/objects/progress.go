@@ -3,6 +3,7 @@ package objects
 import (
 	"errors"
 	"net/url"
+	"strconv"
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -11,6 +12,7 @@ import (
 // progress is the offset of one object.
 type progress struct {
 	version string
+	born    int64
 	// records counts those that were read, and digest is the hash of their values.
 	records int64
 	digest  string
@@ -37,6 +39,9 @@ func keyOf(partition connect.Fields) string {
 
 func (p progress) offset(key string) connect.Offset {
 	position := connect.Fields{"version": p.version, "records": p.records, "rows": p.rows, "digest": p.digest, "done": p.isDone}
+	if p.born != 0 {
+		position["born"] = strconv.FormatInt(p.born, 10)
+	}
 	if p.fault != "" {
 		position["error"] = p.fault
 	}
@@ -44,7 +49,8 @@ func (p progress) offset(key string) connect.Offset {
 }
 
 func progressOf(f connect.Fields) progress {
-	return progress{version: f.Text("version"), records: f.Int("records"), rows: f.Int("rows"), digest: f.Text("digest"),
+	born, _ := strconv.ParseInt(f.Text("born"), 10, 64) // it is 0 if there is none
+	return progress{version: f.Text("version"), born: born, records: f.Int("records"), rows: f.Int("rows"), digest: f.Text("digest"),
 		isDone: f["done"] == true, fault: f.Text("error")}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/filetime"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/tabular"
 	"github.com/troupe-broker/troupe/sdk/connect/objects/columnar"
 	"github.com/troupe-broker/troupe/sdk/connect/objects/format"
@@ -42,6 +43,8 @@ type reading struct {
 	encoded []byte
 	// isReread is set when records were read earlier, and the reading starts at the first anyway.
 	isReread bool
+	// isContinued is set when the records of another version were passed.
+	isContinued bool
 }
 
 func (r *reading) close() {
@@ -59,7 +62,7 @@ func (r *reading) open() error {
 	r.close()
 	r.hash.Reset()
 	o := r.in.Object
-	r.progress = progress{version: o.Version}
+	r.progress = progress{version: o.Version, born: o.Born}
 	name := cmp.Or(r.options.format, formatName(path.Ext(strings.TrimSuffix(strings.ToLower(o.Key), ".gz"))))
 	switch name {
 	case "":
@@ -118,6 +121,10 @@ func (r *reading) sum() string { return strconv.FormatUint(r.hash.Sum64(), 16) }
 
 // resume passes the records that were read earlier, or goes to the start if they differ.
 func (r *reading) resume() error {
+	if filetime.Differ(r.earlier.born, r.in.Object.Born) && !r.options.text[format.CSV].ContinuesReplaced {
+		r.isReread = r.earlier.records > 0
+		return r.open()
+	}
 	if err := r.open(); err != nil {
 		return err
 	}
@@ -132,6 +139,7 @@ func (r *reading) resume() error {
 	}
 	// Further bad rows among the same records must be reported, so they count as a difference.
 	if r.sum() == r.earlier.digest && r.rows <= r.earlier.rows {
+		r.isContinued = r.records > 0 && (r.version != r.earlier.version || r.born != r.earlier.born)
 		return nil
 	}
 	r.isReread = r.earlier.records > 0
@@ -146,6 +154,7 @@ func (r *reading) nextBatch(topic string) (b connect.Batch, err error) {
 		if err := r.resume(); err != nil {
 			r.progress = r.earlier
 			r.version = r.in.Object.Version
+			r.born = r.in.Object.Born
 			r.digest = cmp.Or(r.digest, "0")
 			return b, err
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/tabular"
 	"github.com/troupe-broker/troupe/sdk/connect/objects/store"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
@@ -81,6 +82,7 @@ func (s *source) read(ctx context.Context) (connect.Batch, error) {
 	if err != nil {
 		s.closeCurrent()
 	}
+	_, isDoubt := errors.AsType[*tabular.LayoutError](err)
 	switch {
 	case errors.Is(r.in.Err, store.ErrChanged):
 		s.task.Log.Warn("an object was replaced or deleted before it was read to its end", "key", key)
@@ -89,6 +91,8 @@ func (s *source) read(ctx context.Context) (connect.Batch, error) {
 		return connect.Batch{}, fmt.Errorf("reading %s: %w", text.Escape(key), r.in.Err)
 	case ctx.Err() != nil:
 		return connect.Batch{}, ctx.Err()
+	case isDoubt:
+		return connect.Batch{}, err
 	case err != nil && err != io.EOF:
 		b.Skipped = append(b.Skipped, err)
 		r.fault = text.Clip(err.Error(), 300)
@@ -96,6 +100,10 @@ func (s *source) read(ctx context.Context) (connect.Batch, error) {
 	if r.isReread {
 		r.isReread = false
 		s.reportReread(key, r.earlier.records)
+	}
+	if r.isContinued {
+		r.isContinued = false
+		s.task.Log.Info("a changed object begins with known records, which are not read again", "key", key, "records", r.earlier.records)
 	}
 	r.isDone = err != nil
 	r.listing = s.listings

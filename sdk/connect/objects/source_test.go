@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/filetime"
 )
 
 // save writes a file that is a minute old.
@@ -83,6 +84,49 @@ func TestSourceFollowsChanges(t *testing.T) {
 		equal(t, b.poll("topic=t"), step[1])
 		equal(t, b.status["reread"] == "1 changed object, so records can repeat; the last is f.txt", step[0][0] == 'c')
 	}
+}
+
+func TestSourceReadsAFileThatIsDroppedAgain(t *testing.T) {
+	b := newBench(t)
+	name, modified := filepath.Join(b.dir, "f.txt"), time.Now().Add(-time.Hour)
+	birth := func() int64 {
+		info, err := os.Stat(name)
+		must(t, err)
+		return filetime.Birth(name, info)
+	}
+	b.save("f.txt", "")
+	if birth() == 0 {
+		t.Skip("the file system has no times of birth")
+	}
+	for _, step := range [][3]string{{"a", "reread", `["a"]`}, {"a", "reread", `["a"]`}, {"a", "continue", "[]"}, {"b", "continue", `["b"]`}} {
+		for earlier := birth(); birth() == earlier; {
+			must(t, os.Remove(name))
+			b.save("f.txt", step[0])
+		}
+		must(t, os.Chtimes(name, modified, modified))
+		equal(t, b.poll("topic=t", "file.replaced="+step[1]), step[2])
+	}
+}
+
+func TestSourceToleratesNoDoubtfulHeader(t *testing.T) {
+	b := newBench(t)
+	b.save("f.csv", "2020,2021\n1,2\n")
+	b.poll("topic=t", "errors.tolerance=all")
+	equal(t, len(b.offsets), "0")
+	equal(t, b.poll("topic=t", "errors.tolerance=all", "csv.header.line=1"), `[{"2020":"1","2021":"2"}]`)
+}
+
+func TestParquetKeepsColumnsBesideAStrayValue(t *testing.T) {
+	b := newBench(t)
+	b.run(jsonRecords(`{"id":1}`, `"oops"`), "format.class=parquet")
+	equal(t, b.poll("topic=t", "file.settle.ms=0"), `[{"id":1,"value":null} {"id":null,"value":"oops"}]`)
+}
+
+func TestMillisecondsAsText(t *testing.T) {
+	p := partitioner{extractor: "RecordField", timeField: "at", zone: time.UTC}
+	at, err := p.timeOf(&connect.Record{Value: structOf("at", connect.String("1700000000000"))}, time.Time{})
+	must(t, err)
+	equal(t, at.Unix(), "1700000000")
 }
 
 func TestAnOutageDoesNotLengthenThePause(t *testing.T) {

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -57,6 +58,10 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 				return now, fmt.Errorf("the field %q does not match timestamp.format: %w", p.timeField, err)
 			}
 			return t, nil
+		}
+		// Other lengths can be seconds, or a date such as 20240131.
+		if millis, err := strconv.ParseInt(v, 10, 64); err == nil && len(v) == len("1700000000000") {
+			return time.UnixMilli(millis), nil
 		}
 		const local = "2006-01-02T15:04:05"
 		for _, layout := range []string{time.RFC3339, local + "Z0700", local + "Z07", local, time.DateOnly} {

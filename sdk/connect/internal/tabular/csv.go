@@ -18,6 +18,8 @@ type table struct {
 	schema *connect.Schema
 	// isPadded is set if the header has blanks around its separators, which values then lose too.
 	isPadded bool
+	// isFenced is set if the table is in a block of Markdown, whose fences are no rows.
+	isFenced bool
 	// headerWidth also counts the columns without a name at the end of the header.
 	headerWidth int
 	cells       []string
@@ -125,7 +127,7 @@ func (r *Reader) parseRow() (connect.Data, error) {
 			return r.refuse(next, 1, err)
 		}
 		lines := max(countLines(r.text[:size]), 1)
-		if r.isEmptyRow(cells, r.text[:size]) || r.text[:size] == "\x1a" {
+		if r.isEmptyRow(cells, r.text[:size]) || r.text[:size] == "\x1a" || r.table.isFenced && isFence(r.text[:size]) {
 			r.pass(size, lines)
 			continue
 		}

@@ -41,6 +41,9 @@ func (r *Reader) readHeader() error {
 		return err
 	}
 	r.table = table{dialect: g.dialect}
+	for line := range strings.Lines(r.text[:g.rows[0].size]) {
+		r.table.isFenced = r.table.isFenced || isFence(line)
+	}
 	names := r.columns
 	line := cmp.Or(r.headerLine, r.position.HeaderLine)
 	if names == nil || r.headerLine > 0 {
@@ -105,7 +108,7 @@ func (r *Reader) guessSeparator() (guess, error) {
 	case len(best.rows) == 0:
 		return best, r.errorf("no row ends within %d bytes: raise record.max.bytes, or set csv.quotes=false", r.recordMax)
 	case len(guesses) > 1 && best.score > 0 && best.score == guesses[1].score:
-		return best, r.errorf("both %q and %q could separate the columns: set csv.separator", best.separator, guesses[1].separator)
+		return best, &LayoutError{r.errorf("both %q and %q could separate the columns: set csv.separator", best.separator, guesses[1].separator)}
 	}
 	return best, nil
 }
@@ -132,14 +135,13 @@ func (r *Reader) sample(d dialect) guess {
 		if size == 0 {
 			break
 		}
-		row := sampleRow{cells: cells, line: int64(lines) + 1, isApart: isApart,
-			isComment: strings.HasPrefix(text, "# ") || strings.HasPrefix(text, "##") || strings.HasPrefix(text, "//")}
+		row := sampleRow{cells: cells, line: int64(lines) + 1, isApart: isApart, isComment: isComment(text)}
 		at += size
 		lines += max(countLines(text[:size]), 1)
 		row.size = at
 		row.lines = lines
 		isEmptyValue := len(g.rows) > 0 && strings.Contains(text[:size], `"`) && usedWidth(cells) == 0 && !g.rows[len(g.rows)-1].mayBeTitle()
-		isApart = cells != nil && usedWidth(cells) == 0 && !isEmptyValue
+		isApart = cells != nil && usedWidth(cells) == 0 && !isEmptyValue || isFence(text[:size])
 		if !isApart && row.line >= first {
 			g.rows = append(g.rows, row)
 		}
@@ -177,6 +179,10 @@ func (r *Reader) columnNames(header sampleRow, isCertain bool) ([]string, error)
 	refuse := func(format string, args ...any) ([]string, error) {
 		return nil, fmt.Errorf("%s, line %d: %s", r.name, header.line, fmt.Sprintf(format, args...))
 	}
+	doubt := func(format, name string) ([]string, error) {
+		_, err := refuse(format, name)
+		return nil, &LayoutError{err}
+	}
 	names := make([]string, usedWidth(header.cells))
 	if len(names) == 0 {
 		return refuse("the header has no names, or broken quotes: set csv.separator, csv.header.line or csv.quotes=false")
@@ -190,11 +196,11 @@ func (r *Reader) columnNames(header sampleRow, isCertain bool) ([]string, error)
 		r.table.isPadded = r.table.isPadded && (i == 0 || strings.HasPrefix(name, " "))
 		names[i] = cmp.Or(strings.TrimSpace(name), "column_"+strconv.Itoa(i+1))
 		if !isCertain && strings.Trim(names[i], "0123456789.,:/- ") == "" && strings.ContainsAny(names[i], "0123456789") {
-			return refuse("%.40q looks like a value, not a name: set csv.columns if there is no header, or else csv.header.line", names[i])
+			return doubt("%.40q looks like a value, not a name: set csv.columns if there is no header, or else csv.header.line", names[i])
 		}
 	}
 	if name := repeatedName(names); name != "" {
-		return refuse("the header has %.60q twice: rename one, or set csv.columns and csv.header.line", name)
+		return doubt("the header has %.60q twice: rename one, or set csv.columns and csv.header.line", name)
 	}
 	return names, nil
 }

@@ -27,6 +27,8 @@ func Settings() []connect.Setting {
 	return []connect.Setting{
 		{Name: "file.encoding", Default: "auto", Choices: []string{"auto", "utf-8", "utf-16le", "utf-16be", "windows-1250", "windows-1251",
 			"windows-1252", "iso-8859-1", "macintosh"}, Doc: "With auto, it is UTF-8 or UTF-16, and other bytes are Windows-1252."},
+		{Name: "file.replaced", Default: "reread", Choices: []string{"reread", "continue"},
+			Doc: "With continue, a new file that has the name and the beginning of an earlier one is read only after that beginning."},
 		{Name: "record.max.bytes", Kind: connect.Integer, Default: "1048576", Min: 16, Max: 64 << 20, Doc: "The longest line, row or value."},
 		{Name: "csv.separator", Doc: "One character, or tab. The default finds a comma, semicolon, tab or pipe."},
 		{Name: "csv.quotes", Kind: connect.Boolean, Default: "true", Doc: "With false, a double quote is a character like any other."},
@@ -39,6 +41,9 @@ func Settings() []connect.Setting {
 
 // Options are checked settings.
 type Options struct {
+	// ContinuesReplaced is set if a new file goes on after the same beginning of an earlier one.
+	ContinuesReplaced bool
+
 	format     Format
 	encoding   string
 	recordMax  int
@@ -56,7 +61,7 @@ func NewOptions(format Format, t *connect.Task) (Options, error) {
 	c := t.Config
 	o := Options{format: format, encoding: c.Text("file.encoding"), recordMax: int(c.Int("record.max.bytes")),
 		hasQuotes: c.Bool("csv.quotes"), headerLine: c.Int("csv.header.line"), columns: c.List("csv.columns"),
-		padsRows: c.Text("csv.short.rows") == "pad", log: t.Log, report: t.Report}
+		padsRows: c.Text("csv.short.rows") == "pad", log: t.Log, report: t.Report, ContinuesReplaced: c.Text("file.replaced") == "continue"}
 	switch separator := c.Text("csv.separator"); {
 	case separator == "":
 	case separator == `\t` || strings.EqualFold(separator, "tab"):

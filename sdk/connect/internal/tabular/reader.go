@@ -42,6 +42,10 @@ func (p Position) Fields() connect.Fields {
 // RowError is a bad row, which belongs in Batch.Skipped. The reader continues after it.
 type RowError struct{ error }
 
+// LayoutError is a doubt about the separator or the header, which a setting resolves. It is no
+// fault of the file, so no tolerance skips it.
+type LayoutError struct{ error }
+
 // errMore means that the text ends before the record does.
 var errMore = errors.New("the record is unfinished")
 
@@ -164,6 +168,9 @@ func (r *Reader) step() (connect.Data, error) {
 
 // begin reads the start of the file, and goes to the position.
 func (r *Reader) begin() error {
+	if err := r.refuseUTF32(); err != nil {
+		return err
+	}
 	r.skipHole()
 	if !r.detectEncoding(r.encoding) {
 		return errMore
@@ -192,6 +199,22 @@ func (r *Reader) begin() error {
 		r.isUncounted = r.position.Line == 0
 	}
 	r.parse = parse
+	return nil
+}
+
+// refuseUTF32 looks for its byte order marks, which would pass for those of UTF-16.
+func (r *Reader) refuseUTF32() error {
+	if r.isDetected || r.byte > 0 {
+		return nil
+	}
+	for _, mark := range []string{"\xff\xfe\x00\x00", "\x00\x00\xfe\xff"} {
+		if strings.HasPrefix(r.text, mark) {
+			return fmt.Errorf("%s is UTF-32: save it as UTF-8", r.name)
+		}
+		if !r.isFinal && strings.HasPrefix(mark, r.text) {
+			return errMore
+		}
+	}
 	return nil
 }
 

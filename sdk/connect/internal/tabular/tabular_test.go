@@ -93,6 +93,13 @@ func sampleFiles() []sampleFile {
 		{CSV, "", "a, b\n1, \"x,y\"\n2, z\n", "a=1 b=x,y|a=2 b=z"},
 		{CSV, "", "a\n1\n5\" disk\n", "a=1|a=5\" disk"},
 		{CSV, "", "a,b\n", ""},
+		{CSV, "", "#TYPE System.Object\r\n\"a\",\"b\"\r\n\"x\",\"y\"\r\n", "a=x b=y"},
+		{CSV, "", "#TYPE System.Object\n\"a\"\n\"x\"\n", "a=x"},
+		{CSV, "", "```csv\na\nx\ny\n```\n", "a=x|a=y"},
+		{CSV, "", "```\na,b\nx,y\n```", "a=x b=y"},
+		{CSV, "", "a\nx\n```\n", "a=x|a=```"},
+		{CSV, "", "\xff\xfe\x00\x00a\x00\x00\x00", "!!f is UTF-32"},
+		{Lines, "", "\x00\x00\xfe\xff\x00\x00\x00a", "!!f is UTF-32"},
 		{CSV, "", "a,b\n1,2\n1\n1,2,3\n\"x\"y,1\na,b\n\"open,1\n3,4\n", "a=1 b=2|!f, line 3: the row has 1 of 2|!f, line 4: the row has 3|" +
 			"!f, line 5: text follows|!f, line 6: the row repeats|!f, line 7: a quote is not closed|a=3 b=4"},
 		{CSV, "csv.short.rows=pad", "a,b\n1\n", "a=1 b=<nil>"},

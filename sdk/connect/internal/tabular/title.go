@@ -33,9 +33,20 @@ func (r *Reader) findHeader(g guess, line int64) (sampleRow, error) {
 	if second.line == rows[len(rows)-1].line && !r.isFinal && len(r.text) <= 2*r.recordMax+chunkBytes {
 		return first, errMore // the next row may decide
 	}
-	return first, fmt.Errorf("%s, line %d: this line (%d columns) or line %d (%d columns) could be the header: set csv.header.line, "+
+	return first, &LayoutError{fmt.Errorf("%s, line %d: this line (%d columns) or line %d (%d columns) could be the header: set csv.header.line, "+
 		"and csv.separator if %q does not divide the columns", r.name, first.line, usedWidth(first.cells), second.line,
-		usedWidth(second.cells), g.separator)
+		usedWidth(second.cells), g.separator)}
+}
+
+// isComment reports whether a text begins with a comment, such as PowerShell's line #TYPE.
+func isComment(text string) bool {
+	return slices.ContainsFunc([]string{"# ", "##", "//", "#TYPE "}, func(mark string) bool { return strings.HasPrefix(text, mark) })
+}
+
+// isFence reports whether a line opens or closes a block of code in Markdown.
+func isFence(line string) bool {
+	language, ok := strings.CutPrefix(line, "```")
+	return ok && !strings.ContainsFunc(strings.TrimSpace(strings.TrimLeft(language, "`")), func(c rune) bool { return !unicode.IsLetter(c) })
 }
 
 // isRivalAbove reports whether the row above a table can be its header, and not a title.

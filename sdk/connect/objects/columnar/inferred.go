@@ -14,16 +14,7 @@ import (
 // FromJSON returns a file for lines of JSON. Each column has the narrowest type that holds all its
 // values exactly, and JSON holds any.
 func FromJSON(lines []byte, codec string) ([]byte, error) {
-	var top shape
-	room := columnsMax
-	for line := range bytes.Lines(lines) {
-		v, err := convert.ParseJSON(line)
-		if err != nil {
-			top.kinds |= anyKind
-		}
-		top.add(v, 0, &room)
-	}
-	c := top.column()
+	c := shapeOfRows(lines).column()
 	isWrapped := c.kind != connect.TypeStruct
 	isRaw := c.kind == 0 && parquet.EqualNodes(c.leaf, parquet.JSON())
 	if isRaw {
@@ -44,6 +35,8 @@ func FromJSON(lines []byte, codec string) ([]byte, error) {
 			}
 			if isWrapped {
 				v = &connect.Struct{Values: []any{v}}
+			} else {
+				v = asRow(v)
 			}
 			row, err = t.appendRow(row[:0], v)
 			if !yield(row, err) {
@@ -51,6 +44,27 @@ func FromJSON(lines []byte, codec string) ([]byte, error) {
 			}
 		}
 	})
+}
+
+func shapeOfRows(lines []byte) *shape {
+	var top shape
+	room := columnsMax
+	for line := range bytes.Lines(lines) {
+		v, err := convert.ParseJSON(line)
+		if err != nil {
+			top.kinds |= anyKind
+		}
+		top.add(asRow(v), 0, &room)
+	}
+	return &top
+}
+
+// asRow makes a value that is no object the only member of one.
+func asRow(v any) any {
+	if _, isObject := v.(connect.Map); isObject || v == nil {
+		return v
+	}
+	return connect.Map{{Key: valueColumn, Value: v}}
 }
 
 // kinds is a set of the kinds of values in a column.

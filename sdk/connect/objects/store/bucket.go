@@ -115,7 +115,7 @@ func (b *bucket) Stat(ctx context.Context, key string) (Object, error) {
 	if minio.ToErrorResponse(err).Code == "NoSuchKey" {
 		return Object{}, fs.ErrNotExist
 	}
-	return Object{key, info.Size, info.ETag}, b.explain(err)
+	return Object{Key: key, Size: info.Size, Version: info.ETag}, b.explain(err)
 }
 
 func (b *bucket) Create(ctx context.Context, key, writer string, data []byte) error {
@@ -187,7 +187,7 @@ func (b *bucket) List(ctx context.Context, prefix string, _ time.Duration, visit
 			return b.explain(cmp.Or(context.Cause(ctx), info.Err))
 		}
 		silence.Reset(requestTimeout)
-		if err := visit(Object{info.Key, info.Size, strings.Trim(info.ETag, `"`)}, true); err != nil {
+		if err := visit(Object{Key: info.Key, Size: info.Size, Version: strings.Trim(info.ETag, `"`)}, true); err != nil {
 			return err
 		}
 	}

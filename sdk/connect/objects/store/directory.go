@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/filetime"
 )
 
 // directory has a file for each object.
@@ -49,8 +50,9 @@ func (d *directory) Check(_ context.Context, prefix string) error {
 	return nil
 }
 
-func describe(key string, info fs.FileInfo) Object {
-	return Object{key, info.Size(), fmt.Sprintf("%d-%d", info.Size(), info.ModTime().UnixNano())}
+func (d *directory) describe(key string, info fs.FileInfo) Object {
+	version := fmt.Sprintf("%d-%d-%d", info.Size(), info.ModTime().UnixNano(), filetime.Change(info))
+	return Object{key, info.Size(), version, filetime.Birth(filepath.Join(d.root.Name(), d.path(key)), info)}
 }
 
 func (d *directory) Stat(_ context.Context, key string) (Object, error) {
@@ -58,7 +60,7 @@ func (d *directory) Stat(_ context.Context, key string) (Object, error) {
 	if err != nil {
 		return Object{}, err
 	}
-	return describe(key, info), nil
+	return d.describe(key, info), nil
 }
 
 // temporaryPrefix begins the names of unfinished files for a key. Readers skip names with a dot.
@@ -162,7 +164,7 @@ func (d *directory) ReadAt(ctx context.Context, o Object, p []byte, offset int64
 	defer f.Close()
 	_, readErr := f.ReadAt(p, offset)
 	info, err := f.Stat()
-	if err == nil && describe(o.Key, info) != o {
+	if err == nil && d.describe(o.Key, info) != o {
 		return ErrChanged
 	}
 	return cmp.Or(ctx.Err(), err, readErr)
@@ -187,7 +189,7 @@ func (d *directory) List(ctx context.Context, prefix string, settle time.Duratio
 		case err != nil || !info.Mode().IsRegular():
 			return err
 		}
-		return visit(describe(key, info), time.Since(info.ModTime()).Abs() >= settle)
+		return visit(d.describe(key, info), time.Since(info.ModTime()).Abs() >= settle)
 	})
 }
 

@@ -22,6 +22,8 @@ type Object struct {
 	Size int64
 	// Version changes when the content does. It can also change without that.
 	Version string
+	// Born is the time of a file's creation, or 0 if it is unknown, as in a bucket.
+	Born int64
 }
 
 // Store is a bucket or a directory. It is safe for concurrent use. Errors that a setting causes are
