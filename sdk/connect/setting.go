@@ -107,7 +107,7 @@ func choose(value string, choices []string) (string, error) {
 			return choice, nil
 		}
 	}
-	return "", fmt.Errorf("%q is not supported: write %s", text.Clip(value, 100), strings.Join(choices, " or "))
+	return "", fmt.Errorf("%q is not supported: choose %s", text.Clip(value, 100), strings.Join(choices, " or "))
 }
 
 func splitList(value string) (items []string) {

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -57,6 +60,27 @@ func TestFewerTasksFenceAllEarlierOnes(t *testing.T) {
 	if values := c.AwaitValues("numbers", 2); !slices.Equal(values, []string{"0:0", "0:1"}) {
 		t.Errorf("the topic has %v", values)
 	}
+}
+
+func TestTheOpenTransactionsOfKilledTasksDoNotDelayTheirSuccessors(t *testing.T) {
+	t.Parallel()
+	c := connecttest.Start(t)
+	c.Worker.Close()
+	for _, id := range []string{"troupe-connect-in-0", "troupe-connect-in-1"} {
+		killed := c.Broker.NewClient(kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute))
+		must(t, killed.BeginTransaction())
+		must(t, killed.ProduceSync(t.Context(), &kgo.Record{Topic: "troupe-connect-offsets", Key: []byte(id)}).FirstErr())
+	}
+	client, err := sdk.Connect(t.Context(), c.Broker.Addrs()[0])
+	must(t, err)
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	next, err := worker.Run(ctx, worker.Options{Client: client, Connectors: []*connect.Connector{counterSource}},
+		connecttest.Settings("name=in", "connector.class=CounterSource", "topic=numbers", "tasks.max=2", "count=1"))
+	must(t, err)
+	defer next.Close()
+	c.AwaitValues("numbers", 2)
 }
 
 func TestOnlyTheConnectorsLinkDrivers(t *testing.T) {

@@ -88,6 +88,14 @@ func (c *Cluster) CreateTopic(ctx context.Context, name string, spec sdk.TopicSp
 
 // openTable creates a topic of the group if it is missing, and reads it.
 func openTable[V any](ctx context.Context, c *Cluster, suffix string, codec sdk.Codec[V]) (*sdk.Table[V], error) {
+	topic, err := ensureTopic(ctx, c, suffix, codec)
+	if err != nil {
+		return nil, err
+	}
+	return topic.Table(ctx)
+}
+
+func ensureTopic[V any](ctx context.Context, c *Cluster, suffix string, codec sdk.Codec[V]) (*sdk.Topic[V], error) {
 	const replicas = 3
 	topic := sdk.NewTopic(c.Client, c.Group+suffix, codec)
 	required := sdk.TopicSpec{Partitions: 1, Settings: map[string]string{"cleanup.policy": "compact"}}
@@ -101,5 +109,5 @@ func openTable[V any](ctx context.Context, c *Cluster, suffix string, codec sdk.
 	if err := topic.Ensure(ctx, required); err != nil {
 		return nil, fmt.Errorf("workers need a compacted topic of their own, so choose another group or mend it: %w", err)
 	}
-	return topic.Table(ctx)
+	return topic, nil
 }

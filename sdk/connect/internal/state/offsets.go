@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -23,20 +24,67 @@ import (
 //	{"tasks":"NAME"}                            a Generation
 type Offsets struct {
 	cluster *Cluster
-	table   *sdk.Table[[]byte]
+	cancel  context.CancelFunc
+	// loaded is closed when table or err is set. Methods that read need a Sync or IsLoaded first.
+	loaded chan struct{}
+	table  *sdk.Table[[]byte]
+	err    error
 }
 
-// OpenOffsets reads the topic. Close must follow.
+// OpenOffsets begins to read the topic. Close must follow. It waits only a moment for the end: the
+// transaction of a killed task holds that back until its successor has started.
 func OpenOffsets(ctx context.Context, c *Cluster) (*Offsets, error) {
-	table, err := openTable(ctx, c, offsetsSuffix, sdk.Bytes())
-	return &Offsets{c, table}, err
+	const patience = 500 * time.Millisecond
+	topic, err := ensureTopic(ctx, c, offsetsSuffix, sdk.Bytes())
+	if err != nil {
+		return nil, err
+	}
+	o := &Offsets{cluster: c, loaded: make(chan struct{})}
+	var loading context.Context
+	loading, o.cancel = context.WithCancel(context.Background())
+	go func() {
+		defer close(o.loaded)
+		o.table, o.err = topic.Table(loading)
+	}()
+	select {
+	case <-o.loaded:
+		return o, o.err
+	case <-time.After(patience):
+		return o, nil
+	}
 }
 
 // Close stops following the topic.
-func (o *Offsets) Close() { o.table.Close() }
+func (o *Offsets) Close() {
+	o.cancel()
+	<-o.loaded
+	if o.err == nil {
+		o.table.Close()
+	}
+}
+
+// IsLoaded reports whether the topic has been read once.
+func (o *Offsets) IsLoaded() bool {
+	select {
+	case <-o.loaded:
+		return o.err == nil
+	default:
+		return false
+	}
+}
 
 // Sync waits for everything that was committed before the call.
-func (o *Offsets) Sync(ctx context.Context) error { return o.table.Sync(ctx) }
+func (o *Offsets) Sync(ctx context.Context) error {
+	select {
+	case <-o.loaded:
+	case <-ctx.Done():
+		return fmt.Errorf("%s%s is not read to its end: %w", o.cluster.Group, offsetsSuffix, ctx.Err())
+	}
+	if o.err != nil {
+		return o.err
+	}
+	return o.table.Sync(ctx)
+}
 
 // record returns one for the topic; a tombstone if isDeleted.
 func (o *Offsets) record(key, value any, isDeleted bool) (*kgo.Record, error) {

@@ -43,7 +43,7 @@ func (r *runner) measureLag(p *plan.Plan) *int64 {
 	defer cancel()
 	cluster := r.env.Cluster
 	topics, err := glanceAtLayout(ctx, cluster, p)
-	if err != nil {
+	if err != nil || !r.env.Offsets.IsLoaded() {
 		return nil
 	}
 	bounds, boundsErr := topics.loadBounds(ctx, cluster, cluster.Admin.ListCommittedOffsets)

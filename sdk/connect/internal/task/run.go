@@ -84,6 +84,8 @@ func (u *run) worked() {
 // had its work. So task 0 fences all, and stores a generation for which the others wait. A task
 // that takes its ID later than that finds its settings outdated.
 func (u *run) fence(options ...kgo.Opt) error {
+	u.report.setDetail("starting", "it waits until earlier transactions in the topic of offsets have ended")
+	defer u.report.setDetail("starting", "")
 	if err := u.awaitGeneration(); err != nil {
 		return err
 	}
@@ -105,11 +107,20 @@ func (u *run) fence(options ...kgo.Opt) error {
 	return u.beginGeneration(ctx)
 }
 
+// awaitGeneration waits for task 0. It ends its predecessor's transaction first, which would keep
+// every task from reading the offsets.
 func (u *run) awaitGeneration() error {
-	for u.id.Task > 0 {
-		g, err := u.env.Offsets.Generation(u.id.Connector)
-		if err != nil || g.Version == u.connector.Version() {
-			return err
+	offsets := u.env.Offsets
+	for hasFenced := false; u.id.Task > 0; hasFenced = true {
+		if offsets.IsLoaded() {
+			if g, err := offsets.Generation(u.id.Connector); err != nil || g.Version == u.connector.Version() {
+				return err
+			}
+		}
+		if !hasFenced {
+			if err := u.env.Cluster.Fence(u.ctx, u.env.Cluster.TransactionalID(u.id)); err != nil {
+				return err
+			}
 		}
 		if !state.Sleep(u.ctx, 50*time.Millisecond) {
 			return u.ctx.Err()
