@@ -73,7 +73,7 @@ var layers = []layer{
 	{name: "clients of registries", packages: []string{"sdk/schema", "sdk/schema/rest", "sdk/schema/internal/*"},
 		allowed: []string{"sdk", "sdk/(ssl|internal/link)", "sdk/schema/.*"}},
 	{name: "connectors", packages: []string{"sdk/connect", "sdk/connect/*", "sdk/connect/*/*", "sdk/connect/*/*/*"},
-		allowed: []string{"sdk", "sdk/(offsets|text|properties|ssl|keystore|embed)", "sdk/internal/.*", "sdk/schema.*", "sdk/connect.*"}},
+		allowed: []string{"sdk", "sdk/(offsets|text|properties|ssl|keystore|embed|anynode)", "sdk/internal/.*", "sdk/schema.*", "sdk/connect.*"}},
 	{name: "chaos", packages: []string{"sdk/chaos"}, allowed: []string{"sdk", "sdk/.*", "node", "sim/.*"}},
 	{name: "sdk", packages: []string{"sdk", "sdk/*"}, allowed: []string{"persistence/record", "sdk/.*", "node"}},
 	{name: "console", packages: []string{"cmd/troupe/console", "cmd/troupe/console/*", "cmd/troupe/console/*/*"},

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/anynode"
 )
 
 // inspector asks brokers for the partitions and offsets of a topic. It allows for brokers whose
@@ -48,7 +50,7 @@ var errBrokersDisagree = errors.New("the brokers do not agree on the topic")
 // describe returns the partitions of the topic. One response is not enough to show that the
 // topic is missing, or is not the known one: then all brokers are asked. known can be nil.
 func (in inspector) describe(ctx context.Context, known *topicLayout) (*topicLayout, error) {
-	layout, brokers, err := in.layoutAt(ctx, in.kafka)
+	layout, brokers, err := in.layoutAt(ctx, anyBroker{in.kafka})
 	if err != nil || known == nil && layout.exists() || known != nil && layout.continues(known) {
 		return layout, err
 	}
@@ -59,6 +61,16 @@ func (in inspector) describe(ctx context.Context, known *topicLayout) (*topicLay
 	}
 	all.Wait()
 	return agreedLayout(layouts)
+}
+
+// anyBroker sends a request for metadata past a frozen broker.
+type anyBroker struct{ kafka *kgo.Client }
+
+func (b anyBroker) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+	return anynode.Hedge(ctx, func(ctx context.Context) (kmsg.Response, error) {
+		own := *q.(*kmsg.MetadataRequest) // the client sets its version
+		return b.kafka.Request(ctx, &own)
+	})
 }
 
 // agreedLayout returns the topic that most brokers have. A broker that has not responded has nil,

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -82,10 +83,33 @@ func TestATableIsCopiedExactlyOnceWhileEverythingIsKilled(t *testing.T) {
 	t.Logf("%d events, and the rows %s", len(events), want)
 }
 
+func TestAFrozenBrokerDoesNotHoldUpChanges(t *testing.T) {
+	long.Skip(t)
+	t.Parallel()
+	brokers, dir := newBrokers(t), t.TempDir()
+	w := startWorker(t, strings.Join(brokers.Addrs(), ","), dir)
+	put(t, w.rest, "out", []string{"connector.class=FileStreamSink", "topics=lines", "file=" + filepath.Join(dir, "lines")})
+	brokers.Node(3).Signal(syscall.SIGSTOP)
+	// A request to the frozen broker takes ten seconds, so a run of quick changes shows that none is sent.
+	quick := 0
+	await(t, patience, func() string {
+		began := time.Now()
+		quick++
+		if w.rest.Restart(t.Context(), "out", false) != nil || time.Since(began) > 8*time.Second {
+			quick = 0
+		}
+		return map[bool]string{false: "changes are still slow"}[quick >= 15]
+	})
+}
+
+func newBrokers(t *testing.T) *broker.Cluster {
+	places := []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir()}, {Data: t.TempDir()}}
+	return broker.NewCluster(t, places, "group.initial.rebalance.delay.ms=0")
+}
+
 func startPipeline(t *testing.T) *pipeline {
 	p := &pipeline{t: t, source: servers.StartPostgres(t), target: servers.StartPostgres(t), bucket: servers.StartS3(t)}
-	p.brokers = broker.NewCluster(t, []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir()}, {Data: t.TempDir()}},
-		"group.initial.rebalance.delay.ms=0")
+	p.brokers = newBrokers(t)
 	schema, err := os.ReadFile("testdata/kinds.sql")
 	must(t, err)
 	sql(t, p.target, string(schema))

@@ -18,23 +18,34 @@ import (
 type Cluster struct {
 	Client *sdk.Client
 	Inner  link.Client
-	// Admin has a connection of its own, whose requests for metadata create no topic.
+	// Kafka is a client of its own, whose requests for metadata create no topic. Admin uses it.
+	Kafka *kgo.Client
 	Admin *kadm.Client
 	Group string
+
+	seeds *seeds
 }
 
-// NewCluster sends no request. Close must follow.
+// NewCluster waits for no broker. Close must follow.
 func NewCluster(client *sdk.Client, group string) (*Cluster, error) {
 	inner := link.SDK.Client(client)
 	kafka, err := inner.NewKafka(kgo.WithLogger(nil))
 	if err != nil {
 		return nil, err
 	}
-	return &Cluster{Client: client, Inner: inner, Admin: kadm.NewClient(kafka), Group: group}, nil
+	configured, _ := kafka.OptValue(kgo.SeedBrokers).([]string)
+	ctx, stop := context.WithCancel(context.Background())
+	s := &seeds{configured: configured, live: configured, stop: stop, stopped: make(chan struct{})}
+	go s.follow(ctx, kafka)
+	return &Cluster{Client: client, Inner: inner, Kafka: kafka, Admin: kadm.NewClient(kafka), Group: group, seeds: s}, nil
 }
 
 // Close leaves Client open.
-func (c *Cluster) Close() { c.Admin.Close() }
+func (c *Cluster) Close() {
+	c.seeds.stop()
+	c.Admin.Close()
+	<-c.seeds.stopped
+}
 
 // Suffixes of the topics of a group.
 const (

@@ -35,9 +35,9 @@ type Producer struct {
 // transactions have ended.
 func (c *Cluster) NewProducer(ctx context.Context, id string, options ...kgo.Opt) (*Producer, error) {
 	alive, kill := context.WithCancel(context.Background())
-	kafka, err := c.Inner.NewKafka(append([]kgo.Opt{kgo.WithContext(alive), kgo.TransactionalID(id),
+	kafka, err := c.NewKafka(append([]kgo.Opt{kgo.WithContext(alive), kgo.TransactionalID(id),
 		kgo.TransactionTimeout(TransactionTimeout),
-		kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0), kgo.WithLogger(nil), kgo.RecordPartitioner(partitioner{}),
+		kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0), kgo.RecordPartitioner(partitioner{}),
 		txn.OneAttempt(func(int16) time.Duration { return TransactionTimeout })}, options...)...)
 	if err != nil {
 		kill()
