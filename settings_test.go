@@ -15,7 +15,7 @@ import (
 var settingTables = regexp.MustCompile(`^actors/message/setting/(table_.*|pairs|group)\.go$`)
 
 // product matches the folders of the broker itself.
-var product = regexp.MustCompile(`^(actors|node|persistence|transport)\b|^cmd/troupe$`)
+var product = regexp.MustCompile(`^(actors|node|persistence|transport)\b`)
 
 // composedNames matches settings that the code uses, but whose names it composes at run time.
 var composedNames = regexp.MustCompile(`^(offsets\.topic|transaction\.state\.log)\.(num\.partitions|replication\.factor|segment\.bytes|min\.isr)$` +
@@ -27,7 +27,8 @@ var composedNames = regexp.MustCompile(`^(offsets\.topic|transaction\.state\.log
 func TestNoEffectMarksUnusedSettings(t *testing.T) {
 	named := map[string]bool{}
 	eachGoFile(t, func(folder string, file *ast.File, files *token.FileSet) {
-		if !product.MatchString(folder) || settingTables.MatchString(filepath.ToSlash(files.Position(file.Pos()).Filename)) {
+		path := filepath.ToSlash(files.Position(file.Pos()).Filename)
+		if !product.MatchString(folder) && path != "cmd/troupe/console_node.go" || settingTables.MatchString(path) {
 			return
 		}
 		ast.Inspect(file, func(n ast.Node) bool {

@@ -23,6 +23,13 @@ func (w *workerFlags) protectFiles() error {
 			}
 		}
 	}
+	for _, directory := range o.SecretDirectories {
+		for _, path := range []string{w.rest.UsersFile, w.rest.KeyFile} {
+			if path != "" && overlap(directory, path) {
+				return usagef("--secret-dir %s would let connectors read %s: move one of them", directory, path)
+			}
+		}
+	}
 	return nil
 }
 

@@ -3,6 +3,7 @@ package cli
 import (
 	"log/slog"
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -17,7 +18,7 @@ func TestConnectorsCannotReachTheWorkersSecrets(t *testing.T) {
 		var w workerFlags
 		w.options.Log = slog.New(slog.DiscardHandler)
 		w.options.Directories = allowed
-		w.options.SecretDirectories = []string{secrets}
+		w.options.SecretDirectories = strings.Fields(secrets)
 		w.rest.UsersFile = users
 		err := w.protectFiles()
 		return w.options.Directories, err
@@ -27,6 +28,9 @@ func TestConnectorsCannotReachTheWorkersSecrets(t *testing.T) {
 	}
 	if allowed, err := protect([]string{"data"}, "", "users.txt"); err != nil || len(allowed) != 1 {
 		t.Errorf("with a directory of their own, connectors get %#v, %v", allowed, err)
+	}
+	if _, err := protect([]string{"other"}, "keys", "keys/users.txt"); err == nil {
+		t.Error("a file of users among the connectors' secrets is accepted")
 	}
 	if _, err := protect([]string{"data"}, "keys", ""); err == nil {
 		t.Error("a link to secrets within an allowed directory is accepted")

@@ -113,6 +113,17 @@ func TestASinkFollowsItsTopics(t *testing.T) {
 	arrive("a", "b", "c", "d", "e", "e", "f")
 }
 
+func TestLatestSkipsOnlyWhatWasThereBefore(t *testing.T) {
+	t.Parallel()
+	sink := &collector{}
+	c := connecttest.Start(t, sink.connector())
+	c.Broker.Write("in-old", records("old")...)
+	c.Put("out", "connector.class=CollectorSink", "topics.regex=in-.*", "consumer.override.auto.offset.reset=latest")
+	c.Await("its start", func() bool { return c.Status("out").Tasks[0].State == worker.Running })
+	c.Broker.Write("in-new", records("1")...)
+	c.Await("the first record of a new topic", func() bool { return slices.Equal(sink.sorted(), []string{"1"}) })
+}
+
 func TestSecretsComeFromFilesAndAreNeverShown(t *testing.T) {
 	t.Parallel()
 	leaky := &connect.Connector{Class: "Leaky", Settings: []connect.Setting{{Name: "key", Kind: connect.Password}, {Name: "url"}},

@@ -116,6 +116,11 @@ func (p *Plan) checkSink(workers string) error {
 	if state.SinkGroup(p.Name) == workers {
 		errs = append(errs, connect.Invalid("name", "the sink's consumer group would be that of the workers: choose another name"))
 	}
+	const groupSetting = "consumer.override.group.id"
+	if group := state.SinkGroup(p.Name); p.Config.Has(groupSetting) && p.Config.Text(groupSetting) != group {
+		errs = append(errs, connect.Invalid(groupSetting, "the group is %s: remove the setting, and first give that group the old one's "+
+			"offsets with 'troupe group seek', or the sink reads everything again", group))
+	}
 	topics, expression := p.Config.List("topics"), p.Config.Text("topics.regex")
 	for _, topic := range topics {
 		if err := p.CheckTopic(topic); err != nil {

@@ -97,6 +97,13 @@ func (s SinkOffsets) Partitions() (all []connect.Partition) {
 	return all
 }
 
+// Has reports whether a partition has an offset in either place.
+func (s SinkOffsets) Has(p connect.Partition) bool {
+	_, isStored := s.stored[p]
+	_, isCommitted := s.committed[p]
+	return isStored || isCommitted
+}
+
 // Resume returns where the sink continues in a partition of the topic with an ID. found is false if
 // it has no offset there, and isStored is false if the result must be committed before its use.
 //

@@ -42,7 +42,7 @@ func (r *runner) measureLag(p *plan.Plan) *int64 {
 	ctx, cancel := context.WithTimeout(r.ctx, inspectTimeout)
 	defer cancel()
 	cluster := r.env.Cluster
-	topics, err := glanceAtLayout(ctx, cluster, p)
+	topics, err := loadLayout(ctx, cluster, p)
 	if err != nil || !r.env.Offsets.IsLoaded() {
 		return nil
 	}
@@ -89,7 +89,7 @@ func (s *Supervisor) HasRead(ctx context.Context, name string, c state.Connector
 		return false
 	}
 	cluster := s.env.Cluster
-	topics, err := glanceAtLayout(ctx, cluster, p)
+	topics, err := loadLayout(ctx, cluster, p)
 	bounds, boundsErr := topics.loadBounds(ctx, cluster, cluster.Admin.ListEndOffsets)
 	if err != nil || boundsErr != nil {
 		return false

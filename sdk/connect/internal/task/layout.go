@@ -1,17 +1,16 @@
 package task
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
@@ -23,36 +22,26 @@ import (
 // layout has the existing topics of a sink, by name.
 type layout map[string]link.Topic
 
-// glanceAtLayout asks one broker, whose metadata can be old.
-func glanceAtLayout(ctx context.Context, c *state.Cluster, p *plan.Plan) (layout, error) {
-	listed, err := c.Admin.ListTopicsWithInternal(ctx, p.Config.List("topics")...)
+func loadLayout(ctx context.Context, c *state.Cluster, p *plan.Plan) (layout, error) {
+	var request kmsg.MetadataRequest
+	for _, name := range p.Config.List("topics") {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	response, err := request.RequestWith(ctx, c.Kafka)
 	if err != nil {
-		return nil, link.SDK.Explain(cmp.Or(strings.Join(p.Config.List("topics"), " or "), "topics.regex"), err)
+		return nil, link.SDK.Explain("the topics", err)
 	}
 	l := layout{}
-	for name, topic := range listed {
-		switch {
-		case !p.Reads(name) || errors.Is(topic.Err, kerr.UnknownTopicOrPartition):
-		case topic.Err != nil:
-			return nil, link.SDK.Explain(name, topic.Err)
+	for _, topic := range response.Topics {
+		switch err := kerr.ErrorForCode(topic.ErrorCode); {
+		case topic.Topic == nil || !p.Reads(*topic.Topic) || errors.Is(err, kerr.UnknownTopicOrPartition):
+		case err != nil:
+			return nil, link.SDK.Explain(*topic.Topic, err)
 		default:
-			l[name] = link.Topic{Name: name, ID: topic.ID, Partitions: int32(len(topic.Partitions))}
+			l[*topic.Topic] = link.Topic{Name: *topic.Topic, ID: topic.TopicID, Partitions: int32(len(topic.Partitions))}
 		}
 	}
 	return l, nil
-}
-
-// loadLayout returns the topics as most brokers have them. An old ID would void the offsets.
-func loadLayout(ctx context.Context, c *state.Cluster, p *plan.Plan) (layout, error) {
-	l, err := glanceAtLayout(ctx, c, p)
-	for name := range l {
-		l[name], err = c.Inner.Describe(ctx, name)
-		if err != nil {
-			return nil, link.SDK.Explain(name, err)
-		}
-	}
-	maps.DeleteFunc(l, func(_ string, t link.Topic) bool { return t.Partitions == 0 })
-	return l, err
 }
 
 // partitions returns those of one task among count. A partition stays with its task when topics

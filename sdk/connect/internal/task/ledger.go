@@ -44,8 +44,11 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 	}
 	l := &ledger{run: u, places: map[connect.Partition]*place{}}
 	version := u.connector.Version()
-	beginsAtEnd := u.plan.Config.Text("consumer.override.auto.offset.reset") == "latest"
-	for _, p := range topics.partitions(u.id.Task, u.connector.Tasks) {
+	partitions := topics.partitions(u.id.Task, u.connector.Tasks)
+	// Partitions that appear later begin at their start, or their first records would be lost.
+	isNew := !u.hasOpened && !slices.ContainsFunc(partitions, offsets.Has)
+	beginsAtEnd := isNew && u.plan.Config.Text("consumer.override.auto.offset.reset") == "latest"
+	for _, p := range partitions {
 		at, found := &place{}, false
 		at.start, at.end, err = bounds.of(p)
 		if err != nil {

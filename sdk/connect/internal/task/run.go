@@ -63,6 +63,7 @@ func (u *run) task() connect.Task {
 
 // opened notes that the connector is open. A task that has failed stays so until it has worked.
 func (u *run) opened() {
+	u.hasOpened = true
 	if u.report.snapshot().State != state.Failed {
 		u.report.setState(state.Running)
 	}

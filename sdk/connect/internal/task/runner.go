@@ -33,6 +33,8 @@ type runner struct {
 	order     string
 	log       *slog.Logger
 	report    report
+	// hasOpened is set when a run has opened the connector.
+	hasOpened bool
 
 	// ctx ends when the task is to stop, and abandoned when it has had its time for that.
 	ctx       context.Context

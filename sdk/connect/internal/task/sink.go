@@ -91,7 +91,7 @@ func (s *sinkRun) load(u *run) (err error) {
 	missing := slices.DeleteFunc(u.plan.Config.List("topics"), func(name string) bool { return s.topics[name].Partitions > 0 })
 	switch {
 	case len(missing) > 0:
-		u.report.setDetail("waiting", "there is no topic "+text.List(missing)+" yet")
+		u.report.setDetail("waiting", u.plan.Redact("there is no topic "+text.List(missing)+" yet"))
 	case len(s.topics) == 0:
 		u.report.setDetail("waiting", "no topic matches topics.regex yet")
 	default:
@@ -107,9 +107,9 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 	if err != nil {
 		return err
 	}
-	s.consumer, err = s.env.Cluster.Inner.NewKafka(kgo.ConsumePartitions(offsets), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
+	s.consumer, err = s.env.Cluster.NewKafka(kgo.ConsumePartitions(offsets), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxBytes(fetchBytes),
-		kgo.FetchMaxPartitionBytes(fetchBytes), kgo.MaxConcurrentFetches(0), kgo.FetchMaxWait(5*time.Second), kgo.WithLogger(nil))
+		kgo.FetchMaxPartitionBytes(fetchBytes), kgo.MaxConcurrentFetches(0), kgo.FetchMaxWait(5*time.Second))
 	if err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 
 func (s *sinkRun) watchLayout(ctx context.Context, stop context.CancelCauseFunc) {
 	for state.Sleep(ctx, layoutInterval) {
-		if now, err := glanceAtLayout(ctx, s.env.Cluster, s.plan); err == nil && !maps.Equal(now, s.topics) {
+		if now, err := loadLayout(ctx, s.env.Cluster, s.plan); err == nil && !maps.Equal(now, s.topics) {
 			stop(errReopen)
 		}
 	}
