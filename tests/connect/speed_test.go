@@ -21,7 +21,7 @@ import (
 
 var (
 	plugins = flag.String("connect.speed", "", "measure beside Java's Connect, with Debezium's connector in this `directory`")
-	rows    = flag.Int("connect.rows", 1_000_000, "the rows of a measurement")
+	rows    = flag.Int("connect.rows", 200_000, "the rows of a measurement")
 )
 
 const accountsTable = `CREATE TABLE %s (id integer PRIMARY KEY, owner text, balance numeric(12, 2), opened timestamptz, is_active boolean);`
@@ -83,7 +83,8 @@ func (m *measurement) proc(file string) string {
 
 func (m *measurement) memory() string {
 	_, rest, _ := strings.Cut(m.proc("status"), "VmRSS:")
-	return strings.Fields(rest)[0] + " KiB resident"
+	_, own, _ := strings.Cut(rest, "RssAnon:")
+	return strings.Fields(rest)[0] + " KiB resident, " + strings.Fields(own)[0] + " of them not of files"
 }
 
 // cpu returns the seconds of the worker's process.
