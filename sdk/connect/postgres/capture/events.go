@@ -72,6 +72,9 @@ func (e *events) cut() []connect.Record {
 	records := e.records
 	e.records = make([]connect.Record, 0, len(records)+len(records)/8)
 	e.bytes = 0
+	// The two kinds of slabs refer to each other, so shared ones would keep every earlier batch alive.
+	e.values = nil
+	e.structs = nil
 	return records
 }
 
