@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -137,18 +138,27 @@ func sorted(tables map[uint32]*listed) []*listed {
 	return all
 }
 
+// checkTopicNames refuses two tables with one topic, whose rows would replace each other by key.
+func checkTopicNames(tables []*listed) error {
+	byTopic := map[string]*listed{}
+	for _, t := range tables {
+		topic := topicName(t.String())
+		if other := byTopic[topic]; other != nil {
+			return connect.Invalid("table.exclude.list", "%s and %s would share a topic, since it has _ for other characters than ASCII's "+
+				"letters and digits: exclude one, and capture it with another topic.prefix", text.Escape(other.String()), text.Escape(t.String()))
+		}
+		byTopic[topic] = t
+	}
+	return nil
+}
+
 // facts returns what an operator should know about the tables, by the names in the status.
 func (l *listing) facts() map[string]string {
-	var keyless, uncaptured, shared []string
-	topics := map[string]bool{}
+	var keyless, uncaptured []string
 	for _, t := range sorted(l.captured) {
 		if !t.hasIdentity {
 			keyless = append(keyless, t.String())
 		}
-		if topics[topicName(t.String())] {
-			shared = append(shared, t.String())
-		}
-		topics[topicName(t.String())] = true
 	}
 	for _, t := range l.uncaptured {
 		uncaptured = append(uncaptured, fmt.Sprintf("%s (%s)", t, t.obstacle))
@@ -157,7 +167,6 @@ func (l *listing) facts() map[string]string {
 		"tables":       fmt.Sprint(len(l.captured)),
 		"inserts only": abridge(keyless, ": updates and deletes are not captured without a primary key or REPLICA IDENTITY FULL"),
 		"not captured": abridge(uncaptured, ""),
-		"shared topic": abridge(shared, ": another table's name gives the same topic"),
 	}
 }
 

@@ -147,6 +147,9 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool) (*li
 		return nil, err
 	}
 	chosen := d.choose(all)
+	if err := checkTopicNames(chosen); err != nil {
+		return nil, err
+	}
 	if d.manages(p) && mayAlter {
 		members, err = d.alterPublication(ctx, p, all, members, chosen)
 		if err != nil {

@@ -63,9 +63,11 @@ func testCheck(r *rig) {
 		"database.dbname=absent":               "database.dbname: PostgreSQL refuses",
 		"database.user=reader":                 "database.user: PostgreSQL refuses the connection",
 		"database.sslmode=require":             "database.sslmode: the server offers no TLS",
-		"database.sslrootcert=ca.pem":          "database.sslrootcert: ca.pem: the worker allows no directory",
+		"database.sslrootcert=ca.pem":          "database.sslrootcert: ca.pem is outside the directories",
 	} {
 		r.contains(check(r.Context(), r.task(setting)), want)
 	}
 	r.equal(r.value("SELECT count(*) FROM pg_publication"), "0")
+	r.exec(`CREATE TABLE "заказы" (id int PRIMARY KEY); CREATE TABLE "товары" (id int PRIMARY KEY)`)
+	r.contains(check(r.Context(), r.task()), "public.заказы and public.товары would share a topic")
 }

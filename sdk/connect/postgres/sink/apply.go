@@ -114,7 +114,11 @@ func (db *database) setIdentities(ctx context.Context, st *statement) error {
 // isBadRow reports whether the database refuses a row for its data.
 func isBadRow(err error) bool {
 	code := sqlState(err)
-	return strings.HasPrefix(code, "22") || strings.HasPrefix(code, "23") || errors.Is(err, errNoRow) || errors.Is(err, errIdentity)
+	// This code is also that of limits of the server, such as exhausted transaction IDs.
+	const rowTooLarge = "54000"
+	isTooLarge := code == rowTooLarge && strings.Contains(err.Error(), "row") && strings.Contains(err.Error(), "size")
+	return strings.HasPrefix(code, "22") || strings.HasPrefix(code, "23") || isTooLarge || errors.Is(err, errNoRow) ||
+		errors.Is(err, errIdentity)
 }
 
 // isRefusal reports whether fewer changes at once may succeed. 21000 is raised for one key in two

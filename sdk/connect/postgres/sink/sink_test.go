@@ -37,6 +37,13 @@ func testBadRows(f *fixture) {
 	f.want("SELECT max(n), max(next_offset) FROM t, troupe_connect_offsets", "104|105")
 }
 
+func testOversizedRows(f *fixture) {
+	f.exec("CREATE TABLE t (n int); CREATE INDEX ON t ((repeat(md5(n::text), CASE n WHEN 2 THEN 100000 ELSE 1 END)))")
+	d := f.open("t")
+	f.must(d.try(numbered(0, 4)...))
+	f.want("SELECT string_agg(n::text, '' ORDER BY n) FROM t", "013")
+}
+
 func testManyBadRows(f *fixture) {
 	f.exec("CREATE TABLE t (id int PRIMARY KEY, v int, body text); INSERT INTO t SELECT generate_series(1, 1000)")
 	var records []connect.Record
