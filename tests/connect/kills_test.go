@@ -90,7 +90,7 @@ func TestAFrozenBrokerDoesNotHoldUpChanges(t *testing.T) {
 	w := startWorker(t, strings.Join(brokers.Addrs(), ","), dir)
 	put(t, w.rest, "out", []string{"connector.class=FileStreamSink", "topics=lines", "file=" + filepath.Join(dir, "lines")})
 	brokers.Node(3).Signal(syscall.SIGSTOP)
-	// A request to the frozen broker takes ten seconds, so a run of quick changes shows that none is sent.
+	// A request to the frozen broker takes ten seconds, so quick changes show that none is sent.
 	quick := 0
 	await(t, patience, func() string {
 		began := time.Now()

@@ -80,6 +80,10 @@ func sizeOf(r *kgo.Record) int {
 }
 
 func tooLarge(r *kgo.Record, limit int32) error {
+	if limit == usualBatchBytes {
+		return fmt.Errorf("it has %s bytes: let the worker describe the settings of %s, and raise its max.message.bytes if need be",
+			text.Count(sizeOf(r)), r.Topic)
+	}
 	return fmt.Errorf("it has %s bytes, and %s takes %s: raise the topic's max.message.bytes", text.Count(sizeOf(r)), r.Topic,
 		text.Count(limit))
 }

@@ -161,7 +161,7 @@ func (u *run) tolerate(place string, failure *plan.Failure) error {
 		return fmt.Errorf("%s: %w", place, failure)
 	}
 	if u.plan.Config.Text("errors.tolerance") != "all" {
-		return fmt.Errorf("%s: %w (errors.tolerance=all would skip it)", place, failure)
+		return fmt.Errorf("%s: %w (mend that, or let errors.tolerance=all drop the record)", place, failure)
 	}
 	message := u.plan.Redact(place + ": " + failure.Error())
 	u.report.setError("skipped " + message)

@@ -134,10 +134,11 @@ func (s *sourceRun) commit(first *encoded) (batches []*encoded, err error) {
 	end := time.NewTimer(transactionTime)
 	defer end.Stop()
 	offsets := map[string]*kgo.Record{}
-	bytes, isAwaited := 0, false
+	bytes, records, isAwaited := 0, 0, false
 	for b := first; b != nil; b = s.next(end.C, isAwaited, bytes) {
 		batches = append(batches, b)
 		bytes += b.bytes
+		records += len(b.records)
 		isAwaited = isAwaited || b.isAwaited
 		for i := range b.records {
 			t.Produce(&b.records[i])
@@ -150,7 +151,7 @@ func (s *sourceRun) commit(first *encoded) (batches []*encoded, err error) {
 		t.Produce(r)
 	}
 	err = t.Commit(state.GroupOffsets{})
-	if err == nil && bytes > 0 {
+	if err == nil && records > 0 {
 		s.worked()
 	}
 	return batches, err
