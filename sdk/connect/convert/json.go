@@ -89,7 +89,7 @@ func (c *jsonConverter) Encode(_ context.Context, _ string, d connect.Data) ([]b
 	if cap(payload) <= bufferBytesMax {
 		c.buffer = payload
 	}
-	if c.isPlain || d.Schema == nil && !c.isEnveloped {
+	if c.isPlain || d.Schema == nil && !c.isEnveloped && !looksEnveloped(d) {
 		return bytes.Clone(payload), nil
 	}
 	head, err := c.head(d.Schema)
@@ -97,6 +97,13 @@ func (c *jsonConverter) Encode(_ context.Context, _ string, d connect.Data) ([]b
 		return nil, err
 	}
 	return bytes.Join([][]byte{head, payload, []byte("}")}, nil), nil
+}
+
+// looksEnveloped reports whether a reader would take plain JSON for an envelope. It then gets one.
+func looksEnveloped(d connect.Data) bool {
+	_, hasSchema := d.Field("schema")
+	_, hasPayload := d.Field("payload")
+	return hasSchema && hasPayload
 }
 
 func (c *jsonConverter) head(s *connect.Schema) (head []byte, err error) {

@@ -95,3 +95,15 @@ func testChangedKeys(f *fixture) {
 	f.open("t").write(wide)
 	f.want("TABLE t ORDER BY v", "1|1;1|2")
 }
+
+func testLookalikes(f *fixture) {
+	f.exec("CREATE TABLE t (id int, op text, source jsonb, after jsonb)")
+	const truncate = `{"op":"t","source":{},"after":null}`
+	d := f.open("t")
+	d.write(plain(`{"id":4,"op":"u","source":{},"after":{"plan":"b"}}`))
+	d.wantRejected(plain(truncate), "looks like a truncate")
+	f.want("SELECT id, op FROM t", "4|u")
+	f.exec("CREATE TABLE u (LIKE t)")
+	f.open("u", "change.events=false").write(plain(truncate))
+	f.want("SELECT op FROM u", "t")
+}

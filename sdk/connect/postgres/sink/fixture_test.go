@@ -29,7 +29,7 @@ func TestPostgres(t *testing.T) {
 		"fencing": testFencing, "lost": testLostCommits, "together": testCreatingTogether, "checks": testCheck,
 		"conformance": testConformance, "worker": testWorker, "copies": testCopies, "literals": testLiteralPlaceholders,
 		"incomplete": testIncomplete, "identities": testIdentities, "new_key": testNewPrimaryKey, "many_bad": testManyBadRows,
-		"oversized":   testOversizedRows,
+		"lookalikes": testLookalikes, "oversized": testOversizedRows,
 		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "partial": testPartialUpserts,
 		"changed_keys": testChangedKeys,
 	} {
@@ -225,6 +225,9 @@ func event(op string, id int, fields string, headers ...string) connect.Record {
 	}
 	if op == "t" {
 		key = ""
+	}
+	if op == "t" {
+		headers = append(headers, "__debezium.context.taskId=0")
 	}
 	return record(key, fmt.Sprintf(`{"before":null,"after":%s,"source":{"schema":"names","table":"a.B"},"op":%q}`, after, op), headers...)
 }

@@ -63,12 +63,15 @@ func (r *row) hasKey(name string) bool {
 // readRow fills r with a record. Any error is that of a bad record.
 func (o *options) readRow(r *row, record *connect.Record) error {
 	*r = row{fields: r.fields[:0], from: origin{topic: record.Topic}, isTombstone: record.Value.Value == nil}
-	value := o.openEnvelope(r, record.Value)
+	value := o.openEnvelope(r, record)
 	isDelete := r.isTombstone || r.event == "d"
 	switch {
 	case r.event == "m", r.event == "t" && o.truncates == "false", isDelete && o.deletes == "false",
 		r.isTombstone && (record.Key.Value == nil || o.format.usesSource() || o.keyMode != "" && o.keyMode != "record_key"):
 		return nil
+	case r.event == "t" && o.truncates != "true" && isPlainJSON(record):
+		return errors.New("it looks like a truncate, but has neither a schema nor Debezium's headers: set truncate.enabled=true to " +
+			"apply such events, or change.events=false to take them as rows")
 	case !r.isEvent && o.format.usesSource():
 		return errors.New("table.name.format names the source, but the record is no change event")
 	case r.event == "t":
@@ -101,11 +104,28 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	return nil
 }
 
+// isPlainJSON reports whether only its shape can make a record a change event. Any sender of a
+// webhook chooses that.
+func isPlainJSON(record *connect.Record) bool {
+	return record.Value.Schema == nil &&
+		!slices.ContainsFunc(record.Headers, func(h connect.Header) bool { return strings.HasPrefix(h.Key, "__debezium.") })
+}
+
+// hasOwnFields reports whether an object has a field that no envelope has, and that would be lost.
+func hasOwnFields(value connect.Data) bool {
+	fields, _ := value.Value.(connect.Map)
+	return slices.ContainsFunc(fields, func(e connect.Entry) bool {
+		name, _ := e.Key.(string)
+		return !slices.Contains([]string{"before", "after", "source", "op", "ts_ms", "ts_us", "ts_ns", "transaction", "message"}, name)
+	})
+}
+
 // openEnvelope returns the row of a change event, or else the value itself.
-func (o *options) openEnvelope(r *row, value connect.Data) connect.Data {
+func (o *options) openEnvelope(r *row, record *connect.Record) connect.Data {
+	value := record.Value
 	op, _ := value.Field("op")
 	event, _ := op.Value.(string)
-	if len(event) != 1 || !strings.Contains("rcudtm", event) {
+	if len(event) != 1 || !strings.Contains("rcudtm", event) || !o.readsEvents || isPlainJSON(record) && hasOwnFields(value) {
 		return value
 	}
 	source, _ := value.Field("source")

@@ -24,6 +24,7 @@ func settings() []connect.Setting {
 			Doc: "The origin of a row's key. The default is record_key for change events, upserts and updates, and none otherwise."},
 		{Name: "pk.fields", Aliases: []string{"primary.key.fields"}, Kind: connect.List, Doc: "The fields of the key. The default is all."},
 		{Name: "delete.enabled", Kind: connect.Boolean, Doc: "With false, delete events and tombstones are skipped."},
+		{Name: "change.events", Kind: connect.Boolean, Default: "true", Doc: "With false, a value that looks like a change event is a row."},
 		{Name: "truncate.enabled", Kind: connect.Boolean,
 			Doc: "With false, truncate events are skipped. With true they are applied even if other topics may share the table."},
 		{Name: "fields.whitelist", Kind: connect.List, Doc: "The fields of the value that are written. The default is all."},
@@ -72,6 +73,7 @@ type options struct {
 	transformsKeys      bool
 	// deletes and truncates are "true", "false" or empty.
 	deletes, truncates string
+	readsEvents        bool
 	included, excluded []string
 	creates, evolves   bool
 	decimals           string
@@ -83,20 +85,21 @@ func newOptions(t *connect.Task) (*options, error) {
 	c := t.Config
 	isBasic := c.Text("schema.evolution") == "basic"
 	o := &options{
-		timeout:    c.Duration("statement.timeout.ms"),
-		isDebezium: strings.TrimSpace(c.Text("connector.class")) == debeziumClass,
-		isReplica:  c.Text("session.replication.role") == "replica",
-		insertMode: c.Text("insert.mode"),
-		keyMode:    c.Text("pk.mode"),
-		keyFields:  c.List("pk.fields"),
-		deletes:    c.Text("delete.enabled"),
-		truncates:  c.Text("truncate.enabled"),
-		included:   slices.Concat(c.List("fields.whitelist"), c.List("field.include.list")),
-		excluded:   c.List("field.exclude.list"),
-		creates:    isBasic || c.Bool("auto.create"),
-		evolves:    isBasic || c.Bool("auto.evolve"),
-		decimals:   c.Text("decimal.handling.mode"),
-		batchRows:  int(max(c.Int("batch.size"), 1)),
+		timeout:     c.Duration("statement.timeout.ms"),
+		isDebezium:  strings.TrimSpace(c.Text("connector.class")) == debeziumClass,
+		isReplica:   c.Text("session.replication.role") == "replica",
+		insertMode:  c.Text("insert.mode"),
+		keyMode:     c.Text("pk.mode"),
+		keyFields:   c.List("pk.fields"),
+		deletes:     c.Text("delete.enabled"),
+		truncates:   c.Text("truncate.enabled"),
+		readsEvents: c.Bool("change.events"),
+		included:    slices.Concat(c.List("fields.whitelist"), c.List("field.include.list")),
+		excluded:    c.List("field.exclude.list"),
+		creates:     isBasic || c.Bool("auto.create"),
+		evolves:     isBasic || c.Bool("auto.evolve"),
+		decimals:    c.Text("decimal.handling.mode"),
+		batchRows:   int(max(c.Int("batch.size"), 1)),
 	}
 	for name, class := range c.Below("transforms.") {
 		o.transformsKeys = o.transformsKeys || strings.HasSuffix(name, ".type") && strings.HasSuffix(strings.TrimSpace(class), "Key")
