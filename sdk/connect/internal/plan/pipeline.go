@@ -117,8 +117,8 @@ func (p *Pipeline) transform(r *connect.Record) (keep bool, failure *Failure) {
 	return true, nil
 }
 
-func (c *Catalog) pipeline(config connect.Config, isSink bool, problems *Problems) Pipeline {
-	b := builder{c, config, connect.Use{IsSink: isSink, Directories: c.Directories}, problems}
+func (c *Catalog) pipeline(config connect.Config, defaults map[string]string, isSink bool, problems *Problems) Pipeline {
+	b := builder{c, config, defaults, connect.Use{IsSink: isSink, Directories: c.Directories}, problems}
 	p := Pipeline{key: b.converter("key.converter"), value: b.converter("value.converter")}
 	predicates := map[string]connect.Predicate{}
 	for name, values := range b.named("predicates") {
@@ -133,8 +133,10 @@ func (c *Catalog) pipeline(config connect.Config, isSink bool, problems *Problem
 
 // builder makes the parts of a pipeline, and collects the faults of their settings.
 type builder struct {
-	catalog  *Catalog
-	config   connect.Config
+	catalog *Catalog
+	config  connect.Config
+	// defaults are the worker's, with their secrets.
+	defaults map[string]string
 	use      connect.Use
 	problems *Problems
 }
@@ -146,9 +148,9 @@ func (b builder) converter(setting string) converter {
 	own := b.config.Below(setting + ".")
 	namesAddress := slices.ContainsFunc(slices.Collect(maps.Keys(own)), func(name string) bool { return strings.HasSuffix(name, ".url") })
 	if name == "" && !namesAddress {
-		values = below(b.catalog.Defaults, setting+".")
+		values = below(b.defaults, setting+".")
 	}
-	name = cmp.Or(name, b.catalog.Defaults[setting])
+	name = cmp.Or(name, b.defaults[setting])
 	maps.Copy(values, own)
 	b.use.IsKey = setting == "key.converter"
 	b.use.IsDefault = name == ""

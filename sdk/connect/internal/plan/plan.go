@@ -50,8 +50,10 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	}
 	values, secrets, err := c.Secrets.resolve(settings)
 	problems.add("", err)
+	defaults, defaultSecrets, err := c.Secrets.resolve(c.Defaults)
+	problems.add("", err)
 	p := &Plan{Connector: connector, Name: settings["name"], directories: c.Directories, ownTopics: c.OwnTopics,
-		Redact: redactor(append(secrets, c.literalSecrets(settings)...))}
+		Redact: redactor(slices.Concat(secrets, defaultSecrets, c.literalSecrets(settings), c.literalSecrets(c.Defaults)))}
 	p.Config, err = connect.NewConfig(Settings(connector), values)
 	problems.add("", err)
 	problems.add("", checkName(p.Name))
@@ -61,7 +63,7 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	} else {
 		problems.add("", p.checkSource())
 	}
-	p.Pipeline = c.pipeline(p.Config, IsSink(connector), &problems)
+	p.Pipeline = c.pipeline(p.Config, defaults, IsSink(connector), &problems)
 	if len(problems) > 0 {
 		return nil, problems.redacted(p.Redact)
 	}

@@ -52,6 +52,8 @@ func sourceSettings() []connect.Setting {
 		{Name: "transaction.boundary", Default: "poll", Choices: []string{"poll", "interval"},
 			Doc: "Either way a transaction has whole batches, and ends within a fraction of a second."},
 		{Name: "transaction.boundary.interval.ms", IsIgnored: true},
+		{Name: "key.partitioning", Default: "value", Choices: []string{"value", "bytes"},
+			Doc: "A struct's partition follows from its JSON without a schema, or as in Java from its bytes, which change with the schema."},
 		{Name: "topic.creation.enable", IsIgnored: true},
 		{Name: "topic.creation.default.partitions", Kind: connect.Integer, Default: "-1", Min: -1, Max: 1 << 20,
 			Doc: "Partitions of the topics that the connector creates; -1 is the broker's default."},

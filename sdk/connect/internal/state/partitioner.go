@@ -1,10 +1,23 @@
 package state
 
-import "github.com/twmb/franz-go/pkg/kgo"
+import (
+	"math"
 
-// partitionChosen, as the ProducerID of a record that is not yet written, marks its Partition as
-// the connector's choice.
-const partitionChosen = -2
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// As the ProducerID of a record that is not yet written, these mark its Partition as the
+// connector's choice, or as a hash.
+const (
+	partitionChosen = -2
+	partitionHashed = -3
+)
+
+// HashAs makes a record go to the partition in which Java would put another key.
+func HashAs(r *kgo.Record, key []byte) {
+	r.Partition = int32(kgo.StickyKeyPartitioner(nil).ForTopic(r.Topic).Partition(&kgo.Record{Key: key}, math.MaxInt32))
+	r.ProducerID = partitionHashed
+}
 
 // ChoosePartition makes a record go to a partition.
 func ChoosePartition(r *kgo.Record, partition int32) {
@@ -12,7 +25,7 @@ func ChoosePartition(r *kgo.Record, partition int32) {
 	r.ProducerID = partitionChosen
 }
 
-// partitioner obeys ChoosePartition, and else hashes keys as Java does.
+// partitioner obeys ChoosePartition and HashAs, and else hashes keys as Java does.
 type partitioner struct{}
 
 // ForTopic implements kgo.Partitioner.
@@ -24,13 +37,16 @@ type topicPartitioner struct{ others kgo.TopicPartitioner }
 
 // RequiresConsistency implements kgo.TopicPartitioner.
 func (t topicPartitioner) RequiresConsistency(r *kgo.Record) bool {
-	return r.ProducerID == partitionChosen || t.others.RequiresConsistency(r)
+	return r.ProducerID == partitionChosen || r.ProducerID == partitionHashed || t.others.RequiresConsistency(r)
 }
 
 // Partition implements kgo.TopicPartitioner.
 func (t topicPartitioner) Partition(r *kgo.Record, n int) int {
-	if r.ProducerID == partitionChosen {
+	switch r.ProducerID {
+	case partitionChosen:
 		return int(r.Partition)
+	case partitionHashed:
+		return int(r.Partition) % n
 	}
 	return t.others.Partition(r, n)
 }

@@ -45,6 +45,9 @@ type encoder struct {
 	// topic is that of the batch's last record, and limit its max.message.bytes.
 	topic string
 	limit int32
+	// hashesBytes is set for key.partitioning=bytes. key is a buffer for the other way.
+	hashesBytes bool
+	key         []byte
 }
 
 func newEncoder(u *run) *encoder {
@@ -54,7 +57,7 @@ func newEncoder(u *run) *encoder {
 		Replicas: int16(max(config.Int(prefix+"replication.factor"), 0)), Settings: config.Below(prefix)}
 	delete(spec.Settings, "partitions")
 	delete(spec.Settings, "replication.factor")
-	return &encoder{run: u, spec: spec}
+	return &encoder{run: u, spec: spec, hashesBytes: config.Text("key.partitioning") == "bytes"}
 }
 
 // encode returns a batch also with an error, so that it can be finished.
@@ -122,10 +125,24 @@ func (e *encoder) encodeRecord(ctx context.Context, r *connect.Record, out *kgo.
 	if sizeOf(out) > int(e.limit) {
 		return refuse(tooLarge(out, e.limit))
 	}
+	e.choosePartition(r, out)
+	return true, nil, nil
+}
+
+// choosePartition hashes a key without its schema, which its bytes can include. So a key keeps its
+// partition, and its order, when the schema changes.
+func (e *encoder) choosePartition(r *connect.Record, out *kgo.Record) {
 	if r.Partition != nil {
 		state.ChoosePartition(out, *r.Partition)
+		return
 	}
-	return true, nil, nil
+	if _, isStruct := r.Key.Value.(*connect.Struct); !isStruct || e.hashesBytes {
+		return
+	}
+	if key, err := convert.AppendJSON(e.key[:0], r.Key); err == nil {
+		e.key = key
+		state.HashAs(out, key)
+	}
 }
 
 // describeSourceRecord names a record by its topic and key.
