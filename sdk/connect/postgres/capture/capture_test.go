@@ -29,7 +29,7 @@ func TestCapture(t *testing.T) {
 		"conformance": testConformance, "status": testStatus, "debezium": testDebezium, "types": testTypes, "changes": testChanges,
 		"resume": testResume, "transaction": testLargeTransaction, "tables": testTables, "foreign": testForeignPublication,
 		"gaps": testGaps, "modes": testSnapshotModes, "check": testCheck, "deferred": testDeferredKeys, "stale": testMissingDeletes,
-		"placeholders": testPlaceholders, "crossing": testCrossing, "takeover": testDebeziumOffset,
+		"placeholders": testPlaceholders, "crossing": testCrossing, "takeover": testDebeziumOffset, "renames": testRenames,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

@@ -57,6 +57,20 @@ func testMissingDeletes(r *rig) {
 	}
 }
 
+func testRenames(r *rig) {
+	r.exec(`CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE fresh (id int PRIMARY KEY);
+		INSERT INTO a VALUES (1); INSERT INTO fresh VALUES (2)`)
+	r.start()
+	r.take(2)
+	r.exec("ALTER TABLE a RENAME TO old; ALTER TABLE fresh RENAME TO a")
+	r.expect(r.take(2), "a r {id:2} null {id:2}", "old r {id:1} null {id:1}")
+	r.contains(r.detail("missing deletes"), "public.a (renamed)")
+	r.stop()
+	r.exec("INSERT INTO a VALUES (3)")
+	r.start()
+	r.expect(r.take(1), "a c {id:3} null {id:3}")
+}
+
 func testPlaceholders(r *rig) {
 	const text = "__debezium_unavailable_value"
 	r.exec("CREATE TABLE a (id int PRIMARY KEY, t text, b bytea, l text[]); ALTER TABLE a ALTER t SET STORAGE EXTERNAL")

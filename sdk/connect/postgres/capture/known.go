@@ -17,10 +17,13 @@ type known struct {
 	IsDeferred bool     `json:"deferrable,omitempty"`
 	// Files has those of a partitioned table's partitions.
 	Files []uint32 `json:"files,omitempty"`
+	// IsRenamed is set while the topic of the new name lacks the table's rows.
+	IsRenamed bool `json:"renamed,omitempty"`
 }
 
 func (k known) equal(other known) bool {
-	return k.Name == other.Name && k.IsDeferred == other.IsDeferred && slices.Equal(k.Key, other.Key) && slices.Equal(k.Files, other.Files)
+	return k.Name == other.Name && k.IsRenamed == other.IsRenamed && k.IsDeferred == other.IsDeferred &&
+		slices.Equal(k.Key, other.Key) && slices.Equal(k.Files, other.Files)
 }
 
 // remember brings the position up to the latest listing, and reports whether that has changed it.
@@ -38,7 +41,8 @@ func (s *source) remember() bool {
 	}
 	for oid, t := range l.captured {
 		old, isKnown := all[oid]
-		if isKnown && old.Name != t.String() {
+		isRenamed := isKnown && old.Name != t.String()
+		if isRenamed {
 			s.warnStale(old.Name, "renamed")
 		}
 		isGone := func(file uint32) bool {
@@ -48,11 +52,36 @@ func (s *source) remember() bool {
 		if slices.ContainsFunc(old.Files, isGone) {
 			s.warnStale(t.String(), "a partition was detached, dropped, truncated or rewritten")
 		}
-		all[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files}
+		all[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files, isRenamed || old.IsRenamed}
 	}
 	isSame := maps.EqualFunc(all, s.at.Known, known.equal)
 	s.at.Known = all
 	return !isSame
+}
+
+// isRenamed reports whether a table has been read under another name than it has now.
+func (s *source) isRenamed(t *listed) bool {
+	k, isKnown := s.at.Known[t.oid]
+	return isKnown && s.hasRows(t.oid) && (k.IsRenamed || k.Name != t.String())
+}
+
+// forgetRenamed makes renamed tables unread, since each has another topic now.
+func (s *source) forgetRenamed(l *listing) {
+	for oid, t := range l.captured {
+		if !s.isRenamed(t) {
+			continue
+		}
+		if old := s.at.Known[oid].Name; old != t.String() {
+			s.warnStale(old, "renamed")
+		}
+		delete(s.read, oid)
+		if s.at.Border != nil && s.at.Border.Table == oid {
+			s.at.Border = nil
+		}
+		s.at.Known = maps.Clone(s.at.Known)
+		s.at.Known[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files, false}
+		s.remembered = nil
+	}
 }
 
 // hasRows reports whether any of a table has been read.

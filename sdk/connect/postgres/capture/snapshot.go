@@ -109,6 +109,7 @@ func continues(old membership, l *listed) bool {
 // unread forgets the tables that are not captured or not complete any more, and returns those to
 // read. One that has been read in part is the first.
 func (s *source) unread(l *listing) (tables []*listed) {
+	s.forgetRenamed(l)
 	maps.DeleteFunc(s.read, func(oid uint32, m membership) bool {
 		hasLeft := l.captured[oid] == nil || !continues(m, l.captured[oid])
 		if hasLeft {

@@ -102,7 +102,7 @@ func (s *source) setRead(table uint32, m membership) {
 // isCurrent reports whether just the captured tables have been read.
 func (s *source) isCurrent(l *listing) bool {
 	return !s.at.IsSnapshot && !s.rereadsAll &&
-		maps.EqualFunc(s.read, l.captured, func(m membership, t *listed) bool { return m == t.membership })
+		maps.EqualFunc(s.read, l.captured, func(m membership, t *listed) bool { return m == t.membership && !s.isRenamed(t) })
 }
 
 // run alternates between snapshots and the stream.
