@@ -122,10 +122,12 @@ func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
 	return found.table, nil
 }
 
-// borderOf returns nil unless a table has been read in part.
+// borderOf returns nil unless a table has been read only in part.
 func (r *stream) borderOf(oid uint32) *border {
 	if b := r.at.Border; b != nil && b.Table == oid {
-		return b
+		if _, isRead := r.read[oid]; !isRead {
+			return b
+		}
 	}
 	return nil
 }

@@ -113,11 +113,15 @@ func (s *source) warnStale(table, cause string) {
 }
 
 func (s *source) noteStale(table, cause string) {
-	const staleMax = 50
-	entry := table + " (" + cause + ")"
-	others := slices.DeleteFunc(slices.Clone(s.at.Stale), func(other string) bool { return other == entry })
-	s.at.Stale = append(others[max(0, len(others)+1-staleMax):], entry)
+	s.at.Stale = appendLatest(s.at.Stale, table+" ("+cause+")")
 	s.reportStale()
+}
+
+// appendLatest returns a new list of bounded length that has an entry once, at its end.
+func appendLatest(list []string, entry string) []string {
+	const entriesMax = 50
+	others := slices.DeleteFunc(slices.Clone(list), func(other string) bool { return other == entry })
+	return append(others[max(0, len(others)+1-entriesMax):], entry)
 }
 
 func (s *source) reportStale() {

@@ -30,6 +30,10 @@ type listed struct {
 	isDeferred bool
 	// files has those of its partitions, in order. A truncate replaces them.
 	files []uint32
+	// file is its own, or 0 if it is partitioned.
+	file uint32
+	// attributes has one for each column that it has ever had.
+	attributes []attribute
 	// obstacle is why it cannot be captured, or empty.
 	obstacle string
 	// isOwned is set if the user can add it to a publication.
@@ -58,7 +62,6 @@ type listing struct {
 func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err error) {
 	all = map[uint32]*listed{}
 	var l listed
-	var file uint32
 	files := map[uint32][]uint32{}
 	err = d.each(ctx, `SELECT c.oid, nspname, relname, relkind = 'p',
 			CASE WHEN relispartition OR relkind = 'p' THEN coalesce(pg_partition_root(c.oid)::oid, 0) ELSE 0 END,
@@ -70,7 +73,7 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 				THEN 'the user lacks SELECT on it, or USAGE on its schema' ELSE '' END,
 			CASE WHEN relreplident = 'f' THEN (SELECT array_agg(attname::text ORDER BY array_position(p.indkey::int2[], attnum))
 				FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((p.indkey::int2[])[:p.indnkeyatts - 1])) END,
-			coalesce(NOT p.indimmediate, false), relfilenode
+			coalesce(NOT p.indimmediate, false), relfilenode, `+attributesSQL+`
 		FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 			LEFT JOIN pg_index p ON p.indrelid = c.oid AND p.indisprimary
 			LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
@@ -78,11 +81,12 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 		WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' AND nspname <> 'information_schema'
 			AND relname <> 'spatial_ref_sys'`, []any{d.readsAtFirst()},
 		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle, &l.fullKey,
-			&l.isDeferred, &file}, func() {
+			&l.isDeferred, &l.file, &l.attributes}, func() {
 			all[l.oid] = new(l)
 			l.fullKey = nil
-			if l.root != 0 && file != 0 {
-				files[l.root] = append(files[l.root], file)
+			l.attributes = nil
+			if l.root != 0 && l.file != 0 {
+				files[l.root] = append(files[l.root], l.file)
 			}
 		})
 	for _, part := range all {

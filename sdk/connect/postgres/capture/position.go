@@ -31,6 +31,10 @@ type position struct {
 	// the cause. Both are replaced, never changed.
 	Known map[uint32]known `json:"known"`
 	Stale []string         `json:"missing_deletes"`
+	// Layouts describes the columns of the captured tables. Altered names the latest whose rows a
+	// change of columns has altered. Both are replaced, never changed.
+	Layouts map[uint32]layout `json:"layouts"`
+	Altered []string          `json:"altered_columns"`
 	// IsSnapshot is set while tables are being read.
 	IsSnapshot bool `json:"snapshot_running"`
 	// Border is nil unless a table has been read in part.
@@ -81,6 +85,12 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 	}
 	if len(p.Stale) > 0 {
 		f["missing_deletes"] = p.Stale
+	}
+	if len(p.Layouts) > 0 {
+		f["layouts"] = p.Layouts
+	}
+	if len(p.Altered) > 0 {
+		f["altered_columns"] = p.Altered
 	}
 	if p.IsSnapshot {
 		f["snapshot_running"] = true

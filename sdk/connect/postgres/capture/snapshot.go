@@ -91,6 +91,7 @@ func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
 		}
 		s.at.Border = nil
 		s.setRead(l.oid, l.membership)
+		s.endReading(l.oid)
 	}
 	n.markLast("last")
 	s.at.IsSnapshot = false
@@ -123,8 +124,9 @@ func (s *source) unread(l *listing) (tables []*listed) {
 		s.warnLeft(b.Table, l)
 		s.at.Border = nil
 	}
+	s.restartAltered(l)
 	for _, t := range sorted(l.captured) {
-		if _, isRead := s.read[t.oid]; isRead {
+		if _, isRead := s.read[t.oid]; isRead && !s.at.Layouts[t.oid].IsReading {
 			s.setRead(t.oid, t.membership)
 		} else if s.at.Border != nil && s.at.Border.Table == t.oid {
 			tables = slices.Insert(tables, 0, t)

@@ -33,6 +33,8 @@ type source struct {
 	listing atomic.Pointer[listing]
 	// remembered is the listing that the position knows.
 	remembered *listing
+	// compared is the listing that the position's layouts know.
+	compared *listing
 	// staleBefore is the time before which a listing may lack a table that the position has passed.
 	staleBefore time.Time
 	// confirmed is the LSN of the last offset that is durable. The slot never gets a later one.
@@ -71,6 +73,7 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 		return s, nil
 	}
 	s.reportStale()
+	s.reportAltered()
 	begin, err := s.prepare(ctx)
 	if err != nil {
 		s.end(err)
@@ -101,8 +104,11 @@ func (s *source) setRead(table uint32, m membership) {
 
 // isCurrent reports whether just the captured tables have been read.
 func (s *source) isCurrent(l *listing) bool {
+	s.compareLayouts()
 	return !s.at.IsSnapshot && !s.rereadsAll &&
-		maps.EqualFunc(s.read, l.captured, func(m membership, t *listed) bool { return m == t.membership && !s.isRenamed(t) })
+		maps.EqualFunc(s.read, l.captured, func(m membership, t *listed) bool {
+			return m == t.membership && !s.isRenamed(t) && !s.at.Layouts[t.oid].IsAltered
+		})
 }
 
 // run alternates between snapshots and the stream.
@@ -148,6 +154,7 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 // flush hands the records so far to Poll, with the position after them.
 func (s *source) flush(ctx context.Context) error {
 	s.remember()
+	s.compareLayouts()
 	lsn, isFinal := uint64(s.at.LSN), s.at.IsFinal
 	batch := connect.Batch{Records: s.cut(), Offsets: []connect.Offset{{Partition: s.partition(), Position: s.at.fields(s.read)}},
 		Done: func(_ int, err error) {

@@ -1,0 +1,171 @@
+package capture
+
+import (
+	"bytes"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// attribute is a row of pg_attribute. Dropped columns keep their place, so a place is one column.
+type attribute struct {
+	// Name is empty for a column that is dropped or generated.
+	Name string
+	Type uint32
+	// Version is the transaction that has altered it last.
+	Version string
+	// IsFilled is set if ADD COLUMN has given the existing rows a value without a rewrite.
+	IsFilled bool
+}
+
+// attributesSQL returns those of the table c. It must be in one statement with the table's file.
+const attributesSQL = `(SELECT json_agg(json_build_object('name', CASE WHEN attisdropped OR attgenerated <> '' THEN '' ELSE attname END,
+	'type', atttypid::int8, 'version', a.xmin::text, 'isFilled', atthasmissing OR relkind = 'p' AND atthasdef) ORDER BY attnum)
+	FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0)`
+
+// A column has two hashes in a layout, of its name and of its type.
+const hashBytes, columnBytes = 3, 2 * hashBytes
+
+// layout is what the offset keeps of a table's columns, to notice an ALTER TABLE that changes rows
+// without events. It has hashes, since every offset has one for each table.
+type layout struct {
+	// Columns has the hashes for each attribute. A dropped column keeps its last ones.
+	Columns []byte `json:"columns"`
+	// Versions and Files are hashes too. Both change if ALTER COLUMN TYPE rewrites the rows, while
+	// TRUNCATE changes only the files.
+	Versions uint32 `json:"versions"`
+	Files    uint32 `json:"files"`
+	// IsAltered is set until a snapshot takes the table on, and IsReading from then until its last
+	// row. The stream has all its changes meanwhile, so an interruption loses no delete.
+	IsAltered bool `json:"altered,omitempty"`
+	IsReading bool `json:"reading,omitempty"`
+}
+
+func checksum(values ...any) uint32 { return crc32.ChecksumIEEE(fmt.Append(nil, values...)) }
+
+func (a attribute) hashes() []byte {
+	name, kind := checksum(a.Name), checksum(a.Type)
+	return []byte{byte(name), byte(name >> 8), byte(name >> 16), byte(kind), byte(kind >> 8), byte(kind >> 16)}
+}
+
+// isSent reports whether events have a column.
+func (o *options) isSent(t *listed, a attribute) bool {
+	return a.Name != "" && o.columns.allows(t.String()+"."+a.Name) && (t.columns == nil || slices.Contains(t.columns, a.Name))
+}
+
+// nextLayout returns a table's layout, and the change since an old one that has altered its rows.
+func (o *options) nextLayout(old layout, t *listed) (next layout, change string) {
+	next = layout{Files: checksum(t.file, t.files), IsAltered: old.IsAltered, IsReading: old.IsReading}
+	isRewritten, before := next.Files != old.Files, slices.Collect(slices.Chunk(old.Columns, columnBytes))
+	var versions []string
+	for i, a := range t.attributes {
+		now := a.hashes()
+		hasName := func(other []byte) bool { return bytes.HasPrefix(other, now[:hashBytes]) }
+		versions = append(versions, a.Version)
+		switch isSent := o.isSent(t, a); {
+		case !isSent && i < len(before):
+			now = before[i]
+		case !isSent:
+			now = make([]byte, columnBytes)
+		case i >= len(before) && slices.ContainsFunc(before, hasName):
+			change = a.Name + " was replaced"
+		case i >= len(before) && (a.IsFilled || isRewritten):
+			change = a.Name + " was added with values"
+		case i >= len(before):
+		case !hasName(before[i]):
+			change = a.Name + " is a new name"
+		case !bytes.Equal(now, before[i]):
+			change = a.Name + " has another type"
+		}
+		next.Columns = append(next.Columns, now...)
+	}
+	next.Versions = checksum(versions)
+	if change == "" && isRewritten && checksum(versions[:min(len(before), len(versions))]) != old.Versions {
+		change = "a column was rewritten"
+	}
+	return next, change
+}
+
+// compareLayouts brings the position's layouts up to the latest listing. A table without one, as in
+// an older offset, counts as unchanged.
+func (s *source) compareLayouts() {
+	l := s.listing.Load()
+	if l == s.compared {
+		return
+	}
+	s.compared = l
+	all := map[uint32]layout{}
+	for oid, old := range s.at.Layouts {
+		if l.all[oid] != nil && s.hasRows(oid) {
+			all[oid] = old
+		}
+	}
+	for oid, t := range l.captured {
+		old, isKnown := s.at.Layouts[oid]
+		next, change := s.nextLayout(old, t)
+		if isKnown && change != "" {
+			next.IsAltered = s.warnAltered(t, change) || next.IsAltered
+		}
+		all[oid] = next
+	}
+	s.at.Layouts = all
+}
+
+// warnAltered reports a change of columns, and returns whether the table is to be read again.
+func (s *source) warnAltered(t *listed, change string) (readsAgain bool) {
+	outcome := "not read again, so copies differ"
+	switch {
+	case !t.hasKey:
+		outcome += ": without a key, its rows would repeat"
+	case !s.readsAtFirst():
+		outcome += ": snapshot.mode is " + s.Text("snapshot.mode")
+	default:
+		outcome = "read again"
+		readsAgain = true
+	}
+	s.task.Log.Warn("a change of columns has altered rows without events", "table", t.String(), "change", change, "outcome", outcome)
+	s.at.Altered = appendLatest(s.at.Altered, t.String()+" ("+change+"; "+outcome+")")
+	s.reportAltered()
+	return readsAgain
+}
+
+func (s *source) reportAltered() {
+	if len(s.at.Altered) > 0 {
+		s.task.Report("altered columns", text.Escape(strings.Join(s.at.Altered, ", ")))
+	}
+}
+
+// restartAltered makes a snapshot read the altered tables from their beginning. Each table that it
+// begins gets the layout of its listing, so that a later change is noticed.
+func (s *source) restartAltered(l *listing) {
+	s.compareLayouts()
+	s.at.Layouts = maps.Clone(s.at.Layouts)
+	for oid, t := range l.captured {
+		old, hasRows := s.at.Layouts[oid], s.hasRows(oid)
+		if hasRows && !old.IsAltered {
+			continue
+		}
+		next, _ := s.nextLayout(layout{Columns: old.Columns, IsReading: hasRows}, t)
+		s.at.Layouts[oid] = next
+		if hasRows {
+			s.setRead(oid, t.membership)
+		}
+		if s.at.Border != nil && s.at.Border.Table == oid {
+			s.at.Border = nil
+		}
+	}
+	s.compared = nil
+}
+
+// endReading notes that a snapshot has read the last row of a table.
+func (s *source) endReading(oid uint32) {
+	if l := s.at.Layouts[oid]; l.IsReading {
+		l.IsReading = false
+		s.at.Layouts = maps.Clone(s.at.Layouts)
+		s.at.Layouts[oid] = l
+	}
+}

@@ -1,0 +1,59 @@
+package capture
+
+import "fmt"
+
+// testAlteredColumns alters one table for each kind of change, while the connector is stopped.
+func testAlteredColumns(r *rig) {
+	for _, name := range []string{"added", "kept", "renamed", "replaced", "retyped", "rewritten", "volatile"} {
+		r.exec(fmt.Sprintf("CREATE TABLE %[1]s (id int PRIMARY KEY, v varchar(5)); INSERT INTO %[1]s VALUES (1, '01')", name))
+	}
+	r.exec("CREATE TABLE keyless (v int); INSERT INTO keyless VALUES (1)")
+	r.start()
+	r.drain()
+	r.stop()
+	r.exec("ALTER TABLE replaced DROP v", "VACUUM FULL kept")
+	r.start()
+	r.expect(r.drain())
+	r.stop()
+	r.exec("ALTER TABLE added ADD n int DEFAULT 7", "ALTER TABLE kept ADD n int, ALTER v TYPE varchar(9), ALTER v SET NOT NULL",
+		"ALTER TABLE renamed RENAME v TO w; ALTER TABLE renamed ADD v text", "ALTER TABLE replaced ADD v varchar(5)",
+		"ALTER TABLE retyped ALTER v TYPE int USING v::int", "ALTER TABLE rewritten ALTER v TYPE varchar(5) USING v || 'x'",
+		"ALTER TABLE volatile ADD n serial", "ALTER TABLE keyless RENAME v TO w")
+	r.start()
+	r.expect(r.take(6), "added r {id:1} null {id:1,v:01,n:7}", "renamed r {id:1} null {id:1,w:01,v:null}",
+		"replaced r {id:1} null {id:1,v:null}", "retyped r {id:1} null {id:1,v:1}", "rewritten r {id:1} null {id:1,v:01x}",
+		"volatile r {id:1} null {id:1,v:01,n:1}")
+	r.stop()
+	r.details.Clear()
+	delete(r.offsets[0].Position, "layouts") // as in an older offset
+	r.start()
+	r.contains(r.detail("altered columns"), "public.retyped (v has another type; read again)")
+	r.contains(r.detail("altered columns"), "public.keyless (w is a new name; not read again")
+	r.expect(r.drain())
+	r.exec("ALTER TABLE kept RENAME v TO w")
+	r.expect(r.take(1), "kept r {id:1} null {id:1,w:01,n:null}")
+}
+
+// testInterruptedReread deletes a row that the second reading of its table has not reached.
+func testInterruptedReread(r *rig) {
+	const rows = batchRecords + 2
+	r.exec(fmt.Sprintf("CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a SELECT generate_series(1, %d)", rows))
+	r.start("tombstones.on.delete=false")
+	r.drain()
+	r.stop()
+	r.exec("ALTER TABLE a ADD n int DEFAULT 7")
+	r.start()
+	count := len(r.take(1))
+	r.stop()
+	r.exec(fmt.Sprint("DELETE FROM a WHERE id = ", rows))
+	r.start()
+	records := r.drain()
+	r.expect(records[:1], fmt.Sprintf("a d {id:%d} {id:%[1]d,n:null} null", rows))
+	r.equal(fmt.Sprint(count+len(records)), fmt.Sprint(rows))
+
+	r.stop()
+	r.exec("ALTER TABLE a RENAME n TO m")
+	r.start("snapshot.mode=no_data")
+	r.expect(r.drain())
+	r.contains(r.detail("altered columns"), "copies differ: snapshot.mode is no_data")
+}
