@@ -58,7 +58,7 @@ func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	}
 	lines := s.filling.lines
 	for _, r := range rows {
-		lines, c.keyBytes, err = encoder{r.isEvent, s.options.decimals}.appendLine(lines, sh, r)
+		lines, c.keyBytes, err = encoder{r.isEvent, c.isCaptured, s.options.decimals}.appendLine(lines, sh, r)
 		if err != nil {
 			return badRecord{fmt.Errorf("the table %s: %w", sh.table.sql, err)}
 		}
@@ -77,7 +77,7 @@ func (e encoder) appendLine(dst []byte, sh *shape, r *row) (_ []byte, keyBytes i
 		}
 		dst, err = e.appendField(dst, c, &r.fields[i])
 		if err != nil {
-			return nil, 0, err
+			return nil, 0, e.explainType(sh.table, c, &r.fields[i], err)
 		}
 		if i < sh.keys {
 			keyBytes = len(dst) - start

@@ -25,13 +25,18 @@ func (c *column) checkFit(text []byte) error {
 		if scale, hasScale := c.scale(); hasScale && needsScale(text) > scale {
 			return errRounded
 		}
+		if scale, hasScale := c.scale(); hasScale && c.kind == "numeric" {
+			if digits, power := splitNumber(make([]byte, 0, 40), text); len(digits) > 0 && len(digits)+power+scale > (c.modifier-4)>>16 {
+				return errRange
+			}
+		}
 	case "float4":
 		return checkFloat(text, 32)
 	case "float8":
 		return checkFloat(text, 64)
 	case "date", "time", "timetz", "timestamp", "timestamptz", "interval":
 		return c.checkTime(text)
-	case "varchar": // PostgreSQL cuts blanks at the end
+	case "varchar", "bpchar": // PostgreSQL cuts blanks at the end
 		if c.modifier >= 0 && len(text) > c.modifier-4 && utf8.RuneCount(text) > c.modifier-4 {
 			return errCut
 		}

@@ -31,7 +31,7 @@ func TestPostgres(t *testing.T) {
 		"incomplete": testIncomplete, "identities": testIdentities, "new_key": testNewPrimaryKey, "many_bad": testManyBadRows,
 		"lookalikes": testLookalikes, "oversized": testOversizedRows,
 		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "partial": testPartialUpserts,
-		"changed_keys": testChangedKeys,
+		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -19,6 +19,8 @@ import (
 type encoder struct {
 	// isEvent makes a value without a schema follow Debezium's rules for the type of its column.
 	isEvent bool
+	// isCaptured is set for a change event, also a flattened one.
+	isCaptured bool
 	// decimals is decimal.handling.mode.
 	decimals string
 }
@@ -112,11 +114,15 @@ func (e encoder) appendItem(dst []byte, c *column, d connect.Data) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
+	if err := e.checkKind(c, d, dst[start:]); err != nil {
+		return nil, err
+	}
 	if _, isFloat := d.Value.(float64); isFloat && c.kind == "float8" {
 		return dst, nil
 	}
-	if c.kind == "int2" || c.kind == "int4" || c.kind == "int8" {
-		return trimWhole(dst, start), nil
+	if c.isInteger() {
+		dst = trimWhole(dst, start)
+		return dst, c.checkInteger(dst[start:])
 	}
 	return dst, c.checkFit(dst[start:])
 }

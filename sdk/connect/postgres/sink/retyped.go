@@ -1,0 +1,116 @@
+package sink
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"sync"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+var (
+	errChanged = errors.New("the column's type would change the value")
+	errRange   = errors.New("the value is out of the column's range")
+)
+
+// spellings has the texts that a column gives back as they are, by its kind.
+var spellings = sync.OnceValue(func() map[string]*regexp.Regexp {
+	const whole, day, clock = `0|-?[1-9]\d*`, `\d{4}-\d\d-\d\d`, `\d\d:\d\d:\d\d(\.\d*[1-9])?`
+	const special = `|NaN|-?Infinity`
+	const float = whole + `|-?(0|[1-9]\d*)\.\d*[1-9]` + special
+	all := map[string]*regexp.Regexp{}
+	for kind, pattern := range map[string]string{
+		"int2": whole, "int4": whole, "int8": whole, "float4": float, "float8": float, "bool": "true|false",
+		"numeric": `-?(0|[1-9]\d*)(\.\d+)?|NAN` + special, "uuid": `[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`,
+		"date": day, "time": clock, "timestamp": day + " " + clock, "timestamptz": day + " " + clock + `\+00`,
+		"iso": `[+-]?\d{4,}-\d\d-\d\d([TZ].*)?|\d\d:\d\d.*|-?infinity`,
+	} {
+		all[kind] = regexp.MustCompile("^(" + pattern + ")$")
+	}
+	return all
+})
+
+func (c *column) isInteger() bool { return c.kind == "int2" || c.kind == "int4" || c.kind == "int8" }
+
+func (c *column) isNumber() bool {
+	return c.isInteger() || c.kind == "numeric" || c.kind == "float4" || c.kind == "float8"
+}
+
+// checkKind refuses a value of another kind than its column, unless the column gives it back. text
+// is what PostgreSQL would get. Outside change capture a string is the usual form of many types, so
+// only a number's leading zeros count there.
+func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
+	given, isText := d.Value.(string)
+	switch {
+	case isText:
+		if !e.keepsText(c, d.Schema, given, text) {
+			return errChanged
+		}
+	case !e.isCaptured:
+	case c.kind == "bool":
+		if _, isBool := d.Value.(bool); !isBool {
+			return errChanged
+		}
+	case c.isNumber() && d.Schema != nil && d.Schema.Name != "":
+		if name := logicalType(d.Schema.Name); name != "" && name != "numeric" {
+			return errChanged
+		}
+	}
+	return nil
+}
+
+func (e encoder) keepsText(c *column, s *connect.Schema, given string, text []byte) bool {
+	kind := c.kind
+	switch isTime := kind == "date" || kind == "time" || kind == "timestamp" || kind == "timestamptz"; {
+	case !e.isCaptured:
+		digits := bytes.TrimLeft(text, " +-")
+		return !c.isNumber() || len(digits) < 2 || digits[0] != '0' || digits[1] < '0' || digits[1] > '9'
+	case isTime && (!e.isEvent || logicalType(logicalName(s)) != ""): // a transform may have written it
+		return true
+	case isTime && s == nil:
+		kind = "iso"
+	case kind == "numeric" && given != string(text): // it was base64
+		return true
+	case kind == "uuid" && logicalType(logicalName(s)) == kind:
+		return true
+	}
+	spelling := spellings()[kind]
+	return spelling == nil || spelling.MatchString(given)
+}
+
+// checkInteger refuses a fraction or an overflow. PostgreSQL would too, but without a remedy.
+func (c *column) checkInteger(text []byte) error {
+	_, err := strconv.ParseInt(string(text), 10, 8*int(c.kind[3]-'0'))
+	switch {
+	case errors.Is(err, strconv.ErrRange):
+		return errRange
+	case err != nil && needsScale(text) > 0:
+		return errRounded
+	}
+	return nil
+}
+
+// explainType adds to an error the statement that makes a column fit a field, if there is one.
+func (e encoder) explainType(t *table, c *column, f *field, err error) error {
+	isChanged := errors.Is(err, errChanged)
+	if !isChanged && !errors.Is(err, errRange) && !errors.Is(err, errRounded) && !errors.Is(err, errCut) {
+		return err
+	}
+	wider := columnType(*f, c.isInteger(), e.isEvent)
+	switch {
+	case c.isArray && f.Schema == nil:
+		return err
+	case f.Schema == nil && !isChanged && c.modifier >= 0 && c.kind != "bpchar":
+		wider = c.kind
+	case wider == "bigint" && c.kind == "int8":
+		wider = "numeric"
+	}
+	if wider == c.kind && c.modifier < 0 || wider == c.typeSQL {
+		return err
+	}
+	return fmt.Errorf("%w; if the source has changed its type, run ALTER TABLE %s ALTER %s TYPE %s, with the source's USING",
+		err, t.sql, quote(c.name), wider)
+}
