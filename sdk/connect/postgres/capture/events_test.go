@@ -132,13 +132,7 @@ func testDebezium(r *rig) {
 	r.must(err)
 	lines := bytes.Split(bytes.TrimSpace(recorded), []byte("\n"))
 	var differences []string
-	kinds := c.Broker.ReadAll("shop.public.kinds")
-	for i := len(kinds) - 1; i >= 2; i-- { // Debezium does not read the table again for its new column
-		if bytes.Contains(kinds[i].Value, []byte(`"op":"r"`)) {
-			kinds = slices.Delete(kinds, i, i+1)
-		}
-	}
-	ours := slices.Concat(kinds, c.Broker.ReadAll("shop.public.notes"),
+	ours := slices.Concat(c.Broker.ReadAll("shop.public.kinds"), c.Broker.ReadAll("shop.public.notes"),
 		c.Broker.ReadAll("shop.public.notes_full"))
 	r.equal(fmt.Sprint(len(ours)), fmt.Sprint(len(lines)))
 	for i, record := range ours {

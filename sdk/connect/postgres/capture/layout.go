@@ -58,7 +58,8 @@ func (o *options) isSent(t *listed, a attribute) bool {
 }
 
 // nextLayout returns a table's layout, and the change since an old one that has altered its rows.
-func (o *options) nextLayout(old layout, t *listed) (next layout, change string) {
+// filled names a new column whose default the rows have got without a rewrite.
+func (o *options) nextLayout(old layout, t *listed) (next layout, change, filled string) {
 	next = layout{Files: checksum(t.file, t.files), IsAltered: old.IsAltered, IsReading: old.IsReading}
 	isRewritten, before := next.Files != old.Files, slices.Collect(slices.Chunk(old.Columns, columnBytes))
 	var versions []string
@@ -73,8 +74,10 @@ func (o *options) nextLayout(old layout, t *listed) (next layout, change string)
 			now = make([]byte, columnBytes)
 		case i >= len(before) && slices.ContainsFunc(before, hasName):
 			change = a.Name + " was replaced"
-		case i >= len(before) && (a.IsFilled || isRewritten):
+		case i >= len(before) && isRewritten:
 			change = a.Name + " was added with values"
+		case i >= len(before) && a.IsFilled:
+			filled = a.Name
 		case i >= len(before):
 		case !hasName(before[i]):
 			change = a.Name + " is a new name"
@@ -87,7 +90,7 @@ func (o *options) nextLayout(old layout, t *listed) (next layout, change string)
 	if change == "" && isRewritten && checksum(versions[:min(len(before), len(versions))]) != old.Versions {
 		change = "a column was rewritten"
 	}
-	return next, change
+	return next, change, filled
 }
 
 // compareLayouts brings the position's layouts up to the latest listing. A table without one, as in
@@ -106,9 +109,13 @@ func (s *source) compareLayouts() {
 	}
 	for oid, t := range l.captured {
 		old, isKnown := s.at.Layouts[oid]
-		next, change := s.nextLayout(old, t)
-		if isKnown && change != "" {
+		next, change, filled := s.nextLayout(old, t)
+		switch {
+		case !isKnown:
+		case change != "":
 			next.IsAltered = s.warnAltered(t, change) || next.IsAltered
+		case filled != "": // it is instant in the source, so it must not pause the stream for a large table
+			s.noteAltered(t, filled+" was added with a default", "not read again, so copies lack it in older rows")
 		}
 		all[oid] = next
 	}
@@ -127,10 +134,14 @@ func (s *source) warnAltered(t *listed, change string) (readsAgain bool) {
 		outcome = "read again"
 		readsAgain = true
 	}
+	s.noteAltered(t, change, outcome)
+	return readsAgain
+}
+
+func (s *source) noteAltered(t *listed, change, outcome string) {
 	s.task.Log.Warn("a change of columns has altered rows without events", "table", t.String(), "change", change, "outcome", outcome)
 	s.at.Altered = appendLatest(s.at.Altered, t.String()+" ("+change+"; "+outcome+")")
 	s.reportAltered()
-	return readsAgain
 }
 
 func (s *source) reportAltered() {
@@ -149,7 +160,7 @@ func (s *source) restartAltered(l *listing) {
 		if hasRows && !old.IsAltered {
 			continue
 		}
-		next, _ := s.nextLayout(layout{Columns: old.Columns, IsReading: hasRows}, t)
+		next, _, _ := s.nextLayout(layout{Columns: old.Columns, IsReading: hasRows}, t)
 		s.at.Layouts[oid] = next
 		if hasRows {
 			s.setRead(oid, t.membership)

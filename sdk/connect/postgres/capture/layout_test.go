@@ -20,7 +20,7 @@ func testAlteredColumns(r *rig) {
 		"ALTER TABLE retyped ALTER v TYPE int USING v::int", "ALTER TABLE rewritten ALTER v TYPE varchar(5) USING v || 'x'",
 		"ALTER TABLE volatile ADD n serial", "ALTER TABLE keyless RENAME v TO w")
 	r.start()
-	r.expect(r.take(6), "added r {id:1} null {id:1,v:01,n:7}", "renamed r {id:1} null {id:1,w:01,v:null}",
+	r.expect(r.take(5), "renamed r {id:1} null {id:1,w:01,v:null}",
 		"replaced r {id:1} null {id:1,v:null}", "retyped r {id:1} null {id:1,v:1}", "rewritten r {id:1} null {id:1,v:01x}",
 		"volatile r {id:1} null {id:1,v:01,n:1}")
 	r.stop()
@@ -28,6 +28,7 @@ func testAlteredColumns(r *rig) {
 	delete(r.offsets[0].Position, "layouts") // as in an older offset
 	r.start()
 	r.contains(r.detail("altered columns"), "public.retyped (v has another type; read again)")
+	r.contains(r.detail("altered columns"), "public.added (n was added with a default; not read again")
 	r.contains(r.detail("altered columns"), "public.keyless (w is a new name; not read again")
 	r.expect(r.drain())
 	r.exec("ALTER TABLE kept RENAME v TO w")
@@ -41,7 +42,7 @@ func testInterruptedReread(r *rig) {
 	r.start("tombstones.on.delete=false")
 	r.drain()
 	r.stop()
-	r.exec("ALTER TABLE a ADD n int DEFAULT 7")
+	r.exec("ALTER TABLE a ADD n int DEFAULT 7 + 0 * random()")
 	r.start()
 	count := len(r.take(1))
 	r.stop()
