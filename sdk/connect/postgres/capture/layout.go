@@ -114,7 +114,7 @@ func (s *source) compareLayouts() {
 		case !isKnown:
 		case change != "":
 			next.IsAltered = s.warnAltered(t, change) || next.IsAltered
-		case filled != "": // it is instant in the source, so it must not pause the stream for a large table
+		case filled != "": // instant in the source, so it must not pause the stream
 			s.noteAltered(t, filled+" was added with a default", "not read again, so copies lack it in older rows")
 		}
 		all[oid] = next

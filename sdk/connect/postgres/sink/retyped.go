@@ -68,7 +68,8 @@ func (e encoder) keepsText(c *column, s *connect.Schema, given string, text []by
 	case !e.isCaptured:
 		digits := bytes.TrimLeft(text, " +-")
 		return !c.isNumber() || len(digits) < 2 || digits[0] != '0' || digits[1] < '0' || digits[1] > '9'
-	case isTime && (!e.isEvent || logicalType(logicalName(s)) != ""): // a transform may have written it
+	// A transform may have written it.
+	case isTime && (!e.isEvent || logicalType(logicalName(s)) != ""):
 		return true
 	case isTime && s == nil:
 		kind = "iso"
