@@ -22,10 +22,11 @@ func (c *column) checkFit(text []byte) error {
 	}
 	switch c.kind {
 	case "numeric", "money":
-		if scale, hasScale := c.scale(); hasScale && needsScale(text) > scale {
+		scale, hasScale := c.scale()
+		if hasScale && needsScale(text) > scale {
 			return errRounded
 		}
-		if scale, hasScale := c.scale(); hasScale && c.kind == "numeric" {
+		if hasScale && c.kind == "numeric" {
 			if digits, power := splitNumber(make([]byte, 0, 40), text); len(digits) > 0 && len(digits)+power+scale > (c.modifier-4)>>16 {
 				return errRange
 			}
