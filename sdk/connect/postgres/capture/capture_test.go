@@ -30,7 +30,7 @@ func TestCapture(t *testing.T) {
 		"resume": testResume, "transaction": testLargeTransaction, "tables": testTables, "foreign": testForeignPublication,
 		"gaps": testGaps, "modes": testSnapshotModes, "check": testCheck, "deferred": testDeferredKeys, "stale": testMissingDeletes,
 		"placeholders": testPlaceholders, "crossing": testCrossing, "takeover": testDebeziumOffset, "renames": testRenames,
-		"altered": testAlteredColumns, "reread": testInterruptedReread,
+		"altered": testAlteredColumns, "reread": testInterruptedReread, "partial": testAlteredFirstSnapshot,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

@@ -225,8 +225,7 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 	case !hasNew:
 		return r.release(ctx, t, old, holder, source)
 	case hasOld && (before == nil || !t.changesKey(before, after)):
-		r.add(t, "u", before, after, source)
-		return nil
+		return r.addUpdate(ctx, t, before, after, source)
 	}
 	if err := r.complete(ctx, t, after); err != nil {
 		return err

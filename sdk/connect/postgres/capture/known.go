@@ -114,7 +114,7 @@ func (s *source) warnStale(table, cause string) {
 
 func (s *source) noteStale(table, cause string) {
 	s.at.Stale = appendLatest(s.at.Stale, table+" ("+cause+")")
-	s.reportStale()
+	s.reportNotes()
 }
 
 // appendLatest returns a new list of bounded length that has an entry once, at its end.
@@ -124,8 +124,13 @@ func appendLatest(list []string, entry string) []string {
 	return append(others[max(0, len(others)+1-entriesMax):], entry)
 }
 
-func (s *source) reportStale() {
-	if len(s.at.Stale) > 0 {
-		s.task.Report("missing deletes", text.Escape(strings.Join(s.at.Stale, ", "))+": copies can have rows that are gone")
+// reportNotes puts the position's lists of stale and altered tables in the status.
+func (s *source) reportNotes() {
+	report := func(name string, notes []string, suffix string) {
+		if len(notes) > 0 {
+			s.task.Report(name, text.Escape(strings.Join(notes, ", "))+suffix)
+		}
 	}
+	report("missing deletes", s.at.Stale, ": copies can have rows that are gone")
+	report("altered columns", s.at.Altered, "")
 }

@@ -6,9 +6,6 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
-	"strings"
-
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // attribute is a row of pg_attribute. Dropped columns keep their place, so a place is one column.
@@ -43,6 +40,8 @@ type layout struct {
 	// row. The stream has all its changes meanwhile, so an interruption loses no delete.
 	IsAltered bool `json:"altered,omitempty"`
 	IsReading bool `json:"reading,omitempty"`
+	// IsPartial is set with IsReading if no reading has reached the last row, so copies lack some.
+	IsPartial bool `json:"partial,omitempty"`
 }
 
 func checksum(values ...any) uint32 { return crc32.ChecksumIEEE(fmt.Append(nil, values...)) }
@@ -57,21 +56,42 @@ func (o *options) isSent(t *listed, a attribute) bool {
 	return a.Name != "" && o.columns.allows(t.String()+"."+a.Name) && (t.columns == nil || slices.Contains(t.columns, a.Name))
 }
 
-// nextLayout returns a table's layout, and the change since an old one that has altered its rows.
-// filled names a new column whose default the rows have got without a rewrite.
-func (o *options) nextLayout(old layout, t *listed) (next layout, change, filled string) {
-	next = layout{Files: checksum(t.file, t.files), IsAltered: old.IsAltered, IsReading: old.IsReading}
-	isRewritten, before := next.Files != old.Files, slices.Collect(slices.Chunk(old.Columns, columnBytes))
+// nextLayout returns a table's layout after an old one.
+func (o *options) nextLayout(old layout, t *listed) layout {
+	next := old
+	next.Columns = nil
+	next.Files = checksum(t.file, t.files)
+	next.Versions = versionsOf(t.attributes)
+	for i, a := range t.attributes {
+		switch {
+		case o.isSent(t, a):
+			next.Columns = append(next.Columns, a.hashes()...)
+		case (i+1)*columnBytes <= len(old.Columns):
+			next.Columns = append(next.Columns, old.Columns[i*columnBytes:][:columnBytes]...)
+		default:
+			next.Columns = append(next.Columns, make([]byte, columnBytes)...)
+		}
+	}
+	return next
+}
+
+func versionsOf(attributes []attribute) uint32 {
 	var versions []string
+	for _, a := range attributes {
+		versions = append(versions, a.Version)
+	}
+	return checksum(versions)
+}
+
+// changeSince names the change since an old layout that has altered a table's rows. filled names a
+// new column whose default the rows have got without a rewrite.
+func (o *options) changeSince(old layout, t *listed) (change, filled string) {
+	isRewritten, before := checksum(t.file, t.files) != old.Files, slices.Collect(slices.Chunk(old.Columns, columnBytes))
 	for i, a := range t.attributes {
 		now := a.hashes()
 		hasName := func(other []byte) bool { return bytes.HasPrefix(other, now[:hashBytes]) }
-		versions = append(versions, a.Version)
-		switch isSent := o.isSent(t, a); {
-		case !isSent && i < len(before):
-			now = before[i]
-		case !isSent:
-			now = make([]byte, columnBytes)
+		switch {
+		case !o.isSent(t, a):
 		case i >= len(before) && slices.ContainsFunc(before, hasName):
 			change = a.Name + " was replaced"
 		case i >= len(before) && isRewritten:
@@ -84,13 +104,11 @@ func (o *options) nextLayout(old layout, t *listed) (next layout, change, filled
 		case !bytes.Equal(now, before[i]):
 			change = a.Name + " has another type"
 		}
-		next.Columns = append(next.Columns, now...)
 	}
-	next.Versions = checksum(versions)
-	if change == "" && isRewritten && checksum(versions[:min(len(before), len(versions))]) != old.Versions {
+	if change == "" && isRewritten && versionsOf(t.attributes[:min(len(before), len(t.attributes))]) != old.Versions {
 		change = "a column was rewritten"
 	}
-	return next, change, filled
+	return change, filled
 }
 
 // compareLayouts brings the position's layouts up to the latest listing. A table without one, as in
@@ -109,8 +127,8 @@ func (s *source) compareLayouts() {
 	}
 	for oid, t := range l.captured {
 		old, isKnown := s.at.Layouts[oid]
-		next, change, filled := s.nextLayout(old, t)
-		switch {
+		next := s.nextLayout(old, t)
+		switch change, filled := s.changeSince(old, t); {
 		case !isKnown:
 		case change != "":
 			next.IsAltered = s.warnAltered(t, change) || next.IsAltered
@@ -141,13 +159,7 @@ func (s *source) warnAltered(t *listed, change string) (readsAgain bool) {
 func (s *source) noteAltered(t *listed, change, outcome string) {
 	s.task.Log.Warn("a change of columns has altered rows without events", "table", t.String(), "change", change, "outcome", outcome)
 	s.at.Altered = appendLatest(s.at.Altered, t.String()+" ("+change+"; "+outcome+")")
-	s.reportAltered()
-}
-
-func (s *source) reportAltered() {
-	if len(s.at.Altered) > 0 {
-		s.task.Report("altered columns", text.Escape(strings.Join(s.at.Altered, ", ")))
-	}
+	s.reportNotes()
 }
 
 // restartAltered makes a snapshot read the altered tables from their beginning. Each table that it
@@ -160,8 +172,9 @@ func (s *source) restartAltered(l *listing) {
 		if hasRows && !old.IsAltered {
 			continue
 		}
-		next, _, _ := s.nextLayout(layout{Columns: old.Columns, IsReading: hasRows}, t)
-		s.at.Layouts[oid] = next
+		_, isRead := s.read[oid]
+		isPartial := hasRows && (!isRead || old.IsPartial)
+		s.at.Layouts[oid] = s.nextLayout(layout{Columns: old.Columns, IsReading: hasRows, IsPartial: isPartial}, t)
 		if hasRows {
 			s.setRead(oid, t.membership)
 		}
@@ -176,6 +189,7 @@ func (s *source) restartAltered(l *listing) {
 func (s *source) endReading(oid uint32) {
 	if l := s.at.Layouts[oid]; l.IsReading {
 		l.IsReading = false
+		l.IsPartial = false
 		s.at.Layouts = maps.Clone(s.at.Layouts)
 		s.at.Layouts[oid] = l
 	}

@@ -1,6 +1,11 @@
 package capture
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+)
 
 // testAlteredColumns alters one table for each kind of change, while the connector is stopped.
 func testAlteredColumns(r *rig) {
@@ -57,4 +62,27 @@ func testInterruptedReread(r *rig) {
 	r.start("snapshot.mode=no_data")
 	r.expect(r.drain())
 	r.contains(r.detail("altered columns"), "copies differ: snapshot.mode is no_data")
+}
+
+// testAlteredFirstSnapshot updates rows with long values that no reading has reached.
+func testAlteredFirstSnapshot(r *rig) {
+	const rows = batchRecords + 3
+	long := strings.Repeat("x", 3000)
+	r.exec("CREATE TABLE a (id int PRIMARY KEY, n int, long text); ALTER TABLE a ALTER long SET STORAGE EXTERNAL",
+		fmt.Sprintf("INSERT INTO a SELECT i, 0, CASE WHEN i >= %d THEN '%s' END FROM generate_series(1, %d) i", rows-1, long, rows))
+	r.start("tombstones.on.delete=false")
+	r.take(1)
+	r.stop()
+	r.exec("ALTER TABLE a RENAME n TO m")
+	r.start()
+	r.take(1)
+	r.stop()
+	r.exec(fmt.Sprint("UPDATE a SET m = 1 WHERE id = ", rows-1), fmt.Sprint("UPDATE a SET m = 1 WHERE id = ", rows),
+		fmt.Sprint("DELETE FROM a WHERE id = ", rows))
+	r.start()
+	r.expect(r.drain()[:3], fmt.Sprintf("a u {id:%d} null {id:%[1]d,m:1,long:%s}", rows-1, long),
+		fmt.Sprintf("a c {id:%d} null {id:%[1]d,m:1,long:%s} %slong=%[2]s", rows, postgres.Unavailable, postgres.UnchangedHeader),
+		fmt.Sprintf("a d {id:%d} {id:%[1]d,m:null,long:null} null", rows))
+	r.exec(fmt.Sprint("UPDATE a SET m = 2 WHERE id = ", rows-1))
+	r.expect(r.drain(), fmt.Sprintf("a u {id:%d} null {id:%[1]d,m:2,long:%s}", rows-1, postgres.Unavailable))
 }

@@ -72,8 +72,7 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 		s.end(io.EOF)
 		return s, nil
 	}
-	s.reportStale()
-	s.reportAltered()
+	s.reportNotes()
 	begin, err := s.prepare(ctx)
 	if err != nil {
 		s.end(err)

@@ -10,12 +10,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
-// complete reads the unchanged long values of a row that has got a new key, since no consumer has
-// them under that key. They are those of now: a later change of them follows in the stream. They
-// stay placeholders if the row has been deleted or has yet another key, which also follows.
+// complete reads the unchanged long values of a row that consumers lack under its key, such as a
+// new one. They are those of now: a later change of them follows in the stream. They stay
+// placeholders if the row has been deleted or has yet another key, which also follows.
 func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 	var missing []int
 	var results []string
@@ -37,6 +38,23 @@ func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 	for n, value := range values {
 		r.copyRow(row[missing[n]:][:1], [][]byte{value})
 	}
+	return nil
+}
+
+// addUpdate adds the event of an update that keeps the key. If copies may lack the row, it gets its
+// long values. If those are gone, it becomes a create, which a copy can apply without the row.
+func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, source *connect.Struct) error {
+	if b := r.borderOf(t.oid); r.at.Layouts[t.oid].IsPartial || b != nil && b.IsVoid {
+		if err := r.complete(ctx, t, after); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(t.fields, func(i int) bool { return after[i].kind == unchangedCell }) {
+			r.markUnchanged(t, after)
+			r.add(t, "c", nil, after, source)
+			return nil
+		}
+	}
+	r.add(t, "u", before, after, source)
 	return nil
 }
 
