@@ -22,15 +22,7 @@ func (c *column) checkFit(text []byte) error {
 	}
 	switch c.kind {
 	case "numeric", "money":
-		scale, hasScale := c.scale()
-		if hasScale && needsScale(text) > scale {
-			return errRounded
-		}
-		if hasScale && c.kind == "numeric" {
-			if digits, power := splitNumber(make([]byte, 0, 40), text); len(digits) > 0 && len(digits)+power+scale > (c.modifier-4)>>16 {
-				return errRange
-			}
-		}
+		return c.checkDecimal(text)
 	case "float4":
 		return checkFloat(text, 32)
 	case "float8":
@@ -49,6 +41,21 @@ func (c *column) checkFit(text []byte) error {
 		if len(text) > 1 && (len(text) != 4 || text[0] != '\\') {
 			return errCut
 		}
+	}
+	return nil
+}
+
+func (c *column) checkDecimal(text []byte) error {
+	scale, hasScale := c.scale()
+	if !hasScale {
+		return nil
+	}
+	switch digits, power := splitNumber(make([]byte, 0, 40), text); {
+	case len(digits) == 0:
+	case -power > scale:
+		return errRounded
+	case c.kind == "numeric" && len(digits)+power+scale > (c.modifier-4)>>16:
+		return errRange
 	}
 	return nil
 }
@@ -100,34 +107,27 @@ func splitNumber(dst, text []byte) (digits []byte, power int) {
 	return digits, power + len(dst) - len(digits)
 }
 
-// needsScale returns the least scale that holds a number.
-func needsScale(text []byte) int {
-	const scaleMin = -1000
-	digits, power := splitNumber(make([]byte, 0, 40), text)
-	if len(digits) == 0 {
-		return scaleMin
-	}
-	return -power
-}
-
-// trimWhole rewrites a whole number such as 1.0 or 1e3 in dst[start:], so that an integer takes it.
-func trimWhole(dst []byte, start int) []byte {
+// fitInteger rewrites a whole number such as 1.0 or 1e3 in dst[start:], so that an integer takes
+// it. It refuses a fraction or an overflow. PostgreSQL would too, but without a remedy.
+func (c *column) fitInteger(dst []byte, start int) ([]byte, error) {
 	const digitsMax = 19
-	text := dst[start:]
-	if !bytes.ContainsAny(text, ".eE") {
-		return dst
+	if text := dst[start:]; bytes.ContainsAny(text, ".eE") {
+		digits, power := splitNumber(nil, text)
+		if len(digits) == 0 {
+			digits, power = []byte("0"), 0
+		}
+		if power < 0 {
+			return dst, errRounded
+		}
+		if _, err := strconv.ParseFloat(string(text), 64); err == nil && power <= digitsMax && !bytes.ContainsAny(text, "xX") {
+			sign := len(text) - len(bytes.TrimPrefix(text, []byte("-")))
+			dst = append(append(dst[:start+sign], digits...), strings.Repeat("0", power)...)
+		}
 	}
-	digits, power := splitNumber(nil, text)
-	if len(digits) == 0 {
-		digits, power = []byte("0"), 0
+	if _, err := strconv.ParseInt(string(dst[start:]), 10, 8*int(c.kind[3]-'0')); errors.Is(err, strconv.ErrRange) {
+		return dst, errRange
 	}
-	if _, err := strconv.ParseFloat(string(text), 64); err != nil || power < 0 || power > digitsMax || bytes.ContainsAny(text, "xX") {
-		return dst
-	}
-	if text[0] == '-' {
-		start++
-	}
-	return append(append(dst[:start], digits...), strings.Repeat("0", power)...)
+	return dst, nil
 }
 
 // checkFloat passes a number if the nearest float, printed with as many digits, gives it back.

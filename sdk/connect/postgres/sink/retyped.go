@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"strconv"
 	"sync"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -80,18 +79,6 @@ func (e encoder) keepsText(c *column, s *connect.Schema, given string, text []by
 	}
 	spelling := spellings()[kind]
 	return spelling == nil || spelling.MatchString(given)
-}
-
-// checkInteger refuses a fraction or an overflow. PostgreSQL would too, but without a remedy.
-func (c *column) checkInteger(text []byte) error {
-	_, err := strconv.ParseInt(string(text), 10, 8*int(c.kind[3]-'0'))
-	switch {
-	case errors.Is(err, strconv.ErrRange):
-		return errRange
-	case err != nil && needsScale(text) > 0:
-		return errRounded
-	}
-	return nil
 }
 
 // explainType adds to an error the statement that makes a column fit a field, if there is one.

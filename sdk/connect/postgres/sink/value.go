@@ -121,8 +121,7 @@ func (e encoder) appendItem(dst []byte, c *column, d connect.Data) ([]byte, erro
 		return dst, nil
 	}
 	if c.isInteger() {
-		dst = trimWhole(dst, start)
-		return dst, c.checkInteger(dst[start:])
+		return c.fitInteger(dst, start)
 	}
 	return dst, c.checkFit(dst[start:])
 }
