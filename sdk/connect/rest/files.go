@@ -23,6 +23,8 @@ type watched[T any] struct {
 
 	mu       sync.Mutex
 	contents [][]byte
+	// isUnreadable distinguishes a missing file from an empty one.
+	isUnreadable bool
 	// value is the last one that could be made.
 	value *T
 	err   error
@@ -37,12 +39,14 @@ func (w *watched[T]) get() (*T, error) {
 		contents[i], errs[i] = os.ReadFile(path)
 		contents[i] = bytes.TrimPrefix(contents[i], []byte("\ufeff"))
 	}
-	if slices.EqualFunc(contents, w.contents, bytes.Equal) {
+	readErr := errors.Join(errs...)
+	if slices.EqualFunc(contents, w.contents, bytes.Equal) && w.isUnreadable == (readErr != nil) {
 		return w.value, w.err
 	}
 	w.contents = contents
+	w.isUnreadable = readErr != nil
 	value, err := w.parse(contents)
-	if readErr := errors.Join(errs...); readErr != nil {
+	if readErr != nil {
 		err = readErr
 	}
 	if err != nil {

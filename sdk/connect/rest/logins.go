@@ -91,7 +91,10 @@ type loginResult struct {
 func newLogins(ctx context.Context, o Options, log *slog.Logger) (l *logins, err error) {
 	l = &logins{checks: make(slots, checksMax), log: log, results: map[loginKey]*loginResult{}, debts: map[debtor]time.Time{}}
 	if o.UsersFile != "" {
-		l.file = &watched[users]{flag: "--rest-users", paths: []string{o.UsersFile}, parse: parseUsers, log: log}
+		l.file = &watched[users]{flag: "--rest-users", paths: []string{o.UsersFile}, parse: parseSomeUsers, log: log}
+		if o.KafkaLogins {
+			l.file.parse = parseUsers
+		}
 		_, err = l.file.get()
 	}
 	if err == nil && o.KafkaLogins {

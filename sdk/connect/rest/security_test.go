@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -213,6 +214,16 @@ func TestKafkaLogins(t *testing.T) {
 			t.Errorf("%s: got %s, want %s: %s", login, got, want, f.logged())
 		}
 	}
+	path := write(t, "empty", "")
+	empty := serve(t, w, Options{KafkaLogins: true, Client: kafka, UsersFile: path})
+	empty.expectFrom(t, "127.0.0.1", "ada", "a", 200)
+	empty.expectFrom(t, "127.0.0.1", "worker", "listed", 401)
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	empty.expectFrom(t, "127.0.0.1", "ada", "a", 503)
+	write(t, path, "")
+	empty.expectFrom(t, "127.0.0.1", "ada", "a", 200)
 	must(admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "ada", Mechanism: kadm.ScramSha256}}, nil))
 	eventually(t, "the end of a deleted user's login", func() bool { return f.statusFrom("127.0.0.1", "ada", "a") == 401 })
 }

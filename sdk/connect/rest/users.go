@@ -37,10 +37,16 @@ func parseUsers(contents [][]byte) (*users, error) {
 			u.decoy = p.Value
 		}
 	}
-	if len(u.passwords) == 0 {
+	return u, nil
+}
+
+// parseSomeUsers is parseUsers for a port without other logins, which an empty file would close.
+func parseSomeUsers(contents [][]byte) (*users, error) {
+	u, err := parseUsers(contents)
+	if err == nil && len(u.passwords) == 0 {
 		return nil, errors.New("it has no user: write a line NAME: PASSWORD for each")
 	}
-	return u, nil
+	return u, err
 }
 
 func checkUser(p properties.Property) error {
