@@ -27,7 +27,7 @@ type Connector struct {
 	OpenSink   func(ctx context.Context, t *SinkTask) (Sink, error)
 
 	// Check validates the settings as a whole, and tries the connection. It changes nothing. It
-	// returns errors of [Invalid], joined by errors.Join.
+	// returns errors of [Invalid], joined by errors.Join. It marks an outage by [Unavailable].
 	Check func(ctx context.Context, t *Task) error
 	// CheckOffset validates an offset that an operator gives a source.
 	CheckOffset func(Offset) error

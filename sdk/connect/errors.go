@@ -24,7 +24,8 @@ type unavailable struct{ error }
 func (u unavailable) Unwrap() error { return u.error }
 
 // Unavailable marks an error of a converter or a transform as an outage, such as that of a schema
-// registry. The record is then tried again, whatever errors.tolerance allows.
+// registry. The record is then tried again, whatever errors.tolerance allows. From a connector's
+// Check, it lets the command "run" start the connector all the same.
 func Unavailable(err error) error { return unavailable{err} }
 
 // IsUnavailable reports whether an error is marked by [Unavailable].

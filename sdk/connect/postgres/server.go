@@ -115,11 +115,16 @@ func (s *Server) Connect(ctx context.Context) (*pgx.Conn, error) {
 	return conn, nil
 }
 
-// Blame turns the error of an attempt to connect into one of [connect.Invalid].
+// Blame turns the error of an attempt to connect into one of [connect.Invalid], and marks an outage.
 func (s *Server) Blame(err error) error {
 	if refusal, is := errors.AsType[*pgconn.PgError](err); is {
 		at := map[string]Value{"28P01": s.Password, "28000": s.User, "42501": s.User, "3D000": s.Database}[refusal.Code]
-		return connect.Invalid(cmp.Or(at.Setting, s.Host.Setting), "PostgreSQL refuses the connection: %s", refusal.Message)
+		invalid := connect.Invalid(cmp.Or(at.Setting, s.Host.Setting), "PostgreSQL refuses the connection: %s", refusal.Message)
+		// These classes are for a lack of connections, and for a server that starts or stops.
+		if strings.HasPrefix(refusal.Code, "53") || strings.HasPrefix(refusal.Code, "57") {
+			return connect.Unavailable(invalid)
+		}
+		return invalid
 	}
 	cause := strings.Join(strings.Fields(err.Error()), " ")
 	if _, is := errors.AsType[*tls.CertificateVerificationError](err); is {
@@ -128,7 +133,7 @@ func (s *Server) Blame(err error) error {
 	if strings.Contains(cause, "server refused TLS") && !strings.Contains(cause, "dial") {
 		return connect.Invalid(s.SSLMode.Setting, "the server offers no TLS: %s", cause)
 	}
-	return connect.Invalid(s.Host.Setting, "PostgreSQL cannot be reached, check host and port: %s", cause)
+	return connect.Unavailable(connect.Invalid(s.Host.Setting, "PostgreSQL cannot be reached, check host and port: %s", cause))
 }
 
 // Close closes a connection, and waits a second at most.

@@ -4,11 +4,16 @@ import (
 	"crypto/tls"
 	"encoding/pem"
 	"fmt"
+	"io"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 func TestURLs(t *testing.T) {
@@ -40,6 +45,15 @@ func TestURLs(t *testing.T) {
 		}
 		if !strings.HasPrefix(got, want) || strings.Contains(got, "secret") || strings.Contains(got, "env") {
 			t.Errorf("%s gives %q, want %q", url, got, want)
+		}
+	}
+}
+
+func TestOnlyOutagesAreUnavailable(t *testing.T) {
+	for cause, want := range map[error]bool{io.EOF: true, &pgconn.PgError{Code: "57P03"}: true, &pgconn.PgError{Code: "53300"}: true,
+		&pgconn.PgError{Code: "28P01"}: false, &pgconn.PgError{Code: "3D000"}: false, &tls.CertificateVerificationError{Err: io.EOF}: false} {
+		if connect.IsUnavailable(new(Server).Blame(cause)) != want {
+			t.Errorf("%v: want %t", cause, want)
 		}
 	}
 }

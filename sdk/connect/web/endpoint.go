@@ -204,7 +204,11 @@ func checkSink(ctx context.Context, t *connect.Task) error {
 	}
 	conn, err := dial(ctx, "tcp", net.JoinHostPort(e.base.Hostname(), cmp.Or(e.base.Port(), e.base.Scheme)))
 	if err != nil {
-		return connect.Invalid("http.api.url", "%s cannot be reached: %v", e.base.Host, err)
+		invalid := connect.Invalid("http.api.url", "%s cannot be reached: %v", e.base.Host, err)
+		if failed, is := errors.AsType[*net.OpError](err); is && failed.Op == "dial" {
+			return connect.Unavailable(invalid)
+		}
+		return invalid
 	}
 	conn.Close()
 	return nil

@@ -23,7 +23,8 @@ type Foreground struct {
 }
 
 // Run checks the settings of connectors, each with its name, and starts them. ctx limits only this
-// call. The error for wrong settings wraps [Problems].
+// call. The error for wrong settings wraps [Problems]. An outage of the other system is no error:
+// the tasks fail, and start again.
 func Run(ctx context.Context, o Options, connectors ...map[string]string) (*Foreground, error) {
 	env, err := o.environment()
 	if err != nil {
@@ -64,7 +65,7 @@ func Run(ctx context.Context, o Options, connectors ...map[string]string) (*Fore
 }
 
 func (f *Foreground) add(ctx context.Context, settings map[string]string) error {
-	p, err := task.Check(ctx, f.env, settings)
+	p, err := task.CheckDespiteOutage(ctx, f.env, settings)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package task
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -23,6 +24,15 @@ func Outside(env *Environment, p *plan.Plan) *connect.Task {
 // Check validates the settings of a connector, and tries its connection. Its error is of type
 // plan.Problems.
 func Check(ctx context.Context, env *Environment, settings map[string]string) (*plan.Plan, error) {
+	return check(ctx, env, settings, false)
+}
+
+// CheckDespiteOutage is Check that passes a connector whose only fault is an outage.
+func CheckDespiteOutage(ctx context.Context, env *Environment, settings map[string]string) (*plan.Plan, error) {
+	return check(ctx, env, settings, true)
+}
+
+func check(ctx context.Context, env *Environment, settings map[string]string, passesOutage bool) (*plan.Plan, error) {
 	p, err := env.Catalog.Plan(settings)
 	if err != nil || p.Connector.Check == nil {
 		return p, err
@@ -34,10 +44,17 @@ func Check(ctx context.Context, env *Environment, settings map[string]string) (*
 	select {
 	case err = <-result:
 	case <-time.After(checkTimeout + time.Second):
-		err = fmt.Errorf("the other system has not answered within %v", checkTimeout)
+		err = connect.Unavailable(fmt.Errorf("the other system has not answered within %v", checkTimeout))
 	}
-	if err != nil {
-		return nil, p.Problems(err)
+	if err == nil || passesOutage && isOnlyOutage(err) {
+		return p, nil
 	}
-	return p, nil
+	return nil, p.Problems(err)
+}
+
+func isOnlyOutage(err error) bool {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		return !slices.ContainsFunc(joined.Unwrap(), func(one error) bool { return !isOnlyOutage(one) })
+	}
+	return connect.IsUnavailable(err)
 }

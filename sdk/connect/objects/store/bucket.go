@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -81,7 +82,11 @@ func (b *bucket) explain(err error) error {
 	message := text.Escape(text.Clip(err.Error(), 300))
 	switch response.Code {
 	case "":
-		return connect.Invalid("store.url", "%s does not answer as S3: %s", b.client.EndpointURL(), message)
+		invalid := connect.Invalid("store.url", "%s does not answer as S3: %s", b.client.EndpointURL(), message)
+		if failed, is := errors.AsType[*net.OpError](err); is && failed.Op == "dial" {
+			return connect.Unavailable(invalid)
+		}
+		return invalid
 	case "NoSuchBucket":
 		return connect.Invalid("s3.bucket.name", "there is no bucket %s: create it", b.name)
 	case "InvalidAccessKeyId":
