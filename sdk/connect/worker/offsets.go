@@ -44,18 +44,20 @@ func (w *Worker) sinkOffsets(ctx context.Context, name string) ([]connect.Offset
 		return nil, err
 	}
 	partitions := offsets.Partitions()
-	slices.SortFunc(partitions, func(a, b connect.Partition) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Number, b.Number))
-	})
+	slices.SortFunc(partitions, state.ComparePartitions)
 	all, topic := []connect.Offset{}, link.Topic{}
 	for _, p := range partitions {
 		if topic.Name != p.Topic {
 			topic, err = w.env.Cluster.Inner.Describe(ctx, p.Topic)
-			if err != nil {
+			if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 				return nil, err
 			}
 		}
-		if progress, found, _ := offsets.Resume(p, topic.ID); found {
+		progress, found, _ := offsets.Resume(p, topic.ID)
+		if p.Number >= topic.Partitions { // it is deleted or hidden, and the sink reports that
+			progress, found = offsets.Stored(p)
+		}
+		if found {
 			all = append(all, connect.Offset{Partition: connect.Fields{"kafka_topic": p.Topic, "kafka_partition": int(p.Number)},
 				Position: connect.Fields{"kafka_offset": progress.Next}})
 		}
@@ -154,7 +156,7 @@ func (w *Worker) alterSink(ctx context.Context, name string, offsets []connect.O
 	var topic link.Topic
 	for _, offset := range offsets {
 		p, next, err := parseSinkOffset(offset)
-		if err == nil && topic.Name != p.Topic {
+		if err == nil && offset.Position != nil && topic.Name != p.Topic {
 			topic, err = w.env.Cluster.Inner.Describe(ctx, p.Topic)
 		}
 		switch {
@@ -180,7 +182,8 @@ func (w *Worker) deleteGroupOffsets(ctx context.Context, group string, partition
 	}
 	results, err := w.env.Cluster.Admin.DeleteOffsets(ctx, group, partitions)
 	results.EachError(func(_ string, _ int32, one error) {
-		if !errors.Is(one, kerr.UnknownTopicOrPartition) {
+		// A hidden topic keeps its offset in the group, at which the sink continues if it returns.
+		if !errors.Is(one, kerr.UnknownTopicOrPartition) && !errors.Is(one, kerr.TopicAuthorizationFailed) {
 			err = cmp.Or(err, one)
 		}
 	})

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,7 +117,9 @@ func (t *Transaction) Commit(offsets GroupOffsets) error {
 		return err
 	}
 	if len(offsets.Offsets) > 0 {
-		if err := p.sendOffsets(t.ctx, offsets); err != nil {
+		if err := p.sendOffsets(t.ctx, offsets); errors.Is(err, errDenied) {
+			return err
+		} else if err != nil {
 			return fmt.Errorf("group %s: %w", offsets.Group, p.explain(err))
 		}
 	}
@@ -167,7 +170,33 @@ func (p *Producer) sendOffsets(ctx context.Context, offsets GroupOffsets) error 
 		topic.Partitions = append(topic.Partitions, kmsg.TxnOffsetCommitRequestTopicPartition{Partition: partition.Number,
 			Offset: progress.Next, LeaderEpoch: -1, Metadata: new(lineagePrefix + progress.Lineage)})
 	}
-	return txn.CommitOffsets(ctx, p.kafka, request)
+	response, err := request.RequestWith(ctx, p.kafka)
+	if err != nil {
+		return err
+	}
+	return commitError(request, response)
+}
+
+// errDenied is for a topic whose offsets cannot be committed, since that takes the right to read.
+var errDenied = errors.New("the user needs the right to read the topic")
+
+// commitError returns the first error of a response, and names a topic that is denied.
+func commitError(request *kmsg.TxnOffsetCommitRequest, response *kmsg.TxnOffsetCommitResponse) (first error) {
+	for _, topic := range response.Topics {
+		for _, partition := range topic.Partitions {
+			err := kerr.ErrorForCode(partition.ErrorCode)
+			first = cmp.Or(first, err)
+			if !errors.Is(err, kerr.TopicAuthorizationFailed) {
+				continue
+			}
+			for _, sent := range request.Topics {
+				if sent.Topic == topic.Topic || topic.Topic == "" && sent.TopicID == topic.TopicID {
+					return fmt.Errorf("%w %s: add an ACL (%w)", errDenied, sent.Topic, err)
+				}
+			}
+		}
+	}
+	return first
 }
 
 // Close tries for a moment to abort an open transaction, which would hold up readers.

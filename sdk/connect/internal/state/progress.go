@@ -27,8 +27,23 @@ type Progress struct {
 	Read    int64  `json:"read"`
 	Version string `json:"version,omitempty"`
 	// Lost counts the offsets that were deleted from the topic before the sink had read them.
-	Lost    int64   `json:"lost,omitempty"`
+	Lost int64 `json:"lost,omitempty"`
+	// Gap is the latest one since an operator has set the offset; zero if there was none.
+	Gap Gap `json:"gap,omitzero"`
+	// Epoch is the highest leader epoch of the records that were read; nil before the first.
+	Epoch   *int32  `json:"epoch,omitempty"`
 	TopicID TopicID `json:"topic_id"`
+}
+
+// Gap is an offset from which a sink may have missed records.
+type Gap struct {
+	Cause string `json:"cause"`
+	From  int64  `json:"from"`
+}
+
+// ComparePartitions orders partitions by topic and number.
+func ComparePartitions(a, b connect.Partition) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Number, b.Number))
 }
 
 // TopicID distinguishes topics that have had the same name.
@@ -97,11 +112,10 @@ func (s SinkOffsets) Partitions() (all []connect.Partition) {
 	return all
 }
 
-// Has reports whether a partition has an offset in either place.
-func (s SinkOffsets) Has(p connect.Partition) bool {
-	_, isStored := s.stored[p]
-	_, isCommitted := s.committed[p]
-	return isStored || isCommitted
+// Stored returns the progress in the topic of offsets. It can be that of a deleted topic.
+func (s SinkOffsets) Stored(p connect.Partition) (progress Progress, ok bool) {
+	progress, ok = s.stored[p]
+	return progress, ok
 }
 
 // Resume returns where the sink continues in a partition of the topic with an ID. found is false if

@@ -44,15 +44,19 @@ func loadLayout(ctx context.Context, c *state.Cluster, p *plan.Plan) (layout, er
 	return l, nil
 }
 
-// partitions returns those of one task among count. A partition stays with its task when topics
-// come, go or grow.
+// taskOf returns the task of a partition among count. It stays when topics come, go or grow.
+func taskOf(p connect.Partition, count int) int {
+	hash := fnv.New32a()
+	hash.Write([]byte(p.Topic))
+	return int((int64(hash.Sum32()) + int64(p.Number)) % int64(count))
+}
+
+// partitions returns those of one task among count.
 func (l layout) partitions(index, count int) (all []connect.Partition) {
 	for name, topic := range l {
-		hash := fnv.New32a()
-		hash.Write([]byte(name))
 		for number := range topic.Partitions {
-			if (int64(hash.Sum32())+int64(number))%int64(count) == int64(index) {
-				all = append(all, connect.Partition{Topic: name, Number: number})
+			if p := (connect.Partition{Topic: name, Number: number}); taskOf(p, count) == index {
+				all = append(all, p)
 			}
 		}
 	}

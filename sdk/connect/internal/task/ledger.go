@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // ledger has the places of a sink task in its partitions, and commits them with the dead letters.
@@ -27,7 +26,8 @@ type place struct {
 	// isStored is set if progress is committed.
 	isStored bool
 	// read is the offset after the last record that was fetched.
-	read       int64
+	read int64
+	// start and end are those of the log when the task was opened. [ledger.lowerEnds] lowers end.
 	start, end int64
 }
 
@@ -44,29 +44,50 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 	}
 	l := &ledger{run: u, places: map[connect.Partition]*place{}}
 	version := u.connector.Version()
-	partitions := topics.partitions(u.id.Task, u.connector.Tasks)
+	own := slices.DeleteFunc(offsets.Partitions(), func(p connect.Partition) bool { return taskOf(p, u.connector.Tasks) != u.id.Task })
 	// Partitions that appear later begin at their start, or their first records would be lost.
-	isNew := !u.hasOpened && !slices.ContainsFunc(partitions, offsets.Has)
+	isNew := !u.hasOpened && !slices.ContainsFunc(own, func(p connect.Partition) bool { return u.plan.Reads(p.Topic) })
 	beginsAtEnd := isNew && u.plan.Config.Text("consumer.override.auto.offset.reset") == "latest"
-	for _, p := range partitions {
-		at, found := &place{}, false
+	// If the task has run with these settings, a partition without an offset has appeared since.
+	hasRun := u.hasOpened || slices.ContainsFunc(own, func(p connect.Partition) bool {
+		stored, _ := offsets.Stored(p)
+		return stored.Version == version
+	})
+	for _, p := range topics.partitions(u.id.Task, u.connector.Tasks) {
+		at, found, topic := &place{}, false, topics[p.Topic].ID
 		at.start, at.end, err = bounds.of(p)
 		if err != nil {
 			return nil, err
 		}
-		at.progress, found, at.isStored = offsets.Resume(p, topics[p.Topic].ID)
-		if !found {
-			at.progress = state.NewProgress(topics[p.Topic].ID, at.start)
+		old, hasOld := offsets.Stored(p)
+		at.progress, found, at.isStored = offsets.Resume(p, topic)
+		switch {
+		case found:
+		case beginsAtEnd:
+			at.progress = state.NewProgress(topic, at.end)
+		default:
+			at.progress = state.NewProgress(topic, at.start)
+			if (hasOld || hasRun) && at.start > 0 {
+				l.noteDeleted(p, at, 0)
+			}
 		}
-		if !found && beginsAtEnd {
-			at.progress = state.NewProgress(topics[p.Topic].ID, at.end)
+		if hasOld && old.TopicID != topic {
+			at.progress.Lost += old.Lost
+			at.progress.Gap = state.Gap{Cause: causeRecreated, From: old.Next}
+			l.warnGap(p, at.progress.Gap)
 		}
 		if at.progress.Version != version {
 			at.progress.Version = version
 			at.progress.Read = at.progress.Next
+			at.isStored = false
 		}
 		at.read = at.progress.Next
 		l.places[p] = at
+	}
+	l.noteGone(own, offsets)
+	l.reportLosses()
+	if err := l.lowerEnds(ctx); err != nil {
+		return nil, err
 	}
 	return l, l.commit(ctx, nil)
 }
@@ -82,30 +103,26 @@ func (l *ledger) checkpoints() connect.Checkpoints {
 
 // seek returns where reading begins, after the sink has lowered the checkpoints that it wants.
 func (l *ledger) seek(wanted connect.Checkpoints) (map[string]map[int32]kgo.Offset, error) {
-	all, lost := map[string]map[int32]kgo.Offset{}, int64(0)
 	for p, at := range l.places {
 		if c, ok := wanted[p]; ok {
 			at.read = max(min(at.read, c.Next), 0)
 		}
-		if at.read > at.end {
-			return nil, fmt.Errorf("%s ends at offset %d, but the connector was at %d: stop it and set its offsets", p, at.end, at.read)
-		}
-		if missing := at.start - at.read; missing > 0 {
-			l.log.Warn("records were deleted before the sink had written them", "topic", p.Topic, "partition", p.Number, "from", at.read,
-				"before", at.start)
-			at.progress.Lost += missing
+	}
+	if err := l.checkEnds(l.work); err != nil {
+		return nil, err
+	}
+	all := map[string]map[int32]kgo.Offset{}
+	for p, at := range l.places {
+		if at.read < at.start {
+			l.noteDeleted(p, at, at.read)
 			at.read = at.start
 		}
-		lost += at.progress.Lost
 		if all[p.Topic] == nil {
 			all[p.Topic] = map[int32]kgo.Offset{}
 		}
 		all[p.Topic][p.Number] = kgo.NoResetOffset().At(at.read)
 	}
-	l.report.setDetail("lost", "")
-	if lost > 0 {
-		l.report.setDetail("lost", "up to "+text.Plural(lost, "record")+" left the topics before they were written: raise the retention")
-	}
+	l.reportLosses()
 	return all, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
 )
@@ -35,6 +36,8 @@ type runner struct {
 	report    report
 	// hasOpened is set when a run has opened the connector.
 	hasOpened bool
+	// gone has the partitions of a sink that its last run has found missing.
+	gone map[connect.Partition]state.Progress
 
 	// ctx ends when the task is to stop, and abandoned when it has had its time for that.
 	ctx       context.Context

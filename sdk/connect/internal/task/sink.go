@@ -209,6 +209,9 @@ func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) erro
 			return err
 		}
 		at.read = in.Offset + 1
+		if last := at.progress.Epoch; in.LeaderEpoch >= 0 && (last == nil || in.LeaderEpoch > *last) {
+			at.progress.Epoch = new(in.LeaderEpoch)
+		}
 		s.unflushedBytes += sizeOf(in)
 	}
 	return nil
