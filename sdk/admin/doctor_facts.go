@@ -27,6 +27,7 @@ type clusterFacts struct {
 	quorumErr error
 	nodes     map[int32]nodeFacts   // by ID
 	topics    map[string]settingMap // of the topics whose settings could be read
+	hot       []HotPartition
 	// clientFindings are those about groups and transactions.
 	clientFindings []Finding
 	skipped        []SkippedCheck
@@ -89,6 +90,12 @@ func (f *clusterFacts) askNodes(ctx context.Context, c *Client, reports []NodeVi
 	if !f.hasNoController() {
 		asked.Go(func() { groups = diagnoseClients(ctx, f, "groups", c.groupFindings) })
 		asked.Go(func() { transactions = diagnoseClients(ctx, f, "transactions", c.transactionFindings) })
+		asked.Go(func() {
+			// A node that does not report is listed for its other checks.
+			if traffic, err := c.PartitionTraffic(ctx, f.Partitions); err == nil {
+				f.hot = traffic.Hot
+			}
+		})
 	}
 	asked.Wait()
 	f.clientFindings = slices.Concat(groups.Findings, transactions.Findings)

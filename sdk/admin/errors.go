@@ -14,6 +14,9 @@ var (
 	ErrNodeNotFenced   = errors.New("the node is not fenced")
 	ErrNodeHasReplicas = errors.New("the node has replicas")
 
+	ErrUnsettled        = errors.New("the cluster is not at rest")
+	ErrBalanceAutomatic = errors.New("the cluster balances itself")
+
 	ErrUnknownGroup      = errors.New("there is no such group")
 	ErrGroupHasMembers   = errors.New("the group has members")
 	ErrNoCommittedOffset = errors.New("there is no committed offset")

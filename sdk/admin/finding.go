@@ -96,6 +96,7 @@ const (
 	FindingReplicaSkew        FindingKind = "replica-skew"
 	FindingDiskSkew           FindingKind = "disk-skew"
 	FindingPartitionSkew      FindingKind = "partition-skew"
+	FindingHotPartition       FindingKind = "hot-partition"
 )
 
 // sortByHarm orders findings by severity, and then by kind.
@@ -106,7 +107,7 @@ func sortByHarm(findings []Finding) {
 		FindingDamagedLog, FindingSlowDisk, FindingCertificate, FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
 		FindingNodeNotReady, FindingDiskFilling, FindingSetAside, FindingOpenPort, FindingFragileQuorum, FindingAtMinISR, FindingOutOfSync,
 		FindingOneReplica, FindingOneRack, FindingStuckMove, FindingClock, FindingFewReplicas, FindingMixedVersions, FindingLevelHeld,
-		FindingLeaderSkew, FindingReplicaSkew, FindingDiskSkew, FindingPartitionSkew,
+		FindingHotPartition, FindingLeaderSkew, FindingReplicaSkew, FindingDiskSkew, FindingPartitionSkew,
 	}
 	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return cmp.Or(

@@ -35,6 +35,12 @@ type Query struct {
 	Trends bool `json:"trends,omitempty"`
 	// ClientsOf names a topic. It needs DESCRIBE on the topic and on the cluster.
 	ClientsOf string `json:"clients_of,omitempty"`
+	// Partitions asks for the traffic of each partition, and Sizes for the size of each replica, in
+	// the topics that the client may describe. Sizes also needs DESCRIBE on the cluster.
+	Partitions bool `json:"partitions,omitempty"`
+	Sizes      bool `json:"sizes,omitempty"`
+	// Only limits both to some topics, unless it is empty.
+	Only []string `json:"only,omitempty"`
 }
 
 // Reply answers a [Query].
@@ -56,6 +62,10 @@ type Reply struct {
 	Topics  map[string]Rates    `json:"topics,omitempty"`
 	Groups  map[string]GroupLag `json:"groups,omitempty"`
 	Clients []Client            `json:"clients,omitempty"`
+
+	// Partitions and Sizes are by topic. Partitions leaves out those without traffic.
+	Partitions map[string][]PartitionTraffic `json:"partitions,omitempty"`
+	Sizes      map[string][]ReplicaSize      `json:"sizes,omitempty"`
 }
 
 // Rates are the traffic of a topic in a second, on average over the last ten seconds.

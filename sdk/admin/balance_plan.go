@@ -1,0 +1,169 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/sdk/admin/internal/balance"
+	"github.com/troupe-broker/troupe/sdk/vitals"
+)
+
+// BalanceOptions are the options of [Client.PlanBalance] and [Client.Balance].
+type BalanceOptions struct {
+	// Throttle is the bytes of stored records that each node copies in a second; new records come on
+	// top. 0 stands for the setting balance.max.bytes.per.second.
+	Throttle int64
+}
+
+// BalancePlan has the moves that spread bytes, traffic and leaders evenly.
+type BalancePlan struct {
+	// Nodes are those that are alive and not drained.
+	Nodes []NodeBalance `json:"nodes"`
+	Moves []BalanceMove `json:"moves"` // the largest first
+	// Bytes is what all moves copy, and Duration how long that takes at Throttle.
+	Bytes    int64         `json:"bytes"`
+	Duration time.Duration `json:"duration"`
+	Throttle int64         `json:"throttle"`
+	// IsEven is false if racks, free space or large partitions leave a node far from the mean.
+	IsEven bool `json:"even"`
+	// Unsettled is why no move can start now; empty if they can.
+	Unsettled string `json:"unsettled,omitempty"`
+}
+
+// NodeBalance is what a plan changes for a node.
+type NodeBalance struct {
+	ID     int32    `json:"node"`
+	Rack   string   `json:"rack"`
+	Before NodeLoad `json:"before"`
+	After  NodeLoad `json:"after"`
+}
+
+// NodeLoad is what a node carries.
+type NodeLoad struct {
+	Bytes int64 `json:"bytes"`
+	// Traffic is the bytes in a second, to and from clients and other replicas, over some minutes.
+	Traffic  int64 `json:"traffic"`
+	Leaders  int64 `json:"leaders"`
+	Replicas int64 `json:"replicas"`
+}
+
+// BalanceMove is a move of a plan. The first of its replicas is elected at its end.
+type BalanceMove struct {
+	Move
+	From []int32 `json:"from"`
+	// Bytes is what its new replicas copy. Records in the object store are not copied.
+	Bytes int64 `json:"bytes"`
+}
+
+func (m *BalanceMove) key() replicaKey { return replicaKey{m.Topic, m.Partition} }
+
+// added returns the nodes that get a replica.
+func (m *BalanceMove) added() []int32 {
+	return slices.DeleteFunc(slices.Clone(m.Replicas), func(id int32) bool { return slices.Contains(m.From, id) })
+}
+
+// PlanBalance returns what [Client.Balance] would do now. It changes nothing. Moves in progress
+// count as done.
+//
+// It needs DESCRIBE on all topics, and DESCRIBE and DESCRIBE_CONFIGS on the cluster. For Kafka and
+// below feature level 3 the error is [ErrNotReported].
+func (c *Client) PlanBalance(ctx context.Context, options BalanceOptions) (*BalancePlan, error) {
+	state, err := c.describeBalance(ctx)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := c.planBalance(ctx, state, options)
+	if err == nil {
+		plan.Unsettled = state.unsettled(state.isThrottled)
+	}
+	return plan, err
+}
+
+// diskReserve is the share of a disk that a balance leaves free.
+const diskReserve = 0.1
+
+func (c *Client) planBalance(ctx context.Context, state *balanceState, options BalanceOptions) (*BalancePlan, error) {
+	loads, err := c.askForLoads(ctx, vitals.Query{Report: true, Partitions: true, Sizes: true})
+	if err != nil {
+		return nil, fmt.Errorf("ask for the sizes of partitions: %w", err)
+	}
+	input := balance.Cluster{Racks: map[int32]string{}}
+	for _, m := range state.Nodes {
+		input.Racks[m.ID] = m.Rack
+	}
+	for _, id := range state.takingReplicas() {
+		if err := loads.checkComplete(id); err != nil {
+			return nil, err
+		}
+		node := balance.Node{ID: id, Room: math.MaxInt64}
+		if disk := loads.reports[id].Disk; disk.Size > 0 {
+			node.Room = disk.Free - int64(diskReserve*float64(disk.Size))
+		}
+		input.Nodes = append(input.Nodes, node)
+	}
+	for _, s := range state.Partitions {
+		traffic := loads.traffic[s.key()]
+		p := balance.Partition{Replicas: s.targetReplicas(), Leader: s.Leader, Bytes: loads.bytesOf(s), Cost: loads.tailOn(s.Leader, s),
+			Written: traffic.SteadyWritten, Read: traffic.SteadyRead}
+		if len(p.Replicas) == 0 {
+			return nil, refuse(ErrUnsettled, "%s has no replica", s.Name())
+		}
+		if s.Moving() {
+			p.Leader = p.Replicas[0]
+		}
+		input.Partitions = append(input.Partitions, p)
+	}
+	return newBalancePlan(state, input, cmp.Or(options.Throttle, state.throttle)), nil
+}
+
+// checkComplete returns an error unless a node has reported the sizes of all its replicas.
+func (l *partitionLoads) checkComplete(node int32) error {
+	switch report := l.reports[node]; {
+	case report == nil:
+		return refuse(ErrUnsettled, "node %d does not answer", node)
+	case report.HidesTopics:
+		return refuse(kerr.TopicAuthorizationFailed, "a balance needs DESCRIBE on all topics, and this user lacks it on some")
+	}
+	for _, size := range l.sizes[node] {
+		if size.Bytes < 0 {
+			return refuse(ErrUnsettled, "node %d has not measured all its replicas yet", node)
+		}
+	}
+	return nil
+}
+
+// newBalancePlan plans for input, whose partitions are those of state.
+func newBalancePlan(state *balanceState, input balance.Cluster, throttle int64) *BalancePlan {
+	planned := balance.New(input)
+	plan := &BalancePlan{Nodes: []NodeBalance{}, Moves: []BalanceMove{}, Throttle: throttle, IsEven: planned.IsEven}
+	loadOf := func(l balance.Load) NodeLoad {
+		return NodeLoad{l[balance.Bytes], l[balance.Traffic], l[balance.Leaders], l[balance.Replicas]}
+	}
+	for i, n := range input.Nodes {
+		plan.Nodes = append(plan.Nodes, NodeBalance{n.ID, input.Racks[n.ID], loadOf(planned.Before[i]), loadOf(planned.After[i])})
+	}
+	copied, most := map[int32]int64{}, int64(0)
+	for _, m := range planned.Moves {
+		s, p := &state.Partitions[m.Partition], &input.Partitions[m.Partition]
+		move := BalanceMove{Move: Move{s.Topic, s.Partition, m.Replicas}, From: p.Replicas}
+		for _, id := range move.added() {
+			move.Bytes += p.Cost
+			copied[id] += p.Cost
+			most = max(most, copied[id])
+		}
+		plan.Bytes += move.Bytes
+		plan.Moves = append(plan.Moves, move)
+	}
+	slices.SortStableFunc(plan.Moves, func(a, b BalanceMove) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	if len(plan.Moves) > 0 {
+		const secondsMax = math.MaxInt64 / int64(time.Second)
+		plan.Duration = time.Duration(min(most/throttle+1, secondsMax)) * time.Second
+	}
+	return plan
+}

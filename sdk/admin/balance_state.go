@@ -1,0 +1,169 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/panics"
+)
+
+// Settings of a balance. The last two are its throttle on one node. They have nothing to do with
+// the throttles of KIP-73, which belong to operators. They also show whose a move is, so a balance
+// needs no other stored state.
+const (
+	autoBalanceSetting     = "auto.balance.enable"
+	balanceIntervalSetting = "auto.balance.interval.ms"
+	balanceThrottleSetting = "balance.max.bytes.per.second"
+	throttledSetting       = "balance.throttled.replicas"
+	throttledRateSetting   = "balance.throttled.rate"
+)
+
+// balanceLevel is the feature level of these settings.
+const balanceLevel = 3
+
+// balanceState is the cluster with the settings of a balance.
+type balanceState struct {
+	*Cluster
+	// isAutomatic, interval and throttle are the controller's settings.
+	isAutomatic bool
+	interval    time.Duration
+	throttle    int64
+	// throttles has an entry for each node that is alive.
+	throttles map[int32]nodeThrottle
+}
+
+// nodeThrottle is the throttle of a balance on one node.
+type nodeThrottle struct {
+	partitions []string // sorted names; none: there is no throttle
+	rate       int64
+}
+
+func (c *Client) describeBalance(ctx context.Context) (*balanceState, error) {
+	cluster, err := c.DescribeCluster(ctx)
+	if err == nil {
+		err = cluster.CheckMajority()
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case cluster.Controller < 0:
+		return nil, refuse(ErrUnsettled, "there is no controller")
+	case cluster.Level < balanceLevel:
+		return nil, refuse(ErrNotReported, "a balance needs a cluster of Troupe at feature level %d", balanceLevel)
+	}
+	settings, failures := make([]settingMap, len(cluster.Nodes)), make([]error, len(cluster.Nodes))
+	var asked panics.Group
+	for i, m := range cluster.Nodes {
+		if m.State == Alive {
+			asked.Go(func() { settings[i], failures[i] = c.describeBalanceSettings(ctx, m.ID) })
+		}
+	}
+	asked.Wait()
+	if err := cmp.Or(failures...); err != nil {
+		return nil, err
+	}
+	state := &balanceState{Cluster: cluster, throttles: map[int32]nodeThrottle{}}
+	for i, m := range cluster.Nodes {
+		if m.State != Alive {
+			continue
+		}
+		names := strings.FieldsFunc(settings[i][throttledSetting], func(r rune) bool { return r == ',' || r == ' ' })
+		state.throttles[m.ID] = nodeThrottle{slices.Sorted(slices.Values(names)), settings[i].number(throttledRateSetting, 0)}
+		if m.ID == cluster.Controller {
+			state.isAutomatic = strings.EqualFold(settings[i][autoBalanceSetting], "true")
+			state.interval = time.Duration(min(settings[i].number(balanceIntervalSetting, 0), 1<<40)) * time.Millisecond
+			state.throttle = settings[i].number(balanceThrottleSetting, 0)
+		}
+	}
+	if state.throttle <= 0 {
+		return nil, refuse(ErrUnsettled, "node %d, the controller, is not ready", cluster.Controller)
+	}
+	return state, nil
+}
+
+func (c *Client) describeBalanceSettings(ctx context.Context, node int32) (settingMap, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	name := strconv.Itoa(int(node))
+	settings, err := describeSettings(ctx, c.kafka.Broker(int(node)), kmsg.ConfigResourceTypeBroker, []string{name},
+		autoBalanceSetting, balanceIntervalSetting, balanceThrottleSetting, throttledSetting, throttledRateSetting)
+	switch {
+	case settings == nil:
+		return nil, refuse(ErrUnsettled, "node %d does not answer", node)
+	case err != nil:
+		return nil, fmt.Errorf("ask for the settings of node %d: %w", node, err)
+	}
+	return settings[name], nil
+}
+
+// setThrottle replaces the throttle of a node.
+func (c *Client) setThrottle(ctx context.Context, node int32, t nodeThrottle) error {
+	changes := []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: throttledSetting}, {Op: kadm.DeleteConfig, Name: throttledRateSetting}}
+	if len(t.partitions) > 0 {
+		changes = []kadm.AlterConfig{{Name: throttledSetting, Value: new(strings.Join(t.partitions, ","))},
+			{Name: throttledRateSetting, Value: new(strconv.FormatInt(t.rate, 10))}}
+	}
+	responses, err := c.kadm.AlterBrokerConfigs(ctx, changes, node)
+	for _, r := range responses {
+		err = cmp.Or(err, withBrokerMessage(r.Err, r.ErrMessage))
+	}
+	if err != nil {
+		return fmt.Errorf("set the throttle of node %d: %w", node, err)
+	}
+	return nil
+}
+
+// takingReplicas returns the nodes that are alive and not drained.
+func (p *Cluster) takingReplicas() (ids []int32) {
+	for _, m := range p.Nodes {
+		if m.State == Alive && !m.Cordoned {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// partition returns a partition; nil if it does not exist.
+func (p *Cluster) partition(key replicaKey) *Partition {
+	at, found := slices.BinarySearchFunc(p.Partitions, key, func(s Partition, key replicaKey) int {
+		return cmp.Or(cmp.Compare(s.Topic, key.topic), cmp.Compare(s.Partition, key.partition))
+	})
+	if !found {
+		return nil
+	}
+	return &p.Partitions[at]
+}
+
+// isThrottled reports whether a partition is moving under the throttle of a balance.
+func (state *balanceState) isThrottled(s Partition) bool {
+	return slices.ContainsFunc(s.Adding, func(id int32) bool { return slices.Contains(state.throttles[id].partitions, s.Name()) })
+}
+
+// unsettled returns why no move should start; empty if they may. isOwn reports whether a move in
+// progress is one of the balance.
+func (state *balanceState) unsettled(isOwn func(Partition) bool) string {
+	for _, m := range state.Nodes {
+		if m.State != Alive && m.Replicas > 0 {
+			return fmt.Sprintf("node %d is down", m.ID)
+		}
+	}
+	for _, s := range state.Partitions {
+		switch {
+		case s.Leaderless():
+			return s.Name() + " has no leader"
+		case s.UnderReplicated():
+			return "replicas are out of sync"
+		case s.Moving() && !isOwn(s):
+			return "other moves are in progress"
+		}
+	}
+	return ""
+}
