@@ -115,7 +115,8 @@ func (s *Server) Connect(ctx context.Context) (*pgx.Conn, error) {
 	return conn, nil
 }
 
-// Blame turns the error of an attempt to connect into one of [connect.Invalid], and marks an outage.
+// Blame turns the error of an attempt to connect into one of [connect.Invalid]. It marks an outage
+// by [connect.Unavailable].
 func (s *Server) Blame(err error) error {
 	if refusal, is := errors.AsType[*pgconn.PgError](err); is {
 		at := map[string]Value{"28P01": s.Password, "28000": s.User, "42501": s.User, "3D000": s.Database}[refusal.Code]
