@@ -101,6 +101,9 @@ type Broker struct {
 	peers map[message.NodeID]*peerState
 	// quotas limit throttled replication (KIP-73).
 	quotas [message.QuotaTypes]budget.TokenBucket
+	// balanceQuota limits the replicas in balanced, which a balance is moving here.
+	balanceQuota budget.TokenBucket
+	balanced     []string
 }
 
 // localTopic is a topic with replicas on this node, as they were last sent it.
@@ -162,7 +165,7 @@ func (b *Broker) Receive(c stage.Context) {
 	case *message.AcquireQuota:
 		b.acquireQuota(c, m)
 	case *message.ReturnQuota:
-		b.quotas[m.Type].Adjust(m.ExcessBytes)
+		b.returnQuota(c, m)
 	case *message.PartitionsAltered:
 		b.partitionsAltered(c, m)
 	case *stage.Terminated:

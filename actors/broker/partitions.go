@@ -151,6 +151,7 @@ func (b *Broker) applyWholeImage(c stage.Context) {
 func (b *Broker) updateConfig(c stage.Context) {
 	b.layers = b.image.Layers(c.Self().Node, b.opts.Static)
 	b.defaultTopicConfig = setting.TopicFrom(nil, b.layers)
+	b.balanced = b.layers.Strings(setting.BalanceReplicas)
 	c.Send(message.DiskAt(c.Self().Node), b.cleanerConfig())
 }
 
@@ -299,7 +300,7 @@ func partitionChanged(was, is *image.Partition) bool {
 // leadership returns the leadership record of a replica. On a fenced node no replica leads.
 func (b *Broker) leadership(c stage.Context, t *image.Topic, index int32, config setting.Topic) *message.Leadership {
 	p, self := &t.Partitions[index], int32(c.Self().Node)
-	leader := p.Leader
+	leader, isBalanced := p.Leader, b.isBalanced(c, t.PartitionID(index))
 	if b.fenced {
 		leader = message.NoNode
 	}
@@ -308,6 +309,6 @@ func (b *Broker) leadership(c stage.Context, t *image.Topic, index int32, config
 		Replicas: p.Replicas, ISR: p.ISR, ELR: p.ELR, Config: config, Internal: t.Internal, UncleanEpoch: p.Unclean.Last().LeaderEpoch,
 		SetAsideFirst:   b.superseded.mustSetAside(c, t.PartitionID(index), &config),
 		Committed:       b.watermarks.known[t.PartitionID(index)].high,
-		LeaderThrottled: config.LeaderThrottled.Has(index, self), FollowerThrottled: config.FollowerThrottled.Has(index, self),
+		LeaderThrottled: config.LeaderThrottled.Has(index, self), FollowerThrottled: config.FollowerThrottled.Has(index, self) || isBalanced,
 	}
 }

@@ -1,7 +1,12 @@
 package broker
 
 import (
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/broker/budget"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
@@ -13,6 +18,30 @@ var throttledRateSettings = [message.QuotaTypes]string{message.LeaderReplication
 // The quota is kept here because it is the node's and not a partition's, and because its rates come
 // with the image. It costs one message for each throttled fetch, and none for others.
 func (b *Broker) acquireQuota(c stage.Context, m *message.AcquireQuota) {
-	bytes, wait := b.quotas[m.Type].Acquire(int64(m.MaxBytes), b.layers.Number(throttledRateSettings[m.Type]), c.Now())
+	quota, rate := b.quotaOfCaller(c, m.Type)
+	bytes, wait := quota.Acquire(int64(m.MaxBytes), b.layers.Number(rate), c.Now())
 	c.Answer(c.Caller(), &message.QuotaGranted{Type: m.Type, Bytes: int32(bytes), RetryAfter: wait})
+}
+
+func (b *Broker) returnQuota(c stage.Context, m *message.ReturnQuota) {
+	quota, _ := b.quotaOfCaller(c, m.Type)
+	quota.Adjust(m.ExcessBytes)
+}
+
+// quotaOfCaller returns the quota of the calling replica, and the setting with its rate. The moves
+// of a balance have their own, so that they neither use nor change an operator's throttle.
+func (b *Broker) quotaOfCaller(c stage.Context, quotaType message.QuotaType) (quota *budget.TokenBucket, rate string) {
+	if quotaType == message.FollowerReplicationQuota && b.isBalanced(c, c.Caller().Address.Partition) {
+		return &b.balanceQuota, setting.BalanceRate
+	}
+	return &b.quotas[quotaType], throttledRateSettings[quotaType]
+}
+
+// isBalanced reports whether a balance is adding this node's replica of a partition.
+func (b *Broker) isBalanced(c stage.Context, id message.PartitionID) bool {
+	if len(b.balanced) == 0 {
+		return false
+	}
+	t, p := b.image.Partition(id)
+	return p != nil && slices.Contains(p.Adding, c.Self().Node) && slices.Contains(b.balanced, fmt.Sprintf("%s/%d", t.Name, id.Index))
 }

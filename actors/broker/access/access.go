@@ -3,6 +3,7 @@
 package access
 
 import (
+	"maps"
 	"net/netip"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,6 +34,17 @@ func NewPolicy(l setting.Layers) *Policy {
 
 // IsSuperUser reports whether a principal is in super.users. Without a policy, none is.
 func (p *Policy) IsSuperUser(principal string) bool { return p != nil && p.superUsers[principal] }
+
+// WithSuperUser returns the policy with one more super user.
+func (p *Policy) WithSuperUser(principal string) *Policy {
+	if p == nil {
+		return nil
+	}
+	with := *p
+	with.superUsers = maps.Clone(p.superUsers)
+	with.superUsers[principal] = true
+	return &with
+}
 
 // Client is whom a decision is about.
 type Client struct {

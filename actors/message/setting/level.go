@@ -24,6 +24,12 @@ var levels = map[string]int{
 	"redpanda.value.schema.id.validation":      3,
 	"redpanda.key.subject.name.strategy":       3,
 	"redpanda.value.subject.name.strategy":     3,
+
+	AutoBalance:                    3,
+	BalanceReplicas:                3,
+	BalanceRate:                    3,
+	"auto.balance.interval.ms":     3,
+	"balance.max.bytes.per.second": 3,
 }
 
 // Level returns the feature level that a node needs to obey a setting in the metadata.

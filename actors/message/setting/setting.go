@@ -183,6 +183,7 @@ func init() {
 		brokerSecurity, brokerAccess, brokerRest, brokerOwn)
 	register(OfGroup, groupSettings)
 	register(OfMetrics, metricsSettings)
+	register(OfBroker, brokerBalance)
 }
 
 func register(scope Scope, tables ...[]Setting) {
