@@ -44,7 +44,8 @@ type reporter struct {
 func newReporter(n *Node) *reporter {
 	r := &reporter{node: n, started: time.Now()}
 	r.queries.Answer = r.answer
-	r.history = history.New(history.Sources{Stage: n.stage, Files: n.files, Counters: n.counters, Traffic: &r.traffic, CPU: processorTime})
+	r.history = history.New(history.Sources{Stage: n.stage, Files: n.files, Counters: n.counters, Traffic: &r.traffic, CPU: processorTime,
+		Static: n.config.Values})
 	return r
 }
 

@@ -6,6 +6,7 @@
 package history
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
@@ -36,6 +38,7 @@ type Sources struct {
 	Files    vfs.FS
 	Counters *http.Counters
 	Traffic  *kafka.Traffic
+	Static   setting.Values
 	// CPU returns the processor time that the process has used.
 	CPU func() time.Duration
 }
@@ -57,10 +60,13 @@ type History struct {
 	sources Sources
 
 	// mu guards the fields below. Nothing waits while it is held.
-	mu     sync.Mutex
-	node   nodeSeries
-	topics topicSeries
-	groups groupSeries
+	mu         sync.Mutex
+	node       nodeSeries
+	topics     topicSeries
+	groups     groupSeries
+	partitions partitionRates
+	// closedSizes are the last of the size meter. The map does not change.
+	closedSizes map[message.PartitionID]int64
 }
 
 // New returns a history that begins now.
@@ -69,6 +75,7 @@ func New(s Sources) *History {
 	h.node.readings.add(reading[nodeTotals]{time.Now(), nodeTotals{cpu: s.CPU()}})
 	h.topics.began = time.Now()
 	h.topics.last = h.topics.began
+	h.partitions.last = h.topics.began
 	return h
 }
 
@@ -90,6 +97,10 @@ func (h *History) Run(stop <-chan struct{}) {
 	for awaitStep(stop, step) {
 		if img := h.sources.image(); img != nil {
 			h.sample(img, traffic.measure(img), sizes.measure(img))
+			h.mu.Lock()
+			h.partitions.record(time.Now(), traffic.partitions)
+			h.closedSizes = sizes.closed
+			h.mu.Unlock()
 		}
 	}
 }
@@ -125,6 +136,7 @@ func (h *History) sample(img *image.Image, traffic map[message.TopicID]kafka.Tra
 // Answer adds the history that a query asks for to its reply.
 func (h *History) Answer(q vitals.Query, visible kafka.Visible, reply *vitals.Reply) {
 	img := h.sources.image()
+	h.answerPartitions(img, q, visible, reply)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if q.Node {
@@ -146,6 +158,24 @@ func (h *History) Answer(q vitals.Query, visible kafka.Visible, reply *vitals.Re
 	}
 	if t := img.Topic(q.ClientsOf); t != nil {
 		reply.Clients = h.sources.Traffic.Clients(t.ID, time.Now())
+	}
+}
+
+// answerPartitions adds the traffic of partitions and the sizes of replicas.
+func (h *History) answerPartitions(img *image.Image, q vitals.Query, visible kafka.Visible, reply *vitals.Reply) {
+	slices.Sort(q.Only)
+	wanted := func(topic string) bool {
+		_, isNamed := slices.BinarySearch(q.Only, topic)
+		return (isNamed || len(q.Only) == 0) && visible(kmsg.ACLResourceTypeTopic, topic)
+	}
+	h.mu.Lock()
+	closed := h.closedSizes
+	if q.Partitions {
+		reply.Partitions = h.partitions.byTopic(img, wanted)
+	}
+	h.mu.Unlock()
+	if q.Sizes {
+		reply.Sizes = h.sources.replicaSizes(img, closed, wanted)
 	}
 }
 

@@ -18,6 +18,8 @@ type trafficMeter struct {
 	sources *Sources
 	totals  map[message.TopicID]kafka.TrafficTotals
 	streams map[message.TopicID]*streamGrowth
+	// partitions has the bytes between the last two measurements.
+	partitions map[message.PartitionID]kafka.PartitionBytes
 	// topicCount is that of the last survey, and steps counts those since then.
 	topicCount, steps int
 }
@@ -38,9 +40,11 @@ func (m *trafficMeter) measure(img *image.Image) map[message.TopicID]kafka.Traff
 		m.survey(img)
 	}
 	m.sources.Traffic.Totals(m.totals)
+	m.partitions = map[message.PartitionID]kafka.PartitionBytes{}
+	m.sources.Traffic.TakePartitions(m.partitions)
 	for id, growth := range m.streams {
 		if t := img.TopicByID(id); t != nil {
-			growth.measure(m.sources, t)
+			growth.measure(m.sources, t, m.partitions)
 		}
 		if totals := m.totals[id]; growth.records > totals[2] {
 			totals[0] = max(totals[0], growth.bytes)
@@ -75,7 +79,8 @@ func (m *trafficMeter) survey(img *image.Image) {
 	}
 }
 
-func (g *streamGrowth) measure(s *Sources, t *image.Topic) {
+// measure also puts the growth of each log into partitions, in place of what Kafka's clients wrote.
+func (g *streamGrowth) measure(s *Sources, t *image.Topic, partitions map[message.PartitionID]kafka.PartitionBytes) {
 	for i := range int32(len(t.Partitions)) {
 		view := s.view(t.PartitionID(i))
 		if view == nil || !view.Bounds().IsLeader {
@@ -85,7 +90,10 @@ func (g *streamGrowth) measure(s *Sources, t *image.Topic) {
 		now := logSize{view.Bounds().HighWatermark, view.Bytes()}
 		if before, known := g.logs[i]; known && now.end > before.end {
 			g.records += now.end - before.end
-			g.bytes += max(now.bytes-before.bytes, 0)
+			bytes := partitions[t.PartitionID(i)]
+			bytes.Written = max(now.bytes-before.bytes, 0)
+			partitions[t.PartitionID(i)] = bytes
+			g.bytes += bytes.Written
 		}
 		g.logs[i] = now
 	}

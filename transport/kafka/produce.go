@@ -374,7 +374,7 @@ func (p *produce) handleAnswer(c stage.Context, at int, answer any) {
 	case *message.Appended:
 		part.result = *a
 		if batch := record.Batch(p.appends[at].Batch); a.Code == message.OK {
-			p.r.countTraffic(topicUse{part.id.Topic, true}, int64(batch.Count()), len(batch))
+			p.r.countTraffic(part.id, true, int64(batch.Count()), len(batch))
 		}
 		p.appends[at].Batch = nil // free it now: other partitions may take long
 		if a.Code == message.TransactionAbortable && p.r.Version < txnAbortableVersion {

@@ -41,7 +41,8 @@ type Traffic struct {
 type TrafficTotals [4]int64
 
 type topicTraffic struct {
-	totals [len(TrafficTotals{})]atomic.Int64
+	totals     [len(TrafficTotals{})]atomic.Int64
+	partitions partitionCounters
 	// clients is guarded by Traffic.mu.
 	clients []vitals.Client
 }
@@ -59,8 +60,8 @@ type notedUse struct {
 }
 
 // countTraffic counts records that the request has written or fetched.
-func (r *Request) countTraffic(use topicUse, records int64, bytes int) {
-	k := r.conn
+func (r *Request) countTraffic(id message.PartitionID, writes bool, records int64, bytes int) {
+	k, use := r.conn, topicUse{id.Topic, writes}
 	if k.opts.Traffic == nil {
 		return
 	}
@@ -80,12 +81,13 @@ func (r *Request) countTraffic(use topicUse, records int64, bytes int) {
 	}
 	noted.traffic.totals[direction].Add(int64(bytes))
 	noted.traffic.totals[2+direction].Add(records)
+	noted.traffic.partitions.of(id.Index)[direction].Add(int64(bytes))
 }
 
 // countFetched counts the records of a partition in a response, from the wanted offset on.
 func (r *Request) countFetched(p *session.Partition) {
 	if s := &p.Result.Slice; s.Bytes > 0 {
-		r.countTraffic(topicUse{topic: p.Metadata.ID.Topic}, max(s.Next-max(s.First, p.Offset), 0), s.Bytes)
+		r.countTraffic(p.Metadata.ID, false, max(s.Next-max(s.First, p.Offset), 0), s.Bytes)
 	}
 }
 

@@ -1,0 +1,38 @@
+package history
+
+import (
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/sdk/vitals"
+)
+
+// replicaSizes returns the sizes of this node's replicas of the wanted topics, and opens no log.
+// closed has the sizes that the meter has found for closed logs.
+func (s *Sources) replicaSizes(img *image.Image, closed map[message.PartitionID]int64,
+	wanted func(topic string) bool) map[string][]vitals.ReplicaSize {
+	all, listings := map[string][]vitals.ReplicaSize{}, 0
+	for t := range img.Topics() {
+		if !wanted(t.Name) {
+			continue
+		}
+		for i := range int32(len(t.Partitions)) {
+			p, id := &t.Partitions[i], t.PartitionID(i)
+			if !p.IsReplica(s.Stage.Node()) {
+				continue
+			}
+			size := vitals.ReplicaSize{Partition: i, Bytes: -1}
+			view := s.view(id)
+			switch known, isKnown := closed[id]; {
+			case view != nil:
+				size.Bytes = view.Bytes()
+			case isKnown:
+				size.Bytes = known
+			case listings < listingsMax:
+				listings++
+				size.Bytes = segmentBytes(s.Files, id.Dir())
+			}
+			all[t.Name] = append(all[t.Name], size)
+		}
+	}
+	return all
+}
