@@ -33,6 +33,9 @@ func overviewPage(r *web.Request) (*web.Page, error) {
 		page.Add(graphRows(trafficGraph(&h.History), latencyGraph(&h.History), lagGraph(h), sizeGraph(h))...)
 	}
 	page.Add(nodesTable(r, s))
+	if table := movesTable(r, s.cluster()); table != nil {
+		page.Add(table)
+	}
 	if s.trends != nil {
 		page.Add(web.Row{topicsTable(r, s.trends), groupsTable(r, s.trends)})
 	}

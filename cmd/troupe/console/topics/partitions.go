@@ -22,6 +22,10 @@ func partitionsPage(r *web.Request) (*web.Page, error) {
 	}
 	page := t.page()
 	page.Actions = t.button(kmsg.ACLOperationAlter, "Add partitions", "add-partitions", "")
+	traffic := t.loadTraffic(r)
+	if traffic != nil && len(traffic.Hot) > 0 {
+		page.Add(hotTable(r, traffic.Hot))
+	}
 	page.Add(web.NewTable(r, "partitions", rows, []web.Column[*admin.Log]{
 		{Title: "Partition", Cell: func(l *admin.Log) web.Cell { return web.ID(l.Partition.Partition) }},
 		{Title: "Leader", Cell: leader},
@@ -32,6 +36,7 @@ func partitionsPage(r *web.Request) (*web.Page, error) {
 		{Title: "Size", Numeric: true, Minor: true, Cell: func(l *admin.Log) web.Cell {
 			return known(l.Size, func(n int64) web.Cell { return web.Bytes(n).WithBar(float64(n), float64(largest)) })
 		}},
+		{Title: "Written", Numeric: true, Minor: true, Cell: func(l *admin.Log) web.Cell { return writtenCell(traffic, l) }},
 		{Numeric: true, Cell: t.partitionButtons},
 	}...))
 	return page, nil
