@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -30,6 +31,9 @@ type Config struct {
 	// Console returns the pages at the HTTP port; nil: there are none. The node calls it early in its
 	// start, unless console.enabled is false.
 	Console func(*ConsolePort) Console
+	// Balancer balances the cluster until its context ends; nil: there is none. The node calls it when
+	// auto.balance.enable is true and it leads the metadata quorum.
+	Balancer func(context.Context, BalancerPort)
 	// otherPorts are how the ports for operators, NATS clients and schemas are protected.
 	otherPorts struct{ http, nats, registry Listener }
 	Cluster    Cluster

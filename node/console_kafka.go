@@ -23,13 +23,14 @@ type tunnelRequest struct {
 	Principal []byte
 	Remote    netip.AddrPort
 	Listener  string
+	IsNode    bool `json:",omitempty"`
 	// User, Mechanism and StoredKey are those of a message.Login. User is empty without a password.
 	User, StoredKey []byte
 	Mechanism       message.SCRAMMechanism
 }
 
 func newTunnelRequest(client kafka.Direct) tunnelRequest {
-	q := tunnelRequest{Principal: []byte(client.Principal), Remote: client.Remote, Listener: client.Listener}
+	q := tunnelRequest{Principal: []byte(client.Principal), Remote: client.Remote, Listener: client.Listener, IsNode: client.IsNode}
 	if p := client.Password; p != nil {
 		q.User = []byte(p.User)
 		q.StoredKey = []byte(p.StoredKey)
@@ -39,7 +40,7 @@ func newTunnelRequest(client kafka.Direct) tunnelRequest {
 }
 
 func (q *tunnelRequest) client() kafka.Direct {
-	client := kafka.Direct{Principal: string(q.Principal), Remote: q.Remote, Listener: q.Listener}
+	client := kafka.Direct{Principal: string(q.Principal), Remote: q.Remote, Listener: q.Listener, IsNode: q.IsNode}
 	if len(q.User) > 0 {
 		client.Password = &message.Login{SCRAMUser: message.SCRAMUser{User: string(q.User), Mechanism: q.Mechanism},
 			StoredKey: string(q.StoredKey)}
@@ -75,14 +76,22 @@ func (l *ConsoleLogin) DialKafka(ctx context.Context, remote netip.AddrPort, add
 	return conn, nil
 }
 
-func (l *ConsoleLogin) dialKafka(ctx context.Context, remote netip.AddrPort, address string) (conn net.Conn, err error) {
-	n, img := l.node, l.node.currentImage()
-	if img == nil || !l.IsValid() {
+func (l *ConsoleLogin) dialKafka(ctx context.Context, remote netip.AddrPort, address string) (net.Conn, error) {
+	n := l.node
+	if n.currentImage() == nil || !l.IsValid() {
 		return nil, errLoginEnded
 	}
-	client := kafka.Direct{Principal: l.Principal, Remote: remote, Password: l.password, IsAlone: n.mesh == nil,
-		Listener: n.config.Listeners[n.listenerIndex(l.model.Name)].Name}
-	to := n.config.ID
+	return n.dialDirect(ctx, kafka.Direct{Principal: l.Principal, Remote: remote, Password: l.password,
+		Listener: n.config.Listeners[n.listenerIndex(l.model.Name)].Name}, address)
+}
+
+// dialDirect returns a client's connection to the node that an address names.
+func (n *Node) dialDirect(ctx context.Context, client kafka.Direct, address string) (conn net.Conn, err error) {
+	to, img := n.config.ID, n.currentImage()
+	if img == nil {
+		return nil, errors.New("the node is starting or stopping")
+	}
+	client.IsAlone = n.mesh == nil
 	if !client.IsAlone {
 		to, err = kafka.NodeAt(img, client.Listener, address)
 		if err != nil {

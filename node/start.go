@@ -193,6 +193,9 @@ func (n *Node) beginServing() error {
 	n.serveRegistry()
 	n.reporter.start()
 	n.started.Store(true)
+	if n.config.Balancer != nil && n.mesh != nil {
+		go n.superviseBalancer()
+	}
 	if n.http != nil {
 		n.http.Ready(n.readiness)
 	}

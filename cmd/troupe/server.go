@@ -71,6 +71,7 @@ func (s *serverFlags) run(c *cobra.Command) error {
 	if err := addConsole(stopped, config); err != nil {
 		return err
 	}
+	config.Balancer = runBalancer
 	if !config.Profile {
 		// Without /debug/pprof the profile, which takes 2 MiB, cannot be read.
 		runtime.MemProfileRate = 0

@@ -16,8 +16,8 @@ import (
 // DirectListener is the listener's name in the audit log of direct connections.
 const DirectListener = "CONSOLE"
 
-// Direct is a client that a node has authenticated itself: a user of the console. Its connection
-// has neither TLS nor SASL, and is otherwise like one to a listener.
+// Direct is a client that a node has authenticated itself: a user of the console, or a node's
+// balancer. Its connection has neither TLS nor SASL, and is otherwise like one to a listener.
 type Direct struct {
 	Principal string
 	// Remote is the address for access rules, quotas and the audit log.
@@ -28,6 +28,8 @@ type Direct struct {
 	Password *message.Login
 	// IsAlone is set if the node has no cluster, so that any address leads to it.
 	IsAlone bool
+	// IsNode is set if a node acts for itself. It is a super user.
+	IsNode bool
 }
 
 // directConn is a connection with the addresses that it stands for.
@@ -76,6 +78,9 @@ func (o Options) forDirect(client *Direct) Options {
 	o.Listener = client.Listener
 	o.principal = client.Principal
 	o.direct = client
+	if client.IsNode {
+		o.policy = o.policy.WithSuperUser(client.Principal)
+	}
 	return o
 }
 

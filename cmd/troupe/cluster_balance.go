@@ -1,0 +1,211 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// balanceFlags are the flags of the command.
+type balanceFlags struct {
+	clusterAddress
+	printer
+	dryRun   bool
+	throttle string
+}
+
+func newClusterBalance() *cobra.Command {
+	var b balanceFlags
+	c := &cobra.Command{
+		Use: "balance", Short: "Spread bytes, traffic and leaders evenly over the nodes", Args: cobra.NoArgs,
+		Long: `Move replicas and leaders until each node is within 10 % of the mean in bytes, traffic and leaders, as far as racks and the sizes
+of partitions allow. A cluster that is even already stays as it is. Drained nodes get nothing.
+
+Each node copies at most at the throttle. The command is refused while a node is down, a replica is out of sync, or other moves are in
+progress, and pauses if that happens later. Ctrl-C cancels the moves that are not finished.
+
+With the setting auto.balance.enable the cluster does all this by itself: see docs/balance.md.`,
+		Example: `  troupe cluster balance --dry-run
+  troupe cluster balance --throttle 100MiB`,
+		RunE: func(c *cobra.Command, _ []string) error {
+			options, err := b.options()
+			if err != nil {
+				return err
+			}
+			return b.withOperator(c.Context(), func(client *admin.Client) error {
+				return withBalanceRemedy(b.run(c.Context(), client, c.OutOrStdout(), options))
+			})
+		},
+	}
+	b.clusterAddress.flag(c)
+	b.printer.flag(c)
+	c.Flags().BoolVar(&b.dryRun, "dry-run", false, "show the plan with its bytes and its time, and change nothing")
+	c.Flags().StringVar(&b.throttle, "throttle", "", "the `size` that each node copies in a second (balance.max.bytes.per.second; 50MiB)")
+	return c
+}
+
+func (b *balanceFlags) options() (admin.BalanceOptions, error) {
+	if b.throttle == "" {
+		return admin.BalanceOptions{}, nil
+	}
+	rate, err := strconv.ParseInt(b.throttle, 10, 64)
+	if err != nil {
+		rate, _ = text.ParseBytes(strings.TrimSuffix(b.throttle, "/s")) // 0 is refused below
+	}
+	if rate < 1024 {
+		return admin.BalanceOptions{}, usagef("--throttle %s: write a size of 1KiB or more, like 100MiB", b.throttle)
+	}
+	return admin.BalanceOptions{Throttle: rate}, nil
+}
+
+// balanceResult is the result of the command as JSON.
+type balanceResult struct {
+	// BalancePlan is the plan from before any move.
+	*admin.BalancePlan
+	// Result is absent for a dry run.
+	Result *admin.BalanceProgress `json:"result,omitempty"`
+}
+
+func (b *balanceFlags) run(ctx context.Context, client *admin.Client, out io.Writer, options admin.BalanceOptions) error {
+	plan, err := client.PlanBalance(ctx, options)
+	if err != nil {
+		return err
+	}
+	if !b.json {
+		if err := drawBalancePlan(out, plan, b.dryRun); err != nil {
+			return err
+		}
+	}
+	if b.dryRun {
+		return b.printJSON(out, balanceResult{BalancePlan: plan})
+	}
+	ctx, stop := signal.NotifyContext(ctx, stopSignals()...)
+	defer stop()
+	began := time.Now()
+	result, err := client.Balance(ctx, options, b.showProgress(out))
+	switch {
+	case err == nil && result.Moves > 0:
+		b.printf(out, "done: %s moved and %s copied in %s\n", text.Plural(result.Done, "partition"), text.Bytes(result.Copied),
+			text.Duration(time.Since(began)))
+	case err == nil:
+	case result.Moves == 0 || errors.Is(err, admin.ErrBalanceAutomatic):
+		return err
+	default:
+		if ctx.Err() != nil {
+			err = errors.New("interrupted")
+		}
+		stop() // a second signal ends the process
+		if failure := cancelBalance(ctx, client); failure != nil {
+			return fmt.Errorf("%w; the moves in progress continue under their throttle, since they cannot be cancelled: %w", err, failure)
+		}
+		return fmt.Errorf("%w; %d of %d moves are done, and the others are cancelled", err, result.Done, result.Moves)
+	}
+	return b.printJSON(out, balanceResult{plan, &result})
+}
+
+// cancelBalance cancels the moves of a balance whose context may have ended.
+func cancelBalance(ctx context.Context, client *admin.Client) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 20*time.Second)
+	defer cancel()
+	return client.CancelBalance(ctx)
+}
+
+// progressLineInterval is the least time between two lines of progress.
+const progressLineInterval = 2 * time.Second
+
+func (b *balanceFlags) showProgress(out io.Writer) func(admin.BalanceProgress) {
+	var last string
+	var lastAt time.Time
+	return func(p admin.BalanceProgress) {
+		line := fmt.Sprintf("%s of %s moves are done, %s of %s are copied", text.Count(p.Done), text.Count(p.Moves), text.Bytes(p.Copied),
+			text.Bytes(p.Bytes))
+		switch {
+		case p.Err != nil:
+			line = fmt.Sprintf("trying again: %v", p.Err)
+		case p.Paused != "":
+			line = "paused: " + p.Paused
+		}
+		if p.Done < p.Moves && line != last && time.Since(lastAt) >= progressLineInterval {
+			b.printf(out, "%s\n", line)
+			last, lastAt = line, time.Now()
+		}
+	}
+}
+
+func withBalanceRemedy(err error) error {
+	switch {
+	case errors.Is(err, admin.ErrBalanceAutomatic):
+		return fmt.Errorf("%w: watch it with 'troupe partition list --moving', or set auto.balance.enable=false", err)
+	case errors.Is(err, admin.ErrUnsettled):
+		return fmt.Errorf("%w: see 'troupe doctor' and 'troupe partition list --moving', and try again", err)
+	case errors.Is(err, admin.ErrNotReported):
+		return fmt.Errorf("%w: see 'troupe cluster upgrade --help'", err)
+	}
+	return err
+}
+
+// drawBalancePlan prints the nodes before and after the plan, its largest moves if wanted, and its
+// sum.
+func drawBalancePlan(out io.Writer, plan *admin.BalancePlan, withMoves bool) error {
+	err := table(out, "NODE RACK BYTES TRAFFIC LEADS REPLICAS", func(row func(...any)) {
+		for _, n := range plan.Nodes {
+			was, will := n.Before, n.After
+			row(n.ID, cmp.Or(n.Rack, "-"), beforeAndAfter(text.Bytes(was.Bytes), text.Bytes(will.Bytes)),
+				beforeAndAfter(text.Bytes(was.Traffic)+"/s", text.Bytes(will.Traffic)+"/s"),
+				beforeAndAfter(text.Count(was.Leaders), text.Count(will.Leaders)), beforeAndAfter(text.Count(was.Replicas), text.Count(will.Replicas)))
+		}
+	})
+	if err == nil && withMoves {
+		plain := func(line, _ string) string { return line }
+		err = drawFirst(out, plain, plan.Moves, balanceMovesTable, "--json")
+	}
+	fmt.Fprintln(out)
+	switch {
+	case len(plan.Moves) > 0:
+		fmt.Fprintf(out, "%s, %s to copy: about %s at %s/s for each node\n", text.Plural(len(plan.Moves), "move"), text.Bytes(plan.Bytes),
+			text.Duration(plan.Duration), text.Bytes(plan.Throttle))
+	case plan.IsEven:
+		fmt.Fprintln(out, "the cluster is balanced")
+	default:
+		fmt.Fprintln(out, "no move is worth making")
+	}
+	if !plan.IsEven {
+		fmt.Fprintln(out, "racks, free space or large partitions keep the nodes from being even")
+	}
+	if plan.Unsettled != "" {
+		printEscaped(out, "no move can start now: %s\n", plan.Unsettled)
+	}
+	return err
+}
+
+func balanceMovesTable(out io.Writer, moves []admin.BalanceMove) error {
+	return table(out, "PARTITION FROM TO COPIES", func(row func(...any)) {
+		for _, m := range moves {
+			copies := text.Bytes(m.Bytes)
+			if !slices.ContainsFunc(m.Replicas, func(id int32) bool { return !slices.Contains(m.From, id) }) {
+				copies = "nothing: a new leader"
+			}
+			row(fmt.Sprintf("%s/%d", m.Topic, m.Partition), joinInt32s(m.From), joinInt32s(m.Replicas), copies)
+		}
+	})
+}
+
+// beforeAndAfter returns a value before and after, or one if they are equal.
+func beforeAndAfter(before, after string) string {
+	if before == after {
+		return before
+	}
+	return before + " → " + after
+}

@@ -1,0 +1,99 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/transport/kafka"
+)
+
+// ErrBalanceOff is the cause with which the context of Config.Balancer ends if auto.balance.enable
+// was switched off. With any other cause, another node may continue the work.
+var ErrBalanceOff = errors.New("auto.balance.enable is off")
+
+const (
+	// balancerPrincipal is the balancer's name in the audit log.
+	balancerPrincipal = "Troupe:balancer"
+	// balancerCheckInterval is how often the node checks whether it should run the balancer.
+	balancerCheckInterval = time.Second
+)
+
+// BalancerPort is what a node offers to the balancer: connections with all rights to each node.
+type BalancerPort struct {
+	Log  *slog.Logger
+	node *Node
+}
+
+// Seed returns the address with which a client of DialKafka begins.
+func (p BalancerPort) Seed() string { return kafka.DirectAddress(p.node.config.ID) }
+
+// DialKafka returns a connection to the node that an address names: Seed, or one from a response.
+func (p BalancerPort) DialKafka(ctx context.Context, _, address string) (net.Conn, error) {
+	client := kafka.Direct{Principal: balancerPrincipal, IsNode: true, Listener: p.node.config.Listeners[0].Name,
+		Remote: netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), 0)}
+	conn, err := p.node.dialDirect(ctx, client, address)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	return conn, nil
+}
+
+// superviseBalancer runs the balancer while it is switched on and this node leads the metadata
+// quorum, until the node closes.
+func (n *Node) superviseBalancer() {
+	checks := time.NewTicker(balancerCheckInterval)
+	defer checks.Stop()
+	// stop is nil while no balancer runs.
+	var stop func(cause error)
+	for {
+		cause := context.Canceled
+		select {
+		case <-n.closed:
+		case <-checks.C:
+			cause = n.balancerObstacle()
+		}
+		switch {
+		case cause == nil && stop == nil:
+			stop = n.startBalancer()
+		case cause != nil && stop != nil:
+			stop(cause)
+			stop = nil
+		}
+		if cause == context.Canceled {
+			return
+		}
+	}
+}
+
+var errNotTheLeader = errors.New("this node does not lead the metadata quorum")
+
+// balancerObstacle returns why this node must not run the balancer; nil if it should.
+func (n *Node) balancerObstacle() error {
+	switch img := n.currentImage(); {
+	case img == nil || img.Leader != n.config.ID:
+		return errNotTheLeader
+	case !img.Layers(n.config.ID, n.config.Values).Bool(setting.AutoBalance) || img.Level() < message.Level3:
+		return ErrBalanceOff
+	}
+	return nil
+}
+
+// startBalancer returns a function that stops the balancer and waits for its end.
+func (n *Node) startBalancer() (stop func(cause error)) {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		n.config.Balancer(ctx, BalancerPort{n.log, n})
+	}()
+	return func(cause error) {
+		cancel(cause)
+		<-ended
+	}
+}

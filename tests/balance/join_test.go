@@ -1,0 +1,142 @@
+package balance
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+var strict = flag.Bool("balance.strict", false, "move 40 times the bytes under 10 times the load, and fail if a client waits for a second")
+
+// TestFourthNodeJoins shows that a new node gets its share under load, without a command.
+func TestFourthNodeJoins(t *testing.T) {
+	c := startCluster(t, 3)
+	const partitions = 40
+	unit, rate, throttle, waitMax := 256<<10, 200, 8<<20, 30*time.Second
+	if *strict {
+		unit, rate, throttle, waitMax = 40*unit, 10*rate, 50<<20, time.Second
+	}
+	c.createTopic(topic, partitions)
+	for p := range int32(partitions) {
+		c.fill(topic, p, "", unit*int(1+p%4))
+	}
+	c.set("balance.max.bytes.per.second", strconv.Itoa(throttle))
+	c.set("auto.balance.enable", "true")
+	load := startLoad(c, partitions, rate)
+
+	began := time.Now()
+	c.AddNode(t.TempDir())
+	c.awaitEven(true)
+	took := time.Since(began)
+
+	load.finish()
+	t.Logf("even after %v; of %d records, the longest waited %v for its acknowledgement, and %v for its consumer",
+		took, load.sent, load.ackWait, load.readWait)
+	if max(load.ackWait, load.readWait) > waitMax {
+		t.Errorf("a client has waited for more than %v", waitMax)
+	}
+	c.expect("admin", "cluster balance --dry-run", 0, "the cluster is balanced")
+	c.expect("admin", "cluster balance", 1, "the cluster balances itself")
+}
+
+// load is a producer and the consumer of a group. They have the default settings of their library.
+type load struct {
+	c              *cluster
+	stop           context.CancelFunc
+	producerIsDone chan struct{}
+
+	mu sync.Mutex
+	// unread has the time at which each record was sent, by key, until it is consumed.
+	unread            map[string]time.Time
+	sent              int
+	ackWait, readWait time.Duration
+}
+
+// startLoad returns once the consumer has read a record of each partition. rate is in records a
+// second.
+func startLoad(c *cluster, partitions int32, rate int) *load {
+	connect := func(options ...kgo.Opt) *kgo.Client {
+		client, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.Addrs()...), loginOf("admin"))...)
+		c.must(err)
+		c.t.Cleanup(client.Close)
+		return client
+	}
+	ctx, stop := context.WithCancel(c.t.Context())
+	l := &load{c: c, stop: stop, producerIsDone: make(chan struct{}), unread: map[string]time.Time{}}
+	producer := connect(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	go l.consume(connect(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics(topic), kgo.AutoCommitInterval(500*time.Millisecond)))
+	for p := range partitions {
+		l.send(producer, p)
+	}
+	l.awaitAllRead()
+	c.must(producer.Flush(ctx))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ackWait = 0
+	l.readWait = 0
+	go func() {
+		defer close(l.producerIsDone)
+		for n, began := 0, time.Now(); ctx.Err() == nil; n++ {
+			time.Sleep(time.Until(began.Add(time.Duration(n) * time.Second / time.Duration(rate))))
+			l.send(producer, int32(n)%partitions)
+		}
+		_ = producer.Flush(c.t.Context()) // each record reports its error
+	}()
+	return l
+}
+
+func (l *load) send(producer *kgo.Client, partition int32) {
+	l.mu.Lock()
+	l.sent++
+	key, sent := strconv.Itoa(l.sent), time.Now()
+	l.unread[key] = sent
+	l.mu.Unlock()
+	record := &kgo.Record{Topic: topic, Partition: partition, Key: []byte(key), Value: make([]byte, 500)}
+	producer.Produce(context.Background(), record, func(_ *kgo.Record, err error) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.ackWait = max(l.ackWait, time.Since(sent))
+		if err != nil && l.c.t.Context().Err() == nil {
+			l.c.t.Errorf("record %s: %v", key, err)
+		}
+	})
+}
+
+func (l *load) consume(consumer *kgo.Client) {
+	for ctx := l.c.t.Context(); ctx.Err() == nil; {
+		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			if sent, isUnread := l.unread[string(r.Key)]; isUnread {
+				l.readWait = max(l.readWait, time.Since(sent))
+				delete(l.unread, string(r.Key))
+			}
+		})
+	}
+}
+
+func (l *load) awaitAllRead() {
+	l.c.t.Helper()
+	l.c.await(func() error {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if len(l.unread) > 0 {
+			return fmt.Errorf("%d of %d records are not consumed", len(l.unread), l.sent)
+		}
+		return nil
+	})
+}
+
+// finish stops the producer, and waits until every record is consumed.
+func (l *load) finish() {
+	l.c.t.Helper()
+	l.stop()
+	<-l.producerIsDone
+	l.awaitAllRead()
+}
