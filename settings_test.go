@@ -17,9 +17,11 @@ var settingTables = regexp.MustCompile(`^actors/message/setting/(table_.*|pairs|
 // product matches the folders of the broker itself.
 var product = regexp.MustCompile(`^(actors|node|persistence|transport)\b`)
 
-// composedNames matches settings that the code uses, but whose names it composes at run time.
+// composedNames matches settings that the code uses, but whose names it composes at run time, has
+// as constants, or reads as a client.
 var composedNames = regexp.MustCompile(`^(offsets\.topic|transaction\.state\.log)\.(num\.partitions|replication\.factor|segment\.bytes|min\.isr)$` +
-	`|^(group\.consumer\.(min|max)|consumer)\.(session\.timeout|heartbeat\.interval)\.ms$|^` + regexp.QuoteMeta(setting.CordonedDirs) + `$`)
+	`|^(group\.consumer\.(min|max)|consumer)\.(session\.timeout|heartbeat\.interval)\.ms$|^` + regexp.QuoteMeta(setting.CordonedDirs) + `$` +
+	`|^(auto\.)?balance\.`)
 
 // TestNoEffectMarksUnusedSettings checks that NoEffect is set on exactly those settings that the
 // code does not use. It shows operators that a setting changes nothing. A setting is used if its

@@ -289,7 +289,8 @@ func (b *balancer) startMoves(ctx context.Context, moves []Move) error {
 	if len(moves) == 0 {
 		return nil
 	}
-	results, _ := b.client.StartMoves(ctx, moves, MoveOptions{KeepReplicaCount: true}) // each result has the error
+	// Each result has the error of the request.
+	results, _ := b.client.StartMoves(ctx, moves, MoveOptions{KeepReplicaCount: true})
 	for _, r := range results {
 		if r.Err != nil && !errors.Is(r.Err, kerr.UnknownTopicOrPartition) {
 			return fmt.Errorf("move %s/%d: %w", r.Topic, r.Partition, r.Err)

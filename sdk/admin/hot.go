@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -43,7 +44,7 @@ type PartitionTraffic struct {
 func (t *PartitionTraffic) Written(s Partition) int64 { return t.loads.traffic[s.key()].Written }
 
 const (
-	// A partition is hot from hotRateMin bytes in a second, and hotFactor times the mean of the others.
+	// A partition is hot from hotRateMin bytes a second, and hotFactor times the others' mean.
 	hotRateMin = 1 << 20
 	hotFactor  = 3
 	// sampledPartitionsMax bounds the partitions whose keys are sampled.
@@ -68,6 +69,11 @@ func (c *Client) PartitionTraffic(ctx context.Context, partitions []Partition) (
 	defer cancel()
 	var samples panics.Group
 	for i := range hot[:min(len(hot), sampledPartitionsMax)] {
+		// A request to a frozen node would outlast its context.
+		if _, hasAnswered := loads.sizes[hot[i].Leader]; !hasAnswered {
+			hot[i].KeysErr = errors.New("its leader does not answer")
+			continue
+		}
 		samples.Go(func() {
 			records, err := c.readNewest(ctx, hot[i].Partition)
 			hot[i].Sampled = len(records)

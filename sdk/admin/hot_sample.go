@@ -21,9 +21,6 @@ const (
 
 // readNewest returns some of the newest records of a partition. They do not count as traffic.
 func (c *Client) readNewest(ctx context.Context, s Partition) ([]*kgo.Record, error) {
-	if s.Leaderless() {
-		return nil, kerr.LeaderNotAvailable
-	}
 	leader := c.kafka.Broker(int(s.Leader))
 	id, err := readableTopic(ctx, leader, s.Topic)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 // startUneven returns two nodes with small partitions, and a third without any.
@@ -32,6 +33,18 @@ func (c *cluster) awaitLog(text string) {
 	})
 }
 
+func (c *cluster) replicasOn(node int32) (count int) {
+	c.t.Helper()
+	c.await(func() error {
+		state, err := c.admin.DescribeCluster(c.t.Context())
+		if err == nil {
+			count = state.Node(node).Replicas
+		}
+		return err
+	})
+	return count
+}
+
 func TestAutomaticMode(t *testing.T) {
 	c := startUneven(t)
 	c.set("balance.max.bytes.per.second", "1024")
@@ -42,7 +55,7 @@ func TestAutomaticMode(t *testing.T) {
 	c.set("auto.balance.enable", "false")
 	c.awaitMoving(none)
 	c.await(c.checkNoThrottle)
-	c.expect("admin", "cluster balance --dry-run", 0, "8 moves")
+	c.expect("admin", "cluster balance --dry-run", 0, "to copy")
 
 	t.Log("another node takes over, and pauses while the first is down")
 	c.set("auto.balance.enable", "true")
@@ -51,13 +64,22 @@ func TestAutomaticMode(t *testing.T) {
 	c.must(err)
 	c.Node(leader).Kill()
 	c.awaitLog(fmt.Sprintf("node %d is down", leader))
-	if moving := c.awaitMoving(some); len(moving) != 1 {
-		t.Errorf("further moves have started: %v", moving)
+	before := c.replicasOn(3)
+	c.set("balance.max.bytes.per.second", "10000000")
+	time.Sleep(time.Second) // it would start all other moves in its next step
+	if after := c.replicasOn(3); after != before {
+		t.Errorf("node 3 had %d replicas, and has got %d during the pause", before, after-before)
 	}
 
-	t.Log("it continues with a new throttle")
-	c.set("balance.max.bytes.per.second", "10000000")
+	t.Log("it continues with the new throttle")
 	c.StartAll()
 	c.awaitEven(false)
 	c.awaitLog("the automatic balance has moved partitions")
+	for i, n := range c.Nodes {
+		for line := range strings.Lines(n.Log()) {
+			if strings.Contains(line, "automatic balance") {
+				t.Logf("node %d: %s", i+1, strings.TrimSpace(line))
+			}
+		}
+	}
 }

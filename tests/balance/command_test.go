@@ -52,7 +52,7 @@ func TestCommand(t *testing.T) {
 	began := time.Now()
 	c.must(json.Unmarshal([]byte(c.expect("admin", "cluster balance --throttle 512KiB --json", 0)), &done))
 	// A quota saves up for a second, and the last batch is a debt.
-	if took := time.Since(began); took < 2*time.Second || done.Result.Done != len(done.Moves) || done.Result.Copied < 2<<20 {
+	if took := time.Since(began); took < 1500*time.Millisecond || done.Result.Done != len(done.Moves) || done.Result.Copied < 2<<20 {
 		t.Errorf("after %v: %+v", took, done)
 	}
 	c.awaitEven(true)

@@ -33,7 +33,10 @@ func grown(old, added, partitions, replicas int, weigh func(i int, p *Partition)
 	return c
 }
 
-func equalSizes(_ int, p *Partition) { p.Bytes, p.Cost = gib, gib }
+func equalSizes(_ int, p *Partition) {
+	p.Bytes = gib
+	p.Cost = gib
+}
 
 // randomWeights has sizes and rates that differ by a factor of a hundred.
 func randomWeights(seed uint64) func(int, *Partition) {
