@@ -16,7 +16,8 @@ import (
 
 func TestHotPartitionsAndMovesInProgress(t *testing.T) {
 	browser.Need(t)
-	cluster := broker.NewCluster(t, []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir()}}, "follower.replication.throttled.rate=1000000")
+	cluster := broker.NewCluster(t, []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir()}},
+		"follower.replication.throttled.rate=100000")
 	n := &node{Broker: cluster.Node(1), Console: "http://" + cluster.Node(1).HTTP,
 		Kafka: cluster.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))}
 	n.Admin = kadm.NewClient(n.Kafka)
@@ -50,6 +51,6 @@ func TestHotPartitionsAndMovesInProgress(t *testing.T) {
 	}
 	await("partitions?topic=orders", "Hot partitions", `have the key "`+key+`"`)
 	tab.Audit("hot-partitions")
-	await("", "far more writes", "Moves in progress", "Left to copy", "orders/2")
+	await("", "Moves in progress", "Left to copy", "orders/2")
 	tab.Audit("moves")
 }

@@ -387,9 +387,25 @@ func (p *produce) handleAnswer(c stage.Context, at int, answer any) {
 		p.r.frameInUse = true
 		part.result.Code = message.KafkaStorageError
 	}
+	p.redirectIfMoved(c, part)
 	p.keepMemory(at, 0)
 	if p.unanswered--; p.unanswered == 0 && p.validating == 0 {
 		p.finish(c)
+	}
+}
+
+// redirectIfMoved names the new leader if an append has failed because the replica has moved away
+// meanwhile. After any other error a client waits for new metadata, which can take seconds.
+func (p *produce) redirectIfMoved(c stage.Context, part *producedPartition) {
+	a := &part.result
+	if a.Code != message.UnknownTopicOrPartition && a.Code != message.KafkaStorageError {
+		return
+	}
+	if _, now := p.r.conn.latestImage(c, p.r.Image).Partition(part.id); now != nil && !now.IsReplica(p.r.Node()) {
+		a.Code = message.NotLeaderOrFollower
+		a.Message = ""
+		a.Leader = now.Leader
+		a.LeaderEpoch = now.LeaderEpoch
 	}
 }
 
