@@ -57,7 +57,7 @@ type NodeLoad struct {
 type BalanceMove struct {
 	Move
 	From []int32 `json:"from"`
-	// Bytes is what its new replicas copy. Records in the object store are not copied.
+	// Bytes is what its new replicas copy.
 	Bytes int64 `json:"bytes"`
 }
 
@@ -109,7 +109,7 @@ func (c *Client) planBalance(ctx context.Context, state *balanceState, options B
 	}
 	for _, s := range state.Partitions {
 		traffic := loads.traffic[s.key()]
-		p := balance.Partition{Replicas: s.targetReplicas(), Leader: s.Leader, Bytes: loads.bytesOf(s), Cost: loads.tailOn(s.Leader, s),
+		p := balance.Partition{Replicas: s.targetReplicas(), Leader: s.Leader, Bytes: loads.bytesOf(s), Cost: loads.bytesOn(s.Leader, s),
 			Written: traffic.SteadyWritten, Read: traffic.SteadyRead}
 		if len(p.Replicas) == 0 {
 			return nil, refuse(ErrUnsettled, "%s has no replica", s.Name())

@@ -16,7 +16,4 @@ type ReplicaSize struct {
 	Partition int32 `json:"p"`
 	// Bytes is -1 if the node has not measured it yet.
 	Bytes int64 `json:"b,omitempty"`
-	// Uploaded estimates the part of Bytes that a new replica need not copy, because it is in the
-	// object store.
-	Uploaded int64 `json:"u,omitempty"`
 }
