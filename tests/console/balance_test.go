@@ -16,8 +16,9 @@ import (
 
 func TestHotPartitionsAndMovesInProgress(t *testing.T) {
 	browser.Need(t)
+	// With a higher min.insync.replicas, writes would wait for the throttled replica.
 	cluster := broker.NewCluster(t, []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir()}},
-		"follower.replication.throttled.rate=100000")
+		"follower.replication.throttled.rate=100000", "min.insync.replicas=1")
 	n := &node{Broker: cluster.Node(1), Console: "http://" + cluster.Node(1).HTTP,
 		Kafka: cluster.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))}
 	n.Admin = kadm.NewClient(n.Kafka)
