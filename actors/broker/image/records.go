@@ -42,7 +42,11 @@ func (i *Image) Records() []message.MetadataRecord {
 func (t *Topic) records(to []message.MetadataRecord) []message.MetadataRecord {
 	to = append(to, &message.TopicRecord{Name: t.Name, ID: t.ID, Internal: t.Internal})
 	for n := range t.Partitions {
-		to = append(to, t.Partitions[n].Record(t.PartitionID(int32(n))))
+		p, id := &t.Partitions[n], t.PartitionID(int32(n))
+		to = append(to, p.Record(id))
+		if p.Tier != nil {
+			to = append(to, &message.TierRecord{Partition: id, Tier: *p.Tier})
+		}
 	}
 	return to
 }

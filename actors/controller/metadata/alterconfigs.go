@@ -83,6 +83,12 @@ func (t *task) alterResource(r *message.AlterResource, replace bool) message.Pro
 	}
 	if r.Kind == message.ResourceTopic {
 		next = t.keepHistory(r.Name, own, next)
+		if topic := t.image().Topic(r.Name); t.endsTiering(topic, own, next) {
+			if err := t.layers().CheckTieringOff(next); err != nil {
+				return refuse(message.InvalidConfig, "%s", err)
+			}
+			t.emptyTiers(topic)
+		}
 	}
 	t.collectConfigChanges(r.Resource, own, next)
 	return message.Problem{}

@@ -17,6 +17,7 @@ var requests = table(
 	decide((*task).alterPartition),
 	decide((*task).alterSCRAMCredentials),
 	decide((*task).assignNodeID),
+	decide((*task).commitTier),
 	decide((*task).createACLs),
 	decide((*task).createPartitions),
 	decide((*task).createTopics),

@@ -180,7 +180,7 @@ var (
 func init() {
 	register(OfTopic, topicSettings, topicOwn, topicSchemas, topicRegistry)
 	register(OfBroker, brokerNode, brokerNetwork, brokerMesh, brokerLog, brokerReplication, brokerMetadata, brokerGroups, brokerTransactions,
-		brokerSecurity, brokerAccess, brokerRest, brokerOwn)
+		brokerSecurity, brokerAccess, brokerRest, brokerOwn, brokerRemote)
 	register(OfGroup, groupSettings)
 	register(OfMetrics, metricsSettings)
 	register(OfBroker, brokerBalance)
