@@ -39,7 +39,7 @@ const schemaFormats = "sdk/schema/(format|format/.*|parse|wire)"
 var layers = []layer{
 	{name: "stored values", packages: []string{"persistence/record", "persistence/ids", "persistence/logview", "persistence/logsync",
 		"persistence/seqset", "persistence/subject"}, allowed: []string{storedValues}, forbidden: append(environment, "net/http")},
-	{name: "persistence", packages: []string{"persistence/*"}, allowed: []string{"persistence/.*"}},
+	{name: "persistence", packages: []string{"persistence/*", "persistence/objstore/*"}, allowed: []string{"persistence/.*"}},
 	{name: "messages", packages: []string{"actors/message", "actors/message/*"},
 		allowed: []string{storedValues, "actors/message", "actors/message/.*"}, forbidden: append(environment, "net/http")},
 	{name: "runtime", packages: []string{"actors/stage", "actors/stage/stagetest"},
@@ -85,7 +85,7 @@ var layers = []layer{
 
 // restricted maps a package to the only folders that may import it.
 var restricted = map[string][]string{
-	"os": {"persistence/vfs", "transport/freeport", "node", "cmd/.*", "sim.*", "docs.*", "examples/.*", "tests.*", "sdk.*"},
+	"os": {"persistence/(vfs|objstore.*)", "transport/freeport", "node", "cmd/.*", "sim.*", "docs.*", "examples/.*", "tests.*", "sdk.*"},
 	"github.com/asynkron/protoactor-go/actor": {"actors/stage"},
 	"go.etcd.io/raft/v3":                      {"actors/controller", "actors/controller/metadata"},
 	module + "actors/stage/stagetest":         {"tests"}, // only _test.go files, which are not checked
