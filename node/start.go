@@ -227,7 +227,7 @@ func (n *Node) spawnActors(s *clusterInfo) {
 		parts.Spans = n.traces.Within
 	}
 	if n.store != nil {
-		parts.Store = n.store.guard
+		parts.Store = n.store.limited
 	}
 	parts.Parser = n.schemas
 	parts.Validator = n.validator

@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -38,6 +39,8 @@ type nodeStore struct {
 	raw   objstore.Store
 	meter *objstore.Meter
 	guard *objstore.Guard
+	// limited is what actors use. It also counts the calls that wait for the guard.
+	limited *objstore.Meter
 	// startFailure is why the store did not answer at the start.
 	startFailure error
 }
@@ -73,8 +76,9 @@ func (n *Node) openStore(l setting.Layers) error {
 	if err != nil {
 		return s.startError(err)
 	}
-	s.meter = objstore.NewMeter(s.raw, StoreOffloads)
+	s.meter = objstore.NewMeter(s.raw, math.MaxInt)
 	s.guard = objstore.NewGuard(s.meter, n.storeOwner)
+	s.limited = objstore.NewMeter(s.guard, StoreOffloads)
 	n.store = s
 	s.startFailure = n.awaitStore(func() error {
 		_, err := objstore.ReadClaims(s.meter)
@@ -107,6 +111,9 @@ func (n *Node) awaitStore(requests func() error) error {
 // storeOwner returns the cluster, and some objects that its store must have.
 func (n *Node) storeOwner() objstore.Owner {
 	img := n.currentImage()
+	if img == nil {
+		return objstore.Owner{}
+	}
 	owner := objstore.Owner{Cluster: img.Cluster}
 	for t := range img.Topics() {
 		for i := range t.Partitions {
@@ -178,9 +185,7 @@ func (s *nodeStore) probe() error {
 			return err
 		}
 	}
-	if s.meter.Usage().Failing().Failure != nil {
-		s.guard.Probe(s.meter.Usage())
-	}
+	s.guard.Probe(s.meter.Usage())
 	return s.meter.Usage().Failing().Failure
 }
 
@@ -207,7 +212,7 @@ func (n *Node) closeStage() {
 		case <-closed:
 			return
 		case <-time.After(storeCloseTimeout):
-			if n.store.meter.Usage().InFlight > 0 {
+			if n.store.limited.Usage().InFlight > 0 {
 				return
 			}
 		}
