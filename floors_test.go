@@ -45,7 +45,7 @@ var layers = []layer{
 	{name: "runtime", packages: []string{"actors/stage", "actors/stage/stagetest"},
 		allowed: []string{"persistence/.*", "actors/message", "actors/message/.*", "actors/stage"}},
 	{name: "state machines", packages: []string{"actors/*/*", "transport/*/*"},
-		allowed: []string{storedValues, "persistence/index", "actors/message", "actors/message/.*", "actors/broker/(image|access)",
+		allowed: []string{storedValues, "persistence/(index|remote)", "actors/message", "actors/message/.*", "actors/broker/(image|access)",
 			"actors/jetstream/(admission|batches|config|consumer|content|copying)", "actors/controller/placement", "actors/coordinator/brain",
 			schemaFormats, "actors/registry/(catalog|catalogview|validation)"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},

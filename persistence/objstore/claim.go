@@ -147,8 +147,8 @@ func Claim(s logview.Store, cluster string) (Claims, error) {
 	return c, c.Check(cluster)
 }
 
-// TakeOver makes a restored cluster the holder of a store, whoever holds it. The cluster must have
-// a new id. It may be repeated.
+// TakeOver makes a restored cluster the holder of any store. The cluster must have a new id. The
+// call may be repeated.
 func TakeOver(s logview.Store, cluster string) error {
 	c, err := ReadClaims(s)
 	if err != nil || c.Check(cluster) == nil {

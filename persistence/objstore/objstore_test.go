@@ -88,7 +88,7 @@ func (s steppedStore) List(prefix string, each func(logview.Object) error) error
 	return s.step(func() error { return s.Store.List(prefix, each) })
 }
 
-// claimInOrder lets two nodes claim one store. Each bit of order says whose request is next.
+// claimInOrder lets two nodes claim one store. Each bit of order picks the next node.
 func claimInOrder(clusters [2]string, order int) (m *Memory, claims [2]Claims, errs [2]error) {
 	m = &Memory{}
 	var stores [2]steppedStore

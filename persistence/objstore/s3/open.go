@@ -118,7 +118,8 @@ func findKeys(env func(string) string, timeout time.Duration) (*credentials.Cred
 			"or AWS_SHARED_CREDENTIALS_FILE, or AWS_EC2_METADATA_DISABLED=false for the role of an EC2 instance")
 	}
 	keys := credentials.NewFileAWSCredentials(file, profile)
-	if value, err := keys.GetWithContext(nil); err != nil || value.AccessKeyID == "" { // the error may quote the file
+	// The error may quote the file.
+	if value, err := keys.GetWithContext(nil); err != nil || value.AccessKeyID == "" {
 		return nil, objstore.Misconfiguredf("%s has no readable keys in the profile %s: add aws_access_key_id and aws_secret_access_key, "+
 			"or set AWS_PROFILE", file, profile)
 	}

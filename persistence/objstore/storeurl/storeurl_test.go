@@ -1,4 +1,4 @@
-package storeurl
+package storeurl_test
 
 import (
 	"bytes"
@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/objstore"
 	"github.com/troupe-broker/troupe/persistence/objstore/s3"
+	"github.com/troupe-broker/troupe/persistence/objstore/storeurl"
 	"github.com/troupe-broker/troupe/tests/servers"
 )
 
@@ -32,18 +33,18 @@ func must(t *testing.T, err error) {
 }
 
 // with returns options that see only these variables. A later one wins.
-func with(variables ...string) Options {
+func with(variables ...string) storeurl.Options {
 	values := map[string]string{}
 	for _, v := range variables {
 		name, value, _ := strings.Cut(v, "=")
 		values[name] = value
 	}
-	return Options{S3: s3.Options{Getenv: func(name string) string { return values[name] }}}
+	return storeurl.Options{S3: s3.Options{Getenv: func(name string) string { return values[name] }}}
 }
 
-func open(t *testing.T, url string, o Options) objstore.Store {
+func open(t *testing.T, url string, o storeurl.Options) objstore.Store {
 	t.Helper()
-	s, err := Open(url, o)
+	s, err := storeurl.Open(url, o)
 	must(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s
@@ -70,7 +71,7 @@ func list(s logview.Store, prefix string) (names []string, err error) {
 func TestMemoryAndDirectoryConform(t *testing.T) {
 	t.Parallel()
 	conform(t, &objstore.Memory{})
-	conform(t, open(t, "file://"+t.TempDir()+"/new", Options{Create: true}))
+	conform(t, open(t, "file://"+t.TempDir()+"/new", storeurl.Options{Create: true}))
 }
 
 func TestServers(t *testing.T) {
@@ -246,12 +247,12 @@ func TestMistakesBeforeAnyRequest(t *testing.T) {
 	}
 	for _, given := range slices.Sorted(maps.Keys(cases)) {
 		url, variable, _ := strings.Cut(given, " ")
-		_, err := Open(url, with(append(good, variable)...))
+		_, err := storeurl.Open(url, with(append(good, variable)...))
 		if !objstore.IsMisconfigured(err) || !strings.Contains(err.Error(), cases[given]) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: %v", given, err)
 		}
 	}
-	if _, err := Open("s3://troupe", with(good[2])); err == nil || !strings.Contains(err.Error(), "there are no keys") {
+	if _, err := storeurl.Open("s3://troupe", with(good[2])); err == nil || !strings.Contains(err.Error(), "there are no keys") {
 		t.Errorf("without keys: %v", err)
 	}
 }
