@@ -39,4 +39,8 @@
 //	          position, length, CRC
 //	trailer   length of all blocks, of the index, of the manifest, "TRO" and the format as a byte,
 //	          CRC of everything after the blocks
+//	pin       'P', format,
+//	          list of tiers: version, start, end - start, last leader epoch, bytes, age,
+//	          length of the manifest's object name, that name, position, length, CRC
+//	          CRC of everything before
 package remote

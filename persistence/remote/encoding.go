@@ -13,6 +13,7 @@ const (
 	format       = 1
 	kindIndex    = 'I'
 	kindManifest = 'M'
+	kindPin      = 'P'
 	magic        = "TRO"
 	trailerBytes = 20
 )
