@@ -45,6 +45,15 @@ type TierRecord struct {
 	Tier      logview.Tier
 }
 
+// RestoreRecord notes that a topic is from a backup.
+type RestoreRecord struct {
+	Topic TopicID
+	// Source names the backup and its topic.
+	Source string
+	// Restoring: the logs are not complete, so clients may neither read nor write them.
+	Restoring bool
+}
+
 // TopicRemoved deletes a topic with its partitions and configs.
 type TopicRemoved struct{ ID TopicID }
 
@@ -157,6 +166,7 @@ const (
 	tagUncleanPartition
 	tagEmptiedPartition
 	tagTier
+	tagRestore
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }
@@ -176,6 +186,7 @@ func (*SCRAMRecord) metadataRecord() recordTag           { return tagSCRAM }
 func (*QuotaRecord) metadataRecord() recordTag           { return tagQuota }
 func (*DelegationTokenRecord) metadataRecord() recordTag { return tagDelegationToken }
 func (*TierRecord) metadataRecord() recordTag            { return tagTier }
+func (*RestoreRecord) metadataRecord() recordTag         { return tagRestore }
 
 func (r *PartitionRecord) metadataRecord() recordTag {
 	if len(r.Emptied) > 0 {

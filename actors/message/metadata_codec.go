@@ -137,6 +137,10 @@ func (e metadataEncoder) record(r MetadataRecord) {
 		e.token(r)
 	case *TierRecord:
 		e.tier(r)
+	case *RestoreRecord:
+		e.id(r.Topic)
+		e.string(r.Source)
+		e.bool(r.Restoring)
 	default:
 		panic(fmt.Sprintf("metadata: no encoding for %T", r))
 	}
@@ -341,6 +345,8 @@ func (d *metadataDecoder) record() MetadataRecord {
 		return r
 	case tagTier:
 		return d.tier()
+	case tagRestore:
+		return &RestoreRecord{Topic: d.id(), Source: d.string(), Restoring: d.bool()}
 	case tagTopicRemoved:
 		return &TopicRemoved{ID: d.id()}
 	case tagConfig:

@@ -34,6 +34,8 @@ type Leadership struct {
 	SetAsideFirst bool
 	// Tier is the part of the log in the object store; nil if it never had one.
 	Tier *logview.Tier
+	// Restoring: the topic is being restored from a backup. Only RestoreBatches appends.
+	Restoring bool
 }
 
 // LogSetAside reports to the broker actor that a replica has done what SetAsideFirst asks for.

@@ -104,6 +104,8 @@ const (
 	wireCommitTier
 	wireTierCommitted
 	wireReplicaFetchedProducers // ReplicaFetched where Producers is set
+	wireBeginRestore
+	wireFinishRestore
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -174,6 +176,8 @@ func (*ChangeSchemas) tag() wireTag           { return wireChangeSchemas }
 func (*SchemasChanged) tag() wireTag          { return wireSchemasChanged }
 func (*CommitTier) tag() wireTag              { return wireCommitTier }
 func (*TierCommitted) tag() wireTag           { return wireTierCommitted }
+func (*BeginRestore) tag() wireTag            { return wireBeginRestore }
+func (*FinishRestore) tag() wireTag           { return wireFinishRestore }
 
 // Lane is one of the streams between two nodes. There are two, so that large messages do not delay
 // those that keep the cluster alive.
@@ -337,6 +341,8 @@ var newWireMessage = [...]func() WireMessage{
 	wireCommitTier:              func() WireMessage { return new(CommitTier) },
 	wireTierCommitted:           func() WireMessage { return new(TierCommitted) },
 	wireReplicaFetchedProducers: func() WireMessage { return &ReplicaFetched{Producers: []byte{}} },
+	wireBeginRestore:            func() WireMessage { return new(BeginRestore) },
+	wireFinishRestore:           func() WireMessage { return new(FinishRestore) },
 }
 
 // AppendWireMessage appends a message's bytes to b. It fails only for nil.

@@ -167,7 +167,7 @@ func (p *Partition) Receive(c stage.Context) {
 		p.logOpened(c, m)
 	case *message.Append, *message.WatchLog, *message.DeleteRecords, *message.DescribeProducers, *message.Sweep,
 		*message.ReplicaFetch, *message.FollowerDiskFull, *message.RepairFetch, *message.WriteTxnMarker,
-		*message.FindEpochStart:
+		*message.FindEpochStart, *message.RestoreBatches:
 		p.handleRequest(c, request{c.Caller(), m})
 	case *message.AppendRefused:
 		p.carried.refused.Note(m.Header, m.Code, cmp.Or(m.Message, refusalReasons[m.Code]), c.Now())
@@ -361,6 +361,9 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 	case *message.Append:
 		p.usedSinceSweep = true
 		p.append(c, r.from, m)
+	case *message.RestoreBatches:
+		p.usedSinceSweep = true
+		p.restoreBatches(c, r.from, m)
 	case *message.WriteTxnMarker:
 		p.usedSinceSweep = true
 		p.writeTxnMarker(c, r.from, m)

@@ -203,6 +203,10 @@ func (f *fetch) updateMetadata(c stage.Context, p *session.Partition) {
 		p.Metadata.Code = message.UnknownTopicOrPartition
 		return
 	}
+	if t.Restoring {
+		p.Metadata.Code = notYetRestored
+		return
+	}
 	p.Metadata.ID = t.PartitionID(p.Index)
 	p.Metadata.Leader = at.Leader
 	p.Metadata.LeaderEpoch = at.LeaderEpoch

@@ -42,6 +42,9 @@ func (r *Request) leaderView(c stage.Context, topic string, index, epoch int32, 
 	case at == nil:
 		then(c, nil, message.UnknownTopicOrPartition)
 		return
+	case t.Restoring:
+		then(c, nil, notYetRestored)
+		return
 	case !at.IsLeader(r.Node()):
 		then(c, nil, checkLeaderEpoch(epoch, at.LeaderEpoch, message.NotLeaderOrFollower))
 		return

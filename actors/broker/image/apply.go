@@ -79,6 +79,8 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		return d.setPartition(r)
 	case *message.TierRecord:
 		return d.setTier(r)
+	case *message.RestoreRecord:
+		return d.setRestore(r)
 	case *message.TopicRemoved:
 		d.removeTopic(r.ID)
 	case *message.ConfigRecord:
@@ -194,6 +196,16 @@ func (d *Draft) setTier(r *message.TierRecord) error {
 		return fmt.Errorf("the topic %q has no partition %d", t.Name, r.Partition.Index)
 	}
 	p.Tier = new(r.Tier)
+	return nil
+}
+
+func (d *Draft) setRestore(r *message.RestoreRecord) error {
+	t, err := d.topic(r.Topic)
+	if err != nil {
+		return err
+	}
+	t.RestoredFrom = r.Source
+	t.Restoring = r.Restoring
 	return nil
 }
 

@@ -73,6 +73,10 @@ type Topic struct {
 	ID         message.TopicID
 	Internal   bool
 	Partitions []Partition // by index
+	// RestoredFrom names the backup and its topic; empty unless a restore has created the topic.
+	RestoredFrom string
+	// Restoring: its logs are not complete, so clients may neither read nor write them.
+	Restoring bool
 }
 
 // Partition is the state of one partition.

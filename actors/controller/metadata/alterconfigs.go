@@ -159,7 +159,7 @@ func (t *task) scope(r message.Resource) (setting.Scope, message.Problem) {
 		if t.image().Topic(r.Name) == nil {
 			return 0, refuse(message.UnknownTopicOrPartition, "The topic '%s' does not exist.", r.Name)
 		}
-		return setting.OfTopic, message.Problem{}
+		return setting.OfTopic, refuseWhileRestoring(t.image().Topic(r.Name))
 	case message.ResourceBroker:
 		return setting.OfBroker, t.checkBrokerName(r.Name)
 	case message.ResourceGroup:
