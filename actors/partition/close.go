@@ -25,6 +25,7 @@ func (p *Partition) deleteReplica(c stage.Context, m *message.DeleteReplica) {
 	p.compaction.cancel(c, p.localLog())
 	p.phase = deleting
 	p.reassigned = m.Reassigned
+	p.endTiering(c)
 	p.refuseWaiting(c, message.UnknownTopicOrPartition)
 	if before == closed || before == open || before == shortage {
 		p.deleteOnceSynced(c)

@@ -33,6 +33,7 @@ func (p *Partition) publishBounds(c stage.Context) {
 	}
 	p.viewPublished = true
 	p.publishView(c)
+	p.checkTierSoon(c)
 }
 
 // publishSynced publishes a sync of records that were committed before it.
