@@ -31,14 +31,15 @@ type layer struct {
 var environment = []string{"os", "net", "math/rand", "crypto/rand", "os/exec", "syscall"}
 
 // storedValues matches the packages of persistence that open no file.
-const storedValues = "persistence/(record|ids|logview|logsync|seqset|subject)"
+const storedValues = "persistence/(record|ids|logview|logsync|seqset|subject|backup)"
 
 // schemaFormats matches the packages for schemas that broker and client share.
 const schemaFormats = "sdk/schema/(format|format/.*|parse|wire)"
 
 var layers = []layer{
 	{name: "stored values", packages: []string{"persistence/record", "persistence/ids", "persistence/logview", "persistence/logsync",
-		"persistence/seqset", "persistence/subject"}, allowed: []string{storedValues}, forbidden: append(environment, "net/http")},
+		"persistence/seqset", "persistence/subject", "persistence/backup"}, allowed: []string{storedValues},
+		forbidden: append(environment, "net/http")},
 	{name: "persistence", packages: []string{"persistence/*", "persistence/objstore/*"}, allowed: []string{"persistence/.*"}},
 	{name: "messages", packages: []string{"actors/message", "actors/message/*"},
 		allowed: []string{storedValues, "actors/message", "actors/message/.*"}, forbidden: append(environment, "net/http")},

@@ -38,6 +38,8 @@ var levels = map[string]int{
 	BalanceRate:                    3,
 	"auto.balance.interval.ms":     3,
 	"balance.max.bytes.per.second": 3,
+
+	LastBackup: 3,
 }
 
 // Level returns the feature level that a node needs to obey a setting in the metadata.
