@@ -11,5 +11,6 @@ import (
 // StoreOffloads requests in flight.
 func (p *Parts) raiseTier(s stage.Stage, l setting.Layers) {
 	s.Spawn(message.UploaderAt(s.Node()), func() stage.Actor { return tier.NewUploader(p.Store, p.Config.Values) })
+	s.Spawn(message.RemoteReaderAt(s.Node()), func() stage.Actor { return tier.NewReader(p.Store, p.Config.Values) })
 	s.Spawn(message.CollectorAt(s.Node()), func() stage.Actor { return tier.NewCollector(p.Store, p.Config.Values) })
 }
