@@ -51,7 +51,9 @@ func (n *Node) Close() error {
 	if n.actorsSpawned {
 		errs = append(errs, Rest(n.stage))
 	}
-	n.closeStage()
+	if n.stage != nil {
+		n.stage.Close()
+	}
 	if !n.actorsSpawned && !again {
 		close(n.actorsReady) // nothing is spawned any more
 	}

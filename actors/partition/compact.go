@@ -64,9 +64,7 @@ const (
 // compacts reports whether the log is to be compacted at all.
 func (k *compaction) compacts(leadership *message.Leadership) bool {
 	t := &leadership.Config
-	// A key whose tombstone was removed would return from the tier.
-	tiered := t.Remote.Enabled || leadership.Tier.HasRecords()
-	return (t.CleanupCompact || k.deleted.waiting != nil) && t.CleanerBackoff >= 0 && !k.disabled && !tiered
+	return (t.CleanupCompact || k.deleted.waiting != nil) && t.CleanerBackoff >= 0 && !k.disabled
 }
 
 // idle reports whether the log may be closed.

@@ -17,6 +17,10 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
+// producerIDStep is how many producer ids a recovery skips: the lost nodes may have assigned more
+// than the survivors know.
+const producerIDStep = 1 << 30
+
 // Outcome is what a partition keeps.
 type Outcome string
 
@@ -146,7 +150,7 @@ func (p *Plan) planNodes() {
 			p.Lost = append(p.Lost, b.ID)
 		}
 	}
-	p.records = append(p.records, &message.ProducerIDsRecord{Next: p.image().NextProducerID() + image.RecoveryProducerIDStep})
+	p.records = append(p.records, &message.ProducerIDsRecord{Next: p.image().NextProducerID() + producerIDStep})
 }
 
 // survivor returns a node whose directory was read; nil for any other.

@@ -1,8 +1,6 @@
 package kafka
 
 import (
-	"time"
-
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -12,12 +10,11 @@ type parsedSettings struct {
 	fetchBytesMax    int
 	autoCreate       bool
 	fetchFromClosest bool // consumers are sent to a replica in their rack (KIP-392)
-	remoteFetchWait  time.Duration
 }
 
 func parseSettings(l setting.Layers) parsedSettings {
 	return parsedSettings{fetchBytesMax: int(l.Number("fetch.max.bytes")), autoCreate: l.Bool("auto.create.topics.enable"),
-		fetchFromClosest: l.RackAwareReads(), remoteFetchWait: l.Millis("remote.fetch.max.wait.ms")}
+		fetchFromClosest: l.RackAwareReads()}
 }
 
 // newBatchRules derives the rules for batches from a topic's settings.
