@@ -68,7 +68,7 @@ func (c *Client) KeepBalanced(ctx context.Context, progress func(BalanceProgress
 		switch {
 		case ctx.Err() != nil:
 			return
-		case errors.Is(err, ErrUnsettled) || errors.Is(err, ErrNoMajority):
+		case pausesBalance(err):
 			progress(BalanceProgress{Paused: err.Error()})
 		case err != nil:
 			progress(BalanceProgress{Err: err})
@@ -114,6 +114,11 @@ func (c *Client) CancelBalance(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// pausesBalance reports whether an error is a state of the cluster that a balance waits out.
+func pausesBalance(err error) bool {
+	return errors.Is(err, ErrUnsettled) || errors.Is(err, ErrNoMajority)
 }
 
 // rest waits after work that began at a time, for least or longer.

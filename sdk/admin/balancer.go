@@ -69,7 +69,7 @@ func (b *balancer) run(ctx context.Context) error {
 		}
 		b.progress.Paused = ""
 		b.progress.Err = err
-		if errors.Is(err, ErrUnsettled) || errors.Is(err, ErrNoMajority) {
+		if pausesBalance(err) {
 			b.progress.Paused = err.Error()
 			b.progress.Err = nil
 		}
@@ -123,8 +123,8 @@ func (b *balancer) planAgain(ctx context.Context, state *balanceState) (isDone b
 	if b.progress.Moves > 0 && b.report != nil {
 		b.report(b.progress)
 	}
-	if !slices.Equal(b.nodes, state.takingReplicas()) {
-		b.nodes = state.takingReplicas()
+	if nodes := state.takingReplicas(); !slices.Equal(b.nodes, nodes) {
+		b.nodes = nodes
 		b.plans = 0
 	}
 	if b.plans == plansMax {
