@@ -31,21 +31,22 @@ type layer struct {
 var environment = []string{"os", "net", "math/rand", "crypto/rand", "os/exec", "syscall"}
 
 // storedValues matches the packages of persistence that open no file.
-const storedValues = "persistence/(record|ids|logview|logsync|seqset|subject)"
+const storedValues = "persistence/(record|ids|logview|logsync|seqset|subject|backup)"
 
 // schemaFormats matches the packages for schemas that broker and client share.
 const schemaFormats = "sdk/schema/(format|format/.*|parse|wire)"
 
 var layers = []layer{
 	{name: "stored values", packages: []string{"persistence/record", "persistence/ids", "persistence/logview", "persistence/logsync",
-		"persistence/seqset", "persistence/subject"}, allowed: []string{storedValues}, forbidden: append(environment, "net/http")},
-	{name: "persistence", packages: []string{"persistence/*"}, allowed: []string{"persistence/.*"}},
+		"persistence/seqset", "persistence/subject", "persistence/backup"}, allowed: []string{storedValues},
+		forbidden: append(environment, "net/http")},
+	{name: "persistence", packages: []string{"persistence/*", "persistence/objstore/*"}, allowed: []string{"persistence/.*"}},
 	{name: "messages", packages: []string{"actors/message", "actors/message/*"},
 		allowed: []string{storedValues, "actors/message", "actors/message/.*"}, forbidden: append(environment, "net/http")},
 	{name: "runtime", packages: []string{"actors/stage", "actors/stage/stagetest"},
 		allowed: []string{"persistence/.*", "actors/message", "actors/message/.*", "actors/stage"}},
 	{name: "state machines", packages: []string{"actors/*/*", "transport/*/*"},
-		allowed: []string{storedValues, "persistence/index", "actors/message", "actors/message/.*", "actors/broker/(image|access)",
+		allowed: []string{storedValues, "persistence/(index|remote)", "actors/message", "actors/message/.*", "actors/broker/(image|access)",
 			"actors/jetstream/(admission|batches|config|consumer|content|copying)", "actors/controller/placement", "actors/coordinator/brain",
 			schemaFormats, "actors/registry/(catalog|catalogview|validation)"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
@@ -85,7 +86,7 @@ var layers = []layer{
 
 // restricted maps a package to the only folders that may import it.
 var restricted = map[string][]string{
-	"os": {"persistence/vfs", "transport/freeport", "node", "cmd/.*", "sim.*", "docs.*", "examples/.*", "tests.*", "sdk.*"},
+	"os": {"persistence/(vfs|objstore.*)", "transport/freeport", "node", "cmd/.*", "sim.*", "docs.*", "examples/.*", "tests.*", "sdk.*"},
 	"github.com/asynkron/protoactor-go/actor": {"actors/stage"},
 	"go.etcd.io/raft/v3":                      {"actors/controller", "actors/controller/metadata"},
 	module + "actors/stage/stagetest":         {"tests"}, // only _test.go files, which are not checked

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
 	"github.com/troupe-broker/troupe/actors/registry/validation"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // Parts configure a node's actors, on the real stage and on the simulated one.
@@ -47,6 +48,9 @@ type Parts struct {
 	Parser subjects.Parser
 	// Validator checks the messages of streams against schemas. It may be nil if Parser is.
 	Validator *validation.Validator
+	// Store is the object store of tiered topics; nil if there is none. The stage then needs
+	// StoreOffloads more workers.
+	Store logview.Store
 	// Directory is the id of the data directory.
 	Directory message.TopicID
 	// Contacts are nodes of the metadata quorum, for a node outside of it.
@@ -90,6 +94,9 @@ func Raise(s stage.Stage, p Parts) {
 	if p.Parser != nil {
 		rules := subjects.Rules{Parser: p.Parser, BytesMax: l.Number("registry.max.bytes")}
 		s.Spawn(message.RegistryAt(n), registry.New(registry.Options{Static: p.Config.Values, Rules: rules}))
+	}
+	if p.Store != nil {
+		p.raiseTier(s, l)
 	}
 	replica, groups, transactions := p.partitionOptions(l), groupSettings(l), txnSettings(l)
 	s.Spawn(message.BrokerAt(n), func() stage.Actor {

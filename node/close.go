@@ -51,9 +51,7 @@ func (n *Node) Close() error {
 	if n.actorsSpawned {
 		errs = append(errs, Rest(n.stage))
 	}
-	if n.stage != nil {
-		n.stage.Close()
-	}
+	n.closeStage()
 	if !n.actorsSpawned && !again {
 		close(n.actorsReady) // nothing is spawned any more
 	}

@@ -37,6 +37,8 @@ type Config struct {
 	// otherPorts are how the ports for operators, NATS clients and schemas are protected.
 	otherPorts struct{ http, nats, registry Listener }
 	Cluster    Cluster
+	// storeURL is remote.storage.url in its normal form.
+	storeURL string
 	// env is the environment, whose KAFKA_OPTS can name a JAAS file.
 	env []string
 	// Notes are for the operator: a sentence for each setting that has no effect.
@@ -90,6 +92,9 @@ func (c *Config) read(given map[string]string) error {
 	c.Profile = l.Bool("http.profile")
 	c.noteAccess(l)
 	if err := c.readDataDirectory(l); err != nil {
+		return err
+	}
+	if err := c.readStore(l); err != nil {
 		return err
 	}
 	if err := c.readOtherPorts(l); err != nil {

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/objstore"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -16,6 +17,8 @@ type Machine struct {
 	Disk *Disk
 	// Network connects the node with others of the same process; nil: Config.Cluster does.
 	Network *Network
+	// Store replaces the store that remote.storage.url names. The node closes it.
+	Store objstore.Store
 }
 
 // Start is StartContext on this machine. A node with a Network must not have Config.Cluster.
@@ -49,7 +52,7 @@ func (n *Node) Kill() error {
 	if server := n.natsToClose(); server != nil {
 		errs = append(errs, server.Close())
 	}
-	n.stage.Close()
+	n.closeStage()
 	return errors.Join(append(errs, n.closeRest())...)
 }
 

@@ -52,6 +52,8 @@ type Node struct {
 	// mesh is peers, unless the machine has a network of its own; nil if the node is alone.
 	mesh  *mesh.Mesh
 	stage *stage.Real
+	// store is nil without remote.storage.url.
+	store *nodeStore
 	// actorsReady is closed when the actors are spawned, or never will be. Messages from other
 	// nodes wait for it.
 	actorsReady chan struct{}
@@ -131,6 +133,9 @@ func (n *Node) start() error {
 	if err := n.awaitKeys(); err != nil {
 		return err
 	}
+	if err := n.openStore(l); err != nil {
+		return err
+	}
 	cluster, err := n.resolveCluster(files, format)
 	if err != nil {
 		return err
@@ -164,6 +169,9 @@ func (n *Node) start() error {
 	if err := n.saveClusterID(files, cluster.Format); err != nil {
 		return err
 	}
+	if err := n.claimStore(); err != nil {
+		return err
+	}
 	return n.beginServing()
 }
 
@@ -172,6 +180,9 @@ func (n *Node) openStage(files vfs.FS, l setting.Layers) {
 	o := stage.Options{Node: n.config.ID, FS: vfs.Cached(files, openFilesMax(l.Number("files.open.max"))), Log: n.log, Seed: seed()}
 	if n.peers != nil {
 		o.Transport = n.peers
+	}
+	if n.store != nil {
+		o.Offloads = plainOffloads + StoreOffloads
 	}
 	n.stage = stage.NewReal(o)
 	n.published.Store(n.stage)
@@ -214,6 +225,9 @@ func (n *Node) spawnActors(s *clusterInfo) {
 	}
 	if n.traces != nil {
 		parts.Spans = n.traces.Within
+	}
+	if n.store != nil {
+		parts.Store = n.store.limited
 	}
 	parts.Parser = n.schemas
 	parts.Validator = n.validator

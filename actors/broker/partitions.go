@@ -224,7 +224,8 @@ func (b *Broker) isStopping(id message.PartitionID) bool {
 func (b *Broker) updateTopic(c stage.Context, t *image.Topic) {
 	before, known := b.topics[t.ID]
 	config := b.topicConfig(t)
-	configured := known && (config != before.config || b.fencingChanged || config.IsStream() && len(t.Partitions) != len(before.topic.Partitions))
+	configured := known && (config != before.config || b.fencingChanged || t.Restoring != before.topic.Restoring ||
+		config.IsStream() && len(t.Partitions) != len(before.topic.Partitions))
 	local := false
 	for i := range t.Partitions {
 		p, was := &t.Partitions[i], (*image.Partition)(nil)
@@ -292,9 +293,10 @@ func (b *Broker) topicConfig(t *image.Topic) setting.Topic {
 }
 
 // partitionChanged reports whether a replica must be sent its leadership: every change of a
-// partition's record raises an epoch or changes the leader.
+// partition's record raises an epoch or changes the leader, and one of its tier raises the version.
 func partitionChanged(was, is *image.Partition) bool {
-	return was.PartitionEpoch != is.PartitionEpoch || was.LeaderEpoch != is.LeaderEpoch || was.Leader != is.Leader
+	return was.PartitionEpoch != is.PartitionEpoch || was.LeaderEpoch != is.LeaderEpoch || was.Leader != is.Leader ||
+		was.Tier.OrZero().Version != is.Tier.OrZero().Version
 }
 
 // leadership returns the leadership record of a replica. On a fenced node no replica leads.
@@ -307,6 +309,8 @@ func (b *Broker) leadership(c stage.Context, t *image.Topic, index int32, config
 	return &message.Leadership{
 		TopicName: t.Name, Partitions: len(t.Partitions), Leader: leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		Replicas: p.Replicas, ISR: p.ISR, ELR: p.ELR, Config: config, Internal: t.Internal, UncleanEpoch: p.Unclean.Last().LeaderEpoch,
+		Tier:            p.Tier,
+		Restoring:       t.Restoring,
 		SetAsideFirst:   b.superseded.mustSetAside(c, t.PartitionID(index), &config),
 		Committed:       b.watermarks.known[t.PartitionID(index)].high,
 		LeaderThrottled: config.LeaderThrottled.Has(index, self), FollowerThrottled: config.FollowerThrottled.Has(index, self) || isBalanced,

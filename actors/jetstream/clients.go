@@ -41,7 +41,7 @@ func (s *Stream) recheckPulls(c stage.Context) {
 	for _, name := range s.order {
 		k := s.consumers[name]
 		k.DropRequests(func(to string) bool { return !withheld(to) })
-		s.deliver(k.EndAbandoned(withheld))
+		s.deliver(k, k.EndAbandoned(withheld))
 	}
 	s.advance(c)
 }
@@ -60,12 +60,16 @@ func (s *Stream) respondAfterDeliveries(c stage.Context, q *apiRequest, response
 		s.sendOutgoing(c)
 		q.respond(c, response)
 	}
+	var owner any // a list does not wait for the object store
+	if len(counted) == 1 {
+		owner = counted[0]
+	}
 	afterOutputs := func(c stage.Context) {
-		if len(s.reader.outputs) == 0 {
+		if !s.hasOutputs(owner) {
 			respond(c, nil)
 			return
 		}
-		s.output(0, respond)
+		s.output(owner, 0, respond)
 	}
 	if slices.ContainsFunc(counted, func(k *consumer.Consumer) bool { return k.UnsavedTurns > 0 }) {
 		s.save(c, afterOutputs)

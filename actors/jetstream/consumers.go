@@ -48,7 +48,7 @@ func (s *Stream) saveConsumer(c stage.Context, k *consumer.Consumer, then func(c
 // infoOf returns a consumer as JetStream's API shows it.
 func (s *Stream) infoOf(c stage.Context, k *consumer.Consumer) *server.ConsumerInfo {
 	i := k.Info(c.Now(), clientsOf(c, s.name, k, s.interest(c)))
-	s.deliver(k.EndAbandoned(withheldAt(c, s.name)))
+	s.deliver(k, k.EndAbandoned(withheldAt(c, s.name)))
 	i.Config = config.ShownConsumer(i.Config)
 	i.Cluster = s.clusterInfo(c)
 	return i
@@ -221,7 +221,7 @@ func (s *Stream) checkWorkQueue(k *server.ConsumerConfig) *server.ApiError {
 // removeConsumer deletes a consumer. Its clients get a status.
 func (s *Stream) removeConsumer(c stage.Context, name, status string) {
 	k := s.consumers[name]
-	s.deliver(k.EndRequests(status))
+	s.deliver(k, k.EndRequests(status))
 	s.advisor.consumerDeleted(c, name)
 	delete(s.consumers, name)
 	i, _ := slices.BinarySearch(s.order, name)
@@ -239,7 +239,7 @@ func (s *Stream) removeConsumer(c stage.Context, name, status string) {
 // expireConsumer has a consumer do what is due.
 func (s *Stream) expireConsumer(c stage.Context, k *consumer.Consumer) {
 	out, exceeded := k.Expire(c.Now(), clientsOf(c, s.name, k, s.interest(c)))
-	s.deliver(out)
+	s.deliver(k, out)
 	s.advisor.deliveriesExceeded(c, k.Name, exceeded)
 }
 
@@ -263,29 +263,30 @@ func (s *Stream) deliverNext(c stage.Context, k *consumer.Consumer, now time.Tim
 	if l := listenerOf(c); l != nil {
 		k.Room = l.Room
 	}
+	k.Readable = s.readable(c, k)
 	all := k.Deliver(now, clientsOf(c, s.name, k, interest))
-	s.deliver(k.EndAbandoned(withheldAt(c, s.name)))
+	s.deliver(k, k.EndAbandoned(withheldAt(c, s.name)))
 	reportSkipped(c, k.TakeSkipped())
 	s.advisor.checkState(c, k, "timeout")
 	if !slices.ContainsFunc(all, func(d consumer.Delivery) bool { return d.Sequence > 0 }) {
-		s.deliver(all)
+		s.deliver(k, all)
 		return
 	}
 	if isSaved(k) && s.definition.Stream.Retention == server.WorkQueuePolicy {
 		k.UnsavedTurns++
 		s.save(c, func(stage.Context) {
 			k.UnsavedTurns--
-			s.deliver(all)
+			s.deliver(k, all)
 		}, saving.Progress(k.Name))
 		return
 	}
-	s.deliver(all)
+	s.deliver(k, all)
 	if k.Config.AckPolicy == server.AckNone && s.definition.Stream.Retention == server.InterestPolicy {
 		done := make([]uint64, len(all))
 		for i, d := range all {
 			done[i] = d.Sequence
 		}
-		s.output(0, func(c stage.Context, _ *Record) { s.removeDone(c, done) })
+		s.output(k, 0, func(c stage.Context, _ *Record) { s.removeDone(c, done) })
 	}
 	if isSaved(k) {
 		s.saveSoon(c, saving.Progress(k.Name))

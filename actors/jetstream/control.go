@@ -38,14 +38,14 @@ func (s *Stream) control(c stage.Context, m *message.NATSMessage) {
 	case tokens[1] == "SNAPSHOT":
 		s.transfer(c, tokens, m)
 	case m.Reply != "" && admission.RequiresHigherLevel(content.ParseHeader(m.Header)):
-		s.directStatus(m.Reply, levelStatus)
+		s.directStatus(m, levelStatus)
 	case strings.HasPrefix(m.Subject, requestNext) && len(tokens) > 6 && m.Reply != "":
 		k := s.consumers[tokens[6]]
 		if k == nil {
 			s.send(message.NATSMessage{Subject: m.Reply, Header: []byte(noResponders)})
 			return
 		}
-		s.deliver(k.Request(c.Now(), m.Reply, m.Data, readersOf(c, s.name, s.interest(c))))
+		s.deliver(k, k.Request(c.Now(), m.Reply, m.Data, readersOf(c, s.name, s.interest(c))))
 		s.agenda.wake(k.Name)
 	case !strings.HasPrefix(m.Subject, directGetPrefix) || m.Reply == "":
 	case len(s.reader.outputs) >= outputsMax:
@@ -87,23 +87,23 @@ func (s *Stream) ack(c stage.Context, name string, m *message.NATSMessage) {
 	at, _, _ := strings.Cut(m.Subject, "@")
 	s.advisor.ackReceived(c, k, at, m.Data)
 	a := k.Ack(c.Now(), at, m.Reply, m.Data, readersOf(c, s.name, s.interest(c)))
-	s.deliver(a.Deliver)
+	s.deliver(k, a.Deliver)
 	s.expireConsumer(c, k)
 	var answer func(c stage.Context)
 	if a.Answer && m.Reply != "" {
-		answer = func(stage.Context) { s.confirmAck(m.Reply) }
+		answer = func(stage.Context) { s.confirmAck(k, m.Reply) }
 	}
 	s.acked(c, k, &a, answer)
 }
 
 // confirmAck confirms an acknowledgement after the deliveries that are being read. One of them may
 // repeat the acknowledged message, and must not follow the confirmation.
-func (s *Stream) confirmAck(to string) {
-	if len(s.reader.outputs) == 0 {
+func (s *Stream) confirmAck(k *consumer.Consumer, to string) {
+	if !s.hasOutputs(k) {
 		s.send(message.NATSMessage{Subject: to})
 		return
 	}
-	s.output(0, func(stage.Context, *Record) { s.send(message.NATSMessage{Subject: to}) })
+	s.output(k, 0, func(stage.Context, *Record) { s.send(message.NATSMessage{Subject: to}) })
 }
 
 // receivedBy reads from the answer to flow control what the client has.

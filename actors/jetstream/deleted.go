@@ -78,7 +78,7 @@ func (s *Stream) trim(c stage.Context) {
 	}
 	if s.definition.Shared {
 		if view, ok := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View); ok {
-			s.applyDeletion(c, s.deleted.SetLogStart(view.Bounds().LogStart))
+			s.applyDeletion(c, s.deleted.SetLogStart(view.Bounds().Start()))
 		}
 		s.applyDeletion(c, s.deleted.TrimShared(s.content.FirstID(c.Now())))
 		return

@@ -44,31 +44,56 @@ func (s *Stream) closeIndexFiles() {
 	}
 }
 
-// epochsOf returns the function that finds the leader epoch of a message.
-func epochsOf(view logview.View) func(sequence uint64) int32 {
-	return func(sequence uint64) int32 { return view.EpochAt(int64(sequence) - 1) }
+// epochsToSave returns the function that finds the leader epoch of a message. The log has none for
+// the object store. Those messages get the latest epoch whose log is known to begin with the index.
+func (s *Stream) epochsToSave(view logview.View) func(sequence uint64) int32 {
+	b, latest := view.Bounds(), max(s.follow.epoch, 0)
+	if s.follow.leading {
+		latest = s.leadership.LeaderEpoch
+	}
+	return func(sequence uint64) int32 {
+		if b.IsRemote(int64(sequence) - 1) {
+			return latest
+		}
+		return view.EpochAt(int64(sequence) - 1)
+	}
 }
+
+// remoteEpoch stands for the leader epoch of the records in the object store. They are committed,
+// so only an unclean election can put others in the place of those that an index has.
+func (s *Stream) remoteEpoch() int32 { return max(s.leadership.UncleanEpoch, 0) }
 
 // openIndex opens the index that was saved, or begins an empty one at the log start.
 func (s *Stream) openIndex(c stage.Context, view logview.View, b logview.Bounds) {
 	s.name = config.StreamName(s.leadership.TopicName, s.id.Index, s.leadership.Partitions)
 	s.advisor.stream = s.name
 	s.definition = config.FromTopic(s.name, &s.leadership.Config, len(s.leadership.Replicas))
-	d, files, now := s.definition, s.indexFiles(c), c.Now()
+	d, files, now, remoteEpoch := s.definition, s.indexFiles(c), c.Now(), s.remoteEpoch()
 	s.follow.watching = false
 	s.follow.request = c.Offload(openCost, func() any {
-		o := index.OpenOptions{Epoch: epochsOf(view)}
-		x, err := content.Open(d.Stream, files, o)
-		if x == nil {
-			return &indexOpened{content: content.New(d.Stream, uint64(b.LogStart)+1, files), epoch: -1, err: err}
+		x, err := content.Open(d.Stream, files, index.OpenOptions{
+			Epoch:    func(sequence uint64) int32 { return view.EpochAt(int64(sequence) - 1) },
+			Uploaded: func(sequence uint64, epoch int32) bool { return b.IsRemote(int64(sequence)-1) && epoch >= remoteEpoch },
+		})
+		// A replica that starts where the tier ends can learn of the tier after it has begun its index.
+		if x == nil || b.Tier != nil && x.LogStart > b.Start() {
+			return &indexOpened{content: content.New(d.Stream, uint64(b.Start())+1, files), epoch: -1, err: err}
 		}
 		last := int64(x.NextSequence()) - 2
 		opened := &indexOpened{content: x, epoch: view.EpochAt(last), err: err}
+		if b.IsRemote(last) {
+			opened.epoch = remoteEpoch
+		}
 		if d.Stream.Duplicates > 0 && x.HasIDs(now) {
 			at, found, err := view.OffsetForTime(now.Add(-d.Stream.Duplicates).UnixMilli(), b.HighWatermark)
 			opened.err = err
 			if found && at.Offset <= last {
 				opened.remember = uint64(at.Offset) + 1
+			}
+			if b.IsRemote(b.LogStart-1) && (!found || at.Offset <= b.LogStart) { // the window may begin in the store
+				if first := max(x.WindowStart(now), uint64(b.Start())+1); first < x.NextSequence() {
+					opened.remember = first
+				}
 			}
 		}
 		return opened
@@ -93,6 +118,7 @@ func (s *Stream) indexOpened(c stage.Context, m *indexOpened) {
 	}
 	s.content = m.content
 	s.content.FeaturesAt = func(sequence uint64) config.Features { return s.definition.FeaturesAt(s.id.Index, sequence) }
+	s.content.LogStart = max(s.content.LogStart, s.follow.logStart)
 	s.follow.epoch = m.epoch
 	s.follow.remember = m.remember
 	s.continueFollow(c)
@@ -101,6 +127,10 @@ func (s *Stream) indexOpened(c stage.Context, m *indexOpened) {
 // saveIndex writes full blocks of the index, and subjects above their limit.
 func (s *Stream) saveIndex(c stage.Context) {
 	v := &s.index
+	// The disk may delete what is uploaded, and the next start must not depend on the object store.
+	if s.content != nil && s.leadership.Tier.HasRecords() && s.next() >= s.leadership.Tier.End {
+		s.content.FinishUpTo(uint64(s.leadership.Tier.End))
+	}
 	if v.request != 0 || s.content == nil || !s.content.NeedsSaving() || c.Now().Before(v.notBefore) {
 		return
 	}
@@ -108,7 +138,7 @@ func (s *Stream) saveIndex(c stage.Context) {
 	if view == nil {
 		return // the replica is about to stop
 	}
-	saving, err := s.content.Save(index.SaveOptions{Unsure: v.unsure, Epoch: epochsOf(view)})
+	saving, err := s.content.Save(index.SaveOptions{Unsure: v.unsure, Epoch: s.epochsToSave(view)})
 	if err != nil {
 		c.Fail(err)
 	}

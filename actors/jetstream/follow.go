@@ -71,14 +71,14 @@ func (s *Stream) continueFollow(c stage.Context) {
 	if s.content != nil && !s.follow.leading && s.hasDiverged(view, b) {
 		s.reset(c)
 	}
-	s.follow.logStart = b.LogStart
+	s.follow.logStart = b.Start()
 	if s.content == nil {
 		if s.index.request == 0 { // a save of the last index removes files that the next would use
 			s.openIndex(c, view, b)
 		}
 		return
 	}
-	s.dropBefore(c, b.LogStart)
+	s.dropBefore(c, b.Start())
 	if leads && !s.follow.leading {
 		s.lead(b)
 	}
@@ -117,7 +117,7 @@ func (s *Stream) caughtUp(c stage.Context) {
 func (s *Stream) hasDiverged(view logview.View, b logview.Bounds) bool {
 	last, epoch := s.next()-1, s.follow.epoch
 	switch {
-	case b.LogStart < s.follow.logStart: // the replica has started over
+	case b.Start() < s.follow.logStart: // the replica has started over, or has learnt of the tier
 		return true
 	case last < b.LogStart: // the index may still have ids of lost messages
 		return epoch >= 0 && epoch < s.leadership.UncleanEpoch
@@ -131,7 +131,7 @@ func (s *Stream) lead(b logview.Bounds) {
 	s.follow.start = b.LogEnd
 	s.consumers = map[string]*consumer.Consumer{}
 	s.agenda = newAgenda()
-	s.deleted.Lead(b.LogStart)
+	s.deleted.Lead(b.Start())
 }
 
 // atFirst reports whether the log has reached the first sequence that the stream's configuration
@@ -178,14 +178,40 @@ func (s *Stream) read(c stage.Context, view logview.View, limit int64) {
 		from = int64(s.follow.remember) - 1
 	}
 	s.follow.watching = false
+	if b := view.Bounds(); b.IsRemote(from) {
+		s.followRemote(c, b, from)
+		return
+	}
 	s.follow.request = c.Offload(followCost, func() any {
 		r, next, _, err := readRecords(view, from, limit, followBytes, &d)
-		m := &followed{records: r, next: next, err: err}
+		m := &followed{records: r, from: from, next: next, err: err}
 		if alone && errors.Is(err, errDamaged) {
 			m.skipDamage(view, from, limit)
 		}
 		m.epoch = view.EpochAt(m.next - 1)
 		return m
+	})
+}
+
+// followRemote is read for records that only the object store has. It never passes any.
+func (s *Stream) followRemote(c stage.Context, b logview.Bounds, from int64) {
+	if b.LeaderEpoch != s.leadership.LeaderEpoch { // hasDiverged may have lacked an unclean election
+		s.follow.request = 0
+		c.After(followPause, &followAgain{})
+		return
+	}
+	epoch := s.remoteEpoch()
+	s.follow.request = s.readRemote(c, b, from, followBytes, func(c stage.Context, k *remoteChunk) {
+		s.follow.request = 0
+		if k.err != nil {
+			s.warnRemote(c, from, k.err)
+			c.After(lanePause, &followAgain{})
+			return
+		}
+		if k.next < s.next() { // only ids are read, and the last record stays the same
+			epoch = s.follow.epoch
+		}
+		s.addFollowed(c, &followed{records: k.records, next: k.next, epoch: epoch})
 	})
 }
 
@@ -205,6 +231,7 @@ func (m *followed) skipDamage(view logview.View, from, limit int64) {
 // followed are records that were read for the index.
 type followed struct {
 	records []Record
+	from    int64
 	next    int64
 	epoch   int32 // the leader epoch of the last one
 	err     error
@@ -217,6 +244,10 @@ func (s *Stream) followed(c stage.Context, m *followed) {
 		return
 	}
 	s.follow.request = 0
+	if m.err != nil && s.bounds(c).IsRemote(m.from) { // its segment was just deleted
+		s.continueFollow(c)
+		return
+	}
 	if m.err != nil {
 		c.Log().Warn("stream: the log cannot be read, trying again", "offset", s.next(), "err", m.err)
 		c.After(followPause, &followAgain{})
@@ -226,6 +257,11 @@ func (s *Stream) followed(c stage.Context, m *followed) {
 		c.Log().Error("stream: messages are lost, and the stream continues without them", "stream", s.name, "next", m.next+1, "err", m.lost)
 		reportSkipped(c, int(m.next-s.next()))
 	}
+	s.addFollowed(c, m)
+}
+
+// addFollowed adds records to the index, and continues after them.
+func (s *Stream) addFollowed(c stage.Context, m *followed) {
 	for i := range m.records {
 		r := &m.records[i]
 		switch {
@@ -290,6 +326,7 @@ func (s *Stream) apply(c stage.Context, r *Record) {
 
 // dropBefore removes what the log has no more.
 func (s *Stream) dropBefore(c stage.Context, start int64) {
+	s.content.LogStart = max(s.content.LogStart, start)
 	if s.follow.remember > 0 {
 		s.follow.remember = max(s.follow.remember, uint64(start)+1)
 	}

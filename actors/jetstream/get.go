@@ -17,7 +17,7 @@ func (s *Stream) directGet(c stage.Context, m *message.NATSMessage) {
 	a := lookup.Direct(s.content.Index, lastFor(m), m.Data, overhead(&s.definition.Stream))
 	to, bare := m.Reply, a.Bare
 	if a.Single > 0 {
-		s.output(a.Single, func(c stage.Context, r *Record) {
+		s.output((*directRequest)(m), a.Single, func(c stage.Context, r *Record) {
 			switch {
 			case r == nil:
 				s.send(message.NATSMessage{Subject: to, Header: statusHeader(lookup.NotFound), Answer: true})
@@ -31,7 +31,7 @@ func (s *Stream) directGet(c stage.Context, m *message.NATSMessage) {
 		})
 	}
 	for _, one := range a.Batch {
-		s.output(one.Sequence, func(c stage.Context, r *Record) {
+		s.output((*directRequest)(m), one.Sequence, func(c stage.Context, r *Record) {
 			if r == nil || !canSend(c, r) {
 				return
 			}
@@ -44,14 +44,24 @@ func (s *Stream) directGet(c stage.Context, m *message.NATSMessage) {
 		})
 	}
 	if a.Status != "" {
-		s.directStatus(to, a.Status)
+		s.directStatus(m, a.Status)
 	}
+}
+
+// directRequest is a direct get as the owner of outputs.
+type directRequest message.NATSMessage
+
+// giveUp answers with an error. A status 503 would read as "no responders", and 404 as a message
+// that does not exist.
+func (m *directRequest) giveUp(_ stage.Context, s *Stream, _ uint64) {
+	s.send(message.NATSMessage{Subject: m.Reply, Header: statusHeader("500 Object Store Unavailable")})
 }
 
 func statusHeader(text string) []byte { return []byte("NATS/1.0 " + text + "\r\n\r\n") }
 
-func (s *Stream) directStatus(to, text string) {
-	s.output(0, func(c stage.Context, _ *Record) {
+func (s *Stream) directStatus(m *message.NATSMessage, text string) {
+	to := m.Reply
+	s.output((*directRequest)(m), 0, func(c stage.Context, _ *Record) {
 		s.send(message.NATSMessage{Subject: to, Header: statusHeader(text)})
 	})
 }

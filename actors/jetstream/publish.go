@@ -147,7 +147,7 @@ func (s *Stream) flush(c stage.Context) {
 
 // loadCounter reads a counter's last message for the publisher.
 func (s *Stream) loadCounter(m publishing.CounterMessage) {
-	s.output(m.Sequence, func(c stage.Context, r *Record) {
+	s.output(m, m.Sequence, func(c stage.Context, r *Record) {
 		if r == nil {
 			r = &Record{Offset: int64(m.Sequence) - 1}
 		}

@@ -43,6 +43,9 @@ type reader struct {
 
 // output is something to send: a message of the stream, or something without one.
 type output struct {
+	// owner is a consumer or a request, whose outputs keep their order in any case (see lane). It may
+	// be nil if no message is needed.
+	owner    any
 	sequence uint64 // 0: no message is needed
 	// send sends it. r is nil if sequence is 0 or the message is gone. It may be too large for
 	// clients, and then lack its content (see Record.fits). If send is nil, delivery is sent.
@@ -75,6 +78,14 @@ func (d *reader) takeOutput() output {
 	return o
 }
 
+// putBack makes outputs the first ones again.
+func (d *reader) putBack(all []output) {
+	d.outputs = slices.Concat(all, d.outputs)
+	for i := range all {
+		d.cost += all[i].delivery.Cost
+	}
+}
+
 // keep remembers a message that consumers are likely to need soon.
 func (d *reader) keep(r *Record) {
 	if n := len(d.recent); n > 0 && d.recent[n-1].Offset >= r.Offset {
@@ -96,7 +107,7 @@ func (d *reader) find(sequence uint64) *Record {
 		return &d.chunk[d.next-1]
 	}
 	for _, all := range [...][]Record{d.recent, d.chunk, d.got} {
-		i, ok := slices.BinarySearchFunc(all, int64(sequence)-1, func(r Record, offset int64) int { return int(r.Offset - offset) })
+		i, ok := slices.BinarySearchFunc(all, int64(sequence)-1, compareOffset)
 		if ok {
 			d.next = i + 1
 			return &all[i]
@@ -153,15 +164,20 @@ func (d *reader) singles() (all []uint64) {
 }
 
 // output queues something to send.
-func (s *Stream) output(sequence uint64, send func(c stage.Context, r *Record)) {
-	s.reader.outputs = append(s.reader.outputs, output{sequence: sequence, send: send})
+func (s *Stream) output(owner any, sequence uint64, send func(c stage.Context, r *Record)) {
+	s.reader.outputs = append(s.reader.outputs, output{owner: owner, sequence: sequence, send: send})
+}
+
+// hasOutputs reports whether something of an owner may wait to be sent.
+func (s *Stream) hasOutputs(owner any) bool {
+	return len(s.reader.outputs) > 0 || s.lanes.of(owner) != nil
 }
 
 // deliver queues what a consumer delivers.
-func (s *Stream) deliver(all []consumer.Delivery) {
+func (s *Stream) deliver(k *consumer.Consumer, all []consumer.Delivery) {
 	s.reader.outputs = slices.Grow(s.reader.outputs, len(all))
 	for _, d := range all {
-		s.reader.outputs = append(s.reader.outputs, output{sequence: d.Sequence, delivery: d})
+		s.reader.outputs = append(s.reader.outputs, output{owner: k, sequence: d.Sequence, delivery: d})
 		s.reader.cost += d.Cost
 	}
 }
@@ -207,30 +223,51 @@ func (s *Stream) load(c stage.Context) {
 		s.outgoing = slices.Grow(s.outgoing, min(len(d.outputs), max(len(d.chunk)-d.next, 0)))
 	}
 	for d.request == 0 && !d.paused && len(d.outputs) > 0 {
-		r := (*Record)(nil)
-		if sequence := d.outputs[0].sequence; sequence > 0 && s.content.Has(sequence) {
-			ready := false
-			r, ready = s.recordOf(c, sequence)
-			if !ready {
-				return
-			}
+		switch r, state := s.recordOf(c, &d.outputs[0]); state {
+		case recordAwaited:
+			return
+		case recordRemote:
+			s.park(c, d.takeOutput())
+		default:
+			o := d.takeOutput()
+			s.sendOutput(c, &o, r)
 		}
-		o := d.takeOutput()
-		s.sendOutput(c, &o, r)
 	}
 }
 
-// recordOf returns a message, or nil if it is gone. If it is not ready, the reader continues later.
-func (s *Stream) recordOf(c stage.Context, sequence uint64) (r *Record, ready bool) {
-	d := &s.reader
-	if r := d.find(sequence); r != nil {
-		return r, true
+// recordState is whether an output can be sent.
+type recordState int
+
+const (
+	recordReady recordState = iota
+	// recordAwaited: the reader continues later.
+	recordAwaited
+	// recordRemote: the output, or an earlier one of its owner, waits for the object store.
+	recordRemote
+)
+
+// recordOf returns an output's message; nil if it needs none, or if that is gone.
+func (s *Stream) recordOf(c stage.Context, o *output) (*Record, recordState) {
+	d, sequence := &s.reader, o.sequence
+	if s.lanes.of(o.owner) != nil {
+		return nil, recordRemote
 	}
-	if d.readFrom <= sequence && sequence < d.readTo {
+	if sequence == 0 || !s.content.Has(sequence) {
+		return nil, recordReady
+	}
+	if r := d.find(sequence); r != nil {
+		return r, recordReady
+	}
+	switch k := s.lanes.chunkOf(sequence); {
+	case k != nil:
+		return s.remoteRecord(k, sequence), recordReady
+	case d.readFrom <= sequence && sequence < d.readTo:
 		return s.compacted(c, sequence)
+	case s.isRemote(c, sequence):
+		return nil, recordRemote
 	}
 	s.readMessage(c, sequence)
-	return nil, false
+	return nil, recordAwaited
 }
 
 // loadAgain ends the reader's pause.
@@ -299,6 +336,8 @@ func (s *Stream) loaded(c stage.Context, m *loaded) {
 	switch {
 	case m.err == nil:
 		d.readTo = m.end
+	case s.isRemote(c, m.sequence): // its segment was just deleted
+	case d.outputs[0].sequence != m.sequence: // a lane has put outputs back
 	case errors.Is(m.err, logview.ErrOffsetOutOfRange) && s.dropDeleted(c, m.sequence):
 	case errors.Is(m.err, errDamaged):
 		// The others go on. A consumer tries again when the time for the acknowledgement is over.
@@ -318,9 +357,7 @@ func (s *Stream) loaded(c stage.Context, m *loaded) {
 // dropDeleted removes the messages before the log start, and reports whether one is among them. The
 // index does not learn of the log start while appends are under way.
 func (s *Stream) dropDeleted(c stage.Context, sequence uint64) bool {
-	if view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View); view != nil {
-		s.dropBefore(c, view.Bounds().LogStart)
-	}
+	s.dropBefore(c, s.bounds(c).Start())
 	return !s.content.Has(sequence)
 }
 
@@ -328,19 +365,19 @@ func (s *Stream) dropDeleted(c stage.Context, sequence uint64) bool {
 //
 // The last one of a key in a bucket was a tombstone, and stays a marker. Clients may have its
 // sequence from a refused put, or count on it as a pending message.
-func (s *Stream) compacted(c stage.Context, sequence uint64) (r *Record, ready bool) {
+func (s *Stream) compacted(c stage.Context, sequence uint64) (*Record, recordState) {
 	m, _ := s.content.Get(sequence)
 	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	switch {
 	case view == nil || !s.leadership.Config.CleanupCompact || s.definition.Stream.MaxMsgsPer <= 0 || s.content.Last(m.Subject) != sequence:
 		s.content.Remove(sequence)
 		s.removed1(m)
-		return nil, true
+		return nil, recordReady
 	case s.next() < min(view.Bounds().SealedEnd, view.Bounds().LastStableOffset):
 		// The index may lack a newer value.
 		s.reader.paused = true
 		c.After(backlogPause, &loadAgain{})
-		return nil, false
+		return nil, recordAwaited
 	}
-	return &Record{Offset: int64(sequence) - 1, Subject: m.Subject, Time: m.Time, Headers: []record.Header{deleteHeader}}, true
+	return &Record{Offset: int64(sequence) - 1, Subject: m.Subject, Time: m.Time, Headers: []record.Header{deleteHeader}}, recordReady
 }

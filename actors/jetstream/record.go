@@ -38,6 +38,11 @@ type Record struct {
 // size is the number of bytes of the message.
 func (r *Record) size() int { return content.Size(r.Subject, r.Headers, r.Data) + r.omitted }
 
+// memory is about what the message takes when it is read.
+func (r *Record) memory() int { return recordMemory*(1+len(r.Headers)) + r.size() - r.omitted }
+
+func compareOffset(r Record, offset int64) int { return cmp.Compare(r.Offset, offset) }
+
 // counted is what a stream counts for the message.
 func (r *Record) counted(c *server.StreamConfig) int { return content.Counted(r.size(), r.Headers, c) }
 
@@ -89,13 +94,19 @@ func readRecords(view logview.View, from, limit int64, most int, d *config.Defin
 	if err != nil || s.Bytes == 0 {
 		return nil, limit, nil, damage(err)
 	}
+	aborted, err := view.AbortedTxns(from, s.Next)
+	if err != nil {
+		return nil, from, nil, err
+	}
+	return decodeSlice(s, aborted, from, d)
+}
+
+// decodeSlice is readRecords for batches that were found.
+func decodeSlice(s logview.Slice, aborted []logview.AbortedTxn, from int64,
+	d *config.Definition) (all []Record, next int64, buffer []byte, err error) {
 	buffer = bufpool.Get(s.Bytes)
 	raw := buffer[:s.Bytes]
 	if n, err := s.File.ReadAt(raw, s.Position); n < len(raw) {
-		return nil, from, nil, err
-	}
-	aborted, err := view.AbortedTxns(from, s.Next)
-	if err != nil {
 		return nil, from, nil, err
 	}
 	next = from
@@ -123,7 +134,7 @@ func readRecords(view logview.View, from, limit int64, most int, d *config.Defin
 				return all, m.Offset, buffer, nil
 			}
 			all = append(all, m)
-			memory += recordMemory*(1+len(m.Headers)) + m.size() - m.omitted
+			memory += m.memory()
 		}
 	}
 	return all, s.Next, buffer, nil

@@ -334,7 +334,7 @@ func (s *Stream) getMessage(c stage.Context, q *apiRequest) {
 		q.respond(c, failed(responseType, server.NewJSNoMessageFoundError()))
 		return
 	}
-	s.output(sequence, func(c stage.Context, r *Record) {
+	s.output((*getRequest)(q), sequence, func(c stage.Context, r *Record) {
 		if r == nil {
 			q.respond(c, failed(responseType, server.NewJSNoMessageFoundError()))
 			return
@@ -349,6 +349,14 @@ func (s *Stream) getMessage(c stage.Context, q *apiRequest) {
 		}
 		q.respond(c, &server.JSApiMsgGetResponse{ApiResponse: server.ApiResponse{Type: responseType}, Message: m})
 	})
+}
+
+// getRequest is the request of getMessage as the owner of an output.
+type getRequest apiRequest
+
+func (q *getRequest) giveUp(c stage.Context, _ *Stream, _ uint64) {
+	err := server.NewJSStreamGeneralError(errors.New("the message is in the object store, which is unavailable: try again"))
+	(*apiRequest)(q).respond(c, failed(server.JSApiMsgGetResponseType, err))
 }
 
 // deleteMessage removes a message.

@@ -18,14 +18,14 @@ func (s *Stream) publishScheduled(c stage.Context) {
 		return
 	}
 	for _, sequence := range due {
-		s.output(sequence, func(c stage.Context, r *Record) {
+		s.output(scheduled(sequence), sequence, func(c stage.Context, r *Record) {
 			if r == nil {
 				return
 			}
 			plan := *r
 			source := plan.headerValue(server.JSScheduleSource)
 			if last := s.content.Last(source); last > 0 {
-				s.output(last, func(c stage.Context, r *Record) {
+				s.output(scheduled(sequence), last, func(c stage.Context, r *Record) {
 					if r != nil {
 						s.publishFor(c, &plan, r)
 					}
@@ -36,6 +36,12 @@ func (s *Stream) publishScheduled(c stage.Context) {
 		})
 	}
 }
+
+// scheduled is the sequence of a schedule as the owner of outputs.
+type scheduled uint64
+
+// giveUp does nothing: the schedule is due again later.
+func (scheduled) giveUp(stage.Context, *Stream, uint64) {}
 
 // publishFor publishes a copy of a message for a schedule.
 func (s *Stream) publishFor(c stage.Context, plan, from *Record) {

@@ -121,39 +121,63 @@ func (s *Stream) applySnapshot(c stage.Context, n *snapshot, out backup.Snapshot
 
 // readBackup reads the next messages and writes them into the backup.
 func (s *Stream) readBackup(c stage.Context, n *snapshot) {
+	part := n.StartRead(s.content.Index, overhead(&s.definition.Stream))
+	reportSkipped(c, part.Skipped)
+	s.readPart(c, n, part)
+}
+
+// readPart writes the first messages of a part into the backup, or ends that if there are none.
+func (s *Stream) readPart(c stage.Context, n *snapshot, part backup.Part) {
 	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
 	if view == nil {
 		return // the replica is about to stop
 	}
-	part := n.StartRead(s.content.Index, overhead(&s.definition.Stream))
-	reportSkipped(c, part.Skipped)
-	w, d, partition := n.writer, s.definition, s.id.Index
-	n.reading = c.Offload(followCost, func() any { return writePart(w, part, view, &d, partition) })
+	w, d, partition, b := n.writer, s.definition, s.id.Index, view.Bounds()
+	if len(part.Sequences) == 0 {
+		n.reading = c.Offload(followCost, func() any {
+			err := w.Close()
+			return &backedUp{data: w.Take(), complete: true, err: err}
+		})
+		return
+	}
+	from := int64(part.Sequences[0]) - 1
+	if b.IsRemote(from) {
+		s.readRemote(c, b, from, followBytes, func(c stage.Context, k *remoteChunk) {
+			if k.err != nil {
+				s.applySnapshot(c, n, n.ReadEnded(nil, false, k.err))
+				return
+			}
+			n.reading = c.Offload(followCost, func() any { return writePart(w, part, k.records, k.next, &d, partition) })
+		})
+		return
+	}
+	n.reading = c.Offload(followCost, func() any {
+		// The end may be inside of a batch, and only whole ones are read.
+		records, next, buffer, err := readRecords(view, from, b.HighWatermark, followBytes, &d)
+		defer bufpool.Put(buffer)
+		if err != nil {
+			return &backedUp{rest: part, err: err}
+		}
+		return writePart(w, part, records, next, &d, partition)
+	})
 }
 
-// writePart reads the messages of a part from the log, and writes them into a backup.
-func writePart(w *backup.Writer, part backup.Part, view logview.View, d *config.Definition, partition int32) *backedUp {
-	wanted := part.Sequences
-	if len(wanted) == 0 {
-		err := w.Close()
-		return &backedUp{data: w.Take(), complete: true, err: err}
-	}
-	from, end := int64(wanted[0])-1, int64(wanted[len(wanted)-1])
-	for from < end {
-		// The end may be inside of a batch, and only whole ones are read.
-		records, next, buffer, err := readRecords(view, from, view.Bounds().HighWatermark, followBytes, d)
-		for i := range records {
-			r := records[i].exported(d, partition)
-			if at, found := slices.BinarySearch(wanted, uint64(r.Offset)+1); found && err == nil {
-				err = w.Add(&backup.Entry{Name: r.Subject, Sequence: uint64(r.Offset) + 1, Time: part.Times[at] * 1e6,
-					Header: r.backupHeader(), Data: r.Data})
-			}
+// writePart writes those of the records before an offset into a backup that a part has.
+func writePart(w *backup.Writer, part backup.Part, records []Record, next int64, d *config.Definition, partition int32) *backedUp {
+	for i := range records {
+		at, found := slices.BinarySearch(part.Sequences, uint64(records[i].Offset)+1)
+		if !found {
+			continue
 		}
-		bufpool.Put(buffer)
+		r := records[i].exported(d, partition)
+		err := w.Add(&backup.Entry{Name: r.Subject, Sequence: uint64(r.Offset) + 1, Time: part.Times[at] * 1e6,
+			Header: r.backupHeader(), Data: r.Data})
 		if err != nil {
 			return &backedUp{err: err}
 		}
-		from = next
+	}
+	if done, _ := slices.BinarySearch(part.Sequences, uint64(next)+1); done < len(part.Sequences) {
+		return &backedUp{rest: backup.Part{Sequences: part.Sequences[done:], Times: part.Times[done:]}}
 	}
 	return &backedUp{data: w.Take()}
 }
@@ -174,7 +198,9 @@ func (r *Record) backupHeader() []byte {
 type backedUp struct {
 	data     []byte
 	complete bool
-	err      error
+	// rest are the messages of the part that are still to be read.
+	rest backup.Part
+	err  error
 }
 
 func (s *Stream) backedUp(c stage.Context, m *backedUp) {
@@ -184,6 +210,10 @@ func (s *Stream) backedUp(c stage.Context, m *backedUp) {
 	}
 	n := s.transfers.snapshots[i]
 	n.reading = 0
+	if rest := m.rest.Sequences; len(rest) > 0 && (m.err == nil || s.isRemote(c, rest[0])) {
+		s.readPart(c, n, m.rest)
+		return
+	}
 	s.applySnapshot(c, n, n.ReadEnded(m.data, m.complete, m.err))
 }
 

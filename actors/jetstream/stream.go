@@ -47,6 +47,8 @@ type carried struct {
 	leadership *message.Leadership
 	// queued is what reportQueued has reported last.
 	queued int
+	// remoteWarnAt is when warnRemote may log again.
+	remoteWarnAt time.Time
 }
 
 // Stream is the stream of one partition.
@@ -68,6 +70,8 @@ type Stream struct {
 	follow    follow
 	publisher publishing.Publisher[apiRequest]
 	reader    reader
+	// lanes is nil unless clients read from the object store.
+	lanes *lanes
 
 	schemaSyncs validation.Syncs
 
@@ -174,6 +178,8 @@ func (s *Stream) handle(c stage.Context) {
 	case *loadAgain:
 		s.reader.paused = false
 		s.advance(c)
+	case *checkLanes:
+		s.checkLanes(c)
 	case *loaded:
 		s.loaded(c, m)
 	case *message.StreamRequest:
@@ -186,7 +192,7 @@ func (s *Stream) handle(c stage.Context) {
 	case *stage.TimedOut, *stage.Down:
 		s.requestFailed(c)
 	case *message.Results, *message.TopicsDeleted, *message.FollowersDescribed, *message.EpochStartFound,
-		*message.SchemasSynced, validation.Verdict:
+		*message.SchemasSynced, validation.Verdict, *message.RemoteRead, *remoteChunk:
 		// These were asked for before a reset.
 	case *message.RecordsDeleted:
 		s.logTrimmed(c, m)
@@ -223,7 +229,7 @@ func (s *Stream) setLeadership(c stage.Context, l *message.Leadership) {
 	if s.active && before.Partitions != l.Partitions {
 		s.subscribe(c)
 	}
-	if s.content == nil || before.LeaderEpoch != l.LeaderEpoch {
+	if s.content == nil || before.LeaderEpoch != l.LeaderEpoch || before.Tier != l.Tier {
 		s.continueFollow(c)
 	}
 }

@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -101,26 +102,43 @@ func (s *Stream) readStream(c stage.Context, m *message.ReadStream) {
 	}
 	s.noteCopied(c, caller.Address.Partition.Topic, m)
 	sequences, answer := copying.Select(s.content, m)
-	b := record.NewBuilder(0)
+	q := &copyRequest{caller: caller, sequences: sequences, answer: answer, batch: record.NewBuilder(0)}
 	add := func(c stage.Context, r *Record) {
 		if r != nil && canSend(c, r) {
 			r = r.exported(&s.definition, s.id.Index)
 			one := copying.Copy{Sequence: uint64(r.Offset) + 1, Subject: r.Subject, Time: r.Time, Headers: r.Headers, Data: r.Data}
-			one.AddTo(b)
+			one.AddTo(q.batch)
 		}
 	}
 	for _, sequence := range sequences {
-		s.output(sequence, add)
+		s.output(q, sequence, add)
 	}
-	s.output(0, func(c stage.Context, _ *Record) {
-		if b.Count() > 0 {
-			batch, err := b.Build(nil)
-			if err != nil {
-				c.Fail(err)
-			}
-			answer.Batch = batch
-		}
-		c.Answer(caller, answer)
-	})
+	s.output(q, 0, func(c stage.Context, _ *Record) { q.respond(c) })
 	s.advance(c)
+}
+
+// copyRequest is a ReadStream whose messages are being read.
+type copyRequest struct {
+	caller    stage.Caller
+	sequences []uint64
+	answer    *message.StreamRead
+	batch     *record.Builder
+}
+
+func (q *copyRequest) respond(c stage.Context) {
+	if q.batch.Count() > 0 {
+		batch, err := q.batch.Build(nil)
+		if err != nil {
+			c.Fail(err)
+		}
+		q.answer.Batch = batch
+	}
+	c.Answer(q.caller, q.answer)
+}
+
+// giveUp answers with the messages that were read. The other stream asks for the rest.
+func (q *copyRequest) giveUp(c stage.Context, _ *Stream, next uint64) {
+	q.answer.Next = int64(next)
+	q.answer.Left += int64(len(q.sequences) - slices.Index(q.sequences, next))
+	q.respond(c)
 }

@@ -34,23 +34,26 @@ type Kind uint8
 
 // The kinds of actors.
 const (
-	KindNone        Kind = iota
-	KindPartition        // one replica of a partition; Partition is set
-	KindDisk             // one per data directory; Number is its index
-	KindController       // the local member of the metadata quorum
-	KindBroker           // registers the node and publishes the metadata image
-	KindConnection       // one Kafka client's connection; Number is its number
-	KindOther            // for tests and tools
-	KindOutside          // the stage itself, for requests from outside of any actor
-	KindCoordinator      // beside a replica of an internal topic's partition; Partition is set
-	KindStream           // shows a partition to NATS clients; Partition is set
-	KindStreams          // creates and lists streams
-	KindNATS             // the listener for NATS clients
-	KindRegistry         // keeps the catalog of schemas
+	KindNone         Kind = iota
+	KindPartition         // one replica of a partition; Partition is set
+	KindDisk              // one per data directory; Number is its index
+	KindController        // the local member of the metadata quorum
+	KindBroker            // registers the node and publishes the metadata image
+	KindConnection        // one Kafka client's connection; Number is its number
+	KindOther             // for tests and tools
+	KindOutside           // the stage itself, for requests from outside of any actor
+	KindCoordinator       // beside a replica of an internal topic's partition; Partition is set
+	KindStream            // shows a partition to NATS clients; Partition is set
+	KindStreams           // creates and lists streams
+	KindNATS              // the listener for NATS clients
+	KindRegistry          // keeps the catalog of schemas
+	KindUploader          // writes objects of tiered partitions
+	KindRemoteReader      // reads and caches them
+	KindCollector         // deletes them
 )
 
 var kindNames = [...]string{"none", "partition", "disk", "controller", "broker", "connection", "other", "outside", "coordinator",
-	"stream", "streams", "nats", "registry"}
+	"stream", "streams", "nats", "registry", "uploader", "remote-reader", "collector"}
 
 // String is the kind's name in lower case.
 func (k Kind) String() string {

@@ -22,6 +22,10 @@ func (m *ReplicaFetched) fields(c *codec) {
 	number(c, &m.LogStart)
 	number(c, &m.DivergingEpoch)
 	number(c, &m.DivergingEnd)
+	if m.Producers != nil {
+		c.raw(&m.Producers)
+		return
+	}
 	c.raw(&m.Batches) // Gaps is in the tag
 }
 

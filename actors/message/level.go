@@ -62,6 +62,9 @@ func MessageLevel(m WireMessage) Level {
 // RecordLevel returns the level that a node needs to apply a record.
 func RecordLevel(r MetadataRecord) Level {
 	if c, ok := r.(*ConfigRecord); ok && c.Value != nil {
+		if setting.AsksForTiering(map[string]string{c.Key: *c.Value}) {
+			return Level3
+		}
 		return SettingLevel(c.Key)
 	}
 	if t, ok := r.(*TopicRecord); ok && t.Name == StreamStateTopic {

@@ -1,5 +1,7 @@
 package message
 
+import "github.com/troupe-broker/troupe/persistence/logview"
+
 // Metadata records are the controller's decisions, kept in the metadata log. Package image applies
 // them to the metadata image. The records of one decision are one entry of the log, and apply
 // together or not at all.
@@ -35,6 +37,21 @@ type PartitionRecord struct {
 	// Emptied are the replicas that have lost records with their disks or files, and have not been in
 	// sync since. They are stored in the same way.
 	Emptied []NodeID
+}
+
+// TierRecord replaces the tier of a partition. It changes no epoch.
+type TierRecord struct {
+	Partition PartitionID
+	Tier      logview.Tier
+}
+
+// RestoreRecord notes that a topic is from a backup.
+type RestoreRecord struct {
+	Topic TopicID
+	// Source names the backup and its topic.
+	Source string
+	// Restoring: the logs are not complete, so clients may neither read nor write them.
+	Restoring bool
 }
 
 // TopicRemoved deletes a topic with its partitions and configs.
@@ -148,6 +165,8 @@ const (
 	tagDelegationToken
 	tagUncleanPartition
 	tagEmptiedPartition
+	tagTier
+	tagRestore
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }
@@ -166,6 +185,8 @@ func (*ACLRecord) metadataRecord() recordTag             { return tagACL }
 func (*SCRAMRecord) metadataRecord() recordTag           { return tagSCRAM }
 func (*QuotaRecord) metadataRecord() recordTag           { return tagQuota }
 func (*DelegationTokenRecord) metadataRecord() recordTag { return tagDelegationToken }
+func (*TierRecord) metadataRecord() recordTag            { return tagTier }
+func (*RestoreRecord) metadataRecord() recordTag         { return tagRestore }
 
 func (r *PartitionRecord) metadataRecord() recordTag {
 	if len(r.Emptied) > 0 {

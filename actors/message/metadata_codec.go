@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // An entry of the metadata log is, in msgpack: the format's version, the number of records as an
@@ -133,6 +135,12 @@ func (e metadataEncoder) record(r MetadataRecord) {
 		e.quota(r)
 	case *DelegationTokenRecord:
 		e.token(r)
+	case *TierRecord:
+		e.tier(r)
+	case *RestoreRecord:
+		e.id(r.Topic)
+		e.string(r.Source)
+		e.bool(r.Restoring)
 	default:
 		panic(fmt.Sprintf("metadata: no encoding for %T", r))
 	}
@@ -205,6 +213,18 @@ func (e metadataEncoder) partition(r *PartitionRecord) {
 	if r.metadataRecord() == tagEmptiedPartition {
 		e.nodes(r.Emptied)
 	}
+}
+
+func (e metadataEncoder) tier(r *TierRecord) {
+	t := &r.Tier
+	e.id(r.Partition.Topic)
+	for _, n := range []int64{int64(r.Partition.Index), t.Version, t.Start, t.End, int64(t.LastEpoch), t.Bytes, t.OldestMillis} {
+		e.int(n)
+	}
+	e.string(t.Manifest.Object)
+	e.int(t.Manifest.Position)
+	e.int(t.Manifest.Length)
+	e.int(int64(int32(t.Manifest.CRC)))
 }
 
 func (e metadataEncoder) broker(r *BrokerRecord) {
@@ -323,6 +343,10 @@ func (d *metadataDecoder) record() MetadataRecord {
 			r.Emptied = d.nodes()
 		}
 		return r
+	case tagTier:
+		return d.tier()
+	case tagRestore:
+		return &RestoreRecord{Topic: d.id(), Source: d.string(), Restoring: d.bool()}
 	case tagTopicRemoved:
 		return &TopicRemoved{ID: d.id()}
 	case tagConfig:
@@ -400,6 +424,14 @@ func (d *metadataDecoder) uncleanElections() (all UncleanElections) {
 			Base: ElectionBase{Known: d.bool(), Epoch: int32(d.int(math.MaxInt32)), End: d.int(math.MaxInt64)}})
 	}
 	return all
+}
+
+func (d *metadataDecoder) tier() *TierRecord {
+	long := func() int64 { return d.int(math.MaxInt64) }
+	return &TierRecord{Partition: PartitionID{Topic: d.id(), Index: int32(d.int(math.MaxInt32))},
+		Tier: logview.Tier{Version: long(), Start: long(), End: long(), LastEpoch: int32(d.int(math.MaxInt32)), Bytes: long(),
+			OldestMillis: long(),
+			Manifest:     logview.Section{Object: d.string(), Position: long(), Length: long(), CRC: uint32(d.int(math.MaxInt32))}}}
 }
 
 func (d *metadataDecoder) broker() *BrokerRecord {

@@ -17,6 +17,7 @@ func everyRecord() []MetadataRecord {
 		&PartitionRecord{Partition: PartitionID{Topic: id, Index: 7}, Leader: NoNode, LeaderEpoch: 3, PartitionEpoch: 1 << 30, Replicas: []NodeID{1, 2},
 			ISR: []NodeID{2}, ELR: []NodeID{1}, LastKnownELR: []NodeID{4}, Adding: []NodeID{5}, Removing: []NodeID{6, 0}},
 		&TopicRemoved{ID: id},
+		&RestoreRecord{Topic: id, Source: "b/t", Restoring: true},
 		&ConfigRecord{Resource: Resource{Kind: ResourceGroup, Name: "g"}, Key: "k", Value: &value},
 		&ConfigRecord{Resource: Resource{Kind: ResourceBroker}, Key: "k"},
 		&BrokerRecord{Node: 3, Epoch: 1 << 40, Incarnation: id, Rack: "r", Fenced: true,

@@ -1,6 +1,9 @@
 package message
 
-import "github.com/troupe-broker/troupe/actors/message/setting"
+import (
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/persistence/logview"
+)
 
 // Leadership is a partition's leadership record: who leads in which epoch, which replicas there
 // are, and which are in sync. The broker actor sends it to a replica when it starts the replica,
@@ -29,6 +32,10 @@ type Leadership struct {
 	// SetAsideFirst: after a recovery, Config deletes more than this node's earlier settings. The
 	// replica deletes nothing before it has set its log aside, and then sends LogSetAside.
 	SetAsideFirst bool
+	// Tier is the part of the log in the object store; nil if it never had one.
+	Tier *logview.Tier
+	// Restoring: the topic is being restored from a backup. Only RestoreBatches appends.
+	Restoring bool
 }
 
 // LogSetAside reports to the broker actor that a replica has done what SetAsideFirst asks for.

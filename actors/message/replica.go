@@ -53,6 +53,9 @@ type ReplicaFetched struct {
 	// Gaps: offsets may be missing between the batches, because the leader's log is or was
 	// compacted.
 	Gaps bool
+	// Producers is set with OffsetOutOfRange if the follower is to start where the tier ends. It is
+	// a snapshot of the producers at LogStart.
+	Producers []byte
 }
 
 // FollowerDiskFull reports to a partition's leader that the sending follower's disk has no room for

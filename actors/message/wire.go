@@ -101,6 +101,11 @@ const (
 	wireSchemasRead
 	wireChangeSchemas
 	wireSchemasChanged
+	wireCommitTier
+	wireTierCommitted
+	wireReplicaFetchedProducers // ReplicaFetched where Producers is set
+	wireBeginRestore
+	wireFinishRestore
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -169,6 +174,10 @@ func (*ReadSchemas) tag() wireTag             { return wireReadSchemas }
 func (*SchemasRead) tag() wireTag             { return wireSchemasRead }
 func (*ChangeSchemas) tag() wireTag           { return wireChangeSchemas }
 func (*SchemasChanged) tag() wireTag          { return wireSchemasChanged }
+func (*CommitTier) tag() wireTag              { return wireCommitTier }
+func (*TierCommitted) tag() wireTag           { return wireTierCommitted }
+func (*BeginRestore) tag() wireTag            { return wireBeginRestore }
+func (*FinishRestore) tag() wireTag           { return wireFinishRestore }
 
 // Lane is one of the streams between two nodes. There are two, so that large messages do not delay
 // those that keep the cluster alive.
@@ -181,6 +190,9 @@ const (
 )
 
 func (m *ReplicaFetched) tag() wireTag {
+	if m.Producers != nil {
+		return wireReplicaFetchedProducers
+	}
 	if m.Gaps {
 		return wireReplicaFetchedGaps
 	}
@@ -219,7 +231,7 @@ const schemasBulkMin = 2 << 10
 func LaneOf(m WireMessage) Lane {
 	switch m := m.(type) {
 	case *ReplicaFetched:
-		if len(m.Batches) > 0 {
+		if len(m.Batches)+len(m.Producers) > 0 {
 			return Bulk
 		}
 	case *RepairFetched:
@@ -326,6 +338,11 @@ var newWireMessage = [...]func() WireMessage{
 	wireSchemasRead:             func() WireMessage { return new(SchemasRead) },
 	wireChangeSchemas:           func() WireMessage { return new(ChangeSchemas) },
 	wireSchemasChanged:          func() WireMessage { return new(SchemasChanged) },
+	wireCommitTier:              func() WireMessage { return new(CommitTier) },
+	wireTierCommitted:           func() WireMessage { return new(TierCommitted) },
+	wireReplicaFetchedProducers: func() WireMessage { return &ReplicaFetched{Producers: []byte{}} },
+	wireBeginRestore:            func() WireMessage { return new(BeginRestore) },
+	wireFinishRestore:           func() WireMessage { return new(FinishRestore) },
 }
 
 // AppendWireMessage appends a message's bytes to b. It fails only for nil.

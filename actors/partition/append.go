@@ -170,6 +170,9 @@ func (p *Partition) validateAppend(m *message.Append, b record.Batch, now time.T
 	if code := p.replica.CheckAppend(m.Acks); code != message.OK {
 		return p.appendError(code, refusalReasons[code])
 	}
+	if leadership.Restoring {
+		return p.appendError(message.PolicyViolation, restoringReason)
+	}
 	if m.FromClient {
 		if code, why := validateClientBatch(leadership, b); code != message.OK {
 			return p.appendError(code, why)

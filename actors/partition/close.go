@@ -25,6 +25,7 @@ func (p *Partition) deleteReplica(c stage.Context, m *message.DeleteReplica) {
 	p.compaction.cancel(c, p.localLog())
 	p.phase = deleting
 	p.reassigned = m.Reassigned
+	p.endTiering(c)
 	p.refuseWaiting(c, message.UnknownTopicOrPartition)
 	if before == closed || before == open || before == shortage {
 		p.deleteOnceSynced(c)
@@ -192,6 +193,8 @@ func (p *Partition) refuse(c stage.Context, r request, code message.Code) {
 			return
 		}
 		c.Answer(r.from, refusal)
+	case *message.RestoreBatches:
+		c.Answer(r.from, p.appendError(code, "the partition is not served here now"))
 	case *message.WatchLog:
 		c.Answer(r.from, &message.LogChanged{Code: code})
 	case *message.DeleteRecords:

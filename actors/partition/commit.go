@@ -116,7 +116,7 @@ func (p *Partition) answerUpTo(c stage.Context, q *ackQueue, end int64, code mes
 			continue
 		}
 		leadership := p.replica.Leadership()
-		c.Answer(a.from, &message.Appended{BaseOffset: a.base, LogAppendTime: a.logAppendTime, LogStart: p.log.Start(),
+		c.Answer(a.from, &message.Appended{BaseOffset: a.base, LogAppendTime: a.logAppendTime, LogStart: leadership.Tier.LogStart(p.log.Start()),
 			Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch})
 	}
 }

@@ -64,7 +64,9 @@ const (
 // compacts reports whether the log is to be compacted at all.
 func (k *compaction) compacts(leadership *message.Leadership) bool {
 	t := &leadership.Config
-	return (t.CleanupCompact || k.deleted.waiting != nil) && t.CleanerBackoff >= 0 && !k.disabled
+	// A key whose tombstone was removed would return from the tier.
+	tiered := t.Remote.Enabled || leadership.Tier.HasRecords()
+	return (t.CleanupCompact || k.deleted.waiting != nil) && t.CleanerBackoff >= 0 && !k.disabled && !tiered
 }
 
 // idle reports whether the log may be closed.

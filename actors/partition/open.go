@@ -65,7 +65,7 @@ func (p *Partition) recoveryReceived(c stage.Context, m *message.Recovered) {
 		p.recovered = *m
 		p.phase = closed
 		p.waitingRequests = slices.DeleteFunc(p.waitingRequests, func(r request) bool { return !p.worthOpening(c, r) })
-		if len(p.waitingRequests) > 0 || len(m.Entries) > 0 || m.Suspect || p.replica.Follows() {
+		if len(p.waitingRequests) > 0 || len(m.Entries) > 0 || m.Suspect || p.replica.Follows() || p.leadsTier() {
 			p.openLog(c)
 		}
 	}
@@ -185,7 +185,8 @@ func (p *Partition) logOpened(c stage.Context, f *openedLog) {
 	p.flushedTo = f.synced
 	out := p.replica.Opened(p.log.End(), f.synced, c.Now())
 	p.syncOpened(c, f)
-	if onlySweeps(p.waitingRequests) && !p.mustFetch() && p.replica.SyncedEnd() == p.log.End() && !(p.compaction.compacts(p.replica.Leadership()) && p.log.HasDirty()) {
+	if onlySweeps(p.waitingRequests) && !p.mustFetch() && !p.leadsTier() &&
+		p.replica.SyncedEnd() == p.log.End() && !(p.compaction.compacts(p.replica.Leadership()) && p.log.HasDirty()) {
 		p.sweepAndClose(c)
 		return
 	}
@@ -202,6 +203,9 @@ func (p *Partition) setProducers(k loadedProducers) {
 // serveOpened serves the requests that waited for the log, and starts what an open log needs:
 // fetching, repair, and the checks of the ISR and of compaction.
 func (p *Partition) serveOpened(c stage.Context, out replica.Effects) {
+	if p.restartAtTier(c) {
+		return
+	}
 	p.replica.SetLogStart(p.log.Start())
 	p.leadAfterUncleanElection(c)
 	p.applyEffects(c, out)

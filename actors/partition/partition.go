@@ -78,6 +78,8 @@ type Partition struct {
 	pendingTruncation truncation
 	// setAside copies committed records before they are truncated.
 	setAside setAside
+	// tiering is the state of this leader towards the object store; nil if it has none.
+	tiering *tiering
 
 	// acksAll has the appends with acks=all, which wait for the high watermark. It is the purgatory
 	// of produce requests.
@@ -167,7 +169,7 @@ func (p *Partition) Receive(c stage.Context) {
 		p.logOpened(c, m)
 	case *message.Append, *message.WatchLog, *message.DeleteRecords, *message.DescribeProducers, *message.Sweep,
 		*message.ReplicaFetch, *message.FollowerDiskFull, *message.RepairFetch, *message.WriteTxnMarker,
-		*message.FindEpochStart:
+		*message.FindEpochStart, *message.RestoreBatches:
 		p.handleRequest(c, request{c.Caller(), m})
 	case *message.AppendRefused:
 		p.carried.refused.Note(m.Header, m.Code, cmp.Or(m.Message, refusalReasons[m.Code]), c.Now())
@@ -202,6 +204,8 @@ func (p *Partition) Receive(c stage.Context) {
 		p.receiveRepair(c)
 	case *checkISR, *message.NodeUnreachable, *message.PartitionsAltered, *successorMissing:
 		p.receiveISR(c)
+	case *checkTier, *message.TierPrepared, *message.TierCommitted:
+		p.receiveTier(c)
 	case *reportElectionBase:
 		m.send(c, p.replica.Leadership())
 	case *message.ElectionBaseRecorded: // the metadata shows it
@@ -361,6 +365,9 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 	case *message.Append:
 		p.usedSinceSweep = true
 		p.append(c, r.from, m)
+	case *message.RestoreBatches:
+		p.usedSinceSweep = true
+		p.restoreBatches(c, r.from, m)
 	case *message.WriteTxnMarker:
 		p.usedSinceSweep = true
 		p.writeTxnMarker(c, r.from, m)
@@ -408,6 +415,8 @@ func (p *Partition) requestFailed(c stage.Context) {
 		p.retryISRLater(c)
 	case id == p.pendingTruncation.lowering:
 		p.watermarkLowered(c)
+	case p.tiering != nil && id == p.tiering.request:
+		p.receiveTier(c)
 	case id == p.repairs.request:
 		p.repairs.retryLater(c, p.carried.FetchBackoffMax)
 	case p.quotas.failed(c, p.carried.FetchBackoffMax):
@@ -438,13 +447,23 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 		p.refuseAllHeld(c, message.NotLeaderOrFollower)
 		p.answerUnwritten(c)
 	}
+	if out.Changed || !p.leadsTier() {
+		p.endTiering(c)
+	}
 	p.releaseUnknownProgress(c)
-	if p.phase == open {
+	if p.phase == closed && p.leadsTier() { // it may have records without an upload
+		p.openLog(c)
+	}
+	if p.phase == open && !p.restartAtTier(c) {
 		p.log.Configure(logConfig(p.replica.Leadership()))
 		p.compaction.sealedAtCheck = -1 // the compaction settings may have changed
 		p.compaction.checkSoon(c, p.localLog())
 		p.leadAfterUncleanElection(c)
 		p.applyEffects(c, out)
+		if p.viewPublished && p.published.Tier != p.replica.Leadership().Tier {
+			p.publish(c)
+		}
+		p.advanceTier(c)
 		p.checkISRSoon(c)
 		p.repairs.fetch(c, p.localLog())
 	}

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -16,7 +17,7 @@ func (p *Partition) worthOpening(c stage.Context, r request) bool {
 		return true
 	}
 	t := &p.replica.Leadership().Config
-	if !p.compaction.compacts(p.replica.Leadership()) && (!t.CleanupDelete || t.RetentionMillis < 0 && t.RetentionBytes < 0) {
+	if !p.compaction.compacts(p.replica.Leadership()) && !t.Remote.Enabled && (!t.CleanupDelete || t.RetentionMillis < 0 && t.RetentionBytes < 0) {
 		return false
 	}
 	if c.Now().Before(p.sweepDue) {
@@ -50,7 +51,14 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 		return true
 	}
 	before := p.log.Start()
-	old := retention(t, committed)
+	old := diskRetention(p.replica.Leadership(), committed)
+	if tier := p.replica.Leadership().Tier; tier != nil {
+		p.followLogStart(c, tier.Start)
+	}
+	if p.leadsTier() {
+		p.tierState().retentionDue = true
+		p.advanceTier(c)
+	}
 	if some, err := p.log.HasOld(old, c.Now()); err == nil && some {
 		if !p.compaction.cancel(c, p.localLog()) {
 			return false // the pass ends soon
@@ -73,6 +81,10 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 
 // setSweepDue notes when the next sweep has to open the log. It runs before the log is closed.
 func (p *Partition) setSweepDue(c stage.Context) {
+	if p.replica.Leadership().Tier.HasRecords() { // each sweep looks at both tiers
+		p.sweepDue = time.Time{}
+		return
+	}
 	due, expires, err := p.log.NextDeletion(retention(&p.replica.Leadership().Config, p.log.End()).Age)
 	p.sweepDue = due
 	if err == nil && !expires {
@@ -132,6 +144,12 @@ func (p *Partition) deleteRecords(c stage.Context, from stage.Caller, m *message
 		c.Answer(from, &message.RecordsDeleted{Code: code, LowWatermark: -1})
 		return
 	}
+	if p.leadsTier() && target > p.replica.Leadership().Tier.OrZero().Start { // the tier first, or it would have a hole
+		t := p.tierState()
+		t.deletions = append(t.deletions, deletion{target: target, from: from})
+		p.advanceTier(c)
+		return
+	}
 	earlier := int64(-1)
 	if n := len(p.deletions); n > 0 {
 		earlier = p.deletions[n-1].target
@@ -171,7 +189,7 @@ func (p *Partition) answerDeletions(c stage.Context, commits uint64, code messag
 			// Publish before the answers, so that a client finds the new log start.
 			p.publish(c)
 		}
-		low = min(p.log.Start(), p.replica.LowWatermark())
+		low = p.replica.Leadership().Tier.LogStart(min(p.log.Start(), p.replica.LowWatermark()))
 	}
 	if !p.replica.Leads() && code == message.OK { // the new leader may not know of it
 		code, low = message.NotLeaderOrFollower, -1
@@ -194,7 +212,7 @@ func (p *Partition) mayDelete(target int64) message.Code {
 		return message.PolicyViolation
 	case p.replica.HighWatermark() < 0:
 		return message.OffsetNotAvailable
-	case p.holdsDeletions():
+	case p.holdsDeletions(), leadership.Tier.HasRecords() && !leadership.Config.Remote.Enabled:
 		return message.KafkaStorageError
 	case target < 0 || target > p.replica.HighWatermark():
 		return message.OffsetOutOfRange

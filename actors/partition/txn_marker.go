@@ -15,6 +15,10 @@ func (p *Partition) writeTxnMarker(c stage.Context, from stage.Caller, m *messag
 		c.Answer(from, txnMarkerFailed(code, refusalReasons[code]))
 		return
 	}
+	if p.replica.Leadership().Restoring { // the transaction has no batch here, and the offset is taken
+		c.Answer(from, &message.TxnMarkerWritten{Offset: -1})
+		return
+	}
 	if p.doubtfulTxns.refuses(m) {
 		c.Answer(from, txnMarkerFailed(message.NotEnoughReplicas, doubtfulTxnReason))
 		return

@@ -26,12 +26,14 @@ func (p *Partition) publishBounds(c stage.Context) {
 	p.published = logview.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),
 		Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch, IsLeader: p.replica.Leads(), Resigned: p.replica.Resigned(), Damaged: len(p.repairs.damaged)}
 	p.published.SyncedEnd = p.replica.SyncedEnd()
+	p.published.Tier = leadership.Tier
 	// An emptied log may have a new start that is not synced yet.
 	if p.phase == truncating || p.pendingTruncation.fully && p.published.SyncedEnd < p.log.Start() {
 		p.published.SyncedEnd = min(p.published.SyncedEnd, p.pendingTruncation.keptEnd)
 	}
 	p.viewPublished = true
 	p.publishView(c)
+	p.checkTierSoon(c)
 }
 
 // publishSynced publishes a sync of records that were committed before it.

@@ -68,7 +68,7 @@ func (m *lagMeter) readEnds(now time.Time, img *image.Image) {
 		switch view := m.sources.view(id); {
 		case p.isLocal && view != nil:
 			b := view.Bounds()
-			p.start = b.LogStart
+			p.start = b.Start()
 			p.closedAt = time.Time{}
 			p.setEnd(now, b.HighWatermark)
 		case p.isLocal && p.isCurrent && now.Sub(p.closedAt) < closedRecheck:
@@ -158,7 +158,7 @@ func (m *lagMeter) inspectUnread(now time.Time) {
 // inspect skips markers, and takes the batch's timestamp for an arrival that is not known.
 func (at *position) inspect(now time.Time, view logview.View) {
 	b := view.Bounds()
-	at.partition.start = b.LogStart
+	at.partition.start = b.Start()
 	header := make(record.Batch, record.HeaderSize)
 	for range markersMax {
 		if !at.update(now) {

@@ -17,10 +17,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-// producerIDStep is how many producer ids a recovery skips: the lost nodes may have assigned more
-// than the survivors know.
-const producerIDStep = 1 << 30
-
 // Outcome is what a partition keeps.
 type Outcome string
 
@@ -150,7 +146,7 @@ func (p *Plan) planNodes() {
 			p.Lost = append(p.Lost, b.ID)
 		}
 	}
-	p.records = append(p.records, &message.ProducerIDsRecord{Next: p.image().NextProducerID() + producerIDStep})
+	p.records = append(p.records, &message.ProducerIDsRecord{Next: p.image().NextProducerID() + image.RecoveryProducerIDStep})
 }
 
 // survivor returns a node whose directory was read; nil for any other.

@@ -14,8 +14,17 @@ import (
 type OpenOptions struct {
 	// Epoch returns the leader epoch of a message in the log; -1 if the log does not know it.
 	Epoch func(sequence uint64) int32
+	// Uploaded reports whether a message is in the object store, and is still the one that was saved
+	// with an epoch. It may be nil.
+	Uploaded func(sequence uint64, epoch int32) bool
 	// Note is called for each message that has one, in order.
 	Note func(sequence uint64, n Note)
+}
+
+// fits reports whether the log has a block's last record. A record with the same offset and leader
+// epoch has the same records before it.
+func (o *OpenOptions) fits(b *listed) bool {
+	return o.Epoch(b.Last) == b.Epoch || o.Uploaded != nil && o.Uploaded(b.Last, b.Epoch)
 }
 
 // Open returns the index that was saved, and the Extra that was saved with it. The log has what
@@ -36,8 +45,7 @@ func Open(f Files, o OpenOptions) (x *Index, extra []byte, err error) {
 	if err := msgpack.Unmarshal(body, &l); err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", f.listPath(), err)
 	}
-	// A record with the same offset and leader epoch has the same records before it.
-	for len(l.Blocks) > 0 && o.Epoch(l.Blocks[len(l.Blocks)-1].Last) != l.Blocks[len(l.Blocks)-1].Epoch {
+	for len(l.Blocks) > 0 && !o.fits(&l.Blocks[len(l.Blocks)-1]) {
 		l.Blocks = l.Blocks[:len(l.Blocks)-1]
 	}
 	if len(l.Blocks) == 0 || l.Prefix != f.Prefix {

@@ -62,6 +62,14 @@ type SaveOptions struct {
 // the files of subjects are to change.
 func (x *Index) NeedsSaving() bool { return x.unsaved || x.subjects.needsSpill() }
 
+// FinishUpTo has the next Save include all messages up to a sequence, although their block is not
+// full. Small blocks are merged later.
+func (x *Index) FinishUpTo(sequence uint64) {
+	if n := len(x.blocks); n > 0 && x.blocks[n-1].first <= sequence {
+		x.finishBlock()
+	}
+}
+
 // Save returns what is to be written. It goes to Saved when it has run. There is one at a time.
 func (x *Index) Save(o SaveOptions) *Saving {
 	x.unsaved = false

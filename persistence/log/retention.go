@@ -15,6 +15,8 @@ type Retention struct {
 	Bytes int64
 	// Below is the high watermark: no segment with records at or above it is deleted.
 	Below int64
+	// ByLastWrite also deletes a segment whose last write is older than Age, whatever its timestamps.
+	ByLastWrite bool
 }
 
 // DeleteOld deletes whole segments by age, by size and below the log start, and raises the log
@@ -82,7 +84,7 @@ func (l *Log) expired(r Retention, now time.Time) (n int, doubtful *segmentView,
 		}
 		bytes -= p.size
 		gone := p.next <= l.start || r.Bytes >= 0 && bytes >= r.Bytes
-		if gone {
+		if gone || r.ByLastWrite && l.writtenBefore(&p, r.Age, now) {
 			continue
 		}
 		gone, doubt, err := l.expiredByAge(&p, r.Age, now)
@@ -94,6 +96,15 @@ func (l *Log) expired(r Retention, now time.Time) (n int, doubtful *segmentView,
 		}
 	}
 	return len(l.layout.segments), nil, nil
+}
+
+// writtenBefore reports whether a segment's last write is known to be older than age.
+func (l *Log) writtenBefore(p *segmentView, age time.Duration, now time.Time) bool {
+	if age < 0 {
+		return false
+	}
+	info, err := l.dir.fs.Stat(p.log.path())
+	return err == nil && now.Sub(info.ModTime()) > age
 }
 
 // bytesBelow is the size of the segments that end at or below an offset. Later segments may still

@@ -58,7 +58,7 @@ type InspectableView interface {
 
 // Bounds are a log's offsets and its replica's leadership.
 type Bounds struct {
-	LogStart         int64
+	LogStart         int64 // of this disk; clients see Start
 	HighWatermark    int64 // consumers read below it
 	LastStableOffset int64 // read_committed consumers read below it
 	LogEnd           int64
@@ -75,6 +75,8 @@ type Bounds struct {
 	Damaged int
 	// PurgedBelow is the offset after the last tombstone or marker that compaction may have removed.
 	PurgedBelow int64
+	// Tier is the part of the log in the object store; nil if it never had one.
+	Tier *Tier
 }
 
 // Slice is a range of whole batches in one file. An empty one has no File.

@@ -98,6 +98,14 @@ func (b Batch) SetMaxTimestamp(millis int64) {
 	}
 }
 
+// SetProducer sets the producer's id and epoch and the first sequence, and updates the checksum.
+func (b Batch) SetProducer(id int64, epoch int16, sequence int32) {
+	binary.BigEndian.PutUint64(b[43:], uint64(id))
+	binary.BigEndian.PutUint16(b[51:], uint16(epoch))
+	binary.BigEndian.PutUint32(b[53:], uint32(sequence))
+	b.UpdateChecksum()
+}
+
 // MayBeBrokers reports whether the batch has the form in which a broker writes the messages of a
 // stream: not compressed, and with neither a producer nor an epoch.
 func (b Batch) MayBeBrokers() bool {

@@ -18,6 +18,17 @@ func EmptyBatch(b Batch) Batch {
 	return h
 }
 
+// Placeholder returns an empty batch for one offset. It has no producer, and the leader epoch and
+// the largest timestamp of the next batch.
+func Placeholder(offset int64, next Batch) Batch {
+	h := EmptyBatch(next)
+	h.SetBaseOffset(offset)
+	binary.BigEndian.PutUint16(h[21:], 0)
+	binary.BigEndian.PutUint32(h[23:], 0)
+	h.SetProducer(-1, -1, -1)
+	return h
+}
+
 // DeleteHorizon is until when a compacted log keeps the batch's tombstones, in milliseconds since
 // 1970. ok is false if compaction has not set it. It replaces the base timestamp, and the records'
 // timestamps are relative to it (KIP-534).

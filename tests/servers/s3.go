@@ -17,7 +17,7 @@ import (
 // minioPackage has a fixed version, in which the switches against updates and call-home work.
 const minioPackage = "minio-server-2025.01.20.14.49.07"
 
-// S3 is a MinIO server with one bucket, in the region us-east-1.
+// S3 is a MinIO or Garage server with one bucket, in the region us-east-1.
 type S3 struct {
 	// Endpoint is http://127.0.0.1:PORT.
 	Endpoint             string
@@ -29,13 +29,23 @@ type S3 struct {
 	t            *testing.T
 	program, dir string
 	process      *exec.Cmd
+	arguments    []string
+	// prepare runs once after the first start; nil: nothing does.
+	prepare func()
 }
 
-// StartS3 starts a server with an empty bucket. It ends with the test.
+// StartS3 starts MinIO with an empty bucket. It ends with the test.
 func StartS3(t *testing.T) *S3 {
 	t.Helper()
-	s := &S3{Bucket: "troupe", AccessKey: "test-access", SecretKey: "test-secret", t: t,
-		program: installed(t, "troupe-peers/"+minioPackage+"/bin/minio")}
+	s := newS3(t, minioPackage+"/bin/minio", "test-access", "test-secret")
+	s.arguments = []string{"server", "--quiet", "--address", s.Client.EndpointURL().Host, filepath.Join(s.dir, "data")}
+	s.Start()
+	return s
+}
+
+func newS3(t *testing.T, program, accessKey, secretKey string) *S3 {
+	t.Helper()
+	s := &S3{Bucket: "troupe", AccessKey: accessKey, SecretKey: secretKey, t: t, program: installed(t, "troupe-peers/"+program)}
 	addresses, err := freeport.Find(1)
 	must(t, err)
 	s.Endpoint = "http://" + addresses[0]
@@ -44,8 +54,13 @@ func StartS3(t *testing.T) *S3 {
 		&minio.Options{Creds: credentials.NewStaticV4(s.AccessKey, s.SecretKey, ""), Region: "us-east-1", MaxRetries: 1})
 	must(t, err)
 	t.Cleanup(s.Kill)
-	s.Start()
 	return s
+}
+
+// Variables returns those with which a node or a command reaches the server, as NAME=VALUE.
+func (s *S3) Variables() []string {
+	return []string{"AWS_ENDPOINT_URL=" + s.Endpoint, "AWS_ENDPOINT_URL_S3=" + s.Endpoint, "AWS_REGION=us-east-1",
+		"AWS_ACCESS_KEY_ID=" + s.AccessKey, "AWS_SECRET_ACCESS_KEY=" + s.SecretKey, "AWS_SESSION_TOKEN="}
 }
 
 // Settings returns those with which a connector reaches the bucket, as NAME=VALUE.
@@ -60,7 +75,7 @@ func (s *S3) Start() {
 	log, err := os.Create(filepath.Join(s.dir, "log"))
 	must(s.t, err)
 	defer log.Close()
-	c := exec.Command(s.program, "server", "--quiet", "--address", s.Client.EndpointURL().Host, filepath.Join(s.dir, "data"))
+	c := exec.Command(s.program, s.arguments...)
 	// The server finds no keys and no proxy of the user.
 	c.Env = []string{"HOME=" + s.dir, "MINIO_UPDATE=off", "MINIO_CALLHOME_ENABLE=off", "MINIO_BROWSER=off", "MINIO_SITE_REGION=us-east-1",
 		"MINIO_ROOT_USER=" + s.AccessKey, "MINIO_ROOT_PASSWORD=" + s.SecretKey}
@@ -68,6 +83,10 @@ func (s *S3) Start() {
 	c.Stderr = log
 	must(s.t, c.Start())
 	s.process = c
+	if s.prepare != nil {
+		s.prepare()
+		s.prepare = nil
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for {
@@ -77,7 +96,7 @@ func (s *S3) Start() {
 		}
 		if ctx.Err() != nil {
 			output, _ := os.ReadFile(log.Name())
-			s.t.Fatalf("MinIO does not start: %v\n%s", err, output)
+			s.t.Fatalf("%s does not start: %v\n%s", s.program, err, output)
 		}
 		time.Sleep(50 * time.Millisecond)
 	}

@@ -37,7 +37,7 @@ var partitionMetrics = [...]struct {
 	{"troupe_partition_log_end_offset", "Offset after the last record.",
 		func(_ logview.View, b *logview.Bounds) int64 { return b.LogEnd }},
 	{"troupe_partition_log_start_offset", "First offset that can be read.",
-		func(_ logview.View, b *logview.Bounds) int64 { return b.LogStart }},
+		func(_ logview.View, b *logview.Bounds) int64 { return b.Start() }},
 	{"troupe_partition_unreadable_batches", "Batches found in the log whose records cannot be read. Searches by time, compaction and retention skip them.",
 		func(v logview.View, _ *logview.Bounds) int64 { return unreadable(v) }},
 }

@@ -22,6 +22,12 @@ func (r *Request) auditControllerRequest(ask any) {
 	switch m := ask.(type) {
 	case *message.CreateTopics:
 		auditEach(m.Topics, m.ValidateOnly, r.auditNewTopic)
+	case *message.BeginRestore:
+		auditEach(m.Topics, m.ValidateOnly, func(t message.RestoredTopic) {
+			r.auditTopic(kmsg.ACLOperationCreate, t.Name, "begin to restore the topic from "+t.Source)
+		})
+	case *message.FinishRestore:
+		auditEach(m.Topics, false, func(t message.RestoredTopic) { r.auditCluster("open the restored topic %s", t.Name) })
 	case *message.DeleteTopics:
 		auditEach(m.Topics, false, r.auditTopicDeletion)
 	case *message.CreatePartitions:

@@ -38,6 +38,9 @@ func onDescribeCluster(c stage.Context, r *Request, q *kmsg.DescribeClusterReque
 			resp.UnknownTags.Set(tag, r.Image.Levels().Encode())
 		}
 	})
+	if r.serveRestore(c, q, resp) || r.serveBackup(c, q, resp) {
+		return
+	}
 	r.respondWithVitals(c, q, resp)
 }
 

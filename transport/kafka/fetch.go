@@ -68,6 +68,10 @@ type fetch struct {
 	// openTimedOut is set once openTimeout is over, too.
 	openTimedOut bool
 	timer        stage.Timer
+	// awaitsRemote is set once a partition waits for the object store, and remoteExpired once
+	// remote.fetch.max.wait.ms is over.
+	awaitsRemote, remoteExpired bool
+	remoteTimer                 stage.Timer
 
 	convertedBytes int // bytes of messages for a client of the old format
 }
@@ -119,10 +123,14 @@ func (f *fetch) timedOut(c stage.Context) {
 }
 
 // canRespond reports whether the client need not wait any longer (S30). A full response names every
-// partition, so all of them must have opened.
+// partition, so all of them must have opened. A fetch that has nothing else waits for the object
+// store for remote.fetch.max.wait.ms, whatever its max_wait is.
 func (f *fetch) canRespond() bool {
 	if f.fullResponse && f.opening > 0 {
 		return f.openTimedOut
+	}
+	if f.remoteExpired || f.awaitsRemote && f.bytes == 0 && !f.respondNow {
+		return f.remoteExpired
 	}
 	return f.respondNow || f.expired || f.maxWait <= 0 || f.session.Len() == 0 || f.bytes >= f.minBytes
 }
@@ -203,6 +211,10 @@ func (f *fetch) updateMetadata(c stage.Context, p *session.Partition) {
 		p.Metadata.Code = message.UnknownTopicOrPartition
 		return
 	}
+	if t.Restoring {
+		p.Metadata.Code = notYetRestored
+		return
+	}
 	p.Metadata.ID = t.PartitionID(p.Index)
 	p.Metadata.Leader = at.Leader
 	p.Metadata.LeaderEpoch = at.LeaderEpoch
@@ -248,7 +260,7 @@ func (f *fetch) readView(c stage.Context, p *session.Partition, view logview.Vie
 	if p.Offset > b.LogEnd && f.image.MaybeDeposed(p.Metadata.ID, b.LeaderEpoch, view, c.Now()) {
 		return session.Result{Code: message.NotLeaderOrFollower} // the next leader has more
 	}
-	if p.Offset < b.LogStart || p.Offset > b.LogEnd {
+	if p.Offset < b.Start() || p.Offset > b.LogEnd {
 		return session.Result{Code: message.OffsetOutOfRange}
 	}
 	if f.rack != "" && !p.Metadata.Follower && p.Offset <= b.HighWatermark {
@@ -281,7 +293,13 @@ func (f *fetch) readBatches(c stage.Context, p *session.Partition, view logview.
 		out.Deferred = true
 		return out
 	}
+	if b.IsRemote(p.Offset) {
+		return f.readRemote(c, p, out, limit, room, oneAtLeast)
+	}
 	slice, err := readNonEmpty(view, p.Offset, limit, max(room, 0), oneAtLeast)
+	if errors.Is(err, logview.ErrOffsetOutOfRange) && b.Tier.HasRecords() && p.Offset < b.Tier.End {
+		return f.readRemote(c, p, out, limit, room, oneAtLeast) // the file has just been deleted
+	}
 	if err != nil {
 		return session.Result{Code: f.r.conn.readFailed(c, p, err)}
 	}
@@ -318,6 +336,9 @@ func readNonEmpty(view logview.View, offset, limit int64, most int, oneAtLeast b
 // readFailed logs unreadable bytes, once for each error, and returns the error code for the client.
 func (k *connection) readFailed(c stage.Context, p *session.Partition, err error) message.Code {
 	if errors.Is(err, logview.ErrOffsetOutOfRange) {
+		if k.hasTier(c, p.Metadata.ID) {
+			return message.NotLeaderOrFollower // every client tries again, and the next view knows more
+		}
 		return message.OffsetOutOfRange
 	}
 	if why := err.Error(); k.fetchState.lastDamage != why {

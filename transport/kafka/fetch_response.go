@@ -120,11 +120,11 @@ func countTopicRuns(list []*session.Partition) (count int) {
 
 func (f *fetch) writePartition(w writer, p *session.Partition, named *leaders) {
 	o := &p.Result
-	code, b := f.errorCode(o), o.Bounds
+	code, b, start := f.errorCode(o), o.Bounds, o.Bounds.Start()
 	if code != message.OK {
 		b.HighWatermark = -1
 		b.LastStableOffset = -1
-		b.LogStart = -1
+		start = -1
 	} else if o.AckedEnd > b.HighWatermark {
 		// Otherwise a client that has read up to there takes it for the end of the log.
 		b.HighWatermark = o.AckedEnd
@@ -139,7 +139,7 @@ func (f *fetch) writePartition(w writer, p *session.Partition, named *leaders) {
 	}
 	w.int64(b.LastStableOffset)
 	if f.r.Version >= 5 {
-		w.int64(b.LogStart)
+		w.int64(start)
 	}
 	f.writeAborted(w, o, code)
 	if f.r.Version >= 11 {
@@ -206,6 +206,7 @@ func (f *fetch) writeTags(w writer, p *session.Partition, code message.Code, nam
 // updateSession puts every partition that was read where the next request expects it: to the back
 // of the queue, or out of the queue with a watch on its log.
 func (f *fetch) updateSession(c stage.Context) {
+	f.dropRemoteReads()
 	rd := &f.r.conn.fetchState
 	for _, p := range f.examined {
 		o := &p.Result

@@ -20,6 +20,7 @@ type fetchState struct {
 	parked     *fetch // waits in place of Kafka's fetch purgatory, for data or for a partition to open
 	fetches    uint64
 	watches    map[message.PartitionID]*logWatch
+	remote     []*remoteRead
 	rules      image.ACLVersion     // of the last fetch
 	lastDamage string               // the last damage that was logged
 	examined   []*session.Partition // buffer for the next fetch
@@ -126,6 +127,7 @@ func (rd *fetchState) close(c stage.Context, sessions *Sessions) {
 	}
 	if rd.parked != nil {
 		rd.parked.timer.Stop()
+		rd.parked.remoteTimer.Stop()
 	}
 	*rd = fetchState{}
 }

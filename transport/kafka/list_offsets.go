@@ -111,16 +111,29 @@ func listOffset(c stage.Context, r *Request, isolation int8, topic string, q *km
 		case latestTimestamp:
 			rp.Offset = limit
 			rp.LeaderEpoch = b.LeaderEpoch
-		case earliestTimestamp, earliestLocalTimestamp:
-			rp.LeaderEpoch = view.EpochAt(b.LogStart)
-			rp.Offset = b.LogStart
-			if b.LogStart == b.LogEnd {
-				rp.LeaderEpoch = b.LeaderEpoch
+		case earliestTimestamp:
+			setOffset(rp, view, b.Start())
+		case earliestLocalTimestamp:
+			setOffset(rp, view, max(b.Start(), b.LogStart))
+		case latestTieredTimestamp:
+			if b.Tier.HasRecords() {
+				rp.Offset = b.Tier.End - 1
+				rp.LeaderEpoch = b.Tier.LastEpoch
 			}
-		case latestTieredTimestamp, earliestPendingUploadTimestamp:
-			// Nothing is tiered, and nothing waits to be.
+		case earliestPendingUploadTimestamp:
+			if b.Tier.HasRecords() || r.isTiered(topic) {
+				setOffset(rp, view, max(b.Start(), b.Tier.OrZero().End))
+			}
 		default:
-			searchOffset(c, r, view, q.Timestamp, limit, latestKnown, rp, g)
+			id := r.Image.Topic(topic).PartitionID(q.Partition)
+			r.searchRemote(c, id, b, q.Timestamp, func(c stage.Context, remote *message.RemoteFound) {
+				if remote.Code != message.OK {
+					rp.ErrorCode = int16(remote.Code)
+					g.arrived(c)
+					return
+				}
+				searchOffset(c, r, view, remote, q.Timestamp, limit, latestKnown, rp, g)
+			})
 			return
 		}
 		g.arrived(c)
@@ -165,13 +178,20 @@ type offsetSearchResult struct {
 
 // searchOffset searches the log off the actor: for the first record that is not older than millis,
 // or for the one with the largest timestamp. latestKnown: the search covers all that is committed.
-func searchOffset(c stage.Context, r *Request, view logview.View, millis, limit int64, latestKnown bool, rp *kmsg.ListOffsetsResponseTopicPartition, g *fanIn) {
+// remote is what the object store has, whose records come first.
+func searchOffset(c stage.Context, r *Request, view logview.View, remote *message.RemoteFound, millis, limit int64, latestKnown bool,
+	rp *kmsg.ListOffsetsResponseTopicPartition, g *fanIn) {
 	work := func() any {
 		s := &offsetSearchResult{}
 		if millis == maxTimestamp {
 			s.at, s.found, s.err = view.MaxTimestamp(limit)
-		} else {
+		} else if !remote.Found {
 			s.at, s.found, s.err = view.OffsetForTime(millis, limit)
+		}
+		// Uploaded records are committed, even if a new leader's limit is still below them.
+		if remote.Found && (!s.found || remote.At.Timestamp >= s.at.Timestamp) {
+			s.at = remote.At
+			s.found = true
 		}
 		return s
 	}
@@ -181,7 +201,8 @@ func searchOffset(c stage.Context, r *Request, view logview.View, millis, limit 
 			c.Log().Error("the search for a timestamp failed", "timestamp", millis, "err", s.err)
 			rp.ErrorCode = int16(message.KafkaStorageError)
 		case s.found:
-			rp.Offset = s.at.Offset
+			// The disk may still have records below the start of the tier.
+			rp.Offset = max(s.at.Offset, view.Bounds().Start())
 			rp.Timestamp = s.at.Timestamp
 			rp.LeaderEpoch = s.at.LeaderEpoch
 		case !latestKnown:

@@ -37,8 +37,8 @@ func newestFirst(found int64, b logview.Bounds, most int32) []int64 {
 		found = b.HighWatermark
 	}
 	list := []int64{found}
-	if found > b.LogStart {
-		list = append(list, b.LogStart)
+	if found > b.Start() {
+		list = append(list, b.Start())
 	}
 	return list[:min(len(list), int(max(most, 0)))]
 }

@@ -36,6 +36,8 @@ type Options struct {
 	Traffic *Traffic
 	// Vitals reports the node's state and history. nil: queries for them are ignored.
 	Vitals *Vitals
+	// BackupTiers lets restored topics take over the objects of a backup. nil: the node has no store.
+	BackupTiers BackupTiers
 	// Tracer records spans. nil: nothing is traced.
 	Tracer Tracer
 	// Log is the listener's logger, slog.Default by default. Actors use the logger of their stage.

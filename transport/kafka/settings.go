@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"time"
+
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -10,11 +12,12 @@ type parsedSettings struct {
 	fetchBytesMax    int
 	autoCreate       bool
 	fetchFromClosest bool // consumers are sent to a replica in their rack (KIP-392)
+	remoteFetchWait  time.Duration
 }
 
 func parseSettings(l setting.Layers) parsedSettings {
 	return parsedSettings{fetchBytesMax: int(l.Number("fetch.max.bytes")), autoCreate: l.Bool("auto.create.topics.enable"),
-		fetchFromClosest: l.RackAwareReads()}
+		fetchFromClosest: l.RackAwareReads(), remoteFetchWait: l.Millis("remote.fetch.max.wait.ms")}
 }
 
 // newBatchRules derives the rules for batches from a topic's settings.

@@ -42,6 +42,9 @@ func (r *Request) leaderView(c stage.Context, topic string, index, epoch int32, 
 	case at == nil:
 		then(c, nil, message.UnknownTopicOrPartition)
 		return
+	case t.Restoring:
+		then(c, nil, notYetRestored)
+		return
 	case !at.IsLeader(r.Node()):
 		then(c, nil, checkLeaderEpoch(epoch, at.LeaderEpoch, message.NotLeaderOrFollower))
 		return
@@ -63,6 +66,9 @@ func (r *Request) leaderView(c stage.Context, topic string, index, epoch int32, 
 // epochEnd returns the largest leader epoch that is at most epoch, and its end offset. It returns
 // (-1, -1) if there is none, or if epoch has not begun. The current leader epoch counts even before
 // it has records.
+//
+// The disk of a tiered partition may lack the epochs of uploaded records. Such an epoch has ended
+// where the disk begins, at the latest.
 func epochEnd(view logview.View, epoch int32) (found int32, end int64) {
 	switch b := view.Bounds(); {
 	case epoch > b.LeaderEpoch:
@@ -70,5 +76,9 @@ func epochEnd(view logview.View, epoch int32) (found int32, end int64) {
 	case epoch == b.LeaderEpoch:
 		return epoch, b.LogEnd
 	}
-	return view.EpochEnd(epoch)
+	found, end = view.EpochEnd(epoch)
+	if b := view.Bounds(); found < 0 && epoch >= 0 && b.Tier != nil {
+		return epoch, b.LogStart
+	}
+	return found, end
 }

@@ -77,6 +77,10 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		return d.makeTopic(r)
 	case *message.PartitionRecord:
 		return d.setPartition(r)
+	case *message.TierRecord:
+		return d.setTier(r)
+	case *message.RestoreRecord:
+		return d.setRestore(r)
 	case *message.TopicRemoved:
 		d.removeTopic(r.ID)
 	case *message.ConfigRecord:
@@ -177,8 +181,31 @@ func (d *Draft) setPartition(r *message.PartitionRecord) error {
 	t.Partitions[at] = Partition{
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch,
 		Replicas: r.Replicas, ISR: r.ISR, ELR: r.ELR, LastKnownELR: r.LastKnownELR, Adding: r.Adding, Removing: r.Removing,
-		Unclean: r.Unclean, Emptied: r.Emptied,
+		Unclean: r.Unclean, Emptied: r.Emptied, Tier: t.Partitions[at].Tier,
 	}
+	return nil
+}
+
+func (d *Draft) setTier(r *message.TierRecord) error {
+	t, err := d.topic(r.Partition.Topic)
+	if err != nil {
+		return err
+	}
+	p := t.Partition(r.Partition.Index)
+	if p == nil {
+		return fmt.Errorf("the topic %q has no partition %d", t.Name, r.Partition.Index)
+	}
+	p.Tier = new(r.Tier)
+	return nil
+}
+
+func (d *Draft) setRestore(r *message.RestoreRecord) error {
+	t, err := d.topic(r.Topic)
+	if err != nil {
+		return err
+	}
+	t.RestoredFrom = r.Source
+	t.Restoring = r.Restoring
 	return nil
 }
 

@@ -73,6 +73,10 @@ type Topic struct {
 	ID         message.TopicID
 	Internal   bool
 	Partitions []Partition // by index
+	// RestoredFrom names the backup and its topic; empty unless a restore has created the topic.
+	RestoredFrom string
+	// Restoring: its logs are not complete, so clients may neither read nor write them.
+	Restoring bool
 }
 
 // Partition is the state of one partition.
@@ -91,6 +95,8 @@ type Partition struct {
 	Unclean      message.UncleanElections
 	// Emptied are the replicas that have lost records, and have not been in sync since.
 	Emptied []message.NodeID
+	// Tier is the part of the log in the object store; nil if it never had one.
+	Tier *logview.Tier
 }
 
 // Broker is one registered node.

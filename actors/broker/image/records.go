@@ -41,8 +41,15 @@ func (i *Image) Records() []message.MetadataRecord {
 
 func (t *Topic) records(to []message.MetadataRecord) []message.MetadataRecord {
 	to = append(to, &message.TopicRecord{Name: t.Name, ID: t.ID, Internal: t.Internal})
+	if t.RestoredFrom != "" {
+		to = append(to, &message.RestoreRecord{Topic: t.ID, Source: t.RestoredFrom, Restoring: t.Restoring})
+	}
 	for n := range t.Partitions {
-		to = append(to, t.Partitions[n].Record(t.PartitionID(int32(n))))
+		p, id := &t.Partitions[n], t.PartitionID(int32(n))
+		to = append(to, p.Record(id))
+		if p.Tier != nil {
+			to = append(to, &message.TierRecord{Partition: id, Tier: *p.Tier})
+		}
 	}
 	return to
 }

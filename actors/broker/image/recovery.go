@@ -9,6 +9,8 @@ const (
 	RecoveryIndexStep = 1 << 32
 	// RecoveryEpochStep is how much a recovery raises the epochs of each partition.
 	RecoveryEpochStep = 10_000
+	// RecoveryProducerIDStep is how many producer ids it skips.
+	RecoveryProducerIDStep = 1 << 30
 )
 
 // The metadata that a node had before it took over recovered metadata is in a file, as encoded

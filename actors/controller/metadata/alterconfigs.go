@@ -83,6 +83,12 @@ func (t *task) alterResource(r *message.AlterResource, replace bool) message.Pro
 	}
 	if r.Kind == message.ResourceTopic {
 		next = t.keepHistory(r.Name, own, next)
+		if topic := t.image().Topic(r.Name); t.endsTiering(topic, own, next) {
+			if err := t.layers().CheckTieringOff(next); err != nil {
+				return refuse(message.InvalidConfig, "%s", err)
+			}
+			t.emptyTiers(topic)
+		}
 	}
 	t.collectConfigChanges(r.Resource, own, next)
 	return message.Problem{}
@@ -153,7 +159,7 @@ func (t *task) scope(r message.Resource) (setting.Scope, message.Problem) {
 		if t.image().Topic(r.Name) == nil {
 			return 0, refuse(message.UnknownTopicOrPartition, "The topic '%s' does not exist.", r.Name)
 		}
-		return setting.OfTopic, message.Problem{}
+		return setting.OfTopic, refuseWhileRestoring(t.image().Topic(r.Name))
 	case message.ResourceBroker:
 		return setting.OfBroker, t.checkBrokerName(r.Name)
 	case message.ResourceGroup:

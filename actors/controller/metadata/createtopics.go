@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -46,24 +47,14 @@ func (t *task) createTopic(n *message.NewTopic, r *message.TopicCreated, room *i
 	if p := t.checkTopicName(n.Name); p.Code != message.OK {
 		return p
 	}
-	if p := t.checkNewConfigs(n.Configs); p.Code != message.OK {
+	if p := t.checkNewSettings(n.Name, n.Configs, 1); p.Code != message.OK {
 		return p
-	}
-	own := overridesOf(n.Configs)
-	if err := t.layers().CheckTopic(own, own); err != nil {
-		return refuse(message.InvalidConfig, "%s", err)
-	}
-	if err := t.checkSubjects(n.Name, own); err != nil {
-		return refuse(message.InvalidConfig, "%s", err)
-	}
-	if err := t.checkStreamPromises(n.Name, nil, own); err != nil {
-		return refuse(message.InvalidConfig, "%s", err)
 	}
 	placed, p := t.assignReplicas(n, room)
 	if p.Code != message.OK {
 		return p
 	}
-	if err := checkStreamPartitions(n.Name, len(placed), nil, own); err != nil {
+	if err := checkStreamPartitions(n.Name, len(placed), nil, overridesOf(n.Configs)); err != nil {
 		return refuse(message.InvalidConfig, "%s", err)
 	}
 	r.ID = t.newUUID()
@@ -76,6 +67,23 @@ func (t *task) createTopic(n *message.NewTopic, r *message.TopicCreated, room *i
 	r.Configs = sortConfigs(n.Configs)
 	for _, c := range r.Configs {
 		t.collect(&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: n.Name}, Key: c.Name, Value: c.Value})
+	}
+	return message.Problem{}
+}
+
+// checkNewSettings checks the overrides of a new topic that has at least so many partitions, alone
+// and together.
+func (t *task) checkNewSettings(topic string, configs []message.ConfigEntry, partitions int) message.Problem {
+	if p := t.checkNewConfigs(configs); p.Code != message.OK {
+		return p
+	}
+	own := overridesOf(configs)
+	if err := t.layers().CheckTopic(own, own); err != nil {
+		return refuse(message.InvalidConfig, "%s", err)
+	}
+	err := cmp.Or(t.checkSubjects(topic, own), t.checkStreamPromises(topic, nil, own), checkStreamPartitions(topic, partitions, nil, own))
+	if err != nil {
+		return refuse(message.InvalidConfig, "%s", err)
 	}
 	return message.Problem{}
 }

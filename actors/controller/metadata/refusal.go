@@ -25,6 +25,10 @@ func refusalOf(request any, p message.Problem) any {
 		items = len(m.Partitions)
 	case *message.CreatePartitions:
 		items = len(m.Topics)
+	case *message.BeginRestore:
+		items = len(m.Topics)
+	case *message.FinishRestore:
+		items = len(m.Topics)
 	case *message.CreateACLs:
 		items = len(m.ACLs)
 	case *message.AlterSCRAMCredentials:

@@ -116,6 +116,9 @@ func checkStreamPartitions(topic string, partitions int, own, next image.Overrid
 // checkStreamPromises refuses settings with which the log removes what the topic's stream promises
 // to keep. A topic that has them already can still be changed.
 func (t *task) checkStreamPromises(topic string, own, next image.Overrides) error {
+	if err := checkTieredStream(own, next); err != nil {
+		return err
+	}
 	if next["nats.stream"] == "" {
 		return nil
 	}

@@ -18,6 +18,9 @@ func (t *Transactions) Due() (due time.Time) {
 	if held := t.holds.due(); !held.IsZero() {
 		due = earlier(due, held)
 	}
+	for _, p := range t.pauses {
+		due = earlier(due, p.until)
+	}
 	return due
 }
 

@@ -9,6 +9,9 @@ import (
 
 // endTxn is S93 and S94. It returns nil if it needs a fresh producer id.
 func (t *Transactions) endTxn(now time.Time, m *message.EndTxn, fresh int64) *message.TxnEnded {
+	if t.mustWait(m) {
+		return endError(message.ConcurrentTransactions)
+	}
 	if m.TxnVersion < 2 {
 		return t.endTxnV1(now, m)
 	}

@@ -40,7 +40,7 @@ type holds struct {
 	byID map[string][]*heldRequest
 	// byTime has all requests by ascending until, also some that were decided again.
 	byTime []*heldRequest
-	// completed lists the ids whose transactions have just been completed.
+	// completed lists the ids whose transactions have just been completed, or may commit again.
 	completed []string
 }
 

@@ -54,6 +54,8 @@ type Transactions struct {
 	producerIDs producerIDRequests
 	// holds are requests that wait for the end of a transaction.
 	holds holds
+	// pauses keep commits from being decided.
+	pauses []*pause
 	// unwrittenMarkers are sent again at retryAt, which is zero if there are none.
 	unwrittenMarkers []pendingMarker
 	retryAt          time.Time // zero: there are none
@@ -113,6 +115,12 @@ func (t *Transactions) decide(now time.Time, q waitingRequest, fresh int64) (kno
 	case *message.FindTxnOutcome:
 		t.reply(q.from, &message.TxnOutcomeFound{Outcome: t.findOutcome(now, m)})
 		return true
+	case *message.PauseCommits:
+		t.pauseCommits(now, q.from, m)
+		return true
+	case *message.ResumeCommits:
+		t.resumeCommits(q.from, m)
+		return true
 	case *message.DescribeTransactions:
 		t.reply(q.from, t.describeTransactions(m))
 		return true
@@ -145,6 +153,7 @@ func (t *Transactions) TopicsChanged(time.Time, []string, []string) brain.Effect
 
 // takeEffects ends the handling of a request, an answer or a timer.
 func (t *Transactions) takeEffects(now time.Time) brain.Effects {
+	t.updatePauses(now)
 	t.releaseHeld(now)
 	out := t.effects
 	t.effects = brain.Effects{}

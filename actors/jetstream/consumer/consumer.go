@@ -74,6 +74,9 @@ type Consumer struct {
 	Overhead int
 	// Room returns how many bytes may be delivered to a subject now; nil: TurnCost.
 	Room func(subject string) int
+	// Readable reports whether a message can be sent now; nil: all can. The consumer waits at one that
+	// cannot, and does not count it as delivered.
+	Readable func(sequence uint64) bool
 	// UnsavedTurns counts the results of Deliver that the actor holds until they are stored.
 	UnsavedTurns int
 }

@@ -49,6 +49,9 @@ func (k *Consumer) deliverRequested(t *turn, now time.Time, interest func(string
 			t.addStatuses(k.endOneShots(now))
 			return
 		}
+		if !k.canRead(m) {
+			return
+		}
 		reply, size := t.ackSubject(k, m, times)
 		r, refusals := k.chooseRequest(t, now, size, interest)
 		t.addStatuses(refusals)
@@ -64,6 +67,8 @@ func (k *Consumer) deliverRequested(t *turn, now time.Time, interest func(string
 		t.addStatuses(k.served(now, r, size))
 	}
 }
+
+func (k *Consumer) canRead(m index.Message) bool { return k.Readable == nil || k.Readable(m.Sequence) }
 
 // TurnEnded reports whether the last call of Deliver has stopped at the limit of a turn.
 func (k *Consumer) TurnEnded() bool { return k.turnEnded }

@@ -43,7 +43,7 @@ func (k *Consumer) deliverPush(t *turn, now time.Time, interest func(string) boo
 	}
 	for !now.Before(k.notBefore) && (p.window == 0 || p.sent <= p.window) && !t.isFull() {
 		m, times, ok := k.nextMessage(now)
-		if !ok || !t.hasRoom(to) {
+		if !ok || !t.hasRoom(to) || !k.canRead(m) {
 			break
 		}
 		reply, size := t.ackSubject(k, m, times)

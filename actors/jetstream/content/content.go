@@ -24,6 +24,8 @@ type Content struct {
 	Config server.StreamConfig
 	// FeaturesAt returns the features with which a message was stored; nil: those of Config.
 	FeaturesAt func(sequence uint64) config.Features
+	// LogStart is the highest log start that the content has followed. It lacks the records before.
+	LogStart int64
 	// leading is set by Lead.
 	leading bool
 

@@ -2,6 +2,7 @@ package content
 
 import (
 	"maps"
+	"sort"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -20,6 +21,7 @@ type extra struct {
 	LastID     string
 	LastIDTime int64
 	KafkaRuns  []kafkaRun
+	LogStart   int64
 }
 
 type savedSchedule struct {
@@ -31,6 +33,7 @@ type savedSchedule struct {
 func (c *Content) Save(o index.SaveOptions) (*index.Saving, error) {
 	e := extra{Schedules: map[string]savedSchedule{}, Copied: c.Copied, CopiedFrom: c.CopiedFrom, LastID: c.LastID, LastIDTime: c.lastIDTime}
 	e.KafkaRuns = c.kafkaRuns
+	e.LogStart = c.LogStart
 	for name, s := range c.schedules.bySubject {
 		e.Schedules[name] = savedSchedule{s.sequence, s.due}
 	}
@@ -63,8 +66,21 @@ func Open(config server.StreamConfig, files index.Files, o index.OpenOptions) (*
 	c.LastID = e.LastID
 	c.lastIDTime = e.LastIDTime
 	c.kafkaRuns = e.KafkaRuns
+	c.LogStart = e.LogStart
 	c.SetConfig(config) // it may be another one than when it was saved
 	return c, nil
+}
+
+// WindowStart returns a sequence before which no record is in the duplicate window. Removed
+// messages have no time, so it follows the last message that is older.
+func (c *Content) WindowStart(now time.Time) uint64 {
+	first := c.AtTime(now.Add(-c.Config.Duplicates).UnixMilli())
+	return uint64(sort.Search(int(first), func(from int) bool {
+		for range c.Sequences(uint64(from), first) {
+			return false
+		}
+		return true
+	}))
 }
 
 // HasIDs reports whether the duplicate window had message ids when the content was saved.

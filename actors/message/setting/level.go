@@ -13,6 +13,14 @@ var levels = map[string]int{
 	"nats.stream":   2,
 	"nats.subjects": 2,
 
+	"remote.storage.object.bytes":                   3,
+	"remote.storage.upload.interval.ms":             3,
+	"remote.storage.collect.interval.ms":            3,
+	"remote.log.manager.copy.max.bytes.per.second":  3,
+	"remote.log.manager.fetch.max.bytes.per.second": 3,
+	"remote.fetch.max.wait.ms":                      3,
+	"follower.fetch.last.tiered.offset.enable":      3,
+
 	"schema.key.validation":                    3,
 	"schema.value.validation":                  3,
 	"confluent.key.schema.validation":          3,
@@ -30,6 +38,8 @@ var levels = map[string]int{
 	BalanceRate:                    3,
 	"auto.balance.interval.ms":     3,
 	"balance.max.bytes.per.second": 3,
+
+	LastBackup: 3,
 }
 
 // Level returns the feature level that a node needs to obey a setting in the metadata.

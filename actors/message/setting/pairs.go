@@ -1,7 +1,5 @@
 package setting
 
-import "strings"
-
 // orderedPair is two settings of which the first must not exceed the second.
 type orderedPair struct{ least, most string }
 
@@ -29,8 +27,8 @@ var brokerPairs = []orderedPair{
 // that need what the broker does not have. Errors have Kafka's texts. Only changed settings are
 // checked, so that a topic with such an override from an earlier version can still be changed.
 func (l Layers) CheckTopic(own, changed map[string]string) error {
-	if isTrue(strings.TrimSpace(changed["remote.storage.enable"])) {
-		return kafkaError("Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
+	if err := (topicValues{own, l}).checkRemote(changed); err != nil {
+		return err
 	}
 	for _, p := range topicPairs {
 		if !p.changedBy(changed) {

@@ -180,10 +180,11 @@ var (
 func init() {
 	register(OfTopic, topicSettings, topicOwn, topicSchemas, topicRegistry)
 	register(OfBroker, brokerNode, brokerNetwork, brokerMesh, brokerLog, brokerReplication, brokerMetadata, brokerGroups, brokerTransactions,
-		brokerSecurity, brokerAccess, brokerRest, brokerOwn)
+		brokerSecurity, brokerAccess, brokerRest, brokerOwn, brokerRemote)
 	register(OfGroup, groupSettings)
 	register(OfMetrics, metricsSettings)
 	register(OfBroker, brokerBalance)
+	register(OfBroker, brokerBackup)
 }
 
 func register(scope Scope, tables ...[]Setting) {

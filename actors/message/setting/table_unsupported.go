@@ -58,7 +58,7 @@ var unsupported = []unsupportedSetting{
 	{"schema.key.validation", isValidating, true, "only topics have this setting, so it would validate nothing: set it for each topic"},
 	{"schema.value.validation", isValidating, true, "only topics have this setting, so it would validate nothing: set it for each topic"},
 	{"process.roles", isControllerOnly, true, "every node of Troupe is a broker too: start no process for a controller alone, and write broker,controller"},
-	{"remote.log.storage.system.enable", isTrue, false, "there is no tiered storage: segments stay on the local disk, and topics with remote.storage.enable=true are refused"},
+	{"remote.log.storage.system.enable", isTrue, false, "tiered storage needs no plug-in here: remote.storage.url switches it on"},
 	{"zookeeper.connect", isSet, false, "there is no ZooKeeper here, through which brokers would find each other: see cluster.listen for a cluster of several nodes"},
 	{"transaction.two.phase.commit.enable", isTrue, false, "there is no two-phase commit: every transaction ends at its timeout"},
 }

@@ -45,13 +45,16 @@ type Topic struct {
 	NATSSubjects, NATSPrefix, NATSStream string
 	// Schemas is what the topic validates of its records.
 	Schemas SchemaValidation
+	// Remote is how the topic uses the object store.
+	Remote Remote
 	// CleanerBackoff is the broker's log.cleaner.backoff.ms; negative if log.cleaner.enable is off.
 	CleanerBackoff time.Duration
 }
 
 // TopicFrom resolves a topic's overrides and a broker's layers. The values must have been checked.
 func TopicFrom(own map[string]string, l Layers) Topic {
-	text := func(name string) string { return l.value(OfTopic, name, own) }
+	values := topicValues{own, l}
+	text := values.text
 	num := func(name string) int64 { return number(text(name)) }
 	policy := Elements(text("cleanup.policy"))
 	backoff := l.Millis("log.cleaner.backoff.ms")
@@ -93,6 +96,7 @@ func TopicFrom(own map[string]string, l Layers) Topic {
 		VerifyTransactions:       l.Bool("transaction.partition.verification.enable"),
 		CleanerBackoff:           backoff,
 		Schemas:                  schemaValidationFrom(own),
+		Remote:                   values.remote(),
 	}
 }
 

@@ -43,7 +43,9 @@ type Result struct {
 	// Aborted has the aborted transactions with batches in the slice, for read_committed.
 	Aborted  []logview.AbortedTxn
 	Opening  bool // the partition has no view yet
-	Deferred bool // there is data, but no room for it
+	Deferred bool // there is data, but no room for it, or it is Downloading
+	// Downloading is set if the data has yet to come from the object store.
+	Downloading bool
 	// Diverging is set if the client's log diverges. The common part ends with leader epoch Epoch,
 	// at offset End.
 	Diverging        bool
@@ -110,7 +112,7 @@ func (p *Partition) HasNews() bool {
 		return false
 	}
 	return o.Code != message.OK || o.Slice.Bytes > 0 || o.Diverging || o.Redirected ||
-		o.Bounds.HighWatermark != p.sent.highWatermark || o.Bounds.LogStart != p.sent.logStart
+		o.Bounds.HighWatermark != p.sent.highWatermark || o.Bounds.Start() != p.sent.logStart
 }
 
 // MarkSent records that Result is sent to the client. After an error the client knows nothing
@@ -118,7 +120,7 @@ func (p *Partition) HasNews() bool {
 func (p *Partition) MarkSent() {
 	p.sent = nothingSent
 	if p.Result.Code == message.OK && !p.Result.Diverging && !p.Result.Opening {
-		p.sent = sentOffsets{p.Result.Bounds.HighWatermark, p.Result.Bounds.LogStart}
+		p.sent = sentOffsets{p.Result.Bounds.HighWatermark, p.Result.Bounds.Start()}
 	}
 }
 

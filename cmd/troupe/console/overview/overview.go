@@ -28,7 +28,7 @@ func overviewPage(r *web.Request) (*web.Page, error) {
 		addLimitedOverview(r, page, s)
 		return page, nil
 	}
-	page.Add(verdictOf(s).block(), keyNumbers(s))
+	page.Add(verdictOf(s).block(), append(keyNumbers(s), backupStats(r, s)...))
 	if h := s.history; h != nil {
 		page.Add(graphRows(trafficGraph(&h.History), latencyGraph(&h.History), lagGraph(h), sizeGraph(h))...)
 	}

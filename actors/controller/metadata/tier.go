@@ -1,0 +1,53 @@
+package metadata
+
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/persistence/logview"
+)
+
+// commitTier replaces a partition's tier. The leader epoch keeps out a deposed leader, and the
+// version a request that is late or repeated. So the store needs no conditional writes.
+func (t *task) commitTier(m *message.CommitTier) *message.TierCommitted {
+	topic, p := t.image().Partition(m.Partition)
+	if p == nil {
+		return &message.TierCommitted{Code: message.UnknownTopicID}
+	}
+	before, code := p.Tier.OrZero(), message.OK
+	switch {
+	case m.LeaderEpoch != p.LeaderEpoch:
+		code = message.FencedLeaderEpoch
+	case m.Tier.Version != before.Version+1:
+		code = message.InvalidUpdateVersion
+	case !setting.AsksForTiering(t.image().Config(message.ResourceTopic, topic.Name)):
+		code = message.PolicyViolation
+	case m.Tier.Start < before.Start || m.Tier.End < max(before.End, m.Tier.Start):
+		code = message.InvalidRequest
+	default:
+		t.apply(&message.TierRecord{Partition: m.Partition, Tier: m.Tier})
+	}
+	return &message.TierCommitted{Code: code}
+}
+
+// endsTiering reports whether new overrides switch off the tiering of a topic that may use the
+// store.
+func (t *task) endsTiering(topic *image.Topic, own, next image.Overrides) bool {
+	hasRecords := func(p image.Partition) bool { return p.Tier.HasRecords() }
+	return setting.AsksForTiering(own) && !setting.AsksForTiering(next) &&
+		(t.layers().Text(setting.RemoteURL) != "" || slices.ContainsFunc(topic.Partitions, hasRecords))
+}
+
+// emptyTiers gives up a topic's objects. The new versions void uploads that are under way.
+func (t *task) emptyTiers(topic *image.Topic) {
+	if t.image().Level() < message.Level3 { // nothing was uploaded
+		return
+	}
+	for i, p := range topic.Partitions {
+		before := p.Tier.OrZero()
+		empty := logview.Tier{Version: before.Version + 1, Start: before.Start, End: before.Start, LastEpoch: -1}
+		t.collect(&message.TierRecord{Partition: topic.PartitionID(int32(i)), Tier: empty})
+	}
+}

@@ -1,0 +1,31 @@
+package setting
+
+// RemoteURL is the setting that gives a cluster an object store.
+const RemoteURL = "remote.storage.url"
+
+// brokerRemote has the settings of tiered storage.
+var brokerRemote = []Setting{
+	{Name: RemoteURL, Type: String, Default: "", TroupeOnly: true,
+		Doc: "The object store of tiered topics, the same on all nodes: s3://BUCKET/PREFIX or file:///PATH. Keys come from the AWS_ variables."},
+	{Name: "remote.storage.endpoint", Type: String, Default: "", TroupeOnly: true,
+		Doc: "The URL of the S3 server. If empty, it is AWS_ENDPOINT_URL, or else Amazon's."},
+	{Name: "remote.storage.region", Type: String, Default: "", TroupeOnly: true,
+		Doc: "The bucket's region. If empty, it is AWS_REGION, or else the one that the server reports."},
+	{Name: "remote.storage.cache.bytes", Type: Long, Default: "134217728", Min: 1 << 20, MinSet: true, TroupeOnly: true,
+		Doc: "Memory for records that were read from the object store."},
+	{Name: "remote.storage.object.bytes", Type: Int, Default: "33554432", Min: 1, MinSet: true, Max: 128 << 20, MaxSet: true,
+		Dynamic: ClusterWide, TroupeOnly: true,
+		Doc: "Bytes of records in one object. A partition uploads as soon as it has that many new ones."},
+	{Name: "remote.storage.upload.interval.ms", Type: Long, Default: "600000", Min: 1, MinSet: true, Dynamic: ClusterWide, TroupeOnly: true,
+		Doc: "Time after which a partition uploads new records that do not fill an object."},
+	{Name: "remote.storage.collect.interval.ms", Type: Long, Default: "3600000", Min: 1, MinSet: true, Dynamic: ClusterWide, TroupeOnly: true,
+		Doc: "Interval at which objects are deleted that no partition and no backup refers to."},
+	{Name: "remote.log.manager.copy.max.bytes.per.second", Type: Long, Default: "9223372036854775807", Min: 1, MinSet: true,
+		Dynamic: ClusterWide, Doc: "Limit on the rate at which a node uploads records."},
+	{Name: "remote.log.manager.fetch.max.bytes.per.second", Type: Long, Default: "9223372036854775807", Min: 1, MinSet: true,
+		Dynamic: ClusterWide, Doc: "Limit on the rate at which a node downloads records."},
+	{Name: "remote.fetch.max.wait.ms", Type: Int, Default: "500", Min: 1, MinSet: true, Dynamic: ClusterWide,
+		Doc: "Longest time that a fetch waits for the object store. The download goes on, and serves the next fetch."},
+	{Name: "follower.fetch.last.tiered.offset.enable", Type: Boolean, Default: "true", Dynamic: ClusterWide,
+		Doc: "Whether a new replica of a tiered partition starts where the object store ends. Kafka's default is false."},
+}

@@ -1,0 +1,235 @@
+package partition
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
+)
+
+const (
+	// tierCheckInterval is how often a leader with new records checks whether they fill an object.
+	tierCheckInterval = time.Second
+	// tierBackoffMax bounds the pause after failures.
+	tierBackoffMax = 30 * time.Second
+	// prepareTierTimeout includes the wait for a turn at the uploader.
+	prepareTierTimeout = time.Hour
+	commitTierTimeout  = 10 * time.Second
+)
+
+// tiering is the state of a leader towards the object store, within one leader epoch. One change of
+// the tier is under way at a time.
+//
+//	Upload or ExpireTier ─▶ uploader ─▶ TierPrepared ─▶ CommitTier ─▶ controller ─▶ Leadership
+type tiering struct {
+	// request has no answer yet; 0 if there is none.
+	request stage.RequestID
+	// awaited is the version that was committed last. Nothing begins before the metadata has it.
+	awaited int64
+	// scheduled: a checkTier is on its way.
+	scheduled bool
+	// backoff is the last pause after a failure, which ends at retryAt.
+	backoff time.Duration
+	retryAt time.Time
+	// newSince is when records without an upload were first seen; zero if there are none.
+	newSince time.Time
+	// retentionDue is set by a sweep. expired is the last request for it, which is not repeated.
+	retentionDue bool
+	expired      message.ExpireTier
+	// deletions wait for the tier to start at their targets.
+	deletions []deletion
+}
+
+// checkTier is a message of the partition to itself.
+type checkTier struct{ of *tiering }
+
+// leadsTier reports whether this replica changes a tier.
+func (p *Partition) leadsTier() bool {
+	l := p.replica.Leadership()
+	return l.Config.Remote.Enabled && p.replica.Leads()
+}
+
+// tierState returns the tiering of this leader epoch. Other replicas have none, to save memory.
+func (p *Partition) tierState() *tiering {
+	if p.tiering == nil {
+		p.tiering = new(tiering)
+	}
+	return p.tiering
+}
+
+// endTiering gives up what is under way. The controller refuses it, and the collector deletes it.
+func (p *Partition) endTiering(c stage.Context) {
+	if p.tiering == nil {
+		return
+	}
+	for _, d := range p.tiering.deletions {
+		c.Answer(d.from, &message.RecordsDeleted{Code: message.NotLeaderOrFollower, LowWatermark: -1})
+	}
+	p.tiering = nil
+}
+
+// uploadFrom is the first offset on disk that has no upload.
+func (p *Partition) uploadFrom() int64 {
+	return max(p.replica.Leadership().Tier.OrZero().End, p.log.Start())
+}
+
+// needsUpload reports whether stable records wait for an upload.
+func (p *Partition) needsUpload() bool {
+	return p.leadsTier() && p.replica.Leadership().Config.Remote.Copy && p.viewPublished && p.published.IsLeader &&
+		p.uploadFrom() < p.published.LastStableOffset
+}
+
+// tierIdle reports whether the log may be closed.
+func (p *Partition) tierIdle() bool {
+	t := p.tiering
+	return !p.needsUpload() && (t == nil || t.request == 0 && !t.retentionDue && len(t.deletions) == 0)
+}
+
+// checkTierSoon schedules a check if there is anything to do.
+func (p *Partition) checkTierSoon(c stage.Context) {
+	if !p.leadsTier() || p.tiering != nil && p.tiering.scheduled || p.tierIdle() {
+		return
+	}
+	t := p.tierState()
+	t.scheduled = true
+	c.After(min(tierCheckInterval, p.replica.Leadership().Config.Remote.UploadInterval), &checkTier{t})
+}
+
+// advanceTier begins the next change of the tier, if one is due.
+func (p *Partition) advanceTier(c stage.Context) {
+	if p.phase != open || !p.leadsTier() {
+		return
+	}
+	t, l := p.tierState(), p.replica.Leadership()
+	p.continueDeletions(c)
+	if t.request == 0 && t.awaited <= l.Tier.OrZero().Version && !c.Now().Before(t.retryAt) {
+		if m := p.nextTierChange(c.Now()); m != nil {
+			t.request = c.Ask(message.UploaderAt(c.Self().Node), m, prepareTierTimeout)
+		}
+	}
+	p.checkTierSoon(c)
+}
+
+// nextTierChange returns a request for the uploader, or nil.
+func (p *Partition) nextTierChange(now time.Time) any {
+	t, l := p.tiering, p.replica.Leadership()
+	if m := p.nextExpiry(now); m != nil {
+		return m
+	}
+	if !p.needsUpload() {
+		t.newSince = time.Time{}
+		return nil
+	}
+	if t.newSince.IsZero() {
+		t.newSince = now
+	}
+	limits := &l.Config.Remote
+	if now.Sub(t.newSince) < limits.UploadInterval && p.bytesWithoutUpload(limits.ObjectBytes) < limits.ObjectBytes {
+		return nil
+	}
+	return &message.Upload{Partition: p.carried.ID, LeaderEpoch: l.LeaderEpoch, View: p.log.View(p.published),
+		From: p.uploadFrom(), Limit: p.published.LastStableOffset, MaxBytes: int(limits.ObjectBytes)}
+}
+
+// bytesWithoutUpload returns the size of the stable batches after the tier. It stops counting when
+// it has enough.
+func (p *Partition) bytesWithoutUpload(enough int64) (bytes int64) {
+	const step = 1 << 30
+	v := p.log.View(p.published)
+	for at := p.uploadFrom(); at < p.published.LastStableOffset && bytes < enough; {
+		s, err := v.Read(at, p.published.LastStableOffset, int(min(enough-bytes, step)), true)
+		if err != nil || s.Bytes == 0 {
+			break
+		}
+		bytes += int64(s.Bytes)
+		at = s.Next
+	}
+	return bytes
+}
+
+// receiveTier dispatches the steps of a change.
+func (p *Partition) receiveTier(c stage.Context) {
+	t := p.tiering
+	if m, ok := c.Message().(*checkTier); ok && m.of == t {
+		t.scheduled = false
+		p.advanceTier(c)
+		return
+	}
+	if t == nil || t.request == 0 || c.Answers() != t.request {
+		return
+	}
+	t.request = 0
+	switch m := c.Message().(type) {
+	case *message.TierPrepared:
+		p.tierPrepared(c, m)
+	case *message.TierCommitted:
+		if m.Code != message.OK {
+			t.awaited = 0
+			t.backOff(c.Now())
+		}
+	default: // the commit may yet take effect, and the version then refuses the next one
+		t.awaited = 0
+		t.backOff(c.Now())
+	}
+	p.advanceTier(c)
+}
+
+func (p *Partition) tierPrepared(c stage.Context, m *message.TierPrepared) {
+	t, l := p.tiering, p.replica.Leadership()
+	switch {
+	case m.Err != nil:
+		if t.backoff == 0 {
+			c.Log().Warn("object store not updated; records stay on disk and it is tried again",
+				"topic", l.TopicName, "partition", p.carried.ID.Index, "err", m.Err)
+		}
+		if damage, damaged := errors.AsType[*logview.Damaged](m.Err); damaged {
+			c.Send(c.Self(), damage)
+		}
+		t.backOff(c.Now())
+	case m.Tier != nil:
+		t.backoff = 0
+		t.awaited = m.Tier.Version
+		commit := &message.CommitTier{Partition: p.carried.ID, LeaderEpoch: l.LeaderEpoch, Tier: *m.Tier}
+		t.request = c.Ask(message.ControllerAt(c.Self().Node), commit, commitTierTimeout)
+		if m.Bytes > 0 {
+			t.newSince = c.Now()
+		}
+	default:
+		t.retryAt = c.Now().Add(time.Millisecond) // nothing has changed, so wait for the next check
+	}
+}
+
+func (t *tiering) backOff(now time.Time) {
+	t.backoff = min(max(2*t.backoff, tierCheckInterval), tierBackoffMax)
+	t.retryAt = now.Add(t.backoff)
+	t.expired = message.ExpireTier{}
+}
+
+// continueDeletions hands the deletions that the tier has on to the disk.
+func (p *Partition) continueDeletions(c stage.Context) {
+	start := p.replica.Leadership().Tier.OrZero().Start
+	p.tiering.deletions = slices.DeleteFunc(p.tiering.deletions, func(d deletion) bool {
+		if d.target <= start {
+			p.deleteRecords(c, d.from, &message.DeleteRecords{Offset: d.target})
+		}
+		return d.target <= start
+	})
+}
+
+// restartAtTier empties the log of a leader if it does not continue the tier, and reports whether
+// it does so. The tier has only committed records, so it outranks the disk.
+func (p *Partition) restartAtTier(c stage.Context) bool {
+	t := p.replica.Leadership().Tier
+	if t == nil || !p.replica.Leads() {
+		return false
+	}
+	epoch := p.log.View(logview.Bounds{}).EpochAt(t.End - 1)
+	if p.log.End() >= t.End && (epoch < 0 || t.LastEpoch < 0 || epoch == t.LastEpoch) {
+		return false
+	}
+	p.truncate(c, truncation{to: t.End, fully: true})
+	return true
+}

@@ -1,0 +1,56 @@
+package partition
+
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/log"
+)
+
+// diskRetention returns what the disk keeps. Of a tiered partition it deletes only uploaded records.
+func diskRetention(l *message.Leadership, committed int64) log.Retention {
+	r, remote := retention(&l.Config, committed), &l.Config.Remote
+	if remote.Copy || l.Tier.HasRecords() {
+		r.Below = min(committed, l.Tier.OrZero().End)
+	}
+	if remote.Copy {
+		r.Age = -1
+		if remote.LocalRetentionMillis >= 0 {
+			r.Age = millisDuration(remote.LocalRetentionMillis)
+		}
+		r.Bytes = remote.LocalRetentionBytes
+		r.ByLastWrite = true
+	}
+	return r
+}
+
+// nextExpiry returns the request for what DeleteRecords and retention delete from the tier, or nil.
+func (p *Partition) nextExpiry(now time.Time) *message.ExpireTier {
+	t, l := p.tiering, p.replica.Leadership()
+	m := message.ExpireTier{Tier: l.Tier, BeforeMillis: -1, KeepBytes: -1}
+	for _, d := range t.deletions {
+		m.Start = max(m.Start, d.target)
+	}
+	if m.Start > 0 {
+		return &m
+	}
+	due := t.retentionDue && l.Config.CleanupDelete && l.Tier.HasRecords()
+	t.retentionDue = false
+	if !due {
+		return nil
+	}
+	if age := l.Config.RetentionMillis; age >= 0 && l.Tier.OldestMillis < now.UnixMilli()-age {
+		m.BeforeMillis = now.UnixMilli() - age
+	}
+	// A record that is in both tiers counts once.
+	if limit := l.Config.RetentionBytes; limit >= 0 {
+		if keep := max(limit-p.bytesWithoutUpload(limit), 0); keep < l.Tier.Bytes {
+			m.KeepBytes = keep
+		}
+	}
+	if m.BeforeMillis < 0 && m.KeepBytes < 0 || m == t.expired {
+		return nil
+	}
+	t.expired = m
+	return &m
+}

@@ -1,0 +1,209 @@
+// Package reading is the state machine of the remote reader: what is downloaded and when, what is
+// cached, and what a request is answered.
+//
+// A read goes from the tier's manifest through pages to an object's index, and then to one block.
+// It waits where the cache lacks something, and is handed that download's result directly. It never
+// goes back, so it ends however fast the cache turns over.
+//
+// The cache and the running downloads share one limit. Only a download that runs alone may exceed
+// it, so that a batch of any size can be read. The memory of an answer is its receiver's.
+package reading
+
+import (
+	"container/list"
+	"errors"
+	"time"
+
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/remote"
+)
+
+const (
+	// CallsMax is how many downloads run at a time. Each has one request open at the store.
+	CallsMax = 16
+	// WaitersMax is how many requests may wait for downloads.
+	WaitersMax = 8192
+	// QueueTimeout is how long a download that has not begun outlives the last request for it.
+	QueueTimeout = 30 * time.Second
+	// FailurePause and DamagePause are how long a download's error is the answer without a new try.
+	FailurePause = 250 * time.Millisecond
+	DamagePause  = 10 * time.Second
+	// pauseMax bounds one pause for the rate, so that a changed rate takes effect soon.
+	pauseMax = time.Second
+)
+
+var errBusy = errors.New("too many reads wait for the object store")
+
+// Machine decides for one remote reader. Call Flush after Read, Search and Finish.
+type Machine struct {
+	limit     int64
+	cache     cache
+	downloads map[key]*Download // queued or running
+	// queue has the downloads that requests wait for. ahead has those that nobody needs yet, which
+	// begin with the next Flush or never.
+	queue, ahead []*Download
+	running      int
+	reserved     int64 // by running downloads
+	waiters      int
+	// debt is the downloaded bytes that the rate had not allowed by debtAt.
+	debt     float64
+	debtAt   time.Time
+	streaks  map[position]int
+	reported map[damage]bool
+	effects  Effects
+}
+
+// Effects is what the actor has to do.
+type Effects struct {
+	Answers []Answer
+	// Start are to be run off the actor, and then passed to Finish.
+	Start []*Download
+	// Damage is to be logged.
+	Damage []Damage
+	// Pause is the time after which the rate allows more; 0 if nothing waits for it.
+	Pause time.Duration
+}
+
+// Download is work for the store.
+type Download struct {
+	key key
+	// transfer is the bytes to download, and memory what they need until they are decoded.
+	transfer, memory int64
+	load             func(logview.Store) (value any, bytes int, err error)
+	waiters          []waiter
+	wantedAt         time.Time
+	result           item // written by Run
+}
+
+// waiter is a request, with its next step.
+type waiter struct {
+	*request
+	next func(now time.Time, value any)
+}
+
+// New returns a machine that uses so many bytes of memory.
+func New(limit int64) *Machine {
+	return &Machine{limit: limit, cache: cache{items: map[key]*list.Element{}}, downloads: map[key]*Download{},
+		streaks: map[position]int{}, reported: map[damage]bool{}}
+}
+
+// Bytes is the memory of the cache and of running downloads.
+func (m *Machine) Bytes() int64 { return m.cache.bytes + m.reserved }
+
+// Run downloads and decodes. It blocks.
+func (d *Download) Run(store logview.Store) {
+	value, bytes, err := d.load(store)
+	d.result = item{key: d.key, value: value, bytes: int64(bytes) + itemOverhead, err: err}
+}
+
+// need calls next with the result of a download, now or later, unless the request fails.
+func (m *Machine) need(now time.Time, r *request, wanted *Download, next func(time.Time, any)) {
+	w := waiter{r, next}
+	if it := m.cache.get(wanted.key, now); it != nil {
+		m.resume(now, w, it)
+		return
+	}
+	d := m.downloads[wanted.key]
+	switch {
+	case r.isAhead && d != nil:
+		return
+	case m.waiters >= WaitersMax:
+		m.fail(r, errBusy)
+		return
+	case r.isAhead:
+		d = wanted
+		m.ahead = append(m.ahead, d)
+	case d == nil:
+		d = wanted
+		m.queue = append(m.queue, d)
+	}
+	m.downloads[d.key] = d
+	d.wantedAt = now
+	d.waiters = append(d.waiters, w)
+	m.waiters++
+}
+
+func (m *Machine) resume(now time.Time, w waiter, it *item) {
+	if it.err != nil {
+		m.fail(w.request, it.err)
+		return
+	}
+	w.next(now, it.value)
+}
+
+// Finish takes the result of a download that has run. It ignores those of another machine.
+func (m *Machine) Finish(now time.Time, d *Download) {
+	if m.downloads[d.key] != d {
+		return
+	}
+	m.running--
+	m.reserved -= d.memory
+	it := d.result
+	it.retryAt = now.Add(FailurePause)
+	if remote.IsDamaged(it.err) {
+		it.retryAt = now.Add(DamagePause)
+	}
+	m.cache.add(&it, m.limit-m.reserved)
+	m.end(now, d, &it)
+}
+
+func (m *Machine) end(now time.Time, d *Download, it *item) {
+	delete(m.downloads, d.key)
+	m.waiters -= len(d.waiters)
+	for _, w := range d.waiters {
+		m.resume(now, w, it)
+	}
+}
+
+// Flush starts the downloads that memory and the rate, in bytes a second, allow. It returns the
+// effects since the last call.
+func (m *Machine) Flush(now time.Time, rate int64) Effects {
+	m.debt = max(m.debt-float64(rate)*max(now.Sub(m.debtAt).Seconds(), 0), 0)
+	m.debtAt = now
+	// A tenth of a second may be used in advance. Otherwise no two downloads could begin at once.
+	allowed := float64(rate) / 10
+	for len(m.queue) > 0 {
+		d := m.queue[0]
+		if now.Sub(d.wantedAt) >= QueueTimeout {
+			m.end(now, d, &item{err: errBusy})
+		} else if m.debt > allowed {
+			seconds := min((m.debt-allowed)/float64(rate), pauseMax.Seconds())
+			m.effects.Pause = max(time.Duration(seconds*float64(time.Second)), time.Millisecond)
+			break
+		} else if m.running == 0 || m.running < CallsMax && m.reserved+d.memory <= m.limit {
+			m.start(d)
+		} else {
+			break
+		}
+		m.queue[0] = nil
+		m.queue = m.queue[1:]
+	}
+	m.startAhead(now, m.debt <= allowed)
+	effects := m.effects
+	m.effects = Effects{}
+	return effects
+}
+
+// startAhead reads ahead with what no request needs: half of the calls, and a quarter of memory.
+func (m *Machine) startAhead(now time.Time, rateAllows bool) {
+	for _, d := range m.ahead {
+		switch {
+		case rateAllows && len(m.queue) == 0 && m.running < CallsMax/2 && m.reserved+d.memory <= m.limit/4:
+			m.start(d)
+		case len(d.waiters) > 1: // a request has joined since
+			m.queue = append(m.queue, d)
+			m.effects.Pause = time.Millisecond
+		default:
+			m.end(now, d, &item{err: errBusy})
+		}
+	}
+	m.ahead = nil
+}
+
+func (m *Machine) start(d *Download) {
+	m.running++
+	m.reserved += d.memory
+	m.debt += float64(d.transfer)
+	m.cache.shrink(m.limit - m.reserved)
+	m.effects.Start = append(m.effects.Start, d)
+}

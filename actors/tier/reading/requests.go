@@ -1,0 +1,223 @@
+package reading
+
+import (
+	"bytes"
+	"errors"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/remote"
+)
+
+const (
+	// aheadMax is how many blocks are downloaded ahead of a sequential reader.
+	aheadMax = 4
+	// rememberedMax bounds the positions of readers, and the damage that is known to be logged.
+	rememberedMax = 4096
+	// decodedFactor is about how many times its size a manifest or index needs when it is decoded.
+	decodedFactor = 8
+	// searchBytes is about what a search downloads: one block.
+	searchBytes = 1 << 20
+)
+
+var errNotUploaded = errors.New("this node does not know an object with the offset yet")
+
+// Answer has a *message.RemoteRead or *message.RemoteFound for the caller of Read or Search.
+type Answer struct{ To, Message any }
+
+// Damage is a range of a partition that cannot be read.
+type Damage struct {
+	Partition message.PartitionID
+	Err       *remote.Damaged
+}
+
+// damage identifies a Damage, wherever a reader enters the range.
+type damage struct {
+	partition message.PartitionID
+	object    string
+	next      int64
+}
+
+// position is where a sequential reader will read next.
+type position struct {
+	partition message.PartitionID
+	offset    int64
+}
+
+type request struct {
+	message.ReadRemote // a search has only Partition and Tier
+	caller             any
+	isSearch           bool
+	// isAhead is set if the request only fills the cache.
+	isAhead bool
+}
+
+// Read answers with batches of one block.
+func (m *Machine) Read(now time.Time, caller any, q *message.ReadRemote) {
+	r := &request{ReadRemote: *q, caller: caller}
+	switch t := q.Tier.OrZero(); {
+	case q.Offset >= t.End:
+		m.fail(r, errNotUploaded)
+	case q.Offset < t.Start:
+		m.fail(r, logview.ErrOffsetOutOfRange)
+	case q.Offset >= q.Limit:
+		m.answer(r, &message.RemoteRead{})
+	default:
+		m.readTier(now, r)
+	}
+}
+
+// Search answers with the record that a time asks for.
+func (m *Machine) Search(now time.Time, caller any, q *message.SearchRemote) {
+	r := &request{ReadRemote: message.ReadRemote{Partition: q.Partition, Tier: q.Tier}, caller: caller, isSearch: true}
+	if !q.Tier.HasRecords() {
+		m.answer(r, &message.RemoteFound{})
+		return
+	}
+	m.need(now, r, manifestDownload(q.Tier), func(now time.Time, manifest any) {
+		m.need(now, r, searchDownload(manifest.(*remote.Manifest), q), func(_ time.Time, value any) {
+			found := value.(message.RemoteFound)
+			m.answer(r, &found)
+		})
+	})
+}
+
+func (m *Machine) readTier(now time.Time, r *request) {
+	m.need(now, r, manifestDownload(r.Tier), func(now time.Time, manifest any) { m.readManifest(now, r, manifest.(*remote.Manifest)) })
+}
+
+func (m *Machine) readManifest(now time.Time, r *request, manifest *remote.Manifest) {
+	switch e, err := manifest.Find(r.Offset); {
+	case remote.IsDamaged(err):
+		m.fail(r, err)
+	case err != nil:
+		m.fail(r, errNotUploaded)
+	case e.IsPage():
+		m.need(now, r, pageDownload(e), func(now time.Time, page any) { m.readManifest(now, r, page.(*remote.Manifest)) })
+	default:
+		m.need(now, r, indexDownload(e), func(now time.Time, index any) { m.readIndex(now, r, index.(*remote.Index)) })
+	}
+}
+
+// readIndex keeps only what it needs of the index, which may leave the cache while r waits.
+func (m *Machine) readIndex(now time.Time, r *request, x *remote.Index) {
+	i := x.Find(r.Offset)
+	b := x.Blocks[i]
+	if r.isAhead {
+		m.need(now, r, blockDownload(b), func(time.Time, any) {})
+		return
+	}
+	at := position{r.Partition, r.Offset}
+	streak := m.streaks[at]
+	delete(m.streaks, at)
+	part := &remote.Index{Aborted: x.AbortedTxns(r.Offset, b.Next)}
+	m.need(now, r, blockDownload(b), func(_ time.Time, data any) { m.readBlock(r, data.([]byte), part, streak) })
+	// The more reads have followed each other, the further ahead; at most into the next object.
+	for _, passed := range x.Blocks[i:min(i+streak, len(x.Blocks))] {
+		if passed.Next < min(r.Limit, r.Tier.End) {
+			ahead := message.ReadRemote{Partition: r.Partition, Tier: r.Tier, Offset: passed.Next}
+			m.readTier(now, &request{ReadRemote: ahead, isAhead: true})
+		}
+	}
+}
+
+func (m *Machine) readBlock(r *request, data []byte, x *remote.Index, streak int) {
+	batches, first, next := remote.Cut(data, r.Offset, r.Limit, r.MaxBytes, r.OneAtLeast)
+	if len(batches) == 0 {
+		m.answer(r, &message.RemoteRead{})
+		return
+	}
+	if len(batches) < len(data)/2 {
+		batches = bytes.Clone(batches) // a small answer must not keep a whole block in memory
+	}
+	if len(m.streaks) >= rememberedMax {
+		clear(m.streaks)
+	}
+	m.streaks[position{r.Partition, next}] = min(streak+1, aheadMax)
+	slice := logview.Slice{File: bytes.NewReader(batches), Bytes: len(batches), First: first, Next: next}
+	m.answer(r, &message.RemoteRead{Slice: slice, Aborted: x.AbortedTxns(r.Offset, next)})
+}
+
+func (m *Machine) answer(r *request, answer any) {
+	m.effects.Answers = append(m.effects.Answers, Answer{r.caller, answer})
+}
+
+func (m *Machine) fail(r *request, err error) {
+	if r.isAhead {
+		return
+	}
+	code := message.KafkaStorageError
+	if d, is := errors.AsType[*remote.Damaged](err); is {
+		code = message.CorruptMessage
+		m.report(r.Partition, d)
+	} else if errors.Is(err, logview.ErrOffsetOutOfRange) {
+		code = message.OffsetOutOfRange
+	}
+	if r.isSearch {
+		m.answer(r, &message.RemoteFound{Code: code, Message: err.Error()})
+		return
+	}
+	m.answer(r, &message.RemoteRead{Code: code, Message: err.Error()})
+}
+
+func (m *Machine) report(id message.PartitionID, d *remote.Damaged) {
+	k := damage{id, d.Object, d.Next}
+	if m.reported[k] {
+		return
+	}
+	if len(m.reported) >= rememberedMax {
+		clear(m.reported)
+	}
+	m.reported[k] = true
+	m.effects.Damage = append(m.effects.Damage, Damage{id, d})
+}
+
+// decodedDownload returns the download of a manifest, page or index.
+func decodedDownload[T interface{ MemoryBytes() int }](k kind, s logview.Section, read func(logview.Store) (T, error)) *Download {
+	load := func(store logview.Store) (any, int, error) {
+		value, err := read(store)
+		if err != nil {
+			return nil, 0, err
+		}
+		return value, value.MemoryBytes(), nil
+	}
+	return &Download{key: key{kind: k, section: s}, transfer: s.Length, memory: s.Length*decodedFactor + itemOverhead, load: load}
+}
+
+func manifestDownload(t *logview.Tier) *Download {
+	return decodedDownload(kindManifest, t.Manifest, func(s logview.Store) (*remote.Manifest, error) { return remote.ReadManifest(s, t) })
+}
+
+func pageDownload(e remote.Entry) *Download {
+	return decodedDownload(kindPage, e.Section, func(s logview.Store) (*remote.Manifest, error) { return remote.ReadPage(s, e) })
+}
+
+func indexDownload(e remote.Entry) *Download {
+	return decodedDownload(kindIndex, e.Section, func(s logview.Store) (*remote.Index, error) { return remote.ReadIndex(s, e) })
+}
+
+func blockDownload(b remote.Block) *Download {
+	load := func(store logview.Store) (any, int, error) {
+		data, err := remote.ReadBlocks(store, []remote.Block{b}, nil)
+		return data, len(data), err
+	}
+	size := b.Section.Length
+	return &Download{key: key{kind: kindBlock, section: b.Section}, transfer: size, memory: size + itemOverhead, load: load}
+}
+
+// searchDownload is a whole search, because that decompresses. Only its result is cached.
+func searchDownload(manifest *remote.Manifest, q *message.SearchRemote) *Download {
+	k := key{kind: kindSearch, section: q.Tier.Manifest, start: q.Tier.Start, millis: q.Millis, largest: q.Largest}
+	load := func(store logview.Store) (_ any, _ int, err error) {
+		var found message.RemoteFound
+		if k.largest {
+			found.At, found.Found, err = manifest.MaxTimestamp(store, k.start)
+		} else {
+			found.At, found.Found, err = manifest.OffsetForTime(store, k.start, k.millis)
+		}
+		return found, 0, err
+	}
+	size := min(q.Tier.Bytes, searchBytes)
+	return &Download{key: k, transfer: size, memory: size, load: load}
+}

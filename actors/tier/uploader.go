@@ -1,0 +1,156 @@
+package tier
+
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/remote"
+)
+
+const (
+	// uploaderJobs is how many jobs run at once. Each upload has a whole object in memory.
+	uploaderJobs = 3
+	// uploadCost is the time that the simulator lets a job take.
+	uploadCost = 20 * time.Millisecond
+	// uploadPauseMax bounds one pause for the rate, so that a changed rate takes effect soon.
+	uploadPauseMax = time.Second
+)
+
+// Uploader prepares the next tiers of the partitions that this node leads: it writes their objects,
+// and finds what retention leaves of them. The partitions commit the results.
+type Uploader struct {
+	store  logview.Store
+	static setting.Values
+	// uploads and expiries wait for their turn. A partition asks for one thing at a time.
+	uploads, expiries []uploaderJob
+	running           int
+	// builders are free for the next uploads. They are dropped when nothing is left to do.
+	builders []*remote.Builder
+	// debt is the uploaded bytes that the rate had not allowed by debtAt.
+	debt   float64
+	debtAt time.Time
+	paused bool // a resumeUploads is scheduled
+}
+
+// uploaderJob is an Upload or an ExpireTier.
+type uploaderJob struct {
+	from    stage.Caller
+	request any
+}
+
+// uploaderJobDone is the result of a job off the actor.
+type uploaderJobDone struct {
+	uploader *Uploader
+	from     stage.Caller
+	answer   *message.TierPrepared
+	builder  *remote.Builder // nil after an ExpireTier
+}
+
+type resumeUploads struct{}
+
+// NewUploader returns the actor for message.UploaderAt. static is the node's configuration.
+func NewUploader(store logview.Store, static setting.Values) *Uploader {
+	return &Uploader{store: store, static: static}
+}
+
+// Receive implements stage.Actor.
+func (u *Uploader) Receive(c stage.Context) {
+	switch m := c.Message().(type) {
+	case *stage.Started, *stage.Stopping:
+		return
+	case *message.Upload:
+		u.uploads = append(u.uploads, uploaderJob{c.Caller(), m})
+	case *message.ExpireTier:
+		u.expiries = append(u.expiries, uploaderJob{c.Caller(), m})
+	case *resumeUploads:
+		u.paused = false
+	case *uploaderJobDone:
+		c.Answer(m.from, m.answer)
+		if m.uploader == u { // else an earlier instance has begun it
+			u.jobDone(m)
+		}
+	default:
+		c.Unhandled()
+	}
+	u.startJobs(c)
+}
+
+func (u *Uploader) jobDone(m *uploaderJobDone) {
+	u.running--
+	u.debt += float64(m.answer.Bytes)
+	if m.builder != nil {
+		u.builders = append(u.builders, m.builder)
+	}
+}
+
+// startJobs begins expiries first, because clients wait for DeleteRecords.
+func (u *Uploader) startJobs(c stage.Context) {
+	for u.running < uploaderJobs && len(u.expiries) > 0 {
+		u.startExpiry(c, popJob(&u.expiries))
+	}
+	for u.running < uploaderJobs && len(u.uploads) > 0 && u.rateAllows(c) {
+		u.startUpload(c, popJob(&u.uploads))
+	}
+	if u.running == 0 && len(u.uploads) == 0 {
+		u.builders = nil
+	}
+}
+
+func popJob(queue *[]uploaderJob) uploaderJob {
+	first := (*queue)[0]
+	(*queue)[0] = uploaderJob{}
+	*queue = (*queue)[1:]
+	return first
+}
+
+// rateAllows reports whether earlier uploads are within the rate. If not, it schedules a new try.
+func (u *Uploader) rateAllows(c stage.Context) bool {
+	img := collectorImage(c)
+	if img == nil || u.paused {
+		return !u.paused
+	}
+	rate := float64(img.Layers(c.Self().Node, u.static).Number("remote.log.manager.copy.max.bytes.per.second"))
+	u.debt = max(u.debt-rate*max(c.Now().Sub(u.debtAt).Seconds(), 0), 0)
+	u.debtAt = c.Now()
+	seconds := min(u.debt/rate, uploadPauseMax.Seconds())
+	if pause := time.Duration(seconds * float64(time.Second)); pause >= time.Millisecond {
+		u.paused = true
+		c.After(pause, &resumeUploads{})
+	}
+	return !u.paused
+}
+
+func (u *Uploader) startExpiry(c stage.Context, job uploaderJob) {
+	u.running++
+	store, m := u.store, job.request.(*message.ExpireTier)
+	done := &uploaderJobDone{uploader: u, from: job.from}
+	c.Offload(uploadCost, func() any {
+		after, changed, err := remote.Expire(store, m.Tier, nil, remote.Limits{Start: m.Start, BeforeMillis: m.BeforeMillis, KeepBytes: m.KeepBytes})
+		done.answer = &message.TierPrepared{Err: err}
+		if changed {
+			done.answer.Tier = &after
+		}
+		return done
+	})
+}
+
+func (u *Uploader) startUpload(c stage.Context, job uploaderJob) {
+	u.running++
+	done := &uploaderJobDone{uploader: u, from: job.from, builder: new(remote.Builder)}
+	if n := len(u.builders); n > 0 {
+		done.builder = u.builders[n-1]
+		u.builders = u.builders[:n-1]
+	}
+	store, m, nonce, now := u.store, job.request.(*message.Upload), c.Rand().Uint64(), c.Now()
+	c.Offload(uploadCost, func() any {
+		after, err := upload(store, done.builder, m, nonce, now)
+		done.answer = &message.TierPrepared{Tier: after, Err: err}
+		if after != nil {
+			done.answer.Bytes = int64(done.builder.Len())
+		}
+		return done
+	})
+}

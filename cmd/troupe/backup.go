@@ -1,0 +1,245 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/cmd/troupe/backups"
+	"github.com/troupe-broker/troupe/persistence/objstore"
+	"github.com/troupe-broker/troupe/persistence/objstore/s3"
+	"github.com/troupe-broker/troupe/persistence/objstore/storeurl"
+	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+func newBackup() *cobra.Command {
+	return commandGroup("backup", "Back up a running cluster to a bucket or a directory", `  troupe backup create s3://backups/shop
+  troupe backup list s3://backups/shop`, newBackupCreate(), newBackupList(), newBackupVerify(), newBackupPrune())
+}
+
+// storeFlags are how a command reaches a bucket.
+type storeFlags struct{ s3 s3.Options }
+
+func (f *storeFlags) add(c *cobra.Command) {
+	c.Flags().StringVar(&f.s3.Endpoint, "endpoint", "", "`URL` of the S3 server; if it is not given, $AWS_ENDPOINT_URL, or Amazon's")
+	c.Flags().StringVar(&f.s3.Region, "region", "", "the bucket's region; if it is not given, $AWS_REGION, or what the server reports")
+}
+
+// storeURL returns the URL for a URL or a directory's path.
+func storeURL(typed string) (string, error) {
+	if typed != "" && !strings.Contains(typed, ":/") || filepath.IsAbs(typed) {
+		path, err := filepath.Abs(typed)
+		return storeurl.Location{Directory: path}.String(), err
+	}
+	l, err := storeurl.Parse(typed)
+	if err != nil {
+		return "", usageError{err}
+	}
+	return l.String(), nil
+}
+
+// open opens a URL or a directory's path. With create it makes a missing directory.
+func (f *storeFlags) open(typed string, create bool) (objstore.Store, error) {
+	url, err := storeURL(typed)
+	if err != nil {
+		return nil, err
+	}
+	return storeurl.Open(url, storeurl.Options{S3: f.s3, Create: create})
+}
+
+func (f *storeFlags) withStore(typed string, create bool, do func(objstore.Store) error) error {
+	store, err := f.open(typed, create)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	return do(store)
+}
+
+func newBackupCreate() *cobra.Command {
+	var b clusterAddress
+	var f storeFlags
+	var p printer
+	var o backups.CreateOptions
+	c := &cobra.Command{
+		Use: "create URL", Short: "Make a backup of a running cluster", Args: cobra.ExactArgs(1),
+		Long: `Make a backup of all topics with their settings, of group offsets, users, access rules, quotas, schemas and JetStream's state. No
+transaction is torn. URL is s3://BUCKET/PREFIX or a directory. The keys of a bucket come from the AWS_ variables.
+
+Only new records are copied, and an interrupted backup continues when the command runs again. At the cluster's remote.storage.url,
+a backup shares the objects of tiered topics. It has all records and the password hashes, without encryption.`,
+		Example: `  troupe backup create /mnt/backups/shop
+  troupe backup create s3://backups/shop --endpoint https://s3.example.com`,
+		RunE: func(c *cobra.Command, args []string) error {
+			if o.Parallel < 1 || o.Parallel > 256 || o.Patience <= 0 {
+				return usagef("--parallel must be 1 to 256, and --timeout above 0")
+			}
+			o.Progress = func(at backups.Progress) {
+				p.printf(c.ErrOrStderr(), "round %d: %d of %d partitions, %s copied\n", max(at.Round, 1), at.Done, at.Partitions, text.Bytes(at.Bytes))
+			}
+			return f.withStore(args[0], true, func(store objstore.Store) error {
+				return b.withClient(c.Context(), func(client *kgo.Client) error { return createBackup(c, client, store, args[0], o, &p) })
+			})
+		},
+	}
+	b.flag(c)
+	f.add(c)
+	p.flag(c)
+	c.Flags().BoolVar(&o.Full, "full", false, "copy all records again, instead of continuing the last backup")
+	c.Flags().IntVar(&o.Parallel, "parallel", 8, "partitions that are copied at once; each takes about 40 MiB of memory")
+	c.Flags().DurationVar(&o.Patience, "timeout", 2*time.Minute, "give up when the cluster has not been ready for this long")
+	return c
+}
+
+func createBackup(c *cobra.Command, client *kgo.Client, store objstore.Store, typed string, o backups.CreateOptions, p *printer) error {
+	ctx := stopOnSignal(c.Context(), c.ErrOrStderr(), nil)
+	made, err := backups.Create(ctx, client, store, o)
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%w: run the command again to continue the backup", context.Cause(ctx))
+	}
+	if err != nil {
+		return withRemedy(err)
+	}
+	url, _ := storeURL(typed) // the store is open
+	if err := admin.NewClient(client).RecordBackup(ctx, admin.Backup{ID: made.ID, Time: made.Time, URL: url, Bytes: made.Bytes}); err != nil {
+		made.Warnings = append(made.Warnings, fmt.Sprintf("the console will not show this backup: %v", err))
+	}
+	for _, warning := range made.Warnings {
+		p.printf(c.ErrOrStderr(), "warning: %s\n", warning)
+	}
+	p.printf(c.OutOrStdout(), "backup %s has %s, %s and %s of records; %s were copied\n", made.ID, text.Plural(made.Topics, "topic"),
+		text.Plural(made.Groups, "group"), text.Bytes(made.Bytes), text.Bytes(made.CopiedBytes))
+	return p.printJSON(c.OutOrStdout(), made)
+}
+
+func newBackupList() *cobra.Command {
+	var f storeFlags
+	var p printer
+	c := &cobra.Command{
+		Use: "list URL", Short: "List the finished backups, the oldest first", Args: cobra.ExactArgs(1),
+		Example: "  troupe backup list /mnt/backups/shop",
+		RunE: func(c *cobra.Command, args []string) error {
+			return f.withStore(args[0], false, func(store objstore.Store) error {
+				all, err := backups.List(store)
+				if err != nil {
+					return err
+				}
+				return p.print(c.OutOrStdout(), all, "ID TIME CLUSTER TOPICS GROUPS SIZE NOTES", func(row func(...any)) {
+					for _, s := range all {
+						if s.Error != "" {
+							row(s.ID, "-", "-", "-", "-", "-", s.Error)
+							continue
+						}
+						row(s.ID, s.Time.Format(time.RFC3339), s.Cluster, s.Topics, s.Groups, text.Bytes(s.Bytes), text.List(s.Warnings))
+					}
+				})
+			})
+		},
+	}
+	f.add(c)
+	p.flag(c)
+	return c
+}
+
+func newBackupVerify() *cobra.Command {
+	var f storeFlags
+	var p printer
+	var id string
+	c := &cobra.Command{
+		Use: "verify URL", Short: "Read a backup and check every checksum", Args: cobra.ExactArgs(1),
+		Long: `Read a whole backup and check every checksum. It needs no cluster. Damage is listed with topic, partition, offsets and object, and
+the exit code is 1.`,
+		Example: "  troupe backup verify /mnt/backups/shop",
+		RunE: func(c *cobra.Command, args []string) error {
+			return f.withStore(args[0], false, func(store objstore.Store) error { return verifyBackup(c, store, id, &p) })
+		},
+	}
+	f.add(c)
+	p.flag(c)
+	c.Flags().StringVar(&id, "id", backups.Latest, "the backup, as 'troupe backup list' names it")
+	return c
+}
+
+func verifyBackup(c *cobra.Command, store objstore.Store, id string, p *printer) error {
+	catalog, err := backups.Find(store, id)
+	if err != nil {
+		return err
+	}
+	v, err := backups.Verify(c.Context(), store, catalog, func(done, all int64) {
+		p.printf(c.ErrOrStderr(), "%s of %s read\n", text.Bytes(done), text.Bytes(all))
+	})
+	if err != nil {
+		return err
+	}
+	for _, d := range v.Damage {
+		p.printf(c.OutOrStdout(), "%s\n", d)
+	}
+	if err := p.printJSON(c.OutOrStdout(), v); err != nil {
+		return err
+	}
+	if len(v.Damage) > 0 {
+		return fmt.Errorf("backup %s is damaged in %s: make a new one with 'troupe backup create --full'", v.ID, text.Plural(len(v.Damage), "place"))
+	}
+	p.printf(c.OutOrStdout(), "backup %s is whole: %s, %s\n", v.ID, text.Plural(v.Objects, "object"), text.Bytes(v.Bytes))
+	return nil
+}
+
+func newBackupPrune() *cobra.Command {
+	var f storeFlags
+	var p printer
+	var o backups.PruneOptions
+	var age string
+	c := &cobra.Command{
+		Use: "prune URL", Short: "Delete old backups, and the objects that nothing else needs", Args: cobra.ExactArgs(1),
+		Long: `Delete old backups, and the objects that no other backup and no tier needs. With both --keep and --older-than, a backup stays if
+either keeps it. The newest backup of a cluster is deleted only by --id. It needs no cluster, and may run during a backup.`,
+		Example: `  troupe backup prune /mnt/backups/shop --keep 7 --dry-run
+  troupe backup prune /mnt/backups/shop --older-than 30d`,
+		RunE: func(c *cobra.Command, args []string) error {
+			if age != "" {
+				millis, ok := text.ParseMillis(age)
+				o.OlderThan = time.Duration(millis) * time.Millisecond
+				if !ok || millis <= 0 || o.OlderThan.Milliseconds() != millis {
+					return usagef("--older-than %s: write a time such as 12h or 30d", age)
+				}
+			}
+			if byRules := o.Keep > 0 || age != ""; o.Keep < 0 || byRules == (len(o.IDs) > 0) {
+				return usagef("name the backups with --keep 1 or more and --older-than, or else with --id")
+			}
+			return f.withStore(args[0], false, func(store objstore.Store) error { return pruneBackups(c, store, o, &p) })
+		},
+	}
+	f.add(c)
+	p.flag(c)
+	c.Flags().IntVar(&o.Keep, "keep", 0, "keep this many of each cluster's newest backups")
+	c.Flags().StringVar(&age, "older-than", "", "keep backups that are younger than this `time`, such as 30d")
+	c.Flags().StringSliceVar(&o.IDs, "id", nil, "delete exactly these backups")
+	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "only show what would be deleted")
+	return c
+}
+
+func pruneBackups(c *cobra.Command, store objstore.Store, o backups.PruneOptions, p *printer) error {
+	pruned, err := backups.Prune(c.Context(), store, o)
+	out, verb := c.OutOrStdout(), "deleted"
+	if o.DryRun {
+		verb = "would delete"
+	}
+	for _, id := range pruned.Backups {
+		p.printf(out, "%s backup %s\n", verb, id)
+	}
+	if err != nil {
+		return err
+	}
+	p.printf(out, "%s %s with %s; kept %s\n", verb, text.Plural(pruned.Objects, "object"), text.Bytes(pruned.Bytes),
+		text.Plural(pruned.Kept, "backup"))
+	if pruned.Deferred != "" {
+		p.printf(out, "%s\n", pruned.Deferred)
+	}
+	return p.printJSON(out, pruned)
+}

@@ -1,0 +1,198 @@
+package backups
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/transport/kafka/cut"
+)
+
+const (
+	requestTimeout = 30 * time.Second
+	fetchBytes     = 4 << 20
+)
+
+// The isolation levels of a fetch.
+const (
+	readUncommitted int8 = iota
+	readCommitted
+)
+
+// transient is an error after which another cut can succeed, such as a change of leaders.
+type transient struct{ error }
+
+func (t transient) Unwrap() error { return t.error }
+
+func transientf(format string, values ...any) error { return transient{fmt.Errorf(format, values...)} }
+
+func isTransient(err error) bool {
+	_, is := errors.AsType[transient](err)
+	return is
+}
+
+// responseError returns the error for a code of a response.
+func responseError(code int16) error {
+	err := kerr.ErrorForCode(code)
+	// Kafka's clients repeat a fetch of damaged records, but that mends nothing.
+	if kerr.IsRetriable(err) && err != kerr.CorruptMessage || err == kerr.FencedLeaderEpoch || err == kerr.BrokerNotAvailable {
+		return transient{err}
+	}
+	return err
+}
+
+func request(ctx context.Context, to kmsg.Requestor, q kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	response, err := to.Request(ctx, q)
+	if err != nil {
+		return nil, transient{err}
+	}
+	return response, nil
+}
+
+func ask(ctx context.Context, to kmsg.Requestor, query cut.Query) (reply cut.Reply, err error) {
+	q := kmsg.NewPtrDescribeClusterRequest()
+	body, _ := json.Marshal(query) // it has only numbers and truth values
+	q.UnknownTags.Set(cut.Tag, body)
+	response, err := request(ctx, to, q)
+	if err != nil {
+		return reply, err
+	}
+	err = errors.New("this broker cannot make backups: it is not Troupe, or an older release")
+	response.(*kmsg.DescribeClusterResponse).UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == cut.Tag {
+			err = json.Unmarshal(value, &reply)
+		}
+	})
+	if p := reply.Problem; p.Code != message.OK {
+		err = fmt.Errorf("%s (%w)", p.Message, responseError(int16(p.Code)))
+	}
+	return reply, err
+}
+
+func readMetadata(ctx context.Context, client *kgo.Client) (*cut.Metadata, error) {
+	reply, err := ask(ctx, client, cut.Query{Metadata: true})
+	if err == nil && reply.Metadata == nil {
+		err = errors.New("the broker has sent no metadata")
+	}
+	return reply.Metadata, err
+}
+
+// source is a partition at a cut.
+type source struct {
+	client *kgo.Client
+	topic  *cut.Topic
+	id     message.PartitionID
+	cut.Partition
+	bounds cut.Bounds
+}
+
+func (s *source) String() string { return fmt.Sprintf("%s/%d", s.topic.Name, s.id.Index) }
+
+// fetched are checked batches of one response.
+type fetched struct {
+	batches []record.Batch
+	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction
+}
+
+// fetch returns at least one batch, from the one that has the offset or follows it.
+func (s *source) fetch(ctx context.Context, offset int64, isolation int8, bytes int32) (f fetched, err error) {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition = s.id.Index
+	p.CurrentLeaderEpoch = s.LeaderEpoch
+	p.FetchOffset = offset
+	p.PartitionMaxBytes = bytes
+	q := kmsg.NewPtrFetchRequest()
+	q.IsolationLevel = isolation
+	q.MinBytes = 1
+	q.MaxWaitMillis = 1000
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: s.topic.Name, TopicID: s.id.Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	// A response is empty while the broker waits for its object store, or throttles the client.
+	for began := time.Now(); len(f.batches) == 0 && err == nil; {
+		if time.Since(began) > requestTimeout {
+			return f, transientf("the leader sends no records at offset %d", offset)
+		}
+		f, err = s.fetchOnce(ctx, q)
+	}
+	return f, err
+}
+
+func (s *source) fetchOnce(ctx context.Context, q *kmsg.FetchRequest) (f fetched, err error) {
+	response, err := request(ctx, s.client.Broker(int(s.Leader)), q)
+	if err != nil {
+		return f, err
+	}
+	r := response.(*kmsg.FetchResponse)
+	if r.ErrorCode != 0 || len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+		return f, responseError(r.ErrorCode)
+	}
+	p := &r.Topics[0].Partitions[0]
+	f.aborted = p.AbortedTransactions
+	for rest := p.RecordBatches; len(rest) > 0; {
+		b, err := record.Check(rest)
+		if err != nil {
+			return f, fmt.Errorf("the leader's records after offset %d are damaged: %w", q.Topics[0].Partitions[0].FetchOffset, err)
+		}
+		f.batches = append(f.batches, b)
+		rest = rest[len(b):]
+	}
+	return f, responseError(p.ErrorCode)
+}
+
+// noGap is above every offset.
+const noGap = int64(1<<63 - 1)
+
+// read calls each for the batches from one offset up to a limit. It returns the first offset whose
+// record is missing, or noGap.
+func (s *source) read(ctx context.Context, from, limit int64, isolation int8, each func(fetched) error) (gap int64, err error) {
+	gap = noGap
+	for from < limit {
+		f, err := s.fetch(ctx, from, isolation, fetchBytes)
+		if err != nil {
+			return gap, err
+		}
+		for i, b := range f.batches {
+			if from < limit && (b.BaseOffset() > from || b.Count() != b.LastOffsetDelta()+1) {
+				gap = min(gap, from)
+			}
+			if b.NextOffset() <= from {
+				return gap, fmt.Errorf("the leader sends offset %d for offset %d", b.BaseOffset(), from)
+			}
+			from = b.NextOffset()
+			if b.BaseOffset() >= limit {
+				f.batches = f.batches[:i]
+				break
+			}
+		}
+		if err := each(f); err != nil {
+			return gap, err
+		}
+	}
+	return gap, nil
+}
+
+// logStart asks the leader where the log begins now.
+func (s *source) logStart(ctx context.Context) (int64, error) {
+	const earliest = -2
+	q := kmsg.NewPtrListOffsetsRequest()
+	q.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: s.topic.Name,
+		Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: s.id.Index, CurrentLeaderEpoch: s.LeaderEpoch, Timestamp: earliest}}}}
+	response, err := request(ctx, s.client.Broker(int(s.Leader)), q)
+	if err != nil {
+		return 0, err
+	}
+	r := response.(*kmsg.ListOffsetsResponse)
+	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+		return 0, errors.New("the leader sends no log start")
+	}
+	return r.Topics[0].Partitions[0].Offset, responseError(r.Topics[0].Partitions[0].ErrorCode)
+}

@@ -1,0 +1,340 @@
+// Package backups makes, checks and deletes the backups in a store (docs/backup.md).
+//
+// A backup is made in rounds. Each takes a cut through all logs, and copies what the store lacks of
+// it. The cluster goes on meanwhile, and can compact or delete records below the cut before they
+// are read. Then another round follows, which has less to copy. The first round that has missed
+// nothing gives the catalog.
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/backup"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/objstore"
+	"github.com/troupe-broker/troupe/persistence/remote"
+	"github.com/troupe-broker/troupe/transport/kafka/cut"
+)
+
+const (
+	// Commits are paused for at most firstPause. Each pause that was too short doubles the next.
+	firstPause, longestPause = 500 * time.Millisecond, 4 * time.Second
+	retryBackoff             = 200 * time.Millisecond
+	// overtakenRounds is how often a round is repeated for records that the cluster has deleted.
+	overtakenRounds = 5
+	roundsMax       = 50
+)
+
+// CreateOptions are all optional.
+type CreateOptions struct {
+	// Full copies everything again, except for what the cluster's tiers have in this store.
+	Full bool
+	// Parallel is the number of partitions that are copied at once; 0: 8.
+	Parallel int
+	// ObjectBytes is the size from which on an object takes no more records; 0: 16 MiB.
+	ObjectBytes int
+	// Patience is how long the cluster may fail to give a cut and its records; 0: 2 minutes.
+	Patience time.Duration
+	// DraftInterval is the most work that a killed backup loses; 0: 10 s.
+	DraftInterval time.Duration
+	// Progress is called once a second.
+	Progress func(Progress)
+
+	// afterCut lets a test change the cluster between a cut and its copy.
+	afterCut func(round int, s *snapshot)
+}
+
+// Progress is how far a round has come.
+type Progress struct {
+	Round, Done, Partitions int
+	// Bytes are those that all rounds have copied.
+	Bytes int64
+}
+
+// Created describes a new backup.
+type Created struct {
+	Summary
+	// CopiedBytes is the size of the records that this run has written.
+	CopiedBytes int64 `json:"copied_bytes"`
+	// Resumed: it has continued an unfinished backup.
+	Resumed bool `json:"resumed"`
+	// Shared: the store is that of the cluster's tiers.
+	Shared bool `json:"shared"`
+	// PausedMillis is the longest time for which a commit can have waited at the cut.
+	PausedMillis int64 `json:"paused_ms"`
+}
+
+// creation is a backup that is being made.
+type creation struct {
+	CreateOptions
+	client      *kgo.Client
+	store       logview.Store
+	id, cluster string
+	shared      bool
+	// objects has the sizes of the store's objects at the start, if an earlier run is continued.
+	objects map[string]int64
+	// drafts are superseded by the next draft, or by the catalog.
+	drafts      []string
+	draftNumber int
+	draftedAt   int64 // the copied bytes at the last draft
+	tables      map[message.PartitionID]*table
+	copied      atomic.Int64
+
+	mu       sync.Mutex
+	copies   map[message.PartitionID]logCopy
+	progress Progress
+}
+
+// Create makes a backup of a running cluster. After an error, the next call continues it.
+func Create(ctx context.Context, client *kgo.Client, store logview.Store, o CreateOptions) (Created, error) {
+	o.Parallel = cmp.Or(o.Parallel, 8)
+	o.ObjectBytes = cmp.Or(o.ObjectBytes, 16<<20)
+	o.Patience = cmp.Or(o.Patience, 2*time.Minute)
+	o.DraftInterval = cmp.Or(o.DraftInterval, 10*time.Second)
+	c := &creation{CreateOptions: o, client: client, store: retrying{store, ctx}, id: backup.NewID(time.Now(), rand.Uint32()),
+		tables: map[message.PartitionID]*table{}, copies: map[message.PartitionID]logCopy{}}
+	if err := c.checkOwner(ctx); err != nil {
+		return Created{}, err
+	}
+	h := &hold{store: c.store, name: remote.HoldPrefix + c.id}
+	if err := h.renew(); err != nil {
+		return Created{}, err
+	}
+	defer h.release()
+	if err := c.inherit(); err != nil {
+		return Created{}, err
+	}
+	created := Created{Resumed: len(c.drafts) > 0, Shared: c.shared}
+	catalog, paused, err := c.copyAll(ctx, h)
+	if err != nil {
+		return Created{}, errors.Join(err, c.writeDraft(h))
+	}
+	if err := c.publish(backup.Finished, catalog, h); err != nil {
+		return Created{}, err
+	}
+	created.Summary = summarize(catalog)
+	created.CopiedBytes = c.copied.Load()
+	created.PausedMillis = paused.Milliseconds()
+	return created, nil
+}
+
+// checkOwner refuses the store of another cluster's tiers.
+func (c *creation) checkOwner(ctx context.Context) error {
+	claims, err := objstore.ReadClaims(c.store)
+	if err != nil {
+		return err
+	}
+	m, err := readMetadata(ctx, c.client)
+	for began := time.Now(); isTransient(err) && time.Since(began) < c.Patience && sleep(ctx, retryBackoff); {
+		m, err = readMetadata(ctx, c.client)
+	}
+	if err != nil {
+		return err
+	}
+	c.cluster = m.Saved.Cluster
+	c.shared = claims.Holder() == c.cluster
+	if holder := claims.Holder(); holder != "" && !c.shared {
+		return fmt.Errorf("the store has the tiers of another cluster, %s: name another prefix or directory", holder)
+	}
+	return nil
+}
+
+// copyAll runs the rounds. Meanwhile it reports progress, writes drafts and renews the hold.
+func (c *creation) copyAll(ctx context.Context, h *hold) (catalog *backup.Catalog, paused time.Duration, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return c.accompany(ctx, h) })
+	g.Go(func() (err error) {
+		catalog, paused, err = c.rounds(ctx)
+		if err == nil {
+			cancel()
+		}
+		return err
+	})
+	err = g.Wait()
+	return catalog, paused, err
+}
+
+func (c *creation) accompany(ctx context.Context, h *hold) error {
+	for drafted := time.Now(); sleep(ctx, min(time.Second, c.DraftInterval)); {
+		if c.Progress != nil {
+			c.mu.Lock()
+			p := c.progress
+			c.mu.Unlock()
+			p.Bytes = c.copied.Load()
+			c.Progress(p)
+		}
+		if err := h.renew(); err != nil {
+			return err
+		}
+		if time.Since(drafted) < c.DraftInterval {
+			continue
+		}
+		if err := c.writeDraft(h); err != nil {
+			return err
+		}
+		drafted = time.Now()
+	}
+	return nil
+}
+
+func (c *creation) rounds(ctx context.Context) (*backup.Catalog, time.Duration, error) {
+	var failingSince time.Time
+	round, pause := 1, firstPause
+	for {
+		before := c.copied.Load()
+		s, err := takeSnapshot(ctx, c.client, pause)
+		if s != nil && s.paused >= pause {
+			pause = min(2*pause, longestPause)
+		}
+		var missed *source
+		if err == nil {
+			missed, err = c.copyRound(ctx, s, round)
+		}
+		if err == nil || failingSince.IsZero() || c.copied.Load()-before >= int64(c.ObjectBytes) {
+			failingSince = time.Now()
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil, 0, ctx.Err()
+		case isTransient(err) && time.Since(failingSince) < c.Patience:
+			sleep(ctx, retryBackoff)
+		case err != nil:
+			return nil, 0, err
+		case missed == nil:
+			catalog, err := c.catalog(s)
+			return catalog, s.paused, err
+		case round == roundsMax:
+			return nil, 0, fmt.Errorf("%s is compacted faster than it is copied: raise its segment.bytes or segment.ms", missed)
+		default:
+			round++
+		}
+	}
+}
+
+// copyRound copies all partitions up to a cut. It returns one of which it may have missed records.
+func (c *creation) copyRound(ctx context.Context, s *snapshot, round int) (missed *source, err error) {
+	if s.metadata.Saved.Cluster != c.cluster {
+		return nil, errors.New("another cluster answers at the address now")
+	}
+	if c.afterCut != nil {
+		c.afterCut(round, s)
+	}
+	outcomes, err := c.copySources(ctx, s.sources, round)
+	if err != nil {
+		return nil, err
+	}
+	var after map[string]cut.Bounds
+	for i, one := range s.sources {
+		if outcomes[i].overtaken {
+			if round <= overtakenRounds {
+				return one, nil
+			}
+			s.metadata.Warnings = append(s.metadata.Warnings, fmt.Sprintf("%s lacks records that the cluster deleted right after the cut", one))
+		}
+		if outcomes[i].gap == noGap {
+			continue
+		}
+		if after == nil {
+			n, _ := leadersOf(c.client, s.metadata) // all have one at a cut
+			after, err = n.bounds(ctx)
+			if err != nil {
+				return nil, err
+			}
+		}
+		// A gap in a sealed segment may be from after the cut. Before the next cut it is not.
+		if b, ok := after[one.id.String()]; !ok || b.LeaderEpoch != one.LeaderEpoch || b.Sealed > outcomes[i].gap {
+			return one, nil
+		}
+	}
+	return nil, nil
+}
+
+// copySources goes on with other partitions after a transient error, so that the next round is
+// short.
+func (c *creation) copySources(ctx context.Context, sources []*source, round int) ([]outcome, error) {
+	c.mu.Lock()
+	c.progress = Progress{Round: round, Partitions: len(sources)}
+	c.mu.Unlock()
+	for _, s := range sources {
+		if cut.StageOf(s.topic.Name) == cut.Progress && c.tables[s.id] == nil {
+			c.tables[s.id] = &table{}
+		}
+	}
+	outcomes, failures := make([]outcome, len(sources)), make([]error, len(sources))
+	builders := make([]remote.Builder, c.Parallel)
+	err := inParallel(ctx, len(sources), c.Parallel, func(ctx context.Context, worker, i int) (err error) {
+		outcomes[i], err = c.copySource(ctx, sources[i], &builders[worker])
+		if err != nil {
+			failures[i] = fmt.Errorf("%s: %w", sources[i], err)
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.progress.Done++
+		// A frozen node would delay each of its partitions.
+		if isTransient(err) && !errors.Is(err, context.DeadlineExceeded) {
+			return nil
+		}
+		return failures[i]
+	})
+	return outcomes, cmp.Or(err, cmp.Or(failures...))
+}
+
+func (c *creation) copySource(ctx context.Context, s *source, builder *remote.Builder) (outcome, error) {
+	if t := c.tables[s.id]; t != nil {
+		gap, err := t.readTo(ctx, s)
+		return outcome{gap: gap}, err
+	}
+	c.mu.Lock()
+	one := copier{creation: c, source: s, builder: builder, logCopy: c.copies[s.id], outcome: outcome{gap: noGap}}
+	c.mu.Unlock()
+	err := one.run(ctx)
+	c.save(s.id, one.logCopy)
+	return one.outcome, err
+}
+
+func (c *creation) save(id message.PartitionID, l logCopy) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.copies[id] = l
+}
+
+// inParallel calls do for the numbers below n, on some workers, until the first error.
+func inParallel(ctx context.Context, n, workers int, do func(ctx context.Context, worker, i int) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	var next atomic.Int64
+	for worker := range workers {
+		g.Go(func() (err error) {
+			for i := int(next.Add(1)) - 1; i < n && err == nil; i = int(next.Add(1)) - 1 {
+				err = ctx.Err()
+				if err == nil {
+					err = do(ctx, worker, i)
+				}
+			}
+			return err
+		})
+	}
+	return g.Wait()
+}
+
+// sleep reports whether the time has passed before the context has ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,78 @@
+package backups
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/troupe-broker/troupe/persistence/backup"
+	"github.com/troupe-broker/troupe/persistence/logview"
+)
+
+// Latest stands for the id of the newest backup.
+const Latest = "latest"
+
+// Summary describes a backup.
+type Summary struct {
+	ID string `json:"id"`
+	// Time is that of the cut.
+	Time       time.Time `json:"time,omitzero"`
+	Cluster    string    `json:"cluster"`
+	Topics     int       `json:"topics"`
+	Partitions int       `json:"partitions"`
+	Groups     int       `json:"groups"`
+	// Bytes is the size of its records, also of those that it shares with other backups.
+	Bytes    int64    `json:"bytes"`
+	Warnings []string `json:"warnings,omitempty"`
+	// Error is why the catalog cannot be read. Only the id is known then.
+	Error string `json:"error,omitempty"`
+}
+
+func summarize(c *backup.Catalog) Summary {
+	s := Summary{ID: c.ID, Time: c.Time, Cluster: c.Cluster, Topics: len(c.Topics), Groups: len(c.Groups), Warnings: c.Warnings}
+	for _, t := range c.Topics {
+		s.Partitions += len(t.Partitions)
+		s.Bytes += t.Bytes()
+	}
+	return s
+}
+
+// List returns the finished backups of a store, the oldest first.
+func List(store logview.Store) ([]Summary, error) {
+	ids, err := backup.Finished.List(store)
+	if err != nil {
+		return nil, err
+	}
+	all := []Summary{}
+	for _, id := range ids {
+		switch c, err := backup.Finished.Read(store, id); {
+		case err == nil:
+			all = append(all, summarize(c))
+		case errors.Is(err, backup.ErrNotFound): // pruned meanwhile
+		case isUnreadable(err):
+			all = append(all, Summary{ID: id, Error: errors.Unwrap(err).Error()})
+		default:
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// Find reads the catalog of the backup with an id, or of the Latest.
+func Find(store logview.Store, id string) (*backup.Catalog, error) {
+	if id == Latest {
+		ids, err := backup.Finished.List(store)
+		if err != nil {
+			return nil, err
+		}
+		if len(ids) == 0 {
+			return nil, errors.New("there is no backup at this URL: correct it, or make one with 'troupe backup create'")
+		}
+		id = ids[len(ids)-1]
+	}
+	c, err := backup.Finished.Read(store, id)
+	if isUnreadable(err) {
+		err = fmt.Errorf("%w; 'troupe backup list' shows all", err)
+	}
+	return c, err
+}

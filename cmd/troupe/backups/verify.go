@@ -1,0 +1,143 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/troupe-broker/troupe/persistence/backup"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/remote"
+)
+
+const verifyWorkers = 4
+
+// Verified is the result of reading a whole backup.
+type Verified struct {
+	ID      string `json:"id"`
+	Objects int    `json:"objects"`
+	Bytes   int64  `json:"bytes"`
+	// Damage is empty if the backup is whole.
+	Damage []Damage `json:"damage"`
+}
+
+// Damage is a part of a backup that cannot be read.
+type Damage struct {
+	// Topic is empty for the pin.
+	Topic     string `json:"topic,omitempty"`
+	Partition int32  `json:"partition"`
+	// First and Last are the offsets that cannot be read.
+	First  int64  `json:"first_offset"`
+	Last   int64  `json:"last_offset"`
+	Object string `json:"object,omitempty"`
+	Why    string `json:"why"`
+}
+
+// verifiedObject is an object that is to be read, or a range that has none.
+type verifiedObject struct {
+	topic     string
+	partition int32
+	entry     remote.Entry
+	err       error
+}
+
+// Verify checks every byte of a backup. progress gets the bytes so far and those of all objects,
+// about once a second. An error is one of the store, not of the backup.
+func Verify(ctx context.Context, store logview.Store, c *backup.Catalog, progress func(done, all int64)) (Verified, error) {
+	store = retrying{store, ctx}
+	objects, err := objectsOf(ctx, store, c)
+	if err != nil {
+		return Verified{}, err
+	}
+	v := Verified{ID: c.ID, Damage: []Damage{}}
+	var mu sync.Mutex
+	all, reported := summarize(c).Bytes, time.Now()
+	var rooms [verifyWorkers][]byte
+	err = inParallel(ctx, len(objects), verifyWorkers, func(_ context.Context, worker, i int) error {
+		o := &objects[i]
+		if o.err != nil {
+			return nil
+		}
+		rooms[worker], _, o.err = remote.ReadObject(store, o.entry, rooms[worker])
+		if o.err != nil && !remote.IsDamaged(o.err) {
+			return o.err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		v.Objects++
+		v.Bytes += o.entry.Bytes
+		if time.Since(reported) >= time.Second {
+			reported = time.Now()
+			progress(v.Bytes, all)
+		}
+		return nil
+	})
+	if err != nil {
+		return Verified{}, err
+	}
+	for _, o := range objects {
+		if d, ok := errors.AsType[*remote.Damaged](o.err); ok {
+			v.Damage = append(v.Damage, Damage{o.topic, o.partition, d.First, d.Next - 1, d.Object, d.Err.Error()})
+		}
+	}
+	err = v.checkPin(store, c)
+	return v, err
+}
+
+// objectsOf reads the manifests of a backup.
+func objectsOf(ctx context.Context, store logview.Store, c *backup.Catalog) ([]verifiedObject, error) {
+	byTopic := make([][]verifiedObject, len(c.Topics))
+	err := inParallel(ctx, len(c.Topics), verifyWorkers, func(ctx context.Context, _, i int) error {
+		for index, p := range c.Topics[i].Partitions {
+			add := func(e remote.Entry, err error) {
+				byTopic[i] = append(byTopic[i], verifiedObject{c.Topics[i].Name, int32(index), e, err})
+			}
+			next := p.Tier.Start
+			err := remote.Walk(store, &p.Tier, func(e remote.Entry) error {
+				if e.Base > next {
+					add(remote.Entry{}, &remote.Damaged{First: next, Next: e.Base, Err: remote.ErrHole})
+				}
+				next = e.Next
+				add(e, nil)
+				return ctx.Err()
+			})
+			if remote.IsDamaged(err) {
+				add(remote.Entry{}, err)
+			} else if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return slices.Concat(byTopic...), err
+}
+
+// checkPin adds damage if the pin does not keep the backup's objects from being deleted.
+func (v *Verified) checkPin(store logview.Store, c *backup.Catalog) error {
+	name := remote.PinPrefix + c.ID
+	o, err := store.Stat(name)
+	if err == nil {
+		_, err = remote.ReadPin(store, logview.Object{Name: name, Size: o.Size})
+	}
+	for _, cause := range []error{logview.ErrNoObject, remote.ErrChecksum, remote.ErrMalformed, remote.ErrFormat} {
+		if errors.Is(err, cause) {
+			v.Damage = append(v.Damage, Damage{Object: name, Why: cause.Error()})
+			return nil
+		}
+	}
+	return err
+}
+
+func (d Damage) String() string {
+	if d.Topic == "" {
+		return fmt.Sprintf("%s: %s", d.Object, d.Why)
+	}
+	where := fmt.Sprintf("%s/%d, offsets %d to %d", d.Topic, d.Partition, d.First, d.Last)
+	if d.Object == "" {
+		return where + ": " + d.Why
+	}
+	return fmt.Sprintf("%s: %s: %s", where, d.Object, d.Why)
+}

@@ -1,0 +1,220 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/persistence/objstore"
+	"github.com/troupe-broker/troupe/persistence/objstore/s3"
+	"github.com/troupe-broker/troupe/persistence/objstore/storeurl"
+)
+
+const (
+	// StoreOffloads is how many requests to the object store may be in flight. The stage has that
+	// many more workers, so a store that hangs takes none of those that disks need.
+	StoreOffloads = 24
+	// plainOffloads are the workers for everything else.
+	plainOffloads = 32
+	// storeStartTimeout is how long a start waits for the store before it goes on without.
+	storeStartTimeout = 3 * time.Second
+	// storeRetryInterval is the time between two checks of a store that has failed or refused.
+	storeRetryInterval = 5 * time.Second
+	// storeCloseTimeout is how long a shutdown waits for requests that cannot be canceled.
+	storeCloseTimeout = time.Second
+	// contestedRetries is how often a start gives another node of its cluster the time to finish a
+	// claim that it has won.
+	contestedRetries = 4
+	// ownObjectsMax is how many objects a store without a claim is searched for.
+	ownObjectsMax = 8
+)
+
+// nodeStore is a node's object store.
+type nodeStore struct {
+	// url has no keys.
+	url   string
+	raw   objstore.Store
+	meter *objstore.Meter
+	guard *objstore.Guard
+	// limited is what actors use. It also counts the calls that wait for the guard.
+	limited *objstore.Meter
+	// startFailure is why the store did not answer at the start.
+	startFailure error
+}
+
+// readStore checks the URL of the object store.
+func (c *Config) readStore(l setting.Layers) error {
+	if l.Text(setting.RemoteURL) == "" {
+		return nil
+	}
+	location, err := storeurl.Parse(l.Text(setting.RemoteURL))
+	if err != nil {
+		return fmt.Errorf("%s: %w", setting.RemoteURL, err)
+	}
+	if strings.ContainsAny(l.Text("remote.storage.endpoint"), "@?") {
+		return errors.New("remote.storage.endpoint must have no keys and no options: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
+	c.storeURL = location.String()
+	return nil
+}
+
+// openStore opens the object store, if there is one. A wrong bucket, key or region stops the start
+// before the node joins its cluster. A store that is down does not.
+func (n *Node) openStore(l setting.Layers) error {
+	s := &nodeStore{url: n.config.storeURL, raw: n.machine.Store}
+	if s.url == "" {
+		return nil
+	}
+	var err error
+	if s.raw == nil {
+		options := s3.Options{Endpoint: l.Text("remote.storage.endpoint"), Region: l.Text("remote.storage.region")}
+		s.raw, err = storeurl.Open(s.url, storeurl.Options{S3: options, Create: true})
+	}
+	if err != nil {
+		return s.startError(err)
+	}
+	s.meter = objstore.NewMeter(s.raw, math.MaxInt)
+	s.guard = objstore.NewGuard(s.meter, n.storeOwner)
+	s.limited = objstore.NewMeter(s.guard, StoreOffloads)
+	n.store = s
+	s.startFailure = n.awaitStore(func() error {
+		_, err := objstore.ReadClaims(s.meter)
+		return err
+	})
+	if objstore.IsMisconfigured(s.startFailure) {
+		return s.startError(s.startFailure)
+	}
+	return nil
+}
+
+func (s *nodeStore) startError(err error) error {
+	return fmt.Errorf("%s=%s: %w", setting.RemoteURL, s.url, err)
+}
+
+// awaitStore returns the result of requests, or an error if they take too long for a start.
+func (n *Node) awaitStore(requests func() error) error {
+	result := make(chan error, 1)
+	go func() { result <- requests() }()
+	select {
+	case err := <-result:
+		return err
+	case <-time.After(storeStartTimeout):
+		return fmt.Errorf("no answer within %s", storeStartTimeout)
+	case <-n.ctx.Done():
+		return startCanceled(n.ctx)
+	}
+}
+
+// storeOwner returns the cluster, and some objects that its store must have.
+func (n *Node) storeOwner() objstore.Owner {
+	img := n.currentImage()
+	if img == nil {
+		return objstore.Owner{}
+	}
+	owner := objstore.Owner{Cluster: img.Cluster}
+	for t := range img.Topics() {
+		for i := range t.Partitions {
+			if tier := t.Partitions[i].Tier; tier.HasRecords() && len(owner.Objects) < ownObjectsMax {
+				owner.Objects = append(owner.Objects, tier.Manifest.Object)
+			}
+		}
+	}
+	return owner
+}
+
+// claimStore stops the start if the store is another cluster's. It needs the metadata.
+//
+// A cluster that was taken over still starts, so that its newest records can be read.
+func (n *Node) claimStore() error {
+	s := n.store
+	if s == nil {
+		if len(n.storeOwner().Objects) > 0 {
+			n.log.Error("the cluster has records in an object store, and this node has none: start it with the remote.storage.url of the others")
+		}
+		return nil
+	}
+	err := s.startFailure
+	if err == nil {
+		err = n.awaitStore(s.guard.Check)
+	}
+	for try := 0; try < contestedRetries && errors.Is(err, objstore.ErrContested); try++ {
+		time.Sleep(startCheckInterval << try)
+		err = n.awaitStore(s.guard.Check)
+	}
+	if objstore.IsMisconfigured(err) || objstore.IsRefusal(err) && !errors.Is(err, objstore.ErrTakenOver) {
+		return s.startError(err)
+	}
+	go n.watchStore(err)
+	return nil
+}
+
+// watchStore logs when the store stops and starts to work. It sends requests only while it does
+// not.
+func (n *Node) watchStore(problem error) {
+	s := n.store
+	var logged error
+	for {
+		switch {
+		case problem == nil && logged != nil:
+			n.log.Info("the object store works again", "url", s.url)
+		case objstore.IsRefusal(problem) && !objstore.IsRefusal(logged):
+			n.log.Error("this cluster does not hold the object store: nothing is uploaded or deleted", "url", s.url, "err", problem)
+		case problem != nil && logged == nil:
+			n.log.Warn("the object store fails: records stay on disk until it works again", "url", s.url, "err", problem)
+		}
+		logged = problem
+		select {
+		case <-n.closed:
+			return
+		case <-time.After(storeRetryInterval):
+		}
+		problem = s.probe()
+		if n.closing.Load() {
+			return
+		}
+	}
+}
+
+// probe returns why the store does not work. It repeats the checks that nothing else would.
+func (s *nodeStore) probe() error {
+	if s.guard.Status().Marks == nil {
+		if err := s.guard.Check(); err != nil {
+			return err
+		}
+	}
+	s.guard.Probe(s.meter.Usage())
+	return s.meter.Usage().Failing().Failure
+}
+
+// closeStage closes the stage, which waits for offloaded work. Requests to a bucket are canceled.
+// Those to a directory that hangs are left behind.
+func (n *Node) closeStage() {
+	if n.store != nil {
+		_ = n.store.raw.Close() // it only cancels
+	}
+	if n.stage == nil {
+		return
+	}
+	if n.store == nil {
+		n.stage.Close()
+		return
+	}
+	closed := make(chan struct{})
+	go func() {
+		n.stage.Close()
+		close(closed)
+	}()
+	for {
+		select {
+		case <-closed:
+			return
+		case <-time.After(storeCloseTimeout):
+			if n.store.limited.Usage().InFlight > 0 {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,164 @@
+package objstore
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-broker/troupe/persistence/logview"
+)
+
+// claimLifetime is how long writes rely on a check of the claim.
+const claimLifetime = 30 * time.Second
+
+// Owner is the cluster that uses a store, as a node knows it.
+type Owner struct {
+	// Cluster is empty until the node has the metadata.
+	Cluster string
+	// Objects are a few of those that the metadata refers to. A store without a claim and without any
+	// of them is the wrong one.
+	Objects []string
+}
+
+// Guard is a store that writes and deletes only while its cluster holds the claim. It sends no
+// request while it is not used.
+//
+// A Delete relies only on a check that began after the latest listed object was seen. So a cluster
+// that was taken over never deletes an object of its successor, whatever the clocks do.
+type Guard struct {
+	logview.Store
+	owner func() Owner
+	// listed counts the objects that List has passed on.
+	listed atomic.Uint64
+	status atomic.Pointer[ClaimStatus]
+
+	// mu is held during a check, and protects the fields below.
+	mu sync.Mutex
+	// checked is when the last successful check began, and listedBefore the count at that time.
+	checked      time.Time
+	listedBefore uint64
+}
+
+// ClaimStatus is the result of the last check that the store has answered.
+type ClaimStatus struct {
+	// Marks are those of Claims if the cluster holds the store.
+	Marks []string
+	// Refusal is why it does not. Both fields are nil before the first answer.
+	Refusal error
+}
+
+// NewGuard guards a store.
+func NewGuard(s logview.Store, owner func() Owner) *Guard {
+	g := &Guard{Store: s, owner: owner}
+	g.status.Store(&ClaimStatus{})
+	return g
+}
+
+// Status never blocks.
+func (g *Guard) Status() ClaimStatus { return *g.status.Load() }
+
+// Put implements logview.Store.
+func (g *Guard) Put(name string, data []byte) error {
+	if err := g.Check(); err != nil {
+		return err
+	}
+	return g.Store.Put(name, data)
+}
+
+// Delete implements logview.Store.
+func (g *Guard) Delete(name string) error {
+	if err := g.checkAfter(g.listed.Load()); err != nil {
+		return err
+	}
+	return g.Store.Delete(name)
+}
+
+// List implements logview.Store.
+func (g *Guard) List(prefix string, each func(logview.Object) error) error {
+	return g.Store.List(prefix, func(o logview.Object) error {
+		g.listed.Add(1)
+		return each(o)
+	})
+}
+
+// Check returns nil if the cluster holds the store. It claims a store that is free.
+func (g *Guard) Check() error { return g.checkAfter(0) }
+
+// checkAfter is Check by a listing of the claims that began after so many objects were listed.
+func (g *Guard) checkAfter(listed uint64) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.listedBefore >= listed && time.Since(g.checked) < claimLifetime {
+		return nil
+	}
+	owner := g.owner()
+	if owner.Cluster == "" {
+		return errors.New("the node does not know its cluster yet")
+	}
+	began, before := time.Now(), g.listed.Load()
+	claims, err := g.claim(owner)
+	g.checked = time.Time{}
+	switch {
+	case err == nil:
+		g.checked = began
+		g.listedBefore = before
+		g.status.Store(&ClaimStatus{Marks: claims.Marks()})
+	case IsRefusal(err):
+		g.status.Store(&ClaimStatus{Refusal: err})
+	}
+	return err
+}
+
+func (g *Guard) claim(owner Owner) (Claims, error) {
+	claims, err := ReadClaims(g.Store)
+	if err != nil {
+		return claims, err
+	}
+	err = claims.Check(owner.Cluster)
+	switch {
+	case err == nil && g.Status().Marks == nil:
+		return claims, claims.CheckWriting(g.Store)
+	case !errors.Is(err, ErrUnclaimed):
+		return claims, err
+	}
+	if err := g.findAny(owner.Objects); err != nil {
+		return claims, err
+	}
+	return Claim(g.Store, owner.Cluster)
+}
+
+// findAny returns an error if there are names, and the store has none of them.
+func (g *Guard) findAny(names []string) error {
+	for _, name := range names {
+		if _, err := g.Stat(name); !errors.Is(err, logview.ErrNoObject) {
+			return err
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w and lacks its objects, such as %s: name the store that the cluster has used so far, or copy all objects from there",
+		ErrUnclaimed, names[0])
+}
+
+// probeName is an object beside the claims that has no meaning.
+const probeName = ClaimPrefix + "probe"
+
+// Probe sends a harmless request of each operation whose last one has failed, so that the Meter
+// below learns when the store works again.
+func (g *Guard) Probe(u Usage) {
+	probes := [Ops]func(){
+		OpPut:    func() { _ = g.Put(probeName, []byte("probe\n")) },
+		OpRead:   func() { _ = g.ReadAt(probeName, make([]byte, 1), 0) },
+		OpStat:   func() { _, _ = g.Stat(probeName) },
+		OpList:   func() { _, _ = ReadClaims(g.Store) },
+		OpDelete: func() { _ = g.Delete(probeName) },
+	}
+	for op, probe := range probes {
+		if u.ByOp[op].Failure != nil {
+			probe()
+		}
+	}
+}

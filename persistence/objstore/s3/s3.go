@@ -1,0 +1,206 @@
+// Package s3 is the object store in a bucket of any server with S3's protocol.
+package s3
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/objstore"
+)
+
+const (
+	// attempts is how often a request is sent. Callers retry with longer pauses.
+	attempts = 3
+	// bytesPerSecond is the slowest transfer that does not time out.
+	bytesPerSecond = 128 << 10
+)
+
+// Bucket is a prefix in a bucket. It implements objstore.Store.
+type Bucket struct {
+	client    minio.Core
+	transport *http.Transport
+	keys      *credentials.Credentials
+	// prefix is empty or ends with a slash.
+	name, prefix string
+	region       string
+	timeout      time.Duration
+	// needsMD5 is set once the server has refused a CRC-32C and accepted an MD5.
+	needsMD5 atomic.Bool
+	open     context.Context
+	close    context.CancelCauseFunc
+}
+
+// Close cancels the calls in flight.
+func (b *Bucket) Close() error {
+	b.close(objstore.ErrClosed)
+	b.transport.CloseIdleConnections()
+	return nil
+}
+
+// deadline returns the context of a request that transfers so many bytes.
+func (b *Bucket) deadline(bytes int) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(b.open, b.timeout+time.Duration(bytes/bytesPerSecond)*time.Second)
+}
+
+// Put implements logview.Store. One request leaves no parts behind after a crash. The server checks
+// a CRC-32C, which costs a small part of the time of MD5 or SHA-256.
+func (b *Bucket) Put(name string, data []byte) error {
+	if err := objstore.CheckName(name); err != nil {
+		return err
+	}
+	ctx, cancel := b.deadline(len(data))
+	defer cancel()
+	body := &borrowedBody{data: bytes.NewReader(data)}
+	defer body.giveBack()
+	put := func(md5 string, headers map[string]string) error {
+		options := minio.PutObjectOptions{DisableContentSha256: true, UserMetadata: headers}
+		_, err := b.client.PutObject(ctx, b.name, b.prefix+name, body, int64(len(data)), md5, "", options)
+		return err
+	}
+	if !b.needsMD5.Load() {
+		sum := binary.BigEndian.AppendUint32(nil, crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)))
+		err := put("", map[string]string{"X-Amz-Checksum-Crc32c": base64.StdEncoding.EncodeToString(sum)})
+		if !isUnsupported(err) {
+			return b.explain(ctx, err)
+		}
+	}
+	sum := md5.Sum(data)
+	err := put(base64.StdEncoding.EncodeToString(sum[:]), nil)
+	if err == nil {
+		b.needsMD5.Store(true)
+	}
+	return b.explain(ctx, err)
+}
+
+// borrowedBody is the body of a request. net/http may go on reading it after a failed request has
+// returned, when the caller already reuses the bytes.
+type borrowedBody struct {
+	mu   sync.Mutex
+	data *bytes.Reader
+}
+
+func (r *borrowedBody) Read(p []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.data.Read(p)
+}
+
+func (r *borrowedBody) Seek(offset int64, whence int) (int64, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.data.Seek(offset, whence)
+}
+
+func (r *borrowedBody) giveBack() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.data.Reset(nil)
+}
+
+// ReadAt implements logview.Store.
+func (b *Bucket) ReadAt(name string, into []byte, position int64) error {
+	if err := objstore.CheckRead(name, position); err != nil {
+		return err
+	}
+	if len(into) == 0 { // HTTP has no empty range
+		o, err := b.Stat(name)
+		if err == nil && position > o.Size {
+			return objstore.ShortObject(name)
+		}
+		return err
+	}
+	ctx, cancel := b.deadline(len(into))
+	defer cancel()
+	var options minio.GetObjectOptions
+	if err := options.SetRange(position, position+int64(len(into))-1); err != nil {
+		return objstore.ShortObject(name) // the end overflows
+	}
+	body, info, header, err := b.client.GetObject(ctx, b.name, b.prefix+name, options)
+	switch response := minio.ToErrorResponse(err); {
+	case response.Code == minio.NoSuchKey:
+		return objstore.NoObject(name)
+	case response.StatusCode == http.StatusRequestedRangeNotSatisfiable:
+		return objstore.ShortObject(name)
+	case err != nil:
+		return b.explain(ctx, err)
+	}
+	defer body.Close()
+	sent := header.Get("Content-Range")
+	if !strings.HasPrefix(sent, fmt.Sprintf("bytes %d-", position)) && (sent != "" || position > 0) {
+		return fmt.Errorf("%s ignores the range of a request", b.client.EndpointURL())
+	}
+	if info.Size >= 0 && info.Size < int64(len(into)) {
+		return objstore.ShortObject(name)
+	}
+	_, err = io.ReadFull(body, into)
+	return b.explain(ctx, err)
+}
+
+// Stat implements logview.Store.
+func (b *Bucket) Stat(name string) (logview.Object, error) {
+	if err := objstore.CheckName(name); err != nil {
+		return logview.Object{}, err
+	}
+	ctx, cancel := b.deadline(0)
+	defer cancel()
+	info, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		return logview.Object{}, objstore.NoObject(name)
+	}
+	return logview.Object{Name: name, Size: info.Size, Modified: info.LastModified}, b.explain(ctx, err)
+}
+
+// List implements logview.Store. The timeout holds for each page.
+func (b *Bucket) List(prefix string, each func(logview.Object) error) error {
+	if err := objstore.CheckPrefix(prefix); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(b.open)
+	defer cancel(nil)
+	silence := time.AfterFunc(b.timeout, func() { cancel(context.DeadlineExceeded) })
+	defer silence.Stop()
+	options := minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true, FetchOwner: new(false)}
+	for info := range b.client.ListObjectsIter(ctx, b.name, options) {
+		if info.Err != nil {
+			return b.explain(ctx, info.Err)
+		}
+		silence.Stop()
+		// Consoles of stores make objects that stand for folders.
+		if name, ok := strings.CutPrefix(info.Key, b.prefix); ok && strings.HasPrefix(name, prefix) && objstore.CheckName(name) == nil {
+			if err := each(logview.Object{Name: name, Size: info.Size, Modified: info.LastModified}); err != nil {
+				return err
+			}
+		}
+		silence.Reset(b.timeout)
+	}
+	return b.explain(ctx, ctx.Err()) // a canceled listing ends like a complete one
+}
+
+// Delete implements logview.Store.
+func (b *Bucket) Delete(name string) error {
+	if err := objstore.CheckName(name); err != nil {
+		return err
+	}
+	ctx, cancel := b.deadline(0)
+	defer cancel()
+	err := b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		return nil
+	}
+	return b.explain(ctx, err)
+}

@@ -1,0 +1,75 @@
+// Package storeurl opens the object store that a URL names, for nodes and for commands.
+package storeurl
+
+import (
+	"net/url"
+	"path/filepath"
+	"strings"
+
+	"github.com/troupe-broker/troupe/persistence/objstore"
+	"github.com/troupe-broker/troupe/persistence/objstore/s3"
+)
+
+// Options are all optional.
+type Options struct {
+	// S3 is how a bucket is reached.
+	S3 s3.Options
+	// Create makes a missing directory, if its parent exists. A bucket is never made.
+	Create bool
+}
+
+// Location is a parsed URL. It has a bucket or a directory.
+type Location struct {
+	// Prefix has no slash at either end.
+	Bucket, Prefix string
+	Directory      string
+}
+
+// Parse reads s3://BUCKET/PREFIX or file:///PATH. Its errors never repeat the text, which may have
+// a key.
+func Parse(text string) (Location, error) {
+	u, err := url.Parse(strings.TrimSpace(text))
+	isFile := err == nil && u.Scheme == "file"
+	switch {
+	case strings.Contains(text, "?") || strings.Contains(text, "@") && (!isFile || u.User != nil):
+		return Location{}, objstore.Misconfiguredf("the URL must have no keys and no options: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	case err != nil || u.Fragment != "":
+	case u.Scheme == "s3" && u.Host != "":
+		return Location{Bucket: u.Host, Prefix: strings.Trim(u.Path, "/")}, nil
+	case isFile && u.Host == "" && u.Path != "":
+		if filepath.VolumeName(u.Path[1:]) != "" { // file:///C:/PATH
+			u.Path = u.Path[1:]
+		}
+		return Location{Directory: filepath.Clean(u.Path)}, nil
+	case isFile:
+		return Location{}, objstore.Misconfiguredf("the URL of a directory has three slashes and an absolute path: write file:///PATH")
+	}
+	return Location{}, objstore.Misconfiguredf("the URL is not valid: write s3://BUCKET/PREFIX or file:///PATH")
+}
+
+// String returns the URL in the one form that all of its spellings have.
+func (l Location) String() string {
+	if l.Directory != "" {
+		return (&url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(l.Directory), "/")}).String()
+	}
+	return strings.TrimSuffix((&url.URL{Scheme: "s3", Host: l.Bucket, Path: "/" + l.Prefix}).String(), "/")
+}
+
+// Open returns the store of a URL. It sends no request, so the first call reports a wrong bucket,
+// key or region.
+func Open(text string, o Options) (objstore.Store, error) {
+	l, err := Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	var store objstore.Store
+	if l.Directory != "" {
+		store, err = objstore.OpenDirectory(l.Directory, o.Create)
+	} else {
+		store, err = s3.Open(l.Bucket, l.Prefix, o.S3)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return store, nil
+}

@@ -1,0 +1,157 @@
+package kafka
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/transport/kafka/cut"
+)
+
+// backupStepTimeout is how long the metadata quorum or a coordinator may take for a query.
+const backupStepTimeout = 5 * time.Second
+
+// backupQuery is a DescribeCluster that has a cut.Query.
+type backupQuery struct {
+	*Request
+	resp *kmsg.DescribeClusterResponse
+}
+
+// serveBackup completes a DescribeCluster if it has a cut.Query, and reports whether it has.
+func (r *Request) serveBackup(c stage.Context, request *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) bool {
+	var body []byte
+	request.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == cut.Tag {
+			body = value
+		}
+	})
+	if body == nil {
+		return false
+	}
+	q := backupQuery{r, resp}
+	var query cut.Query
+	switch p := q.admit(c); {
+	case p.Code != message.OK:
+		q.reply(c, cut.Reply{Problem: p})
+	case len(body) > cut.QueryBytesMax || json.Unmarshal(body, &query) != nil:
+		q.refuse(c, message.InvalidRequest, "The query is too long, or no JSON.")
+	case query.Metadata:
+		q.metadata(c)
+	case query.Bounds != 0:
+		q.bounds(c, query.Bounds)
+	case query.Pause != nil:
+		q.pause(c, query.Pause)
+	case query.Resume != 0:
+		q.resume(c, query.Resume)
+	default:
+		q.refuse(c, message.InvalidRequest, "The query asks for nothing that this release knows.")
+	}
+	return true
+}
+
+// admit asks for the right that lets a client change passwords and access rules.
+func (q backupQuery) admit(c stage.Context) message.Problem {
+	if q.conn.rulesInDoubt(q.Image, c.Now()) { // DescribeCluster does not wait for the lease
+		return message.Problem{Code: message.BrokerNotAvailable, Message: "The node's access rules may be out of date."}
+	}
+	if p := q.checkAltersPasswords(c); p.Code != message.OK {
+		return p
+	}
+	return q.Image.Require(message.Level3, "A backup")
+}
+
+func (q backupQuery) reply(c stage.Context, reply cut.Reply) {
+	q.respondWith(c, encodeBackupReply(reply))
+}
+
+func (q backupQuery) respondWith(c stage.Context, encoded []byte) {
+	q.resp.UnknownTags.Set(cut.Tag, encoded)
+	q.Respond(c, q.resp)
+}
+
+func (q backupQuery) refuse(c stage.Context, code message.Code, text string) {
+	q.reply(c, cut.Reply{Problem: message.Problem{Code: code, Message: text}})
+}
+
+func encodeBackupReply(reply cut.Reply) []byte {
+	encoded, err := json.Marshal(reply)
+	if err != nil {
+		encoded, _ = json.Marshal(cut.Reply{Problem: message.Problem{Code: message.UnknownServerError, Message: err.Error()}})
+	}
+	return encoded
+}
+
+func (q backupQuery) metadata(c stage.Context) {
+	q.Ask(c, message.ControllerAt(q.Node()), &message.ReadBarrier{}, backupStepTimeout, func(c stage.Context, answer any) {
+		if _, reached := answer.(*message.ReadBarrierReached); !reached {
+			q.refuse(c, message.RequestTimedOut, "The metadata quorum does not answer.")
+			return
+		}
+		q.Image = q.conn.latestImage(c, q.Image)
+		img := q.Image
+		alter := access.Action{Operation: kmsg.ACLOperationAlter, Type: kmsg.ACLResourceTypeCluster, Name: message.ClusterResource}
+		for credential := range img.Credentials() {
+			if code := q.checkActsFor("User:"+credential.User, alter); code != message.OK {
+				q.refuse(c, code, "A backup has the password hashes of super users, so only a super user may make one.")
+				return
+			}
+		}
+		layers := q.Layers()
+		q.Offload(c, time.Millisecond, func() any { return encodeBackupReply(cut.Reply{Metadata: cut.MetadataOf(img, layers)}) },
+			func(c stage.Context, encoded any) { q.respondWith(c, encoded.([]byte)) })
+	})
+}
+
+func (q backupQuery) bounds(c stage.Context, wanted cut.Stage) {
+	var reply cut.Reply
+	g := newFanIn(func(c stage.Context) { q.reply(c, reply) })
+	for t := range q.Image.Topics() {
+		if cut.StageOf(t.Name) != wanted {
+			continue
+		}
+		for index := range int32(len(t.Partitions)) {
+			g.pending++
+			q.leaderView(c, t.Name, index, -1, func(c stage.Context, view logview.View, code message.Code) {
+				if id := t.PartitionID(index); code == message.OK && q.latestOffsetKnown(c, id, view) {
+					b := view.Bounds()
+					reply.Bounds = append(reply.Bounds, cut.Bounds{Partition: id.String(), LeaderEpoch: b.LeaderEpoch, Start: b.Start(),
+						Stable: b.LastStableOffset, End: b.HighWatermark, Sealed: b.SealedEnd, Purged: b.PurgedBelow})
+				}
+				g.arrived(c)
+			})
+		}
+	}
+	g.allAsked(c)
+}
+
+func (q backupQuery) pause(c stage.Context, p *cut.Pause) {
+	askTxnCoordinators(c, q, &message.PauseCommits{Token: p.Token, For: p.For},
+		func(m *message.CommitsPaused) (int32, bool) { return m.LeaderEpoch, m.Drained })
+}
+
+func (q backupQuery) resume(c stage.Context, token uint64) {
+	askTxnCoordinators(c, q, &message.ResumeCommits{Token: token},
+		func(m *message.CommitsResumed) (int32, bool) { return m.LeaderEpoch, m.Unbroken })
+}
+
+// askTxnCoordinators replies with the transaction coordinators of this node that grant a request.
+func askTxnCoordinators[A any](c stage.Context, q backupQuery, ask any, granted func(*A) (leaderEpoch int32, ok bool)) {
+	var reply cut.Reply
+	g := newFanIn(func(c stage.Context) { q.reply(c, reply) })
+	for _, at := range q.localCoordinators(txnTopic) {
+		g.pending++
+		askCoordinator(c, q.Request, at, ask, backupStepTimeout, message.CoordinatorNotAvailable,
+			func(c stage.Context, answer *A, _ message.Code) {
+				if epoch, ok := granted(answer); ok {
+					reply.Coordinators = append(reply.Coordinators, cut.Coordinator{Partition: at.Partition.Index, LeaderEpoch: epoch})
+				}
+				g.arrived(c)
+			})
+	}
+	g.allAsked(c)
+}

@@ -1,0 +1,65 @@
+package cut
+
+import (
+	"fmt"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/persistence/backup"
+)
+
+// MetadataOf returns what a backup needs of an image. layers are a node's settings.
+func MetadataOf(img *image.Image, layers setting.Layers) *Metadata {
+	m := &Metadata{Saved: backup.Metadata{Cluster: img.Cluster, NextProducerID: img.NextProducerID()}}
+	for t := range img.Topics() {
+		m.addTopic(t, img.Config(message.ResourceTopic, t.Name), layers)
+	}
+	for c := range img.Credentials() {
+		m.Saved.Credentials = append(m.Saved.Credentials, backup.Credential{User: c.User, Mechanism: int8(c.Mechanism),
+			Iterations: c.Iterations, Salt: []byte(c.Salt), StoredKey: []byte(c.StoredKey), ServerKey: []byte(c.ServerKey)})
+	}
+	for a := range img.ACLs() {
+		m.Saved.ACLs = append(m.Saved.ACLs, backup.ACL{ResourceType: int8(a.ResourceType), Pattern: int8(a.Pattern), Name: a.Name,
+			Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation), Permission: int8(a.Permission)})
+	}
+	for q := range img.Quotas() {
+		entity := map[string]*string{}
+		for _, part := range q.Entity {
+			entity[part.Type] = part.Name
+		}
+		m.Saved.Quotas = append(m.Saved.Quotas, backup.Quota{Entity: entity, Values: q.Values})
+	}
+	for _, kind := range []message.ResourceKind{message.ResourceBroker, message.ResourceClientMetrics, message.ResourceGroup} {
+		for name, values := range img.Configured(kind) {
+			m.addConfig(kind, name, values)
+		}
+	}
+	return m
+}
+
+func (m *Metadata) addTopic(t *image.Topic, own image.Overrides, layers setting.Layers) {
+	topic := Topic{Name: t.Name, ID: t.ID, Configs: own, Compacted: setting.TopicFrom(own, layers).CleanupCompact}
+	for _, p := range t.Partitions {
+		topic.ReplicationFactor = int16(len(p.Replicas) - len(p.Removing)) // as after a move
+		topic.Partitions = append(topic.Partitions, Partition{Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
+			UncleanEpoch: p.Unclean.Last().LeaderEpoch, Tier: p.Tier})
+	}
+	m.Topics = append(m.Topics, topic)
+}
+
+func (m *Metadata) addConfig(kind message.ResourceKind, resource string, all image.Overrides) {
+	values := map[string]string{}
+	for name, value := range all.All() {
+		switch {
+		case kind == message.ResourceBroker && name == setting.LastBackup:
+		case kind == message.ResourceBroker && setting.Shown(name, value) != value:
+			m.Warnings = append(m.Warnings, fmt.Sprintf("the setting %s has a secret, and is left out", name))
+		default:
+			values[name] = value
+		}
+	}
+	if len(values) > 0 {
+		m.Saved.Configs = append(m.Saved.Configs, backup.Config{ResourceType: int8(kind), Name: resource, Values: values})
+	}
+}

@@ -1,0 +1,155 @@
+package kafka
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/transport/kafka/restoring"
+)
+
+// restoreStepTimeout is how long a partition or a coordinator may take for a query.
+const restoreStepTimeout = 10 * time.Second
+
+// notYetRestored refuses readers of a topic that is being restored. All clients try again after it.
+const notYetRestored = message.ReplicaNotAvailable
+
+// restoreQuery is a DescribeCluster that has a restoring.Query.
+type restoreQuery struct {
+	*Request
+	resp *kmsg.DescribeClusterResponse
+}
+
+// serveRestore completes a DescribeCluster if it has a restoring.Query, and reports whether it has.
+func (r *Request) serveRestore(c stage.Context, request *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) bool {
+	var body, batches []byte
+	request.UnknownTags.Each(func(tag uint32, value []byte) {
+		switch tag {
+		case restoring.Tag:
+			body = value
+		case restoring.BatchesTag:
+			batches = value
+		}
+	})
+	if body == nil {
+		return false
+	}
+	q := restoreQuery{r, resp}
+	if p := q.admit(c); p.Code != message.OK {
+		q.reply(c, restoring.Reply{Problem: p})
+		return true
+	}
+	var query restoring.Query
+	switch {
+	case len(body) > restoring.QueryBytesMax || json.Unmarshal(body, &query) != nil:
+		q.refuse(c, message.InvalidRequest, "The query is no JSON of at most %d bytes.", restoring.QueryBytesMax)
+	case query.Status != nil:
+		q.status(c, query.Status)
+	case query.Begin != nil:
+		q.begin(c, query.Begin)
+	case query.Append != nil:
+		q.append(c, query.Append, batches)
+	case query.State != nil:
+		q.saveState(c, query.State)
+	case query.Users != nil:
+		q.addUsers(c, query.Users)
+	case query.Finish != nil:
+		q.finish(c, query.Finish)
+	default:
+		q.refuse(c, message.InvalidRequest, "The query asks for nothing that this release knows.")
+	}
+	return true
+}
+
+// admit asks for the right that lets a client change the access rules, and so have any other.
+func (q restoreQuery) admit(c stage.Context) message.Problem {
+	if q.conn.rulesInDoubt(q.Image, c.Now()) { // DescribeCluster does not wait for the lease
+		return message.Problem{Code: message.BrokerNotAvailable, Message: "The node's access rules may be out of date."}
+	}
+	if p := q.checkAltersPasswords(c); p.Code != message.OK {
+		return p
+	}
+	return q.Image.Require(message.Level3, "A restore")
+}
+
+func (q restoreQuery) reply(c stage.Context, reply restoring.Reply) {
+	encoded, _ := json.Marshal(reply) // it has only texts, numbers and truth values
+	q.resp.UnknownTags.Set(restoring.Tag, encoded)
+	q.Respond(c, q.resp)
+}
+
+func (q restoreQuery) refuse(c stage.Context, code message.Code, format string, values ...any) {
+	q.reply(c, restoring.Reply{Problem: message.Problem{Code: code, Message: fmt.Sprintf(format, values...)}})
+}
+
+// findRestoring returns a topic that is being restored from a source. Otherwise it refuses the
+// query and returns nil.
+func (q restoreQuery) findRestoring(c stage.Context, name, source string, partition int32) *image.Topic {
+	switch t := q.Image.Topic(name); {
+	case t == nil || t.Partition(partition) == nil:
+		q.refuse(c, message.UnknownTopicOrPartition, "The topic does not exist, or has no partition %d.", partition)
+	case !t.Restoring || t.RestoredFrom != source:
+		q.refuse(c, message.PolicyViolation, "The topic %s is not being restored from this backup.", t.Name)
+	default:
+		return t
+	}
+	return nil
+}
+
+func (q restoreQuery) append(c stage.Context, a *restoring.Append, batches []byte) {
+	t := q.findRestoring(c, a.Topic, a.Source, a.Partition)
+	if t == nil {
+		return
+	}
+	if !t.Partition(a.Partition).IsLeader(q.Node()) {
+		q.refuse(c, message.NotLeaderOrFollower, "This node does not lead the partition.")
+		return
+	}
+	ask := &message.RestoreBatches{From: a.From, Batches: bytes.Clone(batches), Last: a.Last}
+	if err := restoring.Adopt(ask.Batches); err != nil {
+		q.refuse(c, message.InvalidRecord, "%s", err)
+		return
+	}
+	q.Ask(c, message.PartitionAt(q.Node(), t.PartitionID(a.Partition)), ask, restoreStepTimeout, func(c stage.Context, answer any) {
+		if m, ok := answer.(*message.Appended); ok {
+			q.reply(c, restoring.Reply{Problem: message.Problem{Code: m.Code, Message: m.Message}, End: m.BaseOffset})
+			return
+		}
+		q.reply(c, restoring.Reply{Problem: noAnswerProblem(answer)})
+	})
+}
+
+// saveState stores values as the stream's leader would. There is none during a restore.
+func (q restoreQuery) saveState(c stage.Context, s *restoring.State) {
+	t := q.findRestoring(c, s.Topic, s.Source, s.Partition)
+	if t == nil {
+		return
+	}
+	if _, has := s.Values[""]; has {
+		q.refuse(c, message.InvalidRequest, "A value of a stream's state needs a name.")
+		return
+	}
+	ask := &message.SaveStreamState{Partition: t.PartitionID(s.Partition), LeaderEpoch: t.Partition(s.Partition).LeaderEpoch}
+	for _, name := range slices.Sorted(maps.Keys(s.Values)) {
+		ask.Entries = append(ask.Entries, message.StateEntry{Name: name, Value: string(s.Values[name])})
+	}
+	q.createIfMissing(c, new(q.Image.NewStreamStateTopic(q.Node())))
+	id, leader, code := coordinatorPartition(q.Image, message.StreamStateTopic, ask.Partition.String())
+	if code != message.OK || leader == message.NoNode {
+		q.refuse(c, message.CoordinatorNotAvailable, "The topic %s has no leader yet.", message.StreamStateTopic)
+		return
+	}
+	askCoordinator(c, q.Request, message.CoordinatorAt(leader, id), ask, restoreStepTimeout, message.CoordinatorNotAvailable,
+		func(c stage.Context, saved *message.StreamStateSaved, code message.Code) {
+			q.reply(c, restoring.Reply{Problem: message.Problem{Code: cmp.Or(code, saved.Code)}})
+		})
+}
