@@ -79,6 +79,10 @@ func (s *Simulated) Slow(factor float64) {
 // arrives, that much later.
 func (s *Simulated) SetDelay(ask func() time.Duration) { s.driver.takeDiskDelay = ask }
 
+// DelayJob is called by offloaded work that waits for a server. Its result arrives that much later,
+// however fast the disk is.
+func (s *Simulated) DelayJob(by time.Duration) { s.driver.jobDelay += by }
+
 // Actors lists the addresses of all actors in the order in which they were spawned.
 func (s *Simulated) Actors() []message.Address {
 	return addresses(bySpawnOrder(s.actorSystem.runners.all()))
@@ -115,6 +119,7 @@ type simDriver struct {
 	waiting       []offloadedJob
 	started       []*startedJob
 	lastDiskTime  time.Duration // how long the last job waited for the disk
+	jobDelay      time.Duration // from DelayJob, of the job that runs
 }
 
 // offloadedJob is offloaded work that waits for its turn.
@@ -176,6 +181,7 @@ type startedJob struct {
 	offloadedJob
 	duration time.Duration // on a disk that is not slowed down
 	result   *mailboxEntry // nil: the job takes effect at its end
+	delay    time.Duration // from DelayJob, and not waited for yet
 	done     bool
 }
 
@@ -196,6 +202,8 @@ func (d *simDriver) expectedDuration(cost time.Duration) time.Duration {
 func (d *simDriver) runJob(u *startedJob) {
 	before := d.diskDelay() // belongs to the caller
 	u.result = runOffloaded(u.id, u.work)
+	u.delay = d.jobDelay
+	d.jobDelay = 0
 	u.duration = u.cost
 	if waited := d.diskDelay(); waited > 0 {
 		u.duration = waited
@@ -227,6 +235,11 @@ func (d *simDriver) finish(u *startedJob) {
 			d.scheduleFinish(u) // it takes longer than expected
 			return
 		}
+	}
+	if u.delay > 0 {
+		d.After(u.delay, func() { d.finish(u) })
+		u.delay = 0
+		return
 	}
 	u.done = true
 	d.started = slices.DeleteFunc(d.started, func(o *startedJob) bool { return o == u })
