@@ -11,6 +11,8 @@ var brokerRemote = []Setting{
 		Doc: "The URL of the S3 server. If empty, it is AWS_ENDPOINT_URL, or else Amazon's."},
 	{Name: "remote.storage.region", Type: String, Default: "", TroupeOnly: true,
 		Doc: "The bucket's region. If empty, it is AWS_REGION, or else the one that the server reports."},
+	{Name: "remote.storage.take.over.from", Type: String, Default: "", TroupeOnly: true,
+		Doc: "The id of a lost cluster that holds the object store. Nodes then start and only read it, until troupe restore takes it over."},
 	{Name: "remote.storage.cache.bytes", Type: Long, Default: "134217728", Min: 1 << 20, MinSet: true, TroupeOnly: true,
 		Doc: "Memory for records that were read from the object store."},
 	{Name: "remote.storage.object.bytes", Type: Int, Default: "33554432", Min: 1, MinSet: true, Max: 128 << 20, MaxSet: true,
