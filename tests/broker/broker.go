@@ -82,6 +82,8 @@ type Broker struct {
 	Program string
 	// Args are the further arguments of the next start.
 	Args []string
+	// Env has the further variables of the next start, as NAME=VALUE.
+	Env []string
 
 	t            *testing.T
 	netnsCommand []string // the command that runs the process in its network namespace; empty: none
@@ -134,6 +136,7 @@ func (b *Broker) Begin() {
 	args := append([]string{"server", "--data", b.Data, "--listeners", "PLAINTEXT://" + b.Addr, "--http", "127.0.0.1:0"}, b.Args...)
 	b.cmd = Command(b.t, args...)
 	b.cmd.Path = cmp.Or(b.Program, b.cmd.Path)
+	b.cmd.Env = append(b.cmd.Env, b.Env...)
 	if len(b.netnsCommand) > 0 {
 		env := b.cmd.Env
 		b.cmd = exec.Command(b.netnsCommand[0], append(b.netnsCommand[1:], b.cmd.Args...)...)

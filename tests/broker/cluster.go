@@ -21,6 +21,8 @@ type Place struct {
 	NATS  bool   // it also serves NATS clients, on loopback
 	// Program is the executable; empty: Executable.
 	Program string
+	// Env has further variables, as NAME=VALUE.
+	Env []string
 }
 
 // Secret is the cluster.secret of every Cluster.
@@ -44,6 +46,7 @@ func NewCluster(t *testing.T, places []Place, settings ...string) *Cluster {
 	for _, at := range places {
 		b := New(t, at.Data)
 		b.Program = at.Program
+		b.Env = at.Env
 		b.Mesh = freeAddr(t)
 		if at.Host != "" {
 			b.Addr = withHost(b.Addr, at.Host)

@@ -8,6 +8,7 @@ func (c *Cluster) AddNode(data string) *Broker {
 	c.t.Helper()
 	b, first := New(c.t, data), c.Nodes[0]
 	b.Mesh = freeAddr(c.t)
+	b.Env = first.Env
 	b.Args = []string{"--node-id", strconv.Itoa(len(c.Nodes) + 1), "--cluster", b.Mesh}
 	for _, other := range c.Nodes {
 		b.Args = append(b.Args, "--join", other.Mesh)
