@@ -106,6 +106,8 @@ const (
 	wireReplicaFetchedProducers // ReplicaFetched where Producers is set
 	wireBeginRestore
 	wireFinishRestore
+	wireReadStreamIndex
+	wireStreamIndexRead
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -178,6 +180,8 @@ func (*CommitTier) tag() wireTag              { return wireCommitTier }
 func (*TierCommitted) tag() wireTag           { return wireTierCommitted }
 func (*BeginRestore) tag() wireTag            { return wireBeginRestore }
 func (*FinishRestore) tag() wireTag           { return wireFinishRestore }
+func (*ReadStreamIndex) tag() wireTag         { return wireReadStreamIndex }
+func (*StreamIndexRead) tag() wireTag         { return wireStreamIndexRead }
 
 // Lane is one of the streams between two nodes. There are two, so that large messages do not delay
 // those that keep the cluster alive.
@@ -240,6 +244,10 @@ func LaneOf(m WireMessage) Lane {
 		}
 	case *StreamRead:
 		if len(m.Batch) > 0 {
+			return Bulk
+		}
+	case *StreamIndexRead:
+		if len(m.Data) > 0 {
 			return Bulk
 		}
 	case *SchemasRead:
@@ -343,6 +351,8 @@ var newWireMessage = [...]func() WireMessage{
 	wireReplicaFetchedProducers: func() WireMessage { return &ReplicaFetched{Producers: []byte{}} },
 	wireBeginRestore:            func() WireMessage { return new(BeginRestore) },
 	wireFinishRestore:           func() WireMessage { return new(FinishRestore) },
+	wireReadStreamIndex:         func() WireMessage { return new(ReadStreamIndex) },
+	wireStreamIndexRead:         func() WireMessage { return new(StreamIndexRead) },
 }
 
 // AppendWireMessage appends a message's bytes to b. It fails only for nil.
