@@ -19,6 +19,10 @@ import (
 func anyWireMessage(t *rapid.T, of wireTag) WireMessage {
 	w := newWireMessage[of]()
 	fill(t, reflect.ValueOf(w).Elem())
+	if m, ok := w.(*ReplicaFetched); ok && m.Producers != nil { // they take the place of the batches
+		m.Batches = nil
+		m.Gaps = false
+	}
 	return w
 }
 
@@ -45,6 +49,8 @@ func fill(t *rapid.T, v reflect.Value) {
 		v.SetBool(rapid.Bool().Draw(t, "bool"))
 	case reflect.Float64:
 		v.SetFloat(rapid.Float64().Draw(t, "float"))
+	case reflect.Uint32:
+		v.SetUint(uint64(rapid.Uint32().Draw(t, "checksum")))
 	case reflect.Uint8:
 		v.SetUint(uint64(rapid.Byte().Draw(t, "byte")))
 	default:
@@ -115,8 +121,12 @@ func TestEveryWireMessageHasItsTag(t *testing.T) {
 			t.Errorf("no tag creates a %s", name)
 		}
 	}
-	if declared != len(newWireMessage)-5 { // four messages have two
-		t.Errorf("%d messages declare a tag, the table has %d", declared, len(newWireMessage)-5)
+	types := map[reflect.Type]bool{} // some have several tags
+	for _, create := range newWireMessage[wireRaft:] {
+		types[reflect.TypeOf(create())] = true
+	}
+	if declared != len(types) {
+		t.Errorf("%d messages declare a tag, the table has %d", declared, len(types))
 	}
 	for of := wireRaft; int(of) < len(newWireMessage); of++ {
 		if newWireMessage[of] == nil || newWireMessage[of]().tag() != of {
@@ -138,7 +148,9 @@ func TestATruncatedOrTooLongMessageIsRefused(t *testing.T) {
 			case *Raft:
 				raw = len(w.Message)
 			case *ReplicaFetched:
-				raw = len(w.Batches)
+				raw = len(w.Batches) + len(w.Producers)
+			case *StreamIndexRead:
+				raw = len(w.Data)
 			case *RepairFetched:
 				raw = len(w.Batches)
 			case *StreamRequest:
