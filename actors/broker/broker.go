@@ -103,7 +103,7 @@ type Broker struct {
 	quotas [message.QuotaTypes]budget.TokenBucket
 	// balanceQuota limits the replicas in balanced, which a balance is moving here.
 	balanceQuota budget.TokenBucket
-	balanced     []string
+	balanced     map[string]bool
 }
 
 // localTopic is a topic with replicas on this node, as they were last sent it.

@@ -38,7 +38,7 @@ func (b *Broker) imageChanged(c stage.Context, m *message.ImageChanged) {
 	case !b.isRegistered(c):
 	case !b.partitionsStarted:
 		b.startPartitions(c)
-	case first || !known || b.fencingChanged:
+	case first || !known || b.fencingChanged || before.Level() != next.Level():
 		b.applyWholeImage(c)
 	default:
 		for i := range changes {
@@ -151,7 +151,10 @@ func (b *Broker) applyWholeImage(c stage.Context) {
 func (b *Broker) updateConfig(c stage.Context) {
 	b.layers = b.image.Layers(c.Self().Node, b.opts.Static)
 	b.defaultTopicConfig = setting.TopicFrom(nil, b.layers)
-	b.balanced = b.layers.Strings(setting.BalanceReplicas)
+	b.balanced = map[string]bool{}
+	for _, name := range b.layers.Strings(setting.BalanceReplicas) {
+		b.balanced[name] = true
+	}
 	c.Send(message.DiskAt(c.Self().Node), b.cleanerConfig())
 }
 
@@ -289,7 +292,11 @@ func (b *Broker) topicConfig(t *image.Topic) setting.Topic {
 	if len(own) == 0 {
 		return b.defaultTopicConfig
 	}
-	return setting.TopicFrom(own, b.layers)
+	config := setting.TopicFrom(own, b.layers)
+	if config.Remote.Enabled && b.image.Level() < message.Level3 { // an earlier release has stored the setting
+		config.Remote = setting.Remote{}
+	}
+	return config
 }
 
 // partitionChanged reports whether a replica must be sent its leadership: every change of a

@@ -43,5 +43,5 @@ func (b *Broker) isBalanced(c stage.Context, id message.PartitionID) bool {
 		return false
 	}
 	t, p := b.image.Partition(id)
-	return p != nil && slices.Contains(p.Adding, c.Self().Node) && slices.Contains(b.balanced, fmt.Sprintf("%s/%d", t.Name, id.Index))
+	return p != nil && slices.Contains(p.Adding, c.Self().Node) && b.balanced[fmt.Sprintf("%s/%d", t.Name, id.Index)]
 }
