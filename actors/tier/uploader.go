@@ -3,6 +3,7 @@ package tier
 import (
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -92,11 +93,25 @@ func (u *Uploader) startJobs(c stage.Context) {
 		u.startExpiry(c, popJob(&u.expiries))
 	}
 	for u.running < uploaderJobs && len(u.uploads) > 0 && u.rateAllows(c) {
-		u.startUpload(c, popJob(&u.uploads))
+		if job := popJob(&u.uploads); isSuperseded(collectorImage(c), job.request.(*message.Upload)) {
+			c.Answer(job.from, &message.TierPrepared{})
+		} else {
+			u.startUpload(c, job)
+		}
 	}
 	if u.running == 0 && len(u.uploads) == 0 {
 		u.builders = nil
 	}
+}
+
+// isSuperseded reports whether the controller would refuse the result of an upload. After an outage
+// of the store, many such uploads may be waiting.
+func isSuperseded(img *image.Image, m *message.Upload) bool {
+	if img == nil {
+		return false
+	}
+	_, p := img.Partition(m.Partition)
+	return p == nil || p.LeaderEpoch > m.LeaderEpoch || p.Tier.OrZero().Version > m.View.Bounds().Tier.OrZero().Version
 }
 
 func popJob(queue *[]uploaderJob) uploaderJob {
