@@ -256,7 +256,7 @@ func TestAnOldSnapshotWithAnOpenTransactionIsNotUsed(t *testing.T) {
 		}
 		l.FinishCompaction(c)
 	}
-	if err := writeSnapshot(fs, here.Dir(), picture); err != nil {
+	if err := writeSnapshot(fs, here.Dir(), snapshotName, picture); err != nil {
 		t.Fatal(err)
 	}
 	k, err := loadProducers(fs, here.Dir(), l, noon)

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -61,7 +62,7 @@ func (p *Partition) reportSynced(c stage.Context) {
 // applyFetched does what the leader's answer calls for, and fetches again before the new records
 // are synced, unless the partition is quiet.
 func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
-	step, at := p.replica.HandleFetched(m, logHistory{p.log})
+	step, at := p.replica.HandleFetched(m, p.history())
 	if p.setLogAside(c) {
 		step = replica.BackOff
 	}
@@ -82,7 +83,10 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 			p.fetcher.backOff(c, p.carried.FetchBackoffMax)
 			return
 		}
-		p.truncate(c, p.truncationFor(step, at))
+		t := p.truncationFor(step, at)
+		t.producers = bytes.Clone(m.Producers)
+		t.leaderEpoch = m.LeaderEpoch
+		p.truncate(c, t)
 		return
 	}
 	if base, ok := restartFor(p.log, m.Batches); ok {
@@ -195,7 +199,12 @@ func (p *Partition) followLogStart(c stage.Context, start int64) {
 }
 
 // logHistory is the log's history for the state machine in package replica.
-type logHistory struct{ log *log.Log }
+type logHistory struct {
+	log  *log.Log
+	tier *logview.Tier
+}
+
+func (p *Partition) history() logHistory { return logHistory{p.log, p.replica.Leadership().Tier} }
 
 func (l logHistory) Start() int64 { return l.log.Start() }
 
@@ -211,9 +220,14 @@ func (l logHistory) First() int64 {
 }
 
 // EpochEnd looks at the log's last epoch first, because that is nearly always the one in question.
+// A log that starts where the tier ends has the epoch before its start from the tier.
 func (l logHistory) EpochEnd(epoch int32) (int32, int64) {
 	if last := l.log.LastEpoch(); epoch == last && last >= 0 {
 		return last, l.log.End()
 	}
-	return l.log.View(logview.Bounds{}).EpochEnd(epoch)
+	found, end := l.log.View(logview.Bounds{}).EpochEnd(epoch)
+	if t := l.tier; found < 0 && t != nil && t.End == l.log.Start() && 0 <= t.LastEpoch && t.LastEpoch <= epoch {
+		return t.LastEpoch, t.End
+	}
+	return found, end
 }

@@ -43,7 +43,7 @@ type followerFetch struct {
 // serveFetch takes the progress that a fetch reports, and parks the fetch if it expects an answer.
 func (p *Partition) serveFetch(c stage.Context, from stage.Caller, m *message.ReplicaFetch) {
 	node := from.Address.Node
-	out, answer := p.replica.HandleFetch(node, m, logHistory{p.log}, c.Now())
+	out, answer := p.replica.HandleFetch(node, m, p.history(), c.Now())
 	if answer != nil {
 		p.applyEffects(c, out)
 		if p.truncatesDamaged(m, answer) {
@@ -52,6 +52,7 @@ func (p *Partition) serveFetch(c stage.Context, from stage.Caller, m *message.Re
 				p.resignLeadership(c, "leadership resigned: records are damaged here that another replica has", &p.repairs.damaged[0])
 			}
 		}
+		p.attachProducers(answer)
 		c.Answer(from, answer)
 		return
 	}
@@ -101,7 +102,7 @@ func (p *Partition) truncatesDamaged(m *message.ReplicaFetch, answer *message.Re
 	switch {
 	case answer.DivergingEpoch >= 0:
 		from = answer.DivergingEnd
-	case answer.Code != message.OffsetOutOfRange:
+	case answer.Code != message.OffsetOutOfRange, m.LogStart >= m.LogEnd:
 		return false
 	}
 	return slices.ContainsFunc(p.repairs.damaged, func(d logview.Damaged) bool { return d.First < m.LogEnd && from < d.Next })

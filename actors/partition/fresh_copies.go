@@ -87,7 +87,7 @@ func (f freshCopies) keepTombstones(o *log.CompactionOptions, isr []message.Node
 func (p *Partition) answerStartOver(c stage.Context, i int) {
 	q := p.followers.fetches[i]
 	p.removeFetch(i)
-	answer := p.replica.EmptyFetched(message.OffsetOutOfRange, logHistory{p.log}.First())
+	answer := p.replica.EmptyFetched(message.OffsetOutOfRange, p.history().First())
 	answer.DivergingEnd = q.message.LogEnd
 	if p.truncatesDamaged(q.message, answer) {
 		c.Answer(q.from, p.replica.EmptyFetched(message.KafkaStorageError, -1))
@@ -95,5 +95,6 @@ func (p *Partition) answerStartOver(c stage.Context, i int) {
 	}
 	c.Log().Info("follower starts over", "topic", p.replica.Leadership().TopicName, "partition", p.carried.ID.Index,
 		"node", q.from.Address.Node, "end", q.message.LogEnd, "err", errMissedTombstones)
+	p.attachProducers(answer)
 	c.Answer(q.from, answer)
 }

@@ -183,17 +183,17 @@ func TestASnapshotThatDoesNotFitTheLogIsRemoved(t *testing.T) {
 	for _, spoil := range []func(h *harness){
 		func(h *harness) {
 			p := h.actor.(*Partition)
-			if err := writeSnapshot(h.fs, here.Dir(), p.producers.Snapshot(99)); err != nil {
+			if err := writeSnapshot(h.fs, here.Dir(), snapshotName, p.producers.Snapshot(99)); err != nil {
 				t.Fatal(err)
 			}
 		},
 		func(h *harness) {
-			if err := writeSnapshot(h.fs, here.Dir(), []byte("TPS1 and then rubbish of some length")); err != nil {
+			if err := writeSnapshot(h.fs, here.Dir(), snapshotName, []byte("TPS1 and then rubbish of some length")); err != nil {
 				t.Fatal(err)
 			}
 		},
 		func(h *harness) {
-			if err := writeSnapshot(h.fs, here.Dir(), nil); err != nil {
+			if err := writeSnapshot(h.fs, here.Dir(), snapshotName, nil); err != nil {
 				t.Fatal(err)
 			}
 		},

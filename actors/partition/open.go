@@ -206,7 +206,7 @@ func (p *Partition) serveOpened(c stage.Context, out replica.Effects) {
 	if p.restartAtTier(c) {
 		return
 	}
-	p.replica.SetLogStart(p.log.Start())
+	p.replica.SetLogStart(p.startForFollowers())
 	p.leadAfterUncleanElection(c)
 	p.applyEffects(c, out)
 	// A sweep among the waiting requests must not close the log before the others are served.

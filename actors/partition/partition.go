@@ -193,6 +193,8 @@ func (p *Partition) Receive(c stage.Context) {
 		p.receiveReplication(c)
 	case *setAsideDone:
 		p.setAsideDone(c, m)
+	case *retryRestartAtTier:
+		p.truncateOnceSetAside(c)
 	case *message.SetAsideReplica:
 		c.After(diskFullRetryDelay, m) // until the replica has ended
 		p.handleRequest(c, request{message: m})
@@ -455,6 +457,8 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 		p.openLog(c)
 	}
 	if p.phase == open && !p.restartAtTier(c) {
+		p.replica.SetLogStart(p.startForFollowers()) // it rises when tiering is switched off
+		p.updateFollowersSoon(c)
 		p.log.Configure(logConfig(p.replica.Leadership()))
 		p.compaction.sealedAtCheck = -1 // the compaction settings may have changed
 		p.compaction.checkSoon(c, p.localLog())

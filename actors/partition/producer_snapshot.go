@@ -20,6 +20,10 @@ import (
 const (
 	snapshotName    = "producers.snapshot"
 	newSnapshotName = "producers.snapshot.new"
+	// tieredSnapshotName is a second snapshot, of a tiered partition, whose log cannot stand in for
+	// the first. It is synced, and is never from before the log start. Only what it has below the
+	// log start is used, so it outlasts truncations.
+	tieredSnapshotName = "producers.tiered"
 	// snapshotEveryBytes is how much may be appended until the next snapshot. It also bounds what
 	// has to be read when the log is opened.
 	snapshotEveryBytes = 16 << 20
@@ -47,10 +51,21 @@ func (p *Partition) saveProducers(c stage.Context) {
 	if p.bytesSinceSnapshot == 0 || p.producersIncomplete {
 		return
 	}
-	if err := writeSnapshot(c.FS(), p.carried.ID.Dir(), p.producers.Snapshot(p.log.End())); err != nil {
+	if err := writeSnapshot(c.FS(), p.carried.ID.Dir(), snapshotName, p.producers.Snapshot(p.log.End())); err != nil {
 		c.Log().Warn("producer snapshot not written; the next start reads more of the log", "err", err)
 	}
 	p.bytesSinceSnapshot = 0
+}
+
+// saveTieredProducers runs before uploaded records are deleted from the disk. They are deleted
+// after a failure too, because the disk may be full.
+func (p *Partition) saveTieredProducers(c stage.Context) {
+	if !p.replica.Leadership().Tier.HasRecords() || p.producersIncomplete {
+		return
+	}
+	if err := writeSnapshot(c.FS(), p.carried.ID.Dir(), tieredSnapshotName, p.producers.Snapshot(p.log.End())); err != nil {
+		c.Log().Warn("producer snapshot not written; the next start reads more of the log", "err", err)
+	}
 }
 
 // saveProducersOnClose writes a snapshot if the next opening would have much to read.
@@ -60,17 +75,20 @@ func (p *Partition) saveProducersOnClose(c stage.Context) {
 	}
 }
 
-func writeSnapshot(files vfs.FS, dir string, snapshot []byte) error {
+func writeSnapshot(files vfs.FS, dir, name string, snapshot []byte) error {
 	f, err := files.Create(dir + "/" + newSnapshotName)
 	if err != nil {
 		return err
 	}
 	_, err = f.WriteAt(snapshot, 0)
+	if err == nil && name == tieredSnapshotName {
+		err = f.Sync()
+	}
 	err = errors.Join(err, f.Close())
 	if err != nil {
 		return err
 	}
-	return files.Rename(dir+"/"+newSnapshotName, dir+"/"+snapshotName)
+	return files.Rename(dir+"/"+newSnapshotName, dir+"/"+name)
 }
 
 // loadProducers restores the state of the producers from the snapshot, if it fits the log, and from
@@ -78,6 +96,9 @@ func writeSnapshot(files vfs.FS, dir string, snapshot []byte) error {
 // to the index.
 func loadProducers(files vfs.FS, dir string, l *log.Log, now time.Time) (k loadedProducers, err error) {
 	p, from, err := loadSnapshot(files, dir, l)
+	if err == nil && from < l.Start() {
+		p, from, err = loadTieredSnapshot(files, dir, l)
+	}
 	if err != nil {
 		return k, err
 	}
@@ -131,14 +152,27 @@ func loadSnapshot(files vfs.FS, dir string, l *log.Log) (producers.Producers, in
 		if p, offset, damaged := producers.Decode(b); damaged == nil && l.Start() <= offset && offset <= l.End() && !(offset < l.RewrittenBelow() && p.HasOpenTxn()) {
 			return p, offset, nil
 		}
-		err = removeSnapshot(files, dir)
+		err = removeSnapshot(files, dir, snapshotName)
 	}
 	return producers.Producers{}, 0, err
 }
 
-// removeSnapshot deletes the snapshot durably, if there is one.
-func removeSnapshot(files vfs.FS, dir string) error {
-	err := files.Remove(dir + "/" + snapshotName)
+// loadTieredSnapshot returns the producers at the log start; none and offset 0 if they are unknown.
+func loadTieredSnapshot(files vfs.FS, dir string, l *log.Log) (producers.Producers, int64, error) {
+	b, err := readFile(files, dir+"/"+tieredSnapshotName)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return producers.Producers{}, 0, err
+	}
+	p, offset, damaged := producers.Decode(b)
+	if damaged != nil || offset < l.Start() {
+		return producers.Producers{}, 0, nil
+	}
+	return p.Rewind(l.Start(), l.Start()), l.Start(), nil
+}
+
+// removeSnapshot deletes a snapshot durably, if there is one.
+func removeSnapshot(files vfs.FS, dir, name string) error {
+	err := files.Remove(dir + "/" + name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil

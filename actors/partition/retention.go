@@ -64,6 +64,7 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 			return false // the pass ends soon
 		}
 		p.saveProducers(c)
+		p.saveTieredProducers(c)
 	}
 	segments, err := p.log.DeleteOld(old, c.Now())
 	switch {
@@ -120,7 +121,7 @@ func retention(t *setting.Topic, committed int64) log.Retention {
 
 // logStartMoved publishes the new log start and has the disk record it.
 func (p *Partition) logStartMoved(c stage.Context) {
-	p.replica.SetLogStart(p.log.Start())
+	p.replica.SetLogStart(p.startForFollowers())
 	p.sendCommit(c, &message.Commit{BaseOffset: p.log.Start(), MoveLogStart: true, Files: p.log.UnsyncedFiles()})
 	p.publish(c)
 }

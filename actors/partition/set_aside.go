@@ -155,6 +155,11 @@ func (p *Partition) setAsideAndDelete(c stage.Context, m *message.SetAsideReplic
 
 func (p *Partition) setAsideDone(c stage.Context, m *setAsideDone) {
 	p.setAside.done(c, m)
+	if p.pendingTruncation.awaitsCopy && m.err != nil {
+		c.After(diskFullRetryDelay, &retryRestartAtTier{})
+	} else {
+		p.truncateOnceSetAside(c)
+	}
 	if m.reverted && m.err == nil {
 		p.logSetAside(c)
 	}

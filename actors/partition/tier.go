@@ -27,8 +27,10 @@ const (
 type tiering struct {
 	// request has no answer yet; 0 if there is none.
 	request stage.RequestID
-	// awaited is the version that was committed last. Nothing begins before the metadata has it.
-	awaited int64
+	// prepared is the next tier until the metadata has its version; nothing else begins meanwhile.
+	// Its commit is repeated until committed is set, so that no object is uploaded twice.
+	prepared  *logview.Tier
+	committed bool
 	// scheduled: a checkTier is on its way.
 	scheduled bool
 	// backoff is the last pause after a failure, which ends at retryAt.
@@ -36,6 +38,9 @@ type tiering struct {
 	retryAt time.Time
 	// newSince is when records without an upload were first seen; zero if there are none.
 	newSince time.Time
+	// The last upload was asked for at uploadAt, when the stable records ended at uploadLimit.
+	uploadAt    time.Time
+	uploadLimit int64
 	// retentionDue is set by a sweep. expired is the last request for it, which is not repeated.
 	retentionDue bool
 	expired      message.ExpireTier
@@ -85,7 +90,7 @@ func (p *Partition) needsUpload() bool {
 // tierIdle reports whether the log may be closed.
 func (p *Partition) tierIdle() bool {
 	t := p.tiering
-	return !p.needsUpload() && (t == nil || t.request == 0 && !t.retentionDue && len(t.deletions) == 0)
+	return !p.needsUpload() && (t == nil || t.request == 0 && t.prepared == nil && !t.retentionDue && len(t.deletions) == 0)
 }
 
 // checkTierSoon schedules a check if there is anything to do.
@@ -105,7 +110,15 @@ func (p *Partition) advanceTier(c stage.Context) {
 	}
 	t, l := p.tierState(), p.replica.Leadership()
 	p.continueDeletions(c)
-	if t.request == 0 && t.awaited <= l.Tier.OrZero().Version && !c.Now().Before(t.retryAt) {
+	if t.prepared != nil && t.prepared.Version <= l.Tier.OrZero().Version {
+		t.prepared = nil
+	}
+	switch {
+	case t.request != 0 || c.Now().Before(t.retryAt), t.prepared != nil && t.committed:
+	case t.prepared != nil:
+		commit := &message.CommitTier{Partition: p.carried.ID, LeaderEpoch: l.LeaderEpoch, Tier: *t.prepared}
+		t.request = c.Ask(message.ControllerAt(c.Self().Node), commit, commitTierTimeout)
+	default:
 		if m := p.nextTierChange(c.Now()); m != nil {
 			t.request = c.Ask(message.UploaderAt(c.Self().Node), m, prepareTierTimeout)
 		}
@@ -123,13 +136,18 @@ func (p *Partition) nextTierChange(now time.Time) any {
 		t.newSince = time.Time{}
 		return nil
 	}
-	if t.newSince.IsZero() {
+	switch {
+	case t.newSince.IsZero():
 		t.newSince = now
+	case p.uploadFrom() >= t.uploadLimit && t.uploadAt.After(t.newSince): // the rest has come since
+		t.newSince = t.uploadAt
 	}
 	limits := &l.Config.Remote
 	if now.Sub(t.newSince) < limits.UploadInterval && p.bytesWithoutUpload(limits.ObjectBytes) < limits.ObjectBytes {
 		return nil
 	}
+	t.uploadAt = now
+	t.uploadLimit = p.published.LastStableOffset
 	return &message.Upload{Partition: p.carried.ID, LeaderEpoch: l.LeaderEpoch, View: p.log.View(p.published),
 		From: p.uploadFrom(), Limit: p.published.LastStableOffset, MaxBytes: int(limits.ObjectBytes)}
 }
@@ -166,12 +184,8 @@ func (p *Partition) receiveTier(c stage.Context) {
 	case *message.TierPrepared:
 		p.tierPrepared(c, m)
 	case *message.TierCommitted:
-		if m.Code != message.OK {
-			t.awaited = 0
-			t.backOff(c.Now())
-		}
-	default: // the commit may yet take effect, and the version then refuses the next one
-		t.awaited = 0
+		t.commitAnswered(m.Code, c.Now())
+	default: // a commit may yet take effect, and the version then refuses its repetition
 		t.backOff(c.Now())
 	}
 	p.advanceTier(c)
@@ -191,14 +205,17 @@ func (p *Partition) tierPrepared(c stage.Context, m *message.TierPrepared) {
 		t.backOff(c.Now())
 	case m.Tier != nil:
 		t.backoff = 0
-		t.awaited = m.Tier.Version
-		commit := &message.CommitTier{Partition: p.carried.ID, LeaderEpoch: l.LeaderEpoch, Tier: *m.Tier}
-		t.request = c.Ask(message.ControllerAt(c.Self().Node), commit, commitTierTimeout)
-		if m.Bytes > 0 {
-			t.newSince = c.Now()
-		}
+		t.prepared = m.Tier
+		t.committed = false
 	default:
 		t.retryAt = c.Now().Add(time.Millisecond) // nothing has changed, so wait for the next check
+	}
+}
+
+func (t *tiering) commitAnswered(code message.Code, now time.Time) {
+	t.committed = code == message.OK
+	if !t.committed {
+		t.backOff(now)
 	}
 }
 
@@ -217,19 +234,4 @@ func (p *Partition) continueDeletions(c stage.Context) {
 		}
 		return d.target <= start
 	})
-}
-
-// restartAtTier empties the log of a leader if it does not continue the tier, and reports whether
-// it does so. The tier has only committed records, so it outranks the disk.
-func (p *Partition) restartAtTier(c stage.Context) bool {
-	t := p.replica.Leadership().Tier
-	if t == nil || !p.replica.Leads() {
-		return false
-	}
-	epoch := p.log.View(logview.Bounds{}).EpochAt(t.End - 1)
-	if p.log.End() >= t.End && (epoch < 0 || t.LastEpoch < 0 || epoch == t.LastEpoch) {
-		return false
-	}
-	p.truncate(c, truncation{to: t.End, fully: true})
-	return true
 }

@@ -22,6 +22,12 @@ type truncation struct {
 	keptEnd int64
 	// lowering is the LowerWatermark in flight; 0 if there is none.
 	lowering stage.RequestID
+	// producers is a snapshot at to, which the leader of leaderEpoch has sent; nil if there is none.
+	producers   []byte
+	leaderEpoch int32
+	// awaitsCopy: the truncation has not begun, because the log from copyFrom on is being set aside.
+	awaitsCopy bool
+	copyFrom   int64
 }
 
 const (
@@ -84,12 +90,13 @@ func (p *Partition) recordTruncation(c stage.Context) {
 // truncateOnceSynced truncates the log once the disk has answered all commits. The appends that are
 // durable were answered then. The other appends are gone, or the new leader acknowledges them.
 func (p *Partition) truncateOnceSynced(c stage.Context) {
-	if p.log == nil || p.pendingTruncation.lowering != 0 || p.commitsAnswered < p.commitsSent || p.compaction.stepRunning {
+	t := p.pendingTruncation
+	if p.log == nil || t.awaitsCopy || t.lowering != 0 || p.commitsAnswered < p.commitsSent || p.compaction.stepRunning {
 		return
 	}
 	p.answerDurable(c, p.replica.Advance())
 	p.refuseAppended(c, message.NotLeaderOrFollower)
-	l, t, files, path, now := p.log, p.pendingTruncation, c.FS(), p.carried.ID.Dir(), c.Now()
+	l, files, path, now := p.log, c.FS(), p.carried.ID.Dir(), c.Now()
 	p.log = nil
 	p.handover = new(log.Handover)
 	to := p.handover
@@ -105,9 +112,12 @@ func truncateLog(l *log.Log, t truncation, files vfs.FS, dir string, now time.Ti
 	f := &openedLog{log: l}
 	err := error(nil)
 	if t.fully {
-		err = errors.Join(removeSnapshot(files, dir), l.TruncateAll(t.to))
+		err = errors.Join(removeSnapshot(files, dir, snapshotName), removeSnapshot(files, dir, tieredSnapshotName), l.TruncateAll(t.to))
 	} else {
 		err = l.Truncate(t.to)
+	}
+	if err == nil && t.producers != nil {
+		err = writeSnapshot(files, dir, tieredSnapshotName, t.producers)
 	}
 	if err != nil {
 		return f.failed(fmt.Errorf("truncate %s to %d: %w", dir, t.to, err))
@@ -135,6 +145,10 @@ func (p *Partition) logTruncated(c stage.Context, m *truncatedLog) {
 	p.phase = open
 	p.carried.committed = min(p.carried.committed, p.log.End())
 	out := p.replica.Truncated(p.log.End())
+	if t := &p.pendingTruncation; t.producers != nil && t.leaderEpoch == p.replica.Leadership().LeaderEpoch {
+		out = p.replica.SetLeaderHighWatermark(t.to) // the next fetch shows that the answer has arrived
+	}
+	p.pendingTruncation.producers = nil
 	p.log.Configure(logConfig(p.replica.Leadership()))
 	p.sendCommit(c, &message.Commit{BaseOffset: p.log.End(), MoveLogStart: p.pendingTruncation.fully, Files: p.log.UnsyncedFiles()})
 	out.Changed = true // the leadership may have changed meanwhile

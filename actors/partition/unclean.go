@@ -35,7 +35,7 @@ func (p *Partition) findEpochStart(c stage.Context, from stage.Caller, m *messag
 		p.refuse(c, request{from, m}, message.NotLeaderOrFollower)
 		return
 	}
-	c.Answer(from, &message.EpochStartFound{Offset: elections.Kept(m.Epoch-1, logHistory{p.log}, p.log.Start())})
+	c.Answer(from, &message.EpochStartFound{Offset: elections.Kept(m.Epoch-1, p.history(), p.log.Start())})
 }
 
 // reportElectionBase sends the base of the last unclean election to the controller, until the
@@ -93,9 +93,9 @@ func (p *Partition) leadAfterUncleanElection(c stage.Context) {
 		return
 	}
 	*d = doubtfulTxns{leaderEpoch: l.LeaderEpoch}
-	base := &message.RecordElectionBase{Partition: p.carried.ID, Election: l.UncleanEpoch, Base: message.BaseOf(logHistory{p.log}, l.UncleanEpoch)}
+	base := &message.RecordElectionBase{Partition: p.carried.ID, Election: l.UncleanEpoch, Base: message.BaseOf(p.history(), l.UncleanEpoch)}
 	(&reportElectionBase{l.LeaderEpoch, base}).send(c, l)
-	election := epochStart(logHistory{p.log}, l.UncleanEpoch)
+	election := epochStart(p.history(), l.UncleanEpoch)
 	for _, producer := range p.producers.Describe() {
 		if producer.TxnStart >= 0 && producer.TxnStart < election {
 			x := &doubtfulTxn{partition: message.TopicPartition{Topic: l.TopicName, Index: p.carried.ID.Index}, id: p.carried.ID, producer: producer}
@@ -111,7 +111,7 @@ func (p *Partition) leadAfterUncleanElection(c stage.Context) {
 func (p *Partition) offsetInLastHistory(c stage.Context, offset int64) int64 {
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
 	all := img.ElectionsUpTo(p.carried.ID, p.replica.Leadership().UncleanEpoch)
-	if len(all) == 0 || len(all) > 1 && offset < epochStart(logHistory{p.log}, all[len(all)-2].LeaderEpoch) {
+	if len(all) == 0 || len(all) > 1 && offset < epochStart(p.history(), all[len(all)-2].LeaderEpoch) {
 		return -1
 	}
 	return offset

@@ -64,7 +64,7 @@ func (r *Replica) HandleFetched(m *message.ReplicaFetched, log LogHistory) (Step
 	case !r.follows || m.LeaderEpoch != r.leadership.LeaderEpoch:
 		return BackOff, unknown
 	// Else the log has started there already.
-	case m.Code == message.OffsetOutOfRange && (m.LogStart != r.end || log.Start() != r.end):
+	case m.Code == message.OffsetOutOfRange && (m.LogStart != r.end || log.Start() != r.end || m.Producers != nil):
 		return TruncateFully, m.LogStart
 	case m.Code != message.OK:
 		return BackOff, unknown

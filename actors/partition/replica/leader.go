@@ -119,17 +119,40 @@ func (r *Replica) HandleFetch(from message.NodeID, m *message.ReplicaFetch, log 
 	if code := r.CheckFollower(from, m.LeaderEpoch); code != message.OK {
 		return r.advance(), r.EmptyFetched(code, log.Start())
 	}
+	f := &r.followers[indexOf(r.followers, from)]
+	if start, ok := r.tieredStart(f, m, log); ok {
+		return r.advance(), r.EmptyFetched(message.OffsetOutOfRange, start)
+	}
 	if answer := r.divergingAnswer(m, log); answer != nil {
 		return r.advance(), answer
 	}
-	f := &r.followers[indexOf(r.followers, from)]
-	if m.LogStart > log.Start() && r.mayHaveLostHistory(f, m) {
+	// A log start within the tier deletes nothing.
+	if m.LogStart > max(log.Start(), r.leadership.Tier.OrZero().End) && r.mayHaveLostHistory(f, m) {
 		answer := r.EmptyFetched(message.OffsetOutOfRange, log.First())
 		answer.DivergingEnd = m.LogEnd // this log has all of the follower's records
 		return r.advance(), answer
 	}
 	f.fetched(m, r.end, r.leadership.Config.Fsync, now)
 	return r.advance(), nil
+}
+
+// tieredStart returns where a follower of a tiered partition starts if it has nothing to continue:
+// at the end of the tier, so that it copies only the tail. A follower that merely lags keeps its log.
+//
+// An empty log moves only before the first answer of this epoch, or it could chase the uploads for
+// ever. It then starts again even at its own offset, because a crash may have taken its producers.
+func (r *Replica) tieredStart(f *follower, m *message.ReplicaFetch, log LogHistory) (start int64, ok bool) {
+	t := r.leadership.Tier
+	isNew := m.LastFetchedEpoch < 0 && m.HighWatermark == unknown
+	if !t.HasRecords() || !isNew && m.LogEnd >= log.Start() {
+		return 0, false
+	}
+	first := log.First()
+	start = first
+	if r.leadership.Config.Remote.CopyTailOnly {
+		start = max(first, t.End)
+	}
+	return start, m.LogEnd < first || isNew && (m.LogEnd < start || start > 0 && r.mayHaveLostHistory(f, m))
 }
 
 // mayHaveLostHistory reports whether a follower's log start may have been set under a leader whose
