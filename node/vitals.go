@@ -71,6 +71,7 @@ func (r *reporter) report(visible kafka.Visible) *vitals.Report {
 	report.HidesTopics = report.HasAuthorizer && r.hidesTopics(visible)
 	report.Process.Connections = n.counters.OpenConnections()
 	r.history.AddRecent(report)
+	r.addStore(report, visible)
 	ports := r.ports.Load()
 	switch {
 	case ports == nil:

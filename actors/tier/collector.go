@@ -35,6 +35,7 @@ type Collector struct {
 	ledger *garbage.Ledger // nil while another node leads
 	pins   pinSet          // as last read
 	pass   *collectorPass  // nil between passes
+	stats  CollectorStats
 }
 
 // collectorPass runs the jobs of one step after the other.
@@ -176,6 +177,8 @@ func (k *Collector) applyResult(c stage.Context, result any) {
 		}
 	case remote.Name:
 		p.deleted++
+		k.stats.Deleted++
+		c.Publish(k.stats)
 		k.ledger.Deleted(r)
 	}
 }

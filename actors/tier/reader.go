@@ -23,6 +23,7 @@ type Reader struct {
 	rate   int64
 	image  *image.Image
 	paused bool // a resumeDownloads is scheduled
+	stats  ReaderStats
 }
 
 type resumeDownloads struct{}
@@ -44,13 +45,21 @@ func (r *Reader) Receive(c stage.Context) {
 		r.machine.Search(c.Now(), c.Caller(), m)
 	case *reading.Download:
 		r.machine.Finish(c.Now(), m)
+	case *recheckDamage:
+		r.recheck(c, m)
 	case *resumeDownloads:
 		r.paused = false
 	default:
 		c.Unhandled()
 		return
 	}
-	r.applyEffects(c, r.machine.Flush(c.Now(), r.currentRate(c)))
+	effects := r.machine.Flush(c.Now(), r.currentRate(c))
+	if _, isRead := c.Message().(*message.ReadRemote); isRead {
+		r.stats.countRead(effects)
+	}
+	r.applyEffects(c, effects)
+	r.stats.CacheBytes = r.machine.Bytes()
+	c.Publish(r.stats)
 }
 
 func (r *Reader) currentRate(c stage.Context) int64 {
@@ -67,8 +76,13 @@ func (r *Reader) currentRate(c stage.Context) int64 {
 func (r *Reader) applyEffects(c stage.Context, e reading.Effects) {
 	for _, d := range e.Damage {
 		c.Log().Error("records in the object store cannot be read", "partition", d.Partition, "err", d.Err)
+		r.addDamage(c, d)
 	}
 	for _, a := range e.Answers {
+		if m, isRecheck := a.To.(*recheckDamage); isRecheck {
+			r.rechecked(c, m, a.Message.(*message.RemoteRead))
+			continue
+		}
 		c.Answer(a.To.(stage.Caller), a.Message)
 	}
 	store := r.store

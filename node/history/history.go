@@ -67,6 +67,8 @@ type History struct {
 	partitions partitionRates
 	// closedSizes are the last of the size meter. The map does not change.
 	closedSizes map[message.PartitionID]int64
+	// uploads are the last of the upload meter. The map does not change.
+	uploads map[message.PartitionID]waitingUpload
 }
 
 // New returns a history that begins now.
@@ -94,12 +96,15 @@ func (h *History) Run(stop <-chan struct{}) {
 		}
 	})
 	traffic, sizes := trafficMeter{sources: &h.sources}, sizeMeter{sources: &h.sources}
+	uploads := uploadMeter{sources: &h.sources}
 	for awaitStep(stop, step) {
 		if img := h.sources.image(); img != nil {
 			h.sample(img, traffic.measure(img), sizes.measure(img))
+			waiting := uploads.measure(time.Now(), img)
 			h.mu.Lock()
 			h.partitions.record(time.Now(), traffic.partitions)
 			h.closedSizes = sizes.closed
+			h.uploads = waiting
 			h.mu.Unlock()
 		}
 	}
@@ -169,13 +174,16 @@ func (h *History) answerPartitions(img *image.Image, q vitals.Query, visible kaf
 		return (isNamed || len(q.Only) == 0) && visible(kmsg.ACLResourceTypeTopic, topic)
 	}
 	h.mu.Lock()
-	closed := h.closedSizes
+	closed, waiting := h.closedSizes, h.uploads
 	if q.Partitions {
 		reply.Partitions = h.partitions.byTopic(img, wanted)
 	}
 	h.mu.Unlock()
 	if q.Sizes {
 		reply.Sizes = h.sources.replicaSizes(img, closed, wanted)
+	}
+	if q.Tiers {
+		reply.Tiers = h.sources.replicaTiers(img, closed, waiting, wanted)
 	}
 }
 

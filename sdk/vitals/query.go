@@ -39,7 +39,9 @@ type Query struct {
 	// the topics that the client may describe. Sizes also needs DESCRIBE on the cluster.
 	Partitions bool `json:"partitions,omitempty"`
 	Sizes      bool `json:"sizes,omitempty"`
-	// Only limits both to some topics, unless it is empty.
+	// Tiers is like Sizes for the bytes of tiered topics in both tiers.
+	Tiers bool `json:"tiers,omitempty"`
+	// Only limits these three to some topics, unless it is empty.
 	Only []string `json:"only,omitempty"`
 }
 
@@ -63,9 +65,10 @@ type Reply struct {
 	Groups  map[string]GroupLag `json:"groups,omitempty"`
 	Clients []Client            `json:"clients,omitempty"`
 
-	// Partitions and Sizes are by topic. Partitions leaves out those without traffic.
+	// Partitions, Sizes and Tiers are by topic. Partitions leaves out those without traffic.
 	Partitions map[string][]PartitionTraffic `json:"partitions,omitempty"`
 	Sizes      map[string][]ReplicaSize      `json:"sizes,omitempty"`
+	Tiers      map[string][]ReplicaTiers     `json:"tiers,omitempty"`
 }
 
 // Rates are the traffic of a topic in a second, on average over the last ten seconds.

@@ -13,6 +13,12 @@ type Report struct {
 	HasAuthorizer bool `json:"has_authorizer"`
 	// HidesTopics is set if there are topics that the client may not describe.
 	HidesTopics bool `json:"hides_topics,omitempty"`
+	// HasTieredTopics is set if a topic has records in an object store, or would use this node's.
+	HasTieredTopics bool `json:"has_tiered_topics,omitempty"`
+	// Restoring are the topics whose restore is not finished, as far as the client may describe them.
+	Restoring []string `json:"restoring,omitempty"`
+	// Store is nil for a node without remote.storage.url.
+	Store *Store `json:"store,omitempty"`
 
 	Disk         Disk          `json:"disk"`
 	Certificates []Certificate `json:"certificates"`

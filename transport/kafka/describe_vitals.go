@@ -81,7 +81,7 @@ func (r *Request) offloadVitals(c stage.Context, q vitals.Query, refused message
 // checkVitals returns the error for the first right that a query lacks.
 func (r *Request) checkVitals(c stage.Context, q vitals.Query) (refused message.Code) {
 	// This is not audited: clients do without the right, and anybody may ask whether they have it.
-	if (q.Report || q.Node || q.Sizes || q.ClientsOf != "") && !r.mayCluster(kmsg.ACLOperationDescribe) {
+	if (q.Report || q.Node || q.Sizes || q.Tiers || q.ClientsOf != "") && !r.mayCluster(kmsg.ACLOperationDescribe) {
 		return message.ClusterAuthorizationFailed
 	}
 	for _, topic := range []string{q.Topic, q.ClientsOf} {

@@ -173,6 +173,9 @@ func (m *Machine) report(id message.PartitionID, d *remote.Damaged) {
 	m.effects.Damage = append(m.effects.Damage, Damage{id, d})
 }
 
+// Forget has a Damage reported again when a read meets it.
+func (m *Machine) Forget(d Damage) { delete(m.reported, damage{d.Partition, d.Err.Object, d.Err.Next}) }
+
 // decodedDownload returns the download of a manifest, page or index.
 func decodedDownload[T interface{ MemoryBytes() int }](k kind, s logview.Section, read func(logview.Store) (T, error)) *Download {
 	load := func(store logview.Store) (any, int, error) {
