@@ -1,7 +1,6 @@
 package jetstream
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -10,7 +9,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/copying"
 	"github.com/troupe-broker/troupe/actors/jetstream/saving"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
@@ -60,18 +58,6 @@ func (s *Stream) coordinator(c stage.Context) (at message.Address, exists bool) 
 	i := message.CoordinatorIndex(s.id.String(), len(t.Partitions))
 	return message.CoordinatorAt(t.Partitions[i].Leader, t.PartitionID(i)), true
 }
-
-// stateTopic is the topic of the coordinators. It has the settings of the topic for groups.
-func stateTopic(c stage.Context) message.NewTopic {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	l := img.Layers(c.Self().Node, setting.Values{})
-	compact, segment := "compact", strconv.FormatInt(l.Number("offsets.topic.segment.bytes"), 10)
-	return message.NewTopic{Name: message.StreamStateTopic, Partitions: statePartitions,
-		ReplicationFactor: int16(min(l.Number("offsets.topic.replication.factor"), max(1, int64(img.UncordonedCount())))),
-		Configs:           []message.ConfigEntry{{Name: "cleanup.policy", Value: &compact}, {Name: "segment.bytes", Value: &segment}}}
-}
-
-const statePartitions = 16
 
 // loadState reads the stored state. It reports whether that is done.
 func (s *Stream) loadState(c stage.Context) bool {
@@ -194,7 +180,8 @@ func (s *Stream) sendState(c stage.Context) {
 	}
 	at, exists := s.coordinator(c)
 	if !exists {
-		create := &message.CreateTopics{Topics: []message.NewTopic{stateTopic(c)}}
+		img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+		create := &message.CreateTopics{Topics: []message.NewTopic{img.NewStreamStateTopic(c.Self().Node)}}
 		s.saver.Requested(uint64(c.Ask(message.ControllerAt(c.Self().Node), create, saveTimeout)))
 		return
 	}
