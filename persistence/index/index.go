@@ -38,6 +38,8 @@ type Index struct {
 
 	// unsaved is set if NeedsSaving.
 	unsaved bool
+	// listedLast is the last sequence that the saved list of a tiered log accounts for.
+	listedLast uint64
 	// lastFile is the highest number of a file, and garbage the files that are not needed when the
 	// list of blocks is saved.
 	lastFile uint64

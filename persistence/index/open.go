@@ -8,6 +8,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/troupe-broker/troupe/persistence/snapshot"
+	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
 // OpenOptions are what Open checks the files against.
@@ -21,34 +22,61 @@ type OpenOptions struct {
 	Note func(sequence uint64, n Note)
 }
 
-// fits reports whether the log has a block's last record. A record with the same offset and leader
-// epoch has the same records before it.
-func (o *OpenOptions) fits(b *listed) bool {
-	return o.Epoch(b.Last) == b.Epoch || o.Uploaded != nil && o.Uploaded(b.Last, b.Epoch)
+// fits reports whether the log has a record that was saved with an epoch. A record with the same
+// offset and leader epoch has the same records before it.
+func (o *OpenOptions) fits(sequence uint64, epoch int32) bool {
+	return o.Epoch(sequence) == epoch || o.Uploaded != nil && o.Uploaded(sequence, epoch)
+}
+
+// cut removes what the log does not have from a list.
+func (l *list) cut(o *OpenOptions) {
+	if l.End != nil && l.End.Epoch >= 0 && o.fits(l.End.Last, l.End.Epoch) {
+		return
+	}
+	l.End = nil
+	for n := len(l.Blocks); n > 0 && !o.fits(l.Blocks[n-1].Last, l.Blocks[n-1].Epoch); n-- {
+		l.Blocks = l.Blocks[:n-1]
+	}
+}
+
+// last returns the last sequence that a list accounts for; 0 if there is none.
+func (l *list) last() uint64 {
+	switch {
+	case l.End != nil:
+		return l.End.Last
+	case len(l.Blocks) > 0:
+		return l.Blocks[len(l.Blocks)-1].Last
+	}
+	return 0
+}
+
+func loadList(files vfs.FS, path string) (l list, err error) {
+	version, body, err := snapshot.Load(files, path)
+	if err != nil {
+		return l, err
+	}
+	if version != listVersion {
+		return l, fmt.Errorf("%s has version %d", path, version)
+	}
+	if err := msgpack.Unmarshal(body, &l); err != nil {
+		return l, fmt.Errorf("%s: %w", path, err)
+	}
+	return l, nil
 }
 
 // Open returns the index that was saved, and the Extra that was saved with it. The log has what
 // came after it. x is nil if there is none that fits the log; err is then the reason, if there was
 // a file.
 func Open(f Files, o OpenOptions) (x *Index, extra []byte, err error) {
-	version, body, err := snapshot.Load(f.FS, f.listPath())
+	l, err := loadList(f.FS, f.listPath())
 	if errors.Is(err, snapshot.ErrMissing) {
 		return nil, nil, nil
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	if version != listVersion {
-		return nil, nil, fmt.Errorf("%s has version %d", f.listPath(), version)
-	}
-	var l list
-	if err := msgpack.Unmarshal(body, &l); err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", f.listPath(), err)
-	}
-	for len(l.Blocks) > 0 && !o.fits(&l.Blocks[len(l.Blocks)-1]) {
-		l.Blocks = l.Blocks[:len(l.Blocks)-1]
-	}
-	if len(l.Blocks) == 0 || l.Prefix != f.Prefix {
+	l.cut(&o)
+	if l.last() == 0 || l.Prefix != f.Prefix {
 		return nil, nil, nil
 	}
 	x = New(1, f)
@@ -59,7 +87,11 @@ func Open(f Files, o OpenOptions) (x *Index, extra []byte, err error) {
 		}
 		x.subjects.spillWhileOpening()
 	}
-	x.next = l.Blocks[len(l.Blocks)-1].Last + 1
+	x.next = l.last() + 1
+	if l.End != nil {
+		x.listedLast = l.End.Last
+		x.lastTime = l.End.LastTime
+	}
 	return x, l.Extra, x.findGarbage()
 }
 
@@ -158,12 +190,17 @@ func (x *Index) countSubject(text string, first, last, count uint64) error {
 	return nil
 }
 
+// blockNumber returns the number in the name of a block's file; 0 for other files.
+func blockNumber(name string) (file uint64) {
+	_, _ = fmt.Sscanf(name, "stream-%d.index", &file)
+	return file
+}
+
 // findGarbage finds the files that a crash has left.
 func (x *Index) findGarbage() error {
 	names, err := x.files.FS.List(x.files.Dir)
 	for _, name := range names {
-		file := uint64(0)
-		_, _ = fmt.Sscanf(name, "stream-%d.index", &file)
+		file := blockNumber(name)
 		if file > 0 && !slices.ContainsFunc(x.blocks, func(b *block) bool { return b.file == file }) {
 			x.garbage = append(x.garbage, file)
 			x.lastFile = max(x.lastFile, file)

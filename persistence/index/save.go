@@ -18,6 +18,17 @@ type list struct {
 	Prefix string
 	Blocks []listed
 	Extra  []byte
+	// End is nil unless the log is tiered.
+	End *listEnd `msgpack:",omitempty"`
+}
+
+// listEnd is the last record that a list accounts for. The records between its last block and this
+// one are no messages, and need not be read again.
+type listEnd struct {
+	Last  uint64
+	Epoch int32
+	// LastTime is that of the last message that was added.
+	LastTime int64
 }
 
 // listed is a block in the list.
@@ -56,18 +67,32 @@ type SaveOptions struct {
 	Epoch func(sequence uint64) int32
 	// Unsure are removed messages that exist again if the index is opened.
 	Unsure map[uint64]bool
+	// Tiered is set if the records after the last block may leave the disk.
+	Tiered bool
 }
 
 // NeedsSaving reports whether blocks are full that have no file, or have become empty, or whether
 // the files of subjects are to change.
 func (x *Index) NeedsSaving() bool { return x.unsaved || x.subjects.needsSpill() }
 
-// FinishUpTo has the next Save include all messages up to a sequence, although their block is not
-// full. Small blocks are merged later.
+// FinishUpTo has the next Save account for all records up to a sequence, although their block is
+// not full. Small blocks are merged later.
 func (x *Index) FinishUpTo(sequence uint64) {
-	if n := len(x.blocks); n > 0 && x.blocks[n-1].first <= sequence {
+	if sequence <= x.listedLast || sequence >= x.next {
+		return
+	}
+	if x.lastFinished() < sequence {
 		x.finishBlock()
 	}
+	x.unsaved = true
+}
+
+// lastFinished returns the last sequence before the block that grows.
+func (x *Index) lastFinished() uint64 {
+	if n := len(x.blocks); n > 0 && x.blocks[n-1].names == nil {
+		return x.blocks[n-1].first - 1
+	}
+	return x.next - 1
 }
 
 // Save returns what is to be written. It goes to Saved when it has run. There is one at a time.
@@ -94,6 +119,10 @@ func (x *Index) Save(o SaveOptions) *Saving {
 		s.blocks = append(s.blocks, unwritten)
 		s.list.Blocks = append(s.list.Blocks, listed{File: b.file, First: b.first, Last: b.last, Bytes: b.bytes, Count: b.count, MaxTime: b.maxTime, LastTime: b.lastTime,
 			Epoch: o.Epoch(b.last), Sum: b.sum, Removed: removed})
+	}
+	if o.Tiered {
+		x.listedLast = x.lastFinished()
+		s.list.End = &listEnd{Last: x.listedLast, Epoch: o.Epoch(x.listedLast), LastTime: x.lastTime}
 	}
 	return s
 }
@@ -207,11 +236,7 @@ func (s *Saving) writeBlocks() error {
 			return err
 		}
 	}
-	body, err := msgpack.Marshal(&s.list)
-	if err != nil {
-		return err
-	}
-	if err := snapshot.Save(s.files.FS, s.files.listPath(), listVersion, body); err != nil {
+	if err := s.files.saveList(&s.list); err != nil {
 		return err
 	}
 	var names []string
@@ -219,6 +244,14 @@ func (s *Saving) writeBlocks() error {
 		names = append(names, blockName(file))
 	}
 	return s.files.removeAll(names)
+}
+
+func (f *Files) saveList(l *list) error {
+	body, err := msgpack.Marshal(l)
+	if err != nil {
+		return err
+	}
+	return snapshot.Save(f.FS, f.listPath(), listVersion, body)
 }
 
 func (f *Files) write(b *block) (sum uint32, err error) {
@@ -251,6 +284,8 @@ func (x *Index) Saved(s *Saving) {
 	}
 	if s.written {
 		x.garbage = slices.DeleteFunc(x.garbage, func(file uint64) bool { return slices.Contains(s.garbage, file) })
+	} else {
+		x.listedLast = 0
 	}
 	x.Unload(loadedMax)
 }
