@@ -83,7 +83,12 @@ func (s *Stream) trim(c stage.Context) {
 		s.applyDeletion(c, s.deleted.TrimShared(s.content.FirstID(c.Now())))
 		return
 	}
-	s.applyDeletion(c, s.deleted.Trim(s.content.State().First, s.content.FirstID(c.Now())))
+	first, firstID := s.content.State().First, s.content.FirstID(c.Now())
+	if s.leadership.Config.Remote.Enabled {
+		s.applyDeletion(c, s.deleted.TrimTiered(first, firstID, c.Now()))
+		return
+	}
+	s.applyDeletion(c, s.deleted.Trim(first, firstID))
 }
 
 // applyDeletion carries out what the tracker of deletions has decided. The positions of sources are

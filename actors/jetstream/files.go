@@ -31,6 +31,24 @@ const (
 	saveIndexPause = 10 * time.Second
 )
 
+// handleIndex dispatches the messages about the files of the index.
+func (s *Stream) handleIndex(c stage.Context) {
+	switch m := c.Message().(type) {
+	case *indexOpened:
+		s.indexOpened(c, m)
+	case *indexSaved:
+		s.indexSaved(c, m)
+	case *message.AwaitStreamIndex:
+		s.awaitIndex(c, m)
+	case *message.ReadStreamIndex:
+		s.readIndexPart(c, m)
+	case *indexPartRead:
+		c.Answer(m.caller, m.answer)
+	case *indexPartWritten:
+		s.indexPartWritten(c, m)
+	}
+}
+
 // indexFiles returns the files for a new index.
 func (s *Stream) indexFiles(c stage.Context) index.Files {
 	return index.Files{FS: c.FS(), Dir: s.id.Dir(), BlockSize: s.options.IndexBlock, Prefix: string(s.definition.Prefix),
@@ -72,8 +90,11 @@ func (s *Stream) openIndex(c stage.Context, view logview.View, b logview.Bounds)
 	s.follow.watching = false
 	s.follow.request = c.Offload(openCost, func() any {
 		x, err := content.Open(d.Stream, files, index.OpenOptions{
-			Epoch:    func(sequence uint64) int32 { return view.EpochAt(int64(sequence) - 1) },
-			Uploaded: func(sequence uint64, epoch int32) bool { return b.IsRemote(int64(sequence)-1) && epoch >= remoteEpoch },
+			Epoch: func(sequence uint64) int32 { return view.EpochAt(int64(sequence) - 1) },
+			Uploaded: func(sequence uint64, epoch int32) bool {
+				at := int64(sequence) - 1 // the replica that has saved it may not have had it on disk
+				return b.Start() <= at && at < max(b.LogStart, min(b.Tier.OrZero().End, b.LogEnd)) && epoch >= remoteEpoch
+			},
 		})
 		// A replica that starts where the tier ends can learn of the tier after it has begun its index.
 		if x == nil || b.Tier != nil && x.LogStart > b.Start() {
@@ -128,7 +149,7 @@ func (s *Stream) indexOpened(c stage.Context, m *indexOpened) {
 func (s *Stream) saveIndex(c stage.Context) {
 	v := &s.index
 	// The disk may delete what is uploaded, and the next start must not depend on the object store.
-	if s.content != nil && s.leadership.Tier.HasRecords() && s.next() >= s.leadership.Tier.End {
+	if s.content != nil && s.leadership.Tier.HasRecords() {
 		s.content.FinishUpTo(uint64(s.leadership.Tier.End))
 	}
 	if v.request != 0 || s.content == nil || !s.content.NeedsSaving() || c.Now().Before(v.notBefore) {
@@ -138,7 +159,10 @@ func (s *Stream) saveIndex(c stage.Context) {
 	if view == nil {
 		return // the replica is about to stop
 	}
-	saving, err := s.content.Save(index.SaveOptions{Unsure: v.unsure, Epoch: s.epochsToSave(view)})
+	if s.follow.remember == 0 {
+		s.content.IDsFrom = s.content.FirstID(c.Now())
+	}
+	saving, err := s.content.Save(index.SaveOptions{Unsure: v.unsure, Epoch: s.epochsToSave(view), Tiered: s.leadership.Tier.HasRecords()})
 	if err != nil {
 		c.Fail(err)
 	}

@@ -73,12 +73,22 @@ func (s *Stream) continueFollow(c stage.Context) {
 	}
 	s.follow.logStart = b.Start()
 	if s.content == nil {
-		if s.index.request == 0 { // a save of the last index removes files that the next would use
+		switch {
+		case s.index.request != 0: // a save of the last index removes files that the next would use
+		case s.copier.copy != nil:
+			s.askIndexPart(c)
+		case s.copier.awaitsLog(s.leadership, b):
+			s.watch(c, await)
+		default:
 			s.openIndex(c, view, b)
 		}
 		return
 	}
 	s.dropBefore(c, b.Start())
+	if s.beginIndexCopy(c, b) {
+		s.continueFollow(c)
+		return
+	}
 	if leads && !s.follow.leading {
 		s.lead(b)
 	}
@@ -205,14 +215,25 @@ func (s *Stream) followRemote(c stage.Context, b logview.Bounds, from int64) {
 		s.follow.request = 0
 		if k.err != nil {
 			s.warnRemote(c, from, k.err)
+			s.copier.storeFailed = true
+			s.skipExpiredIDs(c)
 			c.After(lanePause, &followAgain{})
 			return
 		}
-		if k.next < s.next() { // only ids are read, and the last record stays the same
-			epoch = s.follow.epoch
-		}
 		s.addFollowed(c, &followed{records: k.records, next: k.next, epoch: epoch})
 	})
+}
+
+// skipExpiredIDs passes the records that have left the duplicate window. So a store that fails
+// holds up a start for that long at most.
+func (s *Stream) skipExpiredIDs(c stage.Context) {
+	if s.follow.remember == 0 {
+		return
+	}
+	s.follow.remember = max(s.follow.remember, s.content.WindowStart(c.Now()))
+	if s.follow.remember >= s.content.NextSequence() {
+		s.follow.remember = 0
+	}
 }
 
 // skipDamage continues after the damaged records at an offset.
@@ -262,6 +283,7 @@ func (s *Stream) followed(c stage.Context, m *followed) {
 
 // addFollowed adds records to the index, and continues after them.
 func (s *Stream) addFollowed(c stage.Context, m *followed) {
+	lastID := s.content.LastID
 	for i := range m.records {
 		r := &m.records[i]
 		switch {
@@ -271,11 +293,11 @@ func (s *Stream) addFollowed(c stage.Context, m *followed) {
 			s.content.Remember(&content.Record{Sequence: uint64(r.Offset) + 1, Time: min(r.Time, c.Now().UnixMilli()), Headers: r.Headers})
 		}
 	}
-	s.follow.epoch = m.epoch
-	if s.follow.remember > 0 {
+	if s.follow.remember > 0 && m.next < s.next() { // only ids were read, and the last record stays the same
 		s.follow.remember = uint64(m.next) + 1
-	}
-	if m.next >= s.next() {
+		s.content.LastID = lastID
+	} else {
+		s.follow.epoch = m.epoch
 		s.follow.remember = 0
 	}
 	s.content.Skip(uint64(m.next) + 1)

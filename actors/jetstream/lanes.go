@@ -57,7 +57,10 @@ const (
 	lanesMax = 4096
 	// laneOutputsMax is the length beyond which a consumer's lane takes no more statuses.
 	laneOutputsMax = 1 << 15
-	remoteReadsMax = 8
+	// requestOutputsMax is the number of outputs in all lanes of requests beyond which they do not
+	// wait.
+	requestOutputsMax = 1 << 18
+	remoteReadsMax    = 8
 	// The chunks have these limits, and are freed after chunksIdle without a read.
 	chunksMax      = 64
 	chunksBytesMax = 32 << 20
@@ -151,6 +154,7 @@ func (s *Stream) continueLanes(c stage.Context) {
 		}
 	}
 	s.dropBefore(c, s.bounds(c).Start())
+	l.limitRequests(now)
 	var waiting []*lane
 	for i := 0; i < len(l.all); i++ { // an output can add lanes
 		if one := l.all[i]; s.continueLane(c, one) {
@@ -169,6 +173,21 @@ func (s *Stream) continueLanes(c stage.Context) {
 		return
 	}
 	l.checkAfter(c, lanePause)
+}
+
+// limitRequests ends the wait of the latest requests that have several outputs, if there are too
+// many.
+func (l *lanes) limitRequests(now time.Time) {
+	outputs := 0
+	for _, one := range l.all {
+		if _, ends := one.owner.(impatient); !ends || len(one.outputs) <= 1 {
+			continue
+		}
+		outputs += len(one.outputs)
+		if outputs > requestOutputsMax {
+			one.deadline = now
+		}
+	}
 }
 
 // endLane forgets a lane. A consumer gets turns again.

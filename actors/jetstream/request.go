@@ -355,7 +355,7 @@ func (s *Stream) getMessage(c stage.Context, q *apiRequest) {
 type getRequest apiRequest
 
 func (q *getRequest) giveUp(c stage.Context, _ *Stream, _ uint64) {
-	err := server.NewJSStreamGeneralError(errors.New("the message is in the object store, which is unavailable: try again"))
+	err := server.NewJSStreamGeneralError(errors.New("the message cannot be read from the object store: try again, and see the broker's log"))
 	(*apiRequest)(q).respond(c, failed(server.JSApiMsgGetResponseType, err))
 }
 

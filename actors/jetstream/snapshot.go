@@ -143,11 +143,13 @@ func (s *Stream) readPart(c stage.Context, n *snapshot, part backup.Part) {
 	from := int64(part.Sequences[0]) - 1
 	if b.IsRemote(from) {
 		s.readRemote(c, b, from, followBytes, func(c stage.Context, k *remoteChunk) {
-			if k.err != nil {
+			switch {
+			case !slices.Contains(s.transfers.snapshots, n): // it has ended meanwhile
+			case k.err != nil:
 				s.applySnapshot(c, n, n.ReadEnded(nil, false, k.err))
-				return
+			default:
+				n.reading = c.Offload(followCost, func() any { return writePart(w, part, k.records, k.next, &d, partition) })
 			}
-			n.reading = c.Offload(followCost, func() any { return writePart(w, part, k.records, k.next, &d, partition) })
 		})
 		return
 	}

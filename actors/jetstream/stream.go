@@ -63,6 +63,7 @@ type Stream struct {
 	// content is nil until the index is open.
 	content *content.Content
 	index   indexSaver
+	copier  indexCopier
 	// closing is set when the node stops: nothing is delivered any more.
 	closing bool
 	// active is set once the index has everything that an earlier leader may have answered for.
@@ -167,10 +168,8 @@ func (s *Stream) handle(c stage.Context) {
 		s.logChanged(c, m)
 	case *followed:
 		s.followed(c, m)
-	case *indexOpened:
-		s.indexOpened(c, m)
-	case *indexSaved:
-		s.indexSaved(c, m)
+	case *indexOpened, *indexSaved, *message.AwaitStreamIndex, *message.ReadStreamIndex, *indexPartRead, *indexPartWritten:
+		s.handleIndex(c)
 	case *saveArrivals:
 		s.saveArrivals(c)
 	case *trimLog:
@@ -192,7 +191,7 @@ func (s *Stream) handle(c stage.Context) {
 	case *stage.TimedOut, *stage.Down:
 		s.requestFailed(c)
 	case *message.Results, *message.TopicsDeleted, *message.FollowersDescribed, *message.EpochStartFound,
-		*message.SchemasSynced, validation.Verdict, *message.RemoteRead, *remoteChunk:
+		*message.SchemasSynced, validation.Verdict, *message.RemoteRead, *remoteChunk, *message.StreamIndexRead:
 		// These were asked for before a reset.
 	case *message.RecordsDeleted:
 		s.logTrimmed(c, m)
@@ -250,7 +249,7 @@ func (s *Stream) reset(c stage.Context) {
 	}
 	s.closeIndexFiles()
 	*s = Stream{id: s.id, options: s.options, leadership: s.leadership, carried: s.carried, outgoing: s.outgoing, refused: s.refused,
-		deleted: s.deleted.Reset(), copiers: s.copiers.Reset(), index: indexSaver{request: s.index.request}}
+		deleted: s.deleted.Reset(), copiers: s.copiers.Reset(), index: indexSaver{request: s.index.request}, copier: s.copier}
 }
 
 // close stops serving clients, and answers when everything is stored.

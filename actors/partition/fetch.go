@@ -29,6 +29,8 @@ func (p *Partition) fetch(c stage.Context) {
 		p.openLog(c)
 	case p.phase == open && p.hasOnlyLostState():
 		p.truncate(c, truncation{to: p.log.End(), fully: true})
+	case p.phase == open && p.mayLackStreamIndex(c):
+		p.awaitStreamIndex(c)
 	case p.phase == open && p.replica.Throttled():
 		p.quotas.acquire(c, message.FollowerReplicationQuota, p.carried.FetchMaxBytes)
 	case p.phase == open:

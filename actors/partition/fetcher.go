@@ -36,6 +36,8 @@ type fetcher struct {
 	buffers    []heldBuffer
 	// The last records arrived at recordsAt, and the disk last had all commits at syncedAt.
 	recordsAt, syncedAt time.Time
+	// indexAwaitedAt is the log start of the last AwaitStreamIndex, which takes the place of a fetch.
+	indexAwaitedAt int64
 }
 
 // heldBuffer is a buffer with batches that the disk may be writing to its journal. It is released

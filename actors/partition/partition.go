@@ -189,7 +189,7 @@ func (p *Partition) Receive(c stage.Context) {
 		p.syncFailed(c, m)
 	case *advanceHighWatermark:
 		p.advanceHighWatermark(c)
-	case *message.ReplicaFetched, *followerRead, *message.QuotaGranted, *retryQuota, *refetch, *updateFollowers:
+	case *message.ReplicaFetched, *followerRead, *message.QuotaGranted, *retryQuota, *refetch, *updateFollowers, *message.AwaitStreamIndex:
 		p.receiveReplication(c)
 	case *setAsideDone:
 		p.setAsideDone(c, m)
@@ -243,6 +243,8 @@ func (p *Partition) receiveReplication(c stage.Context) {
 		if p.fetcher.fetched(c, m) {
 			p.handleRequest(c, request{message: m})
 		}
+	case *message.AwaitStreamIndex:
+		p.streamIndexAwaited(c)
 	case *followerRead:
 		p.followerReadDone(c, m)
 	case *message.QuotaGranted:

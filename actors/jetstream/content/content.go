@@ -32,6 +32,8 @@ type Content struct {
 	// ids are the message ids of the duplicate window, and idOrder the same from the oldest on.
 	ids     map[string]uint64
 	idOrder []messageID
+	// IDsFrom is saved with the index. No record before it has an id in the duplicate window.
+	IDsFrom uint64
 	// LastID is the message id of the last message; empty if it had none.
 	LastID string
 	// lastIDTime is the time of the last message that had one, in milliseconds.
@@ -130,7 +132,7 @@ func (c *Content) Remember(r *Record) {
 	id := Value(r.Headers, server.JSMsgId)
 	c.LastID = id
 	if id != "" && c.Config.Duplicates > 0 {
-		c.lastIDTime = r.Time
+		c.lastIDTime = max(c.lastIDTime, r.Time)
 		c.ids[id] = r.Sequence
 		c.idOrder = append(c.idOrder, messageID{id, r.Sequence, r.Time})
 	}

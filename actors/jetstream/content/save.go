@@ -22,6 +22,7 @@ type extra struct {
 	LastIDTime int64
 	KafkaRuns  []kafkaRun
 	LogStart   int64
+	IDsFrom    uint64
 }
 
 type savedSchedule struct {
@@ -34,6 +35,7 @@ func (c *Content) Save(o index.SaveOptions) (*index.Saving, error) {
 	e := extra{Schedules: map[string]savedSchedule{}, Copied: c.Copied, CopiedFrom: c.CopiedFrom, LastID: c.LastID, LastIDTime: c.lastIDTime}
 	e.KafkaRuns = c.kafkaRuns
 	e.LogStart = c.LogStart
+	e.IDsFrom = c.IDsFrom
 	for name, s := range c.schedules.bySubject {
 		e.Schedules[name] = savedSchedule{s.sequence, s.due}
 	}
@@ -67,20 +69,24 @@ func Open(config server.StreamConfig, files index.Files, o index.OpenOptions) (*
 	c.lastIDTime = e.LastIDTime
 	c.kafkaRuns = e.KafkaRuns
 	c.LogStart = e.LogStart
+	c.IDsFrom = e.IDsFrom
 	c.SetConfig(config) // it may be another one than when it was saved
 	return c, nil
 }
 
-// WindowStart returns a sequence before which no record is in the duplicate window. Removed
-// messages have no time, so it follows the last message that is older.
+// WindowStart returns a sequence before which no id is in the duplicate window. Removed messages
+// have no time, so it follows the last message that is older.
 func (c *Content) WindowStart(now time.Time) uint64 {
+	if !c.HasIDs(now) {
+		return c.NextSequence()
+	}
 	first := c.AtTime(now.Add(-c.Config.Duplicates).UnixMilli())
-	return uint64(sort.Search(int(first), func(from int) bool {
+	return max(c.IDsFrom, uint64(sort.Search(int(first), func(from int) bool {
 		for range c.Sequences(uint64(from), first) {
 			return false
 		}
 		return true
-	}))
+	})))
 }
 
 // HasIDs reports whether the duplicate window had message ids when the content was saved.

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/troupe-broker/troupe/persistence/seqset"
 )
@@ -32,6 +33,8 @@ type Tracker struct {
 	trimming bool
 	// timer is set while the timer for Trim runs.
 	timer bool
+	// tierTrimAt is when the start of a tiered log may move again.
+	tierTrimAt time.Time
 }
 
 // Effects are what the stream does, in the order of the fields. Chunks are given by their keys.
@@ -129,6 +132,27 @@ func (t *Tracker) Trim(first, firstID uint64) (out Effects) {
 	out.Store = t.TakeNoted(first - 1)
 	if first > t.trimmed+1 {
 		out.TrimTo = first
+	}
+	return out
+}
+
+// tierTrimPause is the least time between two moves of a tiered log's start. Each one is a change
+// of the cluster's metadata.
+const tierTrimPause = 10 * time.Second
+
+// TrimTiered is Trim for a tiered log. It stores all removals, because the log start moves seldom,
+// and not at all while the object store is down.
+func (t *Tracker) TrimTiered(first, firstID uint64, now time.Time) Effects {
+	store := t.TakeNoted(0)
+	out := t.Trim(first, firstID)
+	out.Store = store
+	switch {
+	case out.TrimTo == 0:
+	case now.Before(t.tierTrimAt):
+		out.TrimTo = 0
+		out.SetTimer = out.SetTimer || t.TrimSoon().SetTimer
+	default:
+		t.tierTrimAt = now.Add(tierTrimPause)
 	}
 	return out
 }

@@ -46,6 +46,9 @@ type Replica struct {
 	Now    time.Time
 }
 
+// compacts reports whether compaction removes the records of deleted messages.
+func (s *Replica) compacts() bool { return !s.Shared && !s.Leadership.Config.Remote.Enabled }
+
 // ReloadEffects are what the stream does for a reload. At most one is set.
 type ReloadEffects struct {
 	// Load is a request to the coordinator. Loaded takes the answer.
@@ -70,7 +73,7 @@ func (r *Reloader) Begin(s *Replica, log logview.Bounds) ReloadEffects {
 	behind := r.isBehind(s)
 	r.Postpone(s)
 	// Compaction rewrites only sealed segments.
-	if compacts := !s.Shared && log.SealedEnd > log.LogStart && s.Leadership.Config.CleanerBackoff >= 0; !behind && !compacts {
+	if compacts := s.compacts() && log.SealedEnd > log.LogStart && s.Leadership.Config.CleanerBackoff >= 0; !behind && !compacts {
 		return ReloadEffects{}
 	}
 	r.began = s.Leadership
@@ -107,7 +110,7 @@ func (r *Reloader) Loaded(s *Replica, m *message.StreamStateLoaded) (out ReloadE
 		return r.load(s, r.after)
 	}
 	r.plan(s, len(set))
-	if len(set) > 0 && !s.Shared {
+	if len(set) > 0 && s.compacts() {
 		out.Deleted = &message.MessagesDeleted{LeaderEpoch: epoch, Sequences: set}
 	}
 	return out
