@@ -2,22 +2,29 @@ package metadata
 
 import (
 	"errors"
-	"strings"
+	"slices"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
-	"github.com/troupe-broker/troupe/actors/jetstream/config"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 )
 
-// checkTieredStream refuses to make a topic both tiered and a stream. A stream reads only the disk,
-// and would lose the messages that leave it. A topic that has both settings from an earlier release
-// can still be changed.
+// checkTieredStream refuses to tier the streams that need all of their messages on disk. A topic
+// that has such settings from an earlier release can still be changed.
 func checkTieredStream(own, next image.Overrides) error {
-	both := func(o image.Overrides) bool {
-		return config.IsStream(o) && strings.EqualFold(strings.TrimSpace(o["remote.storage.enable"]), "true")
-	}
-	if both(next) && !both(own) {
-		return errors.New("remote.storage.enable: a JetStream stream cannot be tiered, because NATS clients read only the disk. " +
-			"Use a topic without nats.subjects and nats.stream, or leave tiering off")
+	if why := needsDisk(next); why != "" && why != needsDisk(own) {
+		return errors.New("remote.storage.enable: " + why)
 	}
 	return nil
+}
+
+// needsDisk returns why a topic that asks for tiering cannot have its stream; empty if it can.
+func needsDisk(o image.Overrides) string {
+	switch s := setting.ParseStream(o["nats.stream"]); {
+	case !setting.AsksForTiering(o):
+	case s.Config.Counter:
+		return "a stream with allow_msg_counter cannot be tiered, because each publish would wait for the object store"
+	case !s.Shared && slices.Contains(setting.Elements(o["cleanup.policy"]), "compact"):
+		return "a stream with max_msgs_per_subject 1, such as a key-value bucket without a history, is compacted and cannot be tiered"
+	}
+	return ""
 }
