@@ -10,7 +10,8 @@ func TestContradictionsAreRefused(t *testing.T) {
 	}{
 		{map[string]string{"min.compaction.lag.ms": "100", "max.compaction.lag.ms": "50"}, "conflict topic config setting min.compaction.lag.ms (100) > max.compaction.lag.ms (50)"},
 		{map[string]string{"min.compaction.lag.ms": "2000"}, "conflict topic config setting min.compaction.lag.ms (2000) > max.compaction.lag.ms (1000)"},
-		{map[string]string{"remote.storage.enable": "true"}, "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."},
+		{map[string]string{"remote.storage.enable": "true"}, "Tiered Storage functionality is disabled in the broker. " +
+			"Topic cannot be configured with remote log storage. Start all nodes with remote.storage.url."},
 		{map[string]string{"min.compaction.lag.ms": "50", "remote.storage.enable": "false"}, ""},
 	} {
 		if got := textOf(l.CheckTopic(c.own, c.own)); got != c.want {
