@@ -55,6 +55,10 @@ func TestConsumersReadBothTiers(t *testing.T) {
 	c.open("S")
 	c.runScript(t, `create M "mirror":{"name":"S"}`)
 	c.expect(c.newConsumer("M", jetstream.ConsumerConfig{}), every(1, 220, 1)...)
+	backup := c.backUp(t.Context(), t, "S")
+	c.runScript(t, "api STREAM.DELETE.S")
+	refuseError(t, c.restore(t.Context(), t, "S", backup))
+	c.expect(c.newConsumer("S", jetstream.ConsumerConfig{}), every(1, 220, 1)...)
 }
 
 // keepOnDisk has later records of a topic stay on the disk.
