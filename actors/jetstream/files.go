@@ -92,7 +92,7 @@ func (s *Stream) openIndex(c stage.Context, view logview.View, b logview.Bounds)
 		x, err := content.Open(d.Stream, files, index.OpenOptions{
 			Epoch: func(sequence uint64) int32 { return view.EpochAt(int64(sequence) - 1) },
 			Uploaded: func(sequence uint64, epoch int32) bool {
-				at := int64(sequence) - 1 // the replica that has saved it may not have had it on disk
+				at := int64(sequence) - 1 // another replica may have saved it
 				return b.Start() <= at && at < max(b.LogStart, min(b.Tier.OrZero().End, b.LogEnd)) && epoch >= remoteEpoch
 			},
 		})

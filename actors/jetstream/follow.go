@@ -293,7 +293,7 @@ func (s *Stream) addFollowed(c stage.Context, m *followed) {
 			s.content.Remember(&content.Record{Sequence: uint64(r.Offset) + 1, Time: min(r.Time, c.Now().UnixMilli()), Headers: r.Headers})
 		}
 	}
-	if s.follow.remember > 0 && m.next < s.next() { // only ids were read, and the last record stays the same
+	if s.follow.remember > 0 && m.next < s.next() { // only ids were read
 		s.follow.remember = uint64(m.next) + 1
 		s.content.LastID = lastID
 	} else {
