@@ -43,6 +43,8 @@ type Parts struct {
 	// BeforeStream is called before a stream is made on a node of a cluster that has no listener for
 	// NATS clients. If it is nil, such a node has no streams.
 	BeforeStream func()
+	// ImageChanged is that of broker.Options.
+	ImageChanged func()
 	// Parser parses schemas for all actors. If it is nil, there is no registry actor: the simulator
 	// has one only in worlds with schemas.
 	Parser subjects.Parser
@@ -101,10 +103,11 @@ func Raise(s stage.Stage, p Parts) {
 	replica, groups, transactions := p.partitionOptions(l), groupSettings(l), txnSettings(l)
 	s.Spawn(message.BrokerAt(n), func() stage.Actor {
 		return broker.New(broker.Options{
-			Directory: p.Directory,
-			Rack:      p.Config.Rack,
-			Endpoints: append(p.Config.endpoints(), p.release(l).Endpoint()),
-			Static:    p.Config.Values,
+			Directory:    p.Directory,
+			Rack:         p.Config.Rack,
+			Endpoints:    append(p.Config.endpoints(), p.release(l).Endpoint()),
+			Static:       p.Config.Values,
+			ImageChanged: p.ImageChanged,
 			NewPartition: func(id message.PartitionID, l *message.Leadership) func() stage.Actor {
 				o := replica
 				o.ID = id

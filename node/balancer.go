@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -17,12 +16,8 @@ import (
 // was switched off. With any other cause, another node may continue the work.
 var ErrBalanceOff = errors.New("auto.balance.enable is off")
 
-const (
-	// balancerPrincipal is the balancer's name in the audit log.
-	balancerPrincipal = "Troupe:balancer"
-	// balancerCheckInterval is how often the node checks whether it should run the balancer.
-	balancerCheckInterval = time.Second
-)
+// balancerPrincipal is the balancer's name in the audit log.
+const balancerPrincipal = "Troupe:balancer"
 
 // BalancerPort is what a node offers to the balancer: connections with all rights to each node.
 type BalancerPort struct {
@@ -47,27 +42,32 @@ func (p BalancerPort) DialKafka(ctx context.Context, _, address string) (net.Con
 // superviseBalancer runs the balancer while it is switched on and this node leads the metadata
 // quorum, until the node closes.
 func (n *Node) superviseBalancer() {
-	checks := time.NewTicker(balancerCheckInterval)
-	defer checks.Stop()
 	// stop is nil while no balancer runs.
 	var stop func(cause error)
 	for {
-		cause := context.Canceled
-		select {
-		case <-n.closed:
-		case <-checks.C:
-			cause = n.balancerObstacle()
-		}
-		switch {
+		switch cause := n.balancerObstacle(); {
 		case cause == nil && stop == nil:
 			stop = n.startBalancer()
 		case cause != nil && stop != nil:
 			stop(cause)
 			stop = nil
 		}
-		if cause == context.Canceled {
+		select {
+		case <-n.imageChanges:
+		case <-n.closed:
+			if stop != nil {
+				stop(context.Canceled)
+			}
 			return
 		}
+	}
+}
+
+// noteImageChange wakes superviseBalancer.
+func (n *Node) noteImageChange() {
+	select {
+	case n.imageChanges <- struct{}{}:
+	default:
 	}
 }
 

@@ -23,7 +23,8 @@ type Machine struct {
 
 // Start is StartContext on this machine. A node with a Network must not have Config.Cluster.
 func (m Machine) Start(ctx context.Context, c *Config, logs io.Writer) (*Node, error) {
-	n := &Node{ctx: ctx, config: c, machine: m, log: c.Logger(logs), failed: make(chan struct{}), actorsReady: make(chan struct{}), closed: make(chan struct{})}
+	n := &Node{ctx: ctx, config: c, machine: m, log: c.Logger(logs), failed: make(chan struct{}), actorsReady: make(chan struct{}),
+		closed: make(chan struct{}), imageChanges: make(chan struct{}, 1)}
 	if err := n.start(); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}

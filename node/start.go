@@ -66,6 +66,8 @@ type Node struct {
 	closing atomic.Bool
 	// closed is closed when Close begins.
 	closed chan struct{}
+	// imageChanges has an element after the published image has changed.
+	imageChanges chan struct{}
 
 	// published is the stage once there is one, for goroutines that may be earlier.
 	published atomic.Pointer[stage.Real]
@@ -219,7 +221,8 @@ func (n *Node) traceOptions(l setting.Layers) http.TraceOptions {
 }
 
 func (n *Node) spawnActors(s *clusterInfo) {
-	parts := Parts{Config: n.config, Cluster: s.Cluster, Contacts: s.Founders, Directory: s.Directory, Version: Version()}
+	parts := Parts{Config: n.config, Cluster: s.Cluster, Contacts: s.Founders, Directory: s.Directory, Version: Version(),
+		ImageChanged: n.noteImageChange}
 	if n.peers != nil {
 		parts.Config = n.advertisedConfig()
 	}

@@ -32,6 +32,9 @@ func (b *Broker) imageChanged(c stage.Context, m *message.ImageChanged) {
 		b.updateStale(c, false)
 	}
 	b.publishImage(c)
+	if b.opts.ImageChanged != nil {
+		b.opts.ImageChanged()
+	}
 	changes, known := m.Changes.([]image.Change)
 	b.updateFenced(c)
 	switch {
