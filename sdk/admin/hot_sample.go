@@ -9,8 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
 // A sample has at most sampleRecords and sampleBytes, and one batch more.
@@ -79,10 +77,7 @@ func readableTopic(ctx context.Context, from kmsg.Requestor, topic string) (id [
 
 // offsetAt returns the offset for a timestamp of ListOffsets.
 func offsetAt(ctx context.Context, leader kmsg.Requestor, s Partition, timestamp int64) (int64, error) {
-	q, p := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
-	p.Partition = s.Partition
-	p.Timestamp = timestamp
-	q.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: s.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+	q := listOffsetsRequest([]partitionRef{{s.Topic, s.Partition}}, false, func(partitionRef) int64 { return timestamp })
 	r, err := q.RequestWith(ctx, leader)
 	switch {
 	case err != nil:
@@ -97,14 +92,8 @@ func offsetAt(ctx context.Context, leader kmsg.Requestor, s Partition, timestamp
 func probePartition(ctx context.Context, leader kmsg.Requestor, s Partition, id [16]byte, offset int64) (
 	*kmsg.FetchResponseTopicPartition, error,
 ) {
-	q, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	q.MaxBytes = sampleBytes
-	q.SessionEpoch = -1
-	q.Rack = vitals.ProbeRack
-	p.Partition = s.Partition
-	p.FetchOffset = offset
-	p.PartitionMaxBytes = sampleBytes
-	q.Topics = []kmsg.FetchRequestTopic{{Topic: s.Topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	p := partitionRef{s.Topic, s.Partition}
+	q := probeRequest([]partitionRef{p}, map[string][16]byte{s.Topic: id}, map[partitionRef]int64{p: offset}, false, sampleBytes)
 	r, err := q.RequestWith(ctx, leader)
 	switch {
 	case err != nil:

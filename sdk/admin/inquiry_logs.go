@@ -20,21 +20,7 @@ type logBounds struct{ start, stable, end int64 }
 func (in *inquiry) listOffsets(ctx context.Context, partitions []partitionRef, committed bool,
 	timestamp func(partitionRef) int64) map[partitionRef]int64 {
 	responses := inquireNodes[*kmsg.ListOffsetsResponse](ctx, in, in.byLeader(partitions), func(led []partitionRef) kmsg.Request {
-		q := kmsg.NewPtrListOffsetsRequest()
-		if committed {
-			q.IsolationLevel = 1
-		}
-		for topic, indexes := range indexesByTopic(led) {
-			t := kmsg.ListOffsetsRequestTopic{Topic: topic}
-			for _, index := range indexes {
-				p := kmsg.NewListOffsetsRequestTopicPartition()
-				p.Partition = index
-				p.Timestamp = timestamp(partitionRef{topic, index})
-				t.Partitions = append(t.Partitions, p)
-			}
-			q.Topics = append(q.Topics, t)
-		}
-		return q
+		return listOffsetsRequest(led, committed, timestamp)
 	})
 	listed := map[partitionRef]int64{}
 	for _, r := range responses {
@@ -49,6 +35,24 @@ func (in *inquiry) listOffsets(ctx context.Context, partitions []partitionRef, c
 		}
 	}
 	return listed
+}
+
+func listOffsetsRequest(partitions []partitionRef, committed bool, timestamp func(partitionRef) int64) *kmsg.ListOffsetsRequest {
+	q := kmsg.NewPtrListOffsetsRequest()
+	if committed {
+		q.IsolationLevel = 1
+	}
+	for topic, indexes := range indexesByTopic(partitions) {
+		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
+		for _, index := range indexes {
+			p := kmsg.NewListOffsetsRequestTopicPartition()
+			p.Partition = index
+			p.Timestamp = timestamp(partitionRef{topic, index})
+			t.Partitions = append(t.Partitions, p)
+		}
+		q.Topics = append(q.Topics, t)
+	}
+	return q
 }
 
 // bounds returns the bounds of the partitions whose leaders answer. Each partition is named once.
@@ -131,25 +135,7 @@ func (in *inquiry) firstRecords(ctx context.Context, ranges []logRange) map[logR
 func (in *inquiry) fetch(ctx context.Context, partitions []partitionRef, offsets map[partitionRef]int64, committed bool,
 	size int32) map[partitionRef]*kmsg.FetchResponseTopicPartition {
 	responses := inquireNodes[*kmsg.FetchResponse](ctx, in, in.byLeader(partitions), func(led []partitionRef) kmsg.Request {
-		q := kmsg.NewPtrFetchRequest()
-		q.MaxBytes = probeBytes
-		q.SessionEpoch = -1
-		q.Rack = vitals.ProbeRack
-		if committed {
-			q.IsolationLevel = 1
-		}
-		for topic, indexes := range indexesByTopic(led) {
-			t := kmsg.FetchRequestTopic{Topic: topic, TopicID: in.topicIDs[topic]}
-			for _, index := range indexes {
-				p := kmsg.NewFetchRequestTopicPartition()
-				p.Partition = index
-				p.FetchOffset = offsets[partitionRef{topic, index}]
-				p.PartitionMaxBytes = size
-				t.Partitions = append(t.Partitions, p)
-			}
-			q.Topics = append(q.Topics, t)
-		}
-		return q
+		return probeRequest(led, in.topicIDs, offsets, committed, size)
 	})
 	fetched := map[partitionRef]*kmsg.FetchResponseTopicPartition{}
 	for _, r := range responses {
@@ -165,6 +151,30 @@ func (in *inquiry) fetch(ctx context.Context, partitions []partitionRef, offsets
 		}
 	}
 	return fetched
+}
+
+// probeRequest returns a fetch that does not wait, and does not count as traffic.
+func probeRequest(partitions []partitionRef, topicIDs map[string][16]byte, offsets map[partitionRef]int64, committed bool,
+	size int32) *kmsg.FetchRequest {
+	q := kmsg.NewPtrFetchRequest()
+	q.MaxBytes = probeBytes
+	q.SessionEpoch = -1
+	q.Rack = vitals.ProbeRack
+	if committed {
+		q.IsolationLevel = 1
+	}
+	for topic, indexes := range indexesByTopic(partitions) {
+		t := kmsg.FetchRequestTopic{Topic: topic, TopicID: topicIDs[topic]}
+		for _, index := range indexes {
+			p := kmsg.NewFetchRequestTopicPartition()
+			p.Partition = index
+			p.FetchOffset = offsets[partitionRef{topic, index}]
+			p.PartitionMaxBytes = size
+			t.Partitions = append(t.Partitions, p)
+		}
+		q.Topics = append(q.Topics, t)
+	}
+	return q
 }
 
 // topicName returns the name of a topic in a response, whose newer versions have only an ID.
