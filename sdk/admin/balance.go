@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 // BalanceProgress is how far a balance is. Moves and Bytes rise if it plans again.
@@ -56,35 +53,8 @@ func (c *Client) Balance(ctx context.Context, options BalanceOptions, progress f
 // KeepBalanced balances whenever nodes have changed or stay uneven, until its context ends. It is
 // what a node runs for auto.balance.enable. progress is called at least once for each check.
 func (c *Client) KeepBalanced(ctx context.Context, progress func(BalanceProgress)) {
-	var balancedNodes []int32
-	unevenChecks, interval := 0, firstCheckInterval
-	for {
-		began := time.Now()
-		b := &balancer{client: c, report: progress, isAutomatic: true, isDue: func(nodes []int32) bool {
-			unevenChecks++
-			return unevenChecks >= unevenChecksMin || !slices.Equal(nodes, balancedNodes)
-		}}
-		err := panics.Try(func() error { return b.run(ctx) })
-		switch {
-		case ctx.Err() != nil:
-			return
-		case pausesBalance(err):
-			progress(BalanceProgress{Paused: err.Error()})
-		case err != nil:
-			progress(BalanceProgress{Err: err})
-		case !b.isPutOff:
-			balancedNodes = b.nodes
-			unevenChecks = 0
-			progress(BalanceProgress{})
-		}
-		interval = cmp.Or(b.interval, interval)
-		if b.progress.Moves > 0 {
-			began = time.Now()
-		}
-		if rest(ctx, interval, began) != nil {
-			return
-		}
-	}
+	b := &balancer{client: c, report: progress, isAutomatic: true}
+	_ = b.run(ctx) // the context has ended
 }
 
 // CancelBalance cancels the moves that a balance has in progress, and removes its throttles.
@@ -114,11 +84,6 @@ func (c *Client) CancelBalance(ctx context.Context) error {
 		}
 	}
 	return err
-}
-
-// pausesBalance reports whether an error is a state of the cluster that a balance waits out.
-func pausesBalance(err error) bool {
-	return errors.Is(err, ErrUnsettled) || errors.Is(err, ErrNoMajority)
 }
 
 // rest waits after work that began at a time, for least or longer.

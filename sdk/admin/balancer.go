@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/sdk/panics"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -24,16 +26,26 @@ const (
 	startPatience = 5 * time.Second
 )
 
-// balancer is one run of a balance. Each step looks at the cluster, and continues from what it
-// finds there.
+// balancer balances once, or again and again if it is automatic. Each step looks at the cluster, and
+// continues from what it finds there.
 type balancer struct {
 	client  *Client
 	options BalanceOptions
 	report  func(BalanceProgress)
-	// isAutomatic is set if it runs for auto.balance.enable. It then asks isDue before its first move.
+	// isAutomatic is set if it runs for auto.balance.enable.
 	isAutomatic bool
-	isDue       func(nodes []int32) bool
+	// interval is auto.balance.interval.ms, once a step has read it.
+	interval time.Duration
+	// balancedNodes are the nodes of the last round that has ended well, and unevenChecks counts the
+	// rounds that were put off since.
+	balancedNodes []int32
+	unevenChecks  int
 
+	balanceRound
+}
+
+// balanceRound is one balance, from its first plan to the end of its moves.
+type balanceRound struct {
 	// plans counts the plans so far. nodes are those of the last, and waiting its moves that have not
 	// started.
 	plans   int
@@ -43,10 +55,8 @@ type balancer struct {
 	// endedBytes is the sum of the moves that have ended.
 	endedBytes int64
 	progress   BalanceProgress
-	// isPutOff is set if isDue has returned false.
+	// isPutOff is set if the nodes have not been uneven for long enough.
 	isPutOff bool
-	// interval is auto.balance.interval.ms; 0 before it is known.
-	interval time.Duration
 }
 
 type runningMove struct {
@@ -54,31 +64,53 @@ type runningMove struct {
 	started time.Time
 }
 
-// run takes steps until the balance is done. Once it has moves, it outlasts failures that can pass.
+// run takes steps until the round ends, or until the context does if the balancer is automatic.
 func (b *balancer) run(ctx context.Context) error {
-	b.running = map[replicaKey]runningMove{}
+	b.beginRound()
 	for {
-		began := time.Now()
-		isDone, err := b.step(ctx)
-		refused, isRefused := errors.AsType[*kerr.Error](err)
+		began, pause, hasEnded := time.Now(), movePollInterval, true
+		err := panics.Try(func() error {
+			isDone, err := b.step(ctx)
+			hasEnded = isDone || b.endsRound(err)
+			return err
+		})
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case isDone, err != nil && (b.progress.Moves == 0 || isRefused && !refused.Retriable), errors.Is(err, ErrBalanceAutomatic):
+		case hasEnded && !b.isAutomatic:
+			return err
+		case hasEnded:
+			if err == nil && !b.isPutOff {
+				b.balancedNodes = b.nodes
+				b.unevenChecks = 0
+			}
+			b.beginRound()
+			pause = cmp.Or(b.interval, firstCheckInterval)
+		}
+		b.reportStep(err)
+		if err := rest(ctx, pause, began); err != nil {
 			return err
 		}
-		b.progress.Paused = ""
-		b.progress.Err = err
-		if pausesBalance(err) {
-			b.progress.Paused = err.Error()
-			b.progress.Err = nil
-		}
-		if b.report != nil {
-			b.report(b.progress)
-		}
-		if err := rest(ctx, movePollInterval, began); err != nil {
-			return err
-		}
+	}
+}
+
+func (b *balancer) beginRound() { b.balanceRound = balanceRound{running: map[replicaKey]runningMove{}} }
+
+// endsRound reports whether an error does. A round that has moves outlasts failures that can pass.
+func (b *balancer) endsRound(err error) bool {
+	refused, isRefused := errors.AsType[*kerr.Error](err)
+	return err != nil && (b.progress.Moves == 0 || isRefused && !refused.Retriable || errors.Is(err, ErrBalanceAutomatic))
+}
+
+func (b *balancer) reportStep(err error) {
+	b.progress.Paused = ""
+	b.progress.Err = err
+	if errors.Is(err, ErrUnsettled) || errors.Is(err, ErrNoMajority) {
+		b.progress.Paused = err.Error()
+		b.progress.Err = nil
+	}
+	if b.report != nil {
+		b.report(b.progress)
 	}
 }
 
@@ -134,7 +166,10 @@ func (b *balancer) planAgain(ctx context.Context, state *balanceState) (isDone b
 	if err != nil || len(plan.Moves) == 0 {
 		return err == nil, err
 	}
-	b.isPutOff = b.isAutomatic && b.progress.Moves == 0 && !b.isDue(b.nodes)
+	if b.isAutomatic && b.progress.Moves == 0 {
+		b.unevenChecks++
+		b.isPutOff = b.unevenChecks < unevenChecksMin && slices.Equal(b.nodes, b.balancedNodes)
+	}
 	if b.isPutOff {
 		return true, nil
 	}
