@@ -152,13 +152,17 @@ func (p *Partition) nextTierChange(now time.Time) any {
 		From: p.uploadFrom(), Limit: p.published.LastStableOffset, MaxBytes: int(limits.ObjectBytes)}
 }
 
-// bytesWithoutUpload returns the size of the stable batches after the tier. It stops counting when
-// it has enough.
-func (p *Partition) bytesWithoutUpload(enough int64) (bytes int64) {
+// bytesWithoutUpload returns the size of the stable batches after the tier.
+func (p *Partition) bytesWithoutUpload(enough int64) int64 {
+	return BatchBytes(p.log.View(p.published), p.uploadFrom(), p.published.LastStableOffset, enough)
+}
+
+// BatchBytes returns the size of the batches between two offsets on the disk, from the index. It
+// stops counting when it has enough.
+func BatchBytes(v logview.View, from, limit, enough int64) (bytes int64) {
 	const step = 1 << 30
-	v := p.log.View(p.published)
-	for at := p.uploadFrom(); at < p.published.LastStableOffset && bytes < enough; {
-		s, err := v.Read(at, p.published.LastStableOffset, int(min(enough-bytes, step)), true)
+	for at := from; at < limit && bytes < enough; {
+		s, err := v.Read(at, limit, int(min(enough-bytes, step)), true)
 		if err != nil || s.Bytes == 0 {
 			break
 		}

@@ -181,7 +181,10 @@ func drawBalancePlan(out io.Writer, plan *admin.BalancePlan, withMoves bool) err
 	default:
 		fmt.Fprintln(out, "no move is worth making")
 	}
-	if !plan.IsEven {
+	if len(plan.Pinned) > 0 {
+		printEscaped(out, "these topics stay, since a move would stop writes with acks=all: %s\n"+
+			"lower their min.insync.replicas to their number of replicas, or give them more replicas\n", strings.Join(plan.Pinned, ", "))
+	} else if !plan.IsEven {
 		fmt.Fprintln(out, "racks, free space or large partitions keep the nodes from being even")
 	}
 	if plan.Unsettled != "" {

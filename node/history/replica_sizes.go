@@ -15,6 +15,7 @@ func (s *Sources) replicaSizes(img *image.Image, closed map[message.PartitionID]
 		if !wanted(t.Name) {
 			continue
 		}
+		remote := s.topicRemote(img, t.Name)
 		for i := range int32(len(t.Partitions)) {
 			p, id := &t.Partitions[i], t.PartitionID(i)
 			if !p.IsReplica(s.Stage.Node()) {
@@ -31,6 +32,7 @@ func (s *Sources) replicaSizes(img *image.Image, closed map[message.PartitionID]
 				listings++
 				size.Bytes = segmentBytes(s.Files, id.Dir())
 			}
+			size.Uploaded = uploadedBytes(&remote, p.Tier, view, size.Bytes)
 			all[t.Name] = append(all[t.Name], size)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -30,8 +31,11 @@ type BalancePlan struct {
 	Bytes    int64         `json:"bytes"`
 	Duration time.Duration `json:"duration"`
 	Throttle int64         `json:"throttle"`
-	// IsEven is false if racks, free space or large partitions leave a node far from the mean.
+	// IsEven is false if racks, free space, large partitions or Pinned leave a node far from the mean.
 	IsEven bool `json:"even"`
+	// Pinned are the topics whose replicas would have to move and stay, because they are fewer than
+	// min.insync.replicas. A new replica would stop writes with acks=all until it is in sync.
+	Pinned []string `json:"pinned,omitempty"`
 	// Unsettled is why no move can start now; empty if they can.
 	Unsettled string `json:"unsettled,omitempty"`
 }
@@ -57,7 +61,7 @@ type NodeLoad struct {
 type BalanceMove struct {
 	Move
 	From []int32 `json:"from"`
-	// Bytes is what its new replicas copy.
+	// Bytes is what its new replicas copy. Records in the object store are not copied.
 	Bytes int64 `json:"bytes"`
 }
 
@@ -71,8 +75,8 @@ func (m *BalanceMove) added() []int32 {
 // PlanBalance returns what [Client.Balance] would do now. It changes nothing. Moves in progress
 // count as done.
 //
-// It needs DESCRIBE on all topics, and DESCRIBE and DESCRIBE_CONFIGS on the cluster. For Kafka and
-// below feature level 3 the error is [ErrNotReported].
+// It needs DESCRIBE and DESCRIBE_CONFIGS on all topics and on the cluster. For Kafka and below
+// feature level 3 the error is [ErrNotReported].
 func (c *Client) PlanBalance(ctx context.Context, options BalanceOptions) (*BalancePlan, error) {
 	state, err := c.describeBalance(ctx)
 	if err != nil {
@@ -109,7 +113,7 @@ func (c *Client) planBalance(ctx context.Context, state *balanceState, options B
 	}
 	for _, s := range state.Partitions {
 		traffic := loads.traffic[s.key()]
-		p := balance.Partition{Replicas: s.targetReplicas(), Leader: s.Leader, Bytes: loads.bytesOf(s), Cost: loads.bytesOn(s.Leader, s),
+		p := balance.Partition{Replicas: s.targetReplicas(), Leader: s.Leader, Bytes: loads.bytesOf(s), Cost: loads.tailOn(s.Leader, s),
 			Written: traffic.SteadyWritten, Read: traffic.SteadyRead}
 		if len(p.Replicas) == 0 {
 			return nil, refuse(ErrUnsettled, "%s has no replica", s.Name())
@@ -119,7 +123,37 @@ func (c *Client) planBalance(ctx context.Context, state *balanceState, options B
 		}
 		input.Partitions = append(input.Partitions, p)
 	}
-	return newBalancePlan(state, input, cmp.Or(options.Throttle, state.throttle)), nil
+	return c.planWithoutStalls(ctx, state, input, cmp.Or(options.Throttle, state.throttle))
+}
+
+// planWithoutStalls returns a plan in which no move stops writes. It asks for the settings of topics
+// only if there is something to copy.
+func (c *Client) planWithoutStalls(ctx context.Context, state *balanceState, input balance.Cluster, throttle int64) (*BalancePlan, error) {
+	plan := newBalancePlan(state, input, throttle)
+	copies := slices.DeleteFunc(slices.Clone(plan.Moves), func(m BalanceMove) bool { return len(m.added()) == 0 })
+	if len(copies) == 0 {
+		return plan, nil
+	}
+	minISR, err := c.loadMinISR(ctx, state.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	pinned := map[string]bool{}
+	for _, m := range copies {
+		if len(m.From) < minISR[m.Topic] {
+			pinned[m.Topic] = true
+		}
+	}
+	if len(pinned) == 0 {
+		return plan, nil
+	}
+	for i, s := range state.Partitions {
+		p := &input.Partitions[i]
+		p.IsPinned = len(p.Replicas) < minISR[s.Topic]
+	}
+	plan = newBalancePlan(state, input, throttle)
+	plan.Pinned = slices.Sorted(maps.Keys(pinned))
+	return plan, nil
 }
 
 // checkComplete returns an error unless a node has reported the sizes of all its replicas.

@@ -47,8 +47,8 @@ func (c *Client) askForLoads(ctx context.Context, q vitals.Query) (*partitionLoa
 
 func (s Partition) key() replicaKey { return replicaKey{s.Topic, s.Partition} }
 
-// bytesOf returns the size of a partition's largest replica. A new replica grows to that size, and
-// must not look light until then.
+// bytesOf returns the size of a partition's largest replica. A new replica grows to that size, also
+// if it begins with the tail of a tiered partition, and must not look light until then.
 func (l *partitionLoads) bytesOf(s Partition) (most int64) {
 	for _, id := range s.Replicas {
 		most = max(most, l.sizes[id][s.key()].Bytes)
@@ -56,20 +56,21 @@ func (l *partitionLoads) bytesOf(s Partition) (most int64) {
 	return most
 }
 
-// bytesOn returns the size of a node's replica; 0 if it is not known.
-func (l *partitionLoads) bytesOn(node int32, s Partition) int64 {
-	return max(l.sizes[node][s.key()].Bytes, 0)
+// tailOn returns the bytes of a node's replica that a new one copies; 0 if they are not known.
+func (l *partitionLoads) tailOn(node int32, s Partition) int64 {
+	size := l.sizes[node][s.key()]
+	return max(size.Bytes-size.Uploaded, 0)
 }
 
 // progressOf returns how far a move is.
 func (l *partitionLoads) progressOf(s Partition) MoveProgress {
-	p, each := MoveProgress{Partition: s}, l.bytesOn(s.Leader, s)
+	p, each := MoveProgress{Partition: s}, l.tailOn(s.Leader, s)
 	for _, id := range s.Adding {
 		p.Bytes += each
 		if slices.Contains(s.ISR, id) {
 			p.Copied += each
 		} else {
-			p.Copied += min(each, l.bytesOn(id, s))
+			p.Copied += min(each, l.tailOn(id, s))
 		}
 	}
 	return p

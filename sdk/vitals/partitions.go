@@ -16,4 +16,7 @@ type ReplicaSize struct {
 	Partition int32 `json:"p"`
 	// Bytes is -1 if the node has not measured it yet.
 	Bytes int64 `json:"b,omitempty"`
+	// Uploaded is the part of Bytes that a new replica does not copy, because it is in the object
+	// store.
+	Uploaded int64 `json:"u,omitempty"`
 }

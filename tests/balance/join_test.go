@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"path/filepath"
 	"strconv"
 	"sync"
 	"testing"
@@ -43,6 +44,42 @@ func TestFourthNodeJoins(t *testing.T) {
 	}
 	c.expect("admin", "cluster balance --dry-run", 0, "the cluster is balanced")
 	c.expect("admin", "cluster balance", 1, "the cluster balances itself")
+}
+
+func TestMovesOfTieredAndPinnedTopics(t *testing.T) {
+	c := startCluster(t, 3, "remote.storage.url=file://"+filepath.ToSlash(t.TempDir()), "remote.storage.upload.interval.ms=100")
+	const partitions, uploaded, tail = 6, 1 << 20, 64 << 10
+	c.expect("admin", "node drain 3", 0)
+	c.expect("admin", "topic create orders --partitions 6 --replicas 1", 0)
+	c.expect("admin", "config set topic orders remote.storage.enable=true min.insync.replicas=2", 0)
+	for p := range int32(partitions) {
+		c.fill(topic, p, "", uploaded)
+	}
+	c.expect("admin", "node undrain 3", 0)
+	c.expect("admin", "cluster balance --dry-run", 0, "no move is worth making", "would stop writes with acks=all: orders")
+
+	c.expect("admin", "config set topic orders min.insync.replicas=1", 0)
+	c.expect("admin", "cluster balance --dry-run", 0, "2 moves, 0 B to copy")
+	c.set("remote.storage.upload.interval.ms", "3600000")
+	for p := range int32(partitions) {
+		c.fill(topic, p, "", tail)
+	}
+	c.expect("admin", "cluster balance", 0, "2 moves")
+	c.await(func() error {
+		dirs, err := c.kadm.DescribeBrokerLogDirs(t.Context(), 3, nil)
+		if err == nil && (c.replicasOn(3) != 2 || dirs.Size() > 3*tail) {
+			err = fmt.Errorf("node 3 has %d replicas with %d bytes, want two tails", c.replicasOn(3), dirs.Size())
+		}
+		return err
+	})
+	reader := c.NewClient(t, loginOf("admin"), kgo.ConsumeTopics(topic))
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	for bytes := 0; bytes != partitions*(uploaded+tail); {
+		fetches := reader.PollFetches(ctx)
+		c.must(fetches.Err())
+		fetches.EachRecord(func(r *kgo.Record) { bytes += len(r.Value) })
+	}
 }
 
 // load is a producer and the consumer of a group. They have the default settings of their library.

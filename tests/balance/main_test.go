@@ -47,7 +47,7 @@ func loginOf(user string) kgo.Opt {
 	return kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())
 }
 
-func startCluster(t *testing.T, nodes int) *cluster {
+func startCluster(t *testing.T, nodes int, settings ...string) *cluster {
 	t.Helper()
 	long.Skip(t)
 	t.Parallel()
@@ -55,11 +55,12 @@ func startCluster(t *testing.T, nodes int) *cluster {
 	for i := range places {
 		places[i].Data = t.TempDir()
 	}
-	c := &cluster{t: t, Cluster: broker.NewCluster(t, places, "journal.file.bytes=4194304", "journal.files=2",
+	settings = append(settings, "journal.file.bytes=4194304", "journal.files=2",
 		"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=8", "auto.balance.interval.ms=200",
 		"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-512",
 		`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="`+password+`";`,
-		"authorizer.class.name=acl", "super.users=User:admin")}
+		"authorizer.class.name=acl", "super.users=User:admin")
+	c := &cluster{t: t, Cluster: broker.NewCluster(t, places, settings...)}
 	c.kafka = c.NewClient(t, loginOf("admin"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	c.kadm = kadm.NewClient(c.kafka)
 	c.admin = admin.NewClient(c.kafka)

@@ -27,6 +27,8 @@ type Partition struct {
 	Bytes, Cost int64
 	// Written and Read are the clients' bytes in a second.
 	Written, Read int64
+	// IsPinned keeps the replicas on their nodes. Another of them may lead.
+	IsPinned bool
 }
 
 // Cluster is the input of a plan.

@@ -211,7 +211,12 @@ func TestPlans(t *testing.T) {
 		{"a fourth node shares the replicas of its rack", racked, map[int32]int64{4: 12}, 12 * gib, false, []int64{6, 6, 6, 6}},
 		{"a small disk", full, map[int32]int64{4: 5}, 5 * gib, false, nil},
 		{"leaders return after a restart", restarted, nil, 0, true, []int64{4, 4, 4}},
-		{"cheap copies move first", grown(3, 1, 24, 1, func(i int, p *Partition) {
+		{"pinned partitions stay", grown(3, 1, 24, 1, func(i int, p *Partition) {
+			p.Bytes = gib
+			p.Cost = []int64{gib, 1000}[i%2]
+			p.IsPinned = i%2 == 1
+		}), map[int32]int64{4: 6}, 6 * gib, true, nil},
+		{"tiered partitions move first", grown(3, 1, 24, 1, func(i int, p *Partition) {
 			p.Bytes = gib
 			p.Cost = []int64{gib, 1000}[i%2]
 		}), map[int32]int64{4: 6}, 6000, true, nil},

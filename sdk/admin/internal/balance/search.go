@@ -169,6 +169,9 @@ func (s *search) improve(best *step, p *placed) {
 		}
 		offer(handOver, 0, fixed, successor)
 	}
+	if p.IsPinned {
+		return
+	}
 	resistance, overlap := p.follower.resistance(), p.follower.dot(&p.leader)
 	for at, r := range p.replicas {
 		if r.node == fixed {
