@@ -382,7 +382,7 @@ func (n *Node) registry() *prometheus.Registry { return n.metrics }
 func (n *Node) collectors() []prometheus.Collector {
 	return []prometheus.Collector{n.counters, http.ClusterCollector{Node: n.config.ID, Views: n.stage},
 		diskCollector{n.config.ID, n.stage}, meshCollector{n.mesh}, natsCollector{n.nats}, healthCollector{n},
-		registryCollector{n}, &n.schemaRefusals}
+		registryCollector{n}, storeCollector{n}, &n.schemaRefusals}
 }
 
 // listenerOptions returns the options of one listener. shared are those that all listeners have in

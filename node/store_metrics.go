@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/json"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,7 +12,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/tier"
 	"github.com/troupe-broker/troupe/persistence/objstore"
-	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -68,7 +68,7 @@ func (c storeCollector) Collect(to chan<- prometheus.Metric) {
 	if img == nil {
 		return
 	}
-	var last admin.Backup
+	var last struct{ Time time.Time }
 	if json.Unmarshal([]byte(img.Layers(n.config.ID, n.config.Values).Text(setting.LastBackup)), &last) == nil && !last.Time.IsZero() {
 		to <- prometheus.MustNewConstMetric(lastBackupDesc, prometheus.GaugeValue, float64(last.Time.Unix()))
 	}
