@@ -41,7 +41,7 @@ type Options struct {
 	// NewStream returns the constructor of the actor that shows a partition to NATS clients. It is
 	// nil if this node has no listener for them.
 	NewStream func(id message.PartitionID) func() stage.Actor
-	// ImageChanged, if it is not nil, is called after each new image is published. It must not block.
+	// ImageChanged is called after each new image is published, and must not block. It may be nil.
 	ImageChanged func()
 }
 

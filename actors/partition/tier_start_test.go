@@ -12,7 +12,7 @@ import (
 )
 
 // newWithTail returns two nodes whose disks keep everything. The tier has a batch of producer 8 at
-// offset 0, a transaction of producer 9 that has ended in epoch 1, and then more. A tail follows it.
+// offset 0, a transaction of producer 9 that has ended in epoch 1, and more. A tail follows it.
 func newWithTail(t *testing.T) *tieredCluster {
 	w := newTieredCluster(t, 1, 2)
 	t.Cleanup(w.close)

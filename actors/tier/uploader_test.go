@@ -32,7 +32,8 @@ func newUploaderRig(t *testing.T, static map[string]string) *uploaderRig {
 		}
 	}
 	id := message.PartitionID{Topic: message.TopicID{1}}
-	img, _, err := image.Empty().Apply(1, &message.TopicRecord{Name: "t", ID: id.Topic}, &message.PartitionRecord{Partition: id, LeaderEpoch: 1})
+	img, _, err := image.Empty().Apply(1, &message.TopicRecord{Name: "t", ID: id.Topic},
+		&message.PartitionRecord{Partition: id, LeaderEpoch: 1})
 	check(err)
 	l, _, err := log.Open(log.Options{FS: vfs.Memory(vfs.MemoryOptions{}), Dir: "t", Config: log.Config{SegmentBytes: 1 << 20}}, time.Time{})
 	check(err)

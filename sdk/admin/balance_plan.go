@@ -31,7 +31,7 @@ type BalancePlan struct {
 	Bytes    int64         `json:"bytes"`
 	Duration time.Duration `json:"duration"`
 	Throttle int64         `json:"throttle"`
-	// IsEven is false if racks, free space, large partitions or Pinned leave a node far from the mean.
+	// IsEven is false if racks, free space, large partitions or Pinned keep the nodes uneven.
 	IsEven bool `json:"even"`
 	// Pinned are the topics whose replicas would have to move and stay, because they are fewer than
 	// min.insync.replicas. A new replica would stop writes with acks=all until it is in sync.
@@ -126,8 +126,8 @@ func (c *Client) planBalance(ctx context.Context, state *balanceState, options B
 	return c.planWithoutStalls(ctx, state, input, cmp.Or(options.Throttle, state.throttle))
 }
 
-// planWithoutStalls returns a plan in which no move stops writes. It asks for the settings of topics
-// only if there is something to copy.
+// planWithoutStalls returns a plan in which no move stops writes. It asks for the settings of
+// topics only if there is something to copy.
 func (c *Client) planWithoutStalls(ctx context.Context, state *balanceState, input balance.Cluster, throttle int64) (*BalancePlan, error) {
 	plan := newBalancePlan(state, input, throttle)
 	copies := slices.DeleteFunc(slices.Clone(plan.Moves), func(m BalanceMove) bool { return len(m.added()) == 0 })

@@ -26,8 +26,8 @@ const (
 	startPatience = 5 * time.Second
 )
 
-// balancer balances once, or again and again if it is automatic. Each step looks at the cluster, and
-// continues from what it finds there.
+// balancer balances once, or again and again if it is automatic. Each step looks at the cluster,
+// and continues from what it finds there.
 type balancer struct {
 	client  *Client
 	options BalanceOptions

@@ -137,7 +137,7 @@ func (r *Replica) HandleFetch(from message.NodeID, m *message.ReplicaFetch, log 
 }
 
 // tieredStart returns where a follower of a tiered partition starts if it has nothing to continue:
-// at the end of the tier, so that it copies only the tail. A follower that merely lags keeps its log.
+// at the end of the tier, so that it copies only the tail. A follower that lags keeps its log.
 //
 // An empty log moves only before the first answer of this epoch, or it could chase the uploads for
 // ever. It then starts again even at its own offset, because a crash may have taken its producers.
