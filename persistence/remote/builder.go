@@ -214,10 +214,11 @@ func (w *writer) write(longer []byte) logview.Section {
 }
 
 // writePages replaces the last entries by a page, as long as enough of them have the same level.
+// No page spans a hole, so a search finds all holes in the manifest itself.
 func (w *writer) writePages(entries []Entry, pageEntries int) []Entry {
 	for len(entries) >= pageEntries {
 		from := len(entries) - 1
-		for from > 0 && entries[from-1].Level == entries[from].Level {
+		for from > 0 && entries[from-1].Level == entries[from].Level && entries[from-1].Next == entries[from].Base {
 			from--
 		}
 		if len(entries)-from < pageEntries {

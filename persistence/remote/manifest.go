@@ -54,6 +54,17 @@ func (m *Manifest) From(offset int64) []Entry {
 	return m.Entries[sort.Search(len(m.Entries), func(i int) bool { return m.Entries[i].Next > offset }):]
 }
 
+// firstHole returns the error for the first hole from the offset start on; nil if there is none.
+func (m *Manifest) firstHole(start int64) *Damaged {
+	for _, e := range m.From(start) {
+		if e.Base > start {
+			return &Damaged{First: start, Next: e.Base, Err: ErrHole}
+		}
+		start = e.Next
+	}
+	return nil
+}
+
 // MemoryBytes is about the memory that the manifest needs.
 func (m *Manifest) MemoryBytes() int {
 	return len(m.Entries) * (int(unsafe.Sizeof(Entry{})) + len(m.Entries[0].Section.Object))

@@ -388,3 +388,19 @@ func FuzzDecoders(f *testing.F) {
 		}
 	})
 }
+
+func TestSearchPassesNoHole(t *testing.T) {
+	p := newPartition(0, 2)
+	for _, offset := range []int64{0, 1, 2, 10, 11, 12, 13, 14, 15} {
+		p.upload(offset, batchOf(offset, 0, offset))
+	}
+	for _, c := range []struct{ start, millis, want int64 }{{0, 2, 2}, {0, 3, -1}, {0, 14, -1}, {0, 99, -1}, {5, 0, -1}, {10, 14, 14}} {
+		at, _, err := p.manifest.OffsetForTime(p.store, c.start, c.millis)
+		if errors.Is(err, ErrHole) != (c.want < 0) || c.want >= 0 && at.Offset != c.want {
+			t.Errorf("%+v gives %v, %v", c, at, err)
+		}
+	}
+	if at, _, err := p.manifest.MaxTimestamp(p.store, 0); !errors.Is(err, ErrHole) {
+		t.Errorf("the largest timestamp is %v, %v", at, err)
+	}
+}

@@ -12,7 +12,7 @@ const maxDecompressedBytes = 1 << 30
 
 // OffsetForTime finds the first record from the offset start on whose timestamp is at least millis.
 // It reads the one index and block that have the record, and at most those with start besides. An
-// object that it cannot read is an error. A hole has no records to find.
+// object that it cannot read is an error, and so is a hole that may have had the record.
 func (m *Manifest) OffsetForTime(store logview.Store, start, millis int64) (at logview.TimedOffset, found bool, err error) {
 	err = m.visit(store, start, func(e Entry) (open bool, err error) {
 		if e.IsPage() || e.MaxTimestamp < millis {
@@ -24,10 +24,13 @@ func (m *Manifest) OffsetForTime(store logview.Store, start, millis int64) (at l
 		}
 		return false, err
 	})
-	if err != errStop {
+	if err != nil && err != errStop {
 		return logview.TimedOffset{}, false, err
 	}
-	return at, true, nil
+	if hole := m.firstHole(start); hole != nil && (!found || hole.First < at.Offset) {
+		return logview.TimedOffset{}, false, hole
+	}
+	return at, found, nil
 }
 
 func firstInObject(store logview.Store, e Entry, start, millis int64) (at logview.TimedOffset, found bool, err error) {
@@ -51,8 +54,11 @@ func firstInObject(store logview.Store, e Entry, start, millis int64) (at logvie
 }
 
 // MaxTimestamp finds the first record with the largest timestamp, from the offset start on. It
-// reads as little as OffsetForTime.
+// reads as little as OffsetForTime. Any hole is an error.
 func (m *Manifest) MaxTimestamp(store logview.Store, start int64) (at logview.TimedOffset, found bool, err error) {
+	if hole := m.firstHole(start); hole != nil {
+		return at, false, hole
+	}
 	largest := int64(-1)
 	for _, e := range m.From(start) {
 		if e.Base >= start {
