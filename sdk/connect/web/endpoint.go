@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/dial"
 	"github.com/troupe-broker/troupe/sdk/ssl"
 )
 
@@ -198,14 +199,14 @@ func checkSink(ctx context.Context, t *connect.Task) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(t.Config.Duration("http.connect.timeout.ms"), 10*time.Second))
 	defer cancel()
-	dial := new(net.Dialer).DialContext
+	open := new(net.Dialer).DialContext
 	if e.base.Scheme == "https" {
-		dial = (&tls.Dialer{Config: e.tls}).DialContext
+		open = (&tls.Dialer{Config: e.tls}).DialContext
 	}
-	conn, err := dial(ctx, "tcp", net.JoinHostPort(e.base.Hostname(), cmp.Or(e.base.Port(), e.base.Scheme)))
+	conn, err := open(ctx, "tcp", net.JoinHostPort(e.base.Hostname(), cmp.Or(e.base.Port(), e.base.Scheme)))
 	if err != nil {
 		invalid := connect.Invalid("http.api.url", "%s cannot be reached: %v", e.base.Host, err)
-		if failed, is := errors.AsType[*net.OpError](err); is && failed.Op == "dial" {
+		if dial.Failed(err) {
 			return connect.Unavailable(invalid)
 		}
 		return invalid

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/dial"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -83,7 +83,7 @@ func (b *bucket) explain(err error) error {
 	switch response.Code {
 	case "":
 		invalid := connect.Invalid("store.url", "%s does not answer as S3: %s", b.client.EndpointURL(), message)
-		if failed, is := errors.AsType[*net.OpError](err); is && failed.Op == "dial" {
+		if dial.Failed(err) {
 			return connect.Unavailable(invalid)
 		}
 		return invalid

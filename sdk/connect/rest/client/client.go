@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-broker/troupe/sdk/connect/internal/dial"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -149,7 +150,7 @@ func call[T any](ctx context.Context, c *Client, method, path string, request an
 		}
 		c.current.Store(int64((index + 1) % len(c.urls)))
 		errs = append(errs, fmt.Errorf("the worker at %s does not answer: %w", withoutLogin(c.urls[index]), err))
-		if op, ok := errors.AsType[*net.OpError](err); ctx.Err() != nil || method != http.MethodGet && (!ok || op.Op != "dial") {
+		if ctx.Err() != nil || method != http.MethodGet && !dial.Failed(err) {
 			break
 		}
 	}
