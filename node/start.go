@@ -357,7 +357,7 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 	shared := kafka.Options{
 		Quotas:   quotas,
 		Sessions: kafka.NewSessions(int(l.Number("max.incremental.fetch.session.cache.slots"))),
-		Memory:   kafka.NewMemory(limits.QueuedBytes),
+		Memory:   kafka.NewMemory(limits.QueuedBytes, l.Number("remote.storage.cache.bytes")),
 	}
 	for _, one := range n.config.openListeners() {
 		if one.keys != nil {

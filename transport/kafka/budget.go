@@ -11,12 +11,14 @@ import (
 type Memory struct {
 	requests *budget
 	batches  *budget
+	// remote has records from the object store, until they are sent. Producers never wait for it.
+	remote *budget
 }
 
-// NewMemory returns a Memory with that many bytes for requests, and half as many for batches that
-// are rewritten.
-func NewMemory(bytes int64) *Memory {
-	return &Memory{requests: newBudget(bytes), batches: newBudget(bytes / 2)}
+// NewMemory returns a Memory with that many bytes for requests, half as many for batches that are
+// rewritten, and remoteBytes for records from the object store.
+func NewMemory(bytes, remoteBytes int64) *Memory {
+	return &Memory{requests: newBudget(bytes), batches: newBudget(bytes / 2), remote: newBudget(remoteBytes)}
 }
 
 // budget bounds how many bytes are held at once, like a weighted semaphore.
@@ -61,6 +63,8 @@ func (b *budget) tryAcquire(n int64) bool {
 	b.used.Add(-n)
 	return false
 }
+
+func (b *budget) isHalfUsed() bool { return b.used.Load() > b.max/2 }
 
 // release returns n bytes.
 func (b *budget) release(n int64) {

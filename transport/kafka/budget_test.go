@@ -16,7 +16,7 @@ import (
 func TestRewrittenBatchesShareMemory(t *testing.T) {
 	const most, partitions = 100_000, 10
 	for _, stays := range []bool{true, false} {
-		memory := NewMemory(2 * 3 * most)
+		memory := NewMemory(2*3*most, 0)
 		img := cluster(map[string]int{"t": partitions}, config("t", "compression.type", "uncompressed"), config("t", "max.message.bytes", "100000"))
 		h := newHarness(t, img, func(o *Options) { o.Memory = memory })
 		var batches [][]byte

@@ -13,12 +13,19 @@ import (
 // A fetch asks the remote reader for offsets that only the object store has (KIP-405), and responds
 // with the partitions that are ready. An answer that comes too late serves the next fetch. While
 // the store fails, a partition has no records and no error, so that every client keeps its place.
+//
+// A read holds memory of Memory.remote from its request until its records are sent. A fetch that
+// gets none waits as for a slow store.
 
 const (
 	// remoteReadsMax is how many reads a connection has open, or keeps the answers of.
 	remoteReadsMax = 16
 	// remoteTimeout is how long the remote reader may take.
 	remoteTimeout = 30 * time.Second
+	// remoteAnswerBytes is reserved for an answer whose size is not known yet: one block.
+	remoteAnswerBytes = 1 << 20
+	// remoteKeepTime is how long an answer waits for the next fetch while memory is short.
+	remoteKeepTime = 2 * time.Second
 )
 
 // remoteRead is a ReadRemote whose batches the client has not got yet. A partition has at most one.
@@ -27,6 +34,9 @@ type remoteRead struct {
 	ask       *message.ReadRemote
 	partition *session.Partition
 	answer    *message.RemoteRead // nil until it arrives
+	memory    reservation
+	// keepTimer runs while the answer holds memory.
+	keepTimer stage.Timer
 }
 
 // failed reports whether the answer has nothing for the client, while a new try may.
@@ -39,9 +49,6 @@ func (f *fetch) readRemote(c stage.Context, p *session.Partition, out session.Re
 	oneAtLeast bool) session.Result {
 	want := message.ReadRemote{Partition: p.Metadata.ID, Tier: out.Bounds.Tier, Offset: p.Offset, Limit: limit,
 		MaxBytes: min(int(p.MaxBytes), f.maxBytes), OneAtLeast: true}
-	if p.Offset < out.Bounds.LogStart {
-		want.Limit = min(limit, out.Bounds.LogStart)
-	}
 	switch a := f.r.conn.askRemote(c, p, want); {
 	case a == nil || a.answer == nil || a.failed():
 		out.Deferred = true
@@ -62,7 +69,7 @@ func (f *fetch) readRemote(c stage.Context, p *session.Partition, out session.Re
 }
 
 // askRemote returns the partition's read: one without an answer, or one whose answer serves want.
-// It is nil if the connection has too many.
+// It is nil if the connection has too many, or the node no memory.
 func (k *connection) askRemote(c stage.Context, p *session.Partition, want message.ReadRemote) *remoteRead {
 	rd := &k.fetchState
 	if i := slices.IndexFunc(rd.remote, func(a *remoteRead) bool { return a.ask.Partition == want.Partition }); i >= 0 {
@@ -71,15 +78,59 @@ func (k *connection) askRemote(c stage.Context, p *session.Partition, want messa
 			a.partition = p
 			return a
 		}
-		rd.remote = slices.Delete(rd.remote, i, i+1)
+		a.drop()
 	}
 	if len(rd.remote) >= remoteReadsMax {
 		return nil
 	}
 	a := &remoteRead{k: k, ask: &want, partition: p}
+	if !a.reserve() {
+		return nil
+	}
 	rd.remote = append(rd.remote, a)
 	k.onAnswer(c.Ask(message.RemoteReaderAt(k.opts.Node), a.ask, remoteTimeout), a, 0)
 	return a
+}
+
+// reserve takes memory for the answer. The second half of the budget is for connections without a
+// read, so that clients with many partitions do not keep the others out.
+func (a *remoteRead) reserve() bool {
+	m := a.k.opts.Memory
+	if m == nil {
+		return true
+	}
+	if len(a.k.fetchState.remote) > 0 && m.remote.isHalfUsed() || !m.remote.tryAcquire(remoteAnswerBytes) {
+		return false
+	}
+	a.memory = reservation{m.remote, remoteAnswerBytes}
+	return true
+}
+
+// keep holds the answer for the next fetch, unless the client pauses while others need the memory.
+func (a *remoteRead) keep(c stage.Context) {
+	a.keepTimer = c.After(remoteKeepTime, &delayedCall{func(c stage.Context) {
+		switch {
+		case a.memory.bytes == 0:
+		case a.k.fetchState.parked == nil && a.memory.budget.isHalfUsed():
+			a.drop()
+		default:
+			a.keep(c)
+		}
+	}})
+}
+
+func (a *remoteRead) drop() { a.k.fetchState.dropRemote(func(b *remoteRead) bool { return a == b }) }
+
+// dropRemote forgets the reads that match, and returns their memory.
+func (rd *fetchState) dropRemote(matches func(*remoteRead) bool) {
+	rd.remote = slices.DeleteFunc(rd.remote, func(a *remoteRead) bool {
+		if !matches(a) {
+			return false
+		}
+		a.keepTimer.Stop()
+		a.memory.release()
+		return true
+	})
 }
 
 // handleAnswer has the parked fetch read the partition again. That fetch does not repeat a read
@@ -89,11 +140,18 @@ func (a *remoteRead) handleAnswer(c stage.Context, _ int, answer any) {
 	if a.answer == nil {
 		a.answer = &message.RemoteRead{Code: message.KafkaStorageError}
 	}
+	reserved := a.memory
+	a.memory.bytes = 0
+	a.memory.add(a.answer.Slice.Bytes)
+	reserved.release()
+	if a.memory.bytes > 0 {
+		a.keep(c)
+	}
 	rd, p := &a.k.fetchState, a.partition
 	if f := rd.parked; f != nil && !p.Stale() && p.FetchNumber == f.number && p.Result.Downloading {
 		f.logChanged(c, p)
 	} else if a.failed() {
-		rd.remote = slices.DeleteFunc(rd.remote, func(b *remoteRead) bool { return a == b })
+		a.drop()
 	}
 }
 
@@ -112,12 +170,17 @@ func (f *fetch) awaitRemote(c stage.Context) {
 }
 
 // dropRemoteReads forgets the answers that the response has, and those that no fetch will want.
-func (f *fetch) dropRemoteReads() {
+// The response takes over the memory of its records.
+func (f *fetch) dropRemoteReads(response *Response) {
 	f.remoteTimer.Stop()
-	rd := &f.r.conn.fetchState
-	rd.remote = slices.DeleteFunc(rd.remote, func(a *remoteRead) bool {
+	f.r.conn.fetchState.dropRemote(func(a *remoteRead) bool {
 		p := a.partition
-		return a.answer != nil && (a.failed() || p.Stale() || p.FetchNumber == f.number && !p.Result.Deferred)
+		served := a.answer != nil && p.FetchNumber == f.number && !p.Result.Deferred
+		if served && f.convertedBytes == 0 {
+			response.reservation.budget = a.memory.budget
+			response.reservation.add(int(a.memory.bytes))
+		}
+		return served || a.answer != nil && (a.failed() || p.Stale())
 	})
 }
 

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 	"time"
 
@@ -133,6 +134,63 @@ func TestSessionReadsAllRemotePartitionsInTurn(t *testing.T) {
 	}
 	if len(served) != count {
 		t.Errorf("served: %v", served)
+	}
+}
+
+// The first batch after a gap, which compaction has left, may be the first on disk.
+func TestRemoteReadMayPassTheStartOfTheDisk(t *testing.T) {
+	h := library(t, 1, tieredLog)
+	h.ask(fetchOf(500, 1, "t", 0), 12, 1)
+	if q := h.remoteAsks(1)[0].what.(*message.ReadRemote); q.Limit != 8 {
+		t.Errorf("%+v", q)
+	}
+}
+
+// T10: the records that connections hold are bounded, and local partitions do not wait for them.
+func TestThousandColdConnectionsShareBoundedMemory(t *testing.T) {
+	const slots = 100
+	memory, img := NewMemory(1<<30, slots*remoteAnswerBytes), cluster(map[string]int{"t": 2})
+	block := &message.RemoteRead{Slice: logview.Slice{File: bytes.NewReader(nil), Bytes: remoteAnswerBytes, Next: 2}}
+	q := fetchOf(5000, 1, "t", 0, 1)
+	q.Topics[0].Partitions[1].FetchOffset = 4
+	var all []*harness
+	fetchAll := func() (answered int) {
+		for range 1000 {
+			h := newHarness(t, img, func(o *Options) { o.Memory = memory })
+			all = append(all, h)
+			h.views[address("t", 0)] = tieredLog(0)
+			h.views[address("t", 1)] = tieredLog(1)
+			h.ask(q, 12, 1)
+			if ps := h.fetchedPartitions(); ps[0].ErrorCode != 0 || len(ps[1].RecordBatches) == 0 {
+				t.Fatalf("%+v", ps)
+			}
+			for _, a := range slices.Clone(h.asks) {
+				if a.to == message.RemoteReaderAt(me) {
+					h.answer(a, block)
+					answered++
+				}
+			}
+		}
+		return answered
+	}
+	if n := fetchAll(); n != slots || memory.requests.used.Load() != 0 {
+		t.Fatalf("%d connections hold a block, want %d", n, slots)
+	}
+	for _, h := range all {
+		h.sleep(remoteKeepTime)
+	}
+	if n := fetchAll(); n != slots/2 {
+		t.Fatalf("%d connections get the memory of those that pause, want %d", n, slots/2)
+	}
+	all[slots-1].ask(q, 12, 1)
+	if ps := all[slots-1].fetchedPartitions(); len(ps[0].RecordBatches) != remoteAnswerBytes {
+		t.Errorf("a kept answer has %d bytes", len(ps[0].RecordBatches))
+	}
+	for _, h := range all {
+		h.tell(&Closed{})
+	}
+	if used := memory.remote.used.Load(); used != 0 {
+		t.Errorf("%d bytes are not returned", used)
 	}
 }
 

@@ -19,6 +19,7 @@ func (f *fetch) respond(c stage.Context) {
 	}
 	w := f.beginResponse(message.OK, f.session.ID)
 	named := f.writeTopics(w, f.partitionsToName())
+	f.dropRemoteReads(w.Response)
 	f.updateSession(c)
 	if f.convertedBytes > 0 {
 		w.reservation.budget = f.r.conn.opts.requestMemory
@@ -206,7 +207,6 @@ func (f *fetch) writeTags(w writer, p *session.Partition, code message.Code, nam
 // updateSession puts every partition that was read where the next request expects it: to the back
 // of the queue, or out of the queue with a watch on its log.
 func (f *fetch) updateSession(c stage.Context) {
-	f.dropRemoteReads()
 	rd := &f.r.conn.fetchState
 	for _, p := range f.examined {
 		o := &p.Result

@@ -129,5 +129,6 @@ func (rd *fetchState) close(c stage.Context, sessions *Sessions) {
 		rd.parked.timer.Stop()
 		rd.parked.remoteTimer.Stop()
 	}
+	rd.dropRemote(func(*remoteRead) bool { return true })
 	*rd = fetchState{}
 }

@@ -91,7 +91,7 @@ func Listen(address string, st stage.Stage, opts Options, limits Limits) (*Liste
 	}
 	limits = limits.withDefaults()
 	if opts.Memory == nil {
-		opts.Memory = NewMemory(limits.QueuedBytes)
+		opts.Memory = NewMemory(limits.QueuedBytes, limits.QueuedBytes)
 	}
 	opts.requestMemory = opts.Memory.requests
 	opts.nonce = rand.Text

@@ -25,7 +25,7 @@ type schemaHarness struct {
 }
 
 func newSchemaHarness(t *testing.T, more ...message.MetadataRecord) *schemaHarness {
-	h := &schemaHarness{memory: NewMemory(1 << 30), refused: map[validation.Outcome]int{}}
+	h := &schemaHarness{memory: NewMemory(1<<30, 0), refused: map[validation.Outcome]int{}}
 	img := cluster(map[string]int{"t": 2}, append(more, config("t", "confluent.value.schema.validation", "true"))...)
 	h.harness = newHarness(t, img, func(o *Options) {
 		o.Memory = h.memory
