@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -48,8 +49,11 @@ type collectorPass struct {
 	errors []error
 	image  *image.Image // the first after the read barrier
 	held   bool
-	// deleted and forgotten count objects for the log.
+	// damage is the first that was found. It stops only the sweeps that it concerns.
+	damage error
+	// deleted and forgotten count objects for the log, and firstForgotten is the least name.
 	deleted, forgotten int
+	firstForgotten     string
 }
 
 // collectorJob is work for the store. It runs off the actor, and returns one of the results in
@@ -170,8 +174,13 @@ func (k *Collector) applyResult(c stage.Context, result any) {
 		k.markTiers(c, r)
 	case *tierMarked:
 		k.ledger.Marked(r.tier, r.marks)
+	case *damageFound:
+		p.damage = cmp.Or(p.damage, r.err)
+		if r.tier != nil && !k.ledger.Unreadable(*r.tier) {
+			p.errors = append(p.errors, r.err)
+		}
 	case *partitionSwept:
-		p.forgotten += r.found.Forgotten
+		p.countForgotten(r.found.Forgotten)
 		for _, n := range k.ledger.Swept(r.partition, r.found, c.Now()) {
 			p.waiting = append(p.waiting, deleteJob(n))
 		}
@@ -180,6 +189,15 @@ func (k *Collector) applyResult(c stage.Context, result any) {
 		k.stats.Deleted++
 		c.Publish(k.stats)
 		k.ledger.Deleted(r)
+	}
+}
+
+func (p *collectorPass) countForgotten(names []remote.Name) {
+	p.forgotten += len(names)
+	for _, n := range names {
+		if name := n.String(); p.firstForgotten == "" || name < p.firstForgotten {
+			p.firstForgotten = name
+		}
 	}
 }
 
@@ -220,9 +238,9 @@ func (k *Collector) endPass(c stage.Context) {
 		c.Log().Info("unused objects were deleted from the object store", "objects", p.deleted)
 	}
 	if p.forgotten > 0 {
-		c.Log().Info("objects from before a recovery are kept, although no partition refers to them", "objects", p.forgotten)
+		c.Log().Warn("objects are kept that may have records which the cluster has lost", "objects", p.forgotten, "first", p.firstForgotten)
 	}
-	if len(p.errors) > 0 {
-		c.Log().Warn("unused objects cannot be deleted from the object store", "err", p.errors[0])
+	if err := cmp.Or(append(p.errors, p.damage)...); err != nil {
+		c.Log().Warn("unused objects cannot be deleted from the object store", "err", err)
 	}
 }

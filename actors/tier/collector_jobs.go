@@ -27,6 +27,11 @@ type (
 		tier  logview.Tier
 		marks garbage.Marks
 	}
+	// damageFound is the result of a sweep, or of the marking of a tier.
+	damageFound struct {
+		tier *logview.Tier
+		err  error
+	}
 	partitionSwept struct {
 		partition message.PartitionID
 		found     garbage.Findings
@@ -77,6 +82,9 @@ func backupsJob(known pinSet) collectorJob {
 func markJob(t logview.Tier) collectorJob {
 	return func(store logview.Store) any {
 		marks, err := garbage.Mark(t, walkNames(store))
+		if remote.IsDamaged(err) {
+			return &damageFound{&t, err}
+		}
 		return resultOr(&tierMarked{t, marks}, err)
 	}
 }
@@ -87,7 +95,13 @@ func sweepJob(s garbage.Sweep) collectorJob {
 		if err := listNames(store, remote.PrefixOf(s.Partition), func(n remote.Name) { listed = append(listed, n) }); err != nil {
 			return err
 		}
-		found, err := s.Find(listed, walkNames(store))
+		compare := func(n remote.Name, t logview.Tier) (remote.Relation, error) {
+			return remote.Compare(store, n.String(), &t)
+		}
+		found, err := s.Find(listed, walkNames(store), compare)
+		if remote.IsDamaged(err) {
+			return &damageFound{err: err}
+		}
 		return resultOr(&partitionSwept{s.Partition, found}, err)
 	}
 }

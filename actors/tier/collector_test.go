@@ -1,7 +1,9 @@
 package tier
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -27,6 +29,9 @@ type collectorRig struct {
 	image   *image.Image
 	objects map[string][]byte
 	nonce   uint64
+	// value is that of the records that are written next.
+	value  []byte
+	logged bytes.Buffer
 	// requests counts those of the collector. They fail while down is set.
 	requests int
 	down     bool
@@ -47,7 +52,8 @@ func newCollectorRig(t *testing.T) *collectorRig {
 	r.apply(&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceBroker}, Key: "remote.storage.collect.interval.ms",
 		Value: &interval})
 	k := NewCollector(r, setting.Values{})
-	r.actor = stagetest.New(message.CollectorAt(1), stage.ActorFunc(func(c stage.Context) { k.Receive(imageContext{c, r.image}) }), nil, 1)
+	receive := stage.ActorFunc(func(c stage.Context) { k.Receive(imageContext{loggingContext{c, &r.logged}, r.image}) })
+	r.actor = stagetest.New(message.CollectorAt(1), receive, nil, 1)
 	r.actor.Handle(&stage.Started{})
 	return r
 }
@@ -66,6 +72,10 @@ func (r *collectorRig) ReadAt(name string, into []byte, position int64) error {
 	}
 	copy(into, r.objects[name][position:])
 	return r.request()
+}
+
+func (r *collectorRig) Stat(name string) (logview.Object, error) {
+	return logview.Object{Name: name, Size: int64(len(r.objects[name]))}, r.request()
 }
 
 func (r *collectorRig) List(prefix string, each func(logview.Object) error) error {
@@ -118,7 +128,7 @@ func (r *collectorRig) write(id message.PartitionID) logview.Tier {
 	_, p := r.image.Partition(id)
 	before := r.tier(id)
 	records := record.NewBuilder(before.End)
-	records.Add(1, nil, nil)
+	records.Add(1, nil, r.value)
 	batch, err := records.Build(nil)
 	r.check(err)
 	earlier, err := remote.ReadManifest(r, &before)
@@ -187,9 +197,14 @@ func TestCollectorDeletesAnUploadOnlyWhenItCannotBeCommitted(t *testing.T) {
 	r.leaves(1, unknown, first, second, failed, deposed) // the grace
 	r.leaves(1, unknown, first, second, deposed)
 	r.apply(&message.PartitionRecord{Partition: id, LeaderEpoch: 1})
-	r.leaves(3, unknown, first, second)
-	r.objects[deposed] = []byte("written late")
-	r.leaves(garbage.FullRounds+2, unknown, first, second)
+	r.leaves(3, unknown, first, second, deposed) // the tier lacks its records
+	third, late := r.upload(id), r.objects[deposed]
+	r.leaves(3, unknown, first, second, third)
+	r.objects[deposed] = late
+	r.leaves(garbage.FullRounds+2, unknown, first, second, third)
+	if strings.Contains(r.logged.String(), "WARN") {
+		t.Error(&r.logged)
+	}
 }
 
 // T1.
@@ -250,11 +265,6 @@ func TestCollectorDeletesNothingWithoutProof(t *testing.T) {
 			r.objects[remote.PinPrefix+"b"] = []byte("damaged")
 			return func() { delete(r.objects, remote.PinPrefix+"b") }
 		},
-		"missing manifest": func(r *collectorRig, manifest string) func() {
-			data := r.objects[manifest]
-			delete(r.objects, manifest)
-			return func() { r.objects[manifest] = data }
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newCollectorRig(t)
@@ -283,6 +293,89 @@ func TestCollectorKeepsWhatARecoveryHasForgotten(t *testing.T) {
 	r.leaves(4, lost, lostTopic)
 	r.apply(&message.TopicRemoved{ID: id.Topic})
 	r.leaves(4, lostTopic)
+}
+
+// The metadata of a node that is alone shows no sign of being an older copy.
+func TestCollectorKeepsWhatAnOlderCopyOfTheMetadataLacks(t *testing.T) {
+	for lostUploads := 1; lostUploads <= 3; lostUploads++ {
+		r := newCollectorRig(t)
+		id := r.createTopic("a")
+		known := r.upload(id)
+		older := r.image
+		lostTopic := r.upload(r.createTopic("b"))
+		kept := []string{known, lostTopic}
+		for range lostUploads {
+			kept = append(kept, r.upload(id))
+		}
+		r.image = older
+		r.value = []byte("another history")
+		r.apply(&message.PartitionRecord{Partition: id, LeaderEpoch: 1})
+		r.leaves(4, kept...)
+		for range 4 {
+			kept = append(kept, r.upload(id))
+			r.leaves(4, kept...)
+		}
+		if want := fmt.Sprintf("has lost\" objects=%d first=%s", lostUploads, kept[2]); !strings.Contains(r.logged.String(), want) {
+			t.Errorf("the log lacks %s:\n%s", want, &r.logged)
+		}
+		r.expire(id, 4)
+		r.leaves(4, lostTopic, kept[len(kept)-1])
+	}
+}
+
+func TestCollectorDeletesWhatATopicGivesUpWithTiering(t *testing.T) {
+	r := newCollectorRig(t)
+	id := r.createTopic("a")
+	r.upload(id)
+	r.leaves(2, r.tier(id).Manifest.Object)
+	r.write(id)
+	r.apply(&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: "a"}, Key: "remote.storage.enable"})
+	r.commit(id, logview.Tier{Version: 2, LastEpoch: -1})
+	r.leaves(4)
+}
+
+func TestCollectorDeletesTheObjectsOfAnotherClusterOnceTheyExpire(t *testing.T) {
+	r := newCollectorRig(t)
+	empty := r.image
+	id := r.createTopic("a")
+	a, b := r.upload(id), r.upload(id)
+	saved := r.tier(id)
+	afterBackup := r.upload(id)
+	r.image = empty
+	restored := r.createTopic("restored")
+	r.commit(restored, saved)
+	r.leaves(4, a, b, afterBackup)
+	r.expire(restored, 2)
+	r.leaves(4, afterBackup)
+}
+
+func TestDamagedManifestKeepsOnlyWhatItMayReferTo(t *testing.T) {
+	for _, isRestored := range []bool{false, true} {
+		r := newCollectorRig(t)
+		id, deleted := r.createTopic("a"), r.createTopic("b")
+		otherNumber := message.PartitionID{Topic: deleted.Topic, Index: 1}
+		r.apply(&message.PartitionRecord{Partition: otherNumber})
+		r.upload(otherNumber)
+		sameNumber := r.upload(deleted)
+		if isRestored {
+			r.apply(&message.PartitionRecord{Partition: id, LeaderEpoch: image.RecoveryEpochStep})
+		}
+		expired, live, last := r.upload(id), r.upload(id), r.upload(id)
+		r.expire(id, 1)
+		r.apply(&message.TopicRemoved{ID: deleted.Topic})
+		data := r.objects[last]
+		delete(r.objects, last)
+		kept := []string{expired, live}
+		if isRestored {
+			kept = append(kept, sameNumber)
+		}
+		r.leaves(30, kept...)
+		if !strings.Contains(r.logged.String(), last) {
+			t.Errorf("the log does not name the object:\n%s", &r.logged)
+		}
+		r.objects[last] = data
+		r.leaves(4, live, last)
+	}
 }
 
 func TestCollectorMakesRequestsOnlyForChanges(t *testing.T) {

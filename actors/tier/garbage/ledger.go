@@ -1,7 +1,10 @@
 // Package garbage decides which objects of the store are deleted, and when to look for them.
 //
 // An object is garbage if no partition's tier and no backup's pin refers to it, the controller can
-// no longer commit it, and no recovery may have forgotten it. A pass has these steps:
+// no longer commit it, and its records are accounted for: they have expired, their topic was
+// deleted or is no longer tiered, or the tier has them in another object.
+//
+// A pass has these steps:
 //
 //	Begin ─▶ list, read pins ─▶ read barrier ─▶ list holds, read pins ─▶ mark ─▶ sweep ─▶ End
 //
@@ -40,7 +43,8 @@ type Ledger struct {
 	seen map[message.PartitionID]point
 	// marks are those of the tiers that partitions and pins had in the last pass.
 	marks map[logview.Tier]Marks
-	// known is kept only in a recovered cluster.
+	// known has the versions that partitions' tiers have referred to, where the name of an object
+	// proves nothing: in a recovered cluster, and for the topics of another cluster.
 	known map[message.PartitionID]history
 	// dirty are the partitions that may have written garbage which is not among the suspects.
 	dirty map[message.PartitionID]bool
@@ -67,6 +71,8 @@ type pass struct {
 	listed map[message.PartitionID]int
 	image  *image.Image
 	roots  []root // without spans
+	// unreadable has the tiers whose manifests are damaged, with the name of each one's last object.
+	unreadable map[logview.Tier]remote.Name
 }
 
 // NewLedger returns the ledger of a node that begins to lead.
@@ -199,20 +205,46 @@ func (l *Ledger) Confirmed(img *image.Image, pinned []logview.Tier) (unmarked []
 // Marked takes the result of Mark.
 func (l *Ledger) Marked(t logview.Tier, marks Marks) { l.marks[t] = marks }
 
-// Sweeps returns the pass's sweeps. There are none unless all tiers are marked, because any tier
-// may refer to the objects of any partition.
+// Unreadable takes a tier whose manifest or page is damaged. It reports whether the objects that
+// the tier may refer to are known. If not, the pass must not go on.
+func (l *Ledger) Unreadable(t logview.Tier) bool {
+	last, ok := remote.ParseName(t.Manifest.Object)
+	if !ok {
+		return false
+	}
+	if l.pass.unreadable == nil {
+		l.pass.unreadable = map[logview.Tier]remote.Name{}
+	}
+	l.pass.unreadable[t] = last
+	l.dirty[last.Partition] = true
+	return true
+}
+
+// mayBeReferred reports whether an unreadable tier may refer to objects of a partition. Only a
+// restore gives a tier the objects of another partition. It keeps the partition's number, and
+// raises the leader epoch like a recovery.
+func (p *pass) mayBeReferred(id message.PartitionID) bool {
+	for _, last := range p.unreadable {
+		if last.Partition == id || last.LeaderEpoch >= image.RecoveryEpochStep && last.Partition.Index == id.Index {
+			return true
+		}
+	}
+	return false
+}
+
+// Sweeps returns the pass's sweeps. There are none unless each tier is marked or unreadable.
 func (l *Ledger) Sweeps() []Sweep {
 	roots := map[message.PartitionID][]root{}
 	for _, r := range l.pass.roots {
 		marks, ok := l.marks[r.tier]
-		if !ok {
+		if _, unreadable := l.pass.unreadable[r.tier]; !ok && !unreadable {
 			return nil
 		}
 		for _, s := range marks {
 			roots[s.partition] = append(roots[s.partition], root{r.tier, s, r.pinned})
 		}
 	}
-	l.noteHistories()
+	l.noteHistories(roots)
 	for id, count := range l.pass.listed {
 		if count != l.ownSpan(id).count {
 			l.dirty[id] = true
@@ -231,11 +263,16 @@ func (l *Ledger) Sweeps() []Sweep {
 	}
 	var sweeps []Sweep
 	for _, id := range slices.Compact(due) {
-		o := owner{doubtful: l.pass.image.Recoveries() > 0 && !removed[id.Topic], known: l.known[id]}
-		if _, p := l.pass.image.Partition(id); p != nil {
+		if l.pass.mayBeReferred(id) {
+			continue
+		}
+		o := owner{removed: removed[id.Topic], recovered: l.pass.image.Recoveries() > 0, known: l.known[id]}
+		if t, p := l.pass.image.Partition(id); p != nil {
 			o.exists = true
-			o.doubtful = l.pass.image.Recoveries() > 0
-			o.now = point{p.LeaderEpoch, p.Tier.OrZero().Version}
+			o.removed = false
+			o.tiered = setting.AsksForTiering(l.pass.image.Config(message.ResourceTopic, t.Name))
+			o.tier = p.Tier.OrZero()
+			o.now = point{p.LeaderEpoch, o.tier.Version}
 		}
 		sweeps = append(sweeps, Sweep{id, o, roots[id]})
 	}
@@ -250,18 +287,23 @@ func (l *Ledger) ownSpan(id message.PartitionID) span {
 	return span{}
 }
 
-// noteHistories remembers which versions a recovered cluster knows, so that their objects can be
-// deleted when they have expired.
-func (l *Ledger) noteHistories() {
-	if l.pass.image.Recoveries() == 0 {
-		return
-	}
-	before := l.known
-	l.known = map[message.PartitionID]history{}
-	for id := range l.seen {
-		l.known[id] = before[id]
-		for _, p := range l.ownSpan(id).newest {
-			l.known[id] = l.known[id].with(p)
+// noteHistories remembers which versions the partitions' tiers refer to, so that their objects can
+// be deleted when they have expired.
+func (l *Ledger) noteHistories(roots map[message.PartitionID][]root) {
+	maps.DeleteFunc(l.known, func(id message.PartitionID, _ history) bool {
+		_, tiered := l.seen[id]
+		return !tiered && roots[id] == nil && !l.dirty[id] && l.suspects[id] == nil
+	})
+	for id, all := range roots {
+		if _, p := l.pass.image.Partition(id); p != nil && l.pass.image.Recoveries() == 0 {
+			continue
+		}
+		for _, r := range all {
+			for _, p := range r.span.newest {
+				if !r.pinned {
+					l.known[id] = l.known[id].with(p)
+				}
+			}
 		}
 	}
 }

@@ -12,6 +12,9 @@ import (
 // Walk calls each for every object that a tier refers to.
 type Walk func(t logview.Tier, each func(remote.Name)) error
 
+// Compare is remote.Compare.
+type Compare func(n remote.Name, t logview.Tier) (remote.Relation, error)
+
 // Marks summarize the objects that one tier refers to, by the partitions in their names. Their size
 // does not depend on the number of objects. They never change.
 type Marks []span
@@ -76,13 +79,14 @@ type Findings struct {
 	Garbage []remote.Name
 	// Pinned is set if an object is kept only for a backup.
 	Pinned bool
-	// Forgotten counts the objects that are kept because a recovery may have forgotten them.
-	Forgotten int
+	// Forgotten are kept because they may have records that the partition has lost.
+	Forgotten []remote.Name
+	diverged  bool
 }
 
 // Find examines the partition's listing. It walks a tier only if the listing has another number of
 // objects within the tier's versions than the tier has. Otherwise it keeps them all.
-func (s Sweep) Find(listed []remote.Name, walk Walk) (Findings, error) {
+func (s Sweep) Find(listed []remote.Name, walk Walk, compare Compare) (Findings, error) {
 	slices.SortFunc(listed, func(a, b remote.Name) int {
 		return cmp.Or(cmp.Compare(a.Version, b.Version), cmp.Compare(a.LeaderEpoch, b.LeaderEpoch), cmp.Compare(a.Nonce, b.Nonce))
 	})
@@ -115,15 +119,41 @@ func (s Sweep) Find(listed []remote.Name, walk Walk) (Findings, error) {
 		}
 	}
 	for i, n := range listed {
-		switch {
-		case referred[i] || s.owner.mayCommit(n):
-		case s.owner.mayHaveForgotten(n):
-			found.Forgotten++
-		default:
-			found.Garbage = append(found.Garbage, n)
+		if referred[i] {
+			continue
+		}
+		if err := found.add(s.owner, n, compare); err != nil {
+			return Findings{}, err
 		}
 	}
 	return found, nil
+}
+
+// add takes an object that nothing refers to. It compares none after one that has diverged,
+// because a lost history can have thousands.
+func (f *Findings) add(o owner, n remote.Name, compare Compare) error {
+	v := o.judge(n)
+	if v == mustCompare && f.diverged {
+		v = isForgotten
+	}
+	if v == mustCompare {
+		switch relation, err := compare(n, o.tier); {
+		case relation == remote.Diverged && err == nil, remote.IsDamaged(err):
+			v = isForgotten
+			f.diverged = true
+		case err != nil:
+			return err
+		case relation == remote.Duplicate:
+			v = isGarbage
+		}
+	}
+	switch v {
+	case isGarbage:
+		f.Garbage = append(f.Garbage, n)
+	case isForgotten:
+		f.Forgotten = append(f.Forgotten, n)
+	}
+	return nil
 }
 
 // firstAt is the place of the first object with at least this version.
