@@ -74,7 +74,7 @@ func (k *Collector) Receive(c stage.Context) {
 		k.poll(c)
 	case *stage.Stopping:
 	case *message.ReadBarrierReached:
-		k.pass.image = collectorImage(c)
+		k.pass.image = publishedImage(c)
 		k.finishJob(c)
 	case *stage.TimedOut, *stage.Down:
 		k.pass.errors = append(k.pass.errors, errNotConfirmed)
@@ -91,13 +91,13 @@ func (k *Collector) Receive(c stage.Context) {
 
 var errNotConfirmed = errors.New("the metadata quorum has not confirmed this node's metadata")
 
-func collectorImage(c stage.Context) *image.Image {
+func publishedImage(c stage.Context) *image.Image {
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
 	return img
 }
 
 func (k *Collector) poll(c stage.Context) {
-	img := collectorImage(c)
+	img := publishedImage(c)
 	if img == nil {
 		c.After(collectorPoll, &pollImage{})
 		return

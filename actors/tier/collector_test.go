@@ -378,6 +378,14 @@ func TestDamagedManifestKeepsOnlyWhatItMayReferTo(t *testing.T) {
 	}
 }
 
+func TestIdleCollectorDeletesTheObjectsOfAPrunedBackup(t *testing.T) {
+	r := newCollectorRig(t)
+	r.run(2 * garbage.FullRounds)
+	r.objects[remote.Name{Partition: message.PartitionID{Topic: message.TopicID{1}}}.String()] = nil
+	r.apply(&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceBroker}, Key: setting.LastBackup, Value: new("{}")})
+	r.leaves(3)
+}
+
 func TestCollectorMakesRequestsOnlyForChanges(t *testing.T) {
 	r := newCollectorRig(t)
 	var id message.PartitionID

@@ -63,7 +63,7 @@ func (r *Reader) Receive(c stage.Context) {
 }
 
 func (r *Reader) currentRate(c stage.Context) int64 {
-	if img := collectorImage(c); img != nil && img != r.image {
+	if img := publishedImage(c); img != nil && img != r.image {
 		r.image = img
 		r.rate = 0
 	}

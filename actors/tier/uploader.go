@@ -93,7 +93,7 @@ func (u *Uploader) startJobs(c stage.Context) {
 		u.startExpiry(c, popJob(&u.expiries))
 	}
 	for u.running < uploaderJobs && len(u.uploads) > 0 && u.rateAllows(c) {
-		if job := popJob(&u.uploads); isSuperseded(collectorImage(c), job.request.(*message.Upload)) {
+		if job := popJob(&u.uploads); isSuperseded(publishedImage(c), job.request.(*message.Upload)) {
 			c.Answer(job.from, &message.TierPrepared{})
 		} else {
 			u.startUpload(c, job)
@@ -123,7 +123,7 @@ func popJob(queue *[]uploaderJob) uploaderJob {
 
 // rateAllows reports whether earlier uploads are within the rate. If not, it schedules a new try.
 func (u *Uploader) rateAllows(c stage.Context) bool {
-	img := collectorImage(c)
+	img := publishedImage(c)
 	if img == nil || u.paused {
 		return !u.paused
 	}

@@ -39,6 +39,8 @@ type Ledger struct {
 	// index and lastRemoved are those of the image that was last searched for deleted topics.
 	index       int64
 	lastRemoved message.TopicID
+	// lastBackup is the value of setting.LastBackup at the last round.
+	lastBackup string
 	// seen has the tiered partitions at the last round.
 	seen map[message.PartitionID]point
 	// marks are those of the tiers that partitions and pins had in the last pass.
@@ -96,6 +98,7 @@ func (l *Ledger) Begin(img *image.Image, interval time.Duration, now time.Time) 
 	}
 	l.lastRound = now
 	l.noteChangedPartitions(img, now)
+	l.noteBackup(img)
 	l.pass.full = l.fullDue(now)
 	if l.pass.full {
 		return []string{remote.Prefix}, true
@@ -118,6 +121,14 @@ func (l *Ledger) noteRemovedTopics(img *image.Image, now time.Time) {
 		if len(l.removed) <= maxTopicListings {
 			l.removed = append(l.removed, id)
 		}
+	}
+}
+
+// noteBackup has the whole store listed after a backup, whose objects change no partition.
+func (l *Ledger) noteBackup(img *image.Image) {
+	if last := img.Layers(message.NoNode, setting.Values{}).Text(setting.LastBackup); last != l.lastBackup {
+		l.lastBackup = last
+		l.lastFull = time.Time{}
 	}
 }
 
