@@ -92,6 +92,23 @@ func (p *Postgres) Kill() {
 	_ = p.run("pg_ctl", "stop", "-w", "-D", p.dir, "-m", "immediate") // it may be down
 }
 
+// Backup copies the server's files, for which it stops it. restore kills the server, and starts it
+// with that copy. Both break all connections.
+func (p *Postgres) Backup() (restore func()) {
+	p.t.Helper()
+	backup := filepath.Join(p.t.TempDir(), "data")
+	must(p.t, p.run("pg_ctl", "stop", "-w", "-D", p.dir, "-m", "fast"))
+	must(p.t, exec.Command("cp", "-a", p.dir, backup).Run())
+	p.Start()
+	return func() {
+		p.t.Helper()
+		p.Kill()
+		must(p.t, os.RemoveAll(p.dir))
+		must(p.t, exec.Command("cp", "-a", backup, p.dir).Run())
+		p.Start()
+	}
+}
+
 // URL returns that of a database.
 func (p *Postgres) URL(database string) string {
 	return "postgres://postgres@127.0.0.1:" + p.Port + "/" + database + "?sslmode=disable"

@@ -31,6 +31,7 @@ func TestCapture(t *testing.T) {
 		"gaps": testGaps, "modes": testSnapshotModes, "check": testCheck, "deferred": testDeferredKeys, "stale": testMissingDeletes,
 		"placeholders": testPlaceholders, "crossing": testCrossing, "takeover": testDebeziumOffset, "renames": testRenames,
 		"altered": testAlteredColumns, "reread": testInterruptedReread, "partial": testAlteredFirstSnapshot,
+		"republished": testAlteredPublication, "routes": testRoutes,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

@@ -22,6 +22,8 @@ var errMalformed = errors.New("the server has sent a malformed message")
 type transaction struct {
 	id     uint32
 	commit pglogrepl.LSN
+	// micros is the time of the commit.
+	micros int64
 	// changes counts those so far. The first of them, up to skip, are in the topics already.
 	changes, skip int64
 	// source has the values of the field "source".
@@ -48,15 +50,18 @@ func (r *stream) apply(ctx context.Context, lsn pglogrepl.LSN, data []byte) (err
 	m, t := message{rest: r.keep(data[1:])}, &r.transaction
 	switch data[0] {
 	case 'B':
-		r.begin(&m)
+		err = r.begin(ctx, &m)
 	case 'O':
 		t.source[sourceOriginLSN] = int64(m.number(8))
 		t.source[sourceOrigin] = strings.TrimSuffix(m.rest, "\x00")
 	case 'C':
 		m.bytes(9) // flags, and the position of the commit
-		r.advance(pglogrepl.LSN(m.number(8)))
+		err = r.advance(ctx, pglogrepl.LSN(m.number(8)))
 		t.commit = 0
 	case 'I', 'U', 'D', 'T':
+		if isPast, err := r.proveChange(ctx); isPast || err != nil {
+			return err
+		}
 		t.changes++
 		if t.changes <= t.skip {
 			return r.replay(ctx, data[0], &m)
@@ -75,17 +80,17 @@ func (r *stream) apply(ctx context.Context, lsn pglogrepl.LSN, data []byte) (err
 	return err
 }
 
-func (r *stream) begin(m *message) {
+func (r *stream) begin(ctx context.Context, m *message) error {
 	commit, micros, id := pglogrepl.LSN(m.number(8)), int64(m.number(8)), uint32(m.number(4))
 	if r.until != 0 && commit >= r.until {
-		r.advance(r.until)
-		return
+		return r.advance(ctx, commit)
 	}
-	r.transaction = transaction{id: id, commit: commit,
+	r.transaction = transaction{id: id, commit: commit, micros: micros,
 		source: r.sourceValues(r.server.Database.Text, time.UnixMicro(micros+epochMicros), int64(id))}
 	if commit == r.at.Commit {
 		r.transaction.skip = r.at.Changes
 	}
+	return r.provePlace(ctx, commit)
 }
 
 func (r *stream) noteRelation(data []byte) error {
@@ -232,6 +237,9 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 	}
 	if hasOld && t.uniqueness == uniqueAtCommit { // without the headers, as the new key may be taken
 		err = r.release(ctx, t, before, holder, source)
+	} else if hasOld && !t.hasExactKey(after) { // the header would name another key
+		r.addDelete(t, before, source)
+		r.markUnchanged(t, after)
 	} else if hasOld {
 		r.addHeader(postgres.NewKeyHeader, r.keyJSON(t, after))
 		r.addDelete(t, before, source)
@@ -241,6 +249,17 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 	}
 	r.add(t, "c", nil, after, source)
 	return err
+}
+
+// hasExactKey reports whether the fields of a row's key have its values without a header.
+func (t *table) hasExactKey(row []cell) bool {
+	return !slices.ContainsFunc(t.key, func(i int) bool {
+		if row[i].kind != textCell {
+			return false
+		}
+		_, isExact := t.columns[i].codec.decode(row[i].text)
+		return !isExact
+	})
 }
 
 func (t *table) changesKey(before, after []cell) bool {

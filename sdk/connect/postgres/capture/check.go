@@ -72,8 +72,12 @@ func (o *options) checkTables(l *listing) (errs []error) {
 	include := o.tables.include
 	for _, t := range sorted(l.captured) {
 		if include.names(t.String()) && !t.hasIdentity && !(o.skips("u") && o.skips("d")) {
-			errs = append(errs, connect.Invalid(setting, "%s has no primary key or replica identity: add a key, run ALTER TABLE %s "+
-				"REPLICA IDENTITY FULL, or capture only inserts with skipped.operations=u,d", t, quote(t.schema, t.name)))
+			cause := "has no primary key or replica identity: add a key"
+			if t.isDeferred {
+				cause = "has a deferrable primary key, which cannot be a replica identity: make it NOT DEFERRABLE"
+			}
+			errs = append(errs, connect.Invalid(setting, "%s %s, run ALTER TABLE %s REPLICA IDENTITY FULL, "+
+				"or capture only inserts with skipped.operations=u,d", t, cause, quote(t.schema, t.name)))
 		}
 	}
 	for _, t := range l.uncaptured {

@@ -56,13 +56,20 @@ func (d *database) readColumns(ctx context.Context, table uint32) (all []column,
 	return all, err
 }
 
-// resolve gives a column its type and its codec. table is SCHEMA.TABLE.
-func (d *database) resolve(ctx context.Context, table string, c *column) (err error) {
+// resolve gives a column its type and its codec. table is SCHEMA.TABLE. A key that is
+// rounded could equal another row's, so it always has the header with its exact value.
+func (d *database) resolve(ctx context.Context, table string, c *column, isKey bool) (err error) {
 	c.dataType, err = d.dataType(ctx, c.typeOID)
 	if err != nil {
 		return err
 	}
-	c.codec = d.codec(c.dataType, c.modifier)
+	coder := d
+	if isKey && !d.hasExactHeaders && cmp.Or(c.dataType.item, c.dataType).name != "numeric" { // its zeros do not count
+		coder = new(*d)
+		coder.options = new(*d.options)
+		coder.hasExactHeaders = true
+	}
+	c.codec = coder.codec(c.dataType, c.modifier)
 	c.codec.Optional = !c.isRequired && !c.dataType.isRequired
 	c.codec.Default = c.defaultValue()
 	if d.typedColumns.match(table+"."+c.name) || d.typedTypes.match(table+"."+c.dataType.name) {

@@ -29,6 +29,8 @@ type database struct {
 	conn *pgx.Conn
 	// identity differs between databases, and is the same on a physical replica.
 	identity string
+	// version is the server's, such as 150004.
+	version int
 	// moneyScale is the number of decimal places in the text of money.
 	moneyScale int
 	// types has those of pg_catalog that were needed so far.
@@ -50,9 +52,8 @@ func (o *options) connect(ctx context.Context, application string) (*database, e
 		return nil, err
 	}
 	d := &database{options: o, conn: conn, types: map[uint32]*dataType{}}
-	var version int
-	err = d.scan(ctx, `SELECT current_setting('server_version_num')::int, scale(0::money::numeric)`, nil, &version, &d.moneyScale)
-	if err == nil && version < versionMin {
+	err = d.scan(ctx, `SELECT current_setting('server_version_num')::int, scale(0::money::numeric)`, nil, &d.version, &d.moneyScale)
+	if err == nil && d.version < versionMin {
 		err = connect.Invalid("database.hostname", "PostgreSQL 13 or later is required")
 	}
 	if err == nil {

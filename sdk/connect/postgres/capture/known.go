@@ -17,13 +17,15 @@ type known struct {
 	IsDeferred bool     `json:"deferrable,omitempty"`
 	// Files has those of a partitioned table's partitions.
 	Files []uint32 `json:"files,omitempty"`
+	// Links is a hash of how they were attached; 0 if that is unknown.
+	Links uint32 `json:"links,omitempty"`
 	// IsRenamed is set while the topic of the new name lacks the table's rows.
 	IsRenamed bool `json:"renamed,omitempty"`
 }
 
 func (k known) equal(other known) bool {
 	return k.Name == other.Name && k.IsRenamed == other.IsRenamed && k.IsDeferred == other.IsDeferred &&
-		slices.Equal(k.Key, other.Key) && slices.Equal(k.Files, other.Files)
+		slices.Equal(k.Key, other.Key) && slices.Equal(k.Files, other.Files) && k.Links == other.Links
 }
 
 // remember brings the position up to the latest listing, and reports whether that has changed it.
@@ -52,7 +54,10 @@ func (s *source) remember() bool {
 		if slices.ContainsFunc(old.Files, isGone) {
 			s.warnStale(t.String(), "a partition was detached, dropped, truncated or rewritten")
 		}
-		all[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files, isRenamed || old.IsRenamed}
+		if old.Links != 0 && old.Links != t.links && slices.Equal(old.Files, t.files) {
+			s.warnStale(t.String(), "a partition was detached and attached again, and its changes meanwhile have no events")
+		}
+		all[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files, t.links, isRenamed || old.IsRenamed}
 	}
 	isSame := maps.EqualFunc(all, s.at.Known, known.equal)
 	s.at.Known = all
@@ -79,7 +84,7 @@ func (s *source) forgetRenamed(l *listing) {
 			s.at.Border = nil
 		}
 		s.at.Known = maps.Clone(s.at.Known)
-		s.at.Known[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files, false}
+		s.at.Known[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files, t.links, false}
 		s.remembered = nil
 	}
 }

@@ -30,6 +30,8 @@ type listed struct {
 	isDeferred bool
 	// files has those of its partitions, in order. A truncate replaces them.
 	files []uint32
+	// links is a hash of the transactions that have attached its partitions, or 0 without any.
+	links uint32
 	// file is its own, or 0 if it is partitioned.
 	file uint32
 	// attributes has one for each column that it has ever had.
@@ -40,6 +42,10 @@ type listed struct {
 	isOwned bool
 
 	membership membership
+	// publication is the name of the one that has it.
+	publication string
+	// isLimited is set if somebody has given it a row filter or a column list in a managed one.
+	isLimited bool
 	// rowFilter and columns are the limits that a publication sets. They can be empty.
 	rowFilter string
 	columns   []string
@@ -57,12 +63,16 @@ type listing struct {
 	uncaptured []*listed
 	// isAllTables is set for a publication FOR ALL TABLES.
 	isAllTables bool
+	published   published
+	// omitted describes the wanted operations that are not published. It can be empty.
+	omitted string
 }
 
 func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err error) {
 	all = map[uint32]*listed{}
 	var l listed
-	files := map[uint32][]uint32{}
+	var link string
+	files, links := map[uint32][]uint32{}, map[uint32]uint32{}
 	err = d.each(ctx, `SELECT c.oid, nspname, relname, relkind = 'p',
 			CASE WHEN relispartition OR relkind = 'p' THEN coalesce(pg_partition_root(c.oid)::oid, 0) ELSE 0 END,
 			relreplident = 'f' AND (relkind = 'r' OR p.indrelid IS NOT NULL) AND (current_setting('server_version_num')::int < 180000
@@ -73,7 +83,8 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 				THEN 'the user lacks SELECT on it, or USAGE on its schema' ELSE '' END,
 			CASE WHEN relreplident = 'f' THEN (SELECT array_agg(attname::text ORDER BY array_position(p.indkey::int2[], attnum))
 				FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((p.indkey::int2[])[:p.indnkeyatts - 1])) END,
-			coalesce(NOT p.indimmediate, false), relfilenode, `+attributesSQL+`
+			coalesce(NOT p.indimmediate, false), relfilenode,
+			coalesce((SELECT h.xmin::text FROM pg_inherits h WHERE relispartition AND inhrelid = c.oid), ''), `+attributesSQL+`
 		FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 			LEFT JOIN pg_index p ON p.indrelid = c.oid AND p.indisprimary
 			LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
@@ -81,16 +92,18 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 		WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' AND nspname <> 'information_schema'
 			AND relname <> 'spatial_ref_sys'`, []any{d.readsAtFirst()},
 		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle, &l.fullKey,
-			&l.isDeferred, &l.file, &l.attributes}, func() {
+			&l.isDeferred, &l.file, &link, &l.attributes}, func() {
 			all[l.oid] = new(l)
 			l.fullKey = nil
 			l.attributes = nil
 			if l.root != 0 && l.file != 0 {
 				files[l.root] = append(files[l.root], l.file)
+				links[l.root] += checksum(link)
 			}
 		})
 	for _, part := range all {
 		part.files = files[part.oid]
+		part.links = links[part.oid]
 		slices.Sort(part.files)
 		if root := all[part.root]; root != nil && !part.isPartitioned && !part.hasIdentity {
 			root.hasIdentity = false
@@ -158,19 +171,28 @@ func checkTopicNames(tables []*listed) error {
 
 // facts returns what an operator should know about the tables, by the names in the status.
 func (l *listing) facts() map[string]string {
-	var keyless, uncaptured []string
+	var keyless, limited, uncaptured []string
 	for _, t := range sorted(l.captured) {
-		if !t.hasIdentity {
+		switch {
+		case t.hasIdentity:
+		case t.isDeferred:
+			keyless = append(keyless, t.String()+" (a deferrable key does not count)")
+		default:
 			keyless = append(keyless, t.String())
+		}
+		if t.isLimited {
+			limited = append(limited, t.String())
 		}
 	}
 	for _, t := range l.uncaptured {
 		uncaptured = append(uncaptured, fmt.Sprintf("%s (%s)", t, t.obstacle))
 	}
 	return map[string]string{
-		"tables":       fmt.Sprint(len(l.captured)),
-		"inserts only": abridge(keyless, ": updates and deletes are not captured without a primary key or REPLICA IDENTITY FULL"),
-		"not captured": abridge(uncaptured, ""),
+		"tables":            fmt.Sprint(len(l.captured)),
+		"inserts only":      abridge(keyless, ": updates and deletes are not captured without a primary key or REPLICA IDENTITY FULL"),
+		"not captured":      abridge(uncaptured, ""),
+		"not published":     text.Escape(l.omitted),
+		"published in part": abridge(limited, ": the connector's publication has got a row filter or a column list, so drop the table from it"),
 	}
 }
 

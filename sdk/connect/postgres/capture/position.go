@@ -24,6 +24,10 @@ type position struct {
 	Changes int64         `json:"changes"`
 	// Database is the identity of the database.
 	Database string `json:"database"`
+	// History is zero in an offset that has none, until a stream begins.
+	History history `json:"history"`
+	// Published has no revisions in an offset that has none, until a task begins.
+	Published published `json:"published"`
 	// Tables lists those that have been read, as OID:MEMBERSHIP between commas. If it is nil, as in
 	// an offset of Debezium, all count as read.
 	Tables *string `json:"tables"`
@@ -55,6 +59,9 @@ func parsePosition(fields connect.Fields) (p position, read map[uint32]membershi
 	if fields["snapshot"] != nil && fields["snapshot"] != false && fields["snapshot_completed"] != true {
 		p.Tables = new("") // Debezium had not finished its snapshot
 	}
+	if p.History.LSN != p.LSN {
+		p.History = history{}
+	}
 	read = map[uint32]membership{}
 	if p.Tables == nil || *p.Tables == "" {
 		return p, read, nil
@@ -80,6 +87,13 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 		p.Tables = new(strings.TrimPrefix(string(list), ","))
 	}
 	f := connect.Fields{"lsn": int64(p.LSN), "lsn_commit": int64(p.Commit), "changes": p.Changes, "database": p.Database, "tables": *p.Tables}
+	if p.History.Commit != 0 {
+		p.History.LSN = p.LSN
+		f["history"] = p.History
+	}
+	if len(p.Published.Revisions) > 0 {
+		f["published"] = p.Published
+	}
 	if len(p.Known) > 0 {
 		f["known"] = p.Known
 	}

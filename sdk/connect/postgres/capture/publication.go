@@ -108,23 +108,27 @@ func (o *options) manages(p *publication) bool {
 
 // readMembers returns the published tables, and notes in each how it is published.
 func (d *database) readMembers(ctx context.Context, p *publication, all map[uint32]*listed) (map[uint32]*listed, error) {
-	query := `SELECT c.oid, coalesce(r.oid::int8, 0), pubupdate, coalesce(to_jsonb(t) ->> 'rowfilter', ''), to_jsonb(t) -> 'attnames'
+	query := `SELECT c.oid, coalesce(r.oid::int8, 0), pubname, pubupdate, coalesce(to_jsonb(t) ->> 'rowfilter', ''),
+			to_jsonb(t) -> 'attnames', false
 		FROM pg_publication_tables t JOIN pg_publication p USING (pubname) JOIN pg_namespace n ON nspname = schemaname
 			JOIN pg_class c ON relname = tablename AND relnamespace = n.oid
 			LEFT JOIN pg_publication_rel r ON prpubid = p.oid AND prrelid = c.oid WHERE pubname = ANY ($1)`
 	if d.manages(p) {
-		query = `SELECT prrelid, r.oid::int8, pubupdate, '', NULL::jsonb
+		query = `SELECT prrelid, r.oid::int8, pubname, pubupdate, '', NULL::jsonb, jsonb_strip_nulls(to_jsonb(r)) ?| '{prqual,prattrs}'
 			FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid WHERE pubname = ANY ($1)`
 	}
 	members := map[uint32]*listed{}
 	var m listed
 	var hasUpdates bool
-	err := d.each(ctx, query, []any{p.names()}, []any{&m.oid, &m.membership, &hasUpdates, &m.rowFilter, &m.columns}, func() {
+	into := []any{&m.oid, &m.membership, &m.publication, &hasUpdates, &m.rowFilter, &m.columns, &m.isLimited}
+	err := d.each(ctx, query, []any{p.names()}, into, func() {
 		if l := all[m.oid]; l != nil {
 			l.membership = m.membership
-			if !hasUpdates {
+			if p.isOurs && m.publication == p.twin() || !p.isOurs && !hasUpdates {
 				l.membership = -m.membership
 			}
+			l.publication = m.publication
+			l.isLimited = m.isLimited
 			l.rowFilter = m.rowFilter
 			l.columns = m.columns
 			members[m.oid] = l
@@ -177,7 +181,12 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool) (*li
 			l.uncaptured = append(l.uncaptured, t)
 		}
 	}
-	return l, nil
+	l.published, err = d.readPublished(ctx, p, l.captured)
+	if omitted := d.omissions(l.published.Revisions[p.name]); omitted != nil {
+		l.omitted = fmt.Sprintf("%s: the publication %s leaves them out, so change its publish, or name them in skipped.operations",
+			strings.Join(omitted, ", "), p.name)
+	}
+	return l, err
 }
 
 // alterPublication publishes the chosen tables and no others, and returns the members. A table that

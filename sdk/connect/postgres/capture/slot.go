@@ -73,8 +73,10 @@ func (d *database) gap(at *position, s slot, p *publication) string {
 		return fmt.Sprintf("the slot %s has been invalidated, as by max_slot_wal_keep_size", d.slot)
 	case s.confirmed > at.LSN:
 		return fmt.Sprintf("the slot %s is at %s, ahead of the offset %s", d.slot, s.confirmed, at.LSN)
-	case s.end < at.LSN:
-		return fmt.Sprintf("the database's log ends at %s, before the offset %s, as after a restore", s.end, at.LSN)
+	case at.History.IsBroken:
+		return brokenHistory
+	case s.end < max(at.LSN, at.History.Commit):
+		return fmt.Sprintf("the database's log ends at %s, before the offset %s, as after a restore", s.end, max(at.LSN, at.History.Commit))
 	case p.isMissing:
 		return fmt.Sprintf("the publication %s is gone", p.name)
 	}

@@ -81,7 +81,10 @@ func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
 			return err
 		}
 	}
-	s.at.LSN = max(s.at.LSN, n.lsn)
+	if s.at.LSN < n.lsn { // no stream has seen the changes in between
+		s.at.LSN = n.lsn
+		s.at.History = history{}
+	}
 	unread := s.unread(n.listing)
 	s.at.IsSnapshot = true
 	for i, l := range unread {
@@ -107,12 +110,18 @@ func continues(old membership, l *listed) bool {
 	return old == l.membership || old == 0 || l.membership == 0 || isMoved && (l.membership < 0 || !l.hasKey)
 }
 
+// isComplete reports whether all changes of a table have been published since it was read.
+func (s *source) isComplete(oid uint32, old membership, l *listing) bool {
+	t := l.captured[oid]
+	return t != nil && continues(old, t) && !s.isInterrupted(t, l)
+}
+
 // unread forgets the tables that are not captured or not complete any more, and returns those to
 // read. One that has been read in part is the first.
 func (s *source) unread(l *listing) (tables []*listed) {
 	s.forgetRenamed(l)
 	maps.DeleteFunc(s.read, func(oid uint32, m membership) bool {
-		hasLeft := l.captured[oid] == nil || !continues(m, l.captured[oid])
+		hasLeft := !s.isComplete(oid, m, l)
 		if hasLeft {
 			s.warnLeft(oid, l)
 		}
@@ -120,10 +129,11 @@ func (s *source) unread(l *listing) (tables []*listed) {
 	})
 	s.at.Tables = nil
 	s.rereadsAll = false
-	if b := s.at.Border; b != nil && (b.IsVoid || l.captured[b.Table] == nil || !continues(b.Membership, l.captured[b.Table])) {
+	if b := s.at.Border; b != nil && (b.IsVoid || !s.isComplete(b.Table, b.Membership, l)) {
 		s.warnLeft(b.Table, l)
 		s.at.Border = nil
 	}
+	s.at.Published = l.published
 	s.restartAltered(l)
 	for _, t := range sorted(l.captured) {
 		if _, isRead := s.read[t.oid]; isRead && !s.at.Layouts[t.oid].IsReading {

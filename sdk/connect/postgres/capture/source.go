@@ -35,10 +35,14 @@ type source struct {
 	remembered *listing
 	// compared is the listing that the position's layouts know.
 	compared *listing
+	// followed is the listing that [source.followPublished] has seen last.
+	followed *listing
 	// staleBefore is the time before which a listing may lack a table that the position has passed.
 	staleBefore time.Time
 	// confirmed is the LSN of the last offset that is durable. The slot never gets a later one.
 	confirmed atomic.Uint64
+	// isProven is set once the server's log is known to have the position's [history].
+	isProven atomic.Bool
 	// isFinal is set when the last offset of snapshot.mode=initial_only is durable.
 	isFinal atomic.Bool
 
@@ -104,9 +108,10 @@ func (s *source) setRead(table uint32, m membership) {
 // isCurrent reports whether just the captured tables have been read.
 func (s *source) isCurrent(l *listing) bool {
 	s.compareLayouts()
+	s.followPublished(l)
 	return !s.at.IsSnapshot && !s.rereadsAll &&
 		maps.EqualFunc(s.read, l.captured, func(m membership, t *listed) bool {
-			return m == t.membership && !s.isRenamed(t) && !s.at.Layouts[t.oid].IsAltered
+			return m == t.membership && !s.isRenamed(t) && !s.isInterrupted(t, l) && !s.at.Layouts[t.oid].IsAltered
 		})
 }
 

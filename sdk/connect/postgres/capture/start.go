@@ -49,6 +49,10 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 			s.setRead(t.oid, t.membership)
 		}
 	}
+	if _, isKnown := s.at.Published.Revisions[s.publication.name]; !isKnown {
+		s.at.Published = l.published
+		s.at.History = history{} // another publication sends other transactions
+	}
 	s.at.Database = s.db.identity
 	if isNew {
 		s.at.IsSnapshot = s.readsAtFirst()

@@ -36,6 +36,9 @@ type stream struct {
 	// until is the position at which the stream ends, or 0.
 	until pglogrepl.LSN
 
+	// awaitsLast is set until the transaction of the position's history has been received again.
+	awaitsLast bool
+
 	relations map[uint32]*relation
 	// transaction is the one that is being received; its commit is 0 between transactions.
 	transaction transaction
@@ -120,7 +123,7 @@ func (r *stream) open(ctx context.Context) (err error) {
 		}
 	}
 	if err == nil {
-		err = r.start(ctx, r.slot, r.at.LSN, r.publication)
+		err = r.start(ctx, r.slot, r.beginProof(state), r.publication)
 	}
 	if code(err) == objectInUse {
 		err = fmt.Errorf("the slot %s is in use: end its client, or choose another slot.name: %w", r.slot, err)
@@ -144,7 +147,7 @@ func (r *stream) keepAlive(ctx context.Context) (stop func()) {
 	var sending sync.WaitGroup
 	sending.Go(func() {
 		// The reader notices a broken connection.
-		for isLast := false; r.sendStatus(r.confirmed.Load()) == nil && !isLast; {
+		for isLast := false; r.sendStatus(r.confirmable()) == nil && !isLast; {
 			isLast = sleep(ctx, statusInterval) != nil
 		}
 	})
@@ -152,6 +155,14 @@ func (r *stream) keepAlive(ctx context.Context) (stop func()) {
 		cancel()
 		sending.Wait()
 	}
+}
+
+// confirmable returns the position for the slot, or 0 for none.
+func (r *stream) confirmable() uint64 {
+	if !r.isProven.Load() {
+		return 0
+	}
+	return r.confirmed.Load()
 }
 
 // wait sets the time until the next tick.
@@ -187,7 +198,7 @@ func (r *stream) receive(ctx context.Context, data []byte) error {
 	switch {
 	case len(data) == keepaliveBytes && data[0] == 'k':
 		if r.transaction.commit == 0 {
-			r.advance(pglogrepl.LSN(binary.BigEndian.Uint64(data[1:])))
+			return r.advance(ctx, pglogrepl.LSN(binary.BigEndian.Uint64(data[1:])))
 		}
 		return nil
 	case len(data) <= headerBytes || data[0] != 'w':
@@ -209,9 +220,13 @@ func (r *stream) receive(ctx context.Context, data []byte) error {
 }
 
 // advance notes that all commits before a position have been received.
-func (r *stream) advance(to pglogrepl.LSN) {
+func (r *stream) advance(ctx context.Context, to pglogrepl.LSN) error {
+	if err := r.provePlace(ctx, to); err != nil || !r.isProven.Load() {
+		return err
+	}
 	if r.until != 0 {
 		to = min(to, r.until)
 	}
 	r.at.LSN = max(r.at.LSN, to)
+	return nil
 }

@@ -92,7 +92,7 @@ func (d *database) newTable(ctx context.Context, oid uint32, schema, name string
 	t.key = d.keyOf(t)
 	for i := range columns {
 		c := &columns[i]
-		if err := d.resolve(ctx, t.String(), c); err != nil {
+		if err := d.resolve(ctx, t.String(), c, slices.Contains(t.key, i)); err != nil {
 			return nil, err
 		}
 		c.codec.Optional = c.codec.Optional || d.isAllOptional && !slices.Contains(t.key, i)

@@ -68,6 +68,8 @@ func testCheck(r *rig) {
 		r.contains(check(r.Context(), r.task(setting)), want)
 	}
 	r.equal(r.value("SELECT count(*) FROM pg_publication"), "0")
+	r.exec("CREATE TABLE late (id int PRIMARY KEY DEFERRABLE)")
+	r.contains(check(r.Context(), r.task("table.include.list=public.late")), "public.late has a deferrable primary key")
 	r.exec(`CREATE TABLE "заказы" (id int PRIMARY KEY); CREATE TABLE "товары" (id int PRIMARY KEY)`)
 	r.contains(check(r.Context(), r.task()), "public.заказы and public.товары would share a topic")
 }
