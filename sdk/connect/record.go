@@ -19,6 +19,8 @@ type Record struct {
 	// From and Offset are where a sink's record was read. No transform changes them.
 	From   Partition
 	Offset int64
+	// Checksum identifies a sink's record as it was read. See [SinkTask.Verify].
+	Checksum uint32
 }
 
 // Header is a header of a record.

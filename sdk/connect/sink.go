@@ -33,6 +33,8 @@ type Checkpoint struct {
 	// Lineage changes when an operator sets the offset, or the topic is created again. State is then
 	// empty, and an offset that the sink has stored under another lineage is void.
 	Lineage string
+	// Checksum is that of the record before Next, or 0 if it is unknown. It is not committed.
+	Checksum uint32
 }
 
 // SinkTask is a task of a sink. Its partitions never change: if topics come, go or grow, the task
@@ -47,6 +49,10 @@ type SinkTask struct {
 	// Commit commits some checkpoints at once, from within OpenSink or a method of the sink. It fails
 	// if the task is fenced. So a sink can note what it is about to do, and repeat that after a crash.
 	Commit func(ctx context.Context, c Checkpoints) error
+	// Verify is for a sink that stores offsets in the other system, and skips the records before
+	// them. It stores a Checksum with each, and OpenSink passes both. Verify fails unless the logs
+	// still have those records: restored brokers give their offsets to new ones.
+	Verify func(ctx context.Context, own Checkpoints) error
 	// Reject reports a record that the other system will never take. With errors.tolerance=all it
 	// returns nil when the dead letter is durable. Otherwise the sink must return its error.
 	//

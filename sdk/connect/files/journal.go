@@ -32,6 +32,8 @@ const (
 type journal struct {
 	file    *os.File
 	entries []byte
+	// isEmpty is set from a call of clear to the next lines.
+	isEmpty bool
 }
 
 func lockJournal(ctx context.Context, d connect.Directories, output string) (*journal, error) {
@@ -58,6 +60,7 @@ func lockJournal(ctx context.Context, d connect.Directories, output string) (*jo
 // append notes lines that are about to be written. The first after a commit replace the journal.
 func (j *journal) append(state string, output fs.FileInfo, l *lines, isFirst bool) error {
 	j.entries = j.entries[:0]
+	j.isEmpty = false
 	if isFirst {
 		if err := j.file.Truncate(0); err != nil {
 			return err
@@ -74,6 +77,16 @@ func (j *journal) append(state string, output fs.FileInfo, l *lines, isFirst boo
 		return err
 	}
 	return j.file.Sync()
+}
+
+// clear forgets lines that are committed. Restored brokers can have the state before them again,
+// without their records, so they must not pass for uncommitted ones.
+func (j *journal) clear() error {
+	if j.isEmpty {
+		return nil
+	}
+	j.isEmpty = true
+	return j.file.Truncate(0)
 }
 
 // recover cuts the output back to its committed length, if all that follows is the sink's own.

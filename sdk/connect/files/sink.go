@@ -26,6 +26,8 @@ type sink struct {
 	state   string
 	// end is the file's length after the last write. It is 0 if all lines are flushed.
 	end int64
+	// isEnding is set before the last flush.
+	isEnding bool
 }
 
 // lines are those that are not written yet.
@@ -192,18 +194,32 @@ func (s *sink) begin() error {
 	return nil
 }
 
-func (s *sink) Flush(_ context.Context, c connect.Checkpoints) error {
+// Finish implements connect.Finisher.
+func (s *sink) Finish(context.Context) error {
+	s.isEnding = true
+	return nil
+}
+
+// Flush clears the journal if all lines are committed. No flush follows the last one, so that
+// commits its lines itself.
+func (s *sink) Flush(ctx context.Context, c connect.Checkpoints) error {
 	if err := s.write(); err != nil {
 		return err
 	}
 	if s.end == 0 {
 		s.lines = lines{} // an idle sink needs no buffer, and releases a rotated file
-		return s.follow()
+		return errors.Join(s.journal.clear(), s.follow())
 	}
 	if err := s.file.Sync(); err != nil {
 		return err
 	}
-	return s.mark(c)
+	if err := s.mark(c); err != nil || !s.isEnding {
+		return err
+	}
+	if err := s.Commit(ctx, c); err != nil {
+		return err
+	}
+	return s.journal.clear()
 }
 
 func (s *sink) Close() (err error) {

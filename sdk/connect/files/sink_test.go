@@ -85,6 +85,30 @@ func TestSinkCutsOnlyItsOwnTail(t *testing.T) {
 	}
 }
 
+// TestSinkKeepsCommittedLines takes the checkpoint back by one flush, as a restore of the brokers
+// does. The log may lack those lines then.
+func TestSinkKeepsCommittedLines(t *testing.T) {
+	for _, isEnding := range []bool{false, true} {
+		w := writer{newFolder(t), connect.Checkpoints{}}
+		s, err := w.open(t.Context(), "t", nil)
+		w.must(err)
+		backup := maps.Clone(w.committed)
+		w.must(s.Put(t.Context(), []connect.Record{{Value: connect.String("a")}}))
+		if isEnding {
+			w.must(s.(connect.Finisher).Finish(t.Context()))
+		} else {
+			w.must(s.Flush(t.Context(), w.committed))
+		}
+		w.must(s.Flush(t.Context(), w.committed))
+		w.must(s.Close())
+		w.committed = backup
+		w.run("t", "new", "")
+		if got := w.text("out"); got != "a\nnew\n" {
+			t.Errorf("got %q", got)
+		}
+	}
+}
+
 func TestSinkRotationAndFencing(t *testing.T) {
 	w := writer{newFolder(t), connect.Checkpoints{}}
 	w.run("t", "a", "b")

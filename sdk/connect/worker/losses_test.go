@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -128,6 +129,7 @@ func TestASinkReportsWhatItMayHaveMissed(t *testing.T) {
 		"stopped": func(t *testing.T) { testRecreatedWhile(t, worker.Stopped) },
 		"down":    testRecreatedWhileDown, "running": testRecreatedWhileRunning, "deleted": testDeletedTopic,
 		"retention": testDeletedRecords, "truncated": testTruncatedLog, "hidden": testHiddenTopic,
+		"replaced": testReplacedLog, "tombstones": testRemovedTombstones,
 	} {
 		running.Go(func() { t.Run(name, run) }) // they mostly wait, so -parallel should not limit them
 	}
@@ -224,6 +226,72 @@ func testTruncatedLog(t *testing.T) {
 	f.setOffset(connect.Fields{"kafka_offset": 2})
 	f.awaitCopy("a", "b", "c", "d", "e")
 	f.expectNoLoss()
+}
+
+// testReplacedLog gives the sink the state of another log, with the same length and leader epoch.
+func testReplacedLog(t *testing.T) {
+	const offsetsTopic = "troupe-connect-offsets"
+	f := newFollower(t, 1)
+	f.Worker.Close()
+	stored := f.Broker.ReadAll(offsetsTopic)
+	last := stored[len(stored)-1]
+	other := regexp.MustCompile(`"checksum":\d+`).ReplaceAll(last.Value, []byte(`"checksum":7`))
+	f.Broker.Write(offsetsTopic, &kgo.Record{Key: last.Key, Value: other})
+	f.write("in", "c")
+	f.Worker = f.AddWorker("next")
+	f.AwaitError("out", "in/0 lacks records that the sink has read")
+	f.awaitLoss("in/0: records from offset 2 on may be missing, since the log lacks records", "topic=in partition=0 from=2")
+
+	f.Worker.Close()
+	f.deleteBefore("in", 2) // the record that differs
+	f.Worker = f.AddWorker("last")
+	f.Await("another failure", func() bool {
+		tasks := f.Status("out").Tasks
+		return len(tasks) == 1 && tasks[0].Worker == "last" && strings.Contains(tasks[0].Error, "in/0 lacks records")
+	})
+	f.setOffset(connect.Fields{"kafka_offset": 2})
+	f.awaitCopy("a", "b", "c")
+	f.expectNoLoss()
+}
+
+// testRemovedTombstones has three topics whose offsets the sink partly skips after a pause. Only
+// in-short can have lost a tombstone: in-long keeps them, and in-aborted is not compacted.
+func testRemovedTombstones(t *testing.T) {
+	f := newFollower(t, 1, embed.Set("log.cleaner.backoff.ms", "50"))
+	f.setState(worker.Paused)
+	compacted := []string{"cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0"}
+	f.Broker.CreateTopic("in-short", 1, append(compacted, "delete.retention.ms=1")...)
+	f.Broker.CreateTopic("in-long", 1, compacted...)
+	f.Broker.CreateTopic("in-aborted", 1, "delete.retention.ms=1")
+	for _, topic := range []string{"in-short", "in-long", "in-aborted"} {
+		f.Broker.Write(topic, kgo.KeyStringRecord("row", "c"))
+	}
+	f.setState(worker.Running)
+	f.awaitCopy("a", "b", "c")
+	f.expectNoLoss()
+	f.setState(worker.Stopped)
+	f.Worker.Close()
+
+	aborting := f.Broker.NewClient(kgo.TransactionalID("aborting"))
+	must(t, aborting.BeginTransaction())
+	must(t, aborting.ProduceSync(t.Context(), &kgo.Record{Topic: "in-aborted", Value: []byte("never")}).FirstErr())
+	must(t, aborting.EndTransaction(t.Context(), kgo.TryAbort))
+	f.Broker.Write("in-short", &kgo.Record{Key: []byte("row")})
+	f.Broker.Write("in-long", kgo.KeyStringRecord("other", "d"))
+	for _, topic := range []string{"in-short", "in-long"} {
+		f.Await("the compaction of "+topic, func() bool {
+			f.Broker.Write(topic, kgo.KeyStringRecord("other", "d"))
+			return !slices.ContainsFunc(f.Broker.ReadAll(topic), func(r *kgo.Record) bool { return r.Offset == 1 })
+		})
+	}
+	f.Worker = f.AddWorker("next")
+	f.setState(worker.Running)
+	f.awaitCopy("a", "b", "c", "d")
+	f.awaitLoss("in-short/0: records from offset 1 on may be missing, since compaction may have removed tombstones",
+		"topic=in-short partition=0 from=1")
+	if lost := f.lost(); strings.Count(lost, "/0") != 1 {
+		t.Errorf("the sink reports %q", lost)
+	}
 }
 
 func testHiddenTopic(t *testing.T) {

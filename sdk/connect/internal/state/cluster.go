@@ -64,10 +64,14 @@ func (c *Cluster) Topics() []string {
 func (c *Cluster) CheckTopics(ctx context.Context) error {
 	for _, name := range c.Topics() {
 		if topic, err := c.Inner.Describe(ctx, name); err == nil && topic.Partitions == 0 {
-			return fmt.Errorf("the topic %s has been deleted: restore it, or restart a worker to begin without its content", name)
+			return deletedError(name)
 		}
 	}
 	return nil
+}
+
+func deletedError(topic string) error {
+	return fmt.Errorf("the topic %s has been deleted: restore it, or restart a worker to begin without its content", topic)
 }
 
 // TaskID names a task.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,6 +29,8 @@ type Producer struct {
 	id     string
 	kafka  *kgo.Client
 	kill   context.CancelFunc
+	// groupTopics are those that no task creates.
+	groupTopics []string
 	// isOpen is set while a transaction may be open at the brokers.
 	isOpen bool
 }
@@ -44,7 +47,7 @@ func (c *Cluster) NewProducer(ctx context.Context, id string, options ...kgo.Opt
 		kill()
 		return nil, fmt.Errorf("the client's options do not fit transactions: %w", err)
 	}
-	p := &Producer{client: c.Inner, id: id, kafka: kafka, kill: kill}
+	p := &Producer{client: c.Inner, id: id, kafka: kafka, kill: kill, groupTopics: c.Topics()}
 	ctx, cancel := context.WithTimeout(ctx, TransactionTimeout)
 	defer cancel()
 	if _, _, err := kafka.ProducerID(ctx); err != nil {
@@ -94,6 +97,9 @@ func (p *Producer) Begin(ctx context.Context) (*Transaction, error) {
 			return explained
 		}
 		if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
+			if slices.Contains(p.groupTopics, r.Topic) {
+				return fmt.Errorf("%w (%w)", deletedError(r.Topic), err)
+			}
 			return fmt.Errorf("the topic %s was deleted, and is created again (%w)", r.Topic, err)
 		}
 		return link.SDK.ExplainWrite(r.Topic, p.client.WithReason(r, err))

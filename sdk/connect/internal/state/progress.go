@@ -30,9 +30,20 @@ type Progress struct {
 	Lost int64 `json:"lost,omitempty"`
 	// Gap is the latest one since an operator has set the offset; zero if there was none.
 	Gap Gap `json:"gap,omitzero"`
-	// Epoch is the highest leader epoch of the records that were read; nil before the first.
+	// Epoch is the leader epoch of the last record that was read; nil before the first.
 	Epoch   *int32  `json:"epoch,omitempty"`
 	TopicID TopicID `json:"topic_id"`
+	// Last is the last record that was read; zero before the first.
+	Last Last `json:"last,omitzero"`
+	// CaughtUp is a time at which the log had no records from Next on, or at which the sink began.
+	// It is in milliseconds, and 0 until the sink has been open.
+	CaughtUp int64 `json:"caught_up,omitempty"`
+}
+
+// Last identifies a record of a partition.
+type Last struct {
+	Offset   int64  `json:"offset"`
+	Checksum uint32 `json:"checksum"`
 }
 
 // Gap is an offset from which a sink may have missed records.

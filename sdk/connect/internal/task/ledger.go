@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -29,6 +30,9 @@ type place struct {
 	read int64
 	// start and end are those of the log when the task was opened. [ledger.lowerEnds] lowers end.
 	start, end int64
+	// comparedAt counts the consumer's interruptions before the log was last compared.
+	comparedAt int64
+	backlog    backlog
 }
 
 // openLedger finds where each partition continues, and commits that if it is new. A sink thus sees
@@ -54,7 +58,7 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		return stored.Version == version
 	})
 	for _, p := range topics.partitions(u.id.Task, u.connector.Tasks) {
-		at, found, topic := &place{}, false, topics[p.Topic].ID
+		at, found, topic := &place{backlog: backlog{retention: usualDeleteRetention}}, false, topics[p.Topic].ID
 		at.start, at.end, err = bounds.of(p)
 		if err != nil {
 			return nil, err
@@ -86,7 +90,7 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 	}
 	l.noteGone(own, offsets)
 	l.reportLosses()
-	if err := l.lowerEnds(ctx); err != nil {
+	if err := l.checkHistory(ctx); err != nil {
 		return nil, err
 	}
 	return l, l.commit(ctx, nil)
@@ -96,7 +100,11 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 func (l *ledger) checkpoints() connect.Checkpoints {
 	all := make(connect.Checkpoints, len(l.places))
 	for p, at := range l.places {
-		all[p] = connect.Checkpoint{Next: at.read, State: string(at.progress.State), Lineage: at.progress.Lineage}
+		c := connect.Checkpoint{Next: at.read, State: string(at.progress.State), Lineage: at.progress.Lineage}
+		if last := at.progress.Last; last.Offset+1 == at.read {
+			c.Checksum = last.Checksum
+		}
+		all[p] = c
 	}
 	return all
 }
@@ -113,6 +121,7 @@ func (l *ledger) seek(wanted connect.Checkpoints) (map[string]map[int32]kgo.Offs
 	}
 	all := map[string]map[int32]kgo.Offset{}
 	for p, at := range l.places {
+		at.backlog.begin(at.progress, at.read)
 		if at.read < at.start {
 			l.noteDeleted(p, at, at.read)
 			at.read = at.start
@@ -150,7 +159,8 @@ func (l *ledger) commit(ctx context.Context, c connect.Checkpoints) error {
 			next.State = []byte(checkpoint.State)
 		}
 		if !at.isStored || next.Next != at.progress.Next || !slices.Equal(next.State, at.progress.State) ||
-			l.skipped > 0 && at.read > next.Read {
+			l.skipped > 0 && at.read > next.Read || at.backlog.isDue(next) {
+			next.CaughtUp = cmp.Or(at.backlog.caughtUp, next.CaughtUp)
 			next.Read = max(next.Read, at.read)
 			changed.Offsets[p] = next
 			records = append(records, l.env.Offsets.ProgressRecord(l.id.Connector, p, &next))

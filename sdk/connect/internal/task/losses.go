@@ -23,7 +23,19 @@ const (
 	causeRecreated = "the topic was created again"
 	causeWentBack  = "the log has gone back"
 	causeGone      = "the partition is deleted, or access rules hide it"
+	causeReplaced  = "the log lacks records that the sink has read"
+	causeUnproven  = "compaction has removed the record that would show whether the brokers were restored"
+	causeCompacted = "compaction may have removed tombstones while the sink was behind, so raise delete.retention.ms"
 )
+
+// noteGap reports a gap, which the next commit stores.
+func (l *ledger) noteGap(p connect.Partition, gap state.Gap) {
+	at := l.places[p]
+	at.progress.Gap = gap
+	at.isStored = false
+	l.warnGap(p, gap)
+	l.reportLosses()
+}
 
 func (l *ledger) warnGap(p connect.Partition, gap state.Gap) {
 	l.log.Warn("the sink may have missed records", "topic", p.Topic, "partition", p.Number, "from", gap.From, "cause", gap.Cause)
@@ -80,10 +92,10 @@ func (l *ledger) reportLosses() {
 
 // lowerEnds lowers the end of each place to that of the leader epoch that the sink has read last.
 // A log that was truncated thus ends before the place, also after it has grown again.
-func (l *ledger) lowerEnds(ctx context.Context) error {
+func (l *ledger) lowerEnds(ctx context.Context, isProven func(connect.Partition) bool) error {
 	var request kadm.OffsetForLeaderEpochRequest
 	for p, at := range l.places {
-		if at.progress.Epoch != nil {
+		if at.progress.Epoch != nil && !isProven(p) {
 			request.Add(p.Topic, p.Number, *at.progress.Epoch)
 		}
 	}
@@ -116,15 +128,12 @@ func (l *ledger) checkEnds(ctx context.Context) (wentBack error) {
 		wentBack = fmt.Errorf("%s ends at offset %d or has gone back to it, but the connector was at %d: stop it and set its offsets",
 			p, at.end, at.read)
 		if gap := at.progress.Gap; gap.Cause != causeWentBack || gap.From > at.end {
-			at.progress.Gap = state.Gap{Cause: causeWentBack, From: at.end}
-			at.isStored = false
-			l.warnGap(p, at.progress.Gap)
+			l.noteGap(p, state.Gap{Cause: causeWentBack, From: at.end})
 		}
 	}
 	if wentBack == nil {
 		return nil
 	}
-	l.reportLosses()
 	if err := l.commit(ctx, nil); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,6 +39,11 @@ type sinkRun struct {
 	topics   layout
 	consumer *kgo.Client
 
+	interruptions interruptions
+	// ends has the latest ends of the logs, until a flush takes them.
+	ends             atomic.Pointer[logEnds]
+	retentionsLoaded time.Time
+
 	records []connect.Record
 	// originals has the records since the last flush, if there are dead letters.
 	originals map[connect.Partition][]*kgo.Record
@@ -56,7 +62,7 @@ func runSink(u *run) error {
 		return err
 	}
 	t := &connect.SinkTask{Task: u.task(), Checkpoints: s.checkpoints(), Partitions: map[string]int32{}, Commit: s.confirm,
-		Reject: s.reject}
+		Verify: s.verify, Reject: s.reject}
 	for name, topic := range s.topics {
 		t.Partitions[name] = topic.Partitions
 	}
@@ -109,11 +115,12 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 	}
 	s.consumer, err = s.env.Cluster.NewKafka(kgo.ConsumePartitions(offsets), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxBytes(fetchBytes),
-		kgo.FetchMaxPartitionBytes(fetchBytes), kgo.MaxConcurrentFetches(0), kgo.FetchMaxWait(5*time.Second))
+		kgo.FetchMaxPartitionBytes(fetchBytes), kgo.MaxConcurrentFetches(0), kgo.FetchMaxWait(5*time.Second), kgo.WithHooks(&s.interruptions))
 	if err != nil {
 		return err
 	}
 	defer s.consumer.Close()
+	s.loadRetentions()
 	reading, stop := context.WithCancelCause(s.ctx)
 	defer stop(nil)
 	go s.watchLayout(reading, stop)
@@ -139,6 +146,7 @@ func (s *sinkRun) watchLayout(ctx context.Context, stop context.CancelCauseFunc)
 		if now, err := loadLayout(ctx, s.env.Cluster, s.plan); err == nil && !maps.Equal(now, s.topics) {
 			stop(errReopen)
 		}
+		s.listEnds(ctx)
 	}
 }
 
@@ -151,8 +159,12 @@ func (s *sinkRun) step(reading context.Context) error {
 		return s.flushed.Add(idleInterval)
 	}
 	ctx, cancel := context.WithDeadline(reading, due())
+	interrupted := s.interruptions.Load()
 	fetches := s.consumer.PollRecords(ctx, putRecordsMax)
 	cancel()
+	if err := s.checkAfterInterruption(fetches, interrupted); err != nil {
+		return err
+	}
 	if err := s.put(fetches); err != nil {
 		return err
 	}
@@ -205,11 +217,18 @@ func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) erro
 		if in.Offset < at.read {
 			return fmt.Errorf("%s has gone back from offset %d to %d", p, at.read, in.Offset)
 		}
-		if err := s.decodeRecord(in, at); err != nil {
+		if in.Offset > at.read {
+			if err := s.checkSkipped(p, at, in.Offset); err != nil {
+				return err
+			}
+		}
+		checksum := checksumOf(in)
+		if err := s.decodeRecord(in, checksum, at); err != nil {
 			return err
 		}
 		at.read = in.Offset + 1
-		if last := at.progress.Epoch; in.LeaderEpoch >= 0 && (last == nil || in.LeaderEpoch > *last) {
+		at.progress.Last = state.Last{Offset: in.Offset, Checksum: checksum}
+		if last := at.progress.Epoch; in.LeaderEpoch >= 0 && (last == nil || in.LeaderEpoch != *last) {
 			at.progress.Epoch = new(in.LeaderEpoch)
 		}
 		s.unflushedBytes += sizeOf(in)
@@ -217,12 +236,13 @@ func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) erro
 	return nil
 }
 
-func (s *sinkRun) decodeRecord(in *kgo.Record, at *place) error {
+func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error {
 	if in.Attrs.IsControl() {
 		return nil
 	}
 	s.records = append(s.records, connect.Record{})
 	keep, failure := s.plan.Decode(s.work, in, &s.records[len(s.records)-1])
+	s.records[len(s.records)-1].Checksum = checksum
 	if !keep {
 		s.records = s.records[:len(s.records)-1]
 	}
@@ -237,6 +257,9 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, at *place) error {
 }
 
 func (s *sinkRun) flush() error {
+	if err := s.noteEnds(); err != nil {
+		return err
+	}
 	c := s.checkpoints()
 	if err := s.sink.Flush(s.work, c); err != nil {
 		return err

@@ -46,9 +46,13 @@ func (s *sink) add(ctx context.Context, record *connect.Record) error {
 
 // addChange adds a change with a line for each row. All rows have the same fields.
 func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Record, rows ...*row) error {
+	isMissing := d.table == nil
 	sh, err := s.findShape(ctx, d, rows[0])
 	if err != nil {
 		return err
+	}
+	if isMissing {
+		s.reportCreated(d.name, record)
 	}
 	c := change{shape: sh, isUpdate: rows[0].event == "u", record: *record}
 	c.isCreate = sh.op == opPatch && (rows[0].event == "c" || textField(record.Value, "__op") == "c" || hasNewKey(record))
@@ -66,7 +70,20 @@ func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	c.line = lines[len(s.filling.lines):]
 	s.filling.lines = lines
 	s.filling.changes = append(s.filling.changes, c)
+	s.offsets.hasWritten[record.From] = true
 	return nil
+}
+
+// reportCreated reports a table that is created after rows of its topic were written, as when it
+// has been dropped. With routing, those rows can belong to other tables.
+func (s *sink) reportCreated(name tableName, record *connect.Record) {
+	if !s.offsets.hasWritten[record.From] || record.Topic != record.From.Topic || s.options.format.usesSource() {
+		return
+	}
+	s.task.Log.Warn("a table is created after rows of its topic were written, and lacks them", "table", name.String(),
+		"topic", record.From.Topic, "partition", record.From.Number, "before", record.Offset)
+	s.task.Report("created late", fmt.Sprintf("%s lacks the rows before offset %d of %s: empty it, and reset the offsets",
+		name, record.Offset, record.From))
 }
 
 func (e encoder) appendLine(dst []byte, sh *shape, r *row) (_ []byte, keyBytes int, err error) {

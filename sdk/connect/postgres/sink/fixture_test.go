@@ -32,6 +32,7 @@ func TestPostgres(t *testing.T) {
 		"lookalikes": testLookalikes, "oversized": testOversizedRows,
 		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "partial": testPartialUpserts,
 		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,
+		"restored": testRestoredBroker, "dropped": testDroppedTable, "rounded": testRoundedKeys, "older": testOlderOffsets,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -140,6 +141,7 @@ func (f *fixture) tryOpen(from connect.Partition, at connect.Checkpoint, fenced 
 	d.task = &connect.SinkTask{Task: f.task(from.Topic, settings...), Checkpoints: connect.Checkpoints{from: at},
 		Partitions: map[string]int32{from.Topic: 1},
 		Commit:     func(context.Context, connect.Checkpoints) error { return fenced },
+		Verify:     func(context.Context, connect.Checkpoints) error { return nil },
 		Reject: func(_ context.Context, r *connect.Record, reason error) error {
 			d.rejected[r.Offset] = reason
 			return nil

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -20,8 +21,8 @@ var errFenced = errors.New("another task has taken over the offsets in the datab
 // offsets are the task's rows in the table of offsets. A transaction commits only if each still has
 // this task as its owner, and the offset that this task has stored last.
 //
-// The State of a checkpoint is "FIRST OWNER". FIRST is the offset at which the lineage began, and
-// so the place to read from if the database has lost the whole row.
+// The State of a checkpoint is "FIRST OWNER". No record of the lineage before FIRST has changed
+// a table, so it is the place to read from if the database has lost the whole row.
 type offsets struct {
 	db    *database
 	task  *connect.SinkTask
@@ -29,7 +30,17 @@ type offsets struct {
 	// owner is new each time that a task is opened.
 	owner  string
 	stored map[connect.Partition]int64
+	// hasWritten has the partitions whose records have changed a table in this lineage.
+	hasWritten map[connect.Partition]bool
 }
+
+// mark is the offset after a record, with that record's checksum.
+type mark struct {
+	next     int64
+	checksum uint32
+}
+
+func markAfter(r *connect.Record) mark { return mark{r.Offset + 1, r.Checksum} }
 
 // offsetRow is a row of [offsetRows].
 type offsetRow struct {
@@ -38,18 +49,25 @@ type offsetRow struct {
 	Lineage string `json:"l"`
 	Stored  int64  `json:"stored"`
 	Next    int64  `json:"next"`
+	// Last is the value of last_record, if Next is higher than Stored.
+	Last string `json:"last,omitempty"`
 }
 
 const (
-	offsetRows = "json_to_recordset($3) AS r(t text, p integer, l text, stored bigint, next bigint)"
+	offsetRows = "json_to_recordset($3) AS r(t text, p integer, l text, stored bigint, next bigint, last text)"
 	sameRow    = "(worker_group, connector, topic, partition) = ($1, $2, t, p)"
 	ownedRow   = sameRow + " AND owner = $4 AND next_offset = stored"
+	// lastRecord is the form of that column: next_offset, and the checksum of the record before it.
+	// A worker that does not know the column leaves a value whose offset differs.
+	lastRecord = "%d:%x"
 )
 
 // claimOffsets fences earlier tasks, and lowers the task's checkpoints to what the database has.
 func claimOffsets(ctx context.Context, db *database, t *connect.SinkTask, name tableName) (*offsets, error) {
-	o := &offsets{db: db, task: t, owner: rand.Text(), stored: map[connect.Partition]int64{}}
-	if err := o.findTable(ctx, name); err != nil {
+	o := &offsets{db: db, task: t, owner: rand.Text(), stored: map[connect.Partition]int64{},
+		hasWritten: map[connect.Partition]bool{}}
+	hasLast, err := o.findTable(ctx, name)
+	if err != nil {
 		return nil, fmt.Errorf("the table of offsets %s: %w", name, err)
 	}
 	claims := connect.Checkpoints{}
@@ -60,10 +78,15 @@ func claimOffsets(ctx context.Context, db *database, t *connect.SinkTask, name t
 			offset = c.Next
 		}
 		o.stored[p] = offset
-		c.State = fmt.Sprintf("%d %s", offset, o.owner)
+		c.State = o.state(offset)
 		claims[p] = c
 	}
-	if err := o.claim(ctx, claims); err != nil {
+	firsts := maps.Clone(o.stored)
+	own, err := o.claim(ctx, claims, hasLast)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.Verify(ctx, own); err != nil {
 		return nil, err
 	}
 	for p, c := range claims {
@@ -72,19 +95,24 @@ func claimOffsets(ctx context.Context, db *database, t *connect.SinkTask, name t
 			c.Next = o.stored[p]
 		}
 		t.Checkpoints[p] = c
+		o.hasWritten[p] = o.stored[p] > firsts[p]
 	}
 	return o, nil
 }
 
-func (o *offsets) findTable(ctx context.Context, name tableName) error {
+func (o *offsets) state(first int64) string { return fmt.Sprintf("%d %s", first, o.owner) }
+
+// findTable reports whether the table has the column last_record, which older ones lack.
+func (o *offsets) findTable(ctx context.Context, name tableName) (hasLast bool, err error) {
 	t, err := o.db.describe(ctx, name)
 	if t == nil && err == nil {
 		t, err = o.createTable(ctx, name)
 	}
-	if err == nil {
-		o.table = t.sql
+	if err != nil {
+		return false, err
 	}
-	return err
+	o.table = t.sql
+	return t.byName["last_record"] != nil, nil
 }
 
 func (o *offsets) createTable(ctx context.Context, name tableName) (*table, error) {
@@ -92,7 +120,7 @@ func (o *offsets) createTable(ctx context.Context, name tableName) (*table, erro
 		return nil, err
 	}
 	err := o.db.createTable(ctx, name, "worker_group text, connector text, topic text, partition integer, lineage text NOT NULL, "+
-		"next_offset bigint NOT NULL, owner text NOT NULL, PRIMARY KEY (worker_group, connector, topic, partition)")
+		"next_offset bigint NOT NULL, owner text NOT NULL, last_record text, PRIMARY KEY (worker_group, connector, topic, partition)")
 	if err != nil {
 		return nil, err
 	}
@@ -104,40 +132,59 @@ func (o *offsets) createTable(ctx context.Context, name tableName) (*table, erro
 
 // claim ends the open transactions of earlier owners, and becomes the owner. The commit to Kafka
 // happens while the rows are locked. It fails for a task that is fenced itself, which therefore
-// never takes the rows from its successor.
-func (o *offsets) claim(ctx context.Context, claims connect.Checkpoints) error {
+// never takes the rows from its successor. It returns the offsets that the rows have.
+func (o *offsets) claim(ctx context.Context, claims connect.Checkpoints, hasLast bool) (connect.Checkpoints, error) {
 	_, err := o.run(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = session_user AND application_name IN "+
 		"(SELECT '"+sessionPrefix+"' || owner FROM "+o.table+", "+offsetRows+" WHERE "+sameRow+" AND owner <> $4)", nil)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	if !hasLast {
+		statement := "ALTER TABLE " + o.table + " ADD IF NOT EXISTS last_record text"
+		if _, err := o.db.exec(ctx, statement); err != nil {
+			return nil, fmt.Errorf("the table of offsets needs a column, so let its owner run %s: %w", statement, err)
+		}
 	}
 	if _, err := o.db.exec(ctx, "BEGIN"); err != nil {
-		return err
+		return nil, err
 	}
 	rows, err := o.run(ctx, "INSERT INTO "+o.table+" AS o (worker_group, connector, topic, partition, lineage, next_offset, owner) "+
 		"SELECT $1, $2, t, p, l, stored, $4 FROM "+offsetRows+" ORDER BY t, p ON CONFLICT (worker_group, connector, topic, partition) "+
 		"DO UPDATE SET owner = excluded.owner, lineage = excluded.lineage, "+
-		"next_offset = CASE WHEN o.lineage = excluded.lineage THEN o.next_offset ELSE excluded.next_offset END "+
-		"RETURNING topic, partition, next_offset", nil)
+		"next_offset = CASE WHEN o.lineage = excluded.lineage THEN o.next_offset ELSE excluded.next_offset END, "+
+		"last_record = CASE WHEN o.lineage = excluded.lineage THEN o.last_record END "+
+		"RETURNING topic, partition, next_offset, last_record", nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	own := connect.Checkpoints{}
 	for _, row := range rows {
 		number, _ := strconv.ParseInt(row[1], 10, 32)
-		o.stored[connect.Partition{Topic: row[0], Number: int32(number)}], _ = strconv.ParseInt(row[2], 10, 64)
+		p := connect.Partition{Topic: row[0], Number: int32(number)}
+		o.stored[p], _ = strconv.ParseInt(row[2], 10, 64)
+		var c connect.Checkpoint
+		if _, err := fmt.Sscanf(row[3], lastRecord, &c.Next, &c.Checksum); err != nil || c.Next != o.stored[p] {
+			c = connect.Checkpoint{Next: o.stored[p]}
+		}
+		own[p] = c
 	}
 	if err := o.task.Commit(ctx, claims); err != nil {
-		return err
+		return nil, err
 	}
 	_, err = o.db.exec(ctx, "COMMIT")
-	return err
+	return own, err
 }
 
 // run runs a statement with the group, the connector, the [offsetRows] and the owner.
-func (o *offsets) run(ctx context.Context, sql string, next map[connect.Partition]int64) ([][]string, error) {
+func (o *offsets) run(ctx context.Context, sql string, next map[connect.Partition]mark) ([][]string, error) {
 	rows := make([]offsetRow, 0, len(o.stored))
 	for p, stored := range o.stored {
-		rows = append(rows, offsetRow{p.Topic, p.Number, o.task.Checkpoints[p].Lineage, stored, max(stored, next[p])})
+		row := offsetRow{Topic: p.Topic, Number: p.Number, Lineage: o.task.Checkpoints[p].Lineage, Stored: stored, Next: stored}
+		if at := next[p]; at.next > stored {
+			row.Next = at.next
+			row.Last = fmt.Sprintf(lastRecord, at.next, at.checksum)
+		}
+		rows = append(rows, row)
 	}
 	encoded, err := json.Marshal(rows)
 	if err != nil {
@@ -164,8 +211,9 @@ func (o *offsets) begin(ctx context.Context) error {
 }
 
 // commit stores the offsets that are higher than before, and commits the transaction.
-func (o *offsets) commit(ctx context.Context, next map[connect.Partition]int64) error {
-	rows, err := o.run(ctx, "UPDATE "+o.table+" SET next_offset = next FROM "+offsetRows+" WHERE "+ownedRow+" RETURNING 1", next)
+func (o *offsets) commit(ctx context.Context, next map[connect.Partition]mark) error {
+	rows, err := o.run(ctx, "UPDATE "+o.table+" SET next_offset = next, last_record = coalesce(last, last_record) FROM "+offsetRows+
+		" WHERE "+ownedRow+" RETURNING 1", next)
 	if err != nil {
 		return err
 	}
@@ -176,7 +224,7 @@ func (o *offsets) commit(ctx context.Context, next map[connect.Partition]int64) 
 		return err
 	}
 	for p, stored := range o.stored {
-		o.stored[p] = max(stored, next[p])
+		o.stored[p] = max(stored, next[p].next)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ type sink struct {
 
 	// applied has the offsets after the records that are written, rejected or skipped, with none
 	// missing before them.
-	applied map[connect.Partition]int64
+	applied map[connect.Partition]mark
 	// transaction counts the commits, and isOpen is set between BEGIN and COMMIT.
 	transaction int64
 	isOpen      bool
@@ -73,7 +73,7 @@ func open(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
 		return nil, err
 	}
 	return &sink{task: t, options: o, db: db, offsets: offsets, destinations: map[origin]*destination{}, tables: map[tableName]*table{},
-		applied: map[connect.Partition]int64{}, counts: map[string]int64{}}, nil
+		applied: map[connect.Partition]mark{}, counts: map[string]int64{}}, nil
 }
 
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
@@ -108,9 +108,13 @@ func (s *sink) Flush(ctx context.Context, checkpoints connect.Checkpoints) error
 		s.task.Report(name, strconv.FormatInt(count, 10))
 	}
 	for p, c := range checkpoints {
-		s.applied[p] = c.Next
+		s.applied[p] = mark{c.Next, c.Checksum}
 		if c.Next <= s.offsets.stored[p] {
 			continue
+		}
+		if !s.offsets.hasWritten[p] {
+			c.State = s.offsets.state(c.Next)
+			checkpoints[p] = c
 		}
 		if err := s.begin(ctx); err != nil {
 			return err
@@ -244,7 +248,7 @@ func (s *sink) refuse(ctx context.Context, c *change, reason error) error {
 func (s *sink) markApplied(changes []change) {
 	for i := range changes {
 		if r := &changes[i].record; i == len(changes)-1 || changes[i+1].record.From != r.From {
-			s.applied[r.From] = r.Offset + 1
+			s.applied[r.From] = markAfter(r)
 		}
 	}
 }
@@ -256,7 +260,7 @@ func (s *sink) reject(ctx context.Context, r *connect.Record, reason error) erro
 	if err := s.task.Reject(ctx, r, reason); err != nil {
 		return errors.Join(err, s.commitApplied(ctx))
 	}
-	s.applied[r.From] = r.Offset + 1
+	s.applied[r.From] = markAfter(r)
 	if time.Since(s.rejectCommitted) < rejectCommitInterval {
 		return nil
 	}
