@@ -19,6 +19,26 @@ import (
 // quotedMax is how much of a server's text an error repeats.
 const quotedMax = 200
 
+var errNotS3 = errors.New("the response is not one of S3")
+
+// onlyS3 refuses the successes of a server that is no store, such as a proxy with a page for its
+// outages. minio-go would take them for a finished upload and for an empty listing.
+type onlyS3 struct{ http.RoundTripper }
+
+func (o onlyS3) RoundTrip(q *http.Request) (*http.Response, error) {
+	r, err := o.RoundTripper.RoundTrip(q)
+	if err != nil || r.StatusCode/100 != 2 {
+		return r, err
+	}
+	isPage := strings.HasPrefix(r.Header.Get("Content-Type"), "text/html")
+	untagged := r.Header.Get("ETag") == ""
+	if q.Method == http.MethodPut && untagged || q.Method == http.MethodGet && isPage && (untagged || q.URL.RawQuery != "") {
+		_ = r.Body.Close() // it was not read
+		return nil, errNotS3
+	}
+	return r, nil
+}
+
 // isUnsupported reports whether a server may have refused a request for a header that it lacks.
 func isUnsupported(err error) bool {
 	r := minio.ToErrorResponse(err)
@@ -54,7 +74,7 @@ func (b *Bucket) explain(ctx context.Context, err error) error {
 			server, err)
 	case notTLS || errors.Is(err, http.ErrSchemeMismatch):
 		return objstore.Misconfiguredf("%s does not speak TLS: write the endpoint with http://", server)
-	case notXML || otherXML:
+	case notXML || otherXML || errors.Is(err, errNotS3):
 		return fmt.Errorf("%s does not answer as S3: check that the endpoint has the port of its API", server)
 	}
 	return fmt.Errorf("%s cannot be reached: %s", server, b.withoutKeys(err.Error()))

@@ -47,13 +47,8 @@ func Open(bucket, prefix string, o Options) (*Bucket, error) {
 	if prefix != "" {
 		b.prefix = prefix + "/"
 	}
-	switch {
-	case s3utils.CheckValidBucketName(bucket) != nil || strings.Contains(bucket, ":"):
-		return nil, objstore.Misconfiguredf("the URL has no valid name of a bucket: write s3://BUCKET/PREFIX, and the server as the endpoint")
-	case objstore.CheckPrefix(b.prefix) != nil:
-		return nil, objstore.Misconfiguredf("the URL's prefix has an empty element, or one that begins with a dot: write s3://BUCKET/PREFIX")
-	case strings.Trim(strings.ToLower(b.region), "abcdefghijklmnopqrstuvwxyz0123456789-_") != "":
-		return nil, objstore.Misconfiguredf("the region is not valid: write a name such as eu-west-1")
+	if err := cmp.Or(CheckLocation(bucket, prefix), CheckRegion(b.region)); err != nil {
+		return nil, err
 	}
 	endpoint, err := parseEndpoint(cmp.Or(o.Endpoint, env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
 	if err != nil {
@@ -70,6 +65,34 @@ func Open(bucket, prefix string, o Options) (*Bucket, error) {
 	return b, nil
 }
 
+// CheckLocation refuses a bucket or a prefix that no server can have.
+func CheckLocation(bucket, prefix string) error {
+	if s3utils.CheckValidBucketName(bucket) != nil || strings.Contains(bucket, ":") {
+		return objstore.Misconfiguredf("the URL has no valid name of a bucket: write s3://BUCKET/PREFIX, and the server as the endpoint")
+	}
+	if prefix != "" && objstore.CheckPrefix(prefix+"/") != nil {
+		return objstore.Misconfiguredf("the URL's prefix has an empty element, or one that begins with a dot: write s3://BUCKET/PREFIX")
+	}
+	return nil
+}
+
+// CheckRegion refuses an invalid Options.Region.
+func CheckRegion(region string) error {
+	if strings.Trim(strings.ToLower(region), "abcdefghijklmnopqrstuvwxyz0123456789-_") != "" {
+		return objstore.Misconfiguredf("the region is not valid: write a name such as eu-west-1")
+	}
+	return nil
+}
+
+// CheckEndpoint refuses an invalid Options.Endpoint.
+func CheckEndpoint(endpoint string) error {
+	if endpoint == "" {
+		return nil
+	}
+	_, err := parseEndpoint(endpoint)
+	return err
+}
+
 func (b *Bucket) newClient(endpoint *url.URL) (err error) {
 	isSecure := endpoint.Scheme == "https"
 	b.transport, err = minio.DefaultTransport(isSecure)
@@ -79,7 +102,7 @@ func (b *Bucket) newClient(endpoint *url.URL) (err error) {
 	b.transport.MaxIdleConnsPerHost = idleConnections
 	b.transport.WriteBufferSize = writeBufferBytes
 	b.client.Client, err = minio.New(endpoint.Host,
-		&minio.Options{Creds: b.keys, Secure: isSecure, Region: b.region, Transport: b.transport, MaxRetries: attempts})
+		&minio.Options{Creds: b.keys, Secure: isSecure, Region: b.region, Transport: onlyS3{b.transport}, MaxRetries: attempts})
 	return err
 }
 

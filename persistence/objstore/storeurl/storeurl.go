@@ -35,7 +35,10 @@ func Parse(text string) (Location, error) {
 		return Location{}, objstore.Misconfiguredf("the URL must have no keys and no options: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	case err != nil || u.Fragment != "":
 	case u.Scheme == "s3" && u.Host != "":
-		return Location{Bucket: u.Host, Prefix: strings.Trim(u.Path, "/")}, nil
+		l := Location{Bucket: u.Host, Prefix: strings.Trim(u.Path, "/")}
+		return l, s3.CheckLocation(l.Bucket, l.Prefix)
+	case u.Scheme == "http" || u.Scheme == "https":
+		return Location{}, objstore.Misconfiguredf("the URL names a server: write s3://BUCKET/PREFIX, and the server as the endpoint")
 	case isFile && u.Host == "" && u.Path != "":
 		if filepath.VolumeName(u.Path[1:]) != "" { // file:///C:/PATH
 			u.Path = u.Path[1:]

@@ -227,11 +227,24 @@ func TestThrottlingIsRetriedAndMD5IsTheFallback(t *testing.T) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		case r.Header.Get("Content-Md5") == "" || string(body) != "records":
 			w.WriteHeader(http.StatusNotImplemented)
+		default:
+			w.Header().Set("ETag", `"1"`)
 		}
 	})
 	must(t, errors.Join(s.Put("a", []byte("records")), s.Put("b", []byte("records"))))
 	if requests.Load() != 4 {
 		t.Errorf("%d requests, want 4", requests.Load())
+	}
+}
+
+func TestAWebPageIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	s := openMock(t, time.Minute, func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("<html><body>Back soon</body></html>")) })
+	_, listing := list(s, "")
+	for i, err := range []error{listing, s.Put("a", []byte("x")), s.ReadAt("a", make([]byte, 1), 0)} {
+		if err == nil || !strings.Contains(err.Error(), "does not answer as S3") {
+			t.Errorf("call %d: %v", i, err)
+		}
 	}
 }
 
