@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -45,17 +44,20 @@ type nodeStore struct {
 	startFailure error
 }
 
-// readStore checks the URL of the object store.
+// readStore checks what it can of the object store's settings without a request.
 func (c *Config) readStore(l setting.Layers) error {
+	if err := s3.CheckEndpoint(l.Text("remote.storage.endpoint")); err != nil {
+		return fmt.Errorf("remote.storage.endpoint: %w", err)
+	}
+	if err := s3.CheckRegion(l.Text("remote.storage.region")); err != nil {
+		return fmt.Errorf("remote.storage.region: %w", err)
+	}
 	if l.Text(setting.RemoteURL) == "" {
 		return nil
 	}
 	location, err := storeurl.Parse(l.Text(setting.RemoteURL))
 	if err != nil {
 		return fmt.Errorf("%s: %w", setting.RemoteURL, err)
-	}
-	if strings.ContainsAny(l.Text("remote.storage.endpoint"), "@?") {
-		return errors.New("remote.storage.endpoint must have no keys and no options: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
 	c.storeURL = location.String()
 	return nil
@@ -162,7 +164,7 @@ func (n *Node) watchStore(problem error) {
 			n.log.Info("the object store works again", "url", s.url)
 		case objstore.IsRefusal(problem) && !objstore.IsRefusal(logged):
 			n.log.Error("this cluster does not hold the object store: nothing is uploaded or deleted", "url", s.url, "err", problem)
-		case problem != nil && logged == nil:
+		case problem != nil && logged == nil, objstore.IsMisconfigured(problem) && !objstore.IsMisconfigured(logged):
 			n.log.Warn("the object store fails: records stay on disk until it works again", "url", s.url, "err", problem)
 		}
 		logged = problem
