@@ -111,8 +111,8 @@ func RefuseForwarding(img *image.Image, msg any) any {
 	if b := img.Broker(img.Leader); !crosses || b == nil || b.Release.Level >= message.NewestLevel {
 		return nil
 	}
-	for _, name := range settingsIn(request) {
-		if p := img.Require(message.SettingLevel(name), "The setting "+name); p.Code != message.OK {
+	for _, c := range settingsIn(request) {
+		if p := img.Require(message.RecordLevel(c), "The setting "+c.Key); p.Code != message.OK {
 			return refusalOf(request, p)
 		}
 	}
@@ -128,23 +128,23 @@ func refuseAboveLevel(img *image.Image, request message.WireMessage) any {
 	return nil
 }
 
-// settingsIn returns the names of the settings to which a request gives a value.
-func settingsIn(request message.WireMessage) (names []string) {
+// settingsIn returns the settings to which a request gives a value. The level can depend on it.
+func settingsIn(request message.WireMessage) (given []*message.ConfigRecord) {
 	switch m := request.(type) {
 	case *message.CreateTopics:
 		for _, topic := range m.Topics {
 			for _, c := range topic.Configs {
-				names = append(names, c.Name)
+				given = append(given, &message.ConfigRecord{Key: c.Name, Value: c.Value})
 			}
 		}
 	case *message.AlterConfigs:
 		for _, r := range m.Resources {
 			for _, op := range r.Ops {
 				if op.Value != nil {
-					names = append(names, op.Name)
+					given = append(given, &message.ConfigRecord{Key: op.Name, Value: op.Value})
 				}
 			}
 		}
 	}
-	return names
+	return given
 }

@@ -119,6 +119,13 @@ func TestRequestsAreNotForwardedToALeaderThatIgnoresLevels(t *testing.T) {
 	if refusal := RefuseForwarding(c.image.WithLeader(2), addAnna); refusal != nil {
 		t.Fatalf("all nodes can read users: %v", refusal)
 	}
+	tiered := &message.CreateTopics{Topics: []message.NewTopic{{Name: "orders",
+		Configs: []message.ConfigEntry{{Name: "remote.storage.enable", Value: new("true")}}}}}
+	c.want(RefuseForwarding(c.image.WithLeader(2), tiered).(*message.TopicsCreated).Results[0].Problem, "needs feature level 3")
+	tiered.Topics[0].Configs[0].Value = new("false")
+	if refusal := RefuseForwarding(c.image.WithLeader(2), tiered); refusal != nil {
+		t.Fatalf("all nodes know the setting: %v", refusal)
+	}
 }
 
 func TestClusterWithUsersKeepsItsLevelWhileAnOldNodeIsDown(t *testing.T) {
