@@ -121,13 +121,7 @@ func (k kcat) consume(t *testing.T, b *broker.Broker, _ int) (all []record) {
 // console is Kafka's own console producer and consumer.
 type console struct{ bin string }
 
-func newConsole(t *testing.T) console {
-	_, err := exec.LookPath("java")
-	broker.Need(t, err != nil, "java is missing: apt-get install openjdk-17-jre-headless")
-	bin := kafkaTools()
-	broker.Need(t, bin == "", "Kafka's tools are missing: run java-tools of the client suites once, which installs them in ~/.cache/troupe-suites")
-	return console{bin}
-}
+func newConsole(t *testing.T) console { return console{broker.KafkaTools(t)} }
 
 func (console) name() string { return "console" }
 

@@ -50,8 +50,7 @@ ssl.truststore.password=changeit
 // Kafka broker, and uses it with Kafka's tools and their usual settings.
 func TestASecuredKafkaConfigurationWorksUnchanged(t *testing.T) {
 	long.Skip(t)
-	tools := kafkaTools()
-	broker.Need(t, tools == "", "TROUPE_KAFKA_TOOLS must be the directory of Kafka's command-line tools")
+	tools := broker.KafkaTools(t)
 	_, err := exec.LookPath("keytool")
 	broker.Need(t, err != nil, "Java's keytool is missing")
 	t.Parallel()
