@@ -85,13 +85,17 @@ func TestTheOpenTransactionsOfKilledTasksDoNotDelayTheirSuccessors(t *testing.T)
 
 func TestOnlyTheConnectorsLinkDrivers(t *testing.T) {
 	t.Parallel()
-	packages, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".", "../..", "../../admin", "../../embed").CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v: %s", err, packages)
-	}
-	for _, driver := range []string{"jackc/pgx", "minio-go", "parquet-go"} {
-		if strings.Contains(string(packages), driver) {
-			t.Errorf("the SDK or the worker imports %s", driver)
+	all := []string{"jackc/pgx", "parquet-go", "minio-go"}
+	// An embedded broker has tiered storage, which needs the client for S3.
+	for folder, drivers := range map[string][]string{".": all, "../..": all, "../../admin": all, "../../embed": all[:2]} {
+		packages, err := exec.CommandContext(t.Context(), "go", "list", "-deps", folder).CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %s", err, packages)
+		}
+		for _, driver := range drivers {
+			if strings.Contains(string(packages), driver) {
+				t.Errorf("%s imports %s", folder, driver)
+			}
 		}
 	}
 }
