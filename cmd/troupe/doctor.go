@@ -23,7 +23,7 @@ func newDoctor() *cobra.Command {
 	var p printer
 	c := &cobra.Command{
 		Use: "doctor", Short: "Find what is wrong with a cluster, and how to mend it", Args: cobra.NoArgs,
-		Long: `Check nodes, partitions, disks, certificates, ports, groups and transactions. It changes nothing.
+		Long: `Check nodes, partitions, disks, certificates, ports, groups, transactions, the object store and backups. It changes nothing.
 
 Findings are listed by harm, each with its evidence and the command or the step that mends it. Checks that could not run are listed
 at the end. docs/doctor.md has the thresholds.

@@ -44,6 +44,7 @@ func (d *dataDirFlags) open(c *cobra.Command, do func(files vfs.FS, all []segmen
 		if len(all) == 0 {
 			fmt.Fprintln(c.ErrOrStderr(), "troupe: the data directory has no partitions")
 		}
+		noteTiers(c.ErrOrStderr(), files, all)
 		return do(files, all)
 	})
 }

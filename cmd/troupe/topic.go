@@ -11,9 +11,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/offsets"
+	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 func newTopic() *cobra.Command {
@@ -133,17 +137,19 @@ type topicDetails struct {
 	topicRow
 	Configs map[string]string `json:"configs"` // the topic's overrides
 	Parts   []partitionRow    `json:"partition_details"`
+	Tiers   *admin.Tiers      `json:"tiers,omitempty"` // of a tiered topic
 }
 
 type partitionRow struct {
-	Partition   int32   `json:"partition"`
-	Leader      int32   `json:"leader"`
-	LeaderEpoch int32   `json:"leader_epoch"`
-	Replicas    []int32 `json:"replicas"`
-	ISR         []int32 `json:"isr"`
-	Start       int64   `json:"start"` // -1: unknown, as without a leader
-	End         int64   `json:"end"`
-	Problem     string  `json:"problem,omitempty"`
+	Partition   int32        `json:"partition"`
+	Leader      int32        `json:"leader"`
+	LeaderEpoch int32        `json:"leader_epoch"`
+	Replicas    []int32      `json:"replicas"`
+	ISR         []int32      `json:"isr"`
+	Start       int64        `json:"start"` // -1: unknown, as without a leader
+	End         int64        `json:"end"`
+	Problem     string       `json:"problem,omitempty"`
+	Tiers       *admin.Tiers `json:"tiers,omitempty"`
 }
 
 func newTopicDescribe() *cobra.Command {
@@ -151,10 +157,17 @@ func newTopicDescribe() *cobra.Command {
 	var p printer
 	c := &cobra.Command{
 		Use: "describe NAME...", Short: "Show topics with their partitions, offsets and settings", Args: cobra.MinimumNArgs(1),
+		Long: `Show topics with their partitions, offsets and settings.
+
+A tiered topic also has its bytes on the leaders' disks and in the object store, if you may describe the cluster and the
+topic's settings. Records that are uploaded and still on disk count in both.`,
 		Example: "  troupe topic describe orders",
 		RunE: func(c *cobra.Command, names []string) error {
-			return b.withAdmin(c.Context(), func(a *kadm.Client) error {
-				sheets, err := describeTopics(c.Context(), a, names)
+			return b.withClient(c.Context(), func(client *kgo.Client) error {
+				sheets, err := describeTopics(c.Context(), kadm.NewClient(client), names)
+				if err == nil {
+					err = addTiers(c.Context(), client, sheets)
+				}
 				if err != nil {
 					return err
 				}
@@ -181,11 +194,53 @@ func (s topicDetails) print(c *cobra.Command) error {
 	for _, name := range slices.Sorted(maps.Keys(s.Configs)) {
 		printEscaped(out, "  %s=%s\n", name, s.Configs[name])
 	}
-	return table(out, "PARTITION LEADER EPOCH REPLICAS ISR START END", func(row func(...any)) {
+	header := "PARTITION LEADER EPOCH REPLICAS ISR START END"
+	if t := s.Tiers; t != nil {
+		fmt.Fprintf(out, "  %s on disk, %s in the store, %s to upload\n", text.Bytes(t.Local), text.Bytes(t.Remote), text.Bytes(t.Waiting))
+		header += " DISK STORE"
+	}
+	return table(out, header, func(row func(...any)) {
 		for _, p := range s.Parts {
-			row(p.Partition, orDash(p.Leader), p.LeaderEpoch, p.Replicas, p.ISR, orDash(p.Start), orDash(p.End), p.Problem)
+			cells := []any{p.Partition, orDash(p.Leader), p.LeaderEpoch, p.Replicas, p.ISR, orDash(p.Start), orDash(p.End)}
+			switch {
+			case p.Tiers != nil:
+				cells = append(cells, text.Bytes(max(p.Tiers.Local, 0)), text.Bytes(p.Tiers.Remote))
+			case s.Tiers != nil:
+				cells = append(cells, "-", "-")
+			}
+			row(append(cells, p.Problem)...)
 		}
 	})
+}
+
+// addTiers adds the bytes of the topics whose settings show that they are tiered.
+func addTiers(ctx context.Context, client *kgo.Client, sheets []topicDetails) error {
+	var names []string
+	for _, s := range sheets {
+		if setting.AsksForTiering(s.Configs) {
+			names = append(names, s.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	survey, err := admin.NewClient(client).Survey(ctx, admin.SurveyOptions{Topics: names, Tiers: true})
+	if err != nil {
+		return err
+	}
+	for i := range sheets {
+		s, t := &sheets[i], survey.Topic(sheets[i].Name)
+		if t == nil {
+			continue
+		}
+		s.Tiers = t.Tiers()
+		for j := range s.Parts {
+			if l := t.Log(s.Parts[j].Partition); l != nil {
+				s.Parts[j].Tiers = l.Tiers
+			}
+		}
+	}
+	return nil
 }
 
 func describeTopics(ctx context.Context, a *kadm.Client, names []string) ([]topicDetails, error) {

@@ -93,6 +93,41 @@ groups:
         annotations:
           summary: logs cannot be compacted
           description: "The log of {{ $labels.instance }} has the reason."
+      - alert: TroupeStoreFails
+        expr: troupe_store_failing_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: the object store fails
+          description: "Records stay on the disk of {{ $labels.instance }}. 'troupe doctor' has the error and the time until it is full."
+      - alert: TroupeStoreRefused
+        expr: troupe_store_refused > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: the cluster does not hold its object store
+          description: "{{ $labels.instance }} uploads and deletes nothing. 'troupe doctor' has the reason."
+      - alert: TroupeUploadsBehind
+        expr: troupe_store_waiting_seconds - troupe_store_upload_interval_seconds > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: uploads to the object store are behind
+          description: "An upload of {{ $labels.instance }} is {{ $value | humanizeDuration }} overdue. 'troupe doctor' names the partition."
+      - alert: TroupeDamagedObject
+        expr: troupe_store_damaged_ranges > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: an object in the store is damaged or missing
+          description: "Consumers cannot read its records. 'troupe doctor' names the topic and the offsets."
+      - alert: TroupeOldBackup
+        expr: time() - max by (job) (troupe_backup_last_timestamp_seconds) > 8 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: the last backup is more than eight days old
+          description: "It is {{ $value | humanizeDuration }} old. Check the job that runs 'troupe backup create'."
       - alert: TroupeFileDescriptors
         expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) troupe_ready
         for: 5m

@@ -56,11 +56,18 @@ func (c *Client) LastBackup(ctx context.Context) (*Backup, error) {
 			return nil, err
 		}
 		for _, config := range resource.Configs {
-			var b Backup
-			if config.Name == lastBackupSetting && config.Value != nil && json.Unmarshal([]byte(*config.Value), &b) == nil {
-				return &b, nil
+			if config.Name == lastBackupSetting {
+				return parseBackup(stringOrEmpty(config.Value)), nil
 			}
 		}
 	}
 	return nil, nil
+}
+
+// parseBackup reads a value of lastBackupSetting; nil if it is none.
+func parseBackup(value string) (b *Backup) {
+	if json.Unmarshal([]byte(value), &b) != nil {
+		return nil
+	}
+	return b
 }

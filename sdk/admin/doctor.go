@@ -48,7 +48,8 @@ func (f *clusterFacts) diagnose() Diagnosis {
 		checks = append(checks, f.checkPresence, f.checkQuorum, f.checkVersions, f.checkLeaders, f.checkISR, f.checkPlacement,
 			f.checkMoves, f.checkHotPartitions, f.checkPartitionSkew)
 	}
-	checks = append(checks, f.checkDisks, f.checkDamage, f.checkCertificates, f.checkClocks, f.checkPorts)
+	checks = append(checks, f.checkDisks, f.checkDamage, f.checkCertificates, f.checkClocks, f.checkPorts, f.checkUploads,
+		f.checkStoreAgreement, f.checkObjects, f.checkRestores, f.checkBackupAge)
 	findings := foldClientFindings(f.clientFindings)
 	for _, check := range checks {
 		findings = append(findings, check()...)

@@ -94,7 +94,7 @@ func (n *nodeFacts) load(ctx context.Context, to kmsg.Requestor, id int32) error
 	name := strconv.Itoa(int(id))
 	settings, err := describeSettings(ctx, to, kmsg.ConfigResourceTypeBroker, []string{name}, replicationOf(""),
 		replicationOf("__consumer_offsets"), replicationOf("__transaction_state"), "auto.leader.rebalance.enable",
-		"leader.replication.throttled.rate", "follower.replication.throttled.rate")
+		"leader.replication.throttled.rate", "follower.replication.throttled.rate", lastBackupSetting)
 	if settings == nil {
 		return err
 	}
@@ -146,7 +146,8 @@ func (c *Client) gatherTopicSettings(ctx context.Context, p *Cluster) (map[strin
 		return nil, err
 	}
 	return describeSettings(ctx, from, kmsg.ConfigResourceTypeTopic, topics, "min.insync.replicas", "cleanup.policy", "retention.ms",
-		"retention.bytes", "segment.bytes", "segment.ms", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+		"retention.bytes", "segment.bytes", "segment.ms", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas",
+		"remote.storage.enable", "remote.log.copy.disable", "local.retention.ms", "local.retention.bytes")
 }
 
 // describeSettings returns some settings of resources, and the first refusal. The map is nil if

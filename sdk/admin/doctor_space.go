@@ -101,6 +101,13 @@ func (f *clusterFacts) withRetention(found Finding, d logDir) Finding {
 		return found
 	}
 	found.Topics = []string{u.topic}
+	if f.uploads(u.topic, found.Nodes[0]) {
+		if StoreTrouble(f.nodes[found.Nodes[0]].store()) == "" {
+			found.Remedy += fmt.Sprintf(" Or keep less of %s on disk; its records stay in the object store:", u.topic)
+			found.Commands = []string{f.command("config set topic", []string{u.topic, fmt.Sprintf("local.retention.bytes=%d", u.largest/2)})}
+		}
+		return found
+	}
 	found.Remedy += fmt.Sprintf(" Or keep less of %s; this deletes the older half of its records:", u.topic)
 	found.Commands = []string{f.command("config set topic", []string{u.topic, fmt.Sprintf("retention.bytes=%d", u.largest/2)})}
 	return found
@@ -120,7 +127,7 @@ func (f *clusterFacts) forecast(id int32) (left time.Duration, reason string, fi
 	ofLogs := min(d.Growth, float64(sum)/span)
 	rate, cause := ofLogs, "Retention does not end that in time."
 	switch {
-	case free < ofLogs*span*forecastReach && f.roomToGrow(topics, sum, ofLogs) > free:
+	case free < ofLogs*span*forecastReach && f.roomToGrow(id, topics, sum, ofLogs) > free:
 	case free < (d.Growth-ofLogs)*fullSoon.Seconds():
 		rate, cause = d.Growth, "Other files than this node's topics cause that."
 	default:
@@ -130,9 +137,24 @@ func (f *clusterFacts) forecast(id int32) (left time.Duration, reason string, fi
 		text.Bytes(rate*time.Hour.Seconds()), roughDuration(d.GrowthSpan), cause), true
 }
 
+// uploads reports whether a topic's records go from a node to the object store.
+func (f *clusterFacts) uploads(topic string, id int32) bool {
+	settings, n := f.topics[topic], f.nodes[id]
+	return settings["remote.storage.enable"] == "true" && settings["remote.log.copy.disable"] != "true" && (n.vitals == nil || n.store() != nil)
+}
+
+// diskRetention returns a topic's limit on disk, in bytes or ms; -1 if it has none.
+func (s settingMap) diskRetention(unit string, isTiered bool) int64 {
+	const sameAsTotal = -2
+	if local := s.number("local.retention."+unit, sameAsTotal); isTiered && local != sameAsTotal {
+		return local
+	}
+	return s.number("retention."+unit, -1)
+}
+
 // roomToGrow returns how many more bytes retention lets topics take at most, if any of them may be
 // the one that grows at a rate. Topics with under a hundredth of the sum do not count.
-func (f *clusterFacts) roomToGrow(topics []topicUsage, sum int64, rate float64) (room float64) {
+func (f *clusterFacts) roomToGrow(id int32, topics []topicUsage, sum int64, rate float64) (room float64) {
 	for _, u := range topics {
 		if u.bytes <= sum/100 {
 			break
@@ -141,12 +163,16 @@ func (f *clusterFacts) roomToGrow(topics []topicUsage, sum int64, rate float64) 
 		if !strings.Contains(settings["cleanup.policy"], "delete") {
 			return limit
 		}
+		isTiered := f.uploads(u.topic, id)
+		if isTiered && StoreTrouble(f.nodes[id].store()) != "" { // only uploaded records leave the disk
+			return limit
+		}
 		// Retention deletes whole segments, so each replica keeps one more.
 		segments := float64(u.replicas) * float64(settings.number("segment.bytes", 0))
-		if bytes := settings.number("retention.bytes", -1); bytes >= 0 {
+		if bytes := settings.diskRetention("bytes", isTiered); bytes >= 0 {
 			limit = float64(u.replicas)*float64(bytes) + segments
 		}
-		if ms := settings.number("retention.ms", -1); ms >= 0 {
+		if ms := settings.diskRetention("ms", isTiered); ms >= 0 {
 			segments = min(segments, rate*float64(settings.number("segment.ms", math.MaxInt64))/1000)
 			limit = min(limit, rate*float64(ms)/1000+segments)
 		}

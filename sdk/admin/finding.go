@@ -73,6 +73,13 @@ const (
 	FindingNoLeader           FindingKind = "no-leader"
 	FindingBelowMinISR        FindingKind = "below-min-isr"
 	FindingDamagedLog         FindingKind = "damaged-log"
+	FindingDamagedObject      FindingKind = "damaged-object"
+	FindingStoreLost          FindingKind = "store-lost"
+	FindingStoreMismatch      FindingKind = "store-mismatch"
+	FindingStoreDown          FindingKind = "store-down"
+	FindingUploadsBehind      FindingKind = "uploads-behind"
+	FindingUnfinishedRestore  FindingKind = "unfinished-restore"
+	FindingOldBackup          FindingKind = "old-backup"
 	FindingSlowDisk           FindingKind = "slow-disk"
 	FindingCertificate        FindingKind = "certificate"
 	FindingHangingTransaction FindingKind = "hanging-transaction"
@@ -103,9 +110,10 @@ const (
 func sortByHarm(findings []Finding) {
 	kinds := []FindingKind{
 		FindingNoBroker, FindingNoMajority, FindingDiskFull, FindingDiskFailed, FindingNodeDown, FindingNodeSilent, FindingNoLeader,
-		FindingBelowMinISR,
+		FindingBelowMinISR, FindingStoreMismatch, FindingStoreLost, FindingDamagedObject, FindingStoreDown, FindingUploadsBehind,
 		FindingDamagedLog, FindingSlowDisk, FindingCertificate, FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
 		FindingNodeNotReady, FindingDiskFilling, FindingSetAside, FindingOpenPort, FindingFragileQuorum, FindingAtMinISR, FindingOutOfSync,
+		FindingUnfinishedRestore, FindingOldBackup,
 		FindingOneReplica, FindingOneRack, FindingStuckMove, FindingClock, FindingFewReplicas, FindingMixedVersions, FindingLevelHeld,
 		FindingHotPartition, FindingLeaderSkew, FindingReplicaSkew, FindingDiskSkew, FindingPartitionSkew,
 	}

@@ -22,6 +22,8 @@ type SurveyOptions struct {
 	Offsets bool
 	// Sizes loads sizes and moves, if the user may describe the cluster.
 	Sizes bool
+	// Tiers loads the bytes of tiered topics in both tiers, with the same right.
+	Tiers bool
 	// Groups loads the groups with their members, and their lags in records.
 	Groups bool
 	// Group, if it is not empty, is the only group to load.
@@ -83,6 +85,9 @@ func (c *Client) Survey(ctx context.Context, o SurveyOptions) (*Survey, error) {
 		}
 		if hasSizes {
 			s.loadSizes(ctx, node, len(o.Topics) == 0)
+		}
+		if o.Tiers {
+			s.loadTiers(ctx, node, o.Topics)
 		}
 	})
 	moves.Wait()

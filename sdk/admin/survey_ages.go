@@ -54,7 +54,7 @@ func (s *Survey) MeasureAges(ctx context.Context, groups ...*Group) {
 }
 
 // fetchTimes sends one fetch, which can name a partition once, and returns the places that are
-// left. wasCut is set if a batch was too large for it. The first place is never left.
+// left. wasCut is set if a batch was too large for it. Some place always ends.
 func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, size int32,
 	times map[place]time.Time) (left []place, wasCut bool) {
 	q := kmsg.NewPtrFetchRequest()
@@ -82,6 +82,8 @@ func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, siz
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	var downloading []place
+	hasRecords := false
 	for _, fetched := range r.Topics {
 		t := s.byName[fetched.Topic]
 		if fetched.Topic == "" {
@@ -95,11 +97,19 @@ func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, siz
 			}
 			first, isKnown := firstTime(p, at.offset)
 			times[at] = first
-			if !isKnown && at != places[0] {
+			hasRecords = hasRecords || isKnown
+			switch {
+			case isKnown:
+			case at != places[0]:
 				left = append(left, at)
 				wasCut = true
+			case len(p.RecordBatches) == 0:
+				downloading = append(downloading, at)
 			}
 		}
+	}
+	if hasRecords { // a broker responds without a partition that waits for the object store
+		left = append(downloading, left...)
 	}
 	return left, wasCut
 }

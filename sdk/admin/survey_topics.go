@@ -33,6 +33,8 @@ type Log struct {
 	// Size is the bytes of the largest replica, and DiskSize those of all that have answered.
 	Size, DiskSize int64
 	Err            error // why an offset is unknown
+	// Tiers is nil unless the topic is tiered and a replica has reported them.
+	Tiers *Tiers
 }
 
 // Records returns the number of offsets, -1 if it is unknown. Compacted records and the markers of

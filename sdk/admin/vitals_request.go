@@ -134,12 +134,18 @@ func (c *Client) askOneNode(ctx context.Context, q vitals.Query, r *nodeReply) e
 	return nil
 }
 
-// sendQuery sends a query, and sets the round trip. It returns when the context ends, also while
-// the client connects or loads metadata for another request.
-func sendQuery(ctx context.Context, to *kgo.Broker, q vitals.Query, r *nodeReply) (*kmsg.DescribeClusterResponse, error) {
+// queryRequest returns the request that carries a query.
+func queryRequest(q vitals.Query) *kmsg.DescribeClusterRequest {
 	body, _ := json.Marshal(q) // it has only texts and truth values
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.UnknownTags.Set(vitals.Tag, body)
+	return request
+}
+
+// sendQuery sends a query, and sets the round trip. It returns when the context ends, also while
+// the client connects or loads metadata for another request.
+func sendQuery(ctx context.Context, to *kgo.Broker, q vitals.Query, r *nodeReply) (*kmsg.DescribeClusterResponse, error) {
+	request := queryRequest(q)
 	var response *kmsg.DescribeClusterResponse
 	sent, done := time.Now(), make(chan error, 1)
 	go func() {

@@ -58,8 +58,11 @@ func servedMetrics(t *testing.T) []string {
 	output(t, broker.Command(t, "cert", "create", "--nodes", "127.0.0.1", "--out", certificates))
 	own := filepath.Join(certificates, "127.0.0.1.pem")
 	b := broker.New(t, t.TempDir(), "--nats", ports[0], "--cluster", ports[1], "--set", "group.initial.rebalance.delay.ms=0",
-		"--set", "cluster.tls.certificate="+own, "--set", "cluster.tls.key="+own, "--set", "cluster.tls.authority="+certificates+"/ca.pem")
+		"--set", "cluster.tls.certificate="+own, "--set", "cluster.tls.key="+own, "--set", "cluster.tls.authority="+certificates+"/ca.pem",
+		"--set", "remote.storage.url=file://"+t.TempDir())
 	b.Start()
+	output(t, broker.Command(t, "topic", "create", "archive", "--config", "remote.storage.enable=true", "-b", b.Addr))
+	output(t, broker.Command(t, "backup", "create", t.TempDir(), "-b", b.Addr))
 	produce := broker.Command(t, "produce", "orders", "-b", b.Addr)
 	produce.Stdin = strings.NewReader("one\ntwo\n")
 	output(t, produce)
@@ -80,7 +83,8 @@ func servedMetrics(t *testing.T) []string {
 		must(t, err)
 		defer response.Body.Close()
 		text, err = io.ReadAll(response.Body)
-		for _, late := range []string{"troupe_group_lag{", "troupe_nats_consumer_pending_messages{", "troupe_disk_synced_bytes_total{"} {
+		for _, late := range []string{"troupe_group_lag{", "troupe_nats_consumer_pending_messages{", "troupe_disk_synced_bytes_total{",
+			"\ntroupe_backup_last_timestamp_seconds"} {
 			if !strings.Contains(string(text), late) {
 				return fmt.Errorf("the node does not serve %s", late)
 			}

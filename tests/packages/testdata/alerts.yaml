@@ -42,6 +42,18 @@ tests:
       - {series: 'troupe_mesh_certificate_expiry_timestamp_seconds{job="troupe-bad",instance="bad"}', values: 1123200x90}
       - {series: 'troupe_group_lag{job="troupe-good",instance="good",group="billing",topic="orders"}', values: 10000x90}
       - {series: 'troupe_group_lag{job="troupe-bad",instance="bad",group="billing",topic="orders"}', values: 10001x90}
+      - {series: 'troupe_store_failing_seconds{job="troupe-good",instance="good"}', values: 30x90}
+      - {series: 'troupe_store_failing_seconds{job="troupe-bad",instance="bad"}', values: 0+60x90}
+      - {series: 'troupe_store_refused{job="troupe-good",instance="good"}', values: 0x90}
+      - {series: 'troupe_store_refused{job="troupe-bad",instance="bad"}', values: 1x90}
+      - {series: 'troupe_store_waiting_seconds{job="troupe-good",instance="good"}', values: 900x90}
+      - {series: 'troupe_store_waiting_seconds{job="troupe-bad",instance="bad"}', values: 901x90}
+      - {series: 'troupe_store_damaged_ranges{job="troupe-good",instance="good"}', values: 0x90}
+      - {series: 'troupe_store_damaged_ranges{job="troupe-bad",instance="bad"}', values: 1x90}
+      - {series: 'troupe_backup_last_timestamp_seconds{job="troupe-good",instance="good"}', values: -604800x90}
+      - {series: 'troupe_backup_last_timestamp_seconds{job="troupe-bad",instance="bad"}', values: -691200x90}
+      - {series: 'troupe_store_upload_interval_seconds{job="troupe-good",instance="good"}', values: 600x90}
+      - {series: 'troupe_store_upload_interval_seconds{job="troupe-bad",instance="bad"}', values: 600x90}
       # Other programs are not Troupe's concern.
       - {series: 'up{job="other",instance="a"}', values: 0x90}
       - {series: 'process_max_fds{job="other",instance="b"}', values: 100x90}
@@ -66,6 +78,11 @@ tests:
           - {labels: '{alertname="TroupeFileDescriptors",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeCertificateExpires",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeGroupLag",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeStoreFails",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeStoreRefused",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeUploadsBehind",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeDamagedObject",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeOldBackup",job="troupe-bad"}', value: 1}
     alert_rule_test:
       - alertname: TroupeGroupLag
         eval_time: 11m

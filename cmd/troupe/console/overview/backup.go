@@ -19,5 +19,8 @@ func backupStats(r *web.Request, s *state) web.Stats {
 		return nil
 	}
 	age := max(time.Since(last.Time), time.Second).Round(time.Second)
-	return web.Stats{{Label: "Last backup", Value: text.Duration(age) + " ago", Note: text.Bytes(last.Bytes) + " in " + text.Clip(last.URL, 40)}}
+	if age > time.Minute {
+		age = age.Round(time.Minute)
+	}
+	return web.Stats{{Label: "Last backup", Value: text.Duration(age) + " ago", Note: text.Bytes(last.Bytes) + " in " + text.Clip(last.URL, 80)}}
 }

@@ -62,7 +62,10 @@ func signsOf(nodes []admin.NodeVitals) string {
 	for i := range nodes {
 		n, d := &nodes[i], &nodes[i].Disk
 		fmt.Fprintln(&signs, n.ID, n.Err != nil, n.Fenced, n.Started.Unix(), n.Unready != "", n.ReadyNote != "", d.Full,
-			max(d.Syncing, d.RecentSyncs.P50) > slowSync, d.DamagedRanges > 0, d.SetAsideRecords > 0)
+			max(d.Syncing, d.RecentSyncs.P50) > slowSync, d.DamagedRanges > 0, d.SetAsideRecords > 0, len(n.Restoring) > 0)
+		if s := n.Store; s != nil {
+			fmt.Fprintln(&signs, admin.StoreTrouble(s), s.DamagedRanges > 0)
+		}
 	}
 	return signs.String()
 }

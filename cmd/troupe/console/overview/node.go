@@ -163,6 +163,7 @@ func nodeFacts(n node) web.Facts {
 	add("Started", web.Time(v.Started))
 	add("Clock", web.Text(skewText(v)))
 	add("Data directory", web.Text(d.Path))
+	facts.Items = append(facts.Items, storeFacts(v.Store)...)
 	for _, trouble := range []struct {
 		label string
 		count int64

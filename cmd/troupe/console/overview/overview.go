@@ -28,7 +28,10 @@ func overviewPage(r *web.Request) (*web.Page, error) {
 		addLimitedOverview(r, page, s)
 		return page, nil
 	}
-	page.Add(verdictOf(s).block(), append(keyNumbers(s), backupStats(r, s)...))
+	page.Add(verdictOf(s).block(), keyNumbers(s))
+	if stats := append(storeStats(s.vitals), backupStats(r, s)...); len(stats) > 0 {
+		page.Add(stats)
+	}
 	if h := s.history; h != nil {
 		page.Add(graphRows(trafficGraph(&h.History), latencyGraph(&h.History), lagGraph(h), sizeGraph(h))...)
 	}

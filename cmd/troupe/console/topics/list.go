@@ -17,7 +17,7 @@ func isInternal(t *admin.Topic) bool { return t.Internal || web.IsInternalTopic(
 
 func listPage(r *web.Request) (*web.Page, error) {
 	loadTrends := lag.Begin(r, history.Client(r).Trends)
-	s, err := r.Admin().Survey(r.Context(), admin.SurveyOptions{Offsets: true, Sizes: true, Groups: true})
+	s, err := r.Admin().Survey(r.Context(), admin.SurveyOptions{Offsets: true, Sizes: true, Tiers: true, Groups: true})
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +28,11 @@ func listPage(r *web.Request) (*web.Page, error) {
 	}
 	trends, _ := loadTrends() // without them the list has no rates
 	slowest := slowestReaders(s.Groups)
-	table := web.NewTable(r, "topics", rows, listColumns(trends, slowest)...)
+	columns := listColumns(trends, slowest)
+	if slices.ContainsFunc(rows, isTiered) {
+		columns = withTiers(columns, remoteSize)
+	}
+	table := web.NewTable(r, "topics", rows, columns...)
 	table.Empty = "There are no topics yet, or none that you may see."
 	if slices.ContainsFunc(s.Topics, isInternal) {
 		table.Actions = []web.Link{toggle}
@@ -66,7 +70,7 @@ func slowestReaders(groups []*admin.Group) map[string]*admin.Group {
 func listStats(s *admin.Survey, topics []*admin.Topic) web.Stats {
 	isAbsent := func(node int32) bool { return s.Silent[node] != nil || !slices.Contains(s.Nodes, node) }
 	var partitions, troubled int
-	var count, bytes int64
+	var count, bytes, remote int64
 	var hasSizes, lacksRecords, lacksSizes bool
 	for _, t := range topics {
 		partitions += len(t.Logs)
@@ -74,6 +78,7 @@ func listStats(s *admin.Survey, topics []*admin.Topic) web.Stats {
 			l := &t.Logs[i]
 			count += max(l.Records(), 0)
 			bytes += max(l.DiskSize, 0)
+			remote += max(remoteSizeOf(l), 0)
 			hasSizes = hasSizes || l.DiskSize >= 0
 			lacksRecords = lacksRecords || l.Records() < 0
 			lacksSizes = lacksSizes || slices.ContainsFunc(l.Replicas, isAbsent)
@@ -90,6 +95,9 @@ func listStats(s *admin.Survey, topics []*admin.Topic) web.Stats {
 	}
 	if hasSizes {
 		stats = append(stats, web.Stat{Label: "On disk, with replicas", Value: lag.AtLeast(web.Bytes(bytes), lacksSizes).Text})
+	}
+	if slices.ContainsFunc(topics, isTiered) {
+		stats = append(stats, lag.Stat("In the store", lag.AtLeast(web.Bytes(remote), lacksRecords), ""))
 	}
 	return stats
 }

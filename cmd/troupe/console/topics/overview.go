@@ -24,7 +24,7 @@ func overviewPage(r *web.Request) (*web.Page, error) {
 	explain := lag.Begin(r, func(ctx context.Context) (*admin.Explanation, error) {
 		return client.ExplainTopic(ctx, name, admin.ExplainOptions{Flags: r.User.KafkaFlags})
 	})
-	t, err := loadTopic(r, name, admin.SurveyOptions{Offsets: true, Sizes: true, Groups: true})
+	t, err := loadTopic(r, name, admin.SurveyOptions{Offsets: true, Sizes: true, Tiers: true, Groups: true})
 	if err != nil {
 		return nil, err
 	}
@@ -54,6 +54,10 @@ func (t topic) stats() web.Stats {
 	stats := web.Stats{lag.Stat("Records", records(t.Topic), "")}
 	if disk := total(t.Topic, func(l *admin.Log) int64 { return l.DiskSize }, web.Bytes); disk.Text != web.None().Text {
 		stats = append(stats, lag.Stat("Size", size(t.Topic), disk.Text+" with replicas"))
+		if tiers := t.Tiers(); tiers != nil {
+			stats[len(stats)-1].Label = "On disk"
+			stats = append(stats, lag.Stat("In the store", remoteSize(t.Topic), text.Bytes(tiers.Waiting)+" to upload"))
+		}
 	}
 	stats = append(stats, web.Stat{Label: "Partitions", Value: text.Count(len(t.Logs)), URL: t.url("partitions")},
 		lag.Stat("Replicas", replicas(t.Topic), ""))

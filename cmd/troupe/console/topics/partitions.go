@@ -11,7 +11,7 @@ import (
 )
 
 func partitionsPage(r *web.Request) (*web.Page, error) {
-	t, err := loadTopic(r, r.Value("topic"), admin.SurveyOptions{Offsets: true, Sizes: true})
+	t, err := loadTopic(r, r.Value("topic"), admin.SurveyOptions{Offsets: true, Sizes: true, Tiers: true})
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func partitionsPage(r *web.Request) (*web.Page, error) {
 	if traffic != nil && len(traffic.Hot) > 0 {
 		page.Add(hotTable(r, traffic.Hot))
 	}
-	page.Add(web.NewTable(r, "partitions", rows, []web.Column[*admin.Log]{
+	columns := []web.Column[*admin.Log]{
 		{Title: "Partition", Cell: func(l *admin.Log) web.Cell { return web.ID(l.Partition.Partition) }},
 		{Title: "Leader", Cell: leader},
 		{Title: "Replicas", Searched: true, Minor: true, Cell: replicaBadges},
@@ -38,7 +38,11 @@ func partitionsPage(r *web.Request) (*web.Page, error) {
 		}},
 		{Title: "Written", Numeric: true, Minor: true, Cell: func(l *admin.Log) web.Cell { return writtenCell(traffic, l) }},
 		{Numeric: true, Cell: t.partitionButtons},
-	}...))
+	}
+	if isTiered(t.Topic) {
+		columns = withTiers(columns, func(l *admin.Log) web.Cell { return known(remoteSizeOf(l), web.Bytes) })
+	}
+	page.Add(web.NewTable(r, "partitions", rows, columns...))
 	return page, nil
 }
 

@@ -166,6 +166,8 @@ func consequence(s setting, after string) (lead string, destroys bool) {
 		return "A consumer that is more than " + inUnits(s.name, after) + " behind can miss tombstones, and then keeps deleted keys.", true
 	case s.name == "unclean.leader.election.enable" && strings.EqualFold(after, "true"):
 		return "If all replicas in sync are down, another will lead. It may lack acknowledged records.", true
+	case s.name == "remote.storage.enable" && strings.EqualFold(s.value, "true") && !strings.EqualFold(after, "true"):
+		return "The topic's objects will be deleted, with all records that are no longer on disk, read or not.", true
 	case s.name == "min.insync.replicas":
 		return "A partition with fewer replicas in sync refuses writes with acks=all.", false
 	}

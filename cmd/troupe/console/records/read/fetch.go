@@ -25,6 +25,8 @@ type span struct {
 	large, pins bool
 	// failures counts the fetches in a row without progress.
 	failures int
+	// waits counts the responses in a row without any records.
+	waits int
 
 	// visit gets each record, and returns false to pause after it. The bytes are valid until the call
 	// of flush that follows each batch.
@@ -32,8 +34,13 @@ type span struct {
 	flush func()
 }
 
-// failuresMax is the number of failed fetches after which a partition is given up.
-const failuresMax = 3
+const (
+	// failuresMax is the number of failed fetches after which a partition is given up.
+	failuresMax = 3
+	// waitsMax is the same for responses without records. A broker sends one every half second while
+	// it waits for its object store.
+	waitsMax = 12
+)
 
 func (s *span) isDone() bool { return s.next >= s.end || s.Err != nil }
 
@@ -177,8 +184,15 @@ func (t *Topic) readResponse(ctx context.Context, response *kmsg.FetchResponse, 
 		switch {
 		case s.next != before:
 			s.failures = 0
-		case i == 0 && part.ErrorCode == 0 && response.ThrottleMillis == 0 && (!s.large || !hasData):
-			// Only the first partition of a fetch is sure to get a batch.
+			s.waits = 0
+		case part.ErrorCode != 0 || response.ThrottleMillis != 0:
+		case !hasData:
+			s.waits++
+			if s.waits >= waitsMax {
+				s.Err = fmt.Errorf("node %d sends no records from offset %d; if the topic is tiered, its object store is slow or down", s.Leader, s.next)
+			}
+		case i == 0 && len(part.RecordBatches) > 0 && !s.large:
+			// Only the first partition with records is sure to get a whole batch.
 			s.fail(fmt.Errorf("node %d sends no records from offset %d", s.Leader, s.next))
 		}
 	}

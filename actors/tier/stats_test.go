@@ -1,0 +1,50 @@
+package tier
+
+import (
+	"testing"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+)
+
+func TestReaderPublishesDamageUntilItIsMended(t *testing.T) {
+	r := newReaderRig(t, "")
+	r.upload(0, 2, 10)
+	r.upload(2, 4, 10)
+	id := message.PartitionID{Topic: message.TopicID{1}}
+	img, _, err := image.Empty().Apply(1, &message.TopicRecord{Name: "orders", ID: id.Topic}, &message.PartitionRecord{Partition: id},
+		&message.TierRecord{Partition: id, Tier: *r.tier})
+	r.check(err)
+	r.Instance = stage.ActorFunc(func(c stage.Context) { r.reader.Receive(imageContext{c, img}) })
+	read := func(offset int64) {
+		r.Request(message.ConnectionAt(1, 1), &message.ReadRemote{Partition: id, Tier: r.tier, Offset: offset, Limit: 4, MaxBytes: 1, OneAtLeast: true})
+	}
+	expect := func(when string, ranges int) {
+		t.Helper()
+		if got := r.Views[len(r.Views)-1].(ReaderStats).Damaged; len(got) != ranges {
+			t.Fatalf("%s: %v", when, got)
+		}
+	}
+	stored, err := r.store.Stat(r.objects[0])
+	r.check(err)
+	object := make([]byte, stored.Size)
+	r.check(r.store.ReadAt(stored.Name, object, 0))
+	r.check(r.store.Delete(stored.Name))
+	read(0)
+	r.Advance(3 * damageRecheck)
+	expect("while the object is missing", 1)
+	r.check(r.store.Put(stored.Name, object))
+	r.Advance(damageRecheck)
+	expect("when it is back", 0)
+
+	r.check(r.store.Delete(stored.Name))
+	read(1)
+	expect("when it is missing again", 1)
+	img = image.Empty()
+	r.Advance(damageRecheck)
+	expect("when the topic is deleted", 0)
+	if len(r.Timers) > 0 {
+		t.Errorf("timers remain: %v", r.Timers)
+	}
+}

@@ -1,0 +1,43 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/cmd/troupe/segment"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/vfs"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// noteTiers names the partitions whose older records are only in the object store, as far as the
+// directory's metadata can be read.
+func noteTiers(to io.Writer, files vfs.FS, all []segment.Partition) {
+	names, tiers := map[string]string{}, map[string]logview.Tier{}
+	_ = walkMetadata(files, io.Discard, func(line dumpedMetadata) error { // the logs are shown without it too
+		switch r := line.record.(type) {
+		case *message.TopicRecord:
+			names[r.ID.String()] = r.Name
+		case *message.TierRecord:
+			tiers[fmt.Sprintf("%s/%d", r.Partition.Topic, r.Partition.Index)] = r.Tier
+		}
+		return nil
+	})
+	var notes []string
+	for _, p := range all {
+		t := tiers[p.Name()]
+		local := t.End
+		if len(p.Segments) > 0 {
+			local = min(local, p.Segments[0].Base)
+		}
+		if t.Start < local {
+			notes = append(notes, fmt.Sprintf("offsets %d to %d of %s/%s", t.Start, local-1, names[p.Topic], p.Index))
+		}
+	}
+	if len(notes) > 0 {
+		slices.Sort(notes)
+		printEscaped(to, "troupe: older records are in the object store, which this command does not read: %s\n", text.List(notes))
+	}
+}

@@ -1,0 +1,52 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/troupe-broker/troupe/sdk/vitals"
+)
+
+// Tiers are the bytes of a partition of a tiered topic, without further replicas. Records that are
+// uploaded and still on disk count in both tiers.
+type Tiers struct {
+	// Local is the size of the leader's replica, or of another if no leader has answered; -1: unknown.
+	Local  int64 `json:"local_bytes"`
+	Remote int64 `json:"remote_bytes"`
+	// Waiting is the part of Local that waits for an upload.
+	Waiting int64 `json:"waiting_bytes"`
+}
+
+// Tiers returns the sum of the partitions whose tiers are known; nil if there are none.
+func (t *Topic) Tiers() (sum *Tiers) {
+	for i := range t.Logs {
+		one := t.Logs[i].Tiers
+		if one == nil {
+			continue
+		}
+		if sum == nil {
+			sum = new(Tiers)
+		}
+		sum.Local += max(one.Local, 0)
+		sum.Remote += one.Remote
+		sum.Waiting += one.Waiting
+	}
+	return sum
+}
+
+// loadTiers adds what a node reports of its replicas of tiered topics. No names means all topics.
+func (s *Survey) loadTiers(ctx context.Context, node int32, names []string) {
+	response, err := queryRequest(vitals.Query{Tiers: true, Only: names}).RequestWith(ctx, surveyedNode{s, node})
+	if err != nil {
+		return
+	}
+	reply, _ := replyIn(response) // empty from Kafka, and without the right
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for topic, replicas := range reply.Tiers {
+		for _, r := range replicas {
+			if l := s.byName[topic].Log(r.Partition); l != nil && (l.Tiers == nil || r.Leads) {
+				l.Tiers = &Tiers{Local: r.Local, Remote: r.Remote, Waiting: r.Waiting}
+			}
+		}
+	}
+}
