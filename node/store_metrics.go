@@ -46,7 +46,8 @@ var (
 	storeDamagedDesc = prometheus.NewDesc("troupe_store_damaged_ranges",
 		"Ranges of offsets whose object was damaged or missing when this node read it. It falls when they are put back or deleted.", nil, nil)
 	tierBytesDesc = prometheus.NewDesc("troupe_tier_bytes",
-		"Size of a tiered topic. The tier is local (this node's replicas) or remote (the partitions that it leads), so both add up over nodes.",
+		"Size of a tiered topic. The tier is local (this node's replicas) or remote (the partitions that it leads), so both add up "+
+			"over nodes.",
 		[]string{"topic", "tier"}, nil)
 	lastBackupDesc = prometheus.NewDesc("troupe_backup_last_timestamp_seconds",
 		"Time of the cluster's last backup. Absent before the first.", nil, nil)

@@ -18,7 +18,8 @@ func TestReaderPublishesDamageUntilItIsMended(t *testing.T) {
 	r.check(err)
 	r.Instance = stage.ActorFunc(func(c stage.Context) { r.reader.Receive(imageContext{c, img}) })
 	read := func(offset int64) {
-		r.Request(message.ConnectionAt(1, 1), &message.ReadRemote{Partition: id, Tier: r.tier, Offset: offset, Limit: 4, MaxBytes: 1, OneAtLeast: true})
+		r.Request(message.ConnectionAt(1, 1), &message.ReadRemote{Partition: id, Tier: r.tier, Offset: offset, Limit: 4,
+			MaxBytes: 1, OneAtLeast: true})
 	}
 	expect := func(when string, ranges int) {
 		t.Helper()

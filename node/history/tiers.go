@@ -124,7 +124,8 @@ func IsTiered(img *image.Image, t *image.Topic, layers setting.Layers) bool {
 func (s *Sources) replicaTiers(img *image.Image, closed map[message.PartitionID]int64, waiting map[message.PartitionID]waitingUpload,
 	wanted func(topic string) bool) map[string][]vitals.ReplicaTiers {
 	all, layers := map[string][]vitals.ReplicaTiers{}, img.Layers(s.Stage.Node(), s.Static)
-	for name, sizes := range s.replicaSizes(img, closed, func(name string) bool { return IsTiered(img, img.Topic(name), layers) && wanted(name) }) {
+	isWanted := func(name string) bool { return IsTiered(img, img.Topic(name), layers) && wanted(name) }
+	for name, sizes := range s.replicaSizes(img, closed, isWanted) {
 		t := img.Topic(name)
 		for _, size := range sizes {
 			p := &t.Partitions[size.Partition]

@@ -140,7 +140,8 @@ func (f *clusterFacts) forecast(id int32) (left time.Duration, reason string, fi
 // uploads reports whether a topic's records go from a node to the object store.
 func (f *clusterFacts) uploads(topic string, id int32) bool {
 	settings, n := f.topics[topic], f.nodes[id]
-	return settings["remote.storage.enable"] == "true" && settings["remote.log.copy.disable"] != "true" && (n.vitals == nil || n.store() != nil)
+	return settings["remote.storage.enable"] == "true" && settings["remote.log.copy.disable"] != "true" &&
+		(n.vitals == nil || n.store() != nil)
 }
 
 // diskRetention returns a topic's limit on disk, in bytes or ms; -1 if it has none.

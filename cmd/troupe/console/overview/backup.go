@@ -22,5 +22,6 @@ func backupStats(r *web.Request, s *state) web.Stats {
 	if age > time.Minute {
 		age = age.Round(time.Minute)
 	}
-	return web.Stats{{Label: "Last backup", Value: text.Duration(age) + " ago", Note: text.Bytes(last.Bytes) + " in " + text.Clip(last.URL, 80)}}
+	return web.Stats{{Label: "Last backup", Value: text.Duration(age) + " ago",
+		Note: text.Bytes(last.Bytes) + " in " + text.Clip(last.URL, 80)}}
 }

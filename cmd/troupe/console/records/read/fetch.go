@@ -189,7 +189,8 @@ func (t *Topic) readResponse(ctx context.Context, response *kmsg.FetchResponse, 
 		case !hasData:
 			s.waits++
 			if s.waits >= waitsMax {
-				s.Err = fmt.Errorf("node %d sends no records from offset %d; if the topic is tiered, its object store is slow or down", s.Leader, s.next)
+				s.Err = fmt.Errorf("node %d sends no records from offset %d; if the topic is tiered, its object store is slow or down",
+					s.Leader, s.next)
 			}
 		case i == 0 && len(part.RecordBatches) > 0 && !s.large:
 			// Only the first partition with records is sure to get a whole batch.
