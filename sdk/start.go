@@ -73,7 +73,7 @@ func originOf(cluster clusterState, topic string, committed map[int32]position) 
 	for _, p := range committed {
 		c, ok := p.checkpoint()
 		switch {
-		case !ok || c.cluster != o.cluster:
+		case !ok || !c.isAbout(o):
 		case c.topicID != o.topicID:
 			o.partitions = 0
 		default:
@@ -81,6 +81,12 @@ func originOf(cluster clusterState, topic string, committed map[int32]position) 
 		}
 	}
 	return o
+}
+
+// isAbout reports whether an origin is of the cluster of a log, or of that log itself. A restore
+// gives a new cluster the topics with their ids and offsets.
+func (o origin) isAbout(log origin) bool {
+	return o.cluster == log.cluster || o.topicID == log.topicID && o.topicID != [16]byte{}
 }
 
 // startOf sets the progress that a partition's commit has, and returns where to fetch. at is what
@@ -94,7 +100,7 @@ func (s *session) startOf(p *partition, at kgo.Offset) kgo.Offset {
 		p.partitions = min(p.partitions, first.partitions)
 	}
 	c, ours := p.committed.checkpoint()
-	ours = ours && c.cluster == p.cluster
+	ours = ours && c.isAbout(p.origin)
 	left := s.left[p.TopicPartition]
 	delete(s.left, p.TopicPartition)
 	switch {
