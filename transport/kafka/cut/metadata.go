@@ -13,6 +13,10 @@ import (
 func MetadataOf(img *image.Image, layers setting.Layers) *Metadata {
 	m := &Metadata{Saved: backup.Metadata{Cluster: img.Cluster, NextProducerID: img.NextProducerID()}}
 	for t := range img.Topics() {
+		if t.Restoring {
+			m.Warnings = append(m.Warnings, fmt.Sprintf("the topic %s is being restored, and is left out", t.Name))
+			continue
+		}
 		m.addTopic(t, img.Config(message.ResourceTopic, t.Name), layers)
 	}
 	for c := range img.Credentials() {
