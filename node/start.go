@@ -406,6 +406,9 @@ func (n *Node) listenerOptions(i int, shared kafka.Options) kafka.Options {
 	o.Log = n.log
 	o.Audit = n.audit
 	o.Validator = n.validator
+	if n.store != nil {
+		o.BackupTiers = backupTiers{n}
+	}
 	if n.traces != nil {
 		o.Tracer = n.traces
 	}

@@ -129,7 +129,8 @@ func (n *Node) storeOwner() objstore.Owner {
 
 // claimStore stops the start if the store is another cluster's. It needs the metadata.
 //
-// A cluster that was taken over still starts, so that its newest records can be read.
+// A cluster that was taken over still starts, so that its newest records can be read. So does one
+// that a restore may give the store to.
 func (n *Node) claimStore() error {
 	s := n.store
 	if s == nil {
@@ -145,6 +146,11 @@ func (n *Node) claimStore() error {
 	for try := 0; try < contestedRetries && errors.Is(err, objstore.ErrContested); try++ {
 		time.Sleep(startCheckInterval << try)
 		err = n.awaitStore(s.guard.Check)
+	}
+	if errors.Is(err, objstore.ErrForeign) && n.awaitStore(backupTiers{n}.checkTakeOver) == nil {
+		n.log.Info("the object store is only read until troupe restore takes it over", "url", s.url)
+		go n.watchStore(err)
+		return nil
 	}
 	if objstore.IsMisconfigured(err) || objstore.IsRefusal(err) && !errors.Is(err, objstore.ErrTakenOver) {
 		return s.startError(err)

@@ -122,7 +122,8 @@ func (c Claims) Check(cluster string) error {
 		return fmt.Errorf("%w, %q: this cluster uploads and deletes nothing any more, so move its clients to the restored one",
 			ErrTakenOver, rivals[at].cluster)
 	}
-	return fmt.Errorf("%w, %q: give each cluster its own prefix, or continue that cluster with troupe restore", ErrForeign, rivals[at].cluster)
+	return fmt.Errorf("%w, %[2]q: give each cluster its own prefix; if that one is lost, "+
+		"start with remote.storage.take.over.from=%[2]s and run troupe restore", ErrForeign, rivals[at].cluster)
 }
 
 // Claim makes a cluster the holder of a store that has none. All of its nodes may call it at once.

@@ -54,6 +54,8 @@ func (r *Request) serveRestore(c stage.Context, request *kmsg.DescribeClusterReq
 		q.refuse(c, message.InvalidRequest, "The query is no JSON of at most %d bytes.", restoring.QueryBytesMax)
 	case query.Status != nil:
 		q.status(c, query.Status)
+	case query.TakeOver:
+		q.takeOver(c)
 	case query.Begin != nil:
 		q.begin(c, query.Begin)
 	case query.Append != nil:
@@ -95,10 +97,10 @@ func (q restoreQuery) refuse(c stage.Context, code message.Code, format string, 
 // query and returns nil.
 func (q restoreQuery) findRestoring(c stage.Context, name, source string, partition int32) *image.Topic {
 	switch t := q.Image.Topic(name); {
-	case t == nil || t.Partition(partition) == nil:
-		q.refuse(c, message.UnknownTopicOrPartition, "The topic does not exist, or has no partition %d.", partition)
-	case !t.Restoring || t.RestoredFrom != source:
-		q.refuse(c, message.PolicyViolation, "The topic %s is not being restored from this backup.", t.Name)
+	case t == nil || t.RestoredFrom != source || t.Partition(partition) == nil: // the image may be behind
+		q.refuse(c, message.UnknownTopicOrPartition, "No topic of this name is from this backup and has a partition %d.", partition)
+	case !t.Restoring:
+		q.refuse(c, message.PolicyViolation, "The topic %s is not being restored.", t.Name)
 	default:
 		return t
 	}

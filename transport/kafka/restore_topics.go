@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"errors"
 	"slices"
 	"time"
 
@@ -15,41 +14,61 @@ import (
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
 )
 
-// BackupTiers reads a backup in the node's object store, and returns the tiers of its topics by
-// name. It blocks. The error wraps logview.ErrNoObject if the store has no such backup.
-type BackupTiers func(backup string) (map[string][]logview.Tier, error)
+// BackupTiers is a node's object store as a restore uses it. Its methods block.
+type BackupTiers interface {
+	// Read looks for a backup, which need not exist.
+	Read(backup string) (StoredBackup, error)
+	// TakeOver makes the cluster the holder of the store, if its settings allow that.
+	TakeOver() error
+}
 
-// catalogCost is the expected duration of reading a backup's catalog.
-const catalogCost = 20 * time.Millisecond
+// StoredBackup is what a node's object store has of a backup.
+type StoredBackup struct {
+	// Tiers are by topic; nil unless the store has the catalog and its pin.
+	Tiers map[string][]logview.Tier
+	// Held: the cluster holds the store, so no other one deletes its objects.
+	Held bool
+	// TakeOverFrom is the holder, if the cluster may take the store from it.
+	TakeOverFrom string
+}
 
-// readBackup calls then with the tiers of a backup, which are nil if the node's store does not have
-// it or if it is not needed. It refuses the query if the store fails.
-func (q restoreQuery) readBackup(c stage.Context, backup string, needed bool, then func(c stage.Context, tiers map[string][]logview.Tier)) {
-	read := q.conn.opts.BackupTiers
-	if read == nil || !needed {
-		then(c, nil)
+// storeCost is the expected duration of a call of BackupTiers.
+const storeCost = 20 * time.Millisecond
+
+// useStore runs work off the actor, and calls then with its result. That is zero if the node has no
+// store. It refuses the query if the store fails.
+func (q restoreQuery) useStore(c stage.Context, work func(BackupTiers) (StoredBackup, error), then func(stage.Context, StoredBackup)) {
+	store := q.conn.opts.BackupTiers
+	if store == nil {
+		then(c, StoredBackup{})
 		return
 	}
 	type result struct {
-		tiers map[string][]logview.Tier
+		found StoredBackup
 		err   error
 	}
-	q.Offload(c, catalogCost, func() any {
-		tiers, err := read(backup)
-		return result{tiers, err}
+	q.Offload(c, storeCost, func() any {
+		found, err := work(store)
+		return result{found, err}
 	}, func(c stage.Context, done any) {
-		if r := done.(result); r.err != nil && !errors.Is(r.err, logview.ErrNoObject) {
-			q.refuse(c, message.KafkaStorageError, "The node cannot read the backup in its object store: %s", r.err)
+		if r := done.(result); r.err != nil {
+			q.refuse(c, message.KafkaStorageError, "The node cannot use its object store: %s", r.err)
 		} else {
-			then(c, r.tiers)
+			then(c, r.found)
 		}
 	})
 }
 
+func (q restoreQuery) takeOver(c stage.Context) {
+	q.useStore(c, func(s BackupTiers) (StoredBackup, error) { return StoredBackup{}, s.TakeOver() },
+		func(c stage.Context, _ StoredBackup) { q.reply(c, restoring.Reply{}) })
+}
+
 func (q restoreQuery) status(c stage.Context, s *restoring.Status) {
-	q.readBackup(c, s.Backup, s.Backup != "", func(c stage.Context, tiers map[string][]logview.Tier) {
-		cluster := &restoring.Cluster{HasStore: q.Layers().Text(setting.RemoteURL) != "", HasBackup: tiers != nil,
-			Topics: map[string]restoring.Existing{}}
+	q.useStore(c, func(store BackupTiers) (StoredBackup, error) { return store.Read(s.Backup) }, func(c stage.Context, found StoredBackup) {
+		cluster := &restoring.Cluster{HasStore: q.Layers().Text(setting.RemoteURL) != "", TakeOverFrom: found.TakeOverFrom,
+			HasBackup:       found.Tiers != nil && (found.Held || found.TakeOverFrom != ""),
+			RetentionMillis: setting.TopicFrom(nil, q.Layers()).RetentionMillis, Topics: map[string]restoring.Existing{}}
 		for b := range q.Image.Brokers() {
 			if q.Image.Active(b.ID) && !q.Image.Cordoned(b.ID) {
 				cluster.Nodes++
@@ -57,7 +76,7 @@ func (q restoreQuery) status(c stage.Context, s *restoring.Status) {
 		}
 		visible := q.visibleTopics()
 		for t := range q.Image.Topics() {
-			if !t.Internal && (t.RestoredFrom != "" || visible(t.Name)) {
+			if !t.Internal && (t.RestoredFrom != "" || visible == nil || visible(t.Name)) {
 				cluster.Topics[t.Name] = restoring.Existing{Source: t.RestoredFrom, Restoring: t.Restoring}
 			}
 		}
@@ -106,18 +125,28 @@ func (q restoreQuery) decideTopics(c stage.Context, ask any, count int) {
 // withRestoredTopics calls then with the topics of a query as the controller takes them.
 func (q restoreQuery) withRestoredTopics(c stage.Context, all *restoring.Topics, then func(stage.Context, []message.RestoredTopic)) {
 	attaches := slices.ContainsFunc(all.Topics, func(t restoring.Topic) bool { return t.Attach })
-	q.readBackup(c, all.Backup, attaches, func(c stage.Context, tiers map[string][]logview.Tier) {
+	convert := func(c stage.Context, found StoredBackup) {
+		if attaches && !found.Held && !all.ValidateOnly {
+			q.refuse(c, message.PolicyViolation, "The cluster holds no object store, so its topics cannot take over objects.")
+			return
+		}
 		var topics []message.RestoredTopic
 		for _, t := range all.Topics {
-			if t.Attach && (tiers[t.From] == nil || len(tiers[t.From]) != len(t.Partitions)) {
+			tiers := found.Tiers[t.From]
+			if t.Attach && (tiers == nil || len(tiers) != len(t.Partitions)) {
 				q.refuse(c, message.InvalidRequest, "The cluster's object store has no backup %q with the topic %q. It may have been pruned: "+
 					"delete the topics that are being restored from it, and restore another one.", all.Backup, t.From)
 				return
 			}
-			topics = append(topics, restoredTopic(all.Backup, t, tiers[t.From]))
+			topics = append(topics, restoredTopic(all.Backup, t, tiers))
 		}
 		then(c, topics)
-	})
+	}
+	if !attaches {
+		convert(c, StoredBackup{})
+		return
+	}
+	q.useStore(c, func(store BackupTiers) (StoredBackup, error) { return store.Read(all.Backup) }, convert)
 }
 
 func restoredTopic(backup string, t restoring.Topic, tiers []logview.Tier) message.RestoredTopic {

@@ -25,6 +25,8 @@ type Query struct {
 	State  *State  `json:"state,omitempty"`
 	Users  []User  `json:"users,omitempty"`
 	Finish *Topics `json:"finish,omitempty"`
+	// TakeOver makes the cluster the holder of its object store: see Cluster.TakeOverFrom.
+	TakeOver bool `json:"take_over,omitempty"`
 }
 
 // Status asks for a Cluster.
@@ -114,9 +116,13 @@ type Reply struct {
 type Cluster struct {
 	// Nodes counts those that run and may get replicas.
 	Nodes int `json:"nodes"`
-	// HasStore: topics can be tiered. HasBackup: that store has the backup.
+	// HasStore: topics can be tiered. HasBackup: they can take over the backup's objects.
 	HasStore  bool `json:"has_store"`
 	HasBackup bool `json:"has_backup"`
+	// TakeOverFrom is the cluster that holds the store, if the settings allow taking it over.
+	TakeOverFrom string `json:"take_over_from,omitempty"`
+	// RetentionMillis is the default of retention.ms.
+	RetentionMillis int64 `json:"retention_ms"`
 	// Topics are those that are not internal, by name.
 	Topics map[string]Existing `json:"topics"`
 }
