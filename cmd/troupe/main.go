@@ -80,7 +80,7 @@ func newRoot() *cobra.Command {
 	}
 	root.AddCommand(newServer(), newTopic(), newProduce(), newConsume(), newGroup(), newSchema(), newStreams(), newConnect(), newTxn(),
 		newConfig(), newLog(), newCluster(), newNode(), newPartition(), newMetadata(), newSalvage(), newUser(), newACL(), newQuota(),
-		newCert(), newBench(), newSim(), newBackup(),
+		newCert(), newBench(), newSim(), newBackup(), newRestore(),
 		newConsole(), newDoctor(), newExplain(), newReady(), newCompletion(), newVersion())
 	root.SuggestionsMinimumDistance = 2
 	return root

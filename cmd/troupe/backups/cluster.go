@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,7 +28,7 @@ const (
 	readCommitted
 )
 
-// transient is an error after which another cut can succeed, such as a change of leaders.
+// transient is an error after which another try can succeed, such as a change of leaders.
 type transient struct{ error }
 
 func (t transient) Unwrap() error { return t.error }
@@ -40,8 +41,10 @@ func isTransient(err error) bool {
 }
 
 // responseError returns the error for a code of a response.
-func responseError(code int16) error {
-	err := kerr.ErrorForCode(code)
+func responseError(code int16) error { return classify(kerr.ErrorForCode(code)) }
+
+// classify marks an error of Kafka's protocol as transient if it is.
+func classify(err error) error {
 	// Kafka's clients repeat a fetch of damaged records, but that mends nothing.
 	if kerr.IsRetriable(err) && err != kerr.CorruptMessage || err == kerr.FencedLeaderEpoch || err == kerr.BrokerNotAvailable {
 		return transient{err}
@@ -59,24 +62,56 @@ func request(ctx context.Context, to kmsg.Requestor, q kmsg.Request) (kmsg.Respo
 	return response, nil
 }
 
-func ask(ctx context.Context, to kmsg.Requestor, query cut.Query) (reply cut.Reply, err error) {
-	q := kmsg.NewPtrDescribeClusterRequest()
-	body, _ := json.Marshal(query) // it has only numbers and truth values
-	q.UnknownTags.Set(cut.Tag, body)
+// exchange sends a query as JSON in a tagged field of a request, and decodes the reply there.
+func exchange(ctx context.Context, to kmsg.Requestor, q *kmsg.DescribeClusterRequest, tag uint32, query, reply any) error {
+	body, err := json.Marshal(query)
+	if err != nil {
+		return err
+	}
+	q.UnknownTags.Set(tag, body)
 	response, err := request(ctx, to, q)
 	if err != nil {
-		return reply, err
+		return err
 	}
-	err = errors.New("this broker cannot make backups: it is not Troupe, or an older release")
-	response.(*kmsg.DescribeClusterResponse).UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == cut.Tag {
-			err = json.Unmarshal(value, &reply)
+	err = errors.New("this broker has no backups and restores: it is not Troupe, or an older release")
+	response.(*kmsg.DescribeClusterResponse).UnknownTags.Each(func(found uint32, value []byte) {
+		if found == tag {
+			err = json.Unmarshal(value, reply)
 		}
 	})
-	if p := reply.Problem; p.Code != message.OK {
-		err = fmt.Errorf("%s (%w)", p.Message, responseError(int16(p.Code)))
+	return err
+}
+
+// problemError returns nil for a problem without a code.
+func problemError(p message.Problem) error {
+	err := responseError(int16(p.Code))
+	if err == nil || p.Message == "" {
+		return err
 	}
-	return reply, err
+	return fmt.Errorf("%s (%w)", p.Message, err)
+}
+
+func ask(ctx context.Context, to kmsg.Requestor, query cut.Query) (reply cut.Reply, err error) {
+	err = exchange(ctx, to, kmsg.NewPtrDescribeClusterRequest(), cut.Tag, query, &reply)
+	return reply, cmp.Or(err, problemError(reply.Problem))
+}
+
+// persist repeats a call while its error is transient, for at most patience.
+func persist(ctx context.Context, patience time.Duration, call func() error) error {
+	err, pause := call(), retryBackoff/16
+	for began := time.Now(); isTransient(err) && time.Since(began) < patience && sleep(ctx, pause); pause = min(2*pause, retryBackoff) {
+		err = call()
+	}
+	return err
+}
+
+// awaitMetadata is readMetadata with patience.
+func awaitMetadata(ctx context.Context, client *kgo.Client, patience time.Duration) (m *cut.Metadata, err error) {
+	err = persist(ctx, patience, func() error {
+		m, err = readMetadata(ctx, client)
+		return err
+	})
+	return m, err
 }
 
 func readMetadata(ctx context.Context, client *kgo.Client) (*cut.Metadata, error) {

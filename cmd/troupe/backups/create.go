@@ -1,4 +1,4 @@
-// Package backups makes, checks and deletes the backups in a store (docs/backup.md).
+// Package backups makes, checks, restores and deletes the backups in a store (docs/backup.md).
 //
 // A backup is made in rounds. Each takes a cut through all logs, and copies what the store lacks of
 // it. The cluster goes on meanwhile, and can compact or delete records below the cut before they
@@ -135,10 +135,7 @@ func (c *creation) checkOwner(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m, err := readMetadata(ctx, c.client)
-	for began := time.Now(); isTransient(err) && time.Since(began) < c.Patience && sleep(ctx, retryBackoff); {
-		m, err = readMetadata(ctx, c.client)
-	}
+	m, err := awaitMetadata(ctx, c.client, c.Patience)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,9 @@ import (
 	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
+// noAutoCreation keeps a producer's client from bringing a deleted topic back.
+var noAutoCreation = embed.Set("auto.create.topics.enable", "false")
+
 type harness struct {
 	*embed.Cluster
 	t      *testing.T
@@ -25,6 +28,12 @@ type harness struct {
 
 func start(t *testing.T, with ...embed.Option) *harness {
 	t.Parallel()
+	return startAnother(t, with...)
+}
+
+// startAnother starts a further cluster of a test. Few partitions make its coordinators cheap.
+func startAnother(t *testing.T, with ...embed.Option) *harness {
+	with = append(with, embed.Set("offsets.topic.num.partitions", "3"), embed.Set("transaction.state.log.num.partitions", "3"))
 	c := embed.Start(t, with...)
 	c.Patience = time.Minute
 	return &harness{c, t, c.NewClient(), &objstore.Memory{}}

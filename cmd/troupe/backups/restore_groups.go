@@ -1,0 +1,117 @@
+package backups
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/backup"
+)
+
+// checkpointPrefix begins the metadata that package sdk commits. Base64 with the topic's id follows.
+const checkpointPrefix = "troupe1:"
+
+// planGroups returns the offsets in the unfinished topics that keep their names. A finished topic's
+// groups may have gone on.
+func (r *restoration) planGroups() (groups []backup.Group) {
+	if !r.wants(Groups) {
+		return nil
+	}
+	topics := map[string]bool{}
+	for _, t := range r.targets {
+		topics[t.Name] = t.Name == t.From && t.isWhole()
+	}
+	for _, g := range r.catalog.Groups {
+		if offsets := filter(g.Offsets, func(o backup.Offset) bool { return topics[o.Topic] }); len(offsets) > 0 {
+			groups = append(groups, backup.Group{Name: g.Name, Offsets: offsets})
+		}
+	}
+	r.result.Counts[Groups] = len(groups)
+	return groups
+}
+
+// commitGroups runs before the records are copied, so that a member which joins meanwhile finds its
+// offsets.
+func (r *restoration) commitGroups(ctx context.Context, groups []backup.Group) error {
+	ids := map[string]topicIDs{}
+	for _, g := range groups {
+		for _, o := range g.Offsets {
+			if _, known := ids[o.Topic]; known || !bytes.HasPrefix(o.Metadata, []byte(checkpointPrefix)) {
+				continue
+			}
+			err := persist(ctx, r.Patience, func() error {
+				t, err := r.describe(ctx, o.Topic)
+				if err == nil {
+					ids[o.Topic] = topicIDs{r.catalog.Topic(o.Topic).ID, t.TopicID}
+				}
+				return err
+			})
+			if err != nil {
+				return fmt.Errorf("%s: %w", o.Topic, err)
+			}
+		}
+	}
+	return inParallel(ctx, len(groups), r.Parallel, func(ctx context.Context, _, i int) error {
+		err := persist(ctx, r.Patience, func() error { return r.commitGroup(ctx, groups[i], ids) })
+		if errors.Is(err, kerr.UnknownMemberID) {
+			return fmt.Errorf("the group %s has members: stop them and run the command again, or leave out offsets with --skip groups",
+				groups[i].Name)
+		}
+		if err != nil {
+			return fmt.Errorf("the offsets of the group %s: %w", groups[i].Name, err)
+		}
+		return nil
+	})
+}
+
+// commitGroup commits the offsets that the group lacks. It may have members once it has all.
+func (r *restoration) commitGroup(ctx context.Context, g backup.Group, ids map[string]topicIDs) error {
+	admin := kadm.NewClient(r.client)
+	has, err := admin.FetchOffsets(ctx, g.Name)
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return adminError(err)
+	}
+	var missing kadm.Offsets
+	for _, o := range g.Offsets {
+		metadata := ids[o.Topic].rebind(string(o.Metadata))
+		if found, ok := has.Lookup(o.Topic, o.Partition); !ok || found.Err != nil || found.At != o.Offset || found.Metadata != metadata {
+			missing.Add(kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.Offset, LeaderEpoch: -1, Metadata: metadata})
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return adminError(admin.CommitAllOffsets(ctx, g.Name, missing))
+}
+
+// adminError classifies an error of package kadm. One without a code is one of the network.
+func adminError(err error) error {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
+		return classify(code)
+	}
+	if err != nil {
+		return transient{err}
+	}
+	return nil
+}
+
+// topicIDs are those of a topic in the backup and in the cluster, which uses no id twice.
+type topicIDs struct{ saved, restored message.TopicID }
+
+// rebind gives a checkpoint of package sdk the topic's new id. With the old one, the group would
+// take the topic for a new one and read it from the start.
+func (ids topicIDs) rebind(metadata string) string {
+	encoded, ours := strings.CutPrefix(metadata, checkpointPrefix)
+	data, err := base64.RawURLEncoding.DecodeString(encoded)
+	if !ours || err != nil {
+		return metadata
+	}
+	return checkpointPrefix + base64.RawURLEncoding.EncodeToString(bytes.Replace(data, ids.saved[:], ids.restored[:], 1))
+}
