@@ -208,6 +208,42 @@ func TestReaderReadsAheadOnlyInSequence(t *testing.T) {
 	}
 }
 
+func TestReaderReadsAheadInRunsAndPassesOnNoDamageOfANeighbour(t *testing.T) {
+	r := newReaderRig(t, "")
+	r.upload(0, 100, 10)
+	r.store.Damage(r.objects[0], func(data []byte) []byte {
+		data[50*len(r.batches[0])+70] ^= 1
+		return data
+	})
+	before := r.requests()
+	for offset := range int64(100) {
+		if offset == 50 {
+			r.expect(offset, message.CorruptMessage)
+		} else {
+			r.expect(offset, message.OK)
+		}
+	}
+	if n := r.requests() - before; n > 40 {
+		t.Errorf("%d requests for 100 blocks", n)
+	}
+}
+
+// T9.
+func TestReaderLoadsNoLaterIndexForAbortedTransactions(t *testing.T) {
+	r := newReaderRig(t, "")
+	aborted := []logview.AbortedTxn{{ProducerID: 7, FirstOffset: 0, LastOffset: 19, LastStableOffset: 20}}
+	for base := range int64(20) {
+		r.upload(base, base+1, 10, aborted...)
+	}
+	before := r.requests()
+	if got := r.read(18); !slices.Equal(r.read(0).Aborted, aborted) || !slices.Equal(got.Aborted, aborted) {
+		t.Errorf("aborted: %v", got.Aborted)
+	}
+	if n := r.requests() - before; n > 10 {
+		t.Errorf("%d requests for a manifest, five pages, two indexes and two blocks", n)
+	}
+}
+
 func TestReaderReportsDamageOnce(t *testing.T) {
 	r := newReaderRig(t, "")
 	r.upload(0, 3, 10)

@@ -124,11 +124,16 @@ func (m *Machine) need(now time.Time, r *request, wanted *Download, next func(ti
 }
 
 func (m *Machine) resume(now time.Time, w waiter, it *item) {
-	if it.err != nil {
+	fallback := w.fallback
+	w.fallback = nil
+	switch {
+	case it.err == nil:
+		w.next(now, it.value)
+	case fallback != nil:
+		fallback(now)
+	default:
 		m.fail(w.request, it.err)
-		return
 	}
-	w.next(now, it.value)
 }
 
 // Finish takes the result of a download that has run. It ignores those of another machine.

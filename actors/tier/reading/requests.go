@@ -3,6 +3,7 @@ package reading
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -12,7 +13,9 @@ import (
 
 const (
 	// aheadMax is how many blocks are downloaded ahead of a sequential reader.
-	aheadMax = 4
+	aheadMax = 8
+	// runBlocks is how many blocks one request reads ahead. Runs begin at multiples of it.
+	runBlocks = 4
 	// rememberedMax bounds the positions of readers, and the damage that is known to be logged.
 	rememberedMax = 4096
 	// decodedFactor is about how many times its size a manifest or index needs when it is decoded.
@@ -51,6 +54,8 @@ type request struct {
 	isSearch           bool
 	// isAhead is set if the request only fills the cache.
 	isAhead bool
+	// fallback, if set, replaces the failure of the download that the request waits for.
+	fallback func(now time.Time)
 }
 
 // Read answers with batches of one block.
@@ -103,16 +108,24 @@ func (m *Machine) readManifest(now time.Time, r *request, manifest *remote.Manif
 // readIndex keeps only what it needs of the index, which may leave the cache while r waits.
 func (m *Machine) readIndex(now time.Time, r *request, x *remote.Index) {
 	i := x.Find(r.Offset)
-	b := x.Blocks[i]
+	b, first := x.Blocks[i], i-i%runBlocks
+	run := blocksDownload(slices.Clone(x.Blocks[first:min(first+runBlocks, len(x.Blocks))]))
 	if r.isAhead {
-		m.need(now, r, blockDownload(b), func(time.Time, any) {})
+		m.need(now, r, run, func(time.Time, any) {})
 		return
 	}
 	at := position{r.Partition, r.Offset}
 	streak := m.streaks[at]
 	delete(m.streaks, at)
 	part := &remote.Index{Aborted: x.AbortedTxns(r.Offset, b.Next)}
-	m.need(now, r, blockDownload(b), func(_ time.Time, data any) { m.readBlock(r, data.([]byte), part, streak) })
+	answer := func(_ time.Time, data any) { m.readBlock(r, data.([]byte), b, part, streak) }
+	readAlone := func(now time.Time) { m.need(now, r, blocksDownload([]remote.Block{b}), answer) }
+	if m.downloads[run.key] != nil || m.cache.get(run.key, now) != nil {
+		r.fallback = readAlone // another block of the run may be damaged
+		m.need(now, r, run, answer)
+	} else {
+		readAlone(now)
+	}
 	// The more reads have followed each other, the further ahead; at most into the next object.
 	for _, passed := range x.Blocks[i:min(i+streak, len(x.Blocks))] {
 		if passed.Next < min(r.Limit, r.Tier.End) {
@@ -122,19 +135,20 @@ func (m *Machine) readIndex(now time.Time, r *request, x *remote.Index) {
 	}
 }
 
-func (m *Machine) readBlock(r *request, data []byte, x *remote.Index, streak int) {
-	batches, first, next := remote.Cut(data, r.Offset, r.Limit, r.MaxBytes, r.OneAtLeast)
+// readBlock answers from one block. data has that block, or its run.
+func (m *Machine) readBlock(r *request, data []byte, b remote.Block, x *remote.Index, streak int) {
+	batches, first, next := remote.Cut(data, r.Offset, min(r.Limit, b.Next), r.MaxBytes, r.OneAtLeast)
 	if len(batches) == 0 {
 		m.answer(r, &message.RemoteRead{})
 		return
 	}
 	if len(batches) < len(data)/2 {
-		batches = bytes.Clone(batches) // a small answer must not keep a whole block in memory
+		batches = bytes.Clone(batches) // a small answer must not keep a whole block or run in memory
 	}
 	if len(m.streaks) >= rememberedMax {
 		clear(m.streaks)
 	}
-	m.streaks[position{r.Partition, next}] = min(streak+1, aheadMax)
+	m.streaks[position{r.Partition, next}] = min(2*streak+1, aheadMax)
 	slice := logview.Slice{File: bytes.NewReader(batches), Bytes: len(batches), First: first, Next: next}
 	m.answer(r, &message.RemoteRead{Slice: slice, Aborted: x.AbortedTxns(r.Offset, next)})
 }
@@ -200,13 +214,15 @@ func indexDownload(e remote.Entry) *Download {
 	return decodedDownload(kindIndex, e.Section, func(s logview.Store) (*remote.Index, error) { return remote.ReadIndex(s, e) })
 }
 
-func blockDownload(b remote.Block) *Download {
+// blocksDownload returns the download of adjacent blocks.
+func blocksDownload(blocks []remote.Block) *Download {
 	load := func(store logview.Store) (any, int, error) {
-		data, err := remote.ReadBlocks(store, []remote.Block{b}, nil)
+		data, err := remote.ReadBlocks(store, blocks, nil)
 		return data, len(data), err
 	}
-	size := b.Section.Length
-	return &Download{key: key{kind: kindBlock, section: b.Section}, transfer: size, memory: size + itemOverhead, load: load}
+	all, last := blocks[0].Section, blocks[len(blocks)-1].Section
+	all.Length = last.Position + last.Length - all.Position
+	return &Download{key: key{kind: kindBlock, section: all}, transfer: all.Length, memory: all.Length + itemOverhead, load: load}
 }
 
 // searchDownload is a whole search, because that decompresses. Only its result is cached.
