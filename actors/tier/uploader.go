@@ -18,6 +18,8 @@ const (
 	uploadCost = 20 * time.Millisecond
 	// uploadPauseMax bounds one pause for the rate, so that a changed rate takes effect soon.
 	uploadPauseMax = time.Second
+	// builderKeepTime spans the pauses of a busy node. New memory costs a third of an upload's CPU.
+	builderKeepTime = 10 * time.Second
 )
 
 // Uploader prepares the next tiers of the partitions that this node leads: it writes their objects,
@@ -28,8 +30,9 @@ type Uploader struct {
 	// uploads and expiries wait for their turn. A partition asks for one thing at a time.
 	uploads, expiries []uploaderJob
 	running           int
-	// builders are free for the next uploads. They are dropped when nothing is left to do.
-	builders []*remote.Builder
+	// builders are free for the next uploads. They are dropped builderKeepTime after the last.
+	builders  []*remote.Builder
+	dropTimer stage.Timer
 	// debt is the uploaded bytes that the rate had not allowed by debtAt.
 	debt   float64
 	debtAt time.Time
@@ -50,7 +53,10 @@ type uploaderJobDone struct {
 	builder  *remote.Builder // nil after an ExpireTier
 }
 
-type resumeUploads struct{}
+type (
+	resumeUploads struct{}
+	dropBuilders  struct{}
+)
 
 // NewUploader returns the actor for message.UploaderAt. static is the node's configuration.
 func NewUploader(store logview.Store, static setting.Values) *Uploader {
@@ -66,12 +72,14 @@ func (u *Uploader) Receive(c stage.Context) {
 		u.uploads = append(u.uploads, uploaderJob{c.Caller(), m})
 	case *message.ExpireTier:
 		u.expiries = append(u.expiries, uploaderJob{c.Caller(), m})
+	case *dropBuilders:
+		u.builders = nil
 	case *resumeUploads:
 		u.paused = false
 	case *uploaderJobDone:
 		c.Answer(m.from, m.answer)
 		if m.uploader == u { // else an earlier instance has begun it
-			u.jobDone(m)
+			u.jobDone(c, m)
 		}
 	default:
 		c.Unhandled()
@@ -79,11 +87,13 @@ func (u *Uploader) Receive(c stage.Context) {
 	u.startJobs(c)
 }
 
-func (u *Uploader) jobDone(m *uploaderJobDone) {
+func (u *Uploader) jobDone(c stage.Context, m *uploaderJobDone) {
 	u.running--
 	u.debt += float64(m.answer.Bytes)
 	if m.builder != nil {
 		u.builders = append(u.builders, m.builder)
+		u.dropTimer.Stop()
+		u.dropTimer = c.After(builderKeepTime, &dropBuilders{})
 	}
 }
 
@@ -98,9 +108,6 @@ func (u *Uploader) startJobs(c stage.Context) {
 		} else {
 			u.startUpload(c, job)
 		}
-	}
-	if u.running == 0 && len(u.uploads) == 0 {
-		u.builders = nil
 	}
 }
 

@@ -40,8 +40,13 @@ func (b *Builder) Reset() {
 	b.epochs = b.epochs[:0]
 }
 
-// Grow makes room for n more bytes of batches.
-func (b *Builder) Grow(n int) { b.buf = slices.Grow(b.buf, n+reservedBytes) }
+// Grow makes room for n more bytes of batches. New memory has an eighth to spare, so that it also
+// fits the next object, whose size differs by some batches.
+func (b *Builder) Grow(n int) {
+	if need := len(b.buf) + n + reservedBytes; need > cap(b.buf) {
+		b.buf = append(make([]byte, 0, max(need+need/8, 2*len(b.buf))), b.buf...)
+	}
+}
 
 // Len is the size of the batches.
 func (b *Builder) Len() int { return len(b.buf) }

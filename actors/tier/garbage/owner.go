@@ -88,8 +88,8 @@ func (o owner) judge(n remote.Name) verdict {
 		return isForgotten
 	case n.Base < o.tier.Start: // expired
 		return isGarbage
-	case !o.tiered && o.now.version > 0 && (n.Version <= o.now.version || !sameRecovery): // switched off
-		return isGarbage
+	case !o.tiered && o.now.version > 0 && (n.Version <= o.now.version || !sameRecovery):
+		return isGarbage // tiering was switched off
 	case n.Base < o.tier.End:
 		return mustCompare
 	case n.Version > o.now.version+1: // its writer knew a later version
