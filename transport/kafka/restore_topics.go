@@ -60,8 +60,12 @@ func (q restoreQuery) useStore(c stage.Context, work func(BackupTiers) (StoredBa
 }
 
 func (q restoreQuery) takeOver(c stage.Context) {
-	q.useStore(c, func(s BackupTiers) (StoredBackup, error) { return StoredBackup{}, s.TakeOver() },
-		func(c stage.Context, _ StoredBackup) { q.reply(c, restoring.Reply{}) })
+	code := int16(message.RequestTimedOut) // a write that fails may still take effect
+	q.auditChange(kmsg.ACLOperationAlter, kmsg.ACLResourceTypeCluster, message.ClusterResource, "take over the object store", &code)
+	q.useStore(c, func(s BackupTiers) (StoredBackup, error) { return StoredBackup{}, s.TakeOver() }, func(c stage.Context, _ StoredBackup) {
+		code = int16(message.OK)
+		q.reply(c, restoring.Reply{})
+	})
 }
 
 func (q restoreQuery) status(c stage.Context, s *restoring.Status) {
