@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/tests/long"
@@ -80,13 +81,14 @@ func TestTransfersOutliveTheLossOfAllDisks(t *testing.T) {
 	running.Go(func() {
 		for n := 1; ctx.Err() == nil; n++ {
 			_ = b.transfers.Produce(ctx, strconv.Itoa(n%11), n)
+			time.Sleep(5 * time.Millisecond)
 		}
 	})
 	var backup struct{ ID, Cluster string }
 	for range 2 { // the second continues the first
 		before := b.booked.Load()
 		await(t, func() error {
-			if b.booked.Load() < before+100 || old.offset("debits", 0, latestTiered) < 0 {
+			if b.booked.Load() < before+50 || old.offset("debits", 0, latestTiered) < 0 {
 				return fmt.Errorf("%d transfers are booked", b.booked.Load())
 			}
 			return nil

@@ -156,8 +156,9 @@ func TestTheCollectorLeavesARunningBackupAlone(t *testing.T) {
 	h.CreateTopic("plain", 1)
 	h.write("plain", "p")
 	h.createTiered("busy")
-	rounds := func() { // each upload makes the collector look, and it has no pin to find
-		for range 12 {
+	rounds := func() { // each makes the collector list the whole store, which has no pin yet
+		for i := range 12 {
+			h.check(admin.NewClient(h.client).RecordBackup(t.Context(), admin.Backup{Bytes: int64(i)}))
 			h.write("busy", "b")
 			h.awaitUpload("busy")
 		}
