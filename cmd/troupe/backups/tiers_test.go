@@ -155,6 +155,7 @@ func TestTheCollectorLeavesARunningBackupAlone(t *testing.T) {
 	h := startTiered(t, t.TempDir())
 	h.CreateTopic("plain", 1)
 	h.write("plain", "p")
+	h.awaitCollection("first") // the collector begins after a pause
 	h.createTiered("busy")
 	rounds := func() { // each makes the collector list the whole store, which has no pin yet
 		for i := range 12 {
@@ -174,7 +175,7 @@ func TestAnIdleClusterDeletesAPrunedBackup(t *testing.T) {
 	h := startTiered(t, t.TempDir())
 	h.CreateTopic("plain", 1)
 	h.write("plain", "p")
-	for range 3 { // the collector's first listings of the whole store find the first one anyway
+	for range 3 { // the collector's first listing of the whole store finds the first one anyway
 		made, _ := h.share(CreateOptions{})
 		h.prune(made.ID)
 		h.await("the objects are deleted", func() bool { return h.objects(remote.Prefix) == 0 })
