@@ -208,6 +208,8 @@ func (n *nemesis) inject(f Fault) {
 		n.breakDisk(h, f)
 	case Descriptors, Memory:
 		n.causeShortage(h, f, duration)
+	case StoreDown, StoreFlaky, StoreSlow:
+		n.breakStore(h, f, duration)
 	default:
 		n.breakLinks(h, f, duration)
 	}

@@ -20,6 +20,7 @@ type Result struct {
 	Simulated time.Duration
 	Acked     int // batches
 	Read      int // batches
+	Uploads   int // committed objects
 }
 
 // Options control a run.
@@ -40,7 +41,11 @@ func Run(s *Scenario, o Options) Result {
 	defer t.Close()
 	t.run()
 	acked, read := t.history.Counts()
-	return Result{Violation: t.history.Violation(), Hash: t.Hash(), Steps: t.Time.Steps(), Simulated: t.Now(), Acked: acked, Read: read}
+	r := Result{Violation: t.history.Violation(), Hash: t.Hash(), Steps: t.Time.Steps(), Simulated: t.Now(), Acked: acked, Read: read}
+	if t.tiers != nil {
+		r.Uploads = t.tiers.uploads
+	}
+	return r
 }
 
 // Limits in virtual time.
@@ -99,6 +104,7 @@ func (t *trial) expectedTopic(i int, of Topic) *check.Topic {
 	topic.KeepsProducers = policy == "compact" && t.scenario.Broker["producer.id.expiration.ms"] == ""
 	topic.RetentionBytes = parseLimit(of.Configs["retention.bytes"])
 	topic.RetentionMillis = parseLimit(of.Configs["retention.ms"])
+	topic.Tiered = of.Configs["remote.storage.enable"] == "true"
 	return topic
 }
 
@@ -162,6 +168,7 @@ func (t *trial) auditAndRecover() {
 		c.Stop()
 	}
 	t.awaitSettled()
+	t.awaitTiersSettled()
 	t.audit("audit")
 	t.auditSchemas()
 	t.lastStable.checkCompacted()

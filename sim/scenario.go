@@ -85,6 +85,7 @@ func Draw(seed uint64) *Scenario {
 	s.drawStreams(stream(seed, "streams"))
 	s.drawGuests(stream(seed, "guests"))
 	s.drawSchemas(stream(seed, "schemas"))
+	s.drawTiers(stream(seed, "tiers"))
 	return s
 }
 
@@ -294,8 +295,12 @@ func (s *Scenario) drawMarkerWriters(r *rand.Rand) {
 	if r.IntN(4) > 0 {
 		return
 	}
+	s.addMarkerWriters(r, r.IntN(len(s.Topics)))
+}
+
+// addMarkerWriters adds such transactions to a topic, and read_committed consumers.
+func (s *Scenario) addMarkerWriters(r *rand.Rand, topic int) {
 	s.Broker["transaction.partition.verification.enable"] = "false"
-	topic := r.IntN(len(s.Topics))
 	for i := range pickInt(r, 1, 1, 2) {
 		s.Clients = append(s.Clients, workload.Spec{Name: fmt.Sprintf("marking-%d", i), Kind: workload.MarkerWriter, Topic: topic, Lanes: s.drawPartitions(r, topic),
 			Modern: r.IntN(2) == 0, Records: pickInt(r, 1, 3), Bytes: pickInt(r, 1, 20, 60), PaceMillis: pickInt(r, 1, 5, 20), PatienceMillis: pickInt(r, 200, 1000),

@@ -28,6 +28,7 @@ type Outcome struct {
 	Steps     uint64 `json:"steps"`
 	Acked     int    `json:"acked"`
 	Read      int    `json:"read"`
+	Uploads   int    `json:"uploads,omitempty"`
 }
 
 // twinEvery is the number of seeds of which one runs twice. It is a prime, so that processes that
@@ -58,6 +59,7 @@ func RunLinkSeed(seed uint64) Outcome {
 // Outcome returns the result as the line for a seed.
 func (r Result) Outcome(seed uint64) Outcome {
 	o := Outcome{Seed: seed, Hash: fmt.Sprintf("%016x", r.Hash), Simulated: int64(r.Simulated), Steps: r.Steps, Acked: r.Acked, Read: r.Read}
+	o.Uploads = r.Uploads
 	if r.Violation != nil {
 		o.Failure = r.Violation.Error()
 		o.Invariant = r.Violation.Name
@@ -191,12 +193,17 @@ type Totals struct {
 	Failed    []Outcome     `json:"failed"`
 	Simulated time.Duration `json:"simulated_ns"`
 	Took      time.Duration `json:"took_ns"`
+	// Tiered counts the seeds that have uploaded records.
+	Tiered int `json:"tiered"`
 }
 
 // Add counts an outcome.
 func (t *Totals) Add(o Outcome) {
 	t.Seeds++
 	t.Simulated += time.Duration(o.Simulated)
+	if o.Uploads > 0 {
+		t.Tiered++
+	}
 	if o.Failure != "" {
 		t.Failed = append(t.Failed, o)
 	}
@@ -204,8 +211,8 @@ func (t *Totals) Add(o Outcome) {
 
 // String returns the line that scripts read.
 func (t *Totals) String() string {
-	return fmt.Sprintf("seeds=%d failures=%d simulated=%s seeds/min=%.0f", t.Seeds, len(t.Failed), t.Simulated.Round(time.Second),
-		float64(t.Seeds)/max(t.Took.Minutes(), 1e-9))
+	return fmt.Sprintf("seeds=%d failures=%d simulated=%s seeds/min=%.0f tiered=%d", t.Seeds, len(t.Failed), t.Simulated.Round(time.Second),
+		float64(t.Seeds)/max(t.Took.Minutes(), 1e-9), t.Tiered)
 }
 
 // RunSeeds runs a share's seeds in several processes. It calls each with every outcome, one at a
@@ -217,9 +224,9 @@ func RunSeeds(ctx context.Context, command []string, all Share, jobs int, each f
 	ended := make(chan error, jobs)
 	for j := range uint64(jobs) {
 		share := all
-		share.First = all.First + j
+		share.First = all.First + j*max(all.Stride, 1)
 		share.Seeds = (all.Seeds + uint64(jobs) - 1 - j) / uint64(jobs)
-		share.Stride = uint64(jobs)
+		share.Stride = uint64(jobs) * max(all.Stride, 1)
 		go func() { ended <- share.RunProcess(ctx, command, func(o Outcome) { outcomes <- o }) }()
 	}
 	var err error

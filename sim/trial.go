@@ -31,7 +31,9 @@ type trial struct {
 	hosts      []*host
 	checker    *clusterChecker // nil with one node
 	lastStable *lastStableChecker
-	hasGroups  bool // the scenario has consumer groups
+	store      *objectStore // nil in a world without one
+	tiers      *tierChecker // likewise
+	hasGroups  bool         // the scenario has consumer groups
 	topics     []*check.Topic
 	clients    []workload.Client
 	nemesis    *nemesis
@@ -100,7 +102,9 @@ func newTrial(s *Scenario, o Options) (*trial, error) {
 		t.history.NewestEpoch = t.newestEpoch
 	}
 	t.lastStable = newLastStableChecker(t)
-	return t, t.addHosts()
+	err := t.addHosts()
+	t.addStore()
+	return t, err
 }
 
 // addHosts creates the nodes, which are down.
@@ -236,6 +240,7 @@ func (t *trial) inspect() {
 	t.nemesis.shutDownDue()
 	t.noteBounds()
 	t.lastStable.inspect()
+	t.tiers.inspect()
 	if t.hasGroups {
 		t.checkHeldHeartbeats()
 	}

@@ -34,6 +34,7 @@ type simFlags struct {
 	full       bool
 	mutant     string
 	links      bool
+	tiers      bool
 	plant      string
 	regression string
 	work       bool
@@ -69,6 +70,7 @@ func newSim() *cobra.Command {
 	f.BoolVar(&s.full, "full", false, "with --mutants: try all seeds from 0 on, rather than the known seed of each bug first")
 	f.StringVar(&s.mutant, "mutant", "", "with --mutants: only the one with this name")
 	f.BoolVar(&s.links, "links", false, "with --seeds: simulate only a link between two nodes")
+	f.BoolVar(&s.tiers, "tiers", false, "with --seeds: run only seeds that have an object store")
 	f.StringVar(&s.plant, "plant", "", "with --seed or --seeds: plant the bug with this name")
 	f.BoolVar(&s.work, "work", false, "print an outcome for each seed")
 	f.Uint64Var(&s.stride, "stride", 1, "with --work: from one seed to the next")
@@ -92,6 +94,8 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 		return usagef("--seeds 0 runs nothing: write how many seeds to run")
 	case !s.work && !f.Changed("seed") && (s.trace || s.html != "" || s.shrink):
 		return usagef("--trace, --html and --shrink are for one seed: name it with --seed")
+	case s.tiers && (s.links || !f.Changed("seeds")):
+		return usagef("--tiers chooses among seeds of whole nodes: give it with --seeds, and without --links")
 	case s.messages && !s.trace:
 		return usagef("--messages adds to --trace: give both")
 	case f.Changed("seed") && f.Changed("seeds"):
@@ -113,7 +117,11 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 }
 
 func (s *simFlags) share() sim.Share {
-	return sim.Share{First: s.first, Seeds: s.seeds, Stride: s.stride, Nodes: s.nodes, Links: s.links, Plant: s.plant, Regression: s.regression, UntilFound: s.untilFound}
+	share := sim.Share{First: s.first, Seeds: s.seeds, Stride: s.stride, Nodes: s.nodes, Links: s.links, Plant: s.plant, Regression: s.regression, UntilFound: s.untilFound}
+	if s.tiers {
+		return share.OnlyTiers()
+	}
+	return share
 }
 
 // runOne runs one seed and prints the result.

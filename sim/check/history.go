@@ -245,7 +245,9 @@ type Topic struct {
 	Replicas int
 	// MayMove: replicas may be reassigned to other nodes.
 	MayMove bool
-	State   TopicState
+	// Tiered: the topic was created with tiering. tieringMayEnd: a client has asked to end it.
+	Tiered, tieringMayEnd bool
+	State                 TopicState
 }
 
 // TopicState is what clients may expect of a topic.
@@ -327,6 +329,8 @@ type Partition struct {
 	deleteRequestedTo int64
 	// deletedTo is the largest offset of an acknowledged one.
 	deletedTo int64
+	// uploadedTo is the largest end that its tier has had.
+	uploadedTo int64
 	// leaderEpoch is the largest that a client has seen.
 	leaderEpoch int32
 	// epochAtStart is the value of leaderEpoch when a node last started.

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"fmt"
+	"maps"
 	"strconv"
 	"time"
 
@@ -107,6 +108,9 @@ func (a *admin) cycleTopic() {
 			a.ownTopic.Replicas = n
 			a.ownTopic.MinInSync = n
 			a.ownTopic.Configs["min.insync.replicas"] = strconv.Itoa(n)
+		}
+		if a.spec.Tiered {
+			maps.Copy(a.ownTopic.Configs, TieredConfigs())
 		}
 		a.create(a.ownTopic)
 	case t.State == check.Creating:

@@ -228,6 +228,7 @@ func (c *consumer) handlePartition(l *partitionReader, floor check.Floor, asked 
 	switch message.Code(p.ErrorCode) {
 	case message.OK:
 	case message.OffsetOutOfRange:
+		c.history.CheckOutOfRange(l.partition, floor, asked)
 		l.outOfRange = true
 		return false
 	case message.CorruptMessage:
@@ -253,6 +254,9 @@ func (c *consumer) handlePartition(l *partitionReader, floor check.Floor, asked 
 		if !c.healing && c.oneIn(10) {
 			l.offset = max(0, l.partition.LogStart())
 		}
+	}
+	if start := l.partition.LogStart(); c.spec.Cold && !c.healing && l.offset > start && c.oneIn(3) {
+		l.offset = start + c.chance.Int64N(l.offset-start)
 	}
 	return true
 }

@@ -142,8 +142,13 @@ func (p *chainClient) createTopics() {
 		if p.replicationFactor > 2 {
 			insync = "2"
 		}
-		for _, c := range [][2]string{{"min.insync.replicas", insync}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}, {"cleanup.policy", "delete"},
-			{"durability", "fsync"}, {"unclean.leader.election.enable", "false"}, {"segment.bytes", "4096"}} {
+		configs := [][2]string{{"min.insync.replicas", insync}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}, {"cleanup.policy", "delete"},
+			{"durability", "fsync"}, {"unclean.leader.election.enable", "false"}, {"segment.bytes", "4096"}}
+		if p.spec.Tiered {
+			configs = append(configs[:len(configs)-1], [][2]string{{"segment.bytes", "1024"}, {"remote.storage.enable", "true"},
+				{"local.retention.bytes", "0"}}...)
+		}
+		for _, c := range configs {
 			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: c[0], Value: &c[1]})
 		}
 		req.Topics = append(req.Topics, t)

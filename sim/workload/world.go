@@ -117,6 +117,12 @@ type Spec struct {
 	Queue bool `json:",omitempty"`
 	// RepeatsAcks: a Streamer acknowledges after each of its requests, until that is confirmed.
 	RepeatsAcks bool `json:",omitempty"`
+	// Tiered: the topics that it creates are tiered.
+	Tiered bool `json:",omitempty"`
+	// Cold: a consumer often goes back to an earlier offset.
+	Cold bool `json:",omitempty"`
+	// AheadMillis is how far in the future a producer's timestamps are.
+	AheadMillis int `json:",omitempty"`
 	Version     int16
 }
 
@@ -150,6 +156,8 @@ const (
 	SchemaCopier Kind = "schema-copier" // writes _schemas past the registry
 
 	ValidatedProducer Kind = "validated-producer" // registers schemas and writes records with them
+
+	TierSwitcher Kind = "tier-switcher" // switches the tiering of a topic on and off
 )
 
 // New returns a client. topics are those of the scenario.
@@ -199,6 +207,8 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return &validatedProducer{registrant: registrant{connection: newConnection(w, h, s.Name), spec: s}, leader: firstNode}
 	case SchemaCopier:
 		return &schemaCopier{connection: newConnection(w, h, s.Name), spec: s}
+	case TierSwitcher:
+		return newTierSwitcher(w, h, s, topics[s.Topic])
 	case Guard:
 		return newGuard(w, h, s, topics)
 	case Guest:

@@ -43,6 +43,8 @@ type Node struct {
 	Incarnation uint64
 	// Level is the feature level that the node reports at a start; 0: the newest.
 	Level message.Level
+	// Store is the node's way to the object store; nil if there is none.
+	Store logview.Store
 
 	world       *World
 	config      *node.Config
@@ -126,7 +128,7 @@ func (n *Node) Start() error {
 	validator := node.NewValidator(n.config, parser, func(validation.Outcome, int) {})
 	node.Raise(s, node.Parts{Config: n.config, Parallel: 1, RoundBytes: roundBytes, NoZerosAhead: n.world.opts.NoZerosAhead, IndexBlock: indexBlock,
 		PartSequences: partSequences, Contacts: n.world.founders(), Directory: n.Directory(),
-		Parser: parser, Validator: validator, Level: n.Level, Version: "simulated"})
+		Parser: parser, Validator: validator, Store: n.Store, Level: n.Level, Version: "simulated"})
 	n.world.Net.Open(s, n.connectionOptions(validator), login, n.connectionLimits())
 	n.awaitServing(s)
 	return nil
