@@ -200,9 +200,10 @@ func searchOffset(c stage.Context, r *Request, view logview.View, remote *messag
 		case s.err != nil:
 			c.Log().Error("the search for a timestamp failed", "timestamp", millis, "err", s.err)
 			rp.ErrorCode = int16(message.KafkaStorageError)
+		case s.found && s.at.Offset < view.Bounds().Start(): // a new leader's view may begin below its tier
+			rp.ErrorCode = int16(r.latestOffsetUnknown())
 		case s.found:
-			// The disk may still have records below the start of the tier.
-			rp.Offset = max(s.at.Offset, view.Bounds().Start())
+			rp.Offset = s.at.Offset
 			rp.Timestamp = s.at.Timestamp
 			rp.LeaderEpoch = s.at.LeaderEpoch
 		case !latestKnown:
