@@ -276,6 +276,7 @@ func (o *clusterChecker) laggingReplica(img *image.Image, of *check.Partition) s
 		b := o.bounds(node, of)
 		// Each replica applies retention by itself.
 		sameStart := b.LogStart == leader.LogStart || !of.Topic.UnlimitedRetention() || of.MayStartAt(b.LogStart) && of.MayStartAt(leader.LogStart)
+		sameStart = sameStart || p.Tier != nil // and local retention
 		if b.LogEnd != leader.LogEnd || b.HighWatermark != leader.LogEnd || !sameStart {
 			o.openLog(node, of, b)
 			o.openLog(p.Leader, of, leader)

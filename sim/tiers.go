@@ -41,7 +41,7 @@ func (s *Scenario) drawTiers(r *rand.Rand) {
 	s.Old = nil
 	s.Millis = max(s.Millis, 1500)
 	s.Broker[setting.RemoteURL] = "file:///store"
-	s.Broker["remote.storage.object.bytes"] = pick(r, "1", "1000", "3000", "20000")
+	s.Broker["remote.storage.object.bytes"] = pick(r, "1", "1000", "1000", "3000", "20000")
 	s.Broker["remote.storage.upload.interval.ms"] = pick(r, "20", "100", "400")
 	s.Broker["remote.storage.collect.interval.ms"] = pick(r, "50", "200", "400")
 	s.Broker["remote.fetch.max.wait.ms"] = pick(r, "10", "100", "500")
@@ -67,11 +67,7 @@ func (s *Scenario) drawTierClients(r *rand.Rand) {
 	s.Clients[0].Topic = 0
 	s.Clients[0].Lanes = s.drawPartitions(r, 0)
 	if !s.hasClient(workload.Source) && !s.hasClient(workload.MarkerWriter) && r.IntN(2) == 0 {
-		from := len(s.Clients)
 		s.addMarkerWriters(r, 0)
-		for i := from; i < len(s.Clients); i++ {
-			s.Clients[i].PaceMillis = max(s.Clients[i].PaceMillis, s.Millis/200)
-		}
 	}
 	if s.nodes() > 1 && !s.hasClient(workload.Operator) && r.IntN(3) == 0 {
 		s.Clients = append(s.Clients, workload.Spec{Name: "operator", Kind: workload.Operator, PaceMillis: s.Millis / 15, PatienceMillis: 1000})
@@ -83,6 +79,7 @@ func (s *Scenario) drawTierClients(r *rand.Rand) {
 	for i := range s.Clients {
 		c := &s.Clients[i]
 		c.Tiered = true
+		c.PaceMillis = max(c.PaceMillis, s.Millis/100) // each record costs several times what it does on disk
 		if c.Kind == workload.Producer && r.IntN(4) == 0 {
 			c.AheadMillis = 600_000
 		}
