@@ -2,13 +2,17 @@ package sim
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/objstore"
+	"github.com/troupe-broker/troupe/persistence/remote"
 	"github.com/troupe-broker/troupe/persistence/vfs"
+	"github.com/troupe-broker/troupe/sim/workload"
+	"github.com/troupe-broker/troupe/transport/kafka"
 )
 
 // Faults of the object store. With Who or Node they hit the requests of one node, else all. A write
@@ -148,6 +152,24 @@ func (s storeClient) List(prefix string, each func(logview.Object) error) error 
 	return s.bucket.List(prefix, each)
 }
 
+// Read is part of kafka.BackupTiers. A backup is only its pin here.
+func (s storeClient) Read(backup string) (kafka.StoredBackup, error) {
+	found := kafka.StoredBackup{Held: true}
+	o, err := s.Stat(remote.PinPrefix + backup)
+	if err == nil {
+		var pin remote.Pin
+		pin, err = remote.ReadPin(s, o)
+		found.Tiers = map[string][]logview.Tier{workload.BackedUpTopic: pin.Tiers}
+	}
+	if errors.Is(err, logview.ErrNoObject) {
+		return kafka.StoredBackup{Held: true}, nil
+	}
+	return found, err
+}
+
+// TakeOver is part of kafka.BackupTiers. The store has no other holder.
+func (s storeClient) TakeOver() error { return nil }
+
 // addStore gives the nodes an object store, if the scenario has one.
 func (t *trial) addStore() {
 	if !t.scenario.hasStore() {
@@ -156,6 +178,11 @@ func (t *trial) addStore() {
 	t.store = &objectStore{trial: t, bucket: &objstore.Memory{Now: t.Time.Now}, chance: t.Rand("store")}
 	t.tiers = newTierChecker(t)
 	for _, h := range t.hosts {
-		h.Store = storeClient{t.store, h}
+		client := storeClient{t.store, h}
+		h.Store = client
+		h.Backups = client
 	}
 }
+
+// Bucket is part of workload.World.
+func (t *trial) Bucket() logview.Store { return t.store.bucket }

@@ -53,6 +53,7 @@ func (s *Scenario) drawTiers(r *rand.Rand) {
 			s.drawTieredTopic(r, i)
 		}
 	}
+	s.drawBackups(r)
 	s.drawTierFaults(r)
 }
 
@@ -66,6 +67,9 @@ func (s *Scenario) drawTierClients(r *rand.Rand) {
 	delete(s.Broker, "nats.listener")
 	s.Clients[0].Topic = 0
 	s.Clients[0].Lanes = s.drawPartitions(r, 0)
+	if !s.hasClient(workload.Source) {
+		s.drawChain(r) // a second chance
+	}
 	if !s.hasClient(workload.Source) && !s.hasClient(workload.MarkerWriter) && r.IntN(2) == 0 {
 		s.addMarkerWriters(r, 0)
 	}
@@ -107,6 +111,22 @@ func (s *Scenario) drawTieredTopic(r *rand.Rand, topic int) {
 	c["remote.storage.enable"] = pick(r, "true", "true", "false")
 	s.Clients = append(s.Clients, workload.Spec{Name: "switcher-" + string(rune('0'+topic)), Kind: workload.TierSwitcher, Topic: topic,
 		PaceMillis: s.Millis / pickInt(r, 3, 6, 20), PatienceMillis: 1000})
+}
+
+// drawBackups adds a client that takes cuts through a chain of two partitions, and to every third
+// world one that restores a partition which cannot lose records.
+func (s *Scenario) drawBackups(r *rand.Rand) {
+	if i := slices.IndexFunc(s.Clients, func(c workload.Spec) bool { return c.Kind == workload.Source && len(c.Lanes) > 1 }); i >= 0 {
+		cutter := s.Clients[i]
+		cutter.Name = "cutter"
+		cutter.Kind = workload.Cutter
+		s.Clients = append(s.Clients, cutter)
+	}
+	c := s.Topics[0].Configs
+	if r.IntN(3) == 0 && c["durability"] != "replicated" && c["unclean.leader.election.enable"] != "true" && !s.damagesFiles() {
+		s.Clients = append(s.Clients, workload.Spec{Name: "restored", Kind: workload.Restorer, PaceMillis: s.Millis / pickInt(r, 4, 8, 16),
+			PatienceMillis: 1000})
+	}
 }
 
 // drawTierFaults adds faults of the store, and faults of nodes between an upload and its commit.

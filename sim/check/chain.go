@@ -163,6 +163,19 @@ func (c *Chain) compareTopics(partition int) {
 	}
 }
 
+// CheckCut checks the numbers whose commit markers are below the ends of a backup's cut.
+func (c *Chain) CheckCut(committed []int64) {
+	found := map[*Txn]int{}
+	for _, n := range committed {
+		found[c.txnOf[n]]++
+	}
+	for _, t := range c.txns {
+		if n := found[t]; n > 0 && n < len(t.records) {
+			c.history.Fail(CutTearsNothing, "Chain %s: of %v the cut has %d records.", c.Name, t, n)
+		}
+	}
+}
+
 // CheckComplete checks the first topic after a reader has read all of it and the source has ended.
 // It returns what is still missing from the second topic.
 func (c *Chain) CheckComplete() string {

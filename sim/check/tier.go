@@ -19,6 +19,9 @@ var (
 		"Once the faults are over, every replica deletes uploaded segments beyond local retention within the bound.")
 	BothTiersAreInRange  = invariant("both-tiers-are-in-range", "No offset between the log start and the high watermark is out of range.")
 	CompactedIsNotTiered = invariant("compacted-is-not-tiered", "No topic is both compacted and tiered, so no deleted key can return.")
+	CutTearsNothing      = invariant("cut-tears-nothing", "The cut of a backup has all of a committed transaction, or nothing of it.")
+	RestoredIsTheBackup  = invariant("restored-is-the-backup",
+		"A read_committed consumer of a restored topic gets the committed records of its backup, at their offsets, and no others.")
 )
 
 // Uploaded records the end of a partition's tier.

@@ -196,7 +196,8 @@ func (a *Audit) listOffset(l *auditedLog, which int64, into *int64) {
 	})
 }
 
-func (a *Audit) fetch(l *auditedLog) {
+// fetchRequest asks for much of one partition.
+func fetchRequest(name string, partition int32, offset int64) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version = 11
 	req.MaxWaitMillis = 100
@@ -204,13 +205,18 @@ func (a *Audit) fetch(l *auditedLog) {
 	req.MaxBytes = 1 << 20
 	req.SessionEpoch = -1
 	topic := kmsg.NewFetchRequestTopic()
-	topic.Topic = l.partition.Topic.Name
+	topic.Topic = name
 	part := kmsg.NewFetchRequestTopicPartition()
-	part.Partition = l.partition.Index
-	part.FetchOffset = l.next
+	part.Partition = partition
+	part.FetchOffset = offset
 	part.PartitionMaxBytes = 1 << 20
 	topic.Partitions = append(topic.Partitions, part)
 	req.Topics = append(req.Topics, topic)
+	return req
+}
+
+func (a *Audit) fetch(l *auditedLog) {
+	req := fetchRequest(l.partition.Topic.Name, l.partition.Index, l.next)
 	floor := a.history.Floor(l.partition)
 	a.leader(l.partition).call(req, auditTimeout, func(r kmsg.Response, err error) {
 		if err != nil {

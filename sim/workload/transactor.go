@@ -230,10 +230,19 @@ func (p *chainClient) fetchCommitted(of chainPartition, from int64, then func(f 
 	})
 }
 
-// decodeCommitted returns the committed records of a response, as a consumer does. It leaves out
-// aborted transactions from their first offset to their marker.
-func decodeCommitted(a *kmsg.FetchResponseTopicPartition, from int64) committedRecords {
-	f := committedRecords{next: from}
+// decodeCommitted returns the committed records of a response.
+func decodeCommitted(a *kmsg.FetchResponseTopicPartition, from int64) (f committedRecords) {
+	next := eachCommitted(a, from, func(b record.Batch) { f.numbers = append(f.numbers, numbersOf(b, from)...) })
+	f.next = next
+	f.atEnd = next >= a.HighWatermark
+	return f
+}
+
+// eachCommitted calls each for the committed batches of a response, as a consumer does, and returns
+// the offset to fetch next. It leaves out aborted transactions from their first offset to their
+// marker.
+func eachCommitted(a *kmsg.FetchResponseTopicPartition, from int64, each func(record.Batch)) (next int64) {
+	next = from
 	aborted, at := map[int64]bool{}, 0
 	slices.SortFunc(a.AbortedTransactions, func(x, y kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
 		// The response has them in the order of their markers.
@@ -249,17 +258,16 @@ func decodeCommitted(a *kmsg.FetchResponseTopicPartition, from int64) committedR
 		for ; at < len(a.AbortedTransactions) && a.AbortedTransactions[at].FirstOffset < b.NextOffset(); at++ {
 			aborted[a.AbortedTransactions[at].ProducerID] = true
 		}
-		f.next = max(f.next, b.NextOffset())
+		next = max(next, b.NextOffset())
 		switch {
 		case b.Attributes().Has(record.Control):
 			delete(aborted, b.ProducerID())
 		case b.Attributes().Has(record.Transactional) && aborted[b.ProducerID()]:
 		default:
-			f.numbers = append(f.numbers, numbersOf(b, from)...)
+			each(b)
 		}
 	}
-	f.atEnd = f.next >= a.HighWatermark
-	return f
+	return next
 }
 
 func numbersOf(b record.Batch, from int64) (numbers []int64) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/sim/check"
 )
 
@@ -45,6 +46,8 @@ type World interface {
 	ReplacedLeader(topic string) bool
 	// ReplacedWhilePaused is ReplacedLeader for a node that is paused.
 	ReplacedWhilePaused(topic string) bool
+	// Bucket returns the object store without its faults.
+	Bucket() logview.Store
 	// Note writes a line to the trace, if there is one.
 	Note(format string, args ...any)
 }
@@ -158,6 +161,8 @@ const (
 	ValidatedProducer Kind = "validated-producer" // registers schemas and writes records with them
 
 	TierSwitcher Kind = "tier-switcher" // switches the tiering of a topic on and off
+	Cutter       Kind = "cutter"        // takes the cuts of backups through a chain
+	Restorer     Kind = "restorer"      // backs up a tiered partition, and restores it under another name
 )
 
 // New returns a client. topics are those of the scenario.
@@ -209,6 +214,10 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return &schemaCopier{connection: newConnection(w, h, s.Name), spec: s}
 	case TierSwitcher:
 		return newTierSwitcher(w, h, s, topics[s.Topic])
+	case Cutter:
+		return newCutter(w, h, s)
+	case Restorer:
+		return &restorer{connection: newConnection(w, h, s.Name), spec: s, source: topics[s.Topic], bucket: w.Bucket()}
 	case Guard:
 		return newGuard(w, h, s, topics)
 	case Guest:

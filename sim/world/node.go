@@ -45,6 +45,8 @@ type Node struct {
 	Level message.Level
 	// Store is the node's way to the object store; nil if there is none.
 	Store logview.Store
+	// Backups finds the backups in that store.
+	Backups kafka.BackupTiers
 
 	world       *World
 	config      *node.Config
@@ -196,7 +198,8 @@ func (n *Node) connectionOptions(validator *validation.Validator) kafka.Options 
 		log = slog.New(slog.DiscardHandler)
 	}
 	return kafka.Options{Node: n.ID, Listener: n.config.Listeners[0].Name, Static: n.config.Values, Log: log, Validator: validator,
-		Quotas: kafka.NewClientQuotas(), Sessions: kafka.NewSessions(int(l.Number("max.incremental.fetch.session.cache.slots")))}
+		BackupTiers: n.Backups, Quotas: kafka.NewClientQuotas(),
+		Sessions: kafka.NewSessions(int(l.Number("max.incremental.fetch.session.cache.slots")))}
 }
 
 // login is how clients log in at the secured listener.

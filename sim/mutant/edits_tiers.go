@@ -1,0 +1,82 @@
+package mutant
+
+// tierEdits plant bugs in tiered storage, backups and restores.
+var tierEdits = []edit{
+	{"actors/tier/garbage/owner.go", `mayCommit(n remote.Name) bool {`, `mayCommit(n remote.Name) bool {
+if planted.Is("tier-deleted-topic-kept") && !o.exists {
+	return true
+}
+if planted.Is("tier-pending-collected") {
+	return false
+}
+`},
+	{"actors/tier/garbage/schedule.go", `fullDue(now time.Time) bool {`, `fullDue(now time.Time) bool {
+if planted.Is("tier-late-write-missed") {
+	return s.lastFull.IsZero()
+}
+`},
+	{"actors/tier/collector.go", `p.held = held`, `
+held = held && !planted.Is("tier-holds-ignored")
+if planted.Is("tier-pins-ignored") {
+	both = nil
+}
+p.held = held
+`},
+	{"actors/controller/metadata/tier.go", `case m.LeaderEpoch != p.LeaderEpoch:`,
+		`case m.LeaderEpoch != p.LeaderEpoch && !planted.Is("tier-epoch-unfenced"):`},
+	{"actors/controller/metadata/restore.go", `tier.Version = 1`, `tier.Version = 1
+if planted.Is("restore-tier-dropped") {
+	tier.Start = tier.End
+}
+`},
+	{"actors/partition/tier.go", `uploadFrom() int64 {`, `uploadFrom() int64 {
+if l := p.replica.Leadership(); planted.Is("tier-own-segments") && l.Tier.HasRecords() && l.Tier.LastEpoch != l.LeaderEpoch {
+	return max(l.Tier.End, p.log.View(p.published).Bounds().SealedEnd)
+}
+`},
+	{"actors/partition/tier.go", `now.Sub(t.newSince) < limits.UploadInterval &&`,
+		`(now.Sub(t.newSince) < limits.UploadInterval || planted.Is("tier-idle-waits")) &&`},
+	{"actors/tier/upload.go", `b.Reset()`, `b.Reset()
+if planted.Is("tier-unstable-uploaded") {
+	m.Limit = m.View.Bounds().HighWatermark
+}
+`},
+	{"actors/tier/upload.go", `name := remote.Name{`, `
+if planted.Is("tier-aborts-lost") {
+	aborted = nil
+}
+name := remote.Name{`},
+	{"actors/partition/view.go", `p.published.Tier = leadership.Tier`, `p.published.Tier = leadership.Tier
+if planted.Is("tier-forgotten") && leadership.Tier.OrZero().LastEpoch != leadership.LeaderEpoch {
+	p.published.Tier = nil
+}
+`},
+	{"transport/kafka/list_offsets.go", `case earliestTimestamp:`, `case earliestTimestamp:
+if planted.Is("tier-start-is-local") {
+	b.Tier = nil
+}
+`},
+	{"actors/partition/tier_retention.go", `m.KeepBytes = keep`, `m.KeepBytes = keep
+if planted.Is("tier-counted-twice") {
+	local, _ := p.log.View(p.published).Read(p.log.Start(), p.log.End(), 1<<20, true)
+	m.KeepBytes = max(keep-int64(local.Bytes), 0)
+}
+`},
+	{"actors/partition/tier_retention.go", `r.ByLastWrite = true`, `r.ByLastWrite = !planted.Is("tier-future-stays")
+if planted.Is("tier-unuploaded-deleted") {
+	r.Below = committed
+}
+`},
+	{"actors/partition/tier_start.go", `attachProducers(answer *message.ReplicaFetched) {`, `attachProducers(answer *message.ReplicaFetched) {
+if planted.Is("tier-producers-unsent") {
+	return
+}
+`},
+	{"actors/partition/tier_start.go", `if t == nil || !p.replica.Leads() {`,
+		`if t == nil || !p.replica.Leads() || planted.Is("tier-short-log-leads") {`},
+	{"actors/partition/restore.go", `if err == nil && m.Last {`, `if err == nil && m.Last && !planted.Is("restore-leaves-open") {`},
+	{"actors/coordinator/txn/pause.go", `return len(t.pauses) > 0 &&`, `return !planted.Is("backup-pause-ignored") && len(t.pauses) > 0 &&`},
+	{"actors/coordinator/txn/pause.go", `if x.state == prepareCommit {`, `if x.state == prepareCommit && !planted.Is("backup-pause-undrained") {`},
+	{"actors/coordinator/txn/pause.go", `Unbroken: slices.ContainsFunc(t.pauses, named),`,
+		`Unbroken: slices.ContainsFunc(t.pauses, named) || planted.Is("backup-pause-lapses"),`},
+}
