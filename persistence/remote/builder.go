@@ -198,8 +198,8 @@ func (b *Builder) writeIndex(w *writer, base int64, aborted []logview.AbortedTxn
 	for _, block := range b.blocks {
 		e.MaxTimestamp = max(e.MaxTimestamp, block.MaxTimestamp)
 	}
-	if e.MaxTimestamp >= 0 { // a timestamp in the future must not keep the object for ever
-		e.AgeMillis = min(e.AgeMillis, e.MaxTimestamp)
+	if e.MaxTimestamp >= 0 { // as on disk, so that tiering shortens no record's life
+		e.AgeMillis = e.MaxTimestamp
 	}
 	return e
 }
