@@ -1,5 +1,16 @@
 package mutant
 
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// needsStore reports whether only seeds with an object store can find the bug.
+func (m Mutant) needsStore() bool {
+	return slices.ContainsFunc(tierEdits, func(e edit) bool { return strings.Contains(e.new, strconv.Quote(m.Name)) })
+}
+
 // tierEdits plant bugs in tiered storage, backups and restores.
 var tierEdits = []edit{
 	{"actors/tier/garbage/owner.go", `mayCommit(n remote.Name) bool {`, `mayCommit(n remote.Name) bool {
@@ -24,6 +35,8 @@ p.held = held
 `},
 	{"actors/controller/metadata/tier.go", `case m.LeaderEpoch != p.LeaderEpoch:`,
 		`case m.LeaderEpoch != p.LeaderEpoch && !planted.Is("tier-epoch-unfenced"):`},
+	{"actors/controller/metadata/alterconfigs.go", `if err := t.checkCombined(r, next); err != nil {`,
+		`if err := t.checkCombined(r, next); err != nil && !(planted.Is("tier-compacted") && setting.AsksForTiering(next)) {`},
 	{"actors/controller/metadata/restore.go", `tier.Version = 1`, `tier.Version = 1
 if planted.Is("restore-tier-dropped") {
 	tier.Start = tier.End

@@ -378,7 +378,7 @@ func (s Search) find(ctx context.Context, m Mutant, last map[string]Verdict) (Ve
 	if !v.Found && err == nil {
 		v.Seeds = 0
 		err = s.runSeeds(bounded, m, 0, s.Seeds, &v)
-		v.Full = v.Seeds
+		v.Full = max(v.Seeds, v.Seed+1)
 	}
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		err = nil // the verdict shows whether it was found
@@ -439,6 +439,9 @@ func (s Search) runSchedule(ctx context.Context, m Mutant, last map[string]Verdi
 // runSeeds runs seeds with the mutant's bug until one fails.
 func (s Search) runSeeds(ctx context.Context, m Mutant, first, seeds uint64, v *Verdict) error {
 	share := sim.Share{First: first, Seeds: seeds, Stride: 1, Nodes: int(m.World), Links: m.World == Links, Plant: m.Name, UntilFound: true}
+	if m.needsStore() {
+		share = share.OnlyTiers()
+	}
 	return share.RunProcess(ctx, s.Command, func(o sim.Outcome) {
 		v.Seeds++
 		if o.Failure != "" {

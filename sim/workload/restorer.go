@@ -51,6 +51,12 @@ func (r *restorer) Start() { r.rest(r.hold) }
 // Heal is part of Client.
 func (r *restorer) Heal() { r.healing = true }
 
+// Stop is part of Client. A hold that is left would stop the collector for an hour.
+func (r *restorer) Stop() {
+	r.connection.Stop()
+	r.mustStore(r.bucket.Delete(remote.HoldPrefix + r.name))
+}
+
 // Waiting is part of Client.
 func (r *restorer) Waiting() string { return r.waiting }
 
