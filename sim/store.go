@@ -13,8 +13,8 @@ import (
 	"github.com/troupe-broker/troupe/sim/workload"
 )
 
-// Faults of the object store. With Who or Node they hit the requests of one node, else all. A write
-// or deletion that fails takes effect never, at once, or later.
+// Faults of the object store. With Who or Node they hit the requests of one node, else all. Path may
+// name one objstore.Op. A write or deletion that fails takes effect never, at once, or later.
 const (
 	StoreDown  FaultKind = "store-down"  // every request fails
 	StoreFlaky FaultKind = "store-flaky" // one in Amount requests fails
@@ -72,7 +72,7 @@ func (s storeClient) request(op objstore.Op, name string) (err error) {
 	longest := storeLatency
 	for _, f := range s.faults {
 		switch {
-		case s.trial.nemesis.over || f.of != nil && f.of != s.host:
+		case s.trial.nemesis.over || f.of != nil && f.of != s.host || f.Path != "" && f.Path != op.String():
 		case f.Kind == StoreSlow:
 			longest = max(longest, time.Duration(f.Amount)*time.Millisecond)
 		case f.Kind == StoreDown || s.chance.IntN(f.Amount) == 0:

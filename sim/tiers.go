@@ -148,13 +148,22 @@ func (s *Scenario) drawTierFaults(r *rand.Rand) {
 			f.Kind = StoreSlow
 			f.Amount = pickInt(r, 50, 300, 1500)
 		}
+		f.Path = pick(r, "", "", "", "put", "put", "get", "delete")
 		if s.nodes() > 1 {
 			f.Who = pick(r, "", "", LeaderOfFirst, QuorumLeader)
 		}
 		s.Faults = append(s.Faults, f)
 	}
+	if s.hasFault(MajorityRollback) {
+		return
+	}
+	if s.nodes() > 1 && r.IntN(4) == 0 { // a deposed leader's commit arrives before its successor's
+		at := r.IntN(s.Millis / 2)
+		s.Faults = append(s.Faults, Fault{Kind: Pause, AtMillis: at, Who: TriggeringNode, ForMillis: 1500, On: &Trigger{Op: objectWritten, Micros: 1}},
+			Fault{Kind: StoreDown, AtMillis: at, Who: TriggeringNode, ForMillis: 2000, On: &Trigger{Op: leaderElected}})
+	}
 	kinds := []FaultKind{Kill, Power, Pause, Isolate, Mute}[:min(1+2*s.nodes(), 5)]
-	for n := pickInt(r, 0, 0, 1, 2); n > 0 && !s.hasFault(MajorityRollback); n-- {
+	for range pickInt(r, 0, 0, 1, 2) {
 		s.Faults = append(s.Faults, Fault{Kind: kinds[r.IntN(len(kinds))], AtMillis: r.IntN(s.Millis), Who: TriggeringNode,
 			ForMillis: pickInt(r, 10, 200, 1500), On: &Trigger{Op: objectWritten, Micros: pickInt(r, 1, 5000, 30_000)}})
 	}

@@ -131,7 +131,7 @@ func (m *model) uploadAny(t *rapid.T) {
 		timestamps := rapid.SliceOfN(rapid.Int64Range(0, 1000), 1, 3).Draw(t, "timestamps")
 		for i, millis := range timestamps {
 			m.records = append(m.records, logview.TimedOffset{Offset: base + int64(i), Timestamp: millis, LeaderEpoch: epoch})
-			o.age = max(o.age, min(millis, uploadMillis))
+			o.age = max(o.age, millis)
 		}
 		b := batchOf(base, epoch, timestamps...)
 		batches = append(batches, b)

@@ -319,18 +319,8 @@ func (a *admin) deleteRecords(t *check.Topic) {
 	if p.DeleteRequested(target); target < 0 {
 		p.DeleteAllRequested()
 	}
-	req := kmsg.NewPtrDeleteRecordsRequest()
-	req.Version = 2
-	req.TimeoutMillis = 1000
-	topic := kmsg.NewDeleteRecordsRequestTopic()
-	topic.Topic = t.Name
-	part := kmsg.NewDeleteRecordsRequestTopicPartition()
-	part.Partition = p.Index
-	part.Offset = target
-	topic.Partitions = append(topic.Partitions, part)
-	req.Topics = append(req.Topics, topic)
 	floor := a.history.Floor(p)
-	a.requestFrom(a.leader(p), req, func(r kmsg.Response) {
+	a.requestFrom(a.leader(p), deleteRecordsRequest(p, target), func(r kmsg.Response) {
 		for _, t := range r.(*kmsg.DeleteRecordsResponse).Topics {
 			for _, one := range t.Partitions {
 				if one.ErrorCode != 0 {
@@ -343,6 +333,20 @@ func (a *admin) deleteRecords(t *check.Topic) {
 		}
 		a.scheduleNext()
 	})
+}
+
+func deleteRecordsRequest(p *check.Partition, target int64) kmsg.Request {
+	req := kmsg.NewPtrDeleteRecordsRequest()
+	req.Version = 2
+	req.TimeoutMillis = 1000
+	topic := kmsg.NewDeleteRecordsRequestTopic()
+	topic.Topic = p.Topic.Name
+	part := kmsg.NewDeleteRecordsRequestTopicPartition()
+	part.Partition = p.Index
+	part.Offset = target
+	topic.Partitions = append(topic.Partitions, part)
+	req.Topics = append(req.Topics, topic)
+	return req
 }
 
 // describe requests and checks the metadata of all topics.

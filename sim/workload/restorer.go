@@ -37,6 +37,7 @@ type restorer struct {
 	tail        []record.Batch
 	end         int64
 	leaderEpoch int32
+	leader      message.NodeID // of that epoch
 	// committed are the batches of the backup that a consumer has yet to get.
 	committed []record.Batch
 	// next is the offset that is appended or read next.
@@ -100,25 +101,27 @@ func (r *restorer) hold() {
 		r.tail = nil
 		r.end = p.Tier.End
 		r.leaderEpoch = p.LeaderEpoch
-		r.copyTail(p.Leader)
+		r.leader = p.Leader
+		r.copyTail()
 	})
 }
 
 // giveUp ends a backup that has no pin, and begins another one later.
 func (r *restorer) giveUp() {
+	r.waiting = ""
 	r.mustStore(r.bucket.Delete(remote.HoldPrefix + r.name))
 	r.Start()
 }
 
 // copyTail reads up to the high watermark. The markers of all uploaded transactions are below it.
-func (r *restorer) copyTail(leader message.NodeID) {
-	if leader == message.NoNode {
+func (r *restorer) copyTail() {
+	if r.leader == message.NoNode {
 		r.giveUp()
 		return
 	}
 	req := fetchRequest(r.source.Name, 0, r.end)
 	req.Topics[0].Partitions[0].CurrentLeaderEpoch = r.leaderEpoch
-	r.toNode(leader).call(req, r.timeout(), func(resp kmsg.Response, err error) {
+	r.toNode(r.leader).call(req, r.timeout(), func(resp kmsg.Response, err error) {
 		if err != nil || resp.(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode != 0 {
 			r.giveUp()
 			return
@@ -129,11 +132,24 @@ func (r *restorer) copyTail(leader message.NodeID) {
 			r.end = b.NextOffset()
 		}
 		if r.end < p.HighWatermark {
-			r.copyTail(leader)
+			r.copyTail()
 			return
 		}
-		r.rest(r.pin)
+		r.waiting = r.name + " has no pin"
+		r.restAfterDeletion(r.pin)
 	})
+}
+
+// restAfterDeletion is rest. Every other time it first deletes the uploaded records from their
+// topic, and leaves the collector time to find objects that only the backup needs.
+func (r *restorer) restAfterDeletion(then func()) {
+	if r.oneIn(2) {
+		r.rest(then)
+		return
+	}
+	p := r.source.Partitions[0]
+	p.DeleteRequested(r.tier.End)
+	r.toNode(r.leader).call(deleteRecordsRequest(p, r.tier.End), r.timeout(), func(kmsg.Response, error) { r.later(time.Second, then) })
 }
 
 func (r *restorer) pin() {
@@ -143,7 +159,7 @@ func (r *restorer) pin() {
 		return nil
 	}))
 	committed, ended := committedBatches(append(all, r.tail...), r.tier.End)
-	if !ended || r.healing { // a new leader's high watermark may be low
+	if !ended { // a new leader's high watermark may be low
 		r.giveUp()
 		return
 	}
@@ -152,7 +168,7 @@ func (r *restorer) pin() {
 	r.mustStore(r.bucket.Delete(remote.HoldPrefix + r.name))
 	r.world.Note("%s: a backup has %+v, and ends at %d", r.name, r.tier, r.end)
 	r.waiting = r.name + " has not begun"
-	r.rest(r.begin)
+	r.restAfterDeletion(r.begin)
 }
 
 // committedBatches returns the batches of a log that read_committed consumers get when its open
