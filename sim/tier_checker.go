@@ -212,13 +212,21 @@ func copies(own image.Overrides) bool {
 	return setting.AsksForTiering(own) && own["remote.log.copy.disable"] != "true"
 }
 
-// mayStay reports whether an object without a reference is no proven garbage: a recovery may have
-// forgotten it, or its topic has stopped copying before its commit.
+// mayStay reports whether an object without a reference is no proven garbage: it may have the only
+// copy of lost records, or its tier has not passed it and uploads nothing now.
 func (k *tierChecker) mayStay(name string) bool {
+	if k.image.Recoveries() > 0 {
+		return true
+	}
 	n, _ := remote.ParseName(name)
 	topic, p := k.image.Partition(n.Partition)
-	return k.image.Recoveries() > 0 || p != nil && !copies(k.image.Config(message.ResourceTopic, topic.Name)) &&
-		n.Version > p.Tier.OrZero().Version && n.LeaderEpoch == p.LeaderEpoch
+	if p == nil {
+		return false
+	}
+	own := k.image.Config(message.ResourceTopic, topic.Name)
+	mayLose := func(t *check.Topic) bool { return t.ID == topic.ID && !t.Fsync }
+	return setting.AsksForTiering(own) && n.Base >= p.Tier.OrZero().Start &&
+		(n.Base >= p.Tier.OrZero().End || !copies(own) || slices.ContainsFunc(k.trial.history.Topics, mayLose))
 }
 
 // unsettledReplica returns what a replica has not uploaded, or not deleted after the upload.
