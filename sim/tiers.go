@@ -60,11 +60,10 @@ func (s *Scenario) drawTiers(r *rand.Rand) {
 // usesTiers are the kinds of clients that stay in a world with a store. Others cost more time than
 // they find here.
 var usesTiers = []workload.Kind{workload.Producer, workload.Consumer, workload.Admin, workload.Operator, workload.MarkerWriter,
-	workload.Source, workload.Copier, workload.GroupCopier, workload.Reader}
+	workload.Source, workload.Copier, workload.GroupCopier, workload.Reader, workload.Streamer, workload.Deleter, workload.Mirrorer}
 
 func (s *Scenario) drawTierClients(r *rand.Rand) {
 	s.Clients = slices.DeleteFunc(s.Clients, func(c workload.Spec) bool { return !slices.Contains(usesTiers, c.Kind) })
-	delete(s.Broker, "nats.listener")
 	s.Clients[0].Topic = 0
 	s.Clients[0].Lanes = s.drawPartitions(r, 0)
 	if !s.hasClient(workload.Source) {

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/sim/check"
 )
@@ -107,8 +109,30 @@ func (s *natsClient) createStream(config map[string]any, then func()) {
 			s.world.After(100*time.Millisecond, func() { s.createStream(config, then) })
 			return
 		}
+		if s.spec.Tiered {
+			s.tierStream(fmt.Sprint(config["name"]))
+		}
 		then()
 	})
+}
+
+// tierStream asks for the tiering of a stream's topic, until that is granted or the world heals.
+func (s *natsClient) tierStream(name string) {
+	res, configs := configResource(kmsg.ConfigResourceTypeTopic, name, ""), TieredConfigs()
+	for _, setting := range sorted(configs) {
+		res.Configs = append(res.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: setting, Value: new(configs[setting])})
+	}
+	kafka := newConnection(s.world, s.history, s.spec.Name+"-"+name)
+	var ask func()
+	ask = func() {
+		kafka.call(alterConfigsRequest(res), time.Second, func(r kmsg.Response, _ error) {
+			kafka.disconnect(errShut)
+			if a, ok := r.(*kmsg.IncrementalAlterConfigsResponse); (!ok || a.Resources[0].ErrorCode != 0) && !s.healing && !s.stopped {
+				s.world.After(100*time.Millisecond, ask)
+			}
+		})
+	}
+	ask()
 }
 
 func (s *natsClient) pace() time.Duration {
