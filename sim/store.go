@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/remote"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/sim/workload"
+	"github.com/troupe-broker/troupe/transport/kafka"
 )
 
 // Faults of the object store. With Who or Node they hit the requests of one node, else all. Path may
@@ -150,15 +152,21 @@ func (s storeClient) List(prefix string, each func(logview.Object) error) error 
 	return s.bucket.List(prefix, each)
 }
 
-// readBackup is a kafka.BackupTiers. A backup is only its pin here.
-func (s storeClient) readBackup(backup string) (map[string][]logview.Tier, error) {
+// Read is part of kafka.BackupTiers. A backup is only its pin here.
+func (s storeClient) Read(backup string) (kafka.StoredBackup, error) {
 	o, err := s.Stat(remote.PinPrefix + backup)
+	if errors.Is(err, logview.ErrNoObject) {
+		return kafka.StoredBackup{Held: true}, nil
+	}
 	if err != nil {
-		return nil, err
+		return kafka.StoredBackup{}, err
 	}
 	pin, err := remote.ReadPin(s, o)
-	return map[string][]logview.Tier{workload.BackedUpTopic: pin.Tiers}, err
+	return kafka.StoredBackup{Tiers: map[string][]logview.Tier{workload.BackedUpTopic: pin.Tiers}, Held: true}, err
 }
+
+// TakeOver is part of kafka.BackupTiers. The store has no other holder.
+func (s storeClient) TakeOver() error { return nil }
 
 // addStore gives the nodes an object store, if the scenario has one.
 func (t *trial) addStore() {
@@ -170,7 +178,7 @@ func (t *trial) addStore() {
 	for _, h := range t.hosts {
 		client := storeClient{t.store, h}
 		h.Store = client
-		h.Backups = client.readBackup
+		h.Backups = client
 	}
 }
 
