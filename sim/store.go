@@ -15,8 +15,8 @@ import (
 	"github.com/troupe-broker/troupe/transport/kafka"
 )
 
-// Faults of the object store. With Who or Node they hit the requests of one node, else all. Path may
-// name one objstore.Op. A write or deletion that fails takes effect never, at once, or later.
+// Faults of the object store. With Who or Node they hit the requests of one node, else all. Path
+// may name one objstore.Op. A write or deletion that fails takes effect never, at once, or later.
 const (
 	StoreDown  FaultKind = "store-down"  // every request fails
 	StoreFlaky FaultKind = "store-flaky" // one in Amount requests fails

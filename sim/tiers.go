@@ -73,11 +73,12 @@ func (s *Scenario) drawTierClients(r *rand.Rand) {
 		s.addMarkerWriters(r, 0)
 	}
 	if s.nodes() > 1 && !s.hasClient(workload.Operator) && r.IntN(3) == 0 {
-		s.Clients = append(s.Clients, workload.Spec{Name: "operator", Kind: workload.Operator, PaceMillis: s.Millis / 15, PatienceMillis: 1000})
+		s.Clients = append(s.Clients, workload.Spec{Name: "operator", Kind: workload.Operator, PaceMillis: s.Millis / 15,
+			PatienceMillis: 1000})
 	}
 	cold := workload.Spec{Name: "cold-reader", Kind: workload.Consumer, Lanes: s.Clients[0].Lanes, Committed: r.IntN(2) == 0,
-		PaceMillis: s.Millis / 100, PatienceMillis: 1000, WaitMillis: pickInt(r, 10, 100), MinBytes: 1, MaxBytes: pickInt(r, 300, 3000, 1<<20),
-		Session: s.nodes() == 1 && r.IntN(2) == 0, Version: int16(pickInt(r, 4, 11, 12, 16)), Cold: true}
+		PaceMillis: s.Millis / 100, PatienceMillis: 1000, WaitMillis: pickInt(r, 10, 100), MinBytes: 1, Cold: true,
+		MaxBytes: pickInt(r, 300, 3000, 1<<20), Session: s.nodes() == 1 && r.IntN(2) == 0, Version: int16(pickInt(r, 4, 11, 12, 16))}
 	s.Clients = append(s.Clients, cold)
 	for i := range s.Clients {
 		c := &s.Clients[i]
@@ -130,8 +131,8 @@ func (s *Scenario) drawBackups(r *rand.Rand) {
 
 // drawTierFaults adds faults of the store, and faults of nodes between an upload and its commit.
 func (s *Scenario) drawTierFaults(r *rand.Rand) {
-	// An earlier image of the only disk refers to objects that are deleted by now, and the only copy
-	// of a damaged batch is never uploaded.
+	// An earlier image of the only disk refers to objects that are deleted by now, and the only
+	// copy of a damaged batch is never uploaded.
 	s.Faults = slices.DeleteFunc(s.Faults, func(f Fault) bool { return f.Kind == Backup })
 	if s.nodes() == 1 && s.damagesFiles() {
 		s.Faults = nil
@@ -158,7 +159,8 @@ func (s *Scenario) drawTierFaults(r *rand.Rand) {
 	}
 	if s.nodes() > 1 && r.IntN(4) == 0 { // a deposed leader's commit arrives before its successor's
 		at := r.IntN(s.Millis / 2)
-		s.Faults = append(s.Faults, Fault{Kind: Pause, AtMillis: at, Who: TriggeringNode, ForMillis: 1500, On: &Trigger{Op: objectWritten, Micros: 1}},
+		s.Faults = append(s.Faults,
+			Fault{Kind: Pause, AtMillis: at, Who: TriggeringNode, ForMillis: 1500, On: &Trigger{Op: objectWritten, Micros: 1}},
 			Fault{Kind: StoreDown, AtMillis: at, Who: TriggeringNode, ForMillis: 2000, On: &Trigger{Op: leaderElected}})
 	}
 	kinds := []FaultKind{Kill, Power, Pause, Isolate, Mute}[:min(1+2*s.nodes(), 5)]

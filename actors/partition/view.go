@@ -27,7 +27,7 @@ func (p *Partition) publishBounds(c stage.Context) {
 		Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch, IsLeader: p.replica.Leads(), Resigned: p.replica.Resigned(), Damaged: len(p.repairs.damaged)}
 	p.published.SyncedEnd = p.replica.SyncedEnd()
 	p.published.Tier = leadership.Tier
-	// The disk follows the tier's start at the next sweep. No search may find those records meanwhile.
+	// The disk follows the tier's start at the next sweep. No search may look below it meanwhile.
 	p.published.LogStart = max(p.published.LogStart, min(leadership.Tier.OrZero().Start, stable))
 	// An emptied log may have a new start that is not synced yet.
 	if p.phase == truncating || p.pendingTruncation.fully && p.published.SyncedEnd < p.log.Start() {

@@ -32,7 +32,7 @@ func (p *Partition) Uploaded(end int64) {
 	}
 }
 
-// TieringEndRequested must be called before tiering is switched off, which deletes what is uploaded.
+// TieringEndRequested must be called before tiering is switched off, which deletes the uploads.
 // A request without a response may take effect at any later time.
 func (t *Topic) TieringEndRequested() {
 	t.tieringMayEnd = true

@@ -17,8 +17,10 @@ var tierEdits = []edit{
 if planted.Is("tier-deleted-topic-kept") && !o.exists {
 	return true
 }
+`},
+	{"actors/tier/garbage/owner.go", `case o.mayCommit(n):`, `case o.mayCommit(n):
 if planted.Is("tier-pending-collected") {
-	return false
+	return isGarbage
 }
 `},
 	{"actors/tier/garbage/schedule.go", `fullDue(now time.Time) bool {`, `fullDue(now time.Time) bool {
@@ -80,7 +82,8 @@ if planted.Is("tier-unuploaded-deleted") {
 	r.Below = committed
 }
 `},
-	{"actors/partition/tier_start.go", `attachProducers(answer *message.ReplicaFetched) {`, `attachProducers(answer *message.ReplicaFetched) {
+	{"actors/partition/tier_start.go", `attachProducers(answer *message.ReplicaFetched) {`,
+		`attachProducers(answer *message.ReplicaFetched) {
 if planted.Is("tier-producers-unsent") {
 	return
 }
@@ -88,8 +91,10 @@ if planted.Is("tier-producers-unsent") {
 	{"actors/partition/tier_start.go", `if t == nil || !p.replica.Leads() {`,
 		`if t == nil || !p.replica.Leads() || planted.Is("tier-short-log-leads") {`},
 	{"actors/partition/restore.go", `if err == nil && m.Last {`, `if err == nil && m.Last && !planted.Is("restore-leaves-open") {`},
-	{"actors/coordinator/txn/pause.go", `return len(t.pauses) > 0 &&`, `return !planted.Is("backup-pause-ignored") && len(t.pauses) > 0 &&`},
-	{"actors/coordinator/txn/pause.go", `if x.state == prepareCommit {`, `if x.state == prepareCommit && !planted.Is("backup-pause-undrained") {`},
+	{"actors/coordinator/txn/pause.go", `return len(t.pauses) > 0 &&`,
+		`return !planted.Is("backup-pause-ignored") && len(t.pauses) > 0 &&`},
+	{"actors/coordinator/txn/pause.go", `if x.state == prepareCommit {`,
+		`if x.state == prepareCommit && !planted.Is("backup-pause-undrained") {`},
 	{"actors/coordinator/txn/pause.go", `Unbroken: slices.ContainsFunc(t.pauses, named),`,
 		`Unbroken: slices.ContainsFunc(t.pauses, named) || planted.Is("backup-pause-lapses"),`},
 }

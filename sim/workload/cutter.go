@@ -14,7 +14,7 @@ import (
 )
 
 // cutter takes cuts through the first topic of a chain as "troupe backup create" does, and checks
-// that they tear no transaction. It rests between its steps, so that commits have time to interfere.
+// that they tear no transaction. It rests between its steps, so that commits can interfere.
 //
 //	metadata ─▶ pause ─▶ the end of each partition ─▶ resume ─▶ metadata ─▶ read up to the ends
 type cutter struct {

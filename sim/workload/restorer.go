@@ -31,8 +31,8 @@ type restorer struct {
 	spec   Spec
 	source *check.Topic
 	bucket logview.Store
-	// tier and tail are the backup. end is the offset after it, and leaderEpoch at least that of its
-	// batches.
+	// tier and tail are the backup. end is the offset after it, and leaderEpoch at least that of
+	// its batches.
 	tier        logview.Tier
 	tail        []record.Batch
 	end         int64
