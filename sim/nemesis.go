@@ -44,7 +44,8 @@ func (n *nemesis) noteDiskOperation(h *host, name string, op vfs.Op, path string
 	if n.trial.trace != nil && (err != nil || op != vfs.OpRead && op != vfs.OpStat && op != vfs.OpClose && op != vfs.OpOpen) {
 		n.trial.Note("%s %s %s %v", name, op, path, err)
 	}
-	if n.trial.tiers != nil && op == vfs.OpSync { // a clean shutdown steps the world without inspections
+	// A clean shutdown steps the world without inspections.
+	if n.trial.tiers != nil && op == vfs.OpSync {
 		n.trial.tiers.readMetadata()
 	}
 	if len(n.armed) > 0 {

@@ -83,7 +83,8 @@ func (s *Scenario) drawTierClients(r *rand.Rand) {
 	for i := range s.Clients {
 		c := &s.Clients[i]
 		c.Tiered = true
-		c.PaceMillis = max(c.PaceMillis, s.Millis/100) // each record costs several times what it does on disk
+		// Each record costs several times what it does on disk.
+		c.PaceMillis = max(c.PaceMillis, s.Millis/100)
 		if c.Kind == workload.Producer && r.IntN(4) == 0 {
 			c.AheadMillis = 600_000
 		}

@@ -296,7 +296,8 @@ func (b *Broker) topicConfig(t *image.Topic) setting.Topic {
 		return b.defaultTopicConfig
 	}
 	config := setting.TopicFrom(own, b.layers)
-	if config.Remote.Enabled && b.image.Level() < message.Level3 { // an earlier release has stored the setting
+	// An earlier release has stored the setting.
+	if config.Remote.Enabled && b.image.Level() < message.Level3 {
 		config.Remote = setting.Remote{}
 	}
 	return config

@@ -111,7 +111,8 @@ func (s *Stream) openIndex(c stage.Context, view logview.View, b logview.Bounds)
 			if found && at.Offset <= last {
 				opened.remember = uint64(at.Offset) + 1
 			}
-			if b.IsRemote(b.LogStart-1) && (!found || at.Offset <= b.LogStart) { // the window may begin in the store
+			// The window may begin in the store.
+			if b.IsRemote(b.LogStart-1) && (!found || at.Offset <= b.LogStart) {
 				if first := max(x.WindowStart(now), uint64(b.Start())+1); first < x.NextSequence() {
 					opened.remember = first
 				}

@@ -136,7 +136,11 @@ func TestARestoreLeavesNoTransactionOpen(t *testing.T) {
 	defer w.close()
 	open := record.NewBuilder(2)
 	open.Add(noon.UnixMilli(), nil, []byte("undecided"))
-	open.Flags, open.ProducerID, open.ProducerEpoch, open.BaseSequence, open.LeaderEpoch = record.Transactional, 4, 0, 0, 0
+	open.Flags = record.Transactional
+	open.ProducerID = 4
+	open.ProducerEpoch = 0
+	open.BaseSequence = 0
+	open.LeaderEpoch = 0
 	b, err := open.Build(nil)
 	if err != nil {
 		t.Fatal(err)

@@ -145,7 +145,8 @@ func (p *Partition) deleteRecords(c stage.Context, from stage.Caller, m *message
 		c.Answer(from, &message.RecordsDeleted{Code: code, LowWatermark: -1})
 		return
 	}
-	if p.leadsTier() && target > p.replica.Leadership().Tier.OrZero().Start { // the tier first, or it would have a hole
+	// The tier first, or it would have a hole.
+	if p.leadsTier() && target > p.replica.Leadership().Tier.OrZero().Start {
 		t := p.tierState()
 		t.deletions = append(t.deletions, deletion{target: target, from: from})
 		p.advanceTier(c)

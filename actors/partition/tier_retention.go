@@ -7,7 +7,8 @@ import (
 	"github.com/troupe-broker/troupe/persistence/log"
 )
 
-// diskRetention returns what the disk keeps. Of a tiered partition it deletes only uploaded records.
+// diskRetention returns what the disk keeps. Of a tiered partition it deletes only uploaded
+// records.
 func diskRetention(l *message.Leadership, committed int64) log.Retention {
 	r, remote := retention(&l.Config, committed), &l.Config.Remote
 	if remote.Copy || l.Tier.HasRecords() {

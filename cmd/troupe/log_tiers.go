@@ -16,7 +16,8 @@ import (
 // directory's metadata can be read.
 func noteTiers(to io.Writer, files vfs.FS, all []segment.Partition) {
 	names, tiers := map[string]string{}, map[string]logview.Tier{}
-	_ = walkMetadata(files, io.Discard, func(line dumpedMetadata) error { // the logs are shown without it too
+	// The logs are shown without it too.
+	_ = walkMetadata(files, io.Discard, func(line dumpedMetadata) error {
 		switch r := line.record.(type) {
 		case *message.TopicRecord:
 			names[r.ID.String()] = r.Name
@@ -25,7 +26,7 @@ func noteTiers(to io.Writer, files vfs.FS, all []segment.Partition) {
 		}
 		return nil
 	})
-	var notes []string
+	var ranges []string
 	for _, p := range all {
 		t := tiers[p.Name()]
 		local := t.End
@@ -33,11 +34,11 @@ func noteTiers(to io.Writer, files vfs.FS, all []segment.Partition) {
 			local = min(local, p.Segments[0].Base)
 		}
 		if t.Start < local {
-			notes = append(notes, fmt.Sprintf("offsets %d to %d of %s/%s", t.Start, local-1, names[p.Topic], p.Index))
+			ranges = append(ranges, fmt.Sprintf("offsets %d to %d of %s/%s", t.Start, local-1, names[p.Topic], p.Index))
 		}
 	}
-	if len(notes) > 0 {
-		slices.Sort(notes)
-		printEscaped(to, "troupe: older records are in the object store, which this command does not read: %s\n", text.List(notes))
+	if len(ranges) > 0 {
+		slices.Sort(ranges)
+		printEscaped(to, "troupe: older records are in the object store, which this command does not read: %s\n", text.List(ranges))
 	}
 }

@@ -111,7 +111,8 @@ func (h *History) Uploads(visible kafka.Visible) (u vitals.Uploads) {
 	return u
 }
 
-// IsTiered reports whether a topic uses the object store, or has records there. layers are a node's.
+// IsTiered reports whether a topic uses the object store, or has records there. layers are a
+// node's.
 func IsTiered(img *image.Image, t *image.Topic, layers setting.Layers) bool {
 	if !setting.AsksForTiering(img.Config(message.ResourceTopic, t.Name)) {
 		return false

@@ -58,9 +58,12 @@ func TestDiagnoseStore(t *testing.T) {
 			"critical store-mismatch", "Node 1 finds another store"},
 		{"two nodes have met one missing object", tiered(func(f *clusterFacts, v *NodeVitals) {
 			earlier := lost
-			earlier.First, earlier.Last = 0, 9
-			v.Store.DamagedRanges, v.Store.Damaged = 2, []vitals.DamagedRange{lost, earlier}
-			f.nodes[2].store().DamagedRanges, f.nodes[2].store().Damaged = 1, []vitals.DamagedRange{lost}
+			earlier.First = 0
+			earlier.Last = 9
+			v.Store.DamagedRanges = 2
+			v.Store.Damaged = []vitals.DamagedRange{lost, earlier}
+			f.nodes[2].store().DamagedRanges = 1
+			f.nodes[2].store().Damaged = []vitals.DamagedRange{lost}
 		}), "critical damaged-object", "[troupe topic delete-records orders/1=20 -b a:1]"},
 		{"damage in a hidden topic", tiered(func(_ *clusterFacts, v *NodeVitals) { v.Store.DamagedRanges = 1 }),
 			"critical damaged-object", "1 range that only its log names"},

@@ -45,8 +45,8 @@ type DamagedRange struct {
 	Cause  string `json:"cause"`
 }
 
-// ReplicaTiers are the bytes of a replica of a tiered partition. Records that are uploaded and still
-// on disk count in both tiers.
+// ReplicaTiers are the bytes of a replica of a tiered partition. Records that are uploaded and
+// still on disk count in both tiers.
 type ReplicaTiers struct {
 	Partition int32 `json:"p"`
 	Leads     bool  `json:"leads,omitempty"`

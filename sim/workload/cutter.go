@@ -104,7 +104,8 @@ func (c *cutter) pause() {
 		}
 		c.token++
 		c.ends = nil
-		longest := time.Duration(1+c.chance.IntN(4*c.spec.PaceMillis)) * time.Millisecond // often too short
+		// Often too short.
+		longest := time.Duration(1+c.chance.IntN(4*c.spec.PaceMillis)) * time.Millisecond
 		c.queryAll(cut.Query{Pause: &cut.Pause{Token: c.token, For: longest}}, &c.drained, func() { c.takeEnd(in.ID) })
 	})
 }

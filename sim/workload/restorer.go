@@ -225,7 +225,8 @@ func (r *restorer) begin() {
 		case p.Code == message.OK:
 			r.next = r.tier.End
 			r.appendNext()
-		case p.Code == message.InvalidReplicationFactor && r.healing && r.source.MayMove: // a node stays drained
+		// A node stays drained.
+		case p.Code == message.InvalidReplicationFactor && r.healing && r.source.MayMove:
 			r.waiting = ""
 		default:
 			r.retry(r.begin, "the restore does not begin: %+v", p)

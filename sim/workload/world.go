@@ -162,7 +162,8 @@ const (
 
 	TierSwitcher Kind = "tier-switcher" // switches the tiering of a topic on and off
 	Cutter       Kind = "cutter"        // takes the cuts of backups through a chain
-	Restorer     Kind = "restorer"      // backs up a tiered partition, and restores it under another name
+	// Restorer backs up a tiered partition, and restores it under another name.
+	Restorer Kind = "restorer"
 )
 
 // New returns a client. topics are those of the scenario.

@@ -200,7 +200,8 @@ func searchOffset(c stage.Context, r *Request, view logview.View, remote *messag
 		case s.err != nil:
 			c.Log().Error("the search for a timestamp failed", "timestamp", millis, "err", s.err)
 			rp.ErrorCode = int16(message.KafkaStorageError)
-		case s.found && s.at.Offset < view.Bounds().Start(): // a new leader's view may begin below its tier
+		// A new leader's view may begin below its tier.
+		case s.found && s.at.Offset < view.Bounds().Start():
 			rp.ErrorCode = int16(r.latestOffsetUnknown())
 		case s.found:
 			rp.Offset = s.at.Offset

@@ -97,7 +97,8 @@ func (q restoreQuery) refuse(c stage.Context, code message.Code, format string, 
 // query and returns nil.
 func (q restoreQuery) findRestoring(c stage.Context, name, source string, partition int32) *image.Topic {
 	switch t := q.Image.Topic(name); {
-	case t == nil || t.RestoredFrom != source || t.Partition(partition) == nil: // the image may be behind
+	// The image may be behind.
+	case t == nil || t.RestoredFrom != source || t.Partition(partition) == nil:
 		q.refuse(c, message.UnknownTopicOrPartition, "No topic of this name is from this backup and has a partition %d.", partition)
 	case !t.Restoring:
 		q.refuse(c, message.PolicyViolation, "The topic %s is not being restored.", t.Name)

@@ -15,7 +15,8 @@ import (
 	"github.com/troupe-broker/troupe/persistence/backup"
 )
 
-// checkpointPrefix begins the metadata that package sdk commits. Base64 with the topic's id follows.
+// checkpointPrefix begins the metadata that package sdk commits. Base64 with the topic's id
+// follows.
 const checkpointPrefix = "troupe1:"
 
 // planGroups returns the offsets in the unfinished topics that keep their names. A finished topic's

@@ -12,7 +12,9 @@ func build(t *testing.T, offset, producer int64, flags record.Attributes) record
 	b.Add(1, nil, []byte("value"))
 	b.Flags = flags
 	if producer >= 0 {
-		b.ProducerID, b.ProducerEpoch, b.BaseSequence = producer, 3, 0
+		b.ProducerID = producer
+		b.ProducerEpoch = 3
+		b.BaseSequence = 0
 	}
 	built, err := b.Build(nil)
 	if err != nil {

@@ -92,7 +92,8 @@ func (s *sinkRun) listEnds(ctx context.Context) {
 		return
 	}
 	now := time.Now()
-	ends, _ := s.env.Cluster.Admin.ListEndOffsets(ctx, slices.Collect(maps.Keys(s.topics))...) // noteEnds skips what is missing
+	// noteEnds skips what is missing.
+	ends, _ := s.env.Cluster.Admin.ListEndOffsets(ctx, slices.Collect(maps.Keys(s.topics))...)
 	s.ends.Store(&logEnds{now, ends})
 }
 

@@ -64,7 +64,8 @@ func (d *database) resolve(ctx context.Context, table string, c *column, isKey b
 		return err
 	}
 	coder := d
-	if isKey && !d.hasExactHeaders && cmp.Or(c.dataType.item, c.dataType).name != "numeric" { // its zeros do not count
+	// Its zeros do not count.
+	if isKey && !d.hasExactHeaders && cmp.Or(c.dataType.item, c.dataType).name != "numeric" {
 		coder = new(*d)
 		coder.options = new(*d.options)
 		coder.hasExactHeaders = true
