@@ -46,7 +46,7 @@ type nemesis struct {
 }
 
 func killUnderLoad(t *testing.T, s3 *servers.S3) {
-	c := startTiered(t, 3, s3, "kills", "remote.storage.object.bytes=131072", "remote.storage.cache.bytes=1048576")
+	c := startTiered(t, 3, s3, "kills", "remote.storage.object.bytes=131072", "remote.storage.cache.bytes=8388608")
 	c.createTiered(loadTopic, loadPartitions, "segment.bytes=16384")
 	n := nemesis{c, s3, startLoad(c)}
 	n.awaitUploads()

@@ -185,7 +185,7 @@ func (l *load) poll(ctx context.Context, client *kgo.Client) []*kgo.Record {
 	return fetches.Records()
 }
 
-// read reads until it has so many records of each partition; with a negative number, until ctx ends.
+// read reads until it has so many records of each partition; -1: until ctx ends.
 func (l *load) read(ctx context.Context, want [loadPartitions]int, count *atomic.Int64) {
 	client := l.reader()
 	defer client.Close()
@@ -249,7 +249,7 @@ func (l *load) finish() {
 
 // verify reads the topic to its end, and compares it with what the clients wrote and saw.
 func (l *load) verify() {
-	t := l.c.t
+	t, began := l.c.t, time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	client := l.reader(kgo.KeepControlRecords())
@@ -281,7 +281,8 @@ func (l *load) verify() {
 			t.Errorf("%d records of transaction %d are read; aborted: %v", size, round, l.aborted[round])
 		}
 	}
-	t.Logf("%v records, with %d of %d transactions; %d reads from offset 0", got, len(sizes), len(l.aborted), l.rereads.Load())
+	t.Logf("%v records with %d of %d transactions are read in %v, after %d reads from offset 0", got, len(sizes), len(l.aborted),
+		time.Since(began), l.rereads.Load())
 }
 
 // checkPartition checks that each producer's records are there once and in order, at the offsets

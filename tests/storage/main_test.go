@@ -43,7 +43,7 @@ var small = []string{"journal.file.bytes=4194304", "journal.files=2", "group.ini
 
 // hurried makes a node upload, and delete from disk and store, within a second.
 var hurried = []string{"remote.storage.upload.interval.ms=200", "remote.storage.collect.interval.ms=250",
-	"log.retention.check.interval.ms=200"}
+	"log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0"}
 
 func must(t *testing.T, err error) {
 	t.Helper()

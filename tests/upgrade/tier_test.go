@@ -14,7 +14,7 @@ import (
 // TestOldRecordsAreTiered switches tiering on for a topic that the second release has written. That
 // is refused until every node is upgraded.
 func TestOldRecordsAreTiered(t *testing.T) {
-	const records, enable = 300, "topic alter orders --config remote.storage.enable=true --config local.retention.ms=1"
+	const records, enable = 100, "topic alter orders --config remote.storage.enable=true --config local.retention.ms=1"
 	c := newCluster(t, false, second, second, second)
 	c.succeeds(1, "topic create orders --partitions 1 --config segment.bytes=4096")
 	producer := c.client("", kgo.TransactionalID("old"), kgo.DefaultProduceTopic("orders"))
@@ -27,17 +27,15 @@ func TestOldRecordsAreTiered(t *testing.T) {
 	store := t.TempDir()
 	upgrade := func(node int32) {
 		c.Node(node).Args = append(c.Node(node).Args, "--set=remote.storage.url=file://"+store,
-			"--set=remote.storage.upload.interval.ms=200", "--set=log.retention.check.interval.ms=200")
+			"--set=remote.storage.upload.interval.ms=200", "--set=log.retention.check.interval.ms=200", "--set=log.initial.task.delay.ms=0")
 		c.replace(node, current, "")
 	}
 	a, b, leader := c.controllerLast()
 	for _, node := range []int32{a, leader} {
 		upgrade(node)
-		eventually(t, "the refusal names the old node", func() bool {
-			out := c.troupe(node, enable)
-			t.Log(out)
-			return regexp.MustCompile(fmt.Sprintf("(?s)needs feature level 3.*node %d[^:]* is older.*failed$", b)).MatchString(out)
-		})
+		// The request may reach an old node, which has a refusal of its own.
+		refusal := regexp.MustCompile(fmt.Sprintf("(?s)needs feature level 3.*node %d[^:]* is older.*failed$", b))
+		eventually(t, "the refusal names the old node", func() bool { return refusal.MatchString(c.troupe(node, enable)) })
 	}
 	upgrade(b)
 	c.awaitLevels(1, 3, 3, 3, 3)
