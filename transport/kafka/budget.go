@@ -18,6 +18,8 @@ type Memory struct {
 // NewMemory returns a Memory with that many bytes for requests, half as many for batches that are
 // rewritten, and remoteBytes for records from the object store.
 func NewMemory(bytes, remoteBytes int64) *Memory {
+	// A reader's next fetch can arrive before its last response has returned the memory.
+	remoteBytes = max(remoteBytes, remoteReadsMax*remoteAnswerBytes)
 	return &Memory{requests: newBudget(bytes), batches: newBudget(bytes / 2), remote: newBudget(remoteBytes)}
 }
 

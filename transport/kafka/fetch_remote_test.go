@@ -194,6 +194,15 @@ func TestThousandColdConnectionsShareBoundedMemory(t *testing.T) {
 	}
 }
 
+func TestSmallestCacheLeavesMemoryForTheNextFetch(t *testing.T) {
+	memory := NewMemory(1<<30, 1<<20)
+	memory.remote.used.Add(remoteAnswerBytes) // of the last response
+	h := newHarness(t, cluster(map[string]int{"t": 1}), func(o *Options) { o.Memory = memory })
+	h.views[address("t", 0)] = tieredLog(0)
+	h.ask(fetchOf(500, 1, "t", 0), 12, 1)
+	h.remoteAsks(1)
+}
+
 func TestDeletedFileResetsNoConsumer(t *testing.T) {
 	l := tieredLog(0)
 	l.failing = logview.ErrOffsetOutOfRange
