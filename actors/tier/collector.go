@@ -99,8 +99,7 @@ func publishedImage(c stage.Context) *image.Image {
 func (k *Collector) poll(c stage.Context) {
 	img := publishedImage(c)
 	if img == nil {
-		c.After(collectorPoll, &pollImage{})
-		return
+		img = image.Empty() // it has no leader
 	}
 	interval := img.Layers(c.Self().Node, k.static).Millis("remote.storage.collect.interval.ms")
 	c.After(min(interval, collectorPoll), &pollImage{})
