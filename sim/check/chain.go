@@ -14,6 +14,7 @@ type Chain struct {
 	committedOffsets []int64 // of the copiers, from acknowledged commits
 	input, output    []*seenRecords
 	sourceEnded      bool
+	atCommit         func()
 }
 
 // seenRecords holds the committed records that a reader has seen in a partition, in order.
@@ -70,7 +71,16 @@ func (t *Txn) String() string {
 
 // CommitRequested must be called before the transaction's commit is requested. Without it no reader
 // may see any of its records.
-func (t *Txn) CommitRequested() { t.commitRequested = true }
+func (t *Txn) CommitRequested() {
+	t.commitRequested = true
+	if do := t.chain.atCommit; do != nil {
+		t.chain.atCommit = nil
+		do()
+	}
+}
+
+// AtNextCommit has a function called once, before the source requests its next commit.
+func (c *Chain) AtNextCommit(do func()) { c.atCommit = do }
 
 // Committed records that the commit was acknowledged.
 func (t *Txn) Committed() { t.committed = true }

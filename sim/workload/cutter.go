@@ -106,7 +106,14 @@ func (c *cutter) pause() {
 		c.ends = nil
 		// Often too short.
 		longest := time.Duration(1+c.chance.IntN(4*c.spec.PaceMillis)) * time.Millisecond
-		c.queryAll(cut.Query{Pause: &cut.Pause{Token: c.token, For: longest}}, &c.drained, func() { c.takeEnd(in.ID) })
+		pause := func() {
+			c.queryAll(cut.Query{Pause: &cut.Pause{Token: c.token, For: longest}}, &c.drained, func() { c.takeEnd(in.ID) })
+		}
+		if c.oneIn(2) {
+			pause()
+			return
+		}
+		c.chain.AtNextCommit(func() { c.schedule(1, pause) }) // while its markers are written
 	})
 }
 
