@@ -245,7 +245,8 @@ type Topic struct {
 	Replicas int
 	// MayMove: replicas may be reassigned to other nodes.
 	MayMove bool
-	// Tiered: the topic was created with tiering. tieringMayEnd: a client has asked to end it.
+	// Tiered: records leave the disk only after an upload. tieringMayEnd: a client has asked to end
+	// tiering.
 	Tiered, tieringMayEnd bool
 	State                 TopicState
 }
