@@ -43,7 +43,7 @@ s.byDue.Delete(u)`},
 		f = t.sorted[len(t.sorted)-1-i]
 	}`},
 	{"persistence/index/merge.go", `if c.text <= first.text {`, `if c.text < first.text || c.text == first.text && !planted.Is("subjects-merged-wrongly") {`},
-	{"actors/jetstream/control.go", `if len(s.reader.outputs) == 0 {`, `if len(s.reader.outputs) == 0 || planted.Is("ack-confirmed-first") {`},
+	{"actors/jetstream/control.go", `if !s.hasOutputs(k) {`, `if !s.hasOutputs(k) || planted.Is("ack-confirmed-first") {`},
 	{"actors/jetstream/content/limits.go", `most > 1 && c.leading {`, `most > 1 && (c.leading || planted.Is("limits-before-deletions")) {`},
 	{"actors/jetstream/deleted.go", `if len(all) == 0 || !s.active || !s.definition.Stored {`, `if planted.Is("evictions-unstored") {
 	s.applyDeletion(c, s.deleted.TrimSoon())
