@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
 func maskField() []*class {
@@ -20,7 +21,15 @@ func maskField() []*class {
 		for _, field := range u.Config.List("fields") {
 			byName[field] = mask
 		}
-		return convertFields(byName), nil
+		apply := convertFields(byName)
+		return func(r *connect.Record, d connect.Data) (connect.Data, error) {
+			for name := range byName {
+				if _, has := d.Field(name); has && len(r.Headers) > 0 {
+					postgres.HideColumn(r, name)
+				}
+			}
+			return apply(r, d)
+		}, nil
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
 // Stages at which a record can fail, as Kafka Connect names them in dead letters.
@@ -100,7 +101,19 @@ func (p *Pipeline) Decode(ctx context.Context, in *kgo.Record, r *connect.Record
 	return p.transform(r)
 }
 
+// MayHideKey reports whether a transform that did not run to its end may have masked the key.
+func (p *Pipeline) MayHideKey(f *Failure) bool {
+	first := slices.IndexFunc(p.transforms, func(t transform) bool { return t.class == f.Class })
+	return f.Stage == StageTransform &&
+		slices.ContainsFunc(p.transforms[max(first, 0):], func(t transform) bool { return !strings.HasSuffix(t.class, "$Value") })
+}
+
+// transform runs the transforms. No header keeps the value of a column that they have changed.
 func (p *Pipeline) transform(r *connect.Record) (keep bool, failure *Failure) {
+	if len(p.transforms) == 0 {
+		return true, nil
+	}
+	original := postgres.NewOriginal(r)
 	for i := range p.transforms {
 		t := &p.transforms[i]
 		if t.applies != nil && t.applies(r) == t.isNegated {
@@ -113,6 +126,9 @@ func (p *Pipeline) transform(r *connect.Record) (keep bool, failure *Failure) {
 		if !keep {
 			return false, nil
 		}
+	}
+	if original != nil {
+		original.Scrub(r)
 	}
 	return true, nil
 }

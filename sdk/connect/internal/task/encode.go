@@ -79,7 +79,7 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 		}
 		if failure != nil && ctx.Err() == nil {
 			b.skipped++
-			err = e.tolerate(describeSourceRecord(r), failure)
+			err = e.tolerate(describeSourceRecord(r, e.plan.MayHideKey(failure)), failure)
 		} else if failure != nil {
 			err = ctx.Err()
 		}
@@ -146,8 +146,8 @@ func (e *encoder) choosePartition(r *connect.Record, out *kgo.Record) {
 }
 
 // describeSourceRecord names a record by its topic and key.
-func describeSourceRecord(r *connect.Record) string {
-	if r.Key.Value == nil {
+func describeSourceRecord(r *connect.Record, hidesKey bool) string {
+	if r.Key.Value == nil || hidesKey {
 		return fmt.Sprintf("a record for %.300q", r.Topic)
 	}
 	key, _ := convert.AppendReadableJSON(nil, r.Key) // a key that cannot be shown is left out

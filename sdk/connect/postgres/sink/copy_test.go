@@ -62,3 +62,25 @@ func testCopies(f *fixture) {
 	f.exec("UPDATE kinds SET small = 1; DELETE FROM kinds WHERE id = 12; UPDATE kinds SET id = 20 WHERE id = 11")
 	compare(20)
 }
+
+// testMaskedCopies masks columns with exact headers, once in the source and once in the sink.
+func testMaskedCopies(f *fixture) {
+	f.exec(`CREATE TABLE staff (id int PRIMARY KEY, pay numeric, ids text[], bonus numeric, kept numeric);
+		INSERT INTO staff VALUES (1, 91234.50, '{{1},{2}}', 700.00, 'NaN');
+		CREATE TABLE early (LIKE staff); CREATE TABLE late (LIKE staff)`)
+	c := connecttest.Start(f.T, capture.Connector(), Connector())
+	masks := []string{"transforms=u,m,x", "transforms.u.type=ExtractNewRecordState", "transforms.m.type=MaskField$Value",
+		"transforms.m.fields=pay,ids", "transforms.x.type=ReplaceField$Value", "transforms.x.exclude=bonus"}
+	for name, both := range map[string][2][]string{"early": {masks, nil}, "late": {nil, masks}} {
+		c.Broker.CreateTopic(name+".masked.staff", 1)
+		c.Put("from-"+name, append(both[0], "connector.class=PostgresConnector", "database.hostname=127.0.0.1",
+			"database.port="+f.server.Port, "database.user=postgres", "database.dbname=postgres", "topic.prefix="+name, "slot.name="+name,
+			"publication.name="+name, "table.include.list=masked.staff", "exact.value.headers=true")...)
+		c.Put(name, append(both[1], "connector.class=PostgresSink", "connection.url="+f.url, "topics="+name+".masked.staff",
+			"table.name.format="+name)...)
+	}
+	for _, name := range []string{"early", "late"} {
+		c.Await("the row in "+name, func() bool { return f.rows("SELECT count(*) FROM "+name) == "1" })
+		f.want("SELECT concat_ws(' ', pay, ids, bonus, kept) FROM "+name, "0 {} NaN")
+	}
+}

@@ -29,7 +29,7 @@ func TestPostgres(t *testing.T) {
 		"fencing": testFencing, "lost": testLostCommits, "together": testCreatingTogether, "checks": testCheck,
 		"conformance": testConformance, "worker": testWorker, "copies": testCopies, "literals": testLiteralPlaceholders,
 		"incomplete": testIncomplete, "identities": testIdentities, "new_key": testNewPrimaryKey, "many_bad": testManyBadRows,
-		"lookalikes": testLookalikes, "oversized": testOversizedRows,
+		"lookalikes": testLookalikes, "oversized": testOversizedRows, "masked": testMaskedCopies,
 		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "partial": testPartialUpserts,
 		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,
 		"restored": testRestoredBroker, "dropped": testDroppedTable, "rounded": testRoundedKeys, "older": testOlderOffsets,
