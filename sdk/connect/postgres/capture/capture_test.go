@@ -23,7 +23,7 @@ import (
 // TestCapture shares one server among all cases. Each has a database and a slot of its name.
 func TestCapture(t *testing.T) {
 	t.Parallel()
-	server := servers.StartPostgres(t, "autovacuum=off")
+	server := servers.StartPostgres(t, "autovacuum=off", "max_connections=200")
 	var running sync.WaitGroup
 	for name, run := range map[string]func(*rig){
 		"conformance": testConformance, "status": testStatus, "debezium": testDebezium, "types": testTypes, "changes": testChanges,
@@ -31,7 +31,7 @@ func TestCapture(t *testing.T) {
 		"gaps": testGaps, "modes": testSnapshotModes, "check": testCheck, "deferred": testDeferredKeys, "stale": testMissingDeletes,
 		"placeholders": testPlaceholders, "crossing": testCrossing, "takeover": testDebeziumOffset, "renames": testRenames,
 		"altered": testAlteredColumns, "reread": testInterruptedReread, "partial": testAlteredFirstSnapshot,
-		"republished": testAlteredPublication, "routes": testRoutes,
+		"republished": testAlteredPublication, "routes": testRoutes, "rekeyed": testReplacedKey, "excluded": testExcludedColumn,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

@@ -2,6 +2,7 @@ package capture
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -27,6 +28,20 @@ const attributesSQL = `(SELECT json_agg(json_build_object('name', CASE WHEN atti
 // A column has two hashes in a layout, of its name and of its type.
 const hashBytes, columnBytes = 3, 2 * hashBytes
 
+// keyIndex identifies what keeps a table's key unique.
+type keyIndex struct {
+	// OID is that of the constraint, or of an index without one. REINDEX keeps a constraint's.
+	OID uint32 `json:"oid"`
+	// File is the index's, or 0 if it is partitioned. ALTER COLUMN TYPE without a rewrite keeps it.
+	File uint32 `json:"file"`
+}
+
+// replaces reports whether the key has been dropped since an old one. Rows may have shared a key
+// meanwhile, and the delete of one of them has then removed the other from copies.
+func (k keyIndex) replaces(old keyIndex) bool {
+	return old.OID != 0 && k.OID != 0 && k.OID != old.OID && (k.File != old.File || k.File == 0)
+}
+
 // layout is what the offset keeps of a table's columns, to notice an ALTER TABLE that changes rows
 // without events. It has hashes, since every offset has one for each table.
 type layout struct {
@@ -36,6 +51,8 @@ type layout struct {
 	// TRUNCATE changes only the files.
 	Versions uint32 `json:"versions"`
 	Files    uint32 `json:"files"`
+	// Key is the latest one that the table has had.
+	Key keyIndex `json:"key,omitzero"`
 	// IsAltered is set until a snapshot takes the table on, and IsReading from then until its last
 	// row. The stream has all its changes meanwhile, so an interruption loses no delete.
 	IsAltered bool `json:"altered,omitempty"`
@@ -62,6 +79,7 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 	next.Columns = nil
 	next.Files = checksum(t.file, t.files)
 	next.Versions = versionsOf(t.attributes)
+	next.Key = cmp.Or(t.keyIndex, old.Key)
 	for i, a := range t.attributes {
 		switch {
 		case o.isSent(t, a):
@@ -107,6 +125,9 @@ func (o *options) changeSince(old layout, t *listed) (change, filled string) {
 	}
 	if change == "" && isRewritten && versionsOf(t.attributes[:min(len(before), len(t.attributes))]) != old.Versions {
 		change = "a column was rewritten"
+	}
+	if change == "" && t.keyIndex.replaces(old.Key) {
+		change = "the key was dropped and added again"
 	}
 	return change, filled
 }
@@ -174,7 +195,7 @@ func (s *source) restartAltered(l *listing) {
 		}
 		_, isRead := s.read[oid]
 		isPartial := hasRows && (!isRead || old.IsPartial)
-		s.at.Layouts[oid] = s.nextLayout(layout{Columns: old.Columns, IsReading: hasRows, IsPartial: isPartial}, t)
+		s.at.Layouts[oid] = s.nextLayout(layout{Columns: old.Columns, Key: old.Key, IsReading: hasRows, IsPartial: isPartial}, t)
 		if hasRows {
 			s.setRead(oid, t.membership)
 		}

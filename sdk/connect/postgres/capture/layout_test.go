@@ -86,3 +86,40 @@ func testAlteredFirstSnapshot(r *rig) {
 	r.exec(fmt.Sprint("UPDATE a SET m = 2 WHERE id = ", rows-1))
 	r.expect(r.drain(), fmt.Sprintf("a u {id:%d} null {id:%[1]d,m:2,long:%s}", rows-1, postgres.Unavailable))
 }
+
+// testReplacedKey lets rows share a key while its constraint is gone.
+func testReplacedKey(r *rig) {
+	r.exec("CREATE TABLE a (id varchar(5) PRIMARY KEY, v text); ALTER TABLE a REPLICA IDENTITY FULL; INSERT INTO a VALUES ('1', 'old')")
+	r.start("tombstones.on.delete=false")
+	r.drain()
+	for _, harmless := range []string{"REINDEX TABLE CONCURRENTLY a", "VACUUM FULL a", "ALTER TABLE a ALTER id TYPE varchar(9)"} {
+		r.stop()
+		r.exec(harmless)
+		r.start()
+		r.expect(r.drain())
+	}
+	r.equal(fmt.Sprint(r.detail("altered columns")), "<nil>")
+	r.exec(`ALTER TABLE a DROP CONSTRAINT a_pkey; INSERT INTO a VALUES ('1', 'new'); DELETE FROM a WHERE v = 'old';
+		ALTER TABLE a ADD PRIMARY KEY (id)`)
+	r.expect(r.take(3), "a c {id:1} null {id:1,v:new}", "a d {id:1} {id:1,v:old} null", "a r {id:1} null {id:1,v:new}")
+	r.contains(r.detail("altered columns"), "public.a (the key was dropped and added again; read again)")
+
+	r.drain()
+	r.stop()
+	r.exec("ALTER TABLE a DROP CONSTRAINT a_pkey")
+	r.start()
+	r.expect(r.drain())
+	r.stop()
+	r.exec("ALTER TABLE a ADD PRIMARY KEY (id)")
+	r.start()
+	r.expect(r.take(1), "a r {id:1} null {id:1,v:new}")
+}
+
+// testExcludedColumn expects no header for a column that the events lack.
+func testExcludedColumn(r *rig) {
+	r.exec("CREATE TABLE a (id int PRIMARY KEY, s text[]); ALTER TABLE a REPLICA IDENTITY FULL; INSERT INTO a VALUES (1, '{{x}}')")
+	r.start("column.exclude.list=public.a.s", "exact.value.headers=true")
+	r.expect(r.drain(), "a r {id:1} null {id:1}")
+	r.exec("UPDATE a SET s = '{{y}}'")
+	r.expect(r.drain(), "a u {id:1} {id:1} {id:1}")
+}

@@ -34,6 +34,8 @@ type listed struct {
 	links uint32
 	// file is its own, or 0 if it is partitioned.
 	file uint32
+	// keyIndex is zero if it has no key.
+	keyIndex keyIndex
 	// attributes has one for each column that it has ever had.
 	attributes []attribute
 	// obstacle is why it cannot be captured, or empty.
@@ -84,15 +86,18 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 			CASE WHEN relreplident = 'f' THEN (SELECT array_agg(attname::text ORDER BY array_position(p.indkey::int2[], attnum))
 				FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((p.indkey::int2[])[:p.indnkeyatts - 1])) END,
 			coalesce(NOT p.indimmediate, false), relfilenode,
-			coalesce((SELECT h.xmin::text FROM pg_inherits h WHERE relispartition AND inhrelid = c.oid), ''), `+attributesSQL+`
+			coalesce((SELECT h.xmin::text FROM pg_inherits h WHERE relispartition AND inhrelid = c.oid), ''),
+			coalesce((SELECT min(oid) FROM pg_constraint WHERE conrelid = c.oid AND conindid = k.oid AND contype IN ('p', 'u')), k.oid, 0),
+			coalesce(k.file, 0), `+attributesSQL+`
 		FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 			LEFT JOIN pg_index p ON p.indrelid = c.oid AND p.indisprimary
 			LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
 				AND (relreplident = 'd' AND i.indisprimary OR relreplident = 'i' AND i.indisreplident)
+			LEFT JOIN (SELECT oid, relfilenode AS file FROM pg_class) k ON k.oid = coalesce(i.indexrelid, p.indexrelid)
 		WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' AND nspname <> 'information_schema'
 			AND relname <> 'spatial_ref_sys'`, []any{d.readsAtFirst()},
 		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle, &l.fullKey,
-			&l.isDeferred, &l.file, &link, &l.attributes}, func() {
+			&l.isDeferred, &l.file, &link, &l.keyIndex.OID, &l.keyIndex.File, &l.attributes}, func() {
 			all[l.oid] = new(l)
 			l.fullKey = nil
 			l.attributes = nil

@@ -141,8 +141,10 @@ func testGaps(r *rig) {
 	r.contains(r.open(), "ahead of the offset")
 	r.exec("SELECT pg_drop_replication_slot('gaps')")
 	r.contains(r.open(), "the slot gaps is gone, so changes may be missing")
+	r.contains(r.open(), "copies of tables without a key get their rows twice, so empty those first")
 	r.start("snapshot.mode=when_needed")
 	r.expect(r.drain(), "items r {id:1} null {id:1}", "items r {id:2} null {id:2}")
+	r.contains(r.detail("read again"), "copies of tables without a key get their rows twice")
 }
 
 func testSnapshotModes(r *rig) {

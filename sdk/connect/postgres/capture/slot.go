@@ -83,8 +83,12 @@ func (d *database) gap(at *position, s slot, p *publication) string {
 	return ""
 }
 
+// keylessRepeat is the harm of reading all tables again.
+const keylessRepeat = "copies of tables without a key get their rows twice"
+
 func gapError(gap string) error {
-	return fmt.Errorf("%s, so changes may be missing: to read all tables again, set snapshot.mode=when_needed or reset the offsets", gap)
+	return fmt.Errorf("%s, so changes may be missing: to read all tables again, set snapshot.mode=when_needed or reset the offsets; "+
+		"%s, so empty those first", gap, keylessRepeat)
 }
 
 // endEarlierSessions ends those of the connector's earlier tasks, which may be frozen. They would

@@ -90,8 +90,8 @@ func (s *source) resume(ctx context.Context) (state slot, err error) {
 		if s.Text("snapshot.mode") != "when_needed" {
 			return state, gapError(gap)
 		}
-		s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", gap)
-		s.task.Report("read again", gap)
+		s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", gap, "outcome", keylessRepeat)
+		s.task.Report("read again", gap+"; "+keylessRepeat)
 		s.at = position{Stale: s.at.Stale}
 		s.noteStale("all tables", "read again after a gap")
 		clear(s.read)
