@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
 // writeBytes is the size at which lines are written before a flush.
@@ -28,6 +29,7 @@ type sink struct {
 	end int64
 	// isEnding is set before the last flush.
 	isEnding bool
+	inexact  postgres.Inexact
 }
 
 // lines are those that are not written yet.
@@ -141,6 +143,7 @@ func (s *sink) mark(c connect.Checkpoints) error {
 
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	for i := range records {
+		s.inexact.Note(&s.Task, &records[i])
 		if err := s.add(ctx, s.SinkTask, &records[i]); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/objects/store"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -28,6 +29,7 @@ type sink struct {
 	directory []byte
 	// written, tombstones and renamed are counts for the status.
 	written, tombstones, renamed int
+	inexact                      postgres.Inexact
 }
 
 func openSink(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
@@ -89,6 +91,7 @@ func (s *sink) put(ctx context.Context, p *partition, r *connect.Record, now tim
 	if fault != nil {
 		return s.task.Reject(ctx, r, fault)
 	}
+	s.inexact.Note(&s.task.Task, r)
 	if s.bytes > s.bufferBytes || p.due != nil && p.due.intentBytes >= intentBytesMax {
 		return s.makeRoom(ctx)
 	}

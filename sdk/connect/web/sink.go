@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
 // progressInterval is how often a long Put commits, which bounds what a crash repeats.
@@ -30,6 +31,7 @@ type sink struct {
 	// sent has the progress within this Put, and committed the time of the last commit.
 	sent      connect.Checkpoints
 	committed time.Time
+	inexact   postgres.Inexact
 }
 
 // item is a record as a part of a request.
@@ -75,6 +77,7 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 	var batch []item
 	size, countMax, sizeMax := 0, int(s.Config.Int("batch.max.size")), int(s.Config.Int("batch.max.bytes"))
 	for i := range records {
+		s.inexact.Note(&s.Task, &records[i])
 		next, fault := s.newItem(&records[i])
 		if fault == nil && next.record == nil {
 			continue

@@ -119,7 +119,12 @@ func zonedValue(v any) (parquet.Value, error) {
 	end := 1 + strings.IndexByte(text[1:], '-')
 	year, yearErr := strconv.Atoi(text[:end])
 	t, err := time.Parse(time.RFC3339Nano, "2000"+text[end:]) // a leap year
-	if yearErr != nil || err != nil || year > yearMax || year < -yearMax || t.Nanosecond()%1000 != 0 {
+	switch {
+	case yearErr != nil || err != nil:
+		return parquet.Value{}, errors.New("it is no time in ISO 8601 with a zone")
+	case year > yearMax || year < -yearMax:
+		return parquet.Value{}, fmt.Errorf("its year is outside ±%d, the range of Parquet's timestamps: use JSON or CSV", yearMax)
+	case t.Nanosecond()%1000 != 0:
 		return parquet.Value{}, errors.New("it is no time of whole microseconds")
 	}
 	_, offset := t.Zone()

@@ -1,0 +1,67 @@
+package postgres
+
+import (
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// Inexact reports the columns whose exact values a sink loses, since it writes no headers. The zero
+// value is ready for use.
+type Inexact struct {
+	// seen has each topic and column that has been reported.
+	seen  map[[2]string]bool
+	notes []string
+}
+
+// Note reports each such column of a record that is new to the task.
+func (x *Inexact) Note(t *connect.Task, r *connect.Record) {
+	const columnsMax, listedMax = 10_000, 10
+	for _, h := range r.Headers {
+		prefix, column, ok := cutHeader(h.Key)
+		if !ok || r.Value.Value == nil || len(x.seen) >= columnsMax {
+			continue
+		}
+		id := [2]string{r.From.Topic, text.Clip(column, 100)}
+		if x.seen[id] {
+			continue
+		}
+		row, before, _ := rowsOf(r.Value)
+		if prefix == BeforeHeader && before.Value != nil {
+			row = before
+		}
+		field, has := row.Field(column)
+		if !has && fieldNames(r.Value) != nil || prefix != UnchangedHeader && IsPlaceholder(field.Value) {
+			continue // the column is not written, or it has a real value that equals a placeholder
+		}
+		if x.seen == nil {
+			x.seen = map[[2]string]bool{}
+		}
+		x.seen[id] = true
+		cause := inexactCause(prefix, string(h.Value), field.Value == nil && has)
+		t.Log.Warn("a column is written without its exact value", "topic", id[0], "column", id[1], "cause", cause,
+			"partition", r.From.Number, "offset", r.Offset)
+		if len(x.notes) < listedMax {
+			x.notes = append(x.notes, id[0]+" "+text.Escape(id[1])+" ("+cause+")")
+		}
+		t.Report("inexact columns", text.Plural(len(x.seen), "column")+": "+strings.Join(x.notes, ", "))
+	}
+}
+
+// inexactCause describes a header without quoting its value.
+func inexactCause(prefix, exact string, isNull bool) string {
+	isArray, lower := strings.HasPrefix(exact, "{"), strings.ToLower(exact)
+	isSpecial := strings.Contains(lower, "nan") || strings.Contains(lower, "infinity")
+	switch {
+	case prefix == UnchangedHeader:
+		return "an unchanged long value is a placeholder"
+	case strings.HasPrefix(exact, "{{"), strings.HasPrefix(exact, "[") && strings.Contains(exact, "]={"):
+		return "an array loses its dimensions and bounds"
+	case isSpecial && (isNull || isArray):
+		return "NaN or an infinity becomes null"
+	case isNull:
+		return "a value that its field cannot hold becomes null"
+	}
+	return "its field has an approximation"
+}
