@@ -62,6 +62,16 @@ func (f *storeFlags) withStore(typed string, create bool, do func(objstore.Store
 	return do(store)
 }
 
+// storeGrace is how long an interrupted command may take to save its progress.
+const storeGrace = 5 * time.Second
+
+// stopStoreOnSignal returns a context that ends at a stop signal. Calls that hang end soon after.
+func stopStoreOnSignal(c *cobra.Command, store objstore.Store) context.Context {
+	ctx := stopOnSignal(c.Context(), c.ErrOrStderr(), nil)
+	context.AfterFunc(ctx, func() { time.AfterFunc(storeGrace, func() { _ = store.Close() }) })
+	return ctx
+}
+
 func newBackupCreate() *cobra.Command {
 	var b clusterAddress
 	var f storeFlags
@@ -93,12 +103,12 @@ a backup shares the objects of tiered topics. It has all records and the passwor
 	p.flag(c)
 	c.Flags().BoolVar(&o.Full, "full", false, "copy all records again, instead of continuing the last backup")
 	c.Flags().IntVar(&o.Parallel, "parallel", 8, "partitions that are copied at once; each takes about 40 MiB of memory")
-	c.Flags().DurationVar(&o.Patience, "timeout", 2*time.Minute, "give up when the cluster has not been ready for this long")
+	c.Flags().DurationVar(&o.Patience, "timeout", 2*time.Minute, "give up when the cluster or the store has not been ready for this long")
 	return c
 }
 
 func createBackup(c *cobra.Command, client *kgo.Client, store objstore.Store, typed string, o backups.CreateOptions, p *printer) error {
-	ctx := stopOnSignal(c.Context(), c.ErrOrStderr(), nil)
+	ctx := stopStoreOnSignal(c, store)
 	made, err := backups.Create(ctx, client, store, o)
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("%w: run the command again to continue the backup", context.Cause(ctx))
@@ -184,7 +194,8 @@ func verifyBackup(c *cobra.Command, store objstore.Store, id string, p *printer)
 		return err
 	}
 	if len(v.Damage) > 0 {
-		return fmt.Errorf("backup %s is damaged in %s: make a new one with 'troupe backup create --full'", v.ID, text.Plural(len(v.Damage), "place"))
+		return fmt.Errorf("backup %s is damaged in %s: make a new one with 'troupe backup create --full'; "+
+			"an object that it shares with a tiered topic has to be put back", v.ID, text.Plural(len(v.Damage), "place"))
 	}
 	p.printf(c.OutOrStdout(), "backup %s is whole: %s, %s\n", v.ID, text.Plural(v.Objects, "object"), text.Bytes(v.Bytes))
 	return nil

@@ -61,7 +61,7 @@ remote.storage.url. An interrupted restore continues when the command runs again
 	c.Flags().StringSliceVar(&f.skip, "skip", nil, "leave out these `parts`: groups, users, rules, quotas, settings")
 	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "only check the restore, and show what it would do")
 	c.Flags().IntVar(&f.Parallel, "parallel", 8, "partitions that are copied at once; each takes about 20 MiB of memory")
-	c.Flags().DurationVar(&f.Patience, "timeout", 2*time.Minute, "give up when the cluster has not been ready for this long")
+	c.Flags().DurationVar(&f.Patience, "timeout", 2*time.Minute, "give up when the cluster or the store has not been ready for this long")
 	return c
 }
 
@@ -99,7 +99,7 @@ func (f *restoreFlags) parse() error {
 }
 
 func restoreBackup(c *cobra.Command, client *kgo.Client, store objstore.Store, o backups.RestoreOptions, p *printer) error {
-	ctx := stopOnSignal(c.Context(), c.ErrOrStderr(), nil)
+	ctx := stopStoreOnSignal(c, store)
 	done, err := backups.Restore(ctx, client, store, o)
 	damaged := slices.ContainsFunc(done.Topics, func(t backups.RestoredTopic) bool { return t.Error != "" })
 	switch {

@@ -40,6 +40,15 @@ type Metadata struct {
 	Quotas      []Quota      `json:"quotas,omitempty"`
 	// Configs are the dynamic settings of everything but topics, without passwords.
 	Configs []Config `json:"configs,omitempty"`
+	// Retention is that of a topic without settings of its own.
+	Retention Retention `json:"retention"`
+}
+
+// Retention has the values of retention.ms, retention.bytes and cleanup.policy.
+type Retention struct {
+	Millis int64  `json:"ms"`
+	Bytes  int64  `json:"bytes"`
+	Policy string `json:"policy"`
 }
 
 // Topic is a topic with the settings that it has of its own.

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/transport/kafka/cut"
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
 )
 
@@ -71,8 +72,8 @@ func (q restoreQuery) takeOver(c stage.Context) {
 func (q restoreQuery) status(c stage.Context, s *restoring.Status) {
 	q.useStore(c, func(store BackupTiers) (StoredBackup, error) { return store.Read(s.Backup) }, func(c stage.Context, found StoredBackup) {
 		cluster := &restoring.Cluster{HasStore: q.Layers().Text(setting.RemoteURL) != "", TakeOverFrom: found.TakeOverFrom,
-			HasBackup:       found.Tiers != nil && (found.Held || found.TakeOverFrom != ""),
-			RetentionMillis: setting.TopicFrom(nil, q.Layers()).RetentionMillis, Topics: map[string]restoring.Existing{}}
+			HasBackup: found.Tiers != nil && (found.Held || found.TakeOverFrom != ""),
+			Retention: cut.DefaultRetention(q.Layers()), Topics: map[string]restoring.Existing{}}
 		for b := range q.Image.Brokers() {
 			if q.Image.Active(b.ID) && !q.Image.Cordoned(b.ID) {
 				cluster.Nodes++

@@ -31,11 +31,8 @@ func (c *creation) inherit() error {
 			c.copies[message.PartitionID{Topic: t.ID, Index: int32(i)}] = logCopy{chain: p.Chain, origin: origin}
 		}
 	}
-	c.objects = map[string]int64{}
-	return c.store.List(remote.Prefix, func(o logview.Object) error {
-		c.objects[o.Name] = o.Size
-		return nil
-	})
+	c.objects, err = objectSizes(c.store)
+	return err
 }
 
 // findBase also notes the cluster's drafts.

@@ -100,9 +100,9 @@ type creation struct {
 func Create(ctx context.Context, client *kgo.Client, store logview.Store, o CreateOptions) (Created, error) {
 	o.Parallel = cmp.Or(o.Parallel, 8)
 	o.ObjectBytes = cmp.Or(o.ObjectBytes, 16<<20)
-	o.Patience = cmp.Or(o.Patience, 2*time.Minute)
+	o.Patience = cmp.Or(o.Patience, defaultPatience)
 	o.DraftInterval = cmp.Or(o.DraftInterval, 10*time.Second)
-	c := &creation{CreateOptions: o, client: client, store: retrying{store, ctx}, id: backup.NewID(time.Now(), rand.Uint32()),
+	c := &creation{CreateOptions: o, client: client, store: newRetrying(ctx, store, o.Patience), id: backup.NewID(time.Now(), rand.Uint32()),
 		tables: map[message.PartitionID]*table{}, copies: map[message.PartitionID]logCopy{}}
 	if err := c.checkOwner(ctx); err != nil {
 		return Created{}, err
@@ -119,6 +119,13 @@ func Create(ctx context.Context, client *kgo.Client, store logview.Store, o Crea
 	catalog, paused, err := c.copyAll(ctx, h)
 	if err != nil {
 		return Created{}, errors.Join(err, c.writeDraft(h))
+	}
+	if c.shared { // it has not read the objects of tiers
+		warnings, err := missingObjects(ctx, c.store, catalog.Topics)
+		if err != nil {
+			return Created{}, errors.Join(err, c.writeDraft(h))
+		}
+		catalog.Warnings = append(catalog.Warnings, warnings...)
 	}
 	if err := c.publish(backup.Finished, catalog, h); err != nil {
 		return Created{}, err

@@ -52,7 +52,7 @@ type Pruned struct {
 // pin is deleted only if its catalog was gone before a listing found no hold. An object is deleted
 // only if it existed before that listing, and nothing has referred to it before or after.
 func Prune(ctx context.Context, store logview.Store, o PruneOptions) (Pruned, error) {
-	p := &pruning{ctx: ctx, store: retrying{store, ctx}, PruneOptions: o, gone: map[string]bool{}}
+	p := &pruning{ctx: ctx, store: newRetrying(ctx, store, defaultPatience), PruneOptions: o, gone: map[string]bool{}}
 	if err := p.deleteCatalogs(); err != nil {
 		return p.result, err
 	}

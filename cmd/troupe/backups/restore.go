@@ -23,7 +23,7 @@ import (
 // Part is something in a backup that a restore can leave out.
 type Part string
 
-// The parts. A restore of single topics has only Groups.
+// The parts. A restore of single topics has only Groups, and a check of Rules.
 const (
 	Groups   Part = "groups"
 	Users    Part = "users"
@@ -50,7 +50,7 @@ type RestoreOptions struct {
 	DryRun  bool
 	// Parallel is the number of partitions that are copied at once; 0: 8.
 	Parallel int
-	// Patience is how long the cluster may fail a request; 0: 2 minutes.
+	// Patience is how long the cluster or the store may fail a request; 0: 2 minutes.
 	Patience time.Duration
 	// Progress is called once a second, without a round.
 	Progress func(Progress)
@@ -117,11 +117,11 @@ type restoration struct {
 // call continues. A topic with damaged objects stays closed, and the others are finished.
 //
 // Users, rules, quotas and settings come before the first topic. So no topic is open without its
-// rules. A run after the last topic changes nothing.
+// rules. A run after the last topic is refused.
 func Restore(ctx context.Context, client *kgo.Client, store logview.Store, o RestoreOptions) (Restored, error) {
 	o.Parallel = cmp.Or(o.Parallel, 8)
-	o.Patience = cmp.Or(o.Patience, 2*time.Minute)
-	r := &restoration{RestoreOptions: o, client: client, store: retrying{store, ctx},
+	o.Patience = cmp.Or(o.Patience, defaultPatience)
+	r := &restoration{RestoreOptions: o, client: client, store: newRetrying(ctx, store, o.Patience),
 		result: Restored{DryRun: o.DryRun, Topics: []RestoredTopic{}, Counts: map[Part]int{}}}
 	err := r.run(ctx)
 	r.result.CopiedBytes = r.copied.Load()
@@ -136,6 +136,7 @@ func (r *restoration) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.planRetention(additions)
 	groups := r.planGroups()
 	if err := r.begin(ctx, filter(r.targets, func(t *target) bool { return t != r.schemas }), true); err != nil || r.DryRun {
 		return cmp.Or(err, r.damage())

@@ -4,16 +4,15 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/backup"
+	"github.com/troupe-broker/troupe/sdk/text"
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
 )
 
@@ -32,7 +31,10 @@ func (r *restoration) wants(p Part) bool { return !slices.Contains(r.Skip, p) }
 
 func (r *restoration) planAdditions(ctx context.Context) (a additions, err error) {
 	if len(r.Topics) > 0 {
-		return a, nil
+		if r.wants(Rules) {
+			err = r.checkProtection(ctx)
+		}
+		return a, err
 	}
 	m, err := awaitMetadata(ctx, r.client, r.Patience)
 	if err != nil {
@@ -50,20 +52,19 @@ func (r *restoration) planAdditions(ctx context.Context) (a additions, err error
 	if r.wants(Settings) {
 		a.settings = r.missingSettings(m.Saved.Configs)
 	}
-	if r.result.Resumed && len(r.targets) == 0 {
-		if len(a.users)+len(a.rules)+len(a.quotas)+len(a.settings) > 0 {
-			r.warnf("the cluster lacks users, rules, quotas or settings of the backup; they are not added, since all topics are restored")
-		}
-		return additions{}, nil
+	if r.result.Resumed && len(a.users)+len(a.rules) > 0 {
+		return a, fmt.Errorf("an earlier run has restored topics, and the cluster lacks %s and %s of the backup, which may have been "+
+			"revoked since: leave them out with --skip users,rules, or delete the restored topics to begin again",
+			text.Plural(len(a.users), "user"), text.Plural(len(a.rules), "rule"))
 	}
 	maps.Copy(r.result.Counts, map[Part]int{Users: len(a.users), Rules: len(a.rules), Quotas: len(a.quotas)})
 	for _, resource := range a.settings {
 		r.result.Counts[Settings] += len(resource.Configs)
 	}
-	if len(a.rules) == 0 {
-		return a, nil
+	if len(a.rules) > 0 {
+		_, err = r.topicRules(ctx) // it needs an authorizer
 	}
-	return a, r.checkAuthorizer(ctx)
+	return a, err
 }
 
 func (r *restoration) missingUsers(existing []backup.Credential) (users []restoring.User) {
@@ -158,21 +159,6 @@ func missingValues[V comparable](r *restoration, saved, has map[string]V, owner 
 		}
 	}
 	return names
-}
-
-// checkAuthorizer refuses a cluster that would open protected topics to everybody.
-func (r *restoration) checkAuthorizer(ctx context.Context) error {
-	q := kmsg.NewPtrDescribeACLsRequest()
-	q.ResourceType = kmsg.ACLResourceTypeCluster
-	q.ResourcePatternType = kmsg.ACLResourcePatternTypeAny
-	q.Operation = kmsg.ACLOperationAny
-	q.PermissionType = kmsg.ACLPermissionTypeAny
-	err := send(ctx, r, q, func(d *kmsg.DescribeACLsResponse) error { return refusalError(d.ErrorCode, d.ErrorMessage) })
-	if errors.Is(err, kerr.SecurityDisabled) {
-		return errors.New("the backup has access rules, and the cluster has no authorizer: " +
-			"start it with authorizer.class.name, or open the topics to everybody with --skip rules")
-	}
-	return err
 }
 
 // send repeats a request while it or check has a transient error.

@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -97,17 +95,38 @@ func (r *restoration) plan(ctx context.Context) error {
 			continue
 		}
 		r.result.Resumed = r.result.Resumed || exists
+		if exists && len(r.Configs) > 0 {
+			r.warnf("%s keeps the settings of an earlier run: --config does not change them", name)
+		}
 		r.planTopic(name, saved, exists && !existing.Restoring)
 	}
 	if taken != nil {
 		return fmt.Errorf("the cluster has %s already, and a restore overwrites nothing: delete what is in the way, "+
 			"or restore under another name with --topic NAME=NEW", text.List(taken))
 	}
+	if r.result.Resumed && len(r.targets) == 0 {
+		return fmt.Errorf("an earlier run has restored %s from backup %s, and a restore overwrites nothing: delete what is to be "+
+			"restored again, or restore under another name with --topic NAME=NEW", text.List(slices.Sorted(maps.Keys(names))), r.catalog.ID)
+	}
+	if err := r.checkAttached(ctx); err != nil {
+		return err
+	}
 	all := partitionsOf(r.targets)
 	return inParallel(ctx, len(all), r.Parallel, func(_ context.Context, _, i int) (err error) {
 		all[i].Partitions[all[i].index].Base, err = firstOffset(r.store, all[i].tier())
 		return all[i].note(err)
 	})
+}
+
+// checkAttached warns of missing objects in the topics that are not read.
+func (r *restoration) checkAttached(ctx context.Context) error {
+	var attached []backup.Topic
+	for _, t := range filter(r.targets, func(t *target) bool { return t.Attach }) {
+		attached = append(attached, *t.saved)
+	}
+	warnings, err := missingObjects(ctx, r.store, attached)
+	r.result.Warnings = append(r.result.Warnings, filter(warnings, func(w string) bool { return !slices.Contains(r.catalog.Warnings, w) })...)
+	return err
 }
 
 // chooseBackup prefers the backup of an unfinished restore to one that was made since.
@@ -123,10 +142,24 @@ func (r *restoration) chooseBackup(ctx context.Context) error {
 			if err := r.useBackup(ctx, begun); err != nil {
 				return fmt.Errorf("%s is being restored from another backup, so name that one's URL or delete the topic: %w", name, err)
 			}
-			break
+			return nil
 		}
 	}
-	return nil
+	return r.checkEmptyBackup()
+}
+
+// checkEmptyBackup refuses a newest backup that a new cluster has made before its restore.
+func (r *restoration) checkEmptyBackup() error {
+	if summarize(r.catalog).Bytes > 0 {
+		return nil
+	}
+	all, err := List(r.store)
+	for _, other := range slices.Backward(all) {
+		if other.Bytes > 0 && other.Cluster != r.catalog.Cluster {
+			return fmt.Errorf("the newest backup, %s, has no records, but %s of another cluster has: name one with --id", r.catalog.ID, other.ID)
+		}
+	}
+	return err
 }
 
 func (r *restoration) useBackup(ctx context.Context, id string) (err error) {
@@ -165,7 +198,6 @@ func (r *restoration) planTopic(name string, saved *backup.Topic, finished bool)
 	if t.Attach {
 		row.Method = Attached
 	}
-	r.checkRetention(t)
 	r.targets = append(r.targets, t)
 	if name == message.SchemasTopic {
 		r.schemas = t
@@ -197,18 +229,6 @@ func (r *restoration) topicSettings(name string, saved *backup.Topic) map[string
 		maps.Copy(own, r.Configs)
 	}
 	return own
-}
-
-// checkRetention warns of a topic that will delete all of its records.
-func (r *restoration) checkRetention(t *target) {
-	millis, err := strconv.ParseInt(strings.TrimSpace(t.Configs["retention.ms"]), 10, 64)
-	if err != nil {
-		millis = r.cluster.RetentionMillis
-	}
-	deletes := strings.Contains(cmp.Or(t.Configs["cleanup.policy"], "delete"), "delete")
-	if deletes && millis >= 0 && time.Since(r.catalog.Time).Milliseconds() > millis && t.saved.Bytes() > 0 {
-		r.warnf("the backup is older than the retention of %s, which deletes its records: --config retention.ms=-1 keeps them", t.Name)
-	}
 }
 
 var errFound = errors.New("found")

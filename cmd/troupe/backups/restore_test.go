@@ -191,8 +191,9 @@ func TestARestoreOverwritesNothing(t *testing.T) {
 	h.expectRecords("copy", before)
 	h.write("copy", "own")
 	h.expectOffset("g", "t", 3)
-	if again := h.restore(h.store, o); again.Topics[0].Method != Done || len(h.ReadAll("copy")) != 3 || len(h.ReadAll("t")) != 3 {
-		t.Errorf("a second run gives %+v", again)
+	h.refuses(h.store, o, "an earlier run has restored copy")
+	if len(h.ReadAll("copy")) != 3 || len(h.ReadAll("t")) != 3 {
+		t.Errorf("a second run leaves %q and %q", h.records("copy"), h.records("t"))
 	}
 
 	member := h.NewClient(kgo.ConsumerGroup("busy"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
@@ -264,7 +265,7 @@ func TestAnInterruptedRestoreResumes(t *testing.T) {
 	}
 	h.expectRecords("t", want)
 	h.commit("g", "t", 4)
-	h.restore(old.store, RestoreOptions{ID: first.ID})
+	h.refuses(old.store, RestoreOptions{ID: first.ID}, "an earlier run")
 	h.expectOffset("g", "t", 4)
 }
 

@@ -47,8 +47,8 @@ type verifiedObject struct {
 // Verify checks every byte of a backup. progress gets the bytes so far and those of all objects,
 // about once a second. An error is one of the store, not of the backup.
 func Verify(ctx context.Context, store logview.Store, c *backup.Catalog, progress func(done, all int64)) (Verified, error) {
-	store = retrying{store, ctx}
-	objects, err := objectsOf(ctx, store, c)
+	store = newRetrying(ctx, store, defaultPatience)
+	objects, err := objectsOf(ctx, store, c.Topics)
 	if err != nil {
 		return Verified{}, err
 	}
@@ -79,21 +79,60 @@ func Verify(ctx context.Context, store logview.Store, c *backup.Catalog, progres
 		return Verified{}, err
 	}
 	for _, o := range objects {
-		if d, ok := errors.AsType[*remote.Damaged](o.err); ok {
-			v.Damage = append(v.Damage, Damage{o.topic, o.partition, d.First, d.Next - 1, d.Object, d.Err.Error()})
+		if d, ok := o.damage(); ok {
+			v.Damage = append(v.Damage, d)
 		}
 	}
 	err = v.checkPin(store, c)
 	return v, err
 }
 
-// objectsOf reads the manifests of a backup.
-func objectsOf(ctx context.Context, store logview.Store, c *backup.Catalog) ([]verifiedObject, error) {
-	byTopic := make([][]verifiedObject, len(c.Topics))
-	err := inParallel(ctx, len(c.Topics), verifyWorkers, func(ctx context.Context, _, i int) error {
-		for index, p := range c.Topics[i].Partitions {
+// missingObjects returns a warning for each partition that lacks an object. It reads no records.
+func missingObjects(ctx context.Context, store logview.Store, topics []backup.Topic) (warnings []string, err error) {
+	objects, err := objectsOf(ctx, store, topics)
+	if err != nil || len(objects) == 0 {
+		return nil, err
+	}
+	sizes, err := objectSizes(store)
+	if err != nil {
+		return nil, err
+	}
+	var last Damage
+	for _, o := range objects {
+		if e := o.entry; o.err == nil && sizes[e.Section.Object] <= e.Bytes {
+			o.err = &remote.Damaged{Object: e.Section.Object, First: e.Base, Next: e.Next, Err: errors.New("the object is missing or cut short")}
+		}
+		if d, ok := o.damage(); ok && (d.Topic != last.Topic || d.Partition != last.Partition) {
+			last = d
+			warnings = append(warnings, fmt.Sprintf("%s; 'troupe backup verify' lists all that cannot be read", d))
+		}
+	}
+	return warnings, nil
+}
+
+func objectSizes(store logview.Store) (map[string]int64, error) {
+	sizes := map[string]int64{}
+	return sizes, store.List(remote.Prefix, func(o logview.Object) error {
+		sizes[o.Name] = o.Size
+		return nil
+	})
+}
+
+func (o verifiedObject) damage() (Damage, bool) {
+	d, ok := errors.AsType[*remote.Damaged](o.err)
+	if !ok {
+		return Damage{}, false
+	}
+	return Damage{o.topic, o.partition, d.First, d.Next - 1, d.Object, d.Err.Error()}, true
+}
+
+// objectsOf reads the manifests of topics.
+func objectsOf(ctx context.Context, store logview.Store, topics []backup.Topic) ([]verifiedObject, error) {
+	byTopic := make([][]verifiedObject, len(topics))
+	err := inParallel(ctx, len(topics), verifyWorkers, func(ctx context.Context, _, i int) error {
+		for index, p := range topics[i].Partitions {
 			add := func(e remote.Entry, err error) {
-				byTopic[i] = append(byTopic[i], verifiedObject{c.Topics[i].Name, int32(index), e, err})
+				byTopic[i] = append(byTopic[i], verifiedObject{topics[i].Name, int32(index), e, err})
 			}
 			next := p.Tier.Start
 			err := remote.Walk(store, &p.Tier, func(e remote.Entry) error {

@@ -9,9 +9,15 @@ import (
 	"github.com/troupe-broker/troupe/persistence/backup"
 )
 
+// DefaultRetention returns what a node gives a topic without settings of its own.
+func DefaultRetention(layers setting.Layers) backup.Retention {
+	t := setting.TopicFrom(nil, layers)
+	return backup.Retention{Millis: t.RetentionMillis, Bytes: t.RetentionBytes, Policy: layers.Text("log.cleanup.policy")}
+}
+
 // MetadataOf returns what a backup needs of an image. layers are a node's settings.
 func MetadataOf(img *image.Image, layers setting.Layers) *Metadata {
-	m := &Metadata{Saved: backup.Metadata{Cluster: img.Cluster, NextProducerID: img.NextProducerID()}}
+	m := &Metadata{Saved: backup.Metadata{Cluster: img.Cluster, NextProducerID: img.NextProducerID(), Retention: DefaultRetention(layers)}}
 	for t := range img.Topics() {
 		if t.Restoring {
 			m.Warnings = append(m.Warnings, fmt.Sprintf("the topic %s is being restored, and is left out", t.Name))

@@ -6,7 +6,10 @@
 // the cluster, and may be repeated.
 package restoring
 
-import "github.com/troupe-broker/troupe/actors/message"
+import (
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/backup"
+)
 
 const (
 	// Tag is the tagged field with the query and the reply.
@@ -121,8 +124,8 @@ type Cluster struct {
 	HasBackup bool `json:"has_backup"`
 	// TakeOverFrom is the cluster that holds the store, if the settings allow taking it over.
 	TakeOverFrom string `json:"take_over_from,omitempty"`
-	// RetentionMillis is the default of retention.ms.
-	RetentionMillis int64 `json:"retention_ms"`
+	// Retention is that of a topic without settings of its own.
+	Retention backup.Retention `json:"retention"`
 	// Topics are those that are not internal, by name.
 	Topics map[string]Existing `json:"topics"`
 }
