@@ -348,7 +348,12 @@ func newTopicAlter() *cobra.Command {
 			if len(changes) == 0 && partitions == 0 {
 				return usagef("say what to alter: --partitions, --config or --unset")
 			}
-			return b.withAdmin(c.Context(), func(a *kadm.Client) error { return alterTopic(c.Context(), a, args[0], partitions, changes) })
+			err = b.withAdmin(c.Context(), func(a *kadm.Client) error { return alterTopic(c.Context(), a, args[0], partitions, changes) })
+			if err == nil && slices.ContainsFunc(changes, endsTiering) {
+				fmt.Fprintln(c.ErrOrStderr(), "warning: any uploaded records are given up. Those that can still be read are deleted "+
+					"when a replica without them leads, such as one that was moved: copy what you need now")
+			}
+			return err
 		},
 	}
 	b.flag(c)
@@ -356,6 +361,10 @@ func newTopicAlter() *cobra.Command {
 	c.Flags().StringArrayVarP(&set, "config", "c", nil, "a setting to change, `name=value`; may be repeated")
 	c.Flags().StringArrayVar(&unset, "unset", nil, "the `name` of a setting to reset; may be repeated")
 	return c
+}
+
+func endsTiering(c kadm.AlterConfig) bool {
+	return c.Name == "remote.storage.enable" && (c.Value == nil || !setting.AsksForTiering(map[string]string{c.Name: *c.Value}))
 }
 
 func alterTopic(ctx context.Context, a *kadm.Client, name string, partitions int, changes []kadm.AlterConfig) error {

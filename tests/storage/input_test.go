@@ -352,3 +352,17 @@ func TestEmbeddedBrokerHasTiers(t *testing.T) {
 		t.Fatal("other records are read than were written")
 	}
 }
+
+func TestNoSettingEndsTieringInSilence(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil, "remote.storage.url=file://"+t.TempDir())
+	c.createTiered("t", 1)
+	compact := []string{"config", "set", "broker", "default", "log.cleanup.policy=compact"}
+	output, _ := c.troupe(compact...)
+	must(t, lacks(output, "the tiered topic t would inherit"))
+	output, _ = c.troupe("topic", "alter", "t", "--config", "remote.storage.enable=false", "--config", "remote.log.delete.on.disable=true")
+	must(t, lacks(output, "uploaded records are given up"))
+	if output, code := c.troupe(compact...); code != 0 {
+		t.Errorf("without a tiered topic: %s", output)
+	}
+}

@@ -115,7 +115,7 @@ func (t *task) checkCombined(r *message.AlterResource, next image.Overrides) err
 		} else {
 			l.Broker = next
 		}
-		return l.CheckBroker(changed)
+		return errors.Join(l.CheckBroker(changed), t.checkInheritedPolicy(l, changed))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -30,6 +31,20 @@ func (t *task) commitTier(m *message.CommitTier) *message.TierCommitted {
 		t.apply(&message.TierRecord{Partition: m.Partition, Tier: m.Tier})
 	}
 	return &message.TierCommitted{Code: code}
+}
+
+// checkInheritedPolicy refuses new settings of brokers by which a tiered topic would be compacted.
+func (t *task) checkInheritedPolicy(next setting.Layers, changed map[string]string) error {
+	if _, changes := changed["log.cleanup.policy"]; !changes {
+		return nil
+	}
+	for topic := range t.image().Topics() {
+		own := t.image().Config(message.ResourceTopic, topic.Name)
+		if setting.AsksForTiering(own) && setting.TopicFrom(own, t.layers()).Remote.Enabled && !setting.TopicFrom(own, next).Remote.Enabled {
+			return fmt.Errorf("the tiered topic %s would inherit this log.cleanup.policy: give it cleanup.policy=delete first", topic.Name)
+		}
+	}
+	return nil
 }
 
 // endsTiering reports whether new overrides switch off the tiering of a topic that may use the
