@@ -10,7 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 // writeBytes is the size at which lines are written before a flush.
@@ -29,7 +29,7 @@ type sink struct {
 	end int64
 	// isEnding is set before the last flush.
 	isEnding bool
-	inexact  postgres.Inexact
+	inexact  exact.Inexact
 }
 
 // lines are those that are not written yet.

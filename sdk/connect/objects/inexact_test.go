@@ -4,16 +4,16 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 func TestInexactColumnsAreReported(t *testing.T) {
 	b := newBench(t)
-	const row = `{"n":null,"a":["a","b"],"real":"` + postgres.Unavailable + `"}`
+	const row = `{"n":null,"a":["a","b"],"real":"` + exact.Unavailable + `"}`
 	records := jsonRecords(row, row)
 	for i := range records {
-		for _, h := range [][2]string{{"n", "NaN"}, {"a", "{{a},{b}}"}, {"real", postgres.Unavailable}, {"absent", "NaN"}} {
-			records[i].Headers = append(records[i].Headers, connect.Header{Key: postgres.ValueHeader + h[0], Value: []byte(h[1])})
+		for _, h := range [][2]string{{"n", "NaN"}, {"a", "{{a},{b}}"}, {"real", exact.Unavailable}, {"absent", "NaN"}} {
+			records[i].Headers = append(records[i].Headers, connect.Header{Key: exact.ValueHeader + h[0], Value: []byte(h[1])})
 		}
 	}
 	b.run(records, "format.class=parquet")
@@ -23,7 +23,7 @@ func TestInexactColumnsAreReported(t *testing.T) {
 
 func TestParquetNamesTheRangeOfTimes(t *testing.T) {
 	b := newBench(t)
-	late := typed(connect.TypeString, postgres.ZonedTimestampName, "+294276-01-01T00:00:00.000000Z")
+	late := typed(connect.TypeString, "io.debezium.time.ZonedTimestamp", "+294276-01-01T00:00:00.000000Z")
 	b.run(recordsOf(structOf("at", late)), "format.class=parquet")
 	equal(t, b.rejected, `[0 field "at": its year is outside ±290000, the range of Parquet's timestamps: use JSON or CSV]`)
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/connect/objects/store"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -29,7 +29,7 @@ type sink struct {
 	directory []byte
 	// written, tombstones and renamed are counts for the status.
 	written, tombstones, renamed int
-	inexact                      postgres.Inexact
+	inexact                      exact.Inexact
 }
 
 func openSink(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {

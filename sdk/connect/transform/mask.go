@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 func maskField() []*class {
@@ -25,7 +25,7 @@ func maskField() []*class {
 		return func(r *connect.Record, d connect.Data) (connect.Data, error) {
 			for name := range byName {
 				if _, has := d.Field(name); has && len(r.Headers) > 0 {
-					postgres.HideColumn(r, name)
+					exact.HideColumn(r, name)
 				}
 			}
 			return apply(r, d)

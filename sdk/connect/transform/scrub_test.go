@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 func TestHeadersKeepNoValueOfAChangedColumn(t *testing.T) {
@@ -49,7 +49,7 @@ func TestHeadersKeepNoValueOfAChangedColumn(t *testing.T) {
 			}
 			r.Headers = append(r.Headers, connect.Header{Key: prefix + name, Value: []byte(`{"id":2}`)})
 		}
-		original := postgres.NewOriginal(&r)
+		original := exact.NewOriginal(&r)
 		for line := range strings.SplitSeq(e.transforms, ";") {
 			apply, err := connect.Transform(inPlace), error(nil)
 			if line != "own" {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 // progressInterval is how often a long Put commits, which bounds what a crash repeats.
@@ -31,7 +31,7 @@ type sink struct {
 	// sent has the progress within this Put, and committed the time of the last commit.
 	sent      connect.Checkpoints
 	committed time.Time
-	inexact   postgres.Inexact
+	inexact   exact.Inexact
 }
 
 // item is a record as a part of a request.

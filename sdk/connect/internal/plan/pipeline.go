@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 // Stages at which a record can fail, as Kafka Connect names them in dead letters.
@@ -113,7 +113,7 @@ func (p *Pipeline) transform(r *connect.Record) (keep bool, failure *Failure) {
 	if len(p.transforms) == 0 {
 		return true, nil
 	}
-	original := postgres.NewOriginal(r)
+	original := exact.NewOriginal(r)
 	for i := range p.transforms {
 		t := &p.transforms[i]
 		if t.applies != nil && t.applies(r) == t.isNegated {

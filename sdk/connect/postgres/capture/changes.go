@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -241,9 +241,9 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 		r.addDelete(t, before, source)
 		r.markUnchanged(t, after)
 	} else if hasOld {
-		r.addHeader(postgres.NewKeyHeader, r.keyJSON(t, after))
+		r.addHeader(exact.NewKeyHeader, r.keyJSON(t, after))
 		r.addDelete(t, before, source)
-		r.addHeader(postgres.OldKeyHeader, r.keyJSON(t, before))
+		r.addHeader(exact.OldKeyHeader, r.keyJSON(t, before))
 	} else {
 		r.markUnchanged(t, after)
 	}

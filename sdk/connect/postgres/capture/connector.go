@@ -9,6 +9,7 @@ package capture
 
 import (
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
@@ -68,7 +69,7 @@ func settings() []connect.Setting {
 		choice("binary.handling.mode", "The form of bytea.", "bytes", "base64", "base64-url-safe", "hex"),
 		choice("hstore.handling.mode", "The form of hstore.", "json", "map"),
 		{Name: "money.fraction.digits", Kind: connect.Integer, Default: "2", Max: 18, Doc: "The scale of money."},
-		{Name: "unavailable.value.placeholder", Aliases: []string{"toasted.value.placeholder"}, Default: postgres.Unavailable,
+		{Name: "unavailable.value.placeholder", Aliases: []string{"toasted.value.placeholder"}, Default: exact.Unavailable,
 			Doc: "What stands for an unchanged long value: a text, or hex: and its bytes."},
 		{Name: "exact.value.headers", Kind: connect.Boolean, Default: "false",
 			Doc: "Whether headers also have the values that Debezium's format rounds, such as intervals with months."},

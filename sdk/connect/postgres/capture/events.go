@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 // formatVersion is the release of Debezium whose events ours equal.
@@ -127,13 +127,13 @@ func (e *events) decode(t *table, s *connect.Schema, columns []int, row []cell, 
 		switch row[i].kind {
 		case textCell:
 			value, isExact = c.codec.decode(row[i].text)
-			if !isExact || postgres.IsPlaceholder(value) {
+			if !isExact || exact.IsPlaceholder(value) {
 				e.addHeader(prefix+c.name, row[i].text)
 			}
 		case unchangedCell:
 			value, isExact = c.placeholder(e.unavailable)
-			if !isExact || e.unavailable != postgres.Unavailable {
-				e.addHeader(postgres.UnchangedHeader+c.name, postgres.Unavailable)
+			if !isExact || e.unavailable != exact.Unavailable {
+				e.addHeader(exact.UnchangedHeader+c.name, exact.Unavailable)
 			}
 		}
 		if value == nil && !c.codec.Optional {
@@ -177,15 +177,15 @@ func (e *events) add(t *table, op any, before, after []cell, source *connect.Str
 	var key *connect.Struct
 	keyed := after
 	if before != nil {
-		envelope.Values[0] = e.decode(t, s.row, t.fields, before, postgres.BeforeHeader)
+		envelope.Values[0] = e.decode(t, s.row, t.fields, before, exact.BeforeHeader)
 	}
 	if after != nil {
-		envelope.Values[1] = e.decode(t, s.row, t.fields, after, postgres.ValueHeader)
+		envelope.Values[1] = e.decode(t, s.row, t.fields, after, exact.ValueHeader)
 	} else {
 		keyed = before
 	}
 	if keyed != nil && t.key != nil {
-		key = e.decode(t, s.key, t.key, keyed, postgres.ValueHeader)
+		key = e.decode(t, s.key, t.key, keyed, exact.ValueHeader)
 	}
 	if len(e.isNull) > 0 {
 		s = t.variant(e.isNull)

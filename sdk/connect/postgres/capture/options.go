@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
@@ -76,7 +77,7 @@ func newOptions(t *connect.Task) (*options, error) {
 		hasExactHeaders: c.Bool("exact.value.headers"),
 		isAllOptional:   c.Bool("optional.columns") || c.Text("optional.columns") == "" && c.Has("value.converter.schema.registry.url"),
 	}
-	o.unavailable = cmp.Or(c.Text("unavailable.value.placeholder"), postgres.Unavailable)
+	o.unavailable = cmp.Or(c.Text("unavailable.value.placeholder"), exact.Unavailable)
 	if digits, isHex := strings.CutPrefix(o.unavailable, "hex:"); isHex {
 		decoded, err := hex.DecodeString(digits)
 		if err != nil || !utf8.Valid(decoded) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 // complete reads the unchanged long values of a row that consumers lack under its key, such as a
@@ -63,7 +63,7 @@ func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, 
 func (e *events) markUnchanged(t *table, row []cell) {
 	for _, i := range t.fields {
 		if row[i].kind == unchangedCell {
-			e.addHeader(postgres.UnchangedHeader+t.columns[i].name, postgres.Unavailable)
+			e.addHeader(exact.UnchangedHeader+t.columns[i].name, exact.Unavailable)
 		}
 	}
 }

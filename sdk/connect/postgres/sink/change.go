@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 // add turns a record into a change. It returns a badRecord, unwrapped, for one that cannot be any.
@@ -153,7 +153,7 @@ func (s *sink) canMove(record *connect.Record) bool {
 // addMove keeps the values of a row whose key changes, since the create that follows the delete can
 // lack the long ones.
 func (s *sink) addMove(ctx context.Context, d *destination, record *connect.Record) error {
-	encoded := header(record, postgres.NewKeyHeader)
+	encoded := header(record, exact.NewKeyHeader)
 	if encoded == nil || d.table == nil {
 		return nil
 	}

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres/capture"
@@ -82,5 +83,13 @@ func testMaskedCopies(f *fixture) {
 	for _, name := range []string{"early", "late"} {
 		c.Await("the row in "+name, func() bool { return f.rows("SELECT count(*) FROM "+name) == "1" })
 		f.want("SELECT concat_ws(' ', pay, ids, bonus, kept) FROM "+name, "0 {} NaN")
+	}
+
+	c.Put("failing", "connector.class=PostgresConnector", "database.hostname=127.0.0.1", "database.port="+f.server.Port,
+		"database.user=postgres", "database.dbname=postgres", "topic.prefix=failing", "slot.name=failing", "publication.name=failing",
+		"table.include.list=masked.staff", "transforms=x,m", "transforms.x.type=ExtractField$Value", "transforms.x.field=absent",
+		"transforms.m.type=MaskField$Key", "transforms.m.fields=id")
+	if message := c.AwaitError("failing", "absent"); strings.Contains(message, `"id"`) {
+		f.Errorf("the error has the key that is to be masked: %s", message)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -86,9 +86,9 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	if err := o.chooseOperation(r); err != nil {
 		return err
 	}
-	prefix := postgres.BeforeHeader
+	prefix := exact.BeforeHeader
 	if !isDelete {
-		prefix = postgres.ValueHeader
+		prefix = exact.ValueHeader
 		o.readValue(r, record, value)
 	}
 	for _, h := range record.Headers {

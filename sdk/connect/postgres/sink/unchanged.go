@@ -7,15 +7,15 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 // isUnchanged reports whether a field of a row stands for a value that the record lacks.
 func (r *row) isUnchanged(record *connect.Record, name string, value any) bool {
-	if hasHeader(record, postgres.UnchangedHeader, name) {
+	if hasHeader(record, exact.UnchangedHeader, name) {
 		return true
 	}
-	if r.op == opInsert || !postgres.IsPlaceholder(value) || hasHeader(record, postgres.ValueHeader, name) {
+	if r.op == opInsert || !exact.IsPlaceholder(value) || hasHeader(record, exact.ValueHeader, name) {
 		return false
 	}
 	if r.isEvent {
@@ -32,7 +32,7 @@ func hasHeader(record *connect.Record, prefix, name string) bool {
 }
 
 // hasNewKey reports whether a record is the create of a key change.
-func hasNewKey(record *connect.Record) bool { return header(record, postgres.OldKeyHeader) != nil }
+func hasNewKey(record *connect.Record) bool { return header(record, exact.OldKeyHeader) != nil }
 
 // isFlattened reports whether a record shows that it was made from a change event.
 func isFlattened(record *connect.Record) bool {
@@ -48,11 +48,11 @@ func (c *column) standIn() string {
 	case c.isArray:
 		return "'{}'"
 	case c.kind == "json", c.kind == "jsonb":
-		return `'"` + postgres.Unavailable + `"'`
+		return `'"` + exact.Unavailable + `"'`
 	case c.kind == "hstore":
 		return "''"
 	case slices.Contains([]string{"text", "varchar", "bpchar", "citext", "bytea", "xml", "tsvector"}, c.kind):
-		return "'" + postgres.Unavailable + "'"
+		return "'" + exact.Unavailable + "'"
 	}
 	return ""
 }

@@ -1,4 +1,4 @@
-package postgres
+package exact
 
 import (
 	"strings"
@@ -50,13 +50,13 @@ func (x *Inexact) Note(t *connect.Task, r *connect.Record) {
 }
 
 // inexactCause describes a header without quoting its value.
-func inexactCause(prefix, exact string, isNull bool) string {
-	isArray, lower := strings.HasPrefix(exact, "{"), strings.ToLower(exact)
+func inexactCause(prefix, value string, isNull bool) string {
+	isArray, lower := strings.HasPrefix(value, "{"), strings.ToLower(value)
 	isSpecial := strings.Contains(lower, "nan") || strings.Contains(lower, "infinity")
 	switch {
 	case prefix == UnchangedHeader:
 		return "an unchanged long value is a placeholder"
-	case strings.HasPrefix(exact, "{{"), strings.HasPrefix(exact, "[") && strings.Contains(exact, "]={"):
+	case strings.HasPrefix(value, "{{"), strings.HasPrefix(value, "[") && strings.Contains(value, "]={"):
 		return "an array loses its dimensions and bounds"
 	case isSpecial && (isNull || isArray):
 		return "NaN or an infinity becomes null"

@@ -1,0 +1,25 @@
+// Package exact has the headers and placeholders for what a change event's fields cannot hold. It
+// imports no driver, so every pipeline and sink can use it.
+package exact
+
+// Unavailable stands for a long value that an update has left unchanged, which PostgreSQL does not
+// send. A string has this text, and bytes other than a decimal have its bytes. A column of any
+// other type is named by an [UnchangedHeader].
+const Unavailable = "__debezium_unavailable_value"
+
+// Prefixes of headers. The name of a column follows each.
+const (
+	// ValueHeader has PostgreSQL's text of a value in "after" that its field cannot hold, such as a
+	// decimal NaN or an array of two dimensions. The field is null or an approximation.
+	ValueHeader = "__troupe.value."
+	// BeforeHeader is the same for a value in "before".
+	BeforeHeader = "__troupe.before."
+	// UnchangedHeader names a column whose field in "after" is not its value, which is unchanged.
+	UnchangedHeader = "__troupe.unchanged."
+)
+
+// Headers with the other key, as JSON without a schema, if an update has changed the key.
+const (
+	NewKeyHeader = "__debezium.newkey" // of the delete and its tombstone
+	OldKeyHeader = "__debezium.oldkey" // of the create
+)
