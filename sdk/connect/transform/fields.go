@@ -1,11 +1,13 @@
 package transform
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 func replaceField() []*class {
@@ -44,14 +46,24 @@ func selectFields(keeps func(name string) bool, renames map[string]string) edit 
 		p.schema, err = newStruct(old, fields)
 		return p, err
 	})
-	return editFields(func(_ *connect.Record, s *connect.Struct) (*connect.Struct, error) {
+	newName := func(name string) string {
+		if !keeps(name) {
+			return ""
+		}
+		return cmp.Or(renames[name], name)
+	}
+	return editFields(func(r *connect.Record, s *connect.Struct) (*connect.Struct, error) {
+		exact.MoveUnchanged(r, connect.Data{Schema: s.Schema, Value: s}, newName)
 		p, err := plans.get(s.Schema)
 		values := make([]any, len(p.indexes))
 		for to, from := range p.indexes {
 			values[to] = s.Values[from]
 		}
 		return &connect.Struct{Schema: p.schema, Values: values}, err
-	}, func(_ *connect.Record, m connect.Map) (connect.Map, error) { return selectEntries(m, keeps, renames) })
+	}, func(r *connect.Record, m connect.Map) (connect.Map, error) {
+		exact.MoveUnchanged(r, connect.Data{Value: m}, newName)
+		return selectEntries(m, keeps, renames)
+	})
 }
 
 func selectEntries(m connect.Map, keeps func(name string) bool, renames map[string]string) (connect.Map, error) {

@@ -26,6 +26,11 @@ func TestHeadersKeepNoValueOfAChangedColumn(t *testing.T) {
 		{create, unwrap + ";MaskField$Value fields=a,n", "value.id value.a value.n", "value.id"},
 		{create, unwrap + ";ReplaceField$Value exclude=a,id", "value.id value.a unchanged.a value.n", "value.id value.n"},
 		{create, unwrap + ";ReplaceField$Value renames=a:n,n:a", "value.a value.n", ""},
+		{update, unwrap + ";ReplaceField$Value renames=n:m", "unchanged.n", "unchanged.m"},
+		{update, unwrap + ";ReplaceField$Value renames=a:n,n:a", "unchanged.n", "unchanged.a"},
+		{update, "ReplaceField$Key include=id;ReplaceField$Value include=op,source,after", "unchanged.n", "unchanged.n"},
+		{update, unwrap + ";Flatten$Value", "unchanged.n", "unchanged.n"},
+		{update, "Flatten$Value", "unchanged.n", "refused"},
 		{create, unwrap + ";own", "value.a value.n", "value.n"},
 		{create, unwrap + ";ExtractField$Key field=id", "value.id oldkey", "value.id oldkey"},
 		{create, unwrap + ";ValueToKey fields=a", "value.a", "value.a"},
@@ -61,6 +66,12 @@ func TestHeadersKeepNoValueOfAChangedColumn(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", line, err)
 			}
+		}
+		if err := original.CheckUnchanged(&r); err != nil || e.want == "refused" {
+			if err == nil || e.want != "refused" {
+				t.Errorf("%s of %s: %v", e.transforms, e.value, err)
+			}
+			continue
 		}
 		original.Scrub(&r)
 		var left []string

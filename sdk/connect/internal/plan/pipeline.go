@@ -127,9 +127,13 @@ func (p *Pipeline) transform(r *connect.Record) (keep bool, failure *Failure) {
 			return false, nil
 		}
 	}
-	if original != nil {
-		original.Scrub(r)
+	if original == nil {
+		return true, nil
 	}
+	if err := original.CheckUnchanged(r); err != nil {
+		return false, &Failure{StageTransform, p.transforms[len(p.transforms)-1].class, err}
+	}
+	original.Scrub(r)
 	return true, nil
 }
 

@@ -54,6 +54,7 @@ func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	if isMissing {
 		s.reportCreated(d.name, record)
 	}
+	s.reportShared(d.name, record)
 	c := change{shape: sh, isUpdate: rows[0].event == "u", record: *record}
 	c.isCreate = sh.op == opPatch && (rows[0].event == "c" || textField(record.Value, "__op") == "c" || hasNewKey(record))
 	c.isCaptured = rows[0].isEvent || isFlattened(record)

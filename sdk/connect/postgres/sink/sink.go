@@ -28,6 +28,8 @@ type sink struct {
 
 	destinations map[origin]*destination
 	tables       map[tableName]*table
+	// shared has the tables of several topics until they are reported; nil before the first row.
+	shared map[tableName][]string
 	// stages counts the temporary tables, to name them, and shapes those in the tables' caches.
 	stages, shapes int
 	// row and signature are reused for each record.

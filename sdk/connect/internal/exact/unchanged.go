@@ -1,0 +1,56 @@
+package exact
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// MoveUnchanged has the marks of unchanged values follow the fields of a row that is edited. to
+// returns a field's new name, or "" if it is removed.
+func MoveUnchanged(r *connect.Record, row connect.Data, to func(name string) string) {
+	if !slices.ContainsFunc(r.Headers, func(h connect.Header) bool { return strings.HasPrefix(h.Key, UnchangedHeader) }) {
+		return
+	}
+	if _, _, isEvent := rowsOf(row); isEvent {
+		return // its fields are no columns
+	}
+	var moved []connect.Header
+	for _, h := range r.Headers {
+		name, isMark := strings.CutPrefix(h.Key, UnchangedHeader)
+		if _, has := row.Field(name); isMark && has {
+			if to(name) == "" {
+				continue
+			}
+			h.Key = UnchangedHeader + to(name)
+		}
+		moved = append(moved, h)
+	}
+	r.Headers = moved
+}
+
+// CheckUnchanged returns an error if a transform has moved the field of an unchanged value away
+// from its mark. A sink would write the field's null over the value.
+func (o *Original) CheckUnchanged(r *connect.Record) error {
+	row, _, _ := rowsOf(r.Value)
+	oldRow, _, _ := rowsOf(o.value)
+	isMarked := func(name string) bool {
+		return slices.ContainsFunc(r.Headers, func(h connect.Header) bool { return h.Key == UnchangedHeader+name })
+	}
+	for _, c := range o.columns {
+		if c.header != UnchangedHeader+c.name || !isMarked(c.name) || fieldJSON(row, c.name) != "" {
+			continue
+		}
+		for _, name := range fieldNames(row) {
+			field, _ := row.Field(name)
+			_, isOld := oldRow.Field(name)
+			if !isOld && !isMarked(name) && !IsPlaceholder(field.Value) && toJSON(field.Value) == c.inRow {
+				return fmt.Errorf("the long value of %s is unchanged and not in the record, and a transform has moved its field: "+
+					"rename it with ReplaceField, or give the table REPLICA IDENTITY FULL", c.name)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,41 @@
+package sink
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/text"
+)
+
+// sharedTables returns the tables whose name is made from several topics' names, with those topics.
+func (o *options) sharedTables(topics []string) map[tableName][]string {
+	shared := map[tableName][]string{}
+	if format := o.format.schema + o.format.table; !strings.Contains(format, "${") || strings.Contains(format, "${source.db}") {
+		return shared // one table is meant, or the topics' names do not tell
+	}
+	for _, topic := range topics {
+		if name, err := o.tableName(topicOrigin(topic)); err == nil {
+			shared[name] = append(shared[name], topic)
+		}
+	}
+	maps.DeleteFunc(shared, func(_ tableName, topics []string) bool { return len(topics) < 2 })
+	return shared
+}
+
+// reportShared reports, once, a table that also gets the rows of another topic.
+func (s *sink) reportShared(name tableName, record *connect.Record) {
+	if s.shared == nil {
+		s.shared = s.options.sharedTables(slices.Sorted(maps.Keys(s.task.Partitions)))
+	}
+	topics := s.shared[name]
+	if topics == nil || record.Topic != record.From.Topic {
+		return
+	}
+	delete(s.shared, name)
+	s.task.Log.Warn("several topics have the same table, where equal keys replace each other", "table", name.String(), "topics", topics)
+	s.task.Report("shared table", fmt.Sprintf("%s gets the rows of %s, and equal keys replace each other: see table.name.format",
+		name, text.List(topics)))
+}
