@@ -43,7 +43,8 @@ func (s *tierSwitcher) sendNext() {
 		s.topic.TieringEndRequested()
 		s.alter(map[string]string{"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
 	case n < 3:
-		s.topic.Tiered = s.topic.Tiered && s.topic.UnlimitedRetention() // else records expire without an upload
+		// Else records expire without an upload.
+		s.topic.Tiered = s.topic.Tiered && s.topic.UnlimitedRetention()
 		s.alter(map[string]string{"remote.storage.enable": "true", "remote.log.copy.disable": "true",
 			"local.retention.bytes": "-2", "local.retention.ms": "-2"})
 	case n < 4:
