@@ -235,7 +235,8 @@ func (s *consumeFlags) read(ctx context.Context, topic string, r *recordPrinter)
 	if r.open == 0 {
 		return nil
 	}
-	options := []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}), kgo.KeepControlRecords(), kgo.FetchMaxWait(500e6)}
+	options := []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}), kgo.KeepControlRecords(),
+		kgo.KeepRetryableFetchErrors(), kgo.FetchMaxWait(500e6)}
 	if s.committed {
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
@@ -264,22 +265,14 @@ type recordPrinter struct {
 	limited   bool
 	out       *bufio.Writer
 	format    format
+	failures  fetchErrors
 }
 
 func (r *recordPrinter) printAll(ctx context.Context, client *kgo.Client) error {
 	for r.open > 0 && (!r.limited || r.remaining > 0) {
 		fetches := client.PollFetches(ctx)
-		if err := fetches.Err0(); err != nil {
-			return err
-		}
-		var failed error
-		fetches.EachError(func(topic string, p int32, err error) {
-			if failed == nil {
-				failed = fmt.Errorf("%s partition %d: %w", topic, p, err)
-			}
-		})
-		if failed != nil {
-			return failed
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
 		for it := fetches.RecordIter(); !it.Done(); {
 			if err := r.printRecord(it.Next()); err != nil {
@@ -287,6 +280,9 @@ func (r *recordPrinter) printAll(ctx context.Context, client *kgo.Client) error 
 			}
 		}
 		if err := r.out.Flush(); err != nil {
+			return err
+		}
+		if err := r.failures.check(ctx, fetches); err != nil {
 			return err
 		}
 	}

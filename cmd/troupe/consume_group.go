@@ -63,7 +63,8 @@ func (s *consumeFlags) runGroup(ctx context.Context, topic string, r *recordPrin
 	if err := s.withAdmin(ctx, func(a *kadm.Client) error { return s.checkTopic(ctx, a, topic, m) }); err != nil {
 		return err
 	}
-	options := []kgo.Opt{kgo.ConsumerGroup(s.group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(begin), kgo.KeepControlRecords(), kgo.FetchMaxWait(500 * time.Millisecond),
+	options := []kgo.Opt{kgo.ConsumerGroup(s.group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(begin), kgo.KeepControlRecords(),
+		kgo.KeepRetryableFetchErrors(), kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.AutoCommitMarks(), kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsAssigned(m.assigned(s.group)), kgo.OnPartitionsRevoked(m.revoked), kgo.OnPartitionsLost(m.lost)}
 	if s.committed {
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -198,6 +199,9 @@ func (m *groupConsumer) printAll(ctx context.Context, client *kgo.Client) error 
 			return err
 		}
 		client.AllowRebalance()
+		if err := m.failures.check(ctx, fetches); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -207,9 +211,6 @@ func (m *groupConsumer) write(client *kgo.Client, fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
 		if session, ok := errors.AsType[*kgo.ErrGroupSession](e.Err); ok {
 			return fmt.Errorf("group %s: %w", client.OptValue(kgo.ConsumerGroup), session.Err)
-		}
-		if !errors.Is(e.Err, context.DeadlineExceeded) {
-			return fmt.Errorf("%s partition %d: %w", e.Topic, e.Partition, e.Err)
 		}
 	}
 	records := fetches.Records()

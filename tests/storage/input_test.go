@@ -227,6 +227,13 @@ func damagedObjects(t *testing.T, s3 *servers.S3) {
 		}
 	}
 
+	for _, more := range [][]string{nil, {"--group", "g"}} {
+		out, code := c.troupe(append([]string{"consume", "orders", "--from", "start", "--until-end", "--format", "json"}, more...)...)
+		if err := lacks(out, "the next records are damaged"); err != nil || code != 1 {
+			t.Fatalf("troupe consume %s ends with %d: %v", more, code, err)
+		}
+	}
+
 	for i := 1; i <= 3; i++ {
 		put(names[i], contents[i])
 	}
