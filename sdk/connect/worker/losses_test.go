@@ -129,7 +129,7 @@ func TestASinkReportsWhatItMayHaveMissed(t *testing.T) {
 		"stopped": func(t *testing.T) { testRecreatedWhile(t, worker.Stopped) },
 		"down":    testRecreatedWhileDown, "running": testRecreatedWhileRunning, "deleted": testDeletedTopic,
 		"retention": testDeletedRecords, "truncated": testTruncatedLog, "hidden": testHiddenTopic,
-		"replaced": testReplacedLog, "tombstones": testRemovedTombstones,
+		"replaced": testReplacedLog, "tombstones": testRemovedTombstones, "other workers": testOtherWorkers,
 	} {
 		running.Go(func() { t.Run(name, run) }) // they mostly wait, so -parallel should not limit them
 	}
@@ -252,6 +252,19 @@ func testReplacedLog(t *testing.T) {
 	f.setOffset(connect.Fields{"kafka_offset": 2})
 	f.awaitCopy("a", "b", "c")
 	f.expectNoLoss()
+}
+
+// testOtherWorkers has a sink whose group has an offset from workers with another topic of offsets.
+func testOtherWorkers(t *testing.T) {
+	f := newFollower(t, 1)
+	f.Broker.CreateTopic("more", 1)
+	f.write("more", "skipped", "c")
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: "more", At: 1, LeaderEpoch: -1, Metadata: "troupe-connect:other"})
+	must(t, f.admin.CommitAllOffsets(t.Context(), "connect-out", offsets))
+	f.Put("out", "connector.class=CollectorSink", "topics=in,more", "value.converter=StringConverter")
+	f.awaitCopy("a", "b", "c")
+	f.awaitLoss("more/0: records from offset 0 on may be missing, since the sink has begun at", "topic=more partition=0 from=0")
 }
 
 // testRemovedTombstones has three topics whose offsets the sink partly skips after a pause. Only

@@ -129,6 +129,12 @@ func (s SinkOffsets) Stored(p connect.Partition) (progress Progress, ok bool) {
 	return progress, ok
 }
 
+// IsForeign reports whether a partition has only an offset that other workers have committed.
+func (s SinkOffsets) IsForeign(p connect.Partition) bool {
+	_, hasStored := s.stored[p]
+	return !hasStored && strings.HasPrefix(s.committed[p].Metadata, lineagePrefix)
+}
+
 // Resume returns where the sink continues in a partition of the topic with an ID. found is false if
 // it has no offset there, and isStored is false if the result must be committed before its use.
 //

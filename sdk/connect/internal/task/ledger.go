@@ -66,6 +66,9 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		old, hasOld := offsets.Stored(p)
 		at.progress, found, at.isStored = offsets.Resume(p, topic)
 		switch {
+		case offsets.IsForeign(p) && at.progress.Next > at.start:
+			at.progress.Gap = state.Gap{Cause: causeForeign, From: at.start}
+			l.warnGap(p, at.progress.Gap)
 		case found:
 		case beginsAtEnd:
 			at.progress = state.NewProgress(topic, at.end)
