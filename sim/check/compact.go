@@ -229,7 +229,9 @@ func (p *Partition) sentInOther(key string, but *Batch) bool {
 
 // tombstoneExpired reports whether compaction may have removed a tombstone by now.
 func (p *Partition) tombstoneExpired(h *History, b *Batch, nowMillis int64) bool {
-	return b.Time+p.Topic.DeleteRetentionMillis <= nowMillis+h.ClockAhead.Milliseconds()
+	now := nowMillis + h.ClockAhead.Milliseconds()
+	// A timestamp in the future does not tell when the tombstone was written.
+	return b.Time+p.Topic.DeleteRetentionMillis <= now || b.Time > now
 }
 
 // mayBeDeleted reports whether a tombstone that is gone by now may have deleted the key.

@@ -189,10 +189,24 @@ func (h *History) checkRetention(p *Partition, start, high int64, found []Found,
 	}
 	for o := max(p.deleteRequestedTo, 0); o < start; o++ {
 		if at := p.batchAt(o); at != nil && !at.mayBeLost && at.batch.Time > nowMillis+h.ClockAhead.Milliseconds()-t.RetentionMillis {
+			// The size may have deleted one from the future, before the age has deleted later ones.
+			if at.batch.Time > nowMillis+h.ClockAhead.Milliseconds() && t.RetentionBytes >= 0 && p.bytesAfter(o, high) >= t.RetentionBytes {
+				continue
+			}
 			h.Fail(DeletedOnPurpose, "%s: offset %d is gone after %d ms, retention.ms is %d.", p, o, nowMillis-at.batch.Time, t.RetentionMillis)
 			return
 		}
 	}
+}
+
+// bytesAfter returns the size of the known batches that begin after an offset and below an end.
+func (p *Partition) bytesAfter(offset, end int64) (bytes int64) {
+	for o := offset + 1; o < end; o++ {
+		if at := p.batchAt(o); at != nil && at.base == o {
+			bytes += int64(at.batch.Bytes)
+		}
+	}
+	return bytes
 }
 
 // CheckOffsetForTime checks the response to ListOffsets for a timestamp; offset is -1 if there is
