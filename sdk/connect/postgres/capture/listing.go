@@ -81,6 +81,9 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 				OR NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '')) OR i.indrelid IS NOT NULL,
 			coalesce(p.indrelid, i.indrelid) IS NOT NULL, pg_has_role(relowner, 'USAGE'),
 			CASE WHEN relpersistence <> 'p' THEN 'it is unlogged'
+				WHEN EXISTS (SELECT FROM pg_attribute, coalesce(i.indkey::int2[], p.indkey::int2[]) key WHERE attrelid = c.oid
+					AND attgenerated <> '' AND attnum = ANY (key[:coalesce(i.indnkeyatts, p.indnkeyatts) - 1]))
+				THEN 'its key has a generated column, which events lack'
 				WHEN $1 AND NOT (has_any_column_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'))
 				THEN 'the user lacks SELECT on it, or USAGE on its schema' ELSE '' END,
 			CASE WHEN relreplident = 'f' THEN (SELECT array_agg(attname::text ORDER BY array_position(p.indkey::int2[], attnum))

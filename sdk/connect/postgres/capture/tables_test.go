@@ -3,13 +3,15 @@ package capture
 func testTables(r *rig) {
 	r.exec(`CREATE TABLE history (n int); CREATE TABLE private (id int PRIMARY KEY); CREATE UNLOGGED TABLE fleeting (n int);
 		CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE parts_low PARTITION OF parts FOR VALUES FROM (0) TO (10);
-		INSERT INTO history VALUES (1); INSERT INTO parts VALUES (1)`)
+		CREATE TABLE history_made (id int, n int, m int GENERATED ALWAYS AS (n + 1) STORED, PRIMARY KEY (id, m));
+		INSERT INTO history_made VALUES (1, 1), (1, 2); INSERT INTO history VALUES (1); INSERT INTO parts VALUES (1)`)
 	r.start("table.include.list=public.hist.*, public.parts, public.new.{1,2}, public.fleeting")
 	r.expect(r.drain(), "history r null null {n:1}", "parts r {id:1} null {id:1}")
 	r.equal(r.value("SELECT string_agg(pubname || ' ' || tablename, ', ' ORDER BY tablename) FROM pg_publication_tables"),
 		"dbz_publication_inserts history, dbz_publication parts")
 	r.contains(r.detail("inserts only"), "public.history")
 	r.contains(r.detail("not captured"), "public.fleeting (it is unlogged)")
+	r.contains(r.detail("not captured"), "public.history_made (its key has a generated column")
 
 	r.exec("UPDATE history SET n = 2", "INSERT INTO history VALUES (3)", "INSERT INTO private VALUES (1)", "INSERT INTO parts VALUES (2)",
 		"CREATE TABLE new1 (id int); INSERT INTO new1 VALUES (1)")
