@@ -187,10 +187,10 @@ func TestTimers(t *testing.T) {
 		p.Spawn(at(1), receiver(func(c Context) {
 			switch m := c.Message().(type) {
 			case *Started:
-				c.After(30*time.Millisecond, "c")
+				c.After(400*time.Millisecond, "c")
 				c.After(10*time.Millisecond, "a")
-				stopped := c.After(20*time.Millisecond, "stopped")
-				c.After(20*time.Millisecond, "b")
+				stopped := c.After(150*time.Millisecond, "stopped")
+				c.After(150*time.Millisecond, "b")
 				stopped.Stop()
 				stopped.Stop()
 				Timer{}.Stop()
