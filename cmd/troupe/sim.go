@@ -117,7 +117,8 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 }
 
 func (s *simFlags) share() sim.Share {
-	share := sim.Share{First: s.first, Seeds: s.seeds, Stride: s.stride, Nodes: s.nodes, Links: s.links, Plant: s.plant, Regression: s.regression, UntilFound: s.untilFound}
+	share := sim.Share{First: s.first, Seeds: s.seeds, Stride: s.stride, Nodes: s.nodes, Links: s.links,
+		Plant: s.plant, Regression: s.regression, UntilFound: s.untilFound}
 	if s.tiers {
 		return share.OnlyTiers()
 	}
