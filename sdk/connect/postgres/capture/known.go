@@ -47,15 +47,8 @@ func (s *source) remember() bool {
 		if isRenamed {
 			s.warnStale(old.Name, "renamed")
 		}
-		isGone := func(file uint32) bool {
-			_, exists := slices.BinarySearch(t.files, file)
-			return !exists
-		}
-		if slices.ContainsFunc(old.Files, isGone) {
-			s.warnStale(t.String(), "a partition was detached, dropped, truncated or rewritten")
-		}
-		if old.Links != 0 && old.Links != t.links && slices.Equal(old.Files, t.files) {
-			s.warnStale(t.String(), "a partition was detached and attached again, and its changes meanwhile have no events")
+		if isKnown {
+			s.compareParts(old, t)
 		}
 		all[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files, t.links, isRenamed || old.IsRenamed}
 	}
@@ -129,7 +122,7 @@ func appendLatest(list []string, entry string) []string {
 	return append(others[max(0, len(others)+1-entriesMax):], entry)
 }
 
-// reportNotes puts the position's lists of stale and altered tables in the status.
+// reportNotes puts the position's lists of tables in the status.
 func (s *source) reportNotes() {
 	report := func(name string, notes []string, suffix string) {
 		if len(notes) > 0 {
@@ -137,5 +130,6 @@ func (s *source) reportNotes() {
 		}
 	}
 	report("missing deletes", s.at.Stale, ": copies can have rows that are gone")
+	report("missing rows", s.at.Lacking, ": copies lack the rows that the partition had by then")
 	report("altered columns", s.at.Altered, "")
 }

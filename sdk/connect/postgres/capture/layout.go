@@ -18,6 +18,8 @@ type attribute struct {
 	Version string
 	// IsFilled is set if ADD COLUMN has given the existing rows a value without a rewrite.
 	IsFilled bool
+	// labels are those of its enum, by OID.
+	labels []label
 }
 
 // attributesSQL returns those of the table c. It must be in one statement with the table's file.
@@ -53,6 +55,10 @@ type layout struct {
 	Files    uint32 `json:"files"`
 	// Key is the latest one that the table has had.
 	Key keyIndex `json:"key,omitzero"`
+	// Unlogged has the OIDs of its unlogged partitions.
+	Unlogged []uint32 `json:"unlogged,omitempty"`
+	// Enums describes those of its columns, by type.
+	Enums map[uint32]enumLayout `json:"enums,omitempty"`
 	// IsAltered is set until a snapshot takes the table on, and IsReading from then until its last
 	// row. The stream has all its changes meanwhile, so an interruption loses no delete.
 	IsAltered bool `json:"altered,omitempty"`
@@ -79,6 +85,8 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 	next.Columns = nil
 	next.Files = checksum(t.file, t.files)
 	next.Versions = versionsOf(t.attributes)
+	next.Unlogged = t.unloggedParts()
+	next.Enums = enumLayouts(t.attributes)
 	next.Key = cmp.Or(t.keyIndex, old.Key)
 	for i, a := range t.attributes {
 		switch {
@@ -121,6 +129,8 @@ func (o *options) changeSince(old layout, t *listed) (change, filled string) {
 			change = a.Name + " is a new name"
 		case !bytes.Equal(now, before[i]):
 			change = a.Name + " has another type"
+		case old.Enums[a.Type].isRenamed(a.labels):
+			change = a.Name + " has a renamed label"
 		}
 	}
 	if change == "" && isRewritten && versionsOf(t.attributes[:min(len(before), len(t.attributes))]) != old.Versions {
@@ -128,6 +138,9 @@ func (o *options) changeSince(old layout, t *listed) (change, filled string) {
 	}
 	if change == "" && t.keyIndex.replaces(old.Key) {
 		change = "the key was dropped and added again"
+	}
+	if change == "" && t.hasLogged(old.Unlogged) {
+		change = "an unlogged partition was made logged"
 	}
 	return change, filled
 }

@@ -123,3 +123,18 @@ func testExcludedColumn(r *rig) {
 	r.exec("UPDATE a SET s = '{{y}}'")
 	r.expect(r.drain(), "a u {id:1} {id:1} {id:1}")
 }
+
+func testRenamedLabel(r *rig) {
+	r.exec(`CREATE TYPE mood AS ENUM ('sad', 'ok'); CREATE DOMAIN moods AS mood[];
+		CREATE TABLE a (id int PRIMARY KEY, m mood); INSERT INTO a VALUES (1, 'ok');
+		CREATE TABLE b (id int PRIMARY KEY, m moods); INSERT INTO b VALUES (1, '{ok}')`)
+	r.start()
+	r.drain()
+	r.stop()
+	r.exec("ALTER TYPE mood ADD VALUE 'bad' BEFORE 'sad'")
+	r.start()
+	r.expect(r.drain())
+	r.equal(fmt.Sprint(r.detail("altered columns")), "<nil>")
+	r.exec("ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'")
+	r.expect(r.take(2), "a r {id:1} null {id:1,m:fine}", "b r {id:1} null {id:1,m:[fine]}")
+}

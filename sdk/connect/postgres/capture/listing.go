@@ -28,7 +28,8 @@ type listed struct {
 	// deferrable.
 	fullKey    []string
 	isDeferred bool
-	// files has those of its partitions, in order. A truncate replaces them.
+	// parts are its partitions, and files has theirs, in order. A truncate replaces a file.
+	parts []part
 	files []uint32
 	// links is a hash of the transactions that have attached its partitions, or 0 without any.
 	links uint32
@@ -74,7 +75,8 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 	all = map[uint32]*listed{}
 	var l listed
 	var link string
-	files, links := map[uint32][]uint32{}, map[uint32]uint32{}
+	var p part
+	parts, links := map[uint32][]part{}, map[uint32]uint32{}
 	err = d.each(ctx, `SELECT c.oid, nspname, relname, relkind = 'p',
 			CASE WHEN relispartition OR relkind = 'p' THEN coalesce(pg_partition_root(c.oid)::oid, 0) ELSE 0 END,
 			relreplident = 'f' AND (relkind = 'r' OR p.indrelid IS NOT NULL) AND (current_setting('server_version_num')::int < 180000
@@ -91,7 +93,7 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 			coalesce(NOT p.indimmediate, false), relfilenode,
 			coalesce((SELECT h.xmin::text FROM pg_inherits h WHERE relispartition AND inhrelid = c.oid), ''),
 			coalesce((SELECT min(oid) FROM pg_constraint WHERE conrelid = c.oid AND conindid = k.oid AND contype IN ('p', 'u')), k.oid, 0),
-			coalesce(k.file, 0), `+attributesSQL+`
+			coalesce(k.file, 0), `+attributesSQL+`, relpersistence = 'u', `+isAttachedSQL+`
 		FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 			LEFT JOIN pg_index p ON p.indrelid = c.oid AND p.indisprimary
 			LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
@@ -100,20 +102,25 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 		WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' AND nspname <> 'information_schema'
 			AND relname <> 'spatial_ref_sys'`, []any{d.readsAtFirst()},
 		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle, &l.fullKey,
-			&l.isDeferred, &l.file, &link, &l.keyIndex.OID, &l.keyIndex.File, &l.attributes}, func() {
+			&l.isDeferred, &l.file, &link, &l.keyIndex.OID, &l.keyIndex.File, &l.attributes, &p.isUnlogged, &p.isAttached}, func() {
 			all[l.oid] = new(l)
 			l.fullKey = nil
 			l.attributes = nil
 			if l.root != 0 && l.file != 0 {
-				files[l.root] = append(files[l.root], l.file)
+				p.oid = l.oid
+				p.file = l.file
+				parts[l.root] = append(parts[l.root], p)
 				links[l.root] += checksum(link)
 			}
 		})
-	for _, part := range all {
-		part.files = files[part.oid]
-		part.links = links[part.oid]
-		slices.Sort(part.files)
-		if root := all[part.root]; root != nil && !part.isPartitioned && !part.hasIdentity {
+	for _, t := range all {
+		t.parts = parts[t.oid]
+		t.links = links[t.oid]
+		for _, p := range t.parts {
+			t.files = append(t.files, p.file)
+		}
+		slices.Sort(t.files)
+		if root := all[t.root]; root != nil && !t.isPartitioned && !t.hasIdentity {
 			root.hasIdentity = false
 		}
 	}
@@ -187,6 +194,9 @@ func (l *listing) facts() map[string]string {
 			keyless = append(keyless, t.String()+" (a deferrable key does not count)")
 		default:
 			keyless = append(keyless, t.String())
+		}
+		for _, oid := range t.unloggedParts() {
+			uncaptured = append(uncaptured, l.all[oid].String()+" (it is unlogged)")
 		}
 		if t.isLimited {
 			limited = append(limited, t.String())

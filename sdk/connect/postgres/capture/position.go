@@ -35,6 +35,8 @@ type position struct {
 	// the cause. Both are replaced, never changed.
 	Known map[uint32]known `json:"known"`
 	Stale []string         `json:"missing_deletes"`
+	// Lacking names the latest whose topics may lack rows, like Stale.
+	Lacking []string `json:"missing_rows"`
 	// Layouts describes the columns of the captured tables. Altered names the latest whose rows a
 	// change of columns has altered. Both are replaced, never changed.
 	Layouts map[uint32]layout `json:"layouts"`
@@ -99,6 +101,9 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 	}
 	if len(p.Stale) > 0 {
 		f["missing_deletes"] = p.Stale
+	}
+	if len(p.Lacking) > 0 {
+		f["missing_rows"] = p.Lacking
 	}
 	if len(p.Layouts) > 0 {
 		f["layouts"] = p.Layouts

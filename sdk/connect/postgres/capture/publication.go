@@ -143,6 +143,9 @@ func (d *database) readMembers(ctx context.Context, p *publication, all map[uint
 func (d *database) list(ctx context.Context, p *publication, mayAlter bool) (*listing, error) {
 	began := time.Now()
 	all, err := d.readTables(ctx)
+	if err == nil {
+		err = d.readLabels(ctx, all)
+	}
 	if err != nil {
 		return nil, err
 	}
