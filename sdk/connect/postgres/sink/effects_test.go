@@ -67,6 +67,9 @@ func testOrder(f *fixture) {
 	f.open("t", replica, "batch.size=1").write(event("r", 2, `"boss":3,"place":1`), event("u", 1, `"place":2`),
 		event("d", 1, "", `__debezium.newkey={"id":3}`))
 	f.want("TABLE t ORDER BY id", "2|3|NULL|1;3|NULL|a|2")
+
+	f.exec("CREATE TABLE late (id int PRIMARY KEY DEFERRABLE, n int)")
+	f.open("late").wantFailure("add it again without DEFERRABLE", event("u", 1, `"n":1`))
 }
 
 func testPartialUpserts(f *fixture) {

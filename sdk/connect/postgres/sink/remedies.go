@@ -24,6 +24,9 @@ func explain(s *shape, err error) error {
 	case refusal.Code == noUniqueIndex:
 		return fmt.Errorf("the table needs a primary key or unique index on the key's columns: run ALTER TABLE %s ADD PRIMARY KEY (%s): %w",
 			t.sql, list(s.columns[:s.keys], "@", ", "), err)
+	case refusal.Routine == "ExecCheckIndexConstraints" && refusal.ConstraintName != "":
+		return fmt.Errorf("an upsert needs a key that is not deferrable: drop the constraint %s of the table %s, "+
+			"and add it again without DEFERRABLE: %w", quote(refusal.ConstraintName), t.sql, err)
 	case refusal.Routine == "check_enable_rls":
 		return fmt.Errorf("row-level security could hide rows of the table %s from updates and deletes: "+
 			"disable it, or give the user BYPASSRLS: %w", t.sql, err)
