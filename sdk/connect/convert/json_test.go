@@ -172,3 +172,9 @@ func BenchmarkEnvelope(b *testing.B) {
 		}
 	})
 }
+
+func TestHalfASurrogatePairIsReplaced(t *testing.T) {
+	if d, err := ParseJSON([]byte(`"a\ud800b"`)); err != nil || d != "a\ufffdb" {
+		t.Errorf("got %q, %v", d, err)
+	}
+}
