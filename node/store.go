@@ -149,21 +149,20 @@ func (n *Node) claimStore() error {
 	}
 	if errors.Is(err, objstore.ErrForeign) && n.awaitStore(backupTiers{n}.checkTakeOver) == nil {
 		n.log.Info("the object store is only read until troupe restore takes it over", "url", s.url)
-		go n.watchStore(err)
+		go n.watchStore(err, err)
 		return nil
 	}
 	if objstore.IsMisconfigured(err) || objstore.IsRefusal(err) && !errors.Is(err, objstore.ErrTakenOver) {
 		return s.startError(err)
 	}
-	go n.watchStore(err)
+	go n.watchStore(err, nil)
 	return nil
 }
 
 // watchStore logs when the store stops and starts to work. It sends requests only while it does
-// not.
-func (n *Node) watchStore(problem error) {
+// not. logged is the problem that the log has already.
+func (n *Node) watchStore(problem, logged error) {
 	s := n.store
-	var logged error
 	for {
 		switch {
 		case problem == nil && logged != nil:

@@ -112,6 +112,7 @@ func TestTransfersOutliveTheLossOfAllDisks(t *testing.T) {
 		t.Errorf("the topics are %s", got)
 	}
 	must(t, lacks(c.Node(1).Log()+c.Node(2).Log(), `change="take over the object store"`))
+	c.checkLogsLack("does not hold the object store")
 	b = openBank(t, c)
 	transfers, debits, credits := amounts(t, b.transfers), amounts(t, b.debits), amounts(t, b.credits)
 	if !slices.Equal(debits, credits) || len(debits) == 0 {
