@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/polling"
 )
 
 const (
@@ -176,6 +178,8 @@ func (f *fetcher) parse(p *partitionFetch, from *kmsg.FetchResponseTopicPartitio
 		p.err = kerr.OffsetNotAvailable
 	case outOfRange:
 		p.outOfRange = &logRange{}
+	case from.ErrorCode == kerr.CorruptMessage.Code:
+		p.err = polling.ErrDamaged
 	case from.ErrorCode != 0:
 		p.err = kerr.ErrorForCode(from.ErrorCode)
 	case diverging:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 )
 
 // members are the running calls of a group's Consume, ConsumeBatch and Transact.
@@ -63,7 +64,15 @@ func (g *Group[V]) Health() error {
 }
 
 // troubles are the last errors of what a member does again and again. Each is nil after a success.
-type troubles struct{ join, watch, commit error }
+type troubles struct {
+	join, watch, commit error
+	// damage counts until damageUntil, since a fetch without records reports no success.
+	damage      error
+	damageUntil time.Time
+}
+
+// damageLifetime is many times the pause between two fetches of damaged records.
+const damageLifetime = 3 * time.Second
 
 var errNotJoined = errors.New("the member has not joined yet")
 
@@ -74,6 +83,9 @@ func (m *member) health() error {
 	if s.retries.outage {
 		return fmt.Errorf("it pauses, because all records fail: %w", s.retries.lastErr)
 	}
+	if time.Now().Before(m.troubles.damageUntil) {
+		return m.troubles.damage
+	}
 	return cmp.Or(m.troubles.watch, m.troubles.join, m.troubles.commit)
 }
 
@@ -82,4 +94,12 @@ func (m *member) setTrouble(which *error, err error) {
 	m.scheduler.mu.Lock()
 	defer m.scheduler.mu.Unlock()
 	*which = err
+}
+
+// setDamage notes that a partition's next records cannot be read.
+func (m *member) setDamage(err error) {
+	m.scheduler.mu.Lock()
+	defer m.scheduler.mu.Unlock()
+	m.troubles.damage = err
+	m.troubles.damageUntil = time.Now().Add(damageLifetime)
 }

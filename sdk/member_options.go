@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/polling"
 )
 
 // partitionsFunc is the type of franz-go's callbacks for a rebalance.
@@ -144,6 +146,7 @@ func (s *session) options() []kgo.Opt {
 		kgo.ConsumeResetOffset(c.reset),
 		kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(),
+		polling.Option(),
 		kgo.OnPartitionsAssigned(both(s.assigned, c.assigned)),
 		kgo.OnPartitionsRevoked(both(s.revoked, c.revoked)),
 		kgo.OnPartitionsLost(both(s.lost, c.lost)),

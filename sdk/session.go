@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/sdk/polling"
 )
 
 // leaveTimeout is how long a member tries to tell the brokers that it leaves.
@@ -62,8 +64,9 @@ func runSession(ctx context.Context, m *member) error {
 	loops.Go(func() { s.commitLoop(ctx) })
 	loops.Go(func() { s.watchLoop(ctx) })
 	loops.Go(func() { s.probeLoop(ctx) })
+	var poller polling.Poller
 	for ctx.Err() == nil {
-		fetches := s.kafka.PollRecords(ctx, pollRecordsMax)
+		fetches := poller.Poll(ctx, s.kafka, pollRecordsMax)
 		s.dispatch(fetches)
 		s.kafka.AllowRebalance()
 		fetches.EachError(s.fetchFailed)
@@ -155,6 +158,9 @@ func (s *session) fetchFailed(topic string, partition int32, err error) {
 	case ofGroup:
 		s.setTrouble(&s.troubles.join, fmt.Errorf("the member is not in the group: %w", err))
 	case errors.Is(err, context.Canceled):
+	case errors.Is(err, polling.ErrDamaged):
+		s.setDamage(explain(place, err))
+		fallthrough
 	case passes(err) && !errors.Is(err, kerr.UnknownTopicID):
 		s.log.often("a partition cannot be read at the moment", "topic", topic, "partition", partition, "err", err)
 	default:

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/offsets"
+	"github.com/troupe-broker/troupe/sdk/polling"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 
@@ -236,7 +237,7 @@ func (s *consumeFlags) read(ctx context.Context, topic string, r *recordPrinter)
 		return nil
 	}
 	options := []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}), kgo.KeepControlRecords(),
-		kgo.KeepRetryableFetchErrors(), kgo.FetchMaxWait(500e6)}
+		polling.Option(), kgo.FetchMaxWait(500e6)}
 	if s.committed {
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
@@ -265,12 +266,12 @@ type recordPrinter struct {
 	limited   bool
 	out       *bufio.Writer
 	format    format
-	failures  fetchErrors
+	poller    polling.Poller
 }
 
 func (r *recordPrinter) printAll(ctx context.Context, client *kgo.Client) error {
 	for r.open > 0 && (!r.limited || r.remaining > 0) {
-		fetches := client.PollFetches(ctx)
+		fetches := r.poller.Poll(ctx, client, 0)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -282,7 +283,7 @@ func (r *recordPrinter) printAll(ctx context.Context, client *kgo.Client) error 
 		if err := r.out.Flush(); err != nil {
 			return err
 		}
-		if err := r.failures.check(ctx, fetches); err != nil {
+		if err := fetchError(fetches); err != nil {
 			return err
 		}
 	}
@@ -308,3 +309,13 @@ func (r *recordPrinter) printRecord(record *kgo.Record) error {
 
 // format writes one record.
 type format func(w io.Writer, r *kgo.Record) error
+
+// fetchError returns the error that ends the command after the records are printed.
+func fetchError(fetches kgo.Fetches) error {
+	for _, e := range fetches.Errors() {
+		if !errors.Is(e.Err, context.DeadlineExceeded) { // of a poll
+			return fmt.Errorf("%s partition %d: %w", e.Topic, e.Partition, e.Err)
+		}
+	}
+	return nil
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/offsets"
+	"github.com/troupe-broker/troupe/sdk/polling"
 )
 
 // groupConsumer reads as a member of a group. It commits what it has printed: every five seconds,
@@ -64,7 +65,7 @@ func (s *consumeFlags) runGroup(ctx context.Context, topic string, r *recordPrin
 		return err
 	}
 	options := []kgo.Opt{kgo.ConsumerGroup(s.group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(begin), kgo.KeepControlRecords(),
-		kgo.KeepRetryableFetchErrors(), kgo.FetchMaxWait(500 * time.Millisecond),
+		polling.Option(), kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.AutoCommitMarks(), kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsAssigned(m.assigned(s.group)), kgo.OnPartitionsRevoked(m.revoked), kgo.OnPartitionsLost(m.lost)}
 	if s.committed {
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -189,8 +190,8 @@ func (m *groupConsumer) printAll(ctx context.Context, client *kgo.Client) error 
 		if m.limited {
 			most = int(min(m.remaining, 1<<16))
 		}
-		polling, stop := context.WithTimeout(ctx, pollTimeout)
-		fetches := client.PollRecords(polling, most)
+		limited, stop := context.WithTimeout(ctx, pollTimeout)
+		fetches := m.poller.Poll(limited, client, most)
 		stop()
 		if ctx.Err() != nil || fetches.IsClientClosed() {
 			return nil // an interrupt is a normal end
@@ -199,7 +200,7 @@ func (m *groupConsumer) printAll(ctx context.Context, client *kgo.Client) error 
 			return err
 		}
 		client.AllowRebalance()
-		if err := m.failures.check(ctx, fetches); err != nil {
+		if err := fetchError(fetches); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
 	"github.com/troupe-broker/troupe/sdk/internal/link"
+	"github.com/troupe-broker/troupe/sdk/polling"
 )
 
 // probed is what a log has at an offset.
@@ -35,6 +37,9 @@ func (l *ledger) probe(ctx context.Context, p connect.Partition, offset int64, b
 		}
 		if err == nil {
 			return found, nil
+		}
+		if errors.Is(err, kerr.CorruptMessage) {
+			return found, fmt.Errorf("%s: %w", p, polling.ErrDamaged)
 		}
 		if refusal, is := errors.AsType[*kerr.Error](err); is && !refusal.Retriable || !state.Sleep(ctx, pauseFirst) {
 			return found, link.SDK.Explain(p.String(), err)

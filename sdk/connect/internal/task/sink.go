@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
 	"github.com/troupe-broker/troupe/sdk/internal/link"
+	"github.com/troupe-broker/troupe/sdk/polling"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -38,6 +39,9 @@ type sinkRun struct {
 	sink     connect.Sink
 	topics   layout
 	consumer *kgo.Client
+	poller   polling.Poller
+	// damage fails the task, once the records before it are committed.
+	damage error
 
 	interruptions interruptions
 	// ends has the latest ends of the logs, until a flush takes them.
@@ -115,7 +119,8 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 	}
 	s.consumer, err = s.env.Cluster.NewKafka(kgo.ConsumePartitions(offsets), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxBytes(fetchBytes),
-		kgo.FetchMaxPartitionBytes(fetchBytes), kgo.MaxConcurrentFetches(0), kgo.FetchMaxWait(5*time.Second), kgo.WithHooks(&s.interruptions))
+		kgo.FetchMaxPartitionBytes(fetchBytes), kgo.MaxConcurrentFetches(0), kgo.FetchMaxWait(5*time.Second), kgo.WithHooks(&s.interruptions),
+		polling.Option())
 	if err != nil {
 		return err
 	}
@@ -125,7 +130,7 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 	defer stop(nil)
 	go s.watchLayout(reading, stop)
 	s.opened()
-	for reading.Err() == nil {
+	for reading.Err() == nil && s.damage == nil {
 		if err := s.step(reading); err != nil {
 			return err
 		}
@@ -138,7 +143,7 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 	if err := s.flush(); err != nil || s.ctx.Err() != nil {
 		return err
 	}
-	return errReopen
+	return cmp.Or(s.damage, errReopen)
 }
 
 func (s *sinkRun) watchLayout(ctx context.Context, stop context.CancelCauseFunc) {
@@ -160,7 +165,7 @@ func (s *sinkRun) step(reading context.Context) error {
 	}
 	ctx, cancel := context.WithDeadline(reading, due())
 	interrupted := s.interruptions.Load()
-	fetches := s.consumer.PollRecords(ctx, putRecordsMax)
+	fetches := s.poller.Poll(ctx, s.consumer, putRecordsMax)
 	cancel()
 	if err := s.checkAfterInterruption(fetches, interrupted); err != nil {
 		return err
@@ -202,6 +207,9 @@ func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) erro
 		return nil
 	case errors.Is(err, kerr.OffsetOutOfRange), errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
 		return errReopen
+	case errors.Is(err, polling.ErrDamaged):
+		s.damage = fmt.Errorf("%s: %w", p, err)
+		return nil
 	case err != nil:
 		return link.SDK.Explain(p.String(), err)
 	case at == nil || len(fetched.Records) == 0:

@@ -1,0 +1,104 @@
+// Package polling polls a consumer of franz-go so that damaged records are an error, for the SDK
+// and the commands. It is no stable API.
+//
+// franz-go counts CORRUPT_MESSAGE among the errors that pass, and repeats such a fetch for ever and
+// in silence. It can only return all of these errors, and then it makes no pauses.
+package polling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// Limits of the pause after polls that had errors and no records.
+	pauseMin = 2 * time.Millisecond
+	pauseMax = 250 * time.Millisecond
+	// unknownPatience is how long brokers may refuse a topic's id before it counts as deleted.
+	unknownPatience = 5 * time.Second
+)
+
+// ErrDamaged is the error of a partition whose next records the broker cannot read.
+var ErrDamaged = fmt.Errorf("the next records are damaged, and 'troupe doctor' names them: %w", kerr.CorruptMessage)
+
+// Option must be among those of a client that a Poller polls.
+func Option() kgo.Opt { return kgo.KeepRetryableFetchErrors() }
+
+// Poller polls one client. The zero value is ready.
+type Poller struct {
+	// pause comes before the next poll.
+	pause time.Duration
+	// unknown has the latest period in which each topic's id was refused.
+	unknown map[string]period
+}
+
+type period struct{ first, last time.Time }
+
+// Poll is PollRecords of a client without Option, except that a partition can have ErrDamaged, and
+// that the result can be empty.
+func (p *Poller) Poll(ctx context.Context, client *kgo.Client, most int) kgo.Fetches {
+	if p.pause > 0 {
+		select {
+		case <-ctx.Done():
+		case <-time.After(p.pause):
+		}
+	}
+	fetches := client.PollRecords(ctx, most)
+	p.filter(fetches, time.Now())
+	return fetches
+}
+
+// filter removes the errors that pass, and sets the next pause.
+func (p *Poller) filter(fetches kgo.Fetches, now time.Time) {
+	isRepeated := false
+	for _, fetch := range fetches {
+		for _, topic := range fetch.Topics {
+			for i := range topic.Partitions {
+				if err := topic.Partitions[i].Err; err != nil && isFetchRepeated(err) {
+					isRepeated = true
+					topic.Partitions[i].Err = p.lasting(topic.Topic, err, now)
+				}
+			}
+		}
+	}
+	if isRepeated && fetches.NumRecords() == 0 {
+		p.pause = min(max(2*p.pause, pauseMin), pauseMax)
+	} else {
+		p.pause = 0
+	}
+}
+
+func isFetchRepeated(err error) bool {
+	_, isOfGroup := errors.AsType[*kgo.ErrGroupSession](err)
+	return !isOfGroup && kerr.IsRetriable(err)
+}
+
+// lasting returns the error for the caller, or nil if it passes.
+func (p *Poller) lasting(topic string, err error, now time.Time) error {
+	switch {
+	case errors.Is(err, kerr.CorruptMessage):
+		return ErrDamaged
+	case errors.Is(err, kerr.UnknownTopicID) && p.isDeleted(topic, now):
+		return err
+	}
+	return nil
+}
+
+// isDeleted notes that a topic's id was refused, and reports whether that has lasted.
+func (p *Poller) isDeleted(topic string, now time.Time) bool {
+	refused := p.unknown[topic]
+	if now.Sub(refused.last) > unknownPatience {
+		refused.first = now
+	}
+	refused.last = now
+	if p.unknown == nil {
+		p.unknown = map[string]period{}
+	}
+	p.unknown[topic] = refused
+	return now.Sub(refused.first) >= unknownPatience
+}

@@ -1,0 +1,68 @@
+package storage
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/connect/builtin"
+	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+	"github.com/troupe-broker/troupe/sdk/connect/worker"
+	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/long"
+)
+
+// TestReadersReportAMissingObject takes the second of three objects away, and puts it back.
+func TestReadersReportAMissingObject(t *testing.T) {
+	long.Skip(t)
+	t.Parallel()
+	const message = "the next records are damaged"
+	store := t.TempDir()
+	c := connecttest.StartWith(t, worker.Options{Connectors: builtin.Connectors()}, embed.Set("remote.storage.url", "file://"+store),
+		embed.Set("remote.storage.object.bytes", "1"), embed.Set("log.retention.check.interval.ms", "100"))
+	kafka := c.Broker.NewClient()
+	admin := kadm.NewClient(kafka)
+	_, err := admin.CreateTopic(t.Context(), 1, 1, configsOf([]string{"remote.storage.enable=true", "local.retention.ms=1"}), "in")
+	must(t, err)
+	for _, value := range []string{"a", "b", "c"} {
+		must(t, kafka.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Value: []byte(value)}).FirstErr())
+	}
+	c.Await("an empty disk", func() bool {
+		starts, _ := admin.ListLocalLogStartOffsets(t.Context(), "in")
+		return starts["in"][0].Offset == 3
+	})
+	names, _ := filepath.Glob(filepath.Join(store, "topics/*/0/*"))
+	away, out := filepath.Join(t.TempDir(), "object"), filepath.Join(c.Dir, "out")
+	must(t, os.Rename(names[1], away))
+	awaitCopy := func(want string) {
+		c.Await("the lines "+want, func() bool {
+			got, _ := os.ReadFile(out)
+			return string(got) == want
+		})
+	}
+
+	client, err := sdk.Connect(t.Context(), strings.Join(c.Broker.Addrs(), ","))
+	must(t, err)
+	t.Cleanup(func() { client.Close() })
+	group, handled := sdk.NewTopic(client, "in", sdk.String()).Group("g"), make(chan string, 3)
+	go group.Consume(t.Context(), func(_ context.Context, r sdk.Record[string]) error {
+		handled <- r.Value
+		return nil
+	})
+	c.Put("out", "connector.class=FileStreamSink", "topics=in", "file="+out, "value.converter=StringConverter")
+	await(t, func() error { return lacks(fmt.Sprint(group.Health()), "in/0", message) })
+	c.AwaitError("out", message)
+	awaitCopy("a\n")
+
+	must(t, os.Rename(away, names[1]))
+	awaitCopy("a\nb\nc\n")
+	c.Await("the group's records", func() bool { return len(handled) == 3 })
+	await(t, group.Health)
+}
