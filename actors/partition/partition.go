@@ -10,8 +10,9 @@
 // had (truncate.go), after it has copied what was committed (set_aside.go). A leader serves its
 // followers (followers.go) and has the in-sync set changed (isr.go).
 //
-// Work with a state of its own has a type of its own: quotas, txnVerifications, fetcher, repairs
-// and compaction. These know nothing of the Partition, which carries out what concerns all of it.
+// Work with a state of its own has a type of its own: quotas, txnVerifications, fetcher, repairs,
+// compaction and tiering. These know nothing of the Partition, which carries out what concerns all
+// of it.
 package partition
 
 import (

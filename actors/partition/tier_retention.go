@@ -26,26 +26,26 @@ func diskRetention(l *message.Leadership, committed int64) log.Retention {
 }
 
 // nextExpiry returns the request for what DeleteRecords and retention delete from the tier, or nil.
-func (p *Partition) nextExpiry(now time.Time) *message.ExpireTier {
-	t, l := p.tiering, p.replica.Leadership()
-	m := message.ExpireTier{Tier: l.Tier, BeforeMillis: -1, KeepBytes: -1}
+func (t *tiering) nextExpiry(l tierLog, now time.Time) *message.ExpireTier {
+	tier, config := l.leadership.Tier, &l.leadership.Config
+	m := message.ExpireTier{Tier: tier, BeforeMillis: -1, KeepBytes: -1}
 	for _, d := range t.deletions {
 		m.Start = max(m.Start, d.target)
 	}
 	if m.Start > 0 {
 		return &m
 	}
-	due := t.retentionDue && l.Config.CleanupDelete && l.Tier.HasRecords()
+	due := t.retentionDue && config.CleanupDelete && tier.HasRecords()
 	t.retentionDue = false
 	if !due {
 		return nil
 	}
-	if age := l.Config.RetentionMillis; age >= 0 && l.Tier.OldestMillis < now.UnixMilli()-age {
+	if age := config.RetentionMillis; age >= 0 && tier.OldestMillis < now.UnixMilli()-age {
 		m.BeforeMillis = now.UnixMilli() - age
 	}
 	// A record that is in both tiers counts once.
-	if limit := l.Config.RetentionBytes; limit >= 0 {
-		if keep := max(limit-p.bytesWithoutUpload(limit), 0); keep < l.Tier.Bytes {
+	if limit := config.RetentionBytes; limit >= 0 {
+		if keep := max(limit-l.bytesWithoutUpload(limit), 0); keep < tier.Bytes {
 			m.KeepBytes = keep
 		}
 	}

@@ -44,12 +44,12 @@ if planted.Is("restore-tier-dropped") {
 	tier.Start = tier.End
 }
 `},
-	{"actors/partition/tier.go", `uploadFrom() int64 {`, `uploadFrom() int64 {
-if l := p.replica.Leadership(); planted.Is("tier-own-segments") && l.Tier.HasRecords() && l.Tier.LastEpoch != l.LeaderEpoch {
-	return max(l.Tier.End, p.log.View(p.published).Bounds().SealedEnd)
+	{"actors/partition/tiering.go", `uploadFrom() int64 {`, `uploadFrom() int64 {
+if t := l.leadership.Tier; planted.Is("tier-own-segments") && t.HasRecords() && t.LastEpoch != l.leadership.LeaderEpoch {
+	return max(t.End, l.View(*l.published).Bounds().SealedEnd)
 }
 `},
-	{"actors/partition/tier.go", `now.Sub(t.newSince) < limits.UploadInterval &&`,
+	{"actors/partition/tiering.go", `now.Sub(t.newSince) < limits.UploadInterval &&`,
 		`(now.Sub(t.newSince) < limits.UploadInterval || planted.Is("tier-idle-waits")) &&`},
 	{"actors/tier/upload.go", `b.Reset()`, `b.Reset()
 if planted.Is("tier-unstable-uploaded") {
@@ -73,7 +73,7 @@ if planted.Is("tier-start-is-local") {
 `},
 	{"actors/partition/tier_retention.go", `m.KeepBytes = keep`, `m.KeepBytes = keep
 if planted.Is("tier-counted-twice") {
-	local, _ := p.log.View(p.published).Read(p.log.Start(), p.log.End(), 1<<20, true)
+	local, _ := l.View(*l.published).Read(l.Start(), l.End(), 1<<20, true)
 	m.KeepBytes = max(keep-int64(local.Bytes), 0)
 }
 `},

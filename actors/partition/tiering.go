@@ -1,0 +1,185 @@
+package partition
+
+import (
+	"errors"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logview"
+)
+
+const (
+	// tierCheckInterval is how often a leader with new records checks whether they fill an object.
+	tierCheckInterval = time.Second
+	// tierBackoffMax bounds the pause after failures.
+	tierBackoffMax = 30 * time.Second
+	// prepareTierTimeout includes the wait for a turn at the uploader.
+	prepareTierTimeout = time.Hour
+	commitTierTimeout  = 10 * time.Second
+)
+
+// tiering is the state of a leader towards the object store, within one leader epoch. One change of
+// the tier is under way at a time.
+//
+//	Upload or ExpireTier ─▶ uploader ─▶ TierPrepared ─▶ CommitTier ─▶ controller ─▶ Leadership
+type tiering struct {
+	// request has no answer yet; 0 if there is none.
+	request stage.RequestID
+	// prepared is the next tier until the metadata has its version; nothing else begins meanwhile.
+	// Its commit is repeated until committed is set, so that no object is uploaded twice.
+	prepared  *logview.Tier
+	committed bool
+	// scheduled: a checkTier is on its way.
+	scheduled bool
+	// backoff is the last pause after a failure, which ends at retryAt.
+	backoff time.Duration
+	retryAt time.Time
+	// newSince is when records without an upload were first seen; zero if there are none.
+	newSince time.Time
+	// The last upload was asked for at uploadAt, when the stable records ended at uploadLimit.
+	uploadAt    time.Time
+	uploadLimit int64
+	// retentionDue is set by a sweep. expired is the last request for it, which is not repeated.
+	retentionDue bool
+	expired      message.ExpireTier
+	// deletions wait for the tier to start at their targets.
+	deletions []deletion
+}
+
+// checkTier is a message of the partition to itself.
+type checkTier struct{ of *tiering }
+
+// tierLog is the log of this replica as tiering sees it.
+type tierLog struct {
+	*log.Log
+	id         message.PartitionID
+	leadership *message.Leadership
+	published  *logview.Bounds
+	// isPublished is set if this replica changes the tier, and readers have its view.
+	isPublished bool
+}
+
+// uploadFrom is the first offset on disk that has no upload.
+func (l tierLog) uploadFrom() int64 {
+	return max(l.leadership.Tier.OrZero().End, l.Start())
+}
+
+// needsUpload reports whether stable records wait for an upload.
+func (l tierLog) needsUpload() bool {
+	return l.isPublished && l.leadership.Config.Remote.Copy && l.published.IsLeader && l.uploadFrom() < l.published.LastStableOffset
+}
+
+// isIdle reports whether nothing is under way or due. t can be nil.
+func (t *tiering) isIdle() bool {
+	return t == nil || t.request == 0 && t.prepared == nil && !t.retentionDue && len(t.deletions) == 0
+}
+
+// advance sends the next request, if one is due.
+func (t *tiering) advance(c stage.Context, l tierLog) {
+	if t.prepared != nil && t.prepared.Version <= l.leadership.Tier.OrZero().Version {
+		t.prepared = nil
+	}
+	switch {
+	case t.request != 0 || c.Now().Before(t.retryAt), t.prepared != nil && t.committed:
+	case t.prepared != nil:
+		commit := &message.CommitTier{Partition: l.id, LeaderEpoch: l.leadership.LeaderEpoch, Tier: *t.prepared}
+		t.request = c.Ask(message.ControllerAt(c.Self().Node), commit, commitTierTimeout)
+	default:
+		if m := t.nextChange(l, c.Now()); m != nil {
+			t.request = c.Ask(message.UploaderAt(c.Self().Node), m, prepareTierTimeout)
+		}
+	}
+}
+
+// nextChange returns a request for the uploader, or nil.
+func (t *tiering) nextChange(l tierLog, now time.Time) any {
+	if m := t.nextExpiry(l, now); m != nil {
+		return m
+	}
+	if !l.needsUpload() {
+		t.newSince = time.Time{}
+		return nil
+	}
+	switch {
+	case t.newSince.IsZero():
+		t.newSince = now
+	case l.uploadFrom() >= t.uploadLimit && t.uploadAt.After(t.newSince): // the rest has come since
+		t.newSince = t.uploadAt
+	}
+	limits := &l.leadership.Config.Remote
+	if now.Sub(t.newSince) < limits.UploadInterval && l.bytesWithoutUpload(limits.ObjectBytes) < limits.ObjectBytes {
+		return nil
+	}
+	t.uploadAt = now
+	t.uploadLimit = l.published.LastStableOffset
+	return &message.Upload{Partition: l.id, LeaderEpoch: l.leadership.LeaderEpoch, View: l.View(*l.published),
+		From: l.uploadFrom(), Limit: l.published.LastStableOffset, MaxBytes: int(limits.ObjectBytes)}
+}
+
+// bytesWithoutUpload returns the size of the stable batches after the tier.
+func (l tierLog) bytesWithoutUpload(enough int64) int64 {
+	return BatchBytes(l.View(*l.published), l.uploadFrom(), l.published.LastStableOffset, enough)
+}
+
+// BatchBytes returns the size of the batches between two offsets on the disk, from the index. It
+// stops counting when it has enough.
+func BatchBytes(v logview.View, from, limit, enough int64) (bytes int64) {
+	const step = 1 << 30
+	for at := from; at < limit && bytes < enough; {
+		s, err := v.Read(at, limit, int(min(enough-bytes, step)), true)
+		if err != nil || s.Bytes == 0 {
+			break
+		}
+		bytes += int64(s.Bytes)
+		at = s.Next
+	}
+	return bytes
+}
+
+// answered takes the answer to the request.
+func (t *tiering) answered(c stage.Context, l tierLog) {
+	t.request = 0
+	switch m := c.Message().(type) {
+	case *message.TierPrepared:
+		t.prepareAnswered(c, l, m)
+	case *message.TierCommitted:
+		t.commitAnswered(m.Code, c.Now())
+	default: // a commit may yet take effect, and the version then refuses its repetition
+		t.backOff(c.Now())
+	}
+}
+
+func (t *tiering) prepareAnswered(c stage.Context, l tierLog, m *message.TierPrepared) {
+	switch {
+	case m.Err != nil:
+		if t.backoff == 0 {
+			c.Log().Warn("object store not updated; records stay on disk and it is tried again",
+				"topic", l.leadership.TopicName, "partition", l.id.Index, "err", m.Err)
+		}
+		if damage, damaged := errors.AsType[*logview.Damaged](m.Err); damaged {
+			c.Send(c.Self(), damage)
+		}
+		t.backOff(c.Now())
+	case m.Tier != nil:
+		t.backoff = 0
+		t.prepared = m.Tier
+		t.committed = false
+	default:
+		t.retryAt = c.Now().Add(time.Millisecond) // nothing has changed, so wait for the next check
+	}
+}
+
+func (t *tiering) commitAnswered(code message.Code, now time.Time) {
+	t.committed = code == message.OK
+	if !t.committed {
+		t.backOff(now)
+	}
+}
+
+func (t *tiering) backOff(now time.Time) {
+	t.backoff = min(max(2*t.backoff, tierCheckInterval), tierBackoffMax)
+	t.retryAt = now.Add(t.backoff)
+	t.expired = message.ExpireTier{}
+}
