@@ -228,6 +228,52 @@ func TestReaderReadsAheadInRunsAndPassesOnNoDamageOfANeighbour(t *testing.T) {
 	}
 }
 
+// countingStore counts the bytes that are read.
+type countingStore struct {
+	logview.Store
+	bytes int
+}
+
+func (s *countingStore) ReadAt(name string, into []byte, position int64) error {
+	s.bytes += len(into)
+	return s.Store.ReadAt(name, into, position)
+}
+
+// The cache holds about 128 blocks, as by default.
+func TestManySequentialReadersDownloadEachBlockAboutOnce(t *testing.T) {
+	const blocksEach, blockBytes = 96, 8 << 10
+	for _, readers := range []int64{1, 8, 12, 16, 40} {
+		r := newReaderRig(t, "")
+		for base := int64(0); base < readers*blocksEach; base += 32 {
+			r.upload(base, base+32, blockBytes)
+		}
+		store := &countingStore{Store: &r.store}
+		r.reader.store = store
+		for i := range readers * blocksEach {
+			r.expect(i%readers*blocksEach+i/readers, message.OK)
+		}
+		if factor := float64(store.bytes) / float64(readers*blocksEach*blockBytes); factor > 1.2 {
+			t.Errorf("%d readers download %.1f times their bytes", readers, factor)
+		}
+	}
+}
+
+func TestReaderReadsAheadAgainWhenOthersHaveLeft(t *testing.T) {
+	r := newReaderRig(t, "")
+	r.upload(0, 200, 8<<10)
+	for offset := int64(100); offset < 200; offset += 2 {
+		r.expect(offset, message.OK)
+	}
+	r.Advance(time.Minute)
+	before := r.requests()
+	for offset := range int64(80) {
+		r.expect(offset, message.OK)
+	}
+	if n := r.requests() - before; n > 30 {
+		t.Errorf("%d requests for 80 blocks", n)
+	}
+}
+
 // T9.
 func TestReaderLoadsNoLaterIndexForAbortedTransactions(t *testing.T) {
 	r := newReaderRig(t, "")

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
@@ -63,8 +64,7 @@ func ReadIndex(store logview.Store, e Entry) (*Index, error) {
 // memory is room if that is large enough.
 func ReadBlocks(store logview.Store, blocks []Block, room []byte) ([]byte, error) {
 	first, last := blocks[0], blocks[len(blocks)-1]
-	all := first.Section
-	all.Length = last.Section.Position + last.Section.Length - all.Position
+	all := Span(blocks)
 	data, err := readSection(store, all, MaxBytes, room)
 	if err != nil {
 		return nil, ReadError(err, all.Object, first.Base, last.Next)
@@ -73,6 +73,34 @@ func ReadBlocks(store logview.Store, blocks []Block, room []byte) ([]byte, error
 		return nil, err
 	}
 	return data, nil
+}
+
+// ReadEachBlock is ReadBlocks with memory of its own for each block, so that one can outlive the
+// others. Several blocks take twice their size until it returns.
+func ReadEachBlock(store logview.Store, blocks []Block) ([][]byte, error) {
+	if len(blocks) == 1 {
+		data, err := ReadBlocks(store, blocks, nil)
+		return [][]byte{data}, err
+	}
+	room := bufpool.Get(int(min(Span(blocks).Length, trustedBytes)))
+	defer bufpool.Put(room)
+	data, err := ReadBlocks(store, blocks, room)
+	if err != nil {
+		return nil, err
+	}
+	each := make([][]byte, len(blocks))
+	for i, b := range blocks {
+		each[i] = slices.Clone(data[:b.Section.Length])
+		data = data[b.Section.Length:]
+	}
+	return each, nil
+}
+
+// Span returns the section of adjacent blocks. Its checksum is that of the first.
+func Span(blocks []Block) logview.Section {
+	all, last := blocks[0].Section, blocks[len(blocks)-1].Section
+	all.Length = last.Position + last.Length - all.Position
+	return all
 }
 
 func checkBlocks(blocks []Block, data []byte) error {

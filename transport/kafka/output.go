@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 
@@ -179,7 +180,7 @@ func (o *output) sendBatch(batch []*Response) error {
 				return err
 			}
 			at = cut.At
-			if cut.Slice.Bytes <= copyBytesMax {
+			if _, inMemory := cut.Slice.File.(logview.Memory); inMemory || cut.Slice.Bytes <= copyBytesMax {
 				if err := g.addSlice(&cut.Slice); err != nil {
 					return err
 				}
@@ -219,8 +220,16 @@ func (g *vectoredWrite) add(b []byte) error {
 	return nil
 }
 
-// addSlice reads a slice into memory.
+// addSlice reads a slice into memory, unless it is there.
 func (g *vectoredWrite) addSlice(s *logview.Slice) error {
+	if memory, ok := s.File.(logview.Memory); ok {
+		for chunk := range slices.Chunk(memory[s.Position:][:s.Bytes], vectoredWriteBytes) { // each has its deadline
+			if err := g.add(chunk); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 	b := bufpool.Get(s.Bytes)[:s.Bytes]
 	g.copies = append(g.copies, b)
 	if _, err := readFull(s.File, b, s.Position); err != nil {

@@ -48,7 +48,7 @@ type Machine struct {
 	// debt is the downloaded bytes that the rate had not allowed by debtAt.
 	debt     float64
 	debtAt   time.Time
-	streaks  map[position]int
+	streaks  streaks
 	reported map[damage]bool
 	effects  Effects
 }
@@ -84,7 +84,7 @@ type waiter struct {
 // New returns a machine that uses so many bytes of memory.
 func New(limit int64) *Machine {
 	return &Machine{limit: limit, cache: cache{items: map[key]*list.Element{}}, downloads: map[key]*Download{},
-		streaks: map[position]int{}, reported: map[damage]bool{}}
+		reported: map[damage]bool{}}
 }
 
 // Bytes is the memory of the cache and of running downloads.
@@ -189,11 +189,11 @@ func (m *Machine) Flush(now time.Time, rate int64) Effects {
 	return effects
 }
 
-// startAhead reads ahead with what no request needs: half of the calls, and a quarter of memory.
+// startAhead reads ahead with what no request needs: half of the calls, and of memory.
 func (m *Machine) startAhead(now time.Time, rateAllows bool) {
 	for _, d := range m.ahead {
 		switch {
-		case rateAllows && len(m.queue) == 0 && m.running < CallsMax/2 && m.reserved+d.memory <= m.limit/4:
+		case rateAllows && len(m.queue) == 0 && m.running < CallsMax/2 && m.reserved+d.memory <= m.limit/2:
 			m.start(d)
 		case len(d.waiters) > 1: // a request has joined since
 			m.queue = append(m.queue, d)

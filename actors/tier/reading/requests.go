@@ -12,10 +12,6 @@ import (
 )
 
 const (
-	// aheadMax is how many blocks are downloaded ahead of a sequential reader.
-	aheadMax = 8
-	// runBlocks is how many blocks one request reads ahead. Runs begin at multiples of it.
-	runBlocks = 4
 	// rememberedMax bounds the positions of readers, and the damage that is known to be logged.
 	rememberedMax = 4096
 	// decodedFactor is about how many times its size a manifest or index needs when it is decoded.
@@ -40,12 +36,6 @@ type damage struct {
 	partition message.PartitionID
 	object    string
 	next      int64
-}
-
-// position is where a sequential reader will read next.
-type position struct {
-	partition message.PartitionID
-	offset    int64
 }
 
 type request struct {
@@ -114,15 +104,15 @@ func (m *Machine) readIndex(now time.Time, r *request, x *remote.Index) {
 		m.need(now, r, run, func(time.Time, any) {})
 		return
 	}
-	at := position{r.Partition, r.Offset}
-	streak := m.streaks[at]
-	delete(m.streaks, at)
+	streak := m.streaks.blocksAhead(now, position{r.Partition, r.Offset}, m.limit/max(b.Section.Length, 1))
 	part := &remote.Index{Aborted: x.AbortedTxns(r.Offset, b.Next)}
-	answer := func(_ time.Time, data any) { m.readBlock(r, data.([]byte), b, part, streak) }
-	readAlone := func(now time.Time) { m.need(now, r, blocksDownload([]remote.Block{b}), answer) }
+	answerFrom := func(place int) func(time.Time, any) {
+		return func(now time.Time, each any) { m.readBlock(now, r, each.([][]byte)[place], part) }
+	}
+	readAlone := func(now time.Time) { m.need(now, r, blocksDownload([]remote.Block{b}), answerFrom(0)) }
 	if m.downloads[run.key] != nil || m.cache.get(run.key, now) != nil {
 		r.fallback = readAlone // another block of the run may be damaged
-		m.need(now, r, run, answer)
+		m.need(now, r, run, answerFrom(i-first))
 	} else {
 		readAlone(now)
 	}
@@ -135,21 +125,18 @@ func (m *Machine) readIndex(now time.Time, r *request, x *remote.Index) {
 	}
 }
 
-// readBlock answers from one block. data has that block, or its run.
-func (m *Machine) readBlock(r *request, data []byte, b remote.Block, x *remote.Index, streak int) {
-	batches, first, next := remote.Cut(data, r.Offset, min(r.Limit, b.Next), r.MaxBytes, r.OneAtLeast)
+// readBlock answers from one block.
+func (m *Machine) readBlock(now time.Time, r *request, data []byte, x *remote.Index) {
+	batches, first, next := remote.Cut(data, r.Offset, r.Limit, r.MaxBytes, r.OneAtLeast)
 	if len(batches) == 0 {
 		m.answer(r, &message.RemoteRead{})
 		return
 	}
 	if len(batches) < len(data)/2 {
-		batches = bytes.Clone(batches) // a small answer must not keep a whole block or run in memory
+		batches = bytes.Clone(batches) // a small answer must not keep a whole block in memory
 	}
-	if len(m.streaks) >= rememberedMax {
-		clear(m.streaks)
-	}
-	m.streaks[position{r.Partition, next}] = min(2*streak+1, aheadMax)
-	slice := logview.Slice{File: bytes.NewReader(batches), Bytes: len(batches), First: first, Next: next}
+	m.streaks.extend(now, position{r.Partition, r.Offset}, next)
+	slice := logview.Slice{File: logview.Memory(batches), Bytes: len(batches), First: first, Next: next}
 	m.answer(r, &message.RemoteRead{Slice: slice, Aborted: x.AbortedTxns(r.Offset, next)})
 }
 
@@ -216,13 +203,16 @@ func indexDownload(e remote.Entry) *Download {
 
 // blocksDownload returns the download of adjacent blocks.
 func blocksDownload(blocks []remote.Block) *Download {
+	all := remote.Span(blocks)
 	load := func(store logview.Store) (any, int, error) {
-		data, err := remote.ReadBlocks(store, blocks, nil)
-		return data, len(data), err
+		each, err := remote.ReadEachBlock(store, blocks)
+		if err != nil {
+			return nil, 0, err
+		}
+		return each, int(all.Length), nil
 	}
-	all, last := blocks[0].Section, blocks[len(blocks)-1].Section
-	all.Length = last.Position + last.Length - all.Position
-	return &Download{key: key{kind: kindBlock, section: all}, transfer: all.Length, memory: all.Length + itemOverhead, load: load}
+	copies := int64(min(len(blocks), 2))
+	return &Download{key: key{kind: kindBlock, section: all}, transfer: all.Length, memory: copies*all.Length + itemOverhead, load: load}
 }
 
 // searchDownload is a whole search, because that decompresses. Only its result is cached.
