@@ -44,7 +44,8 @@ type Offset struct {
 	Position Fields `json:"offset"`
 }
 
-// Fields are stored as JSON. Numbers return as json.Number.
+// Fields are stored as JSON. Numbers return as json.Number. A long field of a position is written
+// only when it changes, and as a json.RawMessage it is not encoded again either.
 type Fields map[string]any
 
 // Int returns a field that is an integer, or 0.

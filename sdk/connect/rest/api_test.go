@@ -51,6 +51,7 @@ func testRequests(t *testing.T, f *fixture) {
 	f.expect(t, "POST /connectors {}", 415, "HTTP 415", "Content-Type", "")
 	f.expect(t, "POST /connectors \ufeff{}", 400, "contains no connector type", "Content-Type", "Application/JSON; charset=utf-8")
 	f.expect(t, "POST /connectors "+strings.Repeat(" ", bodyBytesMax+1), 413, "larger than")
+	f.expect(t, "PATCH /connectors/x/offsets "+strings.Repeat(" ", offsetsBytesMax+1), 413, "larger than 16")
 	for body, message := range map[string]string{"": "must be a JSON object", "null": "must be a JSON object", "{\n\"a\":1,\n}": "line 3",
 		"{} {}": "not JSON", `{"name":1}`: `\"name\" has the wrong type`, `{"nme":"a"}`: `unknown field \"nme\"`, "{\"name\":\"\xe9\"}": "UTF-8",
 		`{"config":` + strings.Repeat("[", 100_000): "not JSON"} {

@@ -20,7 +20,8 @@ import (
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
-const bodyBytesMax = 1 << 20
+// The offset of change capture describes all its tables.
+const bodyBytesMax, offsetsBytesMax = 1 << 20, 16 << 20
 
 // request is one that is worked on.
 type request struct {
@@ -140,7 +141,7 @@ func (s *Server) work(r *request, to *route) (response, error) {
 	limit := s.reads
 	if r.isChange() {
 		limit = s.changes
-		if err := r.readBody(); err != nil {
+		if err := r.readBody(to); err != nil {
 			return response{}, err
 		}
 	}
@@ -161,17 +162,21 @@ func acceptsJSON(values []string) bool {
 	return all == "" || strings.Contains(all, "application/json") || strings.Contains(all, "application/*") || strings.Contains(all, "*/*")
 }
 
-func (r *request) readBody() (err error) {
+func (r *request) readBody(to *route) (err error) {
+	limit := int64(bodyBytesMax)
+	if strings.HasSuffix(to.path, "/offsets") {
+		limit = offsetsBytesMax
+	}
 	given := r.Header.Get("Content-Type")
 	if kind, _, _ := mime.ParseMediaType(given); kind != "application/json" && (given != "" || r.ContentLength > 0) {
 		return plainRefusal(http.StatusUnsupportedMediaType)
 	}
-	r.body, err = io.ReadAll(io.LimitReader(r.Body, bodyBytesMax+1))
+	r.body, err = io.ReadAll(io.LimitReader(r.Body, limit+1))
 	switch {
 	case err != nil:
 		return refusal(http.StatusBadRequest, "The body has not arrived: %v", err)
-	case len(r.body) > bodyBytesMax:
-		return refusal(http.StatusRequestEntityTooLarge, "The body is larger than %s", text.Bytes(bodyBytesMax))
+	case int64(len(r.body)) > limit:
+		return refusal(http.StatusRequestEntityTooLarge, "The body is larger than %s", text.Bytes(limit))
 	case len(r.body) > 0 && given == "":
 		return plainRefusal(http.StatusUnsupportedMediaType)
 	}

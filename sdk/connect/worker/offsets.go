@@ -35,7 +35,7 @@ func (w *Worker) Offsets(ctx context.Context, name string) ([]connect.Offset, er
 	if typeOf(w.env.Catalog, c) == "sink" {
 		return w.sinkOffsets(ctx, name)
 	}
-	return w.env.Offsets.Source(name)
+	return w.env.Offsets.Source(ctx, name)
 }
 
 func (w *Worker) sinkOffsets(ctx context.Context, name string) ([]connect.Offset, error) {
@@ -137,15 +137,15 @@ func (w *Worker) AlterOffsets(ctx context.Context, name string, offsets []connec
 }
 
 func (w *Worker) alterSource(connector *connect.Connector, name string, offsets []connect.Offset) (change state.Change, err error) {
+	writer := w.env.Offsets.SourceWriter(name)
 	for _, offset := range offsets {
-		r, err := w.env.Offsets.SourceRecord(name, offset)
+		change.Records, err = writer.Append(change.Records, offset)
 		if err == nil && offset.Position != nil && connector.CheckOffset != nil {
 			err = task.Guard(func() error { return connector.CheckOffset(offset) })
 		}
 		if err != nil {
 			return change, fmt.Errorf("%w: %w", ErrRefused, err)
 		}
-		change.Records = append(change.Records, r)
 	}
 	return change, nil
 }

@@ -6,20 +6,18 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk"
-	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // Offsets follows the topic GROUP-offsets, which is written only in transactions. Its keys are:
 //
 //	["NAME",{...}]                              a source's position, as Kafka Connect stores it
+//	{"source":"NAME",...,"piece":0}             a piece of a long field of that position
 //	{"sink":"NAME","topic":"T","partition":0}   a sink's Progress
 //	{"tasks":"NAME"}                            a Generation
 type Offsets struct {
@@ -107,42 +105,29 @@ func (o *Offsets) decode(key string, data []byte, into any) error {
 	return nil
 }
 
-// rows returns the rows whose keys begin with a text and the connector's name.
-func (o *Offsets) rows(before, connector string) map[string][]byte {
-	name, _ := json.Marshal(connector) // a string cannot fail
-	prefix, found := before+string(name)+",", map[string][]byte{}
+// rawRecord returns one for the topic; a tombstone without a value.
+func (o *Offsets) rawRecord(key string, value []byte) *kgo.Record {
+	return &kgo.Record{Topic: o.cluster.Group + offsetsSuffix, Key: []byte(key), Value: value}
+}
+
+// rows returns the rows whose keys begin with one of the prefixes and the connector's name.
+func (o *Offsets) rows(connector string, prefixes ...string) map[string][]byte {
+	encoded, _ := json.Marshal(connector) // a string cannot fail
+	name, found := string(encoded)+",", map[string][]byte{}
 	for key, value := range o.table.All() {
-		if strings.HasPrefix(key, prefix) {
-			found[key] = value
+		for _, prefix := range prefixes {
+			if rest, has := strings.CutPrefix(key, prefix); has && strings.HasPrefix(rest, name) {
+				found[key] = value
+			}
 		}
 	}
 	return found
 }
 
-// Source returns the offsets of a source, in the order of their keys.
-func (o *Offsets) Source(connector string) ([]connect.Offset, error) {
-	rows := o.rows("[", connector)
-	all := make([]connect.Offset, len(rows))
-	for i, key := range slices.Sorted(maps.Keys(rows)) {
-		parts := [2]any{new(string), &all[i].Partition}
-		if err := cmp.Or(o.decode(key, []byte(key), &parts), o.decode(key, rows[key], &all[i].Position)); err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
-}
-
-// SourceRecord returns the record that stores an offset of a source.
-func (o *Offsets) SourceRecord(connector string, offset connect.Offset) (*kgo.Record, error) {
-	return o.record([]any{connector, offset.Partition}, offset.Position, offset.Position == nil)
-}
-
 // Tombstones returns the records that delete all offsets of a connector.
 func (o *Offsets) Tombstones(connector string) (all []*kgo.Record) {
-	for _, before := range []string{"[", `{"sink":`} {
-		for key := range o.rows(before, connector) {
-			all = append(all, &kgo.Record{Topic: o.cluster.Group + offsetsSuffix, Key: []byte(key)})
-		}
+	for key := range o.rows(connector, positionPrefix, piecePrefix, `{"sink":`) {
+		all = append(all, o.rawRecord(key, nil))
 	}
 	return all
 }

@@ -90,7 +90,7 @@ type SinkOffsets struct {
 // Sink returns the offsets of a sink.
 func (o *Offsets) Sink(ctx context.Context, connector string) (SinkOffsets, error) {
 	all := SinkOffsets{map[connect.Partition]Progress{}, map[connect.Partition]kadm.Offset{}}
-	for key, value := range o.rows(`{"sink":`, connector) {
+	for key, value := range o.rows(connector, `{"sink":`) {
 		var place progressKey
 		var progress Progress
 		if err := cmp.Or(o.decode(key, []byte(key), &place), o.decode(key, value, &progress)); err != nil {

@@ -41,7 +41,8 @@ func (b *encoded) finish(err error) {
 // encoder converts the batches of a source, and creates their topics.
 type encoder struct {
 	*run
-	spec sdk.TopicSpec
+	spec    sdk.TopicSpec
+	offsets *state.SourceWriter
 	// topic is that of the batch's last record, and limit its max.message.bytes.
 	topic string
 	limit int32
@@ -57,7 +58,8 @@ func newEncoder(u *run) *encoder {
 		Replicas: int16(max(config.Int(prefix+"replication.factor"), 0)), Settings: config.Below(prefix)}
 	delete(spec.Settings, "partitions")
 	delete(spec.Settings, "replication.factor")
-	return &encoder{run: u, spec: spec, hashesBytes: config.Text("key.partitioning") == "bytes"}
+	return &encoder{run: u, spec: spec, offsets: u.env.Offsets.SourceWriter(u.id.Connector),
+		hashesBytes: config.Text("key.partitioning") == "bytes"}
 }
 
 // encode returns a batch also with an error, so that it can be finished.
@@ -92,11 +94,13 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 		}
 	}
 	for _, offset := range batch.Offsets {
-		r, err := e.env.Offsets.SourceRecord(e.id.Connector, offset)
+		var err error
+		b.offsets, err = e.offsets.Append(b.offsets, offset)
 		if err != nil {
 			return b, fmt.Errorf("an offset cannot be stored: %w", err)
 		}
-		b.offsets = append(b.offsets, r)
+	}
+	for _, r := range b.offsets {
 		b.bytes += sizeOf(r)
 	}
 	return b, nil

@@ -41,7 +41,7 @@ func runSource(u *run) error {
 	if err := u.fence(compression(u.plan.Config.Text("producer.override.compression.type"))...); err != nil {
 		return err
 	}
-	offsets, err := u.env.Offsets.Source(u.id.Connector)
+	offsets, err := u.env.Offsets.Source(u.ctx, u.id.Connector)
 	if err != nil {
 		return err
 	}
