@@ -32,7 +32,8 @@ func TestCapture(t *testing.T) {
 		"placeholders": testPlaceholders, "crossing": testCrossing, "takeover": testDebeziumOffset, "renames": testRenames,
 		"altered": testAlteredColumns, "reread": testInterruptedReread, "partial": testAlteredFirstSnapshot,
 		"republished": testAlteredPublication, "routes": testRoutes, "rekeyed": testReplacedKey, "excluded": testExcludedColumn,
-		"unlogged": testUnloggedPartition, "attached": testAttachedPartition, "labels": testRenamedLabel,
+		"unlogged": testUnloggedPartition, "attached": testAttachedPartition, "labels": testRenamedLabel, "spellings": testKeySpellings,
+		"inherited": testExcludedInPartitions, "sticky": testExcludedAfterRenames, "doubles": testDoubleKeys, "locks": testSnapshotUnlocks,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })
@@ -240,7 +241,7 @@ func testStatus(r *rig) {
 	})
 	facts, err := inspect(r.Context(), r.task())
 	r.must(err)
-	r.equal(strings.Join(slices.Sorted(maps.Keys(facts)), ","), "hint,retained WAL,slot,unconfirmed WAL")
+	r.equal(strings.Join(slices.Sorted(maps.Keys(facts)), ","), "hint,publications,retained WAL,slot,unconfirmed WAL")
 	r.equal(facts["slot"], "status (active)")
 	r.contains(facts["hint"], "troupe connect delete shop --purge")
 

@@ -144,9 +144,27 @@ func inspect(ctx context.Context, t *connect.Task) (facts map[string]string, err
 			facts["retained WAL"] = text.Bytes(max(int64(s.end-s.restart), 0))
 			facts["unconfirmed WAL"] = text.Bytes(max(int64(s.end-s.confirmed), 0))
 		}
-		return nil
+		return d.addSideEffects(ctx, facts, s)
 	})
 	return facts, err
+}
+
+// addSideEffects adds how the connector affects the application.
+func (d *database) addSideEffects(ctx context.Context, facts map[string]string, s slot) error {
+	var publications string
+	var isSynchronous bool
+	err := d.scan(ctx, `SELECT coalesce(string_agg(pubname, ', ' ORDER BY pubname), ''),
+			EXISTS (SELECT FROM pg_stat_replication WHERE pid = $2 AND sync_state <> 'async')
+				OR current_setting('synchronous_standby_names') LIKE '%*%'
+		FROM pg_publication WHERE starts_with(obj_description(oid, 'pg_publication'), $1)`,
+		[]any{d.slotMark(), s.process}, &publications, &isSynchronous)
+	if publications != "" {
+		facts["publications"] = publications
+	}
+	if isSynchronous {
+		facts["synchronous standby"] = "commits can wait for the connector instead of a standby: name the standbys in synchronous_standby_names"
+	}
+	return err
 }
 
 func remove(ctx context.Context, t *connect.Task) error {

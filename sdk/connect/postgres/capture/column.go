@@ -18,7 +18,9 @@ import (
 
 // column is a column of a table.
 type column struct {
-	name     string
+	name string
+	// number is its attnum, or 0 if the catalog lacks its name.
+	number   int
 	typeOID  uint32
 	modifier int32
 	// isIdentity is set if PostgreSQL sends the column's old value with a delete.
@@ -31,6 +33,8 @@ type column struct {
 	defaultSQL string
 	// cast gives a parameter the column's type and collation.
 	cast string
+	// isCollatedLoosely is set if its collation takes different texts for equal.
+	isCollatedLoosely bool
 
 	dataType *dataType
 	codec    codec
@@ -42,14 +46,16 @@ func (d *database) readColumns(ctx context.Context, table uint32) (all []column,
 	err = d.each(ctx, `SELECT attname, atttypid, atttypmod, attnotnull, coalesce(pg_get_expr(adbin, adrelid), ''), relreplident = 'f',
 			coalesce(array_position((p.indkey::int2[])[:p.indnkeyatts - 1], attnum), 0),
 			coalesce(array_position((i.indkey::int2[])[:i.indnkeyatts - 1], attnum), 0),
-			'::' || format_type(atttypid, atttypmod) || coalesce(' COLLATE ' || nullif(attcollation, 0)::regcollation, '')
+			'::' || format_type(atttypid, atttypmod) || coalesce(' COLLATE ' || nullif(attcollation, 0)::regcollation, ''), attnum,
+			EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic)
 		FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
 			LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 			LEFT JOIN pg_index p ON p.indrelid = attrelid AND p.indisprimary
 			LEFT JOIN pg_index i ON i.indrelid = attrelid AND i.indimmediate
 				AND (relreplident = 'd' AND i.indisprimary OR relreplident = 'i' AND i.indisreplident)
 		WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum`, []any{table},
-		[]any{&c.name, &c.typeOID, &c.modifier, &c.isRequired, &c.defaultSQL, &c.isIdentity, &c.primary, &c.identity, &c.cast}, func() {
+		[]any{&c.name, &c.typeOID, &c.modifier, &c.isRequired, &c.defaultSQL, &c.isIdentity, &c.primary, &c.identity, &c.cast,
+			&c.number, &c.isCollatedLoosely}, func() {
 			c.isIdentity = c.isIdentity || c.identity > 0
 			all = append(all, c)
 		})
@@ -64,8 +70,8 @@ func (d *database) resolve(ctx context.Context, table string, c *column, isKey b
 		return err
 	}
 	coder := d
-	// Its zeros do not count.
-	if isKey && !d.hasExactHeaders && cmp.Or(c.dataType.item, c.dataType).name != "numeric" {
+	losesOnlyZeros := cmp.Or(c.dataType.item, c.dataType).name == "numeric" && d.Text("decimal.handling.mode") != "double"
+	if isKey && !d.hasExactHeaders && !losesOnlyZeros {
 		coder = new(*d)
 		coder.options = new(*d.options)
 		coder.hasExactHeaders = true
@@ -77,6 +83,17 @@ func (d *database) resolve(ctx context.Context, table string, c *column, isKey b
 		c.propagateType()
 	}
 	return nil
+}
+
+// hasSpellings reports whether different fields can be equal values of a column, as "A" and "a".
+func (o *options) hasSpellings(c *column) bool {
+	switch cmp.Or(c.dataType.item, c.dataType).name {
+	case "citext":
+		return true
+	case "numeric":
+		return max(c.modifier, c.dataType.modifier) < 0 && o.Text("decimal.handling.mode") == "string"
+	}
+	return c.isCollatedLoosely
 }
 
 // defaultForm matches a constant in quotes, one without, or a call.

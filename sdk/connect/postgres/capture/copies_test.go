@@ -116,8 +116,9 @@ func testCrossing(r *rig) {
 // TestAlone has the cases that would disturb others on their server.
 func TestAlone(t *testing.T) {
 	t.Parallel()
-	server := servers.StartPostgres(t)
+	server := servers.StartPostgres(t, "synchronous_standby_names='*'", "synchronous_commit=local")
 	t.Run("waiting", func(t *testing.T) { testOpenTransaction(newRig(t, server, "waiting")) })
+	t.Run("standby", func(t *testing.T) { testSynchronousStandby(newRig(t, server, "standby")) })
 	t.Run("tls", func(t *testing.T) { testTLS(newRig(t, server, "tls")) })
 }
 
@@ -127,4 +128,43 @@ func testOpenTransaction(r *rig) {
 	r.await("the report", func() bool { return r.detail("snapshot") == "waits for open transactions to end" })
 	r.exec("COMMIT")
 	r.expect(r.drain(), "a r {id:1} null {id:1}")
+}
+
+func testSynchronousStandby(r *rig) {
+	r.start()
+	r.drain()
+	facts, err := inspect(r.Context(), r.task())
+	r.must(err)
+	r.contains(facts["synchronous standby"], "name the standbys")
+}
+
+func testKeySpellings(r *rig) {
+	r.exec(`CREATE EXTENSION citext; CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+		CREATE TABLE a (k citext PRIMARY KEY); CREATE TABLE b (k text COLLATE loose PRIMARY KEY); CREATE TABLE c (k text PRIMARY KEY, v citext);
+		INSERT INTO a VALUES ('U'); INSERT INTO b VALUES ('U'); INSERT INTO c VALUES ('U')`)
+	r.start()
+	records := r.take(3)
+	r.exec("UPDATE a SET k = 'u'; UPDATE b SET k = 'u'")
+	for _, record := range append(records, r.take(6)...) {
+		if (record.Partition == nil) != (record.Topic == "shop.public.c") {
+			r.Errorf("a record of %s has the partition %v", record.Topic, record.Partition)
+		}
+	}
+}
+
+func testDoubleKeys(r *rig) {
+	r.exec("CREATE TABLE a (k numeric PRIMARY KEY); INSERT INTO a VALUES (0.10), (100), (9007199254740993)")
+	r.start("decimal.handling.mode=double")
+	for i, record := range r.take(3) {
+		r.equal(string(record.Headers[0].Value), []string{"shop", "shop", "9007199254740993"}[i])
+	}
+}
+
+// testSnapshotUnlocks alters a table that has been read, while the snapshot is in the next.
+func testSnapshotUnlocks(r *rig) {
+	r.exec("CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY)",
+		fmt.Sprintf("INSERT INTO b SELECT generate_series(1, %d)", 3*batchRecords))
+	r.start()
+	r.take(1)
+	r.exec("SET lock_timeout = '10s'; ALTER TABLE a ADD n int")
 }

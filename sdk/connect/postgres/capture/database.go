@@ -3,6 +3,7 @@ package capture
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -41,7 +42,7 @@ type database struct {
 func (o *options) session(application string) *postgres.Server {
 	server := o.server
 	server.Parameters = map[string]string{"application_name": application, "statement_timeout": "0", "lock_timeout": "0",
-		"idle_in_transaction_session_timeout": "0", "row_security": "off"}
+		"idle_in_transaction_session_timeout": "0", "row_security": "off", "jit": "off"}
 	return &server
 }
 
@@ -167,4 +168,17 @@ func sleep(ctx context.Context, d time.Duration) error {
 	case <-time.After(d):
 		return nil
 	}
+}
+
+// withRemedy adds what the user can do to an error of reading rows.
+func withRemedy(err error) error {
+	const invalidBytes = "22021"
+	switch refusal, isServers := errors.AsType[*pgconn.PgError](err); {
+	case !isServers:
+	case refusal.Routine == "check_enable_rls":
+		return fmt.Errorf("row-level security could hide rows: give the user BYPASSRLS, or exclude the table: %w", err)
+	case refusal.Code == invalidBytes:
+		return fmt.Errorf("a text is no UTF-8: correct it, and reset the offsets if a change has it: %w", err)
+	}
+	return err
 }

@@ -31,7 +31,7 @@ func (o *options) numericCodec(modifier int32) codec {
 func (o *options) decimalCodec(scale int, isFixed bool) codec {
 	switch mode := o.Text("decimal.handling.mode"); {
 	case mode == "double":
-		return floatCodec[float64](connect.TypeFloat64, 64)
+		return o.doubleCodec()
 	case mode == "string":
 		return newCodec(connect.TypeString, "", func(text string) (any, bool) { return decimalText(text, scale) })
 	case !isFixed:
@@ -47,6 +47,21 @@ func (o *options) decimalCodec(scale int, isFixed bool) codec {
 		}
 		return unscaled, true
 	}).with("scale", strconv.Itoa(scale))
+}
+
+// doubleCodec counts a number as exact if its shortest text has the same digits.
+func (o *options) doubleCodec() codec {
+	c := floatCodec[float64](connect.TypeFloat64, 64)
+	if parse := c.decode; o.hasExactHeaders {
+		c.decode = func(text string) (any, bool) {
+			value, isExact := parse(text)
+			if strings.Contains(text, ".") {
+				text = strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
+			}
+			return value, isExact && strconv.FormatFloat(value.(float64), 'f', -1, 64) == text
+		}
+	}
+	return c
 }
 
 // shortDecimal is the fast way to a number that fits int64 and is written in its scale. It returns

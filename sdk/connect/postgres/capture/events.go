@@ -195,7 +195,7 @@ func (e *events) add(t *table, op any, before, after []cell, source *connect.Str
 	envelope.Values[envelopeSource] = source
 	envelope.Values[4] = op
 	copy(envelope.Values[5:], e.now[:])
-	r := connect.Record{Topic: t.topic, Value: connect.Data{Schema: s.envelope, Value: envelope}, Headers: e.headers}
+	r := connect.Record{Topic: t.topic, Partition: t.partition, Value: connect.Data{Schema: s.envelope, Value: envelope}, Headers: e.headers}
 	if key != nil {
 		r.Key = connect.Data{Schema: key.Schema, Value: key}
 	}

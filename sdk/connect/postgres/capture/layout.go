@@ -55,6 +55,8 @@ type layout struct {
 	Files    uint32 `json:"files"`
 	// Key is the latest one that the table has had.
 	Key keyIndex `json:"key,omitzero"`
+	// Excluded has the columns that column.exclude.list has matched.
+	Excluded exclusions `json:"excluded,omitempty"`
 	// Unlogged has the OIDs of its unlogged partitions.
 	Unlogged []uint32 `json:"unlogged,omitempty"`
 	// Enums describes those of its columns, by type.
@@ -74,9 +76,11 @@ func (a attribute) hashes() []byte {
 	return []byte{byte(name), byte(name >> 8), byte(name >> 16), byte(kind), byte(kind >> 8), byte(kind >> 16)}
 }
 
-// isSent reports whether events have a column.
-func (o *options) isSent(t *listed, a attribute) bool {
-	return a.Name != "" && o.columns.allows(t.String()+"."+a.Name) && (t.columns == nil || slices.Contains(t.columns, a.Name))
+// isSent reports whether events have the column at a place.
+func (o *options) isSent(t *listed, excluded exclusions, i int) bool {
+	_, isExcluded := excluded[i+1]
+	name := t.attributes[i].Name
+	return name != "" && !isExcluded && o.allowsColumn(t.names, name) && (t.columns == nil || slices.Contains(t.columns, name))
 }
 
 // nextLayout returns a table's layout after an old one.
@@ -85,12 +89,13 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 	next.Columns = nil
 	next.Files = checksum(t.file, t.files)
 	next.Versions = versionsOf(t.attributes)
+	next.Excluded = o.nextExclusions(old.Excluded, t)
 	next.Unlogged = t.unloggedParts()
 	next.Enums = enumLayouts(t.attributes)
 	next.Key = cmp.Or(t.keyIndex, old.Key)
 	for i, a := range t.attributes {
 		switch {
-		case o.isSent(t, a):
+		case o.isSent(t, next.Excluded, i):
 			next.Columns = append(next.Columns, a.hashes()...)
 		case (i+1)*columnBytes <= len(old.Columns):
 			next.Columns = append(next.Columns, old.Columns[i*columnBytes:][:columnBytes]...)
@@ -111,13 +116,13 @@ func versionsOf(attributes []attribute) uint32 {
 
 // changeSince names the change since an old layout that has altered a table's rows. filled names a
 // new column whose default the rows have got without a rewrite.
-func (o *options) changeSince(old layout, t *listed) (change, filled string) {
+func (o *options) changeSince(old layout, t *listed, excluded exclusions) (change, filled string) {
 	isRewritten, before := checksum(t.file, t.files) != old.Files, slices.Collect(slices.Chunk(old.Columns, columnBytes))
 	for i, a := range t.attributes {
 		now := a.hashes()
 		hasName := func(other []byte) bool { return bytes.HasPrefix(other, now[:hashBytes]) }
 		switch {
-		case !o.isSent(t, a):
+		case !o.isSent(t, excluded, i):
 		case i >= len(before) && slices.ContainsFunc(before, hasName):
 			change = a.Name + " was replaced"
 		case i >= len(before) && isRewritten:
@@ -155,14 +160,14 @@ func (s *source) compareLayouts() {
 	s.compared = l
 	all := map[uint32]layout{}
 	for oid, old := range s.at.Layouts {
-		if l.all[oid] != nil && s.hasRows(oid) {
+		if s.hasRows(oid) || l.all[oid] != nil && len(old.Excluded) > 0 {
 			all[oid] = old
 		}
 	}
 	for oid, t := range l.captured {
 		old, isKnown := s.at.Layouts[oid]
 		next := s.nextLayout(old, t)
-		switch change, filled := s.changeSince(old, t); {
+		switch change, filled := s.changeSince(old, t, next.Excluded); {
 		case !isKnown:
 		case change != "":
 			next.IsAltered = s.warnAltered(t, change) || next.IsAltered
@@ -172,6 +177,7 @@ func (s *source) compareLayouts() {
 		all[oid] = next
 	}
 	s.at.Layouts = all
+	s.reportRenamedExclusions(l)
 }
 
 // warnAltered reports a change of columns, and returns whether the table is to be read again.
@@ -208,7 +214,8 @@ func (s *source) restartAltered(l *listing) {
 		}
 		_, isRead := s.read[oid]
 		isPartial := hasRows && (!isRead || old.IsPartial)
-		s.at.Layouts[oid] = s.nextLayout(layout{Columns: old.Columns, Key: old.Key, IsReading: hasRows, IsPartial: isPartial}, t)
+		kept := layout{Columns: old.Columns, Key: old.Key, Excluded: old.Excluded, IsReading: hasRows, IsPartial: isPartial}
+		s.at.Layouts[oid] = s.nextLayout(kept, t)
 		if hasRows {
 			s.setRead(oid, t.membership)
 		}

@@ -19,6 +19,8 @@ type membership int64
 type listed struct {
 	oid          uint32
 	schema, name string
+	// names has those of the tables above it, and its own, as SCHEMA.TABLE.
+	names []string
 	// root is the top of the partitioned table that it is, or is a part of; otherwise 0.
 	root          uint32
 	isPartitioned bool
@@ -93,7 +95,7 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 			coalesce(NOT p.indimmediate, false), relfilenode,
 			coalesce((SELECT h.xmin::text FROM pg_inherits h WHERE relispartition AND inhrelid = c.oid), ''),
 			coalesce((SELECT min(oid) FROM pg_constraint WHERE conrelid = c.oid AND conindid = k.oid AND contype IN ('p', 'u')), k.oid, 0),
-			coalesce(k.file, 0), `+attributesSQL+`, relpersistence = 'u', `+isAttachedSQL+`
+			coalesce(k.file, 0), `+attributesSQL+`, relpersistence = 'u', `+isAttachedSQL+`, `+ancestorsSQL+`
 		FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 			LEFT JOIN pg_index p ON p.indrelid = c.oid AND p.indisprimary
 			LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
@@ -102,8 +104,10 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 		WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' AND nspname <> 'information_schema'
 			AND relname <> 'spatial_ref_sys'`, []any{d.readsAtFirst()},
 		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle, &l.fullKey,
-			&l.isDeferred, &l.file, &link, &l.keyIndex.OID, &l.keyIndex.File, &l.attributes, &p.isUnlogged, &p.isAttached}, func() {
+			&l.isDeferred, &l.file, &link, &l.keyIndex.OID, &l.keyIndex.File, &l.attributes, &p.isUnlogged, &p.isAttached, &l.names}, func() {
+			l.names = append(l.names, l.String())
 			all[l.oid] = new(l)
+			l.names = nil
 			l.fullKey = nil
 			l.attributes = nil
 			if l.root != 0 && l.file != 0 {
@@ -143,7 +147,7 @@ func (o *options) choose(all map[uint32]*listed) (chosen []*listed) {
 			continue
 		}
 		root := all[l.root]
-		if root == nil || !o.tables.exclude.match(root.String()) && !(isViaRoot && o.captures(root.schema, root.name)) {
+		if root == nil || !slices.ContainsFunc(l.names, o.tables.exclude.match) && !(isViaRoot && o.captures(root.schema, root.name)) {
 			chosen = append(chosen, l)
 			hasChosenPart[l.root] = true
 		}

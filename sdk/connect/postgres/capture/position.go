@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,6 +48,23 @@ type position struct {
 	Border *border `json:"border"`
 	// IsFinal is set when snapshot.mode=initial_only has read everything.
 	IsFinal bool `json:"final"`
+
+	// encoded has the JSON of the fields that grow with the tables.
+	encoded struct{ tables, known, layouts encodedField }
+}
+
+// encodedField keeps the JSON of a map or pointer whose content never changes.
+type encodedField struct {
+	value reflect.Value
+	text  json.RawMessage
+}
+
+func (e *encodedField) of(value any) json.RawMessage {
+	if v := reflect.ValueOf(value); e.text == nil || v.Pointer() != e.value.Pointer() {
+		e.value = v
+		e.text, _ = json.Marshal(value) // none of a position's types can fail
+	}
+	return e.text
 }
 
 // parsePosition returns a position, and the tables that it lists.
@@ -88,7 +106,8 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 		}
 		p.Tables = new(strings.TrimPrefix(string(list), ","))
 	}
-	f := connect.Fields{"lsn": int64(p.LSN), "lsn_commit": int64(p.Commit), "changes": p.Changes, "database": p.Database, "tables": *p.Tables}
+	f := connect.Fields{"lsn": int64(p.LSN), "lsn_commit": int64(p.Commit), "changes": p.Changes, "database": p.Database,
+		"tables": p.encoded.tables.of(p.Tables)}
 	if p.History.Commit != 0 {
 		p.History.LSN = p.LSN
 		f["history"] = p.History
@@ -97,7 +116,7 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 		f["published"] = p.Published
 	}
 	if len(p.Known) > 0 {
-		f["known"] = p.Known
+		f["known"] = p.encoded.known.of(p.Known)
 	}
 	if len(p.Stale) > 0 {
 		f["missing_deletes"] = p.Stale
@@ -106,7 +125,7 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 		f["missing_rows"] = p.Lacking
 	}
 	if len(p.Layouts) > 0 {
-		f["layouts"] = p.Layouts
+		f["layouts"] = p.encoded.layouts.of(p.Layouts)
 	}
 	if len(p.Altered) > 0 {
 		f["altered_columns"] = p.Altered

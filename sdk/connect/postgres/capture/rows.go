@@ -21,7 +21,7 @@ func (l *listed) from() string {
 
 // lock keeps a table from being altered, and returns it with its size. A table that has been
 // rewritten since the snapshot began would look empty in it.
-func (n *snapshot) lock(ctx context.Context, l *listed) (t *table, bytes int64, err error) {
+func (n *snapshot) lock(ctx context.Context, l *listed, excluded exclusions) (t *table, bytes int64, err error) {
 	_, err = n.conn.Exec(ctx, "SELECT FROM "+l.from()+" LIMIT 0")
 	var isSame bool
 	if err == nil {
@@ -41,7 +41,7 @@ func (n *snapshot) lock(ctx context.Context, l *listed) (t *table, bytes int64, 
 		return nil, 0, err
 	}
 	columns = slices.DeleteFunc(columns, func(c column) bool { return l.columns != nil && !slices.Contains(l.columns, c.name) })
-	t, err = n.newTable(ctx, l.oid, l.schema, l.name, columns)
+	t, err = n.newTable(ctx, l.oid, l.schema, l.name, columns, excluded)
 	return t, bytes, err
 }
 
@@ -87,7 +87,8 @@ func (s *source) continueBorder(t *table, l *listed) *border {
 
 func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress string) error {
 	const smallBytes = 256 << 10
-	t, bytes, err := n.lock(ctx, l)
+	s.task.Report("snapshot", progress)
+	t, bytes, err := n.lock(ctx, l, s.at.Layouts[l.oid].Excluded)
 	if err != nil {
 		return err
 	}
@@ -99,7 +100,6 @@ func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress
 	rows := n.conn.PgConn().ExecParams(ctx, selectRows(t, l, b, isSorted), parameters(b.Last), nil, nil, nil)
 	keyColumns, _ := b.find(t)
 	row, source, skip := make([]cell, len(t.columns)), n.newSource(s.events, t, "true"), b.Ties
-	s.task.Report("snapshot", progress)
 	for count := 0; rows.NextRow(); count++ {
 		values := rows.Values()
 		if skip > 0 && string(values[len(row)]) == b.Last[0] {
@@ -131,8 +131,10 @@ func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress
 		}
 		n.rows++
 	}
-	_, err = rows.Close()
-	return err
+	if _, err := rows.Close(); err != nil {
+		return err
+	}
+	return n.exec(ctx, "ROLLBACK TO unlocked") // the server has room for a few thousand locks
 }
 
 func (e *events) copyRow(row []cell, values [][]byte) {

@@ -57,7 +57,8 @@ func (s *source) beginSnapshot(ctx context.Context, l *listing, isTemporary bool
 		return nil, err
 	}
 	var next int64
-	err = d.exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT '"+strings.ReplaceAll(exported, "'", "")+"'")
+	err = d.exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT '"+strings.ReplaceAll(exported, "'", "")+
+		"'; SAVEPOINT unlocked")
 	if err == nil {
 		err = d.scan(ctx, "SELECT txid_snapshot_xmax(txid_current_snapshot())", nil, &next)
 	}
@@ -90,7 +91,7 @@ func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
 	for i, l := range unread {
 		progress := fmt.Sprintf("%s, table %d of %d", text.Escape(l.String()), i+1, len(unread))
 		if err := s.readTable(ctx, n, l, progress); err != nil {
-			return fmt.Errorf("%s cannot be read: %w", l, err)
+			return fmt.Errorf("%s cannot be read: %w", l, withRemedy(err))
 		}
 		s.at.Border = nil
 		s.setRead(l.oid, l.membership)

@@ -29,6 +29,8 @@ type source struct {
 	truncates int
 	// sharedKeys names the tables whose key has no unique index.
 	sharedKeys []string
+	// renamedExclusions is the detail "still excluded".
+	renamedExclusions string
 
 	listing atomic.Pointer[listing]
 	// remembered is the listing that the position knows.

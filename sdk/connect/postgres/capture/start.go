@@ -92,7 +92,10 @@ func (s *source) resume(ctx context.Context) (state slot, err error) {
 		}
 		s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", gap, "outcome", keylessRepeat)
 		s.task.Report("read again", gap+"; "+keylessRepeat)
-		s.at = position{Stale: s.at.Stale}
+		if s.at.Database != s.db.identity {
+			s.at.Layouts = nil // its tables have other OIDs
+		}
+		s.at = position{Stale: s.at.Stale, Layouts: s.at.Layouts}
 		s.noteStale("all tables", "read again after a gap")
 		clear(s.read)
 	}

@@ -99,7 +99,7 @@ func (r *stream) run(ctx context.Context, isOver func() bool) error {
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("the stream of the slot %s has ended: %w", r.slot, err)
+			return fmt.Errorf("the stream of the slot %s has ended: %w", r.slot, withRemedy(err))
 		}
 		if r.transaction.commit == 0 && isOver() {
 			break

@@ -16,6 +16,8 @@ type table struct {
 	oid          uint32
 	schema, name string
 	topic        string
+	// partition is nil unless equal keys can have different hashes. One partition keeps their order.
+	partition *int32
 	// schemaName begins the names of its schemas.
 	schemaName string
 	columns    []column
@@ -41,7 +43,7 @@ func (t *table) String() string { return t.schema + "." + t.name }
 
 // describe returns a table as the stream describes it. The catalog adds what the stream lacks, for
 // the columns that still have their name and type. The key of a dropped table is the known one.
-func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage, k known) (*table, error) {
+func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage, k known, excluded exclusions) (*table, error) {
 	current, err := d.readColumns(ctx, r.RelationID)
 	if err != nil {
 		return nil, err
@@ -52,6 +54,8 @@ func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage, k
 		c := column{name: sent.Name, typeOID: sent.DataType}
 		if at := findColumn(current, c.name); at >= 0 && current[at].typeOID == c.typeOID {
 			c = current[at]
+		} else if at >= 0 {
+			c.number = current[at].number
 		}
 		c.modifier = sent.TypeModifier
 		c.isIdentity = sent.Flags&1 != 0
@@ -71,7 +75,7 @@ func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage, k
 		}
 		columns[i] = c
 	}
-	t, err := d.newTable(ctx, r.RelationID, r.Namespace, r.RelationName, columns)
+	t, err := d.newTable(ctx, r.RelationID, r.Namespace, r.RelationName, columns, excluded)
 	if err == nil && current == nil && k.IsDeferred && slices.Equal(t.key, t.ownKey()) && t.key != nil {
 		t.uniqueness = uniqueAtCommit
 	}
@@ -82,7 +86,7 @@ func findColumn(columns []column, name string) int {
 	return slices.IndexFunc(columns, func(c column) bool { return c.name == name })
 }
 
-func (d *database) newTable(ctx context.Context, oid uint32, schema, name string, columns []column) (*table, error) {
+func (d *database) newTable(ctx context.Context, oid uint32, schema, name string, columns []column, excluded exclusions) (*table, error) {
 	t := &table{oid: oid, schema: schema, name: name, columns: columns, boxedSchema: schema, boxedName: name, source: sourceSchema()}
 	t.topic = topicName(d.prefix + "." + t.String())
 	t.schemaName = t.topic
@@ -96,13 +100,17 @@ func (d *database) newTable(ctx context.Context, oid uint32, schema, name string
 			return nil, err
 		}
 		c.codec.Optional = c.codec.Optional || d.isAllOptional && !slices.Contains(t.key, i)
-		if d.columns.allows(t.String() + "." + c.name) {
-			t.fields = append(t.fields, i)
+		if slices.Contains(t.key, i) && d.hasSpellings(c) && d.Text("key.partitioning") != "bytes" {
+			t.partition = new(int32)
 		}
+	}
+	var err error
+	t.fields, err = d.chooseFields(ctx, t, excluded)
+	if err != nil {
+		return nil, err
 	}
 	t.isAllOptional = d.isAllOptional
 	t.shape = t.newShape(make([]byte, len(columns)))
-	var err error
 	t.uniqueness, err = d.readUniqueness(ctx, t)
 	return t, err
 }

@@ -1,0 +1,113 @@
+package capture
+
+import (
+	"context"
+	"maps"
+	"slices"
+)
+
+// column.exclude.list keeps secrets out of topics. So it holds for a table's partitions and heirs,
+// and for a column whose name, or whose table's, has changed.
+
+// exclusion is the name by which column.exclude.list has matched a column.
+type exclusion struct {
+	Table  string `json:"table"`
+	Column string `json:"column"`
+	Type   uint32 `json:"type"`
+}
+
+func (e exclusion) String() string { return e.Table + "." + e.Column }
+
+// exclusions has those of a table, by the column's number. It is replaced, never changed.
+type exclusions map[int]exclusion
+
+// ancestorsSQL returns the tables above the table c, as SCHEMA.TABLE.
+const ancestorsSQL = `(WITH RECURSIVE up(above) AS (SELECT inhparent FROM pg_inherits WHERE inhrelid = c.oid
+		UNION SELECT inhparent FROM up JOIN pg_inherits ON inhrelid = above)
+	SELECT array_agg((SELECT nspname || '.' || relname FROM pg_class a JOIN pg_namespace s ON s.oid = a.relnamespace WHERE a.oid = above))
+	FROM up)`
+
+// allowsColumn reports whether the lists allow a column of a table with these names.
+func (o *options) allowsColumn(tables []string, column string) bool {
+	matches := func(list patterns) bool {
+		return slices.ContainsFunc(tables, func(table string) bool { return list.match(table + "." + column) })
+	}
+	return (o.columns.include == nil || matches(o.columns.include)) && (o.columns.exclude == nil || !matches(o.columns.exclude))
+}
+
+// inForce returns the exclusions whose names the list still has.
+func (o *options) inForce(old exclusions) exclusions {
+	all := exclusions{}
+	for number, e := range old {
+		if o.columns.exclude.match(e.String()) {
+			all[number] = e
+		}
+	}
+	return all
+}
+
+// nextExclusions adds the columns that the list matches now to earlier ones.
+func (o *options) nextExclusions(old exclusions, t *listed) exclusions {
+	if o.columns.exclude == nil {
+		return nil
+	}
+	next := o.inForce(old)
+	for i, a := range t.attributes {
+		for _, table := range t.names {
+			if e := (exclusion{table, a.Name, a.Type}); a.Name != "" && o.columns.exclude.match(e.String()) {
+				next[i+1] = e
+			}
+		}
+	}
+	return next
+}
+
+// reportRenamedExclusions names the columns that only an earlier name excludes.
+func (s *source) reportRenamedExclusions(l *listing) {
+	if s.columns.exclude == nil {
+		return
+	}
+	var names []string
+	for oid, t := range l.captured {
+		for i, a := range t.attributes {
+			if e, has := s.at.Layouts[oid].Excluded[i+1]; has && a.Name != "" && s.allowsColumn(t.names, a.Name) {
+				names = append(names, t.String()+"."+a.Name+" (was "+e.String()+")")
+			}
+		}
+	}
+	slices.Sort(names)
+	if text := abridge(names, ": put the new name in column.exclude.list, or take the old one out"); text != s.renamedExclusions {
+		s.renamedExclusions = text
+		s.task.Report("still excluded", text)
+	}
+}
+
+// chooseFields returns the places of the columns that a table's events have.
+//
+// The stream names columns as they were called then. If the catalog lacks such a name, it may be a
+// passing one of an excluded column with the same type, unless that is among the others.
+func (d *database) chooseFields(ctx context.Context, t *table, known exclusions) (fields []int, err error) {
+	var names []string
+	if d.columns.include != nil || d.columns.exclude != nil {
+		err = d.scan(ctx, "SELECT "+ancestorsSQL+" FROM (SELECT $1::oid AS oid) c", []any{t.oid}, &names)
+	}
+	names = append(names, t.String())
+	known = d.inForce(known)
+	unmatched := maps.Clone(known)
+	for i, c := range t.columns {
+		isAllowed := d.allowsColumn(names, c.name)
+		for number, e := range known {
+			if number == c.number || e.Column == c.name {
+				isAllowed = false
+				delete(unmatched, number)
+			}
+		}
+		if isAllowed {
+			fields = append(fields, i)
+		}
+	}
+	for _, e := range unmatched {
+		fields = slices.DeleteFunc(fields, func(i int) bool { return t.columns[i].number == 0 && t.columns[i].typeOID == e.Type })
+	}
+	return fields, err
+}

@@ -1,0 +1,27 @@
+package capture
+
+func testExcludedInPartitions(r *rig) {
+	r.exec(`CREATE TABLE p (id int PRIMARY KEY, ssn text) PARTITION BY LIST (id);
+		CREATE TABLE middle PARTITION OF p DEFAULT PARTITION BY LIST (id);
+		CREATE TABLE p1 PARTITION OF middle DEFAULT; INSERT INTO p VALUES (1, 's')`)
+	r.start("column.exclude.list=public.p.ssn")
+	r.expect(r.drain(), "p1 r {id:1} null {id:1}")
+	r.exec("INSERT INTO p VALUES (2, 's')", "ALTER TABLE middle DETACH PARTITION p1", "INSERT INTO p1 VALUES (3, 's')")
+	r.expect(r.drain(), "p1 c {id:2} null {id:2}", "p1 c {id:3} null {id:3}")
+}
+
+func testExcludedAfterRenames(r *rig) {
+	r.exec("CREATE TABLE a (id int PRIMARY KEY, ssn text, v text)")
+	r.start("column.exclude.list=public.a.ssn")
+	r.drain()
+	r.stop()
+	r.exec("ALTER TABLE a RENAME ssn TO brief", "INSERT INTO a VALUES (1, 's', 'v')", "ALTER TABLE a RENAME brief TO tax")
+	r.start()
+	r.expect(r.drain(), "a c {id:1} null {id:1,v:v}")
+	r.contains(r.detail("still excluded"), "public.a.tax (was public.a.ssn)")
+	r.exec("ALTER TABLE a RENAME TO b")
+	r.expect(r.take(1), "b r {id:1} null {id:1,v:v}")
+	r.drain()
+	r.start("column.exclude.list=public.other.ssn")
+	r.expect(r.take(1), "b r {id:1} null {id:1,tax:s,v:v}")
+}
