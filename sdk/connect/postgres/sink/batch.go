@@ -79,7 +79,7 @@ func (p *planner) add(c *change) {
 		earlier = p.dropReplaced(s, p.latest[key])
 	}
 	at, isOpen := p.open[s]
-	if !isOpen || s.table.isOrdered && at != len(p.statements)-1 || earlier != 0 && p.mustFollow(at, s, earlier) {
+	if !isOpen || s.isOrdered && at != len(p.statements)-1 || earlier != 0 && p.mustFollow(at, s, earlier) {
 		at = len(p.statements)
 		p.open[s] = at
 		p.statements = append(p.statements, statement{shape: s})
@@ -115,7 +115,7 @@ func (p *planner) dropReplaced(s *shape, at int) int {
 		earlier := p.places[at]
 		st := &p.statements[earlier.statement]
 		isLast := earlier.statement == len(p.statements)-1 && st.shape == s
-		if !s.replaces(st.shape) || s.table.isOrdered && !isLast {
+		if !s.replaces(st.shape) || s.isOrdered && !isLast {
 			break
 		}
 		st.lines[earlier.line] = nil

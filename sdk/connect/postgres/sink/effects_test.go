@@ -110,3 +110,9 @@ func testLookalikes(f *fixture) {
 	f.open("u", "change.events=false").write(plain(truncate))
 	f.want("SELECT op FROM u", "t")
 }
+
+func testKeySpellings(f *fixture) {
+	f.exec("CREATE TABLE t (id numeric PRIMARY KEY, v int); INSERT INTO t VALUES (1.0, 1)")
+	f.open("t", "insert.mode=upsert").write(record(`{"id":2}`, `{"v":2}`), record(`{"id":"1.0"}`, ""), record(`{"id":"1.00"}`, `{"v":3}`))
+	f.want("TABLE t ORDER BY id", "1.00|3;2|2")
+}

@@ -30,7 +30,8 @@ func TestPostgres(t *testing.T) {
 		"conformance": testConformance, "worker": testWorker, "copies": testCopies, "literals": testLiteralPlaceholders,
 		"incomplete": testIncomplete, "identities": testIdentities, "new_key": testNewPrimaryKey, "many_bad": testManyBadRows,
 		"lookalikes": testLookalikes, "oversized": testOversizedRows, "masked": testMaskedCopies,
-		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "partial": testPartialUpserts,
+		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "spellings": testKeySpellings,
+		"partial":      testPartialUpserts,
 		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,
 		"restored": testRestoredBroker, "dropped": testDroppedTable, "rounded": testRoundedKeys, "older": testOlderOffsets,
 	} {

@@ -193,9 +193,16 @@ func (o *offsets) run(ctx context.Context, sql string, next map[connect.Partitio
 	return o.db.query(ctx, sql, o.task.Group, o.task.Name, string(encoded), o.owner)
 }
 
+// ownedRows joins the [offsetRows] with the places of the rows that are as this task has left them.
+// Each is looked up by its key. The planner expects one row of a new owner, and would compare all
+// pairs.
+func (o *offsets) ownedRows() string {
+	return offsetRows + ", LATERAL (SELECT ctid AS place FROM " + o.table + " WHERE " + ownedRow + " OFFSET 0) found"
+}
+
 // verify returns errFenced unless the rows are as this task has left them.
 func (o *offsets) verify(ctx context.Context) error {
-	rows, err := o.run(ctx, "SELECT 1 FROM "+o.table+", "+offsetRows+" WHERE "+ownedRow, nil)
+	rows, err := o.run(ctx, "SELECT 1 FROM "+o.ownedRows(), nil)
 	if err == nil && len(rows) != len(o.stored) {
 		return errFenced
 	}
@@ -210,10 +217,11 @@ func (o *offsets) begin(ctx context.Context) error {
 	return o.verify(ctx)
 }
 
-// commit stores the offsets that are higher than before, and commits the transaction.
+// commit stores the offsets that are higher than before, and commits the transaction. The owner is
+// checked again after a wait for a lock, in a form that does not mislead the planner.
 func (o *offsets) commit(ctx context.Context, next map[connect.Partition]mark) error {
-	rows, err := o.run(ctx, "UPDATE "+o.table+" SET next_offset = next, last_record = coalesce(last, last_record) FROM "+offsetRows+
-		" WHERE "+ownedRow+" RETURNING 1", next)
+	rows, err := o.run(ctx, "UPDATE "+o.table+" own SET next_offset = next, last_record = coalesce(last, last_record) FROM "+o.ownedRows()+
+		" WHERE own.ctid = place AND CASE WHEN "+ownedRow+" THEN true END RETURNING 1", next)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,8 @@ type shape struct {
 	keys    int
 	// isPrimary is set if the key is the table's primary key.
 	isPrimary bool
+	// isOrdered is set if changes of different keys must keep their order, or the keys may be equal.
+	isOrdered bool
 
 	// copySQL copies lines into the table. It is empty if that cannot have the same effect.
 	copySQL string
@@ -77,6 +79,7 @@ func newShape(t *table, r *row) (*shape, error) {
 	if len(s.columns) == 0 {
 		return nil, errNoFields
 	}
+	s.isOrdered = t.isOrdered || slices.ContainsFunc(s.columns[:s.keys], func(c *column) bool { return c.hasSpellings })
 	s.writeSQL()
 	return s, nil
 }

@@ -62,6 +62,8 @@ type column struct {
 	isRequired bool
 	// isChecked is set if there is no default, and a constraint may refuse NULL.
 	isChecked bool
+	// hasSpellings is set if it keeps different texts for equal values, as "A" and "a".
+	hasSpellings bool
 }
 
 // describeSQL returns a row for each column, or one for a table without any. It follows domains,
@@ -75,7 +77,9 @@ const describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
 	c.relkind, (SELECT conname FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'),
 	c.relkind IN ('r', 'p') AND NOT a.atthasdef AND a.attidentity = '' AND (SELECT typdefault IS NULL AND (a.attnotnull OR typtype = 'd'
 		OR EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'c' AND a.attnum = ANY (conkey)))
-		FROM pg_type WHERE oid = a.atttypid)
+		FROM pg_type WHERE oid = a.atttypid),
+	base.typname IN ('citext', 'interval', 'jsonb', 'float4', 'float8') OR base.typname IN ('numeric', 'bpchar') AND base.modifier < 0
+		OR EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic)
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 LEFT JOIN LATERAL (
@@ -110,6 +114,7 @@ func (db *database) describe(ctx context.Context, name tableName) (*table, error
 		c := &column{name: row[5], isGenerated: row[6] == "t", isIdentity: row[7] == "t", kind: row[9], isArray: row[11] == "t", typeSQL: row[12]}
 		c.isRequired = row[13] == "t"
 		c.isChecked = row[16] == "t"
+		c.hasSpellings = row[17] == "t"
 		c.modifier, _ = strconv.Atoi(row[10])
 		if c.isArray {
 			c.typeSQL += "[]"
