@@ -315,3 +315,16 @@ func TestALogThatWasCompactedIsTiered(t *testing.T) {
 		t.Errorf("%d bytes are uploaded of %d in %+v, which must be compacted: %v", len(uploaded), len(local), had, err)
 	}
 }
+
+func TestViewStartsWithTheTierBeforeTheDiskDoes(t *testing.T) {
+	w := newTieredCluster(t, 1, 1)
+	w.appendAcked(20)
+	w.world.RunFor(5 * time.Second)
+	w.leadership.Tier = new(*w.leadership.Tier)
+	w.leadership.Tier.Start = 5
+	w.configure(func(*setting.Remote) {})
+	p := w.leader().stage.Actor(message.PartitionAt(w.leader().id, here)).(*Partition)
+	if _, b := w.read(w.leader()); b.LogStart != 5 || p.published.LogStart != 5 {
+		t.Errorf("readers see the start %d, and watches are compared with %d", b.LogStart, p.published.LogStart)
+	}
+}

@@ -27,8 +27,6 @@ func (p *Partition) publishBounds(c stage.Context) {
 		Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch, IsLeader: p.replica.Leads(), Resigned: p.replica.Resigned(), Damaged: len(p.repairs.damaged)}
 	p.published.SyncedEnd = p.replica.SyncedEnd()
 	p.published.Tier = leadership.Tier
-	// The disk follows the tier's start at the next sweep. No search may look below it meanwhile.
-	p.published.LogStart = max(p.published.LogStart, min(leadership.Tier.OrZero().Start, stable))
 	// An emptied log may have a new start that is not synced yet.
 	if p.phase == truncating || p.pendingTruncation.fully && p.published.SyncedEnd < p.log.Start() {
 		p.published.SyncedEnd = min(p.published.SyncedEnd, p.pendingTruncation.keptEnd)
@@ -47,7 +45,11 @@ func (p *Partition) publishSynced(c stage.Context) {
 }
 
 // publishView publishes the log as it is now, with the last bounds.
-func (p *Partition) publishView(c stage.Context) { c.Publish(p.log.View(p.published)) }
+func (p *Partition) publishView(c stage.Context) {
+	view := p.log.View(p.published)
+	p.published.LogStart = view.Bounds().LogStart // with any other, each WatchLog would return at once
+	c.Publish(view)
+}
 
 // watchLog answers at once if the view differs from the one that the connection knows, else when it
 // changes.

@@ -35,7 +35,8 @@ func (l *Log) View(b logview.Bounds) logview.View {
 }
 
 func (l *Log) view(b logview.Bounds) *view {
-	b.LogStart = l.start
+	// The disk follows the tier's start at the next sweep. No search may look below it meanwhile.
+	b.LogStart = max(l.start, min(b.Tier.OrZero().Start, b.LastStableOffset, l.end))
 	b.LogEnd = l.end
 	b.SealedEnd = l.SealedEnd()
 	return &view{bounds: b, layout: l.layout, activeSize: l.activeSize, maxTime: l.index.maxTime, entries: l.index.entries, aborted: l.aborts.list}
