@@ -38,6 +38,7 @@ type fetcher struct {
 	recordsAt, syncedAt time.Time
 	// indexAwaitedAt is the log start of the last AwaitStreamIndex, which takes the place of a fetch.
 	indexAwaitedAt int64
+	indexRequest   stage.RequestID
 }
 
 // heldBuffer is a buffer with batches that the disk may be writing to its journal. It is released

@@ -29,7 +29,8 @@ func (p *Partition) closeIfIdle(c stage.Context) {
 // isIdle reports whether no request waits, no work is under way, and the disk has answered all
 // commits.
 func (p *Partition) isIdle() bool {
-	return p.tierIdle() && p.watchers.len() == 0 && len(p.txnVerifications) == 0 && len(p.deletions) == 0 && p.acksAll.empty() && p.acksLocal.empty() &&
+	return p.tierIdle() && !p.awaitsStreamIndex() &&
+		p.watchers.len() == 0 && len(p.txnVerifications) == 0 && len(p.deletions) == 0 && p.acksAll.empty() && p.acksLocal.empty() &&
 		p.commitsAnswered == p.commitsSent && !p.advanceScheduled && !p.replica.Resigned() && !p.mustFetch() && !p.followers.busy() && p.quotas[message.LeaderReplicationQuota].idle() && p.repairs.idle(p.replica.Leadership()) && p.compaction.idle() && p.replica.HighWatermark() == p.log.End()
 }
 

@@ -21,6 +21,12 @@ func (p *Partition) mayLackStreamIndex(c stage.Context) bool {
 func (p *Partition) awaitStreamIndex(c stage.Context) {
 	p.fetcher.indexAwaitedAt = p.log.Start()
 	p.fetcher.request = c.Ask(message.StreamAt(c.Self().Node, p.carried.ID), &message.AwaitStreamIndex{LogStart: p.log.Start()}, fetchTimeout)
+	p.fetcher.indexRequest = p.fetcher.request
+}
+
+// awaitsStreamIndex reports whether the stream copies its index, for which it needs the log's view.
+func (p *Partition) awaitsStreamIndex() bool {
+	return p.fetcher.request != 0 && p.fetcher.request == p.fetcher.indexRequest
 }
 
 func (p *Partition) streamIndexAwaited(c stage.Context) {
