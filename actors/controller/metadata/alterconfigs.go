@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // alterConfigs changes overrides. Each resource is changed on its own, entirely or not at all
@@ -87,7 +88,9 @@ func (t *task) alterResource(r *message.AlterResource, replace bool) message.Pro
 			if err := t.layers().CheckTieringOff(next); err != nil {
 				return refuse(message.InvalidConfig, "%s", err)
 			}
-			t.emptyTiers(topic)
+			t.emptyTiers(topic, func(*logview.Tier) bool { return true })
+		} else if t.endsCopying(own, next) {
+			t.emptyTiers(topic, func(tier *logview.Tier) bool { return !tier.HasRecords() })
 		}
 	}
 	t.collectConfigChanges(r.Resource, own, next)

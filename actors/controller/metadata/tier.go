@@ -55,12 +55,22 @@ func (t *task) endsTiering(topic *image.Topic, own, next image.Overrides) bool {
 		(t.layers().Text(setting.RemoteURL) != "" || slices.ContainsFunc(topic.Partitions, hasRecords))
 }
 
-// emptyTiers gives up a topic's objects. The new versions void uploads that are under way.
-func (t *task) emptyTiers(topic *image.Topic) {
+// endsCopying reports whether new overrides end a topic's uploads. Retention then deletes from the
+// disks of partitions without objects, and a late first upload would bring those records back.
+func (t *task) endsCopying(own, next image.Overrides) bool {
+	return setting.TopicFrom(own, t.layers()).Remote.Copy && !setting.TopicFrom(next, t.layers()).Remote.Copy
+}
+
+// emptyTiers gives up the objects of a topic's tiers that match. The new versions void uploads that
+// are under way.
+func (t *task) emptyTiers(topic *image.Topic, matches func(*logview.Tier) bool) {
 	if t.image().Level() < message.Level3 { // nothing was uploaded
 		return
 	}
 	for i, p := range topic.Partitions {
+		if !matches(p.Tier) {
+			continue
+		}
 		before := p.Tier.OrZero()
 		empty := logview.Tier{Version: before.Version + 1, Start: before.Start, End: before.Start, LastEpoch: -1}
 		t.collect(&message.TierRecord{Partition: topic.PartitionID(int32(i)), Tier: empty})
