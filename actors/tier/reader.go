@@ -36,6 +36,9 @@ func NewReader(store logview.Store, static setting.Values) *Reader {
 
 // Receive implements stage.Actor.
 func (r *Reader) Receive(c stage.Context) {
+	if img := publishedImage(c); img != nil {
+		r.machine.IsOutdated = img.Outdated(c.Now())
+	}
 	switch m := c.Message().(type) {
 	case *stage.Started, *stage.Stopping:
 		return

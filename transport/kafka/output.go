@@ -220,10 +220,10 @@ func (g *vectoredWrite) add(b []byte) error {
 	return nil
 }
 
-// addSlice reads a slice into memory, unless it is there.
+// addSlice reads a slice into memory, unless it is there. Each chunk has a deadline of its own.
 func (g *vectoredWrite) addSlice(s *logview.Slice) error {
 	if memory, ok := s.File.(logview.Memory); ok {
-		for chunk := range slices.Chunk(memory[s.Position:][:s.Bytes], vectoredWriteBytes) { // each has its deadline
+		for chunk := range slices.Chunk(memory[s.Position:][:s.Bytes], vectoredWriteBytes) {
 			if err := g.add(chunk); err != nil {
 				return err
 			}

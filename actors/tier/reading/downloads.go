@@ -36,6 +36,10 @@ var errBusy = errors.New("too many reads wait for the object store")
 
 // Machine decides for one remote reader. Call Flush after Read, Search and Finish.
 type Machine struct {
+	// IsOutdated is set while this node may lack changes of the metadata. An object can then be
+	// missing because it was given up, which is no damage.
+	IsOutdated bool
+
 	limit     int64
 	cache     cache
 	downloads map[key]*Download // queued or running

@@ -149,7 +149,7 @@ func (m *Machine) fail(r *request, err error) {
 		return
 	}
 	code := message.KafkaStorageError
-	if d, is := errors.AsType[*remote.Damaged](err); is {
+	if d, is := errors.AsType[*remote.Damaged](err); is && !(m.IsOutdated && errors.Is(d.Err, logview.ErrNoObject)) {
 		code = message.CorruptMessage
 		m.report(r.Partition, d)
 	} else if errors.Is(err, logview.ErrOffsetOutOfRange) {
