@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -174,12 +175,25 @@ func (o *clusterChecker) checkAcked(b *check.Batch, base int64) {
 		}
 	}
 	replicas := len(p.Replicas)
-	if base < o.metadata.endsAtGrowth[of.ID()] { // replicas were added after the batch
+	if base < o.metadata.endsAtGrowth[of.ID()] || o.leaderLacks(of.ID(), p) { // added after the batch
 		replicas -= len(p.Adding)
 	}
 	if want := min(of.Topic.MinInSync, replicas); have < want {
 		o.trial.history.Fail(check.AckedByEnough, "%s: %v was acknowledged at offset %d, but only %d of the replicas %v have it, and %d must.", of, b, base, have, p.Replicas, want)
 	}
+}
+
+// leaderLacks reports whether a partition's leader does not know yet of the replicas being added.
+// It may have been fenced since.
+func (o *clusterChecker) leaderLacks(id message.PartitionID, p *image.Partition) bool {
+	return slices.ContainsFunc(p.ISR, func(n message.NodeID) bool {
+		img := o.lastImages[n]
+		if img == nil {
+			return false
+		}
+		_, known := img.Partition(id)
+		return known != nil && known.Leader == n && len(known.Replicas) < len(p.Replicas)
+	})
 }
 
 // firstPartitionLeader returns the leader of the first partition of the first topic in the newest

@@ -76,6 +76,12 @@ func (i diskImage) witnessedBy(witness *host) bool {
 	return err == nil && witnessErr == nil && seen.HasSeenLater(own, i.of.directory())
 }
 
+// awaits reports whether the image has a stamp of a node, and so waits for its greeting.
+func (i diskImage) awaits(witness *host) bool {
+	own, _ := controller.ReadStamps(i.disk) // without them it waits for nobody
+	return slices.ContainsFunc(own.Seen, func(s message.Stamp) bool { return s.Node == witness.ID })
+}
+
 // mount cuts the node's power and gives it the image.
 func (n *nemesis) mount(i diskImage, downFor time.Duration) {
 	h := i.of
@@ -121,8 +127,12 @@ func (n *nemesis) rollBackMajority(survivor *host, downFor time.Duration) {
 	}
 	unseen := func(i diskImage) bool { return !i.witnessedBy(survivor) }
 	n.when(func() bool { return !slices.ContainsFunc(images, unseen) && n.trial.checker.hasEverything(survivor) }, func() {
+		startAfter := downFor
 		for _, i := range images {
-			n.mount(i, downFor)
+			n.mount(i, startAfter)
+			if !i.awaits(survivor) { // the manual has such copies started one by one
+				startAfter += witnessPollInterval
+			}
 		}
 		n.recoveryDue = true
 		n.later(2*downFor+time.Duration(n.trial.Rand("image").IntN(5000))*time.Millisecond, n.recoverCluster)

@@ -21,3 +21,18 @@ func TestTierSeeds(t *testing.T) {
 		}
 	}
 }
+
+// TestTierSeedsThatHaveFoundFaults has seeds beyond those of a short run.
+func TestTierSeedsThatHaveFoundFaults(t *testing.T) {
+	long.Skip(t)
+	for fault, s := range map[string]*Scenario{
+		"a late first upload lowers the log start":           Draw(38069),
+		"a log is closed while its stream copies an index":   DrawCluster(5525, 3),
+		"fetches spin while the tier starts above the disk":  DrawCluster(5813, 3),
+		"a paused leader takes collected objects for damage": DrawCluster(6725, 3),
+	} {
+		if r := Run(s, Options{}); r.Violation != nil {
+			t.Errorf("%s: %v", fault, r.Violation)
+		}
+	}
+}

@@ -259,7 +259,7 @@ func (h *History) compareCompacted(p *Partition, copies []Copy) {
 		all := map[string]int64{}
 		for rest := record.Batch(c.Bytes); len(rest) >= record.HeaderSize && rest.Size() <= len(rest); rest = rest[rest.Size():] {
 			for rec, err := range record.All(rest[:rest.Size()], math.MaxInt32) {
-				if err != nil {
+				if err != nil || rest.Attributes().Has(record.Control) { // each replica removes markers
 					break
 				}
 				key := string(rec.Key)

@@ -23,6 +23,8 @@ type tierSwitcher struct {
 	// on has the configs with which the topic copies records.
 	on      map[string]string
 	healing bool
+	// unanswered is set once a change may take effect after later ones, as on a paused node.
+	unanswered bool
 }
 
 func newTierSwitcher(w World, h *check.History, s Spec, t *check.Topic) *tierSwitcher {
@@ -62,7 +64,9 @@ func (s *tierSwitcher) alter(configs map[string]string) {
 		res.Configs = append(res.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(configs[name])})
 	}
 	s.anyNode().call(alterConfigsRequest(res), time.Duration(s.spec.PatienceMillis)*time.Millisecond, func(r kmsg.Response, _ error) {
-		if a, ok := r.(*kmsg.IncrementalAlterConfigsResponse); ok && a.Resources[0].ErrorCode == 0 {
+		a, ok := r.(*kmsg.IncrementalAlterConfigsResponse)
+		s.unanswered = s.unanswered || !ok
+		if !s.unanswered && a.Resources[0].ErrorCode == 0 {
 			for name, value := range configs {
 				s.history.ConfigAcked(s.topic, name, value)
 			}
