@@ -30,6 +30,8 @@ func TestTierSeedsThatHaveFoundFaults(t *testing.T) {
 		"a log is closed while its stream copies an index":   DrawCluster(5525, 3),
 		"fetches spin while the tier starts above the disk":  DrawCluster(5813, 3),
 		"a paused leader takes collected objects for damage": DrawCluster(6725, 3),
+		"a deletion from before tiering leaves a hole":       DrawCluster(14637, 3),
+		"only the store has a copy of damaged records":       DrawCluster(14677, 3),
 	} {
 		if r := Run(s, Options{}); r.Violation != nil {
 			t.Errorf("%s: %v", fault, r.Violation)

@@ -20,6 +20,8 @@ import (
 //
 // After a crash at any step the damage is still there and is found again, or it is repaired.
 type repairs struct {
+	// sourceLacks is set if the last replica that was asked has the records no longer.
+	sourceLacks    bool
 	damaged        []logview.Damaged // each is kept, and not served, until it is repaired
 	request        stage.RequestID   // the RepairFetch to another replica; 0: none
 	nextSource     int               // the replica to ask next
@@ -44,6 +46,19 @@ const (
 // idle reports whether the log may be closed.
 func (r *repairs) idle(leadership *message.Leadership) bool {
 	return !r.scrubbing && (len(r.damaged) == 0 || len(leadership.Replicas) <= 1)
+}
+
+// needsTier reports whether only the object store has intact copies of damaged records.
+func (r *repairs) needsTier(l localLog) bool {
+	isUploaded := func(d logview.Damaged) bool { return l.Start() < d.Next && d.Next <= l.leadership.Tier.End }
+	return l.leadership.Tier.HasRecords() && (r.sourceLacks || len(l.leadership.Replicas) == 1) && slices.ContainsFunc(r.damaged, isUploaded)
+}
+
+// forgetBelow forgets deleted damage, unless a request for the first is under way.
+func (r *repairs) forgetBelow(start int64) {
+	if r.request == 0 {
+		r.damaged = slices.DeleteFunc(r.damaged, func(d logview.Damaged) bool { return d.Next <= start })
+	}
 }
 
 // add logs new damage.
@@ -108,6 +123,7 @@ func (r *repairs) fetched(c stage.Context, l localLog, m *message.RepairFetched)
 		return false
 	}
 	r.request = 0
+	r.sourceLacks = m.Code == message.OffsetOutOfRange
 	switch {
 	case !l.open || len(r.damaged) == 0:
 	case r.damaged[0].Next <= l.Start(): // deleted in the meantime

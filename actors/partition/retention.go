@@ -52,6 +52,9 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 	}
 	before := p.log.Start()
 	old := diskRetention(p.replica.Leadership(), committed)
+	if p.repairs.needsTier(p.localLog()) {
+		old.Bytes = 0 // readers then get the uploaded records from the store
+	}
 	if tier := p.replica.Leadership().Tier; tier != nil {
 		p.followLogStart(c, tier.Start)
 	}
@@ -121,6 +124,7 @@ func retention(t *setting.Topic, committed int64) log.Retention {
 
 // logStartMoved publishes the new log start and has the disk record it.
 func (p *Partition) logStartMoved(c stage.Context) {
+	p.repairs.forgetBelow(p.log.Start())
 	p.replica.SetLogStart(p.startForFollowers())
 	p.sendCommit(c, &message.Commit{BaseOffset: p.log.Start(), MoveLogStart: true, Files: p.log.UnsyncedFiles()})
 	p.publish(c)

@@ -34,7 +34,7 @@ func (p *Partition) endTiering(c stage.Context) {
 
 func (p *Partition) tierLog() tierLog {
 	return tierLog{Log: p.log, id: p.carried.ID, leadership: p.replica.Leadership(), published: &p.published,
-		isPublished: p.viewPublished && p.leadsTier()}
+		isPublished: p.viewPublished && p.leadsTier(), deletions: p.deletions}
 }
 
 // tierIdle reports whether the log may be closed.

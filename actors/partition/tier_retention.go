@@ -32,6 +32,10 @@ func (t *tiering) nextExpiry(l tierLog, now time.Time) *message.ExpireTier {
 	for _, d := range t.deletions {
 		m.Start = max(m.Start, d.target)
 	}
+	// A deletion from before the topic was tiered would leave a hole after the first uploads.
+	if n := len(l.deletions); n > 0 && l.deletions[n-1].target > tier.OrZero().Start {
+		m.Start = max(m.Start, l.deletions[n-1].target)
+	}
 	if m.Start > 0 {
 		return &m
 	}

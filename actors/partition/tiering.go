@@ -59,6 +59,8 @@ type tierLog struct {
 	published  *logview.Bounds
 	// isPublished is set if this replica changes the tier, and readers have its view.
 	isPublished bool
+	// deletions are those that the disk is about to carry out.
+	deletions []deletion
 }
 
 // uploadFrom is the first offset on disk that has no upload.
