@@ -80,6 +80,7 @@ func (n *Node) openStore(l setting.Layers) error {
 	}
 	s.meter = objstore.NewMeter(s.raw, math.MaxInt)
 	s.guard = objstore.NewGuard(s.meter, n.storeOwner)
+	_, s.guard.IsMounted = s.raw.(*objstore.Directory)
 	s.limited = objstore.NewMeter(s.guard, StoreOffloads)
 	n.store = s
 	s.startFailure = n.awaitStore(func() error {

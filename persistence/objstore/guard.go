@@ -3,6 +3,7 @@ package objstore
 import (
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,6 +30,10 @@ type Owner struct {
 // that was taken over never deletes an object of its successor, whatever the clocks do.
 type Guard struct {
 	logview.Store
+	// IsMounted is set for a directory. Its mount can be lost at any time, and leaves one that takes
+	// writes. So each Put checks the claim before and after.
+	IsMounted bool
+
 	owner func() Owner
 	// listed counts the objects that List has passed on.
 	listed atomic.Uint64
@@ -39,6 +44,8 @@ type Guard struct {
 	// checked is when the last successful check began, and listedBefore the count at that time.
 	checked      time.Time
 	listedBefore uint64
+	// hasHeld is set once a check has succeeded.
+	hasHeld bool
 }
 
 // ClaimStatus is the result of the last check that the store has answered.
@@ -61,10 +68,17 @@ func (g *Guard) Status() ClaimStatus { return *g.status.Load() }
 
 // Put implements logview.Store.
 func (g *Guard) Put(name string, data []byte) error {
-	if err := g.Check(); err != nil {
+	check := g.Check
+	if g.IsMounted {
+		check = func() error { return g.checkAfter(math.MaxUint64) }
+	}
+	if err := check(); err != nil {
 		return err
 	}
-	return g.Store.Put(name, data)
+	if err := g.Store.Put(name, data); err != nil || !g.IsMounted {
+		return err
+	}
+	return check()
 }
 
 // Delete implements logview.Store.
@@ -102,6 +116,7 @@ func (g *Guard) checkAfter(listed uint64) error {
 	g.checked = time.Time{}
 	switch {
 	case err == nil:
+		g.hasHeld = true
 		g.checked = began
 		g.listedBefore = before
 		g.status.Store(&ClaimStatus{Marks: claims.Marks()})
@@ -122,6 +137,8 @@ func (g *Guard) claim(owner Owner) (Claims, error) {
 		return claims, claims.CheckWriting(g.Store)
 	case !errors.Is(err, ErrUnclaimed):
 		return claims, err
+	case g.hasHeld && len(owner.Objects) == 0:
+		return claims, fmt.Errorf("%w any more: mount or mend the store, or restart the node to use it as it is", ErrUnclaimed)
 	}
 	if err := g.findAny(owner.Objects); err != nil {
 		return claims, err

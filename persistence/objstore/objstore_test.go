@@ -186,3 +186,18 @@ func TestMeterLimitsAndProbesEndAFailure(t *testing.T) {
 		t.Fatalf("reads are counted as %+v", u)
 	}
 }
+
+func TestADirectoryWithoutItsMountTakesNoUpload(t *testing.T) {
+	for _, known := range [][]string{nil, {"first"}} {
+		root := filepath.Join(t.TempDir(), "store")
+		d, err := OpenDirectory(root, true)
+		must(t, err)
+		must(t, d.Put("first", nil))
+		g := guardOf(d, "c", known...)
+		g.IsMounted = true
+		must(t, errors.Join(g.Check(), os.Rename(root, root+".mounted"), os.Mkdir(root, 0o700)))
+		wantError(t, g.Put("second", nil), ErrUnclaimed)
+		wantError(t, g.Check(), ErrUnclaimed)
+		must(t, errors.Join(os.Remove(root), os.Rename(root+".mounted", root), g.Put("second", nil)))
+	}
+}
