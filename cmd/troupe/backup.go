@@ -91,7 +91,12 @@ a backup shares the objects of tiered topics. It has all records and the passwor
 				return usagef("--parallel must be 1 to 256, and --timeout above 0")
 			}
 			o.Progress = func(at backups.Progress) {
-				p.printf(c.ErrOrStderr(), "round %d: %d of %d partitions, %s copied\n", max(at.Round, 1), at.Done, at.Partitions, text.Bytes(at.Bytes))
+				cause := ""
+				if at.Missed != "" {
+					cause = "; " + at.Missed + " was compacted or trimmed during the last round"
+				}
+				p.printf(c.ErrOrStderr(), "round %d: %d of %d partitions, %s copied%s\n", max(at.Round, 1), at.Done, at.Partitions,
+					text.Bytes(at.Bytes), cause)
 			}
 			return f.withStore(args[0], true, func(store objstore.Store) error {
 				return b.withClient(c.Context(), func(client *kgo.Client) error { return createBackup(c, client, store, args[0], o, &p) })

@@ -73,7 +73,8 @@ func (q restoreQuery) status(c stage.Context, s *restoring.Status) {
 	q.useStore(c, func(store BackupTiers) (StoredBackup, error) { return store.Read(s.Backup) }, func(c stage.Context, found StoredBackup) {
 		cluster := &restoring.Cluster{HasStore: q.Layers().Text(setting.RemoteURL) != "", TakeOverFrom: found.TakeOverFrom,
 			HasBackup: found.Tiers != nil && (found.Held || found.TakeOverFrom != ""),
-			Retention: cut.DefaultRetention(q.Layers()), Topics: map[string]restoring.Existing{}}
+			Retention: cut.DefaultRetention(q.Layers()), Topics: map[string]restoring.Existing{},
+			AllowsByDefault: q.Layers().Bool("allow.everyone.if.no.acl.found")}
 		for b := range q.Image.Brokers() {
 			if q.Image.Active(b.ID) && !q.Image.Cordoned(b.ID) {
 				cluster.Nodes++
@@ -82,7 +83,8 @@ func (q restoreQuery) status(c stage.Context, s *restoring.Status) {
 		visible := q.visibleTopics()
 		for t := range q.Image.Topics() {
 			if !t.Internal && (t.RestoredFrom != "" || visible == nil || visible(t.Name)) {
-				cluster.Topics[t.Name] = restoring.Existing{Source: t.RestoredFrom, Restoring: t.Restoring}
+				cluster.Topics[t.Name] = restoring.Existing{Source: t.RestoredFrom, Restoring: t.Restoring,
+					Replicas: int16(len(t.Partitions[0].Replicas))}
 			}
 		}
 		q.reply(c, restoring.Reply{Cluster: cluster})

@@ -60,6 +60,8 @@ type Progress struct {
 	Round, Done, Partitions int
 	// Bytes are those that all rounds have copied.
 	Bytes int64
+	// Missed is a partition that was compacted or deleted from during the round before; or empty.
+	Missed string
 }
 
 // Created describes a new backup.
@@ -221,9 +223,12 @@ func (c *creation) rounds(ctx context.Context) (*backup.Catalog, time.Duration, 
 			catalog, err := c.catalog(s)
 			return catalog, s.paused, err
 		case round == roundsMax:
-			return nil, 0, fmt.Errorf("%s is compacted faster than it is copied: raise its segment.bytes or segment.ms", missed)
+			return nil, 0, fmt.Errorf("%s is compacted faster than it is copied: raise its min.compaction.lag.ms to a few minutes", missed)
 		default:
 			round++
+			c.mu.Lock()
+			c.progress.Missed = missed.String()
+			c.mu.Unlock()
 		}
 	}
 }
@@ -270,7 +275,7 @@ func (c *creation) copyRound(ctx context.Context, s *snapshot, round int) (misse
 // short.
 func (c *creation) copySources(ctx context.Context, sources []*source, round int) ([]outcome, error) {
 	c.mu.Lock()
-	c.progress = Progress{Round: round, Partitions: len(sources)}
+	c.progress = Progress{Round: round, Partitions: len(sources), Missed: c.progress.Missed}
 	c.mu.Unlock()
 	for _, s := range sources {
 		if cut.StageOf(s.topic.Name) == cut.Progress && c.tables[s.id] == nil {

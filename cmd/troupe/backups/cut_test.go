@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // transfer writes one value to two topics, and commits it as metadata of the writer's group.
@@ -141,6 +143,26 @@ func TestCompactionAfterTheCutLosesNoKey(t *testing.T) {
 	}})
 	if got := h.committed(c, "t"); !slices.Contains(got, "a=2") || !slices.Contains(got, "b=1") {
 		t.Fatalf("the backup has %q", got)
+	}
+}
+
+func TestEndlessCompactionFailsABackup(t *testing.T) {
+	long.Skip(t)
+	h := start(t, embed.Set("log.cleaner.backoff.ms", "10"))
+	h.CreateTopic("t", 1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0")
+	h.write("t", "a=0")
+	var isNamed atomic.Bool
+	_, err := Create(t.Context(), h.client, h.store, CreateOptions{DraftInterval: 50 * time.Millisecond,
+		Progress: func(p Progress) { isNamed.Store(p.Missed == "t/0") },
+		afterCut: func(round int, _ *snapshot) {
+			value := fmt.Sprint("a=", round)
+			h.await("earlier values are compacted", func() bool {
+				h.write("t", value)
+				return h.firstValue("t") == value
+			})
+		}})
+	if !strings.Contains(fmt.Sprint(err), "t/0 is compacted faster") || !isNamed.Load() {
+		t.Errorf("the error is %v, and the progress names the partition: %v", err, isNamed.Load())
 	}
 }
 

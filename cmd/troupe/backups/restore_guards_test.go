@@ -59,6 +59,8 @@ func TestARestoreLetsNobodyIn(t *testing.T) {
 	if got := old.restore(old.store, RestoreOptions{Topics: map[string]string{"copy": "public"}}).Warnings; len(got) != 1 {
 		t.Errorf("the warnings are %q", got)
 	}
+	lenient := startAnother(t, append(secured, embed.Set("allow.everyone.if.no.acl.found", "true"))...)
+	lenient.refuses(old.store, RestoreOptions{Topics: map[string]string{"copy": "public"}}, "would open copy to everybody")
 	open := startAnother(t)
 	open.refuses(old.store, renamed, "no authorizer")
 	renamed.Skip = []Part{Rules}

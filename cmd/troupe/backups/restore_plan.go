@@ -176,13 +176,17 @@ func (r *restoration) useBackup(ctx context.Context, id string) (err error) {
 }
 
 func (r *restoration) planTopic(name string, saved *backup.Topic, finished bool) {
+	var begunWith int16
+	if existing := r.cluster.Topics[name]; existing.Source != "" {
+		begunWith = existing.Replicas
+	}
 	row := RestoredTopic{Name: name, From: saved.Name, Partitions: len(saved.Partitions), Bytes: saved.Bytes(), Method: Done,
-		ReplicationFactor: cmp.Or(r.ReplicationFactor, int16(min(int(saved.ReplicationFactor), max(r.cluster.Nodes, 1))))}
+		ReplicationFactor: cmp.Or(begunWith, r.ReplicationFactor, int16(min(int(saved.ReplicationFactor), max(r.cluster.Nodes, 1))))}
 	if finished {
 		r.result.Topics = append(r.result.Topics, row)
 		return
 	}
-	if r.ReplicationFactor == 0 && row.ReplicationFactor < saved.ReplicationFactor {
+	if begunWith == 0 && r.ReplicationFactor == 0 && row.ReplicationFactor < saved.ReplicationFactor {
 		r.warnf("%s gets %s instead of %d, since no more nodes run", name, text.Plural(row.ReplicationFactor, "replica"), saved.ReplicationFactor)
 	}
 	t := &target{saved: saved, row: len(r.result.Topics),

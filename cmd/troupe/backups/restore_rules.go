@@ -62,8 +62,13 @@ func (r *restoration) checkProtection(ctx context.Context) error {
 					a.Principal, a.Operation, t.From, t.Name)
 			}
 		}
-		if len(had) > 0 && len(has) == 0 {
-			r.warnf("%s had access rules, and none applies to %s: allow.everyone.if.no.acl.found decides who can use it", t.From, t.Name)
+		switch {
+		case len(had) == 0 || len(has) > 0:
+		case r.cluster.AllowsByDefault:
+			return fmt.Errorf("%s had access rules, and allow.everyone.if.no.acl.found would open %s to everybody: "+
+				"add a rule for it first, or go without one with --skip rules", t.From, t.Name)
+		default:
+			r.warnf("%s had access rules, and none applies to %s: only super users can use it", t.From, t.Name)
 		}
 	}
 	return nil

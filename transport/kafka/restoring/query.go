@@ -126,6 +126,8 @@ type Cluster struct {
 	TakeOverFrom string `json:"take_over_from,omitempty"`
 	// Retention is that of a topic without settings of its own.
 	Retention backup.Retention `json:"retention"`
+	// AllowsByDefault is allow.everyone.if.no.acl.found.
+	AllowsByDefault bool `json:"allows_by_default,omitempty"`
 	// Topics are those that are not internal, by name.
 	Topics map[string]Existing `json:"topics"`
 }
@@ -135,4 +137,6 @@ type Existing struct {
 	// Source is empty unless a restore has created it.
 	Source    string `json:"source,omitempty"`
 	Restoring bool   `json:"restoring,omitempty"`
+	// Replicas counts those of its first partition.
+	Replicas int16 `json:"replicas,omitempty"`
 }
