@@ -23,7 +23,8 @@ import (
 // TestCapture shares one server among all cases. Each has a database and a slot of its name.
 func TestCapture(t *testing.T) {
 	t.Parallel()
-	server := servers.StartPostgres(t, "autovacuum=off", "max_connections=200")
+	server := servers.StartPostgres(t, "autovacuum=off", "max_connections=300", "max_replication_slots=80",
+		"max_wal_senders=80")
 	var running sync.WaitGroup
 	for name, run := range map[string]func(*rig){
 		"conformance": testConformance, "status": testStatus, "debezium": testDebezium, "types": testTypes, "changes": testChanges,
@@ -34,6 +35,7 @@ func TestCapture(t *testing.T) {
 		"republished": testAlteredPublication, "routes": testRoutes, "rekeyed": testReplacedKey, "excluded": testExcludedColumn,
 		"unlogged": testUnloggedPartition, "attached": testAttachedPartition, "labels": testRenamedLabel, "spellings": testKeySpellings,
 		"inherited": testExcludedInPartitions, "sticky": testExcludedAfterRenames, "doubles": testDoubleKeys, "locks": testSnapshotUnlocks,
+		"returned": testPassingTableName, "passing": testPassingColumns, "hashed": testExcludedWhileReplaced,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

@@ -118,7 +118,7 @@ func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
 		return nil, nil
 	}
 	if found.table == nil {
-		found.table, err = r.db.describe(ctx, found.described, r.at.Known[oid], r.at.Layouts[oid].Excluded)
+		found.table, err = r.describe(ctx, *found.described)
 		if err != nil {
 			return nil, err
 		}

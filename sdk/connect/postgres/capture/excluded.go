@@ -62,6 +62,20 @@ func (o *options) nextExclusions(old exclusions, t *listed) exclusions {
 	return next
 }
 
+// unmatchedExclusions returns the entries of column.exclude.list that match no column.
+func (o *options) unmatchedExclusions(tables map[uint32]*listed) (entries []string) {
+	rest := slices.Clone(o.columns.exclude)
+	for _, t := range tables {
+		rest = slices.DeleteFunc(rest, func(p pattern) bool {
+			return slices.ContainsFunc(t.attributes, func(a attribute) bool { return p.MatchString(t.String() + "." + a.Name) })
+		})
+	}
+	for _, p := range rest {
+		entries = append(entries, p.source)
+	}
+	return entries
+}
+
 // reportRenamedExclusions names the columns that only an earlier name excludes.
 func (s *source) reportRenamedExclusions(l *listing) {
 	if s.columns.exclude == nil {
@@ -82,11 +96,11 @@ func (s *source) reportRenamedExclusions(l *listing) {
 	}
 }
 
-// chooseFields returns the places of the columns that a table's events have.
+// chooseFields sets the columns that a table's events have.
 //
 // The stream names columns as they were called then. If the catalog lacks such a name, it may be a
 // passing one of an excluded column with the same type, unless that is among the others.
-func (d *database) chooseFields(ctx context.Context, t *table, known exclusions) (fields []int, err error) {
+func (d *database) chooseFields(ctx context.Context, t *table, known exclusions) (err error) {
 	var names []string
 	if d.columns.include != nil || d.columns.exclude != nil {
 		err = d.scan(ctx, "SELECT "+ancestorsSQL+" FROM (SELECT $1::oid AS oid) c", []any{t.oid}, &names)
@@ -97,17 +111,18 @@ func (d *database) chooseFields(ctx context.Context, t *table, known exclusions)
 	for i, c := range t.columns {
 		isAllowed := d.allowsColumn(names, c.name)
 		for number, e := range known {
-			if number == c.number || e.Column == c.name {
-				isAllowed = false
+			isAllowed = isAllowed && number != c.number && e.Column != c.name
+			if number == c.number || c.number == 0 && e.Column == c.name {
 				delete(unmatched, number)
 			}
 		}
 		if isAllowed {
-			fields = append(fields, i)
+			t.allowed = append(t.allowed, i)
 		}
 	}
+	t.fields = slices.Clone(t.allowed)
 	for _, e := range unmatched {
-		fields = slices.DeleteFunc(fields, func(i int) bool { return t.columns[i].number == 0 && t.columns[i].typeOID == e.Type })
+		t.fields = slices.DeleteFunc(t.fields, func(i int) bool { return t.columns[i].number == 0 && t.columns[i].typeOID == e.Type })
 	}
-	return fields, err
+	return err
 }

@@ -17,11 +17,22 @@ func testExcludedAfterRenames(r *rig) {
 	r.stop()
 	r.exec("ALTER TABLE a RENAME ssn TO brief", "INSERT INTO a VALUES (1, 's', 'v')", "ALTER TABLE a RENAME brief TO tax")
 	r.start()
-	r.expect(r.drain(), "a c {id:1} null {id:1,v:v}")
+	r.expect(r.take(2), "a c {id:1} null {id:1,v:v}", "a r {id:1} null {id:1,v:v}")
 	r.contains(r.detail("still excluded"), "public.a.tax (was public.a.ssn)")
 	r.exec("ALTER TABLE a RENAME TO b")
 	r.expect(r.take(1), "b r {id:1} null {id:1,v:v}")
 	r.drain()
 	r.start("column.exclude.list=public.other.ssn")
 	r.expect(r.take(1), "b r {id:1} null {id:1,tax:s,v:v}")
+	r.contains(r.detail("excludes nothing"), "public.other.ssn")
+}
+
+func testExcludedWhileReplaced(r *rig) {
+	r.exec("CREATE TABLE a (id int PRIMARY KEY, ssn text); INSERT INTO a VALUES (1, 's')")
+	r.start("column.exclude.list=public.a.ssn")
+	r.drain()
+	r.exec("ALTER TABLE a RENAME ssn TO old; ALTER TABLE a ADD ssn text; UPDATE a SET ssn = md5(old); ALTER TABLE a DROP old")
+	r.expect(r.take(2), "a u {id:1} null {id:1}", "a r {id:1} null {id:1}")
+	r.exec("ALTER TABLE a ADD brief text; UPDATE a SET brief = 'v'; ALTER TABLE a RENAME brief TO v")
+	r.expect(r.take(2), "a u {id:1} null {id:1}", "a r {id:1} null {id:1,v:v}")
 }

@@ -13,6 +13,9 @@ import (
 type attribute struct {
 	// Name is empty for a column that is dropped or generated.
 	Name string
+	// Generated is the name of a generated column, which PostgreSQL 18 can be made to publish.
+	Generated string
+	// Type is 0 for a column that is dropped.
 	Type uint32
 	// Version is the transaction that has altered it last.
 	Version string
@@ -24,6 +27,7 @@ type attribute struct {
 
 // attributesSQL returns those of the table c. It must be in one statement with the table's file.
 const attributesSQL = `(SELECT json_agg(json_build_object('name', CASE WHEN attisdropped OR attgenerated <> '' THEN '' ELSE attname END,
+	'generated', CASE WHEN attgenerated <> '' THEN attname END,
 	'type', atttypid::int8, 'version', a.xmin::text, 'isFilled', atthasmissing OR relkind = 'p' AND atthasdef) ORDER BY attnum)
 	FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0)`
 
@@ -125,6 +129,8 @@ func (o *options) changeSince(old layout, t *listed, excluded exclusions) (chang
 		case !o.isSent(t, excluded, i):
 		case i >= len(before) && slices.ContainsFunc(before, hasName):
 			change = a.Name + " was replaced"
+		case i >= len(before) && slices.ContainsFunc(t.attributes[len(before):i], func(a attribute) bool { return a.Type == 0 }):
+			change = a.Name + " may have been added, dropped and added again"
 		case i >= len(before) && isRewritten:
 			change = a.Name + " was added with values"
 		case i >= len(before) && a.IsFilled:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -61,7 +62,10 @@ func (l *listed) String() string { return l.schema + "." + l.name }
 // listing is the state of the database's tables at one time. It does not change once it is shared.
 type listing struct {
 	// began is a time before the catalog was read.
-	began time.Time
+	began   time.Time
+	horizon horizon
+	// unmatched has the entries of column.exclude.list that match no column.
+	unmatched []string
 	// all has every table, and captured those whose changes are wanted and published.
 	all, captured map[uint32]*listed
 	// uncaptured has the others that are wanted, with their obstacle.
@@ -178,7 +182,7 @@ func sorted(tables map[uint32]*listed) []*listed {
 func checkTopicNames(tables []*listed) error {
 	byTopic := map[string]*listed{}
 	for _, t := range tables {
-		topic := topicName(t.String())
+		topic := postgres.TopicName(t.String())
 		if other := byTopic[topic]; other != nil {
 			return connect.Invalid("table.exclude.list", "%s and %s would share a topic, since it has _ for other characters than ASCII's "+
 				"letters and digits: exclude one, and capture it with another topic.prefix", text.Escape(other.String()), text.Escape(t.String()))
@@ -213,6 +217,7 @@ func (l *listing) facts() map[string]string {
 		"tables":            fmt.Sprint(len(l.captured)),
 		"inserts only":      abridge(keyless, ": updates and deletes are not captured without a primary key or REPLICA IDENTITY FULL"),
 		"not captured":      abridge(uncaptured, ""),
+		"excludes nothing":  abridge(l.unmatched, ": no column matches this in column.exclude.list, as SCHEMA.TABLE.COLUMN"),
 		"not published":     text.Escape(l.omitted),
 		"published in part": abridge(limited, ": the connector's publication has got a row filter or a column list, so drop the table from it"),
 	}

@@ -97,22 +97,27 @@ func newOptions(t *connect.Task) (*options, error) {
 
 func (o *options) checkNames() (errs []error) {
 	for _, s := range [][2]string{{"topic.prefix", o.prefix}, {"topic.heartbeat.prefix", o.Text("topic.heartbeat.prefix")}} {
-		if s[1] == "" || len(s[1]) > 120 || topicName(s[1]) != s[1] {
+		if s[1] == "" || len(s[1]) > 120 || postgres.TopicName(s[1]) != s[1] {
 			errs = append(errs, connect.Invalid(s[0], "1 to 120 letters, digits, '.', '_' and '-' are required"))
 		}
 	}
 	if o.slot == "" || len(o.slot) > 63 || strings.Trim(o.slot, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
 		errs = append(errs, connect.Invalid("slot.name", "1 to 63 lower-case letters, digits and '_' are required"))
 	}
-	if name := o.Text("publication.name"); name == "" || len(name) > 63 || topicName(name) != name {
+	if name := o.Text("publication.name"); name == "" || len(name) > 63 || postgres.TopicName(name) != name {
 		errs = append(errs, connect.Invalid("publication.name", "1 to 63 letters, digits, '.', '_' and '-' are required"))
+	}
+	for _, p := range o.columns.exclude {
+		if p.name != "" && strings.Count(p.name, ".") < 2 {
+			errs = append(errs, connect.Invalid("column.exclude.list", "%q can match nothing: write SCHEMA.TABLE.COLUMN", text.Clip(p.name, 100)))
+		}
 	}
 	return errs
 }
 
 // application returns the application_name of the task's sessions. It differs between connectors.
 func (o *options) application() string {
-	return fmt.Sprintf("troupe %.40s %08x", topicName(o.owner), crc32.ChecksumIEEE([]byte(o.owner+" "+o.slot)))
+	return fmt.Sprintf("troupe %.40s %08x", postgres.TopicName(o.owner), crc32.ChecksumIEEE([]byte(o.owner+" "+o.slot)))
 }
 
 func (o *options) captures(schema, table string) bool {
@@ -120,16 +125,6 @@ func (o *options) captures(schema, table string) bool {
 }
 
 func (o *options) skips(operation string) bool { return strings.Contains(o.skipped, operation) }
-
-// topicName replaces each character that no topic can have.
-func topicName(name string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' {
-			return r
-		}
-		return '_'
-	}, name)
-}
 
 // filter has at most one of its lists.
 type filter struct{ include, exclude patterns }
@@ -143,6 +138,7 @@ type patterns []pattern
 
 type pattern struct {
 	*regexp.Regexp
+	source string
 	// name is the expression without backslashes; empty if it is more than a name.
 	name string
 }
@@ -165,7 +161,7 @@ func compilePatterns(list string) (all patterns, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%q is no regular expression in Go's syntax: %w", text.Clip(source, 100), err)
 		}
-		p := pattern{Regexp: compiled}
+		p := pattern{Regexp: compiled, source: source}
 		if !strings.ContainsAny(source, "*+?|([{") {
 			p.name = strings.ReplaceAll(source, `\`, "")
 		}

@@ -142,6 +142,10 @@ func (d *database) readMembers(ctx context.Context, p *publication, all map[uint
 // without it the tables that would be added count as captured.
 func (d *database) list(ctx context.Context, p *publication, mayAlter bool) (*listing, error) {
 	began := time.Now()
+	seen, err := d.readHorizon(ctx)
+	if err != nil {
+		return nil, err
+	}
 	all, err := d.readTables(ctx)
 	if err == nil {
 		err = d.readLabels(ctx, all)
@@ -163,7 +167,8 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool) (*li
 			return nil, err
 		}
 	}
-	l := &listing{began: began, all: all, captured: map[uint32]*listed{}, isAllTables: p.isAllTables}
+	l := &listing{began: began, horizon: seen, unmatched: d.unmatchedExclusions(all),
+		all: all, captured: map[uint32]*listed{}, isAllTables: p.isAllTables}
 	if !d.manages(p) {
 		for _, t := range members {
 			if t.obstacle == "" && d.captures(t.schema, t.name) {

@@ -23,7 +23,9 @@ type table struct {
 	columns    []column
 	// fields and key have the places in columns of the fields of a row and of a key.
 	fields, key []int
-	uniqueness  uniqueness
+	// allowed also has those that are left out because they may be excluded ones.
+	allowed    []int
+	uniqueness uniqueness
 	// isAllOptional makes each field of a row optional, so that a new key does not change its schema.
 	isAllOptional bool
 	// shape has the schemas of most events.
@@ -88,7 +90,7 @@ func findColumn(columns []column, name string) int {
 
 func (d *database) newTable(ctx context.Context, oid uint32, schema, name string, columns []column, excluded exclusions) (*table, error) {
 	t := &table{oid: oid, schema: schema, name: name, columns: columns, boxedSchema: schema, boxedName: name, source: sourceSchema()}
-	t.topic = topicName(d.prefix + "." + t.String())
+	t.topic = postgres.TopicName(d.prefix + "." + t.String())
 	t.schemaName = t.topic
 	if d.Text("schema.name.adjustment.mode") == "avro" {
 		t.schemaName = avroName(t.topic)
@@ -104,8 +106,7 @@ func (d *database) newTable(ctx context.Context, oid uint32, schema, name string
 			t.partition = new(int32)
 		}
 	}
-	var err error
-	t.fields, err = d.chooseFields(ctx, t, excluded)
+	err := d.chooseFields(ctx, t, excluded)
 	if err != nil {
 		return nil, err
 	}

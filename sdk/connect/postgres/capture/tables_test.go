@@ -60,6 +60,7 @@ func testCheck(r *rig) {
 		"message.key.columns=public.items:n":   "message.key.columns: PostgreSQL does not send this key with a delete",
 		"message.key.columns=public.items:x":   "message.key.columns: public.items has no column x",
 		"publication.autocreate.mode=disabled": "publication.name: there is no publication dbz_publication",
+		"column.exclude.list=items.n":          "write SCHEMA.TABLE.COLUMN",
 		"slot.name=No":                         "slot.name: 1 to 63",
 		"topic.prefix=":                        "topic.prefix: 1 to 120",
 		"database.dbname=absent":               "database.dbname: PostgreSQL refuses",

@@ -1,0 +1,102 @@
+package capture
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+)
+
+// A migration can give a table or a column a name or a type that no listing ever shows. Only the
+// stream has it, with the changes of that time.
+
+// horizon has the transactions that had ended when a listing began.
+type horizon struct {
+	next    uint32
+	running []uint32
+}
+
+func (d *database) readHorizon(ctx context.Context) (h horizon, err error) {
+	err = d.scan(ctx, `SELECT txid_snapshot_xmax(s) % 4294967296, ARRAY(SELECT txid_snapshot_xip(s) % 4294967296)
+		FROM txid_current_snapshot() s`, nil, &h.next, &h.running)
+	return h, err
+}
+
+func (h horizon) has(transaction uint32) bool {
+	return int32(transaction-h.next) < 0 && !slices.Contains(h.running, transaction)
+}
+
+// describe returns a table for the changes that follow its description. If that differs from what
+// the position knows, it first waits for a listing that shows the outcome.
+func (r *stream) describe(ctx context.Context, described pglogrepl.RelationMessage) (*table, error) {
+	oid := described.RelationID
+	r.remember()
+	r.compareLayouts()
+	t, err := r.db.describe(ctx, &described, r.at.Known[oid], r.at.Layouts[oid].Excluded)
+	if err != nil || !r.hasOtherName(t) && r.unknownColumn(t) == "" {
+		return t, err
+	}
+	if err := r.awaitListing(ctx); err != nil {
+		return nil, err
+	}
+	now := r.remembered.captured[oid]
+	if now != nil && r.hasOtherName(t) { // it has its old name again
+		described.Namespace = now.schema
+		described.RelationName = now.name
+	}
+	t, err = r.db.describe(ctx, &described, r.at.Known[oid], r.at.Layouts[oid].Excluded)
+	if err != nil || now == nil {
+		return t, err
+	}
+	if name := r.unknownColumn(t); name != "" {
+		l := r.at.Layouts[oid]
+		l.IsAltered = r.warnAltered(now, name+" was altered right after it was written")
+		r.at.Layouts = maps.Clone(r.at.Layouts)
+		r.at.Layouts[oid] = l
+	}
+	return t, nil
+}
+
+// hasOtherName reports whether a table was read under another name, and is not to be read again.
+func (s *source) hasOtherName(t *table) bool {
+	k, isKnown := s.at.Known[t.oid]
+	return isKnown && !k.IsRenamed && k.Name != t.String()
+}
+
+// unknownColumn names a field that the table's layout lacks, unless it is to be read again anyway.
+func (s *source) unknownColumn(t *table) string {
+	l, isKnown := s.at.Layouts[t.oid]
+	now := s.compared.captured[t.oid]
+	if !isKnown || l.IsAltered || now == nil {
+		return ""
+	}
+	known := slices.Collect(slices.Chunk(l.Columns, columnBytes))
+	for _, i := range t.allowed {
+		sent := attribute{Name: t.columns[i].name, Type: t.columns[i].typeOID}.hashes()
+		isGenerated := slices.ContainsFunc(now.attributes, func(a attribute) bool { return a.Generated == t.columns[i].name })
+		if !isGenerated && !slices.ContainsFunc(known, func(hashes []byte) bool { return bytes.Equal(hashes, sent) }) {
+			return t.columns[i].name
+		}
+	}
+	return ""
+}
+
+// awaitListing brings the position up to a listing that has the present transaction. The wait is
+// bounded, since a commit can itself wait for this connector as a synchronous standby.
+func (r *stream) awaitListing(ctx context.Context) error {
+	const patience = 30 * time.Second
+	for began := time.Now(); time.Since(began) < patience; {
+		if l := r.listing.Load(); l.horizon.has(r.transaction.id) || l.began.Sub(began) > 2*time.Second {
+			break
+		}
+		if err := sleep(ctx, linger); err != nil {
+			return err
+		}
+	}
+	r.remember()
+	r.compareLayouts()
+	return nil
+}
