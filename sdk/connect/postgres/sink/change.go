@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
 // add turns a record into a change. It returns a badRecord, unwrapped, for one that cannot be any.
@@ -187,6 +189,10 @@ func (s *sink) checkTruncate(record *connect.Record, name tableName) error {
 		return fmt.Errorf("offset %d of %s is a truncate, which could delete newer rows of the topic's other partitions: "+
 			"use a topic with one partition, or set truncate.enabled to false", record.Offset, record.From)
 	}
+	if s.options.truncates != "true" && !s.options.format.usesSource() && isRouted(record) {
+		return fmt.Errorf("offset %d of %s is a truncate, and the topic is not named after its table, so it may also have rows of others: "+
+			"set truncate.enabled to true or false", record.Offset, record.From)
+	}
 	for topic := range s.task.Partitions {
 		if topic == record.From.Topic || s.options.truncates == "true" {
 			continue
@@ -199,4 +205,14 @@ func (s *sink) checkTruncate(record *connect.Record, name tableName) error {
 		}
 	}
 	return nil
+}
+
+// isRouted reports whether a change event is in another topic than that of its table.
+func isRouted(record *connect.Record) bool {
+	source, _ := record.Value.Field("source")
+	schema, table := textField(source, "schema"), textField(source, "table")
+	if schema == "" {
+		schema = textField(source, "db") // as in MySQL
+	}
+	return table != "" && !strings.HasSuffix(record.From.Topic, postgres.TopicName("."+schema+"."+table))
 }

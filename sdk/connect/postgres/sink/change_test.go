@@ -141,6 +141,10 @@ func testTruncate(f *fixture) {
 	d = f.open("t")
 	d.task.Partitions["t"] = 2
 	f.wantError(d.try(event("t", 0, "")), "other partitions")
+	f.wantError(f.open("x.truncate.t").try(truncateOf("tenant", "t")), "not named after its table")
+	f.exec("CREATE TABLE u (id int); INSERT INTO u VALUES (1)")
+	f.open("x.truncate.u").write(truncateOf("truncate", "u"))
+	f.want("SELECT count(*) FROM u", "0")
 	f.open("t", "truncate.enabled=false").write(event("t", 0, ""))
 	f.want("TABLE t", "2|2")
 }

@@ -227,14 +227,16 @@ func event(op string, id int, fields string, headers ...string) connect.Record {
 		after = "null"
 	}
 	if op == "t" {
-		key = ""
-	}
-	if op == "t" {
-		headers = append(headers, "__debezium.context.taskId=0")
+		return truncateOf("", "")
 	}
 	return record(key, fmt.Sprintf(`{"before":null,"after":%s,"source":{"schema":"names","table":"a.B"},"op":%q}`, after, op), headers...)
 }
 
 func tombstone(id int, headers ...string) connect.Record {
 	return record(fmt.Sprintf(`{"id":%d}`, id), "", headers...)
+}
+
+func truncateOf(schema, table string) connect.Record {
+	return record("", fmt.Sprintf(`{"before":null,"after":null,"source":{"schema":%q,"table":%q},"op":"t"}`, schema, table),
+		"__debezium.context.taskId=0")
 }

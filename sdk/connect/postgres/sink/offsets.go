@@ -9,6 +9,7 @@ import (
 	"maps"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -18,8 +19,8 @@ const sessionPrefix = "troupe connect sink "
 
 var errFenced = errors.New("another task has taken over the offsets in the database, or they were changed there")
 
-// offsets are the task's rows in the table of offsets. A transaction commits only if each still has
-// this task as its owner, and the offset that this task has stored last.
+// offsets are the task's rows in the table of offsets. A transaction commits only if each that it
+// advances still has this task as its owner, and the offset that this task has stored last.
 //
 // The State of a checkpoint is "FIRST OWNER". No record of the lineage before FIRST has changed
 // a table, so it is the place to read from if the database has lost the whole row.
@@ -30,6 +31,8 @@ type offsets struct {
 	// owner is new each time that a task is opened.
 	owner  string
 	stored map[connect.Partition]int64
+	// verifyAt is when all rows are checked again. With many of them that would slow each transaction.
+	verifyAt time.Time
 	// hasWritten has the partitions whose records have changed a table in this lineage.
 	hasWritten map[connect.Partition]bool
 }
@@ -135,7 +138,7 @@ func (o *offsets) createTable(ctx context.Context, name tableName) (*table, erro
 // never takes the rows from its successor. It returns the offsets that the rows have.
 func (o *offsets) claim(ctx context.Context, claims connect.Checkpoints, hasLast bool) (connect.Checkpoints, error) {
 	_, err := o.run(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = session_user AND application_name IN "+
-		"(SELECT '"+sessionPrefix+"' || owner FROM "+o.table+", "+offsetRows+" WHERE "+sameRow+" AND owner <> $4)", nil)
+		"(SELECT '"+sessionPrefix+"' || owner FROM "+o.table+", "+offsetRows+" WHERE "+sameRow+" AND owner <> $4)")
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +156,7 @@ func (o *offsets) claim(ctx context.Context, claims connect.Checkpoints, hasLast
 		"DO UPDATE SET owner = excluded.owner, lineage = excluded.lineage, "+
 		"next_offset = CASE WHEN o.lineage = excluded.lineage THEN o.next_offset ELSE excluded.next_offset END, "+
 		"last_record = CASE WHEN o.lineage = excluded.lineage THEN o.last_record END "+
-		"RETURNING topic, partition, next_offset, last_record", nil)
+		"RETURNING topic, partition, next_offset, last_record")
 	if err != nil {
 		return nil, err
 	}
@@ -175,17 +178,21 @@ func (o *offsets) claim(ctx context.Context, claims connect.Checkpoints, hasLast
 	return own, err
 }
 
-// run runs a statement with the group, the connector, the [offsetRows] and the owner.
-func (o *offsets) run(ctx context.Context, sql string, next map[connect.Partition]mark) ([][]string, error) {
+// run runs a statement for all partitions.
+func (o *offsets) run(ctx context.Context, sql string) ([][]string, error) {
 	rows := make([]offsetRow, 0, len(o.stored))
-	for p, stored := range o.stored {
-		row := offsetRow{Topic: p.Topic, Number: p.Number, Lineage: o.task.Checkpoints[p].Lineage, Stored: stored, Next: stored}
-		if at := next[p]; at.next > stored {
-			row.Next = at.next
-			row.Last = fmt.Sprintf(lastRecord, at.next, at.checksum)
-		}
-		rows = append(rows, row)
+	for p := range o.stored {
+		rows = append(rows, o.rowOf(p))
 	}
+	return o.runWith(ctx, sql, rows)
+}
+
+func (o *offsets) rowOf(p connect.Partition) offsetRow {
+	return offsetRow{Topic: p.Topic, Number: p.Number, Lineage: o.task.Checkpoints[p].Lineage, Stored: o.stored[p]}
+}
+
+// runWith runs a statement with the group, the connector, the [offsetRows] and the owner.
+func (o *offsets) runWith(ctx context.Context, sql string, rows []offsetRow) ([][]string, error) {
 	encoded, err := json.Marshal(rows)
 	if err != nil {
 		return nil, err
@@ -202,7 +209,12 @@ func (o *offsets) ownedRows() string {
 
 // verify returns errFenced unless the rows are as this task has left them.
 func (o *offsets) verify(ctx context.Context) error {
-	rows, err := o.run(ctx, "SELECT 1 FROM "+o.ownedRows(), nil)
+	const verifiedAlwaysMax, pauseForEachRow = 100, time.Millisecond
+	if len(o.stored) > verifiedAlwaysMax && time.Now().Before(o.verifyAt) {
+		return nil
+	}
+	rows, err := o.run(ctx, "SELECT 1 FROM "+o.ownedRows())
+	o.verifyAt = time.Now().Add(time.Duration(len(o.stored)) * pauseForEachRow)
 	if err == nil && len(rows) != len(o.stored) {
 		return errFenced
 	}
@@ -220,19 +232,28 @@ func (o *offsets) begin(ctx context.Context) error {
 // commit stores the offsets that are higher than before, and commits the transaction. The owner is
 // checked again after a wait for a lock, in a form that does not mislead the planner.
 func (o *offsets) commit(ctx context.Context, next map[connect.Partition]mark) error {
-	rows, err := o.run(ctx, "UPDATE "+o.table+" own SET next_offset = next, last_record = coalesce(last, last_record) FROM "+o.ownedRows()+
-		" WHERE own.ctid = place AND CASE WHEN "+ownedRow+" THEN true END RETURNING 1", next)
+	advanced := []offsetRow{}
+	for p, at := range next {
+		if stored, isOwn := o.stored[p]; isOwn && at.next > stored {
+			row := o.rowOf(p)
+			row.Next = at.next
+			row.Last = fmt.Sprintf(lastRecord, at.next, at.checksum)
+			advanced = append(advanced, row)
+		}
+	}
+	rows, err := o.runWith(ctx, "UPDATE "+o.table+" own SET next_offset = next, last_record = last FROM "+o.ownedRows()+
+		" WHERE own.ctid = place AND CASE WHEN "+ownedRow+" THEN true END RETURNING 1", advanced)
 	if err != nil {
 		return err
 	}
-	if len(rows) != len(o.stored) {
+	if len(rows) != len(advanced) {
 		return errFenced
 	}
 	if _, err := o.db.exec(ctx, "COMMIT"); err != nil {
 		return err
 	}
-	for p, stored := range o.stored {
-		o.stored[p] = max(stored, next[p].next)
+	for _, row := range advanced {
+		o.stored[connect.Partition{Topic: row.Topic, Number: row.Number}] = row.Next
 	}
 	return nil
 }
