@@ -176,11 +176,23 @@ func (p *Producer) sendOffsets(ctx context.Context, offsets GroupOffsets) error 
 		topic.Partitions = append(topic.Partitions, kmsg.TxnOffsetCommitRequestTopicPartition{Partition: partition.Number,
 			Offset: progress.Next, LeaderEpoch: -1, Metadata: new(lineagePrefix + progress.Lineage)})
 	}
-	response, err := request.RequestWith(ctx, p.kafka)
-	if err != nil {
-		return err
+	return p.commitOffsets(ctx, request)
+}
+
+// commitOffsets waits a moment for a coordinator that does not know a new topic yet.
+func (p *Producer) commitOffsets(ctx context.Context, request *kmsg.TxnOffsetCommitRequest) error {
+	const attempts = 10
+	for attempt := 1; ; attempt++ {
+		response, err := request.RequestWith(ctx, p.kafka)
+		if err != nil {
+			return err
+		}
+		err = commitError(request, response)
+		isRefused := errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition)
+		if !isRefused || attempt == attempts || !Sleep(ctx, 100*time.Millisecond) {
+			return err
+		}
 	}
-	return commitError(request, response)
 }
 
 // errDenied is for a topic whose offsets cannot be committed, since that takes the right to read.

@@ -81,7 +81,7 @@ func (l *ledger) checkHistory(ctx context.Context) error {
 		if at.progress.Gap.Cause == causeReplaced {
 			return replacedError(p, at)
 		}
-		if at.progress.Last.Checksum != 0 {
+		if at.progress.Last.Checksum != 0 && at.progress.Last.Offset >= at.start {
 			wanted[p] = at.progress.Last
 		}
 	}

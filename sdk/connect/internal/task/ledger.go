@@ -15,7 +15,8 @@ import (
 // ledger has the places of a sink task in its partitions, and commits them with the dead letters.
 type ledger struct {
 	*run
-	places map[connect.Partition]*place
+	leaders leaderCache
+	places  map[connect.Partition]*place
 	// letters are written by the next commit, and skipped counts the bad records since the last.
 	letters []*kgo.Record
 	skipped int
@@ -93,10 +94,11 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 	}
 	l.noteGone(own, offsets)
 	l.reportLosses()
-	if err := l.checkHistory(ctx); err != nil {
+	// Each request has a deadline of its own, since their number grows with the partitions.
+	if err := l.checkHistory(u.ctx); err != nil {
 		return nil, err
 	}
-	return l, l.commit(ctx, nil)
+	return l, l.commit(u.ctx, nil)
 }
 
 // checkpoints returns the places after all records that were read.

@@ -103,6 +103,8 @@ func (l *ledger) lowerEnds(ctx context.Context, isProven func(connect.Partition)
 	if len(request) == 0 {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, state.TransactionTimeout)
+	defer cancel()
 	ends, err := l.env.Cluster.Admin.OffsetForLeaderEpoch(ctx, request)
 	if err != nil {
 		return link.SDK.Explain("the leader epochs", err)

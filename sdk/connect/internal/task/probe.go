@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -38,6 +38,7 @@ func (l *ledger) probe(ctx context.Context, p connect.Partition, offset int64, b
 		if err == nil {
 			return found, nil
 		}
+		l.leaders.Delete(p.Topic)
 		if errors.Is(err, kerr.CorruptMessage) {
 			return found, fmt.Errorf("%s: %w", p, polling.ErrDamaged)
 		}
@@ -74,24 +75,9 @@ func (l *ledger) probeOnce(ctx context.Context, p connect.Partition, offset int6
 // fetch sends one request to the leader of a partition.
 func (l *ledger) fetch(ctx context.Context, p connect.Partition, offset int64, bytes int32) (*kmsg.FetchResponseTopicPartition, error) {
 	kafka := l.env.Cluster.Kafka
-	metadata, err := kafka.RequestCachedMetadata(ctx, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &p.Topic}}},
-		100*time.Millisecond)
+	leader, err := l.leaders.of(ctx, kafka, p)
 	if err != nil {
 		return nil, err
-	}
-	leader := int32(-1)
-	for _, topic := range metadata.Topics {
-		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
-			return nil, err
-		}
-		for _, partition := range topic.Partitions {
-			if partition.Partition == p.Number {
-				leader = partition.Leader
-			}
-		}
-	}
-	if leader < 0 {
-		return nil, kerr.LeaderNotAvailable
 	}
 	wanted := kmsg.NewFetchRequestTopicPartition()
 	wanted.Partition = p.Number
@@ -110,4 +96,33 @@ func (l *ledger) fetch(ctx context.Context, p connect.Partition, offset int64, b
 		return nil, cmp.Or(kerr.ErrorForCode(response.ErrorCode), errors.New("the response to a fetch lacks the partition"))
 	}
 	return &response.Topics[0].Partitions[0], nil
+}
+
+// leaderCache has a map[int32]int32 for each topic, until a probe fails. Metadata for each probe
+// would cost the square of a topic's partitions.
+type leaderCache struct{ sync.Map }
+
+func (c *leaderCache) of(ctx context.Context, kafka *kgo.Client, p connect.Partition) (int32, error) {
+	cached, _ := c.Load(p.Topic)
+	leaders, isCached := cached.(map[int32]int32)
+	if !isCached {
+		metadata, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &p.Topic}}}).RequestWith(ctx, kafka)
+		if err != nil {
+			return 0, err
+		}
+		leaders = map[int32]int32{}
+		for _, topic := range metadata.Topics {
+			if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
+				return 0, err
+			}
+			for _, partition := range topic.Partitions {
+				leaders[partition.Partition] = partition.Leader
+			}
+		}
+		c.Store(p.Topic, leaders)
+	}
+	if leader, exists := leaders[p.Number]; exists && leader >= 0 {
+		return leader, nil
+	}
+	return 0, kerr.LeaderNotAvailable
 }
