@@ -1,8 +1,11 @@
 package tier
 
 import (
+	"fmt"
+
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/tier/garbage"
+	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/remote"
 )
@@ -67,14 +70,23 @@ func surveyJob(prefixes []string, known pinSet) collectorJob {
 }
 
 // backupsJob lists holds before pins. A backup writes its pin before it deletes its hold, so one of
-// the two is found.
+// the two is found. A catalog is written after its pin, and deleted before it.
 func backupsJob(known pinSet) collectorJob {
 	return func(store logview.Store) any {
 		holds, err := listObjects(store, remote.HoldPrefix)
 		if err != nil {
 			return err
 		}
+		catalogs, err := backup.Finished.List(store)
+		if err != nil {
+			return err
+		}
 		pins, err := readPins(store, known)
+		for _, id := range catalogs {
+			if _, has := pins[remote.PinPrefix+id]; !has && err == nil {
+				err = fmt.Errorf("the backup %s lacks its pin: put %s%[1]s back, or delete the backup", id, remote.PinPrefix)
+			}
+		}
 		return resultOr(&backupsRead{holds, pins}, err)
 	}
 }

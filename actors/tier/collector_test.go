@@ -261,6 +261,11 @@ func TestCollectorDeletesNothingWithoutProof(t *testing.T) {
 			r.objects[remote.HoldPrefix+"b"] = nil
 			return func() { r.actor.Time = r.actor.Time.Add(remote.HoldLifetime) }
 		},
+		"missing pin": func(r *collectorRig, _ string) func() {
+			const catalog = "backups/20261201-030000-000-00beef"
+			r.objects[catalog] = nil
+			return func() { delete(r.objects, catalog) }
+		},
 		"damaged pin": func(r *collectorRig, _ string) func() {
 			r.objects[remote.PinPrefix+"b"] = []byte("damaged")
 			return func() { delete(r.objects, remote.PinPrefix+"b") }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/sdk/polling"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
 )
 
@@ -171,6 +172,9 @@ func (s *source) fetchOnce(ctx context.Context, q *kmsg.FetchRequest) (f fetched
 		return f, responseError(r.ErrorCode)
 	}
 	p := &r.Topics[0].Partitions[0]
+	if p.ErrorCode == kerr.CorruptMessage.Code {
+		return f, fmt.Errorf("offset %d: %w", q.Topics[0].Partitions[0].FetchOffset, polling.ErrDamaged)
+	}
 	f.aborted = p.AbortedTransactions
 	for rest := p.RecordBatches; len(rest) > 0; {
 		b, err := record.Check(rest)

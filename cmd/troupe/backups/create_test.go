@@ -213,3 +213,21 @@ func TestMetadataAndRights(t *testing.T) {
 		}
 	}
 }
+
+func TestAPruneKeepsTheLastWholeBackupAndOtherStores(t *testing.T) {
+	h := start(t)
+	h.CreateTopic("t", 1)
+	h.write("t", "a")
+	whole, _ := h.create(CreateOptions{})
+	broken, c := h.create(CreateOptions{Full: true})
+	h.check(h.store.Delete(c.Topic("t").Partitions[0].Tier.Manifest.Object))
+	if got, err := Prune(t.Context(), h.store, PruneOptions{Keep: 1}); err == nil || len(got.Backups) > 0 || len(h.verify(whole.ID)) > 0 {
+		t.Fatalf("a prune gives %+v, %v", got, err)
+	}
+	nested := remote.PinPrefix + string(backup.Finished) + whole.ID
+	h.check(h.store.Put(nested, nil))
+	_, err := Prune(t.Context(), h.store, PruneOptions{IDs: []string{broken.ID}})
+	h.check(err)
+	_, err = h.store.Stat(nested)
+	h.check(err)
+}

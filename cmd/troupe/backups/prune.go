@@ -110,6 +110,9 @@ func (p *pruning) deleteCatalogs() error {
 	if err != nil {
 		return err
 	}
+	if err := p.checkSuccessors(all, expired); err != nil {
+		return err
+	}
 	p.result.Kept = len(all) - len(expired)
 	p.result.Backups = []string{}
 	for _, id := range expired {
@@ -119,7 +122,7 @@ func (p *pruning) deleteCatalogs() error {
 		p.gone[id] = true
 		p.result.Backups = append(p.result.Backups, id)
 	}
-	drafts, err := p.list(string(backup.Drafts))
+	drafts, err := p.listFolder(string(backup.Drafts))
 	for _, o := range drafts {
 		if err == nil && time.Since(o.Modified) > draftLifetime {
 			p.gone[strings.TrimPrefix(o.Name, string(backup.Drafts))] = true
@@ -127,6 +130,38 @@ func (p *pruning) deleteCatalogs() error {
 		}
 	}
 	return err
+}
+
+// checkSuccessors refuses to delete a cluster's backups by rules while its newest lacks objects.
+func (p *pruning) checkSuccessors(all []Summary, expired []string) error {
+	newest, loses := map[string]string{}, map[string]bool{}
+	for _, s := range all {
+		newest[s.Cluster] = s.ID
+		if len(p.IDs) == 0 && slices.Contains(expired, s.ID) {
+			loses[s.Cluster] = true
+		}
+	}
+	for cluster := range loses {
+		c, err := backup.Finished.Read(p.store, newest[cluster])
+		if err != nil {
+			return err
+		}
+		missing, err := missingObjects(p.ctx, p.store, c.Topics)
+		if err != nil {
+			return err
+		}
+		if len(missing) > 0 {
+			return fmt.Errorf("nothing is deleted, since the newest backup, %s, is not whole: make a new one, or name backups with --id: %s",
+				c.ID, missing[0])
+		}
+	}
+	return nil
+}
+
+// listFolder leaves out what lies deeper, such as another store.
+func (p *pruning) listFolder(prefix string) ([]logview.Object, error) {
+	all, err := p.list(prefix)
+	return slices.DeleteFunc(all, func(o logview.Object) bool { return strings.Contains(o.Name[len(prefix):], "/") }), err
 }
 
 func (p *pruning) list(prefix string) (all []logview.Object, err error) {
@@ -155,7 +190,7 @@ func (p *pruning) deleteObjects() error {
 			return err
 		}
 	}
-	pins, err := p.list(remote.PinPrefix)
+	pins, err := p.listFolder(remote.PinPrefix)
 	if err != nil {
 		return err
 	}
@@ -220,7 +255,7 @@ func (p *pruning) isBackupRunning() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	holds, err := p.list(remote.HoldPrefix)
+	holds, err := p.listFolder(remote.HoldPrefix)
 	if err != nil || slices.ContainsFunc(holds, func(h logview.Object) bool { return now.Sub(h.Modified) < remote.HoldLifetime }) {
 		return true, err
 	}
