@@ -235,6 +235,10 @@ func scrubRange(v logview.View, from, end int64) (damaged []logview.Damaged, nex
 // damageFound notes new damage, and starts to repair it if there is another replica.
 func (p *Partition) damageFound(c stage.Context, found ...logview.Damaged) {
 	p.repairs.add(c, p.localLog(), found...)
+	if p.viewPublished && p.published.Damaged != len(p.repairs.damaged) {
+		p.published.Damaged = len(p.repairs.damaged)
+		p.publishView(c)
+	}
 	p.repairs.fetch(c, p.localLog())
 }
 

@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -48,7 +49,7 @@ func readBatches(b *remote.Builder, m *message.Upload) error {
 		}
 		b.Grow(s.Bytes)
 		if err := b.ReadFrom(s); err != nil {
-			return err
+			return cmp.Or(logview.FindDamage(m.View, s), err) // with its file and its batches
 		}
 	}
 	return nil

@@ -57,6 +57,19 @@ type InspectableView interface {
 	Unreadable() int
 }
 
+// FindDamage checks the batches of a slice. The first damage is returned as a *Damaged.
+func FindDamage(v View, s Slice) error {
+	inspectable, ok := v.(InspectableView)
+	if !ok || s.Bytes == 0 {
+		return nil
+	}
+	damaged, _, err := inspectable.Verify(max(s.First, v.Bounds().LogStart), s.Next)
+	if len(damaged) > 0 {
+		return &damaged[0]
+	}
+	return err
+}
+
 // Bounds are a log's offsets and its replica's leadership.
 type Bounds struct {
 	LogStart         int64 // of this disk; clients see Start

@@ -177,7 +177,8 @@ func (f *clusterFacts) checkObjects() []Finding {
 	found := Finding{Kind: FindingDamagedObject, Severity: SeverityCritical,
 		Summary: "Objects in the store are damaged or missing, so their records cannot be read.",
 		Remedy: "Put the objects back, from a version or a copy of the bucket; this finding then ends within a minute. Otherwise move " +
-			"consumers past the offsets, or give up each partition's records up to there:"}
+			"consumers past the offsets. The disk of another replica or a backup may still have the records: elect that replica, " +
+			"and copy them. The last resort deletes each partition's records up to there, from all disks too:"}
 	var ranges []vitals.DamagedRange
 	var unnamed []string
 	for _, m := range f.Nodes {

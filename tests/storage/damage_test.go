@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -9,8 +10,11 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/persistence/ids"
+	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect/builtin"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
@@ -65,4 +69,34 @@ func TestReadersReportAMissingObject(t *testing.T) {
 	awaitCopy("a\nb\nc\n")
 	c.Await("the group's records", func() bool { return len(handled) == 3 })
 	await(t, group.Health)
+}
+
+func TestDamageThatAnUploadFindsIsNotServed(t *testing.T) {
+	long.Skip(t)
+	t.Parallel()
+	c := startCluster(t, 1, nil, "remote.storage.url=file://"+t.TempDir(), "remote.storage.upload.interval.ms=100")
+	created, err := c.kadm.CreateTopic(t.Context(), 1, 1, nil, "t")
+	must(t, err)
+	var records []*kgo.Record
+	for range 3 {
+		records = append(records, c.fill("t", 0, 1)...)
+	}
+	segments, _ := filepath.Glob(filepath.Join(c.Node(1).Data, "topics", ids.TopicID(created.ID).String(), "0", "*.log"))
+	content, err := os.ReadFile(segments[0])
+	must(t, err)
+	first := record.Batch(content).Size()
+	content[first+record.Batch(content[first:]).Size()-2]++
+	must(t, os.WriteFile(segments[0], content, 0o600))
+	if out, code := c.troupe("topic", "alter", "t", "--config", "remote.storage.enable=true"); code != 0 {
+		t.Fatal(out)
+	}
+	await(t, func() error {
+		out, _ := c.troupe("doctor", "--json")
+		return lacks(out, "damaged-log")
+	})
+	for offset, want := range []error{nil, kerr.CorruptMessage, nil} {
+		if r, err := c.fetchAt("t", int64(offset)); err != want || err == nil && !bytes.Equal(r.Value, records[offset].Value) {
+			t.Errorf("offset %d gives %v, %v", offset, r, err)
+		}
+	}
 }

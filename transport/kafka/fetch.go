@@ -296,7 +296,11 @@ func (f *fetch) readBatches(c stage.Context, p *session.Partition, view logview.
 	if b.IsRemote(p.Offset) {
 		return f.readRemote(c, p, out, limit, room, oneAtLeast)
 	}
-	slice, err := readNonEmpty(view, p.Offset, limit, max(room, 0), oneAtLeast)
+	read := readNonEmpty
+	if b.Damaged > 0 {
+		read = readIntact
+	}
+	slice, err := read(view, p.Offset, limit, max(room, 0), oneAtLeast)
 	if errors.Is(err, logview.ErrOffsetOutOfRange) && b.Tier.HasRecords() && p.Offset < b.Tier.End {
 		return f.readRemote(c, p, out, limit, room, oneAtLeast) // the file has just been deleted
 	}
@@ -331,6 +335,20 @@ func readNonEmpty(view logview.View, offset, limit int64, most int, oneAtLeast b
 		}
 	}
 	return found, err
+}
+
+// readIntact is readNonEmpty for a log with known damage. It checks the batches, which some clients
+// do not, and ends before a damaged one.
+func readIntact(view logview.View, offset, limit int64, most int, oneAtLeast bool) (logview.Slice, error) {
+	s, err := readNonEmpty(view, offset, limit, most, oneAtLeast)
+	if err != nil {
+		return s, err
+	}
+	err = logview.FindDamage(view, s)
+	if damage, is := errors.AsType[*logview.Damaged](err); is && damage.First > offset {
+		return readNonEmpty(view, offset, damage.First, most, oneAtLeast)
+	}
+	return s, err
 }
 
 // readFailed logs unreadable bytes, once for each error, and returns the error code for the client.
