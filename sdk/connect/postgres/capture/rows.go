@@ -27,7 +27,7 @@ func (n *snapshot) lock(ctx context.Context, l *listed, excluded exclusions) (t 
 	if err == nil {
 		err = n.scan(ctx, `SELECT coalesce(bool_and(relfilenode = coalesce(pg_relation_filenode(oid), 0)) AND to_regclass($2)::oid = $1, false),
 				coalesce(sum(pg_table_size(oid)), 0)::int8
-			FROM pg_class WHERE oid = $1::oid OR oid IN (SELECT relid FROM pg_partition_tree($1::oid))`,
+			FROM pg_class WHERE oid = ANY ($1::oid || ARRAY(SELECT relid::oid FROM pg_partition_tree($1::oid)))`,
 			[]any{l.oid, quote(l.schema, l.name)}, &isSame, &bytes)
 	}
 	if code(err) == undefinedTable || err == nil && !isSame {

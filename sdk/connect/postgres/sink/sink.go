@@ -160,6 +160,7 @@ func (s *sink) commitApplied(ctx context.Context) error {
 		return nil
 	}
 	s.isOpen = false
+	defer func() { s.applied = map[connect.Partition]mark{} }()
 	return s.offsets.commit(ctx, s.applied)
 }
 

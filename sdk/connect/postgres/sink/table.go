@@ -69,7 +69,8 @@ type column struct {
 // describeSQL returns a row for each column, or one for a table without any. It follows domains,
 // and an array to its items, until it reaches a base type.
 const describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
-	EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid), c.relkind IN ('r', 'p') AND NOT c.relrowsecurity AND NOT c.relhasrules,
+	(c.relhastriggers OR c.relkind = 'p') AND EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid),
+	c.relkind IN ('r', 'p') AND NOT c.relrowsecurity AND NOT c.relhasrules,
 	a.attname, a.attgenerated <> '', a.attidentity = 'a',
 	EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p' AND a.attnum = ANY (conkey)),
 	base.typname, base.modifier, base.is_array, format_type(base.oid, base.modifier),
