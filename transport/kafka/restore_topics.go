@@ -75,6 +75,9 @@ func (q restoreQuery) status(c stage.Context, s *restoring.Status) {
 			HasBackup: found.Tiers != nil && (found.Held || found.TakeOverFrom != ""),
 			Retention: cut.DefaultRetention(q.Layers()), Topics: map[string]restoring.Existing{},
 			AllowsByDefault: q.Layers().Bool("allow.everyone.if.no.acl.found")}
+		if login := q.loginForController(c); login != nil && login.Token == "" && login.StoredKey == "" {
+			cluster.FirstAdministrator = login.User
+		}
 		for b := range q.Image.Brokers() {
 			if q.Image.Active(b.ID) && !q.Image.Cordoned(b.ID) {
 				cluster.Nodes++

@@ -30,6 +30,9 @@ type additions struct {
 func (r *restoration) wants(p Part) bool { return !slices.Contains(r.Skip, p) }
 
 func (r *restoration) planAdditions(ctx context.Context) (a additions, err error) {
+	if r.cluster.AllowsByDefault && len(r.catalog.ACLs) > 0 {
+		r.warnf("this cluster has allow.everyone.if.no.acl.found=true, so every user can use the topics that have no rules")
+	}
 	if len(r.Topics) > 0 {
 		if r.wants(Rules) {
 			err = r.checkProtection(ctx)
@@ -82,6 +85,9 @@ func (r *restoration) missingUsers(existing []backup.Credential) (users []restor
 			return !slices.ContainsFunc(saved[name], func(s restoring.Keys) bool { return slices.Equal(s.StoredKey, k.StoredKey) })
 		}
 		switch {
+		case name == r.cluster.FirstAdministrator: // its first key would end this login
+			r.warnf("%s keeps the password of sasl.jaas.config, with which this restore runs: replace it with 'troupe user add %s'",
+				name, text.Quote(name))
 		case slices.ContainsFunc(has[name], differs):
 			r.warnf("the user %s exists, and keeps the password that it has in this cluster", name)
 		case len(has[name]) < len(saved[name]):

@@ -194,6 +194,9 @@ func (r *restoration) planTopic(name string, saved *backup.Topic, finished bool)
 	if name == saved.Name {
 		t.ID = saved.ID
 	}
+	if name == saved.Name && len(r.Topics) > 0 && saved.Configs["nats.stream"]+saved.Configs["nats.subjects"] != "" {
+		r.warnf("%s is a stream: its mirrors go on at their own sequences, and its sources copy it from the start, so create both again", name)
+	}
 	for _, p := range saved.Partitions {
 		t.Partitions = append(t.Partitions, restoring.Partition{LeaderEpoch: p.LeaderEpoch})
 	}

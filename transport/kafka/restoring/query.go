@@ -126,6 +126,8 @@ type Cluster struct {
 	TakeOverFrom string `json:"take_over_from,omitempty"`
 	// Retention is that of a topic without settings of its own.
 	Retention backup.Retention `json:"retention"`
+	// FirstAdministrator is the asking user, if its password is that of the configuration.
+	FirstAdministrator string `json:"first_administrator,omitempty"`
 	// AllowsByDefault is allow.everyone.if.no.acl.found.
 	AllowsByDefault bool `json:"allows_by_default,omitempty"`
 	// Topics are those that are not internal, by name.
