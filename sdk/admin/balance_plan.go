@@ -105,6 +105,10 @@ func (c *Client) planBalance(ctx context.Context, state *balanceState, options B
 		if err := loads.checkComplete(id); err != nil {
 			return nil, err
 		}
+		if loads.reports[id].Store == nil && loads.hasStore() {
+			return nil, refuse(ErrUnsettled, "node %d has no object store, and could not serve tiered partitions: "+
+				"start it with the remote.storage.url of the others", id)
+		}
 		node := balance.Node{ID: id, Room: math.MaxInt64}
 		if disk := loads.reports[id].Disk; disk.Size > 0 {
 			node.Room = disk.Free - int64(diskReserve*float64(disk.Size))
@@ -124,6 +128,16 @@ func (c *Client) planBalance(ctx context.Context, state *balanceState, options B
 		input.Partitions = append(input.Partitions, p)
 	}
 	return c.planWithoutStalls(ctx, state, input, cmp.Or(options.Throttle, state.throttle))
+}
+
+// hasStore reports whether any node has an object store.
+func (l *partitionLoads) hasStore() bool {
+	for _, r := range l.reports {
+		if r != nil && r.Store != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // planWithoutStalls returns a plan in which no move stops writes. It asks for the settings of
