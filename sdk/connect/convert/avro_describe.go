@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/scrub"
 	"github.com/troupe-broker/troupe/sdk/schema/format"
 )
 
@@ -224,7 +225,7 @@ func avroDefault(s *connect.Schema, value any) any {
 			if s.Name == avroUnionName && v.Values[i] != nil {
 				return avroDefault(f.Schema, v.Values[i])
 			}
-			object = with(object, scrub(f.Name), avroDefault(f.Schema, v.Values[i]))
+			object = with(object, scrub.Name(f.Name), avroDefault(f.Schema, v.Values[i]))
 		}
 		return object
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/scrub"
 )
 
 // sameShape reports whether the values of one schema are values of another, with the same meaning.
@@ -102,8 +103,8 @@ func conformStruct(to *connect.Schema, d connect.Data, prefersDefault bool) (any
 	next := 0
 	for name, field := range fieldsOf(d) {
 		i := next
-		if i >= len(to.Fields) || to.Fields[i].Name != name && to.Fields[i].Name != scrub(name) {
-			i = max(to.Index(name), to.Index(scrub(name)))
+		if i >= len(to.Fields) || to.Fields[i].Name != name && to.Fields[i].Name != scrub.Name(name) {
+			i = max(to.Index(name), to.Index(scrub.Name(name)))
 		}
 		var err error
 		switch {

@@ -3,13 +3,13 @@ package convert
 import (
 	"errors"
 	"fmt"
-	"net/url"
 	"reflect"
 	"strings"
 	"sync"
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/scrub"
 	"github.com/troupe-broker/troupe/sdk/text"
 )
 
@@ -87,25 +87,11 @@ func entrySchema(s *connect.Schema) *connect.Schema {
 
 func simpleName(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
 
-// scrub returns a name that Avro and Protobuf allow, as Confluent's converters make it.
-func scrub(name string) string {
-	name = strings.Map(func(r rune) rune {
-		if strings.ContainsRune("%+-.~", r) {
-			return '_'
-		}
-		return r
-	}, url.QueryEscape(name))
-	if name == "" || name[0] <= '9' {
-		return "x" + name
-	}
-	return name
-}
-
 // scrubFull scrubs each part of a name with dots.
 func scrubFull(name string) string {
 	parts := strings.Split(name, ".")
 	for i := range parts {
-		parts[i] = scrub(parts[i])
+		parts[i] = scrub.Name(parts[i])
 	}
 	return strings.Join(parts, ".")
 }
@@ -114,7 +100,7 @@ func scrubFull(name string) string {
 func fieldNames(c connect.Config, s *connect.Schema) ([]string, error) {
 	names, originals := make([]string, len(s.Fields)), map[string]string{}
 	for i, f := range s.Fields {
-		names[i] = scrub(f.Name)
+		names[i] = scrub.Name(f.Name)
 		if names[i] != f.Name && !c.Bool("scrub.invalid.names") {
 			return nil, inField(f.Name, errors.New("a name has only ASCII letters, digits and underscores here: "+
 				"set scrub.invalid.names=true, or rename it with the transform ReplaceField"))

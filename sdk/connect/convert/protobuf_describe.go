@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/scrub"
 	"github.com/troupe-broker/troupe/sdk/schema/format"
 )
 
@@ -192,7 +193,7 @@ func (d *protobufDescriber) typeName(scope *protobufScope, s *connect.Schema) (n
 		name, _ = protobufScalar(s.Type)
 		return name, false
 	}
-	name = scrub(simpleName(s.Name))
+	name = scrub.Name(simpleName(s.Name))
 	if s.Name == "" {
 		name = d.unnamed()
 	}

@@ -4,7 +4,9 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 )
@@ -14,6 +16,9 @@ const (
 	nameBytesMax = 240
 	keyBytesMax  = 1000
 )
+
+// sinkName matches the partition and the offset in the name of a sink's object.
+var sinkName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\+\d+\+\d{10}[^/]*$`) })
 
 // appendName appends a text so that it stays one name of a key. The escapes are those of Hive.
 func appendName(dst []byte, name string) []byte {

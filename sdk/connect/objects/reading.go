@@ -83,7 +83,9 @@ func (r *reading) open() error {
 		}
 		in = unzipped
 	}
-	r.reader = tabular.NewReader(in, r.name(), r.options.text[name], tabular.Position{})
+	options := r.options.text[name]
+	options.KeepsArrays = sinkName().MatchString(r.name())
+	r.reader = tabular.NewReader(in, r.name(), options, tabular.Position{})
 	return nil
 }
 

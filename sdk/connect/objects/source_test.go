@@ -77,6 +77,12 @@ func TestSourceReadsEachObjectOnce(t *testing.T) {
 	equal(t, b.poll("topic=t"), "[]")
 }
 
+func TestArraysOfASinkStayRecords(t *testing.T) {
+	b := newBench(t)
+	b.run(jsonRecords(`[{"a":1},{"a":2}]`, "[]"))
+	equal(t, b.poll("topic=t", "file.settle.ms=0"), `[[{"a":1},{"a":2}] []]`)
+}
+
 func TestSourceFollowsChanges(t *testing.T) {
 	b := newBench(t)
 	for _, step := range [][2]string{{"a\n", `["a"]`}, {"a\n", "[]"}, {"a\nb\n", `["b"]`}, {"c\nb\n", `["c" "b"]`}, {"c\n", `["c"]`}} {

@@ -73,7 +73,8 @@ func (s *Server) Config() (*pgx.ConnConfig, error) {
 		c.RuntimeParams[name] = value
 	}
 	for name, value := range map[string]string{"DateStyle": "ISO, MDY", "IntervalStyle": "iso_8601", "TimeZone": "UTC",
-		"extra_float_digits": "3", "bytea_output": "hex", "client_encoding": "UTF8", "standard_conforming_strings": "on"} {
+		"extra_float_digits": "3", "bytea_output": "hex", "client_encoding": "UTF8", "standard_conforming_strings": "on",
+		"array_nulls": "on", "xmloption": "content"} {
 		c.RuntimeParams[name] = value
 	}
 	return c, nil

@@ -3,6 +3,7 @@ package transform
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -116,7 +117,7 @@ func (c timeConverter) read(d connect.Data) (time.Time, error) {
 		}
 		return t, nil
 	case int64:
-		switch c.precision {
+		switch c.precisionOf(d.Schema) {
 		case "seconds":
 			return time.Unix(min(max(v, -1<<50), 1<<50), 0), nil
 		case "microseconds":
@@ -131,6 +132,20 @@ func (c timeConverter) read(d connect.Data) (time.Time, error) {
 		}
 	}
 	return time.Time{}, fmt.Errorf("it has got %s that is no string, int64, Date, Time or Timestamp", kindOf(d.Value))
+}
+
+// precisionOf returns the unit that one of Debezium's schemas names, or else unix.precision.
+func (c timeConverter) precisionOf(s *connect.Schema) string {
+	switch {
+	case s == nil:
+	case strings.HasPrefix(s.Name, "io.debezium.time.MicroTime"):
+		return "microseconds"
+	case strings.HasPrefix(s.Name, "io.debezium.time.NanoTime"):
+		return "nanoseconds"
+	case s.Name == "io.debezium.time.Timestamp":
+		return "milliseconds"
+	}
+	return c.precision
 }
 
 // logicalTime returns the time of a Date, a Time or a Timestamp.

@@ -84,6 +84,7 @@ func TestTimesAreConverted(t *testing.T) {
 	check(t, []example{
 		{converter + "string format=yyyy-MM-dd'T'HH:mm:ss.SSSXXX", at, `string "2023-11-14T22:13:20.123Z"`},
 		{converter + "unix unix.precision=seconds", at, "int64 1700000000"},
+		{converter + "unix", typed(connect.TypeInt64, "io.debezium.time.MicroTimestamp", int64(1700000000123456)), "int64 1700000000123"},
 		{converter + "Date", at, "Date 19675"},
 		{converter + "Time", at, "Time 80000123"},
 		{converter + "Date", typed(connect.TypeInt64, "", int64(-1)), "Date -1"},

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/scrub"
 )
 
 // MoveUnchanged has the marks of unchanged values follow the fields of a row that is edited. to
@@ -53,4 +54,25 @@ func (o *Original) CheckUnchanged(r *connect.Record) error {
 		}
 	}
 	return nil
+}
+
+// FollowScrubbed gives a decoded record's headers the names that a converter has given to their
+// fields. It changes the headers in place.
+func FollowScrubbed(r *connect.Record) {
+	for i, h := range r.Headers {
+		prefix, name, ok := cutHeader(h.Key)
+		if !ok {
+			continue
+		}
+		row, _, _ := rowsOf(r.Value)
+		if row.Value == nil {
+			row = r.Key
+		}
+		if _, has := row.Field(name); has {
+			continue
+		}
+		if _, has := row.Field(scrub.Name(name)); has {
+			r.Headers[i].Key = prefix + scrub.Name(name)
+		}
+	}
 }

@@ -98,6 +98,7 @@ func (p *Pipeline) Decode(ctx context.Context, in *kgo.Record, r *connect.Record
 	if err != nil {
 		return false, &Failure{StageValue, p.value.class, err}
 	}
+	exact.FollowScrubbed(r)
 	return p.transform(r)
 }
 

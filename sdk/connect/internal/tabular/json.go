@@ -30,7 +30,7 @@ func (r *Reader) detectArray() error {
 	if rest == "" && !r.isFinal && len(r.text) <= r.recordMax {
 		return errMore
 	}
-	if isArray && (rest == "" || rest[0] == '{' || rest[0] == ']') {
+	if isArray && !r.KeepsArrays && (rest == "" || rest[0] == '{' || rest[0] == ']') {
 		r.array = inArray
 	}
 	return nil

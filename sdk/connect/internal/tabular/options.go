@@ -43,6 +43,8 @@ func Settings() []connect.Setting {
 type Options struct {
 	// ContinuesReplaced is set if a new file goes on after the same beginning of an earlier one.
 	ContinuesReplaced bool
+	// KeepsArrays is set if each value of JSON is one record, also an array of objects.
+	KeepsArrays bool
 
 	format     Format
 	encoding   string

@@ -126,6 +126,8 @@ func appendLatest(list []string, entry string) []string {
 func (s *source) reportNotes() {
 	report := func(name string, notes []string, suffix string) {
 		if len(notes) > 0 {
+			notes = slices.Clone(notes)
+			slices.Reverse(notes) // the status cuts a long text
 			s.task.Report(name, text.Escape(strings.Join(notes, ", "))+suffix)
 		}
 	}

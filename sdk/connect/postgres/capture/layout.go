@@ -15,6 +15,8 @@ type attribute struct {
 	Name string
 	// Generated is the name of a generated column, which PostgreSQL 18 can be made to publish.
 	Generated string
+	// Key is empty outside the key, and else shows whether the column has a default.
+	Key string
 	// Type is 0 for a column that is dropped.
 	Type uint32
 	// Version is the transaction that has altered it last.
@@ -25,9 +27,11 @@ type attribute struct {
 	labels []label
 }
 
-// attributesSQL returns those of the table c. It must be in one statement with the table's file.
+// attributesSQL returns those of the table c, whose keys are i and p. It must be in one statement
+// with the table's file.
 const attributesSQL = `(SELECT json_agg(json_build_object('name', CASE WHEN attisdropped OR attgenerated <> '' THEN '' ELSE attname END,
 	'generated', CASE WHEN attgenerated <> '' THEN attname END,
+	'key', CASE WHEN attnum = ANY (coalesce(i.indkey::int2[], p.indkey::int2[])) THEN atthasdef::text END,
 	'type', atttypid::int8, 'version', a.xmin::text, 'isFilled', atthasmissing OR relkind = 'p' AND atthasdef) ORDER BY attnum)
 	FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0)`
 
@@ -59,6 +63,8 @@ type layout struct {
 	Files    uint32 `json:"files"`
 	// Key is the latest one that the table has had.
 	Key keyIndex `json:"key,omitzero"`
+	// KeySchema is a hash of what the schema of that key depends on.
+	KeySchema uint32 `json:"key_schema,omitempty"`
 	// Excluded has the columns that column.exclude.list has matched.
 	Excluded exclusions `json:"excluded,omitempty"`
 	// Unlogged has the OIDs of its unlogged partitions.
@@ -94,6 +100,7 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 	next.Files = checksum(t.file, t.files)
 	next.Versions = versionsOf(t.attributes)
 	next.Excluded = o.nextExclusions(old.Excluded, t)
+	next.KeySchema = cmp.Or(keySchemaOf(t.attributes), old.KeySchema)
 	next.Unlogged = t.unloggedParts()
 	next.Enums = enumLayouts(t.attributes)
 	next.Key = cmp.Or(t.keyIndex, old.Key)
@@ -108,6 +115,16 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 		}
 	}
 	return next
+}
+
+// keySchemaOf returns 0 without a key.
+func keySchemaOf(attributes []attribute) (hash uint32) {
+	for _, a := range attributes {
+		if a.Key != "" {
+			hash = checksum(hash, a.Name, a.Type, a.Key, a.labels)
+		}
+	}
+	return hash
 }
 
 func versionsOf(attributes []attribute) uint32 {
@@ -179,6 +196,9 @@ func (s *source) compareLayouts() {
 			next.IsAltered = s.warnAltered(t, change) || next.IsAltered
 		case filled != "": // instant in the source, so it must not pause the stream
 			s.noteAltered(t, filled+" was added with a default", "not read again, so copies lack it in older rows")
+		}
+		if old.KeySchema != 0 && old.KeySchema != next.KeySchema {
+			s.warnStale(t.String(), "only if its topic is compacted: the key has another schema, so tombstones miss older records")
 		}
 		all[oid] = next
 	}

@@ -138,3 +138,24 @@ func testRenamedLabel(r *rig) {
 	r.exec("ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'")
 	r.expect(r.take(2), "a r {id:1} null {id:1,m:fine}", "b r {id:1} null {id:1,m:[fine]}")
 }
+
+func testKeySchema(r *rig) {
+	r.exec("CREATE TABLE a (id serial PRIMARY KEY)")
+	r.start()
+	r.drain()
+	r.stop()
+	r.exec("ALTER TABLE a ALTER id DROP DEFAULT")
+	r.start()
+	r.drain()
+	r.contains(r.detail("missing deletes"), "public.a (only if its topic is compacted")
+}
+
+func testSessionSettings(r *rig) {
+	r.exec("ALTER DATABASE session SET array_nulls = off")
+	r.must(visit(r.Context(), r.task(), func(d *database) error {
+		var isNull bool
+		err := d.scan(r.Context(), "SELECT ('{NULL}'::text[])[1] IS NULL", nil, &isNull)
+		r.equal(fmt.Sprint(isNull), "true")
+		return err
+	}))
+}

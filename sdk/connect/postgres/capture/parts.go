@@ -68,7 +68,7 @@ func (s *source) compareParts(old known, t *listed) {
 	if old.Links != 0 && old.Links != t.links && slices.Equal(old.Files, t.files) {
 		s.warnStale(t.String(), "a partition was detached and attached again, and its changes meanwhile have no events")
 	}
-	if cause := t.arrivalSince(old.Files, gone); cause != "" {
+	if cause := t.arrivalSince(old.Files, gone); cause != "" && old.Links != t.links {
 		s.task.Log.Warn("a topic may lack the rows that a partition has brought", "table", t.String(), "cause", cause)
 		s.at.Lacking = appendLatest(s.at.Lacking, t.String()+" ("+cause+")")
 		s.reportNotes()

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres/capture"
+	"github.com/troupe-broker/troupe/sdk/connect/worker"
+	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 const allTypes = `CREATE TYPE mood AS ENUM ('sad', 'fine');
@@ -92,4 +95,21 @@ func testMaskedCopies(f *fixture) {
 	if message := c.AwaitError("failing", "absent"); strings.Contains(message, `"id"`) {
 		f.Errorf("the error has the key that is to be masked: %s", message)
 	}
+}
+
+// testScrubbedCopy has columns whose names Avro forbids, and whose values need headers.
+func testScrubbedCopy(f *fixture) {
+	f.exec(`CREATE TABLE t (id int PRIMARY KEY, n int, "a b" float8[], "c d" numeric(5, 1)); ALTER TABLE t ALTER "a b" SET STORAGE EXTERNAL;
+		INSERT INTO t VALUES (1, 0, array_fill(0.5, '{2000}'), 'NaN')`)
+	c := connecttest.StartWith(f.T, worker.Options{Connectors: []*connect.Connector{capture.Connector(), Connector()}}, embed.Registry())
+	avro := []string{"value.converter=AvroConverter", "value.converter.schema.registry.url=" + c.Broker.RegistryURL()}
+	c.Put("from", append(avro, "connector.class=PostgresConnector", "database.hostname=127.0.0.1", "database.port="+f.server.Port,
+		"database.user=postgres", "database.dbname=postgres", "topic.prefix=x", "slot.name=scrubbed", "publication.name=scrubbed",
+		"table.include.list=scrubbed.t", "value.converter.scrub.invalid.names=true")...)
+	c.AwaitValues("x.scrubbed.t", 1)
+	f.exec("UPDATE t SET n = 1")
+	c.Put("to", append(avro, "connector.class=PostgresSink", "connection.url="+f.url, "topics=x.scrubbed.t", "table.name.format=copy",
+		"auto.create=true")...)
+	c.Await("the update", func() bool { return f.rows("SELECT n FROM copy") == "1" })
+	f.want("SELECT cardinality(a_b), c_d FROM copy", "2000|NaN")
 }

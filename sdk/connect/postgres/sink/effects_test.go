@@ -116,3 +116,10 @@ func testKeySpellings(f *fixture) {
 	f.open("t", "insert.mode=upsert").write(record(`{"id":2}`, `{"v":2}`), record(`{"id":"1.0"}`, ""), record(`{"id":"1.00"}`, `{"v":3}`))
 	f.want("TABLE t ORDER BY id", "1.00|3;2|2")
 }
+
+func testEncodedBytes(f *fixture) {
+	f.exec("CREATE TABLE t (b bytea)")
+	schema := &connect.Schema{Type: connect.TypeStruct, Name: "t.Value", Fields: []connect.Field{{Name: "b", Schema: connect.String("").Schema}}}
+	encoded := connect.Record{Value: connect.Data{Schema: schema, Value: &connect.Struct{Schema: schema, Values: []any{"YWJjZA=="}}}}
+	f.open("t").wantRejected(encoded, "binary.handling.mode")
+}

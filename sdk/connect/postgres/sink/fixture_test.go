@@ -31,6 +31,7 @@ func TestPostgres(t *testing.T) {
 		"incomplete": testIncomplete, "identities": testIdentities, "new_key": testNewPrimaryKey, "many_bad": testManyBadRows,
 		"lookalikes": testLookalikes, "oversized": testOversizedRows, "masked": testMaskedCopies,
 		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "spellings": testKeySpellings,
+		"scrubbed": testScrubbedCopy, "encoded": testEncodedBytes,
 		"partial":      testPartialUpserts,
 		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,
 		"restored": testRestoredBroker, "dropped": testDroppedTable, "rounded": testRoundedKeys, "older": testOlderOffsets,

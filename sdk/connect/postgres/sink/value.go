@@ -168,6 +168,8 @@ func (e encoder) appendString(dst []byte, c *column, s *connect.Schema, text str
 	switch {
 	case c.isJSON() && s == nil && !e.isEvent:
 		return convert.AppendJSON(dst, connect.Data{Value: text})
+	case c.kind == "bytea" && s != nil && e.isCaptured:
+		return nil, errors.New("the source sends a text, which may be encoded: set its binary.handling.mode to bytes, or use a column of text")
 	case c.kind == "bytea" && s != nil:
 		return appendBytes(dst, c, s, []byte(text))
 	case c.kind == "bytea", c.isBits() && s == nil && e.isEvent:
