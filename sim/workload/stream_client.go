@@ -106,7 +106,8 @@ func (s *streamClient) fetch() {
 	}
 	s.inboxes++
 	inbox := fmt.Sprintf("_INBOX.%s.%d", s.spec.Name, s.inboxes)
-	replaced := s.world.ReplacedWhilePaused(s.stream())
+	// A replaced leader that waits for the store ignores acknowledgements of what it has not sent.
+	replaced := s.world.ReplacedWhilePaused(s.stream()) || s.spec.Tiered && s.world.ReplacedLeader(s.stream())
 	s.conn.Subscribe(inbox, func(m message.NATSMessage) {
 		if len(m.Reply) > 0 {
 			s.received(m, replaced)
