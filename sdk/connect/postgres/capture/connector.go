@@ -73,6 +73,8 @@ func settings() []connect.Setting {
 			Doc: "What stands for an unchanged long value: a text, or hex: and its bytes."},
 		{Name: "exact.value.headers", Kind: connect.Boolean, Default: "false",
 			Doc: "Whether headers also have the values that Debezium's format rounds, such as intervals with months."},
+		{Name: "snapshot.added.defaults", Kind: connect.Boolean, Default: "false",
+			Doc: "Whether a table is read again if it gets a column with a constant default."},
 		{Name: "optional.columns", Kind: connect.Boolean,
 			Doc: "Whether all fields of a row are optional. The default is true with value.converter.schema.registry.url."},
 		choice("schema.name.adjustment.mode", "Whether the names of schemas are made valid for Avro.", "none", "avro"),

@@ -194,8 +194,10 @@ func (s *source) compareLayouts() {
 		case !isKnown:
 		case change != "":
 			next.IsAltered = s.warnAltered(t, change) || next.IsAltered
+		case filled != "" && s.Bool("snapshot.added.defaults"):
+			next.IsAltered = s.warnAltered(t, filled+" was added with a default") || next.IsAltered
 		case filled != "": // instant in the source, so it must not pause the stream
-			s.noteAltered(t, filled+" was added with a default", "not read again, so copies lack it in older rows")
+			s.noteAltered(t, filled+" was added with a default", "not read again without snapshot.added.defaults, so copies lack it in older rows")
 		}
 		if old.KeySchema != 0 && old.KeySchema != next.KeySchema {
 			s.warnStale(t.String(), "only if its topic is compacted: the key has another schema, so tombstones miss older records")

@@ -38,6 +38,12 @@ func testAlteredColumns(r *rig) {
 	r.expect(r.drain())
 	r.exec("ALTER TABLE kept RENAME v TO w")
 	r.expect(r.take(1), "kept r {id:1} null {id:1,w:01,n:null}")
+
+	r.drain()
+	r.stop()
+	r.exec("ALTER TABLE added ADD m int DEFAULT 8")
+	r.start("snapshot.added.defaults=true")
+	r.expect(r.take(1), "added r {id:1} null {id:1,v:01,n:7,m:8}")
 }
 
 // testInterruptedReread deletes a row that the second reading of its table has not reached.
