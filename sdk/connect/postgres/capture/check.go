@@ -79,6 +79,9 @@ func (o *options) checkTables(l *listing) (errs []error) {
 			errs = append(errs, connect.Invalid(setting, "%s %s, run ALTER TABLE %s REPLICA IDENTITY FULL, "+
 				"or capture only inserts with skipped.operations=u,d", t, cause, quote(t.schema, t.name)))
 		}
+		if t.unsentKey != "" && t.isPartitioned && !o.skips("d") {
+			errs = append(errs, connect.Invalid(setting, "%s, and do the same for each further partition", t.unsentKey))
+		}
 	}
 	for _, t := range l.uncaptured {
 		isEmptyOnPurpose := o.Text("publication.autocreate.mode") == "no_tables"
@@ -151,13 +154,18 @@ func inspect(ctx context.Context, t *connect.Task) (facts map[string]string, err
 
 // addSideEffects adds how the connector affects the application.
 func (d *database) addSideEffects(ctx context.Context, facts map[string]string, s slot) error {
-	var publications string
+	var publications, earlier string
 	var isSynchronous bool
 	err := d.scan(ctx, `SELECT coalesce(string_agg(pubname, ', ' ORDER BY pubname), ''),
 			EXISTS (SELECT FROM pg_stat_replication WHERE pid = $2 AND sync_state <> 'async')
-				OR current_setting('synchronous_standby_names') LIKE '%*%'
+				OR current_setting('synchronous_standby_names') LIKE '%*%',
+			(SELECT coalesce(string_agg(slot_name, ', '), '') FROM pg_replication_slots WHERE NOT active AND slot_name <> $3
+				AND $4 || slot_name || ' of ' || $5 IN (SELECT obj_description(oid, 'pg_publication') FROM pg_publication))
 		FROM pg_publication WHERE starts_with(obj_description(oid, 'pg_publication'), $1)`,
-		[]any{d.slotMark(), s.process}, &publications, &isSynchronous)
+		[]any{d.slotMark(), s.process, d.slot, markPrefix, d.owner}, &publications, &isSynchronous, &earlier)
+	if earlier != "" {
+		facts["earlier slots"] = earlier + ": each retains WAL until you call pg_drop_replication_slot"
+	}
 	if publications != "" {
 		facts["publications"] = publications
 	}

@@ -47,6 +47,9 @@ func (s *source) remember() bool {
 		if isRenamed {
 			s.warnStale(old.Name, "renamed")
 		}
+		if t.unsentKey != "" && !slices.Contains(s.at.Stale, t.String()+" ("+unsentCause+")") {
+			s.noteStale(t.String(), unsentCause)
+		}
 		if isKnown {
 			s.compareParts(old, t)
 		}

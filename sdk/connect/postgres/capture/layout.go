@@ -17,6 +17,8 @@ type attribute struct {
 	Generated string
 	// Key is empty outside the key, and else shows whether the column has a default.
 	Key string
+	// IsPrimary is set in the primary key, and IsIdentity in the replica identity.
+	IsPrimary, IsIdentity bool
 	// Type is 0 for a column that is dropped.
 	Type uint32
 	// Version is the transaction that has altered it last.
@@ -32,6 +34,8 @@ type attribute struct {
 const attributesSQL = `(SELECT json_agg(json_build_object('name', CASE WHEN attisdropped OR attgenerated <> '' THEN '' ELSE attname END,
 	'generated', CASE WHEN attgenerated <> '' THEN attname END,
 	'key', CASE WHEN attnum = ANY (coalesce(i.indkey::int2[], p.indkey::int2[])) THEN atthasdef::text END,
+	'isPrimary', attnum = ANY ((p.indkey::int2[])[:p.indnkeyatts - 1]),
+	'isIdentity', relreplident = 'f' OR attnum = ANY ((i.indkey::int2[])[:i.indnkeyatts - 1]),
 	'type', atttypid::int8, 'version', a.xmin::text, 'isFilled', atthasmissing OR relkind = 'p' AND atthasdef) ORDER BY attnum)
 	FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0)`
 

@@ -44,6 +44,8 @@ type listed struct {
 	attributes []attribute
 	// obstacle is why it cannot be captured, or empty.
 	obstacle string
+	// unsentKey is why its changes can lack their old key, or empty.
+	unsentKey string
 	// isOwned is set if the user can add it to a publication.
 	isOwned bool
 
@@ -194,7 +196,7 @@ func checkTopicNames(tables []*listed) error {
 
 // facts returns what an operator should know about the tables, by the names in the status.
 func (l *listing) facts() map[string]string {
-	var keyless, limited, uncaptured []string
+	var keyless, unsent, limited, uncaptured []string
 	for _, t := range sorted(l.captured) {
 		switch {
 		case t.hasIdentity:
@@ -206,6 +208,9 @@ func (l *listing) facts() map[string]string {
 		for _, oid := range t.unloggedParts() {
 			uncaptured = append(uncaptured, l.all[oid].String()+" (it is unlogged)")
 		}
+		if t.unsentKey != "" {
+			unsent = append(unsent, t.unsentKey)
+		}
 		if t.isLimited {
 			limited = append(limited, t.String())
 		}
@@ -216,6 +221,7 @@ func (l *listing) facts() map[string]string {
 	return map[string]string{
 		"tables":            fmt.Sprint(len(l.captured)),
 		"inserts only":      abridge(keyless, ": updates and deletes are not captured without a primary key or REPLICA IDENTITY FULL"),
+		"key not sent":      abridge(unsent, ""),
 		"not captured":      abridge(uncaptured, ""),
 		"excludes nothing":  abridge(l.unmatched, ": no column matches this in column.exclude.list, as SCHEMA.TABLE.COLUMN"),
 		"not published":     text.Escape(l.omitted),

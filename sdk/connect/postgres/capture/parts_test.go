@@ -37,3 +37,40 @@ func testAttachedPartition(r *rig) {
 	r.exec("ALTER PUBLICATION dbz_publication DROP TABLE p")
 	r.expect(r.take(2), "p r {id:1} null {id:1,n:7}", "p r {id:2} null {id:2,n:null}")
 }
+
+func testPartitionIdentities(r *rig) {
+	for _, name := range []string{"custom", "part", "root", "sound"} {
+		r.exec(fmt.Sprintf(`CREATE TABLE %[1]s (id int, k int, u int NOT NULL, PRIMARY KEY (id, k)) PARTITION BY LIST (k);
+			CREATE TABLE %[1]s1 PARTITION OF %[1]s FOR VALUES IN (1); CREATE UNIQUE INDEX %[1]s_u ON %[1]s (u, k)`, name))
+	}
+	r.exec("ALTER TABLE custom REPLICA IDENTITY FULL", "ALTER TABLE part1 REPLICA IDENTITY USING INDEX part1_u_k_idx",
+		"ALTER TABLE root REPLICA IDENTITY USING INDEX root_u", "ALTER TABLE sound REPLICA IDENTITY FULL")
+	settings := []string{"publish.via.partition.root=true", "message.key.columns=public.custom:u,k"}
+	r.start(settings...)
+	r.drain()
+	for _, name := range []string{"custom", "part", "root"} {
+		remedy := fmt.Sprintf(`ALTER TABLE "public"."%s1" REPLICA IDENTITY FULL`, name)
+		r.contains(check(r.Context(), r.task(settings...)), remedy)
+		r.contains(r.detail("key not sent"), remedy)
+		r.contains(r.detail("missing deletes"), "public."+name+" (a replica identity")
+		r.exec(remedy)
+	}
+	r.must(check(r.Context(), r.task(settings...)))
+	r.exec("INSERT INTO root VALUES (1, 1, 1)", "UPDATE root SET u = 9")
+	r.equal(r.json(r.drain()[1].Value, "op"), `"d"`)
+}
+
+func testNewPrefixAndSlot(r *rig) {
+	r.exec("CREATE TABLE a (id int PRIMARY KEY)")
+	r.start()
+	r.drain()
+	r.stop()
+	settings := []string{"topic.prefix=other", "slot.name=names_2"}
+	r.start(settings...)
+	r.contains(r.detail("missing deletes"), "all tables (a new topic.prefix")
+	r.await("the earlier slot", func() bool {
+		facts, err := inspect(r.Context(), r.task(settings...))
+		r.must(err)
+		return facts["earlier slots"] != ""
+	})
+}

@@ -189,6 +189,9 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool) (*li
 			l.uncaptured = append(l.uncaptured, t)
 		}
 	}
+	for _, t := range l.captured {
+		t.unsentKey = d.unsentKey(t, all)
+	}
 	l.published, err = d.readPublished(ctx, p, l.captured)
 	if omitted := d.omissions(l.published.Revisions[p.name]); omitted != nil {
 		l.omitted = fmt.Sprintf("%s: the publication %s leaves them out, so change its publish, or name them in skipped.operations",

@@ -66,6 +66,8 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 		if err != nil {
 			return nil, err
 		}
+	} else if len(t.Offsets) > 0 {
+		s.warnStale("all tables", "a new topic.prefix begins without the offset, and "+keylessRepeat)
 	}
 	s.db, err = o.connect(ctx, o.application())
 	if err != nil {
