@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
@@ -71,6 +72,57 @@ func TestBadRecordsFailOrBecomeDeadLettersButOutagesSkipNone(t *testing.T) {
 	}
 	c.Broker.Write("in", records("panic")...)
 	c.AwaitError("out", "panic: it panics")
+}
+
+func TestSkippedRecordsOutlastRestarts(t *testing.T) {
+	t.Parallel()
+	c := connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{counterSource},
+		Transforms: []*connect.Class[connect.Transform]{{Name: "test.Keyless", New: func(connect.Use) (connect.Transform, error) {
+			return func(r *connect.Record) (bool, error) {
+				r.Key = connect.Data{}
+				return true, nil
+			}, nil
+		}}}})
+	c.Broker.CreateTopic("t", 1, "cleanup.policy=compact")
+	settings := []string{"connector.class=CounterSource", "topic=t", "errors.tolerance=all", "transforms=k", "transforms.k.type=Keyless"}
+	awaitSkipped := func(count int64) {
+		c.Await(fmt.Sprint(count, " skipped records"), func() bool {
+			s, err := c.Worker.Status("in")
+			return err == nil && s.Tasks[0].Skipped == count && strings.Contains(s.Tasks[0].Error, "it has no key, and t is compacted")
+		})
+	}
+	c.Put("in", append(settings, "count=1")...)
+	awaitSkipped(1)
+	c.Put("in", append(settings, "count=2")...)
+	awaitSkipped(2)
+	c.Await("the stored status", func() bool {
+		return strings.Contains(fmt.Sprint(c.AwaitValues("troupe-connect-status", 1)), `"skipped":2`)
+	})
+	c.Worker.Close()
+	c.Worker = c.AddWorker("next")
+	c.Put("in", append(settings, "count=3")...)
+	awaitSkipped(3)
+}
+
+func TestNothingIsCopiedAgainWithoutTheTopicOfOffsets(t *testing.T) {
+	t.Parallel()
+	const offsets = "troupe-connect-offsets"
+	c := connecttest.Start(t, counterSource)
+	c.Put("in", "connector.class=CounterSource", "count=1", "topic=t")
+	c.AwaitValues("t", 1)
+	_, err := kadm.NewClient(c.Broker.NewClient()).DeleteTopic(t.Context(), offsets)
+	must(t, err)
+	c.Await("bad health", func() bool { return strings.Contains(fmt.Sprint(c.Worker.Health()), "has been deleted") })
+	c.Worker.Close()
+	client, err := sdk.Connect(t.Context(), c.Broker.Addrs()[0])
+	must(t, err)
+	defer client.Close()
+	if _, err := worker.Start(t.Context(), worker.Options{Client: client}); !strings.Contains(fmt.Sprint(err), "copy everything again") {
+		t.Fatalf("the start gives %v", err)
+	}
+	c.Broker.CreateTopic(offsets, 1, "cleanup.policy=compact")
+	c.Worker = c.AddWorker("next")
+	c.AwaitValues("t", 2)
 }
 
 func TestASinkFollowsItsTopics(t *testing.T) {

@@ -64,6 +64,7 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 		return nil, err
 	}
 	env.Newest = w.newest
+	env.Statuses = w.statuses
 	env.Changed = w.reported.send
 	w.supervisor = task.NewSupervisor(env)
 	w.member = &member.Member{Kafka: kafka, Group: env.Cluster.Group, Name: cmp.Or(o.Name, "worker"), Log: env.Log, Tasks: w.allTasks,
@@ -98,9 +99,12 @@ func background(all ...func(context.Context)) (stop func()) {
 func (w *Worker) openTopics(ctx context.Context) (closeAll func(), err error) {
 	var errs [3]error
 	var opening sync.WaitGroup
-	opening.Go(func() { w.configs, errs[0] = state.OpenConfigs(ctx, w.env.Cluster) })
-	opening.Go(func() { w.env.Offsets, errs[1] = state.OpenOffsets(ctx, w.env.Cluster) })
 	opening.Go(func() { w.statuses, errs[2] = state.OpenStatuses(ctx, w.env.Cluster) })
+	w.configs, errs[0] = state.OpenConfigs(ctx, w.env.Cluster)
+	errs[1] = errs[0]
+	if errs[0] == nil {
+		errs[1] = w.openOffsets(ctx)
+	}
 	opening.Wait()
 	closeAll = func() {
 		for i, topic := range []interface{ Close() }{w.configs, w.env.Offsets, w.statuses} {
@@ -114,6 +118,17 @@ func (w *Worker) openTopics(ctx context.Context) (closeAll func(), err error) {
 		closeAll()
 	}
 	return closeAll, err
+}
+
+// openOffsets creates their topic only while there are no connectors.
+func (w *Worker) openOffsets(ctx context.Context) (err error) {
+	if w.configs.Len() > 0 {
+		err = w.env.Cluster.CheckOffsets(ctx)
+	}
+	if err == nil {
+		w.env.Offsets, err = state.OpenOffsets(ctx, w.env.Cluster)
+	}
+	return err
 }
 
 // Close lets the tasks commit and end, and leaves the group. A second call does nothing.

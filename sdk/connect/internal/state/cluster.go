@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -60,9 +61,16 @@ func (c *Cluster) Topics() []string {
 }
 
 // CheckTopics returns an error if a topic of the group has been deleted. Workers create them only
-// when they start, since connectors without their offsets would copy everything again.
-func (c *Cluster) CheckTopics(ctx context.Context) error {
-	for _, name := range c.Topics() {
+// when they start.
+func (c *Cluster) CheckTopics(ctx context.Context) error { return c.checkExist(ctx, c.Topics()...) }
+
+// CheckOffsets is CheckTopics for the offsets, without which connectors copy everything again.
+func (c *Cluster) CheckOffsets(ctx context.Context) error {
+	return c.checkExist(ctx, c.Group+offsetsSuffix)
+}
+
+func (c *Cluster) checkExist(ctx context.Context, topics ...string) error {
+	for _, name := range topics {
 		if topic, err := c.Inner.Describe(ctx, name); err == nil && topic.Partitions == 0 {
 			return deletedError(name)
 		}
@@ -71,6 +79,10 @@ func (c *Cluster) CheckTopics(ctx context.Context) error {
 }
 
 func deletedError(topic string) error {
+	if strings.HasSuffix(topic, offsetsSuffix) {
+		return fmt.Errorf("the topic %s has been deleted: restore it from a backup. Without it sources copy everything again, and miss "+
+			"the deletes meanwhile. To accept that, stop all workers, and create it with one partition and cleanup.policy=compact", topic)
+	}
 	return fmt.Errorf("the topic %s has been deleted: restore it, or restart a worker to begin without its content", topic)
 }
 

@@ -18,7 +18,7 @@ type Status struct {
 	Error string `json:"error,omitempty"`
 	// ErrorTime is in milliseconds since 1970.
 	ErrorTime int64 `json:"error_time,omitempty"`
-	// Failures, Records and Skipped count since the owner got its order.
+	// Failures and Records count since the owner got its order. Skipped also has earlier orders.
 	Failures int64 `json:"failures,omitempty"`
 	Records  int64 `json:"records,omitempty"`
 	Skipped  int64 `json:"skipped,omitempty"`

@@ -46,6 +46,8 @@ type encoder struct {
 	// topic is that of the batch's last record, and limit its max.message.bytes.
 	topic string
 	limit int32
+	// isCompacted is set if that topic needs keys.
+	isCompacted bool
 	// hashesBytes is set for key.partitioning=bytes. key is a buffer for the other way.
 	hashesBytes bool
 	key         []byte
@@ -124,10 +126,14 @@ func (e *encoder) encodeRecord(ctx context.Context, r *connect.Record, out *kgo.
 			return false, nil, err
 		}
 		e.topic = r.Topic
+		_, e.isCompacted = e.limits.compacted.Load(r.Topic)
 		e.report.useTopic(r.Topic)
 	}
 	if sizeOf(out) > int(e.limit) {
 		return refuse(tooLarge(out, e.limit))
+	}
+	if out.Key == nil && e.isCompacted {
+		return refuse(fmt.Errorf("it has no key, and %s is compacted", r.Topic))
 	}
 	e.choosePartition(r, out)
 	return true, nil, nil

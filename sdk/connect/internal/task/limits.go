@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -28,6 +29,8 @@ type topicLimits struct {
 	cluster *state.Cluster
 	// bytes has an int32 for each topic.
 	bytes sync.Map
+	// compacted has the topics that need keys.
+	compacted sync.Map
 }
 
 // prepare creates a topic if it is missing, and returns its limit.
@@ -52,14 +55,18 @@ func (l *topicLimits) describe(ctx context.Context, topic string) (int32, error)
 	if ctx.Err() != nil {
 		return 0, fmt.Errorf("%s: %w", topic, err)
 	}
+	limit := int32(usualBatchBytes)
 	for _, resource := range described {
 		for _, setting := range resource.Configs {
 			if n, err := strconv.Atoi(setting.MaybeValue()); setting.Key == "max.message.bytes" && err == nil {
-				return int32(min(max(n, batchBytesMin), batchBytesMax)), nil
+				limit = int32(min(max(n, batchBytesMin), batchBytesMax))
+			}
+			if setting.Key == "cleanup.policy" && strings.Contains(setting.MaybeValue(), "compact") {
+				l.compacted.Store(topic, true)
 			}
 		}
 	}
-	return usualBatchBytes, nil
+	return limit, nil
 }
 
 // batchBytes returns the most bytes of a batch for a topic.

@@ -96,6 +96,18 @@ func (r *report) count(records, skipped int) {
 	})
 }
 
+// keepSkipped takes over what an earlier task has skipped, so that a restart hides no loss.
+func (r *report) keepSkipped(earlier state.Status) {
+	if earlier.Skipped == 0 {
+		return
+	}
+	r.update(func(s *state.Status) {
+		s.Skipped = earlier.Skipped
+		s.Error = earlier.Error
+		s.ErrorTime = earlier.ErrorTime
+	})
+}
+
 func (r *report) useTopic(topic string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -55,11 +55,16 @@ func startRunner(env *Environment, id state.TaskID, c state.Connector, predecess
 	r.report.status = state.Status{State: state.Unassigned, Order: r.order}
 	if predecessor != nil {
 		r.report.status.State = state.Restarting
+		r.report.keepSkipped(predecessor.report.snapshot())
+	} else if env.Statuses != nil {
+		last, _ := env.Statuses.Get(state.StatusKey{TaskID: id})
+		r.report.keepSkipped(last)
 	}
 	go func() {
 		defer close(r.ended)
 		if predecessor != nil {
 			predecessor.awaitEnd()
+			r.report.keepSkipped(predecessor.report.snapshot())
 		}
 		var inspecting sync.WaitGroup
 		if id.Task == 0 {

@@ -38,6 +38,9 @@ type sourceRun struct {
 }
 
 func runSource(u *run) error {
+	if err := u.env.Cluster.CheckOffsets(u.ctx); err != nil {
+		return err
+	}
 	if err := u.fence(compression(u.plan.Config.Text("producer.override.compression.type"))...); err != nil {
 		return err
 	}

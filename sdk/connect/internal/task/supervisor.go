@@ -23,8 +23,10 @@ const stopGrace = 5 * time.Second
 type Environment struct {
 	Cluster *state.Cluster
 	Offsets *state.Offsets
-	Catalog *plan.Catalog
-	Log     *slog.Logger
+	// Statuses is nil outside a worker.
+	Statuses *state.Statuses
+	Catalog  *plan.Catalog
+	Log      *slog.Logger
 	// Newest returns a connector with every change before the call; ok is false if it is deleted.
 	Newest func(ctx context.Context, name string) (c state.Connector, ok bool, err error)
 	// Changed is called when the state of a task has changed. It must not block.
