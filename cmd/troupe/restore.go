@@ -59,6 +59,7 @@ remote.storage.url. An interrupted restore continues when the command runs again
 	c.Flags().Int16VarP(&f.ReplicationFactor, "replicas", "r", 0, "how many replicas; 0 is as in the backup, but at most one on each node")
 	c.Flags().StringArrayVarP(&f.configs, "config", "c", nil, "a setting for all restored topics, `name=value`; may be repeated")
 	c.Flags().StringSliceVar(&f.skip, "skip", nil, "leave out these `parts`: groups, users, rules, quotas, settings")
+	c.Flags().BoolVar(&f.AddAccess, "add-access", false, "restore missing users and rules also after an earlier run, such as one with --topic")
 	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "only check the restore, and show what it would do")
 	c.Flags().IntVar(&f.Parallel, "parallel", 8, "partitions that are copied at once; each takes about 20 MiB of memory")
 	c.Flags().DurationVar(&f.Patience, "timeout", 2*time.Minute, "give up when the cluster or the store has not been ready for this long")

@@ -47,7 +47,9 @@ type RestoreOptions struct {
 	// Configs replace settings of the topics.
 	Configs map[string]string
 	Skip    []Part
-	DryRun  bool
+	// AddAccess lets a run that is not the first add users and rules.
+	AddAccess bool
+	DryRun    bool
 	// Parallel is the number of partitions that are copied at once; 0: 8.
 	Parallel int
 	// Patience is how long the cluster or the store may fail a request; 0: 2 minutes.

@@ -75,6 +75,9 @@ func TestARestoreLetsNobodyIn(t *testing.T) {
 	if done := h.restore(old.store, RestoreOptions{Skip: []Part{Rules}}); done.Counts[Rules] != 0 || len(h.topics()) != 2 {
 		t.Errorf("the restore gives %+v", done)
 	}
+	if done := h.restore(old.store, RestoreOptions{AddAccess: true}); done.Counts[Rules] != 1 {
+		t.Errorf("the restore with the rules gives %+v", done)
+	}
 }
 
 func TestAMissingObjectOfATierIsNamed(t *testing.T) {

@@ -55,9 +55,9 @@ func (r *restoration) planAdditions(ctx context.Context) (a additions, err error
 	if r.wants(Settings) {
 		a.settings = r.missingSettings(m.Saved.Configs)
 	}
-	if r.result.Resumed && len(a.users)+len(a.rules) > 0 {
+	if r.result.Resumed && !r.AddAccess && len(a.users)+len(a.rules) > 0 {
 		return a, fmt.Errorf("an earlier run has restored topics, and the cluster lacks %s and %s of the backup, which may have been "+
-			"revoked since: leave them out with --skip users,rules, or delete the restored topics to begin again",
+			"revoked since: leave them out with --skip users,rules, or restore them with --add-access",
 			text.Plural(len(a.users), "user"), text.Plural(len(a.rules), "rule"))
 	}
 	maps.Copy(r.result.Counts, map[Part]int{Users: len(a.users), Rules: len(a.rules), Quotas: len(a.quotas)})

@@ -104,7 +104,7 @@ func (r *restoration) plan(ctx context.Context) error {
 		return fmt.Errorf("the cluster has %s already, and a restore overwrites nothing: delete what is in the way, "+
 			"or restore under another name with --topic NAME=NEW", text.List(taken))
 	}
-	if r.result.Resumed && len(r.targets) == 0 {
+	if r.result.Resumed && !r.AddAccess && len(r.targets) == 0 {
 		return fmt.Errorf("an earlier run has restored %s from backup %s, and a restore overwrites nothing: delete what is to be "+
 			"restored again, or restore under another name with --topic NAME=NEW", text.List(slices.Sorted(maps.Keys(names))), r.catalog.ID)
 	}
