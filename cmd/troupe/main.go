@@ -4,6 +4,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,6 +93,12 @@ func commandGroup(use, short, example string, commands ...*cobra.Command) *cobra
 		return usagef("a subcommand is missing")
 	}}
 	c.SuggestionsMinimumDistance = 2
+	c.SetFlagErrorFunc(func(failed *cobra.Command, err error) error {
+		if failed != c {
+			return err
+		}
+		return cmp.Or(noSuchCommand(c, c.Flags().Args()), err) // the flag is a subcommand's
+	})
 	c.AddCommand(commands...)
 	return c
 }

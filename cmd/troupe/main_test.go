@@ -46,6 +46,7 @@ func TestExitCodes(t *testing.T) {
 	}{
 		{exitOK, "troupe ", []string{"version"}},
 		{exitUsage, "unknown command", []string{"sever"}},
+		{exitUsage, `unknown command "lst"`, []string{"topic", "lst", "-b", "127.0.0.1:1"}},
 		{exitUsage, "unknown flag", []string{"server", "--dta", "x"}},
 		{exitUsage, "requires at least 1 arg", []string{"topic", "create"}},
 		{exitUsage, "a subcommand is missing", []string{"topic"}},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -46,6 +47,9 @@ func tryDeletion(ctx context.Context, a *kadm.Client, before kadm.Offsets, resul
 	deleted, err := a.DeleteRecords(ctx, before)
 	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
 		err = shards.Errs[0].Err
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("the deletion waits for a replica or the object store, and can still take effect: %w", err)
 	}
 	before.Each(func(o kadm.Offset) {
 		r, ok := deleted.Lookup(o.Topic, o.Partition)
