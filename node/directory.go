@@ -215,16 +215,19 @@ func (f *Format) setProposal(p *proposal) {
 
 // write replaces the format file atomically: after a crash there is either no new file or all of
 // it.
-func (f Format) write(files vfs.FS) error {
-	file, err := files.Create(formatFile + ".new")
+func (f Format) write(files vfs.FS) error { return replaceFile(files, formatFile, f.text()) }
+
+// replaceFile writes a file in the data directory, durably and all at once.
+func replaceFile(files vfs.FS, name, content string) error {
+	file, err := files.Create(name + ".new")
 	if err != nil {
 		return err
 	}
-	_, err = file.WriteAt([]byte(f.text()), 0)
+	_, err = file.WriteAt([]byte(content), 0)
 	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	if err := files.Rename(formatFile+".new", formatFile); err != nil {
+	if err := files.Rename(name+".new", name); err != nil {
 		return err
 	}
 	return files.SyncDir(".")

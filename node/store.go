@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -34,14 +35,20 @@ const (
 // nodeStore is a node's object store.
 type nodeStore struct {
 	// url has no keys.
-	url   string
-	raw   objstore.Store
-	meter *objstore.Meter
-	guard *objstore.Guard
+	url string
+	// address is the content of storeFile.
+	address string
+	raw     objstore.Store
+	meter   *objstore.Meter
+	guard   *objstore.Guard
 	// limited is what actors use. It also counts the calls that wait for the guard.
 	limited *objstore.Meter
 	// startFailure is why the store did not answer at the start.
 	startFailure error
+	// witness is from before the node has joined its cluster; nil if the store did not answer.
+	witness *objstore.Witness
+	// isCopy is the result of comparing it with the metadata; nil until then.
+	isCopy atomic.Pointer[bool]
 }
 
 // readStore checks what it can of the object store's settings without a request.
@@ -70,6 +77,7 @@ func (n *Node) openStore(l setting.Layers) error {
 	if s.url == "" {
 		return nil
 	}
+	s.address = s.url + "\n"
 	var err error
 	if s.raw == nil {
 		options := s3.Options{Endpoint: l.Text("remote.storage.endpoint"), Region: l.Text("remote.storage.region")}
@@ -78,15 +86,25 @@ func (n *Node) openStore(l setting.Layers) error {
 	if err != nil {
 		return s.startError(err)
 	}
+	if bucket, ok := s.raw.(*s3.Bucket); ok {
+		s.address += bucket.Endpoint() + "\n"
+	}
 	s.meter = objstore.NewMeter(s.raw, math.MaxInt)
 	s.guard = objstore.NewGuard(s.meter, n.storeOwner)
 	_, s.guard.IsMounted = s.raw.(*objstore.Directory)
 	s.limited = objstore.NewMeter(s.guard, StoreOffloads)
 	n.store = s
+	witness := new(objstore.Witness)
 	s.startFailure = n.awaitStore(func() error {
 		_, err := objstore.ReadClaims(s.meter)
+		if err == nil {
+			*witness, err = objstore.ReadWitness(s.meter)
+		}
 		return err
 	})
+	if s.startFailure == nil {
+		s.witness = witness
+	}
 	if objstore.IsMisconfigured(s.startFailure) {
 		return s.startError(s.startFailure)
 	}
@@ -118,6 +136,10 @@ func (n *Node) storeOwner() objstore.Owner {
 		return objstore.Owner{}
 	}
 	owner := objstore.Owner{Cluster: img.Cluster}
+	if n.store != nil && n.store.isCopy.Load() != nil {
+		owner.Index = img.Index
+		owner.IsCopy = *n.store.isCopy.Load()
+	}
 	for t := range img.Topics() {
 		for i := range t.Partitions {
 			if tier := t.Partitions[i].Tier; tier.HasRecords() && len(owner.Objects) < ownObjectsMax {
@@ -140,9 +162,10 @@ func (n *Node) claimStore() error {
 		}
 		return nil
 	}
+	n.compareWitness()
 	err := s.startFailure
 	if err == nil {
-		err = n.awaitStore(s.guard.Check)
+		err = n.awaitStore(s.guard.CheckNow)
 	}
 	for try := 0; try < contestedRetries && errors.Is(err, objstore.ErrContested); try++ {
 		time.Sleep(startCheckInterval << try)
@@ -157,7 +180,22 @@ func (n *Node) claimStore() error {
 		return s.startError(err)
 	}
 	go n.watchStore(err, nil)
-	return nil
+	if err != nil {
+		return nil
+	}
+	return n.checkMovedStore()
+}
+
+// compareWitness finds out whether the cluster continues from an older copy of its metadata. A
+// node's epoch is the index of its registration.
+func (n *Node) compareWitness() {
+	s, img := n.store, n.currentImage()
+	self := img.Broker(n.config.ID)
+	isCopy := s.witness != nil && self != nil && s.witness.Has(img.Cluster, self.Epoch)
+	s.isCopy.Store(&isCopy)
+	if isCopy {
+		n.log.Warn("the metadata is older than the object store: no object is deleted", "url", s.url, "err", objstore.ErrCopied)
+	}
 }
 
 // watchStore logs when the store stops and starts to work. It sends requests only while it does
@@ -188,7 +226,7 @@ func (n *Node) watchStore(problem, logged error) {
 
 // probe returns why the store does not work. It repeats the checks that nothing else would.
 func (s *nodeStore) probe() error {
-	if s.guard.Status().Marks == nil {
+	if status := s.guard.Status(); status.Marks == nil || status.IsCopied {
 		if err := s.guard.Check(); err != nil {
 			return err
 		}

@@ -51,6 +51,8 @@ type collectorPass struct {
 	held   bool
 	// damage is the first that was found. It stops only the sweeps that it concerns.
 	damage error
+	// probes counts the offsets that the reader was asked to try.
+	probes int
 	// deleted and forgotten count objects for the log, and firstForgotten is the least name.
 	deleted, forgotten int
 	firstForgotten     string
@@ -175,11 +177,18 @@ func (k *Collector) applyResult(c stage.Context, result any) {
 		k.ledger.Marked(r.tier, r.marks)
 	case *damageFound:
 		p.damage = cmp.Or(p.damage, r.err)
+		if d, ok := errors.AsType[*remote.Damaged](r.err); ok {
+			n, _ := remote.ParseName(d.Object) // the reader ignores an unknown partition
+			p.probe(c, n.Partition, d.First)
+		}
 		if r.tier != nil && !k.ledger.Unreadable(*r.tier) {
 			p.errors = append(p.errors, r.err)
 		}
 	case *partitionSwept:
 		p.countForgotten(r.found.Forgotten)
+		for _, n := range r.found.Missing {
+			p.probe(c, r.partition, n.Base)
+		}
 		for _, n := range k.ledger.Swept(r.partition, r.found, c.Now()) {
 			p.waiting = append(p.waiting, deleteJob(n))
 		}
@@ -188,6 +197,14 @@ func (k *Collector) applyResult(c stage.Context, result any) {
 		k.stats.Deleted++
 		c.Publish(k.stats)
 		k.ledger.Deleted(r)
+	}
+}
+
+// probe has the reader try an offset, which makes a finding of its damage before a client meets it.
+func (p *collectorPass) probe(c stage.Context, id message.PartitionID, offset int64) {
+	if p.probes < damagedMax {
+		p.probes++
+		c.Send(message.RemoteReaderAt(c.Self().Node), &probeOffset{id, offset})
 	}
 }
 

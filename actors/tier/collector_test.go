@@ -172,6 +172,7 @@ func (r *collectorRig) run(rounds int) {
 			} else {
 				stagetest.Reply[*message.ReadBarrier](r.actor, &stage.TimedOut{})
 			}
+			stagetest.Take[*probeOffset](r.actor)
 		}
 	}
 }

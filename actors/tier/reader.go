@@ -50,6 +50,8 @@ func (r *Reader) Receive(c stage.Context) {
 		r.machine.Finish(c.Now(), m)
 	case *recheckDamage:
 		r.recheck(c, m)
+	case *probeOffset:
+		r.probe(c, m)
 	case *resumeDownloads:
 		r.paused = false
 	default:
@@ -82,11 +84,12 @@ func (r *Reader) applyEffects(c stage.Context, e reading.Effects) {
 		r.addDamage(c, d)
 	}
 	for _, a := range e.Answers {
-		if m, isRecheck := a.To.(*recheckDamage); isRecheck {
-			r.rechecked(c, m, a.Message.(*message.RemoteRead))
-			continue
+		switch to := a.To.(type) {
+		case *recheckDamage:
+			r.rechecked(c, to, a.Message.(*message.RemoteRead))
+		case stage.Caller:
+			c.Answer(to, a.Message)
 		}
-		c.Answer(a.To.(stage.Caller), a.Message)
 	}
 	store := r.store
 	for _, d := range e.Start {

@@ -35,6 +35,13 @@ type CollectorStats struct {
 // recheckDamage is a message of the reader to itself, and the caller of the read that it causes.
 type recheckDamage struct{ reading.Damage }
 
+// probeOffset is a message of the collector to the reader, and the caller of the read that it
+// causes.
+type probeOffset struct {
+	partition message.PartitionID
+	offset    int64
+}
+
 // countRead counts the read that has caused effects.
 func (s *ReaderStats) countRead(e reading.Effects) {
 	if len(e.Answers) > 0 {
@@ -66,6 +73,14 @@ func (r *Reader) recheck(c stage.Context, m *recheckDamage) {
 	}
 	first := max(m.Err.First, p.Tier.Start)
 	r.machine.Read(c.Now(), m, &message.ReadRemote{Partition: m.Partition, Tier: p.Tier, Offset: first, Limit: first + 1})
+}
+
+func (r *Reader) probe(c stage.Context, m *probeOffset) {
+	r.currentRate(c)
+	if _, p := r.image.Partition(m.partition); p != nil && p.Tier.HasRecords() {
+		first := max(m.offset, p.Tier.Start)
+		r.machine.Read(c.Now(), m, &message.ReadRemote{Partition: m.partition, Tier: p.Tier, Offset: first, Limit: first + 1})
+	}
 }
 
 func (r *Reader) rechecked(c stage.Context, m *recheckDamage, answer *message.RemoteRead) {

@@ -49,11 +49,16 @@ func (c claim) put(s logview.Store) error {
 }
 
 // Claims are those of a store at one time, the highest generation first.
-type Claims struct{ all []claim }
+type Claims struct {
+	all []claim
+	// isCopied is set if the store has the object CopiedName.
+	isCopied bool
+}
 
 // ReadClaims lists the claims of a store.
 func ReadClaims(s logview.Store) (c Claims, err error) {
 	err = s.List(ClaimPrefix, func(o logview.Object) error {
+		c.isCopied = c.isCopied || o.Name == CopiedName
 		parts := strings.Split(o.Name, "/")
 		if len(parts) != 4 {
 			return nil

@@ -21,6 +21,10 @@ type Owner struct {
 	// Objects are a few of those that the metadata refers to. A store without a claim and without any
 	// of them is the wrong one.
 	Objects []string
+	// Index is that of the metadata; 0 until the node has compared it with the store's Witness.
+	Index int64
+	// IsCopy is set if the metadata was behind the Witness.
+	IsCopy bool
 }
 
 // Guard is a store that writes and deletes only while its cluster holds the claim. It sends no
@@ -46,6 +50,7 @@ type Guard struct {
 	listedBefore uint64
 	// hasHeld is set once a check has succeeded.
 	hasHeld bool
+	witness witnessWriter
 }
 
 // ClaimStatus is the result of the last check that the store has answered.
@@ -54,6 +59,8 @@ type ClaimStatus struct {
 	Marks []string
 	// Refusal is why it does not. Both fields are nil before the first answer.
 	Refusal error
+	// IsCopied is set while deletions fail with ErrCopied.
+	IsCopied bool
 }
 
 // NewGuard guards a store.
@@ -70,7 +77,7 @@ func (g *Guard) Status() ClaimStatus { return *g.status.Load() }
 func (g *Guard) Put(name string, data []byte) error {
 	check := g.Check
 	if g.IsMounted {
-		check = func() error { return g.checkAfter(math.MaxUint64) }
+		check = g.CheckNow
 	}
 	if err := check(); err != nil {
 		return err
@@ -86,6 +93,9 @@ func (g *Guard) Delete(name string) error {
 	if err := g.checkAfter(g.listed.Load()); err != nil {
 		return err
 	}
+	if g.Status().IsCopied {
+		return ErrCopied
+	}
 	return g.Store.Delete(name)
 }
 
@@ -100,6 +110,9 @@ func (g *Guard) List(prefix string, each func(logview.Object) error) error {
 // Check returns nil if the cluster holds the store. It claims a store that is free.
 func (g *Guard) Check() error { return g.checkAfter(0) }
 
+// CheckNow is Check, but relies on no earlier one.
+func (g *Guard) CheckNow() error { return g.checkAfter(math.MaxUint64) }
+
 // checkAfter is Check by a listing of the claims that began after so many objects were listed.
 func (g *Guard) checkAfter(listed uint64) error {
 	g.mu.Lock()
@@ -113,13 +126,16 @@ func (g *Guard) checkAfter(listed uint64) error {
 	}
 	began, before := time.Now(), g.listed.Load()
 	claims, err := g.claim(owner)
+	if err == nil {
+		err = g.witness.update(g.Store, owner, &claims)
+	}
 	g.checked = time.Time{}
 	switch {
 	case err == nil:
 		g.hasHeld = true
 		g.checked = began
 		g.listedBefore = before
-		g.status.Store(&ClaimStatus{Marks: claims.Marks()})
+		g.status.Store(&ClaimStatus{Marks: claims.Marks(), IsCopied: claims.isCopied})
 	case IsRefusal(err):
 		g.status.Store(&ClaimStatus{Refusal: err})
 	}

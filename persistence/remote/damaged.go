@@ -13,6 +13,8 @@ var (
 	ErrMalformed = errors.New("the object is malformed")
 	ErrFormat    = errors.New("the object has the format of a newer release")
 	ErrHole      = errors.New("no object has these offsets")
+
+	errMissingOrShort = errors.New("the object is missing or cut short")
 )
 
 // Damaged is the error for offsets whose object is missing or invalid. A retry does not mend it.

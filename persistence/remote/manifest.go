@@ -34,6 +34,15 @@ type Entry struct {
 // IsPage reports whether the entry's section is a page and not an index.
 func (e Entry) IsPage() bool { return e.Level > 0 }
 
+// CheckSize returns a *Damaged if an object of this size lacks batches or index. A missing one has
+// the size 0.
+func (e Entry) CheckSize(size int64) error {
+	if size < e.Section.Position+e.Section.Length {
+		return e.damaged(errMissingOrShort)
+	}
+	return nil
+}
+
 func (e Entry) damaged(cause error) error { return &Damaged{e.Section.Object, e.Base, e.Next, cause} }
 
 // Find returns the entry that covers an offset. The error is a *Damaged for a hole before an entry,

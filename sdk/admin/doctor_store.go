@@ -112,6 +112,20 @@ func waitingEvidence(id int32, u vitals.Uploads, d vitals.Disk) (line string, is
 	return line + ".", false
 }
 
+// checkCopies reports a store on which an older copy of the cluster has started.
+func (f *clusterFacts) checkCopies() []Finding {
+	for _, m := range f.Nodes {
+		if s := f.nodes[m.ID].store(); s != nil && s.IsCopied {
+			return []Finding{{Kind: FindingStoreCopied, Severity: SeverityWarning,
+				Summary:  "An older copy of this cluster has started on its object store, so no object is deleted.",
+				Evidence: []string{fmt.Sprintf("Node %d finds the object claims/copied in %s.", m.ID, s.URL)},
+				Remedy: "Make sure that only one of the two uses the store, and that its retention is right. Then delete that object; " +
+					"this finding ends within a minute."}}
+		}
+	}
+	return nil
+}
+
 // checkStoreAgreement finds nodes without the object store of the others. That matters only once
 // topics are tiered.
 func (f *clusterFacts) checkStoreAgreement() []Finding {
@@ -172,7 +186,7 @@ func isSameStore(a, b *vitals.Store) bool {
 	return slices.ContainsFunc(a.Marks, func(mark string) bool { return slices.Contains(b.Marks, mark) })
 }
 
-// checkObjects lists the damaged and missing objects that reads have met.
+// checkObjects lists the damaged and missing objects that reads and the collector have met.
 func (f *clusterFacts) checkObjects() []Finding {
 	found := Finding{Kind: FindingDamagedObject, Severity: SeverityCritical,
 		Summary: "Objects in the store are damaged or missing, so their records cannot be read.",

@@ -47,6 +47,7 @@ func TestDiagnoseStore(t *testing.T) {
 			v.Store.Marks = nil
 			v.Store.Refusal = "a restored cluster has taken over"
 		}), "critical store-lost", "taken over"},
+		{"copied", tiered(func(_ *clusterFacts, v *NodeVitals) { v.Store.IsCopied = true }), "warning store-copied", "claims/copied"},
 		{"no URL", tiered(func(_ *clusterFacts, v *NodeVitals) { v.Store = nil }),
 			"critical store-mismatch", "Node 1 has no remote.storage.url. The store of nodes 2 and 3 is s3://b/p."},
 		{"no URL anywhere", func(_ *clusterFacts, v *NodeVitals) { v.HasTieredTopics = true }, "critical store-mismatch", "Node 3 has no"},

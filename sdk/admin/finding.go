@@ -74,6 +74,7 @@ const (
 	FindingBelowMinISR        FindingKind = "below-min-isr"
 	FindingDamagedLog         FindingKind = "damaged-log"
 	FindingDamagedObject      FindingKind = "damaged-object"
+	FindingStoreCopied        FindingKind = "store-copied"
 	FindingStoreLost          FindingKind = "store-lost"
 	FindingStoreMismatch      FindingKind = "store-mismatch"
 	FindingStoreDown          FindingKind = "store-down"
@@ -113,7 +114,7 @@ func sortByHarm(findings []Finding) {
 		FindingBelowMinISR, FindingStoreMismatch, FindingStoreLost, FindingDamagedObject, FindingStoreDown, FindingUploadsBehind,
 		FindingDamagedLog, FindingSlowDisk, FindingCertificate, FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
 		FindingNodeNotReady, FindingDiskFilling, FindingSetAside, FindingOpenPort, FindingFragileQuorum, FindingAtMinISR, FindingOutOfSync,
-		FindingUnfinishedRestore, FindingOldBackup,
+		FindingStoreCopied, FindingUnfinishedRestore, FindingOldBackup,
 		FindingOneReplica, FindingOneRack, FindingStuckMove, FindingClock, FindingFewReplicas, FindingMixedVersions, FindingLevelHeld,
 		FindingHotPartition, FindingLeaderSkew, FindingReplicaSkew, FindingDiskSkew, FindingPartitionSkew,
 	}

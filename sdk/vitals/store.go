@@ -11,6 +11,8 @@ type Store struct {
 	Marks []string `json:"marks,omitempty"`
 	// Refusal is why the cluster does not hold the store.
 	Refusal string `json:"refusal,omitempty"`
+	// IsCopied is set if an older copy of the cluster has started on the store.
+	IsCopied bool `json:"copied,omitempty"`
 	// Failure is the error of the kind of request that has failed for the longest time, Failing.
 	Failure string        `json:"failure,omitempty"`
 	Failing time.Duration `json:"failing,omitempty"`

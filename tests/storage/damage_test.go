@@ -42,7 +42,7 @@ func TestReadersReportAMissingObject(t *testing.T) {
 		starts, _ := admin.ListLocalLogStartOffsets(t.Context(), "in")
 		return starts["in"][0].Offset == 3
 	})
-	names, _ := filepath.Glob(filepath.Join(store, "topics/*/0/*"))
+	names := objectFiles(store)
 	away, out := filepath.Join(t.TempDir(), "object"), filepath.Join(c.Dir, "out")
 	must(t, os.Rename(names[1], away))
 	awaitCopy := func(want string) {
@@ -90,10 +90,7 @@ func TestDamageThatAnUploadFindsIsNotServed(t *testing.T) {
 	if out, code := c.troupe("topic", "alter", "t", "--config", "remote.storage.enable=true"); code != 0 {
 		t.Fatal(out)
 	}
-	await(t, func() error {
-		out, _ := c.troupe("doctor", "--json")
-		return lacks(out, "damaged-log")
-	})
+	c.awaitFinding("damaged-log")
 	for offset, want := range []error{nil, kerr.CorruptMessage, nil} {
 		if r, err := c.fetchAt("t", int64(offset)); err != want || err == nil && !bytes.Equal(r.Value, records[offset].Value) {
 			t.Errorf("offset %d gives %v, %v", offset, r, err)

@@ -81,7 +81,9 @@ type Findings struct {
 	Pinned bool
 	// Forgotten are kept because they may have records that the partition has lost.
 	Forgotten []remote.Name
-	diverged  bool
+	// Missing are objects of the partition's own tier that the listing lacks.
+	Missing  []remote.Name
+	diverged bool
 }
 
 // Find examines the partition's listing. It walks a tier only if the listing has another number of
@@ -126,7 +128,26 @@ func (s Sweep) Find(listed []remote.Name, walk Walk, compare Compare) (Findings,
 			return Findings{}, err
 		}
 	}
-	return found, nil
+	var err error
+	found.Missing, err = s.findMissing(listed, walk)
+	return found, err
+}
+
+// findMissing walks the partition's own tier if the sorted listing has too few objects for it.
+func (s Sweep) findMissing(listed []remote.Name, walk Walk) (missing []remote.Name, err error) {
+	between := func(lowest, highest int64) []remote.Name {
+		return listed[firstAt(listed, lowest):firstAt(listed, highest+1)]
+	}
+	for _, r := range s.roots {
+		if r.tier == s.owner.tier && len(between(r.span.lowest, r.span.highest)) < r.span.count {
+			err = walk(r.tier, func(n remote.Name) {
+				if n.Partition == s.Partition && !slices.Contains(between(n.Version, n.Version), n) {
+					missing = append(missing, n)
+				}
+			})
+		}
+	}
+	return missing, err
 }
 
 // add takes an object that nothing refers to. It compares none after one that has diverged,

@@ -99,8 +99,8 @@ func missingObjects(ctx context.Context, store logview.Store, topics []backup.To
 	}
 	var last Damage
 	for _, o := range objects {
-		if e := o.entry; o.err == nil && sizes[e.Section.Object] <= e.Bytes {
-			o.err = &remote.Damaged{Object: e.Section.Object, First: e.Base, Next: e.Next, Err: errors.New("the object is missing or cut short")}
+		if o.err == nil {
+			o.err = o.entry.CheckSize(sizes[o.entry.Section.Object])
 		}
 		if d, ok := o.damage(); ok && (d.Topic != last.Topic || d.Partition != last.Partition) {
 			last = d

@@ -45,6 +45,9 @@ type Bucket struct {
 	close    context.CancelCauseFunc
 }
 
+// Endpoint returns the server's URL, which has no keys.
+func (b *Bucket) Endpoint() string { return b.client.EndpointURL().String() }
+
 // Close cancels the calls in flight.
 func (b *Bucket) Close() error {
 	b.close(objstore.ErrClosed)
