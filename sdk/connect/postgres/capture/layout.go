@@ -21,6 +21,8 @@ type attribute struct {
 	IsPrimary, IsIdentity bool
 	// Type is 0 for a column that is dropped.
 	Type uint32
+	// Modifier has its length, precision or scale.
+	Modifier int32
 	// Version is the transaction that has altered it last.
 	Version string
 	// IsFilled is set if ADD COLUMN has given the existing rows a value without a rewrite.
@@ -36,7 +38,8 @@ const attributesSQL = `(SELECT json_agg(json_build_object('name', CASE WHEN atti
 	'key', CASE WHEN attnum = ANY (coalesce(i.indkey::int2[], p.indkey::int2[])) THEN atthasdef::text END,
 	'isPrimary', attnum = ANY ((p.indkey::int2[])[:p.indnkeyatts - 1]),
 	'isIdentity', relreplident = 'f' OR attnum = ANY ((i.indkey::int2[])[:i.indnkeyatts - 1]),
-	'type', atttypid::int8, 'version', a.xmin::text, 'isFilled', atthasmissing OR relkind = 'p' AND atthasdef) ORDER BY attnum)
+	'type', atttypid::int8, 'modifier', atttypmod,
+	'version', a.xmin::text, 'isFilled', atthasmissing OR relkind = 'p' AND atthasdef) ORDER BY attnum)
 	FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0)`
 
 // A column has two hashes in a layout, of its name and of its type.
@@ -69,6 +72,8 @@ type layout struct {
 	Key keyIndex `json:"key,omitzero"`
 	// KeySchema is a hash of what the schema of that key depends on.
 	KeySchema uint32 `json:"key_schema,omitempty"`
+	// KeyForm is a hash of what its values depend on.
+	KeyForm uint32 `json:"key_form,omitempty"`
 	// Excluded has the columns that column.exclude.list has matched.
 	Excluded exclusions `json:"excluded,omitempty"`
 	// Unlogged has the OIDs of its unlogged partitions.
@@ -105,6 +110,7 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 	next.Versions = versionsOf(t.attributes)
 	next.Excluded = o.nextExclusions(old.Excluded, t)
 	next.KeySchema = cmp.Or(keySchemaOf(t.attributes), old.KeySchema)
+	next.KeyForm = cmp.Or(keyFormOf(t.attributes), old.KeyForm)
 	next.Unlogged = t.unloggedParts()
 	next.Enums = enumLayouts(t.attributes)
 	next.Key = cmp.Or(t.keyIndex, old.Key)
@@ -119,16 +125,6 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 		}
 	}
 	return next
-}
-
-// keySchemaOf returns 0 without a key.
-func keySchemaOf(attributes []attribute) (hash uint32) {
-	for _, a := range attributes {
-		if a.Key != "" {
-			hash = checksum(hash, a.Name, a.Type, a.Key, a.labels)
-		}
-	}
-	return hash
 }
 
 func versionsOf(attributes []attribute) uint32 {
@@ -203,9 +199,7 @@ func (s *source) compareLayouts() {
 		case filled != "": // instant in the source, so it must not pause the stream
 			s.noteAltered(t, filled+" was added with a default", "not read again without snapshot.added.defaults, so copies lack it in older rows")
 		}
-		if old.KeySchema != 0 && old.KeySchema != next.KeySchema {
-			s.warnStale(t.String(), "only if its topic is compacted: the key has another schema, so tombstones miss older records")
-		}
+		s.compareKeys(old, next, t)
 		all[oid] = next
 	}
 	s.at.Layouts = all

@@ -165,3 +165,21 @@ func testSessionSettings(r *rig) {
 		return err
 	}))
 }
+
+func testKeyForms(r *rig) {
+	r.exec("CREATE TYPE role AS ENUM ('admin')")
+	for name, kind := range map[string]string{"t": "timestamp(3)", "n": "numeric(6)", "c": "char(5)", "e": "role", "v": "varchar(5)"} {
+		r.exec(fmt.Sprintf("CREATE TABLE %s (id %s PRIMARY KEY)", name, kind))
+	}
+	r.start()
+	r.drain()
+	r.stop()
+	r.exec("ALTER TABLE t ALTER id TYPE timestamp(6)", "ALTER TABLE n ALTER id TYPE numeric(12)", "ALTER TABLE c ALTER id TYPE text",
+		"ALTER TYPE role RENAME VALUE 'admin' TO 'owner'", "ALTER TABLE v ALTER id TYPE varchar(9)")
+	r.start()
+	r.drain()
+	for _, name := range []string{"t", "n", "c", "e"} {
+		r.contains(r.detail("missing deletes"), "public."+name+" (the key has another form")
+	}
+	r.equal(fmt.Sprint(strings.Contains(fmt.Sprint(r.detail("missing deletes")), "public.v")), "false")
+}
