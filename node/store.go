@@ -36,11 +36,11 @@ const (
 type nodeStore struct {
 	// url has no keys.
 	url string
-	// address is the content of storeFile.
-	address string
-	raw     objstore.Store
-	meter   *objstore.Meter
-	guard   *objstore.Guard
+	// endpoint is empty for a directory.
+	endpoint string
+	raw      objstore.Store
+	meter    *objstore.Meter
+	guard    *objstore.Guard
 	// limited is what actors use. It also counts the calls that wait for the guard.
 	limited *objstore.Meter
 	// startFailure is why the store did not answer at the start.
@@ -77,7 +77,6 @@ func (n *Node) openStore(l setting.Layers) error {
 	if s.url == "" {
 		return nil
 	}
-	s.address = s.url + "\n"
 	var err error
 	if s.raw == nil {
 		options := s3.Options{Endpoint: l.Text("remote.storage.endpoint"), Region: l.Text("remote.storage.region")}
@@ -87,7 +86,7 @@ func (n *Node) openStore(l setting.Layers) error {
 		return s.startError(err)
 	}
 	if bucket, ok := s.raw.(*s3.Bucket); ok {
-		s.address += bucket.Endpoint() + "\n"
+		s.endpoint = bucket.Endpoint()
 	}
 	s.meter = objstore.NewMeter(s.raw, math.MaxInt)
 	s.guard = objstore.NewGuard(s.meter, n.storeOwner)

@@ -26,9 +26,10 @@ const (
 // repeats the check.
 func (n *Node) checkMovedStore() error {
 	s := n.store
+	address := s.url + "\n" + s.endpoint + "\n"
 	before, err := readAll(n.files, storeFile)
 	switch {
-	case string(before) == s.address:
+	case string(before) == address:
 		return nil
 	case !errors.Is(err, fs.ErrNotExist):
 		n.log.Info("the object store has a new address: checking its objects", "url", s.url)
@@ -41,7 +42,7 @@ func (n *Node) checkMovedStore() error {
 			"or delete the file %s to start without them", err, filepath.Join(n.config.Data, storeFile)))
 	}
 	if err == nil {
-		err = replaceFile(n.files, storeFile, s.address)
+		err = replaceFile(n.files, storeFile, address)
 	}
 	if err != nil {
 		n.log.Warn("the object store's address is not checked; the next start tries again", "url", s.url, "err", err)

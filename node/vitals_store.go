@@ -34,7 +34,8 @@ func (r *reporter) store(img *image.Image, visible kafka.Visible) *vitals.Store 
 		return nil
 	}
 	claim := n.store.guard.Status()
-	s := &vitals.Store{URL: n.store.url, Marks: claim.Marks, IsCopied: claim.IsCopied, Uploads: r.history.Uploads(visible)}
+	s := &vitals.Store{URL: n.store.url, Endpoint: n.store.endpoint, Marks: claim.Marks, IsCopied: claim.IsCopied,
+		Uploads: r.history.Uploads(visible)}
 	s.Uploads.Interval = img.Layers(n.config.ID, n.config.Values).Millis("remote.storage.upload.interval.ms")
 	if claim.Refusal != nil {
 		s.Refusal = claim.Refusal.Error()

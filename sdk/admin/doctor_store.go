@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -165,12 +166,37 @@ func (f *clusterFacts) checkStoreAgreement() []Finding {
 		found.Nodes = append(found.Nodes, v.ID)
 	}
 	if len(found.Nodes) == 0 {
-		return nil
+		return checkStoreAddresses(reports)
 	}
 	found.Evidence = firstLines(found.Evidence)
 	if usual.Store != nil {
 		found.Evidence = append(found.Evidence, fmt.Sprintf("The store of %s is %s.", nodesInWords(agreeing(usual)), usual.Store.URL))
 	}
+	return []Finding{found}
+}
+
+// checkStoreAddresses warns of nodes that find the same claims at different addresses, since a copy
+// of the store has them too.
+func checkStoreAddresses(reports []*NodeVitals) []Finding {
+	found := Finding{Kind: FindingStoreMismatch, Severity: SeverityWarning,
+		Summary: "The nodes have different addresses for the object store. If one is a copy, each lacks the uploads to the other.",
+		Remedy: "Give all nodes the same remote.storage.url and remote.storage.endpoint. Keep both places until they have started with " +
+			"it, and copy the objects below topics/ that only one has."}
+	nodes := map[string][]int32{}
+	for _, v := range reports {
+		address := v.Store.URL
+		if v.Store.Endpoint != "" {
+			address += " at " + v.Store.Endpoint
+		}
+		nodes[address] = append(nodes[address], v.ID)
+	}
+	if len(nodes) < 2 {
+		return nil
+	}
+	for _, address := range slices.Sorted(maps.Keys(nodes)) {
+		found.Evidence = append(found.Evidence, fmt.Sprintf("The store of %s is %s.", nodesInWords(nodes[address]), address))
+	}
+	found.Evidence = firstLines(found.Evidence)
 	return []Finding{found}
 }
 

@@ -54,7 +54,10 @@ func TestDiagnoseStore(t *testing.T) {
 		{"a store is being introduced", func(_ *clusterFacts, v *NodeVitals) { v.Store = &vitals.Store{URL: "s3://b/p"} }, "", ""},
 		{"another URL", tiered(func(_ *clusterFacts, v *NodeVitals) { v.Store = &vitals.Store{URL: "s3://b/q"} }),
 			"critical store-mismatch", "Node 1 has s3://b/q."},
-		{"another URL of the same store", tiered(func(_ *clusterFacts, v *NodeVitals) { v.Store.URL = "file:///mnt/b" }), "", ""},
+		{"another URL with the same claims", tiered(func(_ *clusterFacts, v *NodeVitals) { v.Store.URL = "file:///mnt/b" }),
+			"warning store-mismatch", "is file:///mnt/b."},
+		{"another endpoint", tiered(func(_ *clusterFacts, v *NodeVitals) { v.Store.Endpoint = "http://old" }),
+			"warning store-mismatch", "is s3://b/p at http://old."},
 		{"another store at the same URL", tiered(func(_ *clusterFacts, v *NodeVitals) { v.Store.Marks = []string{"b"} }),
 			"critical store-mismatch", "Node 1 finds another store"},
 		{"two nodes have met one missing object", tiered(func(f *clusterFacts, v *NodeVitals) {
