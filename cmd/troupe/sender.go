@@ -83,7 +83,11 @@ func (s *recordSender) run(ctx context.Context, options []kgo.Opt, in io.Reader,
 		options = append(options, s.refusals.Options(probe)...)
 		probe.Close()
 	}
-	options = append(options, kgo.ProducerBatchMaxBytes(min(max(s.limits.batchBytes, batchBytesMin), batchBytesMax)))
+	limit := s.limits.batchBytes
+	if s.produce.compression == "none" { // a longer record may fit a segment when it is compressed
+		limit = int32(s.limits.storedBytes())
+	}
+	options = append(options, kgo.ProducerBatchMaxBytes(min(max(limit, batchBytesMin), batchBytesMax)))
 	s.client, err = s.produce.dial(ctx, options...)
 	if err != nil {
 		return err
@@ -99,7 +103,8 @@ func (s *recordSender) result(err error) error {
 	defer s.mu.Unlock()
 	switch {
 	case s.first != nil:
-		return fmt.Errorf("%s: %d records were not written, the first from %v: %w", s.topic, s.failed, s.first.from, s.explainInvalid())
+		return fmt.Errorf("%s: %d records were not written, the first from %v: %w\nRecords sent: %d. Any further input was not read",
+			s.topic, s.failed, s.first.from, s.explainInvalid(), s.sent)
 	case err != nil && s.waiting > 0:
 		return fmt.Errorf("%s: %w; %d records are not acknowledged", s.topic, err, s.waiting)
 	}
@@ -256,6 +261,9 @@ var errNoKey = errors.New("the topic has cleanup.policy=compact, which requires 
 // explain adds the setting because of which a broker has refused a record.
 func (s *recordSender) explain(r *kgo.Record, err error) error {
 	switch {
+	case errors.Is(err, kerr.RecordListTooLarge), errors.Is(err, kerr.MessageTooLarge) && s.limits.segmentBytes < int64(s.limits.batchBytes):
+		return fmt.Errorf("its batch is larger than the topic's segment.bytes: raise it with 'troupe topic alter %s --config segment.bytes=N' (%w)",
+			s.topic, err)
 	case errors.Is(err, kerr.MessageTooLarge):
 		what := fmt.Sprintf("its %d bytes", len(r.Key)+len(r.Value))
 		if len(r.Key)+len(r.Value) < int(s.limits.batchBytes) {
