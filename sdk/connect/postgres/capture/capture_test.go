@@ -37,7 +37,7 @@ func TestCapture(t *testing.T) {
 		"inherited": testExcludedInPartitions, "sticky": testExcludedAfterRenames, "doubles": testDoubleKeys, "locks": testSnapshotUnlocks,
 		"returned": testPassingTableName, "passing": testPassingColumns, "hashed": testExcludedWhileReplaced,
 		"keyschema": testKeySchema, "session": testSessionSettings, "identities": testPartitionIdentities, "names": testNewPrefixAndSlot,
-		"keyforms": testKeyForms,
+		"keyforms": testKeyForms, "gained": testGainedIdentity,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

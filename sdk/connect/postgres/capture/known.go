@@ -107,6 +107,14 @@ func (s *source) warnLeft(oid uint32, l *listing) {
 	}
 }
 
+// warnInsertsOnly notes that a table's updates are published from now on, and that it is not read
+// again.
+func (s *source) warnInsertsOnly(old membership, t *listed) {
+	if old < 0 && t.membership > 0 {
+		s.warnStale(t.String(), "updates and deletes have no events from before the connector saw its replica identity")
+	}
+}
+
 // warnStale notes that a table's topic may lack deletes.
 func (s *source) warnStale(table, cause string) {
 	s.task.Log.Warn("a topic may lack deletes, so copies can have rows that are gone", "table", table, "cause", cause)

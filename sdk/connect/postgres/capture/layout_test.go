@@ -183,3 +183,14 @@ func testKeyForms(r *rig) {
 	}
 	r.equal(fmt.Sprint(strings.Contains(fmt.Sprint(r.detail("missing deletes")), "public.v")), "false")
 }
+
+func testGainedIdentity(r *rig) {
+	r.exec("CREATE TABLE a (n int); INSERT INTO a VALUES (1)")
+	r.start()
+	r.drain()
+	r.stop()
+	r.exec("ALTER TABLE a REPLICA IDENTITY FULL", "DELETE FROM a")
+	r.start()
+	r.await("the report in the offset", func() bool { return r.offsets[0].Position["missing_deletes"] != nil })
+	r.contains(r.detail("missing deletes"), "public.a (updates and deletes have no events")
+}

@@ -125,6 +125,8 @@ func (s *source) unread(l *listing) (tables []*listed) {
 		hasLeft := !s.isComplete(oid, m, l)
 		if hasLeft {
 			s.warnLeft(oid, l)
+		} else {
+			s.warnInsertsOnly(m, l.captured[oid])
 		}
 		return s.rereadsAll || hasLeft
 	})
@@ -133,6 +135,8 @@ func (s *source) unread(l *listing) (tables []*listed) {
 	if b := s.at.Border; b != nil && (b.IsVoid || !s.isComplete(b.Table, b.Membership, l)) {
 		s.warnLeft(b.Table, l)
 		s.at.Border = nil
+	} else if b != nil {
+		s.warnInsertsOnly(b.Membership, l.captured[b.Table])
 	}
 	s.at.Published = l.published
 	s.restartAltered(l)

@@ -46,6 +46,9 @@ func (c *column) checkFit(text []byte) error {
 }
 
 func (c *column) checkDecimal(text []byte) error {
+	if c.kind == "money" && hasDecimalComma(text) {
+		return errChanged
+	}
 	scale, hasScale := c.scale()
 	if !hasScale {
 		return nil
@@ -58,6 +61,16 @@ func (c *column) checkDecimal(text []byte) error {
 		return errRange
 	}
 	return nil
+}
+
+// hasDecimalComma reports whether a comma does not separate thousands. PostgreSQL ignores it.
+func hasDecimalComma(text []byte) bool {
+	for _, group := range bytes.Split(text, []byte(","))[1:] {
+		if len(group)-len(bytes.TrimLeft(group, "0123456789")) != 3 {
+			return true
+		}
+	}
+	return false
 }
 
 // isRelative reports whether PostgreSQL would read a text by its clock.
