@@ -187,8 +187,10 @@ func (t *table) write(codec string, rows iter.Seq2[parquet.Row, error]) ([]byte,
 	const pagesBytes, pageBytesMax = 8 << 20, 256 << 10
 	codecs := map[string]compress.Codec{"snappy": &parquet.Snappy, "gzip": &parquet.Gzip, "zstd": &parquet.Zstd, "none": &parquet.Uncompressed}
 	var out bytes.Buffer
+	// Statistics have whole values, and readers refuse a page with a header of over 16 MiB.
 	w := parquet.NewWriter(&out, parquet.NewSchema("record", t.root), parquet.Compression(codecs[codec]), parquet.DataPageVersion(1),
-		parquet.PageBufferSize(min(pagesBytes/len(t.leaves), pageBytesMax)), parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain))
+		parquet.PageBufferSize(min(pagesBytes/len(t.leaves), pageBytesMax)), parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain),
+		parquet.DataPageStatistics(false))
 	one := make([]parquet.Row, 1)
 	for row, err := range rows {
 		if err == nil {
