@@ -31,7 +31,8 @@ func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 	}
 	values, err := r.lookUp(ctx, t, t.ownKey(), row, strings.Join(results, ", "))
 	if code(err) == noPrivilege {
-		r.task.Report("placeholders", "the user cannot read the long values of rows with a new key: grant SELECT on "+quote(t.schema, t.name))
+		r.task.Report("placeholders", "the user cannot read the long values of rows with a new key: grant SELECT on "+quote(t.schema, t.name)+
+			", and BYPASSRLS if it has row-level security")
 	} else if err != nil {
 		return fmt.Errorf("the long values of a row of %s with a new key cannot be read: %w", t, err)
 	}
