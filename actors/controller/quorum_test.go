@@ -176,6 +176,34 @@ func TestADeposedLeaderConfirmsNothing(t *testing.T) {
 	}
 }
 
+// TestReadBarriersShareReadIndexes checks that many clients cause few rounds of the quorum, and that
+// none waits for a tick.
+func TestReadBarriersShareReadIndexes(t *testing.T) {
+	w := three(t, controller.Options{})
+	follower := others(w.image(1).Leader, 1, 2, 3)[0]
+	w.idle()
+	messages := 0
+	w.lose = func(l envelope) bool {
+		if _, isRaft := l.msg.(*message.Raft); isRaft {
+			messages++
+		}
+		return false
+	}
+	var asked []requestID
+	for range 1000 {
+		asked = append(asked, w.send(message.ControllerAt(follower), &message.ReadBarrier{}))
+	}
+	w.idle()
+	for i, id := range asked {
+		if _, reached := w.answers[id].(*message.ReadBarrierReached); !reached {
+			t.Fatalf("barrier %d has the answer %v", i, w.answers[id])
+		}
+	}
+	if messages == 0 || messages > 20 {
+		t.Errorf("they have cost %d messages of raft", messages)
+	}
+}
+
 // TestADeposedLeadersProposalProvesNothing checks reads that wait for a proposal of a deposed
 // leader. Its successor may commit that proposal, but this does not confirm that the old leader
 // still led when the read arrived.

@@ -197,11 +197,16 @@ func (k *Controller) forwardReply(c stage.Context, r request, answer any) {
 }
 
 // replyWhenCurrent answers once this node's broker has everything that is committed by now.
+//
+// Requests that arrive while a read index is on its way share the next one, so the quorum's work
+// does not grow with the clients.
 func (k *Controller) replyWhenCurrent(c stage.Context, caller stage.Caller, answer any) {
 	k.lastReadNumber++
 	k.forwardedReplies = append(k.forwardedReplies, forwardedReply{k.lastReadNumber, caller, answer})
-	k.requestReadIndex()
-	k.processReady(c)
+	if len(k.forwardedReplies) == 1 {
+		k.requestReadIndex()
+		k.processReady(c)
+	}
 }
 
 // readBarrier answers a sender that needs current metadata. There is no answer before the log has
@@ -229,10 +234,14 @@ func (k *Controller) readIndexConfirmed(c stage.Context, s raft.ReadState) {
 		k.readIndexWaiters = k.readIndexWaiters[1:]
 		k.answerWhenApplied(c, u.request, u.reply)
 	}
+	waiting := len(k.forwardedReplies)
 	for len(k.forwardedReplies) > 0 && k.forwardedReplies[0].number <= number {
 		b := k.forwardedReplies[0]
 		k.forwardedReplies = k.forwardedReplies[1:]
 		k.addApplyWaiter(applyWaiter{index: int64(s.Index), caller: b.caller, reply: b.reply})
+	}
+	if left := len(k.forwardedReplies); left > 0 && left < waiting {
+		k.requestReadIndex()
 	}
 	k.answerApplied(c)
 }

@@ -35,14 +35,14 @@ func TestFourthNodeJoins(t *testing.T) {
 	c.AddNode(t.TempDir())
 	c.awaitEven(true)
 	took := time.Since(began)
+	c.expect("admin", "cluster balance --dry-run", 0, "the cluster is balanced")
 
-	load.finish()
+	ackWait, readWait := load.finish()
 	t.Logf("even after %v; of %d records, the longest waited %v for its acknowledgement, and %v for its consumer",
-		took, load.sent, load.ackWait, load.readWait)
-	if max(load.ackWait, load.readWait) > waitMax {
+		took, load.sent, ackWait, readWait)
+	if max(ackWait, readWait) > waitMax {
 		t.Errorf("a client has waited for more than %v", waitMax)
 	}
-	c.expect("admin", "cluster balance --dry-run", 0, "the cluster is balanced")
 	c.expect("admin", "cluster balance", 1, "the cluster balances itself")
 }
 
@@ -111,7 +111,7 @@ func startLoad(c *cluster, partitions int32, rate int) *load {
 	for p := range partitions {
 		l.send(producer, p)
 	}
-	l.awaitAllRead()
+	l.awaitRead()
 	c.must(producer.Flush(ctx))
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -158,22 +158,33 @@ func (l *load) consume(consumer *kgo.Client) {
 	}
 }
 
-func (l *load) awaitAllRead() {
+// awaitRead waits until the records that have been sent by now are consumed.
+func (l *load) awaitRead() {
 	l.c.t.Helper()
+	now := time.Now()
 	l.c.await(func() error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if len(l.unread) > 0 {
-			return fmt.Errorf("%d of %d records are not consumed", len(l.unread), l.sent)
+		for key, sent := range l.unread {
+			if !sent.After(now) {
+				return fmt.Errorf("record %s of %d is not consumed", key, l.sent)
+			}
 		}
 		return nil
 	})
 }
 
-// finish stops the producer, and waits until every record is consumed.
-func (l *load) finish() {
+// finish returns the longest waits under load. It then stops the producer, and waits until every
+// record is consumed. That wait does not count: without new records, a consumer adds a partition to
+// its fetches only when the last fetch has timed out.
+func (l *load) finish() (ackWait, readWait time.Duration) {
 	l.c.t.Helper()
+	l.awaitRead()
+	l.mu.Lock()
+	ackWait, readWait = l.ackWait, l.readWait
+	l.mu.Unlock()
 	l.stop()
 	<-l.producerIsDone
-	l.awaitAllRead()
+	l.awaitRead()
+	return ackWait, readWait
 }

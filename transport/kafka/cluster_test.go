@@ -51,7 +51,9 @@ func TestPartitionsOfSeveralNodes(t *testing.T) {
 // Metadata (S11). Its replicas are offline, and so are those of fenced nodes.
 func TestMetadataHasOfflineReplicas(t *testing.T) {
 	for version := int16(5); version <= 13; version++ {
-		r := call(troubled(t), metadataOf("t"), kmsg.NewPtrMetadataResponse(), version)
+		h := troubled(t)
+		h.reply = isCurrent
+		r := call(h, metadataOf("t"), kmsg.NewPtrMetadataResponse(), version)
 		if ps := r.Topics[0].Partitions; len(r.Brokers) != 1 || len(ps[0].OfflineReplicas) != 0 || !slices.Equal(ps[1].OfflineReplicas, []int32{2, 3, 4}) ||
 			ps[1].ErrorCode != int16(message.LeaderNotAvailable) || ps[1].Leader != -1 || version >= 7 && ps[1].LeaderEpoch != 6 {
 			t.Errorf("version %d: %+v", version, r)

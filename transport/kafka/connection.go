@@ -66,6 +66,8 @@ type connection struct {
 	heldHeartbeat heldHeartbeat
 	settings      brokerSettings
 	throttling    throttling
+	// noBarrierUntil is the time until which Metadata does not wait for the quorum.
+	noBarrierUntil time.Time
 	// fetchState is what one fetch leaves to the next.
 	fetchState  fetchState
 	schemaSyncs validation.Syncs

@@ -19,12 +19,35 @@ var metadataAPI = api{key: 3, min: 0, max: 13, handle: decoded(onMetadata), sche
 // autoCreateTimeout is how long a Metadata request waits for a topic that it creates.
 const autoCreateTimeout = 5 * time.Second
 
+// barrierTimeout is how long a Metadata request waits for current metadata. After a wait in vain,
+// the connection does not wait for barrierPause, because its other requests wait too.
+const barrierTimeout, barrierPause = 250 * time.Millisecond, 10 * time.Second
+
 const listenerNotFound message.Code = 72
 
-// onMetadata responds from the metadata image. It creates a missing topic if that is allowed (S41).
-// Kafka then returns an error to retry; this broker responds once the topic serves, and saves the
-// client a round trip.
+// onMetadata lets the image catch up with the metadata quorum before it describes topics.
+//
+// A client asks as soon as one node has refused its leader epoch, often at a node that lacks this
+// change for another millisecond. With the old leader it would fail again, and back off for seconds.
 func onMetadata(c stage.Context, r *Request, q *kmsg.MetadataRequest) {
+	hasNoTopics := r.Version >= 1 && q.Topics != nil && len(q.Topics) == 0
+	if hasNoTopics || r.Image.BrokerCount() < 2 || r.Image.Outdated(c.Now()) || c.Now().Before(r.conn.noBarrierUntil) {
+		respondMetadata(c, r, q)
+		return
+	}
+	r.Ask(c, message.ControllerAt(r.Node()), &message.ReadBarrier{}, barrierTimeout, func(c stage.Context, answer any) {
+		if _, reached := answer.(*message.ReadBarrierReached); !reached {
+			r.conn.noBarrierUntil = c.Now().Add(barrierPause)
+		}
+		r.Image = r.conn.latestImage(c, r.Image)
+		respondMetadata(c, r, q)
+	})
+}
+
+// respondMetadata responds from the metadata image. It creates a missing topic if that is allowed
+// (S41). Kafka then returns an error to retry; this broker responds once the topic serves, and saves
+// the client a round trip.
+func respondMetadata(c stage.Context, r *Request, q *kmsg.MetadataRequest) {
 	if r.Version >= 12 && slices.ContainsFunc(q.Topics, namedByID) {
 		// Kafka does so, too.
 		q.Topics = slices.DeleteFunc(q.Topics, func(t kmsg.MetadataRequestTopic) bool { return !namedByID(t) })

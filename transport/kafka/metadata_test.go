@@ -31,6 +31,7 @@ func TestMetadataHasTheClientsListener(t *testing.T) {
 	}
 	for version := int16(0); version <= 13; version++ {
 		h := newHarness(t, cluster(map[string]int{"t": 1}, more...))
+		h.reply = isCurrent
 		r := call(h, metadataOf("t"), kmsg.NewPtrMetadataResponse(), version)
 		if len(r.Brokers) != 2 || r.Brokers[0].Host != "192.0.2.1" || r.Brokers[0].Port != 19092 || r.Brokers[1].Host != "two" || r.Brokers[1].Port != 9 {
 			t.Errorf("version %d: brokers %+v", version, r.Brokers)
@@ -55,6 +56,40 @@ func TestMetadataHasTheClientsListener(t *testing.T) {
 		if version >= 7 && ps[0].LeaderEpoch != epoch || version >= 10 && r.Topics[0].TopicID != idOf("t") {
 			t.Errorf("version %d: %+v", version, r.Topics[0])
 		}
+	}
+}
+
+// isCurrent answers a read barrier.
+func isCurrent(message.Address, any) any { return &message.ReadBarrierReached{} }
+
+// TestMetadataWaitsForTheQuorum checks that a node which is behind does not name the old leader.
+func TestMetadataWaitsForTheQuorum(t *testing.T) {
+	two := &message.BrokerRecord{Node: 2, Endpoints: []message.Endpoint{{Listener: "PLAINTEXT", Host: "two", Port: 9}}}
+	behind := cluster(map[string]int{"t": 1}, two)
+	h := newHarness(t, behind)
+	leader := func() int32 {
+		return call(h, metadataOf("t"), kmsg.NewPtrMetadataResponse(), 12).Topics[0].Partitions[0].Leader
+	}
+	barriers := 0
+	h.reply = func(message.Address, any) any {
+		barriers++
+		return &stage.TimedOut{}
+	}
+	if call(h, metadataOf(), kmsg.NewPtrMetadataResponse(), 12); barriers != 0 {
+		t.Error("a request for brokers alone waits")
+	}
+	if leader() != 1 || leader() != 1 || barriers != 1 {
+		t.Errorf("without a quorum, two requests wait %d times", barriers)
+	}
+
+	h.sleep(barrierPause)
+	h.reply = func(message.Address, any) any {
+		h.views[message.BrokerAt(me)] = with(behind,
+			&message.PartitionRecord{Partition: at("t", 0), Leader: 2, LeaderEpoch: epoch + 1, Replicas: []message.NodeID{2}, ISR: []message.NodeID{2}})
+		return &message.ReadBarrierReached{}
+	}
+	if got := leader(); got != 2 {
+		t.Errorf("the leader is %d, want 2", got)
 	}
 }
 
