@@ -3,6 +3,7 @@ package columnar
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"iter"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress"
+	"github.com/parquet-go/parquet-go/encoding/thrift"
+	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -201,6 +204,26 @@ func (t *table) write(codec string, rows iter.Seq2[parquet.Row, error]) ([]byte,
 			return nil, err
 		}
 	}
-	err := w.Close()
-	return out.Bytes(), err
+	if err := w.Close(); err != nil {
+		return nil, err
+	}
+	return dropLongBounds(out.Bytes(), w.File().Metadata())
+}
+
+// dropLongBounds writes the footer of a file again without long minima and maxima, since readers
+// limit its size. The library's option for that would also empty the bounds in the page index, and
+// queries would then skip pages that match.
+func dropLongBounds(file []byte, metadata *format.FileMetaData) ([]byte, error) {
+	const boundsBytesMax, trailerBytes = 2 << 10, 8
+	for _, group := range metadata.RowGroups {
+		for i := range group.Columns {
+			if s := &group.Columns[i].MetaData.Statistics; len(s.MinValue)+len(s.MaxValue) > boundsBytesMax {
+				*s = format.Statistics{NullCount: s.NullCount}
+			}
+		}
+	}
+	footer, err := thrift.Marshal(new(thrift.CompactProtocol), metadata)
+	end := len(file) - trailerBytes
+	file = append(file[:end-int(binary.LittleEndian.Uint32(file[end:]))], footer...)
+	return append(binary.LittleEndian.AppendUint32(file, uint32(len(footer))), "PAR1"...), err
 }

@@ -9,8 +9,8 @@ import (
 )
 
 func TestALongValueIsReadBack(t *testing.T) {
-	long := strings.Repeat("a", 5<<20)
-	file, err := FromJSON([]byte(`{"v":"`+long+"\"}\n"), "snappy")
+	long := strings.Repeat("a", 9<<20)
+	file, err := FromJSON([]byte(`{"v":"`+long+`","short":"b"}`+"\n"), "snappy")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,5 +21,9 @@ func TestALongValueIsReadBack(t *testing.T) {
 	defer r.Close()
 	if d, err := r.Next(); err != nil || d.Value.(*connect.Struct).Values[0] != long {
 		t.Errorf("the value differs: %v", err)
+	}
+	columns := r.file.Metadata().RowGroups[0].Columns
+	if long, short := columns[0].MetaData.Statistics, columns[1].MetaData.Statistics; long.MaxValue != nil || string(short.MaxValue) != "b" {
+		t.Errorf("the maxima are %.10q and %q", long.MaxValue, short.MaxValue)
 	}
 }
