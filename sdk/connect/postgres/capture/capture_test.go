@@ -37,7 +37,7 @@ func TestCapture(t *testing.T) {
 		"inherited": testExcludedInPartitions, "sticky": testExcludedAfterRenames, "doubles": testDoubleKeys, "locks": testSnapshotUnlocks,
 		"returned": testPassingTableName, "passing": testPassingColumns, "hashed": testExcludedWhileReplaced,
 		"keyschema": testKeySchema, "session": testSessionSettings, "identities": testPartitionIdentities, "names": testNewPrefixAndSlot,
-		"keyforms": testKeyForms, "gained": testGainedIdentity,
+		"keyforms": testKeyForms, "gained": testGainedIdentity, "hidden": testHiddenLongValues,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })
@@ -160,6 +160,14 @@ func (r *rig) poll() error {
 	r.records = append(r.records, batch.Records...)
 	batch.Done(0, nil)
 	return nil
+}
+
+// failure polls until the source fails.
+func (r *rig) failure() (err error) {
+	for end := time.Now().Add(time.Minute); err == nil && time.Now().Before(end); {
+		err = r.poll()
+	}
+	return err
 }
 
 func (r *rig) await(what string, holds func() bool) {

@@ -71,6 +71,8 @@ func settings() []connect.Setting {
 		{Name: "money.fraction.digits", Kind: connect.Integer, Default: "2", Max: 18, Doc: "The scale of money."},
 		{Name: "unavailable.value.placeholder", Aliases: []string{"toasted.value.placeholder"}, Default: exact.Unavailable,
 			Doc: "What stands for an unchanged long value: a text, or hex: and its bytes."},
+		{Name: "reselect.unavailable.values", Kind: connect.Boolean, Default: "true",
+			Doc: "Whether the unchanged long values of a row with a new key are read from its table."},
 		{Name: "exact.value.headers", Kind: connect.Boolean, Default: "false",
 			Doc: "Whether headers also have the values that Debezium's format rounds, such as intervals with months."},
 		{Name: "snapshot.added.defaults", Kind: connect.Boolean, Default: "false",

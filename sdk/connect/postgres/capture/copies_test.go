@@ -87,6 +87,23 @@ func testPlaceholders(r *rig) {
 	r.equal(placeholderUUID(text), "b68a35a7-17ad-35b3-af2a-ae46edb4545a")
 }
 
+// testHiddenLongValues changes a key while row-level security keeps the user from its long value.
+func testHiddenLongValues(r *rig) {
+	r.exec(`CREATE USER hidden REPLICATION; CREATE TABLE a (id int PRIMARY KEY, b text); ALTER TABLE a ALTER b SET STORAGE EXTERNAL;
+		INSERT INTO a VALUES (1, repeat('x', 3000)); GRANT SELECT ON a TO hidden; CREATE PUBLICATION dbz_publication FOR TABLE a`)
+	r.start("database.user=hidden", "tombstones.on.delete=false")
+	r.drain()
+	r.exec("ALTER TABLE a ENABLE ROW LEVEL SECURITY", "UPDATE a SET id = 2")
+	r.contains(r.failure(), "BYPASSRLS")
+	r.exec("ALTER USER hidden BYPASSRLS")
+	r.start()
+	r.expect(r.drain()[1:], "a c {id:2} null {id:2,b:"+strings.Repeat("x", 3000)+"} __debezium.oldkey={id:1}")
+
+	r.start("reselect.unavailable.values=false")
+	r.exec("ALTER USER hidden NOBYPASSRLS", "UPDATE a SET id = 3")
+	r.expect(r.drain()[1:], "a c {id:3} null {id:3,b:__debezium_unavailable_value} __debezium.oldkey={id:2}")
+}
+
 func testDebeziumOffset(r *rig) {
 	r.exec("CREATE TABLE a (id int PRIMARY KEY); CREATE PUBLICATION dbz_publication FOR ALL TABLES",
 		"SELECT pg_create_logical_replication_slot('takeover', 'pgoutput')", "INSERT INTO a VALUES (1)")

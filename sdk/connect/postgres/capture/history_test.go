@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/tests/servers"
 )
@@ -56,11 +55,7 @@ func TestRestoredDatabase(t *testing.T) {
 	intact.expect(intact.take(1), "items c {id:3} null {id:3}")
 	for _, r := range []*rig{lost, early} {
 		r.start()
-		var err error
-		for end := time.Now().Add(time.Minute); err == nil && time.Now().Before(end); {
-			err = r.poll()
-		}
-		r.contains(err, brokenHistory)
+		r.contains(r.failure(), brokenHistory)
 		r.contains(r.open(), brokenHistory)
 		r.expect(r.take(0))
 	}

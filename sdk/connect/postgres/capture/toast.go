@@ -26,14 +26,14 @@ func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 			results = append(results, quote(c.name))
 		}
 	}
-	if missing == nil {
+	if missing == nil || !r.Bool("reselect.unavailable.values") {
 		return nil
 	}
 	values, err := r.lookUp(ctx, t, t.ownKey(), row, strings.Join(results, ", "))
 	if code(err) == noPrivilege {
-		r.task.Report("placeholders", "the user cannot read the long values of rows with a new key: grant SELECT on "+quote(t.schema, t.name)+
-			", and BYPASSRLS if it has row-level security")
-	} else if err != nil {
+		err = fmt.Errorf("grant SELECT, and BYPASSRLS under row-level security; or accept placeholders with reselect.unavailable.values=false: %w", err)
+	}
+	if err != nil {
 		return fmt.Errorf("the long values of a row of %s with a new key cannot be read: %w", t, err)
 	}
 	for n, value := range values {
