@@ -34,8 +34,7 @@ func (t *avroType) appendValue(dst []byte, value any) ([]byte, error) {
 		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v)), nil
 	case string:
 		if t.kind != avroEnum {
-			v = validText(v)
-			return append(appendLong(dst, len(v)), v...), nil
+			return append(appendLong(dst, len(v)), v...), checkText(v)
 		}
 		if i := slices.Index(t.symbols, v); i >= 0 {
 			return appendLong(dst, i), nil

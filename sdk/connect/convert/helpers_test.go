@@ -183,7 +183,7 @@ func roundTrips(t *testing.T, c connect.Converter, topic string, count int, isFl
 			if len(data) > 6 {
 				data[6+g.IntN(len(data)-6)] = byte(g.Uint32())
 				if broken, err := c.Decode(t.Context(), topic, data, nil); err == nil {
-					envelope(t, broken)
+					_, _ = open("Json").Encode(t.Context(), "", broken) // a text can be broken too
 				}
 			}
 		}

@@ -148,6 +148,10 @@ func (s *scanner) quoted() (string, error) {
 			if !ok {
 				return "", s.expected(`an escape such as \\ or \n`)
 			}
+			if utf16.IsSurrogate(r) { // UTF-8 has no form for it, and a replacement would merge keys
+				s.at = i
+				return "", s.fault("%s is half of a surrogate pair", text[i:i+6])
+			}
 			unescaped = utf8.AppendRune(append(unescaped, text[start:i]...), r)
 			start = s.at
 		default:

@@ -100,7 +100,7 @@ func TestEmptyStructsCannotExhaustMemory(t *testing.T) {
 }
 
 func TestParseJSONAgreesWithTheLibrary(t *testing.T) {
-	const seed, alphabet = `{"a":[1,-2.5e+3,true,false,null,{}],"b\u00e9":"\ud83d\ude00\n\ud800ö","c":0}`, `{}[]",:\u019.eE-+ nt` + "\x00\n"
+	const seed, alphabet = `{"a":[1,-2.5e+3,true,false,null,{}],"b\u00e9":"\ud83d\ude00\n\ud7ffö","c":0}`, `{}[]",:\u019.eE-+ nt` + "\x00\n"
 	random := rand.New(rand.NewPCG(3, 4))
 	for range 20_000 {
 		data := []byte(seed)
@@ -108,6 +108,12 @@ func TestParseJSONAgreesWithTheLibrary(t *testing.T) {
 			data[random.IntN(len(data))] = alphabet[random.IntN(len(alphabet))]
 		}
 		value, err := ParseJSON(data)
+		if strings.Contains(fmt.Sprint(err), "surrogate") {
+			var text any
+			if json.Unmarshal(data, &text) != nil || strings.Contains(fmt.Sprint(text), "\ufffd") {
+				continue
+			}
+		}
 		if (err == nil) != (json.Valid(data) && utf8.Valid(data)) {
 			t.Fatalf("%q: %v", data, err)
 		}
@@ -173,8 +179,12 @@ func BenchmarkEnvelope(b *testing.B) {
 	})
 }
 
-func TestHalfASurrogatePairIsReplaced(t *testing.T) {
-	if d, err := ParseJSON([]byte(`"a\ud800b"`)); err != nil || d != "a\ufffdb" {
-		t.Errorf("got %q, %v", d, err)
+// TestNoTextIsReplaced checks texts that would all become U+FFFD, so that keys would merge.
+func TestNoTextIsReplaced(t *testing.T) {
+	for _, text := range []string{`"a\ud800b"`, `"a\udc00"`, `"a\ud800\ud800"`, `{"\ud800":1}`} {
+		_, err := ParseJSON([]byte(text))
+		fails(t, err, "JSON at column 3: "+text[2:8]+" is half of a surrogate pair")
 	}
+	_, err := AppendJSON(nil, connect.String("caf\xe9"))
+	fails(t, err, "no UTF-8")
 }

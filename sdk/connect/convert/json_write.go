@@ -48,7 +48,7 @@ func (w jsonWriter) appendValue(dst []byte, s *connect.Schema, value any) ([]byt
 	case nil:
 		return append(dst, "null"...), nil
 	case string:
-		return appendString(dst, v), nil
+		return appendString(dst, v)
 	case bool:
 		return strconv.AppendBool(dst, v), nil
 	case int8:
@@ -140,7 +140,10 @@ func (w jsonWriter) appendMap(dst []byte, s *connect.Schema, entries connect.Map
 func (w jsonWriter) appendStruct(dst []byte, s *connect.Schema, v *connect.Struct) (_ []byte, err error) {
 	dst = append(dst, '{')
 	for i, f := range s.Fields {
-		dst, err = w.appendValue(append(appendString(dst, f.Name), ':'), f.Schema, v.Values[i])
+		dst, err = appendString(dst, f.Name)
+		if err == nil {
+			dst, err = w.appendValue(append(dst, ':'), f.Schema, v.Values[i])
+		}
 		if err != nil {
 			return nil, inField(f.Name, err)
 		}
@@ -157,8 +160,8 @@ func closeWith(dst []byte, end byte) []byte {
 	return append(dst, end)
 }
 
-// appendString escapes as Jackson does. A byte that is no UTF-8 becomes U+FFFD.
-func appendString(dst []byte, s string) []byte {
+// appendString escapes as Jackson does.
+func appendString(dst []byte, s string) ([]byte, error) {
 	const short, letters, hex = "\"\\\b\f\n\r\t", `"\bfnrt`, "0123456789ABCDEF"
 	dst = append(dst, '"')
 	start := 0
@@ -168,23 +171,22 @@ func appendString(dst []byte, s string) []byte {
 			continue
 		}
 		if c >= utf8.RuneSelf {
-			if _, size := utf8.DecodeRuneInString(s[i:]); size > 1 {
-				i += size - 1
-				continue
+			_, size := utf8.DecodeRuneInString(s[i:])
+			if size == 1 {
+				return nil, errNoUTF8
 			}
+			i += size - 1
+			continue
 		}
 		dst = append(dst, s[start:i]...)
 		start = i + 1
-		switch k := bytes.IndexByte([]byte(short), c); {
-		case c >= utf8.RuneSelf:
-			dst = utf8.AppendRune(dst, utf8.RuneError)
-		case k >= 0:
+		if k := bytes.IndexByte([]byte(short), c); k >= 0 {
 			dst = append(dst, '\\', letters[k])
-		default:
+		} else {
 			dst = append(dst, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
 		}
 	}
-	return append(append(dst, s[start:]...), '"')
+	return append(append(dst, s[start:]...), '"'), nil
 }
 
 // isPlain reports whether a byte is ASCII that stands for itself in a string.

@@ -161,10 +161,13 @@ func wide(value any) (n int64, ok bool) {
 	return 0, false
 }
 
-// validText replaces bytes that are no UTF-8, which other readers would refuse.
-func validText(s string) string {
-	if utf8.ValidString(s) {
-		return s
+// errNoUTF8 refuses a text that readers would refuse. A replacement would change it in silence.
+var errNoUTF8 = errors.New("a text is no UTF-8: use ByteArrayConverter for other encodings")
+
+// checkText returns errNoUTF8 or nil.
+func checkText(s string) error {
+	if !utf8.ValidString(s) {
+		return errNoUTF8
 	}
-	return strings.ToValidUTF8(s, "\uFFFD")
+	return nil
 }

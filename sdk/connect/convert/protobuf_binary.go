@@ -116,7 +116,7 @@ func (f *protoField) appendItem(dst []byte, value any) ([]byte, error) {
 func (f *protoField) appendDelimited(dst []byte, value any) ([]byte, error) {
 	switch f.Kind {
 	case protoreflect.StringKind:
-		return protowire.AppendString(dst, validText(value.(string))), nil
+		return protowire.AppendString(dst, value.(string)), checkText(value.(string))
 	case protoreflect.BytesKind:
 		return protowire.AppendBytes(dst, value.([]byte)), nil
 	}

@@ -259,7 +259,7 @@ func (d *protobufDescriber) meta(of string, params map[string]string) string {
 	d.imports["confluent/meta.proto"] = true
 	var entries []string
 	for _, name := range slices.Sorted(maps.Keys(params)) {
-		entries = append(entries, fmt.Sprintf("{key: %q, value: %q}", validText(name), validText(params[name])))
+		entries = append(entries, fmt.Sprintf("{key: %q, value: %q}", strings.ToValidUTF8(name, "?"), strings.ToValidUTF8(params[name], "?")))
 	}
 	return "(confluent." + of + "_meta) = {params: [" + strings.Join(entries, ", ") + "]}"
 }

@@ -65,6 +65,8 @@ func (r registry) testRoundTrips(t *testing.T, name string) {
 	}
 	equal(t, must(writer.Encode(t.Context(), "", connect.Data{})) == nil, true)
 	equal(t, must(reader.Decode(t.Context(), "", nil, nil)), connect.Data{})
+	_, err := writer.Encode(t.Context(), name+"-latin1", connect.String("caf\xe9"))
+	fails(t, err, "no UTF-8")
 	roundTrips(t, writer, name, 25, name == "Protobuf")
 }
 

@@ -63,6 +63,9 @@ func (in *input) fill() (n int, err error) {
 	return n, nil
 }
 
+// halfCharacter stands for an unfinished character of UTF-16. It is no UTF-8, so decode refuses it.
+const halfCharacter = "\xff"
+
 func (in *input) add(raw []byte) {
 	var text strings.Builder
 	text.Grow(len(in.text) + len(raw))
@@ -79,9 +82,11 @@ func (in *input) add(raw []byte) {
 				break
 			}
 			c = utf16.DecodeRune(c, rune(in.order.Uint16(raw[2:])))
-			if c != utf8.RuneError {
-				raw = raw[2:]
+			if c == utf8.RuneError {
+				text.WriteString(halfCharacter)
+				continue
 			}
+			raw = raw[2:]
 		}
 		text.WriteRune(c)
 	}
@@ -93,7 +98,7 @@ func (in *input) add(raw []byte) {
 func (in *input) finish() {
 	in.isFinal = true
 	if len(in.half) > 0 {
-		in.text += string(utf8.RuneError)
+		in.text += halfCharacter
 		in.half = nil
 	}
 }
@@ -187,6 +192,9 @@ func (in *input) detectEncoding(name string) bool {
 func (in *input) decode(raw string) (string, error) {
 	if in.charmap == nil && utf8.ValidString(raw) {
 		return raw, nil
+	}
+	if in.order != nil {
+		return "", errors.New("it has half a character of UTF-16")
 	}
 	if in.charmap == nil && !in.isGuessing {
 		return "", errors.New("it is not UTF-8: set file.encoding")

@@ -76,6 +76,7 @@ func sampleFiles() []sampleFile {
 	return []sampleFile{
 		{Lines, "", "\ufeffone\r\n\ntwo\rZo\xeb\nlast", "one||two|Zoë|last"},
 		{Lines, "", inUTF16("\ufeffa😀\r\nb", binary.BigEndian), "a😀|b"},
+		{Lines, "", "\xfe\xff\x00a\xd8\x00\x00\n\x00b\x00\n", "!f, line 1: it has half a character of UTF-16|b"},
 		{Lines, "file.encoding=windows-1251", "\xc4\xe0\n", "Да"},
 		{Lines, "file.encoding=utf-8", "\xc4\xe0\nb\n", "!f, line 1: it is not UTF-8: set file.encoding|b"},
 		{Lines, "record.max.bytes=20", "a\n" + long + "\r\nb\n" + long, "a|!f, line 2: it is longer than 20 bytes|b|!f, line 4"},
