@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
 var strict = flag.Bool("balance.strict", false, "move 40 times the bytes under 10 times the load, and fail if a client waits for a second")
@@ -35,7 +37,13 @@ func TestFourthNodeJoins(t *testing.T) {
 	c.AddNode(t.TempDir())
 	c.awaitEven(true)
 	took := time.Since(began)
-	c.expect("admin", "cluster balance --dry-run", 0, "the cluster is balanced")
+	c.await(func() error {
+		plan, err := c.admin.PlanBalance(t.Context(), admin.BalanceOptions{})
+		if err == nil && len(plan.Moves) > 0 {
+			err = fmt.Errorf("%d moves remain", len(plan.Moves))
+		}
+		return err
+	})
 
 	ackWait, readWait := load.finish()
 	t.Logf("even after %v; of %d records, the longest waited %v for its acknowledgement, and %v for its consumer",
@@ -43,6 +51,7 @@ func TestFourthNodeJoins(t *testing.T) {
 	if max(ackWait, readWait) > waitMax {
 		t.Errorf("a client has waited for more than %v", waitMax)
 	}
+	c.expect("admin", "cluster balance --dry-run", 0, "the cluster is balanced")
 	c.expect("admin", "cluster balance", 1, "the cluster balances itself")
 }
 

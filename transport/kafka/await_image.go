@@ -17,11 +17,16 @@ const (
 // awaitImage calls then once this node's metadata image has a change, but at the latest after
 // awaitImageTimeout. The request's image is current by then.
 func (r *Request) awaitImage(c stage.Context, changed func(img *image.Image) bool, then func(c stage.Context)) {
-	until := c.Now().Add(awaitImageTimeout)
+	r.await(c, awaitImageTimeout, func(stage.Context) bool { return changed(r.Image) }, then)
+}
+
+// await calls then once a condition holds with the latest image, or after a timeout.
+func (r *Request) await(c stage.Context, timeout time.Duration, holds func(c stage.Context) bool, then func(c stage.Context)) {
+	until := c.Now().Add(timeout)
 	var look func(c stage.Context)
 	look = func(c stage.Context) {
 		r.Image = r.conn.latestImage(c, r.Image)
-		if !changed(r.Image) && c.Now().Before(until) {
+		if !holds(c) && c.Now().Before(until) {
 			r.After(c, awaitImageBackoff, look)
 			return
 		}

@@ -33,6 +33,16 @@ var timestampVersions = map[int64]int16{latestTimestamp: 0, earliestTimestamp: 0
 const searchCost = 2 * time.Millisecond
 
 func onListOffsets(c stage.Context, r *Request, q *kmsg.ListOffsetsRequest) {
+	var epochs []clientEpoch
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			epochs = append(epochs, clientEpoch{t.Topic, p.Partition, p.CurrentLeaderEpoch})
+		}
+	}
+	r.awaitEpochs(c, epochs, func(c stage.Context) { respondListOffsets(c, r, q) })
+}
+
+func respondListOffsets(c stage.Context, r *Request, q *kmsg.ListOffsetsRequest) {
 	resp := kmsg.NewPtrListOffsetsResponse()
 	g := newFanIn(func(c stage.Context) {
 		if r.Version == 0 {

@@ -14,6 +14,16 @@ var offsetForLeaderEpochAPI = api{key: 23, min: 0, max: 4, handle: decoded(onOff
 	schema: "4@3+ ( s ( 4 4@2+ 4 ) )"}
 
 func onOffsetForLeaderEpoch(c stage.Context, r *Request, q *kmsg.OffsetForLeaderEpochRequest) {
+	var epochs []clientEpoch
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			epochs = append(epochs, clientEpoch{t.Topic, p.Partition, p.CurrentLeaderEpoch})
+		}
+	}
+	r.awaitEpochs(c, epochs, func(c stage.Context) { respondOffsetForLeaderEpoch(c, r, q) })
+}
+
+func respondOffsetForLeaderEpoch(c stage.Context, r *Request, q *kmsg.OffsetForLeaderEpochRequest) {
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	g := newFanIn(func(c stage.Context) { r.Respond(c, resp) })
 	resp.Topics = make([]kmsg.OffsetForLeaderEpochResponseTopic, len(q.Topics))

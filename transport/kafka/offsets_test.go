@@ -171,6 +171,30 @@ func TestOffsetForLeaderEpoch(t *testing.T) {
 	}
 }
 
+// TestALeaderCatchesUpWithItsClient checks a request with a leader epoch that reaches first the
+// image and then the partition.
+func TestALeaderCatchesUpWithItsClient(t *testing.T) {
+	l := newLog(5, 5)
+	l.epochs = [][2]int64{{epoch, 10}}
+	h := library(t, 1, func(int) *log { return l })
+	q := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	q.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: "t",
+		Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{CurrentLeaderEpoch: epoch + 1, LeaderEpoch: epoch}}}}
+	h.ask(q, 4, 1)
+	h.sleep(epochTimeout / 4)
+	h.views[message.BrokerAt(me)] = cluster(map[string]int{"t": 1},
+		&message.PartitionRecord{Partition: at("t", 0), Leader: me, LeaderEpoch: epoch + 1, Replicas: []message.NodeID{me}, ISR: []message.NodeID{me}})
+	h.sleep(epochTimeout / 4)
+	h.silent()
+	next := *l
+	next.bounds.LeaderEpoch++
+	h.views[address("t", 0)] = &next
+	h.sleep(awaitImageBackoff)
+	if p := read(h, kmsg.NewPtrOffsetForLeaderEpochResponse(), 4, 1).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.EndOffset != 10 {
+		t.Errorf("the answer is %+v", p)
+	}
+}
+
 // TestIdempotentProducersGetIDs checks InitProducerId without a transactional id, and the error for
 // an empty one (S88).
 func TestIdempotentProducersGetIDs(t *testing.T) {
