@@ -62,20 +62,24 @@ func (c *Cluster) Topics() []string {
 
 // CheckTopics returns an error if a topic of the group has been deleted. Workers create them only
 // when they start.
-func (c *Cluster) CheckTopics(ctx context.Context) error { return c.checkExist(ctx, c.Topics()...) }
-
-// CheckOffsets is CheckTopics for the offsets, without which connectors copy everything again.
-func (c *Cluster) CheckOffsets(ctx context.Context) error {
-	return c.checkExist(ctx, c.Group+offsetsSuffix)
-}
-
-func (c *Cluster) checkExist(ctx context.Context, topics ...string) error {
-	for _, name := range topics {
+func (c *Cluster) CheckTopics(ctx context.Context) error {
+	for _, name := range c.Topics() {
 		if topic, err := c.Inner.Describe(ctx, name); err == nil && topic.Partitions == 0 {
 			return deletedError(name)
 		}
 	}
 	return nil
+}
+
+// CheckOffsets returns an error unless the topic of the offsets is known to exist. Without it,
+// connectors would copy everything again.
+func (c *Cluster) CheckOffsets(ctx context.Context) error {
+	name := c.Group + offsetsSuffix
+	topic, err := c.Inner.Describe(ctx, name)
+	if err == nil && topic.Partitions == 0 {
+		return deletedError(name)
+	}
+	return link.SDK.ExplainWrite(name, err)
 }
 
 func deletedError(topic string) error {
