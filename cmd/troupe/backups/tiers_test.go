@@ -239,3 +239,24 @@ func TestARestoredClusterTakesOverTheTiers(t *testing.T) {
 	}
 	untiered.expectRecords("t", want)
 }
+
+func TestDeletingTheClaimsOfADrillAllowsBackupsAgain(t *testing.T) {
+	original := start(t)
+	original.CreateTopic("t", 1)
+	original.write("t", "a")
+	drill := startTiered(t, t.TempDir())
+	if _, err := Create(t.Context(), original.client, drill.own, CreateOptions{}); err == nil {
+		t.Fatal("a backup is made in another cluster's store")
+	}
+	drill.Kill(1)
+	var claims []string
+	drill.check(drill.own.List("claims/", func(o logview.Object) error {
+		claims = append(claims, o.Name)
+		return nil
+	}))
+	for _, name := range claims {
+		drill.check(drill.own.Delete(name))
+	}
+	_, err := Create(t.Context(), original.client, drill.own, CreateOptions{})
+	original.check(err)
+}
