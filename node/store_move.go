@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/remote"
@@ -33,7 +35,7 @@ func (n *Node) checkMovedStore() error {
 		return nil
 	case !errors.Is(err, fs.ErrNotExist):
 		n.log.Info("the object store has a new address: checking its objects", "url", s.url)
-		err = n.findMissingObject()
+		err = tierAudit{s.meter, n.currentImage}.findMissingObject(n.ctx)
 	default:
 		err = nil
 	}
@@ -50,17 +52,21 @@ func (n *Node) checkMovedStore() error {
 	return nil
 }
 
+// tierAudit compares the tiers in the metadata with the objects of a store.
+type tierAudit struct {
+	store logview.Store
+	// image returns the latest metadata.
+	image func() *image.Image
+}
+
 // findMissingObject returns a *remote.Damaged if a tier's object is missing or cut short.
-func (n *Node) findMissingObject() error {
-	img, sizes := n.currentImage(), map[string]int64{}
-	err := n.store.meter.List(remote.Prefix, func(o logview.Object) error {
-		sizes[o.Name] = o.Size
-		return n.ctx.Err()
-	})
+func (a tierAudit) findMissingObject(start context.Context) error {
+	img := a.image()
+	sizes, err := remote.ObjectSizes(start, a.store)
 	if err != nil {
 		return err
 	}
-	workers, ctx := errgroup.WithContext(n.ctx)
+	workers, ctx := errgroup.WithContext(start)
 	workers.SetLimit(storeCheckWorkers)
 	for t := range img.Topics() {
 		for i, p := range t.Partitions {
@@ -68,23 +74,23 @@ func (n *Node) findMissingObject() error {
 				continue
 			}
 			workers.Go(func() error {
-				if err := n.checkTierObjects(t.PartitionID(int32(i)), p.Tier, sizes); err != nil {
+				if err := a.checkObjects(t.PartitionID(int32(i)), p.Tier, sizes); err != nil {
 					return fmt.Errorf("%s/%d: %w", t.Name, i, err)
 				}
 				return nil
 			})
 		}
 	}
-	return cmp.Or(workers.Wait(), n.ctx.Err())
+	return cmp.Or(workers.Wait(), start.Err())
 }
 
-// checkTierObjects accepts the absence of objects that have expired meanwhile.
-func (n *Node) checkTierObjects(id message.PartitionID, t *logview.Tier, sizes map[string]int64) error {
+// checkObjects accepts the absence of objects that have expired meanwhile.
+func (a tierAudit) checkObjects(id message.PartitionID, t *logview.Tier, sizes map[string]int64) error {
 	hasExpired := func(next int64) bool {
-		_, p := n.currentImage().Partition(id)
+		_, p := a.image().Partition(id)
 		return p == nil || !p.Tier.HasRecords() || p.Tier.Start >= next
 	}
-	err := remote.Walk(n.store.meter, t, func(e remote.Entry) error {
+	err := remote.Walk(a.store, t, func(e remote.Entry) error {
 		if hasExpired(e.Next) {
 			return nil
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/tier/reading"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 const (
@@ -71,15 +72,19 @@ func (r *Reader) recheck(c stage.Context, m *recheckDamage) {
 		r.removeDamage(m.Damage)
 		return
 	}
-	first := max(m.Err.First, p.Tier.Start)
-	r.machine.Read(c.Now(), m, &message.ReadRemote{Partition: m.Partition, Tier: p.Tier, Offset: first, Limit: first + 1})
+	r.machine.Read(c.Now(), m, readOfOne(m.Partition, p.Tier, m.Err.First))
+}
+
+// readOfOne asks for the batch at an offset, or for the tier's first one.
+func readOfOne(id message.PartitionID, tier *logview.Tier, offset int64) *message.ReadRemote {
+	first := max(offset, tier.Start)
+	return &message.ReadRemote{Partition: id, Tier: tier, Offset: first, Limit: first + 1}
 }
 
 func (r *Reader) probe(c stage.Context, m *probeOffset) {
 	r.currentRate(c)
 	if _, p := r.image.Partition(m.partition); p != nil && p.Tier.HasRecords() {
-		first := max(m.offset, p.Tier.Start)
-		r.machine.Read(c.Now(), m, &message.ReadRemote{Partition: m.partition, Tier: p.Tier, Offset: first, Limit: first + 1})
+		r.machine.Read(c.Now(), m, readOfOne(m.partition, p.Tier, m.offset))
 	}
 }
 

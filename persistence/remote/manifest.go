@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"context"
 	"encoding/binary"
 	"math"
 	"sort"
@@ -33,6 +34,15 @@ type Entry struct {
 
 // IsPage reports whether the entry's section is a page and not an index.
 func (e Entry) IsPage() bool { return e.Level > 0 }
+
+// ObjectSizes lists the objects with records, by name.
+func ObjectSizes(ctx context.Context, store logview.Store) (map[string]int64, error) {
+	sizes := map[string]int64{}
+	return sizes, store.List(Prefix, func(o logview.Object) error {
+		sizes[o.Name] = o.Size
+		return ctx.Err()
+	})
+}
 
 // CheckSize returns a *Damaged if an object of this size lacks batches or index. A missing one has
 // the size 0.

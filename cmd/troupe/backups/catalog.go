@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,7 +15,7 @@ import (
 )
 
 // inherit takes the chains of the cluster's newest draft, or else of its newest backup.
-func (c *creation) inherit() error {
+func (c *creation) inherit(ctx context.Context) error {
 	if c.Full {
 		return nil
 	}
@@ -31,7 +32,7 @@ func (c *creation) inherit() error {
 			c.copies[message.PartitionID{Topic: t.ID, Index: int32(i)}] = logCopy{chain: p.Chain, origin: origin}
 		}
 	}
-	c.objects, err = objectSizes(c.store)
+	c.objects, err = remote.ObjectSizes(ctx, c.store)
 	return err
 }
 

@@ -114,7 +114,7 @@ func Create(ctx context.Context, client *kgo.Client, store logview.Store, o Crea
 		return Created{}, err
 	}
 	defer h.release()
-	if err := c.inherit(); err != nil {
+	if err := c.inherit(ctx); err != nil {
 		return Created{}, err
 	}
 	created := Created{Resumed: len(c.drafts) > 0, Shared: c.shared}

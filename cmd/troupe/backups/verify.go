@@ -93,7 +93,7 @@ func missingObjects(ctx context.Context, store logview.Store, topics []backup.To
 	if err != nil || len(objects) == 0 {
 		return nil, err
 	}
-	sizes, err := objectSizes(store)
+	sizes, err := remote.ObjectSizes(ctx, store)
 	if err != nil {
 		return nil, err
 	}
@@ -108,14 +108,6 @@ func missingObjects(ctx context.Context, store logview.Store, topics []backup.To
 		}
 	}
 	return warnings, nil
-}
-
-func objectSizes(store logview.Store) (map[string]int64, error) {
-	sizes := map[string]int64{}
-	return sizes, store.List(remote.Prefix, func(o logview.Object) error {
-		sizes[o.Name] = o.Size
-		return nil
-	})
 }
 
 func (o verifiedObject) damage() (Damage, bool) {
