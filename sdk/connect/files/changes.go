@@ -49,7 +49,7 @@ func (m *matching) apply() {
 	}
 	for name := range m.tracks {
 		if next[name] == nil {
-			m.changes = append(m.changes, connect.Offset{Partition: connect.Fields{"filename": name}})
+			m.changes = append(m.changes, connect.Offset{Partition: partitionOf(name)})
 		}
 	}
 	for _, t := range changed {
@@ -68,7 +68,9 @@ func (m *matching) move(t *track, e entry) {
 	if !e.isSameFile(t.entry) && !t.isUnbound && t.position.Byte > 0 {
 		m.reportCopy(e.name, t.position.Byte)
 	}
-	if !e.isSameFile(t.entry) || t.isDetached {
+	if !e.isSameFile(t.entry) && isPacked(e.name) {
+		m.keepOpen(t)
+	} else if !e.isSameFile(t.entry) || t.isDetached {
 		t.close()
 	}
 	t.reader = nil
@@ -104,6 +106,9 @@ func (m *matching) lose(t *track, isReplaced bool) {
 	if !t.isMissing && !t.isUnbound && t.size > 0 && (!t.isComplete || isReplaced && !isOpen && !t.isRotated()) {
 		m.Log.Warn("a file is gone or overwritten; anything after the position was not read", "file", t.name, "position", t.position.Byte)
 		m.Report("lost", fmt.Sprintf("%s is gone or overwritten: anything after its byte %d was not read", t.name, t.position.Byte))
+	}
+	if isOpen {
+		m.keepOpen(t)
 	}
 	t.close()
 	t.isDetached = false

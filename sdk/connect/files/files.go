@@ -73,7 +73,7 @@ func checkPattern(d connect.Directories, pattern string) error {
 }
 
 func checkOffset(o connect.Offset) error {
-	if len(o.Partition) != 1 || o.Partition.Text("filename") == "" {
+	if len(o.Partition) != 1 || nameIn(o.Partition, "filename") == "" {
 		return errors.New(`the partition must be {"filename": NAME}`)
 	}
 	position, has := o.Position["position"]

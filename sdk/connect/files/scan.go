@@ -85,6 +85,7 @@ func (s *source) list(directories map[string]bool) (listing, error) {
 
 // scan brings the tracks up to date. It returns false if files were renamed meanwhile.
 func (s *source) scan() (isStable bool, err error) {
+	s.followDeleted()
 	l, err := s.list(nil)
 	if err != nil {
 		return false, err

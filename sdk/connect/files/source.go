@@ -39,6 +39,7 @@ type source struct {
 	isScanned bool
 	// knownCopies has the files that were last left unread as copies.
 	knownCopies listing
+	deleted     []deletedFile
 	// changes has the offsets that the last scan has changed.
 	changes  []connect.Offset
 	queue    []turn
@@ -251,6 +252,9 @@ func (s *source) readBatch(t *track, before fingerprint, batch *connect.Batch) e
 func (s *source) Close() error {
 	for _, t := range s.tracks {
 		t.close()
+	}
+	for _, d := range s.deleted {
+		d.file.Close()
 	}
 	return nil
 }

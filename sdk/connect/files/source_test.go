@@ -151,9 +151,10 @@ func (f *follower) expect(want string) {
 				got = append(got, fmt.Sprint(r.Value.Value))
 			}
 			for _, o := range batch.Offsets {
-				f.offsets[o.Partition.Text("filename")], _ = json.Marshal(o)
+				name := nameIn(o.Partition, "filename")
+				f.offsets[name], _ = json.Marshal(o)
 				if o.Position == nil {
-					delete(f.offsets, o.Partition.Text("filename"))
+					delete(f.offsets, name)
 				}
 			}
 		}

@@ -3,11 +3,13 @@ package files
 import (
 	"cmp"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/filetime"
@@ -101,8 +103,8 @@ type track struct {
 }
 
 func loadTrack(o connect.Offset) *track {
-	name, f := o.Partition.Text("filename"), o.Position
-	t := &track{entry: entry{name: name}, origin: cmp.Or(f.Text("rotated_from"), name), position: tabular.PositionOf(f)}
+	name, f := nameIn(o.Partition, "filename"), o.Position
+	t := &track{entry: entry{name: name}, origin: cmp.Or(nameIn(f, "rotated_from"), name), position: tabular.PositionOf(f)}
 	stored, ok := parseFingerprint(f.Text("fingerprint"))
 	if !ok || stored.position != t.position.Byte {
 		t.position = tabular.Position{Byte: t.position.Byte}
@@ -135,9 +137,28 @@ func (t *track) offset() connect.Offset {
 		f["missing"] = true
 	}
 	if t.isRotated() {
-		f["rotated_from"] = t.origin
+		setName(f, "rotated_from", t.origin)
 	}
-	return connect.Offset{Partition: connect.Fields{"filename": t.name}, Position: f}
+	return connect.Offset{Partition: partitionOf(t.name), Position: f}
+}
+
+func partitionOf(name string) connect.Fields {
+	f := connect.Fields{}
+	setName(f, "filename", name)
+	return f
+}
+
+// setName escapes a name that is no UTF-8, since JSON would change it.
+func setName(f connect.Fields, field, name string) {
+	if !utf8.ValidString(name) {
+		field, name = "escaped_"+field, url.PathEscape(name)
+	}
+	f[field] = name
+}
+
+func nameIn(f connect.Fields, field string) string {
+	name, _ := url.PathUnescape(f.Text("escaped_" + field)) // a wrong one is no file's
+	return name + f.Text(field)
 }
 
 func (t *track) isRotated() bool { return t.name != t.origin }
