@@ -32,7 +32,8 @@ type Batch struct {
 	// After an error it may be durable or not. Done must not block.
 	Done func(skipped int, err error)
 	// Refuse, unless it is nil, is called instead of Done if a record is bad. None of the batch is
-	// then written, and the task goes on, whatever errors.tolerance allows. It must not block.
+	// then written, and the task goes on, whatever errors.tolerance allows. It must not block, and can
+	// be called while Poll runs.
 	Refuse func(reason error)
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -18,8 +19,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/sr"
+
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+	"github.com/troupe-broker/troupe/sdk/connect/worker"
+	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 func must(t *testing.T, err error) {
@@ -120,6 +125,34 @@ func TestWebhookToTopic(t *testing.T) {
 	if r := records[0]; len(records) != 1 || string(r.Key) != "7" || string(r.Value) != event || len(r.Headers) != 1 ||
 		string(r.Headers[0].Value) != "push" {
 		t.Errorf("%d records, the first %+v", len(records), r)
+	}
+}
+
+func TestARequestThatTheTopicRefusesHoldsUpNoOther(t *testing.T) {
+	t.Parallel()
+	s := &sender{}
+	c := connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{s.connector()}}, embed.Registry())
+	registry, err := sr.NewClient(sr.URLs(c.Broker.RegistryURL()))
+	must(t, err)
+	_, err = registry.CreateSchema(t.Context(), "t-value", sr.Schema{Type: sr.TypeJSON, Schema: `{"type":"integer","multipleOf":2}`})
+	must(t, err)
+	c.Broker.CreateTopic("t", 1, "schema.value.validation=payload")
+	c.Put("hook", "connector.class=WebhookSource", "listen=0", "topic=t", "request.timeout.ms=1m")
+	c.Await("the webhook", func() bool { return s.url.Load() != nil })
+	url := s.url.Load()
+	var senders sync.WaitGroup
+	for n := range 20 {
+		senders.Go(func() {
+			for range 2 {
+				if got, want := s.post(fmt.Sprint(n), fmt.Sprint("Idempotency-Key:", n)), []int{200, 422}[n%2]; got != want {
+					t.Errorf("%d gets %d, want %d", n, got, want)
+				}
+			}
+		})
+	}
+	senders.Wait()
+	if values := c.AwaitValues("t", 10); len(values) != 10 || s.url.Load() != url {
+		t.Errorf("the topic has %v, want the even numbers from one task", values)
 	}
 }
 

@@ -53,3 +53,18 @@ func (t topicPartitioner) Partition(r *kgo.Record, n int) int {
 
 // OnNewBatch implements kgo.TopicPartitionerOnNewBatch.
 func (t topicPartitioner) OnNewBatch() { t.others.(kgo.TopicPartitionerOnNewBatch).OnNewBatch() }
+
+// Route is how a record gets its partition. The client overwrites that in the record.
+type Route struct {
+	partition int32
+	mark      int64
+}
+
+// RouteOf returns that of a record that the client has not had yet.
+func RouteOf(r *kgo.Record) Route { return Route{r.Partition, r.ProducerID} }
+
+// Copy returns a record that can be written again.
+func (t Route) Copy(r *kgo.Record) *kgo.Record {
+	return &kgo.Record{Topic: r.Topic, Partition: t.partition, ProducerID: t.mark, Key: r.Key, Value: r.Value, Headers: r.Headers,
+		Timestamp: r.Timestamp}
+}

@@ -22,8 +22,8 @@ import (
 // so long, unless its task starts elsewhere.
 const TransactionTimeout = 30 * time.Second
 
-// Producer writes the transactions of one transactional ID. It must be closed after any error. The
-// next producer of the ID then settles the outcome.
+// Producer writes the transactions of one transactional ID. It must be closed after any error but
+// a refusal. The next producer of the ID then settles the outcome.
 type Producer struct {
 	client link.Client
 	id     string
@@ -148,6 +148,44 @@ func (p *Producer) Write(ctx context.Context, offsets GroupOffsets, records ...*
 	return t.Commit(offsets)
 }
 
+// IsRefusal reports whether the brokers will not take some records. The transaction is then open,
+// and [Producer.Abort] makes the producer usable again.
+func IsRefusal(err error) bool {
+	refusals := []error{kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.MessageTooLarge, kerr.RecordListTooLarge}
+	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
+}
+
+// Try writes records in a transaction that stays open for [Producer.Abort].
+func (p *Producer) Try(ctx context.Context, records []*kgo.Record) error {
+	t, err := p.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.cancel()
+	for _, r := range records {
+		t.Produce(r)
+	}
+	return t.Wait()
+}
+
+// Abort ends an open transaction. It fences nobody: a producer that is replaced gets an error.
+func (p *Producer) Abort(ctx context.Context) error {
+	if !p.isOpen {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, TransactionTimeout)
+	defer cancel()
+	err := p.kafka.AbortBufferedRecords(ctx)
+	if err == nil {
+		err = p.kafka.EndTransaction(ctx, kgo.TryAbort)
+	}
+	if err != nil {
+		return p.explain(err)
+	}
+	p.isOpen = false
+	return nil
+}
+
 func (p *Producer) sendOffsets(ctx context.Context, offsets GroupOffsets) error {
 	id, epoch, err := p.kafka.ProducerID(ctx)
 	if err != nil {
@@ -219,15 +257,10 @@ func commitError(request *kmsg.TxnOffsetCommitRequest, response *kmsg.TxnOffsetC
 
 // Close tries for a moment to abort an open transaction, which would hold up readers.
 func (p *Producer) Close() {
-	if p.isOpen {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		stop := context.AfterFunc(ctx, p.kill)
-		if p.kafka.AbortBufferedRecords(ctx) == nil {
-			_ = p.kafka.EndTransaction(ctx, kgo.TryAbort) // else the next producer or the timeout aborts it
-		}
-		stop()
-		cancel()
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	context.AfterFunc(ctx, p.kill)
+	_ = p.Abort(ctx) // else the next producer or the timeout aborts it
 	p.kill()
 	p.kafka.Close()
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -99,6 +100,12 @@ func (o *Offsets) Sink(ctx context.Context, connector string) (SinkOffsets, erro
 		all.stored[connect.Partition{Topic: place.Topic, Number: place.Partition}] = progress
 	}
 	fetched, err := o.cluster.Admin.FetchOffsets(kadm.RequireStable(ctx), SinkGroup(connector))
+	for range 100 { // while another task commits
+		if !errors.Is(cmp.Or(err, fetched.Error()), kerr.UnstableOffsetCommit) || !Sleep(ctx, 20*time.Millisecond) {
+			break
+		}
+		fetched, err = o.cluster.Admin.FetchOffsets(kadm.RequireStable(ctx), SinkGroup(connector))
+	}
 	if failure := cmp.Or(err, fetched.Error()); failure != nil && !errors.Is(failure, kerr.GroupIDNotFound) {
 		return all, link.SDK.Explain("group "+SinkGroup(connector), failure)
 	}

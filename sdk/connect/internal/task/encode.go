@@ -21,12 +21,16 @@ const recordMemory = 160
 // encoded is a batch of a source as Kafka's records.
 type encoded struct {
 	records []kgo.Record
+	// routes has that of each record.
+	routes  []state.Route
 	offsets []*kgo.Record
 	// bytes is about the memory of both.
 	bytes     int
 	skipped   int
 	isAwaited bool
 	done      func(skipped int, err error)
+	// refuse is nil unless the source takes refusals, and later batches do not rest on this one.
+	refuse func(reason error)
 }
 
 // weight is the batch's share of the queue. A batch that is larger than the queue passes alone.
@@ -66,7 +70,8 @@ func newEncoder(u *run) *encoder {
 
 // encode returns a batch also with an error, so that it can be finished.
 func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, error) {
-	b := &encoded{records: make([]kgo.Record, 0, len(batch.Records)), isAwaited: batch.IsAwaited, done: batch.Done}
+	b := &encoded{records: make([]kgo.Record, 0, len(batch.Records)), routes: make([]state.Route, 0, len(batch.Records)),
+		isAwaited: batch.IsAwaited, done: batch.Done}
 	e.topic = ""
 	for _, reason := range batch.Skipped {
 		b.skipped++
@@ -92,6 +97,7 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 		}
 		if keep {
 			b.records = b.records[:len(b.records)+1]
+			b.routes = append(b.routes, state.RouteOf(out))
 			b.bytes += sizeOf(out) + recordMemory
 		}
 	}
@@ -104,6 +110,9 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 	}
 	for _, r := range b.offsets {
 		b.bytes += sizeOf(r)
+	}
+	if len(b.offsets) == len(batch.Offsets) { // no long field has changed
+		b.refuse = batch.Refuse
 	}
 	return b, nil
 }

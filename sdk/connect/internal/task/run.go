@@ -155,12 +155,14 @@ func (u *run) beginGeneration(ctx context.Context) error {
 	return offsets.Sync(ctx)
 }
 
+func (u *run) skipsBad() bool { return u.plan.Config.Text("errors.tolerance") == "all" }
+
 // tolerate returns nil if a bad record may be skipped, and logs that. place names the record.
 func (u *run) tolerate(place string, failure *plan.Failure) error {
 	if connect.IsUnavailable(failure) || u.work.Err() != nil {
 		return fmt.Errorf("%s: %w", place, failure)
 	}
-	if u.plan.Config.Text("errors.tolerance") != "all" {
+	if !u.skipsBad() {
 		return fmt.Errorf("%s: %w (mend that, or let errors.tolerance=all drop the record)", place, failure)
 	}
 	message := u.plan.Redact(place + ": " + failure.Error())
@@ -173,6 +175,7 @@ func (u *run) tolerate(place string, failure *plan.Failure) error {
 
 // skipLog limits the lines about skipped records to ten a second.
 type skipLog struct {
+	mu               sync.Mutex
 	second           time.Time
 	logged, unlogged int
 }
@@ -180,6 +183,8 @@ type skipLog struct {
 // admit reports whether a line is written, and how many were not since the last.
 func (l *skipLog) admit(now time.Time) (unlogged int, logs bool) {
 	const linesMax = 10
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if now.Sub(l.second) >= time.Second {
 		l.second = now
 		l.logged = 0

@@ -114,7 +114,14 @@ func (s *sourceRun) poll(ctx context.Context) error {
 func (s *sourceRun) commitAll() error {
 	for first := range s.queue {
 		batches, err := s.commit(first)
+		isRefused := state.IsRefusal(err)
+		if isRefused {
+			err = nil
+		}
 		for _, b := range batches {
+			if isRefused && err == nil {
+				err = s.commitAgain(b)
+			}
 			if err == nil {
 				s.report.count(len(b.records), b.skipped)
 			}
