@@ -170,6 +170,7 @@ func TestRefusedOptions(t *testing.T) {
 		"has no user":               users("# nobody\n"),
 		"line 2: the name or":       users("a: b\nsesame\n"),
 		"line 1: this kind of hash": users("a:$apr1$sesame"),
+		"references are not":        users("a: ${env:sesame}"),
 		"hash is damaged":           users("a:$2y$05$sesame"),
 		"UTF-16":                    users("\xff\xfea\x00"),
 		"take no passwords":         {KafkaLogins: true, Client: open},

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
 	"github.com/troupe-broker/troupe/sdk/properties"
 )
 
@@ -58,6 +59,8 @@ func checkUser(p properties.Property) error {
 		return errors.New("the name or the password is missing: write NAME: PASSWORD")
 	case slices.ContainsFunc(others, func(prefix string) bool { return strings.HasPrefix(p.Value, prefix) }):
 		return errors.New("this kind of hash is not supported: make one with htpasswd -B")
+	case plan.LooksLikeReference(p.Value):
+		return errors.New("references are not resolved in this file: write the password, or its hash from htpasswd -B")
 	case isBcrypt(p.Value) && (notBcrypt != nil || len(p.Value) != 60):
 		return errors.New("the bcrypt hash is damaged: make one with htpasswd -B")
 	}

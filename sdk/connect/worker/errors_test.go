@@ -200,7 +200,8 @@ func TestSecretsComeFromFilesAndAreNeverShown(t *testing.T) {
 	outside := filepath.Join(t.TempDir(), "secret")
 	must(t, os.WriteFile(outside, []byte("outside"), 0o600))
 	must(t, os.Symlink(outside, file+".link"))
-	for _, reference := range []string{"${env:PATH}", "${file:" + outside + "}", "${file:" + file + ".link}", "${file:" + file + ":none}"} {
+	for _, reference := range []string{"${env:PATH}", "${file:" + outside + "}", "${file:" + file + ".link}", "${file:" + file + ":none}",
+		"${secrets:kafka/hook:token}", "${ENV:CONNECT_X}", "${CONNECT_X}", "${env:CONNECT_X", "$CONNECT_X", "Bearer $(cat token)", "{{ .Token }}"} {
 		if problems := c.Worker.Validate(t.Context(), connecttest.Settings("name=x", "connector.class=Leaky",
 			"key="+reference)); len(problems) != 1 {
 			t.Errorf("%s has the problems %v", reference, problems)

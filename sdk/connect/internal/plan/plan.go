@@ -52,6 +52,7 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	problems.add("", err)
 	defaults, defaultSecrets, err := c.Secrets.resolve(c.Defaults)
 	problems.add("", err)
+	problems.add("", errors.Join(checkReferences(Settings(connector), settings), checkReferences(nil, c.Defaults)))
 	p := &Plan{Connector: connector, Name: settings["name"], directories: c.Directories, ownTopics: c.OwnTopics,
 		Redact: redactor(slices.Concat(secrets, defaultSecrets, c.literalSecrets(settings), c.literalSecrets(c.Defaults)))}
 	p.Config, err = connect.NewConfig(Settings(connector), values)

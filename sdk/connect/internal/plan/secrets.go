@@ -91,6 +91,31 @@ func (s Secrets) variable(name string) (string, error) {
 	return value, nil
 }
 
+// foreignReference matches one to a provider that does not exist here, such as ${vault:PATH:KEY}.
+var foreignReference = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\$\{ *[A-Za-z][\w.-]* *:`) })
+
+// unexpanded matches what a shell or a template would have replaced.
+var unexpanded = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\$\{|\{\{.*\}\}|(^|[ :])(\$\(.*\)|\$[A-Z_][A-Z0-9_]*|%[A-Z_][A-Z0-9_]*%)$`)
+})
+
+// LooksLikeReference reports whether a secret was meant to be replaced by another. As it stands, it
+// would let in everybody who can read it.
+func LooksLikeReference(secret string) bool { return unexpanded().MatchString(secret) }
+
+// checkReferences refuses those that would stay in the settings as they are.
+func checkReferences(definitions []connect.Setting, settings map[string]string) error {
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		rest := reference().ReplaceAllString(settings[name], "")
+		if foreignReference().MatchString(rest) || isSecret(definitions, name) && LooksLikeReference(rest) {
+			errs = append(errs, connect.Invalid(name, "it has a reference that the worker cannot resolve: write ${env:NAME}, "+
+				"${file:PATH:KEY} or ${directory:PATH:FILE}, which also give a value that really looks so"))
+		}
+	}
+	return errors.Join(errs...)
+}
+
 // isSecret reports whether a setting is a secret, by its definition or else by its name.
 func isSecret(definitions []connect.Setting, name string) bool {
 	if i := slices.IndexFunc(definitions, func(s connect.Setting) bool { return s.Matches(name) }); i >= 0 {
@@ -98,9 +123,8 @@ func isSecret(definitions []connect.Setting, name string) bool {
 			return definitions[i].Kind == connect.Password
 		}
 	}
-	return slices.ContainsFunc([]string{"password", "secret", "token", "user.info", "jaas.config", "keystore.key"}, func(word string) bool {
-		return strings.Contains(strings.ToLower(name), word)
-	})
+	words := []string{"password", "secret", "token", "user.info", "jaas.config", "keystore.key", "license"}
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(strings.ToLower(name), word) })
 }
 
 // Hide returns settings as they may be shown. References to files and variables stay.
