@@ -151,6 +151,9 @@ func castNumber(number string, to connect.Type) (any, error) {
 func parseAs(text string, to connect.Type) (any, error) {
 	text = strings.TrimSpace(text)
 	if to == connect.TypeBoolean {
+		if !strings.EqualFold(text, "true") && !strings.EqualFold(text, "false") {
+			return nil, errors.New("the string is neither true nor false")
+		}
 		return strings.EqualFold(text, "true"), nil
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
