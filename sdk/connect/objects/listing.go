@@ -23,7 +23,7 @@ func (s *source) list(ctx context.Context) ([]connect.Offset, error) {
 	}
 	s.listings++
 	s.waiting = nil
-	began, count, added := time.Now(), 0, 0
+	began, count, added, pause := time.Now(), 0, 0, s.poll
 	err := s.store.List(ctx, s.prefix, s.settle, func(o store.Object, isSettled bool) error {
 		if !s.task.Owns(o.Key) || s.topicOf(o.Key) == "" {
 			return nil
@@ -41,6 +41,9 @@ func (s *source) list(ctx context.Context) ([]connect.Offset, error) {
 				s.objectsMax)
 		}
 		isRead := p.isDone && p.version == o.Version && !filetime.Differ(p.born, o.Born) && (p.fault == "" || s.skipsBad)
+		if !isSettled {
+			pause = min(s.poll, s.settle)
+		}
 		if isSettled && o.Size > 0 && !isRead {
 			s.waiting = append(s.waiting, o)
 		}
@@ -49,7 +52,7 @@ func (s *source) list(ctx context.Context) ([]connect.Offset, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.nextListing = time.Now().Add(s.pauseAfter(time.Since(began)))
+	s.nextListing = time.Now().Add(s.pauseAfter(time.Since(began), pause))
 	slices.SortFunc(s.waiting, func(a, b store.Object) int { return strings.Compare(a.Key, b.Key) })
 	s.task.Report("objects", fmt.Sprintf("%s listed, %s of them new", text.Count(count), text.Count(len(s.waiting))))
 	s.reportFaults()
@@ -61,11 +64,11 @@ func (s *source) list(ctx context.Context) ([]connect.Offset, error) {
 
 // pauseAfter returns the pause after a listing. Slow listings lengthen it, but one alone does not,
 // since it may have waited for the end of an outage.
-func (s *source) pauseAfter(took time.Duration) time.Duration {
+func (s *source) pauseAfter(took, least time.Duration) time.Duration {
 	const pauseMax = 30 * time.Second
 	usual := min(took, s.listingTook)
 	s.listingTook = took
-	return max(s.poll, min(4*usual, pauseMax))
+	return max(least, min(4*usual, pauseMax))
 }
 
 // forgetMissing drops the offsets of objects that the last listing lacks. That waits until room is

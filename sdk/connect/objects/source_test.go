@@ -136,10 +136,10 @@ func TestMillisecondsAsText(t *testing.T) {
 }
 
 func TestAnOutageDoesNotLengthenThePause(t *testing.T) {
-	s := &source{sourceOptions: sourceOptions{poll: time.Second}}
+	s := &source{}
 	var pauses []time.Duration
 	for _, seconds := range []time.Duration{0, 45, 2, 3, 60, 60} {
-		pauses = append(pauses, s.pauseAfter(seconds*time.Second))
+		pauses = append(pauses, s.pauseAfter(seconds*time.Second, time.Second))
 	}
 	equal(t, pauses, "[1s 1s 8s 8s 12s 30s]")
 }

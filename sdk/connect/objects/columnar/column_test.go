@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/format"
+
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -25,5 +28,17 @@ func TestALongValueIsReadBack(t *testing.T) {
 	columns := r.file.Metadata().RowGroups[0].Columns
 	if long, short := columns[0].MetaData.Statistics, columns[1].MetaData.Statistics; long.MaxValue != nil || string(short.MaxValue) != "b" {
 		t.Errorf("the maxima are %.10q and %q", long.MaxValue, short.MaxValue)
+	}
+}
+
+func TestTimestampsKeepUnitAndZone(t *testing.T) {
+	for _, unit := range []parquet.TimeUnit{parquet.Millisecond, parquet.Microsecond, parquet.Nanosecond} {
+		for _, isUTC := range []bool{false, true} {
+			read := parquet.TimestampAdjusted(unit, isUTC)
+			s, _ := leafSource(read.Type(), &format.SchemaElement{})
+			if written := int64Node(s); written.Type().String() != read.Type().String() {
+				t.Errorf("%v becomes %v", read.Type(), written.Type())
+			}
+		}
 	}
 }

@@ -55,7 +55,7 @@ func leafSource(t parquet.Type, e *format.SchemaElement) (*connect.Schema, func(
 	case *format.TimeType:
 		name = timeName(logical.Unit, connect.TimeName, "Time")
 	case *format.TimestampType:
-		name = timeName(logical.Unit, connect.TimestampName, "Timestamp")
+		return timestampSchema(logical), func(v parquet.Value) any { return v.Int64() }
 	}
 	switch t.Kind() {
 	case parquet.Boolean:
@@ -72,6 +72,20 @@ func leafSource(t parquet.Type, e *format.SchemaElement) (*connect.Schema, func(
 		return &connect.Schema{Type: connect.TypeFloat64}, func(v parquet.Value) any { return v.Double() }
 	}
 	return &connect.Schema{Type: connect.TypeBytes}, func(v parquet.Value) any { return append([]byte{}, v.ByteArray()...) }
+}
+
+// utcParameter marks one of Debezium's timestamps as an instant. Without it they have no zone.
+const utcParameter = "parquet.isAdjustedToUTC"
+
+func timestampSchema(t *format.TimestampType) *connect.Schema {
+	s := &connect.Schema{Type: connect.TypeInt64, Name: timeName(t.Unit, debeziumTime+"Timestamp", "Timestamp")}
+	switch {
+	case t.IsAdjustedToUTC && t.Unit.Value.Duration() == time.Millisecond:
+		s.Name = connect.TimestampName
+	case t.IsAdjustedToUTC:
+		s.Parameters = map[string]string{utcParameter: "true"}
+	}
+	return s
 }
 
 func timeName(unit format.TimeUnit, millis, kind string) string {

@@ -55,7 +55,7 @@ func schemaLeaf(s *connect.Schema) *column {
 	case connect.TypeInt32:
 		return leafOf(int32Node(s.Name), parquet.Int32Value)
 	case connect.TypeInt64:
-		return leafOf(int64Node(s.Name), parquet.Int64Value)
+		return leafOf(int64Node(s), parquet.Int64Value)
 	case connect.TypeFloat32:
 		return leafOf(parquet.Leaf(parquet.FloatType), parquet.FloatValue)
 	case connect.TypeFloat64:
@@ -86,16 +86,17 @@ func int32Node(name string) parquet.Node {
 	return parquet.Leaf(parquet.Int32Type)
 }
 
-func int64Node(name string) parquet.Node {
-	switch name {
+func int64Node(s *connect.Schema) parquet.Node {
+	isUTC := s.Parameters[utcParameter] == "true"
+	switch s.Name {
 	case connect.TimestampName:
 		return parquet.Timestamp(parquet.Millisecond)
 	case debeziumTime + "Timestamp":
 		return parquet.TimestampAdjusted(parquet.Millisecond, false)
 	case debeziumTime + "MicroTimestamp":
-		return parquet.TimestampAdjusted(parquet.Microsecond, false)
+		return parquet.TimestampAdjusted(parquet.Microsecond, isUTC)
 	case debeziumTime + "NanoTimestamp":
-		return parquet.TimestampAdjusted(parquet.Nanosecond, false)
+		return parquet.TimestampAdjusted(parquet.Nanosecond, isUTC)
 	case debeziumTime + "MicroTime":
 		return parquet.Time(parquet.Microsecond)
 	case debeziumTime + "NanoTime":
