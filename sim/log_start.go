@@ -15,7 +15,7 @@ type logStart struct {
 
 // check notes the bounds of a replica. If it leads after an unclean election, no follower in sync
 // may have kept a higher log start from before. Followers may move theirs ahead later, since each
-// applies retention by itself.
+// applies retention by itself. A log start within the tier has deleted nothing.
 func (s *logStarts) check(o *clusterChecker, h *host, of *check.Partition, b logview.Bounds) {
 	if s.last == nil {
 		s.last = map[partitionCopy]logStart{}
@@ -29,7 +29,7 @@ func (s *logStarts) check(o *clusterChecker, h *host, of *check.Partition, b log
 	}
 	for _, n := range p.ISR {
 		kept := s.last[partitionCopy{n, of}]
-		if kept.epoch < b.LeaderEpoch && kept.offset > b.LogStart && o.bounds(n, of).LogStart == kept.offset {
+		if kept.epoch < b.LeaderEpoch && kept.offset > max(b.LogStart, p.Tier.OrZero().End) && o.bounds(n, of).LogStart == kept.offset {
 			o.trial.history.Fail(check.LogStartIsTheLeaders, "%s: node %d is in sync with the log start %d of epoch %d, and node %d leads from %d.",
 				of, n, kept.offset, kept.epoch, h.ID, b.LogStart)
 		}

@@ -32,9 +32,10 @@ func (p *Partition) DamagedTo() (offset int64) {
 	return offset
 }
 
-// Unreadable checks an offset that a response reports as damaged.
+// Unreadable checks an offset that a response reports as damaged. An upload that was given up can
+// be: the simulator deletes objects before the lease of a node that is cut off has ended.
 func (h *History) Unreadable(p *Partition, offset int64) {
-	if !p.IsDamaged(offset) {
+	if !p.IsDamaged(offset) && offset >= min(p.deleteRequestedTo, p.uploadedTo) {
 		h.Fail(DamageIsNamed, "%s: offset %d was reported as damaged, and the damaged ranges are %v.", p, offset, p.damage)
 	}
 }
