@@ -176,8 +176,8 @@ func TestADeposedLeaderConfirmsNothing(t *testing.T) {
 	}
 }
 
-// TestReadBarriersShareReadIndexes checks that many clients cause few rounds of the quorum, and that
-// none waits for a tick.
+// TestReadBarriersShareReadIndexes checks that many clients cause few rounds of the quorum, and
+// that none waits for a tick.
 func TestReadBarriersShareReadIndexes(t *testing.T) {
 	w := three(t, controller.Options{})
 	follower := others(w.image(1).Leader, 1, 2, 3)[0]

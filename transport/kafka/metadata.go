@@ -28,7 +28,7 @@ const listenerNotFound message.Code = 72
 // onMetadata lets the image catch up with the metadata quorum before it describes topics.
 //
 // A client asks as soon as one node has refused its leader epoch, often at a node that lacks this
-// change for another millisecond. With the old leader it would fail again, and back off for seconds.
+// change for another millisecond. With the old leader it would fail again, and back off.
 func onMetadata(c stage.Context, r *Request, q *kmsg.MetadataRequest) {
 	hasNoTopics := r.Version >= 1 && q.Topics != nil && len(q.Topics) == 0
 	if hasNoTopics || r.Image.BrokerCount() < 2 || r.Image.Outdated(c.Now()) || c.Now().Before(r.conn.noBarrierUntil) {
@@ -45,8 +45,8 @@ func onMetadata(c stage.Context, r *Request, q *kmsg.MetadataRequest) {
 }
 
 // respondMetadata responds from the metadata image. It creates a missing topic if that is allowed
-// (S41). Kafka then returns an error to retry; this broker responds once the topic serves, and saves
-// the client a round trip.
+// (S41). Kafka then returns an error to retry; this broker responds once the topic serves, and
+// saves the client a round trip.
 func respondMetadata(c stage.Context, r *Request, q *kmsg.MetadataRequest) {
 	if r.Version >= 12 && slices.ContainsFunc(q.Topics, namedByID) {
 		// Kafka does so, too.

@@ -61,7 +61,8 @@ func (s *source) reopen(d deletedFile, info os.FileInfo) bool {
 	if !t.isSpent() {
 		t.name = fmt.Sprint(t.name, detachedMark, t.inode, ")")
 	}
-	if d.read.isMissing && s.tracks[d.read.name] == d.read { // the file must not continue both if it returns
+	// A file that returns must not continue two tracks.
+	if d.read.isMissing && s.tracks[d.read.name] == d.read {
 		delete(s.tracks, d.read.name)
 		s.changes = append(s.changes, connect.Offset{Partition: partitionOf(d.read.name)})
 	}
