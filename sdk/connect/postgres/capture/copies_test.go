@@ -35,7 +35,7 @@ func testDeferredKeys(r *rig) {
 }
 
 func testMissingDeletes(r *rig) {
-	r.exec(`CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); CREATE TABLE c (id int PRIMARY KEY);
+	r.exec(`CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); CREATE TABLE c (id int);
 		CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1);
 		INSERT INTO a VALUES (1), (2); CREATE PUBLICATION dbz_publication FOR TABLE a, b, c, p WITH (publish_via_partition_root)`)
 	r.start()
@@ -52,7 +52,7 @@ func testMissingDeletes(r *rig) {
 	r.stop()
 	r.details.Clear()
 	r.start()
-	for _, want := range []string{"a (read again after a gap)", "b (dropped)", "c (left the capture)", "p (a partition was"} {
+	for _, want := range []string{"a (read again after a gap)", "b (dropped)", "c (left the capture; it has no key", "p (a partition was"} {
 		r.contains(r.detail("missing deletes"), "public."+want)
 	}
 }
@@ -158,9 +158,10 @@ func testSynchronousStandby(r *rig) {
 func testKeySpellings(r *rig) {
 	r.exec(`CREATE EXTENSION citext; CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 		CREATE TABLE a (k citext PRIMARY KEY); CREATE TABLE b (k text COLLATE loose PRIMARY KEY); CREATE TABLE c (k text PRIMARY KEY, v citext);
-		INSERT INTO a VALUES ('U'); INSERT INTO b VALUES ('U'); INSERT INTO c VALUES ('U')`)
+		INSERT INTO a VALUES ('U'); INSERT INTO b VALUES ('U'); INSERT INTO c VALUES ('U');
+		CREATE TABLE d (v text); ALTER TABLE d REPLICA IDENTITY FULL; INSERT INTO d VALUES ('U')`)
 	r.start()
-	records := r.take(3)
+	records := r.take(4)
 	r.exec("UPDATE a SET k = 'u'; UPDATE b SET k = 'u'")
 	for _, record := range append(records, r.take(6)...) {
 		if (record.Partition == nil) != (record.Topic == "shop.public.c") {

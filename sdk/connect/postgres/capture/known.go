@@ -45,7 +45,7 @@ func (s *source) remember() bool {
 		old, isKnown := all[oid]
 		isRenamed := isKnown && old.Name != t.String()
 		if isRenamed {
-			s.warnStale(old.Name, "renamed")
+			s.warnStale(old.Name, withRepeats("renamed", t))
 		}
 		if t.unsentKey != "" && !slices.Contains(s.at.Stale, t.String()+" ("+unsentCause+")") {
 			s.noteStale(t.String(), unsentCause)
@@ -73,7 +73,7 @@ func (s *source) forgetRenamed(l *listing) {
 			continue
 		}
 		if old := s.at.Known[oid].Name; old != t.String() {
-			s.warnStale(old, "renamed")
+			s.warnStale(old, withRepeats("renamed", t))
 		}
 		delete(s.read, oid)
 		if s.at.Border != nil && s.at.Border.Table == oid {
@@ -97,14 +97,22 @@ func (s *source) warnLeft(oid uint32, l *listing) {
 	if name == "" {
 		name = fmt.Sprint("the table with the OID ", oid)
 	}
-	switch {
-	case l.all[oid] == nil:
+	switch t := l.all[oid]; {
+	case t == nil:
 		s.warnStale(name, "dropped")
 	case l.captured[oid] == nil:
-		s.warnStale(name, "left the capture")
+		s.warnStale(name, withRepeats("left the capture", t))
 	default:
-		s.warnStale(name, "read again after a gap")
+		s.warnStale(name, withRepeats("read again after a gap", t))
 	}
+}
+
+// withRepeats adds to a cause what it means for a table without a key.
+func withRepeats(cause string, t *listed) string {
+	if t.hasKey {
+		return cause
+	}
+	return cause + "; it has no key, so empty its copies before its topic gets the rows again"
 }
 
 // warnInsertsOnly notes that a table's updates are published from now on, and that it is not read

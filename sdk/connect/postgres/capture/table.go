@@ -102,7 +102,9 @@ func (d *database) newTable(ctx context.Context, oid uint32, schema, name string
 			return nil, err
 		}
 		c.codec.Optional = c.codec.Optional || d.isAllOptional && !slices.Contains(t.key, i)
-		if slices.Contains(t.key, i) && d.hasSpellings(c) && d.Text("key.partitioning") != "bytes" {
+		// Events without a key keep their order only in one partition.
+		needsOrder := slices.Contains(t.key, i) && d.hasSpellings(c) || t.key == nil && c.isIdentity
+		if needsOrder && d.Text("key.partitioning") != "bytes" {
 			t.partition = new(int32)
 		}
 	}
