@@ -18,6 +18,17 @@ const (
 	UnchangedHeader = "__troupe.unchanged."
 )
 
+// ModeHeader begins the headers with the source's settings that a value without its schema does not
+// show. A record has one only if the setting is not the default.
+const ModeHeader = "__troupe.mode."
+
+// The settings that follow [ModeHeader].
+const (
+	TimeMode    = "time.precision.mode"
+	BinaryMode  = "binary.handling.mode"
+	MoneyDigits = "money.fraction.digits"
+)
+
 // Headers with the other key, as JSON without a schema, if an update has changed the key.
 const (
 	NewKeyHeader = "__debezium.newkey" // of the delete and its tombstone

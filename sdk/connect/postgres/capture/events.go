@@ -60,9 +60,18 @@ func newEvents(o *options) *events {
 	var id [16]byte
 	rand.Read(id[:])
 	run := fmt.Appendf(nil, "%x-%x-4%03x-8%03x-%x", id[:4], id[4:6], id[6], id[8], id[10:])
-	return &events{options: o, headers: []connect.Header{{Key: prefix + "connectorLogicalName", Value: []byte(o.prefix)},
-		{Key: prefix + "taskId", Value: []byte("0")}, {Key: prefix + "connectorName", Value: []byte("postgresql")},
-		{Key: prefix + "runId", Value: run}}}
+	context := []connect.Header{{Key: prefix + "connectorLogicalName", Value: []byte(o.prefix)}, {Key: prefix + "taskId", Value: []byte("0")},
+		{Key: prefix + "connectorName", Value: []byte("postgresql")}, {Key: prefix + "runId", Value: run}}
+	return &events{options: o, headers: slices.Clip(append(o.modeHeaders(), context...))}
+}
+
+func (o *options) modeHeaders() (headers []connect.Header) {
+	for _, mode := range [][2]string{{exact.TimeMode, "adaptive"}, {exact.BinaryMode, "bytes"}, {exact.MoneyDigits, "2"}} {
+		if value := o.Text(mode[0]); value != mode[1] {
+			headers = append(headers, connect.Header{Key: exact.ModeHeader + mode[0], Value: []byte(value)})
+		}
+	}
+	return headers
 }
 
 func (e *events) isFull() bool { return len(e.records) >= batchRecords || e.bytes >= batchBytes }

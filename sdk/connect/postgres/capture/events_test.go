@@ -69,7 +69,7 @@ func testTypes(r *rig) {
 	r.exec("INSERT INTO modes DEFAULT VALUES")
 	records = r.take(1)
 	r.expect(records, "modes c {id:1} null {id:1,n:1.50,t:1000,i:P0Y1M0DT0H0M-1.5S,b:fbff,h:{a:1},s:it's} "+
-		"__troupe.value.t=1970-01-01 00:00:01.0005")
+		"__troupe.value.t=1970-01-01 00:00:01.0005 __troupe.mode.time.precision.mode=connect __troupe.mode.binary.handling.mode=hex")
 	var defaults []any
 	fields := records[0].Value.Schema.Fields[1].Schema.Fields
 	for _, f := range fields {

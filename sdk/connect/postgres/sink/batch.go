@@ -19,7 +19,9 @@ type change struct {
 	isCreate bool
 	// isCaptured is set for a change event, also a flattened one.
 	isCaptured bool
-	record     connect.Record
+	// isPartial is set if another change of the same record follows.
+	isPartial bool
+	record    connect.Record
 }
 
 // statement applies changes of one shape. Unless they are inserts, each key is there once.

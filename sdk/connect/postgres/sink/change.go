@@ -1,8 +1,10 @@
 package sink
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -36,6 +38,8 @@ func (s *sink) add(ctx context.Context, record *connect.Record) error {
 		err = s.checkTruncate(record, d.name)
 	case r.op == opDelete && s.canMove(record):
 		err = s.addMove(ctx, d, record)
+	case r.event == "u" && s.options.keyMode == "record_value" && r.op != opInsert && d.table != nil:
+		err = s.addOldKey(ctx, d, record)
 	case r.op == opPatch && hasNewKey(record) && !s.canMove(record):
 		r.op = opIncomplete
 		s.reportIncomplete(record)
@@ -59,13 +63,20 @@ func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	s.reportShared(d.name, record)
 	c := change{shape: sh, isUpdate: rows[0].event == "u", record: *record}
 	c.isCreate = sh.op == opPatch && (rows[0].event == "c" || textField(record.Value, "__op") == "c" || hasNewKey(record))
-	c.isCaptured = rows[0].isEvent || isFlattened(record)
+	d.hasEvents = d.hasEvents || rows[0].isEvent
+	c.isCaptured = rows[0].isEvent || isFlattened(record) || rows[0].isTombstone && d.hasEvents
+	c.isPartial = rows[0].isPartial
 	if c.isCaptured && sh.op != opInsert && sh.table.captureRefusal != nil {
 		return sh.table.captureRefusal
 	}
-	lines := s.filling.lines
+	lines, e := s.filling.lines, encoder{modes: s.options.modes, isCaptured: c.isCaptured}
+	if c.isCaptured {
+		e.modes = e.modes.in(record)
+		e.hasUnits = rows[0].isEvent || rows[0].isTombstone || s.options.modes.times != ""
+	}
 	for _, r := range rows {
-		lines, c.keyBytes, err = encoder{r.isEvent, c.isCaptured, s.options.decimals}.appendLine(lines, sh, r)
+		e.isEvent = r.isEvent
+		lines, c.keyBytes, err = e.appendLine(lines, sh, r)
 		if err != nil {
 			return badRecord{fmt.Errorf("the table %s: %w", sh.table.sql, err)}
 		}
@@ -163,6 +174,7 @@ func (s *sink) addMove(ctx context.Context, d *destination, record *connect.Reco
 	key, _ := convert.ParseJSON(encoded)
 	from, to := s.row, row{isEvent: true}
 	from.op = opMove
+	from.isPartial = true
 	if s.options.pickKey(&to, connect.Data{Value: key}, "key") != nil || len(to.fields) != from.keys {
 		return nil
 	}
@@ -181,6 +193,26 @@ func (s *sink) addMove(ctx context.Context, d *destination, record *connect.Reco
 		return nil
 	}
 	return err
+}
+
+// addOldKey deletes the row whose key an update changes. The source sends no delete for a key that
+// only the sink knows.
+func (s *sink) addOldKey(ctx context.Context, d *destination, record *connect.Record) error {
+	before, _ := record.Value.Field("before")
+	old, after := row{op: opDelete, isEvent: true, isPartial: true}, s.row.fields[:s.row.keys]
+	if !isObject(before) || s.row.lacksValues || s.options.pickKey(&old, before, "value") != nil {
+		return nil
+	}
+	old.keys = len(old.fields)
+	s.options.readExact(&old, record, exact.BeforeHeader)
+	isSame := func(a, b field) bool { return reflect.DeepEqual(a.Value, b.Value) && bytes.Equal(a.exact, b.exact) }
+	if old.hasNullKey() || slices.EqualFunc(old.fields, after, isSame) {
+		return nil
+	}
+	if s.row.op == opUpdate { // the row is missing under its new key
+		s.row.op = opUpsert
+	}
+	return s.addChange(ctx, d, record, &old)
 }
 
 // checkTruncate refuses a truncate whose order among the other changes of its table is unknown.

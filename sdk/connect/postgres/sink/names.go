@@ -114,7 +114,10 @@ func (o *options) tableName(from origin) (tableName, error) {
 			return name, err
 		}
 	}
-	if name.table == o.offsetsTable.table || isSystemSchema(name.schema) {
+	if name.table == o.offsetsTable.table {
+		return name, fmt.Errorf("the table %q is reserved for offsets: leave it out in the source, or change offsets.table.name", name.table)
+	}
+	if isSystemSchema(name.schema) {
 		return name, fmt.Errorf("the table %q is reserved", text.Clip(name.table, 100))
 	}
 	return name, checkName(name.table)

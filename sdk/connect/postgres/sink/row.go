@@ -54,6 +54,8 @@ type row struct {
 	isEvent, isTombstone bool
 	// lacksValues is set if unchanged values were taken out of fields.
 	lacksValues bool
+	// isPartial is set if another row of the same record follows.
+	isPartial bool
 }
 
 func (r *row) hasKey(name string) bool {
@@ -91,6 +93,15 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 		prefix = exact.ValueHeader
 		o.readValue(r, record, value)
 	}
+	o.readExact(r, record, prefix)
+	if r.hasNullKey() {
+		return errors.New("a field of the key is null")
+	}
+	return nil
+}
+
+// readExact gives the fields their texts from the headers with a prefix.
+func (o *options) readExact(r *row, record *connect.Record, prefix string) {
 	for _, h := range record.Headers {
 		if name, ok := strings.CutPrefix(h.Key, prefix); ok {
 			if i := slices.IndexFunc(r.fields, func(f field) bool { return f.name == o.fold(name) }); i >= 0 {
@@ -98,10 +109,10 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 			}
 		}
 	}
-	if r.keys > 0 && slices.ContainsFunc(r.fields[:r.keys], func(f field) bool { return f.Value == nil && f.exact == nil }) {
-		return errors.New("a field of the key is null")
-	}
-	return nil
+}
+
+func (r *row) hasNullKey() bool {
+	return slices.ContainsFunc(r.fields[:r.keys], func(f field) bool { return f.Value == nil && f.exact == nil })
 }
 
 // isPlainJSON reports whether only its shape can make a record a change event. Any sender of a

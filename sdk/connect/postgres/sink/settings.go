@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
@@ -38,6 +39,10 @@ func settings() []connect.Setting {
 			Doc: "With false, names are turned into lower case. That is the default of Debezium's class."},
 		{Name: "decimal.handling.mode", Choices: []string{"precise", "string", "double"},
 			Doc: "The source's setting, for change events without schemas."},
+		{Name: exact.TimeMode, Choices: []string{"adaptive", "adaptive_time_microseconds", "connect", "microseconds", "nanoseconds", "isostring"},
+			Doc: "The source's setting, for change events without schemas."},
+		{Name: exact.BinaryMode, Choices: []string{"bytes", "base64", "base64-url-safe", "hex"}, Doc: "The source's setting, for change events."},
+		{Name: exact.MoneyDigits, Kind: connect.Integer, Max: 18, Doc: "The source's setting, for change events without schemas."},
 		{Name: "session.replication.role", Default: "origin", Choices: []string{"origin", "replica"},
 			Doc: "With replica, foreign keys, deferrable constraints, triggers and rules are off, as in PostgreSQL's logical replication."},
 		{Name: "offsets.table.name", Default: "troupe_connect_offsets", Doc: "TABLE or SCHEMA.TABLE for the offsets."},
@@ -76,7 +81,7 @@ type options struct {
 	readsEvents        bool
 	included, excluded []string
 	creates, evolves   bool
-	decimals           string
+	modes              modes
 	batchRows          int
 }
 
@@ -98,7 +103,7 @@ func newOptions(t *connect.Task) (*options, error) {
 		excluded:    c.List("field.exclude.list"),
 		creates:     isBasic || c.Bool("auto.create"),
 		evolves:     isBasic || c.Bool("auto.evolve"),
-		decimals:    c.Text("decimal.handling.mode"),
+		modes:       modesOf(c),
 		batchRows:   int(max(c.Int("batch.size"), 1)),
 	}
 	for name, class := range c.Below("transforms.") {

@@ -250,7 +250,8 @@ func (s *sink) refuse(ctx context.Context, c *change, reason error) error {
 
 func (s *sink) markApplied(changes []change) {
 	for i := range changes {
-		if r := &changes[i].record; i == len(changes)-1 || changes[i+1].record.From != r.From {
+		r := &changes[i].record
+		if !changes[i].isPartial && (i == len(changes)-1 || changes[i+1].isPartial || changes[i+1].record.From != r.From) {
 			s.applied[r.From] = markAfter(r)
 		}
 	}

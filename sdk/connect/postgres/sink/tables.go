@@ -19,6 +19,8 @@ type destination struct {
 	name tableName
 	// table is nil while it does not exist.
 	table *table
+	// hasEvents is set after a change event, so that a tombstone without headers counts as captured.
+	hasEvents bool
 }
 
 // findTable returns the destination of an origin. It reads the definition once in each transaction,

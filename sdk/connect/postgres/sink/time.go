@@ -24,11 +24,12 @@ func (e encoder) appendInteger(dst []byte, c *column, name string, n int64) ([]b
 	case "int2", "int4", "int8", "numeric":
 		return strconv.AppendInt(dst, n, 10), nil
 	case "date", "time", "timetz", "timestamp", "timestamptz", "interval":
-		if name == "" && e.isEvent {
-			name = c.eventType()
+		if name == "" && e.hasUnits {
+			name = e.timeType(c)
 		}
 		if logicalType(name) == "" {
-			return nil, errors.New("the unit of the number is unknown: use the transform TimestampConverter, or send text")
+			return nil, errors.New("the unit of the number is unknown: use the transform TimestampConverter, or send text; " +
+				"for flattened change events, set time.precision.mode as in the source")
 		}
 	}
 	switch name {
@@ -48,26 +49,6 @@ func (e encoder) appendInteger(dst []byte, c *column, name string, n int64) ([]b
 		return appendTimestamp(dst, n, 1e9), nil
 	}
 	return strconv.AppendInt(dst, n, 10), nil
-}
-
-// eventType returns the logical type in which Debezium writes a column by default, if as a number.
-func (c *column) eventType() string {
-	hasMillis := 0 <= c.modifier && c.modifier <= 3
-	switch {
-	case c.kind == "date":
-		return postgres.DateName
-	case c.kind == "interval":
-		return postgres.MicroDurationName
-	case c.kind == "time" && hasMillis:
-		return postgres.TimeName
-	case c.kind == "time":
-		return postgres.MicroTimeName
-	case c.kind == "timestamp" && hasMillis:
-		return postgres.TimestampName
-	case c.kind == "timestamp":
-		return postgres.MicroTimestampName
-	}
-	return ""
 }
 
 func appendDate(dst []byte, days int64) []byte {

@@ -17,12 +17,14 @@ import (
 
 // encoder writes values as PostgreSQL's text for their columns.
 type encoder struct {
-	// isEvent makes a value without a schema follow Debezium's rules for the type of its column.
+	modes
+	// isEvent is set for a change event with its envelope.
 	isEvent bool
-	// isCaptured is set for a change event, also a flattened one.
+	// isCaptured is also set for a flattened event, and for the tombstone of one. A value without a
+	// schema then follows Debezium's rules for the type of its column.
 	isCaptured bool
-	// decimals is decimal.handling.mode.
-	decimals string
+	// hasUnits extends those rules to times. A transform may have changed those of a flattened event.
+	hasUnits bool
 }
 
 // appendField appends a field in COPY's text format.
@@ -166,19 +168,22 @@ func appendFloat(dst []byte, f float64, bits int) []byte {
 
 func (e encoder) appendString(dst []byte, c *column, s *connect.Schema, text string) ([]byte, error) {
 	switch {
-	case c.isJSON() && s == nil && !e.isEvent:
+	case c.isJSON() && s == nil && !e.isCaptured:
 		return convert.AppendJSON(dst, connect.Data{Value: text})
-	case c.kind == "bytea" && s != nil && e.isCaptured:
-		return nil, errors.New("the source sends a text, which may be encoded: set its binary.handling.mode to bytes, or use a column of text")
-	case c.kind == "bytea" && s != nil:
+	case c.kind == "bytea" && s != nil && e.isCaptured && (e.binary == "" || e.binary == "bytes"):
+		return nil, errors.New("the source sends a text, which may be encoded: set binary.handling.mode as in the source, or use a column of text")
+	case c.kind == "bytea" && s != nil && !e.isCaptured:
 		return appendBytes(dst, c, s, []byte(text))
-	case c.kind == "bytea", c.isBits() && s == nil && e.isEvent:
-		decoded, err := base64.StdEncoding.DecodeString(text)
+	case c.kind == "bytea", c.isBits() && s == nil && e.isCaptured:
+		if c.isBits() {
+			e.binary = ""
+		}
+		decoded, err := e.decodeBytes(text)
 		if err != nil {
-			return nil, errors.New("the text is no base64")
+			return nil, err
 		}
 		return appendBytes(dst, c, nil, decoded)
-	case (c.kind == "numeric" || c.kind == "money") && s == nil && e.isEvent:
+	case (c.kind == "numeric" || c.kind == "money") && s == nil && e.isCaptured:
 		return e.appendEventDecimal(dst, c, text)
 	case c.kind == "hstore" && strings.HasPrefix(text, "{"):
 		if object, err := convert.ParseJSON([]byte(text)); err == nil {
@@ -194,7 +199,7 @@ func (e encoder) appendString(dst []byte, c *column, s *connect.Schema, text str
 // column's scale. Debezium writes a point in each number with a scale, and base64 has none.
 func (e encoder) appendEventDecimal(dst []byte, c *column, text string) ([]byte, error) {
 	const bytesMax = 1 << 10
-	scale, hasScale := c.scale()
+	scale, hasScale := e.scale(c)
 	unscaled, err := base64.StdEncoding.DecodeString(text)
 	if err != nil || len(unscaled) == 0 || len(unscaled) > bytesMax || text == "Infinity" || e.decimals == "string" ||
 		!hasScale && e.decimals == "" {
