@@ -9,8 +9,10 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -77,6 +79,7 @@ type endpoint struct {
 func newEndpoint(t *connect.Task) (*endpoint, error) {
 	e := &endpoint{template: strings.TrimSpace(t.Config.Text("http.api.url")), header: http.Header{}}
 	err := errors.Join(e.readURL(), e.readHeaders(t.Config), e.readLogin(t.Config), e.readTLS(t))
+	e.secrets = append(e.secrets, wordsOf(e.secrets)...)
 	slices.SortFunc(e.secrets, func(a, b string) int { return len(b) - len(a) }) // longest first
 	return e, err
 }
@@ -98,14 +101,24 @@ func (e *endpoint) readURL() (err error) {
 	return nil
 }
 
-// urlSecrets returns the path, the query and their words, which escaping leaves as they are.
+// urlSecrets returns the path and the query.
 func urlSecrets(u *url.URL) []string {
 	query, _ := url.QueryUnescape(u.RawQuery)
-	secrets := []string{u.RequestURI(), u.EscapedPath(), u.Path, u.RawQuery, query}
-	isBreak := func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }
-	secrets = append(secrets, strings.FieldsFunc(strings.Join(secrets, " "), isBreak)...)
-	return slices.DeleteFunc(secrets, func(secret string) bool { return len(secret) < 3 })
+	return slices.DeleteFunc([]string{u.RequestURI(), u.EscapedPath(), u.Path, u.RawQuery, query}, isShort)
 }
+
+// wordsOf returns the words of secrets, and their parts in ASCII, which no escaping changes.
+func wordsOf(secrets []string) []string {
+	isBreak := func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }
+	all := strings.Join(secrets, " ")
+	ascii := strings.FieldsFunc(all, func(c rune) bool { return isBreak(c) || c > unicode.MaxASCII })
+	return slices.DeleteFunc(append(ascii, strings.FieldsFunc(all, isBreak)...), isShort)
+}
+
+func isShort(secret string) bool { return len(secret) < 3 }
+
+// escapedCharacter matches one beyond ASCII as JSON and URLs write it. It can be a secret's.
+var escapedCharacter = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?i)(\\u[0-9a-f]{4}|%[89a-f][0-9a-f])+`) })
 
 // hide removes the secrets from a server's text.
 func (e *endpoint) hide(text string) string {
@@ -114,7 +127,7 @@ func (e *endpoint) hide(text string) string {
 			text = strings.ReplaceAll(text, secret, "*")
 		}
 	}
-	return text
+	return escapedCharacter().ReplaceAllString(text, "*")
 }
 
 // fill replaces the placeholders, so that each stays within its part of a path or a query.

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -159,6 +160,20 @@ func TestEchoOfURLIsHidden(t *testing.T) {
 		})
 		err := r.put(t, "/hooks/${topic}/SECRET1?sig=SECRET2%2FSECRET3", "=1", "max.retries=0")
 		if err == nil || !strings.Contains(err.Error(), "*") || strings.Contains(err.Error(), "SECRET") || strings.Contains(err.Error(), "hooks") {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestEscapedEchoOfATokenIsHidden(t *testing.T) {
+	r := newReceiver(t, accept)
+	r.Config.Handler = http.HandlerFunc(func(out http.ResponseWriter, in *http.Request) {
+		echo := in.Header.Get("Authorization")
+		http.Error(out, fmt.Sprintf("%+q %s", echo, url.QueryEscape(echo)), http.StatusUnauthorized)
+	})
+	err := r.put(t, "/", "=1", "max.retries=0", "auth.type=BEARER", `bearer.token=Sup3r"Secretпароль`)
+	for _, part := range []string{"Sup3r", "Secret", "u043f", "%D0"} {
+		if err == nil || strings.Contains(err.Error(), part) {
 			t.Errorf("got %v", err)
 		}
 	}

@@ -197,6 +197,11 @@ func TestSecretsComeFromFilesAndAreNeverShown(t *testing.T) {
 	must(t, os.WriteFile(file, []byte("db=from a file!\n"), 0o600))
 	c.Put("in", "connector.class=Leaky", "key=${file:"+file+":db}")
 	c.AwaitError("in", "refuses [hidden] of length 12")
+	must(t, os.WriteFile(file+"2", []byte(`Sup3r"Secret`), 0o600))
+	problems := c.Worker.Validate(t.Context(), connecttest.Settings("name=x", "connector.class=Leaky", "tasks.max=${file:"+file+"2}"))
+	if !strings.Contains(fmt.Sprint(problems), "[hidden]") {
+		t.Errorf("a quoted secret gives %v", problems)
+	}
 	outside := filepath.Join(t.TempDir(), "secret")
 	must(t, os.WriteFile(outside, []byte("outside"), 0o600))
 	must(t, os.Symlink(outside, file+".link"))

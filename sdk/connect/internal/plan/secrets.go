@@ -2,14 +2,17 @@ package plan
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"os"
 	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -191,6 +194,14 @@ func (c *Catalog) eachSecret(settings map[string]string, visit func(name, hidden
 // letters would be replaced in every word.
 func redactor(secrets []string) func(string) string {
 	const lengthMin = 4
+	for _, secret := range secrets { // as messages quote it
+		inJSON, _ := json.Marshal(secret) // a string cannot fail
+		for _, quoted := range []string{strconv.Quote(secret), string(inJSON), `"` + url.QueryEscape(secret) + `"`} {
+			if inner := quoted[1 : len(quoted)-1]; inner != secret && len(secret) >= lengthMin {
+				secrets = append(secrets, inner)
+			}
+		}
+	}
 	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })
 	var pairs []string
 	for _, secret := range secrets {
