@@ -28,3 +28,6 @@ const (
 	BitsName            = "io.debezium.data.Bits"                 // bytes, little-endian
 	PointName           = "io.debezium.data.geometry.Point"       // struct of x, y, wkb and srid
 )
+
+// OffsetsTable is the sink's by default. The source leaves it out, so that a copy can be copied.
+const OffsetsTable = "troupe_connect_offsets"

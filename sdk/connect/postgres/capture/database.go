@@ -116,7 +116,6 @@ func parameters(args []string) (all [][]byte) {
 
 // dataType looks a type up.
 func (d *database) dataType(ctx context.Context, oid uint32) (*dataType, error) {
-	const firstUserOID = 16384
 	if t := d.types[oid]; t != nil {
 		return t, nil
 	}

@@ -4,7 +4,12 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
+
+// moneyOID is that of a built-in type, and firstUserOID follows all of those.
+const moneyOID, firstUserOID = 790, 16384
 
 // keySchemaOf returns 0 without a key.
 func keySchemaOf(attributes []attribute) (hash uint32) {
@@ -27,6 +32,37 @@ func keyFormOf(attributes []attribute) (hash uint32) {
 			hash = checksum(hash, a.Name, " text")
 		default:
 			hash = checksum(hash, a.Name, a.Type, a.Modifier)
+		}
+	}
+	return hash
+}
+
+// keyForm is keyFormOf with the settings that change the keys or the partitions of a table. Their
+// defaults leave it as it is.
+func (o *options) keyForm(t *listed) uint32 {
+	hash, names := keyFormOf(t.attributes), o.keyNames(t)
+	if slices.ContainsFunc(o.keys, func(k customKey) bool { return k.table.match(t.String()) }) {
+		hash = checksum(hash, names)
+	}
+	if len(names) > 0 && o.Text("key.partitioning") == "bytes" {
+		hash = checksum(hash, "bytes")
+	}
+	for _, mode := range []struct {
+		setting, usual string
+		types          []uint32
+	}{
+		{"decimal.handling.mode", "precise", []uint32{pgtype.NumericOID, moneyOID}},
+		{exact.MoneyDigits, "2", []uint32{moneyOID}},
+		{exact.TimeMode, "adaptive", []uint32{pgtype.DateOID, pgtype.TimeOID, pgtype.TimestampOID}},
+		{"interval.handling.mode", "numeric", []uint32{pgtype.IntervalOID}},
+		{exact.BinaryMode, "bytes", []uint32{pgtype.ByteaOID}},
+	} {
+		mayDepend := func(a attribute) bool {
+			mayBeDomain := a.Type >= firstUserOID && a.labels == nil
+			return slices.Contains(names, a.Name) && (mayBeDomain || slices.Contains(mode.types, a.Type))
+		}
+		if value := o.Text(mode.setting); value != mode.usual && slices.ContainsFunc(t.attributes, mayDepend) {
+			hash = checksum(hash, mode.setting, value)
 		}
 	}
 	return hash

@@ -110,7 +110,7 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 	next.Versions = versionsOf(t.attributes)
 	next.Excluded = o.nextExclusions(old.Excluded, t)
 	next.KeySchema = cmp.Or(keySchemaOf(t.attributes), old.KeySchema)
-	next.KeyForm = cmp.Or(keyFormOf(t.attributes), old.KeyForm)
+	next.KeyForm = cmp.Or(o.keyForm(t), old.KeyForm)
 	next.Unlogged = t.unloggedParts()
 	next.Enums = enumLayouts(t.attributes)
 	next.Key = cmp.Or(t.keyIndex, old.Key)

@@ -184,6 +184,28 @@ func testKeyForms(r *rig) {
 	r.equal(fmt.Sprint(strings.Contains(fmt.Sprint(r.detail("missing deletes")), "public.v")), "false")
 }
 
+func testKeyFormsBySettings(r *rig) {
+	for name, kind := range map[string]string{"t": "timestamp", "n": "numeric(6)", "i": "int", "k": "int"} {
+		r.exec(fmt.Sprintf("CREATE TABLE %s (id %s PRIMARY KEY, n numeric); ALTER TABLE %[1]s REPLICA IDENTITY FULL", name, kind))
+	}
+	r.start()
+	r.drain()
+	r.start("decimal.handling.mode=string", "time.precision.mode=connect", "message.key.columns=public.k:n")
+	r.drain()
+	for _, name := range []string{"t", "n", "k"} {
+		r.contains(r.detail("missing deletes"), "public."+name+" (the key has another form")
+	}
+	r.equal(fmt.Sprint(strings.Contains(fmt.Sprint(r.detail("missing deletes")), "public.i")), "false")
+}
+
+func testOffsetsOfASink(r *rig) {
+	r.exec("CREATE TABLE troupe_connect_offsets (id int PRIMARY KEY); INSERT INTO troupe_connect_offsets VALUES (1); CREATE TABLE a (id int)")
+	r.start()
+	r.expect(r.drain())
+	r.start("table.include.list=public.troupe_connect_offsets")
+	r.expect(r.take(1), "troupe_connect_offsets r {id:1} null {id:1}")
+}
+
 func testGainedIdentity(r *rig) {
 	r.exec("CREATE TABLE a (n int); INSERT INTO a VALUES (1)")
 	r.start()

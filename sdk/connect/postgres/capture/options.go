@@ -121,6 +121,9 @@ func (o *options) application() string {
 }
 
 func (o *options) captures(schema, table string) bool {
+	if table == postgres.OffsetsTable && !o.tables.include.names(schema+"."+table) {
+		return false
+	}
 	return o.schemas.allows(schema) && o.tables.allows(schema+"."+table)
 }
 

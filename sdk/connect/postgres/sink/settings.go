@@ -45,7 +45,7 @@ func settings() []connect.Setting {
 		{Name: exact.MoneyDigits, Kind: connect.Integer, Max: 18, Doc: "The source's setting, for change events without schemas."},
 		{Name: "session.replication.role", Default: "origin", Choices: []string{"origin", "replica"},
 			Doc: "With replica, foreign keys, deferrable constraints, triggers and rules are off, as in PostgreSQL's logical replication."},
-		{Name: "offsets.table.name", Default: "troupe_connect_offsets", Doc: "TABLE or SCHEMA.TABLE for the offsets."},
+		{Name: "offsets.table.name", Default: postgres.OffsetsTable, Doc: "TABLE or SCHEMA.TABLE for the offsets."},
 		{Name: "batch.size", Kind: connect.Integer, Default: "4096", Min: 0, Doc: "The most rows of a statement; 0 is one."},
 		{Name: "statement.timeout.ms", Kind: connect.Integer, Default: "120000", Min: 1000, Max: 86400000,
 			Doc: "The longest time of a statement. It waits a quarter of that for a lock."},
