@@ -43,6 +43,8 @@ type Connector struct {
 type Task struct {
 	// Group is that of the workers, and Name the connector's within it.
 	Group, Name string
+	// Cluster is the ID of the brokers' cluster. Check and Inspect get none.
+	Cluster string
 	// Index counts from 0 and is below Count.
 	Index, Count int
 	Config       Config

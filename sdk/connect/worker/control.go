@@ -109,7 +109,12 @@ func remove(ctx context.Context, env *task.Environment, settings map[string]stri
 	if err != nil || p.Connector.Remove == nil {
 		return err
 	}
-	if err := task.Guard(func() error { return p.Connector.Remove(ctx, task.Outside(env, p)) }); err != nil {
+	t := task.Outside(env, p)
+	t.Cluster, err = env.Cluster.ID(ctx)
+	if err != nil {
+		return err
+	}
+	if err := task.Guard(func() error { return p.Connector.Remove(ctx, t) }); err != nil {
 		return errors.New(p.Redact(err.Error()))
 	}
 	return nil

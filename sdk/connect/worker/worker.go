@@ -154,10 +154,7 @@ func (w *Worker) watchTopics(ctx context.Context) {
 }
 
 // ClusterID returns that of the brokers.
-func (w *Worker) ClusterID(ctx context.Context) (string, error) {
-	metadata, err := w.env.Cluster.Admin.BrokerMetadata(ctx)
-	return metadata.Cluster, err
-}
+func (w *Worker) ClusterID(ctx context.Context) (string, error) { return w.env.Cluster.ID(ctx) }
 
 func (w *Worker) newest(ctx context.Context, name string) (state.Connector, bool, error) {
 	err := w.configs.Sync(ctx)

@@ -48,6 +48,12 @@ func (c *Cluster) Close() {
 	<-c.seeds.stopped
 }
 
+// ID returns that of the brokers' cluster.
+func (c *Cluster) ID(ctx context.Context) (string, error) {
+	metadata, err := c.Admin.BrokerMetadata(ctx)
+	return metadata.Cluster, err
+}
+
 // Suffixes of the topics of a group.
 const (
 	configsSuffix = "-configs"

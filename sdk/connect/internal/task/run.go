@@ -26,7 +26,8 @@ type run struct {
 	limits  topicLimits
 	skips   skipLog
 
-	producer *state.Producer
+	producer  *state.Producer
+	clusterID string
 
 	mu sync.Mutex
 	// hasWorked is set after a commit or recoveryTime, and isOver when the run has ended.
@@ -56,6 +57,7 @@ func (u *run) close() bool {
 // task returns what the connector learns about the run.
 func (u *run) task() connect.Task {
 	t := u.plan.Task(u.env.Cluster.Group, u.id.Task)
+	t.Cluster = u.clusterID
 	t.Log = u.log
 	t.Report = func(name, value string) { u.report.setDetail(name, u.plan.Redact(value)) }
 	return t
@@ -98,6 +100,10 @@ func (u *run) fence(options ...kgo.Opt) error {
 	}
 	ctx, cancel := context.WithTimeout(u.ctx, 2*state.TransactionTimeout)
 	defer cancel()
+	u.clusterID, err = u.env.Cluster.ID(ctx)
+	if err != nil {
+		return err
+	}
 	newest, exists, err := u.env.Newest(ctx, u.id.Connector)
 	if err != nil {
 		return err

@@ -46,7 +46,7 @@ func remove(ctx context.Context, t *connect.Task) error {
 	if err != nil || offsets == nil {
 		return err
 	}
-	_, err = db.query(ctx, "DELETE FROM "+offsets.sql+" WHERE worker_group = $1 AND connector = $2", t.Group, t.Name)
+	_, err = db.query(ctx, "DELETE FROM "+offsets.sql+" WHERE worker_group IN ($1, $2) AND connector = $3", groupOf(t), t.Group, t.Name)
 	return err
 }
 

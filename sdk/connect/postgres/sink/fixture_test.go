@@ -32,6 +32,7 @@ func TestPostgres(t *testing.T) {
 		"lookalikes": testLookalikes, "oversized": testOversizedRows, "masked": testMaskedCopies,
 		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "spellings": testKeySpellings,
 		"scrubbed": testScrubbedCopy, "encoded": testEncodedBytes,
+		"clusters": testSeveralClusters, "vectors": testVectors,
 		"partial": testPartialUpserts, "forms": testFormsWithoutSchemas, "value_keys": testKeysInValues, "told": testModesOfDebezium,
 		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,
 		"restored": testRestoredBroker, "dropped": testDroppedTable, "rounded": testRoundedKeys, "older": testOlderOffsets,
@@ -51,6 +52,7 @@ type fixture struct {
 	server      *servers.Postgres
 	conn        *pgx.Conn
 	schema, url string
+	cluster     string
 }
 
 func (f *fixture) must(err error) {
@@ -111,7 +113,8 @@ func (f *fixture) task(name string, given ...string) connect.Task {
 	all := append(settings(), connect.Setting{Name: "connector.class"}, connect.Setting{Name: "topics", Kind: connect.List})
 	config, err := connect.NewConfig(all, connecttest.Settings(append([]string{"connection.url=" + f.url}, given...)...))
 	f.must(err)
-	return connect.Task{Group: "group", Name: name, Count: 1, Config: config, Log: slog.New(slog.DiscardHandler), Report: func(_, _ string) {}}
+	return connect.Task{Group: "group", Cluster: f.cluster, Name: name, Count: 1, Config: config, Log: slog.New(slog.DiscardHandler),
+		Report: func(_, _ string) {}}
 }
 
 // driver calls a sink for one partition, as a worker does.

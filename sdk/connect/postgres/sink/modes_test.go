@@ -79,3 +79,16 @@ func testKeysInValues(f *fixture) {
 	d.write(plain(update(`{"id":3,"v":1}`, `{"id":7,"v":7}`)))
 	f.want("TABLE t ORDER BY id", "2|6;7|7")
 }
+
+// testVectors has types that look like arrays, and an array whose items are arrays.
+func testVectors(f *fixture) {
+	f.exec(`CREATE DOMAIN ints AS int[]; CREATE TABLE t (id int2vector PRIMARY KEY, o oidvector, l ints[]);
+		CREATE TABLE copy (LIKE t INCLUDING ALL); INSERT INTO t VALUES ('1 2', '3 4', '{"{1,2}","{3}",NULL}')`)
+	c := connecttest.Start(f.T, capture.Connector(), Connector())
+	c.Put("from", "connector.class=PostgresConnector", "database.hostname=127.0.0.1", "database.port="+f.server.Port, "database.user=postgres",
+		"database.dbname=postgres", "topic.prefix=x", "slot.name=vectors", "publication.name=vectors", "table.include.list=vectors.t")
+	c.AwaitValues("x.vectors.t", 1)
+	f.exec("UPDATE t SET o = '5'")
+	c.Put("to", "connector.class=PostgresSink", "connection.url="+f.url, "topics=x.vectors.t", "table.name.format=copy")
+	c.Await("an equal copy", func() bool { return f.rows("TABLE copy") == f.rows("TABLE t") })
+}

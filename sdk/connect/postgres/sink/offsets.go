@@ -138,7 +138,8 @@ func (o *offsets) createTable(ctx context.Context, name tableName) (*table, erro
 // never takes the rows from its successor. It returns the offsets that the rows have.
 func (o *offsets) claim(ctx context.Context, claims connect.Checkpoints, hasLast bool) (connect.Checkpoints, error) {
 	_, err := o.run(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = session_user AND application_name IN "+
-		"(SELECT '"+sessionPrefix+"' || owner FROM "+o.table+", "+offsetRows+" WHERE "+sameRow+" AND owner <> $4)")
+		"(SELECT '"+sessionPrefix+"' || owner FROM "+o.table+", "+offsetRows+" WHERE (connector, topic, partition) = ($2, t, p) "+
+		"AND (worker_group = $1 OR lineage = l) AND owner <> $4)")
 	if err != nil {
 		return nil, err
 	}
@@ -149,6 +150,9 @@ func (o *offsets) claim(ctx context.Context, claims connect.Checkpoints, hasLast
 		}
 	}
 	if _, err := o.db.exec(ctx, "BEGIN"); err != nil {
+		return nil, err
+	}
+	if err := o.adopt(ctx); err != nil {
 		return nil, err
 	}
 	rows, err := o.run(ctx, "INSERT INTO "+o.table+" AS o (worker_group, connector, topic, partition, lineage, next_offset, owner) "+
@@ -178,6 +182,21 @@ func (o *offsets) claim(ctx context.Context, claims connect.Checkpoints, hasLast
 	return own, err
 }
 
+// adopt moves the rows with the task's lineages to its group. They have another after the brokers
+// were restored to a new cluster.
+func (o *offsets) adopt(ctx context.Context) error {
+	_, err := o.run(ctx, "WITH moved AS (DELETE FROM "+o.table+" o USING "+offsetRows+
+		" WHERE (connector, topic, partition, lineage) = ($2, t, p, l) AND worker_group <> $1 RETURNING o.*) "+
+		"INSERT INTO "+o.table+" (worker_group, connector, topic, partition, lineage, next_offset, owner, last_record) "+
+		"SELECT $1, connector, topic, partition, lineage, next_offset, $4, last_record FROM moved "+
+		"ON CONFLICT (worker_group, connector, topic, partition) DO UPDATE "+
+		"SET (lineage, next_offset, last_record) = (excluded.lineage, excluded.next_offset, excluded.last_record)")
+	return err
+}
+
+// groupOf returns a task's worker_group. Sinks of several clusters can have one name and database.
+func groupOf(t *connect.Task) string { return t.Group + "@" + t.Cluster }
+
 // run runs a statement for all partitions.
 func (o *offsets) run(ctx context.Context, sql string) ([][]string, error) {
 	rows := make([]offsetRow, 0, len(o.stored))
@@ -197,7 +216,7 @@ func (o *offsets) runWith(ctx context.Context, sql string, rows []offsetRow) ([]
 	if err != nil {
 		return nil, err
 	}
-	return o.db.query(ctx, sql, o.task.Group, o.task.Name, string(encoded), o.owner)
+	return o.db.query(ctx, sql, groupOf(&o.task.Task), o.task.Name, string(encoded), o.owner)
 }
 
 // ownedRows joins the [offsetRows] with the places of the rows that are as this task has left them.

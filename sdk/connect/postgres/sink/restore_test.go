@@ -85,6 +85,25 @@ func testOlderOffsets(f *fixture) {
 	f.want("SELECT n, last_record FROM t, troupe_connect_offsets", "2|3:0")
 }
 
+// testSeveralClusters has sinks of one name, in two clusters and in one that is restored from the
+// first.
+func testSeveralClusters(f *fixture) {
+	checkpoints := map[string]connect.Checkpoint{"east": {Lineage: "a"}, "west": {Lineage: "b"}}
+	write := func(cluster, from string, end int) {
+		f.cluster = cluster
+		d := f.openAt(connect.Partition{Topic: "t"}, checkpoints[from], "auto.create=true")
+		d.write(numbered(int(d.next), end)...)
+		checkpoints[cluster] = d.checkpoint()
+	}
+	for end := 1; end <= 3; end++ {
+		write("east", "east", end)
+		write("west", "west", end)
+	}
+	write("restored", "east", 4)
+	f.want("SELECT n, count(*) FROM t GROUP BY n ORDER BY n", "0|2;1|2;2|2;3|1")
+	f.want("SELECT worker_group, next_offset FROM troupe_connect_offsets ORDER BY 1", "group@restored|4;group@west|3")
+}
+
 func testDroppedTable(f *fixture) {
 	reports := map[string]string{}
 	d := f.open("t", "auto.create=true")

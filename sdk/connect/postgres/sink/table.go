@@ -64,6 +64,8 @@ type column struct {
 	isChecked bool
 	// hasSpellings is set if it keeps different texts for equal values, as "A" and "a".
 	hasSpellings bool
+	// hasArrayItems is set for an array of a domain over an array, whose items are quoted.
+	hasArrayItems bool
 }
 
 // describeSQL returns a row for each column, or one for a table without any. It follows domains,
@@ -80,7 +82,8 @@ const describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
 		OR EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'c' AND a.attnum = ANY (conkey)))
 		FROM pg_type WHERE oid = a.atttypid),
 	base.typname IN ('citext', 'interval', 'jsonb', 'float4', 'float8') OR base.typname IN ('numeric', 'bpchar') AND base.modifier < 0
-		OR EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic)
+		OR EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic),
+	base.is_array AND (SELECT typcategory = 'A' FROM pg_type WHERE oid = base.oid)
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 LEFT JOIN LATERAL (
@@ -89,7 +92,8 @@ LEFT JOIN LATERAL (
 		UNION ALL
 		SELECT CASE t.typtype WHEN 'd' THEN t.typbasetype ELSE t.typelem END, greatest(modifier, t.typtypmod),
 			is_array OR t.typtype <> 'd', depth + 1
-		FROM chain JOIN pg_type t USING (oid) WHERE t.typtype = 'd' OR t.typcategory = 'A' AND t.typelem <> 0)
+		FROM chain JOIN pg_type t USING (oid) WHERE NOT (is_array AND t.typcategory = 'A')
+			AND (t.typtype = 'd' OR EXISTS (SELECT FROM pg_type item WHERE item.oid = t.typelem AND item.typarray = t.oid)))
 	SELECT chain.*, (SELECT typname FROM pg_type WHERE oid = chain.oid) FROM chain ORDER BY depth DESC LIMIT 1) base ON true
 WHERE c.oid = to_regclass($1) ORDER BY a.attnum`
 
@@ -116,6 +120,7 @@ func (db *database) describe(ctx context.Context, name tableName) (*table, error
 		c.isRequired = row[13] == "t"
 		c.isChecked = row[16] == "t"
 		c.hasSpellings = row[17] == "t"
+		c.hasArrayItems = row[18] == "t"
 		c.modifier, _ = strconv.Atoi(row[10])
 		if c.isArray {
 			c.typeSQL += "[]"

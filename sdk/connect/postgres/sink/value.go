@@ -93,6 +93,11 @@ func (e encoder) appendArray(dst []byte, c *column, d connect.Data) (_ []byte, e
 		switch _, isNested := value.([]any); {
 		case value == nil:
 			dst = append(dst, "NULL"...)
+		case isNested && c.hasArrayItems:
+			inner, start := *c, len(dst)+1
+			inner.hasArrayItems = false
+			dst, err = e.appendArray(append(dst, '"'), &inner, item)
+			dst = closeQuote(dst, start)
 		case isNested && !c.isJSON():
 			dst, err = e.appendArray(dst, c, item)
 		default:
