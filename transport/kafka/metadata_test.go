@@ -78,8 +78,8 @@ func TestMetadataWaitsForTheQuorum(t *testing.T) {
 	if call(h, metadataOf(), kmsg.NewPtrMetadataResponse(), 12); barriers != 0 {
 		t.Error("a request for brokers alone waits")
 	}
-	if leader() != 1 || leader() != 1 || barriers != 1 {
-		t.Errorf("without a quorum, two requests wait %d times", barriers)
+	if first, second := leader(), leader(); first != 1 || second != 1 || barriers != 1 {
+		t.Errorf("without a quorum, two requests name %d and %d, and wait %d times", first, second, barriers)
 	}
 
 	h.sleep(barrierPause)
