@@ -1,11 +1,15 @@
 package worker_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -38,5 +42,45 @@ func TestRecordsThatATopicRefusesAreBadRecords(t *testing.T) {
 	got := c.AwaitValues("t", len(want))
 	if slices.Sort(want); !slices.Equal(slices.Sorted(slices.Values(got)), want) {
 		t.Errorf("the topic has %s", strings.Join(got, " "))
+	}
+}
+
+// gated is a source of long records without keys. It has as many as the test allows.
+type gated struct {
+	allowed *atomic.Int64
+	next    int64
+}
+
+func (g *gated) Poll(ctx context.Context) (connect.Batch, error) {
+	for ; g.next >= g.allowed.Load(); time.Sleep(5 * time.Millisecond) {
+		if ctx.Err() != nil {
+			return connect.Batch{}, ctx.Err()
+		}
+	}
+	g.next++
+	return connect.Batch{Records: []connect.Record{{Topic: "t", Value: connect.String(fmt.Sprintf("%5000d", g.next))}},
+		Offsets: []connect.Offset{{Partition: connect.Fields{"p": 0}, Position: connect.Fields{"next": g.next}}}}, nil
+}
+
+func (*gated) Close() error { return nil }
+
+func TestARunningSourceFollowsTheSettingsOfItsTopic(t *testing.T) {
+	t.Parallel()
+	for _, change := range [][3]string{{"max.message.bytes", "1000", "9000"}, {"cleanup.policy", "compact", "delete"}} {
+		var allowed atomic.Int64
+		c := connecttest.Start(t, &connect.Connector{Class: "test.Gated",
+			OpenSource: func(_ context.Context, t *connect.SourceTask) (connect.Source, error) {
+				return &gated{&allowed, t.Position(connect.Fields{"p": 0}).Int("next")}, nil
+			}})
+		c.Broker.CreateTopic("t", 1, change[0]+"="+change[1])
+		c.Put("in", "connector.class=Gated", "errors.tolerance=all", "value.converter=StringConverter")
+		allowed.Add(1)
+		c.Await("a skipped record", func() bool { return c.Status("in").Tasks[0].Skipped == 1 })
+		_, err := kadm.NewClient(c.Broker.NewClient()).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: change[0], Value: &change[2]}}, "t")
+		must(t, err)
+		allowed.Add(1)
+		if got := c.AwaitValues("t", 1); len(got) != 1 || strings.TrimSpace(got[0]) != "2" {
+			t.Errorf("after a change of %s the topic has %d records", change[0], len(got))
+		}
 	}
 }

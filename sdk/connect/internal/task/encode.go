@@ -47,11 +47,11 @@ type encoder struct {
 	*run
 	spec    sdk.TopicSpec
 	offsets *state.SourceWriter
-	// topic is that of the batch's last record, and limit its max.message.bytes.
+	// topic is that of the batch's last record, and limit that topic's.
 	topic string
-	limit int32
-	// isCompacted is set if that topic needs keys.
-	isCompacted bool
+	limit topicLimit
+	// confirmed has the topics whose limits were read again for this batch.
+	confirmed map[string]bool
 	// hashesBytes is set for key.partitioning=bytes. key is a buffer for the other way.
 	hashesBytes bool
 	key         []byte
@@ -65,7 +65,7 @@ func newEncoder(u *run) *encoder {
 	delete(spec.Settings, "partitions")
 	delete(spec.Settings, "replication.factor")
 	return &encoder{run: u, spec: spec, offsets: u.env.Offsets.SourceWriter(u.id.Connector),
-		hashesBytes: config.Text("key.partitioning") == "bytes"}
+		confirmed: map[string]bool{}, hashesBytes: config.Text("key.partitioning") == "bytes"}
 }
 
 // encode returns a batch also with an error, so that it can be finished.
@@ -73,6 +73,7 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 	b := &encoded{records: make([]kgo.Record, 0, len(batch.Records)), routes: make([]state.Route, 0, len(batch.Records)),
 		isAwaited: batch.IsAwaited, done: batch.Done}
 	e.topic = ""
+	clear(e.confirmed)
 	for _, reason := range batch.Skipped {
 		b.skipped++
 		if err := e.tolerate("a record", &plan.Failure{Stage: plan.StagePoll, Class: e.plan.Connector.Class, Err: reason}); err != nil {
@@ -135,17 +136,25 @@ func (e *encoder) encodeRecord(ctx context.Context, r *connect.Record, out *kgo.
 			return false, nil, err
 		}
 		e.topic = r.Topic
-		_, e.isCompacted = e.limits.compacted.Load(r.Topic)
 		e.report.useTopic(r.Topic)
 	}
-	if sizeOf(out) > int(e.limit) {
-		return refuse(tooLarge(out, e.limit))
-	}
-	if out.Key == nil && e.isCompacted {
-		return refuse(fmt.Errorf("it has no key, and %s is compacted", r.Topic))
+	if reason := e.limit.check(out); reason != nil {
+		if err := e.confirmLimit(ctx); err != nil {
+			return false, nil, err
+		}
+		return refuse(reason)
 	}
 	e.choosePartition(r, out)
 	return true, nil, nil
+}
+
+// confirmLimit makes sure that no record is refused by settings that are older than its batch.
+func (e *encoder) confirmLimit(ctx context.Context) error {
+	if e.confirmed[e.topic] {
+		return nil
+	}
+	e.confirmed[e.topic] = true
+	return e.limits.confirm(ctx, e.topic, e.limit)
 }
 
 // choosePartition hashes a key without its schema, which its bytes can include. So a key keeps its

@@ -35,8 +35,8 @@ func (l *ledger) skip(ctx context.Context, r *kgo.Record, failure *plan.Failure)
 	if config.Bool("errors.deadletterqueue.context.headers.enable") {
 		letter.Headers = slices.Concat(r.Headers, l.contextHeaders(r, failure))
 	}
-	if sizeOf(letter) > int(limit) {
-		return fmt.Errorf("the dead letter for %s: %w", place, tooLarge(letter, limit))
+	if sizeOf(letter) > int(limit.bytes) {
+		return fmt.Errorf("the dead letter for %s: %w", place, tooLarge(letter, limit.bytes))
 	}
 	l.letters = append(l.letters, letter)
 	return nil
