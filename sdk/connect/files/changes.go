@@ -8,8 +8,9 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// missingMax bounds the tracks that are kept for files that are gone.
-const missingMax = 1000
+// missingMin is the number of tracks that are always kept for files that are gone. Further ones
+// give way only to new files, two to each, so a directory can be away for any time.
+const missingMin = 1000
 
 // apply changes the tracks. Their offsets are committed together, since names pass between them.
 func (m *matching) apply() {
@@ -33,6 +34,7 @@ func (m *matching) apply() {
 		changed = append(changed, t)
 	}
 	slices.SortFunc(gone, func(a, b *track) int { return compareAge(b.entry, a.entry) })
+	kept := max(missingMin, len(gone)-2*len(m.added))
 	for i, t := range gone {
 		wasMissing, name := t.isMissing, t.name
 		if t.position.Byte == 0 && slices.ContainsFunc(m.added, func(a *track) bool { return a.origin == t.origin && isPacked(a.name) }) {
@@ -40,7 +42,7 @@ func (m *matching) apply() {
 			t.isMissing = true
 		}
 		m.lose(t, next[t.name] != nil)
-		if next[t.name] == nil && (t.isDetached || i < missingMax && !t.isSpent()) {
+		if next[t.name] == nil && (t.isDetached || i < kept && !t.isSpent()) {
 			next[t.name] = t
 			if t.isMissing != wasMissing && !t.isUnbound || t.name != name {
 				changed = append(changed, t)

@@ -1,8 +1,10 @@
 package files
 
 import (
+	"fmt"
 	"os"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 )
@@ -71,4 +73,33 @@ func TestNamesThatAreNoUTF8(t *testing.T) {
 	f.stop()
 	f.append("M\xfcller.log.1", "3\n")
 	f.expect("3")
+}
+
+func TestADirectoryOfManyFilesReturns(t *testing.T) {
+	const count = missingMin + 200
+	f := follow(t, "in/*.log")
+	f.must(os.Mkdir(f.path("in"), 0o700))
+	for i := range count {
+		f.append(fmt.Sprintf("in/%d.log", i), "x\n")
+	}
+	f.expect(strings.Repeat("x ", count))
+	f.stop()
+	f.rename("in", "away")
+	f.expect("")
+	f.stop()
+	f.expect("")
+	f.append("away/7.log", "y\n")
+	f.rename("away", "in")
+	f.expect("y")
+
+	f.stop()
+	f.rename("in", "away")
+	f.must(os.Mkdir(f.path("in"), 0o700))
+	for i := range 150 {
+		f.append(fmt.Sprintf("in/new%d.log", i), "z\n")
+	}
+	f.expect(strings.Repeat("z ", 150))
+	if got := len(f.offsets); got != missingMin+150 {
+		t.Errorf("%d files are remembered", got)
+	}
 }

@@ -3,7 +3,6 @@ package files
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 )
 
@@ -34,8 +33,23 @@ func (f family) mayHaveMissed(e entry) bool {
 	return len(rest) > 1 && strings.Contains(".-_", rest[:1]) && strings.Contains("0123456789", rest[1:2])
 }
 
+// families are by their names without the extension, with which each rotated file begins.
+type families map[string][]family
+
+// find returns a family for which a file passes a test. Longer names come first.
+func (all families) find(e entry, passes func(family, entry) bool) (family, bool) {
+	for end := len(e.name); end >= 0; end-- {
+		for _, f := range all[e.name[:end]] {
+			if passes(f, e) {
+				return f, true
+			}
+		}
+	}
+	return family{}, false
+}
+
 // rotatedFamilies returns the names of all but those files that are provably still in place.
-func (m *matching) rotatedFamilies() (families []family) {
+func (m *matching) rotatedFamilies() families {
 	byOrigin, isInPlace := map[string]family{}, map[string]bool{}
 	for _, t := range m.tracks {
 		known, isFound := m.found[t]
@@ -55,16 +69,17 @@ func (m *matching) rotatedFamilies() (families []family) {
 		f.hasInfix = f.hasInfix || isRotationOf(known.name, t.origin, true) && !isRotationOf(known.name, t.origin, false)
 		byOrigin[t.origin] = f
 	}
+	all := families{}
 	for origin, f := range byOrigin {
-		if !isInPlace[origin] {
-			families = append(families, f)
+		if stem := strings.TrimSuffix(origin, filepath.Ext(origin)); !isInPlace[origin] {
+			all[stem] = append(all[stem], f)
 		}
 	}
-	return families
+	return all
 }
 
 func (m *matching) addNewFiles() error {
-	families := m.rotatedFamilies()
+	rotated := m.rotatedFamilies()
 	for _, e := range m.sorted {
 		if m.taken[e.name] {
 			continue
@@ -76,12 +91,12 @@ func (m *matching) addNewFiles() error {
 			continue
 		}
 		origin := e.name
-		if i := slices.IndexFunc(families, func(f family) bool { return f.hasMissed(e) }); i >= 0 {
-			origin = families[i].origin
+		if f, isMissed := rotated.find(e, family.hasMissed); isMissed {
+			origin = f.origin
 		} else if !m.isNamed(e.name) {
 			plain := strings.TrimSuffix(e.name, filepath.Ext(e.name))
 			isTwin := m.taken[plain] && !m.isNamed(plain) // as a.log.1.xz is while a.log.1 is packed
-			if !isTwin && slices.ContainsFunc(families, func(f family) bool { return f.mayHaveMissed(e) }) {
+			if _, mayBeMissed := rotated.find(e, family.mayHaveMissed); mayBeMissed && !isTwin {
 				m.unread = append(m.unread, e.name)
 			}
 			continue
