@@ -33,6 +33,10 @@ func (c *column) checkFit(text []byte) error {
 		if c.modifier >= 0 && len(text) > c.modifier-4 && utf8.RuneCount(text) > c.modifier-4 {
 			return errCut
 		}
+	case "oid": // PostgreSQL wraps negative numbers
+		if bytes.ContainsRune(text, '-') {
+			return errRange
+		}
 	case "name":
 		if len(text) > nameBytesMax {
 			return errCut
@@ -161,45 +165,4 @@ func checkFloat(text []byte, bits int) error {
 		}
 	}
 	return errRounded
-}
-
-// checkTime refuses too many digits of a second, and a date, time or zone that a column lacks.
-func (c *column) checkTime(text []byte) error {
-	precision := 6
-	if c.modifier >= 0 {
-		precision = min(c.modifier&0xffff, precision)
-	}
-	colon := bytes.IndexByte(text, ':')
-	clock := text[max(colon-2, 0):]
-	if _, fraction, ok := bytes.Cut(clock, []byte(".")); ok && (colon >= 0 || c.kind == "interval") {
-		fraction = fraction[:len(fraction)-len(bytes.TrimLeft(fraction, "0123456789"))]
-		if len(bytes.TrimRight(fraction, "0")) > precision {
-			return errRounded
-		}
-	}
-	if colon < 0 || c.kind == "interval" || c.kind == "timestamptz" {
-		return nil
-	}
-	zone := bytes.TrimLeft(clock, "0123456789:. T")
-	isMidnight := !bytes.ContainsAny(clock[:len(clock)-len(zone)], "123456789")
-	switch {
-	case c.kind == "date" && !isMidnight, c.kind != "timetz" && !isUTC(zone), (c.kind == "time" || c.kind == "timetz") && colon > 3:
-		return errCut
-	}
-	return nil
-}
-
-// isUTC reports whether the text after a time of day names no other zone than UTC.
-func isUTC(rest []byte) bool {
-	if len(rest) == 0 {
-		return true
-	}
-	for word := range strings.FieldsSeq(strings.ToUpper(string(rest))) {
-		switch strings.Trim(word, "+-0:") {
-		case "", "Z", "UTC", "GMT", "AM", "PM", "BC", "AD":
-		default:
-			return false
-		}
-	}
-	return true
 }
