@@ -80,10 +80,11 @@ func testKeysInValues(f *fixture) {
 	f.want("TABLE t ORDER BY id", "2|6;7|7")
 }
 
-// testVectors has types that look like arrays, and an array whose items are arrays.
+// testVectors has types that look like arrays, and arrays of domains, also in the key.
 func testVectors(f *fixture) {
-	f.exec(`CREATE DOMAIN ints AS int[]; CREATE TABLE t (id int2vector PRIMARY KEY, o oidvector, l ints[]);
-		CREATE TABLE copy (LIKE t INCLUDING ALL); INSERT INTO t VALUES ('1 2', '3 4', '{"{1,2}","{3}",NULL}')`)
+	f.exec(`CREATE DOMAIN ints AS int[]; CREATE DOMAIN day AS date;
+		CREATE TABLE t (id int2vector, days day[], o oidvector, l ints[], PRIMARY KEY (id, days)); CREATE TABLE copy (LIKE t INCLUDING ALL);
+		INSERT INTO t VALUES ('1 2', '{2020-01-05}', '3 4', '{"{1,2}","{3}",NULL}')`)
 	c := connecttest.Start(f.T, capture.Connector(), Connector())
 	c.Put("from", "connector.class=PostgresConnector", "database.hostname=127.0.0.1", "database.port="+f.server.Port, "database.user=postgres",
 		"database.dbname=postgres", "topic.prefix=x", "slot.name=vectors", "publication.name=vectors", "table.include.list=vectors.t")
@@ -91,4 +92,6 @@ func testVectors(f *fixture) {
 	f.exec("UPDATE t SET o = '5'")
 	c.Put("to", "connector.class=PostgresSink", "connection.url="+f.url, "topics=x.vectors.t", "table.name.format=copy")
 	c.Await("an equal copy", func() bool { return f.rows("TABLE copy") == f.rows("TABLE t") })
+	f.exec("DELETE FROM t")
+	c.Await("an empty copy", func() bool { return f.rows("TABLE copy") == "" })
 }

@@ -48,7 +48,7 @@ type table struct {
 
 type column struct {
 	name string
-	// typeSQL is the type, or the base type of a domain.
+	// typeSQL is the type, or the base type of a domain. An array keeps the domain of its items.
 	typeSQL string
 	// kind is the name of that type in pg_type, or that of its items.
 	kind string
@@ -75,7 +75,7 @@ const describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
 	c.relkind IN ('r', 'p') AND NOT c.relrowsecurity AND NOT c.relhasrules,
 	a.attname, a.attgenerated <> '', a.attidentity = 'a',
 	EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p' AND a.attnum = ANY (conkey)),
-	base.typname, base.modifier, base.is_array, format_type(base.oid, base.modifier),
+	base.typname, base.modifier, base.is_array, base.declared,
 	a.attnotnull AND NOT a.atthasdef AND a.attidentity = '',
 	c.relkind, (SELECT conname FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'),
 	c.relkind IN ('r', 'p') AND NOT a.atthasdef AND a.attidentity = '' AND (SELECT typdefault IS NULL AND (a.attnotnull OR typtype = 'd'
@@ -94,7 +94,9 @@ LEFT JOIN LATERAL (
 			is_array OR t.typtype <> 'd', depth + 1
 		FROM chain JOIN pg_type t USING (oid) WHERE NOT (is_array AND t.typcategory = 'A')
 			AND (t.typtype = 'd' OR EXISTS (SELECT FROM pg_type item WHERE item.oid = t.typelem AND item.typarray = t.oid)))
-	SELECT chain.*, (SELECT typname FROM pg_type WHERE oid = chain.oid) FROM chain ORDER BY depth DESC LIMIT 1) base ON true
+	SELECT chain.*, (SELECT typname FROM pg_type WHERE oid = chain.oid),
+		(SELECT format_type(oid, modifier) FROM chain JOIN pg_type USING (oid) WHERE typtype <> 'd' ORDER BY depth LIMIT 1) AS declared
+	FROM chain ORDER BY depth DESC LIMIT 1) base ON true
 WHERE c.oid = to_regclass($1) ORDER BY a.attnum`
 
 // describe returns nil if there is no such table.
@@ -122,9 +124,6 @@ func (db *database) describe(ctx context.Context, name tableName) (*table, error
 		c.hasSpellings = row[17] == "t"
 		c.hasArrayItems = row[18] == "t"
 		c.modifier, _ = strconv.Atoi(row[10])
-		if c.isArray {
-			c.typeSQL += "[]"
-		}
 		if row[8] == "t" {
 			t.key = append(t.key, c.name)
 		}

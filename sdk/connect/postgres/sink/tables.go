@@ -167,7 +167,7 @@ func (s *sink) newColumns(d *destination, r *row) (columns []string, err error) 
 		missing = r.fields // no column can be added later
 	case d.table == nil:
 	case !s.options.evolves:
-		return nil, fmt.Errorf("the table %s has no column %q: add it, or set auto.evolve or fields.whitelist", d.table.sql, missing[0].name)
+		return nil, fmt.Errorf("the table %s has no column %q: add it, or set auto.evolve or field.exclude.list", d.table.sql, missing[0].name)
 	case len(d.table.columns)+len(missing) > columnsMax:
 		return nil, badRecord{fmt.Errorf("the table %s would have over %d columns", d.table.sql, columnsMax)}
 	}
