@@ -171,12 +171,12 @@ func sleep(ctx context.Context, d time.Duration) error {
 
 // withRemedy adds what the user can do to an error of reading rows.
 func withRemedy(err error) error {
-	const invalidBytes = "22021"
+	const invalidBytes, untranslatable = "22021", "22P05"
 	switch refusal, isServers := errors.AsType[*pgconn.PgError](err); {
 	case !isServers:
 	case refusal.Routine == "check_enable_rls":
 		return fmt.Errorf("row-level security could hide rows: give the user BYPASSRLS, or exclude the table: %w", err)
-	case refusal.Code == invalidBytes:
+	case refusal.Code == invalidBytes, refusal.Code == untranslatable:
 		return fmt.Errorf("a text is no UTF-8: correct it, and reset the offsets if a change has it: %w", err)
 	}
 	return err

@@ -19,13 +19,18 @@ type enumLayout struct {
 	Hash uint32 `json:"hash"`
 }
 
-// readLabels gives their labels to the columns of enums, and of their arrays and domains.
+// readLabels gives their labels to the columns of enums, and of all types that contain them.
 func (d *database) readLabels(ctx context.Context, tables map[uint32]*listed) error {
 	byType := map[uint32][]label{}
 	var kind uint32
 	var l label
-	err := d.each(ctx, `WITH RECURSIVE based(kind, enum) AS (SELECT DISTINCT enumtypid, enumtypid FROM pg_enum
-			UNION SELECT t.oid, enum FROM based JOIN pg_type t ON kind = CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END)
+	err := d.each(ctx, `WITH RECURSIVE parts(whole, part) AS (
+			SELECT oid, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END FROM pg_type
+			UNION ALL SELECT rngtypid, rngsubtype FROM pg_range
+			UNION ALL SELECT (to_jsonb(r) ->> 'rngmultitypid')::oid, rngsubtype FROM pg_range r -- from PostgreSQL 14 on
+			UNION ALL SELECT reltype, atttypid FROM pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE relkind = 'c'),
+		based(kind, enum) AS (SELECT DISTINCT enumtypid, enumtypid FROM pg_enum
+			UNION SELECT whole, enum FROM based JOIN parts ON kind = part)
 		SELECT kind, e.oid, enumlabel FROM based JOIN pg_enum e ON enumtypid = enum ORDER BY e.oid`, nil,
 		[]any{&kind, &l.oid, &l.name}, func() { byType[kind] = append(byType[kind], l) })
 	for _, t := range tables {

@@ -28,6 +28,7 @@ func testTypes(r *rig) {
 		{"timetz", "01:02+05:30", "ZonedTime", `"19:32:00Z"`}, {"timestamp(3)", "infinity", "Timestamp", "9223372036825200000"},
 		{"timestamp", "0044-03-15 12:00 BC", "MicroTimestamp", "-63517780800000000"},
 		{"timestamp", "-infinity", "MicroTimestamp", "-9223372036854775808"},
+		{"timestamp", "294247-01-10 04:00:25.2", "MicroTimestamp", "9223372036854775807!"},
 		{"timestamp", "294276-01-01", "MicroTimestamp", "9223372036854775807!"},
 		{"timestamptz", "0044-03-15 13:00:00.5+01 BC", "ZonedTimestamp", `"-0043-03-15T12:00:00.500000Z"`},
 		{"timestamptz", "12345-01-01Z", "ZonedTimestamp", `"+12345-01-01T00:00:00.000000Z"`},

@@ -133,7 +133,10 @@ func testExcludedColumn(r *rig) {
 func testRenamedLabel(r *rig) {
 	r.exec(`CREATE TYPE mood AS ENUM ('sad', 'ok'); CREATE DOMAIN moods AS mood[];
 		CREATE TABLE a (id int PRIMARY KEY, m mood); INSERT INTO a VALUES (1, 'ok');
-		CREATE TABLE b (id int PRIMARY KEY, m moods); INSERT INTO b VALUES (1, '{ok}')`)
+		CREATE TABLE b (id int PRIMARY KEY, m moods); INSERT INTO b VALUES (1, '{ok}');
+		CREATE TYPE swing AS RANGE (subtype = mood); CREATE TABLE c (id int PRIMARY KEY, m swing); INSERT INTO c VALUES (1, '[ok,)');
+		CREATE TYPE other AS ENUM ('x'); CREATE TYPE pair AS (m mood, o other, n mood);
+		CREATE TABLE d (id int PRIMARY KEY, m pair); INSERT INTO d VALUES (1, '(ok,x,ok)')`)
 	r.start()
 	r.drain()
 	r.stop()
@@ -142,7 +145,8 @@ func testRenamedLabel(r *rig) {
 	r.expect(r.drain())
 	r.equal(fmt.Sprint(r.detail("altered columns")), "<nil>")
 	r.exec("ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'")
-	r.expect(r.take(2), "a r {id:1} null {id:1,m:fine}", "b r {id:1} null {id:1,m:[fine]}")
+	r.expect(r.take(4), "a r {id:1} null {id:1,m:fine}", "b r {id:1} null {id:1,m:[fine]}", "c r {id:1} null {id:1,m:[fine,)}",
+		"d r {id:1} null {id:1,m:(fine,x,fine)}")
 }
 
 func testKeySchema(r *rig) {

@@ -106,7 +106,8 @@ func (d *database) endEarlierSessions(ctx context.Context) error {
 			return err
 		}
 	}
-	return errors.New("the sessions of an earlier task do not end")
+	return fmt.Errorf("the sessions of an earlier task do not end: their processes may be frozen; "+
+		"pg_stat_activity has them under the application_name %q", d.application())
 }
 
 func (d *database) dropSlot(ctx context.Context) error {

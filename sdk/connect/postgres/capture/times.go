@@ -149,10 +149,11 @@ func (o *options) timestampCodec(precision int32) codec {
 	return newCodec(connect.TypeInt64, postgres.MicroTimestampName, sinceEpoch(1000))
 }
 
-// sinceEpoch counts units of some nanoseconds. A time beyond int64 has the number of an infinity.
+// sinceEpoch counts units of some nanoseconds. Readers take the numbers from Debezium's infinities
+// on for infinite, so a time that has none below them is not exact.
 func sinceEpoch(unit int64) decoder {
 	perSecond := 1e9 / unit
-	limit := math.MaxInt64 / perSecond
+	limit := lastMilli / perSecond
 	return func(text string) (any, bool) {
 		t, isFinite := parseTime(text)
 		switch seconds := t.Unix(); {
