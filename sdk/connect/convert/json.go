@@ -130,6 +130,9 @@ func (c *jsonConverter) Decode(_ context.Context, topic string, data []byte, _ [
 	if data == nil {
 		return connect.Data{}, nil
 	}
+	if c.readsText && isPaddedScalar(data) {
+		return connect.String(string(data)), nil
+	}
 	d, err := c.decode(topic, withoutMark(data))
 	switch {
 	case err == nil:
@@ -143,6 +146,12 @@ func (c *jsonConverter) Decode(_ context.Context, topic string, data []byte, _ [
 		}
 	}
 	return connect.Data{}, err
+}
+
+// isPaddedScalar reports whether JSON would read a key such as " 1" as the key "1".
+func isPaddedScalar(data []byte) bool {
+	trimmed := bytes.TrimSpace(data)
+	return len(trimmed) > 0 && len(trimmed) < len(data) && !bytes.ContainsAny(trimmed, `"{[`)
 }
 
 func (c *jsonConverter) decode(topic string, data []byte) (connect.Data, error) {

@@ -78,6 +78,8 @@ func TestJSONForms(t *testing.T) {
 	equal(t, string(must(open("Json", "schemas.enable=true").Encode(t.Context(), "", plain))), `{"schema":null,"payload":{"a":1.0E7}}`)
 	keys := must(tryOpen("Json", connect.Use{IsKey: true, IsDefault: true}))
 	equal(t, must(keys.Decode(t.Context(), "", []byte("user-1"), nil)), connect.String("user-1"))
+	equal(t, must(keys.Decode(t.Context(), "", []byte(" 1"), nil)), connect.String(" 1"))
+	equal(t, must(keys.Decode(t.Context(), "", []byte("\"q\"\n"), nil)).Value, any("q"))
 }
 
 func TestKnownSchemasAreShared(t *testing.T) {
