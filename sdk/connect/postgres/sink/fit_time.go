@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-var errTimeForm = errors.New("a part of the value could be lost: write it as in 2024-01-31 10:30:00")
+var errTimeForm = errors.New("the text is no day or time in a known form: write it as in 2024-01-31 10:30:00")
 
 // basicClock finds a time of day without colons, alone or after an ISO date.
 var basicClock = sync.OnceValue(func() *regexp.Regexp {
@@ -20,7 +20,7 @@ var bareDate = sync.OnceValue(func() *regexp.Regexp {
 	const month, gap = `(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*`, `[-/., ]*`
 	const day = `\d+[-/. ]\d{1,2}[-/. ]\d+|\d{6,8}|\d{4}[-.]\d{3}|j\d+|epoch|[-+]?infinity|` +
 		month + gap + `\d+` + gap + `\d+|\d+` + gap + month + gap + `\d+`
-	return regexp.MustCompile(`(?i)^\s*((mon|tue|wed|thu|fri|sat|sun)[a-z]*[, ]+)?(` + day + `)( ?(z|utc|gmt|ad|bc|at))*[\s,T]*$`)
+	return regexp.MustCompile(`(?i)^\s*((mon|tue|wed|thu|fri|sat|sun)[a-z]*[, ]+)?(` + day + `)( ?(z|utc|gmt|[-+]00(:?00)?|ad|bc|at))*[\s,T]*$`)
 })
 
 // checkTime refuses too many digits of a second, and a date, time or zone that a column lacks.
