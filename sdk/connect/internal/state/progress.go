@@ -142,6 +142,20 @@ func (s SinkOffsets) IsForeign(p connect.Partition) bool {
 	return !hasStored && strings.HasPrefix(s.committed[p].Metadata, lineagePrefix)
 }
 
+// Restored returns the stored progress for a topic with another ID, if the group has an offset of
+// its lineage there. The deletion of a topic deletes such offsets, and a restore brings them back.
+// isCertain is false if the offset may only await its deletion, and would then skip records.
+func (s SinkOffsets) Restored(p connect.Partition, topic TopicID) (progress Progress, found, isCertain bool) {
+	stored, committed := s.stored[p], s.committed[p]
+	canCompare := stored.Last.Checksum != 0 || stored.Next == 0
+	if stored.TopicID == topic || !canCompare || committed.Metadata != lineagePrefix+stored.Lineage {
+		return Progress{}, false, false
+	}
+	stored.TopicID = topic
+	stored.Epoch = nil
+	return stored, true, committed.At != stored.Next || stored.Next == 0
+}
+
 // Resume returns where the sink continues in a partition of the topic with an ID. found is false if
 // it has no offset there, and isStored is false if the result must be committed before its use.
 //

@@ -15,6 +15,7 @@ import (
 // ledger has the places of a sink task in its partitions, and commits them with the dead letters.
 type ledger struct {
 	*run
+	topics  layout
 	leaders leaderCache
 	places  map[connect.Partition]*place
 	// letters are written by the next commit, and skipped counts the bad records since the last.
@@ -39,15 +40,20 @@ type place struct {
 // openLedger finds where each partition continues, and commits that if it is new. A sink thus sees
 // only lineages that outlast a crash.
 func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
-	offsets, err := u.env.Offsets.Sink(ctx, u.id.Connector)
-	if err != nil {
-		return nil, err
-	}
+	// A topic that is being restored has its group's offsets before it has bounds.
 	bounds, err := topics.loadBounds(ctx, u.env.Cluster, u.env.Cluster.Admin.ListEndOffsets)
 	if err != nil {
 		return nil, err
 	}
-	l := &ledger{run: u, places: map[connect.Partition]*place{}}
+	offsets, err := u.env.Offsets.Sink(ctx, u.id.Connector)
+	if err != nil {
+		return nil, err
+	}
+	l := &ledger{run: u, topics: topics, places: map[connect.Partition]*place{}}
+	restored, err := l.findRestored(u.ctx, offsets)
+	if err != nil {
+		return nil, err
+	}
 	version := u.connector.Version()
 	own := slices.DeleteFunc(offsets.Partitions(), func(p connect.Partition) bool { return taskOf(p, u.connector.Tasks) != u.id.Task })
 	// Partitions that appear later begin at their start, or their first records would be lost.
@@ -66,7 +72,10 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		}
 		old, hasOld := offsets.Stored(p)
 		at.progress, found, at.isStored = offsets.Resume(p, topic)
+		progress, isRestored := restored[p]
 		switch {
+		case isRestored:
+			at.progress = progress
 		case offsets.IsForeign(p) && at.progress.Next > at.start:
 			at.progress.Gap = state.Gap{Cause: causeForeign, From: at.start}
 			l.warnGap(p, at.progress.Gap)
@@ -79,7 +88,7 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 				l.noteDeleted(p, at, 0)
 			}
 		}
-		if hasOld && old.TopicID != topic {
+		if hasOld && old.TopicID != topic && !isRestored {
 			at.progress.Lost += old.Lost
 			at.progress.Gap = state.Gap{Cause: causeRecreated, From: old.Next}
 			l.warnGap(p, at.progress.Gap)

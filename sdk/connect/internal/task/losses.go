@@ -25,7 +25,7 @@ const (
 	causeGone      = "the partition is deleted, or access rules hide it"
 	causeReplaced  = "the log lacks records that the sink has read"
 	causeUnproven  = "compaction has removed the record that would show whether the brokers were restored"
-	causeForeign   = "the sink has begun at the offset of a sink with its name in another group of workers"
+	causeForeign   = "the sink has begun at the offset of a sink with its name in another group of workers, or in this one before its offsets were lost"
 	causeCompacted = "compaction may have removed tombstones while the sink was behind, so raise delete.retention.ms"
 )
 

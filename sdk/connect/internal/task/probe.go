@@ -86,7 +86,7 @@ func (l *ledger) fetch(ctx context.Context, p connect.Partition, offset int64, b
 	request := kmsg.NewPtrFetchRequest()
 	request.MinBytes = 1
 	request.MaxWaitMillis = 5000 // for a batch in tiered storage
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, TopicID: l.places[p].progress.TopicID,
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, TopicID: l.topics[p.Topic].ID,
 		Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
 	response, err := request.RequestWith(ctx, kafka.Broker(int(leader)))
 	if err != nil {

@@ -37,7 +37,6 @@ const (
 type sinkRun struct {
 	*ledger
 	sink     connect.Sink
-	topics   layout
 	consumer *kgo.Client
 	poller   polling.Poller
 	// damage fails the task, once the records before it are committed.
@@ -94,20 +93,20 @@ func (s *sinkRun) load(u *run) (err error) {
 	if described, _ := u.env.Cluster.Admin.DescribeGroups(ctx, group); len(described[group].Members) > 0 {
 		return fmt.Errorf("the group %s has members, such as a connector of this name on other workers: stop them, or choose another name", group)
 	}
-	s.topics, err = loadLayout(ctx, u.env.Cluster, u.plan)
+	topics, err := loadLayout(ctx, u.env.Cluster, u.plan)
 	if err != nil {
 		return err
 	}
-	missing := slices.DeleteFunc(u.plan.Config.List("topics"), func(name string) bool { return s.topics[name].Partitions > 0 })
+	missing := slices.DeleteFunc(u.plan.Config.List("topics"), func(name string) bool { return topics[name].Partitions > 0 })
 	switch {
 	case len(missing) > 0:
 		u.report.setDetail("waiting", u.plan.Redact("there is no topic "+text.List(missing)+" yet"))
-	case len(s.topics) == 0:
+	case len(topics) == 0:
 		u.report.setDetail("waiting", "no topic matches topics.regex yet")
 	default:
 		u.report.setDetail("waiting", "")
 	}
-	s.ledger, err = openLedger(ctx, u, s.topics)
+	s.ledger, err = openLedger(ctx, u, topics)
 	return err
 }
 
