@@ -128,6 +128,15 @@ func TestParquetKeepsColumnsBesideAStrayValue(t *testing.T) {
 	equal(t, b.poll("topic=t", "file.settle.ms=0"), `[{"id":1,"value":null} {"id":null,"value":"oops"}]`)
 }
 
+func TestParquetWithTwoColumnsOfOneName(t *testing.T) {
+	b := newBench(t)
+	for _, content := range b.run(jsonRecords(`{"left":1,"lift":2}`), "format.class=parquet", "topics.dir=.out") {
+		b.save("a.parquet", strings.ReplaceAll(content, "lift", "left"))
+	}
+	b.poll("topic=t", "errors.tolerance=all")
+	equal(t, b.status["unreadable"], `1 object: a.parquet: it has two columns named "left": rename one`)
+}
+
 func TestMillisecondsAsText(t *testing.T) {
 	p := partitioner{extractor: "RecordField", timeField: "at", zone: time.UTC}
 	at, err := p.timeOf(&connect.Record{Value: structOf("at", connect.String("1700000000000"))}, time.Time{})

@@ -61,7 +61,22 @@ func NewReader(in io.ReaderAt, size int64) (r *Reader, err error) {
 	elements := slices.DeleteFunc(slices.Clone(f.Metadata().Schema), func(e format.SchemaElement) bool { return !e.Type.Valid })
 	r = &Reader{file: f, top: newSource(f.Root(), elements), row: make([]parquet.Row, 1), leaves: make([][]parquet.Value, columns)}
 	r.top.schema.Optional = false
-	return r, nil
+	return r, checkNames(f.Root())
+}
+
+// checkNames refuses two columns of one name in a group, which no converter could read back.
+func checkNames(group *parquet.Column) error {
+	seen := map[string]bool{}
+	for _, column := range group.Columns() {
+		if seen[column.Name()] {
+			return fmt.Errorf("it has two columns named %q: rename one", column.Name())
+		}
+		seen[column.Name()] = true
+		if err := checkNames(column); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Close releases the buffers.
