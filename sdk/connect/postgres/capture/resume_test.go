@@ -157,6 +157,7 @@ func testSnapshotModes(r *rig) {
 	r.exec("DELETE FROM items WHERE id = 2")
 	r.start("snapshot.mode=always", "tombstones.on.delete=false")
 	r.expect(r.take(2), "items d {id:2} {id:2} null", "items r {id:1} null {id:1}")
+	r.contains(r.detail("read again"), "get their rows twice")
 
 	r.offsets = nil
 	r.start("snapshot.mode=initial_only")

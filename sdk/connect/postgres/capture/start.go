@@ -44,6 +44,9 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	isNew := s.at.LSN == 0
 	s.confirmed.Store(uint64(s.at.LSN))
 	s.rereadsAll = !isNew && !s.at.IsSnapshot && s.Text("snapshot.mode") == "always"
+	if s.rereadsAll {
+		s.task.Report("read again", "snapshot.mode is always; "+keylessRepeat)
+	}
 	if isNew && !s.readsAtFirst() || !isNew && s.at.Tables == nil {
 		for _, t := range l.captured {
 			s.setRead(t.oid, t.membership)

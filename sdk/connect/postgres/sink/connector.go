@@ -117,7 +117,8 @@ func (db *database) checkRights(ctx context.Context, setting string, name tableN
 		return nil
 	}
 	if t == nil && creates {
-		return ask(fmt.Sprintf("the user may not create the table %s: GRANT CREATE ON SCHEMA, or create it", name),
+		return ask(fmt.Sprintf("the user may not create the table %s: GRANT CREATE ON SCHEMA, name a schema "+
+			"with currentSchema if the search_path has none, or create the table", name),
 			`SELECT coalesce((SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace
 				WHERE nspname = coalesce(nullif($1, ''), current_schema())),
 				$1 <> '' AND has_database_privilege(current_database(), 'CREATE'))`, name.schema)
