@@ -22,8 +22,8 @@ var errFenced = errors.New("another task has taken over the offsets in the datab
 // offsets are the task's rows in the table of offsets. A transaction commits only if each that it
 // advances still has this task as its owner, and the offset that this task has stored last.
 //
-// The State of a checkpoint is "FIRST OWNER". No record of the lineage before FIRST has changed
-// a table, so it is the place to read from if the database has lost the whole row.
+// The State of a checkpoint is "FIRST OWNER", and then its [predecessor]. No record of the lineage
+// before FIRST has changed a table, so reading begins there if the database has lost the row.
 type offsets struct {
 	db    *database
 	task  *connect.SinkTask
@@ -34,7 +34,8 @@ type offsets struct {
 	// verifyAt is when all rows are checked again. With many of them that would slow each transaction.
 	verifyAt time.Time
 	// hasWritten has the partitions whose records have changed a table in this lineage.
-	hasWritten map[connect.Partition]bool
+	hasWritten   map[connect.Partition]bool
+	predecessors map[connect.Partition]predecessor
 }
 
 // mark is the offset after a record, with that record's checksum.
@@ -68,7 +69,7 @@ const (
 // claimOffsets fences earlier tasks, and lowers the task's checkpoints to what the database has.
 func claimOffsets(ctx context.Context, db *database, t *connect.SinkTask, name tableName) (*offsets, error) {
 	o := &offsets{db: db, task: t, owner: rand.Text(), stored: map[connect.Partition]int64{},
-		hasWritten: map[connect.Partition]bool{}}
+		hasWritten: map[connect.Partition]bool{}, predecessors: map[connect.Partition]predecessor{}}
 	hasLast, err := o.findTable(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("the table of offsets %s: %w", name, err)
@@ -81,7 +82,6 @@ func claimOffsets(ctx context.Context, db *database, t *connect.SinkTask, name t
 			offset = c.Next
 		}
 		o.stored[p] = offset
-		c.State = o.state(offset)
 		claims[p] = c
 	}
 	firsts := maps.Clone(o.stored)
@@ -103,7 +103,9 @@ func claimOffsets(ctx context.Context, db *database, t *connect.SinkTask, name t
 	return o, nil
 }
 
-func (o *offsets) state(first int64) string { return fmt.Sprintf("%d %s", first, o.owner) }
+func (o *offsets) state(p connect.Partition, first int64) string {
+	return fmt.Sprintf("%d %s%s", first, o.owner, o.predecessors[p])
+}
 
 // findTable reports whether the table has the column last_record, which older ones lack.
 func (o *offsets) findTable(ctx context.Context, name tableName) (hasLast bool, err error) {
@@ -154,6 +156,13 @@ func (o *offsets) claim(ctx context.Context, claims connect.Checkpoints, hasLast
 	}
 	if err := o.adopt(ctx); err != nil {
 		return nil, err
+	}
+	if err := o.checkPredecessors(ctx); err != nil {
+		return nil, err
+	}
+	for p, c := range claims {
+		c.State = o.state(p, o.stored[p])
+		claims[p] = c
 	}
 	rows, err := o.run(ctx, "INSERT INTO "+o.table+" AS o (worker_group, connector, topic, partition, lineage, next_offset, owner) "+
 		"SELECT $1, $2, t, p, l, stored, $4 FROM "+offsetRows+" ORDER BY t, p ON CONFLICT (worker_group, connector, topic, partition) "+

@@ -115,7 +115,7 @@ func (s *sink) Flush(ctx context.Context, checkpoints connect.Checkpoints) error
 			continue
 		}
 		if !s.offsets.hasWritten[p] {
-			c.State = s.offsets.state(c.Next)
+			c.State = s.offsets.state(p, c.Next)
 			checkpoints[p] = c
 		}
 		if err := s.begin(ctx); err != nil {

@@ -131,8 +131,19 @@ func testLostCommits(f *fixture) {
 
 	f.exec("DROP TABLE t, troupe_connect_offsets")
 	reopen(d.checkpoint(), 10).write(numbered(10, 20)...)
-	reopen(connect.Checkpoint{Next: 18, Lineage: "set by an operator"}, 18).write(numbered(18, 20)...)
+	d = reopen(connect.Checkpoint{Next: 18, Lineage: "set by an operator"}, 18)
+	d.write(numbered(18, 20)...)
 	f.want("SELECT count(*), count(DISTINCT n) FROM t", "12|10")
+
+	// The database goes back to the moment at which the offset was set, and then behind it.
+	f.exec("UPDATE troupe_connect_offsets SET lineage = 'first', next_offset = 20")
+	d = reopen(d.checkpoint(), 18)
+	for _, change := range []string{"UPDATE troupe_connect_offsets SET lineage = 'first', next_offset = 15", "DELETE FROM troupe_connect_offsets"} {
+		f.exec(change)
+		_, err := f.tryOpen(from, d.checkpoint(), nil)
+		f.wantError(err, "lacks commits of t/0 from before its offset was set")
+	}
+	reopen(connect.Checkpoint{Next: 15, Lineage: "set again"}, 15)
 }
 
 func testCreatingTogether(f *fixture) {
