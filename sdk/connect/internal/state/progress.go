@@ -156,6 +156,13 @@ func (s SinkOffsets) Restored(p connect.Partition, topic TopicID) (progress Prog
 	return stored, true, committed.At != stored.Next || stored.Next == 0
 }
 
+// Stray returns the group's offset of another lineage in a topic that is new to the sink.
+func (s SinkOffsets) Stray(p connect.Partition, topic TopicID) (offset int64, found bool) {
+	stored, hasStored := s.stored[p]
+	lineage, isByWorker := strings.CutPrefix(s.committed[p].Metadata, lineagePrefix)
+	return s.committed[p].At, hasStored && stored.TopicID != topic && isByWorker && lineage != stored.Lineage
+}
+
 // Resume returns where the sink continues in a partition of the topic with an ID. found is false if
 // it has no offset there, and isStored is false if the result must be committed before its use.
 //

@@ -173,6 +173,11 @@ func replacedError(p connect.Partition, at *place) error {
 		"stop the connector, and set its offset to where the log ended after the restore (the last commit has %d)", p, at.progress.Next)
 }
 
+func strayError(p connect.Partition, offset int64) error {
+	return fmt.Errorf("%s is another topic than the sink has read last, but its group has the offset %d there, as after the restore of an "+
+		"earlier topic: stop the connector, and set that offset, or 0 to write older records over newer ones", p, offset)
+}
+
 // interruptions counts the failed requests of a consumer. After one, it may read from brokers that
 // were restored meanwhile.
 type interruptions struct{ atomic.Int64 }

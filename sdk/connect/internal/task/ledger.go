@@ -70,12 +70,17 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		if err != nil {
 			return nil, err
 		}
+		if stray, isStray := offsets.Stray(p, topic); isStray && stray > at.start {
+			return nil, strayError(p, stray)
+		}
 		old, hasOld := offsets.Stored(p)
 		at.progress, found, at.isStored = offsets.Resume(p, topic)
 		progress, isRestored := restored[p]
 		switch {
 		case isRestored:
 			at.progress = progress
+			at.progress.Gap = state.Gap{Cause: causeRestored, From: min(progress.Next, at.end)}
+			l.warnGap(p, at.progress.Gap)
 		case offsets.IsForeign(p) && at.progress.Next > at.start:
 			at.progress.Gap = state.Gap{Cause: causeForeign, From: at.start}
 			l.warnGap(p, at.progress.Gap)

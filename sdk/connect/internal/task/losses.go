@@ -21,6 +21,7 @@ const lossesShown = 6
 // Causes of a gap, after which it is unknown whether the sink has missed records.
 const (
 	causeRecreated = "the topic was created again"
+	causeRestored  = "the topic was deleted, and its backup lacks what was written after it"
 	causeWentBack  = "the log has gone back"
 	causeGone      = "the partition is deleted, or access rules hide it"
 	causeReplaced  = "the log lacks records that the sink has read"
