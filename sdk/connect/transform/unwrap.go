@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 const debeziumPackage = "io.debezium.transforms."
@@ -67,11 +68,10 @@ func newUnwrapper(use connect.Use) (connect.Transform, error) {
 // operationOf returns the op of a change event, also of one without a schema; else it is empty.
 func operationOf(d connect.Data) string {
 	op, _ := d.Field("op")
-	_, hasSource := d.Field("source")
 	_, hasBefore := d.Field("before")
 	_, hasAfter := d.Field("after")
 	operation, _ := op.Value.(string)
-	if !hasSource || !hasBefore && !hasAfter && operation != "t" && operation != "m" {
+	if !exact.IsEnvelope(d) || !hasBefore && !hasAfter && operation != "t" && operation != "m" {
 		return ""
 	}
 	return operation

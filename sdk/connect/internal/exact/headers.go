@@ -131,21 +131,6 @@ func cutHeader(key string) (prefix, column string, ok bool) {
 	return "", "", false
 }
 
-// rowsOf returns the latest and the old row of a change event. Any other value is its own row.
-func rowsOf(value connect.Data) (row, before connect.Data, isEvent bool) {
-	_, hasOp := value.Field("op")
-	_, hasSource := value.Field("source")
-	after, hasAfter := value.Field("after")
-	before, hasBefore := value.Field("before")
-	switch {
-	case !hasOp || !hasSource || !hasAfter && !hasBefore:
-		return value, connect.Data{}, false
-	case after.Value == nil:
-		return before, before, true
-	}
-	return after, before, true
-}
-
 func fieldNames(d connect.Data) (names []string) {
 	switch v := d.Value.(type) {
 	case *connect.Struct:

@@ -113,3 +113,28 @@ func testScrubbedCopy(f *fixture) {
 	c.Await("the update", func() bool { return f.rows("SELECT n FROM copy") == "1" })
 	f.want("SELECT cardinality(a_b), c_d FROM copy", "2000|NaN")
 }
+
+// testAuditTable flattens rows whose columns have the names of an envelope's fields. The sink
+// "twice" gets them flattened already.
+func testAuditTable(f *fixture) {
+	f.exec(`CREATE TABLE t (id int PRIMARY KEY, op text, source text, after numeric, v float8[], a numeric(5, 2), n int);
+		ALTER TABLE t ALTER v SET STORAGE EXTERNAL;
+		INSERT INTO t VALUES (1, 'd', 'web', 1.5, array_fill(0.5, '{2000}'), 'NaN', 0), (2, NULL, NULL, NULL, '{{1},{2}}', 'NaN', 0)`)
+	c := connecttest.Start(f.T, capture.Connector(), Connector())
+	flat := []string{"transforms=u", "transforms.u.type=ExtractNewRecordState"}
+	ways := map[string][2][]string{"early": {flat, nil}, "late": {nil, flat}, "twice": {flat, flat}}
+	for name, both := range ways {
+		f.exec("CREATE TABLE " + name + " (LIKE t INCLUDING ALL)")
+		c.Put("from-"+name, append(both[0], "connector.class=PostgresConnector", "database.hostname=127.0.0.1",
+			"database.port="+f.server.Port, "database.user=postgres", "database.dbname=postgres", "topic.prefix="+name, "slot.name=audit_"+name,
+			"publication.name=audit_"+name, "table.include.list=audit.t")...)
+		c.Put(name, append(both[1], "connector.class=PostgresSink", "connection.url="+f.url, "topics="+name+".audit.t",
+			"table.name.format="+name, "insert.mode=upsert")...)
+	}
+	for _, change := range []string{"", "UPDATE t SET n = 1"} {
+		f.exec(change)
+		for name := range ways {
+			c.Await("an equal copy in "+name, func() bool { return f.rows("TABLE "+name+" ORDER BY id") == f.rows("TABLE t ORDER BY id") })
+		}
+	}
+}

@@ -31,7 +31,7 @@ func TestPostgres(t *testing.T) {
 		"incomplete": testIncomplete, "identities": testIdentities, "new_key": testNewPrimaryKey, "many_bad": testManyBadRows,
 		"lookalikes": testLookalikes, "oversized": testOversizedRows, "masked": testMaskedCopies,
 		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "spellings": testKeySpellings,
-		"scrubbed": testScrubbedCopy, "encoded": testEncodedBytes,
+		"scrubbed": testScrubbedCopy, "encoded": testEncodedBytes, "audit": testAuditTable,
 		"clusters": testSeveralClusters, "vectors": testVectors,
 		"partial": testPartialUpserts, "forms": testFormsWithoutSchemas, "value_keys": testKeysInValues, "told": testModesOfDebezium,
 		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,

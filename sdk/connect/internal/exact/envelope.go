@@ -1,0 +1,34 @@
+package exact
+
+import "github.com/troupe-broker/troupe/sdk/connect"
+
+// IsEnvelope reports whether a value has the shape of a change event. The names of its fields do
+// not show that: the row of an audit table can have them too.
+func IsEnvelope(value connect.Data) bool {
+	_, hasOp := value.Field("op")
+	source, _ := value.Field("source")
+	before, _ := value.Field("before")
+	after, _ := value.Field("after")
+	return hasOp && isObject(source) && (before.Value == nil || isObject(before)) && (after.Value == nil || isObject(after))
+}
+
+func isObject(d connect.Data) bool {
+	switch d.Value.(type) {
+	case *connect.Struct, connect.Map:
+		return true
+	}
+	return false
+}
+
+// rowsOf returns the latest and the old row of a change event. Any other value is its own row.
+func rowsOf(value connect.Data) (row, before connect.Data, isEvent bool) {
+	after, hasAfter := value.Field("after")
+	before, hasBefore := value.Field("before")
+	switch {
+	case !hasAfter && !hasBefore || !IsEnvelope(value):
+		return value, connect.Data{}, false
+	case after.Value == nil:
+		return before, before, true
+	}
+	return after, before, true
+}
