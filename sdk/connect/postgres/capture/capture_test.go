@@ -38,7 +38,7 @@ func TestCapture(t *testing.T) {
 		"returned": testPassingTableName, "passing": testPassingColumns, "hashed": testExcludedWhileReplaced,
 		"keyschema": testKeySchema, "session": testSessionSettings, "identities": testPartitionIdentities, "names": testNewPrefixAndSlot,
 		"keyforms": testKeyForms, "gained": testGainedIdentity, "hidden": testHiddenLongValues,
-		"keymodes": testKeyFormsBySettings, "chained": testOffsetsOfASink,
+		"keymodes": testKeyFormsBySettings, "chained": testOffsetsOfASink, "keytypes": testKeyTypesWithSpellings,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

@@ -85,15 +85,25 @@ func (d *database) resolve(ctx context.Context, table string, c *column, isKey b
 	return nil
 }
 
-// hasSpellings reports whether different fields can be equal values of a column, as "A" and "a".
+// hasSpellings reports whether different fields may be equal values of a column, as "A" and "a" or
+// 0 and -0. That goes for every type that is not known to have one spelling.
 func (o *options) hasSpellings(c *column) bool {
-	switch cmp.Or(c.dataType.item, c.dataType).name {
-	case "citext":
-		return true
-	case "numeric":
-		return max(c.modifier, c.dataType.modifier) < 0 && o.Text("decimal.handling.mode") == "string"
+	t, modifier := c.dataType, max(c.modifier, c.dataType.modifier)
+	for t.item != nil {
+		t = t.item
+		modifier = max(modifier, t.modifier)
 	}
-	return c.isCollatedLoosely
+	switch t.name {
+	case "numeric":
+		return modifier < 0 && o.Text("decimal.handling.mode") == "string"
+	case "bpchar":
+		return modifier < 0 || c.isCollatedLoosely
+	case "int2", "int4", "int8", "oid", "money", "bool", "text", "varchar", "name", "char", "uuid", "bytea", "bit", "varbit", "date", "time",
+		"timetz", "timestamp", "timestamptz", "inet", "cidr", "macaddr", "macaddr8", "ltree", "pg_lsn", "int4range", "int8range", "daterange",
+		"tsrange", "tstzrange", "": // the last has been dropped
+		return c.isCollatedLoosely
+	}
+	return t.labels == nil
 }
 
 // defaultForm matches a constant in quotes, one without, or a call.

@@ -186,3 +186,22 @@ func testSnapshotUnlocks(r *rig) {
 	r.take(1)
 	r.exec("SET lock_timeout = '10s'; ALTER TABLE a ADD n int")
 }
+
+func testKeyTypesWithSpellings(r *rig) {
+	r.exec("CREATE TYPE mood AS ENUM ('1'); CREATE TYPE pair AS (n numeric); CREATE DOMAIN floats AS real[]")
+	several := map[string]string{"jsonb": "1", "bpchar": "1", "float8": "1", "interval": "1", "numrange": "[1,2)", "pair": "(1)", "floats[]": "{}"}
+	one := map[string]string{"char(3)": "1", "mood": "1", "bigint[]": "{1}", "numeric": "1", "daterange": "empty"}
+	count := 0
+	for prefix, kinds := range map[string]map[string]string{"several": several, "one": one} {
+		for kind, value := range kinds {
+			count++
+			r.exec(fmt.Sprintf("CREATE TABLE %s%d (k %s PRIMARY KEY); INSERT INTO %[1]s%[2]d VALUES ('%[4]s')", prefix, count, kind, value))
+		}
+	}
+	r.start()
+	for _, record := range r.take(count) {
+		if (record.Partition != nil) != strings.Contains(record.Topic, "several") {
+			r.Errorf("the record of %s with the key %v has the partition %v", record.Topic, record.Key.Value, record.Partition)
+		}
+	}
+}
