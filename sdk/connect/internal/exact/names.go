@@ -34,3 +34,13 @@ const (
 	NewKeyHeader = "__debezium.newkey" // of the delete and its tombstone
 	OldKeyHeader = "__debezium.oldkey" // of the create
 )
+
+// RunHeader has a UUID for each start of a source. That of Troupe's source has the version 8, which
+// RFC 9562 leaves to vendors.
+const RunHeader = "__debezium.context.runId"
+
+// IsOwnRun reports whether a [RunHeader] is from Troupe's source.
+func IsOwnRun(id []byte) bool {
+	const version = len("xxxxxxxx-xxxx-")
+	return len(id) > version && id[version] == '8'
+}

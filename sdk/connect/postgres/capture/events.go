@@ -59,9 +59,9 @@ func newEvents(o *options) *events {
 	const prefix = "__debezium.context."
 	var id [16]byte
 	rand.Read(id[:])
-	run := fmt.Appendf(nil, "%x-%x-4%03x-8%03x-%x", id[:4], id[4:6], id[6], id[8], id[10:])
+	run := fmt.Appendf(nil, "%x-%x-8%03x-8%03x-%x", id[:4], id[4:6], id[6], id[8], id[10:])
 	context := []connect.Header{{Key: prefix + "connectorLogicalName", Value: []byte(o.prefix)}, {Key: prefix + "taskId", Value: []byte("0")},
-		{Key: prefix + "connectorName", Value: []byte("postgresql")}, {Key: prefix + "runId", Value: run}}
+		{Key: prefix + "connectorName", Value: []byte("postgresql")}, {Key: exact.RunHeader, Value: run}}
 	return &events{options: o, headers: slices.Clip(append(o.modeHeaders(), context...))}
 }
 

@@ -9,13 +9,13 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
 // add turns a record into a change. It returns a badRecord, unwrapped, for one that cannot be any.
-func (s *sink) add(ctx context.Context, record *connect.Record) error {
+// later has the records after it, as far as they are here.
+func (s *sink) add(ctx context.Context, record *connect.Record, later []connect.Record) error {
 	r := &s.row
 	if err := s.options.readRow(r, record); err != nil {
 		return badRecord{err}
@@ -36,7 +36,7 @@ func (s *sink) add(ctx context.Context, record *connect.Record) error {
 		return nil
 	case r.op == opTruncate:
 		err = s.checkTruncate(record, d.name)
-	case r.op == opDelete && s.canMove(record):
+	case r.op == opDelete && s.canMove(record) && s.needsMove(record, later):
 		err = s.addMove(ctx, d, record)
 	case r.event == "u" && s.options.keyMode == "record_value" && r.op != opInsert && d.table != nil:
 		err = s.addOldKey(ctx, d, record)
@@ -154,45 +154,6 @@ func (s *sink) findShape(ctx context.Context, d *destination, r *row) (*shape, e
 	}
 	d.table.shapes[string(r.appendSignature(s.signature[:0], d.table))] = sh
 	return sh, nil
-}
-
-// canMove reports whether the delete and the create of a changed key arrive in order, and whether
-// the key in their headers is that of the table.
-func (s *sink) canMove(record *connect.Record) bool {
-	o := s.options
-	return s.task.Partitions[record.From.Topic] == 1 && !o.transformsKeys && (o.keyMode == "" || o.keyMode == "record_key") &&
-		(o.insertMode == "" || o.insertMode == "upsert")
-}
-
-// addMove keeps the values of a row whose key changes, since the create that follows the delete can
-// lack the long ones.
-func (s *sink) addMove(ctx context.Context, d *destination, record *connect.Record) error {
-	encoded := header(record, exact.NewKeyHeader)
-	if encoded == nil || d.table == nil {
-		return nil
-	}
-	key, _ := convert.ParseJSON(encoded)
-	from, to := s.row, row{isEvent: true}
-	from.op = opMove
-	from.isPartial = true
-	if s.options.pickKey(&to, connect.Data{Value: key}, "key") != nil || len(to.fields) != from.keys {
-		return nil
-	}
-	for i, f := range from.fields {
-		j := slices.IndexFunc(to.fields, func(other field) bool { return other.name == f.name })
-		if j < i {
-			return nil
-		}
-		to.fields[i], to.fields[j] = to.fields[j], to.fields[i]
-		if _, isInteger := integer(f.Value); isInteger {
-			to.fields[i].Schema = f.Schema // for the unit of a time
-		}
-	}
-	err := s.addChange(ctx, d, record, &from, &to)
-	if _, isBad := err.(badRecord); isBad {
-		return nil
-	}
-	return err
 }
 
 // addOldKey deletes the row whose key an update changes. The source sends no delete for a key that

@@ -32,6 +32,7 @@ func TestPostgres(t *testing.T) {
 		"lookalikes": testLookalikes, "oversized": testOversizedRows, "masked": testMaskedCopies,
 		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "spellings": testKeySpellings,
 		"scrubbed": testScrubbedCopy, "encoded": testEncodedBytes, "audit": testAuditTable,
+		"unmoved": testKeyChangesWithoutTheirCreate, "routed": testRoutedKeyChange,
 		"clusters": testSeveralClusters, "vectors": testVectors,
 		"partial": testPartialUpserts, "forms": testFormsWithoutSchemas, "value_keys": testKeysInValues, "told": testModesOfDebezium,
 		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,

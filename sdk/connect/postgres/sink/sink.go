@@ -84,7 +84,7 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		if record.Offset < s.offsets.stored[record.From] {
 			continue
 		}
-		err := s.add(ctx, record)
+		err := s.add(ctx, record, records[i+1:])
 		if bad, isBad := err.(badRecord); isBad {
 			err = s.drain(ctx)
 			if err == nil {
