@@ -59,7 +59,7 @@ func TestExplainStuckConsumer(t *testing.T) {
 		if out := p.mend(e, "consume"); out != "poison\n" {
 			t.Errorf("the record is %q", out)
 		}
-		p.refuses("is alive", "group", "remove-member", "orders", e.Causes[0].Member)
+		p.refuses("is alive", "group", "remove-member", "--", "orders", e.Causes[0].Member) // it can begin with a dash
 		p.awaitFinding(admin.FindingStuckConsumer)
 
 		stuck.Close()

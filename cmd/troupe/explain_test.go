@@ -22,7 +22,8 @@ type patient struct {
 }
 
 func (p patient) run(args ...string) (code int, output string) {
-	code, out, problems := command(append(args, "-b", strings.Join(p.Addrs(), ","))...)
+	end := slices.Index(append(slices.Clip(args), "--"), "--")
+	code, out, problems := command(slices.Concat(args[:end], []string{"-b", strings.Join(p.Addrs(), ",")}, args[end:])...)
 	return code, out + problems
 }
 
