@@ -44,16 +44,27 @@ func (o *Original) CheckUnchanged(r *connect.Record) error {
 		if c.header != UnchangedHeader+c.name || !isMarked(c.name) || fieldJSON(row, c.name) != "" {
 			continue
 		}
+		isMoved := r.Value.Value == nil && c.inRow == "null" // its null has become a tombstone
 		for _, name := range fieldNames(row) {
 			field, _ := row.Field(name)
-			_, isOld := oldRow.Field(name)
-			if !isOld && !isMarked(name) && !IsPlaceholder(field.Value) && toJSON(field.Value) == c.inRow {
-				return fmt.Errorf("the long value of %s is unchanged and not in the record, and a transform has moved its field: "+
-					"rename it with ReplaceField, or give the table REPLICA IDENTITY FULL", c.name)
+			if _, isOld := oldRow.Field(name); !isOld && !isMarked(name) && !IsPlaceholder(field.Value) {
+				isMoved = isMoved || toJSON(field.Value) == c.inRow || hasBelow(field, c.name)
 			}
+		}
+		if isMoved {
+			return fmt.Errorf("the long value of %s is unchanged and not in the record, and a transform has moved its field: "+
+				"rename it with ReplaceField, or give the table REPLICA IDENTITY FULL", c.name)
 		}
 	}
 	return nil
+}
+
+// hasBelow reports whether an object has a field at any depth, other than in a whole change event.
+func hasBelow(d connect.Data, name string) bool {
+	return !IsEnvelope(d) && slices.ContainsFunc(fieldNames(d), func(other string) bool {
+		field, _ := d.Field(other)
+		return other == name || hasBelow(field, name)
+	})
 }
 
 // FollowScrubbed gives a decoded record's headers the names that a converter has given to their

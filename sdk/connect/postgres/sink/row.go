@@ -93,6 +93,9 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 		prefix = exact.ValueHeader
 		o.readValue(r, record, value)
 	}
+	if err := r.checkNested(record); err != nil {
+		return err
+	}
 	o.readExact(r, record, prefix)
 	if r.hasNullKey() {
 		return errors.New("a field of the key is null")

@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -22,6 +23,30 @@ func (r *row) isUnchanged(record *connect.Record, name string, value any) bool {
 		return r.event == "u" || r.event == "c" && hasNewKey(record)
 	}
 	return isFlattened(record)
+}
+
+// checkNested refuses to overwrite a column with an object that lacks an unchanged value, as the
+// row of an update does after HoistField.
+func (r *row) checkNested(record *connect.Record) error {
+	if r.op == opInsert || r.isEvent {
+		return nil
+	}
+	for _, f := range r.fields[r.keys:] {
+		if hasPlaceholder(f.Data) && !exact.IsPlaceholder(f.Value) && isFlattened(record) {
+			return fmt.Errorf("the field %q has a placeholder for an unchanged long value: give the source's table REPLICA IDENTITY FULL", f.name)
+		}
+	}
+	return nil
+}
+
+// hasPlaceholder reports whether an object has one at any depth.
+func hasPlaceholder(d connect.Data) (has bool) {
+	if isObject(d) {
+		eachField(d, func(_ string, inner connect.Data) {
+			has = has || exact.IsPlaceholder(inner.Value) || hasPlaceholder(inner)
+		})
+	}
+	return has
 }
 
 func hasHeader(record *connect.Record, prefix, name string) bool {
