@@ -84,6 +84,7 @@ func testPlaceholders(f *fixture) {
 	f.open("flat", "table.name.format=t", "insert.mode=upsert").write(record(`{"id":2}`, `{"v":4,"body":`+unchanged+`}`,
 		"__debezium.context.connectorName=postgresql"))
 	d.wantRejected(event("u", 9, `"v":1`+rest), "REPLICA IDENTITY FULL")
+	d.wantRejected(record(`{"id":2}`, `{"op":"u","after":{"id":2,"v":9}}`, "__debezium.context.taskId=0"), "without its field source")
 	f.open("hoisted", "table.name.format=t", "insert.mode=upsert").wantRejected(record(`{"id":2}`, `{"body":{"text":`+unchanged+`}}`,
 		"__debezium.context.connectorName=postgresql"), `"body" has a placeholder`)
 	f.want("TABLE t", `2|4|long|\x01|{1}`)

@@ -74,6 +74,8 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	case r.event == "t" && o.truncates != "true" && isPlainJSON(record):
 		return errors.New("it looks like a truncate, but has neither a schema nor Debezium's headers: set truncate.enabled=true to " +
 			"apply such events, or change.events=false to take them as rows")
+	case !r.isEvent && o.readsEvents && lacksSource(record):
+		return errors.New("it is a change event without its field source: keep that field, or set change.events=false to take it as a row")
 	case !r.isEvent && o.format.usesSource():
 		return errors.New("table.name.format names the source, but the record is no change event")
 	case r.event == "t":
@@ -126,12 +128,21 @@ func isPlainJSON(record *connect.Record) bool {
 }
 
 // hasOwnFields reports whether an object has a field that no envelope has, and that would be lost.
-func hasOwnFields(value connect.Data) bool {
-	fields, _ := value.Value.(connect.Map)
-	return slices.ContainsFunc(fields, func(e connect.Entry) bool {
-		name, _ := e.Key.(string)
-		return !slices.Contains([]string{"before", "after", "source", "op", "ts_ms", "ts_us", "ts_ns", "transaction", "message"}, name)
+func hasOwnFields(value connect.Data) (has bool) {
+	eachField(value, func(name string, _ connect.Data) {
+		has = has || !slices.Contains([]string{"before", "after", "source", "op", "ts_ms", "ts_us", "ts_ns", "transaction", "message"}, name)
 	})
+	return has
+}
+
+// lacksSource reports whether a transform has taken that field from a change event.
+func lacksSource(record *connect.Record) bool {
+	if len(textField(record.Value, "op")) != 1 || isPlainJSON(record) {
+		return false
+	}
+	before, _ := record.Value.Field("before")
+	after, _ := record.Value.Field("after")
+	return (isObject(before) || isObject(after)) && (!hasOwnFields(record.Value) || strings.HasSuffix(logicalName(record.Value.Schema), ".Envelope"))
 }
 
 // openEnvelope returns the row of a change event, or else the value itself.
