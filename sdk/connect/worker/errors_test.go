@@ -176,6 +176,40 @@ func TestLatestSkipsOnlyWhatWasThereBefore(t *testing.T) {
 	c.Await("the first record of a new topic", func() bool { return slices.Equal(sink.sorted(), []string{"1"}) })
 }
 
+func TestLatestIsChosenOnceForAllTasks(t *testing.T) {
+	t.Parallel()
+	sink := &collector{}
+	connector := sink.connector()
+	connector.TasksMax = 4
+	c := connecttest.Start(t, connector)
+	c.Broker.Write("in-old", records("old")...)
+	c.Put("out", "connector.class=CollectorSink", "topics.regex=in.*", "value.converter=StringConverter", "tasks.max=4",
+		"consumer.override.auto.offset.reset=latest")
+	setState := func(state string) {
+		must(t, c.Worker.SetState(t.Context(), "out", state))
+		c.Await(state, func() bool {
+			s := c.Status("out")
+			return s.State == state && !slices.ContainsFunc(s.Tasks, func(task worker.TaskStatus) bool { return task.State != state })
+		})
+	}
+	setState(worker.Running)
+	setState(worker.Paused)
+	want := []string{"a", "b", "c", "d"}
+	for _, name := range want {
+		c.Broker.Write("in-"+name, records(name)...)
+	}
+	setState(worker.Running)
+	c.Await("the first record of each new topic", func() bool { return slices.Equal(sink.sorted(), want) })
+
+	setState(worker.Stopped)
+	must(t, c.Worker.ResetOffsets(t.Context(), "out"))
+	setState(worker.Running)
+	c.Await("no lag", func() bool { lag := c.Status("out").Lag; return lag != nil && *lag == 0 })
+	if got := sink.sorted(); !slices.Equal(got, want) {
+		t.Errorf("after a reset the sink has %v", got)
+	}
+}
+
 func TestSecretsComeFromFilesAndAreNeverShown(t *testing.T) {
 	t.Parallel()
 	leaky := &connect.Connector{Class: "Leaky", Settings: []connect.Setting{{Name: "key", Kind: connect.Password}, {Name: "url"}},

@@ -102,7 +102,15 @@ func fenceTasks(ctx context.Context, env *task.Environment, name string) error {
 func (w *Worker) ResetOffsets(ctx context.Context, name string) error {
 	return w.editStopped(ctx, name, func(ctx context.Context, c *state.Connector) (state.Change, error) {
 		change, err := resetOffsets(ctx, w.env, name)
+		if err != nil {
+			return change, err
+		}
 		change.Row = c
+		// Without a version the other tasks wait for task 0, which decides where a sink begins.
+		generation, err := w.env.Offsets.Generation(name)
+		if generation.Tasks > 1 {
+			change.Records = append(change.Records, w.env.Offsets.GenerationRecord(name, state.Generation{Tasks: generation.Tasks}))
+		}
 		return change, err
 	})
 }

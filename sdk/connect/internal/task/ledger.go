@@ -56,9 +56,6 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 	}
 	version := u.connector.Version()
 	own := slices.DeleteFunc(offsets.Partitions(), func(p connect.Partition) bool { return taskOf(p, u.connector.Tasks) != u.id.Task })
-	// Partitions that appear later begin at their start, or their first records would be lost.
-	isNew := !u.hasOpened && !slices.ContainsFunc(own, func(p connect.Partition) bool { return u.plan.Reads(p.Topic) })
-	beginsAtEnd := isNew && u.plan.Config.Text("consumer.override.auto.offset.reset") == "latest"
 	// If the task has run with these settings, a partition without an offset has appeared since.
 	hasRun := u.hasOpened || slices.ContainsFunc(own, func(p connect.Partition) bool {
 		stored, _ := offsets.Stored(p)
@@ -85,8 +82,6 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 			at.progress.Gap = state.Gap{Cause: causeForeign, From: at.start}
 			l.warnGap(p, at.progress.Gap)
 		case found:
-		case beginsAtEnd:
-			at.progress = state.NewProgress(topic, at.end)
 		default:
 			at.progress = state.NewProgress(topic, at.start)
 			if (hasOld || hasRun) && at.start > 0 {

@@ -145,8 +145,12 @@ func (u *run) beginGeneration(ctx context.Context) error {
 	own := state.Generation{Version: u.connector.Version(), Tasks: u.connector.Tasks}
 	last, err := offsets.Generation(name)
 	switch {
-	case err != nil || last == own || last.Tasks == 1 && own.Tasks == 1:
+	case err != nil:
 		return err
+	case last.Tasks == 1 && own.Tasks == 1:
+		return u.beginAtEnds(ctx)
+	case last == own:
+		return nil
 	case u.id.Task > 0:
 		return errReopen
 	}
@@ -154,6 +158,9 @@ func (u *run) beginGeneration(ctx context.Context) error {
 		if err := u.env.Cluster.Fence(ctx, u.env.Cluster.TransactionalID(state.TaskID{Connector: name, Task: index})); err != nil {
 			return err
 		}
+	}
+	if err := u.beginAtEnds(ctx); err != nil {
+		return err
 	}
 	if err := u.producer.Write(ctx, state.GroupOffsets{}, offsets.GenerationRecord(name, own)); err != nil {
 		return err
