@@ -59,7 +59,8 @@ func TestExplainStuckConsumer(t *testing.T) {
 		if out := p.mend(e, "consume"); out != "poison\n" {
 			t.Errorf("the record is %q", out)
 		}
-		p.refuses("is alive", "group", "remove-member", "--", "orders", e.Causes[0].Member) // it can begin with a dash
+		// A member's id can begin with a dash.
+		p.refuses("is alive", "group", "remove-member", "--", "orders", e.Causes[0].Member)
 		p.awaitFinding(admin.FindingStuckConsumer)
 
 		stuck.Close()

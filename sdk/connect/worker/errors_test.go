@@ -204,7 +204,10 @@ func TestLatestIsChosenOnceForAllTasks(t *testing.T) {
 	setState(worker.Stopped)
 	must(t, c.Worker.ResetOffsets(t.Context(), "out"))
 	setState(worker.Running)
-	c.Await("no lag", func() bool { lag := c.Status("out").Lag; return lag != nil && *lag == 0 })
+	c.Await("no lag", func() bool {
+		lag := c.Status("out").Lag
+		return lag != nil && *lag == 0
+	})
 	if got := sink.sorted(); !slices.Equal(got, want) {
 		t.Errorf("after a reset the sink has %v", got)
 	}
