@@ -9,10 +9,11 @@ func IsEnvelope(value connect.Data) bool {
 	source, _ := value.Field("source")
 	before, _ := value.Field("before")
 	after, _ := value.Field("after")
-	return hasOp && isObject(source) && (before.Value == nil || isObject(before)) && (after.Value == nil || isObject(after))
+	return hasOp && IsObject(source) && (before.Value == nil || IsObject(before)) && (after.Value == nil || IsObject(after))
 }
 
-func isObject(d connect.Data) bool {
+// IsObject reports whether a value is a struct or a map.
+func IsObject(d connect.Data) bool {
 	switch d.Value.(type) {
 	case *connect.Struct, connect.Map:
 		return true

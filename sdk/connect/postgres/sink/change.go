@@ -161,7 +161,7 @@ func (s *sink) findShape(ctx context.Context, d *destination, r *row) (*shape, e
 func (s *sink) addOldKey(ctx context.Context, d *destination, record *connect.Record) error {
 	before, _ := record.Value.Field("before")
 	old, after := row{op: opDelete, isEvent: true, isPartial: true}, s.row.fields[:s.row.keys]
-	if !isObject(before) || s.row.lacksValues || s.options.pickKey(&old, before, "value") != nil {
+	if !exact.IsObject(before) || s.row.lacksValues || s.options.pickKey(&old, before, "value") != nil {
 		return nil
 	}
 	old.keys = len(old.fields)

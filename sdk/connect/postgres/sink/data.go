@@ -7,14 +7,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-func isObject(d connect.Data) bool {
-	switch d.Value.(type) {
-	case *connect.Struct, connect.Map:
-		return true
-	}
-	return false
-}
-
 // eachField visits the fields of a struct, or the entries of a map.
 func eachField(d connect.Data, visit func(name string, d connect.Data)) {
 	switch v := d.Value.(type) {

@@ -37,11 +37,10 @@ func (s *sink) canMove(record *connect.Record) bool {
 // addMove keeps the values of a row whose key changes, since the create that follows the delete can
 // lack the long ones.
 func (s *sink) addMove(ctx context.Context, d *destination, record *connect.Record) error {
-	encoded := header(record, exact.NewKeyHeader)
-	if encoded == nil || d.table == nil {
+	if d.table == nil {
 		return nil
 	}
-	key, _ := convert.ParseJSON(encoded)
+	key, _ := convert.ParseJSON(header(record, exact.NewKeyHeader))
 	from, to := s.row, row{isEvent: true}
 	from.op = opMove
 	from.isPartial = true

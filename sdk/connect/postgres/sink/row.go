@@ -81,7 +81,7 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	case r.event == "t":
 		r.op = opTruncate
 		return nil
-	case !isDelete && !isObject(value):
+	case !isDelete && !exact.IsObject(value):
 		return errors.New("the value is no struct or JSON object: check value.converter, or wrap it with the transform HoistField")
 	}
 	if err := o.readKey(r, record, value); err != nil {
@@ -142,7 +142,7 @@ func lacksSource(record *connect.Record) bool {
 	}
 	before, _ := record.Value.Field("before")
 	after, _ := record.Value.Field("after")
-	return (isObject(before) || isObject(after)) && (!hasOwnFields(record.Value) || strings.HasSuffix(logicalName(record.Value.Schema), ".Envelope"))
+	return (exact.IsObject(before) || exact.IsObject(after)) && (!hasOwnFields(record.Value) || strings.HasSuffix(logicalName(record.Value.Schema), ".Envelope"))
 }
 
 // openEnvelope returns the row of a change event, or else the value itself.
@@ -156,7 +156,7 @@ func (o *options) openEnvelope(r *row, record *connect.Record) connect.Data {
 	source, _ := value.Field("source")
 	after, hasAfter := value.Field("after")
 	before, hasBefore := value.Field("before")
-	if !isObject(source) || !hasAfter && !hasBefore && textField(source, "connector") == "" {
+	if !exact.IsObject(source) || !hasAfter && !hasBefore && textField(source, "connector") == "" {
 		return value
 	}
 	r.isEvent = true
@@ -183,7 +183,7 @@ func (o *options) readKey(r *row, record *connect.Record, value connect.Data) (e
 	case o.keyMode == "" && !r.isEvent && !r.isTombstone && o.insertMode != "upsert" && o.insertMode != "update":
 	case record.Key.Value == nil:
 		err = errors.New("the record has no key: set pk.mode to record_value, and pk.fields")
-	case isObject(record.Key):
+	case exact.IsObject(record.Key):
 		err = o.pickKey(r, record.Key, "key")
 	case len(o.keyFields) == 1:
 		r.fields = append(r.fields, field{name: o.fold(o.keyFields[0]), Data: record.Key})

@@ -41,7 +41,7 @@ func (r *row) checkNested(record *connect.Record) error {
 
 // hasPlaceholder reports whether an object has one at any depth.
 func hasPlaceholder(d connect.Data) (has bool) {
-	if isObject(d) {
+	if exact.IsObject(d) {
 		eachField(d, func(_ string, inner connect.Data) {
 			has = has || exact.IsPlaceholder(inner.Value) || hasPlaceholder(inner)
 		})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
@@ -270,7 +271,7 @@ func appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
 			return nil, errors.New("the object is no decimal")
 		}
 		return append(dst, convert.DecimalText(unscaled, int(n))...), nil
-	case c.kind == "hstore" && isObject(d):
+	case c.kind == "hstore" && exact.IsObject(d):
 		return appendHstore(dst, d)
 	}
 	return convert.AppendReadableJSON(dst, d)
