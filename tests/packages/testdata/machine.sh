@@ -7,9 +7,9 @@ cd "$1"
 mkdir -p dev proc sys run tmp root packages groups
 chmod 1777 tmp
 for directory in etc usr var; do
-  mkdir -p "$directory" layers/{lower,upper,work}/"$directory"
+  mkdir -p "$directory" layers/{lower,upper,scratch}/"$directory"
   mount --bind -o ro "/$directory" "layers/lower/$directory"
-  mount -t overlay -o "lowerdir=/$directory,upperdir=layers/upper/$directory,workdir=layers/work/$directory" overlay "$directory"
+  mount -t overlay -o "lowerdir=/$directory,upperdir=layers/upper/$directory,workdir=layers/scratch/$directory" overlay "$directory"
 done
 for link in /bin /sbin /lib /lib64; do
   if [[ -L $link ]]; then cp -P "$link" .; fi
