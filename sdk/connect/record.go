@@ -21,6 +21,9 @@ type Record struct {
 	Offset int64
 	// Checksum identifies a sink's record as it was read. See [SinkTask.Verify].
 	Checksum uint32
+	// ReplacesDelete marks a sink's tombstone of change capture if compaction has removed the record
+	// before it, which can be its delete event. See [SinkTask.Ignore].
+	ReplacesDelete bool
 }
 
 // Header is a header of a record.

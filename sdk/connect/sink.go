@@ -58,4 +58,14 @@ type SinkTask struct {
 	//
 	// The record must have been put since the last Flush.
 	Reject func(ctx context.Context, r *Record, reason error) error
+	// MissDelete is the report behind [SinkTask.Ignore].
+	MissDelete func(r *Record)
+}
+
+// Ignore is for a tombstone that the sink leaves out. It reports a loss if the sink has not got the
+// delete event either.
+func (t *SinkTask) Ignore(r *Record) {
+	if r.ReplacesDelete {
+		t.MissDelete(r)
+	}
 }

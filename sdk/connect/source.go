@@ -74,6 +74,9 @@ type SourceTask struct {
 	Task
 	// Offsets are those that all tasks of the connector had committed when this one was opened.
 	Offsets []Offset
+	// IsCompacted reports whether a topic is compacted, or would be if the task created it. Each of
+	// its records must then stand alone. The result can be a few seconds old.
+	IsCompacted func(ctx context.Context, topic string) (bool, error)
 }
 
 // Position returns the committed position in a partition, nil if there is none. It searches all

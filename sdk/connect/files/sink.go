@@ -44,6 +44,7 @@ func (l *lines) add(ctx context.Context, t *connect.SinkTask, r *connect.Record)
 	case string:
 		l.buffer = append(l.buffer, value...)
 	case nil:
+		t.Ignore(r) // the line lacks the key
 		l.buffer = append(l.buffer, "null"...)
 	default:
 		if raw, isBytes := value.([]byte); isBytes && (r.Value.Schema == nil || r.Value.Schema.Name != connect.DecimalName) {

@@ -85,6 +85,7 @@ func (s *sink) put(ctx context.Context, p *partition, r *connect.Record, now tim
 		fault = s.add(p, r, now)
 	case s.ignoresNull:
 		s.tombstones++
+		s.task.Ignore(r)
 	default:
 		fault = errors.New("it is a tombstone, and behavior.on.null.values is fail")
 	}

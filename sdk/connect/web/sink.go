@@ -80,6 +80,7 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 		s.inexact.Note(&s.Task, &records[i])
 		next, fault := s.newItem(&records[i])
 		if fault == nil && next.record == nil {
+			s.Ignore(&records[i])
 			continue
 		}
 		if len(batch) > 0 && (fault != nil || next.target != batch[0].target || next.method == http.MethodDelete ||

@@ -1,6 +1,18 @@
 package exact
 
-import "github.com/troupe-broker/troupe/sdk/connect"
+import (
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// HasCaptureHeaders reports whether a record has a header of Debezium's or Troupe's source.
+func HasCaptureHeaders(r *connect.Record) bool { return hasHeaderBelow(r, "__debezium.") }
+
+func hasHeaderBelow(r *connect.Record, prefix string) bool {
+	return slices.ContainsFunc(r.Headers, func(h connect.Header) bool { return strings.HasPrefix(h.Key, prefix) })
+}
 
 // IsEnvelope reports whether a value has the shape of a change event. The names of its fields do
 // not show that: the row of an audit table can have them too.

@@ -35,6 +35,17 @@ const (
 	OldKeyHeader = "__debezium.oldkey" // of the create
 )
 
+// GoneHeader marks an update whose unchanged long values could not be read again, since its row
+// was gone by then.
+const GoneHeader = "__troupe.gone"
+
+// SourceHeader begins the headers of a tombstone in a compacted topic. They have db, schema and
+// table from the field "source" of its delete event.
+const SourceHeader = "__troupe.source."
+
+// PrefixHeader has the source's topic.prefix.
+const PrefixHeader = "__debezium.context.connectorLogicalName"
+
 // RunHeader has a UUID for each start of a source. That of Troupe's source has the version 8, which
 // RFC 9562 leaves to vendors.
 const RunHeader = "__debezium.context.runId"

@@ -9,10 +9,40 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect/internal/scrub"
 )
 
+// NeedsEarlier reports whether a record has a row that stays, and whose long values only an earlier
+// record has.
+func NeedsEarlier(r *connect.Record) bool {
+	if hasHeaderBelow(r, GoneHeader) {
+		return false
+	}
+	row, _, _ := rowsOf(r.Value)
+	return hasHeaderBelow(r, UnchangedHeader) || anyField(row, func(name string, value any) bool {
+		return IsPlaceholder(value) && !slices.ContainsFunc(r.Headers, func(h connect.Header) bool { return h.Key == ValueHeader+name })
+	})
+}
+
+func anyField(row connect.Data, holds func(name string, value any) bool) bool {
+	switch v := row.Value.(type) {
+	case *connect.Struct:
+		for i, f := range v.Schema.Fields {
+			if holds(f.Name, v.Values[i]) {
+				return true
+			}
+		}
+	case connect.Map:
+		for _, e := range v {
+			if name, _ := e.Key.(string); holds(name, e.Value) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // MoveUnchanged has the marks of unchanged values follow the fields of a row that is edited. to
 // returns a field's new name, or "" if it is removed.
 func MoveUnchanged(r *connect.Record, row connect.Data, to func(name string) string) {
-	if !slices.ContainsFunc(r.Headers, func(h connect.Header) bool { return strings.HasPrefix(h.Key, UnchangedHeader) }) {
+	if !hasHeaderBelow(r, UnchangedHeader) {
 		return
 	}
 	if _, _, isEvent := rowsOf(row); isEvent {

@@ -39,6 +39,16 @@ type Progress struct {
 	// CaughtUp is a time at which the log had no records from Next on, or at which the sink began.
 	// It is in milliseconds, and 0 until the sink has been open.
 	CaughtUp int64 `json:"caught_up,omitempty"`
+	// Skipped is zero if no unread record can have replaced one that the sink has not got.
+	Skipped Skipped `json:"skipped,omitzero"`
+}
+
+// Skipped spans the offsets for which a sink has got no record, by compaction or an abort.
+type Skipped struct {
+	From int64 `json:"from"`
+	End  int64 `json:"end"`
+	// LogEnd is that of the time. The records that have replaced them are below it.
+	LogEnd int64 `json:"log_end"`
 }
 
 // Last identifies a record of a partition.

@@ -36,8 +36,8 @@ type topicLimits struct {
 
 // topicLimit is what the settings of a topic demand of a record.
 type topicLimit struct {
-	bytes    int32
-	needsKey bool
+	bytes       int32
+	isCompacted bool
 }
 
 // prepare creates a topic if it is missing, and returns its limit.
@@ -80,7 +80,7 @@ func (l *topicLimits) describe(ctx context.Context, topic string) (topicLimit, e
 				limit.bytes = int32(min(max(n, batchBytesMin), batchBytesMax))
 			}
 			if setting.Key == "cleanup.policy" {
-				limit.needsKey = strings.Contains(setting.MaybeValue(), "compact")
+				limit.isCompacted = strings.Contains(setting.MaybeValue(), "compact")
 			}
 		}
 	}
@@ -103,7 +103,7 @@ func (l topicLimit) check(r *kgo.Record) error {
 	if sizeOf(r) > int(l.bytes) {
 		return tooLarge(r, l.bytes)
 	}
-	if r.Key == nil && l.needsKey {
+	if r.Key == nil && l.isCompacted {
 		return fmt.Errorf("it has no key, and %s is compacted", r.Topic)
 	}
 	return nil

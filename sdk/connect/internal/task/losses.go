@@ -28,6 +28,8 @@ const (
 	causeUnproven  = "compaction has removed the record that would show whether the brokers were restored"
 	causeForeign   = "the sink has begun at the offset of a sink with its name in another group of workers, or in this one before its offsets were lost"
 	causeCompacted = "compaction may have removed tombstones while the sink was behind, so raise delete.retention.ms"
+	causeNoDelete  = "compaction has removed a delete event, and the sink leaves out its tombstone, so raise min.compaction.lag.ms"
+	causeNoValues  = "compaction may have removed the long values that an update lacks, so set REPLICA IDENTITY FULL"
 )
 
 // noteGap reports a gap, which the next commit stores.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
 	"github.com/troupe-broker/troupe/sdk/internal/link"
@@ -65,7 +66,7 @@ func runSink(u *run) error {
 		return err
 	}
 	t := &connect.SinkTask{Task: u.task(), Checkpoints: s.checkpoints(), Partitions: map[string]int32{}, Commit: s.confirm,
-		Verify: s.verify, Reject: s.reject}
+		Verify: s.verify, Reject: s.reject, MissDelete: s.missDelete}
 	for name, topic := range s.topics {
 		t.Partitions[name] = topic.Partitions
 	}
@@ -225,6 +226,7 @@ func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) erro
 			return fmt.Errorf("%s has gone back from offset %d to %d", p, at.read, in.Offset)
 		}
 		if in.Offset > at.read {
+			at.skipTo(in.Offset, fetched.HighWatermark)
 			if err := s.checkSkipped(p, at, in.Offset); err != nil {
 				return err
 			}
@@ -248,12 +250,18 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error
 		return nil
 	}
 	s.records = append(s.records, connect.Record{})
-	keep, failure := s.plan.Decode(s.work, in, &s.records[len(s.records)-1])
-	s.records[len(s.records)-1].Checksum = checksum
-	if !keep {
-		s.records = s.records[:len(s.records)-1]
+	r := &s.records[len(s.records)-1]
+	keep, failure := s.plan.Decode(s.work, in, r)
+	r.Checksum = checksum
+	r.ReplacesDelete = in.Value == nil && in.Offset > at.read && exact.HasCaptureHeaders(r)
+	if keep {
+		return s.checkValues(r, at)
 	}
+	s.records = s.records[:len(s.records)-1]
 	if failure == nil {
+		if r.ReplacesDelete {
+			s.missDelete(r)
+		}
 		return nil
 	}
 	hasLetter := in.Offset < at.progress.Read && s.plan.Config.Text("errors.tolerance") == "all"

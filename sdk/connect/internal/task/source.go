@@ -49,8 +49,9 @@ func runSource(u *run) error {
 		return err
 	}
 	s := &sourceRun{run: u, queue: make(chan *encoded, queueLength), room: semaphore.NewWeighted(queueBytes)}
+	policies := &cleanupPolicies{limits: &u.limits, created: u.plan.Config.Text("topic.creation.default.cleanup.policy")}
 	isOpening := context.AfterFunc(u.ctx, u.endWork) // nothing is to be committed yet
-	s.source, err = u.plan.Connector.OpenSource(u.work, &connect.SourceTask{Task: u.task(), Offsets: offsets})
+	s.source, err = u.plan.Connector.OpenSource(u.work, &connect.SourceTask{Task: u.task(), Offsets: offsets, IsCompacted: policies.isCompacted})
 	isOpening()
 	if err != nil {
 		return err

@@ -131,7 +131,7 @@ func (s *sinkRun) noteEnds() error {
 // checkSkipped notes a gap if compaction has removed one of the offsets from the place up to an
 // end, and could have removed a tombstone there. The consumer also skips aborted transactions.
 func (s *sinkRun) checkSkipped(p connect.Partition, at *place, end int64) error {
-	if at.progress.Gap.Cause == causeCompacted {
+	if at.hasCompactionGap() {
 		return nil
 	}
 	if time.Since(s.retentionsLoaded) > retentionsAgeMax {
@@ -140,21 +140,5 @@ func (s *sinkRun) checkSkipped(p connect.Partition, at *place, end int64) error 
 	if time.Since(time.UnixMilli(at.backlog.caughtUp)) <= at.backlog.retention {
 		return nil
 	}
-	for next := at.read; next < end; {
-		found, err := s.probe(s.work, p, next, int32(min(end-next, 1024))<<10)
-		if err != nil || found.isBefore || found.isAfter {
-			return err
-		}
-		first := next
-		for _, r := range found.records {
-			if r.Offset == next {
-				next++
-			}
-		}
-		if next == first {
-			s.noteGap(p, state.Gap{Cause: causeCompacted, From: next})
-			break
-		}
-	}
-	return nil
+	return s.noteRemoved(p, at.read, end, causeCompacted)
 }

@@ -39,6 +39,7 @@ func TestCapture(t *testing.T) {
 		"keyschema": testKeySchema, "session": testSessionSettings, "identities": testPartitionIdentities, "names": testNewPrefixAndSlot,
 		"keyforms": testKeyForms, "gained": testGainedIdentity, "hidden": testHiddenLongValues,
 		"keymodes": testKeyFormsBySettings, "chained": testOffsetsOfASink, "keytypes": testKeyTypesWithSpellings,
+		"compacted": testCompactedTopic,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })
@@ -124,7 +125,8 @@ func (r *rig) detail(name string) any {
 // open begins a new task at the offsets. Batches that were not polled are lost, as in a crash.
 func (r *rig) open(settings ...string) (err error) {
 	r.stop()
-	r.source, err = open(context.Background(), &connect.SourceTask{Task: *r.task(settings...), Offsets: r.offsets})
+	r.source, err = open(context.Background(), &connect.SourceTask{Task: *r.task(settings...), Offsets: r.offsets,
+		IsCompacted: func(_ context.Context, topic string) (bool, error) { return topic == "shop.public.compacted", nil }})
 	return err
 }
 

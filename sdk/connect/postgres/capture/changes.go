@@ -232,22 +232,42 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 	case hasOld && (before == nil || !t.changesKey(before, after)):
 		return r.addUpdate(ctx, t, before, after, source)
 	}
-	if err := r.complete(ctx, t, after); err != nil {
+	if _, err := r.complete(ctx, t, after); err != nil {
 		return err
 	}
 	if hasOld && t.uniqueness == uniqueAtCommit { // without the headers, as the new key may be taken
 		err = r.release(ctx, t, before, holder, source)
 	} else if hasOld && !t.hasExactKey(after) { // the header would name another key
-		r.addDelete(t, before, source)
+		err = r.addDelete(ctx, t, before, source)
 		r.markUnchanged(t, after)
 	} else if hasOld {
 		r.addHeader(exact.NewKeyHeader, r.keyJSON(t, after))
-		r.addDelete(t, before, source)
+		err = r.addDelete(ctx, t, before, source)
 		r.addHeader(exact.OldKeyHeader, r.keyJSON(t, before))
 	} else {
 		r.markUnchanged(t, after)
 	}
 	r.add(t, "c", nil, after, source)
+	return err
+}
+
+// addDelete appends a delete and its tombstone. Compaction keeps only the latter, which then needs
+// the name of its table.
+func (r *stream) addDelete(ctx context.Context, t *table, before []cell, source *connect.Struct) error {
+	r.add(t, "d", before, nil, source)
+	if !r.hasTombstones {
+		return nil
+	}
+	tombstone := r.records[len(r.records)-1]
+	tombstone.Value = connect.Data{}
+	isCompacted, err := r.task.IsCompacted(ctx, t.topic)
+	if isCompacted {
+		tombstone.Headers = slices.Concat(tombstone.Headers, []connect.Header{
+			{Key: exact.SourceHeader + "db", Value: []byte(r.server.Database.Text)},
+			{Key: exact.SourceHeader + "schema", Value: []byte(t.schema)},
+			{Key: exact.SourceHeader + "table", Value: []byte(t.name)}})
+	}
+	r.records = append(r.records, tombstone)
 	return err
 }
 

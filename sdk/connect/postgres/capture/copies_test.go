@@ -205,3 +205,18 @@ func testKeyTypesWithSpellings(r *rig) {
 		}
 	}
 }
+
+func testCompactedTopic(r *rig) {
+	long := strings.Repeat("x", 3000)
+	r.exec(`CREATE TABLE a (id int PRIMARY KEY, n int, b text); ALTER TABLE a ALTER b SET STORAGE EXTERNAL;
+		CREATE TABLE compacted (LIKE a INCLUDING ALL); INSERT INTO a VALUES (1, 0, repeat('x', 3000)); INSERT INTO compacted TABLE a`)
+	r.start("tombstones.on.delete=false")
+	r.drain()
+	r.exec("UPDATE a SET n = 1; UPDATE compacted SET n = 1")
+	r.expect(r.drain(), "a u {id:1} null {id:1,n:1,b:__debezium_unavailable_value}", "compacted u {id:1} null {id:1,n:1,b:"+long+"}")
+	r.exec("UPDATE compacted SET n = 2; DELETE FROM compacted")
+	r.expect(r.drain()[:1], "compacted u {id:1} null {id:1,n:2,b:__debezium_unavailable_value} __troupe.gone=true")
+	r.start("reselect.unavailable.values=always")
+	r.exec("UPDATE a SET n = 2")
+	r.expect(r.drain(), "a u {id:1} null {id:1,n:2,b:"+long+"}")
+}

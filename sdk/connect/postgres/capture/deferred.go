@@ -113,9 +113,8 @@ func (r *stream) release(ctx context.Context, t *table, old []cell, h holder, so
 	if h == holderLatest && !r.skips("c") && !r.skips("u") {
 		return nil
 	}
-	r.addDelete(t, old, source)
-	if h == holderNone || r.skips("c") {
-		return nil
+	if err := r.addDelete(ctx, t, old, source); err != nil || h == holderNone || r.skips("c") {
+		return err
 	}
 	results := make([]string, len(t.columns))
 	for i, c := range t.columns {

@@ -60,7 +60,7 @@ func newEvents(o *options) *events {
 	var id [16]byte
 	rand.Read(id[:])
 	run := fmt.Appendf(nil, "%x-%x-8%03x-8%03x-%x", id[:4], id[4:6], id[6], id[8], id[10:])
-	context := []connect.Header{{Key: prefix + "connectorLogicalName", Value: []byte(o.prefix)}, {Key: prefix + "taskId", Value: []byte("0")},
+	context := []connect.Header{{Key: exact.PrefixHeader, Value: []byte(o.prefix)}, {Key: prefix + "taskId", Value: []byte("0")},
 		{Key: prefix + "connectorName", Value: []byte("postgresql")}, {Key: exact.RunHeader, Value: run}}
 	return &events{options: o, headers: slices.Clip(append(o.modeHeaders(), context...))}
 }
@@ -228,16 +228,6 @@ func (s *shape) apply(key, envelope *connect.Struct) {
 	}
 	if key != nil && slices.Contains(key.Values, nil) {
 		key.Schema = s.key
-	}
-}
-
-// addDelete appends a delete and its tombstone.
-func (e *events) addDelete(t *table, before []cell, source *connect.Struct) {
-	e.add(t, "d", before, nil, source)
-	if e.hasTombstones {
-		tombstone := e.records[len(e.records)-1]
-		tombstone.Value = connect.Data{}
-		e.records = append(e.records, tombstone)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 // complete reads the unchanged long values of a row that consumers lack under its key, such as a
 // new one. They are those of now: a later change of them follows in the stream. They stay
 // placeholders if the row has been deleted or has yet another key, which also follows.
-func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
+func (r *stream) complete(ctx context.Context, t *table, row []cell) (isGone bool, err error) {
 	var missing []int
 	var results []string
 	for i := range row {
@@ -26,37 +26,55 @@ func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 			results = append(results, quote(c.name))
 		}
 	}
-	if missing == nil || !r.Bool("reselect.unavailable.values") {
-		return nil
+	if missing == nil || r.Text("reselect.unavailable.values") == "false" {
+		return false, nil
 	}
 	values, err := r.lookUp(ctx, t, t.ownKey(), row, strings.Join(results, ", "))
 	if code(err) == noPrivilege {
 		err = fmt.Errorf("grant SELECT, and BYPASSRLS under row-level security; or accept placeholders with reselect.unavailable.values=false: %w", err)
 	}
 	if err != nil {
-		return fmt.Errorf("the long values of a row of %s with a new key cannot be read: %w", t, err)
+		return false, fmt.Errorf("the unchanged long values of a row of %s cannot be read: %w", t, err)
 	}
 	for n, value := range values {
 		r.copyRow(row[missing[n]:][:1], [][]byte{value})
 	}
-	return nil
+	return values == nil, nil
 }
 
-// addUpdate adds the event of an update that keeps the key. If copies may lack the row, it gets its
-// long values. If those are gone, it becomes a create, which a copy can apply without the row.
-func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, source *connect.Struct) error {
-	if b := r.borderOf(t.oid); r.at.Layouts[t.oid].IsPartial || b != nil && b.IsVoid {
-		if err := r.complete(ctx, t, after); err != nil {
-			return err
-		}
-		if slices.ContainsFunc(t.fields, func(i int) bool { return after[i].kind == unchangedCell }) {
-			r.markUnchanged(t, after)
-			r.add(t, "c", nil, after, source)
-			return nil
-		}
+// addUpdate adds the event of an update that keeps the key. It gets its long values if copies may
+// lack the row, or compaction may remove the event that has them. In the first case it becomes a
+// create if those are gone, which a copy can apply without the row.
+func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, source *connect.Struct) (err error) {
+	if !t.lacksValues(after) {
+		r.add(t, "u", before, after, source)
+		return nil
+	}
+	b := r.borderOf(t.oid)
+	mayBeNew := r.at.Layouts[t.oid].IsPartial || b != nil && b.IsVoid
+	needsValues, isGone := mayBeNew || r.Text("reselect.unavailable.values") == "always", false
+	if !needsValues {
+		needsValues, err = r.task.IsCompacted(ctx, t.topic)
+	}
+	if needsValues {
+		isGone, err = r.complete(ctx, t, after)
+	}
+	switch {
+	case err != nil:
+		return err
+	case mayBeNew && t.lacksValues(after):
+		r.markUnchanged(t, after)
+		r.add(t, "c", nil, after, source)
+		return nil
+	case isGone:
+		r.addHeader(exact.GoneHeader, "true")
 	}
 	r.add(t, "u", before, after, source)
 	return nil
+}
+
+func (t *table) lacksValues(row []cell) bool {
+	return slices.ContainsFunc(t.fields, func(i int) bool { return row[i].kind == unchangedCell })
 }
 
 // markUnchanged names each placeholder in a header. A create without an old key needs that, since

@@ -21,7 +21,7 @@ func (s *sink) add(ctx context.Context, record *connect.Record, later []connect.
 		return badRecord{err}
 	}
 	if r.op == opSkip {
-		s.counts["skipped"]++
+		s.skip(record)
 		return nil
 	}
 	d, err := s.findTable(ctx, r.from)
@@ -31,8 +31,8 @@ func (s *sink) add(ctx context.Context, record *connect.Record, later []connect.
 	switch {
 	case d.table == nil && s.options.creates && (r.op == opDelete || r.op == opTruncate):
 		return nil // there are no rows yet
-	case d.table != nil && r.isTombstone && s.options.keyMode == "" && s.options.deletes == "" && !d.table.hasPrimaryKey(r):
-		s.counts["skipped"]++
+	case d.table != nil && r.isTombstone && s.options.keyMode != "record_key" && s.options.deletes == "" && !d.table.hasPrimaryKey(r):
+		s.skip(record)
 		return nil
 	case r.op == opTruncate:
 		err = s.checkTruncate(record, d.name)
@@ -62,7 +62,7 @@ func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	}
 	s.reportShared(d.name, record)
 	c := change{shape: sh, isUpdate: rows[0].event == "u", record: *record}
-	c.isCreate = sh.op == opPatch && (rows[0].event == "c" || textField(record.Value, "__op") == "c" || hasNewKey(record))
+	c.isCreate = sh.op == opPatch && (rows[0].event == "c" || textField(record.Value, "__op") == "c" || hasNewKey(record) || isGone(record))
 	d.hasEvents = d.hasEvents || rows[0].isEvent
 	c.isCaptured = rows[0].isEvent || isFlattened(record) || rows[0].isTombstone && d.hasEvents
 	c.isPartial = rows[0].isPartial

@@ -33,7 +33,7 @@ func TestPostgres(t *testing.T) {
 		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "spellings": testKeySpellings,
 		"scrubbed": testScrubbedCopy, "encoded": testEncodedBytes, "audit": testAuditTable,
 		"unmoved": testKeyChangesWithoutTheirCreate, "routed": testRoutedKeyChange,
-		"clusters": testSeveralClusters, "vectors": testVectors,
+		"clusters": testSeveralClusters, "vectors": testVectors, "compacted": testCompactedTopics, "gone": testGoneRow,
 		"partial": testPartialUpserts, "forms": testFormsWithoutSchemas, "value_keys": testKeysInValues, "told": testModesOfDebezium,
 		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,
 		"restored": testRestoredBroker, "dropped": testDroppedTable, "rounded": testRoundedKeys, "older": testOlderOffsets,
@@ -116,6 +116,13 @@ func (f *fixture) task(name string, given ...string) connect.Task {
 	f.must(err)
 	return connect.Task{Group: "group", Cluster: f.cluster, Name: name, Count: 1, Config: config, Log: slog.New(slog.DiscardHandler),
 		Report: func(_, _ string) {}}
+}
+
+// source returns the settings for the capture of the table t, with a name for topics and slot.
+func (f *fixture) source(name string, more ...string) []string {
+	return append([]string{"connector.class=PostgresConnector", "database.hostname=127.0.0.1", "database.port=" + f.server.Port,
+		"database.user=postgres", "database.dbname=postgres", "topic.prefix=" + name, "slot.name=" + name, "publication.name=" + name,
+		"table.include.list=" + f.schema + ".t"}, more...)
 }
 
 // driver calls a sink for one partition, as a worker does.

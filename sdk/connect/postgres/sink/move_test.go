@@ -21,9 +21,7 @@ func testRoutedKeyChange(f *fixture) {
 	c := connecttest.Start(f.T, capture.Connector(), Connector())
 	c.Broker.CreateTopic("eu", 1)
 	c.Broker.CreateTopic("us", 1)
-	c.Put("from", "connector.class=PostgresConnector", "database.hostname=127.0.0.1", "database.port="+f.server.Port, "database.user=postgres",
-		"database.dbname=postgres", "topic.prefix=x", "slot.name=routed", "publication.name=routed", "table.include.list=routed.t",
-		"transforms=u", "transforms.u.type=ExtractNewRecordState", "transforms.u.route.by.field=region")
+	c.Put("from", f.source("routed", "transforms=u", "transforms.u.type=ExtractNewRecordState", "transforms.u.route.by.field=region")...)
 	c.Put("to", "connector.class=PostgresSink", "connection.url="+f.url, "topics=eu,us", "insert.mode=upsert", "pk.mode=record_key")
 	c.Await("the rows", func() bool { return f.rows("TABLE eu ORDER BY id") == "1|eu;2|eu" })
 	f.exec("UPDATE t SET id = 100, region = 'us' WHERE id = 1")

@@ -69,8 +69,10 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	isDelete := r.isTombstone || r.event == "d"
 	switch {
 	case r.event == "m", r.event == "t" && o.truncates == "false", isDelete && o.deletes == "false",
-		r.isTombstone && (record.Key.Value == nil || o.format.usesSource() || o.keyMode != "" && o.keyMode != "record_key"):
+		r.isTombstone && !o.appliesTombstone(record):
 		return nil
+	case r.isTombstone && o.format.usesSource():
+		r.from = tombstoneOrigin(record)
 	case r.event == "t" && o.truncates != "true" && isPlainJSON(record):
 		return errors.New("it looks like a truncate, but has neither a schema nor Debezium's headers: set truncate.enabled=true to " +
 			"apply such events, or change.events=false to take them as rows")
@@ -123,8 +125,7 @@ func (r *row) hasNullKey() bool {
 // isPlainJSON reports whether only its shape can make a record a change event. Any sender of a
 // webhook chooses that.
 func isPlainJSON(record *connect.Record) bool {
-	return record.Value.Schema == nil &&
-		!slices.ContainsFunc(record.Headers, func(h connect.Header) bool { return strings.HasPrefix(h.Key, "__debezium.") })
+	return record.Value.Schema == nil && !exact.HasCaptureHeaders(record)
 }
 
 // hasOwnFields reports whether an object has a field that no envelope has, and that would be lost.
@@ -176,7 +177,7 @@ func (o *options) readKey(r *row, record *connect.Record, value connect.Data) (e
 		r.fields = append(r.fields, field{name: o.fold(o.keyFields[0]), Data: connect.String(record.From.Topic)},
 			field{name: o.fold(o.keyFields[1]), Data: connect.Data{Value: record.From.Number}},
 			field{name: o.fold(o.keyFields[2]), Data: connect.Data{Value: record.Offset}})
-	case o.keyMode == "record_value":
+	case o.keyMode == "record_value" && !r.isTombstone:
 		err = o.pickKey(r, value, "value")
 	case o.keyMode == "none":
 	case o.keyMode == "" && r.isEvent && record.Key.Value == nil:

@@ -76,6 +76,7 @@ type options struct {
 	insertMode, keyMode string
 	keyFields           []string
 	transformsKeys      bool
+	transformsValues    bool
 	// deletes and truncates are "true", "false" or empty.
 	deletes, truncates string
 	readsEvents        bool
@@ -107,7 +108,10 @@ func newOptions(t *connect.Task) (*options, error) {
 		batchRows:   int(max(c.Int("batch.size"), 1)),
 	}
 	for name, class := range c.Below("transforms.") {
-		o.transformsKeys = o.transformsKeys || strings.HasSuffix(name, ".type") && strings.HasSuffix(strings.TrimSpace(class), "Key")
+		if class := strings.TrimSpace(class); strings.HasSuffix(name, ".type") {
+			o.transformsKeys = o.transformsKeys || strings.HasSuffix(class, "Key")
+			o.transformsValues = o.transformsValues || strings.HasSuffix(class, "Value")
+		}
 	}
 	quotes := cmp.Or(c.Text("quote.sql.identifiers"), c.Text("quote.identifiers"))
 	o.foldsCase = quotes == "never" || quotes == "false" || quotes == "" && o.isDebezium
@@ -150,6 +154,10 @@ func (o *options) setKey() error {
 	}
 	if o.deletes == "true" && (o.keyMode == "none" || o.keyMode == "kafka") {
 		errs = append(errs, connect.Invalid("delete.enabled", "a delete needs the row's key: write pk.mode=record_key"))
+	}
+	if o.deletes == "true" && o.keyMode == "record_value" {
+		errs = append(errs, connect.Invalid("delete.enabled", "a tombstone has no value to take the key from: write pk.mode=record_key, "+
+			"or remove this setting, which delete events do not need"))
 	}
 	return errors.Join(errs...)
 }

@@ -59,12 +59,14 @@ func hasHeader(record *connect.Record, prefix, name string) bool {
 // hasNewKey reports whether a record is the create of a key change.
 func hasNewKey(record *connect.Record) bool { return header(record, exact.OldKeyHeader) != nil }
 
+// isGone reports whether a record is an update of a row that the source has deleted since.
+func isGone(record *connect.Record) bool { return header(record, exact.GoneHeader) != nil }
+
 // isFlattened reports whether a record shows that it was made from a change event.
 func isFlattened(record *connect.Record) bool {
 	_, hasOp := record.Value.Field("__op")
 	_, hasDeleted := record.Value.Field("__deleted")
-	return hasOp || hasDeleted || strings.HasSuffix(logicalName(record.Value.Schema), ".Value") ||
-		slices.ContainsFunc(record.Headers, func(h connect.Header) bool { return strings.HasPrefix(h.Key, "__debezium.") })
+	return hasOp || hasDeleted || strings.HasSuffix(logicalName(record.Value.Schema), ".Value") || exact.HasCaptureHeaders(record)
 }
 
 // standIn returns the literal for a NOT NULL column whose value is unknown, or "" if there is none.
@@ -101,6 +103,6 @@ func (s *sink) insertIncomplete(ctx context.Context, c change, refusal error) er
 
 func (s *sink) reportIncomplete(record *connect.Record) {
 	s.counts["incomplete"]++
-	s.task.Log.Warn("a row with a new key lacks its long values: set REPLICA IDENTITY FULL in the source",
+	s.task.Log.Warn("a new row lacks its long values: set REPLICA IDENTITY FULL in the source",
 		"topic", record.From.Topic, "partition", record.From.Number, "offset", record.Offset)
 }
