@@ -103,8 +103,10 @@ func testChanges(r *rig) {
 		`ALTER TABLE "odd näme" DROP c`, "TRUNCATE notes", "INSERT INTO full_rows VALUES (1, 'k')", "UPDATE full_rows SET a = 2",
 		"DELETE FROM full_rows")
 	r.start("tombstones.on.delete=false")
-	r.expect(r.drain(), "odd_n_me c {b:2,a:1} null {a:1,b:2}", "odd_n_me c {b:4,a:3} null {a:3,b:4,c:null}",
-		"full_rows c {b:k} null {a:1,b:k}", "full_rows u {b:k} {a:1,b:k} {a:2,b:k}", "full_rows d {b:k} {a:2,b:k} null")
+	r.expect(r.take(7), "odd_n_me c {b:2,a:1} null {a:1,b:2}", "odd_n_me c {b:4,a:3} null {a:3,b:4,c:null}",
+		"full_rows c {b:k} null {a:1,b:k}", "full_rows u {b:k} {a:1,b:k} {a:2,b:k}", "full_rows d {b:k} {a:2,b:k} null",
+		"odd_n_me r {b:2,a:1} null {a:1,b:2}", "odd_n_me r {b:4,a:3} null {a:3,b:4}")
+	r.expect(r.drain())
 	r.contains(r.detail("skipped truncates"), "1, the last of public.notes")
 
 	r.start("skipped.operations=c")
