@@ -150,6 +150,9 @@ func (c *column) fitInteger(dst []byte, start int) ([]byte, error) {
 // checkFloat passes a number if the nearest float, printed with as many digits, gives it back.
 func checkFloat(text []byte, bits int) error {
 	const digitsMax = 800
+	if bytes.ContainsAny(text, "xX") {
+		return errors.New("it is no decimal number")
+	}
 	digits, _ := splitNumber(make([]byte, 0, 40), text)
 	if len(digits) <= 6 || bits == 64 && len(digits) <= 15 {
 		return nil

@@ -24,7 +24,7 @@ func testValues(f *fixture) {
 			{"numeric(3,-1)", "15", refused}, {"numeric", "0.1234567890123456789012", "0.1234567890123456789012"},
 			{"money", "1.001", refused}, {"float8", "9007199254740993", refused}, {"float8", "0.10000000000000001", "0.1"},
 			{"money", `"1,5"`, refused}, {"money", `"1,500.25"`, "$1,500.25"},
-			{"real", "16777217", refused}, {"real", "0.1", "0.1"}, {"real", "1e-60", refused},
+			{"real", "16777217", refused}, {"real", "0.1", "0.1"}, {"real", "1e-60", refused}, {"real", `"0x1000001"`, refused},
 			{"varchar(2)", `"äö"`, "äö"}, {"varchar(2)", `"ab "`, refused}, {"varchar(2)", `"abc"`, refused},
 			{"text", `"a\\N\t\n\r\\."`, "a\\N\t\n\r\\."}, {"text", `"a\u0000"`, refused}, {"text", `{"a":[1]}`, `{"a":[1]}`},
 			{"text[]", `["a\"\\\n",null,"NULL"]`, "{\"a\\\"\\\\\n\",NULL,\"NULL\"}"}, {"int[]", "[[1],[2]]", "{{1},{2}}"},
