@@ -93,17 +93,11 @@ func (o *options) hasSpellings(c *column) bool {
 		t = t.item
 		modifier = max(modifier, t.modifier)
 	}
-	switch t.name {
-	case "numeric":
-		return modifier < 0 && o.Text("decimal.handling.mode") == "string"
-	case "bpchar":
-		return modifier < 0 || c.isCollatedLoosely
-	case "int2", "int4", "int8", "oid", "money", "bool", "text", "varchar", "name", "char", "uuid", "bytea", "bit", "varbit", "date", "time",
-		"timetz", "timestamp", "timestamptz", "inet", "cidr", "macaddr", "macaddr8", "ltree", "pg_lsn", "int4range", "int8range", "daterange",
-		"tsrange", "tstzrange", "": // the last has been dropped
-		return c.isCollatedLoosely
+	if t.name == "numeric" && o.Text("decimal.handling.mode") != "string" {
+		return false
 	}
-	return t.labels == nil
+	isDropped := t.name == ""
+	return c.isCollatedLoosely || !isDropped && t.labels == nil && postgres.HasSpellings(t.name, modifier >= 0)
 }
 
 // defaultForm matches a constant in quotes, one without, or a call.

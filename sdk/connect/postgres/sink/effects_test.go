@@ -115,6 +115,9 @@ func testKeySpellings(f *fixture) {
 	f.exec("CREATE TABLE t (id numeric PRIMARY KEY, v int); INSERT INTO t VALUES (1.0, 1)")
 	f.open("t", "insert.mode=upsert").write(record(`{"id":2}`, `{"v":2}`), record(`{"id":"1.0"}`, ""), record(`{"id":"1.00"}`, `{"v":3}`))
 	f.want("TABLE t ORDER BY id", "1.00|3;2|2")
+	f.exec("CREATE TABLE r (id numrange PRIMARY KEY); INSERT INTO r VALUES ('[1.0,2)')")
+	f.open("r", "insert.mode=upsert").write(record(`{"id":"[2,3)"}`, "{}"), record(`{"id":"[1.0,2)"}`, ""), record(`{"id":"[1.00,2)"}`, "{}"))
+	f.want("TABLE r ORDER BY id", "[1.00,2);[2,3)")
 }
 
 func testEncodedBytes(f *fixture) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
 // table is a table as the catalog describes it.
@@ -81,9 +83,9 @@ const describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
 	c.relkind IN ('r', 'p') AND NOT a.atthasdef AND a.attidentity = '' AND (SELECT typdefault IS NULL AND (a.attnotnull OR typtype = 'd'
 		OR EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'c' AND a.attnum = ANY (conkey)))
 		FROM pg_type WHERE oid = a.atttypid),
-	base.typname IN ('citext', 'interval', 'jsonb', 'float4', 'float8') OR base.typname IN ('numeric', 'bpchar') AND base.modifier < 0
-		OR EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic),
-	base.is_array AND (SELECT typcategory = 'A' FROM pg_type WHERE oid = base.oid)
+	EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic),
+	base.is_array AND (SELECT typcategory = 'A' FROM pg_type WHERE oid = base.oid),
+	(SELECT typtype = 'e' FROM pg_type WHERE oid = base.oid)
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 LEFT JOIN LATERAL (
@@ -121,9 +123,10 @@ func (db *database) describe(ctx context.Context, name tableName) (*table, error
 		c := &column{name: row[5], isGenerated: row[6] == "t", isIdentity: row[7] == "t", kind: row[9], isArray: row[11] == "t", typeSQL: row[12]}
 		c.isRequired = row[13] == "t"
 		c.isChecked = row[16] == "t"
-		c.hasSpellings = row[17] == "t"
 		c.hasArrayItems = row[18] == "t"
 		c.modifier, _ = strconv.Atoi(row[10])
+		isCollatedLoosely, isEnum := row[17] == "t", row[19] == "t"
+		c.hasSpellings = isCollatedLoosely || !isEnum && postgres.HasSpellings(c.kind, c.modifier >= 0)
 		if row[8] == "t" {
 			t.key = append(t.key, c.name)
 		}
