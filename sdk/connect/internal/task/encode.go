@@ -121,6 +121,9 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 // encodeRecord returns a failure for a bad record, and an error if the brokers do not answer.
 func (e *encoder) encodeRecord(ctx context.Context, r *connect.Record, out *kgo.Record) (keep bool, failure *plan.Failure, err error) {
 	keep, failure = e.plan.Encode(ctx, r, out)
+	if !keep && failure == nil {
+		e.noteDropped(r)
+	}
 	if !keep {
 		return false, failure, nil
 	}

@@ -35,6 +35,8 @@ type place struct {
 	// comparedAt counts the consumer's interruptions before the log was last compared.
 	comparedAt int64
 	backlog    backlog
+	// isEnded is set if the record at read fails the task.
+	isEnded bool
 }
 
 // openLedger finds where each partition continues, and commits that if it is new. A sink thus sees

@@ -20,10 +20,10 @@ func (l *ledger) skip(ctx context.Context, r *kgo.Record, failure *plan.Failure)
 	if err := l.tolerate(place, failure); err != nil {
 		return err
 	}
-	l.skipped++
 	config := l.plan.Config
 	topic := config.Text("errors.deadletterqueue.topic.name")
 	if topic == "" {
+		l.skipped++
 		return nil
 	}
 	replicas := int16(max(config.Int("errors.deadletterqueue.topic.replication.factor"), 0))
@@ -39,6 +39,7 @@ func (l *ledger) skip(ctx context.Context, r *kgo.Record, failure *plan.Failure)
 		return fmt.Errorf("the dead letter for %s: %w", place, tooLarge(letter, limit.bytes))
 	}
 	l.letters = append(l.letters, letter)
+	l.skipped++
 	return nil
 }
 

@@ -17,6 +17,9 @@ const (
 	detailsMax     = 32
 )
 
+// blockedTime is how long a write of a sink takes before the status shows it.
+const blockedTime = 10 * time.Second
+
 // report is the status of a task, which several goroutines change.
 type report struct {
 	changed func()
@@ -86,6 +89,21 @@ func (r *report) setDetail(name, value string) {
 			s.Details[name] = text.Clip(value, detailBytesMax)
 		}
 	})
+}
+
+// watchCall shows the detail "blocked" from blockedTime on, until its result is called.
+func (r *report) watchCall() (end func()) {
+	began, shown := time.Now(), make(chan struct{})
+	timer := time.AfterFunc(blockedTime, func() {
+		r.setDetail("blocked", "a write has not ended since "+began.UTC().Format(time.RFC3339))
+		close(shown)
+	})
+	return func() {
+		if !timer.Stop() {
+			<-shown
+			r.setDetail("blocked", "")
+		}
+	}
 }
 
 // count adds records that are committed.

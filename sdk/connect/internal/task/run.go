@@ -9,8 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
+	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // recoveryTime is how long a task that has failed must run without a commit to count as recovered.
@@ -184,6 +186,14 @@ func (u *run) tolerate(place string, failure *plan.Failure) error {
 		u.log.Warn("a bad record is skipped", "err", message, "unlogged_before", unlogged)
 	}
 	return nil
+}
+
+// noteDropped reports a record that a transform has dropped, if copies then keep deleted rows.
+func (u *run) noteDropped(r *connect.Record) {
+	if op, _ := r.Value.Field("op"); op.Value == "t" && exact.IsEnvelope(r.Value) {
+		u.log.Warn("a transform has dropped a truncate, so copies keep their rows", "topic", r.Topic)
+		u.report.setDetail("dropped truncate", u.plan.Redact("a transform has dropped one of "+text.Escape(r.Topic)+", so copies keep their rows"))
+	}
 }
 
 // skipLog limits the lines about skipped records to ten a second.

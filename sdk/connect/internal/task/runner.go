@@ -38,6 +38,8 @@ type runner struct {
 	hasOpened bool
 	// gone has the partitions of a sink that its last run has found missing.
 	gone map[connect.Partition]state.Progress
+	// rejected is the record for which its last run has failed.
+	rejected rejection
 
 	// ctx ends when the task is to stop, and abandoned when it has had its time for that.
 	ctx       context.Context

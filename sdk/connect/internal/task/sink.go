@@ -15,7 +15,6 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
 	"github.com/troupe-broker/troupe/sdk/internal/link"
 	"github.com/troupe-broker/troupe/sdk/polling"
@@ -40,8 +39,9 @@ type sinkRun struct {
 	sink     connect.Sink
 	consumer *kgo.Client
 	poller   polling.Poller
-	// damage fails the task, once the records before it are committed.
-	damage error
+	// ending is the error of a bad or damaged record. It fails the task once the records before it are
+	// committed, so that an operator can step over that record alone.
+	ending error
 
 	interruptions interruptions
 	// ends has the latest ends of the logs, until a flush takes them.
@@ -130,7 +130,7 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 	defer stop(nil)
 	go s.watchLayout(reading, stop)
 	s.opened()
-	for reading.Err() == nil && s.damage == nil {
+	for reading.Err() == nil && s.ending == nil {
 		if err := s.step(reading); err != nil {
 			return err
 		}
@@ -143,7 +143,7 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 	if err := s.flush(); err != nil || s.ctx.Err() != nil {
 		return err
 	}
-	return cmp.Or(s.damage, errReopen)
+	return cmp.Or(s.ending, errReopen)
 }
 
 func (s *sinkRun) watchLayout(ctx context.Context, stop context.CancelCauseFunc) {
@@ -195,6 +195,7 @@ func (s *sinkRun) put(fetches kgo.Fetches) error {
 		return nil
 	}
 	s.unflushed += len(s.records)
+	defer s.report.watchCall()()
 	return s.sink.Put(s.work, s.records)
 }
 
@@ -208,11 +209,11 @@ func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) erro
 	case errors.Is(err, kerr.OffsetOutOfRange), errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
 		return errReopen
 	case errors.Is(err, polling.ErrDamaged):
-		s.damage = fmt.Errorf("%s: %w", p, err)
+		s.ending = fmt.Errorf("%s: %w", p, err)
 		return nil
 	case err != nil:
 		return link.SDK.Explain(p.String(), err)
-	case at == nil || len(fetched.Records) == 0:
+	case at == nil || at.isEnded || len(fetched.Records) == 0:
 		return nil
 	case topic.TopicID != (state.TopicID{}) && topic.TopicID != at.progress.TopicID:
 		return errReopen
@@ -232,8 +233,14 @@ func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) erro
 			}
 		}
 		checksum := checksumOf(in)
-		if err := s.decodeRecord(in, checksum, at); err != nil {
-			return err
+		err := s.rejected.takeAt(p, in.Offset, at)
+		if err == nil {
+			err = s.decodeRecord(in, checksum, at)
+		}
+		if err != nil {
+			s.ending = cmp.Or(s.ending, err)
+			at.isEnded = true
+			return nil
 		}
 		at.read = in.Offset + 1
 		at.progress.Last = state.Last{Offset: in.Offset, Checksum: checksum}
@@ -255,10 +262,15 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error
 	r.Checksum = checksum
 	r.ReplacesDelete = in.Value == nil && in.Offset > at.read && exact.HasCaptureHeaders(r)
 	if keep {
-		return s.checkValues(r, at)
+		err := s.checkValues(r, at)
+		if err != nil {
+			s.records = s.records[:len(s.records)-1]
+		}
+		return err
 	}
 	s.records = s.records[:len(s.records)-1]
 	if failure == nil {
+		s.noteDropped(r)
 		if r.ReplacesDelete {
 			s.missDelete(r)
 		}
@@ -276,13 +288,14 @@ func (s *sinkRun) flush() error {
 		return err
 	}
 	c := s.checkpoints()
+	defer s.report.watchCall()()
 	if err := s.sink.Flush(s.work, c); err != nil {
 		return err
 	}
 	if err := s.commit(s.work, c); err != nil {
 		return err
 	}
-	if s.unflushed > 0 {
+	if s.unflushed > 0 && s.ending == nil {
 		s.worked()
 	}
 	s.report.count(s.unflushed, 0)
@@ -292,24 +305,4 @@ func (s *sinkRun) flush() error {
 	s.unflushedBytes = 0
 	s.flushed = time.Now()
 	return nil
-}
-
-// reject is the function Reject of the sink's task.
-func (s *sinkRun) reject(ctx context.Context, r *connect.Record, reason error) error {
-	original := &kgo.Record{Topic: r.From.Topic, Partition: r.From.Number, Offset: r.Offset}
-	kept := s.originals[r.From]
-	i, found := slices.BinarySearchFunc(kept, r.Offset, func(k *kgo.Record, offset int64) int { return cmp.Compare(k.Offset, offset) })
-	if found {
-		original = kept[i]
-	} else if s.plan.Config.Has("errors.deadletterqueue.topic.name") {
-		return fmt.Errorf("offset %d of %s is rejected too late for a dead letter: %w", r.Offset, r.From, reason)
-	}
-	if err := s.skip(ctx, original, &plan.Failure{Stage: plan.StagePut, Class: s.plan.Connector.Class, Err: reason}); err != nil {
-		return err
-	}
-	s.unflushed--
-	if len(s.letters) == 0 {
-		return nil
-	}
-	return s.commit(ctx, nil)
 }
