@@ -39,18 +39,20 @@ tasks were last moved or restarted, and LAG is the number of offsets that a sink
 
 func connectorRow(s client.Status) []any {
 	state, failure := s.Connector.State, s.Connector.Trace
+	var blocked string
 	var running, records int64
 	for _, t := range s.Tasks {
 		records += t.Records
 		switch t.State {
 		case worker.Running:
 			running++
+			blocked = cmp.Or(blocked, t.Details["blocked"])
 		case worker.Failed:
 			state = worker.Failed
 			failure = cmp.Or(failure, t.Trace)
 		}
 	}
-	failure, _, _ = strings.Cut(failure, "\n")
+	failure, _, _ = strings.Cut(cmp.Or(failure, blocked), "\n")
 	return []any{s.Name, s.Type, state, fmt.Sprintf("%d/%d", running, len(s.Tasks)), records, sinkLag(s), cmp.Or(text.Clip(failure, 100), "-")}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/rest"
+	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
 )
 
 func TestConnectDeleteShowsWhatStays(t *testing.T) {
@@ -56,5 +57,12 @@ func TestConnectDeleteShowsWhatStays(t *testing.T) {
 	expect("my orders: deleted with its offsets", "delete", "my orders", "--purge")
 	if removals.Load() != 1 {
 		t.Error("delete --purge has left the slot")
+	}
+}
+
+func TestConnectListShowsABlockedTask(t *testing.T) {
+	row := connectorRow(client.Status{Tasks: []client.TaskStatus{{State: "RUNNING", Details: map[string]string{"blocked": "since noon"}}}})
+	if row[len(row)-1] != "since noon" {
+		t.Errorf("the row is %v", row)
 	}
 }
