@@ -35,9 +35,13 @@ const (
 	OldKeyHeader = "__debezium.oldkey" // of the create
 )
 
-// GoneHeader marks an update whose unchanged long values could not be read again, since its row
-// was gone by then.
-const GoneHeader = "__troupe.gone"
+// Headers of an update in a compacted topic whose unchanged long values could not be read again.
+const (
+	// GoneHeader: the row or the column was gone by then, or had another type.
+	GoneHeader = "__troupe.gone"
+	// SupersededHeader: the row had changed again, so a later update or create of the key follows.
+	SupersededHeader = "__troupe.superseded"
+)
 
 // SourceHeader begins the headers of a tombstone in a compacted topic. They have db, schema and
 // table from the field "source" of its delete event.

@@ -9,10 +9,9 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect/internal/scrub"
 )
 
-// NeedsEarlier reports whether a record has a row that stays, and whose long values only an earlier
-// record has.
+// NeedsEarlier reports whether a record lacks long values that no later one is known to bring.
 func NeedsEarlier(r *connect.Record) bool {
-	if hasHeaderBelow(r, GoneHeader) {
+	if hasHeaderBelow(r, SupersededHeader) {
 		return false
 	}
 	row, _, _ := rowsOf(r.Value)

@@ -100,7 +100,7 @@ func (p *Producer) Begin(ctx context.Context) (*Transaction, error) {
 			if slices.Contains(p.groupTopics, r.Topic) {
 				return fmt.Errorf("%w (%w)", deletedError(r.Topic), err)
 			}
-			return fmt.Errorf("the topic %s was deleted, and is created again (%w)", r.Topic, err)
+			return fmt.Errorf("the topic %s was deleted, and is created again without its earlier records (%w)", r.Topic, err)
 		}
 		return link.SDK.ExplainWrite(r.Topic, p.client.WithReason(r, err))
 	})

@@ -119,12 +119,12 @@ func sizeOf(r *kgo.Record) int {
 }
 
 func tooLarge(r *kgo.Record, limit int32) error {
+	if sizeOf(r) > batchBytesMax {
+		return fmt.Errorf("it has %s bytes, and a connector writes at most %s", text.Count(sizeOf(r)), text.Count(batchBytesMax))
+	}
 	if limit == usualBatchBytes {
 		return fmt.Errorf("it has %s bytes: let the worker describe the settings of %s, and raise its max.message.bytes if need be",
 			text.Count(sizeOf(r)), r.Topic)
-	}
-	if limit == batchBytesMax {
-		return fmt.Errorf("it has %s bytes, and a connector writes at most %s", text.Count(sizeOf(r)), text.Count(limit))
 	}
 	return fmt.Errorf("it has %s bytes, and %s takes %s: raise the topic's max.message.bytes", text.Count(sizeOf(r)), r.Topic,
 		text.Count(limit))

@@ -232,7 +232,7 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 	case hasOld && (before == nil || !t.changesKey(before, after)):
 		return r.addUpdate(ctx, t, before, after, source)
 	}
-	if _, err := r.complete(ctx, t, after); err != nil {
+	if err := r.complete(ctx, t, after); err != nil {
 		return err
 	}
 	if hasOld && t.uniqueness == uniqueAtCommit { // without the headers, as the new key may be taken

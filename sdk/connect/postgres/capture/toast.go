@@ -17,59 +17,98 @@ import (
 // complete reads the unchanged long values of a row that consumers lack under its key, such as a
 // new one. They are those of now: a later change of them follows in the stream. They stay
 // placeholders if the row has been deleted or has yet another key, which also follows.
-func (r *stream) complete(ctx context.Context, t *table, row []cell) (isGone bool, err error) {
-	var missing []int
-	var results []string
-	for i := range row {
-		if c := &t.columns[i]; row[i].kind == unchangedCell && c.cast != "" && slices.Contains(t.fields, i) {
-			missing = append(missing, i)
-			results = append(results, quote(c.name))
-		}
-	}
-	if missing == nil || r.Text("reselect.unavailable.values") == "false" {
-		return false, nil
-	}
-	values, err := r.lookUp(ctx, t, t.ownKey(), row, strings.Join(results, ", "))
-	if code(err) == noPrivilege {
-		err = fmt.Errorf("grant SELECT, and BYPASSRLS under row-level security; or accept placeholders with reselect.unavailable.values=false: %w", err)
-	}
-	if err != nil {
-		return false, fmt.Errorf("the unchanged long values of a row of %s cannot be read: %w", t, err)
-	}
-	for n, value := range values {
-		r.copyRow(row[missing[n]:][:1], [][]byte{value})
-	}
-	return values == nil, nil
+func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
+	present, err := r.reselect(ctx, t, row)
+	fillUnchanged(row, present)
+	return err
 }
 
-// addUpdate adds the event of an update that keeps the key. It gets its long values if copies may
-// lack the row, or compaction may remove the event that has them. In the first case it becomes a
-// create if those are gone, which a copy can apply without the row.
-func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, source *connect.Struct) (err error) {
-	if !t.lacksValues(after) {
-		r.add(t, "u", before, after, source)
-		return nil
+// reselect returns the present fields of a row that lacks values, or nil. A column that has been
+// dropped or altered stays as the row has it.
+func (r *stream) reselect(ctx context.Context, t *table, row []cell) ([]cell, error) {
+	if !t.lacksValues(row) || r.Text("reselect.unavailable.values") == "false" {
+		return nil, nil
 	}
-	b := r.borderOf(t.oid)
-	mayBeNew := r.at.Layouts[t.oid].IsPartial || b != nil && b.IsVoid
-	needsValues, isGone := mayBeNew || r.Text("reselect.unavailable.values") == "always", false
-	if !needsValues {
-		needsValues, err = r.task.IsCompacted(ctx, t.topic)
+	readable := slices.DeleteFunc(slices.Clone(t.fields), func(i int) bool { return t.columns[i].cast == "" })
+	var results []string
+	for _, i := range readable {
+		results = append(results, quote(t.columns[i].name))
 	}
-	if needsValues {
-		isGone, err = r.complete(ctx, t, after)
-	}
+	values, err := r.lookUp(ctx, t, t.ownKey(), row, strings.Join(results, ", "))
 	switch {
-	case err != nil:
+	case code(err) == noPrivilege:
+		err = fmt.Errorf("grant SELECT, and BYPASSRLS under row-level security; or accept placeholders with reselect.unavailable.values=false: %w", err)
+	case errors.Is(err, context.DeadlineExceeded):
+		err = fmt.Errorf("the table may be locked: %w", err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the unchanged long values of a row of %s cannot be read: %w", t, err)
+	}
+	if values == nil {
+		return nil, nil
+	}
+	present := slices.Clone(row)
+	for n, i := range readable {
+		r.copyRow(present[i:i+1], values[n:])
+	}
+	return present, nil
+}
+
+func fillUnchanged(row, present []cell) {
+	for i := range present {
+		if row[i].kind == unchangedCell {
+			row[i] = present[i]
+		}
+	}
+}
+
+// addUpdate adds the event of an update that keeps the key. If copies may lack the row, it gets its
+// long values. If those are gone, it becomes a create, which a copy can apply without the row.
+func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, source *connect.Struct) error {
+	if b := r.borderOf(t.oid); r.at.Layouts[t.oid].IsPartial || b != nil && b.IsVoid {
+		if err := r.complete(ctx, t, after); err != nil {
+			return err
+		}
+		if t.lacksValues(after) {
+			r.markUnchanged(t, after)
+			r.add(t, "c", nil, after, source)
+			return nil
+		}
+	}
+	if err := r.completeLatest(ctx, t, after); err != nil {
 		return err
-	case mayBeNew && t.lacksValues(after):
-		r.markUnchanged(t, after)
-		r.add(t, "c", nil, after, source)
-		return nil
-	case isGone:
-		r.addHeader(exact.GoneHeader, "true")
 	}
 	r.add(t, "u", before, after, source)
+	return nil
+}
+
+// completeLatest gives an update its long values if compaction may remove the event that has them.
+// It does so only if the other fields are those of now, so it makes up no row. Otherwise a later
+// event of the key follows, which replaces this one.
+func (r *stream) completeLatest(ctx context.Context, t *table, row []cell) error {
+	if !t.lacksValues(row) {
+		return nil
+	}
+	switch r.Text("reselect.unavailable.values") {
+	case "false":
+		return nil
+	case "true":
+		if isCompacted, err := r.task.IsCompacted(ctx, t.topic); !isCompacted {
+			return err
+		}
+	}
+	present, err := r.reselect(ctx, t, row)
+	if err != nil {
+		return err
+	}
+	if present != nil && !slices.EqualFunc(row, present, func(then, now cell) bool { return then.kind == unchangedCell || then == now }) {
+		r.addHeader(exact.SupersededHeader, "true")
+		return nil
+	}
+	fillUnchanged(row, present)
+	if t.lacksValues(row) {
+		r.addHeader(exact.GoneHeader, "true")
+	}
 	return nil
 }
 

@@ -17,7 +17,7 @@ const (
 )
 
 var errNoRow = errors.New("an update lacks unchanged long values, and the table lacks the row: " +
-	"take a snapshot, or set REPLICA IDENTITY FULL in the source")
+	"have the source read its table again, and skip such records until those rows arrive; REPLICA IDENTITY FULL there prevents this")
 
 var errIdentity = errors.New("the record changes a column that is GENERATED ALWAYS AS IDENTITY")
 

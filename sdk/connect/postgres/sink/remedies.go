@@ -51,7 +51,7 @@ func explainOrder(s *shape, err error) error {
 	case refusal.Code == "23001" || refusal.Code == "23503":
 		remedy += ", or set session.replication.role to replica"
 	default:
-		remedy += "; or, if it is deferrable, set session.replication.role to replica, and if not, use a topic with one partition"
+		remedy += "; or, if it is deferrable, set session.replication.role to replica, and if not, use a topic with one partition and no compaction"
 	}
 	return fmt.Errorf("a change event can arrive before another that it depends on: %s: %w", remedy, err)
 }

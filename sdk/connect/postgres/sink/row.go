@@ -250,6 +250,9 @@ func (o *options) readValue(r *row, record *connect.Record, value connect.Data) 
 	})
 	if r.lacksValues && r.op == opUpsert {
 		r.op = opPatch
+		if header(record, exact.SupersededHeader) != nil { // a later record brings a missing row
+			r.op = opUpdate
+		}
 	}
 }
 

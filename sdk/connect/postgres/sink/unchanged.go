@@ -59,7 +59,7 @@ func hasHeader(record *connect.Record, prefix, name string) bool {
 // hasNewKey reports whether a record is the create of a key change.
 func hasNewKey(record *connect.Record) bool { return header(record, exact.OldKeyHeader) != nil }
 
-// isGone reports whether a record is an update of a row that the source has deleted since.
+// isGone reports whether a record lacks values that the source has lost too.
 func isGone(record *connect.Record) bool { return header(record, exact.GoneHeader) != nil }
 
 // isFlattened reports whether a record shows that it was made from a change event.
