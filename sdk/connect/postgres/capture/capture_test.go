@@ -39,7 +39,7 @@ func TestCapture(t *testing.T) {
 		"keyschema": testKeySchema, "session": testSessionSettings, "identities": testPartitionIdentities, "names": testNewPrefixAndSlot,
 		"keyforms": testKeyForms, "gained": testGainedIdentity, "hidden": testHiddenLongValues,
 		"keymodes": testKeyFormsBySettings, "chained": testOffsetsOfASink, "keytypes": testKeyTypesWithSpellings,
-		"compacted": testCompactedTopic,
+		"compacted": testCompactedTopic, "awhile": testExcludedForAWhile, "reconfigured": testChangedSettings,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })
@@ -111,7 +111,8 @@ func (r *rig) value(query string) (text string) {
 
 func (r *rig) task(settings ...string) *connect.Task {
 	r.Helper()
-	config, err := connect.NewConfig(Connector().Settings, connecttest.Settings(slices.Concat(r.settings, settings)...))
+	known := append(Connector().Settings, connect.Setting{Name: "transforms.*"}, connect.Setting{Name: "key.converter"})
+	config, err := connect.NewConfig(known, connecttest.Settings(slices.Concat(r.settings, settings)...))
 	r.must(err)
 	return &connect.Task{Group: "group", Name: "shop", Count: 1, Config: config, Log: slog.New(slog.DiscardHandler), Directories: r.directories,
 		Report: func(name, value string) { r.details.Store(name, value) }}

@@ -36,3 +36,16 @@ func testExcludedWhileReplaced(r *rig) {
 	r.exec("ALTER TABLE a ADD brief text; UPDATE a SET brief = 'v'; ALTER TABLE a RENAME brief TO v")
 	r.expect(r.take(2), "a u {id:1} null {id:1}", "a r {id:1} null {id:1,v:v}")
 }
+
+func testExcludedForAWhile(r *rig) {
+	r.exec("CREATE TABLE a (id int PRIMARY KEY, v text); INSERT INTO a VALUES (1, 'old')")
+	r.start()
+	r.drain()
+	r.stop()
+	r.exec("UPDATE a SET v = 'new'")
+	r.must(r.open("column.exclude.list=public.a.v"))
+	r.expect(r.take(1), "a u {id:1} null {id:1}")
+	r.start()
+	r.expect(r.take(1), "a r {id:1} null {id:1,v:new}")
+	r.contains(r.detail("altered columns"), "public.a (v was left out so far; read again)")
+}

@@ -62,7 +62,8 @@ func (k keyIndex) replaces(old keyIndex) bool {
 // layout is what the offset keeps of a table's columns, to notice an ALTER TABLE that changes rows
 // without events. It has hashes, since every offset has one for each table.
 type layout struct {
-	// Columns has the hashes for each attribute. A dropped column keeps its last ones.
+	// Columns has the hashes for each attribute. A dropped column keeps its last ones. One that the
+	// lists leave out loses that of its type, so that its return is noticed.
 	Columns []byte `json:"columns"`
 	// Versions and Files are hashes too. Both change if ALTER COLUMN TYPE rewrites the rows, while
 	// TRUNCATE changes only the files.
@@ -120,6 +121,9 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 			next.Columns = append(next.Columns, a.hashes()...)
 		case (i+1)*columnBytes <= len(old.Columns):
 			next.Columns = append(next.Columns, old.Columns[i*columnBytes:][:columnBytes]...)
+			if a.Name != "" {
+				clear(next.Columns[i*columnBytes+hashBytes:])
+			}
 		default:
 			next.Columns = append(next.Columns, make([]byte, columnBytes)...)
 		}
@@ -153,6 +157,8 @@ func (o *options) changeSince(old layout, t *listed, excluded exclusions) (chang
 		case i >= len(before) && a.IsFilled:
 			filled = a.Name
 		case i >= len(before):
+		case bytes.Equal(before[i][hashBytes:], make([]byte, hashBytes)) && !bytes.Equal(now, before[i]):
+			change = a.Name + " was left out so far"
 		case !hasName(before[i]):
 			change = a.Name + " is a new name"
 		case !bytes.Equal(now, before[i]):

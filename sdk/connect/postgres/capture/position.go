@@ -29,6 +29,8 @@ type position struct {
 	History history `json:"history"`
 	// Published has no revisions in an offset that has none, until a task begins.
 	Published published `json:"published"`
+	// Settings is zero in an offset that has none, until a task begins.
+	Settings usedSettings `json:"settings"`
 	// Tables lists those that have been read, as OID:MEMBERSHIP between commas. If it is nil, as in
 	// an offset of Debezium, all count as read.
 	Tables *string `json:"tables"`
@@ -107,7 +109,7 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 		p.Tables = new(strings.TrimPrefix(string(list), ","))
 	}
 	f := connect.Fields{"lsn": int64(p.LSN), "lsn_commit": int64(p.Commit), "changes": p.Changes, "database": p.Database,
-		"tables": p.encoded.tables.of(p.Tables)}
+		"tables": p.encoded.tables.of(p.Tables), "settings": p.Settings}
 	if p.History.Commit != 0 {
 		p.History.LSN = p.LSN
 		f["history"] = p.History
