@@ -14,6 +14,8 @@ import (
 type Pattern struct {
 	parts  []part
 	isJoda bool
+	// unreadable is the error of each Read, if there is one.
+	unreadable error
 }
 
 // part is a run of one letter, or a literal if letter is 0.
@@ -58,6 +60,7 @@ func parse(pattern, letters string, isJoda bool) (*Pattern, error) {
 	if isQuoted {
 		return nil, errors.New("a single quote of the pattern is not closed")
 	}
+	p.unreadable = p.checkReadable()
 	return p, nil
 }
 

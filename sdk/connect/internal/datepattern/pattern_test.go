@@ -43,6 +43,16 @@ func TestTimesAreRead(t *testing.T) {
 		{"yyyy-MM-dd", "2023-13-01", `"MM" at byte 6`},
 		{"yyyy-MM-dd", "", `"yyyy" at byte 1`},
 		{"HH:mm", "10:00+02:00", "add XXX"},
+		{"HH:mm", "03:30:00 PM", "text after"},
+		{"HH:mm", "03:30 PST", "text after"},
+		{"HH:mm", "03:30:01.5Z", "T03:30:00Z"},
+		{"HH:mm a", "03:30 PM", "T15:30"},
+		{"hh:mm", "12:30", "T12:30"},
+		{"dd/MM/yyyy", "01/02/24", `"yyyy" at byte 7`},
+		{"YYYY-MM-DD", "2024-12-30", "write dd"},
+		{"yyyy-mm-dd", "2024-12-30", "write MM"},
+		{"yyyy-MM-dd HH:MM", "2024-12-30 10:11", "write mm"},
+		{"HH:mm:SS", "10:11:12", "write ss"},
 	} {
 		p, _ := Parse(c[0])
 		at, err := p.Read(c[1], time.UTC)

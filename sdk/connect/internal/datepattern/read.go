@@ -15,16 +15,19 @@ type reading struct {
 	yearDay              int
 	hour, minute, second int
 	nanos                int
-	hasHour, isHalfDay   bool
+	hasHour, hasHalfDay  bool
 	isAfternoon          bool
 	// zone is nil unless the text has one.
 	zone *time.Location
 }
 
 // Read reads a time, which is in a location unless the text has an offset. Missing fields are those
-// of 1970-01-01, and Y is the year. Like Java, it ignores text after the pattern's end. Unlike
-// Java, it refuses days that do not exist, and an offset that it would ignore.
+// of 1970-01-01, and Y is the year. Like Java, it ignores smaller units after the pattern's end.
+// Unlike Java, it refuses days that do not exist, and further text that could change the hour.
 func (p *Pattern) Read(text string, location *time.Location) (time.Time, error) {
+	if p.unreadable != nil {
+		return time.Time{}, p.unreadable
+	}
 	r := reading{rest: strings.TrimSpace(text), year: 1970, month: 1, day: 1}
 	length := len(r.rest)
 	for i, f := range p.parts {
@@ -38,15 +41,44 @@ func (p *Pattern) Read(text string, location *time.Location) (time.Time, error) 
 	if r.hasHour && r.zone == nil && sign >= 0 && strings.Trim(r.rest[sign+1:], "0:") != "" {
 		return time.Time{}, errors.New("it has an offset that the pattern lacks: add XXX")
 	}
+	if r.hasHour && r.zone == nil {
+		r.rest = strings.TrimLeft(r.rest, "0123456789:., ")
+		if r.rest != "" && (!r.offset() || r.rest != "") {
+			return time.Time{}, errors.New("it has text after the time that the pattern lacks: add a for AM and PM, or z for a zone")
+		}
+	}
 	return r.time(location)
+}
+
+// checkReadable refuses a pattern that has a letter in the wrong case, and would read wrong times.
+func (p *Pattern) checkReadable() error {
+	var n [256]int
+	for _, f := range p.parts {
+		n[f.letter]++
+	}
+	months, hours := n['M']+n['L'], n['H']+n['k']+n['h']+n['K']
+	switch {
+	case n['D'] > 0 && months > 0:
+		return errors.New("the pattern's D is the day of the year: write dd")
+	case n['m'] > 1 || n['m'] > 0 && hours == 0 && n['y']+n['Y']+n['d'] > 0:
+		return errors.New("the pattern's m is the minute: write MM for the month")
+	case hours > 0 && n['m'] == 0 && (months > 1 || months == 1 && n['d'] == 0):
+		return errors.New("the pattern's M is the month: write mm for the minute")
+	case n['S'] > 0 && n['s'] == 0:
+		return errors.New("the pattern's S is the fraction: write ss for the second")
+	}
+	return nil
 }
 
 func (r *reading) time(location *time.Location) (time.Time, error) {
 	if r.zone != nil {
 		location = r.zone
 	}
-	if r.isHalfDay && r.isAfternoon && r.hour < 12 {
+	switch {
+	case r.isAfternoon && r.hour < 12:
 		r.hour += 12
+	case r.hasHalfDay && !r.isAfternoon && r.hour == 12:
+		r.hour = 0
 	}
 	date := time.Date(r.year, time.Month(r.month), r.day, 0, 0, 0, 0, time.UTC)
 	if r.yearDay != 0 {
@@ -66,6 +98,7 @@ func (r *reading) part(p *Pattern, f part, isAdjacent bool) bool {
 	case f.letter == 'z' || f.letter == 'Z' || f.letter == 'X':
 		return r.offset()
 	case f.letter == 'a':
+		r.hasHalfDay = true
 		r.isAfternoon = r.skip("PM")
 		return r.isAfternoon || r.skip("AM")
 	case f.letter == 'E':
@@ -102,23 +135,16 @@ func (r *reading) set(f part, n, digits int) bool {
 			first := time.Now().Year() - 80
 			n = first + (n-first%100+100)%100
 		}
-		return store(&r.year, 0, 999999)
+		return store(&r.year, 0, 999999) && (f.width <= 2 || digits > 2)
 	case 'M', 'L':
 		return store(&r.month, 1, 12)
 	case 'd':
 		return store(&r.day, 1, 31)
 	case 'D':
 		return store(&r.yearDay, 1, 366)
-	case 'H', 'k':
+	case 'H', 'k', 'h', 'K':
 		r.hasHour = true
 		if f.letter == 'k' && n == 24 {
-			n = 0
-		}
-		return store(&r.hour, 0, 23)
-	case 'h', 'K':
-		r.hasHour = true
-		r.isHalfDay = true
-		if n == 12 {
 			n = 0
 		}
 		return store(&r.hour, 0, 23)
