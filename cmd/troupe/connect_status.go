@@ -39,21 +39,30 @@ tasks were last moved or restarted, and LAG is the number of offsets that a sink
 
 func connectorRow(s client.Status) []any {
 	state, failure := s.Connector.State, s.Connector.Trace
-	var blocked string
+	var trouble string
 	var running, records int64
 	for _, t := range s.Tasks {
 		records += t.Records
 		switch t.State {
 		case worker.Running:
 			running++
-			blocked = cmp.Or(blocked, t.Details["blocked"])
+			trouble = cmp.Or(trouble, t.Details["blocked"], recentError(t))
 		case worker.Failed:
 			state = worker.Failed
 			failure = cmp.Or(failure, t.Trace)
 		}
 	}
-	failure, _, _ = strings.Cut(cmp.Or(failure, blocked), "\n")
+	failure, _, _ = strings.Cut(cmp.Or(failure, trouble), "\n")
 	return []any{s.Name, s.Type, state, fmt.Sprintf("%d/%d", running, len(s.Tasks)), records, sinkLag(s), cmp.Or(text.Clip(failure, 100), "-")}
+}
+
+// recentError returns that of a running task, which may be waiting for its next timeout.
+func recentError(t client.TaskStatus) string {
+	ago := max(time.Since(t.LastErrorTime), 0)
+	if t.LastError == "" || ago > time.Minute {
+		return ""
+	}
+	return text.Duration(ago) + " ago: " + t.LastError
 }
 
 func sinkLag(s client.Status) any {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
@@ -60,9 +61,15 @@ func TestConnectDeleteShowsWhatStays(t *testing.T) {
 	}
 }
 
-func TestConnectListShowsABlockedTask(t *testing.T) {
-	row := connectorRow(client.Status{Tasks: []client.TaskStatus{{State: "RUNNING", Details: map[string]string{"blocked": "since noon"}}}})
-	if row[len(row)-1] != "since noon" {
-		t.Errorf("the row is %v", row)
+func TestConnectListShowsTroubleOfARunningTask(t *testing.T) {
+	for want, task := range map[string]client.TaskStatus{
+		"since noon":    {Details: map[string]string{"blocked": "since noon"}},
+		" ago: timeout": {LastError: "timeout", LastErrorTime: time.Now()},
+		"-":             {LastError: "timeout", LastErrorTime: time.Now().Add(-time.Hour)},
+	} {
+		task.State = "RUNNING"
+		if row := connectorRow(client.Status{Tasks: []client.TaskStatus{task}}); !strings.HasSuffix(row[len(row)-1].(string), want) {
+			t.Errorf("the row is %v, want %q at its end", row, want)
+		}
 	}
 }
