@@ -27,3 +27,11 @@ func TestParquetNamesTheRangeOfTimes(t *testing.T) {
 	b.run(recordsOf(structOf("at", late)), "format.class=parquet")
 	equal(t, b.rejected, `[0 field "at": its year is outside ±290000, the range of Parquet's timestamps: use JSON or CSV]`)
 }
+
+func TestThePlaceholderOfATextIsReported(t *testing.T) {
+	b := newBench(t)
+	records := jsonRecords(`{"body":"` + exact.Unavailable + `"}`)
+	records[0].Headers = []connect.Header{{Key: exact.PrefixHeader}}
+	b.run(records)
+	equal(t, b.status["inexact columns"], "1 column: orders body (an unchanged long value is a placeholder)")
+}

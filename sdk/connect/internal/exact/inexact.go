@@ -17,17 +17,16 @@ type Inexact struct {
 
 // Note reports each such column of a record that is new to the task.
 func (x *Inexact) Note(t *connect.Task, r *connect.Record) {
-	const columnsMax, listedMax = 10_000, 10
+	if r.Value.Value == nil || len(r.Headers) == 0 {
+		return
+	}
+	latest, before, _ := rowsOf(r.Value)
 	for _, h := range r.Headers {
 		prefix, column, ok := cutHeader(h.Key)
-		if !ok || r.Value.Value == nil || len(x.seen) >= columnsMax {
+		if !ok || !x.isNew(r, column) {
 			continue
 		}
-		id := [2]string{r.From.Topic, text.Clip(column, 100)}
-		if x.seen[id] {
-			continue
-		}
-		row, before, _ := rowsOf(r.Value)
+		row := latest
 		if prefix == BeforeHeader && before.Value != nil {
 			row = before
 		}
@@ -35,18 +34,44 @@ func (x *Inexact) Note(t *connect.Task, r *connect.Record) {
 		if !has && fieldNames(r.Value) != nil || prefix != UnchangedHeader && IsPlaceholder(field.Value) {
 			continue // the column is not written, or it has a real value that equals a placeholder
 		}
-		if x.seen == nil {
-			x.seen = map[[2]string]bool{}
-		}
-		x.seen[id] = true
-		cause := inexactCause(prefix, string(h.Value), field.Value == nil && has)
-		t.Log.Warn("a column is written without its exact value", "topic", id[0], "column", id[1], "cause", cause,
-			"partition", r.From.Number, "offset", r.Offset)
-		if len(x.notes) < listedMax {
-			x.notes = append(x.notes, id[0]+" "+text.Escape(id[1])+" ("+cause+")")
-		}
-		t.Report("inexact columns", text.Plural(len(x.seen), "column")+": "+strings.Join(x.notes, ", "))
+		x.report(t, r, column, inexactCause(prefix, string(h.Value), field.Value == nil && has))
 	}
+	if HasCaptureHeaders(r) {
+		for _, column := range placeholdersOf(r, latest) {
+			x.NoteUnchanged(t, r, column)
+		}
+	}
+}
+
+// NoteUnchanged reports a column that is written without its unchanged long value.
+func (x *Inexact) NoteUnchanged(t *connect.Task, r *connect.Record, column string) {
+	if x.isNew(r, column) {
+		x.report(t, r, column, inexactCause(UnchangedHeader, "", false))
+	}
+}
+
+func columnID(r *connect.Record, column string) [2]string {
+	return [2]string{r.From.Topic, text.Clip(column, 100)}
+}
+
+func (x *Inexact) isNew(r *connect.Record, column string) bool {
+	const columnsMax = 10_000
+	return len(x.seen) < columnsMax && !x.seen[columnID(r, column)]
+}
+
+func (x *Inexact) report(t *connect.Task, r *connect.Record, column, cause string) {
+	const listedMax = 10
+	if x.seen == nil {
+		x.seen = map[[2]string]bool{}
+	}
+	id := columnID(r, column)
+	x.seen[id] = true
+	t.Log.Warn("a column is written without its exact value", "topic", id[0], "column", id[1], "cause", cause,
+		"partition", r.From.Number, "offset", r.Offset)
+	if len(x.notes) < listedMax {
+		x.notes = append(x.notes, id[0]+" "+text.Escape(id[1])+" ("+cause+")")
+	}
+	t.Report("inexact columns", text.Plural(len(x.seen), "column")+": "+strings.Join(x.notes, ", "))
 }
 
 // inexactCause describes a header without quoting its value.

@@ -15,27 +15,28 @@ func NeedsEarlier(r *connect.Record) bool {
 		return false
 	}
 	row, _, _ := rowsOf(r.Value)
-	return hasHeaderBelow(r, UnchangedHeader) || anyField(row, func(name string, value any) bool {
-		return IsPlaceholder(value) && !slices.ContainsFunc(r.Headers, func(h connect.Header) bool { return h.Key == ValueHeader+name })
-	})
+	return hasHeaderBelow(r, UnchangedHeader) || placeholdersOf(r, row) != nil
 }
 
-func anyField(row connect.Data, holds func(name string, value any) bool) bool {
+// placeholdersOf returns the fields of a record's row that have one in the place of their value.
+func placeholdersOf(r *connect.Record, row connect.Data) (names []string) {
+	visit := func(name string, value any) {
+		if IsPlaceholder(value) && !slices.ContainsFunc(r.Headers, func(h connect.Header) bool { return h.Key == ValueHeader+name }) {
+			names = append(names, name)
+		}
+	}
 	switch v := row.Value.(type) {
 	case *connect.Struct:
 		for i, f := range v.Schema.Fields {
-			if holds(f.Name, v.Values[i]) {
-				return true
-			}
+			visit(f.Name, v.Values[i])
 		}
 	case connect.Map:
 		for _, e := range v {
-			if name, _ := e.Key.(string); holds(name, e.Value) {
-				return true
-			}
+			name, _ := e.Key.(string)
+			visit(name, e.Value)
 		}
 	}
-	return false
+	return names
 }
 
 // MoveUnchanged has the marks of unchanged values follow the fields of a row that is edited. to

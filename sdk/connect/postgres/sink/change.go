@@ -61,6 +61,7 @@ func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Re
 		s.reportCreated(d.name, record)
 	}
 	s.reportShared(d.name, record)
+	s.markInserted(record, sh, rows[0])
 	c := change{shape: sh, isUpdate: rows[0].event == "u", record: *record}
 	c.isCreate = sh.op == opPatch && (rows[0].event == "c" || textField(record.Value, "__op") == "c" || hasNewKey(record) || isGone(record))
 	d.hasEvents = d.hasEvents || rows[0].isEvent

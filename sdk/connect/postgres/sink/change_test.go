@@ -90,6 +90,18 @@ func testPlaceholders(f *fixture) {
 	f.want("TABLE t", `2|4|long|\x01|{1}`)
 }
 
+func testInsertedPlaceholders(f *fixture) {
+	f.exec("CREATE TABLE t (id int, a text, b jsonb, c int[], d int[] NOT NULL)")
+	d, details := f.open("t", "insert.mode=insert", "pk.mode=none"), map[string]string{}
+	d.task.Report = func(name, value string) { details[name] = value }
+	d.write(event("u", 1, `"a":`+unchanged+`,"b":`+unchanged+`,"c":[95],"d":null`, "__troupe.unchanged.c=", "__troupe.unchanged.d="))
+	f.want("TABLE t", "1|__debezium_unavailable_value|"+unchanged+"|NULL|{}")
+	if got := details["inexact columns"]; !strings.HasPrefix(got, "4 columns: t a (an unchanged") {
+		f.Errorf("the status has %q", got)
+	}
+	d.wantRejected(plain(`{"id":"","d":[]}`), "column id: ")
+}
+
 func testLiteralPlaceholders(f *fixture) {
 	f.exec("CREATE TABLE t (id int PRIMARY KEY, body text); INSERT INTO t VALUES (1, 'old'), (2, 'old')")
 	const body = `"body":` + unchanged

@@ -30,6 +30,11 @@ func explain(s *shape, err error) error {
 	case refusal.Routine == "check_enable_rls":
 		return fmt.Errorf("row-level security could hide rows of the table %s from updates and deletes: "+
 			"disable it, or give the user BYPASSRLS: %w", t.sql, err)
+	default:
+		_, context, _ := strings.Cut(refusal.Where, ", column ")
+		if name, _, _ := strings.Cut(context, ": "); t.byName[name] != nil {
+			err = fmt.Errorf("column %s: %w", name, err)
+		}
 	}
 	return fmt.Errorf("the table %s: %w", t.sql, err)
 }

@@ -37,6 +37,8 @@ type field struct {
 	connect.Data
 	// exact, unless it is nil, is PostgreSQL's own text of the value.
 	exact []byte
+	// isUnchanged is set in an insert for a value that the record lacks.
+	isUnchanged bool
 }
 
 // isBareNull reports a null without a schema. It needs no column, and has no type for one.
@@ -242,10 +244,12 @@ func (o *options) readValue(r *row, record *connect.Record, value connect.Data) 
 		folded := o.fold(name)
 		switch {
 		case r.hasKey(folded), isFiltered && !o.writes(record.Topic, name):
-		case r.isUnchanged(record, name, d.Value):
-			r.lacksValues = true
-		default:
+		case !r.isUnchanged(record, name, d.Value):
 			r.fields = append(r.fields, field{name: folded, Data: d})
+		case r.op == opInsert:
+			r.fields = append(r.fields, field{name: folded, Data: d, isUnchanged: true})
+		default:
+			r.lacksValues = true
 		}
 	})
 	if r.lacksValues && r.op == opUpsert {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
@@ -51,7 +52,8 @@ type sink struct {
 	// rejectCommitted is the time of the last commit for a bad record.
 	rejectCommitted time.Time
 	// counts are the facts of the task's status.
-	counts map[string]int64
+	counts  map[string]int64
+	inexact exact.Inexact
 }
 
 type batch struct {

@@ -28,7 +28,7 @@ func (e encoder) appendInteger(dst []byte, c *column, name string, n int64) ([]b
 			name = e.timeType(c)
 		}
 		if logicalType(name) == "" {
-			return nil, errors.New("the unit of the number is unknown: use the transform TimestampConverter, or send text; " +
+			return nil, errors.New("the unit of the number is unknown: send text, or make it with TimestampConverter and target.type=string; " +
 				"for flattened change events, set time.precision.mode as in the source")
 		}
 	}

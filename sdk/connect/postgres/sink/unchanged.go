@@ -16,7 +16,7 @@ func (r *row) isUnchanged(record *connect.Record, name string, value any) bool {
 	if hasHeader(record, exact.UnchangedHeader, name) {
 		return true
 	}
-	if r.op == opInsert || !exact.IsPlaceholder(value) || hasHeader(record, exact.ValueHeader, name) {
+	if !exact.IsPlaceholder(value) || hasHeader(record, exact.ValueHeader, name) {
 		return false
 	}
 	if r.isEvent {
@@ -82,6 +82,25 @@ func (c *column) standIn() string {
 		return "'" + exact.Unavailable + "'"
 	}
 	return ""
+}
+
+// markInserted gives the unchanged values of an insert the placeholder, or NULL if their columns
+// cannot hold it, and reports them.
+func (s *sink) markInserted(record *connect.Record, sh *shape, r *row) {
+	for i, c := range sh.slots {
+		f := &r.fields[i]
+		if !f.isUnchanged {
+			continue
+		}
+		s.inexact.NoteUnchanged(&s.task.Task, record, f.name)
+		f.Value = nil
+		if c == nil {
+			continue
+		}
+		if literal := c.standIn(); strings.Contains(literal, exact.Unavailable) || literal != "" && c.isRequired {
+			f.exact = []byte(strings.Trim(literal, "'"))
+		}
+	}
 }
 
 // insertIncomplete handles the refusal of a change. A create that lacks the values of a row which
