@@ -40,6 +40,7 @@ func (m *matching) apply() {
 		if t.position.Byte == 0 && slices.ContainsFunc(m.added, func(a *track) bool { return a.origin == t.origin && isPacked(a.name) }) {
 			t.close() // its packed copy is read instead
 			t.isMissing = true
+			t.isComplete = true
 		}
 		m.lose(t, next[t.name] != nil)
 		if next[t.name] == nil && (t.isDetached || i < kept && !t.isSpent()) {
@@ -105,9 +106,15 @@ func (m *matching) lose(t *track, isReplaced bool) {
 		t.isDetached = true
 		return
 	}
-	if !t.isMissing && !t.isUnbound && t.size > 0 && (!t.isComplete || isReplaced && !isOpen && !t.isRotated()) {
+	// A file that was empty or read to its end can have grown while it was closed.
+	mayHaveGrown := !isOpen && !t.isRotated() && (!t.isMissing || !t.isComplete)
+	if !t.isUnbound && (!t.isMissing && t.size > 0 && !t.isComplete || mayHaveGrown && isReplaced) {
 		m.Log.Warn("a file is gone or overwritten; anything after the position was not read", "file", t.name, "position", t.position.Byte)
 		m.Report("lost", fmt.Sprintf("%s is gone or overwritten: anything after its byte %d was not read", t.name, t.position.Byte))
+	}
+	if mayHaveGrown && t.name == m.pattern && !m.isScanned { // it is reported unless it returns
+		t.isDrained = false
+		t.isComplete = false
 	}
 	if isOpen {
 		m.keepOpen(t)

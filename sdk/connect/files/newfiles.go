@@ -1,8 +1,10 @@
 package files
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -78,8 +80,35 @@ func (m *matching) rotatedFamilies() families {
 	return all
 }
 
+// oddNames has the forms of names such as a.log.Mon or 20240131-a.log, which files have just got
+// by a rotation, with the time of the oldest such file.
+type oddNames map[string]int64
+
+func formsOf(name string) []string {
+	name = unpackedName(name)
+	return []string{withoutDigits(name), withoutWord(name) + ".*"}
+}
+
+func (m *matching) findOddNames() oddNames {
+	odd := oddNames{}
+	for t, e := range m.found {
+		if _, isReplaced := m.files[t.origin]; !isReplaced || t.isRotated() || e.name == t.name || isRotationOf(e.name, t.origin, true) {
+			continue
+		}
+		for _, form := range formsOf(e.name) {
+			odd[form] = min(cmp.Or(odd[form], e.modified), e.modified)
+		}
+	}
+	return odd
+}
+
+// mayHaveMissed reports whether a file is named like such a file, and is newer.
+func (odd oddNames) mayHaveMissed(e entry) bool {
+	return len(odd) > 0 && slices.ContainsFunc(formsOf(e.name), func(form string) bool { return odd[form] != 0 && e.modified > odd[form] })
+}
+
 func (m *matching) addNewFiles() error {
-	rotated := m.rotatedFamilies()
+	rotated, odd := m.rotatedFamilies(), m.findOddNames()
 	for _, e := range m.sorted {
 		if m.taken[e.name] {
 			continue
@@ -96,7 +125,7 @@ func (m *matching) addNewFiles() error {
 		} else if !m.isNamed(e.name) {
 			plain := strings.TrimSuffix(e.name, filepath.Ext(e.name))
 			isTwin := m.taken[plain] && !m.isNamed(plain) // as a.log.1.xz is while a.log.1 is packed
-			if _, mayBeMissed := rotated.find(e, family.mayHaveMissed); mayBeMissed && !isTwin {
+			if _, mayBeMissed := rotated.find(e, family.mayHaveMissed); (mayBeMissed || odd.mayHaveMissed(e)) && !isTwin {
 				m.unread = append(m.unread, e.name)
 			}
 			continue
