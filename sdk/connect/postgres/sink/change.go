@@ -73,7 +73,8 @@ func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	lines, e := s.filling.lines, encoder{modes: s.options.modes, isCaptured: c.isCaptured}
 	if c.isCaptured {
 		e.modes = e.modes.in(record)
-		e.hasUnits = rows[0].isEvent || rows[0].isTombstone || s.options.modes.times != ""
+		e.hasTimeSetting = s.options.modes.times != ""
+		e.hasUnits = rows[0].isEvent || rows[0].isTombstone || e.hasTimeSetting
 	}
 	for _, r := range rows {
 		e.isEvent = r.isEvent

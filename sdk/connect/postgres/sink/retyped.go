@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"sync"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -38,6 +39,10 @@ func (c *column) isNumber() bool {
 	return c.isInteger() || c.kind == "numeric" || c.kind == "float4" || c.kind == "float8"
 }
 
+func isTimeType(kind string) bool {
+	return slices.Contains([]string{"date", "time", "timetz", "timestamp", "timestamptz", "interval"}, kind)
+}
+
 // checkKind refuses a value of another kind than its column, unless the column gives it back. text
 // is what PostgreSQL would get. Outside change capture a string is the usual form of many types, so
 // only a number's leading zeros count there.
@@ -55,6 +60,11 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 		}
 	case c.isNumber() && d.Schema != nil && d.Schema.Name != "":
 		if name := logicalType(d.Schema.Name); name != "" && name != "numeric" {
+			return errChanged
+		}
+	case isTimeType(c.kind):
+		_, isInteger := integer(d.Value)
+		if !isInteger || d.Schema != nil && d.Schema.Name == "" && !e.hasTimeSetting {
 			return errChanged
 		}
 	}
@@ -99,6 +109,6 @@ func (e encoder) explainType(t *table, c *column, f *field, err error) error {
 	if wider == c.kind && c.modifier < 0 || wider == c.typeSQL {
 		return err
 	}
-	return fmt.Errorf("%w; if the source has changed its type, run ALTER TABLE %s ALTER %s TYPE %s, with the source's USING",
-		err, t.sql, quote(c.name), wider)
+	return fmt.Errorf("%w; if the source has changed its type, run ALTER TABLE %s ALTER %s TYPE %s, and if that needs USING, "+
+		"have the table read again afterwards: some rows can have their new values already", err, t.sql, quote(c.name), wider)
 }

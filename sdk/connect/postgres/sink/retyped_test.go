@@ -4,9 +4,16 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres/capture"
 )
+
+func typedEvent(schema, value string) connect.Record {
+	return record(`{"id":1}`, `{"schema":{"type":"struct","fields":[{"field":"op","type":"string"},{"field":"source","type":"struct",
+		"fields":[]},{"field":"after","type":"struct","fields":[{"field":"v","type":`+schema+`}]}]},
+		"payload":{"op":"c","source":{},"after":{"v":`+value+`}}}`)
+}
 
 // testRetyped sends events of a changed type, and runs the statement that each refusal names.
 func testRetyped(f *fixture) {
@@ -19,27 +26,29 @@ func testRetyped(f *fixture) {
 		{"numeric(3,1)", "", "100", "100"}, {"char(2)", `"string"`, `"ab "`, "ab "}, {"varchar(2)", "", `"ab "`, "ab "},
 		{"timestamp(0)", `"int64","name":"io.debezium.time.MicroTimestamp"`, "1", "1970-01-01 00:00:00.000001"},
 		{"uuid", `"string"`, `"A0EEBC999C0B4EF8BB6D6BB9BD380A11"`, "A0EEBC999C0B4EF8BB6D6BB9BD380A11"},
+		{"timestamp", `"int64"`, "1577836800", "1577836800"}, {"date", `"int32"`, "20200101", "20200101"},
+		{"interval", `"int32"`, "60", "60"}, {"interval", `"double"`, "1.5", "1.5"}, {"interval", "", "1.5", "1.5"},
 	} {
 		name := fmt.Sprint("t", i)
 		f.exec("CREATE TABLE " + name + " (id int PRIMARY KEY, v " + c[0] + ")")
 		r := event("c", 1, `"v":`+c[2])
 		if c[1] != "" {
-			r = record(`{"id":1}`, `{"schema":{"type":"struct","fields":[{"field":"op","type":"string"},{"field":"source","type":"struct",
-				"fields":[]},{"field":"after","type":"struct","fields":[{"field":"v","type":`+c[1]+`}]}]},
-				"payload":{"op":"c","source":{},"after":{"v":`+c[2]+`}}}`)
+			r = typedEvent(c[1], c[2])
 		}
 		d := f.open(name)
 		d.wantRejected(r, `run ALTER TABLE "retyped"."`+name+`" ALTER "v" TYPE `)
 		_, remedy, _ := strings.Cut(d.rejected[0].Error(), "run ")
 		statement, _, _ := strings.Cut(remedy, ",")
-		if c[0] == "bool" && c[2] == "1" {
-			statement += " USING v::int"
-		}
-		f.exec(statement)
+		f.exec(statement + " USING NULL")
 		d.write(r)
 		f.want("SELECT v FROM "+name, c[3])
 		f.must(d.Close())
 	}
+	f.exec("CREATE TABLE unnamed (id int PRIMARY KEY, v timestamp)")
+	unnamed := f.open("unnamed", "time.precision.mode=connect")
+	unnamed.write(typedEvent(`"int64"`, "1000"))
+	f.want("SELECT v FROM unnamed", "1970-01-01 00:00:01")
+	f.must(unnamed.Close())
 	f.exec("CREATE TABLE plain (n int, b bool, d date, u uuid, p numeric(4, 2))")
 	d := f.open("plain")
 	d.write(plain(`{"n":"12","b":"yes","d":"2024-02-29T00:00:00Z","u":"A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11","p":"0.5"}`))

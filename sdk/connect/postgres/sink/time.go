@@ -20,10 +20,10 @@ const (
 
 // appendInteger appends a number, or the time that it stands for by its logical type.
 func (e encoder) appendInteger(dst []byte, c *column, name string, n int64) ([]byte, error) {
-	switch c.kind {
-	case "int2", "int4", "int8", "numeric":
+	switch {
+	case c.isInteger() || c.kind == "numeric":
 		return strconv.AppendInt(dst, n, 10), nil
-	case "date", "time", "timetz", "timestamp", "timestamptz", "interval":
+	case isTimeType(c.kind):
 		if name == "" && e.hasUnits {
 			name = e.timeType(c)
 		}

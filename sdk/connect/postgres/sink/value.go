@@ -26,6 +26,8 @@ type encoder struct {
 	isCaptured bool
 	// hasUnits extends those rules to times. A transform may have changed those of a flattened event.
 	hasUnits bool
+	// hasTimeSetting extends them to integers whose schema names no time.
+	hasTimeSetting bool
 }
 
 // appendField appends a field in COPY's text format.
