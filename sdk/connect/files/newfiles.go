@@ -17,15 +17,21 @@ type family struct {
 	hasInfix bool
 	// seen is the latest time of modification that its files had at the last scan.
 	seen int64
+	// isInPlace is set if the name still has its file. A log without times can have been truncated
+	// during a stop all the same, and have got the same lines again.
+	isInPlace bool
 }
 
 // hasMissed reports whether a file had the family's name while nobody looked.
 func (f family) hasMissed(e entry) bool {
-	return isRotationOf(e.name, f.origin, f.hasInfix) && compareAge(e, f.known) > 0
+	return !f.isInPlace && isRotationOf(e.name, f.origin, f.hasInfix) && compareAge(e, f.known) > 0
 }
 
 // mayHaveMissed reports whether a file is new, and named such as a.log.1.xz or a-1.log for a.log.
 func (f family) mayHaveMissed(e entry) bool {
+	if f.isInPlace {
+		return e.modified > f.seen && isRotationOf(e.name, f.origin, false)
+	}
 	extension := filepath.Ext(f.origin)
 	rest, hasStem := strings.CutPrefix(e.name, strings.TrimSuffix(f.origin, extension))
 	if !hasStem || e.modified <= f.seen || !strings.Contains(rest, extension) || strings.ContainsRune(rest, filepath.Separator) {
@@ -57,6 +63,8 @@ func (m *matching) rotatedFamilies() families {
 		known, isFound := m.found[t]
 		if t.isUnbound || isFound && known.name == t.origin && t.position.Byte > 0 {
 			isInPlace[t.origin] = true
+		}
+		if t.isUnbound {
 			continue
 		}
 		if !isFound || known.name == t.origin {
@@ -73,7 +81,8 @@ func (m *matching) rotatedFamilies() families {
 	}
 	all := families{}
 	for origin, f := range byOrigin {
-		if stem := strings.TrimSuffix(origin, filepath.Ext(origin)); !isInPlace[origin] {
+		f.isInPlace = isInPlace[origin]
+		if stem := strings.TrimSuffix(origin, filepath.Ext(origin)); !f.isInPlace || !m.isScanned {
 			all[stem] = append(all[stem], f)
 		}
 	}

@@ -50,3 +50,17 @@ func TestAFileThatLeavesDuringAStopIsReported(t *testing.T) {
 		}
 	}
 }
+
+func TestATruncationWithTheSameLinesIsReported(t *testing.T) {
+	f := follow(t, "a.log")
+	f.append("a.log", "ok\n")
+	f.expect("ok")
+	f.stop()
+	f.append("a.log", "failed\n")
+	f.rotate("copytruncate")
+	f.append("a.log", "ok\n")
+	f.expect("")
+	if lost := f.details["lost"]; !strings.HasSuffix(lost, ": "+f.path("a.log.1")) {
+		t.Errorf("the status has %q", lost)
+	}
+}
