@@ -39,7 +39,7 @@ func TestCapture(t *testing.T) {
 		"keyschema": testKeySchema, "session": testSessionSettings, "identities": testPartitionIdentities, "names": testNewPrefixAndSlot,
 		"keyforms": testKeyForms, "gained": testGainedIdentity, "hidden": testHiddenLongValues,
 		"keymodes": testKeyFormsBySettings, "chained": testOffsetsOfASink, "keytypes": testKeyTypesWithSpellings,
-		"compacted": testCompactedTopic, "awhile": testExcludedForAWhile, "reconfigured": testChangedSettings,
+		"compacted": testCompactedTopic, "awhile": testExcludedForAWhile, "reconfigured": testChangedSettings, "revoked": testRevokedSelect,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

@@ -79,7 +79,9 @@ type listing struct {
 	omitted string
 }
 
-func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err error) {
+// readTables takes missing rights as no obstacle for the tables whose capture has begun. The stream
+// needs none, and would lose their changes for good.
+func (d *database) readTables(ctx context.Context, begun []uint32) (all map[uint32]*listed, err error) {
 	all = map[uint32]*listed{}
 	var l listed
 	var link string
@@ -94,7 +96,8 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 				WHEN EXISTS (SELECT FROM pg_attribute, coalesce(i.indkey::int2[], p.indkey::int2[]) key WHERE attrelid = c.oid
 					AND attgenerated <> '' AND attnum = ANY (key[:coalesce(i.indnkeyatts, p.indnkeyatts) - 1]))
 				THEN 'its key has a generated column, which events lack'
-				WHEN $1 AND NOT (has_any_column_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'))
+				WHEN $1 AND c.oid <> ALL (coalesce($2::oid[], '{}'))
+					AND NOT (has_any_column_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'))
 				THEN 'the user lacks SELECT on it, or USAGE on its schema' ELSE '' END,
 			CASE WHEN relreplident = 'f' THEN (SELECT array_agg(attname::text ORDER BY array_position(p.indkey::int2[], attnum))
 				FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((p.indkey::int2[])[:p.indnkeyatts - 1])) END,
@@ -108,7 +111,7 @@ func (d *database) readTables(ctx context.Context) (all map[uint32]*listed, err 
 				AND (relreplident = 'd' AND i.indisprimary OR relreplident = 'i' AND i.indisreplident)
 			LEFT JOIN (SELECT oid, relfilenode AS file FROM pg_class) k ON k.oid = coalesce(i.indexrelid, p.indexrelid)
 		WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' AND nspname <> 'information_schema'
-			AND relname <> 'spatial_ref_sys'`, []any{d.readsAtFirst()},
+			AND relname <> 'spatial_ref_sys'`, []any{d.readsAtFirst(), begun},
 		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle, &l.fullKey,
 			&l.isDeferred, &l.file, &link, &l.keyIndex.OID, &l.keyIndex.File, &l.attributes, &p.isUnlogged, &p.isAttached, &l.names}, func() {
 			l.names = append(l.names, l.String())

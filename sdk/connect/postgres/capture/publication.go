@@ -140,13 +140,13 @@ func (d *database) readMembers(ctx context.Context, p *publication, all map[uint
 
 // list returns the tables. With mayAlter it first brings a managed publication up to date, and
 // without it the tables that would be added count as captured.
-func (d *database) list(ctx context.Context, p *publication, mayAlter bool) (*listing, error) {
+func (d *database) list(ctx context.Context, p *publication, mayAlter bool, begun ...uint32) (*listing, error) {
 	began := time.Now()
 	seen, err := d.readHorizon(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all, err := d.readTables(ctx)
+	all, err := d.readTables(ctx, begun)
 	if err == nil {
 		err = d.readLabels(ctx, all)
 	}

@@ -2,6 +2,8 @@ package capture
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -36,7 +38,11 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	if err := s.db.createPublication(ctx, s.publication); err != nil {
 		return nil, err
 	}
-	l, err := s.db.list(ctx, s.publication, true)
+	begun := slices.Collect(maps.Keys(s.read))
+	if s.at.Border != nil {
+		begun = append(begun, s.at.Border.Table)
+	}
+	l, err := s.db.list(ctx, s.publication, true, begun...)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,8 @@ package capture
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -24,7 +26,8 @@ func (s *source) watch(ctx context.Context) error {
 			return err
 		}
 		began := time.Now()
-		switch l, err := d.list(ctx, s.publication, true); {
+		captured := slices.Collect(maps.Keys(s.listing.Load().captured))
+		switch l, err := d.list(ctx, s.publication, true, captured...); {
 		case err == nil:
 			s.share(l)
 		case code(err) != lockTimeout:
