@@ -10,6 +10,12 @@ import (
 
 var errTimeForm = errors.New("the text is no day or time in a known form: write it as in 2024-01-31 10:30:00")
 
+var errDayOrder = errors.New("the date can begin with the day or the month: write it as in 2024-01-31, " +
+	"or read it with TimestampConverter and its format")
+
+// shortFirst finds a date of numbers that does not begin with a whole year.
+var shortFirst = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z,\s]*\d\d?[-/. ]+\d\d?[-/. ]+\d`) })
+
 // basicClock finds a time of day without colons, alone or after an ISO date.
 var basicClock = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(?i)^\s*(?:(?:\d{8}|\d{4,}-\d\d-\d\d)[T ]+|T?)(\d{4}|\d{6})(?:$|\D)`)
@@ -41,8 +47,11 @@ func (c *column) checkTime(text []byte) error {
 		if bytes.ContainsAny(date, "0123456789") {
 			return errCut
 		}
+	case isISODate(date):
+	case shortFirst().Match(date):
+		return errDayOrder
 	case c.kind == "timestamptz" && (clock != nil || !bytes.ContainsRune(date, '.')):
-	case !isISODate(date) && !bareDate().Match(date):
+	case !bareDate().Match(date):
 		return errTimeForm
 	}
 	return nil
