@@ -2,6 +2,7 @@ package objects
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -77,7 +78,7 @@ func (r *reading) open() error {
 	blocks := bufio.NewReaderSize(io.NewSectionReader(&r.in, 0, o.Size), int(min(o.Size, blockBytes)))
 	var in io.Reader = blocks
 	if magic, _ := blocks.Peek(2); string(magic) == "\x1f\x8b" {
-		unzipped, err := gzip.NewReader(blocks)
+		unzipped, err := r.unzip(blocks)
 		if err != nil {
 			return r.named(err)
 		}
@@ -87,6 +88,24 @@ func (r *reading) open() error {
 	options.KeepsArrays = sinkName().MatchString(r.name())
 	r.reader = tabular.NewReader(in, r.name(), options, tabular.Position{})
 	return nil
+}
+
+// unzip unpacks the whole object once before it returns a reader. The checksum is at the end, and
+// damaged rows would be committed by then.
+func (r *reading) unzip(blocks *bufio.Reader) (io.Reader, error) {
+	var whole io.Reader = bufio.NewReaderSize(io.NewSectionReader(&r.in, 0, r.in.Object.Size), blocks.Size())
+	if first, _ := blocks.Peek(blocks.Buffered()); int64(len(first)) == r.in.Object.Size {
+		whole = bytes.NewReader(first)
+	}
+	unzipped, err := gzip.NewReader(whole)
+	for err == nil {
+		_, err = io.CopyN(io.Discard, unzipped, 1<<20)
+		err = cmp.Or(err, r.in.Context.Err())
+	}
+	if err != io.EOF {
+		return nil, err
+	}
+	return gzip.NewReader(blocks)
 }
 
 func (r *reading) named(err error) error {
@@ -161,7 +180,7 @@ func (r *reading) nextBatch(topic string) (b connect.Batch, err error) {
 			return b, err
 		}
 	}
-	for bytes := 0; err == nil && bytes < bytesMax && len(b.Records)+len(b.Skipped) < rowsMax; {
+	for size := 0; err == nil && size < bytesMax && len(b.Records)+len(b.Skipped) < rowsMax; {
 		d, isBad, readErr := r.next()
 		switch {
 		case isBad:
@@ -170,7 +189,7 @@ func (r *reading) nextBatch(topic string) (b connect.Batch, err error) {
 			err = readErr
 		default:
 			b.Records = append(b.Records, connect.Record{Topic: topic, Value: d})
-			bytes += len(r.encoded)
+			size += len(r.encoded)
 		}
 	}
 	r.digest = r.sum()

@@ -216,8 +216,12 @@ func (in *input) decode(raw string) (string, error) {
 
 // binaryKind names the format of a file that is often mistaken for text, or returns "".
 func binaryKind(start string) string {
+	if len(start) >= 10 && start[:3] == "BZh" && start[4:10] == "1AY&SY" {
+		return "bzip2"
+	}
 	for magic, kind := range map[string]string{"\x1f\x8b": "gzip", "\x28\xb5\x2f\xfd": "zstd", "\xfd7zXZ": "xz", "PAR1\x15": "Parquet",
-		"PK\x03\x04": "a ZIP archive or a workbook", "\xd0\xcf\x11\xe0": "a workbook", "Obj\x01": "Avro"} {
+		"PK\x03\x04": "a ZIP archive or a workbook", "\xd0\xcf\x11\xe0": "a workbook", "Obj\x01": "Avro", "\x04\x22\x4d\x18": "LZ4",
+		"7z\xbc\xaf": "a 7z archive", "Rar!\x1a": "a RAR archive", "\xff\x06\x00\x00sNaPpY": "Snappy", "\x1f\x9d": "packed by compress"} {
 		if strings.HasPrefix(start, magic) {
 			return kind
 		}

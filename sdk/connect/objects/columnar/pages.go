@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"slices"
 
@@ -88,6 +89,9 @@ func (c *pageChecker) checkBody(codec format.CompressionCodec, h *format.PageHea
 	c.body = slices.Grow(c.body[:0], int(h.CompressedPageSize))[:h.CompressedPageSize]
 	if _, err := io.ReadFull(c.in, c.body); err != nil {
 		return errPageHeader
+	}
+	if h.CRC != 0 && uint32(h.CRC) != crc32.ChecksumIEEE(c.body) { // the library skips a dictionary's
+		return errors.New("a page does not match its checksum")
 	}
 	packed := c.body
 	if h.Type == format.DataPageV2 { // its levels are never compressed
