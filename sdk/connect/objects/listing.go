@@ -40,7 +40,8 @@ func (s *source) list(ctx context.Context) ([]connect.Offset, error) {
 			return connect.Invalid("objects.max", "a task has more than %d objects: raise it or tasks.max, or delete objects that were read",
 				s.objectsMax)
 		}
-		isRead := p.isDone && p.version == o.Version && !filetime.Differ(p.born, o.Born) && (p.fault == "" || s.skipsBad)
+		isSkipped := s.skipsBad && p.faultSettings == s.settingsHash
+		isRead := p.isDone && p.version == o.Version && !filetime.Differ(p.born, o.Born) && (p.fault == "" || isSkipped)
 		if !isSettled {
 			pause = min(s.poll, s.settle)
 		}

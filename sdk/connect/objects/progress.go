@@ -19,8 +19,8 @@ type progress struct {
 	// rows also counts bad ones.
 	rows   int64
 	isDone bool
-	// fault is why the rest of the object was skipped.
-	fault string
+	// fault is why the rest of the object was skipped, and faultSettings the settingsHash then.
+	fault, faultSettings string
 	// listing is the number of the last one that had the object. It is not stored.
 	listing int
 }
@@ -44,6 +44,7 @@ func (p progress) offset(key string) connect.Offset {
 	}
 	if p.fault != "" {
 		position["error"] = p.fault
+		position["settings"] = p.faultSettings
 	}
 	return connect.Offset{Partition: partitionOf(key), Position: position}
 }
@@ -51,7 +52,7 @@ func (p progress) offset(key string) connect.Offset {
 func progressOf(f connect.Fields) progress {
 	born, _ := strconv.ParseInt(f.Text("born"), 10, 64) // it is 0 if there is none
 	return progress{version: f.Text("version"), born: born, records: f.Int("records"), rows: f.Int("rows"), digest: f.Text("digest"),
-		isDone: f["done"] == true, fault: f.Text("error")}
+		isDone: f["done"] == true, fault: f.Text("error"), faultSettings: f.Text("settings")}
 }
 
 func checkOffset(o connect.Offset) error {

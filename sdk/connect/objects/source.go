@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -38,7 +39,8 @@ func openSource(_ context.Context, t *connect.SourceTask) (connect.Source, error
 	}
 	s := &source{sourceOptions: options, task: &task, known: map[string]progress{}}
 	for _, o := range t.Offsets {
-		if key := keyOf(o.Partition); t.Owns(key) {
+		// No listing shows whether the other objects exist, so their offsets must stay.
+		if key := keyOf(o.Partition); t.Owns(key) && strings.HasPrefix(key, s.prefix) && s.topicOf(key) != "" {
 			s.known[key] = progressOf(o.Position)
 		}
 	}
@@ -96,6 +98,7 @@ func (s *source) read(ctx context.Context) (connect.Batch, error) {
 	case err != nil && err != io.EOF:
 		b.Skipped = append(b.Skipped, err)
 		r.fault = text.Clip(err.Error(), 300)
+		r.faultSettings = s.settingsHash
 	}
 	if r.isReread {
 		r.isReread = false

@@ -188,3 +188,21 @@ func TestSourceBoundsItsOffsets(t *testing.T) {
 	equal(t, b.poll("topic=t", "objects.max=2"), `["c"]`)
 	equal(t, slices.Sorted(maps.Keys(b.offsets)), "[b.txt c.txt]")
 }
+
+func TestOtherPrefixesKeepTheirOffsets(t *testing.T) {
+	b := newBench(t)
+	b.save("a/1.txt", "a")
+	b.save("b/1.txt", "b")
+	equal(t, b.poll("topic=t", "objects.max=1", "topics.dir=a"), `["a"]`)
+	equal(t, b.poll("topic=t", "objects.max=1", "topics.dir=b"), `["b"]`)
+	equal(t, b.poll("topic.regex.list=t:none", "objects.max=1", "topics.dir=b"), "[]")
+	equal(t, b.poll("topic=t"), "[]")
+}
+
+func TestOtherSettingsRetryASkippedObject(t *testing.T) {
+	b := newBench(t)
+	b.save("a.dat", "a")
+	equal(t, len(b.poll("topic=t", "errors.tolerance=all")), 1)
+	equal(t, b.poll("topic=t", "errors.tolerance=all", "format.class=lines"), `["a"]`)
+	equal(t, b.status["unreadable"], "")
+}

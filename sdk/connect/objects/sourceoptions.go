@@ -3,8 +3,11 @@ package objects
 import (
 	"errors"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/tabular"
@@ -36,6 +39,8 @@ type sourceOptions struct {
 	poll, settle time.Duration
 	objectsMax   int
 	skipsBad     bool
+	// settingsHash covers those that decide how an object is read.
+	settingsHash string
 }
 
 // route has the topic for some keys, or for all if keys is nil.
@@ -59,6 +64,11 @@ func newSourceOptions(t *connect.Task) (sourceOptions, error) {
 	if !c.Has("topics.dir") && c.Has("topic.regex.list") {
 		o.prefix = "topics/"
 	}
+	used := o.format
+	for _, setting := range tabular.Settings() {
+		used += "\n" + c.Text(setting.Name)
+	}
+	o.settingsHash = strconv.FormatUint(xxhash.Sum64String(used), 16)
 	o.routes, routesErr = parseRoutes(c)
 	return o, errors.Join(formatErr, textErr, prefixErr, routesErr)
 }
