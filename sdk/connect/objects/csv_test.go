@@ -21,3 +21,9 @@ print([pyarrow.csv.read_csv(name).to_pydict() for name in sorted(glob.glob("topi
 	equal(t, b.poll("topic=t", "file.settle.ms=0"),
 		`[{"a":""} {"a":""} {"a":" "} {"a":""} {"a":"","b":""} {"a":"","b":""} {"a":"","b":""} {"a":"","b":""}]`)
 }
+
+func TestOnlyRowsOfValuesEndInASeparator(t *testing.T) {
+	b := newBench(t)
+	b.save("a.csv", "id,n\n1,5,\n2,6,\n")
+	equal(t, b.poll("topic=t"), `[{"id":"1","n":"5"} {"id":"2","n":"6"}]`)
+}

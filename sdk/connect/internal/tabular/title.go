@@ -22,6 +22,9 @@ func (r *Reader) findHeader(g guess, line int64) (sampleRow, error) {
 	if i < 0 {
 		return rows[0], nil
 	}
+	if i > 0 && lacksOnlyEmptyColumns(rows[i-1:]) {
+		i--
+	}
 	header, rival := weighBelow(rows, i)
 	if header == i && rival < 0 && i > 0 && isRivalAbove(rows[i-1], rows[i:]) {
 		rival = i - 1
@@ -47,6 +50,13 @@ func isComment(text string) bool {
 func isFence(line string) bool {
 	language, ok := strings.CutPrefix(line, "```")
 	return ok && !strings.ContainsFunc(strings.TrimSpace(strings.TrimLeft(language, "`")), func(c rune) bool { return !unicode.IsLetter(c) })
+}
+
+// lacksOnlyEmptyColumns reports whether the first row is the header of rows of values that end in
+// further separators.
+func lacksOnlyEmptyColumns(rows []sampleRow) bool {
+	isWider := func(row sampleRow) bool { return usedWidth(row.cells) > rows[0].filled() }
+	return !rows[0].isComment && !rows[1].isApart && !rows[1].hasOnlyNames() && isNamesAboveNumbers(rows) && !slices.ContainsFunc(rows, isWider)
 }
 
 // isRivalAbove reports whether the row above a table can be its header, and not a title.
