@@ -13,7 +13,8 @@ func (m *matching) reportFiles() {
 	some := func(names []string) string { return strings.Join(names[:min(len(names), 10)], ", ") }
 	if len(m.unread) > 0 {
 		m.Log.Warn("files that look like rotations are not read", "count", len(m.unread), "files", some(m.unread))
-		m.Report("lost", "files that look like rotations are not read, because of their names, their compression, or a log that begins as before: "+some(m.unread))
+		m.Report("lost", "files that look like rotations are not read, because of their names, their compression, "+
+			"or a log that begins as before: "+some(m.unread))
 	}
 	if len(m.passed) > 0 {
 		m.Log.Warn("a link may have moved past files, which are not read", "count", len(m.passed), "files", some(m.passed))

@@ -25,7 +25,7 @@ func (s *source) list(ctx context.Context) ([]connect.Offset, error) {
 	s.waiting = nil
 	began, count, added, pause := time.Now(), 0, 0, s.poll
 	err := s.store.List(ctx, s.prefix, s.settle, func(o store.Object, isSettled bool) error {
-		if !s.task.Owns(o.Key) || s.topicOf(o.Key) == "" {
+		if !s.covers(o.Key) {
 			return nil
 		}
 		count++

@@ -142,7 +142,8 @@ func (r *reading) sum() string { return strconv.FormatUint(r.hash.Sum64(), 16) }
 
 // resume passes the records that were read earlier, or goes to the start if they differ.
 func (r *reading) resume() error {
-	if filetime.Differ(r.earlier.born, r.in.Object.Born) && !r.options.text[format.CSV].ContinuesReplaced {
+	isUnread := r.earlier.records == 0 && r.earlier.rows == 0
+	if isUnread || filetime.Differ(r.earlier.born, r.in.Object.Born) && !r.options.text[format.CSV].ContinuesReplaced {
 		r.isReread = r.earlier.records > 0
 		return r.open()
 	}

@@ -40,12 +40,17 @@ func openSource(_ context.Context, t *connect.SourceTask) (connect.Source, error
 	s := &source{sourceOptions: options, task: &task, known: map[string]progress{}}
 	for _, o := range t.Offsets {
 		// No listing shows whether the other objects exist, so their offsets must stay.
-		if key := keyOf(o.Partition); t.Owns(key) && strings.HasPrefix(key, s.prefix) && s.topicOf(key) != "" {
+		if key := keyOf(o.Partition); s.covers(key) {
 			s.known[key] = progressOf(o.Position)
 		}
 	}
 	s.store, err = store.Open(s.task)
 	return s, err
+}
+
+// covers reports whether an object is for this task, under the present settings.
+func (s *source) covers(key string) bool {
+	return s.task.Owns(key) && strings.HasPrefix(key, s.prefix) && s.topicOf(key) != ""
 }
 
 func (s *source) Close() error {

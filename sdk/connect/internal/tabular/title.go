@@ -55,7 +55,8 @@ func isFence(line string) bool {
 // lacksOnlyEmptyColumns reports whether the first row is the header of rows of values that end in
 // further separators.
 func lacksOnlyEmptyColumns(rows []sampleRow) bool {
-	isWider := func(row sampleRow) bool { return usedWidth(row.cells) > rows[0].filled() }
+	names := rows[0].filled()
+	isWider := func(row sampleRow) bool { return usedWidth(row.cells) > names }
 	return !rows[0].isComment && !rows[1].isApart && !rows[1].hasOnlyNames() && isNamesAboveNumbers(rows) && !slices.ContainsFunc(rows, isWider)
 }
 
