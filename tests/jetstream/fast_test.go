@@ -108,6 +108,10 @@ func TestFastBatches(t *testing.T) {
 		for i, c := range servers {
 			gaps, all, numbers := drawFastBatch(rand.New(rand.NewPCG(seed, 0)))
 			got[i] = c.publishFast(ctx, t, fmt.Sprint("batch", seed), gaps, all, numbers)
+			// A batch can go on after an error. This message is stored after all of it.
+			if _, err := c.js.Publish(ctx, "s.end", nil); err != nil {
+				t.Fatal(err)
+			}
 			stream, err := c.js.Stream(ctx, "S")
 			if err != nil {
 				t.Fatal(err)
