@@ -109,6 +109,9 @@ func remove(ctx context.Context, env *task.Environment, settings map[string]stri
 	if err != nil || p.Connector.Remove == nil {
 		return err
 	}
+	if err := fenceTasks(ctx, env, p.Name); err != nil {
+		return err
+	}
 	t := task.Outside(env, p)
 	t.Cluster, err = env.Cluster.ID(ctx)
 	if err != nil {

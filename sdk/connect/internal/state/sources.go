@@ -87,6 +87,24 @@ func (o *Offsets) readSource(connector string) ([]connect.Offset, error) {
 	return all, nil
 }
 
+// FindPositions is that of a [connect.Task]. An unreadable position fails only its own connector.
+func (o *Offsets) FindPositions(field, text string) map[string][]connect.Fields {
+	encoded, _ := json.Marshal(text) // a string cannot fail
+	found := map[string][]connect.Fields{}
+	for key, value := range o.table.All() {
+		if !strings.HasPrefix(key, positionPrefix) || !bytes.Contains(value, encoded) {
+			continue
+		}
+		var name string
+		var position connect.Fields
+		if o.decode(key, []byte(key), &[1]any{&name}) == nil && o.decode(key, value, &position) == nil && position.Text(field) == text {
+			delete(position, longFields)
+			found[name] = append(found[name], position)
+		}
+	}
+	return found
+}
+
 // joinPieces gives the position with a key its long fields.
 func (o *Offsets) joinPieces(rows map[string][]byte, key string, position connect.Fields) error {
 	for name, field := range longFieldsOf(rows[key]) {

@@ -18,6 +18,9 @@ func Outside(env *Environment, p *plan.Plan) *connect.Task {
 	t := p.Task(env.Cluster.Group, 0)
 	t.Log = env.Log.With("connector", p.Name)
 	t.Report = func(string, string) {}
+	if env.Offsets != nil && env.Offsets.IsLoaded() {
+		t.FindPositions = env.Offsets.FindPositions
+	}
 	return &t
 }
 

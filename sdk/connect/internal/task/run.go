@@ -61,6 +61,7 @@ func (u *run) task() connect.Task {
 	t := u.plan.Task(u.env.Cluster.Group, u.id.Task)
 	t.Cluster = u.clusterID
 	t.Log = u.log
+	t.FindPositions = u.env.Offsets.FindPositions
 	t.Report = func(name, value string) { u.report.setDetail(name, u.plan.Redact(value)) }
 	return t
 }

@@ -21,9 +21,10 @@ import (
 type options struct {
 	connect.Config
 	server postgres.Server
-	// owner is the connector as GROUP/NAME.
-	owner        string
-	prefix, slot string
+	// connector is its name, and owner the same as GROUP/NAME.
+	connector, owner string
+	findPositions    func(field, text string) map[string][]connect.Fields
+	prefix, slot     string
 	// unavailable stands for an unchanged long value.
 	unavailable string
 
@@ -64,6 +65,8 @@ func newOptions(t *connect.Task) (*options, error) {
 		server: postgres.Server{Host: from("hostname"), Port: from("port"), User: from("user"), Database: from("dbname"),
 			Password: postgres.From(c, "database.password"), SSLMode: from("sslmode"), RootCert: from("sslrootcert"), Cert: from("sslcert"),
 			Key: from("sslkey"), Directories: t.Directories},
+		connector:       t.Name,
+		findPositions:   t.FindPositions,
 		owner:           t.Group + "/" + t.Name,
 		prefix:          strings.TrimSpace(cmp.Or(c.Text("topic.prefix"), c.Text("database.server.name"))),
 		slot:            strings.TrimSpace(c.Text("slot.name")),

@@ -25,6 +25,8 @@ type position struct {
 	Changes int64         `json:"changes"`
 	// Database is the identity of the database.
 	Database string `json:"database"`
+	// Slot is the one that keeps the changes after LSN.
+	Slot string `json:"slot"`
 	// History is zero in an offset that has none, until a stream begins.
 	History history `json:"history"`
 	// Published has no revisions in an offset that has none, until a task begins.
@@ -109,7 +111,7 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 		p.Tables = new(strings.TrimPrefix(string(list), ","))
 	}
 	f := connect.Fields{"lsn": int64(p.LSN), "lsn_commit": int64(p.Commit), "changes": p.Changes, "database": p.Database,
-		"tables": p.encoded.tables.of(p.Tables), "settings": p.Settings}
+		"slot": p.Slot, "tables": p.encoded.tables.of(p.Tables), "settings": p.Settings}
 	if p.History.Commit != 0 {
 		p.History.LSN = p.LSN
 		f["history"] = p.History

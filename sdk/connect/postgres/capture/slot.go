@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pglogrepl"
@@ -47,17 +48,43 @@ func (d *database) readSlot(ctx context.Context) (s slot, err error) {
 	return s, err
 }
 
+// findReaders returns another connector of the group whose offset the slot continues, or "", and
+// whether it continues ours. Only the offsets show that if the publication has no mark.
+func (d *database) findReaders(s slot) (other string, isOurs bool) {
+	if d.findPositions == nil {
+		return "", false
+	}
+	continues := func(at connect.Fields) bool {
+		lsn := pglogrepl.LSN(at.Int("lsn"))
+		return at.Text("database") == d.identity && at["final"] != true && s.confirmed <= lsn && lsn <= s.end
+	}
+	for name, positions := range d.findPositions("slot", d.slot) {
+		switch {
+		case !slices.ContainsFunc(positions, continues):
+		case name == d.connector:
+			isOurs = true
+		default:
+			other = max(other, name)
+		}
+	}
+	return other, isOurs
+}
+
 // checkOwner returns an error if the slot is another's.
-func (o *options) checkOwner(s slot, p *publication) error {
+func (d *database) checkOwner(s slot, p *publication) error {
+	owner := p.slotOwner
+	if other, isOurs := d.findReaders(s); owner == "" && !isOurs {
+		owner = other
+	}
 	const remedy = "each connector needs a slot of its own, so choose another name"
 	switch {
 	case !s.exists:
 	case !s.isUsable:
-		return connect.Invalid("slot.name", "the slot %s belongs to another database or plugin: %s", o.slot, remedy)
-	case p.slotOwner != "":
-		return connect.Invalid("slot.name", "the slot %s belongs to the connector %s: %s", o.slot, text.Escape(p.slotOwner), remedy)
-	case s.process != 0 && s.application != "" && s.application != o.application():
-		return connect.Invalid("slot.name", "the slot %s is in use by process %d (%s): %s", o.slot, s.process, s.application, remedy)
+		return connect.Invalid("slot.name", "the slot %s belongs to another database or plugin: %s", d.slot, remedy)
+	case owner != "":
+		return connect.Invalid("slot.name", "the slot %s belongs to the connector %s: %s", d.slot, text.Escape(owner), remedy)
+	case s.process != 0 && s.application != "" && s.application != d.application():
+		return connect.Invalid("slot.name", "the slot %s is in use by process %d (%s): %s", d.slot, s.process, s.application, remedy)
 	}
 	return nil
 }
@@ -124,7 +151,7 @@ func (d *database) dropOwn(ctx context.Context) error {
 		return err
 	}
 	s, err := d.readSlot(ctx)
-	if err == nil && s.isUsable && p.slotOwner == "" {
+	if other, _ := d.findReaders(s); err == nil && s.isUsable && p.slotOwner == "" && other == "" {
 		err = d.dropSlot(ctx)
 	}
 	for name, mark := range p.marks {

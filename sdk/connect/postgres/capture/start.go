@@ -64,6 +64,7 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 		s.at.History = history{} // another publication sends other transactions
 	}
 	s.at.Database = s.db.identity
+	s.at.Slot = s.slot
 	if isNew {
 		s.at.IsSnapshot = s.readsAtFirst()
 		s.at.LSN = state.confirmed
@@ -91,7 +92,7 @@ func (s *source) resume(ctx context.Context) (state slot, err error) {
 	}
 	state, err = s.db.readSlot(ctx)
 	if err == nil {
-		err = s.checkOwner(state, s.publication)
+		err = s.db.checkOwner(state, s.publication)
 	}
 	if err != nil {
 		return state, err
