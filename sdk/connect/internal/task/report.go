@@ -114,8 +114,12 @@ func (r *report) count(records, skipped int) {
 	})
 }
 
-// keepSkipped takes over what an earlier task has skipped, so that a restart hides no loss.
-func (r *report) keepSkipped(earlier state.Status) {
+// keepLosses takes over what an earlier task has skipped or lost, so that a restart hides neither.
+// An operator clears the detail "lost" by a stop.
+func (r *report) keepLosses(earlier state.Status, target string) {
+	if lost := earlier.Details["lost"]; lost != "" && target != state.Stopped {
+		r.setDetail("lost", lost)
+	}
 	if earlier.Skipped == 0 {
 		return
 	}

@@ -57,16 +57,16 @@ func startRunner(env *Environment, id state.TaskID, c state.Connector, predecess
 	r.report.status = state.Status{State: state.Unassigned, Order: r.order}
 	if predecessor != nil {
 		r.report.status.State = state.Restarting
-		r.report.keepSkipped(predecessor.report.snapshot())
+		r.report.keepLosses(predecessor.report.snapshot(), c.Target)
 	} else if env.Statuses != nil {
 		last, _ := env.Statuses.Get(state.StatusKey{TaskID: id})
-		r.report.keepSkipped(last)
+		r.report.keepLosses(last, c.Target)
 	}
 	go func() {
 		defer close(r.ended)
 		if predecessor != nil {
 			predecessor.awaitEnd()
-			r.report.keepSkipped(predecessor.report.snapshot())
+			r.report.keepLosses(predecessor.report.snapshot(), c.Target)
 		}
 		var inspecting sync.WaitGroup
 		if id.Task == 0 {
