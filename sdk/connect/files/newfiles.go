@@ -11,8 +11,13 @@ import (
 // family is a name whose file may have been rotated several times since the last scan.
 type family struct {
 	origin string
-	// known is the oldest file that is known to have had the name.
+	// known is the oldest file that is known to have had the name, with its time from then.
 	known entry
+	// rank is the highest of its tracks.
+	rank int64
+	// last is the newest rotated file that has a track, or zero.
+	last     entry
+	lastRank int64
 	// hasInfix is set if its rotated files are named as a-1.log is.
 	hasInfix bool
 	// seen is the latest time of modification that its files had at the last scan.
@@ -24,7 +29,13 @@ type family struct {
 
 // hasMissed reports whether a file had the family's name while nobody looked.
 func (f family) hasMissed(e entry) bool {
-	return !f.isInPlace && isRotationOf(e.name, f.origin, f.hasInfix) && compareAge(e, f.known) > 0
+	return !f.isInPlace && isRotationOf(e.name, f.origin, f.hasInfix) && compareAge(e, f.known) > 0 &&
+		(e.modified >= f.rank || !f.mayBeBackup(e))
+}
+
+// mayBeBackup reports whether a file is such as a.log.20240131 beside the rotation a.log.1.
+func (f family) mayBeBackup(e entry) bool {
+	return isRotationOf(f.last.name, f.origin, true) && stampOf(f.last.name, f.origin).isCounter() != stampOf(e.name, f.origin).isCounter()
 }
 
 // mayHaveMissed reports whether a file is new, and named such as a.log.1.xz or a-1.log for a.log.
@@ -70,7 +81,13 @@ func (m *matching) rotatedFamilies() families {
 		if !isFound || known.name == t.origin {
 			known = t.entry
 		}
+		known.modified = min(known.modified, t.rank)
 		f, exists := byOrigin[t.origin]
+		f.rank = max(f.rank, t.rank)
+		if isFound && known.name != t.origin && t.rank >= f.lastRank {
+			f.last = m.found[t]
+			f.lastRank = t.rank
+		}
 		if !exists || compareAge(known, f.known) < 0 {
 			f.known = known
 		}
@@ -105,7 +122,7 @@ func (m *matching) findOddNames() oddNames {
 			continue
 		}
 		for _, form := range formsOf(e.name) {
-			odd[form] = min(cmp.Or(odd[form], e.modified), e.modified)
+			odd[form] = min(cmp.Or(odd[form], t.modified), t.modified)
 		}
 	}
 	return odd
@@ -131,6 +148,13 @@ func (m *matching) addNewFiles() error {
 		origin := e.name
 		if f, isMissed := rotated.find(e, family.hasMissed); isMissed {
 			origin = f.origin
+			isBackup, err := m.noteBackup(e, f)
+			if err != nil {
+				return err
+			}
+			if isBackup {
+				continue
+			}
 		} else if !m.isNamed(e.name) {
 			plain := strings.TrimSuffix(e.name, filepath.Ext(e.name))
 			isTwin := m.taken[plain] && !m.isNamed(plain) // as a.log.1.xz is while a.log.1 is packed
@@ -143,7 +167,19 @@ func (m *matching) addNewFiles() error {
 			return err
 		}
 	}
+	m.rankAdded(rotated)
 	return nil
+}
+
+// noteBackup notes a file as a copy if it was made of a family's last file before the rotation.
+func (m *matching) noteBackup(e entry, f family) (isBackup bool, err error) {
+	if f.mayBeBackup(e) && !isPacked(f.last.name) && e.size <= f.last.size {
+		isBackup, err = m.isCopyOf(e, f.last)
+	}
+	if isBackup {
+		m.copies[e.name] = e
+	}
+	return isBackup, err
 }
 
 func (m *matching) addFile(e entry, origin string) error {
@@ -167,23 +203,28 @@ func (m *matching) isCopyOfOriginal(e entry) (bool, error) {
 		if !exists || !m.isNamed(original.name) || !isRotationOf(e.name, original.name, false) || original.size < e.size {
 			continue
 		}
-		return m.inspect(e, func(duplicate *os.File) (bool, error) {
-			ends, err := takeFingerprint(duplicate, false, e.size)
+		return m.isCopyOf(e, original)
+	}
+	return false, nil
+}
+
+// isCopyOf reports whether another file begins with all bytes of a file.
+func (m *matching) isCopyOf(e, original entry) (bool, error) {
+	return m.inspect(e, func(duplicate *os.File) (bool, error) {
+		ends, err := takeFingerprint(duplicate, false, e.size)
+		if err != nil {
+			return false, errReplaced
+		}
+		return m.inspect(original, func(file *os.File) (bool, error) {
+			isSame, err := ends.matches(file, false)
+			if !isSame || m.knownCopies[e.name] == e {
+				return isSame, err
+			}
+			whole, err := digest{}.extend(duplicate, e.size)
 			if err != nil {
 				return false, errReplaced
 			}
-			return m.inspect(original, func(file *os.File) (bool, error) {
-				isSame, err := ends.matches(file, false)
-				if !isSame || m.knownCopies[e.name] == e {
-					return isSame, err
-				}
-				whole, err := digest{}.extend(duplicate, e.size)
-				if err != nil {
-					return false, errReplaced
-				}
-				return whole.matches(file)
-			})
+			return whole.matches(file)
 		})
-	}
-	return false, nil
+	})
 }

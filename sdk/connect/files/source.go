@@ -107,7 +107,7 @@ func (s *source) end() error {
 	return io.EOF
 }
 
-// plan fills the queue, with rotated files before the others and older ones before newer ones.
+// plan fills the queue.
 func (s *source) plan() {
 	waiting, open := "there is no file "+s.pattern+" yet", 0
 	var holding *track
@@ -133,15 +133,7 @@ func (s *source) plan() {
 		waiting = "the last record of " + holding.name + " is unfinished: end its line, or set finish.idle.ms"
 	}
 	s.Report("waiting", waiting)
-	slices.SortFunc(s.queue, func(a, b turn) int {
-		switch {
-		case a.isRotated() == b.isRotated():
-			return compareAge(a.entry, b.entry)
-		case a.isRotated():
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(s.queue, compareTurns)
 }
 
 func (t *track) idle() time.Duration { return time.Since(time.Unix(0, t.modified)) }

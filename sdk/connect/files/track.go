@@ -40,18 +40,6 @@ func (e entry) isSurely(other entry) bool {
 	return e.inode == other.inode && e.born == other.born && e.born != 0
 }
 
-// compareAge sorts older files first. Within one tick of the clock, a.log.2 is older than a.log.1.
-func compareAge(a, b entry) int {
-	number := func(name string) int {
-		n, _ := strconv.ParseUint(strings.TrimPrefix(filepath.Ext(withoutWord(unpackedName(name))), "."), 10, 10)
-		return int(n)
-	}
-	if a.modified != b.modified {
-		return cmp.Compare(a.modified, b.modified)
-	}
-	return cmp.Or(number(b.name)-number(a.name), strings.Compare(a.name, b.name))
-}
-
 // withoutWord returns a name without an extension that has no digit.
 func withoutWord(name string) string {
 	if extension := filepath.Ext(name); !strings.ContainsAny(extension, "0123456789") {
@@ -82,7 +70,10 @@ type track struct {
 	// entry is the file as it was last seen.
 	entry
 	// origin is the name under which it was written.
-	origin   string
+	origin string
+	// rank orders rotated files, whose times a late line or a packer can change. It is the last time of
+	// modification that was seen before the rotation, and above the ranks of the origin's earlier files.
+	rank     int64
 	position tabular.Position
 	// print is of the bytes before the position, unless isUnbound marks an operator's position,
 	// which applies to whatever file has the name.
@@ -115,9 +106,11 @@ func loadTrack(o connect.Offset) *track {
 	t.digest = parseDigest(f.Text("checksum"))
 	t.inode, _ = strconv.ParseUint(f.Text("inode"), 10, 64)
 	t.born, _ = strconv.ParseInt(f.Text("born"), 10, 64)
+	t.rank, _ = strconv.ParseInt(f.Text("rank"), 10, 64)
 	t.size = f.Int("size")
 	modified, _ := time.Parse(time.RFC3339Nano, f.Text("modified"))
 	t.modified = modified.UnixNano()
+	t.rank = cmp.Or(t.rank, t.modified)
 	t.isComplete = f["complete"] == true
 	t.isDrained = t.isComplete
 	t.isMissing = f["missing"] == true
@@ -130,6 +123,7 @@ func (t *track) offset() connect.Offset {
 	f["checksum"] = t.digest.String()
 	f["inode"] = strconv.FormatUint(t.inode, 10)
 	f["born"] = strconv.FormatInt(t.born, 10)
+	f["rank"] = strconv.FormatInt(t.rank, 10)
 	f["size"] = t.size
 	f["modified"] = time.Unix(0, t.modified).UTC().Format(time.RFC3339Nano)
 	f["complete"] = t.isComplete
@@ -170,6 +164,9 @@ func (t *track) see(e entry) {
 		t.isComplete = false
 	}
 	t.entry = e
+	if !t.isRotated() {
+		t.rank = max(t.rank, e.modified)
+	}
 }
 
 func (t *track) close() {
