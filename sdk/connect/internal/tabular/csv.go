@@ -180,7 +180,9 @@ func (r *Reader) values(cells []string) ([]any, error) {
 		if err != nil {
 			return nil, err
 		}
-		values[i] = value
+		if cell != "" || !r.isEmptyNull {
+			values[i] = value
+		}
 	}
 	return values, nil
 }

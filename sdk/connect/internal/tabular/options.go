@@ -36,6 +36,7 @@ func Settings() []connect.Setting {
 			Doc: "The line of the header, from 1. The default finds it below a title."},
 		{Name: "csv.columns", Kind: connect.List, Doc: "Names of the columns. The file then has no header, unless csv.header.line is set."},
 		{Name: "csv.short.rows", Default: "refuse", Choices: []string{"refuse", "pad"}, Doc: "With pad, missing last columns are null."},
+		{Name: "csv.empty.as.null", Kind: connect.Boolean, Default: "false", Doc: "With true, a cell without text is null."},
 	}
 }
 
@@ -46,16 +47,17 @@ type Options struct {
 	// KeepsArrays is set if each value of JSON is one record, also an array of objects.
 	KeepsArrays bool
 
-	format     Format
-	encoding   string
-	recordMax  int
-	separator  byte
-	hasQuotes  bool
-	headerLine int64
-	columns    []string
-	padsRows   bool
-	log        *slog.Logger
-	report     func(name, value string)
+	format      Format
+	encoding    string
+	recordMax   int
+	separator   byte
+	hasQuotes   bool
+	headerLine  int64
+	columns     []string
+	padsRows    bool
+	isEmptyNull bool
+	log         *slog.Logger
+	report      func(name, value string)
 }
 
 // NewOptions reads [Settings] from a task. Its error is one of connect.Invalid.
@@ -63,7 +65,8 @@ func NewOptions(format Format, t *connect.Task) (Options, error) {
 	c := t.Config
 	o := Options{format: format, encoding: c.Text("file.encoding"), recordMax: int(c.Int("record.max.bytes")),
 		hasQuotes: c.Bool("csv.quotes"), headerLine: c.Int("csv.header.line"), columns: c.List("csv.columns"),
-		padsRows: c.Text("csv.short.rows") == "pad", log: t.Log, report: t.Report, ContinuesReplaced: c.Text("file.replaced") == "continue"}
+		padsRows: c.Text("csv.short.rows") == "pad", isEmptyNull: c.Bool("csv.empty.as.null"),
+		log: t.Log, report: t.Report, ContinuesReplaced: c.Text("file.replaced") == "continue"}
 	switch separator := c.Text("csv.separator"); {
 	case separator == "":
 	case separator == `\t` || strings.EqualFold(separator, "tab"):

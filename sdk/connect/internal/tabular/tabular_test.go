@@ -103,6 +103,7 @@ func sampleFiles() []sampleFile {
 		{Lines, "", "\x00\x00\xfe\xff\x00\x00\x00a", "!!f is UTF-32"},
 		{CSV, "", "a,b\n1,2\n1\n1,2,3\n\"x\"y,1\na,b\n\"open,1\n3,4\n", "a=1 b=2|!f, line 3: the row has 1 of 2|!f, line 4: the row has 3|" +
 			"!f, line 5: text follows|!f, line 6: the row repeats|!f, line 7: a quote is not closed|a=3 b=4"},
+		{CSV, "csv.empty.as.null=true", "a,b,c\n1,2,3\n,\"\",4\n", "a=1 b=2 c=3|a=<nil> b=<nil> c=4"},
 		{CSV, "csv.short.rows=pad", "a,b\n1\n", "a=1 b=<nil>"},
 		{CSV, "csv.quotes=false", "a,b\n\"1,2\n", "a=\"1 b=2"},
 		{CSV, "csv.columns=a,b", "1;2\n3;4\n", "a=1 b=2|a=3 b=4"},
