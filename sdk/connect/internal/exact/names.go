@@ -59,3 +59,6 @@ func IsOwnRun(id []byte) bool {
 	const version = len("xxxxxxxx-xxxx-")
 	return len(id) > version && id[version] == '8'
 }
+
+// UTCParameter marks one of Debezium's timestamps as an instant. Without it they have no zone.
+const UTCParameter = "parquet.isAdjustedToUTC"

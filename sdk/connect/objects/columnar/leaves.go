@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 func logicalOf(t parquet.Type) format.LogicalTypeValue {
@@ -74,16 +75,13 @@ func leafSource(t parquet.Type, e *format.SchemaElement) (*connect.Schema, func(
 	return &connect.Schema{Type: connect.TypeBytes}, func(v parquet.Value) any { return append([]byte{}, v.ByteArray()...) }
 }
 
-// utcParameter marks one of Debezium's timestamps as an instant. Without it they have no zone.
-const utcParameter = "parquet.isAdjustedToUTC"
-
 func timestampSchema(t *format.TimestampType) *connect.Schema {
 	s := &connect.Schema{Type: connect.TypeInt64, Name: timeName(t.Unit, debeziumTime+"Timestamp", "Timestamp")}
 	switch {
 	case t.IsAdjustedToUTC && t.Unit.Value.Duration() == time.Millisecond:
 		s.Name = connect.TimestampName
 	case t.IsAdjustedToUTC:
-		s.Parameters = map[string]string{utcParameter: "true"}
+		s.Parameters = map[string]string{exact.UTCParameter: "true"}
 	}
 	return s
 }

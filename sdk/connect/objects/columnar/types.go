@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 const debeziumTime = "io.debezium.time."
@@ -87,7 +88,7 @@ func int32Node(name string) parquet.Node {
 }
 
 func int64Node(s *connect.Schema) parquet.Node {
-	isUTC := s.Parameters[utcParameter] == "true"
+	isUTC := s.Parameters[exact.UTCParameter] == "true"
 	switch s.Name {
 	case connect.TimestampName:
 		return parquet.Timestamp(parquet.Millisecond)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
 )
 
@@ -56,6 +57,9 @@ func schemaType(s *connect.Schema) string {
 	if s.Type == connect.TypeString && slices.Contains(strings.Fields(
 		"jsonb inet cidr macaddr macaddr8 int4range int8range numrange tsrange tstzrange daterange numeric"), source) {
 		return source
+	}
+	if logicalType(s.Name) == "timestamp" && s.Parameters[exact.UTCParameter] == "true" {
+		return "timestamptz"
 	}
 	if name := logicalType(s.Name); name != "" {
 		return name

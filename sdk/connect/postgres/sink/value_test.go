@@ -103,6 +103,8 @@ func testCreatedTypes(f *fixture) {
 		{`"string","parameters":{"__debezium.source.column.type":"int); --"}`, `"x"`, "text", "x"},
 		{`"array","items":{"type":"int32"` + times + `Date"}`, "[1]", "date[]", "{1970-01-02}"},
 		{`"struct","fields":[{"field":"a","type":"int32"}]`, `{"a":1}`, "jsonb", `{"a": 1}`},
+		{`"int64"` + times + `MicroTimestamp","parameters":{"parquet.isAdjustedToUTC":"true"}`, "1", "timestamp with time zone",
+			"1970-01-01 00:00:00.000001+00"},
 	} {
 		fields = append(fields, fmt.Sprintf(`{"field":"c%d","optional":true,"type":%s}`, i, c[0]))
 		values = append(values, fmt.Sprintf(`"c%d":%s`, i, c[1]))
