@@ -21,6 +21,8 @@ type ledger struct {
 	// letters are written by the next commit, and skipped counts the bad records since the last.
 	letters []*kgo.Record
 	skipped int
+	// hasAdvanced is set once a commit has moved an offset. A sink can hold all its records back.
+	hasAdvanced bool
 }
 
 // place is the state of one partition.
@@ -188,6 +190,7 @@ func (l *ledger) commit(ctx context.Context, c connect.Checkpoints) error {
 		}
 	}
 	for p, progress := range changed.Offsets {
+		l.hasAdvanced = l.hasAdvanced || progress.Next > l.places[p].progress.Next
 		l.places[p].progress = progress
 		l.places[p].isStored = true
 	}

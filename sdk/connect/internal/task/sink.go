@@ -295,7 +295,7 @@ func (s *sinkRun) flush() error {
 	if err := s.commit(s.work, c); err != nil {
 		return err
 	}
-	if s.unflushed > 0 && s.ending == nil {
+	if s.unflushed > 0 && s.hasAdvanced && s.ending == nil {
 		s.worked()
 	}
 	s.report.count(s.unflushed, 0)
