@@ -54,9 +54,9 @@ type Task struct {
 	// Report sets a fact in the task's status, such as its progress. An empty value removes it. Any
 	// goroutine can call it.
 	Report func(name, value string)
-	// FindPositions returns the committed positions of the group's sources that have a text in a field,
-	// by connector and without long fields. With it, a source finds out if another one uses what only
-	// one can. It is nil until the worker has read the offsets, as it can be in Check and Inspect.
+	// FindPositions returns the committed positions of the group's sources that have a text in a
+	// field, by connector and without long fields. They show if another source uses what only one
+	// can. In Check and Inspect it is nil until the worker has read the offsets.
 	FindPositions func(field, text string) map[string][]Fields
 }
 

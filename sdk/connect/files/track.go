@@ -71,8 +71,9 @@ type track struct {
 	entry
 	// origin is the name under which it was written.
 	origin string
-	// rank orders rotated files, whose times a late line or a packer can change. It is the last time of
-	// modification that was seen before the rotation, and above the ranks of the origin's earlier files.
+	// rank orders rotated files, whose times a late line or a packer can change. It is the last
+	// time of modification that was seen before the rotation, and is above the ranks of the
+	// origin's earlier files.
 	rank     int64
 	position tabular.Position
 	// print is of the bytes before the position, unless isUnbound marks an operator's position,
