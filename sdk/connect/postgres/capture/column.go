@@ -40,10 +40,11 @@ type column struct {
 	codec    codec
 }
 
-// readColumns returns those that pgoutput sends, as the catalog has them now.
+// readColumns returns those that pgoutput sends, as the catalog has them now. A default names no
+// column, so pg_get_expr needs no table, for whose lock it would wait.
 func (d *database) readColumns(ctx context.Context, table uint32) (all []column, err error) {
 	var c column
-	err = d.each(ctx, `SELECT attname, atttypid, atttypmod, attnotnull, coalesce(pg_get_expr(adbin, adrelid), ''), relreplident = 'f',
+	err = d.each(ctx, `SELECT attname, atttypid, atttypmod, attnotnull, coalesce(pg_get_expr(adbin, 0), ''), relreplident = 'f',
 			coalesce(array_position((p.indkey::int2[])[:p.indnkeyatts - 1], attnum), 0),
 			coalesce(array_position((i.indkey::int2[])[:i.indnkeyatts - 1], attnum), 0),
 			'::' || format_type(atttypid, atttypmod) || coalesce(' COLLATE ' || nullif(attcollation, 0)::regcollation, ''), attnum,

@@ -226,3 +226,15 @@ func testCompactedTopic(r *rig) {
 	r.start()
 	r.expect(r.drain()[:1], "a u {id:1} null {id:1,n:3,b:__debezium_unavailable_value} __troupe.gone=true")
 }
+
+func testStreamPassesALockedTable(r *rig) {
+	r.exec("CREATE TABLE a (id serial PRIMARY KEY, n int DEFAULT 3, g int GENERATED ALWAYS AS (n + 1) STORED); INSERT INTO a VALUES (1)")
+	r.start()
+	r.take(1)
+	r.drain()
+	r.stop()
+	r.exec("INSERT INTO a VALUES (2)", "BEGIN; LOCK a")
+	r.start()
+	r.take(1)
+	r.exec("COMMIT")
+}
