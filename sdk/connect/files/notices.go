@@ -43,7 +43,14 @@ func (m *matching) noteReplacement(e entry) error {
 		return err
 	}
 	t := m.tracks[e.name]
-	if _, isFound := m.found[t]; t == nil || isFound || t.position.Byte == 0 {
+	if _, isFound := m.found[t]; t == nil || isFound {
+		return nil
+	}
+	if e.born != 0 && e.born < t.born { // it may have had the name before, as after a rollback
+		m.reread = append(m.reread, e.name)
+		return nil
+	}
+	if t.position.Byte == 0 {
 		return nil
 	}
 	repeats, err := m.holds(e, t)

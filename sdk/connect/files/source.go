@@ -60,12 +60,17 @@ func openSource(_ context.Context, t *connect.SourceTask) (connect.Source, error
 	}
 	s := &source{Task: &t.Task, pattern: c.Text("file"), topic: c.Text("topic"), options: options, stopsAtEnd: c.Bool("stop.at.end"),
 		finishAfter: c.Duration("finish.idle.ms"), tracks: map[string]*track{}}
+	var earlier []*track
 	for _, o := range t.Offsets {
-		if loaded := loadTrack(o); o.Position != nil && s.isNamed(loaded.origin) {
+		switch loaded := loadTrack(o); {
+		case o.Position == nil:
+		case s.isNamed(loaded.origin):
 			s.tracks[loaded.name] = loaded
+		default:
+			earlier = append(earlier, loaded)
 		}
 	}
-	return s, nil
+	return s, s.adoptRespelled(earlier)
 }
 
 func (s *source) Poll(ctx context.Context) (connect.Batch, error) {
