@@ -32,6 +32,8 @@ type sink struct {
 	sent      connect.Checkpoints
 	committed time.Time
 	inexact   exact.Inexact
+	// previous has the target of each partition's last record.
+	previous map[connect.Partition]target
 }
 
 // item is a record as a part of a request.
@@ -51,7 +53,8 @@ func openSink(_ context.Context, t *connect.SinkTask) (connect.Sink, error) {
 	}
 	c := t.Config
 	s := &sink{SinkTask: t, endpoint: e, isJSON: c.Text("request.body.format") == "json", prefix: c.Text("batch.prefix"),
-		separator: c.Text("batch.separator"), suffix: c.Text("batch.suffix"), sent: connect.Checkpoints{}}
+		separator: c.Text("batch.separator"), suffix: c.Text("batch.suffix"), sent: connect.Checkpoints{},
+		previous: map[connect.Partition]target{}}
 	if s.isJSON && c.Bool("batch.json.as.array") {
 		s.prefix = "["
 		s.separator = ","
@@ -83,6 +86,9 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 			s.Ignore(&records[i])
 			continue
 		}
+		if fault == nil && s.repeatsDelete(next) {
+			continue
+		}
 		if len(batch) > 0 && (fault != nil || next.target != batch[0].target || next.method == http.MethodDelete ||
 			len(batch) >= countMax || size+len(next.value) > sizeMax) {
 			if err := s.deliver(ctx, batch); err != nil {
@@ -102,6 +108,13 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 		size += len(next.value)
 	}
 	return s.deliver(ctx, batch)
+}
+
+// repeatsDelete notes an item, and reports whether it is the tombstone after a flattened delete.
+func (s *sink) repeatsDelete(next item) bool {
+	previous := s.previous[next.record.From]
+	s.previous[next.record.From] = next.target
+	return next.method == http.MethodDelete && next.target == previous && exact.HasCaptureHeaders(next.record)
 }
 
 // newItem returns an item without a record for one that is ignored.

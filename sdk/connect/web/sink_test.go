@@ -22,6 +22,7 @@ import (
 // receiver is a server that notes requests, and what a sink has done besides.
 type receiver struct {
 	*httptest.Server
+	recordHeaders  []connect.Header
 	mu             sync.Mutex
 	requests, keys []string
 	rejected       []int64
@@ -79,7 +80,7 @@ func (r *receiver) put(t *testing.T, path, records string, settings ...string) e
 	var all []connect.Record
 	for i, record := range strings.Fields(records) {
 		key, value, hasValue := strings.Cut(record, "=")
-		all = append(all, connect.Record{Topic: "t", Offset: int64(i), Key: connect.String(key)})
+		all = append(all, connect.Record{Topic: "t", Offset: int64(i), Key: connect.String(key), Headers: r.recordHeaders})
 		if hasValue {
 			all[i].Value = connect.String(value)
 		}
@@ -105,6 +106,13 @@ func TestRequests(t *testing.T) {
 	r = newReceiver(t, accept)
 	must(t, r.put(t, "/", `a={"n":1} b c=text d=more`, "batch.max.size=2", "request.body.format=json"))
 	r.expect(t, nil, `POST / [{"n":1},"text"]`, `POST / ["more"]`)
+}
+
+func TestACapturedDeleteIsSentOnce(t *testing.T) {
+	r := newReceiver(t, accept)
+	r.recordHeaders = []connect.Header{{Key: "__debezium.context.taskId"}}
+	must(t, r.put(t, "/${key}", "a a a=1 a a b", "behavior.on.null.values=delete"))
+	r.expect(t, nil, "DELETE /a ", "POST /a 1", "DELETE /a ", "DELETE /b ")
 }
 
 func TestHalvingFindsBadRecord(t *testing.T) {
