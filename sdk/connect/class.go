@@ -18,7 +18,7 @@ type Class[T any] struct {
 // Use is what a converter, transform or predicate is made for.
 type Use struct {
 	Config Config
-	// IsKey is set for the converter of keys.
+	// IsKey is set for the converter of keys, and within a built-in transform of keys.
 	IsKey bool
 	// IsDefault is set for a converter that neither the connector nor the worker has named.
 	IsDefault bool

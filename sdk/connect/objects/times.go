@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/datepattern"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 func parseTimeFormat(c connect.Config) (*datepattern.Pattern, error) {
@@ -34,6 +35,7 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 		return r.Time, nil
 	}
 	field, _ := fieldAt(r.Value, p.timeField)
+	field = exact.WithUnit(field, exact.Unit(r, strings.TrimPrefix(strings.TrimPrefix(p.timeField, "after."), "before.")))
 	unit := ""
 	if field.Schema != nil {
 		unit = shortName(field.Schema.Name, "timestamp")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/datepattern"
+	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 )
 
 const dayMillis = 24 * 60 * 60 * 1000
@@ -30,7 +31,7 @@ func timestampConverter() []*class {
 			return nil, connect.Invalid("format", "%v", err)
 		}
 		if field := trimmed(u.Config, "field"); field != "" {
-			return convertFields(map[string]conversion{field: {c.schema, c.convert}}), nil
+			return c.editField(field, u.IsKey), nil
 		}
 		return convertWhole(conversion{c.schema, c.convert}), nil
 	})
@@ -41,6 +42,26 @@ type timeConverter struct {
 	precision string
 	// format is nil if there is none.
 	format *datepattern.Pattern
+	// unit is that of the field's header, or empty.
+	unit string
+}
+
+// editField converts a field. That of a value is read in the unit of its header, which then goes.
+func (c timeConverter) editField(field string, isKey bool) edit {
+	edits := newMemo(func(unit string) (edit, error) {
+		c := c
+		c.unit = unit
+		return convertFields(map[string]conversion{field: {c.schema, c.convert}}), nil
+	})
+	return func(r *connect.Record, d connect.Data) (connect.Data, error) {
+		unit := ""
+		if _, has := d.Field(field); has && !isKey {
+			unit = exact.Unit(r, field)
+			exact.DropUnit(r, field)
+		}
+		convert, _ := edits.get(unit) // it cannot fail
+		return convert(r, d)
+	}
 }
 
 func (c timeConverter) schema(*connect.Schema) *connect.Schema {
@@ -59,7 +80,7 @@ func (c timeConverter) schema(*connect.Schema) *connect.Schema {
 
 // convert keeps milliseconds, as Java does. Without a schema, a Date or a Time is milliseconds too.
 func (c timeConverter) convert(d connect.Data) (any, error) {
-	t, err := c.read(d)
+	t, err := c.read(exact.WithUnit(d, c.unit))
 	if err != nil {
 		return nil, err
 	}
@@ -129,6 +150,9 @@ func (c timeConverter) read(d connect.Data) (time.Time, error) {
 	case int32:
 		if d.Schema != nil && d.Schema.Name == "io.debezium.time.Date" {
 			return time.UnixMilli(int64(v) * dayMillis), nil
+		}
+		if d.Schema != nil && d.Schema.Name == "io.debezium.time.Time" {
+			return time.UnixMilli(int64(v)), nil
 		}
 	}
 	return time.Time{}, fmt.Errorf("it has got %s that is no string, int64, Date, Time or Timestamp", kindOf(d.Value))

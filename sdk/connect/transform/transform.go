@@ -29,6 +29,7 @@ func keyAndValue(name string, settings []connect.Setting, newEdit func(connect.U
 	settings = append(settings, replaceNullSetting())
 	one := func(suffix string, part func(*connect.Record) *connect.Data) *class {
 		return &class{Name: javaPackage + name + suffix, Settings: settings, New: func(u connect.Use) (connect.Transform, error) {
+			u.IsKey = suffix == "$Key"
 			apply, err := newEdit(u)
 			prepare := nullReplacer(u.Config)
 			return func(r *connect.Record) (bool, error) {

@@ -123,7 +123,7 @@ func isKeyHeader(key string) bool { return key == NewKeyHeader || key == OldKeyH
 
 // cutHeader splits the key of a header that names a column.
 func cutHeader(key string) (prefix, column string, ok bool) {
-	for _, prefix := range [...]string{ValueHeader, BeforeHeader, UnchangedHeader} {
+	for _, prefix := range [...]string{ValueHeader, BeforeHeader, UnchangedHeader, UnitHeader} {
 		if column, ok := strings.CutPrefix(key, prefix); ok {
 			return prefix, column, true
 		}

@@ -23,7 +23,7 @@ func (x *Inexact) Note(t *connect.Task, r *connect.Record) {
 	latest, before, _ := rowsOf(r.Value)
 	for _, h := range r.Headers {
 		prefix, column, ok := cutHeader(h.Key)
-		if !ok || !x.isNew(r, column) {
+		if !ok || prefix == UnitHeader || !x.isNew(r, column) {
 			continue
 		}
 		row := latest

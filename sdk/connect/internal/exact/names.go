@@ -16,6 +16,8 @@ const (
 	BeforeHeader = "__troupe.before."
 	// UnchangedHeader names a column whose field in "after" is not its value, which is unchanged.
 	UnchangedHeader = "__troupe.unchanged."
+	// UnitHeader has the unit of a time, or the scale of a decimal, that has lost its schema.
+	UnitHeader = "__troupe.unit."
 )
 
 // ModeHeader begins the headers with the source's settings that a value without its schema does not

@@ -44,6 +44,7 @@ type Pipeline struct {
 type converter struct {
 	class string
 	connect.Converter
+	dropsSchemas bool
 }
 
 type transform struct {
@@ -58,6 +59,9 @@ type transform struct {
 func (p *Pipeline) Encode(ctx context.Context, r *connect.Record, out *kgo.Record) (keep bool, failure *Failure) {
 	if keep, failure := p.transform(r); !keep {
 		return false, failure
+	}
+	if p.key.dropsSchemas || p.value.dropsSchemas {
+		exact.AddUnits(r, p.value.dropsSchemas)
 	}
 	var err error
 	out.Key, err = p.key.Encode(ctx, r.Topic, r.Key)
@@ -180,7 +184,8 @@ func (b builder) converter(setting string) converter {
 		b.problems.add(setting+".", err)
 		return converter{}
 	}
-	return converter{class.Name, instantiate(b, class, setting+".", values)}
+	dropsSchemas := shortName(class.Name) == "JsonConverter" && strings.EqualFold(strings.TrimSpace(values["schemas.enable"]), "false")
+	return converter{class.Name, instantiate(b, class, setting+".", values), dropsSchemas}
 }
 
 // named returns the settings of each transform or predicate in a list, by its name.

@@ -214,3 +214,8 @@ func testConstraints(f *fixture) {
 	d.wantRejected(plain(`{"id":5,"parent":9}`), "foreign key")
 	f.want("TABLE tree ORDER BY id", "2|NULL;3|2")
 }
+
+func testMissingPartition(f *fixture) {
+	f.exec("CREATE TABLE t (id int PRIMARY KEY, v int) PARTITION BY RANGE (id)")
+	f.open("t").wantFailure("lacks a partition", event("c", 1, `"v":1`))
+}

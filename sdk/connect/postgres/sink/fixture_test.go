@@ -32,7 +32,7 @@ func TestPostgres(t *testing.T) {
 		"lookalikes": testLookalikes, "oversized": testOversizedRows, "masked": testMaskedCopies,
 		"inheritance": testInheritance, "effects": testEffects, "order": testOrder, "spellings": testKeySpellings,
 		"scrubbed": testScrubbedCopy, "encoded": testEncodedBytes, "audit": testAuditTable,
-		"unmoved": testKeyChangesWithoutTheirCreate, "routed": testRoutedKeyChange,
+		"unmoved": testKeyChangesWithoutTheirCreate, "routed": testRoutedKeyChange, "units": testUnits, "partitions": testMissingPartition,
 		"clusters": testSeveralClusters, "vectors": testVectors, "compacted": testCompactedTopics, "gone": testGoneRow,
 		"history": testInsertedPlaceholders,
 		"partial": testPartialUpserts, "forms": testFormsWithoutSchemas, "value_keys": testKeysInValues, "told": testModesOfDebezium,

@@ -95,3 +95,27 @@ func testVectors(f *fixture) {
 	f.exec("DELETE FROM t")
 	c.Await("an empty copy", func() bool { return f.rows("TABLE copy") == "" })
 }
+
+// testUnits has events without schemas from before and after wider types, and a changed key.
+func testUnits(f *fixture) {
+	f.exec(`CREATE TABLE t (id numeric(5, 1) PRIMARY KEY, n numeric(10, 2), at timestamp(3), day date, list numeric(4, 1)[]);
+		INSERT INTO t VALUES (1, 12.34, '2026-01-01 10:00', '2026-01-02', '{1.5,NULL}');
+		CREATE TABLE copy (id numeric(9, 3) PRIMARY KEY, n numeric(10, 2), at timestamp(3), day date, list numeric[])`)
+	c := connecttest.Start(f.T, capture.Connector(), Connector())
+	c.Put("from", "connector.class=PostgresConnector", "database.hostname=127.0.0.1", "database.port="+f.server.Port, "database.user=postgres",
+		"database.dbname=postgres", "topic.prefix=x", "slot.name=units", "publication.name=units", "table.include.list=units.t",
+		"key.converter.schemas.enable=false", "value.converter.schemas.enable=false")
+	c.AwaitValues("x.units.t", 1)
+	f.exec("ALTER TABLE t ALTER n TYPE numeric(12, 4), ALTER at TYPE timestamp(6); UPDATE t SET id = 2")
+	sink := []string{"connector.class=PostgresSink", "connection.url=" + f.url, "topics=x.units.t"}
+	c.Put("copy", append(sink, "table.name.format=copy")...)
+	c.Await("the copy", func() bool { return f.rows("TABLE copy") == "2.000|12.34|2026-01-01 10:00:00|2026-01-02|{1.5,NULL}" })
+
+	f.exec("CREATE TABLE flat (id numeric PRIMARY KEY)")
+	c.Put("flat", append(sink, "table.name.format=flat", "insert.mode=upsert", "auto.evolve=true", "transforms=u,a,b",
+		"transforms.u.type=ExtractNewRecordState", "transforms.a.type=TimestampConverter$Value", "transforms.a.field=day",
+		"transforms.a.target.type=unix", "transforms.b.type=TimestampConverter$Value", "transforms.b.field=day",
+		"transforms.b.target.type=string", "transforms.b.format=dd.MM.yyyy")...)
+	c.Await("the flat copy", func() bool { return f.rows("SELECT id FROM flat") == "2.0" })
+	f.want("SELECT n, at, day FROM flat", "12.3400|2026-01-01 10:00:00|02.01.2026")
+}

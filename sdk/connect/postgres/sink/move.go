@@ -47,6 +47,7 @@ func (s *sink) addMove(ctx context.Context, d *destination, record *connect.Reco
 	if s.options.pickKey(&to, connect.Data{Value: key}, "key") != nil || len(to.fields) != from.keys {
 		return nil
 	}
+	s.options.readUnits(&to, record)
 	for i, f := range from.fields {
 		j := slices.IndexFunc(to.fields, func(other field) bool { return other.name == f.name })
 		if j < i {

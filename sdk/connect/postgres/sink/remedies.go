@@ -39,10 +39,13 @@ func explain(s *shape, err error) error {
 	return fmt.Errorf("the table %s: %w", t.sql, err)
 }
 
-// explainOrder returns an error with a remedy if a constraint between rows has refused a change,
-// and otherwise nil. The source has accepted that change, so it is not bad.
+// explainOrder returns an error with a remedy if a constraint between rows or a missing partition
+// has refused a change, and otherwise nil. The source has accepted that change, so it is not bad.
 func explainOrder(s *shape, err error) error {
 	refusal, isServers := errors.AsType[*pgconn.PgError](err)
+	if isServers && refusal.Routine == "ExecFindPartition" {
+		return fmt.Errorf("the copy lacks a partition for a change event: create it: %w", err)
+	}
 	if !isServers || !slices.Contains([]string{"23001", "23503", "23505", "23P01"}, refusal.Code) {
 		return nil
 	}

@@ -109,12 +109,22 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	return nil
 }
 
-// readExact gives the fields their texts from the headers with a prefix.
+// readExact gives the fields their texts from the headers with a prefix, and their units.
 func (o *options) readExact(r *row, record *connect.Record, prefix string) {
+	o.eachHeader(r, record, prefix, func(f *field, text []byte) { f.exact = text })
+	o.readUnits(r, record)
+}
+
+func (o *options) readUnits(r *row, record *connect.Record) {
+	o.eachHeader(r, record, exact.UnitHeader, func(f *field, unit []byte) { f.Data = exact.WithUnit(f.Data, string(unit)) })
+}
+
+// eachHeader calls a function for each header whose key is a prefix and the name of a field.
+func (o *options) eachHeader(r *row, record *connect.Record, prefix string, use func(*field, []byte)) {
 	for _, h := range record.Headers {
 		if name, ok := strings.CutPrefix(h.Key, prefix); ok {
 			if i := slices.IndexFunc(r.fields, func(f field) bool { return f.name == o.fold(name) }); i >= 0 {
-				r.fields[i].exact = h.Value
+				use(&r.fields[i], h.Value)
 			}
 		}
 	}
