@@ -91,7 +91,7 @@ func TestTablesAreFilteredSortedPagedAndExported(t *testing.T) {
 	tab.Run(chromedp.KeyEvent("/" + kb.Backspace + "THING-5"))
 	tab.Expect("1–11 of 11")
 	tab.Follow("Size")
-	if first := tab.Text("tbody tr:first-child"); !strings.HasPrefix(first, "thing-5\t9,223,372,036,854,775,800") {
+	if first := tab.Text(".rows tbody tr:first-child"); !strings.HasPrefix(first, "thing-5\t9,223,372,036,854,775,800") {
 		t.Errorf("the largest of the filtered rows is %q", first)
 	}
 }

@@ -21,8 +21,9 @@ func TestAccountTotals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	leaders, want := map[string]bool{}, jetstream.AccountInfo{Tier: jetstream.Tier{Streams: 6, Consumers: 2}}
-	for i := range want.Streams {
+	leaders, want := map[string]bool{}, jetstream.AccountInfo{Tier: jetstream.Tier{Consumers: 2}}
+	for i := 0; i < 6 || len(leaders) < 2; i++ { // a stream's leader is drawn at random
+		want.Streams++
 		name := fmt.Sprint("stream", i)
 		s, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Subjects: []string{name}, Storage: jetstream.StorageType(i % 2)})
 		if err != nil {
@@ -46,9 +47,6 @@ func TestAccountTotals(t *testing.T) {
 		} else {
 			want.Store += info.State.Bytes
 		}
-	}
-	if len(leaders) < 2 {
-		t.Errorf("%v lead all streams", leaders)
 	}
 	for _, b := range c.Nodes {
 		js, err := jetstream.New(connectTo(t, b.NATS))
