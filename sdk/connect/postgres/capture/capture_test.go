@@ -40,7 +40,7 @@ func TestCapture(t *testing.T) {
 		"keyforms": testKeyForms, "gained": testGainedIdentity, "hidden": testHiddenLongValues,
 		"keymodes": testKeyFormsBySettings, "chained": testOffsetsOfASink, "keytypes": testKeyTypesWithSpellings,
 		"compacted": testCompactedTopic, "awhile": testExcludedForAWhile, "reconfigured": testChangedSettings, "revoked": testRevokedSelect,
-		"shared": testSharedSlot, "locked": testStreamPassesALockedTable,
+		"shared": testSharedSlot, "locked": testStreamPassesALockedTable, "successor": testKeylessSuccessor, "relisted": testReadingAgainByTheLists,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

@@ -36,8 +36,8 @@ type transaction struct {
 // relation is a table as the stream has described it last.
 type relation struct {
 	described *pglogrepl.RelationMessage
-	// isWanted is set if the settings name it, as it was called then or is called now.
-	isWanted bool
+	// isExcluded is set once its changes are known to have no topic.
+	isExcluded bool
 	// table is nil until a change needs it.
 	table *table
 }
@@ -99,12 +99,7 @@ func (r *stream) noteRelation(data []byte) error {
 	if err != nil || !ok {
 		return errMalformed
 	}
-	oid, isNamed := described.RelationID, r.captures(described.Namespace, described.RelationName)
-	r.relations[oid] = &relation{described: described, isWanted: isNamed || r.known.captured[oid] != nil}
-	if _, isRead := r.read[oid]; !isRead && isNamed && r.until == 0 && r.known.isAllTables && r.known.all[oid] == nil {
-		r.setRead(oid, 0) // it is new, and the stream has all its changes
-		r.staleBefore = time.Now().Add(idleTick)
-	}
+	r.relations[described.RelationID] = &relation{described: described}
 	return nil
 }
 
@@ -114,12 +109,13 @@ func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
 	if found == nil {
 		return nil, errMalformed
 	}
-	if _, isRead := r.read[oid]; !found.isWanted || !isRead && r.borderOf(oid) == nil {
+	if found.isExcluded || !r.hasRows(oid) {
 		return nil, nil
 	}
 	if found.table == nil {
 		found.table, err = r.describe(ctx, *found.described)
-		if err != nil {
+		if found.table == nil || err != nil {
+			found.isExcluded = true
 			return nil, err
 		}
 		r.checkUnique(found.table)

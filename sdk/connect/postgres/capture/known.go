@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 // known is what the offset keeps of a table, since the catalog can lose it.
 type known struct {
+	// Name is the one whose topic gets its events. Only [source.moveTopic] follows a rename.
 	Name string `json:"name"`
 	// Key has the columns of the primary key under REPLICA IDENTITY FULL, where the stream lacks it.
 	Key        []string `json:"key,omitempty"`
@@ -19,12 +21,10 @@ type known struct {
 	Files []uint32 `json:"files,omitempty"`
 	// Links is a hash of how they were attached; 0 if that is unknown.
 	Links uint32 `json:"links,omitempty"`
-	// IsRenamed is set while the topic of the new name lacks the table's rows.
-	IsRenamed bool `json:"renamed,omitempty"`
 }
 
 func (k known) equal(other known) bool {
-	return k.Name == other.Name && k.IsRenamed == other.IsRenamed && k.IsDeferred == other.IsDeferred &&
+	return k.Name == other.Name && k.IsDeferred == other.IsDeferred &&
 		slices.Equal(k.Key, other.Key) && slices.Equal(k.Files, other.Files) && k.Links == other.Links
 }
 
@@ -37,52 +37,23 @@ func (s *source) remember() bool {
 	s.remembered = l
 	all := map[uint32]known{}
 	for oid, k := range s.at.Known {
-		if s.hasRows(oid) {
+		if s.hasRows(oid) || s.at.IsSnapshot {
 			all[oid] = k
 		}
 	}
 	for oid, t := range l.captured {
 		old, isKnown := all[oid]
-		isRenamed := isKnown && old.Name != t.String()
-		if isRenamed {
-			s.warnStale(old.Name, withRepeats("renamed", t))
-		}
 		if t.unsentKey != "" && !slices.Contains(s.at.Stale, t.String()+" ("+unsentCause+")") {
 			s.noteStale(t.String(), unsentCause)
 		}
-		if isKnown {
+		if isKnown && s.hasRows(oid) {
 			s.compareParts(old, t)
 		}
-		all[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files, t.links, isRenamed || old.IsRenamed}
+		all[oid] = known{cmp.Or(old.Name, t.String()), t.fullKey, t.isDeferred, t.files, t.links}
 	}
 	isSame := maps.EqualFunc(all, s.at.Known, known.equal)
 	s.at.Known = all
 	return !isSame
-}
-
-// isRenamed reports whether a table has been read under another name than it has now.
-func (s *source) isRenamed(t *listed) bool {
-	k, isKnown := s.at.Known[t.oid]
-	return isKnown && s.hasRows(t.oid) && (k.IsRenamed || k.Name != t.String())
-}
-
-// forgetRenamed makes renamed tables unread, since each has another topic now.
-func (s *source) forgetRenamed(l *listing) {
-	for oid, t := range l.captured {
-		if !s.isRenamed(t) {
-			continue
-		}
-		if old := s.at.Known[oid].Name; old != t.String() {
-			s.warnStale(old, withRepeats("renamed", t))
-		}
-		delete(s.read, oid)
-		if s.at.Border != nil && s.at.Border.Table == oid {
-			s.at.Border = nil
-		}
-		s.at.Known = maps.Clone(s.at.Known)
-		s.at.Known[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files, t.links, false}
-		s.remembered = nil
-	}
 }
 
 // hasRows reports whether any of a table has been read.
@@ -99,12 +70,21 @@ func (s *source) warnLeft(oid uint32, l *listing) {
 	}
 	switch t := l.all[oid]; {
 	case t == nil:
-		s.warnStale(name, "dropped")
+		s.warnStale(name, droppedCause(name, l))
 	case l.captured[oid] == nil:
 		s.warnStale(name, withRepeats("left the capture", t))
 	default:
 		s.warnStale(name, withRepeats("read again after a gap", t))
 	}
+}
+
+func droppedCause(name string, l *listing) string {
+	for _, successor := range l.captured {
+		if !successor.hasKey && successor.String() == name {
+			return "replaced; it has no key, so its copies have the rows of both tables"
+		}
+	}
+	return "dropped"
 }
 
 // withRepeats adds to a cause what it means for a table without a key.

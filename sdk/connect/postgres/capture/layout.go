@@ -85,7 +85,7 @@ type layout struct {
 	// row. The stream has all its changes meanwhile, so an interruption loses no delete.
 	IsAltered bool `json:"altered,omitempty"`
 	IsReading bool `json:"reading,omitempty"`
-	// IsPartial is set with IsReading if no reading has reached the last row, so copies lack some.
+	// IsPartial is set with either if no reading into its topic has ended, so copies lack rows.
 	IsPartial bool `json:"partial,omitempty"`
 }
 
@@ -263,7 +263,11 @@ func (s *source) endReading(oid uint32) {
 	if l := s.at.Layouts[oid]; l.IsReading {
 		l.IsReading = false
 		l.IsPartial = false
-		s.at.Layouts = maps.Clone(s.at.Layouts)
-		s.at.Layouts[oid] = l
+		s.setLayout(oid, l)
 	}
+}
+
+func (s *source) setLayout(oid uint32, l layout) {
+	s.at.Layouts = maps.Clone(s.at.Layouts)
+	s.at.Layouts[oid] = l
 }

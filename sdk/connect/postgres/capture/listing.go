@@ -72,9 +72,7 @@ type listing struct {
 	all, captured map[uint32]*listed
 	// uncaptured has the others that are wanted, with their obstacle.
 	uncaptured []*listed
-	// isAllTables is set for a publication FOR ALL TABLES.
-	isAllTables bool
-	published   published
+	published  published
 	// omitted describes the wanted operations that are not published. It can be empty.
 	omitted string
 }

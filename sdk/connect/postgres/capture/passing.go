@@ -3,7 +3,6 @@ package capture
 import (
 	"bytes"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -29,24 +28,23 @@ func (h horizon) has(transaction uint32) bool {
 	return int32(transaction-h.next) < 0 && !slices.Contains(h.running, transaction)
 }
 
-// describe returns a table for the changes that follow its description. If that differs from what
-// the position knows, it first waits for a listing that shows the outcome.
+// describe returns a table for the changes that follow its description, or nil. If that differs
+// from what the position knows, it first waits for a listing that shows the outcome.
 func (r *stream) describe(ctx context.Context, described pglogrepl.RelationMessage) (*table, error) {
 	oid := described.RelationID
 	r.remember()
 	r.compareLayouts()
+	if hasTopic, err := r.followName(ctx, &described); !hasTopic {
+		return nil, err
+	}
 	t, err := r.db.describe(ctx, &described, r.at.Known[oid], r.at.Layouts[oid].Excluded)
-	if err != nil || !r.hasOtherName(t) && r.unknownColumn(t) == "" {
+	if err != nil || r.unknownColumn(t) == "" {
 		return t, err
 	}
 	if err := r.awaitListing(ctx); err != nil {
 		return nil, err
 	}
 	now := r.remembered.captured[oid]
-	if now != nil && r.hasOtherName(t) { // it has its old name again
-		described.Namespace = now.schema
-		described.RelationName = now.name
-	}
 	t, err = r.db.describe(ctx, &described, r.at.Known[oid], r.at.Layouts[oid].Excluded)
 	if err != nil || now == nil {
 		return t, err
@@ -54,16 +52,9 @@ func (r *stream) describe(ctx context.Context, described pglogrepl.RelationMessa
 	if name := r.unknownColumn(t); name != "" {
 		l := r.at.Layouts[oid]
 		l.IsAltered = r.warnAltered(now, name+" was altered right after it was written")
-		r.at.Layouts = maps.Clone(r.at.Layouts)
-		r.at.Layouts[oid] = l
+		r.setLayout(oid, l)
 	}
 	return t, nil
-}
-
-// hasOtherName reports whether a table was read under another name, and is not to be read again.
-func (s *source) hasOtherName(t *table) bool {
-	k, isKnown := s.at.Known[t.oid]
-	return isKnown && !k.IsRenamed && k.Name != t.String()
 }
 
 // unknownColumn names a field that the table's layout lacks, unless it is to be read again anyway.

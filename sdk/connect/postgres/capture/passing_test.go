@@ -27,3 +27,24 @@ func testPassingColumns(r *rig) {
 		r.expect(r.drain())
 	}
 }
+
+func testKeylessSuccessor(r *rig) {
+	r.exec("CREATE TABLE a AS SELECT 1 AS n")
+	r.start()
+	r.drain()
+	r.exec("ALTER TABLE a RENAME TO b; INSERT INTO b VALUES (2)")
+	r.expect(r.take(2), "b r null null {n:1}", "b r null null {n:2}")
+	r.exec("CREATE TABLE c AS SELECT * FROM b; DROP TABLE b; ALTER TABLE c RENAME TO b")
+	r.take(2)
+	r.contains(r.detail("missing deletes"), "public.b (replaced; it has no key")
+}
+
+func testReadingAgainByTheLists(r *rig) {
+	r.exec("CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (); INSERT INTO a VALUES (1); CREATE PUBLICATION dbz_publication FOR ALL TABLES")
+	r.start()
+	r.drain()
+	r.must(r.open("table.exclude.list=public.a"))
+	r.await("the report", func() bool { return r.offsets[0].Position["missing_deletes"] != nil })
+	r.start()
+	r.expect(r.take(1), "a r {id:1} null {id:1}")
+}

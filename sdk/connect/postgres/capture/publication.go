@@ -168,7 +168,7 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool, begu
 		}
 	}
 	l := &listing{began: began, horizon: seen, unmatched: d.unmatchedExclusions(all),
-		all: all, captured: map[uint32]*listed{}, isAllTables: p.isAllTables}
+		all: all, captured: map[uint32]*listed{}}
 	if !d.manages(p) {
 		for _, t := range members {
 			if t.obstacle == "" && d.captures(t.schema, t.name) {

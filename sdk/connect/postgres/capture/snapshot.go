@@ -23,8 +23,6 @@ var errStale = errors.New("a table has been altered since the snapshot began")
 type snapshot struct {
 	*database
 	lsn pglogrepl.LSN
-	// began is a time after that of lsn.
-	began time.Time
 	// listing is older than the snapshot, so all later changes of its tables are published.
 	listing *listing
 	// source has the values of the field "source".
@@ -66,8 +64,8 @@ func (s *source) beginSnapshot(ctx context.Context, l *listing, isTemporary bool
 		d.close()
 		return nil, err
 	}
-	n := &snapshot{database: d, lsn: lsn, began: time.Now(), listing: l}
-	n.source = s.sourceValues(s.server.Database.Text, n.began.Truncate(time.Microsecond), next)
+	n := &snapshot{database: d, lsn: lsn, listing: l}
+	n.source = s.sourceValues(s.server.Database.Text, time.Now().Truncate(time.Microsecond), next)
 	n.source[sourceSequence] = fmt.Sprintf(`[null,"%d"]`, uint64(lsn))
 	n.source[sourceLSN] = int64(lsn)
 	return n, nil
@@ -120,7 +118,7 @@ func (s *source) isComplete(oid uint32, old membership, l *listing) bool {
 // unread forgets the tables that are not captured or not complete any more, and returns those to
 // read. One that has been read in part is the first.
 func (s *source) unread(l *listing) (tables []*listed) {
-	s.forgetRenamed(l)
+	s.takeNames(l)
 	maps.DeleteFunc(s.read, func(oid uint32, m membership) bool {
 		hasLeft := !s.isComplete(oid, m, l)
 		if hasLeft {

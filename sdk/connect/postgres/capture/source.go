@@ -39,8 +39,6 @@ type source struct {
 	compared *listing
 	// followed is the listing that [source.followPublished] has seen last.
 	followed *listing
-	// staleBefore is the time before which a listing may lack a table that the position has passed.
-	staleBefore time.Time
 	// confirmed is the LSN of the last offset that is durable. The slot never gets a later one.
 	confirmed atomic.Uint64
 	// isProven is set once the server's log is known to have the position's [history].
@@ -123,8 +121,8 @@ func (s *source) isCurrent(l *listing) bool {
 func (s *source) run(ctx context.Context, next *snapshot) error {
 	const patienceMin, patienceMax = 2 * time.Second, 10 * time.Minute
 	for patience := patienceMin; ; next = nil {
-		l, err := s.freshListing(ctx)
-		if err == nil && next == nil && !s.isCurrent(l) {
+		var err error
+		if l := s.listing.Load(); next == nil && !s.isCurrent(l) {
 			next, err = s.beginSnapshot(ctx, l, true, patience)
 		}
 		var pause time.Duration
@@ -138,7 +136,6 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 		case next != nil:
 			err = s.readSnapshot(ctx, next)
 			next.close()
-			s.staleBefore = next.began
 			if errors.Is(err, errStale) {
 				err = sleep(ctx, time.Second)
 			}
@@ -153,7 +150,7 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 		case err != nil:
 			return err
 		}
-		if err := s.follow(ctx, l, pause); err != nil {
+		if err := s.follow(ctx, pause); err != nil {
 			return err
 		}
 	}

@@ -31,8 +31,6 @@ const (
 type stream struct {
 	*source
 	*replication
-	// known is the listing at the beginning.
-	known *listing
 	// until is the position at which the stream ends, or 0.
 	until pglogrepl.LSN
 
@@ -56,13 +54,13 @@ type stream struct {
 
 // catchUp streams the changes before a snapshot.
 func (s *source) catchUp(ctx context.Context, n *snapshot) error {
-	r := &stream{source: s, known: n.listing, until: n.lsn}
+	r := &stream{source: s, until: n.lsn}
 	return r.run(ctx, func() bool { return false })
 }
 
 // follow streams until a snapshot is needed, and for some time at least.
-func (s *source) follow(ctx context.Context, l *listing, atLeast time.Duration) error {
-	r, end, checked := &stream{source: s, known: l}, time.Now().Add(atLeast), (*listing)(nil)
+func (s *source) follow(ctx context.Context, atLeast time.Duration) error {
+	r, end, checked := &stream{source: s}, time.Now().Add(atLeast), (*listing)(nil)
 	return r.run(ctx, func() bool {
 		latest := s.listing.Load()
 		if latest == checked || time.Now().Before(end) {

@@ -38,8 +38,8 @@ func testForeignPublication(r *rig) {
 	r.offsets = nil
 	r.start("publication.name=dbz_publication", "snapshot.mode=no_data")
 	r.drain()
-	r.exec("CREATE TABLE brief (id int PRIMARY KEY); INSERT INTO brief VALUES (1); DROP TABLE brief")
-	r.expect(r.drain(), "brief c {id:1} null {id:1}")
+	r.exec("CREATE UNLOGGED TABLE late (id int PRIMARY KEY); INSERT INTO late VALUES (1); ALTER TABLE late SET LOGGED; INSERT INTO late VALUES (2)")
+	r.expect(r.take(2), "late r {id:1} null {id:1}", "late r {id:2} null {id:2}")
 
 	other := r.task()
 	other.Name = "other"

@@ -43,19 +43,6 @@ func (s *source) watch(ctx context.Context) error {
 	}
 }
 
-// freshListing returns the current listing. With a publication for all tables the stream takes a
-// table that is not listed as new, so the listing must not be stale.
-func (s *source) freshListing(ctx context.Context) (*listing, error) {
-	for {
-		if l := s.listing.Load(); !l.isAllTables || l.began.After(s.staleBefore) {
-			return l, nil
-		}
-		if err := sleep(ctx, linger); err != nil {
-			return nil, err
-		}
-	}
-}
-
 // share makes a listing the current one, and reports what has changed in it.
 func (s *source) share(l *listing) {
 	var before map[string]string

@@ -1,0 +1,80 @@
+package capture
+
+import (
+	"context"
+	"maps"
+
+	"github.com/jackc/pglogrepl"
+)
+
+// isRenamed reports whether a table has been read under another name than it has now.
+func (s *source) isRenamed(t *listed) bool {
+	k, isKnown := s.at.Known[t.oid]
+	return isKnown && s.hasRows(t.oid) && k.Name != t.String()
+}
+
+// takeNames gives the tables the names under which a snapshot reads them.
+func (s *source) takeNames(l *listing) {
+	s.remember()
+	s.compareLayouts()
+	s.at.Known = maps.Clone(s.at.Known)
+	for oid, t := range l.captured {
+		if s.isRenamed(t) {
+			s.moveTopic(t)
+		}
+		if !s.hasRows(oid) {
+			s.at.Known[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files, t.links}
+		}
+	}
+	s.remembered = nil
+}
+
+// moveTopic has a renamed table read again, into the topic of its new name. Its changes until then
+// go there too, unless it has no key: the reading would repeat those.
+func (s *source) moveTopic(t *listed) {
+	k, l := s.at.Known[t.oid], s.at.Layouts[t.oid]
+	s.warnStale(k.Name, withRepeats("renamed", t))
+	if !t.hasKey {
+		s.forget(t.oid)
+		return
+	}
+	k.Name = t.String()
+	s.at.Known = maps.Clone(s.at.Known)
+	s.at.Known[t.oid] = k
+	l.IsAltered = true
+	l.IsPartial = true
+	s.setLayout(t.oid, l)
+}
+
+// forget makes a table unread.
+func (s *source) forget(oid uint32) {
+	delete(s.read, oid)
+	s.at.Tables = nil
+	if s.at.Border != nil && s.at.Border.Table == oid {
+		s.at.Border = nil
+	}
+}
+
+// followName gives a description the name of the topic for its changes. If the table has been
+// renamed, the next listing decides that, so a passing name gets no topic.
+func (r *stream) followName(ctx context.Context, described *pglogrepl.RelationMessage) (hasTopic bool, err error) {
+	oid := described.RelationID
+	if k, isKnown := r.at.Known[oid]; !isKnown || k.Name == described.Namespace+"."+described.RelationName {
+		return r.captures(described.Namespace, described.RelationName), nil
+	}
+	if err := r.awaitListing(ctx); err != nil {
+		return false, err
+	}
+	now := r.remembered.captured[oid]
+	if now == nil {
+		r.warnLeft(oid, r.remembered)
+		r.forget(oid)
+		return false, nil
+	}
+	if r.isRenamed(now) {
+		r.moveTopic(now)
+	}
+	described.Namespace = now.schema
+	described.RelationName = now.name
+	return r.hasRows(oid), nil
+}
