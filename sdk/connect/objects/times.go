@@ -35,6 +35,12 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 		return r.Time, nil
 	}
 	field, _ := fieldAt(r.Value, p.timeField)
+	if field.Value == nil && isRemoval(r.Value) {
+		field, _ = fieldAt(r.Value, "before."+strings.TrimPrefix(p.timeField, "after."))
+		if field.Value == nil {
+			return r.Time, nil
+		}
+	}
 	field = exact.WithUnit(field, exact.Unit(r, strings.TrimPrefix(strings.TrimPrefix(p.timeField, "after."), "before.")))
 	unit := ""
 	if field.Schema != nil {
@@ -73,6 +79,14 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 		}
 	}
 	return now, fmt.Errorf("it has no time in the field %q, which timestamp.field names", p.timeField)
+}
+
+// isRemoval reports whether a value is the change event of a delete or truncate, also a flat one.
+func isRemoval(value connect.Data) bool {
+	op, _ := value.Field("op")
+	_, hasAfter := value.Field("after")
+	deleted, _ := value.Field("__deleted")
+	return hasAfter && (op.Value == "d" || op.Value == "t") || deleted.Value == "true"
 }
 
 // floor rounds a time down to a multiple of a span on the clock of its zone.
