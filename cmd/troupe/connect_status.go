@@ -46,7 +46,7 @@ func connectorRow(s client.Status) []any {
 		switch t.State {
 		case worker.Running:
 			running++
-			trouble = cmp.Or(trouble, t.Details["blocked"], recentError(t))
+			trouble = cmp.Or(trouble, t.Details["blocked"], recentError(t), reportedLoss(t))
 		case worker.Failed:
 			state = worker.Failed
 			failure = cmp.Or(failure, t.Trace)
@@ -63,6 +63,15 @@ func recentError(t client.TaskStatus) string {
 		return ""
 	}
 	return text.Duration(ago) + " ago: " + t.LastError
+}
+
+func reportedLoss(t client.TaskStatus) string {
+	for _, name := range []string{"lost", "missing rows", "missing deletes"} {
+		if detail := t.Details[name]; detail != "" {
+			return name + ": " + detail
+		}
+	}
+	return ""
 }
 
 func sinkLag(s client.Status) any {

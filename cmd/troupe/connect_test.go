@@ -64,6 +64,7 @@ func TestConnectDeleteShowsWhatStays(t *testing.T) {
 func TestConnectListShowsTroubleOfARunningTask(t *testing.T) {
 	for want, task := range map[string]client.TaskStatus{
 		"since noon":    {Details: map[string]string{"blocked": "since noon"}},
+		"lost: some":    {Details: map[string]string{"lost": "some"}},
 		" ago: timeout": {LastError: "timeout", LastErrorTime: time.Now()},
 		"-":             {LastError: "timeout", LastErrorTime: time.Now().Add(-time.Hour)},
 	} {

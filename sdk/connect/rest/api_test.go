@@ -28,7 +28,7 @@ func TestAPI(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *fixture){"requests": testRequests, "unknown connector": testUnknown,
 		"wrong settings": testWrongSettings, "life": testLife, "names": testNames, "failure": testFailure, "plugins": testPlugins,
 		"loggers": testLoggers, "origins": testOrigins, "users": testUsers, "guesses": testGuesses, "TLS": testTLS,
-		"connections": testConnections} {
+		"connections": testConnections, "details": testDetailsInMetrics} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, f)
@@ -120,6 +120,11 @@ func testLife(t *testing.T, f *fixture) {
 	f.expect(t, "DELETE"+c+"?purge=True", 204, "")
 	f.expect(t, creation, 201, "")
 	f.expect(t, "GET"+c+"/offsets", 200, `{"offsets":[]}`)
+}
+
+func testDetailsInMetrics(t *testing.T, f *fixture) {
+	f.expect(t, "PUT /connectors/lossy/config {"+class+"}", 201, "")
+	f.await(t, "GET /metrics", `troupe_connect_task_detail{connector="lossy",task="0",detail="lost"} 1`)
 }
 
 func testNames(t *testing.T, f *fixture) {

@@ -55,8 +55,9 @@ func (s *Server) metrics(r *request) (response, error) {
 	records := metric.Counter("troupe_connect_records_total", "Records that a task has copied.")
 	skipped := metric.Counter("troupe_connect_skipped_records_total", "Bad records that a task has left out.")
 	failures := metric.Counter("troupe_connect_task_failures_total", "Failures after which a task has started again.")
+	details := metric.Gauge("troupe_connect_task_detail", "1 for each detail in the status of a task, such as lost.")
 	samples := metric.Samples{}
-	samples.Declare(connectors, lag, tasks, records, skipped, failures)
+	samples.Declare(connectors, lag, tasks, records, skipped, failures, details)
 	samples.Add(healthy, 0)
 	if s.worker.Health() == nil {
 		samples.Add(healthy, 1)
@@ -72,6 +73,9 @@ func (s *Server) metrics(r *request) (response, error) {
 			samples.Add(records, t.Records, labels...)
 			samples.Add(skipped, t.Skipped, labels...)
 			samples.Add(failures, t.Failures, labels...)
+			for name := range t.Details {
+				samples.Add(details, 1, append(labels, "detail", name)...)
+			}
 		}
 	}
 	var content strings.Builder

@@ -48,6 +48,9 @@ func connectors() []*connect.Connector {
 			if t.Config.Bool("fail") {
 				return nil, errors.New("the other side is down")
 			}
+			if t.Name == "lossy" {
+				t.Report("lost", "a file")
+			}
 			return &greeter{isDone: len(t.Offsets) > 0}, nil
 		}}
 	sink := &connect.Connector{Class: "test.DrainConnector",
