@@ -41,6 +41,7 @@ func TestCapture(t *testing.T) {
 		"keymodes": testKeyFormsBySettings, "chained": testOffsetsOfASink, "keytypes": testKeyTypesWithSpellings,
 		"compacted": testCompactedTopic, "awhile": testExcludedForAWhile, "reconfigured": testChangedSettings, "revoked": testRevokedSelect,
 		"shared": testSharedSlot, "locked": testStreamPassesALockedTable, "successor": testKeylessSuccessor, "relisted": testReadingAgainByTheLists,
+		"unseen": testUnseenMigrations,
 	} {
 		running.Go(func() { // they mostly wait, so -parallel should not limit them
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

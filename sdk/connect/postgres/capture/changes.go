@@ -74,6 +74,7 @@ func (r *stream) apply(ctx context.Context, lsn pglogrepl.LSN, data []byte) (err
 		r.at.Commit = t.commit
 		r.at.Changes = t.changes
 	}
+	r.described = 0
 	if m.isShort {
 		return errMalformed
 	}
@@ -100,6 +101,7 @@ func (r *stream) noteRelation(data []byte) error {
 		return errMalformed
 	}
 	r.relations[described.RelationID] = &relation{described: described}
+	r.described = described.RelationID
 	return nil
 }
 
@@ -198,6 +200,9 @@ func (r *stream) readRows(t *table, m *message) (before, after []cell, err error
 func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *message) error {
 	t, err := r.table(ctx, uint32(m.number(4)))
 	if t == nil {
+		return err
+	}
+	if err := r.followPart(ctx, t); err != nil {
 		return err
 	}
 	before, after, err := r.readRows(t, m)

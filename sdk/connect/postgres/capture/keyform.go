@@ -23,15 +23,15 @@ func keySchemaOf(attributes []attribute) (hash uint32) {
 
 // keyFormOf returns 0 without a key. Integers and texts keep their values when they are widened.
 func keyFormOf(attributes []attribute) (hash uint32) {
-	for _, a := range attributes {
+	for place, a := range attributes {
 		switch {
 		case a.Key == "":
 		case a.Type == pgtype.Int2OID, a.Type == pgtype.Int4OID, a.Type == pgtype.Int8OID:
-			hash = checksum(hash, a.Name, " integer")
+			hash = checksum(hash, place, a.Name, " integer")
 		case a.Type == pgtype.TextOID, a.Type == pgtype.VarcharOID:
-			hash = checksum(hash, a.Name, " text")
+			hash = checksum(hash, place, a.Name, " text")
 		default:
-			hash = checksum(hash, a.Name, a.Type, a.Modifier)
+			hash = checksum(hash, place, a.Name, a.Type, a.Modifier)
 		}
 	}
 	return hash

@@ -30,7 +30,8 @@ func (k known) equal(other known) bool {
 
 // remember brings the position up to the latest listing, and reports whether that has changed it.
 func (s *source) remember() bool {
-	l := s.listing.Load()
+	s.compareLayouts()
+	l := s.compared
 	if l == s.remembered {
 		return false
 	}

@@ -1,6 +1,11 @@
 package capture
 
-import "slices"
+import (
+	"context"
+	"slices"
+)
+
+const partGoneCause = "a partition was detached, dropped, truncated or rewritten"
 
 // part is a partition of a table. PostgreSQL publishes only the changes that it has while it is
 // attached and logged.
@@ -32,45 +37,60 @@ func (l *listed) hasLogged(oids []uint32) bool {
 	return slices.ContainsFunc(l.parts, func(p part) bool { return !p.isUnlogged && slices.Contains(oids, p.oid) })
 }
 
-// arrivalSince returns how a partition may have brought rows without events, or "". files are the
-// sorted ones of the earlier partitions, of which gone are not there any more.
+// arrivalSince looks at the partitions that have new files. cause is set if one was attached.
 //
-// A table's first file has its OID. So a further partition with another file was rewritten before
-// it was seen, as by SET LOGGED.
-func (l *listed) arrivalSince(files []uint32, gone int) string {
-	rewritten := 0
+// A table's first file has its OID. So a partition with another one was rewritten, as by SET LOGGED
+// or TRUNCATE, which the catalog does not tell apart.
+func (l *listed) arrivalSince(old known) (cause string, isRewritten bool) {
 	for _, p := range l.parts {
-		switch _, isKnown := slices.BinarySearch(files, p.file); {
-		case isKnown:
-		case p.isAttached:
-			return "a table was attached as a partition"
-		case p.file != p.oid:
-			rewritten++
+		if _, isKnown := slices.BinarySearch(old.Files, p.file); isKnown {
+			continue
 		}
+		if p.isAttached && old.Links != l.links {
+			cause = "a table was attached as a partition"
+		}
+		isRewritten = isRewritten || p.file != p.oid
 	}
-	if rewritten > gone {
-		return "a new partition may have been unlogged"
-	}
-	return ""
+	return cause, isRewritten
 }
 
 // compareParts reports the rows that partitions have taken away or brought without events.
 func (s *source) compareParts(old known, t *listed) {
-	gone := 0
-	for _, file := range old.Files {
-		if _, exists := slices.BinarySearch(t.files, file); !exists {
-			gone++
-		}
+	isGone := func(file uint32) bool {
+		_, exists := slices.BinarySearch(t.files, file)
+		return !exists
 	}
-	if gone > 0 {
-		s.warnStale(t.String(), "a partition was detached, dropped, truncated or rewritten")
+	cause, isRewritten := t.arrivalSince(old)
+	if isRewritten || slices.ContainsFunc(old.Files, isGone) {
+		s.warnStale(t.String(), partGoneCause)
 	}
 	if old.Links != 0 && old.Links != t.links && slices.Equal(old.Files, t.files) {
 		s.warnStale(t.String(), "a partition was detached and attached again, and its changes meanwhile have no events")
 	}
-	if cause := t.arrivalSince(old.Files, gone); cause != "" && old.Links != t.links {
+	if cause == "" && isRewritten && !s.at.Layouts[t.oid].IsAltered {
+		cause = "only if a rewritten partition was unlogged"
+	}
+	if cause != "" {
 		s.task.Log.Warn("a topic may lack the rows that a partition has brought", "table", t.String(), "cause", cause)
 		s.at.Lacking = appendLatest(s.at.Lacking, t.String()+" ("+cause+")")
 		s.reportNotes()
 	}
+}
+
+// followPart reports a partition that has changes and is gone before a listing shows it. Before its
+// first change, pgoutput describes its table and then itself.
+func (r *stream) followPart(ctx context.Context, t *table) error {
+	isListed := func() bool {
+		p := r.remembered.all[r.described]
+		table := r.remembered.all[t.oid]
+		return table == nil || p != nil && slices.Contains(p.names, table.String())
+	}
+	if r.described == 0 || r.described == t.oid || isListed() {
+		return nil
+	}
+	err := r.awaitListing(ctx)
+	if err == nil && !isListed() {
+		r.warnStale(t.String(), partGoneCause)
+	}
+	return err
 }

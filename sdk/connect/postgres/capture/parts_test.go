@@ -1,6 +1,9 @@
 package capture
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 func testUnloggedPartition(r *rig) {
 	r.exec(`CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE UNLOGGED TABLE p1 PARTITION OF p FOR VALUES IN (1)`)
@@ -16,7 +19,7 @@ func testUnloggedPartition(r *rig) {
 	r.exec("CREATE UNLOGGED TABLE p2 PARTITION OF p FOR VALUES IN (2); INSERT INTO p VALUES (2); ALTER TABLE p2 SET LOGGED")
 	r.start()
 	r.drain()
-	r.contains(r.detail("missing rows"), "public.p (a new partition may have been unlogged)")
+	r.contains(r.detail("missing rows"), "public.p (only if a rewritten partition was unlogged)")
 }
 
 func testAttachedPartition(r *rig) {
@@ -73,4 +76,36 @@ func testNewPrefixAndSlot(r *rig) {
 		r.must(err)
 		return facts["earlier slots"] != ""
 	})
+}
+
+// testUnseenMigrations alters tables while no listing is made.
+func testUnseenMigrations(r *rig) {
+	const filled = "CREATE TABLE #2 PARTITION OF # DEFAULT; INSERT INTO # VALUES (2);"
+	cases := []struct{ table, migration, detail string }{
+		{"kept", filled, ""},
+		{"dropped", filled + "DROP TABLE #2", "missing deletes"},
+		{"detached", filled + "ALTER TABLE # DETACH PARTITION #2", "missing deletes"},
+		{"emptied", filled + "COMMIT; TRUNCATE #2", "missing deletes"},
+		{"loaded", "ALTER TABLE #1 SET UNLOGGED; INSERT INTO # VALUES (1); ALTER TABLE #1 SET LOGGED", "missing rows"},
+		{"rekeyed", "ALTER TABLE # DROP id, ADD id int, ADD PRIMARY KEY (k, id)", "missing deletes"},
+	}
+	for _, c := range cases {
+		r.exec(strings.ReplaceAll(`CREATE TABLE # (k int, id int DEFAULT 1, PRIMARY KEY (k, id)) PARTITION BY LIST (k);
+			CREATE TABLE #1 PARTITION OF # FOR VALUES IN (1)`, "#", c.table))
+	}
+	r.start("publish.via.partition.root=true")
+	r.drain()
+	r.stop()
+	for _, c := range cases {
+		r.exec(strings.ReplaceAll(c.migration, "#", c.table))
+	}
+	r.start()
+	r.drain()
+	for _, c := range cases[1:] {
+		r.contains(r.detail(c.detail), "public."+c.table+" (")
+	}
+	r.contains(r.detail("missing deletes"), "public.rekeyed (the key has another form")
+	if reports := fmt.Sprint(r.detail("missing deletes"), r.detail("missing rows")); strings.Contains(reports, "public.kept") {
+		r.Errorf("a new partition is reported: %s", reports)
+	}
 }

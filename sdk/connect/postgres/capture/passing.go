@@ -33,7 +33,6 @@ func (h horizon) has(transaction uint32) bool {
 func (r *stream) describe(ctx context.Context, described pglogrepl.RelationMessage) (*table, error) {
 	oid := described.RelationID
 	r.remember()
-	r.compareLayouts()
 	if hasTopic, err := r.followName(ctx, &described); !hasTopic {
 		return nil, err
 	}
@@ -88,6 +87,5 @@ func (r *stream) awaitListing(ctx context.Context) error {
 		}
 	}
 	r.remember()
-	r.compareLayouts()
 	return nil
 }

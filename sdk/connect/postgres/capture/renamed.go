@@ -16,7 +16,6 @@ func (s *source) isRenamed(t *listed) bool {
 // takeNames gives the tables the names under which a snapshot reads them.
 func (s *source) takeNames(l *listing) {
 	s.remember()
-	s.compareLayouts()
 	s.at.Known = maps.Clone(s.at.Known)
 	for oid, t := range l.captured {
 		if s.isRenamed(t) {

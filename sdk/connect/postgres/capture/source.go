@@ -159,7 +159,6 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 // flush hands the records so far to Poll, with the position after them.
 func (s *source) flush(ctx context.Context) error {
 	s.remember()
-	s.compareLayouts()
 	lsn, isFinal := uint64(s.at.LSN), s.at.IsFinal
 	batch := connect.Batch{Records: s.cut(), Offsets: []connect.Offset{{Partition: s.partition(), Position: s.at.fields(s.read)}},
 		Done: func(_ int, err error) {

@@ -38,6 +38,8 @@ type stream struct {
 	awaitsLast bool
 
 	relations map[uint32]*relation
+	// described is the OID in the previous message, or 0 if that was no description.
+	described uint32
 	// transaction is the one that is being received; its commit is 0 between transactions.
 	transaction transaction
 	// oldRow and newRow are buffers.
