@@ -356,7 +356,7 @@ func (w *world) moveStart(r *replica) {
 }
 
 // truncate starts a truncation when no commit is in flight. Until the first commit after it is
-// answered, a crash may leave the log truncated or not.
+// answered, a crash may leave any prefix of the records above the cut.
 func (w *world) truncate(r *replica, by int64) {
 	w.drain()
 	if r.down || by == 0 || r.end()-by < r.start {
@@ -370,7 +370,9 @@ func (w *world) truncate(r *replica, by int64) {
 	r.acked = 0
 	w.commit(r, &message.Commit{BaseOffset: r.cut, LogEnd: r.cut, Truncate: true})
 	r.sent[0] = r.acked // a crash may still undo an earlier truncation without a commit after it
-	r.states = append(r.states, state{describe(r.log[:r.cut]), r.cut, r.start})
+	for end := r.end() - 1; end >= r.cut; end-- {
+		r.states = append(r.states, state{describe(r.log[:end]), end, r.start})
+	}
 }
 
 // cut truncates the log. A crash may undo that as long as nothing is appended.
