@@ -71,7 +71,7 @@ func (d *drive) await(when string, after time.Time) {
 	want := d.producers * int(d.partitions)
 	for end := time.Now().Add(30 * time.Second); d.ackedSince(after) < want; time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			d.t.Fatalf("%s: for 30 s only %d of %d streams were acknowledged", when, d.ackedSince(after), want)
+			d.t.Fatalf("%s: for 30 s only %d of %d streams were acknowledged: %s", when, d.ackedSince(after), want, d.progress())
 		}
 	}
 }

@@ -99,6 +99,17 @@ func (l *ledger) ackedSince(t time.Time) (n int) {
 	return n
 }
 
+// progress describes the streams for a failure.
+func (l *ledger) progress() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	ages := map[stream]time.Duration{}
+	for s, at := range l.lastAck {
+		ages[s] = time.Since(at).Round(time.Millisecond)
+	}
+	return fmt.Sprintf("the last were %+v ago, and the first errors are %v", ages, l.failed[:min(3, len(l.failed))])
+}
+
 func (l *ledger) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
