@@ -55,8 +55,9 @@ func (m *matching) apply() {
 			m.changes = append(m.changes, connect.Offset{Partition: partitionOf(name)})
 		}
 	}
+	m.noteSince(next)
 	for _, t := range changed {
-		m.changes = append(m.changes, t.offset())
+		m.changes = append(m.changes, m.offsetOf(t))
 	}
 	m.tracks = next
 	m.reportFiles()

@@ -67,6 +67,6 @@ func (s *source) reopen(d deletedFile, info os.FileInfo) bool {
 		s.changes = append(s.changes, connect.Offset{Partition: partitionOf(d.read.name)})
 	}
 	s.tracks[t.name] = t
-	s.changes = append(s.changes, t.offset())
+	s.changes = append(s.changes, s.offsetOf(t))
 	return true
 }

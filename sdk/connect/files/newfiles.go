@@ -25,6 +25,8 @@ type family struct {
 	// isInPlace is set if the name still has its file. A log without times can have been truncated
 	// during a stop all the same, and have got the same lines again.
 	isInPlace bool
+	// isNew is set if no scan has seen the name. Files that the pattern names then stand alone.
+	isNew bool
 }
 
 // hasMissed reports whether a file had the family's name while nobody looked.
@@ -96,6 +98,7 @@ func (m *matching) rotatedFamilies() families {
 		f.hasInfix = f.hasInfix || isRotationOf(known.name, t.origin, true) && !isRotationOf(known.name, t.origin, false)
 		byOrigin[t.origin] = f
 	}
+	m.addNewFamilies(byOrigin)
 	all := families{}
 	for origin, f := range byOrigin {
 		f.isInPlace = isInPlace[origin]
@@ -135,6 +138,7 @@ func (odd oddNames) mayHaveMissed(e entry) bool {
 
 func (m *matching) addNewFiles() error {
 	rotated, odd := m.rotatedFamilies(), m.findOddNames()
+	hasMissed := func(f family, e entry) bool { return f.hasMissed(e) && !(f.isNew && m.isNamed(e.name)) }
 	for _, e := range m.sorted {
 		if m.taken[e.name] {
 			continue
@@ -146,7 +150,7 @@ func (m *matching) addNewFiles() error {
 			continue
 		}
 		origin := e.name
-		if f, isMissed := rotated.find(e, family.hasMissed); isMissed {
+		if f, isMissed := rotated.find(e, hasMissed); isMissed {
 			origin = f.origin
 			isBackup, err := m.noteBackup(e, f)
 			if err != nil {

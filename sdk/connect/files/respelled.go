@@ -25,7 +25,7 @@ func (s *source) adoptRespelled(earlier []*track) error {
 		t.name = name
 		t.origin = path + origin
 		s.tracks[name] = t
-		s.changes = append(s.changes, t.offset())
+		s.changes = append(s.changes, s.offsetOf(t))
 	}
 	return err
 }

@@ -37,12 +37,7 @@ type matching struct {
 
 // reconcile finds the file of each track, and begins tracks for new files. It returns false, and
 // changes nothing, if files were renamed or truncated meanwhile.
-func (s *source) reconcile() (isStable bool, err error) {
-	directories := map[string]bool{}
-	for _, t := range s.tracks {
-		prefix, _ := filepath.Split(t.origin)
-		directories[prefix] = true
-	}
+func (s *source) reconcile(directories map[string]bool) (isStable bool, err error) {
 	m := matching{source: s, byInode: map[uint64][]entry{}, found: map[*track]entry{}, taken: map[string]bool{}, copies: listing{}}
 	m.files, err = s.list(directories)
 	if err != nil {

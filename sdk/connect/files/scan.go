@@ -95,7 +95,7 @@ func (s *source) scan() (isStable bool, err error) {
 		return false, err
 	}
 	if !isPlain {
-		return s.reconcile()
+		return s.reconcile(s.directoriesOf(l))
 	}
 	for name, e := range l {
 		s.tracks[name].see(e)

@@ -35,6 +35,10 @@ type source struct {
 
 	// tracks are by their present names.
 	tracks map[string]*track
+	// since is the time of the connector's first scan, in nanoseconds since 1970, or 0 before it.
+	// awaitsFile is set while an offset for the pattern has it.
+	since      int64
+	awaitsFile bool
 	// isScanned is set if a file with an unchanged size and time need not be checked.
 	isScanned bool
 	// knownCopies has the files that were last left unread as copies.
@@ -62,8 +66,13 @@ func openSource(_ context.Context, t *connect.SourceTask) (connect.Source, error
 		finishAfter: c.Duration("finish.idle.ms"), tracks: map[string]*track{}}
 	var earlier []*track
 	for _, o := range t.Offsets {
+		s.since = max(s.since, sinceIn(o.Position))
 		switch loaded := loadTrack(o); {
 		case o.Position == nil:
+		case o.Position["awaited"] == true && loaded.name != s.pattern:
+			s.changes = append(s.changes, connect.Offset{Partition: o.Partition})
+		case o.Position["awaited"] == true:
+			s.awaitsFile = true
 		case s.isNamed(loaded.origin):
 			s.tracks[loaded.name] = loaded
 		default:
@@ -177,7 +186,7 @@ func (s *source) read(t turn) (connect.Batch, error) {
 	if t.isDrained && !t.isDetached && (isPacked(t.name) || len(s.queue) > openFilesMax) {
 		t.close()
 	}
-	batch.Offsets = []connect.Offset{t.offset()}
+	batch.Offsets = []connect.Offset{s.offsetOf(t.track)}
 	return batch, nil
 }
 
