@@ -34,7 +34,7 @@ func TestPostgres(t *testing.T) {
 		"scrubbed": testScrubbedCopy, "encoded": testEncodedBytes, "audit": testAuditTable,
 		"unmoved": testKeyChangesWithoutTheirCreate, "routed": testRoutedKeyChange, "units": testUnits, "partitions": testMissingPartition,
 		"clusters": testSeveralClusters, "vectors": testVectors, "compacted": testCompactedTopics, "gone": testGoneRow,
-		"history": testInsertedPlaceholders,
+		"history": testInsertedPlaceholders, "rehearsal": testBadRecordsAddNoColumns,
 		"partial": testPartialUpserts, "forms": testFormsWithoutSchemas, "value_keys": testKeysInValues, "told": testModesOfDebezium,
 		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,
 		"restored": testRestoredBroker, "dropped": testDroppedTable, "rounded": testRoundedKeys, "older": testOlderOffsets,

@@ -54,6 +54,8 @@ type row struct {
 	// event is the op of a change event.
 	event                string
 	isEvent, isTombstone bool
+	// isPlain is set for plain JSON, whose values alone decide the types of new columns.
+	isPlain bool
 	// lacksValues is set if unchanged values were taken out of fields.
 	lacksValues bool
 	// isPartial is set if another row of the same record follows.
@@ -98,6 +100,7 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	if !isDelete {
 		prefix = exact.ValueHeader
 		o.readValue(r, record, value)
+		r.isPlain = !r.isEvent && isPlainJSON(record) && !isFlattened(record)
 	}
 	if err := r.checkNested(record); err != nil {
 		return err

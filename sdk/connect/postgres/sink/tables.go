@@ -79,13 +79,17 @@ func (s *sink) loadTable(ctx context.Context, d *destination) error {
 			return err
 		}
 		s.reportEffects(t, known)
-		s.stages++
-		t.stage = fmt.Sprintf("pg_temp.troupe_stage_%d", s.stages)
+		t.stage = s.newStage()
 		s.tables[t.name] = t
 	}
 	d.table = s.tables[t.name]
 	d.table.checkedIn = s.transaction
 	return nil
+}
+
+func (s *sink) newStage() string {
+	s.stages++
+	return fmt.Sprintf("pg_temp.troupe_stage_%d", s.stages)
 }
 
 // retire writes the changes for an outdated definition, if there is one.
@@ -136,6 +140,11 @@ func (s *sink) extendTable(ctx context.Context, d *destination, r *row) error {
 	}
 	if err != nil {
 		return fmt.Errorf("creating or extending the table %s: %w", d.name, err)
+	}
+	if r.isPlain {
+		if err := s.rehearse(ctx, d.name, r); err != nil {
+			return err
+		}
 	}
 	s.task.Log.Info("created or extended a table", "table", d.name.String(), "columns", len(columns))
 	return s.commitDefinition(ctx, d)
