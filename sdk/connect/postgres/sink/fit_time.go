@@ -6,12 +6,22 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"time"
 )
 
 var errTimeForm = errors.New("the text is no day or time in a known form: write it as in 2024-01-31 10:30:00")
 
 var errDayOrder = errors.New("the date can begin with the day or the month: write it as in 2024-01-31, " +
 	"or read it with TimestampConverter and its format")
+
+var errZone = errors.New("the zone has several meanings, and PostgreSQL takes UTC+2 as west of Greenwich: " +
+	"write a bare offset such as +02:00, or a name such as Asia/Kolkata")
+
+// doubtfulZone finds an offset after a name, whose sign POSIX inverts, and the abbreviations that
+// large regions share.
+var doubtfulZone = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)(^|[^a-z/])((utc|z|[a-z]{1,3}t)[-+]?[0:]*[1-9]|[aic]st\b)`)
+})
 
 // shortFirst finds a date of numbers that does not begin with a whole year.
 var shortFirst = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z,\s]*\d\d?[-/. ]+\d\d?[-/. ]+\d`) })
@@ -43,6 +53,8 @@ func (c *column) checkTime(text []byte) error {
 	switch {
 	case c.kind == "date" && !isMidnight, c.kind != "timetz" && c.kind != "timestamptz" && !isUTC(zone):
 		return errCut
+	case hasDoubtfulZone(date, zone):
+		return errZone
 	case c.kind == "time" || c.kind == "timetz":
 		if bytes.ContainsAny(date, "0123456789") {
 			return errCut
@@ -55,6 +67,13 @@ func (c *column) checkTime(text []byte) error {
 		return errTimeForm
 	}
 	return nil
+}
+
+func hasDoubtfulZone(date, zone []byte) bool {
+	if zone == nil && len(date) > len(time.DateOnly) && isISODate(date[:len(time.DateOnly)]) {
+		zone = date[len(time.DateOnly):]
+	}
+	return len(zone) > 1 && bytes.ContainsAny(zone, "TtZz") && doubtfulZone().Match(zone)
 }
 
 func (c *column) checkFraction(clock []byte) error {
