@@ -129,7 +129,7 @@ func TestWrongLoginModules(t *testing.T) {
 // TestOneStoreForEverything uses a file with several keys and the authority as key store and as
 // trust store, of the broker and of its client.
 func TestOneStoreForEverything(t *testing.T) {
-	const file = "../sdk/keystore/testdata/chain/aliases.pkcs12"
+	const file = "../internal/format/keystore/testdata/chain/aliases.pkcs12"
 	trust := []string{"ssl.truststore.location=" + file, "ssl.truststore.password=storepass"}
 	both := append([]string{"ssl.keystore.location=" + file, "ssl.keystore.password=storepass"}, trust...)
 	n, err := Start(configured(t, t.TempDir(), append(both, "listeners=SSL://127.0.0.1:0", "ssl.client.auth=required")...), io.Discard)

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/sdk/jaas"
+	"github.com/troupe-broker/troupe/internal/format/jaas"
 )
 
 // kafkaSecurity is the package of Kafka's login modules.

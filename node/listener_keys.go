@@ -14,7 +14,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"github.com/troupe-broker/troupe/sdk/ssl"
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
 
 // tokenKeys are the public keys that sign the tokens of OAUTHBEARER: a JWKS in a file or at a URL.

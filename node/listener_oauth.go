@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/sdk/ssl"
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/sdk/keystore"
-	"github.com/troupe-broker/troupe/sdk/ssl"
+	"github.com/troupe-broker/troupe/internal/format/keystore"
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/transport/kafka/tlsconfig"
 )
 

@@ -15,7 +15,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/sdk/properties"
+	"github.com/troupe-broker/troupe/internal/format/properties"
 )
 
 // Sources are the sources of a configuration, the weakest first.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/sdk/properties"
+	"github.com/troupe-broker/troupe/internal/format/properties"
 )
 
 // readProperties reads Kafka's server.properties.

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
 	"github.com/troupe-broker/troupe/actors/registry/validation"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // NewValidator returns what a node's connections and streams share to validate records. count gets

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 )
 
 const amountSchema = `{"type":"object","properties":{"amount":{"type":"integer"}},"required":["amount"]}`

@@ -3,7 +3,7 @@ package node
 import (
 	"runtime/debug"
 
-	"github.com/troupe-broker/troupe/sdk/schema/parse"
+	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
 )
 
 // parsedSchemasBytesMax is the size of the cache of parsed schemas on a node with much memory.

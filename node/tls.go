@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/sdk/keystore"
+	"github.com/troupe-broker/troupe/internal/format/keystore"
 )
 
 // The settings of TLS between nodes: all three, or none.

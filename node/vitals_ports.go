@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/troupe-broker/troupe/sdk/keystore"
+	"github.com/troupe-broker/troupe/internal/format/keystore"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/troupe-broker/troupe/sdk/jaas"
+	"github.com/troupe-broker/troupe/internal/format/jaas"
 )
 
 // sasl returns the mechanism to log in with. Brokers close the connection of a client that tries

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/sdk/properties"
-	"github.com/troupe-broker/troupe/sdk/ssl"
+	"github.com/troupe-broker/troupe/internal/format/properties"
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
 
 // synonyms maps librdkafka's names of properties to those of Java's clients.

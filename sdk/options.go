@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/properties"
+	"github.com/troupe-broker/troupe/internal/format/properties"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/troupe-broker/troupe/sdk/saslprep"
+	"github.com/troupe-broker/troupe/internal/format/saslprep"
 )
 
 // newSCRAM returns the mechanism SCRAM-SHA-256 or SCRAM-SHA-512.

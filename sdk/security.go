@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/ssl"
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
 
 // list returns the names of a map's keys for a message.

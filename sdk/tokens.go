@@ -19,7 +19,7 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 
-	"github.com/troupe-broker/troupe/sdk/ssl"
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
 
 // ErrNoToken is wrapped by the error of a login with OAUTHBEARER for which the client got no token.

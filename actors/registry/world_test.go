@@ -14,9 +14,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
 	"github.com/troupe-broker/troupe/actors/registry/catalogview"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
 	"github.com/troupe-broker/troupe/sim/check"
 	"github.com/troupe-broker/troupe/sim/world"
 )

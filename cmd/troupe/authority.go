@@ -17,7 +17,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/troupe-broker/troupe/sdk/keystore"
+	"github.com/troupe-broker/troupe/internal/format/keystore"
 )
 
 // authority is a certificate authority in a directory. Its key never leaves the directory.

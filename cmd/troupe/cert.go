@@ -17,7 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/sdk/keystore"
+	"github.com/troupe-broker/troupe/internal/format/keystore"
 )
 
 func newCert() *cobra.Command {

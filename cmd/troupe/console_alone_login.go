@@ -20,8 +20,8 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
-	"github.com/troupe-broker/troupe/sdk/ssl"
 	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 

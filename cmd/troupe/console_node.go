@@ -17,8 +17,8 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/connectors"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/format/saslprep"
 	"github.com/troupe-broker/troupe/node"
-	"github.com/troupe-broker/troupe/sdk/saslprep"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 

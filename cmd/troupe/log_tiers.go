@@ -7,9 +7,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/cmd/troupe/segment"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // noteTiers names the partitions whose older records are only in the object store, as far as the

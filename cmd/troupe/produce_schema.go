@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
 )
 
 // recordEncoder has the flags for the schemas of keys and values, and encodes JSON with them.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/backups"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/persistence/objstore"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // restoreFlags are the flags of troupe restore.

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	schemaformat "github.com/troupe-broker/troupe/sdk/schema/format"
+	schemaformat "github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 func newSchema() *cobra.Command {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	schemaformat "github.com/troupe-broker/troupe/sdk/schema/format"
+	schemaformat "github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/bufbuild/protocompile/parser/fastscan"
 	"golang.org/x/term"
 
-	schemaformat "github.com/troupe-broker/troupe/sdk/schema/format"
+	schemaformat "github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // schemaFile is a schema from a file or the standard input.

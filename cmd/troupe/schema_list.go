@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"golang.org/x/sync/errgroup"
 
-	schemaformat "github.com/troupe-broker/troupe/sdk/schema/format"
+	schemaformat "github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // checkHotPartitions names the partitions that get far more bytes than the others of their topic.

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 func (f *clusterFacts) hasNoController() bool { return f.Controller < 0 && f.quorumErr == nil }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // ExplainGroup reports why a group of either protocol is stuck, or that it is not. A missing group

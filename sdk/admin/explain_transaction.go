@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // ExplainTransaction reports why the transaction of a transactional ID is stuck, and whom it holds

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // Kind is the type of a setting's value.

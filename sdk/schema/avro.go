@@ -8,9 +8,9 @@ import (
 
 	library "github.com/twmb/avro"
 
+	"github.com/troupe-broker/troupe/internal/format/schemas/avro"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/sdk"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
-	"github.com/troupe-broker/troupe/sdk/schema/format/avro"
 )
 
 // Avro returns a codec for Avro. Types and the tag "avro" are those of github.com/twmb/avro: a

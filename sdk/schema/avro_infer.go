@@ -13,7 +13,7 @@ import (
 
 	library "github.com/twmb/avro"
 
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // box lets the library infer types other than structs.

@@ -13,10 +13,10 @@ import (
 
 	library "github.com/twmb/avro"
 
-	"github.com/troupe-broker/troupe/sdk/schema/format"
-	"github.com/troupe-broker/troupe/sdk/schema/format/avro"
+	"github.com/troupe-broker/troupe/internal/format/schemas/avro"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
 	"github.com/troupe-broker/troupe/sdk/schema/internal/cache"
-	"github.com/troupe-broker/troupe/sdk/schema/parse"
 )
 
 // The rows of stores and the records of internal topics carry their schema, so that they need no

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // An empty item takes two bytes in a record, and a whole struct in memory. So readers count first.

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"reflect"
 
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/sdk"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
 )
 
 // JSON returns a codec for JSON Schema. Values are converted by encoding/json, and numbers in an

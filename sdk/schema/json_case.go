@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // spellings has the names of a JSON Schema's properties. encoding/json ignores case, so it would

@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // object is an object of a schema in JSON.

@@ -13,10 +13,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
+	"github.com/troupe-broker/troupe/internal/format/schemas/protobuf"
 	"github.com/troupe-broker/troupe/sdk"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
-	"github.com/troupe-broker/troupe/sdk/schema/format/protobuf"
-	"github.com/troupe-broker/troupe/sdk/schema/parse"
 )
 
 // Protobuf returns a codec for Protocol Buffers. T is a pointer to a generated type.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/persistence/record"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
 	"github.com/troupe-broker/troupe/sim/check"
 )
 

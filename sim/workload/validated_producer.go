@@ -8,8 +8,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/persistence/record"
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
 	"github.com/troupe-broker/troupe/sim/check"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/schema"
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
 )
 
 // impatient returns a group that gives a record up after its first failure.

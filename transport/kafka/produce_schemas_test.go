@@ -12,9 +12,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/registry/catalogview"
 	"github.com/troupe-broker/troupe/actors/registry/validation"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	schemawire "github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/persistence/record"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
-	schemawire "github.com/troupe-broker/troupe/sdk/schema/wire"
 )
 
 // schemaHarness is a connection to a node whose topic t validates the ids of values.

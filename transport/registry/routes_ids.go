@@ -6,7 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 )
 
 // findRecent returns a version that the user may read. It needs no other node if this one knows

@@ -15,7 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // BodyBytesMax limits the body of a request. Escaping makes a schema longer.

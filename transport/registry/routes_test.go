@@ -13,7 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
-	"github.com/troupe-broker/troupe/sdk/schema/parse"
+	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
 )
 
 // listStore keeps the topic as a list of records.

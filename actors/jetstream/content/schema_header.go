@@ -5,8 +5,8 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/persistence/record"
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
 )
 
 // The headers that name a schema are binary, and those of NATS are text. So NATS clients get them

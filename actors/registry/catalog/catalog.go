@@ -13,7 +13,7 @@ import (
 
 	"github.com/tidwall/btree"
 
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 )
 
 // Version is a schema under a subject.

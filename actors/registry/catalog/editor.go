@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // Editor applies records to a copy of a catalog.

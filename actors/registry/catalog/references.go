@@ -6,7 +6,7 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // referrer records that a version refers to another, which need not exist yet.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/troupe-broker/troupe/sdk/schema/format"
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 )
 
 // Schema is what an id stands for. NewSchema makes one.

@@ -3,7 +3,7 @@ package catalog
 import (
 	"cmp"
 
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // Config has the settings of a subject or a context. Fields that are not set are inherited.

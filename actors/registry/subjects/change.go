@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // Parser parses schemas. A *parse.Cache is one.

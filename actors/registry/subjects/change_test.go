@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
-	"github.com/troupe-broker/troupe/sdk/schema/parse"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
 )
 
 func replay(records []catalog.Record) *catalog.Catalog {

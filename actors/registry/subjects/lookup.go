@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // Latest stands for the newest version in place of a number.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // configBytesMax limits the JSON of one config.

@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/persistence/record"
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
 )
 
 // Record is what a check reads of a record.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // Validator has what the checks of a node share. It is safe for concurrent use.

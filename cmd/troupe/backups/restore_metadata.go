@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/persistence/backup"
-	"github.com/troupe-broker/troupe/sdk/text"
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
 )
 

@@ -13,10 +13,10 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/remote"
-	"github.com/troupe-broker/troupe/sdk/text"
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // serveSite shows one page in place of all others while there are older nodes, since every page

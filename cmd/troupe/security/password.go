@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/troupe-broker/troupe/sdk/saslprep"
+	"github.com/troupe-broker/troupe/internal/format/saslprep"
 )
 
 // PasswordBytesMax is the size of the longest password, in bytes.

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // States of a connector in a run, besides those of tasks.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // VariableDecimalName is Debezium's name for a struct of "scale" and "value", a decimal whose scale

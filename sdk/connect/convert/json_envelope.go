@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // envelopeType returns the name of a type in an envelope.

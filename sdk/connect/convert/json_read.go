@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // ParseJSON returns the value of a JSON text without a schema: nil, or a bool, string, int64,

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
 )
 
 func jsonSchemaClass() *class {

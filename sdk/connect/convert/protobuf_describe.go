@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/scrub"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
 )
 
 const (

@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
-	"github.com/troupe-broker/troupe/sdk/schema/parse"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
 )
 
 type writerKey struct {

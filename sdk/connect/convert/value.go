@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // depthMax bounds the nesting of values and schemas.

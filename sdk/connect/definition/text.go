@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/troupe-broker/troupe/sdk/properties"
+	"github.com/troupe-broker/troupe/internal/format/properties"
 )
 
 const fileBytesMax = 4 << 20

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/filetime"
 	"github.com/troupe-broker/troupe/sdk/connect/objects/store"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // list waits until a listing is due, and fills waiting. It returns offsets that are to be deleted.

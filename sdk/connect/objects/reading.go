@@ -14,6 +14,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/klauspost/compress/gzip"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/filetime"
@@ -21,7 +22,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect/objects/columnar"
 	"github.com/troupe-broker/troupe/sdk/connect/objects/format"
 	"github.com/troupe-broker/troupe/sdk/connect/objects/store"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // rowReader returns a record's value, io.EOF, a *tabular.RowError, or an error that ends the

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
 	"github.com/troupe-broker/troupe/sdk/connect/objects/store"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // sink collects the records of each partition in a batch of objects. When the batch is due, it

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/tabular"
 	"github.com/troupe-broker/troupe/sdk/connect/objects/store"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // source lists a prefix, and reads the objects that it has no finished offset for.

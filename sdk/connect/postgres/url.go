@@ -5,8 +5,8 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // SetURL fills in the values that are still empty from a URL that begins with jdbc:postgresql://,

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 const (

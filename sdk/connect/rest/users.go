@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/troupe-broker/troupe/internal/format/properties"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
-	"github.com/troupe-broker/troupe/sdk/properties"
 )
 
 // users is the content of a file of users.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // editFields returns an edit for structs and for objects without a schema. Null stays null.

@@ -16,9 +16,9 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/dial"
-	"github.com/troupe-broker/troupe/sdk/ssl"
 )
 
 // Sink returns the connector that sends records as HTTP requests.

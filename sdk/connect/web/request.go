@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 )
 
 type properties = map[string]string

@@ -14,9 +14,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/troupe-broker/troupe/sdk/schema/format"
-	"github.com/troupe-broker/troupe/sdk/schema/parse"
-	"github.com/troupe-broker/troupe/sdk/schema/wire"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 )
 
 // Latest stands for the latest version of a subject.

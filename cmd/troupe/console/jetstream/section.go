@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 const icon = "M13 3 5 13.5h6L10.5 21 19 10h-6z"

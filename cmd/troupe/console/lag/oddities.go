@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // Oddities count the offsets that a lag leaves out.

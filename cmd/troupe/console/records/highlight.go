@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/decode"
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // tokens iterates over the tokens of JSON, which may be cut off. Numbers stay as they are written.

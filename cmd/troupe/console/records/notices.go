@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/filter"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // omissions returns a notice for each reason why records of the selection may be missing.

@@ -17,8 +17,8 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/decode"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/read"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/refusal"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // produceTimeout is how long the acknowledgement of a record may take.

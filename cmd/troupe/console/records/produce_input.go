@@ -14,8 +14,8 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/decode"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // inputPart is a key or a value from the form.

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/filter"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/read"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // selection is an open topic with the choices of an address.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // guarantee returns what a level promises.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // diffPage compares two versions. Without numbers, these are the latest and the one before it.

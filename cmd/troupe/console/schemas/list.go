@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/sdk/anynode"
 	"github.com/troupe-broker/troupe/sdk/panics"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 

@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/schema/format"
-	"github.com/troupe-broker/troupe/sdk/schema/parse"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/schema/rest"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // parallelRequests is how many requests a page sends at once.

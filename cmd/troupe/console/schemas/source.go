@@ -5,7 +5,7 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/troupe-broker/troupe/sdk/schema/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
 // Limits of the layout of JSON.

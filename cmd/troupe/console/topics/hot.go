@@ -6,8 +6,8 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/lag"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // loadTraffic returns what is written to each partition; nil if the nodes do not report it.

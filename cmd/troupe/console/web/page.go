@@ -3,7 +3,7 @@ package web
 import (
 	"time"
 
-	"github.com/troupe-broker/troupe/sdk/text"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // Page is what a route shows. All texts in it may come from strangers: they are shown as text, with

@@ -3,8 +3,8 @@ package exact
 import (
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // Inexact reports the columns whose exact values a sink loses, since it writes no headers. The zero

@@ -16,8 +16,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/troupe-broker/troupe/internal/format/properties"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/properties"
 )
 
 // Hidden stands for a secret wherever settings are shown.

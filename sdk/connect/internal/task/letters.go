@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // skip returns nil if a bad record may be skipped. Its dead letter is then part of the next commit.

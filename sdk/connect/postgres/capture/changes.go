@@ -11,9 +11,9 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 var errMalformed = errors.New("the server has sent a malformed message")

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // visit calls a function with a session that belongs to no task.

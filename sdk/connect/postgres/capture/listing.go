@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/postgres"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // membership is the OID of a table's entry in a publication, so it changes if the table has left it

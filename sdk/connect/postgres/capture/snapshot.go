@@ -12,8 +12,8 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // errStale ends a snapshot in which a table cannot be read any more. A new one continues it.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/exact"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 // operation is what a change does to its table.

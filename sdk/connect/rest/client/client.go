@@ -18,8 +18,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/dial"
-	"github.com/troupe-broker/troupe/sdk/text"
 )
 
 const (

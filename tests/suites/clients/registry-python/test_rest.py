@@ -278,7 +278,7 @@ def test_protobuf_normalizing_keeps_the_order_of_messages(s):
     assert [m.name for m in file.message_type[0].nested_type] == ["Y", "X"]
 
 
-# Compatibility; the packages of sdk/schema/format test the verdicts
+# Compatibility; the packages of internal/format/schemas/format test the verdicts
 
 def test_incompatible(s):
     register(s, {"schema": '"int"'})

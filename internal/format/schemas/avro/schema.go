@@ -1,0 +1,125 @@
+// Package avro implements package format for Apache Avro.
+//
+// A registry identifies a schema by its text, so the parser, the printer and the verdicts on
+// compatibility follow Avro 1.12 for Java, which Confluent's registry uses. The library twmb/avro
+// differs in all three. It maps payloads to Go values, for which Library returns its schema.
+package avro
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	library "github.com/twmb/avro"
+
+	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+)
+
+type schema struct {
+	root *node
+	// imported has the names of the imports' outermost types. Text defines all other types.
+	imported []string
+	text     string
+	size     int
+	message  message
+	library  func() (*library.Schema, error)
+}
+
+// Parse parses a schema.
+func Parse(source format.Source) (format.Schema, error) {
+	p := parser{named: map[string]*node{}, simpleNames: map[string]string{}}
+	s := &schema{}
+	importBytes := 0
+	for _, i := range source.Imports {
+		root, err := p.parse(i.Text, true)
+		if err != nil {
+			return nil, fmt.Errorf("reference %.100q: %w", i.Name, err)
+		}
+		if root.isNamed() {
+			s.imported = append(s.imported, root.name.full)
+		}
+		importBytes += len(i.Text)
+	}
+	var err error
+	s.root, err = p.parse(source.Text, source.Stored)
+	if err != nil {
+		return nil, err
+	}
+	if s.root.isNamed() && slices.Contains(s.imported, s.root.name.full) {
+		s.root = p.named[s.root.name.full] // the text repeats a reference, and is printed as its name
+	}
+	if !compile(s.root, 0) {
+		return nil, fmt.Errorf("the types of the schema and its references nest deeper than %d levels", typeDepthMax)
+	}
+	// The printed text is the one that is stored and parsed again, and it can exceed the source.
+	out := newPrinter(asWritten, s.imported)
+	s.text = out.print(s.root)
+	if out.depthMax > format.SchemaDepthMax {
+		return nil, fmt.Errorf("the schema nests deeper than %d levels if each type is defined at its first use", format.SchemaDepthMax)
+	}
+	if len(s.text)+importBytes > format.SourceBytesMax {
+		return nil, fmt.Errorf("the printed schema and its references have more than %d bytes", format.SourceBytesMax)
+	}
+	s.size = p.size + len(source.Text) + importBytes + len(s.text)
+	s.message = newMessage(s.root)
+	s.library = sync.OnceValues(s.parseWithLibrary)
+	return s, nil
+}
+
+func (s *schema) Type() format.Type { return format.Avro }
+
+func (s *schema) Text() string { return s.text }
+
+func (s *schema) Size() int { return s.size }
+
+func (s *schema) Normalized() string { return newPrinter(normalized, s.imported).print(s.root) }
+
+// LookupKey includes the referenced types, since generated classes send their schema that way.
+func (s *schema) LookupKey() string { return newPrinter(normalized, nil).print(s.root) }
+
+func (s *schema) Render(style string) (string, error) {
+	if style != "resolved" {
+		return s.text, nil
+	}
+	return newPrinter(asWritten, nil).print(s.root), nil
+}
+
+func (s *schema) Message(indexes []int) (format.Message, error) {
+	if len(indexes) > 0 {
+		return nil, errors.New("an Avro schema has no message indexes")
+	}
+	return &s.message, nil
+}
+
+func (s *schema) FindMessage(name string) ([]int, error) {
+	if name != s.root.name.full && name != s.root.name.simple {
+		return nil, fmt.Errorf("the records of the schema have the type %s, and not %.100q", describe(s.root), name)
+	}
+	return nil, nil
+}
+
+// message is the type of a payload.
+type message struct {
+	root  *node
+	steps [1]step
+}
+
+func newMessage(root *node) message { return message{root: root, steps: [1]step{stepFor(root, "")}} }
+
+func (m *message) Name() string { return m.root.name.full }
+
+var _ format.Union = (*message)(nil)
+
+func (m *message) BranchName(payload []byte) string {
+	index, size := binary.Varint(payload)
+	if m.root.kind != kindUnion || size <= 0 || index < 0 || index >= int64(len(m.root.children)) {
+		return m.Name()
+	}
+	return m.root.children[index].name.full
+}
+
+// isRaw reports whether the payload is the value itself. Confluent's serializers write the schema
+// "bytes" without a length.
+func (m *message) isRaw() bool { return m.root.kind == kindBytes }
