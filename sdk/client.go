@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/troupe-broker/troupe/internal/client/refusal"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
-	"github.com/troupe-broker/troupe/sdk/refusal"
 )
 
 // Client is a connection to a cluster. Topics, groups, tables and transactions share its settings.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/internal/link"
+	"github.com/troupe-broker/troupe/internal/client/link"
 )
 
 // noWait has a codec use only what it has cached. Most records then need no context of their own.

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/refusal"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
-	"github.com/troupe-broker/troupe/sdk/refusal"
 )
 
 // remedies maps errors of brokers and of franz-go to what the user can do.

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/metric"
 	"github.com/troupe-broker/troupe/internal/format/properties"
-	"github.com/troupe-broker/troupe/sdk/internal/link"
-	"github.com/troupe-broker/troupe/sdk/internal/metric"
 )
 
 func init() { link.SDK = rules{} }

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/polling"
+	"github.com/troupe-broker/troupe/internal/client/polling"
 )
 
 // partitionsFunc is the type of franz-go's callbacks for a rebalance.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/internal/metric"
+	"github.com/troupe-broker/troupe/internal/client/metric"
 )
 
 // Metrics serves the client's metrics in the format of Prometheus: what it has produced and

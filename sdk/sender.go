@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/refusal"
+	"github.com/troupe-broker/troupe/internal/client/refusal"
 )
 
 // volume is an amount of records.

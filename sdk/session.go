@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/polling"
+	"github.com/troupe-broker/troupe/internal/client/polling"
 )
 
 // leaveTimeout is how long a member tries to tell the brokers that it leaves.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/internal/txn"
+	"github.com/troupe-broker/troupe/internal/client/txn"
 )
 
 // transactor writes the transactions of a member, one at a time.

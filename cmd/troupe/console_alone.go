@@ -17,7 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/connectors"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/transport/audit"
 )
 

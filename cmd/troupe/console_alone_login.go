@@ -21,7 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/connectors"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/internal/format/saslprep"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/node"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 
 const nodeHostsAdvice = "This console serves other machines, other names and proxies only if the operator allows it. " +

@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/offsets"
-	"github.com/troupe-broker/troupe/sdk/polling"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
+	"github.com/troupe-broker/troupe/internal/client/polling"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 // consumeFlags are the flags of the command.

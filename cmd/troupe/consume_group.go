@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/offsets"
-	"github.com/troupe-broker/troupe/sdk/polling"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
+	"github.com/troupe-broker/troupe/internal/client/polling"
 )
 
 // groupConsumer reads as a member of a group. It commits what it has printed: every five seconds,

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/sdk"
-	"github.com/troupe-broker/troupe/sdk/offsets"
 )
 
 // redriveFlags are the flags of the command.

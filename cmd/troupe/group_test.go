@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/sdk/admin"
-	"github.com/troupe-broker/troupe/sdk/offsets"
 )
 
 func TestParsePosition(t *testing.T) {

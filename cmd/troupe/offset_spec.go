@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/offsets"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
 // parseOffsetSpec parses the values of --from and --to.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	schemaformat "github.com/troupe-broker/troupe/internal/format/schemas/format"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 // schemaComparison has what the commands that compare schemas have in common.

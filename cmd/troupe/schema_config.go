@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	schemaformat "github.com/troupe-broker/troupe/internal/format/schemas/format"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 // schemaConfigFlags are the flags of the command.

@@ -14,7 +14,7 @@ import (
 
 	schemaformat "github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 // schemaInput has the flags that describe a schema's file, and finds what the file refers to.

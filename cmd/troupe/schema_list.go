@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	schemaformat "github.com/troupe-broker/troupe/internal/format/schemas/format"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 // schemaListFlags are the flags of the command.

@@ -21,7 +21,7 @@ import (
 
 	schemaformat "github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 func TestSubjectsAndVersions(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/refusal"
+	"github.com/troupe-broker/troupe/internal/client/refusal"
 )
 
 // recordSender writes records without waiting for earlier ones. It remembers the first failed

@@ -15,9 +15,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
-	"github.com/troupe-broker/troupe/sdk/offsets"
 )
 
 func newTopic() *cobra.Command {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/panics"
+	"github.com/troupe-broker/troupe/internal/client/panics"
 )
 
 // Settings of a balance. The last two are its throttle on one node. They have nothing to do with

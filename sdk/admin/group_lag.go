@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe-broker/troupe/sdk/offsets"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
 // PartitionLag is how far a group has read in a partition. A nil field is unknown: there is no

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe-broker/troupe/sdk/internal/manifest"
-	"github.com/troupe-broker/troupe/sdk/offsets"
+	"github.com/troupe-broker/troupe/internal/client/manifest"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
 // Position is a place in a partition. One outside of the partition becomes the nearest one in it.

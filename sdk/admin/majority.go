@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/panics"
+	"github.com/troupe-broker/troupe/internal/client/panics"
 )
 
 // nodeTimeout is how long a node may take to answer before it counts as unreachable.

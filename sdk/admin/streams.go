@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/internal/manifest"
+	"github.com/troupe-broker/troupe/internal/client/manifest"
 )
 
 // ErrUnknownApplication is the refusal for a name under which no stream application has run.

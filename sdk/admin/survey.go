@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/panics"
+	"github.com/troupe-broker/troupe/internal/client/panics"
 )
 
 // SurveyOptions choose what [Client.Survey] loads beside the metadata of topics.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/internal/manifest"
+	"github.com/troupe-broker/troupe/internal/client/manifest"
 )
 
 // coordinated are the groups of one node, by name.

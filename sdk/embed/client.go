@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/offsets"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/schemas/avro"
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
-	"github.com/troupe-broker/troupe/sdk/schema/internal/cache"
+	"github.com/troupe-broker/troupe/internal/registry/cache"
 )
 
 // The rows of stores and the records of internal topics carry their schema, so that they need no

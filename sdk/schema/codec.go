@@ -9,13 +9,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
+	"github.com/troupe-broker/troupe/internal/registry/cache"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/sdk"
-	"github.com/troupe-broker/troupe/sdk/internal/link"
-	"github.com/troupe-broker/troupe/sdk/schema/internal/cache"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 
 // Limits of each codec's caches.

@@ -3,8 +3,8 @@ package schema
 import (
 	"context"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk"
-	"github.com/troupe-broker/troupe/sdk/internal/link"
 )
 
 // EncodeKey returns a key for Topic.Produce, with the id of its schema in the subject TOPIC-key. It

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/sdk"
-	"github.com/troupe-broker/troupe/sdk/internal/link"
 )
 
 type account struct {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk"
-	"github.com/troupe-broker/troupe/sdk/internal/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/disk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/query"

@@ -3,7 +3,7 @@ package streams
 import (
 	"fmt"
 
-	"github.com/troupe-broker/troupe/sdk/internal/metric"
+	"github.com/troupe-broker/troupe/internal/client/metric"
 )
 
 var (

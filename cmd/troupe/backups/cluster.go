@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/persistence/record"
-	"github.com/troupe-broker/troupe/sdk/polling"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/sdk/anynode"
+	"github.com/troupe-broker/troupe/internal/client/anynode"
 )
 
 // Policy has the settings that decide on access besides the rules.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/anynode"
+	"github.com/troupe-broker/troupe/internal/client/anynode"
 )
 
 // Default stands in an [Entity] for each one that has no quota of its own.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/sdk/anynode"
+	"github.com/troupe-broker/troupe/internal/client/anynode"
 )
 
 type (

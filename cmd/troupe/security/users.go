@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/troupe-broker/troupe/internal/client/anynode"
 	"github.com/troupe-broker/troupe/internal/format/saslprep"
-	"github.com/troupe-broker/troupe/sdk/anynode"
 )
 
 // User is a user whose password the cluster stores.

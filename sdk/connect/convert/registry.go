@@ -9,8 +9,8 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 
 // language maps between the schemas of Kafka Connect and those of one type in a registry.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 
 const (

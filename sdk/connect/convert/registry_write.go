@@ -15,8 +15,8 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 
 type writerKey struct {

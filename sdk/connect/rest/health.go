@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/client/metric"
 	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
-	"github.com/troupe-broker/troupe/sdk/internal/metric"
 )
 
 // apiVersion is the release of Kafka Connect whose API is served. Tools choose requests by it.

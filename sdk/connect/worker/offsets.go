@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
 	"github.com/troupe-broker/troupe/sdk/connect/internal/task"
-	"github.com/troupe-broker/troupe/sdk/internal/link"
 )
 
 // Offsets returns the committed offsets of a connector. Those of a sink have the partition

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/anynode"
+	"github.com/troupe-broker/troupe/internal/client/anynode"
 )
 
 const icon = "M12 3 5 6v5c0 4.5 3 8 7 10 4-2 7-5.5 7-10V6zM9.5 12l2 2 3.5-4"

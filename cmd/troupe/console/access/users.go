@@ -11,7 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/cmd/troupe/security"
-	"github.com/troupe-broker/troupe/sdk/anynode"
+	"github.com/troupe-broker/troupe/internal/client/anynode"
 )
 
 // account is a name with a stored password, with rules, or in super.users.

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/client/panics"
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 // Limits of the values in a page.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/anynode"
+	"github.com/troupe-broker/troupe/internal/client/anynode"
 )
 
 // These types have what the pages show of JetStream's responses. Those of nats.go refuse policies

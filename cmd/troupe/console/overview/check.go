@@ -12,8 +12,8 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/history"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/client/panics"
 	"github.com/troupe-broker/troupe/sdk/admin"
-	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/history"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/client/panics"
 	"github.com/troupe-broker/troupe/sdk/admin"
-	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 // checkWait is for how long after its start a page waits for a check.

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/decode"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/read"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/panics"
+	"github.com/troupe-broker/troupe/internal/client/panics"
 )
 
 const (

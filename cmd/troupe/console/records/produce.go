@@ -17,8 +17,8 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/decode"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/read"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/client/refusal"
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/sdk/refusal"
 )
 
 // produceTimeout is how long the acknowledgement of a record may take.

@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/decode"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 // inputPart is a key or a value from the form.

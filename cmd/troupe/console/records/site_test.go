@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/sdk/embed"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
 )
 
 // site is the section with a cluster of its own.

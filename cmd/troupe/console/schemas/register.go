@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 var types = []format.Type{format.Avro, format.JSON, format.Protobuf}

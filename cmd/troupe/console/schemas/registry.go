@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 // parallelRequests is how many requests a page sends at once.

@@ -16,10 +16,10 @@ import (
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/lag"
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
+	"github.com/troupe-broker/troupe/internal/client/panics"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
-	"github.com/troupe-broker/troupe/sdk/offsets"
-	"github.com/troupe-broker/troupe/sdk/panics"
 )
 
 // topic is a topic with the survey that has found it.

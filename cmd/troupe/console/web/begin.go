@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/troupe-broker/troupe/sdk/panics"
+	"github.com/troupe-broker/troupe/internal/client/panics"
 )
 
 // lateness is how long a load has after the end of its context to return what it has got.

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/txn"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/internal/link"
-	"github.com/troupe-broker/troupe/sdk/internal/txn"
 )
 
 // TransactionTimeout is how long a transaction may take. That of a dead worker holds up readers for

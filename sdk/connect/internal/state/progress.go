@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/internal/link"
 )
 
 // Progress is the place of a sink in a partition. Each transaction stores it in the topic of

@@ -12,7 +12,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/troupe-broker/troupe/sdk/internal/link"
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/internal/link"
-	"github.com/troupe-broker/troupe/sdk/offsets"
+	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )

@@ -1,7 +1,7 @@
 package runner
 
 import (
-	"github.com/troupe-broker/troupe/sdk/internal/link"
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
 )

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/internal/link"
-	"github.com/troupe-broker/troupe/sdk/internal/manifest"
-	"github.com/troupe-broker/troupe/sdk/internal/txn"
+	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/manifest"
+	"github.com/troupe-broker/troupe/internal/client/txn"
 )
 
 // transactionTimeout is how long the transaction of a copy that has died holds up readers. A

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/troupe-broker/troupe/sdk/internal/link"
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
 

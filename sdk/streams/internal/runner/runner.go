@@ -20,8 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk"
-	"github.com/troupe-broker/troupe/sdk/internal/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe-broker/troupe/sdk/internal/manifest"
+	"github.com/troupe-broker/troupe/internal/client/manifest"
 )
 
 // internalSettings returns the settings of an internal topic. No broker deletes its records by age:

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/internal/link"
+	"github.com/troupe-broker/troupe/internal/client/link"
 )
 
 // result is a part of a step that can fail or be late by itself. Its bytes belong to the operator.

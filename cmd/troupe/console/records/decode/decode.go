@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/records/read"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 // Format is a way to read bytes.

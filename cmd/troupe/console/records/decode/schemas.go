@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
-	"github.com/troupe-broker/troupe/sdk/schema/rest"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 const (

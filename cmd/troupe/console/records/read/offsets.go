@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/panics"
+	"github.com/troupe-broker/troupe/internal/client/panics"
 )
 
 // Timestamps with a meaning of their own, and isolation levels.

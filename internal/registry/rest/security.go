@@ -13,8 +13,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
-	"github.com/troupe-broker/troupe/sdk/internal/link"
 )
 
 // login is how a client identifies itself at one address.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/registry/cache"
 	_ "github.com/troupe-broker/troupe/sdk" // sets link.SDK
-	"github.com/troupe-broker/troupe/sdk/internal/link"
-	"github.com/troupe-broker/troupe/sdk/schema/internal/cache"
 )
 
 const (

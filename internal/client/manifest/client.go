@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/sdk/offsets"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
 // timeout limits a read or a write.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/internal/metric"
+	"github.com/troupe-broker/troupe/internal/client/metric"
 )
 
 // SDK has the rules of package sdk.
