@@ -9,12 +9,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/connect/cli"
+	"github.com/troupe-broker/troupe/internal/connect/rest/client"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect/builtin"
-	"github.com/troupe-broker/troupe/sdk/connect/cli"
-	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
 )
 
 func newConnect() *cobra.Command {

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/connect/rest"
+	"github.com/troupe-broker/troupe/internal/connect/rest/client"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
-	"github.com/troupe-broker/troupe/sdk/connect/rest"
-	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
 )
 
 func TestConnectDeleteShowsWhatStays(t *testing.T) {

@@ -2,12 +2,12 @@
 package builtin
 
 import (
+	"github.com/troupe-broker/troupe/internal/connect/files"
+	"github.com/troupe-broker/troupe/internal/connect/objects"
+	"github.com/troupe-broker/troupe/internal/connect/postgres/capture"
+	"github.com/troupe-broker/troupe/internal/connect/postgres/sink"
+	"github.com/troupe-broker/troupe/internal/connect/web"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/files"
-	"github.com/troupe-broker/troupe/sdk/connect/objects"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres/capture"
-	"github.com/troupe-broker/troupe/sdk/connect/postgres/sink"
-	"github.com/troupe-broker/troupe/sdk/connect/web"
 )
 
 // Connectors returns all of them.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/task"
+	"github.com/troupe-broker/troupe/internal/connect/plan"
+	"github.com/troupe-broker/troupe/internal/connect/state"
+	"github.com/troupe-broker/troupe/internal/connect/task"
 )
 
 // Errors that those of a worker wrap. Wrong settings are reported as [Problems].

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/task"
+	"github.com/troupe-broker/troupe/internal/connect/state"
+	"github.com/troupe-broker/troupe/internal/connect/task"
 )
 
 // settleTimeout is how long a change of state waits for the tasks.

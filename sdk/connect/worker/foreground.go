@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/task"
+	"github.com/troupe-broker/troupe/internal/connect/state"
+	"github.com/troupe-broker/troupe/internal/connect/task"
 )
 
 // Foreground runs all tasks of given connectors in this process. It joins no group, and stores

@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/connect/plan"
+	"github.com/troupe-broker/troupe/internal/connect/state"
+	"github.com/troupe-broker/troupe/internal/connect/task"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/task"
 )
 
 // Offsets returns the committed offsets of a connector. Those of a sink have the partition

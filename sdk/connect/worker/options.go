@@ -14,13 +14,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/connect/convert"
+	"github.com/troupe-broker/troupe/internal/connect/plan"
+	"github.com/troupe-broker/troupe/internal/connect/state"
+	"github.com/troupe-broker/troupe/internal/connect/task"
+	"github.com/troupe-broker/troupe/internal/connect/transform"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/convert"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/task"
-	"github.com/troupe-broker/troupe/sdk/connect/transform"
 )
 
 // DefaultGroup is the group of workers that name none.

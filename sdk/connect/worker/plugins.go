@@ -3,8 +3,8 @@ package worker
 import (
 	"fmt"
 
+	"github.com/troupe-broker/troupe/internal/connect/plan"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/plan"
 )
 
 // Plugin is a class that a worker offers.

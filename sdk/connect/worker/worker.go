@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/sdk/connect/internal/member"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/state"
-	"github.com/troupe-broker/troupe/sdk/connect/internal/task"
+	"github.com/troupe-broker/troupe/internal/connect/member"
+	"github.com/troupe-broker/troupe/internal/connect/state"
+	"github.com/troupe-broker/troupe/internal/connect/task"
 )
 
 const defaultSessionTimeout = 6 * time.Second

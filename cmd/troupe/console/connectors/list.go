@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
+	"github.com/troupe-broker/troupe/internal/connect/rest/client"
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
 )
 
 func listPage(ctx context.Context, r *web.Request, _ bool) (*web.Page, error) {

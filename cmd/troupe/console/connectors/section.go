@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
+	"github.com/troupe-broker/troupe/internal/connect/rest/client"
 )
 
 const (

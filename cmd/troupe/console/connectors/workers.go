@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
+	"github.com/troupe-broker/troupe/internal/connect/rest/client"
 )
 
 // Workers are those that the operator has named. A nil *Workers stands for none.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
+	"github.com/troupe-broker/troupe/internal/connect/rest/client"
 )
 
 func TestPasswordsGoOnlyOverTLSOrToLoopback(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/connect/rest/client"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
-	"github.com/troupe-broker/troupe/sdk/connect/rest/client"
 )
 
 // User is somebody whom the console has let in. All clients here have this user's rights and no

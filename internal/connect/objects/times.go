@@ -1,0 +1,105 @@
+package objects
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/internal/connect/datepattern"
+	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+func parseTimeFormat(c connect.Config) (*datepattern.Pattern, error) {
+	layout := strings.TrimSpace(c.Text("timestamp.format"))
+	if layout == "" {
+		return nil, nil
+	}
+	if c.Text("timestamp.extractor") != "RecordField" {
+		return nil, connect.Invalid("timestamp.format", "it needs timestamp.extractor=RecordField")
+	}
+	pattern, err := datepattern.Parse(layout)
+	if err != nil {
+		return nil, connect.Invalid("timestamp.format", "%v", err)
+	}
+	return pattern, nil
+}
+
+// timeOf returns the time of a record that has arrived now.
+func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error) {
+	switch p.extractor {
+	case "Wallclock":
+		return now, nil
+	case "Record":
+		return r.Time, nil
+	}
+	field, _ := fieldAt(r.Value, p.timeField)
+	if field.Value == nil && isRemoval(r.Value) {
+		field, _ = fieldAt(r.Value, "before."+strings.TrimPrefix(p.timeField, "after."))
+		if field.Value == nil {
+			return r.Time, nil
+		}
+	}
+	field = exact.WithUnit(field, exact.Unit(r, strings.TrimPrefix(strings.TrimPrefix(p.timeField, "after."), "before.")))
+	unit := ""
+	if field.Schema != nil {
+		unit = shortName(field.Schema.Name, "timestamp")
+	}
+	switch v := field.Value.(type) {
+	case int32:
+		if unit == "date" {
+			return time.Date(1970, 1, 1+int(v), 0, 0, 0, 0, p.zone), nil
+		}
+	case int64:
+		switch unit {
+		case "micro":
+			return time.UnixMicro(v), nil
+		case "nano":
+			return time.Unix(0, v), nil
+		}
+		return time.UnixMilli(v), nil
+	case string:
+		if p.timeFormat != nil {
+			t, err := p.timeFormat.Read(v, p.zone)
+			if err != nil {
+				return now, fmt.Errorf("the field %q does not match timestamp.format: %w", p.timeField, err)
+			}
+			return t, nil
+		}
+		// Other lengths can be seconds, or a date such as 20240131.
+		if millis, err := strconv.ParseInt(v, 10, 64); err == nil && len(v) == len("1700000000000") {
+			return time.UnixMilli(millis), nil
+		}
+		const local = "2006-01-02T15:04:05"
+		for _, layout := range []string{time.RFC3339, local + "Z0700", local + "Z07", local, time.DateOnly} {
+			if t, err := time.ParseInLocation(layout, strings.Replace(v, " ", "T", 1), p.zone); err == nil {
+				return t, nil
+			}
+		}
+	}
+	return now, fmt.Errorf("it has no time in the field %q, which timestamp.field names", p.timeField)
+}
+
+// isRemoval reports whether a value is the change event of a delete or truncate, also a flat one.
+func isRemoval(value connect.Data) bool {
+	op, _ := value.Field("op")
+	_, hasAfter := value.Field("after")
+	deleted, _ := value.Field("__deleted")
+	return hasAfter && (op.Value == "d" || op.Value == "t") || deleted.Value == "true"
+}
+
+// floor rounds a time down to a multiple of a span on the clock of its zone.
+func floor(t time.Time, span time.Duration) time.Time {
+	if span < time.Millisecond {
+		return t
+	}
+	_, offset := t.Zone()
+	millis, step := t.UnixMilli()+int64(offset)*1000, span.Milliseconds()
+	rest := (millis%step + step) % step
+	rounded := time.UnixMilli(t.UnixMilli() - rest).In(t.Location())
+	if _, earlier := rounded.Zone(); earlier != offset { // the clock was changed in between
+		return rounded.In(time.FixedZone("", offset))
+	}
+	return rounded
+}

@@ -1,0 +1,288 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+
+	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+var errMalformed = errors.New("the server has sent a malformed message")
+
+// transaction is one that is being received.
+type transaction struct {
+	id     uint32
+	commit pglogrepl.LSN
+	// micros is the time of the commit.
+	micros int64
+	// changes counts those so far. The first of them, up to skip, are in the topics already.
+	changes, skip int64
+	// source has the values of the field "source".
+	source [16]any
+	// isVisible is set once other sessions are known to see it.
+	isVisible bool
+	claims    claims
+}
+
+// relation is a table as the stream has described it last.
+type relation struct {
+	described *pglogrepl.RelationMessage
+	// isExcluded is set once its changes are known to have no topic.
+	isExcluded bool
+	// table is nil until a change needs it.
+	table *table
+}
+
+// apply handles a message of pgoutput.
+func (r *stream) apply(ctx context.Context, lsn pglogrepl.LSN, data []byte) (err error) {
+	if data[0] == 'R' {
+		return r.noteRelation(data)
+	}
+	m, t := message{rest: r.keep(data[1:])}, &r.transaction
+	switch data[0] {
+	case 'B':
+		err = r.begin(ctx, &m)
+	case 'O':
+		t.source[sourceOriginLSN] = int64(m.number(8))
+		t.source[sourceOrigin] = strings.TrimSuffix(m.rest, "\x00")
+	case 'C':
+		m.bytes(9) // flags, and the position of the commit
+		err = r.advance(ctx, pglogrepl.LSN(m.number(8)))
+		t.commit = 0
+	case 'I', 'U', 'D', 'T':
+		if isPast, err := r.proveChange(ctx); isPast || err != nil {
+			return err
+		}
+		t.changes++
+		if t.changes <= t.skip {
+			return r.replay(ctx, data[0], &m)
+		}
+		if data[0] == 'T' {
+			err = r.truncate(ctx, lsn, &m)
+		} else {
+			err = r.change(ctx, lsn, data[0], &m)
+		}
+		r.at.Commit = t.commit
+		r.at.Changes = t.changes
+	}
+	r.described = 0
+	if m.isShort {
+		return errMalformed
+	}
+	return err
+}
+
+func (r *stream) begin(ctx context.Context, m *message) error {
+	commit, micros, id := pglogrepl.LSN(m.number(8)), int64(m.number(8)), uint32(m.number(4))
+	if r.until != 0 && commit >= r.until {
+		return r.advance(ctx, commit)
+	}
+	r.transaction = transaction{id: id, commit: commit, micros: micros,
+		source: r.sourceValues(r.server.Database.Text, time.UnixMicro(micros+epochMicros), int64(id))}
+	if commit == r.at.Commit {
+		r.transaction.skip = r.at.Changes
+	}
+	return r.provePlace(ctx, commit)
+}
+
+func (r *stream) noteRelation(data []byte) error {
+	parsed, err := pglogrepl.Parse(data)
+	described, ok := parsed.(*pglogrepl.RelationMessage)
+	if err != nil || !ok {
+		return errMalformed
+	}
+	r.relations[described.RelationID] = &relation{described: described}
+	r.described = described.RelationID
+	return nil
+}
+
+// table returns the one of a change, or nil if it is not captured or none of it has been read.
+func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
+	found := r.relations[oid]
+	if found == nil {
+		return nil, errMalformed
+	}
+	if found.isExcluded || !r.hasRows(oid) {
+		return nil, nil
+	}
+	if found.table == nil {
+		found.table, err = r.describe(ctx, *found.described)
+		if found.table == nil || err != nil {
+			found.isExcluded = true
+			return nil, err
+		}
+		r.checkUnique(found.table)
+	}
+	return found.table, nil
+}
+
+// borderOf returns nil unless a table has been read only in part.
+func (r *stream) borderOf(oid uint32) *border {
+	if b := r.at.Border; b != nil && b.Table == oid {
+		if _, isRead := r.read[oid]; !isRead {
+			return b
+		}
+	}
+	return nil
+}
+
+func (r *stream) sourceAt(t *table, lsn pglogrepl.LSN) *connect.Struct {
+	var buffer [64]byte
+	sequence := strconv.AppendUint(append(buffer[:0], `["`...), uint64(r.at.LSN), 10)
+	sequence = append(strconv.AppendUint(append(sequence, `","`...), uint64(lsn), 10), `"]`...)
+	source := r.newSource(t, &r.transaction.source)
+	source.Values[sourceSequence] = r.keep(sequence)
+	source.Values[sourceLSN] = int64(lsn)
+	return source
+}
+
+func (r *stream) truncate(ctx context.Context, lsn pglogrepl.LSN, m *message) error {
+	count := m.number(4)
+	m.bytes(1) // options
+	for ; count > 0 && !m.isShort; count-- {
+		t, err := r.table(ctx, uint32(m.number(4)))
+		if err != nil {
+			return err
+		}
+		if t == nil {
+			continue
+		}
+		if b := r.borderOf(t.oid); b != nil {
+			b.Ties = 0
+		}
+		if !r.skips("t") {
+			r.add(t, "t", nil, nil, r.sourceAt(t, lsn))
+			continue
+		}
+		r.truncates++
+		r.noteStale(t.String(), "a truncate was skipped")
+		r.task.Log.Warn("a truncate is skipped: set skipped.operations=none to capture it", "table", t.String())
+		r.task.Report("skipped truncates", fmt.Sprintf("%d, the last of %s: skipped.operations=none captures them", r.truncates,
+			text.Escape(t.String())))
+	}
+	return nil
+}
+
+// readRows returns the rows of a change. Either can be nil. An unchanged long value of the new row
+// comes from the old one, if that has it.
+func (r *stream) readRows(t *table, m *message) (before, after []cell, err error) {
+	for m.rest != "" && !m.isShort {
+		if m.number(1) == 'N' {
+			r.newRow = m.row(r.newRow)
+			after = r.newRow
+		} else {
+			r.oldRow = m.row(r.oldRow)
+			before = r.oldRow
+		}
+	}
+	if m.isShort || before != nil && len(before) != len(t.columns) || after != nil && len(after) != len(t.columns) {
+		return nil, nil, errMalformed
+	}
+	for i := range min(len(before), len(after)) {
+		if after[i].kind == unchangedCell && before[i].kind == textCell {
+			after[i] = before[i]
+		}
+	}
+	return before, after, nil
+}
+
+// change adds the events of an insert, update or delete. A row that moves across a border appears
+// or disappears.
+func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *message) error {
+	t, err := r.table(ctx, uint32(m.number(4)))
+	if t == nil {
+		return err
+	}
+	if err := r.followPart(ctx, t); err != nil {
+		return err
+	}
+	before, after, err := r.readRows(t, m)
+	if err != nil {
+		return err
+	}
+	holder := r.transaction.claims.note(t, before, after)
+	old := before
+	if old == nil {
+		old = after // the identity has not changed
+	}
+	hasOld, hasNew := kind != 'I', kind != 'D'
+	if b := r.borderOf(t.oid); b != nil {
+		if hasOld {
+			hasOld, err = b.covers(ctx, r.db, t, old, true)
+		}
+		if hasNew && err == nil {
+			hasNew, err = b.covers(ctx, r.db, t, after, false)
+		}
+	}
+	if err != nil || !hasOld && !hasNew || kind == 'I' && r.skips("c") || kind == 'U' && r.skips("u") || kind == 'D' && r.skips("d") {
+		return err
+	}
+	source := r.sourceAt(t, lsn)
+	switch {
+	case !hasNew:
+		return r.release(ctx, t, old, holder, source)
+	case hasOld && (before == nil || !t.changesKey(before, after)):
+		return r.addUpdate(ctx, t, before, after, source)
+	}
+	if err := r.complete(ctx, t, after); err != nil {
+		return err
+	}
+	if hasOld && t.uniqueness == uniqueAtCommit { // without the headers, as the new key may be taken
+		err = r.release(ctx, t, before, holder, source)
+	} else if hasOld && !t.hasExactKey(after) { // the header would name another key
+		err = r.addDelete(ctx, t, before, source)
+		r.markUnchanged(t, after)
+	} else if hasOld {
+		r.addHeader(exact.NewKeyHeader, r.keyJSON(t, after))
+		err = r.addDelete(ctx, t, before, source)
+		r.addHeader(exact.OldKeyHeader, r.keyJSON(t, before))
+	} else {
+		r.markUnchanged(t, after)
+	}
+	r.add(t, "c", nil, after, source)
+	return err
+}
+
+// addDelete appends a delete and its tombstone. Compaction keeps only the latter, which then needs
+// the name of its table.
+func (r *stream) addDelete(ctx context.Context, t *table, before []cell, source *connect.Struct) error {
+	r.add(t, "d", before, nil, source)
+	if !r.hasTombstones {
+		return nil
+	}
+	tombstone := r.records[len(r.records)-1]
+	tombstone.Value = connect.Data{}
+	isCompacted, err := r.task.IsCompacted(ctx, t.topic)
+	if isCompacted {
+		tombstone.Headers = slices.Concat(tombstone.Headers, []connect.Header{
+			{Key: exact.SourceHeader + "db", Value: []byte(r.server.Database.Text)},
+			{Key: exact.SourceHeader + "schema", Value: []byte(t.schema)},
+			{Key: exact.SourceHeader + "table", Value: []byte(t.name)}})
+	}
+	r.records = append(r.records, tombstone)
+	return err
+}
+
+// hasExactKey reports whether the fields of a row's key have its values without a header.
+func (t *table) hasExactKey(row []cell) bool {
+	return !slices.ContainsFunc(t.key, func(i int) bool {
+		if row[i].kind != textCell {
+			return false
+		}
+		_, isExact := t.columns[i].codec.decode(row[i].text)
+		return !isExact
+	})
+}
+
+func (t *table) changesKey(before, after []cell) bool {
+	return slices.ContainsFunc(t.key, func(i int) bool { return t.columns[i].isIdentity && before[i] != after[i] })
+}

@@ -1,0 +1,102 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/troupe-broker/troupe/internal/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// database is a connection on which every wait has a timeout. One goroutine uses it at a time.
+type database struct {
+	conn *pgconn.PgConn
+	// timeout is a little longer than the server's, whose error is clearer.
+	timeout time.Duration
+}
+
+func dial(ctx context.Context, o *options) (*database, error) {
+	conn, err := o.server.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	db := &database{conn.PgConn(), o.timeout + 5*time.Second}
+	millis := o.timeout.Milliseconds()
+	// The cost makes joins with a batch use the index. A scan of the table for each batch is slower.
+	_, err = db.exec(ctx, fmt.Sprintf("SET statement_timeout = %d; SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d; "+
+		"SET client_min_messages = error; SET lc_monetary = 'C'; SET jit = off; SET random_page_cost = 1; "+
+		"SET default_transaction_isolation = 'read committed'; SET row_security = off",
+		millis, millis/4, max(millis, time.Minute.Milliseconds())))
+	if err == nil && o.isReplica {
+		_, err = db.exec(ctx, "SET session_replication_role = replica")
+		if err != nil {
+			err = connect.Invalid("session.replication.role", "the user needs GRANT SET ON PARAMETER session_replication_role, "+
+				"or before PostgreSQL 15 to be a superuser: %v", err)
+		}
+	}
+	if err != nil {
+		postgres.Close(db.conn)
+		return nil, err
+	}
+	return db, nil
+}
+
+// exec runs statements, and returns the number of rows that the last one has changed.
+func (db *database) exec(ctx context.Context, sql string) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, db.timeout)
+	defer cancel()
+	results, err := db.conn.Exec(ctx, sql).ReadAll()
+	if err != nil {
+		return 0, err
+	}
+	return results[len(results)-1].CommandTag.RowsAffected(), nil
+}
+
+// execStaged is exec for one statement, in which $1 may be the number of staged lines.
+func (db *database) execStaged(ctx context.Context, sql string, lines int) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, db.timeout)
+	defer cancel()
+	tag, err := db.conn.ExecParams(ctx, sql, [][]byte{[]byte(strconv.Itoa(lines))}, []uint32{pgtype.Int8OID}, nil, nil).Close()
+	return tag.RowsAffected(), err
+}
+
+// query runs a statement with arguments. NULL returns as an empty text.
+func (db *database) query(ctx context.Context, sql string, args ...string) ([][]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, db.timeout)
+	defer cancel()
+	values := make([][]byte, len(args))
+	for i, arg := range args {
+		values[i] = []byte(arg)
+	}
+	result := db.conn.ExecParams(ctx, sql, values, nil, nil, nil).Read()
+	rows := make([][]string, len(result.Rows))
+	for i, row := range result.Rows {
+		for _, value := range row {
+			rows[i] = append(rows[i], string(value))
+		}
+	}
+	return rows, result.Err
+}
+
+// copyFrom runs statements of which the last is COPY FROM STDIN.
+func (db *database) copyFrom(ctx context.Context, sql string, lines io.Reader) error {
+	ctx, cancel := context.WithTimeout(ctx, db.timeout)
+	defer cancel()
+	_, err := db.conn.CopyFrom(ctx, lines, sql)
+	return err
+}
+
+// sqlState returns the code of an error of the server, or "".
+func sqlState(err error) string {
+	if refusal, is := errors.AsType[*pgconn.PgError](err); is {
+		return refusal.Code
+	}
+	return ""
+}

@@ -1,0 +1,66 @@
+package sink
+
+import (
+	"context"
+	"slices"
+
+	"github.com/troupe-broker/troupe/internal/connect/convert"
+	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// needsMove reports whether a delete is that of a key change whose create lacks long values. A row
+// that is moved in vain would stay if the create is skipped or routed to another table.
+func (s *sink) needsMove(record *connect.Record, later []connect.Record) bool {
+	if header(record, exact.NewKeyHeader) == nil {
+		return false
+	}
+	if len(later) > 0 && later[0].From == record.From && later[0].Value.Value == nil {
+		later = later[1:] // its tombstone
+	}
+	if len(later) == 0 || later[0].From != record.From {
+		// Troupe's source reads those values again, and commits both records at once.
+		return !exact.IsOwnRun(header(record, exact.RunHeader))
+	}
+	var create row
+	return hasNewKey(&later[0]) && later[0].Topic == record.Topic && s.options.readRow(&create, &later[0]) == nil && create.lacksValues
+}
+
+// canMove reports whether the delete and the create of a changed key arrive in order, and whether
+// the key in their headers is that of the table.
+func (s *sink) canMove(record *connect.Record) bool {
+	o := s.options
+	return s.task.Partitions[record.From.Topic] == 1 && !o.transformsKeys && (o.keyMode == "" || o.keyMode == "record_key") &&
+		(o.insertMode == "" || o.insertMode == "upsert")
+}
+
+// addMove keeps the values of a row whose key changes, since the create that follows the delete can
+// lack the long ones.
+func (s *sink) addMove(ctx context.Context, d *destination, record *connect.Record) error {
+	if d.table == nil {
+		return nil
+	}
+	key, _ := convert.ParseJSON(header(record, exact.NewKeyHeader))
+	from, to := s.row, row{isEvent: true}
+	from.op = opMove
+	from.isPartial = true
+	if s.options.pickKey(&to, connect.Data{Value: key}, "key") != nil || len(to.fields) != from.keys {
+		return nil
+	}
+	s.options.readUnits(&to, record)
+	for i, f := range from.fields {
+		j := slices.IndexFunc(to.fields, func(other field) bool { return other.name == f.name })
+		if j < i {
+			return nil
+		}
+		to.fields[i], to.fields[j] = to.fields[j], to.fields[i]
+		if _, isInteger := integer(f.Value); isInteger {
+			to.fields[i].Schema = f.Schema // for the unit of a time
+		}
+	}
+	err := s.addChange(ctx, d, record, &from, &to)
+	if _, isBad := err.(badRecord); isBad {
+		return nil
+	}
+	return err
+}

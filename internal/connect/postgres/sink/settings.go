@@ -1,0 +1,173 @@
+package sink
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/postgres"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+func settings() []connect.Setting {
+	all := []connect.Setting{
+		{Name: "connection.url", IsRequired: true, Doc: "jdbc:postgresql://HOST:PORT/DATABASE, perhaps with ?sslmode=verify-full."},
+		{Name: "connection.user", Aliases: []string{"connection.username"}, Doc: "The user of the database."},
+		{Name: "connection.password", Kind: connect.Password, Doc: "The user's password."},
+		{Name: "table.name.format", Aliases: []string{"collection.name.format"}, Default: "${topic}",
+			Doc: "TABLE or SCHEMA.TABLE, with ${topic}, ${source.schema}, ${source.table}, ${source.db} and ${source.name}."},
+		{Name: "insert.mode", Choices: []string{"insert", "upsert", "update"},
+			Doc: "The default is upsert for change events with a key, and insert for other records."},
+		{Name: "pk.mode", Aliases: []string{"primary.key.mode"}, Choices: []string{"none", "kafka", "record_key", "record_value"},
+			Doc: "The origin of a row's key. The default is record_key for change events, upserts and updates, and none otherwise."},
+		{Name: "pk.fields", Aliases: []string{"primary.key.fields"}, Kind: connect.List, Doc: "The fields of the key. The default is all."},
+		{Name: "delete.enabled", Kind: connect.Boolean, Doc: "With false, delete events and tombstones are skipped."},
+		{Name: "change.events", Kind: connect.Boolean, Default: "true", Doc: "With false, a value that looks like a change event is a row."},
+		{Name: "truncate.enabled", Kind: connect.Boolean,
+			Doc: "With false, truncate events are skipped. With true they are applied even if other topics may share the table."},
+		{Name: "fields.whitelist", Kind: connect.List, Doc: "The fields of the value that are written. The default is all."},
+		{Name: "field.include.list", Kind: connect.List, Doc: "Like fields.whitelist, with FIELD or TOPIC:FIELD."},
+		{Name: "field.exclude.list", Kind: connect.List, Doc: "The fields of the value that are left out, as FIELD or TOPIC:FIELD."},
+		{Name: "auto.create", Kind: connect.Boolean, Default: "false", Doc: "Creates missing tables."},
+		{Name: "auto.evolve", Kind: connect.Boolean, Default: "false", Doc: "Adds missing columns."},
+		{Name: "schema.evolution", Default: "none", Choices: []string{"none", "basic"}, Doc: "basic is auto.create and auto.evolve."},
+		{Name: "quote.sql.identifiers", Choices: []string{"always", "never"}, Doc: "With never, names are turned into lower case."},
+		{Name: "quote.identifiers", Kind: connect.Boolean,
+			Doc: "With false, names are turned into lower case. That is the default of Debezium's class."},
+		{Name: "decimal.handling.mode", Choices: []string{"precise", "string", "double"},
+			Doc: "The source's setting, for change events without schemas."},
+		{Name: exact.TimeMode, Choices: []string{"adaptive", "adaptive_time_microseconds", "connect", "microseconds", "nanoseconds", "isostring"},
+			Doc: "The source's setting, for change events without schemas."},
+		{Name: exact.BinaryMode, Choices: []string{"bytes", "base64", "base64-url-safe", "hex"}, Doc: "The source's setting, for change events."},
+		{Name: exact.MoneyDigits, Kind: connect.Integer, Max: 18, Doc: "The source's setting, for change events without schemas."},
+		{Name: "session.replication.role", Default: "origin", Choices: []string{"origin", "replica"},
+			Doc: "With replica, foreign keys, deferrable constraints, triggers and rules are off, as in PostgreSQL's logical replication."},
+		{Name: "offsets.table.name", Default: postgres.OffsetsTable, Doc: "TABLE or SCHEMA.TABLE for the offsets."},
+		{Name: "batch.size", Kind: connect.Integer, Default: "4096", Min: 0, Doc: "The most rows of a statement; 0 is one."},
+		{Name: "statement.timeout.ms", Kind: connect.Integer, Default: "120000", Min: 1000, Max: 86400000,
+			Doc: "The longest time of a statement. It waits a quarter of that for a lock."},
+		{Name: "dialect.name", Choices: []string{"PostgreSqlDatabaseDialect"}, Doc: "Only PostgreSQL is supported."},
+		{Name: "db.timezone", Aliases: []string{"database.time_zone", "use.time.zone"}, Choices: []string{"UTC"},
+			Doc: "Times without a zone are in UTC."},
+	}
+	for _, name := range strings.Fields(`max.retries retry.backoff.ms connection.attempts connection.backoff.ms connection.pool.*
+		connection.provider connection.restart.on.errors flush.max.retries flush.retry.delay.ms use.reduction.buffer table.types
+		hibernate.dialect hibernate.c3p0.* dialect.postgres.unnest.insert.enabled trim.sensitive.log`) {
+		all = append(all, connect.Setting{Name: name, IsIgnored: true})
+	}
+	return all
+}
+
+// options are the settings in the form that the sink uses. An empty text is a setting not given.
+type options struct {
+	// server is nil if the URL is wrong.
+	server    *postgres.Server
+	timeout   time.Duration
+	isReplica bool
+
+	format       nameFormat
+	offsetsTable tableName
+	isDebezium   bool
+	foldsCase    bool
+
+	insertMode, keyMode string
+	keyFields           []string
+	transformsKeys      bool
+	transformsValues    bool
+	// deletes and truncates are "true", "false" or empty.
+	deletes, truncates string
+	readsEvents        bool
+	included, excluded []string
+	creates, evolves   bool
+	modes              modes
+	batchRows          int
+}
+
+// newOptions returns options even with an error, which joins those of all wrong settings.
+func newOptions(t *connect.Task) (*options, error) {
+	c := t.Config
+	isBasic := c.Text("schema.evolution") == "basic"
+	o := &options{
+		timeout:     c.Duration("statement.timeout.ms"),
+		isDebezium:  strings.TrimSpace(c.Text("connector.class")) == debeziumClass,
+		isReplica:   c.Text("session.replication.role") == "replica",
+		insertMode:  c.Text("insert.mode"),
+		keyMode:     c.Text("pk.mode"),
+		keyFields:   c.List("pk.fields"),
+		deletes:     c.Text("delete.enabled"),
+		truncates:   c.Text("truncate.enabled"),
+		readsEvents: c.Bool("change.events"),
+		included:    slices.Concat(c.List("fields.whitelist"), c.List("field.include.list")),
+		excluded:    c.List("field.exclude.list"),
+		creates:     isBasic || c.Bool("auto.create"),
+		evolves:     isBasic || c.Bool("auto.evolve"),
+		modes:       modesOf(c),
+		batchRows:   int(max(c.Int("batch.size"), 1)),
+	}
+	for name, class := range c.Below("transforms.") {
+		if class := strings.TrimSpace(class); strings.HasSuffix(name, ".type") {
+			o.transformsKeys = o.transformsKeys || strings.HasSuffix(class, "Key")
+			o.transformsValues = o.transformsValues || strings.HasSuffix(class, "Value")
+		}
+	}
+	quotes := cmp.Or(c.Text("quote.sql.identifiers"), c.Text("quote.identifiers"))
+	o.foldsCase = quotes == "never" || quotes == "false" || quotes == "" && o.isDebezium
+	server := &postgres.Server{User: postgres.From(c, "connection.user"), Password: postgres.From(c, "connection.password"),
+		Directories: t.Directories}
+	errs := []error{server.SetURL(postgres.From(c, "connection.url")), o.setKey(), o.setNames(c)}
+	if errs[0] == nil {
+		o.server = server
+	}
+	return o, errors.Join(errs...)
+}
+
+func (o *options) setNames(c connect.Config) error {
+	var errs []error
+	offsets, err := parseFormat(c.Text("offsets.table.name"))
+	if err == nil && strings.Contains(c.Text("offsets.table.name"), "${") {
+		err = errors.New("it can have no placeholder")
+	}
+	if err != nil {
+		errs = append(errs, connect.Invalid("offsets.table.name", "%v", err))
+	}
+	o.offsetsTable = tableName(offsets)
+	o.format, err = parseFormat(cmp.Or(strings.TrimSpace(c.Text("table.name.format")), "${topic}"))
+	if err != nil {
+		errs = append(errs, connect.Invalid("table.name.format", "%v", err))
+	}
+	return errors.Join(errs...)
+}
+
+func (o *options) setKey() error {
+	var errs []error
+	if o.keyMode == "kafka" && len(o.keyFields) == 0 {
+		o.keyFields = []string{"__connect_topic", "__connect_partition", "__connect_offset"}
+	}
+	if o.keyMode == "kafka" && len(o.keyFields) != 3 {
+		errs = append(errs, connect.Invalid("pk.fields", "pk.mode=kafka needs three names, for topic, partition and offset"))
+	}
+	if o.keyMode == "none" && (o.insertMode == "upsert" || o.insertMode == "update") {
+		errs = append(errs, connect.Invalid("pk.mode", "insert.mode=%s needs a key: write record_key or record_value", o.insertMode))
+	}
+	if o.deletes == "true" && (o.keyMode == "none" || o.keyMode == "kafka") {
+		errs = append(errs, connect.Invalid("delete.enabled", "a delete needs the row's key: write pk.mode=record_key"))
+	}
+	if o.deletes == "true" && o.keyMode == "record_value" {
+		errs = append(errs, connect.Invalid("delete.enabled", "a tombstone has no value to take the key from: write pk.mode=record_key, "+
+			"or remove this setting, which delete events do not need"))
+	}
+	return errors.Join(errs...)
+}
+
+// writes reports whether a field of a value passes the lists of fields.
+func (o *options) writes(topic, field string) bool {
+	matches := func(item string) bool {
+		scope, name, _ := strings.Cut(item, ":")
+		return item == field || scope == topic && name == field
+	}
+	applies := func(item string) bool { return !strings.Contains(item, ":") || strings.HasPrefix(item, topic+":") }
+	return !slices.ContainsFunc(o.excluded, matches) && (slices.ContainsFunc(o.included, matches) || !slices.ContainsFunc(o.included, applies))
+}

@@ -1,0 +1,127 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// isUnchanged reports whether a field of a row stands for a value that the record lacks.
+func (r *row) isUnchanged(record *connect.Record, name string, value any) bool {
+	if hasHeader(record, exact.UnchangedHeader, name) {
+		return true
+	}
+	if !exact.IsPlaceholder(value) || hasHeader(record, exact.ValueHeader, name) {
+		return false
+	}
+	if r.isEvent {
+		return r.event == "u" || r.event == "c" && hasNewKey(record)
+	}
+	return isFlattened(record)
+}
+
+// checkNested refuses to overwrite a column with an object that lacks an unchanged value, as the
+// row of an update does after HoistField.
+func (r *row) checkNested(record *connect.Record) error {
+	if r.op == opInsert || r.isEvent {
+		return nil
+	}
+	for _, f := range r.fields[r.keys:] {
+		if hasPlaceholder(f.Data) && !exact.IsPlaceholder(f.Value) && isFlattened(record) {
+			return fmt.Errorf("the field %q has a placeholder for an unchanged long value: give the source's table REPLICA IDENTITY FULL", f.name)
+		}
+	}
+	return nil
+}
+
+// hasPlaceholder reports whether an object has one at any depth.
+func hasPlaceholder(d connect.Data) (has bool) {
+	if exact.IsObject(d) {
+		eachField(d, func(_ string, inner connect.Data) {
+			has = has || exact.IsPlaceholder(inner.Value) || hasPlaceholder(inner)
+		})
+	}
+	return has
+}
+
+func hasHeader(record *connect.Record, prefix, name string) bool {
+	return slices.ContainsFunc(record.Headers, func(h connect.Header) bool {
+		rest, ok := strings.CutPrefix(h.Key, prefix)
+		return ok && rest == name
+	})
+}
+
+// hasNewKey reports whether a record is the create of a key change.
+func hasNewKey(record *connect.Record) bool { return header(record, exact.OldKeyHeader) != nil }
+
+// isGone reports whether a record lacks values that the source has lost too.
+func isGone(record *connect.Record) bool { return header(record, exact.GoneHeader) != nil }
+
+// isFlattened reports whether a record shows that it was made from a change event.
+func isFlattened(record *connect.Record) bool {
+	_, hasOp := record.Value.Field("__op")
+	_, hasDeleted := record.Value.Field("__deleted")
+	return hasOp || hasDeleted || strings.HasSuffix(logicalName(record.Value.Schema), ".Value") || exact.HasCaptureHeaders(record)
+}
+
+// standIn returns the literal for a NOT NULL column whose value is unknown, or "" if there is none.
+func (c *column) standIn() string {
+	switch {
+	case c.isArray:
+		return "'{}'"
+	case c.kind == "json", c.kind == "jsonb":
+		return `'"` + exact.Unavailable + `"'`
+	case c.kind == "hstore":
+		return "''"
+	case slices.Contains([]string{"text", "varchar", "bpchar", "citext", "bytea", "xml", "tsvector"}, c.kind):
+		return "'" + exact.Unavailable + "'"
+	}
+	return ""
+}
+
+// markInserted gives the unchanged values of an insert the placeholder, or NULL if their columns
+// cannot hold it, and reports them.
+func (s *sink) markInserted(record *connect.Record, sh *shape, r *row) {
+	for i, c := range sh.slots {
+		f := &r.fields[i]
+		if !f.isUnchanged {
+			continue
+		}
+		s.inexact.NoteUnchanged(&s.task.Task, record, f.name)
+		f.Value = nil
+		if c == nil {
+			continue
+		}
+		if literal := c.standIn(); strings.Contains(literal, exact.Unavailable) || literal != "" && c.isRequired {
+			f.exact = []byte(strings.Trim(literal, "'"))
+		}
+	}
+}
+
+// insertIncomplete handles the refusal of a change. A create that lacks the values of a row which
+// was never here inserts what it has.
+func (s *sink) insertIncomplete(ctx context.Context, c change, refusal error) error {
+	if !errors.Is(refusal, errNoRow) || !c.isCreate {
+		return refusal
+	}
+	incomplete := *c.shape
+	incomplete.op = opIncomplete
+	incomplete.writeSQL()
+	c.shape = &incomplete
+	err := s.apply(ctx, []change{c})
+	if err == nil {
+		s.reportIncomplete(&c.record)
+	}
+	return err
+}
+
+func (s *sink) reportIncomplete(record *connect.Record) {
+	s.counts["incomplete"]++
+	s.task.Log.Warn("a new row lacks its long values: set REPLICA IDENTITY FULL in the source",
+		"topic", record.From.Topic, "partition", record.From.Number, "offset", record.Offset)
+}

@@ -1,0 +1,114 @@
+package task
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/connect/plan"
+	"github.com/troupe-broker/troupe/internal/connect/state"
+)
+
+// A broker can refuse a record that the task has found no fault with, as a topic that validates
+// schemas does. A refusal fails the whole transaction, and names no record of it.
+
+// refusedRecord is a record of a batch that the brokers refuse alone.
+type refusedRecord struct {
+	index  int
+	reason error
+}
+
+// commitAgain writes a batch of a refused transaction alone. Records that the brokers refuse are
+// bad records.
+func (s *sourceRun) commitAgain(b *encoded) error {
+	for {
+		err := s.producer.Abort(s.work)
+		if err == nil {
+			err = s.producer.Write(s.work, state.GroupOffsets{}, append(b.copies(0, len(b.records)), b.offsetCopies()...)...)
+		}
+		if !state.IsRefusal(err) {
+			return err
+		}
+		refused, failure := s.findRefused(b, 0, len(b.records))
+		if failure != nil {
+			return failure
+		}
+		if len(refused) == 0 { // they are too large together, or an offset is refused
+			return err
+		}
+		if err := s.leaveOut(b, refused); err != nil {
+			return err
+		}
+	}
+}
+
+// findRefused halves a range of records, in transactions that it never commits.
+func (s *sourceRun) findRefused(b *encoded, from, to int) ([]refusedRecord, error) {
+	if err := s.producer.Abort(s.work); err != nil {
+		return nil, err
+	}
+	err := s.producer.Try(s.work, b.copies(from, to))
+	if !state.IsRefusal(err) {
+		return nil, err
+	}
+	if to-from == 1 {
+		return []refusedRecord{{from, err}}, nil
+	}
+	first, err := s.findRefused(b, from, (from+to)/2)
+	if err != nil || len(first) > 0 && !s.skipsBad() {
+		return first, err
+	}
+	second, err := s.findRefused(b, (from+to)/2, to)
+	return append(first, second...), err
+}
+
+// leaveOut removes records from a batch if that is allowed. A source that takes refusals gets one,
+// and its batch becomes empty.
+func (s *sourceRun) leaveOut(b *encoded, refused []refusedRecord) error {
+	if b.refuse != nil {
+		b.refuse(errors.New(s.plan.Redact(refused[0].reason.Error())))
+		*b = encoded{bytes: b.bytes}
+		return nil
+	}
+	kept := 0
+	for i := range b.records {
+		if len(refused) == 0 || refused[0].index != i {
+			b.records[kept] = b.records[i]
+			b.routes[kept] = b.routes[i]
+			kept++
+			continue
+		}
+		failure := &plan.Failure{Stage: plan.StageProduce, Class: s.plan.Connector.Class, Err: refused[0].reason}
+		if err := s.tolerate(describeWritten(&b.records[i]), failure); err != nil {
+			return err
+		}
+		b.skipped++
+		refused = refused[1:]
+	}
+	b.records = b.records[:kept]
+	return nil
+}
+
+// copies returns a range of the records as they were before the client had them.
+func (b *encoded) copies(from, to int) (all []*kgo.Record) {
+	for i := from; i < to; i++ {
+		all = append(all, b.routes[i].Copy(&b.records[i]))
+	}
+	return all
+}
+
+func (b *encoded) offsetCopies() (all []*kgo.Record) {
+	for _, r := range b.offsets {
+		all = append(all, state.Route{}.Copy(r))
+	}
+	return all
+}
+
+// describeWritten names a record by its topic and the bytes of its key.
+func describeWritten(r *kgo.Record) string {
+	if r.Key == nil {
+		return fmt.Sprintf("a record for %q", r.Topic)
+	}
+	return fmt.Sprintf("the record for %q with the key %.200q", r.Topic, r.Key)
+}
