@@ -79,8 +79,8 @@ var layers = []layer{
 			"sdk/schema.*", "sdk/connect.*"}},
 	{name: "chaos", packages: []string{"sdk/chaos"}, allowed: []string{"sdk", "sdk/.*", "node", "sim/.*"}},
 	{name: "sdk", packages: []string{"sdk", "sdk/*"}, allowed: []string{"persistence/record", "sdk/.*", "node"}},
-	{name: "console", packages: []string{"cmd/troupe/console", "cmd/troupe/console/*", "cmd/troupe/console/*/*"},
-		allowed: []string{"persistence/record", "sdk", "sdk/.*", "cmd/troupe/console/.*", "cmd/troupe/security"}},
+	{name: "console", packages: []string{"internal/console", "internal/console/*", "internal/console/*/*"},
+		allowed: []string{"persistence/record", "sdk", "sdk/.*", "internal/console/.*", "internal/security"}},
 	{name: "programs and tests", packages: []string{".", "sim", "sim/*", "cmd/*", "cmd/*/*", "examples/*", "docs", "docs/*", "deploy/*",
 		"tests", "tests/*", "tests/*/*", "tests/*/*/*"}, allowed: []string{".*"}},
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/cmd/troupe/bench"
+	"github.com/troupe-broker/troupe/internal/bench"
 )
 
 func newBench() *cobra.Command {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/troupe-broker/troupe/cmd/troupe/demo"
+	"github.com/troupe-broker/troupe/internal/demo"
 )
 
 // demoHTTPPort is where the first node of a demo has its console, if that port is free.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/cmd/troupe/security"
+	"github.com/troupe-broker/troupe/internal/security"
 )
 
 func newUser() *cobra.Command {

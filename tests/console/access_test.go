@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/troupe-broker/troupe/cmd/troupe/console/web"
-	"github.com/troupe-broker/troupe/cmd/troupe/security"
+	"github.com/troupe-broker/troupe/internal/console/web"
+	"github.com/troupe-broker/troupe/internal/security"
 	"github.com/troupe-broker/troupe/tests/console/browser"
 )
 

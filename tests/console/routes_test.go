@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/troupe-broker/troupe/cmd/troupe/console"
+	"github.com/troupe-broker/troupe/internal/console"
 	"github.com/troupe-broker/troupe/tests/console/browser"
 	"github.com/troupe-broker/troupe/tests/long"
 )

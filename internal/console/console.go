@@ -1,0 +1,195 @@
+// Package console has the pages with which people look at a cluster and change it. It is a client
+// of the cluster: a node serves it at its HTTP port, or it runs alone for any Kafka cluster.
+//
+// This package decides who is let in. The sections below it get a user's clients, and no others.
+package console
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/troupe-broker/troupe/internal/console/web"
+)
+
+// formTimeout is how long a user may take to send a form.
+const formTimeout = 30 * time.Second
+
+// Options configure a console.
+type Options struct {
+	Cluster Cluster
+	Hosts   Hosts
+	// Instance differs between consoles at one host, and so do their cookies.
+	Instance string
+	// Slots is how many requests of users are served at a time: half for pages, half for streams.
+	Slots int
+	// Hold keeps the connection of such a request open.
+	Hold func(*http.Request) (release func())
+}
+
+// Console is a handler for the paths that it has.
+type Console struct {
+	Options
+	site     func() *web.Site
+	origins  http.CrossOriginProtection
+	sessions *sessions
+	failures throttle
+	browsers browserMarks
+	// logins is shared by addresses, the others by users.
+	pages, streams, logins *slots
+}
+
+// New returns a console. It builds nothing before its first request. When ctx ends, so do its
+// sessions and requests.
+func New(ctx context.Context, o Options) *Console {
+	return &Console{Options: o, sessions: newSessions(ctx), site: sync.OnceValue(func() *web.Site { return web.NewSite(sections()...) }),
+		browsers: newBrowserMarks(), pages: newSlots(o.Slots / 2), streams: newSlots(o.Slots / 2), logins: newSlots(loginSlots)}
+}
+
+// ServeHTTP implements http.Handler.
+func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if c.site().ServeAsset(w, r) {
+		return
+	}
+	kind, known := Routes()[r.URL.Path]
+	if !known {
+		http.NotFound(w, r)
+		return
+	}
+	defer c.recoverPanic(w, r)
+	entry, admitted := c.admit(w, r)
+	switch {
+	case !admitted:
+	case r.URL.Path == loginPath:
+		c.serveLogin(w, r, entry)
+	case r.URL.Path == logoutPath:
+		c.serveLogout(w, r)
+	default:
+		c.serveUser(w, r, entry, kind)
+	}
+}
+
+// admit responds to a request that nobody may send from where it comes, or not now.
+func (c *Console) admit(w http.ResponseWriter, r *http.Request) (entry Entry, admitted bool) {
+	if !c.isOwnOrigin(r) {
+		c.refuse(w, r, http.StatusForbidden, "Not allowed", "The console takes no changes from the pages of other sites.")
+		return entry, false
+	}
+	entry, err := c.Cluster.Entry(r.Context())
+	isKnown := c.Hosts.admit(r)
+	switch {
+	case !isKnown && !entry.IsPublic:
+		c.refuse(w, r, http.StatusForbidden, "For this machine only", c.Hosts.Advice)
+	case c.sessions.ctx.Err() != nil:
+		c.writeUnready(w, r, stoppingText)
+	case err != nil && isKnown:
+		c.writeUnready(w, r, err.Error())
+	case err != nil: // it can name brokers
+		c.writeUnready(w, r, "")
+	default:
+		return entry, true
+	}
+	return entry, false
+}
+
+// isOwnOrigin reports whether a request changes nothing, or is from a page of the console.
+//
+// Without TLS a browser sends only Origin, which is compared with the host that it has asked for. A
+// proxy may have moved that to a header, which the page of another site cannot set.
+func (c *Console) isOwnOrigin(r *http.Request) bool {
+	if c.origins.Check(r) == nil {
+		return true
+	}
+	original := *r
+	original.Host = forwardedAddress(r)
+	return original.Host != "" && c.origins.Check(&original) == nil
+}
+
+const stoppingText = "the process that serves it is stopping"
+
+func (c *Console) writeUnready(w http.ResponseWriter, r *http.Request, why string) {
+	if r.Method == http.MethodGet {
+		w.Header().Set("Refresh", "3") // a page without navigation does not refresh by script
+	}
+	notice := web.Notice{Tone: web.Warning, Text: "The console cannot serve now. This page continues when it can.", Detail: why}
+	c.site().WritePage(w, r, &web.Page{Title: "Not ready", Status: http.StatusServiceUnavailable, Blocks: []web.Block{notice}})
+}
+
+// serveUser serves a page, an action or a stream with the rights of the request's user.
+func (c *Console) serveUser(w http.ResponseWriter, r *http.Request, entry Entry, kind Kind) {
+	s, err := c.sessionOf(r)
+	if s == nil {
+		c.askForLogin(w, r, entry, err)
+		return
+	}
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	defer context.AfterFunc(s.open, cancel)()
+
+	pool := c.pages
+	if kind == Stream {
+		pool = c.streams
+	}
+	release, ok := pool.take(ctx, s.shareOf(remoteOf(r)))
+	if !ok {
+		w.Header().Set("Retry-After", "5")
+		c.refuse(w, r, http.StatusServiceUnavailable, "Too many requests", "Too many requests are in progress. Close other tabs, or wait.")
+		return
+	}
+	defer release()
+	defer c.Hold(r)()
+	if r.ContentLength != 0 {
+		// Not every writer has a deadline.
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(formTimeout))
+	}
+	user, done, err := c.sessions.clientsOf(s, remoteOf(r))
+	if err == nil {
+		defer done()
+		c.serveSite(w, r.WithContext(ctx), user, entry.OlderNodes)
+	}
+	switch {
+	case hasResponded(w) || r.Context().Err() != nil:
+	case c.sessions.ctx.Err() != nil:
+		c.writeUnready(w, r, stoppingText)
+	case s.open.Err() != nil:
+		c.askForLogin(w, r, entry, errors.New("the session has ended"))
+	case err != nil:
+		c.refuse(w, r, http.StatusBadGateway, "That did not work", err.Error())
+	}
+}
+
+// hasResponded reports whether a handler of the site has begun its response.
+func hasResponded(w http.ResponseWriter) bool {
+	return w.Header().Get("Content-Type") != "" || w.Header().Get("Location") != ""
+}
+
+func remoteOf(r *http.Request) netip.AddrPort {
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // an address that is invalid is not this machine's
+	return netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port())
+}
+
+// refuse sends a page with one message.
+func (c *Console) refuse(w http.ResponseWriter, r *http.Request, status int, title, message string) {
+	c.site().WritePage(w, r, &web.Page{Title: title, Status: status, Blocks: []web.Block{web.Notice{Tone: web.Warning, Text: message}}})
+}
+
+// recoverPanic ends a request whose handler has panicked. Records and schemas are the input of
+// strangers to several libraries.
+func (c *Console) recoverPanic(w http.ResponseWriter, r *http.Request) {
+	cause := recover()
+	if cause == nil {
+		return
+	}
+	if cause != http.ErrAbortHandler {
+		slog.Error("console: a request has failed", "err", cause, "path", r.URL.Path, "stack", string(debug.Stack()))
+	}
+	if hasResponded(w) {
+		panic(http.ErrAbortHandler) // the browser must not take the response for a whole one
+	}
+	c.refuse(w, r, http.StatusInternalServerError, "That did not work", "The console has a fault. Its log has the cause.")
+}

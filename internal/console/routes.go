@@ -1,0 +1,62 @@
+package console
+
+import (
+	"strings"
+	"sync"
+
+	"github.com/troupe-broker/troupe/internal/console/access"
+	"github.com/troupe-broker/troupe/internal/console/connectors"
+	"github.com/troupe-broker/troupe/internal/console/groups"
+	"github.com/troupe-broker/troupe/internal/console/jetstream"
+	"github.com/troupe-broker/troupe/internal/console/overview"
+	"github.com/troupe-broker/troupe/internal/console/records"
+	"github.com/troupe-broker/troupe/internal/console/schemas"
+	"github.com/troupe-broker/troupe/internal/console/topics"
+	"github.com/troupe-broker/troupe/internal/console/transactions"
+	"github.com/troupe-broker/troupe/internal/console/web"
+)
+
+func sections() []web.Section {
+	return []web.Section{overview.Section(), topics.Section(), records.Section(), groups.Section(), transactions.Section(),
+		schemas.Section(), connectors.Section(), jetstream.Section(), access.Section()}
+}
+
+// Kind is the kind of a route.
+type Kind int
+
+// Kinds of routes.
+const (
+	Page Kind = iota
+	Stream
+	Action
+	// Session is the kind of logging in and out.
+	Session
+)
+
+const (
+	loginPath  = "/login"
+	logoutPath = "/logout"
+)
+
+// Routes returns the kind of every path but those of assets. The caller does not change the map.
+var Routes = sync.OnceValue(func() map[string]Kind {
+	all := map[string]Kind{"/": Page, loginPath: Session, logoutPath: Session}
+	for _, s := range sections() {
+		for path := range s.Pages {
+			all["/"+path] = Page
+		}
+		for path := range s.Streams {
+			all["/"+path] = Stream
+		}
+		for path := range s.Actions {
+			all["/"+path] = Action
+		}
+	}
+	return all
+})
+
+// Has reports whether a path is one of the console's.
+func (c *Console) Has(path string) bool {
+	_, known := Routes()[path]
+	return known || strings.HasPrefix(path, "/static/")
+}
