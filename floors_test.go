@@ -5,7 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"path"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -17,11 +17,11 @@ import (
 const module = "github.com/troupe-broker/troupe/"
 
 // layer is a group of packages that may import the same things. A package belongs to the first
-// layer with a pattern that matches it.
+// layer with a pattern that matches it. All patterns are regular expressions of whole folders.
 type layer struct {
 	name      string
-	packages  []string // path.Match patterns of folders
-	allowed   []string // regular expressions of the Troupe packages that it may import
+	packages  []string
+	allowed   []string // the Troupe packages that it may import
 	forbidden []string // other packages that it must not import
 	actor     bool     // no go statements, channels, select statements or wall clock
 }
@@ -33,61 +33,77 @@ var environment = []string{"os", "net", "math/rand", "crypto/rand", "os/exec", "
 // storedValues matches the packages of persistence that open no file.
 const storedValues = "persistence/(record|ids|logview|logsync|seqset|subject|backup)"
 
-// schemaFormats matches the packages for schemas that broker and client share.
-const schemaFormats = "sdk/schema/(format|format/.*|parse|wire)"
+const (
+	// messages matches what actors send to each other, and the settings.
+	messages = "actors/message(/.*)?"
+	// schemaFormats matches the packages for schemas that broker and client share.
+	schemaFormats = "internal/format/schemas/.*"
+	// shared matches what both the broker and its clients may import.
+	shared = "internal/format/.*|internal/protocol|sdk/vitals"
+	// clients matches the SDK without the packages that contain a broker, and all that it stands on.
+	clients = shared + "|internal/client(/.*)?|internal/registry/.*|sdk|sdk/(admin|schema|streams)(/.*)?"
+	// connectors matches the types of connectors, their runtime and the connectors themselves.
+	connectors = "sdk/connect(/.*)?|internal/connect/.*"
+)
 
 var layers = []layer{
-	{name: "stored values", packages: []string{"persistence/record", "persistence/ids", "persistence/logview", "persistence/logsync",
-		"persistence/seqset", "persistence/subject", "persistence/backup"}, allowed: []string{storedValues},
+	// Both sides stand on these.
+	{name: "stored values", packages: []string{storedValues}, allowed: []string{storedValues}, forbidden: append(environment, "net/http")},
+	{name: "persistence", packages: []string{"persistence/.*"}, allowed: []string{"persistence/.*"}},
+	{name: "schema formats", packages: []string{schemaFormats}, allowed: []string{schemaFormats}, forbidden: append(environment, "net/http")},
+	{name: "TLS of clients", packages: []string{"internal/format/ssl"}, allowed: []string{"internal/format/keystore"}},
+	{name: "formats", packages: []string{"internal/format/.*", "internal/protocol"}, forbidden: environment},
+	{name: "vitals", packages: []string{"sdk/vitals"}, allowed: []string{"internal/protocol"}, forbidden: environment},
+
+	// The broker.
+	{name: "messages", packages: []string{messages}, allowed: []string{storedValues, messages, "internal/protocol"},
 		forbidden: append(environment, "net/http")},
-	{name: "persistence", packages: []string{"persistence/*", "persistence/objstore/*"}, allowed: []string{"persistence/.*"}},
-	{name: "messages", packages: []string{"actors/message", "actors/message/*"},
-		allowed: []string{storedValues, "actors/message", "actors/message/.*"}, forbidden: append(environment, "net/http")},
-	{name: "runtime", packages: []string{"actors/stage", "actors/stage/stagetest"},
-		allowed: []string{"persistence/.*", "actors/message", "actors/message/.*", "actors/stage"}},
-	{name: "state machines", packages: []string{"actors/*/*", "transport/*/*"},
-		allowed: []string{storedValues, "persistence/(index|remote)", "actors/message", "actors/message/.*", "actors/broker/(image|access)",
+	{name: "runtime", packages: []string{"actors/stage(/.*)?"}, allowed: []string{"persistence/.*", messages, "actors/stage"}},
+	{name: "state machines", packages: []string{"(actors|transport)/[^/]+/.+"},
+		allowed: []string{storedValues, "persistence/(index|remote)", messages, "actors/broker/(image|access)",
 			"actors/jetstream/(admission|batches|config|consumer|content|copying)", "actors/controller/placement", "actors/coordinator/brain",
-			schemaFormats, "actors/registry/(catalog|catalogview|validation)"},
+			schemaFormats, "internal/protocol", "actors/registry/(catalog|catalogview|validation)"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
-	{name: "actors", packages: []string{"actors/*"},
-		allowed: []string{"persistence/.*", "actors/message", "actors/message/.*", "actors/stage", "own state machines", "actors/broker/image",
-			schemaFormats, "actors/registry/(catalog|catalogview|validation)"},
+	{name: "actors", packages: []string{"actors/.+"},
+		allowed: []string{"persistence/.*", messages, "actors/stage", "own state machines", "actors/broker/image",
+			schemaFormats, "internal/protocol", "actors/registry/(catalog|catalogview|validation)"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
-	{name: "formats", packages: []string{"internal/format/keystore", "internal/format/jaas", "internal/format/properties", "internal/format/saslprep", "internal/format/text", "sdk/vitals"},
-		forbidden: environment},
+	{name: "transport", packages: []string{"transport/.+"},
+		allowed: []string{shared, storedValues, "persistence/(vfs|snapshot|bufpool)", messages,
+			"actors/stage", "actors/broker/(image|access)", "transport/audit", "transport/nats/rights", "own state machines",
+			"actors/registry/(catalog|catalogview|subjects|validation)"}},
+	{name: "node", packages: []string{"node(/.*)?"}, allowed: []string{shared, "(actors|persistence|transport)/.*", "node(/history)?"}},
+
+	// Its clients.
 	{name: "planner of a balance", packages: []string{"sdk/admin/internal/balance"}, forbidden: environment, actor: true},
 	{name: "panics", packages: []string{"internal/client/panics"}, forbidden: environment},
-	{name: "schema formats", packages: []string{"internal/format/schemas/format", "internal/format/schemas/format/*", "internal/format/schemas/parse", "internal/format/schemas/wire"},
-		allowed: []string{schemaFormats}, forbidden: append(environment, "net/http")},
-	{name: "TLS of clients", packages: []string{"internal/format/ssl"}, allowed: []string{"internal/format/keystore"}},
-	{name: "transport", packages: []string{"transport/*"},
-		allowed: []string{"sdk/(keystore|vitals)", storedValues, "persistence/(vfs|snapshot|bufpool)", "actors/message", "actors/message/.*",
-			"actors/stage", "actors/broker/(image|access)", "transport/audit", "transport/nats/rights", "own state machines",
-			schemaFormats, "actors/registry/(catalog|catalogview|subjects|validation)"}},
-	{name: "node", packages: []string{"node", "node/*"}, allowed: []string{"actors/.*", "persistence/.*", "transport/.*", "node",
-		"node/history",
-		"sdk/(keystore|jaas|properties|ssl|vitals)", schemaFormats}},
-	{name: "administration", packages: []string{"sdk/admin", "internal/client/offsets", "internal/client/manifest"},
-		allowed: []string{"sdk/admin/internal/balance", "internal/client/offsets", "internal/client/manifest", "internal/client/panics", "internal/format/text", "sdk/vitals"}},
-	{name: "stream processing", packages: []string{"sdk/streams", "sdk/streams/internal/*", "sdk/internal/*"},
-		allowed: []string{"sdk", "sdk/(offsets|admin)", "sdk/internal/.*", "sdk/streams/.*"}},
-	{name: "clients of registries", packages: []string{"sdk/schema", "internal/registry/rest", "sdk/schema/internal/*"},
-		allowed: []string{"sdk", "sdk/(ssl|internal/link)", "sdk/schema/.*"}},
-	{name: "connectors", packages: []string{"sdk/connect", "sdk/connect/*", "sdk/connect/*/*", "sdk/connect/*/*/*"},
-		allowed: []string{"sdk", "sdk/(offsets|text|properties|ssl|keystore|embed|anynode|polling)", "sdk/internal/.*",
-			"sdk/schema.*", "sdk/connect.*"}},
-	{name: "chaos", packages: []string{"sdk/chaos"}, allowed: []string{"sdk", "sdk/.*", "node", "sim/.*"}},
-	{name: "sdk", packages: []string{"sdk", "sdk/*"}, allowed: []string{"persistence/record", "sdk/.*", "node"}},
-	{name: "console", packages: []string{"internal/console", "internal/console/*", "internal/console/*/*"},
-		allowed: []string{"persistence/record", "sdk", "sdk/.*", "internal/console/.*", "internal/security"}},
-	{name: "programs and tests", packages: []string{".", "sim", "sim/*", "cmd/*", "cmd/*/*", "examples/*", "docs", "docs/*", "deploy/*",
-		"tests", "tests/*", "tests/*/*", "tests/*/*/*"}, allowed: []string{".*"}},
+	{name: "shared by clients", packages: []string{"internal/client(/.*)?"}, allowed: []string{shared, "internal/client(/.*)?"}},
+	{name: "administration", packages: []string{"sdk/admin(/.*)?"}, allowed: []string{shared, "internal/client(/.*)?", "sdk/admin/.*"}},
+	{name: "sdk", packages: []string{"sdk"}, allowed: []string{shared, "internal/client(/.*)?"}},
+	{name: "stream processing", packages: []string{"sdk/streams(/.*)?"},
+		allowed: []string{shared, "internal/client(/.*)?", "sdk", "sdk/admin", "sdk/streams/.*"}},
+	{name: "clients of registries", packages: []string{"sdk/schema(/internal/.*)?", "internal/registry/.*"},
+		allowed: []string{shared, "internal/client(/.*)?", "internal/registry/.*", "sdk", "sdk/schema/.*"}},
+	{name: "test of connectors", packages: []string{"sdk/connect/connecttest"}, allowed: []string{clients, connectors, "sdk/embed"}},
+	{name: "connectors", packages: []string{connectors}, allowed: []string{clients, connectors}},
+	{name: "console", packages: []string{"internal/console(/.*)?"},
+		allowed: []string{clients, connectors, "persistence/record", "internal/console/.*", "internal/security"}},
+	{name: "backups", packages: []string{"internal/backups"},
+		allowed: []string{clients, storedValues, "persistence/(objstore|remote)", messages, "actors/jetstream/config",
+			"transport/kafka/(cut|restoring)"}},
+	{name: "work of commands", packages: []string{"internal/(security|segment|demo|bench)"},
+		allowed: []string{clients, "persistence/.*", messages, "actors/broker/(access|image)"}},
+
+	// Programs that contain both.
+	{name: "embedded brokers", packages: []string{"sdk/(embed|chaos)"}, allowed: []string{clients, "sdk/embed", "node", "sim/.*"}},
+	{name: "simulator", packages: []string{"sim(/.*)?"}, allowed: []string{shared, "(actors|persistence|transport|node|sim)(/.*)?"}},
+	{name: "examples", packages: []string{"examples/.*"}, allowed: slices.Collect(maps.Keys(public))},
+	{name: "programs and tests", packages: []string{`\.`, "(cmd|docs|deploy|tests)(/.*)?"}, allowed: []string{".*"}},
 }
 
 // restricted maps a package to the only folders that may import it.
 var restricted = map[string][]string{
-	"os": {"persistence/(vfs|objstore.*)", "transport/freeport", "node", "cmd/.*", "sim.*", "docs.*", "examples/.*", "tests.*", "sdk.*"},
+	"os": {"persistence/(vfs|objstore.*)", "transport/freeport", "node", "(cmd|sim|docs|examples|tests|sdk|internal).*"},
 	"github.com/asynkron/protoactor-go/actor": {"actors/stage"},
 	"go.etcd.io/raft/v3":                      {"actors/controller", "actors/controller/metadata"},
 	module + "actors/stage/stagetest":         {"tests"}, // only _test.go files, which are not checked
@@ -103,7 +119,7 @@ func TestLayers(t *testing.T) {
 		seen++
 		l := layerOf(folder)
 		if l == nil {
-			t.Errorf("%s has no layer: add it to one in floors_test.go, and to the table in ARCHITECTURE.md", folder)
+			t.Errorf("%s has no layer: add it to one in floors_test.go", folder)
 			return
 		}
 		for _, i := range file.Imports {
@@ -123,10 +139,8 @@ func TestLayers(t *testing.T) {
 
 func layerOf(folder string) *layer {
 	for i, l := range layers {
-		for _, pattern := range l.packages {
-			if ok, _ := path.Match(pattern, folder); ok {
-				return &layers[i]
-			}
+		if matches(l.packages, folder) {
+			return &layers[i]
 		}
 	}
 	return nil

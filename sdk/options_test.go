@@ -149,7 +149,7 @@ func TestSecurity(t *testing.T) {
 
 // TestJavaStores reads the stores of a Java client.
 func TestJavaStores(t *testing.T) {
-	stores, err := filepath.Abs("keystore/testdata")
+	stores, err := filepath.Abs("../internal/format/keystore/testdata")
 	if err != nil {
 		t.Fatal(err)
 	}
