@@ -1,6 +1,10 @@
 package message
 
-import "time"
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/internal/protocol"
+)
 
 // Messages between client connections and the coordinators of consumer groups (KIP-848). The
 // coordinator assigns partitions, each member has an epoch, and members send nothing but
@@ -61,7 +65,7 @@ type DescribedConsumerGroup struct {
 	Group, State, Assignor      string
 	GroupEpoch, AssignmentEpoch int32
 	Members                     []DescribedConsumerMember
-	Progress                    *GroupProgress // nil unless it was requested
+	Progress                    *protocol.GroupProgress // nil unless it was requested
 }
 
 // DescribedConsumerMember is a member with its current and its target assignment.

@@ -3,6 +3,8 @@ package message
 import (
 	"time"
 	"unicode/utf16"
+
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // Messages between client connections and the coordinators of groups. A coordinator runs where its
@@ -258,7 +260,7 @@ type DescribedGroup struct {
 	Group, State           string
 	ProtocolType, Protocol string
 	Members                []DescribedMember
-	Progress               *GroupProgress // nil unless it was requested
+	Progress               *protocol.GroupProgress // nil unless it was requested
 }
 
 // DescribedMember is a member of a classic group.

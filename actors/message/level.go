@@ -79,10 +79,10 @@ func SettingLevel(name string) Level { return Level(setting.Level(name)) }
 // Release is what a node reports about its program when it registers. It is zero for nodes below
 // Level3, which report nothing.
 type Release struct {
-	Version string `json:"version"`
-	Level   Level  `json:"level"`
+	Version string
+	Level   Level
 	// Hold is the level beyond which the cluster must not rise by itself; 0 if there is none.
-	Hold Level `json:"hold"`
+	Hold Level
 }
 
 // releaseListener is the name of the endpoint that carries a Release. No listener has it, because

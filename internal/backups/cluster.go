@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/polling"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
 )
@@ -74,13 +75,11 @@ func exchange(ctx context.Context, to kmsg.Requestor, q *kmsg.DescribeClusterReq
 	if err != nil {
 		return err
 	}
-	err = errors.New("this broker has no backups and restores: it is not Troupe, or an older release")
-	response.(*kmsg.DescribeClusterResponse).UnknownTags.Each(func(found uint32, value []byte) {
-		if found == tag {
-			err = json.Unmarshal(value, reply)
-		}
-	})
-	return err
+	body, found := protocol.Field(&response.(*kmsg.DescribeClusterResponse).UnknownTags, tag)
+	if !found {
+		return errors.New("this broker has no backups and restores: it is not Troupe, or an older release")
+	}
+	return json.Unmarshal(body, reply)
 }
 
 // problemError returns nil for a problem without a code.
@@ -93,7 +92,7 @@ func problemError(p message.Problem) error {
 }
 
 func ask(ctx context.Context, to kmsg.Requestor, query cut.Query) (reply cut.Reply, err error) {
-	err = exchange(ctx, to, kmsg.NewPtrDescribeClusterRequest(), cut.Tag, query, &reply)
+	err = exchange(ctx, to, kmsg.NewPtrDescribeClusterRequest(), protocol.BackupTag, query, &reply)
 	return reply, cmp.Or(err, problemError(reply.Problem))
 }
 

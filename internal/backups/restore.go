@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/remote"
@@ -172,9 +173,9 @@ func (r *restoration) warnf(format string, values ...any) {
 func askRestore(ctx context.Context, to kmsg.Requestor, query restoring.Query, batches []byte) (reply restoring.Reply, err error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	if len(batches) > 0 {
-		q.UnknownTags.Set(restoring.BatchesTag, batches)
+		q.UnknownTags.Set(protocol.RestoreBatchesTag, batches)
 	}
-	err = exchange(ctx, to, q, restoring.Tag, query, &reply)
+	err = exchange(ctx, to, q, protocol.RestoreTag, query, &reply)
 	return reply, cmp.Or(err, problemError(reply.Problem))
 }
 

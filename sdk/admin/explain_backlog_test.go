@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 func TestSlowIsNotStuck(t *testing.T) {
@@ -35,7 +37,7 @@ func TestSlowIsNotStuck(t *testing.T) {
 		"timestamps far ahead prove nothing": {true, []*partitionBacklog{partition(-hour, hour, 0)}},
 	} {
 		in := &inquiry{ExplainOptions: ExplainOptions{Patience: DefaultPatience}}
-		if causes := in.stuckConsumer(&groupFacts{progress: &groupProgress{}}, &memberFacts{}, c.owned); len(causes) > 0 != c.stuck {
+		if causes := in.stuckConsumer(&groupFacts{progress: &protocol.GroupProgress{}}, &memberFacts{}, c.owned); len(causes) > 0 != c.stuck {
 			t.Errorf("%s: %+v", name, causes)
 		}
 	}
@@ -57,10 +59,10 @@ func TestFirstCommits(t *testing.T) {
 	} {
 		in := &inquiry{ExplainOptions: ExplainOptions{Patience: DefaultPatience}}
 		m, p := &memberFacts{Member: Member{ID: "m"}}, partitionRef{"orders", 0}
-		g := &groupFacts{progress: &groupProgress{Members: map[string]memberProgress{"m": {Assigned: c.assigned}}}}
+		g := &groupFacts{progress: &protocol.GroupProgress{Members: map[string]protocol.MemberProgress{"m": {Assigned: c.assigned}}}}
 		if c.committed != none {
 			g.committed = map[partitionRef]int64{p: 5}
-			g.progress.Offsets = map[string]map[int32]struct{ Unchanged, Interval time.Duration }{"orders": {0: {Unchanged: c.committed}}}
+			g.progress.Offsets = map[string]map[int32]protocol.OffsetProgress{"orders": {0: {Unchanged: c.committed}}}
 		}
 		b := in.newBacklog(g, p, m, nil)
 		b.bounds = &logBounds{0, 10, 10}
@@ -76,10 +78,10 @@ func TestFirstCommits(t *testing.T) {
 func TestFrequentRebalances(t *testing.T) {
 	in := &inquiry{}
 	old := []time.Duration{time.Hour, 5 * time.Minute, 4 * time.Minute, 3 * time.Minute, 2 * time.Minute, time.Minute}
-	if causes := in.memberCauses(&groupFacts{progress: &groupProgress{Rebalances: old}}); len(causes) > 0 {
+	if causes := in.memberCauses(&groupFacts{progress: &protocol.GroupProgress{Rebalances: old}}); len(causes) > 0 {
 		t.Errorf("five in ten minutes: %+v", causes)
 	}
-	causes := in.memberCauses(&groupFacts{progress: &groupProgress{Rebalances: append(old, time.Second)}})
+	causes := in.memberCauses(&groupFacts{progress: &protocol.GroupProgress{Rebalances: append(old, time.Second)}})
 	if len(causes) != 1 || causes[0].Reason != ReasonFrequentRebalances || causes[0].Stuck {
 		t.Errorf("six in ten minutes: %+v", causes)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // A group rebalances too often if it does so frequentRebalances times within rebalanceWindow.
@@ -33,14 +34,14 @@ func (m *memberFacts) label() string {
 func (m *memberFacts) handle() string { return cmp.Or(m.Instance, m.ID) }
 
 // isDead reports whether a member has missed its heartbeats for longer than patience.
-func (p memberProgress) isDead(patience time.Duration) bool {
+func isDead(p protocol.MemberProgress, patience time.Duration) bool {
 	return p.Silent > max(patience, min(2*p.Heartbeat, p.Session/2))
 }
 
 // isOverdue reports whether a member cannot be expected to commit.
 func (in *inquiry) isOverdue(g *groupFacts, m *memberFacts) bool {
 	p := g.progressOf(m.ID)
-	return m.away || p.Step != "" || p.isDead(in.Patience)
+	return m.away || p.Step != "" || isDead(p, in.Patience)
 }
 
 // memberCauses returns the causes that a coordinator knows by itself.
@@ -57,7 +58,7 @@ func (in *inquiry) memberCauses(g *groupFacts) (causes []Cause) {
 		switch {
 		case p.Step != "":
 			causes = append(causes, in.blockedRebalance(g, m, p))
-		case m.away || p.isDead(in.Patience):
+		case m.away || isDead(p, in.Patience):
 			causes = append(causes, in.deadMember(g, m, p))
 		}
 	}
@@ -72,21 +73,21 @@ func (in *inquiry) memberCauses(g *groupFacts) (causes []Cause) {
 	return causes
 }
 
-func (in *inquiry) blockedRebalance(g *groupFacts, m *memberFacts, p memberProgress) Cause {
+func (in *inquiry) blockedRebalance(g *groupFacts, m *memberFacts, p protocol.MemberProgress) Cause {
 	step := "take its step"
 	switch p.Step {
-	case "join":
+	case protocol.StepJoin:
 		step = "rejoin"
-	case "assign":
+	case protocol.StepAssign:
 		step = "send the assignment, as the group's leader"
-	case "sync":
+	case protocol.StepSync:
 		step = "fetch its assignment"
-	case "revoke":
+	case protocol.StepRevoke:
 		step = "revoke partitions that others are to get"
 	}
 	c := Cause{Reason: ReasonBlockedRebalance, Stuck: p.Waited > in.Patience, Member: m.handle()}
 	state, left := "The member is still in the group, so it is probably busy with records or blocked.", p.Left
-	dead := p.isDead(in.Patience)
+	dead := isDead(p, in.Patience)
 	if dead {
 		state = "The member has sent no heartbeat for " + spanText(p.Silent) + "."
 		left = min(left, p.Session-p.Silent)
@@ -113,9 +114,9 @@ func (in *inquiry) removal(g *groupFacts, m *memberFacts, step string, flags ...
 	return in.remedy(step, "group remove-member", []string{g.name, m.handle()}, flags...)
 }
 
-func (in *inquiry) deadMember(g *groupFacts, m *memberFacts, p memberProgress) Cause {
+func (in *inquiry) deadMember(g *groupFacts, m *memberFacts, p protocol.MemberProgress) Cause {
 	owned := partitionsIn(m.Assigned)
-	c := Cause{Reason: ReasonDeadMember, Member: m.handle(), Stuck: len(owned) > 0 && p.isDead(in.Patience),
+	c := Cause{Reason: ReasonDeadMember, Member: m.handle(), Stuck: len(owned) > 0 && isDead(p, in.Patience),
 		Remedies: []Remedy{in.removal(g, m, "Start the member again, or remove it, so that the others get its partitions:")}}
 	state, until := "has sent no heartbeat for "+spanText(p.Silent), "in "+spanText(p.Session-p.Silent)
 	if m.away {
@@ -146,7 +147,7 @@ func (in *inquiry) unreportedMemberCauses(g *groupFacts) (causes []Cause) {
 		m := &g.members[i]
 		labels = append(labels, "It has "+m.label()+".")
 		if m.away {
-			causes = append(causes, in.deadMember(g, m, memberProgress{}))
+			causes = append(causes, in.deadMember(g, m, protocol.MemberProgress{}))
 		} else if m.behind {
 			c := rebalance
 			c.Member = m.handle()

@@ -255,13 +255,3 @@ func (in *inquiry) noCoordinator(node int32, topic, consequence string) Cause {
 	return Cause{Reason: ReasonNoCoordinator, Stuck: true, Text: state + " " + consequence, tentative: node >= 0 && !in.isDown(node),
 		Remedies: []Remedy{in.remedy("Start the nodes that are down. This names them:", "explain topic", []string{topic})}}
 }
-
-// taggedValue returns a tagged field; nil if there is none.
-func taggedValue(tags *kmsg.Tags, wanted uint32) (found []byte) {
-	tags.Each(func(tag uint32, value []byte) {
-		if tag == wanted {
-			found = value
-		}
-	})
-	return found
-}

@@ -7,27 +7,12 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
-
-// progressTag is the tagged field in which Troupe's coordinator reports a group's progress.
-const progressTag = 10_000
-
-// groupProgress is the JSON in that field: message.GroupProgress of the broker.
-type groupProgress struct {
-	Rebalances []time.Duration
-	Members    map[string]memberProgress
-	Offsets    map[string]map[int32]struct{ Unchanged, Interval time.Duration }
-}
-
-type memberProgress struct {
-	Silent, Session, Heartbeat, Assigned time.Duration
-	Step                                 string
-	Waited, Left                         time.Duration
-}
 
 // groupFacts is a group of either protocol, as its coordinator describes it.
 type groupFacts struct {
@@ -38,7 +23,7 @@ type groupFacts struct {
 	subscribed []string
 	committed  map[partitionRef]int64
 	// progress is nil if the broker does not report it.
-	progress *groupProgress
+	progress *protocol.GroupProgress
 	err      error
 }
 
@@ -51,15 +36,15 @@ type memberFacts struct {
 }
 
 // progressOf returns zeros if the broker reports no progress.
-func (g *groupFacts) progressOf(member string) memberProgress {
+func (g *groupFacts) progressOf(member string) protocol.MemberProgress {
 	if g.progress == nil {
-		return memberProgress{}
+		return protocol.MemberProgress{}
 	}
 	return g.progress.Members[member]
 }
 
 func (g *groupFacts) readProgress(tags *kmsg.Tags) {
-	if json.Unmarshal(taggedValue(tags, progressTag), &g.progress) != nil {
+	if value, _ := protocol.Field(tags, protocol.ProgressTag); json.Unmarshal(value, &g.progress) != nil {
 		g.progress = nil
 	}
 }
@@ -112,7 +97,7 @@ func (in *inquiry) describeGroups(ctx context.Context, groups []*groupFacts) {
 	for node, r := range inquireNodes[*kmsg.DescribeGroupsResponse](ctx, in, names, func(names []string) kmsg.Request {
 		q := kmsg.NewPtrDescribeGroupsRequest()
 		q.Groups = names
-		q.UnknownTags.Set(progressTag, nil)
+		q.UnknownTags.Set(protocol.ProgressTag, nil)
 		return q
 	}) {
 		for i, d := range r.Groups {
@@ -128,7 +113,7 @@ func (in *inquiry) describeGroups(ctx context.Context, groups []*groupFacts) {
 	for _, r := range inquireNodes[*kmsg.ConsumerGroupDescribeResponse](ctx, in, newer, func(names []string) kmsg.Request {
 		q := kmsg.NewPtrConsumerGroupDescribeRequest()
 		q.Groups = names
-		q.UnknownTags.Set(progressTag, nil)
+		q.UnknownTags.Set(protocol.ProgressTag, nil)
 		return q
 	}) {
 		for i, d := range r.Groups {

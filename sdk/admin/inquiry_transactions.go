@@ -11,11 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-// completeTag is the tagged field in which Troupe reports whether ListTransactions leaves nothing
-// out.
-const completeTag = 10_000
+	"github.com/troupe-broker/troupe/internal/protocol"
+)
 
 // transaction describes a transactional ID. It returns the coordinator with an error too; -1: none.
 func (in *inquiry) transaction(ctx context.Context, id string) (*Transaction, int32, error) {
@@ -68,7 +66,7 @@ func (in *inquiry) listTransactions(ctx context.Context, producers []int64) (all
 	responses := inquireNodes[*kmsg.ListTransactionsResponse](ctx, in, in.addresses, func(string) kmsg.Request {
 		q := kmsg.NewPtrListTransactionsRequest()
 		q.ProducerIDFilters = producers
-		q.UnknownTags.Set(completeTag, nil)
+		q.UnknownTags.Set(protocol.CompleteTag, nil)
 		return q
 	})
 	complete = len(responses) == len(in.addresses)
@@ -78,7 +76,7 @@ func (in *inquiry) listTransactions(ctx context.Context, producers []int64) (all
 			in.skip("Node %d does not list its transactions: %v", node, err)
 			complete = false
 		}
-		flag := taggedValue(&r.UnknownTags, completeTag)
+		flag, _ := protocol.Field(&r.UnknownTags, protocol.CompleteTag)
 		reported = reported && len(flag) == 1
 		complete = complete && !slices.Equal(flag, []byte{0})
 		for _, t := range r.TransactionStates {

@@ -6,26 +6,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
-
-// levelsTag is the tagged field of DescribeCluster in which a node reports the feature levels.
-const levelsTag = 10_000
-
-// clusterLevels is the JSON in that field.
-type clusterLevels struct {
-	Level int16 `json:"level"`
-	Nodes map[int32]struct {
-		Version string `json:"version"`
-		Level   int16  `json:"level"`
-		Hold    int16  `json:"hold"`
-	} `json:"nodes"`
-}
 
 // describeClusterRequest asks for all nodes, with their releases.
 func describeClusterRequest() *kmsg.DescribeClusterRequest {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.IncludeFencedBrokers = true
-	q.UnknownTags.Set(levelsTag, nil)
+	q.UnknownTags.Set(protocol.LevelsTag, nil)
 	return q
 }
 
@@ -52,14 +41,12 @@ func (p *Cluster) loadLevels(ctx context.Context, client *kgo.Client, r *kmsg.De
 }
 
 // levelsIn returns the levels in a response; nil if it has none, or is nil.
-func levelsIn(r *kmsg.DescribeClusterResponse) (levels *clusterLevels) {
+func levelsIn(r *kmsg.DescribeClusterResponse) (levels *protocol.ClusterLevels) {
 	if r == nil {
 		return nil
 	}
-	r.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == levelsTag && json.Unmarshal(value, &levels) != nil {
-			levels = nil
-		}
-	})
+	if value, _ := protocol.Field(&r.UnknownTags, protocol.LevelsTag); json.Unmarshal(value, &levels) != nil {
+		return nil
+	}
 	return levels
 }

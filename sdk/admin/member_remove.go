@@ -46,7 +46,7 @@ func (c *Client) PlanRemoval(ctx context.Context, group, member string) (*Remova
 		}
 		p, watched := g.progressOf(m.ID), time.Since(in.began)
 		r := &Removal{Group: group, Member: m.Member, Known: g.progress != nil || m.away, Silent: p.Silent}
-		if g.progress == nil || m.away || p.isDead(heartbeatWait) {
+		if g.progress == nil || m.away || isDead(p, heartbeatWait) {
 			return r, nil
 		}
 		// The session was renewed since the first look, or heartbeats are too rare to wait for.

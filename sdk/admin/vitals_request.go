@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/panics"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -138,7 +139,7 @@ func (c *Client) askOneNode(ctx context.Context, q vitals.Query, r *nodeReply) e
 func queryRequest(q vitals.Query) *kmsg.DescribeClusterRequest {
 	body, _ := json.Marshal(q) // it has only texts and truth values
 	request := kmsg.NewPtrDescribeClusterRequest()
-	request.UnknownTags.Set(vitals.Tag, body)
+	request.UnknownTags.Set(protocol.VitalsTag, body)
 	return request
 }
 
@@ -165,14 +166,9 @@ func sendQuery(ctx context.Context, to *kgo.Broker, q vitals.Query, r *nodeReply
 
 // replyIn returns the reply in a response.
 func replyIn(r *kmsg.DescribeClusterResponse) (reply vitals.Reply, err error) {
-	var body []byte
-	r.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == vitals.Tag {
-			body = value
-		}
-	})
+	body, found := protocol.Field(&r.UnknownTags, protocol.VitalsTag)
 	switch {
-	case body == nil:
+	case !found:
 		return reply, ErrNotReported
 	case len(body) > vitals.ReplyBytesMax:
 		return reply, fmt.Errorf("the node's report has %d bytes, which is too many", len(body))

@@ -5,10 +5,14 @@
 // nodes ignore the field.
 package vitals
 
-import "time"
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/internal/protocol"
+)
 
 // Tag is the tagged field of DescribeCluster.
-const Tag = 10_100
+const Tag = protocol.VitalsTag
 
 // ProbeRack is the rack in a Fetch that only looks at a record's age. A node counts such a request
 // neither as traffic nor as a client of the topic.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/sim/check"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
@@ -62,17 +63,19 @@ func taggedQuery(tag uint32, query any) *kmsg.DescribeClusterRequest {
 }
 
 // taggedReply decodes the reply to a taggedQuery, and reports whether the response has one.
-func taggedReply(r kmsg.Response, tag uint32, reply any) (found bool) {
-	if a, ok := r.(*kmsg.DescribeClusterResponse); ok {
-		a.UnknownTags.Each(func(of uint32, value []byte) { found = found || of == tag && json.Unmarshal(value, reply) == nil })
+func taggedReply(r kmsg.Response, tag uint32, reply any) bool {
+	a, ok := r.(*kmsg.DescribeClusterResponse)
+	if !ok {
+		return false
 	}
-	return found
+	value, found := protocol.Field(&a.UnknownTags, tag)
+	return found && json.Unmarshal(value, reply) == nil
 }
 
 func (c *cutter) query(to *connection, q cut.Query, then func(cut.Reply)) {
-	sendRequest(&c.chainClient, to, taggedQuery(cut.Tag, q), func(r *kmsg.DescribeClusterResponse) {
+	sendRequest(&c.chainClient, to, taggedQuery(protocol.BackupTag, q), func(r *kmsg.DescribeClusterResponse) {
 		var reply cut.Reply
-		if !taggedReply(r, cut.Tag, &reply) || reply.Problem.Code != message.OK {
+		if !taggedReply(r, protocol.BackupTag, &reply) || reply.Problem.Code != message.OK {
 			c.restart()
 			return
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/remote"
@@ -86,9 +87,9 @@ func (r *restorer) hold() {
 		return
 	}
 	r.mustStore(r.bucket.Put(remote.HoldPrefix+r.name, nil))
-	r.anyNode().call(taggedQuery(cut.Tag, cut.Query{Metadata: true}), r.timeout(), func(resp kmsg.Response, _ error) {
+	r.anyNode().call(taggedQuery(protocol.BackupTag, cut.Query{Metadata: true}), r.timeout(), func(resp kmsg.Response, _ error) {
 		var reply cut.Reply
-		if !taggedReply(resp, cut.Tag, &reply) || reply.Metadata == nil {
+		if !taggedReply(resp, protocol.BackupTag, &reply) || reply.Metadata == nil {
 			r.giveUp()
 			return
 		}
@@ -202,14 +203,14 @@ func (r *restorer) topics() *restoring.Topics {
 
 // query sends a query to any node, and calls then with the code of the reply or of its one topic.
 func (r *restorer) query(q restoring.Query, batches []byte, then func(message.Problem, restoring.Reply)) {
-	req := taggedQuery(restoring.Tag, q)
+	req := taggedQuery(protocol.RestoreTag, q)
 	if batches != nil {
-		req.UnknownTags.Set(restoring.BatchesTag, batches)
+		req.UnknownTags.Set(protocol.RestoreBatchesTag, batches)
 	}
 	r.anyNode().call(req, r.timeout(), func(resp kmsg.Response, _ error) {
 		var reply restoring.Reply
 		switch {
-		case !taggedReply(resp, restoring.Tag, &reply):
+		case !taggedReply(resp, protocol.RestoreTag, &reply):
 			then(message.Problem{Code: message.RequestTimedOut}, reply)
 		case len(reply.Problems) > 0:
 			then(reply.Problems[0], reply)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
@@ -61,9 +62,9 @@ func (r *run) refusesQuery(query any, rights []right) bool {
 	}
 	r.createACLs(rules)
 	defer r.deleteACLs()
-	tag := uint32(restoring.Tag)
+	tag := uint32(protocol.RestoreTag)
 	if _, ofBackup := query.(cut.Query); ofBackup {
-		tag = cut.Tag
+		tag = protocol.BackupTag
 	}
 	body, err := json.Marshal(query)
 	q := kmsg.NewPtrDescribeClusterRequest()

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
 )
@@ -24,13 +25,8 @@ type backupQuery struct {
 
 // serveBackup completes a DescribeCluster if it has a cut.Query, and reports whether it has.
 func (r *Request) serveBackup(c stage.Context, request *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) bool {
-	var body []byte
-	request.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == cut.Tag {
-			body = value
-		}
-	})
-	if body == nil {
+	body, asked := protocol.Field(&request.UnknownTags, protocol.BackupTag)
+	if !asked {
 		return false
 	}
 	q := backupQuery{r, resp}
@@ -70,7 +66,7 @@ func (q backupQuery) reply(c stage.Context, reply cut.Reply) {
 }
 
 func (q backupQuery) respondWith(c stage.Context, encoded []byte) {
-	q.resp.UnknownTags.Set(cut.Tag, encoded)
+	q.resp.UnknownTags.Set(protocol.BackupTag, encoded)
 	q.Respond(c, q.resp)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // consumerGroupDescribeAPI serves ConsumerGroupDescribe, which describes KIP-848 groups with their
@@ -17,7 +18,7 @@ var consumerGroupDescribeAPI = api{key: 69, min: 0, max: 1, handle: decoded(onCo
 func onConsumerGroupDescribe(c stage.Context, r *Request, q *kmsg.ConsumerGroupDescribeRequest) {
 	resp := kmsg.NewPtrConsumerGroupDescribeResponse()
 	resp.Groups = make([]kmsg.ConsumerGroupDescribeResponseGroup, len(q.Groups))
-	progress := asksForTag(&q.UnknownTags, message.ProgressTag)
+	_, progress := protocol.Field(&q.UnknownTags, protocol.ProgressTag)
 	groupFanOut[message.ConsumerGroupsDescribed]{
 		groups:  q.Groups,
 		find:    r.authorizedCoordinator(c, kmsg.ACLOperationDescribe, r.namedGroupCoordinator),

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // describeCluster lists the brokers (KIP-700). v1 asks for brokers (1) or controllers (2), v2
@@ -33,11 +34,9 @@ func onDescribeCluster(c stage.Context, r *Request, q *kmsg.DescribeClusterReque
 			resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: int32(b.ID), Host: host, Port: port, Rack: stringOrNil(b.Rack), IsFenced: b.Fenced})
 		}
 	}
-	q.UnknownTags.Each(func(tag uint32, _ []byte) {
-		if tag == message.LevelsTag && r.mayCluster(kmsg.ACLOperationDescribe) {
-			resp.UnknownTags.Set(tag, r.Image.Levels().Encode())
-		}
-	})
+	if _, asked := protocol.Field(&q.UnknownTags, protocol.LevelsTag); asked && r.mayCluster(kmsg.ACLOperationDescribe) {
+		resp.UnknownTags.Set(protocol.LevelsTag, r.Image.Levels().Encode())
+	}
 	if r.serveRestore(c, q, resp) || r.serveBackup(c, q, resp) {
 		return
 	}

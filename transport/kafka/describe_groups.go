@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // describeGroupsAPI serves DescribeGroups, which describes classic groups with their members (S68).
@@ -15,7 +16,7 @@ var describeGroupsAPI = api{key: 15, min: 0, max: 6, handle: decoded(onDescribeG
 func onDescribeGroups(c stage.Context, r *Request, q *kmsg.DescribeGroupsRequest) {
 	resp := kmsg.NewPtrDescribeGroupsResponse()
 	resp.Groups = make([]kmsg.DescribeGroupsResponseGroup, len(q.Groups))
-	progress := asksForTag(&q.UnknownTags, message.ProgressTag)
+	_, progress := protocol.Field(&q.UnknownTags, protocol.ProgressTag)
 	groupFanOut[message.GroupsDescribed]{
 		groups:  q.Groups,
 		find:    r.authorizedCoordinator(c, kmsg.ACLOperationDescribe, r.groupCoordinator),

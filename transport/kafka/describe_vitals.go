@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -35,13 +36,8 @@ const (
 
 // respondWithVitals completes a DescribeCluster, with the reply to its query if it has one.
 func (r *Request) respondWithVitals(c stage.Context, q *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) {
-	var body []byte
-	q.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == vitals.Tag {
-			body = value
-		}
-	})
-	if r.conn.opts.Vitals == nil || body == nil {
+	body, asked := protocol.Field(&q.UnknownTags, protocol.VitalsTag)
+	if r.conn.opts.Vitals == nil || !asked {
 		r.Respond(c, resp)
 		return
 	}
@@ -73,7 +69,7 @@ func (r *Request) offloadVitals(c stage.Context, q vitals.Query, refused message
 		}
 		return encoded
 	}, func(c stage.Context, encoded any) {
-		resp.UnknownTags.Set(vitals.Tag, encoded.([]byte))
+		resp.UnknownTags.Set(protocol.VitalsTag, encoded.([]byte))
 		r.Respond(c, resp)
 	})
 }

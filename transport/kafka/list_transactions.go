@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // listTransactionsAPI serves ListTransactions, which lists the transactional ids whose coordinator
@@ -82,11 +83,11 @@ func listTransactionsResponse(r *Request, q *kmsg.ListTransactionsRequest, lists
 				ProducerID: l.ProducerID, TransactionState: l.State})
 		}
 	}
-	if asksForTag(&q.UnknownTags, message.CompleteTag) {
+	if _, asked := protocol.Field(&q.UnknownTags, protocol.CompleteTag); asked {
 		if r.lacksTxnCoordinator() {
 			complete = 0
 		}
-		resp.UnknownTags.Set(message.CompleteTag, []byte{complete})
+		resp.UnknownTags.Set(protocol.CompleteTag, []byte{complete})
 	}
 	return resp
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
 )
 
@@ -31,16 +32,8 @@ type restoreQuery struct {
 
 // serveRestore completes a DescribeCluster if it has a restoring.Query, and reports whether it has.
 func (r *Request) serveRestore(c stage.Context, request *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) bool {
-	var body, batches []byte
-	request.UnknownTags.Each(func(tag uint32, value []byte) {
-		switch tag {
-		case restoring.Tag:
-			body = value
-		case restoring.BatchesTag:
-			batches = value
-		}
-	})
-	if body == nil {
+	body, asked := protocol.Field(&request.UnknownTags, protocol.RestoreTag)
+	if !asked {
 		return false
 	}
 	q := restoreQuery{r, resp}
@@ -59,6 +52,7 @@ func (r *Request) serveRestore(c stage.Context, request *kmsg.DescribeClusterReq
 	case query.Begin != nil:
 		q.begin(c, query.Begin)
 	case query.Append != nil:
+		batches, _ := protocol.Field(&request.UnknownTags, protocol.RestoreBatchesTag)
 		q.append(c, query.Append, batches)
 	case query.State != nil:
 		q.saveState(c, query.State)
@@ -85,7 +79,7 @@ func (q restoreQuery) admit(c stage.Context) message.Problem {
 
 func (q restoreQuery) reply(c stage.Context, reply restoring.Reply) {
 	encoded, _ := json.Marshal(reply) // it has only texts, numbers and truth values
-	q.resp.UnknownTags.Set(restoring.Tag, encoded)
+	q.resp.UnknownTags.Set(protocol.RestoreTag, encoded)
 	q.Respond(c, q.resp)
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // Level returns the feature level in force: every registered node can read what belongs to it.
@@ -53,12 +54,10 @@ func (i *Image) LevelOf(b *Broker) message.Level {
 }
 
 // Levels returns the level in force and the release of each node.
-func (i *Image) Levels() *message.ClusterLevels {
-	l := &message.ClusterLevels{Level: i.Level(), Nodes: map[message.NodeID]message.Release{}}
+func (i *Image) Levels() *protocol.ClusterLevels {
+	l := &protocol.ClusterLevels{Level: int16(i.Level()), Nodes: map[int32]protocol.Release{}}
 	for b := range i.Brokers() {
-		release := b.Release
-		release.Level = i.KnownLevelOf(b)
-		l.Nodes[b.ID] = release
+		l.Nodes[int32(b.ID)] = protocol.Release{Version: b.Release.Version, Level: int16(i.KnownLevelOf(b)), Hold: int16(b.Release.Hold)}
 	}
 	return l
 }

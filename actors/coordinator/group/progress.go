@@ -3,7 +3,7 @@ package group
 import (
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // This file reports why a group does not advance. No decision depends on what it keeps, and none of
@@ -49,8 +49,8 @@ func (m *member) silence(now time.Time) time.Duration {
 }
 
 // progress returns the progress of a group of either type.
-func (g *Groups) progress(now time.Time, o *Group) *message.GroupProgress {
-	p := &message.GroupProgress{Members: map[string]message.MemberProgress{}, Offsets: map[string]map[int32]message.OffsetProgress{}}
+func (g *Groups) progress(now time.Time, o *Group) *protocol.GroupProgress {
+	p := &protocol.GroupProgress{Members: map[string]protocol.MemberProgress{}, Offsets: map[string]map[int32]protocol.OffsetProgress{}}
 	for _, at := range o.rebalances {
 		p.Rebalances = append(p.Rebalances, now.Sub(at))
 	}
@@ -60,7 +60,7 @@ func (g *Groups) progress(now time.Time, o *Group) *message.GroupProgress {
 	if o.state == preparing && !o.rebalance.initial {
 		for id, until := range o.pendingJoins {
 			left := earliest(until, o.rebalance.due).Sub(now)
-			p.Members[id] = message.MemberProgress{Step: message.StepJoin, Waited: now.Sub(o.stateSince), Left: left}
+			p.Members[id] = protocol.MemberProgress{Step: protocol.StepJoin, Waited: now.Sub(o.stateSince), Left: left}
 		}
 	}
 	if o.consumerGroup != nil {
@@ -75,27 +75,27 @@ func (g *Groups) progress(now time.Time, o *Group) *message.GroupProgress {
 		}
 	}
 	for topic, partitions := range o.offsets {
-		p.Offsets[topic] = make(map[int32]message.OffsetProgress, len(partitions))
+		p.Offsets[topic] = make(map[int32]protocol.OffsetProgress, len(partitions))
 		for index, is := range partitions {
-			p.Offsets[topic][index] = message.OffsetProgress{
+			p.Offsets[topic][index] = protocol.OffsetProgress{
 				Unchanged: now.Sub(time.UnixMilli(is.changeTime)), Interval: time.Duration(is.changeInterval) * time.Millisecond}
 		}
 	}
 	return p
 }
 
-func (o *Group) memberProgress(now time.Time, m *member) message.MemberProgress {
-	p := message.MemberProgress{Silent: m.silence(now), Session: m.sessionTimeout, Heartbeat: m.longestSilence,
+func (o *Group) memberProgress(now time.Time, m *member) protocol.MemberProgress {
+	p := protocol.MemberProgress{Silent: m.silence(now), Session: m.sessionTimeout, Heartbeat: m.longestSilence,
 		Assigned: min(now.Sub(o.stateSince), now.Sub(m.syncedAt))}
 	switch {
 	case o.rebalance.due.IsZero() || o.rebalance.initial:
 		return p
 	case o.state == preparing && m.joinCaller == 0:
-		p.Step = message.StepJoin
+		p.Step = protocol.StepJoin
 	case o.state == completing && m.id == o.leader:
-		p.Step = message.StepAssign
+		p.Step = protocol.StepAssign
 	case o.state == stable && !m.synced:
-		p.Step = message.StepSync
+		p.Step = protocol.StepSync
 	default:
 		return p
 	}
@@ -104,16 +104,16 @@ func (o *Group) memberProgress(now time.Time, m *member) message.MemberProgress 
 	return p
 }
 
-func (g *Groups) consumerProgress(now time.Time, o *Group, c *consumerMember) message.MemberProgress {
-	p := message.MemberProgress{Assigned: now.Sub(c.reconciledAt)}
+func (g *Groups) consumerProgress(now time.Time, o *Group, c *consumerMember) protocol.MemberProgress {
+	p := protocol.MemberProgress{Assigned: now.Sub(c.reconciledAt)}
 	if c.reconciledAt.IsZero() {
 		p.Assigned = now.Sub(o.stateSince)
 	}
 	p.Session, p.Heartbeat = g.cluster.HeartbeatTiming(o.name)
-	step, due := message.StepRevoke, c.revocationDeadline
+	step, due := protocol.StepRevoke, c.revocationDeadline
 	if c.classic != nil {
 		p.Session = c.classic.sessionTimeout
-		step, due = message.StepJoin, c.classic.rebalanceDeadline
+		step, due = protocol.StepJoin, c.classic.rebalanceDeadline
 	}
 	p.Silent = max(p.Session-c.deadline.Sub(now), 0)
 	if !due.IsZero() {

@@ -1,8 +1,7 @@
 // Package cut has the requests with which `troupe backup` finds a cut through all logs.
 //
-// A request is a DescribeCluster with a [Query] as JSON in the field [Tag], and its response has a
-// [Reply] there. Kafka and older releases ignore the field. Every query needs the right to alter
-// the cluster.
+// A request is a DescribeCluster with a [Query] as JSON in the field protocol.BackupTag, and its
+// response has a [Reply] there. Every query needs the right to alter the cluster.
 package cut
 
 import (
@@ -13,12 +12,8 @@ import (
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
-const (
-	// Tag is the tagged field with the query and the reply.
-	Tag = 10_200
-	// QueryBytesMax limits the JSON of a query.
-	QueryBytesMax = 1 << 10
-)
+// QueryBytesMax limits the JSON of a query.
+const QueryBytesMax = 1 << 10
 
 // Query has one of its fields set.
 type Query struct {

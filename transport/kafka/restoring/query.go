@@ -1,9 +1,9 @@
 // Package restoring has the requests with which `troupe restore` fills a cluster, and prepares the
 // batches that they carry.
 //
-// A request is a DescribeCluster with a [Query] as JSON in the field [Tag], and its response has a
-// [Reply] there. Kafka and older releases ignore the field. Every query needs the right to alter
-// the cluster, and may be repeated.
+// A request is a DescribeCluster with a [Query] as JSON in the field protocol.RestoreTag, and its
+// response has a [Reply] there. Every query needs the right to alter the cluster, and may be
+// repeated.
 package restoring
 
 import (
@@ -11,14 +11,8 @@ import (
 	"github.com/troupe-broker/troupe/persistence/backup"
 )
 
-const (
-	// Tag is the tagged field with the query and the reply.
-	Tag = 10_300
-	// BatchesTag is the tagged field with the batches of an Append.
-	BatchesTag = 10_301
-	// QueryBytesMax limits the JSON of a query.
-	QueryBytesMax = 4 << 20
-)
+// QueryBytesMax limits the JSON of a query.
+const QueryBytesMax = 4 << 20
 
 // Query has one of its fields set.
 type Query struct {

@@ -1,19 +1,8 @@
-package message
+package protocol
 
 import (
 	"encoding/json"
 	"time"
-)
-
-// Tagged fields for package admin. In a request each is empty, and asks for the field of the same
-// tag in the response.
-const (
-	// ProgressTag belongs to DescribeGroups and ConsumerGroupDescribe. Each group of the response
-	// has its GroupProgress in JSON.
-	ProgressTag = 10_000
-	// CompleteTag belongs to ListTransactions. Its byte is 0 if the response may leave out a
-	// transactional ID: the client may not see one, or a coordinator has no leader.
-	CompleteTag = 10_000
 )
 
 // GroupProgress is what a coordinator knows about a group beyond Kafka's description. It has

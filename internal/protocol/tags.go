@@ -1,0 +1,49 @@
+// Package protocol defines the tagged fields (KIP-482) that Troupe adds to Kafka's protocol. The
+// broker and its clients both import it.
+//
+// Kafka counts its own tags from 0 and skips unknown ones, as older releases of Troupe do. A
+// response has a field only if the request had the same one. Structures travel as JSON.
+//
+//	Request                Tag    In the request    In the response
+//	DescribeCluster        10000  empty             ClusterLevels
+//	DescribeCluster        10100  vitals.Query      vitals.Reply
+//	DescribeCluster        10200  cut.Query         cut.Reply
+//	DescribeCluster        10300  restoring.Query   restoring.Reply
+//	DescribeCluster        10301  record batches    absent
+//	DescribeGroups         10000  empty             GroupProgress, in each group
+//	ConsumerGroupDescribe  10000  empty             GroupProgress, in each group
+//	ListTransactions       10000  empty             one byte: 1 if the list is complete
+package protocol
+
+import "github.com/twmb/franz-go/pkg/kmsg"
+
+// Tags of DescribeCluster.
+const (
+	// LevelsTag asks for the feature level and the releases of the nodes.
+	LevelsTag = 10_000
+	// VitalsTag carries what a node reports about itself: see sdk/vitals.
+	VitalsTag = 10_100
+	// BackupTag carries the steps of a backup: see transport/kafka/cut.
+	BackupTag = 10_200
+	// RestoreTag carries the steps of a restore: see transport/kafka/restoring.
+	RestoreTag = 10_300
+	// RestoreBatchesTag carries the batches of a restoring.Append.
+	RestoreBatchesTag = 10_301
+)
+
+// ProgressTag asks DescribeGroups and ConsumerGroupDescribe for the progress of each group.
+const ProgressTag = 10_000
+
+// CompleteTag asks ListTransactions whether its list is complete. The byte is 0 if the response may
+// leave out a transactional ID: the client may not see one, or a coordinator has no leader.
+const CompleteTag = 10_000
+
+// Field returns the value of a tagged field, and whether the field is there. It may be empty.
+func Field(tags *kmsg.Tags, tag uint32) (value []byte, found bool) {
+	tags.Each(func(t uint32, v []byte) {
+		if t == tag {
+			value, found = v, true
+		}
+	})
+	return value, found
+}
