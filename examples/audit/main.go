@@ -40,7 +40,7 @@ func run(out io.Writer, natsAddress, address string) error {
 		return err
 	}
 	defer service.Close()
-	conn, err := nats.Connect("nats://" + natsAddress)
+	conn, err := nats.Connect(natsAddress)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func run(out io.Writer, natsAddress, address string) error {
 
 // serve connects a service that answers requests to account.NAME.ACTION.
 func serve(natsAddress string) (*nats.Conn, error) {
-	conn, err := nats.Connect("nats://" + natsAddress)
+	conn, err := nats.Connect(natsAddress)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", natsAddress, err)
 	}

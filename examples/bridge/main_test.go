@@ -5,11 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 func TestRun(t *testing.T) {
-	address, natsAddress := broker.ServeNATS(t)
+	broker := embed.Start(t, embed.NATS())
+	address, natsAddress := broker.Addrs()[0], broker.NATSURL()
 	for round := range 2 { // the second run adds to the stream of the first
 		var out strings.Builder
 		if err := run(&out, natsAddress, address); err != nil {

@@ -37,7 +37,7 @@ const (
 func run(out io.Writer, natsAddress, address string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	conn, err := nats.Connect("nats://" + natsAddress)
+	conn, err := nats.Connect(natsAddress)
 	if err != nil {
 		return fmt.Errorf("connect to %s: %w", natsAddress, err)
 	}

@@ -4,11 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 func TestRun(t *testing.T) {
-	address, natsAddress := broker.ServeNATS(t)
+	broker := embed.Start(t, embed.NATS())
+	address, natsAddress := broker.Addrs()[0], broker.NATSURL()
 	for range 2 { // the second run changes the bucket of the first
 		var out strings.Builder
 		if err := run(&out, natsAddress, address); err != nil {

@@ -3,12 +3,12 @@ package main
 import (
 	"strings"
 	"testing"
-
-	"github.com/troupe-broker/troupe/tests/long"
 )
 
 func TestRun(t *testing.T) {
-	long.Skip(t)
+	if testing.Short() {
+		t.Skip("it takes several seconds")
+	}
 	var out strings.Builder
 	if err := run(&out, ""); err != nil {
 		t.Fatalf("%v\n%s", err, &out)

@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 func TestRun(t *testing.T) {
-	address := broker.Serve(t, nil)
+	address := embed.Start(t).Addrs()[0]
 	for range 2 {
 		var out strings.Builder
 		if err := run(&out, address); err != nil {

@@ -7,13 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/tests/broker"
-	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 func TestRun(t *testing.T) {
-	long.Skip(t)
-	address := broker.Serve(t, nil)
+	if testing.Short() {
+		t.Skip("it takes several seconds")
+	}
+	address := embed.Start(t).Addrs()[0]
 	client, err := kgo.NewClient(kgo.SeedBrokers(address))
 	if err != nil {
 		t.Fatal(err)

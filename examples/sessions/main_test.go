@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk"
+	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
-	"github.com/troupe-broker/troupe/tests/broker"
 )
 
 func TestRun(t *testing.T) {
 	var out strings.Builder
-	if err := run(&out, broker.Serve(t, nil)); err != nil {
+	if err := run(&out, embed.Start(t).Addrs()[0]); err != nil {
 		t.Fatalf("%v\n%s", err, &out)
 	}
 	if out.String() != "ben stayed for 0s: /home\nanna stayed for 20m0s: /home /shoes /cart\nanna stayed for 2m0s: /cart /pay\n" {

@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 func TestRun(t *testing.T) {
-	address := broker.Serve(t, map[string]string{"log.cleaner.backoff.ms": "200"})
+	address := embed.Start(t, embed.Set("log.cleaner.backoff.ms", "200")).Addrs()[0]
 	var out strings.Builder
 	if err := run(&out, address); err != nil {
 		t.Fatalf("%v\n%s", err, &out)

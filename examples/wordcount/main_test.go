@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 func TestRun(t *testing.T) {
-	address := broker.Serve(t, nil)
+	address := embed.Start(t).Addrs()[0]
 	var out strings.Builder
 	if err := run(&out, address); err != nil {
 		t.Fatalf("%v\n%s", err, &out)

@@ -33,6 +33,7 @@ type options struct {
 	nodes    int
 	onDisk   bool
 	registry bool
+	nats     bool
 	settings map[string]string
 }
 
@@ -45,6 +46,9 @@ func OnDisk() Option { return func(o *options) { o.onDisk = true } }
 
 // Registry gives every node a schema registry: see Cluster.RegistryURL.
 func Registry() Option { return func(o *options) { o.registry = true } }
+
+// NATS lets every node serve NATS clients: see Cluster.NATSURL.
+func NATS() Option { return func(o *options) { o.nats = true } }
 
 // Set sets a broker setting on every node, such as "num.partitions" to "6".
 func Set(name, value string) Option { return func(o *options) { o.settings[name] = value } }
@@ -63,9 +67,9 @@ type Cluster struct {
 type member struct {
 	disk    *node.Disk
 	address string
-	// registry is the address of the schema registry; empty if there is none.
-	registry string
-	log      *logBuffer
+	// registry and nats are the addresses of these ports; empty if there is none.
+	registry, nats string
+	log            *logBuffer
 	// running is nil while the node is down.
 	running *node.Node
 }
@@ -129,7 +133,24 @@ func (c *Cluster) newMember() (*member, error) {
 	if err == nil && c.options.registry {
 		m.registry, err = node.FreeAddress()
 	}
+	if err == nil && c.options.nats {
+		m.nats, err = node.FreeAddress()
+	}
 	return m, err
+}
+
+// NATSURL returns the URLs of all nodes for NATS clients, separated by commas as nats.Connect takes
+// them. It needs the option NATS.
+func (c *Cluster) NATSURL() string {
+	c.t.Helper()
+	if !c.options.nats {
+		c.t.Fatal("embed: the cluster serves no NATS clients: start it with embed.NATS()")
+	}
+	urls := make([]string, len(c.nodes))
+	for i, m := range c.nodes {
+		urls[i] = "nats://" + m.nats
+	}
+	return strings.Join(urls, ",")
 }
 
 // RegistryURL returns the URL of the first node's schema registry. It needs the option Registry.
@@ -181,6 +202,9 @@ func (c *Cluster) settings(i int) map[string]string {
 	s["listeners"] = "PLAINTEXT://" + c.nodes[i].address
 	if c.options.registry {
 		s["registry.listener"] = c.nodes[i].registry
+	}
+	if c.options.nats {
+		s["nats.listener"] = c.nodes[i].nats
 	}
 	return s
 }
