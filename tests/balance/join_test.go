@@ -13,17 +13,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
-var strict = flag.Bool("balance.strict", false, "move 40 times the bytes under 10 times the load, and fail if a client waits for a second")
+var large = flag.Bool("balance.large", false, "move 40 times the bytes under 10 times the load")
 
-// TestFourthNodeJoins shows that a new node gets its share under load, without a command.
-func TestFourthNodeJoins(t *testing.T) {
+// TestFourthNodeJoinsInTime shows that a new node gets its share under load, without a command, and
+// that no client waits for a second.
+func TestFourthNodeJoinsInTime(t *testing.T) {
+	limits := long.Alone(t)
 	c := startCluster(t, 3)
 	const partitions = 40
-	unit, rate, throttle, waitMax := 256<<10, 200, 8<<20, 30*time.Second
-	if *strict {
-		unit, rate, throttle, waitMax = 40*unit, 10*rate, 50<<20, time.Second
+	unit, rate, throttle := 256<<10, 200, 8<<20
+	if *large {
+		unit, rate, throttle = 40*unit, 10*rate, 50<<20
 	}
 	c.createTopic(topic, partitions)
 	for p := range int32(partitions) {
@@ -48,9 +51,7 @@ func TestFourthNodeJoins(t *testing.T) {
 	ackWait, readWait := load.finish()
 	t.Logf("even after %v; of %d records, the longest waited %v for its acknowledgement, and %v for its consumer",
 		took, load.sent, ackWait, readWait)
-	if max(ackWait, readWait) > waitMax {
-		t.Errorf("a client has waited for more than %v", waitMax)
-	}
+	limits.Within(t, "the longest wait of a client", max(ackWait, readWait), time.Second)
 	c.expect("admin", "cluster balance --dry-run", 0, "the cluster is balanced")
 	c.expect("admin", "cluster balance", 1, "the cluster balances itself")
 }

@@ -19,18 +19,19 @@ import (
 	"github.com/troupe-broker/troupe/tests/wire"
 )
 
-// TestCluster causes faults in a cluster of three nodes, one after the other. Each runs under load
-// and on its own topic. The test logs a table like that in docs/faults.md. Variables choose how
-// much it does:
+// TestClusterRecoversInTime causes faults in a cluster of three nodes, one after the other. Each
+// runs under load and on its own topic. The test logs a table like that in docs/faults.md.
+// Variables choose how much it does:
 //
 //	TROUPE_FULL=1 go test ./tests/faults        each short fault once, for seconds
 //	TROUPE_FAULTS=long …                        each fault once, at full length: tests/faults/run
 //	TROUPE_FAULTS_TABLE=FILE.json …             merges the table into a file, and writes FILE.md
-func TestCluster(t *testing.T) {
+func TestClusterRecoversInTime(t *testing.T) {
 	long.Skip(t)
+	limits := long.Alone(t)
 	all := &table{}
 	t.Run("processes", func(t *testing.T) {
-		newSuite(t, all, places(t, 3), nil).runAll(processFaults)
+		newSuite(t, limits, all, places(t, 3), nil).runAll(processFaults)
 	})
 	t.Run("network", func(t *testing.T) {
 		w := wire.New(t, 3)
@@ -39,14 +40,14 @@ func TestCluster(t *testing.T) {
 			at[i].Host = w.Addr(i + 1)
 			at[i].Netns = w.Netns(i + 1)
 		}
-		newSuite(t, all, at, w).runAll(networkFaults)
+		newSuite(t, limits, all, at, w).runAll(networkFaults)
 	})
 	t.Run("disks", func(t *testing.T) {
 		at := places(t, 3)
 		for i := range at {
 			at[i].Data = filepath.Join(smallDisk(t, 64<<20), "data")
 		}
-		newSuite(t, all, at, nil).runAll(diskFaults)
+		newSuite(t, limits, all, at, nil).runAll(diskFaults)
 	})
 	if len(all.rows) == 0 {
 		return
@@ -82,6 +83,7 @@ type fault struct {
 // suite is a cluster and the faults that it has had.
 type suite struct {
 	t       *testing.T
+	limits  long.Timed
 	cluster *broker.Cluster
 	admin   *kgo.Client
 	wire    *wire.Wire // nil on loopback
@@ -91,7 +93,7 @@ type suite struct {
 
 const partitions = 6
 
-func newSuite(t *testing.T, all *table, at []broker.Place, w *wire.Wire) *suite {
+func newSuite(t *testing.T, limits long.Timed, all *table, at []broker.Place, w *wire.Wire) *suite {
 	t.Helper()
 	if pythonWithLibrdkafka() == "" {
 		const lacking = "install confluent-kafka (python3 -m venv DIR && DIR/bin/pip install confluent-kafka) and name its Python in TROUPE_PYTHON"
@@ -100,7 +102,7 @@ func newSuite(t *testing.T, all *table, at []broker.Place, w *wire.Wire) *suite 
 		}
 		t.Log("only franz-go produces; for librdkafka, " + lacking)
 	}
-	h := &suite{t: t, all: all, wire: w}
+	h := &suite{t: t, limits: limits, all: all, wire: w}
 	// The journal must fit on a small disk.
 	h.cluster = broker.NewCluster(t, at, "journal.file.bytes=1048576", "journal.files=2")
 	h.admin = h.cluster.NewClient(t)
@@ -131,11 +133,11 @@ func (h *suite) runAll(faults []fault) {
 }
 
 // run causes one fault while its topic is under load.
-func (h *suite) run(t *testing.T, f fault, topic string, long bool) {
+func (h *suite) run(t *testing.T, f fault, topic string, atLength bool) {
 	if _, err := kadm.NewClient(h.admin).CreateTopic(context.Background(), partitions, -1, nil, topic); err != nil {
 		t.Fatal(err)
 	}
-	s := &faultRun{suite: h, t: t, topic: topic, long: long, victim: noVictim}
+	s := &faultRun{suite: h, t: t, topic: topic, long: atLength, victim: noVictim}
 	s.awaitInSync()
 	s.drive = startDrive(t, h.cluster, topic, partitions)
 	s.leaders, _ = s.describe(s.admin)
@@ -168,11 +170,12 @@ func (h *suite) run(t *testing.T, f fault, topic string, long bool) {
 	if v != (mismatches{}) {
 		t.Errorf("%d lost, %d duplicated, %d wrong: %s", v.lost, v.doubled, v.wrong, v.first)
 	}
-	// The bound is wide, so that other work on the machine does not fail the test.
-	if bound := 3*f.goal + 4*time.Second; r.gap() > bound {
-		t.Errorf("the longest gap was %v; the goal is %v, and more than %v fails on any machine", r.gap(), f.goal, bound)
-	}
+	h.limits.Within(t, "the longest gap", r.gap(), f.goal+clientPause)
 }
+
+// clientPause is what a client can add to a gap: it asks for metadata a moment too early, and
+// pauses before it asks again.
+const clientPause = time.Second
 
 // noVictim is the victim of a fault that affects no single node.
 const noVictim = -1

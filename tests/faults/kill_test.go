@@ -18,10 +18,11 @@ const (
 	killPartitions = 6
 )
 
-// TestKillUnderLoad kills the broker under load repeatedly. No acknowledged record may be lost, the
-// records of idempotent producers must be there once and in order, and every start must take at
-// most a second.
-func TestKillUnderLoad(t *testing.T) {
+// TestKilledBrokerStartsInTime kills the broker under load repeatedly. No acknowledged record may
+// be lost, the records of idempotent producers must be there once and in order, and every start
+// must take at most a second.
+func TestKilledBrokerStartsInTime(t *testing.T) {
+	limits := long.Alone(t)
 	b := broker.New(t, t.TempDir())
 	b.Start()
 	b.CreateTopic(t, killTopic, killPartitions, nil)
@@ -37,9 +38,7 @@ func TestKillUnderLoad(t *testing.T) {
 	}
 	load.stop(t)
 	t.Logf("%d kills, %d records acknowledged, slowest start %v", n, load.count(), slowest)
-	if slowest > time.Second {
-		t.Errorf("the slowest of %d starts took %v, more than a second", n, slowest)
-	}
+	limits.Within(t, "the slowest start", slowest, time.Second)
 	load.verify(t, b)
 }
 

@@ -9,10 +9,13 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"pgregory.net/rapid"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // The cost of an acknowledgement must not depend on how many others are missing.
-func TestManyUnackedMessages(t *testing.T) {
+func TestManyUnackedMessagesInTime(t *testing.T) {
+	limits := long.Alone(t)
 	const messages = 100_000
 	k, _ := newConsumer(server.ConsumerConfig{AckPolicy: server.AckExplicit, AckWait: time.Minute, MaxAckPending: -1}, messages)
 	k.Request(start, "x", []byte(fmt.Sprint(messages)), subscribed)
@@ -22,16 +25,14 @@ func TestManyUnackedMessages(t *testing.T) {
 	}
 	rand.Shuffle(messages, func(i, j int) { all[i], all[j] = all[j], all[i] })
 	began := time.Now()
-	for i, d := range all {
+	for _, d := range all {
 		k.Ack(start, d.Reply, "", nil, subscribed)
 		k.Expire(start, subscribed)
 		k.Deliver(start, subscribed)
 		k.Due(start)
-		// It takes a fraction of a second, and many minutes if something visits all messages.
-		if took := time.Since(began); took > time.Minute {
-			t.Fatalf("%d acknowledgements took %v", i+1, took)
-		}
 	}
+	// It takes a fraction of a second, and many minutes if something visits all messages.
+	limits.Within(t, "acknowledging", time.Since(began), 5*time.Second)
 	if n := k.unacked.len(); n > 0 {
 		t.Errorf("%d messages are not acknowledged", n)
 	}
