@@ -24,8 +24,6 @@ import (
 	"github.com/troupe-broker/troupe/tests/long"
 )
 
-func TestMain(m *testing.M) { broker.Main(m) }
-
 const (
 	// patience is how long a state may take to appear on a busy machine.
 	patience = 3 * time.Minute

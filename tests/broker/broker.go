@@ -1,7 +1,7 @@
 // Package broker runs the real binary for other tests: one broker, or the nodes of a cluster, on
 // loopback or in network namespaces. A test chooses the data directory, and starts and kills the
 // process any number of times; the address stays the same. The package stops only processes that
-// it started. Serve is different: it runs a node within the test's process.
+// it started. It does not import the node, so its users are quick to link.
 package broker
 
 import (
@@ -13,35 +13,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
-
-// Executable builds the command once for all tests of a package and returns its path. Main removes
-// the file. If TROUPE_TEST_BINARY names a build with the file name troupe, that is used instead.
-var Executable = sync.OnceValues(func() (string, error) {
-	if path := os.Getenv("TROUPE_TEST_BINARY"); path != "" {
-		return path, nil
-	}
-	built = true
-	dir, err := os.MkdirTemp("", "troupe-tests-")
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "troupe")
-	out, err := exec.Command("go", "build", "-o", path, "github.com/troupe-broker/troupe/cmd/troupe").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	return path, nil
-})
-
-// built reports whether Executable has built the command.
-var built bool
 
 // Command returns a command that runs the executable with args. It removes all TROUPE_ variables
 // from the environment: most are settings, and TROUPE_CI and TROUPE_FULL are for the tests only.
@@ -54,21 +31,6 @@ func Command(t *testing.T, args ...string) *exec.Cmd {
 	c := exec.Command(path, args...)
 	c.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "TROUPE_") })
 	return c
-}
-
-// Main runs a package's tests and removes the executable that they built. It calls after once they
-// have run.
-func Main(m interface{ Run() int }, after ...func()) {
-	code := m.Run()
-	for _, f := range after {
-		f()
-	}
-	if built {
-		if path, err := Executable(); err == nil {
-			os.RemoveAll(filepath.Dir(path))
-		}
-	}
-	os.Exit(code)
 }
 
 // Broker is one process with a fixed address and data directory.
@@ -90,6 +52,7 @@ type Broker struct {
 	cmd          *exec.Cmd
 	out          *bufio.Reader // the process's standard output
 	log          *os.File
+	ready        map[string]string // the fields of the last ready line
 }
 
 // New prepares a broker on a free port. args are further arguments of "troupe server". Start runs
@@ -162,10 +125,15 @@ func (b *Broker) AwaitReady() {
 	late := time.AfterFunc(time.Minute, func() { b.cmd.Process.Kill() })
 	line, err := b.out.ReadString('\n')
 	late.Stop()
-	var kafka string
-	if _, scanErr := fmt.Sscanf(line, "ready kafka=%s http=%s", &kafka, &b.HTTP); err != nil || scanErr != nil {
+	if err != nil || !strings.HasPrefix(line, "ready kafka=") {
 		b.t.Fatalf("the broker was not ready within a minute: its output is %q, %v", line, err)
 	}
+	b.ready = map[string]string{}
+	for field := range strings.FieldsSeq(line) {
+		name, value, _ := strings.Cut(field, "=")
+		b.ready[name] = value
+	}
+	b.HTTP = b.ready["http"]
 }
 
 // Signal sends a signal to the process.

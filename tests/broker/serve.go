@@ -2,43 +2,45 @@ package broker
 
 import (
 	"maps"
-	"os"
+	"syscall"
 	"testing"
-
-	"github.com/troupe-broker/troupe/node"
 )
 
-// Serve runs a broker within the test's process, as "troupe server" does, and returns its address
-// for Kafka clients. more overrides the settings. The broker is closed when the test ends.
+// Serve starts a broker for a test that only needs its address for Kafka clients. more overrides
+// the settings. The broker must stop cleanly when the test ends.
 func Serve(t *testing.T, more map[string]string) string {
 	t.Helper()
-	return serve(t, more).Kafka()
+	return serve(t, more).ready["kafka"]
 }
 
 // ServeNATS is Serve for a broker that also serves NATS clients.
 func ServeNATS(t *testing.T) (kafka, nats string) {
 	t.Helper()
 	b := serve(t, map[string]string{"nats.listener": "127.0.0.1:0"})
-	return b.Kafka(), b.NATS()
+	return b.ready["kafka"], b.ready["nats"]
 }
 
-func serve(t *testing.T, more map[string]string) *node.Node {
+// ServeRegistry starts a broker like Serve, and returns the URL of its schema registry.
+func ServeRegistry(t *testing.T) string {
 	t.Helper()
-	settings := map[string]string{"log.dirs": t.TempDir(), "listeners": "PLAINTEXT://127.0.0.1:0", "http.listener": "", "log.level": "warn",
-		"group.initial.rebalance.delay.ms": "0"}
+	return "http://" + serve(t, map[string]string{"registry.listener": "127.0.0.1:0"}).ready["registry"]
+}
+
+func serve(t *testing.T, more map[string]string) *Broker {
+	t.Helper()
+	settings := map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "log.level": "warn", "group.initial.rebalance.delay.ms": "0"}
 	maps.Copy(settings, more)
-	config, err := node.NewConfig(settings)
-	if err != nil {
-		t.Fatal(err)
+	b := New(t, t.TempDir(), "--listeners", settings["listeners"], "--http", "")
+	delete(settings, "listeners")
+	for name, value := range settings {
+		b.Args = append(b.Args, "--set", name+"="+value)
 	}
-	broker, err := node.Start(config, os.Stderr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	b.Start()
 	t.Cleanup(func() {
-		if err := broker.Close(); err != nil {
-			t.Error(err)
+		b.Signal(syscall.SIGTERM)
+		if code := b.Wait(); code != 0 {
+			t.Errorf("the broker has ended with code %d", code)
 		}
 	})
-	return broker
+	return b
 }

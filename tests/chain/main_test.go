@@ -9,8 +9,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/troupe-broker/troupe/tests/broker"
 )
 
 // roleVariable is set in processes of the application, which are the test binary itself. Its value
@@ -21,5 +19,5 @@ func TestMain(m *testing.M) {
 	if name := os.Getenv(roleVariable); name != "" {
 		os.Exit(application(name, strings.Split(os.Getenv("CHAIN_BOOTSTRAP"), ",")))
 	}
-	broker.Main(m)
+	m.Run()
 }

@@ -16,8 +16,6 @@ import (
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
-func TestMain(m *testing.M) { broker.Main(m) }
-
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

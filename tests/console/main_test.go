@@ -20,8 +20,6 @@ import (
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
-func TestMain(m *testing.M) { broker.Main(routeTests{m}, browser.Close) }
-
 // node is a broker with a schema registry, a port for NATS clients, and its console.
 type node struct {
 	*broker.Broker

@@ -15,16 +15,14 @@ import (
 	"github.com/troupe-broker/troupe/tests/long"
 )
 
-// routeTests are tests that fail unless, all together, they use every route in a browser.
-type routeTests struct{ *testing.M }
-
-// Run returns the exit code.
-func (m routeTests) Run() int {
-	code := m.M.Run()
+// TestMain fails unless the tests, all together, use every route in a browser.
+func TestMain(m *testing.M) {
+	code := m.Run()
+	browser.Close()
 	if isWholeRun() && !checkRoutes() {
-		return 1
+		code = 1
 	}
-	return code
+	os.Exit(code)
 }
 
 // isWholeRun reports whether all tests run, also those in a browser.

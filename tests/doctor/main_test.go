@@ -17,8 +17,6 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 )
 
-func TestMain(m *testing.M) { broker.Main(m) }
-
 // patience is how long a state may take to appear on a busy machine.
 const patience = time.Minute
 

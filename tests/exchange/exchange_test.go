@@ -24,8 +24,6 @@ const topic = "exchange"
 // header exceed Kafka's default.
 const messageBytesMax = "4000000"
 
-func TestMain(m *testing.M) { broker.Main(m) }
-
 // record is a record that one client writes and all clients must read.
 type record struct {
 	key, value *string

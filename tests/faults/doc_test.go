@@ -3,11 +3,3 @@
 // number of faults is bounded, and the package stops only processes that it started. TROUPE_FULL=1
 // runs all tests and rounds. The script run causes every fault and writes docs/faults.md.
 package faults
-
-import (
-	"testing"
-
-	"github.com/troupe-broker/troupe/tests/broker"
-)
-
-func TestMain(m *testing.M) { broker.Main(m) }

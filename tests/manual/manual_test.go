@@ -15,8 +15,6 @@ import (
 	"github.com/troupe-broker/troupe/tests/long"
 )
 
-func TestMain(m *testing.M) { broker.Main(m) }
-
 //go:embed run.sh
 var driver string
 

@@ -18,8 +18,6 @@ const (
 	consolePage = "/transactions"
 )
 
-func TestMain(m *testing.M) { broker.Main(m) }
-
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

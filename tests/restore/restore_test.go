@@ -28,8 +28,6 @@ import (
 	"github.com/troupe-broker/troupe/tests/long"
 )
 
-func TestMain(m *testing.M) { broker.Main(m) }
-
 const patience = 90 * time.Second
 
 // cluster is three nodes with the topic orders, of one partition.

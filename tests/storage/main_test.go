@@ -23,8 +23,6 @@ import (
 	"github.com/troupe-broker/troupe/tests/servers"
 )
 
-func TestMain(m *testing.M) { broker.Main(m) }
-
 // patience is how long a state may take to appear on a busy machine.
 const patience = 3 * time.Minute
 

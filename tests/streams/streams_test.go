@@ -53,8 +53,6 @@ type client struct {
 	read func(ctx context.Context) ([]message, error)
 }
 
-func TestMain(m *testing.M) { broker.Main(m) }
-
 // TestLeaderKilled uses the Go clients. With TROUPE_STREAMS_CLIENTS, the folder in which the script
 // run installs the other libraries, it uses all four.
 func TestLeaderKilled(t *testing.T) {

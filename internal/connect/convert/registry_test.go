@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/broker"
 )
 
 type registry struct {
@@ -41,7 +41,7 @@ func (r registry) shown(t *testing.T, data []byte) string {
 }
 
 func TestRegistry(t *testing.T) {
-	address := embed.Start(t, embed.Registry()).RegistryURL()
+	address := broker.ServeRegistry(t)
 	r := registry{address, must(rest.Open(rest.Config{URL: address, NoFile: true}))}
 	for _, name := range []string{"Avro", "Protobuf", "JsonSchema"} {
 		t.Run(name, func(t *testing.T) { r.testRoundTrips(t, name) })
