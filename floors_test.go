@@ -68,9 +68,11 @@ var layers = []layer{
 		allowed: []string{"persistence/.*", messages, "actors/stage", "own state machines", "actors/broker/image",
 			schemaFormats, "internal/protocol", "actors/registry/(catalog|catalogview|validation)"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
+	{name: "logins", packages: []string{"transport/login"},
+		allowed: []string{messages, "actors/broker/(image|access)", "transport/audit", "transport/kafka/auth"}},
 	{name: "transport", packages: []string{"transport/.+"},
 		allowed: []string{shared, storedValues, "persistence/(vfs|snapshot|bufpool)", messages,
-			"actors/stage", "actors/broker/(image|access)", "transport/audit", "transport/nats/rights", "own state machines",
+			"actors/stage", "actors/broker/(image|access)", "transport/(audit|login)", "transport/nats/rights", "own state machines",
 			"actors/registry/(catalog|catalogview|subjects|validation)"}},
 	{name: "node", packages: []string{"node(/.*)?"}, allowed: []string{shared, "(actors|persistence|transport)/.*", "node(/history)?"}},
 

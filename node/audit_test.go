@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
+	"github.com/troupe-broker/troupe/transport/login"
 )
 
 // TestRefusedPasswordsAreNamed checks the log of a port that takes passwords, for users who share
@@ -21,10 +22,10 @@ func TestRefusedPasswordsAreNamed(t *testing.T) {
 	var written strings.Builder
 	n := &Node{config: c, log: c.Logger(&written)}
 	n.audit = audit.New(n.log)
-	login := n.newPasswordLogin("HTTP", &auth.Settings{Mechanisms: []auth.Mechanism{auth.Plain(map[string]string{"guest": "hunter22"})}})
-	login.image = image.Empty
+	users := &auth.Settings{Mechanisms: []auth.Mechanism{auth.Plain(map[string]string{"guest": "hunter22"})}}
+	port := login.NewPort(login.Realm{Name: "HTTP", SASL: users}, image.Empty, n.audit)
 	for _, user := range []string{"anna", "ben", "carl", "carl", "carl", "guest"} {
-		if login.checkOperator(access.NewPolicy(c.Layers()))(user, "hunter22", netip.MustParseAddr("192.0.2.1")) {
+		if port.CheckOperator(access.NewPolicy(c.Layers()))(user, "hunter22", netip.MustParseAddr("192.0.2.1")) {
 			t.Errorf("%s is let in", user)
 		}
 	}

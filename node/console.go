@@ -5,21 +5,18 @@ import (
 	"net"
 	nethttp "net/http"
 	"slices"
-	"sync"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/http"
+	"github.com/troupe-broker/troupe/transport/kafka"
+	"github.com/troupe-broker/troupe/transport/login"
 )
 
 // ConsolePort is what a node offers to a console at its HTTP port: it checks logins, and opens
 // connections that have a login's rights. See Config.Console.
 type ConsolePort struct {
-	node *Node
-	// models are the listeners whose users the console lets in. Somebody who gets in has proven all
-	// that one of them asks for.
-	models []Listener
-	// hashing is held while a password is hashed, so that a flood of logins takes one processor.
-	hashing sync.Mutex
+	node   *Node
+	logins *login.Gateway
 }
 
 // Console is a handler for the paths that it has.
@@ -30,8 +27,21 @@ func (n *Node) openConsole() {
 	if n.config.Console == nil || !n.config.Layers().Bool("console.enabled") {
 		return
 	}
-	n.console = &ConsolePort{node: n, models: n.config.consoleModels()}
+	n.console = n.newConsolePort()
 	n.http.SetConsole(n.config.Console(n.console))
+}
+
+func (n *Node) newConsolePort() *ConsolePort {
+	var realms, ports []login.Realm
+	for _, model := range n.config.consoleModels() {
+		realms = append(realms, model.realm())
+	}
+	for _, port := range []Listener{n.config.otherPorts.registry, n.config.otherPorts.nats} {
+		if port.Address != "" {
+			ports = append(ports, port.realm())
+		}
+	}
+	return &ConsolePort{node: n, logins: login.NewGateway(kafka.DirectListener, realms, ports, n.currentImage, n.audit)}
 }
 
 // consoleModels returns the listeners whose logins count in the console.
@@ -44,7 +54,7 @@ func (c *Config) consoleModels() []Listener {
 	if !slices.ContainsFunc(all, Listener.authenticates) {
 		all = append(all, c.otherPorts.http)
 	}
-	all = slices.DeleteFunc(all, func(one Listener) bool { return one.sasl == nil && !one.tls.takesCertificates() })
+	all = slices.DeleteFunc(all, func(one Listener) bool { return one.sasl == nil && !one.realm().TakesCertificates() })
 	if c.consoleIsPublic() && len(c.Layers().Strings("console.hosts")) == 0 {
 		return slices.DeleteFunc(all, func(one Listener) bool { return one.isLocal() && one.Name != c.otherPorts.http.Name })
 	}

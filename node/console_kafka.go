@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/kafka"
+	"github.com/troupe-broker/troupe/transport/login"
 )
 
 // tunnelRequest begins a user's connection to another node, which is a tunnel of the mesh. The
@@ -61,8 +62,6 @@ const (
 	tunnelHeadMax = 256 << 10
 )
 
-var errLoginEnded = errors.New("the login has ended")
-
 // Seed returns the address with which a client of DialKafka begins.
 func (l *ConsoleLogin) Seed() string { return kafka.DirectAddress(l.node.config.ID) }
 
@@ -79,10 +78,10 @@ func (l *ConsoleLogin) DialKafka(ctx context.Context, remote netip.AddrPort, add
 func (l *ConsoleLogin) dialKafka(ctx context.Context, remote netip.AddrPort, address string) (net.Conn, error) {
 	n := l.node
 	if n.currentImage() == nil || !l.IsValid() {
-		return nil, errLoginEnded
+		return nil, login.ErrEnded
 	}
-	return n.dialDirect(ctx, kafka.Direct{Principal: l.Principal, Remote: remote, Password: l.password,
-		Listener: n.config.Listeners[n.listenerIndex(l.model.Name)].Name}, address)
+	return n.dialDirect(ctx, kafka.Direct{Principal: l.Principal, Remote: remote, Password: l.proven.Password,
+		Listener: n.config.Listeners[n.listenerIndex(l.proven.Realm)].Name}, address)
 }
 
 // dialDirect returns a client's connection to the node that an address names.

@@ -11,7 +11,7 @@ import (
 	"net/netip"
 	"strconv"
 
-	"github.com/troupe-broker/troupe/actors/registry/subjects"
+	"github.com/troupe-broker/troupe/transport/login"
 	"github.com/troupe-broker/troupe/transport/nats/rights"
 	"github.com/troupe-broker/troupe/transport/registry"
 )
@@ -27,7 +27,7 @@ type PortAddress struct {
 
 // Ports returns the ports for Kafka clients, for schemas and for NATS clients.
 func (l *ConsoleLogin) Ports() (kafka, schemas, nats PortAddress) {
-	n, i := l.node, l.node.listenerIndex(l.model.Name)
+	n, i := l.node, l.node.listenerIndex(l.proven.Realm)
 	own := n.config.Listeners[i]
 	host, port, _ := net.SplitHostPort(reachableAddress(own.Address, n.listeners[i].Addr().String(), "localhost"))
 	host = cmp.Or(own.Advertised.Host, host)
@@ -52,6 +52,30 @@ func (l Listener) describe(address string) PortAddress {
 		}
 	}
 	return p
+}
+
+// ClosedPortError is the error for a user whom the registry's port or that for NATS clients would
+// not let in.
+type ClosedPortError struct {
+	// Needs names what the user lacks, as the object of "needs".
+	Needs string
+}
+
+// Error implements error.
+func (e *ClosedPortError) Error() string { return "the port needs " + e.Needs }
+
+// checkPort refuses a user at a remote address whom a port would not let in. As with the listeners
+// in consoleModels, only console.hosts opens a port on localhost to other machines.
+func (l *ConsoleLogin) checkPort(port Listener, remote netip.AddrPort) error {
+	switch c := l.node.config; {
+	case l.proven.Lacks[port.Name] != "":
+		return &ClosedPortError{l.proven.Lacks[port.Name]}
+	case port.isLocal() && !remote.Addr().IsLoopback() && c.consoleIsPublic() && len(c.Layers().Strings("console.hosts")) == 0:
+		return &ClosedPortError{"a browser at localhost, since it listens only there. The setting console.hosts opens it to others"}
+	case !l.IsValid():
+		return login.ErrEnded
+	}
+	return nil
 }
 
 // DialNATS returns a connection to the port for NATS clients, with the user's rights at a remote
@@ -120,15 +144,15 @@ func (w *directResponse) Write(b []byte) (int, error) { return w.body.Write(b) }
 // withDirect returns the options with which the registry's port also admits directRegistry.
 func withDirect(o registry.PortOptions) registry.PortOptions {
 	logIn, hold := o.Login, o.Hold
-	o.Login = func(r *nethttp.Request, admit func() error) (string, error) {
-		login, isDirect := r.Context().Value(directLoginKey{}).(*ConsoleLogin)
+	o.Login = func(r *nethttp.Request, admit func() error) (*login.Login, error) {
+		l, isDirect := r.Context().Value(directLoginKey{}).(*ConsoleLogin)
 		switch {
 		case !isDirect:
 			return logIn(r, admit)
-		case !login.IsValid():
-			return "", subjects.Errorf(registry.Unauthorized, "Unauthorized: %v", errLoginEnded)
+		case !l.IsValid():
+			return nil, login.ErrEnded
 		}
-		return login.Principal, nil
+		return &l.proven, nil
 	}
 	o.Hold = func(r *nethttp.Request) func() {
 		if r.Context().Value(directLoginKey{}) != nil {

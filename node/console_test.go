@@ -39,15 +39,11 @@ var consoleUsers = []string{"listener.security.protocol.map=PLAINTEXT:SASL_PLAIN
 	"sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256",
 	"sasl.jaas.config=" + scramAdmin, "authorizer.class.name=acl", "super.users=User:admin", "connection.failed.authentication.delay.ms=0"}
 
-func consolePortOf(n *Node) *ConsolePort {
-	return &ConsolePort{node: n, models: n.config.consoleModels()}
-}
-
 func startConsolePort(t *testing.T, settings ...string) *ConsolePort {
 	t.Helper()
 	n := must[*Node](t)(Start(configured(t, t.TempDir(), settings...), io.Discard))
 	t.Cleanup(func() { n.Close() })
-	return consolePortOf(n)
+	return n.newConsolePort()
 }
 
 func consoleRequest() *http.Request { return httptest.NewRequest(http.MethodGet, "/", nil) }
@@ -121,7 +117,7 @@ func TestTheConsoleReachesAllNodesWhateverTheyAdvertise(t *testing.T) {
 		t.Fatal(err)
 	}
 	imageOf(t, nodes[1], 3)
-	admin, ann := addUserOfOneAddress(t, consolePortOf(nodes[1]))
+	admin, ann := addUserOfOneAddress(t, nodes[1].newConsolePort())
 	allowed, other := consoleClient(t, ann, allowedBrowser), consoleClient(t, ann, otherBrowser)
 	for node := 1; node <= 3; node++ {
 		awaitConsole(t, fmt.Sprint("rights at node ", node), func() bool { return describeDisks(t, allowed, node) == nil })

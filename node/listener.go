@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
+	"github.com/troupe-broker/troupe/transport/login"
 )
 
 // Listener is an address to listen on, and the one that clients are given for it.
@@ -36,7 +37,18 @@ type Listener struct {
 }
 
 // authenticates reports whether every client needs a login or a certificate.
-func (l Listener) authenticates() bool { return l.sasl != nil || l.tls.authenticates() }
+func (l Listener) authenticates() bool { return l.realm().Authenticates() }
+
+// realm returns what the listener asks its clients to prove.
+func (l Listener) realm() login.Realm {
+	r := login.Realm{Name: l.Name, SASL: l.sasl}
+	if l.tls != nil {
+		r.ClientAuth = l.tls.options.ClientAuth
+		r.Trust = &l.tls.clients
+		r.Principal = l.tls.principal
+	}
+	return r
+}
 
 // listenerAddress is one element of listeners or advertised.listeners.
 type listenerAddress struct {

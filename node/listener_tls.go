@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/keystore"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/transport/kafka/tlsconfig"
+	"github.com/troupe-broker/troupe/transport/login"
 )
 
 // listenerTLS has the certificate, the key and the authorities of a listener for Kafka clients. Its
@@ -31,7 +32,7 @@ type listenerTLS struct {
 	// sessionMax is how long a login by certificate counts on the NATS and HTTP ports; 0 with SASL, or
 	// without a limit.
 	sessionMax time.Duration
-	clients    clientCertificates
+	clients    login.Trust
 
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -116,16 +117,6 @@ func (t *listenerTLS) Config() *tls.Config {
 	return t.current
 }
 
-// authenticates reports whether every client needs a certificate.
-func (t *listenerTLS) authenticates() bool {
-	return t != nil && t.options.ClientAuth == tls.RequireAndVerifyClientCert
-}
-
-// takesCertificates reports whether clients can log in with a certificate.
-func (t *listenerTLS) takesCertificates() bool {
-	return t != nil && t.options.ClientAuth != tls.NoClientCert
-}
-
 // principal returns the principal of a client's certificate.
 func (t *listenerTLS) principal(c *x509.Certificate) (string, error) {
 	name, err := tlsconfig.DistinguishedName(c.RawSubject)
@@ -152,7 +143,7 @@ func (t *listenerTLS) renew(now time.Time) (changed bool, err error) {
 		trustErr = t.useStore("truststore", trusted, func(c *tls.Config) error { return t.addAuthorities(c, trusted) })
 	}
 	if t.current.ClientCAs != before.ClientCAs {
-		t.clients.setAuthorities(t.current.ClientCAs)
+		t.clients.SetAuthorities(t.current.ClientCAs)
 	}
 	return t.current != before, errors.Join(ownErr, trustErr)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/transport/http"
+	"github.com/troupe-broker/troupe/transport/login"
 	"github.com/troupe-broker/troupe/transport/nats"
 )
 
@@ -39,7 +40,7 @@ func (c *Config) readOtherPorts(l setting.Layers) error {
 func (n *Node) portSecurity(port Listener) http.Security {
 	s := http.Security{TLS: port.tls.serverConfig(), Audit: n.audit}
 	if port.tls != nil {
-		s.Watch = port.tls.clients.watcher(n.log, port.Name, port.tls.sessionMax)
+		s.Watch = port.tls.clients.Watcher(n.log, port.Name, port.tls.sessionMax)
 	}
 	return s
 }
@@ -49,7 +50,7 @@ func (n *Node) httpSecurity() http.Security {
 	s := n.portSecurity(port)
 	s.Connections = httpConnectionsMax()
 	if port.sasl != nil {
-		s.Login = n.newPasswordLogin(port.Name, port.sasl).checkOperator(access.NewPolicy(n.config.Layers()))
+		s.Login = login.NewPort(port.realm(), n.currentImage, n.audit).CheckOperator(access.NewPolicy(n.config.Layers()))
 	}
 	return s
 }
@@ -57,12 +58,12 @@ func (n *Node) httpSecurity() http.Security {
 // httpClient returns who has sent a request that httpSecurity has let in.
 func (n *Node) httpClient(r *nethttp.Request) access.Client {
 	port := n.config.otherPorts.http
-	who := access.Client{Principal: "User:ANONYMOUS", Address: access.RemoteAddress(r.RemoteAddr)}
-	switch user, _, _ := r.BasicAuth(); {
+	who := access.Client{Principal: login.Anonymous, Address: access.RemoteAddress(r.RemoteAddr)}
+	switch given := login.FromRequest(r); {
 	case port.sasl != nil:
-		who.Principal = "User:" + user
-	case r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
-		if principal, err := port.tls.principal(r.TLS.PeerCertificates[0]); err == nil {
+		who.Principal = "User:" + given.User
+	case len(given.Chain) > 0:
+		if principal, err := port.tls.principal(given.Chain[0]); err == nil {
 			who.Principal = principal
 		}
 	}
@@ -76,16 +77,12 @@ func (n *Node) natsSecurity() (s nats.Security) {
 	s.Policy = access.NewPolicy(l)
 	s.PrivateInboxes = l.Bool("nats.private.inboxes")
 	if port.sasl != nil {
-		s.Login = n.newPasswordLogin(port.Name, port.sasl).check
-		for _, m := range port.sasl.Mechanisms { // a client names none, so the shortest limit counts
-			if m.MaxReauth > 0 && (s.SessionMax == 0 || m.MaxReauth < s.SessionMax) {
-				s.SessionMax = m.MaxReauth
-			}
-		}
+		s.Login = login.NewPort(port.realm(), n.currentImage, n.audit).CheckPassword
+		s.SessionMax = port.realm().Lifetime()
 	}
 	if port.tls != nil {
 		s.Principal = port.tls.principal
-		s.Watch = port.tls.clients.watcher(n.log, port.Name, port.tls.sessionMax)
+		s.Watch = port.tls.clients.Watcher(n.log, port.Name, port.tls.sessionMax)
 	}
 	return s
 }

@@ -83,7 +83,7 @@ func (c *Config) checkListenerSetting(l setting.Layers, name string, own setting
 func unmetNeed(listeners []Listener, base string) string {
 	family, _, _ := strings.Cut(strings.ToUpper(base), ".")
 	if base == "connections.max.reauth.ms" {
-		if slices.ContainsFunc(listeners, func(one Listener) bool { return one.tls.takesCertificates() }) {
+		if slices.ContainsFunc(listeners, func(one Listener) bool { return one.realm().TakesCertificates() }) {
 			return ""
 		}
 		family = "SASL"

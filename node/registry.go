@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
 	"github.com/troupe-broker/troupe/transport/http"
 	"github.com/troupe-broker/troupe/transport/kafka"
+	"github.com/troupe-broker/troupe/transport/login"
 	"github.com/troupe-broker/troupe/transport/registry"
 )
 
@@ -47,12 +48,12 @@ func (n *Node) openRegistry(quotas *kafka.ClientQuotas, budget http.Descriptors,
 	if err != nil {
 		return err
 	}
-	store, login := registry.NewStore(n.stage), n.newRegistryLogin()
+	store := registry.NewStore(n.stage)
 	n.schemaPort = &registryPort{server: server, store: store, port: registry.NewPort(withDirect(registry.PortOptions{
 		Routes: registry.Options{Store: store, Rules: subjects.Rules{Parser: n.schemas, BytesMax: l.Number("registry.max.bytes")},
 			ClusterID: n.clusterID, Version: Version()},
-		Login:       login.principal,
-		Challenges:  login.challenges(),
+		Login:       login.NewPort(listener.realm(), n.currentImage, n.audit).LogIn,
+		Challenges:  listener.realm().Challenges(),
 		LocalNames:  listener.Protocol == "PLAINTEXT" && onlyLocal(listener.Address),
 		Policy:      access.NewPolicy(l),
 		Image:       n.currentImage,

@@ -397,7 +397,7 @@ func (n *Node) listenerOptions(i int, shared kafka.Options) kafka.Options {
 	if one.tls != nil {
 		o.TLS = &kafka.TLS{Config: one.tls.Config, Principal: one.tls.principal}
 		// As in Kafka, connections.max.reauth.ms holds only for SASL.
-		o.TLS.Watch = one.tls.clients.watcher(n.log, one.Name, 0)
+		o.TLS.Watch = one.tls.clients.Watcher(n.log, one.Name, 0)
 	}
 	o.Static = n.config.Values
 	o.Metrics = n.counters

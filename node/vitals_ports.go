@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/format/keystore"
 	"github.com/troupe-broker/troupe/sdk/vitals"
+	"github.com/troupe-broker/troupe/transport/login"
 )
 
 const (
@@ -33,7 +34,7 @@ func (n *Node) openPorts() (all []vitals.Port) {
 	others := &n.config.otherPorts
 	if n.http != nil {
 		addListener(vitals.HTTPPort, others.http, n.http.Address())
-		all[len(all)-1].ConsoleLogin = n.console != nil && slices.ContainsFunc(n.console.models, Listener.authenticates)
+		all[len(all)-1].ConsoleLogin = n.console != nil && n.console.logins.Any(login.Realm.Authenticates)
 	}
 	if n.nats != nil {
 		addListener(vitals.NATSPort, others.nats, n.NATS())

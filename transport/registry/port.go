@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
 	"github.com/troupe-broker/troupe/transport/audit"
+	"github.com/troupe-broker/troupe/transport/login"
 )
 
 // ListenerName is the name of the port in settings and in the audit log.
@@ -37,9 +38,9 @@ const (
 // PortOptions configure what precedes the routes.
 type PortOptions struct {
 	Routes Options
-	// Login returns the principal of a request, or a *subjects.Error. Before it does something slow it
+	// Login returns the login of a request, or a login.Refusal. Before it does something slow it
 	// calls admit, and gives up with its error.
-	Login func(r *http.Request, admit func() error) (principal string, err error)
+	Login func(r *http.Request, admit func() error) (*login.Login, error)
 	// Challenges are the ways to log in, for WWW-Authenticate.
 	Challenges []string
 	// LocalNames refuses requests for names that a website can own. A port without logins needs it if

@@ -27,6 +27,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
 	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
 	"github.com/troupe-broker/troupe/transport/audit"
+	"github.com/troupe-broker/troupe/transport/login"
 )
 
 // testPort is a port with access rules, at which every user name logs in. admin is a super user.
@@ -74,7 +75,9 @@ func newTestPort(t *testing.T, change func(*PortOptions)) *testPort {
 	log := slog.New(slog.NewTextHandler(&p.log, nil))
 	settings := setting.NewValues(map[string]string{"authorizer.class.name": "acl", "super.users": "User:admin"})
 	o := PortOptions{Routes: Options{Store: p.store, Rules: rules, ClusterID: func() string { return "c" }},
-		Login:  func(r *http.Request, _ func() error) (string, error) { return "User:" + r.Header.Get("User"), nil },
+		Login: func(r *http.Request, _ func() error) (*login.Login, error) {
+			return &login.Login{Principal: "User:" + r.Header.Get("User")}, nil
+		},
 		Policy: access.NewPolicy(setting.Layers{Static: settings}), Image: p.image.Load, Audit: audit.New(log), Quotas: &p.quotas,
 		Hold: func(*http.Request) func() { return func() {} }, RequestsMax: 8, Log: log}
 	if change != nil {
@@ -295,11 +298,11 @@ func TestChangeIsDecidedByNewestLogin(t *testing.T) {
 	isDeleted := false
 	p := newTestPort(t, func(o *PortOptions) {
 		o.Challenges = []string{"Basic"}
-		o.Login = func(*http.Request, func() error) (string, error) {
+		o.Login = func(*http.Request, func() error) (*login.Login, error) {
 			if isDeleted {
-				return "", subjects.Errorf(Unauthorized, "deleted")
+				return nil, login.ErrEnded
 			}
-			return "User:bob", nil
+			return &login.Login{Principal: "User:bob"}, nil
 		}
 	})
 	p.setRights("bob", "write a")
@@ -376,15 +379,15 @@ func TestRequestsAreShared(t *testing.T) {
 func TestSlowLoginsLockNobodyOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newTestPort(t, func(o *PortOptions) {
-			o.Login = func(r *http.Request, admit func() error) (string, error) {
+			o.Login = func(r *http.Request, admit func() error) (*login.Login, error) {
 				if r.Header.Get("User") == "known" {
-					return "User:known", nil
+					return &login.Login{Principal: "User:known"}, nil
 				}
 				if err := admit(); err != nil {
-					return "", err
+					return nil, err
 				}
 				time.Sleep(time.Second)
-				return "", subjects.Errorf(Unauthorized, "wrong")
+				return nil, login.ErrPassword
 			}
 		})
 		var strangers sync.WaitGroup

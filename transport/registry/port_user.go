@@ -16,10 +16,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
 	"github.com/troupe-broker/troupe/transport/audit"
+	"github.com/troupe-broker/troupe/transport/login"
 )
-
-// Anonymous is the principal of a client without a login.
-const Anonymous = "User:ANONYMOUS"
 
 // leasePoll is how often a waiting request looks for the node's lease.
 const leasePoll = 20 * time.Millisecond
@@ -37,7 +35,7 @@ type user struct {
 }
 
 // logIn checks the request's login by the current metadata.
-func (u *user) logIn() (err error) {
+func (u *user) logIn() error {
 	u.image = u.port.opts.Image()
 	if u.image == nil {
 		return subjects.Errorf(subjects.Unavailable, "The node is stopping: try another one")
@@ -48,13 +46,22 @@ func (u *user) logIn() (err error) {
 			u.port.logins.release(address, 1)
 		}
 	}()
-	u.client.Principal, err = u.port.opts.Login(u.request, func() error {
+	u.client.Principal = ""
+	proven, err := u.port.opts.Login(u.request, func() error {
 		if err := u.port.logins.tryTake(u.client.Address.String(), 1); err != nil {
 			return err
 		}
 		address = u.client.Address.String()
 		return nil
 	})
+	switch refusal, isRefusal := errors.AsType[login.Refusal](err); {
+	case err == nil:
+		u.client.Principal = proven.Principal
+	case refusal == login.ErrCertificate:
+		return subjects.Errorf(Forbidden, "The certificate gives no user: see ssl.principal.mapping.rules")
+	case isRefusal:
+		return subjects.Errorf(Unauthorized, "Unauthorized: %v", refusal)
+	}
 	return err
 }
 
@@ -89,7 +96,7 @@ func (u *user) refresh() error {
 
 // shareName returns the name under which the client has its shares of the port.
 func (u *user) shareName() string {
-	if u.client.Principal == Anonymous {
+	if u.client.Principal == login.Anonymous {
 		return u.client.Address.String()
 	}
 	return u.client.Principal
@@ -99,7 +106,7 @@ func (u *user) shareName() string {
 // serializers ask for.
 func (u *user) May(right Right, scope string) bool {
 	policy := u.port.opts.Policy
-	if policy == nil || right == Read && catalog.Unqualified(scope) == "" && u.client.Principal != Anonymous {
+	if policy == nil || right == Read && catalog.Unqualified(scope) == "" && u.client.Principal != login.Anonymous {
 		return true
 	}
 	return policy.Decide(u.image, u.client, actionOf(right, scope)).Allowed

@@ -1,4 +1,4 @@
-package node
+package login
 
 import (
 	"crypto/tls"
@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// clientCertificates ends the open connections of a listener whose certificates have expired or
-// are no longer trusted.
-type clientCertificates struct {
+// Trust has the authorities of a listener's clients. It ends the open connections whose
+// certificates have expired or are no longer trusted.
+type Trust struct {
 	// mu guards the fields below.
 	mu          sync.Mutex
 	authorities *x509.CertPool
@@ -21,25 +21,37 @@ type clientCertificates struct {
 
 var errSessionEnded = errors.New("its session has lasted for connections.max.reauth.ms")
 
-// setAuthorities replaces the authorities, and has all certificates verified again.
-func (c *clientCertificates) setAuthorities(authorities *x509.CertPool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.authorities = authorities
-	for check := range c.checks {
+// SetAuthorities replaces the authorities, and has all certificates verified again.
+func (t *Trust) SetAuthorities(authorities *x509.CertPool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.authorities = authorities
+	for check := range t.checks {
 		check.Reset(0)
 	}
 }
 
-// watcher returns the function by which a port registers a connection after its handshake. With a
+// accepts reports whether a client's chain counts now.
+func (t *Trust) accepts(chain []*x509.Certificate) bool {
+	_, err := remainingValidity(chain, t.currentAuthorities())
+	return err == nil
+}
+
+func (t *Trust) currentAuthorities() *x509.CertPool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.authorities
+}
+
+// Watcher returns the function by which a port registers a connection after its handshake. With a
 // sessionMax, connections with a certificate also end after that time.
-func (c *clientCertificates) watcher(log *slog.Logger, listener string, sessionMax time.Duration) func(*tls.Conn, func()) func() {
+func (t *Trust) Watcher(log *slog.Logger, listener string, sessionMax time.Duration) func(*tls.Conn, func()) func() {
 	return func(conn *tls.Conn, end func()) (stop func()) {
 		chain := conn.ConnectionState().PeerCertificates
 		if len(chain) == 0 {
 			return func() {}
 		}
-		return c.watch(chain, sessionMax, func(why error) {
+		return t.watch(chain, sessionMax, func(why error) {
 			log.Info("client disconnected", "listener", listener, "user", chain[0].Subject.String(),
 				"remote", conn.RemoteAddr().String(), "err", why)
 			end()
@@ -49,15 +61,13 @@ func (c *clientCertificates) watcher(log *slog.Logger, listener string, sessionM
 
 // watch calls end once a chain no longer counts, unless stop was called. The first check is at
 // once, because the authorities may have changed during the handshake.
-func (c *clientCertificates) watch(chain []*x509.Certificate, sessionMax time.Duration, end func(why error)) (stop func()) {
+func (t *Trust) watch(chain []*x509.Certificate, sessionMax time.Duration, end func(why error)) (stop func()) {
 	began := time.Now()
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	var check *time.Timer
 	check = time.AfterFunc(0, func() {
-		c.mu.Lock()
-		authorities := c.authorities
-		c.mu.Unlock()
+		authorities := t.currentAuthorities()
 		left, err := remainingValidity(chain, authorities)
 		if sessionMax > 0 && err == nil {
 			left = min(left, sessionMax-time.Since(began))
@@ -66,36 +76,36 @@ func (c *clientCertificates) watch(chain []*x509.Certificate, sessionMax time.Du
 			}
 		}
 		if err == nil {
-			c.schedule(check, left, authorities)
-		} else if c.remove(check) {
+			t.schedule(check, left, authorities)
+		} else if t.remove(check) {
 			end(err)
 		}
 	})
-	if c.checks == nil {
-		c.checks = map[*time.Timer]struct{}{}
+	if t.checks == nil {
+		t.checks = map[*time.Timer]struct{}{}
 	}
-	c.checks[check] = struct{}{}
-	return func() { c.remove(check) }
+	t.checks[check] = struct{}{}
+	return func() { t.remove(check) }
 }
 
 // checkIntervalMax is the longest time between two checks. Timers ignore a change of the clock.
 const checkIntervalMax = time.Hour
 
 // schedule sets the next check, unless newer authorities have already done so.
-func (c *clientCertificates) schedule(check *time.Timer, after time.Duration, verifiedBy *x509.CertPool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if _, open := c.checks[check]; open && c.authorities == verifiedBy {
+func (t *Trust) schedule(check *time.Timer, after time.Duration, verifiedBy *x509.CertPool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if _, open := t.checks[check]; open && t.authorities == verifiedBy {
 		check.Reset(min(after, checkIntervalMax))
 	}
 }
 
 // remove ends the checks of a connection, and reports whether it had any.
-func (c *clientCertificates) remove(check *time.Timer) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	_, open := c.checks[check]
-	delete(c.checks, check)
+func (t *Trust) remove(check *time.Timer) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_, open := t.checks[check]
+	delete(t.checks, check)
 	check.Stop()
 	return open
 }

@@ -1,0 +1,127 @@
+package login
+
+import (
+	"context"
+	"crypto/x509"
+	"sync"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/transport/audit"
+)
+
+// A token with an unknown key waits for the keys to be read, as on Kafka's listeners.
+const (
+	tokenKeysWait = 6 * time.Second
+	tokenKeysPoll = 50 * time.Millisecond
+)
+
+var scramMechanisms = []message.SCRAMMechanism{message.SCRAMSHA256, message.SCRAMSHA512}
+
+// checker checks each kind of credentials against a realm.
+type checker struct {
+	// name is the listener in the audit log.
+	name string
+	// image returns the metadata; nil while the node starts or stops.
+	image func() *image.Image
+	audit *audit.Log
+	// hashing is held while a password is hashed, so that a flood of logins takes one processor.
+	hashing sync.Mutex
+}
+
+func (c *checker) client(given Credentials, principal string) audit.Client {
+	return audit.Client{Listener: c.name, Principal: principal, Remote: given.Remote, ID: given.Agent}
+}
+
+// byCertificate gives the login the principal of a certificate that the realm trusts.
+func (c *checker) byCertificate(l *Login, realm Realm, given Credentials) error {
+	principal, err := realm.Principal(given.Chain[0])
+	if err != nil {
+		c.audit.LoginFailed(c.client(given, ""), given.Chain[0].Subject.String(), err.Error())
+		return ErrCertificate
+	}
+	l.Principal = principal
+	l.bindCertificate(realm, given.Chain)
+	c.audit.LoggedIn(c.client(given, principal))
+	return nil
+}
+
+// bindCertificate makes the login end when the realm no longer trusts the client's certificate.
+func (l *Login) bindCertificate(realm Realm, chain []*x509.Certificate) {
+	l.certificate = chain[0]
+	l.proofs = append(l.proofs, func() bool { return realm.Trust.accepts(chain) })
+}
+
+// byToken gives the login the principal of a token. It calls admit before it waits.
+func (c *checker) byToken(ctx context.Context, l *Login, realm Realm, given Credentials, admit func() error) error {
+	rules := realm.SASL.Tokens()
+	user, err := rules.User(time.Now(), given.Token)
+	if err != nil {
+		if err := admit(); err != nil {
+			return err
+		}
+		keysRead, until := rules.AwaitedKeys(given.Token), time.Now().Add(tokenKeysWait)
+		for keysRead != nil && !keysRead() && time.Now().Before(until) && ctx.Err() == nil {
+			sleep(ctx, tokenKeysPoll)
+		}
+		if keysRead != nil {
+			user, err = rules.User(time.Now(), given.Token)
+		}
+	}
+	if err != nil {
+		c.audit.LoginFailed(c.client(given, ""), user, "OAUTHBEARER: "+err.Error())
+		sleep(ctx, realm.SASL.FailureDelay)
+		return ErrToken
+	}
+	l.Principal = "User:" + user
+	l.token = given.Token
+	l.proofs = append(l.proofs, l.tokenProof(realm))
+	c.audit.LoggedIn(c.client(given, l.Principal))
+	return nil
+}
+
+// tokenProof returns the function that reports whether the login's token gives its principal in a
+// realm. That ends when the token expires or loses its key.
+func (l *Login) tokenProof(realm Realm) func() bool {
+	return func() bool {
+		user, err := realm.SASL.Tokens().User(time.Now(), l.token)
+		return err == nil && "User:"+user == l.Principal
+	}
+}
+
+// setUser makes the login that of a user, for as long as the passwords are those in img.
+func (c *checker) setUser(l *Login, realm Realm, img *image.Image, user string) {
+	l.Principal = "User:" + user
+	l.Lifetime = realm.Lifetime()
+	l.Password = &message.Login{SCRAMUser: message.SCRAMUser{User: user, Mechanism: message.SCRAMSHA512}}
+	for _, mechanism := range scramMechanisms {
+		key := storedKey(img, user, mechanism)
+		if key != "" {
+			l.Password.Mechanism = mechanism
+			l.Password.StoredKey = key
+		}
+		l.proofs = append(l.proofs, func() bool {
+			now := c.image()
+			return now != nil && storedKey(now, user, mechanism) == key
+		})
+	}
+}
+
+func storedKey(img *image.Image, user string, mechanism message.SCRAMMechanism) string {
+	if c := img.Credential(user, mechanism); c != nil {
+		return c.StoredKey
+	}
+	return ""
+}
+
+// admitAll is the admit function of a caller that limits slow logins in another way.
+func admitAll() error { return nil }
+
+// sleep waits for a time, or until the context is done.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
