@@ -11,8 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/troupe-broker/troupe/internal/client/clientconfig"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/refusal"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
@@ -91,10 +92,8 @@ const (
 // characters, such as a no-break space, has two forms. Ping tries both.
 func Ping(ctx context.Context, client *kgo.Client) error {
 	err := client.Ping(ctx)
-	if mechanisms, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism); len(mechanisms) > 0 {
-		if _, two := mechanisms[0].(*twoForms); two && errors.Is(err, kerr.SaslAuthenticationFailed) {
-			return client.Ping(ctx)
-		}
+	if errors.Is(err, kerr.SaslAuthenticationFailed) && clientconfig.HasTwoPasswords(client) {
+		return client.Ping(ctx)
 	}
 	return err
 }
@@ -119,7 +118,7 @@ func (c *Client) ping(ctx context.Context, brokers int) error {
 		if last == nil || ctx.Err() == nil {
 			last = err
 		}
-		if isRefusal(err) {
+		if fault.LoginRefused(err) {
 			refusal = fmt.Errorf("the login at %s fails: check the client's properties for TLS and SASL (%w)", c.address, err)
 		}
 		if _, limited := ctx.Deadline(); !limited || ctx.Err() != nil {

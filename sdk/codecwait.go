@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 )
 
@@ -20,14 +21,14 @@ var noWait = func() context.Context {
 // recordAtFault reports whether an error of a codec is about the record, and not about a registry
 // or the program.
 func recordAtFault(err error) bool {
-	v := verdictOf(err)
-	return v.pause == 0 && !v.stop
+	v := fault.VerdictOf(err)
+	return v.Pause == 0 && !v.Stop
 }
 
 // pauseForCodec waits as long as an error of RetryAfter asks. It returns false for another error,
 // and if ctx ends first.
 func pauseForCodec(ctx context.Context, err error) bool {
-	pause := verdictOf(err).pause
+	pause := fault.VerdictOf(err).Pause
 	if pause == 0 {
 		return false
 	}

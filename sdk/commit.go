@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 const (
@@ -77,7 +79,7 @@ func (s *session) commitLast(of func(*partition) bool, commit bool) {
 	}
 	for failures := 0; commit && ctx.Err() == nil && unsaved(); {
 		if err := s.commit(ctx); err != nil {
-			commit = !incurable(err) && !errors.Is(err, kerr.UnknownMemberID)
+			commit = !fault.Incurable(err) && !errors.Is(err, kerr.UnknownMemberID)
 			failures++
 			pauseBeforeRetry(ctx, failures)
 		}
@@ -112,7 +114,7 @@ func (s *session) commit(ctx context.Context) error {
 		err = s.commitHandled(ctx)
 	}
 	if err != nil {
-		err = explain("offsets were not committed", err)
+		err = fault.Explain("offsets were not committed", err)
 		s.commitFailed(ctx, err)
 	}
 	s.setTrouble(&s.troubles.commit, err)
@@ -121,7 +123,7 @@ func (s *session) commit(ctx context.Context) error {
 
 // commitFailed removes the cause of an error, if the member can.
 func (s *session) commitFailed(ctx context.Context, err error) {
-	if incurable(err) {
+	if fault.Incurable(err) {
 		s.fail(fmt.Errorf("group %s: %w", s.group, err))
 		return
 	}

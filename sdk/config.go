@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 )
 
 // Defaults of producers.
@@ -45,19 +47,6 @@ func (dialPause) OnBrokerConnect(_ kgo.BrokerMetadata, took time.Duration, _ net
 	if err != nil {
 		time.Sleep(100*time.Millisecond - took)
 	}
-}
-
-// deliveryOption is the option for delivery.timeout.ms. A Client keeps the time itself. For
-// franz-go alone it limits the attempts, because franz-go's own timeout counts from the record's
-// Time, so that old records would fail at once.
-type deliveryOption struct {
-	kgo.Opt
-	limit time.Duration
-}
-
-func deliveryTimeout(limit time.Duration) kgo.Opt {
-	const longestPause = 5 * time.Second // the first five attempts take as long as one of the others
-	return deliveryOption{kgo.RecordRetries(5 + int(limit/longestPause)), limit}
 }
 
 // noDeliveryTimeout stands for delivery.timeout.ms=0, which is no limit in librdkafka.
@@ -107,8 +96,8 @@ func configure(given []kgo.Opt) (config, []kgo.Opt, error) {
 	}
 	var options []kgo.Opt
 	for _, option := range given {
-		if d, ok := option.(deliveryOption); ok {
-			c.deliveryTimeout = d.limit
+		if d, ok := option.(clientconfig.DeliveryOption); ok {
+			c.deliveryTimeout = d.Limit
 		} else if !isTransactionalID(option) {
 			options = append(options, option)
 		}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // cursor is a reader's place in one partition. It decides what the result of a fetch means.
@@ -252,5 +254,5 @@ func (r *retries) needsUser() bool {
 		return false
 	}
 	_, tooLarge := errors.AsType[*kgo.ErrDecompressTooLarge](r.err)
-	return tooLarge || codecRefused(r.err) || incurable(r.err)
+	return tooLarge || codecRefused(r.err) || fault.Incurable(r.err)
 }

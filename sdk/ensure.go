@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // TopicSpec is what a topic must have. A zero field leaves the choice to the broker.
@@ -61,7 +63,7 @@ func (c *Client) persist(ctx context.Context, try func(context.Context) error) e
 	for failures := 1; ; failures++ {
 		err := try(ctx)
 		_, answered := errors.AsType[*kerr.Error](err)
-		if err == nil || incurable(err) || errors.Is(err, ErrTopicDiffers) || answered && !kerr.IsRetriable(err) {
+		if err == nil || fault.Incurable(err) || errors.Is(err, ErrTopicDiffers) || answered && !kerr.IsRetriable(err) {
 			return err
 		}
 		if ctx.Err() == nil {
@@ -79,7 +81,7 @@ func (c *Client) describeTopic(ctx context.Context, name string) ([]kmsg.Metadat
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
 	response, err := request.RequestWith(ctx, c.producer)
 	if err != nil {
-		return nil, withRemedy(err)
+		return nil, fault.WithRemedy(err)
 	}
 	if len(response.Topics) != 1 {
 		return nil, kerr.UnknownServerError
@@ -87,7 +89,7 @@ func (c *Client) describeTopic(ctx context.Context, name string) ([]kmsg.Metadat
 	if err := kerr.ErrorForCode(response.Topics[0].ErrorCode); errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return nil, fmt.Errorf("the user needs the right to describe the topic: add an ACL (%w)", err)
 	} else if err != nil {
-		return nil, withRemedy(err)
+		return nil, fault.WithRemedy(err)
 	}
 	if len(response.Topics[0].Partitions) == 0 {
 		return nil, kerr.LeaderNotAvailable
@@ -108,7 +110,7 @@ func (c *Client) createTopic(ctx context.Context, name string, spec TopicSpec) e
 	request.Topics = append(request.Topics, topic)
 	response, err := request.RequestWith(ctx, c.producer)
 	if err != nil {
-		return withRemedy(err)
+		return fault.WithRemedy(err)
 	}
 	for _, result := range response.Topics {
 		err := kerr.ErrorForCode(result.ErrorCode)
@@ -133,7 +135,7 @@ func (c *Client) topicSettings(ctx context.Context, topic string, names []string
 	}
 	response, err := request.RequestWith(ctx, c.producer)
 	if err != nil {
-		return nil, withRemedy(err)
+		return nil, fault.WithRemedy(err)
 	}
 	values := map[string]string{}
 	for _, resource := range response.Resources {

@@ -9,6 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/deadletter"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 const (
@@ -40,7 +43,7 @@ func (s *session) commitTransaction(ctx context.Context) error {
 		s.abandon(fmt.Errorf("whether a transaction was committed is unknown: %w", err))
 	}
 	refusal, refused := errors.AsType[*outputError](err)
-	refused = refused && refusal.ofRecord()
+	refused = refused && fault.Refused(refusal)
 
 	scheduler.mu.Lock()
 	defer scheduler.mu.Unlock()
@@ -49,7 +52,7 @@ func (s *session) commitTransaction(ctx context.Context) error {
 		scheduler.committed(results, updates)
 		t.limit = min(2*t.limit, transactionResultsMax)
 		t.singly = false
-	case refused && len(results) == 1 && len(results[0].outputs) > 1 && tooLarge(refusal) && !t.singly:
+	case refused && len(results) == 1 && len(results[0].outputs) > 1 && fault.TooLarge(refusal) && !t.singly:
 		t.singly = true
 	case refused && len(results) == 1:
 		scheduler.outbox.count(results, -1)
@@ -142,7 +145,7 @@ func (s *session) replaceOutputs(r *result, refusal *outputError) {
 		r.outputs = []*kgo.Record{s.letter(r.record, refusal)}
 		return
 	}
-	if !tooLarge(refusal) || !shorten(r.outputs[0], r.record) {
+	if !fault.TooLarge(refusal) || !deadletter.Shorten(r.outputs[0], r.record) {
 		s.fail(letterError(r.record, r.reason, refusal))
 		s.scheduler.remove(r.partition)
 	}

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/tracing"
 )
 
 // Forever is the value of a group's Retries with which no ordinary error sends a record to the dead
@@ -93,7 +96,7 @@ func (g *Group[V]) Consume(ctx context.Context, handle func(context.Context, Rec
 			return 1, nil, err
 		}
 		r.Attempt = attempt
-		return 1, nil, handle(extract(ctx, from[0].record), r)
+		return 1, nil, handle(tracing.Extract(ctx, from[0].record.Headers), r)
 	}
 	return runMember(ctx, g.config(), handler{call: call, name: nameOf(handle)})
 }
@@ -138,12 +141,12 @@ func (g *Group[V]) Transact(ctx context.Context, handle func(tx context.Context,
 			return 1, nil, err
 		}
 		r.Attempt = attempt
-		tx := newCollector(extract(ctx, from[0].record), client, int(limit))
+		tx := newCollector(tracing.Extract(ctx, from[0].record.Headers), client, int(limit))
 		defer tx.end() // also after a panic
 		failure := handle(tx, r)
 		outputs, err := tx.end()
 		// The verdict of a codec counts even if the handler has replaced its error.
-		if failure != nil && (recordAtFault(err) || verdictOf(failure).stop) {
+		if failure != nil && (recordAtFault(err) || fault.VerdictOf(failure).Stop) {
 			return 1, nil, failure
 		}
 		return 1, outputs, err

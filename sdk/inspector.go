@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/anynode"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // inspector asks brokers for the partitions and offsets of a topic. It allows for brokers whose
@@ -283,7 +284,7 @@ func (in inspector) awaitOffsets(ctx context.Context, q offsetQuery, wanted map[
 	var last error
 	for failures := 1; ctx.Err() == nil; failures++ {
 		all, err := in.offsets(ctx, q, wanted)
-		if err == nil || incurable(err) {
+		if err == nil || fault.Incurable(err) {
 			return all, err
 		}
 		if in.kafka.Context().Err() != nil && ctx.Err() == nil {
@@ -314,8 +315,8 @@ func endedWhile(ctx context.Context, last error) error {
 
 // readError adds the topic to an error of reading, and the remedy if waiting is none.
 func (in inspector) readError(err error) error {
-	if incurable(err) {
-		return explain(in.topic, err)
+	if fault.Incurable(err) {
+		return fault.Explain(in.topic, err)
 	}
 	return fmt.Errorf("%s: %w", in.topic, err)
 }

@@ -15,17 +15,6 @@ type entry struct {
 	bytes  int   // its memory
 }
 
-// recordOverhead is about the memory of a record without key, value and headers.
-const recordOverhead = 256
-
-func sizeOf(r *kgo.Record) int {
-	size := recordOverhead + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += 40 + len(h.Key) + len(h.Value)
-	}
-	return size
-}
-
 func (e *entry) span() span { return span{e.from, e.record.Offset + 1, e.record.LeaderEpoch} }
 
 // detach copies the record, which otherwise keeps the whole response of its fetch in memory.

@@ -3,7 +3,6 @@ package sdk
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,59 +10,10 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/metric"
-	"github.com/troupe-broker/troupe/internal/format/properties"
 )
 
-func init() { link.SDK = rules{} }
-
-// rules implements link.SDK.
-type rules struct{}
-
-func (rules) Client(client any) link.Client         { return innerClient{client.(*Client)} }
-func (rules) Incurable(err error) bool              { return incurable(err) }
-func (rules) Refused(err error) bool                { return (&outputError{err}).ofRecord() }
-func (rules) Explain(place string, err error) error { return explain(place, err) }
-
-func (rules) ExplainWrite(topic string, err error) error { return explainWrite(topic, err) }
-
-func (rules) Verdict(err error) link.Verdict {
-	v := verdictOf(err)
-	return link.Verdict{Final: v.final, Stop: v.stop, Pause: v.pause}
-}
-
-func (rules) Letter(r *kgo.Record, topic, group string, reason error, limit int) *kgo.Record {
-	letter := newLetter(r, topic, group, reason)
-	for sizeOf(letter) > limit {
-		if !shorten(letter, r) {
-			break
-		}
-	}
-	return letter
-}
-
-func (rules) Trace(ctx context.Context, headers []kgo.RecordHeader) context.Context {
-	return extract(ctx, &kgo.Record{Headers: headers})
-}
-
-func (rules) Properties(address string, overrides map[string]string) (map[string]string, error) {
-	s, _, err := loadSettings(address, overrides, func(s settings, p properties.Property) error { return s.refuse(p.Name, p.Value) })
-	return s, err
-}
-
-func (rules) Login(properties map[string]string) (link.Login, error) {
-	s := settings(properties)
-	mechanism, err := s.sasl()
-	if err != nil {
-		return link.Login{}, err
-	}
-	if b, ok := mechanism.(bearer); ok {
-		return link.Login{Token: b.token}, nil
-	}
-	login, err := s.login(mechanism.Name())
-	if err != nil || strings.EqualFold(login["tokenauth"], "true") {
-		return link.Login{}, err
-	}
-	return link.Login{User: login["username"], Password: login["password"]}, nil
+func init() {
+	link.ClientOf = func(client any) link.Client { return innerClient{client.(*Client)} }
 }
 
 // innerClient implements link.Client.

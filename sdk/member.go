@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // memberConfig has the fields of a Group without its type.
@@ -59,7 +61,7 @@ func runMember(ctx context.Context, config memberConfig, h handler) error {
 	defer m.stop()
 	defer context.AfterFunc(m.client.closed, func() {
 		if ctx.Err() == nil {
-			m.fail(explain("group "+m.group, kgo.ErrClientClosed))
+			m.fail(fault.Explain("group "+m.group, kgo.ErrClientClosed))
 		}
 	})()
 	h.giveUp = m.writeLetter

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/link"
 )
 
 const (
@@ -46,7 +48,7 @@ func (c *collector) add(_ context.Context, r *kgo.Record) error {
 	if c.ended {
 		return errTransactionEnded
 	}
-	c.room -= sizeOf(r)
+	c.room -= link.SizeOf(r)
 	if c.room < 0 {
 		c.err = Final(fmt.Errorf("%s: %w", r.Topic, errOutputsTooLarge))
 		return c.err
@@ -85,7 +87,7 @@ func (r *result) size() int { return r.bytes + sizeOfAll(r.outputs) }
 
 func sizeOfAll(records []*kgo.Record) (sum int) {
 	for _, r := range records {
-		sum += sizeOf(r)
+		sum += link.SizeOf(r)
 	}
 	return sum
 }

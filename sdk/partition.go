@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/link"
 )
 
 // partition is an assigned partition: its records that wait, and which of them may begin. The
@@ -60,7 +62,7 @@ func (p *partition) add(records []*kgo.Record) {
 	entries := make([]entry, 0, len(records))
 	handledEnd := p.done.end()
 	for _, r := range records {
-		e := entry{r, p.next, sizeOf(r)}
+		e := entry{r, p.next, link.SizeOf(r)}
 		p.next = r.Offset + 1
 		if r.Offset < handledEnd && p.skip(&e) {
 			continue

@@ -1,10 +1,6 @@
 package sdk
 
-import (
-	"strings"
-
-	"github.com/twmb/franz-go/pkg/kgo"
-)
+import "github.com/twmb/franz-go/pkg/kgo"
 
 // partitionChosen, as the ProducerID of a record that is not yet written, marks its Partition as
 // the caller's choice. franz-go sets ProducerID only when the record has its result.
@@ -14,12 +10,6 @@ const partitionChosen = -2
 func choosePartition(r *kgo.Record, partition int32) {
 	r.Partition = partition
 	r.ProducerID = partitionChosen
-}
-
-// isMissingPartition reports whether a record has failed because the producer does not know its
-// partition. franz-go has no value for this error.
-func isMissingPartition(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "invalid record partitioning choice")
 }
 
 // choosingPartitioner obeys choosePartition, and leaves all other records to another partitioner.

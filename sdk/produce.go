@@ -5,6 +5,9 @@ import (
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/tracing"
 )
 
 // Produce writes a record and returns when all in-sync replicas have it. Calls from many goroutines
@@ -40,7 +43,7 @@ func (t *Topic[V]) ProduceTo(ctx context.Context, partition int32, r *Record[V])
 	const attempts = 5 // for a partition that is newer than the client's metadata
 	for failures := 1; ; failures++ {
 		err := r.await(t.start(ctx, r, &Future{partition: partition, chosen: true}))
-		if !isMissingPartition(err) || partition < 0 || failures == attempts {
+		if !fault.MissingPartition(err) || partition < 0 || failures == attempts {
 			return err
 		}
 		t.outlet.client().ForceMetadataRefresh()
@@ -68,7 +71,7 @@ func (t *Topic[V]) start(ctx context.Context, r *Record[V], f *Future) *Future {
 		return f
 	}
 	if sink == nil {
-		if err := t.encode(ctx, r, &f.record, traceHeaders(ctx)); err != nil {
+		if err := t.encode(ctx, r, &f.record, tracing.Headers(ctx)); err != nil {
 			f.finish(err)
 		} else {
 			f.send(t.outlet)
@@ -76,7 +79,7 @@ func (t *Topic[V]) start(ctx context.Context, r *Record[V], f *Future) *Future {
 		return f
 	}
 	f.unseen = nil // Transact returns the error
-	err = t.encodeFor(ctx, sink, r, &f.record, traceHeaders(ctx))
+	err = t.encodeFor(ctx, sink, r, &f.record, tracing.Headers(ctx))
 	if err == nil {
 		if f.chosen {
 			choosePartition(&f.record, f.partition)

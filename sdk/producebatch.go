@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/tracing"
 )
 
 // ProduceBatch writes records together and returns when all in-sync replicas have all of them. It
@@ -65,7 +67,7 @@ func (t *Topic[V]) ProduceBatch(ctx context.Context, records []Record[V]) error 
 
 // addBatch puts records into a transaction.
 func (t *Topic[V]) addBatch(ctx context.Context, sink recordSink, records []Record[V]) error {
-	trace := traceHeaders(ctx)
+	trace := tracing.Headers(ctx)
 	for i := range records {
 		r := new(kgo.Record)
 		if err := t.encodeFor(ctx, sink, &records[i], r, trace); err != nil {
@@ -103,7 +105,7 @@ type batchPart struct {
 
 // encodeBatch returns the records in parts. A part has one record, or fits an eighth of the buffer.
 func (t *Topic[V]) encodeBatch(ctx context.Context, records []Record[V]) (parts []*batchPart, err error) {
-	trace := traceHeaders(ctx)
+	trace := tracing.Headers(ctx)
 	buffer := t.client.config.buffer
 	limit := volume{buffer.records / 8, min(buffer.bytes/8, 1<<20)}
 	stalled := new(atomic.Bool)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // Errors after which Topic.Read goes on.
@@ -265,7 +267,7 @@ func (s *scan[V]) emitRecord(ctx context.Context, from *kgo.Record) error {
 		switch {
 		case err == nil || recordAtFault(err):
 			return s.emit(r, err)
-		case verdictOf(err).stop || codecRefused(err):
+		case fault.VerdictOf(err).Stop || codecRefused(err):
 			return err
 		case !pauseForCodec(ctx, err):
 			return endedWhile(ctx, err)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // reader reads a topic without a group, for a table, a feed or Topic.Read. One goroutine calls
@@ -72,7 +74,7 @@ const (
 // newReader returns a reader with connections of its own: a fetch that waits holds up the next.
 func (c *Client) newReader(topic string, committed bool) (*reader, error) {
 	if c.closed.Err() != nil {
-		return nil, explain(topic, kgo.ErrClientClosed)
+		return nil, fault.Explain(topic, kgo.ErrClientClosed)
 	}
 	own := []kgo.Opt{kgo.RequestRetries(0), kgo.DisableClientMetrics()}
 	if c.log == nil || c.log.Level() <= kgo.LogLevelWarn {

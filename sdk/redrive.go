@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // RedriveOptions selects the dead letters for Client.Redrive. The zero value selects all.
@@ -111,7 +113,7 @@ func (r *redrive) run(ctx context.Context) error {
 		if err == nil {
 			ends, err = r.admin.ListCommittedOffsets(ctx, topics...)
 		}
-		return withRemedy(cmp.Or(err, starts.Error(), ends.Error()))
+		return fault.WithRemedy(cmp.Or(err, starts.Error(), ends.Error()))
 	})
 	if err != nil {
 		return fmt.Errorf("%s: %w", strings.Join(topics, ", "), err)
@@ -253,7 +255,7 @@ func (r *redrive) returnLetters(ctx context.Context, place *redrivePlace, letter
 		switch half := len(letters) / 2; {
 		case err == nil:
 			*place = moved
-		case errors.Is(err, ErrOutcomeUnknown) || !(&outputError{err}).ofRecord():
+		case errors.Is(err, ErrOutcomeUnknown) || !fault.Refused(err):
 			return err
 		case half == 0:
 			letters[0].Err = err
@@ -343,7 +345,7 @@ func (r *redrive) original(ctx context.Context, short *kgo.Record, letter *Lette
 	var ends kadm.ListedOffsets
 	err = r.client.persist(ctx, func(ctx context.Context) (err error) {
 		ends, err = r.admin.ListEndOffsets(ctx, letter.Topic)
-		return withRemedy(cmp.Or(err, ends.Error()))
+		return fault.WithRemedy(cmp.Or(err, ends.Error()))
 	})
 	if end, _ := ends.Lookup(letter.Topic, letter.Partition); err != nil || end.Offset <= letter.Offset {
 		return nil, err
@@ -371,7 +373,7 @@ func (r *redrive) learnTopic(ctx context.Context, topic string) (int, error) {
 		return 0, err
 	}
 	if partitions == 0 {
-		return 0, explain(topic, kerr.UnknownTopicOrPartition)
+		return 0, fault.Explain(topic, kerr.UnknownTopicOrPartition)
 	}
 	r.partitions[topic] = partitions
 	const name = "max.message.bytes"

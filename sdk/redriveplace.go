@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
@@ -96,7 +97,7 @@ func (r *redrive) fetchOffsets(ctx context.Context, group string) (committed kad
 		if errors.Is(err, kerr.GroupIDNotFound) {
 			return nil
 		}
-		return withRemedy(cmp.Or(err, committed.Error()))
+		return fault.WithRemedy(cmp.Or(err, committed.Error()))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("group %s: %w", group, err)
@@ -134,7 +135,7 @@ func (r *redrive) movePlace(ctx context.Context, p *txnProducer, old, moved redr
 	if errors.Is(err, kerr.OffsetMetadataTooLarge) {
 		return fmt.Errorf("too many different filters were used: return all letters once (%w)", err)
 	}
-	return explain("group "+r.name(), err)
+	return fault.Explain("group "+r.name(), err)
 }
 
 // addOffset adds the offset of a group without members to the transaction.

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // scan calls each for the committed records of a partition from the offset start until before end.
@@ -31,7 +33,7 @@ func (c *Client) scan(ctx context.Context, topic string, partition int32, start,
 			if fetches.NumRecords() > 0 {
 				return nil
 			}
-			return withRemedy(cmp.Or(fetches.Err(), error(kerr.OffsetNotAvailable)))
+			return fault.WithRemedy(cmp.Or(fetches.Err(), error(kerr.OffsetNotAvailable)))
 		})
 		if err != nil {
 			return err

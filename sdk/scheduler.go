@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // scheduler gives the records of a member's partitions to workers, and notes what they have done.
@@ -191,7 +193,7 @@ func (s *scheduler) makeReadyAfter(l *lane, pause time.Duration) {
 // resolve decides what follows the error of a job. It returns true if the record is due for the
 // dead letters. Otherwise the worker is done with the lane. mu is held.
 func (s *scheduler) resolve(j *job, err error) (due bool) {
-	l, r, v := j.lane, j.entries[0].record, verdictOf(err)
+	l, r, v := j.lane, j.entries[0].record, fault.VerdictOf(err)
 	if j.reason == nil {
 		j.partition.counts.errors.Add(1)
 	}
@@ -201,14 +203,14 @@ func (s *scheduler) resolve(j *job, err error) (due bool) {
 	if _, skipped := err.(notCalled); !skipped {
 		l.retry.attempts++
 	}
-	pause := v.pause
+	pause := v.Pause
 	switch {
-	case v.stop:
+	case v.Stop:
 		s.fail(atRecord(r, err))
 		return false
 	case j.reason != nil: // the dead letter was not written
 		pause = backoff(s.retries.backoff, l.retry.attempts)
-	case v.final:
+	case v.Final:
 		return s.giveUp(j, err)
 	case j.partition.revoked || s.stopping.Err() != nil: // the error may come from the stop
 		return false

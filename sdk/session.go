@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 )
 
@@ -153,18 +154,18 @@ func (s *session) fetchFailed(topic string, partition int32, err error) {
 	switch {
 	case s.chosen.parent.Err() != nil:
 		s.fail(fmt.Errorf("the context of kgo.WithContext has ended: %w", s.chosen.parent.Err()))
-	case incurable(err), errors.Is(err, kerr.OffsetOutOfRange):
-		s.fail(explain(place, err))
+	case fault.Incurable(err), errors.Is(err, kerr.OffsetOutOfRange):
+		s.fail(fault.Explain(place, err))
 	case ofGroup:
 		s.setTrouble(&s.troubles.join, fmt.Errorf("the member is not in the group: %w", err))
 	case errors.Is(err, context.Canceled):
 	case errors.Is(err, polling.ErrDamaged):
-		s.setDamage(explain(place, err))
+		s.setDamage(fault.Explain(place, err))
 		fallthrough
 	case passes(err) && !errors.Is(err, kerr.UnknownTopicID):
 		s.log.often("a partition cannot be read at the moment", "topic", topic, "partition", partition, "err", err)
 	default:
-		s.end(explain(place, err))
+		s.end(fault.Explain(place, err))
 	}
 }
 

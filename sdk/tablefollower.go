@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // tableFollower feeds a table from its reader, and decides when the topic must be read again.
@@ -133,7 +135,7 @@ func (f *tableFollower[V]) decode(records []*kgo.Record) ([]rowUpdate[V], error)
 	for i, from := range records {
 		from.Value = bytes.Clone(from.Value) // a row must not keep the whole batch in memory
 		r, err := f.topic.decodeSafely(noWait, from)
-		if err != nil && verdictOf(err).pause > 0 {
+		if err != nil && fault.VerdictOf(err).Pause > 0 {
 			r, err = f.awaitDecoded(from)
 		}
 		if err != nil && !recordAtFault(err) {
@@ -161,7 +163,7 @@ func (f *tableFollower[V]) awaitDecoded(from *kgo.Record) (Record[V], error) {
 	for {
 		sent := time.Now()
 		r, err := f.topic.decodeSafely(life, from)
-		if verdictOf(err).pause == 0 || life.Err() != nil {
+		if fault.VerdictOf(err).Pause == 0 || life.Err() != nil {
 			return r, err
 		}
 		failure.fail(err, sent, time.Now())

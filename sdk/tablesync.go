@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // syncInterval is how long Sync waits before it asks for the ends again.
@@ -18,7 +20,7 @@ func (t *Table[V]) Sync(ctx context.Context) error {
 	s := &tableSync[V]{table: t, began: time.Now()}
 	for {
 		if done, err := s.try(ctx); err != nil {
-			if cause := context.Cause(t.reader.life); verdictOf(cause).stop {
+			if cause := context.Cause(t.reader.life); fault.VerdictOf(cause).Stop {
 				err = cause // the codec has ended the table, and with it the request
 			}
 			return t.reader.readError(fmt.Errorf("the table is not complete: %w", err))

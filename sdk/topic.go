@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/tracing"
 )
 
 // Topic is a topic whose records have values of type V.
@@ -60,7 +61,7 @@ func (t *Topic[V]) encode(ctx context.Context, r *Record[V], to *kgo.Record, tra
 	if t.schema != nil {
 		to.Headers = link.Place{Headers: r.Headers}.OtherHeaders()
 	}
-	if trace != nil && header(r.Headers, traceparent) == "" {
+	if trace != nil && !tracing.Has(r.Headers) {
 		to.Headers = slices.Concat(to.Headers, trace)
 	}
 	if r.Key != "" {

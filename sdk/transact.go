@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // Transact calls do and commits all records that were produced with the context tx, to any topics.
@@ -42,7 +44,7 @@ func (c *Client) transact(ctx context.Context, pool *txnPool, do func(context.Co
 		return errNotIdempotent
 	}
 	if err := cmp.Or(ctx.Err(), c.running.enter()); err != nil {
-		return fmt.Errorf("the transaction has not begun: %w", withRemedy(err))
+		return fmt.Errorf("the transaction has not begun: %w", fault.WithRemedy(err))
 	}
 	defer c.running.leave()
 	tx := &clientTransaction{client: c, ctx: ctx, pool: pool, last: last, turn: make(chan struct{}, 1)}
@@ -174,7 +176,7 @@ func (tx *clientTransaction) attempt(try func(context.Context) error) error {
 		}
 		tx.dropProducer(ctx)
 		// A new producer knows the partitions that were added.
-		lasting := !passesInTransaction(err) && !(isMissingPartition(err) && failures == 1)
+		lasting := !passesInTransaction(err) && !(fault.MissingPartition(err) && failures == 1)
 		if errors.Is(err, ErrOutcomeUnknown) || ctx.Err() == nil && (lasting || !repeatable) {
 			return err
 		}

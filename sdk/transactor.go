@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/txn"
 )
 
@@ -40,12 +41,6 @@ func newTransactor(m *member) *transactor {
 type outputError struct{ error }
 
 func (e *outputError) Unwrap() error { return e.error }
-
-// ofRecord reports whether the record itself is refused, so that no wait and no right helps.
-func (e *outputError) ofRecord() bool {
-	return tooLarge(e) || isMissingPartition(e) ||
-		isOneOf(e, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.InvalidTopicException, kerr.PolicyViolation)
-}
 
 // observing adds the client's observer of refusals to the result of kafkaOptions, unless the
 // member's options decide on dialing: its dialer would replace theirs.
@@ -145,7 +140,7 @@ func (t *transactor) commit(ctx context.Context, results []result, sendOffsets f
 // write returns when the brokers have all outputs, or one has failed.
 func (t *transactor) write(ctx context.Context, results []result) error {
 	w := txn.NewWriter(ctx, t.producer, func(r *kgo.Record, err error) error {
-		return &outputError{explainWrite(r.Topic, t.member.client.refusals.Explain(r, err))}
+		return &outputError{fault.ExplainWrite(r.Topic, t.member.client.refusals.Explain(r, err))}
 	})
 	for i := range results {
 		for _, output := range results[i].outputs {
@@ -195,7 +190,7 @@ const repeatsMax = 8
 func repeatWhile(ctx context.Context, errs []error, try func() error) error {
 	for n := 1; ; n++ {
 		err := try()
-		if n > repeatsMax || ctx.Err() != nil || !isOneOf(err, errs...) {
+		if n > repeatsMax || ctx.Err() != nil || !fault.IsOneOf(err, errs...) {
 			return err
 		}
 		wait(ctx, backoff(10*time.Millisecond, n))

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 const (
@@ -166,7 +168,7 @@ func (p *txnProducer) connect(ctx context.Context) error {
 	pid, epoch, err := p.kafka.ProducerID(ctx)
 	if err != nil {
 		p.disconnect()
-		return explain("transactional ID "+p.id, err)
+		return fault.Explain("transactional ID "+p.id, err)
 	}
 	p.pid = pid
 	p.epoch = epoch
@@ -189,7 +191,7 @@ func (p *txnProducer) reclaim(ctx context.Context) error {
 		p.fenced = errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch)
 		expired := errors.Is(err, kerr.InvalidProducerIDMapping)
 		if err != nil && !p.fenced && !expired {
-			return explain("transactional ID "+p.id, err)
+			return fault.Explain("transactional ID "+p.id, err)
 		}
 		p.pid = -1
 	}
@@ -233,7 +235,7 @@ func (p *txnProducer) write(ctx context.Context, records []*kgo.Record) error {
 	written := make(chan struct{})
 	promise := func(r *kgo.Record, err error) { // franz-go calls it for one record at a time
 		if err != nil {
-			fail(explainWrite(r.Topic, p.client.refusals.Explain(r, err)))
+			fail(fault.ExplainWrite(r.Topic, p.client.refusals.Explain(r, err)))
 			return
 		}
 		missing--

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 const (
@@ -41,7 +43,7 @@ func (s *session) watchLoop(ctx context.Context) {
 		}
 		s.setTrouble(&s.troubles.watch, err)
 		switch {
-		case incurable(err):
+		case fault.Incurable(err):
 			s.fail(err)
 		case errors.Is(err, kerr.UnknownTopicOrPartition) && time.Since(warned) >= missingInterval:
 			warned = time.Now()
@@ -123,8 +125,8 @@ func (s *session) describe(ctx context.Context, topics []string) (clusterState, 
 		if !slices.Contains(topics, name) {
 			continue
 		}
-		if problem := s.compareTopic(name, state, kerr.ErrorForCode(t.ErrorCode)); problem != nil && !incurable(err) {
-			err = explain(name, problem)
+		if problem := s.compareTopic(name, state, kerr.ErrorForCode(t.ErrorCode)); problem != nil && !fault.Incurable(err) {
+			err = fault.Explain(name, problem)
 		}
 		cluster.topics[name] = state
 	}

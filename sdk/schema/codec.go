@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
@@ -161,7 +162,7 @@ func (c *codec[T]) bind(source format.Source) (b *binding[T], err error) {
 // it. It returns nil for nil.
 func (c *codec[T]) programError(err error) error {
 	err = c.postpone(err)
-	if err == nil || link.SDK.Verdict(err) != (link.Verdict{}) {
+	if err == nil || fault.VerdictOf(err) != (fault.Verdict{}) {
 		return err
 	}
 	return sdk.Stop(fmt.Errorf("the %s codec of %v: %w", c.language.kind, reflect.TypeFor[T](), err))
@@ -169,7 +170,7 @@ func (c *codec[T]) programError(err error) error {
 
 // postpone is that of the registry, for an error without a verdict.
 func (c *codec[T]) postpone(err error) error {
-	if err == nil || link.SDK.Verdict(err) != (link.Verdict{}) {
+	if err == nil || fault.VerdictOf(err) != (fault.Verdict{}) {
 		return err
 	}
 	return c.registry.postpone(err)

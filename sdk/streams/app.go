@@ -116,7 +116,7 @@ func NewApp(client *sdk.Client, name string, t *Topology, config Config) (*App, 
 	if err != nil {
 		return nil, err
 	}
-	a := &App{client: link.SDK.Client(client), plan: plan, config: c}
+	a := &App{client: link.ClientOf(client), plan: plan, config: c}
 	// Transactions and fetches gain little from more than 8 MiB.
 	share := int(max(c.Memory/16, min(c.Memory/8, 8<<20)))
 	a.runner = runner.New(a.client, plan, runner.Config{BufferBytes: share, FetchBytes: share,

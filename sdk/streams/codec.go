@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
@@ -60,7 +60,7 @@ func failDecoding(what string, err error) {
 
 // recordAtFault reports whether a codec's error asks neither to wait nor to stop.
 func recordAtFault(err error) bool {
-	verdict := link.SDK.Verdict(err)
+	verdict := fault.VerdictOf(err)
 	return verdict.Pause == 0 && !verdict.Stop
 }
 

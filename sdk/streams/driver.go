@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
@@ -219,7 +220,7 @@ func (d *Driver) retry(try func(last bool) (bool, error)) error {
 	const attemptsMax = 1000
 	for failures, attempts := 0, 1; ; attempts++ {
 		succeeded, err := try(d.config.Retries > 0 && failures >= d.config.Retries)
-		verdict := link.SDK.Verdict(err)
+		verdict := fault.VerdictOf(err)
 		if err == nil || verdict.Stop || link.PostponedOf(err) != nil {
 			return err
 		}

@@ -1,5 +1,4 @@
 // Package link gives the SDK's other packages the parts of package sdk that are no public API.
-// Package sdk sets SDK when it is initialised.
 package link
 
 import (
@@ -11,41 +10,8 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/metric"
 )
 
-// SDK has the rules of package sdk.
-var SDK interface {
-	// Client returns the inner side of a *sdk.Client.
-	Client(client any) Client
-	// Verdict returns what sdk.Final, sdk.RetryAfter and sdk.Stop have marked an error with.
-	Verdict(err error) Verdict
-	// Incurable reports whether no wait can cure an error of a broker.
-	Incurable(err error) bool
-	// Refused reports whether a broker would refuse the same record again.
-	Refused(err error) bool
-	// Explain adds a place and the remedy to an error of a broker.
-	Explain(place string, err error) error
-	// ExplainWrite is Explain for a topic that is written, not read.
-	ExplainWrite(topic string, err error) error
-	// Letter returns the dead letter for a record. It is shortened to fit into limit bytes.
-	Letter(r *kgo.Record, topic, group string, reason error, limit int) *kgo.Record
-	// Trace returns ctx with the trace in the headers.
-	Trace(ctx context.Context, headers []kgo.RecordHeader) context.Context
-	// Properties returns those that sdk.OptionsWith reads for the same arguments.
-	Properties(address string, overrides map[string]string) (map[string]string, error)
-	// Login returns the login in the properties that begin with "sasl.".
-	Login(properties map[string]string) (Login, error)
-}
-
-// Login has a user with a password, or a source of tokens. A delegation token is neither.
-type Login struct {
-	User, Password string
-	Token          func(context.Context) (string, error)
-}
-
-// Verdict is what an error means for its record. An ordinary error has the zero Verdict.
-type Verdict struct {
-	Final, Stop bool
-	Pause       time.Duration
-}
+// ClientOf returns the inner side of a *sdk.Client. Package sdk sets it when it is initialised.
+var ClientOf func(client any) Client
 
 // Client is the inner side of a *sdk.Client.
 type Client interface {
@@ -116,4 +82,16 @@ type Delivery struct {
 	// Err ends the subscription. It wraps sdk.ErrLogReplaced if the topic is gone. Otherwise no wait
 	// can cure it.
 	Err error
+}
+
+// RecordOverhead is about the memory of a record without key, value and headers.
+const RecordOverhead = 256
+
+// SizeOf returns about the memory of a record.
+func SizeOf(r *kgo.Record) int {
+	size := RecordOverhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += 40 + len(h.Key) + len(h.Value)
+	}
+	return size
 }

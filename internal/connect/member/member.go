@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 )
 
@@ -102,7 +102,7 @@ func (m *Member) Run(ctx context.Context) {
 
 // lose gives up the tasks, which others have by now.
 func (m *Member) lose(err error) {
-	err = link.SDK.Explain("group "+m.Group, err)
+	err = fault.Explain("group "+m.Group, err)
 	if m.problem.Swap(&err) == nil {
 		m.Log.Warn("the worker is not in its group, and runs no task until it has joined", "err", err)
 	}

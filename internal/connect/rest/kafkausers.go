@@ -39,7 +39,7 @@ type kafkaUsers struct {
 }
 
 func newKafkaUsers(ctx context.Context, client *sdk.Client) (*kafkaUsers, error) {
-	own := link.SDK.Client(client).Kafka()
+	own := link.ClientOf(client).Kafka()
 	seeds, _ := own.OptValue(kgo.SeedBrokers).([]string)
 	dial, _ := own.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
 	if len(seeds) == 0 || dial == nil {

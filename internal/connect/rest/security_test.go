@@ -193,7 +193,7 @@ func TestKafkaLogins(t *testing.T) {
 	kafka := must(sdk.Connect(t.Context(), address, kgo.SASL(newMechanism("PLAIN", "worker", "w")),
 		kgo.DialTLSConfig(&tls.Config{RootCAs: testcert.Pool(own)})))
 	t.Cleanup(func() { kafka.Close() })
-	admin := kadm.NewClient(link.SDK.Client(kafka).Kafka())
+	admin := kadm.NewClient(link.ClientOf(kafka).Kafka())
 	must(admin.AlterUserSCRAMs(t.Context(), nil,
 		[]kadm.UpsertSCRAM{{User: "ada", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "a"}}))
 	must(admin.CreateACLs(t.Context(),

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk"
 )
@@ -29,7 +30,7 @@ type Cluster struct {
 
 // NewCluster waits for no broker. Close must follow.
 func NewCluster(client *sdk.Client, group string) (*Cluster, error) {
-	inner := link.SDK.Client(client)
+	inner := link.ClientOf(client)
 	kafka, err := inner.NewKafka(kgo.WithLogger(nil))
 	if err != nil {
 		return nil, err
@@ -85,7 +86,7 @@ func (c *Cluster) CheckOffsets(ctx context.Context) error {
 	if err == nil && topic.Partitions == 0 {
 		return deletedError(name)
 	}
-	return link.SDK.ExplainWrite(name, err)
+	return fault.ExplainWrite(name, err)
 }
 
 func deletedError(topic string) error {
@@ -114,7 +115,7 @@ func SinkGroup(connector string) string { return "connect-" + connector }
 func (c *Cluster) CreateTopic(ctx context.Context, name string, spec sdk.TopicSpec) error {
 	described, err := c.Inner.Describe(ctx, name)
 	if err != nil || described.Partitions > 0 {
-		return link.SDK.ExplainWrite(name, err)
+		return fault.ExplainWrite(name, err)
 	}
 	err = sdk.NewTopic(c.Client, name, sdk.Bytes()).Ensure(ctx, spec)
 	if errors.Is(err, sdk.ErrTopicDiffers) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk"
 )
 
@@ -109,7 +109,7 @@ func (c *Configs) Change(ctx context.Context, name string, decide func(ctx conte
 		if err == nil {
 			return c.Sync(ctx)
 		}
-		if isFinal || link.SDK.Incurable(err) || link.SDK.Refused(err) {
+		if isFinal || fault.Incurable(err) || fault.Refused(err) {
 			return err
 		}
 		if !Sleep(ctx, mathrand.N(time.Duration(min(failures, 10))*50*time.Millisecond)) {

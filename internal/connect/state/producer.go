@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/txn"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -73,7 +74,7 @@ func (p *Producer) explain(err error) error {
 	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) {
 		return fmt.Errorf("%w (%w)", ErrFenced, err)
 	}
-	return link.SDK.Explain("transactional ID "+p.id, err)
+	return fault.Explain("transactional ID "+p.id, err)
 }
 
 // Transaction is an open transaction.
@@ -102,7 +103,7 @@ func (p *Producer) Begin(ctx context.Context) (*Transaction, error) {
 			}
 			return fmt.Errorf("the topic %s was deleted, and is created again without its earlier records (%w)", r.Topic, err)
 		}
-		return link.SDK.ExplainWrite(r.Topic, p.client.WithReason(r, err))
+		return fault.ExplainWrite(r.Topic, p.client.WithReason(r, err))
 	})
 	return t, nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -117,7 +117,7 @@ func (o *Offsets) Sink(ctx context.Context, connector string) (SinkOffsets, erro
 		fetched, err = o.cluster.Admin.FetchOffsets(kadm.RequireStable(ctx), SinkGroup(connector))
 	}
 	if failure := cmp.Or(err, fetched.Error()); failure != nil && !errors.Is(failure, kerr.GroupIDNotFound) {
-		return all, link.SDK.Explain("group "+SinkGroup(connector), failure)
+		return all, fault.Explain("group "+SinkGroup(connector), failure)
 	}
 	fetched.Each(func(r kadm.OffsetResponse) {
 		if r.At >= 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/connect/plan"
@@ -29,14 +30,14 @@ func loadLayout(ctx context.Context, c *state.Cluster, p *plan.Plan) (layout, er
 	}
 	response, err := request.RequestWith(ctx, c.Kafka)
 	if err != nil {
-		return nil, link.SDK.Explain("the topics", err)
+		return nil, fault.Explain("the topics", err)
 	}
 	l := layout{}
 	for _, topic := range response.Topics {
 		switch err := kerr.ErrorForCode(topic.ErrorCode); {
 		case topic.Topic == nil || !p.Reads(*topic.Topic) || errors.Is(err, kerr.UnknownTopicOrPartition):
 		case err != nil:
-			return nil, link.SDK.Explain(*topic.Topic, err)
+			return nil, fault.Explain(*topic.Topic, err)
 		default:
 			l[*topic.Topic] = link.Topic{Name: *topic.Topic, ID: topic.TopicID, Partitions: int32(len(topic.Partitions))}
 		}
@@ -84,7 +85,7 @@ func (b bounds) of(p connect.Partition) (start, end int64, err error) {
 	first, hasStart := b.starts.Lookup(p.Topic, p.Number)
 	last, hasEnd := b.ends.Lookup(p.Topic, p.Number)
 	if err := errors.Join(first.Err, last.Err); err != nil {
-		return 0, 0, link.SDK.Explain(p.String(), err)
+		return 0, 0, fault.Explain(p.String(), err)
 	}
 	if !hasStart || !hasEnd {
 		return 0, 0, fmt.Errorf("%s: %w", p, offsets.ErrNotListed)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -110,12 +110,12 @@ func (l *ledger) lowerEnds(ctx context.Context, isProven func(connect.Partition)
 	defer cancel()
 	ends, err := l.env.Cluster.Admin.OffsetForLeaderEpoch(ctx, request)
 	if err != nil {
-		return link.SDK.Explain("the leader epochs", err)
+		return fault.Explain("the leader epochs", err)
 	}
 	for p, at := range l.places {
 		end, isListed := ends[p.Topic][p.Number]
 		if end.Err != nil {
-			return link.SDK.Explain(p.String(), end.Err)
+			return fault.Explain(p.String(), end.Err)
 		}
 		if isListed && end.EndOffset >= 0 {
 			at.end = min(at.end, max(end.EndOffset, at.start))

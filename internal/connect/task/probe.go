@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -43,7 +43,7 @@ func (l *ledger) probe(ctx context.Context, p connect.Partition, offset int64, b
 			return found, fmt.Errorf("%s: %w", p, polling.ErrDamaged)
 		}
 		if refusal, is := errors.AsType[*kerr.Error](err); is && !refusal.Retriable || !state.Sleep(ctx, pauseFirst) {
-			return found, link.SDK.Explain(p.String(), err)
+			return found, fault.Explain(p.String(), err)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/internal/connect/state"
@@ -212,7 +212,7 @@ func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) erro
 		s.ending = fmt.Errorf("%s: %w", p, err)
 		return nil
 	case err != nil:
-		return link.SDK.Explain(p.String(), err)
+		return fault.Explain(p.String(), err)
 	case at == nil || at.isEnded || len(fetched.Records) == 0:
 		return nil
 	case topic.TopicID != (state.TopicID{}) && topic.TopicID != at.progress.TopicID:

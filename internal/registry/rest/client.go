@@ -10,9 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/registry/cache"
-	_ "github.com/troupe-broker/troupe/sdk" // sets link.SDK
 )
 
 const (
@@ -56,7 +55,7 @@ func Open(config Config) (*Client, error) {
 	if kafka == "" && config.NoFile {
 		kafka = "," // an address without a host
 	}
-	properties, err := link.SDK.Properties(kafka, config.Properties)
+	properties, err := clientconfig.Properties(kafka, config.Properties)
 	if err != nil {
 		return nil, err
 	}

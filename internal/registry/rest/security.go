@@ -13,13 +13,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
 
 // login is how a client identifies itself at one address.
 type login struct {
-	link.Login
+	clientconfig.Login
 	// cluster and pool are the headers that Confluent's cloud needs beside a token.
 	cluster, pool string
 	// withheld is set if the Kafka client has a login that this address does not get.
@@ -56,56 +56,56 @@ func (s settings) login(u *url.URL) (l login, err error) {
 	case hasBasic && hasBearer:
 		err = errors.New("the schema registry has both a password and a token: keep either basic.auth.* or bearer.auth.*")
 	case basic == "SASL_INHERIT", bearer == "SASL_OAUTHBEARER_INHERIT":
-		l.Login, err = link.SDK.Login(s.kafka)
+		l.Login, err = clientconfig.LoginOf(s.kafka)
 	case hasBasic:
 		l.Login, err = s.password(basic, u)
 	case hasBearer:
 		l.Login, err = s.token(bearer)
 	case !strings.HasPrefix(s.protocol(), "SASL_"):
 	case s.mayInherit(u):
-		l.Login, err = link.SDK.Login(s.kafka)
+		l.Login, err = clientconfig.LoginOf(s.kafka)
 	default:
 		l.withheld = true
 	}
 	return l, err
 }
 
-func (s settings) password(source string, u *url.URL) (link.Login, error) {
+func (s settings) password(source string, u *url.URL) (clientconfig.Login, error) {
 	if !slices.Contains([]string{"", "URL", "USER_INFO"}, source) {
-		return link.Login{}, fmt.Errorf("basic.auth.credentials.source=%s is not supported: write URL, USER_INFO or SASL_INHERIT", source)
+		return clientconfig.Login{}, fmt.Errorf("basic.auth.credentials.source=%s is not supported: write URL, USER_INFO or SASL_INHERIT", source)
 	}
 	info := s.own["basic.auth.user.info"]
 	if u.User != nil && source != "USER_INFO" {
 		password, _ := u.User.Password()
-		return link.Login{User: u.User.Username(), Password: password}, nil
+		return clientconfig.Login{User: u.User.Username(), Password: password}, nil
 	}
 	if info == "" && source == "URL" { // Confluent's default
-		return link.Login{}, nil
+		return clientconfig.Login{}, nil
 	}
 	user, password, ok := strings.Cut(info, ":")
 	if !ok || user == "" {
-		return link.Login{}, errors.New("basic.auth.user.info has no login: write USER:PASSWORD")
+		return clientconfig.Login{}, errors.New("basic.auth.user.info has no login: write USER:PASSWORD")
 	}
-	return link.Login{User: user, Password: password}, nil
+	return clientconfig.Login{User: user, Password: password}, nil
 }
 
-func (s settings) token(source string) (link.Login, error) {
+func (s settings) token(source string) (clientconfig.Login, error) {
 	token, issuer := s.own["bearer.auth.token"], s.own["bearer.auth.issuer.endpoint.url"]
 	id, secret := s.own["bearer.auth.client.id"], s.own["bearer.auth.client.secret"]
 	switch {
 	case !slices.Contains([]string{"", "STATIC_TOKEN", "OAUTHBEARER"}, source):
-		return link.Login{}, fmt.Errorf("bearer.auth.credentials.source=%s is not supported: "+
+		return clientconfig.Login{}, fmt.Errorf("bearer.auth.credentials.source=%s is not supported: "+
 			"write STATIC_TOKEN, OAUTHBEARER or SASL_OAUTHBEARER_INHERIT", source)
 	case token != "" && source != "OAUTHBEARER":
-		return link.Login{Token: func(context.Context) (string, error) { return token, nil }}, nil
+		return clientconfig.Login{Token: func(context.Context) (string, error) { return token, nil }}, nil
 	case source == "STATIC_TOKEN":
-		return link.Login{}, errors.New("bearer.auth.token is missing or empty")
+		return clientconfig.Login{}, errors.New("bearer.auth.token is missing or empty")
 	case issuer == "" || !strings.HasPrefix(issuer, "file:") && (id == "" || secret == ""):
-		return link.Login{}, errors.New("a token for the schema registry needs bearer.auth.issuer.endpoint.url, " +
+		return clientconfig.Login{}, errors.New("a token for the schema registry needs bearer.auth.issuer.endpoint.url, " +
 			"bearer.auth.client.id and bearer.auth.client.secret")
 	}
 	const endpoint = "sasl.oauthbearer.token.endpoint.url"
-	l, err := link.SDK.Login(map[string]string{
+	l, err := clientconfig.LoginOf(map[string]string{
 		"sasl.mechanism": "OAUTHBEARER", "sasl.jaas.config": "OAuthBearerLoginModule required;", endpoint: issuer,
 		"sasl.oauthbearer.client.id": id, "sasl.oauthbearer.client.secret": secret, "sasl.oauthbearer.scope": s.own["bearer.auth.scope"],
 		"https.ca.location": s.kafka["https.ca.location"], "https.ca.pem": s.kafka["https.ca.pem"],

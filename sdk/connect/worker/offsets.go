@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/connect/plan"
 	"github.com/troupe-broker/troupe/internal/connect/state"
@@ -120,7 +121,7 @@ func (w *Worker) ResetOffsets(ctx context.Context, name string) error {
 func resetOffsets(ctx context.Context, env *task.Environment, name string) (state.Change, error) {
 	_, err := env.Cluster.Admin.DeleteGroup(ctx, state.SinkGroup(name))
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return state.Change{}, link.SDK.Explain("group "+state.SinkGroup(name), err)
+		return state.Change{}, fault.Explain("group "+state.SinkGroup(name), err)
 	}
 	return state.Change{Records: env.Offsets.Tombstones(name)}, nil
 }
@@ -198,7 +199,7 @@ func (w *Worker) deleteGroupOffsets(ctx context.Context, group string, partition
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil
 	}
-	return link.SDK.Explain("group "+group, err)
+	return fault.Explain("group "+group, err)
 }
 
 // parseSinkOffset accepts numbers also as texts, as Kafka Connect does.

@@ -12,7 +12,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
 )
@@ -170,7 +170,7 @@ func (s *Source) read(rows state.Reader, partition int32, r request) (page Page,
 func (s *Source) lookupIfDecodable(rows state.Reader, key []byte) (value []byte, time int64) {
 	defer func() {
 		cause := recover()
-		if _, ofStore := cause.(state.Failure); ofStore || cause != nil && link.SDK.Verdict(task.ErrorOf(cause)).Pause > 0 {
+		if _, ofStore := cause.(state.Failure); ofStore || cause != nil && fault.VerdictOf(task.ErrorOf(cause)).Pause > 0 {
 			panic(cause)
 		}
 	}()

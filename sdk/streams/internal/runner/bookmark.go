@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
@@ -102,13 +103,13 @@ func (s *session) fetchOffsets(ctx context.Context, topics []string, partition i
 			return err
 		}
 		if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
-			return link.SDK.Explain("group "+s.plan.App, err)
+			return fault.Explain("group "+s.plan.App, err)
 		}
 		listed := 0
 		for _, t := range response.Topics {
 			for _, p := range t.Partitions {
 				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					return link.SDK.Explain(t.Topic, err)
+					return fault.Explain(t.Topic, err)
 				}
 				listed++
 				if p.Metadata != nil {

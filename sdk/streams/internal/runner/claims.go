@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
@@ -38,7 +39,7 @@ func (r *Runner) readManifest(ctx context.Context) (*manifest.Manifest, error) {
 		return nil, fatal(fmt.Errorf("%s is to list the internal topics, but %w: give the application another name", manifest.TopicOf(app), err))
 	}
 	if err != nil {
-		return nil, link.SDK.Explain(manifest.TopicOf(app), err)
+		return nil, fault.Explain(manifest.TopicOf(app), err)
 	}
 	if _, begun := m.Find(manifest.Reset, ""); begun {
 		return nil, fatal(fmt.Errorf("a reset of %s has begun and is not finished: run 'troupe streams reset %s' again", app, app))
@@ -144,7 +145,7 @@ func (c *claims) reportDeleted(ctx context.Context, entries []manifest.Entry) er
 		}
 		now, err := c.client.Describe(ctx, e.Topic) // another copy may just have created it
 		if err != nil {
-			return link.SDK.Explain(e.Topic, err)
+			return fault.Explain(e.Topic, err)
 		}
 		if !was.Covers(now.ID) {
 			c.log(kgo.LogLevelError, "a repartition topic was deleted, and results lack the records that were waiting in it", "topic", e.Topic)
@@ -157,7 +158,7 @@ func (c *claims) write(ctx context.Context, entries []manifest.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	return link.SDK.ExplainWrite(manifest.TopicOf(c.plan.App), c.manifests().Write(ctx, c.plan.App, entries...))
+	return fault.ExplainWrite(manifest.TopicOf(c.plan.App), c.manifests().Write(ctx, c.plan.App, entries...))
 }
 
 // checkRivals returns an error if another application has one of the topics, and withdraws the
@@ -211,7 +212,7 @@ func (r *Runner) committedOffsets(ctx context.Context) (kadm.OffsetResponses, er
 	if err == nil {
 		err = committed.Error()
 	}
-	return committed, link.SDK.Explain("group "+r.plan.App, err)
+	return committed, fault.Explain("group "+r.plan.App, err)
 }
 
 // mentions reports whether a task has committed offsets of a topic, or a bookmark with its end.

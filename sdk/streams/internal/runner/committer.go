@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
@@ -205,7 +206,7 @@ func (c *committer) asOwner(ctx context.Context, batches []*batch, send func(ide
 		case errors.Is(err, kerr.OffsetMetadataTooLarge):
 			return fatal(fmt.Errorf("a task has too many stores: raise the brokers' offset.metadata.max.bytes (%w)", err))
 		default:
-			return link.SDK.Explain("group "+c.session.plan.App, err)
+			return fault.Explain("group "+c.session.plan.App, err)
 		}
 		if ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err())

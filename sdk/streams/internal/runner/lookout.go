@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
@@ -174,12 +174,12 @@ func (l *lookout) fetchCommits(ctx context.Context) (map[topicPartition]commit, 
 		return nil, err
 	}
 	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
-		return nil, link.SDK.Explain("group "+s.plan.App, err)
+		return nil, fault.Explain("group "+s.plan.App, err)
 	}
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return nil, link.SDK.Explain(t.Topic, err)
+				return nil, fault.Explain(t.Topic, err)
 			}
 			c := commit{offset: max(p.Offset, 0), mark: bookmark{time: state.NoTime}}
 			if p.Metadata != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/assign"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
 )
@@ -107,7 +107,7 @@ func (m *membership) OnGroupManageError(err error) {
 	case errors.Is(err, kerr.InconsistentGroupProtocol):
 		s.end(fmt.Errorf("other consumers use the group %s: stop them, or give the application another name (%w)", s.plan.App, err))
 	case isFatal(err):
-		s.end(link.SDK.Explain("group "+s.plan.App, err))
+		s.end(fault.Explain("group "+s.plan.App, err))
 	case m.warnings.allow():
 		s.warn("a stream application joins its group again", "err", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
 )
@@ -60,7 +61,7 @@ func (r *Runner) endsOf(ctx context.Context, topic string) (map[int32]kadm.Liste
 	if err == nil {
 		err = ends.Error()
 	}
-	return ends[topic], link.SDK.Explain(topic, err)
+	return ends[topic], fault.Explain(topic, err)
 }
 
 // hasLeftovers reports whether a topic has a record between the committed offsets and ends. Markers

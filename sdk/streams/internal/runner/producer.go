@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
 	"github.com/troupe-broker/troupe/internal/client/txn"
 )
@@ -64,7 +64,7 @@ func (p *producer) open(ctx context.Context) error {
 	defer cancel()
 	if _, _, err := kafka.ProducerID(ctx); err != nil {
 		p.close()
-		return link.SDK.Explain("transactional ID "+s.copyName(), err)
+		return fault.Explain("transactional ID "+s.copyName(), err)
 	}
 	return nil
 }
@@ -157,8 +157,8 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) error {
 
 // writeError returns a *refusal if one of the records would be refused again.
 func writeError(first *kgo.Record, err error, records []*kgo.Record) error {
-	explained := link.SDK.ExplainWrite(first.Topic, err)
-	if !link.SDK.Refused(err) {
+	explained := fault.ExplainWrite(first.Topic, err)
+	if !fault.Refused(err) {
 		return explained
 	}
 	ofTopic := slices.DeleteFunc(slices.Clone(records), func(r *kgo.Record) bool { return r.Topic != first.Topic })
@@ -172,7 +172,7 @@ func (p *producer) addOffsets(ctx context.Context) error {
 	for failures := 1; ; failures++ {
 		err := txn.AddOffsets(ctx, p.kafka, request)
 		if !errors.Is(err, kerr.ConcurrentTransactions) || ctx.Err() != nil {
-			return link.SDK.Explain("group "+request.Group, err)
+			return fault.Explain("group "+request.Group, err)
 		}
 		pause(ctx, failures)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
 )
@@ -166,10 +166,10 @@ func (q *inquiry) probe(r *kgo.Record) error {
 	}
 	err := q.producer.writeAlone(&kgo.Record{Topic: r.Topic, Partition: q.first.Partition, Key: r.Key, Value: r.Value, Headers: r.Headers,
 		Timestamp: r.Timestamp})
-	if err == nil || link.SDK.Refused(err) {
+	if err == nil || fault.Refused(err) {
 		return err
 	}
-	q.failure = link.SDK.ExplainWrite(r.Topic, err)
+	q.failure = fault.ExplainWrite(r.Topic, err)
 	return nil
 }
 

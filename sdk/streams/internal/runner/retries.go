@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
@@ -37,7 +38,7 @@ func (a *activeTask) noteAttempt(r *retry, succeeded bool, err error) error {
 	if err == nil {
 		return nil
 	}
-	verdict := link.SDK.Verdict(err)
+	verdict := fault.VerdictOf(err)
 	if _, ofStore := errors.AsType[state.Failure](err); ofStore {
 		return err
 	}

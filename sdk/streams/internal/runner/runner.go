@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
@@ -79,7 +80,7 @@ func (r *Runner) Run(ctx context.Context, engine state.Engine) error {
 	var fenced fencings
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	closed := link.SDK.Explain(r.plan.App, kgo.ErrClientClosed)
+	closed := fault.Explain(r.plan.App, kgo.ErrClientClosed)
 	defer context.AfterFunc(r.client.Closed(), func() { cancel(closed) })()
 	for ctx.Err() == nil {
 		topics, err := r.prepareTopics(ctx)
@@ -127,7 +128,7 @@ func (r *Runner) warn(message string, keyValues ...any) {
 }
 
 // isFatal reports whether an error ends the application.
-func isFatal(err error) bool { return link.SDK.Verdict(err).Stop || link.SDK.Incurable(err) }
+func isFatal(err error) bool { return fault.VerdictOf(err).Stop || fault.Incurable(err) }
 
 // fatal marks an error as one that ends the application.
 func fatal(err error) error { return sdk.Stop(err) }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
@@ -143,9 +144,9 @@ func (r *Runner) describe(ctx context.Context, names []string) (map[string]link.
 		all.Go(func() {
 			found[i], errs[i] = r.client.Describe(ctx, name)
 			if slices.Contains(outputs, name) {
-				errs[i] = link.SDK.ExplainWrite(name, errs[i])
+				errs[i] = fault.ExplainWrite(name, errs[i])
 			} else {
-				errs[i] = link.SDK.Explain(name, errs[i])
+				errs[i] = fault.Explain(name, errs[i])
 			}
 		})
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // result is a part of a step that can fail or be late by itself. Its bytes belong to the operator.
@@ -46,7 +46,7 @@ func (t *Task) Guard(store string, key, value []byte, do func()) bool {
 // sdk.Stop fails the step.
 func (t *Task) Try(key, value []byte, do func()) bool {
 	err := t.tryResult(result{key, value}, do)
-	if err != nil && link.SDK.Verdict(err).Stop {
+	if err != nil && fault.VerdictOf(err).Stop {
 		Fail(err)
 	}
 	return err == nil

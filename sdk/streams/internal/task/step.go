@@ -7,7 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/deadletter"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
@@ -75,9 +76,9 @@ func (t *Task) keep() {
 
 // giveUp writes the dead letter of a record, and returns true, if the error is final.
 func (t *Task) giveUp(r *kgo.Record, reason error) bool {
-	verdict := link.SDK.Verdict(reason)
+	verdict := fault.VerdictOf(reason)
 	_, ofStore := errors.AsType[state.Failure](reason)
-	exhausted := t.lastAttempt && verdict == link.Verdict{} && !ofStore
+	exhausted := t.lastAttempt && verdict == fault.Verdict{} && !ofStore
 	if !verdict.Final && !exhausted || t.Env.Context.Err() != nil {
 		return false
 	}
@@ -91,7 +92,8 @@ func (t *Task) giveUp(r *kgo.Record, reason error) bool {
 }
 
 func (t *Task) addLetter(r *kgo.Record, topic string, reason error) {
-	letter := link.SDK.Letter(r, topic, t.Env.App, reason, t.Env.BytesMax(topic))
+	letter := deadletter.New(r, topic, t.Env.App, reason)
+	deadletter.Fit(letter, r, t.Env.BytesMax(topic))
 	letter.Timestamp = t.Env.Now()
 	t.add(letter)
 }

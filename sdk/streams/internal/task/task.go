@@ -13,7 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/tracing"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
 
@@ -155,7 +156,7 @@ func (t *Task) AdvanceTime(to int64) { t.time = max(t.time, to) }
 func (t *Task) Record() *kgo.Record { return t.record }
 
 // Context returns the context of the step, with the trace in its headers.
-func (t *Task) Context() context.Context { return link.SDK.Trace(t.Env.Context, t.Headers) }
+func (t *Task) Context() context.Context { return tracing.Extract(t.Env.Context, t.Headers) }
 
 // TimeOf returns the event time of a record of an input. It is state.NoTime if the record will
 // fail.
@@ -172,7 +173,7 @@ func (t *Task) TimeOf(input int, r *kgo.Record) (at int64) {
 		if cause != nil {
 			at = state.NoTime
 		}
-		if f, ok := cause.(failure); ok && link.SDK.Verdict(f.err).Pause > 0 {
+		if f, ok := cause.(failure); ok && fault.VerdictOf(f.err).Pause > 0 {
 			t.Untimed = f.err
 		}
 	}()

@@ -1,4 +1,4 @@
-package sdk
+package clientconfig
 
 import (
 	"errors"
@@ -122,4 +122,17 @@ func choice(values map[string][]kgo.Opt) converter {
 		}
 		return options, nil
 	}
+}
+
+// DeliveryOption is the option for delivery.timeout.ms. An sdk.Client keeps the time itself. For
+// franz-go alone it limits the attempts, because franz-go's own timeout counts from the record's
+// Time, so that old records would fail at once.
+type DeliveryOption struct {
+	kgo.Opt
+	Limit time.Duration
+}
+
+func deliveryTimeout(limit time.Duration) kgo.Opt {
+	const longestPause = 5 * time.Second // the first five attempts take as long as one of the others
+	return DeliveryOption{kgo.RecordRetries(5 + int(limit/longestPause)), limit}
 }

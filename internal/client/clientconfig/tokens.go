@@ -1,4 +1,4 @@
-package sdk
+package clientconfig
 
 import (
 	"cmp"
@@ -19,11 +19,9 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
-
-// ErrNoToken is wrapped by the error of a login with OAUTHBEARER for which the client got no token.
-var ErrNoToken = errors.New("there is no token for the login")
 
 // unsignedClaim begins the options for the claims of an unsigned token.
 const unsignedClaim = "unsecuredLoginStringClaim_"
@@ -73,7 +71,7 @@ func (b bearer) Authenticate(ctx context.Context, host string) (sasl.Session, []
 		err = errors.New("it is empty")
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w: %w", ErrNoToken, err)
+		return nil, nil, fmt.Errorf("%w: %w", fault.ErrNoToken, err)
 	}
 	_, first, err := oauth.Auth{Token: token, Extensions: b.extensions}.AsMechanism().Authenticate(ctx, host)
 	return b, first, err

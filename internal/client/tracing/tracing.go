@@ -1,4 +1,5 @@
-package sdk
+// Package tracing carries traces in the headers of records.
+package tracing
 
 import (
 	"context"
@@ -17,8 +18,8 @@ const (
 // noSpan is the span of a context that has none.
 var noSpan = trace.SpanFromContext(context.Background())
 
-// traceHeaders returns the headers for the trace of ctx, or nil if it has none.
-func traceHeaders(ctx context.Context) []kgo.RecordHeader {
+// Headers returns the headers for the trace of ctx, or nil if it has none.
+func Headers(ctx context.Context) []kgo.RecordHeader {
 	current := trace.SpanFromContext(ctx)
 	if current == noSpan { // the usual case, without a copy of its SpanContext
 		return nil
@@ -35,13 +36,12 @@ func traceHeaders(ctx context.Context) []kgo.RecordHeader {
 	return headers
 }
 
-// extract returns ctx with the trace of the record's headers, so that spans of a handler continue
-// it.
-func extract(ctx context.Context, r *kgo.Record) context.Context {
-	if len(r.Headers) == 0 {
+// Extract returns ctx with the trace of a record's headers, so that spans of a handler continue it.
+func Extract(ctx context.Context, headers []kgo.RecordHeader) context.Context {
+	if len(headers) == 0 {
 		return ctx
 	}
-	parent := header(r.Headers, traceparent)
+	parent := header(headers, traceparent)
 	if len(parent) < 55 || parent[2] != '-' || parent[35] != '-' || parent[52] != '-' {
 		return ctx
 	}
@@ -51,10 +51,13 @@ func extract(ctx context.Context, r *kgo.Record) context.Context {
 	if idErr != nil || spanErr != nil || flagsErr != nil {
 		return ctx
 	}
-	state, _ := trace.ParseTraceState(header(r.Headers, tracestate)) // one that is not valid is empty
+	state, _ := trace.ParseTraceState(header(headers, tracestate)) // one that is not valid is empty
 	return trace.ContextWithRemoteSpanContext(ctx, trace.NewSpanContext(trace.SpanContextConfig{
 		TraceID: id, SpanID: span, TraceFlags: trace.TraceFlags(flags[0]), TraceState: state, Remote: true}))
 }
+
+// Has reports whether a record's headers name a trace.
+func Has(headers []kgo.RecordHeader) bool { return header(headers, traceparent) != "" }
 
 // header returns the value of a header; empty if there is none.
 func header(all []kgo.RecordHeader, name string) string {

@@ -1,7 +1,8 @@
-package sdk
+package clientconfig
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,6 +16,29 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/format/jaas"
 )
+
+// Login has a user with a password, or a source of tokens. A delegation token is neither.
+type Login struct {
+	User, Password string
+	Token          func(context.Context) (string, error)
+}
+
+// LoginOf returns the login in the properties that begin with "sasl.".
+func LoginOf(properties map[string]string) (Login, error) {
+	s := settings(properties)
+	mechanism, err := s.sasl()
+	if err != nil {
+		return Login{}, err
+	}
+	if b, ok := mechanism.(bearer); ok {
+		return Login{Token: b.token}, nil
+	}
+	login, err := s.login(mechanism.Name())
+	if err != nil || strings.EqualFold(login["tokenauth"], "true") {
+		return Login{}, err
+	}
+	return Login{User: login["username"], Password: login["password"]}, nil
+}
 
 // sasl returns the mechanism to log in with. Brokers close the connection of a client that tries
 // one which they do not have, so that the client cannot offer several.

@@ -1,9 +1,10 @@
-package sdk
+package clientconfig
 
 import (
 	"context"
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
@@ -43,6 +44,14 @@ func (m *twoForms) Authenticate(ctx context.Context, host string) (sasl.Session,
 	}
 	session, first, err := (*form).Authenticate(ctx, host)
 	return observedSession{session, func() { m.accepted.Store(form) }}, first, err
+}
+
+// HasTwoPasswords reports whether the logins of a client take turns with two forms of a password.
+func HasTwoPasswords(client *kgo.Client) (two bool) {
+	if mechanisms, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism); len(mechanisms) > 0 {
+		_, two = mechanisms[0].(*twoForms)
+	}
+	return two
 }
 
 // observedSession calls a function when its login has succeeded.
