@@ -73,11 +73,11 @@ func (p *Partition) writeBatch(b record.Batch, now time.Time) error {
 
 // replicateAppended has the leader's append made durable, and sends it to the followers.
 func (p *Partition) replicateAppended(c stage.Context, b record.Batch, trace message.Trace) {
-	p.commitAppended(c, b, trace)
-	p.saveProducersAfter(c, len(b))
-	p.compaction.checkSoon(c, p.localLog())
+	l := p.localLog()
+	p.commitAppended(c, l, b, trace)
+	p.compaction.checkSoon(c, l)
 	if p.replica.HasFollowers() {
-		p.checkISRSoon(c)
+		p.followers.checkISRSoon(c, &p.replica, p.carried.LagMax)
 		p.serveParkedFetches(c)
 	}
 }
@@ -120,19 +120,18 @@ func (p *Partition) addPendingAck(acks int16, a pendingAck) {
 }
 
 // commitAppended asks the disk for what the topic's rule demands: one commit for each append, or
-// only those of flush.messages, flush.ms and a full segment.
-func (p *Partition) commitAppended(c stage.Context, batch []byte, trace message.Trace) {
-	t := &p.replica.Leadership().Config
-	out := p.replica.Appended(p.log.End(), c.Now())
-	if t.Fsync {
-		if !out.MayJournal {
-			batch = nil
-		}
-		p.commit(c, batch, trace)
-		return
+// only those of flush.messages, flush.ms and a full segment. A snapshot of producers may follow.
+func (p *Partition) commitAppended(c stage.Context, l localLog, batch []byte, trace message.Trace) {
+	switch out := p.replica.Appended(l.End(), c.Now()); {
+	case !l.leadership.Config.Fsync:
+		p.advanceHighWatermarkSoon(c)
+		p.commits.scheduleFlush(c, l, int64(len(batch)))
+	case out.MayJournal:
+		p.commits.commit(c, l, batch, trace)
+	default:
+		p.commits.commit(c, l, nil, trace)
 	}
-	p.advanceHighWatermarkSoon(c)
-	p.scheduleFlush(c, t, int64(len(batch)))
+	p.producers.saveAfter(c, l, len(batch))
 }
 
 // answerVerdict answers a batch that is not appended because it is refused or a duplicate. A

@@ -58,7 +58,7 @@ func benchmarkAppend(b *testing.B, fsync bool, producer int64) {
 	asked := delivery{what: m, from: stage.Caller{Address: message.ConnectionAt(1, 1), Request: 1}}
 	h.mailbox = append(h.mailbox, asked)
 	h.run()
-	synced := &message.Synced{Incarnation: h.actor.(*Partition).incarnation}
+	synced := &message.Synced{Incarnation: h.actor.(*Partition).commits.incarnation}
 	var what any = synced
 	mail := h.mailbox[:0]
 	b.ReportAllocs()

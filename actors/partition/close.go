@@ -25,7 +25,7 @@ func (p *Partition) deleteReplica(c stage.Context, m *message.DeleteReplica) {
 	p.compaction.cancel(c, p.localLog())
 	p.phase = deleting
 	p.reassigned = m.Reassigned
-	p.endTiering(c)
+	p.tiers.end(c)
 	p.refuseWaiting(c, message.UnknownTopicOrPartition)
 	if before == closed || before == open || before == shortage {
 		p.deleteOnceSynced(c)
@@ -34,7 +34,7 @@ func (p *Partition) deleteReplica(c stage.Context, m *message.DeleteReplica) {
 
 // deleteOnceSynced deletes the files when the disk has answered the last commit.
 func (p *Partition) deleteOnceSynced(c stage.Context) {
-	if (p.log != nil || p.journalCleared) && p.commitsAnswered < p.commitsSent || p.compaction.stepRunning {
+	if (p.log != nil || p.journalCleared) && p.commits.pending() || p.compaction.stepRunning {
 		return
 	}
 	p.refuseAppended(c, message.UnknownTopicOrPartition)
@@ -48,7 +48,7 @@ func (p *Partition) deleteFiles(c stage.Context) {
 	c.Publish(nil)
 	if p.reassigned && !p.journalCleared {
 		p.journalCleared = true
-		p.sendCommit(c, &message.Commit{Truncate: true})
+		p.commits.send(c, p.localLog(), &message.Commit{Truncate: true})
 		return
 	}
 	p.closeRetired(c)
@@ -70,14 +70,8 @@ func (p *Partition) deleteFilesLater(c stage.Context, err error) {
 	p.closeDeleted(c)
 	p.journalCleared = false
 	p.phase = shortage
-	p.newIncarnation(c)
+	p.commits.newIncarnation(c, p.carried)
 	c.After(diskFullRetryDelay, &retryOpen{})
-}
-
-// stopKeepingFiles ends this actor and leaves its files.
-func (p *Partition) stopKeepingFiles(c stage.Context) {
-	p.closeDeleted(c)
-	c.Stop(c.Self())
 }
 
 // closeDeleted closes the files of a replica that is being deleted.
@@ -112,22 +106,21 @@ func (p *Partition) stop(c stage.Context) {
 		return
 	}
 	c.Publish(nil)
-	if p.phase == open && p.flushedTo < p.log.End() {
-		p.commit(c, nil, message.Trace{})
+	if p.phase == open {
+		p.commits.flush(c, p.localLog())
 	}
-	if err := p.closeLog(c); err != nil {
+	if err := p.detachLog(c).Close(); err != nil {
 		c.Log().Error("log not closed cleanly", "err", err)
 	}
 }
 
-// closeLog closes the log.
-func (p *Partition) closeLog(c stage.Context) error { return p.detachLog(c).Close() }
-
 // detachLog returns the log to be closed, and keeps what the next opening needs.
 func (p *Partition) detachLog(c stage.Context) *log.Log {
-	p.saveProducersOnClose(c)
+	if p.producers.bytesSinceSnapshot >= snapshotMinBytes { // the next opening would have much to read
+		p.producers.save(c, p.localLog())
+	}
 	p.recovered = message.Recovered{RecoveryPoint: p.replica.SyncedEnd(), LogStart: p.log.Start()}
-	p.setSweepDue(c)
+	p.retention.setSweepDue(c, p.localLog())
 	l := p.log
 	p.log = nil
 	p.phase = closed
@@ -164,8 +157,8 @@ func (p *Partition) fail(c stage.Context, err error) {
 
 // refuseWaiting answers all waiting requests with an error code, except for pending appends.
 func (p *Partition) refuseWaiting(c stage.Context, code message.Code) {
-	p.refuseWatchers(c, code)
-	p.refuseFetches(c, code)
+	p.watchers.refuse(c, code)
+	p.followers.refuse(c, &p.replica, code)
 	p.refuseAllHeld(c, code)
 	p.answerUnwritten(c)
 	for _, r := range p.waitingRequests {
@@ -177,7 +170,8 @@ func (p *Partition) refuseWaiting(c stage.Context, code message.Code) {
 // refuseAppended refuses the appends that are in the log but may never be committed. The journal
 // must no longer be reading their bytes.
 func (p *Partition) refuseAppended(c stage.Context, code message.Code) {
-	p.answerDeletions(c, p.commitsSent, code)
+	p.deletions.answer(c, code, -1)
+	p.deletions = nil
 	p.answerUpTo(c, &p.acksLocal, math.MaxInt64, code)
 	p.answerUpTo(c, &p.acksAll, math.MaxInt64, code)
 }

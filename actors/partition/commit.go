@@ -5,43 +5,96 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
-// commit asks the disk to make everything durable that was appended since the last Commit. With the
-// batch the disk may use its journal; without it the files have to be synced.
-func (p *Partition) commit(c stage.Context, batch []byte, trace message.Trace) {
-	p.sendCommit(c, &message.Commit{BaseOffset: p.flushedTo, Batch: batch, Files: p.log.UnsyncedFiles(), Trace: trace})
+// commits has the disk make the log durable, and counts its answers.
+type commits struct {
+	// incarnation is sent with every Commit. The disk's answers to an earlier incarnation are
+	// ignored.
+	incarnation uint64
+	// The disk has answered so many of the Commits that this incarnation has sent.
+	sent, answered uint64
+	// flushedTo is the end of the last Commit. The log above it is only in the page cache.
+	flushedTo int64
+	// bytesSinceFlush are the bytes in the page cache for which no Commit was sent.
+	bytesSinceFlush int64
+	// flushScheduled: flushTimer is running.
+	flushScheduled bool
+	flushTimer     stage.Timer
 }
 
-// sendCommit fills in the fields about the log that every Commit has, and sends it.
-func (p *Partition) sendCommit(c stage.Context, m *message.Commit) {
-	m.Partition = p.carried.ID
-	m.Incarnation = p.incarnation
-	m.LeaderEpoch = p.replica.Leadership().LeaderEpoch
+// newIncarnation gives this instance a number that identifies it to the disk.
+func (k *commits) newIncarnation(c stage.Context, shared *carried) {
+	shared.instances++
+	k.incarnation = uint64(c.Now().UnixNano())<<8 + shared.instances
+	k.sent = 0
+	k.answered = 0
+}
+
+// pending reports whether a Commit has no answer yet.
+func (k *commits) pending() bool { return k.answered < k.sent }
+
+// commit asks the disk to make everything durable that was appended since the last Commit. With the
+// batch the disk may use its journal; without it the files have to be synced.
+func (k *commits) commit(c stage.Context, l localLog, batch []byte, trace message.Trace) {
+	k.send(c, l, &message.Commit{BaseOffset: k.flushedTo, Batch: batch, Files: l.UnsyncedFiles(), Trace: trace})
+}
+
+// flush commits what is only in the page cache.
+func (k *commits) flush(c stage.Context, l localLog) {
+	if k.flushedTo < l.End() {
+		k.commit(c, l, nil, message.Trace{})
+	}
+}
+
+// moveLogStart has the disk record a new log start.
+func (k *commits) moveLogStart(c stage.Context, l localLog, start int64) {
+	k.send(c, l, &message.Commit{BaseOffset: start, MoveLogStart: true, Files: l.UnsyncedFiles()})
+}
+
+// send fills in the fields about the log that every Commit has, and sends it.
+func (k *commits) send(c stage.Context, l localLog, m *message.Commit) {
+	m.Partition = l.carried.ID
+	m.Incarnation = k.incarnation
+	m.LeaderEpoch = l.leadership.LeaderEpoch
 	if !m.Truncate { // a truncation has set where the log will end
-		m.LogEnd = p.log.End()
+		m.LogEnd = l.End()
 	}
-	p.flushedTo = m.LogEnd
-	p.bytesSinceFlush = 0
-	p.commitsSent++
-	if p.flushScheduled {
-		p.flushTimer.Stop()
-		p.flushScheduled = false
+	k.flushedTo = m.LogEnd
+	k.bytesSinceFlush = 0
+	k.sent++
+	if k.flushScheduled {
+		k.flushTimer.Stop()
+		k.flushScheduled = false
 	}
-	c.Send(p.carried.Disk, m)
+	c.Send(l.carried.Disk, m)
+}
+
+// scheduleFlush honours flush.messages and flush.ms, and has a full segment synced. Under
+// durability=replicated the operating system writes back the rest of the page cache, as with Kafka.
+func (k *commits) scheduleFlush(c stage.Context, l localLog, bytes int64) {
+	t := &l.leadership.Config
+	k.bytesSinceFlush += bytes
+	if l.End()-k.flushedTo >= t.FlushMessages || k.bytesSinceFlush >= t.SegmentBytes {
+		k.commit(c, l, nil, message.Trace{})
+		return
+	}
+	if !k.flushScheduled && t.FlushMillis < int64(timerDelayMax/time.Millisecond) {
+		k.flushScheduled = true
+		k.flushTimer = c.After(time.Duration(t.FlushMillis)*time.Millisecond, &flush{})
+	}
 }
 
 // synced handles the disk's answer that the log is durable up to an offset.
 func (p *Partition) synced(c stage.Context, m *message.Synced) {
-	if m.Incarnation != p.incarnation {
+	if m.Incarnation != p.commits.incarnation {
 		return
 	}
-	p.commitsAnswered += uint64(m.Commits)
-	p.fetcher.release(p.commitsAnswered)
+	p.commits.answered += uint64(m.Commits)
+	p.fetcher.release(p.commits.answered)
 	p.carried.suspect = false // the first commit after a failure has all files synced
 	out := p.replica.Synced(m.End)
 	switch {
@@ -65,7 +118,7 @@ func (p *Partition) synced(c stage.Context, m *message.Synced) {
 // for a duplicate. The disk no longer reads the bytes of these appends.
 func (p *Partition) syncFailed(c stage.Context, m *message.SyncFailed) {
 	switch {
-	case m.Incarnation != p.incarnation:
+	case m.Incarnation != p.commits.incarnation:
 	case p.phase != deleting:
 		p.carried.suspect = true
 		p.refuseAppended(c, message.KafkaStorageError)
@@ -74,7 +127,8 @@ func (p *Partition) syncFailed(c stage.Context, m *message.SyncFailed) {
 		p.deleteFilesLater(c, m.Err)
 	case p.journalCleared:
 		c.Log().Error("files of a reassigned replica kept: the journal could not be cleared", "err", m.Err)
-		p.stopKeepingFiles(c)
+		p.closeDeleted(c)
+		c.Stop(c.Self())
 	case p.log != nil:
 		p.refuseAppended(c, message.UnknownTopicOrPartition)
 		p.deleteFiles(c)
@@ -93,7 +147,7 @@ var uncommittedReasons = map[message.Code]string{
 // refuses its appends, but only when the journal no longer reads their bytes.
 func (p *Partition) answerDurable(c stage.Context, out replica.Effects) {
 	p.answerUpTo(c, &p.acksLocal, out.Durable, message.OK)
-	p.answerDeletions(c, p.commitsAnswered, message.OK)
+	p.answerDeletions(c)
 	switch {
 	case !p.replica.Leads():
 		p.answerUpTo(c, &p.acksAll, out.Durable, message.NotLeaderOrFollower)
@@ -107,26 +161,18 @@ func (p *Partition) answerDurable(c stage.Context, out replica.Effects) {
 // answerUpTo answers the appends that end at or below an offset.
 func (p *Partition) answerUpTo(c stage.Context, q *ackQueue, end int64, code message.Code) {
 	for a, ok := q.pop(end); ok; a, ok = q.pop(end) {
-		if a.txnMarker {
-			c.Answer(a.from, txnMarkerWritten(a.base, code))
-			continue
-		}
-		if code != message.OK {
+		switch leadership := p.replica.Leadership(); {
+		case a.txnMarker && code != message.OK:
+			c.Answer(a.from, txnMarkerFailed(code, uncommittedReasons[code]))
+		case a.txnMarker:
+			c.Answer(a.from, &message.TxnMarkerWritten{Offset: a.base})
+		case code != message.OK:
 			c.Answer(a.from, p.appendError(code, uncommittedReasons[code]))
-			continue
+		default:
+			c.Answer(a.from, &message.Appended{BaseOffset: a.base, LogAppendTime: a.logAppendTime, LogStart: leadership.Tier.LogStart(p.log.Start()),
+				Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch})
 		}
-		leadership := p.replica.Leadership()
-		c.Answer(a.from, &message.Appended{BaseOffset: a.base, LogAppendTime: a.logAppendTime, LogStart: leadership.Tier.LogStart(p.log.Start()),
-			Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch})
 	}
-}
-
-// txnMarkerWritten is the answer to WriteTxnMarker.
-func txnMarkerWritten(base int64, code message.Code) *message.TxnMarkerWritten {
-	if code != message.OK {
-		return txnMarkerFailed(code, uncommittedReasons[code])
-	}
-	return &message.TxnMarkerWritten{Offset: base}
 }
 
 // advanceHighWatermarkSoon handles the append together with those that are in the mailbox already,
@@ -145,26 +191,5 @@ func (p *Partition) advanceHighWatermark(c stage.Context) {
 	}
 }
 
-// scheduleFlush honours flush.messages and flush.ms, and has a full segment synced. Under
-// durability=replicated the operating system writes back the rest of the page cache, as with Kafka.
-func (p *Partition) scheduleFlush(c stage.Context, t *setting.Topic, bytes int64) {
-	p.bytesSinceFlush += bytes
-	if p.log.End()-p.flushedTo >= t.FlushMessages || p.bytesSinceFlush >= t.SegmentBytes {
-		p.commit(c, nil, message.Trace{})
-		return
-	}
-	if !p.flushScheduled && t.FlushMillis < int64(timerDelayMax/time.Millisecond) {
-		p.flushScheduled = true
-		p.flushTimer = c.After(time.Duration(t.FlushMillis)*time.Millisecond, &flush{})
-	}
-}
-
 // timerDelayMax is longer than any timer that is set: a longer delay means never.
 const timerDelayMax = 365 * 24 * time.Hour
-
-func (p *Partition) flush(c stage.Context) {
-	p.flushScheduled = false
-	if p.phase == open && p.flushedTo < p.log.End() {
-		p.commit(c, nil, message.Trace{})
-	}
-}

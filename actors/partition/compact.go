@@ -331,19 +331,6 @@ func (k *compaction) abandon() {
 	}
 }
 
-// stableEnd returns how far a pass may go: only what is below the last stable offset and synced
-// here is compacted.
-func (p *Partition) stableEnd() int64 {
-	if p.log != nil && p.awaitsComparison() || p.holdsDeletions() {
-		return -1
-	}
-	stable := min(p.replica.HighWatermark(), p.replica.SyncedEnd())
-	if p.viewPublished {
-		stable = min(stable, p.published.LastStableOffset)
-	}
-	return stable
-}
-
 // swapped lets the log use the new segment. Readers may use the old files until
 // file.delete.delay.ms has passed.
 func (p *Partition) swapped(c stage.Context, m *swapped) {
@@ -389,12 +376,5 @@ func (p *Partition) deleteReplaced(c stage.Context) {
 	}
 	if remove := p.log.ReplacedFiles(); remove != nil {
 		c.Offload(removeCost, func() any { return &leftoversDeleted{remove()} })
-	}
-}
-
-// logLeftovers logs that files of a pass could not be deleted.
-func (p *Partition) logLeftovers(c stage.Context, err error) {
-	if err != nil {
-		c.Log().Warn("leftover files of compaction not deleted", "topic", p.replica.Leadership().TopicName, "err", err)
 	}
 }

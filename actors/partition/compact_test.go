@@ -260,10 +260,10 @@ func TestAnOldSnapshotWithAnOpenTransactionIsNotUsed(t *testing.T) {
 		t.Fatal(err)
 	}
 	k, err := loadProducers(fs, here.Dir(), l, noon)
-	if err != nil || k.producers.LastStableOffset(l.End()) != l.End() {
-		t.Fatalf("%v: the last stable offset is %d in a log that ends at %d", err, k.producers.LastStableOffset(l.End()), l.End())
+	if err != nil || k.LastStableOffset(l.End()) != l.End() {
+		t.Fatalf("%v: the last stable offset is %d in a log that ends at %d", err, k.LastStableOffset(l.End()), l.End())
 	}
-	if k.producers.Knows(7) {
+	if k.Knows(7) {
 		t.Fatal("the transaction is still there, so this test proves nothing")
 	}
 }
@@ -393,7 +393,7 @@ func TestACanceledPassEndsAfterItsStep(t *testing.T) {
 	h.sync()
 	p, k := h.actor.(*Partition), compaction{}
 	l := p.localLog()
-	if k.begin(h, l, &p.producers, mayCompact); k.idle() || k.cancel(h, l) || len(h.disk) != 0 {
+	if k.begin(h, l, &p.producers.Producers, mayCompact); k.idle() || k.cancel(h, l) || len(h.disk) != 0 {
 		t.Fatalf("%+v, and the disk got %v", k, h.disk)
 	}
 	step := h.mailbox[len(h.mailbox)-1].what.(*stepped)

@@ -3,6 +3,7 @@ package partition
 import (
 	"bytes"
 	"fmt"
+	"math"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -27,10 +28,10 @@ func (p *Partition) fetch(c stage.Context) {
 	case !p.mustFetch():
 	case p.phase == closed:
 		p.openLog(c)
-	case p.phase == open && p.hasOnlyLostState():
-		p.truncate(c, truncation{to: p.log.End(), fully: true})
-	case p.phase == open && p.mayLackStreamIndex(c):
-		p.awaitStreamIndex(c)
+	case p.phase == open && p.removal().MayHaveLostState() && (p.producers.Len() > 0 || lastKnownEpoch(p.log) >= 0):
+		p.truncate(c, emptyAt(p.log.End()))
+	case p.phase == open && p.fetcher.mayLackStreamIndex(c, p.localLog()):
+		p.fetcher.awaitStreamIndex(c, p.localLog())
 	case p.phase == open && p.replica.Throttled():
 		p.quotas.acquire(c, message.FollowerReplicationQuota, p.carried.FetchMaxBytes)
 	case p.phase == open:
@@ -52,7 +53,7 @@ func (p *Partition) reportSynced(c stage.Context) {
 	if !p.replica.Follows() {
 		return
 	}
-	if p.commitsAnswered == p.commitsSent {
+	if p.commits.answered == p.commits.sent {
 		p.fetcher.syncedAt = c.Now()
 	}
 	if p.fetcher.request != 0 {
@@ -65,34 +66,24 @@ func (p *Partition) reportSynced(c stage.Context) {
 // are synced, unless the partition is quiet.
 func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 	step, at := p.replica.HandleFetched(m, p.history())
-	if p.setLogAside(c) {
-		step = replica.BackOff
-	}
-	switch step {
-	case replica.BackOff:
+	switch {
+	case p.setAside.holdsLog(c, p.localLog(), p.removal()), step == replica.BackOff:
 		p.fetcher.backOff(c, p.carried.FetchBackoffMax)
 		return
-	case replica.Truncate, replica.TruncateFully:
-		// Records below at were deleted by the leader, or it has them.
-		from := max(at, p.log.Start())
-		switch {
-		case step == replica.TruncateFully && m.DivergingEnd == p.log.End():
-			from = p.log.End() // the leader has all of these records
-		case step == replica.TruncateFully && p.awaitsComparison():
-			from = p.log.Start() // the leader no longer knows where the logs diverge
+	case step == replica.Truncate, step == replica.TruncateFully:
+		v := p.removal().Diverged(at)
+		if step == replica.TruncateFully {
+			v = p.removal().StartOver(at, m.DivergingEnd)
 		}
-		if p.mustSetAside(from) && !p.setAside.covers(c, p.localLog(), from) {
+		if v.SetAside && !p.setAside.covers(c, p.localLog(), v.From) {
 			p.fetcher.backOff(c, p.carried.FetchBackoffMax)
 			return
 		}
-		t := p.truncationFor(step, at)
-		t.producers = bytes.Clone(m.Producers)
-		t.leaderEpoch = m.LeaderEpoch
-		p.truncate(c, t)
+		p.truncate(c, truncation{Truncation: v, producers: bytes.Clone(m.Producers), leaderEpoch: m.LeaderEpoch})
 		return
 	}
 	if base, ok := restartFor(p.log, m.Batches); ok {
-		p.truncate(c, truncation{to: base, fully: true})
+		p.truncate(c, emptyAt(base))
 		return
 	}
 	p.usedSinceSweep = p.usedSinceSweep || len(m.Batches) > 0
@@ -114,7 +105,7 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 	p.applyEffects(c, p.replica.SetLeaderHighWatermark(max(m.HighWatermark, m.LogStart)))
 	p.followLogStart(c, m.LogStart)
 	quiet := len(m.Batches) > 0 && p.fetcher.recordsArrived(len(m.Batches), c.Now())
-	if quiet && p.replica.Leadership().Config.Fsync && p.commitsAnswered < p.commitsSent {
+	if quiet && p.replica.Leadership().Config.Fsync && p.commits.pending() {
 		return // reportSynced fetches
 	}
 	p.fetch(c)
@@ -131,6 +122,7 @@ func (p *Partition) reportDiskFull(c stage.Context) {
 // appendFetched appends the leader's batches as they are. An error is the leader's or the network's
 // fault, or a shortage on this node. After any other failure to write, this instance ends.
 func (p *Partition) appendFetched(c stage.Context, raw []byte) error {
+	l := p.localLog()
 	for len(raw) > 0 {
 		b, err := record.Check(raw)
 		if err != nil {
@@ -145,15 +137,36 @@ func (p *Partition) appendFetched(c stage.Context, raw []byte) error {
 		} else if err != nil {
 			p.fail(c, fmt.Errorf("append: %w", err))
 		}
-		p.commitAppended(c, b, message.Trace{})
-		p.saveProducersAfter(c, len(b))
+		p.commitAppended(c, l, b, message.Trace{})
 		raw = raw[len(b):]
 	}
 	if p.carried.ResidentBytes >= 0 {
 		p.log.DropPageCache(p.carried.ResidentBytes)
 	}
-	p.compaction.checkSoon(c, p.localLog())
+	p.compaction.checkSoon(c, l)
 	return nil
+}
+
+// lastKnownEpoch is the leader epoch of the log's last batch, even if that is deleted; -1 if the
+// log knows none.
+func lastKnownEpoch(l *log.Log) int32 {
+	epoch, _ := l.View(logview.Bounds{}).EpochEnd(math.MaxInt32)
+	return epoch
+}
+
+// restartFor reports whether an empty log cannot take the first fetched batch, and returns the
+// offset at which it has to start again. The log may start inside the batch: a crash leaves such a
+// log if the batch is lost and the log start is not. Or its deleted records have a later epoch than
+// the batch, because the leader never had them.
+func restartFor(l *log.Log, raw []byte) (start int64, ok bool) {
+	if l.Start() < l.End() || len(raw) == 0 {
+		return 0, false
+	}
+	b, err := record.Check(raw)
+	if err != nil || b.NextOffset() <= l.End() {
+		return 0, false
+	}
+	return min(b.BaseOffset(), l.End()), b.BaseOffset() < l.End() || b.LeaderEpoch() < lastKnownEpoch(l)
 }
 
 // allowGaps lets offsets be missing in the log if they are missing in the leader's.
@@ -181,23 +194,6 @@ func checkFetchedBatch(l *log.Log, b record.Batch, leaderEpoch int32) error {
 		return fmt.Errorf("a batch of leader epoch %d, but the log has %d and the leader %d", b.LeaderEpoch(), last, leaderEpoch)
 	}
 	return nil
-}
-
-// followLogStart moves the log start to the leader's once no crash can bring back the records below
-// it, as DeleteRecords does. It does not go beyond the log's end: that may be inside one of the
-// leader's batches.
-func (p *Partition) followLogStart(c stage.Context, start int64) {
-	coming := p.log.Start()
-	if n := len(p.deletions); n > 0 {
-		coming = max(coming, p.deletions[n-1].target)
-	}
-	start = min(start, p.replica.HighWatermark(), p.log.End())
-	if start <= coming {
-		return
-	}
-	p.saveProducers(c)
-	p.sendCommit(c, &message.Commit{BaseOffset: start, MoveLogStart: true, Files: p.log.UnsyncedFiles()})
-	p.deletions = append(p.deletions, deletion{awaitedCommits: p.commitsSent, target: start})
 }
 
 // logHistory is the log's history for the state machine in package replica.

@@ -124,3 +124,23 @@ func (f *fetcher) release(commitsAnswered uint64) {
 	}
 	f.buffers = slices.Delete(f.buffers, 0, n)
 }
+
+// mayLackStreamIndex reports whether a follower has started where the tier of a stream ends, and
+// would be in sync within a moment. It first lets the stream copy the index of the earlier records.
+// It could otherwise become the leader, or the only replica, and would serve no NATS client until
+// it has downloaded them all.
+func (f *fetcher) mayLackStreamIndex(c stage.Context, l localLog) bool {
+	tier, start := l.leadership.Tier, l.Start()
+	return tier.HasRecords() && l.leadership.Config.IsStream() && start > tier.Start && start == l.End() &&
+		start != f.indexAwaitedAt && !slices.Contains(l.leadership.ISR, c.Self().Node)
+}
+
+// awaitStreamIndex asks once. Without an answer, the follower goes on as after a failed fetch.
+func (f *fetcher) awaitStreamIndex(c stage.Context, l localLog) {
+	f.indexAwaitedAt = l.Start()
+	f.request = c.Ask(message.StreamAt(c.Self().Node, l.carried.ID), &message.AwaitStreamIndex{LogStart: l.Start()}, fetchTimeout)
+	f.indexRequest = f.request
+}
+
+// awaitsStreamIndex reports whether the stream copies its index, for which it needs the log's view.
+func (f *fetcher) awaitsStreamIndex() bool { return f.request != 0 && f.request == f.indexRequest }

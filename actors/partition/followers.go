@@ -46,35 +46,34 @@ func (p *Partition) serveFetch(c stage.Context, from stage.Caller, m *message.Re
 	out, answer := p.replica.HandleFetch(node, m, p.history(), c.Now())
 	if answer != nil {
 		p.applyEffects(c, out)
-		if p.truncatesDamaged(m, answer) {
+		if p.repairs.truncatesDamaged(m, answer) {
 			answer = p.replica.EmptyFetched(message.KafkaStorageError, -1)
 			if slices.Contains(p.replica.Leadership().ISR, node) {
 				p.resignLeadership(c, "leadership resigned: records are damaged here that another replica has", &p.repairs.damaged[0])
 			}
 		}
-		p.attachProducers(answer)
+		p.producers.attach(answer, &p.replica)
 		c.Answer(from, answer)
 		return
 	}
 	if !from.IsZero() {
-		p.parkFetch(c, followerFetch{from: from, message: m})
+		p.followers.park(c, &p.replica, followerFetch{from: from, message: m})
 	}
 	p.applyEffects(c, out)
 	p.proposeISR(c)
 	p.serveParkedFetches(c)
-	p.updateFollowersSoon(c)
+	p.followers.updateSoon(c, &p.replica)
 }
 
-// parkFetch parks a follower's fetch, and answers the one that it replaces.
-func (p *Partition) parkFetch(c stage.Context, q followerFetch) {
-	fetches := &p.followers.fetches
-	earlier := func(f followerFetch) bool { return f.from.Address.Node == q.from.Address.Node }
-	if i := slices.IndexFunc(*fetches, earlier); i >= 0 {
-		c.Answer((*fetches)[i].from, p.replica.EmptyFetched(message.OK, p.replica.LogStart()))
-		(*fetches)[i] = q
+// park parks a follower's fetch, and answers the one that it replaces.
+func (f *followers) park(c stage.Context, r *replica.Replica, q followerFetch) {
+	earlier := func(other followerFetch) bool { return other.from.Address.Node == q.from.Address.Node }
+	if i := slices.IndexFunc(f.fetches, earlier); i >= 0 {
+		c.Answer(f.fetches[i].from, r.EmptyFetched(message.OK, r.LogStart()))
+		f.fetches[i] = q
 		return
 	}
-	*fetches = append(*fetches, q)
+	f.fetches = append(f.fetches, q)
 }
 
 // serveParkedFetches has the records read that followers wait for, whether they are synced here or
@@ -89,23 +88,6 @@ func (p *Partition) serveParkedFetches(c stage.Context) {
 			p.readForFollower(c, q, 0)
 		}
 	}
-}
-
-// truncatesDamaged reports whether the answer would make a follower truncate records that are
-// damaged here. This log no longer knows their leader epochs, and the follower may have the only
-// intact copy.
-//
-// If that follower is in sync, it should lead instead. If not, it tries again, and this replica
-// meanwhile asks it for the damaged records.
-func (p *Partition) truncatesDamaged(m *message.ReplicaFetch, answer *message.ReplicaFetched) bool {
-	from := int64(0)
-	switch {
-	case answer.DivergingEpoch >= 0:
-		from = answer.DivergingEnd
-	case answer.Code != message.OffsetOutOfRange, m.LogStart >= m.LogEnd:
-		return false
-	}
-	return slices.ContainsFunc(p.repairs.damaged, func(d logview.Damaged) bool { return d.First < m.LogEnd && from < d.Next })
 }
 
 // followerRead is the result of reading records for a follower off the actor.
@@ -159,84 +141,81 @@ func (p *Partition) followerReadDone(c stage.Context, m *followerRead) {
 	}
 	if m.err == nil && len(m.raw) > 0 {
 		p.compaction.freshCopies.sending(m.from.Address.Node, m.raw)
-		p.answerFetch(c, i, m.raw)
+		p.followers.answer(c, &p.replica, i, m.raw, p.log.Compacted())
 		return
 	}
 	if errors.Is(m.err, errMissedTombstones) {
-		p.answerStartOver(c, i)
+		p.answerStartOver(c, p.followers.take(i))
 		return
 	}
 	// Otherwise retention was faster, and the answer to the next fetch shows where to start.
 	if !errors.Is(m.err, logview.ErrOffsetOutOfRange) {
 		c.Log().Error("fetch of a follower failed", "topic", p.replica.Leadership().TopicName, "node", m.from.Address.Node, "err", m.err)
 	}
-	p.removeFetch(i)
-	c.Answer(m.from, p.replica.EmptyFetched(message.KafkaStorageError, -1))
+	c.Answer(p.followers.take(i).from, p.replica.EmptyFetched(message.KafkaStorageError, -1))
 	if damage, damaged := errors.AsType[*logview.Damaged](m.err); damaged {
 		p.damageFound(c, *damage)
 	}
 }
 
-// answerFetch answers with batches, or without any if only the high watermark or the log start is
-// new.
-func (p *Partition) answerFetch(c stage.Context, i int, raw []byte) {
-	from := p.followers.fetches[i].from
-	p.removeFetch(i)
-	a := p.replica.EmptyFetched(message.OK, p.replica.LogStart())
-	a.Gaps = p.log.Compacted()
+// answer answers a fetch with batches, or without any if only the high watermark or the log start
+// is new.
+func (f *followers) answer(c stage.Context, r *replica.Replica, i int, raw []byte, gaps bool) {
+	a := r.EmptyFetched(message.OK, r.LogStart())
+	a.Gaps = gaps
 	a.Batches = raw
 	a.PooledBuffer = raw
-	c.Answer(from, a)
+	c.Answer(f.take(i).from, a)
 }
 
-func (p *Partition) removeFetch(i int) {
-	p.followers.fetches = slices.Delete(p.followers.fetches, i, i+1)
+// take removes a fetch and returns it.
+func (f *followers) take(i int) followerFetch {
+	q := f.fetches[i]
+	f.fetches = slices.Delete(f.fetches, i, i+1)
+	return q
 }
 
-// updateFollowersSoon schedules answers for followers that do not know the new high watermark.
+// updateSoon schedules answers for followers that do not know the new high watermark.
 // Under load the next records carry it to them earlier.
-func (p *Partition) updateFollowersSoon(c stage.Context) {
-	if !p.followers.updateScheduled && slices.ContainsFunc(p.followers.fetches, p.needsUpdate) {
-		p.followers.updateScheduled = true
+func (f *followers) updateSoon(c stage.Context, r *replica.Replica) {
+	if !f.updateScheduled && slices.ContainsFunc(f.fetches, func(q followerFetch) bool { return q.needsUpdate(r) }) {
+		f.updateScheduled = true
 		c.After(updateFollowersDelay, &updateFollowers{})
 	}
 }
 
 // needsUpdate reports whether a fetch can be answered with offsets only.
-func (p *Partition) needsUpdate(q followerFetch) bool {
-	return !q.reading && p.replica.NewsFor(q.from.Address.Node) == replica.NewOffsets
+func (q followerFetch) needsUpdate(r *replica.Replica) bool {
+	return !q.reading && r.NewsFor(q.from.Address.Node) == replica.NewOffsets
 }
 
-func (p *Partition) updateFollowers(c stage.Context) {
-	p.followers.updateScheduled = false
-	if p.phase != open {
-		return
-	}
-	for i := len(p.followers.fetches) - 1; i >= 0; i-- {
-		if p.needsUpdate(p.followers.fetches[i]) {
-			p.answerFetch(c, i, nil)
+func (f *followers) update(c stage.Context, l localLog, r *replica.Replica) {
+	f.updateScheduled = false
+	for i := len(f.fetches) - 1; l.open && i >= 0; i-- {
+		if f.fetches[i].needsUpdate(r) {
+			f.answer(c, r, i, nil, l.Compacted())
 		}
 	}
 }
 
 // releaseUnknownProgress answers the fetches of followers whose progress no longer counts, so that
 // they report it again.
-func (p *Partition) releaseUnknownProgress(c stage.Context) {
-	p.followers.fetches = slices.DeleteFunc(p.followers.fetches, func(q followerFetch) bool {
-		unknown := p.replica.ProgressUnknown(q.from.Address.Node)
+func (f *followers) releaseUnknownProgress(c stage.Context, r *replica.Replica) {
+	f.fetches = slices.DeleteFunc(f.fetches, func(q followerFetch) bool {
+		unknown := r.ProgressUnknown(q.from.Address.Node)
 		if unknown {
-			c.Answer(q.from, p.replica.EmptyFetched(message.OK, p.replica.LogStart()))
+			c.Answer(q.from, r.EmptyFetched(message.OK, r.LogStart()))
 		}
 		return unknown
 	})
 }
 
-// refuseFetches answers all parked fetches with an error code.
-func (p *Partition) refuseFetches(c stage.Context, code message.Code) {
-	for _, q := range p.followers.fetches {
-		c.Answer(q.from, p.replica.EmptyFetched(code, -1))
+// refuse answers all parked fetches with an error code.
+func (f *followers) refuse(c stage.Context, r *replica.Replica, code message.Code) {
+	for _, q := range f.fetches {
+		c.Answer(q.from, r.EmptyFetched(code, -1))
 	}
-	p.followers.fetches = nil
+	f.fetches = nil
 }
 
 // busy reports whether a fetch is being answered or will be soon, or whether the in-sync set may

@@ -84,17 +84,15 @@ func (f freshCopies) keepTombstones(o *log.CompactionOptions, isr []message.Node
 }
 
 // answerStartOver has a follower empty its log, as if retention had overtaken it.
-func (p *Partition) answerStartOver(c stage.Context, i int) {
-	q := p.followers.fetches[i]
-	p.removeFetch(i)
+func (p *Partition) answerStartOver(c stage.Context, q followerFetch) {
 	answer := p.replica.EmptyFetched(message.OffsetOutOfRange, p.history().First())
 	answer.DivergingEnd = q.message.LogEnd
-	if p.truncatesDamaged(q.message, answer) {
+	if p.repairs.truncatesDamaged(q.message, answer) {
 		c.Answer(q.from, p.replica.EmptyFetched(message.KafkaStorageError, -1))
 		return
 	}
 	c.Log().Info("follower starts over", "topic", p.replica.Leadership().TopicName, "partition", p.carried.ID.Index,
 		"node", q.from.Address.Node, "end", q.message.LogEnd, "err", errMissedTombstones)
-	p.attachProducers(answer)
+	p.producers.attach(answer, &p.replica)
 	c.Answer(q.from, answer)
 }

@@ -16,7 +16,7 @@ func (p *Partition) closeIfIdle(c stage.Context) {
 	case !unused || !p.isIdle():
 	// Under durability=replicated the log is closed when it is synced.
 	case p.replica.SyncedEnd() < p.log.End():
-		p.commit(c, nil, message.Trace{})
+		p.commits.commit(c, p.localLog(), nil, message.Trace{})
 	default:
 		c.Publish(nil)
 		p.viewPublished = false
@@ -29,9 +29,11 @@ func (p *Partition) closeIfIdle(c stage.Context) {
 // isIdle reports whether no request waits, no work is under way, and the disk has answered all
 // commits.
 func (p *Partition) isIdle() bool {
-	return p.tierIdle() && !p.awaitsStreamIndex() &&
+	return p.tiers.idle(p.tierLog()) && !p.fetcher.awaitsStreamIndex() &&
 		p.watchers.len() == 0 && len(p.txnVerifications) == 0 && len(p.deletions) == 0 && p.acksAll.empty() && p.acksLocal.empty() &&
-		p.commitsAnswered == p.commitsSent && !p.advanceScheduled && !p.replica.Resigned() && !p.mustFetch() && !p.followers.busy() && p.quotas[message.LeaderReplicationQuota].idle() && p.repairs.idle(p.replica.Leadership()) && p.compaction.idle() && p.replica.HighWatermark() == p.log.End()
+		p.commits.answered == p.commits.sent && !p.advanceScheduled && !p.replica.Resigned() && !p.mustFetch() && !p.followers.busy() &&
+		p.quotas[message.LeaderReplicationQuota].idle() && p.repairs.idle(p.replica.Leadership()) && p.compaction.idle() &&
+		p.replica.HighWatermark() == p.log.End()
 }
 
 // retireLog closes the log, except for what its views need.

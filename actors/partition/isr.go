@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
@@ -17,24 +18,24 @@ const (
 )
 
 // checkISRSoon schedules a check of the ISR while one of its replicas lags.
-func (p *Partition) checkISRSoon(c stage.Context) {
-	if !p.followers.isrCheckScheduled && p.replica.ISRLags() {
-		p.checkISRIn(c, p.carried.LagMax/2)
+func (f *followers) checkISRSoon(c stage.Context, r *replica.Replica, lagMax time.Duration) {
+	if !f.isrCheckScheduled && r.ISRLags() {
+		f.checkISRIn(c, lagMax/2)
 	}
 }
 
 // checkISRIn schedules a check of the ISR in the place of the one that is scheduled.
-func (p *Partition) checkISRIn(c stage.Context, d time.Duration) {
-	p.followers.isrCheck.Stop()
-	p.followers.isrCheckScheduled = true
-	p.followers.isrCheck = c.After(d, &checkISR{})
+func (f *followers) checkISRIn(c stage.Context, d time.Duration) {
+	f.isrCheck.Stop()
+	f.isrCheckScheduled = true
+	f.isrCheck = c.After(d, &checkISR{})
 }
 
 func (p *Partition) checkISR(c stage.Context) {
 	p.followers.isrCheckScheduled = false
 	p.proposeISR(c)
 	if p.phase == open {
-		p.checkISRSoon(c)
+		p.followers.checkISRSoon(c, &p.replica, p.carried.LagMax)
 	}
 }
 
@@ -89,7 +90,7 @@ func (p *Partition) isrAltered(c stage.Context, m *message.PartitionsAltered) {
 		// The faster change may be known here already, and there may be more to propose since.
 		p.proposeISR(c)
 	case message.NotController, message.StaleBrokerEpoch, message.RequestTimedOut, message.BrokerNotAvailable:
-		p.retryISRLater(c)
+		p.followers.retryISRLater(c, &p.replica, p.carried.FetchBackoffMax)
 	default:
 		p.followers.isrRequest = 0
 		out := p.replica.ISRRefused()
@@ -98,23 +99,23 @@ func (p *Partition) isrAltered(c stage.Context, m *message.PartitionsAltered) {
 		}
 		p.answerUnwritten(c)
 		if p.replica.ISRLags() { // a removal may have been refused together with an addition
-			p.checkISRAfterBackoff(c)
+			p.followers.checkISRAfterBackoff(c, p.carried.FetchBackoffMax)
 		} else if !p.followers.isrCheckScheduled {
-			p.checkISRIn(c, p.carried.LagMax/2)
+			p.followers.checkISRIn(c, p.carried.LagMax/2)
 		}
 	}
 }
 
 // retryISRLater proposes the set again after a pause.
-func (p *Partition) retryISRLater(c stage.Context) {
-	p.followers.isrRequest = 0
-	p.replica.ISRUnanswered()
-	p.checkISRAfterBackoff(c)
+func (f *followers) retryISRLater(c stage.Context, r *replica.Replica, backoffMax time.Duration) {
+	f.isrRequest = 0
+	r.ISRUnanswered()
+	f.checkISRAfterBackoff(c, backoffMax)
 }
 
 // checkISRAfterBackoff schedules a check of the ISR after a pause, which is longer each time. It
 // does not wait for the regular check: producers may be waiting for the outcome of the proposal.
-func (p *Partition) checkISRAfterBackoff(c stage.Context) {
-	p.followers.isrBackoff = min(max(2*p.followers.isrBackoff, isrBackoffMin), p.carried.FetchBackoffMax)
-	p.checkISRIn(c, p.followers.isrBackoff)
+func (f *followers) checkISRAfterBackoff(c stage.Context, backoffMax time.Duration) {
+	f.isrBackoff = min(max(2*f.isrBackoff, isrBackoffMin), backoffMax)
+	f.checkISRIn(c, f.isrBackoff)
 }

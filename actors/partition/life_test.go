@@ -131,8 +131,8 @@ func TestACleanStopLeavesLittleToRead(t *testing.T) {
 		h.ask(plain(500))
 	}
 	h.sync()
-	if p := h.actor.(*Partition); p.bytesSinceSnapshot < snapshotMinBytes {
-		t.Fatalf("%d bytes show nothing", p.bytesSinceSnapshot)
+	if p := h.actor.(*Partition); p.producers.bytesSinceSnapshot < snapshotMinBytes {
+		t.Fatalf("%d bytes show nothing", p.producers.bytesSinceSnapshot)
 	}
 	h.send(&stage.Stopping{})
 	if open, _ := h.fs.Descriptors(); open != 0 {
@@ -142,8 +142,8 @@ func TestACleanStopLeavesLittleToRead(t *testing.T) {
 	if a := answerTo[*message.Appended](h, h.ask(batch(2, 7, 0))); a.BaseOffset != 0 {
 		t.Errorf("the producer is forgotten: %+v", a)
 	}
-	if p := h.actor.(*Partition); p.bytesSinceSnapshot != 0 {
-		t.Errorf("%d bytes were read to know the producers", p.bytesSinceSnapshot)
+	if p := h.actor.(*Partition); p.producers.bytesSinceSnapshot != 0 {
+		t.Errorf("%d bytes were read to know the producers", p.producers.bytesSinceSnapshot)
 	}
 }
 
@@ -544,7 +544,7 @@ func TestAProducerSnapshotIsDueEverySoManyBytes(t *testing.T) {
 	})
 	h.ask(batch(1, 7, 0))
 	h.sync()
-	h.actor.(*Partition).bytesSinceSnapshot = snapshotEveryBytes + 1024
+	h.actor.(*Partition).producers.bytesSinceSnapshot = snapshotEveryBytes + 1024
 	h.ask(batch(1, 7, 1))
 	h.sync()
 	h.ask(batch(1, 7, 2))
@@ -554,7 +554,7 @@ func TestAProducerSnapshotIsDueEverySoManyBytes(t *testing.T) {
 	if a := answerTo[*message.Appended](h, id); a.BaseOffset != 1 {
 		t.Errorf("%+v", a)
 	}
-	if p := h.actor.(*Partition); p.bytesSinceSnapshot == 0 || p.bytesSinceSnapshot > 200 {
-		t.Errorf("%d bytes were read to know the producers, want one batch", p.bytesSinceSnapshot)
+	if p := h.actor.(*Partition); p.producers.bytesSinceSnapshot == 0 || p.producers.bytesSinceSnapshot > 200 {
+		t.Errorf("%d bytes were read to know the producers, want one batch", p.producers.bytesSinceSnapshot)
 	}
 }

@@ -30,24 +30,25 @@ func (p *Partition) start(c stage.Context) {
 	if p.carried.Disk.IsZero() {
 		p.carried.Disk = message.DiskAt(c.Self().Node)
 	}
-	p.newIncarnation(c)
+	p.commits.newIncarnation(c, p.carried)
 	p.replica = replica.New(c.Self().Node, p.carried.Leadership)
 	p.replica.RestorePendingISR(p.carried.proposedISR)
 	p.requestRecovery(c)
-}
-
-// newIncarnation gives this instance a number that identifies it to the disk.
-func (p *Partition) newIncarnation(c stage.Context) {
-	p.carried.instances++
-	p.incarnation = uint64(c.Now().UnixNano())<<8 + p.carried.instances
-	p.commitsSent = 0
-	p.commitsAnswered = 0
 }
 
 // requestRecovery asks the disk what it knows about the log.
 func (p *Partition) requestRecovery(c stage.Context) {
 	p.recoveryPrioritized = false
 	p.recoverRequest = c.Ask(p.carried.Disk, &message.Recover{Partition: p.carried.ID}, recoverTimeout)
+}
+
+// prioritizeRecovery asks the disk to answer this partition's Recover before others, because a
+// request waits for the log.
+func (p *Partition) prioritizeRecovery(c stage.Context) {
+	if p.phase == starting && !p.recoveryPrioritized && !onlySweeps(p.waitingRequests) {
+		p.recoveryPrioritized = true
+		c.Send(p.carried.Disk, &message.PrioritizeRecovery{Partition: p.carried.ID})
+	}
 }
 
 // recoveryReceived keeps the disk's answer. The log is opened at once if a request waits for it, if
@@ -65,7 +66,7 @@ func (p *Partition) recoveryReceived(c stage.Context, m *message.Recovered) {
 		p.recovered = *m
 		p.phase = closed
 		p.waitingRequests = slices.DeleteFunc(p.waitingRequests, func(r request) bool { return !p.worthOpening(c, r) })
-		if len(p.waitingRequests) > 0 || len(m.Entries) > 0 || m.Suspect || p.replica.Follows() || p.leadsTier() {
+		if len(p.waitingRequests) > 0 || len(m.Entries) > 0 || m.Suspect || p.replica.Follows() || p.replica.LeadsTier() {
 			p.openLog(c)
 		}
 	}
@@ -84,7 +85,7 @@ func (p *Partition) recoverRequestFailed(c stage.Context) {
 // openedLog is the result of opening a log off the actor.
 type openedLog struct {
 	log           *log.Log
-	loaded        loadedProducers
+	loaded        logProducers
 	recovery      log.Recovery
 	synced        int64            // everything below it is durable
 	unsyncedFiles []logsync.Syncer // files that have to be synced
@@ -179,25 +180,18 @@ func (p *Partition) logOpened(c stage.Context, f *openedLog) {
 	}
 	p.reopened = true
 	p.reportRecovery(c, f)
-	p.setProducers(f.loaded)
+	p.producers = f.loaded
 	p.phase = open
 	p.log.Configure(logConfig(p.replica.Leadership()))
-	p.flushedTo = f.synced
+	p.commits.flushedTo = f.synced
 	out := p.replica.Opened(p.log.End(), f.synced, c.Now())
 	p.syncOpened(c, f)
-	if onlySweeps(p.waitingRequests) && !p.mustFetch() && !p.leadsTier() &&
+	if onlySweeps(p.waitingRequests) && !p.mustFetch() && !p.replica.LeadsTier() &&
 		p.replica.SyncedEnd() == p.log.End() && !(p.compaction.compacts(p.replica.Leadership()) && p.log.HasDirty()) {
 		p.sweepAndClose(c)
 		return
 	}
 	p.serveOpened(c, out)
-}
-
-// setProducers takes over the producers that were loaded from the log.
-func (p *Partition) setProducers(k loadedProducers) {
-	p.producers = k.producers
-	p.bytesSinceSnapshot = k.bytesRead
-	p.producersIncomplete = k.incomplete
 }
 
 // serveOpened serves the requests that waited for the log, and starts what an open log needs:
@@ -207,7 +201,7 @@ func (p *Partition) serveOpened(c stage.Context, out replica.Effects) {
 		return
 	}
 	p.replica.SetLogStart(p.startForFollowers())
-	p.leadAfterUncleanElection(c)
+	p.doubtfulTxns.leadAfterUncleanElection(c, p.localLog(), &p.producers)
 	p.applyEffects(c, out)
 	// A sweep among the waiting requests must not close the log before the others are served.
 	p.usedSinceSweep = true
@@ -216,7 +210,7 @@ func (p *Partition) serveOpened(c stage.Context, out replica.Effects) {
 	for _, r := range waiting {
 		p.handleRequest(c, r)
 	}
-	p.checkISRSoon(c)
+	p.followers.checkISRSoon(c, &p.replica, p.carried.LagMax)
 	p.fetch(c)
 	p.repairs.fetch(c, p.localLog())
 	p.compaction.sealedAtCheck = -1
@@ -265,7 +259,7 @@ func (p *Partition) syncOpened(c stage.Context, f *openedLog) {
 		c.Send(p.carried.Disk, &message.Replayed{Partition: p.carried.ID, LogEnd: p.log.End(), Files: f.unsyncedFiles, CommitFollows: len(f.recovery.Unsynced) > 0})
 	}
 	if len(f.recovery.Unsynced) > 0 {
-		p.sendCommit(c, &message.Commit{BaseOffset: f.synced, Files: f.unsyncedFiles})
+		p.commits.send(c, p.localLog(), &message.Commit{BaseOffset: f.synced, Files: f.unsyncedFiles})
 	}
 }
 

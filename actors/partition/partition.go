@@ -10,9 +10,10 @@
 // had (truncate.go), after it has copied what was committed (set_aside.go). A leader serves its
 // followers (followers.go) and has the in-sync set changed (isr.go).
 //
-// Work with a state of its own has a type of its own: quotas, txnVerifications, fetcher, repairs,
-// compaction and tiering. These know nothing of the Partition, which carries out what concerns all
-// of it.
+// Work with a state of its own has a type of its own: commits, logProducers, fetcher, followers,
+// truncation, setAside, retention, deletions, compaction, tiers, repairs, quotas and the two for
+// transactions. These know nothing of the Partition, which carries out what concerns all of it.
+// Package removal decides what any of them may remove.
 package partition
 
 import (
@@ -20,7 +21,6 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/partition/producers"
 	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
@@ -34,9 +34,6 @@ import (
 type Partition struct {
 	// carried is what the instances of this actor hand on to each other.
 	carried *carried
-	// incarnation is sent with every Commit. The disk's answers to an earlier incarnation are
-	// ignored.
-	incarnation uint64
 
 	phase phase
 	// recoverRequest asks the disk what it knows about the log.
@@ -56,12 +53,12 @@ type Partition struct {
 	reopened bool
 	// usedSinceSweep: the log was written or watched since the last sweep, and stays open.
 	usedSinceSweep bool
-	// sweepDue: before this time a sweep need not open the log; zero: unknown.
-	sweepDue time.Time
 	// replica knows the leader, the in-sync set and what is committed.
 	replica replica.Replica
 	// producers knows the last batches and the open transactions of each idempotent producer.
-	producers producers.Producers
+	producers logProducers
+	// commits has the disk make the log durable.
+	commits commits
 
 	// fetcher is the state of this follower towards its leader.
 	fetcher fetcher
@@ -73,14 +70,14 @@ type Partition struct {
 	repairs repairs
 	// compaction is the compaction pass of this log, and when the next one is due.
 	compaction compaction
-	// timestampCheck reads the timestamps of a segment that may have expired.
-	timestampCheck timestampCheck
-	// pendingTruncation is what the phase truncating will do.
-	pendingTruncation truncation
+	// retention deletes old segments.
+	retention retention
+	// truncation is what the phase truncating will do.
+	truncation truncation
 	// setAside copies committed records before they are truncated.
 	setAside setAside
-	// tiering is the state of this leader towards the object store; nil if it has none.
-	tiering *tiering
+	// tiers is the state of this leader towards the object store.
+	tiers tiers
 
 	// acksAll has the appends with acks=all, which wait for the high watermark. It is the purgatory
 	// of produce requests.
@@ -94,7 +91,7 @@ type Partition struct {
 	// doubtfulTxns were open at an unclean election. Only a leader has them.
 	doubtfulTxns doubtfulTxns
 	// deletions are the DeleteRecords that wait for this node's disk or for followers.
-	deletions []deletion
+	deletions deletions
 	// watchers are the connections that wait for a change of the view.
 	watchers watcherQueue
 	// notifying: a notifyNextWatchers is in the mailbox.
@@ -107,26 +104,10 @@ type Partition struct {
 	recoveryPrioritized bool
 	// advanceScheduled: an advanceHighWatermark is in the mailbox.
 	advanceScheduled bool
-	// The disk has answered commitsAnswered of the commitsSent Commits of this incarnation.
-	commitsSent     uint64
-	commitsAnswered uint64
-	// flushedTo is the end of the last Commit. The log above it is only in the page cache.
-	flushedTo int64
-	// producersIncomplete: damage may have hidden batches of producers. No snapshot is written
-	// then.
-	producersIncomplete bool
-	// bytesSinceSnapshot are the bytes in the log that the last snapshot of producers does not
-	// cover.
-	bytesSinceSnapshot int64
-	// bytesSinceFlush are the bytes in the page cache for which no Commit was sent.
-	bytesSinceFlush int64
 	// reassigned: this replica is being deleted, and the partition may come back to this node.
 	reassigned bool
 	// journalCleared: the disk was asked to replay nothing of the journal for this partition.
 	journalCleared bool
-	// flushScheduled: flushTimer is running.
-	flushScheduled bool
-	flushTimer     stage.Timer
 }
 
 // phase is a stage in the life of a replica.
@@ -213,13 +194,18 @@ func (p *Partition) Receive(c stage.Context) {
 		m.send(c, p.replica.Leadership())
 	case *message.ElectionBaseRecorded: // the metadata shows it
 	case *flush:
-		p.flush(c)
+		p.commits.flushScheduled = false
+		if p.phase == open {
+			p.commits.flush(c, p.localLog())
+		}
 	case *retryOpen:
 		p.retryOpen(c)
 	case *checkDirty, *message.MessagesDeleted, *message.Compact, *stepped, *continuePass, *swapped, *deleteReplaced:
 		p.receiveCompaction(c)
 	case *leftoversDeleted:
-		p.logLeftovers(c, m.err)
+		if m.err != nil {
+			c.Log().Warn("leftover files of compaction not deleted", "topic", p.replica.Leadership().TopicName, "err", m.err)
+		}
 	case *timestampsRead:
 		p.timestampsRead(c, m)
 	case *message.Leadership:
@@ -245,7 +231,10 @@ func (p *Partition) receiveReplication(c stage.Context) {
 			p.handleRequest(c, request{message: m})
 		}
 	case *message.AwaitStreamIndex:
-		p.streamIndexAwaited(c)
+		if c.Answers() == p.fetcher.request {
+			p.fetcher.request = 0
+			p.fetch(c)
+		}
 	case *followerRead:
 		p.followerReadDone(c, m)
 	case *message.QuotaGranted:
@@ -256,7 +245,7 @@ func (p *Partition) receiveReplication(c stage.Context) {
 		p.fetcher.backingOff = false
 		p.fetch(c)
 	case *updateFollowers:
-		p.updateFollowers(c)
+		p.followers.update(c, p.localLog(), &p.replica)
 	}
 }
 
@@ -316,7 +305,7 @@ func (p *Partition) receiveCompaction(c stage.Context) {
 	case *message.MessagesDeleted:
 		p.compaction.messagesDeleted(c, p.localLog(), m)
 	case *message.Compact:
-		p.compaction.begin(c, p.localLog(), &p.producers, m)
+		p.compaction.begin(c, p.localLog(), &p.producers.Producers, m)
 	case *stepped:
 		if p.compaction.stepped(c, p.localLog(), m) {
 			p.passCanceled(c)
@@ -380,7 +369,7 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 		p.usedSinceSweep = true
 		p.watchLog(c, r.from, m)
 	case *message.DeleteRecords:
-		p.deleteRecords(c, r.from, m)
+		p.deleteRecords(c, r.from, m.Offset)
 	case *message.DescribeProducers:
 		p.describeProducers(c, r.from)
 	case *message.FindEpochStart:
@@ -389,8 +378,8 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 		p.serveFetch(c, r.from, m)
 	case *message.ReplicaFetched:
 		p.applyFetched(c, m)
-		p.fetcher.hold(m.PooledBuffer, p.commitsSent)
-		p.fetcher.release(p.commitsAnswered)
+		p.fetcher.hold(m.PooledBuffer, p.commits.sent)
+		p.fetcher.release(p.commits.answered)
 	case *message.RepairFetch:
 		p.serveRepair(c, r.from, m)
 	case *message.SetAsideReplica:
@@ -417,10 +406,10 @@ func (p *Partition) requestFailed(c stage.Context) {
 		p.fetcher.failed(c, p.carried.FetchBackoffMax)
 		p.fetch(c)
 	case id == p.followers.isrRequest:
-		p.retryISRLater(c)
-	case id == p.pendingTruncation.lowering:
+		p.followers.retryISRLater(c, &p.replica, p.carried.FetchBackoffMax)
+	case id == p.truncation.lowering:
 		p.watermarkLowered(c)
-	case p.tiering != nil && id == p.tiering.request:
+	case p.tiers.awaits(id):
 		p.receiveTier(c)
 	case id == p.repairs.request:
 		p.repairs.retryLater(c, p.carried.FetchBackoffMax)
@@ -437,7 +426,7 @@ func (p *Partition) requestFailed(c stage.Context) {
 func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 	out := p.replica.UpdateLeadership(m, c.Now())
 	p.carried.Leadership = p.replica.Leadership()
-	p.sweepDue = time.Time{} // retention may have changed
+	p.retention.sweepDue = time.Time{} // retention may have changed
 	if out.Changed || m.Config.NATSStream == "" {
 		p.compaction.deleted.forget()
 	}
@@ -448,30 +437,30 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 		p.doubtfulTxns = doubtfulTxns{}
 		p.compaction.freshCopies = nil
 		p.quotas[message.FollowerReplicationQuota] = quotaRequest{}
-		p.refuseFetches(c, message.NotLeaderOrFollower)
+		p.followers.refuse(c, &p.replica, message.NotLeaderOrFollower)
 		p.refuseAllHeld(c, message.NotLeaderOrFollower)
 		p.answerUnwritten(c)
 	}
-	if out.Changed || !p.leadsTier() {
-		p.endTiering(c)
+	if out.Changed || !p.replica.LeadsTier() {
+		p.tiers.end(c)
 	}
-	p.releaseUnknownProgress(c)
-	if p.phase == closed && p.leadsTier() { // it may have records without an upload
+	p.followers.releaseUnknownProgress(c, &p.replica)
+	if p.phase == closed && p.replica.LeadsTier() { // it may have records without an upload
 		p.openLog(c)
 	}
 	if p.phase == open && !p.restartAtTier(c) {
 		p.replica.SetLogStart(p.startForFollowers()) // it rises when tiering is switched off
-		p.updateFollowersSoon(c)
+		p.followers.updateSoon(c, &p.replica)
 		p.log.Configure(logConfig(p.replica.Leadership()))
 		p.compaction.sealedAtCheck = -1 // the compaction settings may have changed
 		p.compaction.checkSoon(c, p.localLog())
-		p.leadAfterUncleanElection(c)
+		p.doubtfulTxns.leadAfterUncleanElection(c, p.localLog(), &p.producers)
 		p.applyEffects(c, out)
 		if p.viewPublished && p.published.Tier != p.replica.Leadership().Tier {
 			p.publish(c)
 		}
 		p.advanceTier(c)
-		p.checkISRSoon(c)
+		p.followers.checkISRSoon(c, &p.replica, p.carried.LagMax)
 		p.repairs.fetch(c, p.localLog())
 	}
 	p.proposeISR(c) // also while the log is closed
@@ -482,12 +471,12 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 // and answers producers, and notifies watchers last, because there may be many of them.
 func (p *Partition) applyEffects(c stage.Context, out replica.Effects) {
 	if out.Flush {
-		p.commit(c, nil, message.Trace{})
+		p.commits.commit(c, p.localLog(), nil, message.Trace{})
 	}
 	if out.HighWatermarkMoved || out.Changed {
 		p.carried.committed = max(p.carried.committed, out.HighWatermark)
 		p.publishBounds(c)
-		p.updateFollowersSoon(c)
+		p.followers.updateSoon(c, &p.replica)
 		p.proposeISR(c)
 	}
 	p.publishResigned(c)

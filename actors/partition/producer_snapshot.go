@@ -5,7 +5,9 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/partition/producers"
+	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
 	"github.com/troupe-broker/troupe/persistence/logview"
@@ -31,48 +33,66 @@ const (
 	// costs the next start next to nothing. With many partitions, the files that are written are
 	// most of the cost of a clean stop.
 	snapshotMinBytes = 64 << 10
+	// sentProducersMax keeps a snapshot for a follower within fetchBytesLimit.
+	sentProducersMax = 100_000
 )
 
-// saveProducersAfter counts appended bytes, and writes a snapshot once there are enough. With many
+// logProducers is the state of the producers that a log contains, and of its snapshots.
+type logProducers struct {
+	producers.Producers
+	// bytesSinceSnapshot are the bytes in the log that the last snapshot does not cover.
+	bytesSinceSnapshot int64
+	// incomplete: damage may have hidden batches of producers. No snapshot is written then.
+	incomplete bool
+}
+
+// saveAfter counts appended bytes, and writes a snapshot once there are enough. With many
 // producers a snapshot costs more and is written less often.
-func (p *Partition) saveProducersAfter(c stage.Context, bytes int) {
-	p.bytesSinceSnapshot += int64(bytes)
-	if p.bytesSinceSnapshot >= snapshotEveryBytes+int64(p.producers.Len())*1024 {
-		p.saveProducers(c)
+func (k *logProducers) saveAfter(c stage.Context, l localLog, bytes int) {
+	k.bytesSinceSnapshot += int64(bytes)
+	if k.bytesSinceSnapshot >= snapshotEveryBytes+int64(k.Len())*1024 {
+		k.save(c, l)
 	}
 }
 
-// saveProducers writes a snapshot if anything was appended since the last one. A failure only makes
-// the next start slower.
+// save writes a snapshot if anything was appended since the last one. A failure only makes the next
+// start slower.
 //
 // It runs before records are deleted. Otherwise a producer whose batch is deleted, but was not
 // acknowledged yet, would be refused when it repeats the batch.
-func (p *Partition) saveProducers(c stage.Context) {
-	if p.bytesSinceSnapshot == 0 || p.producersIncomplete {
-		return
-	}
-	if err := writeSnapshot(c.FS(), p.carried.ID.Dir(), snapshotName, p.producers.Snapshot(p.log.End())); err != nil {
-		c.Log().Warn("producer snapshot not written; the next start reads more of the log", "err", err)
-	}
-	p.bytesSinceSnapshot = 0
-}
-
-// saveTieredProducers runs before uploaded records are deleted from the disk. They are deleted
-// after a failure too, because the disk may be full.
-func (p *Partition) saveTieredProducers(c stage.Context) {
-	if !p.replica.Leadership().Tier.HasRecords() || p.producersIncomplete {
-		return
-	}
-	if err := writeSnapshot(c.FS(), p.carried.ID.Dir(), tieredSnapshotName, p.producers.Snapshot(p.log.End())); err != nil {
-		c.Log().Warn("producer snapshot not written; the next start reads more of the log", "err", err)
+func (k *logProducers) save(c stage.Context, l localLog) {
+	if k.bytesSinceSnapshot > 0 && !k.incomplete {
+		k.write(c, l, snapshotName)
+		k.bytesSinceSnapshot = 0
 	}
 }
 
-// saveProducersOnClose writes a snapshot if the next opening would have much to read.
-func (p *Partition) saveProducersOnClose(c stage.Context) {
-	if p.bytesSinceSnapshot >= snapshotMinBytes {
-		p.saveProducers(c)
+// saveTiered runs before uploaded records are deleted from the disk. They are deleted after a
+// failure too, because the disk may be full.
+func (k *logProducers) saveTiered(c stage.Context, l localLog) {
+	if l.leadership.Tier.HasRecords() && !k.incomplete {
+		k.write(c, l, tieredSnapshotName)
 	}
+}
+
+func (k *logProducers) write(c stage.Context, l localLog, name string) {
+	if err := writeSnapshot(c.FS(), l.carried.ID.Dir(), name, k.Snapshot(l.End())); err != nil {
+		c.Log().Warn("producer snapshot not written; the next start reads more of the log", "err", err)
+	}
+}
+
+// attach adds the producers to an answer that has a follower of a tiered partition start again.
+// Clients can still read the batches before that offset, so a retry must not repeat one.
+func (k *logProducers) attach(answer *message.ReplicaFetched, r *replica.Replica) {
+	if answer.Code != message.OffsetOutOfRange || !r.Leadership().Tier.HasRecords() {
+		return
+	}
+	var earlier producers.Producers
+	if !k.incomplete { // else their state may be wrong
+		earlier = k.Rewind(answer.LogStart, r.HighWatermark())
+	}
+	earlier.KeepNewest(sentProducersMax)
+	answer.Producers = earlier.Snapshot(answer.LogStart)
 }
 
 func writeSnapshot(files vfs.FS, dir, name string, snapshot []byte) error {
@@ -94,7 +114,7 @@ func writeSnapshot(files vfs.FS, dir, name string, snapshot []byte) error {
 // loadProducers restores the state of the producers from the snapshot, if it fits the log, and from
 // the log after it. Markers that are missing in the log's index of aborted transactions are added
 // to the index.
-func loadProducers(files vfs.FS, dir string, l *log.Log, now time.Time) (k loadedProducers, err error) {
+func loadProducers(files vfs.FS, dir string, l *log.Log, now time.Time) (k logProducers, err error) {
 	p, from, err := loadSnapshot(files, dir, l)
 	if err == nil && from < l.Start() {
 		p, from, err = loadTieredSnapshot(files, dir, l)
@@ -102,17 +122,17 @@ func loadProducers(files vfs.FS, dir string, l *log.Log, now time.Time) (k loade
 	if err != nil {
 		return k, err
 	}
-	k.producers = p
+	k.Producers = p
 	var aborted []logview.AbortedTxn
 	deleted := from < l.Start()
 	from = max(from, l.Start())
 	if from < l.End() {
 		err = l.Scan(from, func(b record.Batch) bool {
-			if a, aborts := k.producers.AbortedTxn(b); aborts && l.AbortIndexIncomplete() {
+			if a, aborts := k.AbortedTxn(b); aborts && l.AbortIndexIncomplete() {
 				aborted = append(aborted, a)
 			}
-			k.producers.Append(b, now)
-			k.bytesRead += int64(len(b))
+			k.Append(b, now)
+			k.bytesSinceSnapshot += int64(len(b))
 			return true
 		})
 	}
@@ -121,19 +141,12 @@ func loadProducers(files vfs.FS, dir string, l *log.Log, now time.Time) (k loade
 		k.incomplete, err = true, nil
 	}
 	if deleted {
-		k.producers.EarlierDeleted()
+		k.EarlierDeleted()
 	}
 	if err == nil {
 		err = l.IndexAborted(aborted)
 	}
 	return k, err
-}
-
-// loadedProducers is the state of the producers that a log contains.
-type loadedProducers struct {
-	producers  producers.Producers
-	bytesRead  int64
-	incomplete bool // some of the batches are damaged
 }
 
 // loadSnapshot reads the snapshot. It returns no producers and offset 0 if there is none that fits

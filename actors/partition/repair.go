@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/partition/removal"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
 	"github.com/troupe-broker/troupe/persistence/logview"
@@ -59,6 +60,23 @@ func (r *repairs) forgetBelow(start int64) {
 	if r.request == 0 {
 		r.damaged = slices.DeleteFunc(r.damaged, func(d logview.Damaged) bool { return d.Next <= start })
 	}
+}
+
+// truncatesDamaged reports whether the answer would make a follower truncate records that are
+// damaged here. This log no longer knows their leader epochs, and the follower may have the only
+// intact copy.
+//
+// If that follower is in sync, it should lead instead. If not, it tries again, and this replica
+// meanwhile asks it for the damaged records.
+func (r *repairs) truncatesDamaged(m *message.ReplicaFetch, answer *message.ReplicaFetched) bool {
+	from := int64(0)
+	switch {
+	case answer.DivergingEpoch >= 0:
+		from = answer.DivergingEnd
+	case answer.Code != message.OffsetOutOfRange, m.LogStart >= m.LogEnd:
+		return false
+	}
+	return slices.ContainsFunc(r.damaged, func(d logview.Damaged) bool { return d.First < m.LogEnd && from < d.Next })
 }
 
 // add logs new damage.
@@ -260,11 +278,11 @@ func (p *Partition) repairFetched(c stage.Context, m *message.RepairFetched) {
 		r.retryLater(c, pause)
 		return
 	}
-	p.commit(c, nil, message.Trace{})
+	p.commits.commit(c, p.localLog(), nil, message.Trace{})
 	p.publish(c)
 	// The damaged part may have ended a transaction.
-	if p.producersIncomplete && len(r.damaged) == 0 {
-		p.truncate(c, truncation{to: p.log.End()})
+	if p.producers.incomplete && len(r.damaged) == 0 {
+		p.truncate(c, truncation{Truncation: removal.Truncation{To: p.log.End()}})
 		return
 	}
 	r.fetch(c, p.localLog())

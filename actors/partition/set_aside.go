@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/partition/removal"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/aside"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
@@ -45,19 +46,24 @@ type setAsideDone struct {
 	err     error
 }
 
-// mustSetAside reports whether the log from an offset on may have acknowledged records. If it is
-// from before an unclean election, any record may be: this replica learns the high watermark late,
-// and saves it later still. After clean elections the leader has all that was acknowledged, unless
-// it is an older copy that went unnoticed.
-func (p *Partition) mustSetAside(from int64) bool {
-	unclean := p.log.LastEpoch() < p.replica.Leadership().UncleanEpoch
-	return from < p.log.End() && (unclean || from < p.carried.committed)
+// holdsLog begins the copy of a log whose settings a recovery has reverted, and reports whether
+// deletions still wait for it. After an error the next call tries again.
+func (s *setAside) holdsLog(c stage.Context, l localLog, state removal.State) bool {
+	switch {
+	case !state.MustSetAsideLog():
+	case l.Start() == l.End():
+		l.carried.noteLogSetAside(c)
+	default:
+		s.begin(c, l, l.Start(), true)
+		return true
+	}
+	return false
 }
 
-// awaitsComparison reports whether the log is from before an unclean election, and is not known to
-// agree with the leader's. Any of its records may then be the only copy.
-func (p *Partition) awaitsComparison() bool {
-	return p.log.LastEpoch() < p.replica.Leadership().UncleanEpoch && p.replica.SharedEnd() < 0 && !p.replica.InSync()
+// noteLogSetAside ends that wait.
+func (k *carried) noteLogSetAside(c stage.Context) {
+	k.logSetAside = true
+	c.Send(message.BrokerAt(c.Self().Node), &message.LogSetAside{Partition: k.ID})
 }
 
 // covers reports whether the log from an offset on is set aside. If not, it begins the copy.
@@ -147,7 +153,7 @@ func (s *setAside) done(c stage.Context, m *setAsideDone) {
 
 // setAsideAndDelete deletes the replica once its whole log is set aside, if it needs to be.
 func (p *Partition) setAsideAndDelete(c stage.Context, m *message.SetAsideReplica) {
-	p.setAside.deletes = p.setAside.deletes || !m.UnlessCompared || p.awaitsComparison()
+	p.setAside.deletes = p.setAside.deletes || p.removal().MustSetAsideReplica(m)
 	if !p.setAside.deletes || p.log.Start() == p.log.End() || p.setAside.covers(c, p.localLog(), p.log.Start()) {
 		p.deleteReplica(c, &message.DeleteReplica{Reassigned: true})
 	}
@@ -155,13 +161,13 @@ func (p *Partition) setAsideAndDelete(c stage.Context, m *message.SetAsideReplic
 
 func (p *Partition) setAsideDone(c stage.Context, m *setAsideDone) {
 	p.setAside.done(c, m)
-	if p.pendingTruncation.awaitsCopy && m.err != nil {
+	if p.truncation.SetAside && m.err != nil {
 		c.After(diskFullRetryDelay, &retryRestartAtTier{})
 	} else {
 		p.truncateOnceSetAside(c)
 	}
 	if m.reverted && m.err == nil {
-		p.logSetAside(c)
+		p.carried.noteLogSetAside(c)
 	}
 	if p.setAside.deletes && m.err == nil {
 		p.handleRequest(c, request{message: &message.SetAsideReplica{}})

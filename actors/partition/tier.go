@@ -7,84 +7,87 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
-// leadsTier reports whether this replica changes a tier.
-func (p *Partition) leadsTier() bool {
-	l := p.replica.Leadership()
-	return l.Config.Remote.Enabled && p.replica.Leads()
-}
+// tiers has the tiering of this leader epoch. Other replicas have none, to save memory.
+//
+// The log on the disk of a tiered partition need not begin where the partition does. A follower
+// starts where its leader's answer shows (see replica.HandleFetch), with the producers of that
+// answer. A leader starts at the end of the tier if its log does not continue it.
+type tiers struct{ current *tiering }
 
-// tierState returns the tiering of this leader epoch. Other replicas have none, to save memory.
-func (p *Partition) tierState() *tiering {
-	if p.tiering == nil {
-		p.tiering = new(tiering)
+func (s *tiers) state() *tiering {
+	if s.current == nil {
+		s.current = new(tiering)
 	}
-	return p.tiering
+	return s.current
 }
 
-// endTiering gives up what is under way. The controller refuses it, and the collector deletes it.
-func (p *Partition) endTiering(c stage.Context) {
-	if p.tiering == nil {
+// end gives up what is under way. The controller refuses it, and the collector deletes it.
+func (s *tiers) end(c stage.Context) {
+	if s.current != nil {
+		s.current.deletions.answer(c, message.NotLeaderOrFollower, -1)
+		s.current = nil
+	}
+}
+
+// idle reports whether nothing is under way or due, so that the log may be closed.
+func (s *tiers) idle(l tierLog) bool {
+	t := s.current
+	return !l.needsUpload() && (t == nil || t.request == 0 && t.prepared == nil && !t.retentionDue && len(t.deletions) == 0)
+}
+
+// awaits reports whether a request is that of the change under way.
+func (s *tiers) awaits(id stage.RequestID) bool {
+	return s.current != nil && id != 0 && id == s.current.request
+}
+
+// checkSoon schedules a check if there is anything to do.
+func (s *tiers) checkSoon(c stage.Context, l tierLog) {
+	if !l.leads || s.current != nil && s.current.scheduled || s.idle(l) {
 		return
 	}
-	for _, d := range p.tiering.deletions {
-		c.Answer(d.from, &message.RecordsDeleted{Code: message.NotLeaderOrFollower, LowWatermark: -1})
+	t := s.state()
+	t.scheduled = true
+	c.After(min(tierCheckInterval, l.leadership.Config.Remote.UploadInterval), &checkTier{t})
+}
+
+// receive takes a step of a change, and reports whether the tier is to be advanced.
+func (s *tiers) receive(c stage.Context, l tierLog) bool {
+	if m, ok := c.Message().(*checkTier); ok && m.of == s.current {
+		s.current.scheduled = false
+		return true
 	}
-	p.tiering = nil
+	if !s.awaits(c.Answers()) {
+		return false
+	}
+	s.current.answered(c, l)
+	return true
 }
 
 func (p *Partition) tierLog() tierLog {
+	leads := p.replica.LeadsTier()
 	return tierLog{Log: p.log, id: p.carried.ID, leadership: p.replica.Leadership(), published: &p.published,
-		isPublished: p.viewPublished && p.leadsTier(), deletions: p.deletions}
+		leads: leads, isPublished: p.viewPublished && leads, deleting: p.deletions.target()}
 }
 
-// tierIdle reports whether the log may be closed.
-func (p *Partition) tierIdle() bool {
-	return !p.tierLog().needsUpload() && p.tiering.isIdle()
-}
-
-// checkTierSoon schedules a check if there is anything to do.
-func (p *Partition) checkTierSoon(c stage.Context) {
-	if !p.leadsTier() || p.tiering != nil && p.tiering.scheduled || p.tierIdle() {
-		return
-	}
-	t := p.tierState()
-	t.scheduled = true
-	c.After(min(tierCheckInterval, p.replica.Leadership().Config.Remote.UploadInterval), &checkTier{t})
-}
-
-// advanceTier begins the next change of the tier, if one is due.
+// advanceTier hands the deletions that the tier has carried out on to the disk, and begins the next
+// change of the tier, if one is due.
 func (p *Partition) advanceTier(c stage.Context) {
-	if p.phase != open || !p.leadsTier() {
+	if p.phase != open || !p.replica.LeadsTier() {
 		return
 	}
-	t := p.tierState()
-	p.continueDeletions(c)
-	t.advance(c, p.tierLog())
-	p.checkTierSoon(c)
-}
-
-// receiveTier dispatches the steps of a change.
-func (p *Partition) receiveTier(c stage.Context) {
-	t := p.tiering
-	if m, ok := c.Message().(*checkTier); ok && m.of == t {
-		t.scheduled = false
-		p.advanceTier(c)
-		return
-	}
-	if t == nil || t.request == 0 || c.Answers() != t.request {
-		return
-	}
-	t.answered(c, p.tierLog())
-	p.advanceTier(c)
-}
-
-// continueDeletions hands the deletions that the tier has on to the disk.
-func (p *Partition) continueDeletions(c stage.Context) {
-	start := p.replica.Leadership().Tier.OrZero().Start
-	p.tiering.deletions = slices.DeleteFunc(p.tiering.deletions, func(d deletion) bool {
+	t, start := p.tiers.state(), p.replica.Leadership().Tier.OrZero().Start
+	t.deletions = slices.DeleteFunc(t.deletions, func(d deletion) bool {
 		if d.target <= start {
-			p.deleteRecords(c, d.from, &message.DeleteRecords{Offset: d.target})
+			p.deleteRecords(c, d.from, d.target)
 		}
 		return d.target <= start
 	})
+	t.advance(c, p.tierLog())
+	p.tiers.checkSoon(c, p.tierLog())
+}
+
+func (p *Partition) receiveTier(c stage.Context) {
+	if p.tiers.receive(c, p.tierLog()) {
+		p.advanceTier(c)
+	}
 }

@@ -45,7 +45,7 @@ type tiering struct {
 	retentionDue bool
 	expired      message.ExpireTier
 	// deletions wait for the tier to start at their targets.
-	deletions []deletion
+	deletions deletions
 }
 
 // checkTier is a message of the partition to itself.
@@ -57,10 +57,10 @@ type tierLog struct {
 	id         message.PartitionID
 	leadership *message.Leadership
 	published  *logview.Bounds
-	// isPublished is set if this replica changes the tier, and readers have its view.
-	isPublished bool
-	// deletions are those that the disk is about to carry out.
-	deletions []deletion
+	// leads is set if this replica changes the tier, and isPublished if readers have its view, too.
+	leads, isPublished bool
+	// deleting is the log start that the disk is about to record; -1 if there is none.
+	deleting int64
 }
 
 // uploadFrom is the first offset on disk that has no upload.
@@ -71,11 +71,6 @@ func (l tierLog) uploadFrom() int64 {
 // needsUpload reports whether stable records wait for an upload.
 func (l tierLog) needsUpload() bool {
 	return l.isPublished && l.leadership.Config.Remote.Copy && l.published.IsLeader && l.uploadFrom() < l.published.LastStableOffset
-}
-
-// isIdle reports whether nothing is under way or due. t can be nil.
-func (t *tiering) isIdle() bool {
-	return t == nil || t.request == 0 && t.prepared == nil && !t.retentionDue && len(t.deletions) == 0
 }
 
 // advance sends the next request, if one is due.
@@ -118,6 +113,41 @@ func (t *tiering) nextChange(l tierLog, now time.Time) any {
 	t.uploadLimit = l.published.LastStableOffset
 	return &message.Upload{Partition: l.id, LeaderEpoch: l.leadership.LeaderEpoch, View: l.View(*l.published),
 		From: l.uploadFrom(), Limit: l.published.LastStableOffset, MaxBytes: int(limits.ObjectBytes)}
+}
+
+// nextExpiry returns the request for what DeleteRecords and retention delete from the tier, or nil.
+func (t *tiering) nextExpiry(l tierLog, now time.Time) *message.ExpireTier {
+	tier, config := l.leadership.Tier, &l.leadership.Config
+	m := message.ExpireTier{Tier: tier, BeforeMillis: -1, KeepBytes: -1}
+	for _, d := range t.deletions {
+		m.Start = max(m.Start, d.target)
+	}
+	// A deletion from before the topic was tiered would leave a hole after the first uploads.
+	if l.deleting > tier.OrZero().Start {
+		m.Start = max(m.Start, l.deleting)
+	}
+	if m.Start > 0 {
+		return &m
+	}
+	due := t.retentionDue && config.CleanupDelete && tier.HasRecords()
+	t.retentionDue = false
+	if !due {
+		return nil
+	}
+	if age := config.RetentionMillis; age >= 0 && tier.OldestMillis < now.UnixMilli()-age {
+		m.BeforeMillis = now.UnixMilli() - age
+	}
+	// A record that is in both tiers counts once.
+	if limit := config.RetentionBytes; limit >= 0 {
+		if keep := max(limit-l.bytesWithoutUpload(limit), 0); keep < tier.Bytes {
+			m.KeepBytes = keep
+		}
+	}
+	if m.BeforeMillis < 0 && m.KeepBytes < 0 || m == t.expired {
+		return nil
+	}
+	t.expired = m
+	return &m
 }
 
 // bytesWithoutUpload returns the size of the stable batches after the tier.

@@ -379,7 +379,7 @@ func TestARepairedMarkerEndsItsTransaction(t *testing.T) {
 	w.nodes[0].stage.Ask(at, plain(1), time.Minute, func(any) {})
 	w.world.RunFor(5 * time.Second)
 	p := m.stage.Actor(message.PartitionAt(2, here)).(*Partition)
-	if got := stable(); got != 4 || p.producersIncomplete || len(p.repairs.damaged) > 0 {
-		t.Errorf("the last stable offset is %d, producersIncomplete %v, damaged %v", got, p.producersIncomplete, p.repairs.damaged)
+	if got := stable(); got != 4 || p.producers.incomplete || len(p.repairs.damaged) > 0 {
+		t.Errorf("the last stable offset is %d, producersIncomplete %v, damaged %v", got, p.producers.incomplete, p.repairs.damaged)
 	}
 }

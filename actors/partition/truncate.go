@@ -6,8 +6,11 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/partition/removal"
+	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -16,18 +19,15 @@ import (
 //	LowerWatermark ─▶ broker ─▶ WatermarkLowered (only if committed records are removed)
 //	  ─▶ Commit{Truncate} ─▶ disk ─▶ Synced ─▶ truncateLog ─▶ truncatedLog ─▶ Commit ─▶ fetch
 type truncation struct {
-	to    int64
-	fully bool // the log is emptied and starts at to
+	// Truncation is the decision. While its SetAside is set, the truncation has not begun.
+	removal.Truncation
 	// keptEnd is where the records end that stay.
 	keptEnd int64
 	// lowering is the LowerWatermark in flight; 0 if there is none.
 	lowering stage.RequestID
-	// producers is a snapshot at to, which the leader of leaderEpoch has sent; nil if there is none.
+	// producers is a snapshot at To, which the leader of leaderEpoch has sent; nil if there is none.
 	producers   []byte
 	leaderEpoch int32
-	// awaitsCopy: the truncation has not begun, because the log from copyFrom on is being set aside.
-	awaitsCopy bool
-	copyFrom   int64
 }
 
 const (
@@ -36,62 +36,90 @@ const (
 	lowerWatermarkTimeout = time.Minute
 )
 
+// emptyAt returns the truncation that empties a log and has it start at an offset.
+func emptyAt(start int64) truncation {
+	return truncation{Truncation: removal.Truncation{To: start, Fully: true}}
+}
+
+// begin has the disk record the truncation, unless committed records are removed. It reports
+// whether they are: the node must then first stop expecting them at its next start.
+func (t *truncation) begin(c stage.Context, l localLog, disk *commits) (removesCommitted bool) {
+	t.SetAside = false
+	t.keptEnd = t.To
+	if t.Fully {
+		t.keptEnd = min(t.To, l.Start())
+	}
+	if t.keptEnd < min(max(l.carried.committed, l.Start()), l.End()) {
+		return true
+	}
+	t.record(c, l, disk)
+	return false
+}
+
+func (t *truncation) lowerWatermark(c stage.Context, id message.PartitionID) {
+	t.lowering = c.Ask(message.BrokerAt(c.Self().Node), &message.LowerWatermark{Partition: id, End: t.keptEnd}, lowerWatermarkTimeout)
+}
+
+func (t *truncation) record(c stage.Context, l localLog, disk *commits) {
+	disk.send(c, l, &message.Commit{BaseOffset: t.keptEnd, LogEnd: t.keptEnd, Truncate: true})
+}
+
+// finish has the truncation synced before anything is appended, and returns its effects.
+func (t *truncation) finish(c stage.Context, l localLog, disk *commits, r *replica.Replica) replica.Effects {
+	l.carried.committed = min(l.carried.committed, l.End())
+	out := r.Truncated(l.End())
+	if t.producers != nil && t.leaderEpoch == l.leadership.LeaderEpoch {
+		out = r.SetLeaderHighWatermark(t.To) // the next fetch shows that the answer has arrived
+	}
+	t.producers = nil
+	l.Configure(logConfig(l.leadership))
+	disk.send(c, l, &message.Commit{BaseOffset: l.End(), MoveLogStart: t.Fully, Files: l.UnsyncedFiles()})
+	out.Changed = true // the leadership may have changed meanwhile
+	return out
+}
+
 // truncate has the disk record a truncation before it is made, and sync everything below it, so
 // that nothing counts as durable that is not. From then on the truncation is made even if another
 // node leads meanwhile: a restart would replay it from the journal.
-//
-// If committed records are removed, the node first stops expecting them at its next start.
 func (p *Partition) truncate(c stage.Context, t truncation) {
-	if t.fully || t.to < p.log.End() {
-		c.Log().Info("log truncated: it diverges from the leader's", "topic", p.replica.Leadership().TopicName, "end", p.log.End(), "to", t.to, "fully", t.fully)
+	l := p.localLog()
+	if t.Fully || t.To < l.End() {
+		c.Log().Info("log truncated: it diverges from the leader's", "topic", l.leadership.TopicName, "end", l.End(), "to", t.To, "fully", t.Fully)
 	}
-	if p.flushedTo < p.log.End() {
-		p.commit(c, nil, message.Trace{})
-	}
-	p.compaction.cancel(c, p.localLog())
+	p.commits.flush(c, l)
+	p.compaction.cancel(c, l)
 	p.phase = truncating
-	t.keptEnd = t.to
-	if t.fully {
-		t.keptEnd = min(t.to, p.log.Start())
-	}
-	p.pendingTruncation = t
-	if t.keptEnd >= min(max(p.carried.committed, p.log.Start()), p.log.End()) {
-		p.recordTruncation(c)
+	p.truncation = t
+	if !p.truncation.begin(c, l, &p.commits) {
 		return
 	}
 	if p.viewPublished { // or the broker actor would raise the watermark again
-		p.published.SyncedEnd = min(p.published.SyncedEnd, t.keptEnd)
+		p.published.SyncedEnd = min(p.published.SyncedEnd, p.truncation.keptEnd)
 		p.publishView(c)
 	}
-	lower := &message.LowerWatermark{Partition: p.carried.ID, End: t.keptEnd}
-	p.pendingTruncation.lowering = c.Ask(message.BrokerAt(c.Self().Node), lower, lowerWatermarkTimeout)
+	p.truncation.lowerWatermark(c, p.carried.ID)
 }
 
 // watermarkLowered goes on, also after a failure: a watermark that is too high loses no record, but
 // a replica that waits may never free its disk.
 func (p *Partition) watermarkLowered(c stage.Context) {
-	if c.Answers() != p.pendingTruncation.lowering {
+	if c.Answers() != p.truncation.lowering {
 		return
 	}
-	p.pendingTruncation.lowering = 0
+	p.truncation.lowering = 0
 	switch {
 	case p.phase == truncating:
-		p.recordTruncation(c)
+		p.truncation.record(c, p.localLog(), &p.commits)
 	case p.phase == deleting && p.log != nil:
 		p.deleteOnceSynced(c)
 	}
 }
 
-func (p *Partition) recordTruncation(c stage.Context) {
-	end := p.pendingTruncation.keptEnd
-	p.sendCommit(c, &message.Commit{BaseOffset: end, LogEnd: end, Truncate: true})
-}
-
 // truncateOnceSynced truncates the log once the disk has answered all commits. The appends that are
 // durable were answered then. The other appends are gone, or the new leader acknowledges them.
 func (p *Partition) truncateOnceSynced(c stage.Context) {
-	t := p.pendingTruncation
-	if p.log == nil || t.awaitsCopy || t.lowering != 0 || p.commitsAnswered < p.commitsSent || p.compaction.stepRunning {
+	t := p.truncation
+	if p.log == nil || t.SetAside || t.lowering != 0 || p.commits.pending() || p.compaction.stepRunning {
 		return
 	}
 	p.answerDurable(c, p.replica.Advance())
@@ -110,17 +138,17 @@ type truncatedLog struct{ *openedLog }
 // deleted.
 func truncateLog(l *log.Log, t truncation, files vfs.FS, dir string, now time.Time) *openedLog {
 	f := &openedLog{log: l}
-	err := error(nil)
-	if t.fully {
-		err = errors.Join(removeSnapshot(files, dir, snapshotName), removeSnapshot(files, dir, tieredSnapshotName), l.TruncateAll(t.to))
+	var err error
+	if t.Fully {
+		err = errors.Join(removeSnapshot(files, dir, snapshotName), removeSnapshot(files, dir, tieredSnapshotName), l.TruncateAll(t.To))
 	} else {
-		err = l.Truncate(t.to)
+		err = l.Truncate(t.To)
 	}
 	if err == nil && t.producers != nil {
 		err = writeSnapshot(files, dir, tieredSnapshotName, t.producers)
 	}
 	if err != nil {
-		return f.failed(fmt.Errorf("truncate %s to %d: %w", dir, t.to, err))
+		return f.failed(fmt.Errorf("truncate %s to %d: %w", dir, t.To, err))
 	}
 	f.loaded, err = loadProducers(files, dir, l, now)
 	if err != nil {
@@ -129,8 +157,7 @@ func truncateLog(l *log.Log, t truncation, files vfs.FS, dir string, now time.Ti
 	return f
 }
 
-// logTruncated takes the log back, has the truncation synced before anything is appended, and goes
-// on.
+// logTruncated takes the log back, and goes on.
 func (p *Partition) logTruncated(c stage.Context, m *truncatedLog) {
 	p.handover = nil
 	p.log = m.log
@@ -141,16 +168,45 @@ func (p *Partition) logTruncated(c stage.Context, m *truncatedLog) {
 	case m.err != nil:
 		p.fail(c, m.err)
 	}
-	p.setProducers(m.loaded)
+	p.producers = m.loaded
 	p.phase = open
-	p.carried.committed = min(p.carried.committed, p.log.End())
-	out := p.replica.Truncated(p.log.End())
-	if t := &p.pendingTruncation; t.producers != nil && t.leaderEpoch == p.replica.Leadership().LeaderEpoch {
-		out = p.replica.SetLeaderHighWatermark(t.to) // the next fetch shows that the answer has arrived
+	p.serveOpened(c, p.truncation.finish(c, p.localLog(), &p.commits, &p.replica))
+}
+
+// retryRestartAtTier is a message of the partition to itself.
+type retryRestartAtTier struct{}
+
+// restartAtTier empties the log of a leader if it does not continue the tier, and reports whether
+// it does so. The tier has only committed records, so it outranks the disk.
+func (p *Partition) restartAtTier(c stage.Context) bool {
+	t := p.replica.Leadership().Tier
+	if t == nil || !p.replica.Leads() {
+		return false
 	}
-	p.pendingTruncation.producers = nil
-	p.log.Configure(logConfig(p.replica.Leadership()))
-	p.sendCommit(c, &message.Commit{BaseOffset: p.log.End(), MoveLogStart: p.pendingTruncation.fully, Files: p.log.UnsyncedFiles()})
-	out.Changed = true // the leadership may have changed meanwhile
-	p.serveOpened(c, out)
+	epoch := p.log.View(logview.Bounds{}).EpochAt(t.End - 1)
+	if p.log.End() >= t.End && (epoch < 0 || t.LastEpoch < 0 || epoch == t.LastEpoch) {
+		return false
+	}
+	v := p.removal().RestartAtTier(nodeImage(c).ElectionsUpTo(p.carried.ID, p.replica.Leadership().UncleanEpoch))
+	if !v.SetAside {
+		p.truncate(c, emptyAt(v.To))
+		return true
+	}
+	p.compaction.cancel(c, p.localLog())
+	p.phase = truncating
+	p.truncation = truncation{Truncation: v}
+	p.truncateOnceSetAside(c)
+	return true
+}
+
+// truncateOnceSetAside goes on with a restart at the tier that waits for a copy of the log.
+func (p *Partition) truncateOnceSetAside(c stage.Context) {
+	switch t := p.truncation; {
+	case !t.SetAside || p.log == nil:
+	case p.phase == deleting:
+		p.truncation.SetAside = false
+		p.deleteOnceSynced(c)
+	case p.setAside.covers(c, p.localLog(), t.From):
+		p.truncate(c, emptyAt(t.To))
+	}
 }

@@ -29,8 +29,7 @@ func (p *Partition) findEpochStart(c stage.Context, from stage.Caller, m *messag
 		c.Answer(from, &message.EpochStartFound{Offset: p.log.End()})
 		return
 	}
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	elections := img.ElectionsUpTo(p.carried.ID, l.UncleanEpoch)
+	elections := nodeImage(c).ElectionsUpTo(p.carried.ID, l.UncleanEpoch)
 	if !p.replica.Leads() || l.LeaderEpoch != m.LeaderEpoch || elections == nil {
 		p.refuse(c, request{from, m}, message.NotLeaderOrFollower)
 		return
@@ -47,8 +46,7 @@ type reportElectionBase struct {
 }
 
 func (r *reportElectionBase) send(c stage.Context, l *message.Leadership) {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	if l.LeaderEpoch != r.leaderEpoch || img.ElectionsUpTo(r.request.Partition, r.request.Election).Last().Base.Known {
+	if l.LeaderEpoch != r.leaderEpoch || nodeImage(c).ElectionsUpTo(r.request.Partition, r.request.Election).Last().Base.Known {
 		return
 	}
 	c.Ask(message.ControllerAt(c.Self().Node), r.request, electionBaseRetry)
@@ -87,19 +85,19 @@ type retryDoubtfulTxn struct{ txn *doubtfulTxn }
 
 // leadAfterUncleanElection reports the election's base, and searches the open log for doubtful
 // transactions, once in each leader epoch.
-func (p *Partition) leadAfterUncleanElection(c stage.Context) {
-	l, d := p.replica.Leadership(), &p.doubtfulTxns
-	if l.UncleanEpoch <= 0 || d.leaderEpoch == l.LeaderEpoch || !p.replica.Leads() {
+func (d *doubtfulTxns) leadAfterUncleanElection(c stage.Context, local localLog, producers *logProducers) {
+	l, id, history := local.leadership, local.carried.ID, logHistory{local.Log, local.leadership.Tier}
+	if l.UncleanEpoch <= 0 || d.leaderEpoch == l.LeaderEpoch || l.Leader != c.Self().Node {
 		return
 	}
 	*d = doubtfulTxns{leaderEpoch: l.LeaderEpoch}
-	base := &message.RecordElectionBase{Partition: p.carried.ID, Election: l.UncleanEpoch, Base: message.BaseOf(p.history(), l.UncleanEpoch)}
+	base := &message.RecordElectionBase{Partition: id, Election: l.UncleanEpoch, Base: message.BaseOf(history, l.UncleanEpoch)}
 	(&reportElectionBase{l.LeaderEpoch, base}).send(c, l)
-	election := epochStart(p.history(), l.UncleanEpoch)
-	for _, producer := range p.producers.Describe() {
+	election := epochStart(history, l.UncleanEpoch)
+	for _, producer := range producers.Describe() {
 		if producer.TxnStart >= 0 && producer.TxnStart < election {
-			x := &doubtfulTxn{partition: message.TopicPartition{Topic: l.TopicName, Index: p.carried.ID.Index}, id: p.carried.ID, producer: producer}
-			x.first = p.offsetInLastHistory(c, producer.TxnStart)
+			x := &doubtfulTxn{partition: message.TopicPartition{Topic: l.TopicName, Index: id.Index}, id: id, producer: producer}
+			x.first = offsetInLastHistory(history, nodeImage(c).ElectionsUpTo(id, l.UncleanEpoch), producer.TxnStart)
 			d.txns = append(d.txns, x)
 			x.ask(c)
 		}
@@ -108,10 +106,8 @@ func (p *Partition) leadAfterUncleanElection(c stage.Context) {
 
 // offsetInLastHistory returns an offset if its record was written in the history that the last
 // unclean election has ended, and otherwise -1.
-func (p *Partition) offsetInLastHistory(c stage.Context, offset int64) int64 {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	all := img.ElectionsUpTo(p.carried.ID, p.replica.Leadership().UncleanEpoch)
-	if len(all) == 0 || len(all) > 1 && offset < epochStart(p.history(), all[len(all)-2].LeaderEpoch) {
+func offsetInLastHistory(l logHistory, all message.UncleanElections, offset int64) int64 {
+	if len(all) == 0 || len(all) > 1 && offset < epochStart(l, all[len(all)-2].LeaderEpoch) {
 		return -1
 	}
 	return offset
@@ -141,7 +137,7 @@ func (x *doubtfulTxn) ask(c stage.Context) {
 			Commit: x.outcome == message.TxnCommitted}, doubtfulTxnTimeout))
 		return
 	}
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	img := nodeImage(c)
 	if img == nil {
 		c.After(doubtfulTxnBackoff, &retryDoubtfulTxn{x})
 		return

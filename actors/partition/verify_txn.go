@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -93,7 +92,7 @@ func (t *txnVerifications) ask(c stage.Context, v *txnVerification) verified {
 
 // txnCoordinator returns the coordinator of a transactional id, as far as this node knows.
 func txnCoordinator(c stage.Context, id string) (message.Address, message.Code) {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	img := nodeImage(c)
 	if img == nil {
 		return message.Address{}, message.CoordinatorNotAvailable
 	}

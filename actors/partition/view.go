@@ -28,12 +28,12 @@ func (p *Partition) publishBounds(c stage.Context) {
 	p.published.SyncedEnd = p.replica.SyncedEnd()
 	p.published.Tier = leadership.Tier
 	// An emptied log may have a new start that is not synced yet.
-	if p.phase == truncating || p.pendingTruncation.fully && p.published.SyncedEnd < p.log.Start() {
-		p.published.SyncedEnd = min(p.published.SyncedEnd, p.pendingTruncation.keptEnd)
+	if p.phase == truncating || p.truncation.Fully && p.published.SyncedEnd < p.log.Start() {
+		p.published.SyncedEnd = min(p.published.SyncedEnd, p.truncation.keptEnd)
 	}
 	p.viewPublished = true
 	p.publishView(c)
-	p.checkTierSoon(c)
+	p.tiers.checkSoon(c, p.tierLog())
 }
 
 // publishSynced publishes a sync of records that were committed before it.
@@ -58,13 +58,13 @@ func (p *Partition) watchLog(c stage.Context, from stage.Caller, m *message.Watc
 		c.Answer(from, &message.LogChanged{})
 		return
 	}
-	p.removeWatcher(c, from.Address) // its earlier request has timed out
+	p.watchers.release(c, from.Address) // its earlier request has timed out
 	p.watchers.add(from)
 }
 
 // unwatchLog removes a connection that no longer waits.
 func (p *Partition) unwatchLog(c stage.Context, connection message.Address) {
-	p.removeWatcher(c, connection)
+	p.watchers.release(c, connection)
 	p.waitingRequests = slices.DeleteFunc(p.waitingRequests, func(r request) bool {
 		_, watches := r.message.(*message.WatchLog)
 		watches = watches && r.from.Address == connection
@@ -73,14 +73,6 @@ func (p *Partition) unwatchLog(c stage.Context, connection message.Address) {
 		}
 		return watches
 	})
-}
-
-// removeWatcher answers a connection that no longer waits. An open request would keep the whole
-// connection in memory.
-func (p *Partition) removeWatcher(c stage.Context, connection message.Address) {
-	if w, ok := p.watchers.remove(connection); ok {
-		c.Answer(w, logChanged)
-	}
 }
 
 // describeProducers answers with the state of all idempotent producers.

@@ -67,6 +67,14 @@ func (w *watcherQueue) remove(connection message.Address) (c stage.Caller, ok bo
 	return c, true
 }
 
+// release answers a connection that no longer waits. An open request would keep the whole
+// connection in memory.
+func (w *watcherQueue) release(c stage.Context, connection message.Address) {
+	if from, ok := w.remove(connection); ok {
+		c.Answer(from, logChanged)
+	}
+}
+
 // next takes out the first connection that is to be answered.
 func (w *watcherQueue) next() (c stage.Caller, ok bool) {
 	for ; w.head < w.notifyTo; w.head++ {
@@ -151,11 +159,11 @@ func (p *Partition) notifyNextWatchers(c stage.Context) {
 // logChanged is the same message for all watchers.
 var logChanged = &message.LogChanged{}
 
-// refuseWatchers answers all watchers with an error code.
-func (p *Partition) refuseWatchers(c stage.Context, code message.Code) {
-	p.watchers.notifyTo = len(p.watchers.queue)
+// refuse answers all watchers with an error code.
+func (w *watcherQueue) refuse(c stage.Context, code message.Code) {
+	w.notifyTo = len(w.queue)
 	refusal := &message.LogChanged{Code: code}
-	for w, ok := p.watchers.next(); ok; w, ok = p.watchers.next() {
-		c.Answer(w, refusal)
+	for from, ok := w.next(); ok; from, ok = w.next() {
+		c.Answer(from, refusal)
 	}
 }

@@ -143,13 +143,15 @@ case !p.replica.Leads() && planted.Is("deposed-acks"):
 	p.answerUpTo(c, &p.acksAll, out.Durable, message.OK)
 case !p.replica.Leads():
 `},
-	{"actors/partition/compact.go", `	stable = min(stable, p.published.LastStableOffset)`, `
-	stable = min(stable, p.published.LastStableOffset)
+	{"actors/partition/local_log.go", `	l.stable = min(l.stable, p.published.LastStableOffset)`, `
+	l.stable = min(l.stable, p.published.LastStableOffset)
 }
-if planted.Is("compacted-ahead") {
-	stable = p.log.End()
+if s := p.removal(); planted.Is("compacted-ahead") {
+	s.HighWatermark = l.End()
+	l.stable = s.RemovableEnd()
 `},
-	{"actors/partition/fetch.go", `if start <= coming {`, `if start <= coming || planted.Is("start-uncopied") {`},
+	{"actors/partition/log_start.go", `if start > max(p.log.Start(), p.deletions.target()) {`,
+		`if start > max(p.log.Start(), p.deletions.target()) && !planted.Is("start-uncopied") {`},
 	{"actors/partition/fetcher.go", `f.buffers = append(f.buffers, heldBuffer{awaitedCommits, buf})`, `
 if planted.Is("lent-twice") {
 	clear(buf)
@@ -157,14 +159,14 @@ if planted.Is("lent-twice") {
 }
 f.buffers = append(f.buffers, heldBuffer{awaitedCommits, buf})
 `},
-	{"actors/partition/followers.go", `if p.phase != open {`, `if p.phase != open || planted.Is("mark-untold") {`},
+	{"actors/partition/followers.go", `if f.fetches[i].needsUpdate(r) {`, `if f.fetches[i].needsUpdate(r) && !planted.Is("mark-untold") {`},
 	{"actors/partition/producer_snapshot.go", `
 }
 return k, err
 `, `
 }
 if planted.Is("producers-forgotten") {
-	k = loadedProducers{}
+	k = logProducers{}
 }
 return k, err
 `},
@@ -230,13 +232,13 @@ if r.highWatermark = max(r.highWatermark, min(r.leaderHighWatermark, r.end)); pl
 }
 `},
 	{"actors/partition/replica/replica.go", `if f := &r.followers[i]; f.inMaximalISR {`, `if f := &r.followers[i]; f.inMaximalISR && !planted.Is("leader-alone") {`},
-	{"actors/partition/retention.go", `earlier := int64(-1)`, `
+	{"actors/partition/log_start.go", `p.deletions.add(c, p.localLog(), &p.commits, &p.producers, target, from)`, `
 if planted.Is("deletion-one-more") {
 	target++
 }
-earlier := int64(-1)
+p.deletions.add(c, p.localLog(), &p.commits, &p.producers, target, from)
 `},
-	{"actors/partition/retention.go", `for n > 0 && p.deletions[n-1].target > p.replica.LowWatermark() {`, `for n > 0 && p.deletions[n-1].target > p.replica.LowWatermark() && !planted.Is("deletion-uncopied") {`},
+	{"actors/partition/log_start.go", `for n > 0 && all[n-1].target > lowWatermark {`, `for n > 0 && all[n-1].target > lowWatermark && !planted.Is("deletion-uncopied") {`},
 	{"actors/partition/verify_txn.go", `asks := m.TxnV2 || p.replica.Leadership().Config.VerifyTransactions`, `asks := (m.TxnV2 || p.replica.Leadership().Config.VerifyTransactions) && !planted.Is("unasked")`},
 	{"actors/partition/view.go", `stable := max(p.producers.LastStableOffset(committed), p.log.Start())`, `
 if planted.Is("mark-early") {

@@ -71,24 +71,24 @@ if planted.Is("tier-start-is-local") {
 	b.Tier = nil
 }
 `},
-	{"actors/partition/tier_retention.go", `m.KeepBytes = keep`, `m.KeepBytes = keep
+	{"actors/partition/tiering.go", `m.KeepBytes = keep`, `m.KeepBytes = keep
 if planted.Is("tier-counted-twice") {
 	local, _ := l.View(*l.published).Read(l.Start(), l.End(), 1<<20, true)
 	m.KeepBytes = max(keep-int64(local.Bytes), 0)
 }
 `},
-	{"actors/partition/tier_retention.go", `r.ByLastWrite = true`, `r.ByLastWrite = !planted.Is("tier-future-stays")
+	{"actors/partition/retention.go", `r.ByLastWrite = true`, `r.ByLastWrite = !planted.Is("tier-future-stays")
 if planted.Is("tier-unuploaded-deleted") {
 	r.Below = committed
 }
 `},
-	{"actors/partition/tier_start.go", `attachProducers(answer *message.ReplicaFetched) {`,
-		`attachProducers(answer *message.ReplicaFetched) {
+	{"actors/partition/producer_snapshot.go", `attach(answer *message.ReplicaFetched, r *replica.Replica) {`,
+		`attach(answer *message.ReplicaFetched, r *replica.Replica) {
 if planted.Is("tier-producers-unsent") {
 	return
 }
 `},
-	{"actors/partition/tier_start.go", `if t == nil || !p.replica.Leads() {`,
+	{"actors/partition/truncate.go", `if t == nil || !p.replica.Leads() {`,
 		`if t == nil || !p.replica.Leads() || planted.Is("tier-short-log-leads") {`},
 	{"actors/partition/restore.go", `if err == nil && m.Last {`, `if err == nil && m.Last && !planted.Is("restore-leaves-open") {`},
 	{"actors/coordinator/txn/pause.go", `return len(t.pauses) > 0 &&`,

@@ -103,6 +103,9 @@ func New(self message.NodeID, leadership *message.Leadership) Replica {
 // Leads reports whether this node leads the partition.
 func (r *Replica) Leads() bool { return r.leadership.Leader == r.self }
 
+// LeadsTier reports whether this node leads a tiered partition, and so changes its tier.
+func (r *Replica) LeadsTier() bool { return r.leadership.Config.Remote.Enabled && r.Leads() }
+
 // Resigned reports whether this node leads as far as it knows, and has asked for another leader.
 // Another node may lead already while the controller's answer and the new leadership record are on
 // their way.
