@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 )
 
@@ -115,21 +116,13 @@ func (f *fetcher) fetch(ctx context.Context, b *brokerFetch) {
 }
 
 // parseResponse fills in the results of a fetch's partitions, and reports whether one has batches.
-func (f *fetcher) parseResponse(b *brokerFetch, response *kmsg.FetchResponse) (advanced bool) {
-	asked := map[int32]*partitionFetch{}
-	for _, p := range b.partitions {
-		asked[p.partition] = p
-	}
+func (f *fetcher) parseResponse(b *brokerFetch, response fetch.Response) (advanced bool) {
 	bytes := 0
-	for _, t := range response.Topics {
-		for i := range t.Partitions {
-			from := &t.Partitions[i]
-			if p := asked[from.Partition]; p != nil {
-				bytes += len(from.RecordBatches)
-				f.parse(p, from, b.broker)
-				advanced = advanced || p.next > p.offset
-			}
-		}
+	for _, from := range response.Parts {
+		p := b.partitions[from.Index]
+		bytes += len(from.RecordBatches)
+		f.parse(p, from.FetchResponseTopicPartition, b.broker)
+		advanced = advanced || p.next > p.offset
 	}
 	for _, p := range b.partitions {
 		p.empty = bytes == 0 && b.broker == p.leader.broker
@@ -137,36 +130,16 @@ func (f *fetcher) parseResponse(b *brokerFetch, response *kmsg.FetchResponse) (a
 	return advanced
 }
 
-func (f *fetcher) request(ctx context.Context, b *brokerFetch) (*kmsg.FetchResponse, error) {
+func (f *fetcher) request(ctx context.Context, b *brokerFetch) (fetch.Response, error) {
 	if b.broker < 0 {
-		return nil, kerr.LeaderNotAvailable
+		return fetch.Response{}, kerr.LeaderNotAvailable
 	}
-	topic := kmsg.NewFetchRequestTopic()
-	topic.Topic = f.topic
-	topic.TopicID = b.topicID
-	for _, from := range b.partitions {
-		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition = from.partition
-		p.CurrentLeaderEpoch = from.leader.epoch
-		p.FetchOffset = from.offset
-		p.LastFetchedEpoch = from.epoch
-		p.PartitionMaxBytes = f.limit.requestBytes(f.partitionMaxBytes)
-		topic.Partitions = append(topic.Partitions, p)
+	request := fetch.Request{Wait: b.wait, MaxBytes: f.maxBytes, Isolation: f.isolation(), Rack: f.rack}
+	for _, p := range b.partitions {
+		request.Partitions = append(request.Partitions, fetch.Partition{Topic: f.topic, TopicID: b.topicID, Number: p.partition,
+			Offset: p.offset, MaxBytes: f.limit.requestBytes(f.partitionMaxBytes), LeaderEpoch: &p.leader.epoch, LastFetchedEpoch: &p.epoch})
 	}
-	request := kmsg.NewPtrFetchRequest()
-	request.ReplicaID = -1
-	request.SessionEpoch = -1 // no session
-	request.MaxWaitMillis = int32(b.wait.Milliseconds())
-	request.MinBytes = 1
-	request.MaxBytes = f.maxBytes
-	request.IsolationLevel = f.isolation()
-	request.Rack = f.rack
-	request.Topics = append(request.Topics, topic)
-	response, err := request.RequestWith(ctx, f.kafka.Broker(int(b.broker)))
-	if err != nil {
-		return nil, err
-	}
-	return response, kerr.ErrorForCode(response.ErrorCode)
+	return request.Send(ctx, f.kafka.Broker(int(b.broker)))
 }
 
 // parse converts a broker's response for one partition. Only the leader decides that an offset is

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/client/fetch"
 )
 
 // TestCursorPassesAGapAtTheEnd has a log without batches before its end, as compaction leaves it in
@@ -41,8 +43,8 @@ func TestDeferredBatchIsNoGap(t *testing.T) {
 		served := deferred
 		served.Partition = 1
 		served.RecordBatches = []byte{0}
-		topic := kmsg.FetchResponseTopic{Partitions: []kmsg.FetchResponseTopicPartition{deferred, served}}
-		new(fetcher).parseResponse(b, &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{topic}})
+		parts := []fetch.Part{{FetchResponseTopicPartition: &deferred, Index: 1}, {FetchResponseTopicPartition: &served, Index: 0}}
+		new(fetcher).parseResponse(b, fetch.Response{Parts: parts})
 		if d := c.apply(b.partitions[1], time.Time{}, time.Time{}); d.next != 2 || d.caughtUp || d.compacted {
 			t.Fatalf("the cursor at 2 delivers %+v", d)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -141,16 +142,8 @@ type fetched struct {
 
 // fetch returns at least one batch, from the one that has the offset or follows it.
 func (s *source) fetch(ctx context.Context, offset int64, isolation int8, bytes int32) (f fetched, err error) {
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition = s.id.Index
-	p.CurrentLeaderEpoch = s.LeaderEpoch
-	p.FetchOffset = offset
-	p.PartitionMaxBytes = bytes
-	q := kmsg.NewPtrFetchRequest()
-	q.IsolationLevel = isolation
-	q.MinBytes = 1
-	q.MaxWaitMillis = 1000
-	q.Topics = []kmsg.FetchRequestTopic{{Topic: s.topic.Name, TopicID: s.id.Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	q := fetch.Request{Wait: time.Second, Isolation: isolation, Partitions: []fetch.Partition{
+		{Topic: s.topic.Name, TopicID: s.id.Topic, Number: s.id.Index, Offset: offset, MaxBytes: bytes, LeaderEpoch: &s.LeaderEpoch}}}
 	// A response is empty while the broker waits for its object store, or throttles the client.
 	for began := time.Now(); len(f.batches) == 0 && err == nil; {
 		if time.Since(began) > requestTimeout {
@@ -161,24 +154,25 @@ func (s *source) fetch(ctx context.Context, offset int64, isolation int8, bytes 
 	return f, err
 }
 
-func (s *source) fetchOnce(ctx context.Context, q *kmsg.FetchRequest) (f fetched, err error) {
-	response, err := request(ctx, s.client.Broker(int(s.Leader)), q)
+func (s *source) fetchOnce(ctx context.Context, q fetch.Request) (f fetched, err error) {
+	response, err := request(ctx, s.client.Broker(int(s.Leader)), q.Build())
 	if err != nil {
 		return f, err
 	}
 	r := response.(*kmsg.FetchResponse)
-	if r.ErrorCode != 0 || len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+	parts := q.Read(r).Parts
+	if r.ErrorCode != 0 || len(parts) != 1 {
 		return f, responseError(r.ErrorCode)
 	}
-	p := &r.Topics[0].Partitions[0]
+	p, offset := parts[0], q.Partitions[0].Offset
 	if p.ErrorCode == kerr.CorruptMessage.Code {
-		return f, fmt.Errorf("offset %d: %w", q.Topics[0].Partitions[0].FetchOffset, polling.ErrDamaged)
+		return f, fmt.Errorf("offset %d: %w", offset, polling.ErrDamaged)
 	}
 	f.aborted = p.AbortedTransactions
 	for rest := p.RecordBatches; len(rest) > 0; {
 		b, err := record.Check(rest)
 		if err != nil {
-			return f, fmt.Errorf("the leader's records after offset %d are damaged: %w", q.Topics[0].Partitions[0].FetchOffset, err)
+			return f, fmt.Errorf("the leader's records after offset %d are damaged: %w", offset, err)
 		}
 		f.batches = append(f.batches, b)
 		rest = rest[len(b):]

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -79,23 +81,13 @@ func (l *ledger) fetch(ctx context.Context, p connect.Partition, offset int64, b
 	if err != nil {
 		return nil, err
 	}
-	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition = p.Number
-	wanted.FetchOffset = offset
-	wanted.PartitionMaxBytes = bytes
-	request := kmsg.NewPtrFetchRequest()
-	request.MinBytes = 1
-	request.MaxWaitMillis = 5000 // for a batch in tiered storage
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, TopicID: l.topics[p.Topic].ID,
-		Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
-	response, err := request.RequestWith(ctx, kafka.Broker(int(leader)))
-	if err != nil {
-		return nil, err
+	const wait = 5 * time.Second // for a batch in tiered storage
+	wanted := fetch.Partition{Topic: p.Topic, TopicID: l.topics[p.Topic].ID, Number: p.Number, Offset: offset, MaxBytes: bytes}
+	response, err := fetch.Request{Wait: wait, Partitions: []fetch.Partition{wanted}}.Send(ctx, kafka.Broker(int(leader)))
+	if len(response.Parts) != 1 {
+		return nil, cmp.Or(err, errors.New("the response to a fetch lacks the partition"))
 	}
-	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return nil, cmp.Or(kerr.ErrorForCode(response.ErrorCode), errors.New("the response to a fetch lacks the partition"))
-	}
-	return &response.Topics[0].Partitions[0], nil
+	return response.Parts[0].FetchResponseTopicPartition, nil
 }
 
 // leaderCache has a map[int32]int32 for each topic, until a probe fails. Metadata for each probe

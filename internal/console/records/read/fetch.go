@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/client/fetch"
 )
 
 // span is a range of a partition's offsets that is being read, from low to high.
@@ -88,36 +90,22 @@ func (t *Topic) advance(ctx context.Context, spans ...*span) error {
 	if err != nil {
 		return err
 	}
-	return Sleep(ctx, time.Duration(response.ThrottleMillis)*time.Millisecond)
+	return Sleep(ctx, response.Throttle)
 }
 
-func (t *Topic) fetch(ctx context.Context, spans []*span) (*kmsg.FetchResponse, error) {
+func (t *Topic) fetch(ctx context.Context, spans []*span) (fetch.Response, error) {
 	broker, err := t.broker(spans[0].Leader, spans[0].large)
 	if err != nil {
-		return nil, err
+		return fetch.Response{}, err
 	}
-	topic := kmsg.FetchRequestTopic{Topic: t.Topic, TopicID: t.id}
+	request := fetch.Request{Wait: 500 * time.Millisecond, MaxBytes: fetchBytes, Isolation: spans[0].isolation()}
 	for _, s := range spans {
-		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition = s.ID
-		p.FetchOffset = s.next
-		p.PartitionMaxBytes = int32(min(s.ask, fetchBytes))
-		topic.Partitions = append(topic.Partitions, p)
+		request.Partitions = append(request.Partitions,
+			fetch.Partition{Topic: t.Topic, TopicID: t.id, Number: s.ID, Offset: s.next, MaxBytes: int32(min(s.ask, fetchBytes))})
 	}
-	request := kmsg.NewPtrFetchRequest()
-	request.MaxWaitMillis = 500
-	request.MinBytes = 1
-	request.MaxBytes = fetchBytes
-	request.IsolationLevel = spans[0].isolation()
-	request.SessionEpoch = -1
-	request.Topics = []kmsg.FetchRequestTopic{topic}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	response, err := request.RequestWith(ctx, broker)
-	if err != nil {
-		return nil, err
-	}
-	return response, kerr.ErrorForCode(response.ErrorCode)
+	return request.Send(ctx, broker)
 }
 
 // fetchFailed handles a fetch without a response. franz-go reports a large one only by its text.
@@ -153,21 +141,16 @@ func (t *Topic) recover(ctx context.Context) error {
 
 // readResponse visits the records of a response for one time slice. It reports whether the topic's
 // leaders or offsets are stale.
-func (t *Topic) readResponse(ctx context.Context, response *kmsg.FetchResponse, spans []*span) (stale bool, err error) {
-	parts := map[int32]*kmsg.FetchResponseTopicPartition{}
+func (t *Topic) readResponse(ctx context.Context, response fetch.Response, spans []*span) (stale bool, err error) {
+	parts := make([]kmsg.FetchResponseTopicPartition, len(spans))
 	hasData := false
-	for _, topic := range response.Topics {
-		for i, p := range topic.Partitions {
-			parts[p.Partition] = &topic.Partitions[i]
-			hasData = hasData || len(p.RecordBatches) > 0
-		}
+	for _, p := range response.Parts {
+		parts[p.Index] = *p.FetchResponseTopicPartition
+		hasData = hasData || len(p.RecordBatches) > 0
 	}
 	deadline := time.Now().Add(timeSlice)
 	for i, s := range spans {
-		part := parts[s.ID]
-		if part == nil {
-			part = &kmsg.FetchResponseTopicPartition{}
-		}
+		part := &parts[i]
 		before := s.next
 		switch refusal := kerr.ErrorForCode(part.ErrorCode); {
 		case errors.Is(refusal, kerr.TopicAuthorizationFailed):
@@ -185,7 +168,7 @@ func (t *Topic) readResponse(ctx context.Context, response *kmsg.FetchResponse, 
 		case s.next != before:
 			s.failures = 0
 			s.waits = 0
-		case part.ErrorCode != 0 || response.ThrottleMillis != 0:
+		case part.ErrorCode != 0 || response.Throttle != 0:
 		case !hasData:
 			s.waits++
 			if s.waits >= waitsMax {
