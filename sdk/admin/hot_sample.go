@@ -94,12 +94,9 @@ func probePartition(ctx context.Context, leader kmsg.Requestor, s Partition, id 
 ) {
 	p := partitionRef{s.Topic, s.Partition}
 	q := probeRequest([]partitionRef{p}, map[string][16]byte{s.Topic: id}, map[partitionRef]int64{p: offset}, false, sampleBytes)
-	r, err := q.RequestWith(ctx, leader)
-	switch {
-	case err != nil:
-		return nil, err
-	case len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1:
-		return nil, cmp.Or(kerr.ErrorForCode(r.ErrorCode), error(kerr.UnknownTopicOrPartition))
+	r, err := q.Send(ctx, leader)
+	if len(r.Parts) != 1 {
+		return nil, cmp.Or(err, error(kerr.UnknownTopicOrPartition))
 	}
-	return &r.Topics[0].Partitions[0], kerr.ErrorForCode(r.Topics[0].Partitions[0].ErrorCode)
+	return r.Parts[0].FetchResponseTopicPartition, kerr.ErrorForCode(r.Parts[0].ErrorCode)
 }

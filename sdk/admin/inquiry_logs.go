@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -134,19 +135,18 @@ func (in *inquiry) firstRecords(ctx context.Context, ranges []logRange) map[logR
 // fetch reads from partitions without waiting. It leaves out those that fail.
 func (in *inquiry) fetch(ctx context.Context, partitions []partitionRef, offsets map[partitionRef]int64, committed bool,
 	size int32) map[partitionRef]*kmsg.FetchResponseTopicPartition {
-	responses := inquireNodes[*kmsg.FetchResponse](ctx, in, in.byLeader(partitions), func(led []partitionRef) kmsg.Request {
-		return probeRequest(led, in.topicIDs, offsets, committed, size)
-	})
+	requests := map[int32]fetch.Request{}
+	for node, led := range in.byLeader(partitions) {
+		requests[node] = probeRequest(led, in.topicIDs, offsets, committed, size)
+	}
 	fetched := map[partitionRef]*kmsg.FetchResponseTopicPartition{}
-	for _, r := range responses {
-		for _, t := range r.Topics {
-			topic := in.topicName(t.Topic, t.TopicID)
-			for i, p := range t.Partitions {
-				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					in.skip("The records that wait in %s cannot be read: %v", topic, err)
-				} else {
-					fetched[partitionRef{topic, p.Partition}] = &t.Partitions[i]
-				}
+	for node, r := range inquireNodes[*kmsg.FetchResponse](ctx, in, requests, func(q fetch.Request) kmsg.Request { return q.Build() }) {
+		for _, p := range requests[node].Read(r).Parts {
+			topic := requests[node].Partitions[p.Index].Topic
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				in.skip("The records that wait in %s cannot be read: %v", topic, err)
+			} else {
+				fetched[partitionRef{topic, p.Partition}] = p.FetchResponseTopicPartition
 			}
 		}
 	}
@@ -155,24 +155,16 @@ func (in *inquiry) fetch(ctx context.Context, partitions []partitionRef, offsets
 
 // probeRequest returns a fetch that does not wait, and does not count as traffic.
 func probeRequest(partitions []partitionRef, topicIDs map[string][16]byte, offsets map[partitionRef]int64, committed bool,
-	size int32) *kmsg.FetchRequest {
-	q := kmsg.NewPtrFetchRequest()
-	q.MaxBytes = probeBytes
-	q.SessionEpoch = -1
-	q.Rack = vitals.ProbeRack
+	size int32) fetch.Request {
+	q := fetch.Request{MaxBytes: probeBytes, Rack: vitals.ProbeRack}
 	if committed {
-		q.IsolationLevel = 1
+		q.Isolation = 1
 	}
 	for topic, indexes := range indexesByTopic(partitions) {
-		t := kmsg.FetchRequestTopic{Topic: topic, TopicID: topicIDs[topic]}
 		for _, index := range indexes {
-			p := kmsg.NewFetchRequestTopicPartition()
-			p.Partition = index
-			p.FetchOffset = offsets[partitionRef{topic, index}]
-			p.PartitionMaxBytes = size
-			t.Partitions = append(t.Partitions, p)
+			q.Partitions = append(q.Partitions,
+				fetch.Partition{Topic: topic, TopicID: topicIDs[topic], Number: index, Offset: offsets[partitionRef{topic, index}], MaxBytes: size})
 		}
-		q.Topics = append(q.Topics, t)
 	}
 	return q
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -57,26 +58,20 @@ func (s *Survey) MeasureAges(ctx context.Context, groups ...*Group) {
 // left. wasCut is set if a batch was too large for it. Some place always ends.
 func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, size int32,
 	times map[place]time.Time) (left []place, wasCut bool) {
-	q := kmsg.NewPtrFetchRequest()
-	q.MaxBytes = ageFetchBytes
-	q.Rack = vitals.ProbeRack
-	asked := map[*Log]int64{}
+	q := fetch.Request{MaxBytes: ageFetchBytes, Rack: vitals.ProbeRack}
+	var asked []place
+	taken := map[*Log]bool{}
 	for _, at := range places {
-		if _, taken := asked[at.log]; taken {
+		if taken[at.log] {
 			left = append(left, at)
 			continue
 		}
-		asked[at.log] = at.offset
-		if n := len(q.Topics); n == 0 || q.Topics[n-1].Topic != at.log.Topic {
-			q.Topics = append(q.Topics, kmsg.FetchRequestTopic{Topic: at.log.Topic, TopicID: s.byName[at.log.Topic].ID})
-		}
-		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition = at.log.Partition.Partition
-		p.FetchOffset = at.offset
-		p.PartitionMaxBytes = size
-		q.Topics[len(q.Topics)-1].Partitions = append(q.Topics[len(q.Topics)-1].Partitions, p)
+		taken[at.log] = true
+		asked = append(asked, at)
+		q.Partitions = append(q.Partitions, fetch.Partition{Topic: at.log.Topic, TopicID: s.byName[at.log.Topic].ID,
+			Number: at.log.Partition.Partition, Offset: at.offset, MaxBytes: size})
 	}
-	r, err := q.RequestWith(ctx, s.kafka.Broker(int(node)))
+	r, err := q.Send(ctx, s.kafka.Broker(int(node)))
 	if err != nil {
 		return nil, false
 	}
@@ -84,28 +79,21 @@ func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, siz
 	defer s.mu.Unlock()
 	var downloading []place
 	hasRecords := false
-	for _, fetched := range r.Topics {
-		t := s.byName[fetched.Topic]
-		if fetched.Topic == "" {
-			t = s.byID[fetched.TopicID]
+	for _, p := range r.Parts {
+		if p.ErrorCode != 0 {
+			continue
 		}
-		for i := range fetched.Partitions {
-			p := &fetched.Partitions[i]
-			at := place{t.Log(p.Partition), asked[t.Log(p.Partition)]}
-			if p.ErrorCode != 0 || at.log == nil {
-				continue
-			}
-			first, isKnown := firstTime(p, at.offset)
-			times[at] = first
-			hasRecords = hasRecords || isKnown
-			switch {
-			case isKnown:
-			case at != places[0]:
-				left = append(left, at)
-				wasCut = true
-			case len(p.RecordBatches) == 0:
-				downloading = append(downloading, at)
-			}
+		at := asked[p.Index]
+		first, isKnown := firstTime(p.FetchResponseTopicPartition, at.offset)
+		times[at] = first
+		hasRecords = hasRecords || isKnown
+		switch {
+		case isKnown:
+		case at != places[0]:
+			left = append(left, at)
+			wasCut = true
+		case len(p.RecordBatches) == 0:
+			downloading = append(downloading, at)
 		}
 	}
 	if hasRecords { // a broker responds without a partition that waits for the object store
