@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/clientconfig"
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/refusal"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
@@ -130,10 +131,7 @@ func (c *Client) ping(ctx context.Context, brokers int) error {
 			}
 			return fmt.Errorf("no broker answers at %s: start one there, or set TROUPE_BOOTSTRAP to the cluster's address (%w)", c.address, last)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pingPause):
-		}
+		delay.For(ctx, pingPause)
 	}
 }
 

@@ -3,10 +3,10 @@ package sdk
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 )
@@ -29,15 +29,7 @@ func recordAtFault(err error) bool {
 // and if ctx ends first.
 func pauseForCodec(ctx context.Context, err error) bool {
 	pause := fault.VerdictOf(err).Pause
-	if pause == 0 {
-		return false
-	}
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(pause):
-		return true
-	}
+	return pause != 0 && delay.For(ctx, pause)
 }
 
 // codecRefused reports whether a codec's registry refuses the client.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
@@ -52,7 +53,7 @@ func (s *session) commitLoop(ctx context.Context) {
 		case <-ctx.Done():
 		case <-time.After(commitInterval):
 		case <-added:
-			wait(ctx, transactionInterval-time.Since(began))
+			delay.For(ctx, transactionInterval-time.Since(began))
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/clientconfig"
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // Defaults of producers.
@@ -175,22 +176,15 @@ func (c *Client) observeRefusals() error {
 // newProducer returns a client of franz-go for producing. Its pauses are short, so that it notices
 // the end of an outage within the delivery timeout.
 func (c *Client) newProducer(further ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(slices.Concat([]kgo.Opt{kgo.RetryBackoffFn(requestPause), kgo.AllowAutoTopicCreation()}, c.options, c.observed, further)...)
+	return kgo.NewClient(slices.Concat([]kgo.Opt{kgo.RetryBackoffFn(requestBackoff.After), kgo.AllowAutoTopicCreation()}, c.options, c.observed, further)...)
 }
 
-// requestPause returns the pause after a number of failed requests.
-func requestPause(failures int) time.Duration {
-	return min(100*time.Millisecond<<min(max(failures-1, 0), 4), time.Second)
-}
+// requestBackoff is the pause after failed requests.
+var requestBackoff = delay.Backoff{Min: 100 * time.Millisecond, Max: time.Second}
 
 // pauseBeforeRetry waits after a number of failed requests. It returns false if ctx ends first.
 func pauseBeforeRetry(ctx context.Context, failures int) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(requestPause(failures)):
-		return ctx.Err() == nil
-	}
+	return requestBackoff.Wait(ctx, failures)
 }
 
 // bound returns a context that also ends after the delivery timeout, and when the client closes.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
@@ -220,16 +221,8 @@ type retries struct {
 	due time.Time
 }
 
-// Limits of the pause after a failed request.
-const (
-	readPauseMin = 50 * time.Millisecond
-	readPauseMax = 3 * time.Second
-)
-
-// readPause returns the pause after a number of failures in a row.
-func readPause(failures int) time.Duration {
-	return min(readPauseMin<<min(failures-1, 10), readPauseMax)
-}
+// readBackoff is the pause after failed requests of a reader.
+var readBackoff = delay.Backoff{Min: 50 * time.Millisecond, Max: 3 * time.Second}
 
 func (r *retries) fail(err error, sent, now time.Time) {
 	if r.count == 0 {
@@ -238,7 +231,7 @@ func (r *retries) fail(err error, sent, now time.Time) {
 	r.count++
 	r.err = err
 	r.sent = sent
-	r.due = now.Add(readPause(r.count))
+	r.due = now.Add(readBackoff.After(r.count))
 }
 
 // advanceTo makes the next request due no later than at.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/anynode"
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
@@ -293,10 +294,7 @@ func (in inspector) awaitOffsets(ctx context.Context, q offsetQuery, wanted map[
 		if ctx.Err() == nil {
 			last = err
 		}
-		select {
-		case <-time.After(min(readPause(failures), time.Second)):
-		case <-ctx.Done():
-		}
+		delay.For(ctx, min(readBackoff.After(failures), time.Second))
 	}
 	return topicOffsets{}, endedWhile(ctx, last)
 }

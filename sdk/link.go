@@ -22,7 +22,7 @@ type innerClient struct{ *Client }
 func (c innerClient) Closed() context.Context { return c.closed }
 
 func (c innerClient) NewKafka(options ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(slices.Concat([]kgo.Opt{kgo.RetryBackoffFn(requestPause)}, c.options, c.observed, options)...)
+	return kgo.NewClient(slices.Concat([]kgo.Opt{kgo.RetryBackoffFn(requestBackoff.After)}, c.options, c.observed, options)...)
 }
 
 func (c innerClient) WithReason(r *kgo.Record, err error) error { return c.refusals.Explain(r, err) }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
@@ -89,7 +90,7 @@ func runMember(ctx context.Context, config memberConfig, h handler) error {
 		}
 		m.setTrouble(&m.troubles.join, err)
 		m.log.warn("the member joins its group again", "err", err)
-		wait(ctx, backoff(retryPause, failures))
+		delay.For(ctx, backoff(retryPause, failures))
 	}
 	m.fail(nil) // later errors do not count
 	return m.err
@@ -118,8 +119,5 @@ func (m *member) fail(err error) {
 
 // wait returns after a pause, or when ctx ends.
 func wait(ctx context.Context, pause time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(pause):
-	}
+	delay.For(ctx, pause)
 }

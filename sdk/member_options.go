@@ -46,7 +46,7 @@ const (
 
 // kafkaOptions returns the options for a client of franz-go: the user's, and then own.
 func (m *member) kafkaOptions(own ...kgo.Opt) []kgo.Opt {
-	defaults := []kgo.Opt{kgo.MetadataMaxAge(metadataAge), kgo.RetryBackoffFn(requestPause), kgo.AllowAutoTopicCreation(), kgo.ConsumerGroup(m.group)}
+	defaults := []kgo.Opt{kgo.MetadataMaxAge(metadataAge), kgo.RetryBackoffFn(requestBackoff.After), kgo.AllowAutoTopicCreation(), kgo.ConsumerGroup(m.group)}
 	return slices.Concat(defaults, m.client.options, m.options, own)
 }
 

@@ -245,7 +245,7 @@ func (r *reader) applyFetch(b *brokerFetch, now time.Time) (deliveries []*delive
 			deliveries = append(deliveries, d)
 		}
 		if c.retries.err != nil && r.metadata.err == nil {
-			r.metadata.advanceTo(r.describedAt.Add(min(readPause(c.retries.count), time.Second)))
+			r.metadata.advanceTo(r.describedAt.Add(min(readBackoff.After(c.retries.count), time.Second)))
 		}
 	}
 	return deliveries
@@ -317,10 +317,10 @@ func (r *reader) drop(partition int32) { r.cursors[partition] = nil }
 
 // advanceRetries makes metadata and failed fetches due, but keeps the shortest pause.
 func (r *reader) advanceRetries() {
-	r.metadata.advanceTo(r.describedAt.Add(readPauseMin))
+	r.metadata.advanceTo(r.describedAt.Add(readBackoff.Min))
 	for _, c := range r.cursors {
 		if c != nil && c.retries.err != nil {
-			c.retries.advanceTo(c.retries.sent.Add(readPauseMin))
+			c.retries.advanceTo(c.retries.sent.Add(readBackoff.Min))
 		}
 	}
 }

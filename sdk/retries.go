@@ -3,6 +3,8 @@ package sdk
 import (
 	"slices"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // retryState is what has happened to a record that is not handled yet.
@@ -159,9 +161,5 @@ func (r *retryPolicy) forget(p *partition) {
 
 // backoff returns the pause after the n-th failure.
 func backoff(first time.Duration, n int) time.Duration {
-	pause := max(first, time.Millisecond)
-	for ; n > 1 && pause < backoffMax; n-- {
-		pause = min(2*pause, backoffMax)
-	}
-	return pause
+	return delay.Backoff{Min: max(first, time.Millisecond), Max: backoffMax}.After(n)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 )
@@ -106,7 +107,7 @@ func (s *session) leave() {
 
 // probeLoop lets the scheduler look for the end of an outage.
 func (s *session) probeLoop(ctx context.Context) {
-	for ; ctx.Err() == nil; wait(ctx, time.Second) {
+	for ; ctx.Err() == nil; delay.For(ctx, time.Second) {
 		s.scheduler.probe()
 	}
 }

@@ -106,7 +106,7 @@ func (t *Table[V]) completeReloads() {
 		complete := t.visible == t.latest
 		t.mu.RUnlock()
 		if !complete && t.Sync(life) != nil {
-			retry = time.After(readPauseMax)
+			retry = time.After(readBackoff.Max)
 		}
 	}
 }

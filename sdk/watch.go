@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
@@ -36,7 +37,7 @@ type clusterState struct {
 // and the growth of partitions that are not fetched.
 func (s *session) watchLoop(ctx context.Context) {
 	var warned time.Time
-	for ; ctx.Err() == nil; wait(ctx, watchInterval) {
+	for ; ctx.Err() == nil; delay.For(ctx, watchInterval) {
 		err := s.watch(ctx)
 		if ctx.Err() != nil {
 			return

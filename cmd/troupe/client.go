@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -120,10 +121,8 @@ func (b *clusterAddress) ping(ctx context.Context, client *kgo.Client) error {
 			return err
 		}
 		b.wait.failed(err.Error() + " (start one with 'troupe server', or name another with --bootstrap)")
-		select {
-		case <-ctx.Done():
+		if !delay.For(ctx, retryPause) {
 			return err
-		case <-time.After(retryPause):
 		}
 	}
 }

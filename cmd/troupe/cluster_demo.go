@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/demo"
 )
 
@@ -85,10 +86,8 @@ func awaitSilence(stopped context.Context, nodes []readyLine, silence time.Durat
 		return err == nil
 	}
 	for last := time.Now(); time.Since(last) < silence; {
-		select {
-		case <-stopped.Done():
+		if !delay.For(stopped, silence/5) {
 			return
-		case <-time.After(silence / 5):
 		}
 		if slices.ContainsFunc(nodes, accepts) {
 			last = time.Now()

@@ -9,13 +9,13 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
@@ -198,10 +198,7 @@ func (s *consumeFlags) waitForRanges(ctx context.Context, a *kadm.Client, topic 
 		}
 		s.wait.begin()
 		s.wait.failed(err.Error())
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryPause):
-		}
+		delay.For(ctx, retryPause)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -99,8 +100,8 @@ func ask(ctx context.Context, to kmsg.Requestor, query cut.Query) (reply cut.Rep
 
 // persist repeats a call while its error is transient, for at most patience.
 func persist(ctx context.Context, patience time.Duration, call func() error) error {
-	err, pause := call(), retryBackoff/16
-	for began := time.Now(); isTransient(err) && time.Since(began) < patience && sleep(ctx, pause); pause = min(2*pause, retryBackoff) {
+	err, backoff := call(), delay.Backoff{Min: retryBackoff / 16, Max: retryBackoff}
+	for began, failures := time.Now(), 1; isTransient(err) && time.Since(began) < patience && backoff.Wait(ctx, failures); failures++ {
 		err = call()
 	}
 	return err

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/objstore"
@@ -174,7 +175,7 @@ func (c *creation) copyAll(ctx context.Context, h *hold) (catalog *backup.Catalo
 }
 
 func (c *creation) accompany(ctx context.Context, h *hold) error {
-	for drafted := time.Now(); sleep(ctx, min(time.Second, c.DraftInterval)); {
+	for drafted := time.Now(); delay.For(ctx, min(time.Second, c.DraftInterval)); {
 		if c.Progress != nil {
 			c.mu.Lock()
 			p := c.progress
@@ -216,7 +217,7 @@ func (c *creation) rounds(ctx context.Context) (*backup.Catalog, time.Duration, 
 		case ctx.Err() != nil:
 			return nil, 0, ctx.Err()
 		case isTransient(err) && time.Since(failingSince) < c.Patience:
-			sleep(ctx, retryBackoff)
+			delay.For(ctx, retryBackoff)
 		case err != nil:
 			return nil, 0, err
 		case missed == nil:
@@ -336,14 +337,4 @@ func inParallel(ctx context.Context, n, workers int, do func(ctx context.Context
 		})
 	}
 	return g.Wait()
-}
-
-// sleep reports whether the time has passed before the context has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

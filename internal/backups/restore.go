@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/persistence/logview"
@@ -235,7 +236,7 @@ func (r *restoration) fillReporting(ctx context.Context) error {
 	var reporter errgroup.Group
 	reporter.Go(func() error {
 		partitions := len(partitionsOf(r.targets))
-		for r.Progress != nil && sleep(ctx, time.Second) {
+		for r.Progress != nil && delay.For(ctx, time.Second) {
 			r.Progress(Progress{Done: int(r.done.Load()), Partitions: partitions, Bytes: r.copied.Load()})
 		}
 		return nil

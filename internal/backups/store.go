@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/objstore"
 	"github.com/troupe-broker/troupe/persistence/remote"
@@ -44,7 +45,7 @@ func (r retrying) try(call func() error) error {
 			r.silence.Store(&err)
 			return err
 		}
-		if n == storeAttempts || !sleep(r.ctx, retryBackoff<<n/2) {
+		if n == storeAttempts || !delay.For(r.ctx, retryBackoff<<n/2) {
 			return err
 		}
 	}

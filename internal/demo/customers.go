@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk"
 )
 
@@ -34,7 +35,7 @@ func customer() string { return fmt.Sprint("customer-", 1000+rand.IntN(9000)) }
 
 // produce sends records at a rate until the context ends.
 func produce[V any](ctx context.Context, topic *sdk.Topic[V], rate float64, next func() sdk.Record[V]) error {
-	for pause(ctx, tick) {
+	for delay.For(ctx, tick) {
 		batch := make([]sdk.Record[V], arrivals(rate))
 		for i := range batch {
 			batch[i] = next()

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/schema"
 )
@@ -83,7 +84,7 @@ func (s *Shop) Run(ctx context.Context) {
 					return
 				}
 				s.config.Report(name, err)
-				pause(ctx, restartPause)
+				delay.For(ctx, restartPause)
 			}
 		})
 	}
@@ -96,14 +97,4 @@ func (s *Shop) withClient(ctx context.Context, name string, run service) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return errors.Join(run(ctx, client), client.Close())
-}
-
-// pause waits for a time, and reports whether the context is still open.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

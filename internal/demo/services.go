@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk"
 )
 
@@ -65,7 +66,7 @@ func (s *Shop) analyse(ctx context.Context, client *sdk.Client) error {
 			hurryUntil = time.Now()
 		}
 		if r.Time.After(hurryUntil) {
-			pause(ctx, 2*time.Second/viewsRate)
+			delay.For(ctx, 2*time.Second/viewsRate)
 		}
 		return nil
 	})
@@ -108,7 +109,7 @@ func (s *Shop) mail(ctx context.Context, _ *sdk.Client) error {
 	}
 	defer consuming.Stop()
 	stock, err := js.KeyValue(ctx, stockBucket)
-	for err == nil && pause(ctx, time.Second) {
+	for err == nil && delay.For(ctx, time.Second) {
 		_, err = stock.PutString(ctx, pick(products...).ID, strconv.Itoa(20+rand.IntN(200)))
 	}
 	return err

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/panics"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
@@ -227,10 +228,7 @@ func (c *Client) describeAfterElection(ctx context.Context) (*Cluster, error) {
 	if first.Controller >= 0 || first.NoMajority != "" {
 		return first, nil
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(electionPause):
-	}
+	delay.For(ctx, electionPause)
 	if second, err := c.DescribeCluster(ctx); err == nil && ctx.Err() == nil {
 		return second, nil
 	}

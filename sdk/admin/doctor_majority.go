@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // missesMajority reports whether half of the voters are missing, or half of the nodes if their
@@ -29,7 +31,7 @@ func (c *Client) awaitLostController(ctx context.Context) *Cluster {
 		if err == nil && ctx.Err() == nil && p.Controller < 0 {
 			return p
 		}
-		if time.Now().After(deadline) || awaitNextLook(ctx, electionPause/4) != nil {
+		if time.Now().After(deadline) || !delay.For(ctx, electionPause/4) {
 			return nil
 		}
 	}

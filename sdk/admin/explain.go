@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
@@ -140,21 +141,12 @@ func (c *Client) explain(ctx context.Context, o ExplainOptions, look func(*inqui
 		if left <= 0 || !slices.ContainsFunc(e.Causes, func(c Cause) bool { return c.tentative }) {
 			return e, nil
 		}
-		if err := awaitNextLook(ctx, min(left, time.Second)); err != nil {
-			return nil, err
+		if !delay.For(ctx, min(left, time.Second)) {
+			return nil, ctx.Err()
 		}
 		if err := in.loadMetadata(ctx); err != nil {
 			return nil, err
 		}
-	}
-}
-
-func awaitNextLook(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
 	}
 }
 

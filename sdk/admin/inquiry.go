@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/panics"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
@@ -231,7 +232,7 @@ func (in *inquiry) findCoordinator(ctx context.Context, kind int8, key string) (
 		for _, c := range r.Coordinators {
 			node, err = c.NodeID, kerr.ErrorForCode(c.ErrorCode)
 		}
-		if !lacksCoordinator(err) || time.Now().After(deadline) || awaitNextLook(ctx, 100*time.Millisecond) != nil {
+		if !lacksCoordinator(err) || time.Now().After(deadline) || !delay.For(ctx, 100*time.Millisecond) {
 			return node, err
 		}
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // ErrUnknownMember is the error for a member that a group does not have.
@@ -54,8 +56,8 @@ func (c *Client) PlanRemoval(ctx context.Context, group, member string) (*Remova
 			r.Alive = true
 			return r, nil
 		}
-		if err := awaitNextLook(ctx, 200*time.Millisecond); err != nil {
-			return nil, err
+		if !delay.For(ctx, 200*time.Millisecond) {
+			return nil, ctx.Err()
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // Move is a partition with its new replicas.
@@ -78,10 +80,8 @@ func (c *Client) awaitPartitions(ctx context.Context, done func(Partition) bool,
 			return nil
 		}
 		last = left
-		select {
-		case <-ctx.Done():
+		if !delay.For(ctx, movePollInterval) {
 			return ctx.Err()
-		case <-time.After(movePollInterval):
 		}
 	}
 }

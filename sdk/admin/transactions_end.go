@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // Reasons for a refusal to end a transaction. Test for them with [errors.Is].
@@ -64,8 +66,8 @@ func (t *Transaction) CheckEnd() error {
 // awaitMarkers waits while a transaction is ending. decided is false if it is still ongoing.
 func (c *Client) awaitMarkers(ctx context.Context, was *Transaction) (decided bool, err error) {
 	for {
-		if err := awaitNextLook(ctx, 100*time.Millisecond); err != nil {
-			return false, fmt.Errorf("%s: not all markers are written yet: %w", was.ID, err)
+		if !delay.For(ctx, 100*time.Millisecond) {
+			return false, fmt.Errorf("%s: not all markers are written yet: %w", was.ID, ctx.Err())
 		}
 		t, err := c.DescribeTransaction(ctx, was.ID)
 		switch {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sim/bubble"
 )
@@ -203,7 +204,7 @@ func (c *Copy) beginStop() {
 
 // awaitStop returns when a copy has ended after beginStop. It kills one that takes too long.
 func (c *Copy) awaitStop() {
-	sleep(c.alive, time.Until(c.killAt))
+	delay.For(c.alive, time.Until(c.killAt))
 	c.programs.mu.Lock()
 	defer c.programs.mu.Unlock()
 	if !c.ended {

@@ -213,13 +213,3 @@ func (d *drawnFaults) harmCluster(w *world.World, f drawnFault) (end func()) {
 	}
 	return nil
 }
-
-// sleep waits for a while, or until the context ends. It reports whether the time has passed.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

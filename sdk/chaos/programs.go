@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sim/bubble"
 )
 
@@ -163,7 +164,7 @@ func (p *programs) inject(ctx context.Context, f drawnFault, wait time.Duration)
 	p.mu.Lock()
 	p.traps = append(p.traps, t)
 	p.mu.Unlock()
-	sleep(waiting, min(wait, trapMax))
+	delay.For(waiting, min(wait, trapMax))
 	p.removeTrap(t, f, ctx.Err() == nil)
 	if victim == nil {
 		return
@@ -171,7 +172,7 @@ func (p *programs) inject(ctx context.Context, f drawnFault, wait time.Duration)
 	if f.kind == StopCopy {
 		victim.awaitStop()
 	}
-	if sleep(ctx, f.duration) {
+	if delay.For(ctx, f.duration) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		victim.machine.end(f.kind)

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // RecreateTopic deletes a topic, and creates it again with the same partitions and settings. Its
@@ -65,7 +67,7 @@ func (d *drawnFaults) changeTopic(f drawnFault) {
 		}
 		return e.recreate(ctx, func() {
 			c.report.drawn(f.number, func() { c.reportRecreation(topic) })
-			sleep(d.allowed, min(f.duration, time.Duration(f.amount-50)*100*time.Millisecond))
+			delay.For(d.allowed, min(f.duration, time.Duration(f.amount-50)*100*time.Millisecond))
 		})
 	})
 	switch {
@@ -129,7 +131,7 @@ func persist(ctx context.Context, request func() error) error {
 		err := request()
 		code, refused := errors.AsType[*kerr.Error](err)
 		final := refused && !code.Retriable && code != kerr.InvalidReplicationFactor || errors.Is(err, errNoTopic)
-		if err == nil || final || !sleep(ctx, editPause) {
+		if err == nil || final || !delay.For(ctx, editPause) {
 			return err
 		}
 	}

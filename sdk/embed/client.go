@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
@@ -102,15 +103,13 @@ func (c *Client) do(what string, run func(ctx context.Context, client *kgo.Clien
 // retry calls ask until it is done, fails, or the context ends. It then returns the reason that ask
 // gave last for not being done.
 func retry(ctx context.Context, ask func() (done bool, why error)) error {
-	began := time.Now()
-	for wait := retryMin; ; wait = min(2*wait, retryMax) {
+	began, backoff := time.Now(), delay.Backoff{Min: retryMin, Max: retryMax}
+	for failures := 1; ; failures++ {
 		done, why := ask()
 		if done {
 			return nil
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !backoff.Wait(ctx, failures) {
 			return fmt.Errorf("after %v: %w", time.Since(began).Round(retryMax), why)
 		}
 	}

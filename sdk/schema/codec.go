@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
@@ -294,12 +295,11 @@ func (c *codec[T]) newReader(b *binding[T], key readerKey) (r reader[T], err err
 		if !errors.Is(err, rest.ErrUnknownID) {
 			break
 		}
-		select {
-		case <-time.After(pause):
-			writer, err = c.registry.client.ByID(life, key.id, subject)
-		case <-life.Done():
+		if !delay.For(life, pause) {
 			err = life.Err()
+			break
 		}
+		writer, err = c.registry.client.ByID(life, key.id, subject)
 	}
 	if err != nil {
 		return r, err

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 	"weak"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // An id keeps its meaning until its subject is deleted for good, or the registry loses its data. So
@@ -26,12 +28,7 @@ func (r *Registry) watch(check *rechecker) { r.codecs.Store(weak.Make(check), ni
 
 // recheck runs until Close.
 func (r *Registry) recheck() {
-	for requests := 0; ; {
-		select {
-		case <-time.After(max(recheckInterval, time.Duration(requests)*recheckPause)):
-		case <-r.life.Done():
-			return
-		}
+	for requests := 0; delay.For(r.life, max(recheckInterval, time.Duration(requests)*recheckPause)); {
 		requests = r.client.Recheck(r.life)
 		for key := range r.codecs.Range {
 			if check := key.(weak.Pointer[rechecker]).Value(); check != nil {

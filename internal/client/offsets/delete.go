@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 const (
@@ -32,10 +34,8 @@ func DeleteBefore(ctx context.Context, a *kadm.Client, before kadm.Offsets) kadm
 		if len(before) == 0 {
 			return results
 		}
-		select {
-		case <-ctx.Done():
+		if !delay.For(ctx, 250*time.Millisecond) {
 			return results
-		case <-time.After(250 * time.Millisecond):
 		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 const (
@@ -42,12 +44,7 @@ type period struct{ first, last time.Time }
 // Poll is PollRecords of a client without Option, except that a partition can have ErrDamaged, and
 // that the result can be empty.
 func (p *Poller) Poll(ctx context.Context, client *kgo.Client, most int) kgo.Fetches {
-	if p.pause > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(p.pause):
-		}
-	}
+	delay.For(ctx, p.pause)
 	fetches := client.PollRecords(ctx, most)
 	p.filter(fetches, time.Now())
 	return fetches
@@ -67,7 +64,7 @@ func (p *Poller) filter(fetches kgo.Fetches, now time.Time) {
 		}
 	}
 	if isRepeated && fetches.NumRecords() == 0 {
-		p.pause = min(max(2*p.pause, pauseMin), pauseMax)
+		p.pause = delay.Backoff{Min: pauseMin, Max: pauseMax}.Next(p.pause)
 	} else {
 		p.pause = 0
 	}

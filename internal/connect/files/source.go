@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/tabular"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -94,10 +95,8 @@ func (s *source) Poll(ctx context.Context) (connect.Batch, error) {
 			s.changes = nil
 			return connect.Batch{Offsets: changes}, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !delay.For(ctx, time.Until(s.nextScan)) {
 			return connect.Batch{}, ctx.Err()
-		case <-time.After(time.Until(s.nextScan)):
 		}
 		start := time.Now()
 		isStable, err := s.scan()

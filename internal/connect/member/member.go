@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 )
@@ -96,7 +97,7 @@ func (m *Member) Run(ctx context.Context) {
 			m.lose(err)
 		}
 		failures++
-		state.Sleep(ctx, min(time.Duration(failures)*100*time.Millisecond, time.Second))
+		delay.For(ctx, min(time.Duration(failures)*100*time.Millisecond, time.Second))
 	}
 }
 
@@ -222,7 +223,7 @@ func (m *Member) heartbeat(ctx context.Context) error {
 			}
 		}
 	})
-	for state.Sleep(ctx, heartbeatInterval) {
+	for delay.For(ctx, heartbeatInterval) {
 		limited, cancel := context.WithTimeout(ctx, requestTimeout)
 		response, err := (&kmsg.HeartbeatRequest{Group: m.Group, Generation: m.generation, MemberID: m.id}).RequestWith(limited, m.Kafka)
 		cancel()

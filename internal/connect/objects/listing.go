@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/filetime"
 	"github.com/troupe-broker/troupe/internal/connect/objects/store"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -16,10 +17,8 @@ import (
 
 // list waits until a listing is due, and fills waiting. It returns offsets that are to be deleted.
 func (s *source) list(ctx context.Context) ([]connect.Offset, error) {
-	select {
-	case <-ctx.Done():
+	if !delay.For(ctx, time.Until(s.nextListing)) {
 		return nil, ctx.Err()
-	case <-time.After(time.Until(s.nextListing)):
 	}
 	s.listings++
 	s.waiting = nil

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/rest/client"
-	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
 
@@ -52,7 +52,7 @@ func (s *Server) awaitTasks(r *request) {
 		isPending := status.Worker == "" || slices.ContainsFunc(status.Tasks, func(t worker.TaskStatus) bool {
 			return t.State != status.State && t.State != worker.Failed
 		})
-		if err != nil || !isPending || !state.Sleep(ctx, 10*time.Millisecond) {
+		if err != nil || !isPending || !delay.For(ctx, 10*time.Millisecond) {
 			return
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/anynode"
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // seeds are the brokers that were in the cluster a moment ago. Each run of a task and each change
@@ -30,7 +31,7 @@ type seeds struct {
 func (s *seeds) follow(ctx context.Context, admin *kgo.Client) {
 	const interval, timeout = 2 * time.Second, 5 * time.Second
 	defer close(s.stopped)
-	for isRunning := true; isRunning; isRunning = Sleep(ctx, interval) {
+	for isRunning := true; isRunning; isRunning = delay.For(ctx, interval) {
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		brokers, _ := anynode.Hedge(limited, kadm.NewClient(admin).ListBrokers)
 		cancel()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk"
 )
@@ -112,7 +113,7 @@ func (c *Configs) Change(ctx context.Context, name string, decide func(ctx conte
 		if isFinal || fault.Incurable(err) || fault.Refused(err) {
 			return err
 		}
-		if !Sleep(ctx, mathrand.N(time.Duration(min(failures, 10))*50*time.Millisecond)) {
+		if !delay.For(ctx, mathrand.N(time.Duration(min(failures, 10))*50*time.Millisecond)) {
 			return fmt.Errorf("the change may have been made or not: %w", err)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -111,7 +112,7 @@ func (o *Offsets) Sink(ctx context.Context, connector string) (SinkOffsets, erro
 	}
 	fetched, err := o.cluster.Admin.FetchOffsets(kadm.RequireStable(ctx), SinkGroup(connector))
 	for range 100 { // while another task commits
-		if !errors.Is(cmp.Or(err, fetched.Error()), kerr.UnstableOffsetCommit) || !Sleep(ctx, 20*time.Millisecond) {
+		if !errors.Is(cmp.Or(err, fetched.Error()), kerr.UnstableOffsetCommit) || !delay.For(ctx, 20*time.Millisecond) {
 			break
 		}
 		fetched, err = o.cluster.Admin.FetchOffsets(kadm.RequireStable(ctx), SinkGroup(connector))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/plan"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -19,7 +20,7 @@ const (
 // inspect keeps the lag and the facts of the connector in the status, whatever its state.
 func (r *runner) inspect() {
 	var inspected time.Time
-	for isRunning := true; isRunning; isRunning = state.Sleep(r.ctx, lagInterval) {
+	for isRunning := true; isRunning; isRunning = delay.For(r.ctx, lagInterval) {
 		p, err := r.env.Catalog.Plan(r.connector.Settings)
 		if err != nil {
 			continue

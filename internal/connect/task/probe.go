@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/polling"
@@ -44,7 +45,7 @@ func (l *ledger) probe(ctx context.Context, p connect.Partition, offset int64, b
 		if errors.Is(err, kerr.CorruptMessage) {
 			return found, fmt.Errorf("%s: %w", p, polling.ErrDamaged)
 		}
-		if refusal, is := errors.AsType[*kerr.Error](err); is && !refusal.Retriable || !state.Sleep(ctx, pauseFirst) {
+		if refusal, is := errors.AsType[*kerr.Error](err); is && !refusal.Retriable || !delay.For(ctx, restartBackoff.Min) {
 			return found, fault.Explain(p.String(), err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/internal/connect/plan"
 	"github.com/troupe-broker/troupe/internal/connect/state"
@@ -132,7 +133,7 @@ func (u *run) awaitGeneration() error {
 				return err
 			}
 		}
-		if !state.Sleep(u.ctx, 50*time.Millisecond) {
+		if !delay.For(u.ctx, 50*time.Millisecond) {
 			return u.ctx.Err()
 		}
 	}

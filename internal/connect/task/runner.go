@@ -9,16 +9,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/plan"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// The pause after a failure doubles from the first to the last.
-const (
-	pauseFirst = 250 * time.Millisecond
-	pauseLast  = 10 * time.Second
-)
+// restartBackoff is the pause after a failure.
+var restartBackoff = delay.Backoff{Min: 250 * time.Millisecond, Max: 10 * time.Second}
 
 // errReopen ends a run that has not failed, such as that of a sink whose topics have changed.
 var errReopen = errors.New("the task is opened again")
@@ -104,16 +102,16 @@ func (r *runner) keepRunning() {
 		r.report.setState(r.connector.Target)
 		return
 	}
-	for pause := pauseFirst; r.ctx.Err() == nil; {
+	for pause := restartBackoff.Min; r.ctx.Err() == nil; {
 		hasWorked, err := r.runOnce()
 		if hasWorked {
-			pause = pauseFirst
+			pause = restartBackoff.Min
 		}
 		switch {
 		case err == nil:
 			return
 		case errors.Is(err, errReopen):
-			state.Sleep(r.ctx, pauseFirst)
+			delay.For(r.ctx, restartBackoff.Min)
 			continue
 		case errors.Is(err, errUnfinished):
 			r.log.Warn("the task has stopped, and continues at its last commit when it starts again", "err", err)
@@ -124,8 +122,8 @@ func (r *runner) keepRunning() {
 		}
 		r.log.Warn("the task has failed, and starts again", "err", err, "pause", pause)
 		r.report.fail(err.Error())
-		state.Sleep(r.ctx, pause)
-		pause = min(2*pause, pauseLast)
+		delay.For(r.ctx, pause)
+		pause = restartBackoff.Next(pause)
 	}
 }
 

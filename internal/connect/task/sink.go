@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/internal/connect/exact"
@@ -147,7 +148,7 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 }
 
 func (s *sinkRun) watchLayout(ctx context.Context, stop context.CancelCauseFunc) {
-	for state.Sleep(ctx, layoutInterval) {
+	for delay.For(ctx, layoutInterval) {
 		if now, err := loadLayout(ctx, s.env.Cluster, s.plan); err == nil && !maps.Equal(now, s.topics) {
 			stop(errReopen)
 		}

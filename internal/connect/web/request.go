@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
@@ -52,7 +53,7 @@ func (e *responseError) isTransient() bool {
 // send repeats a request while its failure can pass. It obeys a Retry-After also before it gives
 // up, since the task then restarts.
 func (s *sink) send(ctx context.Context, r request) error {
-	backoff := s.Config.Duration("retry.backoff.ms")
+	backoff := delay.Backoff{Min: s.Config.Duration("retry.backoff.ms"), Max: backoffMax}
 	for retries := int64(0); ; retries++ {
 		err := s.try(ctx, r)
 		response, isResponse := errors.AsType[*responseError](err)
@@ -69,19 +70,17 @@ func (s *sink) send(ctx context.Context, r request) error {
 		if err := s.commitProgress(ctx); err != nil {
 			return err
 		}
-		pause, isLast := backoff-rand.N(backoff/4+1), retries >= s.Config.Int("max.retries")
+		pause := backoff.After(int(retries) + 1)
+		pause -= rand.N(pause/4 + 1)
 		if isResponse {
 			pause = max(pause, response.retryAfter)
 		}
-		select {
-		case <-ctx.Done():
+		if !delay.For(ctx, pause) {
 			return ctx.Err()
-		case <-time.After(pause):
 		}
-		if isLast {
+		if retries >= s.Config.Int("max.retries") {
 			return err
 		}
-		backoff = max(backoff, min(2*backoff, backoffMax))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/console/records/read"
 	"github.com/troupe-broker/troupe/internal/console/web"
 )
@@ -144,8 +145,8 @@ func (s *section) tail(w http.ResponseWriter, r *web.Request) error {
 				return err
 			}
 			pause := tailPause + time.Duration(v.Count)*tailPartitionPause
-			if err == nil {
-				err = read.Sleep(r.Context(), pause)
+			if err == nil && !delay.For(r.Context(), pause) {
+				err = r.Context().Err()
 			}
 			if err == nil {
 				err = v.Refresh(r.Context())

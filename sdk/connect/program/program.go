@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/cli"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -113,10 +114,8 @@ func awaitBroker(ctx context.Context, probe *kgo.Client, patience time.Duration)
 			slog.Warn("waiting for the brokers", "err", err)
 			logged = time.Now()
 		}
-		select {
-		case <-ctx.Done():
+		if !delay.For(ctx, pause) {
 			return err
-		case <-time.After(pause):
 		}
 	}
 }

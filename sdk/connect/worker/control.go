@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/internal/connect/task"
 )
@@ -47,7 +48,7 @@ func (w *Worker) SetState(ctx context.Context, name, target string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	for !w.hasSettled(name) && state.Sleep(ctx, 10*time.Millisecond) {
+	for !w.hasSettled(name) && delay.For(ctx, 10*time.Millisecond) {
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 )
 
@@ -32,7 +33,7 @@ func (w *Worker) publishStatuses(ctx context.Context) {
 		cancel()
 		if err != nil && ctx.Err() == nil {
 			w.env.Log.Warn("the status of the tasks is not published", "err", err)
-			state.Sleep(ctx, publishInterval)
+			delay.For(ctx, publishInterval)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/member"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/internal/connect/task"
@@ -145,7 +146,7 @@ func (w *Worker) Health() error {
 
 func (w *Worker) watchTopics(ctx context.Context) {
 	const interval = 3 * time.Second
-	for state.Sleep(ctx, interval) {
+	for delay.For(ctx, interval) {
 		err := w.env.Cluster.CheckTopics(ctx)
 		if before := w.deletedTopic.Swap(&err); err != nil && (before == nil || *before == nil) {
 			w.env.Log.Error("a topic of the workers is missing", "err", err)

@@ -159,16 +159,6 @@ func code(err error) string {
 
 func quote(parts ...string) string { return pgx.Identifier(parts).Sanitize() }
 
-// sleep returns an error if the context ends first.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
-}
-
 // withRemedy adds what the user can do to an error of reading rows.
 func withRemedy(err error) error {
 	const invalidBytes, untranslatable = "22021", "22P05"

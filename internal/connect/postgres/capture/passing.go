@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/jackc/pglogrepl"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // A migration can give a table or a column a name or a type that no listing ever shows. Only the
@@ -82,8 +84,8 @@ func (r *stream) awaitListing(ctx context.Context) error {
 		if l := r.listing.Load(); l.horizon.has(r.transaction.id) || l.began.Sub(began) > 2*time.Second {
 			break
 		}
-		if err := sleep(ctx, linger); err != nil {
-			return err
+		if !delay.For(ctx, linger) {
+			return context.Cause(ctx)
 		}
 	}
 	r.remember()

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/tests/servers"
 )
@@ -133,7 +134,7 @@ func testGaps(r *rig) {
 	r.stop()
 	const slot = " FROM pg_replication_slots WHERE slot_name = 'gaps'"
 	for r.value("SELECT active"+slot) == "true" {
-		r.must(sleep(r.Context(), linger))
+		time.Sleep(linger)
 	}
 	r.contains(r.open("database.dbname=postgres", "slot.name=absent"), "is another database than the one of the offsets")
 	r.contains(r.open("publication.name=absent"), "the publication absent is gone")

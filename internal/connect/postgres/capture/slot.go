@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -129,8 +130,8 @@ func (d *database) endEarlierSessions(ctx context.Context) error {
 		if err != nil || count == 0 {
 			return err
 		}
-		if err := sleep(ctx, 50*time.Millisecond); err != nil {
-			return err
+		if !delay.For(ctx, 50*time.Millisecond) {
+			return context.Cause(ctx)
 		}
 	}
 	return fmt.Errorf("the sessions of an earlier task do not end: their processes may be frozen; "+

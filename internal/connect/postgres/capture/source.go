@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -137,7 +138,8 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 			err = s.readSnapshot(ctx, next)
 			next.close()
 			if errors.Is(err, errStale) {
-				err = sleep(ctx, time.Second)
+				delay.For(ctx, time.Second)
+				err = context.Cause(ctx)
 			}
 			if err != nil {
 				return err

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -117,7 +118,8 @@ func (r *stream) open(ctx context.Context) (err error) {
 	state, err := r.db.readSlot(ctx)
 	// Our last session may still be ending.
 	for i := 0; err == nil && state.process != 0 && i < 100; i++ {
-		err = sleep(ctx, 50*time.Millisecond)
+		delay.For(ctx, 50*time.Millisecond)
+		err = context.Cause(ctx)
 		if err == nil {
 			state, err = r.db.readSlot(ctx)
 		}
@@ -148,7 +150,7 @@ func (r *stream) keepAlive(ctx context.Context) (stop func()) {
 	sending.Go(func() {
 		// The reader notices a broken connection.
 		for isLast := false; r.sendStatus(r.confirmable()) == nil && !isLast; {
-			isLast = sleep(ctx, statusInterval) != nil
+			isLast = !delay.For(ctx, statusInterval)
 		}
 	})
 	return func() {

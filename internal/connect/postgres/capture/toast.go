@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -162,8 +163,8 @@ func (r *stream) awaitVisible(ctx context.Context) error {
 		if time.Now().After(end) {
 			return errors.New("a committed transaction does not become visible: check the synchronous standbys")
 		}
-		if err := sleep(ctx, linger); err != nil {
-			return err
+		if !delay.For(ctx, linger) {
+			return context.Cause(ctx)
 		}
 	}
 }

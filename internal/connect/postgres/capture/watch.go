@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // watch keeps the publication and the listing up to date, also while the stream waits. Its queries
@@ -22,8 +24,8 @@ func (s *source) watch(ctx context.Context) error {
 	action, interval := s.Text("heartbeat.action.query"), s.Duration("heartbeat.interval.ms")
 	var acted time.Time
 	for pause := time.Second; ; {
-		if err := sleep(ctx, pause); err != nil {
-			return err
+		if !delay.For(ctx, pause) {
+			return context.Cause(ctx)
 		}
 		began := time.Now()
 		captured := slices.Collect(maps.Keys(s.listing.Load().captured))

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
 )
 
@@ -90,7 +91,8 @@ func (t *Topic) advance(ctx context.Context, spans ...*span) error {
 	if err != nil {
 		return err
 	}
-	return Sleep(ctx, response.Throttle)
+	delay.For(ctx, response.Throttle)
+	return ctx.Err()
 }
 
 func (t *Topic) fetch(ctx context.Context, spans []*span) (fetch.Response, error) {
@@ -133,8 +135,8 @@ func (s *span) fail(err error) {
 
 // recover finds out what a failed fetch means: another leader, a dead node, or deleted records.
 func (t *Topic) recover(ctx context.Context) error {
-	if err := Sleep(ctx, 100*time.Millisecond); err != nil {
-		return err
+	if !delay.For(ctx, 100*time.Millisecond) {
+		return ctx.Err()
 	}
 	return t.refresh(ctx, false)
 }

@@ -148,14 +148,3 @@ func (t *Topic) Work(ctx context.Context, work func() error) error {
 	defer release()
 	return work()
 }
-
-// Sleep waits for a time, or returns the error of the context.
-func Sleep(ctx context.Context, d time.Duration) error {
-	if d > 0 {
-		select {
-		case <-time.After(d):
-		case <-ctx.Done():
-		}
-	}
-	return ctx.Err()
-}

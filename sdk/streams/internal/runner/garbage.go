@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
 
@@ -31,7 +32,7 @@ func (g *garbage) add(topic string, partition int32, offset int64) {
 
 // run deletes the garbage from time to time, until ctx ends.
 func (g *garbage) run(ctx context.Context) {
-	for sleep(ctx, garbageInterval); ctx.Err() == nil; sleep(ctx, garbageInterval) {
+	for delay.For(ctx, garbageInterval) {
 		g.mu.Lock()
 		below := g.below
 		g.below = nil

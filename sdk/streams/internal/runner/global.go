@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
@@ -50,7 +51,7 @@ func (s *session) loadGlobals(ctx context.Context, loops *sync.WaitGroup) {
 	}
 	for err := s.globals.pending(); err != nil && ctx.Err() == nil; err = s.globals.pending() {
 		s.starting.set(err)
-		sleep(ctx, globalPause)
+		delay.For(ctx, globalPause)
 	}
 	s.starting.set(nil)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
@@ -89,7 +90,7 @@ func (l *lookout) watch(n *graph.Node) {
 // run looks whenever a task wants it, until ctx ends.
 func (l *lookout) run(ctx context.Context) {
 	s := l.session
-	for ; ctx.Err() == nil; sleep(ctx, lookInterval) {
+	for ; ctx.Err() == nil; delay.For(ctx, lookInterval) {
 		select {
 		case <-l.wanted:
 		case <-ctx.Done():

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
 )
 
@@ -17,7 +18,7 @@ const monitorInterval = 5 * time.Second
 // watchEnds finds what the tasks do not report: an outage, and the growth of inputs that they do
 // not fetch.
 func (s *session) watchEnds(ctx context.Context) {
-	for sleep(ctx, monitorInterval); ctx.Err() == nil; sleep(ctx, monitorInterval) {
+	for delay.For(ctx, monitorInterval) {
 		if err := s.listEnds(ctx); ctx.Err() == nil {
 			s.outage.set(err)
 		}
@@ -57,7 +58,7 @@ func (s *session) listEnds(ctx context.Context) (err error) {
 // logRestores logs the progress of tasks whose restoring takes long, and its end.
 func (s *session) logRestores(ctx context.Context) {
 	logged := map[task.ID]bool{}
-	for sleep(ctx, monitorInterval); ctx.Err() == nil; sleep(ctx, monitorInterval) {
+	for delay.For(ctx, monitorInterval) {
 		before := logged
 		logged = map[task.ID]bool{}
 		for _, t := range s.tasks() {

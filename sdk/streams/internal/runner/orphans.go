@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
@@ -125,7 +126,7 @@ func (s *session) watchLeftovers(ctx context.Context) {
 		if s.group.trouble.get() != nil || s.logLeftovers(ctx) != nil {
 			pause(ctx, failures)
 		} else {
-			sleep(ctx, leftoverInterval)
+			delay.For(ctx, leftoverInterval)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
@@ -48,7 +49,7 @@ func (a *activeTask) noteAttempt(r *retry, succeeded bool, err error) error {
 	if verdict.Pause == 0 {
 		r.failures++
 		a.reportWait(err, r.failures)
-		verdict.Pause = min(100*time.Millisecond<<min(r.failures-1, 7), 10*time.Second)
+		verdict.Pause = delay.Backoff{Min: 100 * time.Millisecond, Max: 10 * time.Second}.After(r.failures)
 	} else if link.PostponedOf(err) != nil {
 		r.postponed++
 		a.reportWait(err, r.postponed)

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk"
@@ -153,16 +154,7 @@ const quietFailures = 12
 
 // pause waits after a number of failures in a row, or until ctx ends.
 func pause(ctx context.Context, failures int) {
-	sleep(ctx, min(10*time.Millisecond<<min(failures-1, 7), time.Second))
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	delay.Backoff{Min: 10 * time.Millisecond, Max: time.Second}.Wait(ctx, failures)
 }
 
 // limiter allows one line of a log in ten seconds. Any goroutine can use it.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/assign"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
@@ -98,7 +99,7 @@ func runSession(ctx context.Context, r *Runner, l *layout) error {
 	}
 	go func() { // followAssignments too can wait for a commit
 		<-running.Done()
-		sleep(alive, stopTimeout)
+		delay.For(alive, stopTimeout)
 		kill()
 	}()
 	s.followAssignments(running)
@@ -133,7 +134,7 @@ func (s *session) databases() (n int) {
 }
 
 func (s *session) watchTopics(ctx context.Context) {
-	for sleep(ctx, checkInterval); ctx.Err() == nil; sleep(ctx, checkInterval) {
+	for delay.For(ctx, checkInterval) {
 		if _, change := s.topicsAreUnchanged(ctx, s.layout); change != nil {
 			s.end(change)
 		}

@@ -1,0 +1,38 @@
+// Package delay has the pauses of clients: a sleep that a context ends, and exponential backoff.
+// Actors use the timers of their stage instead.
+package delay
+
+import (
+	"context"
+	"time"
+)
+
+// For sleeps until a time has passed or ctx ends. It reports whether ctx is still open.
+func For(ctx context.Context, d time.Duration) bool {
+	if d > 0 {
+		select {
+		case <-ctx.Done():
+		case <-time.After(d):
+		}
+	}
+	return ctx.Err() == nil
+}
+
+// Backoff is a pause that begins at Min, and doubles with each failure up to Max. A Min above Max
+// holds, because users can set it. Callers add their own jitter.
+type Backoff struct{ Min, Max time.Duration }
+
+// Next returns the pause that follows another. The one after 0 is Min.
+func (b Backoff) Next(pause time.Duration) time.Duration { return max(b.Min, min(2*pause, b.Max)) }
+
+// After returns the pause after a number of failures in a row. It is Min for less than two.
+func (b Backoff) After(failures int) time.Duration {
+	pause := b.Min
+	for ; failures > 1 && pause < b.Max; failures-- {
+		pause = b.Next(pause)
+	}
+	return pause
+}
+
+// Wait sleeps after a number of failures in a row. It reports whether ctx is still open.
+func (b Backoff) Wait(ctx context.Context, failures int) bool { return For(ctx, b.After(failures)) }
