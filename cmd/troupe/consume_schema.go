@@ -19,10 +19,7 @@ type recordDecoder struct {
 	problems io.Writer
 	key      partDecoder
 	value    partDecoder
-
-	// outage is the error of a registry that has not answered. It gets no request before retryAt.
-	outage  error
-	retryAt time.Time
+	outage   rest.Outage
 }
 
 // partDecoder is the state for either keys or values.
@@ -43,12 +40,12 @@ type decodedPart struct {
 	err  error
 }
 
-// outagePause is how long records with unknown schemas are printed without asking a registry that
-// has not answered. Each request could hold up the output for its whole timeout.
+// outagePause is how long records with unknown schemas are printed as they are stored, after the
+// registry has not answered.
 const outagePause = 10 * time.Second
 
 func newRecordDecoder(client *rest.Client, topic string, problems io.Writer) *recordDecoder {
-	return &recordDecoder{client: client, problems: problems,
+	return &recordDecoder{client: client, problems: problems, outage: rest.Outage{Pause: outagePause},
 		key: partDecoder{name: "key", subject: topic + "-key"}, value: partDecoder{name: "value", subject: topic + "-value"}}
 }
 
@@ -95,23 +92,22 @@ func (d *recordDecoder) decode(ctx context.Context, p *partDecoder, r *kgo.Recor
 }
 
 func (d *recordDecoder) toJSON(ctx context.Context, p *partDecoder, part rest.Part) (decodedPart, error) {
-	paused := d.outage != nil && time.Now().Before(d.retryAt)
+	paused := d.outage.Lasts(time.Now())
 	if paused { // with an ended context the client has only its cache
 		ended, end := context.WithCancel(ctx)
 		end()
 		ctx = ended
 	}
 	payload, err := d.client.Payload(ctx, part)
-	if access, failed := errors.AsType[*rest.AccessError](err); failed && !access.Refused && !paused {
-		d.outage = access
-		d.retryAt = time.Now().Add(outagePause)
-	}
-	if paused && errors.Is(err, context.Canceled) {
-		err = d.outage
+	if !paused {
+		d.outage.Observe(err, time.Now())
+	} else if errors.Is(err, context.Canceled) {
+		err = d.client.Explain(d.outage.Err) // without the id of the schema that met the outage
 	}
 	if err != nil {
 		return decodedPart{}, err
 	}
-	p.buffer, err = d.client.AppendJSON(ctx, p.buffer[:0], part)
+	decoded, err := payload.Schema.Decode(p.buffer[:0], part)
+	p.buffer = decoded.JSON
 	return decodedPart{json: p.buffer, id: payload.ID}, err
 }

@@ -37,7 +37,8 @@ func (r registry) written(t *testing.T, topic string, typ sr.SchemaType, schema,
 }
 
 func (r registry) shown(t *testing.T, data []byte) string {
-	return string(must(r.AppendJSON(t.Context(), nil, rest.Part{Data: data})))
+	part := rest.Part{Data: data}
+	return string(must(must(r.Payload(t.Context(), part)).Schema.Decode(nil, part)).JSON)
 }
 
 func TestRegistry(t *testing.T) {

@@ -3,7 +3,6 @@ package rest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -72,24 +71,6 @@ func (c *Client) Payload(ctx context.Context, part Part) (p Payload, err error) 
 		p.Indexes, p.Data, err = part.Payload(p.Schema.Type())
 	}
 	return p, err
-}
-
-// AppendJSON appends a part as one line of JSON. It fails with ErrNoSchemaID if the part names no
-// schema.
-func (c *Client) AppendJSON(ctx context.Context, dst []byte, part Part) ([]byte, error) {
-	p, err := c.Payload(ctx, part)
-	if err != nil {
-		return dst, err
-	}
-	message, err := p.Schema.Message(p.Indexes)
-	if err == nil {
-		var extended []byte
-		extended, err = message.AppendJSON(dst, p.Data)
-		if err == nil {
-			return extended, nil
-		}
-	}
-	return dst, fmt.Errorf("it does not fit schema %s: %w", Name(p.ID), err)
 }
 
 // Encoder makes keys or values of one type from JSON.

@@ -172,7 +172,7 @@ func (d *Decoder) Convert(r *read.Record, part Part) (result Decoded, ok bool) {
 }
 
 // Outage returns the error of a registry that has failed, so that records were not decoded.
-func (d *Decoder) Outage() error { return d.schemas.outage }
+func (d *Decoder) Outage() error { return d.schemas.outage.Err }
 
 // Refusal returns the error of a registry that has refused a schema, as for lack of a right.
 func (d *Decoder) Refusal() error { return d.schemas.refusal }

@@ -51,12 +51,11 @@ type schemas struct {
 	known    map[lookup]*Registered
 
 	refusal error
-	outage  error
-	retryAt time.Time
+	outage  rest.Outage
 }
 
 func newSchemas(ctx context.Context, topic string, registry func() (*rest.Client, error)) schemas {
-	return schemas{ctx: ctx, topic: topic, registry: registry, known: map[lookup]*Registered{}}
+	return schemas{ctx: ctx, topic: topic, registry: registry, known: map[lookup]*Registered{}, outage: rest.Outage{Pause: outagePause}}
 }
 
 func schemaHeader(r *read.Record, part Part) (name string, value []byte) {
@@ -99,21 +98,14 @@ func (s *schemas) appendJSON(out []byte, r *read.Record, part Part, isGuess bool
 	case len(p.Data) > BytesMax:
 		return out, errTooLarge
 	}
-	indexes, payload, err := p.Payload(found.schema.Type())
-	var message format.Message
-	if err == nil {
-		message, err = found.schema.Message(indexes)
-	}
-	if err == nil {
-		out, err = message.AppendJSON(out, payload)
-	}
+	decoded, err := found.schema.Decode(out, p)
 	if err != nil {
-		return out, fmt.Errorf("it does not fit schema %s: %w", found.ID, err)
+		return out, err
 	}
 	result.Schema = found
-	result.completer, _ = message.(completer)
-	result.payload = payload
-	return out, nil
+	result.completer, _ = decoded.Message.(completer)
+	result.payload = decoded.Payload
+	return decoded.JSON, nil
 }
 
 func (s *schemas) subject(part Part) string { return s.topic + "-" + part.String() }
@@ -126,15 +118,13 @@ func (s *schemas) find(l lookup) *Registered {
 		return found
 	case len(s.known) >= lookupsMax:
 		return &Registered{err: errManySchemas}
-	case time.Now().Before(s.retryAt):
-		return &Registered{err: s.outage}
+	case s.outage.Lasts(time.Now()):
+		return &Registered{err: s.outage.Err}
 	}
 	found := s.load(l)
 	if access, failed := errors.AsType[*rest.AccessError](found.err); failed && access.Refused || web.IsForbidden(found.err) {
 		s.refusal = found.err
-	} else if failed || errors.Is(found.err, context.DeadlineExceeded) {
-		s.outage = found.err
-		s.retryAt = time.Now().Add(outagePause)
+	} else if s.outage.Observe(found.err, time.Now()) {
 		return found
 	}
 	s.known[l] = found
