@@ -162,7 +162,7 @@ func readFile(path string) ([]assignment, error) {
 	default:
 		all, err = readProperties(content)
 	}
-	if err != nil && strings.HasPrefix(err.Error(), "line ") {
+	if _, hasLine := errors.AsType[*properties.LineError](err); hasLine {
 		return nil, fmt.Errorf("%s, %w", path, err)
 	}
 	if err != nil {
@@ -172,6 +172,10 @@ func readFile(path string) ([]assignment, error) {
 		all[i].source = fmt.Sprintf("%s, line %d", path, all[i].line)
 	}
 	return all, nil
+}
+
+func lineErrorf(line int, format string, values ...any) error {
+	return &properties.LineError{Line: line, Err: fmt.Errorf(format, values...)}
 }
 
 // readYAML reads names with dots, nested maps with the same meaning, or both. A list is a value
@@ -195,14 +199,14 @@ func readYAML(content []byte) ([]assignment, error) {
 
 func flatten(all []assignment, prefix string, n *yaml.Node) ([]assignment, error) {
 	if prefix == "" && (n.Kind == yaml.SequenceNode || n.Kind == yaml.ScalarNode) {
-		return nil, fmt.Errorf("line %d: names with values are expected, as in \"num.partitions: 3\"", n.Line)
+		return nil, lineErrorf(n.Line, "names with values are expected, as in \"num.partitions: 3\"")
 	}
 	switch n.Kind {
 	case yaml.MappingNode:
 		for i := 0; i+1 < len(n.Content); i += 2 {
 			name := strings.TrimSpace(n.Content[i].Value)
 			if prefix == "" && name == "services" {
-				return nil, fmt.Errorf("line %d: it is a compose file: its KAFKA_ variables hold in the environment of troupe server", n.Content[i].Line)
+				return nil, lineErrorf(n.Content[i].Line, "it is a compose file: its KAFKA_ variables hold in the environment of troupe server")
 			}
 			if prefix != "" {
 				name = prefix + "." + name
@@ -218,7 +222,7 @@ func flatten(all []assignment, prefix string, n *yaml.Node) ([]assignment, error
 		elements := make([]string, len(n.Content))
 		for i, e := range n.Content {
 			if e.Kind != yaml.ScalarNode {
-				return nil, fmt.Errorf("line %d: an element of %s is a value, as in [a, b]", e.Line, prefix)
+				return nil, lineErrorf(e.Line, "an element of %s is a value, as in [a, b]", prefix)
 			}
 			elements[i] = e.Value
 		}
@@ -229,5 +233,5 @@ func flatten(all []assignment, prefix string, n *yaml.Node) ([]assignment, error
 		}
 		return all, nil
 	}
-	return nil, fmt.Errorf("line %d: anchors and aliases are not understood", n.Line)
+	return nil, lineErrorf(n.Line, "anchors and aliases are not understood")
 }

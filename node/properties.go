@@ -1,8 +1,6 @@
 package node
 
 import (
-	"fmt"
-
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/properties"
 )
@@ -12,10 +10,10 @@ func readProperties(content []byte) (all []assignment, err error) {
 	read, err := properties.Parse(content)
 	for _, p := range read {
 		if p.Name == "" {
-			return nil, fmt.Errorf("line %d: it gives no setting: write name=value", p.Line)
+			return nil, lineErrorf(p.Line, "it gives no setting: write name=value")
 		}
 		if name, ok := setting.RunsIntoSecret(p.Name, p.Value); ok {
-			return nil, fmt.Errorf("line %d: no = follows %s: write name=value", p.Line, name)
+			return nil, lineErrorf(p.Line, "no = follows %s: write name=value", name)
 		}
 		all = append(all, assignment{name: p.Name, value: p.Value, line: p.Line, fromKafka: true})
 	}

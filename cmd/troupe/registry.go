@@ -206,9 +206,9 @@ func withRegistryRemedy(err error) error {
 	switch code := rest.Code(err); {
 	case failed && !access.Refused:
 		remedy = "A registry has a port of its own: start one with 'troupe server --registry HOST:PORT', or name another with --registry"
-	case failed && strings.Contains(err.Error(), "basic.auth.user.info"):
+	case failed && access.NeedsLogin:
 		remedy = "The flags for a login are --user and --password-file"
-	case failed && strings.Contains(err.Error(), "schema.registry.ssl."):
+	case failed && access.NeedsCertificate:
 		remedy = "The flags for certificates are --ca, --cert and --key"
 	case code == codeNoSubject:
 		remedy = "'troupe schema list' shows the subjects; those of a topic are TOPIC-value and TOPIC-key"

@@ -19,6 +19,14 @@ type Property struct {
 	Line int
 }
 
+// LineError is a mistake in one line of a configuration file.
+type LineError struct {
+	Line int
+	Err  error
+}
+
+func (e *LineError) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Err) }
+
 // blanks are the characters that java.util.Properties skips at the start of a line.
 const blanks = " \t\f"
 
@@ -47,7 +55,7 @@ func Parse(content []byte, verbatim ...string) (all []Property, err error) {
 		}
 		p, err := parseLine(line, escapes)
 		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", first, err)
+			return nil, &LineError{Line: first, Err: err}
 		}
 		if p.Name != "" || p.Value != "" {
 			p.Line = first

@@ -16,7 +16,9 @@ import (
 type AccessError struct {
 	// Refused is set if the cause is no outage, but a login, a right, a certificate or a wrong URL.
 	Refused bool
-	causes  []string
+	// NeedsLogin and NeedsCertificate are set if an address has refused for that reason.
+	NeedsLogin, NeedsCertificate bool
+	causes                       []string
 }
 
 func (e *AccessError) Error() string {

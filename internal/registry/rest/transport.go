@@ -66,15 +66,20 @@ func (t *transport) RoundTrip(q *http.Request) (*http.Response, error) {
 		case errors.Is(err, context.DeadlineExceeded):
 			err = fmt.Errorf("no answer within %v", t.timeout)
 		}
-		_, refused := errors.AsType[refusal](err)
+		cause, refused := errors.AsType[refusal](err)
 		failure.Refused = failure.Refused && refused
+		failure.NeedsLogin = failure.NeedsLogin || cause.ofLogin
+		failure.NeedsCertificate = failure.NeedsCertificate || cause.ofCertificate
 		failure.causes = append(failure.causes, fmt.Sprintf("%s: %v", e.url, err))
 	}
 	return nil, failure
 }
 
 // refusal is a failure that needs a change of settings.
-type refusal struct{ error }
+type refusal struct {
+	error
+	ofLogin, ofCertificate bool
+}
 
 // exchange returns a response with its whole body in memory.
 func (e endpoint) exchange(q *http.Request) (*http.Response, error) {
@@ -98,7 +103,7 @@ func (e endpoint) exchange(q *http.Request) (*http.Response, error) {
 	case err != nil:
 		return nil, err
 	case len(body) > responseBytesMax:
-		return nil, refusal{fmt.Errorf("the response has more than %d bytes", responseBytesMax)}
+		return nil, refusal{error: fmt.Errorf("the response has more than %d bytes", responseBytesMax)}
 	}
 	response.Body = io.NopCloser(bytes.NewReader(body))
 	return response, e.checkStatus(response.StatusCode, body)
@@ -117,14 +122,14 @@ func (e endpoint) send(q *http.Request) (*http.Response, error) {
 		case distrusted:
 			distrust = cmp.Or(distrust, err)
 		case plain:
-			return nil, refusal{errors.New("the port does not speak TLS: write http://")}
+			return nil, refusal{error: errors.New("the port does not speak TLS: write http://")}
 		case ssl.IsAlert(err):
-			return nil, refusal{fmt.Errorf("%w: check the client's certificate in %sssl.keystore.location", err, prefix)}
+			return nil, refusal{ofCertificate: true, error: fmt.Errorf("%w: check the client's certificate in %sssl.keystore.location", err, prefix)}
 		default:
 			return response, err
 		}
 	}
-	return nil, refusal{fmt.Errorf("%w: name its authority in %sssl.truststore.location", distrust, prefix)}
+	return nil, refusal{ofCertificate: true, error: fmt.Errorf("%w: name its authority in %sssl.truststore.location", distrust, prefix)}
 }
 
 // checkStatus returns an error unless the status is a registry's answer to the request itself.
@@ -140,14 +145,14 @@ func (e endpoint) checkStatus(status int, body []byte) error {
 	text := fmt.Sprintf("status %d, %.300q", status, cmp.Or(answer.Message, string(bytes.TrimSpace(body))))
 	switch {
 	case status == http.StatusUnauthorized && e.login.withheld:
-		return refusal{fmt.Errorf("a login is needed (%s): set basic.auth.user.info, or basic.auth.credentials.source=SASL_INHERIT "+
-			"to send the Kafka client's login to this address", text)}
+		return refusal{ofLogin: true, error: fmt.Errorf("a login is needed (%s): set basic.auth.user.info, "+
+			"or basic.auth.credentials.source=SASL_INHERIT to send the Kafka client's login to this address", text)}
 	case status == http.StatusUnauthorized:
-		return refusal{fmt.Errorf("the login fails (%s): check the user and the password, as in basic.auth.user.info, or the token", text)}
+		return refusal{ofLogin: true, error: fmt.Errorf("the login fails (%s): check the user and the password, as in basic.auth.user.info, or the token", text)}
 	case status >= http.StatusInternalServerError, status == http.StatusRequestTimeout, status == http.StatusTooManyRequests:
 		return errors.New(text)
 	case answer.Code == 0:
-		return refusal{fmt.Errorf("the answer is not that of a schema registry (%s): check the URL and its scheme", text)}
+		return refusal{error: fmt.Errorf("the answer is not that of a schema registry (%s): check the URL and its scheme", text)}
 	}
 	return nil
 }
