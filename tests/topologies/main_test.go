@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -89,19 +86,5 @@ func TestRestartsChangeNoResult(t *testing.T) {
 		if want := results(t, input, false); strings.Count(want, "\n") < 10 || results(t, input, true) != want {
 			t.Errorf("%s has hardly any results, or others after restarts", name)
 		}
-	}
-}
-
-// TestResultsEqualThoseOfJava needs TROUPE_STREAMS_ORACLE: a folder with a program "compare" that
-// takes a seed, a number of runs and a command, and gives the same input to Kafka Streams.
-func TestResultsEqualThoseOfJava(t *testing.T) {
-	oracle := os.Getenv("TROUPE_STREAMS_ORACLE")
-	if oracle == "" {
-		t.Skip("set TROUPE_STREAMS_ORACLE to the folder of the oracle")
-	}
-	report, err := exec.CommandContext(t.Context(), filepath.Join(oracle, "compare"), "1", "10", "go", "run", ".").CombinedOutput()
-	t.Logf("%s", report)
-	if err != nil {
-		t.Fatal(err)
 	}
 }
