@@ -21,12 +21,11 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 )
 
-func TestMain(m *testing.M) { broker.Main(m) }
-
 // The releases, by their commits.
 const (
 	first   = "bc3b64f"
 	second  = "2bc27bd"
+	third   = "35025f38"
 	current = ""
 )
 

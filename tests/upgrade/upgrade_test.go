@@ -79,9 +79,9 @@ func TestUpgradeFromTheFirstRelease(t *testing.T) {
 }
 
 func TestHeldClusterReturnsToItsRelease(t *testing.T) {
-	for i, release := range []string{first, second} {
+	for i, release := range []string{first, second, third} {
 		t.Run(release, func(t *testing.T) {
-			c, level := newCluster(t, release == second, release, release, release), i+1
+			c, level := newCluster(t, release != first, release, release, release), i+1
 			l := startLoad(c)
 			l.replace(current, fmt.Sprint(level), 1, 2, 3)
 			c.awaitLevels(1, level, 3, 3, 3)
