@@ -1,0 +1,47 @@
+package releases
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+)
+
+// process is a client that runs until it is stopped. A failed test shows its output.
+type process struct {
+	command *exec.Cmd
+	log     *os.File
+}
+
+func startProcess(t *testing.T, command *exec.Cmd) *process {
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	must(t, err)
+	p := &process{command, log}
+	command.Stdout = log
+	command.Stderr = log
+	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	must(t, command.Start())
+	t.Cleanup(func() {
+		_ = command.Process.Kill() // it may have ended
+		_ = command.Wait()         // the error is the signal
+		log.Close()
+		if output := p.output(); t.Failed() {
+			t.Logf("%s:\n%s", command.Args, output[max(0, len(output)-6000):])
+		}
+	})
+	return p
+}
+
+func (p *process) output() string {
+	output, _ := os.ReadFile(p.log.Name())
+	return string(output)
+}
+
+// stop ends the process in order, and checks its log.
+func (p *process) stop(t *testing.T) {
+	t.Helper()
+	must(t, p.command.Process.Signal(syscall.SIGTERM))
+	must(t, p.command.Wait())
+	checkLog(t, p.output())
+}
