@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"reflect"
 
 	library "github.com/twmb/avro"
 
@@ -21,12 +20,18 @@ import (
 // removing fields are compatible changes in both directions. A record is read if it has the name of
 // T, in any namespace: see Name.
 func Avro[T any](r *Registry, options ...Option) sdk.Codec[T] {
-	return newCodec(r, language[T]{kind: format.Avro, infer: inferAvro[T], bind: bindAvro[T]}, options)
+	return newCodec(r, language[T]{kind: format.Avro, dialect: avroDialect, infer: inferAvro[T], bind: bindAvro[T]}, options)
+}
+
+// avroType is a Go type with its schema.
+type avroType struct {
+	goType   *description
+	own      *library.Schema
+	inferred bool
 }
 
 type avroSerializer[T any] struct {
-	own      *library.Schema
-	inferred bool
+	avroType
 	// contract checks what the library does not, such as that strings are UTF-8.
 	contract format.Message
 	// raw is true for the schema "bytes", whose payloads have no length.
@@ -34,11 +39,11 @@ type avroSerializer[T any] struct {
 	rows avroRows
 }
 
-func bindAvro[T any](own format.Schema, inferred bool) (_ serializer[T], err error) {
-	s := &avroSerializer[T]{inferred: inferred, raw: avro.IsRawBytes(own)}
-	if err := checkEmbedded(reflect.TypeFor[T](), "avro", map[reflect.Type]bool{}); err != nil {
-		return nil, err
+func bindAvro[T any](d *description, own format.Schema, inferred bool) (_ serializer[T], err error) {
+	if d.loss != nil {
+		return nil, d.loss
 	}
+	s := &avroSerializer[T]{avroType: avroType{goType: d, inferred: inferred}, raw: avro.IsRawBytes(own)}
 	s.own, err = avro.Library(own)
 	if err != nil {
 		return nil, err
@@ -47,10 +52,10 @@ func bindAvro[T any](own format.Schema, inferred bool) (_ serializer[T], err err
 	if err != nil {
 		return nil, err
 	}
-	if err := checkAvroType(s.own.Root(), reflect.TypeFor[T]()); err != nil {
+	if err := checkAvroType(s.own.Root(), d); err != nil {
 		return nil, err
 	}
-	return s, s.rows.init(s.own, reflect.TypeFor[T](), inferred)
+	return s, s.rows.init(s.avroType)
 }
 
 func (*avroSerializer[T]) indexes() []int { return nil }
@@ -78,12 +83,12 @@ func (s *avroSerializer[T]) reader(writer format.Schema) (readFunc[T], error) {
 	if err := checkSameRecord(written.Root(), s.own.Root(), s.inferred); err != nil {
 		return nil, err
 	}
-	resolved, err := resolveAvro(written, s.own, reflect.TypeFor[T](), s.inferred)
+	resolved, err := s.resolve(written)
 	if err != nil {
 		return nil, err
 	}
 	raw := avro.IsRawBytes(writer)
-	itemsMax := int64(itemsMaxOf[T]())
+	itemsMax := int64(s.goType.itemsMax())
 	return func(_ []int, payload []byte) (none T, err error) {
 		if raw {
 			payload = append(binary.AppendVarint(nil, int64(len(payload))), payload...)

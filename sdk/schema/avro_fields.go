@@ -3,7 +3,6 @@ package schema
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -99,7 +98,7 @@ type typedNode struct {
 }
 
 // typedNodes returns the parts of the schema of a Go type.
-func (d avroDefinitions) typedNodes(root *avroNode, t reflect.Type) (all []typedNode) {
+func (d avroDefinitions) typedNodes(root *avroNode, goType *description) (all []typedNode) {
 	seen := map[typedNode]bool{}
 	var add func(n *avroNode, t reflect.Type)
 	add = func(n *avroNode, t reflect.Type) {
@@ -115,10 +114,9 @@ func (d avroDefinitions) typedNodes(root *avroNode, t reflect.Type) (all []typed
 		case n.Type == "map" && kind == reflect.Map:
 			add(n.Values, t.Elem())
 		case n.Type == "record" && kind == reflect.Struct:
-			types := avroFieldTypes(t)
 			for i, f := range n.Fields {
-				if types[f.Name] != nil {
-					add(&n.Fields[i].Type, types[f.Name])
+				if own, ok := goType.structs[t].byName[f.Name]; ok {
+					add(&n.Fields[i].Type, own.Type)
 				}
 			}
 		}
@@ -126,61 +124,67 @@ func (d avroDefinitions) typedNodes(root *avroNode, t reflect.Type) (all []typed
 			add(&n.Branches[i], t)
 		}
 	}
-	add(root, t)
+	add(root, goType.root)
 	return all
 }
 
 // checkAvroType refuses a Go type whose content the schema would lose by mistake.
-func checkAvroType(root *avroNode, t reflect.Type) error {
+func checkAvroType(root *avroNode, goType *description) error {
 	d := avroDefinitions{}
 	d.add(root)
-	for _, typed := range d.typedNodes(root, t) {
-		if typed.node.Type != "record" || typed.goType.Kind() != reflect.Struct {
-			continue
-		}
-		if err := checkVisible(typed.goType, "avro"); err != nil {
-			return err
-		}
-		types := avroFieldTypes(typed.goType)
-		var unfilled []string
-		for _, f := range typed.node.Fields {
-			if types[f.Name] == nil {
-				unfilled = append(unfilled, f.Name)
+	for _, typed := range d.typedNodes(root, goType) {
+		if s, ok := goType.structs[typed.goType]; ok && typed.node.Type == "record" {
+			if err := cmp.Or(s.opaque, checkRecord(typed.node, typed.goType, s)); err != nil {
+				return err
 			}
-			delete(types, f.Name)
-		}
-		for _, name := range unfilled {
-			for own := range types {
-				if similar(own, name) {
-					return fmt.Errorf("the field %s of %v is not the schema's %s: give it the tag `avro:%[3]q`", own, typed.goType, name)
-				}
-			}
-		}
-		if err := checkWritten(typed.goType, types); err != nil {
-			return err
 		}
 	}
 	return nil
 }
 
-// checkWritten refuses fields whose values would not arrive. lacking has those that the schema
-// lacks.
-func checkWritten(t reflect.Type, lacking map[string]reflect.Type) error {
-	fields, hidden := avroStructFields(t)
-	if hidden != "" {
-		return fmt.Errorf("the field %s of %v hides one of an embedded struct, whose values would be lost: rename one with a tag", hidden, t)
+// checkRecord refuses fields of a struct whose values would not arrive.
+func checkRecord(record *avroNode, t reflect.Type, s structType) error {
+	isLacking := func(f field) bool {
+		return !slices.ContainsFunc(record.Fields, func(other library.SchemaField) bool { return other.Name == f.name })
 	}
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		f := fields[name]
-		options := strings.Split(f.Tag.Get("avro"), ",")[1:]
-		hasDefault := slices.ContainsFunc(options, func(o string) bool { return strings.HasPrefix(o, "default=") })
+	for _, other := range record.Fields {
+		if _, filled := s.byName[other.Name]; filled {
+			continue
+		}
+		if i := slices.IndexFunc(s.fields, func(f field) bool { return similar(f.name, other.Name) && isLacking(f) }); i >= 0 {
+			return fmt.Errorf("the field %s of %v is not the schema's %s: give it the tag `avro:%[3]q`", s.fields[i].name, t, other.Name)
+		}
+	}
+	if s.hidden != "" {
+		return fmt.Errorf("the field %s of %v hides one of an embedded struct, whose values would be lost: rename one with a tag", s.hidden, t)
+	}
+	for _, f := range s.fields {
 		switch {
-		case name == "-", f.Anonymous, slices.Contains(options, "inline"):
-		case lacking[name] != nil:
-			return fmt.Errorf("the schema has no field %s, so its values in %v would be lost: add it, or give it the tag `avro:\"-\"`", name, t)
-		case hasDefault && slices.Contains(options, "omitzero"):
-			return fmt.Errorf("the field %s of %v would be written as its default when it is zero: remove omitzero from its tag", name, t)
+		case f.name == "-", f.Anonymous, f.has("inline"):
+		case isLacking(f):
+			return fmt.Errorf("the schema has no field %s, so its values in %v would be lost: add it, or give it the tag `avro:\"-\"`", f.name, t)
+		case f.has("omitzero") && strings.Contains(f.tag, ",default="):
+			return fmt.Errorf("the field %s of %v would be written as its default when it is zero: remove omitzero from its tag", f.name, t)
 		}
 	}
 	return nil
+}
+
+// avroDialect has the rules of the library.
+var avroDialect = dialect{key: "avro", isName: func(string) bool { return true }, choose: chooseAvroFields,
+	promotes: func(f field) bool { return f.isStruct() && (f.Anonymous && !f.tagged || f.has("inline")) }}
+
+// chooseAvroFields takes the least nested field of a name. The fields are sorted by name.
+func chooseAvroFields(all []field) structType {
+	s := structType{byName: map[string]field{}}
+	for _, f := range all {
+		if outer, taken := s.byName[f.name]; !taken && f.isVisible() {
+			s.byName[f.name] = f
+			s.fields = append(s.fields, f)
+		} else if f.IsExported() && !f.Anonymous && f.name != "-" && !outer.Anonymous {
+			s.hidden = f.name
+		}
+	}
+	slices.SortFunc(s.fields, func(a, b field) int { return strings.Compare(a.name, b.name) })
+	return s
 }

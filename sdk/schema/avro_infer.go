@@ -20,8 +20,8 @@ import (
 type box[T any] struct{ Value T }
 
 // inferAvro returns the library's schema for T, with a default for each field.
-func inferAvro[T any](name string) (format.Source, error) {
-	t := withoutPointers(reflect.TypeFor[T]())
+func inferAvro[T any](goType *description, name string) (format.Source, error) {
+	t := withoutPointers(goType.root)
 	name = cmp.Or(name, typeName(t))
 	namespace := name[:max(strings.LastIndex(name, "."), 0)]
 	isRecord := t.Kind() == reflect.Struct && !implements[encoding.TextMarshaler](t)
@@ -46,13 +46,15 @@ func inferAvro[T any](name string) (format.Source, error) {
 		tree = tree.(object)["fields"].([]any)[0].(object)["type"]
 		keepNanoseconds(tree)
 	}
-	d := avroDefaults{named: map[string]object{}, done: map[reflect.Type]bool{}}
+	d := avroDefaults{structs: goType.structs, named: map[string]object{}, done: map[reflect.Type]bool{}}
 	walkAvro(tree, func(o object) {
 		if o["type"] == "record" || o["type"] == "fixed" {
 			d.named[unqualified(o["name"].(string))] = o
 		}
 	})
-	d.complete(tree, t)
+	if err := d.complete(tree, t); err != nil {
+		return format.Source{}, err
+	}
 	text, err := json.Marshal(tree)
 	return format.Source{Type: format.Avro, Text: string(text)}, err
 }
@@ -90,6 +92,7 @@ func walkAvro(node any, visit func(object)) {
 
 // avroDefaults gives the fields of an inferred schema the defaults that read as Go's zero values.
 type avroDefaults struct {
+	structs map[reflect.Type]structType
 	// named has the records and fixed types by their unqualified names.
 	named map[string]object
 	done  map[reflect.Type]bool
@@ -108,27 +111,31 @@ func (d avroDefaults) definition(node any) object {
 }
 
 // complete adds the defaults within the schema of a Go type.
-func (d avroDefaults) complete(node any, t reflect.Type) {
+func (d avroDefaults) complete(node any, t reflect.Type) error {
 	t = withoutPointers(t)
 	if union, ok := node.([]any); ok {
 		node = union[len(union)-1]
 	}
 	switch o := d.definition(node); {
 	case o["type"] == "array":
-		d.complete(o["items"], t.Elem())
+		return d.complete(o["items"], t.Elem())
 	case o["type"] == "map":
-		d.complete(o["values"], t.Elem())
+		return d.complete(o["values"], t.Elem())
+	case o["type"] == "record" && t.Kind() != reflect.Struct:
+		return fmt.Errorf("the record %s would be read into a %v: use a struct or a pointer without a name, and name each field once", o["name"], t)
 	case o["type"] == "record" && !d.done[t]:
 		d.done[t] = true
 		d.zero(o, t)
-		fields, _ := avroStructFields(t)
-		for field, t := range avroFields(o, t) {
-			if !strings.Contains(fields[field["name"].(string)].Tag.Get("avro"), ",time-millis") {
+		for field, own := range d.fieldsOf(o, t) {
+			if !strings.Contains(own.tag, ",time-millis") {
 				keepNanoseconds(field["type"])
 			}
-			d.complete(field["type"], t)
+			if err := d.complete(field["type"], own.Type); err != nil {
+				return err
+			}
 		}
 	}
+	return nil
 }
 
 // keepNanoseconds makes a time.Duration a long, except within records. The library infers a time of
@@ -165,11 +172,11 @@ func (d avroDefaults) zero(node any, t reflect.Type) any {
 		return []any{}
 	case "record":
 		values := object{}
-		for field, t := range avroFields(o, t) {
+		for field, own := range d.fieldsOf(o, t) {
 			if _, tagged := field["default"]; !tagged {
-				field["default"] = d.zero(field["type"], t)
+				field["default"] = d.zero(field["type"], own.Type)
 			}
-			values[field["name"].(string)] = field["default"]
+			values[own.name] = field["default"]
 		}
 		return values
 	}
@@ -189,45 +196,11 @@ func (d avroDefaults) zero(node any, t reflect.Type) any {
 	return 0 // the year 1 is beyond the range of timestamp-nanos
 }
 
-// avroFieldTypes returns the types of a struct's fields by their names in Avro.
-func avroFieldTypes(t reflect.Type) map[string]reflect.Type {
-	types := map[string]reflect.Type{}
-	fields, _ := avroStructFields(t)
-	for name, f := range fields {
-		types[name] = f.Type
-	}
-	return types
-}
-
-// avroStructFields also returns the name of a field that a less nested one hides, if there is one.
-func avroStructFields(t reflect.Type) (fields map[string]reflect.StructField, hidden string) {
-	fields = map[string]reflect.StructField{}
-	seen := map[reflect.Type]bool{t: true}
-	// The least nested field of a name counts.
-	for queue := []reflect.Type{t}; len(queue) > 0; queue = queue[1:] {
-		for f := range queue[0].Fields() {
-			tag, inner := strings.Split(f.Tag.Get("avro"), ","), withoutPointers(f.Type)
-			name := cmp.Or(tag[0], f.Name)
-			if inner.Kind() == reflect.Struct && (f.Anonymous && tag[0] == "" || slices.Contains(tag[1:], "inline")) && !seen[inner] {
-				seen[inner] = true
-				queue = append(queue, inner)
-			}
-			if fields[name].Type == nil && (f.IsExported() || f.Anonymous) {
-				fields[name] = f
-			} else if f.IsExported() && !f.Anonymous && name != "-" && !fields[name].Anonymous {
-				hidden = name
-			}
-		}
-	}
-	return fields, hidden
-}
-
-// avroFields yields the fields of an inferred record with their Go types.
-func avroFields(record object, t reflect.Type) iter.Seq2[object, reflect.Type] {
-	types := avroFieldTypes(t)
-	return func(yield func(object, reflect.Type) bool) {
+// fieldsOf yields the fields of an inferred record with those of its Go type.
+func (d avroDefaults) fieldsOf(record object, t reflect.Type) iter.Seq2[object, field] {
+	return func(yield func(object, field) bool) {
 		for _, f := range record["fields"].([]any) {
-			if t := types[f.(object)["name"].(string)]; t != nil && !yield(f.(object), t) {
+			if own, ok := d.structs[t].byName[f.(object)["name"].(string)]; ok && !yield(f.(object), own) {
 				return
 			}
 		}

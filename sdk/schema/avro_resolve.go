@@ -40,18 +40,19 @@ func fullName(n *avroNode) string {
 	return n.Namespace + "." + n.Name
 }
 
-// resolveAvro returns the schema that reads a writer's payloads as values of the reader.
+// resolve returns the schema that reads a writer's payloads as values of the reader.
 //
 // Avro's rules would read microseconds as milliseconds, so the reader takes the writer's units of
 // time first. A Go type implies no enum, no scale of a decimal and no name of a nested record, so
 // an inferred reader takes these from the writer too.
-func resolveAvro(writer, reader *library.Schema, t reflect.Type, inferred bool) (*library.Schema, error) {
+func (t avroType) resolve(writer *library.Schema) (*library.Schema, error) {
+	reader := t.own
 	w, r := writer.Root(), reader.Root()
-	a := &avroAdapter{inferred: inferred, root: r, definitions: avroDefinitions{}, visited: map[[2]*avroNode]bool{},
+	a := &avroAdapter{inferred: t.inferred, root: r, definitions: avroDefinitions{}, visited: map[[2]*avroNode]bool{},
 		units: map[*avroNode]string{}, counted: map[*avroNode]bool{}, durations: map[*avroNode]bool{}}
 	a.definitions.add(w)
 	a.definitions.add(r)
-	for _, typed := range a.definitions.typedNodes(r, t) {
+	for _, typed := range a.definitions.typedNodes(r, t.goType) {
 		if typed.goType == reflect.TypeFor[time.Duration]() {
 			a.durations[typed.node] = typed.node.Type == "long" && typed.node.LogicalType == ""
 		} else if isInteger(typed.goType) {

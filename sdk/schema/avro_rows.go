@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"reflect"
 	"time"
 
 	library "github.com/twmb/avro"
@@ -34,23 +33,19 @@ const (
 
 // avroRows has the schemas of stored rows.
 type avroRows struct {
-	own      *library.Schema
-	goType   reflect.Type
-	inferred bool
+	avroType
 	// header begins the rows of own.
 	header []byte
 	// others maps the deflated schemas of other versions to their resolutions.
 	others cache.Cache[string, *library.Schema]
 }
 
-func (r *avroRows) init(own *library.Schema, t reflect.Type, inferred bool) error {
-	r.own = own
-	r.goType = t
-	r.inferred = inferred
+func (r *avroRows) init(t avroType) error {
+	r.avroType = t
 	r.others.Limit = rowVersionsMax
 	r.others.ErrorAge = func(error) time.Duration { return time.Minute }
 	var tree any
-	if err := unmarshalExactly([]byte(own.String()), &tree); err != nil {
+	if err := unmarshalExactly([]byte(r.own.String()), &tree); err != nil {
 		return err
 	}
 	// Aliases stay, for an earlier version of the program.
@@ -77,12 +72,12 @@ func (r *avroRows) cutOther(row []byte) (resolved *library.Schema, payload []byt
 	deflated := string(rest[size:][:length])
 	resolved, ok = r.others.Peek(deflated)
 	if !ok {
-		resolved, err = r.others.Get(context.Background(), deflated, func() (*library.Schema, error) { return r.resolve(deflated) })
+		resolved, err = r.others.Get(context.Background(), deflated, func() (*library.Schema, error) { return r.resolveDeflated(deflated) })
 	}
 	return resolved, rest[size:][length:], err
 }
 
-func (r *avroRows) resolve(deflated string) (*library.Schema, error) {
+func (r *avroRows) resolveDeflated(deflated string) (*library.Schema, error) {
 	text, err := io.ReadAll(io.LimitReader(flate.NewReaderDict(bytes.NewBufferString(deflated), []byte(rowDictionary)), format.SourceBytesMax))
 	if err != nil {
 		return nil, err
@@ -95,5 +90,5 @@ func (r *avroRows) resolve(deflated string) (*library.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	return resolveAvro(written, r.own, r.goType, r.inferred)
+	return r.resolve(written)
 }

@@ -29,10 +29,12 @@ const (
 // language is one of Avro, JSON Schema and Protobuf for the type T.
 type language[T any] struct {
 	kind format.Type
+	// dialect describes T for infer and bind.
+	dialect dialect
 	// infer returns the schema of T. name is that of the option Name.
-	infer func(name string) (format.Source, error)
+	infer func(d *description, name string) (format.Source, error)
 	// bind returns the serializer of T for its schema, which is inferred or the user's.
-	bind func(own format.Schema, inferred bool) (serializer[T], error)
+	bind func(d *description, own format.Schema, inferred bool) (serializer[T], error)
 }
 
 // serializer converts between T and payloads. It is safe for concurrent use.
@@ -80,6 +82,7 @@ type (
 type codec[T any] struct {
 	registry *Registry
 	language language[T]
+	goType   *description
 	options  options
 	source   format.Source
 	// mistake is the error of each use, or nil.
@@ -94,7 +97,7 @@ type codec[T any] struct {
 }
 
 func newCodec[T any](r *Registry, l language[T], given []Option) sdk.Codec[T] {
-	c := &codec[T]{registry: r, language: l}
+	c := &codec[T]{registry: r, language: l, goType: describe(reflect.TypeFor[T](), l.dialect)}
 	c.binding.ErrorAge = errorAge
 	c.rechecker = c.recheckAll
 	c.registrations.ErrorAge = errorAge
@@ -126,7 +129,7 @@ func (c *codec[T]) prepare(given []Option) (err error) {
 	}
 	c.source = format.Source{Type: c.language.kind, Text: c.options.text}
 	if c.options.text == "" {
-		c.source, err = c.language.infer(c.options.name)
+		c.source, err = c.language.infer(c.goType, c.options.name)
 	}
 	if err == nil && len(c.options.references) == 0 {
 		_, err = c.bind(c.source)
@@ -140,7 +143,7 @@ func (c *codec[T]) bind(source format.Source) (b *binding[T], err error) {
 	if err != nil {
 		return nil, fmt.Errorf("its schema is not valid: %w", err)
 	}
-	b.serializer, err = c.language.bind(b.schema, c.options.text == "")
+	b.serializer, err = c.language.bind(c.goType, b.schema, c.options.text == "")
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package schema
 
 import (
 	"fmt"
-	"reflect"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -15,33 +14,8 @@ import (
 // itemBytesMax limits the memory for the items of one record's arrays and maps.
 const itemBytesMax = 512 << 20
 
-// largestItem returns the most bytes that one item of a slice or map within a type takes, with what
-// its pointers lead to.
-func largestItem(t reflect.Type, seen map[reflect.Type]bool) (largest uintptr) {
-	largest = 8
-	if seen[t] {
-		return largest
-	}
-	seen[t] = true
-	switch t.Kind() {
-	case reflect.Slice, reflect.Map, reflect.Pointer, reflect.Array:
-		largest = max(t.Elem().Size(), largestItem(t.Elem(), seen))
-	case reflect.Interface:
-		largest = 64
-	case reflect.Struct:
-		for f := range t.Fields() {
-			if f.IsExported() || f.Anonymous {
-				largest = max(largest, largestItem(f.Type, seen))
-			}
-		}
-	}
-	return largest
-}
-
-// itemsMaxOf returns how many items a record may have that is read into a T.
-func itemsMaxOf[T any]() int {
-	return int(itemBytesMax / largestItem(reflect.TypeFor[T](), map[reflect.Type]bool{}))
-}
+// itemsMax returns how many items a record may have that is read into the type.
+func (d *description) itemsMax() int { return int(itemBytesMax / d.largestItem) }
 
 func errTooManyItems(most int) error {
 	return fmt.Errorf("the record has more than %d items, which would take too much memory", most)

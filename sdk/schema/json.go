@@ -17,26 +17,24 @@ import (
 // compatible change, and a removed one is not. With the option Text, each value is checked against
 // that schema before it is written. Properties that T lacks are skipped.
 func JSON[T any](r *Registry, options ...Option) sdk.Codec[T] {
-	return newCodec(r, language[T]{kind: format.JSON, infer: inferJSON[T], bind: bindJSON[T]}, options)
+	return newCodec(r, language[T]{kind: format.JSON, dialect: jsonDialect, infer: inferJSON, bind: bindJSON[T]}, options)
 }
 
 type jsonSerializer[T any] struct {
+	goType *description
 	// contract is nil if the schema is that of T.
 	contract format.Message
 }
 
-func bindJSON[T any](own format.Schema, inferred bool) (serializer[T], error) {
-	if err := checkEmbedded(reflect.TypeFor[T](), "json", map[reflect.Type]bool{}); err != nil {
-		return nil, err
+func bindJSON[T any](d *description, own format.Schema, inferred bool) (serializer[T], error) {
+	if d.loss != nil || inferred {
+		return jsonSerializer[T]{goType: d}, d.loss
 	}
-	if inferred {
-		return jsonSerializer[T]{}, nil
-	}
-	if _, err := inferJSON[T](""); errors.Is(err, errOpaque) {
+	if _, err := inferJSON(d, ""); errors.Is(err, errOpaque) {
 		return nil, err
 	}
 	contract, err := own.Message(nil)
-	return jsonSerializer[T]{contract}, err
+	return jsonSerializer[T]{d, contract}, err
 }
 
 func (jsonSerializer[T]) indexes() []int { return nil }
@@ -57,14 +55,14 @@ func (s jsonSerializer[T]) appendPayload(dst []byte, value T) ([]byte, error) {
 }
 
 func (s jsonSerializer[T]) reader(writer format.Schema) (readFunc[T], error) {
-	names, itemsMax := spellingsOf(writer), itemsMaxOf[T]()
+	names, itemsMax := spellingsOf(writer), s.goType.itemsMax()
 	return func(_ []int, payload []byte) (none T, err error) {
 		if err := checkJSONItems(payload, itemsMax); err != nil {
 			return none, err
 		}
 		value, err := s.decodeStored(payload)
 		if err == nil {
-			err = names.check(payload, reflect.TypeFor[T]())
+			err = names.check(payload, s.goType)
 		}
 		if err != nil {
 			return none, err

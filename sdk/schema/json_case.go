@@ -28,8 +28,8 @@ func foldCase(name string) string { return strings.ToLower(strings.ToUpper(name)
 
 func (s spellings) isOther(name string) bool { return !s.exact[name] && s.folded[foldCase(name)] }
 
-// check refuses valid JSON in which another spelling of a property would set a field of t.
-func (s spellings) check(payload []byte, t reflect.Type) error {
+// check refuses valid JSON in which another spelling of a property would set a field.
+func (s spellings) check(payload []byte, d *description) error {
 	if !s.mayHaveOther(payload) {
 		return nil
 	}
@@ -37,7 +37,7 @@ func (s spellings) check(payload []byte, t reflect.Type) error {
 	if err := unmarshalExactly(payload, &tree); err != nil {
 		return err
 	}
-	return s.checkValue(tree, t, map[reflect.Type]map[string]reflect.Type{})
+	return s.checkValue(tree, d.root, d)
 }
 
 // mayHaveOther looks at the strings before colons, which spares most records a second decoding.
@@ -63,24 +63,17 @@ func (s spellings) mayHaveOther(payload []byte) bool {
 	return false
 }
 
-// checkValue keeps the types of each struct's fields in structs, by their folded names.
-func (s spellings) checkValue(value any, t reflect.Type, structs map[reflect.Type]map[string]reflect.Type) error {
+func (s spellings) checkValue(value any, t reflect.Type, d *description) error {
 	t = withoutPointers(t)
-	if t.Kind() == reflect.Struct && structs[t] == nil {
-		structs[t] = map[string]reflect.Type{}
-		for _, f := range jsonFields(t) {
-			structs[t][foldCase(f.name)] = f.Type
-		}
-	}
 	items, _ := value.([]any)
 	for i := 0; i < len(items) && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array); i++ {
-		if err := s.checkValue(items[i], t.Elem(), structs); err != nil {
+		if err := s.checkValue(items[i], t.Elem(), d); err != nil {
 			return err
 		}
 	}
 	properties, _ := value.(object)
 	for name, inner := range properties {
-		target := structs[t][foldCase(name)]
+		target := d.structs[t].byName[foldCase(name)].Type
 		switch {
 		case t.Kind() == reflect.Map:
 			target = t.Elem()
@@ -89,7 +82,7 @@ func (s spellings) checkValue(value any, t reflect.Type, structs map[reflect.Typ
 		case s.isOther(name):
 			return fmt.Errorf("the property %.100q differs only in case from one of its schema, and would be read as that", name)
 		}
-		if err := s.checkValue(inner, target, structs); err != nil {
+		if err := s.checkValue(inner, target, d); err != nil {
 			return err
 		}
 	}

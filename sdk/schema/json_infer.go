@@ -20,11 +20,11 @@ import (
 // object is an object of a schema in JSON.
 type object = map[string]any
 
-// inferJSON returns a schema of draft 7 that accepts all that encoding/json writes for a T.
+// inferJSON returns a schema of draft 7 that accepts all that encoding/json writes for a type.
 // google/jsonschema-go refuses recursive types, and its schemas refuse a []byte and a nil map.
-func inferJSON[T any](name string) (format.Source, error) {
-	t := withoutPointers(reflect.TypeFor[T]())
-	in := &jsonInference{open: map[reflect.Type]bool{}, names: map[reflect.Type]string{}, definitions: object{}}
+func inferJSON(d *description, name string) (format.Source, error) {
+	t := withoutPointers(d.root)
+	in := &jsonInference{structs: d.structs, open: map[reflect.Type]bool{}, names: map[reflect.Type]string{}, definitions: object{}}
 	root, err := in.schemaOf(t)
 	if err != nil {
 		return format.Source{}, err
@@ -44,16 +44,10 @@ func inferJSON[T any](name string) (format.Source, error) {
 	return format.Source{Type: format.JSON, Text: string(text)}, err
 }
 
-func withoutPointers(t reflect.Type) reflect.Type {
-	for t.Kind() == reflect.Pointer && t.Name() == "" {
-		t = t.Elem()
-	}
-	return t
-}
-
 const definitionsPath = "#/definitions/"
 
 type jsonInference struct {
+	structs map[reflect.Type]structType
 	// open has the types whose schemas are being made.
 	open map[reflect.Type]bool
 	// names has the types that contain themselves. Only these are in definitions.
@@ -67,7 +61,7 @@ func (in *jsonInference) schemaOf(t reflect.Type) (object, error) {
 	}
 	if in.names[t] == "" {
 		in.open[t] = t.Name() != "" // each cycle has a named type
-		s, err := in.describe(t)
+		s, err := in.define(t)
 		delete(in.open, t)
 		if err != nil || in.names[t] == "" {
 			return s, err
@@ -81,7 +75,7 @@ func implements[I any](t reflect.Type) bool {
 	return reflect.PointerTo(t).Implements(reflect.TypeFor[I]())
 }
 
-func (in *jsonInference) describe(t reflect.Type) (object, error) {
+func (in *jsonInference) define(t reflect.Type) (object, error) {
 	switch kind := t.Kind(); {
 	case t == reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}, nil
@@ -96,25 +90,25 @@ func (in *jsonInference) describe(t reflect.Type) (object, error) {
 	case kind == reflect.Bool:
 		return object{"type": "boolean"}, nil
 	case isInteger(t):
-		return describeInteger(t), nil
+		return integerSchema(t), nil
 	case kind == reflect.Float32, kind == reflect.Float64:
 		return object{"type": "number"}, nil
 	case kind == reflect.Struct:
-		return in.describeStruct(t)
+		return in.structSchema(t)
 	case kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8 &&
 		!implements[json.Marshaler](t.Elem()) && !implements[encoding.TextMarshaler](t.Elem()):
 		return orNull(object{"type": "string"}), nil
 	case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Array, kind == reflect.Map && isJSONKey(t.Key()):
-		return in.describeContainer(t)
+		return in.containerSchema(t)
 	}
 	return nil, fmt.Errorf("JSON has no form for a %v", t)
 }
 
 func isInteger(t reflect.Type) bool { return t.Kind() >= reflect.Int && t.Kind() <= reflect.Uintptr }
 
-// describeInteger gives an integer its bounds, so that a registry refuses a narrower type. Those of
+// integerSchema gives an integer its bounds, so that a registry refuses a narrower type. Those of
 // 64 bits are left out: other languages would round them, and their schemas have none.
-func describeInteger(t reflect.Type) object {
+func integerSchema(t reflect.Type) object {
 	s, signed := object{"type": "integer"}, t.Kind() <= reflect.Int64
 	if !signed {
 		s["minimum"] = 0
@@ -133,7 +127,7 @@ func isJSONKey(t reflect.Type) bool {
 	return t.Kind() == reflect.String || isInteger(t) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
-func (in *jsonInference) describeContainer(t reflect.Type) (object, error) {
+func (in *jsonInference) containerSchema(t reflect.Type) (object, error) {
 	element, err := in.schemaOf(t.Elem())
 	switch {
 	case err != nil:
@@ -158,17 +152,17 @@ func orNull(s object) object {
 	return object{"oneOf": []any{object{"type": "null"}, s}}
 }
 
-func (in *jsonInference) describeStruct(t reflect.Type) (object, error) {
-	if err := checkVisible(t, "json"); err != nil {
+func (in *jsonInference) structSchema(t reflect.Type) (object, error) {
+	if err := in.structs[t].opaque; err != nil {
 		return nil, err
 	}
 	properties := object{}
-	for _, f := range jsonFields(t) {
+	for _, f := range in.structs[t].fields {
 		s, err := in.schemaOf(f.Type)
 		if err != nil {
 			return nil, fmt.Errorf("the field %s of %v: %w", f.Name, t, err)
 		}
-		if f.isQuoted() {
+		if isQuoted(f) {
 			s = object{"type": "string"}
 			if f.Type.Kind() == reflect.Pointer {
 				s = orNull(s)
@@ -179,61 +173,41 @@ func (in *jsonInference) describeStruct(t reflect.Type) (object, error) {
 	return object{"type": "object", "properties": properties, "additionalProperties": false}, nil
 }
 
-// jsonField is a field that encoding/json writes.
-type jsonField struct {
-	reflect.StructField
-	name    string
-	options []string
-	tagged  bool
-}
-
-func (f jsonField) isQuoted() bool {
+func isQuoted(f field) bool {
 	t := f.Type
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
 	scalar := isInteger(t) || slices.Contains([]reflect.Kind{reflect.Bool, reflect.Float32, reflect.Float64}, t.Kind())
-	return slices.Contains(f.options, "string") && (scalar || t == reflect.TypeFor[json.Number]()) && !implements[json.Marshaler](t)
+	return f.has("string") && (scalar || t == reflect.TypeFor[json.Number]()) && !implements[json.Marshaler](t)
 }
 
-// jsonFields returns the fields of a struct and of those that it embeds. Of several with one name,
-// the least nested counts, and among these one with a tag. encoding/json writes none if that leaves
-// several, so the one that is returned then does no harm.
-func jsonFields(root reflect.Type) (all []jsonField) {
-	seen := map[reflect.Type]bool{root: true}
-	for level := []reflect.Type{root}; len(level) > 0; {
-		var next []reflect.Type
-		outer := len(all)
-		for _, t := range level {
-			for field := range t.Fields() {
-				f, inner := newJSONField(field), withoutPointers(field.Type)
-				embeds := field.Anonymous && inner.Kind() == reflect.Struct
-				switch i := slices.IndexFunc(all, func(other jsonField) bool { return other.name == f.name }); {
-				case field.Tag.Get("json") == "-", !field.IsExported() && !embeds:
-				case embeds && !f.tagged:
-					if !seen[inner] {
-						next = append(next, inner)
-					}
-					seen[inner] = true
-				case i < 0:
-					all = append(all, f)
-				case i >= outer && f.tagged:
-					all[i] = f
-				}
-			}
-		}
-		level = next
-	}
-	return all
-}
+// jsonDialect has the rules of encoding/json.
+var jsonDialect = dialect{key: "json", isName: isJSONName, promotes: promotesInJSON, choose: chooseJSONFields}
 
-func newJSONField(field reflect.StructField) jsonField {
-	tag := strings.Split(field.Tag.Get("json"), ",")
-	invalid := func(r rune) bool {
+func isJSONName(name string) bool {
+	return !strings.ContainsFunc(name, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", r)
+	})
+}
+
+func promotesInJSON(f field) bool { return f.Anonymous && f.isStruct() && !f.tagged }
+
+// chooseJSONFields takes the least nested field of a name, and among these one with a tag.
+// encoding/json writes none if that leaves several, so the one that is chosen then does no harm.
+func chooseJSONFields(all []field) structType {
+	s := structType{byName: map[string]field{}}
+	for _, f := range all {
+		switch i := slices.IndexFunc(s.fields, func(other field) bool { return other.name == f.name }); {
+		case !f.isWritten(), !f.IsExported() && !f.isStruct(), promotesInJSON(f):
+		case i < 0:
+			s.fields = append(s.fields, f)
+		case s.fields[i].depth == f.depth && f.tagged:
+			s.fields[i] = f
+		}
 	}
-	if strings.ContainsFunc(tag[0], invalid) {
-		tag[0] = ""
+	for _, f := range s.fields {
+		s.byName[foldCase(f.name)] = f
 	}
-	return jsonField{StructField: field, name: cmp.Or(tag[0], field.Name), options: tag[1:], tagged: tag[0] != ""}
+	return s
 }

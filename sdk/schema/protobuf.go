@@ -25,7 +25,8 @@ import (
 // the subject, except for the well-known ones. A record is read if its message has the name of T,
 // in any package. Fields that T lacks are kept as unknown fields.
 func Protobuf[T proto.Message](r *Registry, options ...Option) sdk.Codec[T] {
-	return newCodec(r, language[T]{kind: format.Protobuf, infer: inferProtobuf[T], bind: bindProtobuf[T]}, options)
+	// The descriptor has the fields. The description gives only the size of items, as in any dialect.
+	return newCodec(r, language[T]{kind: format.Protobuf, dialect: jsonDialect, infer: inferProtobuf[T], bind: bindProtobuf[T]}, options)
 }
 
 // messageType returns the type of a generated message.
@@ -41,7 +42,7 @@ func messageType[T proto.Message]() (t protoreflect.MessageType, err error) {
 	return t, nil
 }
 
-func inferProtobuf[T proto.Message](name string) (format.Source, error) {
+func inferProtobuf[T proto.Message](_ *description, name string) (format.Source, error) {
 	t, err := messageType[T]()
 	switch {
 	case err != nil:
@@ -110,18 +111,19 @@ func protobufRequest(source format.Source, register func(name string, file reque
 }
 
 type protobufSerializer[T proto.Message] struct {
-	message protoreflect.MessageType
-	path    []int
-	own     format.Schema
+	message  protoreflect.MessageType
+	path     []int
+	own      format.Schema
+	itemsMax int
 }
 
-func bindProtobuf[T proto.Message](own format.Schema, _ bool) (serializer[T], error) {
+func bindProtobuf[T proto.Message](d *description, own format.Schema, _ bool) (serializer[T], error) {
 	t, err := messageType[T]()
 	if err != nil {
 		return nil, err
 	}
 	path, err := own.FindMessage(string(t.Descriptor().FullName()))
-	return protobufSerializer[T]{t, path, own}, err
+	return protobufSerializer[T]{t, path, own, d.itemsMax()}, err
 }
 
 func (s protobufSerializer[T]) indexes() []int { return s.path }
@@ -133,10 +135,10 @@ func (s protobufSerializer[T]) appendPayload(dst []byte, value T) ([]byte, error
 func (s protobufSerializer[T]) reader(writer format.Schema) (readFunc[T], error) {
 	own := s.message.Descriptor()
 	usual, err := writer.FindMessage(string(own.FullName()))
-	found, itemsMax := err == nil, itemsMaxOf[T]()
+	found := err == nil
 	doubtful := mayMisread(s.own, writer)
 	return func(indexes []int, payload []byte) (none T, err error) {
-		if err := checkProtobufItems(payload, own, itemsMax); err != nil {
+		if err := checkProtobufItems(payload, own, s.itemsMax); err != nil {
 			return none, err
 		}
 		isUsual := found && (slices.Equal(indexes, usual) || len(indexes) == 0 && slices.Equal(usual, []int{0}))
