@@ -2,6 +2,7 @@ package jetstream
 
 import (
 	"encoding/json"
+	"math"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -24,8 +25,8 @@ func (s *Stream) publishUsage(c stage.Context) {
 	if !s.active {
 		return
 	}
-	_, bytes := s.content.Totals()
-	now := usage{inMemory: s.definition.Stream.Storage == server.MemoryStorage, consumers: len(s.consumers), bytes: bytes}
+	_, bytes := s.index.content.Totals()
+	now := usage{inMemory: s.replica.definition.Stream.Storage == server.MemoryStorage, consumers: len(s.consumers.byName), bytes: bytes}
 	if s.usage != now || !s.usageShown {
 		s.usage = now
 		s.usageShown = true
@@ -55,7 +56,7 @@ func (a *Streams) accountInfo(c stage.Context, m *message.NATSMessage, img *imag
 			continue
 		}
 		left++
-		a.ask(c, message.StreamsAt(b.ID), &message.StreamRequest{Subject: accountSubject}, gatherTimeout, func(_ stage.Context, answer any) {
+		a.asked.onAnswer(c.Ask(message.StreamsAt(b.ID), &message.StreamRequest{Subject: accountSubject}, gatherTimeout), func(_ stage.Context, answer any) {
 			var t server.JetStreamTier
 			if r, ok := answer.(*message.StreamResponse); ok && r.Code == message.OK {
 				_ = json.Unmarshal(r.Data, &t) // without an answer, its streams are missing
@@ -68,16 +69,12 @@ func (a *Streams) accountInfo(c stage.Context, m *message.NATSMessage, img *imag
 
 // answerUsage answers another node with the totals of the streams that this node leads.
 func answerUsage(c stage.Context) {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	img := imageOf(c)
 	if img == nil {
 		c.Answer(c.Caller(), &message.StreamResponse{Code: message.NotLeaderOrFollower})
 		return
 	}
-	data, err := json.Marshal(ownUsage(c, img))
-	if err != nil {
-		c.Fail(err)
-	}
-	c.Answer(c.Caller(), &message.StreamResponse{Data: data})
+	c.Answer(c.Caller(), &message.StreamResponse{Data: encode(c, ownUsage(c, img))})
 }
 
 func ownUsage(c stage.Context, img *image.Image) (t server.JetStreamTier) {
@@ -97,4 +94,44 @@ func ownUsage(c stage.Context, img *image.Image) (t server.JetStreamTier) {
 		}
 	}
 	return t
+}
+
+// queueChanged reports to Streams how many bytes a stream of its node has queued.
+type queueChanged struct {
+	id    message.PartitionID
+	bytes int
+}
+
+// nodeQueued is what Streams publishes: the sum of these reports.
+type nodeQueued int
+
+// reportQueued reports the stream's queue if it has changed by a step.
+func (s *Stream) reportQueued(c stage.Context) {
+	if bytes := s.publisher.Backlog(); bytes != s.carried.queued {
+		s.carried.queued = bytes
+		c.Send(message.StreamsAt(c.Self().Node), &queueChanged{s.replica.id, bytes})
+	}
+}
+
+func (a *Streams) queueChanged(c stage.Context, m *queueChanged) {
+	a.queues[m.id] = m.bytes
+	if m.bytes == 0 {
+		delete(a.queues, m.id)
+	}
+	sum := 0
+	for _, bytes := range a.queues {
+		sum += bytes
+	}
+	c.Publish(nodeQueued(sum))
+}
+
+// nodeQueues returns the node's limit for its queues, and what the other streams have queued. own
+// is what this one has reported.
+func nodeQueues(c stage.Context, own int) (limit, others int) {
+	limit = math.MaxInt
+	if l := listenerOf(c); l != nil {
+		limit = l.QueueBytes()
+	}
+	all, _ := c.Published(message.StreamsAt(c.Self().Node)).(nodeQueued)
+	return limit, max(int(all)-own, 0)
 }

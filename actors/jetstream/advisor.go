@@ -2,6 +2,8 @@ package jetstream
 
 import (
 	"bytes"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -9,12 +11,13 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
 // advisor publishes the advisories about one stream and its consumers.
 type advisor struct {
-	stream string
+	replica *replica
 	// advised is what was last reported of each consumer.
 	advised map[string]advised
 }
@@ -27,50 +30,34 @@ type advised struct {
 
 // about returns the subject of an advisory about a consumer.
 func (a *advisor) about(prefix, consumer string) string {
-	return prefix + "." + a.stream + "." + consumer
+	return prefix + "." + a.replica.name + "." + consumer
 }
 
-func (a *advisor) setAdvised(name string, state advised) {
-	if a.advised == nil {
-		a.advised = map[string]advised{}
-	}
-	a.advised[name] = state
-}
-
-// inheritPauses notes the pauses of a new leader's consumers. An earlier leader has reported them.
-func (a *advisor) inheritPauses(consumers map[string]*consumer.Consumer, now time.Time) {
+// leaderElected reports that this node leads a replicated stream and its consumers from now on. It
+// notes their pauses, which an earlier leader has reported.
+func (a *advisor) leaderElected(c stage.Context, consumers map[string]*consumer.Consumer) {
 	for name, k := range consumers {
-		if until := pausedUntil(k, now); !until.IsZero() {
-			a.setAdvised(name, advised{paused: until})
+		if until := pausedUntil(k, c.Now()); !until.IsZero() {
+			a.advised[name] = advised{paused: until}
 		}
 	}
-}
-
-// leaderElected reports that this node leads the stream and its consumers from now on. cluster may
-// be nil.
-func (a *advisor) leaderElected(c stage.Context, consumers []string, cluster *server.ClusterInfo) {
+	if len(a.replica.leadership.Replicas) <= 1 {
+		return
+	}
 	var peers []*server.PeerInfo
-	if cluster != nil {
+	if cluster := a.replica.clusterInfo(c); cluster != nil {
 		peers = append([]*server.PeerInfo{{Name: cluster.Leader, Current: true}}, cluster.Replicas...)
 	}
 	leader := NodeName(c.Self().Node)
-	advise(c, server.JSAdvisoryStreamLeaderElectedPre+"."+a.stream, server.JSStreamLeaderElectedAdvisoryType, func(e server.TypedEvent) any {
-		return server.JSStreamLeaderElectedAdvisory{TypedEvent: e, Stream: a.stream, Leader: leader, Replicas: peers}
+	advise(c, server.JSAdvisoryStreamLeaderElectedPre+"."+a.replica.name, server.JSStreamLeaderElectedAdvisoryType, func(e server.TypedEvent) any {
+		return server.JSStreamLeaderElectedAdvisory{TypedEvent: e, Stream: a.replica.name, Leader: leader, Replicas: peers}
 	})
-	for _, name := range consumers {
+	for _, name := range slices.Sorted(maps.Keys(consumers)) {
 		subject := a.about(server.JSAdvisoryConsumerLeaderElectedPre, name)
 		advise(c, subject, server.JSConsumerLeaderElectedAdvisoryType, func(e server.TypedEvent) any {
-			return server.JSConsumerLeaderElectedAdvisory{TypedEvent: e, Stream: a.stream, Consumer: name, Leader: leader, Replicas: peers}
+			return server.JSConsumerLeaderElectedAdvisory{TypedEvent: e, Stream: a.replica.name, Consumer: name, Leader: leader, Replicas: peers}
 		})
 	}
-}
-
-// batchAbandoned reports that an atomic batch was given up.
-func (a *advisor) batchAbandoned(c stage.Context, id string, reason server.BatchAbandonReason) {
-	subject := server.JSAdvisoryStreamBatchAbandonedPre + "." + a.stream
-	advise(c, subject, server.JSStreamBatchAbandonedAdvisoryType, func(e server.TypedEvent) any {
-		return server.JSStreamBatchAbandonedAdvisory{TypedEvent: e, Stream: a.stream, BatchId: id, Reason: reason}
-	})
 }
 
 func (a *advisor) consumerCreated(c stage.Context, name string) {
@@ -84,7 +71,7 @@ func (a *advisor) consumerDeleted(c stage.Context, name string) {
 
 func (a *advisor) consumerAction(c stage.Context, prefix, name string, action server.ActionAdvisoryType) {
 	advise(c, a.about(prefix, name), server.JSConsumerActionAdvisoryType, func(e server.TypedEvent) any {
-		return server.JSConsumerActionAdvisory{TypedEvent: e, Stream: a.stream, Consumer: name, Action: action}
+		return server.JSConsumerActionAdvisory{TypedEvent: e, Stream: a.replica.name, Consumer: name, Action: action}
 	})
 }
 
@@ -93,7 +80,7 @@ func (a *advisor) deliveriesExceeded(c stage.Context, name string, exceeded []co
 	for _, m := range exceeded {
 		subject := a.about(server.JSAdvisoryConsumerMaxDeliveryExceedPre, name)
 		advise(c, subject, server.JSConsumerDeliveryExceededAdvisoryType, func(e server.TypedEvent) any {
-			return server.JSConsumerDeliveryExceededAdvisory{TypedEvent: e, Stream: a.stream, Consumer: name,
+			return server.JSConsumerDeliveryExceededAdvisory{TypedEvent: e, Stream: a.replica.name, Consumer: name,
 				StreamSeq: m.Sequence, Deliveries: uint64(m.Times)}
 		})
 	}
@@ -126,7 +113,7 @@ func (a *advisor) ackReceived(c stage.Context, k *consumer.Consumer, at string, 
 	if term {
 		subject := a.about(server.JSAdvisoryConsumerMsgTerminatedPre, k.Name)
 		advise(c, subject, server.JSConsumerDeliveryTerminatedAdvisoryType, func(e server.TypedEvent) any {
-			return server.JSConsumerDeliveryTerminatedAdvisory{TypedEvent: e, Stream: a.stream, Consumer: k.Name,
+			return server.JSConsumerDeliveryTerminatedAdvisory{TypedEvent: e, Stream: a.replica.name, Consumer: k.Name,
 				Deliveries: place[0], StreamSeq: place[1], ConsumerSeq: place[2], Reason: string(bytes.TrimSpace(data[len(server.AckTerm):]))}
 		})
 		return
@@ -137,13 +124,13 @@ func (a *advisor) ackReceived(c stage.Context, k *consumer.Consumer, at string, 
 	}
 	if !nak {
 		advise(c, a.about(server.JSMetricConsumerAckPre, k.Name), server.JSConsumerAckMetricType, func(e server.TypedEvent) any {
-			return server.JSConsumerAckMetric{TypedEvent: e, Stream: a.stream, Consumer: k.Name,
+			return server.JSConsumerAckMetric{TypedEvent: e, Stream: a.replica.name, Consumer: k.Name,
 				Deliveries: place[0], StreamSeq: place[1], ConsumerSeq: place[2], Delay: int64(c.Now().Sub(delivered))}
 		})
 		return
 	}
 	advise(c, a.about(server.JSAdvisoryConsumerMsgNakPre, k.Name), server.JSConsumerDeliveryNakAdvisoryType, func(e server.TypedEvent) any {
-		return server.JSConsumerDeliveryNakAdvisory{TypedEvent: e, Stream: a.stream, Consumer: k.Name,
+		return server.JSConsumerDeliveryNakAdvisory{TypedEvent: e, Stream: a.replica.name, Consumer: k.Name,
 			Deliveries: place[0], StreamSeq: place[1], ConsumerSeq: place[2]}
 	})
 }
@@ -166,10 +153,10 @@ func (a *advisor) checkState(c stage.Context, k *consumer.Consumer, why string) 
 	if now == before {
 		return
 	}
-	a.setAdvised(k.Name, now)
+	a.advised[k.Name] = now
 	if !now.paused.Equal(before.paused) {
 		advise(c, a.about(server.JSAdvisoryConsumerPausePre, k.Name), server.JSConsumerPauseAdvisoryType, func(e server.TypedEvent) any {
-			pause := server.JSConsumerPauseAdvisory{TypedEvent: e, Stream: a.stream, Consumer: k.Name, Paused: !now.paused.IsZero()}
+			pause := server.JSConsumerPauseAdvisory{TypedEvent: e, Stream: a.replica.name, Consumer: k.Name, Paused: !now.paused.IsZero()}
 			if k.Config.PauseUntil != nil {
 				pause.PauseUntil = *k.Config.PauseUntil
 			}
@@ -186,15 +173,51 @@ func (a *advisor) checkState(c stage.Context, k *consumer.Consumer, why string) 
 	if before.pinned != "" {
 		subject := a.about(server.JSAdvisoryConsumerUnpinnedPre, k.Name)
 		advise(c, subject, server.JSConsumerGroupUnpinnedAdvisoryType, func(e server.TypedEvent) any {
-			return server.JSConsumerGroupUnpinnedAdvisory{TypedEvent: e, Account: server.DEFAULT_GLOBAL_ACCOUNT, Stream: a.stream,
+			return server.JSConsumerGroupUnpinnedAdvisory{TypedEvent: e, Account: server.DEFAULT_GLOBAL_ACCOUNT, Stream: a.replica.name,
 				Consumer: k.Name, Group: group, Reason: why}
 		})
 	}
 	if now.pinned != "" {
 		subject := a.about(server.JSAdvisoryConsumerPinnedPre, k.Name)
 		advise(c, subject, server.JSConsumerGroupPinnedAdvisoryType, func(e server.TypedEvent) any {
-			return server.JSConsumerGroupPinnedAdvisory{TypedEvent: e, Account: server.DEFAULT_GLOBAL_ACCOUNT, Stream: a.stream,
+			return server.JSConsumerGroupPinnedAdvisory{TypedEvent: e, Account: server.DEFAULT_GLOBAL_ACCOUNT, Stream: a.replica.name,
 				Consumer: k.Name, Group: group, PinnedClientId: now.pinned}
 		})
 	}
+}
+
+// advise publishes an advisory, unless nobody is subscribed to its subject. make gets the fields
+// that all advisories have. Streams can have advisories as messages.
+func advise(c stage.Context, subject, kind string, make func(e server.TypedEvent) any) {
+	i := listenerOf(c)
+	if i == nil || !i.Has(subject) {
+		return
+	}
+	data := encode(c, make(server.TypedEvent{Type: kind, ID: randomName(c, 22), Time: c.Now().UTC()}))
+	c.Send(message.NATSAt(c.Self().Node), &message.PublishNATS{Messages: []message.NATSMessage{{Subject: subject, Data: data}}, ToStreams: true})
+}
+
+// adviseStream reports that a stream was created, changed or deleted.
+func adviseStream(c stage.Context, prefix, name string, action server.ActionAdvisoryType) {
+	advise(c, prefix+"."+name, server.JSStreamActionAdvisoryType, func(e server.TypedEvent) any {
+		return server.JSStreamActionAdvisory{TypedEvent: e, Stream: name, Action: action}
+	})
+}
+
+// adviseAbandoned reports that an atomic batch was given up.
+func adviseAbandoned(c stage.Context, stream, id string, reason server.BatchAbandonReason) {
+	subject := server.JSAdvisoryStreamBatchAbandonedPre + "." + stream
+	advise(c, subject, server.JSStreamBatchAbandonedAdvisoryType, func(e server.TypedEvent) any {
+		return server.JSStreamBatchAbandonedAdvisory{TypedEvent: e, Stream: stream, BatchId: id, Reason: reason}
+	})
+}
+
+// adviseRequest reports a request of JetStream's API with its response.
+func adviseRequest(c stage.Context, q *message.NATSMessage, response []byte) {
+	if strings.HasPrefix(q.Subject, "$JS.API.STREAM.MSG.GET.") { // the response has a stored message
+		return
+	}
+	advise(c, server.JSAuditAdvisory, server.JSAPIAuditType, func(e server.TypedEvent) any {
+		return server.JSAPIAudit{TypedEvent: e, Server: NodeName(c.Self().Node), Subject: q.Subject, Request: string(q.Data), Response: string(response)}
+	})
 }

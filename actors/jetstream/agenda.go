@@ -115,6 +115,45 @@ func (a *agenda) concerned(m index.Message) (all []*consumer.Consumer) {
 	return all
 }
 
+// removed reports a removed message to the consumers that are or were for it.
+func (a *agenda) removed(m index.Message) {
+	for _, k := range a.concerned(m) {
+		k.Removed(m)
+	}
+}
+
+// endTurn notes when a consumer that has had a turn needs the next one.
+func (a *agenda) endTurn(k *consumer.Consumer, now time.Time) {
+	a.setDue(k.Name, consumerDue(k, now))
+	if k.TurnEnded() {
+		a.wake(k.Name)
+	}
+}
+
+// inactiveCheck is how often consumers are checked that are deleted when nobody uses them. Those
+// with a short time for that are checked more often.
+const (
+	inactiveCheck    = 500 * time.Millisecond
+	inactiveCheckMin = 10 * time.Millisecond
+)
+
+// consumerDue is when a consumer has something to do next; zero: never. Those that are checked
+// regularly are checked at the same times, which saves timers.
+func consumerDue(k *consumer.Consumer, now time.Time) time.Time {
+	due := k.Due(now)
+	if k.Config.InactiveThreshold > 0 || k.IsPush() {
+		step := inactiveCheck
+		if threshold := k.Config.InactiveThreshold; threshold > 0 {
+			step = max(min(step, threshold/2), inactiveCheckMin)
+		}
+		check := now.Truncate(step).Add(step)
+		if due.IsZero() || check.Before(due) {
+			return check
+		}
+	}
+	return due
+}
+
 // setDue sets when a consumer has to be looked at again; zero: never.
 func (a *agenda) setDue(name string, due time.Time) {
 	e := a.entries[name]
@@ -132,9 +171,6 @@ func (a *agenda) setDue(name string, due time.Time) {
 
 // nextDue is when takeDue has something to return next; zero: never.
 func (a *agenda) nextDue() time.Time {
-	if a.byDue == nil {
-		return time.Time{}
-	}
 	if e, ok := a.byDue.Min(); ok {
 		return e.due
 	}

@@ -31,8 +31,8 @@ const (
 // agesByArrival reports whether the arrival counts for records with old timestamps, too. In a topic
 // of Kafka's clients whose messages do not expire, they are the times of events, as for Kafka's
 // consumers. Mirrors and backups have the times of another stream.
-func (s *Stream) agesByArrival() bool {
-	d := &s.definition
+func (r *replica) agesByArrival() bool {
+	d := &r.definition
 	return (!d.Shared || d.Stream.MaxAge > 0 || d.Stream.AllowMsgTTL) && d.Stream.Mirror == nil && !d.Restoring
 }
 
@@ -41,7 +41,7 @@ func (s *Stream) arrived(c stage.Context, r *content.Record, noted bool) {
 	switch {
 	case noted:
 		s.save(c, nil, saving.Arrivals)
-	case s.active && !s.arrivals.unsaved && (r.FromKafka && s.agesByArrival() || s.content.Arrivals.TimeOf(r.Sequence, -1) >= 0):
+	case s.active && !s.arrivals.unsaved && (r.FromKafka && s.replica.agesByArrival() || s.index.content.Arrivals.TimeOf(r.Sequence, -1) >= 0):
 		s.arrivals.unsaved = true
 		c.After(arrivalsPause, &saveArrivals{})
 	}
@@ -59,13 +59,13 @@ func (s *Stream) saveArrivals(c stage.Context) {
 func (s *Stream) restoreArrivals(c stage.Context) {
 	stored := s.arrivals.stored
 	s.arrivals.stored = ""
-	checked := uint64(s.follow.start) + 1
-	if c.Now().Sub(s.definition.Created) < newStreamAge {
+	checked := uint64(s.index.follow.start) + 1
+	if c.Now().Sub(s.replica.definition.Created) < newStreamAge {
 		checked = 0
 	}
-	noted, err := s.content.RestoreArrivals(stored, checked, c.Now(), !s.agesByArrival())
+	noted, err := s.index.content.RestoreArrivals(stored, checked, c.Now(), !s.replica.agesByArrival())
 	if err != nil {
-		c.Log().Error("stream: the stored arrival times cannot be read, the timestamps of records count", "stream", s.name, "err", err)
+		c.Log().Error("stream: the stored arrival times cannot be read, the timestamps of records count", "stream", s.replica.name, "err", err)
 	}
 	if noted {
 		s.save(c, nil, saving.Arrivals)

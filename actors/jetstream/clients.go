@@ -3,11 +3,25 @@ package jetstream
 import (
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
+	"github.com/troupe-broker/troupe/actors/jetstream/saving"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
+
+// listenerOf returns what this node's listener for NATS clients publishes; nil: nothing yet.
+func listenerOf(c stage.Context) message.NATSInterest {
+	l, _ := c.Published(message.NATSAt(c.Self().Node)).(message.NATSInterest)
+	return l
+}
+
+// interestOf returns the function that reports whether anybody is subscribed to a subject.
+func interestOf(c stage.Context) func(string) bool {
+	if l := listenerOf(c); l != nil {
+		return l.Has
+	}
+	return func(string) bool { return false }
+}
 
 // clientsOf returns the function that reports whether a consumer has a client at a subject. For a
 // pull consumer that is interest, since clients receive below an inbox with a wildcard. A push
@@ -36,14 +50,13 @@ func withheldAt(c stage.Context, stream string) func(string) bool {
 }
 
 // recheckPulls ends the waiting pulls of clients that have lost the right to read the stream.
-func (s *Stream) recheckPulls(c stage.Context) {
-	withheld := withheldAt(c, s.name)
-	for _, name := range s.order {
-		k := s.consumers[name]
+func (cs *consumers) recheckPulls(c stage.Context) {
+	withheld := withheldAt(c, cs.replica.name)
+	for _, name := range cs.order {
+		k := cs.byName[name]
 		k.DropRequests(func(to string) bool { return !withheld(to) })
-		s.deliver(k, k.EndAbandoned(withheld))
+		cs.reader.deliver(k, k.EndAbandoned(withheld))
 	}
-	s.advance(c)
 }
 
 // hasSubscriber reports whether a reader of the stream has exactly the subject and queue group.
@@ -55,23 +68,28 @@ func hasSubscriber(c stage.Context, d message.NATSDelivery) bool {
 // respondAfterDeliveries sends a response about consumers after the deliveries that it counts. A
 // client that has the response takes a delivered message that it has not received for lost, or the
 // consumer for empty.
-func (s *Stream) respondAfterDeliveries(c stage.Context, q *apiRequest, response any, counted ...*consumer.Consumer) {
+func (s *Stream) respondAfterDeliveries(c stage.Context, q *apiRequest, r *consumerResponse) {
+	if r.changed && isSaved(r.counted[0]) {
+		r.changed = false
+		s.save(c, func(c stage.Context) { s.respondAfterDeliveries(c, q, r) }, saving.Consumer(r.counted[0].Name)...)
+		return
+	}
 	respond := func(c stage.Context, _ *Record) {
-		s.sendOutgoing(c)
-		q.respond(c, response)
+		s.outbox.flush(c)
+		q.respond(c, r.response)
 	}
 	var owner any // a list does not wait for the object store
-	if len(counted) == 1 {
-		owner = counted[0]
+	if len(r.counted) == 1 {
+		owner = r.counted[0]
 	}
 	afterOutputs := func(c stage.Context) {
-		if !s.hasOutputs(owner) {
+		if !s.reader.hasOutputs(owner) {
 			respond(c, nil)
 			return
 		}
-		s.output(owner, 0, respond)
+		s.reader.queue(owner, 0, respond)
 	}
-	if slices.ContainsFunc(counted, func(k *consumer.Consumer) bool { return k.UnsavedTurns > 0 }) {
+	if slices.ContainsFunc(r.counted, func(k *consumer.Consumer) bool { return k.UnsavedTurns > 0 }) {
 		s.save(c, afterOutputs)
 		return
 	}
@@ -86,7 +104,7 @@ func reachesStream(c stage.Context, name string) bool {
 		return true
 	}
 	filter := "$JS.FC." + name + ".>"
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	img := imageOf(c)
 	if img == nil {
 		return false
 	}
@@ -94,4 +112,31 @@ func reachesStream(c stage.Context, name string) bool {
 		return l.Has(filter)
 	}
 	return l.HasSubscriber(filter, "")
+}
+
+// outbox has what leaves for clients at the end of a step.
+type outbox struct {
+	messages []message.NATSMessage
+	// refused is how many publishes were refused in this step.
+	refused int
+	// buffers are returned to their pool by the listener, when it has sent what is in them.
+	buffers [][]byte
+}
+
+// send publishes messages to clients, together with all others of this step.
+func (o *outbox) send(m ...message.NATSMessage) { o.messages = append(o.messages, m...) }
+
+// sendStatus publishes a message that has only a status, such as "404 Message Not Found".
+func (o *outbox) sendStatus(to, status string) {
+	o.send(message.NATSMessage{Subject: to, Header: statusHeader(status)})
+}
+
+func statusHeader(text string) []byte { return []byte("NATS/1.0 " + text + "\r\n\r\n") }
+
+// flush hands over what this step publishes.
+func (o *outbox) flush(c stage.Context) {
+	if len(o.messages) > 0 || o.refused > 0 {
+		c.Send(message.NATSAt(c.Self().Node), &message.PublishNATS{Messages: o.messages, Refused: o.refused, Buffers: o.buffers})
+		*o = outbox{}
+	}
 }

@@ -21,7 +21,7 @@ import (
 const requestNext = "$JS.API.CONSUMER.MSG.NEXT."
 
 // noResponders is what a NATS server answers if nobody is subscribed to a request's subject.
-const noResponders = "NATS/1.0 503\r\n\r\n"
+const noResponders = "503"
 
 // control handles the messages that a stream's leader takes itself: requests for messages,
 // acknowledgements, answers to flow control, and direct gets.
@@ -29,32 +29,25 @@ func (s *Stream) control(c stage.Context, m *message.NATSMessage) {
 	tokens := strings.Split(m.Subject, ".")
 	switch {
 	case tokens[1] == "ACK" && len(tokens) > 3:
-		s.ack(c, tokens[3], m)
+		s.applyAck(c, s.consumers.ack(c, tokens[3], m))
 	case tokens[1] == "FC" && len(tokens) > 3:
-		if k := s.consumers[tokens[3]]; k != nil {
-			a := k.FlowControl(c.Now(), m.Subject, receivedBy(m.Header))
-			s.acked(c, k, &a, nil)
-		}
+		s.applyAck(c, s.consumers.flowControl(c, tokens[3], m))
 	case tokens[1] == "SNAPSHOT":
-		s.transfer(c, tokens, m)
-	case m.Reply != "" && admission.RequiresHigherLevel(content.ParseHeader(m.Header)):
-		s.directStatus(m, levelStatus)
-	case strings.HasPrefix(m.Subject, requestNext) && len(tokens) > 6 && m.Reply != "":
-		k := s.consumers[tokens[6]]
-		if k == nil {
-			s.send(message.NATSMessage{Subject: m.Reply, Header: []byte(noResponders)})
-			return
+		if s.transfers.received(c, tokens, m) {
+			s.finishRestore(c)
 		}
-		s.deliver(k, k.Request(c.Now(), m.Reply, m.Data, readersOf(c, s.name, s.interest(c))))
-		s.agenda.wake(k.Name)
+	case m.Reply != "" && admission.RequiresHigherLevel(content.ParseHeader(m.Header)):
+		s.reader.directStatus(m, levelStatus)
+	case strings.HasPrefix(m.Subject, requestNext) && len(tokens) > 6 && m.Reply != "":
+		s.consumers.pull(c, tokens[6], m)
 	case !strings.HasPrefix(m.Subject, directGetPrefix) || m.Reply == "":
 	case len(s.reader.outputs) >= outputsMax:
-		s.refused++
-		s.send(message.NATSMessage{Subject: m.Reply, Header: []byte("NATS/1.0 429 Too Many Requests\r\n\r\n")})
+		s.outbox.refused++
+		s.outbox.sendStatus(m.Reply, "429 Too Many Requests")
 	case s.publisher.IsPending(lastFor(m)):
 		s.publisher.Hold(&apiRequest{directGet: m})
 	default:
-		s.directGet(c, m)
+		s.reader.directGet(c, m)
 	}
 }
 
@@ -75,35 +68,68 @@ func lastFor(m *message.NATSMessage) string {
 	return last
 }
 
-// ack passes an acknowledgement to its consumer.
-func (s *Stream) ack(c stage.Context, name string, m *message.NATSMessage) {
-	k := s.consumers[name]
-	if k == nil || k.Config.AckPolicy == server.AckNone {
-		if m.Reply != "" { // the client waits for an answer
-			s.send(message.NATSMessage{Subject: m.Reply, Header: []byte(noResponders)})
-		}
+// pull passes a request for messages to its consumer.
+func (cs *consumers) pull(c stage.Context, name string, m *message.NATSMessage) {
+	k := cs.byName[name]
+	if k == nil {
+		cs.outbox.sendStatus(m.Reply, noResponders)
 		return
 	}
-	at, _, _ := strings.Cut(m.Subject, "@")
-	s.advisor.ackReceived(c, k, at, m.Data)
-	a := k.Ack(c.Now(), at, m.Reply, m.Data, readersOf(c, s.name, s.interest(c)))
-	s.deliver(k, a.Deliver)
-	s.expireConsumer(c, k)
-	var answer func(c stage.Context)
-	if a.Answer && m.Reply != "" {
-		answer = func(stage.Context) { s.confirmAck(k, m.Reply) }
+	cs.reader.deliver(k, k.Request(c.Now(), m.Reply, m.Data, readersOf(c, cs.replica.name, interestOf(c))))
+	cs.agenda.wake(k.Name)
+}
+
+// ackEffects are what the stream does after an acknowledgement, in the order of the fields.
+type ackEffects struct {
+	// consumer has taken the acknowledgement; nil: there is nothing to do.
+	consumer *consumer.Consumer
+	// done are the messages that it does not need any more.
+	done []uint64
+	// save is set if its progress must be stored.
+	save bool
+	// confirm responds to the client; nil: nobody waits.
+	confirm func(c stage.Context)
+}
+
+// ack passes an acknowledgement to its consumer.
+func (cs *consumers) ack(c stage.Context, name string, m *message.NATSMessage) ackEffects {
+	k := cs.byName[name]
+	if k == nil || k.Config.AckPolicy == server.AckNone {
+		if m.Reply != "" { // the client waits for an answer
+			cs.outbox.sendStatus(m.Reply, noResponders)
+		}
+		return ackEffects{}
 	}
-	s.acked(c, k, &a, answer)
+	at, _, _ := strings.Cut(m.Subject, "@")
+	cs.advisor.ackReceived(c, k, at, m.Data)
+	a := k.Ack(c.Now(), at, m.Reply, m.Data, readersOf(c, cs.replica.name, interestOf(c)))
+	cs.reader.deliver(k, a.Deliver)
+	cs.expire(c, k)
+	var confirm func(c stage.Context)
+	if a.Answer && m.Reply != "" {
+		confirm = func(stage.Context) { cs.confirmAck(k, m.Reply) }
+	}
+	return cs.acked(k, &a, confirm)
 }
 
 // confirmAck confirms an acknowledgement after the deliveries that are being read. One of them may
 // repeat the acknowledged message, and must not follow the confirmation.
-func (s *Stream) confirmAck(k *consumer.Consumer, to string) {
-	if !s.hasOutputs(k) {
-		s.send(message.NATSMessage{Subject: to})
+func (cs *consumers) confirmAck(k *consumer.Consumer, to string) {
+	if !cs.reader.hasOutputs(k) {
+		cs.outbox.send(message.NATSMessage{Subject: to})
 		return
 	}
-	s.output(k, 0, func(stage.Context, *Record) { s.send(message.NATSMessage{Subject: to}) })
+	cs.reader.queue(k, 0, func(stage.Context, *Record) { cs.outbox.send(message.NATSMessage{Subject: to}) })
+}
+
+// flowControl passes an answer to flow control to its consumer.
+func (cs *consumers) flowControl(c stage.Context, name string, m *message.NATSMessage) ackEffects {
+	k := cs.byName[name]
+	if k == nil {
+		return ackEffects{}
+	}
+	a := k.FlowControl(c.Now(), m.Subject, receivedBy(m.Header))
+	return cs.acked(k, &a, nil)
 }
 
 // receivedBy reads from the answer to flow control what the client has.
@@ -113,25 +139,30 @@ func receivedBy(header []byte) (p consumer.Position) {
 	}
 	all := content.ParseHeader(header)
 	of := func(name string) uint64 {
-		text := content.Value(all, name)
-		n, _ := strconv.ParseUint(text, 10, 64)
+		n, _ := strconv.ParseUint(content.Value(all, name), 10, 64)
 		return n
 	}
 	return consumer.Position{Consumer: of(server.JSLastConsumerSeq), Stream: of(server.JSLastStreamSeq)}
 }
 
-// acked takes over the result of an acknowledgement. answer confirms it; nil: nobody waits.
-// A repeated acknowledgement changes nothing, but the first one may not be stored yet.
-func (s *Stream) acked(c stage.Context, k *consumer.Consumer, a *consumer.Acked, answer func(c stage.Context)) {
-	s.agenda.wake(k.Name)
-	if s.definition.Stream.Retention != server.LimitsPolicy {
-		s.removeDone(c, a.Done)
+// acked takes over the result of an acknowledgement. A repeated one changes nothing, but the first
+// one may not be stored yet.
+func (cs *consumers) acked(k *consumer.Consumer, a *consumer.Acked, confirm func(c stage.Context)) ackEffects {
+	cs.agenda.wake(k.Name)
+	save := isSaved(k) && (a.Changed || confirm != nil && cs.saver.Unsaved(saving.Progress(k.Name)))
+	return ackEffects{consumer: k, done: a.Done, save: save, confirm: confirm}
+}
+
+// applyAck carries out what the consumers have decided.
+func (s *Stream) applyAck(c stage.Context, out ackEffects) {
+	if out.consumer != nil && s.replica.definition.Stream.Retention != server.LimitsPolicy {
+		s.removeDone(c, out.done)
 	}
 	switch {
-	case isSaved(k) && (a.Changed || answer != nil && s.saver.Unsaved(saving.Progress(k.Name))):
-		s.save(c, answer, saving.Progress(k.Name))
-	case answer != nil:
-		answer(c)
+	case out.save:
+		s.save(c, out.confirm, saving.Progress(out.consumer.Name))
+	case out.confirm != nil:
+		out.confirm(c)
 	}
 }
 
@@ -140,9 +171,9 @@ func (s *Stream) removeDone(c stage.Context, sequences []uint64) {
 	s.updateCopiers(c)
 	var done []index.Message
 	for _, sequence := range sequences {
-		m, ok := s.content.Get(sequence)
+		m, ok := s.index.content.Get(sequence)
 		if ok && !s.isNeeded(m) {
-			s.content.Remove(sequence)
+			s.index.content.Remove(sequence)
 			done = append(done, m)
 		}
 	}
@@ -151,17 +182,29 @@ func (s *Stream) removeDone(c stage.Context, sequences []uint64) {
 	}
 }
 
+// removeWithoutInterest removes messages that no consumer needs, with interest retention.
+func (s *Stream) removeWithoutInterest(c stage.Context) {
+	if s.replica.definition.Stream.Retention != server.InterestPolicy {
+		return
+	}
+	var all []uint64
+	for m, ok := s.index.content.Next(0, nil); ok; m, ok = s.index.content.Next(m.Sequence+1, nil) {
+		all = append(all, m.Sequence)
+	}
+	s.removeDone(c, all)
+}
+
 // isNeeded reports whether a consumer or a copier needs a message.
 func (s *Stream) isNeeded(m index.Message) bool {
 	return s.copiers.Need(m.Sequence, m.Subject) ||
-		slices.ContainsFunc(s.agenda.concerned(m), func(k *consumer.Consumer) bool { return k.NeedsAck(m) })
+		slices.ContainsFunc(s.consumers.agenda.concerned(m), func(k *consumer.Consumer) bool { return k.NeedsAck(m) })
 }
 
 // removed reports removed messages to the consumers, and has their records deleted.
 func (s *Stream) removed(c stage.Context, all []index.Message) {
 	s.noteRemoved(c, all)
 	for _, m := range all {
-		s.removed1(m)
+		s.consumers.agenda.removed(m)
 	}
 }
 
@@ -170,11 +213,5 @@ func (s *Stream) replaced(c stage.Context, m index.Message) {
 	if s.active {
 		s.applyDeletion(c, s.deleted.TrimSoon())
 	}
-	s.removed1(m)
-}
-
-func (s *Stream) removed1(m index.Message) {
-	for _, k := range s.agenda.concerned(m) {
-		k.Removed(m)
-	}
+	s.consumers.agenda.removed(m)
 }

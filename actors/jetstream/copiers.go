@@ -30,20 +30,20 @@ type copiedAs struct {
 }
 
 // copiedBy returns the streams that copy this one, once for each source that names it.
-func (s *Stream) copiedBy(c stage.Context, img *image.Image) iter.Seq2[*image.Topic, copiedAs] {
+func (r *replica) copiedBy(c stage.Context, img *image.Image) iter.Seq2[*image.Topic, copiedAs] {
 	return func(yield func(*image.Topic, copiedAs) bool) {
-		find, named := finder(c), `"name":"`+s.name+`"`
+		find, named := finder(c), `"name":"`+r.name+`"`
 		for topic, configs := range img.Configured(message.ResourceTopic) {
 			if !strings.Contains(configs["nats.stream"], named) {
 				continue
 			}
 			t := img.Topic(topic)
-			if t == nil || t.ID == s.id.Topic {
+			if t == nil || t.ID == r.id.Topic {
 				continue
 			}
 			other := find(config.StreamName(topic, 0, len(t.Partitions)))
 			for _, from := range config.Origins(other) {
-				if from.Name == s.name && !yield(t, copiedAs{from, other.Name, from == other.Mirror}) {
+				if from.Name == r.name && !yield(t, copiedAs{from, other.Name, from == other.Mirror}) {
 					return
 				}
 			}
@@ -53,18 +53,18 @@ func (s *Stream) copiedBy(c stage.Context, img *image.Image) iter.Seq2[*image.To
 
 // updateCopiers finds the copiers if the metadata has changed.
 func (s *Stream) updateCopiers(c stage.Context) {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	if img == nil || s.copiers.Current(img.Index) || s.definition.Stream.Retention == server.LimitsPolicy {
+	img := imageOf(c)
+	if img == nil || s.copiers.Current(img.Index) || s.replica.definition.Stream.Retention == server.LimitsPolicy {
 		return
 	}
 	found := func(yield func(message.TopicID, []string) bool) {
-		for t, from := range s.copiedBy(c, img) {
+		for t, from := range s.replica.copiedBy(c, img) {
 			if !yield(t.ID, copying.Filters(from.StreamSource)) {
 				return
 			}
 		}
 	}
-	for _, r := range s.copiers.Update(img.Index, found, s.content.NextSequence()) {
+	for _, r := range s.copiers.Update(img.Index, found, s.index.content.NextSequence()) {
 		s.release(c, r)
 	}
 	s.watchCopiers(c)
@@ -78,7 +78,7 @@ func (s *Stream) watchCopiers(c stage.Context) {
 
 func (s *Stream) checkCopiers(c stage.Context) {
 	s.copiers.TimerFired()
-	if s.active && s.definition.Stream.Retention != server.LimitsPolicy {
+	if s.active && s.replica.definition.Stream.Retention != server.LimitsPolicy {
 		s.updateCopiers(c)
 		s.watchCopiers(c)
 	}
@@ -86,11 +86,11 @@ func (s *Stream) checkCopiers(c stage.Context) {
 
 // noteCopied takes from a read of another stream that it has stored the messages before.
 func (s *Stream) noteCopied(c stage.Context, by message.TopicID, m *message.ReadStream) {
-	if s.definition.Stream.Retention == server.LimitsPolicy {
+	if s.replica.definition.Stream.Retention == server.LimitsPolicy {
 		return
 	}
 	s.updateCopiers(c)
-	if r, ok := s.copiers.Read(by, m, s.content.NextSequence()); ok {
+	if r, ok := s.copiers.Read(by, m, s.index.content.NextSequence()); ok {
 		s.release(c, r)
 	}
 }
@@ -99,10 +99,10 @@ func (s *Stream) noteCopied(c stage.Context, by message.TopicID, m *message.Read
 // a consumer has acknowledged it.
 func (s *Stream) release(c stage.Context, r copying.Release) {
 	var done []uint64
-	copied := s.content.Select(r.Filters)
+	copied := s.index.content.Select(r.Filters)
 	for m, ok := copied.Next(r.From); ok && m.Sequence < r.End; m, ok = copied.Next(m.Sequence + 1) {
 		matches := func(k *consumer.Consumer) bool { return k.Matches(m.Subject) }
-		if s.definition.Stream.Retention == server.InterestPolicy || slices.ContainsFunc(s.agenda.concerned(m), matches) {
+		if s.replica.definition.Stream.Retention == server.InterestPolicy || slices.ContainsFunc(s.consumers.agenda.concerned(m), matches) {
 			done = append(done, m.Sequence)
 		}
 	}

@@ -9,12 +9,11 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/index"
-	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // noteRemoved notes messages that the leader has removed.
 func (s *Stream) noteRemoved(c stage.Context, all []index.Message) {
-	if len(all) == 0 || !s.active || !s.definition.Stored {
+	if len(all) == 0 || !s.active || !s.replica.definition.Stored {
 		return
 	}
 	for _, m := range all {
@@ -26,28 +25,25 @@ func (s *Stream) noteRemoved(c stage.Context, all []index.Message) {
 // noteMissed notes the removed messages that are not stored. An earlier leader may have ended
 // before it stored them or moved the log start, or the stream had another configuration.
 func (s *Stream) noteMissed(c stage.Context) {
-	if !s.definition.Stored {
+	if !s.replica.definition.Stored {
 		return
 	}
-	first := s.content.State().First
+	first := s.index.content.State().First
 	var removed iter.Seq[uint64]
-	if !s.replacesByKey() {
-		removed = s.content.Removed(first)
+	if !s.replica.replacesByKey() {
+		removed = s.index.content.Removed(first)
 	}
 	s.applyDeletion(c, s.deleted.NoteMissed(first, removed))
 }
 
 // replacesByKey reports whether both the index of every replica and compaction remove a message
 // when another one with its key arrives. That need not be stored.
-func (s *Stream) replacesByKey() bool {
-	return s.definition.Stream.MaxMsgsPer == 1 && s.leadership.Config.CleanupCompact
+func (r *replica) replacesByKey() bool {
+	return r.definition.Stream.MaxMsgsPer == 1 && r.leadership.Config.CleanupCompact
 }
 
 // deleteForGood removes messages and stores that. then is called when it is stored.
 func (s *Stream) deleteForGood(c stage.Context, all []index.Message, then func(c stage.Context)) {
-	if s.index.unsure == nil {
-		s.index.unsure = map[uint64]bool{}
-	}
 	for _, m := range all {
 		s.deleted.Note(m.Sequence)
 		s.index.unsure[m.Sequence] = true
@@ -73,18 +69,18 @@ const trimPause = time.Second
 // trim moves the log start, or stores what was removed.
 func (s *Stream) trim(c stage.Context) {
 	s.deleted.TimerFired()
-	if !s.active || !s.definition.Stored {
+	if !s.active || !s.replica.definition.Stored {
 		return
 	}
-	if s.definition.Shared {
-		if view, ok := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View); ok {
+	if s.replica.definition.Shared {
+		if view := s.replica.log(c); view != nil {
 			s.applyDeletion(c, s.deleted.SetLogStart(view.Bounds().Start()))
 		}
-		s.applyDeletion(c, s.deleted.TrimShared(s.content.FirstID(c.Now())))
+		s.applyDeletion(c, s.deleted.TrimShared(s.index.content.FirstID(c.Now())))
 		return
 	}
-	first, firstID := s.content.State().First, s.content.FirstID(c.Now())
-	if s.leadership.Config.Remote.Enabled {
+	first, firstID := s.index.content.State().First, s.index.content.FirstID(c.Now())
+	if s.replica.leadership.Config.Remote.Enabled {
 		s.applyDeletion(c, s.deleted.TrimTiered(first, firstID, c.Now()))
 		return
 	}
@@ -95,7 +91,7 @@ func (s *Stream) trim(c stage.Context) {
 // stored before the copies that show them leave the log.
 func (s *Stream) applyDeletion(c stage.Context, out deletion.Effects) {
 	for _, name := range saving.Deleted(out.Forget) {
-		s.saveSoon(c, name)
+		s.saver.saveSoon(c, name)
 	}
 	if out.SetTimer {
 		c.After(trimPause, &trimLog{})
@@ -118,7 +114,7 @@ func (s *Stream) deleteRecords(c stage.Context, first uint64) {
 		s.applyDeletion(c, out)
 		return
 	}
-	s.trimming = c.Ask(message.PartitionAt(c.Self().Node, s.id), &message.DeleteRecords{Offset: int64(first) - 1}, changeTimeout)
+	s.trimming = c.Ask(s.replica.partition(c), &message.DeleteRecords{Offset: int64(first) - 1}, changeTimeout)
 }
 
 // logTrimmed takes the new log start, or tries again.
@@ -132,4 +128,46 @@ func (s *Stream) logTrimmed(c stage.Context, m *message.RecordsDeleted) {
 		return
 	}
 	s.applyDeletion(c, s.deleted.Trimmed(m.LowWatermark))
+}
+
+// asReplica returns what the reloader needs of the stream.
+func (s *Stream) asReplica(c stage.Context) saving.Replica {
+	return saving.Replica{ID: s.replica.id, Leadership: s.replica.leadership, Content: s.index.content, Leading: s.index.follow.leading,
+		Shared: s.replica.definition.Shared, Now: c.Now()}
+}
+
+// reloadDeleted begins to read the stored deletions again if that is due.
+func (s *Stream) reloadDeleted(c stage.Context) {
+	if s.index.content == nil || s.index.follow.remember > 0 || s.index.follow.leading != s.active || !s.replica.definition.Stored {
+		return
+	}
+	r := s.asReplica(c)
+	if !s.reloader.Due(&r) {
+		return
+	}
+	if view := s.replica.log(c); view != nil {
+		s.applyReload(c, &r, s.reloader.Begin(&r, view.Bounds()))
+	} else {
+		s.reloader.Postpone(&r)
+	}
+}
+
+// applyReload carries out what the reloader has decided.
+func (s *Stream) applyReload(c stage.Context, r *saving.Replica, out saving.ReloadEffects) {
+	if out.Deleted != nil {
+		c.Send(s.replica.partition(c), out.Deleted)
+	}
+	if out.Load == nil {
+		return
+	}
+	at, exists := s.replica.coordinator(c)
+	if !exists {
+		s.reloader.Postpone(r)
+		return
+	}
+	s.asked.ask(c, at, out.Load, func(c stage.Context, answer any) {
+		m, _ := answer.(*message.StreamStateLoaded)
+		r := s.asReplica(c)
+		s.applyReload(c, &r, s.reloader.Loaded(&r, m))
+	})
 }

@@ -13,15 +13,31 @@ import (
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
+// streamIndex is the stream's index. It opens and saves its files, copies them from another
+// replica, and reads the records that it lacks. The actor adds those, since they concern consumers.
+type streamIndex struct {
+	replica *replica
+	asked   openRequests
+	remote  *remoteReader
+	// blockSize and subjectBytes are Options.IndexBlock and Options.SubjectBytes.
+	blockSize, subjectBytes int
+
+	// content is nil until the index is open.
+	content *content.Content
+	// unsure are deleted messages that exist again if the leader changes now: their deletion is not
+	// stored yet.
+	unsure map[uint64]bool
+	follow follow
+	saver  indexSaver
+	copier indexCopier
+}
+
 // indexSaver writes the index to files beside the log, so that a start does not read the whole log.
 type indexSaver struct {
 	saving  *index.Saving
 	request stage.RequestID
 	// notBefore is the end of the pause after an error.
 	notBefore time.Time
-	// unsure are deleted messages that exist again if the leader changes now: their deletion is not
-	// stored yet.
-	unsure map[uint64]bool
 }
 
 const (
@@ -31,43 +47,48 @@ const (
 	saveIndexPause = 10 * time.Second
 )
 
-// handleIndex dispatches the messages about the files of the index.
-func (s *Stream) handleIndex(c stage.Context) {
+// handle dispatches the messages about the log and the files of the index. It reports whether the
+// stream continues to follow the log now.
+func (x *streamIndex) handle(c stage.Context, active bool) (follow bool) {
 	switch m := c.Message().(type) {
+	case *message.LogChanged:
+		return x.logChanged(c, m)
 	case *indexOpened:
-		s.indexOpened(c, m)
+		return x.opened(c, m)
 	case *indexSaved:
-		s.indexSaved(c, m)
+		return x.saved(c, m, active)
 	case *message.AwaitStreamIndex:
-		s.awaitIndex(c, m)
+		x.copier.holdPartition(c, m)
+		return true
 	case *message.ReadStreamIndex:
-		s.readIndexPart(c, m)
+		x.readPart(c, m)
 	case *indexPartRead:
 		c.Answer(m.caller, m.answer)
 	case *indexPartWritten:
-		s.indexPartWritten(c, m)
+		return x.partWritten(c, m)
 	}
+	return false
 }
 
-// indexFiles returns the files for a new index.
-func (s *Stream) indexFiles(c stage.Context) index.Files {
-	return index.Files{FS: c.FS(), Dir: s.id.Dir(), BlockSize: s.options.IndexBlock, Prefix: string(s.definition.Prefix),
-		SubjectBytes: s.options.SubjectBytes, Instance: c.Rand().Uint64()}
+// newFiles returns the files for a new index.
+func (x *streamIndex) newFiles(c stage.Context) index.Files {
+	return index.Files{FS: c.FS(), Dir: x.replica.id.Dir(), BlockSize: x.blockSize, Prefix: string(x.replica.definition.Prefix),
+		SubjectBytes: x.subjectBytes, Instance: c.Rand().Uint64()}
 }
 
-// closeIndexFiles leaves no file open between two messages.
-func (s *Stream) closeIndexFiles() {
-	if s.content != nil {
-		s.content.CloseFiles()
+// closeFiles leaves no file open between two messages.
+func (x *streamIndex) closeFiles() {
+	if x.content != nil {
+		x.content.CloseFiles()
 	}
 }
 
 // epochsToSave returns the function that finds the leader epoch of a message. The log has none for
 // the object store. Those messages get the latest epoch whose log is known to begin with the index.
-func (s *Stream) epochsToSave(view logview.View) func(sequence uint64) int32 {
-	b, latest := view.Bounds(), max(s.follow.epoch, 0)
-	if s.follow.leading {
-		latest = s.leadership.LeaderEpoch
+func (x *streamIndex) epochsToSave(view logview.View) func(sequence uint64) int32 {
+	b, latest := view.Bounds(), max(x.follow.epoch, 0)
+	if x.follow.leading {
+		latest = x.replica.leadership.LeaderEpoch
 	}
 	return func(sequence uint64) int32 {
 		if b.IsRemote(int64(sequence) - 1) {
@@ -79,17 +100,28 @@ func (s *Stream) epochsToSave(view logview.View) func(sequence uint64) int32 {
 
 // remoteEpoch stands for the leader epoch of the records in the object store. They are committed,
 // so only an unclean election can put others in the place of those that an index has.
-func (s *Stream) remoteEpoch() int32 { return max(s.leadership.UncleanEpoch, 0) }
+func (r *replica) remoteEpoch() int32 { return max(r.leadership.UncleanEpoch, 0) }
 
-// openIndex opens the index that was saved, or begins an empty one at the log start.
-func (s *Stream) openIndex(c stage.Context, view logview.View, b logview.Bounds) {
-	s.name = config.StreamName(s.leadership.TopicName, s.id.Index, s.leadership.Partitions)
-	s.advisor.stream = s.name
-	s.definition = config.FromTopic(s.name, &s.leadership.Config, len(s.leadership.Replicas))
-	d, files, now, remoteEpoch := s.definition, s.indexFiles(c), c.Now(), s.remoteEpoch()
-	s.follow.watching = false
-	s.follow.request = c.Offload(openCost, func() any {
-		x, err := content.Open(d.Stream, files, index.OpenOptions{
+// prepareOpen takes the next step that must precede open, and reports whether none is left.
+func (x *streamIndex) prepareOpen(c stage.Context, b logview.Bounds, await *message.WatchLog) bool {
+	switch {
+	case x.saver.request != 0: // a save of the last index removes files that the next would use
+	case x.copier.copy != nil:
+		x.askPart(c)
+	case x.copier.awaitsLog(x.replica.leadership, b):
+		x.watch(c, await)
+	default:
+		return true
+	}
+	return false
+}
+
+// open opens the index that was saved, or begins an empty one at the log start.
+func (x *streamIndex) open(c stage.Context, view logview.View, b logview.Bounds) {
+	d, files, now, remoteEpoch := x.replica.definition, x.newFiles(c), c.Now(), x.replica.remoteEpoch()
+	x.follow.watching = false
+	x.follow.request = c.Offload(openCost, func() any {
+		stored, err := content.Open(d.Stream, files, index.OpenOptions{
 			Epoch: func(sequence uint64) int32 { return view.EpochAt(int64(sequence) - 1) },
 			Uploaded: func(sequence uint64, epoch int32) bool {
 				at := int64(sequence) - 1 // another replica may have saved it
@@ -97,15 +129,15 @@ func (s *Stream) openIndex(c stage.Context, view logview.View, b logview.Bounds)
 			},
 		})
 		// A replica that starts where the tier ends can learn of the tier after it has begun its index.
-		if x == nil || b.Tier != nil && x.LogStart > b.Start() {
+		if stored == nil || b.Tier != nil && stored.LogStart > b.Start() {
 			return &indexOpened{content: content.New(d.Stream, uint64(b.Start())+1, files), epoch: -1, err: err}
 		}
-		last := int64(x.NextSequence()) - 2
-		opened := &indexOpened{content: x, epoch: view.EpochAt(last), err: err}
+		last := int64(stored.NextSequence()) - 2
+		opened := &indexOpened{content: stored, epoch: view.EpochAt(last), err: err}
 		if b.IsRemote(last) {
 			opened.epoch = remoteEpoch
 		}
-		if d.Stream.Duplicates > 0 && x.HasIDs(now) {
+		if d.Stream.Duplicates > 0 && stored.HasIDs(now) {
 			at, found, err := view.OffsetForTime(now.Add(-d.Stream.Duplicates).UnixMilli(), b.HighWatermark)
 			opened.err = err
 			if found && at.Offset <= last {
@@ -113,7 +145,7 @@ func (s *Stream) openIndex(c stage.Context, view logview.View, b logview.Bounds)
 			}
 			// The window may begin in the store.
 			if b.IsRemote(b.LogStart-1) && (!found || at.Offset <= b.LogStart) {
-				if first := max(x.WindowStart(now), uint64(b.Start())+1); first < x.NextSequence() {
+				if first := max(stored.WindowStart(now), uint64(b.Start())+1); first < stored.NextSequence() {
 					opened.remember = first
 				}
 			}
@@ -122,7 +154,7 @@ func (s *Stream) openIndex(c stage.Context, view logview.View, b logview.Bounds)
 	})
 }
 
-// indexOpened is the result of openIndex.
+// indexOpened is the result of open.
 type indexOpened struct {
 	content  *content.Content
 	epoch    int32
@@ -130,40 +162,42 @@ type indexOpened struct {
 	err      error
 }
 
-func (s *Stream) indexOpened(c stage.Context, m *indexOpened) {
-	if c.Answers() != s.follow.request {
-		return
+func (x *streamIndex) opened(c stage.Context, m *indexOpened) (follow bool) {
+	if c.Answers() != x.follow.request {
+		return false
 	}
-	s.follow.request = 0
+	x.follow.request = 0
 	if m.err != nil {
-		c.Log().Warn("stream: the saved index cannot be used, and the log is read", "stream", s.name, "err", m.err)
+		c.Log().Warn("stream: the saved index cannot be used, and the log is read", "stream", x.replica.name, "err", m.err)
 	}
-	s.content = m.content
-	s.content.FeaturesAt = func(sequence uint64) config.Features { return s.definition.FeaturesAt(s.id.Index, sequence) }
-	s.content.LogStart = max(s.content.LogStart, s.follow.logStart)
-	s.follow.epoch = m.epoch
-	s.follow.remember = m.remember
-	s.continueFollow(c)
+	x.content = m.content
+	x.content.FeaturesAt = func(sequence uint64) config.Features {
+		return x.replica.definition.FeaturesAt(x.replica.id.Index, sequence)
+	}
+	x.content.LogStart = max(x.content.LogStart, x.follow.logStart)
+	x.follow.epoch = m.epoch
+	x.follow.remember = m.remember
+	return true
 }
 
-// saveIndex writes full blocks of the index, and subjects above their limit.
-func (s *Stream) saveIndex(c stage.Context) {
-	v := &s.index
+// save writes full blocks of the index, and subjects above their limit.
+func (x *streamIndex) save(c stage.Context) {
+	v := &x.saver
 	// The disk may delete what is uploaded, and the next start must not depend on the object store.
-	if s.content != nil && s.leadership.Tier.HasRecords() {
-		s.content.FinishUpTo(uint64(s.leadership.Tier.End))
+	if x.content != nil && x.replica.leadership.Tier.HasRecords() {
+		x.content.FinishUpTo(uint64(x.replica.leadership.Tier.End))
 	}
-	if v.request != 0 || s.content == nil || !s.content.NeedsSaving() || c.Now().Before(v.notBefore) {
+	if v.request != 0 || x.content == nil || !x.content.NeedsSaving() || c.Now().Before(v.notBefore) {
 		return
 	}
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
+	view := x.replica.log(c)
 	if view == nil {
 		return // the replica is about to stop
 	}
-	if s.follow.remember == 0 {
-		s.content.IDsFrom = s.content.FirstID(c.Now())
+	if x.follow.remember == 0 {
+		x.content.IDsFrom = x.content.FirstID(c.Now())
 	}
-	saving, err := s.content.Save(index.SaveOptions{Unsure: v.unsure, Epoch: s.epochsToSave(view), Tiered: s.leadership.Tier.HasRecords()})
+	saving, err := x.content.Save(index.SaveOptions{Unsure: x.unsure, Epoch: x.epochsToSave(view), Tiered: x.replica.leadership.Tier.HasRecords()})
 	if err != nil {
 		c.Fail(err)
 	}
@@ -171,29 +205,29 @@ func (s *Stream) saveIndex(c stage.Context) {
 	v.request = c.Offload(saveIndexCost, func() any { return &indexSaved{saving.Run()} })
 }
 
-// indexSaved is the result of saveIndex.
+// indexSaved is the result of save.
 type indexSaved struct{ err error }
 
-func (s *Stream) indexSaved(c stage.Context, m *indexSaved) {
-	v := &s.index
+func (x *streamIndex) saved(c stage.Context, m *indexSaved, active bool) (follow bool) {
+	v := &x.saver
 	if c.Answers() != v.request {
-		return
+		return false
 	}
 	if v.saving == nil { // the stream was reset meanwhile, and waits to open its index
 		v.request = 0
-		s.continueFollow(c)
-		return
+		return true
 	}
-	s.content.Saved(v.saving)
-	if !s.active {
-		s.content.Unload(0) // a follower reads nothing
+	x.content.Saved(v.saving)
+	if !active {
+		x.content.Unload(0) // a follower reads nothing
 	}
 	v.request = 0
 	v.saving = nil
 	if m.err != nil && !errors.Is(m.err, fs.ErrNotExist) {
-		c.Log().Warn("stream: the index cannot be saved; the next start reads more of the log", "stream", s.name, "err", m.err)
+		c.Log().Warn("stream: the index cannot be saved; the next start reads more of the log", "stream", x.replica.name, "err", m.err)
 	}
 	if m.err != nil {
 		v.notBefore = c.Now().Add(saveIndexPause)
 	}
+	return false
 }

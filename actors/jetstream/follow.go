@@ -6,7 +6,6 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/jetstream/publishing"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -26,8 +25,6 @@ type follow struct {
 	// start is the log end at the begin of the leader epoch. The stream is active once the index has
 	// everything below it, or up to the first open transaction.
 	start int64
-	// incomplete is set while the stream is active without all records below start.
-	incomplete bool
 	// remember is the sequence of the next message of which only the id is needed; 0: there is none.
 	remember uint64
 	// epoch is the leader epoch of the last record that was read; -1: unknown.
@@ -46,77 +43,75 @@ const (
 )
 
 // next is the offset of the next record that the index needs.
-func (s *Stream) next() int64 { return int64(s.content.NextSequence()) - 1 }
+func (x *streamIndex) next() int64 { return int64(x.content.NextSequence()) - 1 }
 
 // continueFollow reads the next part of the log, or waits for more. While own appends are under way
 // it reads only what precedes them: their answers bring the index up to date.
 //
 // Followers do the same, so that they can serve clients as soon as they lead.
 func (s *Stream) continueFollow(c stage.Context) {
-	appending := s.active && s.publisher.HasInflight() && !s.publisher.AwaitsLog(s.content)
-	if s.leadership == nil || s.follow.request != 0 && !s.follow.watching || appending {
+	x := &s.index
+	appending := s.active && s.publisher.HasInflight() && !s.publisher.AwaitsLog(x.content)
+	if s.replica.leadership == nil || x.follow.request != 0 && !x.follow.watching || appending {
 		return
 	}
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
+	view := s.replica.log(c)
 	if view == nil {
-		s.watch(c, &message.WatchLog{HighWatermark: -1})
+		x.watch(c, &message.WatchLog{HighWatermark: -1})
 		return
 	}
-	b, leads := view.Bounds(), s.leads(c, s.leadership)
+	b, leads := view.Bounds(), s.replica.leads(c)
 	await := &message.WatchLog{HighWatermark: b.HighWatermark, LogStart: b.LogStart, LeaderEpoch: b.LeaderEpoch}
-	if leads && (!b.IsLeader || b.LeaderEpoch != s.leadership.LeaderEpoch) {
-		s.watch(c, await)
+	if leads && (!b.IsLeader || b.LeaderEpoch != s.replica.leadership.LeaderEpoch) {
+		x.watch(c, await)
 		return
 	}
-	if s.content != nil && !s.follow.leading && s.hasDiverged(view, b) {
+	if x.content != nil && !x.follow.leading && x.hasDiverged(view, b) {
 		s.reset(c)
 	}
-	s.follow.logStart = b.Start()
-	if s.content == nil {
-		switch {
-		case s.index.request != 0: // a save of the last index removes files that the next would use
-		case s.copier.copy != nil:
-			s.askIndexPart(c)
-		case s.copier.awaitsLog(s.leadership, b):
-			s.watch(c, await)
-		default:
-			s.openIndex(c, view, b)
+	x.follow.logStart = b.Start()
+	if x.content == nil {
+		if x.prepareOpen(c, b, await) {
+			s.replica.define()
+			x.open(c, view, b)
 		}
 		return
 	}
 	s.dropBefore(c, b.Start())
-	if s.beginIndexCopy(c, b) {
+	if x.beginCopy(c, b, s.active) {
+		s.reset(c)
 		s.continueFollow(c)
 		return
 	}
-	if leads && !s.follow.leading {
-		s.lead(b)
+	if leads && !x.follow.leading {
+		x.lead(b)
+		s.deleted.Lead(b.Start())
 	}
 	switch {
-	case s.next() < b.LastStableOffset && s.publisher.AwaitsLog(s.content):
+	case x.next() < b.LastStableOffset && s.publisher.AwaitsLog(x.content):
 		s.read(c, view, min(b.LastStableOffset, s.publisher.NextBase()))
-	case s.next() < b.LastStableOffset || s.follow.remember > 0:
+	case x.next() < b.LastStableOffset || x.follow.remember > 0:
 		s.read(c, view, b.LastStableOffset)
-	case !leads, max(s.next(), b.HighWatermark) < s.follow.start:
-		s.watch(c, await)
+	case !leads, max(x.next(), b.HighWatermark) < x.follow.start:
+		x.watch(c, await)
 	case !s.loadState(c), !s.atFirst(c): // it continues with the answer
 	default:
 		if !s.active {
 			s.activate(c)
 		}
-		s.watch(c, await)
+		x.watch(c, await)
 		s.caughtUp(c)
 	}
 }
 
 // caughtUp continues what has waited for the index to reach the last stable offset.
 func (s *Stream) caughtUp(c stage.Context) {
-	lacked := s.follow.incomplete
-	s.follow.incomplete = s.lacksEarlierRecords()
-	if lacked && !s.follow.incomplete {
-		s.setUpstreams(c)
+	lacked := s.incomplete
+	s.incomplete = s.index.lacksEarlierRecords()
+	if lacked && !s.incomplete {
+		s.upstreams.configure(c)
 	}
-	if lacked || s.publisher.HasQueued() || s.publisher.AwaitsLog(s.content) {
+	if lacked || s.publisher.HasQueued() || s.publisher.AwaitsLog(s.index.content) {
 		s.flush(c)
 		s.advance(c)
 	}
@@ -124,75 +119,90 @@ func (s *Stream) caughtUp(c stage.Context) {
 
 // hasDiverged reports whether the log no longer has the records that the index was made of. That
 // happens after an unclean leader election.
-func (s *Stream) hasDiverged(view logview.View, b logview.Bounds) bool {
-	last, epoch := s.next()-1, s.follow.epoch
+func (x *streamIndex) hasDiverged(view logview.View, b logview.Bounds) bool {
+	last, epoch := x.next()-1, x.follow.epoch
 	switch {
-	case b.Start() < s.follow.logStart: // the replica has started over, or has learnt of the tier
+	case b.Start() < x.follow.logStart: // the replica has started over, or has learnt of the tier
 		return true
 	case last < b.LogStart: // the index may still have ids of lost messages
-		return epoch >= 0 && epoch < s.leadership.UncleanEpoch
+		return epoch >= 0 && epoch < x.replica.leadership.UncleanEpoch
 	}
 	return last >= b.LogEnd || epoch >= 0 && view.EpochAt(last) != epoch
 }
 
-// lead begins with what only a leader has.
-func (s *Stream) lead(b logview.Bounds) {
-	s.follow.leading = true
-	s.follow.start = b.LogEnd
-	s.consumers = map[string]*consumer.Consumer{}
-	s.agenda = newAgenda()
-	s.deleted.Lead(b.Start())
+// lead notes where the log ends at the begin of this replica's leadership.
+func (x *streamIndex) lead(b logview.Bounds) {
+	x.follow.leading = true
+	x.follow.start = b.LogEnd
 }
 
 // atFirst reports whether the log has reached the first sequence that the stream's configuration
 // asks for. If not, it has the new log begin there.
 func (s *Stream) atFirst(c stage.Context) bool {
-	first := s.definition.Stream.FirstSeq
-	if s.active || s.definition.Restoring || s.content.NextSequence() >= first || s.content.State().LastTime > 0 {
+	first := s.replica.definition.Stream.FirstSeq
+	if s.active || s.replica.definition.Restoring || s.index.content.NextSequence() >= first || s.index.content.State().LastTime > 0 {
 		return true
 	}
 	if s.publisher.HasInflight() {
 		return false
 	}
-	for next := s.content.NextSequence(); next < first; next += publishing.SkipMax {
+	for next := s.index.content.NextSequence(); next < first; next += publishing.SkipMax {
 		s.applyPublishing(c, s.publisher.Skip(int32(min(first-next, publishing.SkipMax))))
 	}
 	return false
 }
 
-func (s *Stream) watch(c stage.Context, m *message.WatchLog) {
-	s.follow.watching = true
-	s.follow.request = c.Ask(message.PartitionAt(c.Self().Node, s.id), m, watchTimeout)
+func (x *streamIndex) watch(c stage.Context, m *message.WatchLog) {
+	x.follow.watching = true
+	x.follow.request = c.Ask(x.replica.partition(c), m, watchTimeout)
 }
 
-func (s *Stream) logChanged(c stage.Context, m *message.LogChanged) {
-	if c.Answers() != s.follow.request {
-		return
+func (x *streamIndex) logChanged(c stage.Context, m *message.LogChanged) (follow bool) {
+	if c.Answers() != x.follow.request {
+		return false
 	}
-	s.follow.request = 0
-	s.follow.watching = false
+	x.follow.request = 0
+	x.follow.watching = false
 	switch {
 	case m.Code != message.OK:
-		c.After(followPause, &followAgain{})
-	case !s.leads(c, s.leadership):
+		x.retry(c)
+	case !x.replica.leads(c):
 		c.After(followerPause, &followAgain{})
 	default:
-		s.continueFollow(c)
+		return true
+	}
+	return false
+}
+
+// retry ends the request that is under way, and has the log followed again after a pause.
+func (x *streamIndex) retry(c stage.Context) {
+	x.follow.request = 0
+	x.follow.watching = false
+	c.After(followPause, &followAgain{})
+}
+
+// read reads the next records for the index, up to a limit.
+func (s *Stream) read(c stage.Context, view logview.View, limit int64) {
+	if b, from := view.Bounds(), s.index.readFrom(); b.IsRemote(from) {
+		s.index.readRemote(c, b, from, s.addFollowed)
+	} else {
+		s.index.readLog(c, view, from, limit)
 	}
 }
 
-// read reads records up to a limit.
-func (s *Stream) read(c stage.Context, view logview.View, limit int64) {
-	from, d, alone := s.next(), s.definition, len(s.leadership.Replicas) == 1
-	if s.follow.remember > 0 {
-		from = int64(s.follow.remember) - 1
+// readFrom is the offset of the next record of which the index needs anything.
+func (x *streamIndex) readFrom() int64 {
+	if x.follow.remember > 0 {
+		return int64(x.follow.remember) - 1
 	}
-	s.follow.watching = false
-	if b := view.Bounds(); b.IsRemote(from) {
-		s.followRemote(c, b, from)
-		return
-	}
-	s.follow.request = c.Offload(followCost, func() any {
+	return x.next()
+}
+
+// readLog reads records from the disk. The actor receives them as followed.
+func (x *streamIndex) readLog(c stage.Context, view logview.View, from, limit int64) {
+	d, alone := x.replica.definition, len(x.replica.leadership.Replicas) == 1
+	x.follow.watching = false
+	x.follow.request = c.Offload(followCost, func() any {
 		r, next, _, err := readRecords(view, from, limit, followBytes, &d)
 		m := &followed{records: r, from: from, next: next, err: err}
 		if alone && errors.Is(err, errDamaged) {
@@ -203,36 +213,37 @@ func (s *Stream) read(c stage.Context, view logview.View, limit int64) {
 	})
 }
 
-// followRemote is read for records that only the object store has. It never passes any.
-func (s *Stream) followRemote(c stage.Context, b logview.Bounds, from int64) {
-	if b.LeaderEpoch != s.leadership.LeaderEpoch { // hasDiverged may have lacked an unclean election
-		s.follow.request = 0
-		c.After(followPause, &followAgain{})
+// readRemote reads records that only the object store has, for add. It never passes any.
+func (x *streamIndex) readRemote(c stage.Context, b logview.Bounds, from int64, add func(stage.Context, *followed)) {
+	x.follow.watching = false
+	// hasDiverged may have lacked an unclean election.
+	if b.LeaderEpoch != x.replica.leadership.LeaderEpoch {
+		x.retry(c)
 		return
 	}
-	epoch := s.remoteEpoch()
-	s.follow.request = s.readRemote(c, b, from, followBytes, func(c stage.Context, k *remoteChunk) {
-		s.follow.request = 0
+	epoch := x.replica.remoteEpoch()
+	x.follow.request = x.remote.read(c, b, from, followBytes, func(c stage.Context, k *remoteChunk) {
+		x.follow.request = 0
 		if k.err != nil {
-			s.warnRemote(c, from, k.err)
-			s.copier.storeFailed = true
-			s.skipExpiredIDs(c)
+			x.remote.warn(c, from, k.err)
+			x.copier.storeFailed = true
+			x.skipExpiredIDs(c)
 			c.After(lanePause, &followAgain{})
 			return
 		}
-		s.addFollowed(c, &followed{records: k.records, next: k.next, epoch: epoch})
+		add(c, &followed{records: k.records, next: k.next, epoch: epoch})
 	})
 }
 
 // skipExpiredIDs passes the records that have left the duplicate window. So a store that fails
 // holds up a start for that long at most.
-func (s *Stream) skipExpiredIDs(c stage.Context) {
-	if s.follow.remember == 0 {
+func (x *streamIndex) skipExpiredIDs(c stage.Context) {
+	if x.follow.remember == 0 {
 		return
 	}
-	s.follow.remember = max(s.follow.remember, s.content.WindowStart(c.Now()))
-	if s.follow.remember >= s.content.NextSequence() {
-		s.follow.remember = 0
+	x.follow.remember = max(x.follow.remember, x.content.WindowStart(c.Now()))
+	if x.follow.remember >= x.content.NextSequence() {
+		x.follow.remember = 0
 	}
 }
 
@@ -260,76 +271,88 @@ type followed struct {
 	lost error
 }
 
-func (s *Stream) followed(c stage.Context, m *followed) {
-	if c.Answers() != s.follow.request || s.content == nil {
-		return
+// readEnded takes the result of readLog. It reports whether the records are to be added, or to be
+// read again at once.
+func (x *streamIndex) readEnded(c stage.Context, m *followed) (add, again bool) {
+	if c.Answers() != x.follow.request || x.content == nil {
+		return false, false
 	}
-	s.follow.request = 0
-	if m.err != nil && s.bounds(c).IsRemote(m.from) { // its segment was just deleted
-		s.continueFollow(c)
-		return
-	}
-	if m.err != nil {
-		c.Log().Warn("stream: the log cannot be read, trying again", "offset", s.next(), "err", m.err)
+	x.follow.request = 0
+	switch {
+	case m.err != nil && x.replica.bounds(c).IsRemote(m.from): // its segment was just deleted
+		return false, true
+	case m.err != nil:
+		c.Log().Warn("stream: the log cannot be read, trying again", "offset", x.next(), "err", m.err)
 		c.After(followPause, &followAgain{})
-		return
+	case m.lost != nil:
+		c.Log().Error("stream: messages are lost, and the stream continues without them", "stream", x.replica.name, "next", m.next+1, "err", m.lost)
+		reportSkipped(c, int(m.next-x.next()))
 	}
-	if m.lost != nil {
-		c.Log().Error("stream: messages are lost, and the stream continues without them", "stream", s.name, "next", m.next+1, "err", m.lost)
-		reportSkipped(c, int(m.next-s.next()))
+	return m.err == nil, false
+}
+
+func (s *Stream) followed(c stage.Context, m *followed) {
+	if add, again := s.index.readEnded(c, m); add {
+		s.addFollowed(c, m)
+	} else if again {
+		s.continueFollow(c)
 	}
-	s.addFollowed(c, m)
 }
 
 // addFollowed adds records to the index, and continues after them.
 func (s *Stream) addFollowed(c stage.Context, m *followed) {
-	lastID := s.content.LastID
+	lastID := s.index.content.LastID
 	for i := range m.records {
 		r := &m.records[i]
 		switch {
-		case r.Offset >= s.next():
+		case r.Offset >= s.index.next():
 			s.apply(c, r)
-		case s.follow.remember > 0: // else an own append has added it
-			s.content.Remember(&content.Record{Sequence: uint64(r.Offset) + 1, Time: min(r.Time, c.Now().UnixMilli()), Headers: r.Headers})
+		case s.index.follow.remember > 0: // else an own append has added it
+			s.index.content.Remember(&content.Record{Sequence: uint64(r.Offset) + 1, Time: min(r.Time, c.Now().UnixMilli()), Headers: r.Headers})
 		}
 	}
-	if s.follow.remember > 0 && m.next < s.next() { // only ids were read
-		s.follow.remember = uint64(m.next) + 1
-		s.content.LastID = lastID
-	} else {
-		s.follow.epoch = m.epoch
-		s.follow.remember = 0
-	}
-	s.content.Skip(uint64(m.next) + 1)
-	s.content.ForgetIDs(c.Now())
+	s.index.passRead(m, lastID, c.Now())
 	s.appendedReady(c)
 	s.advance(c)
 	s.continueFollow(c)
+}
+
+// passRead moves the index beyond a read whose records were added. lastID is from before that.
+func (x *streamIndex) passRead(m *followed, lastID string, now time.Time) {
+	if x.follow.remember > 0 && m.next < x.next() { // only ids were read
+		x.follow.remember = uint64(m.next) + 1
+		x.content.LastID = lastID
+	} else {
+		x.follow.epoch = m.epoch
+		x.follow.remember = 0
+	}
+	x.content.Skip(uint64(m.next) + 1)
+	x.content.ForgetIDs(now)
 }
 
 // apply adds a record to the index.
 func (s *Stream) apply(c stage.Context, r *Record) {
 	before := uint64(0)
 	if s.active && s.republishing.IsSet() {
-		before = s.content.Last(r.Subject)
+		before = s.index.content.Last(r.Subject)
 	}
 	sequence, unwanted := uint64(r.Offset)+1, false
-	if s.active && s.definition.Stream.Retention == server.InterestPolicy {
+	if s.active && s.replica.definition.Stream.Retention == server.InterestPolicy {
 		s.updateCopiers(c)
 		unwanted = !s.isNeeded(index.Message{Sequence: sequence, Subject: r.Subject})
 	}
-	next := content.Record{Sequence: sequence, Unwanted: unwanted, Subject: r.Subject, Size: r.counted(&s.definition.Stream), Time: r.Time,
+	next := content.Record{Sequence: sequence, Unwanted: unwanted, Subject: r.Subject, Size: r.counted(&s.replica.definition.Stream), Time: r.Time,
 		Headers: r.Headers, FromKafka: r.fromKafka}
-	noted := s.content.Arrive(&next, c.Now(), !s.agesByArrival())
+	noted := s.index.content.Arrive(&next, c.Now(), !s.replica.agesByArrival())
 	r.Time = next.Time
-	added, removed := s.content.Apply(&next)
+	added, removed := s.index.content.Apply(&next)
 	s.arrived(c, &next, noted)
-	if len(removed) == 1 && removed[0].Subject == r.Subject && s.replacesByKey() {
+	if len(removed) == 1 && removed[0].Subject == r.Subject && s.replica.replacesByKey() {
 		s.replaced(c, removed[0])
 	} else {
 		s.removed(c, removed)
 	}
-	for _, k := range s.agenda.concerned(added) {
+	for _, k := range s.consumers.agenda.concerned(added) {
 		k.Added(added)
 	}
 	if s.active {
@@ -338,7 +361,7 @@ func (s *Stream) apply(c stage.Context, r *Record) {
 	if s.active && r.fits() {
 		s.republish(c, r, before)
 	} else if s.active {
-		c.Log().Warn("stream: a record is too large for NATS clients, which go on without it", "stream", s.name, "sequence", sequence,
+		c.Log().Warn("stream: a record is too large for NATS clients, which go on without it", "stream", s.replica.name, "sequence", sequence,
 			"bytes", r.size(), "subject_bytes", len(r.Subject))
 	}
 	if unwanted {
@@ -348,14 +371,18 @@ func (s *Stream) apply(c stage.Context, r *Record) {
 
 // dropBefore removes what the log has no more.
 func (s *Stream) dropBefore(c stage.Context, start int64) {
-	s.content.LogStart = max(s.content.LogStart, start)
-	if s.follow.remember > 0 {
-		s.follow.remember = max(s.follow.remember, uint64(start)+1)
+	s.index.setLogStart(start)
+	if uint64(start) >= s.index.content.NextSequence() {
+		s.removed(c, s.index.content.RemoveMatching(nil, 0, 0))
+		s.index.content.Skip(uint64(start) + 1)
+	} else if m, ok := s.index.content.Next(0, nil); ok && int64(m.Sequence) <= start {
+		s.removed(c, s.index.content.RemoveMatching(nil, uint64(start)+1, 0))
 	}
-	if uint64(start) >= s.content.NextSequence() {
-		s.removed(c, s.content.RemoveMatching(nil, 0, 0))
-		s.content.Skip(uint64(start) + 1)
-	} else if m, ok := s.content.Next(0, nil); ok && int64(m.Sequence) <= start {
-		s.removed(c, s.content.RemoveMatching(nil, uint64(start)+1, 0))
+}
+
+func (x *streamIndex) setLogStart(start int64) {
+	x.content.LogStart = max(x.content.LogStart, start)
+	if x.follow.remember > 0 {
+		x.follow.remember = max(x.follow.remember, uint64(start)+1)
 	}
 }

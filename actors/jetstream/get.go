@@ -13,38 +13,38 @@ import (
 
 // directGet answers a request for messages without JetStream's API around them. The message follows
 // as it is, with headers about its place.
-func (s *Stream) directGet(c stage.Context, m *message.NATSMessage) {
-	a := lookup.Direct(s.content.Index, lastFor(m), m.Data, overhead(&s.definition.Stream))
+func (d *reader) directGet(c stage.Context, m *message.NATSMessage) {
+	a := lookup.Direct(d.index.content.Index, lastFor(m), m.Data, overhead(&d.replica.definition.Stream))
 	to, bare := m.Reply, a.Bare
 	if a.Single > 0 {
-		s.output((*directRequest)(m), a.Single, func(c stage.Context, r *Record) {
+		d.queue((*directRequest)(m), a.Single, func(c stage.Context, r *Record) {
 			switch {
 			case r == nil:
-				s.send(message.NATSMessage{Subject: to, Header: statusHeader(lookup.NotFound), Answer: true})
+				d.outbox.send(message.NATSMessage{Subject: to, Header: statusHeader(lookup.NotFound), Answer: true})
 			case !canSend(c, r):
-				s.send(message.NATSMessage{Subject: to, Header: statusHeader("413 Message Too Large")})
+				d.outbox.sendStatus(to, "413 Message Too Large")
 			case bare:
-				s.send(message.NATSMessage{Subject: to, Data: r.Data, Answer: true})
+				d.outbox.send(message.NATSMessage{Subject: to, Data: r.Data, Answer: true})
 			default:
-				s.send(message.NATSMessage{Subject: to, Header: r.placeHeader(s.name), Data: r.Data, Answer: true})
+				d.outbox.send(message.NATSMessage{Subject: to, Header: r.placeHeader(d.replica.name), Data: r.Data, Answer: true})
 			}
 		})
 	}
 	for _, one := range a.Batch {
-		s.output((*directRequest)(m), one.Sequence, func(c stage.Context, r *Record) {
+		d.queue((*directRequest)(m), one.Sequence, func(c stage.Context, r *Record) {
 			if r == nil || !canSend(c, r) {
 				return
 			}
 			out := message.NATSMessage{Subject: to, Data: r.Data}
 			if !bare {
-				out.Header = r.placeHeader(s.name, server.JSNumPending, strconv.FormatUint(one.Left, 10),
+				out.Header = r.placeHeader(d.replica.name, server.JSNumPending, strconv.FormatUint(one.Left, 10),
 					server.JSLastSequence, strconv.FormatUint(one.Before, 10))
 			}
-			s.send(out)
+			d.outbox.send(out)
 		})
 	}
 	if a.Status != "" {
-		s.directStatus(m, a.Status)
+		d.directStatus(m, a.Status)
 	}
 }
 
@@ -53,16 +53,14 @@ type directRequest message.NATSMessage
 
 // giveUp answers with an error. A status 503 would read as "no responders", and 404 as a message
 // that does not exist.
-func (m *directRequest) giveUp(_ stage.Context, s *Stream, _ uint64) {
-	s.send(message.NATSMessage{Subject: m.Reply, Header: statusHeader("500 Object Store Unavailable")})
+func (m *directRequest) giveUp(_ stage.Context, d *reader, _ uint64) {
+	d.outbox.sendStatus(m.Reply, "500 Object Store Unavailable")
 }
 
-func statusHeader(text string) []byte { return []byte("NATS/1.0 " + text + "\r\n\r\n") }
-
-func (s *Stream) directStatus(m *message.NATSMessage, text string) {
+func (d *reader) directStatus(m *message.NATSMessage, text string) {
 	to := m.Reply
-	s.output((*directRequest)(m), 0, func(c stage.Context, _ *Record) {
-		s.send(message.NATSMessage{Subject: to, Header: statusHeader(text)})
+	d.queue((*directRequest)(m), 0, func(c stage.Context, _ *Record) {
+		d.outbox.sendStatus(to, text)
 	})
 }
 

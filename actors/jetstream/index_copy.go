@@ -44,9 +44,9 @@ const (
 	indexCopyPause = 10 * time.Second
 )
 
-// readIndexPart answers another replica with a part of the saved index.
-func (s *Stream) readIndexPart(c stage.Context, m *message.ReadStreamIndex) {
-	caller, files := c.Caller(), index.Files{FS: c.FS(), Dir: s.id.Dir()}
+// readPart answers another replica with a part of the saved index.
+func (x *streamIndex) readPart(c stage.Context, m *message.ReadStreamIndex) {
+	caller, files := c.Caller(), index.Files{FS: c.FS(), Dir: x.replica.id.Dir()}
 	c.Offload(loadCost, func() any {
 		data, more, err := files.ReadPart(uint64(m.File), m.Position, indexPartBytes)
 		if err != nil {
@@ -56,19 +56,18 @@ func (s *Stream) readIndexPart(c stage.Context, m *message.ReadStreamIndex) {
 	})
 }
 
-// indexPartRead is the result of readIndexPart.
+// indexPartRead is the result of readPart.
 type indexPartRead struct {
 	caller stage.Caller
 	answer *message.StreamIndexRead
 }
 
-// awaitIndex has the partition wait for a copy. Otherwise a reassignment could end, and remove the
-// only other replica, before that is done.
-func (s *Stream) awaitIndex(c stage.Context, m *message.AwaitStreamIndex) {
-	s.copier.answerPartition(c)
-	s.copier.partition = c.Caller()
-	s.copier.logStart = m.LogStart
-	s.continueFollow(c)
+// holdPartition has the partition wait for a copy. Otherwise a reassignment could end, and remove
+// the only other replica, before that is done.
+func (k *indexCopier) holdPartition(c stage.Context, m *message.AwaitStreamIndex) {
+	k.answerPartition(c)
+	k.partition = c.Caller()
+	k.logStart = m.LogStart
 }
 
 func (k *indexCopier) answerPartition(c stage.Context) {
@@ -78,55 +77,54 @@ func (k *indexCopier) answerPartition(c stage.Context) {
 	}
 }
 
-// beginIndexCopy gives up the content for a copy if that is due, and reports whether it does so. A
-// short gap is read from the store.
-func (s *Stream) beginIndexCopy(c stage.Context, b logview.Bounds) bool {
-	k := &s.copier
+// beginCopy begins a copy if that is due, and reports whether it does so. The stream then gives up
+// the content. A short gap is read from the store.
+func (x *streamIndex) beginCopy(c stage.Context, b logview.Bounds, active bool) bool {
+	k := &x.copier
 	start := max(b.LogStart, k.logStart)
-	if s.active || s.next() >= start {
+	if active || x.next() >= start {
 		k.tried = false
 		k.storeFailed = false
 		k.answerPartition(c)
 		return false
 	}
-	isLong := start-s.next() >= s.next()-b.Start()
+	isLong := start-x.next() >= x.next()-b.Start()
 	due := k.logStart > 0 || isLong && !k.tried || k.storeFailed && !c.Now().Before(k.notBefore)
-	sources := slices.DeleteFunc(slices.Clone(s.leadership.ISR), func(n message.NodeID) bool { return n == c.Self().Node })
+	sources := slices.DeleteFunc(slices.Clone(x.replica.leadership.ISR), func(n message.NodeID) bool { return n == c.Self().Node })
 	if !due || len(sources) == 0 {
 		k.answerPartition(c)
 		return false
 	}
-	*k = indexCopier{copy: index.NewCopy(s.indexFiles(c), uint64(start)), sources: sources, tried: true,
-		epoch: s.leadership.LeaderEpoch, partition: k.partition, logStart: k.logStart}
-	s.reset(c)
+	*k = indexCopier{copy: index.NewCopy(x.newFiles(c), uint64(start)), sources: sources, tried: true,
+		epoch: x.replica.leadership.LeaderEpoch, partition: k.partition, logStart: k.logStart}
 	return true
 }
 
-// askIndexPart asks a source for the next part.
-func (s *Stream) askIndexPart(c stage.Context) {
-	k := &s.copier
+// askPart asks a source for the next part.
+func (x *streamIndex) askPart(c stage.Context) {
+	k := &x.copier
 	if c.Now().Before(k.notBefore) { // a followAgain is on its way
 		return
 	}
 	file, position := k.copy.Wanted()
 	ask := &message.ReadStreamIndex{File: int64(file), Position: position}
-	s.follow.watching = false
-	s.follow.request = c.Ask(message.StreamAt(k.sources[0], s.id), ask, changeTimeout)
-	s.onAnswer(s.follow.request, s.indexPartArrived)
+	x.follow.watching = false
+	x.follow.request = c.Ask(message.StreamAt(k.sources[0], x.replica.id), ask, changeTimeout)
+	x.asked.onAnswer(x.follow.request, x.partArrived)
 }
 
-func (s *Stream) indexPartArrived(c stage.Context, answer any) {
-	k := &s.copier
-	s.follow.request = 0
+func (x *streamIndex) partArrived(c stage.Context, answer any) {
+	k := &x.copier
+	x.follow.request = 0
 	switch m, ok := answer.(*message.StreamIndexRead); {
 	case !ok:
 		k.sources = k.sources[1:]
-		s.indexCopyFailed(c, errors.New("no other replica answers"))
+		x.copyFailed(c, errors.New("no other replica answers"))
 	case m.Code != message.OK:
-		s.indexCopyFailed(c, errors.New("no other replica can read its index"))
+		x.copyFailed(c, errors.New("no other replica can read its index"))
 	default:
 		to := k.copy
-		s.index.request = c.Offload(saveIndexCost, func() any {
+		x.saver.request = c.Offload(saveIndexCost, func() any {
 			last, err := to.Add(m.Data, m.More)
 			return &indexPartWritten{last, err}
 		})
@@ -139,29 +137,29 @@ type indexPartWritten struct {
 	err  error
 }
 
-func (s *Stream) indexPartWritten(c stage.Context, m *indexPartWritten) {
-	if c.Answers() != s.index.request {
-		return
+func (x *streamIndex) partWritten(c stage.Context, m *indexPartWritten) (follow bool) {
+	if c.Answers() != x.saver.request {
+		return false
 	}
-	s.index.request = 0
+	x.saver.request = 0
 	if m.err != nil {
-		s.indexCopyFailed(c, m.err)
-		return
+		x.copyFailed(c, m.err)
+		return false
 	}
 	if m.last > 0 {
-		s.copier.end = int64(m.last)
-		s.copier.finish(c)
+		x.copier.end = int64(m.last)
+		x.copier.finish(c)
 	}
-	s.continueFollow(c)
+	return true
 }
 
-// indexCopyFailed goes on with the next source after a pause, or gives up.
-func (s *Stream) indexCopyFailed(c stage.Context, err error) {
-	k := &s.copier
+// copyFailed goes on with the next source after a pause, or gives up.
+func (x *streamIndex) copyFailed(c stage.Context, err error) {
+	k := &x.copier
 	k.failures++
 	c.After(followPause, &followAgain{})
 	if len(k.sources) == 0 || k.failures >= indexCopyFailuresMax {
-		c.Log().Info("stream: no index was copied, and the records are read from the object store", "topic", s.leadership.TopicName, "err", err)
+		c.Log().Info("stream: no index was copied, and the records are read from the object store", "topic", x.replica.leadership.TopicName, "err", err)
 		k.finish(c)
 		return
 	}

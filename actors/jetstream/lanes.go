@@ -26,7 +26,7 @@ type lane struct {
 // impatient is an owner whose outputs are dropped if the object store takes too long.
 type impatient interface {
 	// giveUp ends the work. next is the first message that was not sent.
-	giveUp(c stage.Context, s *Stream, next uint64)
+	giveUp(c stage.Context, d *reader, next uint64)
 }
 
 // lanes is what a stream has while its clients read from the object store.
@@ -40,9 +40,7 @@ type lanes struct {
 	// reads has the first sequence of each read. The value is zero while it is under way. After a
 	// failure it is when the next attempt may begin.
 	reads map[uint64]time.Time
-
-	timer   stage.Timer
-	timerAt time.Time
+	alarm alarm
 }
 
 // checkLanes is a message to self: continue the lanes.
@@ -101,19 +99,15 @@ func (l *lanes) addChunk(k *remoteChunk, now time.Time) {
 
 // checkAfter has the lanes continued after a pause, unless that happens earlier.
 func (l *lanes) checkAfter(c stage.Context, pause time.Duration) {
-	if at := c.Now().Add(pause); l.timerAt.IsZero() || at.Before(l.timerAt) {
-		l.timer.Stop()
-		l.timerAt = at
-		l.timer = c.After(pause, &checkLanes{})
-	}
+	l.alarm.set(c, c.Now().Add(pause), &checkLanes{})
 }
 
 // park adds an output to its owner's lane.
-func (s *Stream) park(c stage.Context, o output) {
-	if s.lanes == nil {
-		s.lanes = &lanes{byOwner: map[any]*lane{}, reads: map[uint64]time.Time{}}
+func (d *reader) park(c stage.Context, o output) {
+	if d.lanes == nil {
+		d.lanes = &lanes{byOwner: map[any]*lane{}, reads: map[uint64]time.Time{}}
 	}
-	l := s.lanes
+	l := d.lanes
 	one := l.byOwner[o.owner]
 	if one == nil {
 		one = &lane{owner: o.owner, deadline: c.Now().Add(laneWait)}
@@ -131,45 +125,53 @@ func (s *Stream) park(c stage.Context, o output) {
 
 // checkLanes handles the lanes' timer.
 func (s *Stream) checkLanes(c stage.Context) {
-	if s.lanes != nil {
-		s.lanes.timerAt = time.Time{}
+	if s.reader.lanes != nil {
+		s.reader.lanes.alarm.at = time.Time{}
 		s.continueLanes(c)
 		s.advance(c)
 	}
 }
 
-// continueLanes sends what the lanes can send, and reads what they lack.
+// continueLanes continues the lanes if the stream may deliver.
 func (s *Stream) continueLanes(c stage.Context) {
-	l, now := s.lanes, c.Now()
 	switch {
 	case s.closing:
-		return
-	case s.maybeDeposed(c):
-		l.checkAfter(c, deposedCheck)
-		return
+	case s.replica.maybeDeposed(c):
+		s.reader.lanes.checkAfter(c, deposedCheck)
+	default:
+		s.dropBefore(c, s.replica.bounds(c).Start())
+		s.reader.continueLanes(c, s.continueLanes)
 	}
+}
+
+// continueLanes sends what the lanes can send, and reads what they lack. afterRead is called when
+// such a read has succeeded.
+func (d *reader) continueLanes(c stage.Context, afterRead func(stage.Context)) {
+	l, now := d.lanes, c.Now()
 	for sequence, retryAt := range l.reads {
 		if !retryAt.IsZero() && !now.Before(retryAt) {
 			delete(l.reads, sequence)
 		}
 	}
-	s.dropBefore(c, s.bounds(c).Start())
 	l.limitRequests(now)
 	var waiting []*lane
 	for i := 0; i < len(l.all); i++ { // an output can add lanes
-		if one := l.all[i]; s.continueLane(c, one) {
+		if one := l.all[i]; d.continueLane(c, one, afterRead) {
 			waiting = append(waiting, one)
 		} else {
-			s.endLane(l, one)
+			delete(l.byOwner, one.owner)
+			if k, ok := one.owner.(*consumer.Consumer); ok {
+				d.agenda.wake(k.Name) // it gets turns again
+			}
 		}
-		if s.lanes != l { // an output has reset the stream
+		if d.lanes != l { // an output has reset the stream
 			return
 		}
 	}
 	l.all = waiting
 	if len(l.all) == 0 && len(l.reads) == 0 && now.Sub(l.usedAt) >= chunksIdle {
-		l.timer.Stop()
-		s.lanes = nil
+		l.alarm.timer.Stop()
+		d.lanes = nil
 		return
 	}
 	l.checkAfter(c, lanePause)
@@ -190,50 +192,42 @@ func (l *lanes) limitRequests(now time.Time) {
 	}
 }
 
-// endLane forgets a lane. A consumer gets turns again.
-func (s *Stream) endLane(l *lanes, one *lane) {
-	delete(l.byOwner, one.owner)
-	if k, ok := one.owner.(*consumer.Consumer); ok {
-		s.agenda.wake(k.Name)
-	}
-}
-
 // continueLane sends a lane's outputs as far as their messages are in memory, and reports whether
 // it still waits. Outputs whose messages are on the disk return to the reader.
-func (s *Stream) continueLane(c stage.Context, one *lane) (waits bool) {
-	for l := s.lanes; len(one.outputs) > 0 && s.lanes == l; one.outputs = one.outputs[1:] {
+func (d *reader) continueLane(c stage.Context, one *lane, afterRead func(stage.Context)) (waits bool) {
+	for l := d.lanes; len(one.outputs) > 0 && d.lanes == l; one.outputs = one.outputs[1:] {
 		o, r := one.outputs[0], (*Record)(nil)
 		switch k := l.chunkOf(o.sequence); {
-		case o.sequence == 0 || !s.content.Has(o.sequence):
+		case o.sequence == 0 || !d.index.content.Has(o.sequence):
 		case k != nil:
-			r = s.remoteRecord(k, o.sequence)
-		case s.isRemote(c, o.sequence):
-			return s.awaitRemote(c, one)
+			r = d.remoteRecord(k, o.sequence)
+		case d.replica.isRemote(c, o.sequence):
+			return d.awaitRemote(c, one, afterRead)
 		default:
-			s.reader.putBack(one.outputs)
+			d.putBack(one.outputs)
 			return false
 		}
-		s.sendOutput(c, &o, r)
+		d.sendOutput(c, &o, r)
 	}
 	return false
 }
 
 // remoteRecord returns a message of a chunk. If compaction has removed its record before the
 // upload, the result is nil, and the message is removed.
-func (s *Stream) remoteRecord(k *remoteChunk, sequence uint64) *Record {
+func (d *reader) remoteRecord(k *remoteChunk, sequence uint64) *Record {
 	r := k.find(sequence)
 	if r == nil {
-		m, _ := s.content.Remove(sequence)
-		s.removed1(m)
+		m, _ := d.index.content.Remove(sequence)
+		d.agenda.removed(m)
 	}
 	return r
 }
 
 // awaitRemote has the first message of a lane read, and reports whether the lane waits for it.
-func (s *Stream) awaitRemote(c stage.Context, one *lane) (waits bool) {
-	l, b, sequence := s.lanes, s.bounds(c), one.outputs[0].sequence
+func (d *reader) awaitRemote(c stage.Context, one *lane, afterRead func(stage.Context)) (waits bool) {
+	l, b, sequence := d.lanes, d.replica.bounds(c), one.outputs[0].sequence
 	if owner, ok := one.owner.(impatient); ok && !c.Now().Before(one.deadline) {
-		owner.giveUp(c, s, sequence)
+		owner.giveUp(c, d, sequence)
 		return false
 	}
 	if _, reading := l.reads[sequence]; reading || len(l.reads) >= remoteReadsMax || !b.IsRemote(int64(sequence)-1) {
@@ -248,15 +242,15 @@ func (s *Stream) awaitRemote(c stage.Context, one *lane) (waits bool) {
 		return true
 	}
 	l.reads[sequence] = time.Time{}
-	s.readRemote(c, b, int64(sequence)-1, most, func(c stage.Context, k *remoteChunk) {
+	d.remote.read(c, b, int64(sequence)-1, most, func(c stage.Context, k *remoteChunk) {
 		if k.err != nil {
-			s.warnRemote(c, int64(sequence)-1, k.err)
+			d.remote.warn(c, int64(sequence)-1, k.err)
 			l.reads[sequence] = c.Now().Add(lanePause)
 			return
 		}
 		delete(l.reads, sequence)
 		l.addChunk(k, c.Now())
-		s.continueLanes(c)
+		afterRead(c)
 	})
 	return true
 }
@@ -265,20 +259,20 @@ func (s *Stream) awaitRemote(c stage.Context, one *lane) (waits bool) {
 type prefetch struct{ consumer *consumer.Consumer }
 
 // giveUp has the consumer ask again if it still has a client.
-func (p prefetch) giveUp(_ stage.Context, s *Stream, _ uint64) { s.agenda.wake(p.consumer.Name) }
+func (p prefetch) giveUp(_ stage.Context, d *reader, _ uint64) { d.agenda.wake(p.consumer.Name) }
 
 // readable returns consumer.Consumer.Readable for a turn, which also starts the prefetch.
-func (s *Stream) readable(c stage.Context, k *consumer.Consumer) func(sequence uint64) bool {
-	if s.leadership.Tier == nil && s.lanes == nil {
+func (d *reader) readable(c stage.Context, k *consumer.Consumer) func(sequence uint64) bool {
+	if d.replica.leadership.Tier == nil && d.lanes == nil {
 		return nil
 	}
-	b, parked := s.bounds(c), s.lanes.of(k) != nil
+	b, parked := d.replica.bounds(c), d.lanes.of(k) != nil
 	return func(sequence uint64) bool {
-		if parked || !b.IsRemote(int64(sequence)-1) || s.lanes.chunkOf(sequence) != nil {
+		if parked || !b.IsRemote(int64(sequence)-1) || d.lanes.chunkOf(sequence) != nil {
 			return !parked
 		}
-		if s.lanes.of(prefetch{k}) == nil {
-			s.park(c, output{owner: prefetch{k}, sequence: sequence, send: func(stage.Context, *Record) { s.agenda.wake(k.Name) }})
+		if d.lanes.of(prefetch{k}) == nil {
+			d.park(c, output{owner: prefetch{k}, sequence: sequence, send: func(stage.Context, *Record) { d.agenda.wake(k.Name) }})
 		}
 		return false
 	}

@@ -1,7 +1,6 @@
 package jetstream
 
 import (
-	"encoding/json"
 	"strings"
 	"time"
 
@@ -28,7 +27,7 @@ func (s *Stream) received(c stage.Context, m *message.ReceivedNATS) {
 		switch {
 		case !strings.HasPrefix(one.Subject, "$JS.") || strings.HasPrefix(one.Subject, eventPrefix):
 			s.publish(c, &v, one)
-		case !v.Deposed && addressee(one.Subject) == s.name:
+		case !v.Deposed && addressee(one.Subject) == s.replica.name:
 			s.control(c, one)
 		}
 	}
@@ -53,15 +52,15 @@ func addressee(subject string) string {
 
 // view returns the stream as its publisher sees it now. The index must be open.
 func (s *Stream) view(c stage.Context) publishing.View {
-	topic := &s.leadership.Config
-	return publishing.View{Name: s.name, Definition: &s.definition, Content: s.content, Upstreams: &s.upstreams, Now: c.Now(),
+	topic := &s.replica.leadership.Config
+	return publishing.View{Name: s.replica.name, Definition: &s.replica.definition, Content: s.index.content, Upstreams: &s.upstreams.state, Now: c.Now(),
 		MaxMessageBytes: int(topic.MaxMessageBytes), SegmentBytes: int(topic.SegmentBytes), Schemas: topic.Schemas,
-		Active: s.active, Deposed: s.maybeDeposed(c), Incomplete: s.lacksEarlierRecords()}
+		Active: s.active, Deposed: s.replica.maybeDeposed(c), Incomplete: s.index.lacksEarlierRecords()}
 }
 
 // publish passes a message for this partition to the publisher.
 func (s *Stream) publish(c stage.Context, v *publishing.View, m *message.NATSMessage) {
-	if s.partitionOf != nil && s.partitionOf(m.Subject) != s.id.Index {
+	if s.partitionOf != nil && s.partitionOf(m.Subject) != s.replica.id.Index {
 		return
 	}
 	subject := m.Subject
@@ -87,49 +86,28 @@ func (s *Stream) applyPublishing(c stage.Context, out *publishing.Effects[apiReq
 		return
 	case out.WarnFlood:
 		c.Log().Warn("stream: messages arrive faster than they are stored and are refused; have publishers wait for acknowledgements",
-			"stream", s.name)
+			"stream", s.replica.name)
 	}
 	for _, b := range out.Abandoned {
-		s.advisor.batchAbandoned(c, b.ID, b.Reason)
+		adviseAbandoned(c, s.replica.name, b.ID, b.Reason)
 	}
-	s.send(out.Send...)
-	s.refused += out.Refused
+	s.outbox.send(out.Send...)
+	s.outbox.refused += out.Refused
 	for _, m := range out.Load {
 		s.loadCounter(m)
 	}
 	if out.Append != nil {
-		s.publisher.Requested(uint64(s.appendBatch(c, out.Append)))
+		s.publisher.Requested(uint64(s.replica.appendBatch(c, out.Append)))
 	}
 	if out.Copied != nil {
-		s.applyCopying(c, out.Copied, s.upstreams.BatchEnded(out.Copied, out.CopyRefusal))
+		s.upstreams.apply(c, out.Copied, s.upstreams.state.BatchEnded(out.Copied, out.CopyRefusal))
 	}
 	s.serveAll(c, out.Serve)
 }
 
-func (s *Stream) answer(c stage.Context, reply string, response any) {
-	data, err := json.Marshal(response)
-	if err != nil {
-		c.Fail(err)
-	}
-	s.send(message.NATSMessage{Subject: reply, Data: data, Answer: true})
-}
-
-// send publishes messages to clients, together with all others of this step.
-func (s *Stream) send(m ...message.NATSMessage) { s.outgoing = append(s.outgoing, m...) }
-
-// sendOutgoing hands over what this step publishes.
-func (s *Stream) sendOutgoing(c stage.Context) {
-	if len(s.outgoing) > 0 || s.refused > 0 {
-		c.Send(message.NATSAt(c.Self().Node), &message.PublishNATS{Messages: s.outgoing, Refused: s.refused, Buffers: s.reader.used})
-		s.reader.used = nil
-		s.outgoing = nil
-		s.refused = 0
-	}
-}
-
 // flush sends queued messages to the partition.
 func (s *Stream) flush(c stage.Context) {
-	if s.content == nil { // a late answer of the partition, after a reset
+	if s.index.content == nil { // a late answer of the partition, after a reset
 		return
 	}
 	s.serveHeld(c)
@@ -139,7 +117,7 @@ func (s *Stream) flush(c stage.Context) {
 		s.applyPublishing(c, out)
 		more = taken
 		if records, needed := s.publisher.Unvalidated(&v); needed {
-			checkSchemas(c, s, records)
+			s.checkSchemas(c, records)
 			more = !s.publisher.IsValidating()
 		}
 	}
@@ -147,7 +125,7 @@ func (s *Stream) flush(c stage.Context) {
 
 // loadCounter reads a counter's last message for the publisher.
 func (s *Stream) loadCounter(m publishing.CounterMessage) {
-	s.output(m, m.Sequence, func(c stage.Context, r *Record) {
+	s.reader.queue(m, m.Sequence, func(c stage.Context, r *Record) {
 		if r == nil {
 			r = &Record{Offset: int64(m.Sequence) - 1}
 		}
@@ -159,13 +137,16 @@ func (s *Stream) loadCounter(m publishing.CounterMessage) {
 
 // appendBatch asks the partition to append a batch. The answer comes when all in-sync replicas have
 // it.
-func (s *Stream) appendBatch(c stage.Context, b record.Batch) stage.RequestID {
+func (r *replica) appendBatch(c stage.Context, b record.Batch) stage.RequestID {
 	m := &message.Append{Batch: b, Acks: -1, MaxTimestamp: b.MaxTimestamp()}
-	return c.Ask(message.PartitionAt(c.Self().Node, s.id), m, appendTimeout)
+	return c.Ask(r.partition(c), m, appendTimeout)
 }
 
 // appended takes the partition's answer to a batch.
 func (s *Stream) appended(c stage.Context, m *message.Appended) {
+	if s.restored(c, m) {
+		return
+	}
 	if id := uint64(c.Answers()); m.Code != message.OK && s.publisher.Awaits(id) {
 		v := s.view(c)
 		out := s.publisher.Failed(&v, id, m)
@@ -186,18 +167,46 @@ func (s *Stream) appended(c stage.Context, m *message.Appended) {
 // appendedReady adds the batches to the index that follow what it has, and acknowledges them.
 func (s *Stream) appendedReady(c stage.Context) {
 	p := &s.publisher
-	for b := p.Ready(s.content); b != nil; b = p.Ready(s.content) {
+	for b := p.Ready(s.index.content); b != nil; b = p.Ready(s.index.content) {
 		var r Record
 		for i := range b.Messages {
 			m := &b.Messages[i]
-			if m.Offset >= s.next() {
+			if m.Offset >= s.index.next() {
 				r = Record{Offset: m.Offset, Subject: m.Subject, Time: m.Time, Headers: m.Headers, Data: m.Data}
 				s.apply(c, &r)
 			}
-			s.applyPublishing(c, p.Indexed(s.name, m))
+			s.applyPublishing(c, p.Indexed(s.replica.name, m))
 		}
-		s.content.Skip(uint64(b.End) + 1)
+		s.index.content.Skip(uint64(b.End) + 1)
 		s.applyPublishing(c, p.EndBatch())
 	}
 	s.applyPublishing(c, p.TakeAcks())
+}
+
+// An open transaction of a Kafka client keeps the index from following the log. The stream serves
+// the messages before it, and what is published meanwhile waits for its end.
+
+// lacksEarlierRecords reports whether records from before this leader are not in the index. Earlier
+// leaders may have written messages among them, and have acknowledged none. Until they are known,
+// nothing is appended: it could repeat one, or expect a state that they have changed.
+func (x *streamIndex) lacksEarlierRecords() bool { return x.next() < x.follow.start }
+
+// awaitsTransaction reports whether published messages wait for the end of a transaction.
+func (s *Stream) awaitsTransaction(c stage.Context) bool {
+	if !s.index.lacksEarlierRecords() && !s.publisher.AwaitsLog(s.index.content) {
+		return false
+	}
+	view := s.replica.log(c)
+	if view == nil {
+		return false
+	}
+	b := view.Bounds()
+	return s.index.next() >= b.LastStableOffset && b.LastStableOffset < b.HighWatermark
+}
+
+// serveHeld serves the requests that wait for such messages.
+func (s *Stream) serveHeld(c stage.Context) {
+	if s.awaitsTransaction(c) {
+		s.serveAll(c, s.publisher.TakeRequests())
+	}
 }

@@ -43,15 +43,15 @@ func TestFullQueuesRefuse(t *testing.T) {
 	flood := func(actor stage.Actor, want int) {
 		t.Helper()
 		s := actor.(*Stream)
-		s.definition.Stream.MaxMsgSize = -1
-		stagetest.New(message.StreamAt(1, s.id), stage.ActorFunc(func(c stage.Context) {
+		s.replica.definition.Stream.MaxMsgSize = -1
+		stagetest.New(message.StreamAt(1, s.replica.id), stage.ActorFunc(func(c stage.Context) {
 			for range want + 3 {
 				s.reportQueued(seeing{c, streams})
-				s.publish(seeing{c, streams}, &publishing.View{Definition: &s.definition, Now: c.Now()}, &m)
+				s.publish(seeing{c, streams}, &publishing.View{Definition: &s.replica.definition, Now: c.Now()}, &m)
 			}
 		}), nil, 1).Receive()
-		if s.refused != 3 || !bytes.Contains(s.outgoing[0].Data, []byte(`"code":429`)) {
-			t.Errorf("%d of %d are refused, want 3", s.refused, want+3)
+		if s.outbox.refused != 3 || !bytes.Contains(s.outbox.messages[0].Data, []byte(`"code":429`)) {
+			t.Errorf("%d of %d are refused, want 3", s.outbox.refused, want+3)
 		}
 	}
 	first := New(Options{})

@@ -17,6 +17,15 @@ import (
 
 // reader reads the messages that are to be sent, in order.
 type reader struct {
+	replica *replica
+	outbox  *outbox
+	remote  *remoteReader
+	index   *streamIndex
+	agenda  *agenda
+
+	// lanes is nil unless clients read from the object store.
+	lanes *lanes
+
 	outputs []output
 	// cost is that of the deliveries among the outputs.
 	cost    int
@@ -37,8 +46,6 @@ type reader struct {
 	// buffer has the bytes of chunk. It is used again unless something else than deliveries has used
 	// them, which may keep them.
 	buffer []byte
-	// used are buffers that the listener returns when it has sent what is in them.
-	used [][]byte
 }
 
 // output is something to send: a message of the stream, or something without one.
@@ -163,38 +170,38 @@ func (d *reader) singles() (all []uint64) {
 	return all
 }
 
-// output queues something to send.
-func (s *Stream) output(owner any, sequence uint64, send func(c stage.Context, r *Record)) {
-	s.reader.outputs = append(s.reader.outputs, output{owner: owner, sequence: sequence, send: send})
+// queue queues something to send.
+func (d *reader) queue(owner any, sequence uint64, send func(c stage.Context, r *Record)) {
+	d.outputs = append(d.outputs, output{owner: owner, sequence: sequence, send: send})
 }
 
 // hasOutputs reports whether something of an owner may wait to be sent.
-func (s *Stream) hasOutputs(owner any) bool {
-	return len(s.reader.outputs) > 0 || s.lanes.of(owner) != nil
+func (d *reader) hasOutputs(owner any) bool {
+	return len(d.outputs) > 0 || d.lanes.of(owner) != nil
 }
 
 // deliver queues what a consumer delivers.
-func (s *Stream) deliver(k *consumer.Consumer, all []consumer.Delivery) {
-	s.reader.outputs = slices.Grow(s.reader.outputs, len(all))
-	for _, d := range all {
-		s.reader.outputs = append(s.reader.outputs, output{owner: k, sequence: d.Sequence, delivery: d})
-		s.reader.cost += d.Cost
+func (d *reader) deliver(k *consumer.Consumer, all []consumer.Delivery) {
+	d.outputs = slices.Grow(d.outputs, len(all))
+	for _, one := range all {
+		d.outputs = append(d.outputs, output{owner: k, sequence: one.Sequence, delivery: one})
+		d.cost += one.Cost
 	}
 }
 
 // sendOutput sends an output. r is its message, or nil.
-func (s *Stream) sendOutput(c stage.Context, o *output, r *Record) {
-	switch d := &o.delivery; {
+func (d *reader) sendOutput(c stage.Context, o *output, r *Record) {
+	switch one := &o.delivery; {
 	case o.send != nil:
 		if r != nil {
-			s.reader.buffer = nil
-			r.Time = s.content.Arrivals.TimeOf(o.sequence, r.Time)
+			d.buffer = nil
+			r.Time = d.index.content.Arrivals.TimeOf(o.sequence, r.Time)
 		}
 		o.send(c, r)
 	case o.sequence == 0:
-		s.send(message.NATSMessage{Subject: d.To, Reply: d.Reply, Header: []byte(d.Header)})
+		d.outbox.send(message.NATSMessage{Subject: one.To, Reply: one.Reply, Header: []byte(one.Header)})
 	case r != nil:
-		s.send(deliveryOf(d, r))
+		d.outbox.send(deliveryOf(one, r))
 	}
 }
 
@@ -217,20 +224,19 @@ func deliveryOf(d *consumer.Delivery, r *Record) message.NATSMessage {
 }
 
 // load sends everything whose message is in memory, and reads the next one that is not.
-func (s *Stream) load(c stage.Context) {
-	d := &s.reader
+func (d *reader) load(c stage.Context) {
 	if d.request == 0 && !d.paused {
-		s.outgoing = slices.Grow(s.outgoing, min(len(d.outputs), max(len(d.chunk)-d.next, 0)))
+		d.outbox.messages = slices.Grow(d.outbox.messages, min(len(d.outputs), max(len(d.chunk)-d.next, 0)))
 	}
 	for d.request == 0 && !d.paused && len(d.outputs) > 0 {
-		switch r, state := s.recordOf(c, &d.outputs[0]); state {
+		switch r, state := d.recordOf(c, &d.outputs[0]); state {
 		case recordAwaited:
 			return
 		case recordRemote:
-			s.park(c, d.takeOutput())
+			d.park(c, d.takeOutput())
 		default:
 			o := d.takeOutput()
-			s.sendOutput(c, &o, r)
+			d.sendOutput(c, &o, r)
 		}
 	}
 }
@@ -247,31 +253,36 @@ const (
 )
 
 // recordOf returns an output's message; nil if it needs none, or if that is gone.
-func (s *Stream) recordOf(c stage.Context, o *output) (*Record, recordState) {
-	d, sequence := &s.reader, o.sequence
-	if s.lanes.of(o.owner) != nil {
+func (d *reader) recordOf(c stage.Context, o *output) (*Record, recordState) {
+	sequence := o.sequence
+	if d.lanes.of(o.owner) != nil {
 		return nil, recordRemote
 	}
-	if sequence == 0 || !s.content.Has(sequence) {
+	if sequence == 0 || !d.index.content.Has(sequence) {
 		return nil, recordReady
 	}
 	if r := d.find(sequence); r != nil {
 		return r, recordReady
 	}
-	switch k := s.lanes.chunkOf(sequence); {
+	switch k := d.lanes.chunkOf(sequence); {
 	case k != nil:
-		return s.remoteRecord(k, sequence), recordReady
+		return d.remoteRecord(k, sequence), recordReady
 	case d.readFrom <= sequence && sequence < d.readTo:
-		return s.compacted(c, sequence)
-	case s.isRemote(c, sequence):
+		return d.compacted(c, sequence)
+	case d.replica.isRemote(c, sequence):
 		return nil, recordRemote
 	}
-	s.readMessage(c, sequence)
+	d.readMessage(c, sequence)
 	return nil, recordAwaited
 }
 
 // loadAgain ends the reader's pause.
 type loadAgain struct{}
+
+func (d *reader) pause(c stage.Context, duration time.Duration) {
+	d.paused = true
+	c.After(duration, &loadAgain{})
+}
 
 // loaded are messages that were read from the log.
 type loaded struct {
@@ -283,44 +294,40 @@ type loaded struct {
 	err      error
 }
 
-func (s *Stream) readMessage(c stage.Context, sequence uint64) {
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
+func (d *reader) readMessage(c stage.Context, sequence uint64) {
+	view := d.replica.log(c)
 	if view == nil {
 		return // the replica is about to stop
 	}
-	d, bytes := s.definition, s.reader.readBytes(sequence)
+	definition, bytes := d.replica.definition, d.readBytes(sequence)
 	if bytes == followBytes && isBacklogged(c) {
-		s.reader.paused = true
-		c.After(backlogPause, &loadAgain{})
+		d.pause(c, backlogPause)
 		return
 	}
 	var singles []uint64
 	if bytes == single {
-		singles = s.reader.singles()
+		singles = d.singles()
 	}
-	s.reader.request = c.Offload(loadCost, func() any {
+	d.request = c.Offload(loadCost, func() any {
 		from, limit := int64(sequence)-1, view.Bounds().HighWatermark
 		if from >= limit { // an empty read would pass for compaction
 			return &loaded{sequence: sequence, most: bytes, err: errors.New("the high watermark has not reached it")}
 		}
 		if bytes == single {
-			r, err := readSingles(view, singles, limit, &d)
+			r, err := readSingles(view, singles, limit, &definition)
 			return &loaded{sequence: sequence, end: sequence + 1, most: bytes, records: r, err: err}
 		}
-		r, next, buffer, err := readRecords(view, from, limit, bytes, &d)
+		r, next, buffer, err := readRecords(view, from, limit, bytes, &definition)
 		return &loaded{sequence: sequence, end: max(uint64(next), sequence) + 1, most: bytes, records: r, buffer: buffer, err: err}
 	})
 }
 
-func (s *Stream) loaded(c stage.Context, m *loaded) {
-	d := &s.reader
-	if c.Answers() != d.request || s.content == nil {
-		return
-	}
+// keepLoaded ends a read, and keeps its messages.
+func (d *reader) keepLoaded(m *loaded) {
 	d.request = 0
 	if m.most == followBytes {
 		if d.buffer != nil {
-			d.used = append(d.used, d.buffer)
+			d.outbox.buffers = append(d.outbox.buffers, d.buffer)
 		}
 		d.chunk = m.records
 		d.next = 0
@@ -333,22 +340,31 @@ func (s *Stream) loaded(c stage.Context, m *loaded) {
 	}
 	d.readFrom = m.sequence
 	d.readTo = m.sequence
+	if m.err == nil {
+		d.readTo = m.end
+	}
+}
+
+func (s *Stream) loaded(c stage.Context, m *loaded) {
+	d := &s.reader
+	if c.Answers() != d.request || s.index.content == nil {
+		return
+	}
+	d.keepLoaded(m)
 	switch {
 	case m.err == nil:
-		d.readTo = m.end
-	case s.isRemote(c, m.sequence): // its segment was just deleted
+	case s.replica.isRemote(c, m.sequence): // its segment was just deleted
 	case d.outputs[0].sequence != m.sequence: // a lane has put outputs back
 	case errors.Is(m.err, logview.ErrOffsetOutOfRange) && s.dropDeleted(c, m.sequence):
 	case errors.Is(m.err, errDamaged):
 		// The others go on. A consumer tries again when the time for the acknowledgement is over.
-		c.Log().Error("stream: a message cannot be read", "stream", s.name, "sequence", m.sequence, "err", m.err)
+		c.Log().Error("stream: a message cannot be read", "stream", s.replica.name, "sequence", m.sequence, "err", m.err)
 		reportSkipped(c, 1)
 		o := d.takeOutput()
-		s.sendOutput(c, &o, nil)
+		d.sendOutput(c, &o, nil)
 	default:
-		c.Log().Warn("stream: a message cannot be read, trying again", "stream", s.name, "sequence", m.sequence, "err", m.err)
-		d.paused = true
-		c.After(followPause, &loadAgain{})
+		c.Log().Warn("stream: a message cannot be read, trying again", "stream", s.replica.name, "sequence", m.sequence, "err", m.err)
+		d.pause(c, followPause)
 		return
 	}
 	s.advance(c)
@@ -357,27 +373,41 @@ func (s *Stream) loaded(c stage.Context, m *loaded) {
 // dropDeleted removes the messages before the log start, and reports whether one is among them. The
 // index does not learn of the log start while appends are under way.
 func (s *Stream) dropDeleted(c stage.Context, sequence uint64) bool {
-	s.dropBefore(c, s.bounds(c).Start())
-	return !s.content.Has(sequence)
+	s.dropBefore(c, s.replica.bounds(c).Start())
+	return !s.index.content.Has(sequence)
 }
 
 // compacted is recordOf for a message whose record compaction has removed.
 //
 // The last one of a key in a bucket was a tombstone, and stays a marker. Clients may have its
 // sequence from a refused put, or count on it as a pending message.
-func (s *Stream) compacted(c stage.Context, sequence uint64) (*Record, recordState) {
-	m, _ := s.content.Get(sequence)
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
+func (d *reader) compacted(c stage.Context, sequence uint64) (*Record, recordState) {
+	m, _ := d.index.content.Get(sequence)
+	view := d.replica.log(c)
 	switch {
-	case view == nil || !s.leadership.Config.CleanupCompact || s.definition.Stream.MaxMsgsPer <= 0 || s.content.Last(m.Subject) != sequence:
-		s.content.Remove(sequence)
-		s.removed1(m)
+	case view == nil || !d.replica.leadership.Config.CleanupCompact || d.replica.definition.Stream.MaxMsgsPer <= 0 || d.index.content.Last(m.Subject) != sequence:
+		d.index.content.Remove(sequence)
+		d.agenda.removed(m)
 		return nil, recordReady
-	case s.next() < min(view.Bounds().SealedEnd, view.Bounds().LastStableOffset):
+	case d.index.next() < min(view.Bounds().SealedEnd, view.Bounds().LastStableOffset):
 		// The index may lack a newer value.
-		s.reader.paused = true
-		c.After(backlogPause, &loadAgain{})
+		d.pause(c, backlogPause)
 		return nil, recordAwaited
 	}
 	return &Record{Offset: int64(sequence) - 1, Subject: m.Subject, Time: m.Time, Headers: []record.Header{deleteHeader}}, recordReady
+}
+
+// reportSkipped counts messages that a client has asked for and does not get.
+func reportSkipped(c stage.Context, n int) {
+	if n > 0 {
+		c.Send(message.NATSAt(c.Self().Node), &message.PublishNATS{Skipped: n})
+	}
+}
+
+// canSend reports whether a client can get a message, and counts it if not.
+func canSend(c stage.Context, r *Record) bool {
+	if !r.fits() {
+		reportSkipped(c, 1)
+	}
+	return r.fits()
 }

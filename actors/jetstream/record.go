@@ -63,6 +63,16 @@ func (r *Record) header(more ...string) (block []byte) {
 	return content.EndHeader(block)
 }
 
+// exported returns a message as another stream or a backup gets it.
+func (r *Record) exported(d *config.Definition, partition int32) *Record {
+	out := *r
+	out.Headers = content.Exported(r.Headers, d.FeaturesAt(partition, uint64(r.Offset)+1), r.fromKafka)
+	return &out
+}
+
+// fits reports whether NATS clients can get the message.
+func (r *Record) fits() bool { return content.Fits(r.Subject, r.size()) }
+
 // timeMax is the last millisecond that NATS clients can read: they count nanoseconds in 64 bits.
 // Kafka's clients may write any timestamp.
 const timeMax = math.MaxInt64 / int64(time.Millisecond)

@@ -3,7 +3,6 @@ package jetstream
 import (
 	"strings"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
@@ -24,7 +23,7 @@ func (a *Streams) publishResponse(c stage.Context, request string, m *message.Pu
 		return
 	}
 	q := &message.StreamRequest{Subject: relaySubject + m.Messages[0].Subject, Data: m.Messages[0].Data}
-	a.ask(c, message.StreamsAt(leader), q, gatherTimeout, func(c stage.Context, answer any) {
+	a.asked.onAnswer(c.Ask(message.StreamsAt(leader), q, gatherTimeout), func(c stage.Context, answer any) {
 		if r, ok := answer.(*message.StreamResponse); !ok || r.Code != message.OK {
 			c.Send(message.NATSAt(self), m)
 		}
@@ -34,11 +33,11 @@ func (a *Streams) publishResponse(c stage.Context, request string, m *message.Pu
 // deliveringNode returns the leader of the stream whose consumers a request is about. It returns
 // NoNode for other requests, and if the leader cannot relay responses.
 func deliveringNode(c stage.Context, request string) message.NodeID {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	img := imageOf(c)
 	if img == nil || img.Level() < message.Level3 || !strings.HasPrefix(request, "$JS.API.CONSUMER.") {
 		return message.NoNode
 	}
-	tokens := strings.Split(strings.TrimPrefix(request, "$JS.API."), ".")
+	tokens := tokensOf(request)
 	if at := streamToken(tokens); at < len(tokens) {
 		if t, partition := findStream(img, tokens[at]); t != nil {
 			return t.Partition(partition).Leader

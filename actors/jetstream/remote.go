@@ -31,33 +31,28 @@ func (k *remoteChunk) find(sequence uint64) *Record {
 	return nil
 }
 
-// bounds returns those of the partition's log. They are zero if the replica is about to stop.
-func (s *Stream) bounds(c stage.Context) logview.Bounds {
-	if view, ok := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View); ok {
-		return view.Bounds()
-	}
-	return logview.Bounds{}
+// remoteReader reads the stream's messages from the object store.
+type remoteReader struct {
+	replica *replica
+	asked   openRequests
+	// warnAt is when warn may log again. It outlives a failure of the actor.
+	warnAt *time.Time
 }
 
-// isRemote reports whether only the object store has a message.
-func (s *Stream) isRemote(c stage.Context, sequence uint64) bool {
-	return s.bounds(c).IsRemote(int64(sequence) - 1)
-}
-
-// readRemote reads whole batches of about so many bytes from the object store, up to the start of
+// read reads whole batches of about so many bytes from the object store, up to the start of
 // the disk's log. then gets the result, unless the stream is reset before.
-func (s *Stream) readRemote(c stage.Context, b logview.Bounds, from int64, most int,
+func (r *remoteReader) read(c stage.Context, b logview.Bounds, from int64, most int,
 	then func(stage.Context, *remoteChunk)) stage.RequestID {
-	ask := &message.ReadRemote{Partition: s.id, Tier: b.Tier, Offset: from, Limit: b.Tier.End, MaxBytes: most, OneAtLeast: true}
+	ask := &message.ReadRemote{Partition: r.replica.id, Tier: b.Tier, Offset: from, Limit: b.Tier.End, MaxBytes: most, OneAtLeast: true}
 	id := c.Ask(message.RemoteReaderAt(c.Self().Node), ask, changeTimeout)
-	s.onAnswer(id, func(c stage.Context, answer any) {
+	r.asked.onAnswer(id, func(c stage.Context, answer any) {
 		m, ok := answer.(*message.RemoteRead)
 		if err := remoteError(m, ok); err != nil {
 			then(c, &remoteChunk{err: err})
 			return
 		}
-		d := s.definition
-		s.onAnswer(c.Offload(followCost, func() any {
+		d := r.replica.definition
+		r.asked.onAnswer(c.Offload(followCost, func() any {
 			records, next, buffer, err := decodeSlice(m.Slice, m.Aborted, from, &d)
 			return newRemoteChunk(from, min(next, b.LogStart), records, cap(buffer), err)
 		}), func(c stage.Context, k any) { then(c, k.(*remoteChunk)) })
@@ -92,10 +87,10 @@ func newRemoteChunk(from, next int64, records []Record, bufferBytes int, err err
 // remoteWarnPause is the least time between two warnings of a stream about the object store.
 const remoteWarnPause = time.Minute
 
-// warnRemote logs a read from the object store that has failed.
-func (s *Stream) warnRemote(c stage.Context, from int64, err error) {
-	if now := c.Now(); !now.Before(s.carried.remoteWarnAt) {
-		s.carried.remoteWarnAt = now.Add(remoteWarnPause)
-		c.Log().Warn("stream: messages cannot be read from the object store, trying again", "stream", s.name, "sequence", from+1, "err", err)
+// warn logs a read from the object store that has failed.
+func (r *remoteReader) warn(c stage.Context, from int64, err error) {
+	if now := c.Now(); !now.Before(*r.warnAt) {
+		*r.warnAt = now.Add(remoteWarnPause)
+		c.Log().Warn("stream: messages cannot be read from the object store, trying again", "stream", r.replica.name, "sequence", from+1, "err", err)
 	}
 }

@@ -3,7 +3,6 @@ package jetstream
 import (
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/backup"
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
@@ -32,44 +31,37 @@ type restore struct {
 const restoreWindow = 8 << 20
 
 // watchRestore begins to wait for the client that restores this stream.
-func (s *Stream) watchRestore(c stage.Context) {
-	if s.definition.Restoring {
-		s.transfers.restore = &restore{Restore: backup.AwaitRestore(c.Now())}
-		s.transfers.watch(c)
+func (t *transfers) watchRestore(c stage.Context) {
+	if t.replica.definition.Restoring {
+		t.restore = &restore{Restore: backup.AwaitRestore(c.Now())}
+		t.watch(c)
 	}
 }
 
 // startRestore answers the request that has created the stream.
-func (s *Stream) startRestore(c stage.Context, q *apiRequest) {
-	const responseType = server.JSApiStreamRestoreResponseType
-	var ask server.JSApiStreamRestoreRequest
-	err := q.decode(&ask)
-	if err == nil {
-		err = config.CheckStream(&ask.Config, finder(c))
+func (t *transfers) startRestore(c stage.Context, q *apiRequest, ask *server.JSApiStreamRestoreRequest) (any, *server.ApiError) {
+	if err := config.CheckStream(&ask.Config, finder(c)); err != nil {
+		return nil, err
 	}
-	if err == nil && (s.transfers.restore == nil || s.transfers.restore.Bytes() > 0) {
-		err = server.NewJSStreamNameExistRestoreFailedError()
-	}
-	if err != nil {
-		q.respond(c, failed(responseType, err))
-		return
+	if t.restore == nil || t.restore.Bytes() > 0 {
+		return nil, server.NewJSStreamNameExistRestoreFailedError()
 	}
 	r := &restore{id: randomName(c, 22), config: ask.Config, subjects: config.NewRestoredSubjects(&ask.Config),
 		inflight: map[stage.RequestID]backup.Inflight{}}
 	o := backup.RestoreOptions{BatchBytes: publishing.BatchBytes, WindowBytes: restoreWindow, SkipMax: publishing.SkipMax}
 	o.Record = func(e *backup.Entry) (key, value []byte, headers []record.Header, ok bool) {
 		r.subjects.Add(e.Name)
-		key, ok = s.definition.Prefix.Key(e.Name)
+		key, ok = t.replica.definition.Prefix.Key(e.Name)
 		value, headers = restoredValue(e)
 		return key, value, headers, ok
 	}
 	r.Restore = backup.NewRestore(o, c.Now())
-	s.transfers.restore = r
-	q.respond(c, &server.JSApiStreamRestoreResponse{ApiResponse: server.ApiResponse{Type: responseType},
-		DeliverSubject: "$JS.SNAPSHOT.RESTORE." + s.name + "." + r.id})
-	advise(c, server.JSAdvisoryStreamRestoreCreatePre+"."+s.name, server.JSRestoreCreateAdvisoryType, func(e server.TypedEvent) any {
-		return server.JSRestoreCreateAdvisory{TypedEvent: e, Stream: s.name}
+	t.restore = r
+	q.respond(c, &server.JSApiStreamRestoreResponse{ApiResponse: q.header(), DeliverSubject: "$JS.SNAPSHOT.RESTORE." + t.replica.name + "." + r.id})
+	advise(c, server.JSAdvisoryStreamRestoreCreatePre+"."+t.replica.name, server.JSRestoreCreateAdvisoryType, func(e server.TypedEvent) any {
+		return server.JSRestoreCreateAdvisory{TypedEvent: e, Stream: t.replica.name}
 	})
+	return nil, nil
 }
 
 // restoredValue returns the value and the headers of the record for a message of a backup.
@@ -82,90 +74,87 @@ func restoredValue(e *backup.Entry) ([]byte, []record.Header) {
 }
 
 // applyRestore carries out what the restore has decided.
-func (s *Stream) applyRestore(c stage.Context, out backup.RestoreEffects) {
-	r := s.transfers.restore
+func (t *transfers) applyRestore(c stage.Context, out backup.RestoreEffects) (complete bool) {
 	for _, a := range out.Appends {
-		r.inflight[s.appendBatch(c, a.Batch)] = a.Inflight
+		t.restore.inflight[t.replica.appendBatch(c, a.Batch)] = a.Inflight
 	}
 	for _, reply := range out.Replies {
-		s.send(message.NATSMessage{Subject: reply})
+		t.outbox.send(message.NATSMessage{Subject: reply})
 	}
-	switch {
-	case out.Err != nil:
-		s.failRestore(c, out.Err)
-	case out.Finish:
-		s.finishRestore(c, r)
+	if out.Err != nil {
+		t.failRestore(c, out.Err)
 	}
+	return out.Err == nil && out.Finish
 }
 
-// restored takes the partition's answer to a batch of a backup, and reports whether it was one. m
+// appended takes the partition's answer to a batch; ok is false if that is not one of a backup. m
 // is nil if there was no answer.
-func (s *Stream) restored(c stage.Context, m *message.Appended) bool {
-	r := s.transfers.restore
-	if r == nil {
-		return false
+func (t *transfers) appended(c stage.Context, m *message.Appended) (ok, complete bool) {
+	if t.restore == nil {
+		return false, false
 	}
-	b, ok := r.inflight[c.Answers()]
-	if ok {
-		delete(r.inflight, c.Answers())
-		s.applyRestore(c, r.Appended(b, m, s.content.NextSequence(), c.Now()))
+	b, ok := t.restore.inflight[c.Answers()]
+	delete(t.restore.inflight, c.Answers())
+	return ok, ok && t.applyRestore(c, t.restore.Appended(b, m, t.index.content.NextSequence(), c.Now()))
+}
+
+// restored passes the answer to a batch to the restore, and reports whether that has asked for it.
+func (s *Stream) restored(c stage.Context, m *message.Appended) bool {
+	ok, complete := s.transfers.appended(c, m)
+	if complete {
+		s.finishRestore(c)
 	}
 	return ok
 }
 
 // finishRestore stores the consumers and then the configuration with which the stream is complete.
-func (s *Stream) finishRestore(c stage.Context, r *restore) {
+func (s *Stream) finishRestore(c stage.Context) {
+	r := s.transfers.restore
 	var names []string
 	for _, b := range r.Consumers() {
-		k, err := consumer.FromState(s.name, *b.Config, b.State, c.Now(), s.content.Index)
+		k, err := consumer.FromState(s.replica.name, *b.Config, b.State, c.Now(), s.index.content.Index)
 		if err != nil {
-			s.failRestore(c, err)
+			s.transfers.failRestore(c, err)
 			return
 		}
-		s.addConsumer(k)
+		s.consumers.add(k)
 		names = append(names, saving.Consumer(k.Name)...)
 	}
-	next := s.definition
+	next := s.replica.definition
 	next.Restoring = false
 	next.Stream = r.config
 	var history []message.ConfigOp
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	if more := r.subjects.History(); more != "" && img != nil && img.Level() >= message.SettingLevel(setting.NATSHistory) {
+	if more, img := r.subjects.History(), imageOf(c); more != "" && img != nil && img.Level() >= message.SettingLevel(setting.NATSHistory) {
 		history = []message.ConfigOp{{Name: setting.NATSHistory, Op: int8(setting.Append), Value: &more}}
 	}
 	s.save(c, func(c stage.Context) {
 		s.changeDefinition(c, next, func(c stage.Context, problem error) {
 			if problem != nil {
-				s.failRestore(c, problem)
+				s.transfers.failRestore(c, problem)
 				return
 			}
-			s.transfers.restore = nil
-			s.answerRestore(c, r, nil)
+			s.transfers.endRestore(c, r, s.streamInfo(c), nil)
 		}, history...)
 	}, names...)
 }
 
-// answerRestore answers the last chunk, and reports the end of the restore.
-func (s *Stream) answerRestore(c stage.Context, r *restore, problem error) {
-	a := &server.JSApiStreamCreateResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamCreateResponseType}}
-	if problem != nil {
-		a.Error = server.NewJSStreamRestoreError(problem)
-	} else {
-		a.StreamInfo = s.streamInfo(c)
-	}
+// endRestore answers the last chunk, and reports the end of the restore.
+func (t *transfers) endRestore(c stage.Context, r *restore, info *server.StreamInfo, err *server.ApiError) {
+	t.restore = nil
+	a := &server.JSApiStreamCreateResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamCreateResponseType, Error: err}, StreamInfo: info}
 	for _, reply := range r.Unanswered() {
-		s.answer(c, reply, a)
+		t.outbox.send(message.NATSMessage{Subject: reply, Data: encode(c, a), Answer: true})
 	}
-	advise(c, server.JSAdvisoryStreamRestoreCompletePre+"."+s.name, server.JSRestoreCompleteAdvisoryType, func(e server.TypedEvent) any {
-		return server.JSRestoreCompleteAdvisory{TypedEvent: e, Stream: s.name, Start: r.Started().UTC(), End: e.Time, Bytes: r.Bytes()}
+	advise(c, server.JSAdvisoryStreamRestoreCompletePre+"."+t.replica.name, server.JSRestoreCompleteAdvisoryType, func(e server.TypedEvent) any {
+		return server.JSRestoreCompleteAdvisory{TypedEvent: e, Stream: t.replica.name, Start: r.Started().UTC(), End: e.Time, Bytes: r.Bytes()}
 	})
 }
 
 // failRestore gives up a restore, and deletes the topic. That is tried again until it succeeds.
-func (s *Stream) failRestore(c stage.Context, problem error) {
-	c.Log().Warn("stream: a restore has failed, the topic is deleted", "stream", s.name, "err", problem)
-	s.answerRestore(c, s.transfers.restore, problem)
-	s.transfers.restore = &restore{Restore: backup.AwaitRestore(c.Now())}
-	ask := &message.DeleteTopics{Topics: []message.TopicRef{{ID: s.id.Topic}}}
-	s.ask(c, message.ControllerAt(c.Self().Node), ask, func(stage.Context, any) {})
+func (t *transfers) failRestore(c stage.Context, problem error) {
+	c.Log().Warn("stream: a restore has failed, the topic is deleted", "stream", t.replica.name, "err", problem)
+	t.endRestore(c, t.restore, nil, server.NewJSStreamRestoreError(problem))
+	t.restore = &restore{Restore: backup.AwaitRestore(c.Now())}
+	ask := &message.DeleteTopics{Topics: []message.TopicRef{{ID: t.replica.id.Topic}}}
+	t.asked.ask(c, message.ControllerAt(c.Self().Node), ask, func(stage.Context, any) {})
 }

@@ -3,7 +3,6 @@ package jetstream
 import (
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/jetstream/copying"
@@ -14,7 +13,9 @@ import (
 
 // saver stores what the stream's log does not have: its consumers and the deleted messages. The
 // coordinator of the stream's state keeps it in an internal topic.
-type saver = saving.Saver[func(c stage.Context)]
+type saver struct {
+	saving.Saver[func(c stage.Context)]
+}
 
 type saveLater struct{}
 
@@ -26,7 +27,7 @@ const (
 	lazySave = 250 * time.Millisecond
 )
 
-// handleState dispatches the messages about the stored state.
+// handleState dispatches the messages about the stored state, and the log start that follows it.
 func (s *Stream) handleState(c stage.Context) {
 	switch m := c.Message().(type) {
 	case *message.StreamStateLoaded:
@@ -36,18 +37,27 @@ func (s *Stream) handleState(c stage.Context) {
 			s.stateSaved(c, m.Code)
 		}
 	case *saveLater:
-		s.saveLater(c)
+		s.saver.TimerFired()
+		if s.active || s.saver.MovingBack() {
+			s.sendState(c)
+		}
+	case *saveArrivals:
+		s.saveArrivals(c)
+	case *trimLog:
+		s.trim(c)
+	case *message.RecordsDeleted:
+		s.logTrimmed(c, m)
 	case *message.TopicsCreated, *message.CoordinatorInactive:
 		if s.saver.Awaits(uint64(c.Answers())) {
-			s.stateFailed(c)
+			s.saver.retry(c)
 		}
 	}
 }
 
 // coordinator returns the address of the coordinator of this stream's state; ok is false if there
 // is none.
-func (s *Stream) coordinator(c stage.Context) (at message.Address, exists bool) {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+func (r *replica) coordinator(c stage.Context) (at message.Address, exists bool) {
+	img := imageOf(c)
 	if img == nil { // the node stops
 		return message.CoordinatorAt(message.NoNode, message.PartitionID{}), true
 	}
@@ -55,31 +65,29 @@ func (s *Stream) coordinator(c stage.Context) (at message.Address, exists bool) 
 	if t == nil {
 		return at, false
 	}
-	i := message.CoordinatorIndex(s.id.String(), len(t.Partitions))
+	i := message.CoordinatorIndex(r.id.String(), len(t.Partitions))
 	return message.CoordinatorAt(t.Partitions[i].Leader, t.PartitionID(i)), true
 }
 
 // loadState reads the stored state. It reports whether that is done.
 func (s *Stream) loadState(c stage.Context) bool {
-	after, ok := s.saver.NextPage()
-	if !ok {
-		return s.saver.Ready()
-	}
-	if at, exists := s.coordinator(c); exists {
-		ask := &message.LoadStreamState{Partition: s.id, LeaderEpoch: s.leadership.LeaderEpoch, After: after}
-		s.saver.Requested(uint64(c.Ask(at, ask, saveTimeout)))
-	} else {
-		s.restoreState(c)
+	if after, ok := s.saver.NextPage(); ok {
+		if at, exists := s.replica.coordinator(c); exists {
+			ask := &message.LoadStreamState{Partition: s.replica.id, LeaderEpoch: s.replica.leadership.LeaderEpoch, After: after}
+			s.saver.Requested(uint64(c.Ask(at, ask, saveTimeout)))
+		} else {
+			s.restoreState(c)
+		}
 	}
 	return s.saver.Ready()
 }
 
 func (s *Stream) stateLoaded(c stage.Context, m *message.StreamStateLoaded) {
-	if !s.saver.Awaits(uint64(c.Answers())) || s.content == nil {
+	if !s.saver.Awaits(uint64(c.Answers())) || s.index.content == nil {
 		return
 	}
 	if m.Code != message.OK { // another node leads, which the image will show soon
-		s.stateFailed(c)
+		s.saver.retry(c)
 		return
 	}
 	s.saver.AddPage(m.Entries)
@@ -94,49 +102,64 @@ func (s *Stream) stateLoaded(c stage.Context, m *message.StreamStateLoaded) {
 // restoreState applies the stored state to the index.
 func (s *Stream) restoreState(c stage.Context) {
 	stored := s.saver.TakeStored()
-	loss, ok := compareState(c, s.id, s.leadership, stored.Value(saving.Election), s.follow.start)
+	loss, ok := s.replica.compareState(c, stored.Value(saving.Election), s.index.follow.start)
 	if !ok {
 		c.After(savePause, &followAgain{})
 		return
 	}
 	s.saver.Restored(loss.OtherHistory)
 	var err error
-	s.upstreams.Positions, err = copying.DecodePositions(stored.Value(saving.Sources))
+	s.upstreams.state.Positions, err = copying.DecodePositions(stored.Value(saving.Sources))
 	if err != nil {
-		c.Log().Error("stream: the stored positions of sources cannot be read, messages may be copied again", "stream", s.name, "err", err)
+		c.Log().Error("stream: the stored positions of sources cannot be read, messages may be copied again", "stream", s.replica.name, "err", err)
 	}
 	s.arrivals.stored = stored.Value(saving.Arrivals)
 	for key, chunk := range stored.Deleted() {
 		s.applyDeletion(c, s.deleted.Restore(key, chunk, loss.Kept))
-		for _, sequence := range s.content.LiveIn(key, chunk) {
-			s.content.Remove(sequence)
+		for _, sequence := range s.index.content.LiveIn(key, chunk) {
+			s.index.content.Remove(sequence)
 		}
 	}
-	for r := range stored.Consumers(s.name, s.content.Index, loss, c.Now()) {
+	for r := range stored.Consumers(s.replica.name, s.index.content.Index, loss, c.Now()) {
 		if r.Err != nil {
-			c.Log().Error("stream: a stored consumer cannot be read and is left out", "stream", s.name, "consumer", r.Name, "err", r.Err)
+			c.Log().Error("stream: a stored consumer cannot be read and is left out", "stream", s.replica.name, "consumer", r.Name, "err", r.Err)
 			continue
 		}
-		s.addConsumer(r.Consumer)
+		s.consumers.add(r.Consumer)
 		if r.Rewound {
-			c.Log().Warn("stream: consumer moved back: the log has lost messages", "stream", s.name, "consumer", r.Name, "next", loss.Kept+1)
+			c.Log().Warn("stream: consumer moved back: the log has lost messages", "stream", s.replica.name, "consumer", r.Name, "next", loss.Kept+1)
 			s.save(c, nil, saving.Progress(r.Name))
 		}
 	}
-	for _, name := range stored.UnusedParts(s.consumers) {
-		s.saveSoon(c, name)
+	for _, name := range stored.UnusedParts(s.consumers.byName) {
+		s.saver.saveSoon(c, name)
 	}
 	if loss.OtherHistory {
 		s.saveMovedBack(c, loss.Kept)
 	}
 }
 
+// compareState compares the stored election with the log, which ended at start when the leadership
+// began. ok is false if the node's metadata or the log is not that of the leadership.
+func (r *replica) compareState(c stage.Context, stored string, start int64) (loss saving.Loss, ok bool) {
+	l := r.leadership
+	if saving.IsCurrentElection(stored, l) {
+		return saving.Loss{Unclean: l.UncleanEpoch > 0, Kept: uint64(start)}, true
+	}
+	elections, view := imageOf(c).ElectionsUpTo(r.id, l.UncleanEpoch), r.log(c)
+	if elections == nil || view == nil {
+		return loss, false
+	}
+	kept := elections.Kept(saving.ElectionEpoch(stored), view, view.Bounds().LogStart)
+	return saving.Loss{Unclean: l.UncleanEpoch > 0, OtherHistory: true, Kept: uint64(min(kept, start))}, true
+}
+
 // saveMovedBack moves the sources and arrivals back to a sequence, and stores the election. The
 // stream becomes active after that.
 func (s *Stream) saveMovedBack(c stage.Context, kept uint64) {
 	names := []string{saving.Election}
-	if s.upstreams.Positions.ForgetBeyond(kept) {
-		c.Log().Warn("stream: sources moved back: the log has lost copies", "stream", s.name, "next", kept+1)
+	if s.upstreams.state.Positions.ForgetBeyond(kept) {
+		c.Log().Warn("stream: sources moved back: the log has lost copies", "stream", s.replica.name, "next", kept+1)
 		names = append(names, saving.Sources)
 	}
 	if s.arrivals.stored != "" {
@@ -159,17 +182,9 @@ func (s *Stream) save(c stage.Context, then func(c stage.Context), names ...stri
 }
 
 // saveSoon marks a value as changed that need not be stored at once.
-func (s *Stream) saveSoon(c stage.Context, name string) {
-	if s.saver.ChangeSoon(name) {
+func (v *saver) saveSoon(c stage.Context, name string) {
+	if v.ChangeSoon(name) {
 		c.After(lazySave, &saveLater{})
-	}
-}
-
-// saveLater sends what has waited.
-func (s *Stream) saveLater(c stage.Context) {
-	s.saver.TimerFired()
-	if s.active || s.saver.MovingBack() {
-		s.sendState(c)
 	}
 }
 
@@ -178,24 +193,23 @@ func (s *Stream) sendState(c stage.Context) {
 	if !s.saver.Due() {
 		return
 	}
-	at, exists := s.coordinator(c)
+	at, exists := s.replica.coordinator(c)
 	if !exists {
-		img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-		create := &message.CreateTopics{Topics: []message.NewTopic{img.NewStreamStateTopic(c.Self().Node)}}
+		create := &message.CreateTopics{Topics: []message.NewTopic{imageOf(c).NewStreamStateTopic(c.Self().Node)}}
 		s.saver.Requested(uint64(c.Ask(message.ControllerAt(c.Self().Node), create, saveTimeout)))
 		return
 	}
-	values := saving.Values{Content: s.content, Consumers: s.consumers, PartSequences: s.options.PartSequences, Deleted: s.deleted.Chunk,
-		Sources: s.upstreams.Positions.Encode, EarlierArrivals: s.arrivals.stored, Election: s.leadership.UncleanEpoch}
-	m := &message.SaveStreamState{Partition: s.id, LeaderEpoch: s.leadership.LeaderEpoch, Entries: s.saver.TakeRequest(&values, c.Now())}
+	values := saving.Values{Content: s.index.content, Consumers: s.consumers.byName, PartSequences: s.options.PartSequences, Deleted: s.deleted.Chunk,
+		Sources: s.upstreams.state.Positions.Encode, EarlierArrivals: s.arrivals.stored, Election: s.replica.leadership.UncleanEpoch}
+	m := &message.SaveStreamState{Partition: s.replica.id, LeaderEpoch: s.replica.leadership.LeaderEpoch, Entries: s.saver.TakeRequest(&values, c.Now())}
 	s.saver.Requested(uint64(c.Ask(at, m, saveTimeout)))
 }
 
-// stateFailed handles that a request for the state has failed, and tries again after a pause. There
-// may be no coordinator yet, or not where it was expected.
-func (s *Stream) stateFailed(c stage.Context) {
-	s.saver.Failed()
-	if s.saver.Loaded() {
+// retry handles that a request for the state has failed, and tries again after a pause. There may
+// be no coordinator yet, or not where it was expected.
+func (v *saver) retry(c stage.Context) {
+	v.Failed()
+	if v.Loaded() {
 		c.After(savePause, &saveLater{})
 	} else {
 		c.After(savePause, &followAgain{})
@@ -205,7 +219,7 @@ func (s *Stream) stateFailed(c stage.Context) {
 // stateSaved takes the answer to a request.
 func (s *Stream) stateSaved(c stage.Context, code message.Code) {
 	if code != message.OK {
-		s.stateFailed(c)
+		s.saver.retry(c)
 		return
 	}
 	for _, f := range s.saver.Saved() {

@@ -9,23 +9,23 @@ import (
 
 // publishScheduled publishes the messages whose schedule is due.
 func (s *Stream) publishScheduled(c stage.Context) {
-	if s.definition.Restoring {
+	if s.replica.definition.Restoring {
 		return
 	}
-	due := s.content.DueSchedules(c.Now())
+	due := s.index.content.DueSchedules(c.Now())
 	// Their messages may wait in the log already. They are due again later.
-	if s.lacksEarlierRecords() || s.awaitsTransaction(c) {
+	if s.index.lacksEarlierRecords() || s.awaitsTransaction(c) {
 		return
 	}
 	for _, sequence := range due {
-		s.output(scheduled(sequence), sequence, func(c stage.Context, r *Record) {
+		s.reader.queue(scheduled(sequence), sequence, func(c stage.Context, r *Record) {
 			if r == nil {
 				return
 			}
 			plan := *r
 			source := plan.headerValue(server.JSScheduleSource)
-			if last := s.content.Last(source); last > 0 {
-				s.output(scheduled(sequence), last, func(c stage.Context, r *Record) {
+			if last := s.index.content.Last(source); last > 0 {
+				s.reader.queue(scheduled(sequence), last, func(c stage.Context, r *Record) {
 					if r != nil {
 						s.publishFor(c, &plan, r)
 					}
@@ -41,7 +41,7 @@ func (s *Stream) publishScheduled(c stage.Context) {
 type scheduled uint64
 
 // giveUp does nothing: the schedule is due again later.
-func (scheduled) giveUp(stage.Context, *Stream, uint64) {}
+func (scheduled) giveUp(stage.Context, *reader, uint64) {}
 
 // publishFor publishes a copy of a message for a schedule.
 func (s *Stream) publishFor(c stage.Context, plan, from *Record) {

@@ -12,7 +12,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
-	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
@@ -25,70 +24,72 @@ type snapshot struct {
 	reading stage.RequestID
 }
 
-// transfers are the backups that clients get, and the one that they restore.
+// transfers are the backups that clients get, and the one that they restore. Methods with the
+// result complete set it when the stream has to finish the restore.
 type transfers struct {
+	replica *replica
+	outbox  *outbox
+	asked   openRequests
+	remote  *remoteReader
+	index   *streamIndex
+
 	snapshots []*snapshot
 	restore   *restore
 	timer     bool
 }
 
 // startSnapshot begins to send a backup of the stream.
-func (s *Stream) startSnapshot(c stage.Context, q *apiRequest) {
-	const responseType = server.JSApiStreamSnapshotResponseType
-	var ask server.JSApiStreamSnapshotRequest
-	err := q.decode(&ask)
-	switch {
-	case err != nil:
+func (s *Stream) startSnapshot(c stage.Context, q *apiRequest, ask *server.JSApiStreamSnapshotRequest) (any, *server.ApiError) {
+	switch l := s.replica.leadership; {
 	case len(q.data) == 0:
-		err = server.NewJSBadRequestError()
+		return nil, server.NewJSBadRequestError()
 	case !subject.Literal(ask.DeliverSubject):
-		err = server.NewJSSnapshotDeliverSubjectInvalidError()
-	case s.leadership.Partitions > 1:
-		err = server.NewJSStreamSnapshotError(fmt.Errorf("%s is one of %d partitions of the topic %s, and a restore makes a topic with one: "+
-			"copy the topic with a Kafka client, or back up the data directory", s.name, s.leadership.Partitions, s.leadership.TopicName))
+		return nil, server.NewJSSnapshotDeliverSubjectInvalidError()
+	case l.Partitions > 1:
+		return nil, server.NewJSStreamSnapshotError(fmt.Errorf("%s is one of %d partitions of the topic %s, and a restore makes a topic with one: "+
+			"copy the topic with a Kafka client, or back up the data directory", s.replica.name, l.Partitions, l.TopicName))
 	}
-	if err != nil {
-		q.respond(c, failed(responseType, err))
-		return
-	}
-	state := s.streamInfo(c).State
+	return nil, s.transfers.startSnapshot(c, q, ask, s.streamInfo(c).State, &s.consumers)
+}
+
+func (t *transfers) startSnapshot(c stage.Context, q *apiRequest, ask *server.JSApiStreamSnapshotRequest, state server.StreamState,
+	cs *consumers) *server.ApiError {
 	n := &snapshot{Snapshot: backup.NewSnapshot(state.FirstSeq, state.LastSeq, ask.ChunkSize, ask.WindowSize, c.Now()),
 		id: randomName(c, 22), to: ask.DeliverSubject, writer: backup.NewWriter()}
-	if problem := s.beginBackup(c, n, state, !ask.NoConsumers); problem != nil {
-		q.respond(c, failed(responseType, server.NewJSStreamSnapshotError(problem)))
-		return
+	if problem := beginBackup(c, n.writer, state, cs, !ask.NoConsumers); problem != nil {
+		return server.NewJSStreamSnapshotError(problem)
 	}
-	q.respond(c, &server.JSApiStreamSnapshotResponse{ApiResponse: server.ApiResponse{Type: responseType},
-		Config: &s.definition.Stream, State: &state})
-	advise(c, server.JSAdvisoryStreamSnapshotCreatePre+"."+s.name, server.JSSnapshotCreatedAdvisoryType, func(e server.TypedEvent) any {
-		return server.JSSnapshotCreateAdvisory{TypedEvent: e, Stream: s.name, State: state}
+	q.respond(c, &server.JSApiStreamSnapshotResponse{ApiResponse: q.header(), Config: &t.replica.definition.Stream, State: &state})
+	advise(c, server.JSAdvisoryStreamSnapshotCreatePre+"."+t.replica.name, server.JSSnapshotCreatedAdvisoryType, func(e server.TypedEvent) any {
+		return server.JSSnapshotCreateAdvisory{TypedEvent: e, Stream: t.replica.name, State: state}
 	})
-	s.transfers.snapshots = append(s.transfers.snapshots, n)
-	s.awaitClient(c, n)
-	s.transfers.watch(c)
+	t.snapshots = append(t.snapshots, n)
+	t.awaitClient(c, n)
+	t.watch(c)
+	return nil
 }
 
 // awaitClient checks whether a reader has subscribed to exactly the subject of a snapshot.
-func (s *Stream) awaitClient(c stage.Context, n *snapshot) {
+func (t *transfers) awaitClient(c stage.Context, n *snapshot) {
 	if n.Awaited() {
-		to := message.NATSDelivery{Stream: s.name, Subject: n.to, Exact: true, Backup: true}
-		s.applySnapshot(c, n, n.AwaitClient(hasSubscriber(c, to), c.Now()))
+		to := message.NATSDelivery{Stream: t.replica.name, Subject: n.to, Exact: true, Backup: true}
+		t.applySnapshot(c, n, n.AwaitClient(hasSubscriber(c, to), c.Now()))
 	}
 }
 
 // beginBackup writes what comes before the messages.
-func (s *Stream) beginBackup(c stage.Context, n *snapshot, state server.StreamState, consumers bool) error {
+func beginBackup(c stage.Context, w *backup.Writer, state server.StreamState, cs *consumers, withConsumers bool) error {
 	now := c.Now().UnixNano()
-	if !consumers {
+	if !withConsumers {
 		state.Consumers = 0
 	}
-	if err := n.writer.AddJSON(backup.StateName, now, state); err != nil {
+	if err := w.AddJSON(backup.StateName, now, state); err != nil {
 		return err
 	}
-	for _, name := range s.order[:state.Consumers] {
-		k := s.consumers[name]
+	for _, name := range cs.order[:state.Consumers] {
+		k := cs.byName[name]
 		entry := backup.Consumer{Config: &k.Config, State: k.State(c.Now())}
-		if err := n.writer.AddJSON(backup.ConsumerPrefix+name, now, entry); err != nil {
+		if err := w.AddJSON(backup.ConsumerPrefix+name, now, entry); err != nil {
 			return err
 		}
 	}
@@ -96,22 +97,24 @@ func (s *Stream) beginBackup(c stage.Context, n *snapshot, state server.StreamSt
 }
 
 // applySnapshot carries out what a snapshot has decided.
-func (s *Stream) applySnapshot(c stage.Context, n *snapshot, out backup.SnapshotEffects) {
+func (t *transfers) applySnapshot(c stage.Context, n *snapshot, out backup.SnapshotEffects) {
 	for _, chunk := range out.Chunks {
 		// The reply names the stream, by which the listener decides who may receive the chunk.
-		reply := fmt.Sprintf("$JS.SNAPSHOT.ACK.%s.%s.%d.%d", s.name, n.id, len(chunk.Data), chunk.Number)
-		s.send(message.NATSMessage{Subject: n.to, Reply: reply, Data: chunk.Data})
+		reply := fmt.Sprintf("$JS.SNAPSHOT.ACK.%s.%s.%d.%d", t.replica.name, n.id, len(chunk.Data), chunk.Number)
+		t.outbox.send(message.NATSMessage{Subject: n.to, Reply: reply, Data: chunk.Data})
 	}
 	if out.Read {
-		s.readBackup(c, n)
+		part := n.StartRead(t.index.content.Index, overhead(&t.replica.definition.Stream))
+		reportSkipped(c, part.Skipped)
+		t.readPart(c, n, part)
 	}
 	if out.Status == "" {
 		return
 	}
-	s.send(message.NATSMessage{Subject: n.to, Header: []byte("NATS/1.0 " + out.Status + "\r\n\r\n")})
-	s.transfers.snapshots = slices.DeleteFunc(s.transfers.snapshots, func(o *snapshot) bool { return o == n })
-	advise(c, server.JSAdvisoryStreamSnapshotCompletePre+"."+s.name, server.JSSnapshotCompleteAdvisoryType, func(e server.TypedEvent) any {
-		a := server.JSSnapshotCompleteAdvisory{TypedEvent: e, Stream: s.name, Start: n.Started().UTC(), End: e.Time}
+	t.outbox.sendStatus(n.to, out.Status)
+	t.snapshots = slices.DeleteFunc(t.snapshots, func(o *snapshot) bool { return o == n })
+	advise(c, server.JSAdvisoryStreamSnapshotCompletePre+"."+t.replica.name, server.JSSnapshotCompleteAdvisoryType, func(e server.TypedEvent) any {
+		a := server.JSSnapshotCompleteAdvisory{TypedEvent: e, Stream: t.replica.name, Start: n.Started().UTC(), End: e.Time}
 		if out.Err != nil {
 			a.Error = out.Err.Error()
 		}
@@ -119,20 +122,13 @@ func (s *Stream) applySnapshot(c stage.Context, n *snapshot, out backup.Snapshot
 	})
 }
 
-// readBackup reads the next messages and writes them into the backup.
-func (s *Stream) readBackup(c stage.Context, n *snapshot) {
-	part := n.StartRead(s.content.Index, overhead(&s.definition.Stream))
-	reportSkipped(c, part.Skipped)
-	s.readPart(c, n, part)
-}
-
 // readPart writes the first messages of a part into the backup, or ends that if there are none.
-func (s *Stream) readPart(c stage.Context, n *snapshot, part backup.Part) {
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
+func (t *transfers) readPart(c stage.Context, n *snapshot, part backup.Part) {
+	view := t.replica.log(c)
 	if view == nil {
 		return // the replica is about to stop
 	}
-	w, d, partition, b := n.writer, s.definition, s.id.Index, view.Bounds()
+	w, d, partition, b := n.writer, t.replica.definition, t.replica.id.Index, view.Bounds()
 	if len(part.Sequences) == 0 {
 		n.reading = c.Offload(followCost, func() any {
 			err := w.Close()
@@ -142,11 +138,11 @@ func (s *Stream) readPart(c stage.Context, n *snapshot, part backup.Part) {
 	}
 	from := int64(part.Sequences[0]) - 1
 	if b.IsRemote(from) {
-		s.readRemote(c, b, from, followBytes, func(c stage.Context, k *remoteChunk) {
+		t.remote.read(c, b, from, followBytes, func(c stage.Context, k *remoteChunk) {
 			switch {
-			case !slices.Contains(s.transfers.snapshots, n): // it has ended meanwhile
+			case !slices.Contains(t.snapshots, n): // it has ended meanwhile
 			case k.err != nil:
-				s.applySnapshot(c, n, n.ReadEnded(nil, false, k.err))
+				t.applySnapshot(c, n, n.ReadEnded(nil, false, k.err))
 			default:
 				n.reading = c.Offload(followCost, func() any { return writePart(w, part, k.records, k.next, &d, partition) })
 			}
@@ -205,38 +201,39 @@ type backedUp struct {
 	err  error
 }
 
-func (s *Stream) backedUp(c stage.Context, m *backedUp) {
-	i := slices.IndexFunc(s.transfers.snapshots, func(n *snapshot) bool { return n.reading == c.Answers() })
+func (t *transfers) backedUp(c stage.Context, m *backedUp) {
+	i := slices.IndexFunc(t.snapshots, func(n *snapshot) bool { return n.reading == c.Answers() })
 	if i < 0 {
 		return
 	}
-	n := s.transfers.snapshots[i]
+	n := t.snapshots[i]
 	n.reading = 0
-	if rest := m.rest.Sequences; len(rest) > 0 && (m.err == nil || s.isRemote(c, rest[0])) {
-		s.readPart(c, n, m.rest)
+	if rest := m.rest.Sequences; len(rest) > 0 && (m.err == nil || t.replica.isRemote(c, rest[0])) {
+		t.readPart(c, n, m.rest)
 		return
 	}
-	s.applySnapshot(c, n, n.ReadEnded(m.data, m.complete, m.err))
+	t.applySnapshot(c, n, n.ReadEnded(m.data, m.complete, m.err))
 }
 
-// transfer takes what clients send about backups.
-func (s *Stream) transfer(c stage.Context, tokens []string, m *message.NATSMessage) {
-	switch t := &s.transfers; {
+// received takes what clients send about backups.
+func (t *transfers) received(c stage.Context, tokens []string, m *message.NATSMessage) (complete bool) {
+	switch {
 	case len(tokens) < 5:
 	case tokens[2] == "ACK":
 		if i := slices.IndexFunc(t.snapshots, func(n *snapshot) bool { return n.id == tokens[4] }); i >= 0 {
-			s.applySnapshot(c, t.snapshots[i], t.snapshots[i].Acked(c.Now()))
+			t.applySnapshot(c, t.snapshots[i], t.snapshots[i].Acked(c.Now()))
 		}
 	case tokens[2] == "RESTORE" && t.restore != nil && t.restore.id == tokens[4]:
-		s.applyRestore(c, t.restore.Chunk(m.Data, m.Reply, s.content.NextSequence(), c.Now()))
+		return t.applyRestore(c, t.restore.Chunk(m.Data, m.Reply, t.index.content.NextSequence(), c.Now()))
 	}
+	return false
 }
 
-// transferSubjects are the subjects of what clients send about backups.
-func (s *Stream) transferSubjects() []string {
-	all := []string{"$JS.SNAPSHOT.ACK." + s.name + ".>"}
-	if s.definition.Restoring {
-		all = append(all, "$JS.SNAPSHOT.RESTORE."+s.name+".>")
+// subjects are the subjects of what clients send about backups.
+func (t *transfers) subjects() []string {
+	all := []string{"$JS.SNAPSHOT.ACK." + t.replica.name + ".>"}
+	if t.replica.definition.Restoring {
+		all = append(all, "$JS.SNAPSHOT.RESTORE."+t.replica.name+".>")
 	}
 	return all
 }
@@ -254,15 +251,19 @@ func (t *transfers) watch(c stage.Context) {
 	}
 }
 
-// checkTransfers gives up clients that do not answer, and finishes a restore.
-func (s *Stream) checkTransfers(c stage.Context) {
-	s.transfers.timer = false
-	for _, n := range slices.Clone(s.transfers.snapshots) {
-		s.awaitClient(c, n)
-		s.applySnapshot(c, n, n.Expire(c.Now()))
+// check gives up clients that do not answer, and continues a restore.
+func (t *transfers) check(c stage.Context) (complete bool) {
+	t.timer = false
+	for _, n := range slices.Clone(t.snapshots) {
+		t.awaitClient(c, n)
+		t.applySnapshot(c, n, n.Expire(c.Now()))
 	}
-	if r := s.transfers.restore; r != nil {
-		s.applyRestore(c, r.Advance(s.content.NextSequence(), c.Now()))
+	return t.restore != nil && t.applyRestore(c, t.restore.Advance(t.index.content.NextSequence(), c.Now()))
+}
+
+func (s *Stream) checkTransfers(c stage.Context) {
+	if s.transfers.check(c) {
+		s.finishRestore(c)
 	}
 	s.transfers.watch(c)
 }

@@ -15,10 +15,8 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
-	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/jetstream/copying"
 	"github.com/troupe-broker/troupe/actors/jetstream/deletion"
 	"github.com/troupe-broker/troupe/actors/jetstream/publishing"
@@ -26,7 +24,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/registry/validation"
 	"github.com/troupe-broker/troupe/actors/stage"
-	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // Options configure a stream.
@@ -47,69 +44,53 @@ type carried struct {
 	leadership *message.Leadership
 	// queued is what reportQueued has reported last.
 	queued int
-	// remoteWarnAt is when warnRemote may log again.
+	// remoteWarnAt is when remoteReader.warn may log again.
 	remoteWarnAt time.Time
 }
 
-// Stream is the stream of one partition.
+// Stream is the stream of one partition. It passes messages to its parts, and carries out the
+// steps that concern several of them.
 type Stream struct {
-	id         message.PartitionID
-	options    Options
-	leadership *message.Leadership
-	carried    *carried
-	definition config.Definition
-	name       string
-
-	// content is nil until the index is open.
-	content *content.Content
-	index   indexSaver
-	copier  indexCopier
+	options Options
+	carried *carried
 	// closing is set when the node stops: nothing is delivered any more.
 	closing bool
 	// active is set once the index has everything that an earlier leader may have answered for.
-	active    bool
-	follow    follow
-	publisher publishing.Publisher[apiRequest]
+	active bool
+	// incomplete is set while the stream is active without all records of earlier leaders.
+	incomplete bool
+	// alarm is set for the next call of expire.
+	alarm alarm
+
+	// No part refers to the actor. It uses the parts that connectParts gives it, and returns what
+	// the actor must do beyond that.
+	replica   replica
+	outbox    outbox
+	asked     openRequests
+	saver     saver
+	remote    remoteReader
+	index     streamIndex
 	reader    reader
-	// lanes is nil unless clients read from the object store.
-	lanes *lanes
+	consumers consumers
+	transfers transfers
+	upstreams upstreams
 
+	publisher   publishing.Publisher[apiRequest]
 	schemaSyncs validation.Syncs
-
 	// input maps the subjects of published messages, and republishing those of new ones.
 	input, republishing config.Transform
-	upstreams           copying.Upstreams
-	copiers             copying.Copiers
 	// partitionOf is the result of partitioner.
 	partitionOf func(published string) int32
 
-	// outgoing are messages for clients that leave at the end of this step.
-	outgoing []message.NATSMessage
-	// refused is how many publishes were refused in this step.
-	refused int
-
-	saver    saver
+	copiers  copying.Copiers
 	deleted  deletion.Tracker
 	reloader saving.Reloader
 	arrivals arrivalSaver
 	// trimming is the request that moves the log start; 0: none.
 	trimming stage.RequestID
 
-	consumers map[string]*consumer.Consumer
-	// order has the names of the consumers, in order.
-	order  []string
-	agenda agenda
-
-	// asked are open requests, with what to do with their answers.
-	asked map[stage.RequestID]func(c stage.Context, answer any)
-
 	usage      usage
 	usageShown bool // usage is published
-	advisor    advisor
-	transfers  transfers
-
-	timer   stage.Timer
-	timerAt time.Time
 }
 
 // Messages that the actor sends to itself.
@@ -122,20 +103,39 @@ type (
 // with the leadership that the last one had.
 func New(o Options) func() stage.Actor {
 	k := &carried{}
-	return func() stage.Actor { return &Stream{id: o.ID, options: o, leadership: k.leadership, carried: k} }
+	return func() stage.Actor {
+		s := &Stream{options: o, carried: k, replica: replica{id: o.ID, leadership: k.leadership}}
+		s.connectParts()
+		return s
+	}
+}
+
+// connectParts makes the parts of a stream that has no index, each with the parts that it uses.
+func (s *Stream) connectParts() {
+	s.asked = openRequests{}
+	s.remote = remoteReader{replica: &s.replica, asked: s.asked, warnAt: &s.carried.remoteWarnAt}
+	s.index = streamIndex{replica: &s.replica, asked: s.asked, remote: &s.remote, saver: s.index.saver, copier: s.index.copier,
+		blockSize: s.options.IndexBlock, subjectBytes: s.options.SubjectBytes, unsure: map[uint64]bool{}}
+	s.reader = reader{replica: &s.replica, outbox: &s.outbox, remote: &s.remote, index: &s.index, agenda: &s.consumers.agenda}
+	s.consumers = consumers{replica: &s.replica, outbox: &s.outbox, saver: &s.saver, index: &s.index, reader: &s.reader,
+		byName: map[string]*consumer.Consumer{}, agenda: newAgenda(), advisor: advisor{&s.replica, map[string]advised{}}}
+	s.transfers = transfers{replica: &s.replica, outbox: &s.outbox, asked: s.asked, remote: &s.remote, index: &s.index}
+	s.upstreams = upstreams{replica: &s.replica, asked: s.asked, saver: &s.saver, index: &s.index}
 }
 
 // Receive handles a message, and then publishes what it has for clients.
 func (s *Stream) Receive(c stage.Context) {
-	if !s.answered(c) {
+	if s.asked.answered(c) {
+		s.advance(c)
+	} else {
 		s.handle(c)
 	}
 	s.reportQueued(c)
-	s.sendOutgoing(c)
+	s.outbox.flush(c)
 	s.publishUsage(c)
 	s.reloadDeleted(c)
-	s.saveIndex(c)
-	s.closeIndexFiles()
+	s.index.save(c)
+	s.index.closeFiles()
 }
 
 func (s *Stream) handle(c stage.Context) {
@@ -149,13 +149,13 @@ func (s *Stream) handle(c stage.Context) {
 	case *message.AwaitReceived:
 		c.Answer(c.Caller(), m)
 	case *message.SubscribedNATS:
-		s.subscribed(c, m.Subject)
+		s.consumers.subscribed(m.Subject)
+		s.advance(c)
 	case *message.NATSRulesChanged:
-		s.recheckPulls(c)
+		s.consumers.recheckPulls(c)
+		s.advance(c)
 	case *message.Appended:
-		if !s.restored(c, m) {
-			s.appended(c, m)
-		}
+		s.appended(c, m)
 	case *message.ReadStream:
 		s.readStream(c, m)
 	case *message.StreamRead:
@@ -163,17 +163,15 @@ func (s *Stream) handle(c stage.Context) {
 	case *checkCopiers:
 		s.checkCopiers(c)
 	case *readUpstream:
-		s.readNext(c, m.upstream)
-	case *message.LogChanged:
-		s.logChanged(c, m)
+		if s.upstreams.next(c, m.upstream, s.publisher.HasCopies) {
+			s.queueCopies(c, m.upstream)
+		}
 	case *followed:
 		s.followed(c, m)
-	case *indexOpened, *indexSaved, *message.AwaitStreamIndex, *message.ReadStreamIndex, *indexPartRead, *indexPartWritten:
-		s.handleIndex(c)
-	case *saveArrivals:
-		s.saveArrivals(c)
-	case *trimLog:
-		s.trim(c)
+	case *message.LogChanged, *indexOpened, *indexSaved, *message.AwaitStreamIndex, *message.ReadStreamIndex, *indexPartRead, *indexPartWritten:
+		if s.index.handle(c, s.active) {
+			s.continueFollow(c)
+		}
 	case *loadAgain:
 		s.reader.paused = false
 		s.advance(c)
@@ -186,25 +184,24 @@ func (s *Stream) handle(c stage.Context) {
 	case *pendingUpdate:
 		s.attemptUpdate(c, m)
 	case *timerFired:
-		s.timerAt = time.Time{}
+		s.alarm.at = time.Time{}
 		s.expire(c)
 	case *stage.TimedOut, *stage.Down:
 		s.requestFailed(c)
 	case *message.Results, *message.TopicsDeleted, *message.FollowersDescribed, *message.EpochStartFound,
 		*message.SchemasSynced, validation.Verdict, *message.RemoteRead, *remoteChunk, *message.StreamIndexRead:
 		// These were asked for before a reset.
-	case *message.RecordsDeleted:
-		s.logTrimmed(c, m)
-	case *message.StreamStateLoaded, *message.StreamStateSaved, *saveLater, *message.TopicsCreated, *message.CoordinatorInactive:
+	case *message.StreamStateLoaded, *message.StreamStateSaved, *saveLater, *message.TopicsCreated, *message.CoordinatorInactive,
+		*saveArrivals, *trimLog, *message.RecordsDeleted:
 		s.handleState(c)
 	case *backedUp:
-		s.backedUp(c, m)
+		s.transfers.backedUp(c, m)
 	case *checkTransfers:
 		s.checkTransfers(c)
 	case *message.CloseStream:
 		s.close(c)
 	case *stage.Stopping:
-		s.endRequests(c)
+		s.consumers.endRequests(c)
 		s.reset(c)
 	default:
 		c.Unhandled()
@@ -214,27 +211,23 @@ func (s *Stream) handle(c stage.Context) {
 // setLeadership installs a leadership record. After a leader epoch in which it has led, a stream
 // opens the index again: messages may be missing in it whose deletion was never stored.
 func (s *Stream) setLeadership(c stage.Context, l *message.Leadership) {
-	before := s.leadership
-	s.leadership = l
+	before, led := s.replica.leadership, s.replica.leads(c)
+	s.replica.leadership = l
 	s.carried.leadership = l
 	switch {
-	case s.leads(c, before) && before.LeaderEpoch != l.LeaderEpoch:
+	case led && before.LeaderEpoch != l.LeaderEpoch:
 		s.reset(c)
 	case before != nil && before.Partitions == 1 && l.Partitions > 1: // the stream gets another name
 		s.reset(c)
-	case s.content != nil:
+	case s.index.content != nil:
 		s.updateConfig(c)
 	}
 	if s.active && before.Partitions != l.Partitions {
 		s.subscribe(c)
 	}
-	if s.content == nil || before.LeaderEpoch != l.LeaderEpoch || before.Tier != l.Tier {
+	if s.index.content == nil || before.LeaderEpoch != l.LeaderEpoch || before.Tier != l.Tier {
 		s.continueFollow(c)
 	}
-}
-
-func (s *Stream) leads(c stage.Context, l *message.Leadership) bool {
-	return l != nil && l.Leader == c.Self().Node
 }
 
 // reset ends everything that only a leader does.
@@ -243,13 +236,15 @@ func (s *Stream) reset(c stage.Context) {
 		c.Send(message.NATSAt(c.Self().Node), &message.SubscribeNATS{})
 		c.Publish(nil)
 	}
-	s.timer.Stop()
+	s.alarm.timer.Stop()
 	for _, q := range s.publisher.TakeRequests() { // their senders ask again
 		c.Answer(q.caller, &message.StreamResponse{Code: message.NotLeaderOrFollower})
 	}
-	s.closeIndexFiles()
-	*s = Stream{id: s.id, options: s.options, leadership: s.leadership, carried: s.carried, outgoing: s.outgoing, refused: s.refused,
-		deleted: s.deleted.Reset(), copiers: s.copiers.Reset(), index: indexSaver{request: s.index.request}, copier: s.copier}
+	s.index.closeFiles()
+	*s = Stream{options: s.options, carried: s.carried, replica: replica{id: s.replica.id, leadership: s.replica.leadership},
+		outbox: outbox{messages: s.outbox.messages, refused: s.outbox.refused}, deleted: s.deleted.Reset(),
+		index: streamIndex{saver: indexSaver{request: s.index.saver.request}, copier: s.index.copier}, copiers: s.copiers.Reset()}
+	s.connectParts()
 }
 
 // close stops serving clients, and answers when everything is stored.
@@ -259,24 +254,11 @@ func (s *Stream) close(c stage.Context) {
 		c.Answer(from, &message.StreamClosed{})
 		return
 	}
-	s.endRequests(c)
+	s.consumers.endRequests(c)
 	c.Send(message.NATSAt(c.Self().Node), &message.SubscribeNATS{})
 	s.closing = true
 	s.saveArrivals(c)
 	s.save(c, func(c stage.Context) { c.Answer(from, &message.StreamClosed{}) })
-}
-
-// endRequests reports to all clients that wait for messages why none will come.
-func (s *Stream) endRequests(c stage.Context) {
-	why := "409 Server Shutdown"
-	if img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image); img != nil && img.TopicByID(s.id.Topic) == nil {
-		why = "409 Consumer Deleted"
-	}
-	for _, name := range s.order {
-		for _, d := range s.consumers[name].EndRequests(why) {
-			s.send(message.NATSMessage{Subject: d.To, Header: []byte(d.Header)})
-		}
-	}
 }
 
 // activate begins to serve clients.
@@ -284,18 +266,13 @@ func (s *Stream) activate(c stage.Context) {
 	s.active = true
 	s.restoreArrivals(c)
 	s.noteMissed(c)
-	s.removed(c, s.content.Lead())
-	s.advisor.inheritPauses(s.consumers, c.Now())
-	if len(s.leadership.Replicas) > 1 {
-		s.advisor.leaderElected(c, s.order, s.clusterInfo(c))
-	}
-	s.watchRestore(c)
+	s.removed(c, s.index.content.Lead())
+	s.consumers.advisor.leaderElected(c, s.consumers.byName)
+	s.transfers.watchRestore(c)
 	s.setTransforms()
-	s.setUpstreams(c)
+	s.upstreams.configure(c)
 	s.subscribe(c)
-	for _, name := range s.order {
-		s.awaitClients(c, s.consumers[name], false)
-	}
+	s.consumers.awaitAllClients(c)
 	s.advance(c)
 }
 
@@ -305,27 +282,28 @@ func (s *Stream) subscribe(c stage.Context) {
 	if s.closing {
 		return
 	}
-	all := append(s.transferSubjects(), "$JS.ACK."+s.name+".>", "$JS.FC."+s.name+".>", requestNext+s.name+".*")
-	if s.definition.Stream.AllowDirect {
-		all = append(all, directGetPrefix+s.name, directGetPrefix+s.name+".>")
+	name, d := s.replica.name, &s.replica.definition.Stream
+	all := append(s.transfers.subjects(), "$JS.ACK."+name+".>", "$JS.FC."+name+".>", requestNext+name+".*")
+	if d.AllowDirect {
+		all = append(all, directGetPrefix+name, directGetPrefix+name+".>")
 	}
-	s.partitionOf = s.partitioner()
-	c.Send(message.NATSAt(c.Self().Node), &message.SubscribeNATS{Subjects: all, Published: s.definition.Stream.Subjects, PartitionOf: s.partitionOf})
+	s.partitionOf = s.replica.partitioner(s.input)
+	c.Send(message.NATSAt(c.Self().Node), &message.SubscribeNATS{Subjects: all, Published: d.Subjects, PartitionOf: s.partitionOf})
 }
 
 // updateConfig takes over a change of the topic's configuration.
 func (s *Stream) updateConfig(c stage.Context) {
-	next := config.FromTopic(s.name, &s.leadership.Config, len(s.leadership.Replicas))
-	if next.Prefix != s.definition.Prefix { // all messages get other subjects
+	next := config.FromTopic(s.replica.name, &s.replica.leadership.Config, len(s.replica.leadership.Replicas))
+	if next.Prefix != s.replica.definition.Prefix { // all messages get other subjects
 		s.reset(c)
 		return
 	}
-	if config.Same(&next, &s.definition) {
+	if config.Same(&next, &s.replica.definition) {
 		return
 	}
 	if !s.active {
-		s.definition = next
-		s.content.SetConfig(next.Stream)
+		s.replica.definition = next
+		s.index.content.SetConfig(next.Stream)
 		return
 	}
 	s.setDefinition(c, next)
@@ -334,40 +312,22 @@ func (s *Stream) updateConfig(c stage.Context) {
 
 // setDefinition puts another configuration in force.
 func (s *Stream) setDefinition(c stage.Context, next config.Definition) {
-	if !config.Same(&next, &s.definition) {
-		adviseStream(c, server.JSAdvisoryStreamUpdatedPre, s.name, server.ModifyEvent)
+	if !config.Same(&next, &s.replica.definition) {
+		adviseStream(c, server.JSAdvisoryStreamUpdatedPre, s.replica.name, server.ModifyEvent)
 	}
-	replacedByKey, retention := s.definition.Stream.MaxMsgsPer == 1, s.definition.Stream.Retention
-	s.definition = next
-	s.removed(c, s.content.SetConfig(next.Stream))
+	replacedByKey, retention := s.replica.definition.Stream.MaxMsgsPer == 1, s.replica.definition.Stream.Retention
+	s.replica.definition = next
+	s.removed(c, s.index.content.SetConfig(next.Stream))
 	if replacedByKey {
 		s.noteMissed(c)
 	}
-	for _, name := range s.order {
-		s.consumers[name].SetSubjectsForAll(next.SubjectsForAll())
-		s.agenda.add(s.consumers[name])
-	}
-	if retention != server.InterestPolicy && next.Stream.Retention == server.InterestPolicy {
+	s.consumers.definitionChanged()
+	if retention != server.InterestPolicy {
 		s.removeWithoutInterest(c)
 	}
 	s.setTransforms()
-	s.setUpstreams(c)
+	s.upstreams.configure(c)
 	s.subscribe(c)
-}
-
-// listenerOf returns what this node's listener for NATS clients publishes; nil: nothing yet.
-func listenerOf(c stage.Context) message.NATSInterest {
-	l, _ := c.Published(message.NATSAt(c.Self().Node)).(message.NATSInterest)
-	return l
-}
-
-// interest returns the function that reports whether anybody is subscribed to a subject.
-func (s *Stream) interest(c stage.Context) func(string) bool {
-	i := listenerOf(c)
-	if i == nil {
-		return func(string) bool { return false }
-	}
-	return i.Has
 }
 
 // expire does what is due.
@@ -375,22 +335,22 @@ func (s *Stream) expire(c stage.Context) {
 	if !s.active {
 		return
 	}
-	now, interest := c.Now(), s.interest(c)
-	if s.maybeDeposed(c) {
-		s.wakeAt(c, now.Add(deposedCheck))
+	now, interest := c.Now(), interestOf(c)
+	if s.replica.maybeDeposed(c) {
+		s.alarm.set(c, now.Add(deposedCheck), &timerFired{})
 		return
 	}
-	removed, last := s.content.Expired(now)
+	removed, last := s.index.content.Expired(now)
 	s.removed(c, removed)
 	if v := s.view(c); s.publisher.PublishMarkers(&v, last) {
 		s.flush(c)
 	}
 	s.publishScheduled(c)
 	s.applyPublishing(c, s.publisher.Expire(now))
-	for _, k := range s.agenda.takeDue(now) {
-		s.expireConsumer(c, k)
-		if k.Inactive(now, clientsOf(c, s.name, k, interest)) {
-			s.removeConsumer(c, k.Name, "409 Consumer Deleted")
+	for _, k := range s.consumers.agenda.takeDue(now) {
+		s.consumers.expire(c, k)
+		if k.Inactive(now, clientsOf(c, s.replica.name, k, interest)) {
+			s.removeConsumer(c, k)
 		}
 	}
 	s.advance(c)
@@ -401,82 +361,47 @@ func (s *Stream) advance(c stage.Context) {
 	if s.closing || !s.active { // an answer may be late
 		return
 	}
-	now, interest := c.Now(), s.interest(c)
-	if s.maybeDeposed(c) {
-		s.wakeAt(c, now.Add(deposedCheck))
+	now, interest := c.Now(), interestOf(c)
+	if s.replica.maybeDeposed(c) {
+		s.alarm.set(c, now.Add(deposedCheck), &timerFired{})
 		return
 	}
 	if !s.reader.isFull() {
-		for _, k := range s.agenda.takeAwake() {
+		for _, k := range s.consumers.agenda.takeAwake() {
 			s.deliverNext(c, k, now, interest)
-			s.agenda.setDue(k.Name, consumerDue(k, now))
-			if k.TurnEnded() {
-				s.agenda.wake(k.Name)
-			}
+			s.consumers.agenda.endTurn(k, now)
 		}
 	}
-	s.load(c)
-	s.wakeAt(c, s.due(now))
+	s.reader.load(c)
+	s.alarm.set(c, s.due(now), &timerFired{})
 }
-
-// deposedCheck is how often a leader that may be deposed looks whether it is.
-const deposedCheck = 100 * time.Millisecond
-
-// maybeDeposed reports whether another node may lead by now. Then nothing is delivered and no
-// request answered: the other leader does so, and it has newer acknowledgements. Messages are still
-// appended, since the in-sync replicas decide about them.
-func (s *Stream) maybeDeposed(c stage.Context) bool {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	view, _ := c.Published(message.PartitionAt(c.Self().Node, s.id)).(logview.View)
-	return img.MaybeDeposed(s.id, s.leadership.LeaderEpoch, view, c.Now())
-}
-
-// inactiveCheck is how often consumers are checked that are deleted when nobody uses them. Those
-// with a short time for that are checked more often.
-const (
-	inactiveCheck    = 500 * time.Millisecond
-	inactiveCheckMin = 10 * time.Millisecond
-)
 
 // due is when expire has something to do next; zero: never.
 func (s *Stream) due(now time.Time) time.Time {
-	due := s.content.Due()
+	due := s.index.content.Due()
 	earliest := func(t time.Time) {
 		if !t.IsZero() && (due.IsZero() || t.Before(due)) {
 			due = t
 		}
 	}
 	earliest(s.publisher.Due())
-	earliest(s.agenda.nextDue())
-	if len(s.agenda.awake) > 0 && !s.reader.isFull() {
+	earliest(s.consumers.agenda.nextDue())
+	if len(s.consumers.agenda.awake) > 0 && !s.reader.isFull() {
 		earliest(now)
 	}
 	return due
 }
 
-// consumerDue is when a consumer has something to do next; zero: never. Those that are checked
-// regularly are checked at the same times, which saves timers.
-func consumerDue(k *consumer.Consumer, now time.Time) time.Time {
-	due := k.Due(now)
-	if k.Config.InactiveThreshold > 0 || k.IsPush() {
-		step := inactiveCheck
-		if threshold := k.Config.InactiveThreshold; threshold > 0 {
-			step = max(min(step, threshold/2), inactiveCheckMin)
-		}
-		check := now.Truncate(step).Add(step)
-		if due.IsZero() || check.Before(due) {
-			return check
-		}
-	}
-	return due
+// alarm is a timer for the earliest of several times. The handler of its message clears at.
+type alarm struct {
+	timer stage.Timer
+	at    time.Time // zero: it is not set
 }
 
-// wakeAt has expire called at a time, unless it is called earlier.
-func (s *Stream) wakeAt(c stage.Context, due time.Time) {
-	if due.IsZero() || !s.timerAt.IsZero() && !due.Before(s.timerAt) {
-		return
+// set has a message sent to the actor at a time, unless the alarm is set earlier. Zero is never.
+func (a *alarm) set(c stage.Context, at time.Time, m any) {
+	if !at.IsZero() && (a.at.IsZero() || at.Before(a.at)) {
+		a.timer.Stop()
+		*a = alarm{c.After(max(at.Sub(c.Now()), 0), m), at}
 	}
-	s.timer.Stop()
-	s.timerAt = due
-	s.timer = c.After(max(due.Sub(c.Now()), 0), &timerFired{})
 }

@@ -25,7 +25,7 @@ import (
 //
 // Each node has one, and NATS gives a request to any of them.
 type Streams struct {
-	waiting map[stage.RequestID]func(c stage.Context, answer any)
+	asked openRequests
 	// requests and failures count for the account's statistics.
 	requests, failures uint64
 	// queues has the bytes that the node's streams have queued.
@@ -34,7 +34,7 @@ type Streams struct {
 
 // NewStreams returns the actor.
 func NewStreams() stage.Actor {
-	return &Streams{waiting: map[stage.RequestID]func(stage.Context, any){}, queues: map[message.PartitionID]int{}}
+	return &Streams{asked: openRequests{}, queues: map[message.PartitionID]int{}}
 }
 
 // apiSubjects are the requests that Streams takes. The others go to the stream's leader directly.
@@ -75,15 +75,8 @@ func (a *Streams) Receive(c stage.Context) {
 		answerNode(c, m)
 	case *stage.Stopping:
 	default:
-		if then := a.waiting[c.Answers()]; then != nil {
-			delete(a.waiting, c.Answers())
-			then(c, m)
-		}
+		a.asked.answered(c)
 	}
-}
-
-func (a *Streams) ask(c stage.Context, to message.Address, m any, timeout time.Duration, then func(c stage.Context, answer any)) {
-	a.waiting[c.Ask(to, m, timeout)] = then
 }
 
 // handle handles one request.
@@ -92,23 +85,26 @@ func (a *Streams) handle(c stage.Context, m *message.NATSMessage) {
 		return
 	}
 	defer func() { a.requests++ }() // the account's statistics are about those before
-	tokens := strings.Split(strings.TrimPrefix(m.Subject, "$JS.API."), ".")
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	img := imageOf(c)
 	if img == nil {
-		a.respond(c, m, failed("", server.NewJSClusterNotAvailError()))
+		a.respond(c, m, server.ApiResponse{Error: server.NewJSClusterNotAvailError()})
 		return
 	}
-	kind := strings.Join(tokens[:min(2, len(tokens))], ".")
+	if err := a.dispatch(c, m, tokensOf(m.Subject), img); err != nil {
+		a.refuse(c, m, err)
+	}
+}
+
+// dispatch begins to handle a request, or returns why it is refused.
+func (a *Streams) dispatch(c stage.Context, m *message.NATSMessage, tokens []string, img *image.Image) *server.ApiError {
 	if tokens[0] == "STREAM" && len(m.Data) > streamRequestMax {
 		m.Data = nil // the advisory would repeat it
-		a.refuse(c, m, responseTypes[kind], config.Invalid("a request about a stream may have at most %d bytes", streamRequestMax))
-		return
+		return config.Invalid("a request about a stream may have at most %d bytes", streamRequestMax)
 	}
 	if admission.RequiresHigherLevel(content.ParseHeader(m.Header)) {
-		a.refuse(c, m, responseTypes[kind], server.NewJSRequiredApiLevelError())
-		return
+		return server.NewJSRequiredApiLevelError()
 	}
-	switch kind {
+	switch kindOf(tokens) {
 	case "INFO":
 		a.accountInfo(c, m, img)
 	case "STREAM.NAMES":
@@ -116,24 +112,21 @@ func (a *Streams) handle(c stage.Context, m *message.NATSMessage) {
 	case "STREAM.LIST":
 		a.list(c, m, img)
 	case "STREAM.CREATE":
-		a.create(c, m, tokens, img)
+		return a.create(c, m, tokens, img)
 	case "STREAM.UPDATE":
 		a.update(c, m, tokens, img)
 	case "STREAM.RESTORE":
-		a.restore(c, m, tokens, img)
+		return a.restore(c, m, tokens, img)
 	case "STREAM.DELETE":
-		a.delete(c, m, tokens, img)
+		return a.delete(c, m, tokens, img)
 	default:
 		a.forward(c, m, tokens)
 	}
+	return nil
 }
 
 func (a *Streams) respond(c stage.Context, to *message.NATSMessage, response any) {
-	data, err := json.Marshal(response)
-	if err != nil {
-		c.Fail(err)
-	}
-	a.reply(c, to, data)
+	a.reply(c, to, encode(c, response))
 }
 
 func (a *Streams) reply(c stage.Context, to *message.NATSMessage, data []byte) {
@@ -162,6 +155,13 @@ var responseTypes = map[string]string{
 	"CONSUMER.NAMES": server.JSApiConsumerNamesResponseType, "CONSUMER.LIST": server.JSApiConsumerListResponseType,
 }
 
+// tokensOf returns the tokens of a request's subject after $JS.API.
+func tokensOf(subject string) []string {
+	return strings.Split(strings.TrimPrefix(subject, "$JS.API."), ".")
+}
+
+func kindOf(tokens []string) string { return strings.Join(tokens[:min(2, len(tokens))], ".") }
+
 // streamToken returns the position of the stream's name in a request about one stream.
 func streamToken(tokens []string) int {
 	if len(tokens) > 3 && (tokens[1] == "MSG" || tokens[1] == "DURABLE") {
@@ -174,23 +174,29 @@ func streamToken(tokens []string) int {
 func (a *Streams) forward(c stage.Context, m *message.NATSMessage, tokens []string) {
 	at := streamToken(tokens)
 	if len(tokens) <= at {
-		a.respond(c, m, failed("", server.NewJSBadRequestError()))
+		a.respond(c, m, server.ApiResponse{Error: server.NewJSBadRequestError()})
 		return
 	}
-	responseType := responseTypes[tokens[0]+"."+tokens[1]]
-	a.askLeader(c, &leaderRequest{stream: tokens[at], subject: m.Subject, data: m.Data, then: func(c stage.Context, data []byte, err *server.ApiError) {
-		if err != nil {
-			a.refuse(c, m, responseType, err)
-			return
-		}
-		a.reply(c, m, data)
-	}}, c.Now().Add(leaderTimeout))
+	a.askOrRefuse(c, m, tokens[at], false, func(c stage.Context, data []byte) { a.reply(c, m, data) })
 }
 
 // refuse answers a request with an error, and counts it.
-func (a *Streams) refuse(c stage.Context, m *message.NATSMessage, responseType string, err *server.ApiError) {
+func (a *Streams) refuse(c stage.Context, m *message.NATSMessage, err *server.ApiError) {
 	a.failures++
-	a.respond(c, m, failed(responseType, err))
+	a.respond(c, m, server.ApiResponse{Type: responseTypes[kindOf(tokensOf(m.Subject))], Error: err})
+}
+
+// askOrRefuse passes a client's request to the leader of a stream. then gets the response. The
+// request is refused if there is none.
+func (a *Streams) askOrRefuse(c stage.Context, m *message.NATSMessage, stream string, created bool, then func(c stage.Context, data []byte)) {
+	a.askLeader(c, &leaderRequest{stream: stream, subject: m.Subject, data: m.Data, created: created,
+		then: func(c stage.Context, data []byte, err *server.ApiError) {
+			if err != nil {
+				a.refuse(c, m, err)
+				return
+			}
+			then(c, data)
+		}}, c.Now().Add(leaderTimeout))
 }
 
 // leaderRequest is a request for the leader of a stream.
@@ -215,22 +221,17 @@ const (
 
 // askLeader asks the leader of a stream, and again while there is none.
 func (a *Streams) askLeader(c stage.Context, q *leaderRequest, until time.Time) {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	t, partition := findStream(img, q.stream)
-	if t == nil {
-		if !q.created {
-			q.then(c, nil, server.NewJSStreamNotFoundError())
-			return
-		}
+	t, partition := findStream(imageOf(c), q.stream)
+	if t == nil && !q.created {
+		q.then(c, nil, server.NewJSStreamNotFoundError())
+		return
+	}
+	if t == nil || t.Partition(partition).Leader == message.NoNode {
 		a.tryLater(c, q, until)
 		return
 	}
-	leader := t.Partition(partition).Leader
-	if leader == message.NoNode {
-		a.tryLater(c, q, until)
-		return
-	}
-	a.ask(c, message.StreamAt(leader, t.PartitionID(partition)), &message.StreamRequest{Subject: q.subject, Data: q.data}, until.Sub(c.Now())+time.Second, func(c stage.Context, answer any) {
+	leader := message.StreamAt(t.Partition(partition).Leader, t.PartitionID(partition))
+	a.asked.onAnswer(c.Ask(leader, &message.StreamRequest{Subject: q.subject, Data: q.data}, until.Sub(c.Now())+time.Second), func(c stage.Context, answer any) {
 		if r, ok := answer.(*message.StreamResponse); ok && r.Code == message.OK {
 			q.then(c, r.Data, nil)
 			return
@@ -273,52 +274,26 @@ func findStream(img *image.Image, name string) (t *image.Topic, partition int32)
 func NodeName(n message.NodeID) string { return fmt.Sprintf("node-%d", n) }
 
 // create creates a stream and its topic.
-func (a *Streams) create(c stage.Context, m *message.NATSMessage, tokens []string, img *image.Image) {
-	refuse := func(c stage.Context, err *server.ApiError) { a.refuse(c, m, server.JSApiStreamCreateResponseType, err) }
-	d := config.Definition{Created: c.Now().UTC()}
+func (a *Streams) create(c stage.Context, m *message.NATSMessage, tokens []string, img *image.Image) *server.ApiError {
 	var asked server.StreamConfigRequest
 	if err := json.Unmarshal(m.Data, &asked); err != nil {
-		refuse(c, server.NewJSInvalidJSONError(err))
-		return
+		return server.NewJSInvalidJSONError(err)
 	}
-	d.Stream = asked.StreamConfig
-	err := config.CheckNewStream(&d.Stream, finder(c), asked.Pedantic)
-	if err != nil {
-		refuse(c, err)
-		return
+	d := config.Definition{Created: c.Now().UTC(), Stream: asked.StreamConfig}
+	if err := config.CheckNewStream(&d.Stream, finder(c), asked.Pedantic); err != nil {
+		return err
 	}
-	if len(tokens) != 3 || tokens[2] != d.Stream.Name {
-		refuse(c, server.NewJSStreamMismatchError())
-		return
+	name := d.Stream.Name
+	if len(tokens) != 3 || tokens[2] != name {
+		return server.NewJSStreamMismatchError()
 	}
-	isNew := false
-	ask := &leaderRequest{stream: d.Stream.Name, subject: m.Subject, data: m.Data, created: true, then: func(c stage.Context, data []byte, err *server.ApiError) {
-		if err != nil {
-			refuse(c, err)
-			return
-		}
-		if !isNew {
-			a.reply(c, m, data)
-			return
-		}
-		adviseStream(c, server.JSAdvisoryStreamCreatedPre, d.Stream.Name, server.CreateEvent)
-		a.awaitReachable(c, img, d.Stream.Name, func(c stage.Context) { a.reply(c, m, data) })
-	}}
-	if t, _ := findStream(img, d.Stream.Name); t != nil {
-		a.askLeader(c, ask, c.Now().Add(leaderTimeout))
-		return
+	if t, _ := findStream(img, name); t != nil {
+		a.askOrRefuse(c, m, name, true, func(c stage.Context, data []byte) { a.reply(c, m, data) })
+		return nil
 	}
-	if err := checkNameIsFree(img, d.Stream.Name); err != nil {
-		refuse(c, err)
-		return
-	}
-	a.createTopic(c, &d, img, func(c stage.Context, err *server.ApiError) {
-		if err != nil {
-			refuse(c, err)
-			return
-		}
-		isNew = true
-		a.askLeader(c, ask, c.Now().Add(leaderTimeout))
+	return a.createTopic(c, m, &d, img, func(c stage.Context, data []byte) {
+		adviseStream(c, server.JSAdvisoryStreamCreatedPre, name, server.CreateEvent)
+		a.awaitReachable(c, img, name, func(c stage.Context) { a.reply(c, m, data) })
 	})
 }
 
@@ -342,11 +317,8 @@ func checkNameIsFree(img *image.Image, name string) *server.ApiError {
 
 // finder returns the configurations of streams as this node knows them.
 func finder(c stage.Context) config.Finder {
-	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
+	img := imageOf(c)
 	return func(name string) *server.StreamConfig {
-		if img == nil {
-			return nil
-		}
 		t, partition := findStream(img, name)
 		if t == nil {
 			return nil
@@ -372,7 +344,8 @@ func (a *Streams) awaitReachable(c stage.Context, img *image.Image, name string,
 	for b := range img.LiveBrokers() {
 		if b.ID != c.Self().Node {
 			left++
-			a.ask(c, message.StreamsAt(b.ID), &message.StreamRequest{Subject: reachSubject + name}, subscribeWait, func(c stage.Context, _ any) { done(c) })
+			ask := &message.StreamRequest{Subject: reachSubject + name}
+			a.asked.onAnswer(c.Ask(message.StreamsAt(b.ID), ask, subscribeWait), func(c stage.Context, _ any) { done(c) })
 		}
 	}
 	awaitHere(c, name, done)
@@ -384,9 +357,7 @@ const reachSubject = "reach."
 // answerReachable answers another node when clients of this one reach a stream, and may do so.
 func answerReachable(c stage.Context, name string) {
 	from := c.Caller()
-	awaitHere(c, name, func(c stage.Context) {
-		c.Answer(from, &message.StreamResponse{})
-	})
+	awaitHere(c, name, func(c stage.Context) { c.Answer(from, &message.StreamResponse{}) })
 }
 
 func awaitHere(c stage.Context, name string, then func(c stage.Context)) {
@@ -409,96 +380,75 @@ func (n *newStream) await(c stage.Context) {
 	c.After(leaderPause, n)
 }
 
-// createTopic creates the topic of a stream.
-func (a *Streams) createTopic(c stage.Context, d *config.Definition, img *image.Image, then func(c stage.Context, err *server.ApiError)) {
+// createTopic creates the topic of a stream, and passes the request to its leader. then gets the
+// response.
+func (a *Streams) createTopic(c stage.Context, m *message.NATSMessage, d *config.Definition, img *image.Image,
+	then func(c stage.Context, data []byte)) *server.ApiError {
+	if err := checkNameIsFree(img, d.Stream.Name); err != nil {
+		return err
+	}
 	if d.Stream.Replicas > max(1, img.BrokerCount()) {
-		then(c, tooFewNodes(img))
-		return
+		return tooFewNodes(img)
 	}
 	d.Prefix = subject.PrefixOf(d.Stream.Subjects)
 	topic := message.NewTopic{Name: d.Stream.Name, Partitions: 1, ReplicationFactor: int16(d.Stream.Replicas), Configs: d.TopicConfigs()}
 	if d.Restoring { // the backup may be of a topic with dots in its name
 		topic.Name = strings.ReplaceAll(topic.Name, "%2E", ".")
 	}
-	a.ask(c, message.ControllerAt(c.Self().Node), &message.CreateTopics{Topics: []message.NewTopic{topic}}, changeTimeout, func(c stage.Context, answer any) {
+	a.asked.ask(c, message.ControllerAt(c.Self().Node), &message.CreateTopics{Topics: []message.NewTopic{topic}}, func(c stage.Context, answer any) {
 		if r, ok := answer.(*message.TopicsCreated); ok && r.Results[0].Code == message.TopicAlreadyExists {
-			then(c, server.NewJSStreamNameExistError())
-			return
+			a.refuse(c, m, server.NewJSStreamNameExistError())
+		} else if problem := problemOf(answer); problem != nil {
+			a.refuse(c, m, cmp.Or(checkOverlap(img, topic.Name, d.Stream.Subjects), server.NewJSStreamCreateError(problem)))
+		} else {
+			a.askOrRefuse(c, m, d.Stream.Name, true, then)
 		}
-		problem := problemOf(answer)
-		if problem == nil {
-			then(c, nil)
-			return
-		}
-		then(c, cmp.Or(checkOverlap(img, topic.Name, d.Stream.Subjects), server.NewJSStreamCreateError(problem)))
 	})
+	return nil
 }
 
 // restore creates the topic for a stream that is made from a backup. The stream's leader then gets
 // the backup from the client.
-func (a *Streams) restore(c stage.Context, m *message.NATSMessage, tokens []string, img *image.Image) {
-	refuse := func(c stage.Context, err *server.ApiError) {
-		a.refuse(c, m, server.JSApiStreamRestoreResponseType, err)
-	}
+func (a *Streams) restore(c stage.Context, m *message.NATSMessage, tokens []string, img *image.Image) *server.ApiError {
 	var ask server.JSApiStreamRestoreRequest
 	if err := json.Unmarshal(m.Data, &ask); err != nil {
-		refuse(c, server.NewJSInvalidJSONError(err))
-		return
+		return server.NewJSInvalidJSONError(err)
 	}
 	name := tokens[len(tokens)-1]
 	if ask.Config.Name == "" {
 		ask.Config.Name = name
 	}
 	d := config.Definition{Created: c.Now().UTC(), Stream: ask.Config, Restoring: true}
-	err := config.CheckStream(&d.Stream, finder(c))
-	switch {
+	switch err := config.CheckStream(&d.Stream, finder(c)); {
 	case len(tokens) != 3 || d.Stream.Name != name:
-		err = server.NewJSStreamMismatchError()
+		return server.NewJSStreamMismatchError()
 	case err != nil:
+		return err
 	case finder(c)(name) != nil:
-		err = server.NewJSStreamNameExistRestoreFailedError()
-	default:
-		err = checkNameIsFree(img, name)
+		return server.NewJSStreamNameExistRestoreFailedError()
 	}
-	if err != nil {
-		refuse(c, err)
-		return
-	}
-	a.createTopic(c, &d, img, func(c stage.Context, err *server.ApiError) {
-		if err != nil {
-			refuse(c, err)
-			return
-		}
-		a.askLeader(c, &leaderRequest{stream: name, subject: m.Subject, data: m.Data, created: true, then: func(c stage.Context, data []byte, err *server.ApiError) {
-			if err != nil {
-				refuse(c, err)
-				return
-			}
-			a.reply(c, m, data)
-		}}, c.Now().Add(leaderTimeout))
-	})
+	return a.createTopic(c, m, &d, img, func(c stage.Context, data []byte) { a.reply(c, m, data) })
 }
 
 // delete deletes the topic of a stream, unless it is more than that stream.
-func (a *Streams) delete(c stage.Context, m *message.NATSMessage, tokens []string, img *image.Image) {
+func (a *Streams) delete(c stage.Context, m *message.NATSMessage, tokens []string, img *image.Image) *server.ApiError {
 	t, _ := findStream(img, tokens[len(tokens)-1])
 	if len(tokens) != 3 || t == nil {
-		a.refuse(c, m, server.JSApiStreamDeleteResponseType, server.NewJSStreamNotFoundError())
-		return
+		return server.NewJSStreamNotFoundError()
 	}
 	if err := checkOwnsTopic(img, t); err != nil {
-		a.refuse(c, m, server.JSApiStreamDeleteResponseType, server.NewJSStreamDeleteError(err))
-		return
+		return server.NewJSStreamDeleteError(err)
 	}
 	deletion := &message.DeleteTopics{Topics: []message.TopicRef{{ID: t.ID}}}
-	a.ask(c, message.ControllerAt(c.Self().Node), deletion, changeTimeout, func(c stage.Context, answer any) {
+	a.asked.ask(c, message.ControllerAt(c.Self().Node), deletion, func(c stage.Context, answer any) {
 		if problem := problemOf(answer); problem != nil {
-			a.refuse(c, m, server.JSApiStreamDeleteResponseType, server.NewJSStreamDeleteError(problem))
+			a.refuse(c, m, server.NewJSStreamDeleteError(problem))
 			return
 		}
 		adviseStream(c, server.JSAdvisoryStreamDeletedPre, tokens[2], server.DeleteEvent)
 		a.respond(c, m, &server.JSApiStreamDeleteResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamDeleteResponseType}, Success: true})
 	})
+	return nil
 }
 
 // checkOwnsTopic returns why deleting a topic would delete more than one stream.
@@ -534,19 +484,6 @@ func streamNames(img *image.Image, filter string) (names []string) {
 	return names
 }
 
-func (a *Streams) names(c stage.Context, m *message.NATSMessage, img *image.Image) {
-	var q server.JSApiStreamNamesRequest
-	if len(m.Data) > 0 {
-		if err := json.Unmarshal(m.Data, &q); err != nil {
-			a.respond(c, m, failed(server.JSApiStreamNamesResponseType, server.NewJSInvalidJSONError(err)))
-			return
-		}
-	}
-	all := streamNames(img, q.Subject)
-	a.respond(c, m, &server.JSApiStreamNamesResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamNamesResponseType},
-		ApiPaged: server.ApiPaged{Total: len(all), Offset: q.Offset, Limit: server.JSApiNamesLimit}, Streams: append([]string{}, page(all, q.Offset, server.JSApiNamesLimit)...)})
-}
-
 // gather asks the leaders of streams for their state. then gets the responses in order; nil for a
 // stream that did not answer.
 func (a *Streams) gather(c stage.Context, names []string, then func(c stage.Context, all []*server.StreamInfo)) {
@@ -570,19 +507,26 @@ func (a *Streams) gather(c stage.Context, names []string, then func(c stage.Cont
 
 const gatherTimeout = 2 * time.Second
 
+func (a *Streams) names(c stage.Context, m *message.NATSMessage, img *image.Image) {
+	var q server.JSApiStreamNamesRequest
+	if err := decode(m.Data, &q); err != nil {
+		a.respond(c, m, server.ApiResponse{Type: server.JSApiStreamNamesResponseType, Error: err})
+		return
+	}
+	paged, shown := page(streamNames(img, q.Subject), q.Offset, server.JSApiNamesLimit)
+	a.respond(c, m, &server.JSApiStreamNamesResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamNamesResponseType}, ApiPaged: paged, Streams: shown})
+}
+
 func (a *Streams) list(c stage.Context, m *message.NATSMessage, img *image.Image) {
 	var q server.JSApiStreamListRequest
-	if len(m.Data) > 0 {
-		if err := json.Unmarshal(m.Data, &q); err != nil {
-			a.respond(c, m, failed(server.JSApiStreamListResponseType, server.NewJSInvalidJSONError(err)))
-			return
-		}
+	r := &server.JSApiStreamListResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamListResponseType}, Streams: []*server.StreamInfo{}}
+	if err := decode(m.Data, &q); err != nil {
+		a.respond(c, m, server.ApiResponse{Type: r.Type, Error: err})
+		return
 	}
-	names := streamNames(img, q.Subject)
-	shown := page(names, q.Offset, server.JSApiListLimit)
+	paged, shown := page(streamNames(img, q.Subject), q.Offset, server.JSApiListLimit)
+	r.ApiPaged = paged
 	a.gather(c, shown, func(c stage.Context, all []*server.StreamInfo) {
-		r := &server.JSApiStreamListResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamListResponseType},
-			ApiPaged: server.ApiPaged{Total: len(names), Offset: q.Offset, Limit: server.JSApiListLimit}, Streams: []*server.StreamInfo{}}
 		for i, one := range all {
 			if one == nil {
 				r.Missing = append(r.Missing, shown[i])

@@ -4,13 +4,22 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/copying"
 	"github.com/troupe-broker/troupe/actors/jetstream/saving"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
+
+// upstreams reads the streams that this one copies: its mirror or its sources.
+type upstreams struct {
+	replica *replica
+	asked   openRequests
+	saver   *saver
+	index   *streamIndex
+
+	state copying.Upstreams
+}
 
 type upstream = copying.Upstream
 
@@ -23,47 +32,49 @@ const (
 	upstreamTimeout = 5 * time.Second
 )
 
-// setUpstreams begins to copy the streams that the configuration names. Of several partitions only
+// configure begins to copy the streams that the configuration names. Of several partitions only
 // the first copies, once the copies of earlier leaders are known.
-func (s *Stream) setUpstreams(c stage.Context) {
-	if s.id.Index > 0 || s.lacksEarlierRecords() {
+func (a *upstreams) configure(c stage.Context) {
+	if a.replica.id.Index > 0 || a.index.lacksEarlierRecords() {
 		return
 	}
-	added, save := s.upstreams.Configure(&s.definition.Stream, s.content)
+	added, save := a.state.Configure(&a.replica.definition.Stream, a.index.content)
 	if save {
-		s.saveSoon(c, saving.Sources)
+		a.saver.saveSoon(c, saving.Sources)
 	}
 	for _, u := range added {
 		c.Send(c.Self(), &readUpstream{u})
 	}
 }
 
-// readNext takes the next step of an upstream.
-func (s *Stream) readNext(c stage.Context, u *upstream) {
+// next takes the next step of an upstream, and reports whether it has copies to queue.
+func (a *upstreams) next(c stage.Context, u *upstream, hasCopies func(identity string) bool) (queue bool) {
 	origin := func(name string) *copying.Origin {
-		img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-		t, partition := findStream(img, name)
+		t, partition := findStream(imageOf(c), name)
 		if t == nil {
 			return nil
 		}
 		p := t.Partition(partition)
 		return &copying.Origin{ID: t.PartitionID(partition), Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Unclean: p.Unclean}
 	}
-	s.applyCopying(c, u, s.upstreams.Next(u, s.content, copying.Lookup{Origin: origin, HasCopies: s.publisher.HasCopies}))
+	return a.apply(c, u, a.state.Next(u, a.index.content, copying.Lookup{Origin: origin, HasCopies: hasCopies}))
 }
 
 // streamRead handles the end of an upstream's read, and reports whether it was one. m is nil if
 // there is no answer.
 func (s *Stream) streamRead(c stage.Context, m *message.StreamRead) bool {
-	u, out := s.upstreams.ReadEnded(uint64(c.Answers()), m, copying.Target{Definition: &s.definition, Input: s.input}, c.Now())
-	s.applyCopying(c, u, out)
+	u, out := s.upstreams.state.ReadEnded(uint64(c.Answers()), m, copying.Target{Definition: &s.replica.definition, Input: s.input}, c.Now())
+	if s.upstreams.apply(c, u, out) {
+		s.queueCopies(c, u)
+	}
 	return u != nil
 }
 
-// applyCopying carries out what was decided for an upstream.
-func (s *Stream) applyCopying(c stage.Context, u *upstream, out copying.Effects) {
+// apply carries out what was decided for an upstream, and reports whether it has copies to queue.
+// That is so only after Next and ReadEnded.
+func (a *upstreams) apply(c stage.Context, u *upstream, out copying.Effects) (queue bool) {
 	if out.Lost != nil {
-		where := []any{"stream", s.name, "origin", u.Name(), "first", out.Lost.First, "last", out.Lost.Last}
+		where := []any{"stream", a.replica.name, "origin", u.Name(), "first", out.Lost.First, "last", out.Lost.Last}
 		if u.IsMirror() {
 			c.Log().Error("stream: mirror differs from its origin, which has lost messages: save them, and create the mirror again", where...)
 		} else {
@@ -71,26 +82,30 @@ func (s *Stream) applyCopying(c stage.Context, u *upstream, out copying.Effects)
 		}
 	}
 	if out.Save {
-		s.saveSoon(c, saving.Sources)
+		a.saver.saveSoon(c, saving.Sources)
 	}
 	switch {
-	case out.Queue:
-		v := s.view(c)
-		s.publisher.PublishCopies(&v, u)
-		s.flush(c)
-		s.advance(c)
 	case out.Pause:
 		c.After(upstreamPause, &readUpstream{u})
 	case out.Continue:
 		c.Send(c.Self(), &readUpstream{u})
 	case out.Compare != nil:
-		s.ask(c, out.To, out.Compare, func(c stage.Context, answer any) {
+		a.asked.ask(c, out.To, out.Compare, func(c stage.Context, answer any) {
 			m, _ := answer.(*message.EpochStartFound)
-			s.applyCopying(c, u, s.upstreams.Compared(u, m, s.content))
+			a.apply(c, u, a.state.Compared(u, m, a.index.content))
 		})
 	case out.Read != nil:
 		u.Requested(uint64(c.Ask(out.To, out.Read, upstreamTimeout)))
 	}
+	return out.Queue
+}
+
+// queueCopies passes the messages that an upstream has read to the publisher.
+func (s *Stream) queueCopies(c stage.Context, u *upstream) {
+	v := s.view(c)
+	s.publisher.PublishCopies(&v, u)
+	s.flush(c)
+	s.advance(c)
 }
 
 // readStream answers the leader of a stream that copies this one.
@@ -101,19 +116,19 @@ func (s *Stream) readStream(c stage.Context, m *message.ReadStream) {
 		return
 	}
 	s.noteCopied(c, caller.Address.Partition.Topic, m)
-	sequences, answer := copying.Select(s.content, m)
+	sequences, answer := copying.Select(s.index.content, m)
 	q := &copyRequest{caller: caller, sequences: sequences, answer: answer, batch: record.NewBuilder(0)}
 	add := func(c stage.Context, r *Record) {
 		if r != nil && canSend(c, r) {
-			r = r.exported(&s.definition, s.id.Index)
+			r = r.exported(&s.replica.definition, s.replica.id.Index)
 			one := copying.Copy{Sequence: uint64(r.Offset) + 1, Subject: r.Subject, Time: r.Time, Headers: r.Headers, Data: r.Data}
 			one.AddTo(q.batch)
 		}
 	}
 	for _, sequence := range sequences {
-		s.output(q, sequence, add)
+		s.reader.queue(q, sequence, add)
 	}
-	s.output(q, 0, func(c stage.Context, _ *Record) { q.respond(c) })
+	s.reader.queue(q, 0, func(c stage.Context, _ *Record) { q.respond(c) })
 	s.advance(c)
 }
 
@@ -137,7 +152,7 @@ func (q *copyRequest) respond(c stage.Context) {
 }
 
 // giveUp answers with the messages that were read. The other stream asks for the rest.
-func (q *copyRequest) giveUp(c stage.Context, _ *Stream, next uint64) {
+func (q *copyRequest) giveUp(c stage.Context, _ *reader, next uint64) {
 	q.answer.Next = int64(next)
 	q.answer.Left += int64(len(q.sequences) - slices.Index(q.sequences, next))
 	q.respond(c)

@@ -2,7 +2,7 @@ package mutant
 
 // sharedEdits plant bugs by which a request of one protocol changes what belongs to the other.
 var sharedEdits = []edit{
-	{"actors/jetstream/deleted.go", `if s.definition.Shared {`, `if s.definition.Shared && !planted.Is("shared-log-trimmed") {`},
+	{"actors/jetstream/deleted.go", `if s.replica.definition.Shared {`, `if s.replica.definition.Shared && !planted.Is("shared-log-trimmed") {`},
 	{"actors/jetstream/config/topic.go", `if *e.Value != *before[i].Value ||`, `if planted.Is("update-resets-retention") && i == 0 {
 	ops = append(ops, message.ConfigOp{Name: "retention.ms", Value: new("-1")})
 }
