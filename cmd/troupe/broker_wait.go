@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 const (
@@ -66,18 +68,12 @@ func (w *brokerWait) failed(cause string) {
 
 // watch returns an error once a wait has lasted for the limit, and nil once ctx ends.
 func (w *brokerWait) watch(ctx context.Context) error {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case now := <-tick.C:
-			if err := w.check(now); err != nil {
-				return err
-			}
+	for delay.For(ctx, 100*time.Millisecond) {
+		if err := w.check(time.Now()); err != nil {
+			return err
 		}
 	}
+	return nil
 }
 
 func (w *brokerWait) check(now time.Time) error {

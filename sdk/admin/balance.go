@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // BalanceProgress is how far a balance is. Moves and Bytes rise if it plans again.
@@ -86,12 +84,6 @@ func (c *Client) CancelBalance(ctx context.Context) error {
 		}
 	}
 	return err
-}
-
-// rest waits after work that began at a time, for least or longer.
-func rest(ctx context.Context, least time.Duration, began time.Time) error {
-	delay.For(ctx, max(least, min(restFactor*time.Since(began), restMax)))
-	return ctx.Err()
 }
 
 // restMax bounds the rest after a step that has waited for a silent node.

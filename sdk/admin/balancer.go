@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/panics"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
@@ -88,8 +89,8 @@ func (b *balancer) run(ctx context.Context) error {
 			pause = cmp.Or(b.interval, firstCheckInterval)
 		}
 		b.reportStep(err)
-		if err := rest(ctx, pause, began); err != nil {
-			return err
+		if !delay.For(ctx, max(pause, min(restFactor*time.Since(began), restMax))) {
+			return ctx.Err()
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/runner"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
 )
@@ -117,8 +118,6 @@ func (a *App) notRunning() error {
 // copy has none while it warms up. AwaitRunning can be called before Run, and returns an error if
 // Run has returned.
 func (a *App) AwaitRunning(ctx context.Context) error {
-	ticker := time.NewTicker(10 * time.Millisecond)
-	defer ticker.Stop()
 	for {
 		pending := a.runner.Pending()
 		if pending == nil {
@@ -127,9 +126,7 @@ func (a *App) AwaitRunning(ctx context.Context) error {
 		if a.result.Load() != nil {
 			return a.notRunning()
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !delay.For(ctx, 10*time.Millisecond) {
 			return fmt.Errorf("%w: application %s: %w", ctx.Err(), a.plan.App, pending)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/definition"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
@@ -97,8 +98,6 @@ func loadRunning(c *cobra.Command, paths []string) (all []map[string]string, err
 
 // follow shows the progress until the connectors are done, or ctx ends.
 func (r *runFlags) follow(ctx context.Context, foreground *worker.Foreground, shown *progress) {
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
 	end := ending{untilIdle: r.untilIdle}
 	for {
 		now, statuses := time.Now(), foreground.Statuses()
@@ -111,10 +110,8 @@ func (r *runFlags) follow(ctx context.Context, foreground *worker.Foreground, sh
 				return
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !delay.For(ctx, pollInterval) {
 			return
-		case <-ticker.C:
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
@@ -54,13 +55,9 @@ func (c client) send(m *nats.Msg) ([]byte, error) {
 		return errors.Is(last, nats.ErrPermissionViolation) && last != earlier && strings.Contains(last.Error(), strconv.Quote(m.Subject))
 	}
 	go func() {
-		ticker := time.NewTicker(refusalInterval)
-		defer ticker.Stop()
 		for !isRefused() {
-			select {
-			case <-ctx.Done():
+			if !delay.For(ctx, refusalInterval) {
 				return
-			case <-ticker.C:
 			}
 		}
 		cancel()
