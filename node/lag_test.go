@@ -35,7 +35,14 @@ func checkLag(t *testing.T, nodes map[int]*Node, topic string, partitions int32)
 	if err != nil || committed.Error() != nil {
 		t.Fatal(err, committed.Error())
 	}
-	var all []string
+	if all, want := gatherLags(t, nodes), fmt.Sprintf("readers %s %d", topic, 4*partitions); len(all) != 1 || all[0] != want {
+		t.Errorf("the lags are %q, want %q", all, want)
+	}
+}
+
+// gatherLags returns the group, the topic and the value of each sample of the metric.
+func gatherLags(t *testing.T, nodes map[int]*Node) (all []string) {
+	t.Helper()
 	for _, n := range nodes {
 		families, err := n.registry().Gather()
 		if err != nil {
@@ -50,7 +57,31 @@ func checkLag(t *testing.T, nodes map[int]*Node, topic string, partitions int32)
 			}
 		}
 	}
-	if want := fmt.Sprintf("readers %s %d", topic, 4*partitions); len(all) != 1 || all[0] != want {
-		t.Errorf("the lags are %q, want %q", all, want)
+	return all
+}
+
+func TestDeletedRecordsAreNotLag(t *testing.T) {
+	r := newTrio(t)
+	nodes, failed := r.start(map[int][]string{1: {"bootstrap.expect=1"}})
+	defer r.stop(nodes)
+	if failed[1] != nil {
+		t.Fatal(failed[1])
+	}
+	createTopic(t, nodes[1].Kafka(), "orders", 1, 1, nil)
+	checkLag(t, nodes, "orders", 1)
+	client, err := kadm.NewOptClient(kgo.SeedBrokers(nodes[1].Kafka()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	for _, start := range []int64{3, 5} {
+		var before kadm.Offsets
+		before.AddOffset("orders", 0, start, -1)
+		if deleted, err := client.DeleteRecords(t.Context(), before); err != nil || deleted.Error() != nil {
+			t.Fatal(err, deleted.Error())
+		}
+		if all, want := gatherLags(t, nodes), fmt.Sprint("readers orders ", 5-start); len(all) != 1 || all[0] != want {
+			t.Errorf("with the log start %d the lags are %q, want %q", start, all, want)
+		}
 	}
 }

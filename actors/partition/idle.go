@@ -100,3 +100,12 @@ func (p *Partition) readHighWatermark(c stage.Context) {
 	}
 	c.Answer(c.Caller(), answer)
 }
+
+// readLogStart answers without opening a closed log.
+func (p *Partition) readLogStart(c stage.Context) {
+	answer := &message.LogStartRead{Offset: p.recovered.LogStart}
+	if p.phase == open {
+		answer.Offset = p.log.Start()
+	}
+	c.Answer(c.Caller(), answer)
+}

@@ -157,6 +157,8 @@ func (p *Partition) Receive(c stage.Context) {
 		p.carried.refused.Note(m.Header, m.Code, cmp.Or(m.Message, refusalReasons[m.Code]), c.Now())
 	case *message.ReadHighWatermark:
 		p.readHighWatermark(c)
+	case *message.ReadLogStart:
+		p.readLogStart(c)
 	case *message.DescribeFollowers:
 		c.Answer(c.Caller(), &message.FollowersDescribed{Followers: p.replica.Lags(c.Now())})
 	case *message.TxnVerified, *message.CoordinatorInactive, *retryVerifyTxn, *message.TxnOutcomeFound, *message.TxnMarkerWritten, *retryDoubtfulTxn:

@@ -87,7 +87,7 @@ func (h *History) Run(stop <-chan struct{}) {
 	defer lags.Wait()
 	// Lag may have to wait for other nodes.
 	lags.Go(func() {
-		meter := newLagMeter(&h.sources)
+		meter := newLagMeter(&h.sources, askTimeout)
 		for pause := step; awaitStep(stop, pause); pause = meter.pause() {
 			measured := meter.measure(time.Now())
 			h.mu.Lock()
@@ -195,12 +195,12 @@ type request struct {
 }
 
 // askAll sends requests at once, and then handles their answers on this goroutine.
-func (s *Sources) askAll(all []request) {
+func (s *Sources) askAll(all []request, timeout time.Duration) {
 	answers := make([]any, len(all))
 	var pending sync.WaitGroup
 	pending.Add(len(all))
 	for i, q := range all {
-		s.Stage.Ask(q.to, q.message, askTimeout, func(answer any) {
+		s.Stage.Ask(q.to, q.message, timeout, func(answer any) {
 			answers[i] = answer
 			pending.Done()
 		})

@@ -22,6 +22,8 @@ const (
 // lagMeter measures the groups that this node coordinates. One goroutine uses it.
 type lagMeter struct {
 	sources *Sources
+	// timeout bounds the answer of an actor.
+	timeout time.Duration
 	// coordinators are by partition of the topic with the offsets.
 	coordinators map[int32]*coordinated
 	partitions   map[message.PartitionID]*readPartition
@@ -56,8 +58,8 @@ type measuredGroup struct {
 	lag    vitals.GroupLag
 }
 
-func newLagMeter(s *Sources) *lagMeter {
-	return &lagMeter{sources: s, coordinators: map[int32]*coordinated{}, partitions: map[message.PartitionID]*readPartition{}}
+func newLagMeter(s *Sources, timeout time.Duration) *lagMeter {
+	return &lagMeter{sources: s, timeout: timeout, coordinators: map[int32]*coordinated{}, partitions: map[message.PartitionID]*readPartition{}}
 }
 
 // pause returns the time until the next measurement.
@@ -106,7 +108,7 @@ func (m *lagMeter) eachPosition(do func(*position)) {
 
 func (m *lagMeter) askAll(all []request) {
 	m.work += requestWork * len(all)
-	m.sources.askAll(all)
+	m.sources.askAll(all, m.timeout)
 }
 
 // listGroups asks the coordinators whose logs have changed for their offsets.

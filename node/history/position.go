@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol/lag"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/sdk/vitals"
@@ -74,16 +75,31 @@ func (m *lagMeter) readEnds(now time.Time, img *image.Image) {
 		case p.isLocal && p.isCurrent && now.Sub(p.closedAt) < closedRecheck:
 			p.setEnd(now, p.ends.End())
 		default:
-			asks = append(asks, request{message.PartitionAt(state.Leader, id), &message.ReadHighWatermark{}, func(answer any) {
-				p.isCurrent = false
-				if end, ok := answer.(*message.HighWatermarkRead); ok && end.Offset >= 0 {
-					p.closedAt = now
-					p.setEnd(now, end.Offset)
-				}
-			}})
+			asks = append(asks, m.boundsRequests(now, p, state)...)
 		}
 	}
 	m.askAll(asks)
+}
+
+// boundsRequests ask the leader for a partition's end, and the replica on this node for its start.
+// No message carries the start between nodes, so without a replica only that of the tier is known.
+func (m *lagMeter) boundsRequests(now time.Time, p *readPartition, state *image.Partition) []request {
+	p.start = state.Tier.LogStart(p.start)
+	asks := []request{{message.PartitionAt(state.Leader, p.id), &message.ReadHighWatermark{}, func(answer any) {
+		p.isCurrent = false
+		if end, ok := answer.(*message.HighWatermarkRead); ok && end.Offset >= 0 {
+			p.closedAt = now
+			p.setEnd(now, end.Offset)
+		}
+	}}}
+	if node := m.sources.Stage.Node(); state.InSync(node) {
+		asks = append(asks, request{message.PartitionAt(node, p.id), &message.ReadLogStart{}, func(answer any) {
+			if start, ok := answer.(*message.LogStartRead); ok {
+				p.start = state.Tier.LogStart(start.Offset)
+			}
+		}})
+	}
+	return asks
 }
 
 func (p *readPartition) setEnd(now time.Time, end int64) {
@@ -92,18 +108,21 @@ func (p *readPartition) setEnd(now time.Time, end int64) {
 	p.ends.Forget(max(p.lowest, p.start))
 }
 
+func (at *position) lag() lag.Lag {
+	return lag.Of(lag.Position{Committed: at.offset, Start: at.partition.start, End: at.partition.ends.End(), MarkersEnd: at.markersEnd})
+}
+
 // update finds the first unread record among the arrivals, and reports whether there is one.
 func (at *position) update(now time.Time) bool {
-	p := at.partition
-	next := max(at.offset, p.start, at.markersEnd)
-	if p.isDeleted || next >= p.ends.End() {
+	p, unread := at.partition, at.lag()
+	if p.isDeleted || !unread.Waits {
 		at.behindSince = time.Time{}
 		return false
 	}
-	if at.behindSince.IsZero() || next != at.next {
-		at.next = next
+	if at.behindSince.IsZero() || unread.Next != at.next {
+		at.next = unread.Next
 		at.isInspected = false
-		at.arrived, at.isExact = p.ends.Arrival(next)
+		at.arrived, at.isExact = p.ends.Arrival(at.next)
 	}
 	if at.behindSince.IsZero() {
 		at.behindSince = now
@@ -111,19 +130,18 @@ func (at *position) update(now time.Time) bool {
 	return true
 }
 
-// addLag adds the position to the lag of its group. Transaction markers count as records, as they
-// do in every other tool, but no group waits for them.
-func (at *position) addLag(now time.Time, lag *vitals.GroupLag) {
+// addLag adds the position to the lag of its group.
+func (at *position) addLag(now time.Time, sum *vitals.GroupLag) {
 	p := at.partition
 	if p.isDeleted {
 		return
 	}
-	lag.AtLeast = lag.AtLeast || !p.isCurrent
-	lag.Records += max(p.ends.End()-max(at.offset, p.start), 0)
+	sum.AtLeast = sum.AtLeast || !p.isCurrent
+	sum.Records += at.lag().Records
 	if at.update(now) {
-		lag.Seconds = max(lag.Seconds, now.Sub(at.arrived).Round(100*time.Millisecond).Seconds())
-		lag.StalledSeconds = max(lag.StalledSeconds, now.Sub(at.behindSince).Round(time.Second).Seconds())
-		lag.AtLeast = lag.AtLeast || !at.isExact
+		sum.Seconds = max(sum.Seconds, now.Sub(at.arrived).Round(100*time.Millisecond).Seconds())
+		sum.StalledSeconds = max(sum.StalledSeconds, now.Sub(at.behindSince).Round(time.Second).Seconds())
+		sum.AtLeast = sum.AtLeast || !at.isExact
 	}
 }
 

@@ -189,7 +189,7 @@ func outOfRange(backlog []*partitionBacklog) []Cause {
 			continue
 		case b.committed < b.bounds.start:
 			c.Evidence = append(c.Evidence, fmt.Sprintf("%s starts at %d, after the committed offset %d: up to %s were deleted unread.",
-				b.partitionRef, b.bounds.start, b.committed, text.Plural(b.bounds.start-b.committed, "record")))
+				b.partitionRef, b.bounds.start, b.committed, text.Plural(b.bounds.lagAt(b.committed).Deleted, "record")))
 		case b.committed > b.bounds.end:
 			c.Evidence = append(c.Evidence, b.evidence())
 		default:

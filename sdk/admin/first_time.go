@@ -35,6 +35,18 @@ var boundedDecompressor = sync.OnceValue(func() kgo.Decompressor {
 	return client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
 })
 
+// skipMarkers removes the transaction markers with which fetched batches begin. It returns the
+// offset after them, or from if there are none.
+func skipMarkers(p *kmsg.FetchResponseTopicPartition, from int64) (next int64) {
+	be, b := binary.BigEndian, p.RecordBatches
+	for len(b) >= batchHeaderSize && b[batchMagicAt] == 2 && be.Uint16(b[batchAttributesAt:])&batchControl != 0 {
+		from = max(from, int64(be.Uint64(b))+int64(be.Uint32(b[batchLastDeltaAt:]))+1)
+		b = b[min(int64(len(b)), batchLengthEnd+int64(be.Uint32(b[batchLengthAt:]))):]
+	}
+	p.RecordBatches = b
+	return from
+}
+
 // firstTime returns the timestamp of the first record at or after an offset; the zero time if it
 // has none. isKnown is false if it takes more bytes to find it. A batch is decoded only if its
 // header does not have the answer.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/internal/client/offsets"
+	"github.com/troupe-broker/troupe/internal/protocol/lag"
 )
 
 // PartitionLag is how far a group has read in a partition. A nil field is unknown: there is no
@@ -20,13 +21,14 @@ type PartitionLag struct {
 	Start     *int64 `json:"-"` // of the partition
 	End       *int64 `json:"end"`
 	Lag       *int64 `json:"lag"`
-	// LagSeconds is the age of the first unread record, 0 if there is none.
-	// [Client.MeasureAges] sets it.
+	// LagSeconds is the age of the first unread record, 0 if there is none. Transaction markers
+	// have no age. [Client.MeasureAges] sets it.
 	LagSeconds *float64 `json:"lag_seconds"`
 	Member     string   `json:"member,omitempty"`
 	Err        error    `json:"-"` // why the committed offset or the end is unknown
 
-	next int64 // the first unread offset, if there is a lag
+	next       int64 // the first unread offset, if there is a lag
+	markersEnd int64 // only transaction markers are unread below it
 }
 
 // addPartitions adds every partition that is assigned or has a committed offset.
@@ -94,7 +96,7 @@ func listedBounds(starts, ends kadm.ListedOffsets) boundsFunc {
 	}
 }
 
-// setLags sets the lags in records. Records that were deleted unread do not count.
+// setLags sets the lags in records.
 func (s *Group) setLags(bounds boundsFunc) {
 	for i := range s.Partitions {
 		r := &s.Partitions[i]
@@ -110,10 +112,10 @@ func (s *Group) setLags(bounds boundsFunc) {
 		if r.Committed == nil {
 			continue
 		}
-		r.next = max(*r.Committed, start)
-		lag := max(end-r.next, 0)
-		r.Lag = &lag
-		s.Lag += lag
+		unread := lag.Of(lag.Position{Committed: *r.Committed, Start: start, End: end})
+		r.next = unread.Next
+		r.Lag = &unread.Records
+		s.Lag += unread.Records
 	}
 }
 
@@ -146,7 +148,7 @@ func (s *Group) setAges(now time.Time, firstUnread func(*PartitionLag) time.Time
 			continue
 		}
 		seconds := 0.0
-		if *r.Lag > 0 {
+		if lag.Of(lag.Position{Committed: r.next, End: r.next + *r.Lag, MarkersEnd: r.markersEnd}).Waits {
 			at := firstUnread(r)
 			if at.IsZero() {
 				continue

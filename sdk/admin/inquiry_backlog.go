@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/protocol/lag"
 )
 
 // unknownAge is longer than any age that is known.
@@ -37,7 +39,11 @@ func (b *partitionBacklog) lag() int64 {
 	if b.bounds == nil || b.from < 0 {
 		return 0
 	}
-	return max(b.bounds.end-b.from, 0)
+	return b.bounds.lagAt(b.from).Records
+}
+
+func (b logBounds) lagAt(offset int64) lag.Lag {
+	return lag.Of(lag.Position{Committed: offset, Start: b.start, End: b.end})
 }
 
 // unread returns the range that a consumer can read next. One that has passed the last stable
@@ -117,7 +123,7 @@ func (in *inquiry) loadBacklogs(ctx context.Context, groups []*groupFacts, seen 
 		if known, ok := bounds[b.partitionRef]; ok {
 			b.bounds = &known
 			if b.committed >= 0 || b.owner == nil {
-				b.from = max(b.committed, known.start)
+				b.from = known.lagAt(b.committed).Next
 			}
 		}
 	}

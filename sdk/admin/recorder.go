@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/protocol/lag"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -163,29 +164,29 @@ func (r *Recorder) recordLag(m *measurement) {
 	maps.DeleteFunc(r.groups, func(name string, _ *vitals.Series) bool { return !hasKey(m.committed, name) })
 	var total vitals.Values
 	for name, offsets := range m.committed {
-		var lag vitals.GroupLag
+		var sum vitals.GroupLag
 		for p, offset := range offsets {
 			state, known := m.partitions[p]
 			if !known {
-				lag.AtLeast = true
+				sum.AtLeast = true
 				continue
 			}
 			if r.ends[p] == nil {
 				r.ends[p] = &vitals.Ends{}
 			}
 			r.ends[p].Set(m.at, state.end)
-			if offset < state.end {
-				at, known := r.ends[p].Arrival(offset)
-				lag.Records += state.end - offset
-				lag.Seconds = max(lag.Seconds, m.at.Sub(at).Seconds())
-				lag.AtLeast = lag.AtLeast || !known
+			if unread := lag.Of(lag.Position{Committed: offset, Start: state.start, End: state.end}); unread.Waits {
+				at, known := r.ends[p].Arrival(unread.Next)
+				sum.Records += unread.Records
+				sum.Seconds = max(sum.Seconds, m.at.Sub(at).Seconds())
+				sum.AtLeast = sum.AtLeast || !known
 			}
 		}
-		if s := setRecorded(r.groups, name, m.step(), vitals.Values{float32(lag.Records), float32(lag.Seconds)}); s != nil {
-			lag.Growth = s.Fine.Slope(m.step(), 60)
+		if s := setRecorded(r.groups, name, m.step(), vitals.Values{float32(sum.Records), float32(sum.Seconds)}); s != nil {
+			sum.Growth = s.Fine.Slope(m.step(), 60)
 		}
-		r.newest.Groups[name] = lag
-		total = vitals.Values{total[0] + float32(lag.Records), max(total[1], float32(lag.Seconds))}
+		r.newest.Groups[name] = sum
+		total = vitals.Values{total[0] + float32(sum.Records), max(total[1], float32(sum.Seconds))}
 	}
 	r.lag.Set(m.step(), total)
 }

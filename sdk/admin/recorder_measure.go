@@ -29,8 +29,8 @@ type measurement struct {
 
 // measuredPartition is a partition at its leader.
 type measuredPartition struct {
-	leader     int32
-	end, bytes int64
+	leader            int32
+	start, end, bytes int64
 }
 
 // step returns the time of the measurement in a series.
@@ -49,16 +49,18 @@ func (c *Client) measureCluster(ctx context.Context) (*measurement, error) {
 	ctx, cancel = context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 	// Each of these returns what it has along with an error.
-	var ends kadm.ListedOffsets
+	var starts, ends kadm.ListedOffsets
 	var dirs kadm.DescribedAllLogDirs
 	var asked panics.Group
+	asked.Go(func() { starts, _ = c.kadm.ListStartOffsets(ctx) })
 	asked.Go(func() { ends, _ = c.kadm.ListEndOffsets(ctx) })
 	asked.Go(func() { dirs, _ = c.kadm.DescribeAllLogDirs(ctx, nil) })
 	asked.Go(func() { m.committed = c.allCommitted(ctx) })
 	asked.Wait()
 	ends.Each(func(o kadm.ListedOffset) {
 		if t := metadata.Topics[o.Topic]; o.Err == nil && !t.IsInternal {
-			m.partitions[topicPartition{o.Topic, o.Partition}] = measuredPartition{leader: t.Partitions[o.Partition].Leader, end: o.Offset}
+			start, _ := starts.Lookup(o.Topic, o.Partition)
+			m.partitions[topicPartition{o.Topic, o.Partition}] = measuredPartition{leader: t.Partitions[o.Partition].Leader, start: start.Offset, end: o.Offset}
 		}
 	})
 	dirs.Each(func(d kadm.DescribedLogDir) {

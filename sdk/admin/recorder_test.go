@@ -43,4 +43,13 @@ func TestARecorderMeasuresWithOrdinaryRequests(t *testing.T) {
 	if node := r.nodeReplies()[0]; node.Disk.Coarse.At(began.Unix() + 300)[2] >= 0 || node.Disk.Fine.At(began.Unix() + 600)[2] <= 0 {
 		t.Errorf("want a gap while nobody asked, got %v", node.Disk)
 	}
+	offsets = nil
+	offsets.AddOffset("orders", 0, 1, -1)
+	if _, err := client.kadm.DeleteRecords(t.Context(), offsets); err != nil {
+		t.Fatal(err)
+	}
+	recordAt(610)
+	if lag := r.newest.Groups["billing"]; lag.Records != 0 || lag.Seconds != 0 {
+		t.Errorf("after the record was deleted the lag is %+v", lag)
+	}
 }

@@ -16,6 +16,14 @@ type place struct {
 	offset int64
 }
 
+// firstUnread is what is known of the first record from a place on that is no transaction marker.
+type firstUnread struct {
+	// offset is after the markers that were found.
+	offset int64
+	// written is zero if the record was not found, or has no timestamp.
+	written time.Time
+}
+
 // Limits of the fetches for first unread records. A broker sends the first batch of a response
 // whole.
 const (
@@ -27,15 +35,15 @@ const (
 // It reads the first unread record of each partition that the user may read.
 func (s *Survey) MeasureAges(ctx context.Context, groups ...*Group) {
 	now := time.Now()
-	times := map[place]time.Time{}
+	found := map[place]firstUnread{}
 	unread := map[int32][]place{} // by leader
 	for _, g := range groups {
 		for i := range g.Partitions {
 			p := &g.Partitions[i]
 			t := s.byName[p.Topic]
 			at := place{t.Log(p.Partition), p.next}
-			if _, seen := times[at]; !seen && at.log != nil && p.Lag != nil && *p.Lag > 0 && t.Rights.Allow(kmsg.ACLOperationRead) {
-				times[at] = time.Time{}
+			if _, seen := found[at]; !seen && at.log != nil && p.Lag != nil && *p.Lag > 0 && t.Rights.Allow(kmsg.ACLOperationRead) {
+				found[at] = firstUnread{offset: at.offset}
 				unread[at.log.Leader] = append(unread[at.log.Leader], at)
 			}
 		}
@@ -43,24 +51,30 @@ func (s *Survey) MeasureAges(ctx context.Context, groups ...*Group) {
 	s.eachNode(func(node int32) {
 		for left, size := unread[node], int32(agePartitionBytes); len(left) > 0 && ctx.Err() == nil; {
 			var wasCut bool
-			left, wasCut = s.fetchTimes(ctx, node, left, size, times)
+			left, wasCut = s.fetchTimes(ctx, node, left, size, found)
 			if wasCut {
 				size = min(16*size, ageFetchBytes)
 			}
 		}
 	})
 	for _, g := range groups {
-		g.setAges(now, func(p *PartitionLag) time.Time { return times[place{s.byName[p.Topic].Log(p.Partition), p.next}] })
+		first := func(p *PartitionLag) firstUnread { return found[place{s.byName[p.Topic].Log(p.Partition), p.next}] }
+		for i := range g.Partitions {
+			g.Partitions[i].markersEnd = first(&g.Partitions[i]).offset
+		}
+		g.setAges(now, func(p *PartitionLag) time.Time { return first(p).written })
 	}
 }
 
 // fetchTimes sends one fetch, which can name a partition once, and returns the places that are
-// left. wasCut is set if a batch was too large for it. Some place always ends.
+// left. wasCut is set if a batch was too large for it. Some place always ends, or gets past
+// a marker.
 func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, size int32,
-	times map[place]time.Time) (left []place, wasCut bool) {
+	found map[place]firstUnread) (left []place, wasCut bool) {
 	q := fetch.Request{MaxBytes: ageFetchBytes, Rack: vitals.ProbeRack}
 	var asked []place
 	taken := map[*Log]bool{}
+	s.mu.Lock()
 	for _, at := range places {
 		if taken[at.log] {
 			left = append(left, at)
@@ -69,8 +83,9 @@ func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, siz
 		taken[at.log] = true
 		asked = append(asked, at)
 		q.Partitions = append(q.Partitions, fetch.Partition{Topic: at.log.Topic, TopicID: s.byName[at.log.Topic].ID,
-			Number: at.log.Partition.Partition, Offset: at.offset, MaxBytes: size})
+			Number: at.log.Partition.Partition, Offset: found[at].offset, MaxBytes: size})
 	}
+	s.mu.Unlock()
 	r, err := q.Send(ctx, s.kafka.Broker(int(node)))
 	if err != nil {
 		return nil, false
@@ -84,11 +99,15 @@ func (s *Survey) fetchTimes(ctx context.Context, node int32, places []place, siz
 			continue
 		}
 		at := asked[p.Index]
-		first, isKnown := firstTime(p.FetchResponseTopicPartition, at.offset)
-		times[at] = first
-		hasRecords = hasRecords || isKnown
+		from := found[at].offset
+		next := skipMarkers(p.FetchResponseTopicPartition, from)
+		written, isKnown := firstTime(p.FetchResponseTopicPartition, next)
+		found[at] = firstUnread{next, written}
+		hasRecords = hasRecords || isKnown || next > from
 		switch {
-		case isKnown:
+		case isKnown, next > from && next >= p.HighWatermark:
+		case next > from:
+			left = append(left, at)
 		case at != places[0]:
 			left = append(left, at)
 			wasCut = true

@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -79,4 +80,39 @@ func TestASurveyLeavesOutOnlyWhatADeadNodeKnows(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func TestATransactionMarkerHasNoAge(t *testing.T) {
+	t.Parallel()
+	ctx, cluster := t.Context(), embed.Start(t)
+	cluster.CreateTopic("payments", 1, "retention.ms=-1")
+	txn := cluster.NewClient(kgo.TransactionalID("till"))
+	for range 2 { // the markers are at the offsets 1 and 3
+		// The record does not fit into the response with the marker before it.
+		record := &kgo.Record{Topic: "payments", Value: make([]byte, 9000), Timestamp: time.Now().Add(-time.Hour)}
+		rand.Read(record.Value)
+		if err := errors.Join(txn.BeginTransaction(), txn.ProduceSync(ctx, record).FirstErr(), txn.EndTransaction(ctx, kgo.TryCommit)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	client := connect(t, cluster.Addrs()...)
+	for _, c := range []struct {
+		committed, records int64
+		waits              bool
+	}{{1, 3, true}, {3, 1, false}} {
+		commitOffset(t, cluster.NewClient(), "ledger", "payments", c.committed)
+		eventually(t, func() error { // the last marker is written after the commit has returned
+			g, err := client.DescribeGroup(ctx, "ledger")
+			if err == nil {
+				err = client.MeasureAges(ctx, g)
+			}
+			if err != nil {
+				return err
+			}
+			if g.Lag != c.records || g.Partitions[0].LagSeconds == nil || c.waits && g.LagSeconds < 3600 || !c.waits && g.LagSeconds != 0 {
+				return fmt.Errorf("at offset %d the group is %+v", c.committed, g)
+			}
+			return nil
+		})
+	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
+	"github.com/troupe-broker/troupe/internal/protocol/lag"
 )
 
 const (
@@ -301,18 +302,18 @@ func (c *Client) AwaitGroup(group string) {
 				offsets.RefreshCoordinator(ctx, client, group, err)
 				return false, err
 			}
-			lag, err := lagOf(&described)
+			left, err := lagOf(&described)
 			unchanged++
-			if lag != before {
-				before = lag
+			if left != before {
+				before = left
 				unchanged = 0
 			}
-			if err == nil && lag > 0 && unchanged == unchangedMax {
-				lag, err = c.unread(ctx, described.Lag)
+			if err == nil && left > 0 && unchanged == unchangedMax {
+				left, err = c.unread(ctx, described.Lag)
 				unchanged = 0
 			}
-			if err == nil && lag > 0 {
-				err = fmt.Errorf("it has not committed %d records", lag)
+			if err == nil && left > 0 {
+				err = fmt.Errorf("it has not committed %d records", left)
 			}
 			return err == nil, err
 		})
@@ -320,7 +321,7 @@ func (c *Client) AwaitGroup(group string) {
 }
 
 // lagOf returns how many offsets a group has not committed yet.
-func lagOf(g *kadm.DescribedGroupLag) (lag int64, err error) {
+func lagOf(g *kadm.DescribedGroupLag) (records int64, err error) {
 	if len(g.Lag) == 0 {
 		return 0, fmt.Errorf("it reads nothing: its state is %s", g.State)
 	}
@@ -328,17 +329,21 @@ func lagOf(g *kadm.DescribedGroupLag) (lag int64, err error) {
 		if l.Err != nil {
 			return 0, l.Err
 		}
-		lag += max(l.Lag, 0)
+		records += partitionLag(&l).Records
 	}
-	return lag, nil
+	return records, nil
+}
+
+func partitionLag(l *kadm.GroupMemberLag) lag.Lag {
+	return lag.Of(lag.Position{Committed: l.Commit.At, Start: l.Start.Offset, End: l.End.Offset})
 }
 
 // unread returns how many records a group has yet to commit. There may be none, although the group
 // is not at the end of its partitions: clients do not commit the marker of a transaction.
-func (c *Client) unread(ctx context.Context, lag kadm.GroupLag) (int64, error) {
+func (c *Client) unread(ctx context.Context, lags kadm.GroupLag) (int64, error) {
 	from, to := kadm.Offsets{}, kadm.Offsets{}
-	for _, l := range lag.Sorted() {
-		from.AddOffset(l.Topic, l.Partition, max(l.Commit.At, l.Start.Offset), -1)
+	for _, l := range lags.Sorted() {
+		from.AddOffset(l.Topic, l.Partition, partitionLag(&l).Next, -1)
 		to.AddOffset(l.Topic, l.Partition, l.End.Offset, -1)
 	}
 	left, err := c.read(ctx, from, to)

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/connect/plan"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol/lag"
 )
 
 const (
@@ -26,8 +27,8 @@ func (r *runner) inspect() {
 			continue
 		}
 		if plan.IsSink(p.Connector) {
-			lag := r.measureLag(p)
-			r.report.update(func(s *state.Status) { s.Lag = lag })
+			records := r.measureLag(p)
+			r.report.update(func(s *state.Status) { s.Lag = records })
 		}
 		if p.Connector.Inspect != nil && time.Since(inspected) >= factsInterval {
 			facts := r.loadFacts(p)
@@ -52,16 +53,16 @@ func (r *runner) measureLag(p *plan.Plan) *int64 {
 	if err != nil || boundsErr != nil {
 		return nil
 	}
-	lag := int64(0)
+	records := int64(0)
 	for _, partition := range topics.partitions(0, 1) {
 		start, end, err := bounds.of(partition)
 		if err != nil {
 			return nil
 		}
 		progress, _, _ := offsets.Resume(partition, topics[partition.Topic].ID)
-		lag += max(end-max(start, progress.Next), 0)
+		records += lag.Of(lag.Position{Committed: progress.Next, Start: start, End: end}).Records
 	}
-	return &lag
+	return &records
 }
 
 func (r *runner) loadFacts(p *plan.Plan) map[string]string {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol/lag"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -23,10 +24,10 @@ func OdditiesOf(partitions ...admin.PartitionLag) (o Oddities) {
 		switch p := &partitions[i]; {
 		case p.Err != nil || p.Start == nil || p.End == nil:
 		case p.Committed == nil:
-			o.Uncommitted += max(*p.End-*p.Start, 0)
+			o.Uncommitted += lag.Of(lag.Position{Committed: -1, Start: *p.Start, End: *p.End}).Records
 		default:
 			o.Beyond += min(max(*p.Committed-*p.End, 0), 1<<40) // a commit can be any number
-			o.Deleted += max(*p.Start-*p.Committed, 0)
+			o.Deleted += lag.Of(lag.Position{Committed: *p.Committed, Start: *p.Start, End: *p.End}).Deleted
 		}
 	}
 	return o

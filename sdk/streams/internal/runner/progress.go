@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/protocol/lag"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
 
@@ -60,7 +61,7 @@ func (p *progress) clearFailure() {
 
 // setReplicas takes the offsets of the stores.
 func (p *progress) setReplicas(all replicas) {
-	lag, known := all.lag()
+	missing, known := all.lag()
 	if !known {
 		return
 	}
@@ -70,11 +71,11 @@ func (p *progress) setReplicas(all replicas) {
 	for _, r := range all {
 		p.restored += r.at.Offset - r.from
 	}
-	p.toRestore = p.restored + lag
+	p.toRestore = p.restored + missing
 	if !p.role.active() {
-		p.ready = lag <= caughtUpLag
+		p.ready = missing <= caughtUpLag
 	}
-	if !p.role.active() && (lag == 0 || p.restored > 0 && p.ready) {
+	if !p.role.active() && (missing == 0 || p.restored > 0 && p.ready) {
 		p.clearFailure()
 	}
 }
@@ -126,15 +127,15 @@ func (p *progress) status(r role) TaskStatus {
 	s.began = p.began
 	s.Restored = p.restored
 	s.ToRestore = p.toRestore
-	lag := int64(0)
+	total := int64(0)
 	if p.ready && r.active() {
 		s.Lag = map[string]int64{}
 		for topic, end := range p.ends {
-			s.Lag[topic] = max(end-p.committed[topic], 0)
-			lag += s.Lag[topic]
+			s.Lag[topic] = lag.Of(lag.Position{Committed: p.committed[topic], End: end}).Records
+			total += s.Lag[topic]
 		}
 	}
-	if len(s.Lag) > 0 && lag == 0 { // there is no commit that could succeed
+	if len(s.Lag) > 0 && total == 0 { // there is no commit that could succeed
 		p.clearFailure()
 	}
 	s.Err = p.stuck

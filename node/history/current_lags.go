@@ -1,0 +1,43 @@
+package history
+
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
+)
+
+// scrapeTimeout bounds the answer of a coordinator or a partition for [History.CurrentLags].
+const scrapeTimeout = 2 * time.Second
+
+// GroupTopic is a consumer group and a topic that it reads.
+type GroupTopic struct{ Group, Topic string }
+
+// CurrentLags measures the lag in records of the groups that this node coordinates, in partitions
+// whose leaders answer. It takes the ends from the leaders, because a follower learns them later.
+func (h *History) CurrentLags() map[GroupTopic]int64 {
+	img := h.sources.image()
+	if img == nil || img.Topic(message.OffsetsTopic) == nil {
+		return nil
+	}
+	m, now := newLagMeter(&h.sources, scrapeTimeout), time.Now()
+	m.listGroups(img)
+	var asks []request
+	for id, p := range m.partitions {
+		if _, state := img.Partition(id); state != nil && state.Leader != message.NoNode {
+			asks = append(asks, m.boundsRequests(now, p, state)...)
+		}
+	}
+	m.askAll(asks)
+	lags := map[GroupTopic]int64{}
+	for _, c := range m.coordinators {
+		for name, g := range c.groups {
+			for _, at := range g.positions {
+				if at.partition.isCurrent {
+					topic, _ := img.Partition(at.partition.id)
+					lags[GroupTopic{name, topic.Name}] += at.lag().Records
+				}
+			}
+		}
+	}
+	return lags
+}
