@@ -65,7 +65,7 @@ type BalanceMove struct {
 	Bytes int64 `json:"bytes"`
 }
 
-func (m *BalanceMove) key() replicaKey { return replicaKey{m.Topic, m.Partition} }
+func (m *BalanceMove) key() partitionRef { return partitionRef{m.Topic, m.Partition} }
 
 // added returns the nodes that get a replica.
 func (m *BalanceMove) added() []int32 {

@@ -132,9 +132,9 @@ func (p *Cluster) takingReplicas() (ids []int32) {
 }
 
 // partition returns a partition; nil if it does not exist.
-func (p *Cluster) partition(key replicaKey) *Partition {
-	at, found := slices.BinarySearchFunc(p.Partitions, key, func(s Partition, key replicaKey) int {
-		return cmp.Or(cmp.Compare(s.Topic, key.topic), cmp.Compare(s.Partition, key.partition))
+func (p *Cluster) partition(key partitionRef) *Partition {
+	at, found := slices.BinarySearchFunc(p.Partitions, key, func(s Partition, key partitionRef) int {
+		return cmp.Or(cmp.Compare(s.Topic, key.topic), cmp.Compare(s.Partition, key.index))
 	})
 	if !found {
 		return nil

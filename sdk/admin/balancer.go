@@ -52,7 +52,7 @@ type balanceRound struct {
 	plans   int
 	nodes   []int32
 	waiting []BalanceMove
-	running map[replicaKey]runningMove
+	running map[partitionRef]runningMove
 	// endedBytes is the sum of the moves that have ended.
 	endedBytes int64
 	progress   BalanceProgress
@@ -95,7 +95,9 @@ func (b *balancer) run(ctx context.Context) error {
 	}
 }
 
-func (b *balancer) beginRound() { b.balanceRound = balanceRound{running: map[replicaKey]runningMove{}} }
+func (b *balancer) beginRound() {
+	b.balanceRound = balanceRound{running: map[partitionRef]runningMove{}}
+}
 
 // endsRound reports whether an error does. A round that has moves outlasts failures that can pass.
 func (b *balancer) endsRound(err error) bool {
@@ -254,7 +256,7 @@ func (b *balancer) chooseMoves(state *balanceState) (next []Move) {
 // putBack lets chosen moves wait again.
 func (b *balancer) putBack(moves []Move) {
 	for _, m := range moves {
-		key := replicaKey{m.Topic, m.Partition}
+		key := partitionRef{m.Topic, m.Partition}
 		b.waiting = append(b.waiting, b.running[key].BalanceMove)
 		delete(b.running, key)
 	}
@@ -271,7 +273,7 @@ func (b *balancer) updateThrottles(ctx context.Context, state *balanceState) err
 	for key, m := range b.running {
 		for _, id := range m.added() {
 			t := wanted[id]
-			t.partitions = append(t.partitions, Partition{Topic: key.topic, Partition: key.partition}.Name())
+			t.partitions = append(t.partitions, Partition{Topic: key.topic, Partition: key.index}.Name())
 			t.rate += loads.traffic[key].Written
 			wanted[id] = t
 		}

@@ -34,17 +34,6 @@ type clusterFacts struct {
 	skipped        []SkippedCheck
 }
 
-// settingMap has settings by name.
-type settingMap map[string]string
-
-// number returns the value of a setting, or a default if it is unknown.
-func (s settingMap) number(name string, unknown int64) int64 {
-	if n, err := strconv.ParseInt(s[name], 10, 64); err == nil {
-		return n
-	}
-	return unknown
-}
-
 // Limits for the steps of a diagnosis.
 const (
 	answerTimeout = 3 * time.Second // for the requests to one node
@@ -209,7 +198,7 @@ func (f *clusterFacts) loadCluster(ctx context.Context, c *Client) error {
 	}
 	seeds, _ := c.kafka.OptValue(kgo.SeedBrokers).([]string)
 	return c.withConnection(ctx, seeds[0], func(ctx context.Context, to kmsg.Requestor) error {
-		listed, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, to)
+		listed, err := metadataRequest().RequestWith(ctx, to)
 		if err == nil {
 			f.Cluster = clusterInMetadata(listed)
 		}
@@ -237,20 +226,11 @@ func (c *Client) describeAfterElection(ctx context.Context) (*Cluster, error) {
 
 // clusterInMetadata returns a cluster without roles, versions and moves.
 func clusterInMetadata(r *kmsg.MetadataResponse) *Cluster {
-	p := &Cluster{Controller: r.ControllerID}
+	m := metadataIn(r)
+	p := &Cluster{Controller: r.ControllerID, Partitions: m.partitionStates()}
 	for _, b := range r.Brokers {
-		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
-		p.Nodes = append(p.Nodes, Node{ID: b.NodeID, Address: address, Rack: stringOrEmpty(b.Rack), State: Alive})
+		p.Nodes = append(p.Nodes, Node{ID: b.NodeID, Address: m.addresses[b.NodeID], Rack: stringOrEmpty(b.Rack), State: Alive})
 	}
-	for _, t := range r.Topics {
-		for _, d := range t.Partitions {
-			p.Partitions = append(p.Partitions,
-				Partition{Topic: stringOrEmpty(t.Topic), Partition: d.Partition, Leader: d.Leader, Replicas: d.Replicas, ISR: d.ISR})
-		}
-	}
-	slices.SortFunc(p.Partitions, func(a, b Partition) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
 	p.count()
 	return p
 }

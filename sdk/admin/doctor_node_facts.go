@@ -20,26 +20,14 @@ type nodeFacts struct {
 	silence  error // nil: it answers
 	settings settingMap
 	dirs     []logDir
-	sizes    map[replicaKey]int64 // nil: unknown
-	vitals   *NodeVitals          // nil: unknown
+	sizes    map[partitionRef]int64 // nil: unknown
+	vitals   *NodeVitals            // nil: unknown
 	skipped  []SkippedCheck
-}
-
-// logDir is a data directory. Only Kafka has several.
-type logDir struct {
-	path       string
-	size, free int64 // of its file system; size is not positive if they are unknown
-	offline    bool
-}
-
-type replicaKey struct {
-	topic     string
-	partition int32
 }
 
 // sizeOf returns the bytes of a partition on a node; 0 if they are unknown.
 func (f *clusterFacts) sizeOf(s Partition, node int32) int64 {
-	return f.nodes[node].sizes[replicaKey{s.Topic, s.Partition}]
+	return f.nodes[node].sizes[s.key()]
 }
 
 // unreadiness returns why a node is not ready, unless the cause is other nodes' replicas.
@@ -113,23 +101,14 @@ func (n *nodeFacts) load(ctx context.Context, to kmsg.Requestor, id int32) error
 }
 
 func (n *nodeFacts) loadDirs(ctx context.Context, to kmsg.Requestor) error {
-	r, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, to)
-	if err == nil {
-		err = kerr.ErrorForCode(r.ErrorCode)
-	}
+	r, err := logDirsRequest(nil).RequestWith(ctx, to)
 	if err != nil {
 		return err
 	}
-	n.sizes = map[replicaKey]int64{}
-	for _, d := range r.Dirs {
-		n.dirs = append(n.dirs, logDir{d.Dir, d.TotalBytes, d.UsableBytes, d.ErrorCode == kerr.KafkaStorageError.Code})
-		for _, t := range d.Topics {
-			for _, p := range t.Partitions {
-				n.sizes[replicaKey{t.Topic, p.Partition}] += p.Size
-			}
-		}
-	}
-	return nil
+	disks, err := disksIn(r)
+	n.dirs = disks.dirs
+	n.sizes = disks.sizes
+	return err
 }
 
 // gatherTopicSettings returns the settings of all topics from the first node that answers. With an
@@ -148,33 +127,6 @@ func (c *Client) gatherTopicSettings(ctx context.Context, p *Cluster) (map[strin
 	return describeSettings(ctx, from, kmsg.ConfigResourceTypeTopic, topics, "min.insync.replicas", "cleanup.policy", "retention.ms",
 		"retention.bytes", "segment.bytes", "segment.ms", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas",
 		"remote.storage.enable", "remote.log.copy.disable", "local.retention.ms", "local.retention.bytes")
-}
-
-// describeSettings returns some settings of resources, and the first refusal. The map is nil if
-// there is no response.
-func describeSettings(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, resources []string, names ...string) (
-	map[string]settingMap, error,
-) {
-	q := kmsg.NewPtrDescribeConfigsRequest()
-	for _, name := range resources {
-		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name, ConfigNames: names})
-	}
-	response, err := q.RequestWith(ctx, to)
-	if err != nil {
-		return nil, err
-	}
-	all := map[string]settingMap{}
-	var refused error
-	for _, r := range response.Resources {
-		if err := kerr.ErrorForCode(r.ErrorCode); !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			refused = cmp.Or(refused, err)
-		}
-		all[r.ResourceName] = settingMap{}
-		for _, c := range r.Configs {
-			all[r.ResourceName][c.Name] = stringOrEmpty(c.Value)
-		}
-	}
-	return all, refused
 }
 
 // addVitals adds the nodes' reports, and notes the checks for which one is lacking.

@@ -36,7 +36,7 @@ func healthyFacts() *clusterFacts {
 func (f *clusterFacts) addTestNode(role Role) {
 	id := int32(len(f.Nodes) + 1)
 	f.Nodes = append(f.Nodes, Node{ID: id, Address: fmt.Sprint("n:", id), State: Alive, Role: role, Version: "0.3.0", Level: 3})
-	f.nodes[id] = nodeFacts{settings: settingMap{"default.replication.factor": "3"}, sizes: map[replicaKey]int64{},
+	f.nodes[id] = nodeFacts{settings: settingMap{"default.replication.factor": "3"}, sizes: map[partitionRef]int64{},
 		vitals: &NodeVitals{ID: id, Clock: factsTime, Report: vitals.Report{Disk: vitals.Disk{Path: "/data", Size: 200 << 30, Free: 100 << 30}}}}
 }
 
@@ -59,7 +59,7 @@ func (f *clusterFacts) setTestISR(isr ...int32) {
 func (f *clusterFacts) setTestSizes(topic string, sizes ...int64) {
 	for i, s := range f.partitionsWhere(func(s Partition) bool { return s.Topic == topic }) {
 		for _, id := range s.Replicas {
-			f.nodes[id].sizes[replicaKey{topic, s.Partition}] = sizes[min(i, len(sizes)-1)]
+			f.nodes[id].sizes[partitionRef{topic, s.Partition}] = sizes[min(i, len(sizes)-1)]
 		}
 	}
 }

@@ -144,7 +144,7 @@ func (c *Client) explain(ctx context.Context, o ExplainOptions, look func(*inqui
 		if !delay.For(ctx, min(left, time.Second)) {
 			return nil, ctx.Err()
 		}
-		if err := in.loadMetadata(ctx); err != nil {
+		if err := in.reloadMetadata(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -9,8 +9,9 @@ import (
 // groupFindings returns the stuck groups among those with members, without waiting.
 func (c *Client) groupFindings(ctx context.Context, cluster *Cluster, flags []string) ([]Finding, []SkippedCheck) {
 	return c.inquireFindings(ctx, "groups", cluster, flags, func(in *inquiry) (findings []Finding) {
-		groups := slices.DeleteFunc(in.listGroups(ctx), func(g *groupFacts) bool { return g.state == "Empty" })
-		in.describeGroups(ctx, groups)
+		groups, _ := in.listGroups(ctx) // the failure is noted
+		groups = slices.DeleteFunc(groups, func(g *groupFacts) bool { return g.state == "Empty" || !g.isDescribable() })
+		in.describeGroups(ctx, groups, withProgress)
 		groups = slices.DeleteFunc(groups, func(g *groupFacts) bool {
 			if g.err == nil && g.progress == nil {
 				in.skip("This broker reports no heartbeats and times of commits. 'troupe explain group' watches a group.")

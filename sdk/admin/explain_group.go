@@ -39,14 +39,14 @@ func (in *inquiry) skipHiddenTopics(g *groupFacts) {
 	}
 	var hidden []string
 	for _, topic := range slices.Compact(slices.Sorted(slices.Values(topics))) {
-		if in.counts[topic] == 0 {
+		if in.log(partitionRef{topic, 0}) == nil {
 			hidden = append(hidden, nameText(topic))
 		}
 	}
 	switch {
 	case len(hidden) > 0:
 		in.skip("The lag is unknown in topics that do not exist, or on which this user lacks DESCRIBE: %s.", text.List(hidden))
-	case len(in.counts) == 0:
+	case len(in.topics) == 0:
 		in.skip("The lag is unknown: there are no topics, or this user lacks DESCRIBE on them.")
 	}
 }

@@ -1,14 +1,10 @@
 package admin
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
@@ -16,77 +12,7 @@ import (
 // freeBytesMin is the free space below which a disk counts as full, as it does for a node.
 const freeBytesMin = 1 << 20
 
-// replicaDisk is a node's disk with the sizes of some of its replicas.
-type replicaDisk struct {
-	// free is -1 if it is unknown.
-	free  int64
-	sizes map[partitionRef]int64
-}
-
-// loadMoves adds the moves of a topic to its partitions.
-func (in *inquiry) loadMoves(ctx context.Context, topic string) {
-	q := kmsg.NewPtrListPartitionReassignmentsRequest()
-	q.TimeoutMillis = int32(nodeTimeout.Milliseconds())
-	q.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{{Topic: topic, Partitions: indexesByTopic(in.partitionsOf(topic))[topic]}}
-	response, err := in.askSeed(ctx, q)
-	r, _ := response.(*kmsg.ListPartitionReassignmentsResponse)
-	if err == nil {
-		err = kerr.ErrorForCode(r.ErrorCode)
-	}
-	if err != nil {
-		in.skip("Moves are unknown: %v", err)
-		return
-	}
-	for _, t := range r.Topics {
-		for _, m := range t.Partitions {
-			p := partitionRef{t.Topic, m.Partition}
-			s := in.partitions[p]
-			s.Adding = m.AddingReplicas
-			s.Removing = m.RemovingReplicas
-			in.partitions[p] = s
-		}
-	}
-}
-
-// loadDisks asks the nodes that have replicas of partitions.
-func (in *inquiry) loadDisks(ctx context.Context, partitions []partitionRef) map[int32]replicaDisk {
-	held := map[int32][]partitionRef{}
-	for _, p := range partitions {
-		for _, node := range in.partitions[p].Replicas {
-			if in.addresses[node] != "" {
-				held[node] = append(held[node], p)
-			}
-		}
-	}
-	disks := map[int32]replicaDisk{}
-	for node, r := range inquireNodes[*kmsg.DescribeLogDirsResponse](ctx, in, held, func(held []partitionRef) kmsg.Request {
-		q := kmsg.NewPtrDescribeLogDirsRequest()
-		for topic, indexes := range indexesByTopic(held) {
-			q.Topics = append(q.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: indexes})
-		}
-		return q
-	}) {
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			in.skip("Disks are unknown: %v", err)
-			continue
-		}
-		d := replicaDisk{free: -1, sizes: map[partitionRef]int64{}}
-		for _, dir := range r.Dirs {
-			for _, t := range dir.Topics {
-				for _, p := range t.Partitions {
-					d.sizes[partitionRef{t.Topic, p.Partition}] = p.Size
-					if d.free < 0 || dir.UsableBytes < d.free {
-						d.free = dir.UsableBytes
-					}
-				}
-			}
-		}
-		disks[node] = d
-	}
-	return disks
-}
-
-func (in *inquiry) diskCauses(disks map[int32]replicaDisk) (causes []Cause) {
+func (in *inquiry) diskCauses(disks map[int32]nodeDisks) (causes []Cause) {
 	for _, node := range slices.Sorted(maps.Keys(disks)) {
 		if d := disks[node]; len(d.sizes) > 0 && d.free >= 0 && d.free < freeBytesMin {
 			partitions := slices.SortedFunc(maps.Keys(d.sizes), partitionRef.compare)
@@ -109,11 +35,11 @@ type replicaSet struct {
 }
 
 // replicaCauses returns a cause for each node whose replicas are not in sync.
-func (in *inquiry) replicaCauses(partitions []partitionRef, disks map[int32]replicaDisk, first replicaGaps) (causes []Cause) {
+func (in *inquiry) replicaCauses(partitions []partitionRef, disks map[int32]nodeDisks, first replicaGaps) (causes []Cause) {
 	for _, added := range []bool{false, true} {
 		behind := map[int32][]partitionRef{}
 		for _, p := range partitions {
-			s := in.partitions[p]
+			s := in.log(p)
 			for _, node := range s.Replicas {
 				if !s.Leaderless() && !slices.Contains(s.ISR, node) && slices.Contains(s.Adding, node) == added {
 					behind[node] = append(behind[node], p)
@@ -127,15 +53,15 @@ func (in *inquiry) replicaCauses(partitions []partitionRef, disks map[int32]repl
 	return causes
 }
 
-func (in *inquiry) replicaCause(set replicaSet, partitions []partitionRef, disks map[int32]replicaDisk, first replicaGaps) Cause {
+func (in *inquiry) replicaCause(set replicaSet, partitions []partitionRef, disks map[int32]nodeDisks, first replicaGaps) Cause {
 	c := Cause{Reason: ReasonLaggingReplica}
 	gap, known := int64(0), false
 	var names []string
 	for _, p := range partitions {
-		names = append(names, in.partitions[p].Name())
+		names = append(names, in.log(p).Name())
 		line := in.replicaEvidence(p)
 		size, hasSize := disks[set.node].sizes[p]
-		if leaderSize, ok := disks[in.partitions[p].Leader].sizes[p]; ok && hasSize {
+		if leaderSize, ok := disks[in.log(p).Leader].sizes[p]; ok && hasSize {
 			gap += max(leaderSize-size, 0)
 			known = true
 			line += fmt.Sprintf(" Node %d has %s of the leader's %s.", set.node, text.Bytes(size), text.Bytes(leaderSize))

@@ -3,10 +3,11 @@ package admin
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -21,8 +22,8 @@ func (c *Client) ExplainTopic(ctx context.Context, name string, o ExplainOptions
 			return nil, err
 		}
 		partitions := in.partitionsOf(name)
-		in.loadMoves(ctx, name)
-		disks := in.loadDisks(ctx, partitions)
+		in.loadMoves(ctx, partitions...)
+		disks := in.describeDisks(ctx, name)
 		var unstable []partitionRef
 		for p, b := range in.bounds(ctx, partitions) {
 			if b.stable < b.end {
@@ -36,7 +37,7 @@ func (c *Client) ExplainTopic(ctx context.Context, name string, o ExplainOptions
 		e := newExplanation("topic", name, causes,
 			"Every partition has a leader that answers, all replicas are in sync, and no old transaction is open.")
 		e.Evidence = append(e.Evidence, fmt.Sprintf("The topic has %s with %s each.",
-			text.Plural(len(partitions), "partition"), text.Plural(len(in.partitions[partitions[0]].targetReplicas()), "replica")))
+			text.Plural(len(partitions), "partition"), text.Plural(len(in.log(partitions[0]).targetReplicas()), "replica")))
 		if len(transactions) > 0 {
 			e.Evidence = append(e.Evidence, in.heldGroups(ctx, parts)...)
 		}
@@ -60,7 +61,7 @@ func nodeSetText(nodes []int32) string {
 }
 
 func (in *inquiry) replicaEvidence(p partitionRef) string {
-	s := in.partitions[p]
+	s := in.log(p)
 	return fmt.Sprintf("%s has replicas on %s, in sync on %s.", p, nodeSetText(s.Replicas), nodeSetText(s.ISR))
 }
 
@@ -71,8 +72,8 @@ func (in *inquiry) leaderCauses(partitions []partitionRef) []Cause {
 	var down []int32
 	var electable []string
 	for _, p := range partitions {
-		s, ok := in.partitions[p]
-		if !ok || !in.isDown(s.Leader) {
+		s := in.log(p)
+		if s == nil || !in.isDown(s.Leader) {
 			continue
 		}
 		stopped = append(stopped, p)
@@ -101,14 +102,15 @@ func (in *inquiry) leaderCauses(partitions []partitionRef) []Cause {
 // minISRCauses returns a cause if partitions have fewer replicas in sync than writes need.
 func (in *inquiry) minISRCauses(ctx context.Context, partitions []partitionRef) []Cause {
 	partitions = slices.DeleteFunc(slices.Clone(partitions), func(p partitionRef) bool {
-		return in.isDown(in.partitions[p].Leader) || !in.partitions[p].UnderReplicated()
+		l := in.log(p)
+		return l == nil || in.isDown(l.Leader) || !l.UnderReplicated()
 	})
-	least := in.minISRs(ctx, indexesByTopic(partitions))
+	least := in.minISRs(ctx, slices.Collect(maps.Keys(indexesByTopic(partitions))))
 	c := Cause{Reason: ReasonBelowMinISR, Stuck: true}
 	var short []partitionRef
 	var missing []int32
 	for _, p := range partitions {
-		if s := in.partitions[p]; len(s.ISR) < least[p.topic] {
+		if s := in.log(p); len(s.ISR) < least[p.topic] {
 			short = append(short, p)
 			missing = append(missing, s.OutOfSync()...)
 			c.Evidence = append(c.Evidence, in.replicaEvidence(p))
@@ -127,28 +129,17 @@ func (in *inquiry) minISRCauses(ctx context.Context, partitions []partitionRef) 
 }
 
 // minISRs returns min.insync.replicas of the topics whose settings the user may see.
-func (in *inquiry) minISRs(ctx context.Context, topics map[string][]int32) map[string]int {
+func (in *inquiry) minISRs(ctx context.Context, topics []string) map[string]int {
 	if len(topics) == 0 {
 		return nil
 	}
-	q := kmsg.NewPtrDescribeConfigsRequest()
-	for topic := range topics {
-		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{"min.insync.replicas"}})
-	}
-	response, err := in.askSeed(ctx, q)
+	settings, err := describeSettings(ctx, in.seed, kmsg.ConfigResourceTypeTopic, topics, "min.insync.replicas")
 	if err != nil {
-		in.skip("min.insync.replicas is unknown: %v.", err)
-		return nil
+		in.skip("min.insync.replicas is unknown: %s.", strings.TrimSuffix(err.Error(), "."))
 	}
 	least := map[string]int{}
-	for _, r := range response.(*kmsg.DescribeConfigsResponse).Resources {
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			in.skip("min.insync.replicas is unknown: %v", err)
-		}
-		for _, c := range r.Configs {
-			least[r.ResourceName], _ = strconv.Atoi(stringOrEmpty(c.Value)) // 0 is no limit
-		}
+	for topic, s := range settings {
+		least[topic] = int(s.number("min.insync.replicas", 0)) // 0 is no limit
 	}
 	return least
 }

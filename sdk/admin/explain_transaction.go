@@ -191,7 +191,7 @@ func (in *inquiry) heldGroups(ctx context.Context, parts []TransactionPart) []st
 	if len(parts) == 0 {
 		return nil
 	}
-	groups := in.listGroups(ctx)
+	groups, _ := in.listGroups(ctx) // the failure is noted
 	in.loadCommitted(ctx, groups)
 	var names []string
 	for _, g := range groups {

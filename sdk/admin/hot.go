@@ -85,7 +85,7 @@ func (c *Client) PartitionTraffic(ctx context.Context, partitions []Partition) (
 	return &PartitionTraffic{hot, loads}, nil
 }
 
-func findHotPartitions(partitions []Partition, traffic map[replicaKey]vitals.PartitionTraffic) (hot []HotPartition) {
+func findHotPartitions(partitions []Partition, traffic map[partitionRef]vitals.PartitionTraffic) (hot []HotPartition) {
 	sums, counts := map[string]int64{}, map[string]int64{}
 	for _, s := range partitions {
 		sums[s.Topic] += traffic[s.key()].Written

@@ -13,7 +13,7 @@ func TestDiagnoseHotPartitions(t *testing.T) {
 	// written gives the partitions of orders their rates in KiB; the last rate repeats.
 	written := func(rates ...int64) func(*clusterFacts, *NodeVitals) {
 		return func(f *clusterFacts, _ *NodeVitals) {
-			traffic := map[replicaKey]vitals.PartitionTraffic{}
+			traffic := map[partitionRef]vitals.PartitionTraffic{}
 			for i, s := range f.Partitions {
 				traffic[s.key()] = vitals.PartitionTraffic{Written: rates[min(i, len(rates)-1)] << 10}
 			}

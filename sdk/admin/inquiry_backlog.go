@@ -200,3 +200,18 @@ func (in *inquiry) findFirstRecords(ctx context.Context, all []*partitionBacklog
 		}
 	}
 }
+
+// partitionsRead returns the partitions that a group has to read, sorted. Offsets of topics that
+// its members have given up do not count.
+func (in *inquiry) partitionsRead(g *groupFacts) []partitionRef {
+	if g.committed == nil {
+		return nil
+	}
+	all := slices.Collect(maps.Keys(g.owners()))
+	if len(g.members) == 0 {
+		all = slices.Collect(maps.Keys(g.committed))
+	}
+	all = append(all, in.partitionsOf(g.subscribed...)...)
+	slices.SortFunc(all, partitionRef.compare)
+	return slices.DeleteFunc(slices.Compact(all), func(p partitionRef) bool { return in.log(p) == nil })
+}

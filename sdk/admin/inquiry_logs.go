@@ -14,65 +14,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
-// logBounds are the log start, the last stable offset and the high watermark of a partition.
-type logBounds struct{ start, stable, end int64 }
-
-// listOffsets returns the offsets for a timestamp of ListOffsets, as far as leaders have them.
-func (in *inquiry) listOffsets(ctx context.Context, partitions []partitionRef, committed bool,
-	timestamp func(partitionRef) int64) map[partitionRef]int64 {
-	responses := inquireNodes[*kmsg.ListOffsetsResponse](ctx, in, in.byLeader(partitions), func(led []partitionRef) kmsg.Request {
-		return listOffsetsRequest(led, committed, timestamp)
-	})
-	listed := map[partitionRef]int64{}
-	for _, r := range responses {
-		for _, t := range r.Topics {
-			for _, p := range t.Partitions {
-				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					in.skip("Offsets of %s are unknown: %v", t.Topic, err)
-				} else if p.Offset >= 0 {
-					listed[partitionRef{t.Topic, p.Partition}] = p.Offset
-				}
-			}
-		}
-	}
-	return listed
-}
-
-func listOffsetsRequest(partitions []partitionRef, committed bool, timestamp func(partitionRef) int64) *kmsg.ListOffsetsRequest {
-	q := kmsg.NewPtrListOffsetsRequest()
-	if committed {
-		q.IsolationLevel = 1
-	}
-	for topic, indexes := range indexesByTopic(partitions) {
-		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
-		for _, index := range indexes {
-			p := kmsg.NewListOffsetsRequestTopicPartition()
-			p.Partition = index
-			p.Timestamp = timestamp(partitionRef{topic, index})
-			t.Partitions = append(t.Partitions, p)
-		}
-		q.Topics = append(q.Topics, t)
-	}
-	return q
-}
-
-// bounds returns the bounds of the partitions whose leaders answer. Each partition is named once.
-func (in *inquiry) bounds(ctx context.Context, partitions []partitionRef) map[partitionRef]logBounds {
-	latest := func(partitionRef) int64 { return -1 }
-	starts := in.listOffsets(ctx, partitions, false, func(partitionRef) int64 { return -2 })
-	// The end comes first, so that only an open transaction keeps the stable offset below it.
-	ends := in.listOffsets(ctx, partitions, false, latest)
-	stable := in.listOffsets(ctx, partitions, true, latest)
-	all := map[partitionRef]logBounds{}
-	for p, end := range ends {
-		start, hasStart := starts[p]
-		if lso, ok := stable[p]; ok && hasStart {
-			all[p] = logBounds{start, min(lso, end), end}
-		}
-	}
-	return all
-}
-
 // logRange is a part of a log that a consumer has to read. With committed it lies below the last
 // stable offset, and aborted records do not count.
 type logRange struct {
@@ -140,7 +81,7 @@ func (in *inquiry) fetch(ctx context.Context, partitions []partitionRef, offsets
 		requests[node] = probeRequest(led, in.topicIDs, offsets, committed, size)
 	}
 	fetched := map[partitionRef]*kmsg.FetchResponseTopicPartition{}
-	for node, r := range inquireNodes[*kmsg.FetchResponse](ctx, in, requests, func(q fetch.Request) kmsg.Request { return q.Build() }) {
+	for node, r := range requestEach[*kmsg.FetchResponse](ctx, &in.collector, requests, func(q fetch.Request) kmsg.Request { return q.Build() }) {
 		for _, p := range requests[node].Read(r).Parts {
 			topic := requests[node].Partitions[p.Index].Topic
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
@@ -167,14 +108,6 @@ func probeRequest(partitions []partitionRef, topicIDs map[string][16]byte, offse
 		}
 	}
 	return q
-}
-
-// topicName returns the name of a topic in a response, whose newer versions have only an ID.
-func (in *inquiry) topicName(name string, id [16]byte) string {
-	if name != "" {
-		return name
-	}
-	return in.names[id]
 }
 
 // Positions in the header of a record batch, and its attributes.

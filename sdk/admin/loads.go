@@ -10,9 +10,9 @@ import (
 // partitionLoads are the sizes and the traffic that the nodes report.
 type partitionLoads struct {
 	// traffic is the sum of all nodes.
-	traffic map[replicaKey]vitals.PartitionTraffic
+	traffic map[partitionRef]vitals.PartitionTraffic
 	// sizes lacks the nodes that have not answered.
-	sizes   map[int32]map[replicaKey]vitals.ReplicaSize
+	sizes   map[int32]map[partitionRef]vitals.ReplicaSize
 	reports map[int32]*vitals.Report
 }
 
@@ -22,21 +22,21 @@ func (c *Client) askForLoads(ctx context.Context, q vitals.Query) (*partitionLoa
 	if err != nil {
 		return nil, err
 	}
-	l := &partitionLoads{map[replicaKey]vitals.PartitionTraffic{}, map[int32]map[replicaKey]vitals.ReplicaSize{}, map[int32]*vitals.Report{}}
+	l := &partitionLoads{map[partitionRef]vitals.PartitionTraffic{}, map[int32]map[partitionRef]vitals.ReplicaSize{}, map[int32]*vitals.Report{}}
 	for _, r := range replies {
 		for topic, partitions := range r.Partitions {
 			for _, p := range partitions {
-				sum := l.traffic[replicaKey{topic, p.Partition}]
+				sum := l.traffic[partitionRef{topic, p.Partition}]
 				sum.Written += max(p.Written, 0)
 				sum.SteadyWritten += max(p.SteadyWritten, 0)
 				sum.SteadyRead += max(p.SteadyRead, 0)
-				l.traffic[replicaKey{topic, p.Partition}] = sum
+				l.traffic[partitionRef{topic, p.Partition}] = sum
 			}
 		}
-		sizes := map[replicaKey]vitals.ReplicaSize{}
+		sizes := map[partitionRef]vitals.ReplicaSize{}
 		for topic, replicas := range r.Sizes {
 			for _, size := range replicas {
-				sizes[replicaKey{topic, size.Partition}] = size
+				sizes[partitionRef{topic, size.Partition}] = size
 			}
 		}
 		l.sizes[r.node.NodeID] = sizes
@@ -45,7 +45,7 @@ func (c *Client) askForLoads(ctx context.Context, q vitals.Query) (*partitionLoa
 	return l, nil
 }
 
-func (s Partition) key() replicaKey { return replicaKey{s.Topic, s.Partition} }
+func (s Partition) key() partitionRef { return partitionRef{s.Topic, s.Partition} }
 
 // bytesOf returns the size of a partition's largest replica. A new replica grows to that size, also
 // if it begins with the tail of a tiered partition, and must not look light until then.

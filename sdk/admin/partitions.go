@@ -1,12 +1,10 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -84,11 +82,7 @@ func allPartitions(ctx context.Context, from kmsg.Requestor) ([]Partition, error
 // listPartitions returns the partitions of the topics, of all topics if none is named, with their
 // reassignments.
 func listPartitions(ctx context.Context, from kmsg.Requestor, topics ...string) (PartitionList, error) {
-	q := kmsg.NewPtrMetadataRequest()
-	for _, name := range topics {
-		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	listed, err := q.RequestWith(ctx, from)
+	listed, err := metadataRequest(topics...).RequestWith(ctx, from)
 	if err != nil {
 		return PartitionList{}, fmt.Errorf("ask for the topics: %w", err)
 	}
@@ -99,30 +93,14 @@ func listPartitions(ctx context.Context, from kmsg.Requestor, topics ...string) 
 	if err != nil {
 		return PartitionList{}, fmt.Errorf("ask for the reassignments: %w", err)
 	}
-	moving := map[string]kmsg.ListPartitionReassignmentsResponseTopicPartition{}
-	for _, t := range moves.Topics {
-		for _, m := range t.Partitions {
-			moving[fmt.Sprintf("%s/%d", t.Topic, m.Partition)] = m
-		}
-	}
-	all := []Partition{}
+	m := metadataIn(listed)
+	m.addMoves(moves)
 	var failed []*TopicError
-	for _, t := range listed.Topics {
-		name := stringOrEmpty(t.Topic)
-		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
-			failed = append(failed, &TopicError{name, err})
-			continue
-		}
-		for _, d := range t.Partitions {
-			s := Partition{Topic: name, Partition: d.Partition, Leader: d.Leader, Epoch: d.LeaderEpoch, Replicas: d.Replicas, ISR: d.ISR}
-			m := moving[s.Name()]
-			s.Adding = m.AddingReplicas
-			s.Removing = m.RemovingReplicas
-			all = append(all, s)
+	for _, t := range m.topics {
+		if t.Err != nil {
+			failed = append(failed, &TopicError{t.Name, t.Err})
+			t.Logs = nil
 		}
 	}
-	slices.SortFunc(all, func(a, b Partition) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
-	return PartitionList{Partitions: all, Failed: failed}, nil
+	return PartitionList{Partitions: m.partitionStates(), Failed: failed}, nil
 }

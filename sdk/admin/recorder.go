@@ -29,7 +29,7 @@ const (
 type Recorder struct {
 	mu   sync.Mutex
 	last *measurement
-	ends map[topicPartition]*vitals.Ends
+	ends map[partitionRef]*vitals.Ends
 
 	nodes  map[int32]*recordedNode
 	topics map[string]*vitals.Series
@@ -97,7 +97,7 @@ func (r *Recorder) nodeReplies() (replies []nodeReply) {
 // record adds a measurement to all series.
 func (r *Recorder) record(m *measurement) {
 	if r.last == nil {
-		r.ends = map[topicPartition]*vitals.Ends{}
+		r.ends = map[partitionRef]*vitals.Ends{}
 		r.nodes = map[int32]*recordedNode{}
 		r.topics = map[string]*vitals.Series{}
 		r.groups = map[string]*vitals.Series{}
@@ -160,7 +160,7 @@ func (r *Recorder) recordTraffic(m *measurement) {
 // recordLag records how far groups are behind. The age of a record counts from when the recorder
 // has first seen it.
 func (r *Recorder) recordLag(m *measurement) {
-	maps.DeleteFunc(r.ends, func(p topicPartition, _ *vitals.Ends) bool { return !hasKey(m.partitions, p) })
+	maps.DeleteFunc(r.ends, func(p partitionRef, _ *vitals.Ends) bool { return !hasKey(m.partitions, p) })
 	maps.DeleteFunc(r.groups, func(name string, _ *vitals.Series) bool { return !hasKey(m.committed, name) })
 	var total vitals.Values
 	for name, offsets := range m.committed {

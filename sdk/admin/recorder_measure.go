@@ -2,29 +2,22 @@ package admin
 
 import (
 	"context"
-	"fmt"
+	"maps"
+	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
-	"github.com/troupe-broker/troupe/internal/client/panics"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
-
-type topicPartition struct {
-	topic     string
-	partition int32
-}
 
 // measurement is what ordinary requests show of a cluster at one time. It leaves out what the user
 // may not see, and the part of nodes that do not answer.
 type measurement struct {
 	at         time.Time
 	nodes      []int32
-	partitions map[topicPartition]measuredPartition
+	partitions map[partitionRef]measuredPartition
 	// used has the bytes of each node's logs.
 	used      map[int32]int64
-	committed map[string]map[topicPartition]int64
+	committed map[string]map[partitionRef]int64
 }
 
 // measuredPartition is a partition at its leader.
@@ -40,58 +33,34 @@ func (m *measurement) step() int64 { return m.at.Unix() / vitals.FineStep * vita
 func (c *Client) measureCluster(ctx context.Context) (*measurement, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*nodeTimeout)
 	defer cancel()
-	metadata, err := c.kadm.Metadata(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("ask for the topics: %w", err)
+	var facts collector
+	if err := facts.open(ctx, c.kafka, metadataRequest()); err != nil {
+		return nil, err
 	}
-	m := &measurement{at: time.Now(), nodes: metadata.Brokers.NodeIDs(), partitions: map[topicPartition]measuredPartition{},
-		used: map[int32]int64{}}
-	ctx, cancel = context.WithTimeout(ctx, nodeTimeout)
-	defer cancel()
-	// Each of these returns what it has along with an error.
-	var starts, ends kadm.ListedOffsets
-	var dirs kadm.DescribedAllLogDirs
-	var asked panics.Group
-	asked.Go(func() { starts, _ = c.kadm.ListStartOffsets(ctx) })
-	asked.Go(func() { ends, _ = c.kadm.ListEndOffsets(ctx) })
-	asked.Go(func() { dirs, _ = c.kadm.DescribeAllLogDirs(ctx, nil) })
-	asked.Go(func() { m.committed = c.allCommitted(ctx) })
-	asked.Wait()
-	ends.Each(func(o kadm.ListedOffset) {
-		if t := metadata.Topics[o.Topic]; o.Err == nil && !t.IsInternal {
-			start, _ := starts.Lookup(o.Topic, o.Partition)
-			m.partitions[topicPartition{o.Topic, o.Partition}] = measuredPartition{leader: t.Partitions[o.Partition].Leader, start: start.Offset, end: o.Offset}
+	groups, _ := facts.listGroups(ctx) // those of the other nodes count
+	facts.loadCommitted(ctx, groups)
+	m := &measurement{at: time.Now(), nodes: slices.Sorted(maps.Keys(facts.addresses)), partitions: map[partitionRef]measuredPartition{},
+		used: map[int32]int64{}, committed: map[string]map[partitionRef]int64{}}
+	for _, g := range groups {
+		if len(g.committed) > 0 {
+			m.committed[g.name] = g.committed
 		}
-	})
-	dirs.Each(func(d kadm.DescribedLogDir) {
-		d.Topics.Each(func(replica kadm.DescribedLogDirPartition) {
-			m.used[d.Broker] += replica.Size
-			key := topicPartition{replica.Topic, replica.Partition}
-			if p, known := m.partitions[key]; known && p.leader == d.Broker {
-				p.bytes = replica.Size
-				m.partitions[key] = p
-			}
-		})
-	})
-	return m, nil
-}
-
-// allCommitted returns the committed offsets of the groups that have some.
-func (c *Client) allCommitted(ctx context.Context) map[string]map[topicPartition]int64 {
-	all := map[string]map[topicPartition]int64{}
-	listed, _ := c.kadm.ListGroups(ctx)
-	for name, group := range c.kadm.FetchManyOffsets(ctx, listed.Groups()...) {
-		group.Fetched.Each(func(o kadm.OffsetResponse) {
-			if o.Err != nil || o.At < 0 {
-				return
-			}
-			if all[name] == nil {
-				all[name] = map[topicPartition]int64{}
-			}
-			all[name][topicPartition{o.Topic, o.Partition}] = o.At
-		})
 	}
-	return all
+	partitions := slices.DeleteFunc(facts.everyPartition(), func(p partitionRef) bool { return facts.byName[p.topic].Internal })
+	facts.loadOffsets(ctx, partitions)
+	// The disks come last, because a broker without that request is not asked again.
+	disks := facts.describeDisks(ctx)
+	for _, p := range partitions {
+		if l := facts.log(p); l.End >= 0 {
+			m.partitions[p] = measuredPartition{leader: l.Leader, start: l.Start, end: l.End, bytes: disks[l.Leader].sizes[p]}
+		}
+	}
+	for node, d := range disks {
+		for _, size := range d.sizes {
+			m.used[node] += size
+		}
+	}
+	return m, nil
 }
 
 // ratesSince returns what was written to each topic and at each leader. before may be nil.

@@ -1,11 +1,5 @@
 package admin
 
-import (
-	"context"
-
-	"github.com/troupe-broker/troupe/sdk/vitals"
-)
-
 // Tiers are the bytes of a partition of a tiered topic, without further replicas. Records that are
 // uploaded and still on disk count in both tiers.
 type Tiers struct {
@@ -31,22 +25,4 @@ func (t *Topic) Tiers() (sum *Tiers) {
 		sum.Waiting += one.Waiting
 	}
 	return sum
-}
-
-// loadTiers adds what a node reports of its replicas of tiered topics. No names means all topics.
-func (s *Survey) loadTiers(ctx context.Context, node int32, names []string) {
-	response, err := queryRequest(vitals.Query{Tiers: true, Only: names}).RequestWith(ctx, surveyedNode{s, node})
-	if err != nil {
-		return
-	}
-	reply, _ := replyIn(response) // empty from Kafka, and without the right
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for topic, replicas := range reply.Tiers {
-		for _, r := range replicas {
-			if l := s.byName[topic].Log(r.Partition); l != nil && (l.Tiers == nil || r.Leads) {
-				l.Tiers = &Tiers{Local: r.Local, Remote: r.Remote, Waiting: r.Waiting}
-			}
-		}
-	}
 }

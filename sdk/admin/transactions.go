@@ -143,7 +143,7 @@ func (c *Client) HangingTransactions(ctx context.Context, older time.Duration, t
 		}
 	}
 	if len(topics) == 0 {
-		topics = slices.Collect(maps.Keys(in.counts))
+		topics = slices.Collect(maps.Keys(in.byName))
 	}
 	parts, err := in.openParts(ctx, in.partitionsOf(slices.Compact(slices.Sorted(slices.Values(topics)))...))
 	if err != nil {

@@ -121,7 +121,7 @@ func (c *Client) AbortTransaction(ctx context.Context, part TransactionPart, o A
 }
 
 func (in *inquiry) writeAbortMarker(ctx context.Context, p TransactionPart) error {
-	leader, err := in.broker(in.partitions[p.place()].Leader)
+	leader, err := in.broker(in.log(p.place()).Leader)
 	if err != nil {
 		return err
 	}

@@ -5,8 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"maps"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,15 +18,39 @@ import (
 // groupFacts is a group of either protocol, as its coordinator describes it.
 type groupFacts struct {
 	name, state, protocolType, protocol string
-	coordinator                         int32
-	members                             []memberFacts
+	// kind is the type with which it was listed; empty if it was not.
+	kind        string
+	coordinator int32
+	rights      Rights
+	members     []memberFacts
 	// subscribed has the topics that members name.
 	subscribed []string
+	// committed is nil if the offsets were not loaded, or are unknown because of commitsErr.
 	committed  map[partitionRef]int64
+	commitsErr error
+	// uncommitted has the partitions that the coordinator lists without an offset, with their errors.
+	uncommitted map[partitionRef]error
+	// isStreams is set if a stream application has committed the offsets.
+	isStreams bool
 	// progress is nil if the broker does not report it.
 	progress *protocol.GroupProgress
-	err      error
+	// err is why it could not be described.
+	err error
 }
+
+// The kinds of groups whose members can be described.
+const (
+	classicKind  = "classic"
+	consumerKind = "consumer" // KIP-848
+)
+
+// groupExtra is what a description of groups has beside their members.
+type groupExtra int
+
+const (
+	withProgress groupExtra = iota
+	withRights
+)
 
 type memberFacts struct {
 	Member
@@ -50,11 +75,11 @@ func (g *groupFacts) readProgress(tags *kmsg.Tags) {
 }
 
 // group describes one group. The error of a coordinator that is not active is in the result.
-func (in *inquiry) group(ctx context.Context, name string) (*groupFacts, error) {
+func (c *collector) group(ctx context.Context, name string) (*groupFacts, error) {
 	g := &groupFacts{name: name}
-	g.coordinator, g.err = in.findCoordinator(ctx, groupCoordinator, name)
+	g.coordinator, g.err = c.findCoordinator(ctx, groupCoordinator, name)
 	if g.err == nil {
-		in.describeGroups(ctx, []*groupFacts{g})
+		c.describeGroups(ctx, []*groupFacts{g}, withProgress)
 	}
 	if g.err != nil && !lacksCoordinator(g.err) {
 		return nil, g.err
@@ -62,62 +87,77 @@ func (in *inquiry) group(ctx context.Context, name string) (*groupFacts, error) 
 	return g, nil
 }
 
-// listGroups returns the names, states and coordinators of the groups that the user may see.
-func (in *inquiry) listGroups(ctx context.Context) (all []*groupFacts) {
+// listGroups returns the groups that the user may see, by name, without members and offsets. Two
+// nodes can list a group while its coordinator moves. The error is why some may be missing.
+func (c *collector) listGroups(ctx context.Context) (all []*groupFacts, failure error) {
 	request := func(string) kmsg.Request { return kmsg.NewPtrListGroupsRequest() }
-	for node, r := range inquireNodes[*kmsg.ListGroupsResponse](ctx, in, in.addresses, request) {
+	responses := requestEach[*kmsg.ListGroupsResponse](ctx, c, c.addresses, request)
+	for node := range c.addresses {
+		r := responses[node]
+		if r == nil {
+			failure = cmp.Or[error](failure, c.silent[node], kerr.CoordinatorNotAvailable)
+			continue
+		}
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			in.skip("Node %d does not list its groups: %v", node, err)
+			c.skip("Node %d does not list its groups: %v", node, err)
+			failure = cmp.Or(failure, fmt.Errorf("the groups of node %d: %w", node, err))
 		}
 		for _, g := range r.Groups {
-			all = append(all, &groupFacts{name: g.Group, state: g.GroupState, coordinator: node})
+			all = append(all, &groupFacts{name: g.Group, state: g.GroupState, protocolType: g.ProtocolType, coordinator: node,
+				kind: strings.ToLower(cmp.Or(g.GroupType, classicKind))})
 		}
 	}
 	slices.SortFunc(all, func(a, b *groupFacts) int { return cmp.Compare(a.name, b.name) })
-	return slices.CompactFunc(all, func(a, b *groupFacts) bool { return a.name == b.name })
+	return slices.CompactFunc(all, func(a, b *groupFacts) bool { return a.name == b.name }), failure
 }
 
-// groupsByCoordinator returns groups by name, and their names by coordinator.
-func groupsByCoordinator(groups []*groupFacts) (map[string]*groupFacts, map[int32][]string) {
+// isDescribable reports whether describeGroups can find the members of a group.
+func (g *groupFacts) isDescribable() bool {
+	return g.kind == "" || g.kind == classicKind || g.kind == consumerKind
+}
+
+// groupsByCoordinator returns the chosen groups by name, and their names by coordinator.
+func groupsByCoordinator(groups []*groupFacts, isChosen func(*groupFacts) bool) (map[string]*groupFacts, map[int32][]string) {
 	byName, names := map[string]*groupFacts{}, map[int32][]string{}
 	for _, g := range groups {
-		byName[g.name] = g
-		names[g.coordinator] = append(names[g.coordinator], g.name)
+		if isChosen(g) {
+			byName[g.name] = g
+			names[g.coordinator] = append(names[g.coordinator], g.name)
+		}
 	}
 	return byName, names
 }
 
 // describeGroups sets the members of groups, or their errors.
-func (in *inquiry) describeGroups(ctx context.Context, groups []*groupFacts) {
-	byName, names := groupsByCoordinator(groups)
-	for _, g := range groups {
-		g.err = kerr.CoordinatorNotAvailable
+func (c *collector) describeGroups(ctx context.Context, groups []*groupFacts, extra groupExtra) {
+	var tags kmsg.Tags
+	if extra == withProgress {
+		tags.Set(protocol.ProgressTag, nil)
 	}
-	newer := map[int32][]string{}
-	for node, r := range inquireNodes[*kmsg.DescribeGroupsResponse](ctx, in, names, func(names []string) kmsg.Request {
-		q := kmsg.NewPtrDescribeGroupsRequest()
-		q.Groups = names
-		q.UnknownTags.Set(protocol.ProgressTag, nil)
-		return q
+	for _, g := range groups {
+		if g.isDescribable() {
+			g.err = kerr.CoordinatorNotAvailable
+		}
+	}
+	byName, names := groupsByCoordinator(groups, func(g *groupFacts) bool { return g.kind == "" || g.kind == classicKind })
+	for _, r := range requestEach[*kmsg.DescribeGroupsResponse](ctx, c, names, func(names []string) kmsg.Request {
+		return &kmsg.DescribeGroupsRequest{Groups: names, IncludeAuthorizedOperations: extra == withRights, UnknownTags: tags}
 	}) {
 		for i, d := range r.Groups {
 			if g := byName[d.Group]; g != nil {
 				g.setClassic(&r.Groups[i])
-				if errors.Is(g.err, ErrUnknownGroup) {
-					newer[node] = append(newer[node], g.name)
-				}
 			}
 		}
 	}
 	// The older API does not find groups of KIP-848's protocol.
-	for _, r := range inquireNodes[*kmsg.ConsumerGroupDescribeResponse](ctx, in, newer, func(names []string) kmsg.Request {
-		q := kmsg.NewPtrConsumerGroupDescribeRequest()
-		q.Groups = names
-		q.UnknownTags.Set(protocol.ProgressTag, nil)
-		return q
+	byName, names = groupsByCoordinator(groups, func(g *groupFacts) bool {
+		return g.kind == consumerKind || g.kind == "" && errors.Is(g.err, ErrUnknownGroup)
+	})
+	for _, r := range requestEach[*kmsg.ConsumerGroupDescribeResponse](ctx, c, names, func(names []string) kmsg.Request {
+		return &kmsg.ConsumerGroupDescribeRequest{Groups: names, IncludeAuthorizedOperations: extra == withRights, UnknownTags: tags}
 	}) {
 		for i, d := range r.Groups {
-			if g := byName[d.Group]; g != nil && d.ErrorCode != kerr.GroupIDNotFound.Code && d.ErrorCode != kerr.UnsupportedVersion.Code {
+			if g := byName[d.Group]; g != nil {
 				g.setConsumer(&r.Groups[i])
 			}
 		}
@@ -129,9 +169,13 @@ func (g *groupFacts) setClassic(d *kmsg.DescribeGroupsResponseGroup) {
 	if errors.Is(g.err, kerr.GroupIDNotFound) || g.err == nil && dead(d.State) {
 		g.err = ErrUnknownGroup
 	}
+	if g.err != nil {
+		return
+	}
 	g.state = d.State
 	g.protocolType = d.ProtocolType
 	g.protocol = d.Protocol
+	g.rights = rightsOf(d.AuthorizedOperations)
 	g.readProgress(&d.UnknownTags)
 	for _, m := range d.Members {
 		out := Member{ID: m.MemberID, Instance: stringOrEmpty(m.InstanceID), Client: m.ClientID, Host: m.ClientHost,
@@ -140,7 +184,7 @@ func (g *groupFacts) setClassic(d *kmsg.DescribeGroupsResponseGroup) {
 		var subscription kmsg.ConsumerMemberMetadata
 		if d.ProtocolType == "consumer" && assignment.ReadFrom(m.MemberAssignment) == nil {
 			for _, t := range assignment.Topics {
-				out.Assigned[t.Topic] = t.Partitions
+				out.Assigned[t.Topic] = slices.Sorted(slices.Values(t.Partitions))
 			}
 		}
 		if d.ProtocolType == "consumer" && subscription.ReadFrom(m.ProtocolMetadata) == nil {
@@ -156,53 +200,27 @@ const staticLeaveEpoch = -2
 
 func (g *groupFacts) setConsumer(d *kmsg.ConsumerGroupDescribeResponseGroup) {
 	g.err = kerr.ErrorForCode(d.ErrorCode)
+	if errors.Is(g.err, kerr.GroupIDNotFound) || errors.Is(g.err, kerr.UnsupportedVersion) {
+		g.err = ErrUnknownGroup
+	}
+	if g.err != nil {
+		return
+	}
 	g.state = d.State
 	g.protocolType = "consumer"
 	g.protocol = d.AssignorName
+	g.rights = rightsOf(d.AuthorizedOperations)
 	g.readProgress(&d.UnknownTags)
 	for _, m := range d.Members {
 		out := Member{ID: m.MemberID, Instance: stringOrEmpty(m.InstanceID), Client: m.ClientID, Host: m.ClientHost,
 			Assigned: map[string][]int32{}}
 		for _, t := range m.Assignment.TopicPartitions {
-			out.Assigned[t.Topic] = t.Partitions
+			out.Assigned[t.Topic] = slices.Sorted(slices.Values(t.Partitions))
 		}
 		g.subscribed = append(g.subscribed, m.SubscribedTopics...)
 		g.members = append(g.members, memberFacts{out, m.MemberEpoch == staticLeaveEpoch, m.MemberEpoch < d.AssignmentEpoch})
 	}
 	g.subscribed = slices.Compact(slices.Sorted(slices.Values(g.subscribed)))
-}
-
-// loadCommitted sets the committed offsets of groups. They stay nil if they are unknown.
-func (in *inquiry) loadCommitted(ctx context.Context, groups []*groupFacts) {
-	byName, names := groupsByCoordinator(groups)
-	for node, r := range inquireNodes[*kmsg.OffsetFetchResponse](ctx, in, names, func(names []string) kmsg.Request {
-		q := kmsg.NewPtrOffsetFetchRequest()
-		for _, name := range names {
-			g := kmsg.NewOffsetFetchRequestGroup()
-			g.Group = name
-			q.Groups = append(q.Groups, g)
-		}
-		return q
-	}) {
-		if len(r.Groups) == 0 {
-			in.skip("Committed offsets are unknown: node %d is older than Kafka 3.0.", node)
-		}
-		for _, fetched := range r.Groups {
-			g := byName[fetched.Group]
-			if err := kerr.ErrorForCode(fetched.ErrorCode); err != nil || g == nil {
-				in.skip("Committed offsets are unknown: %v", err)
-				continue
-			}
-			g.committed = map[partitionRef]int64{}
-			for _, t := range fetched.Topics {
-				for _, p := range t.Partitions {
-					if p.ErrorCode == 0 && p.Offset >= 0 {
-						g.committed[partitionRef{in.topicName(t.Topic, t.TopicID), p.Partition}] = p.Offset
-					}
-				}
-			}
-		}
-	}
 }
 
 // owners returns the member of each assigned partition.
@@ -214,19 +232,4 @@ func (g *groupFacts) owners() map[partitionRef]*memberFacts {
 		}
 	}
 	return owners
-}
-
-// partitionsRead returns the partitions that a group has to read, sorted. Offsets of topics that
-// its members have given up do not count.
-func (in *inquiry) partitionsRead(g *groupFacts) []partitionRef {
-	if g.committed == nil {
-		return nil
-	}
-	all := slices.Collect(maps.Keys(g.owners()))
-	if len(g.members) == 0 {
-		all = slices.Collect(maps.Keys(g.committed))
-	}
-	all = append(all, in.partitionsOf(g.subscribed...)...)
-	slices.SortFunc(all, partitionRef.compare)
-	return slices.DeleteFunc(slices.Compact(all), func(p partitionRef) bool { return p.index >= in.counts[p.topic] })
 }

@@ -16,12 +16,12 @@ import (
 )
 
 // transaction describes a transactional ID. It returns the coordinator with an error too; -1: none.
-func (in *inquiry) transaction(ctx context.Context, id string) (*Transaction, int32, error) {
-	node, err := in.findCoordinator(ctx, txnCoordinator, id)
+func (c *collector) transaction(ctx context.Context, id string) (*Transaction, int32, error) {
+	node, err := c.findCoordinator(ctx, txnCoordinator, id)
 	if err != nil {
 		return nil, -1, fmt.Errorf("%s: %w", id, err)
 	}
-	described, err := in.describeTransactions(ctx, map[int32][]string{node: {id}})
+	described, err := c.describeTransactions(ctx, map[int32][]string{node: {id}})
 	if len(described) == 0 {
 		return nil, node, fmt.Errorf("%s: %w", id, cmp.Or[error](err, kerr.TransactionalIDNotFound))
 	}
@@ -29,8 +29,8 @@ func (in *inquiry) transaction(ctx context.Context, id string) (*Transaction, in
 }
 
 // describeTransactions leaves out IDs that do not exist. The error is one of those of the others.
-func (in *inquiry) describeTransactions(ctx context.Context, ids map[int32][]string) (all []Transaction, failure error) {
-	responses := inquireNodes[*kmsg.DescribeTransactionsResponse](ctx, in, ids, func(ids []string) kmsg.Request {
+func (c *collector) describeTransactions(ctx context.Context, ids map[int32][]string) (all []Transaction, failure error) {
+	responses := requestEach[*kmsg.DescribeTransactionsResponse](ctx, c, ids, func(ids []string) kmsg.Request {
 		q := kmsg.NewPtrDescribeTransactionsRequest()
 		q.TransactionalIDs = ids
 		return q
@@ -62,18 +62,18 @@ func (in *inquiry) describeTransactions(ctx context.Context, ids map[int32][]str
 
 // listTransactions describes the transactional IDs of producers, or all of them for nil. complete
 // is set if no coordinator has any other.
-func (in *inquiry) listTransactions(ctx context.Context, producers []int64) (all []Transaction, complete bool) {
-	responses := inquireNodes[*kmsg.ListTransactionsResponse](ctx, in, in.addresses, func(string) kmsg.Request {
+func (c *collector) listTransactions(ctx context.Context, producers []int64) (all []Transaction, complete bool) {
+	responses := requestEach[*kmsg.ListTransactionsResponse](ctx, c, c.addresses, func(string) kmsg.Request {
 		q := kmsg.NewPtrListTransactionsRequest()
 		q.ProducerIDFilters = producers
 		q.UnknownTags.Set(protocol.CompleteTag, nil)
 		return q
 	})
-	complete = len(responses) == len(in.addresses)
+	complete = len(responses) == len(c.addresses)
 	ids, reported := map[int32][]string{}, true
 	for node, r := range responses {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			in.skip("Node %d does not list its transactions: %v", node, err)
+			c.skip("Node %d does not list its transactions: %v", node, err)
 			complete = false
 		}
 		flag, _ := protocol.Field(&r.UnknownTags, protocol.CompleteTag)
@@ -83,37 +83,36 @@ func (in *inquiry) listTransactions(ctx context.Context, producers []int64) (all
 			ids[node] = append(ids[node], t.TransactionalID)
 		}
 	}
-	for _, p := range in.partitionsOf(txnStateTopic) {
-		if in.isDown(in.partitions[p].Leader) {
-			in.skip("A coordinator of transactions is down.")
+	for _, p := range c.partitionsOf(txnStateTopic) {
+		if c.isDown(c.log(p).Leader) {
+			c.skip("A coordinator of transactions is down.")
 			complete = false
 		}
 	}
-	all, err := in.describeTransactions(ctx, ids)
+	all, err := c.describeTransactions(ctx, ids)
 	if err != nil {
-		in.skip("Some transactions cannot be described: %v", err)
+		c.skip("Some transactions cannot be described: %v", err)
 	}
-	return all, complete && err == nil && (reported || producers == nil || in.maySeeAnyTransaction(ctx))
+	return all, complete && err == nil && (reported || producers == nil || c.maySeeAnyTransaction(ctx))
 }
 
 // maySeeAnyTransaction reports whether the user may describe an ID that no rule names. Other
 // brokers do not report that a list leaves something out.
-func (in *inquiry) maySeeAnyTransaction(ctx context.Context) bool {
+func (c *collector) maySeeAnyTransaction(ctx context.Context) bool {
 	q := kmsg.NewPtrDescribeTransactionsRequest()
 	q.TransactionalIDs = []string{"?"}
-	response, err := in.askSeed(ctx, q)
-	return err == nil && !slices.ContainsFunc(response.(*kmsg.DescribeTransactionsResponse).TransactionStates,
+	r, err := q.RequestWith(ctx, c.seed)
+	return err == nil && !slices.ContainsFunc(r.TransactionStates,
 		func(d kmsg.DescribeTransactionsResponseTransactionState) bool {
 			return d.ErrorCode == kerr.TransactionalIDAuthorizationFailed.Code
 		})
 }
 
 // unstablePartitions returns the partitions whose last stable offset is below their end.
-func (in *inquiry) unstablePartitions(ctx context.Context) (unstable []partitionRef) {
-	all, latest := slices.Collect(maps.Keys(in.partitions)), func(partitionRef) int64 { return -1 }
-	ends := in.listOffsets(ctx, all, false, latest)
+func (c *collector) unstablePartitions(ctx context.Context) (unstable []partitionRef) {
+	ends := c.listOffsets(ctx, c.everyPartition(), false, latest)
 	maps.DeleteFunc(ends, func(_ partitionRef, end int64) bool { return end == 0 })
-	for p, stable := range in.listOffsets(ctx, slices.Collect(maps.Keys(ends)), true, latest) {
+	for p, stable := range c.listOffsets(ctx, slices.Collect(maps.Keys(ends)), true, latest) {
 		if stable < ends[p] {
 			unstable = append(unstable, p)
 		}
@@ -123,8 +122,8 @@ func (in *inquiry) unstablePartitions(ctx context.Context) (unstable []partition
 
 // openParts returns the open transactions in partitions, by partition and offset. The error is that
 // of a partition that is left out.
-func (in *inquiry) openParts(ctx context.Context, partitions []partitionRef) (parts []TransactionPart, failure error) {
-	responses := inquireNodes[*kmsg.DescribeProducersResponse](ctx, in, in.byLeader(partitions), func(led []partitionRef) kmsg.Request {
+func (c *collector) openParts(ctx context.Context, partitions []partitionRef) (parts []TransactionPart, failure error) {
+	responses := requestEach[*kmsg.DescribeProducersResponse](ctx, c, c.byLeader(partitions), func(led []partitionRef) kmsg.Request {
 		q := kmsg.NewPtrDescribeProducersRequest()
 		for topic, indexes := range indexesByTopic(led) {
 			q.Topics = append(q.Topics, kmsg.DescribeProducersRequestTopic{Topic: topic, Partitions: indexes})
@@ -132,9 +131,9 @@ func (in *inquiry) openParts(ctx context.Context, partitions []partitionRef) (pa
 		return q
 	})
 	for _, p := range partitions {
-		if s, ok := in.partitions[p]; !ok {
+		if l := c.log(p); l == nil {
 			failure = fmt.Errorf("%s: %w", p, kerr.UnknownTopicOrPartition)
-		} else if responses[s.Leader] == nil {
+		} else if responses[l.Leader] == nil {
 			failure = fmt.Errorf("%s: %w", p, kerr.LeaderNotAvailable)
 		}
 	}
@@ -142,7 +141,7 @@ func (in *inquiry) openParts(ctx context.Context, partitions []partitionRef) (pa
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
 				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					in.skip("The producers of %s are unknown: %v", t.Topic, err)
+					c.skip("The producers of %s are unknown: %v", t.Topic, err)
 					failure = fmt.Errorf("%s: %w", partitionRef{t.Topic, p.Partition}, err)
 				}
 				for _, d := range p.ActiveProducers {
@@ -171,7 +170,7 @@ type tracedParts struct {
 
 // traceParts asks the coordinators about open transactions. One that they do not know may have
 // ended meanwhile, so it hangs only if its partition still has it afterwards.
-func (in *inquiry) traceParts(ctx context.Context, parts []TransactionPart) tracedParts {
+func (c *collector) traceParts(ctx context.Context, parts []TransactionPart) tracedParts {
 	traced := tracedParts{owners: map[int64]*Transaction{}}
 	if len(parts) == 0 {
 		return traced
@@ -180,7 +179,7 @@ func (in *inquiry) traceParts(ctx context.Context, parts []TransactionPart) trac
 	for _, p := range parts {
 		producers = append(producers, p.Producer)
 	}
-	known, complete := in.listTransactions(ctx, slices.Compact(slices.Sorted(slices.Values(producers))))
+	known, complete := c.listTransactions(ctx, slices.Compact(slices.Sorted(slices.Values(producers))))
 	for i := range known {
 		traced.owners[known[i].Producer] = &known[i]
 	}
@@ -192,14 +191,14 @@ func (in *inquiry) traceParts(ctx context.Context, parts []TransactionPart) trac
 			suspects[p.place()] = append(suspects[p.place()], p)
 		}
 	}
-	again, _ := in.openParts(ctx, slices.Collect(maps.Keys(suspects)))
+	again, _ := c.openParts(ctx, slices.Collect(maps.Keys(suspects)))
 	for _, p := range again {
 		switch {
 		case !slices.ContainsFunc(suspects[p.place()], p.isSame):
 		case complete || traced.owners[p.Producer] != nil:
 			traced.hanging = append(traced.hanging, p)
 		default:
-			in.skip("It is unknown whether transactions hang: %v.", ErrUnknownOutcome)
+			c.skip("It is unknown whether transactions hang: %v.", ErrUnknownOutcome)
 			traced.unknown = append(traced.unknown, p)
 		}
 	}
