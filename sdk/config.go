@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
 )
 
 // Defaults of producers.
@@ -112,8 +113,8 @@ func configure(given []kgo.Opt) (config, []kgo.Opt, error) {
 	if c.linger >= c.deliveryTimeout {
 		return config{}, nil, fmt.Errorf("with linger.ms of %v, records would wait beyond delivery.timeout.ms of %v", c.linger, c.deliveryTimeout)
 	}
-	partitioner := choosingPartitioner{probe.OptValue(kgo.RecordPartitioner).(kgo.Partitioner)}
-	return c, append(options, kgo.RecordDeliveryTimeout(0), kgo.RecordPartitioner(partitioner)), nil
+	choosing := partitioner.Over(probe.OptValue(kgo.RecordPartitioner).(kgo.Partitioner))
+	return c, append(options, kgo.RecordDeliveryTimeout(0), kgo.RecordPartitioner(choosing)), nil
 }
 
 // newProbe returns a client from which the options for producing and consuming can be read. It

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/txn"
 )
 
 // ErrOutcomeUnknown is wrapped by the errors after which a record may be in its topic, or a
@@ -19,7 +20,7 @@ var ErrOutcomeUnknown = errors.New("the outcome is unknown")
 
 // ErrFenced is wrapped by the errors of Transact after another client has taken the ID of
 // kgo.TransactionalID. No further transaction of this client succeeds.
-var ErrFenced = errors.New("another client has taken over the transactional ID: stop this one, or give each its own ID")
+var ErrFenced = txn.ErrFenced
 
 // ErrNoToken is wrapped by the error of a login with OAUTHBEARER for which the client got no token.
 var ErrNoToken = fault.ErrNoToken

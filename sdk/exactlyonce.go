@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/deadletter"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/txn"
 )
 
 const (
@@ -28,7 +29,7 @@ const (
 func (s *session) commitTransaction(ctx context.Context) error {
 	scheduler, t := s.scheduler, s.transactor
 	scheduler.mu.Lock()
-	results := scheduler.outbox.take(t.limit)
+	results := scheduler.outbox.take(t.nextSize())
 	updates := scheduler.updatesWith(results)
 	scheduler.mu.Unlock()
 
@@ -42,7 +43,7 @@ func (s *session) commitTransaction(ctx context.Context) error {
 	if !known {
 		s.abandon(fmt.Errorf("whether a transaction was committed is unknown: %w", err))
 	}
-	refusal, refused := errors.AsType[*outputError](err)
+	refusal, refused := errors.AsType[*txn.RecordError](err)
 	refused = refused && fault.Refused(refusal)
 
 	scheduler.mu.Lock()
@@ -52,14 +53,22 @@ func (s *session) commitTransaction(ctx context.Context) error {
 		scheduler.committed(results, updates)
 		t.limit = min(2*t.limit, transactionResultsMax)
 		t.singly = false
+		if !t.search.Done() {
+			t.search.Report(false)
+		}
 	case refused && len(results) == 1 && len(results[0].outputs) > 1 && fault.TooLarge(refusal) && !t.singly:
 		t.singly = true
 	case refused && len(results) == 1:
 		scheduler.outbox.count(results, -1)
 		s.replaceOutputs(&results[0], refusal)
 		scheduler.outbox.count(results, 1)
-	case refused, errors.Is(err, context.DeadlineExceeded):
-		t.limit = max(1, len(results)/2) // finds the record at fault, or fits into the timeout
+	case refused:
+		if t.search.Done() || len(results) != t.nextSize() {
+			t.search = txn.NewSearch(len(results))
+		}
+		t.search.Report(true)
+	case errors.Is(err, context.DeadlineExceeded):
+		t.limit = max(1, len(results)/2)
 	}
 	scheduler.outbox.settle(results, err == nil, scheduler.owns)
 	scheduler.wake()
@@ -67,6 +76,16 @@ func (s *session) commitTransaction(ctx context.Context) error {
 		return nil
 	}
 	return s.checkMissing(err)
+}
+
+// nextSize returns how many results the next transaction takes. The search only sets sizes: the
+// outbox keeps the order, also if it loses the results of a partition meanwhile.
+func (t *transactor) nextSize() int {
+	if t.search.Done() {
+		return t.limit
+	}
+	from, to := t.search.Range()
+	return min(to-from, t.limit)
 }
 
 // commitWithoutOutputs commits offsets that need no transaction.
@@ -80,7 +99,7 @@ func (s *session) commitWithoutOutputs(ctx context.Context, updates []update) (k
 // checkMissing ends the member if the topic of an output has not existed for missingTimeout.
 func (s *session) checkMissing(err error) error {
 	t := s.transactor
-	_, ofOutput := errors.AsType[*outputError](err)
+	_, ofOutput := errors.AsType[*txn.RecordError](err)
 	switch {
 	case !ofOutput || !errors.Is(err, kerr.UnknownTopicOrPartition):
 		t.missingSince = time.Time{}
@@ -138,7 +157,7 @@ func (s *scheduler) committed(results []result, updates []update) {
 
 // replaceOutputs gives a record whose output the broker refuses a dead letter instead, or a shorter
 // one. The scheduler's lock is held.
-func (s *session) replaceOutputs(r *result, refusal *outputError) {
+func (s *session) replaceOutputs(r *result, refusal *txn.RecordError) {
 	if r.reason == nil {
 		r.partition.counts.errors.Add(1)
 		r.reason = refusal

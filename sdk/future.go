@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
 )
 
 // Future is the result of ProduceAsync.
@@ -66,7 +68,7 @@ func (f *Future) send(o *outlet) {
 func (f *Future) produce(client *kgo.Client) {
 	f.record.Context = (*futureContext)(f)
 	if f.chosen {
-		choosePartition(&f.record, f.partition)
+		partitioner.Choose(&f.record, f.partition)
 	}
 	client.Produce(f.ticket.window.Context, &f.record, completeFuture)
 }

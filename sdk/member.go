@@ -116,8 +116,3 @@ func (m *member) fail(err error) {
 	m.errOnce.Do(func() { m.err = err })
 	m.stop()
 }
-
-// wait returns after a pause, or when ctx ends.
-func wait(ctx context.Context, pause time.Duration) {
-	delay.For(ctx, pause)
-}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 )
 
@@ -81,9 +82,7 @@ func (m *member) readOptions() error {
 		c.instanceID = &id
 	}
 	c.partitioner, _ = probe.OptValue(kgo.RecordPartitioner).(kgo.Partitioner)
-	if _, obeys := c.partitioner.(choosingPartitioner); !obeys {
-		c.partitioner = choosingPartitioner{c.partitioner}
-	}
+	c.partitioner = partitioner.Over(c.partitioner)
 	rebalance, _ := probe.OptValue(kgo.RebalanceTimeout).(time.Duration)
 	c.grace = min(drainTimeout, rebalance/3)
 	c.retryTimeout, _ = probe.OptValue(kgo.RetryTimeoutFn).(func(int16) time.Duration)

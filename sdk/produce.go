@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
 	"github.com/troupe-broker/troupe/internal/client/tracing"
 )
 
@@ -82,7 +83,7 @@ func (t *Topic[V]) start(ctx context.Context, r *Record[V], f *Future) *Future {
 	err = t.encodeFor(ctx, sink, r, &f.record, tracing.Headers(ctx))
 	if err == nil {
 		if f.chosen {
-			choosePartition(&f.record, f.partition)
+			partitioner.Choose(&f.record, f.partition)
 		}
 		err = sink.add(ctx, &f.record)
 	}

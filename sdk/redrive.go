@@ -19,6 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
+	"github.com/troupe-broker/troupe/internal/client/txn"
 )
 
 // RedriveOptions selects the dead letters for Client.Redrive. The zero value selects all.
@@ -192,7 +194,7 @@ func (r *redrive) fencePredecessor(ctx context.Context) error {
 		return err
 	}
 	defer r.pool.release(ctx, producer)
-	return producer.connect(ctx)
+	return producer.Connect(ctx)
 }
 
 // redriveChunk limits one transaction.
@@ -240,8 +242,34 @@ type returning struct {
 }
 
 // returnLetters writes the records of letters, and moves the place to next. If a broker refuses one
-// of them, it tries each half, so that only that letter stays.
+// of them, only that letter stays.
 func (r *redrive) returnLetters(ctx context.Context, place *redrivePlace, letters []returning, next int64) error {
+	for search := txn.NewSearch(len(letters)); !search.Done(); {
+		from, to := search.Range()
+		end := next
+		if to < len(letters) {
+			end = letters[to].LetterOffset
+		}
+		err := r.commitLetters(ctx, place, letters[from:to], end)
+		if err != nil && (errors.Is(err, ErrOutcomeUnknown) || !fault.Refused(err)) {
+			return err
+		}
+		if search.Report(err != nil) {
+			letters[from].Err = err
+		} else if err != nil {
+			continue
+		}
+		if r.options.Report != nil {
+			for _, l := range letters[from:to] {
+				r.options.Report(l.Letter)
+			}
+		}
+	}
+	return nil
+}
+
+// commitLetters writes the records of letters and moves the place to next, in one transaction.
+func (r *redrive) commitLetters(ctx context.Context, place *redrivePlace, letters []returning, next int64) error {
 	var records []*kgo.Record
 	for _, l := range letters {
 		if l.record != nil {
@@ -252,27 +280,12 @@ func (r *redrive) returnLetters(ctx context.Context, place *redrivePlace, letter
 		moved := place.after(r.filter, next)
 		err := r.client.transact(ctx, r.pool, func(tx context.Context) error { return r.client.addAll(tx, records) },
 			func(ctx context.Context, p *txnProducer) error { return r.movePlace(ctx, p, *place, moved) })
-		switch half := len(letters) / 2; {
-		case err == nil:
-			*place = moved
-		case errors.Is(err, ErrOutcomeUnknown) || !fault.Refused(err):
+		if err != nil {
 			return err
-		case half == 0:
-			letters[0].Err = err
-			records = nil
-		default:
-			if err := r.returnLetters(ctx, place, letters[:half], letters[half].LetterOffset); err != nil {
-				return err
-			}
-			return r.returnLetters(ctx, place, letters[half:], next)
 		}
+		*place = moved
 	}
 	r.returned += len(records)
-	for _, l := range letters {
-		if r.options.Report != nil {
-			r.options.Report(l.Letter)
-		}
-	}
 	return nil
 }
 
@@ -335,7 +348,7 @@ func (r *redrive) restore(ctx context.Context, from *kgo.Record, letter *Letter)
 	record := &kgo.Record{Topic: letter.Topic, Key: from.Key, Value: from.Value,
 		Headers: slices.DeleteFunc(slices.Clone(from.Headers), func(h kgo.RecordHeader) bool { return strings.HasPrefix(h.Key, "dead-letter-") })}
 	if int(letter.Partition) < partitions { // otherwise the topic was created again with fewer
-		choosePartition(record, letter.Partition)
+		partitioner.Choose(record, letter.Partition)
 	}
 	return record, nil
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
+	"github.com/troupe-broker/troupe/internal/client/txn"
 )
 
 // letterFilter selects dead letters. Times are milliseconds since 1970, and 0 is no limit.
@@ -126,36 +126,12 @@ func (r *redrive) movePlace(ctx context.Context, p *txnProducer, old, moved redr
 	if stored.offset != old.offset || stored.metadata() != old.metadata() {
 		return fmt.Errorf("the offsets of group %s have changed: %w", r.name(), ErrFenced)
 	}
-	metadata := moved.metadata()
-	offset := kmsg.NewTxnOffsetCommitRequestTopicPartition()
-	offset.Partition = moved.partition
-	offset.Offset = moved.offset
-	offset.Metadata = &metadata
-	err = r.client.persist(ctx, func(ctx context.Context) error { return p.addOffset(ctx, r.name(), moved.topic, offset) })
+	offset := txn.Offset{Topic: moved.topic, Partition: moved.partition, Next: moved.offset, LeaderEpoch: -1, Metadata: moved.metadata()}
+	err = r.client.persist(ctx, func(ctx context.Context) error {
+		return p.SendOffsets(ctx, r.name(), txn.NoMember, []txn.Offset{offset})
+	})
 	if errors.Is(err, kerr.OffsetMetadataTooLarge) {
 		return fmt.Errorf("too many different filters were used: return all letters once (%w)", err)
 	}
 	return fault.Explain("group "+r.name(), err)
-}
-
-// addOffset adds the offset of a group without members to the transaction.
-func (p *txnProducer) addOffset(ctx context.Context, group, topic string, offset kmsg.TxnOffsetCommitRequestTopicPartition) error {
-	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: p.id, ProducerID: p.pid, ProducerEpoch: p.epoch, Group: group}
-	added, err := add.RequestWith(ctx, p.kafka)
-	if err == nil {
-		err = kerr.ErrorForCode(added.ErrorCode)
-	}
-	if err != nil {
-		return err
-	}
-	commit := &kmsg.TxnOffsetCommitRequest{TransactionalID: p.id, ProducerID: p.pid, ProducerEpoch: p.epoch, Group: group, Generation: -1,
-		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{offset}}}}
-	committed, err := commit.RequestWith(ctx, p.kafka)
-	if err != nil {
-		return err
-	}
-	if len(committed.Topics) != 1 || len(committed.Topics[0].Partitions) != 1 {
-		return kerr.UnknownServerError
-	}
-	return kerr.ErrorForCode(committed.Topics[0].Partitions[0].ErrorCode)
 }

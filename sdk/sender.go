@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/refusal"
 )
 
@@ -29,13 +30,7 @@ func (v volume) fits(more, limit volume) bool {
 }
 
 // payloadSize returns the bytes of a record that count for the buffer.
-func payloadSize(r *kgo.Record) int64 {
-	size := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += len(h.Key) + len(h.Value)
-	}
-	return int64(size)
-}
+func payloadSize(r *kgo.Record) int64 { return int64(link.BytesOf(r, 0)) }
 
 // sender writes the records outside transactions. It adds three things to franz-go: a delivery
 // timeout that holds in every state, a wait for buffer space that ends with the caller's context

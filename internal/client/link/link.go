@@ -88,10 +88,13 @@ type Delivery struct {
 const RecordOverhead = 256
 
 // SizeOf returns about the memory of a record.
-func SizeOf(r *kgo.Record) int {
-	size := RecordOverhead + len(r.Key) + len(r.Value)
+func SizeOf(r *kgo.Record) int { return RecordOverhead + BytesOf(r, 40) }
+
+// BytesOf returns the bytes of a record's key, value and headers, and perHeader for each header.
+func BytesOf(r *kgo.Record, perHeader int) int {
+	size := len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
-		size += 40 + len(h.Key) + len(h.Value)
+		size += perHeader + len(h.Key) + len(h.Value)
 	}
 	return size
 }

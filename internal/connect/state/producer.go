@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
-	"github.com/troupe-broker/troupe/internal/client/link"
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
 	"github.com/troupe-broker/troupe/internal/client/txn"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -26,34 +25,31 @@ const TransactionTimeout = 30 * time.Second
 // Producer writes the transactions of one transactional ID. It must be closed after any error but
 // a refusal. The next producer of the ID then settles the outcome.
 type Producer struct {
-	client link.Client
-	id     string
-	kafka  *kgo.Client
-	kill   context.CancelFunc
+	inner *txn.Producer
+	id    string
 	// groupTopics are those that no task creates.
 	groupTopics []string
-	// isOpen is set while a transaction may be open at the brokers.
-	isOpen bool
 }
 
 // NewProducer returns a producer when all earlier ones of the ID are fenced, and their
 // transactions have ended.
 func (c *Cluster) NewProducer(ctx context.Context, id string, options ...kgo.Opt) (*Producer, error) {
-	alive, kill := context.WithCancel(context.Background())
-	kafka, err := c.NewKafka(append([]kgo.Opt{kgo.WithContext(alive), kgo.TransactionalID(id),
-		kgo.TransactionTimeout(TransactionTimeout),
-		kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0), kgo.RecordPartitioner(partitioner{}),
-		txn.OneAttempt(func(int16) time.Duration { return TransactionTimeout })}, options...)...)
-	if err != nil {
-		kill()
-		return nil, fmt.Errorf("the client's options do not fit transactions: %w", err)
-	}
-	p := &Producer{client: c.Inner, id: id, kafka: kafka, kill: kill, groupTopics: c.Topics()}
+	options = append([]kgo.Opt{kgo.TransactionTimeout(TransactionTimeout),
+		kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0), kgo.RecordPartitioner(partitioner.Over(kgo.StickyKeyPartitioner(nil))),
+		txn.OneAttempt(func(int16) time.Duration { return TransactionTimeout })}, options...)
+	p := &Producer{id: id, groupTopics: c.Topics()}
+	p.inner = txn.NewProducer(txn.Config{ID: id, WithReason: c.Inner.WithReason, Explain: p.explain,
+		NewClient: func(own ...kgo.Opt) (*kgo.Client, error) {
+			kafka, err := c.NewKafka(slices.Concat(options, own)...)
+			if err != nil {
+				return nil, fmt.Errorf("the client's options do not fit transactions: %w", err)
+			}
+			return kafka, nil
+		}})
 	ctx, cancel := context.WithTimeout(ctx, TransactionTimeout)
 	defer cancel()
-	if _, _, err := kafka.ProducerID(ctx); err != nil {
-		p.Close()
-		return nil, p.explain(err)
+	if err := p.inner.Connect(ctx); err != nil {
+		return nil, err
 	}
 	return p, nil
 }
@@ -71,41 +67,28 @@ func (c *Cluster) Fence(ctx context.Context, id string) error {
 var ErrFenced = errors.New("the task has started elsewhere, or its transaction has timed out")
 
 func (p *Producer) explain(err error) error {
-	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) {
+	if txn.OutcomeOf(err) == txn.Fenced {
 		return fmt.Errorf("%w (%w)", ErrFenced, err)
 	}
 	return fault.Explain("transactional ID "+p.id, err)
 }
 
-// Transaction is an open transaction.
-type Transaction struct {
-	*txn.Writer
-	producer *Producer
-	ctx      context.Context
-	cancel   context.CancelFunc
-}
-
-// Begin opens a transaction, which must be ended with Commit.
-func (p *Producer) Begin(ctx context.Context) (*Transaction, error) {
-	if err := p.kafka.BeginTransaction(); err != nil {
-		return nil, p.explain(err)
+// begin opens a transaction, and returns when the brokers have the records of produce.
+func (p *Producer) begin(ctx context.Context, produce func(*txn.Writer)) error {
+	if err := p.inner.Begin(ctx); err != nil {
+		return err
 	}
-	p.isOpen = true
-	t := &Transaction{producer: p}
-	t.ctx, t.cancel = context.WithTimeout(ctx, TransactionTimeout)
-	t.Writer = txn.NewWriter(t.ctx, p.kafka, func(r *kgo.Record, err error) error {
-		if explained := p.explain(err); errors.Is(explained, ErrFenced) {
-			return explained
-		}
-		if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
-			if slices.Contains(p.groupTopics, r.Topic) {
-				return fmt.Errorf("%w (%w)", deletedError(r.Topic), err)
-			}
-			return fmt.Errorf("the topic %s was deleted, and is created again without its earlier records (%w)", r.Topic, err)
-		}
-		return fault.ExplainWrite(r.Topic, p.client.WithReason(r, err))
-	})
-	return t, nil
+	err := p.inner.Write(ctx, produce)
+	failed, ok := errors.AsType[*txn.RecordError](err)
+	switch {
+	case ok && txn.OutcomeOf(err) == txn.Fenced:
+		return p.explain(failed.Err)
+	case !ok || !fault.IsOneOf(err, kerr.UnknownTopicOrPartition, kerr.UnknownTopicID):
+		return err
+	case slices.Contains(p.groupTopics, failed.Record.Topic):
+		return fmt.Errorf("%w (%w)", deletedError(failed.Record.Topic), failed.Err)
+	}
+	return fmt.Errorf("the topic %s was deleted, and is created again without its earlier records (%w)", failed.Record.Topic, failed.Err)
 }
 
 // GroupOffsets are offsets that a transaction commits for a group without members.
@@ -114,164 +97,74 @@ type GroupOffsets struct {
 	Offsets map[connect.Partition]Progress
 }
 
-// Commit returns when the transaction is durable. With offsets, it must have a record too.
-func (t *Transaction) Commit(offsets GroupOffsets) error {
-	defer t.cancel()
-	p := t.producer
-	if err := t.Wait(); errors.Is(err, context.DeadlineExceeded) {
+// Transact returns when the records of produce and the offsets are durable. With offsets, there
+// must be a record too. produce is not called if no transaction can begin.
+func (p *Producer) Transact(ctx context.Context, offsets GroupOffsets, produce func(*txn.Writer)) error {
+	ctx, cancel := context.WithTimeout(ctx, TransactionTimeout)
+	defer cancel()
+	if err := p.begin(ctx, produce); errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("the brokers have not acknowledged a transaction within %v: %w", TransactionTimeout, err)
 	} else if err != nil {
 		return err
 	}
 	if len(offsets.Offsets) > 0 {
-		if err := p.sendOffsets(t.ctx, offsets); errors.Is(err, errDenied) {
-			return err
+		err := p.sendOffsets(ctx, offsets)
+		if denied, is := errors.AsType[*txn.DeniedError](err); is {
+			return fmt.Errorf("the user needs the right to read the topic %s: add an ACL (%w)", denied.Topic, err)
 		} else if err != nil {
 			return fmt.Errorf("group %s: %w", offsets.Group, p.explain(err))
 		}
 	}
-	if err := p.kafka.EndTransaction(t.ctx, kgo.TryCommit); err != nil {
-		return p.explain(err)
-	}
-	p.isOpen = false
-	return nil
+	_, err := p.inner.Commit(ctx)
+	return p.explain(err)
 }
 
 // Write commits records and offsets in one transaction.
 func (p *Producer) Write(ctx context.Context, offsets GroupOffsets, records ...*kgo.Record) error {
-	t, err := p.Begin(ctx)
-	if err != nil {
-		return err
-	}
-	for _, r := range records {
-		t.Produce(r)
-	}
-	return t.Commit(offsets)
+	return p.Transact(ctx, offsets, func(w *txn.Writer) { w.Produce(records...) })
 }
 
 // IsRefusal reports whether the brokers will not take some records. The transaction is then open,
 // and [Producer.Abort] makes the producer usable again.
 func IsRefusal(err error) bool {
-	refusals := []error{kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.MessageTooLarge, kerr.RecordListTooLarge}
-	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
+	return fault.IsOneOf(err, kerr.InvalidRecord, kerr.InvalidTimestamp) || fault.TooLarge(err)
 }
 
 // Try writes records in a transaction that stays open for [Producer.Abort].
 func (p *Producer) Try(ctx context.Context, records []*kgo.Record) error {
-	t, err := p.Begin(ctx)
-	if err != nil {
-		return err
-	}
-	defer t.cancel()
-	for _, r := range records {
-		t.Produce(r)
-	}
-	return t.Wait()
+	ctx, cancel := context.WithTimeout(ctx, TransactionTimeout)
+	defer cancel()
+	return p.begin(ctx, func(w *txn.Writer) { w.Produce(records...) })
 }
 
 // Abort ends an open transaction. It fences nobody: a producer that is replaced gets an error.
 func (p *Producer) Abort(ctx context.Context) error {
-	if !p.isOpen {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, TransactionTimeout)
 	defer cancel()
-	err := p.kafka.AbortBufferedRecords(ctx)
-	if err == nil {
-		err = p.kafka.EndTransaction(ctx, kgo.TryAbort)
-	}
-	if err != nil {
-		return p.explain(err)
-	}
-	p.isOpen = false
-	return nil
+	return p.inner.Abort(ctx)
 }
 
-func (p *Producer) sendOffsets(ctx context.Context, offsets GroupOffsets) error {
-	id, epoch, err := p.kafka.ProducerID(ctx)
-	if err != nil {
-		return err
+// sendOffsets waits a moment for a coordinator that does not know a new topic yet.
+func (p *Producer) sendOffsets(ctx context.Context, of GroupOffsets) error {
+	var offsets []txn.Offset
+	for partition, progress := range of.Offsets {
+		offsets = append(offsets, txn.Offset{Topic: partition.Topic, TopicID: progress.TopicID, Partition: partition.Number,
+			Next: progress.Next, LeaderEpoch: -1, Metadata: lineagePrefix + progress.Lineage})
 	}
-	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: p.id, ProducerID: id, ProducerEpoch: epoch, Group: offsets.Group}
-	err = txn.AddOffsets(ctx, p.kafka, add)
-	for errors.Is(err, kerr.ConcurrentTransactions) && Sleep(ctx, 10*time.Millisecond) {
-		err = txn.AddOffsets(ctx, p.kafka, add)
-	}
-	if err != nil {
-		return err
-	}
-	request := kmsg.NewPtrTxnOffsetCommitRequest()
-	request.TransactionalID = p.id
-	request.Group = offsets.Group
-	request.ProducerID = id
-	request.ProducerEpoch = epoch
-	places := map[string]int{}
-	for partition, progress := range offsets.Offsets {
-		if _, isListed := places[partition.Topic]; !isListed {
-			places[partition.Topic] = len(request.Topics)
-			request.Topics = append(request.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: partition.Topic, TopicID: progress.TopicID})
-		}
-		topic := &request.Topics[places[partition.Topic]]
-		topic.Partitions = append(topic.Partitions, kmsg.TxnOffsetCommitRequestTopicPartition{Partition: partition.Number,
-			Offset: progress.Next, LeaderEpoch: -1, Metadata: new(lineagePrefix + progress.Lineage)})
-	}
-	return p.commitOffsets(ctx, request)
-}
-
-// commitOffsets waits a moment for a coordinator that does not know a new topic yet.
-func (p *Producer) commitOffsets(ctx context.Context, request *kmsg.TxnOffsetCommitRequest) error {
 	const attempts = 10
 	for attempt := 1; ; attempt++ {
-		response, err := request.RequestWith(ctx, p.kafka)
-		if err != nil {
-			return err
-		}
-		err = commitError(request, response)
-		isRefused := errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition)
-		if !isRefused || attempt == attempts || !Sleep(ctx, 100*time.Millisecond) {
+		err := p.inner.SendOffsets(ctx, of.Group, txn.NoMember, offsets)
+		isRefused := fault.IsOneOf(err, kerr.UnknownTopicID, kerr.UnknownTopicOrPartition)
+		if !isRefused || attempt == attempts || !delay.For(ctx, 100*time.Millisecond) {
 			return err
 		}
 	}
-}
-
-// errDenied is for a topic whose offsets cannot be committed, since that takes the right to read.
-var errDenied = errors.New("the user needs the right to read the topic")
-
-// commitError returns the first error of a response, and names a topic that is denied.
-func commitError(request *kmsg.TxnOffsetCommitRequest, response *kmsg.TxnOffsetCommitResponse) (first error) {
-	for _, topic := range response.Topics {
-		for _, partition := range topic.Partitions {
-			err := kerr.ErrorForCode(partition.ErrorCode)
-			first = cmp.Or(first, err)
-			if !errors.Is(err, kerr.TopicAuthorizationFailed) {
-				continue
-			}
-			for _, sent := range request.Topics {
-				if sent.Topic == topic.Topic || topic.Topic == "" && sent.TopicID == topic.TopicID {
-					return fmt.Errorf("%w %s: add an ACL (%w)", errDenied, sent.Topic, err)
-				}
-			}
-		}
-	}
-	return first
 }
 
 // Close tries for a moment to abort an open transaction, which would hold up readers.
 func (p *Producer) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	context.AfterFunc(ctx, p.kill)
-	_ = p.Abort(ctx) // else the next producer or the timeout aborts it
-	p.kill()
-	p.kafka.Close()
-}
-
-// Sleep waits for a time. It returns false if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
+	_ = p.inner.Abort(ctx) // else the next producer or the timeout aborts it
+	p.inner.Disconnect()
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/internal/connect/plan"
 	"github.com/troupe-broker/troupe/internal/connect/state"
@@ -22,7 +23,7 @@ const recordMemory = 160
 type encoded struct {
 	records []kgo.Record
 	// routes has that of each record.
-	routes  []state.Route
+	routes  []partitioner.Route
 	offsets []*kgo.Record
 	// bytes is about the memory of both.
 	bytes     int
@@ -70,7 +71,7 @@ func newEncoder(u *run) *encoder {
 
 // encode returns a batch also with an error, so that it can be finished.
 func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, error) {
-	b := &encoded{records: make([]kgo.Record, 0, len(batch.Records)), routes: make([]state.Route, 0, len(batch.Records)),
+	b := &encoded{records: make([]kgo.Record, 0, len(batch.Records)), routes: make([]partitioner.Route, 0, len(batch.Records)),
 		isAwaited: batch.IsAwaited, done: batch.Done}
 	e.topic = ""
 	clear(e.confirmed)
@@ -98,7 +99,7 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 		}
 		if keep {
 			b.records = b.records[:len(b.records)+1]
-			b.routes = append(b.routes, state.RouteOf(out))
+			b.routes = append(b.routes, partitioner.RouteOf(out))
 			b.bytes += sizeOf(out) + recordMemory
 		}
 	}
@@ -164,7 +165,7 @@ func (e *encoder) confirmLimit(ctx context.Context) error {
 // partition, and its order, when the schema changes.
 func (e *encoder) choosePartition(r *connect.Record, out *kgo.Record) {
 	if r.Partition != nil {
-		state.ChoosePartition(out, *r.Partition)
+		partitioner.Choose(out, *r.Partition)
 		return
 	}
 	if _, isStruct := r.Key.Value.(*connect.Struct); !isStruct || e.hashesBytes {
@@ -172,7 +173,7 @@ func (e *encoder) choosePartition(r *connect.Record, out *kgo.Record) {
 	}
 	if key, err := convert.AppendJSON(e.key[:0], r.Key); err == nil {
 		e.key = key
-		state.HashAs(out, key)
+		partitioner.HashAs(out, key)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk"
@@ -110,13 +111,7 @@ func (l topicLimit) check(r *kgo.Record) error {
 }
 
 // sizeOf returns at least the bytes of a batch with only this record.
-func sizeOf(r *kgo.Record) int {
-	size := batchOverhead + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += headerOverhead + len(h.Key) + len(h.Value)
-	}
-	return size
-}
+func sizeOf(r *kgo.Record) int { return batchOverhead + link.BytesOf(r, headerOverhead) }
 
 func tooLarge(r *kgo.Record, limit int32) error {
 	if sizeOf(r) > batchBytesMax {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
+	"github.com/troupe-broker/troupe/internal/client/txn"
 	"github.com/troupe-broker/troupe/internal/connect/plan"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 )
@@ -30,7 +32,7 @@ func (s *sourceRun) commitAgain(b *encoded) error {
 		if !state.IsRefusal(err) {
 			return err
 		}
-		refused, failure := s.findRefused(b, 0, len(b.records))
+		refused, failure := s.findRefused(b)
 		if failure != nil {
 			return failure
 		}
@@ -43,24 +45,23 @@ func (s *sourceRun) commitAgain(b *encoded) error {
 	}
 }
 
-// findRefused halves a range of records, in transactions that it never commits.
-func (s *sourceRun) findRefused(b *encoded, from, to int) ([]refusedRecord, error) {
-	if err := s.producer.Abort(s.work); err != nil {
-		return nil, err
+// findRefused searches a batch in transactions that it never commits. It stops at the first record
+// unless bad ones are skipped.
+func (s *sourceRun) findRefused(b *encoded) (refused []refusedRecord, err error) {
+	for search := txn.NewSearch(len(b.records)); !search.Done() && (refused == nil || s.skipsBad()); {
+		if err := s.producer.Abort(s.work); err != nil {
+			return nil, err
+		}
+		from, to := search.Range()
+		err := s.producer.Try(s.work, b.copies(from, to))
+		if err != nil && !state.IsRefusal(err) {
+			return nil, err
+		}
+		if search.Report(err != nil) {
+			refused = append(refused, refusedRecord{from, err})
+		}
 	}
-	err := s.producer.Try(s.work, b.copies(from, to))
-	if !state.IsRefusal(err) {
-		return nil, err
-	}
-	if to-from == 1 {
-		return []refusedRecord{{from, err}}, nil
-	}
-	first, err := s.findRefused(b, from, (from+to)/2)
-	if err != nil || len(first) > 0 && !s.skipsBad() {
-		return first, err
-	}
-	second, err := s.findRefused(b, (from+to)/2, to)
-	return append(first, second...), err
+	return refused, nil
 }
 
 // leaveOut removes records from a batch if that is allowed. A source that takes refusals gets one,
@@ -100,7 +101,7 @@ func (b *encoded) copies(from, to int) (all []*kgo.Record) {
 
 func (b *encoded) offsetCopies() (all []*kgo.Record) {
 	for _, r := range b.offsets {
-		all = append(all, state.Route{}.Copy(r))
+		all = append(all, partitioner.Route{}.Copy(r))
 	}
 	return all
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/troupe-broker/troupe/internal/client/txn"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -138,30 +139,31 @@ func (s *sourceRun) commitAll() error {
 
 // commit writes a batch and those that follow it soon in one transaction, and returns them.
 func (s *sourceRun) commit(first *encoded) (batches []*encoded, err error) {
-	t, err := s.producer.Begin(s.work)
-	if err != nil {
-		return []*encoded{first}, err
-	}
-	end := time.NewTimer(transactionTime)
-	defer end.Stop()
-	offsets := map[string]*kgo.Record{}
-	bytes, records, isAwaited := 0, 0, false
-	for b := first; b != nil; b = s.next(end.C, isAwaited, bytes) {
-		batches = append(batches, b)
-		bytes += b.bytes
-		records += len(b.records)
-		isAwaited = isAwaited || b.isAwaited
-		for i := range b.records {
-			t.Produce(&b.records[i])
+	batches = []*encoded{first}
+	records := 0
+	err = s.producer.Transact(s.work, state.GroupOffsets{}, func(w *txn.Writer) {
+		end := time.NewTimer(transactionTime)
+		defer end.Stop()
+		offsets := map[string]*kgo.Record{}
+		bytes, isAwaited := 0, false
+		for b := first; b != nil; b = s.next(end.C, isAwaited, bytes) {
+			if b != first {
+				batches = append(batches, b)
+			}
+			bytes += b.bytes
+			records += len(b.records)
+			isAwaited = isAwaited || b.isAwaited
+			for i := range b.records {
+				w.Produce(&b.records[i])
+			}
+			for _, r := range b.offsets {
+				offsets[string(r.Key)] = r
+			}
 		}
-		for _, r := range b.offsets {
-			offsets[string(r.Key)] = r
+		for _, r := range offsets {
+			w.Produce(r)
 		}
-	}
-	for _, r := range offsets {
-		t.Produce(r)
-	}
-	err = t.Commit(state.GroupOffsets{})
+	})
 	if err == nil && records > 0 {
 		s.worked()
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/link"
@@ -66,7 +65,7 @@ type committer struct {
 	halvings atomic.Int32
 	// batches has room for one of each task.
 	batches  chan *batch
-	producer producer
+	producer *producer
 	garbage  garbage
 	warnings limiter
 }
@@ -100,7 +99,7 @@ func (c *committer) fitBuffer(took time.Duration) {
 }
 
 func (c *committer) run() {
-	defer c.producer.close()
+	defer c.producer.Disconnect()
 	c.fence() // an earlier process may have left a transaction
 	for first := range c.batches {
 		time.Sleep(gatherTime)
@@ -146,7 +145,6 @@ func (c *committer) commit(batches []*batch) error {
 	} else if !errors.Is(err, errMoved) && c.warnings.allow() {
 		s.warn("a transaction has failed, and its tasks start again from their last commit", "err", err)
 	}
-	c.producer.close()
 	c.fence()
 	return err
 }
@@ -154,59 +152,52 @@ func (c *committer) commit(batches []*batch) error {
 // fence makes a new producer. That ends the transaction of the last one.
 func (c *committer) fence() {
 	s := c.session
-	err := s.persist(c.life, "a producer ID", func() error { return c.producer.open(c.life) })
+	err := s.persist(c.life, "a producer ID", func() error { return c.producer.reconnect(c.life) })
 	if err != nil && c.life.Err() == nil {
 		s.end(err)
 	}
 }
 
 func (c *committer) transact(ctx context.Context, batches []*batch) error {
-	p := &c.producer
-	if p.kafka == nil {
-		return errors.New("there is no producer")
-	}
-	if err := p.begin(ctx); err != nil {
+	if err := c.producer.Begin(ctx); err != nil {
 		return err
 	}
-	if err := p.write(ctx, batches); err != nil {
+	if err := c.producer.write(ctx, batches); err != nil {
 		return err
 	}
-	if err := p.addOffsets(ctx); err != nil {
+	if err := c.sendOffsets(ctx, batches); err != nil {
 		return err
 	}
-	if err := c.asOwner(ctx, batches, func(id identity) error { return p.sendOffsets(ctx, id, batches) }); err != nil {
-		return err
-	}
-	err := p.kafka.EndTransaction(ctx, kgo.TryCommit)
-	if err != nil {
+	outcome, err := c.producer.Commit(ctx)
+	if !outcome.Known() {
 		c.session.group.renounce() // only the group's coordinator can tell whether it is committed
 	}
 	return err
 }
 
-// asOwner sends offsets with the member's identity. It waits for the end of a rebalance in which
-// the tasks stay.
-func (c *committer) asOwner(ctx context.Context, batches []*batch, send func(identity) error) error {
-	for failures := 1; ; failures++ {
-		id, next, err := c.session.group.identify(batches...)
+// sendOffsets sends the offsets of batches with the member's identity. It waits for the end of a
+// rebalance in which the tasks stay.
+func (c *committer) sendOffsets(ctx context.Context, batches []*batch) error {
+	group := c.session.plan.App
+	offsets := c.session.offsetsOf(batches)
+	for {
+		member, next, err := c.session.group.identify(batches...)
 		if err != nil {
 			return err
 		}
-		err = send(id)
+		err = c.producer.SendOffsets(ctx, group, member, offsets)
 		switch {
-		case errors.Is(err, kerr.IllegalGeneration), errors.Is(err, kerr.RebalanceInProgress), errors.Is(err, kerr.UnknownMemberID),
+		case fault.IsOneOf(err, kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.UnknownMemberID),
 			errors.Is(err, kerr.FencedInstanceID): // after the copy itself has joined again
 			select {
 			case <-next:
 			case <-ctx.Done():
 				return fmt.Errorf("the group has not assigned the tasks again after %v: %w", err, ctx.Err())
 			}
-		case errors.Is(err, kerr.ConcurrentTransactions):
-			pause(ctx, failures)
 		case errors.Is(err, kerr.OffsetMetadataTooLarge):
 			return fatal(fmt.Errorf("a task has too many stores: raise the brokers' offset.metadata.max.bytes (%w)", err))
 		default:
-			return fault.Explain("group "+c.session.plan.App, err)
+			return fault.Explain("group "+group, err)
 		}
 		if ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err())

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/txn"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/assign"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
 )
@@ -34,13 +35,6 @@ type role struct {
 
 func (r role) active() bool { return r.tenure != 0 }
 
-// identity is what the coordinator knows a member by.
-type identity struct {
-	memberID   string
-	instanceID *string
-	generation int32
-}
-
 // membership keeps the copy in its group. Its client of franz-go consumes nothing.
 type membership struct {
 	session *session
@@ -54,9 +48,9 @@ type membership struct {
 	// trouble is why the copy has no valid assignment.
 	trouble trouble
 
-	mu   sync.Mutex
-	self report
-	identity
+	mu       sync.Mutex
+	self     report
+	identity txn.Member
 	// void is true if identity must not commit any more.
 	void    bool
 	current map[task.ID]role
@@ -80,8 +74,8 @@ func join(s *session) (*membership, error) {
 		kgo.DisableAutoCommit(), kgo.SessionTimeout(s.config.SessionTimeout), kgo.RebalanceTimeout(s.config.SessionTimeout),
 		kgo.Balancers(balancer{m}), kgo.HeartbeatInterval(heartbeatInterval), kgo.WithHooks(m), kgo.WithLogger(nil)}
 	if s.engine.Persistent() {
-		m.instanceID = new(s.copyName())
-		options = append(options, kgo.InstanceID(*m.instanceID))
+		m.identity.InstanceID = new(s.copyName())
+		options = append(options, kgo.InstanceID(*m.identity.InstanceID))
 	}
 	var err error
 	m.kafka, err = s.client.NewKafka(options...)
@@ -129,7 +123,7 @@ func (m *membership) report() report {
 	}
 	m.self.Joins++
 	m.self.Holds = holds
-	m.self.Generation = m.generation
+	m.self.Generation = m.identity.Generation
 	return m.self
 }
 
@@ -139,7 +133,7 @@ func (m *membership) accept(a assignment) {
 	memberID, generation := m.kafka.GroupMetadata()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	same := memberID == m.memberID && generation == m.generation
+	same := memberID == m.identity.ID && generation == m.identity.Generation
 	// A static member first gets the assignment of the process before it.
 	if a.Session != m.self.Session || same && m.void {
 		m.kafka.ForceRebalance()
@@ -152,10 +146,10 @@ func (m *membership) accept(a assignment) {
 	if same {
 		return
 	}
-	continues := memberID == m.memberID && generation == m.generation+1 && !m.void
+	continues := memberID == m.identity.ID && generation == m.identity.Generation+1 && !m.void
 	before := m.current
-	m.memberID = memberID
-	m.generation = generation
+	m.identity.ID = memberID
+	m.identity.Generation = generation
 	m.void = false
 	m.self.Peers = a.Peers
 	m.current = map[task.ID]role{}
@@ -203,12 +197,12 @@ var errMoved = errors.New("the task was assigned anew")
 
 // identify returns the identity that can commit for batches, and a channel that is closed at the
 // next assignment.
-func (m *membership) identify(batches ...*batch) (identity, <-chan struct{}, error) {
+func (m *membership) identify(batches ...*batch) (txn.Member, <-chan struct{}, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, b := range batches {
 		if m.void || m.current[b.task].tenure != b.tenure {
-			return identity{}, nil, errMoved
+			return txn.Member{}, nil, errMoved
 		}
 	}
 	return m.identity, m.next, nil
@@ -260,10 +254,10 @@ func (m *membership) leave() {
 	ctx, cancel := context.WithTimeout(m.session.alive, leaveTimeout)
 	defer cancel()
 	_ = m.kafka.LeaveGroupContext(ctx) // otherwise the session timeout ends the membership
-	if m.instanceID != nil {
+	if m.identity.InstanceID != nil {
 		request := kmsg.NewPtrLeaveGroupRequest()
 		request.Group = m.session.plan.App
-		request.Members = []kmsg.LeaveGroupRequestMember{{InstanceID: m.instanceID}}
+		request.Members = []kmsg.LeaveGroupRequestMember{{InstanceID: m.identity.InstanceID}}
 		request.Members[0].MemberID, _ = m.kafka.GroupMetadata()
 		_, _ = request.RequestWith(ctx, m.kafka)
 	}

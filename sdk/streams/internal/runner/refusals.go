@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"sort"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
+	"github.com/troupe-broker/troupe/internal/client/txn"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
 )
 
@@ -86,7 +86,7 @@ func (p *producer) adapt(r *refusal) error {
 	own := topic == s.config.DeadLetters || topic == s.config.LateRecords || topic == manifest.TopicOf(s.plan.App)
 	curable := false
 	switch {
-	case isTooLarge(r):
+	case fault.TooLarge(r):
 		size := q.findSize()
 		curable = size == 0 || !own || size >= ownRecordBytes
 	case own || p.changelogs[topic]:
@@ -106,16 +106,12 @@ func (p *producer) adapt(r *refusal) error {
 	return r
 }
 
-func isTooLarge(err error) bool {
-	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
-}
-
 // findSize returns the size of the smallest record that is refused alone. If there is none, it
 // halves the topic's batches and returns 0.
 func (q *inquiry) findSize() int {
 	slices.SortFunc(q.records, func(a, b *kgo.Record) int { return cmp.Compare(task.SizeOf(b), task.SizeOf(a)) })
-	smallest := q.lastRefused(q.records, isTooLarge)
-	if smallest == nil && isTooLarge(q.probe(q.first)) { // a larger one is compressed better
+	smallest := q.lastRefused(q.records, fault.TooLarge)
+	if smallest == nil && fault.TooLarge(q.probe(q.first)) { // a larger one is compressed better
 		smallest = q.first
 	}
 	if smallest != nil {
@@ -153,10 +149,19 @@ func (q *inquiry) findTimes() {
 // lastRefused searches records of which the refused ones come first. It returns nil if the first
 // is accepted.
 func (q *inquiry) lastRefused(records []*kgo.Record, isRefusal func(error) bool) *kgo.Record {
-	if len(records) == 0 || !isRefusal(q.probe(records[0])) {
-		return nil
+	// The search goes backwards, so a range has a refused record if its last one is refused.
+	var last *kgo.Record
+	for search := txn.NewSearch(len(records)); !search.Done(); {
+		_, to := search.Range()
+		r := records[len(records)-to]
+		if r != last && isRefusal(q.probe(r)) {
+			last = r
+		}
+		if search.Report(r == last) {
+			break
+		}
 	}
-	return records[sort.Search(len(records)-1, func(i int) bool { return !isRefusal(q.probe(records[i+1])) })]
+	return last
 }
 
 // probe returns the topic's refusal of a record, or nil.
@@ -177,11 +182,10 @@ func (q *inquiry) probe(r *kgo.Record) error {
 func (p *producer) writeAlone(r *kgo.Record) error {
 	ctx, cancel := context.WithTimeout(p.session.alive, transactionTimeout)
 	defer cancel()
-	p.close()
-	if err := p.open(ctx); err != nil {
+	if err := p.reconnect(ctx); err != nil {
 		return err
 	}
-	if err := p.begin(ctx); err != nil {
+	if err := p.Begin(ctx); err != nil {
 		return err
 	}
 	return p.send(ctx, []*kgo.Record{r})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
@@ -44,11 +45,7 @@ func (t *Task) add(r *kgo.Record) {
 // SizeOf returns at least the bytes that a record adds to a batch, without its fixed part.
 func SizeOf(r *kgo.Record) int {
 	const lengthsOfHeader = 10
-	size := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += lengthsOfHeader + len(h.Key) + len(h.Value)
-	}
-	return size
+	return link.BytesOf(r, lengthsOfHeader)
 }
 
 // Changed reports whether there is anything to seal.
