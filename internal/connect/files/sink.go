@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -29,7 +29,7 @@ type sink struct {
 	end int64
 	// isEnding is set before the last flush.
 	isEnding bool
-	inexact  exact.Inexact
+	inexact  cdc.Inexact
 }
 
 // lines are those that are not written yet.

@@ -3,17 +3,17 @@ package objects
 import (
 	"testing"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 func TestInexactColumnsAreReported(t *testing.T) {
 	b := newBench(t)
-	const row = `{"n":null,"a":["a","b"],"real":"` + exact.Unavailable + `"}`
+	const row = `{"n":null,"a":["a","b"],"real":"` + cdc.Unavailable + `"}`
 	records := jsonRecords(row, row)
 	for i := range records {
-		for _, h := range [][2]string{{"n", "NaN"}, {"a", "{{a},{b}}"}, {"real", exact.Unavailable}, {"absent", "NaN"}} {
-			records[i].Headers = append(records[i].Headers, connect.Header{Key: exact.ValueHeader + h[0], Value: []byte(h[1])})
+		for _, h := range [][2]string{{"n", "NaN"}, {"a", "{{a},{b}}"}, {"real", cdc.Unavailable}, {"absent", "NaN"}} {
+			records[i].Headers = append(records[i].Headers, connect.Header{Key: cdc.ValueHeader + h[0], Value: []byte(h[1])})
 		}
 	}
 	b.run(records, "format.class=parquet")
@@ -30,8 +30,8 @@ func TestParquetNamesTheRangeOfTimes(t *testing.T) {
 
 func TestThePlaceholderOfATextIsReported(t *testing.T) {
 	b := newBench(t)
-	records := jsonRecords(`{"body":"` + exact.Unavailable + `"}`)
-	records[0].Headers = []connect.Header{{Key: exact.PrefixHeader}}
+	records := jsonRecords(`{"body":"` + cdc.Unavailable + `"}`)
+	records[0].Headers = []connect.Header{{Key: cdc.PrefixHeader}}
 	b.run(records)
 	equal(t, b.status["inexact columns"], "1 column: orders body (an unchanged long value is a placeholder)")
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/objects/store"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -29,7 +29,7 @@ type sink struct {
 	directory []byte
 	// written, tombstones and renamed are counts for the status.
 	written, tombstones, renamed int
-	inexact                      exact.Inexact
+	inexact                      cdc.Inexact
 }
 
 func openSink(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/datepattern"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -41,7 +41,7 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 			return r.Time, nil
 		}
 	}
-	field = exact.WithUnit(field, exact.Unit(r, strings.TrimPrefix(strings.TrimPrefix(p.timeField, "after."), "before.")))
+	field = cdc.WithUnit(field, cdc.Unit(r, strings.TrimPrefix(strings.TrimPrefix(p.timeField, "after."), "before.")))
 	unit := ""
 	if field.Schema != nil {
 		unit = shortName(field.Schema.Name, "timestamp")

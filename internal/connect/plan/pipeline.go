@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -61,7 +61,7 @@ func (p *Pipeline) Encode(ctx context.Context, r *connect.Record, out *kgo.Recor
 		return false, failure
 	}
 	if p.key.dropsSchemas || p.value.dropsSchemas {
-		exact.AddUnits(r, p.value.dropsSchemas)
+		cdc.AddUnits(r, p.value.dropsSchemas)
 	}
 	var err error
 	out.Key, err = p.key.Encode(ctx, r.Topic, r.Key)
@@ -102,7 +102,7 @@ func (p *Pipeline) Decode(ctx context.Context, in *kgo.Record, r *connect.Record
 	if err != nil {
 		return false, &Failure{StageValue, p.value.class, err}
 	}
-	exact.FollowScrubbed(r)
+	cdc.FollowScrubbed(r)
 	return p.transform(r)
 }
 
@@ -118,7 +118,7 @@ func (p *Pipeline) transform(r *connect.Record) (keep bool, failure *Failure) {
 	if len(p.transforms) == 0 {
 		return true, nil
 	}
-	original := exact.NewOriginal(r)
+	original := cdc.NewOriginal(r)
 	for i := range p.transforms {
 		t := &p.transforms[i]
 		if t.applies != nil && t.applies(r) == t.isNegated {

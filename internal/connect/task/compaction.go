@@ -3,7 +3,7 @@ package task
 import (
 	"slices"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -28,7 +28,7 @@ func (at *place) skipTo(offset, logEnd int64) {
 // checkValues notes a gap if a record lacks values, and may have replaced an unread one with them.
 func (s *sinkRun) checkValues(r *connect.Record, at *place) error {
 	skipped := at.progress.Skipped
-	if r.Offset >= skipped.LogEnd || at.hasCompactionGap() || !exact.NeedsEarlier(r) {
+	if r.Offset >= skipped.LogEnd || at.hasCompactionGap() || !cdc.NeedsEarlier(r) {
 		return nil
 	}
 	err := s.noteRemoved(r.From, skipped.From, skipped.End, causeNoValues)

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/plan"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -192,7 +192,7 @@ func (u *run) tolerate(place string, failure *plan.Failure) error {
 
 // noteDropped reports a record that a transform has dropped, if copies then keep deleted rows.
 func (u *run) noteDropped(r *connect.Record) {
-	if op, _ := r.Value.Field("op"); op.Value == "t" && exact.IsEnvelope(r.Value) {
+	if op, _ := r.Value.Field("op"); op.Value == "t" && cdc.IsEnvelope(r.Value) {
 		u.log.Warn("a transform has dropped a truncate, so copies keep their rows", "topic", r.Topic)
 		u.report.setDetail("dropped truncate", u.plan.Redact("a transform has dropped one of "+text.Escape(r.Topic)+", so copies keep their rows"))
 	}

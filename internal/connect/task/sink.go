@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/polling"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -261,7 +261,7 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error
 	r := &s.records[len(s.records)-1]
 	keep, failure := s.plan.Decode(s.work, in, r)
 	r.Checksum = checksum
-	r.ReplacesDelete = in.Value == nil && in.Offset > at.read && exact.HasCaptureHeaders(r)
+	r.ReplacesDelete = in.Value == nil && in.Offset > at.read && cdc.HasCaptureHeaders(r)
 	if keep {
 		err := s.checkValues(r, at)
 		if err != nil {

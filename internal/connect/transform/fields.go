@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -53,7 +53,7 @@ func selectFields(keeps func(name string) bool, renames map[string]string) edit 
 		return cmp.Or(renames[name], name)
 	}
 	return editFields(func(r *connect.Record, s *connect.Struct) (*connect.Struct, error) {
-		exact.MoveUnchanged(r, connect.Data{Schema: s.Schema, Value: s}, newName)
+		cdc.MoveUnchanged(r, connect.Data{Schema: s.Schema, Value: s}, newName)
 		p, err := plans.get(s.Schema)
 		values := make([]any, len(p.indexes))
 		for to, from := range p.indexes {
@@ -61,7 +61,7 @@ func selectFields(keeps func(name string) bool, renames map[string]string) edit 
 		}
 		return &connect.Struct{Schema: p.schema, Values: values}, err
 	}, func(r *connect.Record, m connect.Map) (connect.Map, error) {
-		exact.MoveUnchanged(r, connect.Data{Value: m}, newName)
+		cdc.MoveUnchanged(r, connect.Data{Value: m}, newName)
 		return selectEntries(m, keeps, renames)
 	})
 }

@@ -3,8 +3,8 @@ package transform
 import (
 	"fmt"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -25,7 +25,7 @@ func maskField() []*class {
 		return func(r *connect.Record, d connect.Data) (connect.Data, error) {
 			for name := range byName {
 				if _, has := d.Field(name); has && len(r.Headers) > 0 {
-					exact.HideColumn(r, name)
+					cdc.HideColumn(r, name)
 				}
 			}
 			return apply(r, d)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -58,7 +58,7 @@ func TestHeadersKeepNoValueOfAChangedColumn(t *testing.T) {
 			}
 			r.Headers = append(r.Headers, connect.Header{Key: prefix + name, Value: []byte(`{"id":2}`)})
 		}
-		original := exact.NewOriginal(&r)
+		original := cdc.NewOriginal(&r)
 		for line := range strings.SplitSeq(e.transforms, ";") {
 			apply, err := connect.Transform(inPlace), error(nil)
 			if line != "own" {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/datepattern"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -56,8 +56,8 @@ func (c timeConverter) editField(field string, isKey bool) edit {
 	return func(r *connect.Record, d connect.Data) (connect.Data, error) {
 		unit := ""
 		if _, has := d.Field(field); has && !isKey {
-			unit = exact.Unit(r, field)
-			exact.DropUnit(r, field)
+			unit = cdc.Unit(r, field)
+			cdc.DropUnit(r, field)
 		}
 		convert, _ := edits.get(unit) // it cannot fail
 		return convert(r, d)
@@ -80,7 +80,7 @@ func (c timeConverter) schema(*connect.Schema) *connect.Schema {
 
 // convert keeps milliseconds, as Java does. Without a schema, a Date or a Time is milliseconds too.
 func (c timeConverter) convert(d connect.Data) (any, error) {
-	t, err := c.read(exact.WithUnit(d, c.unit))
+	t, err := c.read(cdc.WithUnit(d, c.unit))
 	if err != nil {
 		return nil, err
 	}

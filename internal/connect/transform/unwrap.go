@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -71,7 +71,7 @@ func operationOf(d connect.Data) string {
 	_, hasBefore := d.Field("before")
 	_, hasAfter := d.Field("after")
 	operation, _ := op.Value.(string)
-	if !exact.IsEnvelope(d) || !hasBefore && !hasAfter && operation != "t" && operation != "m" {
+	if !cdc.IsEnvelope(d) || !hasBefore && !hasAfter && operation != "t" && operation != "m" {
 		return ""
 	}
 	return operation

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -31,7 +31,7 @@ type sink struct {
 	// sent has the progress within this Put, and committed the time of the last commit.
 	sent      connect.Checkpoints
 	committed time.Time
-	inexact   exact.Inexact
+	inexact   cdc.Inexact
 	// previous has the target of each partition's last record.
 	previous map[connect.Partition]target
 }
@@ -114,7 +114,7 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 func (s *sink) repeatsDelete(next item) bool {
 	previous := s.previous[next.record.From]
 	s.previous[next.record.From] = next.target
-	return next.method == http.MethodDelete && next.target == previous && exact.HasCaptureHeaders(next.record)
+	return next.method == http.MethodDelete && next.target == previous && cdc.HasCaptureHeaders(next.record)
 }
 
 // newItem returns an item without a record for one that is ignored.

@@ -12,8 +12,8 @@ import (
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/format"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -81,7 +81,7 @@ func timestampSchema(t *format.TimestampType) *connect.Schema {
 	case t.IsAdjustedToUTC && t.Unit.Value.Duration() == time.Millisecond:
 		s.Name = connect.TimestampName
 	case t.IsAdjustedToUTC:
-		s.Parameters = map[string]string{exact.UTCParameter: "true"}
+		s.Parameters = map[string]string{cdc.UTCParameter: "true"}
 	}
 	return s
 }

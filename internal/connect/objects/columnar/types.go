@@ -12,8 +12,8 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -88,7 +88,7 @@ func int32Node(name string) parquet.Node {
 }
 
 func int64Node(s *connect.Schema) parquet.Node {
-	isUTC := s.Parameters[exact.UTCParameter] == "true"
+	isUTC := s.Parameters[cdc.UTCParameter] == "true"
 	switch s.Name {
 	case connect.TimestampName:
 		return parquet.Timestamp(parquet.Millisecond)

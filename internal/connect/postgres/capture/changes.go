@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -242,9 +242,9 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 		err = r.addDelete(ctx, t, before, source)
 		r.markUnchanged(t, after)
 	} else if hasOld {
-		r.addHeader(exact.NewKeyHeader, r.keyJSON(t, after))
+		r.addHeader(cdc.NewKeyHeader, r.keyJSON(t, after))
 		err = r.addDelete(ctx, t, before, source)
-		r.addHeader(exact.OldKeyHeader, r.keyJSON(t, before))
+		r.addHeader(cdc.OldKeyHeader, r.keyJSON(t, before))
 	} else {
 		r.markUnchanged(t, after)
 	}
@@ -264,9 +264,9 @@ func (r *stream) addDelete(ctx context.Context, t *table, before []cell, source 
 	isCompacted, err := r.task.IsCompacted(ctx, t.topic)
 	if isCompacted {
 		tombstone.Headers = slices.Concat(tombstone.Headers, []connect.Header{
-			{Key: exact.SourceHeader + "db", Value: []byte(r.server.Database.Text)},
-			{Key: exact.SourceHeader + "schema", Value: []byte(t.schema)},
-			{Key: exact.SourceHeader + "table", Value: []byte(t.name)}})
+			{Key: cdc.SourceHeader + "db", Value: []byte(r.server.Database.Text)},
+			{Key: cdc.SourceHeader + "schema", Value: []byte(t.schema)},
+			{Key: cdc.SourceHeader + "table", Value: []byte(t.name)}})
 	}
 	r.records = append(r.records, tombstone)
 	return err

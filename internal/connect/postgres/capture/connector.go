@@ -8,7 +8,7 @@
 package capture
 
 import (
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -69,7 +69,7 @@ func settings() []connect.Setting {
 		choice("binary.handling.mode", "The form of bytea.", "bytes", "base64", "base64-url-safe", "hex"),
 		choice("hstore.handling.mode", "The form of hstore.", "json", "map"),
 		{Name: "money.fraction.digits", Kind: connect.Integer, Default: "2", Max: 18, Doc: "The scale of money."},
-		{Name: "unavailable.value.placeholder", Aliases: []string{"toasted.value.placeholder"}, Default: exact.Unavailable,
+		{Name: "unavailable.value.placeholder", Aliases: []string{"toasted.value.placeholder"}, Default: cdc.Unavailable,
 			Doc: "What stands for an unchanged long value: a text, or hex: and its bytes."},
 		{Name: "reselect.unavailable.values", Default: "true", Choices: []string{"true", "false", "always"},
 			Doc: "Reads unchanged long values again after a changed key, and for a compacted topic. With always, for every update."},

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -60,15 +60,15 @@ func newEvents(o *options) *events {
 	var id [16]byte
 	rand.Read(id[:])
 	run := fmt.Appendf(nil, "%x-%x-8%03x-8%03x-%x", id[:4], id[4:6], id[6], id[8], id[10:])
-	context := []connect.Header{{Key: exact.PrefixHeader, Value: []byte(o.prefix)}, {Key: prefix + "taskId", Value: []byte("0")},
-		{Key: prefix + "connectorName", Value: []byte("postgresql")}, {Key: exact.RunHeader, Value: run}}
+	context := []connect.Header{{Key: cdc.PrefixHeader, Value: []byte(o.prefix)}, {Key: prefix + "taskId", Value: []byte("0")},
+		{Key: prefix + "connectorName", Value: []byte("postgresql")}, {Key: cdc.RunHeader, Value: run}}
 	return &events{options: o, headers: slices.Clip(append(o.modeHeaders(), context...))}
 }
 
 func (o *options) modeHeaders() (headers []connect.Header) {
-	for _, mode := range [][2]string{{exact.TimeMode, "adaptive"}, {exact.BinaryMode, "bytes"}, {exact.MoneyDigits, "2"}} {
+	for _, mode := range [][2]string{{cdc.TimeMode, "adaptive"}, {cdc.BinaryMode, "bytes"}, {cdc.MoneyDigits, "2"}} {
 		if value := o.Text(mode[0]); value != mode[1] {
-			headers = append(headers, connect.Header{Key: exact.ModeHeader + mode[0], Value: []byte(value)})
+			headers = append(headers, connect.Header{Key: cdc.ModeHeader + mode[0], Value: []byte(value)})
 		}
 	}
 	return headers
@@ -136,13 +136,13 @@ func (e *events) decode(t *table, s *connect.Schema, columns []int, row []cell, 
 		switch row[i].kind {
 		case textCell:
 			value, isExact = c.codec.decode(row[i].text)
-			if !isExact || exact.IsPlaceholder(value) {
+			if !isExact || cdc.IsPlaceholder(value) {
 				e.addHeader(prefix+c.name, row[i].text)
 			}
 		case unchangedCell:
 			value, isExact = c.placeholder(e.unavailable)
-			if !isExact || e.unavailable != exact.Unavailable {
-				e.addHeader(exact.UnchangedHeader+c.name, exact.Unavailable)
+			if !isExact || e.unavailable != cdc.Unavailable {
+				e.addHeader(cdc.UnchangedHeader+c.name, cdc.Unavailable)
 			}
 		}
 		if value == nil && !c.codec.Optional {
@@ -186,15 +186,15 @@ func (e *events) add(t *table, op any, before, after []cell, source *connect.Str
 	var key *connect.Struct
 	keyed := after
 	if before != nil {
-		envelope.Values[0] = e.decode(t, s.row, t.fields, before, exact.BeforeHeader)
+		envelope.Values[0] = e.decode(t, s.row, t.fields, before, cdc.BeforeHeader)
 	}
 	if after != nil {
-		envelope.Values[1] = e.decode(t, s.row, t.fields, after, exact.ValueHeader)
+		envelope.Values[1] = e.decode(t, s.row, t.fields, after, cdc.ValueHeader)
 	} else {
 		keyed = before
 	}
 	if keyed != nil && t.key != nil {
-		key = e.decode(t, s.key, t.key, keyed, exact.ValueHeader)
+		key = e.decode(t, s.key, t.key, keyed, cdc.ValueHeader)
 	}
 	if len(e.isNull) > 0 {
 		s = t.variant(e.isNull)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 )
 
 // moneyOID is that of a built-in type, and firstUserOID follows all of those.
@@ -52,10 +52,10 @@ func (o *options) keyForm(t *listed) uint32 {
 		types          []uint32
 	}{
 		{"decimal.handling.mode", "precise", []uint32{pgtype.NumericOID, moneyOID}},
-		{exact.MoneyDigits, "2", []uint32{moneyOID}},
-		{exact.TimeMode, "adaptive", []uint32{pgtype.DateOID, pgtype.TimeOID, pgtype.TimestampOID}},
+		{cdc.MoneyDigits, "2", []uint32{moneyOID}},
+		{cdc.TimeMode, "adaptive", []uint32{pgtype.DateOID, pgtype.TimeOID, pgtype.TimestampOID}},
 		{"interval.handling.mode", "numeric", []uint32{pgtype.IntervalOID}},
-		{exact.BinaryMode, "bytes", []uint32{pgtype.ByteaOID}},
+		{cdc.BinaryMode, "bytes", []uint32{pgtype.ByteaOID}},
 	} {
 		mayDepend := func(a attribute) bool {
 			mayBeDomain := a.Type >= firstUserOID && a.labels == nil

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/tests/servers"
 )
 
@@ -172,7 +172,7 @@ func (m *migrator) step() {
 			continue
 		}
 		id := event.After.ID
-		if event.Op == "u" && event.After.Long == exact.Unavailable {
+		if event.Op == "u" && event.After.Long == cdc.Unavailable {
 			if rows[id] == nil {
 				m.Fatalf("an update of %d in %s lacks a value, and the copy lacks the row", id, table)
 			}

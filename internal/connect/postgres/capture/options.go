@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -80,7 +80,7 @@ func newOptions(t *connect.Task) (*options, error) {
 		hasExactHeaders: c.Bool("exact.value.headers"),
 		isAllOptional:   c.Bool("optional.columns") || c.Text("optional.columns") == "" && c.Has("value.converter.schema.registry.url"),
 	}
-	o.unavailable = cmp.Or(c.Text("unavailable.value.placeholder"), exact.Unavailable)
+	o.unavailable = cmp.Or(c.Text("unavailable.value.placeholder"), cdc.Unavailable)
 	if digits, isHex := strings.CutPrefix(o.unavailable, "hex:"); isHex {
 		decoded, err := hex.DecodeString(digits)
 		if err != nil || !utf8.Valid(decoded) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -163,11 +163,11 @@ func (s *sink) findShape(ctx context.Context, d *destination, r *row) (*shape, e
 func (s *sink) addOldKey(ctx context.Context, d *destination, record *connect.Record) error {
 	before, _ := record.Value.Field("before")
 	old, after := row{op: opDelete, isEvent: true, isPartial: true}, s.row.fields[:s.row.keys]
-	if !exact.IsObject(before) || s.row.lacksValues || s.options.pickKey(&old, before, "value") != nil {
+	if !cdc.IsObject(before) || s.row.lacksValues || s.options.pickKey(&old, before, "value") != nil {
 		return nil
 	}
 	old.keys = len(old.fields)
-	s.options.readExact(&old, record, exact.BeforeHeader)
+	s.options.readExact(&old, record, cdc.BeforeHeader)
 	isSame := func(a, b field) bool { return reflect.DeepEqual(a.Value, b.Value) && bytes.Equal(a.exact, b.exact) }
 	if old.hasNullKey() || slices.EqualFunc(old.fields, after, isSame) {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -17,19 +17,19 @@ import (
 type modes struct{ decimals, times, binary, moneyDigits string }
 
 func modesOf(c connect.Config) modes {
-	return modes{c.Text("decimal.handling.mode"), c.Text(exact.TimeMode), c.Text(exact.BinaryMode), c.Text(exact.MoneyDigits)}
+	return modes{c.Text("decimal.handling.mode"), c.Text(cdc.TimeMode), c.Text(cdc.BinaryMode), c.Text(cdc.MoneyDigits)}
 }
 
 // in returns the modes of a record. Troupe's source names those that are not the default.
 func (m modes) in(record *connect.Record) modes {
 	for _, h := range record.Headers {
-		switch name, isMode := strings.CutPrefix(h.Key, exact.ModeHeader); {
+		switch name, isMode := strings.CutPrefix(h.Key, cdc.ModeHeader); {
 		case !isMode:
-		case name == exact.TimeMode:
+		case name == cdc.TimeMode:
 			m.times = string(h.Value)
-		case name == exact.BinaryMode:
+		case name == cdc.BinaryMode:
 			m.binary = string(h.Value)
-		case name == exact.MoneyDigits:
+		case name == cdc.MoneyDigits:
 			m.moneyDigits = string(h.Value)
 		}
 	}

@@ -4,15 +4,15 @@ import (
 	"context"
 	"slices"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // needsMove reports whether a delete is that of a key change whose create lacks long values. A row
 // that is moved in vain would stay if the create is skipped or routed to another table.
 func (s *sink) needsMove(record *connect.Record, later []connect.Record) bool {
-	if header(record, exact.NewKeyHeader) == nil {
+	if header(record, cdc.NewKeyHeader) == nil {
 		return false
 	}
 	if len(later) > 0 && later[0].From == record.From && later[0].Value.Value == nil {
@@ -20,7 +20,7 @@ func (s *sink) needsMove(record *connect.Record, later []connect.Record) bool {
 	}
 	if len(later) == 0 || later[0].From != record.From {
 		// Troupe's source reads those values again, and commits both records at once.
-		return !exact.IsOwnRun(header(record, exact.RunHeader))
+		return !cdc.IsOwnRun(header(record, cdc.RunHeader))
 	}
 	var create row
 	return hasNewKey(&later[0]) && later[0].Topic == record.Topic && s.options.readRow(&create, &later[0]) == nil && create.lacksValues
@@ -40,7 +40,7 @@ func (s *sink) addMove(ctx context.Context, d *destination, record *connect.Reco
 	if d.table == nil {
 		return nil
 	}
-	key, _ := convert.ParseJSON(header(record, exact.NewKeyHeader))
+	key, _ := convert.ParseJSON(header(record, cdc.NewKeyHeader))
 	from, to := s.row, row{isEvent: true}
 	from.op = opMove
 	from.isPartial = true

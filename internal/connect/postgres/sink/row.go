@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -87,7 +87,7 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	case r.event == "t":
 		r.op = opTruncate
 		return nil
-	case !isDelete && !exact.IsObject(value):
+	case !isDelete && !cdc.IsObject(value):
 		return errors.New("the value is no struct or JSON object: check value.converter, or wrap it with the transform HoistField")
 	}
 	if err := o.readKey(r, record, value); err != nil {
@@ -96,9 +96,9 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	if err := o.chooseOperation(r); err != nil {
 		return err
 	}
-	prefix := exact.BeforeHeader
+	prefix := cdc.BeforeHeader
 	if !isDelete {
-		prefix = exact.ValueHeader
+		prefix = cdc.ValueHeader
 		o.readValue(r, record, value)
 		r.isPlain = !r.isEvent && isPlainJSON(record) && !isFlattened(record)
 	}
@@ -119,7 +119,7 @@ func (o *options) readExact(r *row, record *connect.Record, prefix string) {
 }
 
 func (o *options) readUnits(r *row, record *connect.Record) {
-	o.eachHeader(r, record, exact.UnitHeader, func(f *field, unit []byte) { f.Data = exact.WithUnit(f.Data, string(unit)) })
+	o.eachHeader(r, record, cdc.UnitHeader, func(f *field, unit []byte) { f.Data = cdc.WithUnit(f.Data, string(unit)) })
 }
 
 // eachHeader calls a function for each header whose key is a prefix and the name of a field.
@@ -140,7 +140,7 @@ func (r *row) hasNullKey() bool {
 // isPlainJSON reports whether only its shape can make a record a change event. Any sender of a
 // webhook chooses that.
 func isPlainJSON(record *connect.Record) bool {
-	return record.Value.Schema == nil && !exact.HasCaptureHeaders(record)
+	return record.Value.Schema == nil && !cdc.HasCaptureHeaders(record)
 }
 
 // hasOwnFields reports whether an object has a field that no envelope has, and that would be lost.
@@ -158,7 +158,7 @@ func lacksSource(record *connect.Record) bool {
 	}
 	before, _ := record.Value.Field("before")
 	after, _ := record.Value.Field("after")
-	return (exact.IsObject(before) || exact.IsObject(after)) && (!hasOwnFields(record.Value) || strings.HasSuffix(logicalName(record.Value.Schema), ".Envelope"))
+	return (cdc.IsObject(before) || cdc.IsObject(after)) && (!hasOwnFields(record.Value) || strings.HasSuffix(logicalName(record.Value.Schema), ".Envelope"))
 }
 
 // openEnvelope returns the row of a change event, or else the value itself.
@@ -172,7 +172,7 @@ func (o *options) openEnvelope(r *row, record *connect.Record) connect.Data {
 	source, _ := value.Field("source")
 	after, hasAfter := value.Field("after")
 	before, hasBefore := value.Field("before")
-	if !exact.IsObject(source) || !hasAfter && !hasBefore && textField(source, "connector") == "" {
+	if !cdc.IsObject(source) || !hasAfter && !hasBefore && textField(source, "connector") == "" {
 		return value
 	}
 	r.isEvent = true
@@ -199,7 +199,7 @@ func (o *options) readKey(r *row, record *connect.Record, value connect.Data) (e
 	case o.keyMode == "" && !r.isEvent && !r.isTombstone && o.insertMode != "upsert" && o.insertMode != "update":
 	case record.Key.Value == nil:
 		err = errors.New("the record has no key: set pk.mode to record_value, and pk.fields")
-	case exact.IsObject(record.Key):
+	case cdc.IsObject(record.Key):
 		err = o.pickKey(r, record.Key, "key")
 	case len(o.keyFields) == 1:
 		r.fields = append(r.fields, field{name: o.fold(o.keyFields[0]), Data: record.Key})
@@ -267,7 +267,7 @@ func (o *options) readValue(r *row, record *connect.Record, value connect.Data) 
 	})
 	if r.lacksValues && r.op == opUpsert {
 		r.op = opPatch
-		if header(record, exact.SupersededHeader) != nil { // a later record brings a missing row
+		if header(record, cdc.SupersededHeader) != nil { // a later record brings a missing row
 			r.op = opUpdate
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -39,10 +39,10 @@ func settings() []connect.Setting {
 			Doc: "With false, names are turned into lower case. That is the default of Debezium's class."},
 		{Name: "decimal.handling.mode", Choices: []string{"precise", "string", "double"},
 			Doc: "The source's setting, for change events without schemas."},
-		{Name: exact.TimeMode, Choices: []string{"adaptive", "adaptive_time_microseconds", "connect", "microseconds", "nanoseconds", "isostring"},
+		{Name: cdc.TimeMode, Choices: []string{"adaptive", "adaptive_time_microseconds", "connect", "microseconds", "nanoseconds", "isostring"},
 			Doc: "The source's setting, for change events without schemas."},
-		{Name: exact.BinaryMode, Choices: []string{"bytes", "base64", "base64-url-safe", "hex"}, Doc: "The source's setting, for change events."},
-		{Name: exact.MoneyDigits, Kind: connect.Integer, Max: 18, Doc: "The source's setting, for change events without schemas."},
+		{Name: cdc.BinaryMode, Choices: []string{"bytes", "base64", "base64-url-safe", "hex"}, Doc: "The source's setting, for change events."},
+		{Name: cdc.MoneyDigits, Kind: connect.Integer, Max: 18, Doc: "The source's setting, for change events without schemas."},
 		{Name: "session.replication.role", Default: "origin", Choices: []string{"origin", "replica"},
 			Doc: "With replica, foreign keys, deferrable constraints, triggers and rules are off, as in PostgreSQL's logical replication."},
 		{Name: "offsets.table.name", Default: postgres.OffsetsTable, Doc: "TABLE or SCHEMA.TABLE for the offsets."},

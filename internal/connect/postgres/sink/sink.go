@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -53,7 +53,7 @@ type sink struct {
 	rejectCommitted time.Time
 	// counts are the facts of the task's status.
 	counts  map[string]int64
-	inexact exact.Inexact
+	inexact cdc.Inexact
 }
 
 type batch struct {

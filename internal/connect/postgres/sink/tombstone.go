@@ -3,7 +3,7 @@ package sink
 import (
 	"slices"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -26,8 +26,8 @@ func (o *options) appliesTombstone(record *connect.Record) bool {
 }
 
 func tombstoneOrigin(record *connect.Record) origin {
-	source := func(name string) string { return string(header(record, exact.SourceHeader+name)) }
-	return origin{record.Topic, source("schema"), source("table"), source("db"), string(header(record, exact.PrefixHeader))}
+	source := func(name string) string { return string(header(record, cdc.SourceHeader+name)) }
+	return origin{record.Topic, source("schema"), source("table"), source("db"), string(header(record, cdc.PrefixHeader))}
 }
 
 // skip counts a record that the settings leave out.

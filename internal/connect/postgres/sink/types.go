@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -58,7 +58,7 @@ func schemaType(s *connect.Schema) string {
 		"jsonb inet cidr macaddr macaddr8 int4range int8range numrange tsrange tstzrange daterange numeric"), source) {
 		return source
 	}
-	if logicalType(s.Name) == "timestamp" && s.Parameters[exact.UTCParameter] == "true" {
+	if logicalType(s.Name) == "timestamp" && s.Parameters[cdc.UTCParameter] == "true" {
 		return "timestamptz"
 	}
 	if name := logicalType(s.Name); name != "" {

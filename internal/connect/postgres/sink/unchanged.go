@@ -7,16 +7,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/exact"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // isUnchanged reports whether a field of a row stands for a value that the record lacks.
 func (r *row) isUnchanged(record *connect.Record, name string, value any) bool {
-	if hasHeader(record, exact.UnchangedHeader, name) {
+	if hasHeader(record, cdc.UnchangedHeader, name) {
 		return true
 	}
-	if !exact.IsPlaceholder(value) || hasHeader(record, exact.ValueHeader, name) {
+	if !cdc.IsPlaceholder(value) || hasHeader(record, cdc.ValueHeader, name) {
 		return false
 	}
 	if r.isEvent {
@@ -32,7 +32,7 @@ func (r *row) checkNested(record *connect.Record) error {
 		return nil
 	}
 	for _, f := range r.fields[r.keys:] {
-		if hasPlaceholder(f.Data) && !exact.IsPlaceholder(f.Value) && isFlattened(record) {
+		if hasPlaceholder(f.Data) && !cdc.IsPlaceholder(f.Value) && isFlattened(record) {
 			return fmt.Errorf("the field %q has a placeholder for an unchanged long value: give the source's table REPLICA IDENTITY FULL", f.name)
 		}
 	}
@@ -41,9 +41,9 @@ func (r *row) checkNested(record *connect.Record) error {
 
 // hasPlaceholder reports whether an object has one at any depth.
 func hasPlaceholder(d connect.Data) (has bool) {
-	if exact.IsObject(d) {
+	if cdc.IsObject(d) {
 		eachField(d, func(_ string, inner connect.Data) {
-			has = has || exact.IsPlaceholder(inner.Value) || hasPlaceholder(inner)
+			has = has || cdc.IsPlaceholder(inner.Value) || hasPlaceholder(inner)
 		})
 	}
 	return has
@@ -57,16 +57,16 @@ func hasHeader(record *connect.Record, prefix, name string) bool {
 }
 
 // hasNewKey reports whether a record is the create of a key change.
-func hasNewKey(record *connect.Record) bool { return header(record, exact.OldKeyHeader) != nil }
+func hasNewKey(record *connect.Record) bool { return header(record, cdc.OldKeyHeader) != nil }
 
 // isGone reports whether a record lacks values that the source has lost too.
-func isGone(record *connect.Record) bool { return header(record, exact.GoneHeader) != nil }
+func isGone(record *connect.Record) bool { return header(record, cdc.GoneHeader) != nil }
 
 // isFlattened reports whether a record shows that it was made from a change event.
 func isFlattened(record *connect.Record) bool {
 	_, hasOp := record.Value.Field("__op")
 	_, hasDeleted := record.Value.Field("__deleted")
-	return hasOp || hasDeleted || strings.HasSuffix(logicalName(record.Value.Schema), ".Value") || exact.HasCaptureHeaders(record)
+	return hasOp || hasDeleted || strings.HasSuffix(logicalName(record.Value.Schema), ".Value") || cdc.HasCaptureHeaders(record)
 }
 
 // standIn returns the literal for a NOT NULL column whose value is unknown, or "" if there is none.
@@ -75,11 +75,11 @@ func (c *column) standIn() string {
 	case c.isArray:
 		return "'{}'"
 	case c.kind == "json", c.kind == "jsonb":
-		return `'"` + exact.Unavailable + `"'`
+		return `'"` + cdc.Unavailable + `"'`
 	case c.kind == "hstore":
 		return "''"
 	case slices.Contains([]string{"text", "varchar", "bpchar", "citext", "bytea", "xml", "tsvector"}, c.kind):
-		return "'" + exact.Unavailable + "'"
+		return "'" + cdc.Unavailable + "'"
 	}
 	return ""
 }
@@ -97,7 +97,7 @@ func (s *sink) markInserted(record *connect.Record, sh *shape, r *row) {
 		if c == nil {
 			continue
 		}
-		if literal := c.standIn(); strings.Contains(literal, exact.Unavailable) || literal != "" && c.isRequired {
+		if literal := c.standIn(); strings.Contains(literal, cdc.Unavailable) || literal != "" && c.isRequired {
 			f.exact = []byte(strings.Trim(literal, "'"))
 		}
 	}

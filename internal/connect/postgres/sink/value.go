@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/exact"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -273,7 +273,7 @@ func appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
 			return nil, errors.New("the object is no decimal")
 		}
 		return append(dst, convert.DecimalText(unscaled, int(n))...), nil
-	case c.kind == "hstore" && exact.IsObject(d):
+	case c.kind == "hstore" && cdc.IsObject(d):
 		return appendHstore(dst, d)
 	}
 	return convert.AppendReadableJSON(dst, d)

@@ -1,6 +1,6 @@
-// Package exact has the headers and placeholders for what a change event's fields cannot hold. It
+// Package cdc has the headers and placeholders for what a change event's fields cannot hold. It
 // imports no driver, so every pipeline and sink can use it.
-package exact
+package cdc
 
 // Unavailable stands for a long value that an update has left unchanged, which PostgreSQL does not
 // send. A string has this text, and bytes other than a decimal have its bytes. A column of any
