@@ -1,163 +1,164 @@
 package cdc
 
 import (
-	"reflect"
+	"crypto/rand"
+	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// Original has what a record's headers refer to, as it was before the transforms. It has copies of
-// the columns, so it also notices a transform that changes them in place.
-type Original struct {
-	key, value connect.Data
-	isEvent    bool
-	// columns has one for each header with a column's name, and one for each column of the key if a
-	// header has another key.
-	columns []originalColumn
+// Image is one of the two rows of an event: [After] or [Before].
+type Image string
+
+// The name of a column follows each of these prefixes.
+const (
+	// After and Before have the database's text of a value in that row that its field cannot hold,
+	// such as a decimal NaN or an array of two dimensions. The field is null or an approximation.
+	After, Before = "__troupe.value.", "__troupe.before."
+	// unchangedHeader names a column whose field in "after" is not its value, which is unchanged.
+	unchangedHeader = "__troupe.unchanged."
+	// unitHeader has the unit of a time, or the scale of a decimal, that has lost its schema.
+	unitHeader = "__troupe.unit."
+)
+
+// The source's settings that a value without its schema does not show. Each follows modeHeader, in
+// a record whose source has another value than the default.
+const (
+	modeHeader = "__troupe.mode."
+
+	TimeMode    = "time.precision.mode"
+	BinaryMode  = "binary.handling.mode"
+	MoneyDigits = "money.fraction.digits"
+)
+
+const (
+	// These have the other key, as JSON without a schema, if an update has changed the key.
+	newKeyHeader = "__debezium.newkey" // of the delete and its tombstone
+	oldKeyHeader = "__debezium.oldkey" // of the create
+
+	// These mark an update in a compacted topic whose unchanged long values could not be read again.
+	goneHeader       = "__troupe.gone"
+	supersededHeader = "__troupe.superseded"
+
+	// These give a tombstone in a compacted topic the source of its delete event.
+	dbHeader, schemaHeader, tableHeader = "__troupe.source.db", "__troupe.source.schema", "__troupe.source.table"
+
+	contextHeader = "__debezium.context."
+	nameHeader    = contextHeader + "connectorLogicalName"
+	// runHeader has a UUID for each start of a source. That of Troupe's source has the version 8,
+	// which RFC 9562 leaves to vendors.
+	runHeader = contextHeader + "runId"
+)
+
+// IsCaptured reports whether a record has a header of Debezium's or Troupe's source.
+func IsCaptured(headers []connect.Header) bool { return hasPrefix(headers, "__debezium.") }
+
+func hasPrefix(headers []connect.Header, prefix string) bool {
+	return slices.ContainsFunc(headers, func(h connect.Header) bool { return strings.HasPrefix(h.Key, prefix) })
 }
 
-type originalColumn struct {
-	// header is empty for a column of the key.
-	header, name string
-	// inKey, inRow and inBefore are its JSON in these places, or empty if it is not there.
-	inKey, inRow, inBefore string
-}
-
-// NewOriginal returns nil unless a header of the record has the value or the name of a column.
-func NewOriginal(r *connect.Record) *Original {
-	var columns []originalColumn
-	for _, h := range r.Headers {
-		if _, name, ok := cutHeader(h.Key); ok {
-			columns = append(columns, originalColumn{header: h.Key, name: name})
-		} else if isKeyHeader(h.Key) {
-			key, _ := convert.ParseJSON(h.Value)
-			for _, name := range fieldNames(connect.Data{Value: key}) {
-				columns = append(columns, originalColumn{name: name})
-			}
-		}
-	}
-	if columns == nil {
-		return nil
-	}
-	row, before, isEvent := rowsOf(r.Value)
-	for i := range columns {
-		c := &columns[i]
-		c.inKey = fieldJSON(r.Key, c.name)
-		c.inRow = fieldJSON(row, c.name)
-		c.inBefore = fieldJSON(before, c.name)
-	}
-	return &Original{r.Key, r.Value, isEvent, columns}
-}
-
-// Scrub takes the values of all columns out of the headers that transforms have changed, renamed or
-// removed. A column that cannot be found again counts as removed.
-func (o *Original) Scrub(r *connect.Record) {
-	for _, c := range o.columns {
-		switch {
-		case o.keeps(c, r):
-		case c.header == "":
-			emptyKeyHeaders(r)
-		default:
-			dropHeaders(r, c.header)
-		}
-	}
-}
-
-func (o *Original) keeps(c originalColumn, r *connect.Record) bool {
-	if c.inKey == "" && c.inRow == "" && c.inBefore == "" {
-		// A key or value without fields, such as a text, can have the column.
-		isOpaque := fieldNames(o.value) == nil && (o.value.Value != nil || fieldNames(o.key) == nil)
-		return isOpaque && reflect.DeepEqual(o.key.Value, r.Key.Value) && reflect.DeepEqual(o.value.Value, r.Value.Value)
-	}
-	row, before, isEvent := rowsOf(r.Value)
-	prefix, _, _ := cutHeader(c.header)
-	wasInRow, inRow, inKey := c.inRow, fieldJSON(row, c.name), fieldJSON(r.Key, c.name)
-	switch {
-	case prefix == UnchangedHeader: // it has no value, and keeps the placeholder out of copies
-		return inRow != ""
-	case prefix == BeforeHeader && o.isEvent && isEvent:
-		wasInRow = c.inBefore
-		inRow = fieldJSON(before, c.name)
-	case prefix == BeforeHeader && inRow == "null" && c.inBefore != "null" && o.isEvent:
-		return false // a mask leaves the new row's null alone, so it would go unnoticed
-	}
-	if c.inKey != "" && r.Key.Value != nil && fieldNames(r.Key) == nil && len(fieldNames(o.key)) == 1 {
-		inKey = toJSON(r.Key.Value) // as after ExtractField
-	}
-	if c.inKey == "" && inKey == wasInRow { // as after ValueToKey
-		c.inKey = inKey
-	}
-	return (inKey != "" || inRow != "") && (inKey == "" || inKey == c.inKey) && (inRow == "" || inRow == wasInRow)
-}
-
-// HideColumn takes a column's values out of the headers. A mask needs it where its result equals
-// the field, as with null.
-func HideColumn(r *connect.Record, name string) {
-	dropHeaders(r, ValueHeader+name, BeforeHeader+name)
-	if _, isKey := r.Key.Field(name); isKey {
-		emptyKeyHeaders(r)
-	}
-}
-
-func dropHeaders(r *connect.Record, keys ...string) {
-	isNamed := func(h connect.Header) bool { return slices.Contains(keys, h.Key) }
-	if slices.ContainsFunc(r.Headers, isNamed) {
-		r.Headers = slices.DeleteFunc(slices.Clone(r.Headers), isNamed)
-	}
-}
-
-// emptyKeyHeaders keeps the headers themselves, since they mark the change of a key.
-func emptyKeyHeaders(r *connect.Record) {
-	for i, h := range r.Headers {
-		if isKeyHeader(h.Key) {
-			r.Headers = slices.Clone(r.Headers)
-			r.Headers[i].Value = []byte("{}")
+// each visits the headers with a prefix, and passes the rest of their keys.
+func (c *Change) each(prefix string, visit func(name string, value []byte)) {
+	for _, h := range c.headers {
+		if name, ok := strings.CutPrefix(h.Key, prefix); ok {
+			visit(name, h.Value)
 		}
 	}
 }
 
-func isKeyHeader(key string) bool { return key == NewKeyHeader || key == OldKeyHeader }
-
-// cutHeader splits the key of a header that names a column.
-func cutHeader(key string) (prefix, column string, ok bool) {
-	for _, prefix := range [...]string{ValueHeader, BeforeHeader, UnchangedHeader, UnitHeader} {
-		if column, ok := strings.CutPrefix(key, prefix); ok {
-			return prefix, column, true
-		}
-	}
-	return "", "", false
+func (c *Change) has(prefix, name string) (has bool) {
+	c.each(prefix, func(other string, _ []byte) { has = has || other == name })
+	return has
 }
 
-func fieldNames(d connect.Data) (names []string) {
-	switch v := d.Value.(type) {
-	case *connect.Struct:
-		for _, f := range v.Schema.Fields {
-			names = append(names, f.Name)
-		}
-	case connect.Map:
-		for _, e := range v {
-			name, _ := e.Key.(string)
-			names = append(names, name)
-		}
+func (c *Change) header(key string) []byte {
+	if i := slices.IndexFunc(c.headers, func(h connect.Header) bool { return h.Key == key }); i >= 0 {
+		return c.headers[i].Value
 	}
-	return names
+	return nil
 }
 
-func fieldJSON(d connect.Data, name string) string {
-	if field, has := d.Field(name); has {
-		return toJSON(field.Value)
-	}
-	return ""
+// EachExact visits the database's own texts of a row's values, which a sink prefers to the fields.
+func (c *Change) EachExact(of Image, visit func(column string, text []byte)) {
+	c.each(string(of), visit)
 }
 
-// toJSON returns "" for a value that has none, so that it counts as missing.
-func toJSON(value any) string {
-	text, err := convert.AppendJSON(nil, connect.Data{Value: value})
-	if err != nil {
-		return ""
+// EachUnit visits the units of columns, for [WithUnit].
+func (c *Change) EachUnit(visit func(column string, unit []byte)) { c.each(unitHeader, visit) }
+
+// Mode returns a setting of the source such as [TimeMode], or usual if the record does not name it.
+func (c *Change) Mode(setting, usual string) string {
+	c.each(modeHeader, func(name string, value []byte) {
+		if name == setting {
+			usual = string(value)
+		}
+	})
+	return usual
+}
+
+// NewKey returns JSON in the delete of a key change, and nil in other records.
+func (c *Change) NewKey() []byte { return c.header(newKeyHeader) }
+
+// OldKey returns JSON in the create of a key change, and nil in other records.
+func (c *Change) OldKey() []byte { return c.header(oldKeyHeader) }
+
+// IsSuperseded reports whether a later update or create of the key brings the unchanged values.
+func (c *Change) IsSuperseded() bool { return c.has(supersededHeader, "") }
+
+// IsOwn reports whether the record is from Troupe's source.
+func (c *Change) IsOwn() bool {
+	const version = len("xxxxxxxx-xxxx-")
+	id := c.header(runHeader)
+	return len(id) > version && id[version] == '8'
+}
+
+// Marks are the headers that a source gives an event. Each key occurs once.
+type Marks []connect.Header
+
+// NewRun returns the marks of all events from one start of a source for a kind of database.
+func NewRun(database, name string, settings connect.Config) (m Marks) {
+	for _, mode := range [][2]string{{TimeMode, "adaptive"}, {BinaryMode, "bytes"}, {MoneyDigits, "2"}} {
+		if value := settings.Text(mode[0]); value != mode[1] {
+			m.add(modeHeader+mode[0], value)
+		}
 	}
-	return string(text)
+	var id [16]byte
+	rand.Read(id[:])
+	m.add(nameHeader, name)
+	m.add(contextHeader+"taskId", "0")
+	m.add(contextHeader+"connectorName", database)
+	m.add(runHeader, fmt.Sprintf("%x-%x-8%03x-8%03x-%x", id[:4], id[4:6], id[6], id[8], id[10:]))
+	return slices.Clip(m)
+}
+
+func (m *Marks) add(key, value string) {
+	if !slices.ContainsFunc(*m, func(h connect.Header) bool { return h.Key == key }) {
+		*m = append(*m, connect.Header{Key: key, Value: []byte(value)})
+	}
+}
+
+// Exact adds the database's text of a value that its field cannot hold, or that is a placeholder.
+func (m *Marks) Exact(of Image, column, text string) { m.add(string(of)+column, text) }
+
+// Unchanged marks a column whose value the event lacks.
+func (m *Marks) Unchanged(column string) { m.add(unchangedHeader+column, Unavailable) }
+
+// NewKey marks the delete of a key change.
+func (m *Marks) NewKey(json string) { m.add(newKeyHeader, json) }
+
+// OldKey marks the create of a key change.
+func (m *Marks) OldKey(json string) { m.add(oldKeyHeader, json) }
+
+// Gone marks an update whose row or column was gone, or had another type, when it was read again.
+func (m *Marks) Gone() { m.add(goneHeader, "true") }
+
+// Superseded marks an update whose row had changed once more when it was read again.
+func (m *Marks) Superseded() { m.add(supersededHeader, "true") }
+
+// WithTable returns a copy of a tombstone's headers that also names its table.
+func WithTable(headers []connect.Header, db, schema, table string) []connect.Header {
+	return slices.Concat(headers, []connect.Header{
+		{Key: dbHeader, Value: []byte(db)}, {Key: schemaHeader, Value: []byte(schema)}, {Key: tableHeader, Value: []byte(table)}})
 }

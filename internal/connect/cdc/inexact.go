@@ -20,24 +20,24 @@ func (x *Inexact) Note(t *connect.Task, r *connect.Record) {
 	if r.Value.Value == nil || len(r.Headers) == 0 {
 		return
 	}
-	latest, before, _ := rowsOf(r.Value)
+	c := Parse(r)
 	for _, h := range r.Headers {
 		prefix, column, ok := cutHeader(h.Key)
-		if !ok || prefix == UnitHeader || !x.isNew(r, column) {
+		if !ok || prefix == unitHeader || !x.isNew(r, column) {
 			continue
 		}
-		row := latest
-		if prefix == BeforeHeader && before.Value != nil {
-			row = before
+		row := c.Row
+		if prefix == Before && c.hasRows && c.Before.Value != nil {
+			row = c.Before
 		}
 		field, has := row.Field(column)
-		if !has && fieldNames(r.Value) != nil || prefix != UnchangedHeader && IsPlaceholder(field.Value) {
+		if !has && fieldNames(r.Value) != nil || prefix != unchangedHeader && IsPlaceholder(field.Value) {
 			continue // the column is not written, or it has a real value that equals a placeholder
 		}
 		x.report(t, r, column, inexactCause(prefix, string(h.Value), field.Value == nil && has))
 	}
-	if HasCaptureHeaders(r) {
-		for _, column := range placeholdersOf(r, latest) {
+	if IsCaptured(r.Headers) {
+		for _, column := range c.placeholders() {
 			x.NoteUnchanged(t, r, column)
 		}
 	}
@@ -46,7 +46,7 @@ func (x *Inexact) Note(t *connect.Task, r *connect.Record) {
 // NoteUnchanged reports a column that is written without its unchanged long value.
 func (x *Inexact) NoteUnchanged(t *connect.Task, r *connect.Record, column string) {
 	if x.isNew(r, column) {
-		x.report(t, r, column, inexactCause(UnchangedHeader, "", false))
+		x.report(t, r, column, inexactCause(unchangedHeader, "", false))
 	}
 }
 
@@ -79,7 +79,7 @@ func inexactCause(prefix, value string, isNull bool) string {
 	isArray, lower := strings.HasPrefix(value, "{"), strings.ToLower(value)
 	isSpecial := strings.Contains(lower, "nan") || strings.Contains(lower, "infinity")
 	switch {
-	case prefix == UnchangedHeader:
+	case prefix == unchangedHeader:
 		return "an unchanged long value is a placeholder"
 	case strings.HasPrefix(value, "{{"), strings.HasPrefix(value, "[") && strings.Contains(value, "]={"):
 		return "an array loses its dimensions and bounds"

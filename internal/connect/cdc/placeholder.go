@@ -6,6 +6,11 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
+// Unavailable stands for a long value that an update has left unchanged, which PostgreSQL does not
+// send. A string has this text, and bytes other than a decimal have its bytes. A column of any
+// other type is named by a header.
+const Unavailable = "__debezium_unavailable_value"
+
 // Further forms in which Debezium writes [Unavailable].
 const (
 	unavailableBase64 = "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="
@@ -15,7 +20,7 @@ const (
 )
 
 // IsPlaceholder reports whether a value is a form of [Unavailable]. A real one that is has a
-// [ValueHeader].
+// header with its text.
 func IsPlaceholder(value any) bool {
 	switch v := value.(type) {
 	case string:

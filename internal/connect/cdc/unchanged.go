@@ -9,53 +9,53 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// NeedsEarlier reports whether a record lacks long values that no later one is known to bring.
-func NeedsEarlier(r *connect.Record) bool {
-	if hasHeaderBelow(r, SupersededHeader) {
+// IsUnchanged reports whether a field of the row stands for a value that the record lacks.
+func (c *Change) IsUnchanged(column string, value any) bool {
+	switch {
+	case c.has(unchangedHeader, column):
+		return true
+	case !c.isPlaceholder(column, value):
 		return false
+	case c.IsEvent:
+		return c.Op == Update || c.Op == Create && c.OldKey() != nil
 	}
-	row, _, _ := rowsOf(r.Value)
-	return hasHeaderBelow(r, UnchangedHeader) || placeholdersOf(r, row) != nil
+	return c.IsFlattened()
 }
 
-// placeholdersOf returns the fields of a record's row that have one in the place of their value.
-func placeholdersOf(r *connect.Record, row connect.Data) (names []string) {
-	visit := func(name string, value any) {
-		if IsPlaceholder(value) && !slices.ContainsFunc(r.Headers, func(h connect.Header) bool { return h.Key == ValueHeader+name }) {
+// NeedsEarlier reports whether the record lacks long values that no later one is known to bring.
+func (c *Change) NeedsEarlier() bool {
+	return !c.IsSuperseded() && (hasPrefix(c.headers, unchangedHeader) || c.placeholders() != nil)
+}
+
+// isPlaceholder is false for a real value that equals one.
+func (c *Change) isPlaceholder(column string, value any) bool {
+	return IsPlaceholder(value) && !c.has(After, column)
+}
+
+// placeholders returns the fields of the row that have one in the place of their value.
+func (c *Change) placeholders() (names []string) {
+	EachField(c.Row, func(name string, d connect.Data) {
+		if c.isPlaceholder(name, d.Value) {
 			names = append(names, name)
 		}
-	}
-	switch v := row.Value.(type) {
-	case *connect.Struct:
-		for i, f := range v.Schema.Fields {
-			visit(f.Name, v.Values[i])
-		}
-	case connect.Map:
-		for _, e := range v {
-			name, _ := e.Key.(string)
-			visit(name, e.Value)
-		}
-	}
+	})
 	return names
 }
 
 // MoveUnchanged has the marks of unchanged values follow the fields of a row that is edited. to
 // returns a field's new name, or "" if it is removed.
 func MoveUnchanged(r *connect.Record, row connect.Data, to func(name string) string) {
-	if !hasHeaderBelow(r, UnchangedHeader) {
+	if !hasPrefix(r.Headers, unchangedHeader) || parseValue(row).hasRows { // an envelope's fields are no columns
 		return
-	}
-	if _, _, isEvent := rowsOf(row); isEvent {
-		return // its fields are no columns
 	}
 	var moved []connect.Header
 	for _, h := range r.Headers {
-		name, isMark := strings.CutPrefix(h.Key, UnchangedHeader)
+		name, isMark := strings.CutPrefix(h.Key, unchangedHeader)
 		if _, has := row.Field(name); isMark && has {
 			if to(name) == "" {
 				continue
 			}
-			h.Key = UnchangedHeader + to(name)
+			h.Key = unchangedHeader + to(name)
 		}
 		moved = append(moved, h)
 	}
@@ -65,22 +65,18 @@ func MoveUnchanged(r *connect.Record, row connect.Data, to func(name string) str
 // CheckUnchanged returns an error if a transform has moved the field of an unchanged value away
 // from its mark. A sink would write the field's null over the value.
 func (o *Original) CheckUnchanged(r *connect.Record) error {
-	row, _, _ := rowsOf(r.Value)
-	oldRow, _, _ := rowsOf(o.value)
-	isMarked := func(name string) bool {
-		return slices.ContainsFunc(r.Headers, func(h connect.Header) bool { return h.Key == UnchangedHeader+name })
-	}
+	now := Parse(r)
+	isMarked := func(name string) bool { return now.has(unchangedHeader, name) }
 	for _, c := range o.columns {
-		if c.header != UnchangedHeader+c.name || !isMarked(c.name) || fieldJSON(row, c.name) != "" {
+		if c.header != unchangedHeader+c.name || !isMarked(c.name) || fieldJSON(now.Row, c.name) != "" {
 			continue
 		}
 		isMoved := r.Value.Value == nil && c.inRow == "null" // its null has become a tombstone
-		for _, name := range fieldNames(row) {
-			field, _ := row.Field(name)
-			if _, isOld := oldRow.Field(name); !isOld && !isMarked(name) && !IsPlaceholder(field.Value) {
+		EachField(now.Row, func(name string, field connect.Data) {
+			if _, isOld := o.old.Row.Field(name); !isOld && !isMarked(name) && !IsPlaceholder(field.Value) {
 				isMoved = isMoved || toJSON(field.Value) == c.inRow || hasBelow(field, c.name)
 			}
-		}
+		})
 		if isMoved {
 			return fmt.Errorf("the long value of %s is unchanged and not in the record, and a transform has moved its field: "+
 				"rename it with ReplaceField, or give the table REPLICA IDENTITY FULL", c.name)
@@ -91,7 +87,7 @@ func (o *Original) CheckUnchanged(r *connect.Record) error {
 
 // hasBelow reports whether an object has a field at any depth, other than in a whole change event.
 func hasBelow(d connect.Data, name string) bool {
-	return !IsEnvelope(d) && slices.ContainsFunc(fieldNames(d), func(other string) bool {
+	return !parseValue(d).isWhole && slices.ContainsFunc(fieldNames(d), func(other string) bool {
 		field, _ := d.Field(other)
 		return other == name || hasBelow(field, name)
 	})
@@ -105,7 +101,7 @@ func FollowScrubbed(r *connect.Record) {
 		if !ok {
 			continue
 		}
-		row, _, _ := rowsOf(r.Value)
+		row := Parse(r).Row
 		if row.Value == nil {
 			row = r.Key
 		}

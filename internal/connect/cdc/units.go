@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// A unit is the value of a [UnitHeader]: the name of a logical time, or scalePrefix and the scale
+// A unit is the value of a unitHeader: the name of a logical time, or scalePrefix and the scale
 // of a decimal. That of an array ends in arraySuffix.
 const scalePrefix, arraySuffix = "scale=", "[]"
 
@@ -34,7 +34,7 @@ func isTimeName(name string) bool {
 // AddUnits adds the units of a captured record's key, and with ofValue those of its row. A column
 // that has different ones in both gets none.
 func AddUnits(r *connect.Record, ofValue bool) {
-	if !HasCaptureHeaders(r) {
+	if !IsCaptured(r.Headers) {
 		return
 	}
 	r.Headers = slices.Clip(r.Headers)
@@ -48,11 +48,11 @@ func AddUnits(r *connect.Record, ofValue bool) {
 				continue
 			}
 			if twin, isShared := other.Field(f.Name); !isShared || addsShared && unitOf(twin.Schema) == unit {
-				r.Headers = append(r.Headers, connect.Header{Key: UnitHeader + f.Name, Value: []byte(unit)})
+				r.Headers = append(r.Headers, connect.Header{Key: unitHeader + f.Name, Value: []byte(unit)})
 			}
 		}
 	}
-	row, _, _ := rowsOf(r.Value)
+	row := Parse(r).Row
 	add(r.Key, row, true)
 	if ofValue {
 		add(row, r.Key, false)
@@ -60,17 +60,17 @@ func AddUnits(r *connect.Record, ofValue bool) {
 }
 
 // Unit returns that of a column, or "".
-func Unit(r *connect.Record, column string) string {
-	for _, h := range r.Headers {
-		if name, isUnit := strings.CutPrefix(h.Key, UnitHeader); isUnit && name == column {
-			return string(h.Value)
+func (c *Change) Unit(column string) (unit string) {
+	c.EachUnit(func(name string, value []byte) {
+		if name == column && unit == "" {
+			unit = string(value)
 		}
-	}
-	return ""
+	})
+	return unit
 }
 
 // DropUnit removes that of a column.
-func DropUnit(r *connect.Record, column string) { dropHeaders(r, UnitHeader+column) }
+func DropUnit(r *connect.Record, column string) { dropHeaders(r, unitHeader+column) }
 
 // WithUnit gives a value without a schema that of a unit. Any other value stays as it is, as does
 // one that does not fit the unit.

@@ -13,7 +13,7 @@ func TestInexactColumnsAreReported(t *testing.T) {
 	records := jsonRecords(row, row)
 	for i := range records {
 		for _, h := range [][2]string{{"n", "NaN"}, {"a", "{{a},{b}}"}, {"real", cdc.Unavailable}, {"absent", "NaN"}} {
-			records[i].Headers = append(records[i].Headers, connect.Header{Key: cdc.ValueHeader + h[0], Value: []byte(h[1])})
+			records[i].Headers = append(records[i].Headers, connect.Header{Key: "__troupe.value." + h[0], Value: []byte(h[1])})
 		}
 	}
 	b.run(records, "format.class=parquet")
@@ -31,7 +31,7 @@ func TestParquetNamesTheRangeOfTimes(t *testing.T) {
 func TestThePlaceholderOfATextIsReported(t *testing.T) {
 	b := newBench(t)
 	records := jsonRecords(`{"body":"` + cdc.Unavailable + `"}`)
-	records[0].Headers = []connect.Header{{Key: cdc.PrefixHeader}}
+	records[0].Headers = []connect.Header{{Key: "__debezium.context.connectorLogicalName"}}
 	b.run(records)
 	equal(t, b.status["inexact columns"], "1 column: orders body (an unchanged long value is a placeholder)")
 }

@@ -34,14 +34,15 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 	case "Record":
 		return r.Time, nil
 	}
+	change := cdc.Parse(r)
 	field, _ := fieldAt(r.Value, p.timeField)
-	if field.Value == nil && isRemoval(r.Value) {
+	if field.Value == nil && change.HasNoNewRow() {
 		field, _ = fieldAt(r.Value, "before."+strings.TrimPrefix(p.timeField, "after."))
 		if field.Value == nil {
 			return r.Time, nil
 		}
 	}
-	field = cdc.WithUnit(field, cdc.Unit(r, strings.TrimPrefix(strings.TrimPrefix(p.timeField, "after."), "before.")))
+	field = cdc.WithUnit(field, change.Unit(strings.TrimPrefix(strings.TrimPrefix(p.timeField, "after."), "before.")))
 	unit := ""
 	if field.Schema != nil {
 		unit = shortName(field.Schema.Name, "timestamp")
@@ -79,14 +80,6 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 		}
 	}
 	return now, fmt.Errorf("it has no time in the field %q, which timestamp.field names", p.timeField)
-}
-
-// isRemoval reports whether a value is the change event of a delete or truncate, also a flat one.
-func isRemoval(value connect.Data) bool {
-	op, _ := value.Field("op")
-	_, hasAfter := value.Field("after")
-	deleted, _ := value.Field("__deleted")
-	return hasAfter && (op.Value == "d" || op.Value == "t") || deleted.Value == "true"
 }
 
 // floor rounds a time down to a multiple of a span on the clock of its zone.

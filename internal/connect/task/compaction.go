@@ -28,7 +28,10 @@ func (at *place) skipTo(offset, logEnd int64) {
 // checkValues notes a gap if a record lacks values, and may have replaced an unread one with them.
 func (s *sinkRun) checkValues(r *connect.Record, at *place) error {
 	skipped := at.progress.Skipped
-	if r.Offset >= skipped.LogEnd || at.hasCompactionGap() || !cdc.NeedsEarlier(r) {
+	if r.Offset >= skipped.LogEnd || at.hasCompactionGap() {
+		return nil
+	}
+	if c := cdc.Parse(r); !c.NeedsEarlier() {
 		return nil
 	}
 	err := s.noteRemoved(r.From, skipped.From, skipped.End, causeNoValues)

@@ -192,7 +192,7 @@ func (u *run) tolerate(place string, failure *plan.Failure) error {
 
 // noteDropped reports a record that a transform has dropped, if copies then keep deleted rows.
 func (u *run) noteDropped(r *connect.Record) {
-	if op, _ := r.Value.Field("op"); op.Value == "t" && cdc.IsEnvelope(r.Value) {
+	if c := cdc.Parse(r); c.IsEnvelope && c.Op == cdc.Truncate {
 		u.log.Warn("a transform has dropped a truncate, so copies keep their rows", "topic", r.Topic)
 		u.report.setDetail("dropped truncate", u.plan.Redact("a transform has dropped one of "+text.Escape(r.Topic)+", so copies keep their rows"))
 	}

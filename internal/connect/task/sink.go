@@ -261,7 +261,7 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error
 	r := &s.records[len(s.records)-1]
 	keep, failure := s.plan.Decode(s.work, in, r)
 	r.Checksum = checksum
-	r.ReplacesDelete = in.Value == nil && in.Offset > at.read && cdc.HasCaptureHeaders(r)
+	r.ReplacesDelete = in.Value == nil && in.Offset > at.read && cdc.IsCaptured(r.Headers)
 	if keep {
 		err := s.checkValues(r, at)
 		if err != nil {

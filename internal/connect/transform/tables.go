@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -70,7 +71,7 @@ func (t *tableRouter) apply(r *connect.Record) (keep bool, err error) {
 	r.Topic = route.topic
 	r.Key, err = t.key(route, r.Key)
 	event, isStruct := r.Value.Value.(*connect.Struct)
-	if err != nil || !isStruct || operationOf(r.Value) == "" {
+	if c := cdc.Parse(r); err != nil || !isStruct || !c.IsEnvelope {
 		return err == nil, err
 	}
 	schema, err := t.values.get(topicSchema{route.topic, event.Schema})

@@ -56,7 +56,8 @@ func (c timeConverter) editField(field string, isKey bool) edit {
 	return func(r *connect.Record, d connect.Data) (connect.Data, error) {
 		unit := ""
 		if _, has := d.Field(field); has && !isKey {
-			unit = cdc.Unit(r, field)
+			change := cdc.Parse(r)
+			unit = change.Unit(field)
 			cdc.DropUnit(r, field)
 		}
 		convert, _ := edits.get(unit) // it cannot fail

@@ -65,46 +65,34 @@ func newUnwrapper(use connect.Use) (connect.Transform, error) {
 	return u.apply, errors.Join(fieldsErr, headersErr)
 }
 
-// operationOf returns the op of a change event, also of one without a schema; else it is empty.
-func operationOf(d connect.Data) string {
-	op, _ := d.Field("op")
-	_, hasBefore := d.Field("before")
-	_, hasAfter := d.Field("after")
-	operation, _ := op.Value.(string)
-	if !cdc.IsEnvelope(d) || !hasBefore && !hasAfter && operation != "t" && operation != "m" {
-		return ""
-	}
-	return operation
-}
-
 func (u *unwrapper) apply(r *connect.Record) (keep bool, err error) {
 	if r.Value.Value == nil {
 		if i := slices.IndexFunc(u.headers, func(f eventField) bool { return f.field == "op" }); i >= 0 {
-			r.Headers = append(slices.Clip(r.Headers), connect.Header{Key: u.headers[i].name, Value: []byte("d")})
+			r.Headers = append(slices.Clip(r.Headers), connect.Header{Key: u.headers[i].name, Value: []byte(cdc.Delete)})
 		}
 		return u.keepsTombstones, nil
 	}
-	event, op := r.Value, operationOf(r.Value)
-	row, _ := event.Field("after")
+	c := cdc.Parse(r)
+	event, row, isDelete := r.Value, c.After, c.Op == cdc.Delete
 	switch {
-	case op == "": // such as a heartbeat
+	case !c.IsEnvelope: // such as a heartbeat
 		return true, nil
-	case op == "t" || op == "m" || op == "d" && u.deletes == "drop":
+	case c.Op == cdc.Truncate || c.Op == cdc.Message || isDelete && u.deletes == "drop":
 		return false, nil
-	case op == "d":
-		row, _ = event.Field("before")
+	case isDelete:
+		row = c.Before
 	}
 	row = u.prepare(row)
 	if err := cmp.Or(u.addHeaders(r, event), u.route(r, row)); err != nil {
 		return false, err
 	}
 	switch {
-	case op == "d" && u.deletes == "none":
+	case isDelete && u.deletes == "none":
 		r.Value = connect.Data{}
 	case row.Value == nil: // as a tombstone it would delete the row
 		return false, errors.New("the change event lacks its row")
 	default:
-		r.Value, err = u.extend(event, row, op == "d")
+		r.Value, err = u.extend(event, row, isDelete)
 	}
 	return err == nil, err
 }
@@ -127,14 +115,12 @@ func (u *unwrapper) route(r *connect.Record, row connect.Data) error {
 	}
 	field, _ := row.Field(u.routeField)
 	topic, _ := field.Value.(string)
-	if topic == "" || topic == "__debezium_unavailable_value" {
+	if topic == "" || topic == cdc.Unavailable {
 		return fmt.Errorf("the row has no text in %s (route.by.field); a delete has it only with REPLICA IDENTITY FULL", u.routeField)
 	}
 	r.Topic = topic
 	return nil
 }
-
-const deletedField = "__deleted"
 
 // extend returns a row with __deleted and the fields of add.fields.
 func (u *unwrapper) extend(event, row connect.Data, isDeleted bool) (connect.Data, error) {
@@ -158,7 +144,7 @@ func (u *unwrapper) extend(event, row connect.Data, isDeleted bool) (connect.Dat
 	case connect.Map:
 		m := extended(v, 1+len(u.fields))
 		if u.deletes == "rewrite" {
-			m = put(m, deletedField, deleted)
+			m = put(m, cdc.DeletedField, deleted)
 		}
 		for _, f := range u.fields {
 			if value, has := f.in(event); has {
@@ -173,7 +159,7 @@ func (u *unwrapper) extend(event, row connect.Data, isDeleted bool) (connect.Dat
 func (u *unwrapper) newSchema(eventAndRow [2]*connect.Schema) (*connect.Schema, error) {
 	fields := slices.Clone(eventAndRow[1].Fields)
 	if u.deletes == "rewrite" {
-		fields = append(fields, connect.Field{Name: deletedField, Schema: &connect.Schema{Type: connect.TypeString, Optional: true}})
+		fields = append(fields, connect.Field{Name: cdc.DeletedField, Schema: &connect.Schema{Type: connect.TypeString, Optional: true}})
 	}
 	for _, f := range u.fields {
 		if field, has := f.in(connect.Data{Schema: eventAndRow[0]}); has {

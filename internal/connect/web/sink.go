@@ -114,7 +114,7 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 func (s *sink) repeatsDelete(next item) bool {
 	previous := s.previous[next.record.From]
 	s.previous[next.record.From] = next.target
-	return next.method == http.MethodDelete && next.target == previous && cdc.HasCaptureHeaders(next.record)
+	return next.method == http.MethodDelete && next.target == previous && cdc.IsCaptured(next.record.Headers)
 }
 
 // newItem returns an item without a record for one that is ignored.

@@ -242,9 +242,9 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 		err = r.addDelete(ctx, t, before, source)
 		r.markUnchanged(t, after)
 	} else if hasOld {
-		r.addHeader(cdc.NewKeyHeader, r.keyJSON(t, after))
+		r.marks.NewKey(r.keyJSON(t, after))
 		err = r.addDelete(ctx, t, before, source)
-		r.addHeader(cdc.OldKeyHeader, r.keyJSON(t, before))
+		r.marks.OldKey(r.keyJSON(t, before))
 	} else {
 		r.markUnchanged(t, after)
 	}
@@ -263,10 +263,7 @@ func (r *stream) addDelete(ctx context.Context, t *table, before []cell, source 
 	tombstone.Value = connect.Data{}
 	isCompacted, err := r.task.IsCompacted(ctx, t.topic)
 	if isCompacted {
-		tombstone.Headers = slices.Concat(tombstone.Headers, []connect.Header{
-			{Key: cdc.SourceHeader + "db", Value: []byte(r.server.Database.Text)},
-			{Key: cdc.SourceHeader + "schema", Value: []byte(t.schema)},
-			{Key: cdc.SourceHeader + "table", Value: []byte(t.name)}})
+		tombstone.Headers = cdc.WithTable(tombstone.Headers, r.server.Database.Text, t.schema, t.name)
 	}
 	r.records = append(r.records, tombstone)
 	return err

@@ -1,8 +1,6 @@
 package capture
 
 import (
-	"crypto/rand"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -41,7 +39,7 @@ type events struct {
 	records []connect.Record
 	bytes   int
 	// headers are those of every record. They are shared, and have no spare capacity.
-	headers []connect.Header
+	headers cdc.Marks
 	// now has the fields ts_ms, ts_us and ts_ns of the batch.
 	now [3]any
 
@@ -49,29 +47,14 @@ type events struct {
 	structs []connect.Struct
 	texts   strings.Builder
 
-	// extra has the further headers of the event that is being built.
-	extra []connect.Header
+	// marks has the further headers of the event that is being built.
+	marks cdc.Marks
 	// isNull is empty, or has a 1 for each required column that is null in this event.
 	isNull []byte
 }
 
 func newEvents(o *options) *events {
-	const prefix = "__debezium.context."
-	var id [16]byte
-	rand.Read(id[:])
-	run := fmt.Appendf(nil, "%x-%x-8%03x-8%03x-%x", id[:4], id[4:6], id[6], id[8], id[10:])
-	context := []connect.Header{{Key: cdc.PrefixHeader, Value: []byte(o.prefix)}, {Key: prefix + "taskId", Value: []byte("0")},
-		{Key: prefix + "connectorName", Value: []byte("postgresql")}, {Key: cdc.RunHeader, Value: run}}
-	return &events{options: o, headers: slices.Clip(append(o.modeHeaders(), context...))}
-}
-
-func (o *options) modeHeaders() (headers []connect.Header) {
-	for _, mode := range [][2]string{{cdc.TimeMode, "adaptive"}, {cdc.BinaryMode, "bytes"}, {cdc.MoneyDigits, "2"}} {
-		if value := o.Text(mode[0]); value != mode[1] {
-			headers = append(headers, connect.Header{Key: cdc.ModeHeader + mode[0], Value: []byte(value)})
-		}
-	}
-	return headers
+	return &events{options: o, headers: cdc.NewRun("postgresql", o.prefix, o.Config)}
 }
 
 func (e *events) isFull() bool { return len(e.records) >= batchRecords || e.bytes >= batchBytes }
@@ -127,8 +110,8 @@ func (e *events) newSource(t *table, values *[16]any) *connect.Struct {
 	return source
 }
 
-// decode returns some columns of a row. prefix begins the headers for values that are not exact.
-func (e *events) decode(t *table, s *connect.Schema, columns []int, row []cell, prefix string) *connect.Struct {
+// decode returns some columns of a row. It marks the values that are not exact.
+func (e *events) decode(t *table, s *connect.Schema, columns []int, row []cell, image cdc.Image) *connect.Struct {
 	v := e.newStruct(s)
 	for field, i := range columns {
 		c, isExact := &t.columns[i], true
@@ -137,12 +120,12 @@ func (e *events) decode(t *table, s *connect.Schema, columns []int, row []cell, 
 		case textCell:
 			value, isExact = c.codec.decode(row[i].text)
 			if !isExact || cdc.IsPlaceholder(value) {
-				e.addHeader(prefix+c.name, row[i].text)
+				e.marks.Exact(image, c.name, row[i].text)
 			}
 		case unchangedCell:
 			value, isExact = c.placeholder(e.unavailable)
 			if !isExact || e.unavailable != cdc.Unavailable {
-				e.addHeader(cdc.UnchangedHeader+c.name, cdc.Unavailable)
+				e.marks.Unchanged(c.name)
 			}
 		}
 		if value == nil && !c.codec.Optional {
@@ -154,12 +137,6 @@ func (e *events) decode(t *table, s *connect.Schema, columns []int, row []cell, 
 		v.Values[field] = value
 	}
 	return v
-}
-
-func (e *events) addHeader(key, value string) {
-	if !slices.ContainsFunc(e.extra, func(h connect.Header) bool { return h.Key == key }) {
-		e.extra = append(e.extra, connect.Header{Key: key, Value: []byte(value)})
-	}
 }
 
 // keyJSON returns the key of a row for a header.
@@ -186,15 +163,15 @@ func (e *events) add(t *table, op any, before, after []cell, source *connect.Str
 	var key *connect.Struct
 	keyed := after
 	if before != nil {
-		envelope.Values[0] = e.decode(t, s.row, t.fields, before, cdc.BeforeHeader)
+		envelope.Values[0] = e.decode(t, s.row, t.fields, before, cdc.Before)
 	}
 	if after != nil {
-		envelope.Values[1] = e.decode(t, s.row, t.fields, after, cdc.ValueHeader)
+		envelope.Values[1] = e.decode(t, s.row, t.fields, after, cdc.After)
 	} else {
 		keyed = before
 	}
 	if keyed != nil && t.key != nil {
-		key = e.decode(t, s.key, t.key, keyed, cdc.ValueHeader)
+		key = e.decode(t, s.key, t.key, keyed, cdc.After)
 	}
 	if len(e.isNull) > 0 {
 		s = t.variant(e.isNull)
@@ -208,9 +185,9 @@ func (e *events) add(t *table, op any, before, after []cell, source *connect.Str
 	if key != nil {
 		r.Key = connect.Data{Schema: key.Schema, Value: key}
 	}
-	if len(e.extra) > 0 {
-		r.Headers = slices.Concat(e.extra, e.headers)
-		e.extra = e.extra[:0]
+	if len(e.marks) > 0 {
+		r.Headers = slices.Concat(e.marks, e.headers)
+		e.marks = e.marks[:0]
 	}
 	e.records = append(e.records, r)
 	e.bytes += 600 + 100*len(t.fields)

@@ -87,7 +87,7 @@ func testAlteredFirstSnapshot(r *rig) {
 		fmt.Sprint("DELETE FROM a WHERE id = ", rows))
 	r.start()
 	r.expect(r.drain()[:3], fmt.Sprintf("a u {id:%d} null {id:%[1]d,m:1,long:%s}", rows-1, long),
-		fmt.Sprintf("a c {id:%d} null {id:%[1]d,m:1,long:%s} %slong=%[2]s", rows, cdc.Unavailable, cdc.UnchangedHeader),
+		fmt.Sprintf("a c {id:%d} null {id:%[1]d,m:1,long:%s} %slong=%[2]s", rows, cdc.Unavailable, "__troupe.unchanged."),
 		fmt.Sprintf("a d {id:%d} {id:%[1]d,m:null,long:null} null", rows))
 	r.exec(fmt.Sprint("UPDATE a SET m = 2 WHERE id = ", rows-1))
 	r.expect(r.drain(), fmt.Sprintf("a u {id:%d} null {id:%[1]d,m:2,long:%s}", rows-1, cdc.Unavailable))

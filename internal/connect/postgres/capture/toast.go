@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
-	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -103,12 +102,12 @@ func (r *stream) completeLatest(ctx context.Context, t *table, row []cell) error
 		return err
 	}
 	if present != nil && !slices.EqualFunc(row, present, func(then, now cell) bool { return then.kind == unchangedCell || then == now }) {
-		r.addHeader(cdc.SupersededHeader, "true")
+		r.marks.Superseded()
 		return nil
 	}
 	fillUnchanged(row, present)
 	if t.lacksValues(row) {
-		r.addHeader(cdc.GoneHeader, "true")
+		r.marks.Gone()
 	}
 	return nil
 }
@@ -122,7 +121,7 @@ func (t *table) lacksValues(row []cell) bool {
 func (e *events) markUnchanged(t *table, row []cell) {
 	for _, i := range t.fields {
 		if row[i].kind == unchangedCell {
-			e.addHeader(cdc.UnchangedHeader+t.columns[i].name, cdc.Unavailable)
+			e.marks.Unchanged(t.columns[i].name)
 		}
 	}
 }

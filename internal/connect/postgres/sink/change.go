@@ -2,6 +2,7 @@ package sink
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -38,9 +39,9 @@ func (s *sink) add(ctx context.Context, record *connect.Record, later []connect.
 		err = s.checkTruncate(record, d.name)
 	case r.op == opDelete && s.canMove(record) && s.needsMove(record, later):
 		err = s.addMove(ctx, d, record)
-	case r.event == "u" && s.options.keyMode == "record_value" && r.op != opInsert && d.table != nil:
+	case r.change.Op == cdc.Update && s.options.keyMode == "record_value" && r.op != opInsert && d.table != nil:
 		err = s.addOldKey(ctx, d, record)
-	case r.op == opPatch && hasNewKey(record) && !s.canMove(record):
+	case r.op == opPatch && r.change.OldKey() != nil && !s.canMove(record):
 		r.op = opIncomplete
 		s.reportIncomplete(record)
 	}
@@ -62,22 +63,22 @@ func (s *sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	}
 	s.reportShared(d.name, record)
 	s.markInserted(record, sh, rows[0])
-	c := change{shape: sh, isUpdate: rows[0].event == "u", record: *record}
-	c.isCreate = sh.op == opPatch && (rows[0].event == "c" || textField(record.Value, "__op") == "c" || hasNewKey(record) || isGone(record))
-	d.hasEvents = d.hasEvents || rows[0].isEvent
-	c.isCaptured = rows[0].isEvent || isFlattened(record) || rows[0].isTombstone && d.hasEvents
+	c := change{shape: sh, isUpdate: rows[0].change.Op == cdc.Update && !rows[0].isPartial, record: *record}
+	c.isCreate = sh.op == opPatch && rows[0].change.MayBeNew()
+	d.hasEvents = d.hasEvents || rows[0].change.IsEvent
+	c.isCaptured = rows[0].change.IsEvent || rows[0].change.IsFlattened() || rows[0].isTombstone && d.hasEvents
 	c.isPartial = rows[0].isPartial
 	if c.isCaptured && sh.op != opInsert && sh.table.captureRefusal != nil {
 		return sh.table.captureRefusal
 	}
 	lines, e := s.filling.lines, encoder{modes: s.options.modes, isCaptured: c.isCaptured}
 	if c.isCaptured {
-		e.modes = e.modes.in(record)
+		e.modes = e.modes.in(&rows[0].change)
 		e.hasTimeSetting = s.options.modes.times != ""
-		e.hasUnits = rows[0].isEvent || rows[0].isTombstone || e.hasTimeSetting
+		e.hasUnits = rows[0].change.IsEvent || rows[0].isTombstone || e.hasTimeSetting
 	}
 	for _, r := range rows {
-		e.isEvent = r.isEvent
+		e.isEvent = r.change.IsEvent
 		lines, c.keyBytes, err = e.appendLine(lines, sh, r)
 		if err != nil {
 			return badRecord{fmt.Errorf("the table %s: %w", sh.table.sql, err)}
@@ -161,13 +162,12 @@ func (s *sink) findShape(ctx context.Context, d *destination, r *row) (*shape, e
 // addOldKey deletes the row whose key an update changes. The source sends no delete for a key that
 // only the sink knows.
 func (s *sink) addOldKey(ctx context.Context, d *destination, record *connect.Record) error {
-	before, _ := record.Value.Field("before")
-	old, after := row{op: opDelete, isEvent: true, isPartial: true}, s.row.fields[:s.row.keys]
-	if !cdc.IsObject(before) || s.row.lacksValues || s.options.pickKey(&old, before, "value") != nil {
+	old, after := row{op: opDelete, change: s.row.change, isPartial: true}, s.row.fields[:s.row.keys]
+	if !cdc.IsObject(old.change.Before) || s.row.lacksValues || s.options.pickKey(&old, old.change.Before, "value") != nil {
 		return nil
 	}
 	old.keys = len(old.fields)
-	s.options.readExact(&old, record, cdc.BeforeHeader)
+	s.options.readExact(&old, cdc.Before)
 	isSame := func(a, b field) bool { return reflect.DeepEqual(a.Value, b.Value) && bytes.Equal(a.exact, b.exact) }
 	if old.hasNullKey() || slices.EqualFunc(old.fields, after, isSame) {
 		return nil
@@ -184,7 +184,7 @@ func (s *sink) checkTruncate(record *connect.Record, name tableName) error {
 		return fmt.Errorf("offset %d of %s is a truncate, which could delete newer rows of the topic's other partitions: "+
 			"use a topic with one partition, or set truncate.enabled to false", record.Offset, record.From)
 	}
-	if s.options.truncates != "true" && !s.options.format.usesSource() && isRouted(record) {
+	if s.options.truncates != "true" && !s.options.format.usesSource() && isRouted(record.From.Topic, s.row.change.Source()) {
 		return fmt.Errorf("offset %d of %s is a truncate, and the topic is not named after its table, so it may also have rows of others: "+
 			"set truncate.enabled to true or false", record.Offset, record.From)
 	}
@@ -193,7 +193,7 @@ func (s *sink) checkTruncate(record *connect.Record, name tableName) error {
 			continue
 		}
 		from := topicOrigin(topic)
-		from.db = s.row.from.db
+		from.DB = s.row.from.DB
 		if other, _ := s.options.tableName(from); other == name || record.Topic != record.From.Topic {
 			return fmt.Errorf("offset %d of %s is a truncate, and the table %s may also have rows of the topic %s: "+
 				"set truncate.enabled to true or false", record.Offset, record.From, name, topic)
@@ -203,11 +203,7 @@ func (s *sink) checkTruncate(record *connect.Record, name tableName) error {
 }
 
 // isRouted reports whether a change event is in another topic than that of its table.
-func isRouted(record *connect.Record) bool {
-	source, _ := record.Value.Field("source")
-	schema, table := textField(source, "schema"), textField(source, "table")
-	if schema == "" {
-		schema = textField(source, "db") // as in MySQL
-	}
-	return table != "" && !strings.HasSuffix(record.From.Topic, postgres.TopicName("."+schema+"."+table))
+func isRouted(topic string, from cdc.Source) bool {
+	schema := cmp.Or(from.Schema, from.DB) // MySQL has no schemas
+	return from.Table != "" && !strings.HasSuffix(topic, postgres.TopicName("."+schema+"."+from.Table))
 }

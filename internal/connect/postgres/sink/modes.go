@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"strconv"
-	"strings"
 
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
@@ -20,20 +19,9 @@ func modesOf(c connect.Config) modes {
 	return modes{c.Text("decimal.handling.mode"), c.Text(cdc.TimeMode), c.Text(cdc.BinaryMode), c.Text(cdc.MoneyDigits)}
 }
 
-// in returns the modes of a record. Troupe's source names those that are not the default.
-func (m modes) in(record *connect.Record) modes {
-	for _, h := range record.Headers {
-		switch name, isMode := strings.CutPrefix(h.Key, cdc.ModeHeader); {
-		case !isMode:
-		case name == cdc.TimeMode:
-			m.times = string(h.Value)
-		case name == cdc.BinaryMode:
-			m.binary = string(h.Value)
-		case name == cdc.MoneyDigits:
-			m.moneyDigits = string(h.Value)
-		}
-	}
-	return m
+// in returns the modes of a change. Troupe's source names those that are not the default.
+func (m modes) in(c *cdc.Change) modes {
+	return modes{m.decimals, c.Mode(cdc.TimeMode, m.times), c.Mode(cdc.BinaryMode, m.binary), c.Mode(cdc.MoneyDigits, m.moneyDigits)}
 }
 
 // timeType returns the logical type in which the source writes a column, if as a number.

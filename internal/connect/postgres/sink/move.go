@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -12,7 +11,7 @@ import (
 // needsMove reports whether a delete is that of a key change whose create lacks long values. A row
 // that is moved in vain would stay if the create is skipped or routed to another table.
 func (s *sink) needsMove(record *connect.Record, later []connect.Record) bool {
-	if header(record, cdc.NewKeyHeader) == nil {
+	if s.row.change.NewKey() == nil {
 		return false
 	}
 	if len(later) > 0 && later[0].From == record.From && later[0].Value.Value == nil {
@@ -20,10 +19,10 @@ func (s *sink) needsMove(record *connect.Record, later []connect.Record) bool {
 	}
 	if len(later) == 0 || later[0].From != record.From {
 		// Troupe's source reads those values again, and commits both records at once.
-		return !cdc.IsOwnRun(header(record, cdc.RunHeader))
+		return !s.row.change.IsOwn()
 	}
 	var create row
-	return hasNewKey(&later[0]) && later[0].Topic == record.Topic && s.options.readRow(&create, &later[0]) == nil && create.lacksValues
+	return later[0].Topic == record.Topic && s.options.readRow(&create, &later[0]) == nil && create.change.OldKey() != nil && create.lacksValues
 }
 
 // canMove reports whether the delete and the create of a changed key arrive in order, and whether
@@ -40,14 +39,15 @@ func (s *sink) addMove(ctx context.Context, d *destination, record *connect.Reco
 	if d.table == nil {
 		return nil
 	}
-	key, _ := convert.ParseJSON(header(record, cdc.NewKeyHeader))
-	from, to := s.row, row{isEvent: true}
+	key, _ := convert.ParseJSON(s.row.change.NewKey())
+	from, to := s.row, row{change: s.row.change}
+	to.change.IsEvent = true
 	from.op = opMove
 	from.isPartial = true
 	if s.options.pickKey(&to, connect.Data{Value: key}, "key") != nil || len(to.fields) != from.keys {
 		return nil
 	}
-	s.options.readUnits(&to, record)
+	s.options.readUnits(&to)
 	for i, f := range from.fields {
 		j := slices.IndexFunc(to.fields, func(other field) bool { return other.name == f.name })
 		if j < i {

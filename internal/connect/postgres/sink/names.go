@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
@@ -47,19 +48,22 @@ func (o *options) fold(name string) string {
 }
 
 // origin has all of a record that can decide its table.
-type origin struct{ topic, schema, table, db, name string }
+type origin struct {
+	topic string
+	cdc.Source
+}
 
 // expand replaces placeholders. Their values are never searched for further ones.
 func (from origin) expand(format string) string {
-	return strings.NewReplacer("${topic}", strings.ReplaceAll(from.topic, ".", "_"), "${source.schema}", from.schema,
-		"${source.table}", from.table, "${source.db}", from.db, "${source.name}", from.name).Replace(format)
+	return strings.NewReplacer("${topic}", strings.ReplaceAll(from.topic, ".", "_"), "${source.schema}", from.Schema,
+		"${source.table}", from.Table, "${source.db}", from.DB, "${source.name}", from.Name).Replace(format)
 }
 
 // topicOrigin reads a topic's name as PREFIX.SCHEMA.TABLE.
 func topicOrigin(topic string) origin {
 	parts := strings.Split(".."+topic, ".")
 	last := len(parts) - 1
-	return origin{topic: topic, name: parts[last-2], schema: parts[last-1], table: parts[last]}
+	return origin{topic, cdc.Source{Name: parts[last-2], Schema: parts[last-1], Table: parts[last]}}
 }
 
 // nameFormat is a tableName with placeholders.
@@ -88,7 +92,7 @@ func parseFormat(format string) (nameFormat, error) {
 		return nameFormat{}, errors.New("write TABLE or SCHEMA.TABLE")
 	}
 	for _, part := range parts {
-		sample := origin{"x", "x", "x", "x", "x"}.expand(part)
+		sample := origin{"x", cdc.Source{Name: "x", DB: "x", Schema: "x", Table: "x"}}.expand(part)
 		if strings.ContainsAny(sample, "{}") {
 			return nameFormat{}, errors.New("the placeholders are ${topic}, ${source.schema}, ${source.table}, ${source.db} and ${source.name}")
 		}
@@ -106,7 +110,7 @@ func (o *options) tableName(from origin) (tableName, error) {
 	name := tableName{from.expand(o.format.schema), from.expand(o.format.table)}
 	if o.format == (nameFormat{table: "${topic}"}) && !o.isDebezium {
 		from = topicOrigin(from.topic)
-		name = tableName{from.schema, from.table}
+		name = tableName{from.Schema, from.Table}
 	}
 	name = tableName{o.fold(name.schema), o.fold(name.table)}
 	if name.schema != "" || o.format.schema != "" {

@@ -51,9 +51,9 @@ type row struct {
 	// fields begins with those of the key, and keys is their number.
 	fields []field
 	keys   int
-	// event is the op of a change event.
-	event                string
-	isEvent, isTombstone bool
+	// change is that of the record. Its Op is empty unless it is an event.
+	change      cdc.Change
+	isTombstone bool
 	// isPlain is set for plain JSON, whose values alone decide the types of new columns.
 	isPlain bool
 	// lacksValues is set if unchanged values were taken out of fields.
@@ -68,23 +68,32 @@ func (r *row) hasKey(name string) bool {
 
 // readRow fills r with a record. Any error is that of a bad record.
 func (o *options) readRow(r *row, record *connect.Record) error {
-	*r = row{fields: r.fields[:0], from: origin{topic: record.Topic}, isTombstone: record.Value.Value == nil}
-	value := o.openEnvelope(r, record)
-	isDelete := r.isTombstone || r.event == "d"
+	*r = row{change: cdc.Parse(record), fields: r.fields[:0], from: origin{topic: record.Topic}, isTombstone: record.Value.Value == nil}
+	r.change.IsEvent = r.change.IsEvent && o.readsEvents
+	value := r.change.After
+	if !r.change.IsEvent {
+		r.change.Op = ""
+		value = record.Value
+	} else if r.change.Op == cdc.Delete {
+		value = r.change.Before
+	}
+	isDelete := r.isTombstone || r.change.Op == cdc.Delete
 	switch {
-	case r.event == "m", r.event == "t" && o.truncates == "false", isDelete && o.deletes == "false",
-		r.isTombstone && !o.appliesTombstone(record):
+	case r.change.Op == cdc.Message, r.change.Op == cdc.Truncate && o.truncates == "false", isDelete && o.deletes == "false",
+		r.isTombstone && !o.appliesTombstone(r, record):
 		return nil
-	case r.isTombstone && o.format.usesSource():
-		r.from = tombstoneOrigin(record)
-	case r.event == "t" && o.truncates != "true" && isPlainJSON(record):
+	case r.change.Op == cdc.Truncate && o.truncates != "true" && r.change.IsPlainJSON():
 		return errors.New("it looks like a truncate, but has neither a schema nor Debezium's headers: set truncate.enabled=true to " +
 			"apply such events, or change.events=false to take them as rows")
-	case !r.isEvent && o.readsEvents && lacksSource(record):
+	case r.change.LacksSource && o.readsEvents:
 		return errors.New("it is a change event without its field source: keep that field, or set change.events=false to take it as a row")
-	case !r.isEvent && o.format.usesSource():
+	case !r.change.IsEvent && !r.isTombstone && o.format.usesSource():
 		return errors.New("table.name.format names the source, but the record is no change event")
-	case r.event == "t":
+	case o.format.usesSource():
+		r.from.Source = r.change.Source()
+	}
+	switch {
+	case r.change.Op == cdc.Truncate:
 		r.op = opTruncate
 		return nil
 	case !isDelete && !cdc.IsObject(value):
@@ -96,94 +105,50 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	if err := o.chooseOperation(r); err != nil {
 		return err
 	}
-	prefix := cdc.BeforeHeader
+	image := cdc.Image(cdc.Before)
 	if !isDelete {
-		prefix = cdc.ValueHeader
+		image = cdc.After
 		o.readValue(r, record, value)
-		r.isPlain = !r.isEvent && isPlainJSON(record) && !isFlattened(record)
+		r.isPlain = !r.change.IsEvent && r.change.IsPlainJSON() && !r.change.IsFlattened()
 	}
-	if err := r.checkNested(record); err != nil {
+	if err := r.checkNested(); err != nil {
 		return err
 	}
-	o.readExact(r, record, prefix)
+	o.readExact(r, image)
 	if r.hasNullKey() {
 		return errors.New("a field of the key is null")
 	}
 	return nil
 }
 
-// readExact gives the fields their texts from the headers with a prefix, and their units.
-func (o *options) readExact(r *row, record *connect.Record, prefix string) {
-	o.eachHeader(r, record, prefix, func(f *field, text []byte) { f.exact = text })
-	o.readUnits(r, record)
-}
-
-func (o *options) readUnits(r *row, record *connect.Record) {
-	o.eachHeader(r, record, cdc.UnitHeader, func(f *field, unit []byte) { f.Data = cdc.WithUnit(f.Data, string(unit)) })
-}
-
-// eachHeader calls a function for each header whose key is a prefix and the name of a field.
-func (o *options) eachHeader(r *row, record *connect.Record, prefix string, use func(*field, []byte)) {
-	for _, h := range record.Headers {
-		if name, ok := strings.CutPrefix(h.Key, prefix); ok {
-			if i := slices.IndexFunc(r.fields, func(f field) bool { return f.name == o.fold(name) }); i >= 0 {
-				use(&r.fields[i], h.Value)
-			}
+// readExact gives the fields of one of an event's rows their exact texts and their units.
+func (o *options) readExact(r *row, image cdc.Image) {
+	r.change.EachExact(image, func(column string, text []byte) {
+		if f := r.field(o.fold(column)); f != nil {
+			f.exact = text
 		}
+	})
+	o.readUnits(r)
+}
+
+func (o *options) readUnits(r *row) {
+	r.change.EachUnit(func(column string, unit []byte) {
+		if f := r.field(o.fold(column)); f != nil {
+			f.Data = cdc.WithUnit(f.Data, string(unit))
+		}
+	})
+}
+
+// field returns nil if the row has none with the name.
+func (r *row) field(name string) *field {
+	if i := slices.IndexFunc(r.fields, func(f field) bool { return f.name == name }); i >= 0 {
+		return &r.fields[i]
 	}
+	return nil
 }
 
 func (r *row) hasNullKey() bool {
 	return slices.ContainsFunc(r.fields[:r.keys], func(f field) bool { return f.Value == nil && f.exact == nil })
-}
-
-// isPlainJSON reports whether only its shape can make a record a change event. Any sender of a
-// webhook chooses that.
-func isPlainJSON(record *connect.Record) bool {
-	return record.Value.Schema == nil && !cdc.HasCaptureHeaders(record)
-}
-
-// hasOwnFields reports whether an object has a field that no envelope has, and that would be lost.
-func hasOwnFields(value connect.Data) (has bool) {
-	eachField(value, func(name string, _ connect.Data) {
-		has = has || !slices.Contains([]string{"before", "after", "source", "op", "ts_ms", "ts_us", "ts_ns", "transaction", "message"}, name)
-	})
-	return has
-}
-
-// lacksSource reports whether a transform has taken that field from a change event.
-func lacksSource(record *connect.Record) bool {
-	if len(textField(record.Value, "op")) != 1 || isPlainJSON(record) {
-		return false
-	}
-	before, _ := record.Value.Field("before")
-	after, _ := record.Value.Field("after")
-	return (cdc.IsObject(before) || cdc.IsObject(after)) && (!hasOwnFields(record.Value) || strings.HasSuffix(logicalName(record.Value.Schema), ".Envelope"))
-}
-
-// openEnvelope returns the row of a change event, or else the value itself.
-func (o *options) openEnvelope(r *row, record *connect.Record) connect.Data {
-	value := record.Value
-	op, _ := value.Field("op")
-	event, _ := op.Value.(string)
-	if len(event) != 1 || !strings.Contains("rcudtm", event) || !o.readsEvents || isPlainJSON(record) && hasOwnFields(value) {
-		return value
-	}
-	source, _ := value.Field("source")
-	after, hasAfter := value.Field("after")
-	before, hasBefore := value.Field("before")
-	if !cdc.IsObject(source) || !hasAfter && !hasBefore && textField(source, "connector") == "" {
-		return value
-	}
-	r.isEvent = true
-	r.event = event
-	if o.format.usesSource() {
-		r.from = origin{r.from.topic, textField(source, "schema"), textField(source, "table"), textField(source, "db"), textField(source, "name")}
-	}
-	if event == "d" {
-		return before
-	}
-	return after
 }
 
 func (o *options) readKey(r *row, record *connect.Record, value connect.Data) (err error) {
@@ -195,8 +160,8 @@ func (o *options) readKey(r *row, record *connect.Record, value connect.Data) (e
 	case o.keyMode == "record_value" && !r.isTombstone:
 		err = o.pickKey(r, value, "value")
 	case o.keyMode == "none":
-	case o.keyMode == "" && r.isEvent && record.Key.Value == nil:
-	case o.keyMode == "" && !r.isEvent && !r.isTombstone && o.insertMode != "upsert" && o.insertMode != "update":
+	case o.keyMode == "" && r.change.IsEvent && record.Key.Value == nil:
+	case o.keyMode == "" && !r.change.IsEvent && !r.isTombstone && o.insertMode != "upsert" && o.insertMode != "update":
 	case record.Key.Value == nil:
 		err = errors.New("the record has no key: set pk.mode to record_value, and pk.fields")
 	case cdc.IsObject(record.Key):
@@ -212,7 +177,7 @@ func (o *options) readKey(r *row, record *connect.Record, value connect.Data) (e
 
 func (o *options) pickKey(r *row, from connect.Data, what string) error {
 	if len(o.keyFields) == 0 {
-		eachField(from, func(name string, d connect.Data) { r.fields = append(r.fields, field{name: o.fold(name), Data: d}) })
+		cdc.EachField(from, func(name string, d connect.Data) { r.fields = append(r.fields, field{name: o.fold(name), Data: d}) })
 		if from.Schema == nil { // the order of JSON's members means nothing
 			slices.SortFunc(r.fields, func(a, b field) int { return strings.Compare(a.name, b.name) })
 		}
@@ -234,13 +199,13 @@ func (o *options) chooseOperation(r *row) error {
 	isLog := o.keyMode == "none" || o.keyMode == "kafka" || o.insertMode == "insert"
 	switch {
 	case r.isTombstone && r.keys == 0:
-	case r.event == "d" && (r.keys == 0 || o.keyMode == "kafka"):
+	case r.change.Op == cdc.Delete && (r.keys == 0 || o.keyMode == "kafka"):
 		return errors.New("a delete event has no key: set pk.mode to record_value with pk.fields, or delete.enabled to false")
-	case r.isTombstone || r.event == "d":
+	case r.isTombstone || r.change.Op == cdc.Delete:
 		r.op = opDelete
-	case r.keys == 0 && !isLog && (r.event == "u" || o.insertMode == "update"):
+	case r.keys == 0 && !isLog && (r.change.Op == cdc.Update || o.insertMode == "update"):
 		return errors.New("an update event has no key: set pk.mode to record_value with pk.fields")
-	case r.keys == 0 || o.insertMode == "insert" || o.insertMode == "" && !r.isEvent:
+	case r.keys == 0 || o.insertMode == "insert" || o.insertMode == "" && !r.change.IsEvent:
 		r.op = opInsert
 	case o.insertMode == "update":
 		r.op = opUpdate
@@ -253,11 +218,11 @@ func (o *options) chooseOperation(r *row) error {
 // readValue adds the fields of a value, but for those of the key and those that are unchanged.
 func (o *options) readValue(r *row, record *connect.Record, value connect.Data) {
 	isFiltered := len(o.included)+len(o.excluded) > 0
-	eachField(value, func(name string, d connect.Data) {
+	cdc.EachField(value, func(name string, d connect.Data) {
 		folded := o.fold(name)
 		switch {
 		case r.hasKey(folded), isFiltered && !o.writes(record.Topic, name):
-		case !r.isUnchanged(record, name, d.Value):
+		case !r.change.IsUnchanged(name, d.Value):
 			r.fields = append(r.fields, field{name: folded, Data: d})
 		case r.op == opInsert:
 			r.fields = append(r.fields, field{name: folded, Data: d, isUnchanged: true})
@@ -267,17 +232,8 @@ func (o *options) readValue(r *row, record *connect.Record, value connect.Data) 
 	})
 	if r.lacksValues && r.op == opUpsert {
 		r.op = opPatch
-		if header(record, cdc.SupersededHeader) != nil { // a later record brings a missing row
+		if r.change.IsSuperseded() { // a later record brings a missing row
 			r.op = opUpdate
 		}
 	}
-}
-
-func header(record *connect.Record, key string) []byte {
-	for _, h := range record.Headers {
-		if h.Key == key {
-			return h.Value
-		}
-	}
-	return nil
 }

@@ -184,7 +184,7 @@ func (s *sink) newColumns(d *destination, r *row) (columns []string, err error) 
 		if slices.Contains([]string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}, f.name) {
 			return nil, badRecord{fmt.Errorf("PostgreSQL reserves the column %q: rename the field", f.name)}
 		}
-		columns = append(columns, quote(f.name)+" "+columnType(f, r.hasKey(f.name), r.isEvent))
+		columns = append(columns, quote(f.name)+" "+columnType(f, r.hasKey(f.name), r.change.IsEvent))
 	}
 	if len(columns) == 0 {
 		return nil, badRecord{errNoFields}

@@ -3,17 +3,16 @@ package sink
 import (
 	"slices"
 
-	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // appliesTombstone reports whether a tombstone deletes. If the sink takes a row's table or key from
 // the value, it does so only in the place of its delete event, and only if it shows both.
-func (o *options) appliesTombstone(record *connect.Record) bool {
+func (o *options) appliesTombstone(r *row, record *connect.Record) bool {
 	switch {
 	case record.Key.Value == nil:
 		return false
-	case o.format.usesSource() && (!record.ReplacesDelete || tombstoneOrigin(record).table == ""):
+	case o.format.usesSource() && (!record.ReplacesDelete || r.change.Source().Table == ""):
 		return false
 	case o.keyMode == "record_value":
 		return record.ReplacesDelete && !o.transformsKeys && !o.transformsValues && len(o.keyFields) > 0 &&
@@ -23,11 +22,6 @@ func (o *options) appliesTombstone(record *connect.Record) bool {
 			})
 	}
 	return o.keyMode == "" || o.keyMode == "record_key"
-}
-
-func tombstoneOrigin(record *connect.Record) origin {
-	source := func(name string) string { return string(header(record, cdc.SourceHeader+name)) }
-	return origin{record.Topic, source("schema"), source("table"), source("db"), string(header(record, cdc.PrefixHeader))}
 }
 
 // skip counts a record that the settings leave out.

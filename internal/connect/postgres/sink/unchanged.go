@@ -11,28 +11,14 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// isUnchanged reports whether a field of a row stands for a value that the record lacks.
-func (r *row) isUnchanged(record *connect.Record, name string, value any) bool {
-	if hasHeader(record, cdc.UnchangedHeader, name) {
-		return true
-	}
-	if !cdc.IsPlaceholder(value) || hasHeader(record, cdc.ValueHeader, name) {
-		return false
-	}
-	if r.isEvent {
-		return r.event == "u" || r.event == "c" && hasNewKey(record)
-	}
-	return isFlattened(record)
-}
-
 // checkNested refuses to overwrite a column with an object that lacks an unchanged value, as the
 // row of an update does after HoistField.
-func (r *row) checkNested(record *connect.Record) error {
-	if r.op == opInsert || r.isEvent {
+func (r *row) checkNested() error {
+	if r.op == opInsert || r.change.IsEvent {
 		return nil
 	}
 	for _, f := range r.fields[r.keys:] {
-		if hasPlaceholder(f.Data) && !cdc.IsPlaceholder(f.Value) && isFlattened(record) {
+		if hasPlaceholder(f.Data) && !cdc.IsPlaceholder(f.Value) && r.change.IsFlattened() {
 			return fmt.Errorf("the field %q has a placeholder for an unchanged long value: give the source's table REPLICA IDENTITY FULL", f.name)
 		}
 	}
@@ -41,32 +27,10 @@ func (r *row) checkNested(record *connect.Record) error {
 
 // hasPlaceholder reports whether an object has one at any depth.
 func hasPlaceholder(d connect.Data) (has bool) {
-	if cdc.IsObject(d) {
-		eachField(d, func(_ string, inner connect.Data) {
-			has = has || cdc.IsPlaceholder(inner.Value) || hasPlaceholder(inner)
-		})
-	}
-	return has
-}
-
-func hasHeader(record *connect.Record, prefix, name string) bool {
-	return slices.ContainsFunc(record.Headers, func(h connect.Header) bool {
-		rest, ok := strings.CutPrefix(h.Key, prefix)
-		return ok && rest == name
+	cdc.EachField(d, func(_ string, inner connect.Data) {
+		has = has || cdc.IsPlaceholder(inner.Value) || hasPlaceholder(inner)
 	})
-}
-
-// hasNewKey reports whether a record is the create of a key change.
-func hasNewKey(record *connect.Record) bool { return header(record, cdc.OldKeyHeader) != nil }
-
-// isGone reports whether a record lacks values that the source has lost too.
-func isGone(record *connect.Record) bool { return header(record, cdc.GoneHeader) != nil }
-
-// isFlattened reports whether a record shows that it was made from a change event.
-func isFlattened(record *connect.Record) bool {
-	_, hasOp := record.Value.Field("__op")
-	_, hasDeleted := record.Value.Field("__deleted")
-	return hasOp || hasDeleted || strings.HasSuffix(logicalName(record.Value.Schema), ".Value") || cdc.HasCaptureHeaders(record)
+	return has
 }
 
 // standIn returns the literal for a NOT NULL column whose value is unknown, or "" if there is none.

@@ -268,7 +268,7 @@ func appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
 	case c.kind == "numeric" && hasFields(d, "scale", "value"):
 		scale, _ := d.Field("scale")
 		n, isInteger := integer(scale.Value)
-		unscaled, err := base64.StdEncoding.DecodeString(textField(d, "value"))
+		unscaled, err := base64.StdEncoding.DecodeString(cdc.TextField(d, "value"))
 		if err != nil || !isInteger || len(unscaled) == 0 || len(unscaled) > 64<<10 || int64(int32(n)) != n {
 			return nil, errors.New("the object is no decimal")
 		}
@@ -281,7 +281,7 @@ func appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
 
 func appendHstore(dst []byte, object connect.Data) (_ []byte, err error) {
 	separator := ""
-	eachField(object, func(name string, d connect.Data) {
+	cdc.EachField(object, func(name string, d connect.Data) {
 		dst = append(dst, separator+`"`...)
 		separator = ","
 		dst = append(closeQuote(append(dst, name...), len(dst)), "=>"...)
