@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -145,50 +144,4 @@ func (s SinkOffsets) Partitions() (all []connect.Partition) {
 func (s SinkOffsets) Stored(p connect.Partition) (progress Progress, ok bool) {
 	progress, ok = s.stored[p]
 	return progress, ok
-}
-
-// IsForeign reports whether a partition has only an offset that other workers have committed.
-func (s SinkOffsets) IsForeign(p connect.Partition) bool {
-	_, hasStored := s.stored[p]
-	return !hasStored && strings.HasPrefix(s.committed[p].Metadata, lineagePrefix)
-}
-
-// Restored returns the stored progress for a topic with another ID, if the group has an offset of
-// its lineage there. The deletion of a topic deletes such offsets, and a restore brings them back.
-// isCertain is false if the offset may only await its deletion, and would then skip records.
-func (s SinkOffsets) Restored(p connect.Partition, topic TopicID) (progress Progress, found, isCertain bool) {
-	stored, committed := s.stored[p], s.committed[p]
-	canCompare := stored.Last.Checksum != 0 || stored.Next == 0
-	if stored.TopicID == topic || !canCompare || committed.Metadata != lineagePrefix+stored.Lineage {
-		return Progress{}, false, false
-	}
-	stored.TopicID = topic
-	stored.Epoch = nil
-	return stored, true, committed.At != stored.Next || stored.Next == 0
-}
-
-// Stray returns the group's offset of another lineage in a topic that is new to the sink.
-func (s SinkOffsets) Stray(p connect.Partition, topic TopicID) (offset int64, found bool) {
-	stored, hasStored := s.stored[p]
-	lineage, isByWorker := strings.CutPrefix(s.committed[p].Metadata, lineagePrefix)
-	return s.committed[p].At, hasStored && stored.TopicID != topic && isByWorker && lineage != stored.Lineage
-}
-
-// Resume returns where the sink continues in a partition of the topic with an ID. found is false if
-// it has no offset there, and isStored is false if the result must be committed before its use.
-//
-// An offset that no worker has committed comes first: it is an operator's, or that of Java's
-// connector. That of a worker with another lineage belongs to another group of workers.
-func (s SinkOffsets) Resume(p connect.Partition, topic TopicID) (progress Progress, found, isStored bool) {
-	stored, hasStored := s.stored[p]
-	committed, hasCommitted := s.committed[p]
-	lineage, isByWorker := strings.CutPrefix(committed.Metadata, lineagePrefix)
-	isReset := hasCommitted && (!isByWorker || !hasStored || lineage == stored.Lineage && committed.At != stored.Next)
-	switch {
-	case isReset:
-		return NewProgress(topic, committed.At), true, false
-	case hasStored && stored.TopicID == topic:
-		return stored, true, hasCommitted
-	}
-	return Progress{}, false, false
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
-	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -72,25 +71,6 @@ func (f probed) match(last state.Last) match {
 		return matchSame
 	}
 	return matchOther
-}
-
-// findRestored returns the progress in each partition whose topic was deleted and then restored. It
-// has a new ID, but the old records.
-func (l *ledger) findRestored(ctx context.Context, offsets state.SinkOffsets) (map[connect.Partition]state.Progress, error) {
-	restored, doubtful := map[connect.Partition]state.Progress{}, map[connect.Partition]state.Last{}
-	for _, p := range l.topics.partitions(l.id.Task, l.connector.Tasks) {
-		progress, found, isCertain := offsets.Restored(p, l.topics[p.Topic].ID)
-		if !found {
-			continue
-		}
-		restored[p] = progress
-		if !isCertain {
-			doubtful[p] = progress.Last
-		}
-	}
-	matches, err := l.compare(ctx, doubtful)
-	maps.DeleteFunc(restored, func(p connect.Partition, _ state.Progress) bool { return matches[p] == matchOther })
-	return restored, err
 }
 
 // checkHistory fails if a log is another one than the sink has read. It leaves one that ends before

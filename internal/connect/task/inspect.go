@@ -59,8 +59,11 @@ func (r *runner) measureLag(p *plan.Plan) *int64 {
 		if err != nil {
 			return nil
 		}
-		progress, _, _ := offsets.Resume(partition, topics[partition.Topic].ID)
-		records += lag.Of(lag.Position{Committed: progress.Next, Start: start, End: end}).Records
+		position := lag.Position{Start: start, End: end}
+		if v := offsets.Decide(partition, state.Log{Topic: topics[partition.Topic].ID}); v.HasOffset() {
+			position.Committed = v.Progress.Next
+		}
+		records += lag.Of(position).Records
 	}
 	return &records
 }

@@ -3,6 +3,7 @@ package task
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
 
@@ -54,56 +55,33 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		return nil, err
 	}
 	l := &ledger{run: u, topics: topics, places: map[connect.Partition]*place{}}
-	restored, err := l.findRestored(u.ctx, offsets)
-	if err != nil {
-		return nil, err
-	}
-	version := u.connector.Version()
 	own := slices.DeleteFunc(offsets.Partitions(), func(p connect.Partition) bool { return taskOf(p, u.connector.Tasks) != u.id.Task })
-	// If the task has run with these settings, a partition without an offset has appeared since.
 	hasRun := u.hasOpened || slices.ContainsFunc(own, func(p connect.Partition) bool {
 		stored, _ := offsets.Stored(p)
-		return stored.Version == version
+		return stored.Version == u.connector.Version()
 	})
-	for _, p := range topics.partitions(u.id.Task, u.connector.Tasks) {
-		at, found, topic := &place{backlog: backlog{retention: usualDeleteRetention}}, false, topics[p.Topic].ID
-		at.start, at.end, err = bounds.of(p)
+	logs, doubtful := map[connect.Partition]state.Log{}, map[connect.Partition]state.Last{}
+	partitions := topics.partitions(u.id.Task, u.connector.Tasks)
+	for _, p := range partitions {
+		start, end, err := bounds.of(p)
 		if err != nil {
 			return nil, err
 		}
-		if stray, isStray := offsets.Stray(p, topic); isStray && stray > at.start {
-			return nil, strayError(p, stray)
+		logs[p] = state.Log{Topic: topics[p.Topic].ID, Start: start, End: end, MayBeRestored: true, HasRun: hasRun, Lineage: rand.Text()}
+		if v := offsets.Decide(p, logs[p]); v.NeedsLast {
+			doubtful[p] = v.Progress.Last
 		}
-		old, hasOld := offsets.Stored(p)
-		at.progress, found, at.isStored = offsets.Resume(p, topic)
-		progress, isRestored := restored[p]
-		switch {
-		case isRestored:
-			at.progress = progress
-			at.progress.Gap = state.Gap{Cause: causeRestored, From: min(progress.Next, at.end)}
-			l.warnGap(p, at.progress.Gap)
-		case offsets.IsForeign(p) && at.progress.Next > at.start:
-			at.progress.Gap = state.Gap{Cause: causeForeign, From: at.start}
-			l.warnGap(p, at.progress.Gap)
-		case found:
-		default:
-			at.progress = state.NewProgress(topic, at.start)
-			if (hasOld || hasRun) && at.start > 0 {
-				l.noteDeleted(p, at, 0)
-			}
+	}
+	matches, err := l.compare(u.ctx, doubtful)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range partitions {
+		log := logs[p]
+		log.MayBeRestored = matches[p] != matchOther
+		if err := l.addPlace(p, log, offsets.Decide(p, log)); err != nil {
+			return nil, err
 		}
-		if hasOld && old.TopicID != topic && !isRestored {
-			at.progress.Lost += old.Lost
-			at.progress.Gap = state.Gap{Cause: causeRecreated, From: old.Next}
-			l.warnGap(p, at.progress.Gap)
-		}
-		if at.progress.Version != version {
-			at.progress.Version = version
-			at.progress.Read = at.progress.Next
-			at.isStored = false
-		}
-		at.read = at.progress.Next
-		l.places[p] = at
 	}
 	l.noteGone(own, offsets)
 	l.reportLosses()
@@ -112,6 +90,28 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		return nil, err
 	}
 	return l, l.commit(u.ctx, nil)
+}
+
+// addPlace follows a verdict, and logs the losses that it has found.
+func (l *ledger) addPlace(p connect.Partition, log state.Log, v state.Verdict) error {
+	if v.Reason == state.Stray {
+		return strayError(p, v.Progress.Next)
+	}
+	if v.Deleted > 0 {
+		l.warnDeleted(p, 0, v.Deleted)
+	}
+	if v.Gap.Cause != "" {
+		l.warnGap(p, v.Gap)
+	}
+	at := &place{progress: v.Progress, isStored: v.IsCommitted, read: v.Progress.Next, start: log.Start, end: log.End,
+		backlog: backlog{retention: usualDeleteRetention}}
+	if version := l.connector.Version(); at.progress.Version != version {
+		at.progress.Version = version
+		at.progress.Read = at.progress.Next
+		at.isStored = false
+	}
+	l.places[p] = at
+	return nil
 }
 
 // checkpoints returns the places after all records that were read.
@@ -141,7 +141,8 @@ func (l *ledger) seek(wanted connect.Checkpoints) (map[string]map[int32]kgo.Offs
 	for p, at := range l.places {
 		at.backlog.begin(at.progress, at.read)
 		if at.read < at.start {
-			l.noteDeleted(p, at, at.read)
+			l.warnDeleted(p, at.read, at.start)
+			at.progress.Lost += at.start - at.read
 			at.read = at.start
 		}
 		if all[p.Topic] == nil {

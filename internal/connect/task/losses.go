@@ -20,13 +20,10 @@ const lossesShown = 6
 
 // Causes of a gap, after which it is unknown whether the sink has missed records.
 const (
-	causeRecreated = "the topic was created again"
-	causeRestored  = "the topic was deleted, and its backup lacks what was written after it"
 	causeWentBack  = "the log has gone back"
 	causeGone      = "the partition is deleted, or access rules hide it"
 	causeReplaced  = "the log lacks records that the sink has read"
 	causeUnproven  = "compaction has removed the record that would show whether the brokers were restored"
-	causeForeign   = "the sink has begun at the offset of a sink with its name in another group of workers, or in this one before its offsets were lost"
 	causeCompacted = "compaction may have removed tombstones while the sink was behind, so raise delete.retention.ms"
 	causeNoDelete  = "compaction has removed a delete event, and the sink leaves out its tombstone, so raise min.compaction.lag.ms"
 	causeNoValues  = "compaction may have removed the long values that an update lacks, so set REPLICA IDENTITY FULL"
@@ -45,11 +42,8 @@ func (l *ledger) warnGap(p connect.Partition, gap state.Gap) {
 	l.log.Warn("the sink may have missed records", "topic", p.Topic, "partition", p.Number, "from", gap.From, "cause", gap.Cause)
 }
 
-// noteDeleted counts the offsets between an unread one and the start of the log as lost.
-func (l *ledger) noteDeleted(p connect.Partition, at *place, unread int64) {
-	l.log.Warn("records were deleted before the sink had written them", "topic", p.Topic, "partition", p.Number, "from", unread,
-		"before", at.start)
-	at.progress.Lost += at.start - unread
+func (l *ledger) warnDeleted(p connect.Partition, unread, start int64) {
+	l.log.Warn("records were deleted before the sink had written them", "topic", p.Topic, "partition", p.Number, "from", unread, "before", start)
 }
 
 // noteGone finds the partitions among own that the sink is to read, and that the brokers do not

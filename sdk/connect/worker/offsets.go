@@ -54,7 +54,8 @@ func (w *Worker) sinkOffsets(ctx context.Context, name string) ([]connect.Offset
 				return nil, err
 			}
 		}
-		progress, found, _ := offsets.Resume(p, topic.ID)
+		verdict := offsets.Decide(p, state.Log{Topic: topic.ID})
+		progress, found := verdict.Progress, verdict.HasOffset()
 		if p.Number >= topic.Partitions { // it is deleted or hidden, and the sink reports that
 			progress, found = offsets.Stored(p)
 		}
