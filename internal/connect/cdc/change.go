@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -51,8 +52,8 @@ func Parse(r *connect.Record) Change {
 	c.Before, hasBefore = r.Value.Field("before")
 	c.After, c.hasAfter = r.Value.Field("after")
 	c.source, _ = r.Value.Field("source")
-	isRow := func(d connect.Data) bool { return d.Value == nil || IsObject(d) }
-	c.isWhole = IsObject(c.source) && isRow(c.Before) && isRow(c.After)
+	isRow := func(d connect.Data) bool { return d.Value == nil || convert.IsObject(d) }
+	c.isWhole = convert.IsObject(c.source) && isRow(c.Before) && isRow(c.After)
 	c.hasRows = c.isWhole && (hasBefore || c.hasAfter)
 	c.IsEnvelope = c.hasRows && c.Op != "" || c.isWhole && (c.Op == Truncate || c.Op == Message)
 	if c.hasRows && c.After.Value != nil {
@@ -62,9 +63,9 @@ func Parse(r *connect.Record) Change {
 	}
 
 	isPlain := c.IsPlainJSON()
-	c.IsEvent = slices.Contains([]string{Read, Create, Update, Delete, Truncate, Message}, c.Op) && IsObject(c.source) &&
-		(hasBefore || c.hasAfter || TextField(c.source, "connector") != "") && !(isPlain && hasOwnFields(r.Value))
-	c.LacksSource = !c.IsEvent && len(c.Op) == 1 && !isPlain && (IsObject(c.Before) || IsObject(c.After)) &&
+	c.IsEvent = slices.Contains([]string{Read, Create, Update, Delete, Truncate, Message}, c.Op) && convert.IsObject(c.source) &&
+		(hasBefore || c.hasAfter || convert.TextField(c.source, "connector") != "") && !(isPlain && hasOwnFields(r.Value))
+	c.LacksSource = !c.IsEvent && len(c.Op) == 1 && !isPlain && (convert.IsObject(c.Before) || convert.IsObject(c.After)) &&
 		(!hasOwnFields(r.Value) || c.hasSchemaSuffix(".Envelope"))
 	return c
 }
@@ -73,9 +74,9 @@ func parseValue(value connect.Data) Change { return Parse(&connect.Record{Value:
 
 // hasOwnFields reports whether an object has a field that no envelope has, and that would be lost.
 func hasOwnFields(value connect.Data) (has bool) {
-	EachField(value, func(name string, _ connect.Data) {
+	for name := range convert.Fields(value) {
 		has = has || !slices.Contains([]string{"before", "after", "source", "op", "ts_ms", "ts_us", "ts_ns", "transaction", "message"}, name)
-	})
+	}
 	return has
 }
 
@@ -100,12 +101,12 @@ func (c *Change) IsFlattened() bool {
 // HasNoNewRow reports whether the record is a delete or truncate, also one that is flattened or has
 // lost its source.
 func (c *Change) HasNoNewRow() bool {
-	return (c.IsEnvelope || c.hasAfter) && (c.Op == Delete || c.Op == Truncate) || TextField(c.value, DeletedField) == "true"
+	return (c.IsEnvelope || c.hasAfter) && (c.Op == Delete || c.Op == Truncate) || convert.TextField(c.value, DeletedField) == "true"
 }
 
 // MayBeNew reports whether a copy can lack the row: it is created, or the source has lost it too.
 func (c *Change) MayBeNew() bool {
-	return c.IsEvent && c.Op == Create || TextField(c.value, "__op") == Create || c.OldKey() != nil || c.has(goneHeader, "")
+	return c.IsEvent && c.Op == Create || convert.TextField(c.value, "__op") == Create || c.OldKey() != nil || c.has(goneHeader, "")
 }
 
 // Source names the table of a change. Name is the source's topic.prefix.
@@ -114,8 +115,8 @@ type Source struct{ Name, DB, Schema, Table string }
 // Source returns that of an event. A tombstone has a table only in a compacted topic.
 func (c *Change) Source() Source {
 	if c.value.Value != nil {
-		return Source{TextField(c.source, "name"), TextField(c.source, "db"), TextField(c.source, "schema"), TextField(c.source, "table")}
+		return Source{convert.TextField(c.source, "name"), convert.TextField(c.source, "db"), convert.TextField(c.source, "schema"), convert.TextField(c.source, "table")}
 	}
-	text := func(key string) string { return string(c.header(key)) }
+	text := func(key string) string { return string(c.header(key, "")) }
 	return Source{text(nameHeader), text(dbHeader), text(schemaHeader), text(tableHeader)}
 }

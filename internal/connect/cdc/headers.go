@@ -68,13 +68,15 @@ func (c *Change) each(prefix string, visit func(name string, value []byte)) {
 	}
 }
 
-func (c *Change) has(prefix, name string) (has bool) {
-	c.each(prefix, func(other string, _ []byte) { has = has || other == name })
-	return has
+// index returns the position of the first header whose key is a prefix and a name, or -1.
+func (c *Change) index(prefix, name string) int {
+	return slices.IndexFunc(c.headers, func(h connect.Header) bool { return strings.HasPrefix(h.Key, prefix) && h.Key[len(prefix):] == name })
 }
 
-func (c *Change) header(key string) []byte {
-	if i := slices.IndexFunc(c.headers, func(h connect.Header) bool { return h.Key == key }); i >= 0 {
+func (c *Change) has(prefix, name string) bool { return c.index(prefix, name) >= 0 }
+
+func (c *Change) header(prefix, name string) []byte {
+	if i := c.index(prefix, name); i >= 0 {
 		return c.headers[i].Value
 	}
 	return nil
@@ -88,6 +90,9 @@ func (c *Change) EachExact(of Image, visit func(column string, text []byte)) {
 // EachUnit visits the units of columns, for [WithUnit].
 func (c *Change) EachUnit(visit func(column string, unit []byte)) { c.each(unitHeader, visit) }
 
+// Unit returns that of a column, or "".
+func (c *Change) Unit(column string) string { return string(c.header(unitHeader, column)) }
+
 // Mode returns a setting of the source such as [TimeMode], or usual if the record does not name it.
 func (c *Change) Mode(setting, usual string) string {
 	c.each(modeHeader, func(name string, value []byte) {
@@ -99,10 +104,10 @@ func (c *Change) Mode(setting, usual string) string {
 }
 
 // NewKey returns JSON in the delete of a key change, and nil in other records.
-func (c *Change) NewKey() []byte { return c.header(newKeyHeader) }
+func (c *Change) NewKey() []byte { return c.header(newKeyHeader, "") }
 
 // OldKey returns JSON in the create of a key change, and nil in other records.
-func (c *Change) OldKey() []byte { return c.header(oldKeyHeader) }
+func (c *Change) OldKey() []byte { return c.header(oldKeyHeader, "") }
 
 // IsSuperseded reports whether a later update or create of the key brings the unchanged values.
 func (c *Change) IsSuperseded() bool { return c.has(supersededHeader, "") }
@@ -110,7 +115,7 @@ func (c *Change) IsSuperseded() bool { return c.has(supersededHeader, "") }
 // IsOwn reports whether the record is from Troupe's source.
 func (c *Change) IsOwn() bool {
 	const version = len("xxxxxxxx-xxxx-")
-	id := c.header(runHeader)
+	id := c.header(runHeader, "")
 	return len(id) > version && id[version] == '8'
 }
 

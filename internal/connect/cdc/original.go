@@ -132,6 +132,13 @@ func cutHeader(key string) (prefix, column string, ok bool) {
 	return "", "", false
 }
 
+func fieldNames(d connect.Data) (names []string) {
+	for name := range convert.Fields(d) {
+		names = append(names, name)
+	}
+	return names
+}
+
 func fieldJSON(d connect.Data, name string) string {
 	if field, has := d.Field(name); has {
 		return toJSON(field.Value)

@@ -2,9 +2,9 @@ package cdc
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/internal/connect/scrub"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -34,19 +34,19 @@ func (c *Change) isPlaceholder(column string, value any) bool {
 
 // placeholders returns the fields of the row that have one in the place of their value.
 func (c *Change) placeholders() (names []string) {
-	EachField(c.Row, func(name string, d connect.Data) {
+	for name, d := range convert.Fields(c.Row) {
 		if c.isPlaceholder(name, d.Value) {
 			names = append(names, name)
 		}
-	})
+	}
 	return names
 }
 
 // MoveUnchanged has the marks of unchanged values follow the fields of a row that is edited. to
 // returns a field's new name, or "" if it is removed.
 func MoveUnchanged(r *connect.Record, row connect.Data, to func(name string) string) {
-	if !hasPrefix(r.Headers, unchangedHeader) || parseValue(row).hasRows { // an envelope's fields are no columns
-		return
+	if !hasPrefix(r.Headers, unchangedHeader) || parseValue(row).hasRows {
+		return // an envelope's fields are no columns
 	}
 	var moved []connect.Header
 	for _, h := range r.Headers {
@@ -72,11 +72,11 @@ func (o *Original) CheckUnchanged(r *connect.Record) error {
 			continue
 		}
 		isMoved := r.Value.Value == nil && c.inRow == "null" // its null has become a tombstone
-		EachField(now.Row, func(name string, field connect.Data) {
+		for name, field := range convert.Fields(now.Row) {
 			if _, isOld := o.old.Row.Field(name); !isOld && !isMarked(name) && !IsPlaceholder(field.Value) {
 				isMoved = isMoved || toJSON(field.Value) == c.inRow || hasBelow(field, c.name)
 			}
-		})
+		}
 		if isMoved {
 			return fmt.Errorf("the long value of %s is unchanged and not in the record, and a transform has moved its field: "+
 				"rename it with ReplaceField, or give the table REPLICA IDENTITY FULL", c.name)
@@ -86,11 +86,11 @@ func (o *Original) CheckUnchanged(r *connect.Record) error {
 }
 
 // hasBelow reports whether an object has a field at any depth, other than in a whole change event.
-func hasBelow(d connect.Data, name string) bool {
-	return !parseValue(d).isWhole && slices.ContainsFunc(fieldNames(d), func(other string) bool {
-		field, _ := d.Field(other)
-		return other == name || hasBelow(field, name)
-	})
+func hasBelow(d connect.Data, name string) (has bool) {
+	for other, field := range convert.Fields(d) {
+		has = has || other == name || hasBelow(field, name)
+	}
+	return has && !parseValue(d).isWhole
 }
 
 // FollowScrubbed gives a decoded record's headers the names that a converter has given to their

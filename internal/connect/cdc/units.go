@@ -13,6 +13,9 @@ import (
 // of a decimal. That of an array ends in arraySuffix.
 const scalePrefix, arraySuffix = "scale=", "[]"
 
+// UTCParameter marks one of Debezium's timestamps as an instant. Without it they have no zone.
+const UTCParameter = "parquet.isAdjustedToUTC"
+
 // unitOf returns "" for a type whose values need none.
 func unitOf(s *connect.Schema) string {
 	switch {
@@ -57,16 +60,6 @@ func AddUnits(r *connect.Record, ofValue bool) {
 	if ofValue {
 		add(row, r.Key, false)
 	}
-}
-
-// Unit returns that of a column, or "".
-func (c *Change) Unit(column string) (unit string) {
-	c.EachUnit(func(name string, value []byte) {
-		if name == column && unit == "" {
-			unit = string(value)
-		}
-	})
-	return unit
 }
 
 // DropUnit removes that of a column.

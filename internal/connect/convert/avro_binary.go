@@ -58,7 +58,7 @@ func (t *avroType) appendValue(dst []byte, value any) ([]byte, error) {
 		}
 		return dst, nil
 	}
-	n, _ := wide(value)
+	n, _ := Int64(value)
 	return binary.AppendVarint(dst, n), nil
 }
 

@@ -79,7 +79,7 @@ func conformUnion(to *connect.Schema, d connect.Data, prefersDefault bool) (any,
 }
 
 func conformScalar(to *connect.Schema, d connect.Data) (any, error) {
-	n, isInteger := wide(d.Value)
+	n, isInteger := Int64(d.Value)
 	number, isNumber := d.Value.(connect.Number)
 	if unscaled, scale, ok := Decimal(d); ok && (to.Name != "" || to.Type != connect.TypeBytes) {
 		number, isNumber = connect.Number(DecimalText(unscaled, scale)), true
@@ -101,7 +101,7 @@ func conformScalar(to *connect.Schema, d connect.Data) (any, error) {
 func conformStruct(to *connect.Schema, d connect.Data, prefersDefault bool) (any, error) {
 	values, isGiven := make([]any, len(to.Fields)), make([]bool, len(to.Fields))
 	next := 0
-	for name, field := range fieldsOf(d) {
+	for name, field := range Fields(d) {
 		i := next
 		if i >= len(to.Fields) || to.Fields[i].Name != name && to.Fields[i].Name != scrub.Name(name) {
 			i = max(to.Index(name), to.Index(scrub.Name(name)))
@@ -129,27 +129,4 @@ func conformStruct(to *connect.Schema, d connect.Data, prefersDefault bool) (any
 		}
 	}
 	return &connect.Struct{Schema: to, Values: values}, nil
-}
-
-// fieldsOf iterates over the fields of a struct, or the entries of a map.
-func fieldsOf(d connect.Data) func(yield func(string, connect.Data) bool) {
-	return func(yield func(string, connect.Data) bool) {
-		if v, isStruct := d.Value.(*connect.Struct); isStruct {
-			for i, f := range v.Schema.Fields {
-				if !yield(f.Name, connect.Data{Schema: f.Schema, Value: v.Values[i]}) {
-					return
-				}
-			}
-			return
-		}
-		for _, e := range d.Value.(connect.Map) {
-			field := connect.Data{Value: e.Value}
-			if d.Schema != nil {
-				field.Schema = d.Schema.Items
-			}
-			if !yield(fmt.Sprint(e.Key), field) {
-				return
-			}
-		}
-	}
 }

@@ -51,14 +51,9 @@ func (w jsonWriter) appendValue(dst []byte, s *connect.Schema, value any) ([]byt
 		return appendString(dst, v)
 	case bool:
 		return strconv.AppendBool(dst, v), nil
-	case int8:
-		return strconv.AppendInt(dst, int64(v), 10), nil
-	case int16:
-		return strconv.AppendInt(dst, int64(v), 10), nil
-	case int32:
-		return strconv.AppendInt(dst, int64(v), 10), nil
-	case int64:
-		return strconv.AppendInt(dst, v, 10), nil
+	case int8, int16, int32, int64:
+		n, _ := Int64(v)
+		return strconv.AppendInt(dst, n, 10), nil
 	case float32:
 		return appendFloat(dst, float64(v), 32), nil
 	case float64:
@@ -71,7 +66,7 @@ func (w jsonWriter) appendValue(dst []byte, s *connect.Schema, value any) ([]byt
 		}
 		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), v), '"'), nil
 	case []any:
-		return w.appendArray(dst, s, v)
+		return w.appendArray(dst, Items(s), v)
 	case connect.Map:
 		return w.appendMap(dst, s, v)
 	case *connect.Struct:
@@ -94,13 +89,10 @@ func appendDecimal(dst []byte, s *connect.Schema, value any) ([]byte, error) {
 	return append(dst, DecimalText(unscaled, scale)...), nil
 }
 
-func (w jsonWriter) appendArray(dst []byte, s *connect.Schema, items []any) (_ []byte, err error) {
-	if s != nil {
-		s = s.Items
-	}
+func (w jsonWriter) appendArray(dst []byte, ofItems *connect.Schema, items []any) (_ []byte, err error) {
 	dst = append(dst, '[')
 	for _, item := range items {
-		dst, err = w.appendValue(dst, s, item)
+		dst, err = w.appendValue(dst, ofItems, item)
 		if err != nil {
 			return nil, err
 		}
@@ -194,13 +186,13 @@ func isPlain(c byte) bool { return c-' ' < utf8.RuneSelf-' ' && c != '"' && c !=
 
 func appendFloat(dst []byte, f float64, bits int) []byte {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
-		return append(appendJavaFloat(append(dst, '"'), f, bits), '"')
+		return append(AppendJavaFloat(append(dst, '"'), f, bits), '"')
 	}
-	return appendJavaFloat(dst, f, bits)
+	return AppendJavaFloat(dst, f, bits)
 }
 
-// appendJavaFloat writes as Java's Double.toString does: 1.0, 0.001, 1.0E-4, 1.0E7, NaN.
-func appendJavaFloat(dst []byte, f float64, bits int) []byte {
+// AppendJavaFloat writes as Java's Double.toString does: 1.0, 0.001, 1.0E-4, 1.0E7, NaN.
+func AppendJavaFloat(dst []byte, f float64, bits int) []byte {
 	var buffer [32]byte
 	format := byte('E')
 	switch size := math.Abs(f); {

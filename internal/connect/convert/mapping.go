@@ -146,8 +146,8 @@ func checkDecimal(s *connect.Schema) error {
 	return nil
 }
 
-// wide returns an integer of any type.
-func wide(value any) (n int64, ok bool) {
+// Int64 returns an integer of any type.
+func Int64(value any) (n int64, ok bool) {
 	switch v := value.(type) {
 	case int8:
 		return int64(v), true

@@ -104,9 +104,9 @@ func appendJavaText(dst []byte, s *connect.Schema, value any) []byte {
 	case int64:
 		return strconv.AppendInt(dst, v, 10)
 	case float32:
-		return appendJavaFloat(dst, float64(v), 32)
+		return AppendJavaFloat(dst, float64(v), 32)
 	case float64:
-		return appendJavaFloat(dst, v, 64)
+		return AppendJavaFloat(dst, v, 64)
 	case []byte:
 		if unscaled, scale, ok := Decimal(connect.Data{Schema: s, Value: value}); ok {
 			return append(dst, DecimalText(unscaled, scale)...)

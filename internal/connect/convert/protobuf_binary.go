@@ -147,7 +147,7 @@ func (f *protoField) bits(value any) (uint64, error) {
 		}
 		return 0, fmt.Errorf("%.60q is no symbol of %s", v, f.Enum)
 	}
-	n, _ := wide(value)
+	n, _ := Int64(value)
 	switch {
 	case f.Kind == protoreflect.Sint32Kind, f.Kind == protoreflect.Sint64Kind:
 		return protowire.EncodeZigZag(n), nil

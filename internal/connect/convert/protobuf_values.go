@@ -144,7 +144,7 @@ func (m *protoMessage) asTemporal(name string, t connect.Type, pack func([]int64
 	m.pack = func(fields []any) (any, error) {
 		var parts [4]int64
 		for i := range fields {
-			parts[i], _ = wide(fields[i])
+			parts[i], _ = Int64(fields[i])
 		}
 		n, isValid := pack(parts[:])
 		value, fits := integer(t, n)
@@ -154,7 +154,7 @@ func (m *protoMessage) asTemporal(name string, t connect.Type, pack func([]int64
 		return value, nil
 	}
 	m.unpack = func(value any) ([]any, error) {
-		n, _ := wide(value)
+		n, _ := Int64(value)
 		return unpack(n), nil
 	}
 }

@@ -3,6 +3,7 @@ package convert
 import (
 	"errors"
 	"fmt"
+	"iter"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -58,6 +59,54 @@ func checked(s *connect.Schema, value any, prefersDefault bool) (any, error) {
 		return nil, errors.New("its fields are not those of its schema")
 	}
 	return value, nil
+}
+
+// Fields iterates over the fields of a struct, or the entries of a map. Other values have none.
+func Fields(d connect.Data) iter.Seq2[string, connect.Data] {
+	return func(yield func(string, connect.Data) bool) {
+		switch v := d.Value.(type) {
+		case *connect.Struct:
+			for i, f := range v.Schema.Fields {
+				if !yield(f.Name, connect.Data{Schema: f.Schema, Value: v.Values[i]}) {
+					return
+				}
+			}
+		case connect.Map:
+			for _, e := range v {
+				name, isText := e.Key.(string)
+				if !isText {
+					name = fmt.Sprint(e.Key)
+				}
+				if !yield(name, connect.Data{Schema: Items(d.Schema), Value: e.Value}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// IsObject reports whether a value is a struct or a map.
+func IsObject(d connect.Data) bool {
+	switch d.Value.(type) {
+	case *connect.Struct, connect.Map:
+		return true
+	}
+	return false
+}
+
+// TextField returns a field that is a text, or "".
+func TextField(d connect.Data, name string) string {
+	f, _ := d.Field(name)
+	text, _ := f.Value.(string)
+	return text
+}
+
+// Items returns the schema of an array's items or a map's values, or nil without a schema.
+func Items(s *connect.Schema) *connect.Schema {
+	if s == nil {
+		return nil
+	}
+	return s.Items
 }
 
 func inField(name string, err error) error {

@@ -29,5 +29,8 @@ const (
 	PointName           = "io.debezium.data.geometry.Point"       // struct of x, y, wkb and srid
 )
 
+// Debezium writes infinite timestamps as these numbers, or as numbers beyond them.
+const Infinity, NegativeInfinity = 9223372036825200000, -9223372036832400000
+
 // OffsetsTable is the sink's by default. The source leaves it out, so that a copy can be copied.
 const OffsetsTable = "troupe_connect_offsets"

@@ -149,3 +149,11 @@ func Close(conn *pgconn.PgConn) {
 func (s *Server) String() string {
 	return fmt.Sprintf("%s:%s/%s", s.Host.Text, cmp.Or(s.Port.Text, "5432"), s.Database.Text)
 }
+
+// SQLState returns the code of an error of the server, or "".
+func SQLState(err error) string {
+	if refusal, is := errors.AsType[*pgconn.PgError](err); is {
+		return refusal.Code
+	}
+	return ""
+}

@@ -53,12 +53,9 @@ func castTo(name string) (conversion, error) {
 // schemaless returns a value with the Go type that it has without a schema.
 func schemaless(value any) any {
 	switch v := value.(type) {
-	case int8:
-		return int64(v)
-	case int16:
-		return int64(v)
-	case int32:
-		return int64(v)
+	case int8, int16, int32:
+		n, _ := convert.Int64(v)
+		return n
 	case float32: // 0.1 stays 0.1
 		wide, _ := strconv.ParseFloat(strconv.FormatFloat(float64(v), 'g', -1, 32), 64)
 		return wide
@@ -188,9 +185,9 @@ func textOf(d connect.Data) (string, error) {
 	case string:
 		return v, nil
 	case float32:
-		return floatText(float64(v), 32), nil
+		return string(convert.AppendJavaFloat(nil, float64(v), 32)), nil
 	case float64:
-		return floatText(v, 64), nil
+		return string(convert.AppendJavaFloat(nil, v, 64)), nil
 	case []byte:
 		if _, _, isDecimal := convert.Decimal(d); !isDecimal {
 			return base64.StdEncoding.EncodeToString(v), nil
@@ -198,26 +195,4 @@ func textOf(d connect.Data) (string, error) {
 	}
 	json, err := convert.AppendReadableJSON(nil, d)
 	return string(json), err
-}
-
-// floatText is Java's Double.toString: 1.0, 1.5E7.
-func floatText(f float64, bits int) string {
-	format := byte('E')
-	switch size := math.Abs(f); {
-	case math.IsNaN(f):
-		return "NaN"
-	case math.IsInf(f, 0):
-		return strings.TrimPrefix(strconv.FormatFloat(f, 'f', 0, 64), "+") + "inity"
-	case size == 0 || size >= 1e-3 && size < 1e7:
-		format = 'f'
-	}
-	digits, exponent, hasExponent := strings.Cut(strconv.FormatFloat(f, format, -1, bits), "E")
-	if !strings.Contains(digits, ".") {
-		digits += ".0"
-	}
-	if !hasExponent {
-		return digits
-	}
-	n, _ := strconv.Atoi(exponent)
-	return digits + "E" + strconv.Itoa(n)
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -55,28 +56,20 @@ func (t *table) Size() int { return len(t.data) + t.nameBytes + len(t.rows)*(8+l
 // split sets the fields of a record. A value without any has the column "value".
 func (t *table) split(d connect.Data) {
 	t.fields = t.fields[:0]
-	switch v := d.Value.(type) {
-	case *connect.Struct:
-		for i, f := range v.Schema.Fields {
-			t.fields = append(t.fields, field{f.Name, connect.Data{Schema: f.Schema, Value: v.Values[i]}})
-		}
-	case connect.Map:
-		var items *connect.Schema
-		if d.Schema != nil {
-			items = d.Schema.Items
-		}
-		for _, e := range v {
-			name, isText := e.Key.(string)
-			if !isText {
-				t.fields = t.fields[:0]
-				break
-			}
-			t.fields = append(t.fields, field{name, connect.Data{Schema: items, Value: e.Value}})
+	entries, _ := d.Value.(connect.Map)
+	if !slices.ContainsFunc(entries, hasNoName) {
+		for name, d := range convert.Fields(d) {
+			t.fields = append(t.fields, field{name, d})
 		}
 	}
 	if len(t.fields) == 0 {
 		t.fields = append(t.fields, field{"value", d})
 	}
+}
+
+func hasNoName(e connect.Entry) bool {
+	_, isText := e.Key.(string)
+	return !isText
 }
 
 func (t *table) Add(d connect.Data) (err error) {

@@ -149,14 +149,6 @@ func (d *database) dataType(ctx context.Context, oid uint32) (*dataType, error) 
 	return t, err
 }
 
-// code returns that of PostgreSQL's error, or "".
-func code(err error) string {
-	if e, is := errors.AsType[*pgconn.PgError](err); is {
-		return e.Code
-	}
-	return ""
-}
-
 func quote(parts ...string) string { return pgx.Identifier(parts).Sanitize() }
 
 // withRemedy adds what the user can do to an error of reading rows.

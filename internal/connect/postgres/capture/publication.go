@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -231,7 +232,7 @@ func (d *database) alterPublication(ctx context.Context, p *publication, all, me
 	for t, statements := range changes {
 		switch err := d.exec(ctx, "SET LOCAL lock_timeout = '2s';"+statements); {
 		case err == nil:
-		case code(err) != lockTimeout && code(err) != undefinedTable:
+		case postgres.SQLState(err) != lockTimeout && postgres.SQLState(err) != undefinedTable:
 			return nil, fmt.Errorf("the publication of %s cannot be changed: %w", t, err)
 		case members[t.oid] == nil:
 			t.obstacle = "it is locked, and will be tried again"

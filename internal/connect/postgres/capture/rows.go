@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -30,7 +31,7 @@ func (n *snapshot) lock(ctx context.Context, l *listed, excluded exclusions) (t 
 			FROM pg_class WHERE oid = ANY ($1::oid || ARRAY(SELECT relid::oid FROM pg_partition_tree($1::oid)))`,
 			[]any{l.oid, quote(l.schema, l.name)}, &isSame, &bytes)
 	}
-	if code(err) == undefinedTable || err == nil && !isSame {
+	if postgres.SQLState(err) == undefinedTable || err == nil && !isSame {
 		err = errStale
 	}
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -128,7 +129,7 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 		}
 		var pause time.Duration
 		switch {
-		case code(err) == lockTimeout: // the stream should not wait for a long transaction
+		case postgres.SQLState(err) == lockTimeout: // the stream should not wait for a long transaction
 			s.task.Report("snapshot", "waits for open transactions to end")
 			pause, patience = 2*patience, min(2*patience, patienceMax)
 			if len(s.read) == 0 {

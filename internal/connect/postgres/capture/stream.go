@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -127,7 +128,7 @@ func (r *stream) open(ctx context.Context) (err error) {
 	if err == nil {
 		err = r.start(ctx, r.slot, r.beginProof(state), r.publication)
 	}
-	if code(err) == objectInUse {
+	if postgres.SQLState(err) == objectInUse {
 		err = fmt.Errorf("the slot %s is in use: end its client, or choose another slot.name: %w", r.slot, err)
 	}
 	if err == nil {

@@ -11,11 +11,8 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// Debezium's numbers for the infinities.
-const (
-	lastDay, firstDay     = 2146033979, -2147472691
-	lastMilli, firstMilli = 9223372036825200000, -9223372036832400000
-)
+// Debezium's numbers for infinite dates.
+const lastDay, firstDay = 2146033979, -2147472691
 
 const clockLayout = "15:04:05.999999Z"
 
@@ -47,9 +44,9 @@ func parseClock(text string) time.Duration {
 func parseTime(text string) (t time.Time, isFinite bool) {
 	switch text {
 	case "infinity":
-		return time.UnixMilli(lastMilli).UTC(), false
+		return time.UnixMilli(postgres.Infinity).UTC(), false
 	case "-infinity":
-		return time.UnixMilli(firstMilli).UTC(), false
+		return time.UnixMilli(postgres.NegativeInfinity).UTC(), false
 	}
 	text, isBC := strings.CutSuffix(text, " BC")
 	year, text := cutNumber(strings.TrimSuffix(text, "+00"))
@@ -153,7 +150,7 @@ func (o *options) timestampCodec(precision int32) codec {
 // on for infinite, so a time that has none below them is not exact.
 func sinceEpoch(unit int64) decoder {
 	perSecond := 1e9 / unit
-	limit := lastMilli / perSecond
+	limit := postgres.Infinity / perSecond
 	return func(text string) (any, bool) {
 		t, isFinite := parseTime(text)
 		switch seconds := t.Unix(); {

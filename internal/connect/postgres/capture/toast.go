@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -36,7 +37,7 @@ func (r *stream) reselect(ctx context.Context, t *table, row []cell) ([]cell, er
 	}
 	values, err := r.lookUp(ctx, t, t.ownKey(), row, strings.Join(results, ", "))
 	switch {
-	case code(err) == noPrivilege:
+	case postgres.SQLState(err) == noPrivilege:
 		err = fmt.Errorf("grant SELECT, and BYPASSRLS under row-level security; or accept placeholders with reselect.unavailable.values=false: %w", err)
 	case errors.Is(err, context.DeadlineExceeded):
 		err = fmt.Errorf("the table may be locked: %w", err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/connect/postgres"
 )
 
 // watch keeps the publication and the listing up to date, also while the stream waits. Its queries
@@ -32,7 +33,7 @@ func (s *source) watch(ctx context.Context) error {
 		switch l, err := d.list(ctx, s.publication, true, captured...); {
 		case err == nil:
 			s.share(l)
-		case code(err) != lockTimeout:
+		case postgres.SQLState(err) != lockTimeout:
 			return fmt.Errorf("the tables cannot be listed: %w", err)
 		}
 		pause = min(max(time.Second, 20*time.Since(began)), 10*time.Second)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/troupe-broker/troupe/internal/connect/postgres"
 )
 
 const (
@@ -53,7 +55,7 @@ func (db *database) run(ctx context.Context, st *statement) error {
 		return db.copyFrom(ctx, s.copySQL, st)
 	case s.copySQL != "" && !st.hasUpdates && !s.table.hasConflicts:
 		err := db.copyFrom(ctx, s.copySQL, st)
-		if strings.HasPrefix(sqlState(err), "23") {
+		if strings.HasPrefix(postgres.SQLState(err), "23") {
 			s.table.hasConflicts = true
 			return errConflict
 		}
@@ -113,7 +115,7 @@ func (db *database) setIdentities(ctx context.Context, st *statement) error {
 
 // isBadRow reports whether the database refuses a row for its data.
 func isBadRow(err error) bool {
-	code := sqlState(err)
+	code := postgres.SQLState(err)
 	// This code is also that of limits of the server, such as exhausted transaction IDs.
 	const rowTooLarge = "54000"
 	isTooLarge := code == rowTooLarge && strings.Contains(err.Error(), "row") && strings.Contains(err.Error(), "size")
@@ -124,5 +126,5 @@ func isBadRow(err error) bool {
 // isRefusal reports whether fewer changes at once may succeed. 21000 is raised for one key in two
 // spellings, such as 1.0 and 1.00.
 func isRefusal(err error) bool {
-	return isBadRow(err) || sqlState(err) == "21000" || errors.Is(err, errConflict)
+	return isBadRow(err) || postgres.SQLState(err) == "21000" || errors.Is(err, errConflict)
 }

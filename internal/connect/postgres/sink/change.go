@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
+	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -163,7 +164,7 @@ func (s *sink) findShape(ctx context.Context, d *destination, r *row) (*shape, e
 // only the sink knows.
 func (s *sink) addOldKey(ctx context.Context, d *destination, record *connect.Record) error {
 	old, after := row{op: opDelete, change: s.row.change, isPartial: true}, s.row.fields[:s.row.keys]
-	if !cdc.IsObject(old.change.Before) || s.row.lacksValues || s.options.pickKey(&old, old.change.Before, "value") != nil {
+	if !convert.IsObject(old.change.Before) || s.row.lacksValues || s.options.pickKey(&old, old.change.Before, "value") != nil {
 		return nil
 	}
 	old.keys = len(old.fields)

@@ -2,7 +2,6 @@ package sink
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -91,12 +90,4 @@ func (db *database) copyFrom(ctx context.Context, sql string, lines io.Reader) e
 	defer cancel()
 	_, err := db.conn.CopyFrom(ctx, lines, sql)
 	return err
-}
-
-// sqlState returns the code of an error of the server, or "".
-func sqlState(err error) string {
-	if refusal, is := errors.AsType[*pgconn.PgError](err); is {
-		return refusal.Code
-	}
-	return ""
 }

@@ -54,7 +54,7 @@ func (s *sink) addMove(ctx context.Context, d *destination, record *connect.Reco
 			return nil
 		}
 		to.fields[i], to.fields[j] = to.fields[j], to.fields[i]
-		if _, isInteger := integer(f.Value); isInteger {
+		if _, isInteger := convert.Int64(f.Value); isInteger {
 			to.fields[i].Schema = f.Schema // for the unit of a time
 		}
 	}

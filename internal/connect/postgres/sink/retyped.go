@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -63,7 +64,7 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 			return errChanged
 		}
 	case isTimeType(c.kind):
-		_, isInteger := integer(d.Value)
+		_, isInteger := convert.Int64(d.Value)
 		if !isInteger || d.Schema != nil && d.Schema.Name == "" && !e.hasTimeSetting {
 			return errChanged
 		}

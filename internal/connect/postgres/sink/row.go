@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
+	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -96,7 +97,7 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	case r.change.Op == cdc.Truncate:
 		r.op = opTruncate
 		return nil
-	case !isDelete && !cdc.IsObject(value):
+	case !isDelete && !convert.IsObject(value):
 		return errors.New("the value is no struct or JSON object: check value.converter, or wrap it with the transform HoistField")
 	}
 	if err := o.readKey(r, record, value); err != nil {
@@ -164,7 +165,7 @@ func (o *options) readKey(r *row, record *connect.Record, value connect.Data) (e
 	case o.keyMode == "" && !r.change.IsEvent && !r.isTombstone && o.insertMode != "upsert" && o.insertMode != "update":
 	case record.Key.Value == nil:
 		err = errors.New("the record has no key: set pk.mode to record_value, and pk.fields")
-	case cdc.IsObject(record.Key):
+	case convert.IsObject(record.Key):
 		err = o.pickKey(r, record.Key, "key")
 	case len(o.keyFields) == 1:
 		r.fields = append(r.fields, field{name: o.fold(o.keyFields[0]), Data: record.Key})
@@ -177,7 +178,9 @@ func (o *options) readKey(r *row, record *connect.Record, value connect.Data) (e
 
 func (o *options) pickKey(r *row, from connect.Data, what string) error {
 	if len(o.keyFields) == 0 {
-		cdc.EachField(from, func(name string, d connect.Data) { r.fields = append(r.fields, field{name: o.fold(name), Data: d}) })
+		for name, d := range convert.Fields(from) {
+			r.fields = append(r.fields, field{name: o.fold(name), Data: d})
+		}
 		if from.Schema == nil { // the order of JSON's members means nothing
 			slices.SortFunc(r.fields, func(a, b field) int { return strings.Compare(a.name, b.name) })
 		}
@@ -218,7 +221,7 @@ func (o *options) chooseOperation(r *row) error {
 // readValue adds the fields of a value, but for those of the key and those that are unchanged.
 func (o *options) readValue(r *row, record *connect.Record, value connect.Data) {
 	isFiltered := len(o.included)+len(o.excluded) > 0
-	cdc.EachField(value, func(name string, d connect.Data) {
+	for name, d := range convert.Fields(value) {
 		folded := o.fold(name)
 		switch {
 		case r.hasKey(folded), isFiltered && !o.writes(record.Topic, name):
@@ -229,7 +232,7 @@ func (o *options) readValue(r *row, record *connect.Record, value connect.Data) 
 		default:
 			r.lacksValues = true
 		}
-	})
+	}
 	if r.lacksValues && r.op == opUpsert {
 		r.op = opPatch
 		if r.change.IsSuperseded() { // a later record brings a missing row

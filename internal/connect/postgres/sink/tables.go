@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/troupe-broker/troupe/internal/connect/postgres"
 )
 
 const (
@@ -221,7 +223,7 @@ func (s *sink) addPrimaryKey(ctx context.Context, d *destination, r *row) error 
 	_, err := s.db.exec(ctx, lockDefinitions+"; SAVEPOINT probe; EXPLAIN INSERT INTO "+t.sql+" DEFAULT VALUES ON CONFLICT "+
 		strings.TrimPrefix(key, "PRIMARY KEY ")+" DO NOTHING")
 	t.hasUniqueKey = err == nil
-	if sqlState(err) == noUniqueIndex {
+	if postgres.SQLState(err) == noUniqueIndex {
 		alter := "ALTER TABLE " + t.sql + " ADD " + key
 		if _, err := s.db.exec(ctx, "ROLLBACK TO probe; "+alter); err != nil {
 			return fmt.Errorf("the records have a key that the table lacks: delete the rows whose key is null or repeated, "+

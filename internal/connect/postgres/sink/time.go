@@ -12,12 +12,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// Debezium writes infinite timestamps as these numbers, or as numbers beyond them.
-const (
-	infinity         = 9223372036825200000
-	negativeInfinity = -9223372036832400000
-)
-
 // appendInteger appends a number, or the time that it stands for by its logical type.
 func (e encoder) appendInteger(dst []byte, c *column, name string, n int64) ([]byte, error) {
 	switch {
@@ -64,9 +58,9 @@ func appendDate(dst []byte, days int64) []byte {
 
 func appendTimestamp(dst []byte, n, perSecond int64) []byte {
 	switch {
-	case n >= infinity:
+	case n >= postgres.Infinity:
 		return append(dst, "infinity"...)
-	case n <= negativeInfinity:
+	case n <= postgres.NegativeInfinity:
 		return append(dst, "-infinity"...)
 	}
 	t := time.Unix(n/perSecond, n%perSecond*(1e9/perSecond)).UTC()

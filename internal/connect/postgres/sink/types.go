@@ -119,3 +119,18 @@ func logicalType(name string) string {
 	}
 	return ""
 }
+
+func hasFields(d connect.Data, names ...string) bool {
+	m, _ := d.Value.(connect.Map)
+	return len(m) == len(names) && !slices.ContainsFunc(names, func(name string) bool {
+		_, has := d.Field(name)
+		return !has
+	})
+}
+
+func logicalName(s *connect.Schema) string {
+	if s == nil {
+		return ""
+	}
+	return s.Name
+}

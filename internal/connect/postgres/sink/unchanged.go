@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
+	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -27,9 +28,9 @@ func (r *row) checkNested() error {
 
 // hasPlaceholder reports whether an object has one at any depth.
 func hasPlaceholder(d connect.Data) (has bool) {
-	cdc.EachField(d, func(_ string, inner connect.Data) {
+	for _, inner := range convert.Fields(d) {
 		has = has || cdc.IsPlaceholder(inner.Value) || hasPlaceholder(inner)
-	})
+	}
 	return has
 }
 

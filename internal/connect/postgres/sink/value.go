@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -92,7 +91,7 @@ func (e encoder) appendArray(dst []byte, c *column, d connect.Data) (_ []byte, e
 		} else if i > 0 {
 			dst = append(dst, ',')
 		}
-		item := connect.Data{Schema: items(d.Schema), Value: value}
+		item := connect.Data{Schema: convert.Items(d.Schema), Value: value}
 		switch _, isNested := value.([]any); {
 		case value == nil:
 			dst = append(dst, "NULL"...)
@@ -143,7 +142,7 @@ func (e encoder) appendText(dst []byte, c *column, d connect.Data) ([]byte, erro
 	if c.isJSON() {
 		return convert.AppendReadableJSON(dst, d)
 	}
-	if n, isInteger := integer(d.Value); isInteger {
+	if n, isInteger := convert.Int64(d.Value); isInteger {
 		return e.appendInteger(dst, c, logicalName(d.Schema), n)
 	}
 	if unscaled, scale, isDecimal := convert.Decimal(d); isDecimal {
@@ -267,13 +266,13 @@ func appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
 		return fmt.Appendf(dst, "(%v,%v)", x.Value, y.Value), nil
 	case c.kind == "numeric" && hasFields(d, "scale", "value"):
 		scale, _ := d.Field("scale")
-		n, isInteger := integer(scale.Value)
-		unscaled, err := base64.StdEncoding.DecodeString(cdc.TextField(d, "value"))
+		n, isInteger := convert.Int64(scale.Value)
+		unscaled, err := base64.StdEncoding.DecodeString(convert.TextField(d, "value"))
 		if err != nil || !isInteger || len(unscaled) == 0 || len(unscaled) > 64<<10 || int64(int32(n)) != n {
 			return nil, errors.New("the object is no decimal")
 		}
 		return append(dst, convert.DecimalText(unscaled, int(n))...), nil
-	case c.kind == "hstore" && cdc.IsObject(d):
+	case c.kind == "hstore" && convert.IsObject(d):
 		return appendHstore(dst, d)
 	}
 	return convert.AppendReadableJSON(dst, d)
@@ -281,20 +280,20 @@ func appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
 
 func appendHstore(dst []byte, object connect.Data) (_ []byte, err error) {
 	separator := ""
-	cdc.EachField(object, func(name string, d connect.Data) {
+	for name, d := range convert.Fields(object) {
 		dst = append(dst, separator+`"`...)
 		separator = ","
 		dst = append(closeQuote(append(dst, name...), len(dst)), "=>"...)
 		text, isText := d.Value.(string)
 		if d.Value == nil {
 			dst = append(dst, "NULL"...)
-			return
+			continue
 		}
 		if !isText {
 			encoded, failure := convert.AppendReadableJSON(nil, d)
 			text, err = string(encoded), errors.Join(err, failure)
 		}
 		dst = closeQuote(append(append(dst, '"'), text...), len(dst)+1)
-	})
+	}
 	return dst, err
 }
