@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"golang.org/x/tools/go/packages"
@@ -15,7 +16,7 @@ import (
 var updateAPI = flag.Bool("update-api", false, "write api.txt anew, for a release")
 
 // public are the packages that other programs may use. Of those with a list, only these names are
-// public. "T.*" is a type with all its fields and methods.
+// public. A type of any other package is public too if a public name exposes it.
 var public = map[string][]string{
 	"sdk":         nil,
 	"sdk/admin":   nil,
@@ -30,40 +31,67 @@ var public = map[string][]string{
 	"sdk/connect/program":     nil,
 	"sdk/connect/connecttest": nil,
 
-	"sdk/vitals": {"Report.*", "Disk.*", "Syncs.*", "Certificate.*", "Port.*", "Process.*", "Rates.*", "GroupLag.*", "Client.*",
-		"PortKind", "KafkaPort", "HTTPPort", "NATSPort", "LeafPort", "RegistryPort", "ClusterPort"},
-	"node": {"NewConfig", "Start", "Config", "Node", "Node.Close", "Node.Kafka"},
-	"sim":  {"Draw", "Run", "Options", "Result", "Result.Violation"},
+	"sdk/vitals": {"KafkaPort", "HTTPPort", "NATSPort", "LeafPort", "RegistryPort", "ClusterPort"},
+	"node":       {"NewConfig", "Start", "Config", "Node", "Node.Close", "Node.Kafka"},
+	"sim":        {"Draw", "Run", "Options", "Result", "Result.Violation"},
 }
+
+// opaque are the packages whose exposed types are public only as far as the list above names them.
+var opaque = []string{"node", "sim", "sim/check"}
 
 // TestPublicAPI compares what these packages export with api.txt, which has the API of the last
 // release. Additions are no difference. Before a release, -update-api adds them to the file.
 func TestPublicAPI(t *testing.T) {
-	now := exported(t)
+	now := listAPI(loadPublic(t), nil)
 	if *updateAPI {
 		if err := os.WriteFile("api.txt", []byte(strings.Join(now, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+	for _, line := range brokenPromises(t, now) {
+		t.Errorf("%s\nwas released and is gone or different: programs that use it would not compile", line)
+	}
+}
+
+// TestRemovedNamesAreNoticed takes a released name out of each public package.
+func TestRemovedNamesAreNoticed(t *testing.T) {
+	all := loadPublic(t)
+	for _, p := range all {
+		noticed := slices.ContainsFunc(p.Scope().Names(), func(name string) bool {
+			removed := p.Scope().Lookup(name)
+			return removed.Exported() && len(brokenPromises(t, listAPI(all, removed))) > 0
+		})
+		if !noticed {
+			t.Errorf("api.txt has no name of %s", p.Path())
+		}
+	}
+}
+
+// brokenPromises returns the lines of api.txt that a sorted list lacks.
+func brokenPromises(t *testing.T, now []string) (gone []string) {
 	released, err := os.ReadFile("api.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(released)) {
 		line = strings.TrimSuffix(line, "\n")
-		if !slices.Contains(now, line) {
-			t.Errorf("%s\nwas released and is gone or different: programs that use it would not compile", line)
+		if _, found := slices.BinarySearch(now, line); !found {
+			gone = append(gone, line)
 		}
 	}
+	return gone
 }
 
-// exported returns a line for everything that the public packages export.
-func exported(t *testing.T) (all []string) {
+var loadOnce = sync.OnceValues(func() ([]*packages.Package, error) {
 	var paths []string
 	for path := range public {
 		paths = append(paths, module+path)
 	}
-	loaded, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedExportFile}, paths...)
+	return packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedTypes}, paths...)
+})
+
+func loadPublic(t *testing.T) (all []*types.Package) {
+	loaded, err := loadOnce()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,86 +99,166 @@ func exported(t *testing.T) (all []string) {
 		for _, problem := range p.Errors {
 			t.Fatal(problem)
 		}
-		l := &apiLister{pkg: p.Types, names: public[strings.TrimPrefix(p.PkgPath, module)]}
-		for _, name := range p.Types.Scope().Names() {
-			l.object(p.Types.Scope().Lookup(name))
-		}
-		all = append(all, l.lines...)
+		all = append(all, p.Types)
 	}
-	slices.Sort(all)
 	return all
 }
 
-// apiLister lists the API of a package.
-type apiLister struct {
-	pkg   *types.Package
-	names []string // nil: all
-	lines []string
+// listAPI returns a sorted line for everything that the packages export or expose, as if they
+// lacked the object removed.
+func listAPI(all []*types.Package, removed types.Object) []string {
+	l := &apiLister{listed: map[types.Object]bool{removed: true}}
+	for _, p := range all {
+		for _, name := range p.Scope().Names() {
+			if o := p.Scope().Lookup(name); o.Exported() && isPromised(p, name) {
+				l.object(o)
+			}
+		}
+	}
+	slices.Sort(l.lines)
+	return slices.Compact(l.lines)
 }
 
-func (l *apiLister) add(name, format string, args ...any) {
-	owner, _, _ := strings.Cut(name, ".")
-	if l.names == nil || slices.Contains(l.names, name) || slices.Contains(l.names, owner+".*") {
-		l.lines = append(l.lines, strings.TrimPrefix(l.pkg.Path(), module)+": "+fmt.Sprintf(format, args...))
+func folderOf(p *types.Package) string { return strings.TrimPrefix(p.Path(), module) }
+
+// isPromised reports whether the table of public packages has a name, or a member "Type.Name".
+func isPromised(p *types.Package, name string) bool {
+	names, ok := public[folderOf(p)]
+	return ok && (names == nil || slices.Contains(names, name))
+}
+
+// apiLister lists objects, and the types of this module that they expose.
+type apiLister struct {
+	listed map[types.Object]bool
+	lines  []string
+}
+
+// add writes a line about an object. A package that nobody may import stands there by its name, so
+// that it can move.
+func (l *apiLister) add(o types.Object, format string, args ...any) {
+	place := folderOf(o.Pkg())
+	if _, ok := public[place]; !ok {
+		place = "exposed " + o.Pkg().Name()
 	}
+	l.lines = append(l.lines, place+": "+fmt.Sprintf(format, args...))
 }
 
 func (l *apiLister) object(o types.Object) {
-	if !o.Exported() {
+	if l.listed[o] || o.Pkg() == nil || !strings.HasPrefix(o.Pkg().Path(), module) {
 		return
 	}
+	l.listed[o] = true
 	switch o := o.(type) {
 	case *types.Func:
-		l.add(o.Name(), "func %s%s", o.Name(), l.signature(o.Signature()))
+		l.add(o, "func %s%s%s", o.Name(), l.typeParameters(o, o.Signature().TypeParams()), l.text(o, o.Signature())[len("func"):])
 	case *types.TypeName:
 		l.typeName(o)
+	case *types.Const:
+		l.add(o, "const %s %s = %s", o.Name(), l.text(o, o.Type()), o.Val().ExactString())
 	default:
-		l.add(o.Name(), "%s", types.ObjectString(o, l.qualifier))
+		l.add(o, "var %s %s", o.Name(), l.text(o, o.Type()))
 	}
 }
 
 func (l *apiLister) typeName(o *types.TypeName) {
 	name := o.Name()
+	isListed := func(member types.Object) bool {
+		return member.Exported() && (!slices.Contains(opaque, folderOf(o.Pkg())) || isPromised(o.Pkg(), name+"."+member.Name()))
+	}
+	declared := name
+	if named, ok := o.Type().(*types.Named); ok {
+		declared += l.typeParameters(o, named.TypeParams())
+	}
 	if s, ok := o.Type().Underlying().(*types.Struct); ok {
-		l.add(name, "type %s struct", name)
-		for f := range s.Fields() {
-			if f.Exported() {
-				l.add(name+"."+f.Name(), "type %s struct, %s %s", name, f.Name(), l.text(f.Type()))
+		l.add(o, "type %s struct", declared)
+		for _, f := range visibleFields(s) {
+			if isListed(f) {
+				l.add(o, "type %s struct, %s %s", name, f.Name(), l.text(o, f.Type()))
 			}
 		}
 	} else {
-		l.add(name, "type %s %s", name, l.text(o.Type().Underlying()))
+		l.add(o, "type %s %s", declared, l.text(o, o.Type().Underlying()))
 	}
-	methods := types.NewMethodSet(types.NewPointer(o.Type()))
-	for m := range methods.Methods() {
-		if f := m.Obj().(*types.Func); f.Exported() {
-			l.add(name+"."+f.Name(), "method (%s) %s%s", name, f.Name(), l.signature(f.Signature()))
+	for m := range types.NewMethodSet(types.NewPointer(o.Type())).Methods() {
+		if isListed(m.Obj()) {
+			l.add(o, "method (%s) %s%s", name, m.Obj().Name(), l.text(o, m.Type())[len("func"):])
 		}
 	}
 }
 
-// signature returns a function's parameters and results without their names.
-func (l *apiLister) signature(s *types.Signature) string {
-	list := func(all *types.Tuple) string {
-		var each []string
-		for v := range all.Variables() {
-			each = append(each, l.text(v.Type()))
+// visibleFields returns the fields of a struct, and those of the unexported structs that it embeds.
+func visibleFields(s *types.Struct) (all []*types.Var) {
+	for f := range s.Fields() {
+		all = append(all, f)
+		if inner, ok := f.Type().Underlying().(*types.Struct); ok && f.Embedded() && !f.Exported() {
+			all = append(all, visibleFields(inner)...)
 		}
-		return "(" + strings.Join(each, ", ") + ")"
 	}
-	parameters := list(s.Params())
-	if s.Variadic() {
-		last := l.text(s.Params().At(s.Params().Len() - 1).Type())
-		parameters = strings.TrimSuffix(parameters, last+")") + "..." + strings.TrimPrefix(last, "[]") + ")"
-	}
-	return strings.TrimSuffix(parameters+" "+list(s.Results()), " ()")
+	return all
 }
 
-func (l *apiLister) text(t types.Type) string { return types.TypeString(t, l.qualifier) }
-
-func (l *apiLister) qualifier(p *types.Package) string {
-	if p == l.pkg {
+func (l *apiLister) typeParameters(in types.Object, all *types.TypeParamList) string {
+	var each []string
+	for p := range all.TypeParams() {
+		each = append(each, p.Obj().Name()+" "+l.text(in, p.Constraint()))
+	}
+	if each == nil {
 		return ""
 	}
-	return p.Name()
+	return "[" + strings.Join(each, ", ") + "]"
+}
+
+// text returns a type as the package of an object would write it, without names of parameters. It
+// lists the named types in it.
+func (l *apiLister) text(in types.Object, t types.Type) string {
+	return types.TypeString(l.expose(t), func(p *types.Package) string {
+		if p == in.Pkg() {
+			return ""
+		}
+		return p.Name()
+	})
+}
+
+// expose lists the named types within a type, and returns the type without names of parameters.
+func (l *apiLister) expose(t types.Type) types.Type {
+	switch t := t.(type) {
+	case *types.Alias:
+		l.object(t.Obj())
+	case *types.Named:
+		l.object(t.Obj())
+		for argument := range t.TypeArgs().Types() {
+			l.expose(argument)
+		}
+	case *types.Signature:
+		return types.NewSignatureType(nil, nil, nil, l.unnamed(t.Params()), l.unnamed(t.Results()), t.Variadic())
+	case *types.Interface:
+		for m := range t.Methods() {
+			if m.Exported() {
+				l.expose(m.Type())
+			}
+		}
+	case *types.Struct:
+		for f := range t.Fields() {
+			l.expose(f.Type())
+		}
+	case *types.Map:
+		return types.NewMap(l.expose(t.Key()), l.expose(t.Elem()))
+	case container:
+		l.expose(t.Elem())
+	}
+	return t
+}
+
+// container is a pointer, slice, array or channel.
+type container interface {
+	types.Type
+	Elem() types.Type
+}
+
+func (l *apiLister) unnamed(all *types.Tuple) *types.Tuple {
+	var each []*types.Var
+	for v := range all.Variables() {
+		each = append(each, types.NewParam(v.Pos(), v.Pkg(), "", l.expose(v.Type())))
+	}
+	return types.NewTuple(each...)
 }

@@ -10,5 +10,6 @@
 //   - node, as far as examples/embedded uses it;
 //   - sim, as far as examples/simulate uses it.
 //
-// Everything else may change at any time. ARCHITECTURE.md describes the packages.
+// api.txt lists their names. Everything else may change at any time. ARCHITECTURE.md describes the
+// packages.
 package troupe
