@@ -5,7 +5,7 @@ package monitoring
 import (
 	_ "embed"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 )
 
 //go:embed alerts.yaml
