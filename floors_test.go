@@ -6,11 +6,13 @@ import (
 	"go/token"
 	"io/fs"
 	"maps"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -100,15 +102,22 @@ var layers = []layer{
 	{name: "embedded brokers", packages: []string{"sdk/(embed|chaos)"}, allowed: []string{clients, "sdk/embed", "node", "sim/.*"}},
 	{name: "simulator", packages: []string{"sim(/.*)?"}, allowed: []string{shared, "(actors|persistence|transport|node|sim)(/.*)?"}},
 	{name: "examples", packages: []string{"examples/.*"}, allowed: slices.Collect(maps.Keys(public))},
+	{name: "starters of the binary", packages: []string{"tests/(broker|long|servers|wire)"}, allowed: []string{"tests/broker", "transport/freeport"}},
 	{name: "programs and tests", packages: []string{`\.`, "(cmd|docs|deploy|tests)(/.*)?"}, allowed: []string{".*"}},
 }
 
-// restricted maps a package to the only folders that may import it.
-var restricted = map[string][]string{
-	"os": {"persistence/(vfs|objstore.*)", "transport/freeport", "node", "(cmd|sim|docs|examples|tests|sdk|internal).*"},
-	"github.com/asynkron/protoactor-go/actor": {"actors/stage"},
-	"go.etcd.io/raft/v3":                      {"actors/controller", "actors/controller/metadata"},
-	module + "actors/stage/stagetest":         {"tests"}, // only _test.go files, which are not checked
+// restricted has packages, and the only folders that may import them. It keeps large libraries out
+// of programs that do not use them.
+var restricted = []struct{ packages, importers string }{
+	{"os", "persistence/(vfs|objstore.*)|transport/freeport|node|(cmd|sim|docs|examples|tests|sdk|internal).*"},
+	{"github.com/asynkron/protoactor-go/actor", "actors/stage"},
+	{"go.etcd.io/raft/v3", "actors/controller(/metadata)?"},
+	{"github.com/cockroachdb/pebble/.*", "sdk/streams(/internal/disk)?"},
+	{"github.com/jackc/.*", "internal/connect/postgres(/.*)?|tests/.*"},
+	{"github.com/minio/.*", "internal/connect/objects/store|persistence/objstore/s3|tests/.*"},
+	{"github.com/parquet-go/.*", "internal/connect/objects/columnar"},
+	{"cel.dev/.*", "internal/console/records/filter"},
+	{module + "actors/stage/stagetest", "tests"}, // only _test.go files, which are not checked
 }
 
 // wallClock matches the functions of package time that an actor must not call. It gets the time
@@ -117,26 +126,38 @@ var wallClock = regexp.MustCompile(`^(Now|After|AfterFunc|Tick|NewTicker|NewTime
 
 func TestLayers(t *testing.T) {
 	seen := 0
-	eachGoFile(t, func(folder string, file *ast.File, files *token.FileSet) {
+	eachSource(t, func(p string, file *ast.File, files *token.FileSet) {
 		seen++
-		l := layerOf(folder)
-		if l == nil {
-			t.Errorf("%s has no layer: add it to one in floors_test.go", folder)
-			return
+		for _, fault := range importFaults(filepath.ToSlash(p), file) {
+			t.Errorf("%s: %s", p, fault)
 		}
-		for _, i := range file.Imports {
-			target, _ := strconv.Unquote(i.Path.Value)
-			if reason := refused(folder, l, target); reason != "" {
-				t.Errorf("%s: %s imports %s: %s", files.Position(i.Pos()), folder, target, reason)
-			}
-		}
-		if l.actor {
+		if l := layerOf(filepath.ToSlash(filepath.Dir(p))); l != nil && l.actor && !strings.HasSuffix(p, "_test.go") {
 			refuseGoroutines(t, file, files)
 		}
 	})
 	if seen == 0 {
 		t.Fatal("no Go files found")
 	}
+}
+
+// importFaults returns a sentence for each import that a file must not have. Tests may import
+// anything, with two exceptions: persistence knows no actors, and people copy examples with their
+// tests.
+func importFaults(name string, file *ast.File) (faults []string) {
+	folder := path.Dir(name)
+	l := layerOf(folder)
+	if l == nil {
+		return []string{folder + " has no layer: add it to one in floors_test.go"}
+	}
+	for _, i := range file.Imports {
+		target, _ := strconv.Unquote(i.Path.Value)
+		isChecked := !strings.HasSuffix(name, "_test.go") || l.name == "examples" ||
+			strings.HasPrefix(folder, "persistence/") && strings.HasPrefix(target, module+"actors/")
+		if reason := refused(folder, l, target); isChecked && reason != "" {
+			faults = append(faults, "imports "+target+": "+reason)
+		}
+	}
+	return faults
 }
 
 func layerOf(folder string) *layer {
@@ -150,8 +171,10 @@ func layerOf(folder string) *layer {
 
 // refused returns the reason why a folder must not import a package, or an empty string if it may.
 func refused(folder string, l *layer, target string) string {
-	if importers, ok := restricted[target]; ok && !matches(importers, folder) {
-		return "only " + strings.Join(importers, ", ") + " may"
+	for _, r := range restricted {
+		if matches([]string{r.packages}, target) && !matches([]string{r.importers}, folder) {
+			return "only " + r.importers + " may"
+		}
 	}
 	if slices.Contains(l.forbidden, target) {
 		return "the layer " + l.name + " must not"
@@ -166,24 +189,16 @@ func refused(folder string, l *layer, target string) string {
 	return "of Troupe's packages, the layer " + l.name + " may import only " + strings.Join(l.allowed, ", ")
 }
 
-// TestPersistenceIsTheGroundFloor also covers tests, which TestLayers leaves out.
-func TestPersistenceIsTheGroundFloor(t *testing.T) {
-	eachSource(t, func(p string, file *ast.File, files *token.FileSet) {
-		for _, i := range file.Imports {
-			if strings.HasPrefix(filepath.ToSlash(p), "persistence/") && strings.HasPrefix(i.Path.Value, `"`+module+"actors/") {
-				t.Errorf("%s imports %s", files.Position(i.Pos()), i.Path.Value)
-			}
-		}
-	})
-}
+// compiled has each pattern that matches has seen.
+var compiled = map[string]*regexp.Regexp{}
 
 func matches(patterns []string, s string) bool {
-	for _, p := range patterns {
-		if regexp.MustCompile("^(" + p + ")$").MatchString(s) {
-			return true
+	return slices.ContainsFunc(patterns, func(p string) bool {
+		if compiled[p] == nil {
+			compiled[p] = regexp.MustCompile("^(" + p + ")$")
 		}
-	}
-	return false
+		return compiled[p].MatchString(s)
+	})
 }
 
 // refuseGoroutines reports code that would make an actor depend on anything but its mailbox and its
@@ -217,8 +232,20 @@ func eachGoFile(t *testing.T, each func(folder string, file *ast.File, files *to
 
 // eachSource calls each for every Go file, tests too, with its path relative to the root.
 func eachSource(t *testing.T, each func(p string, file *ast.File, files *token.FileSet)) {
-	files := token.NewFileSet()
-	err := filepath.WalkDir(".", func(p string, d fs.DirEntry, err error) error {
+	all, err := parseSources()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range all {
+		each(sourcePositions.File(file.Pos()).Name(), file, sourcePositions)
+	}
+}
+
+var sourcePositions = token.NewFileSet()
+
+// parseSources parses the tree once for all tests.
+var parseSources = sync.OnceValues(func() (all []*ast.File, err error) {
+	err = filepath.WalkDir(".", func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -228,36 +255,53 @@ func eachSource(t *testing.T, each func(p string, file *ast.File, files *token.F
 		if !strings.HasSuffix(p, ".go") {
 			return nil
 		}
-		parsed, err := parser.ParseFile(files, p, nil, parser.ParseComments|parser.SkipObjectResolution)
-		if err != nil {
-			return err
-		}
-		each(p, parsed, files)
-		return nil
+		parsed, err := parser.ParseFile(sourcePositions, p, nil, parser.ParseComments|parser.SkipObjectResolution)
+		all = append(all, parsed)
+		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	return all, err
+})
 
-// TestLayersRefuse checks that imports against the rules are refused.
+// TestLayersRefuse plants a wrong import in a file.
 func TestLayersRefuse(t *testing.T) {
-	for _, c := range []struct{ folder, target string }{
-		{"actors/partition", module + "actors/controller"},
-		{"actors/partition", "os"},
-		{"actors/partition/replica", module + "persistence/vfs"},
-		{"actors/disk", "github.com/asynkron/protoactor-go/actor"},
-		{"transport/kafka", module + "persistence/log"},
-		{"transport/kafka", module + "actors/partition"},
-		{"persistence/log", module + "actors/partition"},
-		{"persistence/log", module + "actors/message"},
-		{"persistence/record", module + "actors/message"},
-		{"node", module + "sim"},
-		{"sdk/admin", module + "node"},
-		{"actors/message", module + "persistence/vfs"},
+	for _, c := range []struct{ file, target string }{
+		{"actors/partition/a.go", module + "actors/controller"},
+		{"actors/partition/a.go", "os"},
+		{"actors/partition/replica/a.go", module + "persistence/vfs"},
+		{"actors/disk/a.go", "github.com/asynkron/protoactor-go/actor"},
+		{"actors/message/a.go", module + "persistence/vfs"},
+		{"actors/registry/a.go", module + "sdk/schema"},
+		{"transport/kafka/a.go", module + "persistence/log"},
+		{"transport/kafka/a.go", module + "actors/partition"},
+		{"transport/kafka/a.go", module + "internal/client"},
+		{"persistence/log/a.go", module + "actors/partition"},
+		{"persistence/log/a_test.go", module + "actors/message"},
+		{"persistence/log/a.go", module + "internal/format/text"},
+		{"persistence/record/a.go", module + "actors/message"},
+		{"node/a.go", module + "sim"},
+		{"node/a.go", module + "sdk"},
+		{"node/a.go", module + "internal/console"},
+		{"internal/protocol/a.go", module + "actors/message"},
+		{"internal/format/jaas/a.go", module + "sdk"},
+		{"internal/client/txn/a.go", module + "sdk"},
+		{"internal/console/a.go", module + "node"},
+		{"internal/connect/files/a.go", module + "sdk/embed"},
+		{"sdk/a.go", module + "node"},
+		{"sdk/a.go", module + "sdk/schema"},
+		{"sdk/a.go", "github.com/cockroachdb/pebble/v2"},
+		{"sdk/a.go", "github.com/jackc/pgx/v5"},
+		{"sdk/admin/a.go", module + "node"},
+		{"sdk/helper/a.go", "fmt"},
+		{"examples/words/main.go", module + "internal/format/text"},
+		{"examples/words/main_test.go", module + "tests/broker"},
+		{"tests/broker/a.go", module + "node"},
 	} {
-		if refused(c.folder, layerOf(c.folder), c.target) == "" {
-			t.Errorf("%s may import %s, want a refusal", c.folder, c.target)
+		file, err := parser.ParseFile(token.NewFileSet(), c.file, "package p\n\nimport "+strconv.Quote(c.target), 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(importFaults(c.file, file)) != 1 {
+			t.Errorf("%s may import %s, want a refusal", c.file, c.target)
 		}
 	}
 }

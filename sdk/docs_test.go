@@ -146,6 +146,9 @@ func TestExamplesAreComplete(t *testing.T) {
 
 const module = "github.com/troupe-broker/troupe/"
 
+// clientSide matches the folders that a program with this package may have to compile.
+var clientSide = regexp.MustCompile(`^(sdk|internal/(client|format|protocol))`)
+
 // TestNoBroker checks that programs with this package do not compile the broker, and that their
 // go.sum does not get its dependencies because of a test.
 func TestNoBroker(t *testing.T) {
@@ -155,7 +158,7 @@ func TestNoBroker(t *testing.T) {
 	}
 	for dependency := range strings.Lines(string(out)) {
 		dependency = strings.TrimSpace(dependency)
-		if strings.HasPrefix(dependency, module) && !strings.HasPrefix(dependency, module+"sdk") {
+		if folder, ours := strings.CutPrefix(dependency, module); ours && !clientSide.MatchString(folder) {
 			t.Errorf("the package depends on %s", dependency)
 		}
 	}
