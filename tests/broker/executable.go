@@ -66,6 +66,3 @@ func build(checkout string) (string, error) {
 	}
 	return path, nil
 }
-
-// Main runs a package's tests.
-func Main(m interface{ Run() int }) { os.Exit(m.Run()) }
