@@ -45,7 +45,7 @@ func (s *session) commitLoop(ctx context.Context) {
 		<-s.committing
 		if err != nil {
 			failures++
-			pauseBeforeRetry(ctx, failures)
+			requestBackoff.Wait(ctx, failures)
 			continue
 		}
 		failures = 0
@@ -82,7 +82,7 @@ func (s *session) commitLast(of func(*partition) bool, commit bool) {
 		if err := s.commit(ctx); err != nil {
 			commit = !fault.Incurable(err) && !errors.Is(err, kerr.UnknownMemberID)
 			failures++
-			pauseBeforeRetry(ctx, failures)
+			requestBackoff.Wait(ctx, failures)
 		}
 	}
 	scheduler.mu.Lock()

@@ -183,11 +183,6 @@ func (c *Client) newProducer(further ...kgo.Opt) (*kgo.Client, error) {
 // requestBackoff is the pause after failed requests.
 var requestBackoff = delay.Backoff{Min: 100 * time.Millisecond, Max: time.Second}
 
-// pauseBeforeRetry waits after a number of failed requests. It returns false if ctx ends first.
-func pauseBeforeRetry(ctx context.Context, failures int) bool {
-	return requestBackoff.Wait(ctx, failures)
-}
-
 // bound returns a context that also ends after the delivery timeout, and when the client closes.
 func (c *Client) bound(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -69,7 +69,7 @@ func (c *Client) persist(ctx context.Context, try func(context.Context) error) e
 		if ctx.Err() == nil {
 			trouble = err
 		}
-		if !pauseBeforeRetry(ctx, failures) {
+		if !requestBackoff.Wait(ctx, failures) {
 			return gaveUp(ctx, trouble)
 		}
 	}

@@ -48,7 +48,7 @@ func (t *Topic[V]) ProduceTo(ctx context.Context, partition int32, r *Record[V])
 			return err
 		}
 		t.outlet.client().ForceMetadataRefresh()
-		if !pauseBeforeRetry(ctx, failures) {
+		if !requestBackoff.Wait(ctx, failures) {
 			return err
 		}
 	}

@@ -183,7 +183,7 @@ func (tx *clientTransaction) attempt(try func(context.Context) error) error {
 		if ctx.Err() == nil {
 			trouble = err
 		}
-		if !pauseBeforeRetry(ctx, failures) {
+		if !requestBackoff.Wait(ctx, failures) {
 			return gaveUp(ctx, trouble)
 		}
 	}

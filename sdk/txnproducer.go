@@ -195,7 +195,7 @@ func (p *txnProducer) commit(caller context.Context) error {
 			return fmt.Errorf("the coordinator has aborted it (%w)", kerr.TransactionAbortable)
 		case ctx.Err() == nil && !passesInTransaction(unknown):
 			return fmt.Errorf("whether the transaction was committed is unknown: %w", unknownOutcome{unknown})
-		case !pauseBeforeRetry(ctx, failures):
+		case !requestBackoff.Wait(ctx, failures):
 			return fmt.Errorf("whether the transaction was committed is unknown: %w", unknownOutcome{gaveUp(caller, nil)})
 		}
 	}

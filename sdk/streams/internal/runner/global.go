@@ -124,7 +124,7 @@ func (g *global) run(ctx context.Context) {
 		case errors.Is(err, sdk.ErrLogReplaced):
 			s.end(fmt.Errorf("%w: %w", errTopicsChanged, err))
 		}
-		pause(ctx, failures)
+		requestBackoff.Wait(ctx, failures)
 	}
 }
 

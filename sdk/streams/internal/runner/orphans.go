@@ -124,7 +124,7 @@ func (s *session) watchLeftovers(ctx context.Context) {
 	}
 	for failures := 1; ctx.Err() == nil; failures++ {
 		if s.group.trouble.get() != nil || s.logLeftovers(ctx) != nil {
-			pause(ctx, failures)
+			requestBackoff.Wait(ctx, failures)
 		} else {
 			delay.For(ctx, leftoverInterval)
 		}

@@ -98,7 +98,7 @@ func (r *Runner) Run(ctx context.Context, engine state.Engine) error {
 		}
 		if replaced || errors.Is(err, errTopicsChanged) {
 			r.warn("a stream application starts again", "err", err)
-			pause(ctx, 1)
+			requestBackoff.Wait(ctx, 1)
 		} else if err != nil {
 			return err
 		}
@@ -145,17 +145,15 @@ func (r *Runner) persist(ctx context.Context, what string, try func() error) err
 		if failures >= quietFailures && warnings.allow() {
 			r.warn("a stream application waits for the brokers", "request", what, "err", err)
 		}
-		pause(ctx, failures)
+		requestBackoff.Wait(ctx, failures)
 	}
 }
 
 // quietFailures is how many failures in a row a failover can cause.
 const quietFailures = 12
 
-// pause waits after a number of failures in a row, or until ctx ends.
-func pause(ctx context.Context, failures int) {
-	delay.Backoff{Min: 10 * time.Millisecond, Max: time.Second}.Wait(ctx, failures)
-}
+// requestBackoff is the pause after failures in a row.
+var requestBackoff = delay.Backoff{Min: 10 * time.Millisecond, Max: time.Second}
 
 // limiter allows one line of a log in ten seconds. Any goroutine can use it.
 type limiter struct{ next atomic.Int64 }

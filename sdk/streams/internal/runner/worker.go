@@ -119,7 +119,7 @@ func (w *worker) run(ctx context.Context, r role) {
 		case ctx.Err() == nil && failures >= quietFailures && w.warnings.allow():
 			s.warn("a task keeps failing, and starts again from its last commit", "task", w.id, "err", err)
 		}
-		pause(ctx, failures)
+		requestBackoff.Wait(ctx, failures)
 	}
 }
 
