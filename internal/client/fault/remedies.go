@@ -35,6 +35,14 @@ var remedies = []struct {
 	{context.Canceled, "the context ended before a broker answered"},
 }
 
+// WithBrokerMessage puts the broker's explanation, if there is one, before its error.
+func WithBrokerMessage(err error, message string) error {
+	if err == nil || message == "" {
+		return err
+	}
+	return fmt.Errorf("%s (%w)", message, err)
+}
+
 // Explain adds a place, such as a topic, and the remedy to an error of a broker or of franz-go.
 func Explain(place string, err error) error {
 	if err == nil {
