@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -47,17 +46,10 @@ func (c *Client) ExplainTopic(ctx context.Context, name string, o ExplainOptions
 
 // nodeSetText names some nodes, each once.
 func nodeSetText(nodes []int32) string {
-	var names []string
-	for _, node := range slices.Compact(slices.Sorted(slices.Values(nodes))) {
-		names = append(names, strconv.Itoa(int(node)))
-	}
-	switch len(names) {
-	case 0:
+	if len(nodes) == 0 {
 		return "no node"
-	case 1:
-		return "node " + names[0]
 	}
-	return "nodes " + text.List(names)
+	return nodesInWords(slices.Compact(slices.Sorted(slices.Values(nodes))))
 }
 
 func (in *inquiry) replicaEvidence(p partitionRef) string {

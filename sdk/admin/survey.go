@@ -104,15 +104,6 @@ func (s *Survey) Topic(name string) *Topic { return s.byName[name] }
 // SilentNodes returns the keys of Silent in order.
 func (s *Survey) SilentNodes() []int32 { return slices.Sorted(maps.Keys(s.Silent)) }
 
-// eachNode calls do for all nodes at once, and waits.
-func (s *Survey) eachNode(do func(node int32)) {
-	var all panics.Group
-	for _, node := range s.Nodes {
-		all.Go(func() { do(node) })
-	}
-	all.Wait()
-}
-
 // loadRights leaves the rights unknown if the node does not report them.
 func (s *Survey) loadRights(ctx context.Context) {
 	q := kmsg.NewPtrDescribeClusterRequest()

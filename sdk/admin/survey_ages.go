@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/fetch"
+	"github.com/troupe-broker/troupe/internal/client/panics"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -48,15 +49,19 @@ func (s *Survey) MeasureAges(ctx context.Context, groups ...*Group) {
 			}
 		}
 	}
-	s.eachNode(func(node int32) {
-		for left, size := unread[node], int32(agePartitionBytes); len(left) > 0 && ctx.Err() == nil; {
-			var wasCut bool
-			left, wasCut = s.fetchTimes(ctx, node, left, size, found)
-			if wasCut {
-				size = min(16*size, ageFetchBytes)
+	var asked panics.Group
+	for _, node := range s.Nodes {
+		asked.Go(func() {
+			for left, size := unread[node], int32(agePartitionBytes); len(left) > 0 && ctx.Err() == nil; {
+				var wasCut bool
+				left, wasCut = s.fetchTimes(ctx, node, left, size, found)
+				if wasCut {
+					size = min(16*size, ageFetchBytes)
+				}
 			}
-		}
-	})
+		})
+	}
+	asked.Wait()
 	for _, g := range groups {
 		first := func(p *PartitionLag) firstUnread { return found[place{s.byName[p.Topic].Log(p.Partition), p.next}] }
 		for i := range g.Partitions {
