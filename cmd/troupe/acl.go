@@ -59,11 +59,10 @@ func (p *printer) printACLs(c *cobra.Command, rules []security.Rule) error {
 }
 
 func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var t security.Target
 	short := map[string]string{"allow": "Allow a user operations on a resource", "deny": "Deny a user operations on a resource, whatever else is allowed"}[verb]
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: verb + " USER OPERATIONS RESOURCE [NAME]", Short: short, Args: cobra.RangeArgs(3, 4),
 		Long: short + ".\n" + aclArguments,
 		Example: fmt.Sprintf(`  troupe acl %[1]s anna read,write topic orders
@@ -81,20 +80,17 @@ func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
 				if err := security.CreateRules(c.Context(), client, rules); err != nil {
 					return err
 				}
-				return p.printACLs(c, rules)
+				return b.printACLs(c, rules)
 			})
 		},
-	}
-	b.flag(c)
-	p.flag(c)
+	})
 	targetFlags(c, &t)
 	return c
 }
 
 func newACLList() *cobra.Command {
-	var b clusterAddress
-	var p printer
-	c := &cobra.Command{
+	var b clientFlags
+	return b.attach(&cobra.Command{
 		Use: "list [RESOURCE [NAME]]", Short: "List all rules, or those that apply to a resource", Args: cobra.MaximumNArgs(2),
 		Example: `  troupe acl list
   troupe acl list topic orders`,
@@ -112,13 +108,10 @@ func newACLList() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return p.printACLs(c, rules)
+				return b.printACLs(c, rules)
 			})
 		},
-	}
-	b.flag(c)
-	p.flag(c)
-	return c
+	})
 }
 
 // aclRemoval has the flags of the command.
@@ -129,10 +122,9 @@ type aclRemoval struct {
 }
 
 func newACLRemove() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var r aclRemoval
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "remove USER [OPERATIONS RESOURCE [NAME]]", Short: "Remove rules of a user", Args: cobra.RangeArgs(1, 4),
 		Long: `Remove rules of a user: all of them, or those that 'troupe acl allow' or 'troupe acl deny' has created with the same arguments.
 ` + aclArguments,
@@ -151,12 +143,10 @@ func newACLRemove() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return p.printACLs(c, removed)
+				return b.printACLs(c, removed)
 			})
 		},
-	}
-	b.flag(c)
-	p.flag(c)
+	})
 	targetFlags(c, &r.Target)
 	c.Flags().StringVar(&r.permission, "permission", "any", "allow or deny: remove only such rules")
 	c.Flags().BoolVar(&r.isPrincipal, "principal", false, "USER is a principal of another type, such as Group:ops")

@@ -11,10 +11,9 @@ import (
 )
 
 func newACLTest() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var t security.Target
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "test USER OPERATIONS RESOURCE [NAME]", Short: "Answer whether a user may do something, and by which rule", Args: cobra.RangeArgs(3, 4),
 		Long: `Answer whether a user may do something, and by which rule. The exit code is 0 if everything is allowed, and 1 otherwise.
 
@@ -34,12 +33,10 @@ The command reads the rules and the brokers' settings, and decides as a broker d
 				if err != nil {
 					return err
 				}
-				return p.printAnswers(c, answers)
+				return b.printAnswers(c, answers)
 			})
 		},
-	}
-	b.flag(c)
-	p.flag(c)
+	})
 	c.Flags().StringVar(&t.Host, "host", "", "the client's IP `address`")
 	return c
 }

@@ -73,11 +73,10 @@ func stopStoreOnSignal(c *cobra.Command, store objstore.Store) context.Context {
 }
 
 func newBackupCreate() *cobra.Command {
-	var b clusterAddress
+	var b clientFlags
 	var f storeFlags
-	var p printer
 	var o backups.CreateOptions
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "create URL", Short: "Make a backup of a running cluster", Args: cobra.ExactArgs(1),
 		Long: `Make a backup of all topics with their settings, of group offsets, users, access rules, quotas, schemas and JetStream's state. No
 transaction is torn. URL is s3://BUCKET/PREFIX or a directory. The keys of a bucket come from the AWS_ variables.
@@ -95,17 +94,15 @@ a backup shares the objects of tiered topics. It has all records and the passwor
 				if at.Missed != "" {
 					cause = "; " + at.Missed + " was compacted or trimmed during the last round"
 				}
-				p.printf(c.ErrOrStderr(), "round %d: %d of %d partitions, %s copied%s\n", max(at.Round, 1), at.Done, at.Partitions,
+				b.printf(c.ErrOrStderr(), "round %d: %d of %d partitions, %s copied%s\n", max(at.Round, 1), at.Done, at.Partitions,
 					text.Bytes(at.Bytes), cause)
 			}
 			return f.withStore(args[0], true, func(store objstore.Store) error {
-				return b.withClient(c.Context(), func(client *kgo.Client) error { return createBackup(c, client, store, args[0], o, &p) })
+				return b.withClient(c.Context(), func(client *kgo.Client) error { return createBackup(c, client, store, args[0], o, &b.printer) })
 			})
 		},
-	}
-	b.flag(c)
+	})
 	f.add(c)
-	p.flag(c)
 	c.Flags().BoolVar(&o.Full, "full", false, "copy all records again, instead of continuing the last backup")
 	c.Flags().IntVar(&o.Parallel, "parallel", 8, "partitions that are copied at once; each takes about 40 MiB of memory")
 	c.Flags().DurationVar(&o.Patience, "timeout", 2*time.Minute, "give up when the cluster or the store has not been ready for this long")

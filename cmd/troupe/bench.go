@@ -28,8 +28,7 @@ func newBench() *cobra.Command {
 
 // benchFlags are the flags of a bench command.
 type benchFlags struct {
-	clusterAddress
-	printer
+	clientFlags
 	bench.Load
 	partitions  int32
 	replicas    int16
@@ -41,13 +40,11 @@ type benchFlags struct {
 
 func newBenchOf(kind, short string, rate int, run func(bench.Load, context.Context) (bench.Result, error)) *cobra.Command {
 	var m benchFlags
-	c := &cobra.Command{
+	c := m.attach(&cobra.Command{
 		Use: kind, Short: short, Args: cobra.NoArgs,
 		Example: fmt.Sprintf("  troupe bench %s --topic load --duration 10s", kind),
 		RunE:    func(c *cobra.Command, _ []string) error { return m.run(c, run) },
-	}
-	m.clusterAddress.flag(c)
-	m.printer.flag(c)
+	})
 	f := c.Flags()
 	f.StringVar(&m.Topic, "topic", "troupe-bench", "the topic; it is created if it does not exist")
 	f.DurationVar(&m.Duration, "duration", 10*time.Second, "how long to measure")

@@ -49,6 +49,19 @@ func (b *clusterAddress) flag(c *cobra.Command) {
 	b.login.flags(c)
 }
 
+// clientFlags are the flags of a command that connects to a cluster and prints a result.
+type clientFlags struct {
+	clusterAddress
+	printer
+}
+
+// attach adds the flags to a command, and returns it.
+func (f *clientFlags) attach(c *cobra.Command) *cobra.Command {
+	f.clusterAddress.flag(c)
+	f.printer.flag(c)
+	return c
+}
+
 // waitForBrokers makes the command wait for brokers, and adds the flag for the longest wait.
 func (b *clusterAddress) waitForBrokers(c *cobra.Command, fetches bool) {
 	b.wait = &brokerWait{consumer: fetches}
@@ -148,4 +161,13 @@ func (b *clusterAddress) withAdmin(ctx context.Context, do func(*kadm.Client) er
 // withOperator calls do with a client of package admin, and adds the remedy to its error.
 func (b *clusterAddress) withOperator(ctx context.Context, do func(*admin.Client) error) error {
 	return b.withClient(ctx, func(client *kgo.Client) error { return withRemedy(do(admin.NewClient(client))) })
+}
+
+// connected returns the RunE of a command that checks nothing before it connects. with is
+// withClient, withAdmin or withOperator.
+func connected[C any](with func(context.Context, func(C) error) error,
+	run func(c *cobra.Command, client C, args []string) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, args []string) error {
+		return with(c.Context(), func(client C) error { return run(c, client, args) })
+	}
 }

@@ -29,11 +29,10 @@ func newCluster() *cobra.Command {
 const listRowsMax = 10
 
 func newClusterStatus() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var watch bool
 	var every time.Duration
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "status", Short: "Show nodes, controller, leaders, and what is not fully replicated", Args: cobra.NoArgs,
 		Long: `Show nodes, controller, leaders, and what is not fully replicated, on one screen.
 
@@ -58,10 +57,10 @@ code is 1. With --watch the screen is redrawn until Ctrl-C; with --json as well,
 					short, _ := client.ShortTopics(ctx, cluster) // without an answer none is shown
 					state := summarize(cluster, short)
 					switch {
-					case p.json && watch:
+					case b.json && watch:
 						return json.NewEncoder(jsonWriter{out}).Encode(state)
-					case p.json:
-						err = p.print(out, state, "", nil)
+					case b.json:
+						err = b.print(out, state, "", nil)
 					default:
 						err = state.draw(out, colour)
 					}
@@ -79,9 +78,7 @@ code is 1. With --watch the screen is redrawn until Ctrl-C; with --json as well,
 			})
 			return explainSilence(err)
 		},
-	}
-	b.flag(c)
-	p.flag(c)
+	})
 	c.Flags().BoolVarP(&watch, "watch", "w", false, "refresh until interrupted")
 	c.Flags().DurationVar(&every, "interval", time.Second, "how long to wait between two refreshes")
 	return c

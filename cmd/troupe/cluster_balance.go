@@ -20,15 +20,14 @@ import (
 
 // balanceFlags are the flags of the command.
 type balanceFlags struct {
-	clusterAddress
-	printer
+	clientFlags
 	dryRun   bool
 	throttle string
 }
 
 func newClusterBalance() *cobra.Command {
 	var b balanceFlags
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "balance", Short: "Spread bytes, traffic and leaders evenly over the nodes", Args: cobra.NoArgs,
 		Long: `Move replicas and leaders until each node is within 10 % of the mean in bytes, traffic and leaders, as far as racks and the sizes
 of partitions allow. A cluster that is even already stays as it is. Drained nodes get nothing.
@@ -48,9 +47,7 @@ With the setting auto.balance.enable the cluster does all this by itself: see do
 				return withBalanceRemedy(b.run(c.Context(), client, c.OutOrStdout(), options))
 			})
 		},
-	}
-	b.clusterAddress.flag(c)
-	b.printer.flag(c)
+	})
 	c.Flags().BoolVar(&b.dryRun, "dry-run", false, "show the plan with its bytes and its time, and change nothing")
 	c.Flags().StringVar(&b.throttle, "throttle", "", "the `size` that each node copies in a second (balance.max.bytes.per.second; 50MiB)")
 	return c

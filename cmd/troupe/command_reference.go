@@ -9,17 +9,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func newConfigCommands() *cobra.Command {
-	return &cobra.Command{
-		Use: "commands", Short: "Write the reference page of every command (docs/commands.md)", Args: cobra.NoArgs,
-		Example: "  troupe config commands > docs/commands.md",
-		RunE: func(c *cobra.Command, _ []string) error {
-			writeCommands(c.OutOrStdout())
-			return nil
-		},
-	}
-}
-
 const commandsPreface = `# Commands
 
 <!-- Made by "troupe config commands > docs/commands.md" from the commands themselves. -->
@@ -37,7 +26,7 @@ const flagsHeader = "\n| flag | meaning |\n|---|---|\n"
 var markdownText = strings.NewReplacer(`\`, `\\`, "|", `\|`, "*", `\*`, "<", `\<`, "$", `\$`, "__", `\_\_`)
 
 // writeCommands writes an index, the flags that all clients share, and a section for each command.
-func writeCommands(out io.Writer) {
+func writeCommands(out io.Writer) error {
 	commands := newRoot().Commands()
 	fmt.Fprint(out, commandsPreface)
 	for _, c := range commands {
@@ -51,6 +40,7 @@ func writeCommands(out io.Writer) {
 	for _, c := range commands {
 		writeCommand(out, c, "##", connection)
 	}
+	return nil
 }
 
 // writeCommand writes the section of a command and those of its subcommands. A link replaces the

@@ -15,7 +15,10 @@ import (
 func newConfig() *cobra.Command {
 	return commandGroup("config", "Show and change the settings of topics, groups and brokers", `  troupe config describe topic orders
   troupe config set broker default log.retention.ms=3600000`,
-		newConfigDescribe(), newConfigSet(), newConfigUnset(), newConfigCheck(), newConfigReference(), newConfigMetrics(), newConfigCommands())
+		newConfigDescribe(), newConfigSet(), newConfigUnset(), newConfigCheck(),
+		newPageCommand("reference", "setting", "docs/configuration.md", writeReference),
+		newPageCommand("metrics", "metric", "docs/metrics.md", writeMetrics),
+		newPageCommand("commands", "command", "docs/commands.md", writeCommands))
 }
 
 // configTarget is what settings belong to: a topic, a group, a broker, or all brokers.
@@ -95,10 +98,9 @@ type configRow struct {
 }
 
 func newConfigDescribe() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var all bool
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "describe topic|group|broker NAME", Short: "Show the settings of a topic, a group or a broker", Args: cobra.ExactArgs(2),
 		Example: "  troupe config describe topic orders --all\n  troupe config describe broker 1\n  troupe config describe broker default",
 		RunE: func(c *cobra.Command, args []string) error {
@@ -115,16 +117,14 @@ func newConfigDescribe() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return p.print(c.OutOrStdout(), rows, "NAME VALUE SOURCE", func(row func(...any)) {
+				return b.print(c.OutOrStdout(), rows, "NAME VALUE SOURCE", func(row func(...any)) {
 					for _, r := range rows {
 						row(r.Name, r.displayValue(), r.Source)
 					}
 				})
 			})
 		},
-	}
-	b.flag(c)
-	p.flag(c)
+	})
 	c.Flags().BoolVar(&all, "all", false, "show settings with default values too")
 	return c
 }

@@ -19,9 +19,8 @@ const (
 )
 
 func newDoctor() *cobra.Command {
-	var b clusterAddress
-	var p printer
-	c := &cobra.Command{
+	var b clientFlags
+	return b.attach(&cobra.Command{
 		Use: "doctor", Short: "Find what is wrong with a cluster, and how to mend it", Args: cobra.NoArgs,
 		Long: `Check nodes, partitions, disks, certificates, ports, groups, transactions, the object store and backups. It changes nothing.
 
@@ -48,18 +47,15 @@ cluster that does not answer is critical. A refused login ends with 1, and a wro
 					d.Findings[0].Remedy = strings.ToUpper(remedy[:1]) + remedy[1:]
 				}
 			}
-			if !p.json {
+			if !b.json {
 				drawDiagnosis(c.OutOrStdout(), d, isTerminal(c.OutOrStdout()))
 			}
-			if err := p.printJSON(c.OutOrStdout(), d); err != nil || len(d.Findings) == 0 {
+			if err := b.printJSON(c.OutOrStdout(), d); err != nil || len(d.Findings) == 0 {
 				return err
 			}
 			return exitWith(lookOf(d.Severity()).exit)
 		},
-	}
-	b.flag(c)
-	p.flag(c)
-	return c
+	})
 }
 
 // severityLook is how the command shows a severity.

@@ -13,10 +13,9 @@ import (
 )
 
 func newNodeDrain() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var force, wait bool
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "drain NODE", Short: "Move all replicas of a node to other nodes", Args: cobra.ExactArgs(1),
 		Long: `Move all replicas and leaderships of a node to other nodes, so that it can be stopped and removed for good. From then on it gets
 no new replicas, until 'troupe node undrain'. It also works for a node that is down.
@@ -32,12 +31,10 @@ partition continues with one replica less, but not with fewer than its min.insyn
 				return err
 			}
 			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				return drain(c.Context(), admin.NewClient(client), c.OutOrStdout(), id, force, wait, &p)
+				return drain(c.Context(), admin.NewClient(client), c.OutOrStdout(), id, force, wait, &b.printer)
 			})
 		},
-	}
-	b.flag(c)
-	p.flag(c)
+	})
 	c.Flags().BoolVar(&force, "force", false, "let partitions continue with fewer replicas if no node is left for them")
 	c.Flags().BoolVar(&wait, "wait", false, "wait until everything has moved, and show how much is left")
 	return c
@@ -73,9 +70,8 @@ func removalHint(id int32, state admin.NodeState) string {
 }
 
 func newNodeUndrain() *cobra.Command {
-	var b clusterAddress
-	var p printer
-	c := &cobra.Command{
+	var b clientFlags
+	return b.attach(&cobra.Command{
 		Use: "undrain NODE", Short: "Take a drained node into use again", Args: cobra.ExactArgs(1),
 		Long: `Take a drained node into use again: it may get new replicas, and reassignments away from it are cancelled. Replicas that
 have moved already stay where they are; 'troupe partition move' brings them back.`,
@@ -85,12 +81,9 @@ have moved already stay where they are; 'troupe partition move' brings them back
 			if err != nil {
 				return err
 			}
-			return b.withOperator(c.Context(), func(a *admin.Client) error { return undrain(c.Context(), a, c.OutOrStdout(), id, &p) })
+			return b.withOperator(c.Context(), func(a *admin.Client) error { return undrain(c.Context(), a, c.OutOrStdout(), id, &b.printer) })
 		},
-	}
-	b.flag(c)
-	p.flag(c)
-	return c
+	})
 }
 
 func undrain(ctx context.Context, client *admin.Client, out io.Writer, id int32, p *printer) error {

@@ -24,11 +24,10 @@ func newExplain() *cobra.Command {
 type explainer func(*admin.Client, context.Context, string, admin.ExplainOptions) (*admin.Explanation, error)
 
 func newExplainOf(use, short, example string, explain explainer) *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var o admin.ExplainOptions
 	kind, _, _ := strings.Cut(use, " ")
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: use, Short: short, Args: cobra.ExactArgs(1),
 		Long:    short + ".\n\nIt changes nothing. The exit code is 4 if the " + kind + " is stuck, and 0 if it is not.",
 		Example: "  troupe explain " + kind + " " + example,
@@ -48,17 +47,15 @@ func newExplainOf(use, short, example string, explain explainer) *cobra.Command 
 				// This names a wrong address or login, and else adds the remedy.
 				return b.withOperator(c.Context(), func(*admin.Client) error { return err })
 			}
-			if !p.json {
+			if !b.json {
 				printExplanation(c.OutOrStdout(), e)
 			}
-			if err := p.printJSON(c.OutOrStdout(), e); err != nil || !e.Stuck {
+			if err := b.printJSON(c.OutOrStdout(), e); err != nil || !e.Stuck {
 				return err
 			}
 			return exitWith(exitWarning)
 		},
-	}
-	b.flag(c)
-	p.flag(c)
+	})
 	c.Flags().DurationVar(&o.Patience, "patience", admin.DefaultPatience, "how long something may stand still before it is stuck")
 	c.Flags().DurationVar(&o.Watch, "watch", admin.DefaultWatch, "how long to look again at something that may yet move")
 	return c

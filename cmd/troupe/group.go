@@ -28,30 +28,25 @@ type groupRow struct {
 }
 
 func newGroupList() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var states []string
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "list", Short: "List groups with state and coordinator", Args: cobra.NoArgs,
 		Example: `  troupe group list
   troupe group list --state Empty --json`,
-		RunE: func(c *cobra.Command, _ []string) error {
-			return b.withAdmin(c.Context(), func(a *kadm.Client) error {
-				listed, err := a.ListGroups(c.Context(), states...)
-				if err != nil {
-					return err
+		RunE: connected(b.withAdmin, func(c *cobra.Command, a *kadm.Client, _ []string) error {
+			listed, err := a.ListGroups(c.Context(), states...)
+			if err != nil {
+				return err
+			}
+			rows := groupRows(listed)
+			return b.print(c.OutOrStdout(), rows, "GROUP STATE TYPE COORDINATOR", func(row func(...any)) {
+				for _, r := range rows {
+					row(r.Group, r.State, dash(r.ProtocolType), r.Coordinator)
 				}
-				rows := groupRows(listed)
-				return p.print(c.OutOrStdout(), rows, "GROUP STATE TYPE COORDINATOR", func(row func(...any)) {
-					for _, r := range rows {
-						row(r.Group, r.State, dash(r.ProtocolType), r.Coordinator)
-					}
-				})
 			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
+		}),
+	})
 	c.Flags().StringSliceVar(&states, "state", nil, "only groups in these `states`: Empty, PreparingRebalance, CompletingRebalance, Stable, Dead")
 	return c
 }
@@ -69,21 +64,19 @@ func newGroupDelete() *cobra.Command {
 	c := &cobra.Command{
 		Use: "delete GROUP...", Short: "Delete groups without members, with their committed offsets", Args: cobra.MinimumNArgs(1),
 		Example: "  troupe group delete billing",
-		RunE: func(c *cobra.Command, names []string) error {
-			return b.withAdmin(c.Context(), func(a *kadm.Client) error {
-				deleted, err := a.DeleteGroups(c.Context(), names...)
-				if err != nil {
-					return err
+		RunE: connected(b.withAdmin, func(c *cobra.Command, a *kadm.Client, names []string) error {
+			deleted, err := a.DeleteGroups(c.Context(), names...)
+			if err != nil {
+				return err
+			}
+			return reportEach(c, names, func(name string) error {
+				r, ok := deleted[name]
+				if !ok {
+					return errors.New("the broker has not answered for it")
 				}
-				return reportEach(c, names, func(name string) error {
-					r, ok := deleted[name]
-					if !ok {
-						return errors.New("the broker has not answered for it")
-					}
-					return explainGroupError(withBrokerMessage(r.Err, r.ErrMessage))
-				})
+				return explainGroupError(withBrokerMessage(r.Err, r.ErrMessage))
 			})
-		},
+		}),
 	}
 	b.flag(c)
 	return c

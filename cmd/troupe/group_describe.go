@@ -57,9 +57,8 @@ func totalText[N any](total *N, format string, isPartial bool) string {
 }
 
 func newGroupDescribe() *cobra.Command {
-	var b clusterAddress
-	var p printer
-	c := &cobra.Command{
+	var b clientFlags
+	return b.attach(&cobra.Command{
 		Use: "describe GROUP...", Short: "Show groups with members, assignments, committed offsets and lag", Args: cobra.MinimumNArgs(1),
 		Long: `Show groups with members, assignments, committed offsets and lag.
 
@@ -67,27 +66,22 @@ The lag of a partition is in records, from the committed offset to the end, and 
 Unknown values are -, or null with --json.`,
 		Example: `  troupe group describe billing
   troupe group describe billing --json | jq .lag_seconds`,
-		RunE: func(c *cobra.Command, names []string) error {
-			return b.withOperator(c.Context(), func(a *admin.Client) error {
-				sheets, err := describeGroups(c.Context(), a, names)
-				if err != nil {
+		RunE: connected(b.withOperator, func(c *cobra.Command, a *admin.Client, names []string) error {
+			sheets, err := describeGroups(c.Context(), a, names)
+			if err != nil {
+				return err
+			}
+			if b.json {
+				return b.print(c.OutOrStdout(), sheets, "", nil)
+			}
+			for i := range sheets {
+				if err := sheets[i].print(c.OutOrStdout()); err != nil {
 					return err
 				}
-				if p.json {
-					return p.print(c.OutOrStdout(), sheets, "", nil)
-				}
-				for i := range sheets {
-					if err := sheets[i].print(c.OutOrStdout()); err != nil {
-						return err
-					}
-				}
-				return nil
-			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
-	return c
+			}
+			return nil
+		}),
+	})
 }
 
 // describeGroups measures the ages last, so that a missing group is reported at once.

@@ -15,15 +15,14 @@ import (
 
 // redriveFlags are the flags of the command.
 type redriveFlags struct {
-	clusterAddress
-	printer
+	clientFlags
 	options      sdk.RedriveOptions
 	since, until string
 }
 
 func newGroupRedrive() *cobra.Command {
 	var s redriveFlags
-	c := &cobra.Command{
+	c := s.attach(&cobra.Command{
 		Use: "redrive GROUP", Short: "Return a group's dead letters to their topics", Args: cobra.ExactArgs(1),
 		Long: `Return the dead letters of a group of the Go client to the partitions that they came from, as new records. The group can keep
 running. Other groups of these topics get the records again too.
@@ -44,9 +43,7 @@ A time is like 2026-11-20T12:00:00Z, or how long ago, like 1h30m.`,
 			}
 			return s.withClient(c.Context(), func(probe *kgo.Client) error { return s.run(c, seedsOf(probe), args[0]) })
 		},
-	}
-	s.clusterAddress.flag(c)
-	s.printer.flag(c)
+	})
 	f := c.Flags()
 	f.StringSliceVar(&s.options.DeadLetters, "dead-letters", nil, "the `topics` with the letters, if they are not TOPIC.dead-letters")
 	f.StringVar(&s.options.Reason, "reason", "", "only letters whose reason contains this `text`")

@@ -10,41 +10,36 @@ import (
 )
 
 func newGroupRemoveMember() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var force bool
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "remove-member GROUP MEMBER", Short: "Remove a dead member, so that the others get its partitions", Args: cobra.ExactArgs(2),
 		Long: `Remove a dead member, so that the others get its partitions before its session ends.
 
 MEMBER is the group.instance.id of a static member, or a member id. The command waits up to seven seconds for a heartbeat,
 and refuses if one arrives. Other brokers than Troupe do not report heartbeats: there it warns.`,
 		Example: "  troupe group remove-member billing billing-2",
-		RunE: func(c *cobra.Command, args []string) error {
-			return b.withOperator(c.Context(), func(a *admin.Client) error {
-				removal, err := a.PlanRemoval(c.Context(), args[0], args[1])
-				if errors.Is(err, admin.ErrUnknownMember) {
-					return fmt.Errorf("%w: 'troupe group describe --json' shows those it has", err)
-				}
-				if err != nil {
-					return err
-				}
-				if removal.Alive && !force {
-					return fmt.Errorf("%s is alive, on %s: stop it first, or use --force; it may then join again", args[1], removal.Member.Host)
-				}
-				if !removal.Known {
-					printEscaped(c.ErrOrStderr(), "troupe: this broker does not report whether %s is alive; if so, it will join again\n", args[1])
-				}
-				if err := a.RemoveMember(c.Context(), removal); err != nil {
-					return err
-				}
-				p.printf(c.OutOrStdout(), "removed %s from %s\n", args[1], args[0])
-				return p.printJSON(c.OutOrStdout(), removal)
-			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
+		RunE: connected(b.withOperator, func(c *cobra.Command, a *admin.Client, args []string) error {
+			removal, err := a.PlanRemoval(c.Context(), args[0], args[1])
+			if errors.Is(err, admin.ErrUnknownMember) {
+				return fmt.Errorf("%w: 'troupe group describe --json' shows those it has", err)
+			}
+			if err != nil {
+				return err
+			}
+			if removal.Alive && !force {
+				return fmt.Errorf("%s is alive, on %s: stop it first, or use --force; it may then join again", args[1], removal.Member.Host)
+			}
+			if !removal.Known {
+				printEscaped(c.ErrOrStderr(), "troupe: this broker does not report whether %s is alive; if so, it will join again\n", args[1])
+			}
+			if err := a.RemoveMember(c.Context(), removal); err != nil {
+				return err
+			}
+			b.printf(c.OutOrStdout(), "removed %s from %s\n", args[1], args[0])
+			return b.printJSON(c.OutOrStdout(), removal)
+		}),
+	})
 	c.Flags().BoolVar(&force, "force", false, "remove it although it is alive; others repeat what it has not committed")
 	return c
 }

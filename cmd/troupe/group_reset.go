@@ -15,8 +15,7 @@ import (
 
 // resetFlags are the flags of the command.
 type resetFlags struct {
-	clusterAddress
-	printer
+	clientFlags
 	topic, to  string
 	partitions []int32
 	dryRun     bool
@@ -24,7 +23,7 @@ type resetFlags struct {
 
 func newGroupReset() *cobra.Command {
 	var s resetFlags
-	c := &cobra.Command{
+	c := s.attach(&cobra.Command{
 		Use: "reset GROUP", Short: "Commit other offsets for a group without members", Args: cobra.ExactArgs(1),
 		Long: `Commit other offsets for a group without members, so that its members continue from there when they return.
 
@@ -49,9 +48,7 @@ long ago, like 1h30m. An offset outside of a partition becomes the nearest one i
 				return resetGroup(c, a, args[0], s.dryRun, &s.printer, admin.ResetTarget{Topic: s.topic, Partitions: s.partitions, To: to})
 			})
 		},
-	}
-	s.clusterAddress.flag(c)
-	s.printer.flag(c)
+	})
 	f := c.Flags()
 	f.StringVar(&s.topic, "topic", "", "the `topic`, or a partition of it, like orders/3")
 	f.Int32SliceVar(&s.partitions, "partition", nil, "only these partitions")

@@ -12,15 +12,14 @@ import (
 
 // seekFlags are the flags of the command.
 type seekFlags struct {
-	clusterAddress
-	printer
+	clientFlags
 	time   string
 	dryRun bool
 }
 
 func newGroupSeek() *cobra.Command {
 	var s seekFlags
-	c := &cobra.Command{
+	c := s.attach(&cobra.Command{
 		Use: "seek GROUP POSITION...", Short: "Commit given positions for a group without members", Args: cobra.MinimumNArgs(2),
 		Long: `Commit given positions for a group without members, so that its members continue from there when they return. All positions are
 committed, or none.
@@ -40,9 +39,7 @@ offset, +N or -N (N records after or before the committed offset), a time like 2
 				return resetGroup(c, a, args[0], s.dryRun, &s.printer, all...)
 			})
 		},
-	}
-	s.clusterAddress.flag(c)
-	s.printer.flag(c)
+	})
 	c.Flags().StringVar(&s.time, "to-time", "", "a `time`, or how long ago, for all positions")
 	c.Flags().BoolVar(&s.dryRun, "dry-run", false, "show what would be committed, and commit nothing")
 	return c

@@ -5,21 +5,9 @@ import (
 	"io"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"github.com/troupe-broker/troupe/deploy/monitoring"
 	"github.com/troupe-broker/troupe/node"
 )
-
-func newConfigMetrics() *cobra.Command {
-	return &cobra.Command{
-		Use: "metrics", Short: "Write the reference page of every metric (docs/metrics.md)", Args: cobra.NoArgs,
-		Example: "  troupe config metrics > docs/metrics.md",
-		RunE: func(c *cobra.Command, _ []string) error {
-			return writeMetrics(c.OutOrStdout())
-		},
-	}
-}
 
 const metricsPreface = `# Metrics and health
 

@@ -18,31 +18,25 @@ func newNode() *cobra.Command {
 }
 
 func newNodeList() *cobra.Command {
-	var b clusterAddress
-	var p printer
-	c := &cobra.Command{
+	var b clientFlags
+	return b.attach(&cobra.Command{
 		Use: "list", Short: "List nodes with their leaderships, replicas and versions", Args: cobra.NoArgs,
 		Example: "  troupe node list --json",
-		RunE: func(c *cobra.Command, _ []string) error {
-			return b.withOperator(c.Context(), func(client *admin.Client) error {
-				state, err := client.DescribeCluster(c.Context())
-				if err != nil {
-					return err
+		RunE: connected(b.withOperator, func(c *cobra.Command, client *admin.Client, _ []string) error {
+			state, err := client.DescribeCluster(c.Context())
+			if err != nil {
+				return err
+			}
+			if err := withRemedy(state.CheckMajority()); err != nil {
+				fmt.Fprintf(c.ErrOrStderr(), "troupe: %v\n", err)
+			}
+			return b.print(c.OutOrStdout(), state.Nodes, nodeColumns+" VERSION LEVEL", func(row func(...any)) {
+				for _, m := range state.Nodes {
+					row(append(nodeCells(m), dash(m.Version), shownLevel(m))...)
 				}
-				if err := withRemedy(state.CheckMajority()); err != nil {
-					fmt.Fprintf(c.ErrOrStderr(), "troupe: %v\n", err)
-				}
-				return p.print(c.OutOrStdout(), state.Nodes, nodeColumns+" VERSION LEVEL", func(row func(...any)) {
-					for _, m := range state.Nodes {
-						row(append(nodeCells(m), dash(m.Version), shownLevel(m))...)
-					}
-				})
 			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
-	return c
+		}),
+	})
 }
 
 // shownLevel returns the node's feature level as tables show it.

@@ -24,10 +24,9 @@ func newPartition() *cobra.Command {
 }
 
 func newPartitionList() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var troubled, moving bool
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "list [TOPIC...]", Short: "List partitions with leader and replicas",
 		Example: "  troupe partition list --troubled",
 		RunE: func(c *cobra.Command, names []string) error {
@@ -49,15 +48,13 @@ func newPartitionList() *cobra.Command {
 				all := slices.DeleteFunc(list.Partitions, func(s admin.Partition) bool {
 					return !wanted(s.Topic, s.Partition) || troubled && !isTroubled(s) || moving && !s.Moving()
 				})
-				if p.json {
-					return p.print(c.OutOrStdout(), all, "", nil)
+				if b.json {
+					return b.print(c.OutOrStdout(), all, "", nil)
 				}
 				return partitionTable(c.OutOrStdout(), all)
 			})
 		},
-	}
-	b.flag(c)
-	p.flag(c)
+	})
 	c.Flags().BoolVar(&troubled, "troubled", false, "only those without a leader, or with a replica that is not in sync")
 	c.Flags().BoolVar(&moving, "moving", false, "only those with a reassignment")
 	return c
@@ -136,8 +133,7 @@ func parsePartitions(names []string) (kadm.TopicsSet, error) {
 
 // moveFlags are the flags of the command.
 type moveFlags struct {
-	clusterAddress
-	printer
+	clientFlags
 	to           []int32
 	cancel, wait bool
 	keep         bool
@@ -145,7 +141,7 @@ type moveFlags struct {
 
 func newPartitionMove() *cobra.Command {
 	var m moveFlags
-	c := &cobra.Command{
+	c := m.attach(&cobra.Command{
 		Use: "move PARTITION...", Short: "Move the replicas of partitions to other nodes", Args: cobra.MinimumNArgs(1),
 		Long: `Move the replicas of partitions to other nodes. A partition is written TOPIC/NUMBER; its preferred leader is the first node.
 
@@ -162,9 +158,7 @@ The new replicas catch up first, then the old ones are removed. Another move rep
 			}
 			return m.withOperator(c.Context(), func(a *admin.Client) error { return m.run(c.Context(), a, c.OutOrStdout(), set) })
 		},
-	}
-	m.clusterAddress.flag(c)
-	m.printer.flag(c)
+	})
 	c.Flags().Int32SliceVar(&m.to, "to", nil, "the `nodes` for the replicas, the preferred leader first")
 	c.Flags().BoolVar(&m.cancel, "cancel", false, "cancel a move in progress")
 	c.Flags().BoolVar(&m.keep, "keep-replicas", false, "refuse to change how many replicas there are")

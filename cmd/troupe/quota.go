@@ -20,25 +20,19 @@ func newQuota() *cobra.Command {
 }
 
 func newQuotaList() *cobra.Command {
-	var b clusterAddress
-	var p printer
-	c := &cobra.Command{
+	var b clientFlags
+	return b.attach(&cobra.Command{
 		Use: "list", Short: "List the quotas", Args: cobra.NoArgs,
 		Example: `  troupe quota list
   troupe quota list --json`,
-		RunE: func(c *cobra.Command, _ []string) error {
-			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				quotas, err := security.ListQuotas(c.Context(), client)
-				if err != nil {
-					return err
-				}
-				return p.printQuotas(c, quotas...)
-			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
-	return c
+		RunE: connected(b.withClient, func(c *cobra.Command, client *kgo.Client, _ []string) error {
+			quotas, err := security.ListQuotas(c.Context(), client)
+			if err != nil {
+				return err
+			}
+			return b.printQuotas(c, quotas...)
+		}),
+	})
 }
 
 func (p *printer) printQuotas(c *cobra.Command, quotas ...security.Quota) error {
@@ -55,14 +49,12 @@ func (p *printer) printQuotas(c *cobra.Command, quotas ...security.Quota) error 
 
 // quotaChange has the flags of the commands that change a quota.
 type quotaChange struct {
-	cluster clusterAddress
-	printer
+	clientFlags
 	security.Entity
 }
 
 func (q *quotaChange) flags(c *cobra.Command) {
-	q.cluster.flag(c)
-	q.printer.flag(c)
+	q.attach(c)
 	c.Flags().StringVar(&q.User, "for-user", "", "the `name` of the user; * is each user without a quota of their own")
 	c.Flags().StringVar(&q.ClientID, "for-client", "", "the client `id`, or *; with --for-user, only that user's clients")
 	c.Flags().StringVar(&q.IP, "for-ip", "", "the IP `address`, or *")
@@ -91,7 +83,7 @@ Each limit holds on each node. A client that exceeds it is slowed down. KB and M
 			if len(set) == 0 {
 				return usagef("a limit is missing, such as --produce 10MiB")
 			}
-			return q.cluster.withClient(c.Context(), func(client *kgo.Client) error {
+			return q.withClient(c.Context(), func(client *kgo.Client) error {
 				if err := security.AlterQuota(c.Context(), client, q.Entity, set, nil); err != nil {
 					return err
 				}
@@ -117,7 +109,7 @@ func newQuotaUnset() *cobra.Command {
 			if err := cmp.Or(err, q.Check(nil)); err != nil {
 				return usageError{err}
 			}
-			return q.cluster.withClient(c.Context(), func(client *kgo.Client) error { return q.unset(c, client, keys) })
+			return q.withClient(c.Context(), func(client *kgo.Client) error { return q.unset(c, client, keys) })
 		},
 	}
 	q.flags(c)

@@ -11,14 +11,12 @@ import (
 	"github.com/troupe-broker/troupe/node"
 )
 
-func newConfigReference() *cobra.Command {
+// newPageCommand returns a command that writes a page of docs/ about every thing of a kind.
+func newPageCommand(use, kind, file string, write func(io.Writer) error) *cobra.Command {
 	return &cobra.Command{
-		Use: "reference", Short: "Write the reference page of every setting (docs/configuration.md)", Args: cobra.NoArgs,
-		Example: "  troupe config reference > docs/configuration.md",
-		RunE: func(c *cobra.Command, _ []string) error {
-			writeReference(c.OutOrStdout())
-			return nil
-		},
+		Use: use, Short: "Write the reference page of every " + kind + " (" + file + ")", Args: cobra.NoArgs,
+		Example: "  troupe config " + use + " > " + file,
+		RunE:    func(c *cobra.Command, _ []string) error { return write(c.OutOrStdout()) },
 	}
 }
 
@@ -47,7 +45,7 @@ Names, units and defaults are Kafka's if Kafka has the setting. A broker reads i
 `
 
 // writeReference writes a section with a table for each scope.
-func writeReference(out io.Writer) {
+func writeReference(out io.Writer) error {
 	fmt.Fprintf(out, preface, node.Variable("log.retention.ms"))
 	for _, section := range []struct {
 		scope setting.Scope
@@ -58,6 +56,7 @@ func writeReference(out io.Writer) {
 			fmt.Fprintf(out, "| `%s` | %s | %s | %s | %s | %s |\n", s.Name, strings.ToLower(s.Type.String()), shownDefault(s), shownRange(s), shownChange(s), meaning(s))
 		}
 	}
+	return nil
 }
 
 func shownDefault(s *setting.Setting) string {

@@ -25,11 +25,10 @@ type restoreFlags struct {
 }
 
 func newRestore() *cobra.Command {
-	var b clusterAddress
+	var b clientFlags
 	var s storeFlags
-	var p printer
 	var f restoreFlags
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "restore URL", Short: "Restore a backup into a new cluster, or single topics of it", Args: cobra.ExactArgs(1),
 		Long: `Fill a running cluster of any size from a backup: topics with their settings and offsets, group offsets, users, access rules,
 quotas, schemas and JetStream's state. With --topic, restore only these topics, also under another name. Nothing is overwritten.
@@ -44,16 +43,14 @@ remote.storage.url. An interrupted restore continues when the command runs again
 				return err
 			}
 			f.Progress = func(at backups.Progress) {
-				p.printf(c.ErrOrStderr(), "%d of %d partitions, %s copied\n", at.Done, at.Partitions, text.Bytes(at.Bytes))
+				b.printf(c.ErrOrStderr(), "%d of %d partitions, %s copied\n", at.Done, at.Partitions, text.Bytes(at.Bytes))
 			}
 			return s.withStore(args[0], false, func(store objstore.Store) error {
-				return b.withClient(c.Context(), func(client *kgo.Client) error { return restoreBackup(c, client, store, f.RestoreOptions, &p) })
+				return b.withClient(c.Context(), func(client *kgo.Client) error { return restoreBackup(c, client, store, f.RestoreOptions, &b.printer) })
 			})
 		},
-	}
-	b.flag(c)
+	})
 	s.add(c)
-	p.flag(c)
 	c.Flags().StringVar(&f.ID, "id", backups.Latest, "the backup, as 'troupe backup list' names it")
 	c.Flags().StringSliceVar(&f.topics, "topic", nil, "restore only this topic, `NAME[=NEW]`; may be repeated")
 	c.Flags().Int16VarP(&f.ReplicationFactor, "replicas", "r", 0, "how many replicas; 0 is as in the backup, but at most one on each node")

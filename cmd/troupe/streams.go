@@ -16,8 +16,7 @@ func newStreams() *cobra.Command {
 
 // streamsResetFlags are the flags of the command.
 type streamsResetFlags struct {
-	clusterAddress
-	printer
+	clientFlags
 	dryRun, yes bool
 }
 
@@ -29,7 +28,7 @@ type streamsResetResult struct {
 
 func newStreamsReset() *cobra.Command {
 	var s streamsResetFlags
-	c := &cobra.Command{
+	c := s.attach(&cobra.Command{
 		Use: "reset APP", Short: "Delete the state of a stream application, so that it begins again", Args: cobra.ExactArgs(1),
 		Long: `Delete the internal topics and the committed offsets of an application of sdk/streams. It then reads its inputs from their
 start with empty stores, and writes its results again. Inputs, outputs and dead letters stay. State directories need no cleaning.
@@ -45,9 +44,7 @@ application does not start until the command is repeated.`,
 			}
 			return err
 		},
-	}
-	s.clusterAddress.flag(c)
-	s.printer.flag(c)
+	})
 	c.Flags().BoolVar(&s.dryRun, "dry-run", false, "show what would be deleted, and delete nothing")
 	c.Flags().BoolVar(&s.yes, "yes", false, "do not ask at a terminal")
 	return c

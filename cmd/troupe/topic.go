@@ -96,34 +96,29 @@ type topicRow struct {
 }
 
 func newTopicList() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var internal bool
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "list", Short: "List topics", Args: cobra.NoArgs,
 		Example: "  troupe topic list --json",
-		RunE: func(c *cobra.Command, _ []string) error {
-			return b.withAdmin(c.Context(), func(a *kadm.Client) error {
-				topics, err := a.ListTopicsWithInternal(c.Context())
-				if err != nil {
-					return err
+		RunE: connected(b.withAdmin, func(c *cobra.Command, a *kadm.Client, _ []string) error {
+			topics, err := a.ListTopicsWithInternal(c.Context())
+			if err != nil {
+				return err
+			}
+			rows := []topicRow{}
+			for _, t := range topics.Sorted() {
+				if internal || !t.IsInternal {
+					rows = append(rows, newTopicRow(t))
 				}
-				rows := []topicRow{}
-				for _, t := range topics.Sorted() {
-					if internal || !t.IsInternal {
-						rows = append(rows, newTopicRow(t))
-					}
+			}
+			return b.print(c.OutOrStdout(), rows, "NAME PARTITIONS REPLICAS", func(row func(...any)) {
+				for _, r := range rows {
+					row(r.Name, r.Partitions, r.Replicas)
 				}
-				return p.print(c.OutOrStdout(), rows, "NAME PARTITIONS REPLICAS", func(row func(...any)) {
-					for _, r := range rows {
-						row(r.Name, r.Partitions, r.Replicas)
-					}
-				})
 			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
+		}),
+	})
 	c.Flags().BoolVar(&internal, "internal", false, "list internal topics too")
 	return c
 }
@@ -153,39 +148,33 @@ type partitionRow struct {
 }
 
 func newTopicDescribe() *cobra.Command {
-	var b clusterAddress
-	var p printer
-	c := &cobra.Command{
+	var b clientFlags
+	return b.attach(&cobra.Command{
 		Use: "describe NAME...", Short: "Show topics with their partitions, offsets and settings", Args: cobra.MinimumNArgs(1),
 		Long: `Show topics with their partitions, offsets and settings.
 
 A tiered topic also has its bytes on the leaders' disks and in the object store, if you may describe the cluster and the
 topic's settings. Records that are uploaded and still on disk count in both.`,
 		Example: "  troupe topic describe orders",
-		RunE: func(c *cobra.Command, names []string) error {
-			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				sheets, err := describeTopics(c.Context(), kadm.NewClient(client), names)
-				if err == nil {
-					err = addTiers(c.Context(), client, sheets)
-				}
-				if err != nil {
+		RunE: connected(b.withClient, func(c *cobra.Command, client *kgo.Client, names []string) error {
+			sheets, err := describeTopics(c.Context(), kadm.NewClient(client), names)
+			if err == nil {
+				err = addTiers(c.Context(), client, sheets)
+			}
+			if err != nil {
+				return err
+			}
+			if b.json {
+				return b.print(c.OutOrStdout(), sheets, "", nil)
+			}
+			for _, s := range sheets {
+				if err := s.print(c); err != nil {
 					return err
 				}
-				if p.json {
-					return p.print(c.OutOrStdout(), sheets, "", nil)
-				}
-				for _, s := range sheets {
-					if err := s.print(c); err != nil {
-						return err
-					}
-				}
-				return nil
-			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
-	return c
+			}
+			return nil
+		}),
+	})
 }
 
 func (s topicDetails) print(c *cobra.Command) error {
@@ -392,15 +381,13 @@ func newTopicDelete() *cobra.Command {
 	c := &cobra.Command{
 		Use: "delete NAME...", Short: "Delete topics and all their records", Args: cobra.MinimumNArgs(1),
 		Example: "  troupe topic delete orders",
-		RunE: func(c *cobra.Command, names []string) error {
-			return b.withAdmin(c.Context(), func(a *kadm.Client) error {
-				deleted, err := a.DeleteTopics(c.Context(), names...)
-				if err != nil {
-					return err
-				}
-				return reportEach(c, names, func(name string) error { return withBrokerMessage(deleted[name].Err, deleted[name].ErrMessage) })
-			})
-		},
+		RunE: connected(b.withAdmin, func(c *cobra.Command, a *kadm.Client, names []string) error {
+			deleted, err := a.DeleteTopics(c.Context(), names...)
+			if err != nil {
+				return err
+			}
+			return reportEach(c, names, func(name string) error { return withBrokerMessage(deleted[name].Err, deleted[name].ErrMessage) })
+		}),
 	}
 	b.flag(c)
 	return c

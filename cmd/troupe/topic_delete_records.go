@@ -16,9 +16,8 @@ import (
 )
 
 func newTopicDeleteRecords() *cobra.Command {
-	var b clusterAddress
-	var p printer
-	c := &cobra.Command{
+	var b clientFlags
+	return b.attach(&cobra.Command{
 		Use: "delete-records POSITION...", Short: "Delete the records before given positions", Args: cobra.MinimumNArgs(1),
 		Long: `Delete the records before given positions, for good. The record at a position stays.
 
@@ -45,13 +44,10 @@ The result is printed for each partition.`,
 				if err := spareOpenTransactions(c, a, cuts, before); err != nil {
 					return err
 				}
-				return p.printDeletions(c, bounds, offsets.DeleteBefore(c.Context(), a, before))
+				return b.printDeletions(c, bounds, offsets.DeleteBefore(c.Context(), a, before))
 			})
 		},
-	}
-	b.flag(c)
-	p.flag(c)
-	return c
+	})
 }
 
 // deletionRow is the result of a deletion in a partition. A number that is unknown is -1.

@@ -30,35 +30,30 @@ type txnRow struct {
 }
 
 func newTxnList() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var states []string
 	var producers []int64
 	var pattern string
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "list", Short: "List transactional ids with state, producer and coordinator", Args: cobra.NoArgs,
 		Example: `  troupe txn list
   troupe txn list --state Ongoing --pattern 'billing-.*' --json`,
-		RunE: func(c *cobra.Command, _ []string) error {
-			return b.withAdmin(c.Context(), func(a *kadm.Client) error {
-				listed, err := a.ListTransactionsByTxPattern(c.Context(), producers, states, pattern)
-				if err != nil {
-					return err
+		RunE: connected(b.withAdmin, func(c *cobra.Command, a *kadm.Client, _ []string) error {
+			listed, err := a.ListTransactionsByTxPattern(c.Context(), producers, states, pattern)
+			if err != nil {
+				return err
+			}
+			rows := []txnRow{}
+			for _, l := range listed.Sorted() {
+				rows = append(rows, txnRow{l.TxnID, l.State, l.ProducerID, l.Coordinator})
+			}
+			return b.print(c.OutOrStdout(), rows, "TRANSACTIONAL-ID STATE PRODUCER COORDINATOR", func(row func(...any)) {
+				for _, r := range rows {
+					row(r.ID, r.State, r.Producer, r.Coordinator)
 				}
-				rows := []txnRow{}
-				for _, l := range listed.Sorted() {
-					rows = append(rows, txnRow{l.TxnID, l.State, l.ProducerID, l.Coordinator})
-				}
-				return p.print(c.OutOrStdout(), rows, "TRANSACTIONAL-ID STATE PRODUCER COORDINATOR", func(row func(...any)) {
-					for _, r := range rows {
-						row(r.ID, r.State, r.Producer, r.Coordinator)
-					}
-				})
 			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
+		}),
+	})
 	c.Flags().StringSliceVar(&states, "state", nil, "only in these `states`: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort")
 	c.Flags().Int64SliceVar(&producers, "producer", nil, "only of these producer `ids`")
 	c.Flags().StringVar(&pattern, "pattern", "", "only what this `regular expression` matches as a whole")
@@ -66,36 +61,30 @@ func newTxnList() *cobra.Command {
 }
 
 func newTxnDescribe() *cobra.Command {
-	var b clusterAddress
-	var p printer
-	c := &cobra.Command{
+	var b clientFlags
+	return b.attach(&cobra.Command{
 		Use: "describe TRANSACTIONAL-ID...", Short: "Show transactional ids with producer, epoch, age and partitions", Args: cobra.MinimumNArgs(1),
 		Example: `  troupe txn describe billing-0
   troupe txn describe billing-0 billing-1 --json`,
-		RunE: func(c *cobra.Command, ids []string) error {
-			return b.withAdmin(c.Context(), func(a *kadm.Client) error {
-				described, err := a.DescribeTransactions(c.Context(), ids...)
-				if err != nil {
-					return err
+		RunE: connected(b.withAdmin, func(c *cobra.Command, a *kadm.Client, ids []string) error {
+			described, err := a.DescribeTransactions(c.Context(), ids...)
+			if err != nil {
+				return err
+			}
+			sheets := []admin.Transaction{}
+			bad := reportEach(c, ids, func(id string) error {
+				d, ok := described[id]
+				if !ok {
+					return errors.New("the broker has not answered for it")
 				}
-				sheets := []admin.Transaction{}
-				bad := reportEach(c, ids, func(id string) error {
-					d, ok := described[id]
-					if !ok {
-						return errors.New("the broker has not answered for it")
-					}
-					if d.Err == nil {
-						sheets = append(sheets, newTxnDetails(d))
-					}
-					return d.Err
-				})
-				return cmp.Or(txnTable(c, &p, sheets), bad)
+				if d.Err == nil {
+					sheets = append(sheets, newTxnDetails(d))
+				}
+				return d.Err
 			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
-	return c
+			return cmp.Or(txnTable(c, &b.printer, sheets), bad)
+		}),
+	})
 }
 
 func newTxnDetails(d kadm.DescribedTransaction) admin.Transaction {
@@ -135,41 +124,35 @@ func formatPartitions(partitions map[string][]int32) (text string) {
 }
 
 func newTxnHanging() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	older := 15 * time.Minute
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "hanging [TOPIC...]", Short: "Find transactions that are open in a partition and that no coordinator will end",
 		Long: `Find transactions that are open in a partition and that no coordinator will end. Consumers with read_committed
 wait for their end; troupe txn end --producer ends them. Without topics all topics are searched.`,
 		Example: `  troupe txn hanging
   troupe txn hanging orders --older 1h --json`,
-		RunE: func(c *cobra.Command, topics []string) error {
-			return b.withOperator(c.Context(), func(a *admin.Client) error {
-				rows, err := a.HangingTransactions(c.Context(), older, topics...)
-				if err != nil {
-					return err
+		RunE: connected(b.withOperator, func(c *cobra.Command, a *admin.Client, topics []string) error {
+			rows, err := a.HangingTransactions(c.Context(), older, topics...)
+			if err != nil {
+				return err
+			}
+			return b.print(c.OutOrStdout(), rows, "TOPIC PARTITION START-OFFSET PRODUCER EPOCH LAST-WRITTEN", func(row func(...any)) {
+				for _, r := range rows {
+					row(r.Topic, r.Partition, r.StartOffset, r.Producer, r.Epoch, r.LastWritten.Format(time.RFC3339))
 				}
-				return p.print(c.OutOrStdout(), rows, "TOPIC PARTITION START-OFFSET PRODUCER EPOCH LAST-WRITTEN", func(row func(...any)) {
-					for _, r := range rows {
-						row(r.Topic, r.Partition, r.StartOffset, r.Producer, r.Epoch, r.LastWritten.Format(time.RFC3339))
-					}
-				})
 			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
+		}),
+	})
 	c.Flags().DurationVar(&older, "older", older, "only those without a write for this long: at least the longest timeout of a transaction")
 	return c
 }
 
 func newTxnAbort() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var force bool
 	start, producer := int64(-1), int64(-1)
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "abort TOPIC:PARTITION", Short: "Abort a transaction in one partition without its coordinator", Args: cobra.ExactArgs(1),
 		Long: `Abort a transaction in one partition without its coordinator, as kafka-transactions.sh abort does. Use it only for what
 troupe txn hanging shows: any other transaction is ended by its coordinator, and this command would abort only a part of it.`,
@@ -199,13 +182,11 @@ troupe txn hanging shows: any other transaction is ended by its coordinator, and
 				if err != nil {
 					return err
 				}
-				printAborted(&p, c.OutOrStdout(), open[i])
-				return p.printJSON(c.OutOrStdout(), open[i])
+				printAborted(&b.printer, c.OutOrStdout(), open[i])
+				return b.printJSON(c.OutOrStdout(), open[i])
 			})
 		},
-	}
-	b.flag(c)
-	p.flag(c)
+	})
 	c.Flags().Int64Var(&start, "start-offset", -1, "the `offset` at which the transaction began in the partition")
 	c.Flags().Int64Var(&producer, "producer", -1, "the `id` of its producer")
 	c.Flags().BoolVar(&force, "force", false, "abort it although its coordinator cannot be asked, and may have decided to commit")

@@ -29,10 +29,9 @@ func idOrProducer(c *cobra.Command, producer *int64) {
 }
 
 func newTxnEnd() *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	var producer int64
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: "end [TRANSACTIONAL-ID]", Short: "Abort the transaction of a dead producer in all its partitions",
 		Long: `Abort the transaction of a dead producer in all its partitions, before its timeout.
 
@@ -40,30 +39,26 @@ With a transactional id, the coordinator aborts it and fences the producer: one 
 With --producer, the command aborts what troupe txn hanging shows of that producer. Neither aborts a decided commit.`,
 		Example: `  troupe txn end billing-0
   troupe txn end --producer 12`,
-		RunE: func(c *cobra.Command, args []string) error {
-			return b.withOperator(c.Context(), func(a *admin.Client) error {
-				ctx, cancel := context.WithTimeout(c.Context(), txnEndTimeout)
-				defer cancel()
-				if producer >= 0 {
-					return abortHanging(ctx, a, producer, &p, c.OutOrStdout())
-				}
-				t, err := a.EndTransaction(ctx, args[0])
-				if errors.Is(err, admin.ErrNoOpenTransaction) {
-					return abortHangingOf(ctx, a, args[0], &p, c.OutOrStdout())
-				}
-				if errors.Is(err, admin.ErrCommitDecided) || errors.Is(err, context.DeadlineExceeded) {
-					return fmt.Errorf("%w: 'troupe explain transaction' shows what it waits for", err)
-				}
-				if err != nil {
-					return err
-				}
-				p.printf(c.OutOrStdout(), "ended the transaction of %s, and fenced producer %d\n", t.ID, t.Producer)
-				return p.printJSON(c.OutOrStdout(), t)
-			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
+		RunE: connected(b.withOperator, func(c *cobra.Command, a *admin.Client, args []string) error {
+			ctx, cancel := context.WithTimeout(c.Context(), txnEndTimeout)
+			defer cancel()
+			if producer >= 0 {
+				return abortHanging(ctx, a, producer, &b.printer, c.OutOrStdout())
+			}
+			t, err := a.EndTransaction(ctx, args[0])
+			if errors.Is(err, admin.ErrNoOpenTransaction) {
+				return abortHangingOf(ctx, a, args[0], &b.printer, c.OutOrStdout())
+			}
+			if errors.Is(err, admin.ErrCommitDecided) || errors.Is(err, context.DeadlineExceeded) {
+				return fmt.Errorf("%w: 'troupe explain transaction' shows what it waits for", err)
+			}
+			if err != nil {
+				return err
+			}
+			b.printf(c.OutOrStdout(), "ended the transaction of %s, and fenced producer %d\n", t.ID, t.Producer)
+			return b.printJSON(c.OutOrStdout(), t)
+		}),
+	})
 	idOrProducer(c, &producer)
 	return c
 }

@@ -20,29 +20,23 @@ func newUser() *cobra.Command {
 }
 
 func newUserList() *cobra.Command {
-	var b clusterAddress
-	var p printer
-	c := &cobra.Command{
+	var b clientFlags
+	return b.attach(&cobra.Command{
 		Use: "list", Short: "List users with the SASL mechanisms that they can log in with", Args: cobra.NoArgs,
 		Example: `  troupe user list
   troupe user list --json`,
-		RunE: func(c *cobra.Command, _ []string) error {
-			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				rows, err := security.ListUsers(c.Context(), client)
-				if err != nil {
-					return err
+		RunE: connected(b.withClient, func(c *cobra.Command, client *kgo.Client, _ []string) error {
+			rows, err := security.ListUsers(c.Context(), client)
+			if err != nil {
+				return err
+			}
+			return b.print(c.OutOrStdout(), rows, "NAME MECHANISMS", func(row func(...any)) {
+				for _, r := range rows {
+					row(r.Name, strings.Join(r.Mechanisms, ","))
 				}
-				return p.print(c.OutOrStdout(), rows, "NAME MECHANISMS", func(row func(...any)) {
-					for _, r := range rows {
-						row(r.Name, strings.Join(r.Mechanisms, ","))
-					}
-				})
 			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
-	return c
+		}),
+	})
 }
 
 func newUserAdd() *cobra.Command {
@@ -69,40 +63,35 @@ func newUserPassword() *cobra.Command {
 // newPasswordCommand returns a command that sets a password. check gets the name as typed, and the
 // user who has it.
 func newPasswordCommand(use, short, done, example string, check func(name string, found security.User) error) *cobra.Command {
-	var b clusterAddress
-	var p printer
+	var b clientFlags
 	source := passwordSource{flag: "--new-password-file", variable: "TROUPE_NEW_PASSWORD", stdin: true}
-	c := &cobra.Command{
+	c := b.attach(&cobra.Command{
 		Use: use, Short: short, Args: cobra.ExactArgs(1), Example: example,
 		Long: short + `. The user can log in with SCRAM-SHA-256 and SCRAM-SHA-512.
 
 The password is the only line of the file --new-password-file, or the value of $TROUPE_NEW_PASSWORD. Without them the command
 asks at the terminal, or reads the standard input. The cluster stores only what it needs to check the password.`,
-		RunE: func(c *cobra.Command, args []string) error {
-			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				user, err := security.FindUser(c.Context(), client, args[0])
-				if err := cmp.Or(err, check(args[0], user)); err != nil {
-					return err
-				}
-				user.Name = cmp.Or(user.Name, args[0])
-				password, err := source.read(c, "new password of "+user.Name, true)
-				if err != nil {
-					return err
-				}
-				if err := security.CheckNewPassword(password); err != nil {
-					return usageError{err}
-				}
-				user, err = security.SetPassword(c.Context(), client, user, password)
-				if err != nil {
-					return err
-				}
-				p.printf(c.OutOrStdout(), done, user.Name)
-				return p.printJSON(c.OutOrStdout(), user)
-			})
-		},
-	}
-	b.flag(c)
-	p.flag(c)
+		RunE: connected(b.withClient, func(c *cobra.Command, client *kgo.Client, args []string) error {
+			user, err := security.FindUser(c.Context(), client, args[0])
+			if err := cmp.Or(err, check(args[0], user)); err != nil {
+				return err
+			}
+			user.Name = cmp.Or(user.Name, args[0])
+			password, err := source.read(c, "new password of "+user.Name, true)
+			if err != nil {
+				return err
+			}
+			if err := security.CheckNewPassword(password); err != nil {
+				return usageError{err}
+			}
+			user, err = security.SetPassword(c.Context(), client, user, password)
+			if err != nil {
+				return err
+			}
+			b.printf(c.OutOrStdout(), done, user.Name)
+			return b.printJSON(c.OutOrStdout(), user)
+		}),
+	})
 	c.Flags().StringVar(&source.file, "new-password-file", "", "the `file` with the user's new password; - is the standard input")
 	return c
 }
@@ -116,11 +105,9 @@ func newUserDelete() *cobra.Command {
 For a name without a password in the cluster, such as that of a certificate, the command ends the delegation tokens.`,
 		Example: `  troupe user delete anna
   troupe user delete anna 'Jörg Müller'`,
-		RunE: func(c *cobra.Command, names []string) error {
-			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				return reportEach(c, names, func(name string) error { return security.DeleteUser(c.Context(), client, name) })
-			})
-		},
+		RunE: connected(b.withClient, func(c *cobra.Command, client *kgo.Client, names []string) error {
+			return reportEach(c, names, func(name string) error { return security.DeleteUser(c.Context(), client, name) })
+		}),
 	}
 	b.flag(c)
 	return c
