@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/bench"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 func newBench() *cobra.Command {
@@ -94,7 +95,7 @@ func (m *benchFlags) createTopic(ctx context.Context) error {
 		if errors.Is(err, kerr.TopicAlreadyExists) {
 			return nil
 		}
-		return withBrokerMessage(err, r.ErrMessage)
+		return fault.WithBrokerMessage(err, r.ErrMessage)
 	})
 }
 

@@ -54,13 +54,6 @@ func summarize(c *admin.Cluster, short []admin.ShortTopic) *clusterState {
 
 func isTroubled(s admin.Partition) bool { return s.Leaderless() || s.UnderReplicated() }
 
-func stringOrEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}
-
 // shownState returns the node's state as tables show it.
 func shownState(m admin.Node) string {
 	if m.Cordoned && m.State == admin.Alive {

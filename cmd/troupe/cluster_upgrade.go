@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -51,7 +51,7 @@ func raiseLevel(ctx context.Context, client *kgo.Client, out io.Writer) error {
 	q.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: message.LevelFeature, MaxVersionLevel: newest, UpgradeType: 1}}
 	r, err := q.RequestWith(ctx, client)
 	if err == nil {
-		err = withBrokerMessage(kerr.ErrorForCode(r.ErrorCode), stringOrEmpty(r.ErrorMessage))
+		err = fault.OfResponse(r.ErrorCode, r.ErrorMessage)
 	}
 	if older := state.nodesBelow(newest); err != nil && len(older) > 0 {
 		return fmt.Errorf("the release on %s is older: upgrade or remove it first", nodeNames(older))

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 func newConfig() *cobra.Command {
@@ -83,7 +85,7 @@ func firstAlterError(answers kadm.AlterConfigsResponses, err error) error {
 	}
 	for _, r := range answers {
 		if r.Err != nil {
-			return withBrokerMessage(r.Err, r.ErrMessage)
+			return fault.WithBrokerMessage(r.Err, r.ErrMessage)
 		}
 	}
 	return nil
@@ -143,7 +145,7 @@ func configRows(configs kadm.ResourceConfigs, all bool) ([]configRow, error) {
 	rows := []configRow{}
 	for _, r := range configs {
 		if r.Err != nil {
-			return nil, withBrokerMessage(r.Err, r.ErrMessage)
+			return nil, fault.WithBrokerMessage(r.Err, r.ErrMessage)
 		}
 		for _, c := range r.Configs {
 			if source := c.Source.String(); all || source != "DEFAULT_CONFIG" {

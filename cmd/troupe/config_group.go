@@ -4,9 +4,10 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // describeGroupConfigs asks for a group's settings, which kadm does not support.
@@ -19,7 +20,7 @@ func describeGroupConfigs(ctx context.Context, client *kgo.Client, name string) 
 	}
 	var all kadm.ResourceConfigs
 	for _, r := range answer.Resources {
-		one := kadm.ResourceConfig{Name: r.ResourceName, Err: kerr.ErrorForCode(r.ErrorCode), ErrMessage: stringOrEmpty(r.ErrorMessage)}
+		one := kadm.ResourceConfig{Name: r.ResourceName, Err: fault.OfResponse(r.ErrorCode, r.ErrorMessage)}
 		for _, c := range r.Configs {
 			one.Configs = append(one.Configs, kadm.Config{Key: c.Name, Value: c.Value, Sensitive: c.IsSensitive, Source: c.Source})
 		}
@@ -44,7 +45,7 @@ func alterGroupConfigs(ctx context.Context, client *kgo.Client, name string, cha
 		return err
 	}
 	for _, r := range answer.Resources {
-		if err := withBrokerMessage(kerr.ErrorForCode(r.ErrorCode), stringOrEmpty(r.ErrorMessage)); err != nil {
+		if err := fault.OfResponse(r.ErrorCode, r.ErrorMessage); err != nil {
 			return err
 		}
 	}

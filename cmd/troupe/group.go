@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -74,7 +75,7 @@ func newGroupDelete() *cobra.Command {
 				if !ok {
 					return errors.New("the broker has not answered for it")
 				}
-				return explainGroupError(withBrokerMessage(r.Err, r.ErrMessage))
+				return explainGroupError(fault.WithBrokerMessage(r.Err, r.ErrMessage))
 			})
 		}),
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -249,6 +250,6 @@ func elect(c *cobra.Command, a *kadm.Client, how kadm.ElectLeadersHow, set kadm.
 		case r.Err == nil:
 			fmt.Fprintf(c.OutOrStdout(), "%s has a new leader\n", name)
 		}
-		return withBrokerMessage(r.Err, r.ErrMessage)
+		return fault.WithBrokerMessage(r.Err, r.ErrMessage)
 	})
 }

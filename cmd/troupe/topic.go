@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -47,7 +48,7 @@ func newTopicCreate() *cobra.Command {
 				}
 				return reportEach(c, names, func(name string) error {
 					if r := made[name]; !lenient || !errors.Is(r.Err, kerr.TopicAlreadyExists) {
-						return withBrokerMessage(r.Err, r.ErrMessage)
+						return fault.WithBrokerMessage(r.Err, r.ErrMessage)
 					}
 					return nil
 				})
@@ -76,14 +77,6 @@ func reportEach(c *cobra.Command, names []string, do func(name string) error) er
 		return errReported
 	}
 	return nil
-}
-
-// withBrokerMessage adds the broker's message to an error, if there is one.
-func withBrokerMessage(err error, message string) error {
-	if err == nil || message == "" {
-		return err
-	}
-	return fmt.Errorf("%s (%w)", message, err)
 }
 
 // topicRow is a topic in a list.
@@ -373,7 +366,7 @@ func alterTopic(ctx context.Context, a *kadm.Client, name string, partitions int
 	if err != nil {
 		return err
 	}
-	return withBrokerMessage(r.Err, r.ErrMessage)
+	return fault.WithBrokerMessage(r.Err, r.ErrMessage)
 }
 
 func newTopicDelete() *cobra.Command {
@@ -386,7 +379,7 @@ func newTopicDelete() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return reportEach(c, names, func(name string) error { return withBrokerMessage(deleted[name].Err, deleted[name].ErrMessage) })
+			return reportEach(c, names, func(name string) error { return fault.WithBrokerMessage(deleted[name].Err, deleted[name].ErrMessage) })
 		}),
 	}
 	b.flag(c)

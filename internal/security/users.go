@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/troupe-broker/troupe/internal/client/anynode"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/format/saslprep"
 )
 
@@ -131,7 +132,7 @@ func alterUser(ctx context.Context, client *kgo.Client, name string, remove []ka
 	if !ok {
 		return errors.New("the broker has not answered for the user")
 	}
-	return withBrokerMessage(result.Err, result.ErrMessage)
+	return fault.WithBrokerMessage(result.Err, result.ErrMessage)
 }
 
 // DeleteUser deletes the passwords of a user, and ends the delegation tokens of the name.
@@ -171,20 +172,9 @@ func Principal(user string) string {
 	return "User:" + user
 }
 
-// withBrokerMessage puts the broker's explanation before its error.
-func withBrokerMessage(err error, message string) error {
-	if err == nil || message == "" {
-		return err
-	}
-	return fmt.Errorf("%s (%w)", message, err)
-}
-
 // responseError returns the error in a response with its remedy; nil if there is none.
 func responseError(code int16, message *string) error {
-	err := kerr.ErrorForCode(code)
-	if message != nil {
-		err = withBrokerMessage(err, *message)
-	}
+	err := fault.OfResponse(code, message)
 	switch kerr.ErrorForCode(code) {
 	case kerr.SecurityDisabled:
 		return fmt.Errorf("%w: start the brokers with authorizer.class.name=acl", err)

@@ -43,6 +43,15 @@ func WithBrokerMessage(err error, message string) error {
 	return fmt.Errorf("%s (%w)", message, err)
 }
 
+// OfResponse returns the error for the code and the optional message of a response; nil if there
+// is none.
+func OfResponse(code int16, message *string) error {
+	if message == nil {
+		return kerr.ErrorForCode(code)
+	}
+	return WithBrokerMessage(kerr.ErrorForCode(code), *message)
+}
+
 // Explain adds a place, such as a topic, and the remedy to an error of a broker or of franz-go.
 func Explain(place string, err error) error {
 	if err == nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -107,7 +108,7 @@ func createError(r kadm.CreateTopicResponse) error {
 	if errors.Is(r.Err, kerr.TopicAlreadyExists) {
 		return web.Errorf(http.StatusConflict, "There is a topic %s already.", r.Topic)
 	}
-	return refusal(r.Err, r.ErrMessage)
+	return fault.WithBrokerMessage(r.Err, r.ErrMessage)
 }
 
 func planDelete(r *web.Request) (*web.Change, error) {
@@ -145,7 +146,7 @@ func deleteTopic(r *web.Request, t topic) (web.Done, error) {
 	}
 	deleted, err := q.RequestWith(r.Context(), r.User.Kafka)
 	for i := 0; err == nil && i < len(deleted.Topics); i++ {
-		err = refusal(kerr.ErrorForCode(deleted.Topics[i].ErrorCode), orEmpty(deleted.Topics[i].ErrorMessage))
+		err = fault.OfResponse(deleted.Topics[i].ErrorCode, deleted.Topics[i].ErrorMessage)
 	}
 	if err != nil {
 		return web.Done{}, err

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -41,7 +42,7 @@ func planGrowth(r *web.Request) (*web.Change, error) {
 		return nil, err
 	}
 	valid, err := r.Kadm().ValidateUpdatePartitions(r.Context(), int(count), t.Name)
-	if err := cmp.Or(err, refusal(valid[t.Name].Err, valid[t.Name].ErrMessage)); err != nil {
+	if err := cmp.Or(err, fault.WithBrokerMessage(valid[t.Name].Err, valid[t.Name].ErrMessage)); err != nil {
 		return nil, err
 	}
 	lead := fmt.Sprintf("About %s%% of the keys will go to another partition, so their new records may be read before their old ones. "+
@@ -52,7 +53,7 @@ func planGrowth(r *web.Request) (*web.Change, error) {
 		Commands: []text.Command{r.Command("topic alter", []string{t.Name}, "--partitions", fmt.Sprint(count))},
 		Do: t.onSameTopic(func(r *web.Request, t topic) (web.Done, error) {
 			grown, err := r.Kadm().UpdatePartitions(r.Context(), int(count), t.Name)
-			if err := cmp.Or(err, refusal(grown[t.Name].Err, grown[t.Name].ErrMessage)); err != nil {
+			if err := cmp.Or(err, fault.WithBrokerMessage(grown[t.Name].Err, grown[t.Name].ErrMessage)); err != nil {
 				return web.Done{}, err
 			}
 			awaitPartitions(r, t.survey, t.Name, int(count))

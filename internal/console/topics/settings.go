@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -79,7 +79,7 @@ func loadSettings(ctx context.Context, from kmsg.Requestor, topic string) (all [
 		_, rankB := b.origin()
 		return cmp.Or(cmp.Compare(rankA, rankB), slices.Index(common, b.name)-slices.Index(common, a.name), cmp.Compare(a.name, b.name))
 	})
-	return all, refusal(kerr.ErrorForCode(r.Resources[0].ErrorCode), orEmpty(r.Resources[0].ErrorMessage))
+	return all, fault.OfResponse(r.Resources[0].ErrorCode, r.Resources[0].ErrorMessage)
 }
 
 func orEmpty(s *string) string {

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -184,7 +184,7 @@ func (t topic) alterSetting(ctx context.Context, name string, value *string, val
 		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change}}}}
 	r, err := q.RequestWith(ctx, t.survey.Source())
 	for i := 0; err == nil && i < len(r.Resources); i++ {
-		err = refusal(kerr.ErrorForCode(r.Resources[i].ErrorCode), orEmpty(r.Resources[i].ErrorMessage))
+		err = fault.OfResponse(r.Resources[i].ErrorCode, r.Resources[i].ErrorMessage)
 	}
 	return err
 }

@@ -101,14 +101,6 @@ func awaitPartitions(r *web.Request, s *admin.Survey, name string, count int) {
 	})
 }
 
-// refusal returns a broker's error with its explanation, nil if there is none.
-func refusal(err error, message string) error {
-	if err == nil || message == "" {
-		return err
-	}
-	return fmt.Errorf("%s (%w)", message, err)
-}
-
 // page returns a tab of the topic.
 func (t topic) page() *web.Page {
 	page := web.TopicPage(t.Name)
