@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,10 +83,7 @@ func (w *brokerWait) check(now time.Time) error {
 	if w.since.IsZero() {
 		return nil
 	}
-	cause := w.cause
-	if cause == "" {
-		cause = "no answer"
-	}
+	cause := cmp.Or(w.cause, "no answer")
 	waited := now.Sub(w.since)
 	if w.limit > 0 && waited >= w.limit {
 		return fmt.Errorf("gave up after %v of waiting for %s: %s", w.limit, w.target, cause)

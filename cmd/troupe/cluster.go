@@ -48,7 +48,7 @@ code is 1. With --watch the screen is redrawn until Ctrl-C; with --json as well,
 				return usagef("--interval %s: write a time like 1s", every)
 			}
 			err := b.withClient(c.Context(), func(kafka *kgo.Client) error {
-				client, colour := admin.NewClient(kafka), isTerminal(c.OutOrStdout())
+				client, colour := admin.NewClient(kafka), painter(isTerminal(c.OutOrStdout()))
 				show := func(ctx context.Context, out io.Writer) error {
 					cluster, err := client.DescribeCluster(ctx)
 					if err != nil {
@@ -119,17 +119,22 @@ const (
 	bold  = "1"
 )
 
-// draw prints the state of the cluster.
-func (p *clusterState) draw(out io.Writer, colour bool) error {
-	paint := func(line, with string) string {
-		if !colour || with == "" {
-			return line
-		}
-		return "\x1b[" + with + "m" + line + "\x1b[0m"
+// painter is true for an output that shows colours.
+type painter bool
+
+// paint returns a line in a colour, which may be empty.
+func (shows painter) paint(line, with string) string {
+	if !shows || with == "" {
+		return line
 	}
-	fmt.Fprintln(out, paint(fmt.Sprintf("cluster %s  controller %s", p.Cluster, p.controller()), bold))
+	return "\x1b[" + with + "m" + line + "\x1b[0m"
+}
+
+// draw prints the state of the cluster.
+func (p *clusterState) draw(out io.Writer, colour painter) error {
+	fmt.Fprintln(out, colour.paint(fmt.Sprintf("cluster %s  controller %s", p.Cluster, p.controller()), bold))
 	if p.NoMajority != "" {
-		fmt.Fprintln(out, paint("no majority, so the figures are out of date: "+p.NoMajority, red))
+		fmt.Fprintln(out, colour.paint("no majority, so the figures are out of date: "+p.NoMajority, red))
 	}
 	if note := p.upgradeNote(); note != "" {
 		fmt.Fprintln(out, note)
@@ -139,7 +144,7 @@ func (p *clusterState) draw(out io.Writer, colour bool) error {
 	for _, m := range p.Nodes {
 		lineColours = append(lineColours, map[bool]string{true: "", false: red}[m.State == admin.Alive])
 	}
-	if err := drawColoured(out, paint, lineColours, func(out io.Writer) error { return nodeTable(out, p.Nodes) }); err != nil {
+	if err := drawColoured(out, colour, lineColours, func(out io.Writer) error { return nodeTable(out, p.Nodes) }); err != nil {
 		return err
 	}
 	fmt.Fprintln(out)
@@ -147,23 +152,23 @@ func (p *clusterState) draw(out io.Writer, colour bool) error {
 	if p.UnderReplicated+p.Leaderless > 0 || p.NoMajority != "" {
 		health = red
 	}
-	fmt.Fprintln(out, paint(fmt.Sprintf("topics %d  partitions %d  under-replicated %d  without a leader %d  moving %d",
+	fmt.Fprintln(out, colour.paint(fmt.Sprintf("topics %d  partitions %d  under-replicated %d  without a leader %d  moving %d",
 		p.Topics, p.Partitions, p.UnderReplicated, p.Leaderless, p.Moving), health))
-	err := drawFirst(out, paint, p.Troubled, partitionTable, "'troupe partition list --troubled'")
+	err := drawFirst(out, colour, p.Troubled, partitionTable, "'troupe partition list --troubled'")
 	if err == nil {
-		err = drawFirst(out, paint, p.Short, shortTable, "'troupe cluster status --json'")
+		err = drawFirst(out, colour, p.Short, shortTable, "'troupe cluster status --json'")
 	}
 	return err
 }
 
 // drawFirst prints the first rows of a list, and how to see the others.
-func drawFirst[T any](out io.Writer, paint func(line, with string) string, all []T, fill func(io.Writer, []T) error, others string) error {
+func drawFirst[T any](out io.Writer, colour painter, all []T, fill func(io.Writer, []T) error, others string) error {
 	shown := all[:min(len(all), listRowsMax)]
 	if len(shown) == 0 {
 		return nil
 	}
 	fmt.Fprintln(out)
-	if err := drawColoured(out, paint, []string{bold}, func(out io.Writer) error { return fill(out, shown) }); err != nil {
+	if err := drawColoured(out, colour, []string{bold}, func(out io.Writer) error { return fill(out, shown) }); err != nil {
 		return err
 	}
 	if more := len(all) - len(shown); more > 0 {
@@ -173,7 +178,7 @@ func drawFirst[T any](out io.Writer, paint func(line, with string) string, all [
 }
 
 // drawColoured prints a table whose lines have the given colours. Lines beyond them have none.
-func drawColoured(out io.Writer, paint func(line, with string) string, lineColours []string, fill func(io.Writer) error) error {
+func drawColoured(out io.Writer, colour painter, lineColours []string, fill func(io.Writer) error) error {
 	var plain bytes.Buffer
 	if err := fill(&plain); err != nil {
 		return err
@@ -183,7 +188,7 @@ func drawColoured(out io.Writer, paint func(line, with string) string, lineColou
 		if i < len(lineColours) {
 			lineColour = lineColours[i]
 		}
-		fmt.Fprintln(out, paint(line, lineColour))
+		fmt.Fprintln(out, colour.paint(line, lineColour))
 	}
 	return nil
 }

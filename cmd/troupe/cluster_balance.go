@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -159,14 +158,13 @@ func drawBalancePlan(out io.Writer, plan *admin.BalancePlan, withMoves bool) err
 	err := table(out, "NODE RACK BYTES TRAFFIC LEADS REPLICAS", func(row func(...any)) {
 		for _, n := range plan.Nodes {
 			was, will := n.Before, n.After
-			row(n.ID, cmp.Or(n.Rack, "-"), beforeAndAfter(text.Bytes(was.Bytes), text.Bytes(will.Bytes)),
+			row(n.ID, dash(n.Rack), beforeAndAfter(text.Bytes(was.Bytes), text.Bytes(will.Bytes)),
 				beforeAndAfter(text.Bytes(was.Traffic)+"/s", text.Bytes(will.Traffic)+"/s"),
 				beforeAndAfter(text.Count(was.Leaders), text.Count(will.Leaders)), beforeAndAfter(text.Count(was.Replicas), text.Count(will.Replicas)))
 		}
 	})
 	if err == nil && withMoves {
-		plain := func(line, _ string) string { return line }
-		err = drawFirst(out, plain, plan.Moves, balanceMovesTable, "--json")
+		err = drawFirst(out, painter(false), plan.Moves, balanceMovesTable, "--json")
 	}
 	fmt.Fprintln(out)
 	switch {

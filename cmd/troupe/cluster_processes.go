@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,12 +84,7 @@ func (n *nodeProcess) waitReady(stopped context.Context, out io.Writer) (readyLi
 
 var errEnded = errors.New("without an error")
 
-func (n *nodeProcess) exitError() error {
-	if n.err == nil {
-		return errEnded
-	}
-	return n.err
-}
+func (n *nodeProcess) exitError() error { return cmp.Or(n.err, errEnded) }
 
 // watchNodes reports nodes that end, until stopped ends or no node is left.
 func watchNodes(stopped context.Context, nodes []*nodeProcess, stderr *lineWriter) error {

@@ -6,13 +6,11 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/node/recovery"
 	"github.com/troupe-broker/troupe/persistence/vfs"
@@ -75,11 +73,7 @@ func lockDirectories(paths []string, locked []recovery.Directory, do func([]reco
 }
 
 func (f *recoverFlags) run(out io.Writer, directories []recovery.Directory) error {
-	var elsewhere []message.NodeID
-	for _, n := range f.elsewhere {
-		elsewhere = append(elsewhere, message.NodeID(n))
-	}
-	plan, err := recovery.NewPlan(directories, elsewhere, time.Now())
+	plan, err := recovery.NewPlan(directories, nodeIDs(f.elsewhere), time.Now())
 	if err != nil {
 		return err
 	}
@@ -124,12 +118,6 @@ func keepsText(p recovery.Partition) string {
 }
 
 func printRecoveryPlan(out io.Writer, plan *recovery.Plan) error {
-	known := func(n int64) string {
-		if n < 0 {
-			return "-"
-		}
-		return strconv.FormatInt(n, 10)
-	}
 	when := "it stopped or was copied"
 	if !plan.Written.IsZero() {
 		when = plan.Written.Format(time.RFC3339)
@@ -139,7 +127,7 @@ func printRecoveryPlan(out io.Writer, plan *recovery.Plan) error {
 	err := table(out, "PARTITION NODE START END KEEPS", func(row func(...any)) {
 		for _, p := range plan.Partitions {
 			counts[p.Outcome]++
-			row(fmt.Sprintf("%s/%d", p.Topic, p.Partition), known(int64(p.Node)), known(p.Start), known(p.End), keepsText(p))
+			row(fmt.Sprintf("%s/%d", p.Topic, p.Partition), orDash(int64(p.Node)), orDash(p.Start), orDash(p.End), keepsText(p))
 		}
 	})
 	fmt.Fprintf(out, "\npartitions  %d in sync, %d behind, %d without a replica\n",

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -94,16 +95,7 @@ func partitionTable(out io.Writer, list []admin.Partition) error {
 func dash(text string) string { return cmp.Or(text, "-") }
 
 // joinInt32s formats numbers as --to takes them.
-func joinInt32s(numbers []int32) string {
-	var b []byte
-	for i, n := range numbers {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = strconv.AppendInt(b, int64(n), 10)
-	}
-	return dash(string(b))
-}
+func joinInt32s(numbers []int32) string { return dash(text.Join(numbers, ",")) }
 
 func shortTable(out io.Writer, list []admin.ShortTopic) error {
 	return table(out, "TOPIC REPLICAS FEWER-THAN", func(row func(...any)) {

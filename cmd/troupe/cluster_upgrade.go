@@ -115,10 +115,11 @@ func (p *clusterState) nodesWhere(is func(*admin.Node) bool) (nodes []int32) {
 	return nodes
 }
 
-func nodeNames(nodes []int32) string {
-	ids := make([]message.NodeID, len(nodes))
-	for i, n := range nodes {
-		ids[i] = message.NodeID(n)
+func nodeNames(nodes []int32) string { return image.NodeNames(nodeIDs(nodes)) }
+
+func nodeIDs(nodes []int32) (ids []message.NodeID) {
+	for _, n := range nodes {
+		ids = append(ids, message.NodeID(n))
 	}
-	return image.NodeNames(ids)
+	return ids
 }

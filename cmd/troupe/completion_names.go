@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -119,12 +120,9 @@ func listerOf(kind string) func(context.Context, *kadm.Client) []string {
 			return transactions.TransactionalIDs()
 		}
 	case "USER":
-		return func(ctx context.Context, c *kadm.Client) (names []string) {
+		return func(ctx context.Context, c *kadm.Client) []string {
 			users, _ := c.DescribeUserSCRAMs(ctx)
-			for name := range users {
-				names = append(names, name)
-			}
-			return names
+			return slices.Collect(maps.Keys(users))
 		}
 	case "NODE", "BROKER":
 		return func(ctx context.Context, c *kadm.Client) (names []string) {

@@ -24,12 +24,8 @@ const workerVariable = "TROUPE_CONNECT"
 // workerFlags name the REST API of a worker, and the login there.
 type workerFlags struct {
 	printer
-	url      string
-	ca       string
-	cert     string
-	key      string
-	user     string
-	password passwordSource
+	url   string
+	login loginFlags
 }
 
 // workerCall is what a command has while it runs.
@@ -42,16 +38,13 @@ type workerCall struct {
 
 // withWorker completes a command that calls a worker.
 func withWorker(c *cobra.Command, run func(w workerCall, args []string) error) *cobra.Command {
-	w := &workerFlags{password: passwordSource{flag: "--password-file", variable: "TROUPE_PASSWORD"}}
+	w := &workerFlags{}
 	w.printer.flag(c)
 	f := c.Flags()
 	f.StringVar(&w.url, "url", "", "the `URL` or HOST:PORT of a worker, or several with commas; if it is not given, $"+workerVariable+
 		" or localhost:8083")
-	f.StringVar(&w.ca, "ca", "", "the `file` with the certificate of the worker's authority, instead of the system's")
-	f.StringVar(&w.cert, "cert", "", "the `file` with this client's certificate")
-	f.StringVar(&w.key, "key", "", "the `file` with the certificate's private key, unless it is in the same one")
-	f.StringVar(&w.user, "user", "", "the `name` of the user to log in as")
-	f.StringVar(&w.password.file, "password-file", "", "the `file` with the user's password; if it is not given, $TROUPE_PASSWORD or a prompt")
+	f.StringVar(&w.login.ca, "ca", "", "the `file` with the certificate of the worker's authority, instead of the system's")
+	w.login.identityFlags(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		api, err := w.open(c)
 		if err != nil {
@@ -64,14 +57,13 @@ func withWorker(c *cobra.Command, run func(w workerCall, args []string) error) *
 }
 
 func (w *workerFlags) open(c *cobra.Command) (_ *client.Client, err error) {
-	o := client.Options{URLs: []string{withHost(cmp.Or(w.url, os.Getenv(workerVariable), client.DefaultPort))}, User: w.user}
-	login := loginFlags{ca: w.ca, cert: w.cert, key: w.key, user: w.user, password: w.password}
-	properties, err := login.properties(c)
+	o := client.Options{URLs: []string{withHost(cmp.Or(w.url, os.Getenv(workerVariable), client.DefaultPort))}, User: w.login.user}
+	properties, err := w.login.properties(c)
 	if err != nil {
 		return nil, err
 	}
 	o.Password = properties["sasl.password"]
-	if w.ca != "" || w.cert != "" {
+	if w.login.ca != "" || w.login.cert != "" {
 		o.TLS, err = ssl.Client(properties)
 	}
 	if err != nil {
@@ -93,7 +85,7 @@ func (w *workerFlags) explain(err error) error {
 	_, isUnverified := errors.AsType[*tls.CertificateVerificationError](err)
 	failed, isNetwork := errors.AsType[*net.OpError](err)
 	switch {
-	case client.HasStatus(err, http.StatusUnauthorized) && w.user == "":
+	case client.HasStatus(err, http.StatusUnauthorized) && w.login.user == "":
 		return fmt.Errorf("%w: log in with --user", err)
 	case isUnverified:
 		return fmt.Errorf("%w: name the worker as its certificate does, and its authority with --ca", err)

@@ -53,7 +53,7 @@ func connectorRow(s client.Status) []any {
 		}
 	}
 	failure, _, _ = strings.Cut(cmp.Or(failure, trouble), "\n")
-	return []any{s.Name, s.Type, state, fmt.Sprintf("%d/%d", running, len(s.Tasks)), records, sinkLag(s), cmp.Or(text.Clip(failure, 100), "-")}
+	return []any{s.Name, s.Type, state, fmt.Sprintf("%d/%d", running, len(s.Tasks)), records, sinkLag(s), dash(text.Clip(failure, 100))}
 }
 
 // recentError returns that of a running task, which may be waiting for its next timeout.
@@ -135,7 +135,7 @@ func printConnectorTasks(out io.Writer, tasks []client.TaskStatus) error {
 			if t.IsFinished {
 				t.State = "FINISHED"
 			}
-			row(t.ID, t.State, cmp.Or(t.Worker, "-"), t.Records, t.Skipped, t.Failures)
+			row(t.ID, t.State, dash(t.Worker), t.Records, t.Skipped, t.Failures)
 		}
 	})
 	for _, t := range tasks {
@@ -168,7 +168,7 @@ func newConnectPlugins() *cobra.Command {
 		}
 		return w.print(w.command.OutOrStdout(), all, "TYPE CLASS ALIASES", func(row func(...any)) {
 			for _, p := range all {
-				row(p.Type, p.Class, cmp.Or(strings.Join(p.Aliases, ", "), "-"))
+				row(p.Type, p.Class, dash(strings.Join(p.Aliases, ", ")))
 			}
 		})
 	})

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -169,12 +172,9 @@ func (s *consumeFlags) ranges(ctx context.Context, topic string) (map[int32]*off
 	}
 	ranges := map[int32]*offsetRange{}
 	err = s.withAdmin(ctx, func(a *kadm.Client) error {
-		topics, err := a.ListTopicsWithInternal(ctx, topic)
+		topics, err := existingTopics(ctx, a, topic)
 		if err != nil {
 			return err
-		}
-		if t := topics[topic]; t.Err != nil {
-			return explainTopicError(topic, t.Err)
 		}
 		for _, p := range topics[topic].Partitions.Numbers() {
 			ranges[p] = &offsetRange{end: -1}
@@ -207,18 +207,12 @@ func (s *consumeFlags) keepChosen(topic string, ranges map[int32]*offsetRange) e
 	if len(s.partitions) == 0 {
 		return nil
 	}
-	wanted := map[int32]bool{}
 	for _, p := range s.partitions {
 		if ranges[p] == nil {
 			return fmt.Errorf("%s has no partition %d: it has %d", topic, p, len(ranges))
 		}
-		wanted[p] = true
 	}
-	for p := range ranges {
-		if !wanted[p] {
-			delete(ranges, p)
-		}
-	}
+	maps.DeleteFunc(ranges, func(p int32, _ *offsetRange) bool { return !slices.Contains(s.partitions, p) })
 	return nil
 }
 
@@ -233,17 +227,21 @@ func (s *consumeFlags) read(ctx context.Context, topic string, r *recordPrinter)
 	if r.open == 0 {
 		return nil
 	}
-	options := []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}), kgo.KeepControlRecords(),
-		polling.Option(), kgo.FetchMaxWait(500e6)}
-	if s.committed {
-		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	}
-	client, err := s.dial(ctx, options...)
+	client, err := s.dialConsumer(ctx, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}))
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 	return r.printAll(ctx, client)
+}
+
+// dialConsumer connects a client that fetches as the flags require.
+func (s *consumeFlags) dialConsumer(ctx context.Context, options ...kgo.Opt) (*kgo.Client, error) {
+	options = append(options, kgo.KeepControlRecords(), polling.Option(), kgo.FetchMaxWait(500*time.Millisecond))
+	if s.committed {
+		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	return s.dial(ctx, options...)
 }
 
 // offsetRange is the range to read of a partition.

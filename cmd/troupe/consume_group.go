@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/offsets"
-	"github.com/troupe-broker/troupe/internal/client/polling"
 )
 
 // groupConsumer reads as a member of a group. It commits what it has printed: every five seconds,
@@ -33,30 +32,24 @@ const leaveTimeout = 10 * time.Second
 
 // groupFrom returns where to begin without a committed offset. It refuses flags for what the group
 // decides.
-func (s *consumeFlags) groupFrom() (offsets.Spec, kgo.Offset, error) {
+func (s *consumeFlags) groupFrom() (offsets.Spec, error) {
 	from, err := parseOffsetSpec("--from", s.from)
 	switch {
 	case err != nil:
-		return from, kgo.Offset{}, err
+		return from, err
 	case len(s.partitions) > 0:
-		return from, kgo.Offset{}, usagef("--partition and --group do not go together: the group assigns partitions")
+		return from, usagef("--partition and --group do not go together: the group assigns partitions")
 	case s.to != "" && !s.untilEnd:
-		return from, kgo.Offset{}, usagef("--to and --group do not go together: end with --until-end or --count")
+		return from, usagef("--to and --group do not go together: end with --until-end or --count")
+	case from.Kind == offsets.AtStart, from.Kind == offsets.AtEnd, from.Kind == offsets.AtTime:
+		return from, nil
 	}
-	switch from.Kind {
-	case offsets.AtStart:
-		return from, kgo.NewOffset().AtStart(), nil
-	case offsets.AtEnd:
-		return from, kgo.NewOffset().AtEnd(), nil
-	case offsets.AtTime:
-		return from, kgo.NewOffset().AfterMilli(from.N), nil
-	}
-	return from, kgo.Offset{}, usagef("--from %s: a group takes start, end, a time, or how long ago, for partitions without a committed offset; to read from elsewhere see 'troupe group reset'", s.from)
+	return from, usagef("--from %s: a group takes start, end, a time, or how long ago, for partitions without a committed offset; to read from elsewhere see 'troupe group reset'", s.from)
 }
 
 // runGroup reads as a member until the end, and leaves the group.
 func (s *consumeFlags) runGroup(ctx context.Context, topic string, r *recordPrinter) error {
-	from, begin, err := s.groupFrom()
+	from, err := s.groupFrom()
 	if err != nil {
 		return err
 	}
@@ -64,13 +57,9 @@ func (s *consumeFlags) runGroup(ctx context.Context, topic string, r *recordPrin
 	if err := s.withAdmin(ctx, func(a *kadm.Client) error { return s.checkTopic(ctx, a, topic, m) }); err != nil {
 		return err
 	}
-	options := []kgo.Opt{kgo.ConsumerGroup(s.group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(begin), kgo.KeepControlRecords(),
-		polling.Option(), kgo.FetchMaxWait(500 * time.Millisecond),
-		kgo.AutoCommitMarks(), kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsAssigned(m.assigned(s.group)), kgo.OnPartitionsRevoked(m.revoked), kgo.OnPartitionsLost(m.lost)}
-	if s.committed {
-		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	}
-	client, err := s.dial(ctx, options...)
+	client, err := s.dialConsumer(ctx, kgo.ConsumerGroup(s.group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(clientOffset(from)),
+		kgo.AutoCommitMarks(), kgo.BlockRebalanceOnPoll(),
+		kgo.OnPartitionsAssigned(m.assigned(s.group)), kgo.OnPartitionsRevoked(m.revoked), kgo.OnPartitionsLost(m.lost))
 	if err != nil {
 		return err
 	}
@@ -93,12 +82,9 @@ func leave(client *kgo.Client) error {
 
 // checkTopic checks that the topic exists, and finds out where it ends now.
 func (s *consumeFlags) checkTopic(ctx context.Context, a *kadm.Client, topic string, m *groupConsumer) error {
-	topics, err := a.ListTopicsWithInternal(ctx, topic)
+	topics, err := existingTopics(ctx, a, topic)
 	if err != nil {
 		return err
-	}
-	if t := topics[topic]; t.Err != nil {
-		return explainTopicError(topic, t.Err)
 	}
 	if !s.untilEnd {
 		return nil

@@ -48,7 +48,7 @@ cluster that does not answer is critical. A refused login ends with 1, and a wro
 				}
 			}
 			if !b.json {
-				drawDiagnosis(c.OutOrStdout(), d, isTerminal(c.OutOrStdout()))
+				drawDiagnosis(c.OutOrStdout(), d, painter(isTerminal(c.OutOrStdout())))
 			}
 			if err := b.printJSON(c.OutOrStdout(), d); err != nil || len(d.Findings) == 0 {
 				return err
@@ -76,21 +76,15 @@ func lookOf(s admin.Severity) severityLook {
 
 // drawDiagnosis prints a paragraph for each finding. A command has a line of its own, so that it
 // can be copied.
-func drawDiagnosis(out io.Writer, d admin.Diagnosis, colour bool) {
-	paint := func(line, with string) string {
-		if !colour {
-			return line
-		}
-		return "\x1b[" + with + "m" + line + "\x1b[0m"
-	}
+func drawDiagnosis(out io.Writer, d admin.Diagnosis, colour painter) {
 	for _, f := range d.Findings {
-		fmt.Fprintf(out, "%s %s [%s]\n", paint(string(f.Severity)+":", lookOf(f.Severity).colour), paint(f.Summary, bold), f.Kind)
+		fmt.Fprintf(out, "%s %s [%s]\n", colour.paint(string(f.Severity)+":", lookOf(f.Severity).colour), colour.paint(f.Summary, bold), f.Kind)
 		for _, line := range f.Evidence {
 			fmt.Fprintln(out, "  - "+line)
 		}
 		fmt.Fprintln(out, "  "+f.Remedy)
 		for _, line := range f.Commands {
-			fmt.Fprintln(out, "    "+paint(line, green))
+			fmt.Fprintln(out, "    "+colour.paint(line, green))
 		}
 		fmt.Fprintln(out)
 	}
@@ -103,7 +97,7 @@ func drawDiagnosis(out io.Writer, d admin.Diagnosis, colour bool) {
 	case len(d.NotChecked) > 0:
 		fmt.Fprintln(out, "No findings in what was checked.")
 	default:
-		fmt.Fprintln(out, paint("No findings.", green))
+		fmt.Fprintln(out, colour.paint("No findings.", green))
 	}
 }
 

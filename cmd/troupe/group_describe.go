@@ -111,7 +111,7 @@ func (s *groupDetails) print(out io.Writer) error {
 		if err := table(out, "MEMBER CLIENT HOST ASSIGNED", func(row func(...any)) {
 			for i := range s.Members {
 				m := &s.Members[i]
-				row(m.ID, dash(m.Client), m.Host, dash(assignedText(m.Assigned)))
+				row(m.ID, dash(m.Client), m.Host, dash(formatPartitions(m.Assigned, "/")))
 			}
 		}); err != nil {
 			return err
@@ -137,11 +137,11 @@ func formatOrDash[N any](n *N, format string) string {
 	return fmt.Sprintf(format, *n)
 }
 
-// assignedText formats an assignment like "orders/0,1,2 returns/0".
-func assignedText(assigned map[string][]int32) string {
+// formatPartitions formats the partitions of topics like "orders/0,1,2 returns/0".
+func formatPartitions(byTopic map[string][]int32, separator string) string {
 	var parts []string
-	for _, topic := range slices.Sorted(maps.Keys(assigned)) {
-		parts = append(parts, topic+"/"+joinInt32s(assigned[topic]))
+	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
+		parts = append(parts, topic+separator+joinInt32s(byTopic[topic]))
 	}
 	return strings.Join(parts, " ")
 }

@@ -44,10 +44,10 @@ func TestGroupsAreShown(t *testing.T) {
 }
 
 func TestAssignmentsAsText(t *testing.T) {
-	if got := assignedText(map[string][]int32{"b": {0}, "a": {1, 2}}); got != "a/1,2 b/0" {
+	if got := formatPartitions(map[string][]int32{"b": {0}, "a": {1, 2}}, "/"); got != "a/1,2 b/0" {
 		t.Error(got)
 	}
-	if got := assignedText(nil); got != "" {
+	if got := formatPartitions(nil, "/"); got != "" {
 		t.Error(got)
 	}
 }

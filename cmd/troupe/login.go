@@ -33,16 +33,22 @@ type loginFlags struct {
 }
 
 func (l *loginFlags) flags(c *cobra.Command) {
-	l.password.flag = "--password-file"
-	l.password.variable = "TROUPE_PASSWORD"
 	f := c.Flags()
 	f.StringVar(&l.config, "command-config", "", "a `file` with the properties of a Kafka client, as Kafka's tools take it")
 	f.BoolVar(&l.tls, "tls", false, "encrypt the connection; the other flags for certificates do that too")
 	f.StringVar(&l.ca, "ca", "", "the `file` with the certificate of the authority that brokers are checked with, instead of the system's")
+	f.StringVar(&l.mechanism, "mechanism", "", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, the default")
+	l.identityFlags(c)
+}
+
+// identityFlags adds the flags that are the same for brokers and for workers.
+func (l *loginFlags) identityFlags(c *cobra.Command) {
+	l.password.flag = "--password-file"
+	l.password.variable = "TROUPE_PASSWORD"
+	f := c.Flags()
 	f.StringVar(&l.cert, "cert", "", "the `file` with this client's certificate")
 	f.StringVar(&l.key, "key", "", "the `file` with the certificate's private key, unless it is in the same one")
 	f.StringVar(&l.user, "user", "", "the `name` of the user to log in as")
-	f.StringVar(&l.mechanism, "mechanism", "", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, the default")
 	f.StringVar(&l.password.file, "password-file", "", "the `file` with the user's password; if it is not given, $TROUPE_PASSWORD or a prompt")
 }
 

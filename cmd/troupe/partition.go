@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -233,12 +234,7 @@ func elect(c *cobra.Command, a *kadm.Client, how kadm.ElectLeadersHow, set kadm.
 			byName[fmt.Sprintf("%s/%d", topic, n)] = r
 		}
 	}
-	names := make([]string, 0, len(byName))
-	for name := range byName {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return reportEach(c, names, func(name string) error {
+	return reportEach(c, slices.Sorted(maps.Keys(byName)), func(name string) error {
 		r := byName[name]
 		switch {
 		case errors.Is(r.Err, kerr.ElectionNotNeeded):

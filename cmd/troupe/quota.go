@@ -40,7 +40,7 @@ func (p *printer) printQuotas(c *cobra.Command, quotas ...security.Quota) error 
 		for _, q := range quotas {
 			for _, l := range security.Limits {
 				if value, set := q.Limits[l.Key]; set {
-					row(cmp.Or(q.User, "-"), cmp.Or(q.ClientID, "-"), cmp.Or(q.IP, "-"), l.Name, l.Format(value))
+					row(dash(q.User), dash(q.ClientID), dash(q.IP), l.Name, l.Format(value))
 				}
 			}
 		}

@@ -124,7 +124,7 @@ func (r schemaDiffResult) print(out io.Writer) (err error) {
 		printEscaped(out, "from %s to %s\n", r.Old, r.New)
 		err = table(out, "CHANGE FIELD OLD NEW", func(row func(...any)) {
 			for _, f := range r.Fields {
-				row(f.Change, cmp.Or(f.Field, "(the whole)"), cmp.Or(f.Old, "-"), cmp.Or(f.New, "-"))
+				row(f.Change, cmp.Or(f.Field, "(the whole)"), dash(f.Old), dash(f.New))
 			}
 		})
 	}

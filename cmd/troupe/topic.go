@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -225,7 +226,8 @@ func addTiers(ctx context.Context, client *kgo.Client, sheets []topicDetails) er
 	return nil
 }
 
-func describeTopics(ctx context.Context, a *kadm.Client, names []string) ([]topicDetails, error) {
+// existingTopics lists topics, and fails for the first that has an error.
+func existingTopics(ctx context.Context, a *kadm.Client, names ...string) (kadm.TopicDetails, error) {
 	topics, err := a.ListTopicsWithInternal(ctx, names...)
 	if err != nil {
 		return nil, err
@@ -234,6 +236,14 @@ func describeTopics(ctx context.Context, a *kadm.Client, names []string) ([]topi
 		if t := topics[name]; t.Err != nil {
 			return nil, explainTopicError(name, t.Err)
 		}
+	}
+	return topics, nil
+}
+
+func describeTopics(ctx context.Context, a *kadm.Client, names []string) ([]topicDetails, error) {
+	topics, err := existingTopics(ctx, a, names...)
+	if err != nil {
+		return nil, err
 	}
 	starts, err := offsets.EachListed(a.ListStartOffsets(ctx, names...))
 	if err != nil {
@@ -274,7 +284,7 @@ func newTopicDetails(t kadm.TopicDetail, starts, ends map[int32]kadm.ListedOffse
 	for _, d := range t.Partitions.Sorted() {
 		row := partitionRow{Partition: d.Partition, Leader: d.Leader, LeaderEpoch: d.LeaderEpoch, Replicas: d.Replicas, ISR: d.ISR,
 			Start: listedAt(starts, d.Partition), End: listedAt(ends, d.Partition)}
-		if err := firstOf(d.Err, starts[d.Partition].Err, ends[d.Partition].Err); err != nil {
+		if err := cmp.Or(d.Err, starts[d.Partition].Err, ends[d.Partition].Err); err != nil {
 			row.Problem = err.Error()
 		}
 		s.Parts = append(s.Parts, row)
@@ -296,15 +306,6 @@ func orDash[N int32 | int64](n N) string {
 		return "-"
 	}
 	return strconv.FormatInt(int64(n), 10)
-}
-
-func firstOf(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // explainTopicError adds the remedy to the error for a missing topic.

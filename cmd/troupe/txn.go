@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -107,20 +106,9 @@ func txnTable(c *cobra.Command, p *printer, sheets []admin.Transaction) error {
 			if s.Started != nil {
 				started = s.Started.Format(time.RFC3339)
 			}
-			row(s.ID, s.State, s.Producer, s.Epoch, s.Coordinator, s.Timeout(), started, dash(formatPartitions(s.Partitions)))
+			row(s.ID, s.State, s.Producer, s.Epoch, s.Coordinator, s.Timeout(), started, dash(formatPartitions(s.Partitions, ":")))
 		}
 	})
-}
-
-// formatPartitions formats partitions as TOPIC:1,2 TOPIC:0.
-func formatPartitions(partitions map[string][]int32) (text string) {
-	for _, topic := range slices.Sorted(maps.Keys(partitions)) {
-		if text != "" {
-			text += " "
-		}
-		text += topic + ":" + joinInt32s(partitions[topic])
-	}
-	return text
 }
 
 func newTxnHanging() *cobra.Command {

@@ -92,8 +92,8 @@ func moveForm(r *web.Request) (*web.Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	field := web.Field{Name: "nodes", Label: "Nodes", Required: true, Value: joinNodes(l.Replicas, ", "),
-		Hint: "The preferred leader first. These nodes are running: " + joinNodes(t.survey.Nodes, ", ") + "."}
+	field := web.Field{Name: "nodes", Label: "Nodes", Required: true, Value: text.Join(l.Replicas, ", "),
+		Hint: "The preferred leader first. These nodes are running: " + text.Join(t.survey.Nodes, ", ") + "."}
 	return t.formPage("Move "+l.Name(), "", &web.Form{Fields: []web.Field{field}, Cancel: t.url("partitions")}), nil
 }
 
@@ -134,10 +134,10 @@ func planMove(r *web.Request) (*web.Change, error) {
 	if !slices.ContainsFunc(nodes, func(n int32) bool { return slices.Contains(t.survey.Nodes, n) }) {
 		return nil, web.Invalid("None of these nodes is running, so the partition would have no leader. Name one that is.")
 	}
-	facts := []web.Fact{{Label: "Now", Value: replicaBadges(l)}, {Label: "Then", Value: web.Text(joinNodes(nodes, ", "))},
+	facts := []web.Fact{{Label: "Now", Value: replicaBadges(l)}, {Label: "Then", Value: web.Text(text.Join(nodes, ", "))},
 		{Label: "Size of a replica", Value: known(l.Size, web.Bytes)}}
 	return &web.Change{Question: "Move " + l.Name() + "?", Lead: lead, Preview: []web.Block{web.Facts{Items: facts}},
-		Commands: []text.Command{r.Command("partition move", []string{l.Name()}, "--to", joinNodes(nodes, ","))},
+		Commands: []text.Command{r.Command("partition move", []string{l.Name()}, "--to", text.Join(nodes, ","))},
 		Basis:    fmt.Sprint(l.Replicas, l.Adding),
 		Button:   "Move partition", Back: t.url("partitions"), Do: t.move(l, nodes, "The move of "+l.Name()+" has begun.")}, nil
 }

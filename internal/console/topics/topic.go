@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -225,12 +223,4 @@ func replicas(t *admin.Topic) web.Cell {
 	}
 	count := func(l admin.Log) int { return len(l.Replicas) - len(l.Adding) }
 	return web.Count(count(slices.MinFunc(t.Logs, func(a, b admin.Log) int { return cmp.Compare(count(a), count(b)) })))
-}
-
-func joinNodes(nodes []int32, separator string) string {
-	all := make([]string, len(nodes))
-	for i, n := range nodes {
-		all[i] = strconv.Itoa(int(n))
-	}
-	return strings.Join(all, separator)
 }

@@ -141,7 +141,7 @@ func trimError(deleted kadm.DeleteRecordsResponses) error {
 		return nil
 	}
 	return web.Errorf(web.StatusOf(first), "Partitions whose records are deleted: %s. Partitions that have not confirmed it: %s (%v). "+
-		"One that did not answer may still delete them.", cmp.Or(joinNodes(done, ", "), "none"), joinNodes(failed, ", "), first)
+		"One that did not answer may still delete them.", cmp.Or(text.Join(done, ", "), "none"), text.Join(failed, ", "), first)
 }
 
 // unreadBefore returns a sentence about the groups that have not read up to the offsets.

@@ -25,6 +25,15 @@ func Count[N Integer](n N) string {
 	return digits
 }
 
+// Join returns numbers in plain digits, with a separator between them.
+func Join[N Integer](numbers []N, separator string) string {
+	all := make([]string, len(numbers))
+	for i, n := range numbers {
+		all[i] = strconv.FormatInt(int64(n), 10)
+	}
+	return strings.Join(all, separator)
+}
+
 // Plural returns a number with a noun whose plural ends in s: "1 topic", "2 topics".
 func Plural[N Integer](n N, noun string) string {
 	if n == 1 {
