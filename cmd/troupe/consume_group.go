@@ -44,7 +44,8 @@ func (s *consumeFlags) groupFrom() (offsets.Spec, error) {
 	case from.Kind == offsets.AtStart, from.Kind == offsets.AtEnd, from.Kind == offsets.AtTime:
 		return from, nil
 	}
-	return from, usagef("--from %s: a group takes start, end, a time, or how long ago, for partitions without a committed offset; to read from elsewhere see 'troupe group reset'", s.from)
+	return from, usagef("--from %s: a group takes start, end, a time, or how long ago, for partitions without a committed offset; "+
+		"to read from elsewhere see 'troupe group reset'", s.from)
 }
 
 // runGroup reads as a member until the end, and leaves the group.

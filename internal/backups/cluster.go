@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -86,11 +87,7 @@ func exchange(ctx context.Context, to kmsg.Requestor, q *kmsg.DescribeClusterReq
 
 // problemError returns nil for a problem without a code.
 func problemError(p message.Problem) error {
-	err := responseError(int16(p.Code))
-	if err == nil || p.Message == "" {
-		return err
-	}
-	return fmt.Errorf("%s (%w)", p.Message, err)
+	return fault.WithBrokerMessage(responseError(int16(p.Code)), p.Message)
 }
 
 func ask(ctx context.Context, to kmsg.Requestor, query cut.Query) (reply cut.Reply, err error) {

@@ -113,27 +113,27 @@ func (m *meter) result(kind string, until time.Time) (Result, error) {
 func (l Load) Produce(ctx context.Context) (Result, error) {
 	m := l.meter()
 	until := m.from.Add(l.Duration)
-	err := l.runClients(func(int) error {
-		client, err := l.Dial(l.Options...)
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		l.produceUntil(ctx, client, m, until)
-		return client.Flush(ctx)
-	})
-	if err != nil {
+	if err := l.runProducers(ctx, m, until); err != nil {
 		return Result{}, err
 	}
 	return m.result("produce", time.Now())
 }
 
-// runClients runs the load's clients in parallel.
-func (l Load) runClients(one func(n int) error) error {
+// runProducers runs the load's clients in parallel, until the time is up and they have flushed.
+func (l Load) runProducers(ctx context.Context, m *meter, until time.Time) error {
 	errs := make([]error, max(1, l.Clients))
 	var all sync.WaitGroup
 	for i := range errs {
-		all.Go(func() { errs[i] = one(i) })
+		all.Go(func() {
+			client, err := l.Dial(l.Options...)
+			if err != nil {
+				errs[i] = err
+				return
+			}
+			defer client.Close()
+			l.produceUntil(ctx, client, m, until)
+			errs[i] = client.Flush(ctx)
+		})
 	}
 	all.Wait()
 	return errors.Join(errs...)
@@ -229,15 +229,7 @@ func (l Load) Latency(ctx context.Context) (Result, error) {
 	written := &meter{from: until, hist: m.hist} // counts failures only
 	var all sync.WaitGroup
 	all.Go(func() { l.consumeUntil(reading, reader, m) })
-	err = l.runClients(func(int) error {
-		writer, err := l.Dial(l.Options...)
-		if err != nil {
-			return err
-		}
-		defer writer.Close()
-		l.produceUntil(ctx, writer, written, until)
-		return writer.Flush(ctx)
-	})
+	err = l.runProducers(ctx, written, until)
 	all.Wait()
 	if p := written.problem.Load(); p != nil && err == nil {
 		err = *p

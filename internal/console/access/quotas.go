@@ -140,11 +140,11 @@ func planQuota(r *web.Request) (*web.Change, error) {
 				return nil, invalid(err)
 			}
 			flags = append(flags, "--"+l.Name, l.Format(set[l.Key]))
-			facts.Items = append(facts.Items, web.Fact{Label: l.Title, Value: web.Text(l.Format(set[l.Key]))})
+			facts.Add(l.Title, web.Text(l.Format(set[l.Key])))
 		} else if old, had := q.Limits[l.Key]; had {
 			removedKeys = append(removedKeys, l.Key)
 			removedNames = append(removedNames, l.Name)
-			facts.Items = append(facts.Items, web.Fact{Label: l.Title, Value: web.Text("no limit").WithNote("was " + l.Format(old))})
+			facts.Add(l.Title, web.Text("no limit").WithNote("was "+l.Format(old)))
 		}
 	}
 	if err := q.Check(set); err != nil {

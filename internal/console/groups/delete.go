@@ -2,6 +2,7 @@ package groups
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -101,10 +102,7 @@ type topicIDs map[string][16]byte
 
 // check returns an error if one of them has been deleted since.
 func (ids topicIDs) check(r *web.Request) error {
-	var names []string
-	for name := range ids {
-		names = append(names, name)
-	}
+	names := slices.Collect(maps.Keys(ids))
 	s, err := r.Admin().Survey(r.Context(), admin.SurveyOptions{Topics: names})
 	for i := 0; err == nil && i < len(names); i++ {
 		if t := s.Topic(names[i]); t == nil || t.ID != ids[t.Name] {

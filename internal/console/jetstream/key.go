@@ -2,16 +2,13 @@ package jetstream
 
 import (
 	"cmp"
-	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -135,23 +132,9 @@ func (c client) history(s *stream, bucket, key string) web.Block {
 	return table
 }
 
-func downloadValue(w http.ResponseWriter, r *web.Request) error {
-	const timeout = 30 * time.Second
-	ctx, cancel := context.WithTimeout(r.Context(), timeout)
-	defer cancel()
-	r.HTTP = r.HTTP.WithContext(ctx)
-	m, err := connected(func(c client) (message, error) {
-		_, m, err := c.addressedRevision()
-		return m, err
-	})(r)
-	if err != nil {
-		return err
-	}
-	// Not every writer has a deadline.
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(timeout))
-	web.Attach(w, "application/octet-stream", "value")
-	_, _ = w.Write(m.Data) // it fails only if the browser has left
-	return nil
+func valueFile(c client) (web.File, error) {
+	_, m, err := c.addressedRevision()
+	return web.File{Name: "value", ContentType: "application/octet-stream", Content: m.Data}, err
 }
 
 func putForm(c client) (*web.Page, error) {

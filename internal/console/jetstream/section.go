@@ -19,7 +19,7 @@ func Section() web.Section {
 	return web.Section{Title: "JetStream", Path: "jetstream", Icon: icon,
 		Pages: map[string]web.PageFunc{"jetstream": page(streamsPage), "buckets": page(bucketsPage), "stream": page(streamPage),
 			"consumer": page(consumerPage), "bucket": page(bucketPage), "bucket-key": page(keyPage), "object-store": page(objectsPage)},
-		Streams: map[string]web.StreamFunc{"bucket-value": downloadValue},
+		Streams: map[string]web.StreamFunc{"bucket-value": web.Download(connected(valueFile))},
 		Actions: map[string]web.Action{
 			"purge-stream":    {Form: page(purgeForm), Plan: connected(planPurge)},
 			"delete-stream":   {Plan: connected(planDeleteStream)},

@@ -79,16 +79,13 @@ func (s *stream) buttons(t topic) (links []web.Link) {
 
 func (s *stream) facts(t topic) web.Facts {
 	facts := web.Facts{Title: "Stream"}
-	add := func(label string, value web.Cell) {
-		facts.Items = append(facts.Items, web.Fact{Label: label, Value: value})
-	}
-	add("Subjects", web.Text(cmp.Or(strings.Join(s.Config.Subjects, ", "), "none")))
+	facts.Add("Subjects", web.Text(cmp.Or(strings.Join(s.Config.Subjects, ", "), "none")))
 	if t.name != "" {
-		add("Topic", web.Name(t.name, web.TopicURL(t.name)))
+		facts.Add("Topic", web.Name(t.name, web.TopicURL(t.name)))
 	}
-	add("Storage", web.Text(s.Config.Storage+", "+text.Plural(s.Config.Replicas, "replica")))
+	facts.Add("Storage", web.Text(s.Config.Storage+", "+text.Plural(s.Config.Replicas, "replica")))
 	if s.Cluster.Leader != "" {
-		add("Leader", web.Text(s.Cluster.Leader))
+		facts.Add("Leader", web.Text(s.Cluster.Leader))
 	}
 	var followers []web.Cell
 	for _, r := range s.Cluster.Replicas {
@@ -102,10 +99,10 @@ func (s *stream) facts(t topic) web.Facts {
 		}
 	}
 	if len(followers) > 0 {
-		add("Followers", web.Cells(followers...))
+		facts.Add("Followers", web.Cells(followers...))
 	}
-	add("Created", timeCell(s.Created))
-	add("Last message", timeCell(s.State.LastTime))
+	facts.Add("Created", timeCell(s.Created))
+	facts.Add("Last message", timeCell(s.State.LastTime))
 	return facts
 }
 

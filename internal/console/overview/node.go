@@ -144,25 +144,22 @@ func nodeNumbers(v *admin.NodeVitals) web.Stats {
 
 func nodeFacts(n node) web.Facts {
 	var facts web.Facts
-	add := func(label string, value web.Cell) {
-		facts.Items = append(facts.Items, web.Fact{Label: label, Value: value})
-	}
 	if n.vitals != nil {
-		add("Address", web.Text(n.place()))
+		facts.Add("Address", web.Text(n.place()))
 	}
 	if m := n.member; m != nil {
-		add("Quorum", roleCell(m))
-		add("Leads", n.leadsCell())
-		add("Replicas", n.replicasCell())
+		facts.Add("Quorum", roleCell(m))
+		facts.Add("Leads", n.leadsCell())
+		facts.Add("Replicas", n.replicasCell())
 	}
 	if !n.reports() {
 		return facts
 	}
 	v, d := n.vitals, n.vitals.Disk
-	add("Version", web.Text(v.Version))
-	add("Started", web.Time(v.Started))
-	add("Clock", web.Text(skewText(v)))
-	add("Data directory", web.Text(d.Path))
+	facts.Add("Version", web.Text(v.Version))
+	facts.Add("Started", web.Time(v.Started))
+	facts.Add("Clock", web.Text(skewText(v)))
+	facts.Add("Data directory", web.Text(d.Path))
 	facts.Items = append(facts.Items, storeFacts(v.Store)...)
 	for _, trouble := range []struct {
 		label string
@@ -170,7 +167,7 @@ func nodeFacts(n node) web.Facts {
 	}{{"Failed syncs", d.FailedSyncs}, {"Damaged ranges", int64(d.DamagedRanges)}, {"Records set aside", d.SetAsideRecords},
 		{"Partitions that cannot be compacted", int64(d.Uncleanable)}} {
 		if trouble.count > 0 {
-			add(trouble.label, web.Count(trouble.count).In(web.Bad))
+			facts.Add(trouble.label, web.Count(trouble.count).In(web.Bad))
 		}
 	}
 	return facts

@@ -17,7 +17,7 @@ const icon = "M9 4H8a2 2 0 0 0-2 2v4l-2 2 2 2v4a2 2 0 0 0 2 2h1M15 4h1a2 2 0 0 1
 func Section() web.Section {
 	return web.Section{Title: "Schemas", Path: "schemas", Icon: icon, Files: files,
 		Pages:   map[string]web.PageFunc{"schemas": page(listPage), "subject": page(subjectPage), "schema-diff": page(diffPage)},
-		Streams: map[string]web.StreamFunc{"schema-file": download},
+		Streams: map[string]web.StreamFunc{"schema-file": web.Download(opened(schemaFile))},
 		Actions: map[string]web.Action{
 			"register-schema":   {Form: page(registerForm), Plan: opened(planRegister)},
 			"set-compatibility": {Form: page(compatibilityForm), Plan: opened(planCompatibility)},

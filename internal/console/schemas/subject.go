@@ -2,13 +2,10 @@ package schemas
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -144,20 +141,10 @@ func referrersTable(r registry, referrers []version, count int) *web.Table {
 	return table.Titled("Used by")
 }
 
-// download sends a schema as the registry has it.
-func download(w http.ResponseWriter, r *web.Request) error {
-	const timeout = 30 * time.Second
-	ctx, cancel := context.WithTimeout(r.Context(), timeout)
-	defer cancel()
-	r.HTTP = r.HTTP.WithContext(ctx)
-	v, err := opened(func(r registry) (version, error) { return r.addressed("version") })(r)
-	if err != nil {
-		return err
-	}
+// schemaFile returns a schema as the registry has it.
+func schemaFile(r registry) (web.File, error) {
+	v, err := r.addressed("version")
 	extension := map[format.Type]string{format.Avro: ".avsc", format.Protobuf: ".proto"}[v.Type]
-	// Not every writer has a deadline.
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(timeout))
-	web.Attach(w, "text/plain; charset=utf-8", fmt.Sprint("schema-", v.ID, cmp.Or(extension, ".json")))
-	_, _ = w.Write([]byte(v.Text)) // it fails only if the browser has left
-	return nil
+	name := fmt.Sprint("schema-", v.ID, cmp.Or(extension, ".json"))
+	return web.File{Name: name, ContentType: "text/plain; charset=utf-8", Content: []byte(v.Text)}, err
 }

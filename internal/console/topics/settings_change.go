@@ -116,7 +116,7 @@ func previewSetting(s setting, after string, isReset bool) (preview []web.Block,
 	basis = s.value + " to " + after
 	others := web.Facts{Title: "These also decide which records stay"}
 	for _, o := range s.retention {
-		others.Items = append(others.Items, web.Fact{Label: o.name, Value: valueCell(o.name, o.value)})
+		others.Add(o.name, valueCell(o.name, o.value))
 		basis += " " + o.name + "=" + o.value
 	}
 	if len(others.Items) > 0 {

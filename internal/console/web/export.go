@@ -68,6 +68,27 @@ func Attach(w http.ResponseWriter, contentType, file string) {
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": file}))
 }
 
+// File is a download that is loaded as a whole.
+type File struct {
+	Name, ContentType string
+	Content           []byte
+}
+
+// Download returns a handler that sends a file. Loading and sending may each take writeTimeout.
+func Download(load func(*Request) (File, error)) StreamFunc {
+	return func(w http.ResponseWriter, r *Request) error {
+		defer r.limit(writeTimeout)()
+		file, err := load(r)
+		if err != nil {
+			return err
+		}
+		extendDeadline(w)
+		Attach(w, file.ContentType, file.Name)
+		_, _ = w.Write(file.Content) // it fails only if the browser has left
+		return nil
+	}
+}
+
 // BeginCSV begins the download of a CSV file. Its byte order mark lets spreadsheets read UTF-8.
 func BeginCSV(w http.ResponseWriter, name string) *csv.Writer {
 	Attach(w, "text/csv; charset=utf-8", name+".csv")

@@ -72,6 +72,9 @@ type Facts struct {
 	Items []Fact
 }
 
+// Add appends a fact.
+func (f *Facts) Add(label string, value Cell) { f.Items = append(f.Items, Fact{label, value}) }
+
 // Fact is one of [Facts].
 type Fact struct {
 	Label string

@@ -94,12 +94,6 @@ func NewSite(sections ...Section) *Site {
 	return s
 }
 
-// Has reports whether a path of a URL is that of a page, a stream or an action.
-func (s *Site) Has(path string) bool {
-	_, known := s.routes[strings.TrimPrefix(path, "/")]
-	return known
-}
-
 // Serve answers a request of a user. The caller has refused requests from other origins.
 func (s *Site) Serve(w http.ResponseWriter, raw *http.Request, user *User) {
 	setHeaders(w)
