@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 const (
@@ -26,15 +28,7 @@ type buffer struct {
 	room chan struct{}
 }
 
-func (b *buffer) changed() { signal(b.room) }
-
-// signal gives a channel with room for one value that value.
-func signal(to chan struct{}) {
-	select {
-	case to <- struct{}{}:
-	default:
-	}
-}
+func (b *buffer) changed() { delay.Wake(b.room) }
 
 // freed fetches a partition again when it is within its share.
 func (b *buffer) freed(p *partition, partitions int) {

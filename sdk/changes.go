@@ -6,6 +6,8 @@ import (
 	"errors"
 	"iter"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // Change is a change of a table's row.
@@ -107,7 +109,7 @@ func (q *changeQueue[V]) push(c Change[V]) {
 	element := q.byKey[c.Key]
 	if element == nil {
 		q.byKey[c.Key] = q.changes.PushBack(&c)
-		q.wake()
+		delay.Wake(q.filled)
 		return
 	}
 	waiting := element.Value.(*Change[V])
@@ -122,14 +124,7 @@ func (q *changeQueue[V]) push(c Change[V]) {
 func (q *changeQueue[V]) pushError(err error) {
 	if len(q.errors) < queuedErrorsMax {
 		q.errors = append(q.errors, err)
-		q.wake()
-	}
-}
-
-func (q *changeQueue[V]) wake() {
-	select {
-	case q.filled <- struct{}{}:
-	default:
+		delay.Wake(q.filled)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/link"
 )
 
@@ -108,7 +109,7 @@ func (o *outbox) add(p *partition, entries []entry, outputs [][]*kgo.Record, rea
 		o.results = append(o.results, result{p, e, outputs[i], reason})
 	}
 	o.count(o.results[len(o.results)-len(entries):], 1)
-	signal(o.added)
+	delay.Wake(o.added)
 }
 
 func (o *outbox) count(results []result, sign int) {
@@ -138,7 +139,7 @@ func (o *outbox) settle(taken []result, committed bool, owns func(*partition) bo
 		o.results = append(taken, o.results...)
 	}
 	if len(o.results) > 0 {
-		signal(o.added)
+		delay.Wake(o.added)
 	}
 }
 

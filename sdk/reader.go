@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
@@ -122,20 +123,10 @@ func (r *reader) within(ctx context.Context) (context.Context, context.CancelFun
 }
 
 // hurry has the reader ask for metadata and repeat failed fetches soon. Any goroutine can call it.
-func (r *reader) hurry() {
-	select {
-	case r.hurried <- struct{}{}:
-	default:
-	}
-}
+func (r *reader) hurry() { delay.Wake(r.hurried) }
 
 // nudge has poll return, with empty news. Any goroutine can call it.
-func (r *reader) nudge() {
-	select {
-	case r.nudged <- struct{}{}:
-	default:
-	}
-}
+func (r *reader) nudge() { delay.Wake(r.nudged) }
 
 // poll returns the next news, which is empty after a failed request. It returns an error only when
 // ctx or the reader ends.

@@ -7,6 +7,8 @@ import (
 	"iter"
 	"sync"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // Table has the last value of each key of a topic, usually a compacted one, and follows the topic.
@@ -151,10 +153,7 @@ func (t *Table[V]) reload(layout *topicLayout) *tableRows[V] {
 	t.mu.Lock()
 	t.latest = rows
 	t.mu.Unlock()
-	select {
-	case t.reloaded <- struct{}{}:
-	default:
-	}
+	delay.Wake(t.reloaded)
 	return rows
 }
 

@@ -1,5 +1,5 @@
-// Package delay has the pauses of clients: a sleep that a context ends, and exponential backoff.
-// Actors use the timers of their stage instead.
+// Package delay has the pauses of clients: a sleep that a context ends, a wake-up, and exponential
+// backoff. Actors use the timers of their stage instead.
 package delay
 
 import (
@@ -16,6 +16,14 @@ func For(ctx context.Context, d time.Duration) bool {
 		}
 	}
 	return ctx.Err() == nil
+}
+
+// Wake ends the present or next wait for a channel with room for one value. It never blocks.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }
 
 // Backoff is a pause that begins at Min, and doubles with each failure up to Max. A Min above Max

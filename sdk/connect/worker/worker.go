@@ -31,18 +31,8 @@ type Worker struct {
 	deletedTopic atomic.Pointer[error]
 
 	// ordered, reported and rebalance wake the goroutines for tasks, statuses and the group.
-	ordered, reported, rebalance signal
+	ordered, reported, rebalance chan struct{}
 	close                        func()
-}
-
-// signal wakes one goroutine.
-type signal chan struct{}
-
-func (s signal) send() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
 }
 
 // Start creates the group's topics if they are missing, reads them, and begins to join the group.
@@ -52,7 +42,7 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Worker{env: env, ordered: make(signal, 1), reported: make(signal, 1), rebalance: make(signal, 1)}
+	w := &Worker{env: env, ordered: make(chan struct{}, 1), reported: make(chan struct{}, 1), rebalance: make(chan struct{}, 1)}
 	kafka, err := env.Cluster.Inner.NewKafka(kgo.WithLogger(nil))
 	if err != nil {
 		env.Cluster.Close()
@@ -66,10 +56,10 @@ func Start(ctx context.Context, o Options) (*Worker, error) {
 	}
 	env.Newest = w.newest
 	env.Statuses = w.statuses
-	env.Changed = w.reported.send
+	env.Changed = func() { delay.Wake(w.reported) }
 	w.supervisor = task.NewSupervisor(env)
 	w.member = &member.Member{Kafka: kafka, Group: env.Cluster.Group, Name: cmp.Or(o.Name, "worker"), Log: env.Log, Tasks: w.allTasks,
-		SessionTimeout: cmp.Or(o.SessionTimeout, defaultSessionTimeout), Changed: w.ordered.send, Wake: w.rebalance}
+		SessionTimeout: cmp.Or(o.SessionTimeout, defaultSessionTimeout), Changed: func() { delay.Wake(w.ordered) }, Wake: w.rebalance}
 	stopMember := background(w.member.Run)
 	stopOthers := background(w.followConfigs, w.orderTasks, w.publishStatuses, w.watchTopics)
 	w.close = sync.OnceFunc(func() {
@@ -181,8 +171,8 @@ func (w *Worker) followConfigs(ctx context.Context) {
 		if err != nil {
 			w.env.Log.Warn("the settings of the connectors cannot be read", "err", err)
 		}
-		w.ordered.send()
-		w.rebalance.send()
+		delay.Wake(w.ordered)
+		delay.Wake(w.rebalance)
 	}
 }
 
@@ -201,6 +191,6 @@ func (w *Worker) orderTasks(ctx context.Context) {
 			}
 		}
 		w.supervisor.Set(wanted)
-		w.reported.send()
+		delay.Wake(w.reported)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
 
@@ -58,7 +59,7 @@ func (e *engine) openDatabase(path string, exists bool, share share) (*database,
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) { _ = h.check(err) },
 			DataCorruption:  func(info pebble.DataCorruptionInfo) { _ = h.check(fmt.Errorf("%s: %w", info.Path, info.Details)) },
-			CompactionEnd:   func(pebble.CompactionInfo) { signal(db.writer.compacted) },
+			CompactionEnd:   func(pebble.CompactionInfo) { delay.Wake(db.writer.compacted) },
 		},
 	}
 	// The other levels inherit these. With smaller blocks, the index of a large state would push the

@@ -4,6 +4,8 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // scheduler runs the compactions of a database one at a time, in turn with those of the others. It
@@ -36,7 +38,7 @@ func (s *scheduler) run(db pebble.DBForCompaction) {
 		}
 		if s.health.Err() == nil && db.Schedule(s) {
 			s.await()
-			signal(s.wanted) // Pebble does not ask again until Schedule has found nothing
+			delay.Wake(s.wanted) // Pebble does not ask again until Schedule has found nothing
 		}
 		<-s.slots
 	}
@@ -53,10 +55,10 @@ func (s *scheduler) await() {
 // Register starts the loop, which Unregister waits for. Closing has failed the database by then.
 func (s *scheduler) Register(_ int, db pebble.DBForCompaction) { s.loop.Go(func() { s.run(db) }) }
 func (s *scheduler) Unregister()                               { s.loop.Wait() }
-func (s *scheduler) Done()                                     { signal(s.ended) }
+func (s *scheduler) Done()                                     { delay.Wake(s.ended) }
 
 func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
-	signal(s.wanted)
+	delay.Wake(s.wanted)
 	return false, nil
 }
 
@@ -64,11 +66,3 @@ func (*scheduler) UpdateGetAllowedWithoutPermission()                {}
 func (*scheduler) Started()                                          {}
 func (*scheduler) MeasureCPU(pebble.CompactionGoroutineKind)         {}
 func (*scheduler) CumulativeStats(pebble.CompactionGrantHandleStats) {}
-
-// signal gives a channel with room for one value that value.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

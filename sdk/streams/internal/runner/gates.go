@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
@@ -88,7 +89,7 @@ func (g *gates) admit() bool {
 		g.applied = true
 	}
 	if slices.ContainsFunc(g.stores, func(s *state.Store) bool { return s.Time() < s.Seen() }) {
-		signal(g.lookout.wanted)
+		delay.Wake(g.lookout.wanted)
 	}
 	return false
 }
@@ -127,7 +128,7 @@ func (g *gates) idle(i idleness) (length time.Duration, limit int64) {
 	if g == nil {
 		return i.length, state.Never
 	}
-	signal(g.lookout.wanted)
+	delay.Wake(g.lookout.wanted)
 	if g.trail.passed == nil {
 		return 0, state.NoTime
 	}

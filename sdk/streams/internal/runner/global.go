@@ -90,7 +90,7 @@ func (g *global) Get(key []byte) (value []byte) {
 	complete := g.read(func(rows state.Reader) {
 		if err := state.Catch(func() { value = rows.Get(key) }); err != nil {
 			g.damage.set(err)
-			signal(g.woken)
+			delay.Wake(g.woken)
 			task.Fail(errGlobalPending)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
@@ -96,7 +97,7 @@ func (l *globalLoader) subscribe(ctx context.Context, feed link.Feed) error {
 		if err != nil {
 			return err
 		}
-		p.subscription = feed.Subscribe(number, p.resume(l.session.client, l.topic, at), func() { signal(l.woken) })
+		p.subscription = feed.Subscribe(number, p.resume(l.session.client, l.topic, at), func() { delay.Wake(l.woken) })
 		l.partitions = append(l.partitions, p)
 	}
 	return nil

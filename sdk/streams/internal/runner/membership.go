@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/txn"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/assign"
@@ -161,7 +162,7 @@ func (m *membership) accept(a assignment) {
 	}
 	close(m.next)
 	m.next = make(chan struct{})
-	signal(m.assigned)
+	delay.Wake(m.assigned)
 }
 
 func (m *membership) setRoles(a assignment, before map[task.ID]role, continues bool) {

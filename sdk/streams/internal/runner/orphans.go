@@ -98,7 +98,7 @@ func hasRecord(ctx context.Context, feed link.Feed, partition int32, from, end i
 		return false, nil
 	}
 	woken := make(chan struct{}, 1)
-	subscription := feed.Subscribe(partition, from, func() { signal(woken) })
+	subscription := feed.Subscribe(partition, from, func() { delay.Wake(woken) })
 	defer subscription.Close()
 	for {
 		switch d := subscription.Take(); {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
 )
@@ -106,7 +107,7 @@ func (s *session) readPositions(ctx context.Context, p *positions, end int64) er
 	if from == 0 {
 		from = link.FromStart
 	}
-	subscription, err := s.subscribe(manifest.TopicOf(s.plan.App), positionsPartition, from, func() { signal(woken) })
+	subscription, err := s.subscribe(manifest.TopicOf(s.plan.App), positionsPartition, from, func() { delay.Wake(woken) })
 	if err != nil {
 		return err
 	}

@@ -162,11 +162,3 @@ func (l *limiter) allow() bool {
 	now, next := time.Now(), l.next.Load()
 	return now.UnixNano() >= next && l.next.CompareAndSwap(next, now.Add(10*time.Second).UnixNano())
 }
-
-// signal gives a channel with room for one value that value.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

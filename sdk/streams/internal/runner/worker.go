@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
@@ -57,7 +58,7 @@ func newWorker(s *session, id task.ID) *worker {
 	return &worker{session: s, id: id, part: s.plan.Part(id.Part), woken: make(chan struct{}, 1)}
 }
 
-func (w *worker) wake() { signal(w.woken) }
+func (w *worker) wake() { delay.Wake(w.woken) }
 
 // setRole starts the goroutine for a role, which waits for that of the last one.
 func (w *worker) setRole(ctx context.Context, r role) {
