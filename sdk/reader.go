@@ -343,12 +343,9 @@ func (r *reader) report(level kgo.LogLevel, message string, keyValues ...any) {
 }
 
 // logLimit allows one line of a kind each minute.
-type logLimit struct{ next time.Time }
+type logLimit struct{ quota delay.Quota }
 
 func (l *logLimit) allow() bool {
-	if time.Now().Before(l.next) {
-		return false
-	}
-	l.next = time.Now().Add(time.Minute)
-	return true
+	_, ok := l.quota.Take(1, time.Minute)
+	return ok
 }

@@ -1,9 +1,10 @@
-// Package delay has the pauses of clients: a sleep that a context ends, a wake-up, and exponential
-// backoff. Actors use the timers of their stage instead.
+// Package delay has the pauses of clients: a sleep that a context ends, a wake-up, exponential
+// backoff, and a quota for lines of logs. Actors use the timers of their stage instead.
 package delay
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -44,3 +45,29 @@ func (b Backoff) After(failures int) time.Duration {
 
 // Wait sleeps after a number of failures in a row. It reports whether ctx is still open.
 func (b Backoff) Wait(ctx context.Context, failures int) bool { return For(ctx, b.After(failures)) }
+
+// Quota limits how often something happens, such as a line of a log. Any goroutine can use it.
+type Quota struct {
+	mu            sync.Mutex
+	until         time.Time
+	left, refused int
+}
+
+// Take allows count calls in each period. One that is allowed learns how many were refused since
+// the last such.
+func (q *Quota) Take(count int, period time.Duration) (refused int, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if now := time.Now(); !now.Before(q.until) {
+		q.until = now.Add(period)
+		q.left = count
+	}
+	if q.left == 0 {
+		q.refused++
+		return 0, false
+	}
+	q.left--
+	refused = q.refused
+	q.refused = 0
+	return refused, true
+}

@@ -43,3 +43,19 @@ func TestFor(t *testing.T) {
 		})
 	}
 }
+
+func TestQuota(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var quota Quota
+		for i, c := range []struct {
+			after   time.Duration
+			refused int
+			ok      bool
+		}{{0, 0, true}, {0, 0, true}, {0, 0, false}, {9, 0, false}, {1, 2, true}, {0, 0, true}, {0, 0, false}} {
+			time.Sleep(c.after)
+			if refused, ok := quota.Take(2, 10); refused != c.refused || ok != c.ok {
+				t.Errorf("call %d returns %d and %v, want %d and %v", i, refused, ok, c.refused, c.ok)
+			}
+		}
+	})
+}

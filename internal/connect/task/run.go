@@ -27,7 +27,7 @@ type run struct {
 	work    context.Context
 	endWork context.CancelFunc
 	limits  topicLimits
-	skips   skipLog
+	skips   delay.Quota // for the lines about skipped records
 
 	producer  *state.Producer
 	clusterID string
@@ -184,7 +184,7 @@ func (u *run) tolerate(place string, failure *plan.Failure) error {
 	}
 	message := u.plan.Redact(place + ": " + failure.Error())
 	u.report.setError("skipped " + message)
-	if unlogged, logs := u.skips.admit(time.Now()); logs {
+	if unlogged, logs := u.skips.Take(10, time.Second); logs {
 		u.log.Warn("a bad record is skipped", "err", message, "unlogged_before", unlogged)
 	}
 	return nil
@@ -196,30 +196,4 @@ func (u *run) noteDropped(r *connect.Record) {
 		u.log.Warn("a transform has dropped a truncate, so copies keep their rows", "topic", r.Topic)
 		u.report.setDetail("dropped truncate", u.plan.Redact("a transform has dropped one of "+text.Escape(r.Topic)+", so copies keep their rows"))
 	}
-}
-
-// skipLog limits the lines about skipped records to ten a second.
-type skipLog struct {
-	mu               sync.Mutex
-	second           time.Time
-	logged, unlogged int
-}
-
-// admit reports whether a line is written, and how many were not since the last.
-func (l *skipLog) admit(now time.Time) (unlogged int, logs bool) {
-	const linesMax = 10
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if now.Sub(l.second) >= time.Second {
-		l.second = now
-		l.logged = 0
-	}
-	if l.logged == linesMax {
-		l.unlogged++
-		return 0, false
-	}
-	l.logged++
-	unlogged = l.unlogged
-	l.unlogged = 0
-	return unlogged, true
 }

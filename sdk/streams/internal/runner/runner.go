@@ -156,9 +156,9 @@ const quietFailures = 12
 var requestBackoff = delay.Backoff{Min: 10 * time.Millisecond, Max: time.Second}
 
 // limiter allows one line of a log in ten seconds. Any goroutine can use it.
-type limiter struct{ next atomic.Int64 }
+type limiter struct{ quota delay.Quota }
 
 func (l *limiter) allow() bool {
-	now, next := time.Now(), l.next.Load()
-	return now.UnixNano() >= next && l.next.CompareAndSwap(next, now.Add(10*time.Second).UnixNano())
+	_, ok := l.quota.Take(1, 10*time.Second)
+	return ok
 }
