@@ -18,22 +18,16 @@ type Codec[V any] struct {
 }
 
 // JSON encodes values with encoding/json.
-func JSON[V any]() Codec[V] {
-	return Codec[V]{
-		Encode: func(v V) ([]byte, error) { return json.Marshal(v) },
-		Decode: func(b []byte) (v V, err error) {
-			err = json.Unmarshal(b, &v)
-			return v, err
-		},
-	}
-}
+func JSON[V any]() Codec[V] { return marshalling[V](json.Marshal, json.Unmarshal) }
 
 // MessagePack encodes values as MessagePack.
-func MessagePack[V any]() Codec[V] {
+func MessagePack[V any]() Codec[V] { return marshalling[V](msgpack.Marshal, msgpack.Unmarshal) }
+
+func marshalling[V any](marshal func(any) ([]byte, error), unmarshal func([]byte, any) error) Codec[V] {
 	return Codec[V]{
-		Encode: func(v V) ([]byte, error) { return msgpack.Marshal(v) },
+		Encode: func(v V) ([]byte, error) { return marshal(v) },
 		Decode: func(b []byte) (v V, err error) {
-			err = msgpack.Unmarshal(b, &v)
+			err = unmarshal(b, &v)
 			return v, err
 		},
 	}

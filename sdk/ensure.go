@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
@@ -127,13 +128,13 @@ func (c *Client) createTopic(ctx context.Context, name string, spec TopicSpec) e
 	return nil
 }
 
-// topicSettings returns the values that apply to a topic.
-func (c *Client) topicSettings(ctx context.Context, topic string, names []string) (map[string]string, error) {
+// topicSettings returns the values that apply to a topic. The map is nil if there is no response.
+func topicSettings(ctx context.Context, kafka *kgo.Client, topic string, names ...string) (map[string]string, error) {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.Resources = []kmsg.DescribeConfigsRequestResource{
 		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: names},
 	}
-	response, err := request.RequestWith(ctx, c.producer)
+	response, err := request.RequestWith(ctx, kafka)
 	if err != nil {
 		return nil, fault.WithRemedy(err)
 	}
@@ -141,10 +142,10 @@ func (c *Client) topicSettings(ctx context.Context, topic string, names []string
 	for _, resource := range response.Resources {
 		err := kerr.ErrorForCode(resource.ErrorCode)
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
-			return nil, fmt.Errorf("the user needs the right DescribeConfigs on the topic: add an ACL (%w)", err)
+			return values, fmt.Errorf("the user needs the right DescribeConfigs on the topic: add an ACL (%w)", err)
 		}
 		if err != nil {
-			return nil, err
+			return values, err
 		}
 		for _, setting := range resource.Configs {
 			if setting.Value != nil {
@@ -169,7 +170,7 @@ func (c *Client) compareTopic(ctx context.Context, name string, partitions []kms
 		differences = append(differences, fmt.Sprintf("it has %d replicas instead of %d", replicas, spec.Replicas))
 	}
 	if names := slices.Sorted(maps.Keys(spec.Settings)); len(names) > 0 {
-		values, err := c.topicSettings(ctx, name, names)
+		values, err := topicSettings(ctx, c.producer, name, names...)
 		if err != nil {
 			return err
 		}

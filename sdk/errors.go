@@ -69,8 +69,7 @@ func maybeWritten(topic string, err error) error {
 // isRecordRefusal reports whether an error proves that a record was not written, and another
 // attempt would fail too.
 func isRecordRefusal(err error) bool {
-	return fault.MissingPartition(err) || fault.IsOneOf(err, kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp,
-		kerr.CorruptMessage, kerr.PolicyViolation, kerr.UnknownTopicOrPartition, kerr.InvalidTopicException, kerr.TopicAuthorizationFailed,
+	return fault.Refused(err) || fault.IsOneOf(err, kerr.CorruptMessage, kerr.UnknownTopicOrPartition, kerr.TopicAuthorizationFailed,
 		kerr.ClusterAuthorizationFailed, kerr.UnsupportedCompressionType, kerr.UnsupportedForMessageFormat, kerr.InvalidRequiredAcks)
 }
 

@@ -323,29 +323,14 @@ func (in inspector) readError(err error) error {
 // user may not read the setting, and 0 if no broker responds.
 func (in inspector) deleteRetention(ctx context.Context) time.Duration {
 	const name, fallback = "delete.retention.ms", 24 * time.Hour
-	request := kmsg.NewPtrDescribeConfigsRequest()
-	request.Resources = []kmsg.DescribeConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: in.topic, ConfigNames: []string{name}},
-	}
-	var response *kmsg.DescribeConfigsResponse
 	for range 3 { // each attempt goes to another broker
-		if r, err := request.RequestWith(ctx, in.kafka); err == nil {
-			response = r
-			break
+		settings, _ := topicSettings(ctx, in.kafka, in.topic, name)
+		if retention, err := time.ParseDuration(settings[name] + "ms"); err == nil {
+			return retention
+		}
+		if settings != nil {
+			return fallback
 		}
 	}
-	if response == nil {
-		return 0
-	}
-	for _, r := range response.Resources {
-		for _, c := range r.Configs {
-			if c.Name != name || c.Value == nil {
-				continue
-			}
-			if retention, err := time.ParseDuration(*c.Value + "ms"); err == nil {
-				return retention
-			}
-		}
-	}
-	return fallback
+	return 0
 }

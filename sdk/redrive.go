@@ -391,7 +391,7 @@ func (r *redrive) learnTopic(ctx context.Context, topic string) (int, error) {
 	r.partitions[topic] = partitions
 	const name = "max.message.bytes"
 	// Without the right to read it, the client's own limit applies.
-	settings, _ := r.client.topicSettings(ctx, topic, []string{name})
+	settings, _ := topicSettings(ctx, r.client.producer, topic, name)
 	if limit, err := strconv.ParseInt(settings[name], 10, 32); err == nil {
 		r.limits.Store(topic, int32(limit))
 	}

@@ -46,11 +46,6 @@ func (c *sinkContext) Value(key any) any {
 	return c.Context.Value(key)
 }
 
-// withSink returns a context whose records go to s.
-func (c *Client) withSink(ctx context.Context, s recordSink) context.Context {
-	return &sinkContext{Context: ctx, client: c, sink: s}
-}
-
 // sinkOf returns the sink for records with this context, or nil outside transactions. The sink of
 // another Client is an error, and its transaction fails.
 func (c *Client) sinkOf(ctx context.Context) (recordSink, error) {

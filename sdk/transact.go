@@ -49,7 +49,7 @@ func (c *Client) transact(ctx context.Context, pool *txnPool, do func(context.Co
 	defer c.running.leave()
 	tx := &clientTransaction{client: c, ctx: ctx, pool: pool, last: last, turn: make(chan struct{}, 1)}
 	defer tx.release() // also when do panics
-	if err := do(c.withSink(ctx, tx)); err != nil {
+	if err := do(&sinkContext{Context: ctx, client: c, sink: tx}); err != nil {
 		return err
 	}
 	err := tx.commit()

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
@@ -87,45 +88,52 @@ func (b *bookmark) end(topic link.Topic) (offset int64, lost bool) {
 // It asks the coordinator that has assigned the task. Another client could still know a deposed
 // one, which has older offsets.
 func (s *session) fetchOffsets(ctx context.Context, topics []string, partition int32) (point commitPoint, missing []string, err error) {
-	request := kmsg.NewPtrOffsetFetchRequest()
-	request.Group = s.plan.App
-	request.RequireStable = true
+	request := kmsg.OffsetFetchRequest{RequireStable: true}
 	for _, topic := range topics {
 		request.Topics = append(request.Topics, kmsg.OffsetFetchRequestTopic{Topic: topic, Partitions: []int32{partition}})
 	}
 	err = s.persist(ctx, "committed offsets", func() error {
 		point = commitPoint{offsets: map[string]int64{}, mark: bookmark{time: state.NoTime}}
 		missing = nil
-		attempt := *request
-		response, err := attempt.RequestWith(ctx, s.group.kafka)
-		if err != nil {
-			offsets.RefreshCoordinator(ctx, s.group.kafka, s.plan.App, err)
-			return err
-		}
-		if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
-			return fault.Explain("group "+s.plan.App, err)
-		}
 		listed := 0
-		for _, t := range response.Topics {
-			for _, p := range t.Partitions {
-				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					return fault.Explain(t.Topic, err)
-				}
-				listed++
-				if p.Metadata != nil {
-					point.mark.add(*p.Metadata)
-				}
-				if _, replaced := point.mark.end(s.layout.topics[t.Topic]); p.Offset > 0 && !replaced {
-					point.offsets[t.Topic] = p.Offset
-				} else if p.Offset < 0 {
-					missing = append(missing, t.Topic)
-				}
+		err := s.eachOffset(ctx, s.group.kafka, request, func(topic string, p kmsg.OffsetFetchResponseTopicPartition) {
+			listed++
+			if p.Metadata != nil {
+				point.mark.add(*p.Metadata)
 			}
-		}
-		if listed < len(topics) {
+			if _, replaced := point.mark.end(s.layout.topics[topic]); p.Offset > 0 && !replaced {
+				point.offsets[topic] = p.Offset
+			} else if p.Offset < 0 {
+				missing = append(missing, topic)
+			}
+		})
+		if err == nil && listed < len(topics) {
 			return offsets.ErrNotListed
 		}
-		return nil
+		return err
 	})
 	return point, missing, err
+}
+
+// eachOffset asks once for offsets of the application's group, and calls do for each partition.
+func (s *session) eachOffset(ctx context.Context, kafka *kgo.Client, request kmsg.OffsetFetchRequest,
+	do func(topic string, p kmsg.OffsetFetchResponseTopicPartition)) error {
+	request.Group = s.plan.App
+	response, err := request.RequestWith(ctx, kafka)
+	if err != nil {
+		offsets.RefreshCoordinator(ctx, kafka, s.plan.App, err)
+		return err
+	}
+	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
+		return fault.Explain("group "+s.plan.App, err)
+	}
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return fault.Explain(t.Topic, err)
+			}
+			do(t.Topic, p)
+		}
+	}
+	return nil
 }

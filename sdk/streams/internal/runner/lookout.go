@@ -12,8 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
-	"github.com/troupe-broker/troupe/internal/client/fault"
-	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
@@ -158,8 +156,7 @@ type commit struct {
 // fetchCommits does not wait for open transactions: offsets that are too old only hold time back.
 func (l *lookout) fetchCommits(ctx context.Context) (map[topicPartition]commit, error) {
 	s := l.session
-	request := kmsg.NewPtrOffsetFetchRequest()
-	request.Group = s.plan.App
+	var request kmsg.OffsetFetchRequest
 	commits := map[topicPartition]commit{}
 	for _, topic := range l.topics {
 		t := kmsg.OffsetFetchRequestTopic{Topic: topic}
@@ -169,29 +166,16 @@ func (l *lookout) fetchCommits(ctx context.Context) (map[topicPartition]commit, 
 		}
 		request.Topics = append(request.Topics, t)
 	}
-	response, err := request.RequestWith(ctx, s.client.Kafka())
-	if err != nil {
-		offsets.RefreshCoordinator(ctx, s.client.Kafka(), s.plan.App, err)
-		return nil, err
-	}
-	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
-		return nil, fault.Explain("group "+s.plan.App, err)
-	}
-	for _, t := range response.Topics {
-		for _, p := range t.Partitions {
-			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return nil, fault.Explain(t.Topic, err)
-			}
-			c := commit{offset: max(p.Offset, 0), mark: bookmark{time: state.NoTime}}
-			if p.Metadata != nil {
-				c.mark.add(*p.Metadata)
-			}
-			if _, replaced := c.mark.end(s.layout.topics[t.Topic]); !replaced {
-				commits[topicPartition{t.Topic, p.Partition}] = c
-			}
+	err := s.eachOffset(ctx, s.client.Kafka(), request, func(topic string, p kmsg.OffsetFetchResponseTopicPartition) {
+		c := commit{offset: max(p.Offset, 0), mark: bookmark{time: state.NoTime}}
+		if p.Metadata != nil {
+			c.mark.add(*p.Metadata)
 		}
-	}
-	return commits, nil
+		if _, replaced := c.mark.end(s.layout.topics[topic]); !replaced {
+			commits[topicPartition{topic, p.Partition}] = c
+		}
+	})
+	return commits, err
 }
 
 // listEnds returns high watermarks, so the records of an open transaction are waited for.
