@@ -26,10 +26,7 @@ func (c *Client) RecordBackup(ctx context.Context, b Backup) error {
 	if err != nil {
 		return err
 	}
-	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: lastBackupSetting, Value: new(string(value))}}}}
-	r, err := q.RequestWith(ctx, c.kafka)
+	r, err := changeRequest("", lastBackupSetting, new(string(value))).RequestWith(ctx, c.kafka)
 	if err != nil {
 		return err
 	}
@@ -45,9 +42,7 @@ func (c *Client) LastBackup(ctx context.Context) (*Backup, error) {
 	if err != nil {
 		return nil, err
 	}
-	q := kmsg.NewPtrDescribeConfigsRequest()
-	q.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ConfigNames: []string{lastBackupSetting}}}
-	r, err := q.RequestWith(ctx, node)
+	r, err := settingsRequest(kmsg.ConfigResourceTypeBroker, []string{""}, lastBackupSetting).RequestWith(ctx, node)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/panics"
 )
 
@@ -113,7 +114,7 @@ func (c *Client) setThrottle(ctx context.Context, node int32, t nodeThrottle) er
 	}
 	responses, err := c.kadm.AlterBrokerConfigs(ctx, changes, node)
 	for _, r := range responses {
-		err = cmp.Or(err, withBrokerMessage(r.Err, r.ErrMessage))
+		err = cmp.Or(err, fault.WithBrokerMessage(r.Err, r.ErrMessage))
 	}
 	if err != nil {
 		return fmt.Errorf("set the throttle of node %d: %w", node, err)

@@ -119,14 +119,6 @@ func (p *Cluster) findOrAddNode(id int32) *Node {
 	return &p.Nodes[len(p.Nodes)-1]
 }
 
-// requireNode returns a node, or an error if there is none.
-func (p *Cluster) requireNode(id int32) (*Node, error) {
-	if m := p.Node(id); m != nil {
-		return m, nil
-	}
-	return nil, refuse(ErrUnknownNode, "there is no node %d", id)
-}
-
 // count sums up the partitions for each node.
 func (p *Cluster) count() {
 	for _, s := range p.Partitions {
@@ -146,10 +138,7 @@ func (p *Cluster) count() {
 // loadQuorum asks for the leader, the voters and the observers of the metadata quorum.
 func (p *Cluster) loadQuorum(ctx context.Context, from kmsg.Requestor) error {
 	q := kmsg.NewPtrDescribeQuorumRequest()
-	t := kmsg.NewDescribeQuorumRequestTopic()
-	t.Partitions = append(t.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
-	t.Topic = "__cluster_metadata"
-	q.Topics = append(q.Topics, t)
+	q.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}}}}
 	r, err := q.RequestWith(ctx, from)
 	if err == nil {
 		err = responseError(r.ErrorCode, r.ErrorMessage)

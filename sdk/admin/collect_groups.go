@@ -178,8 +178,7 @@ func (g *groupFacts) setClassic(d *kmsg.DescribeGroupsResponseGroup) {
 	g.rights = rightsOf(d.AuthorizedOperations)
 	g.readProgress(&d.UnknownTags)
 	for _, m := range d.Members {
-		out := Member{ID: m.MemberID, Instance: stringOrEmpty(m.InstanceID), Client: m.ClientID, Host: m.ClientHost,
-			Assigned: map[string][]int32{}}
+		out := newMember(m.MemberID, m.InstanceID, m.ClientID, m.ClientHost)
 		var assignment kmsg.ConsumerMemberAssignment
 		var subscription kmsg.ConsumerMemberMetadata
 		if d.ProtocolType == "consumer" && assignment.ReadFrom(m.MemberAssignment) == nil {
@@ -212,8 +211,7 @@ func (g *groupFacts) setConsumer(d *kmsg.ConsumerGroupDescribeResponseGroup) {
 	g.rights = rightsOf(d.AuthorizedOperations)
 	g.readProgress(&d.UnknownTags)
 	for _, m := range d.Members {
-		out := Member{ID: m.MemberID, Instance: stringOrEmpty(m.InstanceID), Client: m.ClientID, Host: m.ClientHost,
-			Assigned: map[string][]int32{}}
+		out := newMember(m.MemberID, m.InstanceID, m.ClientID, m.ClientHost)
 		for _, t := range m.Assignment.TopicPartitions {
 			out.Assigned[t.Topic] = slices.Sorted(slices.Values(t.Partitions))
 		}

@@ -21,16 +21,32 @@ func (s settingMap) number(name string, unknown int64) int64 {
 	return unknown
 }
 
+// settingsRequest asks for some settings of resources.
+func settingsRequest(kind kmsg.ConfigResourceType, resources []string, names ...string) *kmsg.DescribeConfigsRequest {
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range resources {
+		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name, ConfigNames: names})
+	}
+	return q
+}
+
+// changeRequest changes a setting of a node, or of the cluster if node is "". nil deletes it.
+func changeRequest(node, name string, value *string) *kmsg.IncrementalAlterConfigsRequest {
+	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: value}
+	if value == nil {
+		change.Op = kmsg.IncrementalAlterConfigOpDelete
+	}
+	return &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: node, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change}},
+	}}
+}
+
 // describeSettings returns some settings of resources, and the first refusal. The map lacks the
 // resources that are refused or missing, and is nil if there is no response.
 func describeSettings(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, resources []string, names ...string) (
 	map[string]settingMap, error,
 ) {
-	q := kmsg.NewPtrDescribeConfigsRequest()
-	for _, name := range resources {
-		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name, ConfigNames: names})
-	}
-	response, err := q.RequestWith(ctx, to)
+	response, err := settingsRequest(kind, resources, names...).RequestWith(ctx, to)
 	if err != nil {
 		return nil, err
 	}

@@ -31,9 +31,7 @@ func (c *collector) transaction(ctx context.Context, id string) (*Transaction, i
 // describeTransactions leaves out IDs that do not exist. The error is one of those of the others.
 func (c *collector) describeTransactions(ctx context.Context, ids map[int32][]string) (all []Transaction, failure error) {
 	responses := requestEach[*kmsg.DescribeTransactionsResponse](ctx, c, ids, func(ids []string) kmsg.Request {
-		q := kmsg.NewPtrDescribeTransactionsRequest()
-		q.TransactionalIDs = ids
-		return q
+		return &kmsg.DescribeTransactionsRequest{TransactionalIDs: ids}
 	})
 	if len(responses) < len(ids) {
 		failure = kerr.CoordinatorNotAvailable

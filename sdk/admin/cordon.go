@@ -25,21 +25,11 @@ func cordon(ctx context.Context, client *kgo.Client, p *Cluster, id int32, on bo
 	if m.State == Gone || m.Cordoned == on && m.State == Alive {
 		return nil
 	}
-	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	r := kmsg.NewIncrementalAlterConfigsRequestResource()
-	r.ResourceType = kmsg.ConfigResourceTypeBroker
-	r.ResourceName = strconv.Itoa(int(id))
-	change := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-	change.Value = kmsg.StringPtr("*")
-	change.Name = cordonedDirs
-	change.Op = kmsg.IncrementalAlterConfigOpSet
-	if !on {
-		change.Op = kmsg.IncrementalAlterConfigOpDelete
-		change.Value = nil
+	var dirs *string
+	if on {
+		dirs = new("*")
 	}
-	r.Configs = append(r.Configs, change)
-	q.Resources = append(q.Resources, r)
-	resp, err := client.Broker(int(through)).RetriableRequest(ctx, q)
+	resp, err := client.Broker(int(through)).RetriableRequest(ctx, changeRequest(strconv.Itoa(int(id)), cordonedDirs, dirs))
 	if err != nil {
 		return fmt.Errorf("set whether node %d gets new replicas: %w", id, err)
 	}
@@ -58,26 +48,21 @@ const cordonTimeout = time.Second
 // loadCordoned asks every node that is alive whether it gets new replicas. For a node that does not
 // answer it is unknown; the controller would refuse to place a replica there.
 func (p *Cluster) loadCordoned(ctx context.Context, client *kgo.Client) {
-	q := kmsg.NewPtrDescribeConfigsRequest()
+	var alive []string
 	for _, m := range p.Nodes {
 		if m.State == Alive {
-			r := kmsg.NewDescribeConfigsRequestResource()
-			r.ResourceType = kmsg.ConfigResourceTypeBroker
-			r.ResourceName = strconv.Itoa(int(m.ID))
-			r.ConfigNames = []string{cordonedDirs}
-			q.Resources = append(q.Resources, r)
+			alive = append(alive, strconv.Itoa(int(m.ID)))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, cordonTimeout)
 	defer cancel()
 	// A request to a frozen node outlasts its context while the client connects.
-	answers := make(chan kgo.ResponseShard, len(q.Resources))
-	for i := range q.Resources {
-		one := *q
-		one.Resources = q.Resources[i : i+1]
-		go func() { answers <- requestOneShard(ctx, client, &one) }()
+	answers := make(chan kgo.ResponseShard, len(alive))
+	for _, node := range alive {
+		q := settingsRequest(kmsg.ConfigResourceTypeBroker, []string{node}, cordonedDirs)
+		go func() { answers <- requestOneShard(ctx, client, q) }()
 	}
-	for range q.Resources {
+	for range alive {
 		var shard kgo.ResponseShard
 		select {
 		case <-ctx.Done():

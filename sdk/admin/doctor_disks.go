@@ -18,7 +18,8 @@ const (
 	// slowMedian counts only for slowCount syncs or more.
 	slowMedian = 100 * time.Millisecond
 	slowCount  = 100
-	// fullBytes is the free space below which a disk is full, for a node that does not report that.
+	// fullBytes is the free space below which a disk is full, as it is for a node. Not every node
+	// reports that.
 	fullBytes = 1 << 20
 )
 

@@ -81,7 +81,7 @@ func (c *Client) gatherNodeFacts(ctx context.Context, p *Cluster) map[int32]node
 func (n *nodeFacts) load(ctx context.Context, to kmsg.Requestor, id int32) error {
 	name := strconv.Itoa(int(id))
 	settings, err := describeSettings(ctx, to, kmsg.ConfigResourceTypeBroker, []string{name}, replicationOf(""),
-		replicationOf("__consumer_offsets"), replicationOf("__transaction_state"), "auto.leader.rebalance.enable",
+		replicationOf(groupStateTopic), replicationOf(txnStateTopic), "auto.leader.rebalance.enable",
 		"leader.replication.throttled.rate", "follower.replication.throttled.rate", lastBackupSetting)
 	if settings == nil {
 		return err

@@ -122,12 +122,9 @@ func (f *clusterFacts) withConsequences(found Finding) Finding {
 		return found
 	}
 	id := found.Nodes[0]
-	var affected partitionSet
-	for _, s := range f.Partitions {
-		if slices.Contains(s.Replicas, id) && (s.Leaderless() || slices.Contains(s.OutOfSync(), id)) {
-			affected = append(affected, s)
-		}
-	}
+	affected := f.partitionsWhere(func(s Partition) bool {
+		return slices.Contains(s.Replicas, id) && (s.Leaderless() || slices.Contains(s.OutOfSync(), id))
+	})
 	risks := f.risksOf(affected)
 	found.Evidence = append(found.Evidence, risks.evidence()...)
 	found.Topics = affected.topics()

@@ -130,12 +130,7 @@ func (f *clusterFacts) checkCopies() []Finding {
 // checkStoreAgreement finds nodes without the object store of the others. That matters only once
 // topics are tiered.
 func (f *clusterFacts) checkStoreAgreement() []Finding {
-	var reports []*NodeVitals
-	for _, m := range f.Nodes {
-		if v := f.nodes[m.ID].vitals; v != nil {
-			reports = append(reports, v)
-		}
-	}
+	reports := f.reports()
 	if !slices.ContainsFunc(reports, func(v *NodeVitals) bool { return v.HasTieredTopics }) {
 		return nil
 	}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // DrainOptions are the options of [Client.Drain].
@@ -96,12 +98,7 @@ func (c *Client) inspectAndPlanDrain(ctx context.Context, id int32, force bool) 
 
 // loadMinISR asks for min.insync.replicas of each topic.
 func (c *Client) loadMinISR(ctx context.Context, p *Cluster) (map[string]int, error) {
-	var topics []string
-	for i := range p.Partitions {
-		if t := p.Partitions[i].Topic; len(topics) == 0 || topics[len(topics)-1] != t {
-			topics = append(topics, t)
-		}
-	}
+	topics := partitionSet(p.Partitions).topics()
 	if len(topics) == 0 {
 		return nil, nil
 	}
@@ -112,7 +109,7 @@ func (c *Client) loadMinISR(ctx context.Context, p *Cluster) (map[string]int, er
 	minISR := map[string]int{}
 	for _, r := range configs {
 		if r.Err != nil {
-			return nil, fmt.Errorf("ask for the min.insync.replicas of %s: %w", r.Name, withBrokerMessage(r.Err, r.ErrMessage))
+			return nil, fmt.Errorf("ask for the min.insync.replicas of %s: %w", r.Name, fault.WithBrokerMessage(r.Err, r.ErrMessage))
 		}
 		for _, config := range r.Configs {
 			if config.Key == "min.insync.replicas" {

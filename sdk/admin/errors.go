@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // Reasons for a refusal. Test for them with [errors.Is].
@@ -49,15 +51,7 @@ func (e *TopicError) Unwrap() error { return e.Err }
 
 // responseError returns the error in a response, nil if there is none.
 func responseError(code int16, message *string) error {
-	return withBrokerMessage(kerr.ErrorForCode(code), stringOrEmpty(message))
-}
-
-// withBrokerMessage puts the broker's explanation before its error.
-func withBrokerMessage(err error, message string) error {
-	if err == nil || message == "" {
-		return err
-	}
-	return fmt.Errorf("%s (%w)", message, err)
+	return fault.WithBrokerMessage(kerr.ErrorForCode(code), stringOrEmpty(message))
 }
 
 func stringOrEmpty(s *string) string {

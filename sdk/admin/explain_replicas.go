@@ -9,12 +9,9 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
-// freeBytesMin is the free space below which a disk counts as full, as it does for a node.
-const freeBytesMin = 1 << 20
-
 func (in *inquiry) diskCauses(disks map[int32]nodeDisks) (causes []Cause) {
 	for _, node := range slices.Sorted(maps.Keys(disks)) {
-		if d := disks[node]; len(d.sizes) > 0 && d.free >= 0 && d.free < freeBytesMin {
+		if d := disks[node]; len(d.sizes) > 0 && d.free >= 0 && d.free < fullBytes {
 			partitions := slices.SortedFunc(maps.Keys(d.sizes), partitionRef.compare)
 			causes = append(causes, Cause{Reason: ReasonDiskFull, Stuck: true,
 				Text: fmt.Sprintf("The disk of node %d is full, so its replicas of %s take no records.", node, partitionsText(partitions)),

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
@@ -43,6 +44,10 @@ type Member struct {
 	Client   string             `json:"client"`
 	Host     string             `json:"host"`
 	Assigned map[string][]int32 `json:"assigned"` // partitions by topic
+}
+
+func newMember(id string, instance *string, client, host string) Member {
+	return Member{ID: id, Instance: stringOrEmpty(instance), Client: client, Host: host, Assigned: map[string][]int32{}}
 }
 
 // DescribeGroup returns a group of either protocol with its members, and its lag in records in each
@@ -104,17 +109,14 @@ func classicGroup(d kadm.DescribedGroup) (Group, error) {
 	for _, m := range d.Members {
 		s.Members = append(s.Members, memberOf(m))
 	}
-	return s, withBrokerMessage(d.Err, d.ErrMessage)
+	return s, fault.WithBrokerMessage(d.Err, d.ErrMessage)
 }
 
 func consumerGroup(d kadm.DescribedConsumerGroup) Group {
 	s := Group{Name: d.Group, State: d.State, ProtocolType: "consumer", Protocol: d.AssignorName,
 		Coordinator: d.Coordinator.NodeID, Members: []Member{}}
 	for _, m := range d.Members {
-		out := Member{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Assigned: map[string][]int32{}}
-		if m.InstanceID != nil {
-			out.Instance = *m.InstanceID
-		}
+		out := newMember(m.MemberID, m.InstanceID, m.ClientID, m.ClientHost)
 		for _, t := range m.Assignment.Sorted() {
 			out.Assigned[t.Topic] = t.Partitions
 		}
@@ -124,10 +126,7 @@ func consumerGroup(d kadm.DescribedConsumerGroup) Group {
 }
 
 func memberOf(m kadm.DescribedGroupMember) Member {
-	out := Member{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Assigned: map[string][]int32{}}
-	if m.InstanceID != nil {
-		out.Instance = *m.InstanceID
-	}
+	out := newMember(m.MemberID, m.InstanceID, m.ClientID, m.ClientHost)
 	if assigned, ok := m.Assigned.AsConsumer(); ok {
 		for _, t := range assigned.Topics {
 			out.Assigned[t.Topic] = slices.Sorted(slices.Values(t.Partitions))

@@ -109,6 +109,8 @@ func (c *Client) describeForChange(ctx context.Context, id int32) (*Cluster, *No
 	if err != nil {
 		return nil, nil, err
 	}
-	node, err := state.requireNode(id)
-	return state, node, err
+	if node := state.Node(id); node != nil {
+		return state, node, nil
+	}
+	return state, nil, refuse(ErrUnknownNode, "there is no node %d", id)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 // Move is a partition with its new replicas.
@@ -47,7 +48,7 @@ func (c *Client) StartMoves(ctx context.Context, moves []Move, options MoveOptio
 	results := make([]MoveResult, len(moves))
 	for i, m := range moves {
 		a := answers[m.Topic][m.Partition]
-		results[i] = MoveResult{m, cmp.Or(err, withBrokerMessage(a.Err, a.ErrMessage))}
+		results[i] = MoveResult{m, cmp.Or(err, fault.WithBrokerMessage(a.Err, a.ErrMessage))}
 	}
 	return results, err
 }

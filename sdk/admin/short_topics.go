@@ -24,9 +24,9 @@ type ShortTopic struct {
 // replicationOf returns the setting for the default replication factor of a topic.
 func replicationOf(topic string) string {
 	switch topic {
-	case "__consumer_offsets":
+	case groupStateTopic:
 		return "offsets.topic.replication.factor"
-	case "__transaction_state":
+	case txnStateTopic:
 		return "transaction.state.log.replication.factor"
 	}
 	return "default.replication.factor"
@@ -63,11 +63,8 @@ func (p *Cluster) loadReplicationSettings(ctx context.Context, client *kgo.Clien
 		if m.State != Alive {
 			continue
 		}
-		q, r := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
-		r.ResourceType = kmsg.ConfigResourceTypeBroker
-		r.ResourceName = strconv.Itoa(int(m.ID))
-		r.ConfigNames = []string{replicationOf(""), replicationOf("__consumer_offsets"), replicationOf("__transaction_state")}
-		q.Resources = append(q.Resources, r)
+		q := settingsRequest(kmsg.ConfigResourceTypeBroker, []string{strconv.Itoa(int(m.ID))},
+			replicationOf(""), replicationOf(groupStateTopic), replicationOf(txnStateTopic))
 		answer, err := q.RequestWith(ctx, client)
 		if err != nil || len(answer.Resources) == 0 {
 			failure = cmp.Or(err, errors.New("the answer names no node"))

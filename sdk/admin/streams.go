@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
 )
 
@@ -91,8 +92,7 @@ func (c *Client) internalTopics(ctx context.Context, m *manifest.Manifest) (all 
 		return nil, err
 	}
 	for _, e := range append(claims, manifest.Entry{Type: "topology", Topic: manifest.TopicOf(m.App)}) {
-		request := kmsg.NewPtrMetadataRequest()
-		request.Topics = []kmsg.MetadataRequestTopic{{Topic: &e.Topic}}
+		request := metadataRequest(e.Topic)
 		request.IncludeTopicAuthorizedOperations = true
 		response, err := request.RequestWith(ctx, c.kafka)
 		if err != nil {
@@ -131,7 +131,7 @@ func (c *Client) ResetStreams(ctx context.Context, app string) (*StreamsReset, e
 	for _, t := range plan.Topics {
 		deleted, err := c.kadm.DeleteTopic(ctx, t.Topic)
 		if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return nil, unfinished(app, fmt.Errorf("%s: %w", t.Topic, withBrokerMessage(err, deleted.ErrMessage)))
+			return nil, unfinished(app, fmt.Errorf("%s: %w", t.Topic, fault.WithBrokerMessage(err, deleted.ErrMessage)))
 		}
 	}
 	c.awaitDeletion(ctx, manifest.TopicOf(app))
@@ -143,8 +143,7 @@ func (c *Client) ResetStreams(ctx context.Context, app string) (*StreamsReset, e
 func (c *Client) awaitDeletion(ctx context.Context, topic string) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	request := metadataRequest(topic)
 	for _, broker := range c.kafka.DiscoveredBrokers() {
 		for {
 			response, err := request.RequestWith(ctx, broker)
