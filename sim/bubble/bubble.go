@@ -218,12 +218,6 @@ func (b *Bubble) StartNode(n *world.Node) error {
 	return nil
 }
 
-// Hash returns a hash of everything that has happened in the world. Equal runs have equal hashes.
-func (b *Bubble) Hash() (hash uint64) {
-	b.Do(func(w *world.World) { hash = w.Hash() })
-	return hash
-}
-
 // Do runs a function that may use the world, and returns when it has returned.
 func (b *Bubble) Do(f func(w *world.World)) {
 	done := make(chan struct{})

@@ -71,9 +71,6 @@ func New(time *stage.Scheduler, seed uint64, o Options) *Network {
 	return &Network{time: time, seed: seed, opts: o.withDefaults(), listeners: map[message.NodeID]*listener{}}
 }
 
-// SetOptions replaces the options.
-func (n *Network) SetOptions(o Options) { n.opts = o.withDefaults() }
-
 // Open makes the node of a stage accept connections. At a second listener clients must log in as
 // login asks for.
 func (n *Network) Open(s stage.Stage, o kafka.Options, login *auth.Settings, l kafka.Limits) {
