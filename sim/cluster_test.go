@@ -33,7 +33,7 @@ func TestCoordinatorTopicsGrow(t *testing.T) {
 // TestClusterIsDeterministic checks that two runs of a seed have the same hash, and that tracing
 // changes nothing.
 func TestClusterIsDeterministic(t *testing.T) {
-	seeds := long.Rounds[uint64](t, 6, 1)
+	seeds := long.Sample[uint64](t, 6, 1)
 	for _, nodes := range []int{2, 3, 5, 7}[:long.Rounds(t, 4, 2)] {
 		for seed := range seeds {
 			s := DrawCluster(seed, nodes)
@@ -51,7 +51,7 @@ func TestClusterIsDeterministic(t *testing.T) {
 
 // TestClusterOfOne checks that a cluster of one node is the same as a single node.
 func TestClusterOfOne(t *testing.T) {
-	for seed := range long.Rounds[uint64](t, 5, 1) {
+	for seed := range long.Sample[uint64](t, 5, 1) {
 		if alone, one := Run(Draw(seed), Options{}), Run(DrawCluster(seed, 1), Options{}); alone.Hash != one.Hash {
 			t.Errorf("seed %d: hashes %x and %x", seed, alone.Hash, one.Hash)
 		}

@@ -8,7 +8,7 @@ import (
 
 // TestSchemaSeeds runs seeds with a schema registry twice each, on one node and on three.
 func TestSchemaSeeds(t *testing.T) {
-	for i := range long.Rounds[uint64](t, 20, 1) {
+	for i := range long.Sample[uint64](t, 20, 1) {
 		for _, nodes := range []int{1, 3} {
 			s := DrawCluster(firstSchemaSeed+i*schemaSeedStride, nodes)
 			first, twin := Run(s, Options{}), Run(s.clone(), Options{})

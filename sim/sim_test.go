@@ -12,7 +12,7 @@ import (
 
 // TestSeeds runs each seed twice. Every invariant must hold, and both runs must have the same hash.
 func TestSeeds(t *testing.T) {
-	for seed := range long.Rounds[uint64](t, 60, 6) {
+	for seed := range long.Sample[uint64](t, 60, 6) {
 		s := Draw(seed)
 		first, twin := Run(s, Options{}), Run(s, Options{})
 		if first.Violation != nil {

@@ -26,7 +26,8 @@ const (
 
 func TestMemoryIsBoundedWithTenTimesAsMuchState(t *testing.T) {
 	long.Skip(t)
-	for _, tasks := range []int{1, 50} { // the default setting has as much for each of 200 tasks
+	// The default setting has as much memory for each of 200 tasks as this one has for each of 50.
+	for _, tasks := range []int{50, 1}[:long.Sample(t, 2, 1)] {
 		t.Run(fmt.Sprint(tasks, " tasks"), func(t *testing.T) {
 			cluster := embed.Start(t)
 			cluster.CreateTopic("rows", tasks)

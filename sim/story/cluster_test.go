@@ -13,7 +13,7 @@ import (
 // replicas and min.insync.replicas of 2, an idempotent producer, and a consumer.
 func runThreeNodes(t *testing.T, faults ...sim.Fault) {
 	t.Helper()
-	for seed := range long.Rounds[uint64](t, 6, 1) {
+	for seed := range long.Sample[uint64](t, 6, 1) {
 		s := threeNodeScenario(seed, faults)
 		r, twin := sim.Run(s, sim.Options{}), sim.Run(s, sim.Options{})
 		switch {

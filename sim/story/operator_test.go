@@ -13,7 +13,7 @@ import (
 // must not get what the journal still has of its earlier copy there. This test once found that it
 // did.
 func TestReassignmentWhileNodesLosePower(t *testing.T) {
-	for seed := range long.Rounds[uint64](t, 16, 1) {
+	for seed := range long.Sample[uint64](t, 16, 1) {
 		s := threeNodeScenario(seed, []sim.Fault{
 			{Kind: sim.Power, Node: 1, AtMillis: 500, ForMillis: 300}, {Kind: sim.Power, Node: 2, AtMillis: 1100, ForMillis: 300}, {Kind: sim.Power, Node: 3, AtMillis: 1700, ForMillis: 300}})
 		s.Topics[0].Replicas = 2

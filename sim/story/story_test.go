@@ -12,7 +12,7 @@ import (
 // runOneNode runs a scenario with many seeds: one topic, an idempotent producer, and a consumer.
 func runOneNode(t *testing.T, faults ...sim.Fault) {
 	t.Helper()
-	for seed := range long.Rounds[uint64](t, 12, 2) {
+	for seed := range long.Sample[uint64](t, 12, 2) {
 		s := oneNodeScenario(seed, faults)
 		if r := sim.Run(s, sim.Options{}); r.Violation != nil {
 			t.Errorf("seed %d: %v", seed, r.Violation)

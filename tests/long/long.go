@@ -1,5 +1,6 @@
 // Package long keeps "go test ./..." quick. Long tests, and all rounds of repeated ones, run only
-// with TROUPE_FULL=1, which CI sets. The package imports nothing of Troupe, so any test can use it.
+// with TROUPE_FULL=1, which CI sets. The most costly rounds need TROUPE_FULL=all. The package
+// imports nothing of Troupe, so any test can use it.
 package long
 
 import (
@@ -25,5 +26,18 @@ func Rounds[N int | uint64](t testing.TB, all, few N) N {
 		return all
 	}
 	t.Logf("%d rounds of %d: run with TROUPE_FULL=1 for all", few, all)
+	return few
+}
+
+// Sample is Rounds for costly rounds, of which CI runs a third.
+func Sample[N int | uint64](t testing.TB, all, few N) N {
+	t.Helper()
+	if os.Getenv("TROUPE_FULL") == "all" {
+		return all
+	}
+	if Wanted() {
+		few = max(few, all/3)
+	}
+	t.Logf("%d rounds of %d: run with TROUPE_FULL=all for all", few, all)
 	return few
 }
