@@ -40,6 +40,7 @@ func TestDescriptions(t *testing.T) {
 			Inner Base `avro:",inline" json:",inline"`
 		}{}, "ID=ID Inner=Inner Note=Note", "Inner=Inner", 8},
 		"invalid name": {struct {
+			//lint:ignore SA5008 the test is about this invalid name
 			A int `avro:"a'b" json:"a'b"`
 		}{}, "a'b=A", "A=A", 8},
 		"skipped in one format": {struct {
