@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tidwall/btree"
-
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/sorted"
 )
 
 // Change is what some records changed, so that readers need not compare whole images.
@@ -95,7 +94,7 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		return d.drain(r)
 	case *message.BrokerRemoved:
 		d.unshareBrokers()
-		d.image.brokers.Delete(r.Node)
+		d.image.brokers.Delete(numberKey(int64(r.Node)))
 	case *message.FeatureRecord:
 		d.setFeature(r)
 	case *message.ProducerIDsRecord:
@@ -254,11 +253,9 @@ func (d *Draft) removeTopic(id message.TopicID) {
 
 func (d *Draft) addRemovedTopic(id message.TopicID) {
 	unshare(&d.image.removed, &d.copied.removed)
-	last, _, _ := d.image.removed.Max()
-	d.image.removed.Set(last+1, id)
-	for d.image.removed.Len() > removedMax {
-		d.image.removed.PopMin()
-	}
+	d.image.removals++
+	d.image.removed.Set(numberKey(d.image.removals), id)
+	d.image.removed.Delete(numberKey(d.image.removals - removedMax))
 }
 
 func (d *Draft) setConfig(r *message.ConfigRecord) {
@@ -289,7 +286,8 @@ func (d *Draft) setConfig(r *message.ConfigRecord) {
 func (d *Draft) registerBroker(r *message.BrokerRecord) {
 	d.unshareBrokers()
 	before := d.image.Broker(r.Node)
-	d.image.brokers.Set(r.Node, &Broker{ID: r.Node, Epoch: r.Epoch, Incarnation: r.Incarnation, Rack: r.Rack,
+	key := numberKey(int64(r.Node))
+	d.image.brokers.Set(key, &Broker{ID: r.Node, Epoch: r.Epoch, Incarnation: r.Incarnation, Rack: r.Rack,
 		Fenced: r.Fenced, Endpoints: r.Endpoints, Release: message.ReleaseOf(r.Endpoints)})
 	if before == nil || before.Incarnation != r.Incarnation {
 		d.raiseEpochs(r.Node)
@@ -339,7 +337,7 @@ func (d *Draft) alterBroker(n message.NodeID, epoch int64, alter func(b *Broker)
 	d.unshareBrokers()
 	next := *b
 	alter(&next)
-	d.image.brokers.Set(n, &next)
+	d.image.brokers.Set(numberKey(int64(n)), &next)
 	return nil
 }
 
@@ -369,8 +367,8 @@ func (d *Draft) unshareConfigs() { unshare(&d.image.configs, &d.copied.configs) 
 
 // unshare copies a map before its first change in a draft. The copy costs nothing until nodes of
 // the tree change.
-func unshare[K ~int32 | ~int64 | ~string, V any](m **btree.Map[K, V], copied *bool) {
+func unshare[V any](m *sorted.Map[V], copied *bool) {
 	if !*copied {
-		*m, *copied = (*m).Copy(), true
+		*m, *copied = m.Copy(), true
 	}
 }

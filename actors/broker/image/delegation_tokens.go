@@ -15,7 +15,7 @@ func (i *Image) DelegationToken(id string) *message.DelegationToken {
 // DelegationTokens returns all tokens. Some may have expired.
 func (i *Image) DelegationTokens() iter.Seq[*message.DelegationToken] {
 	return func(yield func(*message.DelegationToken) bool) {
-		i.tokens.Scan(func(_ string, t *message.DelegationToken) bool { return yield(t) })
+		i.tokens.Ascend("", func(_ string, t *message.DelegationToken) bool { return yield(t) })
 	}
 }
 

@@ -7,16 +7,16 @@
 package image
 
 import (
+	"encoding/binary"
 	"iter"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/tidwall/btree"
-
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/sorted"
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
@@ -40,27 +40,30 @@ type Image struct {
 	Probed map[message.TopicID]message.Level
 
 	// topics are by name. All maps are copied on write.
-	topics *btree.Map[string, *Topic]
+	topics sorted.Map[*Topic]
 	// topicsByID are the same by the bytes of their ids.
-	topicsByID *btree.Map[string, *Topic]
+	topicsByID sorted.Map[*Topic]
 	// collisionNames are the names with a dot or an underscore, by unifyCollisionChars.
-	collisionNames *btree.Map[string, string]
-	brokers        *btree.Map[message.NodeID, *Broker]
+	collisionNames sorted.Map[string]
+	// brokers are by the numberKey of their ids.
+	brokers sorted.Map[*Broker]
 	// configs are by resource kind and name.
-	configs  *btree.Map[string, Overrides]
-	features *btree.Map[string, int16]
+	configs  sorted.Map[Overrides]
+	features sorted.Map[int16]
 	// removed are the topics that were deleted last, in order.
-	removed *btree.Map[int64, message.TopicID]
+	removed sorted.Map[message.TopicID]
+	// removals is the number of the newest entry in removed.
+	removals int64
 	// acls are by aclKey.
-	acls *btree.Map[string, *message.ACL]
+	acls sorted.Map[*message.ACL]
 	// tokens are delegation tokens by their ids.
-	tokens *btree.Map[string, *message.DelegationToken]
+	tokens sorted.Map[*message.DelegationToken]
 	// credentials are by scramKey.
-	credentials *btree.Map[string, *message.SCRAMCredential]
+	credentials sorted.Map[*message.SCRAMCredential]
 	// quotas are by the keys of their entities.
-	quotas *btree.Map[string, *ClientQuota]
+	quotas sorted.Map[*ClientQuota]
 	// mirrors are by name.
-	mirrors *btree.Map[string, *Mirror]
+	mirrors sorted.Map[*Mirror]
 
 	nextProducerID int64
 	// nextNodeID is a lower bound for the next node id that the controller assigns.
@@ -134,18 +137,18 @@ type Feature struct {
 func Empty() *Image {
 	return &Image{
 		Leader:         message.NoNode,
-		topics:         btree.NewMap[string, *Topic](0),
-		topicsByID:     btree.NewMap[string, *Topic](0),
-		collisionNames: btree.NewMap[string, string](0),
-		brokers:        btree.NewMap[message.NodeID, *Broker](0),
-		configs:        btree.NewMap[string, Overrides](0),
-		features:       btree.NewMap[string, int16](0),
-		removed:        btree.NewMap[int64, message.TopicID](0),
-		acls:           btree.NewMap[string, *message.ACL](0),
-		tokens:         btree.NewMap[string, *message.DelegationToken](0),
-		credentials:    btree.NewMap[string, *message.SCRAMCredential](0),
-		quotas:         btree.NewMap[string, *ClientQuota](0),
-		mirrors:        btree.NewMap[string, *Mirror](0),
+		topics:         sorted.NewMap[*Topic](),
+		topicsByID:     sorted.NewMap[*Topic](),
+		collisionNames: sorted.NewMap[string](),
+		brokers:        sorted.NewMap[*Broker](),
+		configs:        sorted.NewMap[Overrides](),
+		features:       sorted.NewMap[int16](),
+		removed:        sorted.NewMap[message.TopicID](),
+		acls:           sorted.NewMap[*message.ACL](),
+		tokens:         sorted.NewMap[*message.DelegationToken](),
+		credentials:    sorted.NewMap[*message.SCRAMCredential](),
+		quotas:         sorted.NewMap[*ClientQuota](),
+		mirrors:        sorted.NewMap[*Mirror](),
 	}
 }
 
@@ -188,7 +191,7 @@ func (i *Image) PartitionCount() int { return i.partitions }
 // that cannot be known.
 func (i *Image) RemovedTopics() iter.Seq[message.TopicID] {
 	return func(yield func(message.TopicID) bool) {
-		i.removed.Scan(func(_ int64, id message.TopicID) bool { return yield(id) })
+		i.removed.Ascend("", func(_ string, id message.TopicID) bool { return yield(id) })
 	}
 }
 
@@ -211,19 +214,26 @@ func (i *Image) Collides(name string) (other string, yes bool) {
 // unifyCollisionChars maps names that collide to the same string.
 func unifyCollisionChars(name string) string { return strings.ReplaceAll(name, ".", "_") }
 
+// numberKey returns a key that sorts as its number does.
+func numberKey(n int64) string {
+	var key [8]byte
+	binary.BigEndian.PutUint64(key[:], uint64(n)^(1<<63))
+	return string(key[:])
+}
+
 // hasCollisionChars reports whether another name may collide with this one.
 func hasCollisionChars(name string) bool { return strings.ContainsAny(name, "._") }
 
 // Brokers returns the registered nodes, fenced ones included, ordered by id.
 func (i *Image) Brokers() iter.Seq[*Broker] {
 	return func(yield func(*Broker) bool) {
-		i.brokers.Scan(func(_ message.NodeID, b *Broker) bool { return yield(b) })
+		i.brokers.Ascend("", func(_ string, b *Broker) bool { return yield(b) })
 	}
 }
 
 // Broker returns a registered node, nil if it is not registered.
 func (i *Image) Broker(id message.NodeID) *Broker {
-	b, _ := i.brokers.Get(id)
+	b, _ := i.brokers.Get(numberKey(int64(id)))
 	return b
 }
 
@@ -262,7 +272,7 @@ func (i *Image) Cordoned(id message.NodeID) bool {
 // LiveBrokers returns the registered nodes that are not fenced, ordered by id.
 func (i *Image) LiveBrokers() iter.Seq[*Broker] {
 	return func(yield func(*Broker) bool) {
-		i.brokers.Scan(func(_ message.NodeID, b *Broker) bool { return b.Fenced || yield(b) })
+		i.brokers.Ascend("", func(_ string, b *Broker) bool { return b.Fenced || yield(b) })
 	}
 }
 
@@ -324,7 +334,7 @@ func configKey(kind message.ResourceKind, name string) string {
 // Features returns the finalized features, ordered by name.
 func (i *Image) Features() []Feature {
 	list := make([]Feature, 0, i.features.Len())
-	i.features.Scan(func(name string, level int16) bool {
+	i.features.Ascend("", func(name string, level int16) bool {
 		list = append(list, Feature{name, level})
 		return true
 	})

@@ -1,15 +1,14 @@
 package image
 
 import (
-	"github.com/tidwall/btree"
-
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/sorted"
 )
 
 // LoginVersion identifies the passwords and delegation tokens of an image.
 type LoginVersion struct {
-	credentials *btree.Map[string, *message.SCRAMCredential]
-	tokens      *btree.Map[string, *message.DelegationToken]
+	credentials sorted.Map[*message.SCRAMCredential]
+	tokens      sorted.Map[*message.DelegationToken]
 }
 
 // LoginVersion returns different versions for two images if a password or a token differs.

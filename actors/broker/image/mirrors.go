@@ -25,7 +25,7 @@ func (i *Image) Mirror(name string) *Mirror {
 // Mirrors returns all mirrors, ordered by name.
 func (i *Image) Mirrors() iter.Seq[*Mirror] {
 	return func(yield func(*Mirror) bool) {
-		i.mirrors.Scan(func(_ string, m *Mirror) bool { return yield(m) })
+		i.mirrors.Ascend("", func(_ string, m *Mirror) bool { return yield(m) })
 	}
 }
 

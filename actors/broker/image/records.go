@@ -71,7 +71,7 @@ func (p *Partition) Record(id message.PartitionID) *message.PartitionRecord {
 }
 
 func (i *Image) configRecords(to []message.MetadataRecord) []message.MetadataRecord {
-	i.configs.Scan(func(key string, o Overrides) bool {
+	i.configs.Ascend("", func(key string, o Overrides) bool {
 		resource := message.Resource{Kind: message.ResourceKind(key[0]), Name: key[1:]}
 		for name, value := range o.All() {
 			to = append(to, &message.ConfigRecord{Resource: resource, Key: name, Value: &value})

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/sorted"
 )
 
 // ClientQuota has the quotas of one entity (KIP-546). It never changes once an image contains it.
@@ -22,13 +22,13 @@ type ClientQuota struct {
 // ACLs returns all rules of access control, ordered by type, pattern and name of their resources.
 func (i *Image) ACLs() iter.Seq[*message.ACL] {
 	return func(yield func(*message.ACL) bool) {
-		i.acls.Scan(func(_ string, a *message.ACL) bool { return yield(a) })
+		i.acls.Ascend("", func(_ string, a *message.ACL) bool { return yield(a) })
 	}
 }
 
 // ACLVersion identifies the rules of an image, without keeping the image in memory.
 type ACLVersion struct {
-	rules *btree.Map[string, *message.ACL]
+	rules sorted.Map[*message.ACL]
 }
 
 // ACLVersion returns equal versions for two images if no rule has changed between them.
@@ -80,13 +80,9 @@ func (i *Image) scanACLs(kind kmsg.ACLResourceType, pattern kmsg.ACLResourcePatt
 // differs. No prefix of name beyond that byte is a pattern, since it would be greater.
 func (i *Image) longestPrefix(kind kmsg.ACLResourceType, name string) (string, bool) {
 	for {
-		found := (*message.ACL)(nil)
 		// In a key a zero byte follows the name, so this pivot is above all keys with the name.
 		pivot := string([]byte{byte(kind), byte(kmsg.ACLResourcePatternTypePrefixed)}) + name + "\x01"
-		i.acls.Descend(pivot, func(_ string, a *message.ACL) bool {
-			found = a
-			return false
-		})
+		found, _ := i.acls.Floor(pivot)
 		if found == nil || found.ResourceType != kind || found.Pattern != kmsg.ACLResourcePatternTypePrefixed {
 			return "", false
 		}
@@ -124,7 +120,7 @@ func (i *Image) Credential(user string, mechanism message.SCRAMMechanism) *messa
 // Credentials returns all credentials, ordered by user.
 func (i *Image) Credentials() iter.Seq[*message.SCRAMCredential] {
 	return func(yield func(*message.SCRAMCredential) bool) {
-		i.credentials.Scan(func(_ string, c *message.SCRAMCredential) bool { return yield(c) })
+		i.credentials.Ascend("", func(_ string, c *message.SCRAMCredential) bool { return yield(c) })
 	}
 }
 
@@ -161,7 +157,7 @@ func (i *Image) Quota(e message.QuotaEntity) *ClientQuota {
 // Quotas returns all client quotas.
 func (i *Image) Quotas() iter.Seq[*ClientQuota] {
 	return func(yield func(*ClientQuota) bool) {
-		i.quotas.Scan(func(_ string, q *ClientQuota) bool { return yield(q) })
+		i.quotas.Ascend("", func(_ string, q *ClientQuota) bool { return yield(q) })
 	}
 }
 

@@ -11,9 +11,8 @@ import (
 	"math"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
+	"github.com/troupe-broker/troupe/internal/sorted"
 )
 
 // Version is a schema under a subject.
@@ -30,21 +29,21 @@ type Version struct {
 	Deleted bool
 }
 
-type versionTree = btree.BTreeG[*Version]
+type versionTree = sorted.Set[Version]
 
 // Catalog has the subjects, versions and settings at one offset of the topic.
 type Catalog struct {
 	// These four have the same versions, in the orders that their names say.
-	bySubject, byID, byGUID, byText *versionTree
+	bySubject, byID, byGUID, byText versionTree
 
-	referrers *btree.BTreeG[referrer]
+	referrers sorted.Set[referrer]
 	// configs and modes are by subject, by context as ":.name:", or by "" for the default context.
-	configs *btree.Map[string, *Config]
-	modes   *btree.Map[string, Mode]
+	configs sorted.Map[*Config]
+	modes   sorted.Map[Mode]
 	// lastIDs has the highest id that each context ever had.
-	lastIDs *btree.Map[string, int32]
+	lastIDs sorted.Map[int32]
 	// unsavedIDs has the contexts whose highest id may be in no record that outlives compaction.
-	unsavedIDs *btree.Set[string]
+	unsavedIDs sorted.Map[struct{}]
 	spellings  spellings
 	bytes      int64
 	skipped    int64
@@ -52,14 +51,14 @@ type Catalog struct {
 
 // Empty returns the catalog of a topic without records.
 func Empty() *Catalog {
-	tree := func(compare func(a, b *Version) int) *versionTree {
-		return btree.NewBTreeGOptions(func(a, b *Version) bool { return compare(a, b) < 0 }, btree.Options{NoLocks: true})
+	tree := func(compare func(a, b *Version) int) versionTree {
+		return sorted.NewSet(func(a, b *Version) bool { return compare(a, b) < 0 })
 	}
 	return &Catalog{
 		bySubject: tree(compareSubjects), byID: tree(compareIDs), byGUID: tree(compareGUIDs), byText: tree(compareTexts),
-		referrers: btree.NewBTreeGOptions(referrer.less, btree.Options{NoLocks: true}),
-		configs:   new(btree.Map[string, *Config]), modes: new(btree.Map[string, Mode]), lastIDs: new(btree.Map[string, int32]),
-		unsavedIDs: new(btree.Set[string]), spellings: newSpellings(),
+		referrers: sorted.NewSet((*referrer).less),
+		configs:   sorted.NewMap[*Config](), modes: sorted.NewMap[Mode](), lastIDs: sorted.NewMap[int32](),
+		unsavedIDs: sorted.NewMap[struct{}](), spellings: newSpellings(),
 	}
 }
 
@@ -93,7 +92,7 @@ func compareContexts(a, b *Version) int {
 }
 
 // from yields the versions from first on, as long as they belong.
-func from(tree *versionTree, first *Version, belongs func(*Version) bool) iter.Seq[*Version] {
+func from(tree versionTree, first *Version, belongs func(*Version) bool) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		tree.Ascend(first, func(v *Version) bool { return belongs(v) && yield(v) })
 	}
@@ -114,8 +113,7 @@ func IsLive(v *Version) bool { return !v.Deleted }
 
 // Version returns a version of a subject, also a soft-deleted one; nil if there is none.
 func (c *Catalog) Version(subject string, number int32) *Version {
-	v, _ := c.bySubject.Get(&Version{Subject: subject, Number: number})
-	return v
+	return c.bySubject.Get(&Version{Subject: subject, Number: number})
 }
 
 // Versions yields the versions of a subject, the oldest first. Like all sequences of a catalog it
@@ -205,10 +203,13 @@ func (c *Catalog) LastID(context string) int32 {
 
 // Contexts returns the contexts that ever had a schema, and the default context first.
 func (c *Catalog) Contexts() []string {
-	contexts := c.lastIDs.Keys()
-	if len(contexts) == 0 || contexts[0] != "" {
-		contexts = append([]string{""}, contexts...)
-	}
+	contexts := []string{""}
+	c.lastIDs.Ascend("", func(context string, _ int32) bool {
+		if context != "" {
+			contexts = append(contexts, context)
+		}
+		return true
+	})
 	return contexts
 }
 

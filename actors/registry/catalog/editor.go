@@ -179,7 +179,7 @@ func (e *Editor) add(v *Version) {
 		c.bytes += int64(v.Size())
 	}
 	c.bytes += int64(versionOverhead + len(v.Subject))
-	for _, tree := range []*versionTree{c.bySubject, c.byID, c.byGUID, c.byText} {
+	for _, tree := range []versionTree{c.bySubject, c.byID, c.byGUID, c.byText} {
 		tree.Set(v)
 	}
 	for _, r := range referrersOf(v) {
@@ -193,7 +193,7 @@ func (e *Editor) add(v *Version) {
 
 func (e *Editor) remove(v *Version) {
 	c, context := e.c, Context(v.Subject)
-	for _, tree := range []*versionTree{c.bySubject, c.byID, c.byGUID, c.byText} {
+	for _, tree := range []versionTree{c.bySubject, c.byID, c.byGUID, c.byText} {
 		tree.Delete(v)
 	}
 	for _, r := range referrersOf(v) {
@@ -203,7 +203,7 @@ func (e *Editor) remove(v *Version) {
 	if First(c.WithID(context, v.ID), nil) == nil {
 		c.bytes -= int64(v.Size())
 		if v.ID == c.LastID(context) {
-			c.unsavedIDs.Insert(context)
+			c.unsavedIDs.Set(context, struct{}{})
 		}
 	}
 }

@@ -16,13 +16,13 @@ type referrer struct {
 	by      *Version
 }
 
-func (a referrer) less(b referrer) bool {
+func (a *referrer) less(b *referrer) bool {
 	return cmp.Or(strings.Compare(a.subject, b.subject), cmp.Compare(a.number, b.number), compareSubjects(a.by, b.by)) < 0
 }
 
-func referrersOf(v *Version) (all []referrer) {
+func referrersOf(v *Version) (all []*referrer) {
 	for _, r := range v.References {
-		all = append(all, referrer{Qualify(Context(v.Subject), r.Subject), r.Version, v})
+		all = append(all, &referrer{Qualify(Context(v.Subject), r.Subject), r.Version, v})
 	}
 	return all
 }
@@ -30,7 +30,7 @@ func referrersOf(v *Version) (all []referrer) {
 // Referrers yields the versions that refer to one directly.
 func (c *Catalog) Referrers(to *Version) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
-		c.referrers.Ascend(referrer{to.Subject, to.Number, &Version{}}, func(r referrer) bool {
+		c.referrers.Ascend(&referrer{to.Subject, to.Number, &Version{}}, func(r *referrer) bool {
 			return r.subject == to.Subject && r.number == to.Number && yield(r.by)
 		})
 	}

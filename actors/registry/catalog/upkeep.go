@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/tidwall/btree"
+	"github.com/troupe-broker/troupe/internal/sorted"
 )
 
 // upkeepMax limits the records that one call of Upkeep returns.
@@ -15,11 +15,11 @@ const upkeepMax = 1000
 // deleted keys. They change nothing that clients see. The leader writes them with each change, and
 // after it has read records of others, until there are none.
 func (c *Catalog) Upkeep() (records []Record) {
-	c.unsavedIDs.Scan(func(context string) bool {
+	c.unsavedIDs.Ascend("", func(context string, _ struct{}) bool {
 		records = append(records, lastIDRecord(context, c.LastID(context)))
 		return len(records) < upkeepMax
 	})
-	c.spellings.leftovers.Scan(func(_ string, keys []string) bool {
+	c.spellings.leftovers.Ascend("", func(_ string, keys []string) bool {
 		for _, k := range keys {
 			records = append(records, Record{Key: []byte(k)})
 		}
@@ -45,12 +45,12 @@ func (c *Catalog) KeepLastID(leaving []*Version) []Record {
 //
 // Both maps are by the usual key, and have the spellings whose last record may be a value.
 type spellings struct {
-	live      *btree.Map[string, []string]
-	leftovers *btree.Map[string, []string] // of what is deleted
+	live      sorted.Map[[]string]
+	leftovers sorted.Map[[]string] // of what is deleted
 }
 
 func newSpellings() spellings {
-	return spellings{new(btree.Map[string, []string]), new(btree.Map[string, []string])}
+	return spellings{sorted.NewMap[[]string](), sorted.NewMap[[]string]()}
 }
 
 func (s spellings) clone() spellings { return spellings{s.live.Copy(), s.leftovers.Copy()} }
