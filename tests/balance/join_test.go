@@ -21,7 +21,6 @@ var large = flag.Bool("balance.large", false, "move 40 times the bytes under 10 
 // TestFourthNodeJoinsInTime shows that a new node gets its share under load, without a command, and
 // that no client waits for a second.
 func TestFourthNodeJoinsInTime(t *testing.T) {
-	limits := long.Alone(t)
 	c := startCluster(t, 3)
 	const partitions = 40
 	unit, rate, throttle := 256<<10, 200, 8<<20
@@ -51,7 +50,7 @@ func TestFourthNodeJoinsInTime(t *testing.T) {
 	ackWait, readWait := load.finish()
 	t.Logf("even after %v; of %d records, the longest waited %v for its acknowledgement, and %v for its consumer",
 		took, load.sent, ackWait, readWait)
-	limits.Within(t, "the longest wait of a client", max(ackWait, readWait), time.Second)
+	long.Within(t, "the longest wait of a client", max(ackWait, readWait), time.Second)
 	c.expect("admin", "cluster balance --dry-run", 0, "the cluster is balanced")
 	c.expect("admin", "cluster balance", 1, "the cluster balances itself")
 }

@@ -28,10 +28,9 @@ import (
 //	TROUPE_FAULTS_TABLE=FILE.json …             merges the table into a file, and writes FILE.md
 func TestClusterRecoversInTime(t *testing.T) {
 	long.Skip(t)
-	limits := long.Alone(t)
 	all := &table{}
 	t.Run("processes", func(t *testing.T) {
-		newSuite(t, limits, all, places(t, 3), nil).runAll(processFaults)
+		newSuite(t, all, places(t, 3), nil).runAll(processFaults)
 	})
 	t.Run("network", func(t *testing.T) {
 		w := wire.New(t, 3)
@@ -40,14 +39,14 @@ func TestClusterRecoversInTime(t *testing.T) {
 			at[i].Host = w.Addr(i + 1)
 			at[i].Netns = w.Netns(i + 1)
 		}
-		newSuite(t, limits, all, at, w).runAll(networkFaults)
+		newSuite(t, all, at, w).runAll(networkFaults)
 	})
 	t.Run("disks", func(t *testing.T) {
 		at := places(t, 3)
 		for i := range at {
 			at[i].Data = filepath.Join(smallDisk(t, 64<<20), "data")
 		}
-		newSuite(t, limits, all, at, nil).runAll(diskFaults)
+		newSuite(t, all, at, nil).runAll(diskFaults)
 	})
 	if len(all.rows) == 0 {
 		return
@@ -83,7 +82,6 @@ type fault struct {
 // suite is a cluster and the faults that it has had.
 type suite struct {
 	t       *testing.T
-	limits  long.Timed
 	cluster *broker.Cluster
 	admin   *kgo.Client
 	wire    *wire.Wire // nil on loopback
@@ -93,7 +91,7 @@ type suite struct {
 
 const partitions = 6
 
-func newSuite(t *testing.T, limits long.Timed, all *table, at []broker.Place, w *wire.Wire) *suite {
+func newSuite(t *testing.T, all *table, at []broker.Place, w *wire.Wire) *suite {
 	t.Helper()
 	if pythonWithLibrdkafka() == "" {
 		const lacking = "install confluent-kafka (python3 -m venv DIR && DIR/bin/pip install confluent-kafka) and name its Python in TROUPE_PYTHON"
@@ -102,7 +100,7 @@ func newSuite(t *testing.T, limits long.Timed, all *table, at []broker.Place, w 
 		}
 		t.Log("only franz-go produces; for librdkafka, " + lacking)
 	}
-	h := &suite{t: t, limits: limits, all: all, wire: w}
+	h := &suite{t: t, all: all, wire: w}
 	// The journal must fit on a small disk.
 	h.cluster = broker.NewCluster(t, at, "journal.file.bytes=1048576", "journal.files=2")
 	h.admin = h.cluster.NewClient(t)
@@ -170,7 +168,7 @@ func (h *suite) run(t *testing.T, f fault, topic string, atLength bool) {
 	if v != (mismatches{}) {
 		t.Errorf("%d lost, %d duplicated, %d wrong: %s", v.lost, v.doubled, v.wrong, v.first)
 	}
-	h.limits.Within(t, "the longest gap", r.gap(), f.goal+clientPause)
+	long.Within(t, "the longest gap", r.gap(), f.goal+clientPause)
 }
 
 // clientPause is what a client can add to a gap: it asks for metadata a moment too early, and

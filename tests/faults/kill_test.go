@@ -22,7 +22,6 @@ const (
 // be lost, the records of idempotent producers must be there once and in order, and every start
 // must take at most a second.
 func TestKilledBrokerStartsInTime(t *testing.T) {
-	limits := long.Alone(t)
 	b := broker.New(t, t.TempDir())
 	b.Start()
 	b.CreateTopic(t, killTopic, killPartitions, nil)
@@ -38,7 +37,7 @@ func TestKilledBrokerStartsInTime(t *testing.T) {
 	}
 	load.stop(t)
 	t.Logf("%d kills, %d records acknowledged, slowest start %v", n, load.count(), slowest)
-	limits.Within(t, "the slowest start", slowest, time.Second)
+	long.Within(t, "the slowest start", slowest, time.Second)
 	load.verify(t, b)
 }
 

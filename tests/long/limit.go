@@ -1,38 +1,27 @@
 package long
 
 import (
+	"fmt"
 	"os"
-	"strings"
 	"testing"
 	"time"
 )
 
-// Timed checks the limits of real time that the manual promises. A busy machine breaks any such
-// promise, so they count only with TROUPE_ALONE=1. CI sets that for the tests whose names end in
-// InTime, and runs them one at a time.
-type Timed struct{ isAlone bool }
+// Late is the attribute with which a test notes a limit that it has missed without failing.
+const Late = "late"
 
-// Alone begins a test with such limits. It skips the test where CI runs others beside it.
-func Alone(t testing.TB) Timed {
+// Within checks a limit of real time that the manual promises. A busy machine breaks any such
+// promise, so a miss fails the test only with TROUPE_ALONE=1. Otherwise it is noted, and CI repeats
+// the test alone if it has passed in all other respects.
+func Within(t testing.TB, what string, took, promised time.Duration) {
 	t.Helper()
-	if !strings.HasSuffix(t.Name(), "InTime") {
-		t.Fatal("the name must end in InTime, so that CI runs the test alone")
+	if took <= promised {
+		return
 	}
-	isAlone := os.Getenv("TROUPE_ALONE") != ""
-	if !isAlone && os.Getenv("TROUPE_CI") != "" {
-		t.Skip("CI runs it alone, in its step timed")
+	miss := fmt.Sprintf("%s took %v, more than %v", what, took, promised)
+	if os.Getenv("TROUPE_ALONE") != "" {
+		t.Error(miss)
+		return
 	}
-	return Timed{isAlone}
-}
-
-// Within reports something that took longer than promised.
-func (limits Timed) Within(t testing.TB, what string, took, promised time.Duration) {
-	t.Helper()
-	switch {
-	case took <= promised:
-	case limits.isAlone:
-		t.Errorf("%s took %v, more than %v", what, took, promised)
-	default:
-		t.Logf("%s took %v, more than %v: that fails with TROUPE_ALONE=1", what, took, promised)
-	}
+	t.Attr(Late, miss)
 }

@@ -15,7 +15,6 @@ import (
 
 // The cost of an acknowledgement must not depend on how many others are missing.
 func TestManyUnackedMessagesInTime(t *testing.T) {
-	limits := long.Alone(t)
 	const messages = 100_000
 	k, _ := newConsumer(server.ConsumerConfig{AckPolicy: server.AckExplicit, AckWait: time.Minute, MaxAckPending: -1}, messages)
 	k.Request(start, "x", []byte(fmt.Sprint(messages)), subscribed)
@@ -32,7 +31,7 @@ func TestManyUnackedMessagesInTime(t *testing.T) {
 		k.Due(start)
 	}
 	// It takes a fraction of a second, and many minutes if something visits all messages.
-	limits.Within(t, "acknowledging", time.Since(began), 5*time.Second)
+	long.Within(t, "acknowledging", time.Since(began), 5*time.Second)
 	if n := k.unacked.len(); n > 0 {
 		t.Errorf("%d messages are not acknowledged", n)
 	}
