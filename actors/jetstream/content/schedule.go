@@ -24,9 +24,17 @@ type schedule struct {
 // schedules are those of a stream. They may have some whose message is removed.
 type schedules struct {
 	bySubject map[string]schedule
-	byDue     *btree.BTreeG[schedule]
+	byDue     scheduleTree
 }
 
+// scheduleTree hides the B-tree, which Go would compile again in each package that uses Content.
+type scheduleTree interface {
+	Set(schedule) (schedule, bool)
+	Delete(schedule) (schedule, bool)
+	Min() (schedule, bool)
+}
+
+//go:noinline
 func newSchedules() schedules {
 	return schedules{bySubject: map[string]schedule{}, byDue: btree.NewBTreeGOptions(func(a, b schedule) bool {
 		return cmp.Or(a.due.Compare(b.due), cmp.Compare(a.sequence, b.sequence)) < 0
