@@ -1,5 +1,5 @@
 // Package long keeps "go test ./..." quick. Long tests, and all rounds of repeated ones, run only
-// with TROUPE_FULL=1, which CI sets. The most costly rounds need TROUPE_FULL=all. The package
+// with the tag integration. The most costly rounds need TROUPE_FULL=all. The package
 // imports nothing of Troupe, so any test can use it.
 package long
 
@@ -8,14 +8,24 @@ import (
 	"testing"
 )
 
-// Wanted reports whether long tests run.
-func Wanted() bool { return os.Getenv("TROUPE_FULL") != "" }
+// Wanted reports whether long tests run. TROUPE_FULL overrides the tag: 0 turns them off, and any
+// other value on.
+func Wanted() bool {
+	if full := os.Getenv("TROUPE_FULL"); full != "" {
+		return full != "0"
+	}
+	return isIntegration
+}
+
+// Tier is the attribute of a test that Skip has left to the integration tier.
+const Tier = "tier"
 
 // Skip skips a test unless long tests run.
 func Skip(t testing.TB) {
 	t.Helper()
 	if !Wanted() {
-		t.Skip("a long test: run it with TROUPE_FULL=1")
+		t.Attr(Tier, "integration")
+		t.Skip("a long test: run it with -tags integration")
 	}
 }
 
@@ -25,7 +35,7 @@ func Rounds[N int | uint64](t testing.TB, all, few N) N {
 	if Wanted() {
 		return all
 	}
-	t.Logf("%d rounds of %d: run with TROUPE_FULL=1 for all", few, all)
+	t.Logf("%d rounds of %d: run with -tags integration for all", few, all)
 	return few
 }
 

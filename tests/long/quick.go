@@ -1,0 +1,5 @@
+//go:build !integration
+
+package long
+
+const isIntegration = false
