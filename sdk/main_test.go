@@ -37,11 +37,13 @@ func withBroker(run func() int) (code int, err error) {
 	defer os.RemoveAll(dir)
 	executable = os.Getenv("TROUPE_TEST_BINARY")
 	if executable == "" {
-		executable = filepath.Join(dir, "troupe")
-		out, err := exec.Command("go", "build", "-o", executable, "../cmd/troupe").CombinedOutput()
+		which := exec.Command("go", "run", "../tests/broker/which")
+		which.Stderr = os.Stderr
+		path, err := which.Output()
 		if err != nil {
-			return 0, fmt.Errorf("go build: %w\n%s", err, out)
+			return 0, fmt.Errorf("building the broker: %w", err)
 		}
+		executable = string(path)
 	}
 	broker, address, err := startBroker(filepath.Join(dir, "data"))
 	if err != nil {
