@@ -3,7 +3,6 @@ package backups
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/polling"
+	"github.com/troupe-broker/troupe/internal/client/tagged"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
@@ -67,23 +67,18 @@ func request(ctx context.Context, to kmsg.Requestor, q kmsg.Request) (kmsg.Respo
 	return response, nil
 }
 
-// exchange sends a query as JSON in a tagged field of a request, and decodes the reply there.
-func exchange(ctx context.Context, to kmsg.Requestor, q *kmsg.DescribeClusterRequest, tag uint32, query, reply any) error {
-	body, err := json.Marshal(query)
-	if err != nil {
-		return err
-	}
-	q.UnknownTags.Set(tag, body)
-	response, err := request(ctx, to, q)
-	if err != nil {
-		return err
-	}
-	body, found := protocol.Field(&response.(*kmsg.DescribeClusterResponse).UnknownTags, tag)
-	if !found {
-		return errors.New("this broker has no backups and restores: it is not Troupe, or an older release")
-	}
-	return json.Unmarshal(body, reply)
+// timedRequestor sends with the timeout and the transient errors of request.
+type timedRequestor struct{ to kmsg.Requestor }
+
+func (t timedRequestor) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+	return request(ctx, t.to, q)
 }
+
+var (
+	errNoBackups = errors.New("this broker has no backups and restores: it is not Troupe, or an older release")
+	backupField  = tagged.Field{Tag: protocol.BackupTag, Unsupported: errNoBackups}
+	restoreField = tagged.Field{Tag: protocol.RestoreTag, Unsupported: errNoBackups}
+)
 
 // problemError returns nil for a problem without a code.
 func problemError(p message.Problem) error {
@@ -91,7 +86,7 @@ func problemError(p message.Problem) error {
 }
 
 func ask(ctx context.Context, to kmsg.Requestor, query cut.Query) (reply cut.Reply, err error) {
-	err = exchange(ctx, to, kmsg.NewPtrDescribeClusterRequest(), protocol.BackupTag, query, &reply)
+	err = backupField.Ask(ctx, timedRequestor{to}, query, &reply)
 	return reply, cmp.Or(err, problemError(reply.Problem))
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/tagged"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/backup"
@@ -202,11 +203,8 @@ func (r *restoration) warnf(format string, values ...any) {
 }
 
 func askRestore(ctx context.Context, to kmsg.Requestor, query restoring.Query, batches []byte) (reply restoring.Reply, err error) {
-	q := kmsg.NewPtrDescribeClusterRequest()
-	if len(batches) > 0 {
-		q.UnknownTags.Set(protocol.RestoreBatchesTag, batches)
-	}
-	err = exchange(ctx, to, q, protocol.RestoreTag, query, &reply)
+	attached := tagged.Attachment{Tag: protocol.RestoreBatchesTag, Bytes: batches}
+	err = restoreField.Ask(ctx, timedRequestor{to}, query, &reply, attached)
 	return reply, cmp.Or(err, problemError(reply.Problem))
 }
 

@@ -3,7 +3,6 @@ package mirror
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/tagged"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/transport/kafka/mirroring"
@@ -210,23 +210,10 @@ var errNoMirroring = errors.New("the broker is not Troupe, or an older release")
 
 // step sends a query to a node. The reply has Leader also after a refusal.
 func step(ctx context.Context, to kmsg.Requestor, query mirroring.Query) (reply mirroring.Reply, err error) {
-	body, err := json.Marshal(query)
-	if err != nil {
-		return reply, err
-	}
-	q := kmsg.NewPtrDescribeClusterRequest()
-	q.UnknownTags.Set(protocol.MirroringTag, body)
 	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
 	defer cancel()
-	r, err := q.RequestWith(ctx, to)
-	if err != nil {
-		return reply, err
-	}
-	body, found := protocol.Field(&r.UnknownTags, protocol.MirroringTag)
-	if !found {
-		return reply, errNoMirroring
-	}
-	if err := json.Unmarshal(body, &reply); err != nil {
+	field := tagged.Field{Tag: protocol.MirroringTag, Unsupported: errNoMirroring}
+	if err := field.Ask(ctx, to, query, &reply); err != nil {
 		return reply, err
 	}
 	return reply, problemError(reply.Problem)

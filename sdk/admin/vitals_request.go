@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/panics"
+	"github.com/troupe-broker/troupe/internal/client/tagged"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
@@ -135,11 +135,12 @@ func (c *Client) askOneNode(ctx context.Context, q vitals.Query, r *nodeReply) e
 	return nil
 }
 
+var vitalsField = tagged.Field{Tag: protocol.VitalsTag, Unsupported: ErrNotReported,
+	ReplyName: "the node's report", ReplyBytesMax: vitals.ReplyBytesMax}
+
 // queryRequest returns the request that carries a query.
 func queryRequest(q vitals.Query) *kmsg.DescribeClusterRequest {
-	body, _ := json.Marshal(q) // it has only texts and truth values
-	request := kmsg.NewPtrDescribeClusterRequest()
-	request.UnknownTags.Set(protocol.VitalsTag, body)
+	request, _ := vitalsField.Request(q) // it has only texts and truth values
 	return request
 }
 
@@ -166,15 +167,8 @@ func sendQuery(ctx context.Context, to *kgo.Broker, q vitals.Query, r *nodeReply
 
 // replyIn returns the reply in a response.
 func replyIn(r *kmsg.DescribeClusterResponse) (reply vitals.Reply, err error) {
-	body, found := protocol.Field(&r.UnknownTags, protocol.VitalsTag)
-	switch {
-	case !found:
-		return reply, ErrNotReported
-	case len(body) > vitals.ReplyBytesMax:
-		return reply, fmt.Errorf("the node's report has %d bytes, which is too many", len(body))
-	}
-	if err := json.Unmarshal(body, &reply); err != nil {
-		return vitals.Reply{}, fmt.Errorf("read the node's report: %w", err)
+	if err := vitalsField.Decode(r, &reply); err != nil {
+		return vitals.Reply{}, err
 	}
 	return reply, kerr.ErrorForCode(reply.Refused)
 }

@@ -5,7 +5,6 @@ package mirrors
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"slices"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/anynode"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/tagged"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -112,12 +112,7 @@ func (c *Client) ask(ctx context.Context, query protocol.MirrorQuery) (protocol.
 }
 
 func (c *Client) askOnce(ctx context.Context, query protocol.MirrorQuery) (reply protocol.MirrorReply, err error) {
-	body, err := json.Marshal(query)
-	if err != nil {
-		return reply, err
-	}
-	q, to := kmsg.NewPtrDescribeClusterRequest(), c.leader
-	q.UnknownTags.Set(protocol.MirrorTag, body)
+	to := c.leader
 	if to == nil {
 		to = anynode.Of(c.kafka)
 	} else {
@@ -125,14 +120,6 @@ func (c *Client) askOnce(ctx context.Context, query protocol.MirrorQuery) (reply
 		ctx, cancel = context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 	}
-	response, err := q.RequestWith(ctx, to)
-	if err != nil {
-		return reply, err
-	}
-	body, found := protocol.Field(&response.UnknownTags, protocol.MirrorTag)
-	if !found {
-		return reply, ErrUnsupported
-	}
-	err = json.Unmarshal(body, &reply)
+	err = tagged.Field{Tag: protocol.MirrorTag, Unsupported: ErrUnsupported}.Ask(ctx, to, query, &reply)
 	return reply, err
 }
