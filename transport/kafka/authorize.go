@@ -166,22 +166,17 @@ func (r *Request) mayWriteSomewhere() bool {
 // maySee reports whether a list for the client contains a resource. It caches nothing, because a
 // list can be long.
 func (r *Request) maySee(kind kmsg.ACLResourceType, name string) bool {
-	k := r.conn
-	return k.opts.policy == nil ||
-		k.opts.policy.Decide(r.Image, k.currentAccess(r.Image).client, access.Action{Operation: kmsg.ACLOperationDescribe, Type: kind, Name: name}).Allowed
+	return r.viewer().maySee(kind, name)
 }
 
 // visibleTopics returns which topics the client may describe, by the ACLs that are in force now;
 // nil for all.
 func (r *Request) visibleTopics() func(topic string) bool {
-	policy := r.conn.opts.policy
-	if policy == nil {
+	v := r.viewer()
+	if v.policy == nil {
 		return nil
 	}
-	img, client := r.Image, r.conn.currentAccess(r.Image).client
-	return func(topic string) bool {
-		return policy.Decide(img, client, access.Action{Operation: kmsg.ACLOperationDescribe, Type: kmsg.ACLResourceTypeTopic, Name: topic}).Allowed
-	}
+	return func(topic string) bool { return v.maySee(kmsg.ACLResourceTypeTopic, topic) }
 }
 
 // findTopic finds a topic on which the client has a right. An error does not reveal whether a topic

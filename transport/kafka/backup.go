@@ -12,7 +12,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
-	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
 )
@@ -23,56 +22,15 @@ const backupStepTimeout = 5 * time.Second
 // backupQuery is a DescribeCluster that has a cut.Query.
 type backupQuery struct {
 	*Request
-	resp *kmsg.DescribeClusterResponse
+	envelope *envelope
 }
 
-// serveBackup completes a DescribeCluster if it has a cut.Query, and reports whether it has.
-func (r *Request) serveBackup(c stage.Context, request *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) bool {
-	body, asked := protocol.Field(&request.UnknownTags, protocol.BackupTag)
-	if !asked {
-		return false
-	}
-	q := backupQuery{r, resp}
-	var query cut.Query
-	switch p := q.admit(c); {
-	case p.Code != message.OK:
-		q.reply(c, cut.Reply{Problem: p})
-	case len(body) > cut.QueryBytesMax || json.Unmarshal(body, &query) != nil:
-		q.refuse(c, message.InvalidRequest, "The query is too long, or no JSON.")
-	case query.Metadata:
-		q.metadata(c)
-	case query.Bounds != 0:
-		q.bounds(c, query.Bounds, query.Cut)
-	case query.Hold != nil:
-		q.hold(c, query.Hold)
-	case query.Pause != nil:
-		q.pause(c, query.Pause)
-	case query.Resume != 0:
-		q.resume(c, query.Resume)
-	default:
-		q.refuse(c, message.InvalidRequest, "The query asks for nothing that this release knows.")
-	}
-	return true
-}
-
-// admit asks for the right that lets a client change passwords and access rules.
-func (q backupQuery) admit(c stage.Context) message.Problem {
-	if q.conn.rulesInDoubt(q.Image, c.Now()) { // DescribeCluster does not wait for the lease
-		return message.Problem{Code: message.BrokerNotAvailable, Message: "The node's access rules may be out of date."}
-	}
-	if p := q.checkAltersPasswords(c); p.Code != message.OK {
-		return p
-	}
-	return q.Image.Require(message.Level3, "A backup")
+func refuseBackup(c stage.Context, q ownRequest, p message.Problem) {
+	backupQuery(q).reply(c, cut.Reply{Problem: p})
 }
 
 func (q backupQuery) reply(c stage.Context, reply cut.Reply) {
-	q.respondWith(c, encodeBackupReply(reply))
-}
-
-func (q backupQuery) respondWith(c stage.Context, encoded []byte) {
-	q.resp.UnknownTags.Set(protocol.BackupTag, encoded)
-	q.Respond(c, q.resp)
+	q.envelope.respond(c, q.Request, encodeBackupReply(reply))
 }
 
 func (q backupQuery) refuse(c stage.Context, code message.Code, text string) {
@@ -87,7 +45,7 @@ func encodeBackupReply(reply cut.Reply) []byte {
 	return encoded
 }
 
-func (q backupQuery) metadata(c stage.Context) {
+func (q backupQuery) metadata(c stage.Context, _ *cut.Query) {
 	q.Ask(c, message.ControllerAt(q.Node()), &message.ReadBarrier{}, backupStepTimeout, func(c stage.Context, answer any) {
 		if _, reached := answer.(*message.ReadBarrierReached); !reached {
 			q.refuse(c, message.RequestTimedOut, "The metadata quorum does not answer.")
@@ -104,11 +62,12 @@ func (q backupQuery) metadata(c stage.Context) {
 		}
 		layers := q.Layers()
 		q.Offload(c, time.Millisecond, func() any { return encodeBackupReply(cut.Reply{Metadata: cut.MetadataOf(img, layers)}) },
-			func(c stage.Context, encoded any) { q.respondWith(c, encoded.([]byte)) })
+			func(c stage.Context, encoded any) { q.envelope.respond(c, q.Request, encoded.([]byte)) })
 	})
 }
 
-func (q backupQuery) bounds(c stage.Context, wanted cut.Stage, token uint64) {
+func (q backupQuery) bounds(c stage.Context, query *cut.Query) {
+	wanted, token := query.Bounds, query.Cut
 	var reply cut.Reply
 	g := newFanIn(func(c stage.Context) { q.reply(c, reply) })
 	for t := range q.Image.Topics() {
@@ -160,7 +119,8 @@ func heldView(answer any) logview.View {
 	return nil
 }
 
-func (q backupQuery) hold(c stage.Context, h *cut.Hold) {
+func (q backupQuery) hold(c stage.Context, query *cut.Query) {
+	h := query.Hold
 	g := newFanIn(func(c stage.Context) { q.reply(c, cut.Reply{}) })
 	for _, name := range slices.Sorted(maps.Keys(h.Partitions)) {
 		t := q.Image.Topic(name)
@@ -192,13 +152,13 @@ func (f *fetch) readHeld(c stage.Context) {
 	f.readQueued(c)
 }
 
-func (q backupQuery) pause(c stage.Context, p *cut.Pause) {
-	askTxnCoordinators(c, q, &message.PauseCommits{Token: p.Token, For: p.For},
+func (q backupQuery) pause(c stage.Context, query *cut.Query) {
+	askTxnCoordinators(c, q, &message.PauseCommits{Token: query.Pause.Token, For: query.Pause.For},
 		func(m *message.CommitsPaused) (int32, bool) { return m.LeaderEpoch, m.Drained })
 }
 
-func (q backupQuery) resume(c stage.Context, token uint64) {
-	askTxnCoordinators(c, q, &message.ResumeCommits{Token: token},
+func (q backupQuery) resume(c stage.Context, query *cut.Query) {
+	askTxnCoordinators(c, q, &message.ResumeCommits{Token: query.Resume},
 		func(m *message.CommitsResumed) (int32, bool) { return m.LeaderEpoch, m.Unbroken })
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // describeCluster lists the brokers (KIP-700). v1 asks for brokers (1) or controllers (2), v2
-// includes fenced brokers.
+// includes fenced brokers. It also carries Troupe's own requests: see ownTags.
 var describeCluster = api{key: 60, min: 0, max: 2, schema: "1 1@1+ 1@2+", handle: decoded(onDescribeCluster)}
 
 func onDescribeCluster(c stage.Context, r *Request, q *kmsg.DescribeClusterRequest) {
@@ -37,10 +37,7 @@ func onDescribeCluster(c stage.Context, r *Request, q *kmsg.DescribeClusterReque
 	if _, asked := protocol.Field(&q.UnknownTags, protocol.LevelsTag); asked && r.mayCluster(kmsg.ACLOperationDescribe) {
 		resp.UnknownTags.Set(protocol.LevelsTag, r.Image.Levels().Encode())
 	}
-	if r.serveRestore(c, q, resp) || r.serveBackup(c, q, resp) || r.serveMirror(c, q, resp) || r.serveMirrorStep(c, q, resp) {
-		return
-	}
-	r.respondWithVitals(c, q, resp)
+	serveOwn(c, r, &q.UnknownTags, resp)
 }
 
 // mismatchedEndpointType is MISMATCHED_ENDPOINT_TYPE (KIP-919).

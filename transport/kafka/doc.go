@@ -23,6 +23,9 @@
 //		})
 //	}
 //
+// Troupe's own requests (vitals, backups, restores, mirrors) travel in tagged fields of
+// DescribeCluster. Each operation has a row in own_table.go, which names its checks and handler.
+//
 // Every request is completed exactly once, by Respond, RespondNothing or Refuse.
 //
 // The package has no state that outlives a connection. It knows partitions only by their addresses

@@ -42,7 +42,10 @@ func (k *connection) checkLease(r *Request, key int16, img *image.Image, now tim
 		}
 		k.doubtedLogin = nil
 	}
-	if needsNoLease(key) || !k.rulesInDoubt(img, now) || k.login != nil && !k.login.Authenticated() {
+	if needsNoLease(key) || checksLeaseItself(key) || !k.rulesInDoubt(img, now) {
+		return false, nil
+	}
+	if k.login != nil && !k.login.Authenticated() {
 		return false, nil
 	}
 	if r.leaseDeadline.IsZero() {
@@ -54,13 +57,17 @@ func (k *connection) checkLease(r *Request, key int16, img *image.Image, now tim
 	return false, access.ErrNoLease
 }
 
+// checksLeaseItself reports whether an API needs the lease for some of its requests. The rows of
+// ownTags name those of DescribeCluster, which are refused at once instead of waiting.
+func checksLeaseItself(key int16) bool { return kmsg.Key(key) == kmsg.DescribeCluster }
+
 // needsNoLease reports whether an API changes nothing and shows only what this node has, or the
 // state of the quorum. Metadata and Fetch leave out what would do more.
 func needsNoLease(key int16) bool {
 	switch kmsg.Key(key) {
 	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate,
 		kmsg.Metadata, kmsg.Fetch, kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch,
-		kmsg.DescribeCluster, kmsg.DescribeQuorum, kmsg.DescribeConfigs, kmsg.DescribeLogDirs, kmsg.ListPartitionReassignments,
+		kmsg.DescribeQuorum, kmsg.DescribeConfigs, kmsg.DescribeLogDirs, kmsg.ListPartitionReassignments,
 		kmsg.DescribeACLs, kmsg.DescribeUserSCRAMCredentials, kmsg.DescribeClientQuotas,
 		kmsg.GetTelemetrySubscriptions, kmsg.PushTelemetry:
 		return true

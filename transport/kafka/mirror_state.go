@@ -4,56 +4,18 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/transport/kafka/mirroring"
 )
 
-// withVisibleState returns a cut with the states and settings that the client may read, and does
-// not have from the cut of a time. visible is the result of visibleCut for whole.
-func (r *Request) withVisibleState(visible, whole *mirroring.Cut, known time.Time) *mirroring.Cut {
-	may := func(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
-		return r.conn.opts.policy == nil || r.conn.decide(r.Image, access.Action{Operation: op, Type: kind, Name: name}).Allowed
-	}
-	cut := &mirroring.Cut{Time: visible.Time, Groups: visible.Groups, Topics: slices.Clone(visible.Topics)}
-	for i := range cut.Topics {
-		t := &cut.Topics[i]
-		if !slices.ContainsFunc(t.Partitions, func(p mirroring.CutPartition) bool { return len(p.States) > 0 }) {
-			continue
-		}
-		reads := may(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, t.Name)
-		t.Partitions = slices.Clone(t.Partitions)
-		for index, p := range t.Partitions {
-			var states []mirroring.State
-			for _, s := range p.States {
-				if reads && (s.Group == "" || r.maySee(kmsg.ACLResourceTypeGroup, s.Group)) {
-					states = append(states, s.After(known))
-				}
-			}
-			t.Partitions[index].States = states
-		}
-	}
-	for _, g := range whole.GroupSettings {
-		if !may(kmsg.ACLOperationDescribeConfigs, kmsg.ACLResourceTypeGroup, g.Group) {
-			g.Values = nil
-		}
-		if r.maySee(kmsg.ACLResourceTypeGroup, g.Group) {
-			cut.GroupSettings = append(cut.GroupSettings, g)
-		}
-	}
-	return cut
-}
-
 type stateContinuation func(stage.Context, mirroring.StateResult)
 
 // takeStateSteps has the coordinators take all steps at once.
-func (q mirrorStep) takeStateSteps(c stage.Context, steps []mirroring.StateStep) {
+func (q mirrorStep) takeStateSteps(c stage.Context, query *mirroring.Query) {
+	steps := query.States
 	if len(steps) > mirroring.StateStepsMax {
 		q.reply(c, mirroring.Reply{Problem: message.Problem{Code: message.InvalidRequest,
 			Message: fmt.Sprintf("The query has more than %d steps.", mirroring.StateStepsMax)}})

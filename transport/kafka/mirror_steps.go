@@ -1,16 +1,11 @@
 package kafka
 
 import (
-	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
-	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/transport/kafka/mirroring"
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
@@ -22,68 +17,50 @@ const mirrorStepTimeout = 5 * time.Second
 // mirrorStep is a DescribeCluster that has a mirroring.Query.
 type mirrorStep struct {
 	*Request
-	resp *kmsg.DescribeClusterResponse
+	envelope *envelope
 }
 
-// serveMirrorStep completes a DescribeCluster if it has a mirroring.Query, and reports whether it
-// has.
-func (r *Request) serveMirrorStep(c stage.Context, request *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) bool {
-	body, asked := protocol.Field(&request.UnknownTags, protocol.MirroringTag)
-	if !asked {
-		return false
+func refuseMirrorStep(c stage.Context, q ownRequest, p message.Problem) {
+	reply := mirroring.Reply{Problem: p}
+	if p.Code == message.NotController { // it answers a query for a cut, which gets the time
+		reply.Now = c.Now()
 	}
-	q := mirrorStep{r, resp}
-	var query mirroring.Query
-	p := r.admitToMirrors(c, kmsg.ACLOperationDescribe, false)
-	if p.Code == message.OK && (len(body) > mirroring.QueryBytesMax || json.Unmarshal(body, &query) != nil) {
-		p = message.Problem{Code: message.InvalidRequest, Message: fmt.Sprintf("The query is no JSON of at most %d bytes.", mirroring.QueryBytesMax)}
-	}
-	if p.Code == message.OK && query.Cut == nil {
-		p = refusal(r.checkCluster(c, kmsg.ACLOperationAlter))
-	}
-	switch {
-	case p.Code != message.OK:
-		q.reply(c, mirroring.Reply{Problem: p})
-	case query.Cut != nil:
-		q.cut(c, query.Cut)
-	case query.Set != nil:
-		q.decide(c, query.Set, 1)
-	case query.Topics != nil:
-		q.decide(c, query.Topics, len(query.Topics.Topics))
-	case query.CommitCut != nil:
-		q.decide(c, query.CommitCut, 1)
-	case query.Progress != nil:
-		q.reply(c, mirroring.Reply{Progress: q.conn.opts.Mirrors.Progress(*query.Progress)})
-	case query.States != nil:
-		q.takeStateSteps(c, query.States)
-	case query.Appends != nil:
-		q.appendAll(c, query.Appends, q.conn.opts.Mirrors.TakeBatches(query.Ticket))
-	default:
-		q.reply(c, mirroring.Reply{Problem: message.Problem{Code: message.InvalidRequest, Message: "The query asks for nothing that this release knows."}})
-	}
-	return true
+	mirrorStep(q).reply(c, reply)
 }
 
 func (q mirrorStep) reply(c stage.Context, reply mirroring.Reply) {
 	reply.Leader = q.Image.Leader
-	q.respondWithJSON(c, q.resp, protocol.MirroringTag, reply)
+	q.envelope.respondLarge(c, q.Request, reply)
 }
 
 // cut is served by one node, so that commits are paused for one series of cuts only.
-func (q mirrorStep) cut(c stage.Context, query *mirroring.CutQuery) {
-	reply := mirroring.Reply{Now: c.Now(), Problem: q.admitToMirrors(c, kmsg.ACLOperationDescribe, true)}
-	if reply.Problem.Code != message.OK {
-		q.reply(c, reply)
-		return
-	}
+func (q mirrorStep) cut(c stage.Context, query *mirroring.Query) {
+	reply := mirroring.Reply{Now: c.Now()}
 	cut, err := q.conn.opts.Mirrors.Cut()
-	if cut != nil && !cut.Time.Equal(query.Known) {
-		reply.Cut = q.withVisibleState(q.visibleCut(cut), cut, query.Known)
+	if cut != nil && !cut.Time.Equal(query.Cut.Known) {
+		v := q.viewer()
+		reply.Cut = v.withVisibleState(v.visibleCut(cut), cut, query.Cut.Known)
 	}
 	if err != nil {
 		reply.CutError = "a partition or a coordinator has no leader, or the cluster is too busy: see `troupe doctor` there"
 	}
 	q.reply(c, reply)
+}
+
+func (q mirrorStep) progress(c stage.Context, query *mirroring.Query) {
+	q.reply(c, mirroring.Reply{Progress: q.conn.opts.Mirrors.Progress(*query.Progress)})
+}
+
+func (q mirrorStep) setMirror(c stage.Context, query *mirroring.Query) {
+	q.decide(c, query.Set, 1)
+}
+
+func (q mirrorStep) alterTopics(c stage.Context, query *mirroring.Query) {
+	q.decide(c, query.Topics, len(query.Topics.Topics))
+}
+
+func (q mirrorStep) commitCut(c stage.Context, query *mirroring.Query) {
+	q.decide(c, query.CommitCut, 1)
 }
 
 func (q mirrorStep) decide(c stage.Context, ask any, count int) {
@@ -101,7 +78,8 @@ type checkedAppend struct {
 }
 
 // appendAll checks the batches off the actor, and then has each partition append its own.
-func (q mirrorStep) appendAll(c stage.Context, appends []mirroring.Append, batches [][]byte) {
+func (q mirrorStep) appendAll(c stage.Context, query *mirroring.Query) {
+	appends, batches := query.Appends, q.conn.opts.Mirrors.TakeBatches(query.Ticket)
 	all, size := make([]checkedAppend, len(appends)), 0
 	for i, a := range appends {
 		all[i].Append = a

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -27,64 +25,16 @@ const notYetRestored = message.ReplicaNotAvailable
 // restoreQuery is a DescribeCluster that has a restoring.Query.
 type restoreQuery struct {
 	*Request
-	resp *kmsg.DescribeClusterResponse
+	envelope *envelope
 }
 
-// serveRestore completes a DescribeCluster if it has a restoring.Query, and reports whether it has.
-func (r *Request) serveRestore(c stage.Context, request *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) bool {
-	body, asked := protocol.Field(&request.UnknownTags, protocol.RestoreTag)
-	if !asked {
-		return false
-	}
-	q := restoreQuery{r, resp}
-	if p := q.admit(c); p.Code != message.OK {
-		q.reply(c, restoring.Reply{Problem: p})
-		return true
-	}
-	var query restoring.Query
-	switch {
-	case len(body) > restoring.QueryBytesMax || json.Unmarshal(body, &query) != nil:
-		q.refuse(c, message.InvalidRequest, "The query is no JSON of at most %d bytes.", restoring.QueryBytesMax)
-	case query.Status != nil:
-		q.status(c, query.Status)
-	case query.Rights != nil:
-		q.checkRights(c, query.Rights)
-	case query.TakeOver:
-		q.takeOver(c)
-	case query.Begin != nil:
-		q.begin(c, query.Begin)
-	case query.Append != nil:
-		batches, _ := protocol.Field(&request.UnknownTags, protocol.RestoreBatchesTag)
-		q.append(c, query.Append, batches)
-	case query.State != nil:
-		q.saveState(c, query.State)
-	case query.Share != nil:
-		q.saveShare(c, query.Share)
-	case query.Users != nil:
-		q.addUsers(c, query.Users)
-	case query.Finish != nil:
-		q.finish(c, query.Finish)
-	default:
-		q.refuse(c, message.InvalidRequest, "The query asks for nothing that this release knows.")
-	}
-	return true
-}
-
-// admit asks for the right that lets a client change the access rules, and so have any other.
-func (q restoreQuery) admit(c stage.Context) message.Problem {
-	if q.conn.rulesInDoubt(q.Image, c.Now()) { // DescribeCluster does not wait for the lease
-		return message.Problem{Code: message.BrokerNotAvailable, Message: "The node's access rules may be out of date."}
-	}
-	if p := q.checkAltersPasswords(c); p.Code != message.OK {
-		return p
-	}
-	return q.Image.Require(message.Level3, "A restore")
+func refuseRestore(c stage.Context, q ownRequest, p message.Problem) {
+	restoreQuery(q).reply(c, restoring.Reply{Problem: p})
 }
 
 func (q restoreQuery) reply(c stage.Context, reply restoring.Reply) {
 	encoded, _ := json.Marshal(reply) // it has only texts, numbers and truth values
-	q.resp.UnknownTags.Set(protocol.RestoreTag, encoded)
-	q.Respond(c, q.resp)
+	q.envelope.respond(c, q.Request, encoded)
 }
 
 func (q restoreQuery) refuse(c stage.Context, code message.Code, format string, values ...any) {
@@ -106,7 +56,8 @@ func (q restoreQuery) findRestoring(c stage.Context, name, source string, partit
 	return nil
 }
 
-func (q restoreQuery) append(c stage.Context, a *restoring.Append, batches []byte) {
+func (q restoreQuery) append(c stage.Context, query *restoring.Query) {
+	a := query.Append
 	t := q.findRestoring(c, a.Topic, a.Source, a.Partition)
 	if t == nil {
 		return
@@ -115,6 +66,7 @@ func (q restoreQuery) append(c stage.Context, a *restoring.Append, batches []byt
 		q.refuse(c, message.NotLeaderOrFollower, "This node does not lead the partition.")
 		return
 	}
+	batches, _ := protocol.Field(q.envelope.fields, protocol.RestoreBatchesTag)
 	ask := &message.RestoreBatches{From: a.From, Batches: bytes.Clone(batches), Last: a.Last}
 	if err := restoring.Adopt(ask.Batches); err != nil {
 		q.refuse(c, message.InvalidRecord, "%s", err)
@@ -130,7 +82,8 @@ func (q restoreQuery) append(c stage.Context, a *restoring.Append, batches []byt
 }
 
 // saveState stores values as the stream's leader would. There is none during a restore.
-func (q restoreQuery) saveState(c stage.Context, s *restoring.State) {
+func (q restoreQuery) saveState(c stage.Context, query *restoring.Query) {
+	s := query.State
 	t := q.findRestoring(c, s.Topic, s.Source, s.Partition)
 	if t == nil {
 		return
@@ -147,11 +100,8 @@ func (q restoreQuery) saveState(c stage.Context, s *restoring.State) {
 }
 
 // saveShare registers a topic with a share group and stores values, as the topic's leader would.
-func (q restoreQuery) saveShare(c stage.Context, s *restoring.Share) {
-	if p := q.Image.Require(message.Level4, "A share group"); p.Code != message.OK {
-		q.reply(c, restoring.Reply{Problem: p})
-		return
-	}
+func (q restoreQuery) saveShare(c stage.Context, query *restoring.Query) {
+	s := query.Share
 	t := q.findRestoring(c, s.Topic, s.Source, s.Partition)
 	if t == nil {
 		return

@@ -13,7 +13,8 @@ import (
 )
 
 // checkRights answers which rights the client will lack once a restore has added its rules.
-func (q restoreQuery) checkRights(c stage.Context, asked *restoring.Rights) {
+func (q restoreQuery) checkRights(c stage.Context, query *restoring.Query) {
+	asked := query.Rights
 	problems := make([]message.Problem, len(asked.Needs))
 	policy := q.conn.opts.policy
 	if policy == nil {

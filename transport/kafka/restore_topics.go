@@ -66,16 +66,17 @@ func (q restoreQuery) useStore(c stage.Context, work func(BackupTiers) (StoredBa
 	})
 }
 
-func (q restoreQuery) takeOver(c stage.Context) {
-	code := int16(message.RequestTimedOut) // a write that fails may still take effect
-	q.auditChange(kmsg.ACLOperationAlter, kmsg.ACLResourceTypeCluster, message.ClusterResource, "take over the object store", &code)
+func takeOverText(any) string { return "take over the object store" }
+
+func (q restoreQuery) takeOver(c stage.Context, _ *restoring.Query) {
 	q.useStore(c, func(s BackupTiers) (StoredBackup, error) { return StoredBackup{}, s.TakeOver() }, func(c stage.Context, _ StoredBackup) {
-		code = int16(message.OK)
+		q.envelope.outcome = int16(message.OK)
 		q.reply(c, restoring.Reply{})
 	})
 }
 
-func (q restoreQuery) status(c stage.Context, s *restoring.Status) {
+func (q restoreQuery) status(c stage.Context, query *restoring.Query) {
+	s := query.Status
 	q.useStore(c, func(store BackupTiers) (StoredBackup, error) { return store.Read(s.Backup) }, func(c stage.Context, found StoredBackup) {
 		cluster := &restoring.Cluster{HasStore: q.Layers().Text(setting.RemoteURL) != "", TakeOverFrom: found.TakeOverFrom,
 			HasBackup: found.Tiers != nil && (found.Held || found.TakeOverFrom != ""),
@@ -100,7 +101,8 @@ func (q restoreQuery) status(c stage.Context, s *restoring.Status) {
 	})
 }
 
-func (q restoreQuery) begin(c stage.Context, all *restoring.Topics) {
+func (q restoreQuery) begin(c stage.Context, query *restoring.Query) {
+	all := query.Begin
 	for _, t := range all.Topics {
 		if code := q.checkRestores(c, t); code != message.OK {
 			q.refuse(c, code, "Restoring %q needs the right to create it, and to read the topic whose objects it takes over.", t.Name)
@@ -126,7 +128,8 @@ func (q restoreQuery) checkRestores(c stage.Context, t restoring.Topic) message.
 
 // finish reads the backup again. The collector reads the backups first and the tiers then. So it
 // has deleted no object of a tier that was committed before its backup was last seen.
-func (q restoreQuery) finish(c stage.Context, all *restoring.Topics) {
+func (q restoreQuery) finish(c stage.Context, query *restoring.Query) {
+	all := query.Finish
 	q.withRestoredTopics(c, all, func(c stage.Context, topics []message.RestoredTopic) {
 		q.decideTopics(c, &message.FinishRestore{Topics: topics}, len(topics))
 	})

@@ -17,7 +17,8 @@ import (
 var scramKeyBytes = map[message.SCRAMMechanism]int{message.SCRAMSHA256: sha256.Size, message.SCRAMSHA512: sha512.Size}
 
 // addUsers stores keys as a backup has them. Kafka's request cannot: it takes a salted password.
-func (q restoreQuery) addUsers(c stage.Context, users []restoring.User) {
+func (q restoreQuery) addUsers(c stage.Context, query *restoring.Query) {
+	users := query.Users
 	all := make([]message.Problem, len(users))
 	for i, u := range users {
 		all[i] = q.checkUser(c, u)

@@ -1,0 +1,196 @@
+package kafka
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/sdk/vitals"
+	"github.com/troupe-broker/troupe/transport/kafka/auth"
+)
+
+// ownCase is an operation as it is released. It takes no value from the table.
+type ownCase struct {
+	tag         uint32
+	name, query string
+	// needs has words of ownRights, "lease" and "leader".
+	needs string
+	level message.Level
+}
+
+var ownCases = []ownCase{
+	{10100, "Report", `{"report":true}`, "describe", 1},
+	{10100, "Node", `{"node":true}`, "describe", 1},
+	{10100, "Sizes", `{"sizes":true}`, "describe", 1},
+	{10100, "Tiers", `{"tiers":true}`, "describe", 1},
+	{10100, "Topic", `{"topic":"t"}`, "topic", 1},
+	{10100, "ClientsOf", `{"clients_of":"t"}`, "describe topic", 1},
+	{10100, "Group", `{"group":"g"}`, "group", 1},
+	{10100, "Trends", `{"trends":true}`, "", 1},
+	{10100, "WaitsOf", `{"waits_of":["g"]}`, "", 1},
+	{10100, "Partitions", `{"partitions":true}`, "", 1},
+	{10100, "", `{"later":1}`, "", 1},
+
+	{10200, "Metadata", `{"metadata":true}`, "alter lease", 3},
+	{10200, "Bounds", `{"bounds":1,"cut":7}`, "alter lease", 3},
+	{10200, "Hold", `{"hold":{"token":7,"partitions":{"t":[0]}}}`, "alter lease", 3},
+	{10200, "Pause", `{"pause":{"token":7}}`, "alter lease", 3},
+	{10200, "Resume", `{"resume":7}`, "alter lease", 3},
+	{10200, "", `{"later":1}`, "alter lease", 3},
+
+	{10300, "Status", `{"status":{}}`, "alter lease", 3},
+	{10300, "Rights", `{"rights":{}}`, "alter lease", 3},
+	{10300, "TakeOver", `{"take_over":true}`, "alter lease", 3},
+	{10300, "Begin", `{"begin":{}}`, "alter lease", 3},
+	{10300, "Append", `{"append":{}}`, "alter lease", 3},
+	{10300, "State", `{"state":{}}`, "alter lease", 3},
+	{10300, "Share", `{"share":{}}`, "alter lease", 4},
+	{10300, "Users", `{"users":[]}`, "alter lease", 3},
+	{10300, "Finish", `{"finish":{}}`, "alter lease", 3},
+	{10300, "", `{"later":1}`, "alter lease", 3},
+
+	{10400, "Job", `{"job":{"op":"promote","mirror":"m","topics":["t"]}}`, "alter lease leader", 4},
+	{10400, "Status", `{"status":{}}`, "describe lease leader", 4},
+	{10400, "", `{"later":1}`, "", 1},
+
+	{10401, "Cut", `{"cut":{}}`, "describe lease leader", 4},
+	{10401, "Set", `{"set":{}}`, "describe alter lease", 4},
+	{10401, "Topics", `{"topics":{}}`, "describe alter lease", 4},
+	{10401, "CommitCut", `{"commit_cut":{}}`, "describe alter lease", 4},
+	{10401, "Progress", `{"progress":{}}`, "describe alter lease", 4},
+	{10401, "States", `{"states":[{}]}`, "describe alter lease", 4},
+	{10401, "Appends", `{"appends":[{}]}`, "describe alter lease", 4},
+	{10401, "", `{"later":1}`, "describe alter lease", 4},
+}
+
+var ownRights = map[string]struct {
+	op   kmsg.ACLOperation
+	kind kmsg.ACLResourceType
+	name string
+}{
+	"describe": {kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeCluster, message.ClusterResource},
+	"alter":    {kmsg.ACLOperationAlter, kmsg.ACLResourceTypeCluster, message.ClusterResource},
+	"topic":    {kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "t"},
+	"group":    {kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, "g"},
+}
+
+// lacking returns a connection that meets all needs but some: those of an ownCase, and "login".
+// Other actors never answer it in time.
+func lacking(t *testing.T, level message.Level, lacks string) *harness {
+	records := []message.MetadataRecord{&message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)},
+		&message.BrokerRecord{Node: me, Epoch: 2,
+			Endpoints: []message.Endpoint{message.Release{Level: level}.Endpoint()}}}
+	for word, right := range ownRights {
+		r := rule(right.op, right.name)
+		r.ResourceType = right.kind
+		if strings.Contains(lacks, word) {
+			r.Permission = kmsg.ACLPermissionTypeDeny
+		}
+		records = append(records, r)
+	}
+	img := cluster(map[string]int{"t": 1, txnTopic: 1}, records...).WithLeader(me)
+	if strings.Contains(lacks, "leader") {
+		img = img.WithLeader(2)
+	}
+	isRevoked := strings.Contains(lacks, "login")
+	h := newHarness(t, img, guarded, func(o *Options) {
+		o.Mirrors = &fakeMirrors{cut: wholeCut()}
+		o.Vitals = &Vitals{Answer: func(vitals.Query, Visible) vitals.Reply { return vitals.Reply{Clock: noon} }}
+		if isRevoked {
+			o.SASL = &auth.Settings{Mechanisms: []auth.Mechanism{auth.SCRAM(message.SCRAMSHA256, "ann", "first")}}
+		}
+	})
+	if isRevoked {
+		logInAndLosePassword(h)
+	}
+	if strings.Contains(lacks, "lease") {
+		h.views[message.BrokerAt(me)] = woken(h.image())
+	}
+	h.views[address("t", 0)] = newLog(1)
+	h.reply = answering(&stage.TimedOut{})
+	audited(h)
+	return h
+}
+
+func logInAndLosePassword(h *harness) {
+	handshake(h, "SCRAM-SHA-256", 1)
+	session, token, err := scram.Auth{User: "ann", Pass: "first"}.AsSha256Mechanism().Authenticate(h.t.Context(), "")
+	for done := false; !done && err == nil; {
+		done, token, err = session.Challenge(authenticate(h, string(token)).SASLAuthBytes)
+	}
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	next := message.SCRAMCredential{User: "ann", Mechanism: message.SCRAMSHA256}
+	h.views[message.BrokerAt(me)] = with(h.image(), &message.SCRAMRecord{SCRAMCredential: next})
+}
+
+// ownCode sends a query, and returns the code with which its reply refuses it.
+func (h *harness) ownCode(tag uint32, query string) message.Code {
+	h.t.Helper()
+	q := kmsg.NewPtrDescribeClusterRequest()
+	q.UnknownTags.Set(tag, []byte(query))
+	body, _ := protocol.Field(&call(h, q, kmsg.NewPtrDescribeClusterResponse(), 1).UnknownTags, tag)
+	var reply struct {
+		Problem       message.Problem
+		Code, Refused message.Code
+	}
+	if err := json.Unmarshal(body, &reply); err != nil {
+		h.t.Fatal(err)
+	}
+	return cmp.Or(reply.Problem.Code, reply.Code, reply.Refused)
+}
+
+func TestEachPartOfAVitalsQueryNeedsItsRight(t *testing.T) {
+	for lacks, want := range map[string]struct {
+		code    message.Code
+		denials int
+	}{
+		"alter":          {message.OK, 0},
+		"describe topic": {message.ClusterAuthorizationFailed, 0},
+		"topic group":    {message.TopicAuthorizationFailed, 2},
+		"group":          {message.GroupAuthorizationFailed, 1},
+	} {
+		h := lacking(t, message.NewestLevel, lacks)
+		got := h.ownCode(10100, `{"trends":true,"report":true,"topic":"t","group":"g"}`)
+		if got != want.code || strings.Count(h.logged.String(), "access denied") != want.denials {
+			t.Errorf("without %s the code is %d, want %+v; the log is\n%s", lacks, got, want, &h.logged)
+		}
+	}
+}
+
+func TestLargeQueriesAreDecodedOnlyWithARight(t *testing.T) {
+	for _, tag := range []uint32{10200, 10300, 10401} {
+		got := lacking(t, message.NewestLevel, "describe alter").ownCode(tag, "{")
+		if got != message.ClusterAuthorizationFailed {
+			t.Errorf("the tag %d gets the code %d", tag, got)
+		}
+	}
+}
+
+// failingStore fails to be taken over, unless err is nil.
+type failingStore struct{ err error }
+
+func (failingStore) Read(string) (StoredBackup, error) { return StoredBackup{}, nil }
+func (s failingStore) TakeOver() error                 { return s.err }
+func (failingStore) IsPermanent(error) bool            { return false }
+
+func TestAFailedTakeOverIsLoggedAsUnconfirmed(t *testing.T) {
+	for _, err := range []error{nil, errors.New("no answer")} {
+		h := lacking(t, message.NewestLevel, "")
+		h.actor.(*connection).opts.BackupTiers = failingStore{err}
+		h.ownCode(10300, `{"take_over":true}`)
+		expectLogged(t, h, "take over the object store")
+		if strings.Contains(h.logged.String(), "result=unknown") != (err != nil) {
+			t.Errorf("after the error %v the log is\n%s", err, &h.logged)
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package kafka
+
+import (
+	"reflect"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/sdk/vitals"
+	"github.com/troupe-broker/troupe/transport/kafka/cut"
+	"github.com/troupe-broker/troupe/transport/kafka/mirroring"
+	"github.com/troupe-broker/troupe/transport/kafka/restoring"
+)
+
+// The needs of the rows below. Backups and restores ask for the right that lets a client change
+// passwords and access rules, and so have any other.
+var (
+	toBackUp        = needs{right: kmsg.ACLOperationAlter, level: message.Level3, feature: "A backup"}
+	toRestore       = needs{right: kmsg.ACLOperationAlter, level: message.Level3, feature: "A restore"}
+	toRestoreShares = needs{right: kmsg.ACLOperationAlter, level: message.Level4, feature: "A share group"}
+	toSeeMirrors    = needs{right: kmsg.ACLOperationDescribe, level: message.Level4, feature: "A mirror", mirrors: true}
+	toAlterMirrors  = needs{right: kmsg.ACLOperationAlter, level: message.Level4, feature: "A mirror", mirrors: true}
+	toSeeNode       = needs{right: kmsg.ACLOperationDescribe, level: message.Level1, quiet: true, withoutLease: true}
+	noNeeds         = needs{right: noRight, level: message.Level1, withoutLease: true}
+)
+
+// ownTags is the table of Troupe's own requests. Its order is part of the protocol: of several tags
+// in a request, or operations in a query, the first one here is served.
+var ownTags = []ownTag{
+	{
+		tag: protocol.RestoreTag, query: reflect.TypeFor[restoring.Query](), bytesMax: restoring.QueryBytesMax,
+		toDecode: toRestore, refuse: refuseRestore,
+		operations: []ownOperation{
+			{name: "Status", needs: toRestore, handle: typed(restoreQuery.status)},
+			{name: "Rights", needs: toRestore, handle: typed(restoreQuery.checkRights)},
+			{name: "TakeOver", needs: toRestore, audit: takeOverText, handle: typed(restoreQuery.takeOver)},
+			{name: "Begin", needs: toRestore, handle: typed(restoreQuery.begin)},
+			{name: "Append", needs: toRestore, handle: typed(restoreQuery.append)},
+			{name: "State", needs: toRestore, handle: typed(restoreQuery.saveState)},
+			{name: "Share", needs: toRestoreShares, handle: typed(restoreQuery.saveShare)},
+			{name: "Users", needs: toRestore, handle: typed(restoreQuery.addUsers)},
+			{name: "Finish", needs: toRestore, handle: typed(restoreQuery.finish)},
+			{name: anyQuery, needs: toRestore, handle: refuseUnknown},
+		},
+	},
+	{
+		tag: protocol.BackupTag, query: reflect.TypeFor[cut.Query](), bytesMax: cut.QueryBytesMax,
+		toDecode: toBackUp, refuse: refuseBackup, undecodable: "The query is too long, or no JSON.",
+		operations: []ownOperation{
+			{name: "Metadata", needs: toBackUp, handle: typed(backupQuery.metadata)},
+			{name: "Bounds", needs: toBackUp, handle: typed(backupQuery.bounds)},
+			{name: "Hold", needs: toBackUp, handle: typed(backupQuery.hold)},
+			{name: "Pause", needs: toBackUp, handle: typed(backupQuery.pause)},
+			{name: "Resume", needs: toBackUp, handle: typed(backupQuery.resume)},
+			{name: anyQuery, needs: toBackUp, handle: refuseUnknown},
+		},
+	},
+	{
+		tag: protocol.MirrorTag, query: reflect.TypeFor[protocol.MirrorQuery](), bytesMax: mirrorJobBytesMax,
+		toDecode: noNeeds, refuse: refuseMirrorQuery,
+		operations: []ownOperation{
+			{name: "Job", needs: toAlterMirrors, atLeader: true, audit: mirrorJobText, handle: typed(onMirrorJob)},
+			{name: "Status", needs: toSeeMirrors, atLeader: true, handle: typed(onMirrorStatus)},
+			{name: anyQuery, needs: noNeeds, handle: refuseUnknown},
+		},
+	},
+	{
+		tag: protocol.MirroringTag, query: reflect.TypeFor[mirroring.Query](), bytesMax: mirroring.QueryBytesMax,
+		toDecode: toSeeMirrors, refuse: refuseMirrorStep,
+		operations: []ownOperation{
+			{name: "Cut", needs: toSeeMirrors, atLeader: true, handle: typed(mirrorStep.cut)},
+			{name: "Set", needs: toAlterMirrors, handle: typed(mirrorStep.setMirror)},
+			{name: "Topics", needs: toAlterMirrors, handle: typed(mirrorStep.alterTopics)},
+			{name: "CommitCut", needs: toAlterMirrors, handle: typed(mirrorStep.commitCut)},
+			{name: "Progress", needs: toAlterMirrors, handle: typed(mirrorStep.progress)},
+			{name: "States", needs: toAlterMirrors, handle: typed(mirrorStep.takeStateSteps)},
+			{name: "Appends", needs: toAlterMirrors, handle: typed(mirrorStep.appendAll)},
+			{name: anyQuery, needs: toAlterMirrors, handle: refuseUnknown},
+		},
+	},
+	{
+		tag: protocol.VitalsTag, query: reflect.TypeFor[vitals.Query](), bytesMax: vitals.QueryBytesMax,
+		toDecode: noNeeds, refuse: refuseVitals, isIgnored: lacksVitals, combines: true,
+		operations: []ownOperation{
+			{name: "Report", needs: toSeeNode, handle: typed(onVitals)},
+			{name: "Node", needs: toSeeNode, handle: typed(onVitals)},
+			{name: "Sizes", needs: toSeeNode, handle: typed(onVitals)},
+			{name: "Tiers", needs: toSeeNode, handle: typed(onVitals)},
+			{name: "Topic", needs: noNeeds, describes: kmsg.ACLResourceTypeTopic, handle: typed(onVitals)},
+			{name: "ClientsOf", needs: toSeeNode, describes: kmsg.ACLResourceTypeTopic, handle: typed(onVitals)},
+			{name: "Group", needs: noNeeds, describes: kmsg.ACLResourceTypeGroup, handle: typed(onVitals)},
+			// These lists have only the topics and groups that the client may describe.
+			{name: "Trends", needs: noNeeds, handle: typed(onVitals)},
+			{name: "WaitsOf", needs: noNeeds, handle: typed(onVitals)},
+			{name: "Partitions", needs: noNeeds, handle: typed(onVitals)},
+			{name: anyQuery, needs: noNeeds, handle: typed(onVitals)},
+		},
+	},
+}
