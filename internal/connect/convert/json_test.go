@@ -15,19 +15,22 @@ import (
 )
 
 func TestEnvelopesAreJavas(t *testing.T) {
-	for _, text := range append(recordedEvents(), change) {
-		equal(t, envelope(t, fromEnvelope(t, text)), text)
-	}
+	t.Run("recorded", func(t *testing.T) {
+		for _, text := range recordedEvents(t) {
+			equal(t, envelope(t, fromEnvelope(t, text)), text)
+		}
+	})
+	equal(t, envelope(t, fromEnvelope(t, change)), change)
 	after, _ := fromEnvelope(t, change).Field("after")
 	if got := readable(after); !strings.Contains(got, `"price":12.34,"ratio":3.14159`) {
 		t.Error(got)
 	}
 }
 
-// recordedEvents returns keys and values that Debezium has written, if they are at hand.
-func recordedEvents() (all []string) {
+// recordedEvents returns keys and values that Debezium has written, or skips the test.
+func recordedEvents(t *testing.T) (all []string) {
 	if os.Getenv("TROUPE_SHARED") == "" {
-		return nil
+		t.Skip("TROUPE_SHARED names no folder with recorded events")
 	}
 	for line := range bytes.Lines(must(os.ReadFile(filepath.Join(os.Getenv("TROUPE_SHARED"), "connect", "events.jsonl")))) {
 		var event struct{ Key, Value json.RawMessage }
@@ -37,6 +40,9 @@ func recordedEvents() (all []string) {
 				all = append(all, string(part))
 			}
 		}
+	}
+	if len(all) == 0 {
+		t.Fatal("events.jsonl has no events")
 	}
 	return all
 }

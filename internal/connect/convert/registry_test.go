@@ -58,13 +58,18 @@ func TestRegistry(t *testing.T) {
 
 func (r registry) testRoundTrips(t *testing.T, name string) {
 	writer, reader := r.open(name), r.open(name)
-	for i, text := range append(recordedEvents(), change, `{"schema":{"type":"int16","optional":false},"payload":0}`,
-		`{"schema":{"type":"bytes","optional":true,"name":"n"},"payload":"AA=="}`, `{"schema":{"type":"bytes","optional":false},"payload":""}`) {
-		topic := fmt.Sprint(name, "-event", i)
-		data := must(writer.Encode(t.Context(), topic, fromEnvelope(t, text)))
-		equal(t, envelope(t, must(reader.Decode(t.Context(), topic, data, nil))), text)
-		r.shown(t, data)
+	check := func(t *testing.T, kind string, envelopes ...string) {
+		for i, text := range envelopes {
+			topic := fmt.Sprint(name, "-", kind, i)
+			data := must(writer.Encode(t.Context(), topic, fromEnvelope(t, text)))
+			equal(t, envelope(t, must(reader.Decode(t.Context(), topic, data, nil))), text)
+			r.shown(t, data)
+		}
 	}
+	t.Run("recorded", func(t *testing.T) { check(t, "recorded", recordedEvents(t)...) })
+	check(t, "event", change, `{"schema":{"type":"int16","optional":false},"payload":0}`,
+		`{"schema":{"type":"bytes","optional":true,"name":"n"},"payload":"AA=="}`,
+		`{"schema":{"type":"bytes","optional":false},"payload":""}`)
 	equal(t, must(writer.Encode(t.Context(), "", connect.Data{})) == nil, true)
 	equal(t, must(reader.Decode(t.Context(), "", nil, nil)), connect.Data{})
 	_, err := writer.Encode(t.Context(), name+"-latin1", connect.String("caf\xe9"))
