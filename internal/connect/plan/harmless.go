@@ -19,10 +19,6 @@ const (
 	// sinkOnly and sourceOnly are read by Java's framework for one direction.
 	sinkOnly   = "topics topics.regex errors.deadletterqueue.* consumer.override.*"
 	sourceOnly = "topic.creation.* exactly.once.support transaction.boundary*"
-	// clientTuning follows "producer.override." and its like. A transaction always has acks=all.
-	clientTuning = "acks retries enable.idempotence *.ms *.bytes *.size buffer.memory max.in.flight.* max.poll.records compression.* " +
-		"client.id client.rack client.dns.lookup metric* enable.metrics.push partition.assignment.strategy group.protocol " +
-		"group.instance.id check.crcs enable.auto.commit allow.auto.create.topics confluent.monitoring.interceptor.*"
 	// protective are names whose author expects data to be hidden, filtered or secured.
 	protective = "*mask* *hash* *truncate* *redact* *encrypt* *exclude* *blacklist* *include.list *whitelist* *ssl* *tls* *.sse* *kms*"
 )
@@ -59,17 +55,6 @@ func judgeOfConnector(name, value string, isSink bool) verdict {
 		return judgeOverride(clientSetting, value)
 	}
 	return verdict{}
-}
-
-func judgeOverride(name, value string) verdict {
-	onlyMonitors := !strings.Contains(value, ",") && strings.HasPrefix(value, "io.confluent.monitoring.")
-	switch {
-	case Matches(name, clientTuning), name == "interceptor.classes" && onlyMonitors, strings.TrimSpace(value) == "":
-		return verdict{warning: "it only tunes Java's client"}
-	case Matches(name, "bootstrap.servers security.protocol ssl.* sasl.*"):
-		return verdict{refusal: "tasks connect as their worker does: move this setting to a worker of its own, or " + connect.AdviceJavaWorker}
-	}
-	return verdict{refusal: "it is not supported: " + connect.AdviceJavaWorker}
 }
 
 // judgeUnknown decides on a name that no rule covers. isComplete is set if Java would ignore it.

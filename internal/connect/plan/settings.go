@@ -18,9 +18,11 @@ const (
 // Settings returns those of the framework for a connector, followed by its own.
 func Settings(c *connect.Connector) []connect.Setting {
 	if IsSink(c) {
-		return slices.Concat(commonSettings(), sinkSettings(), c.Settings)
+		overrides := defineOverrides("consumer", ignoredOverrides.consumer)
+		return slices.Concat(commonSettings(), sinkSettings(), overrides, c.Settings)
 	}
-	return slices.Concat(commonSettings(), sourceSettings(), c.Settings)
+	overrides := defineOverrides("producer", ignoredOverrides.producer)
+	return slices.Concat(commonSettings(), sourceSettings(), overrides, c.Settings)
 }
 
 func commonSettings() []connect.Setting {
@@ -72,10 +74,6 @@ func sourceSettings() []connect.Setting {
 		{Name: "topic.creation.*", Doc: "GROUP.include and GROUP.exclude select topics. Other names are as in the default group."},
 		{Name: "producer.override.compression.type", Choices: []string{"none", "gzip", "snappy", "lz4", "zstd"},
 			Doc: "The compression of batches. The default is the worker's."},
-		{Name: "producer.override.max.request.size", IsIgnored: true},
-		{Name: "producer.override.batch.size", IsIgnored: true},
-		{Name: "producer.override.linger.ms", IsIgnored: true},
-		{Name: "producer.override.buffer.memory", IsIgnored: true},
 	}
 }
 
@@ -93,10 +91,5 @@ func sinkSettings() []connect.Setting {
 		{Name: "consumer.override.group.id", Doc: "The consumer group with the sink's offsets. The default is connect-NAME."},
 		{Name: "consumer.override.isolation.level", Default: "read_committed", Choices: []string{"read_committed"},
 			Doc: "Sinks read only committed records."},
-		{Name: "consumer.override.max.poll.records", IsIgnored: true},
-		{Name: "consumer.override.max.poll.interval.ms", IsIgnored: true},
-		{Name: "consumer.override.session.timeout.ms", IsIgnored: true},
-		{Name: "consumer.override.fetch.*", IsIgnored: true},
-		{Name: "consumer.override.max.partition.fetch.bytes", IsIgnored: true},
 	}
 }
