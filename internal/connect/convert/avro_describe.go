@@ -121,7 +121,7 @@ func (d *avroDescriber) withMetadata(m connect.Map, s *connect.Schema) connect.M
 	}
 	m = withGiven(withGiven(m, "connect.doc", s.Doc), "connect.version", int64(s.Version))
 	if len(s.Parameters) > 0 {
-		m = with(m, "connect.parameters", parametersJSON(s, d.config.JavaClass() != ""))
+		m = with(m, "connect.parameters", parametersJSON(s, behaviorOf(d.config).putsColumnLast))
 	}
 	if s.Default != nil && s.Type != connect.TypeStruct { // fields with other defaults share a record
 		m = with(m, "connect.default", avroDefault(s, s.Default))

@@ -9,6 +9,35 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
+// behavior lists the changes that a Java class makes to a converter, besides its settings and
+// defaults. The zero value is our own behavior.
+type behavior struct {
+	// wrapsSchemaless puts JSON without a schema in an envelope too, if the converter is named.
+	wrapsSchemaless bool
+	// writesTypedNull writes a null with an optional schema as JSON, so it is not a tombstone.
+	writesTypedNull bool
+	// escapesSurrogates applies [escapeSurrogates] to the output of JsonConverter.
+	escapesSurrogates bool
+	// putsColumnLast writes the parameters that describe a source's column after the others.
+	putsColumnLast bool
+	// readsSubjectVersion gives a struct without a version the one that it has in its subject.
+	readsSubjectVersion bool
+}
+
+// behaviorOf needs the configuration of a class that has passed through [SetJavaDefaults].
+func behaviorOf(c connect.Config) behavior {
+	if c.JavaClass() == "" {
+		return behavior{}
+	}
+	return behavior{
+		wrapsSchemaless:     true,
+		writesTypedNull:     true,
+		escapesSurrogates:   true,
+		putsColumnLast:      true,
+		readsSubjectVersion: true,
+	}
+}
+
 // SetJavaDefaults gives a converter or transform other defaults where [connect.Use.IsJava] is set.
 func SetJavaDefaults[T any](c *connect.Class[T], defaults map[string]string) {
 	java, build := &connect.JavaClass{Name: c.Name, Defaults: defaults}, c.New

@@ -34,11 +34,12 @@ func replaceNullSetting() connect.Setting {
 
 func jsonWriterOf(c connect.Config) jsonWriter {
 	return jsonWriter{hasNumericDecimals: c.Text("decimal.format") == "NUMERIC", prefersDefault: c.Bool("replace.null.with.default"),
-		isJava: c.JavaClass() != ""}
+		putsColumnLast: behaviorOf(c).putsColumnLast}
 }
 
 type jsonConverter struct {
-	writer jsonWriter
+	writer   jsonWriter
+	behavior behavior
 	// isEnveloped and isPlain are both false without schemas.enable.
 	isEnveloped bool
 	isPlain     bool
@@ -63,9 +64,10 @@ type envelopeHead struct {
 }
 
 func newJSONConverter(use connect.Use) (connect.Converter, error) {
-	enable := use.Config.Text("schemas.enable")
+	enable, b := use.Config.Text("schemas.enable"), behaviorOf(use.Config)
 	c := &jsonConverter{writer: jsonWriterOf(use.Config), isEnveloped: enable == "true", isPlain: enable == "false",
-		wrapsAll: enable == "true" || use.IsJava && !use.IsDefault, readsText: use.IsDefault && use.IsKey}
+		wrapsAll: enable == "true" || (b.wrapsSchemaless && !use.IsDefault), readsText: use.IsDefault && use.IsKey,
+		behavior: b}
 	content := strings.TrimSpace(use.Config.Text("schema.content"))
 	if content == "" {
 		return c, nil
@@ -84,8 +86,7 @@ func newJSONConverter(use connect.Use) (connect.Converter, error) {
 }
 
 func (c *jsonConverter) Encode(_ context.Context, _ string, d connect.Data) ([]byte, error) {
-	// Java writes a null that has a schema as JSON, so it is not a tombstone in the topic.
-	if d.Value == nil && (!c.writer.isJava || d.Schema == nil || !d.Schema.Optional) {
+	if d.Value == nil && (!c.behavior.writesTypedNull || d.Schema == nil || !d.Schema.Optional) {
 		return nil, nil
 	}
 	payload, err := c.writer.appendValue(c.buffer[:0], d.Schema, d.Value)
@@ -95,7 +96,7 @@ func (c *jsonConverter) Encode(_ context.Context, _ string, d connect.Data) ([]b
 	if cap(payload) <= bufferBytesMax {
 		c.buffer = payload
 	}
-	if c.writer.isJava {
+	if c.behavior.escapesSurrogates {
 		payload = escapeSurrogates(payload)
 	}
 	if c.isPlain || d.Schema == nil && !c.wrapsAll && !looksEnveloped(d) {
@@ -130,7 +131,7 @@ func (c *jsonConverter) head(s *connect.Schema) (head []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.writer.isJava {
+	if c.behavior.escapesSurrogates {
 		head = escapeSurrogates(head)
 	}
 	head = append(head, `,"payload":`...)

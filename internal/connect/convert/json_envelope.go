@@ -57,7 +57,7 @@ func (w jsonWriter) envelopeSchema(s *connect.Schema) (connect.Map, error) {
 	m = with(m, "optional", s.Optional)
 	m = withGiven(withGiven(withGiven(m, "name", s.Name), "version", int64(s.Version)), "doc", s.Doc)
 	if len(s.Parameters) > 0 {
-		m = with(m, "parameters", parametersJSON(s, w.isJava))
+		m = with(m, "parameters", parametersJSON(s, w.putsColumnLast))
 	}
 	if s.Default != nil {
 		written, err := w.appendValue(nil, s, s.Default)
@@ -83,15 +83,15 @@ func withGiven[T comparable](m connect.Map, name string, value T) connect.Map {
 	return with(m, name, value)
 }
 
-// parametersJSON returns a decimal's scale, and then the other parameters by name. With isJava,
-// those that describe the source's column come last, in Debezium's order.
-func parametersJSON(s *connect.Schema, isJava bool) (m connect.Map) {
+// parametersJSON returns a decimal's scale, and then the other parameters by name. With
+// putsColumnLast, those that describe the source's column come last, in Debezium's order.
+func parametersJSON(s *connect.Schema, putsColumnLast bool) (m connect.Map) {
 	const column = "__debezium.source.column."
 	rank := func(name string) int {
 		switch {
 		case name == "scale":
 			return -2
-		case !isJava:
+		case !putsColumnLast:
 			return 0
 		}
 		return slices.Index([]string{column + "type", column + "length", column + "scale", column + "name", column + "comment"}, name)

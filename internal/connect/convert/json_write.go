@@ -28,7 +28,7 @@ type jsonWriter struct {
 	hasNumericDecimals  bool
 	hasNumericVariables bool
 	prefersDefault      bool
-	isJava              bool
+	putsColumnLast      bool
 	// hasEntryObjects writes {"key":…,"value":…} in place of pairs, as JsonSchemaConverter does.
 	hasEntryObjects bool
 }

@@ -42,7 +42,7 @@ func (d *jsonSchemaDescriber) nullable(s *connect.Schema) connect.Map {
 	m := withGiven(withGiven(d.bare(s), "title", s.Name), "description", s.Doc)
 	m = withGiven(m, "connect.version", int64(s.Version))
 	if len(s.Parameters) > 0 {
-		m = with(m, "connect.parameters", parametersJSON(s, d.config.JavaClass() != ""))
+		m = with(m, "connect.parameters", parametersJSON(s, behaviorOf(d.config).putsColumnLast))
 	}
 	if s.Default != nil {
 		written, err := jsonSchemaWriter(d.config).appendValue(nil, s, s.Default)

@@ -133,7 +133,7 @@ func readError(ctx context.Context, err error) error {
 
 func (c *registryConverter) read(ctx context.Context, p rest.Payload, subject string) (d connect.Data, err error) {
 	key := readerKey{schema: p.Schema, indexes: string(wire.AppendIndexes(nil, p.Indexes))}
-	if c.config.JavaClass() != "" {
+	if behaviorOf(c.config).readsSubjectVersion {
 		key.subject = subject
 	}
 	reader := c.readers.entries[key]

@@ -36,8 +36,8 @@ type sink struct {
 type lines struct {
 	buffer  []byte
 	lengths []uint32
-	// isJava is set for struct.format=java.
-	isJava bool
+	// writesStructText is set for struct.format=java, which writes Struct{id=1}.
+	writesStructText bool
 }
 
 func (l *lines) add(ctx context.Context, t *connect.SinkTask, r *connect.Record) error {
@@ -53,7 +53,7 @@ func (l *lines) add(ctx context.Context, t *connect.SinkTask, r *connect.Record)
 			l.buffer = append(l.buffer, raw...)
 			break
 		}
-		if l.isJava {
+		if l.writesStructText {
 			l.buffer = convert.AppendSinkText(l.buffer, r.Value)
 			break
 		}
@@ -74,7 +74,7 @@ func (l *lines) reset() {
 }
 
 func openSink(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
-	empty := lines{isJava: t.Config.Text("struct.format") == "java"}
+	empty := lines{writesStructText: t.Config.Text("struct.format") == "java"}
 	s := &sink{SinkTask: t, lines: empty, name: t.Config.Text("file")}
 	if s.name == "" {
 		return &printer{lines: empty, task: t, out: os.Stdout}, nil
@@ -219,7 +219,7 @@ func (s *sink) Flush(ctx context.Context, c connect.Checkpoints) error {
 	}
 	if s.end == 0 {
 		// An idle sink needs no buffer, and releases a rotated file.
-		s.lines = lines{isJava: s.isJava}
+		s.lines = lines{writesStructText: s.writesStructText}
 		return errors.Join(s.journal.clear(), s.follow())
 	}
 	if err := s.file.Sync(); err != nil {

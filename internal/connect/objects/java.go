@@ -19,6 +19,100 @@ const (
 	unsupported = "it is not supported: " + connect.AdviceJavaWorker
 )
 
+// sinkBehavior lists the changes that a Java class makes to the sink, besides its settings and
+// defaults. The zero value is our own behavior.
+type sinkBehavior struct {
+	// rotatesOnSchema lets a record that does not fit its object end all open ones of its partition.
+	rotatesOnSchema bool
+	// separatesSchemas keeps JSON and bytes of different schemas apart with schema.compatibility=NONE
+	// too.
+	separatesSchemas bool
+	// waitsForFlushSize leaves a sink with flush.size without a default schedule.
+	waitsForFlushSize bool
+	// rotatesOnlyTimePaths applies rotate.interval.ms only with a partitioner by time.
+	rotatesOnlyTimePaths bool
+	// ignoresUnusedCompression accepts s3.compression.type with Avro and Parquet.
+	ignoresUnusedCompression bool
+
+	// ignoresUnusedFields accepts partition.field.name with the Default partitioner.
+	ignoresUnusedFields bool
+	// allowsEmptyDelimiters does not replace an empty delimiter by its default.
+	allowsEmptyDelimiters bool
+	// keepsRawPaths puts values into directories unescaped, if a key can hold them.
+	keepsRawPaths bool
+	// namesNullByDefault names the directory of a null field by its default, or else "null".
+	namesNullByDefault bool
+	// readsNumbersAsMillis takes an int32, a float or digits of any length in timestamp.field as
+	// milliseconds.
+	readsNumbersAsMillis bool
+	// readsTextInUTC takes an ISO time without a zone as UTC. Java takes the zone of the JVM, which
+	// containers have as UTC.
+	readsTextInUTC bool
+
+	// usesTemplate takes names and formats from file.name.template and format.output.*. The fields
+	// above then have no effect.
+	usesTemplate bool
+	// renamesStoreSettings uses [aivenNames] in the errors of the store.
+	renamesStoreSettings bool
+}
+
+func sinkBehaviorOf(c connect.Config) sinkBehavior {
+	if c.JavaClass() == "" {
+		return sinkBehavior{}
+	}
+	b := sinkBehavior{
+		rotatesOnSchema:          true,
+		separatesSchemas:         true,
+		waitsForFlushSize:        true,
+		rotatesOnlyTimePaths:     true,
+		ignoresUnusedCompression: true,
+		ignoresUnusedFields:      true,
+		allowsEmptyDelimiters:    true,
+		keepsRawPaths:            true,
+		namesNullByDefault:       true,
+		readsNumbersAsMillis:     true,
+		readsTextInUTC:           true,
+	}
+	if c.JavaClass() == aivenSinkClass {
+		b.usesTemplate = true
+		b.renamesStoreSettings = true
+	}
+	return b
+}
+
+// sourceBehavior lists the changes that a Java class makes to the source, besides its settings and
+// defaults. The zero value is our own behavior.
+type sourceBehavior struct {
+	// ignoresUnusedTopics accepts topic and topic.regex.list in a restore.
+	ignoresUnusedTopics bool
+	// prefersRegexList ignores topic if topic.regex.list is set too.
+	prefersRegexList bool
+	// readsCSVLayout obeys csv.separator.char and csv.skip.lines.
+	readsCSVLayout bool
+	// usesTemplate chooses and reads objects by file.name.template and input.format.
+	usesTemplate bool
+	// renamesStoreSettings uses [aivenNames] in the errors of the store.
+	renamesStoreSettings bool
+}
+
+func sourceBehaviorOf(c connect.Config) sourceBehavior {
+	if c.JavaClass() == "" {
+		return sourceBehavior{}
+	}
+	b := sourceBehavior{
+		ignoresUnusedTopics: true,
+		prefersRegexList:    true,
+	}
+	switch c.JavaClass() {
+	case confluentSourceClass:
+		b.readsCSVLayout = true
+	case aivenSourceClass:
+		b.usesTemplate = true
+		b.renamesStoreSettings = true
+	}
+	return b
+}
+
 // confluentSink follows S3SinkConnectorConfig of kafka-connect-storage-cloud, and the classes that
 // it extends in kafka-connect-storage-common.
 func confluentSink() connect.JavaClass {

@@ -19,7 +19,7 @@ func Sink() *connect.Connector {
 		Settings: slices.Concat(store.Settings(), sinkSettings(), partitionerSettings(), licenseSettings()), OpenSink: openSink,
 		Check: func(ctx context.Context, t *connect.Task) error {
 			o, err := newSinkOptions(t.Config)
-			return errors.Join(err, checkStore(ctx, t, o.prefix))
+			return errors.Join(err, checkStore(ctx, t, o.prefix, sinkBehaviorOf(t.Config).renamesStoreSettings))
 		}}
 }
 
@@ -31,7 +31,7 @@ func Source() *connect.Connector {
 		CheckOffset: checkOffset,
 		Check: func(ctx context.Context, t *connect.Task) error {
 			o, err := newSourceOptions(t)
-			return errors.Join(err, checkStore(ctx, t, o.prefix))
+			return errors.Join(err, checkStore(ctx, t, o.prefix, sourceBehaviorOf(t.Config).renamesStoreSettings))
 		}}
 }
 
@@ -39,13 +39,13 @@ func licenseSettings() []connect.Setting {
 	return []connect.Setting{{Name: "confluent.license", Kind: connect.Password, IsIgnored: true}, {Name: "confluent.topic*", IsIgnored: true}}
 }
 
-func checkStore(ctx context.Context, t *connect.Task, prefix string) error {
+func checkStore(ctx context.Context, t *connect.Task, prefix string, renamesSettings bool) error {
 	s, err := store.Open(t)
 	if err == nil {
 		defer s.Close()
 		err = s.Check(ctx, prefix)
 	}
-	if class := t.Config.JavaClass(); class == aivenSinkClass || class == aivenSourceClass {
+	if renamesSettings {
 		useAivenNames(err)
 	}
 	return err

@@ -48,8 +48,7 @@ type partitioner struct {
 	delimiter, nameDelimiter string
 	offsetDigits             int
 	tombstones, schemaAffix  string
-	// isJava writes the values of fields, and reads their times, as Confluent's partitioners do.
-	isJava bool
+	behavior                 sinkBehavior
 
 	// fields or pattern is set, or neither.
 	fields  []string
@@ -65,12 +64,13 @@ type partitioner struct {
 }
 
 func newPartitioner(c connect.Config) (p partitioner, err error) {
-	p = partitioner{extractor: c.Text("timestamp.extractor"), timeField: c.Text("timestamp.field"), isJava: c.JavaClass() != "",
+	p = partitioner{extractor: c.Text("timestamp.extractor"), timeField: c.Text("timestamp.field"),
+		behavior:  sinkBehaviorOf(c),
 		delimiter: c.Text("directory.delim"), nameDelimiter: c.Text("file.delim"), offsetDigits: int(c.Int("filename.offset.zero.pad.width")),
 		tombstones: c.Text("tombstone.encoded.partition"), schemaAffix: c.Text("s3.schema.partition.affix.type")}
 	p.delimiter = strings.TrimSpace(p.delimiter)
 	p.nameDelimiter = strings.TrimSpace(p.nameDelimiter)
-	if !p.isJava {
+	if !p.behavior.allowsEmptyDelimiters {
 		p.delimiter = cmp.Or(p.delimiter, "/")
 		p.nameDelimiter = cmp.Or(p.nameDelimiter, "+")
 	}
@@ -82,7 +82,7 @@ func newPartitioner(c connect.Config) (p partitioner, err error) {
 	p.timeFormat, formatErr = parseTimeFormat(c)
 	p.zone, zoneErr = zoneOf(c, "timezone")
 	err = p.readClass(c)
-	p.usesTime = p.pattern != nil || c.Int("rotate.interval.ms") > 0 && !p.isJava
+	p.usesTime = p.pattern != nil || (c.Int("rotate.interval.ms") > 0 && !p.behavior.rotatesOnlyTimePaths)
 	for _, setting := range [...]string{"directory.delim", "file.delim", "tombstone.encoded.partition"} {
 		if fault := checkKey("a" + strings.TrimSpace(c.Text(setting)) + "a"); fault != nil {
 			err = errors.Join(err, connect.Invalid(setting, "%v", fault))
@@ -94,7 +94,7 @@ func newPartitioner(c connect.Config) (p partitioner, err error) {
 func (p *partitioner) readClass(c connect.Config) (err error) {
 	switch shortName(c.Text("partitioner.class"), "partitioner") {
 	case "default":
-		if c.Text("partition.field.name") != "" && !p.isJava {
+		if c.Text("partition.field.name") != "" && !p.behavior.ignoresUnusedFields {
 			err = connect.Invalid("partition.field.name", "it needs partitioner.class=Field")
 		}
 	case "field":
@@ -173,7 +173,7 @@ func (p *partitioner) appendDirectory(dst []byte, r *connect.Record, at time.Tim
 
 func (p *partitioner) appendPair(dst []byte, name, value string) []byte {
 	dst = append(appendName(dst, name), '=')
-	if p.isJava {
+	if p.behavior.keepsRawPaths {
 		return appendPath(dst, value)
 	}
 	return appendName(dst, value)
@@ -192,7 +192,7 @@ func (p *partitioner) appendPartition(dst []byte, r *connect.Record, at time.Tim
 		if !ok {
 			return nil, fmt.Errorf("it has no field %q, which partition.field.name requires", name)
 		}
-		if field.Value == nil && p.isJava {
+		if field.Value == nil && p.behavior.namesNullByDefault {
 			field = javaNull(field.Schema)
 		}
 		value, err := format.AppendText(nil, field)

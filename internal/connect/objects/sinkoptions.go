@@ -92,13 +92,14 @@ type sinkOptions struct {
 }
 
 func newSinkOptions(c connect.Config) (sinkOptions, error) {
-	if c.JavaClass() == aivenSinkClass {
+	b := sinkBehaviorOf(c)
+	if b.usesTemplate {
 		return newAivenOptions(c)
 	}
 	p, err := newPartitioner(c)
 	o := sinkOptions{layout: &p, prefix: directoryOf(p.prefix), zone: p.zone, flushSize: int(c.Int("flush.size")), schedule: scheduleOf(c),
 		directoriesMax: int(c.Int("partitioner.max.open.files")), bufferBytes: int(c.Int("buffer.bytes")), onNull: c.Text("behavior.on.null.values"),
-		rotatesOnDirectory: c.Bool("rotate.file.on.partition.change"), rotatesOnSchema: c.JavaClass() != "",
+		rotatesOnDirectory: c.Bool("rotate.file.on.partition.change"), rotatesOnSchema: b.rotatesOnSchema,
 		reportsNull: c.Bool("report.null.values.to.dlq") && c.Text("errors.tolerance") == "all" && c.Text("errors.deadletterqueue.topic.name") != ""}
 	if p.usesTime {
 		o.interval = c.Duration("rotate.interval.ms")
@@ -122,7 +123,7 @@ func scheduleOf(c connect.Config) time.Duration {
 	switch hasSize, interval := c.Int("flush.size") > 0, c.Duration("rotate.interval.ms"); {
 	case c.Text("rotate.schedule.interval.ms") != "":
 		return c.Duration("rotate.schedule.interval.ms")
-	case hasSize && c.JavaClass() != "": // Java requires the size, and has no schedule by default
+	case hasSize && sinkBehaviorOf(c).waitsForFlushSize:
 		return 0
 	case hasSize || interval > 0:
 		return max(time.Minute, interval)
@@ -156,13 +157,14 @@ func (o *sinkOptions) readTags(c connect.Config) error {
 func (o *sinkOptions) addFormat(c connect.Config, setting, part string) error {
 	f := newFormat(c, formatName(c.Text(setting)), part)
 	extension := extensionOf(c, f)
+	isCompressed := c.Text("s3.compression.type") != "none"
 	switch {
 	case f.Name == "":
 		return connect.Invalid(setting, "this format is not supported: write json, csv, avro, parquet or bytes; for a class of your own, %s",
 			connect.AdviceJavaWorker)
 	case part != "" && f.Name == format.CSV, part == format.Headers && f.Name == format.Bytes:
 		return connect.Invalid(setting, "write json, avro or parquet")
-	case part == "" && f.HasSchema() && c.Text("s3.compression.type") != "none" && c.JavaClass() == "":
+	case part == "" && f.HasSchema() && isCompressed && !sinkBehaviorOf(c).ignoresUnusedCompression:
 		return connect.Invalid("s3.compression.type", "this format is compressed within: set %s.codec instead", f.Name)
 	case strings.Contains(extension, "/") || checkKey("name"+extension) != nil:
 		return connect.Invalid("format.bytearray.extension", "write the end of a name, such as .bin")
@@ -177,7 +179,7 @@ func (o *sinkOptions) addFormat(c connect.Config, setting, part string) error {
 func newFormat(c connect.Config, name, part string) *format.Format {
 	f := &format.Format{Name: name, Part: part, Compression: c.Text("s3.compression.type"), ReplacesNull: c.Bool("replace.null.with.default"),
 		OmitsMetadata: !c.Bool("connect.meta.data")}
-	if mode := c.Text("schema.compatibility"); part == "" && (mode != "NONE" || c.JavaClass() != "") {
+	if mode := c.Text("schema.compatibility"); part == "" && (mode != "NONE" || sinkBehaviorOf(c).separatesSchemas) {
 		f.Compatibility = mode
 	}
 	if part == format.Headers {

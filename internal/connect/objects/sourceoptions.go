@@ -82,7 +82,7 @@ func newSourceOptions(t *connect.Task) (sourceOptions, error) {
 		recordBytesMax: int(c.Int("record.max.bytes"))}
 	o.skipsBad = o.logsBad || c.Text("errors.tolerance") == "all"
 	err := o.readText(t)
-	if c.JavaClass() == aivenSourceClass {
+	if sourceBehaviorOf(c).usesTemplate {
 		err = errors.Join(err, o.readAiven(c))
 	} else {
 		err = errors.Join(err, o.readFormat(c), o.readPlaces(c))
@@ -100,7 +100,7 @@ func (o *sourceOptions) readText(t *connect.Task) (err error) {
 	for name, kind := range map[string]tabular.Format{format.JSON: tabular.JSON, format.CSV: tabular.CSV, format.Bytes: tabular.Lines} {
 		o.text[name], err = tabular.NewOptions(kind, t)
 	}
-	if c := t.Config; c.JavaClass() == confluentSourceClass {
+	if c := t.Config; sourceBehaviorOf(c).readsCSVLayout {
 		o.text[format.CSV] = o.text[format.CSV].WithLayout(byte(c.Int("csv.separator.char")), c.Int("csv.skip.lines")+1)
 	}
 	return err
@@ -134,7 +134,7 @@ func (o *sourceOptions) readPlaces(c connect.Config) (err error) {
 	switch {
 	case !o.isRestore:
 		o.routes, routesErr = parseRoutes(c)
-	case c.JavaClass() == "" && c.Text("topic")+c.Text("topic.regex.list") != "":
+	case !sourceBehaviorOf(c).ignoresUnusedTopics && c.Text("topic")+c.Text("topic.regex.list") != "":
 		routesErr = connect.Invalid("mode", "a restore takes its topics from the names of objects: rename them with the transform RegexRouter")
 	default:
 		o.names = regexp.MustCompile(backupPattern)
@@ -148,7 +148,7 @@ func hasOnlyTopic(c connect.Config) bool { return c.Text("topic") != "" && !c.Ha
 
 func parseRoutes(c connect.Config) (routes []route, err error) {
 	topic, items := strings.TrimSpace(c.Text("topic")), c.List("topic.regex.list")
-	if c.JavaClass() != "" && len(items) > 0 { // Java has no such setting
+	if sourceBehaviorOf(c).prefersRegexList && len(items) > 0 {
 		topic = ""
 	}
 	if (topic == "") == (len(items) == 0) {

@@ -66,11 +66,11 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 		if unit == "date" {
 			return time.Date(1970, 1, 1+int(v), 0, 0, 0, 0, p.zone), nil
 		}
-		if p.isJava {
+		if p.behavior.readsNumbersAsMillis {
 			return time.UnixMilli(int64(v)), nil
 		}
 	case connect.Number, float64:
-		if millis, err := strconv.ParseFloat(fmt.Sprint(v), 64); err == nil && p.isJava {
+		if millis, err := strconv.ParseFloat(fmt.Sprint(v), 64); err == nil && p.behavior.readsNumbersAsMillis {
 			return time.UnixMilli(int64(millis)), nil
 		}
 	case int64:
@@ -90,11 +90,12 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 			return t, nil
 		}
 		// Other lengths can be seconds, or a date such as 20240131.
-		if millis, err := strconv.ParseInt(v, 10, 64); err == nil && (p.isJava || len(v) == len("1700000000000")) {
+		canBeMillis := p.behavior.readsNumbersAsMillis || len(v) == len("1700000000000")
+		if millis, err := strconv.ParseInt(v, 10, 64); err == nil && canBeMillis {
 			return time.UnixMilli(millis), nil
 		}
 		zone := p.zone
-		if p.isJava { // it takes the zone of the JVM, which containers have as UTC
+		if p.behavior.readsTextInUTC {
 			zone = time.UTC
 		}
 		const local = "2006-01-02T15:04:05"

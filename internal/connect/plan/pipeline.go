@@ -172,7 +172,7 @@ type builder struct {
 func (b builder) converter(setting string) converter {
 	name, values := b.config.Text(setting), map[string]string{}
 	own := b.config.Below(setting + ".")
-	if name == "" && b.defaults[setting] != "" && b.config.JavaClass() != "" {
+	if name == "" && b.defaults[setting] != "" && behaviorOf(b.config).keepsWorkerConverter {
 		for _, unused := range slices.Sorted(maps.Keys(own)) {
 			b.warnings.add(setting+".", connect.Invalid(unused, "as in Java, it applies only if the connector also sets %s", setting))
 		}
@@ -186,7 +186,7 @@ func (b builder) converter(setting string) converter {
 	maps.Copy(values, own)
 	b.use.IsKey = setting == "key.converter"
 	b.use.IsDefault = name == ""
-	b.use.IsJava = followsJava(b.settings, strings.Contains(name, ".") || name == "" && b.config.JavaClass() != "")
+	b.use = b.useFor(name)
 	class, err := FindClass(b.catalog.Converters, cmp.Or(name, b.catalog.Converters[0].Name))
 	if err != nil {
 		b.problems.add(setting+".", err)
@@ -220,7 +220,7 @@ func (b builder) named(list string) map[string]map[string]string {
 // unlisted returns where a transform is reported that is configured but not listed. Java ignores
 // one, and people switch transforms off that way.
 func (b builder) unlisted() *Problems {
-	if b.config.JavaClass() != "" {
+	if behaviorOf(b.config).ignoresUnlisted {
 		return &b.warnings
 	}
 	return &b.problems
@@ -253,14 +253,14 @@ func build[T any](b builder, classes []*connect.Class[T], prefix string, values 
 		b.problems.add(prefix, connect.Invalid("type", "%v", err))
 		return "", made
 	}
-	b.use.IsJava = followsJava(b.settings, strings.Contains(values["type"], "."))
+	b.use = b.useFor(values["type"])
 	delete(values, "type")
 	return class.Name, instantiate(b, class, prefix, values)
 }
 
 func instantiate[T any](b builder, class *connect.Class[T], prefix string, values map[string]string) (made T) {
 	values = b.sift(prefix, class.Settings, values, func(name string) verdict {
-		return judgeUnknown(class.Settings, name, values[name], b.use.IsJava && class.IsComplete)
+		return judgeUnknown(class.Settings, name, values[name], ignoresUnknown(class, b.use))
 	})
 	var err error
 	b.use.Config, err = connect.NewConfig(class.Settings, values)

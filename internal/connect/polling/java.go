@@ -14,6 +14,29 @@ const (
 	aivenClass     = "io.aiven.connect.jdbc.JdbcSourceConnector"
 )
 
+// behavior lists the changes that a Java class makes to the source, besides its settings and
+// defaults. The zero value is our own behavior.
+type behavior struct {
+	// trustsNotNull keeps a NOT NULL column required in the result of a query too.
+	trustsNotNull bool
+	// omitsPrecision leaves the parameter connect.decimal.precision out.
+	omitsPrecision bool
+	// writesZeroPrecision writes that parameter as 0 for a column without a precision.
+	writesZeroPrecision bool
+	// readsInitialMillis starts at timestamp.initial.ms instead of timestamp.initial.
+	readsInitialMillis bool
+}
+
+func behaviorOf(c connect.Config) behavior {
+	switch c.JavaClass() {
+	case "":
+		return behavior{}
+	case confluentClass:
+		return behavior{trustsNotNull: true, writesZeroPrecision: true}
+	}
+	return behavior{trustsNotNull: true, omitsPrecision: true, readsInitialMillis: c.JavaClass() == aivenClass}
+}
+
 func javaClasses() []connect.JavaClass {
 	return []connect.JavaClass{{
 		Name:     confluentClass,

@@ -44,7 +44,7 @@ func (o *options) newLayout(r Relation, columns []Column) (*layout, error) {
 		}
 		schema, convert := o.typeOf(c)
 		// An outer join can make any column NULL.
-		schema.Optional = c.IsOptional || r.Query != "" && o.javaClass == ""
+		schema.Optional = c.IsOptional || (r.Query != "" && !o.behavior.trustsNotNull)
 		l.schema.Fields = append(l.schema.Fields, connect.Field{Name: c.Name, Schema: &schema})
 		l.fields = append(l.fields, field{i, convert})
 	}

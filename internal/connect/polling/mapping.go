@@ -17,7 +17,7 @@ import (
 
 // mapping has the settings that decide the types of fields.
 type mapping struct {
-	javaClass             string
+	behavior              behavior
 	numerics, granularity string
 	defaultScale          int
 	hasDefaultScale       bool
@@ -30,7 +30,7 @@ type conversion func(any) (any, error)
 
 func newMapping(c connect.Config) (mapping, error) {
 	calendar, err := jdbc.NewCalendar(c)
-	return mapping{javaClass: c.JavaClass(), numerics: numericMapping(c), granularity: c.Text("timestamp.granularity"),
+	return mapping{behavior: behaviorOf(c), numerics: numericMapping(c), granularity: c.Text("timestamp.granularity"),
 		defaultScale: int(c.Int("numeric.default.scale")), hasDefaultScale: c.Text("numeric.default.scale") != "",
 		skipsOthers: c.Text("other.columns") == "skip", calendar: calendar}, err
 }
@@ -97,7 +97,7 @@ func (m *mapping) numericType(c Column) (connect.Schema, conversion) {
 		return connect.Schema{Type: connect.TypeFloat64}, func(v any) (any, error) { return strconv.ParseFloat(v.(string), 64) }
 	}
 	schema := convert.DecimalSchema(c.Scale, false)
-	if m.javaClass == confluentClass || m.javaClass == "" && c.Precision > 0 {
+	if !m.behavior.omitsPrecision && (c.Precision > 0 || m.behavior.writesZeroPrecision) {
 		schema.Parameters["connect.decimal.precision"] = strconv.Itoa(c.Precision)
 	}
 	return *schema, func(v any) (any, error) {

@@ -103,7 +103,7 @@ func (o *options) setInitial(c connect.Config) {
 		o.initial.Counter = new(c.Int("incrementing.initial"))
 	}
 	switch {
-	case c.JavaClass() == aivenClass:
+	case behaviorOf(c).readsInitialMillis:
 		o.initial.Millis = new(c.Int("timestamp.initial.ms"))
 	case c.Int("timestamp.initial") == -1:
 		o.startsNow = o.usesTime

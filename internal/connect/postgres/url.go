@@ -27,7 +27,7 @@ func ServerOf(t *connect.Task) (*Server, error) {
 	s := &Server{User: From(c, "connection.user"), Password: From(c, "connection.password"), Directories: t.Directories}
 	u := From(c, "connection.url")
 	address, parameters, _ := strings.Cut(strings.TrimSpace(u.Text), "?")
-	if query, err := url.ParseQuery(parameters); err == nil && c.JavaClass() != "" {
+	if query, err := url.ParseQuery(parameters); err == nil && behaviorOf(c).readsDriverProperties {
 		for _, name := range jdbc.DriverProperties() {
 			if value := c.Text("connection." + name); value != "" {
 				query.Add(name, value) // the URL's value comes first, and wins

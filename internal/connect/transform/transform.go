@@ -56,21 +56,10 @@ func replaceNullSetting() connect.Setting {
 		Doc: "Whether null becomes the default of its schema."}
 }
 
-// javaLevels returns the number of levels of structs in which a transform of Java replaces null.
-func javaLevels(transform string) int {
-	switch transform {
-	case "HoistField":
-		return 0
-	case "Flatten":
-		return convert.AllLevels
-	}
-	return 1
-}
-
 // nullReplacer returns the function that obeys replace.null.with.default.
 func nullReplacer(u connect.Use, javaLevels int) func(connect.Data) connect.Data {
 	levels := convert.AllLevels
-	if u.IsJava {
+	if behaviorOf(u).limitsNullLevels {
 		levels = javaLevels
 	}
 	if levels == 0 || !u.Config.Bool("replace.null.with.default") {

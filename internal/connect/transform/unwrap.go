@@ -50,26 +50,28 @@ type deleteHandling struct {
 // Java's name delete.handling.mode still counts, because consumers depend on it, but
 // drop.tombstones alone no longer drops deletes.
 func deleteHandlingOf(u connect.Use) deleteHandling {
-	c := u.Config
+	c, b := u.Config, behaviorOf(u)
 	mode, hasMode := c.Text("delete.tombstone.handling.mode"), c.Has("delete.tombstone.handling.mode")
+	hasOlderMode := c.Has("delete.handling.mode") || (c.Has("drop.tombstones") && !b.keepsDeletes)
+	wantsTombstones := !hasMode && !c.Bool("drop.tombstones")
 	switch {
-	case !hasMode && (c.Has("delete.handling.mode") || c.Has("drop.tombstones") && !u.IsJava):
-		return deleteHandling{deletes: c.Text("delete.handling.mode"), keepsSchema: u.IsJava, keepsTombstones: !c.Bool("drop.tombstones")}
+	case !hasMode && hasOlderMode:
+		return deleteHandling{deletes: c.Text("delete.handling.mode"), keepsSchema: b.typesDeletes,
+			keepsTombstones: wantsTombstones}
 	case mode == "drop" || mode == "rewrite":
 		return deleteHandling{deletes: mode}
 	case mode == "rewrite-with-tombstone":
 		return deleteHandling{deletes: "rewrite", keepsTombstones: true}
-	case u.IsJava:
-		return deleteHandling{deletes: "none", keepsSchema: mode == "tombstone", keepsTombstones: u.IsSink && !hasMode && !c.Bool("drop.tombstones")}
 	}
 	// Compaction may have left a sink only the tombstone of a delete.
-	return deleteHandling{deletes: "none", keepsTombstones: u.IsSink}
+	return deleteHandling{deletes: "none", keepsSchema: b.typesDeletes && mode == "tombstone",
+		keepsTombstones: u.IsSink && (wantsTombstones || !b.dropsSinkTombstones)}
 }
 
 // unwrapper replaces change events by their rows.
 type unwrapper struct {
 	deleteHandling
-	isJava     bool
+	behavior   behavior
 	log        *slog.Logger
 	passed     occurrences
 	fields     []eventField
@@ -82,7 +84,8 @@ type unwrapper struct {
 
 func newUnwrapper(use connect.Use) (connect.Transform, error) {
 	c := use.Config
-	u := &unwrapper{deleteHandling: deleteHandlingOf(use), isJava: use.IsJava, log: use.Log, routeField: trimmed(c, "route.by.field")}
+	u := &unwrapper{deleteHandling: deleteHandlingOf(use), behavior: behaviorOf(use), log: use.Log,
+		routeField: trimmed(c, "route.by.field")}
 	levels := 0
 	if u.deletes == "rewrite" { // Debezium replaces null only while it adds __deleted
 		levels = 1
@@ -105,9 +108,9 @@ func (u *unwrapper) apply(r *connect.Record) (keep bool, err error) {
 	c := cdc.Parse(r)
 	event, row, isDelete := r.Value, c.After, c.Op == cdc.Delete
 	switch {
-	case !c.IsEnvelope || u.isJava && c.Op == cdc.Message: // such as a heartbeat
+	case !c.IsEnvelope, u.behavior.passesMessages && c.Op == cdc.Message: // such as a heartbeat
 		return true, nil
-	case u.isJava && (event.Schema == nil || !strings.HasSuffix(event.Schema.Name, ".Envelope")):
+	case u.behavior.needsEnvelopeSchema && (event.Schema == nil || !strings.HasSuffix(event.Schema.Name, ".Envelope")):
 		if u.passed.add() {
 			u.log.Warn("a change event without its schema is not unwrapped", "topic", r.Topic, "count", u.passed)
 		}
@@ -152,7 +155,8 @@ func (u *unwrapper) route(r *connect.Record, row connect.Data) error {
 	}
 	field, has := row.Field(u.routeField)
 	topic, isText := field.Value.(string)
-	if u.isJava && has && (field.Value == nil || isText && strings.TrimSpace(topic) == "") {
+	isBlank := isText && strings.TrimSpace(topic) == ""
+	if u.behavior.keepsTopicOnBlank && has && (field.Value == nil || isBlank) {
 		return nil
 	}
 	if topic == "" || topic == cdc.Unavailable {
@@ -204,7 +208,7 @@ func (u *unwrapper) newSchema(eventAndRow [2]*connect.Schema) (*connect.Schema, 
 	for _, f := range u.fields {
 		if field, has := f.in(connect.Data{Schema: eventAndRow[0]}); has {
 			schema := *optional(field.Schema)
-			if u.isJava {
+			if u.behavior.dropsAddedDefaults {
 				schema.Default = nil
 			}
 			fields = append(fields, connect.Field{Name: f.name, Schema: &schema})
@@ -230,7 +234,8 @@ func eventFields(u connect.Use, setting string) (all []eventField, err error) {
 		path, name, _ := strings.Cut(item, ":")
 		path = strings.TrimSpace(path)
 		name = cmp.Or(strings.TrimSpace(name), strings.ReplaceAll(path, ".", "_"))
-		f := eventField{field: path, name: trimmed(c, setting+".prefix") + name, fallsBack: u.IsJava}
+		f := eventField{field: path, name: trimmed(c, setting+".prefix") + name,
+			fallsBack: behaviorOf(u).fallsBackToEvent}
 		switch {
 		case path == "" || strings.Count(path, ".") > 1:
 			return nil, connect.Invalid(setting, "%q is not like op, source.table or source.table:NAME", item)

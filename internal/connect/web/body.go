@@ -16,12 +16,10 @@ import (
 
 // bodyFormat turns records into the texts of a request.
 type bodyFormat struct {
-	isJSON bool
-	// hasJavaText writes values as Confluent's connector does: by toString, or else strictly as JSON.
-	hasJavaText  bool
-	decimals     string
-	replacesNull bool
-	rewrites     []rewrite
+	behavior behavior
+	isJSON   bool
+	decimals string
+	rewrites []rewrite
 
 	prefix, separator, suffix string
 	keyPattern                string
@@ -39,11 +37,11 @@ type rewrite struct {
 const keyMark, topicMark = "\xfe", "\xff"
 
 func newBodyFormat(c connect.Config) (f bodyFormat, err error) {
-	f = bodyFormat{isJSON: c.Text("request.body.format") == "json", hasJavaText: c.JavaClass() == confluentClass, replacesNull: c.JavaClass() != "",
+	f = bodyFormat{isJSON: c.Text("request.body.format") == "json", behavior: behaviorOf(c),
 		decimals: c.Text("json.decimal.format"), prefix: c.Text("batch.prefix"), separator: c.Text("batch.separator"), suffix: c.Text("batch.suffix"),
 		keyPattern: c.Text("batch.key.pattern"), countMax: int(c.Int("batch.max.size"))}
 	switch {
-	case c.JavaClass() == aivenClass:
+	case f.behavior.batchesAsText:
 		f.readAivenBatches(c)
 	case f.isJSON && c.Bool("batch.json.as.array"):
 		f.prefix = "["
@@ -91,16 +89,16 @@ func (f *bodyFormat) asText(d connect.Data) ([]byte, error) {
 	if raw, isBytes := d.Value.([]byte); isBytes && (d.Schema == nil || d.Schema.Name != connect.DecimalName) {
 		return raw, nil
 	}
-	if f.hasJavaText {
+	if f.behavior.writesStructText {
 		return convert.AppendSinkText(nil, d), nil
 	}
-	return convert.AppendSinkJSON(nil, d, f.decimals, f.replacesNull)
+	return convert.AppendSinkJSON(nil, d, f.decimals, f.behavior.replacesNull)
 }
 
 // encode returns the part of a body for the value of a record.
 func (f *bodyFormat) encode(r *connect.Record) (value []byte, err error) {
-	if f.isJSON && (f.hasJavaText || !isJSONText(r.Value.Value)) {
-		value, err = convert.AppendSinkJSON(nil, r.Value, f.decimals, f.replacesNull)
+	if f.isJSON && (f.behavior.quotesJSONText || !isJSONText(r.Value.Value)) {
+		value, err = convert.AppendSinkJSON(nil, r.Value, f.decimals, f.behavior.replacesNull)
 	} else {
 		value, err = f.asText(r.Value)
 	}

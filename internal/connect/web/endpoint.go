@@ -140,7 +140,7 @@ func (e *endpoint) readHeaders(c connect.Config) error {
 			return err
 		}
 	}
-	if c.JavaClass() == aivenClass {
+	if behaviorOf(c).readsHeaderSettings {
 		return e.readAivenHeaders(c)
 	}
 	if e.header.Get("Content-Type") == "" {
@@ -152,7 +152,7 @@ func (e *endpoint) readHeaders(c connect.Config) error {
 
 func (e *endpoint) readLogin(c connect.Config) error {
 	kind, user, token := c.Text("auth.type"), c.Text("connection.user"), strings.TrimSpace(c.Text("bearer.token"))
-	if c.JavaClass() != "" && kind != "BASIC" { // Java then sends no such login
+	if behaviorOf(c).ignoresUnusedLogin && kind != "BASIC" {
 		user = ""
 	}
 	switch {
@@ -162,7 +162,7 @@ func (e *endpoint) readLogin(c connect.Config) error {
 		return connect.Invalid("bearer.token", "it and auth.type=BEARER are set together, and it has one line")
 	case kind == "OAUTH2":
 		return e.readOAuth(c)
-	case c.Text("oauth2.token.url") != "" && c.JavaClass() == "":
+	case c.Text("oauth2.token.url") != "" && !behaviorOf(c).ignoresUnusedLogin:
 		return connect.Invalid("oauth2.token.url", "it needs auth.type=OAUTH2")
 	case kind == "BASIC":
 		token = basicLogin(user, c.Text("connection.password"))

@@ -15,6 +15,54 @@ const (
 	unsupported = "it is not supported: " + connect.AdviceJavaWorker
 )
 
+// behavior lists the changes that a Java class makes to the sink, besides its settings and
+// defaults. The zero value is our own behavior.
+type behavior struct {
+	// replacesNull writes the default of a field in place of null.
+	replacesNull bool
+	// ignoresUnusedLogin accepts a user or a token URL that auth.type does not select.
+	ignoresUnusedLogin bool
+
+	// writesStructText writes a struct as Struct{id=1} in a text or a URL, instead of as JSON.
+	writesStructText bool
+	// quotesJSONText encodes a string or bytes in a JSON body even if they hold JSON.
+	quotesJSONText bool
+	// deletesWithoutKey accepts behavior.on.null.values=delete without ${key} in the URL.
+	deletesWithoutKey bool
+	// failsWholeBatch takes no refusal as a record's fault, so a batch is never halved.
+	failsWholeBatch bool
+
+	// readsHeaderSettings takes Authorization and Content-Type from http.headers.*, and sends no
+	// Content-Type by default.
+	readsHeaderSettings bool
+	// batchesAsText ignores request.body.format, and joins records only with batching.enabled.
+	batchesAsText bool
+	// renamesSettings uses [aivenNames] in errors.
+	renamesSettings bool
+}
+
+func behaviorOf(c connect.Config) behavior {
+	if c.JavaClass() == "" {
+		return behavior{}
+	}
+	b := behavior{
+		replacesNull:       true,
+		ignoresUnusedLogin: true,
+	}
+	switch c.JavaClass() {
+	case confluentClass:
+		b.writesStructText = true
+		b.quotesJSONText = true
+		b.deletesWithoutKey = true
+		b.failsWholeBatch = true
+	case aivenClass:
+		b.readsHeaderSettings = true
+		b.batchesAsText = true
+		b.renamesSettings = true
+	}
+	return b
+}
+
 // confluentSink follows the published definitions of its settings. Its source is closed.
 func confluentSink() connect.JavaClass {
 	const noFilter = "addresses are not filtered: use a firewall or http.proxy.host, or " + connect.AdviceJavaWorker
@@ -94,7 +142,7 @@ func aivenNames() map[string]string {
 
 // nameIn returns the name that a setting has in a configuration's class.
 func nameIn(c connect.Config, setting string) string {
-	if c.JavaClass() == aivenClass {
+	if behaviorOf(c).renamesSettings {
 		return cmp.Or(aivenNames()[setting], setting)
 	}
 	return setting

@@ -75,7 +75,8 @@ func newSink(t *connect.SinkTask) (*sink, error) {
 	s.retried, errs[2] = parseStatusRanges(c.List("retry.on.status.codes"))
 	s.results, errs[3] = newReporter(&t.Task, "result")
 	s.failures, errs[4] = newReporter(&t.Task, "error")
-	if c.Text("behavior.on.null.values") == "delete" && !strings.Contains(s.template, "${key}") && c.JavaClass() != confluentClass {
+	needsKey := c.Text("behavior.on.null.values") == "delete" && !behaviorOf(c).deletesWithoutKey
+	if needsKey && !strings.Contains(s.template, "${key}") {
 		errs[5] = connect.Invalid("behavior.on.null.values", "delete needs ${key} in http.api.url")
 	}
 	s.transport = &http.Transport{DialContext: (&net.Dialer{Timeout: c.Duration("http.connect.timeout.ms")}).DialContext,
@@ -170,7 +171,6 @@ func (s *sink) newItem(r *connect.Record) (next item, err error) {
 }
 
 // deliver sends a batch. If the content is refused, it halves the batch down to the bad records.
-// Confluent's connector does not, so a batch fails as a whole under its class.
 func (s *sink) deliver(ctx context.Context, batch []item) error {
 	if len(batch) == 0 {
 		return nil
@@ -178,7 +178,7 @@ func (s *sink) deliver(ctx context.Context, batch []item) error {
 	request := s.newRequest(batch)
 	answer, err := s.send(ctx, request)
 	failure, isFailure := errors.AsType[*requestError](err)
-	isBad := isFailure && failure.isBadContent() && s.Config.JavaClass() != confluentClass
+	isBad := isFailure && failure.isBadContent() && !behaviorOf(s.Config).failsWholeBatch
 	switch {
 	case err == nil:
 		err = s.reportResult(ctx, batch, answer)

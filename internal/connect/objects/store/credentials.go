@@ -38,7 +38,7 @@ func providerOf(c connect.Config) string {
 func sourceCredentials(c connect.Config, allowsWorker bool) (*credentials.Credentials, error) {
 	provider, class := providerOf(c), trimmed(c, providerSetting)
 	isAmazons := strings.HasPrefix(class, "com.amazonaws.") || strings.HasPrefix(class, "software.amazon.")
-	if c.JavaClass() != "" && isAmazons && trimmed(c, "aws.access.key.id") != "" { // Java prefers keys
+	if behaviorOf(c).prefersKeys && isAmazons && trimmed(c, "aws.access.key.id") != "" {
 		provider = "keys"
 	}
 	switch provider {
@@ -79,7 +79,7 @@ func keysFor(c connect.Config, allowsWorker bool) (*credentials.Credentials, err
 		return nil, connect.Invalid("aws.access.key.id", "it is required: "+workerEndpoints)
 	}
 	id, secret = os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY")
-	if id == "" && c.JavaClass() != "" && hasPodRole() {
+	if id == "" && behaviorOf(c).fallsBackToPodRole && hasPodRole() {
 		return workerRole(), nil
 	}
 	if id == "" || secret == "" {

@@ -82,8 +82,7 @@ func Settings() []connect.Setting {
 // Open returns the store of a task. It makes no connection.
 func Open(t *connect.Task) (Store, error) {
 	location := strings.TrimSpace(t.Config.Text("store.url"))
-	// Java's classes read the endpoint as Amazon's SDK does.
-	if t.Config.JavaClass() != "" && t.Config.Text("s3.bucket.name") != "" {
+	if behaviorOf(t.Config).completesEndpoint && t.Config.Text("s3.bucket.name") != "" {
 		location = cmp.Or(location, workerEndpoint())
 		if location != "" && !strings.Contains(location, "/") {
 			location = "https://" + location

@@ -40,10 +40,11 @@ func check(ctx context.Context, t *connect.Task) error {
 			return err
 		}
 		errs := slices.Concat(d.checkServer(ctx, p), d.checkMasks(ctx, l))
-		if d.JavaClass() == "" { // Debezium accepts such tables, so the status reports them instead
+		if !d.behavior.acceptsFaultyTables {
 			errs = slices.Concat(errs, d.checkTables(l), d.checkKeys(ctx, l))
-		} else if !strings.HasPrefix(s.application, "troupe ") {
-			s.process = 0 // Debezium still runs before a takeover
+		}
+		if d.behavior.acceptsForeignReader && !strings.HasPrefix(s.application, "troupe ") {
+			s.process = 0
 		}
 		return errors.Join(append(errs, d.checkOwner(s, p), d.checkFailover(s))...)
 	})

@@ -92,19 +92,21 @@ func (d *database) resolve(ctx context.Context, table string, c *column, isKey b
 	c.codec.Optional = !c.isRequired && !c.dataType.isRequired || d.isAllOptional && !isKey
 	c.codec.Default = c.defaultValue()
 	typeName := c.dataType.name
-	if d.JavaClass() != "" {
+	if d.behavior.guessesDefaults {
 		c.codec.Default = c.debeziumDefault()
+	}
+	if d.behavior.namesDomains {
 		typeName = cmp.Or(c.dataType.domain, typeName)
 	}
 	c.fieldName = d.fieldName(c.name)
 	c.field = &c.codec.Schema
 	shownType := c.serialOr(typeName)
-	if d.JavaClass() != "" {
+	if d.behavior.matchesSerials {
 		typeName = shownType
 	}
 	if d.typedColumns.match(table+"."+c.name) || d.typedTypes.match(table+"."+typeName) {
 		c.field = c.typedSchema(shownType)
-		if d.JavaClass() == "" { // Debezium leaves the schemas of keys as they are
+		if !d.behavior.keepsKeySchemas {
 			c.codec.Schema = *c.field
 		}
 	}

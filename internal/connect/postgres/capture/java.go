@@ -9,6 +9,55 @@ import (
 
 const debeziumClass = "io.debezium.connector.postgresql.PostgresConnector"
 
+// behavior lists the changes that a Java class makes to change capture, besides its settings and
+// defaults. The zero value is our own behavior.
+type behavior struct {
+	// acceptsFaultyTables leaves the faults of tables and keys to the status, so validation passes.
+	acceptsFaultyTables bool
+	// acceptsForeignReader lets validation pass while another program reads the slot, as Debezium does
+	// before a takeover.
+	acceptsForeignReader bool
+	// extendsPublication adds missing tables to a filtered publication that is not ours.
+	extendsPublication bool
+	// followsSlot moves an inherited position up to the one that the slot has confirmed.
+	followsSlot bool
+	// survivesHeartbeatError reports a refused heartbeat.action.query and goes on.
+	survivesHeartbeatError bool
+
+	// guessesDefaults takes a field's default from [column.debeziumDefault].
+	guessesDefaults bool
+	// namesDomains gives a column's source type the name of its domain.
+	namesDomains bool
+	// matchesSerials makes datatype.propagate.source.type see a serial by that name.
+	matchesSerials bool
+	// keepsKeySchemas propagates no source types to the schemas of keys.
+	keepsKeySchemas bool
+
+	// snapshotsInListOrder reads tables in the order of table.include.list, and then by name.
+	snapshotsInListOrder bool
+	// keepsFirstMark leaves the first row of a snapshot marked "first" if it also ends its table.
+	keepsFirstMark bool
+}
+
+func behaviorOf(c connect.Config) behavior {
+	if c.JavaClass() == "" {
+		return behavior{}
+	}
+	return behavior{
+		acceptsFaultyTables:    true,
+		acceptsForeignReader:   true,
+		extendsPublication:     true,
+		followsSlot:            true,
+		survivesHeartbeatError: true,
+		guessesDefaults:        true,
+		namesDomains:           true,
+		matchesSerials:         true,
+		keepsKeySchemas:        true,
+		snapshotsInListOrder:   true,
+		keepsFirstMark:         true,
+	}
+}
+
 // debezium describes Debezium's connector. It also has the names of its releases 1 and 2.
 func debezium() connect.JavaClass {
 	return connect.JavaClass{

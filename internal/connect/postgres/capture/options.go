@@ -20,7 +20,8 @@ import (
 // options are a connector's settings, parsed.
 type options struct {
 	connect.Config
-	server postgres.Server
+	behavior behavior
+	server   postgres.Server
 	// connector is its name, and owner the same as GROUP/NAME.
 	connector, owner string
 	findPositions    func(field, text string) map[string][]connect.Fields
@@ -72,7 +73,8 @@ func newOptions(t *connect.Task) (*options, error) {
 		return f
 	}
 	o := &options{
-		Config: c,
+		Config:   c,
+		behavior: behaviorOf(c),
 		server: postgres.Server{Host: from("hostname"), Port: from("port"), User: from("user"), Database: from("dbname"),
 			Password: postgres.From(c, "database.password"), SSLMode: from("sslmode"), RootCert: from("sslrootcert"), Cert: from("sslcert"),
 			Key: from("sslkey"), Directories: t.Directories},

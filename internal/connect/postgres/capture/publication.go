@@ -114,7 +114,8 @@ func (o *options) manages(p *publication) bool {
 // extends reports whether the connector adds missing tables to a publication that it has not made,
 // as Debezium does. It removes none, since the publication can have other readers.
 func (o *options) extends(p *publication) bool {
-	return o.JavaClass() != "" && o.Text("publication.autocreate.mode") == "filtered" && !p.isOurs && p.isOwned && !p.isAllTables
+	isFiltered := o.Text("publication.autocreate.mode") == "filtered"
+	return o.behavior.extendsPublication && isFiltered && !p.isOurs && p.isOwned && !p.isAllTables
 }
 
 // readMembers returns the published tables, and notes in each how it is published.

@@ -179,7 +179,7 @@ func (n *snapshot) newSource(e *events, t *table, mark string) *connect.Struct {
 
 // markTableEnd marks the latest row as the last of its table. Debezium keeps the mark "first".
 func (n *snapshot) markTableEnd() {
-	if n.rows > 1 || n.JavaClass() == "" {
+	if n.rows > 1 || !n.behavior.keepsFirstMark {
 		n.markLast("last_in_data_collection")
 	}
 }

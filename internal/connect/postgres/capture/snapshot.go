@@ -162,7 +162,7 @@ func (s *source) unread(l *listing) (tables []*listed) {
 // snapshotOrder sorts the tables by name. Debezium first goes by their order in table.include.list.
 func (o *options) snapshotOrder(l *listing) []*listed {
 	tables, places := sorted(l.captured), map[*listed]uint{}
-	if o.JavaClass() == "" {
+	if !o.behavior.snapshotsInListOrder {
 		return tables
 	}
 	for _, t := range tables { // -1 becomes the last place

@@ -87,7 +87,7 @@ func unfinishedSnapshot(f connect.Fields) string {
 // catchUpWithSlot moves Debezium's position up to its slot, as Debezium would. Its driver confirms
 // idle stretches of the log without an offset, which looks the same as a slot that was made again.
 func (s *source) catchUpWithSlot(state slot) {
-	if s.inherited != nil && s.JavaClass() != "" && state.confirmed > s.at.LSN {
+	if s.inherited != nil && s.behavior.followsSlot && state.confirmed > s.at.LSN {
 		s.warnStale("all tables", fmt.Sprintf("only if anything but Debezium has moved or recreated the slot: it was at %s, and the offset at %s",
 			state.confirmed, s.at.LSN))
 		s.at.LSN = state.confirmed

@@ -54,7 +54,7 @@ func (s *source) runAction(ctx context.Context, d *database, action string) erro
 	switch {
 	case err == nil:
 		s.task.Report("heartbeat query", "")
-	case s.JavaClass() != "" && postgres.SQLState(err) != "":
+	case s.behavior.survivesHeartbeatError && postgres.SQLState(err) != "":
 		s.task.Report("heartbeat query", text.Escape(err.Error()))
 		return d.exec(ctx, "ROLLBACK")
 	}

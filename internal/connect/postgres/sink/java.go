@@ -3,6 +3,7 @@ package sink
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/internal/connect/jdbc"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -13,6 +14,51 @@ const (
 	debeziumClass  = "io.debezium.connector.jdbc.JdbcSinkConnector"
 	aivenClass     = "io.aiven.connect.jdbc.JdbcSinkConnector"
 )
+
+// behavior lists the changes that a Java class makes to the sink, besides its settings and
+// defaults. The zero value is our own behavior.
+type behavior struct {
+	// splitsNamesAtDots names tables by [dottedNames], unless the format names the source.
+	splitsNamesAtDots bool
+	// flattensTopics turns the dots of a bare ${topic} into underscores, so they name no schema.
+	flattensTopics bool
+	// foldsByDefault turns names into lower case unless a setting asks for quotes.
+	foldsByDefault bool
+	// ignoresSQLQuotes reads only quote.identifiers, of the three settings for quotes.
+	ignoresSQLQuotes bool
+	// usesSourceColumns names a column as the source does, if its schema has that parameter.
+	usesSourceColumns bool
+	// ignoresTimeZone writes times in UTC, whatever db.timezone is.
+	ignoresTimeZone bool
+	// deletesByValue accepts delete.enabled with pk.mode=record_value.
+	deletesByValue bool
+	// skipsSchemaChanges skips the events of a schema change topic.
+	skipsSchemaChanges bool
+	// refusesCloudEvents takes a CloudEvent as a bad record instead of a row.
+	refusesCloudEvents bool
+}
+
+func behaviorOf(c connect.Config) behavior {
+	switch {
+	case c.JavaClass() == debeziumClass:
+		return behavior{
+			flattensTopics:     true,
+			foldsByDefault:     true,
+			ignoresSQLQuotes:   true,
+			usesSourceColumns:  true,
+			ignoresTimeZone:    true,
+			deletesByValue:     true,
+			skipsSchemaChanges: true,
+			refusesCloudEvents: true,
+		}
+	case strings.TrimSpace(c.Text("connector.class")) == debeziumClass:
+		// This name chooses the tables with our behavior too, as for a connector of release 0.3.0.
+		return behavior{flattensTopics: true, foldsByDefault: true}
+	case c.JavaClass() != "":
+		return behavior{splitsNamesAtDots: true}
+	}
+	return behavior{}
+}
 
 func javaClasses() []connect.JavaClass {
 	debeziumNames := connect.Ignored("collection.name.format", "primary.key.mode", "primary.key.fields", "database.time_zone", "use.time.zone")

@@ -34,7 +34,7 @@ type conversions struct {
 
 func newConversions(c connect.Config) (conversions, error) {
 	calendar, err := jdbc.NewCalendar(c)
-	if c.JavaClass() == debeziumClass { // it ignores db.timezone
+	if behaviorOf(c).ignoresTimeZone {
 		calendar = calendar.InUTC()
 	}
 	v := conversions{types: c.Text("column.types"), rounds: c.Bool("round.values"), calendar: calendar, dateCalendar: calendar}
@@ -51,7 +51,7 @@ func (o *options) adaptFields(r *row) {
 		if f.Schema != nil && f.Value == nil && o.replacesNull {
 			f.Value = f.Schema.Default
 		}
-		if f.Schema != nil && o.javaClass == debeziumClass && f.Schema.Parameters != nil {
+		if f.Schema != nil && o.behavior.usesSourceColumns && f.Schema.Parameters != nil {
 			f.name = cmp.Or(o.fold(f.Schema.Parameters["__debezium.source.column.name"]), f.name)
 		}
 		if slices.Contains(o.timestampFields, f.name) && logicalName(f.Schema) != connect.TimestampName {

@@ -114,7 +114,7 @@ func parseFormat(format string) (nameFormat, error) {
 // as those of SQL. In other formats they become underscores, as always with Debezium's class.
 func (o *options) tableName(from origin) (tableName, error) {
 	name := tableName{from.expand(o.format.schema), from.expand(o.format.table)}
-	if o.format == (nameFormat{table: "${topic}"}) && !o.isDebezium {
+	if o.format == (nameFormat{table: "${topic}"}) && !o.behavior.flattensTopics {
 		from = topicOrigin(from.topic)
 		name = tableName{from.Schema, from.Table}
 	}

@@ -89,9 +89,9 @@ func (o *options) readRow(r *row, record *connect.Record) error {
 	case r.change.Op == cdc.Message, r.change.Op == cdc.Truncate && o.truncates == "false", isDelete && o.deletes == "false",
 		r.isTombstone && !o.appliesTombstone(r, record):
 		return nil
-	case o.javaClass == debeziumClass && strings.HasSuffix(logicalName(value.Schema), ".SchemaChangeValue"):
+	case o.behavior.skipsSchemaChanges && strings.HasSuffix(logicalName(value.Schema), ".SchemaChangeValue"):
 		return nil
-	case o.javaClass == debeziumClass && strings.HasSuffix(logicalName(value.Schema), "CloudEvents.Envelope"):
+	case o.behavior.refusesCloudEvents && strings.HasSuffix(logicalName(value.Schema), "CloudEvents.Envelope"):
 		return errors.New(cloudEventsRefusal)
 	case r.change.Op == cdc.Truncate && o.truncates != "true" && r.change.IsPlainJSON():
 		return errors.New("it looks like a truncate, but has neither a schema nor Debezium's headers: set truncate.enabled=true to " +

@@ -74,6 +74,7 @@ func settings() []connect.Setting {
 
 // options are the settings in the form that the sink uses. An empty text is a setting not given.
 type options struct {
+	behavior behavior
 	// server is nil if the URL is wrong.
 	server    *postgres.Server
 	timeout   time.Duration
@@ -81,12 +82,9 @@ type options struct {
 
 	format       nameFormat
 	offsetsTable tableName
-	// dotted is nil unless the class is Confluent's or Aiven's, with Java's behavior.
+	// dotted is nil without behavior.splitsNamesAtDots.
 	dotted    *dottedNames
-	javaClass string
-	// isDebezium is also set for a connector that has Debezium's class name with our behavior.
-	isDebezium bool
-	foldsCase  bool
+	foldsCase bool
 
 	insertMode, keyMode string
 	keyFields           []string
@@ -113,8 +111,7 @@ func newOptions(t *connect.Task) (*options, error) {
 	isBasic := c.Text("schema.evolution") == "basic"
 	o := &options{
 		timeout:     c.Duration("statement.timeout.ms"),
-		isDebezium:  strings.TrimSpace(c.Text("connector.class")) == debeziumClass || c.JavaClass() == debeziumClass,
-		javaClass:   c.JavaClass(),
+		behavior:    behaviorOf(c),
 		isReplica:   c.Text("session.replication.role") == "replica",
 		insertMode:  strings.Replace(c.Text("insert.mode"), "multi", "insert", 1),
 		keyMode:     c.Text("pk.mode"),
@@ -136,10 +133,10 @@ func newOptions(t *connect.Task) (*options, error) {
 		}
 	}
 	quotes := cmp.Or(c.Text("sql.quote.identifiers"), c.Text("quote.sql.identifiers"), c.Text("quote.identifiers"))
-	if o.javaClass == debeziumClass {
+	if o.behavior.ignoresSQLQuotes {
 		quotes = c.Text("quote.identifiers")
 	}
-	o.foldsCase = quotes == "never" || quotes == "false" || quotes == "" && o.isDebezium
+	o.foldsCase = quotes == "never" || quotes == "false" || (quotes == "" && o.behavior.foldsByDefault)
 	var err error
 	o.server, err = postgres.ServerOf(t)
 	return o, errors.Join(err, o.setKey(), o.setNames(c), o.setValues(c))
@@ -173,7 +170,7 @@ func (o *options) setNames(c connect.Config) error {
 	if err != nil {
 		errs = append(errs, connect.Invalid("table.name.format", "%v", err))
 	}
-	if o.javaClass != "" && !o.isDebezium && !o.format.usesSource() {
+	if o.behavior.splitsNamesAtDots && !o.format.usesSource() {
 		o.dotted, err = newDottedNames(c)
 		errs = append(errs, err)
 	}
@@ -194,7 +191,7 @@ func (o *options) setKey() error {
 	if o.deletes == "true" && (o.keyMode == "none" || o.keyMode == "kafka") {
 		errs = append(errs, connect.Invalid("delete.enabled", "a delete needs the row's key: write pk.mode=record_key"))
 	}
-	if o.deletes == "true" && o.keyMode == "record_value" && o.javaClass != debeziumClass {
+	if o.deletes == "true" && o.keyMode == "record_value" && !o.behavior.deletesByValue {
 		errs = append(errs, connect.Invalid("delete.enabled", "a tombstone has no value to take the key from: write pk.mode=record_key"))
 	}
 	return errors.Join(errs...)

@@ -8,6 +8,25 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
+// behavior lists the changes that a Java class makes to a connector's pipeline, besides its
+// settings and defaults. The zero value is our own behavior.
+type behavior struct {
+	// keepsWorkerConverter ignores a connector's settings for a converter that only the worker names.
+	keepsWorkerConverter bool
+	// ignoresUnlisted only warns of a transform or predicate that is configured but not listed.
+	ignoresUnlisted bool
+}
+
+func behaviorOf(c connect.Config) behavior {
+	if c.JavaClass() == "" {
+		return behavior{}
+	}
+	return behavior{
+		keepsWorkerConverter: true,
+		ignoresUnlisted:      true,
+	}
+}
+
 // javaMark is stored among the settings of a connector whose Java class names mean Java's
 // behavior. Connectors from release 0.3.0 lack it. Workers of that release refuse it, so none of
 // them runs such a connector with other defaults.
@@ -51,6 +70,20 @@ func followsJava(settings map[string]string, hasJavaName bool) bool {
 		return strings.EqualFold(behavior, "java")
 	}
 	return hasJavaName && IsMarked(settings)
+}
+
+// useFor returns the use of a converter, transform or predicate with a name. The default converter
+// has no name, and follows its connector.
+func (b builder) useFor(name string) connect.Use {
+	use := b.use
+	inherits := use.IsDefault && b.config.JavaClass() != ""
+	use.IsJava = followsJava(b.settings, strings.Contains(name, ".") || inherits)
+	return use
+}
+
+// ignoresUnknown reports whether an unknown setting of a class only gets a warning.
+func ignoresUnknown[T any](class *connect.Class[T], use connect.Use) bool {
+	return use.IsJava && class.IsComplete
 }
 
 // Resolve returns the connector of settings, and the Java class that it follows, which can be nil.
