@@ -26,6 +26,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/testcert"
 )
 
@@ -48,19 +49,9 @@ func startConsolePort(t *testing.T, settings ...string) *ConsolePort {
 
 func consoleRequest() *http.Request { return httptest.NewRequest(http.MethodGet, "/", nil) }
 
-// awaitConsole polls, since a change reaches the images of nodes after its response.
-func awaitConsole(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("in vain: " + what)
-		}
-	}
-}
-
 func consoleLogIn(t *testing.T, p *ConsolePort, user, password string) (login *ConsoleLogin) {
 	t.Helper()
-	awaitConsole(t, "the login of "+user, func() bool {
+	wait.Until(t, time.Minute, "the login of "+user, func() bool {
 		login = p.CheckPassword(consoleRequest(), user, password)
 		return login != nil
 	})
@@ -120,7 +111,9 @@ func TestTheConsoleReachesAllNodesWhateverTheyAdvertise(t *testing.T) {
 	admin, ann := addUserOfOneAddress(t, nodes[1].newConsolePort())
 	allowed, other := consoleClient(t, ann, allowedBrowser), consoleClient(t, ann, otherBrowser)
 	for node := 1; node <= 3; node++ {
-		awaitConsole(t, fmt.Sprint("rights at node ", node), func() bool { return describeDisks(t, allowed, node) == nil })
+		wait.Until(t, time.Minute, fmt.Sprint("rights at node ", node), func() bool {
+			return describeDisks(t, allowed, node) == nil
+		})
 		if err := describeDisks(t, other, node); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			t.Errorf("node %d answers another address with %v", node, err)
 		}
@@ -173,7 +166,9 @@ func TestTheConsoleHasAUsersRightsAtTheOtherPorts(t *testing.T) {
 			}
 		} else {
 			conn.Publish("shop", nil)
-			awaitConsole(t, "a refusal", func() bool { return errors.Is(conn.LastError(), nats.ErrPermissionViolation) })
+			wait.Until(t, time.Minute, "a refusal", func() bool {
+				return errors.Is(conn.LastError(), nats.ErrPermissionViolation)
+			})
 		}
 		conn.Close()
 	}
@@ -182,7 +177,7 @@ func TestTheConsoleHasAUsersRightsAtTheOtherPorts(t *testing.T) {
 	own := kadm.NewClient(consoleClient(t, ann, allowedBrowser))
 	setPassword(t, own, "ann", "second", kadm.ScramSha512)
 	setPassword(t, own, "ann", "second", kadm.ScramSha256)
-	awaitConsole(t, "the end of the login", func() bool { return !ann.IsValid() })
+	wait.Until(t, time.Minute, "the end of the login", func() bool { return !ann.IsValid() })
 	_, kafkaErr := ann.DialKafka(t.Context(), allowedBrowser, ann.Seed())
 	_, natsErr := ann.DialNATS(allowedBrowser)
 	if _, err := ann.Registry(allowedBrowser); err == nil || kafkaErr == nil || natsErr == nil {

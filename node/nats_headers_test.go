@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // recordWith returns a record with headers in the form name=value.
@@ -27,7 +29,7 @@ func recordWith(key string, headers ...string) *kgo.Record {
 func (s *sharedStream) expectMessages(name string, last, want uint64) {
 	s.t.Helper()
 	var state jetstream.StreamState
-	s.await(fmt.Sprint(name, " has sequence ", last), func() bool {
+	wait.Until(s.t, 2*time.Minute, fmt.Sprint(name, " has sequence ", last), func() bool {
 		if found, err := s.js.Stream(s.ctx, name); err == nil {
 			state = found.CachedInfo().State
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // sharedStream is the stream s on a node of its own, for clients of both protocols.
@@ -65,19 +66,11 @@ func (s *sharedStream) produce(k *kgo.Client, records ...*kgo.Record) {
 	}
 }
 
-func (s *sharedStream) await(what string, done func() bool) {
-	s.t.Helper()
-	for !done() {
-		if s.ctx.Err() != nil {
-			s.t.Fatal("it is still not so that", what)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
 func (s *sharedStream) awaitLast(sequence uint64) {
 	s.t.Helper()
-	s.await(fmt.Sprint("the stream has sequence ", sequence), func() bool { return s.stream().CachedInfo().State.LastSeq >= sequence })
+	wait.Until(s.t, 2*time.Minute, fmt.Sprint("the stream has sequence ", sequence), func() bool {
+		return s.stream().CachedInfo().State.LastSeq >= sequence
+	})
 }
 
 // consume returns the first messages of a new consumer, which acknowledges them one by one.
@@ -127,7 +120,7 @@ func TestRecordFromTheFutureStopsNoExpiry(t *testing.T) {
 	s := startSharedStream(t, jetstream.StreamConfig{MaxAge: 200 * time.Millisecond})
 	s.produce(s.producer(), &kgo.Record{Timestamp: time.Now().Add(30 * time.Minute)})
 	must[*jetstream.PubAck](t)(s.js.Publish(s.ctx, "s.lease", nil))
-	s.await("both have expired", func() bool { return s.stream().CachedInfo().State.Msgs == 0 })
+	wait.Until(s.t, 2*time.Minute, "both have expired", func() bool { return s.stream().CachedInfo().State.Msgs == 0 })
 }
 
 // Consumers and mirrors go on after records that NATS clients cannot get, and read the others of
@@ -151,12 +144,14 @@ func TestLargeRecordsStopNothing(t *testing.T) {
 	if _, err := s.stream().GetMsg(s.ctx, 2); !errors.As(err, &refusal) || refusal.ErrorCode != 10054 {
 		t.Errorf("a get of the large message returns %v", err)
 	}
-	s.await("the mirror has the small message", func() bool {
+	wait.Until(s.t, 2*time.Minute, "the mirror has the small message", func() bool {
 		state := must[jetstream.Stream](t)(s.js.Stream(s.ctx, "m")).CachedInfo().State
 		return state.Msgs == 1 && state.LastSeq == 4
 	})
 	const byConsumer, byGet, byMirror = 3, 1, 3
-	s.await("all are counted", func() bool { return s.node.nats.Counts().Skipped >= byConsumer+byGet+byMirror })
+	wait.Until(s.t, 2*time.Minute, "all are counted", func() bool {
+		return s.node.nats.Counts().Skipped >= byConsumer+byGet+byMirror
+	})
 }
 
 func TestLargestMessageCanBeRead(t *testing.T) {
@@ -243,7 +238,7 @@ func TestDeletedKeyOutlastsCompaction(t *testing.T) {
 	if err := kv.Delete(s.ctx, "a-lock"); err != nil {
 		t.Fatal(err)
 	}
-	s.await("the tombstone is gone", func() bool {
+	wait.Until(s.t, 2*time.Minute, "the tombstone is gone", func() bool {
 		must[uint64](t)(kv.PutString(s.ctx, "other", strings.Repeat("x", 600)))
 		return !logsHave(t, s.data, "a-lock")
 	})
@@ -257,7 +252,7 @@ func TestMessageWithoutKeyOutlastsCompaction(t *testing.T) {
 	for _, m := range [][2]string{{"s.first", ""}, {"s.%-", "replaced"}, {"s.%-", "kept"}, {"s.%", "empty key"}, {"s.a", "replaced"}} {
 		must[*jetstream.PubAck](t)(s.js.Publish(s.ctx, m[0], []byte(m[1])))
 	}
-	s.await("the replaced records are gone", func() bool {
+	wait.Until(s.t, 2*time.Minute, "the replaced records are gone", func() bool {
 		must[*jetstream.PubAck](t)(s.js.Publish(s.ctx, "s.a", make([]byte, 600)))
 		return !logsHave(t, s.data, "replaced")
 	})

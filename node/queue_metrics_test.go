@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // gatherQueues returns the samples of all nodes that are not 0, except for the age.
@@ -66,27 +68,17 @@ func TestOneNodeReportsAQueue(t *testing.T) {
 	if _, _, series := gatherQueues(t, nodes); series > 0 {
 		t.Errorf("there are %d series without a share group", series)
 	}
-	await := func(check func() error) {
-		t.Helper()
-		for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
-			if err := check(); err == nil {
-				return
-			} else if time.Since(began) > time.Minute {
-				t.Fatal(err)
-			}
-		}
-	}
 	a := kadm.NewClient(client)
-	await(func() error {
+	wait.NoError(t, time.Minute, func() error {
 		reset, err := a.AlterShareGroupOffsets(t.Context(), "workers", starts)
 		return errors.Join(err, reset.Error())
 	})
 	before.AddOffset("jobs", 1, 1, -1)
-	await(func() error {
+	wait.NoError(t, time.Minute, func() error {
 		deleted, err := a.DeleteRecords(t.Context(), before)
 		return errors.Join(err, deleted.Error())
 	})
-	await(func() error {
+	wait.NoError(t, time.Minute, func() error {
 		samples, oldest, _ := gatherQueues(t, nodes)
 		if !slices.Equal(samples, []string{"deleted_total workers jobs 1", "records workers ready jobs 5"}) || oldest < 3600 || oldest > 7000 {
 			return fmt.Errorf("the samples are %q, and the oldest record has %v s", samples, oldest)

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestPartitionsAreCountedByTheirState(t *testing.T) {
@@ -53,17 +54,7 @@ func TestReadinessIsAboutWrites(t *testing.T) {
 	}
 	imageOf(t, nodes[1], 3)
 	createTopic(t, nodes[1].Kafka(), "orders", 3, 3, map[string]string{"min.insync.replicas": "2"})
-	await := func(what string, done func() bool) {
-		t.Helper()
-		for range 1000 {
-			if done() {
-				return
-			}
-			time.Sleep(10 * time.Millisecond)
-		}
-		t.Errorf("not reached: %s", what)
-	}
-	await("one active controller", func() bool {
+	wait.Until(t, 20*time.Second, "one active controller", func() bool {
 		return gauge(t, nodes[1], "troupe_active_controller")+gauge(t, nodes[2], "troupe_active_controller")+gauge(t, nodes[3], "troupe_active_controller") == 1
 	})
 	checkLag(t, nodes, "orders", 3)
@@ -71,7 +62,7 @@ func TestReadinessIsAboutWrites(t *testing.T) {
 		t.Error(err)
 	}
 	nodes[3] = nil
-	await("under-replicated partitions", func() bool {
+	wait.Until(t, 20*time.Second, "under-replicated partitions", func() bool {
 		return gauge(t, nodes[1], "troupe_under_replicated_partitions")+gauge(t, nodes[2], "troupe_under_replicated_partitions") >= 3
 	})
 	for i := 1; i <= 2; i++ {
@@ -83,7 +74,7 @@ func TestReadinessIsAboutWrites(t *testing.T) {
 		t.Error(err)
 	}
 	nodes[2] = nil
-	await("503", func() bool {
+	wait.Until(t, 20*time.Second, "503", func() bool {
 		code, why := readiness(t, nodes[1])
 		return code == http.StatusServiceUnavailable && strings.Contains(why, "controller")
 	})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const amountSchema = `{"type":"object","properties":{"amount":{"type":"integer"}},"required":["amount"]}`
@@ -56,7 +57,7 @@ func (n *validatingNode) setValidation(topic, depth string) {
 	if all, err := kadm.NewClient(n.kafka).AlterTopicConfigs(n.t.Context(), change, topic); err != nil || all[0].Err != nil {
 		n.t.Fatal(all, err)
 	}
-	n.until("the setting is applied", func() bool {
+	wait.Until(n.t, 30*time.Second, "the setting is applied", func() bool {
 		return imageOf(n.t, n.Node, 1).Config(message.ResourceTopic, topic)["schema.value.validation"] == depth
 	})
 }
@@ -67,15 +68,6 @@ func (n *validatingNode) validatedStream(c jetstream.StreamConfig) (jetstream.St
 	s := must[jetstream.Stream](n.t)(n.js.CreateStream(n.t.Context(), c))
 	n.setValidation(c.Name, "payload")
 	return s, registerJSON(n.t, n.Node, c.Name+"-value", amountSchema)
-}
-
-func (n *validatingNode) until(what string, holds func() bool) {
-	n.t.Helper()
-	for end := time.Now().Add(30 * time.Second); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			n.t.Fatalf("timed out before %s", what)
-		}
-	}
 }
 
 func (n *validatingNode) publish(subject, data string, header nats.Header) error {
@@ -169,12 +161,14 @@ func TestSourceWaitsAtAnInvalidMessage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.until("the source reports the third message", func() bool {
+	wait.Until(n.t, 30*time.Second, "the source reports the third message", func() bool {
 		info := must[*nats.Msg](t)(n.conn.Request("$JS.API.STREAM.INFO.copy", nil, 10*time.Second))
 		return bytes.Contains(info.Data, []byte("message 3 of origin")) && bytes.Contains(info.Data, []byte(`"messages":2`))
 	})
 	n.setValidation("copy", "none")
-	n.until("all are copied", func() bool { return must[*jetstream.StreamInfo](t)(s.Info(t.Context())).State.Msgs == 4 })
+	wait.Until(n.t, 30*time.Second, "all are copied", func() bool {
+		return must[*jetstream.StreamInfo](t)(s.Info(t.Context())).State.Msgs == 4
+	})
 	if refused := n.schemaRefusals.invalid.Load(); refused != 1 {
 		t.Errorf("%d refusals are counted", refused)
 	}
@@ -193,7 +187,7 @@ func TestRepublishedAndScheduledMessagesAreValidated(t *testing.T) {
 	if err := errors.Join(early, n.publish("inbox", "text", nil), n.publish("orders.plan", `{"amount":1}`, schedule)); err != nil {
 		t.Fatal(err)
 	}
-	n.until("both are refused", func() bool { return n.schemaRefusals.invalid.Load() >= 2 })
+	wait.Until(n.t, 30*time.Second, "both are refused", func() bool { return n.schemaRefusals.invalid.Load() >= 2 })
 	if stored := must[*jetstream.StreamInfo](t)(s.Info(t.Context())).State.Msgs; stored != 2 {
 		t.Errorf("%d messages are stored, want the template and the schedule", stored)
 	}

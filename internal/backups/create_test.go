@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/remote"
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
 )
 
@@ -195,7 +196,7 @@ func TestMetadataAndRights(t *testing.T) {
 	h.check(err)
 	operator := admin.NewClient(h.client)
 	h.check(operator.RecordBackup(ctx, admin.Backup{ID: "earlier"}))
-	h.await("the backup is recorded", func() bool {
+	wait.Until(h.t, time.Minute, "the backup is recorded", func() bool {
 		last, _ := operator.LastBackup(ctx)
 		return last != nil && last.ID == "earlier"
 	})

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
 )
 
@@ -77,7 +78,9 @@ func TestNoTransactionIsTorn(t *testing.T) {
 	}
 	for i := range 12 {
 		before := commits.Load()
-		h.await("more transactions are committed", func() bool { return commits.Load() > before+10 })
+		wait.Until(h.t, time.Minute, "more transactions are committed", func() bool {
+			return commits.Load() > before+10
+		})
 		o := CreateOptions{ObjectBytes: 1 << 10}
 		if i == 10 {
 			kill := sync.OnceFunc(func() { _ = h.KillLeader("debits", 0) })
@@ -145,7 +148,7 @@ func TestCompactionAfterTheCutLosesNoKey(t *testing.T) {
 		h.dropHolds(s)
 		if round == 1 {
 			h.write("t", "a=2")
-			h.await("a=1 is compacted", func() bool {
+			wait.Until(h.t, time.Minute, "a=1 is compacted", func() bool {
 				h.write("t", "c=1")
 				return h.firstValue("t") != "a=1"
 			})
@@ -167,7 +170,7 @@ func TestEndlessCompactionFailsABackup(t *testing.T) {
 		afterCut: func(round int, s *snapshot) {
 			h.dropHolds(s)
 			value := fmt.Sprint("a=", round)
-			h.await("earlier values are compacted", func() bool {
+			wait.Until(h.t, time.Minute, "earlier values are compacted", func() bool {
 				h.write("t", value)
 				return h.firstValue("t") == value
 			})
@@ -186,7 +189,7 @@ func TestADeletedKeyDoesNotReturn(t *testing.T) {
 		t.Errorf("%d bytes of an unchanged topic are copied", again.CopiedBytes)
 	}
 	h.Write("t", &kgo.Record{Key: []byte("gone")})
-	h.await("the tombstone is gone", func() bool {
+	wait.Until(h.t, time.Minute, "the tombstone is gone", func() bool {
 		h.write("t", "other=1")
 		return !slices.ContainsFunc(h.ReadAll("t"), func(r *kgo.Record) bool { return string(r.Key) == "gone" })
 	})

@@ -46,15 +46,6 @@ func (h *harness) check(err error) {
 	}
 }
 
-func (h *harness) await(what string, done func() bool) {
-	h.t.Helper()
-	for began := time.Now(); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > time.Minute {
-			h.t.Fatalf("waited in vain until %s", what)
-		}
-	}
-}
-
 // create makes a backup and verifies it.
 func (h *harness) create(o CreateOptions) (Created, *backup.Catalog) {
 	h.t.Helper()

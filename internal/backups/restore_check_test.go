@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/objstore"
 	"github.com/troupe-broker/troupe/persistence/remote"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // bothRefuse expects the same refusal from a dry run and a restore, and no new topic.
@@ -213,7 +214,7 @@ func TestAStreamKeepsOldMessagesIfItIsAskedTo(t *testing.T) {
 	h.expectWarning(h.restore(h.store, RestoreOptions{DryRun: true}), "older than the max_age of EVENTS")
 	h.expectWarning(h.restore(h.store, RestoreOptions{Configs: map[string]string{"retention.ms": "-1"}}), "EVENTS gets no max_age")
 	var s jetstream.Stream
-	h.await("the stream is back", func() bool {
+	wait.Until(h.t, time.Minute, "the stream is back", func() bool {
 		s, err = js.Stream(t.Context(), "EVENTS")
 		return err == nil
 	})

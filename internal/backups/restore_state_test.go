@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestUsersRulesQuotasAndSchemasAreRestored(t *testing.T) {
@@ -54,7 +55,9 @@ func TestUsersRulesQuotasAndSchemasAreRestored(t *testing.T) {
 	old.refuses(old.store, RestoreOptions{}, "has _schemas already")
 
 	h := startAnother(t, secured...)
-	h.await("the registry has made its topic", func() bool { return slices.Contains(h.topics(), "_schemas") })
+	wait.Until(h.t, time.Minute, "the registry has made its topic", func() bool {
+		return slices.Contains(h.topics(), "_schemas")
+	})
 	_, err = kadm.NewClient(h.client).AlterUserSCRAMs(ctx, nil, slices.Clone(bob))
 	h.check(err)
 	if done := h.restore(old.store, RestoreOptions{}); len(done.Warnings) != 1 || !strings.Contains(done.Warnings[0], "bob") {
@@ -74,7 +77,7 @@ func TestUsersRulesQuotasAndSchemasAreRestored(t *testing.T) {
 func (h *harness) register(subject, schema string) string {
 	h.t.Helper()
 	var body []byte
-	h.await("the schema is registered", func() bool {
+	wait.Until(h.t, time.Minute, "the schema is registered", func() bool {
 		r, err := http.Post(h.RegistryURL()+"/subjects/"+subject+"/versions", "application/json", strings.NewReader(`{"schema":`+schema+`}`))
 		h.check(err)
 		defer r.Body.Close()
@@ -109,7 +112,7 @@ func TestJetStreamIsRestored(t *testing.T) {
 	_, err = js.CreateStream(ctx, jetstream.StreamConfig{Name: "COPY", Sources: []*jetstream.StreamSource{{Name: "ORDERS"}}})
 	old.check(err)
 	awaitCopies := func(h tiered, want uint64) {
-		h.await("the source is copied", func() bool {
+		wait.Until(h.t, time.Minute, "the source is copied", func() bool {
 			s, err := js.Stream(ctx, "COPY")
 			if err == nil && s.CachedInfo().State.Msgs > want {
 				t.Fatalf("the copy has %+v", s.CachedInfo().State)
@@ -147,7 +150,7 @@ func TestJetStreamIsRestored(t *testing.T) {
 	if done := h.restore(h.own, RestoreOptions{}); done.Topics[0].Method != Copied || done.Topics[2].Method != Attached {
 		t.Errorf("the restore gives %+v", done)
 	}
-	h.await("the consumer is back", func() bool {
+	wait.Until(h.t, time.Minute, "the consumer is back", func() bool {
 		consumer, err = js.Consumer(ctx, "ORDERS", "billing")
 		return err == nil
 	})
@@ -159,7 +162,7 @@ func TestJetStreamIsRestored(t *testing.T) {
 		t.Errorf("a new message gives %+v, %v", ack, err)
 	}
 	awaitCopies(h, 4)
-	h.await("the bucket is back", func() bool {
+	wait.Until(h.t, time.Minute, "the bucket is back", func() bool {
 		bucket, err = js.KeyValue(ctx, "prices")
 		return err == nil
 	})
@@ -202,7 +205,7 @@ func TestAGroupRepeatsNothingAfterARestore(t *testing.T) {
 		handled.Add(1)
 		return nil
 	})
-	old.await("two records are handled", func() bool { return handled.Load() == 2 })
+	wait.Until(old.t, time.Minute, "two records are handled", func() bool { return handled.Load() == 2 })
 	stop()
 	old.create(CreateOptions{})
 	old.deleteTopic("t")

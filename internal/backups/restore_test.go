@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/remote"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
 )
@@ -109,7 +110,7 @@ func TestARestoreKeepsOffsetsAndOutcomes(t *testing.T) {
 		ProduceSync(ctx, kgo.StringRecord("0"), kgo.StringRecord("1"), kgo.StringRecord("2")).FirstErr())
 	old.deleteRecords("cut", 1) // inside a batch
 	old.write("keys", "a=1", "b=1", "a=2")
-	old.await("a=1 is compacted", func() bool {
+	wait.Until(old.t, time.Minute, "a=1 is compacted", func() bool {
 		old.write("keys", "c=1")
 		return old.firstValue("keys") != "a=1"
 	})

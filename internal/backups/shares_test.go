@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 var fewShareCoordinators = embed.Set("share.coordinator.state.topic.num.partitions", "2")
@@ -60,7 +61,7 @@ func (h *harness) work(count int, outcomes map[string]kgo.AckStatus) (got []stri
 // awaitUnfinished waits for the values and states of the unfinished records, and returns these.
 func (h *harness) awaitUnfinished(want string) (records []admin.QueuedRecord) {
 	h.t.Helper()
-	h.await("the queue has "+want, func() bool {
+	wait.Until(h.t, time.Minute, "the queue has "+want, func() bool {
 		var got []string
 		records, _ = admin.NewClient(h.client).PeekQueue(h.t.Context(), "workers", admin.PeekOptions{})
 		for _, r := range records {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/remote"
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
 )
 
@@ -42,7 +44,7 @@ func (h tiered) awaitUpload(topic string) {
 	h.t.Helper()
 	ends, err := kadm.NewClient(h.client).ListEndOffsets(h.t.Context(), topic)
 	h.check(err)
-	h.await(topic+" is uploaded", func() bool {
+	wait.Until(h.t, time.Minute, topic+" is uploaded", func() bool {
 		m, err := readMetadata(h.t.Context(), h.client)
 		h.check(err)
 		for _, t := range m.Topics {
@@ -81,7 +83,7 @@ func (h tiered) awaitCollection(topic string) {
 	h.write(topic, "garbage")
 	h.awaitUpload(topic)
 	h.deleteTopic(topic)
-	h.await("the collector has run", func() bool { return h.objects(remote.Prefix) <= before })
+	wait.Until(h.t, time.Minute, "the collector has run", func() bool { return h.objects(remote.Prefix) <= before })
 }
 
 func (h *harness) deleteTopic(topic string) {
@@ -125,14 +127,16 @@ func TestTheCollectorKeepsWhatBackupsAndRestoredTopicsNeed(t *testing.T) {
 	}
 	before := h.objects(remote.Prefix)
 	h.prune(made.ID)
-	h.await("the copy of the plain topic is deleted", func() bool { return h.objects(remote.Prefix) < before })
+	wait.Until(h.t, time.Minute, "the copy of the plain topic is deleted", func() bool {
+		return h.objects(remote.Prefix) < before
+	})
 	h.awaitCollection("second")
 	for name, from := range names {
 		h.expectRecords(name, want[from])
 	}
 	h.deleteTopic("t")
 	h.deleteRecords("expired2", -1)
-	h.await("all objects are deleted", func() bool { return h.objects(remote.Prefix) == 0 })
+	wait.Until(h.t, time.Minute, "all objects are deleted", func() bool { return h.objects(remote.Prefix) == 0 })
 }
 
 // slow runs a function after the first write of an object with records.
@@ -178,7 +182,7 @@ func TestAnIdleClusterDeletesAPrunedBackup(t *testing.T) {
 	for range 3 { // the collector's first listing of the whole store finds the first one anyway
 		made, _ := h.share(CreateOptions{})
 		h.prune(made.ID)
-		h.await("the objects are deleted", func() bool { return h.objects(remote.Prefix) == 0 })
+		wait.Until(h.t, time.Minute, "the objects are deleted", func() bool { return h.objects(remote.Prefix) == 0 })
 	}
 }
 

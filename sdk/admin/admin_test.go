@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // connect returns a client that creates no topics, unlike those of package embed.
@@ -26,20 +27,6 @@ func connect(t *testing.T, brokers ...string) *admin.Client {
 	return admin.NewClient(kafka)
 }
 
-// eventually calls check until it returns nil. Nodes learn of a change one after the other.
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
-}
-
 func TestMoveAndDrain(t *testing.T) {
 	t.Parallel()
 	ctx, cluster := t.Context(), embed.Start(t, embed.Nodes(3))
@@ -47,7 +34,7 @@ func TestMoveAndDrain(t *testing.T) {
 	client := connect(t, cluster.Addrs()...)
 	awaitState := func(is func(*admin.Cluster) bool) (state *admin.Cluster) {
 		t.Helper()
-		eventually(t, func() (err error) {
+		wait.NoError(t, time.Minute, func() (err error) {
 			state, err = client.DescribeCluster(ctx)
 			if err == nil && !is(state) {
 				err = fmt.Errorf("the state is %+v", state)
@@ -74,7 +61,7 @@ func TestMoveAndDrain(t *testing.T) {
 	}
 	for _, address := range cluster.Addrs() {
 		through := connect(t, address)
-		eventually(t, func() error {
+		wait.NoError(t, time.Minute, func() error {
 			list, err := through.ListPartitions(ctx, "orders", "missing")
 			if err == nil && (len(list.Partitions) != 1 || !slices.Equal(list.Partitions[0].Replicas, []int32{node}) ||
 				len(list.Failed) != 1 || list.Failed[0].Topic != "missing") {
@@ -101,7 +88,7 @@ func TestMoveAndDrain(t *testing.T) {
 	if err := client.RemoveNode(ctx, node, admin.RemoveOptions{}); !errors.Is(err, admin.ErrNodeNotFenced) {
 		t.Errorf("removing a running node: %v", err)
 	}
-	eventually(t, func() error {
+	wait.NoError(t, time.Minute, func() error {
 		if _, err := client.Undrain(ctx, node); err != nil {
 			return err
 		}
@@ -125,7 +112,7 @@ func TestLagAndReset(t *testing.T) {
 	client := connect(t, broker.Addrs()...)
 	to := func(p admin.Position) admin.ResetTarget { return admin.ResetTarget{Topic: "orders", To: p} }
 
-	eventually(t, func() error { // the coordinator may still be loading
+	wait.NoError(t, time.Minute, func() error { // the coordinator may still be loading
 		_, err := client.PlanReset(ctx, "billing", to(admin.AtStart()))
 		return err
 	})
@@ -146,7 +133,7 @@ func TestLagAndReset(t *testing.T) {
 	if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		t.Errorf("with a missing topic: %v", err)
 	}
-	eventually(t, func() error {
+	wait.NoError(t, time.Minute, func() error {
 		group, err := client.DescribeGroup(ctx, "billing")
 		if err == nil {
 			err = client.MeasureAges(ctx, group)
@@ -158,7 +145,7 @@ func TestLagAndReset(t *testing.T) {
 	})
 
 	broker.NewClient(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))
-	eventually(t, func() error {
+	wait.NoError(t, time.Minute, func() error {
 		if _, err := client.PlanReset(ctx, "billing", to(admin.AtStart())); !errors.Is(err, admin.ErrGroupHasMembers) {
 			return fmt.Errorf("with a member the error is %v", err)
 		}
@@ -177,16 +164,16 @@ func TestGroupOutlastsItsCoordinator(t *testing.T) {
 		group, err = client.DescribeGroup(ctx, "billing")
 		return err
 	}
-	eventually(t, func() error {
+	wait.NoError(t, time.Minute, func() error {
 		_, err := client.ResetGroup(ctx, "billing", admin.ResetTarget{Topic: "orders", To: admin.AtStart()})
 		return err
 	})
-	eventually(t, describe)
+	wait.NoError(t, time.Minute, describe)
 	cluster.AwaitGroup("billing")
 
 	dead := group.Coordinator
 	cluster.Kill(int(dead))
-	eventually(t, describe)
+	wait.NoError(t, time.Minute, describe)
 	if group.Coordinator == dead {
 		t.Errorf("the coordinator is still node %d", dead)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // requestCounter counts a client's requests by name, without those that open a connection or find
@@ -52,7 +53,7 @@ func TestOnlyTheWantedFactsAreCollected(t *testing.T) {
 		"groups before Kafka 3.0": {admin.SurveyOptions{Groups: true}, unbatched,
 			map[string]int{"ListGroups": 1, "DescribeGroups": 1, "OffsetFetch": 3, "ListOffsets": 2}},
 	} {
-		eventually(t, func() error { // a request that has timed out leaves others out
+		wait.NoError(t, time.Minute, func() error { // a request that has timed out leaves others out
 			counter := &requestCounter{counts: map[string]int{}}
 			s, err := admin.NewClient(cluster.NewClient(kgo.WithHooks(counter), kgo.MaxVersions(c.versions))).Survey(t.Context(), c.options)
 			if err != nil {

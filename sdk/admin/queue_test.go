@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestAQueueWithAMemberOnThreeNodes(t *testing.T) {
@@ -30,7 +31,7 @@ func TestAQueueWithAMemberOnThreeNodes(t *testing.T) {
 		}
 	}
 	toStart := admin.ResetTarget{Topic: "jobs", To: admin.AtStart()}
-	eventually(t, func() error {
+	wait.NoError(t, time.Minute, func() error {
 		resets, err := client.PlanQueueReset(ctx, "workers", toStart)
 		if err != nil {
 			return err
@@ -39,7 +40,7 @@ func TestAQueueWithAMemberOnThreeNodes(t *testing.T) {
 	})
 	worker := cluster.NewClient(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
 	held := worker.PollRecords(ctx, 1).Records()
-	eventually(t, func() error {
+	wait.NoError(t, time.Minute, func() error {
 		q, err := client.DescribeQueue(ctx, "workers")
 		if err != nil || q.Missing() != nil {
 			return fmt.Errorf("the queue is %+v, %v", q, err)
@@ -54,7 +55,7 @@ func TestAQueueWithAMemberOnThreeNodes(t *testing.T) {
 		}
 		return nil
 	})
-	eventually(t, func() error {
+	wait.NoError(t, time.Minute, func() error {
 		first, err := client.PeekQueue(ctx, "workers", admin.PeekOptions{Count: 3, ClipBytes: 3})
 		if err != nil || len(first) != 3 || first[2].Partition != 2 || first[2].Record == nil || string(first[2].Record.Value) != "job" {
 			return fmt.Errorf("the first records are %+v, %v", first, err)
@@ -91,11 +92,11 @@ func TestAStreamsGroupIsDescribedAndReset(t *testing.T) {
 		_, err := client.ResetGroup(ctx, "counts", admin.ResetTarget{Topic: "words", To: to})
 		return err
 	}
-	eventually(t, func() error { return reset(admin.AtStart()) })
+	wait.NoError(t, time.Minute, func() error { return reset(admin.AtStart()) })
 	q := &kmsg.StreamsGroupHeartbeatRequest{Group: "counts", MemberID: "m", ProcessID: new("p"), RebalanceTimeoutMillis: 60_000,
 		ActiveTasks: none, StandbyTasks: none, WarmupTasks: none, Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{
 			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"words"}}}}}
-	eventually(t, func() error {
+	wait.NoError(t, time.Minute, func() error {
 		if r, err := q.RequestWith(ctx, kafka.SeedBrokers()[0]); err != nil || r.ErrorCode != 0 {
 			return fmt.Errorf("the heartbeat gives %+v, %v", r, err)
 		}
@@ -114,7 +115,7 @@ func TestAStreamsGroupIsDescribedAndReset(t *testing.T) {
 		return errors.Join(err, client.MeasureAges(ctx, g), client.MeasureProgress(ctx, g))
 	})
 	q = &kmsg.StreamsGroupHeartbeatRequest{Group: "counts", MemberID: "m", MemberEpoch: -1, RebalanceTimeoutMillis: -1}
-	eventually(t, func() error {
+	wait.NoError(t, time.Minute, func() error {
 		_, err := q.RequestWith(ctx, kafka.SeedBrokers()[0])
 		return errors.Join(err, reset(admin.AtEnd()))
 	})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestSurvey(t *testing.T) {
@@ -68,7 +69,7 @@ func TestASurveyLeavesOutOnlyWhatADeadNodeKnows(t *testing.T) {
 	cluster.CreateTopic("orders", 3)
 	client := connect(t, cluster.Addrs()...)
 	dead := int32(cluster.KillLeader("orders", 0))
-	eventually(t, func() error {
+	wait.NoError(t, time.Minute, func() error {
 		s, err := client.Survey(t.Context(), admin.SurveyOptions{Offsets: true, Sizes: true, Groups: true})
 		if err != nil {
 			return err
@@ -101,7 +102,8 @@ func TestATransactionMarkerHasNoAge(t *testing.T) {
 		waits              bool
 	}{{1, 3, true}, {3, 1, false}} {
 		commitOffset(t, cluster.NewClient(), "ledger", "payments", c.committed)
-		eventually(t, func() error { // the last marker is written after the commit has returned
+		// The last marker is written after the commit has returned.
+		wait.NoError(t, time.Minute, func() error {
 			g, err := client.DescribeGroup(ctx, "ledger")
 			if err == nil {
 				err = client.MeasureAges(ctx, g)

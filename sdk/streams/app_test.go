@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // running is a copy of an application in a test.
@@ -79,20 +80,6 @@ func (r *running) failure(t *testing.T) error {
 	return r.err
 }
 
-// eventually waits until got returns want.
-func eventually[T comparable](t *testing.T, want T, got func() T) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		last := got()
-		if last == want {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("got %v, want %v", last, want)
-		}
-	}
-}
-
 // byKey returns the committed values of each key of a topic as text.
 func byKey(cluster *embed.Cluster, topic string) string {
 	values := map[string][]string{}
@@ -120,18 +107,18 @@ func TestCountsContinueOnAnEmptyDiskAndWithAnotherCopy(t *testing.T) {
 	counts := func() string { return byKey(cluster, "counts") }
 	cluster.Write("lines", kgo.StringRecord("a b a"), kgo.StringRecord("c"))
 	first := startApp(t, cluster, wordCount(), streams.Config{})
-	eventually(t, "map[a:[1 2] b:[1] c:[1]]", counts)
+	wait.Equal(t, time.Minute, "map[a:[1 2] b:[1] c:[1]]", counts)
 	first.stop(t)
 
 	cluster.Write("lines", kgo.StringRecord("a c"))
 	second := startApp(t, cluster, wordCount(), streams.Config{})
-	eventually(t, "map[a:[1 2 3] b:[1] c:[1 2]]", counts)
+	wait.Equal(t, time.Minute, "map[a:[1 2 3] b:[1] c:[1 2]]", counts)
 	startApp(t, cluster, wordCount(), streams.Config{})
 	cluster.Write("lines", kgo.StringRecord("b"))
-	eventually(t, "map[a:[1 2 3] b:[1 2] c:[1 2]]", counts)
+	wait.Equal(t, time.Minute, "map[a:[1 2 3] b:[1 2] c:[1 2]]", counts)
 	second.stop(t)
 	cluster.Write("lines", kgo.StringRecord("a b c"))
-	eventually(t, "map[a:[1 2 3 4] b:[1 2 3] c:[1 2 3]]", counts)
+	wait.Equal(t, time.Minute, "map[a:[1 2 3 4] b:[1 2 3] c:[1 2 3]]", counts)
 	cluster.AwaitGroup("app")
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/chaos"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func textsOf(t *streams.Topology, topic string) texts {
@@ -121,7 +122,7 @@ func orderBacklog() (records []*kgo.Record, verdicts string) {
 
 func awaitVerdicts(t *testing.T, c *chaos.Cluster, want string) {
 	t.Helper()
-	eventually(t, want, func() string {
+	wait.Equal(t, time.Minute, want, func() string {
 		verdicts := map[string]string{}
 		for _, r := range c.ReadAll("orders") {
 			if !strings.HasPrefix(string(r.Value), "product") {
@@ -168,7 +169,7 @@ func TestServicesInALoopGiveEachOrderOfABacklogItsVerdict(t *testing.T) {
 // awaitDisorder waits until the status and the log of a copy have one reason, with a text.
 func awaitDisorder(t *testing.T, f *fleet, log *logLines, text string) {
 	t.Helper()
-	eventually(t, true, log.has(text))
+	wait.Equal(t, time.Minute, true, log.has(text))
 	if reasons := f.status().Disorders; len(reasons) != 1 || !strings.Contains(reasons[0], text) {
 		t.Fatalf("got %q, want one reason with %q", reasons, text)
 	}
@@ -228,7 +229,7 @@ func TestApplicationSaysWhenResultsDependOnTiming(t *testing.T) {
 				produce(t, c, test.before...)
 				f, log := logged(fleetOf("app", func(t *streams.Topology) { test.build(t).To("out") }))
 				f.start(c, 1)
-				eventually(t, true, func() bool { return len(c.ReadAll("out")) > 0 })
+				wait.Equal(t, time.Minute, true, func() bool { return len(c.ReadAll("out")) > 0 })
 				produce(t, c, test.after...)
 				awaitDisorder(t, f, log, text)
 				if got := f.status().OutOfOrder; got != 1 {

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 var inMemory = streams.Config{InMemory: true, CommitInterval: 10 * time.Millisecond}
@@ -136,7 +137,7 @@ func TestAddingAFilterRenamesNothing(t *testing.T) {
 	catchUp(t, cluster, build(false), inMemory)
 	cluster.Write("in", kgo.StringRecord("noise"), kgo.StringRecord("v"))
 	startApp(t, cluster, build(true), inMemory)
-	eventually(t, "map[v:[1 2]]", func() string { return byKey(cluster, "n") })
+	wait.Equal(t, time.Minute, "map[v:[1 2]]", func() string { return byKey(cluster, "n") })
 	if got := topicNames(t, cluster); got != "app-by-value-repartition app-n-changelog app-topology app.dead-letters in n" {
 		t.Fatal(got)
 	}
@@ -160,7 +161,9 @@ func TestARenamedStoreIsAnErrorUntilItIsRetired(t *testing.T) {
 	if _, err := startNamed(t, connect(t, cluster, kgo.WithLogger(log)), "app", counting("old")); err != nil {
 		t.Fatal("going back: ", err)
 	}
-	eventually(t, "map[k:[1 2]] map[k:[1]]", func() string { return byKey(cluster, "old") + " " + byKey(cluster, "new") })
+	wait.Equal(t, time.Minute, "map[k:[1 2]] map[k:[1]]", func() string {
+		return byKey(cluster, "old") + " " + byKey(cluster, "new")
+	})
 	if !log.has("a store is used again")() || !log.has("app-new-changelog")() {
 		t.Fatal(log.messages)
 	}
@@ -207,7 +210,7 @@ func TestRecordsOfARetiredRepartitionDoNotVanishInSilence(t *testing.T) {
 		t.Fatal("beside an old copy: ", err)
 	}
 	cluster.Write("in", kgo.KeyStringRecord("k", "later"))
-	eventually(t, "map[k:[v left later]]", func() string { return byKey(cluster, "out") })
+	wait.Equal(t, time.Minute, "map[k:[v left later]]", func() string { return byKey(cluster, "out") })
 	old.stop(t)
 	stop()
 
@@ -215,7 +218,7 @@ func TestRecordsOfARetiredRepartitionDoNotVanishInSilence(t *testing.T) {
 	if _, err := startNamed(t, client, "app", passing("new")); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, true, log.has("records that this topology does not read"))
+	wait.Equal(t, time.Minute, true, log.has("records that this topology does not read"))
 }
 
 func TestTwoApplicationsNeverShareATopic(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -19,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // warnings has the messages that a client has logged.
@@ -93,7 +95,7 @@ func (a *tally) await() {
 	for i := range a.rounds {
 		want = append(want, i+1)
 	}
-	eventually(a.t, fmt.Sprintf("map[last:%v]", want), func() string { return byKey(a.cluster, "counts") })
+	wait.Equal(a.t, time.Minute, fmt.Sprintf("map[last:%v]", want), func() string { return byKey(a.cluster, "counts") })
 }
 
 func TestARestartWithItsDiskReplaysOnlyTheTail(t *testing.T) {
@@ -138,12 +140,12 @@ func TestADamagedOrDeletedStoreIsRestored(t *testing.T) {
 	second := a.start(nil, dir)
 	a.write(100)
 	a.await()
-	eventually(t, 1, func() int { return a.log.count("is damaged") })
+	wait.Equal(t, time.Minute, 1, func() int { return a.log.count("is damaged") })
 
 	if err := os.Rename(dir, dir+".gone"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 2, func() int { return a.log.count("is damaged") })
+	wait.Equal(t, time.Minute, 2, func() int { return a.log.count("is damaged") })
 	a.write(100)
 	a.await()
 	if err := a.start(nil, dir).failure(t); err == nil || !strings.Contains(err.Error(), "give each copy its own Config.Dir") {
@@ -168,10 +170,12 @@ func TestAFullDiskPausesAndLosesNothing(t *testing.T) {
 		a.await()
 		full.Store(true)
 		a.write(4000)
-		eventually(t, true, func() bool { return strings.Contains(fmt.Sprint(first.Health()), syscall.ENOSPC.Error()) })
+		wait.Equal(t, time.Minute, true, func() bool {
+			return strings.Contains(fmt.Sprint(first.Health()), syscall.ENOSPC.Error())
+		})
 	}
 	fill()
-	eventually(t, true, func() bool { return a.log.count("state directory cannot be used") > 0 })
+	wait.Equal(t, time.Minute, true, func() bool { return a.log.count("state directory cannot be used") > 0 })
 	full.Store(false)
 	a.await()
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/chaos"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // fleet runs copies of the application "app" in a bubble. Each machine has a disk that can crash.
@@ -137,7 +138,7 @@ func (f *fleet) status() streams.Status {
 // awaitTasks waits until a copy has so many tasks in a role, and they are restored.
 func (f *fleet) awaitTasks(t *testing.T, number int, role streams.Role, want int) {
 	t.Helper()
-	eventually(t, want, func() (running int) {
+	wait.Equal(t, time.Minute, want, func() (running int) {
 		for _, task := range f.tasks(number, role) {
 			if task.Phase != streams.Running {
 				return -1

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // pricedOrders joins the topic "orders" with the global table of the topic "prices".
@@ -109,13 +110,15 @@ func TestTasksBeginWhenTheGlobalTableIsLoaded(t *testing.T) {
 		return func() bool { return strings.Contains(fmt.Sprint(app.Health()), "prices are not loaded yet") }
 	}
 	first := startApp(t, cluster, topology, streams.Config{InMemory: true})
-	eventually(t, true, waiting(first))
+	wait.Equal(t, time.Minute, true, waiting(first))
 	first.stop(t)
-	eventually(t, true, waiting(startApp(t, cluster, topology, streams.Config{InMemory: true})))
+	wait.Equal(t, time.Minute, true, waiting(startApp(t, cluster, topology, streams.Config{InMemory: true})))
 	end(kgo.TryCommit)
-	eventually(t, "map[1:[3] 2:[5]]", func() string { return byKey(cluster, "out") })
-	eventually(t, "map[cake:[5] soup:[no number] tea:[3]]", func() string { return byKey(cluster, "copied") })
-	eventually(t, "map[3:[soup]]", func() string { return byKey(cluster, "app.dead-letters") })
+	wait.Equal(t, time.Minute, "map[1:[3] 2:[5]]", func() string { return byKey(cluster, "out") })
+	wait.Equal(t, time.Minute, "map[cake:[5] soup:[no number] tea:[3]]", func() string {
+		return byKey(cluster, "copied")
+	})
+	wait.Equal(t, time.Minute, "map[3:[soup]]", func() string { return byKey(cluster, "app.dead-letters") })
 }
 
 func TestGlobalTableReadsOnlyTheTailUnlessItMustStartOver(t *testing.T) {
@@ -136,23 +139,23 @@ func TestGlobalTableReadsOnlyTheTailUnlessItMustStartOver(t *testing.T) {
 	rows := func() string { return rowsOrError(t, streams.Query(app.App, table)) }
 	cluster.Write("prices", kgo.KeyStringRecord("a", "1"), kgo.KeyStringRecord("b", "2"))
 	app = startApp(t, cluster, topology, config)
-	eventually(t, "map[a:1 b:2]", rows)
+	wait.Equal(t, time.Minute, "map[a:1 b:2]", rows)
 	app.stop(t)
 
 	deleteBelow(2)
 	cluster.Write("prices", kgo.KeyStringRecord("c", "3"))
 	app = startApp(t, cluster, topology, config)
-	eventually(t, "map[a:1 b:2 c:3]", rows)
+	wait.Equal(t, time.Minute, "map[a:1 b:2 c:3]", rows)
 
 	// Records that the copy has not read are deleted, and the next ones are held back.
 	end := openTransaction(t, cluster, "prices", "d", "4")
 	cluster.Write("prices", kgo.KeyStringRecord("e", "5"), kgo.KeyStringRecord("f", "6"))
 	deleteBelow(5)
-	eventually(t, true, func() bool { return strings.Contains(rows(), "is being restored") })
+	wait.Equal(t, time.Minute, true, func() bool { return strings.Contains(rows(), "is being restored") })
 	cluster.Write("orders", kgo.KeyStringRecord("1", "f"))
 	end(kgo.TryAbort)
-	eventually(t, "map[f:6]", rows)
-	eventually(t, "map[1:[6]]", func() string { return byKey(cluster, "out") })
+	wait.Equal(t, time.Minute, "map[f:6]", rows)
+	wait.Equal(t, time.Minute, "map[1:[6]]", func() string { return byKey(cluster, "out") })
 	app.stop(t)
 
 	if _, err := admin.DeleteTopic(t.Context(), "prices"); err != nil {
@@ -161,7 +164,7 @@ func TestGlobalTableReadsOnlyTheTailUnlessItMustStartOver(t *testing.T) {
 	cluster.CreateTopic("prices", 2)
 	cluster.Write("prices", kgo.KeyStringRecord("g", "7"))
 	app = startApp(t, cluster, topology, config)
-	eventually(t, "map[g:7]", rows)
+	wait.Equal(t, time.Minute, "map[g:7]", rows)
 	app.stop(t)
 
 	damaged := 0
@@ -176,5 +179,5 @@ func TestGlobalTableReadsOnlyTheTailUnlessItMustStartOver(t *testing.T) {
 		t.Fatal(damaged, err)
 	}
 	app = startApp(t, cluster, topology, config)
-	eventually(t, "map[g:7]", rows)
+	wait.Equal(t, time.Minute, "map[g:7]", rows)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // refersTo takes a value as a foreign key. "-" is none.
@@ -63,7 +64,7 @@ func TestForeignKeyJoinOfTopicsWithDifferentPartitions(t *testing.T) {
 				want[order] = withRow(order, shop, name)
 			}
 		}
-		eventually(t, fmt.Sprint(want), func() string { return lastValues(cluster, "out") })
+		wait.Equal(t, time.Minute, fmt.Sprint(want), func() string { return lastValues(cluster, "out") })
 		app.stop(t)
 	}
 }
@@ -93,7 +94,9 @@ func TestJoinOfTopicsThatAreNotPartitionedAlike(t *testing.T) {
 		}
 	}
 	startApp(t, cluster, build(true), streams.Config{InMemory: true})
-	eventually(t, "map[a:orders=shops b:orders=shops c:orders=shops d:orders=shops]", func() string { return lastValues(cluster, "out") })
+	wait.Equal(t, time.Minute, "map[a:orders=shops b:orders=shops c:orders=shops d:orders=shops]", func() string {
+		return lastValues(cluster, "out")
+	})
 }
 
 func TestWaitingRecordsAndVersionsAreRestoredOnAnEmptyDisk(t *testing.T) {
@@ -117,10 +120,12 @@ func TestWaitingRecordsAndVersionsAreRestoredOnAnEmptyDisk(t *testing.T) {
 	cluster.Write("orders", at(10, "a", "order"), at(10, "b", "order"), at(10, "c", "order"))
 	cluster.Write("payments", at(40, "c", "cash"))
 	first := startApp(t, cluster, topology, streams.Config{InMemory: true})
-	eventually(t, "map[c:[cash=3]]", func() string { return byKey(cluster, "out") })
+	wait.Equal(t, time.Minute, "map[c:[cash=3]]", func() string { return byKey(cluster, "out") })
 	first.stop(t)
 
 	cluster.Write("payments", at(20, "a", "card"), at(600, "d", "cash"))
 	startApp(t, cluster, topology, streams.Config{})
-	eventually(t, "map[a:[card=1] b:[unpaid=2] c:[cash=3]]", func() string { return byKey(cluster, "out") })
+	wait.Equal(t, time.Minute, "map[a:[card=1] b:[unpaid=2] c:[cash=3]]", func() string {
+		return byKey(cluster, "out")
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // forgetOrigins rewrites the manifest as release 0.3.0 has it.
@@ -132,14 +133,14 @@ func TestOtherPartitioners(t *testing.T) {
 			}
 			runApp(t, client, app)
 			if c.want != "" {
-				eventually(t, true, log.has("equal keys are in different partitions"))
-				eventually(t, nil, func() error { return app.AwaitRunning(t.Context()) })
+				wait.Equal(t, time.Minute, true, log.has("equal keys are in different partitions"))
+				wait.Equal(t, time.Minute, nil, func() error { return app.AwaitRunning(t.Context()) })
 				wantError(t, app.Health(), c.want, "Repartition")
 				return
 			}
-			eventually(t, 2*products, func() int64 { return app.Status().Processed })
+			wait.Equal(t, time.Minute, 2*products, func() int64 { return app.Status().Processed })
 			for n := range products {
-				eventually(t, "v", func() string {
+				wait.Equal(t, time.Minute, "v", func() string {
 					row, _ := streams.Query(app, names).Get(t.Context(), fmt.Sprint("p", n))
 					return row.Value
 				})
@@ -172,7 +173,7 @@ func TestAnInputWhoseRecordsAllFailIsNotHealthy(t *testing.T) {
 			cluster.Write(topic, kgo.StringRecord(value))
 			processed++
 		}
-		eventually(t, processed, func() int64 { return app.Status().Processed })
+		wait.Equal(t, time.Minute, processed, func() int64 { return app.Status().Processed })
 		if got := app.Status().Tasks[0].Phase; got != want || (app.Health() == nil) != (want == streams.Running) {
 			t.Fatalf("the task is %s, and the health %v", got, app.Health())
 		}
@@ -228,7 +229,7 @@ func TestChangedPathsAndStoresThatReturn(t *testing.T) {
 
 	cluster.Write("in", kgo.KeyStringRecord("ann", "Rome"))
 	r := startApp(t, cluster, build(), inMemory)
-	eventually(t, 1, func() int64 { return r.Status().Processed })
+	wait.Equal(t, time.Minute, 1, func() int64 { return r.Status().Processed })
 	r.stop(t)
 	refused(build("groups"), "without the aggregate residents", "the table cities")
 	refused(build("copy"), "without the store copy", "the records of in", `StartEmpty("copy")`)
@@ -247,9 +248,9 @@ func TestALostFieldIsNotHealthy(t *testing.T) {
 	streams.MapValues(in, func(name, city string) customer { return customer{name, city} }, sdk.JSON[customer]()).Table("customers")
 	r := startApp(t, cluster, topology, inMemory)
 	cluster.Write("in", kgo.KeyStringRecord("ann", ""))
-	eventually(t, 1, func() int64 { return r.Status().Processed })
-	eventually(t, nil, r.Health)
+	wait.Equal(t, time.Minute, 1, func() int64 { return r.Status().Processed })
+	wait.Equal(t, time.Minute, nil, r.Health)
 	cluster.Write("in", kgo.KeyStringRecord("bob", "Rome"))
-	eventually(t, 2, func() int64 { return r.Status().Processed })
+	wait.Equal(t, time.Minute, 2, func() int64 { return r.Status().Processed })
 	wantError(t, r.Health(), "the store customers", "(city)", `json:"-"`)
 }

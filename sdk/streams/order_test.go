@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/chaos"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 type texts = streams.Stream[string, string]
@@ -177,7 +178,7 @@ func TestPartitionsAndBacklogsChangeNoResult(t *testing.T) {
 				createTopics(c, 4, "a", "b", "out")
 				produce(t, c, records[:140]...)
 				f := fleetOf("app", build).start(c, 1)
-				eventually(t, true, func() bool { return len(c.ReadAll("out")) > 0 })
+				wait.Equal(t, time.Minute, true, func() bool { return len(c.ReadAll("out")) > 0 })
 				f.Kill(1)
 				f.Start(1)
 				c.AwaitGroup("app")
@@ -211,7 +212,7 @@ func TestRecordsWaitOnDiskAndOutlastACrash(t *testing.T) {
 			})
 			s.RepartitionInto("all", 1).To("out")
 		}).start(c, 1)
-		eventually(t, true, func() bool { return f.status().Processed > count })
+		wait.Equal(t, time.Minute, true, func() bool { return f.status().Processed > count })
 		f.Kill(1)
 		f.Start(1)
 		c.AwaitGroup("app")

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // loseOffsets deletes the group, as brokers do when its offsets have expired.
@@ -41,7 +42,7 @@ func TestLostOffsetsDoubleNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := fmt.Sprintf("map[a:%v]", []int{1, 2, 3}[:round+1])
-		eventually(t, want, func() string { return byKey(cluster, "counts") })
+		wait.Equal(t, time.Minute, want, func() string { return byKey(cluster, "counts") })
 		r.stop(t)
 		if processed := r.Status().Counts.Processed; processed != 2 {
 			t.Fatalf("round %d has processed %d records of the input and the repartition", round, processed)
@@ -64,7 +65,9 @@ func TestLostOffsetsReopenNoWindow(t *testing.T) {
 	loseOffsets(t, cluster)
 	cluster.Write("in", &kgo.Record{Key: []byte("k"), Value: []byte("v"), Timestamp: time.Now().Add(-time.Hour)})
 	r := startApp(t, cluster, build(), inMemory)
-	eventually(t, streams.Counts{Processed: 1, Late: 1}, func() streams.Counts { return r.Status().Counts })
+	wait.Equal(t, time.Minute, streams.Counts{Processed: 1, Late: 1}, func() streams.Counts {
+		return r.Status().Counts
+	})
 }
 
 func TestTheGroupsOffsetsComeBeforeTheirCopy(t *testing.T) {
@@ -85,7 +88,7 @@ func TestTheGroupsOffsetsComeBeforeTheirCopy(t *testing.T) {
 	cluster.Write("in", kgo.KeyStringRecord("skipped", "v"))
 	seek(t, cluster, admin.AtEnd())
 	r := startApp(t, cluster, counting("n"), inMemory)
-	eventually(t, true, func() bool { return r.Status().Commits > 0 })
+	wait.Equal(t, time.Minute, true, func() bool { return r.Status().Commits > 0 })
 	r.stop(t)
 	loseOffsets(t, cluster)
 	runUntil("map[k:[1 2]]")
@@ -128,7 +131,7 @@ func TestRecordsThatWereDeletedUnreadAreReported(t *testing.T) {
 		cluster.CreateTopic("lines", 1)
 		cluster.Write("lines", kgo.StringRecord("a"))
 		r := startApp(t, cluster, wordCount(), inMemory)
-		eventually(t, "map[a:[1]]", func() string { return byKey(cluster, "counts") })
+		wait.Equal(t, time.Minute, "map[a:[1]]", func() string { return byKey(cluster, "counts") })
 		r.stop(t)
 		cluster.Write(topic, kgo.KeyStringRecord("b", "b"))
 		var below kadm.Offsets
@@ -139,6 +142,6 @@ func TestRecordsThatWereDeletedUnreadAreReported(t *testing.T) {
 		if _, err := startNamed(t, connect(t, cluster, kgo.WithLogger(log)), "app", wordCount()); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, true, log.has(topic+"/0: records are lost"))
+		wait.Equal(t, time.Minute, true, log.has(topic+"/0: records are lost"))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestTimersAreCalledOnceAfterTheDiskIsLost(t *testing.T) {
@@ -43,17 +44,17 @@ func TestTimersAreCalledOnceAfterTheDiskIsLost(t *testing.T) {
 	out := func() string { return byKey(cluster, "out") }
 	cluster.Write("in", &kgo.Record{Key: []byte("k"), Value: []byte("set"), Timestamp: start})
 	first := startApp(t, cluster, topology, streams.Config{InMemory: true})
-	eventually(t, "map[k:[set]]", out)
+	wait.Equal(t, time.Minute, "map[k:[set]]", out)
 	first.stop(t)
 
 	open.Store(true)
 	second := startApp(t, cluster, topology, streams.Config{InMemory: true})
-	eventually(t, "map[k:[set wall]]", out)
+	wait.Equal(t, time.Minute, "map[k:[set wall]]", out)
 	second.stop(t)
 
 	cluster.Write("in", &kgo.Record{Key: []byte("k"), Value: []byte("later"), Timestamp: start.Add(2 * time.Minute)})
 	startApp(t, cluster, topology, streams.Config{InMemory: true})
-	eventually(t, "map[k:[set wall event later]]", out)
+	wait.Equal(t, time.Minute, "map[k:[set wall event later]]", out)
 }
 
 func TestTicksDoNotResetTheAttemptsOfARecord(t *testing.T) {
@@ -73,7 +74,7 @@ func TestTicksDoNotResetTheAttemptsOfARecord(t *testing.T) {
 	cluster.CreateTopic("app.dead-letters", 1)
 	cluster.Write("in", kgo.KeyStringRecord("k", "v"))
 	startApp(t, cluster, topology, streams.Config{InMemory: true, Retries: 2})
-	eventually(t, "map[k:[v]]", func() string { return byKey(cluster, "app.dead-letters") })
+	wait.Equal(t, time.Minute, "map[k:[v]]", func() string { return byKey(cluster, "app.dead-letters") })
 	if attempts.Load() != 3 {
 		t.Errorf("the record had %d attempts", attempts.Load())
 	}
@@ -99,5 +100,5 @@ func TestCoalescedChangesAreCommittedWithTheirInput(t *testing.T) {
 	cluster.CreateTopic("out", 1)
 	cluster.Write("in", kgo.KeyStringRecord("a", "x y z"), kgo.KeyStringRecord("b", strings.Join(slices.Repeat([]string{"x"}, 50), " ")))
 	startApp(t, cluster, topology, streams.Config{InMemory: true})
-	eventually(t, "map[a:[3] b:[50]]", func() string { return byKey(cluster, "out") })
+	wait.Equal(t, time.Minute, "map[a:[3] b:[50]]", func() string { return byKey(cluster, "out") })
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // listed returns the rows of a query as text, or its error.
@@ -256,7 +257,7 @@ func TestQueriesAreCompleteOrFailWhileTasksMove(t *testing.T) {
 	cluster.Write("stock", records...)
 	want := strings.Join(rows, " ")
 	first := startQueried(t, cluster)
-	eventually(t, want, func() string { return listed(first.exposed.All(ctx)) })
+	wait.Equal(t, time.Minute, want, func() string { return listed(first.exposed.All(ctx)) })
 
 	// A loop that rests in the middle of its rows holds up neither the move nor the stop.
 	next, stop := iter.Pull2(first.exposed.All(ctx))
@@ -278,11 +279,15 @@ func TestQueriesAreCompleteOrFailWhileTasksMove(t *testing.T) {
 		}
 		return count
 	}
-	eventually(t, true, func() bool { return complete(first) && complete(second) && active(first) == 2 && active(second) == 2 })
-	eventually(t, true, func() bool { return complete(first) && complete(second) })
+	wait.Equal(t, time.Minute, true, func() bool {
+		return complete(first) && complete(second) && active(first) == 2 && active(second) == 2
+	})
+	wait.Equal(t, time.Minute, true, func() bool { return complete(first) && complete(second) })
 	for i := range 40 {
 		key := fmt.Sprintf("k%02d", i)
-		eventually(t, fmt.Sprintf("{%d true} <nil>", i), func() string { return fmt.Sprint(second.exposed.Get(ctx, key)) })
+		wait.Equal(t, time.Minute, fmt.Sprintf("{%d true} <nil>", i), func() string {
+			return fmt.Sprint(second.exposed.Get(ctx, key))
+		})
 	}
 	if got := fmt.Sprint(pagedKeys(t, first.Handler(), "/stock?from=k10&to=k15&limit=3")); got != "[[k10 k11 k12] [k13 k14]]" {
 		t.Error(got)
@@ -297,7 +302,7 @@ func TestQueriesAreCompleteOrFailWhileTasksMove(t *testing.T) {
 	if got := served(first.Handler(), "/stock?key=k01"); !strings.HasPrefix(got, "503 ") || !strings.Contains(got, "not running") {
 		t.Error(got)
 	}
-	eventually(t, true, func() bool { return complete(second) })
+	wait.Equal(t, time.Minute, true, func() bool { return complete(second) })
 	if got := listed(second.local.All(ctx)); got != want {
 		t.Error(got)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestQueriesOfWindowsAgreeWithTheirChanges compares each query with the table that the changes of
@@ -106,7 +107,9 @@ func TestQueriesFindTheTaskOfAWindow(t *testing.T) {
 	ctx, view := t.Context(), streams.Query(startApp(t, cluster, topology, streams.Config{}).App, counts)
 	for _, key := range keys {
 		window := streams.Windowed[string]{Key: key, Start: start, End: start.Add(time.Hour)}
-		eventually(t, window.String()+"=1", func() string { return listed(streams.Windows(ctx, view, key, time.Time{}, time.Time{})) })
-		eventually(t, "{1 true} <nil>", func() string { return fmt.Sprint(view.Get(ctx, window)) })
+		wait.Equal(t, time.Minute, window.String()+"=1", func() string {
+			return listed(streams.Windows(ctx, view, key, time.Time{}, time.Time{}))
+		})
+		wait.Equal(t, time.Minute, "{1 true} <nil>", func() string { return fmt.Sprint(view.Get(ctx, window)) })
 	}
 }

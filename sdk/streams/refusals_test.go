@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // noise returns a record whose value cannot be compressed.
@@ -72,7 +73,9 @@ func TestBatchesAndRecordsFitTheLimitOfEachTopic(t *testing.T) {
 			if err := r.AwaitRunning(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			eventually(t, fmt.Sprint(want), func() string { return fmt.Sprint(keysOf(cluster.ReadAll("out"))) })
+			wait.Equal(t, time.Minute, fmt.Sprint(want), func() string {
+				return fmt.Sprint(keysOf(cluster.ReadAll("out")))
+			})
 			r.stop(t)
 			wantLetters(t, cluster, "max.message.bytes", "huge", "large")
 		})

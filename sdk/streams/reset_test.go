@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -11,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestResetDeletesOnlyTheApplicationsStateAndLocalStoresNotice(t *testing.T) {
@@ -96,9 +98,9 @@ func TestATaskWithoutOffsetsLooksForAResetThatBeganAfterTheStart(t *testing.T) {
 	cluster.CreateTopic("in", 1)
 	both := streams.Config{InMemory: true, Standbys: 1}
 	first := startApp(t, cluster, counting("n"), both)
-	eventually(t, "in/0 active running map[in:0]", func() string { return taskLines(first.App) })
+	wait.Equal(t, time.Minute, "in/0 active running map[in:0]", func() string { return taskLines(first.App) })
 	second := startApp(t, cluster, counting("n"), both)
-	eventually(t, "in/0 standby running map[]", func() string { return taskLines(second.App) })
+	wait.Equal(t, time.Minute, "in/0 standby running map[]", func() string { return taskLines(second.App) })
 	markReset(t, cluster)
 	first.stop(t)
 	wantError(t, second.failure(t), "a reset of app has begun")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // right allows an operation. A name that ends with "-" is a prefix.
@@ -79,7 +81,7 @@ func TestTheLeastRightsSuffice(t *testing.T) {
 		t.Fatal(err)
 	}
 	operator := admin.NewClient(cluster.NewClient())
-	eventually(t, true, func() bool {
+	wait.Equal(t, time.Minute, true, func() bool {
 		group, err := operator.DescribeGroup(t.Context(), "app")
 		return err == nil && slices.ContainsFunc(group.Partitions, func(p admin.PartitionLag) bool {
 			return p.Topic == "app-by-word-repartition" && p.Committed != nil && *p.Committed > 0

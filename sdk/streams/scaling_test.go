@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/chaos"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // inBubble runs a test with one broker on virtual time, so that it can assert durations.
@@ -38,7 +39,7 @@ func wordCountOf(*chaos.Copy) *streams.Topology { return wordCount() }
 
 func awaitOutput(t *testing.T, c *chaos.Cluster, topic, want string) {
 	t.Helper()
-	eventually(t, want, func() string {
+	wait.Equal(t, time.Minute, want, func() string {
 		values := map[string][]string{}
 		for _, r := range c.ReadAll(topic) {
 			values[string(r.Key)] = append(values[string(r.Key)], string(r.Value))
@@ -71,7 +72,7 @@ func TestNewCopyTakesATaskWhenItHasCaughtUp(t *testing.T) {
 
 		f.Start(2)
 		warming := took(func() {
-			eventually(t, true, func() bool {
+			wait.Equal(t, time.Minute, true, func() bool {
 				if len(f.tasks(1, streams.Active)) != 2 || len(f.tasks(2, streams.Active)) != 0 {
 					t.Fatal("a task has moved before the new copy has caught up")
 				}
@@ -79,7 +80,7 @@ func TestNewCopyTakesATaskWhenItHasCaughtUp(t *testing.T) {
 				return len(warmups) == 1 && warmups[0].Restored > 0 && warmups[0].ToRestore-warmups[0].Restored <= allowedLag
 			})
 		})
-		moving := took(func() { eventually(t, 1, func() int { return len(f.tasks(2, streams.Active)) }) })
+		moving := took(func() { wait.Equal(t, time.Minute, 1, func() int { return len(f.tasks(2, streams.Active)) }) })
 		if warming < 3*time.Second || moving > 2*time.Second {
 			t.Errorf("the copy has warmed up for %v, and has had the task %v later", warming, moving)
 		}
@@ -206,7 +207,9 @@ func TestTwoCopiesOfOneDirectoryEndOneCopy(t *testing.T) {
 			f.Start(i + 1)
 			time.Sleep(100 * time.Millisecond)
 		}
-		eventually(t, true, func() bool { return strings.Contains(f.failures(), "give each an empty one") })
+		wait.Equal(t, time.Minute, true, func() bool {
+			return strings.Contains(f.failures(), "give each an empty one")
+		})
 		c.Write("in", kgo.KeyStringRecord("a", "x"))
 		awaitOutput(t, c, "counts", "map[a:[1]]")
 	})

@@ -10,12 +10,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // taskLines describes the tasks of a copy.
@@ -42,14 +44,14 @@ func TestStatusShowsTasksCountsAndWhatWasRestored(t *testing.T) {
 	cluster.Write("numbers", kgo.KeyStringRecord("a", "1"), kgo.KeyStringRecord("b", "2"), kgo.KeyStringRecord("a", "x"),
 		kgo.StringRecord("3"))
 	first := startApp(t, cluster, sums(), streams.Config{InMemory: true, Standbys: 1})
-	eventually(t, "numbers/0 active running map[numbers:0]", func() string { return taskLines(first.App) })
+	wait.Equal(t, time.Minute, "numbers/0 active running map[numbers:0]", func() string { return taskLines(first.App) })
 	got := first.Status()
 	if got.Counts != (streams.Counts{Processed: 4, Dropped: 1, DeadLetters: 1, Undecodable: 1}) || got.Commits == 0 || first.Health() != nil {
 		t.Fatal(got, first.Health())
 	}
 	second := startApp(t, cluster, sums(), streams.Config{InMemory: true, Standbys: 1})
-	eventually(t, "numbers/0 standby running map[]", func() string { return taskLines(second.App) })
-	eventually(t, true, func() bool {
+	wait.Equal(t, time.Minute, "numbers/0 standby running map[]", func() string { return taskLines(second.App) })
+	wait.Equal(t, time.Minute, true, func() bool {
 		tasks := second.Status().Tasks
 		return len(tasks) == 1 && tasks[0].Restored >= 2 && tasks[0].Restored == tasks[0].ToRestore
 	})
@@ -91,11 +93,11 @@ func TestHealthReportsAnOutage(t *testing.T) {
 	cluster.CreateTopic("numbers", 1)
 	r := startApp(t, cluster, sums(), streams.Config{InMemory: true})
 	healthy := func() bool { return r.Health() == nil }
-	eventually(t, true, healthy)
+	wait.Equal(t, time.Minute, true, healthy)
 	cluster.Kill(1)
-	eventually(t, false, healthy)
+	wait.Equal(t, time.Minute, false, healthy)
 	cluster.Restart(1)
-	eventually(t, true, healthy)
+	wait.Equal(t, time.Minute, true, healthy)
 }
 
 func TestMetricsOfSeveralCopiesOnOneClientAreSummed(t *testing.T) {
@@ -112,7 +114,7 @@ func TestMetricsOfSeveralCopiesOnOneClientAreSummed(t *testing.T) {
 			t.Fatal(err)
 		}
 		go func() { ended <- app.Run(ctx) }()
-		eventually(t, true, func() bool { return strings.Contains(taskLines(app), "active running") })
+		wait.Equal(t, time.Minute, true, func() bool { return strings.Contains(taskLines(app), "active running") })
 	}
 	cluster.Write("numbers", kgo.KeyStringRecord("a", "1"), kgo.KeyStringRecord("d", "2"), kgo.KeyStringRecord("e", "x"))
 	lacking := func(lines ...string) func() string {
@@ -137,7 +139,7 @@ func TestMetricsOfSeveralCopiesOnOneClientAreSummed(t *testing.T) {
 	}
 	counters := []string{`processed_records_total{application="app"} 3`, `processed_records_total{application="other"} 3`,
 		`undecodable_records_total{application="app"} 1`, `dead_letters_total{application="app"} 1`, `late_records_total{application="app"} 0`}
-	eventually(t, "", lacking(append(counters, `tasks{application="app",role="active",phase="running"} 2`,
+	wait.Equal(t, time.Minute, "", lacking(append(counters, `tasks{application="app",role="active",phase="running"} 2`,
 		`lag_records{application="other",topic="numbers",partition="1"} 0`,
 		`restore_remaining_records{application="app",part="numbers",partition="0",role="active"} 0`)...))
 	cancel()
@@ -163,12 +165,12 @@ func TestATaskThatKeepsFailingIsUnhealthyAndLags(t *testing.T) {
 			return down
 		}}, sdk.String())
 	r := startApp(t, cluster, topology, inMemory)
-	eventually(t, "in/0 active failing map[in:1]", func() string { return taskLines(r.App) })
+	wait.Equal(t, time.Minute, "in/0 active failing map[in:1]", func() string { return taskLines(r.App) })
 	if err := r.Health(); !errors.Is(err, down) || !errors.Is(r.Status().Tasks[0].Err, down) {
 		t.Fatal(err)
 	}
 	cured.Store(true)
-	eventually(t, "in/0 active running map[in:0]", func() string { return taskLines(r.App) })
+	wait.Equal(t, time.Minute, "in/0 active running map[in:0]", func() string { return taskLines(r.App) })
 	if err := r.Health(); err != nil {
 		t.Fatal(err)
 	}
@@ -189,7 +191,8 @@ func TestALongRestoreIsInTheDefaultLog(t *testing.T) {
 	catchUp(t, cluster, counting("slow"), inMemory)
 	end := openTransaction(t, cluster, "app-slow-changelog", "k", "v")
 	r := startApp(t, cluster, counting("slow"), inMemory)
-	eventually(t, true, lines.has("INFO a task is being restored application=app task=in-0 role=active percent=0 restored=0 of=1"))
+	wait.Equal(t, time.Minute, true,
+		lines.has("INFO a task is being restored application=app task=in-0 role=active percent=0 restored=0 of=1"))
 	if got := taskLines(r.App); got != "in/0 active restoring map[]" || r.Health() != nil {
 		t.Fatal(got, r.Health())
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/chaos"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // startWordCount starts a copy that has counted the word "a" twice.
@@ -39,7 +40,9 @@ func TestMorePartitionsForAStoreAreAnError(t *testing.T) {
 		f := (&fleet{topology: keyCount, mayFail: true}).start(c, 1)
 		time.Sleep(time.Second)
 		c.AddPartitions("in", 1)
-		eventually(t, true, func() bool { return strings.Contains(f.failures(), "Keys would not find their state") })
+		wait.Equal(t, time.Minute, true, func() bool {
+			return strings.Contains(f.failures(), "Keys would not find their state")
+		})
 	})
 }
 
@@ -83,7 +86,7 @@ func TestDeletedChangelogIsAnError(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Write("lines", kgo.StringRecord("a"))
-		eventually(t, true, func() bool {
+		wait.Equal(t, time.Minute, true, func() bool {
 			return strings.Contains(f.failures(), "state is lost: app-counts-changelog/0 was deleted")
 		})
 		awaitOutput(t, c, "counts", "map[a:[1 2]]")
@@ -98,6 +101,6 @@ func TestRepartitionIsPurgedWithoutFurtherInput(t *testing.T) {
 			t.Fatal("the repartition does not have the words")
 		}
 		time.Sleep(30 * time.Second)
-		eventually(t, 0, left)
+		wait.Equal(t, time.Minute, 0, left)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // closedCounts counts the records of "clicks" in windows, and writes each closed one to "counts".
@@ -65,14 +66,14 @@ func TestIdleApplicationClosesItsLastWindowForGood(t *testing.T) {
 	config := streams.Config{IdleTimeout: 50 * time.Millisecond, LateRecords: "late"}
 	first := startApp(t, c.Cluster, closedCounts(size), config)
 	c.click("a", 0)
-	eventually(t, "[a@0s=1]", c.counts)
+	wait.Equal(t, time.Minute, "[a@0s=1]", c.counts)
 	first.stop(t)
 
 	second := startApp(t, c.Cluster, closedCounts(size), config)
 	c.click("a", size-time.Millisecond, size)
-	eventually(t, "[a@0s=1 a@200ms=1]", c.counts)
-	eventually(t, "map[a:[click]]", func() string { return byKey(c.Cluster, "late") })
-	eventually(t, 1, func() int64 { return second.Status().Late })
+	wait.Equal(t, time.Minute, "[a@0s=1 a@200ms=1]", c.counts)
+	wait.Equal(t, time.Minute, "map[a:[click]]", func() string { return byKey(c.Cluster, "late") })
+	wait.Equal(t, time.Minute, 1, func() int64 { return second.Status().Late })
 }
 
 func TestWindowsAreRestoredAfterTheirChangelogIsCut(t *testing.T) {
@@ -85,7 +86,7 @@ func TestWindowsAreRestoredAfterTheirChangelogIsCut(t *testing.T) {
 	// later commit.
 	admin := kadm.NewClient(c.NewClient())
 	clicks := 1
-	eventually(t, true, func() bool {
+	wait.Equal(t, time.Minute, true, func() bool {
 		c.click("b", time.Hour)
 		clicks++
 		starts, _ := admin.ListStartOffsets(t.Context(), "app-counts-changelog")
@@ -97,8 +98,8 @@ func TestWindowsAreRestoredAfterTheirChangelogIsCut(t *testing.T) {
 	second := startApp(t, c.Cluster, closedCounts(time.Minute), streams.Config{})
 	c.click("a", 0)
 	c.click("b", time.Hour, 2*time.Hour)
-	eventually(t, fmt.Sprintf("[a@0s=2 b@1h0m0s=%d]", clicks+1), c.counts)
-	eventually(t, 1, func() int64 { return second.Status().Late })
+	wait.Equal(t, time.Minute, fmt.Sprintf("[a@0s=2 b@1h0m0s=%d]", clicks+1), c.counts)
+	wait.Equal(t, time.Minute, 1, func() int64 { return second.Status().Late })
 }
 
 func TestLateRecordsWithoutATopicAreLogged(t *testing.T) {
@@ -108,5 +109,5 @@ func TestLateRecordsWithoutATopicAreLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.click("a", time.Hour, 0)
-	eventually(t, true, log.has("late records are dropped"))
+	wait.Equal(t, time.Minute, true, log.has("late records are dropped"))
 }

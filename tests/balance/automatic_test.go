@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // startUneven returns two nodes with small partitions, and a third without any.
@@ -23,7 +25,7 @@ func startUneven(t *testing.T) *cluster {
 // awaitLog waits until a running node has logged a text.
 func (c *cluster) awaitLog(text string) {
 	c.t.Helper()
-	c.await(func() error {
+	wait.NoError(c.t, patience, func() error {
 		for _, n := range c.Nodes {
 			if n.Runs() && strings.Contains(n.Log(), text) {
 				return nil
@@ -35,7 +37,7 @@ func (c *cluster) awaitLog(text string) {
 
 func (c *cluster) replicasOn(node int32) (count int) {
 	c.t.Helper()
-	c.await(func() error {
+	wait.NoError(c.t, patience, func() error {
 		state, err := c.admin.DescribeCluster(c.t.Context())
 		if err == nil {
 			count = state.Node(node).Replicas
@@ -54,7 +56,7 @@ func TestAutomaticMode(t *testing.T) {
 	t.Log("switching it off cancels its moves")
 	c.set("auto.balance.enable", "false")
 	c.awaitMoving(none)
-	c.await(c.checkNoThrottle)
+	wait.NoError(c.t, patience, c.checkNoThrottle)
 	c.expect("admin", "cluster balance --dry-run", 0, "to copy")
 
 	t.Log("another node takes over, and pauses while the first is down")

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestCommand(t *testing.T) {
@@ -42,7 +43,7 @@ func TestCommand(t *testing.T) {
 		t.Fatalf("the command ended with %v: %s", err, &out)
 	}
 	c.awaitMoving(none)
-	c.await(c.checkNoThrottle)
+	wait.NoError(c.t, patience, c.checkNoThrottle)
 
 	t.Log("the throttle holds")
 	var done struct {
@@ -81,7 +82,7 @@ func TestHotPartitionsAndRights(t *testing.T) {
 	c.addUser("stranger", kadm.NewACLs().Topics("other").Operations(kadm.OpRead))
 	// doctor returns a user's diagnosis while the partition is hot.
 	doctor := func(user string) (output string) {
-		c.await(func() error {
+		wait.NoError(c.t, patience, func() error {
 			out, _ := c.command(user, "doctor").CombinedOutput() // findings set the exit code
 			still, _ := c.command("admin", "doctor").CombinedOutput()
 			output = string(out)

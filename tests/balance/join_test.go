@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 var large = flag.Bool("balance.large", false, "move 40 times the bytes under 10 times the load")
@@ -39,7 +40,7 @@ func TestFourthNodeJoinsInTime(t *testing.T) {
 	c.AddNode(t.TempDir())
 	c.awaitEven(true)
 	took := time.Since(began)
-	c.await(func() error {
+	wait.NoError(c.t, patience, func() error {
 		plan, err := c.admin.PlanBalance(t.Context(), admin.BalanceOptions{})
 		if err == nil && len(plan.Moves) > 0 {
 			err = fmt.Errorf("%d moves remain", len(plan.Moves))
@@ -74,7 +75,7 @@ func TestMovesOfTieredAndPinnedTopics(t *testing.T) {
 		c.fill(topic, p, "", tail)
 	}
 	c.expect("admin", "cluster balance", 0, "2 moves")
-	c.await(func() error {
+	wait.NoError(c.t, patience, func() error {
 		dirs, err := c.kadm.DescribeBrokerLogDirs(t.Context(), 3, nil)
 		if err == nil && (c.replicasOn(3) != 2 || dirs.Size() > 3*tail) {
 			err = fmt.Errorf("node 3 has %d replicas with %d bytes, want two tails", c.replicasOn(3), dirs.Size())
@@ -171,7 +172,7 @@ func (l *load) consume(consumer *kgo.Client) {
 func (l *load) awaitRead() {
 	l.c.t.Helper()
 	now := time.Now()
-	l.c.await(func() error {
+	wait.NoError(l.c.t, patience, func() error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		for key, sent := range l.unread {

@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const (
@@ -78,20 +79,6 @@ func (c *cluster) must(err error) {
 	}
 }
 
-// await calls check until it returns nil.
-func (c *cluster) await(check func() error) {
-	c.t.Helper()
-	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > patience {
-			c.t.Fatal(err)
-		}
-	}
-}
-
 func (c *cluster) createTopic(name string, partitions int32) {
 	c.t.Helper()
 	_, err := c.kadm.CreateTopic(c.t.Context(), partitions, -1, nil, name)
@@ -113,7 +100,7 @@ func (c *cluster) fill(name string, partition int32, key string, bytes int) {
 // set changes a setting of the cluster, or of some nodes.
 func (c *cluster) set(name, value string, nodes ...int32) {
 	c.t.Helper()
-	c.await(func() error {
+	wait.NoError(c.t, patience, func() error {
 		responses, err := c.kadm.AlterBrokerConfigs(c.t.Context(), []kadm.AlterConfig{{Name: name, Value: &value}}, nodes...)
 		for _, r := range responses {
 			err = cmp.Or(err, r.Err)
@@ -132,7 +119,7 @@ func (c *cluster) command(user string, args ...string) *exec.Cmd {
 // expect runs a command until it has an exit code and some texts in its output, which it returns.
 func (c *cluster) expect(user, line string, code int, texts ...string) (output string) {
 	c.t.Helper()
-	c.await(func() error {
+	wait.NoError(c.t, patience, func() error {
 		command := c.command(user, strings.Fields(line)...)
 		out, _ := command.CombinedOutput() // the exit code has the failure
 		output = string(out)
@@ -148,7 +135,7 @@ func (c *cluster) expect(user, line string, code int, texts ...string) (output s
 // awaitMoving waits until the number of moves in progress fits, and returns their partitions.
 func (c *cluster) awaitMoving(fits func(count int) bool) (moving []admin.Partition) {
 	c.t.Helper()
-	c.await(func() error {
+	wait.NoError(c.t, patience, func() error {
 		list, err := c.admin.ListPartitions(c.t.Context())
 		moving = slices.DeleteFunc(list.Partitions, func(p admin.Partition) bool { return !p.Moving() })
 		if err == nil && !fits(len(moving)) {
@@ -182,7 +169,7 @@ func (c *cluster) checkNoThrottle() error {
 // if they count. It asks with Kafka's own requests.
 func (c *cluster) awaitEven(withBytes bool) {
 	c.t.Helper()
-	c.await(func() error {
+	wait.NoError(c.t, patience, func() error {
 		state, err := c.admin.DescribeCluster(c.t.Context())
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestRepairAndExplicitPlacements begins in two racks, and adds a third.
@@ -16,7 +17,8 @@ func TestRepairAndExplicitPlacements(t *testing.T) {
 	for p := range int32(4) {
 		c.fill(topic, p, "", 2<<20)
 	}
-	c.await(func() error { // the level is recorded once all founders have registered
+	// The level is recorded once all founders have registered.
+	wait.NoError(c.t, patience, func() error {
 		c.expect("admin", "partition move orders/0 --to 1,2,3", 0)
 		if out := c.expect("admin", "partition list --explicit", 0); !strings.Contains(out, "orders/0") || strings.Contains(out, "orders/1") {
 			return fmt.Errorf("the explicit placements are %s", out)
@@ -55,7 +57,7 @@ func TestRepairAndExplicitPlacements(t *testing.T) {
 
 func (c *cluster) awaitReplicasOn(node int32, want int) {
 	c.t.Helper()
-	c.await(func() error {
+	wait.NoError(c.t, patience, func() error {
 		if count := c.replicasOn(node); count != want {
 			return fmt.Errorf("node %d has %d replicas, want %d", node, count, want)
 		}

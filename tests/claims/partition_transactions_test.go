@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // batch returns a batch with one record of the producer. The flags set whether it belongs to a
@@ -54,18 +55,6 @@ func (f *fixture) latestOffset(topic string, isolation int8) int64 {
 	return request[*kmsg.ListOffsetsResponse](f.b, 6, q).Topics[0].Partitions[0].Offset
 }
 
-// eventually fails the test if a condition does not hold within 5 s.
-func (b *broker) eventually(what string, is func() bool) {
-	b.t.Helper()
-	for range 200 {
-		if is() {
-			return
-		}
-		time.Sleep(25 * time.Millisecond)
-	}
-	b.t.Errorf("not within 5 s: %s", what)
-}
-
 // TestProduceOutsideTransaction produces to a partition that is not in the transaction. Old
 // versions of Produce are refused, and from v12 on the broker adds the partition. During the
 // transaction a batch of the same producer that is not transactional is refused too (S92).
@@ -107,7 +96,9 @@ func TestLastStableOffset(t *testing.T) {
 		end := endTxnRequest(x)
 		end.Commit = commit
 		f.b.checkCode("EndTxn", request[*kmsg.EndTxnResponse](f.b, 5, end).ErrorCode, 0)
-		f.b.eventually("the last stable offset moves after the marker", func() bool { return f.fetchCommitted(topic).LastStableOffset == 4 })
+		wait.Until(f.b.t, 5*time.Second, "the last stable offset moves after the marker", func() bool {
+			return f.fetchCommitted(topic).LastStableOffset == 4
+		})
 		p = f.fetchCommitted(topic)
 		if aborted := len(p.AbortedTransactions); countBatches(p.RecordBatches) != 4 || commit && aborted != 0 || !commit && (aborted != 1 || p.AbortedTransactions[0].ProducerID != x.producerID || p.AbortedTransactions[0].FirstOffset != 1) {
 			t.Errorf("after EndTxn with commit=%v: %+v", commit, p)

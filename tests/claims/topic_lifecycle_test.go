@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestConcurrentAutoCreation sends Metadata requests that create the same topic on several
@@ -82,8 +84,8 @@ func TestRecreateTopicInUse(t *testing.T) {
 	})
 	for range 8 {
 		wrote, has := written.Load(), read.Load()
-		waitUntil(t, "the producer writes again", func() bool { return written.Load() > wrote+20 })
-		waitUntil(t, "the consumer reads again", func() bool { return read.Load() > has })
+		wait.Until(t, 20*time.Second, "the producer writes again", func() bool { return written.Load() > wrote+20 })
+		wait.Until(t, 20*time.Second, "the consumer reads again", func() bool { return read.Load() > has })
 		if _, err := admin.DeleteTopic(ctx, "t"); err != nil {
 			t.Fatal(err)
 		}
@@ -115,16 +117,6 @@ func expectedError(err error) bool {
 	}
 	var lost *kgo.ErrDataLoss
 	return errors.Is(err, kgo.ErrRecordRetries) || errors.As(err, &lost)
-}
-
-// waitUntil fails the test if a condition does not hold within 20 s.
-func waitUntil(t *testing.T, what string, true func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !true(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within 20 s: %s", what)
-		}
-	}
 }
 
 // TestMetadataOfManyTopics creates 5,000 topics, and limits the time of Metadata requests for all

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -12,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/schema"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func (w *world) deleteForGood(subject string) {
@@ -45,11 +47,13 @@ func TestCachesFollowTheRegistry(t *testing.T) {
 	w.ok(w.api.SetMode(w.ctx, sr.ModeImport, "other")[0].Err)
 	text := `{"type":"record","name":"Row","fields":[{"name":"Count","type":"long"},{"name":"Cents","type":"long"}]}`
 	must(w.api.RegisterSchema(w.ctx, "other", sr.Schema{Schema: text}, int(id.ID), 1))
-	w.eventually("the new meaning", func() bool { return must(codec.Decode(encoded)) == straight{2, 1} })
-	w.eventually("a new id", func() bool { return string(must(codec.Encode(straight{1, 2}))) != string(encoded) })
+	wait.Until(w, time.Minute, "the new meaning", func() bool { return must(codec.Decode(encoded)) == straight{2, 1} })
+	wait.Until(w, time.Minute, "a new id", func() bool {
+		return string(must(codec.Encode(straight{1, 2}))) != string(encoded)
+	})
 	w.same(must(schema.Avro[swapped](w.registry, schema.Name("Row")).Decode(must(codec.Encode(straight{1, 2})))), swapped{2, 1})
 
-	w.eventually("checks in vain", func() bool { return down.failed.Load() >= 2 })
+	wait.Until(w, time.Minute, "checks in vain", func() bool { return down.failed.Load() >= 2 })
 	w.same(must(cutOff.Encode(straight{1, 2})), encoded)
 	w.same(must(cutOff.Decode(encoded)), straight{1, 2})
 }

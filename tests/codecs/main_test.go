@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/sdk/schema"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // world is a broker with a client, and with a client of its registry.
@@ -80,17 +81,6 @@ func (w *world) fails(err, cause error, texts ...string) {
 	for _, text := range texts {
 		if !strings.Contains(err.Error(), text) {
 			w.Errorf("the error is %q, want one with %q", err, text)
-		}
-	}
-}
-
-func (w *world) eventually(what string, holds func() bool) {
-	w.Helper()
-	for !holds() {
-		select {
-		case <-w.ctx.Done():
-			w.Fatal("waited in vain for " + what)
-		case <-time.After(10 * time.Millisecond):
 		}
 	}
 }
@@ -192,7 +182,7 @@ func (w *world) newProxy(status int32) *proxy {
 func (p *proxy) recoverAfter(w *world, requests int32) {
 	w.Helper()
 	before := p.failed.Load()
-	w.eventually("requests to the registry", func() bool { return p.failed.Load() >= before+requests })
+	wait.Until(w, time.Minute, "requests to the registry", func() bool { return p.failed.Load() >= before+requests })
 	p.status.Store(0)
 }
 

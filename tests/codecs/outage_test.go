@@ -8,12 +8,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/schema"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // impatient returns a group that gives a record up after its first failure.
@@ -47,7 +49,7 @@ func TestGroupsWaitForTheRegistry(t *testing.T) {
 			})
 		})
 		p.recoverAfter(w, 2)
-		w.eventually("both records", func() bool { return len(handled) == 2 })
+		wait.Until(w, time.Minute, "both records", func() bool { return len(handled) == 2 })
 		for want := range int64(2) {
 			if r := <-handled; r.Value.Cents != want+1 || r.Attempt != 1 {
 				t.Errorf("%s: the handler has got %+v in attempt %d", name, r.Value, r.Attempt)
@@ -74,7 +76,7 @@ func TestRecordsAtFaultAreDeadLetters(t *testing.T) {
 		})
 	})
 	first(w, "orders.dead-letters", sdk.Bytes(), len(bad))
-	w.eventually("the good record", func() bool { return handled.Load() == 1 })
+	wait.Until(w, time.Minute, "the good record", func() bool { return handled.Load() == 1 })
 }
 
 func TestTransactWaitsOrStops(t *testing.T) {
@@ -130,7 +132,9 @@ func TestTablesAndReadersWait(t *testing.T) {
 	w.fails(last, schema.ErrUnavailable)
 
 	p.status.Store(http.StatusServiceUnavailable)
-	w.eventually("the end of the refusal", func() bool { return table.Err() == nil || !strings.Contains(table.Err().Error(), "login") })
+	wait.Until(w, time.Minute, "the end of the refusal", func() bool {
+		return table.Err() == nil || !strings.Contains(table.Err().Error(), "login")
+	})
 	read := make(chan int, 1)
 	go func() { read <- len(records(w, "orders", schema.Avro[order](p.registry))) }()
 	p.recoverAfter(w, 2)
@@ -171,7 +175,7 @@ func TestWaitsEnd(t *testing.T) {
 			defer close(ended)
 			return run(ctx, sdk.NewTopic(client, "orders", schema.Avro[order](p.registry)))
 		})
-		w.eventually("a request", func() bool { return p.failed.Load() > 0 })
+		wait.Until(w, time.Minute, "a request", func() bool { return p.failed.Load() > 0 })
 		return p, stop, ended
 	}
 	produce := func(ctx context.Context, t *sdk.Topic[order]) error { return t.Produce(ctx, "", order{}) }

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/schema"
 	"github.com/troupe-broker/troupe/sdk/streams"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 type (
@@ -76,7 +77,7 @@ func checkSchemaKeys[K any](w *world, keys sdk.Codec[K], key func(int) K, later 
 		must(streams.WindowedCodec(keys).Decode([]byte(r.Key)))
 	}
 	for id := range customers {
-		w.eventually("the queries of a key", func() (found bool) {
+		wait.Until(w, time.Minute, "the queries of a key", func() (found bool) {
 			for row, err := range streams.Windows(w.ctx, streams.Query(app, hourly), key(id), time.Time{}, time.Time{}) {
 				found = err == nil && row.Value == 1
 			}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const (
@@ -74,7 +75,7 @@ func TestEventsEqualDebeziums(t *testing.T) {
 	end := time.Now().Add(javaPatience / 4)
 	for _, c := range usualConfigurations {
 		t.Run(c.name, func(t *testing.T) {
-			await(t, time.Until(end), func() string {
+			wait.Equal(t, time.Until(end), "", func() string {
 				wanted, count := describeEvents(want.read(), c.name)
 				have, _ := describeEvents(got.read(), c.name)
 				if count != c.records {

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/connect/rest/client"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // javaPatience is how long a test waits for a JVM on a busy machine.
@@ -68,7 +69,7 @@ func startBroker(t *testing.T, partitions int) *broker.Broker {
 func awaitSQL(t *testing.T, p *servers.Postgres, java *client.Client, query, want string) {
 	t.Helper()
 	conn := p.Connect(t, "postgres")
-	await(t, javaPatience, func() string {
+	wait.Equal(t, javaPatience, "", func() string {
 		var got string
 		err := conn.QueryRow(t.Context(), "SELECT ("+query+")::text").Scan(&got)
 		if got == want {

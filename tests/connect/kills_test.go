@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 var (
@@ -60,7 +61,7 @@ func TestATableIsCopiedExactlyOnceWhileEverythingIsKilled(t *testing.T) {
 
 	const content = "SELECT count(*), md5(string_agg(k::text, '' ORDER BY id)) FROM kinds k"
 	want := sql(t, p.source, content)
-	await(t, patience, func() string {
+	wait.Equal(t, patience, "", func() string {
 		if have := sql(t, p.target, content); have != want {
 			return fmt.Sprintf("the copy has %s, and the table %s; the connectors are %s", have, want, p.statuses())
 		}
@@ -70,7 +71,7 @@ func TestATableIsCopiedExactlyOnceWhileEverythingIsKilled(t *testing.T) {
 	if have, want := replay(t, events), sql(t, p.source, "SELECT id, rev FROM kinds ORDER BY id"); have != want {
 		t.Errorf("the topic's changes do not lead to the table")
 	}
-	await(t, patience, func() string {
+	wait.Equal(t, patience, "", func() string {
 		if status, err := p.workers[0].rest.Status(t.Context(), "archive"); err != nil || status.Lag == nil || *status.Lag > 0 {
 			return "the bucket lags: " + p.statuses()
 		}
@@ -92,7 +93,7 @@ func TestAFrozenBrokerDoesNotHoldUpChanges(t *testing.T) {
 	brokers.Node(3).Signal(syscall.SIGSTOP)
 	// A request to the frozen broker takes ten seconds, so quick changes show that none is sent.
 	quick := 0
-	await(t, patience, func() string {
+	wait.Equal(t, patience, "", func() string {
 		began := time.Now()
 		quick++
 		if w.rest.Restart(t.Context(), "out", false) != nil || time.Since(began) > 8*time.Second {
@@ -135,7 +136,7 @@ func (p *pipeline) load() (stop func()) {
 	return func() {
 		cancel()
 		<-ended
-		await(p.t, patience, func() string {
+		wait.Equal(p.t, patience, "", func() string {
 			return sql(p.t, p.source, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pgbench'")
 		})
 	}
@@ -153,7 +154,7 @@ func (p *pipeline) killEach(random *rand.Rand) {
 		random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 		for _, victim := range all {
 			began := time.Now()
-			await(p.t, patience, func() string {
+			wait.Equal(p.t, patience, "", func() string {
 				if now := sql(p.t, p.target, "SELECT max(id) FROM kinds"); now != newest {
 					newest = now
 					return ""

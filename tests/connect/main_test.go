@@ -24,20 +24,6 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// await waits until a function returns no problem.
-func await(t *testing.T, patience time.Duration, problem func() string) {
-	t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		found := problem()
-		if found == "" {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatal(found)
-		}
-	}
-}
-
 func freeAddress(t *testing.T) string {
 	addresses, err := freeport.Find(1)
 	must(t, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // block returns the first block of a page with a language.
@@ -54,13 +55,13 @@ func TestFromADatabaseToABucket(t *testing.T) {
 			exports += line + "\n"
 		} else if server, runsOn := strings.CutSuffix(strings.TrimSpace(line), "&"); runsOn {
 			p := startProcess(t, func() *exec.Cmd { return shell(server) })
-			await(t, patience, func() string { return lacks(p.output(), "ready ") })
+			wait.Equal(t, patience, "", func() string { return lacks(p.output(), "ready ") })
 		} else if out, err := shell(line).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", line, err, out)
 		}
 	}
 	sql(t, database, "\\c shop\nUPDATE orders SET item = 'black tea'")
-	await(t, patience, func() string {
+	wait.Equal(t, patience, "", func() string {
 		var all strings.Builder
 		for object := range bucket.Client.ListObjects(t.Context(), bucket.Bucket, minio.ListObjectsOptions{Recursive: true,
 			Prefix: "topics/shop.public.orders/partition=0/"}) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestPollingMemory compares the peak memory of new workers for a table and for one of ten times
@@ -38,7 +39,7 @@ func pollingPeak(t *testing.T, database *servers.Postgres, count int) int {
 	m := measurement{t: t, worker: startWorker(t, b.Addr, t.TempDir())}
 	put(t, m.worker.rest, "poll", []string{"connector.class=JdbcSource", "connection.url=" + database.URL("postgres"), "mode=timestamp",
 		"timestamp.column.name=at", "value.converter=JsonConverter", "value.converter.schemas.enable=false"})
-	await(t, 20*time.Minute, func() string {
+	wait.Equal(t, 20*time.Minute, "", func() string {
 		status, err := m.worker.rest.Status(t.Context(), "poll")
 		if err != nil || len(status.Tasks) == 0 || status.Tasks[0].Records != int64(count) {
 			return fmt.Sprintf("the status is %+v, %v", status, err)

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestJavaNamesOfReleaseKeepTheirBehavior starts connectors with Java's class names on release
@@ -57,7 +58,7 @@ func TestJavaNamesOfReleaseKeepTheirBehavior(t *testing.T) {
 		checkEachChangeOnce(t, topic, map[string]int{"r": 30, "u": 30, "d": 10})
 	}
 	conn := database.Connect(t, "postgres")
-	await(t, time.Minute, func() string {
+	wait.Equal(t, time.Minute, "", func() string {
 		var count int
 		var item string
 		if err := conn.QueryRow(t.Context(), "SELECT count(*), max(item) FROM copies").Scan(&count, &item); count != 20 || item != "jam" {

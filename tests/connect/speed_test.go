@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/peers/warm"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 var (
@@ -118,7 +119,9 @@ func (m *measurement) startMeter() warm.Meter { return warm.StartMeter(m.worker.
 func (m *measurement) timed(start func(), isDone func() bool) (seconds, cpu float64) {
 	began, meter := time.Now(), m.startMeter()
 	start()
-	await(m.t, 20*time.Minute, func() string { return map[bool]string{false: "the work is not done"}[isDone()] })
+	wait.Equal(m.t, 20*time.Minute, "", func() string {
+		return map[bool]string{false: "the work is not done"}[isDone()]
+	})
 	return time.Since(began).Seconds(), meter.Sample(1).CPU
 }
 
@@ -171,7 +174,9 @@ func (m *measurement) outbox(table string) (figures string) {
 
 func (m *measurement) removeCapture(topic, table string) {
 	m.remove(topic, table)
-	await(m.t, time.Minute, func() string { return sql(m.t, m.database, "SELECT slot_name FROM pg_replication_slots WHERE active") })
+	wait.Equal(m.t, time.Minute, "", func() string {
+		return sql(m.t, m.database, "SELECT slot_name FROM pg_replication_slots WHERE active")
+	})
 	sql(m.t, m.database, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots; DROP TABLE "+table)
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestTakeover moves Debezium's source and JDBC sink, and Java's file connectors, from a Java
@@ -126,7 +127,7 @@ func TestTakeoverThroughAMirror(t *testing.T) {
 // stopOnJava returns when the tasks of some connectors have ended and committed an offset.
 func stopOnJava(t *testing.T, java *client.Client, names ...string) {
 	for _, name := range names {
-		await(t, javaPatience, func() string {
+		wait.Equal(t, javaPatience, "", func() string {
 			stopErr := java.Stop(t.Context(), name)
 			status, statusErr := java.Status(t.Context(), name)
 			offsets, err := java.Offsets(t.Context(), name)
@@ -194,7 +195,7 @@ func changeOrders(t *testing.T, database *servers.Postgres) (stop func() (rounds
 
 // checkEachChangeOnce counts the events by operation, and checks that no key has two partitions.
 func checkEachChangeOnce(t *testing.T, topic *follower, want map[string]int) {
-	await(t, time.Minute, func() string {
+	wait.Equal(t, time.Minute, "", func() string {
 		got, partitions := map[string]int{}, map[int]int32{}
 		for _, r := range topic.read() {
 			var key, value struct {
@@ -229,7 +230,7 @@ func appendText(t *testing.T, path, text string) {
 
 func awaitFile(t *testing.T, path, want string) {
 	t.Helper()
-	await(t, javaPatience, func() string {
+	wait.Equal(t, javaPatience, "", func() string {
 		if got, err := os.ReadFile(path); string(got) != want {
 			return fmt.Sprintf("%s has %q (%v), want %q", path, got, err, want)
 		}

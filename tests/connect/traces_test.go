@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // collector receives spans over OTLP, and keeps each by its trace and its parent.
@@ -74,7 +75,7 @@ func TestOneTraceFromSourceThroughTopologyToSink(t *testing.T) {
 	appendText(t, filepath.Join(dir, "in"), "tea\n")
 	put(t, rest, "in", []string{"connector.class=FileStreamSource", "topic=words", "file=" + filepath.Join(dir, "in")})
 	put(t, rest, "out", []string{"connector.class=FileStreamSink", "topics=counts", "file=" + filepath.Join(dir, "out")})
-	await(t, 2*time.Minute, func() string {
+	wait.Equal(t, 2*time.Minute, "", func() string {
 		const want = "send words, process words, process app-by-word-repartition, process counts"
 		if got := strings.Join(spans.chain(), ", "); got != want {
 			return fmt.Sprintf("the trace has %q, want %q", got, want)

@@ -22,23 +22,14 @@ import (
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/console/browser"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/testcert"
 )
-
-// overviewAwait polls until a condition holds.
-func overviewAwait(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(200 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
 
 // overviewShows visits a page until it has a text.
 func overviewShows(t *testing.T, tab *browser.Tab, address, text string) {
 	t.Helper()
-	overviewAwait(t, text, func() bool {
+	wait.Until(t, time.Minute, text, func() bool {
 		tab.Visit(address)
 		return strings.Contains(tab.Text("main"), text)
 	})
@@ -112,13 +103,13 @@ func overviewElects(t *testing.T, tab *browser.Tab, client *admin.Client) {
 		must(t, err)
 		overviewShows(t, tab, "elect-leaders?id="+strconv.Itoa(int(replicas[0])), "orders/0")
 		elect()
-		overviewAwait(t, "the preferred leader", func() bool { return first().Leader == replicas[0] })
+		wait.Until(t, time.Minute, "the preferred leader", func() bool { return first().Leader == replicas[0] })
 	}
 }
 
 func overviewDrains(t *testing.T, tab *browser.Tab, client *admin.Client) {
 	awaitDrained := func(want bool) {
-		overviewAwait(t, "the drain or its end", func() bool {
+		wait.Until(t, time.Minute, "the drain or its end", func() bool {
 			state, err := client.DescribeCluster(t.Context())
 			// The topic of the groups' offsets returns to a node that is in use again.
 			return err == nil && state.Node(3).Cordoned == want && (state.Node(3).Replicas == 0) == want &&

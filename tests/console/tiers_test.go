@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/console/browser"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // tieredNode is a secured node whose topic orders has 40 records in each of two partitions. The
@@ -52,7 +53,7 @@ func startTiered(t *testing.T) tieredNode {
 			must(t, n.Kafka.ProduceSync(t.Context(), pair...).FirstErr())
 		}
 	}
-	overviewAwait(t, "the first records have left the disk", func() bool {
+	wait.Until(t, time.Minute, "the first records have left the disk", func() bool {
 		local, err := n.Admin.ListLocalLogStartOffsets(t.Context(), "orders", "hidden")
 		moved := err == nil
 		local.Each(func(o kadm.ListedOffset) { moved = moved && o.Offset > 20 })
@@ -99,7 +100,7 @@ func (n tieredNode) metric(series string) float64 {
 func (n tieredNode) awaitPositive(series ...string) {
 	n.t.Helper()
 	for _, one := range series {
-		overviewAwait(n.t, one+" is positive", func() bool { return n.metric(one) > 0 })
+		wait.Until(n.t, time.Minute, one+" is positive", func() bool { return n.metric(one) > 0 })
 	}
 }
 
@@ -201,7 +202,9 @@ func (n tieredNode) namesMissingObjects(tab *browser.Tab) {
 	}
 	command := regexp.MustCompile(`delete-records (\S+)`).FindStringSubmatch(n.storeFindings(administrator))
 	n.run(administrator, "topic", "delete-records", command[1])
-	overviewAwait(t, "the remedy ends the finding", func() bool { return n.metric("troupe_store_damaged_ranges") == 0 })
+	wait.Until(t, time.Minute, "the remedy ends the finding", func() bool {
+		return n.metric("troupe_store_damaged_ranges") == 0
+	})
 }
 
 func (n tieredNode) showsAStoreThatIsDown(tab *browser.Tab) {

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -11,21 +12,19 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
 // awaitText waits until a text matches a regular expression.
 func awaitText(t *testing.T, pattern string, text func() string) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		got := text()
-		if regexp.MustCompile(pattern).MatchString(got) {
-			return
+	wait.NoError(t, time.Minute, func() error {
+		if got := text(); !regexp.MustCompile(pattern).MatchString(got) {
+			return fmt.Errorf("no %q in:\n%s", pattern, got)
 		}
-		if time.Now().After(end) {
-			t.Fatalf("no %q in:\n%s", pattern, got)
-		}
-	}
+		return nil
+	})
 }
 
 // outputOf returns a function that runs a command against a node. Its text ends with "failed" if

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestLeadersFollowPreferredRacks sets preferred.racks in a running cluster, and kills the best
@@ -21,16 +22,6 @@ func TestLeadersFollowPreferredRacks(t *testing.T) {
 	t.Parallel()
 	c := broker.NewCluster(t, []broker.Place{{Data: t.TempDir(), Rack: "a"}, {Data: t.TempDir(), Rack: "b"}, {Data: t.TempDir(), Rack: "c"}})
 	client := c.NewClient(t, kgo.SeedBrokers(c.Node(1).Addr))
-	await := func(step func() error) {
-		t.Helper()
-		for end := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
-			if err := step(); err == nil {
-				return
-			} else if time.Now().After(end) {
-				t.Fatal(err)
-			}
-		}
-	}
 	ledBy := func(node int32) func() error {
 		return func() error {
 			cluster, err := admin.NewClient(client).DescribeCluster(t.Context())
@@ -48,14 +39,14 @@ func TestLeadersFollowPreferredRacks(t *testing.T) {
 	if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 3, 3, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
-	await(func() error {
+	wait.NoError(t, 2*time.Minute, func() error {
 		results, err := kadm.NewClient(client).AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "preferred.racks", Value: new("c,b")}})
 		if err != nil {
 			return err
 		}
 		return results[0].Err
 	})
-	await(ledBy(3))
+	wait.NoError(t, 2*time.Minute, ledBy(3))
 	c.Node(3).Kill()
-	await(ledBy(2))
+	wait.NoError(t, 2*time.Minute, ledBy(2))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // orders is the NATS load on a cluster in racks. A publisher sends each number with a message id
@@ -39,7 +40,7 @@ func startOrders(t *testing.T, c *broker.Cluster) *orders {
 	o := &orders{t: t, cluster: c, received: map[int]bool{}, confirmed: map[int]bool{}}
 	js := o.connect()
 	var consumer jetstream.Consumer
-	awaitNoError(t, "the stream is created", func() (err error) {
+	wait.For(t, rackPatience, "the stream is created", func() (err error) {
 		_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "orders", Subjects: []string{"orders.>"}, Replicas: 3, Duplicates: time.Hour})
 		if err == nil {
 			consumer, err = o.connect().CreateConsumer(t.Context(), "orders", jetstream.ConsumerConfig{Durable: "workers", AckWait: 2 * natsTimeout})
@@ -169,7 +170,7 @@ func (o *orders) checkReceived(end int) error {
 func (o *orders) verify() {
 	o.t.Helper()
 	o.stopPublishing()
-	awaitNoError(o.t, "at the end", func() (err error) {
+	wait.For(o.t, rackPatience, "at the end", func() (err error) {
 		o.update(func() { err = o.checkReceived(o.published) })
 		return err
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // payments is the Kafka load on a cluster in racks. Transaction n writes n to every partition of
@@ -71,7 +72,7 @@ func startPayments(t *testing.T, c *broker.Cluster) *payments {
 	})
 	p.stopWriter = func() {
 		stop()
-		awaitNoError(t, "at the end", func() error {
+		wait.For(t, rackPatience, "at the end", func() error {
 			if !p.lastIsCommitted() {
 				return errors.New("no last transaction is committed")
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/tests/wire"
 )
 
@@ -46,12 +47,12 @@ func TestEachRackCanBeLost(t *testing.T) {
 	awaitProgress := func(when string) {
 		t.Helper()
 		for _, check := range []func() error{payments.progress(), orders.progress()} {
-			awaitNoError(t, when, check)
+			wait.For(t, rackPatience, when, check)
 		}
 	}
 	awaitSpread := func(when string) {
 		t.Helper()
-		awaitNoError(t, when, func() error { return c.CheckSpread(t.Context(), c.admin, c.racks) })
+		wait.For(t, rackPatience, when, func() error { return c.CheckSpread(t.Context(), c.admin, c.racks) })
 	}
 	awaitProgress("at the start")
 	awaitSpread("at the start")
@@ -119,15 +120,3 @@ func (c *rackCluster) cutOff(nodes []int32) {
 
 // rackPatience is far longer than any step should take, even on a busy machine.
 const rackPatience = 2 * time.Minute
-
-// awaitNoError waits until check succeeds.
-func awaitNoError(t *testing.T, when string, check func() error) {
-	t.Helper()
-	end := time.Now().Add(rackPatience)
-	for err := check(); err != nil; err = check() {
-		if time.Now().After(end) {
-			t.Fatalf("%s: after %v: %v", when, rackPatience, err)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-}

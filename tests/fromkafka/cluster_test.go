@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule required"
@@ -71,7 +72,7 @@ func (c cluster) createTopic(t *testing.T, topic string, partitions int32, setti
 		configs[name] = &value
 	}
 	// Kafka 2.8 may still be deleting a topic of that name.
-	eventually(t, "the creation of "+topic, func() error {
+	wait.For(t, patience, "the creation of "+topic, func() error {
 		_, err := admin.CreateTopic(bounded(t), partitions, -1, configs, topic)
 		return err
 	})
@@ -81,7 +82,7 @@ func (c cluster) createTopic(t *testing.T, topic string, partitions int32, setti
 // ends returns the high watermark of each partition.
 func (c cluster) ends(t *testing.T, topic string) (ends []int64) {
 	t.Helper()
-	eventually(t, "the ends of "+topic, func() error {
+	wait.For(t, patience, "the ends of "+topic, func() error {
 		admin := c.admin(t)
 		defer admin.Close()
 		listed, err := admin.ListEndOffsets(bounded(t), topic)
@@ -198,7 +199,7 @@ func (c cluster) batches(t *testing.T, topic string) (all []kmsg.RecordBatch) {
 		p.PartitionMaxBytes = 1 << 20
 		q.Topics = []kmsg.FetchRequestTopic{{Topic: topic, TopicID: topics[topic].ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 		var raw []byte
-		eventually(t, "a fetch of "+topic, func() error {
+		wait.For(t, patience, "a fetch of "+topic, func() error {
 			r, err := q.RequestWith(bounded(t), client.SeedBrokers()[0])
 			if err != nil {
 				return err

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // frugal are the settings of every Kafka broker here. They save memory and waiting, and have the
@@ -89,7 +90,7 @@ func (k *kafka) startAll(t *testing.T) {
 	}
 	for _, addr := range k.addrs {
 		client := cluster{addrs: []string{addr}}.client(t)
-		eventually(t, "the start of Kafka", func() error {
+		wait.For(t, patience, "the start of Kafka", func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()
 			m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client.SeedBrokers()[0])
@@ -118,7 +119,7 @@ func (k *kafka) addUser(t *testing.T, user string, acls ...string) {
 	k.setPassword(t, user)
 	for _, addr := range k.secured {
 		file := k.properties(t, user)
-		eventually(t, "the login of "+user, func() error {
+		wait.For(t, patience, "the login of "+user, func() error {
 			_, err := troupe(t, "topic", "list", "-b", addr, "--command-config", file)
 			return err
 		})
@@ -161,7 +162,7 @@ func (k *kafka) deleteRecords(t *testing.T, topic string, before int64) {
 	var offsets kadm.Offsets
 	offsets.AddOffset(topic, 0, before, -1)
 	admin := k.admin(t)
-	eventually(t, "the deletion of records", func() error {
+	wait.For(t, patience, "the deletion of records", func() error {
 		deleted, err := admin.DeleteRecords(bounded(t), offsets)
 		return errors.Join(err, deleted.Error())
 	})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const repartition = "count-totals-repartition"
@@ -164,13 +165,13 @@ func (m *move) expectExactResults() {
 	t := m.t
 	m.stop("shop", "ledger")
 	orders, counts := m.handled("shop"), m.wantedCounts()
-	eventually(t, "the last results", func() error {
+	wait.For(t, patience, "the last results", func() error {
 		if billed, counted := len(m.handled("billing")), len(m.to.read(t, "counts")); billed < len(orders) || counted < len(counts) {
 			return fmt.Errorf("%d of %d orders are billed, and %d of %d words are counted", billed, len(orders), counted, len(counts))
 		}
 		return nil
 	})
-	eventually(t, "the last commits", func() error {
+	wait.For(t, patience, "the last commits", func() error {
 		_, lag, err := broker.Progress(bounded(t), m.to.admin(t), map[string][]string{"billing": {"orders"}})
 		if lag > 0 {
 			return errors.New("billing has a lag")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestOneBroker has the cases that only Kafka shows. They share one broker, which every mirror
@@ -79,7 +80,7 @@ var cleanedSoon = []string{"cleanup.policy=compact", "segment.ms=50", "min.clean
 func awaitCleaning(t *testing.T, k *kafka, topic string, check func() error) {
 	t.Helper()
 	client := k.client(t, kgo.DisableIdempotentWrite())
-	eventually(t, "Kafka's cleaning of "+topic, func() error {
+	wait.For(t, patience, "Kafka's cleaning of "+topic, func() error {
 		produce(t, client, &kgo.Record{Topic: topic, Key: []byte("clock"), Value: []byte("tick")})
 		return check()
 	})

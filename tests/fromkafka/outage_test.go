@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // testOutage kills Kafka. One mirror fails over meanwhile. Two others find that Kafka has returned
@@ -67,7 +68,7 @@ func tearTransaction(t *testing.T, k *kafka) *target {
 	to := startTarget(t)
 	to.mirror("create", "--from", k.properties(t, "standby"), "--topics", "debits,credits")
 	to.awaitEnds(k, "debits", "credits")
-	eventually(t, "the transactional ID", func() error {
+	wait.For(t, patience, "the transactional ID", func() error {
 		loss := ask[protocol.MirrorPromotion](to, "failover", "--dry-run").Loss
 		if len(loss.MayBeTorn) != 1 || loss.MayBeTorn[0].ID != "teller" {
 			return fmt.Errorf("the loss is %+v", loss)

@@ -33,20 +33,6 @@ func bounded(t *testing.T) context.Context {
 	return ctx
 }
 
-// eventually waits until check returns nil, and otherwise fails with its last error.
-func eventually(t *testing.T, what string, check func() error) {
-	t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
-}
-
 // skipUnlessAll skips a test that is too costly for CI.
 func skipUnlessAll(t *testing.T) {
 	t.Helper()

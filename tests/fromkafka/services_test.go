@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 var streamsProtocol = flag.String("streams.protocol", "classic", "the group.protocol of the Java Streams application: classic or streams")
@@ -157,7 +158,7 @@ func awaitProgress(t *testing.T, c cluster, group string, topics ...string) {
 	for _, topic := range topics {
 		goals[topic] = c.ends(t, topic)
 	}
-	eventually(t, "the progress of "+group, func() error {
+	wait.For(t, patience, "the progress of "+group, func() error {
 		offsets, err := admin.FetchOffsets(bounded(t), group)
 		for topic, ends := range goals {
 			for p, end := range ends {

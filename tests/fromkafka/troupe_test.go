@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // troupe runs the command, and returns its standard output. The error has its standard error.
@@ -99,7 +100,7 @@ func (to *target) pause() {
 // awaitTopic waits until the status of a topic meets a condition.
 func (to *target) awaitTopic(topic string, condition func(protocol.MirrorTopicStatus) bool) (last protocol.MirrorTopicStatus) {
 	to.t.Helper()
-	eventually(to.t, "the status of "+topic, func() error {
+	wait.For(to.t, patience, "the status of "+topic, func() error {
 		s := ask[protocol.MirrorStatus](to, "status")
 		for _, last = range s.Topics {
 			if last.Name == topic && condition(last) {
@@ -122,7 +123,7 @@ func (to *target) awaitStopped(topic, reason string) {
 func (to *target) awaitEnds(source *kafka, topics ...string) {
 	to.t.Helper()
 	for _, topic := range topics {
-		eventually(to.t, "the copy of "+topic, func() error {
+		wait.For(to.t, patience, "the copy of "+topic, func() error {
 			if here, there := to.ends(to.t, topic), source.ends(to.t, topic); !slices.Equal(here, there) {
 				return fmt.Errorf("it ends at %v, and its source at %v:\n%s", here, there, to.mirror("status"))
 			}

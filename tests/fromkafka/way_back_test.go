@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestWayBack runs MirrorMaker 2 after a promotion, with the file from the manual. Kafka must
@@ -28,7 +29,7 @@ func TestWayBack(t *testing.T) {
 		"config.storage.replication.factor=1", "status.storage.replication.factor=1", "offset-syncs.topic.replication.factor=1", "plugin.discovery=service_load")
 	start(t, "MirrorMaker 2", java(jars, "-Dlog4j2.level=WARN", "org.apache.kafka.connect.mirror.MirrorMaker", file)...)
 	probes := to.client(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	eventually(t, "the test records", func() error {
+	wait.For(t, patience, "the test records", func() error {
 		arrived := map[int32]bool{}
 		for p := range int32(3) {
 			produce(t, probes, &kgo.Record{Topic: "orders", Partition: p, Value: []byte("test")})
@@ -48,7 +49,7 @@ func TestWayBack(t *testing.T) {
 	transact(t, shop, kgo.TryAbort, numbered("orders", "aborted", 30)...)
 	transact(t, shop, kgo.TryCommit, numbered("orders", "new", 30)...)
 	var inKafka []string
-	eventually(t, "the new records", func() error {
+	wait.For(t, patience, "the new records", func() error {
 		inKafka = slices.DeleteFunc(valuesOf(k.read(t, "orders")), func(value string) bool { return value == "test" })
 		if len(inKafka) < 60 {
 			return errors.New("some are missing")

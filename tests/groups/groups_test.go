@@ -16,25 +16,17 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const patience = 2 * time.Minute
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !holds(); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
 
 // send returns the response to a request. It repeats one that gets none.
 func send[R kmsg.Response](t *testing.T, to kmsg.Requestor, q kmsg.Request) (resp R) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	eventually(t, "a response to "+kmsg.NameForKey(q.Key()), func() bool {
+	wait.Until(t, patience, "a response to "+kmsg.NameForKey(q.Key()), func() bool {
 		got, err := to.Request(ctx, q)
 		resp, _ = got.(R)
 		return err == nil
@@ -52,7 +44,7 @@ func expect(t *testing.T, what string, code int16, want error) {
 // startOffsets returns the start offsets of the share group g in all its topics.
 func startOffsets(t *testing.T, client *kgo.Client) (all []int64) {
 	t.Helper()
-	eventually(t, "the start offsets", func() bool {
+	wait.Until(t, patience, "the start offsets", func() bool {
 		q := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "g"}}}
 		g := send[*kmsg.DescribeShareGroupOffsetsResponse](t, client, q).Groups[0]
 		all = nil
@@ -96,7 +88,7 @@ func TestShareOffsetsOnThreeNodes(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
 	context.AfterFunc(ctx, client.Close) // an idempotent producer ignores its context
-	eventually(t, "the topic", func() bool {
+	wait.Until(t, patience, "the topic", func() bool {
 		_, err := kadm.NewClient(client).CreateTopic(ctx, 3, 3, nil, "jobs")
 		return err == nil || errors.Is(err, kerr.TopicAlreadyExists)
 	})
@@ -105,7 +97,7 @@ func TestShareOffsetsOnThreeNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "a reset", func() bool { return setStartOffsets(t, client, 1, 2, 3) == 0 })
+	wait.Until(t, patience, "a reset", func() bool { return setStartOffsets(t, client, 1, 2, 3) == 0 })
 	if got := startOffsets(t, client); !slices.Equal(got, []int64{1, 2, 3}) {
 		t.Fatalf("the start offsets are %v", got)
 	}
@@ -121,14 +113,14 @@ func TestShareOffsetsOnThreeNodes(t *testing.T) {
 	beat.MemberEpoch = -1
 	send[*kmsg.ShareGroupHeartbeatResponse](t, client, beat)
 
-	eventually(t, "the deletion", func() bool {
+	wait.Until(t, patience, "the deletion", func() bool {
 		code := deleteGroup()
 		return code == 0 || code == kerr.GroupIDNotFound.Code
 	})
 	if got := startOffsets(t, client); len(got) > 0 {
 		t.Fatalf("the deleted group has the start offsets %v", got)
 	}
-	eventually(t, "a reset", func() bool { return setStartOffsets(t, client, 4) == 0 })
+	wait.Until(t, patience, "a reset", func() bool { return setStartOffsets(t, client, 4) == 0 })
 	if got := startOffsets(t, client); !slices.Equal(got, []int64{4, -1, -1}) {
 		t.Fatalf("a new group of the same name has the start offsets %v", got)
 	}
@@ -147,7 +139,7 @@ func checkQueueState(t *testing.T, client *kgo.Client) {
 		return resp.Groups[0]
 	}
 	var state protocol.QueueState
-	eventually(t, "two listed records", func() bool {
+	wait.Until(t, patience, "two listed records", func() bool {
 		g := ask(protocol.QueueQuery{MaxRecords: 2, From: 2, State: protocol.RecordReady}.Encode())
 		if len(g.Topics) == 0 {
 			return false
@@ -228,7 +220,7 @@ func TestInternalTopicsAreCreatedWithTheClientsRights(t *testing.T) {
 		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{one}}}
 	kadm.NewClient(client).FindGroupCoordinators(t.Context(), "g") // it creates their topic
 	// franz-go does not route this request.
-	eventually(t, "both causes", func() bool {
+	wait.Until(t, patience, "both causes", func() bool {
 		resp := send[*kmsg.StreamsGroupHeartbeatResponse](t, client.SeedBrokers()[0], q)
 		return len(resp.Status) == 1 &&
 			strings.Contains(resp.Status[0].StatusDetail, "missing: secret, wide; Creation failed: secret (Topic authorization failed), wide (")

@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const application = "count"
@@ -62,7 +63,7 @@ func TestJavaStreamsCountsExactly(t *testing.T) {
 	r.awaitProgress("after the kill of the broker")
 	r.awaitProgress("later")
 
-	eventually(t, "all results", func() bool { return len(r.results()) >= len(r.want) })
+	wait.Until(t, patience, "all results", func() bool { return len(r.results()) >= len(r.want) })
 	if out := r.tool("--describe", "--group", application, "--members"); !strings.Contains(out, "ACTIVE") {
 		t.Errorf("kafka-streams-groups shows no tasks:\n%s", out)
 	}
@@ -164,7 +165,7 @@ func (r *counting) feed() {
 
 // awaitMembers feeds words until the group is stable with some members.
 func (r *counting) awaitMembers(n int) (d kmsg.StreamsGroupDescribeResponseGroup) {
-	eventually(r.t, fmt.Sprint("a stable group of ", n), func() bool {
+	wait.Until(r.t, patience, fmt.Sprint("a stable group of ", n), func() bool {
 		r.feed()
 		resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{application}}).RequestWith(r.ctx, r.client.SeedBrokers()[0])
 		if err != nil || len(resp.Groups) != 1 {
@@ -179,7 +180,7 @@ func (r *counting) awaitMembers(n int) (d kmsg.StreamsGroupDescribeResponseGroup
 // awaitProgress feeds words until the offsets of both subtopologies are beyond the words so far.
 func (r *counting) awaitProgress(when string) {
 	goal := int64(len(r.want))
-	eventually(r.t, "progress "+when, func() bool {
+	wait.Until(r.t, patience, "progress "+when, func() bool {
 		r.feed()
 		offsets, _ := kadm.NewClient(r.client).FetchOffsets(r.ctx, application) // an error is no progress
 		sums := map[string]int64{}

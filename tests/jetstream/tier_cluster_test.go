@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/persistence/objstore"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // tiered is a cluster in this process whose disks keep nothing that is uploaded. Its NATS client is
@@ -126,22 +127,10 @@ func (c *tiered) restart() {
 	c.client = connect(c.t, c.nodes[0].NATS())
 }
 
-// await repeats a check until it succeeds.
-func (c *tiered) await(check func() error) {
-	c.t.Helper()
-	err := check()
-	for end := time.Now().Add(time.Minute); err != nil && time.Now().Before(end); err = check() {
-		time.Sleep(10 * time.Millisecond)
-	}
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
 // open returns a stream once it serves.
 func (c *tiered) open(name string) (s jetstream.Stream) {
 	c.t.Helper()
-	c.await(func() (err error) {
+	wait.NoError(c.t, time.Minute, func() (err error) {
 		s, err = c.js.Stream(c.t.Context(), name)
 		return err
 	})
@@ -161,10 +150,10 @@ func (c *tiered) alter(topic, name, value string) error {
 func (c *tiered) upload(topics ...string) {
 	c.t.Helper()
 	for _, topic := range topics {
-		c.await(func() error { return c.alter(topic, "remote.storage.enable", "true") })
+		wait.NoError(c.t, time.Minute, func() error { return c.alter(topic, "remote.storage.enable", "true") })
 	}
 	for _, topic := range topics {
-		c.await(func() error {
+		wait.NoError(c.t, time.Minute, func() error {
 			ends, err := c.admin.ListEndOffsets(c.t.Context(), topic)
 			starts, err2 := c.admin.ListLocalLogStartOffsets(c.t.Context(), topic)
 			if start, end := starts[topic][0].Offset, ends[topic][0].Offset; start < end || end <= 0 {
@@ -178,7 +167,7 @@ func (c *tiered) upload(topics ...string) {
 // leader returns the leader of a stream, and connects the NATS client to it.
 func (c *tiered) leader(name string, among ...int32) (number int32) {
 	c.t.Helper()
-	c.await(func() error {
+	wait.NoError(c.t, time.Minute, func() error {
 		leaders, _, err := broker.Topic(c.t.Context(), c.kafka, name)
 		if err != nil || !slices.Contains(among, leaders[0]) {
 			return fmt.Errorf("the leaders are %v: %v", leaders, err)
@@ -200,7 +189,7 @@ func (c *tiered) fill(prefix string, first, last uint64) {
 	c.t.Helper()
 	for sequence := first; sequence <= last; sequence++ {
 		var a *jetstream.PubAck
-		c.await(func() (err error) {
+		wait.NoError(c.t, time.Minute, func() (err error) {
 			a, err = c.js.Publish(c.t.Context(), fmt.Sprint(prefix, ".", sequence%5), []byte(payload(sequence)), jetstream.WithRetryAttempts(0))
 			return err
 		})

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestConsumersReadBothTiers(t *testing.T) {
@@ -116,7 +117,7 @@ func TestRemovalsCoverBothTiers(t *testing.T) {
 		}
 	}
 	check()
-	c.await(func() error { // Kafka's clients lose the purged records, too
+	wait.NoError(c.t, time.Minute, func() error { // Kafka's clients lose the purged records, too
 		if starts, err := c.admin.ListStartOffsets(t.Context(), "purge"); starts["purge"][0].Offset != 7 {
 			return fmt.Errorf("the log starts at %v: %v", starts, err)
 		}
@@ -268,7 +269,7 @@ func TestTieredTopicBecomesAStream(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.await(func() error {
+	wait.NoError(c.t, time.Minute, func() error {
 		if ends, err := c.admin.ListEndOffsets(t.Context(), "T"); ends["T"][0].Offset != 6 {
 			return fmt.Errorf("the log ends at %v: %v", ends, err)
 		}
@@ -284,7 +285,7 @@ func TestTieredTopicBecomesAStream(t *testing.T) {
 	}
 	c.down.Store(false)
 	c.set(t, "retention.ms", "1")
-	c.await(func() error {
+	wait.NoError(c.t, time.Minute, func() error {
 		if state := c.open("T").CachedInfo().State; state.Msgs > 0 {
 			return fmt.Errorf("%+v", state)
 		}
@@ -331,7 +332,7 @@ func (c *tiered) move(topic string, replicas ...int32) {
 	if err := must(c.admin.AlterPartitionAssignments(c.t.Context(), moves))(c.t).Error(); err != nil {
 		c.t.Fatal(err)
 	}
-	c.await(func() error {
+	wait.NoError(c.t, time.Minute, func() error {
 		_, inSync, err := broker.Topic(c.t.Context(), c.kafka, topic)
 		if err != nil || !slices.Equal(slices.Sorted(slices.Values(inSync[0])), slices.Sorted(slices.Values(replicas))) {
 			return fmt.Errorf("%v are in sync: %v", inSync, err)

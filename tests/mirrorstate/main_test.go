@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/mirrors"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -103,15 +104,12 @@ func (s *site) limited() context.Context {
 // eventually waits until a text is as wanted.
 func (s *site) eventually(what, want string, read func() string) {
 	s.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
-		got := read()
-		if got == want {
-			return
+	wait.For(s, patience, what, func() error {
+		if got := read(); got != want {
+			return fmt.Errorf("%s, want %s", got, want)
 		}
-		if time.Now().After(end) {
-			s.Fatalf("%s: %s, want %s", what, got, want)
-		}
-	}
+		return nil
+	})
 }
 
 func (s *site) expect(what, got, want string) {

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const (
@@ -52,7 +54,7 @@ contexts: [{name: test, context: {cluster: test, user: test, namespace: `+namesp
 		"--token-auth-file", a.file("tokens"), "--authorization-mode=RBAC", "--disable-admission-plugins=TaintNodesByCondition",
 		"--bind-address=10.0.0.1", "--advertise-address=10.0.0.1", "--service-cluster-ip-range=10.1.0.0/24",
 		"--service-account-issuer=test", "--service-account-key-file", key, "--service-account-signing-key-file", key))
-	eventually(t, func() error { return a.request(http.MethodGet, "/readyz", nil, nil) })
+	wait.NoError(t, patience, func() error { return a.request(http.MethodGet, "/readyz", nil, nil) })
 	a.create("/api/v1/namespaces", object{"metadata": object{"name": namespace,
 		"labels": object{"pod-security.kubernetes.io/enforce": "restricted", "pod-security.kubernetes.io/warn": "restricted"}}})
 	return a
@@ -138,7 +140,9 @@ func (a *apiServer) defineCustomKinds() {
 		a.create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", object{"metadata": object{"name": plural + "." + group},
 			"spec": object{"group": group, "scope": "Namespaced", "names": object{"kind": kind, "plural": plural},
 				"versions": []object{{"name": "v1", "served": true, "storage": true, "schema": schema}}}})
-		eventually(a.t, func() error { return a.request(http.MethodGet, "/apis/"+group+"/v1/"+plural, nil, nil) })
+		wait.NoError(a.t, patience, func() error {
+			return a.request(http.MethodGet, "/apis/"+group+"/v1/"+plural, nil, nil)
+		})
 	}
 }
 

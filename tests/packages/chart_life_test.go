@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // quickly shortens the chart's pauses.
@@ -111,7 +113,7 @@ func TestChartGrowsFromOneNode(t *testing.T) {
 	l := startLoad(k, "troupe:9092")
 	console := k.awaitPod("troupe-console", isReady)
 	for _, page := range []string{consolePage, "/connectors", "/schemas"} {
-		eventually(t, func() error { return console.get("127.0.0.1:9645", "localhost:9645", page) })
+		wait.NoError(t, patience, func() error { return console.get("127.0.0.1:9645", "localhost:9645", page) })
 	}
 	k.upgrade(`--set=config.num\.partitions=2`, "--wait")
 	l.progress("restart")

@@ -26,6 +26,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // secured is a release with TLS, SASL and all optional parts.
@@ -145,7 +146,7 @@ func (s *secured) fetch(url, body string) string {
 func (s *secured) checkHTTP(password string) {
 	admin, monitor := "admin:"+password+"@", s.secret("troupe-metrics")["username"]+":"+s.secret("troupe")["metrics-password"]+"@"
 	for url, login := range map[string]string{"troupe:8081/subjects": admin, "troupe:9644/metrics": monitor, "troupe-connect:8083/metrics": monitor} {
-		eventually(s.t, func() error { return lacks(s.fetch(login+url, ""), "200 OK") })
+		wait.NoError(s.t, patience, func() error { return lacks(s.fetch(login+url, ""), "200 OK") })
 		contains(s.t, s.fetch(url, ""), "401 Unauthorized")
 	}
 	sink := `{"name": "copy", "config": ` + fileSink + `}`
@@ -153,7 +154,7 @@ func (s *secured) checkHTTP(password string) {
 	contains(s.t, s.fetch(admin+"troupe-connect:8083/connectors", sink), "201 Created")
 	awaitCopy(s.t, s.awaitPod("troupe-connect", isReady).directory("work"))
 	console := s.awaitPod("troupe-console", isReady).ip() + ":9645"
-	eventually(s.t, func() error {
+	wait.NoError(s.t, patience, func() error {
 		return lacks(fmt.Sprint(s.host.get(console, "tools.test", "/kafka/topics")), "401 Unauthorized")
 	})
 }
@@ -161,7 +162,7 @@ func (s *secured) checkHTTP(password string) {
 // checkRenewal replaces the certificate, which nodes must take without a restart.
 func (s *secured) checkRenewal() {
 	s.patch(core+"/secrets/certificate", object{"stringData": s.issue("second")})
-	eventually(s.t, func() error {
+	wait.NoError(s.t, patience, func() error {
 		conn, err := s.dialTLS(s.ctx, "tcp", "troupe:9092")
 		if err != nil {
 			return err
@@ -176,7 +177,7 @@ func (s *secured) checkRenewal() {
 
 // checkStorage waits for tiered records, and runs the backup's job twice.
 func (s *secured) checkStorage(bucket *servers.S3) {
-	eventually(s.t, func() error {
+	wait.NoError(s.t, patience, func() error {
 		objects := 0
 		for range bucket.Client.ListObjects(s.ctx, bucket.Bucket, minio.ListObjectsOptions{Prefix: "tiers/", Recursive: true}) {
 			objects++

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func values(name string) string { return "--values=testdata/values/" + name + ".yaml" }
@@ -47,7 +48,7 @@ func TestChartInstallsAndUpgrades(t *testing.T) {
 	for _, set := range []string{values("single"), "--set=replicas=3", values("everything"), values("cert-manager")} {
 		apply(set)
 	}
-	eventually(t, func() error {
+	wait.NoError(t, patience, func() error {
 		return lacks(fmt.Sprint(a.request(http.MethodPatch, setPath+"/scale?dryRun=All", object{"spec": object{"replicas": 4}}, nil)), "must be drained")
 	})
 	refused(t, a.helm("--reuse-values", "--set=replicas=3", "--no-hooks"), "must be drained")

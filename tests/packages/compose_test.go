@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // onHost returns a client that runs beside the containers, and connects to a published port.
@@ -31,9 +33,10 @@ func TestImageRunsANodeWithoutSettings(t *testing.T) {
 	if e.host.get(c.ip()+":9644", "localhost:9644", consolePage) == nil {
 		t.Error("the image serves its console to other machines")
 	}
-	eventually(t, e.run(nil, []string{"console", "-b", "troupe:9092", "--listen", ":9000"}, "console").health)
+	wait.NoError(t, patience,
+		e.run(nil, []string{"console", "-b", "troupe:9092", "--listen", ":9000"}, "console").health)
 	stranded := e.run(nil, []string{"connect", "worker", "-b", "troupe:1"}, "worker")
-	eventually(t, func() error { return lacks(fmt.Sprint(stranded.health()), "localhost:8083") })
+	wait.NoError(t, patience, func() error { return lacks(fmt.Sprint(stranded.health()), "localhost:8083") })
 }
 
 type composeService struct {
@@ -92,23 +95,25 @@ func TestCompose(t *testing.T) {
 		t.Errorf("the host does not get the three published ports:\n%s", nodes)
 	}
 	for _, port := range []string{"8081", "18081", "28081"} {
-		eventually(t, func() error { return e.host.get("127.0.0.1:"+port, "localhost:"+port, "/subjects") })
+		wait.NoError(t, patience, func() error { return e.host.get("127.0.0.1:"+port, "localhost:"+port, "/subjects") })
 	}
 	checkNATS(t, e.host.dial, "127.0.0.1:4222", "127.0.0.1:4224")
 	worker := run("connect")
-	eventually(t, worker.health)
+	wait.NoError(t, patience, worker.health)
 	create := e.host.command(executable(t), "connect", "create", "-", "--url", "127.0.0.1:8083")
 	create.Stdin = strings.NewReader(fileSink)
 	output(t, create)
 	awaitCopy(t, worker.volume)
-	eventually(t, func() error { return e.host.get("127.0.0.1:9644", "localhost:9644", "/connector?name=copy") })
+	wait.NoError(t, patience, func() error {
+		return e.host.get("127.0.0.1:9644", "localhost:9644", "/connector?name=copy")
+	})
 }
 
 const fileSink = `{"name": "copy", "connector.class": "FileStreamSink", "topics": "orders", "file": "orders.txt", "value.converter": "StringConverter"}`
 
 // awaitCopy waits until fileSink has written to a worker's directory.
 func awaitCopy(t *testing.T, directory string) {
-	eventually(t, func() error {
+	wait.NoError(t, patience, func() error {
 		copied, _ := os.ReadFile(filepath.Join(directory, "orders.txt"))
 		return lacks(string(copied), "record ")
 	})
@@ -132,7 +137,7 @@ func checkNATS(t *testing.T, dial dialer, from, to string, options ...nats.Optio
 	defer receiver.Close()
 	_, err := receiver.Subscribe("ping", func(m *nats.Msg) { m.Respond(nil) })
 	must(t, err)
-	eventually(t, func() error {
+	wait.NoError(t, patience, func() error {
 		_, err := sender.Request("ping", nil, 5*time.Second)
 		return err
 	})

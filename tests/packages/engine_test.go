@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // engine stands in for a container engine. It runs the image of the Containerfile as its user, in
@@ -155,7 +157,7 @@ func (e *engine) checkCluster(clients ...func(args ...string) *exec.Cmd) {
 	written := ""
 	serves := func() {
 		for _, c := range e.containers {
-			eventually(e.t, c.health)
+			wait.NoError(e.t, patience, c.health)
 		}
 		for _, client := range clients {
 			record := fmt.Sprintln("record", len(written))

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const kubeletInterval = 500 * time.Millisecond
@@ -197,7 +198,7 @@ func (k *kubelet) isDown(p *pod) bool {
 // awaitPod returns a pod whose name has a prefix, once it meets a condition.
 func (k *kubelet) awaitPod(prefix string, condition func(*pod) bool) (found *pod) {
 	k.t.Helper()
-	eventually(k.t, func() error {
+	wait.NoError(k.t, patience, func() error {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		for _, found = range k.pods {

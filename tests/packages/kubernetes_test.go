@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // awaitStatus waits for a part of the operator's status.
 func (k *kubelet) awaitStatus(part string) {
 	k.t.Helper()
-	eventually(k.t, func() error {
+	wait.NoError(k.t, patience, func() error {
 		var set struct{ Metadata metadata }
 		if err := k.request(http.MethodGet, setPath, nil, &set); err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // packageManager has the commands for a format. Those that install are followed by a file.
@@ -72,7 +73,7 @@ func bootMachine(t *testing.T, files string) *sandbox {
 			t.Logf("the journal:\n%s", log)
 		}
 	})
-	eventually(t, func() error { return m.command("systemctl", "is-active", "multi-user.target").Run() })
+	wait.NoError(t, patience, func() error { return m.command("systemctl", "is-active", "multi-user.target").Run() })
 	return m
 }
 
@@ -128,7 +129,7 @@ func checkWorker(t *testing.T, m *sandbox) {
 		rm /etc/troupe/connect.env
 		echo '{"name": "copy", "connector.class": "FileStreamSink", "topics": "numbers", "file": "numbers.txt"}' |
 			troupe connect create - --url localhost:8083`)
-	eventually(t, func() error {
+	wait.NoError(t, patience, func() error {
 		return m.command("bash", "-c", "sort -nu /var/lib/troupe-connect/numbers.txt | diff - <(seq 1000)").Run()
 	})
 	if files := m.sh("ls /proc/$(systemctl show troupe-connect --property MainPID --value)/root/var/lib/troupe"); files != "" {

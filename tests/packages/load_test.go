@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const loadPartitions = 12
@@ -32,7 +33,7 @@ func startLoad(k *kubelet, seed string, options ...kgo.Opt) *load {
 	l := &load{t: k.t, options: append([]kgo.Opt{kgo.SeedBrokers(seed), kgo.Dialer(k.dial), kgo.MetadataMinAge(200 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond })}, options...)}
 	l.client = l.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	eventually(l.t, func() error { return l.client.Ping(k.ctx) })
+	wait.NoError(l.t, patience, func() error { return l.client.Ping(k.ctx) })
 	_, err := kadm.NewClient(l.client).CreateTopic(k.ctx, loadPartitions, -1, nil, "orders")
 	must(l.t, err)
 	ctx, cancel := context.WithCancel(k.ctx)
@@ -76,7 +77,7 @@ func (l *load) write(ctx context.Context) {
 func (l *load) progress(after string) {
 	l.t.Helper()
 	want := l.rounds.Load() + 10
-	eventually(l.t, func() error {
+	wait.NoError(l.t, patience, func() error {
 		if l.rounds.Load() < want {
 			return fmt.Errorf("writes have stopped: %s", after)
 		}
@@ -113,7 +114,7 @@ func (l *load) verify() {
 // partition has three in sync.
 func (l *load) awaitNodes(count int) (state *admin.Cluster) {
 	l.t.Helper()
-	eventually(l.t, func() (err error) {
+	wait.NoError(l.t, patience, func() (err error) {
 		client := l.newClient()
 		defer client.Close()
 		state, err = admin.NewClient(client).DescribeCluster(l.t.Context())

@@ -92,14 +92,5 @@ func refused(t *testing.T, c *exec.Cmd, message string) {
 	contains(t, string(out), message)
 }
 
-// eventually repeats a check until it succeeds.
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	deadline := time.Now().Add(3 * time.Minute)
-	for err := check(); err != nil; err = check() {
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(200 * time.Millisecond)
-	}
-}
+// patience bounds every wait.
+const patience = 3 * time.Minute

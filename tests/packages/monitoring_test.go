@@ -20,6 +20,7 @@ import (
 
 	"github.com/troupe-broker/troupe/deploy/monitoring"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -82,7 +83,7 @@ func servedMetrics(t *testing.T) []string {
 	must(t, err)
 
 	var text []byte
-	eventually(t, func() error {
+	wait.NoError(t, patience, func() error {
 		response, err := http.Get("http://" + b.HTTP + "/metrics")
 		must(t, err)
 		defer response.Body.Close()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // startCluster makes the test a parallel one, and starts three nodes for it.
@@ -45,7 +46,7 @@ func (s *nodes) newQueueOn(t *testing.T, replicas []int32, settings ...string) *
 // With 0, any number will do.
 func (q *queue) leaderOf(topic string, inSync int) (leader int32) {
 	q.Helper()
-	q.eventually(topic+" has a leader and its replicas", func() bool {
+	wait.Until(q, patience, topic+" has a leader and its replicas", func() bool {
 		leaders, isr, err := broker.Topic(q.limited(), q.client, topic)
 		if err != nil || leaders[0] < 0 {
 			return false
@@ -118,7 +119,7 @@ func (w *worker) finish(offset int64) {
 // seeAll works until every planned record has arrived.
 func (w *worker) seeAll() {
 	w.Helper()
-	w.eventually(fmt.Sprint("the records of this plan arrive: ", w.plan), func() bool {
+	wait.Until(w, patience, fmt.Sprint("the records of this plan arrive: ", w.plan), func() bool {
 		w.step()
 		return len(w.seen) == len(w.plan)
 	})
@@ -127,7 +128,7 @@ func (w *worker) seeAll() {
 // reach works until the group has this start offset and this lag.
 func (w *worker) reach(start, lag int64) {
 	w.Helper()
-	w.eventually(fmt.Sprintf("the start offset is %d and the lag %d", start, lag), func() bool {
+	wait.Until(w, patience, fmt.Sprintf("the start offset is %d and the lag %d", start, lag), func() bool {
 		w.step()
 		s, err := w.describe()
 		return err == nil && s.Start == start && s.Lag == lag
@@ -198,7 +199,7 @@ func TestFollowerNamesTheLeader(t *testing.T) {
 	q := startCluster(t).newQueueOn(t, []int32{2, 3, 1})
 	m := q.newMember()
 	var f fetched
-	q.eventually("node 1 knows the topic", func() bool {
+	wait.Until(q, patience, "node 1 knows the topic", func() bool {
 		f = m.fetch(1, 0)
 		return f.err != kerr.UnknownTopicID
 	})
@@ -229,7 +230,7 @@ func TestUncleanElection(t *testing.T) {
 
 	q.Node(1).Kill()
 	q.Node(2).Start()
-	q.eventually("node 2 leads", func() bool {
+	wait.Until(q, patience, "node 2 leads", func() bool {
 		// The command may fail until there is a quorum.
 		_ = broker.Command(t, "partition", "elect", q.topic+"/0", "--unclean", "-b", q.Node(3).Addr).Run()
 		leaders, _, err := broker.Topic(q.limited(), q.client, q.topic)

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestLimitOfSessions(t *testing.T) {
@@ -21,7 +23,9 @@ func TestLimitOfSessions(t *testing.T) {
 	a.closeSession()
 	q.must(c.fetch(1, 0).err)
 	b.conn.Close()
-	q.eventually("the closed connection's session has ended", func() bool { return d.fetch(1, 0).err == nil })
+	wait.Until(q, patience, "the closed connection's session has ended", func() bool {
+		return d.fetch(1, 0).err == nil
+	})
 }
 
 func TestLimitOfMembers(t *testing.T) {

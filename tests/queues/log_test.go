@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestLogs(t *testing.T) {
@@ -53,7 +54,7 @@ func transactions(q *queue) {
 	}
 	end := func(commit kgo.TransactionEndTry, next int64) {
 		q.must(producer.EndTransaction(q.limited(), commit))
-		q.eventually("the marker is written", func() bool {
+		wait.Until(q, patience, "the marker is written", func() bool {
 			ends, err := q.admin.ListCommittedOffsets(q.limited(), q.topic)
 			return err == nil && ends[q.topic][0].Offset == next
 		})
@@ -101,7 +102,9 @@ func compactedTopic(q *queue, fetchesFirst bool) {
 	}
 	before := q.logBytes()
 	q.setTopic("cleanup.policy=compact")
-	q.eventually("four records are compacted away", func() bool { return q.logBytes() <= before-4*int64(len(padding)) })
+	wait.Until(q, patience, "four records are compacted away", func() bool {
+		return q.logBytes() <= before-4*int64(len(padding))
+	})
 	var got deliveries
 	for len(got) == 0 || got[len(got)-1].offset < 8 {
 		f := m.fetch(plenty, patience)
@@ -163,7 +166,7 @@ func TestTieredTopic(t *testing.T) {
 		}
 		q.produce(records...)
 	}
-	q.eventually("the records have left the disk", func() bool { return q.logBytes() == 0 })
+	wait.Until(q, patience, "the records have left the disk", func() bool { return q.logBytes() == 0 })
 	q.produce(job(""))
 
 	const urgent, end = (batches-2)*size + 5, batches*size + 1

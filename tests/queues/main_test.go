@@ -23,6 +23,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // patience is how long anything may take on a busy machine.
@@ -128,15 +129,6 @@ func (q *queue) must(err error) {
 	q.Helper()
 	if err != nil {
 		q.Fatal(err)
-	}
-}
-
-func (q *queue) eventually(what string, ok func() bool) {
-	q.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			q.Fatalf("not within %v: %s", patience, what)
-		}
 	}
 }
 
@@ -253,15 +245,12 @@ func (q *queue) describe() (state protocol.QueueState, err error) {
 
 func (q *queue) awaitState(what string, ok func(protocol.QueueState) bool) {
 	q.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		state, err := q.describe()
-		if err == nil && ok(state) {
-			return
+	wait.For(q, patience, what, func() error {
+		if state, err := q.describe(); err != nil || !ok(state) {
+			return fmt.Errorf("the state is %+v, %v", state, err)
 		}
-		if time.Now().After(end) {
-			q.Fatalf("not within %v: %s; the state is %+v, %v", patience, what, state, err)
-		}
-	}
+		return nil
+	})
 }
 
 // awaitProgress waits until the group has this start offset and this lag in partition 0.
@@ -283,7 +272,7 @@ func (q *queue) awaitTotals(want protocol.QueueTotals) {
 
 func (q *queue) awaitLog(text string) {
 	q.Helper()
-	q.eventually("a node logs "+text, func() bool {
+	wait.Until(q, patience, "a node logs "+text, func() bool {
 		return slices.ContainsFunc(q.Nodes, func(b *broker.Broker) bool { return strings.Contains(b.Log(), text) })
 	})
 }

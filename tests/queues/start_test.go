@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestAnAddedPartitionIsReadFromItsStart(t *testing.T) {
@@ -46,7 +47,7 @@ func TestAFullFetchStillStartsItsOtherPartitions(t *testing.T) {
 	request := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	request.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: q.group,
 		Topics: []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: q.topic, Partitions: []int32{1}}}}}
-	q.eventually("the second partition has a start offset", func() bool {
+	wait.Until(q, patience, "the second partition has a start offset", func() bool {
 		r, err := request.RequestWith(q.limited(), q.client)
 		return err == nil && len(r.Groups[0].Topics) == 1 && r.Groups[0].Topics[0].Partitions[0].StartOffset == 0
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // electSecond crashes node 1, and elects node 2, which has not followed it.
@@ -20,7 +21,7 @@ func (c *cluster) electSecond() {
 	c.Node(1).Kill()
 	c.Node(2).Begin()
 	client := c.NewClient(c.t)
-	c.eventually("node 2 elected", func() bool {
+	wait.Until(c.t, patience, "node 2 elected", func() bool {
 		// It is refused until node 1 is fenced.
 		_ = broker.Command(c.t, "partition", "elect", "pair/0", "--unclean", "-b", c.Node(3).Addr).Run()
 		leaders, _, _ := broker.Topic(c.t.Context(), client, "pair")
@@ -48,7 +49,7 @@ func TestPositionsMoveBackWhenAnEarlierHistoryReturns(t *testing.T) {
 	}
 	c.placePair()
 	var reader jetstream.Consumer
-	c.eventually("a consumer", func() bool {
+	wait.Until(c.t, patience, "a consumer", func() bool {
 		reader, err = js.CreateOrUpdateConsumer(t.Context(), "pair", jetstream.ConsumerConfig{Durable: "reader", AckWait: time.Second})
 		return err == nil
 	})
@@ -56,7 +57,7 @@ func TestPositionsMoveBackWhenAnEarlierHistoryReturns(t *testing.T) {
 		for i := range n {
 			text := prefix + strconv.Itoa(i)
 			texts = append(texts, text)
-			c.eventually(text+" published", func() bool {
+			wait.Until(c.t, patience, text+" published", func() bool {
 				_, err := js.Publish(t.Context(), "pair", []byte(text), jetstream.WithMsgID(text))
 				return err == nil
 			})
@@ -64,7 +65,7 @@ func TestPositionsMoveBackWhenAnEarlierHistoryReturns(t *testing.T) {
 		return texts
 	}
 	consume := func(texts []string) {
-		c.eventually(texts[0]+" and the following delivered", func() bool {
+		wait.Until(c.t, patience, texts[0]+" and the following delivered", func() bool {
 			if m, err := reader.Next(jetstream.FetchMaxWait(time.Second)); err == nil {
 				_ = m.DoubleAck(c.context()) // or it is delivered again
 				texts = slices.DeleteFunc(texts, func(text string) bool { return text == string(m.Data()) })
@@ -81,10 +82,12 @@ func TestPositionsMoveBackWhenAnEarlierHistoryReturns(t *testing.T) {
 	consume(publish("losing", 3))
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("pair", 0, 5, -1)
-	c.eventually("the offset committed", func() bool { return admin.CommitAllOffsets(c.context(), "group", offsets) == nil })
+	wait.Until(c.t, patience, "the offset committed", func() bool {
+		return admin.CommitAllOffsets(c.context(), "group", offsets) == nil
+	})
 	c.electSecond()
 
-	c.eventually("the offset fetched", func() bool {
+	wait.Until(c.t, patience, "the offset fetched", func() bool {
 		// A client that cannot dial its cached coordinator does not look for another one.
 		client := c.NewClient(t)
 		defer client.Close()

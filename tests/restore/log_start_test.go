@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestLostLogStartDeletesNoNewRecords(t *testing.T) { afterEachLoss(t, testLostLogStart) }
@@ -20,7 +21,7 @@ func testLostLogStart(t *testing.T, lose func(*cluster)) {
 	c.write(client, "lost", 10)
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("pair", 0, 13, -1)
-	c.eventually("records deleted", func() bool {
+	wait.Until(c.t, patience, "records deleted", func() bool {
 		deleted, err := kadm.NewClient(client).DeleteRecords(c.context(), offsets)
 		one, found := deleted.Lookup("pair", 0)
 		return err == nil && found && one.Err == nil
@@ -29,7 +30,7 @@ func testLostLogStart(t *testing.T, lose func(*cluster)) {
 	client = c.NewClient(t)
 	c.write(client, "new", 20)
 	c.Node(2).Start()
-	c.eventually("node 2 in sync", func() bool {
+	wait.Until(c.t, patience, "node 2 in sync", func() bool {
 		_, inSync, err := broker.Topic(t.Context(), client, "pair")
 		return err == nil && len(inSync[0]) == 2
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const lostLog = "log has lost committed records"
@@ -28,7 +29,7 @@ func (c *cluster) awaitDurable(n int32, offset int64) (dir string) {
 	c.t.Helper()
 	files, err := vfs.OS(c.Node(n).Data)
 	c.must(err)
-	c.eventually("the durable offset and a stamp saved", func() bool {
+	wait.Until(c.t, patience, "the durable offset and a stamp saved", func() bool {
 		logs, _ := actor.ReadDurableLogs(files) // none while the file is replaced
 		at := slices.IndexFunc(logs, func(l message.DurableLog) bool { return l.Durable == offset })
 		if at < 0 {
@@ -97,7 +98,7 @@ func TestEmptiedReplicaWaitsForAFullerOne(t *testing.T) {
 	c.Node(2).Start()
 	c.awaitLog(2, lostLog)
 	c.Node(1).Start()
-	c.eventually("both replicas in sync", func() bool {
+	wait.Until(c.t, patience, "both replicas in sync", func() bool {
 		_, inSync, err := broker.Topic(t.Context(), client, "pair")
 		return err == nil && len(inSync[0]) == 2
 	})

@@ -8,12 +8,13 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // electUnclean repeats the election until a replica can lead.
 func (c *cluster) electUnclean() {
 	c.t.Helper()
-	c.eventually("an unclean election", func() bool {
+	wait.Until(c.t, patience, "an unclean election", func() bool {
 		out, _ := broker.Command(c.t, "partition", "elect", "pair/0", "--unclean", "-b", c.Node(3).Addr).Output()
 		return strings.Contains(string(out), "has a new leader")
 	})

@@ -26,6 +26,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const patience = 90 * time.Second
@@ -51,15 +52,6 @@ func (c *cluster) NewClient(t *testing.T, opts ...kgo.Opt) *kgo.Client {
 		opts = append(opts, kgo.AllowIdempotentProduceCancellation())
 	}
 	return c.Cluster.NewClient(t, opts...)
-}
-
-func (c *cluster) eventually(what string, holds func() bool) {
-	c.t.Helper()
-	for end := time.Now().Add(patience); !holds(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			c.t.Fatalf("after %v: not %s", patience, what)
-		}
-	}
 }
 
 // troupe runs a command that must succeed, and returns its output.
@@ -96,7 +88,7 @@ func (c *cluster) produce() {
 func (c *cluster) awaitInSync() {
 	c.t.Helper()
 	client := c.NewClient(c.t)
-	c.eventually("three replicas in sync and three voters", func() bool {
+	wait.Until(c.t, patience, "three replicas in sync and three voters", func() bool {
 		_, inSync, err := broker.Topic(c.t.Context(), client, "orders")
 		if err != nil || len(inSync[0]) != 3 {
 			return false
@@ -160,7 +152,7 @@ func (c *cluster) stamps(data string) (rollback.Record, message.TopicID) {
 func (c *cluster) awaitWitnessed(backup string, by int32) {
 	c.t.Helper()
 	own, directory := c.stamps(backup)
-	c.eventually("a later stamp saved", func() bool {
+	wait.Until(c.t, patience, "a later stamp saved", func() bool {
 		seen, _ := c.stamps(c.Node(by).Data)
 		return seen.HasSeenLater(own, directory)
 	})
@@ -168,7 +160,9 @@ func (c *cluster) awaitWitnessed(backup string, by int32) {
 
 func (c *cluster) awaitLog(n int32, text string) {
 	c.t.Helper()
-	c.eventually(fmt.Sprintf("%q in the log of node %d", text, n), func() bool { return strings.Contains(c.Node(n).Log(), text) })
+	wait.Until(c.t, patience, fmt.Sprintf("%q in the log of node %d", text, n), func() bool {
+		return strings.Contains(c.Node(n).Log(), text)
+	})
 }
 
 // backUpMajority backs up nodes 2 and 3 at 100 records. It returns at 200, with all nodes running.
@@ -267,7 +261,7 @@ func TestRecoveryFromOneSurvivor(t *testing.T) {
 	c := newCluster(t)
 	c.produce()
 	c.troupe("topic", "create", "single", "--partitions", "3", "--replicas", "1", "-b", c.Node(2).Addr)
-	c.eventually("node 2 a witness of node 3", func() bool {
+	wait.Until(c.t, patience, "node 2 a witness of node 3", func() bool {
 		seen, _ := c.stamps(c.Node(2).Data)
 		return slices.ContainsFunc(seen.Seen, func(s message.Stamp) bool { return s.Node == 3 })
 	})
@@ -305,7 +299,7 @@ func TestRecoveryFromOneSurvivor(t *testing.T) {
 	c.awaitLog(1, "troupe partition elect --unclean --all")
 	c.troupe("partition", "elect", "--unclean", "--all", "-b", c.Node(2).Addr)
 	client := c.NewClient(t)
-	c.eventually("a leader for each partition", func() bool {
+	wait.Until(c.t, patience, "a leader for each partition", func() bool {
 		leaders, _, err := broker.Topic(t.Context(), client, "single")
 		return err == nil && !slices.Contains(leaders, -1)
 	})
@@ -430,7 +424,7 @@ func TestReturningNodeKeepsWhatARecoveryLacks(t *testing.T) {
 	write("later/0", "l\nl\n")
 	write("orders/1", "old\nold\nold\n")
 	client := c.NewClient(t)
-	c.eventually("all replicas in sync", func() bool {
+	wait.Until(c.t, patience, "all replicas in sync", func() bool {
 		_, later, err := broker.Topic(t.Context(), client, "later")
 		_, orders, other := broker.Topic(t.Context(), client, "orders")
 		return err == nil && other == nil && len(later[0]) == 3 && len(orders) == 2 && len(orders[1]) == 3
@@ -445,7 +439,7 @@ func TestReturningNodeKeepsWhatARecoveryLacks(t *testing.T) {
 	run("topic", "alter", "orders", "--partitions", "2")
 	write("orders/1", "new\nnew\nnew\n")
 	c.Node(3).Start()
-	c.eventually("1, 2 and 3 records set aside", func() bool {
+	wait.Until(c.t, patience, "1, 2 and 3 records set aside", func() bool {
 		var sizes []int64
 		for _, f := range c.aside(3) {
 			sizes = append(sizes, f.Next-f.First)
@@ -473,7 +467,7 @@ func TestAMajorityServesAfterAPowerCut(t *testing.T) {
 	c.Node(1).Begin()
 	c.Node(2).Start()
 	client := c.NewClient(t)
-	c.eventually("a leader among the running nodes", func() bool {
+	wait.Until(c.t, patience, "a leader among the running nodes", func() bool {
 		leaders, inSync, err := broker.Topic(t.Context(), client, "orders")
 		return err == nil && leaders[0] > 0 && !slices.Contains(inSync[0], 3)
 	})

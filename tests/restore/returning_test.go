@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestRevertedRetentionSetsTheLogAside(t *testing.T) {
@@ -42,7 +43,7 @@ func TestRevertedRetentionSetsTheLogAside(t *testing.T) {
 	c.awaitLog(2, "setting=retention.ms was=-1")
 	c.awaitLog(2, "old segments were deleted")
 	c.wantAside(2, 0, 3) // and nothing of orders, whose settings are the same
-	c.eventually("the superseded metadata removed", func() bool {
+	wait.Until(c.t, patience, "the superseded metadata removed", func() bool {
 		_, err := os.Stat(filepath.Join(c.Node(2).Data, image.SupersededFile))
 		return errors.Is(err, fs.ErrNotExist)
 	})
@@ -74,7 +75,7 @@ func TestAReplicaThatMissedATombstoneStartsOver(t *testing.T) {
 	}
 	inSync := func(n int32) {
 		t.Helper()
-		c.eventually("node "+strconv.Itoa(int(n))+" in sync", func() bool {
+		wait.Until(c.t, patience, "node "+strconv.Itoa(int(n))+" in sync", func() bool {
 			_, isr, err := broker.Topic(t.Context(), client, "pair")
 			return err == nil && slices.Contains(isr[0], n)
 		})
@@ -85,7 +86,7 @@ func TestAReplicaThatMissedATombstoneStartsOver(t *testing.T) {
 	}
 	c.leavePair()
 	put("gone", nil)
-	c.eventually("the tombstone removed", func() bool {
+	wait.Until(c.t, patience, "the tombstone removed", func() bool {
 		put("filler", []byte("value"))
 		return !slices.Contains(keys(), "gone")
 	})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // newPair returns a cluster whose topic pair has replicas on nodes 2 and 1, and needs only one.
@@ -40,7 +41,7 @@ func (c *cluster) leavePair() {
 	client := c.NewClient(c.t)
 	defer client.Close()
 	await := func(what string, holds func(leader int32, inSync []int32) bool) {
-		c.eventually(what, func() bool {
+		wait.Until(c.t, patience, what, func() bool {
 			leaders, inSync, err := broker.Topic(c.t.Context(), client.Broker(3), "pair")
 			return err == nil && holds(leaders[0], inSync[0])
 		})
@@ -80,7 +81,7 @@ func (c *cluster) electFirst() {
 	c.t.Helper()
 	c.Node(1).Begin()
 	client := c.NewClient(c.t)
-	c.eventually("node 1 elected", func() bool {
+	wait.Until(c.t, patience, "node 1 elected", func() bool {
 		// It is refused until node 2 is fenced.
 		_ = broker.Command(c.t, "partition", "elect", "pair/0", "--unclean", "-b", c.Node(3).Addr).Run()
 		leaders, _, _ := broker.Topic(c.t.Context(), client, "pair")
@@ -118,7 +119,7 @@ func (c *cluster) wantAside(n int32, first, next int64) {
 
 func (c *cluster) awaitLogOfAny(text string) {
 	c.t.Helper()
-	c.eventually(text, func() bool {
+	wait.Until(c.t, patience, text, func() bool {
 		return slices.ContainsFunc(c.Nodes, func(b *broker.Broker) bool { return strings.Contains(b.Log(), text) })
 	})
 }
@@ -153,7 +154,7 @@ func testLostTail(t *testing.T, lose func(*cluster)) {
 	wantOffset := func(group string, want int64) {
 		t.Helper()
 		var got kadm.OffsetResponses
-		c.eventually("offsets fetched", func() bool {
+		wait.Until(c.t, patience, "offsets fetched", func() bool {
 			var err error
 			fresh := c.NewClient(t) // it has cached no coordinator that is down
 			defer fresh.Close()
@@ -179,7 +180,7 @@ func TestSavedHighWatermarksSetRecordsAside(t *testing.T) {
 	c.write(client, "kept", 10)
 	c.leavePair()
 	c.write(client, "lost", 10)
-	c.eventually("the high watermark 20 saved", func() bool {
+	wait.Until(c.t, patience, "the high watermark 20 saved", func() bool {
 		saved, _ := os.ReadFile(filepath.Join(c.Node(2).Data, "metadata", "watermarks"))
 		// An entry has the partition, 0, before the offset.
 		return strings.Contains(string(saved), strings.Repeat("\x00", 11)+"\x14")
@@ -211,7 +212,7 @@ func TestAReplicaThatMovedAfterAnUncleanElectionIsSetAside(t *testing.T) {
 				c.Node(2).Start()
 			}
 			c.awaitLog(2, "committed records set aside")
-			c.eventually("the lost records set aside", func() bool {
+			wait.Until(c.t, patience, "the lost records set aside", func() bool {
 				return slices.ContainsFunc(c.aside(2), func(f asideFile) bool { return f.First <= 10 && f.Next == 20 })
 			})
 			if files := c.aside(1); len(files) > 0 {
@@ -249,7 +250,7 @@ func testLostMarkers(t *testing.T, lose func(*cluster)) {
 	end("forgotten", kgo.TryAbort)
 	begin("forgotten", "lost")
 	end("forgotten", kgo.TryCommit)
-	c.eventually("all markers written", func() bool {
+	wait.Until(c.t, patience, "all markers written", func() bool {
 		// It fails while node 3 still names node 1 as a coordinator.
 		out, err := broker.Command(t, "txn", "describe", "committed", "aborted", "forgotten", "-b", c.Node(3).Addr).Output()
 		return err == nil && !strings.Contains(string(out), "Prepare")
@@ -266,7 +267,7 @@ func testLostMarkers(t *testing.T, lose func(*cluster)) {
 	}
 
 	var got string
-	c.eventually("no transaction open", func() bool {
+	wait.Until(c.t, patience, "no transaction open", func() bool {
 		got = c.troupe("consume", "pair", "--from", "start", "--until-end", "--read-committed", "-b", c.Node(3).Addr)
 		return strings.Contains(got, "next")
 	})
@@ -293,16 +294,16 @@ func TestUncleanElectionMovesJetStreamConsumersBack(t *testing.T) {
 	}
 	c.placePair()
 	var reader jetstream.Consumer
-	c.eventually("a consumer", func() bool {
+	wait.Until(c.t, patience, "a consumer", func() bool {
 		reader, err = js.CreateOrUpdateConsumer(t.Context(), "pair", jetstream.ConsumerConfig{Durable: "reader", AckWait: time.Second})
 		return err == nil
 	})
 	pass := func(text string) {
-		c.eventually(text+" published", func() bool {
+		wait.Until(c.t, patience, text+" published", func() bool {
 			_, err := js.Publish(t.Context(), "pair", []byte(text), jetstream.WithMsgID(text))
 			return err == nil
 		})
-		c.eventually(text+" delivered", func() bool {
+		wait.Until(c.t, patience, text+" delivered", func() bool {
 			m, err := reader.Next(jetstream.FetchMaxWait(time.Second))
 			return err == nil && m.DoubleAck(t.Context()) == nil && string(m.Data()) == text
 		})
@@ -338,13 +339,13 @@ func testCopiesAfterLoss(t *testing.T, lose func(*cluster)) {
 	}
 	c.placePair()
 	await := func(name string, holds func(*jetstream.StreamInfo) bool) {
-		c.eventually("the state of "+name, func() bool {
+		wait.Until(c.t, patience, "the state of "+name, func() bool {
 			s, err := js.Stream(t.Context(), name)
 			return err == nil && holds(s.CachedInfo())
 		})
 	}
 	pass := func(text string, copies uint64) {
-		c.eventually(text+" published", func() bool {
+		wait.Until(c.t, patience, text+" published", func() bool {
 			_, err := js.Publish(t.Context(), "pair", []byte(text), jetstream.WithMsgID(text))
 			return err == nil
 		})
@@ -358,7 +359,7 @@ func testCopiesAfterLoss(t *testing.T, lose func(*cluster)) {
 	pass("new", 3)
 	c.awaitLogOfAny("source moved back")
 	c.awaitLogOfAny("mirror differs from its origin")
-	c.eventually("an error in the mirror's info", func() bool {
+	wait.Until(c.t, patience, "an error in the mirror's info", func() bool {
 		m, err := conn.Request("$JS.API.STREAM.INFO.mirror", nil, time.Second)
 		return err == nil && strings.Contains(string(m.Data), "lost its messages from sequence 2 on")
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/objstore"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // stoppedWithObjects returns a node that has ended, and its store with three objects of topic t.
@@ -48,7 +49,7 @@ func objectFiles(store string) []string {
 
 func (c *cluster) awaitFinding(parts ...string) {
 	c.t.Helper()
-	await(c.t, func() error {
+	wait.NoError(c.t, patience, func() error {
 		out, _ := c.troupe("doctor", "--json")
 		return lacks(out, parts...)
 	})
@@ -72,13 +73,15 @@ func TestACopyOfTheDisksDeletesNoObject(t *testing.T) {
 	}
 	_, err := kadm.NewClient(n.NewClient(t)).DeleteTopic(t.Context(), "t")
 	must(t, err)
-	await(t, func() error { return lacks(n.Log(), `cannot be deleted from the object store`, objstore.CopiedName) })
+	wait.NoError(t, patience, func() error {
+		return lacks(n.Log(), `cannot be deleted from the object store`, objstore.CopiedName)
+	})
 	c.awaitFinding("store-copied")
 	if left := objectFiles(store); len(left) != 3 {
 		t.Fatalf("the store has %q", left)
 	}
 	must(t, os.Remove(mark))
-	await(t, func() error { return lacks(fmt.Sprint(objectFiles(store)), "[]") })
+	wait.NoError(t, patience, func() error { return lacks(fmt.Sprint(objectFiles(store)), "[]") })
 }
 
 func TestAnIncompleteCopyOfTheStoreIsRefused(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestReadersReportAMissingObject takes the second of three objects away, and puts it back.
@@ -61,14 +62,14 @@ func TestReadersReportAMissingObject(t *testing.T) {
 		return nil
 	})
 	c.Put("out", "connector.class=FileStreamSink", "topics=in", "file="+out, "value.converter=StringConverter")
-	await(t, func() error { return lacks(fmt.Sprint(group.Health()), "in/0", message) })
+	wait.NoError(t, patience, func() error { return lacks(fmt.Sprint(group.Health()), "in/0", message) })
 	c.AwaitError("out", message)
 	awaitCopy("a\n")
 
 	must(t, os.Rename(away, names[1]))
 	awaitCopy("a\nb\nc\n")
 	c.Await("the group's records", func() bool { return len(handled) == 3 })
-	await(t, group.Health)
+	wait.NoError(t, patience, group.Health)
 }
 
 func TestDamageThatAnUploadFindsIsNotServed(t *testing.T) {

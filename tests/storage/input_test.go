@@ -24,6 +24,7 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestBadInput has the mistakes of operators. Its parts share one server.
@@ -64,7 +65,7 @@ func refusal(t *testing.T, s3 *servers.S3, remedy string, given ...string) strin
 
 func awaitRefusal(t *testing.T, b *broker.Broker, remedy string) {
 	t.Helper()
-	await(t, func() error { return lacks(b.Log(), remedy) })
+	wait.NoError(t, patience, func() error { return lacks(b.Log(), remedy) })
 	if strings.Contains(b.Log(), "no answer within") {
 		b.Kill()
 		return
@@ -243,7 +244,7 @@ func damagedObjects(t *testing.T, s3 *servers.S3) {
 	// The newest object has the manifest. Without it, uploads wait until its records are given up.
 	must(t, s3.Client.RemoveObject(t.Context(), s3.Bucket, names[len(names)-1], minio.RemoveObjectOptions{}))
 	later := c.fill("orders", 0, 1)
-	await(t, func() error { return lacks(c.Node(1).Log(), "object store not updated") })
+	wait.NoError(t, patience, func() error { return lacks(c.Node(1).Log(), "object store not updated") })
 	if out, code := c.troupe("topic", "delete-records", "orders/0=300"); code != 0 {
 		t.Fatal(out)
 	}
@@ -295,7 +296,7 @@ func TestStoreThatHangs(t *testing.T) {
 	}))
 	t.Cleanup(silent.Close)
 	c := startTiered(t, 1, mockAt(silent.URL), "hangs")
-	await(t, func() error { return lacks(c.Node(1).Log(), "the object store fails") })
+	wait.NoError(t, patience, func() error { return lacks(c.Node(1).Log(), "the object store fails") })
 	c.createTiered("orders", 1)
 	c.checkRecords("orders", c.fill("orders", 0, 200))
 	c.Node(1).Signal(os.Interrupt)
@@ -313,7 +314,9 @@ func TestEndpointOfAWebPage(t *testing.T) {
 	}))
 	t.Cleanup(pages.Close)
 	c := startTiered(t, 1, mockAt(pages.URL), "pages")
-	await(t, func() error { return lacks(c.Node(1).Log(), "the object store fails", "the port of its API") })
+	wait.NoError(t, patience, func() error {
+		return lacks(c.Node(1).Log(), "the object store fails", "the port of its API")
+	})
 }
 
 func mockAt(endpoint string) *servers.S3 {

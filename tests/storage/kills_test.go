@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 var soak = flag.Duration("soak", 0, "TestKillsUnderLoad goes on with random faults for so long, with MinIO and with Garage")
@@ -62,18 +63,18 @@ func killUnderLoad(t *testing.T, s3 *servers.S3) {
 	n.load.finish()
 
 	c.awaitCold(loadTopic, loadPartitions)
-	await(t, func() error { return c.checkDisksEmpty(loadTopic) })
+	wait.NoError(t, patience, func() error { return c.checkDisksEmpty(loadTopic) })
 	n.load.verify()
-	await(t, func() error { return checkNoOrphans(objects(t, s3, "kills/topics/"), "kills/") })
+	wait.NoError(t, patience, func() error { return checkNoOrphans(objects(t, s3, "kills/topics/"), "kills/") })
 	t.Logf("%d faults, %d objects", count, len(objects(t, s3, "kills/topics/")))
 
 	s3.Kill()
-	await(t, func() error {
+	wait.NoError(t, patience, func() error {
 		_, err := c.kadm.DeleteTopic(t.Context(), loadTopic)
 		return err
 	})
 	s3.Start()
-	await(t, func() error {
+	wait.NoError(t, patience, func() error {
 		if left := objects(t, s3, "kills/topics/"); len(left) > 0 {
 			return fmt.Errorf("%d objects of a deleted topic remain, such as %s", len(left), left[0])
 		}
@@ -83,7 +84,7 @@ func killUnderLoad(t *testing.T, s3 *servers.S3) {
 }
 
 func (n nemesis) leader() (node int32) {
-	await(n.t, func() error {
+	wait.NoError(n.t, patience, func() error {
 		leaders, inSync, err := broker.Topic(n.t.Context(), n.kafka, loadTopic)
 		if err != nil || slices.ContainsFunc(inSync, func(nodes []int32) bool { return len(nodes) < 3 }) {
 			return fmt.Errorf("the in-sync replicas are %v: %v", inSync, err)
@@ -102,7 +103,7 @@ func (n nemesis) awaitUploads() {
 	for p := range before {
 		before[p] = n.offset(loadTopic, int32(p), pendingUpload)
 	}
-	await(n.t, func() error {
+	wait.NoError(n.t, patience, func() error {
 		for p, uploaded := range before {
 			if local := n.offset(loadTopic, int32(p), earliestLocal); local <= uploaded {
 				return fmt.Errorf("the disk of partition %d still starts at %d", p, local)
@@ -157,7 +158,7 @@ func (n nemesis) wipeNode(node int32) {
 	must(n.t, os.RemoveAll(n.Node(node).Data))
 	n.Node(node).Start()
 	n.leader()
-	await(n.t, func() error {
+	wait.NoError(n.t, patience, func() error {
 		if _, voters, err := n.Quorum(n.t.Context(), n.kafka); len(voters) < 3 {
 			return fmt.Errorf("the voters are %v: %v", voters, err)
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func streamKinds() []kind {
@@ -36,7 +38,7 @@ func (c *bothPorts) createStream(config jetstream.StreamConfig) (jetstream.Strea
 
 // awaitStream returns a restored stream once it serves.
 func (c *bothPorts) awaitStream(name string) (s jetstream.Stream) {
-	await(c.t, func() (err error) {
+	wait.NoError(c.t, patience, func() (err error) {
 		s, err = c.js.Stream(c.t.Context(), name)
 		return err
 	})

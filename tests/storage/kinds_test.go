@@ -21,6 +21,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // kind is a kind of topic or stream. Its writer takes the steps 1, 2, 3 and so on, one after the
@@ -91,7 +92,7 @@ func (w *writers) advance(t *testing.T, steps int) (before, after []int) {
 		before = append(before, int(w.done[i].Load()))
 	}
 	for i, k := range w.kinds {
-		await(t, func() error {
+		wait.NoError(t, patience, func() error {
 			if done := int(w.done[i].Load()); done < before[i]+steps && !t.Failed() {
 				return fmt.Errorf("%s has taken %d steps", k.name, done)
 			}
@@ -149,7 +150,7 @@ func TestEveryKindIsRestoredAsTheClusterHadIt(t *testing.T) {
 	}
 	end := old.offset("JOBS", 0, latest)
 	most, _ := w.advance(t, 3*window)
-	await(t, func() error {
+	wait.NoError(t, patience, func() error {
 		if start := old.offset("JOBS", 0, earliest); start < end {
 			return fmt.Errorf("the work queue's log still starts at %d", start)
 		}

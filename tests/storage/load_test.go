@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const (
@@ -229,7 +231,7 @@ func (l *load) awaitRise(what string, steps int64, counters ...*atomic.Int64) {
 	l.c.t.Helper()
 	for i, counter := range counters {
 		goal := counter.Load() + steps
-		await(l.c.t, func() error {
+		wait.NoError(l.c.t, patience, func() error {
 			if l.c.t.Failed() {
 				l.c.t.FailNow()
 			}

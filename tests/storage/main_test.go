@@ -21,6 +21,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // patience is how long a state may take to appear on a busy machine.
@@ -47,20 +48,6 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// await calls check until it returns nil.
-func await(t *testing.T, check func() error) {
-	t.Helper()
-	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > patience {
-			t.Fatal(err)
-		}
 	}
 }
 
@@ -167,7 +154,7 @@ func (c *cluster) offset(topic string, partition int32, timestamp int64) (offset
 	p := kmsg.NewListOffsetsRequestTopicPartition()
 	p.Partition = partition
 	p.Timestamp = timestamp
-	await(c.t, func() error {
+	wait.NoError(c.t, patience, func() error {
 		q := kmsg.NewPtrListOffsetsRequest()
 		q.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
 		r, err := q.RequestWith(c.t.Context(), c.kafka)
@@ -184,7 +171,7 @@ func (c *cluster) offset(topic string, partition int32, timestamp int64) (offset
 func (c *cluster) awaitCold(topic string, partitions int32) {
 	c.t.Helper()
 	for p := range partitions {
-		await(c.t, func() error {
+		wait.NoError(c.t, patience, func() error {
 			if local, end := c.offset(topic, p, earliestLocal), c.offset(topic, p, latest); local < end {
 				return fmt.Errorf("%s/%d has %d to %d on disk, and is uploaded up to %d", topic, p, local, end, c.offset(topic, p, latestTiered))
 			}

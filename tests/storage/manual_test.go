@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // documentedBucket runs the commands of docs/storage.md that need a bucket, with its own address
@@ -33,5 +34,7 @@ func documentedBucket(t *testing.T, s3 *servers.S3) {
 	defer c.Process.Kill()
 	ready, _ := bufio.NewReader(out).ReadString('\n')
 	must(t, lacks(ready, "ready "))
-	await(t, func() error { return lacks(strings.Join(objects(t, s3, "production/"), " "), "production/claims/") })
+	wait.NoError(t, patience, func() error {
+		return lacks(strings.Join(objects(t, s3, "production/"), " "), "production/claims/")
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestTheFirstAdministratorRestoresWithoutALockout(t *testing.T) {
@@ -51,7 +52,7 @@ func TestABalanceWaitsForANodeWithoutTheStore(t *testing.T) {
 	at := slices.IndexFunc(node.Args, func(arg string) bool { return strings.HasPrefix(arg, "remote.storage.url=") })
 	node.Args = slices.Delete(node.Args, at-1, at+1)
 	node.Start()
-	await(t, func() error {
+	wait.NoError(t, patience, func() error {
 		out, _ := c.troupe("cluster", "balance", "--dry-run")
 		return lacks(out, "node 3 has no object store")
 	})

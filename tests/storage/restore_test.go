@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // bank books each transfer as a debit and a credit, in one transaction with its group's offset. A
@@ -87,7 +88,7 @@ func TestTransfersOutliveTheLossOfAllDisks(t *testing.T) {
 	var backup struct{ ID, Cluster string }
 	for range 2 { // the second continues the first
 		before := b.booked.Load()
-		await(t, func() error {
+		wait.NoError(t, patience, func() error {
 			if b.booked.Load() < before+50 || old.offset("debits", 0, latestTiered) < 0 {
 				return fmt.Errorf("%d transfers are booked", b.booked.Load())
 			}
@@ -124,7 +125,7 @@ func TestTransfersOutliveTheLossOfAllDisks(t *testing.T) {
 	ctx, stop = context.WithCancel(t.Context())
 	defer stop()
 	running.Go(func() { _ = b.book(ctx) })
-	await(t, func() error {
+	wait.NoError(t, patience, func() error {
 		if n := len(slices.Compact(amounts(t, b.credits))); n < len(transfers) {
 			return fmt.Errorf("%d of %d transfers are booked", n, len(transfers))
 		}

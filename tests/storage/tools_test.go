@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 var allTools = flag.Bool("all-tools", false, "TestKafkasTools starts a JVM for each of its checks")
@@ -56,7 +57,7 @@ func TestKafkasTools(t *testing.T) {
 	must(t, err)
 	must(t, altered[0].Err)
 	c.fill("orders", 0, 100)
-	await(t, func() error { return lacks(fmt.Sprint(c.offset("orders", 0, latestTiered)), "499") })
+	wait.NoError(t, patience, func() error { return lacks(fmt.Sprint(c.offset("orders", 0, latestTiered)), "499") })
 	tool("kafka-configs", "Completed updating", "--alter", "--topic", "orders", "--add-config", "remote.log.copy.disable=true")
 	c.fill("orders", 0, 100)
 

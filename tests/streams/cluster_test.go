@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // must returns a value, and panics if there is an error.
@@ -21,17 +22,11 @@ func must[T any](v T, err error) T {
 // eventually repeats a check until it returns no error.
 func eventually(t *testing.T, check func(ctx context.Context) error) {
 	t.Helper()
-	for end := time.Now().Add(recovery); ; time.Sleep(20 * time.Millisecond) {
+	wait.NoError(t, recovery, func() error {
 		ctx, done := context.WithTimeout(t.Context(), 2*time.Second)
-		err := check(ctx)
-		done()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("after %v: %v", recovery, err)
-		}
-	}
+		defer done()
+		return check(ctx)
+	})
 }
 
 // jetStream returns a client of one node.

@@ -20,6 +20,7 @@ import (
 
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func startBroker(t *testing.T, endpoint string) *broker.Broker {
@@ -89,7 +90,7 @@ func checkAttributes(t *testing.T, p push, software string) {
 func awaitMetric(t *testing.T, b *broker.Broker, rest string) {
 	t.Helper()
 	line := regexp.MustCompile("(?m)^troupe_client_metrics_" + rest)
-	eventually(t, line.String(), func() bool {
+	wait.Until(t, patience, line.String(), func() bool {
 		resp, err := (&http.Client{Timeout: patience}).Get("http://" + b.HTTP + "/metrics")
 		if err != nil {
 			t.Fatal(err)
@@ -208,7 +209,7 @@ func TestCollectorHangsAndFails(t *testing.T) {
 
 	release()
 	awaitMetric(t, b, `dropped_total\{reason="collector"\} [1-9]`)
-	eventually(t, "a warning", func() bool { return strings.Contains(b.Log(), "client metrics are dropped") })
+	wait.Until(t, patience, "a warning", func() bool { return strings.Contains(b.Log(), "client metrics are dropped") })
 	status.Store(http.StatusOK)
 	awaitMetric(t, b, "forwarded_total [1-9]")
 	b.Signal(syscall.SIGTERM)

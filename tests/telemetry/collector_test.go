@@ -12,6 +12,8 @@ import (
 
 	otlp "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // patience bounds every wait.
@@ -68,7 +70,7 @@ func (c *collector) add(r *otlp.ResourceMetrics) {
 // await returns the first push that has a metric with a prefix.
 func (c *collector) await(t *testing.T, prefix string) (found push) {
 	t.Helper()
-	eventually(t, "a push with "+prefix, func() bool {
+	wait.Until(t, patience, "a push with "+prefix, func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for _, found = range c.pushes {
@@ -79,13 +81,4 @@ func (c *collector) await(t *testing.T, prefix string) (found push) {
 		return false
 	})
 	return found
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited %s for %s", patience, what)
-		}
-	}
 }

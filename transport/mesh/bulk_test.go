@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/mesh/link"
 )
 
@@ -25,10 +26,10 @@ func TestAStreamWithoutTheTokenIsClosed(t *testing.T) {
 		if n, err := io.Copy(io.Discard, conn); n != 0 || err != nil && !strings.Contains(err.Error(), "reset by peer") {
 			t.Errorf("%q is answered with %d bytes, %v", first, n, err)
 		}
-		eventually(t, "it is counted", func() bool { return b.Counts().Refused == before+1 })
+		wait.Until(t, patience, "it is counted", func() bool { return b.Counts().Refused == before+1 })
 	}
 	a.Send(fetched(a, b, 1, 100))
-	eventually(t, "the link is still up", func() bool { return len(b.received()) == 1 })
+	wait.Until(t, patience, "the link is still up", func() bool { return len(b.received()) == 1 })
 	if b.Counts().Resets != 0 {
 		t.Error("the link was reset")
 	}
@@ -80,7 +81,7 @@ func TestAnUnreachableBulkListenerIsLogged(t *testing.T) {
 	ob := options("walled", 2, a.Addr())
 	ob.Bulk.Advertise = nobody.Addr().String()
 	open(t, ob)
-	eventually(t, "it is logged", func() bool {
+	wait.Until(t, patience, "it is logged", func() bool {
 		return strings.Contains(log.String(), "open it to this node (cluster.bulk.listen)") && strings.Contains(log.String(), "address="+ob.Bulk.Advertise)
 	})
 	if got := a.Peers(); len(got) != 0 {
@@ -91,16 +92,16 @@ func TestAnUnreachableBulkListenerIsLogged(t *testing.T) {
 func TestTheEndOfAStreamResetsTheLink(t *testing.T) {
 	a, b := pair(t)
 	a.Send(fetched(a, b, 1, 100))
-	eventually(t, "the message has arrived", func() bool { return len(b.received()) == 1 })
+	wait.Until(t, patience, "the message has arrived", func() bool { return len(b.received()) == 1 })
 	b.bulk.mu.Lock()
 	for conn := range b.bulk.conns {
 		conn.Close()
 	}
 	b.bulk.mu.Unlock()
-	eventually(t, "both get PeerDown", func() bool { return a.downs() > 0 && b.downs() > 0 })
+	wait.Until(t, patience, "both get PeerDown", func() bool { return a.downs() > 0 && b.downs() > 0 })
 	linked(t, a, b)
 	a.Send(fetched(a, b, 2, 100))
-	eventually(t, "the next session's message arrives", func() bool { return len(b.received()) == 2 })
+	wait.Until(t, patience, "the next session's message arrives", func() bool { return len(b.received()) == 2 })
 }
 
 func TestBulkEndpointsRoundTrip(t *testing.T) {

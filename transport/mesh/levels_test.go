@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestAnOldNodeGetsNoAddressThatItCannotRead(t *testing.T) {
@@ -17,7 +18,7 @@ func TestAnOldNodeGetsNoAddressThatItCannotRead(t *testing.T) {
 	from, to := message.StreamsAt(1), message.StreamAt(2, message.PartitionID{})
 	a.Send(stage.Envelope{From: from, To: to, Kind: stage.EnvelopeMessage, Request: 7, Message: &message.StreamRequest{}})
 	a.Send(repairFetch(a, b, 1))
-	eventually(t, "the other message arrives", func() bool { return len(b.received()) > 0 })
+	wait.Until(t, patience, "the other message arrives", func() bool { return len(b.received()) > 0 })
 	if got := b.received()[0]; got.To == to {
 		t.Errorf("the old node has received %+v", got)
 	}

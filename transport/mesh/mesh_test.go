@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -102,19 +103,16 @@ func (w *testNode) downs() int {
 	return len(w.down)
 }
 
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(15 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not so after 15 s: %s", what)
-		}
-	}
-}
+// patience bounds every wait.
+const patience = 15 * time.Second
 
 func linked(t testing.TB, nodes ...*testNode) {
 	t.Helper()
 	for _, w := range nodes {
-		eventually(t, fmt.Sprintf("node %d is connected to the %d others", w.o.Node, len(nodes)-1), func() bool { return len(w.Peers()) == len(nodes)-1 })
+		what := fmt.Sprintf("node %d is connected to the %d others", w.o.Node, len(nodes)-1)
+		wait.Until(t, patience, what, func() bool {
+			return len(w.Peers()) == len(nodes)-1
+		})
 	}
 }
 
@@ -154,7 +152,7 @@ func TestEachLaneKeepsItsOrder(t *testing.T) {
 		a.Send(repairFetch(a, b, i))
 		a.Send(fetched(a, b, i, 1+int(i*37%5000)))
 	}
-	eventually(t, "all messages have arrived", func() bool { return len(b.received()) == 2*n })
+	wait.Until(t, patience, "all messages have arrived", func() bool { return len(b.received()) == 2*n })
 	var fetches, answers uint64
 	for _, env := range b.received() {
 		switch w := env.Message.(type) {
@@ -185,7 +183,7 @@ func TestLargeMessagesArriveIntact(t *testing.T) {
 	for i, size := range sizes {
 		a.Send(fetched(a, b, uint64(i), size))
 	}
-	eventually(t, "all have arrived", func() bool { return len(b.received()) == len(sizes) })
+	wait.Until(t, patience, "all have arrived", func() bool { return len(b.received()) == len(sizes) })
 	for i, size := range sizes {
 		if got := b.received()[i].Message.(*message.ReplicaFetched).Batches; !slices.Equal(got, fetched(a, b, uint64(i), size).Message.(*message.ReplicaFetched).Batches) {
 			t.Errorf("message %d of %d bytes was changed", i, size)
@@ -222,9 +220,9 @@ func TestASlowFollowersFetchesAreRefused(t *testing.T) {
 		}
 		return n
 	}
-	eventually(t, "most are refused", func() bool { return refused() >= large-5 })
+	wait.Until(t, patience, "most are refused", func() bool { return refused() >= large-5 })
 	release()
-	eventually(t, "every fetch is answered", func() bool { return len(b.received()) == large })
+	wait.Until(t, patience, "every fetch is answered", func() bool { return len(b.received()) == large })
 	if n := refused(); n > large-2 || a.downs()+b.downs() != 0 || a.Counts().Resets != 0 {
 		t.Errorf("%d of %d are refused, %d resets", n, large, a.Counts().Resets)
 	}
@@ -257,7 +255,7 @@ func TestFetchesOvertakeWaitingRecords(t *testing.T) {
 	a.Send(fetch(a, b, 5))
 	a.Send(fetch(a, b, 6))
 	release()
-	eventually(t, "all have arrived", func() bool { return len(b.received()) == 6 })
+	wait.Until(t, patience, "all have arrived", func() bool { return len(b.received()) == 6 })
 	var order []uint64
 	for _, env := range b.received() {
 		if env.Request != 2 { // it may have begun before the fetches or not
@@ -276,7 +274,7 @@ func TestALargeRequestDoesNotDelayHeartbeats(t *testing.T) {
 	a.Send(stage.Envelope{From: message.ControllerAt(1), To: message.ControllerAt(2), Kind: stage.EnvelopeMessage, Request: 1, Message: &message.AlterConfigs{
 		Resources: []message.AlterResource{{Resource: message.Resource{Name: "t"}, Ops: []message.ConfigOp{{Name: "n", Value: &value}}}}}})
 	a.Send(repairFetch(a, b, 2))
-	eventually(t, "both have arrived", func() bool { return len(b.received()) == 2 })
+	wait.Until(t, patience, "both have arrived", func() bool { return len(b.received()) == 2 })
 	env := b.received()
 	large, ok := env[1].Message.(*message.AlterConfigs)
 	if !ok || *large.Resources[0].Ops[0].Value != value || a.Counts().Resets != 0 {
@@ -300,13 +298,15 @@ func TestThreeNodesFindEachOtherThroughOne(t *testing.T) {
 	b, c := open(t, options("three", 2, a.Addr())), open(t, options("three", 3, a.Addr()))
 	linked(t, a, b, c)
 	b.Send(repairFetch(b, c, 7))
-	eventually(t, "node 3 receives from node 2, which it knows from node 1", func() bool { return len(c.received()) == 1 })
+	wait.Until(t, patience, "node 3 receives from node 2, which it knows from node 1", func() bool {
+		return len(c.received()) == 1
+	})
 }
 
 func TestAPeerThatRestartsIsResetOnce(t *testing.T) {
 	a, b := pair(t)
 	b.Close()
-	eventually(t, "PeerDown is called", func() bool { return a.downs() == 1 })
+	wait.Until(t, patience, "PeerDown is called", func() bool { return a.downs() == 1 })
 	if got := a.Peers(); len(got) != 0 {
 		t.Fatalf("peers %v", got)
 	}
@@ -316,7 +316,9 @@ func TestAPeerThatRestartsIsResetOnce(t *testing.T) {
 	linked(t, a, b)
 	a.Send(repairFetch(a, b, 1))
 	b.Send(repairFetch(b, a, 2))
-	eventually(t, "messages arrive on both sides", func() bool { return len(a.received()) == 1 && len(b.received()) == 1 })
+	wait.Until(t, patience, "messages arrive on both sides", func() bool {
+		return len(a.received()) == 1 && len(b.received()) == 1
+	})
 	if a.downs() != 1 || b.downs() != 0 {
 		t.Fatalf("PeerDown was called %d and %d times", a.downs(), b.downs())
 	}
@@ -326,9 +328,9 @@ func TestSendingToAMissingNodeIsReported(t *testing.T) {
 	a := open(t, options("alone", 1))
 	stranger := &testNode{o: Options{Node: 9}}
 	a.Send(repairFetch(a, stranger, 1))
-	eventually(t, "PeerDown is called", func() bool { return a.downs() == 1 && a.down[0] == 9 })
+	wait.Until(t, patience, "PeerDown is called", func() bool { return a.downs() == 1 && a.down[0] == 9 })
 	a.Send(repairFetch(a, stranger, 1))
-	eventually(t, "and the next one", func() bool { return a.downs() == 2 })
+	wait.Until(t, patience, "and the next one", func() bool { return a.downs() == 2 })
 }
 
 func TestASlowReceiverIsResetWithoutGaps(t *testing.T) {
@@ -357,7 +359,7 @@ func TestASlowReceiverIsResetWithoutGaps(t *testing.T) {
 	linked(t, a, b)
 	early := len(b.received())
 	a.Send(fetched(a, b, sent+1, 10))
-	eventually(t, "the next session's message arrives", func() bool { return len(b.received()) > early })
+	wait.Until(t, patience, "the next session's message arrives", func() bool { return len(b.received()) > early })
 	for i, env := range b.received()[:early] {
 		if env.Request != uint64(i+1) {
 			t.Fatalf("message %d arrived at position %d: there is a gap", env.Request, i+1)
@@ -377,7 +379,9 @@ func TestTwoClustersStaySeparate(t *testing.T) {
 	linked(t, b1, b2)
 	a1.Send(repairFetch(a1, a2, 1))
 	b1.Send(repairFetch(b1, b2, 2))
-	eventually(t, "each has its own", func() bool { return len(a2.received()) == 1 && len(b2.received()) == 1 })
+	wait.Until(t, patience, "each has its own", func() bool {
+		return len(a2.received()) == 1 && len(b2.received()) == 1
+	})
 	if a2.received()[0].Request != 1 || b2.received()[0].Request != 2 {
 		t.Fatal("messages crossed between clusters")
 	}
@@ -417,7 +421,7 @@ func TestAWrongSecretIsRefused(t *testing.T) {
 	o := options("secret", 2, a.Addr())
 	o.Secret = "guessed"
 	b := open(t, o)
-	eventually(t, "the refusal is logged", func() bool { return strings.Contains(log.String(), "nats: ") })
+	wait.Until(t, patience, "the refusal is logged", func() bool { return strings.Contains(log.String(), "nats: ") })
 	if len(a.Peers())+len(b.Peers()) != 0 || a.server.NumRoutes() != 0 {
 		t.Fatal("it was admitted")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/mesh/link"
 	"github.com/troupe-broker/troupe/transport/testcert"
 )
@@ -27,9 +28,9 @@ func TestInvalidFramesAreCountedAndDropped(t *testing.T) {
 	for _, frame := range frames {
 		a.control.conn.Publish(subject("pair", 2), frame)
 	}
-	eventually(t, "all are counted", func() bool { return b.Counts().Refused == uint64(len(frames)) })
+	wait.Until(t, patience, "all are counted", func() bool { return b.Counts().Refused == uint64(len(frames)) })
 	a.Send(repairFetch(a, b, 1))
-	eventually(t, "the link is still up", func() bool { return len(b.received()) == 1 })
+	wait.Until(t, patience, "the link is still up", func() bool { return len(b.received()) == 1 })
 	if b.Counts().Resets != 0 {
 		t.Error("the link was reset")
 	}
@@ -43,7 +44,7 @@ func TestAnUnknownMessageIsAnsweredWithDown(t *testing.T) {
 	}
 	unknown.Body = []byte{0xff, 1, 2}
 	a.peer(2).updateLink(func(k *link.Link) { k.Push(message.Control, unknown) })
-	eventually(t, "the sender gets an answer", func() bool { return len(a.received()) == 1 })
+	wait.Until(t, patience, "the sender gets an answer", func() bool { return len(a.received()) == 1 })
 	want := stage.Envelope{From: message.BrokerAt(2), To: message.BrokerAt(1), Kind: stage.EnvelopeDown, Request: 77}
 	if got := a.received()[0]; got != want || b.Counts().Resets != 0 || b.Counts().Refused != 1 {
 		t.Fatalf("%+v, %+v", got, b.Counts())
@@ -119,7 +120,7 @@ func TestTLSAuthenticatesBothEnds(t *testing.T) {
 	plain := open(t, options("tls", 3, a.Addr()))
 	linked(t, a, b)
 	a.Send(fetched(a, b, 1, 3<<20))
-	eventually(t, "records arrive", func() bool { return len(b.received()) == 1 })
+	wait.Until(t, patience, "records arrive", func() bool { return len(b.received()) == 1 })
 	if got := plain.Peers(); len(got) != 0 {
 		t.Errorf("a node without TLS is connected to %v", got)
 	}
@@ -147,14 +148,18 @@ func TestReloadTLSAppliesToNewConnections(t *testing.T) {
 	linked(t, a, b, c)
 	a.Send(fetched(a, c, 1, 1<<20))
 	c.Send(fetched(c, b, 1, 1<<20))
-	eventually(t, "records go over new streams", func() bool { return len(c.received()) == 1 && len(b.received()) == 1 })
+	wait.Until(t, patience, "records go over new streams", func() bool {
+		return len(c.received()) == 1 && len(b.received()) == 1
+	})
 	if n := a.Counts().Resets + b.Counts().Resets; n != 0 || strings.Contains(log.String(), "WARN") {
 		t.Errorf("%d resets: %s", n, log)
 	}
 	od := options("renewed", 4, a.Addr())
 	od.TLS = before
 	d := open(t, od)
-	eventually(t, "a node with the old ones is refused", func() bool { return strings.Contains(log.String(), "TLS route handshake error") })
+	wait.Until(t, patience, "a node with the old ones is refused", func() bool {
+		return strings.Contains(log.String(), "TLS route handshake error")
+	})
 	if len(d.Peers()) != 0 {
 		t.Error("it is connected")
 	}

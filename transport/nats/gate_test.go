@@ -25,6 +25,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/testcert"
 )
@@ -46,15 +47,6 @@ func flush(t *testing.T, conns ...*nats.Conn) {
 	}
 }
 
-func awaitThat(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited in vain until %s", what)
-		}
-	}
-}
-
 // lockedLog collects log lines of several goroutines.
 type lockedLog struct {
 	mu   sync.Mutex
@@ -70,7 +62,7 @@ func (l *lockedLog) Write(p []byte) (int, error) {
 // await waits for a line with all parts.
 func (l *lockedLog) await(t *testing.T, parts ...string) {
 	t.Helper()
-	awaitThat(t, fmt.Sprintf("the log has %q", parts), func() bool {
+	wait.Until(t, 20*time.Second, fmt.Sprintf("the log has %q", parts), func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		for line := range strings.Lines(l.text.String()) {
@@ -217,7 +209,7 @@ func TestConnectionsEndWithTheirPassword(t *testing.T) {
 	} {
 		alice, _ := client(t, l, "alice", nats.NoReconnect())
 		publish(change...)
-		awaitThat(t, "alice is disconnected", alice.IsClosed)
+		wait.Until(t, 20*time.Second, "alice is disconnected", alice.IsClosed)
 	}
 	flush(t, root)
 }
@@ -353,6 +345,8 @@ func TestBothPortsShareDescriptors(t *testing.T) {
 		}
 		first.Close()
 		second.Close()
-		awaitThat(t, "nothing of the clients is left", func() bool { return budget.used.Load() == 0 && len(l.door.allGates()) == 0 })
+		wait.Until(t, 20*time.Second, "nothing of the clients is left", func() bool {
+			return budget.used.Load() == 0 && len(l.door.allGates()) == 0
+		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // send has the bridge publish messages, and returns how many of them have bypassed the server.
@@ -79,7 +80,9 @@ func TestOutletsMissNoSubscriber(t *testing.T) {
 			inbox := strconv.Itoa(2*i + j)
 			c, other := dialRaw(t, l, plainOptions), dialRaw(t, at, plainOptions)
 			c.subscribe("SUB " + inbox + ".* 1\r\nSUB ready.for." + inbox + " 2\r\n")
-			awaitThat(t, "the other node has the subscription", func() bool { return at.Has("ready.for." + inbox) })
+			wait.Until(t, 20*time.Second, "the other node has the subscription", func() bool {
+				return at.Has("ready.for." + inbox)
+			})
 			other.exchange("SUB " + strings.ReplaceAll(filter, "%d", inbox) + " 1\r\nPUB ready.for." + inbox + " 2\r\ngo\r\n")
 			c.until("go\r\n")
 			send(t, l) // the bridge has the server's report after that
@@ -117,7 +120,7 @@ func TestOutletsKeepTheOrder(t *testing.T) {
 			}
 		}
 		c.subscribe("SUB _INBOX.b 2\r\n")
-		awaitThat(t, "the outlet is used again", func() bool {
+		wait.Until(t, 20*time.Second, "the outlet is used again", func() bool {
 			l.bridge.readers.check(time.Now())
 			bypassed := send(t, l, deliveries("_INBOX.b", 0, 1, 0)...)
 			c.exchange("")
@@ -171,7 +174,9 @@ func TestOutletsOfSlowReaders(t *testing.T) {
 	if n, _ := io.Copy(io.Discard, c); n > server.MAX_PENDING_SIZE {
 		t.Errorf("%d bytes have waited for the client", n)
 	}
-	awaitThat(t, "the client is forgotten", func() bool { return l.Room("_INBOX.slow") > 0 && len(l.door.allGates()) == 1 })
+	wait.Until(t, 20*time.Second, "the client is forgotten", func() bool {
+		return l.Room("_INBOX.slow") > 0 && len(l.door.allGates()) == 1
+	})
 }
 
 func TestOutletsOfWebSockets(t *testing.T) {

@@ -10,16 +10,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
-
-func waitUntil(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for end := time.Now().Add(30 * time.Second); !done(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("timed out: %s", what)
-		}
-	}
-}
 
 // pausedReader subscribes to a filter and reads nothing.
 func pausedReader(t *testing.T, l *Listener, filter string) net.Conn {
@@ -31,7 +23,7 @@ func pausedReader(t *testing.T, l *Listener, filter string) net.Conn {
 	t.Cleanup(func() { c.Close() })
 	_ = c.(*net.TCPConn).SetReadBuffer(64 << 10)
 	fmt.Fprintf(c, "CONNECT {\"verbose\":false}\r\nSUB %s 1\r\n", filter)
-	waitUntil(t, "the subscription", func() bool { return l.HasSubscriber(filter, "") })
+	wait.Until(t, 30*time.Second, "the subscription", func() bool { return l.HasSubscriber(filter, "") })
 	return c
 }
 
@@ -39,7 +31,7 @@ func pausedReader(t *testing.T, l *Listener, filter string) net.Conn {
 func fill(t *testing.T, l *Listener, to string, done func() bool) {
 	t.Helper()
 	m := []message.NATSMessage{{Subject: to, Data: make([]byte, 256<<10)}}
-	waitUntil(t, "messages for "+to, func() bool {
+	wait.Until(t, 30*time.Second, "messages for "+to, func() bool {
 		if !l.Backlogged() {
 			l.bridge.publish(m, nil, false)
 		}
@@ -57,13 +49,15 @@ func TestSlowReadersHaveNoRoom(t *testing.T) {
 	}
 	reader, watcher := pausedReader(t, near, "_INBOX.slow.*"), pausedReader(t, near, "_INBOX.>")
 	fill(t, near, "_INBOX.slow.1", func() bool { return near.Room("_INBOX.slow.2") == 0 })
-	waitUntil(t, "the other node to wait", func() bool { return far.Room("_INBOX.slow.2") == 0 })
+	wait.Until(t, 30*time.Second, "the other node to wait", func() bool { return far.Room("_INBOX.slow.2") == 0 })
 	if near.Room("_INBOX.other.1") == 0 || far.Room("_INBOX.other.1") == 0 {
 		t.Error("a client that watches all inboxes holds others up")
 	}
 	watcher.Close()
 	go io.Copy(io.Discard, reader)
-	waitUntil(t, "room", func() bool { return near.Room("_INBOX.slow.2") > 0 && far.Room("_INBOX.slow.2") > 0 })
+	wait.Until(t, 30*time.Second, "room", func() bool {
+		return near.Room("_INBOX.slow.2") > 0 && far.Room("_INBOX.slow.2") > 0
+	})
 }
 
 func TestSlowLeafNodesHaveNoRoom(t *testing.T) {
@@ -74,7 +68,7 @@ func TestSlowLeafNodesHaveNoRoom(t *testing.T) {
 	}
 	defer c.Close()
 	fmt.Fprint(c, "CONNECT {\"name\":\"far\",\"server_id\":\"far\"}\r\nLS+ _INBOX.far.*\r\n")
-	waitUntil(t, "the subscription", func() bool { return l.HasSubscriber("_INBOX.far.*", "") })
+	wait.Until(t, 30*time.Second, "the subscription", func() bool { return l.HasSubscriber("_INBOX.far.*", "") })
 	fill(t, l, "_INBOX.far.1", func() bool { return l.Room("_INBOX.far.1") == 0 })
 }
 
@@ -85,7 +79,7 @@ func TestSlowReadersBeyondTheBudgetAreDisconnected(t *testing.T) {
 		pausedReader(t, l, "news")
 	}
 	fill(t, l, "news", func() bool { return l.bridge.readers.disconnected.Load() > 0 })
-	waitUntil(t, "the budget to hold", func() bool {
+	wait.Until(t, 30*time.Second, "the budget to hold", func() bool {
 		_, total := l.bridge.readers.pending()
 		return total <= l.bridge.readers.budget && !l.Backlogged()
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestStrangersAreNoClientsOfAStream(t *testing.T) {
@@ -22,19 +23,19 @@ func TestStrangersAreNoClientsOfAStream(t *testing.T) {
 			guest, _ := client(t, l, "guest")
 			alice, _ := client(t, l, "alice")
 			must(guest.QueueSubscribeSync(d.Subject, d.Queue))
-			awaitThat(t, "the guest alone gets nothing", withheld)
+			wait.Until(t, 20*time.Second, "the guest alone gets nothing", withheld)
 			own := must(alice.QueueSubscribeSync(d.Subject, d.Queue))
-			awaitThat(t, "alice counts", delivered)
+			wait.Until(t, 20*time.Second, "alice counts", delivered)
 			if err := own.Unsubscribe(); err != nil {
 				t.Fatal(err)
 			}
-			awaitThat(t, "alice has left", withheld)
+			wait.Until(t, 20*time.Second, "alice has left", withheld)
 			must(alice.QueueSubscribeSync(d.Subject, d.Queue))
-			awaitThat(t, "alice is back", delivered)
+			wait.Until(t, 20*time.Second, "alice is back", delivered)
 			denial := *right
 			denial.Permission = kmsg.ACLPermissionTypeDeny
 			publish(&denial)
-			awaitThat(t, "alice has lost her right", withheld)
+			wait.Until(t, 20*time.Second, "alice has lost her right", withheld)
 		})
 	}
 }
@@ -59,7 +60,7 @@ func checkQueueGroupAvoidsGuest(t *testing.T, rules ...*message.ACLRecord) {
 	alice, _ := client(t, l, "alice")
 	must(guest.QueueSubscribeSync("_INBOX.known.*", "q"))
 	own := must(alice.QueueSubscribeSync("_INBOX.known.1", "q"))
-	awaitThat(t, "both are known", func() bool {
+	wait.Until(t, 20*time.Second, "both are known", func() bool {
 		return len(l.bridge.subscribers.signaturesOf(own.Subject)) == 2 && l.HasSubscriber(own.Subject, "q")
 	})
 	var all []message.NATSMessage
@@ -99,7 +100,9 @@ func TestPausesEndWithTheirQuota(t *testing.T) {
 	if err := conn.Publish("a", []byte("b")); err != nil {
 		t.Fatal(err)
 	}
-	awaitThat(t, "the client is paused", func() bool { return conn.FlushTimeout(50*time.Millisecond) != nil })
+	wait.Until(t, 20*time.Second, "the client is paused", func() bool {
+		return conn.FlushTimeout(50*time.Millisecond) != nil
+	})
 	close(quota)
 	flush(t, conn)
 }

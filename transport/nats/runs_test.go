@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // recorder is an actor that keeps the messages for orders.>.
@@ -41,14 +42,14 @@ func record(t *testing.T, l *Listener) *recorder {
 		})
 	})
 	l.bridge.subscribe(at, &message.SubscribeNATS{Subjects: []string{"orders.>"}})
-	awaitThat(t, "the actor is subscribed", func() bool { return l.Has("orders.a") })
+	wait.Until(t, 20*time.Second, "the actor is subscribed", func() bool { return l.Has("orders.a") })
 	return r
 }
 
 // take waits for so many messages, and removes all that have arrived.
 func (r *recorder) take(t *testing.T, n int) (all []message.NATSMessage) {
 	t.Helper()
-	awaitThat(t, fmt.Sprint(n, " messages have arrived"), func() bool {
+	wait.Until(t, 20*time.Second, fmt.Sprint(n, " messages have arrived"), func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		all = append(all, r.messages...)
@@ -129,7 +130,7 @@ func checkNumbered(t *testing.T, all []message.NATSMessage, n int) {
 func asRun(t *testing.T, l *Listener, c *rawClient, r *recorder, text string, n int) (all []message.NATSMessage) {
 	t.Helper()
 	before := l.bridge.bypassedIn.messages.Load()
-	awaitThat(t, "a run is taken", func() bool {
+	wait.Until(t, 20*time.Second, "a run is taken", func() bool {
 		c.exchange(text)
 		all = r.take(t, n)
 		return l.bridge.bypassedIn.messages.Load() > before
@@ -178,7 +179,7 @@ func TestRunsMissNoSubscriber(t *testing.T) {
 	}
 	r, c, near, remote := record(t, l), dialRaw(t, l, plainOptions), dialRaw(t, l, plainOptions), dialRaw(t, far, plainOptions)
 	c.exchange("SUB ready ready\r\n")
-	awaitThat(t, "the nodes are connected", func() bool { return far.Has("ready") })
+	wait.Until(t, 20*time.Second, "the nodes are connected", func() bool { return far.Has("ready") })
 	text := numbered("orders.a", 0, 10) + numbered("orders.b", 10, 10)
 	for _, filter := range []string{"orders.b", "orders.>", "*.b", "orders.* group"} {
 		for _, subscriber := range []*rawClient{c, near, remote} {
@@ -206,7 +207,9 @@ func TestRunsOvertakeNothing(t *testing.T) {
 	}
 	checkNumbered(t, r.take(t, n), n)
 	if in := l.Counts().In.Messages; in != uint64(n) {
-		awaitThat(t, fmt.Sprintf("%d messages are counted, not %d", n, in), func() bool { return l.Counts().In.Messages == uint64(n) })
+		wait.Until(t, 20*time.Second, fmt.Sprintf("%d messages are counted, not %d", n, in), func() bool {
+			return l.Counts().In.Messages == uint64(n)
+		})
 	}
 }
 

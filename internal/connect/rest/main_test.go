@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/connect/rest/client"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // greeter is a source that writes one record to the topic "greetings", unless it has an offset.
@@ -134,19 +135,10 @@ func (f *fixture) expect(t *testing.T, line string, status int, text string, hea
 // await repeats a request until its body has a text.
 func (f *fixture) await(t *testing.T, line, text string) {
 	t.Helper()
-	eventually(t, line+" with "+text, func() bool {
+	wait.Until(t, time.Minute, line+" with "+text, func() bool {
 		_, body := f.send(line)
 		return strings.Contains(body, text)
 	})
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
 }
 
 func write(t *testing.T, path, content string) string {

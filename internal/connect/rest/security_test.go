@@ -24,6 +24,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/testcert"
 )
 
@@ -226,5 +227,7 @@ func TestKafkaLogins(t *testing.T) {
 	write(t, path, "")
 	empty.expectFrom(t, "127.0.0.1", "ada", "a", 200)
 	must(admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "ada", Mechanism: kadm.ScramSha256}}, nil))
-	eventually(t, "the end of a deleted user's login", func() bool { return f.statusFrom("127.0.0.1", "ada", "a") == 401 })
+	wait.Until(t, time.Minute, "the end of a deleted user's login", func() bool {
+		return f.statusFrom("127.0.0.1", "ada", "a") == 401
+	})
 }

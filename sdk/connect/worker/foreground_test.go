@@ -6,12 +6,14 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestARunOutlastsAnOutageAtItsStart(t *testing.T) {
@@ -42,7 +44,7 @@ func TestARunOutlastsAnOutageAtItsStart(t *testing.T) {
 	f, err := run("count=3")
 	must(t, err)
 	defer f.Close()
-	await(t, "a failure", func() bool { return f.Statuses()[0].Tasks[0].Failures > 0 })
+	wait.Until(t, time.Minute, "a failure", func() bool { return f.Statuses()[0].Tasks[0].Failures > 0 })
 	isUp.Store(true)
-	await(t, "the records", func() bool { return f.Statuses()[0].Tasks[0].Records == 3 })
+	wait.Until(t, time.Minute, "the records", func() bool { return f.Statuses()[0].Tasks[0].Records == 3 })
 }

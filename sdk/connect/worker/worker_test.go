@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // counter writes the numbers below its setting "count" from each task.
@@ -82,15 +83,6 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func await(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
-
 func startWorker(t *testing.T, broker *embed.Cluster, name string, connectors ...*connect.Connector) *worker.Worker {
 	t.Helper()
 	client, err := sdk.Connect(t.Context(), broker.Addrs()[0])
@@ -116,8 +108,8 @@ func TestTwoWorkersShareASourceAndASink(t *testing.T) {
 	if _, err := two.Create(t.Context(), "in", nil, ""); !errors.Is(err, worker.ErrExists) {
 		t.Errorf("creating it again gives %v", err)
 	}
-	await(t, "200 records", func() bool { return len(slices.Compact(sink.sorted())) == 200 })
-	await(t, "two tasks on each worker, and no lag", func() bool {
+	wait.Until(t, time.Minute, "200 records", func() bool { return len(slices.Compact(sink.sorted())) == 200 })
+	wait.Until(t, time.Minute, "two tasks on each worker, and no lag", func() bool {
 		in, _ := one.Status("in")
 		out, _ := one.Status("out")
 		onTwo := 0
@@ -137,7 +129,7 @@ func TestTwoWorkersShareASourceAndASink(t *testing.T) {
 		Position: connect.Fields{"next": 90}}}))
 	two.Close()
 	must(t, one.SetState(t.Context(), "in", worker.Running))
-	await(t, "ten records again", func() bool { return len(broker.ReadAll("numbers")) == 210 })
+	wait.Until(t, time.Minute, "ten records again", func() bool { return len(broker.ReadAll("numbers")) == 210 })
 
 	must(t, one.SetState(t.Context(), "out", worker.Stopped))
 	offsets, err := one.Offsets(t.Context(), "out")
@@ -147,7 +139,7 @@ func TestTwoWorkersShareASourceAndASink(t *testing.T) {
 	must(t, one.ResetOffsets(t.Context(), "out"))
 	before := len(sink.sorted())
 	must(t, one.SetState(t.Context(), "out", worker.Running))
-	await(t, "all records again", func() bool { return len(sink.sorted()) == before+210 })
+	wait.Until(t, time.Minute, "all records again", func() bool { return len(sink.sorted()) == before+210 })
 	must(t, one.Purge(t.Context(), "in"))
 	if names := one.Names(); !slices.Equal(names, []string{"out"}) {
 		t.Errorf("the connectors are %v", names)
