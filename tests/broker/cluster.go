@@ -37,9 +37,9 @@ type Cluster struct {
 	t *testing.T
 }
 
-// NewCluster starts a cluster with a node at each place and waits until all serve. settings are
-// "name=value" and apply to every node. Topics have as many replicas as there are nodes, up to
-// three, and two of them must be in sync.
+// NewCluster starts a cluster with a node at each place, and waits until all serve and are
+// connected. settings are "name=value" and apply to every node. Topics have as many replicas as
+// there are nodes, up to three, and two of them must be in sync.
 func NewCluster(t *testing.T, places []Place, settings ...string) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t}
@@ -56,6 +56,7 @@ func NewCluster(t *testing.T, places []Place, settings ...string) *Cluster {
 		}
 	}
 	c.StartAll()
+	c.awaitLinks()
 	return c
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/console/web"
+	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/console/browser"
 )
 
@@ -20,6 +21,7 @@ func groupsJoin(t *testing.T, n *node, group string, more ...kgo.Opt) *kgo.Clien
 	client := n.NewClient(t, append(more, loginOf(administrator), kgo.ConsumerGroup(group), kgo.ConsumeTopics("orders"),
 		kgo.DisableAutoCommit(), kgo.ClientID(browser.Hostile), kgo.HeartbeatInterval(200*time.Millisecond))...)
 	must(t, client.PollFetches(t.Context()).Err())
+	broker.AwaitCoordinators(t, n.Kafka)
 	return client
 }
 

@@ -46,6 +46,7 @@ func overviewLagging(t *testing.T, n *node, topic, group string) {
 	var offsets kadm.Offsets
 	offsets.AddOffset(topic, first.Partition, 0, -1)
 	must(t, n.Admin.CommitAllOffsets(t.Context(), group, offsets))
+	broker.AwaitCoordinators(t, n.Kafka)
 }
 
 // overviewRunShown runs the command of a question in bash.

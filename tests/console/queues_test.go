@@ -50,6 +50,7 @@ func queuesFill(t *testing.T, n *node, group string) *kgo.Client {
 	worker.MarkAcks(kgo.AckReject)
 	must(t, worker.PollRecords(ctx, 1).Err())
 	must(t, worker.FlushAcks(ctx))
+	broker.AwaitCoordinators(t, n.Kafka)
 	for {
 		q, err := admin.NewClient(n.Kafka).DescribeQueue(ctx, group)
 		must(t, err)

@@ -32,6 +32,7 @@ func TestWhatAUserMayNotSeeIsUnknown(t *testing.T) {
 	must(t, err)
 	must(t, n.Kafka.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-time.Hour)}).FirstErr())
 	must(t, n.Admin.CommitAllOffsets(t.Context(), "shipping", kadm.Offsets{"orders": {0: {Topic: "orders", LeaderEpoch: -1}}}))
+	broker.AwaitCoordinators(t, n.Kafka)
 	n.addUser(t, "groups", kadm.NewACLs().Groups("*").Operations(kadm.OpDescribe))
 	n.addUser(t, "viewer", kadm.NewACLs().Groups("*").Topics("*").Operations(kadm.OpDescribe))
 	n.addUser(t, "cluster", kadm.NewACLs().Clusters().Operations(kadm.OpDescribe))

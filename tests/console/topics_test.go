@@ -57,13 +57,7 @@ func topicsCommit(t *testing.T, n *node, group, topic string, at ...int64) {
 		offsets.AddOffset(topic, int32(p), offset, -1)
 	}
 	must(t, n.Admin.CommitAllOffsets(t.Context(), group, offsets))
-	// The first commit starts the coordinators, and groups are listed only when all have loaded.
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		if _, err := n.Admin.ListGroups(t.Context()); err == nil || time.Now().After(end) {
-			must(t, err)
-			return
-		}
-	}
+	broker.AwaitCoordinators(t, n.Kafka)
 }
 
 // topicsState returns the offsets of a topic's partitions and its retention.

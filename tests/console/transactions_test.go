@@ -24,6 +24,7 @@ func txnBegin(t *testing.T, n *node, id string) *kgo.Client {
 	client := n.NewClient(t, loginOf(administrator), kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute))
 	must(t, client.BeginTransaction())
 	must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("v")}).FirstErr())
+	broker.AwaitCoordinators(t, n.Kafka)
 	return client
 }
 

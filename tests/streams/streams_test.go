@@ -7,8 +7,6 @@ package streams
 import (
 	"context"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -204,32 +202,7 @@ func startCluster(t *testing.T, settings ...string) *cluster {
 		urls = append(urls, "nats://"+b.NATS)
 	}
 	c.urls = strings.Join(urls, ",")
-	for _, b := range c.Nodes {
-		awaitLinks(t, b)
-	}
 	return c
-}
-
-// awaitLinks waits until a node is connected to both others. Without a link between the two that
-// stay, the cluster could not continue after the kill.
-func awaitLinks(t *testing.T, b *broker.Broker) {
-	t.Helper()
-	for end := time.Now().Add(recovery); ; time.Sleep(50 * time.Millisecond) {
-		metrics := ""
-		r, err := http.Get("http://" + b.HTTP + "/metrics")
-		if err == nil {
-			var body []byte
-			body, err = io.ReadAll(r.Body)
-			r.Body.Close()
-			metrics = string(body)
-		}
-		if strings.Contains(metrics, "\ntroupe_mesh_peers 2\n") {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%v after its start, the node at %s is not connected to both others (error: %v)", recovery, b.Addr, err)
-		}
-	}
 }
 
 // keepLogs copies the nodes' logs to a new folder if the test has failed.
