@@ -24,6 +24,7 @@ func (n *node) expectPassword(t *testing.T, user, password string) {
 }
 
 func TestAccessPages(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t)
 	_, err := n.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders")
 	must(t, err)

@@ -56,6 +56,7 @@ func connectSink(t *testing.T, n *node, api *client.Client, name, dir, topic, va
 }
 
 func TestConnectors(t *testing.T) {
+	t.Parallel()
 	ports, err := freeport.Find(1)
 	must(t, err)
 	n := startSecured(t, "console.connect.url="+ports[0], "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
@@ -102,6 +103,7 @@ func TestConnectors(t *testing.T) {
 
 // The worker checks no logins here, so the console's checks are the only ones.
 func TestConnectorsNeedRightsOnTheCluster(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
 	tab := n.openAs(t, administrator)
 	tab.Visit("connectors")
@@ -143,6 +145,7 @@ func TestConnectorsNeedRightsOnTheCluster(t *testing.T) {
 }
 
 func TestConnectorsAreCreatedEditedAndDeleted(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
 	address, dir, _ := connectWorker(t, n, "--listen", "127.0.0.1:0", "--rest-allow-anonymous")
 	api, err := client.New(client.Options{URLs: []string{address}})

@@ -121,6 +121,7 @@ func TestAChangeIsAskedForAndMadeOnce(t *testing.T) {
 }
 
 func TestAPageRefreshesAndReportsASilentNode(t *testing.T) {
+	t.Parallel()
 	s, tab := newFrameSite(t)
 	tab.Visit("")
 	s.changes.Add(7)

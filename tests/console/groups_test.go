@@ -36,6 +36,7 @@ func groupsCommitted(t *testing.T, n *node, group string) (all string) {
 }
 
 func TestGroups(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t, "offsets.topic.num.partitions=2")
 	topicsFill(t, n, "orders", 10, 20)
 	topicsFill(t, n, "orders.dead-letters", 1)

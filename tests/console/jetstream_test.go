@@ -56,6 +56,7 @@ func jetStreamBuckets(t *testing.T, js jetstream.JetStream) {
 }
 
 func TestJetStreamPages(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t)
 	conn, err := nats.Connect(n.NATS, nats.UserInfo(administrator, passwordOf(administrator)))
 	must(t, err)

@@ -6,6 +6,7 @@ import (
 )
 
 func TestALoginLeadsToTheSharedAddress(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t)
 	n.addUser(t, "ann")
 	tab := n.open(t)

@@ -1,4 +1,8 @@
 // Package console tests the web console of the real binary, in headless Chromium.
+//
+// Tests run in parallel, but only one for each core: a page leaves out a part that takes more than
+// a second or two. A test runs alone if it depends on a rate, a throttle, a lock's duration or the
+// limit of logins, uses the browser's keyboard or time zone, or runs the demo.
 package console
 
 import (

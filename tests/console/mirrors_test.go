@@ -44,6 +44,7 @@ func addMirror(t *testing.T, n *node) (source *node) {
 }
 
 func TestMirrors(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t, "offsets.topic.num.partitions=1")
 	tab := n.openAs(t, administrator)
 	tab.Visit("mirrors")
@@ -80,6 +81,7 @@ func TestMirrors(t *testing.T) {
 }
 
 func TestMirrorsNeedRightsAndShowNoCredentials(t *testing.T) {
+	t.Parallel()
 	n := startSecuredWithoutBrowser(t, "offsets.topic.num.partitions=1")
 	addMirror(t, n)
 	n.addUser(t, "reader", kadm.NewACLs().Topics("orders").Operations(kadm.OpRead))

@@ -11,6 +11,7 @@ import (
 )
 
 func TestNothingTearsAnOpenTransactionUnasked(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil, nil)
 	protectFill(t, n, "orders", 1, 1)
 	topicsCommit(t, n, "billing", "orders", 0)

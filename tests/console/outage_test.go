@@ -34,6 +34,7 @@ func outageShows(t *testing.T, c *portClient, address string, texts ...string) s
 }
 
 func TestWhatIsUnknownWithoutAMajorityIsNotShownAsNone(t *testing.T) {
+	t.Parallel()
 	cluster := newThree(t, "offsets.topic.num.partitions=3")
 	n := &node{Broker: cluster.Node(1), Kafka: cluster.NewClient(t)}
 	n.Admin = kadm.NewClient(n.Kafka)
@@ -80,6 +81,7 @@ func TestWhatIsUnknownWithoutAMajorityIsNotShownAsNone(t *testing.T) {
 }
 
 func TestANodeWithoutAMajorityExplainsWhyItRefusesAUser(t *testing.T) {
+	t.Parallel()
 	cluster := newThree(t, "authorizer.class.name=acl", "allow.everyone.if.no.acl.found=true")
 	_, err := kadm.NewClient(cluster.NewClient(t)).CreateTopic(t.Context(), 3, 3, nil, "orders")
 	must(t, err)
@@ -94,6 +96,7 @@ func TestANodeWithoutAMajorityExplainsWhyItRefusesAUser(t *testing.T) {
 }
 
 func TestOffsetsOutsideTheLogDoNotLookHealthy(t *testing.T) {
+	t.Parallel()
 	n := startSecuredWithoutBrowser(t, "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
 	topicsFill(t, n, "orders", 10)
 	topicsCommit(t, n, "beyond", "orders", 1000)

@@ -60,6 +60,7 @@ func overviewRunShown(t *testing.T, tab *browser.Tab) {
 }
 
 func TestOverviewOfACluster(t *testing.T) {
+	t.Parallel()
 	n, cluster := startThree(t, "offsets.topic.num.partitions=3", "auto.leader.rebalance.enable=false")
 	overviewLagging(t, n, "orders", browser.Hostile)
 	tab, client := n.open(t), admin.NewClient(n.Kafka)
@@ -134,6 +135,7 @@ func overviewDrains(t *testing.T, tab *browser.Tab, client *admin.Client) {
 }
 
 func TestOverviewWithFewRights(t *testing.T) {
+	t.Parallel()
 	certificate, key := testcert.PEM(t, testcert.Sign(t, x509.Certificate{Subject: pkix.Name{CommonName: "registry"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(72 * time.Hour)}))
 	store := filepath.Join(t.TempDir(), "registry.pem")

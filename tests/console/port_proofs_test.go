@@ -17,6 +17,7 @@ import (
 )
 
 func TestASessionNeedsTheCertificateOfItsLogin(t *testing.T) {
+	t.Parallel()
 	sign := func(name string) (c tls.Certificate, public, private []byte) {
 		c = testcert.Sign(t, x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
 			IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})

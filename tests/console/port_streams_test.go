@@ -14,6 +14,7 @@ import (
 )
 
 func TestTailsEndWithTheirSessionsAndWithTheNode(t *testing.T) {
+	t.Parallel()
 	n := startSecuredWithoutBrowser(t)
 	_, err := n.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders")
 	must(t, err)
@@ -49,6 +50,7 @@ func TestTailsEndWithTheirSessionsAndWithTheNode(t *testing.T) {
 }
 
 func TestRecordsOfOtherNodesAreReadWithOneDead(t *testing.T) {
+	t.Parallel()
 	c := newThree(t)
 	client := c.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	_, err := kadm.NewClient(client).CreateTopic(t.Context(), 3, 3, nil, "orders")

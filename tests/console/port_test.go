@@ -97,6 +97,7 @@ func startSecuredWithoutBrowser(t *testing.T, settings ...string) *node {
 }
 
 func TestEveryRouteRefusesStrangersOtherSitesAndLargeForms(t *testing.T) {
+	t.Parallel()
 	n := startSecuredWithoutBrowser(t)
 	stranger, admin := newPortClient(t, n.Console), newPortClient(t, n.Console).logIn(administrator)
 	for path, kind := range console.Routes() {
@@ -124,6 +125,7 @@ func TestEveryRouteRefusesStrangersOtherSitesAndLargeForms(t *testing.T) {
 }
 
 func TestNoInputMakesTheConsoleConnect(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	defer l.Close()
@@ -194,6 +196,7 @@ func TestSessionsEndWithTheirPasswordsAndFailuresAreAudited(t *testing.T) {
 }
 
 func TestTheConsoleWorksBehindAProxyBelowAPath(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t, "console.hosts=kafka.test")
 	target, err := url.Parse(n.Console)
 	must(t, err)
@@ -211,6 +214,7 @@ func TestTheConsoleWorksBehindAProxyBelowAPath(t *testing.T) {
 }
 
 func TestTheConsoleWorksAtAPrefixWithoutFinalSlash(t *testing.T) {
+	t.Parallel()
 	var target *url.URL
 	// The proxy drops the port from Host, and reports no prefix.
 	forward := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
@@ -254,6 +258,7 @@ func TestTheConsoleWorksAtAPrefixWithoutFinalSlash(t *testing.T) {
 }
 
 func TestANodeThatStartsSaysSo(t *testing.T) {
+	t.Parallel()
 	ports, err := freeport.Find(2)
 	must(t, err)
 	b := broker.New(t, t.TempDir(), "--http", ports[0], "--cluster", ports[1], "--node-id", "1", "--bootstrap-expect", "2",
@@ -271,10 +276,12 @@ func TestANodeThatStartsSaysSo(t *testing.T) {
 }
 
 func TestTheConsoleCanBeSwitchedOff(t *testing.T) {
+	t.Parallel()
 	newPortClient(t, startNode(t, nil, []string{"console.enabled=false"}).Console).expect(http.StatusNotFound, "", "/", "")
 }
 
 func TestAConsoleAloneLetsInTheUsersOfItsCluster(t *testing.T) {
+	t.Parallel()
 	n := startSecuredWithoutBrowser(t)
 	n.addUser(t, "ann")
 	n.Kill()
@@ -302,6 +309,7 @@ func TestAConsoleAloneLetsInTheUsersOfItsCluster(t *testing.T) {
 }
 
 func TestAConsoleAloneNeedsNoLoginIfItsClusterHasNone(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil, nil)
 	c := newPortClient(t, startAlone(t, "-b", n.Addr, "--registry", n.Registry, "--nats", n.NATS, "--hosts", "kafka.test"))
 	c.expect(http.StatusOK, "Overview", "/", "")

@@ -29,6 +29,7 @@ func protectFill(t *testing.T, n *node, topic string, partitions int32, replicas
 }
 
 func TestSlipsDeleteNothing(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil, nil)
 	check := func(_ any, err error) { must(t, err) }
 	registry, err := sr.NewClient(sr.URLs(n.Registry))
@@ -71,6 +72,7 @@ func TestSlipsDeleteNothing(t *testing.T) {
 }
 
 func TestRecordsAreDeletedAtTheNewLeader(t *testing.T) {
+	t.Parallel()
 	cluster := newThree(t)
 	n := &node{Broker: cluster.Node(1), Console: "http://" + cluster.Node(1).HTTP, Kafka: cluster.NewClient(t)}
 	n.Admin = kadm.NewClient(n.Kafka)

@@ -57,6 +57,7 @@ func recordsExported(tab *browser.Tab, topic string) (lines []string) {
 }
 
 func TestRecords(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	var orders []*kgo.Record
 	for i := range 70 {
@@ -233,6 +234,7 @@ func recordsRedrive(t *testing.T, n *node) {
 }
 
 func TestRecordsNeedTheirRights(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t)
 	recordsProduce(t, n, "open", 1, kgo.StringRecord("for ann"))
 	recordsProduce(t, n, "closed", 1, kgo.StringRecord("classified"))

@@ -27,6 +27,7 @@ func rightsAwait(c *portClient, address, text string) string {
 }
 
 func TestWhatAUserMayNotSeeIsUnknown(t *testing.T) {
+	t.Parallel()
 	n := startSecuredWithoutBrowser(t)
 	_, err := n.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders")
 	must(t, err)

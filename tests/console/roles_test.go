@@ -63,6 +63,7 @@ func tryRoute(c *portClient, role, cluster, path, form string) {
 // The service user is a super user, so every refusal is the console's.
 func TestEveryRouteWithEveryRole(t *testing.T) {
 	long.Skip(t)
+	t.Parallel()
 	n := startSecuredWithoutBrowser(t, "nats.security.protocol=SASL_PLAINTEXT", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
 	topicsFill(t, n, "orders", 1)
 	s := startShared(t, "clusters:\n"+n.entry(t, "open", "")+n.entry(t, "other", "")+n.entry(t, "frozen", "read-only: true")+n.entry(t, "closed", "roles: {}"))
@@ -104,6 +105,7 @@ func TestEveryRouteWithEveryRole(t *testing.T) {
 }
 
 func TestTheConsoleOfANodeCanBeReadOnly(t *testing.T) {
+	t.Parallel()
 	c := newPortClient(t, startNode(t, nil, []string{"console.read.only=true", "console.cluster.name=production"}).Console)
 	c.expect(http.StatusOK, "Topics · production", "/topics", "")
 	for path, kind := range console.Routes() {
@@ -114,6 +116,7 @@ func TestTheConsoleOfANodeCanBeReadOnly(t *testing.T) {
 }
 
 func TestMasksCoverQueuesAndBucketsByRole(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t, "offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1")
 	queuesFill(t, n, "workers")
 	conn, err := nats.Connect(n.NATS, nats.UserInfo(administrator, passwordOf(administrator)))

@@ -76,6 +76,7 @@ func schemaOfOrder(more string) string {
 }
 
 func TestSchemaPages(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t)
 	registry, err := sr.NewClient(sr.URLs(n.Registry), sr.BasicAuth(administrator, passwordOf(administrator)))
 	must(t, err)
@@ -180,6 +181,7 @@ func changeSchemas(w changeWay, registry *sr.Client, subject string) {
 }
 
 func TestSectionsExplainHowToSwitchThemOn(t *testing.T) {
+	t.Parallel()
 	browser.Need(t)
 	tab := browser.Open(t, startAlone(t, "-b", broker.Serve(t, nil)))
 	for address, want := range map[string]string{"schemas": "--registry localhost:8081", "jetstream": "--nats localhost:4222",

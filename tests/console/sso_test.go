@@ -176,6 +176,7 @@ func TestSingleSignOnInABrowser(t *testing.T) {
 
 func TestLoginsThatDoNotFitAreRefusedAndLogoutEndsTheSession(t *testing.T) {
 	long.Skip(t)
+	t.Parallel()
 	n := startNode(t, nil, nil)
 	s := startShared(t, "", "-b", n.Addr)
 	c := newPortClient(t, s.url)
@@ -205,6 +206,7 @@ func TestLoginsThatDoNotFitAreRefusedAndLogoutEndsTheSession(t *testing.T) {
 }
 
 func TestBasePathAndHealthWithoutBrokers(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil, nil)
 	address := startAlone(t, "-b", n.Addr, "--base-path", "tools/kafka/", "--name", "production", "--read-only")
 	root := newPortClient(t, strings.TrimSuffix(address, "/tools/kafka"))
@@ -219,6 +221,7 @@ func TestBasePathAndHealthWithoutBrokers(t *testing.T) {
 }
 
 func TestAPasswordOpensOnlyItsOwnCluster(t *testing.T) {
+	t.Parallel()
 	n := startSecuredWithoutBrowser(t)
 	file := configFile(t, fmt.Sprintf("clusters: [{name: a, bootstrap: %q}, {name: b, bootstrap: %[1]q}]", n.Addr))
 	c := newPortClient(t, startAlone(t, "--config", file))

@@ -42,6 +42,7 @@ func staleAsk(t *testing.T, n *node, address, form string, want int, meanwhile f
 }
 
 func TestAChangeDoesNoMoreThanItsQuestionShowed(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil, nil)
 	refused := func(address, form string, meanwhile func()) {
 		t.Helper()

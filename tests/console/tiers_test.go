@@ -117,6 +117,7 @@ func (n tieredNode) storeFindings(user string) (found string) {
 }
 
 func TestTiersAndBackups(t *testing.T) {
+	t.Parallel()
 	n := startTiered(t)
 	tab := n.openAs(t, administrator)
 	n.showsTiers(tab)

@@ -73,6 +73,7 @@ func topicsState(t *testing.T, n *node, topic string) (state string) {
 }
 
 func TestTopics(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t, "offsets.topic.num.partitions=2")
 	topicsFill(t, n, "orders", 3, 40, 5, 4)
 	topicsFill(t, n, "secret", 1)
@@ -205,6 +206,7 @@ func topicsOldQuestion(t *testing.T, n *node, tab *browser.Tab) {
 }
 
 func TestTopicsWithAFrozenNode(t *testing.T) {
+	t.Parallel()
 	n, cluster := startThree(t, "broker.session.timeout.ms=600000")
 	_, err := n.Admin.CreateTopic(t.Context(), 3, 1, nil, "orders")
 	must(t, err)

@@ -40,6 +40,7 @@ func txnRunShown(t *testing.T, tab *browser.Tab) {
 }
 
 func TestTransactions(t *testing.T) {
+	t.Parallel()
 	n := startSecured(t, broker.NoVerification+"=false", "transaction.state.log.num.partitions=2")
 	for _, topic := range []string{"orders", "payments"} {
 		_, err := n.Admin.CreateTopic(t.Context(), 2, 1, nil, topic)
@@ -119,6 +120,7 @@ func txnTestFewRights(t *testing.T, n *node) {
 
 // A frozen coordinator stops no answer, also as the first seed, and its transactions do not hang.
 func TestTransactionsWithFrozenNode(t *testing.T) {
+	t.Parallel()
 	n, cluster := startThree(t, "broker.session.timeout.ms=120000", "transaction.state.log.num.partitions=3")
 	_, err := n.Admin.CreateTopic(t.Context(), 3, 3, nil, "orders")
 	must(t, err)

@@ -10,6 +10,7 @@ import (
 
 // TestInfoHasLag checks that a stream's information shows how many messages a replica lacks.
 func TestInfoHasLag(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t)
 	createStream(t, c.urls)
 	leader := c.leader(t, topic)

@@ -15,6 +15,7 @@ import (
 // the loss of its first leader.
 func TestUpdateChangesReplicas(t *testing.T) {
 	long.Skip(t)
+	t.Parallel()
 	c := startCluster(t)
 	config := jetstream.StreamConfig{Name: topic}
 	must(c.jetStream(t, 1).CreateStream(t.Context(), config))

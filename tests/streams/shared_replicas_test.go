@@ -15,6 +15,7 @@ import (
 // only if it has a number, and only from the partition that it names.
 func TestUpdateKeepsOtherReplicas(t *testing.T) {
 	long.Skip(t)
+	t.Parallel()
 	c := startCluster(t)
 	js := c.jetStream(t, 1)
 	admin := kadm.NewClient(c.NewClient(t))

@@ -17,6 +17,7 @@ import (
 // there, and after a failover between them.
 func TestLeaderWithoutListener(t *testing.T) {
 	long.Skip(t)
+	t.Parallel()
 	c := &cluster{Cluster: broker.NewCluster(t, []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir(), NATS: true}, {Data: t.TempDir()}},
 		"min.insync.replicas=1")}
 	js := c.jetStream(t, 2)
