@@ -40,12 +40,11 @@ type link struct {
 // and lock, and jobs call the parts too.
 type conductor struct {
 	*link
-	topics  *topicSync
-	groups  *groupSync
-	cuts    *cutSync
-	watcher *watcher
-	// failingOver is held while topics are promoted without their source.
-	failingOver turn
+	topics   *topicSync
+	groups   *groupSync
+	cuts     *cutSync
+	watcher  *watcher
+	failover *failover
 	// ended is closed when the conductor no longer runs.
 	ended chan struct{}
 }
@@ -62,11 +61,12 @@ func (l *link) close() {
 }
 
 func newConductor(node *Node, d *definition) *conductor {
-	c := &conductor{link: newLink(node, d), failingOver: newTurn(), ended: make(chan struct{})}
+	c := &conductor{link: newLink(node, d), ended: make(chan struct{})}
 	c.topics = newTopicSync(c.link)
 	c.groups = newGroupSync(c.link)
 	c.cuts = newCutSync(c.link, c.topics, c.groups)
 	c.watcher = newWatcher(c.link, c.topics, c.groups, c.cuts)
+	c.failover = &failover{link: c.link, groups: c.groups, watcher: c.watcher, turn: newTurn()}
 	return c
 }
 
@@ -90,7 +90,7 @@ func (c *conductor) run(ctx context.Context) {
 		case message.MirrorRunning:
 			return c.topics.sync(ctx, false)
 		case message.MirrorFailedOver:
-			return c.resumeFailover(ctx)
+			return c.failover.resume(ctx)
 		case message.MirrorPromoted:
 			return c.topics.findLate(ctx)
 		}

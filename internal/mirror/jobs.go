@@ -154,7 +154,7 @@ func (r *Runner) runJob(ctx context.Context, q *protocol.MirrorJob, caller calle
 		case protocol.MirrorPromote:
 			result.Promotion, err = c.promote(ctx, q, caller)
 		case protocol.MirrorFailover:
-			result.Promotion, err = c.failover(ctx, q)
+			result.Promotion, err = c.failover.run(ctx, q)
 		default:
 			err = fmt.Errorf("this release has no operation %q on mirrors", q.Op)
 		}

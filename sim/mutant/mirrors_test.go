@@ -30,10 +30,8 @@ var mirrorBugs = []struct {
 	{"failback-drops-tail", edit{"actors/partition/removal/removal.go", `r.Cause != message.RewindOutdated`, `r.Cause != message.RewindOutdated && !BUG`}},
 	{"failback-keeps-offsets", edit{"internal/mirror/adopt.go", `key.topic != t.Name`, `BUG || key.topic != t.Name`}},
 	{"failback-trusts-lengths", edit{"internal/mirror/adopt.go", `return c.commonEnd, nil`, `if BUG { return to, nil }; return c.commonEnd, nil`}},
-	{"promotion-waits-for-nothing", edit{"internal/mirror/promote.go", `_, waits, err := p.check(ctx)`, `first, waits, err := p.check(ctx)
-if BUG && err == nil && p.finish(ctx, first) == nil {
-	return p.result(nil), waits, nil
-}`}},
+	{"promotion-waits-for-nothing", edit{"internal/mirror/promotion/decide.go", `obstacles := s.obstacles(f)`,
+		`if BUG { s.Step = Finish; return Decision{Verdict: Promote} }; obstacles := s.obstacles(f)`}},
 }
 
 func mirrorEdits() (all []edit) {
