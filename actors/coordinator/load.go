@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/coordinator/brain"
@@ -242,7 +243,10 @@ func (k *Coordinator) replayChunk(c stage.Context, m *chunk) {
 // readFailed tries again later. A damaged range is reported to the partition, which repairs it from
 // another replica. If that does not happen after damagedTriesMax reads, the range is skipped.
 func (k *Coordinator) readFailed(c stage.Context, err error) {
-	c.Log().Error("coordinator: the log cannot be read, retrying", "from", k.load.nextOffset, "err", err)
+	// A partition that stops withdraws its view and closes the files, also during a read.
+	if !errors.Is(err, fs.ErrClosed) || c.Published(k.partition(c)) != nil {
+		c.Log().Error("coordinator: the log cannot be read, retrying", "from", k.load.nextOffset, "err", err)
+	}
 	var damaged *logview.Damaged
 	if errors.As(err, &damaged) {
 		c.Send(k.partition(c), damaged)

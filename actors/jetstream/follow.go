@@ -283,6 +283,8 @@ func (x *streamIndex) readEnded(c stage.Context, m *followed) (add, again bool) 
 		return false, true
 	case m.err != nil && m.from < x.replica.bounds(c).Start(): // and the log no longer has the records
 		c.After(followPause, &followAgain{})
+	case x.replica.hasClosedLog(c, m.err):
+		c.After(followPause, &followAgain{})
 	case m.err != nil:
 		c.Log().Warn("stream: the log cannot be read, trying again", "offset", x.next(), "err", m.err)
 		c.After(followPause, &followAgain{})

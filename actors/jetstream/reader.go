@@ -356,6 +356,9 @@ func (s *Stream) loaded(c stage.Context, m *loaded) {
 	case s.replica.isRemote(c, m.sequence): // its segment was just deleted
 	case d.outputs[0].sequence != m.sequence: // a lane has put outputs back
 	case errors.Is(m.err, logview.ErrOffsetOutOfRange) && s.dropDeleted(c, m.sequence):
+	case s.replica.hasClosedLog(c, m.err):
+		d.pause(c, followPause)
+		return
 	case errors.Is(m.err, errDamaged):
 		// The others go on. A consumer tries again when the time for the acknowledgement is over.
 		c.Log().Error("stream: a message cannot be read", "stream", s.replica.name, "sequence", m.sequence, "err", m.err)

@@ -1,6 +1,8 @@
 package jetstream
 
 import (
+	"errors"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -38,6 +40,12 @@ func (r *replica) partition(c stage.Context) message.Address {
 func (r *replica) log(c stage.Context) logview.View {
 	view, _ := c.Published(r.partition(c)).(logview.View)
 	return view
+}
+
+// hasClosedLog reports whether a read has failed only because the partition has closed its log, as
+// it does when the node stops. A partition withdraws its view before it closes the files.
+func (r *replica) hasClosedLog(c stage.Context, err error) bool {
+	return errors.Is(err, fs.ErrClosed) && r.log(c) == nil
 }
 
 // bounds returns those of the partition's log. They are zero if the replica is about to stop.

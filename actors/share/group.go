@@ -132,7 +132,9 @@ func (g *group) index(c stage.Context, r *reader) {
 
 // readSucceeded notes the outcome of a read. A failure is logged once, and the next read waits.
 func (g *group) readSucceeded(c stage.Context, at *partition, p message.Problem) bool {
-	if p.Message != "" && p != g.problem {
+	// A partition that stops withdraws its view and closes the files, also during a read.
+	isClosed := p.Code == message.KafkaStorageError && c.Published(message.PartitionAt(c.Self().Node, at.id)) == nil
+	if p.Message != "" && p != g.problem && !isClosed {
 		c.Log().Error("share group: the log cannot be read", "group", g.name, "topic", at.topicName(), "partition", at.id.Index, "err", p.Message)
 	}
 	g.problem = p
