@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/console/web"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // walk returns the places of all pages in one direction, and the last page.
@@ -74,6 +75,19 @@ func TestPagesHaveEveryRecordOnce(t *testing.T) {
 			s.expectPlaces(s.list(second), strings.Join(before.places, " "))
 		})
 	}
+}
+
+func TestOldRecordsLeaveThePagesOnlyOfTopicsWithRetention(t *testing.T) {
+	s := newSite(t, embed.Set("log.initial.task.delay.ms", "0"), embed.Set("log.retention.check.interval.ms", "150"))
+	s.create("kept", 1)
+	s.produce(s.kafka, "kept", &kgo.Record{Timestamp: time.UnixMilli(1e12)})
+	_, err := s.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"retention.ms": new("604800000")}, "week")
+	s.must(err)
+	for range 2 { // a whole sweep lies between the deletions
+		s.produce(s.kafka, "week", &kgo.Record{Timestamp: time.UnixMilli(1e12)})
+		wait.Equal(t, time.Minute, 0, func() int { return len(s.search("week").places) })
+	}
+	s.expectPlaces(s.search("kept"), "0/0")
 }
 
 func values(texts ...string) (records []*kgo.Record) {

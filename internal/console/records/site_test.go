@@ -35,6 +35,8 @@ type site struct {
 }
 
 func newSite(t testing.TB, with ...embed.Option) *site {
+	// Tests write fixed timestamps, which retention would find expired 30 s after the start.
+	with = append([]embed.Option{embed.Set("log.retention.ms", "-1")}, with...)
 	s := &site{TB: t, running: new(atomic.Int64), cluster: embed.Start(t, append(with, embed.Registry())...)}
 	s.kafka = s.newClient()
 	s.admin = kadm.NewClient(s.kafka)
