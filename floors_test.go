@@ -113,7 +113,9 @@ var layers = []layer{
 	{name: "embedded brokers", packages: []string{"sdk/(embed|chaos)"}, allowed: []string{clients, "sdk/embed", "node", "sim/.*"}},
 	{name: "simulator", packages: []string{"sim(/.*)?"}, allowed: []string{shared, "(actors|persistence|transport|node|sim)(/.*)?"}},
 	{name: "examples", packages: []string{"examples/.*"}, allowed: slices.Collect(maps.Keys(public))},
-	{name: "starters of the binary", packages: []string{"tests/(broker|long|servers|wire)"}, allowed: []string{"tests/broker", "transport/freeport"}},
+	{name: "starters of the binary", packages: []string{"tests/(broker|long|servers|wire)"},
+		allowed: []string{"tests/(broker|wait)", "transport/freeport"}},
+	{name: "polling in tests", packages: []string{"tests/wait"}},
 	{name: "programs and tests", packages: []string{`\.`, "(cmd|docs|deploy|tests)(/.*)?"}, allowed: []string{".*"}},
 }
 

@@ -270,7 +270,7 @@ func TestMisuse(t *testing.T) {
 	}
 }
 
-// TestNothingIsLeft starts many brokers, one after the other. With TROUPE_FULL=1 they are 1,000.
+// TestNothingIsLeft starts many brokers, one after the other: 1,000 in the integration tier.
 func TestNothingIsLeft(t *testing.T) {
 	brokers := long.Rounds(t, 1000, 100)
 	run := func() (first time.Duration) {

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package balance tests the command and the automatic mode of a balance, with real processes whose
 // listeners have logins and access rules.
 package balance

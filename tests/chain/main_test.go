@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package chain tests exactly-once semantics with real processes. An application reads a topic,
 // writes the records to another topic and commits both in one transaction. Meanwhile brokers and
 // instances of the application are killed with kill -9 at random. At the end the output must have

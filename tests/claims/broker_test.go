@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package claims tests statements of docs/protocol.md, mostly about the admin APIs. Comments name
 // the statements by their numbers, such as S42 or L1. Each test runs a node in this process and
 // sends it requests over a socket, in the versions that the statement is about.

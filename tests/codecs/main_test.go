@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package codecs tests package sdk/schema with a broker and its registry. The tests are not in that
 // package, because the broker's dependencies would enter the go.sum of programs that use it.
 package codecs

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package connect tests "troupe connect" as processes, with real databases and a real S3 server.
 package connect
 

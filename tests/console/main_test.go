@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package console tests the web console of the real binary, in headless Chromium.
 //
 // Tests run in parallel, but only one for each core: a page leaves out a part that takes more than

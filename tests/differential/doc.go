@@ -4,9 +4,9 @@
 // versions. Every acknowledged record must come back unchanged at the acknowledged offset, and
 // there must be no other records.
 //
-//	go test ./tests/differential                                one seed, as in CI
-//	go test ./tests/differential -seeds 100                     more seeds
-//	go test ./tests/differential -broker 127.0.0.1:9092         another broker, such as Apache Kafka
+//	go test -tags integration ./tests/differential                      as in CI
+//	go test -tags integration ./tests/differential -seeds 100           more seeds
+//	go test -tags integration ./tests/differential -broker HOST:PORT    another broker, such as Kafka
 //
 // The expected result of each kind of batch was observed on Apache Kafka 4.3.1. For message formats
 // 0 and 1 it was observed on 3.9.1, the last line that served them. A comment marks each kind that

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package doctor causes faults in real processes. troupe doctor must name each, its commands must
 // work in a shell, and a healthy cluster must have no finding.
 package doctor

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package exchange checks that unmodified clients read each other's records through the real
 // binary. The clients are kcat, Kafka's console producer and consumer, troupe produce and consume,
 // and franz-go. Each writes the same records with each codec into one partition: keys, headers, a
@@ -47,7 +49,7 @@ func TestEveryDirection(t *testing.T) {
 	if long.Wanted() {
 		clients = slices.Insert(clients, 1, client(newConsole(t)))
 	} else {
-		t.Log("without Kafka's console clients: run with TROUPE_FULL=1 for all")
+		t.Log("without Kafka's console clients: run with -tags integration for all")
 	}
 	b := broker.New(t, t.TempDir())
 	b.Start()

@@ -1,3 +1,5 @@
+//go:build integration
+
 package faults
 
 import (
@@ -23,7 +25,7 @@ import (
 // runs under load and on its own topic. The test logs a table like that in docs/faults.md.
 // Variables choose how much it does:
 //
-//	TROUPE_FULL=1 go test ./tests/faults        each short fault once, for seconds
+//	go test -tags integration ./tests/faults    each short fault once, for seconds
 //	TROUPE_FAULTS=long …                        each fault once, at full length: tests/faults/run
 //	TROUPE_FAULTS_TABLE=FILE.json …             merges the table into a file, and writes FILE.md
 func TestClusterRecoversInTime(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package jetstream compares Troupe's streams with those of a real NATS server.
 package jetstream
 

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package manual runs the commands of the README and of the pages under docs in a fresh shell, as a
 // reader would paste them.
 package manual

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package mirror tests mirrors between real clusters of Troupe, through the command and Kafka's
 // protocol. East is the source, and west has the mirror. The tests M1 to M11 are failures that
 // other products have had.

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package mirrorstate tests with real processes what a mirror of a Troupe cluster copies beside
 // records: streams and buckets with their consumers, share groups, and schemas.
 package mirrorstate

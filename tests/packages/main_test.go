@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package packages tests the files in deploy/ and the shell completion with the real binary.
 package packages
 

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package queues tests share groups with real processes: Kafka's behaviour with raw requests,
 // Troupe's additions, failures of nodes, and the share consumers of Java, librdkafka and franz-go.
 package queues

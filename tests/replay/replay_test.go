@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package replay tests that the result of a stream application depends on its records, and not on
 // when they are read. A seed gives a topology, its inputs and its codecs. The application runs on
 // a real broker: live, as a backlog and after a reset, on one partition and on several. The result
@@ -8,8 +10,9 @@
 // In a test of its own, such a step follows a timer or OnClose. Results can differ there, since a
 // quiet task holds its results back, but only if the application reports it.
 //
-//	go test ./tests/replay -replay.first 100 -replay.seeds 500 -timeout 1h
-//	go test ./tests/replay -replay.first 17 -replay.seeds 1 -run '/backlog-on-4' -replay.inputs
+//	go test -tags integration ./tests/replay -replay.first 100 -replay.seeds 500 -timeout 1h
+//	go test -tags integration ./tests/replay -replay.first 17 -replay.seeds 1 \
+//		-run '/backlog-on-4' -replay.inputs
 package replay
 
 import (

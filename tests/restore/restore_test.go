@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package restore tests docs/restore.md with real processes: nodes that start from older copies of
 // their data directories, records that are set aside, and the recovery of a cluster.
 package restore

@@ -2,8 +2,8 @@
 // which the request needs, some of them, or none. The broker's responses must be those of Apache
 // Kafka 4.3.1, which are in testdata/kafka.txt.
 //
-//	go test ./tests/rights                                    a broker of this checkout, as in CI
-//	go test ./tests/rights -broker 127.0.0.1:9092 -record     write what another broker responds
+//	go test -tags integration ./tests/rights                            a broker of this checkout
+//	go test -tags integration ./tests/rights -broker HOST:PORT -record  write another's responses
 //
 // The other broker needs an authorizer, allow.everyone.if.no.acl.found=true and no ACLs. The client
 // is recognised by its address, 127.0.0.2, so that no authentication is needed.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package rights
 
 import "github.com/twmb/franz-go/pkg/kmsg"

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package sdk_test tries package sdk on a bad day. The tests run on the virtual time of package
 // chaos, so minutes take a moment. They are not in package sdk, whose tests import no broker.
 package sdk_test

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package storage tests tiered storage, backups and restores with real processes and real S3
 // servers. .ci/connect-tools installs the servers.
 package storage

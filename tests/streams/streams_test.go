@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package streams tests that a stream and a topic are one log, also while a broker fails. Clients
 // in Go, Python and JavaScript and a Kafka client write to one topic of three nodes, and the
 // partition's leader is killed with kill -9. Then each client reads the topic from its start, and

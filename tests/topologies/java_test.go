@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -20,7 +22,7 @@ import (
 // it in its TopologyTestDriver, without caching. Both have the formats of this command. To record
 // them again, as after adding a topology:
 //
-//	TROUPE_STREAMS_ORACLE=FOLDER go test ./tests/topologies -run Sample -record
+//	TROUPE_STREAMS_ORACLE=FOLDER go test -tags integration ./tests/topologies -run Sample -record
 const (
 	sampleInput   = "testdata/input.jsonl.gz"
 	sampleResults = "testdata/java.jsonl.gz"

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package streams_test runs the code of the manual's pages about stream processing.
 package streams_test
 
