@@ -78,7 +78,10 @@ func newMirrorCreate() *cobra.Command {
 and schemas.
 
 The nodes connect to the source, and store the credentials and the contents of key stores. The source's user needs Read and
-DescribeConfigs on the topics, and Describe on the groups and the cluster. Nothing in this cluster is overwritten.`,
+DescribeConfigs on the topics, and Describe on the groups and the cluster. Nothing in this cluster is overwritten.
+
+If the source has allow.everyone.if.no.acl.found=true, as Amazon MSK does by default, grant these only on resources
+that already have ACLs. The first ACL on a resource locks out its other clients. See docs/from-kafka.md.`,
 		Example: `  troupe mirror create old --from kafka-1:9092 --dry-run
   troupe mirror create old --from kafka.properties --rate 100MiB
   troupe mirror create shop --from kafka-1:9093 --from-config client.properties --topics 'shop.*' --groups 'shop-*'`,
