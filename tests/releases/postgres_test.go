@@ -35,12 +35,7 @@ func TestPostgresOffsets(t *testing.T) {
 		db := startDatabase(t)
 		b := startBroker(t, *recordProgram, filepath.Join(dir, "data"))
 		w := db.startWorker(t, b)
-		w.create(t, "capture", "connector.class=PostgresConnector database.hostname=127.0.0.1 database.port=${env:CONNECT_PORT} database.user=postgres "+
-			"database.dbname=postgres topic.prefix=shop slot.name=shop publication.name=shop publication.autocreate.mode=disabled")
-		awaitChanges(t, b, "orders", "r1", "r2")
-		awaitChanges(t, b, "items", "r1")
-		db.run(t, shopChanges)
-		awaitChanges(t, b, "orders", "r1", "r2", "c3", "u1")
+		db.captureShop(t, b, w, "PostgresConnector")
 
 		clients(b.NewClient).createTopic(t, "rows", 1)
 		db.run(t, "CREATE TABLE copies (n int)")
@@ -48,15 +43,11 @@ func TestPostgresOffsets(t *testing.T) {
 		db.copyRows(t, b, 0, 10)
 		w.stop(t)
 		stop(t, b)
-		dump, err := db.Command(t.Context(), "pg_dump", "--no-owner", "--table=copies", "--table=troupe_connect_offsets").Output()
-		must(t, err)
-		must(t, os.WriteFile(filepath.Join(dir, "sink.sql"), []byte(portable(string(dump))), 0o644))
+		db.saveTables(t, dir, "copies")
 	}
 	withFixture(t, "postgres", 3, write, func(t *testing.T, _ release, dir string) {
 		db := startDatabase(t)
-		dump, err := os.ReadFile(filepath.Join(dir, "sink.sql"))
-		must(t, err)
-		db.run(t, shopChanges+string(dump))
+		db.loadTables(t, dir)
 		b := startBroker(t, thisProgram, filepath.Join(dir, "data"))
 		w := db.startWorker(t, b)
 		db.copyRows(t, b, 10, 20)
@@ -70,6 +61,32 @@ func TestPostgresOffsets(t *testing.T) {
 		awaitChanges(t, b, "orders", "r1", "r2", "c3", "u1", "c4", "c5")
 		w.checkRunning(t, "capture", "sink")
 	})
+}
+
+// captureShop creates the connector "capture", and waits for its snapshot and for shopChanges.
+func (db database) captureShop(t *testing.T, b *broker.Broker, w *worker, class string) {
+	w.create(t, "capture", "connector.class="+class+" database.hostname=127.0.0.1 database.port=${env:CONNECT_PORT} "+
+		"database.user=postgres database.dbname=postgres topic.prefix=shop slot.name=shop publication.name=shop "+
+		"publication.autocreate.mode=disabled")
+	awaitChanges(t, b, "orders", "r1", "r2")
+	awaitChanges(t, b, "items", "r1")
+	db.run(t, shopChanges)
+	awaitChanges(t, b, "orders", "r1", "r2", "c3", "u1")
+}
+
+// saveTables adds the tables that match a pattern to a fixture, and the offsets of the sinks.
+func (db database) saveTables(t *testing.T, dir, pattern string) {
+	command := db.Command(t.Context(), "pg_dump", "--no-owner", "--table="+pattern, "--table=troupe_connect_offsets")
+	dump, err := command.Output()
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(dir, "sink.sql"), []byte(portable(string(dump))), 0o644))
+}
+
+// loadTables gives a new database the rows that the release has left in its own.
+func (db database) loadTables(t *testing.T, dir string) {
+	dump, err := os.ReadFile(filepath.Join(dir, "sink.sql"))
+	must(t, err)
+	db.run(t, shopChanges+string(dump))
 }
 
 // adoptOffset moves the capture's offset to this server, and leaves the connector stopped. The

@@ -1,11 +1,17 @@
 package releases
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
+
+	"github.com/troupe-broker/troupe/tests/broker"
 )
 
 // process is a client that runs until it is stopped. A failed test shows its output.
@@ -44,4 +50,21 @@ func (p *process) stop(t *testing.T) {
 	must(t, p.command.Process.Signal(syscall.SIGTERM))
 	must(t, p.command.Wait())
 	checkLog(t, p.output())
+}
+
+// troupe runs a command of a broker's own program against it, and returns the standard output. The
+// command has the words of line and then args, and must succeed within a minute.
+func troupe(t *testing.T, b *broker.Broker, line string, args ...string) string {
+	t.Helper()
+	var out, log strings.Builder
+	command := broker.Command(t, slices.Concat(strings.Fields(line), args, []string{"-b", b.Addr})...)
+	command.Path = cmp.Or(b.Program, command.Path)
+	command.Stdout = &out
+	command.Stderr = &log
+	must(t, command.Start())
+	defer time.AfterFunc(time.Minute, func() { command.Process.Kill() }).Stop()
+	if err := command.Wait(); err != nil {
+		t.Fatalf("troupe %s: %v\n%s%s", line, err, &out, &log)
+	}
+	return strings.TrimSpace(out.String())
 }

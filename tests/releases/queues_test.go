@@ -1,0 +1,182 @@
+package releases
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/broker"
+)
+
+const (
+	centuryMillis = "3153600000000"
+	// smallQueues is not among the settings in small, since releases below level 4 lack it.
+	smallQueues = "share.coordinator.state.topic.num.partitions=2"
+)
+
+// queueSettings has those of two share groups, which both read the topic "jobs".
+var queueSettings = map[string][]string{
+	"workers": {
+		"share.priority.enable=true", "share.key.order.enable=true", "share.delivery.count.limit=2",
+		"share.delay.max.ms=" + centuryMillis, "share.record.ttl.ms=" + centuryMillis,
+		"share.isolation.level=read_committed",
+		"errors.deadletterqueue.topic.name=dlq.jobs", "errors.deadletterqueue.copy.record.enable=true",
+	},
+	"retries": {"share.retry.backoff.ms=" + centuryMillis},
+}
+
+// TestQueues continues the share groups of a release after a stop, a kill and a restore.
+func TestQueues(t *testing.T) {
+	write := func(t *testing.T, _ release, dir string) {
+		b := startBroker(t, *recordProgram, filepath.Join(dir, "stopped"), smallQueues)
+		fillQueues(t, b)
+		lists := describeQueues(t, b)
+		b.Kill()
+		must(t, os.CopyFS(filepath.Join(dir, "killed"), os.DirFS(b.Data)))
+		b.Start()
+		checkLists(t, describeQueues(t, b), lists)
+		stop(t, b)
+		saveExpected(t, dir, lists)
+
+		// A copy makes the backup, since the node stores the backup's path.
+		b.Data = t.TempDir()
+		must(t, os.CopyFS(b.Data, os.DirFS(filepath.Join(dir, "stopped"))))
+		b.Start()
+		troupe(t, b, "backup create", filepath.Join(dir, "backups"))
+	}
+	withFixture(t, "queues", 4, write, func(t *testing.T, _ release, dir string) {
+		for _, data := range []string{"stopped", "killed", "restored"} {
+			t.Run(data, func(t *testing.T) {
+				t.Parallel()
+				b := startBroker(t, thisProgram, filepath.Join(dir, data), smallQueues)
+				if data == "restored" {
+					troupe(t, b, "restore", filepath.Join(dir, "backups"))
+				}
+				checkLists(t, describeQueues(t, b), loadExpected(t, dir))
+				checkQueuesWork(t, b)
+				checkLog(t, b.Log())
+			})
+		}
+	})
+}
+
+// job returns a record of the topic "jobs". Each header is NAME=VALUE.
+func job(key, value string, headers ...string) *kgo.Record {
+	r := &kgo.Record{Topic: "jobs", Key: []byte(key), Value: []byte(value), Timestamp: epoch}
+	for _, header := range headers {
+		name, text, _ := strings.Cut(header, "=")
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: name, Value: []byte(text)})
+	}
+	return r
+}
+
+// takeJob has a group accept, release or reject its next job, which must have a certain value.
+func takeJob(t *testing.T, b *broker.Broker, group, ack, want string) {
+	t.Helper()
+	if got := troupe(t, b, "consume jobs --count 1 --queue "+group+" --ack "+ack); got != want {
+		t.Fatalf("%s got the job %q, want %q", group, got, want)
+	}
+}
+
+// fillQueues leaves a job in each state, and names it after that. The first job stays unfinished in
+// both groups, so a start offset alone cannot show which others are finished.
+func fillQueues(t *testing.T, b *broker.Broker) {
+	c := clients(b.NewClient)
+	c.createTopic(t, "jobs", 1)
+	c.createTopic(t, "dlq.jobs", 1, "errors.deadletterqueue.group.enable", "true")
+	for group, settings := range queueSettings {
+		troupe(t, b, "config set group "+group, settings...)
+		troupe(t, b, "queue reset "+group+" --topic jobs --to start")
+	}
+	produce(t, c(t), job("a", "delayed", "troupe-deliver-at=2110-01-01T00:00:00Z"), job("a", "blocked"),
+		job("b", "expired", "troupe-ttl-ms=1"), job("c", "accepted", "troupe-priority=malformed"),
+		job("d", "rejected"), job("e", "exhausted"), job("f", "released"), job("g", "ready"))
+	takeJob(t, b, "workers", "accept", "accepted")
+	takeJob(t, b, "workers", "reject", "rejected")
+	awaitDeadLetters(t, b, "expired", "rejected")
+	troupe(t, b, "queue redrive workers --reason rejected")
+	takeJob(t, b, "workers", "release", "exhausted")
+	takeJob(t, b, "workers", "release", "exhausted")
+	awaitDeadLetters(t, b, "expired", "rejected", "exhausted")
+	takeJob(t, b, "workers", "release", "released")
+	produce(t, c(t), job("h", "urgent", "troupe-priority=9"))
+
+	takeJob(t, b, "retries", "release", "delayed")
+	takeJob(t, b, "retries", "accept", "blocked")
+}
+
+func checkQueuesWork(t *testing.T, b *broker.Broker) {
+	takeJob(t, b, "retries", "accept", "expired")
+	takeJob(t, b, "workers", "accept", "urgent")
+	// The stored failure makes this delivery the last one.
+	takeJob(t, b, "workers", "release", "released")
+	awaitDeadLetters(t, b, "expired", "rejected", "exhausted", "released")
+	takeJob(t, b, "workers", "accept", "ready")
+	// The release has redriven this job, so it does not return a second time.
+	takeJob(t, b, "workers", "accept", "rejected")
+	troupe(t, b, "queue redrive workers --reason rejected")
+	produce(t, b.NewClient(t), job("i", "new"))
+	takeJob(t, b, "workers", "accept", "new")
+}
+
+func awaitDeadLetters(t *testing.T, b *broker.Broker, want ...string) {
+	t.Helper()
+	await(t, "the dead letters", func() string { return difference(clients(b.NewClient).values(t, "dlq.jobs"), want) })
+}
+
+// describeQueues returns the settings, totals, unfinished jobs and dead letters of both groups.
+func describeQueues(t *testing.T, b *broker.Broker) map[string][]string {
+	lists := map[string][]string{}
+	for group, settings := range queueSettings {
+		var queues []struct {
+			Settings   map[string]string
+			Partitions []struct {
+				Start   int
+				Records map[string]any
+			}
+		}
+		await(t, "the index of "+group, func() string {
+			out := troupe(t, b, "queue describe --json "+group)
+			if strings.Contains(out, `"indexing"`) || strings.Contains(out, `"problem"`) {
+				return out
+			}
+			must(t, json.Unmarshal([]byte(out), &queues))
+			return ""
+		})
+		var lines []string
+		for _, setting := range settings {
+			name, _, _ := strings.Cut(setting, "=")
+			lines = append(lines, name+"="+queues[0].Settings[name])
+		}
+		for _, p := range queues[0].Partitions {
+			lines = append(lines, fmt.Sprint("start ", p.Start))
+			for _, total := range []string{"rejected", "exhausted", "expired", "malformed_headers"} {
+				lines = append(lines, fmt.Sprint(total, " ", p.Records[total]))
+			}
+		}
+		lists["queue "+group] = slices.Concat(lines, unfinishedJobs(t, b, group))
+	}
+	clients(b.NewClient).describeTopic(t, "dlq.jobs", lists)
+	return lists
+}
+
+func unfinishedJobs(t *testing.T, b *broker.Broker, group string) (lines []string) {
+	var jobs []struct {
+		Offset, Priority, Deliveries int
+		Value, State                 string
+		Until                        time.Time
+	}
+	must(t, json.Unmarshal([]byte(troupe(t, b, "queue peek --json "+group)), &jobs))
+	for _, j := range jobs {
+		j.Until = j.Until.UTC()
+		lines = append(lines, fmt.Sprintf("%+v", j))
+	}
+	return lines
+}
