@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -26,6 +27,7 @@ const (
 	first   = "bc3b64f"
 	second  = "2bc27bd"
 	third   = "35025f38"
+	fourth  = "073f6910"
 	current = ""
 )
 
@@ -50,6 +52,8 @@ type cluster struct {
 	t *testing.T
 	// secured is set if clients log in and need rights.
 	secured bool
+	// commands is the release whose commands the test runs, by default this one.
+	commands string
 }
 
 // password is that of every user.
@@ -69,6 +73,10 @@ func place(t *testing.T, release, rack string) broker.Place {
 
 func newClusterAt(t *testing.T, secured bool, places []broker.Place) *cluster {
 	settings := []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3"}
+	lacksQueues := func(p broker.Place) bool { return p.Program != "" && p.Program != program(t, fourth) }
+	if !slices.ContainsFunc(places, lacksQueues) {
+		settings = append(settings, "share.coordinator.state.topic.num.partitions=3")
+	}
 	if secured {
 		settings = append(settings, "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "nats.security.protocol=SASL_PLAINTEXT",
 			"sasl.enabled.mechanisms=SCRAM-SHA-512", "authorizer.class.name=acl", "super.users=User:admin",
@@ -85,8 +93,8 @@ func (c *cluster) client(user string, opts ...kgo.Opt) *kgo.Client {
 	return c.NewClient(c.t, opts...)
 }
 
-// troupe runs a command of this release against a node, as the administrator. The output ends with
-// "failed" unless the exit code is 0.
+// troupe runs a command against a node, as the administrator. The output ends with "failed" unless
+// the exit code is 0.
 func (c *cluster) troupe(node int32, line string) string {
 	c.t.Helper()
 	target := c.Node(node).Addr
@@ -97,6 +105,7 @@ func (c *cluster) troupe(node int32, line string) string {
 		must(c.t, os.WriteFile(target, []byte(properties), 0o600))
 	}
 	command := broker.Command(c.t, append(strings.Fields(line), "--bootstrap", target)...)
+	command.Path = cmp.Or(program(c.t, c.commands), command.Path)
 	command.Stdin = strings.NewReader(password + "\n")
 	out, err := command.CombinedOutput()
 	if err != nil {

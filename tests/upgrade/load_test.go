@@ -11,6 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 const (
@@ -27,6 +29,8 @@ const (
 type flow struct {
 	name, topic   string
 	stopProducing func()
+	// isUntimed is set if waitMax is not promised to these clients.
+	isUntimed bool
 
 	mu sync.Mutex
 	// sentAt has the time of the first attempt of each record.
@@ -82,12 +86,16 @@ func (f *flow) received(value []byte) {
 	})
 }
 
-// await waits until 50 more records are acknowledged and all up to them are read. It returns the
+// await waits until more records are acknowledged and all up to them are read. It returns the
 // longest wait since its last call.
 func (f *flow) await(t *testing.T, step string) (slowest time.Duration) {
 	t.Helper()
 	var end, next int
-	f.update(func() { end = f.acknowledged + 50 })
+	more := 50
+	if f.isUntimed { // it has run while the timed flows were awaited
+		more = 2
+	}
+	f.update(func() { end = f.acknowledged + more })
 	eventually(t, f.name+" records are read "+step, func() bool {
 		f.update(func() {
 			for f.read[next] {
@@ -112,6 +120,8 @@ type load struct {
 	flows []*flow
 	// natsConns have no other way than updateNATSServers to learn of a new node.
 	natsConns []*nats.Conn
+	// lastChecks run after the producers have stopped.
+	lastChecks []func()
 }
 
 // startLoad starts an idempotent Kafka producer and a consumer group. In a secured cluster it adds
@@ -133,16 +143,24 @@ func startLoad(c *cluster) *load {
 }
 
 func (l *load) startKafka() {
-	producer := l.c.client("anna", kgo.DefaultProduceTopic("events"), kgo.ProducerLinger(0))
 	consumer := l.c.client("anna", kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("events"), kgo.AutoCommitInterval(200*time.Millisecond),
 		kgo.FetchMaxWait(500*time.Millisecond))
-	send := func(ctx context.Context, value string) error {
+	l.flows = append(l.flows, startFlow(l.c.t, "Kafka", "events", l.c.sendTo("events"), receiveFrom(consumer)))
+}
+
+// sendTo returns the producer of a flow.
+func (c *cluster) sendTo(topic string) func(context.Context, string) error {
+	producer := c.client("anna", kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
+	return func(ctx context.Context, value string) error {
 		return producer.ProduceSync(ctx, kgo.KeyStringRecord(value, value)).FirstErr()
 	}
-	receive := func(ctx context.Context, f *flow) {
+}
+
+// receiveFrom returns the consumer of a flow.
+func receiveFrom(consumer *kgo.Client) func(context.Context, *flow) {
+	return func(ctx context.Context, f *flow) {
 		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { f.received(r.Value) })
 	}
-	l.flows = append(l.flows, startFlow(l.c.t, "Kafka", "events", send, receive))
 }
 
 func (l *load) natsAddresses() (all []string) {
@@ -211,8 +229,8 @@ func (l *load) await(step string) {
 func (l *load) check(step string) {
 	l.c.t.Helper()
 	for _, f := range l.flows {
-		if slowest := f.await(l.c.t, step); slowest > waitMax {
-			l.c.t.Errorf("%s: a %s client has waited for %v", step, f.name, slowest)
+		if slowest := f.await(l.c.t, step); !f.isUntimed {
+			long.Within(l.c.t, step+": the wait of a "+f.name+" client", slowest, waitMax)
 		}
 	}
 }
@@ -243,6 +261,9 @@ func (l *load) finish() {
 		if len(stored) < acknowledged {
 			t.Errorf("%d of %d acknowledged %s records are stored", len(stored), acknowledged, f.name)
 		}
+	}
+	for _, check := range l.lastChecks {
+		check()
 	}
 	l.c.checkLogs()
 }

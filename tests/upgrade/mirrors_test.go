@@ -3,6 +3,7 @@ package upgrade
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -41,4 +42,23 @@ func TestMirrorsWaitForAllNodes(t *testing.T) {
 		t.Errorf("the group is not at its offset: %s", out)
 	}
 	c.checkLogs()
+}
+
+// startMirror adds a producer at a node of a release, and a consumer of the cluster's copy. The
+// copy is verified and promoted when the load finishes.
+func (l *load) startMirror(release string) {
+	c, source := l.c, newCluster(l.c.t, false, release)
+	source.succeeds(1, "topic create copied --partitions 3")
+	c.succeeds(1, "mirror create east --from "+source.Node(1).Addr)
+	c.awaitOutput("mirror status east", `copied +copying`)
+	consumer := c.client("anna", kgo.ConsumeTopics("copied"), kgo.FetchMaxWait(500*time.Millisecond))
+	f := startFlow(c.t, "mirror", "copied", source.sendTo("copied"), receiveFrom(consumer))
+	f.isUntimed = true
+	l.flows = append(l.flows, f)
+	l.lastChecks = append(l.lastChecks, func() {
+		c.awaitOutput("mirror verify east", " 0 not copied yet, 0 differences")
+		c.succeeds(1, "mirror promote east --quiet-for 100ms --timeout 1m --yes")
+		c.succeeds(1, "produce copied")
+		source.checkLogs()
+	})
 }

@@ -79,10 +79,15 @@ func TestUpgradeFromTheFirstRelease(t *testing.T) {
 }
 
 func TestHeldClusterReturnsToItsRelease(t *testing.T) {
-	for i, release := range []string{first, second, third} {
+	for i, release := range []string{first, second, third, fourth} {
 		t.Run(release, func(t *testing.T) {
 			c, level := newCluster(t, release != first, release, release, release), i+1
 			l := startLoad(c)
+			if level >= 4 {
+				l.startQueue()
+				l.startMirror(release)
+				l.await("with a queue and a mirror")
+			}
 			l.replace(current, fmt.Sprint(level), 1, 2, 3)
 			c.awaitLevels(1, level, newest, newest, newest)
 			l.replace(release, "", 1, 2, 3)
