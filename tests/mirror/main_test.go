@@ -21,6 +21,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // patience bounds every wait.
@@ -91,16 +92,9 @@ func (r *region) admin() *kadm.Client { return kadm.NewClient(r.client()) }
 // eventually repeats a check until it returns nil.
 func (r *region) eventually(check func() error) {
 	r.t.Helper()
-	for began, pause := time.Now(), 50*time.Millisecond; ; pause = min(pause*3/2, time.Second) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > patience {
-			status, _ := r.try("mirror", "status", "m")
-			r.t.Fatalf("after %s: %v\n%s", patience, err, status)
-		}
-		time.Sleep(pause)
+	if err := wait.Poll(patience, check); err != nil {
+		status, _ := r.try("mirror", "status", "m")
+		r.t.Fatalf("%v\n%s", err, status)
 	}
 }
 

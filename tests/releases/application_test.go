@@ -1,3 +1,5 @@
+//go:build integration
+
 package releases
 
 // The script record compiles this file alone with a release, so it uses nothing of the others.

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package releases opens, with this program, what the programs of earlier releases have stored:
 // data directories, a tier, a backup, queues, a mirror, a stream application's state, and the
 // offsets of connectors.
@@ -12,6 +14,7 @@ package releases
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -22,6 +25,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 var (
@@ -134,15 +138,12 @@ func equal(t *testing.T, what string, got, want []string) {
 // await waits until a function returns no problem.
 func await(t *testing.T, what string, problem func() string) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		found := problem()
-		if found == "" {
-			return
+	wait.For(t, time.Minute, what, func() error {
+		if found := problem(); found != "" {
+			return errors.New(found)
 		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: %s", what, found)
-		}
-	}
+		return nil
+	})
 }
 
 func must(t *testing.T, err error) {

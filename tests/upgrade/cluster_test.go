@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package upgrade replaces the nodes of earlier releases with this program. The script run builds
 // the releases and starts the tests.
 package upgrade
@@ -20,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // The releases, by their commits.
@@ -33,6 +36,9 @@ const (
 
 // newest is the feature level of this program.
 const newest = 4
+
+// patience bounds each wait for a state. It is no promised limit.
+const patience = time.Minute
 
 // program returns the path of a release; empty for this one.
 func program(t *testing.T, release string) string {
@@ -54,6 +60,8 @@ type cluster struct {
 	secured bool
 	// commands is the release whose commands the test runs, by default this one.
 	commands string
+	// releaseLogs has what the nodes of earlier releases have logged while they stopped.
+	releaseLogs []string
 }
 
 // password is that of every user.
@@ -133,7 +141,7 @@ func (c *cluster) refuses(node int32, line, pattern string) {
 // awaitLevels waits until a node reports the level in force and those of the nodes.
 func (c *cluster) awaitLevels(node int32, inForce int, ofNodes ...int) {
 	c.t.Helper()
-	eventually(c.t, "the levels are reported", func() bool {
+	wait.Until(c.t, patience, "the levels are reported", func() bool {
 		var state struct {
 			Level int `json:"feature_level"`
 			Nodes []struct {
@@ -154,9 +162,13 @@ func (c *cluster) awaitLevels(node int32, inForce int, ofNodes ...int) {
 func (c *cluster) stop(node int32, release, hold string) *broker.Broker {
 	c.t.Helper()
 	b := c.Node(node)
+	logged := len(b.Log())
 	b.Signal(syscall.SIGTERM)
 	if code := b.Wait(); code != 0 {
 		c.t.Fatalf("node %d has ended with exit code %d", node, code)
+	}
+	if b.Program != "" {
+		c.releaseLogs = append(c.releaseLogs, b.Log()[logged:])
 	}
 	b.Program = program(c.t, release)
 	b.Args = slices.DeleteFunc(b.Args, func(a string) bool { return strings.HasPrefix(a, "--set=feature.level.hold") })
@@ -171,7 +183,7 @@ func (c *cluster) replace(node int32, release, hold string) {
 	c.t.Helper()
 	b := c.stop(node, release, hold)
 	b.Start()
-	eventually(c.t, "the node is ready", func() bool {
+	wait.Until(c.t, patience, "the node is ready", func() bool {
 		r, err := http.Get("http://" + b.HTTP + "/readyz")
 		if err != nil {
 			return false
@@ -181,7 +193,7 @@ func (c *cluster) replace(node int32, release, hold string) {
 		return r.StatusCode == http.StatusOK
 	})
 	// The first release is ready before it has caught up.
-	eventually(c.t, "all replicas are in sync", func() bool {
+	wait.Until(c.t, patience, "all replicas are in sync", func() bool {
 		return strings.Contains(c.troupe(node, "cluster status"), "under-replicated 0  without a leader 0")
 	})
 }
@@ -190,8 +202,14 @@ func (c *cluster) replace(node int32, release, hold string) {
 func (c *cluster) checkLogs() {
 	c.t.Helper()
 	unreadable := regexp.MustCompile(`.*(actor failed|could not be decoded|cannot be read|not understood|unreadable).*`)
+	// Releases up to 0.4.0 log a read that is under way when they stop.
+	atStop := regexp.MustCompile(`(stream|coordinator|share group): (the log|a message) cannot be read.*already closed`)
 	for i, b := range c.Nodes {
-		if line := unreadable.FindString(b.Log()); line != "" {
+		log := b.Log()
+		for _, written := range c.releaseLogs {
+			log = strings.Replace(log, written, atStop.ReplaceAllString(written, ""), 1)
+		}
+		if line := unreadable.FindString(log); line != "" {
 			c.t.Errorf("node %d: %s", i+1, line)
 		}
 	}
@@ -201,14 +219,5 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !ok(); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within a minute: %s", what)
-		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package upgrade
 
 import (
@@ -12,6 +14,8 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // The tests in this file run the commands of the fourth release against nodes of this program. They
@@ -35,15 +39,11 @@ func (c *cluster) prints(line, pattern string) {
 // awaitOutput repeats a command until it has an output, whatever its exit code is.
 func (c *cluster) awaitOutput(line, pattern string) {
 	c.t.Helper()
-	wanted, last := regexp.MustCompile(pattern), ""
-	defer func() {
-		if c.t.Failed() {
-			c.t.Logf("troupe %s: %s", line, last)
+	wait.For(c.t, patience, "troupe "+line, func() error {
+		if out := c.troupe(1, line); !regexp.MustCompile(pattern).MatchString(out) {
+			return fmt.Errorf("%q is not in %s", pattern, out)
 		}
-	}()
-	eventually(c.t, fmt.Sprintf("troupe %s prints %q", line, pattern), func() bool {
-		last = c.troupe(1, line)
-		return wanted.MatchString(last)
+		return nil
 	})
 }
 
@@ -109,7 +109,7 @@ func TestReleasedCommandsBackUpAndRestore(t *testing.T) {
 	restored.checkOrders()
 	must(t, restored.client("anna").ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 	js = (&load{c: restored}).connectNATS("admin")
-	eventually(t, "the NATS consumer is restored", func() bool {
+	wait.Until(t, patience, "the NATS consumer is restored", func() bool {
 		_, err := js.Consumer(t.Context(), "stream", "reader")
 		return err == nil
 	})

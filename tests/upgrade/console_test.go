@@ -1,3 +1,5 @@
+//go:build integration
+
 package upgrade
 
 import (
@@ -5,13 +7,15 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestTheConsoleTakesNoOlderNodeForFailed(t *testing.T) {
 	c := newCluster(t, false, current, second, second)
 	shows := func(path string, status int, want string) {
 		t.Helper()
-		eventually(t, path+" shows "+want, func() bool {
+		wait.Until(t, patience, path+" shows "+want, func() bool {
 			r, err := http.Get("http://" + c.Node(1).HTTP + path)
 			must(t, err)
 			defer r.Body.Close()

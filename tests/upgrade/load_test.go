@@ -1,3 +1,5 @@
+//go:build integration
+
 package upgrade
 
 import (
@@ -13,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 const (
@@ -96,7 +99,7 @@ func (f *flow) await(t *testing.T, step string) (slowest time.Duration) {
 		more = 2
 	}
 	f.update(func() { end = f.acknowledged + more })
-	eventually(t, f.name+" records are read "+step, func() bool {
+	wait.Until(t, patience, f.name+" records are read "+step, func() bool {
 		f.update(func() {
 			for f.read[next] {
 				next++

@@ -1,3 +1,5 @@
+//go:build integration
+
 package upgrade
 
 import (
@@ -6,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestMirrorsWaitForAllNodes asks for a mirror during a rolling upgrade from the third release.
@@ -33,7 +37,7 @@ func TestMirrorsWaitForAllNodes(t *testing.T) {
 	if out := c.troupe(b, create+" --json"); !strings.Contains(out, `"has_cuts": false`) || strings.HasSuffix(out, "failed") {
 		t.Fatal(out)
 	}
-	eventually(t, "the copy is verified", func() bool {
+	wait.Until(t, patience, "the copy is verified", func() bool {
 		return strings.Contains(c.troupe(a, "mirror verify old"), "1 group: 2 records equal, 0 not copied yet, 0 differences")
 	})
 	c.succeeds(a, "mirror promote old --yes --timeout 1m")

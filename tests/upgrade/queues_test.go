@@ -1,3 +1,5 @@
+//go:build integration
+
 package upgrade
 
 import (
@@ -13,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // groupRequests returns a request for each API of share groups and streams groups.
@@ -108,7 +112,9 @@ func TestQueuesWaitForAllNodes(t *testing.T) {
 		}
 		worker.MarkAcks(kgo.AckReject)
 	}
-	eventually(t, "both dead letters are written", func() bool { return len(c.ReadAll(t, "dlq.jobs", 1)) == 2 })
+	wait.Until(t, patience, "both dead letters are written", func() bool {
+		return len(c.ReadAll(t, "dlq.jobs", 1)) == 2
+	})
 	c.checkLogs()
 }
 

@@ -1,3 +1,5 @@
+//go:build integration
+
 package upgrade
 
 import (
@@ -6,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestUpgradeRepairsRacks upgrades a cluster that began in one rack, which has all replicas and
@@ -19,7 +22,7 @@ func TestUpgradeRepairsRacks(t *testing.T) {
 	c.Join(place(t, third, "c"))
 	l.updateNATSServers()
 	admin := c.client("admin")
-	eventually(t, "all five nodes vote", func() bool {
+	wait.Until(t, patience, "all five nodes vote", func() bool {
 		_, voters, err := c.Quorum(t.Context(), admin)
 		return err == nil && len(voters) == len(racks)
 	})

@@ -1,3 +1,5 @@
+//go:build integration
+
 package upgrade
 
 import (
@@ -9,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestOldRecordsAreTiered switches tiering on for a topic that the second release has written. That
@@ -35,13 +39,15 @@ func TestOldRecordsAreTiered(t *testing.T) {
 		upgrade(node)
 		// The request may reach an old node, which has a refusal of its own.
 		refusal := regexp.MustCompile(fmt.Sprintf("(?s)needs feature level 3.*node %d[^:]* is older.*failed$", b))
-		eventually(t, "the refusal names the old node", func() bool { return refusal.MatchString(c.troupe(node, enable)) })
+		wait.Until(t, patience, "the refusal names the old node", func() bool {
+			return refusal.MatchString(c.troupe(node, enable))
+		})
 	}
 	upgrade(b)
 	c.awaitLevels(1, newest, newest, newest, newest)
 	c.succeeds(1, enable)
 	admin := kadm.NewClient(c.client(""))
-	eventually(t, "the records have left all disks", func() bool {
+	wait.Until(t, patience, "the records have left all disks", func() bool {
 		all, err := admin.DescribeAllLogDirs(t.Context(), kadm.TopicsSet{"orders": {0: {}}})
 		return err == nil && len(all) == 3 && all[1].Size()+all[2].Size()+all[3].Size() == 0
 	})

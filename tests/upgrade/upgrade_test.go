@@ -1,3 +1,5 @@
+//go:build integration
+
 package upgrade
 
 import (
@@ -5,6 +7,8 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // replace replaces nodes one by one, and checks the clients after each.
@@ -108,7 +112,9 @@ func TestOldReleasesAreDistinguished(t *testing.T) {
 	c.refuses(1, "user add anna", "on node 3 is older")
 	c.Node(3).Program = program(t, second)
 	c.Node(3).Start()
-	eventually(t, "a user is added", func() bool { return !regexp.MustCompile("failed$").MatchString(c.troupe(1, "user add anna")) })
+	wait.Until(t, patience, "a user is added", func() bool {
+		return !regexp.MustCompile("failed$").MatchString(c.troupe(1, "user add anna"))
+	})
 	c.awaitLevels(1, 2, newest, 2, 2)
 	c.checkLogs()
 	c.refusesStart(3, first)
