@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/tools/go/packages"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 var updateAPI = flag.Bool("update-api", false, "write api.txt anew, for a release")
@@ -42,6 +44,7 @@ var opaque = []string{"node", "sim", "sim/check"}
 // TestPublicAPI compares what these packages export with api.txt, which has the API of the last
 // release. Additions are no difference. Before a release, -update-api adds them to the file.
 func TestPublicAPI(t *testing.T) {
+	long.Skip(t)
 	now := listAPI(loadPublic(t), nil)
 	if *updateAPI {
 		if err := os.WriteFile("api.txt", []byte(strings.Join(now, "\n")+"\n"), 0o644); err != nil {
@@ -55,6 +58,7 @@ func TestPublicAPI(t *testing.T) {
 
 // TestRemovedNamesAreNoticed takes a released name out of each public package.
 func TestRemovedNamesAreNoticed(t *testing.T) {
+	long.Skip(t)
 	all := loadPublic(t)
 	for _, p := range all {
 		noticed := slices.ContainsFunc(p.Scope().Names(), func(name string) bool {

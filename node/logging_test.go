@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestARepeatedCauseIsLoggedOnceASecond checks that a repeated cause is logged at once, and then as
@@ -62,6 +64,7 @@ func TestLinesWithACountAreSummed(t *testing.T) {
 // TestHeldBackLinesAreWrittenBeforeTheStop checks that held back lines are written before the node
 // has stopped.
 func TestHeldBackLinesAreWrittenBeforeTheStop(t *testing.T) {
+	long.Skip(t)
 	out := &lines{}
 	n, err := Start(configured(t, t.TempDir(), "num.partitions=7", "cluster.listen=127.0.0.1:0", "cluster.secret=hush"), out)
 	if err != nil {

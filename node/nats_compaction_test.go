@@ -109,6 +109,7 @@ func offsetsOf(t *testing.T, n *Node, topic string, last int64) (all []int64) {
 
 // The duplicate window survives a restart although its messages are gone.
 func TestIDsOfRemovedMessagesSurviveRestart(t *testing.T) {
+	long.Skip(t)
 	data, ctx := t.TempDir(), t.Context()
 	n, conn, js := startNATS(t, data)
 	must[jetstream.Stream](t)(js.CreateStream(ctx, jetstream.StreamConfig{Name: "s", MaxMsgs: 1}))

@@ -11,11 +11,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // TestJetStreamWithRights checks that rights on topics are enough for what JetStream's clients do
 // with streams and buckets, and that they do not open other streams.
 func TestJetStreamWithRights(t *testing.T) {
+	long.Skip(t)
 	t.Run("unmodified client", func(t *testing.T) { useJetStreamWithRights(t, false) })
 	t.Run("an inbox for each request", func(t *testing.T) { useJetStreamWithRights(t, false, nats.UseOldRequestStyle()) })
 	t.Run("private inboxes", func(t *testing.T) { useJetStreamWithRights(t, true, nats.CustomInboxPrefix("_INBOX.alice")) })

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // startNATS starts a node with a listener for NATS clients and connects one.
@@ -111,6 +113,7 @@ func TestStreamIsTopic(t *testing.T) {
 
 // A restart loses no acknowledgement, deletion or value of a bucket.
 func TestStreamStateSurvivesRestart(t *testing.T) {
+	long.Skip(t)
 	data := t.TempDir()
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()
@@ -168,6 +171,7 @@ func TestStreamStateSurvivesRestart(t *testing.T) {
 // A limit counts the messages of the stream, and not what its log still has of replaced ones. The
 // log loses what the stream has no more.
 func TestLimitsCountMessages(t *testing.T) {
+	long.Skip(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()
 	n, conn, js := startNATS(t, t.TempDir(), "log.segment.bytes=16384", "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=100", "log.cleaner.backoff.ms=100")

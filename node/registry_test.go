@@ -21,6 +21,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/transport/testcert"
 )
 
@@ -136,6 +137,7 @@ func TestRegistryTakesCertificates(t *testing.T) {
 }
 
 func TestRegistryTakesTokens(t *testing.T) {
+	long.Skip(t)
 	key := newKey(t)
 	keys := inFile(t, "keys.json", string(jwks(map[string]*ecdsa.PrivateKey{"a": key})))
 	n := startRegistry(t, "registry.security.protocol=SASL_PLAINTEXT", "sasl.enabled.mechanisms=OAUTHBEARER",

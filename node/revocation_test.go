@@ -227,6 +227,7 @@ func TestRevokedCertificates(t *testing.T) {
 
 // TestRevokedLogins checks each way to revoke a password or token on each port that takes it.
 func TestRevokedLogins(t *testing.T) {
+	long.Skip(t)
 	keys := inFile(t, "keys.json", string(jwks(map[string]*ecdsa.PrivateKey{"old": newKey(t)})))
 	root := strings.Replace(scramAdmin, "admin", "root", 1)
 	n := startWithAllPorts(t, "SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/persistence/objstore"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // startOnStore starts a cluster of one node.
@@ -52,6 +53,7 @@ func TestOneClusterWritesToAStore(t *testing.T) {
 }
 
 func TestOnlyAWrongStoreStopsTheStart(t *testing.T) {
+	long.Skip(t)
 	t.Parallel()
 	wrong := &objstore.Memory{}
 	wrong.SetFaults(func(objstore.Op, string) objstore.Fault {

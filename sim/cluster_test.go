@@ -33,6 +33,7 @@ func TestCoordinatorTopicsGrow(t *testing.T) {
 // TestClusterIsDeterministic checks that two runs of a seed have the same hash, and that tracing
 // changes nothing.
 func TestClusterIsDeterministic(t *testing.T) {
+	long.Skip(t)
 	seeds := long.Sample[uint64](t, 6, 1)
 	for _, nodes := range []int{2, 3, 5, 7}[:long.Rounds(t, 4, 2)] {
 		for seed := range seeds {

@@ -61,6 +61,7 @@ var traced = []uint64{3, 4, 7, 11, 30, 69}
 
 // TestHashDependsOnTheSeedAlone checks that tracing, and another process, change nothing.
 func TestHashDependsOnTheSeedAlone(t *testing.T) {
+	long.Skip(t)
 	hashes := map[uint64]uint64{}
 	for _, seed := range traced {
 		r := Run(Draw(seed), Options{})

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
@@ -163,6 +164,7 @@ func TestOtherClientsHaveNoOutlet(t *testing.T) {
 }
 
 func TestOutletsOfSlowReaders(t *testing.T) {
+	long.Skip(t)
 	l, _ := open(t)
 	c := dialRaw(t, l, plainOptions)
 	c.subscribe("SUB _INBOX.slow 1\r\n")

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // parse returns a member for each word. Its letter is the rack, "-" for none; a capital votes. The
@@ -168,6 +170,7 @@ func layouts(racks []string, unused byte, try func(racks []string)) {
 // From every set of voters in every layout, the result is the best possible. If it can lose any
 // rack and keeps its size, so can every set on the way.
 func TestEveryLayoutReachesTheBestVoters(t *testing.T) {
+	long.Skip(t)
 	layouts(nil, 'a', func(racks []string) {
 		all := parse(strings.Join(racks, " "))
 		best := bestQuality(all)

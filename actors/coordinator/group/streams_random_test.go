@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // streamThread behaves like a thread of Kafka Streams.
@@ -47,7 +48,7 @@ type streamsTrial struct {
 // TestStreamsGroupsKeepTheirInvariants runs threads through lost responses, crashes, pauses, new
 // partitions, and failovers with compacted or partly written logs.
 func TestStreamsGroupsKeepTheirInvariants(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range long.Rounds[uint64](t, 200, 20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			delay := fmt.Sprint(seed % 2 * 3000)
 			r := &streamsTrial{world: newWorld(t, map[string]string{"group.streams.initial.rebalance.delay.ms": delay}), chance: rand.New(rand.NewPCG(seed, 1))}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // modelRecord is a record as the rules describe it, without any index.
@@ -258,7 +259,7 @@ func (m *model) compare() {
 }
 
 func TestQueuesFollowTheRules(t *testing.T) {
-	for seed := range uint64(48) {
+	for seed := range long.Rounds[uint64](t, 48, 16) {
 		m := &model{T: t, rand: rand.New(rand.NewPCG(seed, 0)), settings: plainSettings(), now: epoch, base: 900, store: saved{}}
 		m.settings.LockDuration = 150 * time.Millisecond
 		m.settings.LocksMax = 100

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 var rulesImport = format.Import{Name: "rules.proto", Text: rulesFile}
@@ -105,7 +106,7 @@ func mustParseStored(t *testing.T, text string) format.Schema {
 func TestGeneratedFilesComeBackWithTheirMeaning(t *testing.T) {
 	// protocompile seeks a name in brackets from the file's package, and protoc does not.
 	relative := regexp.MustCompile(`\[(postcode|more)\]`)
-	for seed := range uint64(40) {
+	for seed := range long.Rounds[uint64](t, 40, 4) {
 		text := generateFile(seed)
 		files := compileWithRules(t, text)
 		descriptor := encode(t, protodesc.ToFileDescriptorProto(files[0]))
