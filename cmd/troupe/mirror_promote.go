@@ -121,7 +121,7 @@ func namesOf(noun string, names []string) string {
 }
 
 func (m *mirrorPromotion) printLoss(loss *protocol.MirrorLoss) {
-	lines := []string{"Some topic has never caught up, so old records may be missing too."}
+	lines := []string{"Unknown: the topics had failed over already, or some topic has never caught up and may lack old records too."}
 	if !loss.CompleteAt.IsZero() {
 		lines[0] = fmt.Sprintf("Records that the source took after %s (%s ago).", loss.CompleteAt.UTC().Format(time.RFC3339),
 			text.Duration(time.Since(loss.CompleteAt)))
