@@ -130,6 +130,9 @@ var restricted = []struct{ packages, importers string }{
 	{"github.com/minio/.*", "internal/connect/objects/store|persistence/objstore/s3|tests/.*"},
 	{"github.com/parquet-go/.*", "internal/connect/objects/columnar"},
 	{"github.com/coreos/go-oidc/.*", "internal/console/sso"},
+	// A struct that many packages use takes its trees from internal/sorted.
+	{"github.com/tidwall/btree",
+		"internal/sorted|actors/jetstream(/consumer|/content)?|persistence/vfs|sdk/streams/internal/state"},
 	{"cel.dev/.*", "internal/console/records/filter"},
 	{module + "actors/stage/stagetest", "tests"}, // only _test.go files, which are not checked
 }
