@@ -54,8 +54,12 @@ func TestCommand(t *testing.T) {
 	}
 	began := time.Now()
 	c.must(json.Unmarshal([]byte(c.expect("admin", "cluster balance --throttle 512KiB --json", 0)), &done))
+	// The balance plans again after the preview. Newer traffic figures can change the moves of
+	// leaders, but not the eight copies.
+	result := done.Result
+	isComplete := result.Done == result.Moves && result.Done >= 8 && result.Copied >= max(done.Bytes, 2<<20)
 	// A quota saves up for a second, and the last batch is a debt.
-	if took := time.Since(began); took < 1500*time.Millisecond || done.Result.Done != len(done.Moves) || done.Result.Copied < 2<<20 {
+	if took := time.Since(began); took < 1500*time.Millisecond || !isComplete {
 		t.Errorf("after %v: %+v", took, done)
 	}
 	c.awaitEven(true)
