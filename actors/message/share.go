@@ -56,6 +56,10 @@ const (
 type AckBatch struct {
 	First, Last int64
 	Types       []AckType
+	// Error is the handler's error for released and rejected records; empty if it is not known.
+	Error string
+	// Returned: the released records have not failed.
+	Returned bool
 }
 
 // AcknowledgeRecords applies all of its batches or none. RecordsAcknowledged answers it at once.

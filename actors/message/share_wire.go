@@ -67,6 +67,8 @@ type ShareTotals struct {
 	Deleted, DeletedMillis int64
 	// Malformed counts headers that could not be read.
 	Malformed int64
+	// These are dead too: see protocol.QueueTotals. Only a ShareInspected has them.
+	Cancelled, Unschedulable, Evicted int64
 }
 
 // ShareDescribed answers DescribeShare.
@@ -91,6 +93,9 @@ type ShareDescribed struct {
 	// DeadLetterProblem is why dead letters cannot be written; empty if nothing has failed.
 	DeadLetterProblem string
 	Records           []QueuedRecord
+	// HeldBytes is the size of the log that only unfinished records keep from retention. Only a
+	// ShareInspected has it.
+	HeldBytes int64
 }
 
 // QueuedRecord is an unfinished record.

@@ -13,6 +13,7 @@ import (
 type group struct {
 	name     string
 	settings setting.Share
+	level    message.Level
 	// state is nil until the group's first fetch has found its start offset.
 	state *delivery.Queue
 	// usedAt is when a request last named the group. The log is not read for it before the first.
@@ -45,7 +46,9 @@ func (g *group) configure(p *partition) {
 	s := p.image.Share(g.name, p.layers)
 	g.caughtUp = g.caughtUp && s.Index == g.settings.Index
 	g.settings = s
+	g.level = p.image.Level()
 	if g.state != nil {
+		g.state.SetLevel(g.level)
 		g.state.Configure(s)
 	}
 }
@@ -57,6 +60,7 @@ func (g *group) setState(state *delivery.Queue) {
 	g.caughtUp = false
 	g.problem = message.Problem{}
 	if state != nil {
+		state.SetLevel(g.level)
 		state.Configure(g.settings)
 	}
 }

@@ -6,6 +6,17 @@ import "encoding/json"
 // is a field of the whole request, and is empty or has a QueueQuery.
 const QueueTag = 10_000
 
+// Tags of an acknowledgement batch in ShareFetch and ShareAcknowledge.
+const (
+	// JobErrorTag has the handler's error for the released or rejected records, as text.
+	JobErrorTag = 10_000
+	// JobReturnedTag is empty. The released records have not failed: their worker stops.
+	JobReturnedTag = 10_001
+)
+
+// JobErrorBytesMax is the length to which the value of JobErrorTag is cut.
+const JobErrorBytesMax = 1024
+
 // QueueRecordsMax is the most records that a QueueState lists.
 const QueueRecordsMax = 1000
 
@@ -57,6 +68,8 @@ type QueueState struct {
 	IndexFull bool `json:"index_full,omitempty"`
 	// DeadLetterProblem is why dead letters cannot be written; empty if nothing has failed.
 	DeadLetterProblem string `json:"dead_letter_problem,omitempty"`
+	// HeldBytes is the size of the log that only unfinished records keep from retention.
+	HeldBytes int64 `json:"held_bytes,omitempty"`
 	// Records are those of the QueueQuery, by ascending offset.
 	Records []QueuedRecord `json:"records,omitempty"`
 }
@@ -73,6 +86,11 @@ type QueueTotals struct {
 	DeletedMillis int64 `json:"deleted_ms,omitempty"`
 	// Malformed counts headers that could not be read.
 	Malformed int64 `json:"malformed,omitempty"`
+	// Cancelled records were cancelled or purged. Unschedulable ones had a time that could not be read
+	// or kept. Evicted ones had to give way to retention or compaction. All of them are dead.
+	Cancelled     int64 `json:"cancelled,omitempty"`
+	Unschedulable int64 `json:"unschedulable,omitempty"`
+	Evicted       int64 `json:"evicted,omitempty"`
 }
 
 // QueuedRecord is an unfinished record.

@@ -31,11 +31,19 @@ const (
 	DeadMessageHeader    = DeadHeaderPrefix + "message"
 	// DeadOmittedHeader is Troupe's own. It has why the record could not be copied into its letter.
 	DeadOmittedHeader = DeadHeaderPrefix + "omitted"
+	// DeadErrorHeader is Troupe's own. It has the last error of a Go handler.
+	DeadErrorHeader = DeadHeaderPrefix + "error"
 )
 
-// The values of DeadMessageHeader. DeadExpired is Troupe's own.
+// The values of DeadMessageHeader. The first two are Kafka's.
 const (
-	DeadRejected  = "Offset rejected by client."
-	DeadExhausted = "Offset delivery count exceeded the threshold."
-	DeadExpired   = "Offset expired."
+	DeadRejected       = "Offset rejected by client."
+	DeadExhausted      = "Offset delivery count exceeded the threshold."
+	DeadExpired        = "Offset expired."
+	DeadCancelled      = "Offset cancelled."
+	DeadPurged         = "Offset purged."
+	DeadUnreadableTime = "Offset has a delivery time that cannot be read."
+	DeadDistantTime    = "Offset is delayed for longer than share.delay.max.ms."
+	DeadRetention      = "Offset reached the end of the topic's retention."
+	DeadCompacted      = "Offset replaced by a later record with its key."
 )

@@ -12,6 +12,7 @@
 //	DescribeCluster              10301  record batches     absent
 //	DescribeCluster              10400  MirrorQuery        MirrorReply
 //	DescribeCluster              10401  mirroring.Query    mirroring.Reply
+//	DescribeCluster              10500  QueueChange        QueueChanged
 //	OffsetCommit                 10000  expected offsets   absent
 //	Metadata                     10000  empty              each partition's preferred leader
 //	Metadata                     10001  empty              the mirror's name, in each copy
@@ -23,6 +24,8 @@
 //	AlterPartitionReassignments  10000  planned, release   empty
 //	ListPartitionReassignments   10000  empty              Placements
 //	DescribeShareGroupOffsets    10000  QueueQuery         QueueState, in each partition
+//	ShareFetch, ShareAcknowledge 10000  a job's error      absent
+//	ShareFetch, ShareAcknowledge 10001  empty: no failure  absent
 package protocol
 
 import (

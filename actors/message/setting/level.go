@@ -62,6 +62,11 @@ var levels = map[string]int{
 	"errors.deadletterqueue.copy.record.enable": 4,
 
 	"deletion.protection": 5,
+
+	"share.paused":                       5,
+	"share.record.lock.keepalive.max.ms": 5,
+	"share.record.ttl.from":              5,
+	"share.retention.hold.enable":        5,
 }
 
 // Level returns the feature level that a node needs to obey a setting in the metadata.

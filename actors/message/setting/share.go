@@ -12,6 +12,11 @@ type Share struct {
 	DeliveryLimit int
 	LocksMax      int
 	Renews        bool
+	// KeepAlive is up to how long a living member keeps a lock that it does not renew; 0: off.
+	KeepAlive time.Duration
+	Paused    bool
+	// HoldsRetention: unfinished records are kept beyond retention.ms.
+	HoldsRetention bool
 	// StartAge is how old the first record of a new group may be: StartLatest, StartEarliest, or the
 	// duration of by_duration.
 	StartAge time.Duration
@@ -33,6 +38,8 @@ type ShareIndex struct {
 	KeyOrder      bool
 	// DelayMaxMillis and TTLMillis are 0 if they are off.
 	DelayMaxMillis, TTLMillis int64
+	// TTLFromDue: the TTL begins after the delay.
+	TTLFromDue bool
 }
 
 // ReadsRecords reports whether an addition needs headers, keys or timestamps.
@@ -64,6 +71,9 @@ func ShareFrom(own map[string]string, l Layers) Share {
 		LocksMax: int(within("share.partition.max.record.locks",
 			"group.share.min.partition.max.record.locks", "group.share.max.partition.max.record.locks")),
 		Renews:           isTrue(text("share.renew.acknowledge.enable")),
+		KeepAlive:        Duration(number(text("share.record.lock.keepalive.max.ms"))),
+		Paused:           isTrue(text("share.paused")),
+		HoldsRetention:   isTrue(text("share.retention.hold.enable")),
 		StartAge:         startAge(text("share.auto.offset.reset")),
 		BackoffMillis:    number(text("share.retry.backoff.ms")),
 		BackoffMaxMillis: number(text("share.retry.backoff.max.ms")),
@@ -75,6 +85,7 @@ func ShareFrom(own map[string]string, l Layers) Share {
 			Priority:       isTrue(text("share.priority.enable")),
 			KeyOrder:       isTrue(text("share.key.order.enable")),
 			DelayMaxMillis: number(text("share.delay.max.ms")),
+			TTLFromDue:     text("share.record.ttl.from") == "due",
 			TTLMillis:      max(number(text("share.record.ttl.ms")), 0),
 		},
 	}

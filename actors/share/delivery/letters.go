@@ -35,9 +35,6 @@ func (q *Queue) FinishDead(written []DeadRecord) {
 	}
 }
 
-// reasonTexts are the values of the header with the message. The first two are Kafka's.
-var reasonTexts = map[Reason]string{Rejected: protocol.DeadRejected, Exhausted: protocol.DeadExhausted, Expired: protocol.DeadExpired}
-
 // lettersBytesTarget is the size from which on a batch takes no further letter.
 const lettersBytesTarget = 512 << 10
 

@@ -24,20 +24,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 )
 
-// Reason is why a record is dead. The numbers are stored.
-type Reason uint8
-
-// The reasons.
-const (
-	Rejected  Reason = iota + 1
-	Exhausted        // it has reached the delivery limit
-	Expired
-)
-
 // Queue is the state of one share group in one partition.
 type Queue struct {
 	group    string
 	settings setting.Share
+	// level is the cluster's. It decides what can be stored.
+	level message.Level
 	// generation distinguishes the stored pages of this state from those before a reset.
 	generation uint64
 	// leaderEpoch is that of the last leader that has used the state.
@@ -75,6 +67,9 @@ func (q *Queue) Configure(s setting.Share) {
 	}
 	q.settings = s
 }
+
+// SetLevel notes the feature level that is in force.
+func (q *Queue) SetLevel(level message.Level) { q.level = level }
 
 // Start is the first unfinished offset.
 func (q *Queue) Start() int64 {
@@ -190,14 +185,7 @@ func (q *Queue) finish(s slot) {
 // kill ends the deliveries of a record that is neither locked nor waiting. With a dead-letter topic
 // it stays unfinished until it is written there, but no longer holds up its key.
 func (q *Queue) kill(s slot, why Reason) {
-	switch why {
-	case Rejected:
-		q.totals.Rejected++
-	case Exhausted:
-		q.totals.Exhausted++
-	case Expired:
-		q.totals.Expired++
-	}
+	*why.total(&q.totals)++
 	if q.settings.DeadLetterTopic == "" {
 		q.finish(s)
 		return
