@@ -129,6 +129,7 @@ const (
 	wireFindNATSAddresses
 	wireNATSAddressesFound
 	wireLinkDown
+	wireShareOffer
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -205,6 +206,7 @@ func (*BeginRestore) tag() wireTag            { return wireBeginRestore }
 func (*FinishRestore) tag() wireTag           { return wireFinishRestore }
 func (*ReadStreamIndex) tag() wireTag         { return wireReadStreamIndex }
 func (*StreamIndexRead) tag() wireTag         { return wireStreamIndexRead }
+func (*ShareOffer) tag() wireTag              { return wireShareOffer }
 func (*ShareResult) tag() wireTag             { return wireShareResult }
 func (*RegisterShareTopic) tag() wireTag      { return wireRegisterShareTopic }
 func (*ShareTopicRegistered) tag() wireTag    { return wireShareTopicRegistered }
@@ -414,6 +416,7 @@ var newWireMessage = [...]func() WireMessage{
 	wireFinishRestore:           func() WireMessage { return new(FinishRestore) },
 	wireReadStreamIndex:         func() WireMessage { return new(ReadStreamIndex) },
 	wireStreamIndexRead:         func() WireMessage { return new(StreamIndexRead) },
+	wireShareOffer:              func() WireMessage { return new(ShareOffer) },
 	wireShareResult:             func() WireMessage { return new(ShareResult) },
 	wireRegisterShareTopic:      func() WireMessage { return new(RegisterShareTopic) },
 	wireShareTopicRegistered:    func() WireMessage { return new(ShareTopicRegistered) },
