@@ -56,6 +56,8 @@ type DescribeShare struct {
 	From       int64
 	// State selects the listed records.
 	State DeliveryState
+	// Inspect asks for an answer that is Inspected. It needs Level5.
+	Inspect bool
 }
 
 // ShareTotals count records since a group's state in a partition was created or reset.
@@ -67,7 +69,7 @@ type ShareTotals struct {
 	Deleted, DeletedMillis int64
 	// Malformed counts headers that could not be read.
 	Malformed int64
-	// These are dead too: see protocol.QueueTotals. Only a ShareInspected has them.
+	// These are dead too: see protocol.QueueTotals.
 	Cancelled, Unschedulable, Evicted int64
 }
 
@@ -93,9 +95,10 @@ type ShareDescribed struct {
 	// DeadLetterProblem is why dead letters cannot be written; empty if nothing has failed.
 	DeadLetterProblem string
 	Records           []QueuedRecord
-	// HeldBytes is the size of the log that only unfinished records keep from retention. Only a
-	// ShareInspected has it.
+	// HeldBytes is the size of the log that only unfinished records keep from retention.
 	HeldBytes int64
+	// Inspected: HeldBytes and the last three totals cross between nodes too. It needs Level5.
+	Inspected bool
 }
 
 // QueuedRecord is an unfinished record.
@@ -170,6 +173,11 @@ func (m *ShareDescribed) fields(c *codec) {
 		number(c, &r.UntilMillis)
 		c.string(&r.Member)
 	})
+	if m.Inspected {
+		for _, n := range [...]*int64{&t.Cancelled, &t.Unschedulable, &t.Evicted, &m.HeldBytes} {
+			number(c, n)
+		}
+	}
 }
 
 func (m *WriteDeadLetters) fields(c *codec) {

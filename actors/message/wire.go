@@ -130,6 +130,10 @@ const (
 	wireNATSAddressesFound
 	wireLinkDown
 	wireShareOffer
+	wireInspectShare   // DescribeShare where Inspect is set
+	wireShareInspected // ShareDescribed where Inspected is set
+	wireChangeShare
+	wireShareChanged
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -211,8 +215,8 @@ func (*ShareResult) tag() wireTag             { return wireShareResult }
 func (*RegisterShareTopic) tag() wireTag      { return wireRegisterShareTopic }
 func (*ShareTopicRegistered) tag() wireTag    { return wireShareTopicRegistered }
 func (*ResetShare) tag() wireTag              { return wireResetShare }
-func (*DescribeShare) tag() wireTag           { return wireDescribeShare }
-func (*ShareDescribed) tag() wireTag          { return wireShareDescribed }
+func (*ChangeShare) tag() wireTag             { return wireChangeShare }
+func (*ShareChanged) tag() wireTag            { return wireShareChanged }
 func (*WriteDeadLetters) tag() wireTag        { return wireWriteDeadLetters }
 func (*SetMirror) tag() wireTag               { return wireSetMirror }
 func (*AlterMirrorTopics) tag() wireTag       { return wireAlterMirrorTopics }
@@ -278,6 +282,20 @@ func (m *AlterDelegationToken) tag() wireTag {
 		return wireAlterDelegationTokenBy
 	}
 	return wireAlterDelegationToken
+}
+
+func (m *DescribeShare) tag() wireTag {
+	if m.Inspect {
+		return wireInspectShare
+	}
+	return wireDescribeShare
+}
+
+func (m *ShareDescribed) tag() wireTag {
+	if m.Inspected {
+		return wireShareInspected
+	}
+	return wireShareDescribed
 }
 
 // raftBulkMin is the size in bytes from which raft's messages take the bulk lane: snapshots, and
@@ -423,6 +441,10 @@ var newWireMessage = [...]func() WireMessage{
 	wireResetShare:              func() WireMessage { return new(ResetShare) },
 	wireDescribeShare:           func() WireMessage { return new(DescribeShare) },
 	wireShareDescribed:          func() WireMessage { return new(ShareDescribed) },
+	wireInspectShare:            func() WireMessage { return &DescribeShare{Inspect: true} },
+	wireShareInspected:          func() WireMessage { return &ShareDescribed{Inspected: true} },
+	wireChangeShare:             func() WireMessage { return new(ChangeShare) },
+	wireShareChanged:            func() WireMessage { return new(ShareChanged) },
 	wireWriteDeadLetters:        func() WireMessage { return new(WriteDeadLetters) },
 	wireSetMirror:               func() WireMessage { return new(SetMirror) },
 	wireAlterMirrorTopics:       func() WireMessage { return new(AlterMirrorTopics) },

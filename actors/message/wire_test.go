@@ -27,6 +27,12 @@ func anyWireMessage(t *rapid.T, of wireTag) WireMessage {
 	if m, ok := w.(*CommitOffsets); ok { // it does not cross between nodes
 		m.Expected = nil
 	}
+	if m, ok := w.(*ShareDescribed); ok && !m.Inspected {
+		m.Totals.Cancelled = 0
+		m.Totals.Unschedulable = 0
+		m.Totals.Evicted = 0
+		m.HeldBytes = 0
+	}
 	return w
 }
 

@@ -34,7 +34,12 @@ type QueueChange struct {
 	// Discard ends records without dead letters.
 	Discard bool `json:"discard,omitempty"`
 	DryRun  bool `json:"dry_run,omitempty"`
+	// Ends are those of an earlier answer. With them, a purge spares the records sent since then.
+	Ends QueueEnds `json:"ends,omitempty"`
 }
+
+// QueueEnds has the offset below which a purge applies, by topic ID and partition.
+type QueueEnds map[string][]int64
 
 // QueueChanged answers a QueueChange.
 type QueueChanged struct {
@@ -45,4 +50,6 @@ type QueueChanged struct {
 	Changed int64 `json:"changed"`
 	// InFlight counts the records that a purge has left to their members.
 	InFlight int64 `json:"in_flight,omitempty"`
+	// Ends are set by a purge, also by a dry run and by one that has failed halfway.
+	Ends QueueEnds `json:"ends,omitempty"`
 }

@@ -111,7 +111,9 @@ func (t *task) checkCombined(r *message.AlterResource, next image.Overrides) err
 	}
 	switch r.Kind {
 	case message.ResourceGroup:
-		return errors.Join(l.CheckGroup(next), checkDeadLetterTopic(changed[setting.DeadLetterTopic], l.Text(setting.DeadLetterPrefix)))
+		return errors.Join(l.CheckGroup(next),
+			l.CheckQueue(t.image().Config(r.Kind, r.Name), next, int(t.image().Level())),
+			checkDeadLetterTopic(changed[setting.DeadLetterTopic], l.Text(setting.DeadLetterPrefix)))
 	case message.ResourceTopic:
 		own, partitions := t.image().Config(r.Kind, r.Name), len(t.image().Topic(r.Name).Partitions)
 		if err := checkCoordinatorBatches(r.Name, own, next, l); err != nil {

@@ -23,6 +23,9 @@ func (l Layers) CheckGroup(own map[string]string) error {
 		if least := "group." + kind + ".min." + rest; l.hasBrokerSetting(least) && n < l.Number(least) {
 			return kafkaErrorf("%s must be greater than or equal to %s", name, least)
 		}
+		if name == lockLimit.name || name == deliveryLimit.name {
+			continue // CheckQueue has their maximum
+		}
 		if most := "group." + kind + ".max." + rest; l.hasBrokerSetting(most) && n > l.Number(most) {
 			return kafkaErrorf("%s must be less than or equal to %s", name, most)
 		}

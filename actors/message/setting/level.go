@@ -67,6 +67,9 @@ var levels = map[string]int{
 	"share.record.lock.keepalive.max.ms": 5,
 	"share.record.ttl.from":              5,
 	"share.retention.hold.enable":        5,
+
+	"group.share.max.record.lock.duration.ms": 5,
+	"group.share.max.delivery.count.limit":    5,
 }
 
 // Level returns the feature level that a node needs to obey a setting in the metadata.

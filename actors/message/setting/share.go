@@ -40,6 +40,11 @@ type ShareIndex struct {
 	DelayMaxMillis, TTLMillis int64
 	// TTLFromDue: the TTL begins after the delay.
 	TTLFromDue bool
+	// ImpliedDelays: a queue has not set share.delay.max.ms, so delays of any length apply. Unlike an
+	// addition, they need the records only a little ahead of the members.
+	ImpliedDelays bool
+	// HasDeadLetters: records whose time cannot be read need not be held.
+	HasDeadLetters bool
 }
 
 // ReadsRecords reports whether an addition needs headers, keys or timestamps.
@@ -64,10 +69,10 @@ func ShareFrom(own map[string]string, l Layers) Share {
 		}
 		return n
 	}
+	_, limitsDelays := own["share.delay.max.ms"]
 	return Share{
-		LockDuration: Duration(within("share.record.lock.duration.ms",
-			"group.share.min.record.lock.duration.ms", "group.share.max.record.lock.duration.ms")),
-		DeliveryLimit: int(within("share.delivery.count.limit", "group.share.min.delivery.count.limit", "group.share.max.delivery.count.limit")),
+		LockDuration:  Duration(lockLimit.effective(l, own)),
+		DeliveryLimit: int(deliveryLimit.effective(l, own)),
 		LocksMax: int(within("share.partition.max.record.locks",
 			"group.share.min.partition.max.record.locks", "group.share.max.partition.max.record.locks")),
 		Renews:           isTrue(text("share.renew.acknowledge.enable")),
@@ -85,6 +90,8 @@ func ShareFrom(own map[string]string, l Layers) Share {
 			Priority:       isTrue(text("share.priority.enable")),
 			KeyOrder:       isTrue(text("share.key.order.enable")),
 			DelayMaxMillis: number(text("share.delay.max.ms")),
+			ImpliedDelays:  !limitsDelays && isQueue(own),
+			HasDeadLetters: text(DeadLetterTopic) != "",
 			TTLFromDue:     text("share.record.ttl.from") == "due",
 			TTLMillis:      max(number(text("share.record.ttl.ms")), 0),
 		},

@@ -18,14 +18,18 @@ var brokerQueues = []Setting{
 		Doc: "Time that a member of a share group can hold a record before another member gets it."},
 	{Name: "group.share.min.record.lock.duration.ms", Type: Int, Default: "15000", Min: 1000, MinSet: true, Max: 30000, MaxSet: true,
 		Doc: "Minimum of the group setting share.record.lock.duration.ms."},
-	{Name: "group.share.max.record.lock.duration.ms", Type: Int, Default: "60000", Min: 30000, MinSet: true, Max: 3600000, MaxSet: true,
-		Doc: "Maximum of the group setting share.record.lock.duration.ms."},
+	{Name: "group.share.max.record.lock.duration.ms", Type: Int, Default: "60000", Min: 30000, MinSet: true,
+		Max: lockMillisMax, MaxSet: true, Dynamic: ClusterWide,
+		Doc: "Maximum of the group setting share.record.lock.duration.ms. Unless it is set, " +
+			"a group with a dead-letter topic or a queue setting of Troupe's own can have 24 hours."},
 	{Name: "group.share.delivery.count.limit", Type: Int, Default: "5", Min: 2, MinSet: true, Max: 10, MaxSet: true,
 		Doc: "Maximum number of deliveries of a record in a share group."},
 	{Name: "group.share.min.delivery.count.limit", Type: Int, Default: "2", Min: 2, MinSet: true, Max: 5, MaxSet: true,
 		Doc: "Minimum of the group setting share.delivery.count.limit."},
-	{Name: "group.share.max.delivery.count.limit", Type: Int, Default: "10", Min: 5, MinSet: true, Max: 25, MaxSet: true,
-		Doc: "Maximum of the group setting share.delivery.count.limit."},
+	{Name: "group.share.max.delivery.count.limit", Type: Int, Default: "10", Min: 5, MinSet: true,
+		Max: deliveriesMax, MaxSet: true, Dynamic: ClusterWide,
+		Doc: "Maximum of the group setting share.delivery.count.limit. Unless it is set, " +
+			"a group with a dead-letter topic or a queue setting of Troupe's own can have 100."},
 	{Name: "group.share.partition.max.record.locks", Type: Int, Default: "2000", Min: 100, MinSet: true, Max: 10000, MaxSet: true,
 		Doc: "Maximum number of records of a partition that a share group has locked at once."},
 	{Name: "group.share.min.partition.max.record.locks", Type: Int, Default: "100", Min: 100, MinSet: true, Max: 2000, MaxSet: true,
@@ -80,7 +84,9 @@ var groupQueues = []Setting{
 	{Name: "share.priority.enable", Type: Boolean, Default: "false", TroupeOnly: true,
 		Doc: "Whether records with a higher header troupe-priority, from 0 to 31, are delivered first. Records without it have 4."},
 	{Name: "share.delay.max.ms", Type: Long, Default: "0", Min: 0, MinSet: true, TroupeOnly: true,
-		Doc: "Longest time after a record's timestamp for which the headers troupe-delay-ms and troupe-deliver-at hold it back. 0 ignores them."},
+		Doc: "Longest delay by the headers troupe-delay-ms and troupe-deliver-at. A longer one makes a dead letter. " +
+			"Setting it to 0 ignores the headers. Unless it is set, " +
+			"a group with a dead-letter topic or a queue setting of Troupe's own takes any delay."},
 	{Name: "share.record.ttl.ms", Type: Long, Default: "0", Min: -1, MinSet: true, TroupeOnly: true,
 		Doc: "Time after its timestamp at which a waiting record expires. The header troupe-ttl-ms can shorten it. With 0 or -1 no record expires."},
 	{Name: "share.retry.backoff.ms", Type: Long, Default: "0", Min: 0, MinSet: true, TroupeOnly: true,
