@@ -16,6 +16,8 @@ type ShareGroupHeartbeat struct {
 	Rack           string   // empty: not given
 	Topics         []string // nil: not given
 	ClientID, Host string
+	// Readable are those of Topics that the member may read.
+	Readable []string
 }
 
 // DescribeShareGroups asks for the members of share groups. ConsumerGroupsDescribed answers it.
@@ -24,19 +26,24 @@ type DescribeShareGroups struct{ Groups []string }
 // SharePurpose is why a client asks for the topics of a share group.
 type SharePurpose int8
 
-// The purposes. All but the first need a group without members.
+// The purposes. A reset and a deletion need a group without members.
 const (
 	ToDescribeShare SharePurpose = iota
 	ToResetShare                 // it creates the group if there is none
 	ToDeleteShare
+	// ToStartShare makes partitions without state begin at their start. It creates the group too.
+	ToStartShare
 )
+
+// Creates reports whether a missing group is created for the purpose.
+func (p SharePurpose) Creates() bool { return p == ToResetShare || p == ToStartShare }
 
 // FindShareTopics asks which topics have state of a share group. ShareTopicsFound answers it.
 type FindShareTopics struct {
 	Origin
 	Group   string
 	Purpose SharePurpose
-	// Add are registered first. They are for ToResetShare.
+	// Add are registered first. They are for ToResetShare and ToStartShare.
 	Add []TopicID
 }
 

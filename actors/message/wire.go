@@ -134,6 +134,8 @@ const (
 	wireShareInspected // ShareDescribed where Inspected is set
 	wireChangeShare
 	wireShareChanged
+	wireLookUpShareTopics
+	wireShareTopicsLookedUp
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -214,6 +216,8 @@ func (*ShareOffer) tag() wireTag              { return wireShareOffer }
 func (*ShareResult) tag() wireTag             { return wireShareResult }
 func (*RegisterShareTopic) tag() wireTag      { return wireRegisterShareTopic }
 func (*ShareTopicRegistered) tag() wireTag    { return wireShareTopicRegistered }
+func (*LookUpShareTopics) tag() wireTag       { return wireLookUpShareTopics }
+func (*ShareTopicsLookedUp) tag() wireTag     { return wireShareTopicsLookedUp }
 func (*ResetShare) tag() wireTag              { return wireResetShare }
 func (*ChangeShare) tag() wireTag             { return wireChangeShare }
 func (*ShareChanged) tag() wireTag            { return wireShareChanged }
@@ -438,6 +442,8 @@ var newWireMessage = [...]func() WireMessage{
 	wireShareResult:             func() WireMessage { return new(ShareResult) },
 	wireRegisterShareTopic:      func() WireMessage { return new(RegisterShareTopic) },
 	wireShareTopicRegistered:    func() WireMessage { return new(ShareTopicRegistered) },
+	wireLookUpShareTopics:       func() WireMessage { return new(LookUpShareTopics) },
+	wireShareTopicsLookedUp:     func() WireMessage { return new(ShareTopicsLookedUp) },
 	wireResetShare:              func() WireMessage { return new(ResetShare) },
 	wireDescribeShare:           func() WireMessage { return new(DescribeShare) },
 	wireShareDescribed:          func() WireMessage { return new(ShareDescribed) },

@@ -33,6 +33,8 @@ const (
 	DeadOmittedHeader = DeadHeaderPrefix + "omitted"
 	// DeadErrorHeader is Troupe's own. It has the last error of a Go handler.
 	DeadErrorHeader = DeadHeaderPrefix + "error"
+	// DeadTopicIDHeader is Troupe's own. It has the id of the record's topic, as a UUID.
+	DeadTopicIDHeader = DeadHeaderPrefix + "topic.id"
 )
 
 // The values of DeadMessageHeader. The first two are Kafka's.

@@ -73,4 +73,9 @@ var levels = map[string]int{
 }
 
 // Level returns the feature level that a node needs to obey a setting in the metadata.
-func Level(name string) int { return max(1, levels[name]) }
+func Level(name string) int {
+	if IsAuthor(name) {
+		return 5
+	}
+	return max(1, levels[name])
+}
