@@ -46,7 +46,7 @@ func (b *Broker) stopCoordinator(c stage.Context, id message.PartitionID, reassi
 }
 
 // sendTopicsChanged sends the coordinators the topics that were deleted since an earlier image, and
-// those that are new or have more partitions.
+// those that are new or have more partitions. New settings of groups are a reason to send, too.
 func (b *Broker) sendTopicsChanged(c stage.Context, before *image.Image, changes []image.Change, known bool) {
 	if len(b.coordinators) == 0 || before == nil {
 		return
@@ -71,7 +71,8 @@ func (b *Broker) sendTopicsChanged(c stage.Context, before *image.Image, changes
 			b.addIfGrown(before, t, changed)
 		}
 	}
-	if len(changed.Deleted)+len(changed.Grown) == 0 {
+	ofGroups := slices.ContainsFunc(changes, func(one image.Change) bool { return one.Groups })
+	if len(changed.Deleted)+len(changed.Grown) == 0 && !ofGroups {
 		return
 	}
 	for _, id := range b.coordinators {

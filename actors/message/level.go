@@ -69,6 +69,9 @@ func MessageLevel(m WireMessage) Level {
 // RecordLevel returns the level that a node needs to apply a record.
 func RecordLevel(r MetadataRecord) Level {
 	if c, ok := r.(*ConfigRecord); ok && c.Value != nil {
+		if c.Kind == ResourceQueue {
+			return Level5
+		}
 		if setting.AsksForTiering(map[string]string{c.Key: *c.Value}) {
 			return Level3
 		}

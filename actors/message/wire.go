@@ -136,6 +136,9 @@ const (
 	wireShareChanged
 	wireLookUpShareTopics
 	wireShareTopicsLookedUp
+	wireSetQueueTopics
+	wirePermitRemoval
+	wireRemovalPermitted
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -222,6 +225,9 @@ func (*ResetShare) tag() wireTag              { return wireResetShare }
 func (*ChangeShare) tag() wireTag             { return wireChangeShare }
 func (*ShareChanged) tag() wireTag            { return wireShareChanged }
 func (*WriteDeadLetters) tag() wireTag        { return wireWriteDeadLetters }
+func (*SetQueueTopics) tag() wireTag          { return wireSetQueueTopics }
+func (*PermitRemoval) tag() wireTag           { return wirePermitRemoval }
+func (*RemovalPermitted) tag() wireTag        { return wireRemovalPermitted }
 func (*SetMirror) tag() wireTag               { return wireSetMirror }
 func (*AlterMirrorTopics) tag() wireTag       { return wireAlterMirrorTopics }
 func (*CommitMirrorCut) tag() wireTag         { return wireCommitMirrorCut }
@@ -452,6 +458,9 @@ var newWireMessage = [...]func() WireMessage{
 	wireChangeShare:             func() WireMessage { return new(ChangeShare) },
 	wireShareChanged:            func() WireMessage { return new(ShareChanged) },
 	wireWriteDeadLetters:        func() WireMessage { return new(WriteDeadLetters) },
+	wireSetQueueTopics:          func() WireMessage { return new(SetQueueTopics) },
+	wirePermitRemoval:           func() WireMessage { return new(PermitRemoval) },
+	wireRemovalPermitted:        func() WireMessage { return new(RemovalPermitted) },
 	wireSetMirror:               func() WireMessage { return new(SetMirror) },
 	wireAlterMirrorTopics:       func() WireMessage { return new(AlterMirrorTopics) },
 	wireCommitMirrorCut:         func() WireMessage { return new(CommitMirrorCut) },

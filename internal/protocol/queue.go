@@ -87,7 +87,7 @@ type QueueTotals struct {
 	// Malformed counts headers that could not be read.
 	Malformed int64 `json:"malformed,omitempty"`
 	// Cancelled records were cancelled or purged. Unschedulable ones had a time that could not be read
-	// or kept. Evicted ones had to give way to retention or compaction. All of them are dead.
+	// or kept. Evicted ones had to give way to retention. All of them are dead.
 	Cancelled     int64 `json:"cancelled,omitempty"`
 	Unschedulable int64 `json:"unschedulable,omitempty"`
 	Evicted       int64 `json:"evicted,omitempty"`

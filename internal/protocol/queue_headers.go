@@ -47,5 +47,4 @@ const (
 	DeadUnreadableTime = "Offset has a delivery time that cannot be read."
 	DeadDistantTime    = "Offset is delayed for longer than share.delay.max.ms."
 	DeadRetention      = "Offset reached the end of the topic's retention."
-	DeadCompacted      = "Offset replaced by a later record with its key."
 )

@@ -19,6 +19,8 @@ type Change struct {
 	Brokers bool
 	// Configs is set if a config of one broker, or of all, changed.
 	Configs bool
+	// Groups is set if a config of a group changed.
+	Groups bool
 }
 
 // Draft is an image under construction. It shares everything that it has not changed with the image
@@ -274,6 +276,8 @@ func (d *Draft) setConfig(r *message.ConfigRecord) {
 	switch t := d.image.Topic(r.Name); {
 	case r.Kind == message.ResourceBroker:
 		d.change.Configs = true
+	case r.Kind == message.ResourceGroup:
+		d.change.Groups = true
 	case r.Kind == message.ResourceTopic && t != nil:
 		d.markTopicChanged(t.ID, nil)
 	}

@@ -3,6 +3,7 @@ package metadata
 import (
 	"reflect"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
@@ -34,6 +35,7 @@ var requests = table(
 	decide((*task).setMirror),
 	decide((*task).unregisterBroker),
 	decide((*task).updateFeatures),
+	derive(queueRecords),
 )
 
 // IsRequest reports whether a message is a request about metadata.
@@ -49,6 +51,16 @@ type row struct {
 // nodes, because the leader may be another one.
 func decide[Request, Reply message.WireMessage](method func(*task, Request) Reply) row {
 	return row{reflect.TypeFor[Request](), func(t *task, r any) any { return method(t, r.(Request)) }}
+}
+
+// derive makes a row of a function that needs only the image, and refuses nothing.
+func derive[Request message.WireMessage](records func(*image.Image, Request) []message.MetadataRecord) row {
+	return decide(func(t *task, r Request) *message.Results {
+		for _, record := range records(t.image(), r) {
+			t.apply(record)
+		}
+		return &message.Results{Problems: make([]message.Problem, 1)}
+	})
 }
 
 func table(rows ...row) map[reflect.Type]func(*task, any) any {

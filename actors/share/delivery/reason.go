@@ -18,7 +18,6 @@ const (
 	UnreadableTime
 	DistantTime // its delay is above the group's maximum
 	Retention
-	Compacted
 )
 
 // reasonTexts are the values of a dead letter's header with the message.
@@ -31,7 +30,6 @@ var reasonTexts = map[Reason]string{
 	UnreadableTime: protocol.DeadUnreadableTime,
 	DistantTime:    protocol.DeadDistantTime,
 	Retention:      protocol.DeadRetention,
-	Compacted:      protocol.DeadCompacted,
 }
 
 // total returns the one of the totals that counts the reason.
@@ -45,7 +43,7 @@ func (r Reason) total(t *message.ShareTotals) *int64 {
 		return &t.Cancelled
 	case UnreadableTime, DistantTime:
 		return &t.Unschedulable
-	case Retention, Compacted:
+	case Retention:
 		return &t.Evicted
 	}
 	return &t.Expired
