@@ -32,7 +32,7 @@ type Queue[V any] struct {
 	// worker ends with an error that names it. With 0 there is no limit.
 	Timeout time.Duration
 	// Grace is how long running handlers may go on after the context of Work has ended. Then their
-	// contexts end too.
+	// contexts end too, and their jobs go back to the queue without a failure.
 	Grace time.Duration
 	// Settings has settings of the share group, such as "share.priority.enable". Work changes those
 	// that differ. It also sets share.auto.offset.reset to earliest and share.isolation.level to
@@ -46,7 +46,7 @@ type Queue[V any] struct {
 // Queue returns a share group with the default settings. It is created by its first worker. A
 // consumer group cannot have the same name.
 func (t *Topic[V]) Queue(name string) *Queue[V] {
-	return &Queue[V]{Parallel: 16, Timeout: 5 * time.Minute, Grace: drainTimeout, topic: t, name: name}
+	return &Queue[V]{Parallel: 16, Timeout: 30 * time.Minute, Grace: drainTimeout, topic: t, name: name}
 }
 
 // Work calls handle for each job that it gets, until ctx ends. It renews the job's lock while the
@@ -55,7 +55,8 @@ func (t *Topic[V]) Queue(name string) *Queue[V] {
 // A job is done when handle returns nil. After an error the broker delivers it again, up to
 // share.delivery.count.limit times, and the record's Attempt counts these deliveries. Final rejects
 // the job, and so do a panic and a value that cannot be decoded. RetryAfter keeps the job in this
-// worker and calls handle again. Stop releases the job and ends the worker.
+// worker and calls handle again. Stop releases the job and ends the worker. A dead letter has
+// the last error in its header __dlq.errors.error.
 //
 // When ctx ends, Work waits for the running handlers and the confirmation of their results, and
 // returns nil. Before that it returns only an error that no wait can cure, such as a missing right.
@@ -82,6 +83,7 @@ type queueWorker[V any] struct {
 	handle func(context.Context, Record[V]) error
 	log    *groupLog
 	counts *groupCount
+	group  queueGroup
 
 	stopping context.Context
 	stop     context.CancelFunc
@@ -102,9 +104,11 @@ func (w *queueWorker[V]) clientFailed(err error) { w.fail(fault.Explain("queue "
 
 func (w *queueWorker[V]) run() error {
 	c := w.topic.client
-	if err := c.prepareQueue(w.stopping, w.log, w.Settings); err != nil || w.stopping.Err() != nil {
+	group, err := c.prepareQueue(w.stopping, w.log, w.Settings)
+	if err != nil || w.stopping.Err() != nil {
 		return err
 	}
+	w.group = group
 	kafka, err := kgo.NewClient(slices.Concat([]kgo.Opt{kgo.RetryBackoffFn(requestBackoff.After)}, c.options)...)
 	if err != nil {
 		return err
@@ -118,34 +122,41 @@ func (w *queueWorker[V]) run() error {
 		close(w.graceOver)
 	})
 	share.Run(w.stopping, share.Config{Kafka: kafka, Group: w.name, Topic: w.topic.name, Parallel: min(max(w.Parallel, 1), math.MaxInt32),
-		Handle: w.runJob, Warn: w.log.often, Fail: w.clientFailed})
+		CreatesTopic: !group.wasPrepared, Handle: w.runJob, Warn: w.log.often, Fail: w.clientFailed})
 	return nil
 }
 
 // runJob returns the acknowledgement of a job. locked ends when its lock is lost.
-func (w *queueWorker[V]) runJob(locked context.Context, r *kgo.Record, attempt int) kgo.AckStatus {
+func (w *queueWorker[V]) runJob(locked context.Context, r *kgo.Record, deliveries int) share.Result {
+	attempt := deliveries
 	for {
 		err := w.superviseCall(locked, r, attempt)
 		if err == nil {
 			w.counts.handled.Add(1)
-			return kgo.AckAccept
+			return share.Result{Ack: kgo.AckAccept}
 		}
 		w.counts.errors.Add(1)
 		where := []any{"topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "attempt", attempt, "err", err}
 		v := fault.VerdictOf(err)
-		switch {
-		case v.Stop:
+		failed := share.Result{Ack: kgo.AckRelease, Problem: fmt.Sprint(err)}
+		interrupted := w.isInterrupted(err)
+		if v.Stop {
 			w.fail(atRecord(r, err))
-			return kgo.AckRelease
-		case locked.Err() != nil:
-			return kgo.AckRelease
+		}
+		switch {
+		case interrupted || locked.Err() != nil:
+			return share.Return
+		case v.Stop:
+			return failed
 		case v.Final:
 			w.counts.handled.Add(1)
 			w.log.error("a job is rejected", where...)
-			return kgo.AckReject
+			failed.Ack = kgo.AckReject
+			return failed
 		case v.Pause == 0:
 			w.log.often("a job is released after an error", where...)
-			return kgo.AckRelease
+			failed.After = w.group.releaseDelay(deliveries)
+			return failed
 		}
 		w.log.often("a record is handled again after an error", append(where, "pause", v.Pause)...)
 		select {
@@ -154,12 +165,24 @@ func (w *queueWorker[V]) runJob(locked context.Context, r *kgo.Record, attempt i
 		case <-w.stopping.Done():
 		}
 		if cmp.Or(locked.Err(), w.stopping.Err()) != nil {
-			return kgo.AckRelease
+			return share.Return
 		}
 		if _, skipped := err.(notCalled); !skipped {
 			attempt++
 		}
 	}
+}
+
+// isInterrupted reports whether an error comes from the worker's stop, and not from the job.
+func (w *queueWorker[V]) isInterrupted(err error) bool {
+	select {
+	case <-w.graceOver:
+		return true
+	default:
+	}
+	_, skipped := err.(notCalled)
+	return w.stopping.Err() != nil &&
+		(skipped || fault.IsOneOf(err, context.Canceled, context.Cause(w.stopping), kgo.ErrClientClosed))
 }
 
 var errGraceOver = errors.New("the worker stops, and the queue's Grace is over")
@@ -185,6 +208,9 @@ func (w *queueWorker[V]) superviseCall(locked context.Context, r *kgo.Record, at
 	}
 	select {
 	case err := <-result:
+		if errors.Is(err, context.Canceled) { // which would explain nothing in a dead letter
+			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
+		}
 		return err
 	case <-time.After(returnTimeout):
 		return Stop(notReturned(nameOf(w.handle), began))

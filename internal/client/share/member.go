@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // Config describes a member.
@@ -27,16 +29,36 @@ type Config struct {
 	Kafka *kgo.Client
 	Group string
 	Topic string
+	// CreatesTopic lets brokers create the topic, until the member has seen it once.
+	CreatesTopic bool
 	// Parallel is the number of slots. A record takes one from its request until Handle returns.
 	Parallel int
 	// Handle is called in a goroutine for each record, and returns its acknowledgement. The cause of
 	// its context wraps ErrLockLost once the record may be delivered again.
-	Handle func(ctx context.Context, r *kgo.Record, deliveries int) kgo.AckStatus
+	Handle func(ctx context.Context, r *kgo.Record, deliveries int) Result
+	// Begin is called before Handle, in the order of delivery. It can be nil, and must not block.
+	Begin func(r *kgo.Record)
+	// Lost is called for each lost lock or acknowledgement. It can be nil, and must not block.
+	Lost func(err error)
 	// Warn logs trouble that the member outlasts.
 	Warn func(message string, keyValues ...any)
 	// Fail gets an error that no wait can cure. It must end the context of Run.
 	Fail func(error)
 }
+
+// Result is the acknowledgement of a record. Kafka ignores Problem and Returned.
+type Result struct {
+	Ack kgo.AckStatus
+	// Problem is the handler's error, for the dead letter.
+	Problem string
+	// Returned is set for a release that is no failure of the record.
+	Returned bool
+	// After delays the acknowledgement, unless the member stops. The slot is free meanwhile.
+	After time.Duration
+}
+
+// Return gives back a record that has not failed.
+var Return = Result{Ack: kgo.AckRelease, Returned: true}
 
 // closeTimeout is how long a member that stops waits for brokers after its last handler.
 const closeTimeout = 10 * time.Second
@@ -62,13 +84,15 @@ type member struct {
 	assignment []partitionID
 	leaders    map[partitionID]int32
 	sessions   []*session
-	// unfinished has the locks whose records wait or run.
-	unfinished map[recordID]*lock
+	// held has the lock of each record, until it is lost or its end is confirmed.
+	held map[recordID]*lock
 	// waiting has the records for which there was no slot, because a broker has answered late.
 	waiting []*lock
 	running int
 	// fetches counts the fetches of all sessions.
 	fetches int64
+	// cohorts is the number of the last cohort of locks in doubt.
+	cohorts int64
 }
 
 // Run handles records until ctx ends. It then waits for the running handlers, and for the
@@ -77,7 +101,7 @@ func Run(ctx context.Context, config Config) {
 	var id [16]byte
 	rand.Read(id[:])
 	m := &member{Config: config, id: base64.RawURLEncoding.EncodeToString(id[:]), events: make(chan func(), 64),
-		staleLeaders: make(chan struct{}, 1), unfinished: map[recordID]*lock{}}
+		staleLeaders: make(chan struct{}, 1), held: map[recordID]*lock{}}
 	m.waitMax, _ = m.Kafka.OptValue(kgo.FetchMaxWait).(time.Duration)
 	m.maxBytes, _ = m.Kafka.OptValue(kgo.FetchMaxBytes).(int32)
 	m.decompressor, _ = m.Kafka.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
@@ -119,7 +143,7 @@ func (m *member) loop() {
 			stopped = nil
 		case <-closeBy:
 			for _, s := range m.sessions {
-				m.resetSession(s, errCloseTimeout)
+				m.abandon(s, errCloseTimeout)
 			}
 			return
 		}
@@ -147,6 +171,7 @@ func (m *member) step(now time.Time) time.Time {
 	for _, s := range m.sessions {
 		m.expire(s, now)
 	}
+	m.followLeaders(now)
 	m.startWaiting()
 	// The session that has waited longest for a slot gets the next one.
 	slices.SortFunc(m.sessions, func(a, b *session) int { return cmp.Compare(a.lastFetch, b.lastFetch) })
@@ -157,7 +182,9 @@ func (m *member) step(now time.Time) time.Time {
 		}
 		next = s.nextDeadline(now, next)
 	}
-	m.sessions = slices.DeleteFunc(m.sessions, func(s *session) bool { return s.request == nil && s.epoch == openingEpoch && !m.wantsRecords(s) })
+	m.sessions = slices.DeleteFunc(m.sessions, func(s *session) bool {
+		return s.request == nil && s.epoch == openingEpoch && len(s.locks) == 0 && !m.wantsRecords(s)
+	})
 	return next
 }
 
@@ -169,7 +196,7 @@ func (m *member) startWaiting() {
 		switch {
 		case l.lost:
 		case m.stopping.Err() != nil:
-			m.finish(l, kgo.AckRelease)
+			l.finish(Return)
 		case m.running < m.Parallel:
 			m.startHandler(l)
 		default:
@@ -183,13 +210,22 @@ func (m *member) startHandler(l *lock) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(m.stopping))
 	l.cancel = cancel
 	m.running++
+	if m.Begin != nil {
+		m.Begin(l.record)
+	}
 	m.goroutines.Go(func() {
 		defer cancel(nil)
-		status := m.Handle(ctx, l.record, l.deliveries)
+		result := m.Handle(ctx, l.record, l.deliveries)
 		m.post(func() {
 			m.running--
-			m.finish(l, status)
+			if result.After == 0 {
+				l.finish(result)
+			}
 		})
+		if result.After > 0 {
+			delay.For(m.stopping, result.After)
+			m.post(func() { l.finish(result) })
+		}
 	})
 }
 
@@ -204,11 +240,19 @@ func (m *member) distribute() {
 			m.refreshLeaders()
 			continue
 		}
-		i := slices.IndexFunc(m.sessions, func(s *session) bool { return s.broker == leader })
-		if i < 0 {
-			i = len(m.sessions)
-			m.sessions = append(m.sessions, &session{broker: leader})
-		}
-		m.sessions[i].wanted = append(m.sessions[i].wanted, p)
+		s := m.sessionAt(leader)
+		s.wanted = append(s.wanted, p)
 	}
+}
+
+// sessionAt returns the session with a broker, a new one if there is none.
+func (m *member) sessionAt(broker int32) *session {
+	for _, s := range m.sessions {
+		if s.broker == broker {
+			return s
+		}
+	}
+	s := &session{broker: broker}
+	m.sessions = append(m.sessions, s)
+	return s
 }

@@ -141,11 +141,13 @@ func (m *member) findCoordinator() (*kgo.Broker, error) {
 
 func (m *member) refreshLeaders() { delay.Wake(m.staleLeaders) }
 
-// watchLeaders reads the leaders of the topic's partitions until the member stops.
+// watchLeaders reads the leaders of the topic's partitions. It goes on while the member stops,
+// because the results of the last handlers need them.
 func (m *member) watchLeaders() {
 	var pause time.Duration
-	for delay.For(m.stopping, pause) {
-		leaders, err := m.readLeaders()
+	create := m.CreatesTopic
+	for delay.For(m.alive, pause) {
+		leaders, err := m.readLeaders(create)
 		pause = retryBackoff.Next(pause)
 		switch {
 		case fault.Incurable(err):
@@ -157,26 +159,26 @@ func (m *member) watchLeaders() {
 			}
 			continue
 		}
+		create = false
 		m.post(func() {
 			m.leaders = leaders
 			m.distribute()
 		})
 		select {
 		case <-m.staleLeaders:
-		case <-m.stopping.Done():
+		case <-m.alive.Done():
 		case <-time.After(leadersAge):
 			pause = 0
 		}
 	}
 }
 
-// readLeaders leaves out the partitions without a leader. Like a consumer group's member, it has
-// the broker create a missing topic.
-func (m *member) readLeaders() (map[partitionID]int32, error) {
-	response, err := anynode.Hedge(m.stopping, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
+// readLeaders leaves out the partitions without a leader.
+func (m *member) readLeaders(create bool) (map[partitionID]int32, error) {
+	response, err := anynode.Hedge(m.alive, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
 		request := kmsg.NewPtrMetadataRequest()
 		request.Topics = []kmsg.MetadataRequestTopic{{Topic: &m.Topic}}
-		request.AllowAutoTopicCreation = true
+		request.AllowAutoTopicCreation = create
 		return request.RequestWith(ctx, m.Kafka)
 	})
 	if err != nil {

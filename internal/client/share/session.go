@@ -57,8 +57,15 @@ type request struct {
 	// partition's acknowledgements with one, so a request never has both kinds.
 	acks   []*lock
 	renews bool
+	// opens is set for a ShareFetch without partitions. Acknowledgements cannot open a session.
+	opens  bool
 	closes bool
 	sent   time.Time
+}
+
+// hasNeighborOf reports whether another lock can have caused the refusal of one.
+func (r *request) hasNeighborOf(l *lock) bool {
+	return slices.ContainsFunc(r.acks, func(other *lock) bool { return other != l && other.partition == l.partition })
 }
 
 // nextDeadline returns when the session needs a step, or latest if that is earlier.
@@ -79,19 +86,39 @@ func (s *session) nextDeadline(now, latest time.Time) time.Time {
 	return latest
 }
 
+// firstDue returns the lock that has waited longest for a renewal or a repeated request, or nil.
+func (s *session) firstDue(now time.Time) (first *lock) {
+	for _, l := range s.locks {
+		due := (l.inDoubt() || !l.isFinished()) && !now.Before(l.renewAt)
+		if due && (first == nil || l.renewAt.Before(first.renewAt)) {
+			first = l
+		}
+	}
+	return first
+}
+
 // nextRequest returns what the session has to send, which can be nothing. The session no longer has
 // the locks that the request ends.
 func (m *member) nextRequest(s *session, now time.Time) *request {
 	r := &request{sent: now}
-	r.renews = slices.ContainsFunc(s.locks, func(l *lock) bool { return !l.isFinished() && !now.Before(l.renewAt) })
+	var cohort int64
+	if l := s.firstDue(now); l != nil {
+		if s.epoch == openingEpoch {
+			r.opens = true
+			return r
+		}
+		cohort = l.cohort
+		r.renews = !l.isFinished()
+	}
+	isSent := func(l *lock) bool { return l.cohort == cohort && l.isFinished() != r.renews }
 	for _, l := range s.locks {
-		if l.isFinished() != r.renews {
+		if isSent(l) {
 			r.acks = append(r.acks, l)
 		}
 	}
 	if !r.renews {
-		s.locks = slices.DeleteFunc(s.locks, (*lock).isFinished)
-		if m.wantsRecords(s) && !now.Before(s.fetchAfter) {
+		s.locks = slices.DeleteFunc(s.locks, isSent)
+		if cohort == 0 && m.wantsRecords(s) && !now.Before(s.fetchAfter) {
 			r.grant = m.demandOf(s).grant(m.waitMax)
 			r.wait = min(r.wait, s.waitLimit(now))
 		}
@@ -103,6 +130,8 @@ func (m *member) nextRequest(s *session, now time.Time) *request {
 // sendNext sends the request that is due, if there is one.
 func (m *member) sendNext(s *session, now time.Time) {
 	switch r := m.nextRequest(s, now); {
+	case r.opens:
+		m.send(s, r, &kmsg.ShareFetchRequest{GroupID: &m.Group, MemberID: &m.id, ShareAcquireMode: recordLimit})
 	case r.records > 0:
 		m.fetches++
 		s.lastFetch = m.fetches
@@ -130,7 +159,11 @@ func (m *member) send(s *session, r *request, body kmsg.Request) {
 func (m *member) applyResponse(s *session, result response, now time.Time) {
 	r := s.request
 	if r.closes || result.err != nil {
-		m.resetSession(s, result.err)
+		if fault.Incurable(result.err) {
+			m.abandon(s, result.err)
+		} else {
+			m.interrupt(s, now)
+		}
 		if !r.closes && !fault.IsOneOf(result.err, kerr.ShareSessionNotFound, kerr.InvalidShareSessionEpoch) {
 			m.fetchFailed(s, result.err, now)
 		}
@@ -140,23 +173,30 @@ func (m *member) applyResponse(s *session, result response, now time.Time) {
 	s.reserved = 0
 	s.epoch = s.epoch%math.MaxInt32 + 1
 	s.lockDuration = max(cmp.Or(result.lockDuration, s.lockDuration), lockDurationMin)
-	for _, l := range r.acks {
-		err, answered := result.acks[l.partition]
-		if !answered {
-			err = errIncomplete
-		}
-		switch {
-		case r.renews && err == nil:
-			l.extend(r.sent, now, s.lockDuration)
-		case r.renews && errors.Is(err, kerr.RequestTimedOut): // the lock holds until its old time
-			l.renewAt = now.Add(retryBackoff.Min)
-		case err != nil:
-			m.lose(l, err)
-		}
-	}
+	m.applyAcks(s, r, result, now)
 	if r.records > 0 {
 		m.applyFetch(s, r, result, now)
 	}
+}
+
+func (m *member) applyAcks(s *session, r *request, result response, now time.Time) {
+	var again []*lock
+	for _, l := range r.acks {
+		err, answered := result.acks[l.partition]
+		switch {
+		case !answered || mayStillHold(err):
+			again = append(again, l)
+		case errors.Is(err, kerr.InvalidRecordState) && r.hasNeighborOf(l):
+			m.repeat(s, r, []*lock{l}, now)
+		case err != nil:
+			m.lose(l, err)
+		case r.renews:
+			l.extend(r.sent, now, s.lockDuration)
+		default:
+			m.forget(l)
+		}
+	}
+	m.repeat(s, r, again, now)
 }
 
 // applyFetch queues the acquired records, and decides when the session fetches again.
@@ -164,14 +204,15 @@ func (m *member) applyFetch(s *session, r *request, result response, now time.Ti
 	for _, l := range result.acquired {
 		l.acquired = now
 		l.extend(r.sent, now, s.lockDuration)
+		l.renewAt = now.Add(min(s.lockDuration/3, firstRenewal))
 		s.locks = append(s.locks, l)
 		if l.isFinished() {
 			continue
 		}
-		if earlier := m.unfinished[l.recordID]; earlier != nil {
+		if earlier := m.held[l.recordID]; earlier != nil {
 			m.lose(earlier, errDeliveredAgain)
 		}
-		m.unfinished[l.recordID] = l
+		m.held[l.recordID] = l
 		m.waiting = append(m.waiting, l)
 	}
 	s.hasBacklog = len(result.acquired) > 0
@@ -200,16 +241,21 @@ func (m *member) fetchFailed(s *session, err error, now time.Time) {
 	}
 }
 
-// resetSession gives up a session's locks. Its next fetch opens another session.
-func (m *member) resetSession(s *session, cause error) {
+// abandon gives up a session and its locks.
+func (m *member) abandon(s *session, cause error) {
 	if s.request != nil {
 		s.locks = append(s.locks, s.request.acks...)
 	}
 	for _, l := range s.locks {
 		m.lose(l, cause)
 	}
-	s.request = nil
 	s.locks = nil
+	s.reset()
+}
+
+// reset has the next request open another session at the broker.
+func (s *session) reset() {
+	s.request = nil
 	s.added = nil
 	s.epoch = openingEpoch
 	s.reserved = 0

@@ -79,7 +79,8 @@ func TestLateRecordWaits(t *testing.T) {
 	defer stop()
 	now := time.Now()
 	s := &session{wanted: []partitionID{{}}, request: &request{grant: grant{records: 1}, sent: now}}
-	m := &member{Config: Config{Parallel: 1}, stopping: ctx, running: 1, sessions: []*session{s}, unfinished: map[recordID]*lock{}}
+	m := &member{Config: Config{Parallel: 1}, stopping: ctx, running: 1, sessions: []*session{s},
+		held: map[recordID]*lock{}}
 	late := &lock{record: &kgo.Record{}, ack: kgo.AckRenew}
 	m.applyResponse(s, response{lockDuration: 30 * time.Second, acquired: []*lock{late}}, now)
 	m.startWaiting()
@@ -91,7 +92,7 @@ func TestLateRecordWaits(t *testing.T) {
 	}
 	stop()
 	m.startWaiting()
-	if r := m.nextRequest(s, now); r.renews || len(r.acks) != 1 || late.ack != kgo.AckRelease {
+	if r := m.nextRequest(s, now); r.renews || len(r.acks) != 1 || late.ack != kgo.AckRelease || !late.returned {
 		t.Errorf("the record is not released: %+v", r)
 	}
 }

@@ -72,7 +72,7 @@ func (m *member) demandOf(of *session) demand {
 func (s *session) waitLimit(now time.Time) time.Duration {
 	limit := s.lockDuration / 4 // 0 until the first response
 	for _, l := range s.locks {
-		if !l.isFinished() {
+		if l.inDoubt() || !l.isFinished() {
 			limit = min(limit, max(min(now.Sub(l.acquired)/2, l.renewAt.Sub(now)), ackDelayMin))
 		}
 	}

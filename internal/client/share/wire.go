@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // recordLimit is the acquire mode in which a broker does not round up to whole batches (KIP-1206).
@@ -36,13 +37,29 @@ func ackTopics(locks []*lock) (topics []kmsg.ShareAcknowledgeRequestTopic) {
 			t.Partitions = append(t.Partitions, kmsg.ShareAcknowledgeRequestTopicPartition{Partition: l.partition.number})
 		}
 		p := &t.Partitions[len(t.Partitions)-1]
-		if n := len(p.AcknowledgementBatches); n > 0 && locks[i-1].last+1 == l.offset && locks[i-1].ack == l.ack {
+		if n := len(p.AcknowledgementBatches); n > 0 && l.continues(locks[i-1]) {
 			p.AcknowledgementBatches[n-1].LastOffset = l.last
 			continue
 		}
-		p.AcknowledgementBatches = append(p.AcknowledgementBatches, ackBatch{FirstOffset: l.offset, LastOffset: l.last, AcknowledgeTypes: []int8{int8(l.ack)}})
+		p.AcknowledgementBatches = append(p.AcknowledgementBatches, l.batch())
 	}
 	return topics
+}
+
+// continues reports whether a lock fits into the batch that ends with another.
+func (l *lock) continues(other *lock) bool {
+	return other.last+1 == l.offset && other.ack == l.ack && other.problem == l.problem && other.returned == l.returned
+}
+
+func (l *lock) batch() ackBatch {
+	b := ackBatch{FirstOffset: l.offset, LastOffset: l.last, AcknowledgeTypes: []int8{int8(l.ack)}}
+	if l.problem != "" {
+		b.UnknownTags.Set(protocol.JobErrorTag, []byte(l.problem))
+	}
+	if l.returned {
+		b.UnknownTags.Set(protocol.JobReturnedTag, nil)
+	}
+	return b
 }
 
 func (m *member) newAcknowledge(s *session, r *request) kmsg.Request {
