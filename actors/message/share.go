@@ -1,6 +1,10 @@
 package message
 
-import "github.com/troupe-broker/troupe/persistence/logview"
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/persistence/logview"
+)
 
 // Messages between client connections and the actor that delivers a partition's records to share
 // groups (KIP-932), on the same node. That actor may answer any request with a ShareResult that
@@ -67,6 +71,10 @@ type AcknowledgeRecords struct {
 	Partition PartitionID
 	Session   ShareSession
 	Batches   []AckBatch
+	// Closes: the request closes the session, so a release without an error is no failure.
+	Closes bool
+	// Relayed: the member has sent it to a former leader, so it is about that leader's locks.
+	Relayed bool
 }
 
 // RecordsAcknowledged answers AcknowledgeRecords. The client must not learn of it before the save.
@@ -83,6 +91,8 @@ type AcquireRecords struct {
 	OneAtLeast bool
 	// WholeBatches lets the rest of the last batch exceed MaxRecords (KIP-1206).
 	WholeBatches bool
+	// Serial: the client fetches only when it is done with all its records.
+	Serial bool
 }
 
 // AcquiredRange has the offsets from First to Last, which are delivered for the same time.
@@ -98,6 +108,8 @@ type RecordsAcquired struct {
 	// Slices have the batches of all ranges, and may have other records.
 	Slices []logview.Slice
 	Ticket ShareTicket
+	// Wait is set if the member is claimed. Its fetch waits for no longer, and sends no WatchShare.
+	Wait time.Duration
 }
 
 // AwaitShareSaved asks for a ShareResult once a save is committed.
@@ -115,6 +127,8 @@ type EndShareSession struct {
 	Session ShareSession
 	// Lost: the connection has ended without a request to close the session.
 	Lost bool
+	// Detached: the member may still work on its records, so their locks stay.
+	Detached bool
 }
 
 // WatchShare asks for a ShareResult when the group has records to acquire. Only one watcher is

@@ -130,6 +130,12 @@ const (
 	wireNATSAddressesFound
 	wireLinkDown
 	wireShareOffer
+	wireCheckShareMember
+	wireShareMemberChecked
+	wireReleaseShareMember
+	wireFindShareMembers
+	wireShareMembersFound
+	wireRelayAcknowledgements
 	wireInspectShare   // DescribeShare where Inspect is set
 	wireShareInspected // ShareDescribed where Inspected is set
 	wireChangeShare
@@ -228,6 +234,12 @@ func (*WriteDeadLetters) tag() wireTag        { return wireWriteDeadLetters }
 func (*SetQueueTopics) tag() wireTag          { return wireSetQueueTopics }
 func (*PermitRemoval) tag() wireTag           { return wirePermitRemoval }
 func (*RemovalPermitted) tag() wireTag        { return wireRemovalPermitted }
+func (*CheckShareMember) tag() wireTag        { return wireCheckShareMember }
+func (*ShareMemberChecked) tag() wireTag      { return wireShareMemberChecked }
+func (*ReleaseShareMember) tag() wireTag      { return wireReleaseShareMember }
+func (*FindShareMembers) tag() wireTag        { return wireFindShareMembers }
+func (*ShareMembersFound) tag() wireTag       { return wireShareMembersFound }
+func (*RelayAcknowledgements) tag() wireTag   { return wireRelayAcknowledgements }
 func (*SetMirror) tag() wireTag               { return wireSetMirror }
 func (*AlterMirrorTopics) tag() wireTag       { return wireAlterMirrorTopics }
 func (*CommitMirrorCut) tag() wireTag         { return wireCommitMirrorCut }
@@ -461,6 +473,12 @@ var newWireMessage = [...]func() WireMessage{
 	wireSetQueueTopics:          func() WireMessage { return new(SetQueueTopics) },
 	wirePermitRemoval:           func() WireMessage { return new(PermitRemoval) },
 	wireRemovalPermitted:        func() WireMessage { return new(RemovalPermitted) },
+	wireCheckShareMember:        func() WireMessage { return new(CheckShareMember) },
+	wireShareMemberChecked:      func() WireMessage { return new(ShareMemberChecked) },
+	wireReleaseShareMember:      func() WireMessage { return new(ReleaseShareMember) },
+	wireFindShareMembers:        func() WireMessage { return new(FindShareMembers) },
+	wireShareMembersFound:       func() WireMessage { return new(ShareMembersFound) },
+	wireRelayAcknowledgements:   func() WireMessage { return new(RelayAcknowledgements) },
 	wireSetMirror:               func() WireMessage { return new(SetMirror) },
 	wireAlterMirrorTopics:       func() WireMessage { return new(AlterMirrorTopics) },
 	wireCommitMirrorCut:         func() WireMessage { return new(CommitMirrorCut) },
