@@ -68,7 +68,7 @@ var layers = []layer{
 	{name: "state machines", packages: []string{"(actors|transport)/[^/]+/.+"},
 		allowed: []string{storedValues, "persistence/(index|remote)", messages, "actors/broker/(image|access)",
 			"actors/jetstream/(admission|batches|config|consumer|content|copying)", "internal/placement",
-			"actors/coordinator/(brain|membership|sharegroup|streamsgroup)", "internal/sorted",
+			"actors/coordinator/(brain|membership|sharegroup|streamsgroup)", "internal/sorted", "internal/format/when",
 			schemaFormats, "internal/protocol", "actors/registry/(catalog|catalogview|validation)"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
 	{name: "actors", packages: []string{"actors/.+"},

@@ -162,7 +162,7 @@ func (g *group) download(c stage.Context, r *reader, offset int64) {
 
 // offersRecords reports whether a watcher should try to acquire.
 func (g *group) offersRecords(c stage.Context, r *reader) bool {
-	if g.state == nil || r.view == nil || g.downloading || c.Now().Before(g.retryAt) {
+	if g.state == nil || r.view == nil || g.settings.Paused || g.downloading || c.Now().Before(g.retryAt) {
 		return false
 	}
 	return g.state.CanAcquire() && (g.caughtUp || !g.settings.Index.Priority || g.state.IndexFull())
@@ -174,6 +174,9 @@ func (g *group) considerTimes(next *nextTime) {
 	}
 	if len(g.watchers.list) > 0 {
 		next.consider(g.watchers.turnEnd)
+		if g.settings.Paused {
+			next.consider(next.now.Add(resumeInterval))
+		}
 	}
 	next.consider(g.retryAt)
 	next.consider(g.registration.retryAt)

@@ -16,8 +16,10 @@ const (
 	// acquirePatience is how long AcquireRecords waits for the state and the log. The connection then
 	// goes on to its other partitions.
 	acquirePatience = 20 * time.Millisecond
-	// adminPatience is the same for DescribeShare and ResetShare.
+	// adminPatience is the same for DescribeShare, ResetShare and ChangeShare.
 	adminPatience = 3 * time.Second
+	// resumeInterval is how often the settings of a paused group are read while its members wait.
+	resumeInterval = 200 * time.Millisecond
 )
 
 // heldRequest is a request that may have to wait for the state or the log.
@@ -41,6 +43,10 @@ func (s *Share) handleRequest(c stage.Context, request any) {
 		hold(acquirePatience)
 	case *message.DescribeShare, *message.ResetShare:
 		hold(adminPatience)
+	case *message.ChangeShare:
+		// It goes first, so that no fetch takes the records that were indexed for it.
+		r := heldRequest{from: c.Caller(), message: &queueChange{ChangeShare: *m}, deadline: now.Add(adminPatience)}
+		s.held = slices.Insert(s.held, 0, r)
 	case *message.AcknowledgeRecords:
 		c.Answer(c.Caller(), s.acknowledge(now, m))
 	case *message.AwaitShareSaved:
@@ -161,6 +167,10 @@ func (s *Share) serve(c stage.Context, r *heldRequest, overdue bool) bool {
 		if s.describe(c, r, m, overdue) {
 			return true
 		}
+	case *queueChange:
+		if s.change(c, r, m, overdue) {
+			return true
+		}
 	case *message.ResetShare:
 		if s.reset(c, r.from, m) {
 			return true
@@ -188,6 +198,9 @@ func (s *Share) acquire(c stage.Context, r *heldRequest, m *message.AcquireRecor
 	}
 	if g.state == nil {
 		return nil
+	}
+	if g.settings.Paused {
+		return &message.RecordsAcquired{}
 	}
 	if r.limit < 0 {
 		r.limit = g.limit(&s.partition)
@@ -235,16 +248,16 @@ func (s *Share) describe(c stage.Context, r *heldRequest, m *message.DescribeSha
 	limit, from := g.limit(&s.partition), r.from
 	d := g.state.Describe(m, limit)
 	d.DeadLetterProblem = g.letters.problem
-	offset, due := g.state.Oldest(limit)
+	offset, rules, now := g.state.Oldest(limit), g.settings.Index, c.Now().UnixMilli()
 	if offset < 0 {
 		c.Answer(from, d)
 		return true
 	}
 	s.reader.read(c, span{offset: offset, limit: s.view.Bounds().HighWatermark, oneBatch: true},
-		func(part delivery.Batches) any { return delivery.TimestampAt(part, offset) },
+		func(part delivery.Batches) any { return delivery.DueSince(part, offset, rules, now) },
 		func(c stage.Context, millis any, p message.Problem) {
 			if p.Code == message.OK && millis.(int64) >= 0 {
-				d.OldestMillis = max(millis.(int64), due)
+				d.OldestMillis = millis.(int64)
 			}
 			c.Answer(from, d)
 		})

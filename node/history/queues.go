@@ -35,6 +35,8 @@ type Queue struct {
 	// Oldest is how long the first record that is ready or in flight has been due.
 	Oldest      time.Duration
 	FullIndexes int
+	// HeldBytes is the size of the logs that only unfinished records keep from retention.
+	HeldBytes int64
 	// IsPartial is set if a leader has not answered.
 	IsPartial bool
 }
@@ -50,6 +52,10 @@ func (q *Queue) add(now time.Time, d *message.ShareDescribed) {
 	q.Totals.Expired += d.Totals.Expired
 	q.Totals.Deleted += d.Totals.Deleted
 	q.Totals.Malformed += d.Totals.Malformed
+	q.Totals.Cancelled += d.Totals.Cancelled
+	q.Totals.Unschedulable += d.Totals.Unschedulable
+	q.Totals.Evicted += d.Totals.Evicted
+	q.HeldBytes += d.HeldBytes
 	if d.OldestMillis >= 0 {
 		q.Oldest = max(q.Oldest, now.Sub(time.UnixMilli(d.OldestMillis)))
 	}
@@ -124,7 +130,9 @@ func (all *Queues) plan(img *image.Image, groups []message.ListedShareGroup) (as
 					add(nil)
 					continue
 				}
-				asks = append(asks, request{message.SharesAt(p.Leader), &message.DescribeShare{Partition: t.PartitionID(int32(i)), Group: g.Group}, add})
+				ask := &message.DescribeShare{Partition: t.PartitionID(int32(i)), Group: g.Group,
+					Inspect: img.Level() >= message.Level5}
+				asks = append(asks, request{message.SharesAt(p.Leader), ask, add})
 			}
 		}
 	}

@@ -129,9 +129,9 @@ func delay(q *queue) {
 
 func longestDelay(q *queue) {
 	q.set("share.delay.max.ms=400")
-	due := time.Now().Add(400 * time.Millisecond)
-	q.produce(job("", "troupe-delay-ms=9223372036854775807"))
-	q.newMember().gets("0")
+	due := time.Now().Add(800 * time.Millisecond)
+	q.produce(job("", "troupe-delay-ms=9223372036854775807"), job("", "troupe-delay-ms=800"))
+	q.newMember().gets("1") // without a dead-letter topic, both wait for their time
 	q.notBefore(due)
 }
 
@@ -263,13 +263,14 @@ func slowJobHoldsUpItsKey(q *queue) {
 func malformedHeaders(q *queue) {
 	q.set(allAdditions...)
 	var records []*kgo.Record
-	for _, h := range []string{"troupe-priority=high", "troupe-priority=32", "troupe-priority=-1", "troupe-priority=\x00\x00\x00\x09", "troupe-delay-ms=1h",
-		"troupe-delay-ms=-5", "troupe-delay-ms=99999999999999999999", "troupe-deliver-at=tomorrow", "troupe-ttl-ms=0.5", "troupe-ttl-ms=-1"} {
+	for _, h := range []string{"troupe-priority=high", "troupe-priority=\x00\x00\x00\x09", "troupe-ttl-ms=short",
+		"troupe-ttl-ms=-1", "troupe-delay-ms=soon", "troupe-deliver-at=tomorrow"} {
 		records = append(records, job("", h))
 	}
 	q.produce(append(records, job(""))...)
-	q.newMember().gets("0-10")
-	q.awaitTotals(protocol.QueueTotals{Malformed: 10})
+	q.newMember().gets("0-3 6")
+	q.awaitProgress(0, 7)
+	q.awaitTotals(protocol.QueueTotals{Malformed: 6})
 }
 
 func switchedOnOverBacklog(q *queue) {

@@ -69,6 +69,9 @@ var ownCases = []ownCase{
 	{10401, "States", `{"states":[{}]}`, "describe alter lease", 4},
 	{10401, "Appends", `{"appends":[{}]}`, "describe alter lease", 4},
 	{10401, "", `{"later":1}`, "describe alter lease", 4},
+
+	{10500, "Action", `{"group":"g","action":"retry"}`, "lease", 5},
+	{10500, "", `{"later":1}`, "", 1},
 }
 
 var ownRights = map[string]struct {

@@ -22,6 +22,7 @@ var (
 	toSeeMirrors    = needs{right: kmsg.ACLOperationDescribe, level: message.Level4, feature: "A mirror", mirrors: true}
 	toAlterMirrors  = needs{right: kmsg.ACLOperationAlter, level: message.Level4, feature: "A mirror", mirrors: true}
 	toSeeNode       = needs{right: kmsg.ACLOperationDescribe, level: message.Level1, quiet: true, withoutLease: true}
+	toChangeQueue   = needs{right: noRight, level: message.Level5, feature: "A change of waiting jobs"}
 	noNeeds         = needs{right: noRight, level: message.Level1, withoutLease: true}
 )
 
@@ -95,6 +96,15 @@ var ownTags = []ownTag{
 			{name: "WaitsOf", needs: noNeeds, handle: typed(onVitals)},
 			{name: "Partitions", needs: noNeeds, handle: typed(onVitals)},
 			{name: anyQuery, needs: noNeeds, handle: typed(onVitals)},
+		},
+	},
+	{
+		tag: protocol.QueueChangeTag, query: reflect.TypeFor[protocol.QueueChange](), bytesMax: queueChangeBytesMax,
+		toDecode: noNeeds, refuse: refuseQueueChange,
+		operations: []ownOperation{
+			// The handler checks the rights on the group and its topics.
+			{name: "Action", needs: toChangeQueue, handle: typed(onQueueChange)},
+			{name: anyQuery, needs: noNeeds, handle: refuseUnknown},
 		},
 	},
 }

@@ -67,7 +67,8 @@ func tryRow(t *testing.T, row *ownOperation, want ownCase) {
 
 func TestEachOwnOperationHasARow(t *testing.T) {
 	// These fields only qualify an operation.
-	arguments := map[uint32][]string{10100: {"Only"}, 10200: {"Cut"}, 10401: {"Ticket"}}
+	arguments := map[uint32][]string{10100: {"Only"}, 10200: {"Cut"}, 10401: {"Ticket"},
+		10500: {"Group", "Topic", "Job", "Discard", "DryRun", "Ends"}}
 	for _, tag := range ownTags {
 		for field := range tag.query.Fields() {
 			hasRow := slices.ContainsFunc(tag.operations, func(row ownOperation) bool { return row.name == field.Name })
@@ -82,7 +83,8 @@ func TestEachOwnOperationHasARow(t *testing.T) {
 }
 
 func TestOwnQueriesAreJSONOfALimitedSize(t *testing.T) {
-	limits := map[uint32]int{10100: 256 << 10, 10200: 256 << 10, 10300: 4 << 20, 10400: 2 << 20, 10401: 64 << 20}
+	limits := map[uint32]int{10100: 256 << 10, 10200: 256 << 10, 10300: 4 << 20, 10400: 2 << 20, 10401: 64 << 20,
+		10500: 2 << 20}
 	for _, tag := range ownTags {
 		if tag.bytesMax != limits[tag.tag] {
 			t.Errorf("the tag %d takes %d bytes, want %d", tag.tag, tag.bytesMax, limits[tag.tag])

@@ -86,7 +86,9 @@ func (s *shareCalls) send(c stage.Context, call shareCall) {
 	timeout := max(min(shareTimeout, s.began.Add(shareCallsTimeout).Sub(c.Now())), time.Second)
 	r.Ask(c, message.SharesAt(at), call.ask, timeout, func(c stage.Context, answer any) {
 		var p message.Problem
-		if _, isDescribed := answer.(*message.ShareDescribed); !isDescribed {
+		switch answer.(type) {
+		case *message.ShareDescribed, *message.ShareChanged:
+		default:
 			p = shareProblem(answer, message.RequestTimedOut)
 		}
 		if isTransientShareError(p.Code) && c.Now().Sub(s.began) < shareRetryTime {

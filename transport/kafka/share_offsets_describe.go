@@ -156,6 +156,7 @@ func (d *shareDescription) addPartition(c stage.Context, group string, id messag
 	ask := d.query
 	ask.Group = group
 	ask.Partition = id
+	ask.Inspect = d.r.Image.Level() >= message.Level5
 	d.add(c, &ask, func(c stage.Context, answer any, p message.Problem) {
 		setProblem(&to.ErrorCode, &to.ErrorMessage, p)
 		if m, ok := answer.(*message.ShareDescribed); ok {
@@ -174,6 +175,7 @@ func (d *shareDescription) setState(c stage.Context, to *describedSharePartition
 	s := protocol.QueueState{Start: m.Start, LeaderEpoch: m.LeaderEpoch, Lag: m.Lag, Ready: m.Ready, Delayed: m.Delayed, Blocked: m.Blocked,
 		InFlight: m.InFlight, DeadPending: m.DeadPending, Totals: protocol.QueueTotals(m.Totals), OldestMillis: m.OldestMillis,
 		NowMillis: c.Now().UnixMilli(), Indexing: m.Indexing, IndexFull: m.IndexFull, DeadLetterProblem: m.DeadLetterProblem}
+	s.HeldBytes = m.HeldBytes
 	for _, one := range m.Records {
 		record := protocol.QueuedRecord{Offset: one.Offset, Deliveries: one.Deliveries, Priority: one.Priority, UntilMillis: one.UntilMillis, Member: one.Member}
 		if one.State >= 0 && int(one.State) < len(recordStates) {

@@ -7,6 +7,7 @@ func (q *Queue) Describe(m *message.DescribeShare, end int64) *message.ShareDesc
 	n := &q.pages.sizes
 	d := &message.ShareDescribed{Start: q.Start(), LeaderEpoch: q.leaderEpoch, Lag: n[open] - n[dead] + max(end-q.frontier, 0),
 		Delayed: n[delayed], Blocked: n[blocked], InFlight: int64(q.locks.len()), DeadPending: n[dead], Totals: q.totals, OldestMillis: -1}
+	d.Inspected = m.Inspect
 	d.Ready = d.Lag - d.Delayed - d.Blocked - d.InFlight
 	d.Indexing = q.Unindexed() < end && q.settings.Index.ReadsRecords()
 	d.IndexFull = q.Unindexed() < end && q.IndexFull()
@@ -66,7 +67,7 @@ func (q *Queue) describeRecord(offset int64) message.QueuedRecord {
 		r.Member = one.session.Member
 	case s.in(delayed):
 		r.State = message.RecordDelayed
-		r.UntilMillis = s.due.get(s.i)
+		r.UntilMillis = min(s.due.get(s.i), farthest)
 	case s.in(blocked):
 		r.State = message.RecordBlocked
 	case s.in(dead):
@@ -75,20 +76,16 @@ func (q *Queue) describeRecord(offset int64) message.QueuedRecord {
 	return r
 }
 
-// Oldest returns the first offset below end that is ready or in flight; -1 if there is none. due is
-// the end of its delay, or 0 if it had none. A backoff does not make a record younger.
-func (q *Queue) Oldest(end int64) (offset, due int64) {
-	offset = q.nextInState(message.RecordReady, 0)
+// Oldest returns the first offset below end that is ready or in flight; -1 if there is none.
+func (q *Queue) Oldest(end int64) int64 {
+	offset := q.nextInState(message.RecordReady, 0)
 	if locked := q.locks.next(0); locked >= 0 {
 		offset = min(offset, locked)
 	}
 	if offset >= end {
-		return -1, 0
+		return -1
 	}
-	if s := q.pages.at(offset); s.page != nil && s.failures.get(s.i) == 0 {
-		due = s.due.get(s.i)
-	}
-	return offset, due
+	return offset
 }
 
 // Locked is the number of records in flight.

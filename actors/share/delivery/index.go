@@ -1,5 +1,7 @@
 package delivery
 
+import "github.com/troupe-broker/troupe/actors/message"
+
 // Entry describes the records from First up to Next, which are alike.
 type Entry struct {
 	First, Next int64
@@ -39,7 +41,8 @@ func (q *Queue) IndexFull() bool {
 // WantsRecords reports whether more of the log should be indexed. An addition needs the whole
 // backlog. Without one, twice as many records as can be locked are enough.
 func (q *Queue) WantsRecords() bool {
-	return !q.IndexFull() && (q.settings.Index.ReadsRecords() || q.pages.sizes[ready] < 2*int64(q.settings.LocksMax))
+	isWanted := q.settings.Index.ReadsRecords() || q.indexed < q.wantedBelow
+	return !q.IndexFull() && (isWanted || q.pages.sizes[ready] < 2*int64(q.settings.LocksMax))
 }
 
 // Index adds a part of the log that begins no later than at Unindexed, and was scanned with the
@@ -89,6 +92,10 @@ func (q *Queue) indexRecord(now, offset int64, m *Marks) {
 		}
 		locked = q.locks.of(offset) != nil
 	}
+	if m.Fault != 0 && !locked && q.isUnschedulable(now, s, m) {
+		q.kill(s, m.Fault)
+		return
+	}
 	s.priorities.put(s.i, m.Priority-DefaultPriority)
 	s.expiry.put(s.i, m.Expiry)
 	if s.failures.get(s.i) == 0 && m.Due > now { // after a failure, due is the end of the backoff
@@ -102,6 +109,15 @@ func (q *Queue) indexRecord(now, offset int64, m *Marks) {
 	case !locked:
 		q.place(now, s)
 	}
+}
+
+// isUnschedulable reports whether a record dies of the fault of its time. It waits instead if no
+// letter could give the reason, or if the group has taken its delay under an earlier maximum.
+func (q *Queue) isUnschedulable(now int64, s slot, m *Marks) bool {
+	if m.Due <= now || s.failures.get(s.i) > 0 || q.settings.DeadLetterTopic == "" || q.level < message.Level5 {
+		return false
+	}
+	return m.Fault == UnreadableTime || s.offset() >= q.frontier
 }
 
 // queueBehindKey makes a record the last of its key, and reports whether it has to wait for
@@ -139,12 +155,17 @@ func (q *Queue) dropIndex() {
 				p.due.put(i, due.get(i))
 			}
 		}
-		p.priorities = byteColumn{}
-		p.expiry = numberColumn{}
-		p.keys = numberColumn{}
-		p.successors = numberColumn{}
-		q.pages.count(p)
+		q.dropColumns(p)
 	}
 	q.lastOfKey = nil
 	q.indexed = q.Start()
+}
+
+// dropColumns frees the columns that only come from the log. No record of the page may be waiting.
+func (q *Queue) dropColumns(p *page) {
+	p.priorities = byteColumn{}
+	p.expiry = numberColumn{}
+	p.keys = numberColumn{}
+	p.successors = numberColumn{}
+	q.pages.count(p)
 }

@@ -1,12 +1,10 @@
 package delivery
 
 import (
-	"bytes"
 	"hash/fnv"
-	"strconv"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -25,8 +23,10 @@ type Marks struct {
 	// Key is the hash of the key; 0 if the record has no order. Keys with the same hash share one.
 	Key      int64
 	Priority uint8
-	// Malformed counts the headers that could not be read.
+	// Malformed counts the headers that could not be read, and delays that the group ignores.
 	Malformed uint8
+	// Fault is UnreadableTime, DistantTime or 0. A record that does not die of it waits until Due.
+	Fault Reason
 }
 
 // unmarked are the marks of a record to which no addition applies.
@@ -58,24 +58,30 @@ func marksOf(r *record.Record, rules *setting.ShareIndex, now int64) Marks {
 		written = now
 	}
 	if rules.Priority {
-		if n, ok := m.read(h.priority, parsePriority); ok {
-			m.Priority = uint8(n)
+		if n, ok := m.read(h.priority, when.Number); ok {
+			m.Priority = uint8(min(max(n, 0), protocol.PriorityMax))
 		}
 	}
-	if rules.DelayMaxMillis > 0 {
-		if n, ok := m.read(h.delay, parseMillis); ok {
-			m.Due = later(written, n)
+	switch {
+	case h.delay == nil && h.deliverAt == nil:
+	case rules.DelayMaxMillis > 0 || rules.ImpliedDelays:
+		m.readDue(&h, written)
+		// Due is rounded up, and the others down.
+		if most := rules.DelayMaxMillis; m.Fault == 0 && most > 0 && m.Due-1 > later(max(written, now), most) {
+			m.Fault = DistantTime
 		}
-		if n, ok := m.read(h.deliverAt, parseTime); ok {
-			m.Due = max(m.Due, n)
-		}
-		m.Due = min(m.Due, later(written, rules.DelayMaxMillis))
+	case rules.ReadsRecords():
+		m.Malformed++
 	}
 	if life := rules.TTLMillis; life > 0 {
-		if n, ok := m.read(h.ttl, parseMillis); ok {
+		if n, ok := m.read(h.ttl, parseTTL); ok {
 			life = min(life, n)
 		}
-		m.Expiry = max(later(written, life), 1)
+		from := written
+		if rules.TTLFromDue {
+			from = max(from, m.Due)
+		}
+		m.Expiry = max(later(from, life), 1)
 	}
 	if rules.KeyOrder && r.Key != nil {
 		hash := fnv.New64a()
@@ -85,39 +91,51 @@ func marksOf(r *record.Record, rules *setting.ShareIndex, now int64) Marks {
 	return m
 }
 
-// headerBytesMax is the length beyond which no value of a header is valid.
-const headerBytesMax = 64
+// farthest is the due time of a record whose own cannot be read: 9999-12-31, which every client can
+// still print.
+const farthest = 253_402_214_400_000
 
-// read parses the value of a header, which may be a string of JSON, as Spring writes it. A
-// malformed one is counted, and treated as absent.
+// readDue sets the later of the times of the two headers.
+func (m *Marks) readDue(h *markHeaders, written int64) {
+	note := func(due int64, reading when.Reading) {
+		if reading == when.Unreadable {
+			due = farthest
+		}
+		m.Due = max(m.Due, min(due, farthest))
+		if reading != when.Exact {
+			m.Malformed++
+			m.Fault = UnreadableTime
+		}
+	}
+	if h.delay != nil {
+		if n, ok := when.Duration(headerText(h.delay)); ok {
+			note(later(written, max(n, 0)), when.Exact)
+		} else {
+			note(0, when.Unreadable)
+		}
+	}
+	if h.deliverAt != nil {
+		note(when.Time(headerText(h.deliverAt)))
+	}
+}
+
+// headerText copies no more of a value than shows that it is too long.
+func headerText(value []byte) string { return string(value[:min(len(value), when.BytesMax+1)]) }
+
+// read parses the value of a header. A malformed one is counted, and treated as absent.
 func (m *Marks) read(value []byte, parse func(string) (int64, bool)) (n int64, ok bool) {
 	if value == nil {
 		return 0, false
 	}
-	if len(value) <= headerBytesMax {
-		n, ok = parse(string(bytes.Trim(value, "\" \t\r\n")))
-	}
+	n, ok = parse(headerText(value))
 	if !ok {
 		m.Malformed++
 	}
 	return n, ok
 }
 
-func parseMillis(text string) (int64, bool) {
-	n, err := strconv.ParseInt(text, 10, 64)
-	return n, err == nil && n >= 0
-}
-
-func parsePriority(text string) (int64, bool) {
-	n, ok := parseMillis(text)
-	return n, ok && n < Priorities
-}
-
-// parseTime reads milliseconds since 1970, or a time as in RFC 3339.
-func parseTime(text string) (int64, bool) {
-	if n, ok := parseMillis(text); ok {
-		return n, true
-	}
-	t, err := time.Parse(time.RFC3339Nano, text)
-	return t.Add(time.Millisecond - 1).UnixMilli(), err == nil
+// parseTTL refuses negative values, which often mean "no limit".
+func parseTTL(text string) (int64, bool) {
+	n, ok := when.Duration(text)
+	return n, ok && n >= 0
 }

@@ -49,6 +49,10 @@ type Queue struct {
 	lastOfKey map[int64]int64
 	// unblocked are records whose predecessor has ended. It is empty between two calls.
 	unblocked []int64
+	// wantedBelow is the offset up to which a command needs the index.
+	wantedBelow int64
+	// backoffsFit: no backoff is longer than the settings allow.
+	backoffsFit bool
 }
 
 // New returns the state of a group that starts at an offset. No other state in the partition may
@@ -64,6 +68,9 @@ func (q *Queue) Group() string { return q.group }
 func (q *Queue) Configure(s setting.Share) {
 	if s.Index != q.settings.Index {
 		q.dropIndex()
+	}
+	if s.BackoffMillis != q.settings.BackoffMillis || s.BackoffMaxMillis != q.settings.BackoffMaxMillis {
+		q.backoffsFit = false
 	}
 	q.settings = s
 }
@@ -108,6 +115,7 @@ func (q *Queue) Advance(now int64) {
 	for _, offset := range q.locks.expired(now) {
 		q.fail(now, offset, true)
 	}
+	q.shortenBackoffs(now)
 	for len(q.pages.wakes) > 0 && q.pages.wakes[0].wakeAt <= now {
 		q.wakePage(now, heap.Pop(&q.pages.wakes).(*page))
 	}

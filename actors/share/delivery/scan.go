@@ -32,7 +32,7 @@ func Scan(part Batches, rules setting.ShareIndex, now int64) (out Scanned) {
 		switch {
 		case b.Attributes().Has(record.Control) || b.Count() == 0:
 		case rules.ReadCommitted && isAborted(b, part.Aborted):
-		case !rules.ReadsRecords() && b.Count() == b.LastOffsetDelta()+1:
+		case !rules.ReadsRecords() && !rules.ImpliedDelays && b.Count() == b.LastOffsetDelta()+1:
 			out.add(b.BaseOffset(), b.NextOffset(), unmarked)
 		default:
 			out.addRecords(b, &rules, now)
@@ -88,8 +88,9 @@ func eachRecord(b record.Batch, each func(offset int64, r *record.Record) bool) 
 	return stream.Err()
 }
 
-// TimestampAt returns the timestamp of the first record from an offset on; -1 if the part has none.
-func TimestampAt(part Batches, offset int64) int64 {
+// DueSince returns the timestamp of the first record from an offset on, or the end of its delay; -1
+// if the part has no such record. A backoff does not make a record younger.
+func DueSince(part Batches, offset int64, rules setting.ShareIndex, now int64) int64 {
 	millis, found := int64(-1), false
 	for _, b := range part.List {
 		if found || b.NextOffset() <= offset || b.Attributes().Has(record.Control) {
@@ -98,8 +99,8 @@ func TimestampAt(part Batches, offset int64) int64 {
 		// An unreadable batch has no timestamp.
 		_ = eachRecord(b, func(at int64, r *record.Record) bool {
 			found = at >= offset
-			if found {
-				millis = r.Timestamp
+			if found && r.Timestamp >= 0 {
+				millis = max(r.Timestamp, min(marksOf(r, &rules, now).Due, now))
 			}
 			return !found
 		})

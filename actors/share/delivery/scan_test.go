@@ -40,6 +40,9 @@ func TestHeadersBecomeMarks(t *testing.T) {
 		}
 		return m
 	}
+	held := func(fault Reason, malformed uint8) Marks {
+		return Marks{Priority: 4, Due: farthest, Expiry: epoch + life, Malformed: malformed, Fault: fault}
+	}
 	for _, c := range []struct {
 		headers []string
 		want    Marks
@@ -47,9 +50,11 @@ func TestHeadersBecomeMarks(t *testing.T) {
 		{nil, marks(4, 0, life, 0)},
 		{[]string{"troupe-priority", " 31\n", "troupe-delay-ms", "+5", "troupe-ttl-ms", "9"}, marks(31, 5, 9, 0)},
 		{[]string{"troupe-priority", "9", "troupe-priority", "0"}, marks(0, 0, life, 0)},
-		{[]string{"troupe-priority", "32", "troupe-delay-ms", "-1", "troupe-ttl-ms", "1s", "troupe-deliver-at", ""}, marks(4, 0, life, 4)},
-		{[]string{"troupe-priority", "\x00\x00\x00\x09", "troupe-delay-ms", strings.Repeat("0", 65)}, marks(4, 0, life, 2)},
-		{[]string{"troupe-delay-ms", "9223372036854775807", "troupe-ttl-ms", "9223372036854775807"}, marks(4, 60_000, life, 0)},
+		{[]string{"troupe-priority", "255", "troupe-delay-ms", "-1", "troupe-ttl-ms", "1s"}, marks(31, 0, 1000, 0)},
+		{[]string{"troupe-priority", "-1", "troupe-delay-ms", "PT1S", "troupe-ttl-ms", "-1"}, marks(0, 1000, life, 1)},
+		{[]string{"troupe-delay-ms", "5", "troupe-deliver-at", ""}, held(UnreadableTime, 1)},
+		{[]string{"troupe-priority", "\x00\x09", "troupe-delay-ms", strings.Repeat("0", 999)}, held(UnreadableTime, 2)},
+		{[]string{"troupe-delay-ms", "9223372036854775807", "troupe-ttl-ms", "1e30"}, held(DistantTime, 0)},
 		{[]string{"troupe-delay-ms", "5", "troupe-deliver-at", "1800000000007"}, marks(4, 7, life, 0)},
 		{[]string{"troupe-deliver-at", "2027-01-15T09:00:01.0001+01:00"}, marks(4, 1001, life, 0)},
 		{[]string{"troupe-deliver-at", `"2027-01-15T08:00:02.000+00:00"`}, marks(4, 2000, life, 0)},
@@ -64,7 +69,11 @@ func TestHeadersBecomeMarks(t *testing.T) {
 			if got := Scan(part, rules, epoch).Entries; len(got) != 1 || got[0].Marks != c.want {
 				t.Errorf("%q with %v gives %+v, want %+v", c.headers, codec, got, c.want)
 			}
-			if got := Scan(part, setting.ShareIndex{KeyOrder: true}, epoch).Entries; got[0].Marks != unmarked {
+			ignored := unmarked
+			if slices.Contains(c.headers, "troupe-delay-ms") || slices.Contains(c.headers, protocol.DeliverAtHeader) {
+				ignored.Malformed = 1
+			}
+			if got := Scan(part, setting.ShareIndex{KeyOrder: true}, epoch).Entries; got[0].Marks != ignored {
 				t.Errorf("%q gives %+v although the additions are off", c.headers, got)
 			}
 		}
@@ -103,7 +112,7 @@ func TestScanLeavesOutWhatIsNoJob(t *testing.T) {
 	if got := Scan(part, setting.ShareIndex{ReadCommitted: true}, epoch); !slices.Equal(got.Entries, want[1:]) {
 		t.Errorf("read_committed finds %+v", got)
 	}
-	if got := TimestampAt(part, 6); got != epoch+9 {
+	if got := DueSince(part, 6, setting.ShareIndex{}, epoch); got != epoch+9 {
 		t.Errorf("the timestamp is %d", got)
 	}
 }
