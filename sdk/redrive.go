@@ -22,15 +22,21 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/partitioner"
 	"github.com/troupe-broker/troupe/internal/client/txn"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// RedriveOptions selects the dead letters for Client.Redrive. The zero value selects all.
+// RedriveOptions selects the dead letters for Client.Redrive. The zero value selects all but
+// those of cancelled and purged jobs.
 type RedriveOptions struct {
 	// DeadLetters has the topics with the letters. By default these are NAME.dead-letters for each
 	// topic for which the group has committed offsets, or the dead-letter topic of a share group.
 	DeadLetters []string
-	// Reason selects the letters whose reason contains this text.
+	// Reason selects the letters whose Reason or HandlerError contains this text. Cancelled and
+	// purged jobs return only if it is part of their Reason.
 	Reason string
+	// IgnoreBadTimes returns jobs whose delivery time was unreadable or too distant without that
+	// time, so they run at once. Otherwise the letter of an unreadable time gets an Err.
+	IgnoreBadTimes bool
 	// Since and Until select the letters that were written from Since on, and before Until.
 	Since, Until time.Time
 	// DryRun writes nothing.
@@ -52,6 +58,8 @@ type Letter struct {
 	Key       string
 	Reason    string
 	Time      time.Time
+	// HandlerError is the last error of a queue's Go handler; empty if there is none.
+	HandlerError string
 	// Err is set if the letter cannot be returned. It stays in the dead letters.
 	Err error
 }
@@ -107,10 +115,12 @@ type redrive struct {
 	partitions map[string]int
 	limits     sync.Map
 	returned   int
+	// leavesKinds: the present partition may have letters that stay because of their kind.
+	leavesKinds bool
 }
 
 // name returns the name of the group that keeps the place.
-func (r *redrive) name() string { return r.group + ".redrive" }
+func (r *redrive) name() string { return r.group + protocol.RedriveSuffix }
 
 func (r *redrive) run(ctx context.Context) error {
 	topics, err := r.findTopics(ctx)
@@ -234,17 +244,27 @@ func (r *redrive) returnPartition(ctx context.Context, topic string, partition i
 	var letters []returning
 	var size volume
 	var recent recentLetters
+	if err := r.checkPlace(ctx, &place, start, end); err != nil {
+		return err
+	}
+	start = max(start, place.offset)
+	first := max(start, place.resumption(r.filter))
+	r.leavesKinds = first > start
 	commit := func(next int64) error {
 		err := r.returnLetters(ctx, &place, letters, next)
 		letters, size = nil, volume{}
 		return err
 	}
-	err = r.client.scan(ctx, topic, partition, max(start, place.offset), end, func(from *kgo.Record) error {
+	err = r.client.scan(ctx, topic, partition, first, end, func(from *kgo.Record) error {
+		place.newest = max(place.newest, from.Timestamp.UnixMilli())
 		if lastHeader(from, r.headers.group) != r.group {
 			return nil
 		}
 		letter := r.headers.describe(from)
-		if !r.filter.matches(letter) || place.covers(letter) || r.isOfShareGroup() && letter.Err == nil && recent.repeats(from, &letter) {
+		if place.covers(letter) || !r.selects(&letter) {
+			return nil
+		}
+		if r.isOfShareGroup() && letter.Err == nil && recent.repeats(from, &letter) {
 			return nil
 		}
 		record, err := r.restore(ctx, from, &letter)
@@ -262,6 +282,20 @@ func (r *redrive) returnPartition(ctx context.Context, topic string, partition i
 		return err
 	}
 	return commit(end)
+}
+
+// selects reports whether a letter is to be returned, or to be reported with its Err.
+func (r *redrive) selects(letter *Letter) bool {
+	skipped := kindOf(*letter) & r.filter.Skips
+	if skipped == 0 {
+		return r.filter.matches(*letter)
+	}
+	r.leavesKinds = true
+	if skipped != unreadableLetters || !r.filter.withAllKinds().matches(*letter) {
+		return false
+	}
+	letter.Err = errUnreadableTime
+	return true
 }
 
 // returning is a letter and its record, which is nil if the letter has an Err.
@@ -306,13 +340,18 @@ func (r *redrive) commitLetters(ctx context.Context, place *redrivePlace, letter
 		}
 	}
 	if len(records) > 0 && !r.options.DryRun {
-		moved := place.after(r.filter, next)
+		filter := r.filter
+		if !r.leavesKinds {
+			filter = filter.withAllKinds()
+		}
+		moved := place.after(filter, next)
 		err := r.client.transact(ctx, r.pool, func(tx context.Context) error { return r.client.addAll(tx, records) },
 			func(ctx context.Context, p *txnProducer) error { return r.movePlace(ctx, p, *place, moved) })
 		if err != nil {
 			return err
 		}
 		*place = moved
+		place.stored = storedPlace{moved.offset, moved.metadata()}
 	}
 	r.returned += len(records)
 	return nil
@@ -345,6 +384,9 @@ func (h letterHeaders) describe(from *kgo.Record) Letter {
 	letter := Letter{DeadLetters: from.Topic, LetterPartition: from.Partition, LetterOffset: from.Offset,
 		Topic: lastHeader(from, h.topic), Partition: int32(partition), Offset: int64(offset),
 		Key: string(from.Key), Reason: lastHeader(from, h.reason), Time: from.Timestamp}
+	if h == shareLetterHeaders {
+		letter.HandlerError = lastHeader(from, protocol.DeadErrorHeader)
+	}
 	if letter.Topic == "" || partitionErr != nil || offsetErr != nil {
 		letter.Err = errors.New("its headers do not name a topic, a partition and an offset")
 	}
@@ -374,6 +416,9 @@ func (r *redrive) restore(ctx context.Context, from *kgo.Record, letter *Letter)
 		return nil, err
 	}
 	record := &kgo.Record{Topic: letter.Topic, Key: from.Key, Value: from.Value, Headers: r.headers.others(from)}
+	if r.options.IgnoreBadTimes && hasBadTime(letter) {
+		record.Headers = slices.DeleteFunc(record.Headers, isTimeHeader)
+	}
 	if int(letter.Partition) < partitions { // otherwise the topic was created again with fewer
 		partitioner.Choose(record, letter.Partition)
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
@@ -22,10 +24,14 @@ type letterFilter struct {
 	Reason []byte `json:"reason,omitempty"`
 	Since  int64  `json:"since,omitempty"`
 	Until  int64  `json:"until,omitempty"`
+	// Errors: Reason also selects by the handler's error. It is false in places of release 0.4.
+	Errors bool `json:"errors,omitempty"`
+	// Skips are the kinds that are not selected.
+	Skips letterKinds `json:"skips,omitempty"`
 }
 
 func newLetterFilter(options RedriveOptions) letterFilter {
-	f := letterFilter{Reason: []byte(options.Reason)}
+	f := letterFilter{Reason: []byte(options.Reason), Errors: options.Reason != "", Skips: skippedKinds(options)}
 	if !options.Since.IsZero() {
 		f.Since = options.Since.UnixMilli()
 	}
@@ -36,12 +42,22 @@ func newLetterFilter(options RedriveOptions) letterFilter {
 }
 
 func (f letterFilter) matches(letter Letter) bool {
-	at := letter.Time.UnixMilli()
-	return (f.Since == 0 || at >= f.Since) && (f.Until == 0 || at < f.Until) && strings.Contains(letter.Reason, string(f.Reason))
+	at, kind := letter.Time.UnixMilli(), kindOf(letter)
+	hasReason := strings.Contains(letter.Reason, string(f.Reason)) ||
+		(f.Errors && kind != withdrawnLetters && strings.Contains(letter.HandlerError, string(f.Reason)))
+	return (f.Since == 0 || at >= f.Since) && (f.Until == 0 || at < f.Until) && hasReason && kind&f.Skips == 0
+}
+
+func (f letterFilter) withAllKinds() letterFilter {
+	f.Skips = 0
+	return f
 }
 
 // includes reports whether f selects all letters that another filter selects.
 func (f letterFilter) includes(other letterFilter) bool {
+	if f.Skips&^other.Skips != 0 || (len(f.Reason) > 0 && other.Errors && !f.Errors) {
+		return false
+	}
 	return strings.Contains(string(other.Reason), string(f.Reason)) &&
 		(f.Since == 0 || other.Since != 0 && f.Since <= other.Since) && (f.Until == 0 || other.Until != 0 && f.Until >= other.Until)
 }
@@ -53,12 +69,36 @@ type redrivePlace struct {
 	partition int32
 	offset    int64
 	passes    []filteredPass
+	// topicID is the topic's id, and newest the latest timestamp that was read there. Both are zero
+	// in places of release 0.4.
+	topicID string
+	newest  int64
+	// stored is what the group has now.
+	stored storedPlace
+}
+
+type storedPlace struct {
+	offset   int64
+	metadata string
 }
 
 // filteredPass is a redrive with a filter. It has returned its letters before the offset End.
 type filteredPass struct {
 	letterFilter
 	End int64 `json:"end"`
+	// TopicID and Newest are those of the place. They are in a last pass that covers nothing.
+	TopicID string `json:"topic_id,omitempty"`
+	Newest  int64  `json:"newest,omitempty"`
+}
+
+// resumption returns the offset before which passes have returned all letters of a filter.
+func (p redrivePlace) resumption(filter letterFilter) (offset int64) {
+	for _, pass := range p.passes {
+		if pass.includes(filter) {
+			offset = max(offset, pass.End)
+		}
+	}
+	return offset
 }
 
 // covers reports whether a pass has returned a letter.
@@ -74,13 +114,14 @@ func (p redrivePlace) after(filter letterFilter, end int64) redrivePlace {
 	if filter.includes(letterFilter{}) {
 		p.offset = end
 	} else {
-		p.passes = append(p.passes, filteredPass{filter, end})
+		p.passes = append(p.passes, filteredPass{letterFilter: filter, End: end})
 	}
 	return p
 }
 
 func (p redrivePlace) metadata() string {
-	text, _ := json.Marshal(append([]filteredPass{}, p.passes...)) // it has only numbers and bytes
+	all := append(slices.Clip(p.passes), filteredPass{TopicID: p.topicID, Newest: p.newest})
+	text, _ := json.Marshal(all) // its types cannot fail
 	return string(text)
 }
 
@@ -111,17 +152,52 @@ func (r *redrive) loadPlace(ctx context.Context, topic string, partition int32) 
 	if err == nil && strings.HasPrefix(stored.Metadata, "[") { // a reset writes other metadata
 		err = json.Unmarshal([]byte(stored.Metadata), &place.passes)
 	}
+	place.stored = storedPlace{place.offset, stored.Metadata}
+	if last := len(place.passes) - 1; last >= 0 && place.passes[last].End == 0 {
+		place.topicID = place.passes[last].TopicID
+		place.newest = place.passes[last].Newest
+		place.passes = place.passes[:last]
+	}
 	return place, err
+}
+
+// checkPlace clears the place of a topic that was created again, whose deletion a coordinator has
+// missed. A restored or mirrored topic can have another id too, but begins with an old letter.
+func (r *redrive) checkPlace(ctx context.Context, p *redrivePlace, start, end int64) error {
+	was, q := p.topicID, kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &p.topic}}}
+	err := r.client.persist(ctx, func(ctx context.Context) error {
+		response, err := q.RequestWith(ctx, r.client.producer)
+		if err != nil || len(response.Topics) != 1 {
+			return fault.WithRemedy(cmp.Or[error](err, kerr.UnknownServerError))
+		}
+		p.topicID = uuidText(response.Topics[0].TopicID)
+		return fault.WithRemedy(kerr.ErrorForCode(response.Topics[0].ErrorCode))
+	})
+	if err != nil || was == "" || was == p.topicID {
+		return err
+	}
+	errChecked := errors.New("the first letter was checked")
+	err = r.client.scan(ctx, p.topic, p.partition, start, end, func(first *kgo.Record) error {
+		if first.Timestamp.UnixMilli() > p.newest {
+			p.offset = 0
+			p.passes = nil
+		}
+		return errChecked
+	})
+	if errors.Is(err, errChecked) {
+		return nil
+	}
+	return err
 }
 
 // movePlace adds a new place to the producer's transaction, unless another call has moved the old
 // one.
 func (r *redrive) movePlace(ctx context.Context, p *txnProducer, old, moved redrivePlace) error {
-	stored, err := r.loadPlace(ctx, old.topic, old.partition)
+	present, err := r.loadPlace(ctx, old.topic, old.partition)
 	if err != nil {
 		return err
 	}
-	if stored.offset != old.offset || stored.metadata() != old.metadata() {
+	if present.stored != old.stored {
 		return fmt.Errorf("the offsets of group %s have changed: %w", r.name(), ErrFenced)
 	}
 	offset := txn.Offset{Topic: moved.topic, Partition: moved.partition, Next: moved.offset, LeaderEpoch: -1, Metadata: moved.metadata()}

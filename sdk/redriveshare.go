@@ -82,7 +82,8 @@ func (r *redrive) shareLetterTopic(ctx context.Context) (topic string, err error
 }
 
 // clockSlack is how far a producer's clock may be ahead of the broker's. A record that is newer
-// than its letter by more may be another one, in a topic that was created again.
+// than its letter by more may be another one, in a topic that was created again. This is for
+// letters without the topic's id, which Kafka and release 0.4 write.
 const clockSlack = 100 * time.Millisecond
 
 // shareRecord returns the record of a share group's letter: the letter itself if it has a copy. It
@@ -92,18 +93,24 @@ func (r *redrive) shareRecord(ctx context.Context, from *kgo.Record, letter *Let
 		return from, nil
 	}
 	found, err := r.source(ctx, letter)
-	switch {
+	switch id := lastHeader(from, protocol.DeadTopicIDHeader); {
 	case err != nil:
 		return nil, err
 	case found == nil:
 		letter.Err = errors.New("it has no copy of its record, and its topic no longer has the record")
-	case found.Timestamp.After(from.Timestamp.Add(clockSlack)):
+	case id != "" && id != uuidText(r.picker.TopicID()):
+		letter.Err = errors.New("it has no copy of its record, and its topic was created again")
+	case id == "" && found.Timestamp.After(from.Timestamp.Add(clockSlack)):
 		letter.Err = errors.New("it has no copy of its record, and the record at that offset is newer than the letter")
 	default:
 		letter.Key = string(found.Key)
 		return found, nil
 	}
 	return nil, nil
+}
+
+func uuidText(id [16]byte) string {
+	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 }
 
 // recentLetters finds the letters that a broker has written twice, after a failure. The second
@@ -118,6 +125,7 @@ const recentLettersMax = 20_000
 // letterIdentity has a hash of key and value too, since a topic can be created again.
 type letterIdentity struct {
 	topic     string
+	topicID   string
 	partition int32
 	offset    int64
 	key       uint64
@@ -133,7 +141,8 @@ func (l *recentLetters) repeats(from *kgo.Record, letter *Letter) bool {
 		l.older = l.newer
 		l.newer = map[letterIdentity]bool{}
 	}
-	id := letterIdentity{letter.Topic, letter.Partition, letter.Offset, maphash.Bytes(l.seed, from.Key), maphash.Bytes(l.seed, from.Value)}
+	id := letterIdentity{letter.Topic, lastHeader(from, protocol.DeadTopicIDHeader), letter.Partition, letter.Offset,
+		maphash.Bytes(l.seed, from.Key), maphash.Bytes(l.seed, from.Value)}
 	seen := l.newer[id] || l.older[id]
 	l.newer[id] = true
 	return seen

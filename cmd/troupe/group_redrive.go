@@ -63,7 +63,12 @@ func (s *redriveFlags) command(c *cobra.Command, usual string) *cobra.Command {
 	}
 	f := s.attach(c).Flags()
 	f.StringSliceVar(&s.options.DeadLetters, "dead-letters", nil, "the dead-letter `topics`, if they are not "+usual)
-	f.StringVar(&s.options.Reason, "reason", "", "only dead letters whose reason contains this `text`")
+	f.StringVar(&s.options.Reason, "reason", "", "only dead letters whose reason or error contains this `text`")
+	if s.isOfQueue {
+		f.BoolVar(&s.options.IgnoreBadTimes, "ignore-bad-times", false,
+			"run jobs at once whose delivery time was unreadable or too distant")
+		c.Long += "\n\nCancelled and purged jobs return only with --reason cancelled or --reason purged."
+	}
 	f.StringVar(&s.since, "since", "", "only dead letters from this `time` on")
 	f.StringVar(&s.until, "until", "", "only dead letters before this `time`")
 	f.BoolVar(&s.options.DryRun, "dry-run", false, "show what would be redriven, without writing anything")
@@ -120,6 +125,8 @@ type reasonRow struct {
 	Topic   string `json:"topic"`
 	Letters int    `json:"letters"`
 	Reason  string `json:"reason"`
+	// Error is the beginning of the handler's error.
+	Error string `json:"error,omitempty"`
 }
 
 // reasonsMax is the number of rows after which further reasons share a row.
@@ -132,16 +139,19 @@ func (r *redriveResult) add(letter sdk.Letter) {
 	}
 	r.Letters++
 	const others = "(other reasons)"
+	failure := fmt.Sprintf("%.120s", letter.HandlerError)
 	for _, row := range r.Reasons {
-		if row.Topic == letter.Topic && (row.Reason == letter.Reason || row.Reason == others) {
+		isSame := row.Reason == letter.Reason && row.Error == failure
+		if row.Topic == letter.Topic && (isSame || row.Reason == others) {
 			row.Letters++
 			return
 		}
 	}
 	if len(r.Reasons) >= reasonsMax {
 		letter.Reason = others
+		failure = ""
 	}
-	r.Reasons = append(r.Reasons, &reasonRow{letter.Topic, 1, letter.Reason})
+	r.Reasons = append(r.Reasons, &reasonRow{letter.Topic, 1, letter.Reason, failure})
 }
 
 func (s *redriveFlags) show(c *cobra.Command, result redriveResult) error {
@@ -152,7 +162,11 @@ func (s *redriveFlags) show(c *cobra.Command, result redriveResult) error {
 	}
 	err := s.print(out, result, "TOPIC LETTERS REASON", func(row func(...any)) {
 		for _, r := range result.Reasons {
-			row(r.Topic, r.Letters, fmt.Sprintf("%.120s", r.Reason))
+			reason := fmt.Sprintf("%.120s", r.Reason)
+			if r.Error != "" {
+				reason += " Error: " + r.Error
+			}
+			row(r.Topic, r.Letters, reason)
 		}
 	})
 	if result.DryRun {

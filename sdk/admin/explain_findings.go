@@ -4,13 +4,16 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // groupFindings returns the groups that are stuck, fall behind or lose records, without waiting.
 func (c *Client) groupFindings(ctx context.Context, cluster *Cluster, flags []string) ([]Finding, []SkippedCheck) {
 	return c.inquireFindings(ctx, "groups", cluster, flags, func(in *inquiry) (findings []Finding) {
 		listed, _ := in.listGroups(ctx) // the failure is noted
-		groups := in.reportingGroups(ctx, slices.Clone(listed))
+		isOfRedrive := func(g *groupFacts) bool { return protocol.IsRedriveGroup(g.name, g.protocolType) }
+		groups := in.reportingGroups(ctx, slices.DeleteFunc(slices.Clone(listed), isOfRedrive))
 		for i, backlog := range in.loadBacklogs(ctx, groups, nil) {
 			findings = append(findings, in.findingsOfGroup(groups[i], backlog)...)
 		}

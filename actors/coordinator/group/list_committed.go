@@ -26,7 +26,7 @@ func (g *Groups) listCommitted(now time.Time, m *message.ListCommitted) *message
 				offsets = append(offsets, message.PartitionCommitted{Topic: topic, Partition: p, Offset: o.offsets[topic][p].offset})
 			}
 		}
-		if len(offsets) > 0 {
+		if len(offsets) > 0 && !o.isOfRedrive() {
 			answer.Groups = append(answer.Groups, message.GroupCommitted{Group: o.name, Offsets: offsets})
 		}
 	}

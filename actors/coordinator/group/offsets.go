@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // offset is a committed offset.
@@ -279,7 +280,7 @@ func (g *Groups) expireOffsets(now time.Time) {
 func (g *Groups) offsetExpiry(o *Group, topic string, is offset) time.Time {
 	from := time.UnixMilli(is.commitTime)
 	switch {
-	case o.hasMemberEpochs() && o.subscribes(topic):
+	case o.hasMemberEpochs() && o.subscribes(topic), o.isOfRedrive():
 		return from.Add(1 << 62)
 	case o.hasMemberEpochs() && o.stateSince.After(from):
 		from = o.stateSince
@@ -294,6 +295,12 @@ func (g *Groups) offsetExpiry(o *Group, topic string, is offset) time.Time {
 		return time.UnixMilli(is.expireTime)
 	}
 	return from.Add(g.settings.Retention)
+}
+
+// isOfRedrive reports whether the offsets record which dead letters were redriven. They end only
+// with their topic, because the letters would otherwise be redriven again.
+func (o *Group) isOfRedrive() bool {
+	return !o.hasMemberEpochs() && protocol.IsRedriveGroup(o.name, o.protocolType)
 }
 
 // removeGroup deletes a group, and writes tombstones for it.

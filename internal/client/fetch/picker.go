@@ -58,6 +58,9 @@ func (p *Picker) At(ctx context.Context, topic string, partition int32, offset i
 	return p.batch[at], nil
 }
 
+// TopicID returns the id of the topic in which At has last looked.
+func (p *Picker) TopicID() [16]byte { return p.from.TopicID }
+
 // open leaves the leader nil if the topic has no such partition.
 func (p *Picker) open(ctx context.Context, topic string, partition int32) error {
 	p.leader = nil

@@ -33,7 +33,8 @@ func (s *section) redriveForm(r *web.Request) (*web.Page, error) {
 	page := &web.Page{Title: "Redrive dead letters", Parents: []web.Link{{Text: "Topics", URL: web.URL("topics")}},
 		Lead: "A redrive produces a group's dead letters to their original partitions again. The next page shows a preview."}
 	form := &web.Form{Cancel: redriveOrigin(r), Fields: []web.Field{
-		{Name: "reason", Label: "Only with this text in the reason", Example: "connection refused"},
+		{Name: "reason", Label: "Only with this text in the reason", Example: "connection refused",
+			Hint: "The handler's error counts too. Cancelled and purged jobs return only if this selects them."},
 		{Name: "since", Label: "Only since", Example: "2h", Short: true, Hint: "A time in UTC, or how long ago."},
 		{Name: "until", Label: "Only before", Example: "2026-11-20 12:00", Short: true},
 	}}
@@ -186,6 +187,9 @@ func (s *section) redrive(ctx context.Context, user *web.User, group string, opt
 	defer client.Close()
 	counted.topics = map[string][16]byte{}
 	options.Report = func(letter sdk.Letter) {
+		if letter.HandlerError != "" {
+			letter.Reason += " Error: " + letter.HandlerError
+		}
 		if len(user.Masks) > 0 {
 			letter.Reason = mask.Placeholder
 			if letter.Err != nil { // a broker's refusal can quote the value
