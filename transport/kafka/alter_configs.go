@@ -46,12 +46,43 @@ func (r *Request) alterResources(c stage.Context, ask *message.AlterConfigs, res
 		}
 		return refused.Code != message.OK
 	})
-	askController(c, r, ask, adminTimeout, func(c stage.Context, results *message.Results, p message.Problem) {
-		for i, p := range problems(results, p, len(ask.Resources)) {
-			add(ask.Resources[i].Resource, p)
-		}
-		r.Respond(c, resp)
+	checkAuthors(c, r, ask, add, func(c stage.Context) {
+		askController(c, r, ask, adminTimeout, func(c stage.Context, results *message.Results, p message.Problem) {
+			for i, p := range problems(results, p, len(ask.Resources)) {
+				add(ask.Resources[i].Resource, p)
+			}
+			r.Respond(c, resp)
+		})
 	})
+}
+
+// checkAuthors takes out the groups whose change needs rights to topics that the client lacks.
+func checkAuthors(c stage.Context, r *Request, ask *message.AlterConfigs,
+	refuse func(message.Resource, message.Problem), then func(c stage.Context)) {
+	all, refusals := ask.Resources, make([]message.Problem, len(ask.Resources))
+	g := newFanIn(func(c stage.Context) {
+		ask.Resources = all[:0]
+		for i, a := range all {
+			if refusals[i].Code == message.OK {
+				ask.Resources = append(ask.Resources, a)
+			} else {
+				refuse(a.Resource, refusals[i])
+			}
+		}
+		then(c)
+	})
+	for i := range all {
+		if all[i].Kind != message.ResourceGroup {
+			continue
+		}
+		g.pending++
+		change := authoredChange{r: r, AlterResource: &all[i], replaces: ask.Replace}
+		change.check(c, func(c stage.Context, p message.Problem) {
+			refusals[i] = p
+			g.arrived(c)
+		})
+	}
+	g.allAsked(c)
 }
 
 // checkDeadLetterTopic returns an error if the changes name a dead-letter topic to which the client

@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -130,7 +131,8 @@ func (r *Request) auditTopicDeletion(ref message.TopicRef) {
 }
 
 func (r *Request) auditSettings(a message.AlterResource, replace bool) {
-	text := settingsText(a.Ops)
+	isAuthor := func(op message.ConfigOp) bool { return setting.IsAuthor(op.Name) }
+	text := settingsText(slices.DeleteFunc(slices.Clone(a.Ops), isAuthor))
 	if replace {
 		text = "replace all settings: " + text
 	}

@@ -260,6 +260,8 @@ func lookup(scope setting.Scope, r message.Resource, name string) (*setting.Sett
 	switch {
 	case err != nil && scope == setting.OfBroker && setting.KafkaOnly(name):
 		return &setting.Setting{Name: name, Scope: scope, Type: setting.String, Dynamic: setting.PerBroker}, nil
+	case scope == setting.OfGroup && setting.IsAuthor(name):
+		return &setting.Setting{Name: name, Scope: scope, Type: setting.String}, nil
 	case err != nil:
 		return nil, suggest(err, scope, name)
 	case scope == setting.OfBroker && s.Dynamic == setting.ReadOnly:
