@@ -57,11 +57,13 @@ func (s *Share) compareWithLog(c stage.Context, state *delivery.Queue) *delivery
 // Every instance reports it again, because a restore brings the state without its group.
 type registration struct {
 	asking, done bool
-	// added: the partition is younger than the group's use of its topic, so all its records are new.
+	// added: the partition is younger than the group's subscription, so all its records are new.
 	added bool
 	// refusal is the coordinator's last one, and retryAt the earliest time of the next request.
 	refusal message.Problem
 	retryAt time.Time
+	// lookup is nil unless the coordinator was asked without a fetch.
+	lookup *lookup
 }
 
 // refusedPause is how long a refusal of the group coordinator is repeated without asking again.

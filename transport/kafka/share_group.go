@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
@@ -51,6 +52,11 @@ func onShareGroupHeartbeat(c stage.Context, r *Request, q *kmsg.ShareGroupHeartb
 	}
 	ask := &message.ShareGroupHeartbeat{Group: q.GroupID, Member: q.MemberID, MemberEpoch: q.MemberEpoch, Rack: stringOrEmpty(q.RackID),
 		Topics: q.SubscribedTopicNames, ClientID: r.ClientID(), Host: r.clientHost()}
+	for _, name := range ask.Topics {
+		if r.may(access.Action{Operation: kmsg.ACLOperationRead, Type: kmsg.ACLResourceTypeTopic, Name: name}) {
+			ask.Readable = append(ask.Readable, name)
+		}
+	}
 	sendHeartbeat(c, r, q.GroupID, q.MemberID, ask, message.HoldNone, func(c stage.Context, beat *message.ConsumerGroupHeartbeatResponse, code message.Code) {
 		beat.Code = firstError(code, beat.Code)
 		r.Respond(c, shareHeartbeatResponse(beat))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // alterShareGroupOffsetsAPI serves AlterShareGroupOffsets, which sets the start offsets of a share
@@ -31,13 +32,24 @@ func onAlterShareGroupOffsets(c stage.Context, r *Request, q *kmsg.AlterShareGro
 		return
 	}
 	calls, ask := &shareCalls{r: r}, &message.FindShareTopics{Group: q.GroupID, Purpose: message.ToResetShare}
+	if startsIfNew(q) {
+		if p := r.Image.Require(message.Level5, "Creating a queue"); p.Code != message.OK {
+			fail(c, message.Problem{Code: message.UnsupportedVersion, Message: p.Message})
+			return
+		}
+		ask.Purpose = message.ToStartShare
+	}
 	for _, t := range q.Topics {
 		before := len(calls.waiting)
-		out := addShareResets(c, calls, q.GroupID, t)
+		out := addShareResets(c, calls, ask, t)
 		if len(calls.waiting) > before {
 			ask.Add = append(ask.Add, out.TopicID)
 		}
 		resp.Topics = append(resp.Topics, out)
+	}
+	if ask.Purpose == message.ToStartShare && len(ask.Add) == 0 { // a dry run names no valid partition
+		r.Respond(c, resp)
+		return
 	}
 	r.findShareTopics(c, ask, func(c stage.Context, found *message.ShareTopicsFound) {
 		if found.Code != message.OK {
@@ -48,10 +60,24 @@ func onAlterShareGroupOffsets(c stage.Context, r *Request, q *kmsg.AlterShareGro
 	})
 }
 
+// startsIfNew reports whether a request has partitions, and protocol.QueueStartIfNew in all.
+func startsIfNew(q *kmsg.AlterShareGroupOffsetsRequest) (starts bool) {
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			if p.StartOffset != protocol.QueueStartIfNew {
+				return false
+			}
+			starts = true
+		}
+	}
+	return starts
+}
+
 // addShareResets queues a call for each partition of a topic that the client may reset, and sets an
 // error for the others.
-func addShareResets(c stage.Context, calls *shareCalls, group string, q kmsg.AlterShareGroupOffsetsRequestTopic) kmsg.AlterShareGroupOffsetsResponseTopic {
-	r := calls.r
+func addShareResets(c stage.Context, calls *shareCalls, ask *message.FindShareTopics,
+	q kmsg.AlterShareGroupOffsetsRequestTopic) kmsg.AlterShareGroupOffsetsResponseTopic {
+	r, group := calls.r, ask.Group
 	out := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: q.Topic, Partitions: make([]kmsg.AlterShareGroupOffsetsResponseTopicPartition, len(q.Partitions))}
 	t, code := r.findTopic(c, kmsg.ACLOperationRead, q.Topic, message.TopicID{}, false)
 	if known := r.Image.Topic(q.Topic); known != nil && !r.hidesTopic(q.Topic) {
@@ -66,6 +92,10 @@ func addShareResets(c stage.Context, calls *shareCalls, group string, q kmsg.Alt
 			set(c, nil, refusal(code))
 		case t.Partition(p.Partition) == nil:
 			set(c, nil, message.Problem{Code: message.UnknownTopicOrPartition})
+		case ask.Purpose == message.ToStartShare: // the description begins a missing state
+			text := fmt.Sprintf("subscribe to partition %d of %s", p.Partition, q.Topic)
+			r.auditChange(kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, group, text, &to.ErrorCode)
+			calls.add(c, &message.DescribeShare{Partition: t.PartitionID(p.Partition), Group: group}, set)
 		case p.StartOffset < -1:
 			set(c, nil, invalidShareRequest("A start offset must be at least 0, or -1 for none."))
 		default:

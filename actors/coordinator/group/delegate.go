@@ -29,6 +29,15 @@ func (g *Groups) decideDelegated(now time.Time, ask any) any {
 			return &message.CoordinatorInactive{Code: message.CoordinatorLoadInProgress}
 		}
 		return answer
+	case *message.LookUpShareTopics:
+		if _, p := g.image.Partition(m.Partition); p == nil && !m.Partition.Topic.IsZero() { // as above
+			return &message.CoordinatorInactive{Code: message.CoordinatorLoadInProgress}
+		}
+		answer := &message.ShareTopicsLookedUp{}
+		if o := g.byName[m.Group]; o.shareGroup() != nil {
+			g.runDelegate(now, o, func(e membership.Env) { answer = o.shareGroup().LookUp(e, m) })
+		}
+		return answer
 	case *message.FindShareTopics:
 		return g.findShareTopics(now, m)
 	case *message.ForgetShareTopics:

@@ -49,7 +49,8 @@ func (g *Groups) shareHeartbeat(now time.Time, m *message.ShareGroupHeartbeat) (
 }
 
 func (g *Groups) findShareTopics(now time.Time, m *message.FindShareTopics) (answer *message.ShareTopicsFound) {
-	p := g.withShareGroup(now, m.Group, m.Purpose == message.ToResetShare, func(e membership.Env, s *sharegroup.Group) message.Problem {
+	creates := m.Purpose.Creates()
+	p := g.withShareGroup(now, m.Group, creates, func(e membership.Env, s *sharegroup.Group) message.Problem {
 		answer = s.FindTopics(e, m)
 		return answer.Problem
 	})

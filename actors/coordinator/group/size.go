@@ -51,7 +51,7 @@ func (g *Groups) Creates(request any) (name string, creates bool) {
 	case *message.CommitTxnOffsets:
 		name, creates = m.Group, m.Generation < 0
 	case *message.FindShareTopics:
-		name, creates = m.Group, m.Purpose == message.ToResetShare
+		name, creates = m.Group, m.Purpose.Creates()
 	case *message.RegisterShareTopic:
 		name, creates = m.Group, true
 	}

@@ -35,10 +35,18 @@ type Group struct {
 	members []*member
 	// stateTopics may have state of the group. No other topic has any.
 	stateTopics []stateTopic
+	// awaited have no state yet, and may not exist (young.go). The oldest is first.
+	awaited []stateTopic
 	// deletion identifies a period in which the group is not used, and state is deleted; zero: none.
 	deletion message.TopicID
+	// deletionEnd is when the last request of that period has ended at the latest.
+	deletionEnd time.Time
 	// visitAt is the time of the next visit to the leaders; zero while there are no stateTopics.
 	visitAt time.Time
+	// youngHash is the hash of the topics with young partitions. earlyPauses are the pauses after
+	// the remaining visits for its last change.
+	youngHash   int64
+	earlyPauses []time.Duration
 }
 
 type member struct {
@@ -117,6 +125,7 @@ func (g *Group) Heartbeat(e membership.Env, q *message.ShareGroupHeartbeat) *mes
 	m := g.getOrAdd(q.Member)
 	m.deadline = e.Now.Add(settings.Session)
 	g.subscribe(e, m, q)
+	g.await(e, q.Readable)
 	// A member that names its topics has joined, or has had an error.
 	sends := q.Topics != nil || q.MemberEpoch != m.epoch
 	if m.epoch != g.epoch {
@@ -224,6 +233,7 @@ func (g *Group) removeMembers(e membership.Env, isGone func(*member) bool) {
 		e.Write(membership.MemberKey(assignmentKey, g.name, id), nil)
 		e.Write(membership.MemberKey(subscriptionKey, g.name, id), nil)
 	}
+	g.forgetAbandoned(e)
 }
 
 // Due implements membership.Group.
@@ -259,7 +269,8 @@ func (g *Group) TopicsChanged(e membership.Env) {
 	if len(g.members) > 0 && g.hashTopics(e) != g.topicsHash {
 		g.bumpEpoch(e)
 	}
-	g.forgetTopics(e, func(t stateTopic) bool { return e.Image.TopicByID(t.id) == nil })
+	g.followTopics(e)
+	g.planEarlyVisits(e)
 }
 
 // Describe returns the group with its members.

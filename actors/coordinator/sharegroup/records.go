@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 
 	"github.com/troupe-broker/troupe/actors/coordinator/membership"
+	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // A share group is kept in Kafka's records:
@@ -13,8 +14,8 @@ import (
 //	10 group, member    rack, client, host, topics
 //	11 group            group epoch, hash of the topics
 //	14 group, member    member epoch, the previous one, state, partitions
-//	15 group            topics that are being initialized (none), that have state (with the
-//	                    partitions of their registration), and that are being deleted (none)
+//	15 group            topics that are being initialized (the awaited ones), that have state
+//	                    (both with their old partitions), and that are being deleted (none)
 //
 // Kafka's records 12 and 13 have the target assignment, which is computed here and not stored.
 const (
@@ -57,9 +58,25 @@ func (g *Group) writeAssignment(e membership.Env, m *member) {
 	e.Write(key, v)
 }
 
-func encodeStateTopics(all []stateTopic) []byte {
-	v := kbin.AppendCompactArrayLen(membership.NewValue(), 0)
-	v = membership.AppendArray(v, all, func(to []byte, t stateTopic) []byte {
+// writeTopics writes the group's topics. The oldest awaited ones give way if they are too many.
+func (g *Group) writeTopics(e membership.Env) {
+	g.planVisit(e)
+	g.awaited = g.awaited[max(0, len(g.awaited)-max(0, message.ShareTopicsMax-len(g.stateTopics))):]
+	key, value := membership.GroupKey(stateTopicsKey, g.name), encodeTopics(g.awaited, g.stateTopics)
+	for len(g.awaited) > 0 && !e.Fits(key, value) {
+		g.awaited = g.awaited[(len(g.awaited)+1)/2:]
+		value = encodeTopics(g.awaited, g.stateTopics)
+	}
+	e.Write(key, value)
+}
+
+func encodeTopics(awaited, withState []stateTopic) []byte {
+	v := appendTopics(appendTopics(membership.NewValue(), awaited), withState)
+	return membership.AppendTag(kbin.AppendCompactArrayLen(v, 0), nil)
+}
+
+func appendTopics(v []byte, all []stateTopic) []byte {
+	return membership.AppendArray(v, all, func(to []byte, t stateTopic) []byte {
 		to = kbin.AppendCompactString(kbin.AppendUuid(to, t.id), t.name)
 		to = kbin.AppendCompactArrayLen(to, int(t.partitions))
 		for index := range t.partitions {
@@ -67,7 +84,6 @@ func encodeStateTopics(all []stateTopic) []byte {
 		}
 		return membership.AppendTag(to, nil)
 	})
-	return membership.AppendTag(kbin.AppendCompactArrayLen(v, 0), nil)
 }
 
 // Remove implements membership.Group.
@@ -118,8 +134,12 @@ func (g *Group) decode(kind int16, id string, d *membership.Decoder) (apply func
 			m.assigned = assigned
 		}
 	}
-	topics := slices.Concat(readStateTopics(d, true), readStateTopics(d, true), readStateTopics(d, false))
-	return func() { g.stateTopics = topics }
+	awaited := readStateTopics(d, true)
+	topics := slices.Concat(readStateTopics(d, true), readStateTopics(d, false))
+	return func() {
+		g.awaited = awaited
+		g.stateTopics = topics
+	}
 }
 
 func readStateTopics(d *membership.Decoder, withPartitions bool) []stateTopic {
@@ -136,6 +156,7 @@ func readStateTopics(d *membership.Decoder, withPartitions bool) []stateTopic {
 func (g *Group) replayTombstone(kind int16, id string) {
 	switch i, found := g.memberIndex(id); {
 	case kind == stateTopicsKey:
+		g.awaited = nil
 		g.stateTopics = nil
 	case kind == subscriptionKey && found:
 		g.members = slices.Delete(g.members, i, i+1)

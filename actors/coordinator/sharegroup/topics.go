@@ -18,7 +18,7 @@ import (
 type stateTopic struct {
 	id   message.TopicID
 	name string
-	// partitions is how many the topic had when it was registered.
+	// partitions is how many of the topic's are older than the subscription.
 	partitions int32
 }
 
@@ -31,7 +31,8 @@ func (g *Group) Topics() []message.TopicID {
 	return ids
 }
 
-// FirstPartitions returns how many partitions a topic had when it was registered; 0 if it is not.
+// FirstPartitions returns how many partitions of a registered topic are older than the
+// subscription.
 func (g *Group) FirstPartitions(id message.TopicID) int32 {
 	if i := slices.IndexFunc(g.stateTopics, func(t stateTopic) bool { return t.id == id }); i >= 0 {
 		return g.stateTopics[i].partitions
@@ -42,6 +43,7 @@ func (g *Group) FirstPartitions(id message.TopicID) int32 {
 // Register remembers that topics have state of the group, all or none. It answers UnknownTopicID
 // for a topic that the metadata lacks.
 func (g *Group) Register(e membership.Env, ids []message.TopicID) message.Problem {
+	g.followTopics(e)
 	next := slices.Clip(g.stateTopics)
 	for _, id := range ids {
 		t := e.Image.TopicByID(id)
@@ -52,7 +54,7 @@ func (g *Group) Register(e membership.Env, ids []message.TopicID) message.Proble
 			next = append(next, stateTopic{id, t.Name, int32(len(t.Partitions))})
 		}
 	}
-	key, value := membership.GroupKey(stateTopicsKey, g.name), encodeStateTopics(next)
+	key, value := membership.GroupKey(stateTopicsKey, g.name), encodeTopics(nil, next)
 	if len(next) > message.ShareTopicsMax || !e.Fits(key, value) {
 		return membership.Refuse(message.InvalidRequest, "A share group has state in at most %d topics, whose names must fit in message.max.bytes. "+
 			"Delete its offsets of unused topics.", message.ShareTopicsMax)
@@ -63,23 +65,29 @@ func (g *Group) Register(e membership.Env, ids []message.TopicID) message.Proble
 	}
 	if len(next) > len(g.stateTopics) {
 		g.stateTopics = next
-		g.planVisit(e)
-		e.Write(key, value)
+		g.awaited = slices.DeleteFunc(g.awaited, func(t stateTopic) bool { return slices.Contains(ids, t.id) })
+		g.writeTopics(e)
 	}
 	return message.Problem{}
 }
 
 // FindTopics answers a request for the group's topics.
 func (g *Group) FindTopics(e membership.Env, q *message.FindShareTopics) *message.ShareTopicsFound {
+	g.followTopics(e)
 	answer := &message.ShareTopicsFound{}
 	switch {
 	case q.Purpose == message.ToDescribeShare:
+	case q.Purpose == message.ToStartShare:
+		answer.Problem = g.start(e, q.Add)
 	case len(g.members) > 0:
 		answer.Problem = membership.Refuse(message.NonEmptyGroup, "The group is not empty.")
 	case q.Purpose == message.ToResetShare:
 		answer.Problem = g.Register(e, q.Add)
-	case g.deletion == message.TopicID{}:
-		g.deletion = e.NewUUID()
+	default:
+		if g.deletion.IsZero() {
+			g.deletion = e.NewUUID()
+		}
+		g.deletionEnd = e.Now.Add(deletionTimeMax)
 	}
 	answer.Topics = g.Topics()
 	answer.Deletion = g.deletion
@@ -91,14 +99,11 @@ func (g *Group) Forget(e membership.Env, q *message.ForgetShareTopics) message.P
 	if q.Deletion != g.deletion || q.Deletion == (message.TopicID{}) {
 		return membership.Refuse(message.NonEmptyGroup, "The group was used while its offsets were deleted.")
 	}
-	g.forgetTopics(e, func(t stateTopic) bool { return slices.Contains(q.Topics, t.id) })
-	return message.Problem{}
-}
-
-func (g *Group) forgetTopics(e membership.Env, isGone func(stateTopic) bool) {
+	g.deletionEnd = e.Now
 	before := len(g.stateTopics)
-	g.stateTopics = slices.DeleteFunc(g.stateTopics, isGone)
+	g.stateTopics = slices.DeleteFunc(g.stateTopics, func(t stateTopic) bool { return slices.Contains(q.Topics, t.id) })
 	if len(g.stateTopics) < before {
-		e.Write(membership.GroupKey(stateTopicsKey, g.name), encodeStateTopics(g.stateTopics))
+		g.writeTopics(e)
 	}
+	return message.Problem{}
 }
