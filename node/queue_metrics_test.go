@@ -80,7 +80,8 @@ func TestOneNodeReportsAQueue(t *testing.T) {
 	})
 	wait.NoError(t, time.Minute, func() error {
 		samples, oldest, _ := gatherQueues(t, nodes)
-		if !slices.Equal(samples, []string{"deleted_total workers jobs 1", "records workers ready jobs 5"}) || oldest < 3600 || oldest > 7000 {
+		want := []string{"backlog workers jobs 5", "deleted_total workers jobs 1", "records workers ready jobs 5"}
+		if !slices.Equal(samples, want) || oldest < 3600 || oldest > 7000 {
 			return fmt.Errorf("the samples are %q, and the oldest record has %v s", samples, oldest)
 		}
 		return nil

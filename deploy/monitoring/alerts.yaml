@@ -264,7 +264,7 @@ groups:
           summary: records are deleted before a group reads them
           description: "Raise the retention of {{ $labels.topic }}. 'troupe explain group' shows why {{ $labels.group }} is behind."
       - alert: TroupeQueueWaits
-        expr: max by (job, group, topic) (troupe_queue_oldest_seconds) > 900
+        expr: max by (job, group, topic) (troupe_queue_oldest_seconds) > 900 unless on (job, group) troupe_queue_paused == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -284,6 +284,28 @@ groups:
         annotations:
           summary: dead letters are not written
           description: "'troupe queue describe {{ $labels.group }}' has the reason."
+      - alert: TroupeQueuePaused
+        expr: max by (job, group) (troupe_queue_paused) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: a queue has been paused for an hour
+          description: "Its workers get no jobs until 'troupe queue resume {{ $labels.group }}'."
+      - alert: TroupeQueueHoldsRetention
+        expr: max by (job, group, topic) (troupe_queue_held_bytes) > on (job) group_left () clamp_max(min by (job) (troupe_disk_free_bytes) / 100, 1073741824)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: unfinished jobs hold back retention
+          description: "{{ $labels.group }} keeps {{ $value | humanize1024 }}B of {{ $labels.topic }}. 'troupe doctor' names the jobs."
+          runbook_url: https://github.com/troupe-broker/troupe/blob/main/docs/runbooks.md#queue-holds-retention
+      - alert: TroupeQueueGivesUpJobs
+        expr: sum by (job, group, reason) (increase(troupe_queue_dead_total{reason=~"evicted|unschedulable"}[15m])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: jobs become dead letters without having failed
+          description: "Jobs of {{ $labels.group }} are {{ $labels.reason }}. 'troupe queue redrive {{ $labels.group }} --dry-run' shows why."
       - alert: TroupeQueueIndexFull
         expr: max by (job, group, topic) (troupe_queue_full_indexes) > 0
         for: 10m

@@ -3,11 +3,13 @@ package history
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // Limits of [History.CurrentQueues].
@@ -23,6 +25,7 @@ const (
 type Queues struct {
 	// Members has the number of each group that is in Topics.
 	Members map[string]int
+	Paused  map[string]bool
 	Topics  map[GroupTopic]*Queue
 	// Unmeasured counts the partitions whose leaders have not answered, or that exceed a limit.
 	Unmeasured int
@@ -75,7 +78,7 @@ func (h *History) CurrentQueues() *Queues {
 	if len(groups) == 0 {
 		return nil
 	}
-	all := &Queues{Members: map[string]int{}, Topics: map[GroupTopic]*Queue{}}
+	all := &Queues{Members: map[string]int{}, Paused: map[string]bool{}, Topics: map[GroupTopic]*Queue{}}
 	h.sources.askAll(all.plan(img, groups), queueTimeout)
 	return all
 }
@@ -116,6 +119,8 @@ func (all *Queues) plan(img *image.Image, groups []message.ListedShareGroup) (as
 			}
 			q := &Queue{}
 			all.Members[g.Group] = g.Members
+			paused := img.Config(message.ResourceGroup, g.Group)[protocol.QueuePaused]
+			all.Paused[g.Group] = strings.EqualFold(strings.TrimSpace(paused), "true")
 			all.Topics[GroupTopic{g.Group, t.Name}] = q
 			add := func(answer any) {
 				if d, ok := answer.(*message.ShareDescribed); ok {

@@ -94,6 +94,7 @@ func queuePartitionOf(topic string, d *kmsg.DescribeShareGroupOffsetsResponseGro
 	t := s.Totals
 	p.Records = &RecordCounts{Ready: s.Ready, Delayed: s.Delayed, Blocked: s.Blocked, InFlight: s.InFlight, DeadPending: s.DeadPending,
 		Rejected: t.Rejected, Exhausted: t.Exhausted, Expired: t.Expired, Deleted: t.Deleted, DeletedAt: timeOrZero(t.DeletedMillis),
+		Cancelled: t.Cancelled, Unschedulable: t.Unschedulable, Evicted: t.Evicted, HeldBytes: s.HeldBytes,
 		Malformed: t.Malformed, Indexing: s.Indexing, IndexFull: s.IndexFull, DeadLetterProblem: s.DeadLetterProblem}
 	if s.OldestMillis >= 0 {
 		p.Records.OldestSeconds = float64(max(s.NowMillis-s.OldestMillis, 0)) / 1000

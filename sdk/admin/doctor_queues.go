@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // Thresholds of the findings about queues.
@@ -78,7 +79,8 @@ func (in *inquiry) explainQueue(ctx context.Context, g *groupFacts) *Explanation
 	findings := in.queueFindings(ctx, []*groupFacts{{name: g.name, kind: g.kind, coordinator: g.coordinator}})
 	sortByHarm(findings)
 	for _, f := range findings {
-		c := Cause{Reason: ReasonQueue, Stuck: f.Kind == FindingQueueBacklog, Text: f.Summary, Remedies: []Remedy{{Text: f.Remedy}}}
+		isStuck := f.Kind == FindingQueueBacklog || f.Kind == FindingQueuePaused
+		c := Cause{Reason: ReasonQueue, Stuck: isStuck, Text: f.Summary, Remedies: []Remedy{{Text: f.Remedy}}}
 		for _, line := range f.Evidence {
 			c.Evidence = append(c.Evidence, text.Escape(line))
 		}
@@ -95,7 +97,8 @@ func (q queueFacts) check() []Finding {
 	if q.Records == nil {
 		return nil
 	}
-	return slices.Concat(q.checkLosses(), q.checkRetention(), q.checkLetters(), q.checkBacklog(), q.checkIndex(), q.checkHeaders())
+	return slices.Concat(q.checkLosses(), q.checkRetention(), q.checkLetters(), q.checkBacklog(), q.checkIndex(),
+		q.checkHeaders(), q.checkPause(), q.checkHold(), q.checkTTL())
 }
 
 // finding returns one whose evidence has a line for each partition for which describe has a text.
@@ -141,7 +144,11 @@ func (q queueFacts) checkLosses() []Finding {
 	if isRecent(q.Records, lossCritical) {
 		f.Severity = SeverityCritical
 	}
-	f.Remedy = "Retention deletes records even if a queue has not processed them. Add workers, or raise retention.ms and retention.bytes. To see both:"
+	f.Remedy = "Without a dead-letter topic, retention and compaction delete unfinished records. " +
+		"Give the group one, add workers, or raise retention.ms and retention.bytes. To see both:"
+	if q.DeadLetterTopic() != "" {
+		f.Remedy = "They got no dead letters. Find out whether somebody has deleted records, and check the retention:"
+	}
 	f.Commands = []string{q.command("config describe topic", f.Topics[0])}
 	return []Finding{f}
 }
@@ -150,10 +157,19 @@ func (q queueFacts) checkLosses() []Finding {
 const delaySetting = "share.delay.max.ms"
 
 func (q queueFacts) checkRetention() []Finding {
+	if q.isEnabled(protocol.QueueHoldsRetention) {
+		return nil
+	}
+	fate := "be deleted"
+	if q.DeadLetterTopic() != "" {
+		fate = "become dead letters"
+	}
 	delay := settingMap(q.Settings).number(delaySetting, 0)
 	f := Finding{Kind: FindingQueueRetention, Severity: SeverityWarning, Groups: []string{q.Name},
-		Summary: "Queue " + nameText(q.Name) + " allows delays that outlast retention, so records can be deleted before they are due.",
-		Remedy:  "Lower " + delaySetting + ", or keep the records for longer:"}
+		Summary: "Queue " + nameText(q.Name) + " allows delays that outlast retention, so records can " + fate +
+			" before they are due.",
+		Remedy: "Set " + protocol.QueueHoldsRetention + "=true, lower " + delaySetting +
+			", or keep the records for longer:"}
 	for _, topic := range q.Topics() {
 		retention := q.topics[topic].number("retention.ms", -1)
 		if retention < 0 || retention >= delay || !strings.Contains(q.topics[topic]["cleanup.policy"], "delete") {
@@ -177,7 +193,8 @@ func (q queueFacts) checkLetters() []Finding {
 		f := q.finding(FindingDeadLettersFail, SeverityWarning, "cannot write its dead letters", func(n *RecordCounts) string {
 			return textIf(n.DeadLetterProblem != "", "%s, since %s", countWithVerb(int(n.DeadPending), "dead record", "waits", "wait"), n.DeadLetterProblem)
 		})
-		f.Remedy = "Fix the cause before retention deletes the records. A dead-letter topic needs errors.deadletterqueue.group.enable=true."
+		f.Remedy = "Fix the cause, and the letters are written. " +
+			"A dead-letter topic needs errors.deadletterqueue.group.enable=true."
 		if topic := q.DeadLetterTopic(); topic != "" && strings.HasSuffix(n.DeadLetterProblem, "does not exist") {
 			f.Remedy = "Create the dead-letter topic. Pending dead letters are then written:"
 			f.Commands = []string{text.Command{Name: "troupe topic create", Args: []string{topic},
@@ -203,7 +220,7 @@ func (q queueFacts) checkBacklog() []Finding {
 		remedy = "Start its workers, or delete the queue if it is no longer used. To see the oldest records:"
 	}
 	age := func(n *RecordCounts) time.Duration { return time.Duration(n.OldestSeconds * float64(time.Second)) }
-	if age(q.Records) < limit {
+	if age(q.Records) < limit || q.Paused {
 		return nil
 	}
 	f := q.finding(FindingQueueBacklog, SeverityWarning, predicate+spanText(age(q.Records)), func(n *RecordCounts) string {
@@ -212,6 +229,38 @@ func (q queueFacts) checkBacklog() []Finding {
 	f.Remedy = remedy
 	f.Commands = []string{q.command("queue peek", q.Name)}
 	return []Finding{f}
+}
+
+// checkPause takes a pause for forgotten once a record has waited as long as in a backlog.
+func (q queueFacts) checkPause() []Finding {
+	if !q.Paused {
+		return nil
+	}
+	f := q.finding(FindingQueuePaused, SeverityNotice, "is paused", func(n *RecordCounts) string {
+		age := time.Duration(n.OldestSeconds * float64(time.Second))
+		return textIf(n.Ready > 0, "%s ready, the oldest for %s", text.Count(n.Ready), spanText(age))
+	})
+	if q.Records.OldestSeconds >= waitWithMembers.Seconds() {
+		f.Severity = SeverityWarning
+	}
+	f.Remedy = "Its workers get no jobs until you resume it:"
+	f.Commands = []string{q.command("queue resume", q.Name)}
+	return []Finding{f}
+}
+
+// checkTTL finds a TTL that runs during a longer delay.
+func (q queueFacts) checkTTL() []Finding {
+	s := settingMap(q.Settings)
+	ttl, delay := s.number("share.record.ttl.ms", 0), s.number(delaySetting, 0)
+	if ttl <= 0 || ttl > delay || s[protocol.QueueTTLFrom] == "due" {
+		return nil
+	}
+	return []Finding{{Kind: FindingQueueTTL, Severity: SeverityWarning, Groups: []string{q.Name}, Topics: q.Topics(),
+		Summary: "Queue " + nameText(q.Name) +
+			" allows delays that outlast its TTL, so records can expire before they are due.",
+		Evidence: []string{fmt.Sprintf("The group has share.record.ttl.ms=%d and %s=%d.", ttl, delaySetting, delay)},
+		Remedy:   "Raise the TTL, or count it from the end of a record's delay:",
+		Commands: []string{q.command("config set group", q.Name, protocol.QueueTTLFrom+"=due")}}}
 }
 
 func (q queueFacts) checkIndex() []Finding {
@@ -227,13 +276,19 @@ func (q queueFacts) checkIndex() []Finding {
 }
 
 func (q queueFacts) checkHeaders() []Finding {
-	if q.Records.Malformed == 0 {
+	if q.Records.Malformed+q.Records.Unschedulable == 0 {
 		return nil
 	}
-	f := q.finding(FindingMalformedHeaders, SeverityNotice, "has ignored headers that it cannot read", func(n *RecordCounts) string {
-		return textIf(n.Malformed > 0, "%s", text.Plural(n.Malformed, "header"))
+	predicate := "has ignored headers that it cannot read"
+	if n := q.Records.Unschedulable; n > 0 {
+		predicate = "has given up " + text.Plural(n, "job") + " whose delivery time it cannot read or keep"
+	}
+	f := q.finding(FindingMalformedHeaders, SeverityNotice, predicate, func(n *RecordCounts) string {
+		return textIf(n.Malformed+n.Unschedulable > 0, "%s%s", text.Plural(n.Malformed, "malformed header"),
+			textIf(n.Unschedulable > 0, ", %s", text.Plural(n.Unschedulable, "dead job")))
 	})
 	f.Remedy = "Have producers write them as text: troupe-priority from 0 to 31, troupe-delay-ms and troupe-ttl-ms in milliseconds, " +
-		"and troupe-deliver-at in milliseconds since 1970 or as in RFC 3339."
+		"and troupe-deliver-at in milliseconds since 1970 or as in RFC 3339. " +
+		"A job does not run if its time cannot be read, or is beyond " + delaySetting + "."
 	return []Finding{f}
 }

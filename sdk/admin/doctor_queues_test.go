@@ -8,10 +8,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 func TestFindingsOfQueues(t *testing.T) {
-	now := time.Now()
+	const ttl = "share.record.ttl.ms"
+	now, paused := time.Now(), settingMap{protocol.QueuePaused: "true"}
 	for name, c := range map[string]struct {
 		records  RecordCounts
 		members  int
@@ -34,10 +37,22 @@ func TestFindingsOfQueues(t *testing.T) {
 		"expired records":          {records: RecordCounts{Expired: 1}, settings: settingMap{}},
 		"a full index":             {records: RecordCounts{IndexFull: true}, want: "warning queue-index-full"},
 		"malformed headers":        {records: RecordCounts{Malformed: 2}, want: "notice malformed-headers"},
+
+		"a new queue":    {settings: protocol.QueueSettings("dlq.jobs")},
+		"distant times":  {records: RecordCounts{Unschedulable: 1}, want: "notice malformed-headers"},
+		"a short TTL":    {settings: settingMap{delaySetting: "9", ttl: "5"}, want: "warning queue-ttl"},
+		"a long TTL":     {settings: settingMap{delaySetting: "9", ttl: "10"}},
+		"a TTL when due": {settings: settingMap{delaySetting: "9", ttl: "5", protocol.QueueTTLFrom: "due"}},
+		"a hold":         {records: RecordCounts{HeldBytes: 1, Ready: 1}, want: "warning queue-holds-retention"},
+		"a delay's hold": {records: RecordCounts{HeldBytes: 1, Delayed: 1}, want: "notice queue-holds-retention"},
+		"a pause":        {records: RecordCounts{Ready: 1}, settings: paused, want: "notice queue-paused"},
+		"a forgotten pause": {records: RecordCounts{Ready: 1, OldestSeconds: 900}, settings: paused,
+			want: "warning queue-paused"},
 	} {
 		q := queueOf(&groupFacts{name: "workers", members: make([]memberFacts, c.members), shared: []QueuePartition{{Topic: "jobs"},
-			{Topic: "jobs", Partition: 1, QueueCounts: QueueCounts{Records: &c.records}}}})
+			{Topic: "jobs", Partition: 1, Start: new(int64(7)), QueueCounts: QueueCounts{Records: &c.records}}}})
 		q.Settings = c.settings
+		q.Paused = q.isEnabled(protocol.QueuePaused)
 		var got []string
 		for _, f := range (queueFacts{q, map[string]settingMap{"jobs": {"cleanup.policy": "delete", "retention.ms": "1000"}}, now, nil}).check() {
 			got = append(got, fmt.Sprint(f.Severity, " ", f.Kind))

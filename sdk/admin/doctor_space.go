@@ -164,6 +164,9 @@ func (f *clusterFacts) withRetention(found Finding, d logDir) Finding {
 	if !slices.Contains(found.Topics, u.topic) {
 		found.Topics = append(found.Topics, u.topic)
 	}
+	if hold := f.holdOn(u.topic); hold != nil && !f.uploads(u.topic, found.Nodes[0]) {
+		return withHold(found, hold)
+	}
 	if f.topics[u.topic]["cleanup.policy"] != "delete" || strings.HasPrefix(u.topic, "_") {
 		return found
 	}
@@ -309,7 +312,7 @@ func (f *clusterFacts) roomToGrow(id int32, topics []topicUsage, sum int64, rate
 		if bytes := settings.diskRetention("bytes", isTiered); bytes >= 0 {
 			limit = float64(u.replicas)*float64(bytes) + segments
 		}
-		if ms := settings.diskRetention("ms", isTiered); ms >= 0 {
+		if ms := settings.diskRetention("ms", isTiered); ms >= 0 && (isTiered || f.holdOn(u.topic) == nil) {
 			segments = min(segments, rate*float64(settings.number("segment.ms", math.MaxInt64))/1000)
 			limit = min(limit, rate*float64(ms)/1000+segments)
 		}

@@ -28,6 +28,25 @@ func TestDiagnoseWhatFillsADisk(t *testing.T) {
 	})
 }
 
+func TestDiagnoseADiskThatAQueueFills(t *testing.T) {
+	held := func(bytes int64, isFull bool) func(*clusterFacts, *NodeVitals) {
+		return func(f *clusterFacts, v *NodeVitals) {
+			counts := QueueCounts{Records: &RecordCounts{Delayed: 1, HeldBytes: bytes}}
+			q := queueOf(&groupFacts{name: "mail",
+				shared: []QueuePartition{{Topic: "orders", Start: new(int64(7)), QueueCounts: counts}}})
+			f.clientFindings = queueFacts{Queue: q}.check()
+			f.setTestSizes("orders", 8<<20)
+			v.Disk = vitals.Disk{Size: 128 << 20, Free: 64 << 20, Reserve: 8 << 20, Full: isFull}
+		}
+	}
+	runDiagnosisCases(t, []diagnosisCase{
+		{"little", held(1000, false), "notice queue-holds-retention", "The job orders/0@7"},
+		{"a hundredth", held(1<<20, false), "warning queue-holds-retention", "Queue mail"},
+		{"full", held(1<<20, true), "critical disk-full, warning queue-holds-retention",
+			"frees nothing. To see them: [troupe queue peek mail]"},
+	})
+}
+
 func TestDiagnoseADiskWithACappedTopic(t *testing.T) {
 	// In MiB. The disk has 128, so a segment has 2. orders has six replicas there.
 	capped := func(free, replica, limit, otherGrowth int64) func(*clusterFacts, *NodeVitals) {

@@ -39,6 +39,9 @@ type Finding struct {
 	Groups       []string `json:"groups,omitempty"`
 	Transactions []string `json:"transactions,omitempty"` // transactional IDs
 	Mirrors      []string `json:"mirrors,omitempty"`
+
+	// heldBytes is the size of the logs that a queue keeps from retention.
+	heldBytes int64
 }
 
 // SkippedCheck is a check that could not run, or not for the whole cluster.
@@ -147,6 +150,10 @@ const (
 	FindingTooManyProducers        FindingKind = "too-many-producers"
 	FindingTooManyGroups           FindingKind = "too-many-groups"
 	FindingTooManyTransactionalIDs FindingKind = "too-many-transactional-ids"
+
+	FindingQueueHoldsRetention FindingKind = "queue-holds-retention"
+	FindingQueuePaused         FindingKind = "queue-paused"
+	FindingQueueTTL            FindingKind = "queue-ttl"
 )
 
 // sortByHarm orders findings by severity, and then by kind.
@@ -160,6 +167,7 @@ func sortByHarm(findings []Finding) {
 		FindingStateTopicExpires, FindingExpiredOnArrival, FindingUnreadRecords, FindingGrowingLag,
 		FindingTooManyProducers, FindingTooManyGroups, FindingTooManyTransactionalIDs,
 		FindingQueueLosesRecords, FindingQueueBacklog, FindingDeadLettersFail, FindingQueueIndexFull, FindingQueueRetention,
+		FindingQueuePaused, FindingQueueHoldsRetention, FindingQueueTTL,
 		FindingNoDeadLetterTopic, FindingMalformedHeaders,
 		FindingMirrorLateRecords, FindingMirrorSourceDown, FindingMirrorStopped, FindingMirrorBehind, FindingMirrorIncomplete,
 		FindingMirrorPaused, FindingMirrorEnded,

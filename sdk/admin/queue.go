@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // Queue is a share group with the records that it has not finished.
@@ -21,6 +22,11 @@ type Queue struct {
 	State       string   `json:"state"`
 	Coordinator int32    `json:"coordinator"`
 	Members     []Member `json:"members"`
+	// Paused is false if the user may not see the group's settings.
+	Paused bool `json:"paused"`
+	// Backlog is the work for workers: the records in flight, and the ready ones unless the queue is
+	// paused. It is nil if Records is.
+	Backlog *int64 `json:"backlog"`
 	// QueueCounts are the sums of the partitions without an error.
 	QueueCounts
 	// Partitions are those of the topics in which the group has state, sorted.
@@ -53,6 +59,8 @@ type RecordCounts struct {
 	OldestSeconds float64 `json:"oldest_seconds"`
 	// DeadPending records wait to be written to the dead-letter topic.
 	DeadPending int64 `json:"dead_pending"`
+	// HeldBytes is the size of the log that only unfinished records keep from retention.
+	HeldBytes int64 `json:"held_bytes"`
 
 	// The totals count since the group's state was created or reset.
 
@@ -60,6 +68,12 @@ type RecordCounts struct {
 	// Exhausted records have reached the delivery limit.
 	Exhausted int64 `json:"exhausted"`
 	Expired   int64 `json:"expired"`
+	// Cancelled records were cancelled or purged.
+	Cancelled int64 `json:"cancelled"`
+	// Unschedulable records had a delivery time that could not be read or kept.
+	Unschedulable int64 `json:"unschedulable"`
+	// Evicted records had to give way to retention.
+	Evicted int64 `json:"evicted"`
 	// Deleted records were unfinished when their topic lost them, last at DeletedAt.
 	Deleted   int64     `json:"deleted"`
 	DeletedAt time.Time `json:"deleted_at,omitzero"`
@@ -87,9 +101,10 @@ type QueuePartition struct {
 	listed []QueuedRecord
 }
 
-// Dead returns the total of records that were rejected, have reached the delivery limit or have
-// expired.
-func (n *RecordCounts) Dead() int64 { return n.Rejected + n.Exhausted + n.Expired }
+// Dead returns the total of records that the group has given up, for any reason.
+func (n *RecordCounts) Dead() int64 {
+	return n.Rejected + n.Exhausted + n.Expired + n.Cancelled + n.Unschedulable + n.Evicted
+}
 
 func (n *RecordCounts) add(more *RecordCounts) {
 	n.Ready += more.Ready
@@ -101,6 +116,10 @@ func (n *RecordCounts) add(more *RecordCounts) {
 	n.Rejected += more.Rejected
 	n.Exhausted += more.Exhausted
 	n.Expired += more.Expired
+	n.Cancelled += more.Cancelled
+	n.Unschedulable += more.Unschedulable
+	n.Evicted += more.Evicted
+	n.HeldBytes += more.HeldBytes
 	n.Deleted += more.Deleted
 	if more.DeletedAt.After(n.DeletedAt) {
 		n.DeletedAt = more.DeletedAt
@@ -148,6 +167,8 @@ const deadLetterTopicSetting = "errors.deadletterqueue.topic.name"
 // DeadLetterTopic returns that of the settings; empty if there is none, or they are unknown.
 func (q *Queue) DeadLetterTopic() string { return q.Settings[deadLetterTopicSetting] }
 
+func (q *Queue) isEnabled(setting string) bool { return strings.EqualFold(q.Settings[setting], "true") }
+
 func queueOf(g *groupFacts) *Queue {
 	q := &Queue{Name: g.name, State: g.state, Coordinator: g.coordinator, Members: []Member{}, QueueCounts: sumOfCounts(g.shared),
 		Partitions: append([]QueuePartition{}, g.shared...), Rights: g.rights, Err: cmp.Or(g.err, g.commitsErr)}
@@ -169,7 +190,31 @@ func (c *Client) ListQueues(ctx context.Context) ([]*Queue, error) {
 		return nil, err
 	}
 	groups, err := facts.listGroups(ctx)
-	return facts.queues(ctx, groups, queueTimeout), err
+	queues := facts.queues(ctx, groups, queueTimeout)
+	facts.loadQueueSettings(ctx, queues...)
+	for _, q := range queues {
+		q.Settings = nil
+		q.SettingsErr = nil
+	}
+	return queues, err
+}
+
+// KeyOrderedQueues returns the share groups that run a topic's jobs in the order of each key, as
+// far as the user may see them. More partitions would let a key's new jobs overtake its old ones.
+func (c *Client) KeyOrderedQueues(ctx context.Context, topic string) (names []string, err error) {
+	var facts collector
+	if err := facts.open(ctx, c.kafka, metadataRequest()); err != nil {
+		return nil, err
+	}
+	groups, err := facts.listGroups(ctx)
+	queues := facts.queues(ctx, groups, queueTimeout)
+	facts.loadQueueSettings(ctx, queues...)
+	for _, q := range queues {
+		if q.isEnabled("share.key.order.enable") && slices.Contains(q.Topics(), topic) {
+			names = append(names, q.Name)
+		}
+	}
+	return names, err
 }
 
 // queues describes the share groups among listed groups.
@@ -217,6 +262,19 @@ func (c *Client) findQueue(ctx context.Context, name string, peek *PeekOptions) 
 }
 
 func (c *Client) findQueueOnce(ctx context.Context, name string, peek *PeekOptions) (*collector, *groupFacts, error) {
+	facts, g, err := c.findShareGroup(ctx, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	facts.loadShared(ctx, []*groupFacts{g}, queueTimeout, peek)
+	if err := cmp.Or(ctx.Err(), g.commitsErr); err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return facts, g, nil
+}
+
+// findShareGroup describes a share group without its partitions.
+func (c *Client) findShareGroup(ctx context.Context, name string) (*collector, *groupFacts, error) {
 	facts, g := &collector{}, &groupFacts{name: name}
 	err := facts.open(ctx, c.kafka, metadataRequest())
 	if err == nil {
@@ -229,17 +287,17 @@ func (c *Client) findQueueOnce(ctx context.Context, name string, peek *PeekOptio
 	if g.err == nil && g.kind != shareKind {
 		return nil, nil, refuse(ErrGroupType, "%s is no share group", name)
 	}
-	if g.err == nil {
-		facts.loadShared(ctx, []*groupFacts{g}, queueTimeout, peek)
-	}
-	if err := cmp.Or(ctx.Err(), g.err, g.commitsErr); err != nil {
+	if err := cmp.Or(ctx.Err(), g.err); err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return facts, g, nil
 }
 
-// loadQueueSettings sets the settings of queues, or their errors.
+// loadQueueSettings sets the settings of queues or their errors, and the fields that need them.
 func (c *collector) loadQueueSettings(ctx context.Context, queues ...*Queue) {
+	if len(queues) == 0 {
+		return
+	}
 	var names []string
 	for _, q := range queues {
 		names = append(names, q.Name)
@@ -252,6 +310,12 @@ func (c *collector) loadQueueSettings(ctx context.Context, queues ...*Queue) {
 		})
 		if q.Settings == nil {
 			q.SettingsErr = cmp.Or[error](err, kerr.UnknownServerError)
+		}
+		q.Paused = q.isEnabled(protocol.QueuePaused)
+		if n := q.Records; n != nil && q.Paused {
+			q.Backlog = new(n.InFlight)
+		} else if n != nil {
+			q.Backlog = new(n.InFlight + n.Ready)
 		}
 	}
 }

@@ -72,15 +72,19 @@ func (c *Client) alterStarts(ctx context.Context, group string, resets []Reset) 
 }
 
 // DeleteQueue deletes a share group without members. With topics, it deletes only the group's state
-// in these. The records and the group's settings stay. Members that return begin at
-// share.auto.offset.reset.
+// in these. The records and the group's settings stay, except for a deleted group's pause. Members
+// that return begin at share.auto.offset.reset.
 func (c *Client) DeleteQueue(ctx context.Context, group string, topics ...string) error {
-	if _, _, err := c.findQueue(ctx, group, nil); err != nil {
+	q, err := c.DescribeQueue(ctx, group)
+	if err != nil {
 		return err
 	}
 	if len(topics) == 0 {
 		deleted, err := c.kadm.DeleteGroups(ctx, group)
-		return queueChangeError(group, cmp.Or(err, fault.WithBrokerMessage(deleted[group].Err, deleted[group].ErrMessage)))
+		if err := cmp.Or(err, fault.WithBrokerMessage(deleted[group].Err, deleted[group].ErrMessage)); err != nil {
+			return queueChangeError(group, err)
+		}
+		return c.forgetPause(ctx, q)
 	}
 	deleted, err := c.kadm.DeleteShareGroupOffsets(ctx, group, topics...)
 	for _, topic := range topics {

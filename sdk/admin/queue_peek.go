@@ -68,6 +68,9 @@ type QueuedRecord struct {
 	Err    error
 }
 
+// ID returns the name of the record for [Client.CancelJob] and [Client.RetryJobs].
+func (r QueuedRecord) ID() JobID { return JobID{r.Topic, r.Partition, r.Offset} }
+
 // PeekQueue returns unfinished records of a share group by topic, partition and offset. It locks
 // none, and counts as no delivery. If a partition does not answer, it returns the records of the
 // others with an error.

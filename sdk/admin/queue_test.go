@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -17,6 +18,42 @@ import (
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/tests/wait"
 )
+
+func TestConcurrentCallsCreateOneQueue(t *testing.T) {
+	t.Parallel()
+	cluster := embed.Start(t, embed.Nodes(3), embed.Set("offsets.topic.num.partitions", "2"),
+		embed.Set("share.coordinator.state.topic.num.partitions", "2"),
+		embed.Set("errors.deadletterqueue.topic.name.prefix", "dead-"))
+	ctx, client, o := t.Context(), connect(t, cluster.Addrs()...), admin.CreateQueueOptions{Partitions: 3}
+	var calls sync.WaitGroup
+	for range 4 {
+		calls.Go(func() {
+			if made, err := client.CreateQueue(ctx, "jobs", o); err != nil || made.DeadLetterTopic != "dead-jobs" {
+				t.Errorf("got %+v and %v", made, err)
+			}
+		})
+	}
+	calls.Wait()
+	producer := cluster.NewClient(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	for i := range int32(6) {
+		if err := producer.ProduceSync(ctx, &kgo.Record{Topic: "jobs", Partition: i % 3}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if q, err := client.DescribeQueue(ctx, "jobs"); err != nil || *q.Backlog != 6 {
+		t.Fatalf("got %+v and %v", q, err)
+	}
+	worker := cluster.NewClient(kgo.ShareGroup("jobs"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(1))
+	if err := worker.PollRecords(ctx, 1).Err(); err != nil {
+		t.Fatal(err)
+	}
+	if made, err := client.CreateQueue(ctx, "jobs", o); err != nil || len(made.Changes)+len(made.Warnings) > 0 {
+		t.Errorf("with a worker: got %+v and %v", made, err)
+	}
+	if n, err := client.PurgeQueue(ctx, "jobs", admin.JobOptions{}); err != nil || n.Jobs+n.InFlight != 6 {
+		t.Errorf("the purge: got %+v and %v", n, err)
+	}
+}
 
 func TestAQueueWithAMemberOnThreeNodes(t *testing.T) {
 	t.Parallel()

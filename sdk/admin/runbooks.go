@@ -21,6 +21,7 @@ var runbooks = map[FindingKind]string{
 	FindingTooManyProducers:        "producer-flood",
 	FindingTooManyGroups:           "group-flood",
 	FindingTooManyTransactionalIDs: "transactional-id-flood",
+	FindingQueueHoldsRetention:     "queue-holds-retention",
 	FindingStateTopicExpires:       "state-topics",
 	FindingExpiredOnArrival:        "expiring-records",
 }

@@ -53,6 +53,12 @@ tests:
       - {series: 'troupe_queue_deleted_total{job="troupe-bad",instance="bad",group="workers",topic="jobs"}', values: 0+1x90}
       - {series: 'troupe_queue_records{job="troupe-good",instance="good",group="workers",topic="jobs",state="dead"}', values: 0x85 3x4}
       - {series: 'troupe_queue_records{job="troupe-bad",instance="bad",group="workers",topic="jobs",state="dead"}', values: 3x90}
+      - {series: 'troupe_queue_paused{job="troupe-good",instance="good",group="mail"}', values: 0x60 1x29}
+      - {series: 'troupe_queue_paused{job="troupe-bad",instance="bad",group="mail"}', values: 1x90}
+      - {series: 'troupe_queue_held_bytes{job="troupe-good",instance="good",group="workers",topic="jobs"}', values: 0x90}
+      - {series: 'troupe_queue_held_bytes{job="troupe-bad",instance="bad",group="workers",topic="jobs"}', values: 2000000000x90}
+      - {series: 'troupe_queue_dead_total{job="troupe-good",instance="good",group="workers",topic="jobs",reason="evicted"}', values: 7x90}
+      - {series: 'troupe_queue_dead_total{job="troupe-bad",instance="bad",group="workers",topic="jobs",reason="evicted"}', values: 0+1x90}
       - {series: 'troupe_queue_full_indexes{job="troupe-good",instance="good",group="workers",topic="jobs"}', values: 0x90}
       - {series: 'troupe_queue_full_indexes{job="troupe-bad",instance="bad",group="workers",topic="jobs"}', values: 1x90}
       - {series: 'troupe_store_failing_seconds{job="troupe-good",instance="good"}', values: 30x90}
@@ -113,6 +119,9 @@ tests:
           - {labels: '{alertname="TroupeQueueLosesRecords",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeDeadLettersWait",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeQueueIndexFull",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeQueuePaused",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeQueueHoldsRetention",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeQueueGivesUpJobs",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeMirrorSourceDown",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeMirrorBehind",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeMirrorTopicStopped",job="troupe-bad"}', value: 1}
