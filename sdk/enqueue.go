@@ -23,7 +23,7 @@ func Priority(level int) kgo.RecordHeader {
 }
 
 // Delay returns the header with which a job waits for so long after its record's time. The queue
-// needs share.delay.max.ms, and cuts longer delays to that.
+// needs share.delay.max.ms or a dead-letter topic. A job beyond that maximum becomes a dead letter.
 func Delay(d time.Duration) kgo.RecordHeader {
 	return numberHeader(protocol.DelayHeader, max(millisRoundedUp(d), 0))
 }
@@ -34,7 +34,8 @@ func DeliverAt(t time.Time) kgo.RecordHeader {
 }
 
 // TTL returns the header with which a job expires if it still waits so long after its record's
-// time. The queue needs share.record.ttl.ms, and cuts longer times to that.
+// time, or after its delay in a queue of EnsureQueue. The queue needs share.record.ttl.ms, and cuts
+// longer times to that.
 func TTL(d time.Duration) kgo.RecordHeader {
 	return numberHeader(protocol.TTLHeader, max(millisRoundedUp(d), 1))
 }

@@ -29,6 +29,28 @@ func ExampleTopic_Queue() {
 	// <nil>
 }
 
+func ExampleTopic_EnsureQueue() {
+	thumbnails := sdk.NewTopic(client, "thumbnails", sdk.String())
+	queue, err := thumbnails.EnsureQueue(ctx, sdk.TopicSpec{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := thumbnails.Produce(ctx, "", "cat.png"); err != nil {
+		log.Fatal(err)
+	}
+	queue.Parallel = 4
+	ctx, stop := context.WithCancel(ctx)
+	err = queue.Work(ctx, func(_ context.Context, job sdk.Record[string]) error {
+		fmt.Println("resized", job.Value)
+		stop() // a service would go on
+		return nil
+	})
+	fmt.Println(err)
+	// Output:
+	// resized cat.png
+	// <nil>
+}
+
 func ExampleQueue() {
 	webhooks := sdk.NewTopic(client, "webhooks", sdk.String())
 	if err := webhooks.Produce(ctx, "", "not a URL"); err != nil {

@@ -42,9 +42,11 @@ func run(out io.Writer, address string) error {
 	// Each run has its own topics and queue, so the example can run again.
 	name := "mails-" + strconv.FormatInt(time.Now().UnixNano(), 36)
 	mails, dead := sdk.NewTopic(client, name, sdk.JSON[Mail]()), sdk.NewTopic(client, "dlq."+name, sdk.JSON[Mail]())
+	queue, err := mails.EnsureQueue(ctx, sdk.TopicSpec{Partitions: 1}) // priority is by partition
+	if err != nil {
+		return err
+	}
 	err = errors.Join(
-		mails.Ensure(ctx, sdk.TopicSpec{Partitions: 1}), // priority holds within a partition
-		dead.Ensure(ctx, sdk.TopicSpec{Settings: map[string]string{"errors.deadletterqueue.group.enable": "true"}}),
 		mails.Enqueue(ctx, "", Mail{"anna@example.com", "How was it?"}, sdk.Delay(2*time.Second)),
 		mails.Enqueue(ctx, "", Mail{"nobody", "News"}),
 		mails.Enqueue(ctx, "", Mail{"busy@example.com", "News"}),
@@ -53,15 +55,8 @@ func run(out io.Writer, address string) error {
 		return err
 	}
 
-	queue := mails.Queue(name + "-senders")
 	queue.Parallel = 1 // to show the order
-	queue.Settings = map[string]string{
-		"share.priority.enable":                     "true",
-		"share.delay.max.ms":                        "86400000",
-		"share.retry.backoff.ms":                    "200",
-		"errors.deadletterqueue.topic.name":         dead.Name(),
-		"errors.deadletterqueue.copy.record.enable": "true",
-	}
+	queue.Settings = map[string]string{"share.retry.backoff.ms": "200"}
 	working, stop := context.WithCancel(ctx) // a service has signal.NotifyContext
 	defer stop()
 	sent := 0
