@@ -32,6 +32,8 @@ type cluster struct {
 
 	// level is the feature level in force.
 	level message.Level
+	// metadata has further records for the image of each node.
+	metadata []message.MetadataRecord
 	// rests is the option of that name.
 	rests bool
 	// delay is how long a message takes from one node to another.
@@ -180,7 +182,7 @@ func (k *fakeBroker) Receive(c stage.Context) {
 	b := k.w.budgets[c.Self().Node]
 	switch m := c.Message().(type) {
 	case *stage.Started:
-		c.Publish(imageAt(k.w.t, k.w.level))
+		c.Publish(imageAt(k.w.t, k.w.level, k.w.metadata...))
 	case *message.AlterPartition:
 		c.Answer(c.Caller(), &message.PartitionsAltered{Codes: []message.Code{k.w.alter(m)}})
 	case *message.ReplicaDormant:
@@ -204,14 +206,14 @@ func (k *fakeBroker) Receive(c stage.Context) {
 }
 
 // imageAt returns metadata with a feature level, and with the partition as it was created.
-func imageAt(t testing.TB, level message.Level) *image.Image {
+func imageAt(t testing.TB, level message.Level, more ...message.MetadataRecord) *image.Image {
 	records := []message.MetadataRecord{&message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)},
 		&message.TopicRecord{Name: "t", ID: here.Topic}}
 	for i := range here.Index + 1 {
 		records = append(records, &message.PartitionRecord{Partition: message.PartitionID{Topic: here.Topic, Index: i},
 			Replicas: []message.NodeID{1}, ISR: []message.NodeID{1}, Leader: 1})
 	}
-	img, _, err := image.Empty().Apply(1, records...)
+	img, _, err := image.Empty().Apply(1, append(records, more...)...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -60,6 +60,8 @@ const (
 	swapCost = 2 * time.Millisecond
 	// stepBlocks is how many I/O buffers a step reads and writes.
 	stepBlocks = 2
+	// heldCheckInterval is the least time between two checks of a log whose records a queue needs.
+	heldCheckInterval = time.Second
 )
 
 // compacts reports whether the log is to be compacted at all.
@@ -92,13 +94,30 @@ func (k *compaction) check(c stage.Context, l localLog) {
 		return
 	}
 	stats, err := l.measureDirty(c.Now())
+	held := false
+	if err == nil && (stats.DirtyBytes > 0 || k.deleted.waiting != nil) {
+		below, ok := l.queues.limitCompaction(c, l, forDirtyCheck, &checkDirty{})
+		if !ok {
+			k.checkScheduled = true
+			return
+		}
+		held = below < stats.End
+		l.stable = min(l.stable, below)
+	}
+	if held {
+		stats, err = l.measureDirty(c.Now())
+	}
 	if err != nil {
 		c.Log().Warn("log not checked for compaction", "topic", l.leadership.TopicName, "err", err)
 		return
 	}
 	k.sealedAtCheck = l.SealedCount()
 	k.report(c, l, stats)
-	if wait := l.nextDirtyCheck(stats, c.Now()); wait > 0 && !k.reported.Due {
+	wait := l.nextDirtyCheck(stats, c.Now())
+	if held {
+		wait = heldCheckInterval
+	}
+	if wait > 0 && !k.reported.Due {
 		k.checkIn(c, max(wait, l.leadership.Config.CleanerBackoff))
 	}
 }
@@ -160,6 +179,12 @@ func (k *compaction) begin(c stage.Context, l localLog, producers *producers.Pro
 		c.Send(l.carried.Disk, &message.Compacted{Partition: l.carried.ID})
 		return
 	}
+	below, ok := l.queues.limitCompaction(c, l, forPass, m)
+	if !ok {
+		return
+	}
+	held := below < l.stable
+	l.stable = min(l.stable, below)
 	stats, err := l.measureDirty(c.Now())
 	set, deleted, _ := k.deleted.ready(l, c.Now())
 	k.deleted.removing = set
@@ -176,6 +201,9 @@ func (k *compaction) begin(c stage.Context, l localLog, producers *producers.Pro
 	}
 	if err != nil || k.pass == nil {
 		c.Send(l.carried.Disk, &message.Compacted{Partition: l.carried.ID, Uncleanable: err != nil})
+		if held && !k.checkScheduled {
+			k.checkIn(c, max(heldCheckInterval, l.leadership.Config.CleanerBackoff))
+		}
 		return
 	}
 	k.limits = *m

@@ -13,6 +13,7 @@ type localLog struct {
 	*log.Log
 	open       bool // the log may be used
 	carried    *carried
+	queues     *queueGate
 	leadership *message.Leadership
 	shared     int64 // the records below it are the same in all replicas
 	stable     int64 // a pass may compact what is below it: removable, stable and synced here
@@ -20,6 +21,7 @@ type localLog struct {
 
 func (p *Partition) localLog() localLog {
 	l := localLog{Log: p.log, open: p.phase == open, carried: p.carried, leadership: p.replica.Leadership(), shared: p.replica.SharedEnd()}
+	l.queues = &p.queues
 	if l.open {
 		l.stable = min(p.removal().RemovableEnd(), p.replica.SyncedEnd())
 		if p.viewPublished {

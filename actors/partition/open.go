@@ -197,7 +197,7 @@ func (p *Partition) logOpened(c stage.Context, f *openedLog) {
 	out := p.replica.Opened(p.log.End(), f.synced, c.Now())
 	p.syncOpened(c, f)
 	if onlySweeps(p.waitingRequests) && !p.mustFetch() && !p.replica.LeadsTier() && !p.replica.Compares() &&
-		!p.mustRewind() && !(copyLeader{p}).mayHaveToAbort() &&
+		!p.mustRewind() && !(copyLeader{p}).mayHaveToAbort() && !(p.replica.Leads() && p.localLog().hasQueues(c)) &&
 		p.replica.SyncedEnd() == p.log.End() && !(p.compaction.compacts(p.replica.Leadership()) && p.log.HasDirty()) {
 		p.sweepAndClose(c)
 		return

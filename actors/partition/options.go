@@ -84,6 +84,8 @@ type carried struct {
 	dormant bool
 	// logSetAside: the copy that Leadership.SetAsideFirst asks for is durable.
 	logSetAside bool
+	// hasQueues: the last metadata that was seen names share groups that keep the topic's records.
+	hasQueues bool
 	// refused has the producers that must first repeat a refused batch.
 	refused producers.Refused
 	// resignedAt is when this node last asked for another leader.

@@ -90,6 +90,8 @@ type activity struct {
 	compaction compaction
 	// holding keeps records for backups; nil: none is reading.
 	holding *holding
+	// queues keeps records for share groups.
+	queues queueGate
 	// truncation is what the phase truncating will do.
 	truncation truncation
 	// setAside copies committed records before they are truncated.
@@ -174,6 +176,9 @@ func (p *Partition) Receive(c stage.Context) {
 	if p.waking.request != 0 && p.waking.intercept(c, p) {
 		return
 	}
+	if len(p.queues.asks) > 0 && p.queues.intercept(c, p.replica.Leadership().LeaderEpoch, p) {
+		return
+	}
 	p.dispatch(c)
 	if p.carried.unproven {
 		p.advanceComparison(c)
@@ -248,7 +253,7 @@ func (p *Partition) dispatch(c stage.Context) {
 		p.receiveRepair(c)
 	case *checkISR, *message.NodeUnreachable, *message.PartitionsAltered, *successorMissing, *patienceOver:
 		p.receiveISR(c)
-	case *checkTier, *message.TierPrepared, *message.TierCommitted:
+	case *checkTier, *message.TierPrepared, *message.TierCommitted, *message.RemovalPermitted, *message.ShareResult:
 		p.receiveTier(c)
 	case *reportElectionBase:
 		m.send(c, p.replica.Leadership())
@@ -457,7 +462,10 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 			p.refuse(c, r, message.PolicyViolation)
 			return
 		}
-		p.deleteRecords(c, r.from, m.Offset)
+		wanted := deletion{target: m.Offset, from: r.from}
+		if d, ok := p.queues.limitTrim(c, p.localLog(), p.replica.Leads(), wanted); ok {
+			p.deleteRecords(c, d.from, d.target)
+		}
 	case *message.DescribeProducers:
 		p.describeProducers(c, r.from)
 	case *message.FindEpochStart:

@@ -147,20 +147,22 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 	}
 	if p.replica.LeadsTier() && !p.holding.all().KeepTier() {
 		p.tiers.state().retentionDue = true
+		p.tiers.state().hasQueues = l.hasQueues(c)
 		p.advanceTier(c)
 	}
-	if some, err := l.HasOld(old, c.Now()); err == nil && some {
+	permitted := p.queues.limitRetention(c, l, p.replica.Leads(), old)
+	if some, err := l.HasOld(permitted, c.Now()); err == nil && some {
 		if !p.compaction.cancel(c, l) {
 			return false // the pass ends soon
 		}
 		p.producers.save(c, l)
 		p.producers.saveTiered(c, l)
 	}
-	if p.retention.lastRead == nil { // readers have had the time since the last sweep
+	if p.retention.lastRead == nil && p.queues.granted == nil { // readers have had a sweep's time
 		p.closeRemoved(c)
 	}
 	urgent := l.DiskFull()
-	segments, err := l.DeleteOld(old, c.Now())
+	segments, err := l.DeleteOld(permitted, c.Now())
 	switch {
 	case err != nil && l.CanRetry(err):
 		c.Log().Warn("old segments not deleted; the next sweep tries again", "topic", l.leadership.TopicName, "err", err)

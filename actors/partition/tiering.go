@@ -46,6 +46,9 @@ type tiering struct {
 	// retentionDue is set by a sweep. expired is the last request for it, which is not repeated.
 	retentionDue bool
 	expired      message.ExpireTier
+	// hasQueues: that retention needs a permit. permit is nil unless request is a step towards one.
+	hasQueues bool
+	permit    *tierPermit
 	// deletions wait for the tier to start at their targets.
 	deletions deletions
 }
@@ -87,8 +90,13 @@ func (t *tiering) advance(c stage.Context, l tierLog) {
 		t.request = c.Ask(message.ControllerAt(c.Self().Node), commit, commitTierTimeout)
 	default:
 		if m := t.nextChange(l, c.Now()); m != nil {
-			_, t.expiring = m.(*message.ExpireTier)
-			t.request = c.Ask(message.UploaderAt(c.Self().Node), m, prepareTierTimeout)
+			expiry, expiring := m.(*message.ExpireTier)
+			t.expiring = expiring
+			if expiring && expiry.Start == 0 && t.hasQueues {
+				t.beginPermit(c, l, *expiry)
+				return
+			}
+			t.askUploader(c, m)
 		}
 	}
 }
@@ -178,6 +186,10 @@ func BatchBytes(v logview.View, from, limit, enough int64) (bytes int64) {
 // answered takes the answer to the request.
 func (t *tiering) answered(c stage.Context, l tierLog) {
 	t.request = 0
+	if t.permit != nil {
+		t.permitAnswered(c, l)
+		return
+	}
 	switch m := c.Message().(type) {
 	case *message.TierPrepared:
 		t.prepareAnswered(c, l, m)

@@ -54,6 +54,10 @@ func (l *letters) advance(c stage.Context, g *group, r *reader, s *store) {
 		}
 		return
 	}
+	if g.permit.Refusal != "" {
+		l.failed(c, g, r.partition, g.permit.Refusal)
+		return
+	}
 	to, problem := r.letterTarget(c, g.settings.DeadLetterTopic)
 	if problem != "" {
 		l.failed(c, g, r.partition, problem)
@@ -86,6 +90,10 @@ func (l *letters) advance(c stage.Context, g *group, r *reader, s *store) {
 }
 
 func (l *letters) write(c stage.Context, g *group, p *partition, state *delivery.Queue, to letterTarget, b delivery.LetterBatch) {
+	if g.permit.Refusal != "" {
+		l.failed(c, g, p, g.permit.Refusal)
+		return
+	}
 	if b.Err != nil {
 		l.failed(c, g, p, b.Err.Error())
 		return

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/share/delivery"
+	"github.com/troupe-broker/troupe/actors/share/permit"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
@@ -13,6 +14,7 @@ import (
 type group struct {
 	name     string
 	settings setting.Share
+	permit   permit.Permit
 	level    message.Level
 	// state is nil until the group's first fetch has found its start offset.
 	state *delivery.Queue
@@ -35,15 +37,17 @@ type group struct {
 	// problem is why the last read has failed, and retryAt the earliest time of the next.
 	problem message.Problem
 	retryAt time.Time
-	// lostLoggedAt is when deleted records were last logged.
+	// lostLoggedAt is when deleted records were last logged, and lostLogged their total then.
 	lostLoggedAt time.Time
+	lostLogged   int64
 
 	watchers watchers
 	letters  letters
 }
 
 func (g *group) configure(p *partition) {
-	s := p.image.Share(g.name, p.layers)
+	s, rights := permit.Settings(p.image, p.layers, g.name, p.topicName())
+	g.permit = rights
 	g.caughtUp = g.caughtUp && s.Index == g.settings.Index
 	g.settings = s
 	g.level = p.image.Level()
@@ -62,6 +66,7 @@ func (g *group) setState(state *delivery.Queue) {
 	if state != nil {
 		state.SetLevel(g.level)
 		state.Configure(g.settings)
+		g.lostLogged = state.Deleted()
 	}
 }
 
@@ -96,7 +101,9 @@ func (g *group) advanceTime(c stage.Context, p *partition) {
 	if p.view == nil {
 		return
 	}
-	if lost := g.state.DropBelow(now.UnixMilli(), p.view.Bounds().Start()); lost > 0 && now.Sub(g.lostLoggedAt) >= lostLogInterval {
+	g.state.DropBelow(now.UnixMilli(), p.view.Bounds().Start())
+	if lost := g.state.Deleted() - g.lostLogged; lost > 0 && now.Sub(g.lostLoggedAt) >= lostLogInterval {
+		g.lostLogged += lost
 		g.lostLoggedAt = now
 		c.Log().Warn("records were deleted before the share group had finished them", "group", g.name, "topic", p.topicName(),
 			"partition", p.id.Index, "records", lost)
@@ -108,12 +115,19 @@ func (g *group) lacksIndexBelow(offset int64) bool {
 	return g.state.Unindexed() < offset && g.state.WantsRecords()
 }
 
+// indexPart is a part of the log as the index takes it.
+type indexPart struct {
+	delivery.Scanned
+	gaps []delivery.Gap
+}
+
 // index reads the next part of the log into the index, if that is wanted.
 func (g *group) index(c stage.Context, r *reader) {
 	if g.state == nil || g.usedAt.IsZero() || g.indexing || r.view == nil || c.Now().Before(g.retryAt) {
 		return
 	}
 	state, rules, now, limit := g.state, g.settings.Index, c.Now().UnixMilli(), g.limit(r.partition)
+	state.NoteSealedEnd(r.view.Bounds().SealedEnd)
 	if !g.lacksIndexBelow(limit) {
 		g.caughtUp = true
 		return
@@ -121,15 +135,19 @@ func (g *group) index(c stage.Context, r *reader) {
 	from := state.Unindexed()
 	g.indexing = true
 	r.read(c, span{offset: from, limit: limit, withAborted: rules.ReadCommitted},
-		func(part delivery.Batches) any { return delivery.Scan(part, rules, now) },
+		func(part delivery.Batches) any {
+			scanned := delivery.Scan(part, rules, now)
+			return indexPart{scanned, delivery.FindGaps(part, from, scanned.Next)}
+		},
 		func(c stage.Context, value any, p message.Problem) {
 			g.indexing = false
 			// After a change of the settings the index begins anew, below this part.
 			if g.state != state || g.settings.Index != rules || state.Unindexed() < from || !g.readSucceeded(c, r.partition, p) {
 				return
 			}
-			part := value.(delivery.Scanned)
-			state.Index(c.Now().UnixMilli(), part)
+			part := value.(indexPart)
+			state.DropGaps(c.Now().UnixMilli(), part.gaps)
+			state.Index(c.Now().UnixMilli(), part.Scanned)
 			g.caughtUp = part.Next >= limit
 		})
 }

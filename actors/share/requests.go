@@ -248,6 +248,7 @@ func (s *Share) describe(c stage.Context, r *heldRequest, m *message.DescribeSha
 	limit, from := g.limit(&s.partition), r.from
 	d := g.state.Describe(m, limit)
 	d.DeadLetterProblem = g.letters.problem
+	d.HeldBytes = s.removals.heldBytes(g)
 	offset, rules, now := g.state.Oldest(limit), g.settings.Index, c.Now().UnixMilli()
 	if offset < 0 {
 		c.Answer(from, d)

@@ -6,8 +6,8 @@
 //	connection ─ AwaitShareSaved ─▶ Share ─ SaveStreamState ─▶ coordinator ─▶ ShareResult
 //
 // Package delivery decides. This one loads and saves the state (store.go), reads the log
-// (reader.go), serves requests (requests.go), begins a group's state (begin.go), and writes dead
-// letters (dead_letters.go).
+// (reader.go), serves requests (requests.go), begins a group's state (begin.go), writes dead
+// letters (dead_letters.go), and permits retention and compaction (removals.go).
 //
 // No client gets records or the confirmation of an acknowledgement before a save that began after
 // them. The coordinator of the state refuses earlier leaders, so a leader that was replaced
@@ -84,6 +84,8 @@ type Share struct {
 	groups []*group
 	// held are requests that wait for the state or the log, in the order of their arrival.
 	held []heldRequest
+	// removals are the requests of retention and compaction.
+	removals removals
 	// loadProblem is why the stored state cannot be read; empty if it can.
 	loadProblem string
 	lastRequest time.Time
@@ -124,6 +126,9 @@ func (s *Share) Receive(c stage.Context) {
 		c.Publish(true)
 	case *timerFired:
 		s.timerAt = time.Time{}
+	case *message.PermitRemoval:
+		s.lastRequest = c.Now()
+		s.removals.add(c, &s.partition, m)
 	default:
 		if id := c.Answers(); id == 0 {
 			s.lastRequest = c.Now()
@@ -149,6 +154,7 @@ func (s *Share) refresh(c stage.Context) bool {
 	s.image = img
 	if changed {
 		s.layers = img.Layers(node, s.static)
+		s.removals.metadataChanged(c, &s.partition)
 		for _, g := range s.groups {
 			g.configure(&s.partition)
 		}
@@ -179,6 +185,7 @@ func (s *Share) refuseWaiting(c stage.Context) {
 	for _, g := range s.groups {
 		g.watchers.answerAll(c)
 	}
+	s.removals.refuseWaiting(c)
 	s.store.refuseWaiting(c)
 	s.held = nil
 }
@@ -193,8 +200,9 @@ func (s *Share) advance(c stage.Context) {
 		}
 		g.advanceTime(c, &s.partition)
 	}
+	s.serveRemovals(c)
 	s.serveHeld(c)
-	watched := len(s.held) > 0
+	watched := len(s.held) > 0 || (s.view == nil && len(s.removals.waiting) > 0)
 	for _, g := range s.groups {
 		if g.fetched {
 			s.store.create(c)
@@ -238,6 +246,7 @@ func (s *Share) setTimer(c stage.Context, began time.Time) {
 	next := nextTime{began, began.Add(timerMax)}
 	next.consider(s.store.due)
 	next.consider(s.reader.watchAt)
+	s.removals.considerTimes(&next)
 	for i := range s.held {
 		next.consider(s.held[i].deadline)
 	}
@@ -255,7 +264,7 @@ var _ message.Parker = (*Share)(nil)
 
 // Parked is the number of waiting callers.
 func (s *Share) Parked() int {
-	n := len(s.held) + len(s.store.waiters)
+	n := len(s.held) + len(s.store.waiters) + len(s.removals.waiting)
 	for _, g := range s.groups {
 		n += len(g.watchers.list)
 	}

@@ -64,6 +64,9 @@ func (g *Groups) delegateEnv(now time.Time) membership.Env {
 func (g *Groups) runDelegate(now time.Time, o *Group, act func(membership.Env)) {
 	hadMembers := o.hasMembers()
 	act(g.delegateEnv(now))
+	if s := o.shareGroup(); s != nil {
+		s.Announce(g.delegateEnv(now))
+	}
 	if hadMembers && !o.hasMembers() {
 		o.stateSince = now
 	}

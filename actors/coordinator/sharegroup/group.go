@@ -47,6 +47,7 @@ type Group struct {
 	// the remaining visits for its last change.
 	youngHash   int64
 	earlyPauses []time.Duration
+	announced   announcement
 }
 
 type member struct {
@@ -238,7 +239,7 @@ func (g *Group) removeMembers(e membership.Env, isGone func(*member) bool) {
 
 // Due implements membership.Group.
 func (g *Group) Due() time.Time {
-	due := g.visitAt
+	due := membership.Earliest(g.visitAt, g.announced.checkAt)
 	for _, m := range g.members {
 		due = membership.Earliest(due, m.deadline)
 	}

@@ -88,6 +88,7 @@ func appendTopics(v []byte, all []stateTopic) []byte {
 
 // Remove implements membership.Group.
 func (g *Group) Remove(e membership.Env) {
+	g.announce(e, nil)
 	e.Write(membership.GroupKey(stateTopicsKey, g.name), nil)
 	e.Write(membership.GroupKey(EpochKey, g.name), nil)
 }

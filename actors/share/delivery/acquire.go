@@ -39,7 +39,7 @@ func (q *Queue) Acquire(now int64, m *message.AcquireRecords, response Response)
 		}
 		if coveredFrom > first {
 			from = min(coveredFrom, next)
-			q.finishMissing(first, from)
+			q.dropMissing(now, first, from)
 			continue
 		}
 		if m.WholeBatches {

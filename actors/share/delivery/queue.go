@@ -42,6 +42,9 @@ type Queue struct {
 	totals  message.ShareTotals
 	// headerDirty: the next save writes the header, even if no page is dirty.
 	headerDirty bool
+	// oldGapsEnd: unread gaps below it may be older than the state. It is -1 until it is known, and 0
+	// in a restored state, which rather counts too many deleted records than too few.
+	oldGapsEnd int64
 
 	pages pages
 	locks locks
@@ -58,7 +61,8 @@ type Queue struct {
 // New returns the state of a group that starts at an offset. No other state in the partition may
 // have had its generation.
 func New(group string, generation uint64, leaderEpoch int32, start int64) *Queue {
-	return &Queue{group: group, generation: generation, leaderEpoch: leaderEpoch, frontier: start, indexed: start, headerDirty: true}
+	return &Queue{group: group, generation: generation, leaderEpoch: leaderEpoch, frontier: start, indexed: start,
+		headerDirty: true, oldGapsEnd: -1}
 }
 
 // Group is the id of the share group.
@@ -231,11 +235,7 @@ func (q *Queue) DropBelow(now, logStart int64) (lost int64) {
 	lost += max(logStart-q.frontier, 0)
 	q.frontier = max(q.frontier, logStart)
 	q.indexed = max(q.indexed, logStart)
-	if lost > 0 {
-		q.totals.Deleted += lost
-		q.totals.DeletedMillis = now
-		q.headerDirty = true
-	}
+	q.countDeleted(now, lost)
 	q.placeUnblocked(now)
 	return lost
 }
