@@ -38,6 +38,10 @@ type RetentionLoss struct {
 	Compacts bool `json:"compacts"`
 	// Unread has by group how many of the records it has not read.
 	Unread map[string]int64 `json:"unread"`
+	// DeadLettered are those of the groups that get dead letters for them.
+	DeadLettered []string `json:"dead_lettered,omitempty"`
+	// HeldBy are those whose unfinished records stay beyond retention.ms. Records includes them.
+	HeldBy []string `json:"held_by,omitempty"`
 
 	added retention
 }
@@ -82,6 +86,7 @@ func (c *Client) PreviewRetention(ctx context.Context, change SettingsChange) (*
 		return nil, err
 	}
 	p.measure(s, p.firstKept(ctx, s), change.Node)
+	p.findQueues(ctx, s)
 	return p, nil
 }
 
@@ -224,7 +229,7 @@ func (r *RetentionLoss) addUnread(group string, lag PartitionLag, from, to int64
 
 // String returns the loss in sentences. Names are not escaped.
 func (r RetentionLoss) String() string {
-	var all, limits, groups []string
+	var all, limits []string
 	for _, s := range r.Settings {
 		all = append(all, fmt.Sprintf("%s changes from %s to %s.", s.Name, text.Retention(s.Name, s.From), s.InWords))
 	}
@@ -242,12 +247,7 @@ func (r RetentionLoss) String() string {
 		all = append(all, fmt.Sprintf("Retention will delete what is %s: now %s of %s%s.",
 			strings.Join(limits, " or "), text.Count(r.Records), text.Plural(r.Total, "record"), size))
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.Unread)) {
-		groups = append(groups, fmt.Sprintf("%s (%s)", text.Clip(name, 60), text.Count(r.Unread[name])))
-	}
-	if len(groups) > 0 {
-		all = append(all, "These groups lose records that they have not read: "+text.List(groups)+".")
-	}
+	all = append(all, r.groupSentences()...)
 	if r.Compacts {
 		all = append(all, "Of "+text.Plural(r.Total, "record")+", compaction will delete all but the last of each key.")
 	}
