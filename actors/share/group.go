@@ -41,6 +41,9 @@ type group struct {
 	lostLoggedAt time.Time
 	lostLogged   int64
 
+	trials    trials
+	keepAlive keepAlive
+
 	watchers watchers
 	letters  letters
 }
@@ -196,6 +199,8 @@ func (g *group) considerTimes(next *nextTime) {
 			next.consider(next.now.Add(resumeInterval))
 		}
 	}
+	g.trials.considerTimes(next)
+	next.consider(g.keepAlive.askAt)
 	next.consider(g.retryAt)
 	next.consider(g.registration.retryAt)
 	next.consider(g.letters.retryAt)

@@ -47,8 +47,8 @@ func (s *Share) handleRequest(c stage.Context, request any) {
 		// It goes first, so that no fetch takes the records that were indexed for it.
 		r := heldRequest{from: c.Caller(), message: &queueChange{ChangeShare: *m}, deadline: now.Add(adminPatience)}
 		s.held = slices.Insert(s.held, 0, r)
-	case *message.AcknowledgeRecords:
-		c.Answer(c.Caller(), s.acknowledge(now, m))
+	case *message.AcknowledgeRecords, *message.RelayAcknowledgements:
+		hold(acknowledgePatience)
 	case *message.AwaitShareSaved:
 		s.store.answerWhenSaved(c, c.Caller(), m.Ticket)
 	case *message.WatchShare:
@@ -129,6 +129,7 @@ func (s *Share) endSession(c stage.Context, m *message.EndShareSession) {
 	})
 	if g := s.findGroup(m.Session.Group); g != nil {
 		g.watchers.remove(c, m.Session)
+		g.trials.endSession(m)
 		if g.state != nil {
 			g.state.EndSession(c.Now().UnixMilli(), m)
 		}
@@ -154,6 +155,8 @@ func (s *Share) serve(c stage.Context, r *heldRequest, overdue bool) bool {
 		return true
 	}
 	switch m := r.message.(type) {
+	case *message.AcknowledgeRecords, *message.RelayAcknowledgements:
+		return s.serveAcknowledgements(c, r, overdue)
 	case *message.AcquireRecords:
 		answer := s.acquire(c, r, m)
 		if answer == nil && overdue {
@@ -210,7 +213,7 @@ func (s *Share) acquire(c stage.Context, r *heldRequest, m *message.AcquireRecor
 		return nil
 	}
 	out := &response{reader: &s.reader, request: m, now: c.Now(), remote: -1}
-	ranges := g.state.Acquire(c.Now().UnixMilli(), m, out)
+	ranges, wait := g.trials.acquire(c, g, &s.partition, m, out)
 	if out.err != nil {
 		g.readSucceeded(c, &s.partition, s.reader.problemOf(c, out.err))
 	}
@@ -225,7 +228,7 @@ func (s *Share) acquire(c stage.Context, r *heldRequest, m *message.AcquireRecor
 	case out.remote >= 0:
 		return nil
 	}
-	return &message.RecordsAcquired{}
+	return &message.RecordsAcquired{Wait: wait}
 }
 
 // describe reports whether the request needs no further try.

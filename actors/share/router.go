@@ -16,11 +16,12 @@ const relayTimeout = 15 * time.Second
 
 // Router is the actor at message.SharesAt. It starts a partition's share actor for the first
 // request, so that a partition without share groups has none. It also appends the dead letters of
-// any node.
+// any node, and keeps the claims on members (claims.go).
 type Router struct {
 	static setting.Values
 	// callers wait for the answer to a request that was passed on.
 	callers map[stage.RequestID]stage.Caller
+	claims  claims
 }
 
 // NewRouter returns the function by which a stage makes the router. static is the configuration
@@ -31,6 +32,9 @@ func NewRouter(static setting.Values) func() stage.Actor {
 
 // Receive handles one message.
 func (r *Router) Receive(c stage.Context) {
+	if r.claims.collect(c) {
+		return
+	}
 	if id := c.Answers(); id != 0 {
 		c.Answer(r.callers[id], relayed(c.Message()))
 		delete(r.callers, id)
@@ -40,6 +44,10 @@ func (r *Router) Receive(c stage.Context) {
 	case *stage.Started, *stage.Stopping:
 	case *message.WriteDeadLetters:
 		r.appendLetters(c, m)
+	case *message.CheckShareMember:
+		r.claims.check(c, m)
+	case *message.ReleaseShareMember:
+		r.claims.release(c, m)
 	case message.ShareRequest:
 		r.passOn(c, m)
 	default:
@@ -54,7 +62,9 @@ func (r *Router) passOn(c stage.Context, m message.ShareRequest) {
 		return
 	}
 	at := message.ShareAt(c.Self().Node, id)
-	c.Spawn(at, newShare(id, r.static)) // false: it runs
+	if c.Spawn(at, newShare(id, r.static)) {
+		r.claims.noteActor(c, id)
+	}
 	r.callers[c.Ask(at, m, relayTimeout)] = c.Caller()
 }
 

@@ -124,6 +124,8 @@ func (s *Share) Receive(c stage.Context) {
 		s.store.instance = s.random.Uint64() | 1
 		s.lastRequest = c.Now()
 		c.Publish(true)
+	case *message.CheckShareMember:
+		c.Answer(c.Caller(), s.checkMember(c.Now(), m))
 	case *timerFired:
 		s.timerAt = time.Time{}
 	case *message.PermitRemoval:
@@ -209,6 +211,8 @@ func (s *Share) advance(c stage.Context) {
 			g.noteFirstEnd(&s.partition)
 		}
 		g.register(c, &s.partition)
+		g.keepAlive.advance(c, g, &s.partition)
+		g.trials.advance(c, g, &s.partition)
 		g.index(c, &s.reader)
 		g.letters.advance(c, g, &s.reader, &s.store)
 		g.watchers.wakeNext(c, g.offersRecords(c, &s.reader))

@@ -51,6 +51,8 @@ type connection struct {
 	closed          bool
 	// draining is set if the client has left while records without acknowledgement are validated.
 	draining bool
+	// clientLeft is set if the connection has ended, and not by this node.
+	clientLeft bool
 
 	pendingAsks map[stage.RequestID]pendingAsk
 	// clientID is the last client id seen. It seldom changes, so requests share the string.
@@ -415,6 +417,7 @@ func (k *connection) sendResponse(c stage.Context, r *Request) {
 
 // handleClosed stops the actor after its client connection has ended.
 func (k *connection) handleClosed(c stage.Context, m *Closed) {
+	k.clientLeft = !m.ByNode
 	if m.Err != nil && !k.closed && k.login != nil && !k.login.Authenticated() {
 		k.logLoginFailure(m.Err.Error())
 	} else if m.Err != nil && !k.closed {

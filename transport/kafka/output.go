@@ -158,6 +158,7 @@ func (o *output) fail(batch []*Response, err error) {
 	for _, a := range append(batch, rest...) {
 		a.Finish()
 	}
+	o.writeFailed.Store(!errors.Is(err, net.ErrClosed))
 	o.closeNow()
 	if !errors.Is(err, net.ErrClosed) && !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) {
 		o.listener.opts.Log.Info("responses could not be written", "remote", o.Remote(), "err", err)

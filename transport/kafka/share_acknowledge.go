@@ -1,10 +1,13 @@
 package kafka
 
 import (
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // shareAcknowledgeAPI serves ShareAcknowledge, which accepts, releases or rejects records of a
@@ -18,7 +21,8 @@ func onShareAcknowledge(c stage.Context, r *Request, q *kmsg.ShareAcknowledgeReq
 			named := namedSharePartition{id: message.PartitionID{Topic: t.TopicID, Index: p.Partition}}
 			named.batches = make([]message.AckBatch, 0, len(p.AcknowledgementBatches))
 			for _, b := range p.AcknowledgementBatches {
-				named.batches = append(named.batches, newAckBatch(b.FirstOffset, b.LastOffset, b.AcknowledgeTypes))
+				batch := newAckBatch(b.FirstOffset, b.LastOffset, b.AcknowledgeTypes, &b.UnknownTags)
+				named.batches = append(named.batches, batch)
 			}
 			f.named = append(f.named, named)
 		}
@@ -32,10 +36,15 @@ func onShareAcknowledge(c stage.Context, r *Request, q *kmsg.ShareAcknowledgeReq
 	}
 }
 
-func newAckBatch(first, last int64, types []int8) message.AckBatch {
+func newAckBatch(first, last int64, types []int8, tags *kmsg.Tags) message.AckBatch {
 	b := message.AckBatch{First: first, Last: last, Types: make([]message.AckType, len(types))}
 	for i, kind := range types {
 		b.Types[i] = message.AckType(kind)
+	}
+	if tags.Len() > 0 {
+		text, _ := protocol.Field(tags, protocol.JobErrorTag)
+		b.Error = strings.ToValidUTF8(string(text[:min(len(text), protocol.JobErrorBytesMax)]), "?")
+		_, b.Returned = protocol.Field(tags, protocol.JobReturnedTag)
 	}
 	return b
 }

@@ -31,7 +31,8 @@ func onShareFetch(c stage.Context, r *Request, q *kmsg.ShareFetchRequest) {
 			named := namedSharePartition{id: message.PartitionID{Topic: t.TopicID, Index: p.Partition}}
 			named.batches = make([]message.AckBatch, 0, len(p.AcknowledgementBatches))
 			for _, b := range p.AcknowledgementBatches {
-				named.batches = append(named.batches, newAckBatch(b.FirstOffset, b.LastOffset, b.AcknowledgeTypes))
+				batch := newAckBatch(b.FirstOffset, b.LastOffset, b.AcknowledgeTypes, &b.UnknownTags)
+				named.batches = append(named.batches, batch)
 			}
 			f.named = append(f.named, named)
 		}
@@ -52,11 +53,19 @@ func onShareFetch(c stage.Context, r *Request, q *kmsg.ShareFetchRequest) {
 	if q.ShareSessionEpoch == openingShareEpoch {
 		r.createIfMissing(c, coordinatorTopic(r, coordinatorOfGroup)) // it has to learn of the group
 	}
-	if !f.closes && q.MaxRecords > 0 {
-		f.want = shareWant{records: int(q.MaxRecords), wholeBatches: q.ShareAcquireMode == batchOptimized,
-			bytes: min(int(q.MaxBytes), int(r.Layers().Number("fetch.max.bytes")), r.conn.fetchQuotaBytes(r))}
+	if !f.closes && !f.sessionless && q.MaxRecords > 0 {
+		f.want = f.wantOf(q)
 	}
 	f.acknowledge(c, f.beginAcquiring)
+}
+
+// wantOf returns the limits of a fetch. Rounding up to whole batches would give one worker jobs
+// that it cannot finish in time, so neither queues nor v1, which cannot decline it, have that.
+func (f *shareRequest) wantOf(q *kmsg.ShareFetchRequest) shareWant {
+	r := f.r
+	return shareWant{records: int(q.MaxRecords), serial: r.Version < 2 || r.conn.software == "apache-kafka-java",
+		wholeBatches: r.Version >= 2 && q.ShareAcquireMode == batchOptimized && !f.session.groupSettings(r).IsQueue(),
+		bytes:        min(int(q.MaxBytes), int(r.Layers().Number("fetch.max.bytes")), r.conn.fetchQuotaBytes(r))}
 }
 
 // checkFetch returns what is wrong with a request, apart from its session.
@@ -76,6 +85,8 @@ func (f *shareRequest) checkFetch(q *kmsg.ShareFetchRequest) message.Problem {
 type shareWant struct {
 	records, bytes int
 	wholeBatches   bool
+	// serial: the client fetches only when it is done with all its records.
+	serial bool
 	// until is the end of the wait for records.
 	until time.Time
 }
@@ -83,6 +94,9 @@ type shareWant struct {
 // beginAcquiring asks the session's partitions for records, one after the other, so that together
 // they keep the request's limits.
 func (f *shareRequest) beginAcquiring(c stage.Context) {
+	if s := f.session.groupSettings(f.r); f.want.serial && f.want.records == defaultPollRecords && s.IsQueue() {
+		f.want.records = f.session.pace.next(s.LockDuration)
+	}
 	if f.want.records > 0 {
 		for _, p := range f.session.partitions {
 			if p.fetched && (p.watch == 0 || f.sendsAway(c, p)) {
@@ -92,8 +106,16 @@ func (f *shareRequest) beginAcquiring(c stage.Context) {
 		}
 		f.acquiring = true
 		f.want.until = c.Now().Add(f.session.longestWait(f.r, c.Now(), f.maxWait))
+		f.waitAtMost(c, f.session.claimedWait(c))
 	}
 	f.acquireNext(c)
+}
+
+// waitAtMost shortens the wait for records, unless d is 0.
+func (f *shareRequest) waitAtMost(c stage.Context, d time.Duration) {
+	if d > 0 && f.want.until.Sub(c.Now()) > d {
+		f.want.until = c.Now().Add(d)
+	}
 }
 
 // announce has a partition that is new in the session fix the group's start offset. The fetch may
@@ -114,7 +136,7 @@ func (f *shareRequest) acquireNext(c stage.Context) {
 			continue
 		}
 		ask := &message.AcquireRecords{Partition: p.id, Session: f.session.key, MaxRecords: f.want.records, MaxBytes: max(f.want.bytes, 0),
-			OneAtLeast: f.lastServed == nil, WholeBatches: f.want.wholeBatches}
+			OneAtLeast: f.lastServed == nil, WholeBatches: f.want.wholeBatches, Serial: f.want.serial}
 		f.askShare(c, p, ask, func(c stage.Context, answer any) {
 			f.acquired(c, p, answer)
 			f.acquireNext(c)
@@ -145,7 +167,9 @@ func (f *shareRequest) acquired(c stage.Context, p *sharePartition, answer any) 
 	}
 	p.lastCode = message.OK
 	if len(m.Ranges) == 0 {
-		if f.lastServed == nil { // else the first batch may have been too large for the rest
+		if m.Wait > 0 {
+			f.waitAtMost(c, m.Wait)
+		} else if f.lastServed == nil { // else the first batch may have been too large for the rest
 			f.session.watch(c, p)
 		}
 		return
@@ -155,7 +179,10 @@ func (f *shareRequest) acquired(c stage.Context, p *sharePartition, answer any) 
 	for _, r := range m.Ranges {
 		f.want.records -= int(r.Last - r.First + 1)
 		f.session.unacknowledged += r.Last - r.First + 1
+		f.session.pace.delivered += int(r.Last - r.First + 1)
 	}
+	f.session.pace.took = 0
+	f.session.allowSilence(f.r)
 	f.session.deliveredAt = c.Now()
 	for _, s := range m.Slices {
 		f.want.bytes -= s.Bytes

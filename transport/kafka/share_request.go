@@ -30,6 +30,8 @@ type shareRequest struct {
 	named []namedSharePartition
 	// renews is set if acknowledgements may renew locks, and closes if the session ends.
 	renews, closes bool
+	// sessionless: the client's session is gone, and this one only serves its acknowledgements.
+	sessionless bool
 	// maxWait is that of a ShareFetch.
 	maxWait time.Duration
 	// results are those of the named partitions, and of others with records or an error.
@@ -56,6 +58,7 @@ type namedSharePartition struct {
 type shareResult struct {
 	partition                *sharePartition
 	fetchProblem, ackProblem message.Problem
+	batches                  []message.AckBatch
 	// ackTicket is the save that confirms the acknowledgements; zero if there are none.
 	ackTicket message.ShareTicket
 	// records is nil if there are none.
@@ -80,8 +83,12 @@ func (f *shareRequest) begin(c stage.Context, group, member string, epoch int32,
 	if p.Code == message.OK {
 		f.session, p.Code = f.r.conn.shareSessionFor(c, group, member, epoch)
 	}
+	if p.Code == message.ShareSessionNotFound && f.hasAcknowledgements() && f.keepsLocks(group) {
+		f.sessionless = true
+		f.session, p.Code = f.r.conn.shareSessionFor(c, group, member, openingShareEpoch)
+	}
 	if p.Code == message.OK && !f.session.hasRoomFor(f.unknownPartitions()) {
-		f.session.end(c, true)
+		f.session.end(c, false)
 		p = invalidShareRequest(fmt.Sprintf("A share session has at most %d partitions.", sharePartitionsMax))
 	}
 	if p.Code == message.ShareSessionLimitReached { // Java's client tries again without a pause
@@ -93,6 +100,7 @@ func (f *shareRequest) begin(c stage.Context, group, member string, epoch int32,
 		return false
 	}
 	f.session.fetch = f
+	f.session.requestedAt = f.r.arrived
 	f.r.releaseFrame()
 	return true
 }
@@ -186,7 +194,10 @@ func (f *shareRequest) acknowledge(c stage.Context, then func(c stage.Context)) 
 		if len(named.batches) == 0 {
 			continue
 		}
+		one.batches = named.batches
 		f.session.countAcknowledged(named.batches)
+		f.session.pace.took = max(f.r.arrived.Sub(f.session.deliveredAt), 1)
+		f.session.allowSilence(f.r)
 		if code := f.check(c, one.partition); code != message.OK {
 			one.ackProblem = message.Problem{Code: code}
 			continue
@@ -196,7 +207,8 @@ func (f *shareRequest) acknowledge(c stage.Context, then func(c stage.Context)) 
 			continue
 		}
 		g.pending++
-		ask := &message.AcknowledgeRecords{Partition: named.id, Session: f.session.key, Batches: named.batches}
+		ask := &message.AcknowledgeRecords{Partition: named.id, Session: f.session.key, Batches: named.batches,
+			Closes: f.closes}
 		f.askShare(c, one.partition, ask, func(c stage.Context, answer any) {
 			if m, ok := answer.(*message.RecordsAcknowledged); ok {
 				one.ackTicket = m.Ticket
@@ -213,7 +225,7 @@ func (f *shareRequest) acknowledge(c stage.Context, then func(c stage.Context)) 
 // awaitSaves responds once the acknowledgements are committed, and the records are proven to come
 // from the last leader. Records without that proof are given back.
 func (f *shareRequest) awaitSaves(c stage.Context) {
-	g := newFanIn(f.respond)
+	g := newFanIn(f.finish)
 	for _, one := range f.results {
 		at := f.session.actor(one.partition)
 		await := func(t message.ShareTicket, failed func(c stage.Context, p message.Problem)) {

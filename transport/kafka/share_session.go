@@ -47,10 +47,12 @@ const (
 	shareWatchTimeout = 5 * time.Second
 	// shareWaitMin is the least time to which the wait of a fetch is shortened.
 	shareWaitMin = 2 * time.Millisecond
+	// shareIdleMin is the silence after which a connection may have been closed for being idle, by the
+	// client or a proxy. With keep-alive, the member's heartbeats then decide about its locks.
+	shareIdleMin = 50 * time.Second
 )
 
-// shareSession is a member's session at this node (KIP-932). It ends with its connection, and
-// its records are released then.
+// shareSession is a member's session at this node (KIP-932). It ends with its connection.
 type shareSession struct {
 	conn *connection
 	key  message.ShareSession
@@ -66,6 +68,8 @@ type shareSession struct {
 	// their locks have expired. deliveredAt is when it got the last.
 	unacknowledged int64
 	deliveredAt    time.Time
+	requestedAt    time.Time
+	pace           sharePace
 	// settings are the group's at image.
 	settings setting.Share
 	image    *image.Image
@@ -96,6 +100,7 @@ func (k *connection) shareSessionFor(c stage.Context, group, member string, epoc
 	case epoch == openingShareEpoch && s != nil: // the member keeps its records
 		for _, p := range s.partitions {
 			p.fetched = false
+			s.detach(c, p)
 		}
 	case epoch == openingShareEpoch:
 		if !k.opts.ShareSessions.acquire() {
@@ -205,13 +210,64 @@ func (s *shareSession) watch(c stage.Context, p *sharePartition) {
 	}), 0)
 }
 
-// end releases the session's records and its slot. lost is set if the client has not asked for
-// that.
+// claimedWait returns how long a fetch may wait while a partition has claimed the member for a
+// suspect; 0 if none has.
+func (s *shareSession) claimedWait(c stage.Context) time.Duration {
+	claims, _ := c.Published(message.SharesAt(s.conn.opts.Node)).(message.ShareClaims)
+	if len(claims) == 0 {
+		return 0
+	}
+	claim, _ := claims.Of(message.ShareMember{Group: s.key.Group, Member: s.key.Member}, c.Now())
+	return claim.Wait
+}
+
+// allowSilence keeps an idle connection open for as long as its client may work on records.
+func (s *shareSession) allowSilence(r *Request) {
+	socket, ok := s.conn.clientConn.(*socket)
+	if !ok {
+		return
+	}
+	longest := time.Duration(0)
+	if settings := s.groupSettings(r); s.unacknowledged > 0 {
+		longest = max(settings.LockDuration, settings.KeepAlive)
+	}
+	socket.workTime.Store(int64(longest))
+}
+
+// detach leaves the session's records of a partition to the member, which may have forgotten them.
+func (s *shareSession) detach(c stage.Context, p *sharePartition) {
+	if p.asked {
+		p.watch = 0
+		c.Send(s.actor(p), &message.EndShareSession{Session: s.key, Detached: true})
+	}
+}
+
+// end releases the session's slot, and its records unless the member may still work on them. lost
+// is set if the connection has ended.
 func (s *shareSession) end(c stage.Context, lost bool) {
+	switch {
+	case !lost:
+		s.leave(c, message.EndShareSession{})
+	case !s.conn.clientLeft:
+		s.leave(c, message.EndShareSession{Detached: true})
+	default:
+		idle := s.settings.KeepAlive > 0 && c.Now().Sub(s.requestedAt) >= shareIdleMin
+		s.leave(c, message.EndShareSession{Lost: true, Detached: idle})
+	}
+}
+
+// leave ends the session at its partitions and its connection.
+func (s *shareSession) leave(c stage.Context, how message.EndShareSession) {
+	for i := 0; s.fetch != nil && i < len(s.fetch.results); i++ {
+		if one := s.fetch.results[i]; one.records != nil { // the client has not got them
+			c.Send(s.actor(one.partition), &message.ReturnRecords{Session: s.key, Ranges: one.records.Ranges})
+		}
+	}
+	how.Session = s.key
 	for _, p := range s.partitions {
 		p.watch = 0
 		if p.asked {
-			c.Send(s.actor(p), &message.EndShareSession{Session: s.key, Lost: lost})
+			c.Send(s.actor(p), &how)
 		}
 	}
 	k := s.conn

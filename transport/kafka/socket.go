@@ -34,6 +34,10 @@ type socket struct {
 	authenticated atomic.Bool
 	// loginDeadline is when it must have been set.
 	loginDeadline time.Time
+	// workTime is how long the client may be silent because it has records of a share group.
+	workTime atomic.Int64
+	// writeFailed is set before the connection is closed for that reason.
+	writeFailed atomic.Bool
 
 	input  input
 	output output
@@ -95,10 +99,11 @@ func (s *socket) run() {
 	spawned := s.listener.stage.Spawn(s.address, NewConnection(s, opts))
 	err = s.readFrames()
 	s.input.releaseBuffer()
+	byNode := errors.Is(err, errIdle) || (errors.Is(err, net.ErrClosed) && !s.writeFailed.Load())
 	if errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET) {
 		err = nil
 	}
-	s.listener.stage.Send(s.address, &Closed{Err: err})
+	s.listener.stage.Send(s.address, &Closed{Err: err, ByNode: byNode})
 	if spawned {
 		s.awaitActor()
 	}
@@ -260,9 +265,12 @@ type input struct {
 // readAheadBytes is how much is read ahead, in bytes: many small requests at a time.
 const readAheadBytes = 16 << 10
 
+var errIdle = errors.New("the client was silent for longer than connections.max.idle.ms")
+
 // readSize reads a frame's length. Between two frames a client may be silent for Limits.Idle,
 // within a frame for Limits.Stall.
 func (in *input) readSize() (int, error) {
+	var idleSince time.Time
 	for len(in.buffer) < 4 {
 		err := in.fill()
 		if isTimeout(err) {
@@ -272,7 +280,13 @@ func (in *input) readSize() (int, error) {
 			if in.awaitsLogin || len(in.buffer) == 0 && in.busy() {
 				continue
 			}
-			return 0, fmt.Errorf("the client was silent for longer than connections.max.idle.ms (%v)", in.listener.limits.Idle)
+			if idleSince.IsZero() {
+				idleSince = time.Now()
+			}
+			if time.Since(idleSince) < time.Duration(in.workTime.Load()) {
+				continue
+			}
+			return 0, fmt.Errorf("%w (%v)", errIdle, in.listener.limits.Idle)
 		}
 		if err != nil {
 			return 0, err

@@ -17,6 +17,8 @@ type Frame struct {
 // the last message from there.
 type Closed struct {
 	Err error // the cause; nil: the client closed it between two requests
+	// ByNode: the node has ended it, because it stops or the client was idle.
+	ByNode bool
 }
 
 // ClientConn is a connection actor's way to its client. The broker has a TCP socket, the simulator

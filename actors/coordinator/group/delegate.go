@@ -45,6 +45,8 @@ func (g *Groups) decideDelegated(now time.Time, ask any) any {
 		return &message.ShareResult{Problem: p}
 	case *message.DescribeShareGroups:
 		return describeShareGroups(g.byName, m)
+	case *message.FindShareMembers:
+		return g.byName[m.Group].shareGroup().LiveMembers(now)
 	case *message.ListShareGroups:
 		return listShareGroups(g.sorted())
 	case *message.StreamsGroupHeartbeat:

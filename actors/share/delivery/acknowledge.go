@@ -14,35 +14,77 @@ func (q *Queue) Acknowledge(now int64, m *message.AcknowledgeRecords) message.Pr
 		return p
 	}
 	start := q.Start()
-	for offset, kind := range acknowledged(m.Batches, start) {
-		if one := q.locks.of(offset); one == nil || one.session.Member != m.Session.Member {
-			return message.Problem{Code: message.InvalidRecordState, Message: fmt.Sprintf("The member has not acquired the record at offset %d.", offset)}
-		}
-		if kind == message.AckRenew && !q.settings.Renews {
-			return message.Problem{Code: message.InvalidRecordState, Message: "The group's setting share.renew.acknowledge.enable is false."}
-		}
+	if p := q.checkLocks(m, start); p.Code != message.OK {
+		q.dropRefused(now, m)
+		return p
 	}
 	var renewed *lease
-	for offset, kind := range acknowledged(m.Batches, start) {
-		switch s := q.pages.at(offset); kind {
-		case message.AckGap, message.AckAccept:
-			q.finish(s)
-		case message.AckRelease:
-			q.fail(now, offset, true)
-		case message.AckReject:
-			q.locks.unlock(offset)
-			s.failures.put(s.i, s.failures.get(s.i)+1)
-			q.kill(s, Rejected)
-		case message.AckRenew:
-			if renewed == nil {
-				renewed = q.locks.begin(m.Session, later(now, q.settings.LockDuration.Milliseconds()))
+	for i := range m.Batches {
+		b := &m.Batches[i]
+		for offset, kind := range acknowledged(m.Batches[i:i+1], start) {
+			switch s := q.pages.at(offset); kind {
+			case message.AckGap, message.AckAccept:
+				q.finish(s)
+			case message.AckRelease:
+				q.release(now, s, b, m.Closes)
+			case message.AckReject:
+				q.locks.unlock(offset)
+				s.failures.put(s.i, s.failures.get(s.i)+1)
+				q.kill(s, Rejected)
+				q.noteError(s, b.Error)
+			case message.AckRenew:
+				if renewed == nil {
+					renewed = q.beginRenewal(now, m, q.locks.of(offset))
+				}
+				q.locks.lock(offset, renewed)
 			}
-			q.locks.lock(offset, renewed)
 		}
 	}
 	q.headerDirty = true
 	q.placeUnblocked(now)
 	return message.Problem{}
+}
+
+// checkLocks refuses a request that names a record of which its member has no lock.
+func (q *Queue) checkLocks(m *message.AcknowledgeRecords, start int64) message.Problem {
+	for offset, kind := range acknowledged(m.Batches, start) {
+		if one := q.locks.of(offset); one == nil || !one.takes(m) {
+			return message.Problem{Code: message.InvalidRecordState,
+				Message: fmt.Sprintf("The member has not acquired the record at offset %d.", offset)}
+		}
+		if kind == message.AckRenew && !q.settings.Renews {
+			return message.Problem{Code: message.InvalidRecordState,
+				Message: "The group's setting share.renew.acknowledge.enable is false."}
+		}
+	}
+	return message.Problem{}
+}
+
+// release ends the delivery of a record that its member gives back. franz-go releases the records
+// that it has fetched ahead in the request that closes its session.
+func (q *Queue) release(now int64, s slot, b *message.AckBatch, closes bool) {
+	switch {
+	case b.Returned:
+		q.excuse(now, s)
+	case closes && b.Error == "":
+		q.suspect(now, s, stopSuspicion)
+	default:
+		s.suspicion.put(s.i, 0) // its member has survived it
+		q.fail(now, s.offset(), true)
+		q.noteError(s, b.Error)
+	}
+}
+
+// beginRenewal returns the lease that follows another one.
+func (q *Queue) beginRenewal(now int64, m *message.AcknowledgeRecords, before *lease) *lease {
+	one := q.beginLease(now, m.Session)
+	one.renewed = true
+	one.isolated = before.isolated
+	if m.Relayed {
+		one.blameless = true
+		q.locks.detach(one)
+	}
+	return one
 }
 
 // checkBatches refuses batches that do not ascend, or whose types do not fit.
@@ -78,16 +120,7 @@ func acknowledged(batches []message.AckBatch, start int64) func(yield func(int64
 	}
 }
 
-// EndSession releases the records of a session. Those of a member that has closed it in order wait
-// for no backoff: most of them were only fetched ahead.
-func (q *Queue) EndSession(now int64, m *message.EndShareSession) {
-	for _, offset := range q.locks.matching(func(one *lease) bool { return one.session == m.Session }) {
-		q.fail(now, offset, m.Lost)
-	}
-	q.placeUnblocked(now)
-}
-
-// fail ends the delivery of a locked record that was not accepted.
+// fail ends the delivery of a locked record that has failed by its own fault.
 func (q *Queue) fail(now, offset int64, backsOff bool) {
 	q.locks.unlock(offset)
 	s := q.pages.at(offset)

@@ -10,9 +10,9 @@ type Response interface {
 	Cover(first, next int64) (from, to int64, ok bool)
 }
 
-// CanAcquire reports whether a record is ready and another lock is allowed.
+// CanAcquire reports whether a record that is no suspect is ready, and another lock is allowed.
 func (q *Queue) CanAcquire() bool {
-	return q.pages.sizes[ready] > 0 && q.locks.len() < q.settings.LocksMax
+	return q.pages.sizes[ready] > q.pages.suspects && q.locks.len() < q.settings.LocksMax
 }
 
 // Acquire locks ready records for a session, the lowest offsets first. All have the highest
@@ -24,7 +24,7 @@ func (q *Queue) Acquire(now int64, m *message.AcquireRecords, response Response)
 	// Ready records below roundTo are taken beyond those wanted, since their batch is sent anyway.
 	for from, roundTo := int64(0), int64(0); (wanted > 0 || from < roundTo) && q.CanAcquire(); {
 		s, found := q.pages.nextReady(priority, from)
-		if !found || q.isSuspect(s) && one != nil {
+		if !found || (q.isFailing(s) && one != nil) {
 			break
 		}
 		first, free := s.offset(), int64(q.settings.LocksMax-q.locks.len())
@@ -47,11 +47,11 @@ func (q *Queue) Acquire(now int64, m *message.AcquireRecords, response Response)
 		}
 		from = min(next, coveredTo)
 		if one == nil {
-			one = q.locks.begin(m.Session, later(now, q.settings.LockDuration.Milliseconds()))
+			one = q.beginLease(now, m.Session)
 		}
 		ranges = q.lockRun(one, s, from, ranges)
 		wanted = max(wanted-(from-first), 0)
-		if q.isSuspect(s) {
+		if q.isFailing(s) {
 			break
 		}
 	}
@@ -59,28 +59,29 @@ func (q *Queue) Acquire(now int64, m *message.AcquireRecords, response Response)
 	return ranges
 }
 
-// isSuspect reports whether a record has failed so often that it may be what kills its members. It
+// isFailing reports whether a record has failed so often that it may be what kills its members. It
 // is then delivered with fewer neighbours, so that they do not reach the delivery limit with it.
-func (q *Queue) isSuspect(s slot) bool {
+func (q *Queue) isFailing(s slot) bool {
 	return int(s.failures.get(s.i)) >= min(max((q.settings.DeliveryLimit+1)/2, 2), q.settings.DeliveryLimit-1)
 }
 
 // runLength returns how many records from a ready one on can be delivered as one range: up to most
-// that are ready with the same priority and the same failures. Of suspects it takes half, and a
+// that are ready with the same priority and the same history. Of failing ones it takes half, and a
 // single one for the last delivery.
 func (q *Queue) runLength(s slot, most int64) int64 {
-	failures, suspect := s.failures.get(s.i), q.isSuspect(s)
+	failures, failing := s.failures.get(s.i), q.isFailing(s)
 	if int(failures) >= q.settings.DeliveryLimit-1 {
 		return 1
 	}
 	n := int64(1)
 	for ; n < most; n++ {
 		other := q.pages.at(s.offset() + n)
-		if !other.in(ready) || other.priority() != s.priority() || other.failures.get(other.i) != failures {
+		if !other.in(ready) || other.priority() != s.priority() || other.failures.get(other.i) != failures ||
+			other.excused.get(other.i) != s.excused.get(s.i) || other.isSuspect() {
 			break
 		}
 	}
-	if suspect {
+	if failing {
 		return max(n/2, 1)
 	}
 	return n
@@ -93,7 +94,7 @@ func (q *Queue) lockRun(one *lease, s slot, next int64, ranges []message.Acquire
 		q.locks.lock(offset, one)
 	}
 	q.headerDirty = true // the save proves that this leader is the last one
-	count := int16(s.failures.get(s.i)) + 1
+	count := s.deliveries() + 1
 	if last := len(ranges) - 1; last >= 0 && ranges[last].Last+1 == s.offset() && ranges[last].DeliveryCount == count {
 		ranges[last].Last = next - 1
 		return ranges
@@ -105,7 +106,7 @@ func (q *Queue) lockRun(one *lease, s slot, next int64, ranges []message.Acquire
 func (q *Queue) Return(now int64, m *message.ReturnRecords) {
 	for _, r := range m.Ranges {
 		for offset := r.First; offset <= r.Last; offset++ {
-			if one := q.locks.of(offset); one != nil && one.session == m.Session {
+			if one := q.locks.of(offset); one != nil && one.session == m.Session && one.phase != inquired {
 				q.locks.unlock(offset)
 				q.placeIfIndexed(now, q.pages.at(offset))
 			}

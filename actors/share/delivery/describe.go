@@ -57,7 +57,7 @@ func (q *Queue) describeRecord(offset int64) message.QueuedRecord {
 	if !s.in(open) {
 		return r
 	}
-	r.Deliveries = int16(s.failures.get(s.i))
+	r.Deliveries = s.deliveries()
 	r.Priority = int8(s.priority())
 	switch one := q.locks.of(offset); {
 	case one != nil:

@@ -13,6 +13,8 @@ type DeadRecord struct {
 	Offset     int64
 	Deliveries int
 	Reason     Reason
+	// Error is the last one of a handler; empty if none is known.
+	Error string
 }
 
 // HasDead reports whether records wait to be written to the dead-letter topic.
@@ -21,7 +23,8 @@ func (q *Queue) HasDead() bool { return q.pages.sizes[dead] > 0 }
 // Dead returns the first of them.
 func (q *Queue) Dead(most int) (all []DeadRecord) {
 	for s, found := q.pages.next(dead, 0); found && len(all) < most; s, found = q.pages.next(dead, s.offset()+1) {
-		all = append(all, DeadRecord{Offset: s.offset(), Deliveries: int(s.failures.get(s.i)), Reason: Reason(s.reasons.get(s.i))})
+		all = append(all, DeadRecord{Offset: s.offset(), Deliveries: int(s.deliveries()),
+			Reason: Reason(s.reasons.get(s.i)), Error: s.lastError()})
 	}
 	return all
 }
@@ -124,6 +127,7 @@ func (w *letterWriter) add(r *record.Record, omission string) {
 		}
 	}
 	headers = w.appendHeaders(headers, omission)
+	headers = w.appendError(headers, w.BytesMax-record.HeaderSize-letterBytes(key, value, headers))
 	size := w.builder.Bytes() + letterBytes(key, value, headers)
 	switch {
 	case w.builder.Count() > 0 && size > min(w.BytesMax, lettersBytesTarget):
@@ -154,6 +158,15 @@ func (w *letterWriter) appendHeaders(headers []record.Header, omission string) [
 		}
 	}
 	return headers
+}
+
+// appendError adds the handler's error if the letter has room for it. The record matters more.
+func (w *letterWriter) appendError(headers []record.Header, room int) []record.Header {
+	h := record.Header{Key: []byte(protocol.DeadErrorHeader), Value: []byte(w.Dead[w.builder.Count()].Error)}
+	if len(h.Value) == 0 || letterBytes(nil, nil, []record.Header{h}) > room {
+		return headers
+	}
+	return append(headers, h)
 }
 
 // letterBytes is the most that a record takes in a batch.

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -9,11 +10,38 @@ import (
 // lease has the records that a session has acquired or renewed with one request.
 type lease struct {
 	session message.ShareSession
-	until   int64
+	// began is the time of that request, and until that of the next decision about the lease.
+	began, until int64
 	// offsets were locked with it. Some may have been unlocked since, or moved to another lease.
 	offsets []int64
 	// held counts those that it still has.
 	held int
+	// listedFor is the save for which its member is in the list of changes.
+	listedFor uint64
+	phase     leasePhase
+	renewed   bool
+	// isolated: its member has no other record on any node.
+	isolated bool
+	// detached: its session is gone, and its member may still work on the records.
+	detached bool
+	// blameless: its end is no crash, because its member may be unable to acknowledge.
+	blameless bool
+	// dropped: it is not kept alive.
+	dropped bool
+}
+
+type leasePhase uint8
+
+const (
+	running     leasePhase = iota
+	restored               // it was loaded, and has no time yet
+	unconfirmed            // its time is over, unless its member is alive
+	inquired               // it has ended, and its record waits for Judge
+)
+
+// takes reports whether a request may acknowledge the lease's records.
+func (one *lease) takes(m *message.AcknowledgeRecords) bool {
+	return one.session.Member == m.Session.Member && one.phase != inquired && (one.detached || !m.Relayed)
 }
 
 // blockSize is the number of offsets in a lockBlock.
@@ -37,6 +65,18 @@ type locks struct {
 	leases []*lease
 	// due is no later than the end of the first lease; 0 if there is none.
 	due int64
+	// hasDetached and hasUnconfirmed are set if there may be such leases.
+	hasDetached, hasUnconfirmed bool
+
+	// changed are the members whose locks have changed since the last of the saves.
+	changed []string
+	saves   uint64
+	// stored are the members that have a stored value.
+	stored map[string]bool
+
+	// losses has the last loss of some members, the oldest first.
+	losses    []loss
+	inquiries []Inquiry
 }
 
 func (l *locks) len() int { return l.held }
@@ -69,6 +109,29 @@ func (l *locks) begin(s message.ShareSession, until int64) *lease {
 	return one
 }
 
+func (l *locks) endAt(one *lease, until int64) {
+	one.until = until
+	l.due = earlier(l.due, until)
+}
+
+func (l *locks) detach(one *lease) {
+	one.detached = true
+	l.hasDetached = true
+}
+
+func (l *locks) noteChange(one *lease) {
+	if one.listedFor <= l.saves {
+		l.listChange(one)
+	}
+}
+
+func (l *locks) listChange(one *lease) {
+	one.listedFor = l.saves + 1
+	if !slices.Contains(l.changed, one.session.Member) {
+		l.changed = append(l.changed, one.session.Member)
+	}
+}
+
 func (l *locks) prune() {
 	l.leases = slices.DeleteFunc(l.leases, func(one *lease) bool { return one.held == 0 })
 }
@@ -89,6 +152,7 @@ func (l *locks) lock(offset int64, one *lease) {
 	l.held++
 	one.offsets = append(one.offsets, offset)
 	one.held++
+	l.noteChange(one)
 }
 
 func (l *locks) unlock(offset int64) {
@@ -100,6 +164,7 @@ func (l *locks) unlock(offset int64) {
 	b.leases[offset%blockSize] = nil
 	b.held--
 	one.held--
+	l.noteChange(one)
 	l.held--
 	if b.held == 0 {
 		delete(l.blocks, b.number)
@@ -110,23 +175,37 @@ func (l *locks) unlock(offset int64) {
 	}
 }
 
-// matching returns the locked records of some leases.
-func (l *locks) matching(matches func(*lease) bool) (offsets []int64) {
-	for _, one := range l.leases {
-		if !matches(one) {
-			continue
-		}
-		for _, offset := range one.offsets {
-			if l.of(offset) == one {
-				offsets = append(offsets, offset)
+// leasesOf yields a member's leases that have records. No lease may begin meanwhile.
+func (l *locks) leasesOf(member string) iter.Seq[*lease] {
+	return func(yield func(*lease) bool) {
+		for _, one := range l.leases {
+			if one.held > 0 && one.session.Member == member && !yield(one) {
+				return
 			}
 		}
 	}
-	return offsets
 }
 
-// expired returns the records whose lease is over. The caller must unlock them.
-func (l *locks) expired(now int64) []int64 {
+// offsetsOf yields the records of a lease, which may be unlocked meanwhile.
+func (l *locks) offsetsOf(one *lease) iter.Seq[int64] {
+	return func(yield func(int64) bool) {
+		for _, offset := range one.offsets {
+			if l.of(offset) == one && !yield(offset) {
+				return
+			}
+		}
+	}
+}
+
+func (l *locks) heldBy(member string) (n int) {
+	for one := range l.leasesOf(member) {
+		n += one.held
+	}
+	return n
+}
+
+// expired returns the leases whose time has come. The caller must empty each, or call endAt.
+func (l *locks) expired(now int64) (over []*lease) {
 	if l.due == 0 || l.due > now {
 		return nil
 	}
@@ -135,9 +214,11 @@ func (l *locks) expired(now int64) []int64 {
 	for _, one := range l.leases {
 		if one.until > now {
 			l.due = earlier(l.due, one.until)
+		} else {
+			over = append(over, one)
 		}
 	}
-	return l.matching(func(one *lease) bool { return one.until <= now })
+	return over
 }
 
 // next returns the first locked offset from an offset on; -1 if there is none.

@@ -123,11 +123,17 @@ type page struct {
 	sets  [sets]bitmap
 	// sizes count the members of each set.
 	sizes [sets]int16
-	// readyAt counts the ready records of each priority.
-	readyAt [Priorities]int16
+	// readyAt counts the ready records of each priority, apart from those that suspects counts.
+	readyAt  [Priorities]int16
+	suspects int16
 
-	// failures counts the deliveries that have ended without an acceptance.
-	failures byteColumn
+	// failures counts the deliveries that have failed by the record's own fault, and excused the other
+	// ones that have ended.
+	failures, excused byteColumn
+	// suspicion grows with deliveries that end unacknowledged. That of a ready record does not change.
+	suspicion byteColumn
+	// errors ascend.
+	errors []jobError
 	// reasons has the Reason of each dead record.
 	reasons byteColumn
 	// priorities are stored as their difference from DefaultPriority, so that it takes no memory.
@@ -151,6 +157,7 @@ const pageBytes = 900
 
 func (p *page) bytes() int {
 	return pageBytes + p.failures.bytes() + p.reasons.bytes() + p.priorities.bytes() +
+		p.excused.bytes() + p.suspicion.bytes() +
 		p.due.bytes() + p.expiry.bytes() + p.keys.bytes() + p.successors.bytes()
 }
 
@@ -166,6 +173,12 @@ func (s slot) offset() int64 { return s.first + int64(s.i) }
 func (s slot) in(which set) bool { return s.page != nil && s.sets[which].has(s.i) }
 
 func (s slot) priority() uint8 { return s.priorities.get(s.i) + DefaultPriority }
+
+// deliveries counts those that have ended.
+func (s slot) deliveries() int16 { return int16(s.failures.get(s.i)) + int16(s.excused.get(s.i)) }
+
+// isSuspect reports whether a record is only delivered alone.
+func (s slot) isSuspect() bool { return s.suspicion.get(s.i) >= isolationSuspicion }
 
 // wakeHeap orders pages by wakeAt. It implements heap.Interface.
 type wakeHeap []*page

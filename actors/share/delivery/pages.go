@@ -12,9 +12,12 @@ type pages struct {
 	list []*page
 	// recent is the result of the last search.
 	recent *page
-	// sizes and readyAt are the sums of those of all pages.
-	sizes   [sets]int64
-	readyAt [Priorities]int64
+	// sizes, readyAt and suspects are the sums of those of all pages.
+	sizes    [sets]int64
+	readyAt  [Priorities]int64
+	suspects int64
+	// errorBytes is the memory of the errors of all pages.
+	errorBytes int
 	// dirty are the pages that the next save has to write or delete.
 	dirty []*page
 	wakes wakeHeap
@@ -70,7 +73,12 @@ func (ps *pages) remove(s slot, which set) {
 func (ps *pages) resize(s slot, which set, by int16) {
 	s.sizes[which] += by
 	ps.sizes[which] += int64(by)
-	if which == ready {
+	switch {
+	case which != ready:
+	case s.isSuspect():
+		s.suspects += by
+		ps.suspects += int64(by)
+	default:
 		s.readyAt[s.priority()] += by
 		ps.readyAt[s.priority()] += int64(by)
 	}
@@ -92,7 +100,7 @@ func (ps *pages) next(which set, from int64) (_ slot, found bool) {
 	return slot{}, false
 }
 
-// nextReady returns the first ready record of a priority from an offset on.
+// nextReady returns the first ready record of a priority from an offset on. It skips suspects.
 func (ps *pages) nextReady(priority uint8, from int64) (_ slot, found bool) {
 	if ps.readyAt[priority] == 0 {
 		return slot{}, false
@@ -102,7 +110,7 @@ func (ps *pages) nextReady(priority uint8, from int64) (_ slot, found bool) {
 			continue
 		}
 		for i := p.sets[ready].next(int(max(from-p.first, 0))); i < pageSize; i = p.sets[ready].next(i + 1) {
-			if s := (slot{p, i}); s.priority() == priority {
+			if s := (slot{p, i}); s.priority() == priority && !s.isSuspect() {
 				return s, true
 			}
 		}

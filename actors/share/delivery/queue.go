@@ -10,7 +10,7 @@
 //
 // The stored state (stored.go) has which offsets are unfinished, their failed deliveries, and which
 // of them are dead. The index of priorities, times and keys is built from the log (index.go). Locks
-// are not stored, so a new leader delivers their records again.
+// can be stored too (stored_locks.go). blame.go decides which deliveries have failed.
 //
 // A queue changes at once. Its actor lets no client see a change before Changes has returned it and
 // the result is committed. Times are milliseconds since 1970.
@@ -116,9 +116,7 @@ func later(millis, by int64) int64 {
 
 // Advance ends the locks, delays and lives whose time has come.
 func (q *Queue) Advance(now int64) {
-	for _, offset := range q.locks.expired(now) {
-		q.fail(now, offset, true)
-	}
+	q.expireLeases(now)
 	q.shortenBackoffs(now)
 	for len(q.pages.wakes) > 0 && q.pages.wakes[0].wakeAt <= now {
 		q.wakePage(now, heap.Pop(&q.pages.wakes).(*page))

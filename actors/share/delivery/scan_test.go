@@ -125,7 +125,7 @@ func TestLettersKeepTheirRecordsWhereTheyCan(t *testing.T) {
 		b.Add(epoch, nil, make([]byte, 5000))
 	})
 	l := Letters{Group: "g", Topic: "jobs", Partition: 2, BytesMax: 2000, Now: epoch + 1,
-		Dead: []DeadRecord{{10, 1, Rejected}, {11, 5, Exhausted}, {12, 0, Expired}, {99, 1, Rejected}}}
+		Dead: []DeadRecord{{10, 1, Rejected, ""}, {11, 5, Exhausted, ""}, {12, 0, Expired, ""}, {99, 1, Rejected, ""}}}
 	var got []string
 	for range 2 {
 		out := l.BuildWithRecords(Batches{List: []record.Batch{source}, Next: 13})

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
+	"math"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -19,33 +19,70 @@ import (
 //	                        runs of dead or failed records: index, length, failures, reason, and
 //	                        the end of the backoff
 //
+// Format 2 needs Level5. Its header has nine totals. A run whose reason has the bit hasExcuses goes
+// on with the excused deliveries and the suspicion, so pages of both formats can be mixed. It adds:
+//
+//	"r" generation offset   the last error of the record's handler
+//	"w" generation member   the member's leases: beginning, 1 if it was renewed, and runs of
+//	                        length and first offset, up to one of length 0
+//
 // A crash may leave any prefix of a save. Each is valid, because a save has pages first, then
 // headers, and then the deletions of pages without a header. A page counts only below the frontier
-// of its header.
+// of its header, and errors and locks count only for open records.
 
 const (
-	storedFormat = 1
+	storedFormat = 2
 	headerPrefix = "h"
 	pagePrefix   = "p"
+	errorPrefix  = "r"
+	locksPrefix  = "w"
 	bitmapBytes  = pageSize / 8
 	// failuresMax is above every delivery limit, and leaves room in a byte.
 	failuresMax = 200
+	hasExcuses  = 64
 )
 
 var errStored = errors.New("the value is malformed")
 
-func (q *Queue) pageName(first int64) string {
-	return string(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64([]byte(pagePrefix), q.generation), uint64(first)))
+func (q *Queue) nameStart(prefix string) []byte {
+	return binary.BigEndian.AppendUint64(append(make([]byte, 0, 17), prefix...), q.generation)
 }
 
-// totalFields lists the totals in their stored order.
-func (q *Queue) totalFields() [6]*int64 {
-	t := &q.totals
-	return [...]*int64{&t.Rejected, &t.Exhausted, &t.Expired, &t.Deleted, &t.DeletedMillis, &t.Malformed}
+func (q *Queue) pageName(first int64) string {
+	return string(binary.BigEndian.AppendUint64(q.nameStart(pagePrefix), uint64(first)))
+}
+
+// splitName returns the parts of a name that is no header's. prefix is empty if it is unknown.
+func splitName(name string) (prefix string, generation uint64, rest string) {
+	hasOffset := strings.HasPrefix(name, pagePrefix) || strings.HasPrefix(name, errorPrefix)
+	if (hasOffset && len(name) == 17) || (strings.HasPrefix(name, locksPrefix) && len(name) > 9) {
+		return name[:1], binary.BigEndian.Uint64([]byte(name[1:9])), name[9:]
+	}
+	return "", 0, ""
+}
+
+// totalFields lists the totals of a format in their stored order.
+func totalFields(t *message.ShareTotals, format int64) []*int64 {
+	all := []*int64{&t.Rejected, &t.Exhausted, &t.Expired, &t.Deleted, &t.DeletedMillis, &t.Malformed,
+		&t.Cancelled, &t.Unschedulable, &t.Evicted}
+	if format < 2 {
+		return all[:6]
+	}
+	return all
+}
+
+// format is the one that all nodes can read.
+func (q *Queue) format() int64 {
+	if q.level < message.Level5 {
+		return 1
+	}
+	return storedFormat
 }
 
 // Dirty reports whether the state has changed since the last Changes.
-func (q *Queue) Dirty() bool { return q.headerDirty || len(q.pages.dirty) > 0 }
+func (q *Queue) Dirty() bool {
+	return q.headerDirty || len(q.pages.dirty) > 0 || len(q.locks.changed) > 0
+}
 
 // Changes appends what has to be stored, and counts it as stored.
 func (q *Queue) Changes(entries []message.StateEntry) []message.StateEntry {
@@ -54,13 +91,15 @@ func (q *Queue) Changes(entries []message.StateEntry) []message.StateEntry {
 	}
 	emptied := false
 	for _, p := range q.pages.dirty {
+		entries = q.newErrors(entries, p)
 		switch {
 		case p.sizes[open] > 0:
-			entries = append(entries, message.StateEntry{Name: q.pageName(p.first), Value: string(p.encode())})
+			entries = append(entries, message.StateEntry{Name: q.pageName(p.first), Value: string(p.encode(q.format()))})
 			q.pages.count(p)
 		case p.stored:
 			entries = append(entries, message.StateEntry{Name: q.pageName(p.first), Deleted: true})
 		}
+		entries = q.dropErrors(entries, p)
 		p.dirty = false
 		p.stored = p.sizes[open] > 0
 		emptied = emptied || !p.stored
@@ -70,11 +109,20 @@ func (q *Queue) Changes(entries []message.StateEntry) []message.StateEntry {
 		q.pages.dropEmpty()
 	}
 	q.headerDirty = false
-	header := appendNumbers(nil, storedFormat, int64(q.generation), int64(q.leaderEpoch), q.frontier)
-	for _, n := range q.totalFields() {
-		header = appendNumbers(header, *n)
+	return append(q.lockChanges(entries), message.StateEntry{Name: headerPrefix + q.group, Value: q.encodeHeader()})
+}
+
+func (q *Queue) encodeHeader() string {
+	format, t := q.format(), q.totals
+	if format < 2 {
+		t.Rejected += t.Cancelled
+		t.Expired += t.Unschedulable + t.Evicted
 	}
-	return append(entries, message.StateEntry{Name: headerPrefix + q.group, Value: string(header)})
+	b := appendNumbers(make([]byte, 0, 64), format, int64(q.generation), int64(q.leaderEpoch), q.frontier)
+	for _, n := range totalFields(&t, format) {
+		b = appendNumbers(b, *n)
+	}
+	return string(b)
 }
 
 // HeaderDeletion returns the entry that deletes a group's state. Its pages are garbage after it.
@@ -82,15 +130,16 @@ func HeaderDeletion(group string) message.StateEntry {
 	return message.StateEntry{Name: headerPrefix + group, Deleted: true}
 }
 
-// PageDeletions returns the entries that delete the stored pages. They must follow the header that
-// replaces this state, or its deletion.
+// PageDeletions returns the entries that delete the stored pages, errors and locks. They must
+// follow the header that replaces this state, or its deletion.
 func (q *Queue) PageDeletions() (entries []message.StateEntry) {
 	for _, p := range q.pages.list {
 		if p.stored {
 			entries = append(entries, message.StateEntry{Name: q.pageName(p.first), Deleted: true})
 		}
+		entries = q.errorDeletions(entries, p)
 	}
-	return entries
+	return q.lockDeletions(entries)
 }
 
 // CompareNames orders the values of a save: pages first, and then headers.
@@ -110,8 +159,8 @@ func Owners(stored map[string][]byte) map[string]string {
 		}
 	}
 	for name := range stored {
-		if len(name) == len(pagePrefix)+16 && strings.HasPrefix(name, pagePrefix) {
-			if group, exists := byGeneration[binary.BigEndian.Uint64([]byte(name[1:9]))]; exists {
+		if prefix, generation, _ := splitName(name); prefix != "" {
+			if group, exists := byGeneration[generation]; exists {
 				owners[name] = group
 			}
 		}
@@ -139,36 +188,63 @@ func cutNumbers(b []byte, numbers ...*int64) ([]byte, error) {
 	return b, nil
 }
 
-// history is what a page stores of a record that has failed or is dead.
-type history struct{ failures, reason, due int64 }
+// history is what a page stores of a record that was delivered or is dead.
+type history struct{ failures, reason, due, excused, suspicion int64 }
 
 func (s slot) history() (h history) {
-	switch {
-	case s.in(dead):
-		h.failures = int64(s.failures.get(s.i))
+	if !s.in(open) {
+		return h
+	}
+	h.failures = int64(s.failures.get(s.i))
+	h.excused = int64(s.excused.get(s.i))
+	h.suspicion = int64(s.suspicion.get(s.i))
+	if s.in(dead) {
 		h.reason = int64(s.reasons.get(s.i))
-	case s.in(open) && s.failures.get(s.i) > 0:
-		h.failures = int64(s.failures.get(s.i))
+	} else if h.failures > 0 {
 		h.due = s.due.get(s.i)
 	}
 	return h
 }
 
-func (p *page) encode() []byte {
+// in returns what a format can store. Format 1 gets the nearest of its three reasons.
+func (h history) in(format int64) history {
+	if format >= 2 {
+		return h
+	}
+	reason := Reason(h.reason)
+	if reason == Cancelled || reason == Purged {
+		reason = Rejected
+	}
+	return history{failures: h.failures, reason: int64(min(reason, Expired)), due: h.due}
+}
+
+func (h history) append(b []byte) []byte {
+	if h.excused == 0 && h.suspicion == 0 {
+		return appendNumbers(b, h.failures, h.reason, h.due)
+	}
+	return appendNumbers(b, h.failures, h.reason|hasExcuses, h.due, h.excused, h.suspicion)
+}
+
+func (h history) isValid() bool {
+	return uint64(h.failures) <= failuresMax && uint64(h.reason) <= uint64(len(reasonTexts)) &&
+		uint64(h.excused) <= math.MaxUint8 && uint64(h.suspicion) <= suspicionMax
+}
+
+func (p *page) encode(format int64) []byte {
 	b := make([]byte, 0, bitmapBytes)
 	for _, word := range p.sets[open] {
 		b = binary.LittleEndian.AppendUint64(b, word)
 	}
-	if p.failures.bytes() == 0 && p.sizes[dead] == 0 {
+	if p.failures.bytes() == 0 && p.excused.bytes() == 0 && p.sizes[dead] == 0 {
 		return b
 	}
 	for i := p.sets[open].next(0); i < pageSize; {
-		h, next := slot{p, i}.history(), i+1
+		h, next := slot{p, i}.history().in(format), i+1
 		if h != (history{}) {
-			for next < pageSize && (slot{p, next}).history() == h {
+			for next < pageSize && (slot{p, next}).history().in(format) == h {
 				next++
 			}
-			b = appendNumbers(b, int64(i), int64(next-i), h.failures, h.reason, h.due)
+			b = h.append(appendNumbers(b, int64(i), int64(next-i)))
 		}
 		i = p.sets[open].next(next)
 	}
@@ -181,21 +257,22 @@ func Restore(stored []message.StateEntry) (queues []*Queue, garbage []message.St
 	byGeneration := map[uint64]*Queue{}
 	for _, e := range stored {
 		group, isHeader := strings.CutPrefix(e.Name, headerPrefix)
-		switch name := []byte(e.Name); {
+		switch prefix, generation, rest := splitName(e.Name); {
 		case isHeader:
 			q := &Queue{group: group}
 			err = q.decodeHeader([]byte(e.Value))
 			queues = append(queues, q)
 			byGeneration[q.generation] = q
-		case len(name) != len(pagePrefix)+16 || !strings.HasPrefix(e.Name, pagePrefix):
+		case prefix == "":
 			err = errors.New("the name is unknown")
 		default:
-			q, first := byGeneration[binary.BigEndian.Uint64(name[1:])], int64(binary.BigEndian.Uint64(name[9:]))
-			if q == nil || first >= q.frontier {
-				garbage = append(garbage, message.StateEntry{Name: e.Name, Deleted: true})
-				continue
+			used := false
+			if q := byGeneration[generation]; q != nil {
+				used, err = q.decodeValue(prefix, rest, e.Value)
 			}
-			err = q.decodePage(first, []byte(e.Value))
+			if !used {
+				garbage = append(garbage, message.StateEntry{Name: e.Name, Deleted: true})
+			}
 		}
 		if err != nil {
 			return nil, nil, fmt.Errorf("entry %q: %w", e.Name, err)
@@ -207,10 +284,29 @@ func Restore(stored []message.StateEntry) (queues []*Queue, garbage []message.St
 	return queues, garbage, nil
 }
 
+// decodeValue adds a page, an error or locks to the state, unless the value is garbage.
+func (q *Queue) decodeValue(prefix, rest, value string) (used bool, err error) {
+	if prefix == locksPrefix {
+		return true, q.decodeLocks(rest, []byte(value))
+	}
+	switch offset := int64(binary.BigEndian.Uint64([]byte(rest))); {
+	case offset < 0:
+		return false, errStored
+	case prefix == pagePrefix && offset < q.frontier:
+		return true, q.decodePage(offset, []byte(value))
+	case prefix == errorPrefix && q.pages.at(offset).in(open):
+		q.pages.setError(q.pages.at(offset), value).stored = true
+		return true, nil
+	}
+	return false, nil
+}
+
 func (q *Queue) decodeHeader(b []byte) error {
 	var format, generation, epoch int64
-	totals := q.totalFields()
-	rest, err := cutNumbers(b, slices.Concat([]*int64{&format, &generation, &epoch, &q.frontier}, totals[:])...)
+	rest, err := cutNumbers(b, &format, &generation, &epoch, &q.frontier)
+	if err == nil {
+		rest, err = cutNumbers(rest, totalFields(&q.totals, format)...)
+	}
 	if format > storedFormat {
 		return fmt.Errorf("its format %d is that of a later release", format)
 	}
@@ -239,7 +335,11 @@ func (q *Queue) decodePage(first int64, b []byte) error {
 		var h history
 		var err error
 		rest, err = cutNumbers(rest, &at, &length, &h.failures, &h.reason, &h.due)
-		if err != nil || at < 0 || length < 0 || length > pageSize-at || uint64(h.failures) > failuresMax || uint64(h.reason) > uint64(Expired) {
+		if err == nil && h.reason&hasExcuses != 0 {
+			h.reason &^= hasExcuses
+			rest, err = cutNumbers(rest, &h.excused, &h.suspicion)
+		}
+		if err != nil || at < 0 || length < 0 || length > pageSize-at || !h.isValid() {
 			return errStored
 		}
 		for i := range int(length) {
@@ -258,6 +358,8 @@ func (q *Queue) restoreHistory(s slot, h history) {
 		return
 	}
 	s.failures.put(s.i, uint8(h.failures))
+	s.excused.put(s.i, uint8(h.excused))
+	s.suspicion.put(s.i, uint8(h.suspicion))
 	s.due.put(s.i, h.due)
 	if h.reason != 0 {
 		s.reasons.put(s.i, uint8(h.reason))
@@ -282,11 +384,17 @@ func (q *Queue) Lead(epoch int32) {
 
 // Truncated returns a restored state without what it knows of the offsets from end on, where the
 // log has other records by now. The result has another generation, and replaces this state.
+//
+// It has no locks, and no level until SetLevel. So backups and mirrors get format 1, which a
+// cluster of any level can take.
 func (q *Queue) Truncated(generation uint64, end int64) *Queue {
 	kept := New(q.group, generation, q.leaderEpoch, end)
 	kept.totals = q.totals
 	for s, found := q.pages.next(open, 0); found && s.offset() < end; s, found = q.pages.next(open, s.offset()+1) {
 		kept.restoreHistory(kept.pages.extend(s.offset()), s.history())
+		if text := s.lastError(); text != "" {
+			kept.pages.setError(kept.pages.at(s.offset()), text).dirty = true
+		}
 	}
 	kept.indexed = kept.Start()
 	return kept
