@@ -18,7 +18,7 @@ const pullPrefix = "$JS.API.CONSUMER.MSG.NEXT."
 func (b *bridge) knownLeader(stream string) (l pulls.Leader, ok bool) {
 	t, index := rights.PartitionOf(b.metadata.image(), stream)
 	if t == nil {
-		return l, false
+		return pulls.Leader{Stream: stream, Node: int(message.NoNode)}, false
 	}
 	p := t.Partition(index)
 	return pulls.Leader{Stream: stream, Node: int(p.Leader), Epoch: int(p.LeaderEpoch)}, true

@@ -29,11 +29,11 @@ func (k *localClient) Creating(stream, consumer string, request []byte) {
 
 // noteWait keeps a wait for as long as the client itself is subscribed to its subject.
 func (k *localClient) noteWait(stream string, w pulls.Wait) {
-	b := k.gate.door.bridge
-	l, ok := b.knownLeader(stream)
-	if !ok || !subject.Literal(w.To) {
+	if !subject.Literal(w.To) {
 		return
 	}
+	b := k.gate.door.bridge
+	l, _ := b.knownLeader(stream) // a new stream may be served before this node knows it
 	w.Leader = l
 	if !b.isAnnounced(l) {
 		// The server has an announcement a moment before the bridge. A client's wildcard is none.
