@@ -41,7 +41,8 @@ func (p *Partition) appendVerified(c stage.Context, from stage.Caller, m *messag
 		p.answerVerdict(c, from, m, v)
 		return
 	}
-	if id := b.ProducerID(); id >= 0 && !p.producers.Knows(id) && !limitOf(p).admits(c, m.Client, b) {
+	if id := b.ProducerID(); id >= 0 && !p.producers.Knows(id) &&
+		!p.producers.limit(p.localLog(), &p.replica).admits(c, m.Client, b) {
 		p.refuseAppend(c, from, b, p.appendError(message.NotEnoughReplicas, tooManyProducers))
 		return
 	}

@@ -383,7 +383,7 @@ func (p *Partition) swapped(c stage.Context, m *swapped) {
 			p.publishView(c)
 		}
 		if l.DiskFull() && p.holding == nil { // the next segment needs their space
-			p.deleteReplaced(c)
+			deleteReplacedFiles(c, p.log)
 		}
 	}
 	switch {
@@ -410,12 +410,12 @@ func (p *Partition) passCanceled(c stage.Context) {
 	}
 }
 
-// deleteReplaced deletes the files that were replaced.
-func (p *Partition) deleteReplaced(c stage.Context) {
-	if p.log == nil {
+// deleteReplacedFiles deletes the files that compaction has replaced. The log may be nil.
+func deleteReplacedFiles(c stage.Context, l *log.Log) {
+	if l == nil {
 		return
 	}
-	if remove := p.log.ReplacedFiles(); remove != nil {
+	if remove := l.ReplacedFiles(); remove != nil {
 		c.Offload(removeCost, func() any { return &leftoversDeleted{remove()} })
 	}
 }

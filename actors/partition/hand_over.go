@@ -1,9 +1,11 @@
 package partition
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
@@ -37,15 +39,28 @@ func (b *blockedLoad) handsOver(now time.Time, canResign bool) bool {
 	return true
 }
 
-// resignIfLoadBlocked lets another in-sync replica lead if damage keeps state from loading.
-func resignIfLoadBlocked(c stage.Context, p *Partition, damage error) {
+// passedOver returns the followers that must not succeed. After the first hand-over they take
+// turns, or two damaged replicas would elect each other and never the intact one.
+func (b *blockedLoad) passedOver(followers []message.NodeID) []message.NodeID {
+	if b.handOvers < 2 {
+		return nil
+	}
+	turn := b.handOvers % len(followers)
+	return slices.Delete(slices.Sorted(slices.Values(followers)), turn, turn+1)
+}
+
+// resigns notes a reader's report of damage, and reports whether another replica should lead.
+func (b *blockedLoad) resigns(c stage.Context, l localLog, r *replica.Replica) bool {
 	kind := c.Caller().Address.Kind
 	loadsState := kind == message.KindCoordinator || kind == message.KindRegistry
-	if !loadsState || p.phase != open || !p.replica.Leads() {
-		return
+	if !loadsState || !l.open || !r.Leads() {
+		return false
 	}
-	canResign := len(p.replica.Leadership().ISR) > 1 && c.Now().Sub(p.carried.resignedAt) >= diskFullRetryDelay
-	if p.repairs.blocked.handsOver(c.Now(), canResign) {
-		p.resignLeadership(c, "leadership resigned: records are damaged here that another replica has", damage)
+	isSelf := func(n message.NodeID) bool { return n == c.Self().Node }
+	followers := slices.DeleteFunc(slices.Clone(l.leadership.ISR), isSelf)
+	if !b.handsOver(c.Now(), len(followers) > 0 && c.Now().Sub(l.carried.resignedAt) >= diskFullRetryDelay) {
+		return false
 	}
+	r.PassOver(b.passedOver(followers))
+	return true
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
 )
 
 func TestHandOversForDamageWaitAndEnd(t *testing.T) {
@@ -16,5 +18,14 @@ func TestHandOversForDamageWaitAndEnd(t *testing.T) {
 	}
 	if want := []int64{3, 13, 23, 303}; !slices.Equal(got, want) {
 		t.Errorf("handed over at %v, want %v", got, want)
+	}
+}
+
+func TestEachFollowerGetsAHandOver(t *testing.T) {
+	for i, want := range [handOversMax][]message.NodeID{nil, {3}, {2}} {
+		b := blockedLoad{handOvers: i + 1}
+		if got := b.passedOver([]message.NodeID{3, 2}); !slices.Equal(got, want) {
+			t.Errorf("hand-over %d passes over %v, want %v", i+1, got, want)
+		}
 	}
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
 	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
 // Partition is one replica of one partition. Most partitions are idle, so an idle one is this
@@ -184,7 +185,12 @@ func (p *Partition) Receive(c stage.Context) {
 		p.advanceComparison(c)
 	}
 	p.carried.memory.count(c.Self().Node, p.followers.fetches, p.fetcher.heldBytes)
-	countProducers(c, p)
+	switch account := &p.carried.producers; {
+	case p.phase != open:
+		account.set(c, 0)
+	case account.needsRecount(c, p.producers.Len()):
+		p.producers.limit(p.localLog(), &p.replica).recount(c)
+	}
 	switch {
 	case !p.carried.Rests:
 	case p.phase == open:
@@ -213,7 +219,7 @@ func (p *Partition) dispatch(c stage.Context) {
 		p.carried.refused.Note(m.Header, m.Code, cmp.Or(m.Message, refusalReasons[m.Code]), c.Now())
 	case *evictProducers:
 		if p.phase == open {
-			limitOf(p).evict(c, m.Allowance)
+			p.producers.limit(p.localLog(), &p.replica).evict(c, m.Allowance)
 		}
 	case *message.ReadHighWatermark:
 		p.readHighWatermark(c)
@@ -238,8 +244,6 @@ func (p *Partition) dispatch(c stage.Context) {
 		p.receiveReplication(c)
 	case *setAsideDone:
 		p.setAsideDone(c, m)
-	case *message.DiskRoom:
-		receiveDiskRoom(c, p, m)
 	case *retrySetAside:
 		p.truncateOnceSetAside(c)
 	case *message.SetAsideReplica:
@@ -251,7 +255,8 @@ func (p *Partition) dispatch(c stage.Context) {
 		p.logTruncated(c, m)
 	case *repairRead, *message.RepairFetched, *logview.Damaged, *scrubbed, *retryRepair:
 		p.receiveRepair(c)
-	case *checkISR, *message.NodeUnreachable, *message.PartitionsAltered, *successorMissing, *patienceOver:
+	case *checkISR, *message.NodeUnreachable, *message.PartitionsAltered, *successorMissing, *patienceOver,
+		*message.DiskRoom:
 		p.receiveISR(c)
 	case *checkTier, *message.TierPrepared, *message.TierCommitted, *message.RemovalPermitted, *message.ShareResult:
 		p.receiveTier(c)
@@ -347,7 +352,9 @@ func (p *Partition) receiveRepair(c stage.Context) {
 		p.repairFetched(c, m)
 	case *logview.Damaged:
 		p.handleRequest(c, request{message: m})
-		resignIfLoadBlocked(c, p, m)
+		if p.repairs.blocked.resigns(c, p.localLog(), &p.replica) {
+			p.resignLeadership(c, "leadership resigned: records are damaged here that another replica has", m)
+		}
 	case *scrubbed:
 		p.scrubbed(c, m)
 	case *retryRepair:
@@ -365,6 +372,13 @@ func (p *Partition) receiveISR(c stage.Context) {
 		p.replicaUnavailable(c, m.Node)
 	case *message.PartitionsAltered:
 		p.isrAltered(c, m)
+	case *message.DiskRoom:
+		switch handsOver, decided := roomVerdict(c, p.roomPoll, &p.replica, m); {
+		case handsOver:
+			p.resignLeadership(c, shortageEvent, vfs.ErrDiskFull)
+		case decided:
+			p.answerUnwritten(c)
+		}
 	case *successorMissing:
 		p.answerUnwritten(c)
 	case *patienceOver:
@@ -392,7 +406,7 @@ func (p *Partition) receiveCompaction(c stage.Context) {
 	case *swapped:
 		p.swapped(c, m)
 	case *deleteReplaced:
-		p.deleteReplaced(c)
+		deleteReplacedFiles(c, p.log)
 	case *leftoversDeleted:
 		if m.err != nil {
 			c.Log().Warn("leftover files of compaction not deleted", "topic", p.replica.Leadership().TopicName, "err", m.err)
@@ -482,7 +496,7 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 		p.damageFound(c, *m)
 	case *message.Sweep:
 		if m.ForSpace {
-			sweepForSpace(c, p)
+			p.sweepForSpace(c)
 		} else if p.sweep(c) {
 			if p.usedSinceSweep { // a log that is not in use may be closed
 				p.repairs.scrub(c, p.localLog(), p.published)

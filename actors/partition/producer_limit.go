@@ -4,6 +4,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/partition/producers"
+	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -41,6 +42,13 @@ func (a *producerAccount) set(c stage.Context, count int) {
 	a.ledger.Set(a.account, count)
 }
 
+// needsRecount is asked after each message, so no path that replaces the log has to return anything
+// to the ledger.
+func (a *producerAccount) needsRecount(c stage.Context, count int) bool {
+	_, isSweep := c.Message().(*message.Sweep) // it frees the producers of a flood that has ended
+	return a.ledger != nil && (isSweep || a.counted != count)
+}
+
 // producerLimit keeps the producers of an open log within the node's limit.
 type producerLimit struct {
 	*producerAccount
@@ -49,24 +57,16 @@ type producerLimit struct {
 	committed int64
 }
 
-func limitOf(p *Partition) producerLimit {
-	return producerLimit{&p.carried.producers, &p.producers, p.localLog(), p.replica.HighWatermark()}
+func (k *logProducers) limit(l localLog, r *replica.Replica) producerLimit {
+	return producerLimit{&l.carried.producers, k, l, r.HighWatermark()}
 }
 
-// countProducers runs after each message. It reads the actor's state, so no path that closes or
-// replaces the log has to return anything to the ledger.
-func countProducers(c stage.Context, p *Partition) {
-	a := &p.carried.producers
-	_, isSweep := c.Message().(*message.Sweep) // it frees the producers of a flood that has ended
-	switch {
-	case p.phase != open:
-		a.set(c, 0)
-	case a.ledger != nil && (isSweep || a.counted != p.producers.Len()):
-		a.set(c, p.producers.Len())
-		limitOf(p).noteEvicted(c, p.producers.leftOut)
-		p.producers.leftOut = producers.Evicted{}
-		limitOf(p).startRound(c)
-	}
+// recount brings the ledger up to date, and has producers evicted if that is due.
+func (l producerLimit) recount(c stage.Context) {
+	l.set(c, l.known.Len())
+	l.noteEvicted(c, l.known.leftOut)
+	l.known.leftOut = producers.Evicted{}
+	l.startRound(c)
 }
 
 // admits reports whether a batch from a producer that the log does not know may be appended.

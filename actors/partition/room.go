@@ -59,59 +59,65 @@ func (a *activity) pollForRoom(c stage.Context, l localLog, cause error) bool {
 	return true
 }
 
-// receiveDiskRoom answers a leader's poll, or acts on the answers to this replica's own.
-func receiveDiskRoom(c stage.Context, p *Partition, m *message.DiskRoom) {
+// roomVerdict answers a leader's poll, or counts an answer to this replica's own.
+func roomVerdict(c stage.Context, poll *replica.RoomPoll, r *replica.Replica,
+	m *message.DiskRoom) (handsOver, decided bool) {
 	from := c.Caller().Address
 	if !m.IsAnswer {
 		hasRoom := vfs.SpaceOf(c.FS()).HasRoom()
 		c.Send(from, &message.DiskRoom{LeaderEpoch: m.LeaderEpoch, IsAnswer: true, HasRoom: hasRoom})
-		return
+		return false, false
 	}
-	verdict, decided := p.roomPoll.Answered(from.Node, m)
-	if !decided || p.replica.CheckFollower(from.Node, m.LeaderEpoch) != message.OK {
-		return
+	verdict, decided := poll.Answered(from.Node, m)
+	if !decided || r.CheckFollower(from.Node, m.LeaderEpoch) != message.OK {
+		return false, false
 	}
 	if !verdict.HandsOver {
-		p.answerUnwritten(c)
-		return
+		return false, true
 	}
-	p.replica.PassOver(verdict.Full)
-	p.resignLeadership(c, shortageEvent, vfs.ErrDiskFull)
+	r.PassOver(verdict.Full)
+	return true, true
 }
 
-// sweepForSpace frees at once what retention and compaction would free later.
-func sweepForSpace(c stage.Context, p *Partition) {
-	resumeAtSavedWatermark(c, p)
-	p.sweep(c)
-	p.closeRemoved(c) // also if other replicas have just made some room
-	if p.holding == nil {
-		p.deleteReplaced(c)
-	}
-	k, l := &p.compaction, p.localLog()
+// hurry has a log on a full disk compacted without waiting for a full segment.
+func (k *compaction) hurry(c stage.Context, l localLog, disk *commits) error {
 	if !l.open || !k.compacts(l.leadership) || k.pass != nil {
-		return
+		return nil
 	}
 	switch rolled, err := l.RollForCompaction(); {
 	case rolled:
-		p.commits.commit(c, l, nil, message.Trace{})
+		disk.commit(c, l, nil, message.Trace{})
 	case err != nil && !l.CanRetry(err):
-		p.fail(c, err)
+		return err
 	}
 	if !k.checkScheduled || l.SealedCount() != k.sealedAtCheck {
 		k.check(c, l)
 	}
+	return nil
 }
 
-// resumeAtSavedWatermark ends a deadlock after a restart. Full followers cannot copy the leader's
-// last records, so it gets no high watermark, and without one nobody deletes or reads anything.
-func resumeAtSavedWatermark(c stage.Context, p *Partition) {
-	l := p.replica.Leadership()
-	if p.phase != open || l.Internal || p.replica.HighWatermark() >= 0 {
-		return
+// resumesAtSavedWatermark detects a deadlock after a restart. Full followers cannot copy the
+// leader's last records, so it gets no high watermark, and without one nobody deletes anything.
+func (l localLog) resumesAtSavedWatermark(r *replica.Replica) bool {
+	if !l.open || l.leadership.Internal || r.HighWatermark() >= 0 || l.carried.committed < l.Start() {
+		return false
 	}
 	// Clients get no latest offset below the start of the epoch, so it cannot seem to fall.
-	if epochStart(p.history(), l.LeaderEpoch) >= p.log.End() && p.carried.committed >= p.log.Start() {
+	return epochStart(logHistory{l.Log, l.leadership.Tier}, l.leadership.LeaderEpoch) >= l.End()
+}
+
+// sweepForSpace frees at once what retention and compaction would free later.
+func (p *Partition) sweepForSpace(c stage.Context) {
+	if p.localLog().resumesAtSavedWatermark(&p.replica) {
 		p.applyEffects(c, p.replica.ResumeAt(p.carried.committed))
+	}
+	p.sweep(c)
+	p.closeRemoved(c) // also if other replicas have just made some room
+	if p.holding == nil {
+		deleteReplacedFiles(c, p.log)
+	}
+	if err := p.compaction.hurry(c, p.localLog(), &p.commits); err != nil {
+		p.fail(c, err)
 	}
 }
 

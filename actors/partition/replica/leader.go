@@ -27,7 +27,7 @@ type follower struct {
 	// mustReach is beyond the end at which the follower was unavailable in this leader epoch. Until
 	// it gets there or has all records, it would join the ISR only to leave it again.
 	mustReach int64
-	// passedOver: the follower had no disk space when the leader last asked.
+	// passedOver: the follower must not succeed this leader, for example for its full disk.
 	passedOver bool
 	// compared: in this leader epoch, its log was found not to continue the leader's. Until then
 	// the leader counts its questions.
