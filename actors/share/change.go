@@ -20,6 +20,9 @@ func (s *Share) change(c stage.Context, r *heldRequest, m *queueChange, overdue 
 	if s.store.exists() && (!s.store.loaded || s.view == nil) {
 		return false
 	}
+	if !s.findStart(c, m.Group, r.deadline.Add(-adminPatience)) {
+		return false
+	}
 	g, from, now := s.findGroup(m.Group), r.from, c.Now().UnixMilli()
 	if g == nil || g.state == nil {
 		if m.Action == message.CancelRecord || m.Action == message.RetryRecord {

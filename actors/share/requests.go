@@ -236,6 +236,9 @@ func (s *Share) describe(c stage.Context, r *heldRequest, m *message.DescribeSha
 	if s.store.exists() && (!s.store.loaded || s.view == nil) {
 		return false
 	}
+	if !s.findStart(c, m.Group, r.deadline.Add(-adminPatience)) {
+		return false
+	}
 	g := s.findGroup(m.Group)
 	if g == nil || g.state == nil {
 		c.Answer(r.from, &message.ShareDescribed{Start: -1, Lag: -1, LeaderEpoch: s.leaderEpoch, OldestMillis: -1})
@@ -270,6 +273,7 @@ func (s *Share) describe(c stage.Context, r *heldRequest, m *message.DescribeSha
 
 // reset reports whether the request needs no further try.
 func (s *Share) reset(c stage.Context, from stage.Caller, m *message.ResetShare) bool {
+	s.forgetLookup(m.Group)
 	if m.Delete && !s.store.exists() {
 		c.Answer(from, done)
 		return true

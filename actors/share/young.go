@@ -80,7 +80,7 @@ func (g *group) lookUp(c stage.Context, p *partition) {
 	})
 }
 
-// forgetLookup is called when a group's state is deleted, also if it has none.
+// forgetLookup is called when a group's state is reset or deleted, also if it has none.
 func (s *Share) forgetLookup(name string) {
 	if g := s.findGroup(name); g != nil {
 		g.registration.lookup = nil

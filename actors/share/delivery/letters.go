@@ -44,6 +44,7 @@ const lettersBytesTarget = 512 << 10
 // Letters describes a batch of dead letters (KIP-1191).
 type Letters struct {
 	Group, Topic string
+	TopicID      string
 	Partition    int32
 	// Dead ascend.
 	Dead []DeadRecord
@@ -151,6 +152,7 @@ func (w *letterWriter) appendHeaders(headers []record.Header, omission string) [
 		{protocol.DeadGroupHeader, w.Group},
 		{protocol.DeadDeliveriesHeader, strconv.Itoa(d.Deliveries)},
 		{protocol.DeadMessageHeader, reasonTexts[d.Reason]},
+		{protocol.DeadTopicIDHeader, w.TopicID},
 		{protocol.DeadOmittedHeader, omission},
 	} {
 		if h[1] != "" {
