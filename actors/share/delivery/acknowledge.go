@@ -23,7 +23,10 @@ func (q *Queue) Acknowledge(now int64, m *message.AcknowledgeRecords) message.Pr
 		b := &m.Batches[i]
 		for offset, kind := range acknowledged(m.Batches[i:i+1], start) {
 			switch s := q.pages.at(offset); kind {
-			case message.AckGap, message.AckAccept:
+			case message.AckAccept:
+				q.finish(s)
+			case message.AckGap: // the offset had a record when it was indexed
+				q.countDeleted(now, 1)
 				q.finish(s)
 			case message.AckRelease:
 				q.release(now, s, b, m.Closes)

@@ -55,7 +55,7 @@ func (q *Queue) AcquireSuspect(now int64, to message.ShareSession, isolated bool
 		return nil
 	}
 	if from > s.offset() {
-		q.finishMissing(s.offset(), s.offset()+1)
+		q.dropMissing(now, s.offset(), s.offset()+1)
 		q.placeUnblocked(now)
 		return nil
 	}
