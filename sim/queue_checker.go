@@ -7,6 +7,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/sim/check"
 	"github.com/troupe-broker/troupe/sim/workload"
 	"github.com/troupe-broker/troupe/sim/world"
@@ -32,7 +34,37 @@ func newQueueChecker(t *trial) *queueChecker {
 	k.disksFail = k.disksFail || (s.Lasting != nil && s.Lasting.fillsDisks())
 	k.queue.ReadsMayFail = k.disksFail || s.hasStore()
 	k.queue.LeadershipOf = k.leadership
+	k.queue.IsPausedAt = k.isPausedAt
+	k.queue.SessionTimeout = setting.Duration(parseLimit(s.Broker["group.share.session.timeout.ms"]))
+	k.queue.BlamesAll = s.Old != nil && s.Old.Level == message.Level4
+	k.queue.Calm = s.isCalm()
 	return k
+}
+
+func (k *queueChecker) isPausedAt(node message.NodeID, group string) bool {
+	img := k.trial.hosts[node-1].Image()
+	return img != nil && img.Config(message.ResourceGroup, group)[protocol.QueuePaused] == "true"
+}
+
+// declare sets up the groups of a scenario with Declared, and reports whether that has succeeded.
+func (k *queueChecker) declare() bool {
+	if k == nil || !k.trial.scenario.Declared {
+		return true
+	}
+	t := k.trial
+	admin := workload.New(t, t.history, workload.Spec{Name: "declare", Kind: workload.QueueAdmin}, t.topics)
+	admin.Start()
+	defer admin.Stop()
+	ok := t.runUntil(startBound, func() bool { return k.queue.Configured })
+	for _, g := range k.queue.Groups {
+		done := false
+		isUnaware := func(h *host) bool {
+			return (g.DeadLetters || g.HoldsRetention) && !slices.Contains(h.Image().QueuesOf(k.queue.Topic.Name), g.Name)
+		}
+		workload.DeclareQueue(t, t.history, g.Name, func() { done = true })
+		ok = ok && t.runUntil(startBound, func() bool { return done && !slices.ContainsFunc(t.hosts, isUnaware) })
+	}
+	return ok
 }
 
 // leadership implements check.Queue.LeadershipOf.
@@ -56,14 +88,18 @@ func (k *queueChecker) leadership(node message.NodeID, of *check.Partition) (l c
 }
 
 // inspect notes when all nodes have the groups' settings, and checks that nothing is delivered or
-// stored while a node has an older release.
+// stored while a node has a release without share groups.
 func (k *queueChecker) inspect() {
-	if k == nil || k.queue.Configured {
+	if k == nil {
 		return
 	}
 	t := k.trial
+	t.topics[0] = k.queue.Topic // it may have been created again
+	if k.queue.Configured {
+		return
+	}
 	k.queue.Configured = !slices.ContainsFunc(t.hosts, func(h *host) bool { return !k.hasSettings(h) })
-	if !slices.ContainsFunc(t.hosts, func(h *host) bool { return h.Level != 0 }) {
+	if !slices.ContainsFunc(t.hosts, func(h *host) bool { return h.Level != 0 && h.Level < message.Level4 }) {
 		return
 	}
 	for _, h := range t.hosts {
@@ -77,7 +113,7 @@ func (k *queueChecker) hasSettings(h *host) bool {
 	img := h.Image()
 	return img != nil && img.Config(message.ResourceTopic, k.queue.DeadLetters.Name)[setting.DeadLetterTarget] != "" &&
 		!slices.ContainsFunc(k.queue.Groups, func(g *check.ShareGroup) bool {
-			return img.Config(message.ResourceGroup, g.Name)[workload.DelayMaxSetting] == ""
+			return img.Config(message.ResourceGroup, g.Name)[workload.DeliveryLimitSetting] == ""
 		})
 }
 
@@ -113,32 +149,59 @@ func (k *queueChecker) drainAndCheck() {
 		return
 	}
 	var logs map[*check.Partition][]byte
-	workload.ReadQueue(t, t.history, func(read map[*check.Partition][]byte) { logs = read })
+	workload.ReadQueue(t, t.history, k.logStart, func(read map[*check.Partition][]byte) { logs = read })
 	if !t.runUntil(auditBound, func() bool { return logs != nil }) {
 		t.fail(check.EveryoneIsServed, "The queue's topics could not be read within %v.", auditBound)
 		return
 	}
 	k.queue.Check(logs, drainedTo)
+	k.checkRetention()
+}
+
+// checkRetention requires that the closed segments of a drained queue expire.
+func (k *queueChecker) checkRetention() {
+	t := k.trial
+	for _, p := range k.queue.Topic.Partitions {
+		hasExpired := func() bool {
+			h, b := k.leaderOf(p)
+			return h != nil && b.Start() >= b.SealedEnd
+		}
+		if p.Topic.RetentionMillis >= 0 && !t.runUntil(drainBound, hasExpired) {
+			t.fail(check.RetentionGoesOn, "After %v %s starts at %d.", drainBound, p, k.logStart(p))
+		}
+	}
+}
+
+func (k *queueChecker) logStart(p *check.Partition) int64 {
+	_, b := k.leaderOf(p)
+	return b.Start()
+}
+
+// leaderOf returns a partition's leader and its bounds; nil if it has none with an open log.
+func (k *queueChecker) leaderOf(p *check.Partition) (*host, logview.Bounds) {
+	t := k.trial
+	for _, h := range t.hosts {
+		view := h.View(p.ID())
+		if view != nil && view.Bounds().IsLeader && view.Bounds().LeaderEpoch == t.newestEpoch(p) {
+			return h, view.Bounds()
+		}
+	}
+	for _, h := range t.hosts { // an idle log may be closed
+		if h.Up() {
+			h.Stage.Send(message.PartitionAt(h.ID, p.ID()), &message.WatchLog{HighWatermark: -1})
+		}
+	}
+	return nil, logview.Bounds{}
 }
 
 // drained returns the end of a partition's log if every group has finished it, or else what is
 // left.
 func (k *queueChecker) drained(p *check.Partition) (end int64, left string) {
 	t := k.trial
-	at := slices.IndexFunc(t.hosts, func(h *host) bool {
-		view := h.View(p.ID())
-		return view != nil && view.Bounds().IsLeader && view.Bounds().LeaderEpoch == t.newestEpoch(p)
-	})
-	if at < 0 {
-		for _, h := range t.hosts { // an idle log may be closed
-			if h.Up() {
-				h.Stage.Send(message.PartitionAt(h.ID, p.ID()), &message.WatchLog{HighWatermark: -1})
-			}
-		}
+	h, bounds := k.leaderOf(p)
+	if h == nil {
 		return 0, fmt.Sprintf("%s has no leader", p)
 	}
-	h := t.hosts[at]
-	bounds := h.View(p.ID()).Bounds()
 	end = bounds.LogEnd
 	if bounds.LastStableOffset < end {
 		return 0, fmt.Sprintf("%s is stable up to %d of %d", p, bounds.LastStableOffset, end)

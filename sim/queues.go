@@ -38,6 +38,7 @@ func DrawQueues(seed uint64, nodes int) *Scenario {
 		s.Topics[0].Replicas = min(s.Topics[0].Replicas, max(s.Nodes-1, 2))
 		s.Clients = append(s.Clients, workload.Spec{Name: "operator", Kind: workload.Operator, PaceMillis: pickInt(r, 15, 50), PatienceMillis: 1000})
 	}
+	s.drawQueueLife()
 	return s
 }
 
@@ -66,7 +67,7 @@ func (s *Scenario) drawQueueBroker(r *rand.Rand) {
 	}
 }
 
-// drawQueueTopics draws topics that delete nothing. One queue in six may lose the end of its log.
+// drawQueueTopics draws the topics. One queue in six may lose the end of its log.
 func (s *Scenario) drawQueueTopics(r *rand.Rand) {
 	for _, partitions := range []int{pickInt(r, 1, 1, 2, 3), pickInt(r, 1, 2)} {
 		t := Topic{Partitions: partitions, Replicas: min(s.Nodes, pickInt(r, 1, 2, 3, 3, 3)), Configs: map[string]string{"retention.ms": "-1",
@@ -141,13 +142,17 @@ func (s *Scenario) mayLoseJobs() bool {
 	return c["durability"] == "replicated" || c["unclean.leader.election.enable"] == "true"
 }
 
-// drawQueueUpgrade gives one cluster in eight a node of an older release, and upgrades it early.
+// drawQueueUpgrade gives one cluster in eight a node of an older release, and upgrades it.
 func (s *Scenario) drawQueueUpgrade(r *rand.Rand) {
 	if r.IntN(8) > 0 || s.Nodes < 2 || s.hasStore() || s.hasFault(Wipe, Replace) {
 		return
 	}
-	s.Old = &OldRelease{Node: message.NodeID(1 + r.IntN(s.Nodes)), Level: message.Level(pickInt(r, 2, 3, 3)), Starts: 1}
-	s.Faults = append(s.Faults, Fault{Kind: Restart, AtMillis: r.IntN(s.Millis / 3), Node: s.Old.Node, ForMillis: 100})
+	s.Old = &OldRelease{Node: message.NodeID(1 + r.IntN(s.Nodes)), Level: message.Level(pickInt(r, 2, 3, 4, 4)), Starts: 1}
+	upgrade := Fault{Kind: Restart, AtMillis: r.IntN(s.Millis / 3), Node: s.Old.Node, ForMillis: 100}
+	if s.Old.Level == message.Level4 { // the groups work before the upgrade too
+		upgrade.AtMillis += s.Millis / 2
+	}
+	s.Faults = append(s.Faults, upgrade)
 }
 
 // drawShareGroup adds a share group and its workers. A lock of a minute outlasts the bound for the

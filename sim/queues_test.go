@@ -46,7 +46,22 @@ func TestQueueSeedsVary(t *testing.T) {
 	hasAll := func(g check.ShareRules) bool {
 		return g.Priority && g.KeyOrder && g.DelayMaxMillis > 0 && g.TTLMillis > 0 && g.BackoffMillis > 0 && g.DeadLetters
 	}
+	hasAction := func(action string) func(*Scenario) bool {
+		return func(s *Scenario) bool {
+			return slices.ContainsFunc(s.Clients, func(c workload.Spec) bool { return slices.Contains(c.Actions, action) })
+		}
+	}
 	for what, has := range map[string]func(*Scenario) bool{
+		"retention by time":     func(s *Scenario) bool { return s.Topics[0].Configs["retention.ms"] != "-1" },
+		"retention by size":     func(s *Scenario) bool { return s.Topics[0].Configs["retention.bytes"] != "-1" },
+		"compaction":            func(s *Scenario) bool { return s.Topics[0].Configs["cleanup.policy"] == "compact" },
+		"a rolling restart":     func(s *Scenario) bool { return s.isCalm() && len(s.Faults) == 3 },
+		"keep-alive":            func(s *Scenario) bool { return s.ShareGroups[0].KeepAliveMillis > 0 },
+		"deploys":               func(s *Scenario) bool { return s.Clients[0].DeployMillis > 0 },
+		"poison jobs":           hasProducer(func(c workload.Spec) bool { return c.Poison > 0 }),
+		"a purge":               hasAction(workload.PurgeQueue),
+		"a reset":               hasAction(workload.ResetQueue),
+		"a recreated topic":     hasAction(workload.RecreateTopic),
 		"one node":              func(s *Scenario) bool { return s.Nodes == 1 },
 		"three nodes":           func(s *Scenario) bool { return s.Nodes == 3 },
 		"two groups":            func(s *Scenario) bool { return len(s.ShareGroups) == 2 },

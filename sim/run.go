@@ -90,7 +90,7 @@ func (t *trial) setUp() bool {
 	}
 	ready := false
 	workload.Setup(t, t.history, first, func() { ready = true })
-	return t.runUntil(startBound, func() bool { return ready }) && t.setUpSchemas()
+	return t.runUntil(startBound, func() bool { return ready }) && t.setUpSchemas() && t.queues.declare()
 }
 
 // expectedTopic returns what clients may expect of a topic with its configs.

@@ -38,6 +38,8 @@ type Scenario struct {
 	Schemas *Topic `json:",omitempty"`
 	// ShareGroups read the first topic, and write their dead letters to the second.
 	ShareGroups []check.ShareRules `json:",omitempty"`
+	// Declared: the share groups have their settings and their topic before the first job.
+	Declared bool `json:",omitempty"`
 	// Broker holds the settings of every broker.
 	Broker  map[string]string
 	Topics  []Topic

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -21,10 +20,17 @@ var (
 	KeyOrderHolds      = invariant("key-order-holds", "With key order a record is delivered only when all earlier ones with its key have ended.")
 	PriorityHolds      = invariant("priority-holds", "Ready records are delivered by priority and then by offset, one priority in each response.")
 	AbortedJobIsHidden = invariant("aborted-job-is-hidden", "A read_committed share group gets nothing of an open or aborted transaction.")
-	DeliveriesCount    = invariant("deliveries-count", "A delivery count rises with each failed delivery and with nothing else, up to the limit.")
-	LocksAreBounded    = invariant("locks-are-bounded", "A group holds no more records than its limit, and a fetch gets no more than its record limit.")
-	LetterIsRight      = invariant("letter-is-right", "A dead letter names a record that is dead by the group's rules, and has what the group copies.")
-	QueueDrains        = invariant("queue-drains", "Once the faults are over, a share group finishes every record within the bound.")
+	DeliveriesCount    = invariant("deliveries-count",
+		"A delivery count rises with each delivery and with nothing else, and the limit of failures holds.")
+	LocksAreBounded = invariant("locks-are-bounded", "A group holds no more records than its limit, and a fetch gets no more than its record limit.")
+	LetterIsRight   = invariant("letter-is-right", "A dead letter names a record that is dead by the group's rules, and has what the group copies.")
+	QueueDrains     = invariant("queue-drains", "Once the faults are over, a share group finishes every record within the bound.")
+
+	JobDiesOfItsOwn = invariant("job-dies-of-its-own",
+		"Neither an orderly stop nor the crash of a worker with other jobs counts towards the delivery limit.")
+	LockSurvives    = invariant("lock-survives", "A queue's locks survive the orderly restart of a node.")
+	PauseHolds      = invariant("pause-holds", "A leader that knows of a group's pause delivers nothing to it.")
+	RetentionGoesOn = invariant("retention-goes-on", "Finished jobs do not hold back retention.")
 )
 
 // Queue is what is known of a topic with share groups. Clients only note what they send and get.
@@ -34,13 +40,21 @@ var (
 // wrong, and a request without a response may take effect at any later time. A check fails only if
 // no such moment and no such clock explain what the clients saw.
 type Queue struct {
-	// Topic has the jobs, and DeadLetters the letters of all groups.
+	// Topic has the jobs, and is replaced if it is created again. DeadLetters has all letters.
 	Topic, DeadLetters *Topic
 	Groups             []*ShareGroup
 	// Configured: every node has the groups' settings, so members may fetch.
 	Configured bool
 	// ReadsMayFail: a leader may be unable to index new records, and deliver older ones meanwhile.
 	ReadsMayFail bool
+	// Calm: the only faults are those of workers, and orderly restarts of nodes.
+	Calm bool
+	// BlamesAll: the groups begin at Level4, where every crash and stop counts as a failure.
+	BlamesAll bool
+	// SessionTimeout is that of the members.
+	SessionTimeout time.Duration
+	// IsPausedAt reports whether a group is paused in a node's metadata.
+	IsPausedAt func(node message.NodeID, group string) bool
 	// LeadershipOf returns in which leadership a node leads a partition now.
 	LeadershipOf func(node message.NodeID, p *Partition) Leadership
 
@@ -48,8 +62,11 @@ type Queue struct {
 	// startMillis is the clients' clock at the beginning of the world.
 	startMillis int64
 	jobs        []*Job
-	// logs has the job at each offset of each partition; nil for a transaction marker.
+	// logs has the job at each offset of each partition, also if it is deleted by now. It is nil for
+	// a transaction marker, and for a deleted job whose offset no client has learnt.
 	logs [][]*Job
+	// deleted is the earlier topic with Topic's name; nil if there is none.
+	deleted *Topic
 }
 
 // Leadership is a time in which one leader has all locks of a partition in its memory. The zero
@@ -68,15 +85,33 @@ func (l Leadership) is(other Leadership) bool { return l == other && l != Leader
 // NewQueue adds the world's queue. The audit does not read its topics, since their batches are not
 // in the history.
 func (h *History) NewQueue(topic, deadLetters *Topic, startMillis int64, groups []ShareRules) *Queue {
-	q := &Queue{Topic: topic, DeadLetters: deadLetters, history: h, startMillis: startMillis, logs: make([][]*Job, len(topic.Partitions))}
+	q := &Queue{Topic: topic, DeadLetters: deadLetters, history: h, startMillis: startMillis}
+	q.IsPausedAt = func(message.NodeID, string) bool { return false }
 	topic.OfQueue = true
 	deadLetters.OfQueue = true
 	for _, rules := range groups {
-		q.Groups = append(q.Groups, &ShareGroup{ShareRules: rules, queue: q, fates: map[*Job]*fate{}})
+		q.Groups = append(q.Groups, &ShareGroup{ShareRules: rules, queue: q, fates: map[*Job]*fate{},
+			members: map[string]*shareMember{}})
 	}
 	h.Queue = q
 	return q
 }
+
+// Recreated records that the topic was deleted with its jobs, and has been created again.
+func (q *Queue) Recreated(id [16]byte) {
+	fresh := *q.Topic
+	fresh.ID = id
+	fresh.State = Exists
+	fresh.Partitions = nil
+	fresh.Grow(len(q.Topic.Partitions))
+	q.deleted = q.Topic
+	q.Topic = &fresh
+	q.history.Topics = append(q.history.Topics, q.Topic)
+	q.history.SetState(q.deleted, Deleted)
+}
+
+// removesJobs reports whether retention or compaction applies to the jobs.
+func (q *Queue) removesJobs() bool { return q.Topic.Compacted || !q.Topic.UnlimitedRetention() }
 
 // Group returns the share group of a name; nil if there is none.
 func (q *Queue) Group(name string) *ShareGroup {
@@ -117,15 +152,17 @@ type Job struct {
 	// Headers is the number of its headers.
 	Headers       int
 	Transactional bool
+	// Unreadable: its delay or its time is malformed. Poison: it crashes every worker that runs it.
+	Unreadable, Poison bool
 
-	// offset is -1 until a client has read the record. timestamp is known from then on.
+	// offset is -1 until a client has learnt it. timestamp is known from then on.
 	offset, timestamp int64
 	// commitRequested is when the commit of its transaction was sent.
 	commitRequested time.Duration
 	// acked is when its write or commit was acknowledged, and ackedIn by which leader.
 	acked   time.Duration
 	ackedIn Leadership
-	// inLog: the final log has it. committed: that has no open or aborted transaction for it.
+	// inLog: the final log has it. committed: it is in no open or aborted transaction.
 	inLog, committed bool
 }
 
@@ -140,8 +177,33 @@ func (q *Queue) NewJob(p *Partition) *Job {
 // Value returns the value of the job's record.
 func (j *Job) Value() []byte { return binary.BigEndian.AppendUint32(nil, uint32(j.Number)) }
 
+// Offset is -1 until a client has learnt it.
+func (j *Job) Offset() int64 { return j.offset }
+
+// HandlerError is the error that a worker reports when the job fails.
+func (j *Job) HandlerError() string { return fmt.Sprintf("job %d has failed", j.Number) }
+
 func (j *Job) String() string {
 	return fmt.Sprintf("job %d at offset %d of %s", j.Number, j.offset, j.Partition)
+}
+
+// Jobs returns all jobs so far, the oldest first.
+func (q *Queue) Jobs() []*Job { return q.jobs }
+
+// Written records the response to the write of a batch.
+func (q *Queue) Written(jobs []*Job, base, timestamp int64) {
+	for i, j := range jobs {
+		q.place(j, base+int64(i), timestamp)
+	}
+}
+
+func (q *Queue) place(j *Job, offset, timestamp int64) {
+	if j.offset >= 0 && (j.offset != offset || j.timestamp != timestamp) {
+		q.history.Fail(BytesAreKept, "%v has the timestamp %d, and also the offset %d with %d.",
+			j, j.timestamp, offset, timestamp)
+	}
+	j.offset = offset
+	j.timestamp = timestamp
 }
 
 // CommitRequested must be called before the commit of the jobs' transaction is sent.
@@ -192,72 +254,10 @@ func (q *Queue) identify(p *Partition, offset int64, r *record.Record) *Job {
 		return nil
 	}
 	j := q.jobs[binary.BigEndian.Uint32(r.Value)]
-	if j.Partition != p || j.offset >= 0 && j.offset != offset {
+	if j.Partition != p {
 		q.history.Fail(BytesAreKept, "%v is also at offset %d of %s.", j, offset, p)
 		return nil
 	}
-	j.offset = offset
-	j.timestamp = r.Timestamp
+	q.place(j, offset, r.Timestamp)
 	return j
-}
-
-// ShareRules are the settings of a share group. They are plain data, and part of stored scenarios.
-type ShareRules struct {
-	Name                                string
-	LockMillis, DeliveryLimit, LocksMax int
-	ReadCommitted, Priority, KeyOrder   bool `json:",omitempty"`
-	// DelayMaxMillis, TTLMillis and the backoff are 0 if they are off.
-	DelayMaxMillis, TTLMillis       int64 `json:",omitempty"`
-	BackoffMillis, BackoffMaxMillis int64 `json:",omitempty"`
-	DeadLetters, CopiesRecords      bool  `json:",omitempty"`
-}
-
-// Lock is the time for which a member has a record.
-func (r *ShareRules) Lock() time.Duration { return time.Duration(r.LockMillis) * time.Millisecond }
-
-func (r *ShareRules) priority(j *Job) int64 {
-	if !r.Priority || j.Priority == Absent {
-		return protocol.DefaultPriority
-	}
-	return j.Priority
-}
-
-func (r *ShareRules) ordersKeyOf(j *Job) bool { return r.KeyOrder && j.Key != nil }
-
-// backoff is how long a record waits after so many failed deliveries.
-func (r *ShareRules) backoff(failures int) time.Duration {
-	millis := r.BackoffMillis << (failures - 1)
-	if r.BackoffMaxMillis > 0 {
-		millis = min(millis, r.BackoffMaxMillis)
-	}
-	return time.Duration(millis) * time.Millisecond
-}
-
-// sinceStart returns a time of the clients' clock as the time since the world began.
-func (q *Queue) sinceStart(millis int64) time.Duration {
-	return time.Duration(millis-q.startMillis) * time.Millisecond
-}
-
-// due returns the end of a job's delay; -never if it has none.
-func (g *ShareGroup) due(j *Job) time.Duration {
-	if g.DelayMaxMillis == 0 || j.DelayMillis == Absent && j.DeliverAtMillis == Absent {
-		return -never
-	}
-	at := j.DeliverAtMillis
-	if j.DelayMillis != Absent {
-		at = max(at, j.timestamp+j.DelayMillis)
-	}
-	return g.queue.sinceStart(min(at, j.timestamp+g.DelayMaxMillis))
-}
-
-// expiry returns the end of a job's life.
-func (g *ShareGroup) expiry(j *Job) time.Duration {
-	if g.TTLMillis == 0 {
-		return never
-	}
-	life := g.TTLMillis
-	if j.TTLMillis != Absent {
-		life = min(life, j.TTLMillis)
-	}
-	return g.queue.sinceStart(j.timestamp + life)
 }

@@ -1,34 +1,34 @@
 package check
 
 import (
-	"slices"
-	"time"
-
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// checkDeliveries checks all that the group's members have got. After a loss of records the group
-// has gone back, and only the rules for single deliveries hold.
+// checkDeliveries checks all that the group's members have got. After a reset or a loss of records
+// the group has gone back, and only the rules for single deliveries hold.
 func (g *ShareGroup) checkDeliveries() {
 	q := g.queue
-	byPartition := make([][]*Delivery, len(q.Topic.Partitions))
+	byPartition := map[*Partition][]*Delivery{}
 	for _, j := range q.jobs {
 		for _, d := range g.fateOf(j).deliveries {
 			g.checkDelivery(d)
-			byPartition[j.Partition.Index] = append(byPartition[j.Partition.Index], d)
+			byPartition[j.Partition] = append(byPartition[j.Partition], d)
 		}
 	}
-	if q.mayHaveLostRecords() {
-		return
-	}
-	for i, deliveries := range byPartition {
-		for _, d := range deliveries {
+	for i, p := range q.Topic.Partitions {
+		if g.mayHaveGoneBack(p) {
+			continue
+		}
+		for _, d := range byPartition[p] {
 			g.checkAgainstFate(d)
 		}
-		g.checkLockLimit(deliveries)
+		g.checkLockLimit(byPartition[p])
 		g.checkKeyOrder(q.logs[i])
-		g.checkPriorities(q.logs[i], deliveries)
+		g.checkPriorities(q.logs[i], byPartition[p])
+	}
+	for _, c := range g.commands {
+		g.checkCommand(c)
 	}
 	for _, r := range g.requests {
 		g.checkRefusals(r)
@@ -45,8 +45,10 @@ func (g *ShareGroup) checkDelivery(d *Delivery) {
 		h.Fail(ExpiredJobStays, "Group %s: %v is after its expiry at %v.", g.Name, d, g.expiry(d.Job))
 	case g.ReadCommitted && d.Transactional && (fetch.answered < d.commitRequested || d.inLog && !d.committed):
 		h.Fail(AbortedJobIsHidden, "Group %s: %v was not committed.", g.Name, d)
-	case d.count < 1 || d.count > g.DeliveryLimit:
-		h.Fail(DeliveriesCount, "Group %s: %v is beyond the limit of %d.", g.Name, d, g.DeliveryLimit)
+	case d.count < 1:
+		h.Fail(DeliveriesCount, "Group %s: %v has no count.", g.Name, d)
+	case fetch.paused:
+		h.Fail(PauseHolds, "Group %s: %v.", g.Name, d)
 	}
 }
 
@@ -55,14 +57,14 @@ func (g *ShareGroup) checkDelivery(d *Delivery) {
 func (g *ShareGroup) checkAgainstFate(d *Delivery) {
 	h, f := g.queue.history, g.fateOf(d.Job)
 	for _, a := range f.acks {
-		released := a.confirmed && a.kind == message.AckRelease
+		released := a.confirmed && a.Kind == message.AckRelease && !a.Returned
 		switch {
 		case a.confirmed && a.ends() && a.answered < d.fetch.sent:
 			h.Fail(FinishedJobStays, "Group %s: %v, although the end of %v was confirmed at %v.", g.Name, d, a.of, a.answered)
 		case released && a.answered < d.fetch.sent && d.count <= a.of.count:
 			h.Fail(DeliveriesCount, "Group %s: %v, although the release of %v was confirmed at %v.", g.Name, d, a.of, a.answered)
-		case released && d.count > a.of.count && g.metLock(a) && d.fetch.answered+g.queue.skew() < a.sent+g.backoff(a.of.count):
-			h.Fail(JobIsNotEarly, "Group %s: %v is within the backoff of %v after its release at %v.", g.Name, d, g.backoff(a.of.count), a.sent)
+		case released && a.fails() && d.count > a.of.count && g.metLock(a):
+			g.checkBackoff(d, a)
 		}
 	}
 	for _, other := range f.deliveries {
@@ -73,37 +75,19 @@ func (g *ShareGroup) checkAgainstFate(d *Delivery) {
 	if most := g.deliveriesAtMost(d.Job, d.fetch.answered); d.count > most {
 		h.Fail(DeliveriesCount, "Group %s: %v, although at most %d fetches had it.", g.Name, d, most)
 	}
+	if failures := g.failuresAtLeast(d.Job, d.fetch.sent); failures >= g.DeliveryLimit {
+		h.Fail(DeliveriesCount, "Group %s: %v follows %d failures.", g.Name, d, failures)
+	}
 }
 
-// reads reports whether the group has to deliver a record of the final log.
-func (g *ShareGroup) reads(j *Job) bool { return j != nil && (j.committed || !g.ReadCommitted) }
-
-// mayBeDead reports whether a job can have died by a time, for the reason in a letter's message.
-func (g *ShareGroup) mayBeDead(j *Job, reason string, by time.Duration) bool {
-	switch reason {
-	case protocol.DeadRejected:
-		return slices.ContainsFunc(g.fateOf(j).acks, func(a *ack) bool { return a.kind == message.AckReject && !a.refused && a.sent < by })
-	case protocol.DeadExhausted:
-		return g.deliveriesAtMost(j, by) >= g.DeliveryLimit
-	case protocol.DeadExpired:
-		return g.expiry(j) <= by+g.queue.history.ClockAhead
+// checkBackoff checks a delivery against an earlier failure of its job.
+func (g *ShareGroup) checkBackoff(d *Delivery, a *ack) {
+	wait := g.backoff(1 + g.failuresAtLeast(d.Job, a.sent))
+	isEarly := d.fetch.answered+g.queue.skew() < a.sent+wait
+	if isEarly && !g.commanded(protocol.RetryJobs, d.Job, timeSpan{a.sent, d.fetch.answered}) {
+		g.queue.history.Fail(JobIsNotEarly, "Group %s: %v is within the backoff of %v after its release at %v.",
+			g.Name, d, wait, a.sent)
 	}
-	return false
-}
-
-// mayHaveEnded reports whether a job can have been accepted or dead by a time. With a dead-letter
-// topic only the reasons of its letters count.
-func (g *ShareGroup) mayHaveEnded(j *Job, by time.Duration) bool {
-	f := g.fateOf(j)
-	reasons := []string{protocol.DeadRejected, protocol.DeadExhausted, protocol.DeadExpired}
-	if g.DeadLetters {
-		reasons = f.letters
-	}
-	accepts := func(a *ack) bool {
-		undone := slices.ContainsFunc(f.deliveries, func(d *Delivery) bool { return d.fetch.sent > a.answered })
-		return a.kind == message.AckAccept && !a.refused && a.sent < by && !undone
-	}
-	return slices.ContainsFunc(f.acks, accepts) || slices.ContainsFunc(reasons, func(reason string) bool { return g.mayBeDead(j, reason, by) })
 }
 
 // checkKeyOrder compares the first delivery of each job with the earlier jobs of its key.
@@ -118,8 +102,8 @@ func (g *ShareGroup) checkKeyOrder(log []*Job) {
 		if len(deliveries) > 0 {
 			first := deliveries[0]
 			for _, before := range waitsFor[key] {
-				later := slices.ContainsFunc(g.fateOf(before).deliveries, func(d *Delivery) bool { return d.fetch.sent > first.fetch.answered })
-				if later || !g.mayHaveEnded(before, first.fetch.answered) {
+				at := first.fetch.answered
+				if g.fateOf(before).isFetchedAfter(at) || !g.mayHaveEnded(before, timeSpan{-never, at}) {
 					h.Fail(KeyOrderHolds, "Group %s: %v has overtaken %v.", g.Name, first, before)
 				}
 			}
@@ -128,6 +112,9 @@ func (g *ShareGroup) checkKeyOrder(log []*Job) {
 		waitsFor[key] = append(waitsFor[key], j)
 	}
 }
+
+// crashesOfSuspect is the number of crashes after which a job is delivered alone, and out of turn.
+const crashesOfSuspect = 2
 
 // checkPriorities looks for a job that was ready during a fetch and should have gone first. A job
 // was never locked before if its first delivery has the count 1 and is in the same leadership.
@@ -140,6 +127,9 @@ func (g *ShareGroup) checkPriorities(log []*Job, deliveries []*Delivery) {
 		first, due, priority := g.fateOf(j).deliveries[0], g.due(j)+h.ClockBehind, g.priority(j)
 		for _, d := range deliveries {
 			if first.count > 1 || d.fetch.answered >= first.fetch.sent || d.fetch.sent < due {
+				continue
+			}
+			if d.count-1-g.failuresAtLeast(d.Job, d.fetch.answered) >= crashesOfSuspect {
 				continue
 			}
 			passed := priority >= g.priority(d.Job) && j.offset < d.offset || priority > g.priority(d.Job) && g.wasVisible(j, d)

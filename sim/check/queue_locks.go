@@ -9,27 +9,40 @@ import (
 )
 
 // lockedUntil returns the earliest time at which the lock of a delivery can have expired. It is
-// -never if the member has an earlier acknowledgement of the job without a response, which may hit
-// this delivery.
+// -never if the member has acknowledged an earlier delivery of the job, and may have hit this one.
 func (g *ShareGroup) lockedUntil(d *Delivery) time.Duration {
 	lock := g.Lock() - g.queue.skew()
 	until := d.fetch.sent + lock
 	for _, a := range g.fateOf(d.Job).acks {
 		switch {
-		case a.of != d && a.answered == never && a.session.member == d.fetch.session.member:
+		case a.mayHitInstead(d):
 			return -never
-		case a.of == d && a.kind == message.AckRenew && a.confirmed && a.answered < until:
+		case a.of == d && a.Kind == message.AckRenew && a.confirmed && a.answered < until:
 			until = a.sent + lock
 		}
 	}
-	return until
+	kept := d.fetch.sent + time.Duration(g.KeepAliveMillis)*time.Millisecond - g.queue.skew()
+	return max(until, min(kept, d.fetch.session.member.aliveUntil(d.fetch.answered, g.queue.skew())))
+}
+
+// mayHitInstead reports whether the acknowledgement of another delivery can have been applied to d.
+func (a *ack) mayHitInstead(d *Delivery) bool {
+	if a.of == d || a.session.member != d.fetch.session.member || a.of.fetch.sent > d.fetch.answered {
+		return false
+	}
+	return (a.ShareRequest != d.fetch && a.answered > d.fetch.sent) || (!a.confirmed && !a.refused)
 }
 
 // heldUntil returns the earliest time at which the member can have ceased to have the job.
 func (g *ShareGroup) heldUntil(d *Delivery) time.Duration {
-	until := min(g.lockedUntil(d), d.fetch.session.openUntil)
+	return min(g.lockedUntil(d), d.fetch.session.openUntil, g.givenBackAt(d))
+}
+
+// givenBackAt returns when the member has sent its verdict on a delivery.
+func (g *ShareGroup) givenBackAt(d *Delivery) time.Duration {
+	until := never
 	for _, a := range g.fateOf(d.Job).acks {
-		if a.of == d && a.kind != message.AckRenew {
+		if a.of == d && a.Kind != message.AckRenew {
 			until = min(until, a.sent)
 		}
 	}
@@ -39,17 +52,46 @@ func (g *ShareGroup) heldUntil(d *Delivery) time.Duration {
 // metLock reports whether an acknowledgement has certainly arrived while its delivery had the lock.
 // Any other may be confirmed only because the job has ended in another way.
 func (g *ShareGroup) metLock(a *ack) bool {
-	return a.answered < g.lockedUntil(a.of) && a.of.leadership().is(a.leaderships[a.of.Partition.Index])
+	return a.session == a.of.fetch.session && a.answered < g.lockedUntil(a.of) && g.isKept(a.of.Job) &&
+		a.of.leadership().is(a.leaderships[a.of.Partition.Index])
+}
+
+// survivesUntil returns up to when a delivery's lock lasts whichever node leads; -never if the
+// rules do not promise that.
+func (g *ShareGroup) survivesUntil(d *Delivery) time.Duration {
+	if !g.queue.Calm || !g.IsQueue() || !g.isKept(d.Job) {
+		return -never
+	}
+	m := d.fetch.session.member
+	until := min(g.lockedUntil(d), d.fetch.sent+min(g.Lock(), detachedLock), m.leftAt)
+	for _, at := range m.letGo {
+		if at >= d.fetch.sent {
+			until = min(until, at)
+		}
+	}
+	return until
+}
+
+// detachedLock is how long a lock outlasts its session at least, if the client cannot renew it.
+const detachedLock = 2 * time.Second
+
+// mayBeReturned reports whether a delivery can have ended without a count before another one.
+func (g *ShareGroup) mayBeReturned(d, other *Delivery) bool {
+	return slices.ContainsFunc(g.fateOf(d.Job).acks, func(a *ack) bool {
+		return a.Returned && (a.of == d || a.mayHitInstead(d)) && a.sent < other.fetch.answered
+	})
 }
 
 // checkHolders compares two deliveries of a job. Within a leadership their counts give their order.
 func (g *ShareGroup) checkHolders(d, other *Delivery) {
 	h, same := g.queue.history, d.leadership().is(other.leadership())
 	switch {
-	case same && d.count == other.count:
+	case same && d.count == other.count && !g.mayBeReturned(d, other) && !g.mayBeReturned(other, d):
 		h.Fail(JobHasOneHolder, "Group %s: %v has the count of %v.", g.Name, other, d)
 	case same && d.count < other.count && other.fetch.answered < g.heldUntil(d):
 		h.Fail(JobHasOneHolder, "Group %s: %v, although %v lasted until %v.", g.Name, other, d, g.heldUntil(d))
+	case d.fetch.answered < other.fetch.sent && other.fetch.answered < min(g.survivesUntil(d), g.givenBackAt(d)):
+		h.Fail(LockSurvives, "Group %s: %v, although %v lasted until %v.", g.Name, other, d, g.survivesUntil(d))
 	case d.fetch.answered < other.fetch.sent && other.count < d.count:
 		h.Fail(DeliveriesCount, "Group %s: %v follows %v.", g.Name, other, d)
 	}
@@ -60,7 +102,8 @@ func (g *ShareGroup) checkHolders(d, other *Delivery) {
 func (g *ShareGroup) checkRefusals(r *ShareRequest) {
 	for _, p := range g.queue.Topic.Partitions {
 		i := slices.IndexFunc(r.acks, func(a *ack) bool { return a.refused && a.of.Partition == p })
-		if i >= 0 && !slices.ContainsFunc(r.acks, func(a *ack) bool { return a.of.Partition == p && !g.metLock(a) }) {
+		mayBeLate := func(a *ack) bool { return a.of.Partition == p && !g.metLock(a) && r.answered >= g.survivesUntil(a.of) }
+		if i >= 0 && !g.mayHaveGoneBack(p) && !slices.ContainsFunc(r.acks, mayBeLate) {
 			g.queue.history.Fail(JobHasOneHolder, "Group %s: the acknowledgement of %v was refused at %v.", g.Name, r.acks[i].of, r.answered)
 		}
 	}
@@ -75,7 +118,7 @@ func (g *ShareGroup) checkLockLimit(deliveries []*Delivery) {
 	}
 	var changes []change
 	for _, d := range deliveries {
-		if until := g.heldUntil(d); until > d.fetch.answered && d.leadership() != (Leadership{}) {
+		if until := g.heldUntil(d); until > d.fetch.answered && d.leadership() != (Leadership{}) && g.isKept(d.Job) {
 			changes = append(changes, change{d.fetch.answered, 1, d}, change{until, -1, d})
 		}
 	}
@@ -91,19 +134,21 @@ func (g *ShareGroup) checkLockLimit(deliveries []*Delivery) {
 }
 
 // findUnseen finds the fetches whose response was lost, or was so late that their locks may have
-// expired before it.
+// expired before it. A fetch that fails may have stored its locks all the same.
 func (g *ShareGroup) findUnseen() {
 	g.unseen = nil
 	for _, r := range g.requests {
-		if r.fetches && r.answered-r.sent >= g.Lock()-g.queue.skew() {
-			g.unseen = append(g.unseen, r.sent)
+		if r.fetches && (r.failed || r.answered-r.sent >= g.Lock()-g.queue.skew()) {
+			g.unseen = append(g.unseen, r)
 		}
 	}
 }
 
 // deliveriesAtMost returns how often a job can have been acquired by a time.
 func (g *ShareGroup) deliveriesAtMost(j *Job, by time.Duration) int {
-	n, _ := slices.BinarySearch(g.unseen, by)
+	n, _ := slices.BinarySearchFunc(g.unseen, by, func(r *ShareRequest, at time.Duration) int {
+		return cmp.Compare(r.sent, at)
+	})
 	for _, d := range g.fateOf(j).deliveries {
 		if d.fetch.sent < by {
 			n++

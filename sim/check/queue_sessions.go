@@ -16,9 +16,12 @@ type ShareGroup struct {
 	// requests are in the order in which they were sent.
 	requests []*ShareRequest
 	fates    map[*Job]*fate
-	// unseen has the times at which fetches were sent that may have had a delivery fail without a
-	// member seeing it. Check sets it.
-	unseen []time.Duration
+	members  map[string]*shareMember
+	commands []*QueueCommand
+	// unseen has the fetches that may have had a delivery without a member seeing it. Check sets it.
+	unseen []*ShareRequest
+	// Stopped: an operator wants the workers to leave, and to stay away.
+	Stopped bool
 }
 
 // fate is what has happened to one job in one group.
@@ -26,8 +29,7 @@ type fate struct {
 	// deliveries are in the order of their arrival.
 	deliveries []*Delivery
 	acks       []*ack
-	// letters has the message of each of its dead letters.
-	letters []string
+	letters    []letter
 }
 
 func (g *ShareGroup) fateOf(j *Job) *fate {
@@ -42,16 +44,21 @@ func (g *ShareGroup) fateOf(j *Job) *fate {
 // ShareSession is a member's session on one connection.
 type ShareSession struct {
 	group  *ShareGroup
-	member string
+	member *shareMember
+	topic  *Topic
 	node   message.NodeID
 	// openUntil is when the last request with a response was sent. The node may have ended the
 	// session at any time after it.
 	openUntil time.Duration
+	// end is how the member has seen it end, at endedAt.
+	end     SessionEnd
+	endedAt time.Duration
+	last    *ShareRequest
 }
 
 // NewSession returns a session that its first request will open.
 func (g *ShareGroup) NewSession(member string, node message.NodeID) *ShareSession {
-	return &ShareSession{group: g, member: member, node: node}
+	return &ShareSession{group: g, member: g.member(member), topic: g.queue.Topic, node: node, endedAt: never}
 }
 
 // ShareRequest is a ShareFetch or a ShareAcknowledge.
@@ -63,8 +70,15 @@ type ShareRequest struct {
 	leaderships []Leadership
 	fetches     bool
 	// room is how many further records the response may have.
-	room int
-	acks []*ack
+	room       int
+	acks       []*ack
+	deliveries []*Delivery
+	// Closes: it is the session's last request.
+	Closes bool
+	// paused: the node had the group's pause from sent to answered.
+	paused bool
+	// failed: the fetch of a partition has ended with an error.
+	failed bool
 }
 
 // Send must be called before a request is sent. fetches is set if it may acquire records, and
@@ -73,11 +87,13 @@ func (s *ShareSession) Send(fetches bool, recordLimit int) *ShareRequest {
 	g := s.group
 	r := &ShareRequest{session: s, sent: g.queue.history.Now(), answered: never, fetches: fetches, room: recordLimit}
 	if recordLimit == 0 {
-		r.room = g.LocksMax * len(g.queue.Topic.Partitions)
+		r.room = g.LocksMax * len(s.topic.Partitions)
 	}
-	for _, p := range g.queue.Topic.Partitions {
+	for _, p := range s.topic.Partitions {
 		r.leaderships = append(r.leaderships, g.queue.LeadershipOf(s.node, p))
 	}
+	r.paused = g.queue.IsPausedAt(s.node, g.Name)
+	s.last = r
 	g.requests = append(g.requests, r)
 	return r
 }
@@ -87,12 +103,16 @@ func (r *ShareRequest) Answered() {
 	q := r.session.group.queue
 	r.answered = q.history.Now()
 	r.session.openUntil = r.sent
-	for i, p := range q.Topic.Partitions {
+	r.paused = r.paused && q.IsPausedAt(r.session.node, r.session.group.Name)
+	for i, p := range r.session.topic.Partitions[:len(r.leaderships)] {
 		if r.leaderships[i] != q.LeadershipOf(r.session.node, p) {
 			r.leaderships[i] = Leadership{}
 		}
 	}
 }
+
+// FetchFailed records that the response has an error instead of a partition's records.
+func (r *ShareRequest) FetchFailed() { r.failed = true }
 
 // Delivery is a job that a member has got.
 type Delivery struct {
@@ -100,9 +120,6 @@ type Delivery struct {
 	fetch *ShareRequest
 	count int
 }
-
-// Offset is that of the job.
-func (d *Delivery) Offset() int64 { return d.offset }
 
 func (d *Delivery) leadership() Leadership { return d.fetch.leaderships[d.Partition.Index] }
 
@@ -135,6 +152,7 @@ func (r *ShareRequest) Acquired(p *Partition, batches []byte, ranges []message.A
 		q.history.Fail(PriorityHolds, "%v has priority %d, and %v in the same response has %d.",
 			all[i], g.priority(all[i].Job), all[0].Job, g.priority(all[0].Job))
 	}
+	r.deliveries = append(r.deliveries, all...)
 	r.room -= len(all)
 	if r.room < 0 {
 		q.history.Fail(LocksAreBounded, "%s: %s has got %d records too many.", p, r.session.member, -r.room)
@@ -142,21 +160,33 @@ func (r *ShareRequest) Acquired(p *Partition, batches []byte, ranges []message.A
 	return all
 }
 
+// Verdict is what a member reports about a delivery.
+type Verdict struct {
+	Kind message.AckType
+	// Returned: the job is released because its worker stops. HasError: HandlerError is attached.
+	Returned, HasError bool
+}
+
 // ack is the acknowledgement of one delivery.
 type ack struct {
 	*ShareRequest
-	of   *Delivery
-	kind message.AckType
+	of *Delivery
+	Verdict
 	// confirmed: it is stored. refused: it had no effect. With neither, that is not known.
 	confirmed, refused bool
 }
 
 // ends reports whether it finishes its job or makes it dead.
-func (a *ack) ends() bool { return a.kind == message.AckAccept || a.kind == message.AckReject }
+func (a *ack) ends() bool { return a.Kind == message.AckAccept || a.Kind == message.AckReject }
+
+// fails reports whether it releases its job as failed.
+func (a *ack) fails() bool {
+	return a.Kind == message.AckRelease && !a.Returned && (a.HasError || !a.Closes)
+}
 
 // Acknowledge adds an acknowledgement to the request.
-func (r *ShareRequest) Acknowledge(d *Delivery, kind message.AckType) {
-	a, f := &ack{ShareRequest: r, of: d, kind: kind}, r.session.group.fateOf(d.Job)
+func (r *ShareRequest) Acknowledge(d *Delivery, v Verdict) {
+	a, f := &ack{ShareRequest: r, of: d, Verdict: v}, r.session.group.fateOf(d.Job)
 	r.acks = append(r.acks, a)
 	f.acks = append(f.acks, a)
 }

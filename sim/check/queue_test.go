@@ -59,7 +59,7 @@ func (s *queueStory) get(in *ShareSession, offset int64, count int16) *Delivery 
 
 func (s *queueStory) ack(d *Delivery, kind message.AckType, code message.Code) {
 	r := d.fetch.session.Send(false, 0)
-	r.Acknowledge(d, kind)
+	r.Acknowledge(d, Verdict{Kind: kind})
 	s.answer(r)
 	r.Acknowledged(d.Partition, code)
 }
@@ -99,8 +99,10 @@ func TestQueueChecksAllowOnlyWhatFaultsExplain(t *testing.T) {
 			acceptAndGet(message.OK)(s)
 		}},
 
-		"before the delay":    {rules: ShareRules{DelayMaxMillis: 1000}, story: func(s *queueStory) { s.get(s.one, 0, 1) }, want: JobIsNotEarly},
-		"a delay that is cut": {rules: ShareRules{DelayMaxMillis: 1}, story: func(s *queueStory) { s.get(s.one, 0, 1) }},
+		"before the delay": {rules: ShareRules{DelayMaxMillis: 1000}, want: JobIsNotEarly,
+			story: func(s *queueStory) { s.get(s.one, 0, 1) }},
+		"a delay that is cut": {rules: ShareRules{DelayMaxMillis: 1}, want: JobIsNotEarly,
+			story: func(s *queueStory) { s.get(s.one, 0, 1) }},
 
 		"a count from nowhere": {story: func(s *queueStory) { s.get(s.one, 0, 2) }, want: DeliveriesCount},
 		"a lost response": {story: func(s *queueStory) {
@@ -111,7 +113,7 @@ func TestQueueChecksAllowOnlyWhatFaultsExplain(t *testing.T) {
 		"an overtaken key": {rules: ShareRules{KeyOrder: true}, story: func(s *queueStory) { s.get(s.one, 1, 1) }, want: KeyOrderHolds},
 		"an acceptance without a response": {rules: ShareRules{KeyOrder: true}, drainedTo: 1, story: func(s *queueStory) {
 			d := s.get(s.one, 0, 1)
-			s.one.Send(false, 0).Acknowledge(d, message.AckAccept)
+			s.one.Send(false, 0).Acknowledge(d, Verdict{Kind: message.AckAccept})
 			s.get(s.two, 1, 1)
 		}},
 

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"strconv"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,8 +15,9 @@ import (
 // its Spec has a version of them. It sends no batch twice.
 type jobProducer struct {
 	transactor
-	queue *check.Queue
-	done  bool // it has written jobs since the faults were over
+	queue  *check.Queue
+	done   bool // it has written jobs since the faults were over
+	poison int  // how many poison jobs it has written
 }
 
 func newJobProducer(w World, h *check.History, s Spec) *jobProducer {
@@ -67,7 +67,34 @@ func (c *jobProducer) writeNext() {
 		return
 	}
 	c.addPartitions([]chainPartition{to}, func() {
-		c.produce(to, batch, func() { c.schedule(c.spec.PaceMillis, func() { c.finish(jobs, last || !c.oneIn(3), next) }) })
+		c.write(to, jobs, batch, func() {
+			c.schedule(c.spec.PaceMillis, func() { c.finish(jobs, last || !c.oneIn(3), next) })
+		})
+	})
+}
+
+// write sends a batch, and records the offsets of its jobs. Outside of a transaction it names the
+// topic by its id, since another one may have the name by now.
+func (c *jobProducer) write(to chainPartition, jobs []*check.Job, batch record.Batch, then func()) {
+	req := c.produceRequest(to, batch)
+	if c.spec.Version == 0 {
+		req.Version = 13
+		req.Topics[0].TopicID = jobs[0].Partition.Topic.ID
+	} else {
+		req.TransactionID = &c.id
+	}
+	if c.isVersion2() {
+		req.Version = 12
+	}
+	sendRequest(&c.chainClient, c.connectionTo(c.leaders[to]), req, func(r *kmsg.ProduceResponse) {
+		c.handleCode(produceCode(r), func() { c.write(to, jobs, batch, then) }, func() {
+			at := r.Topics[0].Partitions[0]
+			if at.LogAppendTime < 0 {
+				at.LogAppendTime = batch.MaxTimestamp()
+			}
+			c.queue.Written(jobs, at.BaseOffset, at.LogAppendTime)
+			then()
+		})
 	})
 }
 
@@ -75,11 +102,7 @@ func (c *jobProducer) writeNext() {
 func (c *jobProducer) writeAlone(p *check.Partition, to chainPartition, jobs []*check.Job, batch record.Batch, then func()) {
 	node := c.leaders[to]
 	leadership := c.queue.LeadershipOf(node, p)
-	sendRequest(&c.chainClient, c.connectionTo(node), c.produceRequest(to, batch), func(r *kmsg.ProduceResponse) {
-		if produceCode(r) != message.OK {
-			c.restart()
-			return
-		}
+	c.write(to, jobs, batch, func() {
 		if leadership != c.queue.LeadershipOf(node, p) {
 			leadership = check.Leadership{}
 		}
@@ -116,6 +139,13 @@ func (c *jobProducer) buildJobs(p *check.Partition, to chainPartition) (jobs []*
 		if c.chance.IntN(count) < markedJobs {
 			headers = c.drawMarks(j)
 		}
+		if p.Topic.Compacted && j.Key == nil {
+			j.Key = []byte{byte('a' + c.chance.IntN(4*jobKeys))}
+		}
+		j.Poison = c.poison < c.spec.Poison && c.oneIn(5*c.spec.Records)
+		if j.Poison {
+			c.poison++
+		}
 		j.Headers = len(headers)
 		b.Add(c.world.Millis(), j.Key, j.Value(), headers...)
 		jobs = append(jobs, j)
@@ -134,20 +164,20 @@ const (
 	markedJobs = 6
 	// jobKeys is the number of keys.
 	jobKeys = 5
-	// JobDelayMaxMillis is the longest delay of a job.
+	// JobDelayMaxMillis is the longest delay of a job that is meant to run.
 	JobDelayMaxMillis = 1000
 )
 
 // drawMarks gives a job its key, and returns its headers. A few of them are malformed.
 func (c *jobProducer) drawMarks(j *check.Job) (headers []record.Header) {
-	add := func(name string, value int64, text string) int64 {
+	number := func(name string, value int64) int64 {
+		text := strconv.FormatInt(value, 10)
 		if c.oneIn(20) {
 			value, text = check.Absent, "soon"
 		}
 		headers = append(headers, record.Header{Key: []byte(name), Value: []byte(text)})
 		return value
 	}
-	number := func(name string, value int64) int64 { return add(name, value, strconv.FormatInt(value, 10)) }
 	if c.oneIn(2) {
 		j.Key = []byte{byte('a' + c.chance.IntN(jobKeys))}
 	}
@@ -155,16 +185,7 @@ func (c *jobProducer) drawMarks(j *check.Job) (headers []record.Header) {
 		j.Priority = number(protocol.PriorityHeader, []int64{0, 4, 9, protocol.PriorityMax}[c.chance.IntN(4)])
 	}
 	if c.oneIn(5) {
-		j.DelayMillis = number(protocol.DelayHeader, c.chance.Int64N(JobDelayMaxMillis))
-	}
-	switch at := c.world.Millis() + c.chance.Int64N(JobDelayMaxMillis); c.chance.IntN(16) {
-	case 0:
-		j.DeliverAtMillis = number(protocol.DeliverAtHeader, at)
-	case 1:
-		j.DeliverAtMillis = add(protocol.DeliverAtHeader, at, time.UnixMilli(at).UTC().Format(time.RFC3339Nano))
-	}
-	if c.oneIn(5) {
 		j.TTLMillis = number(protocol.TTLHeader, c.chance.Int64N(JobDelayMaxMillis))
 	}
-	return headers
+	return append(headers, c.drawTimes(j)...)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sim/check"
 )
 
@@ -39,9 +40,11 @@ func (a *queueAdmin) Waiting() string {
 
 const queueAdminTimeout = time.Second
 
-// DelayMaxSetting is the group's setting that every share group gets, in one change with all
-// others.
-const DelayMaxSetting = "share.delay.max.ms"
+const (
+	// DeliveryLimitSetting is one that every share group gets, in one change with all others.
+	DeliveryLimitSetting = "share.delivery.count.limit"
+	delayMaxSetting      = "share.delay.max.ms"
+)
 
 func (a *queueAdmin) configure() {
 	req := alterConfigsRequest(configResource(kmsg.ConfigResourceTypeTopic, a.queue.DeadLetters.Name, "true", setting.DeadLetterTarget))
@@ -60,11 +63,34 @@ func (a *queueAdmin) configure() {
 }
 
 func (a *queueAdmin) settingsOf(g *check.ShareGroup) kmsg.IncrementalAlterConfigsRequestResource {
-	settings := map[string]any{"share.auto.offset.reset": "earliest", "share.record.lock.duration.ms": g.LockMillis,
-		"share.delivery.count.limit": g.DeliveryLimit, "share.partition.max.record.locks": g.LocksMax,
-		"share.priority.enable": g.Priority, "share.key.order.enable": g.KeyOrder, DelayMaxSetting: g.DelayMaxMillis,
-		"share.record.ttl.ms": g.TTLMillis, "share.retry.backoff.ms": g.BackoffMillis, "share.retry.backoff.max.ms": g.BackoffMaxMillis,
-		"errors.deadletterqueue.copy.record.enable": g.CopiesRecords}
+	settings := map[string]any{
+		DeliveryLimitSetting:               g.DeliveryLimit,
+		"share.record.lock.duration.ms":    g.LockMillis,
+		"share.partition.max.record.locks": g.LocksMax,
+
+		"errors.deadletterqueue.copy.record.enable": g.CopiesRecords,
+	}
+	if g.IsQueue() && g.DelayMaxMillis != check.ImpliedDelays {
+		settings[delayMaxSetting] = g.DelayMaxMillis
+	}
+	for name, value := range map[string]any{
+		"share.priority.enable": g.Priority, "share.key.order.enable": g.KeyOrder,
+		"share.record.ttl.ms": g.TTLMillis, "share.retry.backoff.ms": g.BackoffMillis,
+		protocol.QueueKeepAlive: g.KeepAliveMillis, protocol.QueueHoldsRetention: g.HoldsRetention,
+	} {
+		if value != any(false) && value != int64(0) {
+			settings[name] = value
+		}
+	}
+	if g.BackoffMillis > 0 {
+		settings["share.retry.backoff.max.ms"] = g.BackoffMaxMillis
+	}
+	if g.TTLFromDue {
+		settings[protocol.QueueTTLFrom] = "due"
+	}
+	if !g.Latest {
+		settings["share.auto.offset.reset"] = "earliest"
+	}
 	if g.ReadCommitted {
 		settings["share.isolation.level"] = "read_committed"
 	}
@@ -94,7 +120,7 @@ func (a *queueAdmin) probe() {
 	})
 }
 
-// reindex changes the longest delay of a group in which it cuts no job's delay.
+// reindex changes the longest delay of a group in which no job's delay is near it.
 func (a *queueAdmin) reindex() {
 	if a.healing || a.spec.PaceMillis == 0 {
 		return
@@ -106,7 +132,7 @@ func (a *queueAdmin) reindex() {
 			return
 		}
 		value := strconv.FormatInt(g.DelayMaxMillis+a.chance.Int64N(1000), 10)
-		a.anyNode().call(alterConfigsRequest(configResource(kmsg.ConfigResourceTypeGroupConfig, g.Name, value, DelayMaxSetting)), queueAdminTimeout,
-			func(kmsg.Response, error) { a.reindex() })
+		req := alterConfigsRequest(configResource(kmsg.ConfigResourceTypeGroupConfig, g.Name, value, delayMaxSetting))
+		a.anyNode().call(req, queueAdminTimeout, func(kmsg.Response, error) { a.reindex() })
 	})
 }

@@ -10,9 +10,10 @@ import (
 	"github.com/troupe-broker/troupe/sim/check"
 )
 
-// ReadQueue reads every partition of the queue's topics from offset 0 to its end, and passes their
+// ReadQueue reads every partition of the queue's topics from its start to its end, and passes their
 // batches to done.
-func ReadQueue(w World, h *check.History, done func(logs map[*check.Partition][]byte)) {
+func ReadQueue(w World, h *check.History, logStart func(*check.Partition) int64,
+	done func(logs map[*check.Partition][]byte)) {
 	l, logs := newConnection(w, h, "queue-audit"), map[*check.Partition][]byte{}
 	var read func(todo []*check.Partition, offset int64)
 	read = func(todo []*check.Partition, offset int64) {
@@ -25,7 +26,7 @@ func ReadQueue(w World, h *check.History, done func(logs map[*check.Partition][]
 		l.leader(p).call(fetchRequest(p.Topic.Name, p.Index, offset), auditTimeout, func(r kmsg.Response, err error) {
 			if err != nil || r.(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode != 0 {
 				l.refreshLeaders()
-				l.later(30*time.Millisecond, func() { read(todo, offset) })
+				l.later(30*time.Millisecond, func() { read(todo, max(offset, logStart(p))) })
 				return
 			}
 			answer := &r.(*kmsg.FetchResponse).Topics[0].Partitions[0]

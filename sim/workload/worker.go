@@ -12,19 +12,23 @@ import (
 
 // worker is a member of a share group (KIP-932). It gets its partitions by ShareGroupHeartbeat, and
 // has a session at each node (worker_session.go). Until the faults are over it also releases and
-// rejects jobs, and with Mishaps in its Spec it stalls, crashes and closes.
+// rejects jobs, and with Mishaps in its Spec it stalls, crashes and closes. A poison job crashes it
+// at any time.
 type worker struct {
 	groupClient
 	queue *check.Queue
 	rules *check.ShareGroup
 
-	member string
-	epoch  int32
-	// assigned are the indexes of its partitions.
-	assigned []int32
+	member   string
+	epoch    int32
+	assigned []message.PartitionID
 	sessions []*workerSession
 	// subscribed: the coordinator has confirmed the subscription.
 	subscribed, healing bool
+	// stopping: it closes its sessions, and then leaves the group.
+	stopping bool
+	// carried are the jobs that wait for a session at their leader.
+	carried []*heldJob
 }
 
 func newWorker(w World, h *check.History, s Spec) *worker {
@@ -40,7 +44,28 @@ func newWorker(w World, h *check.History, s Spec) *worker {
 func (m *worker) newMemberID() string { return m.name + "-" + m.memberID() }
 
 // Start is part of Client.
-func (m *worker) Start() { m.later(m.pace(20), m.heartbeat) }
+func (m *worker) Start() {
+	m.later(m.pace(20), m.heartbeat)
+	m.planDeploy()
+}
+
+func (m *worker) planDeploy() {
+	if m.spec.DeployMillis == 0 || m.healing {
+		return
+	}
+	m.later(m.pace(m.spec.DeployMillis), func() {
+		m.stopping = true
+		m.planDeploy()
+	})
+}
+
+// leaveIfClosed ends an orderly stop once no session is left.
+func (m *worker) leaveIfClosed() {
+	if m.stopping && !slices.ContainsFunc(m.sessions, func(s *workerSession) bool { return s.record != nil }) {
+		m.world.Note("%s has stopped", m.member)
+		m.leave(nil, true)
+	}
+}
 
 // Heal is part of Client.
 func (m *worker) Heal() { m.healing = true }
@@ -79,6 +104,12 @@ func (m *worker) heartbeat() {
 		}
 		m.later(rest, m.heartbeat)
 	}
+	m.stopping = m.stopping || (m.rules.Stopped && m.epoch != 0)
+	m.leaveIfClosed()
+	if m.rules.Stopped && m.epoch == 0 {
+		next()
+		return
+	}
 	if !m.singleNode() && m.wantsMetadata() {
 		m.findLeaders()
 	}
@@ -88,7 +119,7 @@ func (m *worker) heartbeat() {
 			next()
 			return
 		}
-		req, member := m.heartbeatRequest(), m.member
+		req, member, sent := m.heartbeatRequest(), m.member, m.world.Now()
 		m.coordinator().call(req, m.requestTimeout(), func(r kmsg.Response, err error) {
 			switch {
 			case member != m.member:
@@ -96,7 +127,7 @@ func (m *worker) heartbeat() {
 				m.subscribed = false
 				m.coordinatorNode = 0
 			default:
-				m.heartbeatAnswered(r.(*kmsg.ShareGroupHeartbeatResponse))
+				m.heartbeatAnswered(r.(*kmsg.ShareGroupHeartbeatResponse), sent)
 			}
 			next()
 		})
@@ -124,15 +155,18 @@ func (m *worker) heartbeatRequest() *kmsg.ShareGroupHeartbeatRequest {
 	return req
 }
 
-func (m *worker) heartbeatAnswered(r *kmsg.ShareGroupHeartbeatResponse) {
+func (m *worker) heartbeatAnswered(r *kmsg.ShareGroupHeartbeatResponse, sent time.Duration) {
 	m.subscribed = r.ErrorCode == 0
 	switch code := message.Code(r.ErrorCode); code {
 	case message.OK:
+		m.rules.Heartbeat(m.member, sent)
 		m.epoch = r.MemberEpoch
 		if r.Assignment != nil {
 			m.assigned = nil
 			for _, t := range r.Assignment.TopicPartitions {
-				m.assigned = append(m.assigned, t.Partitions...)
+				for _, index := range t.Partitions {
+					m.assigned = append(m.assigned, message.PartitionID{Topic: t.TopicID, Index: index})
+				}
 			}
 		}
 	case message.UnknownMemberID, message.FencedMemberEpoch, message.GroupIDNotFound:
@@ -148,7 +182,8 @@ func (m *worker) heartbeatAnswered(r *kmsg.ShareGroupHeartbeatResponse) {
 // partitionsAt returns the assigned partitions that a node leads, as far as the worker knows.
 func (m *worker) partitionsAt(node message.NodeID) (all []int32) {
 	for _, p := range m.queue.Topic.Partitions {
-		if m.queue.Configured && slices.Contains(m.assigned, p.Index) && (m.singleNode() || m.routes.leaders[p].node == node) {
+		leads := m.singleNode() || m.routes.leaders[p].node == node
+		if leads && m.queue.Configured && !m.stopping && slices.Contains(m.assigned, p.ID()) {
 			all = append(all, p.Index)
 		}
 	}
@@ -158,11 +193,27 @@ func (m *worker) partitionsAt(node message.NodeID) (all []int32) {
 // hasMishap reports whether the worker goes wrong now.
 func (m *worker) hasMishap() bool { return !m.healing && m.spec.Mishaps > 0 && m.oneIn(m.spec.Mishaps) }
 
-// crash ends all sessions without a request. The worker goes on as a new member, and sometimes
-// takes the old one out of the group first.
+// crash ends all sessions without a request, and sometimes takes the member out of the group.
 func (m *worker) crash() {
-	m.world.Note("%s crashes", m.member)
-	if m.coordinatorNode != 0 && m.oneIn(2) {
+	var held []*check.Delivery
+	for _, s := range m.sessions {
+		s.noticeLoss()
+		for _, j := range s.held {
+			if s.record.Has(j.Delivery) {
+				held = append(held, j.Delivery)
+			}
+		}
+	}
+	m.world.Note("%s crashes with %d jobs", m.member, len(held))
+	m.leave(held, m.oneIn(2))
+}
+
+// leave ends the member with the jobs that it holds. The worker goes on as a new one.
+func (m *worker) leave(held []*check.Delivery, notifies bool) {
+	m.rules.Left(m.member, held)
+	m.stopping = false
+	m.carried = nil
+	if m.coordinatorNode != 0 && notifies {
 		leave := m.heartbeatRequest()
 		leave.MemberEpoch = -1
 		m.coordinator().call(leave, m.requestTimeout(), func(kmsg.Response, error) {})

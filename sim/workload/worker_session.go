@@ -8,16 +8,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sim/check"
 )
 
 // workerSession is a worker's share session at one node, on a connection of its own. It has one
-// request in flight at most, and acknowledges only what it has got on that connection.
+// request in flight at most. Unless the worker resumes, it acknowledges only what it has got on
+// that connection.
 type workerSession struct {
 	*worker
 	to *connection
 	// record is nil while no session is open. connNumber is the connection on which it was opened.
 	record       *check.ShareSession
+	topic        *check.Topic
 	connNumber   int
 	sessionEpoch int32
 	// fetched are the partitions that the node fetches for the session.
@@ -55,11 +58,44 @@ func (s *workerSession) stepAfter(d time.Duration) { s.later(d, s.step) }
 
 // abandon closes the connection, which releases the session's jobs.
 func (s *workerSession) abandon() {
-	s.forget()
+	s.forget(check.SessionDropped)
 	s.to.disconnect(errShut)
 }
 
-func (s *workerSession) forget() {
+// noticeLoss ends a session whose connection has ended between two requests.
+func (s *workerSession) noticeLoss() {
+	if s.record != nil && s.connNumber != s.to.nextConnNumber() {
+		s.forget(check.SessionLost)
+	}
+}
+
+// adoptCarried takes over the jobs of lost sessions in some partitions, and has them renewed.
+func (s *workerSession) adoptCarried(partitions []int32) {
+	s.carried = slices.DeleteFunc(s.carried, func(j *heldJob) bool {
+		if s.sessionEpoch == 0 || j.Partition.Topic != s.topic || !slices.Contains(partitions, j.Partition.Index) {
+			return false
+		}
+		if at, again := s.findHeld(j); !again {
+			j.renewAt = s.world.Now()
+			s.held = slices.Insert(s.held, at, j)
+		}
+		return true
+	})
+}
+
+func (s *workerSession) findHeld(j *heldJob) (at int, found bool) {
+	return slices.BinarySearchFunc(s.held, j, func(a, b *heldJob) int {
+		return cmp.Or(cmp.Compare(a.Partition.Index, b.Partition.Index), cmp.Compare(a.Offset(), b.Offset()))
+	})
+}
+
+func (s *workerSession) forget(how check.SessionEnd) {
+	if s.record != nil {
+		s.record.Ended(how)
+	}
+	if how == check.SessionLost && s.spec.Resumes {
+		s.carried = append(s.carried, s.held...)
+	}
 	s.record = nil
 	s.sessionEpoch = 0
 	s.fetched = nil
@@ -68,11 +104,13 @@ func (s *workerSession) forget() {
 
 // step sends the next request, or rests until there is something to send.
 func (s *workerSession) step() {
-	if s.record != nil && s.connNumber != s.to.nextConnNumber() {
-		s.forget()
-	}
+	s.noticeLoss()
+	s.leaveIfClosed()
 	partitions, now := s.partitionsAt(s.to.node), s.world.Now()
-	s.busy = len(partitions) > 0 || len(s.held) > 0
+	s.adoptCarried(partitions)
+	closes := s.record != nil && (s.stopping || s.topic != s.queue.Topic)
+	isFatal := func(j *heldJob) bool { return j.Poison && (j.doneAt <= now || s.healing) }
+	s.busy = closes || len(partitions) > 0 || len(s.held) > 0
 	next := now + sessionPoll
 	for _, j := range s.held {
 		next = min(next, j.doneAt, cmp.Or(j.renewAt, j.doneAt))
@@ -80,10 +118,10 @@ func (s *workerSession) step() {
 	due := len(s.held) > 0 && (next <= now || s.healing)
 	switch {
 	case !s.busy:
-	case len(s.held) > 0 && s.hasMishap() && s.oneIn(3):
+	case slices.ContainsFunc(s.held, isFatal), len(s.held) > 0 && s.hasMishap() && s.oneIn(3):
 		s.crash()
 		s.busy = false
-	case len(s.held) > 0 && s.hasMishap() && s.oneIn(3):
+	case closes, len(s.held) > 0 && s.hasMishap() && s.oneIn(3):
 		s.send(nil, true)
 	case due && (len(partitions) == 0 || s.oneIn(3)):
 		s.send(nil, false)
@@ -99,19 +137,22 @@ func (s *workerSession) step() {
 func (s *workerSession) send(partitions []int32, closes bool) {
 	if s.record == nil {
 		s.record = s.rules.NewSession(s.member, s.to.node)
+		s.topic = s.queue.Topic
 		s.connNumber = s.to.nextConnNumber()
 	}
 	most, limit, epoch := s.spec.Records, 0, s.sessionEpoch
 	if s.healing {
 		most = 500
 	}
-	if s.spec.ExactLimit {
+	// Only a plain group rounds up to whole batches, and only for a client that has the choice.
+	if s.spec.ExactLimit || s.spec.Version < 2 || s.rules.IsQueue() {
 		limit = most
 	}
 	if closes {
 		epoch = -1
 	}
 	sent := s.record.Send(len(partitions) > 0, limit)
+	sent.Closes = closes
 	acks, renews := s.takeAcks(sent)
 	var req kmsg.Request = s.acknowledgeRequest(epoch, acks, renews)
 	if len(partitions) > 0 {
@@ -121,7 +162,7 @@ func (s *workerSession) send(partitions []int32, closes bool) {
 		ok := err == nil && s.answered(sent, r)
 		if err != nil || closes {
 			s.world.Note("%s has ended its session at node %d: %v", s.member, s.to.node, err)
-			s.forget()
+			s.forget(sessionEnd(err))
 		}
 		if ok {
 			s.stepAfter(s.pace(1))
@@ -132,15 +173,29 @@ func (s *workerSession) send(partitions []int32, closes bool) {
 	})
 }
 
+// sessionEnd returns how a session has ended, by the error of its last request.
+func sessionEnd(err error) check.SessionEnd {
+	switch err {
+	case nil:
+		return check.SessionClosed
+	case errLost:
+		return check.SessionLost
+	}
+	return check.SessionDropped
+}
+
 // takeAcks decides about the jobs that are due, and adds them to the request's record.
 func (s *workerSession) takeAcks(sent *check.ShareRequest) (acks partitionAcks, renews bool) {
 	now, kept := s.world.Now(), []*heldJob(nil)
 	acks = partitionAcks{}
 	for _, j := range s.held {
-		kind := message.AckRenew
+		v := check.Verdict{Kind: message.AckRenew}
 		switch {
 		case s.healing || j.doneAt <= now:
-			kind = s.verdict(j)
+			v.Kind = s.verdict(j)
+			v.HasError = s.spec.Resumes && v.Kind != message.AckAccept
+		case sent.Closes && s.spec.Resumes:
+			v = check.Verdict{Kind: message.AckRelease, Returned: true}
 		case j.renewAt != 0 && j.renewAt <= now:
 			j.renewAt = now + s.rules.Lock()/2
 			renews = true
@@ -149,15 +204,8 @@ func (s *workerSession) takeAcks(sent *check.ShareRequest) (acks partitionAcks, 
 			kept = append(kept, j)
 			continue
 		}
-		sent.Acknowledge(j.Delivery, kind)
-		batches := acks[j.Partition.Index]
-		if n := len(batches); n == 0 || batches[n-1].LastOffset+1 != j.Offset() {
-			batches = append(batches, kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{FirstOffset: j.Offset()})
-		}
-		last := &batches[len(batches)-1]
-		last.LastOffset = j.Offset()
-		last.AcknowledgeTypes = append(last.AcknowledgeTypes, int8(kind))
-		acks[j.Partition.Index] = batches
+		sent.Acknowledge(j.Delivery, v)
+		acks.add(j.Job, v)
 	}
 	s.held = kept
 	if len(acks) > 0 {
@@ -166,15 +214,35 @@ func (s *workerSession) takeAcks(sent *check.ShareRequest) (acks partitionAcks, 
 	return acks, renews
 }
 
-// poisonEvery is the number of jobs of which one always fails while the faults last.
-const poisonEvery = 29
+// add adds the verdict on a job. One with a tag gets a batch of its own.
+func (acks partitionAcks) add(j *check.Job, v check.Verdict) {
+	next := kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{FirstOffset: j.Offset()}
+	if v.HasError {
+		next.UnknownTags.Set(protocol.JobErrorTag, []byte(j.HandlerError()))
+	}
+	if v.Returned {
+		next.UnknownTags.Set(protocol.JobReturnedTag, nil)
+	}
+	batches := acks[j.Partition.Index]
+	n := len(batches)
+	if n == 0 || batches[n-1].LastOffset+1 != j.Offset() || batches[n-1].UnknownTags.Len()+next.UnknownTags.Len() > 0 {
+		batches = append(batches, next)
+	}
+	last := &batches[len(batches)-1]
+	last.LastOffset = j.Offset()
+	last.AcknowledgeTypes = append(last.AcknowledgeTypes, int8(v.Kind))
+	acks[j.Partition.Index] = batches
+}
+
+// failingEvery is the number of jobs of which one always fails while the faults last.
+const failingEvery = 29
 
 // verdict draws how a job ends. Of a large batch few fail, since each may take a fetch of its own.
 func (s *workerSession) verdict(j *heldJob) message.AckType {
 	switch {
-	case s.healing, j.Headers == 0 && !s.oneIn(10):
+	case s.healing, s.spec.Flawless, j.Headers == 0 && !s.oneIn(10):
 		return message.AckAccept
-	case j.Number%poisonEvery == 0, s.oneIn(6):
+	case j.Number%failingEvery == 0, s.oneIn(6):
 		return message.AckRelease
 	case s.oneIn(10):
 		return message.AckReject
@@ -189,8 +257,8 @@ func (s *workerSession) acknowledgeRequest(epoch int32, acks partitionAcks, rene
 	req.MemberID = new(s.member)
 	req.ShareSessionEpoch = epoch
 	req.IsRenewAck = renews
-	topic := kmsg.ShareAcknowledgeRequestTopic{TopicID: s.queue.Topic.ID}
-	for _, p := range s.queue.Topic.Partitions {
+	topic := kmsg.ShareAcknowledgeRequestTopic{TopicID: s.topic.ID}
+	for _, p := range s.topic.Partitions {
 		one := kmsg.ShareAcknowledgeRequestTopicPartition{Partition: p.Index}
 		for _, b := range acks[p.Index] {
 			one.AcknowledgementBatches = append(one.AcknowledgementBatches, kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch(b))
@@ -221,8 +289,9 @@ func (s *workerSession) fetchRequest(partitions []int32, most int, acks partitio
 		req.MaxBytes = int32(s.spec.MaxBytes)
 		req.MaxRecords = int32(most)
 	}
-	topic, forgotten := kmsg.ShareFetchRequestTopic{TopicID: s.queue.Topic.ID}, kmsg.ShareFetchRequestForgottenTopicsData{TopicID: s.queue.Topic.ID}
-	for _, p := range s.queue.Topic.Partitions {
+	topic := kmsg.ShareFetchRequestTopic{TopicID: s.topic.ID}
+	forgotten := kmsg.ShareFetchRequestForgottenTopicsData{TopicID: s.topic.ID}
+	for _, p := range s.topic.Partitions {
 		wanted, known := slices.Contains(partitions, p.Index), slices.Contains(s.fetched, p.Index)
 		if wanted && !known || acks[p.Index] != nil {
 			topic.Partitions = append(topic.Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: p.Index, AcknowledgementBatches: acks[p.Index]})
@@ -270,7 +339,7 @@ func (s *workerSession) answered(sent *check.ShareRequest, r kmsg.Response) (ok 
 	s.sessionEpoch++
 	fetchFailed, ackFailed := false, false
 	for _, one := range partitions {
-		p := s.queue.Topic.Partitions[one.Partition]
+		p := s.topic.Partitions[one.Partition]
 		var ranges []message.AcquiredRange
 		for _, a := range one.AcquiredRecords {
 			ranges = append(ranges, message.AcquiredRange{First: a.FirstOffset, Last: a.LastOffset, DeliveryCount: a.DeliveryCount})
@@ -281,6 +350,9 @@ func (s *workerSession) answered(sent *check.ShareRequest, r kmsg.Response) (ok 
 		s.hold(sent.Acquired(p, one.Records, ranges))
 		fetchFailed = fetchFailed || one.ErrorCode != 0
 		ackFailed = ackFailed || one.AcknowledgeErrorCode != 0
+	}
+	if fetchFailed {
+		sent.FetchFailed()
 	}
 	// A refusal also undoes valid acknowledgements, whose jobs would stay locked.
 	if ackFailed && (s.rules.Lock() > stallMax || s.oneIn(3)) {
@@ -302,15 +374,15 @@ func (s *workerSession) hold(deliveries []*check.Delivery) {
 	if stalls && s.spec.Version >= 2 && s.oneIn(2) {
 		work.renewAt = now + s.rules.Lock()/2
 	}
+	if stalls && s.rules.KeepAliveMillis > 0 && s.oneIn(4) { // a handler hangs for ever
+		deliveries = deliveries[1:]
+	}
 	for _, d := range deliveries {
 		j := &heldJob{Delivery: d, doneAt: work.doneAt, renewAt: work.renewAt}
 		if d.Headers > 0 && s.oneIn(15) {
 			j.doneAt += s.pace(100)
 		}
-		at, again := slices.BinarySearchFunc(s.held, j, func(a, b *heldJob) int {
-			return cmp.Or(cmp.Compare(a.Partition.Index, b.Partition.Index), cmp.Compare(a.Offset(), b.Offset()))
-		})
-		if again {
+		if at, again := s.findHeld(j); again {
 			s.held[at] = j
 		} else {
 			s.held = slices.Insert(s.held, at, j)

@@ -134,7 +134,16 @@ type Spec struct {
 	Mishaps int `json:",omitempty"`
 	// Prefetches: a Worker fetches while it has jobs. ExactLimit: it asks for no more than Records.
 	Prefetches, ExactLimit bool `json:",omitempty"`
-	Version                int16
+	// Resumes: like the Go worker, a Worker takes its jobs along to their next leader, reports
+	// errors, and returns jobs when it stops. Flawless: no handler of its own fails.
+	Resumes, Flawless bool `json:",omitempty"`
+	// DeployMillis is the average time between two orderly stops of a Worker; 0: it has none.
+	DeployMillis int `json:",omitempty"`
+	// Poison is the most poison jobs that a JobProducer writes.
+	Poison int `json:",omitempty"`
+	// Actions are those from which a QueueOperator draws.
+	Actions []string `json:",omitempty"`
+	Version int16
 }
 
 // Kind names a kind of client. The values are part of stored scenarios.
@@ -180,6 +189,8 @@ const (
 	JobProducer Kind = "job-producer" // writes the records of a queue
 	Worker      Kind = "worker"       // a member of a share group
 	QueueAdmin  Kind = "queue-admin"  // sets the settings of share groups
+
+	QueueOperator Kind = "queue-operator" // changes a share group and its topic while workers run
 )
 
 // New returns a client. topics are those of the scenario.
@@ -246,12 +257,8 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return &holder{connection: newConnection(w, h, s.Name), spec: s, source: topics[s.Topic]}
 	case Restorer:
 		return &restorer{connection: newConnection(w, h, s.Name), spec: s, source: topics[s.Topic], bucket: w.Bucket()}
-	case JobProducer:
-		return newJobProducer(w, h, s)
-	case Worker:
-		return newWorker(w, h, s)
-	case QueueAdmin:
-		return &queueAdmin{connection: newConnection(w, h, s.Name), spec: s, queue: h.Queue}
+	case JobProducer, Worker, QueueAdmin, QueueOperator:
+		return newQueueClient(w, h, s)
 	case Guard:
 		return newGuard(w, h, s, topics)
 	case Guest:
@@ -262,4 +269,16 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return newHostile(w, s)
 	}
 	panic(fmt.Sprintf("workload: there is no client kind %q", s.Kind))
+}
+
+func newQueueClient(w World, h *check.History, s Spec) Client {
+	switch s.Kind {
+	case JobProducer:
+		return newJobProducer(w, h, s)
+	case Worker:
+		return newWorker(w, h, s)
+	case QueueOperator:
+		return newQueueOperator(w, h, s)
+	}
+	return &queueAdmin{connection: newConnection(w, h, s.Name), spec: s, queue: h.Queue}
 }
