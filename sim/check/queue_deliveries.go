@@ -57,7 +57,7 @@ func (g *ShareGroup) checkDelivery(d *Delivery) {
 func (g *ShareGroup) checkAgainstFate(d *Delivery) {
 	h, f := g.queue.history, g.fateOf(d.Job)
 	for _, a := range f.acks {
-		released := a.confirmed && a.Kind == message.AckRelease && !a.Returned
+		released := a.confirmed && a.Kind == message.AckRelease
 		switch {
 		case a.confirmed && a.ends() && a.answered < d.fetch.sent:
 			h.Fail(FinishedJobStays, "Group %s: %v, although the end of %v was confirmed at %v.", g.Name, d, a.of, a.answered)

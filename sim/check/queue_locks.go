@@ -21,8 +21,23 @@ func (g *ShareGroup) lockedUntil(d *Delivery) time.Duration {
 			until = a.sent + lock
 		}
 	}
-	kept := d.fetch.sent + time.Duration(g.KeepAliveMillis)*time.Millisecond - g.queue.skew()
-	return max(until, min(kept, d.fetch.session.member.aliveUntil(d.fetch.answered, g.queue.skew())))
+	return max(until, g.keptAliveUntil(d))
+}
+
+// keptAliveUntil returns up to when the broker has to extend a lock. That ends with the session,
+// and with an acknowledgement that fails.
+func (g *ShareGroup) keptAliveUntil(d *Delivery) time.Duration {
+	if g.KeepAliveMillis == 0 {
+		return -never
+	}
+	s, skew := d.fetch.session, g.queue.skew()
+	until := d.fetch.sent + time.Duration(g.KeepAliveMillis)*time.Millisecond - skew
+	for _, r := range s.failedAcks {
+		if r.sent >= d.fetch.sent {
+			until = min(until, r.answered)
+		}
+	}
+	return min(until, s.openUntil, s.member.aliveUntil(d.fetch.answered, skew))
 }
 
 // mayHitInstead reports whether the acknowledgement of another delivery can have been applied to d.
@@ -75,18 +90,11 @@ func (g *ShareGroup) survivesUntil(d *Delivery) time.Duration {
 // detachedLock is how long a lock outlasts its session at least, if the client cannot renew it.
 const detachedLock = 2 * time.Second
 
-// mayBeReturned reports whether a delivery can have ended without a count before another one.
-func (g *ShareGroup) mayBeReturned(d, other *Delivery) bool {
-	return slices.ContainsFunc(g.fateOf(d.Job).acks, func(a *ack) bool {
-		return a.Returned && (a.of == d || a.mayHitInstead(d)) && a.sent < other.fetch.answered
-	})
-}
-
 // checkHolders compares two deliveries of a job. Within a leadership their counts give their order.
 func (g *ShareGroup) checkHolders(d, other *Delivery) {
 	h, same := g.queue.history, d.leadership().is(other.leadership())
 	switch {
-	case same && d.count == other.count && !g.mayBeReturned(d, other) && !g.mayBeReturned(other, d):
+	case same && d.count == other.count:
 		h.Fail(JobHasOneHolder, "Group %s: %v has the count of %v.", g.Name, other, d)
 	case same && d.count < other.count && other.fetch.answered < g.heldUntil(d):
 		h.Fail(JobHasOneHolder, "Group %s: %v, although %v lasted until %v.", g.Name, other, d, g.heldUntil(d))

@@ -54,6 +54,8 @@ type ShareSession struct {
 	end     SessionEnd
 	endedAt time.Duration
 	last    *ShareRequest
+	// failedAcks are the requests whose acknowledgements got an error.
+	failedAcks []*ShareRequest
 }
 
 // NewSession returns a session that its first request will open.
@@ -193,6 +195,9 @@ func (r *ShareRequest) Acknowledge(d *Delivery, v Verdict) {
 
 // Acknowledged records the result of the acknowledgements for a partition.
 func (r *ShareRequest) Acknowledged(p *Partition, code message.Code) {
+	if code != message.OK {
+		r.session.failedAcks = append(r.session.failedAcks, r)
+	}
 	changed := false
 	for _, a := range r.acks {
 		if a.of.Partition == p {

@@ -71,7 +71,7 @@ func (c *Conn) Close() {
 		return
 	}
 	c.clientClosed = true
-	c.schedule(&c.lastRequestAt, c.delay(), func() { c.closeNode(nil) })
+	c.schedule(&c.lastRequestAt, c.delay(), func() { c.closeNode(kafka.Closed{}) })
 }
 
 // schedule calls arrive after a delay, and after everything scheduled before in the same direction.
@@ -119,7 +119,7 @@ func (c *Conn) receiveRequest(frame []byte) {
 	switch {
 	case c.nodeClosed:
 	case len(frame) > c.listener.limits.RequestBytes:
-		c.closeNode(errors.New("request too large"))
+		c.closeNode(kafka.Closed{Err: errors.New("request too large")})
 		c.closeClientLater()
 	default:
 		c.backlog = append(c.backlog, frame)
@@ -150,14 +150,14 @@ func (c *Conn) release(frame []byte, reusable bool) {
 }
 
 // closeNode ends the connection at the node.
-func (c *Conn) closeNode(err error) {
+func (c *Conn) closeNode(how kafka.Closed) {
 	if c.nodeClosed || c.listener == nil {
 		c.nodeClosed = true
 		return
 	}
 	c.nodeClosed = true
 	c.listener.conns = slices.DeleteFunc(c.listener.conns, func(o *Conn) bool { return o == c })
-	c.listener.stage.Send(c.address, &kafka.Closed{Err: err})
+	c.listener.stage.Send(c.address, &how)
 }
 
 // closeClientLater notifies the client of the end after everything that was sent to it.
@@ -174,7 +174,7 @@ func (c *Conn) closeClient() {
 
 // reset drops everything in flight in both directions.
 func (c *Conn) reset() {
-	c.closeNode(errReset)
+	c.closeNode(kafka.Closed{Err: errReset})
 	c.closeClient()
 }
 
@@ -233,7 +233,7 @@ func (w nodeEnd) Close() {
 	c := w.Conn
 	c.schedule(&c.lastWriteAt, 60*time.Microsecond, func() {
 		if !c.nodeClosed {
-			c.closeNode(nil)
+			c.closeNode(kafka.Closed{ByNode: true})
 			c.closeClientLater()
 		}
 	})

@@ -88,7 +88,7 @@ func (n *Network) Close(node message.NodeID, silent bool) {
 	}
 	delete(n.listeners, node)
 	for _, c := range slices.Clone(d.conns) {
-		c.closeNode(errReset)
+		c.closeNode(kafka.Closed{Err: errReset, ByNode: true})
 		if !silent {
 			c.closeClientLater()
 		}
