@@ -97,7 +97,9 @@ func flagPlaceholder(c *cobra.Command, f *pflag.Flag) string {
 		return "TOPIC"
 	case f.Name == "set" && c.Parent().Name() != "connect":
 		return "broker SETTING=VALUE"
-	case flag == "topic --config":
+	case flag == "queue --config":
+		return "group SETTING=VALUE"
+	case flag == "topic --config", flag == "queue --topic-config":
 		return "topic SETTING=VALUE"
 	case flag == "topic --unset":
 		return "topic SETTING"

@@ -65,6 +65,7 @@ for partitions without one. It commits what it has printed; after a crash record
 
 With --queue it reads as a member of a share group, and acknowledges what it has printed according to --ack. A new group begins at its
 setting share.auto.offset.reset. --until-end ends when no record is ready or in flight, and does not wait for delayed ones.
+--ack release prints each ready record once, releases them all, and ends. That counts as one failed delivery each.
 
 If a schema registry is configured, keys and values with a schema id are printed as JSON. One that cannot be decoded is printed as it is
 stored, and the first such record causes a warning. --json adds key_schema_id and value_schema_id, or key_error and value_error.`,

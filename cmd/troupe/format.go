@@ -68,7 +68,8 @@ func writeDecodedJSON(w io.Writer, r *kgo.Record, key, value decodedPart) error 
 }
 
 func jsonRecordOf(r *kgo.Record, key, value decodedPart) jsonRecord {
-	j := jsonRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), DeliveryCount: r.DeliveryCount()}
+	j := jsonRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(),
+		DeliveryCount: deliveryCount(r)}
 	j.Key, j.KeyB64, j.KeySchema, j.KeyError = key.jsonFields(r.Key)
 	j.Value, j.ValueB64, j.ValueSchema, j.ValueError = value.jsonFields(r.Value)
 	for _, h := range r.Headers {
@@ -113,7 +114,7 @@ var verbs = map[byte]piece{
 	'n': func(l []byte, r *kgo.Record) []byte { return append(l, r.Topic...) },
 	'p': func(l []byte, r *kgo.Record) []byte { return strconv.AppendInt(l, int64(r.Partition), 10) },
 	'o': func(l []byte, r *kgo.Record) []byte { return strconv.AppendInt(l, r.Offset, 10) },
-	'd': func(l []byte, r *kgo.Record) []byte { return strconv.AppendInt(l, int64(r.DeliveryCount()), 10) },
+	'd': func(l []byte, r *kgo.Record) []byte { return strconv.AppendInt(l, int64(deliveryCount(r)), 10) },
 	't': func(l []byte, r *kgo.Record) []byte { return strconv.AppendInt(l, r.Timestamp.UnixMilli(), 10) },
 	'T': func(l []byte, r *kgo.Record) []byte { return r.Timestamp.UTC().AppendFormat(l, time.RFC3339Nano) },
 	'%': func(l []byte, _ *kgo.Record) []byte { return append(l, '%') },

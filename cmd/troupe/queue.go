@@ -17,10 +17,12 @@ import (
 
 func newQueue() *cobra.Command {
 	return commandGroup("queue", "Manage queues (share groups) and their dead letters",
-		`  troupe queue describe workers
+		`  troupe queue create jobs
+  troupe queue describe workers
   troupe queue peek workers --state delayed
   troupe queue redrive workers --dry-run`,
-		newQueueList(), newQueueDescribe(), newQueuePeek(), newQueueRedrive(), newQueueReset(), newQueueDelete())
+		newQueueCreate(), newQueueList(), newQueueDescribe(), newQueuePeek(), newQueuePause(), newQueueResume(),
+		newQueuePurge(), newQueueCancel(), newQueueRetry(), newQueueRedrive(), newQueueReset(), newQueueDelete())
 }
 
 // queueDetails is a queue with its errors as text.
@@ -79,7 +81,7 @@ func withProblem(cells []any, problem string) []any {
 }
 
 const countsHelp = `LAG counts the unfinished records. They are READY, DELAYED by a header or a backoff, BLOCKED by an earlier record with their key, or
-IN-FLIGHT at a member. DEAD counts those that were rejected, have reached the delivery limit or have expired, since the last reset.
+IN-FLIGHT at a member. DEAD counts those that the queue has given up, for any reason, since the last reset.
 OLDEST is how long the first record that is ready or in flight has been due. Kafka reports only the lag. Unknown values are -, or
 null with --json.`
 
@@ -97,7 +99,12 @@ func newQueueList() *cobra.Command {
 			rows := queueDetailsOf(queues)
 			return errors.Join(err, b.print(c.OutOrStdout(), rows, "GROUP TOPICS MEMBERS "+countsHead, func(row func(...any)) {
 				for _, q := range rows {
-					row(withProblem(append([]any{q.Name, dash(strings.Join(q.Topics(), ",")), len(q.Members)}, countCells(q.QueueCounts)...), q.Problem)...)
+					cells := []any{q.Name, dash(strings.Join(q.Topics(), ",")), len(q.Members)}
+					cells = append(cells, countCells(q.QueueCounts)...)
+					if q.Paused {
+						cells = append(cells, "paused")
+					}
+					row(withProblem(cells, q.Problem)...)
 				}
 			}))
 		}),
@@ -135,6 +142,9 @@ func (q queueDetails) print(out io.Writer) error {
 	printEscaped(out, "%s  %s  coordinator %d  members %d  lag %s records\n", q.Name, q.State, q.Coordinator, len(q.Members),
 		totalText(q.Lag, "%d", q.Problem != ""))
 	printQueueTotals(out, q.Records)
+	if q.Paused {
+		printEscaped(out, "paused: workers get no jobs until 'troupe queue resume %s'\n", q.Name)
+	}
 	if err := q.printPartitions(out); err != nil {
 		return err
 	}
@@ -160,6 +170,13 @@ func printQueueTotals(out io.Writer, n *admin.RecordCounts) {
 	}
 	fmt.Fprintf(out, "rejected %d  at the delivery limit %d  expired %d  deleted before delivery %d  malformed headers %d\n",
 		n.Rejected, n.Exhausted, n.Expired, n.Deleted, n.Malformed)
+	if n.Cancelled+n.Unschedulable+n.Evicted > 0 {
+		fmt.Fprintf(out, "cancelled or purged %d  unschedulable %d  evicted by retention %d\n",
+			n.Cancelled, n.Unschedulable, n.Evicted)
+	}
+	if n.HeldBytes > 0 {
+		fmt.Fprintf(out, "unfinished jobs keep %s beyond retention\n", text.Bytes(n.HeldBytes))
+	}
 	if n.DeadLetterProblem != "" {
 		printEscaped(out, "%s cannot be written: %s\n", text.Plural(n.DeadPending, "dead letter"), n.DeadLetterProblem)
 	}

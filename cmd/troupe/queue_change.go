@@ -33,6 +33,15 @@ func checkQueue(c *cobra.Command, client *kgo.Client, group string) error {
 	return withRemedy(err)
 }
 
+// warnOfKeyOrder names the queues whose order more partitions break.
+func warnOfKeyOrder(c *cobra.Command, client *kgo.Client, topic string) {
+	queues, _ := admin.NewClient(client).KeyOrderedQueues(c.Context(), topic) // only for advice
+	for _, name := range queues {
+		printEscaped(c.ErrOrStderr(), "warning: more partitions break the key order of the queue %s: "+
+			"a key's new jobs can overtake its unfinished ones. Hold the producers until those are done\n", name)
+	}
+}
+
 func newQueueReset() *cobra.Command {
 	s := resetFlags{resetter: queueResetter}
 	return s.command(&cobra.Command{
@@ -56,7 +65,8 @@ func newQueueDelete() *cobra.Command {
 		Use: "delete GROUP", Short: "Delete a share group without members, or its state in some topics", Args: cobra.ExactArgs(1),
 		Long: `Delete a share group without members, or its state in some topics, and show the records that it had not finished.
 
-The topics keep their records, and the group's settings stay. Members that return begin at share.auto.offset.reset.`,
+The topics keep their records, and the group's settings stay, except for a pause. Members that return begin at
+share.auto.offset.reset. To remove a queue with its jobs, also delete its topic and its dead-letter topic.`,
 		Example: "  troupe queue delete workers --dry-run\n  troupe queue delete workers --topic jobs",
 		RunE: connected(b.withOperator, func(c *cobra.Command, a *admin.Client, args []string) error {
 			q, err := a.DescribeQueue(c.Context(), args[0])
@@ -81,6 +91,10 @@ The topics keep their records, and the group's settings stay. Members that retur
 			}
 			if err != nil {
 				return err
+			}
+			if len(q.Partitions) > 0 && q.Settings["share.auto.offset.reset"] == "earliest" {
+				printEscaped(c.ErrOrStderr(), "note: the records stay in %s, so a worker that returns or a new queue "+
+					"runs finished jobs again: 'troupe topic delete' removes them\n", text.List(q.Topics()))
 			}
 			shown := queueDetailsOf([]*admin.Queue{q})[0]
 			if b.json {

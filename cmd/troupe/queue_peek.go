@@ -28,6 +28,7 @@ func newQueuePeek() *cobra.Command {
 
 UNTIL is when a delay, a backoff or a lock ends. A dead record is listed only until it is dead-lettered: 'troupe consume' shows the
 dead-letter topic. The table truncates keys and values, and --json has whole records with their headers.
+The first three columns name a job for 'troupe queue cancel' and 'troupe queue retry'.
 
 Kafka does not report record states, so with Kafka the command shows the records from the start offsets on, of which some may be finished.`,
 		Example: `  troupe queue peek workers
@@ -68,6 +69,7 @@ Kafka does not report record states, so with Kafka the command shows the records
 // peekedRecord is a record with its state. Priority and Deliveries are nil on Kafka.
 type peekedRecord struct {
 	jsonRecord
+	ID         string            `json:"id"`
 	State      admin.RecordState `json:"state,omitempty"`
 	Priority   *int              `json:"priority"`
 	Deliveries *int              `json:"deliveries"`
@@ -82,7 +84,7 @@ func printPeeked(c *cobra.Command, p *printer, records []admin.QueuedRecord) (un
 	rows := make([]peekedRecord, len(records))
 	for i, r := range records {
 		rows[i] = peekedRecord{jsonRecord: jsonRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: -1},
-			State: r.State, Until: r.Until.UTC(), Member: r.Member, Problem: problemText(r.Err)}
+			ID: r.ID().String(), State: r.State, Until: r.Until.UTC(), Member: r.Member, Problem: problemText(r.Err)}
 		if r.State != "" {
 			rows[i].Priority = &r.Priority
 			rows[i].Deliveries = &r.Deliveries

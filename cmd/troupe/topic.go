@@ -397,6 +397,9 @@ func (f *alterFlags) alterTopic(c *cobra.Command, client *kgo.Client, name strin
 	if err != nil {
 		return err
 	}
+	if r.Err == nil {
+		warnOfKeyOrder(c, client, name)
+	}
 	return fault.WithBrokerMessage(r.Err, r.ErrMessage)
 }
 

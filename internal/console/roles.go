@@ -23,6 +23,7 @@ var leastRoles = sync.OnceValue(func() map[string]config.Role {
 			/jetstream /stream /consumer /buckets /bucket /bucket-key /bucket-value /object-store`,
 		config.Editor: `/create-topic /delete-topic /set-topic-setting /reset-topic-setting /add-partitions /delete-records /produce /redrive
 			/reset-offsets /delete-group /delete-offsets /remove-member /reset-queue /delete-queue
+			/create-queue /pause-queue /resume-queue /purge-queue /cancel-job /retry-jobs
 			/register-schema /set-compatibility /delete-schema /connector-pause /connector-resume /connector-restart
 			/purge-stream /delete-stream /pause-consumer /resume-consumer /delete-consumer /put-key /delete-key`,
 		// A connector can copy any topic anywhere, and read the worker's files.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -103,6 +104,72 @@ func TestQueues(t *testing.T) {
 		tab.ExpectNot("customer-")
 	})
 	t.Run("changes", func(t *testing.T) { queuesChanges(t, n, group) })
+	t.Run("controls", func(t *testing.T) { queuesControls(t, n) })
+	t.Run("rights to create", func(t *testing.T) { queuesRightsToCreate(t, n) })
+}
+
+func queuesControls(t *testing.T, n *node) {
+	tab := n.openAs(t, administrator)
+	tab.Visit("queues")
+	tab.Follow("Create queue")
+	tab.Fill("name", "mail", "settings", "share.retry.backoff.ms=soon")
+	tab.Follow("Continue")
+	tab.Expect("soon")
+	tab.Fill("settings", "share.retry.backoff.ms=3600000")
+	tab.Follow("Continue")
+	tab.Expect("dlq.mail", "troupe queue create")
+	tab.Audit("queue-create")
+	tab.Confirm()
+	tab.Expect("mail is created")
+	for range 3 {
+		must(t, n.Kafka.ProduceSync(t.Context(), &kgo.Record{Topic: "mail"}).FirstErr())
+	}
+	must(t, broker.Command(t, "consume", "mail", "--queue", "mail", "--count", "1", "--ack", "release",
+		"-b", n.Addr, "--user", administrator, "--password-file", passwordFile(t, administrator)).Run())
+	press := func(button, question, result string) {
+		tab.Follow(button)
+		tab.Expect(question)
+		tab.Confirm()
+		tab.Expect(result)
+	}
+	press("Pause", "troupe queue pause", "Paused")
+	tab.Audit("queue-paused")
+	press("Retry now", "Retry 1 job", "1 job made ready")
+	tab.Visit(web.URL("queue-records", "name", "mail", "from", "2"))
+	press("Cancel job", "mail/0@2", "1 job cancelled")
+	tab.Follow("Purge")
+	tab.Expect("Purge 2 jobs", "dlq.mail")
+	must(t, n.Kafka.ProduceSync(t.Context(), &kgo.Record{Topic: "mail"}).FirstErr())
+	tab.Confirm()
+	tab.Expect("2 jobs purged")
+	press("Resume", "troupe queue resume", "mail is resumed")
+}
+
+// queuesRightsToCreate leaves out each of the rights in docs/queues-reference.md, and then none.
+func queuesRightsToCreate(t *testing.T, n *node) {
+	wants := []string{"CREATE on the topic sms", "READ on the topic sms", "DESCRIBE_CONFIGS on the topic sms",
+		"CREATE on the topic dlq.sms", "write to the topic dlq.sms", "DESCRIBE_CONFIGS on the topic dlq.sms",
+		"READ on the group sms", "ALTER_CONFIGS on the group sms", "<nil>"}
+	for missing, want := range wants {
+		topic := func(name string, op kadm.ACLOperation) *kadm.ACLBuilder {
+			return kadm.NewACLs().Topics(name).Operations(op)
+		}
+		group := func(ops ...kadm.ACLOperation) *kadm.ACLBuilder {
+			return kadm.NewACLs().Groups("sms").Operations(ops...)
+		}
+		rights := []*kadm.ACLBuilder{topic("sms", kadm.OpCreate), topic("sms", kadm.OpRead),
+			topic("sms", kadm.OpDescribeConfigs), topic("dlq.sms", kadm.OpCreate), topic("dlq.sms", kadm.OpWrite),
+			topic("dlq.sms", kadm.OpDescribeConfigs), group(kadm.OpRead), group(kadm.OpAlterConfigs),
+			group(kadm.OpDescribe), group(kadm.OpDescribeConfigs)}
+		rights[missing] = group(kadm.OpDescribe).Topics("sms", "dlq.sms")
+		user := fmt.Sprint("creator", missing)
+		n.addUser(t, user, rights...)
+		client := admin.NewClient(n.NewClient(t, loginOf(user)))
+		made, err := client.CreateQueue(t.Context(), "sms", admin.CreateQueueOptions{})
+		if !strings.Contains(fmt.Sprint(err), want) || (err == nil && len(made.Changes) != 4) {
+			t.Errorf("got %+v and %v, want %s", made, err, want)
+		}
+	}
 }
 
 func queuesChanges(t *testing.T, n *node, group string) {

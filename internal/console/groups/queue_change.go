@@ -47,7 +47,7 @@ func planQueueDeletion(r *web.Request, g group) (*web.Change, error) {
 	}
 	return &web.Change{Question: "Delete queue " + g.title() + "?", Preview: []web.Block{queue{described}.partitionTable(r)},
 		Lead: "Its acknowledgements are lost, even in topics that you cannot see. The records and its settings remain. " +
-			"Workers that rejoin start at share.auto.offset.reset.",
+			"Workers that rejoin start at share.auto.offset.reset, and with earliest they run finished jobs again.",
 		Commands: []text.Command{r.Command("queue delete", []string{g.Name})}, Button: "Delete queue", Destroys: true, Back: web.QueueURL(g.Name),
 		Basis: g.committed(),
 		Do: func(r *web.Request) (web.Done, error) {

@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -41,10 +40,11 @@ func readPeek(r *web.Request) (o admin.PeekOptions, err error) {
 }
 
 func peekPage(r *web.Request) (*web.Page, error) {
-	name, err := queueName(r)
+	q, err := loadQueue(r)
 	if err != nil {
 		return nil, err
 	}
+	name := q.Name
 	o, err := readPeek(r)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func peekPage(r *web.Request) (*web.Page, error) {
 	if at := slices.IndexFunc(records, func(r admin.QueuedRecord) bool { return r.Err != nil }); at >= 0 {
 		page.Add(web.Problem("Keys and values are missing", records[at].Err))
 	}
-	table := peekTable(r, records)
+	table := q.peekTable(r, records)
 	table.IsPartial = err != nil
 	page.Add(table)
 	return page, nil
@@ -94,7 +94,7 @@ func maskQueued(r *web.Request, records []admin.QueuedRecord) {
 	}
 }
 
-func peekTable(r *web.Request, records []admin.QueuedRecord) *web.Table {
+func (q queue) peekTable(r *web.Request, records []admin.QueuedRecord) *web.Table {
 	number := func(of func(admin.QueuedRecord) int) func(admin.QueuedRecord) web.Cell {
 		return func(r admin.QueuedRecord) web.Cell {
 			if r.State == "" {
@@ -113,7 +113,7 @@ func peekTable(r *web.Request, records []admin.QueuedRecord) *web.Table {
 	}
 	table := web.NewTable(r, "records", records, []web.Column[admin.QueuedRecord]{
 		{Title: "Record", Cell: func(r admin.QueuedRecord) web.Cell {
-			return web.Name(fmt.Sprintf("%s/%d@%d", r.Topic, r.Partition, r.Offset), web.RecordURL(r.Topic, r.Partition, r.Offset)).SortedAs(r.Offset)
+			return web.Name(r.ID().String(), web.RecordURL(r.Topic, r.Partition, r.Offset)).SortedAs(r.Offset)
 		}},
 		{Title: "State", Cell: stateCell},
 		{Title: "Priority", Numeric: true, Minor: true, Cell: number(func(r admin.QueuedRecord) int { return r.Priority })},
@@ -126,6 +126,7 @@ func peekTable(r *web.Request, records []admin.QueuedRecord) *web.Table {
 		}},
 		{Title: "Key", Searched: true, Minor: true, Cell: content(func(r *kgo.Record) []byte { return r.Key })},
 		{Title: "Value", Searched: true, Minor: true, Cell: content(func(r *kgo.Record) []byte { return r.Value })},
+		{Cell: q.jobButtons},
 	}...)
 	table.Lead = "The first unfinished records of each partition, " + text.Count(peekRecords) + " at most. " +
 		"Peeking does not lock records or count as a delivery."

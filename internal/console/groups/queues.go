@@ -71,15 +71,21 @@ func queueListPage(r *web.Request) (*web.Page, error) {
 		return nil, err
 	}
 	table := web.NewTable(r, "queues", queues, append([]web.Column[*admin.Queue]{
-		{Title: "Name", Cell: func(q *admin.Queue) web.Cell { return web.Name(q.Name, web.QueueURL(q.Name)) }},
+		{Title: "Name", Cell: func(q *admin.Queue) web.Cell {
+			if q.Paused {
+				return web.Name(q.Name, web.QueueURL(q.Name)).WithNote("paused")
+			}
+			return web.Name(q.Name, web.QueueURL(q.Name))
+		}},
 		{Title: "Topics", Searched: true, Minor: true, Cell: func(q *admin.Queue) web.Cell { return topicsCell(q.Topics()) }},
 		{Title: "Members", Numeric: true, Minor: true, Cell: func(q *admin.Queue) web.Cell {
 			return lag.Members(&admin.Group{Members: q.Members, Err: q.Err})
 		}},
 	}, countColumns(queues, func(q *admin.Queue) (admin.QueueCounts, bool) { return q.QueueCounts, q.Missing() != nil })...)...)
-	table.Empty = "There are no queues yet, or none that you may see. A queue appears when a share consumer joins it."
+	table.Empty = "There are no queues yet, or none that you may see."
 	table.IsPartial = err != nil
 	page := &web.Page{Title: "Queues", Lead: "Share groups, whose members acknowledge each record.", Refresh: lag.Refresh}
+	page.Actions = []web.Link{{Text: "Create queue", URL: web.URL("create-queue"), Tone: web.Info}}
 	if err != nil {
 		page.Add(web.Problem("Some queues are missing", err))
 	}
@@ -115,19 +121,28 @@ func peekURL(name string, state admin.RecordState) string {
 	return web.URL("queue-records", "name", name, "state", string(state))
 }
 
-func queuePage(r *web.Request) (*web.Page, error) {
+// loadQueue describes the queue of the address.
+func loadQueue(r *web.Request) (queue, error) {
 	name, err := queueName(r)
+	if err != nil {
+		return queue{}, err
+	}
+	described, err := r.Admin().DescribeQueue(r.Context(), name)
+	return queue{described}, queueError(name, err)
+}
+
+func queuePage(r *web.Request) (*web.Page, error) {
+	q, err := loadQueue(r)
 	if err != nil {
 		return nil, err
 	}
-	described, err := r.Admin().DescribeQueue(r.Context(), name)
-	if err != nil {
-		return nil, queueError(name, err)
-	}
-	q, page := queue{described}, queueFrame(name)
+	page := queueFrame(q.Name)
 	page.Refresh = lag.Refresh
 	page.Badges = []web.Cell{lag.State(&admin.Group{State: q.State})}
-	page.Actions = q.buttons()
+	if q.Paused {
+		page.Badges = append(page.Badges, web.Badge("Paused", web.Warning))
+	}
+	page.Actions = append(q.controls(), q.buttons()...)
 	page.Add(q.notices()...)
 	page.Add(q.stats())
 	page.Add(q.picture()...)
@@ -156,7 +171,11 @@ func (q queue) notices() (blocks []web.Block) {
 	n := cmp.Or(q.Records, &admin.RecordCounts{})
 	if n.DeadLetterProblem != "" {
 		blocks = append(blocks, web.Notice{Tone: web.Bad, Title: "Dead letters cannot be written", Detail: n.DeadLetterProblem,
-			Text: "Their records are kept until that is fixed, or retention deletes them."})
+			Text: "Their records are kept until that is fixed."})
+	}
+	if n.HeldBytes > 0 {
+		blocks = append(blocks, web.Notice{Tone: web.Warning, Title: "Unfinished jobs hold back retention",
+			Text: "They keep " + text.Bytes(n.HeldBytes) + ". The topic grows until they are done or cancelled."})
 	}
 	if n.IndexFull {
 		blocks = append(blocks, web.Notice{Tone: web.Warning, Title: "The index is full",
@@ -210,6 +229,9 @@ func (q queue) facts() (blocks []web.Block) {
 		totals.Add("Rejected", web.Count(n.Rejected))
 		totals.Add("At the delivery limit", web.Count(n.Exhausted))
 		totals.Add("Expired", web.Count(n.Expired))
+		totals.Add("Cancelled or purged", web.Count(n.Cancelled))
+		totals.Add("Unschedulable", web.Count(n.Unschedulable))
+		totals.Add("Evicted by retention", web.Count(n.Evicted))
 		totals.Add("Deleted before delivery", web.Count(n.Deleted))
 		totals.Add("Malformed headers", web.Count(n.Malformed))
 		blocks = append(blocks, totals)

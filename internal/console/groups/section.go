@@ -32,6 +32,12 @@ func QueueSection() web.Section {
 	return web.Section{Title: "Queues", Path: "queues", Icon: queueIcon,
 		Pages: map[string]web.PageFunc{"queues": queueListPage, "queue": queuePage, "queue-records": peekPage},
 		Actions: map[string]web.Action{
+			"create-queue": {Form: queueForm, Plan: planQueue},
+			"pause-queue":  {Plan: pauseQueue.plan},
+			"resume-queue": {Plan: resumeQueue.plan},
+			"purge-queue":  {Plan: purgeQueue.plan},
+			"cancel-job":   {Plan: cancelJob.plan},
+			"retry-jobs":   {Plan: retryJobs.plan},
 			"reset-queue":  {Form: resetForm, Plan: planReset},
 			"delete-queue": {Plan: planDelete},
 		}}
