@@ -22,7 +22,8 @@ var (
 		"Records that were deleted without a dead letter before a share group had finished them.",
 		[]string{"group", "topic"}, nil)
 	queueMalformedDesc = prometheus.NewDesc("troupe_queue_malformed_headers_total",
-		"Headers for priority, delay or time to live that could not be read.", []string{"group", "topic"}, nil)
+		"Headers for priority, delay or time to live that could not be read, "+
+			"and delays that share.delay.max.ms=0 ignores.", []string{"group", "topic"}, nil)
 	queueFullDesc = prometheus.NewDesc("troupe_queue_full_indexes",
 		"Partitions in which later records wait, since the index has reached group.share.index.max.bytes.", []string{"group", "topic"}, nil)
 	queueUnmeasuredDesc = prometheus.NewDesc("troupe_queue_unmeasured_partitions",

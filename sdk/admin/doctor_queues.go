@@ -279,7 +279,7 @@ func (q queueFacts) checkHeaders() []Finding {
 	if q.Records.Malformed+q.Records.Unschedulable == 0 {
 		return nil
 	}
-	predicate := "has ignored headers that it cannot read"
+	predicate := "has ignored headers that it cannot use, or holds their jobs back"
 	if n := q.Records.Unschedulable; n > 0 {
 		predicate = "has given up " + text.Plural(n, "job") + " whose delivery time it cannot read or keep"
 	}
@@ -289,6 +289,7 @@ func (q queueFacts) checkHeaders() []Finding {
 	})
 	f.Remedy = "Have producers write them as text: troupe-priority from 0 to 31, troupe-delay-ms and troupe-ttl-ms in milliseconds, " +
 		"and troupe-deliver-at in milliseconds since 1970 or as in RFC 3339. " +
-		"A job does not run if its time cannot be read, or is beyond " + delaySetting + "."
+		"A job does not run if its time cannot be read, or is beyond " + delaySetting +
+		". With 0 there, delays are ignored."
 	return []Finding{f}
 }
