@@ -130,7 +130,7 @@ func (g *group) index(c stage.Context, r *reader) {
 		return
 	}
 	state, rules, now, limit := g.state, g.settings.Index, c.Now().UnixMilli(), g.limit(r.partition)
-	state.NoteSealedEnd(r.view.Bounds().SealedEnd)
+	state.NoteFirstEnd(r.view.Bounds().HighWatermark)
 	if !g.lacksIndexBelow(limit) {
 		g.caughtUp = true
 		return

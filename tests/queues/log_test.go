@@ -126,6 +126,7 @@ func compactedTopic(q *queue, fetchesFirst bool) {
 		q.Errorf("the records are %v, want %s", got, want)
 	}
 	q.awaitProgress(9, 0)
+	q.awaitTotals(protocol.QueueTotals{Deleted: map[bool]int64{false: 0, true: 4}[fetchesFirst]})
 }
 
 func retentionBeforeDelivery(q *queue) {

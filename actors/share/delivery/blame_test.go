@@ -198,13 +198,14 @@ func TestFormat2Stays(t *testing.T) {
 	ackWith(q, message.AckBatch{First: 1, Last: 1, Error: "no"}, message.AckRelease)
 	q.withdraw(q.pages.at(3))
 	q.kill(q.pages.at(3), Cancelled)
+	q.NoteFirstEnd(3)
 	const zero, one = "\x00\x00\x00\x00\x00\x00\x00\x00", "\x00\x00\x00\x00\x00\x00\x00\x01"
 	bits, failed := "\x0f"+string(make([]byte, 127)), "\x01\x01\x01\x00\x00"
 	want := []message.StateEntry{
 		{Name: "r" + one + one, Value: "no"},
 		{Name: "p" + one + zero, Value: bits + "\x00\x01\x00\x40\x00\x01\x00" + failed + "\x03\x01\x00\x04\x00"},
 		{Name: "w" + one + "a", Value: string(appendNumbers(nil, epoch)) + "\x00\x01\x02\x00\x00"},
-		{Name: "hg", Value: "\x02\x01\x00\x04\x00\x00\x00\x00\x00\x00\x01\x00\x00"},
+		{Name: "hg", Value: "\x02\x01\x00\x04\x00\x00\x00\x00\x00\x00\x01\x00\x00\x03"},
 	}
 	if got := q.Changes(nil); !slices.Equal(got, want) {
 		t.Errorf("stored %#v", got)

@@ -42,8 +42,7 @@ type Queue struct {
 	totals  message.ShareTotals
 	// headerDirty: the next save writes the header, even if no page is dirty.
 	headerDirty bool
-	// oldGapsEnd: unread gaps below it may be older than the state. It is -1 until it is known, and 0
-	// in a restored state, which rather counts too many deleted records than too few.
+	// oldGapsEnd: unread gaps below it may be older than the state. It is -1 until it is known.
 	oldGapsEnd int64
 
 	pages pages

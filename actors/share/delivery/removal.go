@@ -92,11 +92,12 @@ func FindGaps(part Batches, from, to int64) (gaps []Gap) {
 	return gaps
 }
 
-// NoteSealedEnd takes the end of what compaction may have thinned out so far. A new state has not
-// lost those records.
-func (q *Queue) NoteSealedEnd(end int64) {
+// NoteFirstEnd takes the high watermark. A new state has not lost the records that compaction has
+// removed below it.
+func (q *Queue) NoteFirstEnd(end int64) {
 	if q.oldGapsEnd < 0 {
 		q.oldGapsEnd = end
+		q.headerDirty = q.headerDirty || q.format() >= 2
 	}
 }
 

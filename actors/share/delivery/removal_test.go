@@ -69,7 +69,7 @@ func TestEvictionWaitsForItsLetters(t *testing.T) {
 
 func TestGapsCountAsDeleted(t *testing.T) {
 	q := newQueue(plainSettings(), Entry{0, 10, unmarked})
-	q.NoteSealedEnd(15)
+	q.NoteFirstEnd(15)
 	acquire(q, epoch, "a", 2)
 	ack(q, epoch, "a", 0, 1, message.AckAccept)
 	q.dropIndex()
@@ -77,5 +77,23 @@ func TestGapsCountAsDeleted(t *testing.T) {
 	q.Index(epoch, Scanned{Next: 20})
 	if q.Deleted() != 8+5 || q.Start() != 20 { // 10 to 14 may have been missing from the beginning
 		t.Errorf("%d records are deleted, and the start is %d", q.Deleted(), q.Start())
+	}
+}
+
+func TestOldGapsAreNoLossAfterAFailover(t *testing.T) {
+	for level, want := range map[message.Level]int64{message.Level4: 0, message.Level5: 5} {
+		q := newQueue(plainSettings())
+		q.SetLevel(level)
+		q.NoteFirstEnd(15)
+		restored, _, err := Restore(q.Changes(nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		q = restored[0]
+		q.NoteFirstEnd(20)
+		q.DropGaps(epoch, []Gap{{0, 20}})
+		if q.Deleted() != want {
+			t.Errorf("at level %d, %d records are deleted, want %d", level, q.Deleted(), want)
+		}
 	}
 }

@@ -19,8 +19,9 @@ import (
 //	                        runs of dead or failed records: index, length, failures, reason, and
 //	                        the end of the backoff
 //
-// Format 2 needs Level5. Its header has nine totals. A run whose reason has the bit hasExcuses goes
-// on with the excused deliveries and the suspicion, so pages of both formats can be mixed. It adds:
+// Format 2 needs Level5. Its header has nine totals, and then oldGapsEnd. A run whose reason has
+// the bit hasExcuses goes on with the excused deliveries and the suspicion, so pages of both
+// formats can be mixed. It adds:
 //
 //	"r" generation offset   the last error of the record's handler
 //	"w" generation member   the member's leases: beginning, 1 if it was renewed, and runs of
@@ -121,6 +122,9 @@ func (q *Queue) encodeHeader() string {
 	b := appendNumbers(make([]byte, 0, 64), format, int64(q.generation), int64(q.leaderEpoch), q.frontier)
 	for _, n := range totalFields(&t, format) {
 		b = appendNumbers(b, *n)
+	}
+	if format >= 2 {
+		b = appendNumbers(b, q.oldGapsEnd)
 	}
 	return string(b)
 }
@@ -306,6 +310,10 @@ func (q *Queue) decodeHeader(b []byte) error {
 	rest, err := cutNumbers(b, &format, &generation, &epoch, &q.frontier)
 	if err == nil {
 		rest, err = cutNumbers(rest, totalFields(&q.totals, format)...)
+	}
+	q.oldGapsEnd = -1
+	if err == nil && format >= 2 {
+		rest, err = cutNumbers(rest, &q.oldGapsEnd)
 	}
 	if format > storedFormat {
 		return fmt.Errorf("its format %d is that of a later release", format)
