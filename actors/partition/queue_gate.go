@@ -46,13 +46,12 @@ type permitAsk struct {
 	below int64
 }
 
-// hasQueues reports whether removals need a permit. The log start of a mirror's copy follows the
-// source, and no group can make an internal topic grow.
+// hasQueues reports whether removals need a permit. No group can make an internal topic grow.
 func (l localLog) hasQueues(c stage.Context) bool {
 	if img := nodeImage(c); img != nil {
 		l.carried.hasQueues = len(img.QueuesOf(l.leadership.TopicName)) > 0
 	}
-	return l.carried.hasQueues && !l.leadership.Internal && !l.leadership.Mirrored
+	return l.carried.hasQueues && !l.leadership.Internal
 }
 
 func (g *queueGate) idle() bool { return len(g.asks) == 0 && g.granted == nil }
@@ -149,6 +148,9 @@ func (l localLog) wantedRemoval(old log.Retention, now time.Time) (*message.Perm
 func (g *queueGate) limitCompaction(c stage.Context, l localLog, p permitPurpose, again any) (below int64, ok bool) {
 	if !l.hasQueues(c) {
 		return math.MaxInt64, true
+	}
+	if l.leadership.Mirrored { // no share actor runs beside a copy, which must keep the source's jobs
+		return 0, true
 	}
 	if below, answered := g.permit(p); answered || l.leadership.Leader == message.NoNode {
 		return below, true

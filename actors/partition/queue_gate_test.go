@@ -126,9 +126,17 @@ func TestNoReplicaCompactsWithoutAPermit(t *testing.T) {
 	}
 	for _, step := range []struct {
 		permitted   int64
+		mirrored    bool
 		least, most int
-	}{{-1, len(all), len(all)}, {int64(w.next) / 2, len(all) * 2 / 5, len(all) - 1}, {math.MaxInt64, 1, len(all) / 3}} {
+	}{
+		{-1, false, len(all), len(all)},
+		{math.MaxInt64, true, len(all), len(all)},
+		{int64(w.next) / 2, false, len(all) * 2 / 5, len(all) - 1},
+		{math.MaxInt64, false, 1, len(all) / 3},
+	} {
 		w.permitted = step.permitted
+		w.leadership.Mirrored = step.mirrored
+		w.sendLeadership()
 		w.sweep(false)
 		for _, m := range w.nodes {
 			if left, _ := w.read(m); len(left) < step.least || len(left) > step.most {
