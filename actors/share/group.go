@@ -137,7 +137,8 @@ func (g *group) index(c stage.Context, r *reader) {
 	}
 	from := state.Unindexed()
 	g.indexing = true
-	r.read(c, span{offset: from, limit: limit, withAborted: rules.ReadCommitted},
+	headersSuffice := !rules.ReadsRecords() && !rules.ImpliedDelays
+	r.read(c, span{offset: from, limit: limit, withAborted: rules.ReadCommitted, headersSuffice: headersSuffice},
 		func(part delivery.Batches) any {
 			scanned := delivery.Scan(part, rules, now)
 			return indexPart{scanned, delivery.FindGaps(part, from, scanned.Next)}

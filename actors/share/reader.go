@@ -37,6 +37,8 @@ type reader struct {
 	// so their memory is not reused while a response has them.
 	downloads []logview.Slice
 	usedAt    time.Time
+	split     splitBatches
+	fresh     freshBatches
 }
 
 // advance has the replica open its log and report changes, while somebody waits for them.
@@ -80,6 +82,8 @@ type span struct {
 	withAborted bool
 	// oneBatch asks for no more than the first batch from the disk.
 	oneBatch bool
+	// headersSuffice allows batches without their records, if each of their offsets has one.
+	headersSuffice bool
 }
 
 // readResult is what a read returns from off the actor.
@@ -96,7 +100,8 @@ func (r *reader) read(c stage.Context, what span, work func(delivery.Batches) an
 		then(c, m.value, r.problemOf(c, m.err))
 	}
 	view := r.view
-	if !view.Bounds().IsRemote(what.offset) {
+	if b := view.Bounds(); !b.IsRemote(what.offset) {
+		what.headersSuffice = what.headersSuffice && b.Damaged == 0 && r.fresh.include(c.Now(), b.LogEnd, what.offset)
 		r.offload(c, func() any { return readLocal(view, what, work) }, finish)
 		return
 	}
@@ -121,6 +126,11 @@ func readLocal(view logview.View, what span, work func(delivery.Batches) any) re
 	if s.Bytes == 0 { // compaction has left nothing there
 		return readResult{value: work(delivery.Batches{Next: what.limit})}
 	}
+	if what.headersSuffice && s.First <= what.offset {
+		if part, ok := readHeaders(s); ok {
+			return readResult{value: work(part)}
+		}
+	}
 	var aborted []logview.AbortedTxn
 	if what.withAborted {
 		aborted, err = view.AbortedTxns(what.offset, s.Next)
@@ -137,7 +147,8 @@ func readLocal(view logview.View, what span, work func(delivery.Batches) any) re
 	case !is:
 		return result
 	case damage.First > what.offset: // the records before the damage are delivered
-		return readLocal(view, span{what.offset, damage.First, what.withAborted, what.oneBatch}, work)
+		what.limit = damage.First
+		return readLocal(view, what, work)
 	}
 	return readResult{err: damage}
 }
@@ -195,7 +206,8 @@ func (r *reader) download(c stage.Context, offset, limit int64, then func(c stag
 }
 
 // downloaded returns the kept batches with the offsets from first up to next, or as many of them as
-// fit into room, but at least one. ok is false if none has first.
+// fit into room, but at least one. A batch that has other offsets too is returned alone. ok is
+// false if none has first.
 func (r *reader) downloaded(now time.Time, first, next int64, room int) (s logview.Slice, ok bool) {
 	at := slices.IndexFunc(r.downloads, func(d logview.Slice) bool { return d.First <= first && first < d.Next })
 	if at < 0 {
@@ -210,7 +222,7 @@ func (r *reader) downloaded(now time.Time, first, next int64, room int) (s logvi
 		case b.NextOffset() <= first:
 		case s.Bytes == 0:
 			s = logview.Slice{File: d.File, Position: position, Bytes: b.Size(), First: b.BaseOffset(), Next: b.NextOffset()}
-		case s.Bytes+b.Size() > room:
+		case s.Bytes+b.Size() > room, s.First < first, b.NextOffset() > next:
 			return s, true
 		default:
 			s.Bytes += b.Size()

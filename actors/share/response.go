@@ -18,6 +18,8 @@ type response struct {
 	now     time.Time
 	slices  []logview.Slice
 	bytes   int
+	// endsSplit: the last slice is one batch that the connection may cut, so no other joins it.
+	endsSplit bool
 	// remote is an offset that has to be downloaded first; -1 if there is none.
 	remote int64
 	err    error
@@ -37,6 +39,8 @@ func (r *response) Cover(first, next int64) (from, to int64, ok bool) {
 	}
 	room := r.request.MaxBytes - r.bytes
 	s, found := r.find(first, next, room, last)
+	split := isSplit(s, first, next)
+	joins := last != nil && !split && !r.endsSplit
 	switch {
 	case !found:
 		return 0, 0, false
@@ -44,13 +48,14 @@ func (r *response) Cover(first, next int64) (from, to int64, ok bool) {
 		return s.First, s.Next, true
 	case s.Bytes > room && (r.bytes > 0 || !r.request.OneAtLeast):
 		return 0, 0, false
-	case last != nil && last.File == s.File && last.Position+int64(last.Bytes) == s.Position:
+	case joins && last.File == s.File && last.Position+int64(last.Bytes) == s.Position:
 		last.Bytes += s.Bytes
 		last.Next = s.Next
 	default:
 		r.slices = append(r.slices, s)
 	}
 	r.bytes += s.Bytes
+	r.endsSplit = split
 	return s.First, s.Next, true
 }
 
@@ -78,7 +83,7 @@ func (r *response) find(first, next int64, room int, last *logview.Slice) (s log
 		}
 	}
 	if s.Bytes == 0 && r.err == nil {
-		s, r.err = view.Read(first, b.HighWatermark, 0, true)
+		s, r.err = r.reader.split.read(view, first, next)
 	}
 	if b.Damaged > 0 && s.Bytes > 0 && r.err == nil {
 		r.err = logview.FindDamage(view, s)

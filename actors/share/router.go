@@ -22,6 +22,7 @@ type Router struct {
 	// callers wait for the answer to a request that was passed on.
 	callers map[stage.RequestID]stage.Caller
 	claims  claims
+	offers  offerRoutes
 }
 
 // NewRouter returns the function by which a stage makes the router. static is the configuration
@@ -48,6 +49,10 @@ func (r *Router) Receive(c stage.Context) {
 		r.claims.check(c, m)
 	case *message.ReleaseShareMember:
 		r.claims.release(c, m)
+	case *message.RouteShareOffers:
+		r.offers.change(c.Caller().Address, m)
+	case *message.ShareOffer:
+		r.offers.forward(c, m)
 	case message.ShareRequest:
 		r.passOn(c, m)
 	default:

@@ -190,6 +190,13 @@ func (k *connection) Receive(c stage.Context) {
 		k.checkWaiting(c)
 	case *SessionEvicted:
 		k.fetchState.evicted(m)
+	case *message.ShareOffer:
+		for _, s := range k.shareSessions {
+			if s.offers.isFor(m) {
+				s.offers.receive(c, m)
+				break
+			}
+		}
 	case *Closed:
 		k.handleClosed(c, m)
 	case stage.Stopping, *stage.Stopping:

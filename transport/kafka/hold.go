@@ -28,10 +28,15 @@ type heldHeartbeat struct {
 // the broker does not know. The others wait for longer than the session timeout.
 var holdingBySoftware = map[string]message.HeartbeatHold{"apache-kafka-java": message.HoldBriefly, "kgo": message.HoldFromResponse, "kafka-python": message.HoldAllowed}
 
-// holdingFor returns how heartbeats of a client software may be held. librdkafka has many names in
-// other languages.
+// isLibrdkafka reports whether a client software is librdkafka, which has many names in other
+// languages.
+func isLibrdkafka(software string) bool {
+	return strings.Contains(software, "rdkafka") || strings.HasPrefix(software, "confluent-kafka")
+}
+
+// holdingFor returns how heartbeats of a client software may be held.
 func holdingFor(software string) message.HeartbeatHold {
-	if strings.Contains(software, "rdkafka") || strings.HasPrefix(software, "confluent-kafka") {
+	if isLibrdkafka(software) {
 		return message.HoldAllowed
 	}
 	return holdingBySoftware[software]

@@ -55,6 +55,7 @@ func onShareFetch(c stage.Context, r *Request, q *kmsg.ShareFetchRequest) {
 	}
 	if !f.closes && !f.sessionless && q.MaxRecords > 0 {
 		f.want = f.wantOf(q)
+		f.session.offers.fetchBegins(c, f, q.ShareAcquireMode)
 	}
 	f.acknowledge(c, f.beginAcquiring)
 }
@@ -144,7 +145,7 @@ func (f *shareRequest) acquireNext(c stage.Context) {
 		return
 	}
 	wait := f.want.until.Sub(c.Now())
-	if !f.acquiring || f.lastServed != nil || f.hasNewError || wait <= 0 {
+	if !f.acquiring || f.lastServed != nil || f.session.offers.skipsWait(c) || f.hasNewError || wait <= 0 {
 		f.acquiring = false
 		f.awaitSaves(c)
 		return

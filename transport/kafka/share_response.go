@@ -7,12 +7,25 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
-// respond writes the response and prepares the session for the next request:
+// respond responds with the results, which are final.
+func (f *shareRequest) respond(c stage.Context) {
+	if f.lastServed != nil {
+		f.session.offers.offer(c)
+	} else {
+		f.r.conn.opts.ShareSessions.indexes.dropUnused(c.Now(), batchIndexKept)
+	}
+	if !f.cutBatches(c) {
+		f.writeResponse(c)
+	}
+}
+
+// writeResponse writes the response and prepares the session for the next request:
 //
 //	throttle 4, code 2, message, lock duration 4, [id, [partition]], [endpoint]
-func (f *shareRequest) respond(c stage.Context) {
+func (f *shareRequest) writeResponse(c stage.Context) {
 	s := f.session
 	s.fetch = nil
 	f.r.Image = f.r.conn.latestImage(c, f.r.Image)
@@ -120,9 +133,7 @@ func (f *shareRequest) writeRecords(w writer, id message.PartitionID, m *message
 		size += s.Bytes
 	}
 	w.length(size)
-	for _, s := range m.Slices {
-		w.embed(s)
-	}
+	w.embedJoined(m.Slices)
 	w.length(len(m.Ranges))
 	for _, r := range m.Ranges {
 		w.int64(r.First)
@@ -134,4 +145,19 @@ func (f *shareRequest) writeRecords(w writer, id message.PartitionID, m *message
 	if size > 0 {
 		f.r.countTraffic(id, false, records, size)
 	}
+}
+
+// embedJoined embeds slices. Those that follow each other in a file are sent as one.
+func (w writer) embedJoined(all []logview.Slice) {
+	var joined logview.Slice
+	for _, s := range all {
+		if joined.File == s.File && joined.Position+int64(joined.Bytes) == s.Position {
+			joined.Bytes += s.Bytes
+			joined.Next = s.Next
+			continue
+		}
+		w.embed(joined)
+		joined = s
+	}
+	w.embed(joined)
 }

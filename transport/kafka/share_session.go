@@ -16,6 +16,8 @@ import (
 type ShareSessions struct {
 	count atomic.Int64
 	most  int64
+	// indexes serve the excerpts of all sessions, and are freed with the last.
+	indexes batchIndexes
 }
 
 // NewShareSessions returns a count with the node's limit.
@@ -31,7 +33,11 @@ func (s *ShareSessions) acquire() bool {
 	return true
 }
 
-func (s *ShareSessions) release() { s.count.Add(-1) }
+func (s *ShareSessions) release() {
+	if s.count.Add(-1) == 0 {
+		s.indexes.dropUnused(time.Time{}, 0)
+	}
+}
 
 // The epochs that open and close a share session (S85).
 const (
@@ -70,6 +76,7 @@ type shareSession struct {
 	deliveredAt    time.Time
 	requestedAt    time.Time
 	pace           sharePace
+	offers         shareOffers
 	// settings are the group's at image.
 	settings setting.Share
 	image    *image.Image
@@ -199,12 +206,13 @@ func (s *shareSession) actor(p *sharePartition) message.Address {
 func (s *shareSession) watch(c stage.Context, p *sharePartition) {
 	id := c.Ask(s.actor(p), &message.WatchShare{Session: s.key}, shareWatchTimeout)
 	p.watch = id
-	s.conn.onAnswer(id, answerFunc(func(c stage.Context, _ any) {
+	s.conn.onAnswer(id, answerFunc(func(c stage.Context, answer any) {
 		if p.watch != id {
 			return
 		}
 		p.watch = 0
-		if s.fetch == nil || !p.fetched || !s.fetch.partitionWoken(c, p) {
+		acquires := s.fetch != nil && p.fetched && s.fetch.partitionWoken(c, p)
+		if !acquires && !s.offers.callMember(c, p, answer) {
 			c.Send(s.actor(p), &message.UnwatchShare{Session: s.key})
 		}
 	}), 0)
@@ -263,6 +271,7 @@ func (s *shareSession) leave(c stage.Context, how message.EndShareSession) {
 			c.Send(s.actor(one.partition), &message.ReturnRecords{Session: s.key, Ranges: one.records.Ranges})
 		}
 	}
+	s.offers.sessionEnds(c)
 	how.Session = s.key
 	for _, p := range s.partitions {
 		p.watch = 0
