@@ -56,9 +56,9 @@ func redriveOfKinds(q *queue) {
 	q.redrivePrints("1 returned", "--ignore-bad-times")
 	q.redrivePrints("1 returned", "--reason", "Offset")
 	q.redrivePrints("no dead letters", "--reason", "ed", "--ignore-bad-times")
-	keys := ""
-	for _, r := range q.Node(1).ReadAll(q.T, q.topic, 1) {
-		if !r.Attrs.IsControl() {
+	keys, ctx, reader := "", q.limited(), q.NewClient(q.T, broker.FromStart(q.topic, 1))
+	for len(keys) < 6 && ctx.Err() == nil {
+		for _, r := range reader.PollFetches(ctx).Records() {
 			keys += string(r.Key) + header(r, protocol.DeliverAtHeader)
 		}
 	}
