@@ -264,12 +264,12 @@ func (r *redrive) returnPartition(ctx context.Context, topic string, partition i
 		if place.covers(letter) || !r.selects(&letter) {
 			return nil
 		}
-		if r.isOfShareGroup() && letter.Err == nil && recent.repeats(from, &letter) {
-			return nil
-		}
 		record, err := r.restore(ctx, from, &letter)
 		if err != nil {
 			return err
+		}
+		if r.isOfShareGroup() && letter.Err == nil && recent.repeats(from, &letter) {
+			return nil
 		}
 		letters = append(letters, returning{letter, record})
 		size.add(payloadSize(cmp.Or(record, from)))

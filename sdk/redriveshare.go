@@ -116,8 +116,9 @@ func uuidText(id [16]byte) string {
 // recentLetters finds the letters that a broker has written twice, after a failure. The second
 // follows soon, so it remembers only two generations of recentLettersMax.
 type recentLetters struct {
-	seed         maphash.Seed
-	newer, older map[letterIdentity]bool
+	seed maphash.Seed
+	// newer and older have the ids of the records' topics. An empty one matches any.
+	newer, older map[letterIdentity]string
 }
 
 const recentLettersMax = 20_000
@@ -125,7 +126,6 @@ const recentLettersMax = 20_000
 // letterIdentity has a hash of key and value too, since a topic can be created again.
 type letterIdentity struct {
 	topic     string
-	topicID   string
 	partition int32
 	offset    int64
 	key       uint64
@@ -139,11 +139,15 @@ func (l *recentLetters) repeats(from *kgo.Record, letter *Letter) bool {
 	}
 	if l.newer == nil || len(l.newer) >= recentLettersMax {
 		l.older = l.newer
-		l.newer = map[letterIdentity]bool{}
+		l.newer = map[letterIdentity]string{}
 	}
-	id := letterIdentity{letter.Topic, lastHeader(from, protocol.DeadTopicIDHeader), letter.Partition, letter.Offset,
+	id := letterIdentity{letter.Topic, letter.Partition, letter.Offset,
 		maphash.Bytes(l.seed, from.Key), maphash.Bytes(l.seed, from.Value)}
-	seen := l.newer[id] || l.older[id]
-	l.newer[id] = true
-	return seen
+	was, seen := l.newer[id]
+	if !seen {
+		was, seen = l.older[id]
+	}
+	topicID := lastHeader(from, protocol.DeadTopicIDHeader)
+	l.newer[id] = cmp.Or(topicID, was)
+	return seen && (was == topicID || was == "" || topicID == "")
 }
