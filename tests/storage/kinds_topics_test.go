@@ -92,6 +92,7 @@ func topicKinds() []kind {
 		compactedKind("compacted-and-deleted", "cleanup.policy=compact,delete", fmt.Sprint("retention.bytes=", 2*window*1200)),
 		repartitionKind(),
 		transactionalKind(),
+		pausedQueueKind(),
 	}
 }
 

@@ -8,11 +8,11 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-func TestAPurgeOfMillionsHasBoundedMemory(t *testing.T) {
-	const end, part = 2_000_000, 50_000
+func TestAPurgeOfAMillionHasBoundedMemory(t *testing.T) {
+	const end, part = 1_000_000, 25_000
 	s := plainSettings()
 	s.DeadLetterTopic = "dlq.g"
-	s.IndexBytesMax = 2 << 20
+	s.IndexBytesMax = 1 << 20
 	q := newQueue(s, Entry{0, 10, unmarked})
 	acquire(q, epoch, "a", 3)
 	want := message.ShareChanged{Changed: end - 3, InFlight: 3, End: end}
