@@ -194,7 +194,7 @@ func TestQueueStopsGracefully(t *testing.T) {
 		second.work(t, jobQueue(t, c, 1), nil)
 		second.await(t, 2)
 		time.Sleep(time.Minute)
-		second.check(t, "long/1 waiting/1")
+		second.check(t, "long/2 waiting/1")
 	})
 }
 
