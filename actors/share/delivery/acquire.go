@@ -1,6 +1,10 @@
 package delivery
 
-import "github.com/troupe-broker/troupe/actors/message"
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/message"
+)
 
 // Response collects the batches for the records that are acquired.
 type Response interface {
@@ -89,6 +93,7 @@ func (q *Queue) runLength(s slot, most int64) int64 {
 
 // lockRun locks the records from a slot up to next, and adds them to the ranges.
 func (q *Queue) lockRun(one *lease, s slot, next int64, ranges []message.AcquiredRange) []message.AcquiredRange {
+	one.offsets = slices.Grow(one.offsets, int(next-s.offset()))
 	for offset := s.offset(); offset < next; offset++ {
 		q.pages.remove(q.pages.at(offset), ready)
 		q.locks.lock(offset, one)
