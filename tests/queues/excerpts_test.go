@@ -47,7 +47,8 @@ func TestOnlyAcquiredRecordsAreSent(t *testing.T) {
 // getsExcerpts works off two batches in fetches that do not end with them.
 func getsExcerpts(q *queue, afterProducing func()) {
 	all := scatteredJobs(1000)
-	q.produce(all[:500]...)
+	q.produce(all[0]) // a client that does not know the topic yet may split a batch
+	q.produce(all[1:500]...)
 	q.produce(all[500:]...)
 	size := int(q.logBytes())
 	afterProducing()
@@ -69,14 +70,15 @@ func getsExcerpts(q *queue, afterProducing func()) {
 
 func damagedRecordIsNotSent(q *queue) {
 	all := scatteredJobs(100)
-	q.produce(all...)
+	q.produce(all[0])
+	q.produce(all[1:]...)
 	m := q.newMember()
-	m.getsOf(1, "0")
+	m.collects(2, "0-1")
 	paths, err := filepath.Glob(filepath.Join(q.Node(1).Data, "topics", "*", "*", "*.log"))
 	q.must(err)
 	for _, path := range paths {
 		data, _ := os.ReadFile(path) // other topics delete their segments
-		if at := bytes.Index(data, all[1].Value); at >= 0 {
+		if at := bytes.Index(data, all[2].Value); at >= 0 {
 			file, err := os.OpenFile(path, os.O_WRONLY, 0)
 			q.must(err)
 			_, err = file.WriteAt([]byte("?"), int64(at))

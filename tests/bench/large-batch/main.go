@@ -24,15 +24,16 @@ const (
 )
 
 // traffic counts what clients read and write.
-type traffic struct{ read, batches, batchBytes atomic.Int64 }
+type traffic struct{ read, batchBytes atomic.Int64 }
 
 func (t *traffic) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, bytes int, _, _ time.Duration, _ error) {
 	t.read.Add(int64(bytes))
 }
 
 func (t *traffic) OnProduceBatchWritten(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.ProduceBatchMetrics) {
-	t.batches.Add(1)
-	t.batchBytes.Add(int64(m.CompressedBytes))
+	if m.NumRecords == jobs {
+		t.batchBytes.Store(int64(m.CompressedBytes))
+	}
 }
 
 func main() {
@@ -48,8 +49,8 @@ func main() {
 	if err := work(ctx, os.Args[1], os.Args[2], &worker); err != nil {
 		log.Fatal(err)
 	}
-	if n := producer.batches.Load(); n != 1 {
-		log.Fatalf("the jobs were written in %d batches", n)
+	if producer.batchBytes.Load() == 0 {
+		log.Fatal("the jobs were written in several batches")
 	}
 	fmt.Println(producer.batchBytes.Load(), worker.read.Load())
 }
@@ -62,11 +63,13 @@ func produce(ctx context.Context, bootstrap, topic string, t *traffic) error {
 	}
 	defer client.Close()
 	result := kgo.AbortingFirstErrPromise(client)
-	for range jobs {
-		client.Produce(ctx, kgo.StringRecord(strings.Repeat("j", jobBytes)), result.Promise())
-	}
-	if err := client.Flush(ctx); err != nil {
-		return err
+	for _, n := range []int{1, jobs} { // a client that does not know the topic yet may split a batch
+		for range n {
+			client.Produce(ctx, kgo.StringRecord(strings.Repeat("j", jobBytes)), result.Promise())
+		}
+		if err := client.Flush(ctx); err != nil {
+			return err
+		}
 	}
 	return result.Err()
 }
@@ -82,13 +85,13 @@ func work(ctx context.Context, bootstrap, topic string, t *traffic) error {
 	var done atomic.Int64
 	queue := sdk.NewTopic(client, topic, sdk.String()).Queue(topic)
 	err = queue.Work(ctx, func(context.Context, sdk.Record[string]) error {
-		if done.Add(1) == jobs {
+		if done.Add(1) == 1+jobs {
 			stop()
 		}
 		return nil
 	})
-	if err == nil && done.Load() != jobs {
-		return fmt.Errorf("%d of %d jobs have run", done.Load(), jobs)
+	if err == nil && done.Load() != 1+jobs {
+		return fmt.Errorf("%d of %d jobs have run", done.Load(), 1+jobs)
 	}
 	return err
 }

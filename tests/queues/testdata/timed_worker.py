@@ -13,7 +13,8 @@ def main(broker, topic, group, *numbers):
     jobs, millis, records, wait = map(int, numbers)
     done, began = 0, None
     with ShareConsumer({"bootstrap.servers": broker, "group.id": group, "share.acknowledgement.mode": "explicit",
-                        "max.poll.records": records, "fetch.wait.max.ms": wait, "check.crcs": True}) as consumer:
+                        "max.poll.records": records, "fetch.wait.max.ms": wait, "check.crcs": True,
+                        "log_level": 3}) as consumer:
         consumer.subscribe([topic])
         while done < jobs:
             for job in consumer.poll(1):
