@@ -6,7 +6,7 @@ batch    the bytes that a Go worker reads for one batch of 5,000 jobs.
 
 The clients are those of .ci/install. The environment is that of brokers.py.
 """
-import argparse, itertools, os, pathlib, statistics, subprocess, tempfile
+import argparse, itertools, os, pathlib, re, statistics, subprocess, tempfile
 
 from brokers import PORT, ROOT, Brokers, build, tool
 
@@ -32,7 +32,8 @@ def new_queue(brokers, partitions):
 
 def worker(client):
     if client == "Java":
-        classpath = (SUITES / "kafka-tools-4.3.1/classpath").read_text().strip()
+        jars = (SUITES / "kafka-tools-4.3.1/classpath").read_text().strip().split(":")
+        classpath = ":".join(jar for jar in jars if not jar.endswith("-test.jar"))  # those turn on the debug log
         return ["java", "-cp", classpath, SOURCES / "TimedWorker.java"]
     return [SUITES / "registry-python-2.16.1/venv/bin/python", SOURCES / "timed_worker.py"]
 
@@ -40,7 +41,8 @@ def worker(client):
 def rate(brokers, partitions, millis, o):
     name, jobs = new_queue(brokers, partitions), max(3000 // (millis + 1) // 50, 1) * 50
     troupe(brokers, "produce", name, "--partition", 0, text="".join(f"job {i}\n" for i in range(jobs)))
-    return float(run(*worker(o.client), brokers.bootstrap, name, name, jobs, millis, o.records, 500).split()[-1])
+    out = run(*worker(o.client), brokers.bootstrap, name, name, jobs, millis, o.records, 500)
+    return float(re.search(r"^[\d.]+$", out, re.M)[0])
 
 
 def spread(values, form):
