@@ -84,10 +84,12 @@ type worker struct {
 	// member is connected to node; nil if there is no connection.
 	member *member
 	node   int32
+	name   string
 }
 
 func (q *queue) newWorker(plan map[int64]int8) *worker {
-	return &worker{queue: q, plan: plan, seen: map[int64]bool{}, confirmed: map[int64]bool{}}
+	return &worker{queue: q, plan: plan, seen: map[int64]bool{}, confirmed: map[int64]bool{},
+		name: fmt.Sprint("worker-", q.queues.Add(1))}
 }
 
 // step fetches once, and acknowledges what has arrived.
@@ -96,6 +98,8 @@ func (w *worker) step() {
 	if leader := w.leaderOf(w.topic, 0); w.member == nil || leader != w.node {
 		m, err := w.dial(leader)
 		w.must(err)
+		m.name = w.name
+		m.version = 1 // its fetch gives up the locks of its earlier sessions
 		w.member = m
 		w.node = leader
 	}

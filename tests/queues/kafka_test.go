@@ -55,8 +55,12 @@ func acquireModes(q *queue) {
 	if f := m.getsOf(5, "10-14"); f.sent != 10 {
 		q.Errorf("the response has %d records, want the whole batch", f.sent)
 	}
-	m.version = 1 // it has no field for the mode
-	m.getsOf(6, "15-29")
+	m.version = 1 // it has no field for the mode, and Kafka would round up
+	m.getsOf(6, "15-20")
+	q.keepDeadLetters() // a queue never rounds up
+	m.version = 2
+	m.wholeBatches = true
+	m.getsOf(2, "21-22")
 }
 
 func invalidRecordState(q *queue) {
