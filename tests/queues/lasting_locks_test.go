@@ -84,13 +84,27 @@ func TestLocksLiveAsLongAsTheirMember(t *testing.T) {
 		})
 	}
 	heartbeat(0)
-	m := q.newMember()
-	m.name = "slow"
-	m.gets("0-1")
-	if f := q.newMember().fetch(1, 3*time.Second); f.err != nil || len(f.acquired) > 0 {
-		t.Fatalf("a second member gets %v and the records %v", f.err, f.acquired)
+	// A connection without records is closed when it is idle, so each fetch has a new one.
+	fetch := func(name string) (*member, string) {
+		m := q.newMember()
+		m.name = name
+		return m, m.fetch(plenty, 200*time.Millisecond).acquired.String()
+	}
+	var m *member
+	var got string
+	wait.Until(q, patience, "the records arrive", func() bool {
+		m, got = fetch("slow")
+		return got != ""
+	})
+	for end := time.Now().Add(3 * time.Second); time.Now().Before(end); {
+		if _, stolen := fetch("second"); stolen != "" {
+			t.Fatalf("a second member gets %s", stolen)
+		}
 	}
 	m.acknowledge(one(0, accept)) // its idle connection is still open
 	heartbeat(-1)
-	q.newMember().gets("1#2")
+	wait.Until(q, patience, "the other record returns", func() bool {
+		_, got = fetch("second")
+		return strings.HasPrefix(got, "1#")
+	})
 }

@@ -146,6 +146,11 @@ func (o *output) nextBatch(written []*Response) []*Response {
 	return batch
 }
 
+// isClientGone reports whether a write has failed because of the client, and not of a log's file.
+func isClientGone(err error) bool {
+	return errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || isTimeout(err)
+}
+
 // fail drops the responses that are not written and ends the connection.
 func (o *output) fail(batch []*Response, err error) {
 	o.mu.Lock()
@@ -158,7 +163,7 @@ func (o *output) fail(batch []*Response, err error) {
 	for _, a := range append(batch, rest...) {
 		a.Finish()
 	}
-	o.writeFailed.Store(!errors.Is(err, net.ErrClosed))
+	o.writeFailed.Store(isClientGone(err))
 	o.closeNow()
 	if !errors.Is(err, net.ErrClosed) && !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) {
 		o.listener.opts.Log.Info("responses could not be written", "remote", o.Remote(), "err", err)

@@ -36,7 +36,7 @@ type socket struct {
 	loginDeadline time.Time
 	// workTime is how long the client may be silent because it has records of a share group.
 	workTime atomic.Int64
-	// writeFailed is set before the connection is closed for that reason.
+	// writeFailed is set before the connection is closed because the client takes no responses.
 	writeFailed atomic.Bool
 
 	input  input

@@ -17,7 +17,7 @@ type Frame struct {
 // the last message from there.
 type Closed struct {
 	Err error // the cause; nil: the client closed it between two requests
-	// ByNode: the node has ended it, because it stops or the client was idle.
+	// ByNode: the node has ended it, for example because it stops or the client was idle.
 	ByNode bool
 }
 
