@@ -44,9 +44,10 @@ func getsEachAddition(q *queue, program, source string) {
 	q.keepDeadLetters()
 	q.produceWith(q.newProducer(kgo.ProducerBatchCompression(kgo.GzipCompression())),
 		withValue("retry", job("a")), job("a"), aged(time.Minute, job("", "troupe-ttl-ms=1000")), withValue("reject", job("b")),
-		job("", "troupe-delay-ms="+hour), job("", "troupe-priority=9"), job(""), job("", "troupe-priority=9"))
+		job("", "troupe-delay-ms="+hour), job("", "troupe-priority=9"), job(""), job("", "troupe-priority=9"),
+		job("", "troupe-priority=9"))
 
-	worker := exec.CommandContext(q.limited(), program, source, q.Node(1).Addr, q.topic, q.group, "8")
+	worker := exec.CommandContext(q.limited(), program, source, q.Node(1).Addr, q.topic, q.group, "9")
 	worker.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	var log strings.Builder
 	worker.Stderr = &log
@@ -68,10 +69,11 @@ func getsEachAddition(q *queue, program, source string) {
 		}
 	}
 	err = worker.Wait()
-	if want := "5#1 7#1 0#1 3#1 6#1 0#2 1#1 8#1"; err != nil || strings.Join(got, " ") != want {
+	if want := "5#1 7#1 8#1 0#1 3#1 6#1 0#2 1#1 9#1"; err != nil || strings.Join(got, " ") != want {
 		q.Fatalf("the worker has got %v, want %s; it has ended with %v:\n%s", got, want, err, &log)
 	}
-	if backoff, delay := times["0#2"].Sub(times["0#1"]), times["8#1"].Sub(times["written"]); backoff < wait || delay < wait {
+	backoff, delay := times["0#2"].Sub(times["0#1"]), times["9#1"].Sub(times["written"])
+	if backoff < wait || delay < wait {
 		q.Errorf("the backoff has lasted %v and the delay %v, want at least %v", backoff, delay, wait)
 	}
 	letters := q.deadLetters(2)

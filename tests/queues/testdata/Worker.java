@@ -8,9 +8,9 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 /** A share consumer for clients_test.go. Its arguments are a broker, a topic, a group and the number of deliveries. */
 public class Worker {
     public static void main(String[] args) {
-        // The two urgent records fill a poll. One with room would take the next response too, and sort both by offset.
+        // The urgent records fill a poll. One with room would take the next response too, and sort both by offset.
         Map<String, Object> settings = Map.of("bootstrap.servers", args[0], "group.id", args[2], "share.acknowledgement.mode", "explicit",
-                "max.poll.records", 2);
+                "max.poll.records", 3);
         try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(args[1]));
             for (int left = Integer.parseInt(args[3]); left > 0; ) {
