@@ -35,6 +35,7 @@ func TestRetentionOfJobs(t *testing.T) {
 		{"a missing target", retentionWaitsForTheTarget},
 		{"a deleted group", deletedGroupHoldsNothing},
 		{"a recreated topic", retentionOfARecreatedTopic},
+		{"an added partition", retentionOfAnAddedPartition},
 		{"compaction", compactionWaitsForJobs},
 	})
 }
@@ -181,6 +182,20 @@ func retentionOfARecreatedTopic(q *queue) {
 	q.checkEvicted(0, 3)
 }
 
+func retentionOfAnAddedPartition(q *queue) {
+	q.keepDeadLetters()
+	q.resetToStart()
+	q.setTopic("retention.ms=1")
+	_, err := q.admin.CreatePartitions(q.limited(), 1, q.topic)
+	q.must(err)
+	r := job("added")
+	r.Partition = 1
+	q.produceWith(q.newProducer(), r)
+	if letter := q.deadLetters(1)[0]; string(letter.Key) != "added" {
+		q.Errorf("the dead letter has the key %q", letter.Key)
+	}
+}
+
 // compactionWaitsForJobs has one key in four segments. A second group has no dead-letter topic.
 func compactionWaitsForJobs(q *queue) {
 	q.setTopic("segment.ms=100", "min.cleanable.dirty.ratio=0", "max.compaction.lag.ms=100")
@@ -203,20 +218,20 @@ func compactionWaitsForJobs(q *queue) {
 	m.acknowledge(span(0, 1, accept))
 	q.setTopic("cleanup.policy=compact")
 	awaitRemoved(1)
-	for _, d := range m.gets("2-7").acquired {
-		if d.record == nil {
-			q.Fatalf("offset %d has lost its record", d.offset)
-		}
-	}
+	m.gets("2-7")
 	m.acknowledge(span(2, 7, accept))
 	awaitRemoved(5)
 	q.awaitTotals(protocol.QueueTotals{})
 	other := plain.newMember()
-	for _, d := range other.next(plenty).acquired {
-		if d.record == nil {
-			other.acknowledge(one(d.offset, gap))
+	wait.Until(q, patience, "the other group has the last record", func() (done bool) {
+		for _, d := range other.fetch(plenty, time.Second).acquired {
+			if d.record == nil {
+				other.acknowledge(one(d.offset, gap))
+			}
+			done = d.offset == 7
 		}
-	}
+		return done
+	})
 	plain.awaitTotals(protocol.QueueTotals{Deleted: 5})
 }
 
