@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -56,18 +57,29 @@ func newFleet(q *queue) *fleet {
 		q.must(os.WriteFile(f.path(name), []byte(guideBlock(q.T, language)), 0o600))
 	}
 	q.must(os.WriteFile(f.path("outage"), nil, 0o600))
-	java := filepath.Join(broker.KafkaTools(q.T), "kafka-run-class.sh")
-	q.outputOf(exec.Command(java, "com.sun.tools.javac.Main", "-proc:none",
-		f.path("Worker.java"), f.path("Tasks.java")))
+	java := f.javaCommand()
+	compile := []string{"com.sun.tools.javac.Main", "-proc:none", f.path("Worker.java"), f.path("Tasks.java")}
+	q.outputOf(exec.Command(java[0], slices.Concat(java[1:], compile)...))
 	q.outputOf(exec.Command("go", "build", "-o", f.path("worker"), f.path("worker.go"), f.path("tasks.go")))
 	brokers := strings.Join(q.Addrs(), ",")
 	f.commands = map[string][]string{
 		"Python": {servers.ConfluentPython(q.T), "worker.py", brokers},
-		"Java":   {java, "Worker", brokers},
+		"Java":   append(java, "Worker", brokers),
 		"Go":     {f.path("worker"), brokers},
 	}
 	q.Cleanup(f.stopAll)
 	return f
+}
+
+// javaCommand has only the client in its class path, so that the many starts are cheap.
+func (f *fleet) javaCommand() []string {
+	all, err := os.ReadFile(filepath.Join(broker.KafkaTools(f.T), "..", "classpath"))
+	f.must(err)
+	jars := slices.DeleteFunc(filepath.SplitList(strings.TrimSpace(string(all))), func(jar string) bool {
+		return !strings.Contains(jar, "kafka-clients") && !strings.Contains(jar, "slf4j-api")
+	})
+	return []string{"java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx256m",
+		"-cp", strings.Join(append(jars, f.folder), ":")}
 }
 
 func (f *fleet) path(name string) string { return filepath.Join(f.folder, name) }
@@ -112,7 +124,6 @@ func (f *fleet) beginOutage(length time.Duration) {
 func (f *fleet) runWorker(ctx context.Context, language string) (killed bool) {
 	c := exec.CommandContext(ctx, f.commands[language][0], f.commands[language][1:]...)
 	c.Dir = f.folder
-	c.Env = append(os.Environ(), "EXTRA_CP="+f.folder)
 	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
 	c.WaitDelay = 2 * patience

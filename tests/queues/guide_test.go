@@ -26,7 +26,7 @@ import (
 // guideQueue creates the queue "jobs" as the guide does.
 func (s *nodes) guideQueue(t *testing.T, flags ...string) *queue {
 	q := &queue{T: t, nodes: s, topic: "jobs", group: "jobs"}
-	q.client = q.newProducer()
+	q.client = q.newProducer(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	q.admin = kadm.NewClient(q.client)
 	q.outputOf(broker.Command(t, append([]string{"queue", "create", "jobs", "-b", s.Node(1).Addr}, flags...)...))
 	return q
@@ -72,7 +72,11 @@ func TestGuideWorkers(t *testing.T) {
 	names := f.warmUp()
 	t.Logf("the workers of %v are running after %d jobs", q.Addrs(), len(names))
 	names = append(names, f.play(plan)...)
-	if err := wait.Poll(plan.limit, f.checkEmpty); err != nil {
+	err := wait.Poll(plan.limit, func() error {
+		time.Sleep(plan.step / 10)
+		return f.checkEmpty()
+	})
+	if err != nil {
 		t.Error(err)
 	}
 	f.stopAll()
