@@ -42,7 +42,7 @@ func readHeaders(s logview.Slice) (part delivery.Batches, ok bool) {
 			return part, false
 		}
 		b := make(record.Batch, record.HeaderSize)
-		if n, _ := s.File.ReadAt(b, s.Position+int64(at)); n < len(b) { // the whole read reports the error
+		if n, _ := s.File.ReadAt(b, s.Position+int64(at)); n < len(b) {
 			return part, false
 		}
 		// Only a header that was checked may have the index skip a batch.

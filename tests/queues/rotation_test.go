@@ -3,6 +3,7 @@
 package queues
 
 import (
+	"context"
 	"os/exec"
 	"path/filepath"
 	"syscall"
@@ -115,7 +116,7 @@ func emptyNodesWaitForOtherClients(q *queue) {
 }
 
 // worksOffBacklog gives a worker excerpts of each codec, from a transaction. The worker has the
-// time for only a few waits at an empty node.
+// time for less than a third of the waits at empty nodes.
 func worksOffBacklog(q *queue, program, source string) {
 	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(),
 		kgo.Lz4Compression(), kgo.ZstdCompression()} {
@@ -125,7 +126,9 @@ func worksOffBacklog(q *queue, program, source string) {
 		q.must(producer.EndTransaction(q.limited(), kgo.TryCommit))
 		q.setTopic("message.timestamp.type=LogAppendTime")
 	}
-	worker := exec.CommandContext(q.limited(), program, source, q.Node(1).Addr, q.topic, q.group,
+	ctx, cancel := context.WithTimeout(q.Context(), 3*patience)
+	defer cancel()
+	worker := exec.CommandContext(ctx, program, source, q.Node(1).Addr, q.topic, q.group,
 		"1000", "0", "10", "3000")
 	worker.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if out, err := worker.CombinedOutput(); err != nil {

@@ -109,7 +109,7 @@ func (e *excerpts) cut(id message.PartitionID, s logview.Slice, ranges []message
 		return nil, err
 	}
 	ranges, acquired := excerpt.Within(ranges, s.First, s.Next)
-	if header.Size() != s.Bytes || 2*acquired > int64(header.Count()) { // small batches, or a compacted one
+	if header.Size() != s.Bytes || 2*acquired > int64(header.Count()) { // several, or compacted
 		return nil, nil
 	}
 	index, err := e.indexes.get(e.now, key, func() (*excerpt.Index, error) { return indexBatch(s, header) })
