@@ -27,6 +27,9 @@ func (s *Scenario) drawQueueLife() {
 	s.changeClients(workload.Worker, func(w *workload.Spec) {
 		w.DeployMillis = deploys
 		w.Resumes = w.Version >= 2 && s.Old == nil && r.IntN(2) == 0
+		if !w.Resumes && !w.Prefetches { // nodes end the fetches of these for a backlog elsewhere
+			w.Software = []string{1: "librdkafka", 2: "apache-kafka-java"}[w.Version]
+		}
 	})
 }
 

@@ -146,7 +146,7 @@ func (g *ShareGroup) checkLockLimit(deliveries []*Delivery) {
 func (g *ShareGroup) findUnseen() {
 	g.unseen = nil
 	for _, r := range g.requests {
-		if r.fetches && (r.failed || r.answered-r.sent >= g.Lock()-g.queue.skew()) {
+		if r.fetches && (r.hides || r.answered-r.sent >= g.Lock()-g.queue.skew()) {
 			g.unseen = append(g.unseen, r)
 		}
 	}

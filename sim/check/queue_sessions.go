@@ -79,8 +79,8 @@ type ShareRequest struct {
 	Closes bool
 	// paused: the node had the group's pause from sent to answered.
 	paused bool
-	// failed: the fetch of a partition has ended with an error.
-	failed bool
+	// hides: it may have locked jobs that its response lacks.
+	hides bool
 }
 
 // Send must be called before a request is sent. fetches is set if it may acquire records, and
@@ -114,13 +114,15 @@ func (r *ShareRequest) Answered() {
 }
 
 // FetchFailed records that the response has an error instead of a partition's records.
-func (r *ShareRequest) FetchFailed() { r.failed = true }
+func (r *ShareRequest) FetchFailed() { r.hides = true }
 
 // Delivery is a job that a member has got.
 type Delivery struct {
 	*Job
 	fetch *ShareRequest
 	count int
+	// IsGap: compaction has removed the record, and Job has only its place.
+	IsGap bool
 }
 
 func (d *Delivery) leadership() Leadership { return d.fetch.leaderships[d.Partition.Index] }
@@ -139,8 +141,14 @@ func (r *ShareRequest) Acquired(p *Partition, batches []byte, ranges []message.A
 			q.eachRecord(p, b, func(offset int64, one *record.Record) { jobs[offset] = q.identify(p, offset, one) })
 		}
 	})
+	var gaps []*Delivery
 	for _, acquired := range ranges {
 		for offset := acquired.First; offset <= acquired.Last; offset++ {
+			if jobs[offset] == nil && p.Topic.Compacted && !g.DeadLetters {
+				gaps = append(gaps, &Delivery{Job: &Job{Partition: p, offset: offset}, fetch: r, IsGap: true})
+				r.hides = true
+				continue
+			}
 			if jobs[offset] == nil { // a client would acknowledge it as a gap
 				q.history.Fail(JobIsNotLost, "%s: %s has acquired offset %d, and the response lacks that record.", p, r.session.member, offset)
 				return nil
@@ -159,7 +167,7 @@ func (r *ShareRequest) Acquired(p *Partition, batches []byte, ranges []message.A
 	if r.room < 0 {
 		q.history.Fail(LocksAreBounded, "%s: %s has got %d records too many.", p, r.session.member, -r.room)
 	}
-	return all
+	return append(all, gaps...)
 }
 
 // Verdict is what a member reports about a delivery.

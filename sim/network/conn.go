@@ -195,6 +195,9 @@ func (c *Conn) write(a *kafka.Response) {
 		return
 	}
 	frame, err := flatten(a)
+	if err != nil { // a file cannot be read
+		c.closeNode(kafka.Closed{Err: err, ByNode: true})
+	}
 	if err != nil || c.chanceOf(c.net.opts.Reset) {
 		c.reset()
 		return

@@ -26,6 +26,10 @@ func (m *groupClient) sendSoftwareName() {
 		return
 	}
 	m.softwareSentOn = at.nextConnNumber()
+	m.nameSoftware(at)
+}
+
+func (m *groupClient) nameSoftware(at *connection) {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.Version = 3
 	req.ClientSoftwareName = m.spec.Software

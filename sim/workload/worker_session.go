@@ -139,6 +139,9 @@ func (s *workerSession) send(partitions []int32, closes bool) {
 		s.record = s.rules.NewSession(s.member, s.to.node)
 		s.topic = s.queue.Topic
 		s.connNumber = s.to.nextConnNumber()
+		if s.spec.Software != "" {
+			s.nameSoftware(s.to)
+		}
 	}
 	most, limit, epoch := s.spec.Records, 0, s.sessionEpoch
 	if s.healing {
@@ -193,7 +196,7 @@ func (s *workerSession) takeAcks(sent *check.ShareRequest) (acks partitionAcks, 
 		switch {
 		case s.healing || j.doneAt <= now:
 			v.Kind = s.verdict(j)
-			v.HasError = s.spec.Resumes && v.Kind != message.AckAccept
+			v.HasError = s.spec.Resumes && v.Kind != message.AckAccept && !j.IsGap
 		case sent.Closes && s.spec.Resumes:
 			v = check.Verdict{Kind: message.AckRelease, Returned: true}
 		case j.renewAt != 0 && j.renewAt <= now:
@@ -240,6 +243,8 @@ const failingEvery = 29
 // verdict draws how a job ends. Of a large batch few fail, since each may take a fetch of its own.
 func (s *workerSession) verdict(j *heldJob) message.AckType {
 	switch {
+	case j.IsGap:
+		return message.AckGap
 	case s.healing, s.spec.Flawless, j.Headers == 0 && !s.oneIn(10):
 		return message.AckAccept
 	case j.Number%failingEvery == 0, s.oneIn(6):
