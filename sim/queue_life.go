@@ -19,6 +19,12 @@ func (s *Scenario) drawQueueLife() {
 		s.drawJobRemoval(stream(s.Seed, "removal"))
 		s.drawQueueOperator(stream(s.Seed, "queue-operator"))
 		s.drawPoison(stream(s.Seed, "poison"))
+		s.changeClients(workload.JobProducer, func(p *workload.Spec) {
+			if p.Records > 10 { // the broker cuts batches from 4 KiB on
+				p.Records *= 2
+				p.PaceMillis *= 2
+			}
+		})
 	}
 	for i := range s.ShareGroups {
 		s.drawQueueSettings(r, &s.ShareGroups[i])
@@ -109,7 +115,8 @@ func (s *Scenario) drawQueueOperator(r *rand.Rand) {
 		return
 	}
 	o := workload.Spec{Name: "queue-operator", Kind: workload.QueueOperator, Group: s.ShareGroups[0].Name,
-		Actions: queueActionMixes[r.IntN(len(queueActionMixes))], PaceMillis: pickInt(r, 100, 500), PatienceMillis: 2000}
+		Actions: queueActionMixes[r.IntN(len(queueActionMixes))], PaceMillis: pickInt(r, 100, 500),
+		PatienceMillis: 2000}
 	if slices.Contains(o.Actions, workload.StopWorkers) || slices.Contains(o.Actions, workload.ResetQueue) {
 		o.PaceMillis = 600
 	}

@@ -147,7 +147,8 @@ func (s *Scenario) drawQueueUpgrade(r *rand.Rand) {
 	if r.IntN(8) > 0 || s.Nodes < 2 || s.hasStore() || s.hasFault(Wipe, Replace) {
 		return
 	}
-	s.Old = &OldRelease{Node: message.NodeID(1 + r.IntN(s.Nodes)), Level: message.Level(pickInt(r, 2, 3, 4, 4)), Starts: 1}
+	s.Old = &OldRelease{Node: message.NodeID(1 + r.IntN(s.Nodes)), Level: message.Level(pickInt(r, 2, 3, 4, 4)),
+		Starts: 1}
 	upgrade := Fault{Kind: Restart, AtMillis: r.IntN(s.Millis / 3), Node: s.Old.Node, ForMillis: 100}
 	if s.Old.Level == message.Level4 { // the groups work before the upgrade too
 		upgrade.AtMillis += s.Millis / 2

@@ -48,7 +48,9 @@ func TestQueueSeedsVary(t *testing.T) {
 	}
 	hasAction := func(action string) func(*Scenario) bool {
 		return func(s *Scenario) bool {
-			return slices.ContainsFunc(s.Clients, func(c workload.Spec) bool { return slices.Contains(c.Actions, action) })
+			return slices.ContainsFunc(s.Clients, func(c workload.Spec) bool {
+				return slices.Contains(c.Actions, action)
+			})
 		}
 	}
 	for what, has := range map[string]func(*Scenario) bool{

@@ -20,12 +20,12 @@ var (
 	KeyOrderHolds      = invariant("key-order-holds", "With key order a record is delivered only when all earlier ones with its key have ended.")
 	PriorityHolds      = invariant("priority-holds", "Ready records are delivered by priority and then by offset, one priority in each response.")
 	AbortedJobIsHidden = invariant("aborted-job-is-hidden", "A read_committed share group gets nothing of an open or aborted transaction.")
-	DeliveriesCount    = invariant("deliveries-count",
-		"A delivery count rises with each delivery and with nothing else, and the limit of failures holds.")
-	LocksAreBounded = invariant("locks-are-bounded", "A group holds no more records than its limit, and a fetch gets no more than its record limit.")
-	LetterIsRight   = invariant("letter-is-right", "A dead letter names a record that is dead by the group's rules, and has what the group copies.")
-	QueueDrains     = invariant("queue-drains", "Once the faults are over, a share group finishes every record within the bound.")
+	LocksAreBounded    = invariant("locks-are-bounded", "A group holds no more records than its limit, and a fetch gets no more than its record limit.")
+	LetterIsRight      = invariant("letter-is-right", "A dead letter names a record that is dead by the group's rules, and has what the group copies.")
+	QueueDrains        = invariant("queue-drains", "Once the faults are over, a share group finishes every record within the bound.")
 
+	DeliveriesCount = invariant("deliveries-count",
+		"A delivery count rises with each delivery and with nothing else, and the limit of failures holds.")
 	JobDiesOfItsOwn = invariant("job-dies-of-its-own",
 		"Neither an orderly stop nor the crash of a worker with other jobs counts towards the delivery limit.")
 	LockSurvives    = invariant("lock-survives", "A queue's locks survive the orderly restart of a node.")

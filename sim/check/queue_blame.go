@@ -65,7 +65,8 @@ func (g *ShareGroup) endExcuses(s *ShareSession, j *Job, lockedUntil time.Durati
 		return false
 	}
 	isAnother := func(d *Delivery) bool { return d.Job != j && noticed < g.lockedUntil(d) && g.isKept(d.Job) }
-	return s.end == SessionLost || (s.endedAt == s.member.leftAt && slices.ContainsFunc(s.member.crashedWith, isAnother))
+	return s.end == SessionLost ||
+		(s.endedAt == s.member.leftAt && slices.ContainsFunc(s.member.crashedWith, isAnother))
 }
 
 // endedWithAnother reports whether a delivery came with a second one of its partition, and neither

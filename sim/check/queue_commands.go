@@ -71,7 +71,8 @@ func (c *QueueCommand) resets(p *Partition) bool {
 
 // mayHaveGoneBack reports whether the group can have forgotten what it knew of a partition.
 func (g *ShareGroup) mayHaveGoneBack(p *Partition) bool {
-	return g.queue.mayHaveLostRecords() || slices.ContainsFunc(g.commands, func(c *QueueCommand) bool { return c.resets(p) })
+	return g.queue.mayHaveLostRecords() ||
+		slices.ContainsFunc(g.commands, func(c *QueueCommand) bool { return c.resets(p) })
 }
 
 // reopened returns the time of the last confirmed reset after which a job has to end once more;

@@ -110,7 +110,9 @@ func (g *ShareGroup) checkHolders(d, other *Delivery) {
 func (g *ShareGroup) checkRefusals(r *ShareRequest) {
 	for _, p := range g.queue.Topic.Partitions {
 		i := slices.IndexFunc(r.acks, func(a *ack) bool { return a.refused && a.of.Partition == p })
-		mayBeLate := func(a *ack) bool { return a.of.Partition == p && !g.metLock(a) && r.answered >= g.survivesUntil(a.of) }
+		mayBeLate := func(a *ack) bool {
+			return a.of.Partition == p && !g.metLock(a) && r.answered >= g.survivesUntil(a.of)
+		}
 		if i >= 0 && !g.mayHaveGoneBack(p) && !slices.ContainsFunc(r.acks, mayBeLate) {
 			g.queue.history.Fail(JobHasOneHolder, "Group %s: the acknowledgement of %v was refused at %v.", g.Name, r.acks[i].of, r.answered)
 		}

@@ -77,7 +77,8 @@ func withJobAt(log []*Job, offset int64, j *Job) []*Job {
 // addRemovedJobs adds to the logs the jobs that retention or compaction has removed.
 func (q *Queue) addRemovedJobs() {
 	for _, j := range q.jobs {
-		if !q.removesJobs() || j.Partition.Topic != q.Topic || j.offset < 0 || q.jobAt(j.Partition.Index, j.offset) != nil {
+		if !q.removesJobs() || j.Partition.Topic != q.Topic || j.offset < 0 ||
+			q.jobAt(j.Partition.Index, j.offset) != nil {
 			continue
 		}
 		j.committed = !j.Transactional || j.acked != never
@@ -176,7 +177,9 @@ func (g *ShareGroup) checkBlame(j *Job, l letter) {
 func (g *ShareGroup) wrongLetter(j *Job, l letter) string {
 	reason, deliveries := l.reason(), l.number(protocol.DeadDeliveriesHeader)
 	accepted := func(a *ack) bool { return a.Kind == message.AckAccept && a.confirmed && g.metLock(a) }
-	reportsError := func(a *ack) bool { return a.Kind == message.AckReject && a.HasError && a.confirmed && g.metLock(a) }
+	reportsError := func(a *ack) bool {
+		return a.Kind == message.AckReject && a.HasError && a.confirmed && g.metLock(a)
+	}
 	text, by := l.about[protocol.DeadErrorHeader], g.queue.sinceStart(l.Timestamp)+g.queue.skew()
 	switch {
 	// The outcome of a removed transaction may be unknown.

@@ -28,7 +28,9 @@ func (c *jobProducer) drawTimes(j *check.Job) (headers []record.Header) {
 	keepsUnreadable := func(g *check.ShareGroup) bool {
 		return g.DelayMaxMillis != 0 && (!g.DeadLetters || c.queue.BlamesAll)
 	}
-	keepsDistant := func(g *check.ShareGroup) bool { return keepsUnreadable(g) || g.DelayMaxMillis == check.ImpliedDelays }
+	keepsDistant := func(g *check.ShareGroup) bool {
+		return keepsUnreadable(g) || g.DelayMaxMillis == check.ImpliedDelays
+	}
 	switch n := c.chance.IntN(60); {
 	case n < 12:
 		j.DelayMillis = c.chance.Int64N(JobDelayMaxMillis)

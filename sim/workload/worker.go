@@ -27,6 +27,8 @@ type worker struct {
 	subscribed, healing bool
 	// stopping: it closes its sessions, and then leaves the group.
 	stopping bool
+	// hasHung: it has had its one job that never ends.
+	hasHung bool
 	// carried are the jobs that wait for a session at their leader.
 	carried []*heldJob
 }

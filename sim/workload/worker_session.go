@@ -379,7 +379,9 @@ func (s *workerSession) hold(deliveries []*check.Delivery) {
 	if stalls && s.spec.Version >= 2 && s.oneIn(2) {
 		work.renewAt = now + s.rules.Lock()/2
 	}
-	if stalls && s.rules.KeepAliveMillis > 0 && s.oneIn(4) { // a handler hangs for ever
+	// A handler hangs for ever. After the faults only the end of the keep-alive frees its job.
+	if s.rules.KeepAliveMillis > 0 && s.healing && !s.hasHung && s.oneIn(8) {
+		s.hasHung = true
 		deliveries = deliveries[1:]
 	}
 	for _, d := range deliveries {
