@@ -153,7 +153,8 @@ func TestLocksOutliveTheirLeader(t *testing.T) {
 	q.NoteFetch(now, &message.AcquireRecords{Session: session("forgetful"), Serial: true})
 	wantRanges(t, acquire(q, now+relayMillis, "b", 9), ranged(4, 4, 2))
 	ack(q, now+relayMillis, "b", 4, 5, message.AckAccept)
-	if q = failOver(t, q, store, now); q.Start() != 6 || len(store) != 1 {
+	q = failOver(t, q, store, now)
+	if q.Start() != 6 || len(store) != 1 {
 		t.Errorf("the start is %d, and the store has %q", q.Start(), store)
 	}
 }

@@ -95,7 +95,8 @@ func (q *Queue) Changes(entries []message.StateEntry) []message.StateEntry {
 		entries = q.newErrors(entries, p)
 		switch {
 		case p.sizes[open] > 0:
-			entries = append(entries, message.StateEntry{Name: q.pageName(p.first), Value: string(p.encode(q.format()))})
+			value := string(p.encode(q.format()))
+			entries = append(entries, message.StateEntry{Name: q.pageName(p.first), Value: value})
 			q.pages.count(p)
 		case p.stored:
 			entries = append(entries, message.StateEntry{Name: q.pageName(p.first), Deleted: true})
