@@ -157,12 +157,12 @@ func (m *queueConsumer) handle(_ context.Context, r *kgo.Record, deliveries int)
 	if m.stopping.Err() != nil {
 		return share.Return
 	}
-	if err := cmp.Or(m.format(m.out, r), m.out.Flush()); errors.Is(err, syscall.EPIPE) {
-		m.out.Reset(io.Discard) // the end of the reader is no error
+	if err := cmp.Or(m.format(m.out, r), m.out.Flush()); err != nil {
+		if !errors.Is(err, syscall.EPIPE) { // the end of the reader is no error
+			m.fail(err)
+		}
+		m.out.Reset(io.Discard) // the last flush would repeat the error
 		m.stop()
-		return share.Return
-	} else if err != nil {
-		m.fail(err)
 		return share.Return
 	}
 	if m.printed.Add(1) == m.remaining {

@@ -208,6 +208,9 @@ func (p *plan) addSettings(f *facts, wanted settings) {
 	const kind = kmsg.ConfigResourceTypeGroupConfig
 	if f.isConfigured() {
 		p.compare(kind, f.inForce, wanted)
+		if f.own.is(protocol.QueuePaused, "true") {
+			addLine(&p.Warnings, "the queue is paused until you run 'troupe queue resume %s'", p.Name)
+		}
 		return
 	}
 	set, kept := f.defaults(wanted), settings{}

@@ -30,7 +30,7 @@ func TestPlans(t *testing.T) {
 	}{
 		"a tuned setting": {func(f *facts) { f.own[limit] = "3" }, Spec{Partitions: 2}, `^\[] \[] \[] $`},
 		"a removed one":   {func(f *facts) { delete(f.own, protocol.QueueKeepAlive) }, Spec{}, `^\[] \[] \[] $`},
-		"a pause":         {func(f *facts) { f.own[protocol.QueuePaused] = "true" }, Spec{}, `^\[] \[] \[] $`},
+		"a pause":         {func(f *facts) { f.own[protocol.QueuePaused] = "true" }, Spec{}, `^\[] .*is paused.* $`},
 		"other wishes": {func(*facts) {}, Spec{Partitions: 4, Replicas: 1, Settings: settings{limit: "3"}},
 			`^\[] .*2 partitions, not 4.*3 replicas, not 1.*limit=10, not 3] \[] $`},
 		"an interrupted run": {deleted, Spec{}, `^\[subscribe[^]]*] \[] \[] $`},
