@@ -67,6 +67,7 @@ func (q queueLimit) check(l Layers, before, next map[string]string, level int) e
 		return kafkaErrorf(exceeds+": finish the upgrade to feature level %d, or start all nodes with --set %s=%d",
 			q.name, q.most, most, Level(q.most), q.most, n)
 	}
+	n = max(n, q.maximum(l, true)) // a lower one would cut what queues have
 	return kafkaErrorf(exceeds+": raise it with 'troupe config set broker default %s=%d'",
 		q.name, q.most, most, q.most, n)
 }

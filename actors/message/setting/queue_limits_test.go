@@ -31,7 +31,7 @@ func TestQueuesExceedKafkasLimits(t *testing.T) {
 	}{
 		{"", "", queue + many + hours, 5, "<nil>"},
 		{"", "", "share.retry.backoff.ms=1 " + many, 5, "<nil>"},
-		{"", "", many, 5, lift},
+		{"", "", "share.delivery.count.limit=11", 5, lift},
 		{"", "", "share.paused=true " + many, 5, lift},
 		{"", queue + many, many, 5, lift},
 		{"", "", queue + hours, 4, "feature level 5"},
