@@ -137,7 +137,7 @@ func (g *group) index(c stage.Context, r *reader) {
 	}
 	from := state.Unindexed()
 	g.indexing = true
-	headersSuffice := !rules.ReadsRecords() && !rules.ImpliedDelays
+	headersSuffice := !delivery.DecodesRecords(rules)
 	r.read(c, span{offset: from, limit: limit, withAborted: rules.ReadCommitted, headersSuffice: headersSuffice},
 		func(part delivery.Batches) any {
 			scanned := delivery.Scan(part, rules, now)

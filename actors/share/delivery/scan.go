@@ -32,7 +32,7 @@ func Scan(part Batches, rules setting.ShareIndex, now int64) (out Scanned) {
 		switch {
 		case b.Attributes().Has(record.Control) || b.Count() == 0:
 		case rules.ReadCommitted && isAborted(b, part.Aborted):
-		case !rules.ReadsRecords() && !rules.ImpliedDelays && b.Count() == b.LastOffsetDelta()+1:
+		case !DecodesRecords(rules) && b.Count() == b.LastOffsetDelta()+1:
 			out.add(b.BaseOffset(), b.NextOffset(), unmarked)
 		default:
 			out.addRecords(b, &rules, now)
@@ -40,6 +40,11 @@ func Scan(part Batches, rules setting.ShareIndex, now int64) (out Scanned) {
 	}
 	out.Next = part.Next
 	return out
+}
+
+// DecodesRecords reports whether Scan needs more than the header of a batch without gaps.
+func DecodesRecords(rules setting.ShareIndex) bool {
+	return rules.ReadsRecords() || rules.ImpliedDelays
 }
 
 func isAborted(b record.Batch, aborted []logview.AbortedTxn) bool {
