@@ -253,6 +253,13 @@ func (h *History) compareCompacted(p *Partition, copies []Copy) {
 				h.mayHaveLostEnd(p) && p.sentInOther(k.Key, b)
 		}
 	}
+	if p.Topic.OfQueue { // its batches are not among those
+		for _, j := range h.Queue.jobs {
+			if j.Partition == p && j.Transactional {
+				deleted[string(j.Key)] = true
+			}
+		}
+	}
 	lasts := make([]map[string]int64, len(copies))
 	for i, c := range copies {
 		lasts[i] = map[string]int64{}

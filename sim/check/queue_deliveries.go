@@ -1,6 +1,8 @@
 package check
 
 import (
+	"slices"
+
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
@@ -133,12 +135,22 @@ func (g *ShareGroup) checkPriorities(log []*Job, deliveries []*Delivery) {
 				continue
 			}
 			passed := priority >= g.priority(d.Job) && j.offset < d.offset || priority > g.priority(d.Job) && g.wasVisible(j, d)
-			if passed && first.leadership().is(d.leadership()) {
+			if passed && first.leadership().is(d.leadership()) && !g.overlapsLostFetch(d.fetch) {
 				h.Fail(PriorityHolds, "Group %s: %v with priority %d has passed %v with priority %d.", g.Name, d, g.priority(d.Job), j, priority)
 				return
 			}
 		}
 	}
+}
+
+// overlapsLostFetch reports whether the node of a fetch had another one at the time that got no
+// response. The jobs of that one were locked, and have returned without a count.
+func (g *ShareGroup) overlapsLostFetch(r *ShareRequest) bool {
+	return slices.ContainsFunc(g.unseen, func(lost *ShareRequest) bool {
+		s := lost.session
+		return lost.answered == never && s.node == r.session.node &&
+			lost.sent < r.answered && r.sent < s.endedAt+noticeTime
+	})
 }
 
 // wasVisible reports whether the leader had to index a job before it made a delivery. An open
