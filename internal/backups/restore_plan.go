@@ -192,7 +192,7 @@ func (r *restoration) topicSettings(name string, saved *backup.Topic) map[string
 		r.warnf("%s is not tiered any more, since the cluster has no %s", name, setting.RemoteURL)
 		drop("remote.", "local.retention.")
 	}
-	if !r.cluster.HasProtection {
+	if !r.cluster.HasLevel5 {
 		if protocol.IsProtected(own) {
 			r.warnf("%s loses its %s, which needs feature level 5", name, protocol.DeletionProtection)
 		}

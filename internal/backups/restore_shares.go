@@ -112,8 +112,13 @@ func (f *filler) saveShares(ctx context.Context) error {
 	if !f.keepsGroups(f.target) {
 		return nil
 	}
+	size := func(v backup.Value) int { return 32 + 2*(len(v.Name)+len(v.Value)) }
 	for _, share := range f.saved.Partitions[f.index].Shares {
-		for _, some := range chunks(share.Values, func(v backup.Value) int { return 32 + 2*(len(v.Name)+len(v.Value)) }) {
+		steps := chunks(share.Values, size)
+		if f.cluster.HasLevel5 {
+			steps = append(steps, chunks(share.Level5, size)...)
+		}
+		for _, some := range steps {
 			s := &restoring.Share{Topic: f.Name, Source: f.source(), Partition: f.index, Share: backup.Share{Group: share.Group, Values: some}}
 			if _, err := f.ask(ctx, restoring.Query{Share: s}); err != nil {
 				return fmt.Errorf("the state of the share group %s: %w", share.Group, err)

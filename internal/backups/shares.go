@@ -45,13 +45,26 @@ func sharesOf(values map[string][]byte, p *backup.Partition, uncleanEpoch int32)
 		if q.LeaderEpoch() < uncleanEpoch {
 			warnings = append(warnings, fmt.Sprintf("the share group %s was not used since an unclean election, and gets all records again", q.Group()))
 		}
-		share := backup.Share{Group: q.Group()}
-		for _, e := range q.Truncated(uint64(i+1), keptOf(q, p.Tier.Start, p.Tier.End, uncleanEpoch)).Changes(nil) {
-			share.Values = append(share.Values, backup.Value{Name: []byte(e.Name), Value: []byte(e.Value)})
-		}
-		shares = append(shares, share)
+		shares = append(shares, shareOf(q, uint64(i+1), keptOf(q, p.Tier.Start, p.Tier.End, uncleanEpoch)))
 	}
 	return shares, warnings
+}
+
+// shareOf returns a state up to an offset, for clusters of each feature level.
+func shareOf(q *delivery.Queue, generation uint64, end int64) backup.Share {
+	seen := map[message.StateEntry]bool{}
+	newValuesAt := func(level message.Level) (values []backup.Value) {
+		kept := q.Truncated(generation, end)
+		kept.SetLevel(level)
+		for _, e := range kept.Changes(nil) {
+			if !seen[e] {
+				seen[e] = true
+				values = append(values, backup.Value{Name: []byte(e.Name), Value: []byte(e.Value)})
+			}
+		}
+		return values
+	}
+	return backup.Share{Group: q.Group(), Values: newValuesAt(message.Level4), Level5: newValuesAt(message.Level5)}
 }
 
 func queuesOf(values map[string][]byte) ([]*delivery.Queue, error) {

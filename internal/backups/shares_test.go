@@ -176,3 +176,25 @@ func TestTheStateOfAQueueEndsWithTheBackup(t *testing.T) {
 		t.Errorf("a damaged state gives %v, %q", shares, warnings)
 	}
 }
+
+func TestABackupHasAQueueForBothLevels(t *testing.T) {
+	const oneCancelled = "\x02\x01\x00\x04\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00"
+	p := &backup.Partition{Tier: logview.Tier{End: 4}}
+	shares, warnings := sharesOf(map[string][]byte{"hworkers": []byte(oneCancelled)}, p, -1)
+	if len(shares) != 1 {
+		t.Fatal(shares, warnings)
+	}
+	s := shares[0]
+	for want, header := range map[message.ShareTotals]backup.Value{
+		{Rejected: 1}:  s.Values[0],
+		{Cancelled: 1}: s.Level5[0],
+	} {
+		queues, err := queuesOf(map[string][]byte{string(header.Name): header.Value})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := queues[0].Describe(&message.DescribeShare{}, 4).Totals; got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}

@@ -86,7 +86,10 @@ type Partition struct {
 type Share struct {
 	Group string `json:"group"`
 	// Values are those of `__share_group_state`, in the order in which they are to be stored.
+	// They have the format of feature level 4.
 	Values []Value `json:"values"`
+	// Level5 has the values that differ at that level. They are stored after the others.
+	Level5 []Value `json:"level5,omitempty"`
 }
 
 // Value is a named value. Neither needs to be UTF-8.

@@ -154,8 +154,8 @@ type Cluster struct {
 	AllowsByDefault bool `json:"allows_by_default,omitempty"`
 	// HasShareGroups: its feature level allows a Share.
 	HasShareGroups bool `json:"has_share_groups,omitempty"`
-	// HasProtection: its feature level allows deletion.protection.
-	HasProtection bool `json:"has_protection,omitempty"`
+	// HasLevel5: it takes the settings and the share groups' state of that feature level.
+	HasLevel5 bool `json:"has_level5,omitempty"`
 	// Topics are those that are not internal, by name.
 	Topics map[string]Existing `json:"topics"`
 }
