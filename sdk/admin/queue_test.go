@@ -53,6 +53,14 @@ func TestConcurrentCallsCreateOneQueue(t *testing.T) {
 	if n, err := client.PurgeQueue(ctx, "jobs", admin.JobOptions{}); err != nil || n.Jobs+n.InFlight != 6 {
 		t.Errorf("the purge: got %+v and %v", n, err)
 	}
+	worker.Close()
+	seeds := cluster.Addrs()
+	cluster.Kill(2)
+	for range 12 {
+		if made, err := connect(t, seeds...).CreateQueue(ctx, "jobs", o); err != nil || len(made.Changes) > 0 {
+			t.Fatalf("with a bootstrap node down: got %+v and %v", made, err)
+		}
+	}
 }
 
 func TestAQueueWithAMemberOnThreeNodes(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -45,7 +46,7 @@ func Queue(ctx context.Context, kafka *kgo.Client, name string, spec Spec) (*Res
 	c := cluster{kafka}
 	var p *plan
 	// The topic decides between concurrent runs: one creates it, and the others plan again.
-	err := repeat(ctx, func() (err error) {
+	err := c.repeat(ctx, func() (err error) {
 		p, err = c.prepare(ctx, name, spec)
 		if err == nil && !spec.DryRun && p.topic != nil {
 			_, err = c.createTopic(ctx, p.topic, false)
@@ -85,7 +86,7 @@ func (c cluster) prepare(ctx context.Context, name string, spec Spec) (*plan, er
 // the group never exists without its settings.
 func (c cluster) complete(ctx context.Context, p *plan, validates bool) error {
 	if p.letters != nil {
-		err := repeat(ctx, func() error {
+		err := c.repeat(ctx, func() error {
 			if _, err := c.createTopic(ctx, p.letters, validates); !errors.Is(err, kerr.TopicAlreadyExists) {
 				return err
 			}
@@ -95,23 +96,31 @@ func (c cluster) complete(ctx context.Context, p *plan, validates bool) error {
 			return err
 		}
 	}
-	err := repeat(ctx, func() error { return c.alter(ctx, p.settings, validates) })
+	err := c.repeat(ctx, func() error { return c.alter(ctx, p.settings, validates) })
 	if err != nil || !p.subscribes {
 		return err
 	}
-	return repeat(ctx, func() error { return c.subscribe(ctx, p.Name, validates) })
+	return c.repeat(ctx, func() error { return c.subscribe(ctx, p.Name, validates) })
 }
 
-// repeat outlasts elections, the creation of internal topics, and nodes whose metadata is late.
-func repeat(ctx context.Context, try func() error) error {
+// repeat outlasts elections, the creation of internal topics, and nodes that are late or down.
+func (c cluster) repeat(ctx context.Context, try func() error) error {
 	const patience, pause = 30 * time.Second, 100 * time.Millisecond
 	for began := time.Now(); ; {
 		err := try()
-		passes := kerr.IsRetriable(err) || errors.Is(err, kerr.TopicAlreadyExists)
-		if !passes || time.Since(began) > patience || !delay.For(ctx, pause) {
+		if !c.mayPass(err) || time.Since(began) > patience || !delay.For(ctx, pause) {
 			return err
 		}
 	}
+}
+
+// mayPass reports whether another try may succeed. One that cannot connect goes to another node, if
+// any has ever answered.
+func (c cluster) mayPass(err error) bool {
+	if _, isDown := errors.AsType[*net.OpError](err); isDown {
+		return len(c.kafka.DiscoveredBrokers()) > 0
+	}
+	return kerr.IsRetriable(err) || errors.Is(err, kerr.TopicAlreadyExists)
 }
 
 // refusal is an error code with a text of its own.
