@@ -18,6 +18,7 @@ that they have. Producers can still send jobs, and delays and TTLs keep running.
 func newQueueResume() *cobra.Command {
 	return queuePauseCommand(false, &cobra.Command{
 		Use: "resume GROUP", Short: "Deliver the jobs of a paused queue again", Example: "  troupe queue resume jobs",
+		SuggestFor: []string{"unpause"},
 	})
 }
 

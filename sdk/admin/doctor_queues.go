@@ -197,8 +197,9 @@ func (q queueFacts) checkLetters() []Finding {
 			"A dead-letter topic needs errors.deadletterqueue.group.enable=true."
 		if topic := q.DeadLetterTopic(); topic != "" && strings.HasSuffix(n.DeadLetterProblem, "does not exist") {
 			f.Remedy = "Create the dead-letter topic. Pending dead letters are then written:"
+			settings := []string{"--config", "errors.deadletterqueue.group.enable=true", "--config", "retention.ms=-1"}
 			f.Commands = []string{text.Command{Name: "troupe topic create", Args: []string{topic},
-				Flags: []string{"--config", "errors.deadletterqueue.group.enable=true"}}.With(q.flags...).String()}
+				Flags: settings}.With(q.flags...).String()}
 		}
 		return []Finding{f}
 	case n.Rejected+n.Exhausted > 0 && q.Settings != nil && q.DeadLetterTopic() == "":
