@@ -15,8 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
@@ -43,6 +41,8 @@ type RedriveOptions struct {
 	DryRun bool
 	// Report is called for each selected letter, after the commit that has returned it.
 	Report func(Letter)
+	// Withheld is called for each cancelled or purged job that stays because Reason is empty.
+	Withheld func(Letter)
 }
 
 // Letter describes a dead letter.
@@ -60,7 +60,7 @@ type Letter struct {
 	Time      time.Time
 	// HandlerError is the last error of a queue's Go handler; empty if there is none.
 	HandlerError string
-	// Err is set if the letter cannot be returned. It stays in the dead letters.
+	// Err is set if the letter cannot be returned. Later calls try it again.
 	Err error
 }
 
@@ -87,11 +87,8 @@ func (c *Client) Redrive(ctx context.Context, group string, options RedriveOptio
 	r := &redrive{client: c, admin: kadm.NewClient(c.producer), group: group, options: options,
 		filter: newLetterFilter(options), headers: groupLetterHeaders, partitions: map[string]int{}}
 	r.picker = fetch.Picker{Kafka: c.producer, Decompressor: c.producer.OptValue(kgo.WithDecompressor).(kgo.Decompressor)}
-	versions := kversion.Stable()
-	// Later versions depend on features of the cluster.
-	versions.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), 3)
-	r.pool = newTxnPool(c, r.name(), kgo.MaxVersions(versions), kgo.ProducerBatchMaxBytesFn(r.batchLimit))
-	defer r.pool.close()
+	r.openPool()
+	defer func() { r.pool.close() }()
 	err = r.run(ctx)
 	return r.returned, err
 }
@@ -107,6 +104,8 @@ type redrive struct {
 	headers letterHeaders
 	// picker reads the records that their letters lack.
 	picker fetch.Picker
+	// squeezer is set while the pool is one for large records.
+	squeezer squeezer
 
 	// sources has the topics for which the group has offsets.
 	sources []string
@@ -247,9 +246,8 @@ func (r *redrive) returnPartition(ctx context.Context, topic string, partition i
 	if err := r.checkPlace(ctx, &place, start, end); err != nil {
 		return err
 	}
-	start = max(start, place.offset)
-	first := max(start, place.resumption(r.filter))
-	r.leavesKinds = first > start
+	first := r.resume(&place, start)
+	span := letterSpan{end: first}
 	commit := func(next int64) error {
 		err := r.returnLetters(ctx, &place, letters, next)
 		letters, size = nil, volume{}
@@ -260,6 +258,7 @@ func (r *redrive) returnPartition(ctx context.Context, topic string, partition i
 		if lastHeader(from, r.headers.group) != r.group {
 			return nil
 		}
+		span = letterSpan{span.end, from.Offset + 1}
 		letter := r.headers.describe(from)
 		if place.covers(letter) || !r.selects(&letter) {
 			return nil
@@ -269,19 +268,37 @@ func (r *redrive) returnPartition(ctx context.Context, topic string, partition i
 			return err
 		}
 		if r.isOfShareGroup() && letter.Err == nil && recent.repeats(from, &letter) {
+			place.left.set(span, false)
 			return nil
 		}
-		letters = append(letters, returning{letter, record})
+		isFull := !size.fits(volume{records: 1}, redriveChunk)
+		if len(letters) > 0 && (isFull || r.isLarge(record) || r.isLarge(letters[0].record)) {
+			err = commit(from.Offset)
+		}
+		letters = append(letters, returning{letter, record, span})
 		size.add(payloadSize(cmp.Or(record, from)))
-		if size.fits(volume{records: 1}, redriveChunk) {
-			return nil
-		}
-		return commit(from.Offset + 1)
+		return err
 	})
 	if err != nil {
 		return err
 	}
 	return commit(end)
+}
+
+// resume returns the first offset to read in a partition whose log begins at start.
+func (r *redrive) resume(place *redrivePlace, start int64) int64 {
+	place.left.set(letterSpan{-1, start}, false)
+	filter := r.filter
+	if r.options.Withheld != nil {
+		filter.Skips &^= withdrawnLetters
+	}
+	start = max(start, place.offset)
+	first := max(start, place.resumption(filter))
+	r.leavesKinds = first > start
+	if len(place.left) > 0 {
+		return min(first, place.left[0])
+	}
+	return first
 }
 
 // selects reports whether a letter is to be returned, or to be reported with its Err.
@@ -291,7 +308,13 @@ func (r *redrive) selects(letter *Letter) bool {
 		return r.filter.matches(*letter)
 	}
 	r.leavesKinds = true
-	if skipped != unreadableLetters || !r.filter.withAllKinds().matches(*letter) {
+	if !r.filter.withAllKinds().matches(*letter) {
+		return false
+	}
+	if skipped == withdrawnLetters {
+		if r.options.Withheld != nil {
+			r.options.Withheld(*letter)
+		}
 		return false
 	}
 	letter.Err = errUnreadableTime
@@ -302,6 +325,8 @@ func (r *redrive) selects(letter *Letter) bool {
 type returning struct {
 	Letter
 	record *kgo.Record
+	// span ends with the letter, and has no other letter of the group.
+	span letterSpan
 }
 
 // returnLetters writes the records of letters, and moves the place to next. If a broker refuses one
@@ -319,6 +344,7 @@ func (r *redrive) returnLetters(ctx context.Context, place *redrivePlace, letter
 		}
 		if search.Report(err != nil) {
 			letters[from].Err = err
+			place.left.set(letters[from].span, true)
 		} else if err != nil {
 			continue
 		}
@@ -337,14 +363,24 @@ func (r *redrive) commitLetters(ctx context.Context, place *redrivePlace, letter
 	for _, l := range letters {
 		if l.record != nil {
 			records = append(records, new(*l.record))
+		} else if r.filter.matches(l.Letter) { // otherwise this pass does not cover it
+			place.left.set(l.span, true)
 		}
 	}
 	if len(records) > 0 && !r.options.DryRun {
+		if err := r.suitPool(ctx, records[0]); err != nil {
+			return err
+		}
 		filter := r.filter
 		if !r.leavesKinds {
 			filter = filter.withAllKinds()
 		}
 		moved := place.after(filter, next)
+		for _, l := range letters {
+			if l.record != nil {
+				moved.left.set(l.span, false)
+			}
+		}
 		err := r.client.transact(ctx, r.pool, func(tx context.Context) error { return r.client.addAll(tx, records) },
 			func(ctx context.Context, p *txnProducer) error { return r.movePlace(ctx, p, *place, moved) })
 		if err != nil {

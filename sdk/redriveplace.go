@@ -69,6 +69,8 @@ type redrivePlace struct {
 	partition int32
 	offset    int64
 	passes    []filteredPass
+	// left has the exceptions from offset and passes.
+	left leftLetters
 	// topicID is the topic's id, and newest the latest timestamp that was read there. Both are zero
 	// in places of release 0.4.
 	topicID string
@@ -86,9 +88,10 @@ type storedPlace struct {
 type filteredPass struct {
 	letterFilter
 	End int64 `json:"end"`
-	// TopicID and Newest are those of the place. They are in a last pass that covers nothing.
+	// TopicID, Newest and Left are those of the place, in a last pass that covers nothing.
 	TopicID string `json:"topic_id,omitempty"`
 	Newest  int64  `json:"newest,omitempty"`
+	Left    []byte `json:"left,omitempty"`
 }
 
 // resumption returns the offset before which passes have returned all letters of a filter.
@@ -101,13 +104,23 @@ func (p redrivePlace) resumption(filter letterFilter) (offset int64) {
 	return offset
 }
 
-// covers reports whether a pass has returned a letter.
+// covers reports whether a letter was returned.
 func (p redrivePlace) covers(letter Letter) bool {
+	if p.left.has(letter.LetterOffset) {
+		return false
+	}
+	if letter.LetterOffset < p.offset {
+		return true
+	}
 	return slices.ContainsFunc(p.passes, func(pass filteredPass) bool { return letter.LetterOffset < pass.End && pass.matches(letter) })
 }
 
 // after returns the place when a filter's letters before the offset end are returned too.
 func (p redrivePlace) after(filter letterFilter, end int64) redrivePlace {
+	p.left = slices.Clone(p.left)
+	if end <= max(p.offset, p.resumption(filter)) {
+		return p
+	}
 	p.passes = slices.DeleteFunc(slices.Clone(p.passes), func(pass filteredPass) bool {
 		return pass.End <= end && filter.includes(pass.letterFilter)
 	})
@@ -120,7 +133,7 @@ func (p redrivePlace) after(filter letterFilter, end int64) redrivePlace {
 }
 
 func (p redrivePlace) metadata() string {
-	all := append(slices.Clip(p.passes), filteredPass{TopicID: p.topicID, Newest: p.newest})
+	all := append(slices.Clip(p.passes), filteredPass{TopicID: p.topicID, Newest: p.newest, Left: p.left.encode()})
 	text, _ := json.Marshal(all) // its types cannot fail
 	return string(text)
 }
@@ -153,9 +166,10 @@ func (r *redrive) loadPlace(ctx context.Context, topic string, partition int32) 
 		err = json.Unmarshal([]byte(stored.Metadata), &place.passes)
 	}
 	place.stored = storedPlace{place.offset, stored.Metadata}
-	if last := len(place.passes) - 1; last >= 0 && place.passes[last].End == 0 {
+	if last := len(place.passes) - 1; err == nil && last >= 0 && place.passes[last].End == 0 {
 		place.topicID = place.passes[last].TopicID
 		place.newest = place.passes[last].Newest
+		place.left, err = decodeLeftLetters(place.passes[last].Left)
 		place.passes = place.passes[:last]
 	}
 	return place, err
@@ -181,6 +195,7 @@ func (r *redrive) checkPlace(ctx context.Context, p *redrivePlace, start, end in
 		if first.Timestamp.UnixMilli() > p.newest {
 			p.offset = 0
 			p.passes = nil
+			p.left = nil
 		}
 		return errChecked
 	})
@@ -204,6 +219,10 @@ func (r *redrive) movePlace(ctx context.Context, p *txnProducer, old, moved redr
 	err = r.client.persist(ctx, func(ctx context.Context) error {
 		return p.SendOffsets(ctx, r.name(), txn.NoMember, []txn.Offset{offset})
 	})
+	if errors.Is(err, kerr.OffsetMetadataTooLarge) && len(moved.left) > len(moved.passes) {
+		return fmt.Errorf("too many letters that cannot be returned lie between the others: "+
+			"remove their cause, or raise the broker's offset.metadata.max.bytes (%w)", err)
+	}
 	if errors.Is(err, kerr.OffsetMetadataTooLarge) {
 		return fmt.Errorf("too many different filters were used: return all letters once (%w)", err)
 	}

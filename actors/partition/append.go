@@ -191,7 +191,7 @@ func (p *Partition) validateAppend(m *message.Append, b record.Batch, now time.T
 		return p.appendError(message.FencedLeaderEpoch, "the leader epoch is not the expected one")
 	case m.If != nil && m.If.LogEnd != p.log.End():
 		return p.appendError(message.OffsetOutOfRange, "the log does not end at the expected offset")
-	case len(b) > int(t.MaxMessageBytes):
+	case len(b) > int(t.MaxMessageBytes) && !isDeadLetter(leadership, m):
 		return p.appendError(message.MessageTooLarge, fmt.Sprintf(
 			"the batch has %d bytes, more than the %d of max.message.bytes", len(b), t.MaxMessageBytes))
 	case int64(len(b)) > t.SegmentBytes:
@@ -199,6 +199,12 @@ func (p *Partition) validateAppend(m *message.Append, b record.Batch, now time.T
 			"the batch has %d bytes, more than the %d of segment.bytes", len(b), t.SegmentBytes))
 	}
 	return nil
+}
+
+// isDeadLetter reports whether a share group writes a client's records to a dead-letter topic.
+// Their own topic has limited their size.
+func isDeadLetter(leadership *message.Leadership, m *message.Append) bool {
+	return leadership.Config.TakesDeadLetters && m.FromClient && m.Client == nil
 }
 
 // refusalReasons are why an append may not be tried.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/format/ssl"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk"
 )
 
@@ -98,6 +99,7 @@ func (s *redriveFlags) run(c *cobra.Command, address, group string) error {
 			s.printf(c.ErrOrStderr(), "%d letters so far\n", result.Letters)
 		}
 	}
+	s.options.Withheld = func(sdk.Letter) { result.Withheld++ }
 	_, err = client.Redrive(c.Context(), group, s.options)
 	if errors.Is(err, sdk.ErrFenced) {
 		err = fmt.Errorf("another redrive of %s has begun, and returns the other letters", group)
@@ -106,7 +108,8 @@ func (s *redriveFlags) run(c *cobra.Command, address, group string) error {
 		return err
 	}
 	if result.Failed > 0 {
-		err = errors.Join(err, fmt.Errorf("%d letters cannot be returned", result.Failed))
+		err = errors.Join(err, fmt.Errorf("%s cannot be returned, and will be tried again by the next redrive",
+			text.Plural(result.Failed, "letter")))
 	}
 	return errors.Join(err, s.show(c, result))
 }
@@ -118,6 +121,8 @@ type redriveResult struct {
 	Letters int          `json:"letters"` // returned, or to be returned
 	Failed  int          `json:"failed"`
 	Reasons []*reasonRow `json:"reasons"`
+	// Withheld counts the cancelled and purged jobs that were left out.
+	Withheld int `json:"withheld,omitempty"`
 }
 
 // reasonRow counts the letters of a topic with one reason.
@@ -156,8 +161,14 @@ func (r *redriveResult) add(letter sdk.Letter) {
 
 func (s *redriveFlags) show(c *cobra.Command, result redriveResult) error {
 	out := c.OutOrStdout()
+	if result.Withheld > 0 {
+		defer s.printf(out, "%s left out; use --reason cancelled or --reason purged to return such jobs\n",
+			text.Plural(result.Withheld, "cancelled or purged job"))
+	}
 	if result.Letters == 0 {
-		s.printf(out, "%s has no dead letters to return\n", result.Group)
+		if result.Failed == 0 && result.Withheld == 0 {
+			s.printf(out, "%s has no dead letters to return\n", result.Group)
+		}
 		return s.printJSON(out, result)
 	}
 	err := s.print(out, result, "TOPIC LETTERS REASON", func(row func(...any)) {

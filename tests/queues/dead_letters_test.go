@@ -75,7 +75,7 @@ func TestDeadLetters(t *testing.T) {
 		{"reasons", reasonsOfLetters},
 		{"without the record", letterWithoutRecord},
 		{"missing target", missingTarget},
-		{"record that is too large", tooLargeRecord},
+		{"record beyond the target's limit", tooLargeRecord},
 		{"many", manyLetters},
 	})
 }
@@ -142,7 +142,7 @@ func tooLargeRecord(q *queue) {
 	m.acknowledge(span(0, 2, reject))
 	for i, r := range q.deadLetters(3) {
 		q.checkLetter(r, i, 1, rejected)
-		if omitted := header(r, "__dlq.errors.omitted"); (omitted != "") != (i == 1) || (r.Value == nil) != (i == 1) {
+		if omitted := header(r, "__dlq.errors.omitted"); omitted != "" || (len(r.Value) == 5000) != (i == 1) {
 			q.Errorf("letter %d has %d bytes, and the omission %q", i, len(r.Value), omitted)
 		}
 	}

@@ -3,6 +3,9 @@
 package queues
 
 import (
+	"bytes"
+	"crypto/rand"
+	"encoding/hex"
 	"strconv"
 	"strings"
 	"testing"
@@ -10,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/broker"
@@ -20,16 +24,25 @@ func TestRedrive(t *testing.T) {
 		{"kinds of letters", redriveOfKinds},
 		{"recreated source", redriveFromARecreatedTopic},
 		{"recreated target", redriveOfARecreatedTarget},
+		{"refused letters", redriveOfRefusedLetters},
+		{"job at the limit", func(q *queue) { redriveOfALargeJob(q, noise(1_048_516)) }},
+		{"compressed job", func(q *queue) { redriveOfALargeJob(q, hex.AppendEncode(nil, noise(700_000))) }},
+		{"raised limit", func(q *queue) {
+			q.must(q.alter(kmsg.ConfigResourceTypeTopic, q.topic, "max.message.bytes=5000000"))
+			redriveOfALargeJob(q, noise(3<<20))
+		}},
 	})
 }
 
 // redrivePrints runs the command, whose output must have a text.
-func (q *queue) redrivePrints(want string, flags ...string) {
+func (q *queue) redrivePrints(want string, flags ...string) string {
 	q.Helper()
 	args := append([]string{"queue", "redrive", q.group, "-b", q.Node(1).Addr}, flags...)
-	if out, err := broker.Command(q.T, args...).CombinedOutput(); !strings.Contains(string(out), want) {
+	out, err := broker.Command(q.T, args...).CombinedOutput()
+	if !strings.Contains(string(out), want) {
 		q.Fatalf("a redrive with %v lacks %q: %v\n%s", flags, want, err, out)
 	}
+	return string(out)
 }
 
 // letterFor returns a dead letter as the broker writes it.
@@ -52,6 +65,9 @@ func redriveOfKinds(q *queue) {
 	q.redrivePrints("would die again")
 	q.produce(q.letterFor(5, rejected))
 	q.redrivePrints("1 returned")
+	if out := q.redrivePrints("2 cancelled or purged jobs left out; use --reason"); strings.Contains(out, "no dead") {
+		q.Errorf("the output is %s", out)
+	}
 	q.redrivePrints("1 returned", "--reason", "purged")
 	q.redrivePrints("1 returned", "--ignore-bad-times")
 	q.redrivePrints("1 returned", "--reason", "Offset")
@@ -106,4 +122,71 @@ func redriveOfARecreatedTarget(q *queue) {
 	q.redrivePrints("no dead letters")
 	recreateWith(q.letterFor(1, rejected))
 	q.redrivePrints("1 returned")
+}
+
+func noise(size int) []byte {
+	b := make([]byte, size)
+	rand.Read(b)
+	return b
+}
+
+// firstJobs waits for at least n records of the queue's topic, aborted ones included.
+func (q *queue) firstJobs(n int) (all []*kgo.Record) {
+	ctx, reader := q.limited(), q.NewClient(q.T, broker.FromStart(q.topic, 1))
+	for len(all) < n {
+		q.must(ctx.Err())
+		all = append(all, reader.PollFetches(ctx).Records()...)
+	}
+	return all
+}
+
+func redriveOfALargeJob(q *queue, value []byte) {
+	q.keepDeadLetters()
+	producer := q.NewClient(q.T, kgo.ProducerBatchMaxBytes(8<<20), kgo.ProducerBatchCompression(kgo.GzipCompression()))
+	q.produceWith(producer, &kgo.Record{Topic: q.topic, Value: value})
+	m := q.newMember()
+	m.gets("0")
+	m.acknowledge(one(0, reject))
+	if letter := q.deadLetters(1)[0]; !bytes.Equal(letter.Value, value) {
+		q.Fatalf("the letter has %d bytes", len(letter.Value))
+	}
+	q.redrivePrints("1 returned")
+	if again := q.firstJobs(2)[1]; !bytes.Equal(again.Value, value) {
+		q.Errorf("the job has returned with %d bytes", len(again.Value))
+	}
+	if producer.ProduceSync(q.limited(), &kgo.Record{Topic: q.deadLetterTopic(), Value: noise(2 << 20)})[0].Err == nil {
+		q.Error("a client may exceed the limit of the dead-letter topic")
+	}
+}
+
+func redriveOfRefusedLetters(q *queue) {
+	limit := func(to string) { q.must(q.alter(kmsg.ConfigResourceTypeTopic, q.topic, "max.message.bytes="+to)) }
+	limit("2000")
+	q.keepDeadLetters()
+	q.startIfNew()
+	for i, size := range []int{9000, 1, 3000, 9000, 1} {
+		letter := q.letterFor(i, rejected)
+		letter.Value = noise(size)
+		q.produce(letter)
+	}
+	out := q.redrivePrints("2 returned") + q.redrivePrints("3 letters cannot be returned")
+	for text, want := range map[string]bool{"max.message.bytes": true, "max.request.size": false, "ERROR": false,
+		"no dead letters": false} {
+		if strings.Contains(out, text) != want {
+			q.Errorf("the output is wrong about %q:\n%s", text, out)
+		}
+	}
+	limit("5000")
+	q.redrivePrints("no dead letters", "--reason", "expired")
+	q.redrivePrints("1 returned", "--reason", "rejected")
+	limit("50000")
+	q.redrivePrints("2 returned")
+	q.redrivePrints("no dead letters")
+	keys := ""
+	for _, r := range q.firstJobs(5) {
+		keys += string(r.Key)
+	}
+	if keys != "14203" {
+		q.Errorf("the jobs %s have returned", keys)
+	}
 }

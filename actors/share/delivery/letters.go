@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"bytes"
+	"cmp"
 	"strconv"
 
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -41,6 +42,13 @@ func (q *Queue) FinishDead(written []DeadRecord) {
 // lettersBytesTarget is the size from which on a batch takes no further letter.
 const lettersBytesTarget = 512 << 10
 
+const (
+	// inflatedBytesMax limits the copies of a record that is small only while it is compressed.
+	inflatedBytesMax = 64 << 20
+	// letterHeadroom is for the headers that a letter adds.
+	letterHeadroom = 64 << 10
+)
+
 // Letters describes a batch of dead letters (KIP-1191).
 type Letters struct {
 	Group, Topic string
@@ -48,7 +56,7 @@ type Letters struct {
 	Partition    int32
 	// Dead ascend.
 	Dead []DeadRecord
-	// BytesMax is the largest batch that the dead-letter topic takes.
+	// BytesMax is the dead-letter topic's limit. Only a batch of one letter may exceed it.
 	BytesMax int
 	Now      int64
 }
@@ -68,6 +76,8 @@ type letterWriter struct {
 	builder *record.Builder
 	omitted int
 	full    bool
+	// source is the batch whose records are being added.
+	source record.Batch
 }
 
 // Build returns letters without their records.
@@ -87,6 +97,7 @@ func (l Letters) BuildWithRecords(part Batches) LetterBatch {
 		if next := w.wants(); next < 0 || b.NextOffset() <= next {
 			continue
 		}
+		w.source = b
 		// The letters of unreadable records get a header for that.
 		_ = eachRecord(b, func(offset int64, r *record.Record) bool {
 			w.addMissing(offset)
@@ -114,12 +125,14 @@ func (w *letterWriter) addMissing(below int64) {
 	}
 }
 
-// add adds the next letter, or ends the batch. A record that is too large for any batch is left out
-// of its letter, so that it does not block the others.
+// add adds the next letter, or ends the batch. A letter beyond BytesMax is compressed in a batch of
+// its own. A record that inflates too far is left out, so that it does not block the others.
 func (w *letterWriter) add(r *record.Record, omission string) {
 	var key, value []byte
 	var headers []record.Header
+	most := w.BytesMax
 	if r != nil {
+		most = max(most, max(inflatedBytesMax, len(w.source))+letterHeadroom)
 		key, value = r.Key, r.Value
 		for own, h := r.Headers, (record.Header{}); own.Next(&h); {
 			if !bytes.HasPrefix(h.Key, []byte(protocol.DeadHeaderPrefix)) {
@@ -128,14 +141,18 @@ func (w *letterWriter) add(r *record.Record, omission string) {
 		}
 	}
 	headers = w.appendHeaders(headers, omission)
-	headers = w.appendError(headers, w.BytesMax-record.HeaderSize-letterBytes(key, value, headers))
+	headers = w.appendError(headers, most-record.HeaderSize-letterBytes(key, value, headers))
 	size := w.builder.Bytes() + letterBytes(key, value, headers)
 	switch {
 	case w.builder.Count() > 0 && size > min(w.BytesMax, lettersBytesTarget):
 		w.full = true
-	case r != nil && size > w.BytesMax:
+	case r != nil && size > most:
 		w.add(nil, "The record is larger than max.message.bytes of this topic.")
 	default:
+		if r != nil && size > w.BytesMax {
+			w.builder.Codec = cmp.Or(w.source.Attributes().Codec(), record.Gzip)
+			w.full = true
+		}
 		w.builder.Add(w.Now, key, value, headers...)
 		if omission != "" {
 			w.omitted++

@@ -122,7 +122,7 @@ func TestLettersKeepTheirRecordsWhereTheyCan(t *testing.T) {
 		b.Codec = record.Zstd
 		b.Add(epoch, []byte("k"), []byte("v"), headersOf("own", "1", protocol.DeadGroupHeader, "forged")...)
 		b.Skip(1)
-		b.Add(epoch, nil, make([]byte, 5000))
+		b.Add(epoch, nil, make([]byte, inflatedBytesMax+letterHeadroom))
 	})
 	l := Letters{Group: "g", Topic: "jobs", Partition: 2, BytesMax: 2000, Now: epoch + 1,
 		Dead: []DeadRecord{{10, 1, Rejected, ""}, {11, 5, Exhausted, ""}, {12, 0, Expired, ""}, {99, 1, Rejected, ""}}}
