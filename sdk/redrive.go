@@ -29,8 +29,8 @@ type RedriveOptions struct {
 	// DeadLetters has the topics with the letters. By default these are NAME.dead-letters for each
 	// topic for which the group has committed offsets, or the dead-letter topic of a share group.
 	DeadLetters []string
-	// Reason selects the letters whose Reason or HandlerError contains this text. Cancelled and
-	// purged jobs return only if it is part of their Reason.
+	// Reason selects the letters whose Reason or HandlerError contains this text, ignoring case.
+	// Cancelled and purged jobs return only if it is part of their Reason.
 	Reason string
 	// IgnoreBadTimes returns jobs whose delivery time was unreadable or too distant without that
 	// time, so they run at once. Otherwise the letter of an unreadable time gets an Err.

@@ -24,7 +24,7 @@ type letterFilter struct {
 	Reason []byte `json:"reason,omitempty"`
 	Since  int64  `json:"since,omitempty"`
 	Until  int64  `json:"until,omitempty"`
-	// Errors: Reason also selects by the handler's error. It is false in places of release 0.4.
+	// Errors: Reason ignores case, and selects by the handler's error too. Release 0.4 did neither.
 	Errors bool `json:"errors,omitempty"`
 	// Skips are the kinds that are not selected.
 	Skips letterKinds `json:"skips,omitempty"`
@@ -43,9 +43,17 @@ func newLetterFilter(options RedriveOptions) letterFilter {
 
 func (f letterFilter) matches(letter Letter) bool {
 	at, kind := letter.Time.UnixMilli(), kindOf(letter)
-	hasReason := strings.Contains(letter.Reason, string(f.Reason)) ||
-		(f.Errors && kind != withdrawnLetters && strings.Contains(letter.HandlerError, string(f.Reason)))
+	hasReason := f.isIn(letter.Reason) ||
+		(f.Errors && kind != withdrawnLetters && f.isIn(letter.HandlerError))
 	return (f.Since == 0 || at >= f.Since) && (f.Until == 0 || at < f.Until) && hasReason && kind&f.Skips == 0
+}
+
+// isIn reports whether a text contains the filter's reason.
+func (f letterFilter) isIn(text string) bool {
+	if f.Errors {
+		return strings.Contains(strings.ToLower(text), strings.ToLower(string(f.Reason)))
+	}
+	return strings.Contains(text, string(f.Reason))
 }
 
 func (f letterFilter) withAllKinds() letterFilter {
@@ -58,7 +66,7 @@ func (f letterFilter) includes(other letterFilter) bool {
 	if f.Skips&^other.Skips != 0 || (len(f.Reason) > 0 && other.Errors && !f.Errors) {
 		return false
 	}
-	return strings.Contains(string(other.Reason), string(f.Reason)) &&
+	return f.isIn(string(other.Reason)) &&
 		(f.Since == 0 || other.Since != 0 && f.Since <= other.Since) && (f.Until == 0 || other.Until != 0 && f.Until >= other.Until)
 }
 

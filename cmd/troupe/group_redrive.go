@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk"
 )
 
@@ -123,6 +124,8 @@ type redriveResult struct {
 	Reasons []*reasonRow `json:"reasons"`
 	// Withheld counts the cancelled and purged jobs that were left out.
 	Withheld int `json:"withheld,omitempty"`
+	// distant counts the Letters whose delivery time was too distant.
+	distant int
 }
 
 // reasonRow counts the letters of a topic with one reason.
@@ -143,6 +146,9 @@ func (r *redriveResult) add(letter sdk.Letter) {
 		return
 	}
 	r.Letters++
+	if letter.Reason == protocol.DeadDistantTime {
+		r.distant++
+	}
 	const others = "(other reasons)"
 	failure := fmt.Sprintf("%.120s", letter.HandlerError)
 	for _, row := range r.Reasons {
@@ -184,6 +190,10 @@ func (s *redriveFlags) show(c *cobra.Command, result redriveResult) error {
 		s.printf(out, "%d would be returned; other groups of these topics would get them again too\n", result.Letters)
 	} else {
 		s.printf(out, "%d returned; other groups of these topics get them again too\n", result.Letters)
+	}
+	if result.distant > 0 && !s.options.IgnoreBadTimes {
+		s.printf(out, "%s will die again if the delay is still above the queue's maximum; "+
+			"raise that, or use --ignore-bad-times to run such jobs at once\n", text.Plural(result.distant, "job"))
 	}
 	return err
 }

@@ -61,7 +61,7 @@ func redriveOfKinds(q *queue) {
 	q.produce(q.letterFor(0, protocol.DeadCancelled, failure), q.letterFor(1, protocol.DeadPurged),
 		q.letterFor(2, protocol.DeadUnreadableTime, "troupe-deliver-at=soon"), q.letterFor(3, rejected, failure),
 		q.letterFor(4, rejected))
-	q.redrivePrints("Error: card declined\n1 returned", "--reason", "declined")
+	q.redrivePrints("Error: card declined\n1 returned", "--reason", "Declined")
 	q.redrivePrints("would die again")
 	q.produce(q.letterFor(5, rejected))
 	q.redrivePrints("1 returned")
@@ -81,6 +81,8 @@ func redriveOfKinds(q *queue) {
 	if keys != "345120" {
 		q.Errorf("the jobs %s have returned", keys)
 	}
+	q.produce(q.letterFor(6, protocol.DeadDistantTime))
+	q.redrivePrints("1 job will die again", "--dry-run")
 }
 
 func redriveFromARecreatedTopic(q *queue) {
