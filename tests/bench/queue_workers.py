@@ -6,7 +6,14 @@ batch    the bytes that a Go worker reads for one batch of 5,000 jobs.
 
 The clients are those of .ci/install. The environment is that of brokers.py.
 """
-import argparse, itertools, os, pathlib, re, statistics, subprocess, tempfile
+import argparse
+import itertools
+import os
+import pathlib
+import re
+import statistics
+import subprocess
+import tempfile
 
 from brokers import PORT, ROOT, Brokers, build, tool
 
@@ -50,7 +57,7 @@ def spread(values, form):
 
 
 def row(nodes, about, own, name, beside):
-    ratios = spread([a / b for a, b in zip(own, beside)], ".2f")
+    ratios = spread([a / b for a, b in zip(own, beside, strict=True)], ".2f")
     print(f"| {nodes} | {about} | {spread(own, ',.0f')} | {name}: {spread(beside, ',.0f')} | {ratios} |", flush=True)
 
 
