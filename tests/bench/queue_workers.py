@@ -65,8 +65,9 @@ def backlog(one, o, _):
     os.environ["PORT"] = str(int(PORT) + 100)
     with Brokers("troupe", JOINING, nodes=3) as three:
         for millis in map(int, o.job_ms.split(",")):
-            own, node, partition = zip(*[[rate(*place, millis, o) for place in ((three, 3), (one, 3), (three, 1))]
-                                         for _ in range(o.rounds)])
+            rounds = [[rate(*place, millis, o) for place in ((three, 3), (one, 3), (three, 1))]
+                      for _ in range(o.rounds)]
+            own, node, partition = zip(*rounds, strict=True)
             about = f"{o.client} worker, backlog on one node: jobs of {millis} ms a second"
             row(3, about, own, "one node", node)
             row(3, about, own, "one partition", partition)
@@ -74,7 +75,8 @@ def backlog(one, o, _):
 
 def batch(one, o, work):
     program = tool("large-batch", work)
-    size, read = zip(*[map(int, run(program, one.bootstrap, new_queue(one, 1)).split()) for _ in range(o.rounds)])
+    rounds = [map(int, run(program, one.bootstrap, new_queue(one, 1)).split()) for _ in range(o.rounds)]
+    size, read = zip(*rounds, strict=True)
     row(1, "bytes that a Go worker reads for 5,000 jobs", read, "their batch", size)
 
 
