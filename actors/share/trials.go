@@ -88,6 +88,14 @@ func (ts *trials) acquire(c stage.Context, g *group, p *partition, m *message.Ac
 		return nil, 0
 	}
 	now, member := c.Now(), m.Session.Member
+	if g.state.MayHandBack(m) && ts.of(member) == nil {
+		if claim, _ := claimOn(c, g.name, member); claim.Wait == 0 {
+			ranges = g.state.HandBack(now.UnixMilli(), m, out)
+		}
+		if len(ranges) > 0 {
+			return ranges, 0
+		}
+	}
 	g.state.NoteFetch(now.UnixMilli(), m)
 	ts.begin(c, g, p, member)
 	t := ts.of(member)

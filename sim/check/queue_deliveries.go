@@ -135,7 +135,8 @@ func (g *ShareGroup) checkPriorities(log []*Job, deliveries []*Delivery) {
 				continue
 			}
 			passed := priority >= g.priority(d.Job) && j.offset < d.offset || priority > g.priority(d.Job) && g.wasVisible(j, d)
-			if passed && first.leadership().is(d.leadership()) && !g.overlapsLostFetch(d.fetch) {
+			if passed && first.leadership().is(d.leadership()) && !g.overlapsLostFetch(d.fetch) &&
+				!g.mayBeHandedBack(d) {
 				h.Fail(PriorityHolds, "Group %s: %v with priority %d has passed %v with priority %d.", g.Name, d, g.priority(d.Job), j, priority)
 				return
 			}

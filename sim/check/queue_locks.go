@@ -96,6 +96,7 @@ func (g *ShareGroup) checkHolders(d, other *Delivery) {
 	switch {
 	case same && d.count == other.count:
 		h.Fail(JobHasOneHolder, "Group %s: %v has the count of %v.", g.Name, other, d)
+	case d.count < other.count && g.mayHandBack(d.fetch, other): // the holder is the same
 	case same && d.count < other.count && other.fetch.answered < g.heldUntil(d):
 		h.Fail(JobHasOneHolder, "Group %s: %v, although %v lasted until %v.", g.Name, other, d, g.heldUntil(d))
 	case d.fetch.answered < other.fetch.sent && other.fetch.answered < min(g.survivesUntil(d), g.givenBackAt(d)):

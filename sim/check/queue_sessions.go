@@ -109,6 +109,7 @@ func (r *ShareRequest) Answered() {
 	for i, p := range r.session.topic.Partitions[:len(r.leaderships)] {
 		if r.leaderships[i] != q.LeadershipOf(r.session.node, p) {
 			r.leaderships[i] = Leadership{}
+			r.hides = r.hides || r.session.group.IsQueue() // the next leader may restore its locks
 		}
 	}
 }

@@ -55,6 +55,13 @@ func (h *runHistory) add(p *workerProcess, event, name string, at time.Time) {
 	}
 }
 
+// count returns how often a job has begun.
+func (h *runHistory) count(name string) int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.runs[name])
+}
+
 // done counts the successful runs by job and by language.
 func (h *runHistory) done() (byJob, byLanguage map[string]int) {
 	h.mu.Lock()

@@ -50,25 +50,34 @@ func guideBlock(t *testing.T, language string) string {
 	return block
 }
 
-func newFleet(q *queue) *fleet {
+func newFleet(q *queue, languages ...string) *fleet {
 	f := &fleet{queue: q, folder: q.TempDir(), stop: func() {}}
 	q.must(os.CopyFS(f.folder, os.DirFS("testdata/guide")))
 	for language, name := range map[string]string{"python": "worker.py", "java": "Worker.java", "go": "worker.go"} {
 		q.must(os.WriteFile(f.path(name), []byte(guideBlock(q.T, language)), 0o600))
 	}
 	q.must(os.WriteFile(f.path("outage"), nil, 0o600))
-	java := f.javaCommand()
-	compile := []string{"com.sun.tools.javac.Main", "-proc:none", f.path("Worker.java"), f.path("Tasks.java")}
-	q.outputOf(exec.Command(java[0], slices.Concat(java[1:], compile)...))
-	q.outputOf(exec.Command("go", "build", "-o", f.path("worker"), f.path("worker.go"), f.path("tasks.go")))
-	brokers := strings.Join(q.Addrs(), ",")
-	f.commands = map[string][]string{
-		"Python": {servers.ConfluentPython(q.T), "worker.py", brokers},
-		"Java":   append(java, "Worker", brokers),
-		"Go":     {f.path("worker"), brokers},
+	f.commands = map[string][]string{}
+	for _, language := range languages {
+		f.commands[language] = append(f.build(language), strings.Join(q.Addrs(), ","))
 	}
 	q.Cleanup(f.stopAll)
 	return f
+}
+
+// build compiles the worker in a language, and returns its command.
+func (f *fleet) build(language string) []string {
+	switch language {
+	case "Java":
+		java := f.javaCommand()
+		compile := []string{"com.sun.tools.javac.Main", "-proc:none", f.path("Worker.java"), f.path("Tasks.java")}
+		f.outputOf(exec.Command(java[0], slices.Concat(java[1:], compile)...))
+		return append(java, "Worker")
+	case "Go":
+		f.outputOf(exec.Command("go", "build", "-o", f.path("worker"), f.path("worker.go"), f.path("tasks.go")))
+		return []string{f.path("worker")}
+	}
+	return []string{servers.ConfluentPython(f.T), "worker.py"}
 }
 
 // javaCommand has only the client in its class path, so that the many starts are cheap.

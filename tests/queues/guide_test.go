@@ -67,7 +67,7 @@ func TestGuideWorkers(t *testing.T) {
 	places := []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir()}, {Data: t.TempDir()}}
 	q := checkLogsAtEnd(t, broker.NewCluster(t, places, settings...)).guideQueue(t, "--partitions", "3")
 	q.set(plan.settings...)
-	f := newFleet(q)
+	f := newFleet(q, "Python", "Java", "Go")
 	f.deploy(plan.copies)
 	names := f.warmUp()
 	t.Logf("the workers of %v are running after %d jobs", q.Addrs(), len(names))
