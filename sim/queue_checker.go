@@ -134,13 +134,19 @@ func (k *queueChecker) drainAndCheck() {
 	}
 	t := k.trial
 	t.awaitSettled()
-	end := t.Now() + drainBound
+	bound := drainBound
+	for _, g := range k.queue.Groups {
+		if k.queue.ReadsMayFail { // locks outlast a connection that the node ends for a failed read
+			bound = max(bound, g.Lock()+drainBound/2)
+		}
+	}
+	end := t.Now() + bound
 	var drainedTo []int64
 	for _, p := range k.queue.Topic.Partitions {
 		to, left := k.drained(p)
 		for ; left != "" && !t.ended(); to, left = k.drained(p) {
 			if t.Now() >= end {
-				t.fail(check.QueueDrains, "After %v %s.", drainBound, left)
+				t.fail(check.QueueDrains, "After %v %s.", bound, left)
 			}
 			t.runFor(drainPoll)
 		}

@@ -108,6 +108,8 @@ func (r *ShareRequest) Answered() {
 	r.paused = r.paused && q.IsPausedAt(r.session.node, r.session.group.Name)
 	for i, p := range r.session.topic.Partitions[:len(r.leaderships)] {
 		if r.leaderships[i] != q.LeadershipOf(r.session.node, p) {
+			// The next leader may restore locks whose save the last one could not confirm.
+			r.hides = true
 			r.leaderships[i] = Leadership{}
 			r.hides = r.hides || r.session.group.IsQueue() // the next leader may restore its locks
 		}
