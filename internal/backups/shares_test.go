@@ -178,18 +178,20 @@ func TestTheStateOfAQueueEndsWithTheBackup(t *testing.T) {
 }
 
 func TestABackupHasAQueueForBothLevels(t *testing.T) {
-	const oneCancelled = "\x02\x01\x00\x04\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00"
-	p := &backup.Partition{Tier: logview.Tier{End: 4}}
-	shares, warnings := sharesOf(map[string][]byte{"hworkers": []byte(oneCancelled)}, p, -1)
+	oneCancelled := map[string][]byte{
+		"hworkers": {1, 1, 0, 4, 1, 0, 0, 0, 0, 0},
+		"p\x00\x00\x00\x00\x00\x00\x00\x01\x60\x00\x00\x00\x00\x00\x00\x00": {1, 0, 0, 0},
+	}
+	shares, warnings := sharesOf(oneCancelled, &backup.Partition{Tier: logview.Tier{End: 4}}, -1)
 	if len(shares) != 1 {
 		t.Fatal(shares, warnings)
 	}
-	s := shares[0]
-	for want, header := range map[message.ShareTotals]backup.Value{
-		{Rejected: 1}:  s.Values[0],
-		{Cancelled: 1}: s.Level5[0],
-	} {
-		queues, err := queuesOf(map[string][]byte{string(header.Name): header.Value})
+	stored := map[string][]byte{}
+	restore := func(values []backup.Value, want message.ShareTotals) {
+		for _, v := range values {
+			stored[string(v.Name)] = v.Value
+		}
+		queues, err := queuesOf(stored)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -197,4 +199,6 @@ func TestABackupHasAQueueForBothLevels(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
+	restore(shares[0].Values, message.ShareTotals{Rejected: 1})
+	restore(shares[0].Level5, message.ShareTotals{Cancelled: 1})
 }

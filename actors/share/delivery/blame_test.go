@@ -191,8 +191,8 @@ func TestErrorsAreStoredAndBounded(t *testing.T) {
 	}
 }
 
-// TestFormat2Stays has the bytes of feature level 5, and those of a copy for any level.
-func TestFormat2Stays(t *testing.T) {
+// TestTheAdditionsStay has the bytes of feature level 5, and those of a copy for any level.
+func TestTheAdditionsStay(t *testing.T) {
 	q := jobQueue(4, 0)
 	acquire(q, epoch, "a", 3)
 	ackWith(q, message.AckBatch{Returned: true}, message.AckRelease)
@@ -203,10 +203,13 @@ func TestFormat2Stays(t *testing.T) {
 	const zero, one = "\x00\x00\x00\x00\x00\x00\x00\x00", "\x00\x00\x00\x00\x00\x00\x00\x01"
 	bits, failed := "\x0f"+string(make([]byte, 127)), "\x01\x01\x01\x00\x00"
 	want := []message.StateEntry{
-		{Name: "r" + one + one, Value: "no"},
-		{Name: "p" + one + zero, Value: bits + "\x00\x01\x00\x40\x00\x01\x00" + failed + "\x03\x01\x00\x04\x00"},
-		{Name: "w" + one + "a", Value: string(appendNumbers(nil, epoch)) + "\x00\x01\x02\x00\x00"},
-		{Name: "hg", Value: "\x02\x01\x00\x04\x00\x00\x00\x00\x00\x00\x01\x00\x00\x03"},
+		{Name: "p" + one + "\x20" + one[1:], Value: "no"},
+		{Name: "p" + one + zero, Value: bits + "\x00\x00\x00\x00\x80\x02" + "\x00\x01\x00\x00\x00" + failed +
+			"\x00\x00\x00\x00\x04" + "\x03\x01\x00\x01\x00"},
+		{Name: "p" + one + "\x4a\x97\x81\x12\xca\x1b\xbd\xca",
+			Value: "\x01a" + string(appendNumbers(nil, epoch)) + "\x00\x01\x02\x00\x00"},
+		{Name: "p" + one + "\x60" + zero[1:], Value: "\x01\x00\x00\x04"},
+		{Name: "hg", Value: "\x01\x01\x00\x04\x01\x00\x00\x00\x00\x00"},
 	}
 	if got := q.Changes(nil); !slices.Equal(got, want) {
 		t.Errorf("stored %#v", got)

@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -65,7 +64,7 @@ func (ps *pages) setError(s slot, text string) *jobError {
 }
 
 func (q *Queue) errorName(p *page, e *jobError) string {
-	return string(binary.BigEndian.AppendUint64(q.nameStart(errorPrefix), uint64(p.first)+uint64(e.index)))
+	return q.pageName(errorsFrom + p.first + int64(e.index))
 }
 
 // newErrors appends the errors that have to be stored before their page.

@@ -43,7 +43,8 @@ type Queue struct {
 	// headerDirty: the next save writes the header, even if no page is dirty.
 	headerDirty bool
 	// oldGapsEnd: unread gaps below it may be older than the state. It is -1 until it is known.
-	oldGapsEnd int64
+	oldGapsEnd   int64
+	storedTotals moreTotals
 
 	pages pages
 	locks locks

@@ -234,7 +234,7 @@ func TestMalformedStateIsRefused(t *testing.T) {
 	ack(q, epoch, "a", 0, 4, message.AckRelease)
 	store.apply(q.Changes(nil))
 	for i, e := range store.entries() {
-		for _, value := range []string{"", e.Value[:len(e.Value)-1], e.Value + "\xff", "\x03" + e.Value[1:5]} {
+		for _, value := range []string{"", e.Value[:len(e.Value)-1], e.Value + "\xff", "\x02" + e.Value[1:5]} {
 			all := store.entries()
 			all[i].Value = value
 			if _, _, err := Restore(all); err == nil {

@@ -85,7 +85,9 @@ func TestOldGapsAreNoLossAfterAFailover(t *testing.T) {
 		q := newQueue(plainSettings())
 		q.SetLevel(level)
 		q.NoteFirstEnd(15)
-		restored, _, err := Restore(q.Changes(nil))
+		store := saved{}
+		store.apply(q.Changes(nil))
+		restored, _, err := Restore(store.entries())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -19,65 +19,38 @@ import (
 //	                        runs of dead or failed records: index, length, failures, reason, and
 //	                        the end of the backoff
 //
-// Format 2 needs Level5. Its header has nine totals, and then oldGapsEnd. A run whose reason has
-// the bit hasExcuses goes on with the excused deliveries and the suspicion, so pages of both
-// formats can be mixed. It adds:
-//
-//	"r" generation offset   the last error of the record's handler
-//	"w" generation member   the member's leases: beginning, 1 if it was renewed, and runs of
-//	                        length and first offset, up to one of length 0
-//
 // A crash may leave any prefix of a save. Each is valid, because a save has pages first, then
 // headers, and then the deletions of pages without a header. A page counts only below the frontier
-// of its header, and errors and locks count only for open records.
+// of its header. stored_additions.go has what Level5 adds.
 
 const (
-	storedFormat = 2
-	headerPrefix = "h"
-	pagePrefix   = "p"
-	errorPrefix  = "r"
-	locksPrefix  = "w"
-	bitmapBytes  = pageSize / 8
+	storedFormat  = 1
+	headerPrefix  = "h"
+	pagePrefix    = "p"
+	pageNameBytes = len(pagePrefix) + 16
+	bitmapBytes   = pageSize / 8
 	// failuresMax is above every delivery limit, and leaves room in a byte.
 	failuresMax = 200
-	hasExcuses  = 64
 )
 
 var errStored = errors.New("the value is malformed")
 
-func (q *Queue) nameStart(prefix string) []byte {
-	return binary.BigEndian.AppendUint64(append(make([]byte, 0, 17), prefix...), q.generation)
-}
-
 func (q *Queue) pageName(first int64) string {
-	return string(binary.BigEndian.AppendUint64(q.nameStart(pagePrefix), uint64(first)))
+	name := binary.BigEndian.AppendUint64(append(make([]byte, 0, pageNameBytes), pagePrefix...), q.generation)
+	return string(binary.BigEndian.AppendUint64(name, uint64(first)))
 }
 
-// splitName returns the parts of a name that is no header's. prefix is empty if it is unknown.
-func splitName(name string) (prefix string, generation uint64, rest string) {
-	hasOffset := strings.HasPrefix(name, pagePrefix) || strings.HasPrefix(name, errorPrefix)
-	if (hasOffset && len(name) == 17) || (strings.HasPrefix(name, locksPrefix) && len(name) > 9) {
-		return name[:1], binary.BigEndian.Uint64([]byte(name[1:9])), name[9:]
+// generationOf returns the generation in a page's name. isPage is false for any other name.
+func generationOf(name string) (generation uint64, isPage bool) {
+	if len(name) != pageNameBytes || !strings.HasPrefix(name, pagePrefix) {
+		return 0, false
 	}
-	return "", 0, ""
+	return binary.BigEndian.Uint64([]byte(name[len(pagePrefix):])), true
 }
 
-// totalFields lists the totals of a format in their stored order.
-func totalFields(t *message.ShareTotals, format int64) []*int64 {
-	all := []*int64{&t.Rejected, &t.Exhausted, &t.Expired, &t.Deleted, &t.DeletedMillis, &t.Malformed,
-		&t.Cancelled, &t.Unschedulable, &t.Evicted}
-	if format < 2 {
-		return all[:6]
-	}
-	return all
-}
-
-// format is the one that all nodes can read.
-func (q *Queue) format() int64 {
-	if q.level < message.Level5 {
-		return 1
-	}
-	return storedFormat
+// totalFields lists the totals of the header in their stored order.
+func totalFields(t *message.ShareTotals) []*int64 {
+	return []*int64{&t.Rejected, &t.Exhausted, &t.Expired, &t.Deleted, &t.DeletedMillis, &t.Malformed}
 }
 
 // Dirty reports whether the state has changed since the last Changes.
@@ -95,7 +68,7 @@ func (q *Queue) Changes(entries []message.StateEntry) []message.StateEntry {
 		entries = q.newErrors(entries, p)
 		switch {
 		case p.sizes[open] > 0:
-			value := string(p.encode(q.format()))
+			value := string(p.encode(q.level))
 			entries = append(entries, message.StateEntry{Name: q.pageName(p.first), Value: value})
 			q.pages.count(p)
 		case p.stored:
@@ -111,21 +84,17 @@ func (q *Queue) Changes(entries []message.StateEntry) []message.StateEntry {
 		q.pages.dropEmpty()
 	}
 	q.headerDirty = false
-	return append(q.lockChanges(entries), message.StateEntry{Name: headerPrefix + q.group, Value: q.encodeHeader()})
+	entries = q.moreTotalsChange(q.lockChanges(entries))
+	return append(entries, message.StateEntry{Name: headerPrefix + q.group, Value: q.encodeHeader()})
 }
 
 func (q *Queue) encodeHeader() string {
-	format, t := q.format(), q.totals
-	if format < 2 {
-		t.Rejected += t.Cancelled
-		t.Expired += t.Unschedulable + t.Evicted
-	}
-	b := appendNumbers(make([]byte, 0, 64), format, int64(q.generation), int64(q.leaderEpoch), q.frontier)
-	for _, n := range totalFields(&t, format) {
+	t := q.totals
+	t.Rejected += t.Cancelled
+	t.Expired += t.Unschedulable + t.Evicted
+	b := appendNumbers(make([]byte, 0, 64), storedFormat, int64(q.generation), int64(q.leaderEpoch), q.frontier)
+	for _, n := range totalFields(&t) {
 		b = appendNumbers(b, *n)
-	}
-	if format >= 2 {
-		b = appendNumbers(b, q.oldGapsEnd)
 	}
 	return string(b)
 }
@@ -135,7 +104,7 @@ func HeaderDeletion(group string) message.StateEntry {
 	return message.StateEntry{Name: headerPrefix + group, Deleted: true}
 }
 
-// PageDeletions returns the entries that delete the stored pages, errors and locks. They must
+// PageDeletions returns the entries that delete all stored values but the header. They must
 // follow the header that replaces this state, or its deletion.
 func (q *Queue) PageDeletions() (entries []message.StateEntry) {
 	for _, p := range q.pages.list {
@@ -143,6 +112,9 @@ func (q *Queue) PageDeletions() (entries []message.StateEntry) {
 			entries = append(entries, message.StateEntry{Name: q.pageName(p.first), Deleted: true})
 		}
 		entries = q.errorDeletions(entries, p)
+	}
+	if q.storedTotals != (moreTotals{}) {
+		entries = append(entries, message.StateEntry{Name: q.pageName(moreTotalsAt), Deleted: true})
 	}
 	return q.lockDeletions(entries)
 }
@@ -164,7 +136,7 @@ func Owners(stored map[string][]byte) map[string]string {
 		}
 	}
 	for name := range stored {
-		if prefix, generation, _ := splitName(name); prefix != "" {
+		if generation, isPage := generationOf(name); isPage {
 			if group, exists := byGeneration[generation]; exists {
 				owners[name] = group
 			}
@@ -211,31 +183,12 @@ func (s slot) history() (h history) {
 	return h
 }
 
-// in returns what a format can store. Format 1 gets the nearest of its three reasons.
-func (h history) in(format int64) history {
-	if format >= 2 {
-		return h
-	}
-	reason := Reason(h.reason)
-	if reason == Cancelled || reason == Purged {
-		reason = Rejected
-	}
-	return history{failures: h.failures, reason: int64(min(reason, Expired)), due: h.due}
-}
-
-func (h history) append(b []byte) []byte {
-	if h.excused == 0 && h.suspicion == 0 {
-		return appendNumbers(b, h.failures, h.reason, h.due)
-	}
-	return appendNumbers(b, h.failures, h.reason|hasExcuses, h.due, h.excused, h.suspicion)
-}
-
 func (h history) isValid() bool {
 	return uint64(h.failures) <= failuresMax && uint64(h.reason) <= uint64(len(reasonTexts)) &&
 		uint64(h.excused) <= math.MaxUint8 && uint64(h.suspicion) <= suspicionMax
 }
 
-func (p *page) encode(format int64) []byte {
+func (p *page) encode(level message.Level) []byte {
 	b := make([]byte, 0, bitmapBytes)
 	for _, word := range p.sets[open] {
 		b = binary.LittleEndian.AppendUint64(b, word)
@@ -244,12 +197,12 @@ func (p *page) encode(format int64) []byte {
 		return b
 	}
 	for i := p.sets[open].next(0); i < pageSize; {
-		h, next := slot{p, i}.history().in(format), i+1
+		h, next := slot{p, i}.history().at(level), i+1
 		if h != (history{}) {
-			for next < pageSize && (slot{p, next}).history().in(format) == h {
+			for next < pageSize && (slot{p, next}).history().at(level) == h {
 				next++
 			}
-			b = h.append(appendNumbers(b, int64(i), int64(next-i)))
+			b = h.appendRun(b, i, next-i)
 		}
 		i = p.sets[open].next(next)
 	}
@@ -262,18 +215,18 @@ func Restore(stored []message.StateEntry) (queues []*Queue, garbage []message.St
 	byGeneration := map[uint64]*Queue{}
 	for _, e := range stored {
 		group, isHeader := strings.CutPrefix(e.Name, headerPrefix)
-		switch prefix, generation, rest := splitName(e.Name); {
+		switch generation, isPage := generationOf(e.Name); {
 		case isHeader:
 			q := &Queue{group: group}
 			err = q.decodeHeader([]byte(e.Value))
 			queues = append(queues, q)
 			byGeneration[q.generation] = q
-		case prefix == "":
+		case !isPage:
 			err = errors.New("the name is unknown")
 		default:
 			used := false
 			if q := byGeneration[generation]; q != nil {
-				used, err = q.decodeValue(prefix, rest, e.Value)
+				used, err = q.decodeValue(e)
 			}
 			if !used {
 				garbage = append(garbage, message.StateEntry{Name: e.Name, Deleted: true})
@@ -289,33 +242,13 @@ func Restore(stored []message.StateEntry) (queues []*Queue, garbage []message.St
 	return queues, garbage, nil
 }
 
-// decodeValue adds a page, an error or locks to the state, unless the value is garbage.
-func (q *Queue) decodeValue(prefix, rest, value string) (used bool, err error) {
-	if prefix == locksPrefix {
-		return true, q.decodeLocks(rest, []byte(value))
-	}
-	switch offset := int64(binary.BigEndian.Uint64([]byte(rest))); {
-	case offset < 0:
-		return false, errStored
-	case prefix == pagePrefix && offset < q.frontier:
-		return true, q.decodePage(offset, []byte(value))
-	case prefix == errorPrefix && q.pages.at(offset).in(open):
-		q.pages.setError(q.pages.at(offset), value).stored = true
-		return true, nil
-	}
-	return false, nil
-}
-
 func (q *Queue) decodeHeader(b []byte) error {
 	var format, generation, epoch int64
 	rest, err := cutNumbers(b, &format, &generation, &epoch, &q.frontier)
 	if err == nil {
-		rest, err = cutNumbers(rest, totalFields(&q.totals, format)...)
+		rest, err = cutNumbers(rest, totalFields(&q.totals)...)
 	}
 	q.oldGapsEnd = -1
-	if err == nil && format >= 2 {
-		rest, err = cutNumbers(rest, &q.oldGapsEnd)
-	}
 	if format > storedFormat {
 		return fmt.Errorf("its format %d is that of a later release", format)
 	}
@@ -343,11 +276,7 @@ func (q *Queue) decodePage(first int64, b []byte) error {
 		var at, length int64
 		var h history
 		var err error
-		rest, err = cutNumbers(rest, &at, &length, &h.failures, &h.reason, &h.due)
-		if err == nil && h.reason&hasExcuses != 0 {
-			h.reason &^= hasExcuses
-			rest, err = cutNumbers(rest, &h.excused, &h.suspicion)
-		}
+		rest, err = h.cutRun(rest, &at, &length)
 		if err != nil || at < 0 || length < 0 || length > pageSize-at || !h.isValid() {
 			return errStored
 		}
@@ -394,8 +323,7 @@ func (q *Queue) Lead(epoch int32) {
 // Truncated returns a restored state without what it knows of the offsets from end on, where the
 // log has other records by now. The result has another generation, and replaces this state.
 //
-// It has no locks, and no level until SetLevel. So backups and mirrors get format 1, which a
-// cluster of any level can take.
+// It has no locks. Until SetLevel it stores only what a cluster of any level can use.
 func (q *Queue) Truncated(generation uint64, end int64) *Queue {
 	kept := New(q.group, generation, q.leaderEpoch, end)
 	kept.totals = q.totals

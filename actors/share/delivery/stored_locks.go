@@ -1,6 +1,8 @@
 package delivery
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"maps"
 	"slices"
 
@@ -26,6 +28,7 @@ func (q *Queue) lockChanges(entries []message.StateEntry) []message.StateEntry {
 		switch {
 		case len(value) > 0:
 			l.noteStored(member)
+			value = slices.Concat(appendNumbers(nil, int64(len(member))), []byte(member), value)
 			entries = append(entries, message.StateEntry{Name: q.locksName(member), Value: string(value)})
 		case l.stored[member]:
 			delete(l.stored, member)
@@ -37,7 +40,10 @@ func (q *Queue) lockChanges(entries []message.StateEntry) []message.StateEntry {
 	return entries
 }
 
-func (q *Queue) locksName(member string) string { return string(q.nameStart(locksPrefix)) + member }
+func (q *Queue) locksName(member string) string {
+	hash := sha256.Sum256([]byte(member))
+	return q.pageName(locksFrom + int64(binary.BigEndian.Uint64(hash[:])%(moreTotalsAt-locksFrom)))
+}
 
 func (l *locks) noteStored(member string) {
 	if l.stored == nil {
@@ -65,7 +71,14 @@ func (l *locks) appendLease(b []byte, one *lease) []byte {
 }
 
 // decodeLocks restores a member's leases. The first Advance gives them their time.
-func (q *Queue) decodeLocks(member string, b []byte) (err error) {
+func (q *Queue) decodeLocks(b []byte) error {
+	var size int64
+	b, err := cutNumbers(b, &size)
+	if err != nil || size < 0 || size > int64(len(b)) {
+		return errStored
+	}
+	member := string(b[:size])
+	b = b[size:]
 	q.locks.noteStored(member)
 	for len(b) > 0 {
 		one := q.locks.begin(message.ShareSession{Group: q.group, Member: member}, 1)
