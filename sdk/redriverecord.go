@@ -1,0 +1,133 @@
+package sdk
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
+	"github.com/troupe-broker/troupe/internal/protocol"
+)
+
+// A redrive makes the record that it returns from the letter, or reads it from its topic.
+
+// lastHeader returns the value of the last header with a name. A record can have been a dead letter
+// before.
+func lastHeader(r *kgo.Record, name string) string {
+	for _, h := range slices.Backward(r.Headers) {
+		if h.Key == name {
+			return string(h.Value)
+		}
+	}
+	return ""
+}
+
+// describe reads the headers of a dead letter.
+func (h letterHeaders) describe(from *kgo.Record) Letter {
+	partition, partitionErr := strconv.ParseUint(lastHeader(from, h.partition), 10, 31)
+	offset, offsetErr := strconv.ParseUint(lastHeader(from, h.offset), 10, 63)
+	letter := Letter{DeadLetters: from.Topic, LetterPartition: from.Partition, LetterOffset: from.Offset,
+		Topic: lastHeader(from, h.topic), Partition: int32(partition), Offset: int64(offset),
+		Key: string(from.Key), Reason: lastHeader(from, h.reason), Time: from.Timestamp}
+	if h == shareLetterHeaders {
+		letter.HandlerError = lastHeader(from, protocol.DeadErrorHeader)
+	}
+	if letter.Topic == "" || partitionErr != nil || offsetErr != nil {
+		letter.Err = errors.New("its headers do not name a topic, a partition and an offset")
+	}
+	return letter
+}
+
+// restore returns the record of a letter. It returns nil if it has set the letter's Err.
+func (r *redrive) restore(ctx context.Context, from *kgo.Record, letter *Letter) (*kgo.Record, error) {
+	// The right to write dead letters must not become the right to write any topic.
+	isOwn := !r.isOfShareGroup() && from.Topic == letter.Topic+deadLettersSuffix
+	if letter.Err == nil && !isOwn && !slices.Contains(r.sources, letter.Topic) {
+		letter.Err = fmt.Errorf("the group has no offsets for %s", letter.Topic)
+	}
+	if letter.Err != nil {
+		return nil, nil
+	}
+	partitions, err := r.learnTopic(ctx, letter.Topic)
+	if err != nil {
+		return nil, err
+	}
+	recordOf := r.groupRecord
+	if r.isOfShareGroup() {
+		recordOf = r.shareRecord
+	}
+	from, err = recordOf(ctx, from, letter)
+	if from == nil {
+		return nil, err
+	}
+	record := &kgo.Record{Topic: letter.Topic, Key: from.Key, Value: from.Value, Headers: r.headers.others(from)}
+	if r.options.IgnoreBadTimes && hasBadTime(letter) {
+		record.Headers = slices.DeleteFunc(record.Headers, isTimeHeader)
+	}
+	if int(letter.Partition) < partitions { // otherwise the topic was created again with fewer
+		partitioner.Choose(record, letter.Partition)
+	}
+	return record, nil
+}
+
+// groupRecord returns the record of a letter of Group: the letter itself unless it is shortened. It
+// returns nil if it has set the letter's Err.
+func (r *redrive) groupRecord(ctx context.Context, from *kgo.Record, letter *Letter) (*kgo.Record, error) {
+	if from.Headers[len(from.Headers)-1].Key != "dead-letter-shortened" {
+		return from, nil
+	}
+	found, err := r.source(ctx, letter)
+	// A topic that was created again has another record at the offset.
+	if err != nil || found != nil && bytes.HasPrefix(found.Key, from.Key) && bytes.HasPrefix(found.Value, from.Value) {
+		return found, err
+	}
+	letter.Err = errors.New("it was shortened, and its topic no longer has the whole record")
+	return nil, nil
+}
+
+// source returns the record at the place that a letter names, or nil if it is gone.
+func (r *redrive) source(ctx context.Context, letter *Letter) (found *kgo.Record, err error) {
+	err = r.client.persist(ctx, func(ctx context.Context) (err error) {
+		found, err = r.picker.At(ctx, letter.Topic, letter.Partition, letter.Offset)
+		return fault.WithRemedy(err)
+	})
+	return found, err
+}
+
+// learnTopic returns the number of partitions of a topic that gets letters back.
+func (r *redrive) learnTopic(ctx context.Context, topic string) (int, error) {
+	if partitions := r.partitions[topic]; partitions > 0 {
+		return partitions, nil
+	}
+	partitions, err := r.countPartitions(ctx, topic)
+	if err != nil {
+		return 0, err
+	}
+	if partitions == 0 {
+		return 0, fault.Explain(topic, kerr.UnknownTopicOrPartition)
+	}
+	r.partitions[topic] = partitions
+	const name = "max.message.bytes"
+	// Without the right to read it, the client's own limit applies.
+	settings, _ := topicSettings(ctx, r.client.producer, topic, name)
+	if limit, err := strconv.ParseInt(settings[name], 10, 32); err == nil {
+		r.limits.Store(topic, int32(limit))
+	}
+	return partitions, nil
+}
+
+// batchLimit returns the size of the largest batch for a topic. A letter can be larger than the
+// client's own limit, because another client has written its record.
+func (r *redrive) batchLimit(topic string) int32 {
+	if limit, ok := r.limits.Load(topic); ok {
+		return limit.(int32)
+	}
+	return r.client.producer.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)(topic)
+}
