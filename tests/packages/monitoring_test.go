@@ -123,6 +123,18 @@ func incidentMetrics(t *testing.T) (lines []string) {
 	return lines
 }
 
+// operands splits joins, whose sides share only the labels of "on", and choices of two reasons.
+func operands(all []query) (split []query) {
+	join, choice := regexp.MustCompile(`\bon \([^)]*\)`), regexp.MustCompile(`(\w+)\{reason=~"(\w+)\|(\w+)"\}`)
+	for _, q := range all {
+		expr := choice.ReplaceAllString(q.Expr, `${1}{reason="$2"} ${1}{reason="$3"}`)
+		for _, side := range join.Split(expr, -1) {
+			split = append(split, query{side + " " + join.FindString(expr), q.LegendFormat})
+		}
+	}
+	return split
+}
+
 // TestQueriesUseServedMetrics checks the metrics, the labels and the values of labels.
 func TestQueriesUseServedMetrics(t *testing.T) {
 	t.Parallel()
@@ -131,7 +143,7 @@ func TestQueriesUseServedMetrics(t *testing.T) {
 	labels := regexp.MustCompile(`\b(?:by|on) \(([^)]*)\)|\{\{(\w+)\}\}`)
 	ofPrometheus := regexp.MustCompile(`^$|^(job|instance)\b`)
 	verdicts := regexp.MustCompile(`progress=~?"[^"]*"`) // this node's group has only one of them
-	for _, q := range queries(t) {
+	for _, q := range operands(queries(t)) {
 		q.Expr = verdicts.ReplaceAllString(q.Expr, "progress")
 		var wanted []string
 		for _, m := range labels.FindAllStringSubmatch(q.Expr+q.LegendFormat, -1) {
