@@ -1,3 +1,4 @@
+// Package main has the jobs for the guide's Go worker. It builds only beside that worker's source.
 package main
 
 import (
