@@ -46,6 +46,10 @@ type MirrorDefinition struct {
 	BytesPerSecond int64 `json:"bytes_per_second,omitempty"`
 	// Failback lets the mirror set aside the records of existing topics that the source lacks.
 	Failback bool `json:"failback,omitempty"`
+	// CopyUsers has the users and quotas of a Troupe source come along. It needs level 5.
+	CopyUsers bool `json:"copy_users,omitempty"`
+	// RenameUsers maps principals in the source's ACLs to those of this cluster. It needs level 5.
+	RenameUsers map[string]string `json:"rename_users,omitempty"`
 }
 
 // MirrorOp is the kind of a MirrorJob.
@@ -112,6 +116,8 @@ type MirrorResult struct {
 	Plan         *MirrorPlan         `json:"plan,omitempty"`
 	Promotion    *MirrorPromotion    `json:"promotion,omitempty"`
 	Verification *MirrorVerification `json:"verification,omitempty"`
+	// Gaps are what this cluster lacks in order to take over from the source.
+	Gaps []MirrorGap `json:"gaps,omitempty"`
 }
 
 // MirrorPlan is what a new mirror copies, and what it cannot.
@@ -156,6 +162,25 @@ type MirrorPromotion struct {
 	Notes []string `json:"notes,omitempty"`
 	// Loss is nil after a promotion.
 	Loss *MirrorLoss `json:"loss,omitempty"`
+	// Ends are those of the partitions of Topics.
+	Ends []MirrorEnd `json:"ends,omitempty"`
+}
+
+// MirrorEnd is where the copy of a partition ended when it became writable.
+type MirrorEnd struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// Offset is the first that did not come from the source.
+	Offset int64 `json:"offset"`
+}
+
+// MirrorGap is something that the source's clients would miss on the standby.
+type MirrorGap struct {
+	// Kind is what it concerns, such as "topic", "group" or "user", and Name which of them.
+	Kind string `json:"kind"`
+	Name string `json:"name,omitempty"`
+	// Problem is a sentence with the remedy.
+	Problem string `json:"problem"`
 }
 
 // MirrorLoss is what the topics may lack after a failover.
@@ -236,6 +261,10 @@ type MirrorStatus struct {
 	Problems []string            `json:"problems,omitempty"`
 	Topics   []MirrorTopicStatus `json:"topics"`
 	Groups   []MirrorGroupStatus `json:"groups"`
+	// Gaps are what this cluster lacks in order to take over from the source.
+	Gaps []MirrorGap `json:"gaps,omitempty"`
+	// Ends are those of the partitions that are promoted.
+	Ends []MirrorEnd `json:"ends,omitempty"`
 }
 
 // HasEnded reports whether the mirror copies no more records.
