@@ -175,6 +175,7 @@ const (
 	tagMirroredTopic
 	tagMirroredPartition
 	tagProbation
+	tagMirrorWithGroups
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }
@@ -196,7 +197,13 @@ func (*DelegationTokenRecord) metadataRecord() recordTag { return tagDelegationT
 func (*TierRecord) metadataRecord() recordTag            { return tagTier }
 func (*RestoreRecord) metadataRecord() recordTag         { return tagRestore }
 
-func (*MirrorRecord) metadataRecord() recordTag            { return tagMirror }
+func (r *MirrorRecord) metadataRecord() recordTag {
+	if r.CopiedGroups != nil {
+		return tagMirrorWithGroups
+	}
+	return tagMirror
+}
+
 func (*MirrorCutRecord) metadataRecord() recordTag         { return tagMirrorCut }
 func (*MirroredTopicRecord) metadataRecord() recordTag     { return tagMirroredTopic }
 func (*MirroredPartitionRecord) metadataRecord() recordTag { return tagMirroredPartition }

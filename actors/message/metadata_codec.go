@@ -419,6 +419,7 @@ var newRecordWithFields = map[recordTag]func() MetadataRecord{
 	tagMirroredTopic:     func() MetadataRecord { return new(MirroredTopicRecord) },
 	tagMirroredPartition: func() MetadataRecord { return new(MirroredPartitionRecord) },
 	tagProbation:         func() MetadataRecord { return new(ProbationRecord) },
+	tagMirrorWithGroups:  func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{CopiedGroups: []string{}}} },
 }
 
 func (d *metadataDecoder) recordWithFields(tag recordTag) MetadataRecord {

@@ -42,6 +42,7 @@ func everyRecord() []MetadataRecord {
 			ACLs:        []ACL{{ResourceType: kmsg.ACLResourceTypeGroup, Name: "g", Principal: "User:a"}},
 			MovedGroups: []string{"g", ""}, PromotedTopics: []string{"T"}}, Gone: true},
 		&MirrorRecord{},
+		&MirrorRecord{Mirror: Mirror{CopiedGroups: []string{"g"}}},
 		&MirrorCutRecord{Mirror: "m", Cut: MirrorCut{Sequence: 2, Millis: 1 << 41, Offsets: "\x00\xff"}},
 		&MirroredTopicRecord{Topic: id, Gone: true, MirroredTopic: MirroredTopic{Mirror: "m", SourceID: TopicID{4}, Promoted: true, Stopped: "why",
 			Settings: []ConfigEntry{{Name: "k", Value: &value}}, CompleteMillis: 5, CaughtUp: true}},

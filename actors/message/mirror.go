@@ -37,6 +37,9 @@ type Mirror struct {
 	MovedGroups []string
 	// PromotedTopics are not copied again, even if they are deleted here.
 	PromotedTopics []string
+	// CopiedGroups have offsets from the source, so they lose those that it deletes. They are in
+	// order, and nil below Level5.
+	CopiedGroups []string
 }
 
 // MirrorCut is the last cut of a source that all copies have reached.
@@ -46,6 +49,7 @@ type MirrorCut struct {
 	// Millis is when the source took it, since 1970.
 	Millis int64
 	// Offsets are those of the cut that groups here may still lack, as package mirror encodes them.
+	// From Level5 on, it also names the topics that are at earlier cuts.
 	Offsets string
 	// OfCopies: some of the source's topics are copies themselves, so the cut can tear a transaction.
 	OfCopies bool
@@ -65,7 +69,7 @@ type MirroredTopic struct {
 	Settings []ConfigEntry
 	// CompleteMillis is a time, since 1970, of which the copy has all records.
 	CompleteMillis int64
-	// CaughtUp: the copy has reached the source's end once, so a record that it misses is an error.
+	// CaughtUp: the copy has reached the source's end once, so a record that it misses is reported.
 	CaughtUp bool
 }
 
@@ -237,6 +241,9 @@ func mirrorFields(c *codec, m *Mirror) {
 	list(c, &m.ACLs, aclFields)
 	list(c, &m.MovedGroups, (*codec).string)
 	list(c, &m.PromotedTopics, (*codec).string)
+	if m.CopiedGroups != nil { // the tag shows it
+		list(c, &m.CopiedGroups, (*codec).string)
+	}
 }
 
 func mirrorCutFields(c *codec, m *MirrorCut) {

@@ -145,6 +145,7 @@ const (
 	wireSetQueueTopics
 	wirePermitRemoval
 	wireRemovalPermitted
+	wireSetMirrorWithGroups // SetMirror with CopiedGroups
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -240,7 +241,6 @@ func (*ReleaseShareMember) tag() wireTag      { return wireReleaseShareMember }
 func (*FindShareMembers) tag() wireTag        { return wireFindShareMembers }
 func (*ShareMembersFound) tag() wireTag       { return wireShareMembersFound }
 func (*RelayAcknowledgements) tag() wireTag   { return wireRelayAcknowledgements }
-func (*SetMirror) tag() wireTag               { return wireSetMirror }
 func (*AlterMirrorTopics) tag() wireTag       { return wireAlterMirrorTopics }
 func (*CommitMirrorCut) tag() wireTag         { return wireCommitMirrorCut }
 func (*DiskRoom) tag() wireTag                { return wireDiskRoom }
@@ -304,6 +304,13 @@ func (m *AlterDelegationToken) tag() wireTag {
 		return wireAlterDelegationTokenBy
 	}
 	return wireAlterDelegationToken
+}
+
+func (m *SetMirror) tag() wireTag {
+	if m.Mirror.CopiedGroups != nil {
+		return wireSetMirrorWithGroups
+	}
+	return wireSetMirror
 }
 
 func (m *DescribeShare) tag() wireTag {
@@ -480,6 +487,7 @@ var newWireMessage = [...]func() WireMessage{
 	wireShareMembersFound:       func() WireMessage { return new(ShareMembersFound) },
 	wireRelayAcknowledgements:   func() WireMessage { return new(RelayAcknowledgements) },
 	wireSetMirror:               func() WireMessage { return new(SetMirror) },
+	wireSetMirrorWithGroups:     func() WireMessage { return &SetMirror{Mirror: Mirror{CopiedGroups: []string{}}} },
 	wireAlterMirrorTopics:       func() WireMessage { return new(AlterMirrorTopics) },
 	wireCommitMirrorCut:         func() WireMessage { return new(CommitMirrorCut) },
 	wireProbeDisk:               func() WireMessage { return new(ProbeDisk) },

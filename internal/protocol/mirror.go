@@ -65,7 +65,17 @@ const (
 	MirrorVerify   MirrorOp = "verify"
 	MirrorPromote  MirrorOp = "promote"
 	MirrorFailover MirrorOp = "failover"
+	// MirrorFilter is an update with Filters, which 0.4.0 would ignore. It needs level 5.
+	MirrorFilter MirrorOp = "filter"
 )
+
+// MirrorFilters replace the lists of a MirrorDefinition, except for those that are nil.
+type MirrorFilters struct {
+	Topics        []string `json:"topics,omitzero"`
+	ExcludeTopics []string `json:"exclude_topics,omitzero"`
+	Groups        []string `json:"groups,omitzero"`
+	ExcludeGroups []string `json:"exclude_groups,omitzero"`
+}
 
 // MirrorJob is an operation on a mirror. The first query with an ID starts it, and the same query
 // again returns its state. A job ends if nobody asks for it, and every job may be repeated.
@@ -81,6 +91,8 @@ type MirrorJob struct {
 	// Source and BytesPerSecond are what update replaces, unless they are nil.
 	Source         map[string]string `json:"source,omitempty"`
 	BytesPerSecond *int64            `json:"bytes_per_second,omitempty"`
+	// Filters are those of the operation filter.
+	Filters MirrorFilters `json:"filters,omitzero"`
 	// Topics and Groups are patterns that narrow promote; Topics also failover and verify. With
 	// Groups, resume has moved groups follow the source again.
 	Topics []string `json:"topics,omitempty"`
@@ -116,6 +128,8 @@ type MirrorResult struct {
 	Plan         *MirrorPlan         `json:"plan,omitempty"`
 	Promotion    *MirrorPromotion    `json:"promotion,omitempty"`
 	Verification *MirrorVerification `json:"verification,omitempty"`
+	// LeftOut are the copies that the new filters do not select.
+	LeftOut []string `json:"left_out,omitempty"`
 	// Gaps are what this cluster lacks in order to take over from the source.
 	Gaps []MirrorGap `json:"gaps,omitempty"`
 }

@@ -38,11 +38,12 @@ func (q mirrorStep) reply(c stage.Context, reply mirroring.Reply) {
 func (q mirrorStep) cut(c stage.Context, query *mirroring.Query) {
 	reply := mirroring.Reply{Now: c.Now()}
 	cut, err := q.conn.opts.Mirrors.Cut()
-	if cut != nil && !cut.Time.Equal(query.Cut.Known) {
+	isWithheld := cut != nil && !query.Cut.TakesPartial && cut.IsPartial()
+	if cut != nil && !isWithheld && !cut.Time.Equal(query.Cut.Known) {
 		v := q.viewer()
 		reply.Cut = v.withVisibleState(v.visibleCut(cut), cut, query.Cut.Known)
 	}
-	if err != nil {
+	if err != nil || isWithheld {
 		reply.CutError = "a partition or a coordinator has no leader, or the cluster is too busy: see `troupe doctor` there"
 	}
 	q.reply(c, reply)

@@ -65,6 +65,7 @@ func (v viewer) withVisibleState(visible, whole *mirroring.Cut, known time.Time)
 			continue
 		}
 		reads := v.may(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, t.Name)
+		t.HidesStates = !reads
 		t.Partitions = slices.Clone(t.Partitions)
 		for index, p := range t.Partitions {
 			var states []mirroring.State

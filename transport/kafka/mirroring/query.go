@@ -80,6 +80,10 @@ type Progress struct {
 	// LowestCut is the lowest end at which the copy is consistent. Below it, the source's
 	// compaction may have removed the only record of a key.
 	LowestCut int64 `json:"lowest_cut,omitempty"`
+	// Skipped are the offsets above the last cut that the source deleted before they were copied.
+	Skipped []Range `json:"skipped,omitempty"`
+	// Missed describes such offsets that a reader of the copy may have wanted.
+	Missed string `json:"missed,omitempty"`
 	// Bytes counts what the node has copied.
 	Bytes int64 `json:"bytes,omitempty"`
 	// Error is why the last attempt has failed.
@@ -88,8 +92,16 @@ type Progress struct {
 	Commits map[int64]int64 `json:"commits,omitempty"`
 }
 
+// Range has the offsets from From on and below To.
+type Range struct {
+	From int64 `json:"from"`
+	To   int64 `json:"to"`
+}
+
 // CutQuery asks for a cut.
 type CutQuery struct {
+	// TakesPartial: the client knows CutTopic.LacksLeader and CutTopic.IsUnpaused.
+	TakesPartial bool `json:"takes_partial,omitempty"`
 	// Known is the Time of the last cut that the client has. That one is not sent again, nor are
 	// the values of states that it had.
 	Known time.Time `json:"known,omitzero"`
@@ -114,6 +126,22 @@ type CutTopic struct {
 	// IsCopy: a mirror writes it, whose appends no pause holds.
 	IsCopy     bool           `json:"is_copy,omitempty"`
 	Partitions []CutPartition `json:"partitions"`
+	// LacksLeader: a partition has no leader, so the cut has no partitions or offsets of the topic.
+	LacksLeader bool `json:"lacks_leader,omitempty"`
+	// IsUnpaused: commits went on while its ends were read, because another topic lacks a leader.
+	IsUnpaused bool `json:"is_unpaused,omitempty"`
+	// HidesStates: it has states that the client may not read.
+	HidesStates bool `json:"hides_states,omitempty"`
+}
+
+// IsPartial reports whether a topic lacks a leader.
+func (c *Cut) IsPartial() bool {
+	for _, t := range c.Topics {
+		if t.LacksLeader {
+			return true
+		}
+	}
+	return false
 }
 
 // CutPartition is a partition in a cut.
