@@ -99,6 +99,8 @@ type MirrorJob struct {
 	Groups []string `json:"groups,omitempty"`
 	// Quiet is how long the source must have had no new record before a promotion; 0: two seconds.
 	Quiet time.Duration `json:"quiet,omitempty"`
+	// NoInherit keeps a failback from taking the filters and options of the mirror that it reverses.
+	NoInherit bool `json:"no_inherit,omitempty"`
 	// WithTopics has delete remove the topics that are not promoted.
 	WithTopics bool `json:"with_topics,omitempty"`
 }
@@ -148,6 +150,8 @@ type MirrorPlan struct {
 	LeftBehind []string `json:"left_behind,omitempty"`
 	// OnlyHere has, in a failback, a sentence for each ACL and topic that the source lacks.
 	OnlyHere []string `json:"only_here,omitempty"`
+	// Inherited has, as flags, what a failback takes from the mirror that it reverses.
+	Inherited []string `json:"inherited,omitempty"`
 }
 
 // MirrorPlannedTopic is a topic of a MirrorPlan.
@@ -161,6 +165,8 @@ type MirrorPlannedTopic struct {
 	// Exists: this cluster has the topic. SetAside counts its offsets that a failback gives up.
 	Exists   bool  `json:"exists,omitempty"`
 	SetAside int64 `json:"set_aside,omitempty"`
+	// CopiedAgain counts the offsets that both sides have, and that are replaced all the same.
+	CopiedAgain int64 `json:"copied_again,omitempty"`
 	// Conflict is why it cannot be copied, with the remedy.
 	Conflict string `json:"conflict,omitempty"`
 }
