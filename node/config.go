@@ -40,6 +40,9 @@ type Config struct {
 	// otherPorts are how the ports for operators, NATS clients and schemas are protected.
 	otherPorts struct{ http, nats, registry Listener }
 	Cluster    Cluster
+	// configuredUsers have their passwords in the configuration. hasSCRAM: a listener offers it.
+	configuredUsers []string
+	hasSCRAM        bool
 	// storeURL is remote.storage.url in its normal form.
 	storeURL string
 	// env is the environment, whose KAFKA_OPTS can name a JAAS file.

@@ -83,6 +83,8 @@ func (c *Config) readSCRAM(mechanism message.SCRAMMechanism, module loginModule)
 		return auth.Mechanism{}, fmt.Errorf("%s: the password of %s is empty: set one, or leave the user out", module.as, user)
 	}
 	c.notePassword(module, user, password)
+	c.hasSCRAM = true
+	c.configuredUsers = append(c.configuredUsers, user)
 	if other := module.optionsExcept("username", "password", "serviceName"); len(other) > 0 {
 		c.note("%s: SCRAM does not heed the options %s: add users with 'troupe user add'", module.as, strings.Join(other, ", "))
 	}
@@ -103,6 +105,7 @@ func (c *Config) readPlain(listener string, module loginModule) (m auth.Mechanis
 		if user, ok := strings.CutPrefix(option, "user_"); ok {
 			users[user] = module.Options[option]
 			c.notePassword(module, user, users[user])
+			c.configuredUsers = append(c.configuredUsers, user)
 		}
 	}
 	if len(users) == 0 {

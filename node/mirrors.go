@@ -28,6 +28,9 @@ type MirrorPort struct {
 	ID     message.NodeID
 	Log    *slog.Logger
 	Static setting.Values
+	// ConfiguredUsers have their passwords in the configuration. HasSCRAM: a listener offers it.
+	ConfiguredUsers []string
+	HasSCRAM        bool
 	// Image returns the node's metadata; nil while it starts or stops.
 	Image func() *image.Image
 	// Seed is the address with which a client of Dial begins.
@@ -41,6 +44,7 @@ func (n *Node) openMirrors() {
 		return
 	}
 	n.mirrors = n.config.Mirrors(MirrorPort{ID: n.config.ID, Log: n.log, Static: n.config.Values, Image: n.currentImage,
+		ConfiguredUsers: n.config.configuredUsers, HasSCRAM: n.config.hasSCRAM,
 		Seed: kafka.DirectAddress(n.config.ID),
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
 			return n.dialAsNode(ctx, mirrorPrincipal, address)

@@ -69,7 +69,7 @@ func MessageLevel(m WireMessage) Level {
 // RecordLevel returns the level that a node needs to apply a record.
 func RecordLevel(r MetadataRecord) Level {
 	if c, ok := r.(*ConfigRecord); ok && c.Value != nil {
-		if c.Kind == ResourceQueue {
+		if c.Kind == ResourceQueue || c.Kind == ResourceAccount {
 			return Level5
 		}
 		if setting.AsksForTiering(map[string]string{c.Key: *c.Value}) {

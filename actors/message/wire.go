@@ -146,6 +146,7 @@ const (
 	wirePermitRemoval
 	wireRemovalPermitted
 	wireSetMirrorWithGroups // SetMirror with CopiedGroups
+	wireNoteAccounts
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -232,6 +233,7 @@ func (*ResetShare) tag() wireTag              { return wireResetShare }
 func (*ChangeShare) tag() wireTag             { return wireChangeShare }
 func (*ShareChanged) tag() wireTag            { return wireShareChanged }
 func (*WriteDeadLetters) tag() wireTag        { return wireWriteDeadLetters }
+func (*NoteAccounts) tag() wireTag            { return wireNoteAccounts }
 func (*SetQueueTopics) tag() wireTag          { return wireSetQueueTopics }
 func (*PermitRemoval) tag() wireTag           { return wirePermitRemoval }
 func (*RemovalPermitted) tag() wireTag        { return wireRemovalPermitted }
@@ -477,6 +479,7 @@ var newWireMessage = [...]func() WireMessage{
 	wireChangeShare:             func() WireMessage { return new(ChangeShare) },
 	wireShareChanged:            func() WireMessage { return new(ShareChanged) },
 	wireWriteDeadLetters:        func() WireMessage { return new(WriteDeadLetters) },
+	wireNoteAccounts:            func() WireMessage { return new(NoteAccounts) },
 	wireSetQueueTopics:          func() WireMessage { return new(SetQueueTopics) },
 	wirePermitRemoval:           func() WireMessage { return new(PermitRemoval) },
 	wireRemovalPermitted:        func() WireMessage { return new(RemovalPermitted) },

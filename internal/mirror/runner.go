@@ -32,6 +32,9 @@ type Node struct {
 	ID     message.NodeID
 	Log    *slog.Logger
 	Static setting.Values
+	// ConfiguredUsers have their passwords in the configuration. HasSCRAM: a listener offers it.
+	ConfiguredUsers []string
+	HasSCRAM        bool
 	// Image returns the node's metadata, or nil.
 	Image func() *image.Image
 	// Seed and Dial lead to the nodes of this cluster, with all rights.

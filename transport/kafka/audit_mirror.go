@@ -18,7 +18,7 @@ func (r *Request) auditMirror(m *message.SetMirror) {
 	}
 	r.auditCluster("store version %d of the mirror %s of the cluster %s", m.Mirror.Version, m.Mirror.Name, m.Mirror.SourceCluster)
 	code := r.changes[len(r.changes)-1].code
-	var before []message.ACL
+	before := m.Mirror.ACLs // the first version changes none
 	if stored := r.Image.Mirror(m.Mirror.Name); stored != nil {
 		before = stored.ACLs
 	}

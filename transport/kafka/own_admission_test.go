@@ -68,6 +68,9 @@ var ownCases = []ownCase{
 	{10401, "Progress", `{"progress":{}}`, "describe alter lease", 4},
 	{10401, "States", `{"states":[{}]}`, "describe alter lease", 4},
 	{10401, "Appends", `{"appends":[{}]}`, "describe alter lease", 4},
+	{10401, "Rights", `{"rights":"other"}`, "describe lease", 4},
+	{10401, "Accounts", `{"accounts":{}}`, "describe alter lease", 5},
+	{10401, "Credentials", `{"credentials":[]}`, "describe alter lease", 5},
 	{10401, "", `{"later":1}`, "describe alter lease", 4},
 
 	{10500, "Action", `{"group":"g","action":"retry"}`, "lease", 5},

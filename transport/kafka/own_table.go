@@ -21,6 +21,7 @@ var (
 	toRestoreShares = needs{right: kmsg.ACLOperationAlter, level: message.Level4, feature: "A share group"}
 	toSeeMirrors    = needs{right: kmsg.ACLOperationDescribe, level: message.Level4, feature: "A mirror", mirrors: true}
 	toAlterMirrors  = needs{right: kmsg.ACLOperationAlter, level: message.Level4, feature: "A mirror", mirrors: true}
+	toCopyUsers     = needs{right: kmsg.ACLOperationAlter, level: message.Level5, feature: "Copying users"}
 	toSeeNode       = needs{right: kmsg.ACLOperationDescribe, level: message.Level1, quiet: true, withoutLease: true}
 	toChangeQueue   = needs{right: noRight, level: message.Level5, feature: "A change of waiting jobs"}
 	noNeeds         = needs{right: noRight, level: message.Level1, withoutLease: true}
@@ -77,6 +78,9 @@ var ownTags = []ownTag{
 			{name: "Progress", needs: toAlterMirrors, handle: typed(mirrorStep.progress)},
 			{name: "States", needs: toAlterMirrors, handle: typed(mirrorStep.takeStateSteps)},
 			{name: "Appends", needs: toAlterMirrors, handle: typed(mirrorStep.appendAll)},
+			{name: "Rights", needs: toSeeMirrors, handle: typed(onMirrorRights)},
+			{name: "Accounts", needs: toCopyUsers, handle: typed(onMirrorAccounts)},
+			{name: "Credentials", needs: toCopyUsers, handle: typed(onMirrorCredentials)},
 			{name: anyQuery, needs: toAlterMirrors, handle: refuseUnknown},
 		},
 	},

@@ -117,6 +117,9 @@ type Metadata struct {
 	Saved backup.Metadata `json:"saved"`
 	// Topics include those of the coordinators.
 	Topics []Topic `json:"topics"`
+	// Copied has message.AccountCopied by the name of its resource. The checksums are as secret as
+	// the password hashes.
+	Copied map[string]string `json:"copied,omitempty"`
 	// Warnings name what is left out.
 	Warnings []string `json:"warnings,omitempty"`
 }

@@ -47,6 +47,12 @@ func MetadataOf(img *image.Image, layers setting.Layers) *Metadata {
 			m.addConfig(kind, name, values)
 		}
 	}
+	for name, values := range img.Configured(message.ResourceAccount) {
+		if m.Copied == nil {
+			m.Copied = map[string]string{}
+		}
+		m.Copied[name] = values[message.AccountCopied]
+	}
 	return m
 }
 

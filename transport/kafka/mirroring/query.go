@@ -2,8 +2,8 @@
 // source for its cuts, and checks the batches that they carry.
 //
 // A request is a DescribeCluster with a [Query] as JSON in the field protocol.MirroringTag, and its
-// response has a [Reply] there. Cut needs the right to describe the cluster, and every other query
-// the right to alter it. All may be repeated.
+// response has a [Reply] there. Cut and Rights need the right to describe the cluster, and every
+// other query the right to alter it. All may be repeated.
 package mirroring
 
 import (
@@ -31,6 +31,12 @@ type Query struct {
 	Cut *CutQuery `json:"cut,omitempty"`
 	// States are for the coordinators of streams and share groups.
 	States []StateStep `json:"states,omitempty"`
+	// Rights asks a source for its Rights. It is the id of the cluster that asks.
+	Rights string `json:"rights,omitempty"`
+	// Accounts and Credentials need feature level 5. Credentials replace the stored ones, and name
+	// each user once.
+	Accounts    *message.NoteAccounts `json:"accounts,omitempty"`
+	Credentials []backup.Credential   `json:"credentials,omitempty"`
 }
 
 // Append is a message.MirrorBatches. It has the size of its batches, and Query.Ticket leads to
@@ -165,6 +171,7 @@ type Reply struct {
 	Appended []Appended        `json:"appended,omitempty"`
 	Progress []Progress        `json:"progress,omitempty"`
 	States   []StateResult     `json:"states,omitempty"`
+	Rights   *Rights           `json:"rights,omitempty"`
 	// Cut is nil if there is no new one. CutError is why the last attempt has failed.
 	Cut      *Cut   `json:"cut,omitempty"`
 	CutError string `json:"cut_error,omitempty"`
