@@ -8,6 +8,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/transport/kafka"
 )
 
@@ -31,6 +33,9 @@ type MirrorPort struct {
 	// ConfiguredUsers have their passwords in the configuration. HasSCRAM: a listener offers it.
 	ConfiguredUsers []string
 	HasSCRAM        bool
+	// Files is the data directory. Store is the object store, or nil.
+	Files vfs.FS
+	Store logview.Store
 	// Image returns the node's metadata; nil while it starts or stops.
 	Image func() *image.Image
 	// Seed is the address with which a client of Dial begins.
@@ -43,8 +48,13 @@ func (n *Node) openMirrors() {
 	if n.config.Mirrors == nil {
 		return
 	}
+	var store logview.Store
+	if n.store != nil {
+		store = n.store.limited
+	}
 	n.mirrors = n.config.Mirrors(MirrorPort{ID: n.config.ID, Log: n.log, Static: n.config.Values, Image: n.currentImage,
 		ConfiguredUsers: n.config.configuredUsers, HasSCRAM: n.config.hasSCRAM,
+		Files: n.files, Store: store,
 		Seed: kafka.DirectAddress(n.config.ID),
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
 			return n.dialAsNode(ctx, mirrorPrincipal, address)

@@ -176,6 +176,8 @@ const (
 	tagMirroredPartition
 	tagProbation
 	tagMirrorWithGroups
+	tagFormerMirror
+	tagRejoinedPartition
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }
@@ -206,7 +208,6 @@ func (r *MirrorRecord) metadataRecord() recordTag {
 
 func (*MirrorCutRecord) metadataRecord() recordTag         { return tagMirrorCut }
 func (*MirroredTopicRecord) metadataRecord() recordTag     { return tagMirroredTopic }
-func (*MirroredPartitionRecord) metadataRecord() recordTag { return tagMirroredPartition }
 
 func (r *PartitionRecord) metadataRecord() recordTag {
 	if r.Placement != PlacedByPolicy {

@@ -418,6 +418,8 @@ var newRecordWithFields = map[recordTag]func() MetadataRecord{
 	tagMirrorCut:         func() MetadataRecord { return new(MirrorCutRecord) },
 	tagMirroredTopic:     func() MetadataRecord { return new(MirroredTopicRecord) },
 	tagMirroredPartition: func() MetadataRecord { return new(MirroredPartitionRecord) },
+	tagFormerMirror:      func() MetadataRecord { return new(FormerMirrorRecord) },
+	tagRejoinedPartition: newRejoinedPartition,
 	tagProbation:         func() MetadataRecord { return new(ProbationRecord) },
 	tagMirrorWithGroups:  func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{CopiedGroups: []string{}}} },
 }

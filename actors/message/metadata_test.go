@@ -42,6 +42,8 @@ func everyRecord() []MetadataRecord {
 			ACLs:        []ACL{{ResourceType: kmsg.ACLResourceTypeGroup, Name: "g", Principal: "User:a"}},
 			MovedGroups: []string{"g", ""}, PromotedTopics: []string{"T"}}, Gone: true},
 		&MirrorRecord{},
+		&FormerMirrorRecord{FormerMirror{"m", "c", "{}", []FormerCopy{{id, TopicID{4}}}}, true},
+		&MirroredPartitionRecord{MirroredPartition: MirroredPartition{Rewind: Rewind{To: 3, AsideFrom: 9}}},
 		&MirrorRecord{Mirror: Mirror{CopiedGroups: []string{"g"}}},
 		&MirrorCutRecord{Mirror: "m", Cut: MirrorCut{Sequence: 2, Millis: 1 << 41, Offsets: "\x00\xff"}},
 		&MirroredTopicRecord{Topic: id, Gone: true, MirroredTopic: MirroredTopic{Mirror: "m", SourceID: TopicID{4}, Promoted: true, Stopped: "why",

@@ -1,5 +1,7 @@
 package message
 
+import "github.com/troupe-broker/troupe/persistence/logview"
+
 // A mirror copies another cluster. Its state is in the metadata, from Level4 on: one record for the
 // mirror and one for its last cut, and one for each topic and partition that it has copied. See
 // docs/design/mirrors.md.
@@ -94,6 +96,9 @@ type Rewind struct {
 	Cause       RewindCause
 	LeaderEpoch int32
 	To          int64
+	// AsideFrom is the first offset that is set aside, if it is above To. The source has the records
+	// between them, or they are set aside already. It is 0 below Level5.
+	AsideFrom int64
 }
 
 // MirroredPartition is what the metadata has about a partition that a mirror copies, or has copied.
@@ -167,7 +172,10 @@ const (
 	MirrorStartOver
 	// MirrorPromote makes the topic writable. Partitions have the ends and the source's leader epochs.
 	// A limited log ends at its cut instead.
+	// If it is repeated, it only raises the ends of logs that were not limited.
 	MirrorPromote
+	// MirrorRejoin is MirrorAdopt with Tails. It needs Level5.
+	MirrorRejoin
 )
 
 // AlterMirrorTopics asks the controller to change topics of a mirror, each on its own. Results
@@ -191,6 +199,16 @@ type MirrorTopicChange struct {
 	Diverged          bool
 	Stopped           string
 	CompleteMillis    int64
+	// Tails has one for each partition that the topic has here.
+	Tails []MirrorTail
+}
+
+// MirrorTail is what becomes of the records above the end to which a partition is rewound.
+type MirrorTail struct {
+	// AsideFrom is that of the Rewind.
+	AsideFrom int64
+	// Tier replaces a tier that reaches beyond the end. It has the next version.
+	Tier logview.Tier
 }
 
 // MirrorPosition is a place in a partition.
@@ -286,6 +304,21 @@ func (r *MirroredPartitionRecord) fields(c *codec) {
 	number(c, &r.Rewind.LeaderEpoch)
 	number(c, &r.Rewind.To)
 	number(c, &r.PromotedEpoch)
+	if r.Rewind.AsideFrom != 0 {
+		number(c, &r.Rewind.AsideFrom)
+	}
+}
+
+func (r *MirroredPartitionRecord) metadataRecord() recordTag {
+	if r.Rewind.AsideFrom != 0 {
+		return tagRejoinedPartition
+	}
+	return tagMirroredPartition
+}
+
+// newRejoinedPartition returns a record whose fields include Rewind.AsideFrom.
+func newRejoinedPartition() MetadataRecord {
+	return &MirroredPartitionRecord{MirroredPartition: MirroredPartition{Rewind: Rewind{AsideFrom: -1}}}
 }
 
 func (m *SetMirror) fields(c *codec) {
@@ -312,6 +345,12 @@ func (m *AlterMirrorTopics) fields(c *codec) {
 		c.bool(&t.Diverged)
 		c.string(&t.Stopped)
 		number(c, &t.CompleteMillis)
+		if t.Op == MirrorRejoin {
+			list(c, &t.Tails, func(c *codec, tail *MirrorTail) {
+				number(c, &tail.AsideFrom)
+				tierFields(c, &tail.Tier)
+			})
+		}
 	})
 }
 

@@ -27,6 +27,13 @@ func anyWireMessage(t *rapid.T, of wireTag) WireMessage {
 	if m, ok := w.(*CommitOffsets); ok { // it does not cross between nodes
 		m.Expected = nil
 	}
+	if m, ok := w.(*AlterMirrorTopics); ok {
+		for i := range m.Topics {
+			if m.Topics[i].Tails != nil { // no other operation has them
+				m.Topics[i].Op = MirrorRejoin
+			}
+		}
+	}
 	if m, ok := w.(*ShareDescribed); ok && !m.Inspected {
 		m.Totals.Cancelled = 0
 		m.Totals.Unschedulable = 0

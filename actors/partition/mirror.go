@@ -86,8 +86,8 @@ func (p copyLeader) abortOpen(c stage.Context) {
 
 // mustRewind reports whether the log reaches into what its mirror has voided.
 //
-// An empty log may know no leader epoch, and its start may be from after the rewind. It is known to
-// be from before only to the leader in the rewind's own epoch, until that leader first serves it.
+// An empty log may know no leader epoch, and its start may be from after the rewind. Until it is
+// first served, it counts as from before if it starts beyond the cut, or in the rewind's own epoch.
 func (p *Partition) mustRewind() bool {
 	l := p.replica.Leadership()
 	if l.Mirror == nil || l.Mirror.Rewind.Cause == message.NoRewind || p.log == nil || p.log.End() <= l.Mirror.Rewind.To {
@@ -97,7 +97,9 @@ func (p *Partition) mustRewind() bool {
 	if last := lastKnownEpoch(p.log); last >= 0 {
 		return last < epoch
 	}
-	return l.Mirrored && p.replica.Leads() && l.LeaderEpoch == epoch && p.carried.servedEpoch < epoch
+	isBeyondCut := l.Mirror.Limited && p.log.End() > l.Mirror.End
+	isInEpoch := l.LeaderEpoch == epoch && (p.replica.Leads() || !l.Mirror.Limited)
+	return l.Mirrored && p.carried.servedEpoch < epoch && (isBeyondCut || isInEpoch)
 }
 
 // readableEnds returns how far a mirror lets clients read the log, at all and with read_committed.

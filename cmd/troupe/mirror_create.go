@@ -54,6 +54,7 @@ type mirrorCreation struct {
 	source     mirrorSource
 	definition protocol.MirrorDefinition
 	dry, yes   bool
+	noInherit bool
 }
 
 func (m *mirrorCreation) command(c *cobra.Command) *cobra.Command {
@@ -95,10 +96,14 @@ func newMirrorFailback() *cobra.Command {
 		Long: `After a failover, turn the recovered cluster into a mirror of the one that took over. Run this against the recovered cluster.
 
 Its topics become read-only. Records that the other cluster lacks are set aside ('troupe salvage' reads them), and only the difference
-is copied. 'troupe mirror promote' then moves the clients back.`,
+is copied. 'troupe mirror promote' then moves the clients back.
+
+It starts from the ends that the failover has recorded, with the filters and options of the first mirror. --topics and
+--groups replace those filters, and exclusions are added to them.`,
 		Example: `  troupe mirror failback back --from west-1:9092 --dry-run -b east-1:9092
   troupe mirror failback back --from west-1:9092 --yes -b east-1:9092`,
 	})
+	c.Flags().BoolVar(&m.noInherit, "no-inherit", false, "do not take the filters and options of the first mirror")
 	c.Flags().BoolVarP(&m.yes, "yes", "y", false, "skip the confirmation prompt")
 	return c
 }
@@ -117,6 +122,8 @@ func (m *mirrorCreation) create(name string) error {
 	m.definition.Source = m.source.properties
 	m.definition.BytesPerSecond = *cmp.Or(m.source.bytesPerSecond, new(int64))
 	job := protocol.MirrorJob{Op: protocol.MirrorCreate, Mirror: name, Definition: &m.definition, DryRun: true}
+	job.NoInherit = m.noInherit
+	job.BytesPerSecond = m.source.bytesPerSecond
 	if m.dry || m.definition.Failback && !m.yes {
 		if err := m.runCreation(job); err != nil || m.dry {
 			return err
@@ -143,19 +150,11 @@ func (m *mirrorCreation) runCreation(job protocol.MirrorJob) error {
 	var topics, partitions, records, bytes int64
 	printErr := table(out, "TOPIC PARTITIONS RECORDS SIZE COPY", func(row func(...any)) {
 		for _, t := range plan.Topics {
-			size, note := "-", "new"
+			size := "-"
 			if t.Bytes >= 0 {
 				size = text.Bytes(t.Bytes)
 			}
-			switch {
-			case t.Conflict != "":
-				note = "not copied"
-			case t.SetAside > 0:
-				note = "exists; sets aside " + text.Plural(t.SetAside, "offset")
-			case t.Exists:
-				note = "exists; only the difference is copied"
-			}
-			row(t.Name, t.Partitions, text.Count(t.Records), size, note)
+			row(t.Name, t.Partitions, text.Count(t.Records), size, copyNote(t))
 			if t.Conflict != "" {
 				continue
 			}
@@ -173,6 +172,7 @@ func (m *mirrorCreation) runCreation(job protocol.MirrorJob) error {
 			conflicts = append(conflicts, fmt.Sprintf("%s: %s.", t.Name, t.Conflict))
 		}
 	}
+	m.printList("Inherited from the first mirror:", plan.Inherited)
 	m.printList("Not copied:", conflicts)
 	m.printList("Does not come along:", plan.LeftBehind)
 	m.printList("Only this cluster has:", plan.OnlyHere)
@@ -181,6 +181,26 @@ func (m *mirrorCreation) runCreation(job protocol.MirrorJob) error {
 		printEscaped(out, "\nThe mirror %s is copying. 'troupe mirror status %[1]s' shows how far it is.\n", job.Mirror)
 	}
 	return errors.Join(printErr, err)
+}
+
+// copyNote returns what becomes of a topic.
+func copyNote(t protocol.MirrorPlannedTopic) string {
+	switch {
+	case t.Conflict != "":
+		return "not copied"
+	case !t.Exists:
+		return "new"
+	case t.SetAside == 0 && t.CopiedAgain == 0:
+		return "exists; only the difference is copied"
+	}
+	note := "exists"
+	if t.SetAside > 0 {
+		note += "; sets aside " + text.Plural(t.SetAside, "offset")
+	}
+	if t.CopiedAgain > 0 {
+		note += "; copies " + text.Plural(t.CopiedAgain, "offset") + " again"
+	}
+	return note
 }
 
 // notNull returns a list that JSON shows as one, also if it is empty.

@@ -9,17 +9,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/mirrors"
 	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/internal/mirror/rejoin"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // A topic that exists here becomes a copy if its logs are beginnings of the source's. A failback
-// also takes one whose logs diverge, and sets their tails aside. Both are decided by the records
-// themselves, so it does not matter which side has had an unclean election.
+// also takes one whose logs diverge, and sets their tails aside. Package rejoin decides, from the
+// ends that the source has recorded at its takeover and from the records themselves.
 
 const (
 	// firstWindow is how many offsets before the end are compared first.
@@ -30,12 +31,52 @@ const (
 
 // adoption is the result of comparing an existing topic with the source's.
 type adoption struct {
-	// common has, for each partition here, the offset below which both logs are the same.
-	common []int64
-	// tail counts the offsets here above those.
-	tail int64
+	// partitions are those here.
+	partitions []adoptedPartition
+	// canSpare is that of rejoin.Facts.
+	canSpare bool
 	// conflict is why the topic cannot become a copy, with the remedy.
 	conflict string
+}
+
+// adoptedPartition is what becomes of a log.
+type adoptedPartition struct {
+	rejoin.Log
+	rejoin.Plan
+	// tier is what remains of a tier that is rewound; else it is zero.
+	tier logview.Tier
+}
+
+// counts returns how many offsets are set aside, and how many others are removed and copied again.
+func (a adoption) counts() (setAside, copiedAgain int64) {
+	for _, p := range a.partitions {
+		setAside += max(p.End-max(p.Shared, p.Start), 0)
+		copiedAgain += max(p.Shared-max(p.Keep, p.Start), 0)
+	}
+	if !a.canSpare {
+		return setAside + copiedAgain, 0
+	}
+	return setAside, copiedAgain
+}
+
+// change returns the request for an adoption, given the one that would create the topic.
+func (a adoption) change(c message.MirrorTopicChange, local *image.Topic, isFailback bool) message.MirrorTopicChange {
+	c.Op = message.MirrorAdopt
+	c.ID = local.ID
+	c.Diverged = isFailback
+	for i, p := range a.partitions {
+		c.Partitions[i].End = p.Keep
+		c.Diverged = c.Diverged || p.Keep < p.End
+		tail := message.MirrorTail{AsideFrom: p.Shared, Tier: p.tier}
+		if p.tier.Version > 0 {
+			tail.AsideFrom = max(p.Shared, local.Partitions[i].Tier.End)
+		}
+		if a.canSpare {
+			c.Op = message.MirrorRejoin
+			c.Tails = append(c.Tails, tail)
+		}
+	}
+	return c
 }
 
 func (l *link) compareExisting(ctx context.Context, t *topic, local *image.Topic) (a adoption, err error) {
@@ -51,62 +92,62 @@ func (l *link) compareExisting(ctx context.Context, t *topic, local *image.Topic
 	if isOurs, err := l.isCopyOfOurs(ctx, t, local); isOurs || err != nil {
 		return adoption{conflict: "the source's topic is a mirror's copy of this one. Promote it there first, or leave it out"}, err
 	}
-	here, err := l.local.sides(ctx, t.name)
+	all, err := l.compareLogs(ctx, t, local)
 	if err != nil {
 		return a, err
 	}
-	source, err := l.source.sides(ctx, t.name)
-	if err != nil || len(source) < len(here) {
-		return a, errors.Join(err, errors.New("the source's partitions cannot be read"))
-	}
-	a.common = make([]int64, len(here))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(comparisonsMax)
-	for i := range here {
-		g.Go(func() (err error) {
-			a.common[i], err = commonEnd(here[i].start, here[i].end, source[i].end, l.Failback, func(from, to int64) (comparison, error) {
-				return compare(here[i].read(ctx, from, to, nil), source[i].read(ctx, from, to, nil))
-			})
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return a, err
-	}
-	isRelated := local.ID == t.id
-	img := l.node.Image()
-	settings := img.TopicConfig(local, img.Layers(l.node.ID, l.node.Static))
-	for i, s := range here {
-		a.tail += s.end - max(a.common[i], min(s.start, s.end-1), 0)
-		isRelated = isRelated || a.common[i] > s.start
-		if l.Failback && s.start > source[i].start && i < len(local.Partitions) && needsSourceStart(&settings, &local.Partitions[i]) {
-			a.common[i] = 0
-		}
+	isRelated, hasTail := local.ID == t.id, false
+	for _, f := range all {
+		plan := rejoin.Decide(f)
+		a.partitions = append(a.partitions, adoptedPartition{Log: f.Here, Plan: plan})
+		a.canSpare = f.CanSpare
+		hasTail = hasTail || f.Here.End > max(plan.Shared, f.Here.Start)
+		isRelated = isRelated || f.Takeover != nil || f.Equal > f.Here.Start
 	}
 	switch {
-	case a.tail == 0 || isRelated && l.Failback:
+	case !hasTail || (isRelated && l.Failback):
+		err = l.planTiers(&a, local)
 	case isRelated:
 		a.conflict = "the topic here has records that the source lacks. To set them aside, use `troupe mirror failback` in place of `create`"
 	default:
 		a.conflict = "this cluster has a topic of this name with other records" + remedy
 	}
-	return a, nil
+	return a, err
+}
+
+// prepareAdoption does all that must precede the request to the controller.
+func (l *link) prepareAdoption(ctx context.Context, t *image.Topic, a adoption) error {
+	if l.Failback {
+		shared := make([]int64, len(a.partitions))
+		for i, p := range a.partitions {
+			shared[i] = p.Shared
+		}
+		if err := l.prepareFailback(ctx, t, shared); err != nil {
+			return err
+		}
+	}
+	for i, p := range a.partitions {
+		if p.tier.Version == 0 {
+			continue
+		}
+		if err := l.setTierAside(ctx, t, int32(i), p.Shared); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // commonEnd returns the offset below which a log here is the same as the source's. It compares ever
 // larger windows before the end, until one has an equal batch. Without search, it compares one.
 func commonEnd(start, end, sourceEnd int64, search bool, compareRange func(from, to int64) (comparison, error)) (int64, error) {
-	if start == end && end <= sourceEnd {
-		return end, nil
-	}
 	for to, window := min(end, sourceEnd), int64(firstWindow); to > start; window *= 8 {
 		from := max(start, to-window)
 		c, err := compareRange(from, to)
 		switch {
 		case err != nil:
 			return 0, err
-		// Only empty batches follow the last equal one here.
-		case c.commonEnd >= 0 && c.different < 0 && c.lastHere < c.commonEnd && to == end:
+		// Only empty batches follow the last equal one here. In a failback they may have been the tail.
+		case c.commonEnd >= 0 && c.different < 0 && c.lastHere < c.commonEnd && to == end && !search:
 			return end, nil
 		case c.commonEnd >= 0:
 			return c.commonEnd, nil

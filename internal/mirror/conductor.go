@@ -33,6 +33,7 @@ type link struct {
 	node *Node
 	*definition
 	local, source *cluster
+	tiersAside    tiersAside
 	problems      problems
 }
 

@@ -37,7 +37,7 @@ func (r *Runner) create(ctx context.Context, q *protocol.MirrorJob, caller calle
 	l := newLink(r.node, d)
 	defer l.close()
 	caller.report(protocol.MirrorProgress{Waiting: []string{"the source is being read"}})
-	plan, err := (&survey{link: l, img: img}).run(ctx)
+	plan, err := (&survey{link: l, img: img}).runFor(ctx, q)
 	switch {
 	case err != nil:
 		return nil, err

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/mirror/promotion"
 	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/internal/client/mirrors"
 )
 
 // failover promotes topics as they are. It does not ask the source.
@@ -39,7 +41,7 @@ func (f *failover) run(ctx context.Context, q *protocol.MirrorJob) (*protocol.Mi
 	}
 	if d.EndsMirror {
 		if err := f.setState(ctx, message.MirrorFailedOver); err != nil {
-			return nil, err
+			return nil, mirrors.MayTakeEffect(q, err)
 		}
 	}
 	o, img := f.watcher.observeHere(ctx)
@@ -64,9 +66,31 @@ func (f *failover) run(ctx context.Context, q *protocol.MirrorJob) (*protocol.Mi
 		}
 	}
 	if d.Verdict == promotion.Preview {
+		result.Ends = endsOf(img, result.Topics)
 		return result, nil
 	}
-	return result, insist(ctx, func() error { return f.promoteAsIs(ctx, job, named) })
+	return result, f.finish(ctx, q, job, result)
+}
+
+// finish promotes the job's topics, and adds their ends to the result.
+func (f *failover) finish(ctx context.Context, q *protocol.MirrorJob, job promotion.Job,
+	result *protocol.MirrorPromotion) (refusal error) {
+	err := insist(ctx, func() error {
+		err := f.promoteAsIs(ctx, job, selection{topics: q.Topics})
+		if _, isFinal := errors.AsType[final](err); isFinal {
+			refusal = err
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return mirrors.MayTakeEffect(q, err)
+	}
+	if err := f.correctEnds(ctx, result.Topics); err != nil {
+		result.Notes = append(result.Notes, fmt.Sprintf("Some ends may be too low. Repeat the command: %v.", err))
+	}
+	result.Ends = endsOf(f.node.Image(), result.Topics)
+	return refusal
 }
 
 // resume finishes the failover of a mirror that has ended.

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -32,19 +33,26 @@ func (l *link) promoteTopics(ctx context.Context, img *image.Image, o *observati
 		changes = append(changes, change)
 	}
 	problems, err := l.local.alterTopics(ctx, l.definition, changes)
+	var promoted []message.MirrorTopicChange
+	var refusals []error
 	for i, p := range problems {
-		switch {
+		switch name := changes[i].Name; {
 		case isRefusal(p):
-			return final{fmt.Errorf("the topic %s cannot be promoted: %w", changes[i].Name, problemError(p))}
+			refusals = append(refusals, fmt.Errorf("the topic %s cannot be promoted: %w", name, problemError(p)))
 		case p.Code != message.OK:
 			return problemError(p)
+		default:
+			promoted = append(promoted, changes[i])
+			l.node.Log.Info("a topic of a mirror is promoted", "mirror", l.name, "topic", name)
 		}
-		l.node.Log.Info("a topic of a mirror is promoted", "mirror", l.name, "topic", changes[i].Name)
 	}
-	if err != nil || len(changes) == 0 {
-		return err
+	if err == nil && len(promoted) > 0 {
+		err = l.awaitPromoted(ctx, promoted)
 	}
-	return l.awaitPromoted(ctx, changes)
+	if err == nil && len(refusals) > 0 {
+		return final{errors.Join(refusals...)}
+	}
+	return err
 }
 
 // awaitPromoted returns when no leader takes the topics for copies any more, since a producer does

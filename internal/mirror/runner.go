@@ -24,6 +24,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/transport/kafka/mirroring"
 )
 
@@ -35,6 +37,9 @@ type Node struct {
 	// ConfiguredUsers have their passwords in the configuration. HasSCRAM: a listener offers it.
 	ConfiguredUsers []string
 	HasSCRAM        bool
+	// Files is the data directory. Store is the object store, or nil.
+	Files vfs.FS
+	Store logview.Store
 	// Image returns the node's metadata, or nil.
 	Image func() *image.Image
 	// Seed and Dial lead to the nodes of this cluster, with all rights.

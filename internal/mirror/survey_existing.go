@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// planExisting says what becomes of a topic of this cluster that has the name of t.
+// planExisting reports what becomes of a topic of this cluster that has the name of t.
 func (s *survey) planExisting(ctx context.Context, t *topic, one *protocol.MirrorPlannedTopic) error {
 	local := s.img.Topic(t.name)
 	if local == nil || s.copyOf(s.img, t.name) != nil {
@@ -20,7 +20,7 @@ func (s *survey) planExisting(ctx context.Context, t *topic, one *protocol.Mirro
 	one.Exists = true
 	one.Conflict = a.conflict
 	if a.conflict == "" {
-		one.SetAside = a.tail
+		one.SetAside, one.CopiedAgain = a.counts()
 	}
 	return nil
 }

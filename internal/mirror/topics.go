@@ -206,8 +206,8 @@ func (r *topicRound) planTopic(ctx context.Context, t *topic, change message.Mir
 
 func (r *topicRound) planAdoption(ctx context.Context, t *topic, local *image.Topic, change message.MirrorTopicChange) {
 	a, err := r.compareExisting(ctx, t, local)
-	if err == nil && a.conflict == "" && r.Failback {
-		err = r.prepareFailback(ctx, local, a.common)
+	if err == nil && a.conflict == "" {
+		err = r.prepareAdoption(ctx, local, a)
 	}
 	switch {
 	case errors.Is(err, errGroupRuns):
@@ -217,13 +217,7 @@ func (r *topicRound) planAdoption(ctx context.Context, t *topic, local *image.To
 	case a.conflict != "":
 		r.conflicts[t.name] = conflict{reason: a.conflict, partitions: len(t.leaders), local: local.ID, at: time.Now()}
 	default:
-		change.Op = message.MirrorAdopt
-		change.ID = local.ID
-		change.Diverged = r.Failback
-		for i, end := range a.common {
-			change.Partitions[i].End = end
-		}
-		r.changes = append(r.changes, change)
+		r.changes = append(r.changes, a.change(change, local, r.Failback))
 	}
 }
 

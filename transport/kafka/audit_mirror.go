@@ -40,6 +40,7 @@ func (r *Request) auditMirror(m *message.SetMirror) {
 var mirrorTopicChanges = map[message.MirrorTopicOp]string{
 	message.MirrorCreate:    "create the topic as a copy",
 	message.MirrorAdopt:     "make the topic a copy",
+	message.MirrorRejoin:    "make the topic a copy",
 	message.MirrorFollow:    "follow the settings and partitions of the source",
 	message.MirrorStop:      "stop or resume the copy",
 	message.MirrorComplete:  "note the progress of the copy",

@@ -62,6 +62,7 @@ var ownCases = []ownCase{
 	{10400, "", `{"later":1}`, "", 1},
 
 	{10401, "Cut", `{"cut":{}}`, "describe lease leader", 4},
+	{10401, "Takeover", `{"takeover":{}}`, "describe lease", 4},
 	{10401, "Set", `{"set":{}}`, "describe alter lease", 4},
 	{10401, "Topics", `{"topics":{}}`, "describe alter lease", 4},
 	{10401, "CommitCut", `{"commit_cut":{}}`, "describe alter lease", 4},

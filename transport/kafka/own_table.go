@@ -72,6 +72,7 @@ var ownTags = []ownTag{
 		toDecode: toSeeMirrors, refuse: refuseMirrorStep,
 		operations: []ownOperation{
 			{name: "Cut", needs: toSeeMirrors, atLeader: true, handle: typed(mirrorStep.cut)},
+			{name: "Takeover", needs: toSeeMirrors, handle: typed(onTakeover)},
 			{name: "Set", needs: toAlterMirrors, handle: typed(mirrorStep.setMirror)},
 			{name: "Topics", needs: toAlterMirrors, handle: typed(mirrorStep.alterTopics)},
 			{name: "CommitCut", needs: toAlterMirrors, handle: typed(mirrorStep.commitCut)},

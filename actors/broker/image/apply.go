@@ -116,6 +116,8 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		d.setDelegationToken(r)
 	case *message.MirrorRecord:
 		d.setMirror(r)
+	case *message.FormerMirrorRecord:
+		d.setFormerMirror(r)
 	case *message.MirrorCutRecord:
 		return d.setMirrorCut(r)
 	case *message.MirroredTopicRecord:

@@ -68,6 +68,8 @@ type Image struct {
 	quotas sorted.Map[*ClientQuota]
 	// mirrors are by name.
 	mirrors sorted.Map[*Mirror]
+	// formerMirrors is replaced, never changed.
+	formerMirrors []message.FormerMirror
 
 	nextProducerID int64
 	// nextNodeID is a lower bound for the next node id that the controller assigns.

@@ -93,5 +93,8 @@ func (i *Image) mirrorRecords(to []message.MetadataRecord) []message.MetadataRec
 	for m := range i.Mirrors() {
 		to = append(to, &message.MirrorRecord{Mirror: m.Mirror}, &message.MirrorCutRecord{Mirror: m.Name, Cut: m.Cut})
 	}
+	for _, m := range i.formerMirrors {
+		to = append(to, &message.FormerMirrorRecord{FormerMirror: m})
+	}
 	return to
 }

@@ -62,11 +62,17 @@ func (t mirroredTopic) decide() message.Problem {
 		return t.create()
 	case message.MirrorAdopt:
 		return t.adopt()
+	case message.MirrorRejoin:
+		if p := t.image().Require(message.Level5, "This failback"); p.Code != message.OK {
+			return p
+		}
+		return t.adopt()
 	}
 	next := *t.topic.Mirror
 	p := message.Problem{}
 	switch {
 	case next.Promoted && t.Op == message.MirrorPromote:
+		t.raiseEnds()
 		return p
 	case next.Promoted:
 		return refuse(message.InvalidUpdateVersion, "The topic %s is promoted.", t.Name)
@@ -93,7 +99,7 @@ func (t mirroredTopic) decide() message.Problem {
 }
 
 func (t mirroredTopic) check() message.Problem {
-	begins := t.Op == message.MirrorCreate || t.Op == message.MirrorAdopt
+	begins := t.Op == message.MirrorCreate || t.Op == message.MirrorAdopt || t.Op == message.MirrorRejoin
 	switch {
 	case t.mirror.State >= message.MirrorFailedOver && t.Op != message.MirrorPromote:
 		return refuse(message.PolicyViolation, "The mirror %s has ended.", t.mirror.Name)
@@ -176,8 +182,12 @@ func (t mirroredTopic) adopt() message.Problem {
 		MirroredTopic: message.MirroredTopic{Mirror: t.mirror.Name, SourceID: t.SourceID, Settings: t.Settings}})
 	for i := range t.topic.Partitions {
 		end := t.Partitions[i].End
-		if t.topic.Partitions[i].Tier.OrZero().End > end {
-			return refuse(message.PolicyViolation, "The object store has records of %s that the source lacks.", t.Name)
+		var tail message.MirrorTail
+		if t.Op == message.MirrorRejoin && i < len(t.Tails) {
+			tail = t.Tails[i]
+		}
+		if p := t.rewindTier(int32(i), end, tail.Tier); p.Code != message.OK {
+			return p
 		}
 		next := message.MirroredPartition{Limited: t.mirror.HasCuts, End: end, Stable: end}
 		if before := t.topic.Partitions[i].Mirror; before != nil {
@@ -186,6 +196,9 @@ func (t mirroredTopic) adopt() message.Problem {
 		epoch := t.collectNextEpoch(int32(i), 0)
 		if t.Diverged {
 			next.Rewind = message.Rewind{Cause: message.RewindDiverged, LeaderEpoch: epoch, To: end}
+			if tail.AsideFrom > end {
+				next.Rewind.AsideFrom = tail.AsideFrom
+			}
 		}
 		t.collectPartition(int32(i), next)
 	}
@@ -256,12 +269,10 @@ func (t mirroredTopic) collectPartition(index int32, m message.MirroredPartition
 
 func (t mirroredTopic) startOver() message.Problem {
 	for _, at := range t.Partitions {
-		switch p := t.topic.Partition(at.Index); {
-		case p == nil || p.LeaderEpoch != at.LeaderEpoch:
+		if p := t.topic.Partition(at.Index); p == nil || p.LeaderEpoch != at.LeaderEpoch {
 			return refuse(message.FencedLeaderEpoch, "The partition %d of %s has another leader meanwhile.", at.Index, t.Name)
-		case p.Tier.OrZero().End > 0:
-			return refuse(message.PolicyViolation, "The partition %d of %s is tiered, and cannot be emptied.", at.Index, t.Name)
 		}
+		t.emptyTier(at.Index)
 		rewind := message.Rewind{Cause: message.RewindOutdated, LeaderEpoch: t.collectNextEpoch(at.Index, 0)}
 		t.collectPartition(at.Index, message.MirroredPartition{Limited: t.mirror.HasCuts, Rewind: rewind})
 	}
@@ -287,6 +298,18 @@ func (t mirroredTopic) promote() message.Problem {
 	}
 	source := t.topic.Mirror.Settings
 	return t.changeSettings(overridesWhileMirrored(source), overridesOf(source))
+}
+
+// raiseEnds corrects the ends of a promoted topic without cuts, whose copiers could append until
+// the promotion.
+func (t mirroredTopic) raiseEnds() {
+	for _, at := range t.Partitions {
+		if p := t.topic.Partition(at.Index); !t.mirror.HasCuts && p != nil && p.Mirror != nil && at.End > p.Mirror.End {
+			next := *p.Mirror
+			next.End = at.End
+			t.collectPartition(at.Index, next)
+		}
+	}
 }
 
 // rewindToCut returns the rewind of a promotion. If no cut has followed an earlier rewind, a

@@ -131,7 +131,10 @@ func TestACopyIsStoppedCompletedAndStartedOver(t *testing.T) {
 		t.Error("an emptied copy has caught up")
 	}
 	c.upload("t", 3)
-	c.alter(message.PolicyViolation, c.change(message.MirrorStartOver, "t", 0))
+	c.alter(message.OK, c.change(message.MirrorStartOver, "t", 0))
+	if tier := *c.image.Topic("t").Partitions[0].Tier; tier != (logview.Tier{Version: 1, LastEpoch: -1}) {
+		t.Errorf("an emptied copy has the tier %+v", tier)
+	}
 }
 
 func TestAPromotionIsFinalAndAboveTheSourcesEpochs(t *testing.T) {
@@ -177,7 +180,7 @@ func TestAFailbackRewindsAnExistingTopic(t *testing.T) {
 	c.set("pay", "nats.subjects=old.>", "retention.ms=4", "min.insync.replicas=1")
 	c.upload("pay", 6)
 	c.alter(message.InvalidPartitions, c.change(message.MirrorAdopt, "pay"))
-	c.alter(message.PolicyViolation, c.change(message.MirrorAdopt, "pay", 5))
+	c.alter(message.InvalidUpdateVersion, c.change(message.MirrorAdopt, "pay", 5))
 	adopt := c.change(message.MirrorAdopt, "pay", 8, 0)
 	adopt.Diverged = true
 	c.alter(message.OK, adopt, "nats.subjects=pay.>")

@@ -96,6 +96,7 @@ func (t *task) followACLs(before, next []message.ACL) message.Problem {
 
 // removeMirror keeps the ACLs and the promoted topics.
 func (t *task) removeMirror(name string, withTopics bool) message.Problem {
+	t.collect(rememberMirror(t.image(), t.image().Mirror(name))...)
 	for topic := range t.image().TopicsOfMirror(name) {
 		switch {
 		case topic.Mirror.Promoted:

@@ -71,6 +71,8 @@ func (c *Client) Run(ctx context.Context, job protocol.MirrorJob, progress func(
 	for n := 1; ; n++ {
 		reply, err := c.ask(ctx, protocol.MirrorQuery{Job: &job})
 		switch state := reply.Job; {
+		case err != nil && (n > 1 || mayHaveArrived(err)):
+			return protocol.MirrorResult{}, MayTakeEffect(&job, err)
 		case err != nil:
 			return protocol.MirrorResult{}, err
 		case state == nil:

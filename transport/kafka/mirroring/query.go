@@ -2,8 +2,8 @@
 // source for its cuts, and checks the batches that they carry.
 //
 // A request is a DescribeCluster with a [Query] as JSON in the field protocol.MirroringTag, and its
-// response has a [Reply] there. Cut and Rights need the right to describe the cluster, and every
-// other query the right to alter it. All may be repeated.
+// response has a [Reply] there. Cut, Rights and Takeover need the right to describe the cluster,
+// and every other query the right to alter it. All may be repeated.
 package mirroring
 
 import (
@@ -29,6 +29,8 @@ type Query struct {
 	Progress *ProgressQuery `json:"progress,omitempty"`
 	// Cut asks the leader of the metadata quorum for its last cut, and to keep taking them.
 	Cut *CutQuery `json:"cut,omitempty"`
+	// Takeover asks what a failback starts from.
+	Takeover *TakeoverQuery `json:"takeover,omitempty"`
 	// States are for the coordinators of streams and share groups.
 	States []StateStep `json:"states,omitempty"`
 	// Rights asks a source for its Rights. It is the id of the cluster that asks.
@@ -172,6 +174,7 @@ type Reply struct {
 	Progress []Progress        `json:"progress,omitempty"`
 	States   []StateResult     `json:"states,omitempty"`
 	Rights   *Rights           `json:"rights,omitempty"`
+	Takeover Takeover          `json:"takeover,omitzero"`
 	// Cut is nil if there is no new one. CutError is why the last attempt has failed.
 	Cut      *Cut   `json:"cut,omitempty"`
 	CutError string `json:"cut_error,omitempty"`

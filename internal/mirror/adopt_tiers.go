@@ -1,0 +1,87 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/persistence/aside"
+	"github.com/troupe-broker/troupe/persistence/remote"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/logview"
+)
+
+// A tier is rewound to the end of an object, and the log with it. Its part of the tail may be on no
+// disk, so the conductor's node sets that aside first. The replicas set aside the rest.
+
+// planTiers adds the tiers that remain to an adoption, or a conflict. It changes nothing.
+func (l *link) planTiers(a *adoption, t *image.Topic) (err error) {
+	const reason = "its tier in the object store has to be rewound, "
+	for i := range a.partitions {
+		p, tier := &a.partitions[i], t.Partitions[i].Tier
+		switch {
+		case !tier.HasRecords() || tier.End <= p.Keep:
+			continue
+		case !a.canSpare:
+			a.conflict = reason + "which needs feature level 5. Finish the upgrade of this cluster"
+			return nil
+		case l.node.Store == nil:
+			a.conflict = fmt.Sprintf(reason+"and node %d has no %s. Set it there", l.node.ID, setting.RemoteURL)
+			return nil
+		}
+		p.tier, err = remote.Truncate(l.node.Store, tier, p.Keep)
+		if err != nil {
+			return fmt.Errorf("the tier of partition %d here: %w", i, err)
+		}
+		p.Keep = p.tier.End
+	}
+	return nil
+}
+
+// setTierAside makes a durable copy of a tier from an offset on. It continues the copies of earlier
+// attempts, since the tier can grow until the topic is closed.
+func (l *link) setTierAside(ctx context.Context, t *image.Topic, index int32, from int64) error {
+	id, tier := t.PartitionID(index), t.Partitions[index].Tier
+	whole := aside.File{Topic: t.Name, TopicID: t.ID.String(), Partition: index, First: max(from, tier.Start),
+		Next: tier.End, LastEpoch: tier.LastEpoch}
+	f := whole
+	if saved, exists := l.tiersAside[id]; exists && saved.First <= f.First {
+		f.First = max(f.First, saved.Next)
+	}
+	if f.First >= f.Next {
+		return nil
+	}
+	if err := aside.Write(l.node.Files, f, tierBatches(ctx, l.node.Store, tier, f.First)); err != nil {
+		return fmt.Errorf("node %d cannot set the tier of partition %d aside: %w", l.node.ID, index, err)
+	}
+	if l.tiersAside == nil {
+		l.tiersAside = tiersAside{}
+	}
+	l.tiersAside[id] = whole
+	l.node.Log.Error("committed records set aside: the cluster has continued without them; "+
+		"'troupe salvage produce' brings them back",
+		"topic", t.Name, "partition", index, "first", f.First, "next", f.Next, "file", f.Path())
+	return nil
+}
+
+// tiersAside has the range of each tier that is set aside. The turn of the topics guards it.
+type tiersAside map[message.PartitionID]aside.File
+
+var errScanEnded = errors.New("the reader has stopped")
+
+func tierBatches(ctx context.Context, store logview.Store, t *logview.Tier, from int64) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		err := remote.Scan(store, t, from, func(batches []byte) error {
+			if !yield(batches, nil) {
+				return errScanEnded
+			}
+			return ctx.Err()
+		})
+		if err != nil && err != errScanEnded {
+			yield(nil, err)
+		}
+	}
+}
