@@ -315,3 +315,37 @@ func TestAFailbackEmptiesALogThatIsCompactedWithItsTail(t *testing.T) {
 	w.mustMirror(0, ofSource(0, 4)...)
 	w.wantEnds(4, 4, 4)
 }
+
+// beginCopyAnew is a failback from Troupe that keeps nothing.
+func (w *cluster) beginCopyAnew(asideFrom int64) {
+	w.leadership.LeaderEpoch++
+	w.leadership.Mirrored = true
+	w.leadership.Mirror = &message.MirroredPartition{Limited: true, Rewind: message.Rewind{
+		Cause: message.RewindDiverged, LeaderEpoch: w.leadership.LeaderEpoch, AsideFrom: asideFrom}}
+}
+
+func TestALogThatIsCopiedAnewSetsOnlyItsTailAside(t *testing.T) {
+	w := newCluster(t, 1, 3)
+	defer w.close()
+	w.appendPlain(w.nodes[0], 10)
+	w.beginCopyAnew(4)
+	w.cutAt(0, 0)
+	w.wantEnds(0, 0, 0)
+	w.wantSetAside(4, 10)
+}
+
+// The replicas know no leader epoch, and an election follows before they learn of the rewind.
+func TestAFailbackRewindsEmptyLogsInALaterEpoch(t *testing.T) {
+	w := newCluster(t, 1, 2)
+	defer w.close()
+	w.appendPlain(w.nodes[0], 4)
+	w.ask(w.nodes[0], &message.DeleteRecords{Offset: 4})
+	w.replaceDisk(w.nodes[1])
+	w.replaceDisk(w.nodes[0])
+	w.beginCopyAnew(0)
+	w.leadership.LeaderEpoch++
+	w.cutAt(0, 0)
+	w.mustMirror(0, ofSource(0, 10)...)
+	w.cutAt(10, 10)
+	w.wantEnds(10, 10, 10)
+}

@@ -3,7 +3,6 @@
 package mirror
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -20,10 +19,8 @@ func TestExistingTopicIsNeverOverwritten(t *testing.T) {
 	west.create("empty", 1)
 	own := west.read("taken")
 
-	if out := west.troupe("mirror", "failback", "m", "--from", east.bootstrap, "--dry-run"); !strings.Contains(out, "with other records") {
-		t.Errorf("a failback would take an unrelated topic:\n%s", out)
-	}
-	west.mirror(east)
+	west.refused("with other records", "mirror", "failback", "m", "--from", east.bootstrap, "--dry-run")
+	west.refused("with other records", "mirror", "create", "m", "--from", east.bootstrap)
 	west.awaitTopic("taken", protocol.MirrorStopped, "with other records")
 	west.awaitTopic("wider", protocol.MirrorStopped, "with more partitions")
 	west.awaitCopy(east, "empty")
@@ -33,9 +30,7 @@ func TestExistingTopicIsNeverOverwritten(t *testing.T) {
 	west.awaitRecords("taken", own)
 	west.write("taken", 0, "own", 1)
 
-	if out := west.troupe("mirror", "create", "second", "--from", east.bootstrap, "--topics", "empty"); !strings.Contains(out, "the mirror m copies") {
-		t.Errorf("a second mirror takes the topic of the first:\n%s", out)
-	}
+	west.refused("the mirror m copies", "mirror", "create", "second", "--from", east.bootstrap, "--topics", "empty")
 	west.troupe("topic", "delete", "taken")
 	west.awaitCopy(east, "taken")
 }

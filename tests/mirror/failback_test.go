@@ -6,7 +6,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -52,9 +51,7 @@ func TestM8FailbackSetsOnlyTheTailAside(t *testing.T) {
 	west.fill("later", 5)
 
 	east.StartAll()
-	if plan := east.mirror(west, "--dry-run", "--topics", "orders"); !strings.Contains(plan.Topics[0].Conflict, "mirror failback") {
-		t.Errorf("create does not refer to failback: %+v", plan)
-	}
+	east.refused("mirror failback", "mirror", "create", "m", "--from", west.bootstrap, "--dry-run")
 	if plan := east.failback(west, "--dry-run", "--topics", "orders"); plan.Topics[0].SetAside != 1505 {
 		t.Errorf("the plan is %+v, want 1,505 offsets set aside", plan)
 	}
