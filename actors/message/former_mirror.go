@@ -7,6 +7,9 @@ type FormerMirror struct {
 	// Options are a protocol.MirrorDefinition as JSON, without addresses and credentials.
 	Options string
 	Topics  []FormerCopy
+	// State and ACLs are the last of the Mirror.
+	State MirrorState
+	ACLs  []ACL
 }
 
 // FormerCopy is a promoted topic, with its ids here and at the source.
@@ -28,5 +31,7 @@ func (r *FormerMirrorRecord) fields(c *codec) {
 		c.id(&t.ID)
 		c.id(&t.SourceID)
 	})
+	number(c, &r.State)
+	list(c, &r.ACLs, aclFields)
 	c.bool(&r.Gone)
 }

@@ -206,8 +206,8 @@ func (r *MirrorRecord) metadataRecord() recordTag {
 	return tagMirror
 }
 
-func (*MirrorCutRecord) metadataRecord() recordTag         { return tagMirrorCut }
-func (*MirroredTopicRecord) metadataRecord() recordTag     { return tagMirroredTopic }
+func (*MirrorCutRecord) metadataRecord() recordTag     { return tagMirrorCut }
+func (*MirroredTopicRecord) metadataRecord() recordTag { return tagMirroredTopic }
 
 func (r *PartitionRecord) metadataRecord() recordTag {
 	if r.Placement != PlacedByPolicy {

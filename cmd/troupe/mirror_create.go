@@ -54,7 +54,7 @@ type mirrorCreation struct {
 	source     mirrorSource
 	definition protocol.MirrorDefinition
 	dry, yes   bool
-	noInherit bool
+	noInherit  bool
 }
 
 func (m *mirrorCreation) command(c *cobra.Command) *cobra.Command {

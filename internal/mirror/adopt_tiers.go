@@ -7,11 +7,11 @@ import (
 	"iter"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/persistence/aside"
-	"github.com/troupe-broker/troupe/persistence/remote"
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/remote"
 )
 
 // A tier is rewound to the end of an object, and the log with it. Its part of the tail may be on no

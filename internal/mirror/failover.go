@@ -11,9 +11,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/client/mirrors"
 	"github.com/troupe-broker/troupe/internal/mirror/promotion"
 	"github.com/troupe-broker/troupe/internal/protocol"
-	"github.com/troupe-broker/troupe/internal/client/mirrors"
 )
 
 // failover promotes topics as they are. It does not ask the source.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/mirror/rejoin"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/transport/kafka/mirroring"
-	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // readTakeover asks the source what it has taken over from this cluster. The result is zero from

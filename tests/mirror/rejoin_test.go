@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/protocol"
-	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/persistence/aside"
+	"github.com/troupe-broker/troupe/tests/long"
 )
 
 // wantAsideFiles checks the ranges in a node's aside directory, each as "TOPIC/0 FIRST NEXT".

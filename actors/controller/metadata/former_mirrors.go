@@ -15,7 +15,8 @@ func rememberMirror(img *image.Image, m *image.Mirror) (records []message.Metada
 		return nil
 	}
 	options, _ := json.Marshal(protocol.MirrorOptions(m.Definition)) // they were decoded from JSON
-	former := message.FormerMirror{Name: m.Name, SourceCluster: m.SourceCluster, Options: string(options)}
+	former := message.FormerMirror{Name: m.Name, SourceCluster: m.SourceCluster, Options: string(options),
+		State: m.State, ACLs: m.ACLs}
 	for t := range img.TopicsOfMirror(m.Name) {
 		if t.Mirror.Promoted {
 			former.Topics = append(former.Topics, message.FormerCopy{ID: t.ID, SourceID: t.Mirror.SourceID})
