@@ -32,6 +32,8 @@ type copier struct {
 	*definition
 	local, source *cluster
 	wake          chan struct{}
+	// running counts the lanes' goroutines.
+	running sync.WaitGroup
 
 	mu sync.Mutex
 	// image is the one that partitions are from.
@@ -47,12 +49,16 @@ type copier struct {
 	leadersDue     time.Time
 	leaderFailures int
 	lanes          map[int32]bool
+	// branchOf has the partitions that a lane has handed to one of the branches.
+	branchOf map[message.PartitionID]*lane
+	branches int
 	// throttledUntil is when the rate allows the next fetch.
 	throttledUntil time.Time
 }
 
 func newCopier(node *Node, d *definition) *copier {
-	return &copier{node: node, definition: d, wake: make(chan struct{}, 1), partitions: map[message.PartitionID]*partitionCopy{}, lanes: map[int32]bool{}}
+	return &copier{node: node, definition: d, wake: make(chan struct{}, 1), lanes: map[int32]bool{},
+		partitions: map[message.PartitionID]*partitionCopy{}, branchOf: map[message.PartitionID]*lane{}}
 }
 
 func (c *copier) run(ctx context.Context) {
@@ -60,14 +66,13 @@ func (c *copier) run(ctx context.Context) {
 	defer c.local.close()
 	c.source = c.node.connectSource(c.Source, c.sourceCluster)
 	defer c.source.close()
-	var lanes sync.WaitGroup
-	defer lanes.Wait()
+	defer c.running.Wait()
 	repeat(ctx, copierPause, c.wake, func(ctx context.Context) {
 		c.followImage()
 		c.probe(ctx)
 		c.findLeaders(ctx)
 		for _, broker := range c.newLanes() {
-			lanes.Go(func() { newLane(c, broker).run(ctx) })
+			c.running.Go(func() { newLane(c, broker).run(ctx) })
 		}
 		c.findBounds(ctx)
 		c.askController(ctx)
@@ -263,7 +268,7 @@ func (c *copier) newLanes() (brokers []int32) {
 		switch broker := c.leaderOf(p.partitionCopy); {
 		case broker < 0:
 			c.suspectLeaders()
-		case !c.lanes[broker]:
+		case !c.lanes[broker] && c.branchOf[p.id] == nil:
 			c.lanes[broker] = true
 			brokers = append(brokers, broker)
 		}

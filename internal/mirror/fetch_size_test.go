@@ -14,7 +14,7 @@ func TestFetchSizeFollowsTheLink(t *testing.T) {
 		lanes, want int
 	}{
 		{"near", time.Millisecond, 1e9, 1, nearBytes},
-		{"distant", 60 * time.Millisecond, 1e9, 1, distantBytes},
+		{"distant", 60 * time.Millisecond, 1e9, 1, laneBytesMax},
 		{"distant, with three lanes", 60 * time.Millisecond, 1e9, 3, distantBytes / 3},
 		{"many lanes", time.Millisecond, 1e9, 100, laneBytesMin},
 		{"slow", 60 * time.Millisecond, 2e6, 1, 4 << 20},

@@ -30,12 +30,22 @@ type lane struct {
 	// appender has a connection of its own, since a connection serves one append at a time.
 	appender *cluster
 	size     fetchSize
+	isBranch bool
+	// dividedAt is when it last started branches.
+	dividedAt time.Time
 }
 
 func newLane(c *copier, broker int32) *lane { return &lane{copier: c, broker: broker} }
 
-// run ends when the broker leads none of the partitions that are ready.
 func (l *lane) run(ctx context.Context) {
+	l.copyFrom(ctx, l.source)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.lanes, l.broker)
+}
+
+// copyFrom ends when none of the lane's partitions is ready.
+func (l *lane) copyFrom(ctx context.Context, source *cluster) {
 	l.appender = l.node.connect()
 	defer l.appender.close()
 	appends, appended := make(chan []*appending), make(chan struct{})
@@ -51,10 +61,11 @@ func (l *lane) run(ctx context.Context) {
 			break
 		}
 		sent := time.Now()
-		some, bytes := l.fetch(ctx, attempts, q)
+		some, bytes := l.fetch(ctx, source, attempts, q)
 		if len(some) > 0 {
 			appends <- some
 		}
+		l.divide(ctx)
 		pause := l.throttle(bytes)
 		if bytes < min(int(q.MaxBytes)/2, laneBytesMin) {
 			pause = max(pause, fetchInterval+time.Duration(len(attempts))*partitionInterval-time.Since(sent))
@@ -63,9 +74,6 @@ func (l *lane) run(ctx context.Context) {
 	}
 	close(appends)
 	<-appended
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.lanes, l.broker)
 }
 
 // nextFetch puts the partitions first that have had no records for longest.
@@ -73,11 +81,11 @@ func (l *lane) nextFetch() ([]attempt, fetch.Request) {
 	l.followImage()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	attempts := slices.DeleteFunc(l.due(fetching), func(a attempt) bool { return l.leaderOf(a.partitionCopy) != l.broker })
+	attempts := l.ready()
 	slices.SortStableFunc(attempts, func(a, b attempt) int { return a.servedAt.Compare(b.servedAt) })
-	limit := l.size.next(len(l.lanes))
+	limit := l.size.next(l.laneCount())
 	if l.BytesPerSecond > 0 {
-		limit = min(limit, int(l.rate()/4)+1)
+		limit = min(limit, int(l.rate()/4)/(1+l.branches)+1)
 	}
 	q := fetch.Request{Wait: fetchWait, MaxBytes: int32(limit), Partitions: make([]fetch.Partition, len(attempts))}
 	for i, a := range attempts {
@@ -88,11 +96,13 @@ func (l *lane) nextFetch() ([]attempt, fetch.Request) {
 }
 
 // fetch returns the appends that follow from one fetch, and their size.
-func (l *lane) fetch(ctx context.Context, attempts []attempt, q fetch.Request) (all []*appending, bytes int) {
+func (l *lane) fetch(
+	ctx context.Context, source *cluster, attempts []attempt, q fetch.Request,
+) (all []*appending, bytes int) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	sent := time.Now()
-	response, err := q.Send(ctx, l.source.kafka.Broker(int(l.broker)))
+	response, err := q.Send(ctx, source.kafka.Broker(int(l.broker)))
 	took := time.Since(sent)
 	parts := make([]fetch.Part, len(attempts))
 	for _, part := range response.Parts {
