@@ -34,10 +34,14 @@ var mirrorBugs = []struct {
 		`if BUG { s.Step = Finish; return Decision{Verdict: Promote} }; obstacles := s.obstacles(f)`}},
 }
 
+func (e edit) selectedBy(bug string) edit {
+	e.new = strings.ReplaceAll(e.new, "BUG", "planted.Is("+strconv.Quote(bug)+")")
+	return e
+}
+
 func mirrorEdits() (all []edit) {
 	for _, bug := range mirrorBugs {
-		bug.new = strings.ReplaceAll(bug.new, "BUG", "planted.Is("+strconv.Quote(bug.name)+")")
-		all = append(all, bug.edit)
+		all = append(all, bug.selectedBy(bug.name))
 	}
 	return all
 }

@@ -1,0 +1,48 @@
+package mutant
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/tests/long"
+)
+
+// partitionBugs hide from simulated clients, because a second safeguard or a timeout covers for
+// them. A named test of actors/partition finds each.
+var partitionBugs = []struct {
+	name, test string
+	edit
+}{
+	{"commits-pass-the-cut", "TestACommitWithinTheCutWaitsForItsStableOffset", edit{"actors/partition/mirror.go",
+		`return m.End, m.Stable`, `if BUG { return m.End, m.End }; return m.End, m.Stable`}},
+	{"follower-rewinds-nothing", "TestAFollowerRewindsWithoutItsLeader", edit{"actors/partition/truncate.go",
+		`case p.mustRewind():`, `case p.mustRewind() && (p.replica.Leads() || !BUG):`}},
+	{"rest-unwoken", "TestALostWakeIsRepeated", edit{"actors/partition/rest.go",
+		`p.replica.EndRest()`, `if !BUG { p.replica.EndRest() }`}},
+}
+
+func TestNamedTestsFindTheirBugs(t *testing.T) {
+	var edits []edit
+	for _, bug := range partitionBugs {
+		edits = append(edits, bug.selectedBy(bug.name))
+	}
+	checkFit(t, edits)
+	long.Skip(t)
+	source, err := findSource(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	overlay, err := writeOverlay(source, t.TempDir(), edits)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, bug := range partitionBugs {
+		run := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", overlay, "-run", bug.test+"$",
+			"-ldflags=-w -X "+module+"/sim/planted.selected="+bug.name, "./actors/partition")
+		run.Dir = source
+		if out, err := run.CombinedOutput(); !strings.Contains(string(out), "--- FAIL: "+bug.test) {
+			t.Errorf("%s does not find %s (%v):\n%s", bug.test, bug.name, err, out)
+		}
+	}
+}
