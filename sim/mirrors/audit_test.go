@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -79,6 +80,10 @@ type books struct {
 	byPlace map[place]logRecord
 	// lastPositions has the last record of each key in the topic positions.
 	lastPositions map[string]logRecord
+	// starts has the log starts of the clerk's topics, and finished its group's offset, at readAt.
+	starts   map[string]int64
+	finished int64
+	readAt   time.Time
 }
 
 // audit reads and checks a region in which no bank runs.
@@ -94,6 +99,7 @@ func (r *run) audit(g *region) *books {
 	}
 	b.checkLedger()
 	b.checkOffsets()
+	b.checkExpiring()
 	return b
 }
 
@@ -109,12 +115,12 @@ func (b *books) read(ctx context.Context) (err error) {
 		}
 	}
 	b.offsets, err = committedOffsets(ctx, b.region.operator, 0, 1)
-	return err
+	return errors.Join(err, b.readExpiring(ctx, img))
 }
 
 func (b *books) readPartition(ctx context.Context, t *image.Topic, index int32) error {
 	at := t.Partition(index)
-	for offset := int64(0); ; {
+	for offset := b.starts[t.Name]; ; {
 		q := fetch.Request{Isolation: 1, Partitions: []fetch.Partition{
 			{Topic: t.Name, TopicID: t.ID, Number: index, Offset: offset, MaxBytes: 1 << 20, LeaderEpoch: &at.LeaderEpoch}}}
 		response, err := q.Send(ctx, b.region.operator.Broker(int(at.Leader)))

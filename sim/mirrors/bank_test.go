@@ -32,7 +32,7 @@ const (
 
 var (
 	topics     = []string{orders, ledger, positions}
-	partitions = map[string]int32{orders: 2, ledger: 3, positions: 1}
+	partitions = map[string]int32{orders: 2, ledger: 3, positions: 1, jobs: 1, events: 1}
 )
 
 // order moves an amount between two accounts. Its id is unique within a run.
@@ -68,6 +68,8 @@ type programs struct {
 	mu sync.Mutex
 	// records are those that the programs know to be committed.
 	records []logRecord
+	// expiring are the acknowledged records of the clerk.
+	expiring []*kgo.Record
 	// commits counts the transactions of each worker.
 	commits map[int32]int
 }
@@ -123,6 +125,9 @@ func (r *run) startBank(g *region, name string, hasLost bool) *programs {
 	}
 	random := r.stream("orders " + name)
 	p.keepRunning(func(client *kgo.Client) error { return p.produceOrders(client, random) }, func() []kgo.Opt { return options() })
+	chores, purges := r.stream("clerk "+name), !r.Keeps || !r.hasFailedOver
+	p.keepRunning(func(client *kgo.Client) error { return p.runClerk(client, chores, purges) },
+		func() []kgo.Opt { return options() })
 	for i := range partitions[orders] {
 		w := worker{programs: p, partition: i, random: r.stream(fmt.Sprint("worker ", i, name))}
 		p.keepRunning(w.work, func() []kgo.Opt {

@@ -28,6 +28,7 @@ var settings = map[string]string{
 	"transaction.state.log.num.partitions":                        "2",
 	"transaction.abort.timed.out.transaction.cleanup.interval.ms": "500",
 	"log.cleaner.backoff.ms":                                      "300",
+	"log.retention.check.interval.ms":                             "300",
 	"files.open.max":                                              "200",
 }
 

@@ -37,6 +37,7 @@ const (
 	offsetsMatch       = "offsets-match"
 	seenIsKept         = "seen-is-kept"
 	ackedIsKept        = "acked-is-kept"
+	unexpiredIsKept    = "unexpired-is-kept"
 	tailIsSetAside     = "tail-is-set-aside"
 	replicasAgree      = "replicas-agree"
 	clustersAgree      = "clusters-agree"
@@ -90,7 +91,8 @@ type run struct {
 	bubble *bubble.Bubble
 	took   time.Duration
 	regions
-	history history
+	history       history
+	hasFailedOver bool
 
 	// mu guards the fields below.
 	mu      sync.Mutex

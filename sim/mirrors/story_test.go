@@ -34,12 +34,15 @@ type plan struct {
 	Unclean bool
 	// Planned: the way back ends with a promotion, and not with a second failover.
 	Planned bool
+	// Keeps: no job or event is deleted after the first failover, so all must come home.
+	Keeps bool
 }
 
 func drawPlan(random *rand.Rand) plan {
 	p := plan{HomeNodes: pick(random, 1, 3, 3), AwayNodes: pick(random, 1, 3, 3), Faults: pick(random, 1, 2, 3),
 		Compacts: random.IntN(2) == 0, Planned: random.IntN(5) > 0}
 	p.Unclean = p.HomeNodes > 1 && random.IntN(3) == 0
+	p.Keeps = random.IntN(2) == 0
 	return p
 }
 
@@ -98,11 +101,15 @@ func (s *story) beginMirror() {
 // createTopics gives the topics two replicas before an unclean election, so that one node can have
 // records alone.
 func (s *story) createTopics() {
-	for _, name := range topics {
+	for _, name := range allTopics {
 		replicas, configs := int16(s.HomeNodes), map[string]*string{}
 		if s.Unclean {
 			replicas = 2
 			configs["min.insync.replicas"] = new("1")
+		}
+		if name == events {
+			configs["retention.ms"] = new(fmt.Sprint(eventLife.Milliseconds()))
+			configs["segment.ms"] = new("300")
 		}
 		if s.compacts(name) {
 			configs["cleanup.policy"] = new("compact")
@@ -132,7 +139,7 @@ func (s *story) awaitTopics(g *region, what string, holds func(*image.Topic) boo
 			return "no node has metadata"
 		}
 		for _, m := range g.machines {
-			for _, name := range topics {
+			for _, name := range allTopics {
 				if t := m.Image().Topic(name); m.Up() && (t == nil || !holds(t)) {
 					return fmt.Sprintf("node %d lacks %s", m.ID, name)
 				}
@@ -200,6 +207,10 @@ func (s *story) failOver() {
 	if s.random.IntN(3) == 0 {
 		s.audit(s.away).expect(seenIsKept, s.awayReader)
 	}
+	s.hasFailedOver = true
+	if s.Keeps {
+		s.keepEvents(s.away)
+	}
 	s.abroad = s.startBank(s.away, "abroad", false)
 	s.pause(0, time.Second)
 	s.before[0].kill()
@@ -230,7 +241,7 @@ func (s *story) electUncleanly() {
 				err = errors.New("the stale node does not serve")
 				return
 			}
-			for _, name := range topics {
+			for _, name := range allTopics {
 				for i, p := range img.Topic(name).Partitions {
 					if p.Leader == message.NoNode || p.Leader == late.ID {
 						leaderless.Add(name, int32(i))
@@ -259,6 +270,7 @@ func (s *story) electUncleanly() {
 }
 
 func (s *story) failBack() {
+	s.sleep(pick(s.random, 0, 0, 2*eventLife))
 	s.scheduleFaults(s.random, 4*time.Second, s.home, s.away)
 	s.createMirror(homeward, s.away, s.home)
 	s.homeReader = s.startReader(s.home)
@@ -303,7 +315,10 @@ func (s *story) checkEnd() {
 	away.expect(ackedIsKept, s.abroad)
 	home.expect(seenIsKept, s.homeReader)
 	home.expect(ackedIsKept, s.returned)
+	away.expectUnexpired(s.abroad)
+	home.expectUnexpired(s.returned)
 	if s.Planned {
+		home.expectUnexpired(s.abroad)
 		home.expect(seenIsKept, s.awayReader)
 		home.expect(ackedIsKept, s.abroad)
 	}
