@@ -14,7 +14,7 @@ const (
 	// pace is the pause between two steps of a workload.
 	pace = 300 * time.Millisecond
 	// shortRetention is for records that are meant to expire. A pause in an operation outlasts it.
-	shortRetention = 3 * time.Second
+	shortRetention = 5 * time.Second
 )
 
 // workload is one use of a cluster, as its user would write it.

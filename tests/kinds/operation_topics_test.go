@@ -1,0 +1,52 @@
+//go:build integration
+
+package kinds
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+func (r *run) addPartitions() {
+	r.each("adding partitions", func(w *runner, ctx context.Context) error {
+		for _, topic := range w.topics {
+			refusal, err := r.addPartition(ctx, topic)
+			if err != nil {
+				return err
+			}
+			if w.refusal == "" {
+				w.refusal = refusal
+			}
+		}
+		return nil
+	})
+	r.letWork()
+}
+
+// addPartition takes an error for a refusal only if a dry run gives the same reason.
+func (r *run) addPartition(ctx context.Context, topic string) (refusal string, err error) {
+	before, err := r.site.describe(ctx, topic)
+	if err != nil {
+		return "", err
+	}
+	command := []string{"topic", "alter", topic, "--partitions", strconv.Itoa(len(before.Partitions) + 1)}
+	_, err = r.primary.try(command...)
+	if err == nil {
+		return "", nil
+	}
+	_, reason, _ := strings.Cut(err.Error(), "\n")
+	_, dryErr := r.primary.try(append(command, "--dry-run")...)
+	if reason == "" || dryErr == nil || !strings.HasSuffix(dryErr.Error(), reason) {
+		return "", fmt.Errorf("%w\nbut a dry run returns: %v", err, dryErr)
+	}
+	return strings.Join(strings.Fields(reason), " "), nil
+}
+
+func (r *run) recreate() {
+	r.stopClients()
+	r.each("deleting", func(w *runner, ctx context.Context) error { return callWithin(ctx, *patience, w.work.remove) })
+	r.each("creating again", (*runner).create)
+	r.startClients()
+}

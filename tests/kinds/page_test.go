@@ -1,0 +1,70 @@
+//go:build integration
+
+package kinds
+
+import (
+	"fmt"
+	"strings"
+)
+
+const pagePath = "../../docs/survival.md"
+
+const pageStart = `# What survives each operation
+
+Every workload below is tested through every operation, on three real nodes in three racks, with logins and ACLs. ` +
+	`The workloads run together and keep running, unless the operation's guide has you restart clients. ` +
+	`[The test](contributing.md#kinds-and-operations) writes this page.
+
+A ✓ means that the workload kept its acknowledged work and could continue. ` +
+	`A restore may lose or repeat the work since the backup began, and a failover the work after the time that it ` +
+	`reports. "Refused" means that the command changes nothing and explains why.
+
+`
+
+// table has a run for each operation, with a runner for each kind.
+type table struct {
+	kinds      []kind
+	operations []operation
+	runs       []*run
+}
+
+// cells returns the table in Markdown, followed by the reasons of refusals.
+func (t table) cells() string {
+	var text, refusals strings.Builder
+	text.WriteString("| Workload |")
+	for _, op := range t.operations {
+		fmt.Fprintf(&text, " %s |", op.name)
+	}
+	text.WriteString("\n|---|" + strings.Repeat(":-:|", len(t.operations)))
+	for row, k := range t.kinds {
+		fmt.Fprintf(&text, "\n| %s |", k.title)
+		for column, r := range t.runs {
+			switch c := r.runners[row].cell; {
+			case c.failure != nil:
+				text.WriteString(" FAILS |")
+			case c.refusal != "":
+				text.WriteString(" refused |")
+				fmt.Fprintf(&refusals, "- %s, %s: \"%s\"\n", k.title, t.operations[column].name, c.refusal)
+			default:
+				text.WriteString(" ✓ |")
+			}
+		}
+	}
+	if refusals.Len() > 0 {
+		text.WriteString("\n\n## Refusals\n")
+	}
+	return text.String() + "\n" + refusals.String()
+}
+
+func (t table) page() string {
+	var text strings.Builder
+	text.WriteString(pageStart + t.cells() + "\n## Operations\n\n| Operation | Steps |\n|---|---|\n")
+	for _, op := range t.operations {
+		fmt.Fprintf(&text, "| %s | %s |\n", op.name, op.steps)
+	}
+	text.WriteString("\n## Workloads\n\n| Workload | What is checked |\n|---|---|\n")
+	for _, k := range t.kinds {
+		fmt.Fprintf(&text, "| %s | %s |\n", k.title, k.promise)
+	}
+	return text.String()
+}

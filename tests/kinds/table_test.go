@@ -1,0 +1,149 @@
+//go:build integration
+
+package kinds
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+var (
+	kindNames      = flag.String("kinds", "", "run only these kinds, separated by commas")
+	operationNames = flag.String("operations", "", "run or draw only these operations, separated by commas")
+	firstSeed      = flag.Uint64("first-seed", 1, "the seed of the table, and of the first sequence")
+	seeds          = flag.Int("seeds", 0, "the number of sequences; with TROUPE_FULL=all, 50 by default")
+	atOnce         = flag.Int("at-once", 3, "the number of operations or sequences that run at the same time")
+	patience       = flag.Duration("patience", time.Minute, "how long to wait for a state")
+	copyUsers      = flag.Bool("copy-users", true, "let mirrors copy users if the feature level allows it")
+	update         = flag.Bool("update", false, "write "+pagePath)
+)
+
+// TestTable runs all kinds together through each operation, and compares the result with the page.
+func TestTable(t *testing.T) {
+	kinds, operations := chosenKinds(t), chosenOperations(t)
+	runs := make([]*run, len(operations))
+	sideBySide(len(operations), func(i int) {
+		t.Run(operations[i].name, func(t *testing.T) {
+			runs[i] = newRun(t, *firstSeed+uint64(i), kinds)
+			runs[i].perform(operations[i])
+		})
+	})
+	if slices.Contains(runs, nil) {
+		return // -run has left some out
+	}
+	result := table{kinds, operations, runs}
+	t.Log("\n" + result.cells())
+	if t.Failed() || *kindNames+*operationNames != "" {
+		return
+	}
+	if *update {
+		must(t, os.WriteFile(pagePath, []byte(result.page()), 0o644))
+	}
+	if page, err := os.ReadFile(pagePath); string(page) != result.page() {
+		t.Error(errors.Join(fmt.Errorf("%s is stale: run this test with -update", pagePath), err))
+	}
+}
+
+// TestSequences draws three operations from each seed. The seed also chooses the nodes that they
+// affect, but not the timing.
+func TestSequences(t *testing.T) {
+	count := *seeds
+	if count == 0 && os.Getenv("TROUPE_FULL") == "all" {
+		count = 50
+	}
+	if count == 0 {
+		t.Skip("a long test: run it with -seeds 50")
+	}
+	kinds, operations := chosenKinds(t), chosenOperations(t)
+	sideBySide(count, func(i int) {
+		seed := *firstSeed + uint64(i)
+		sequence, name := drawSequence(seed, operations), fmt.Sprint("seed=", seed)
+		for _, op := range sequence {
+			name += "," + op.name
+		}
+		t.Run(name, func(t *testing.T) { newRun(t, seed, kinds).perform(sequence...) })
+	})
+}
+
+func drawSequence(seed uint64, from []operation) (sequence []operation) {
+	chance := rand.New(rand.NewPCG(seed, 0))
+	for len(sequence) < 3 && len(from) > 0 {
+		op := from[chance.IntN(len(from))]
+		sequence = append(sequence, op)
+		if op.raisesLevel {
+			from = slices.DeleteFunc(slices.Clone(from), func(op operation) bool { return op.needsOldLevel })
+		}
+	}
+	return sequence
+}
+
+// TestPlantedLoss shows that each kind's check, which has just passed, fails after a loss and
+// keeps failing.
+func TestPlantedLoss(t *testing.T) {
+	r := newRun(t, *firstSeed, chosenKinds(t))
+	defer r.stopClients()
+	r.setUp(nil)
+	r.stopClients()
+	r.each("planting", func(w *runner, ctx context.Context) error {
+		return callWithin(ctx, *patience, w.work.plantLoss)
+	})
+	r.each("starting", (*runner).connect)
+	r.each("after a planted loss", func(w *runner, ctx context.Context) error {
+		err := poll(ctx, 8*time.Second, w.work.check)
+		if err == nil {
+			return errors.New("its check passes")
+		}
+		t.Logf("%s: %v", w.name, err)
+		return nil
+	})
+}
+
+// sideBySide calls a function with each number below count, for -at-once numbers at a time.
+func sideBySide(count int, call func(int)) {
+	var calls sync.WaitGroup
+	turns := make(chan struct{}, max(*atOnce, 1))
+	for i := range count {
+		turns <- struct{}{}
+		calls.Go(func() {
+			defer func() { <-turns }()
+			call(i)
+		})
+	}
+	calls.Wait()
+}
+
+func chosenKinds(t *testing.T) []kind {
+	return choose(t, allKinds, *kindNames, func(k kind) string { return k.name })
+}
+
+func chosenOperations(t *testing.T) []operation {
+	return choose(t, allOperations, *operationNames, func(op operation) string { return op.name })
+}
+
+// choose returns the named items, or all without names.
+func choose[T any](t *testing.T, all []T, names string, nameOf func(T) string) (chosen []T) {
+	if names == "" {
+		return all
+	}
+	var known []string
+	for _, item := range all {
+		known = append(known, nameOf(item))
+	}
+	for name := range strings.SplitSeq(names, ",") {
+		i := slices.Index(known, name)
+		if i < 0 {
+			t.Fatalf("%q is not one of %v", name, known)
+		}
+		chosen = append(chosen, all[i])
+	}
+	return chosen
+}
