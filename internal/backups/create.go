@@ -165,7 +165,10 @@ func (c *creation) checkRequest(ctx context.Context) error {
 	if holder := claims.Holder(); holder != "" && !c.shared {
 		return fmt.Errorf("the store has the tiers of another cluster, %s: name another prefix or directory", holder)
 	}
-	return c.selection.check(m)
+	if err := c.selection.check(m); err != nil {
+		return err
+	}
+	return persist(ctx, c.Patience, func() error { return c.selection.checkLevel(ctx, c.client) })
 }
 
 // copyAll runs the rounds. Meanwhile it reports progress, writes drafts and renews the hold.

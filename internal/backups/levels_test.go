@@ -1,0 +1,24 @@
+//go:build integration
+
+package backups
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/sdk/embed"
+)
+
+func TestAPartialBackupNeedsLevel4(t *testing.T) {
+	for level, refused := range map[string]bool{"3": true, "4": false} {
+		h := startAnother(t, embed.Set("feature.level.hold", level))
+		h.CreateTopic("t", 1)
+		_, err := Create(t.Context(), h.client, h.store, CreateOptions{Topics: []string{"t"}})
+		objects := h.store.Objects("")
+		if strings.Contains(fmt.Sprint(err), "feature level 4") != refused || (len(objects) == 0) != refused {
+			t.Errorf("level %s gives %v, and the objects %v", level, err, objects)
+		}
+		h.create(CreateOptions{})
+	}
+}
