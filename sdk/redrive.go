@@ -26,7 +26,8 @@ type RedriveOptions struct {
 	// topic for which the group has committed offsets, or the dead-letter topic of a share group.
 	DeadLetters []string
 	// Reason selects the letters whose Reason or HandlerError contains this text, ignoring case.
-	// Cancelled and purged jobs return only if it is part of their Reason.
+	// Cancelled and purged jobs return only if it is part of their Reason. Below feature level 5,
+	// only Reason is compared, and case matters.
 	Reason string
 	// IgnoreBadTimes returns jobs whose delivery time was unreadable or too distant without that
 	// time, so they run at once. Otherwise the letter of an unreadable time gets an Err.
@@ -100,6 +101,8 @@ type redrive struct {
 	headers letterHeaders
 	// picker reads the records that their letters lack.
 	picker fetch.Picker
+	// described is the last topic whose leader epochs were needed.
+	described kadm.TopicDetail
 	// squeezer is set while the pool is one for large records.
 	squeezer squeezer
 
@@ -119,6 +122,9 @@ func (r *redrive) name() string { return r.group + protocol.RedriveSuffix }
 
 func (r *redrive) run(ctx context.Context) error {
 	topics, err := r.findTopics(ctx)
+	if err == nil {
+		err = r.holdFilter(ctx)
+	}
 	if err != nil {
 		return err
 	}

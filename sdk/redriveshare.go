@@ -83,7 +83,7 @@ func (r *redrive) shareLetterTopic(ctx context.Context) (topic string, err error
 
 // clockSlack is how far a producer's clock may be ahead of the broker's. A record that is newer
 // than its letter by more may be another one, in a topic that was created again. This is for
-// letters without the topic's id, which Kafka and release 0.4 write.
+// letters without the topic's id, which Kafka and release 0.4 write, and for restored topics.
 const clockSlack = 100 * time.Millisecond
 
 // shareRecord returns the record of a share group's letter: the letter itself if it has a copy. It
@@ -93,14 +93,19 @@ func (r *redrive) shareRecord(ctx context.Context, from *kgo.Record, letter *Let
 		return from, nil
 	}
 	found, err := r.source(ctx, letter)
-	switch id := lastHeader(from, protocol.DeadTopicIDHeader); {
+	id := lastHeader(from, protocol.DeadTopicIDHeader)
+	isSameTopic, mayBeSame := id == uuidText(r.picker.TopicID()), id == ""
+	if found != nil && !isSameTopic && !mayBeSame {
+		mayBeSame, err = r.isRestored(ctx, letter, found)
+	}
+	switch {
 	case err != nil:
 		return nil, err
 	case found == nil:
 		letter.Err = errors.New("it has no copy of its record, and its topic no longer has the record")
-	case id != "" && id != uuidText(r.picker.TopicID()):
+	case !isSameTopic && !mayBeSame:
 		letter.Err = errors.New("it has no copy of its record, and its topic was created again")
-	case id == "" && found.Timestamp.After(from.Timestamp.Add(clockSlack)):
+	case !isSameTopic && found.Timestamp.After(from.Timestamp.Add(clockSlack)):
 		letter.Err = errors.New("it has no copy of its record, and the record at that offset is newer than the letter")
 	default:
 		letter.Key = string(found.Key)

@@ -114,11 +114,14 @@ type contents struct {
 	age, oldest time.Duration
 	// bytes is the size of the largest partition.
 	bytes int64
+	// queues has the settings of its share groups.
+	queues []backup.Config
 }
 
 // measure reads the first batch of a stream with a max_age, since it deletes single messages.
 func (r *restoration) measure(t *target, now time.Time) (c contents, err error) {
 	c.age = now.Sub(r.catalog.Time)
+	c.queues = r.queueSettings(t)
 	for _, p := range partitionsOf([]*target{t}) {
 		if !p.tier().HasRecords() {
 			continue
@@ -150,11 +153,14 @@ func losses(topic string, configs map[string]string, defaults backup.Retention, 
 		warnings = append(warnings, fmt.Sprintf("%s: to keep them, restore it with --config %s=-1, after deleting it if it exists", loss, setting))
 	}
 	warnOfAge := func(limit string, millis int64) {
+		queues := unfinishedJobs(c.queues, limit == "retention")
 		switch {
 		case c.age.Milliseconds() > millis:
-			warn(fmt.Sprintf("the backup is older than the %s of %s, which deletes its records", limit, topic), "retention.ms")
+			warn(fmt.Sprintf("the backup is older than the %s of %s, which deletes its records", limit, topic)+queues,
+				"retention.ms")
 		case c.oldest.Milliseconds() > millis:
-			warn(fmt.Sprintf("some records are older than the %s of %s, which deletes them", limit, topic), "retention.ms")
+			warn(fmt.Sprintf("some records are older than the %s of %s, which deletes them", limit, topic)+queues,
+				"retention.ms")
 		}
 	}
 	stream := streamOf(configs)
@@ -172,7 +178,8 @@ func losses(topic string, configs map[string]string, defaults backup.Retention, 
 		warnOfAge("retention", millis)
 	}
 	if bytes := limitOf(configs, "retention.bytes", defaults.Bytes); bytes >= 0 && c.bytes > bytes {
-		warn(fmt.Sprintf("%s has more than its retention.bytes, and can delete its oldest records", topic), "retention.bytes")
+		warn(fmt.Sprintf("%s has more than its retention.bytes, and can delete its oldest records", topic)+
+			unfinishedJobs(c.queues, false), "retention.bytes")
 	}
 	return warnings
 }

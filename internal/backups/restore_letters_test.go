@@ -1,0 +1,58 @@
+//go:build integration
+
+package backups
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/sdk"
+)
+
+// startWithLetter returns a queue that holds retention, with a dead letter that has no copy.
+func startWithLetter(t *testing.T) *harness {
+	h := start(t, noAutoCreation, fewShareCoordinators)
+	h.CreateTopic("jobs", 1)
+	h.CreateTopic("dlq.jobs", 1, "errors.deadletterqueue.group.enable=true")
+	h.configure(kmsg.ConfigResourceTypeGroupConfig, "workers", "share.auto.offset.reset", "earliest",
+		"errors.deadletterqueue.topic.name", "dlq.jobs", protocol.QueueHoldsRetention, "true")
+	h.write("jobs", "bad", "new")
+	h.work(1, map[string]kgo.AckStatus{"bad": kgo.AckReject})
+	h.awaitUnfinished("new:ready")
+	return h
+}
+
+func TestLettersReturnToATopicThatIsRestoredUnderANewID(t *testing.T) {
+	h := startWithLetter(t)
+	h.create(CreateOptions{})
+	_, err := kadm.NewClient(h.client).DeleteTopic(t.Context(), "jobs")
+	h.check(err)
+	h.restore(h.store, RestoreOptions{Topics: map[string]string{"jobs": "jobs"}})
+	client, err := sdk.Connect(t.Context(), h.Addrs()[0])
+	h.check(err)
+	defer client.Close()
+	_, err = client.Redrive(t.Context(), "workers", sdk.RedriveOptions{})
+	h.check(err)
+	h.awaitUnfinished("new:ready bad:ready")
+}
+
+func TestTheRetentionWarningNamesQueues(t *testing.T) {
+	old := startWithLetter(t)
+	old.create(CreateOptions{})
+	h := startAnother(t)
+	for limit, want := range map[string]string{
+		"retention.ms":    "of jobs, which deletes its records once they are finished by workers:",
+		"retention.bytes": "unfinished jobs of workers become dead letters",
+	} {
+		done := h.restore(old.store, RestoreOptions{DryRun: true, Configs: map[string]string{limit: "1"}})
+		if !strings.Contains(fmt.Sprint(done.Warnings), want) {
+			t.Errorf("%s gives %q", limit, done.Warnings)
+		}
+	}
+}
