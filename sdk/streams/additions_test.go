@@ -138,7 +138,8 @@ func TestTypesThatACodecCannotStore(t *testing.T) {
 	for i, c := range [][3]string{
 		{outcomeOf(t, sdk.JSON, func(a tally) tally { return tally{a.sum + 5, a.count + 1} }), "stopped", "streams.tally are lost (sum, count)"},
 		{outcomeOf(t, sdk.MessagePack, func(a []tally) []tally { return append(a, tally{1, 1}) }), "stopped", "streams.tally are lost"},
-		{outcomeOf(t, sdk.JSON, func(a average) average { return average{a.Sum + 5, a.count + 1} }), "stopped", "streams.average are lost (count)"},
+		{outcomeOf(t, sdk.JSON, func(a average) average { return average{a.Sum + 5, a.count + 1} }),
+			"logged", "streams.average are lost (count)"},
 		{outcomeOf(t, sdk.JSON, func(abstract) abstract { return abstract{fmt.Errorf("no")} }), "stopped", "cannot decode its own bytes"},
 		{outcomeOf(t, sdk.JSON, func(a piped) piped { return a }), "stopped", "unsupported type: chan int"},
 		{outcomeOf(t, sdk.JSON, func(a cached) cached { return cached{a.Sum + 1, fmt.Sprint(a.Sum)} }), "logged", "streams.cached are lost (text)"},
@@ -148,5 +149,17 @@ func TestTypesThatACodecCannotStore(t *testing.T) {
 		if !strings.HasPrefix(c[0], c[1]) || !strings.Contains(c[0], c[2]) {
 			t.Errorf("case %d: got %q, want %q with %q", i, c[0], c[1], c[2])
 		}
+	}
+}
+
+func TestChecksDoNotCallAnAggregateAgain(t *testing.T) {
+	type total struct{ Sum, before int }
+	calls := 0
+	outcomeOf(t, sdk.JSON, func(a total) total {
+		calls++
+		return total{a.Sum + 1, a.Sum}
+	})
+	if calls != 3 {
+		t.Errorf("3 records have caused %d calls", calls)
 	}
 }

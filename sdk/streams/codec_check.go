@@ -10,7 +10,6 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/loss"
-	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
 )
 
 // valueSample chooses the values that are decoded again after their encoding.
@@ -34,7 +33,7 @@ func cannotStore[T any](place string, reason any) error {
 
 // storing returns a codec for a store or a repartition, which ends the application if it cannot
 // keep its type. It judges by values, since a field that is never set does no harm. A struct that
-// loses only some fields fails Health, and processing goes on: these can be a cache.
+// loses only some fields is logged, and processing goes on: these can be a cache.
 func storing[T any](t *Topology, place string, codec sdk.Codec[T]) sdk.Codec[T] {
 	if !mayLose(codec) {
 		return codec
@@ -61,11 +60,7 @@ func storing[T any](t *Topology, place string, codec sdk.Codec[T]) sdk.Codec[T] 
 		case lost.Total:
 			return nil, cannotStore[T](place, lost.Detail)
 		default:
-			err := cannotStore[T](place, lost.Detail)
-			t.graph.Losses.LoadOrStore(place, err)
-			if lost.Fields {
-				t.graph.LostFields.CompareAndSwap(nil, &err)
-			}
+			t.graph.Losses.LoadOrStore(place, cannotStore[T](place, lost.Detail))
 		}
 		return encoded, nil
 	}}
@@ -76,36 +71,6 @@ func (s Stream[K, V]) storing(place string) Stream[K, V] {
 	s.keys = storing(s.flow.topology, place, s.keys)
 	s.values = storing(s.flow.topology, place, s.values)
 	return s
-}
-
-// newAggregateCheck returns a function that ends the application if an aggregate accumulates in a
-// field that its codec loses. It is nil if the codec needs no check. The function adds the last
-// record again to two copies of the aggregate, of which one was stored in between. A cache is then
-// equal in both, and a count is not.
-func newAggregateCheck[A any](name string, codec sdk.Codec[A]) func(sum A, add func(A) A) {
-	if !mayLose(codec) {
-		return nil
-	}
-	var sample valueSample
-	stored := func(sum A) A { return decodeStored(codec, name, encode(codec, sum)) }
-	return func(sum A, add func(A) A) {
-		var lost *loss.Loss
-		matters := false
-		if sample.next() {
-			attempt(func() {
-				copied := stored(sum)
-				lost = loss.Find(sum, copied)
-				if lost != nil {
-					kept := add(copied)
-					restored := stored(kept)
-					matters = loss.Diverge(add(kept), add(restored))
-				}
-			})
-		}
-		if matters {
-			task.Fail(cannotStore[A]("the store "+name, lost.Detail))
-		}
-	}
 }
 
 // attempt calls do, which only checks something, and ends it if it fails. The step that needs the

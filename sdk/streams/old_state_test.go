@@ -240,7 +240,7 @@ func TestChangedPathsAndStoresThatReturn(t *testing.T) {
 	}
 }
 
-func TestALostFieldIsNotHealthy(t *testing.T) {
+func TestALostFieldIsOnlyLogged(t *testing.T) {
 	t.Parallel()
 	cluster := embed.Start(t, embed.Set("group.initial.rebalance.delay.ms", "0"))
 	cluster.CreateTopic("in", 1)
@@ -248,11 +248,19 @@ func TestALostFieldIsNotHealthy(t *testing.T) {
 	topology := streams.NewTopology()
 	in := streams.From(topology, "in", sdk.String(), sdk.String())
 	streams.MapValues(in, func(name, city string) customer { return customer{name, city} }, sdk.JSON[customer]()).Table("customers")
-	r := startApp(t, cluster, topology, inMemory)
+	log := &logLines{}
+	client := connect(t, cluster, kgo.WithLogger(log))
+	app, err := streams.NewApp(client, "app", topology, inMemory)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := runApp(t, client, app)
 	cluster.Write("in", kgo.KeyStringRecord("ann", ""))
 	wait.Equal(t, time.Minute, 1, func() int64 { return r.Status().Processed })
 	wait.Equal(t, time.Minute, nil, r.Health)
 	cluster.Write("in", kgo.KeyStringRecord("bob", "Rome"))
 	wait.Equal(t, time.Minute, 2, func() int64 { return r.Status().Processed })
-	wantError(t, r.Health(), "the store customers", "(city)", `json:"-"`)
+	if err := r.Health(); err != nil || !log.has("a codec loses a part of its values")() {
+		t.Fatal(err, log.messages)
+	}
 }

@@ -100,9 +100,9 @@ func (a *App) Status() Status {
 // Counts returns what has happened to the records so far.
 func (d *Driver) Counts() Counts { return countsOf(&d.totals) }
 
-// Health returns nil if the copy runs, reaches the brokers, has no task that is Failing, and no
-// codec has lost unexported fields of a stored value. Otherwise the error has the cause. It does
-// not wait, so it fits a readiness probe. Restoring is no error.
+// Health returns nil if the copy runs, reaches the brokers, and has no task that is Failing.
+// Otherwise the error has the cause. It does not wait, so it fits a readiness probe. Restoring is
+// no error.
 func (a *App) Health() error {
 	if !a.running.Load() {
 		return a.notRunning()

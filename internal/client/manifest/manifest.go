@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -34,6 +35,8 @@ const (
 	Reset = "reset"
 	// Flows has the application's Flow for each topic that a part writes, as JSON in Kind.
 	Flows = "flows"
+	// Predecessor has the result of [Manifest.Predecessor] in Kind. It precedes Version and Flows.
+	Predecessor = "predecessor"
 )
 
 // Entry is a record of a manifest. A later one with the same type and name replaces it.
@@ -55,6 +58,8 @@ type Entry struct {
 	Path string `json:"path,omitempty"`
 	// Unused is true if a topology without the topic has started last.
 	Unused bool `json:"unused,omitempty"`
+	// Fenced makes releases up to 0.4.0 refuse a claim. It is stored as a suffix of Kind.
+	Fenced bool `json:"-"`
 	// Withdrawn removes the entry.
 	Withdrawn bool `json:"withdrawn,omitempty"`
 }
@@ -103,6 +108,7 @@ func (m *Manifest) add(r *kgo.Record) error {
 	if json.Unmarshal(r.Value, &e) != nil || e.App != m.App || string(r.Key) != e.key() || !e.isValid() {
 		return ErrForeign
 	}
+	e.Kind, e.Fenced = strings.CutSuffix(e.Kind, fenceSuffix)
 	m.End = r.Offset + 1
 	m.entries[e.key()] = e
 	if e.Withdrawn {

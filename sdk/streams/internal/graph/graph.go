@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,10 +32,8 @@ type Graph struct {
 	Meetings   []*Meeting
 	// Losses has an error for each store or repartition whose codec has lost a part of a value. Tasks
 	// add to it.
-	Losses sync.Map
-	// LostFields has the first such error about unexported fields.
-	LostFields atomic.Pointer[error]
-	mistakes   []error
+	Losses   sync.Map
+	mistakes []error
 }
 
 // Node is a step.

@@ -2,8 +2,8 @@
 // step needs them in one task.
 //
 // Any partitioner is right if all inputs of a step have used it. So a key that is not where Java
-// would put it proves nothing. Two things do: the same key in two partitions, and an input that
-// follows a known partitioner while another does not. The second also works if other copies of the
+// would put it proves nothing. The same key in two partitions does. An input that follows a known
+// partitioner while another does not is a suspicion, which also arises if other copies of the
 // application have most of the tasks.
 package placement
 
@@ -144,6 +144,14 @@ func (w *Watch) Err() error {
 		}
 	}
 	return nil
+}
+
+// IsProven reports whether a key was seen in a wrong partition. Different partitioners alone harm
+// no result while the inputs have no key in common.
+func (w *Watch) IsProven() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.split != nil
 }
 
 // Foreign reports whether any key was in another partition than Java would choose.

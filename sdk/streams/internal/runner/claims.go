@@ -122,6 +122,7 @@ func (c *claims) claim(ctx context.Context) error {
 			unproven = append(unproven, e)
 		}
 		e.Unused = was.Unused && c.exists(e.Topic)
+		e.Fenced = was.Fenced
 		if e != was {
 			changed = append(changed, e)
 		}
@@ -135,7 +136,7 @@ func (c *claims) claim(ctx context.Context) error {
 	if err := c.reportDeleted(ctx, unproven); err != nil {
 		return err
 	}
-	if err := c.write(ctx, changed); err != nil {
+	if err := c.writeManifest(ctx, changed); err != nil {
 		return err
 	}
 	return c.checkRivals(ctx, fresh)
@@ -160,11 +161,11 @@ func (c *claims) reportDeleted(ctx context.Context, entries []manifest.Entry) er
 	return nil
 }
 
-func (c *claims) write(ctx context.Context, entries []manifest.Entry) error {
+func (r *Runner) writeManifest(ctx context.Context, entries []manifest.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	return fault.ExplainWrite(manifest.TopicOf(c.plan.App), c.manifests().Write(ctx, c.plan.App, entries...))
+	return fault.ExplainWrite(manifest.TopicOf(r.plan.App), r.manifests().Write(ctx, r.plan.App, entries...))
 }
 
 // checkRivals returns an error if another application has one of the topics, and withdraws the
@@ -177,7 +178,7 @@ func (c *claims) checkRivals(ctx context.Context, entries []manifest.Entry) erro
 		}
 		own := entries[slices.IndexFunc(entries, func(e manifest.Entry) bool { return e.Topic == theirs.Topic })]
 		own.Withdrawn = true
-		if err := c.write(ctx, []manifest.Entry{own}); err != nil {
+		if err := c.writeManifest(ctx, []manifest.Entry{own}); err != nil {
 			return err
 		}
 		return fatal(fmt.Errorf("the topic %s belongs to the application %s: give %s, or this application, another name", own.Topic, theirs.App,
@@ -242,6 +243,11 @@ func (c *claims) finish(ctx context.Context, l *layout) error {
 	if err := c.checkSettings(ctx, c.plan.Claims()...); err != nil {
 		return err
 	}
+	guard, err := newRollbackGuard(ctx, c, l)
+	if err != nil {
+		return err
+	}
+	l.rollback = guard
 	return c.recordVersion(ctx)
 }
 
@@ -266,6 +272,9 @@ func (c *claims) recordVersion(ctx context.Context) error {
 		e.Unused = !used
 		changed = append(changed, e)
 	}
+	if _, known := c.manifest.Find(manifest.Predecessor, ""); !known {
+		changed = append(changed, manifest.Entry{Type: manifest.Predecessor, Kind: c.manifest.Predecessor()})
+	}
 	if _, known := c.manifest.Find(manifest.Version, c.plan.Version()); !known {
 		changed = append(changed, manifest.Entry{Type: manifest.Version, Name: c.plan.Version()})
 	}
@@ -273,7 +282,7 @@ func (c *claims) recordVersion(ctx context.Context) error {
 	if was, _ := c.manifest.Find(manifest.Flows, ""); was != flows {
 		changed = append(changed, flows)
 	}
-	return c.write(ctx, changed)
+	return c.writeManifest(ctx, changed)
 }
 
 // checkNoReset is for a task without committed offsets. A reset may have deleted them after the

@@ -23,7 +23,7 @@ type faults struct {
 
 	mu      sync.Mutex
 	streaks map[*graph.Part][]*namedStreak
-	// logged has the meetings and the places of losses that are in the log.
+	// logged has the meetings, the watches with a suspicion and the places of losses that are in the log.
 	logged map[any]bool
 }
 
@@ -68,16 +68,27 @@ func (f *faults) noteCommit(part *graph.Part, sealed *task.Sealed) {
 		f.append(part, "results of "+store, streak)
 	}
 	for _, m := range f.meetings[part] {
-		if err := f.misplaced(m); err != nil && !f.logged[m] {
-			f.logged[m] = true
-			s.log(kgo.LogLevelError, "results are incomplete, because equal keys are in different partitions", "err", err)
-		}
+		f.logMisplaced(m)
 	}
 	for place, err := range s.plan.Losses.Range {
 		if !f.logged[place] {
 			f.logged[place] = true
 			s.log(kgo.LogLevelError, "a codec loses a part of its values", "err", err)
 		}
+	}
+}
+
+func (f *faults) logMisplaced(m *graph.Meeting) {
+	s, watch := f.session, f.watches[m]
+	isProven := watch.IsProven()
+	switch err := f.misplaced(m); {
+	case err == nil || f.logged[m]:
+	case isProven:
+		f.logged[m] = true
+		s.log(kgo.LogLevelError, "results are incomplete, because equal keys are in different partitions", "err", err)
+	case !f.logged[watch]:
+		f.logged[watch] = true
+		s.log(kgo.LogLevelError, "results may be incomplete, because inputs have different partitioners", "err", err)
 	}
 }
 
@@ -121,8 +132,8 @@ func (f *faults) of(part *graph.Part) error {
 		}
 	}
 	for _, m := range f.meetings[part] {
-		if err := f.misplaced(m); err != nil {
-			return err
+		if f.watches[m].IsProven() {
+			return f.misplaced(m)
 		}
 	}
 	return nil

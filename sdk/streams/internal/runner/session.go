@@ -112,6 +112,9 @@ func runSession(ctx context.Context, r *Runner, l *layout) error {
 	loops.Wait()
 	r.session.Store(nil)
 	s.group.leave()
+	if ctx.Err() != nil {
+		l.rollback.unfence(alive)
+	}
 	for _, feed := range s.feeds {
 		feed.Close()
 	}
@@ -140,6 +143,8 @@ func (s *session) watchTopics(ctx context.Context) {
 	for delay.For(ctx, checkInterval) {
 		if _, change := s.topicsAreUnchanged(ctx, s.layout); change != nil {
 			s.end(change)
+		} else if s.layout.rollback.holdHasEnded(ctx) {
+			s.end(errHoldEnded)
 		}
 	}
 }

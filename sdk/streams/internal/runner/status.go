@@ -117,9 +117,6 @@ func (r *Runner) Health() error {
 			return fmt.Errorf("task %s: %w", t.ID, t.Err)
 		}
 	}
-	if lost := r.plan.LostFields.Load(); lost != nil {
-		return *lost
-	}
 	return nil
 }
 

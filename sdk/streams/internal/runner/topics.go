@@ -29,7 +29,8 @@ type layout struct {
 	// fingerprint is equal for copies that have the same tasks with the same topics.
 	fingerprint string
 	// unread has the repartition topics of other versions of the topology.
-	unread []string
+	unread   []string
+	rollback *rollbackGuard
 }
 
 // prepareTopics checks the user's topics and creates the internal ones. It waits during an outage.
