@@ -32,7 +32,7 @@ func (w workerCall) create(c definition.Connector, replaces bool) (result string
 		_, err = w.Info(w.ctx, c.Name)
 		if err == nil {
 			info, err := w.Put(w.ctx, c.Name, c.Settings)
-			w.warn(c.Name, info.Warnings)
+			w.warn(c.Name, info.Behavior, info.Warnings)
 			return "replaced", err
 		}
 		if !client.HasStatus(err, http.StatusNotFound) {
@@ -40,14 +40,17 @@ func (w workerCall) create(c definition.Connector, replaces bool) (result string
 		}
 	}
 	info, err := w.Create(w.ctx, client.Creation{Name: c.Name, Config: c.Settings, InitialState: c.State})
-	w.warn(c.Name, info.Warnings)
+	w.warn(c.Name, info.Behavior, info.Warnings)
 	if client.HasStatus(err, http.StatusConflict) && !replaces {
 		err = fmt.Errorf("%w: --replace changes its settings", err)
 	}
 	return "created", err
 }
 
-func (w workerCall) warn(name string, warnings []client.Problem) {
+func (w workerCall) warn(name, behavior string, warnings []client.Problem) {
+	if behavior != "" {
+		w.printf(w.command.ErrOrStderr(), "%s: %s\n", name, behavior)
+	}
 	for _, p := range warnings {
 		w.printf(w.command.ErrOrStderr(), "%s: %s is ignored: %s\n", name, p.Setting, p.Message)
 	}
@@ -64,7 +67,7 @@ func newConnectValidate() *cobra.Command {
 				return "", &client.Error{Code: http.StatusBadRequest, Problems: []client.Problem{missing}}
 			}
 			validation, err := w.Validate(w.ctx, c.Settings)
-			w.warn(c.Name, validation.Warnings)
+			w.warn(c.Name, validation.Behavior, validation.Warnings)
 			if problems := validation.Problems(); len(problems) > 0 {
 				err = &client.Error{Code: http.StatusBadRequest, Problems: problems}
 			}

@@ -53,6 +53,29 @@ func (c *Catalog) Mark(settings map[string]string) map[string]string {
 	return marked
 }
 
+// LacksMark reports whether stored settings have Java's class names with Troupe's behavior, as
+// release 0.3.0 writes them. The worker's converters do not count, since they can have changed.
+func (c *Catalog) LacksMark(stored map[string]string) bool {
+	bare := Catalog{Connectors: c.Connectors}
+	return stored != nil && !IsMarked(stored) && IsMarked(bare.Mark(stored))
+}
+
+// AsksForJava reports whether settings have behavior=java.
+func AsksForJava(settings map[string]string) bool { return followsJava(settings, false) }
+
+// DescribeBehavior explains what Java's class names mean in settings as they are stored. It is
+// empty if there are none, or the settings choose a behavior.
+func (c *Catalog) DescribeBehavior(stored map[string]string) string {
+	switch {
+	case strings.TrimSpace(stored["behavior"]) != "" || !IsMarked(c.Mark(stored)):
+		return ""
+	case IsMarked(stored):
+		return "its Java class names get Java's defaults and formats; behavior=troupe gives those of Troupe 0.3.0"
+	}
+	return "it keeps the defaults and formats of Troupe 0.3.0, since its name dates from that release or its " +
+		"feature level; behavior=java gives Java's, and can move keys to other partitions"
+}
+
 // namesJavaClass reports whether a converter, transform or predicate has its full name.
 func namesJavaClass(settings map[string]string) bool {
 	for name, value := range settings {

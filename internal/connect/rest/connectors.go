@@ -149,6 +149,7 @@ func (s *Server) stored(r *request, info worker.Info, isNew bool, err error) (re
 	s.awaitTasks(r)
 	shown := newInfo(info)
 	shown.Warnings = listProblems(s.worker.Warnings(info.Name))
+	shown.Behavior = s.worker.Behavior(info.Name)
 	if !isNew {
 		return ok(shown)
 	}

@@ -134,6 +134,7 @@ func (s *Server) validate(r *request) (response, error) {
 	review := s.worker.Review(r.ctx, settings)
 	validation := newValidation(class, plugin.Settings, s.worker.Hide(settings), allProblems(problems, review.Problems))
 	validation.Warnings = listProblems(review.Warnings)
+	validation.Behavior = review.Behavior
 	return ok(validation)
 }
 

@@ -21,6 +21,7 @@ import (
 //	{"sink":"NAME","topic":"T","partition":0}   a sink's Progress
 //	{"tasks":"NAME"}                            a Generation
 //	{"edition":"NAME"}                          2 for a connector that is newer than release 0.3.0
+//	{"first_edition":"NAME"}                    1 for one of that release that was reset or deleted
 type Offsets struct {
 	cluster *Cluster
 	cancel  context.CancelFunc

@@ -192,6 +192,9 @@ func (w *Worker) complete(ctx context.Context, name string, c *state.Connector, 
 // prepare is [withBehavior] for settings that can have hidden secrets.
 func (w *Worker) prepare(ctx context.Context, settings, stored map[string]string) (_ map[string]string, isCurrent bool, err error) {
 	settings, err = w.env.Catalog.Unhide(settings, stored)
+	if err == nil {
+		err = checkHold(ctx, w.env, settings, stored)
+	}
 	if err != nil {
 		return nil, false, err
 	}

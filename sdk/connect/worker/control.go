@@ -86,7 +86,15 @@ func (w *Worker) Delete(ctx context.Context, name string) error {
 	if err := w.SetState(ctx, name, Stopped); err != nil {
 		return err
 	}
-	return w.edit(ctx, name, func(context.Context, *state.Connector) (state.Change, error) { return state.Change{}, nil })
+	var change state.Change
+	err := w.edit(ctx, name, func(_ context.Context, c *state.Connector) (state.Change, error) {
+		change.Records = keptBehavior(w.env, name, c)
+		return change, nil
+	})
+	if err == nil && len(change.Records) > 0 {
+		w.awaitKeptBehavior(ctx)
+	}
+	return err
 }
 
 // Purge is Delete that also removes the offsets, and what the connector has made for itself in the
@@ -99,9 +107,13 @@ func (w *Worker) Purge(ctx context.Context, name string) error {
 	if err := remove(ctx, w.env, c.Settings); err != nil {
 		return err
 	}
-	return w.editStopped(ctx, name, func(ctx context.Context, c *state.Connector) (state.Change, error) {
+	err := w.editStopped(ctx, name, func(ctx context.Context, c *state.Connector) (state.Change, error) {
 		return resetOffsets(ctx, w.env, name, c)
 	})
+	if err == nil {
+		w.awaitKeptBehavior(ctx)
+	}
+	return err
 }
 
 // remove calls a connector's Remove.

@@ -113,6 +113,9 @@ func (f *Foreground) add(ctx context.Context, settings map[string]string) error 
 	if _, isTwice := f.connectors[p.Name]; isTwice {
 		return Problems{{Setting: "name", Message: "two connectors have it"}}
 	}
+	if behavior := f.env.Catalog.DescribeBehavior(settings); behavior != "" {
+		f.env.Log.Info("a connector has Java's class names", "connector", p.Name, "behavior", behavior)
+	}
 	f.connectors[p.Name] = state.Connector{Settings: settings, Tasks: p.Tasks, Target: Running}
 	return nil
 }

@@ -120,7 +120,8 @@ func (w *Worker) ResetOffsets(ctx context.Context, name string) error {
 // resetOffsets deletes the group of a sink, and returns the change that deletes the rest. Until
 // that is committed, the connector has its offsets.
 func resetOffsets(ctx context.Context, env *task.Environment, name string, c *state.Connector) (state.Change, error) {
-	change, group := state.Change{Records: env.Offsets.Tombstones(name)}, state.SinkGroup(c.Settings)
+	change := state.Change{Records: append(keptBehavior(env, name, c), env.Offsets.Tombstones(name)...)}
+	group := state.SinkGroup(c.Settings)
 	if typeOf(env.Catalog, *c) == "source" {
 		return change, nil
 	}

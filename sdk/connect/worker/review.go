@@ -14,6 +14,8 @@ type Review struct {
 	Problems Problems
 	// Warnings are about settings that have no effect.
 	Warnings Problems
+	// Behavior is what [Worker.Behavior] would return for the connector.
+	Behavior string
 }
 
 // Review is [Worker.Validate] with warnings.
@@ -30,7 +32,7 @@ func (w *Worker) review(ctx context.Context, settings map[string]string) (p *pla
 		p, err = task.Check(ctx, w.env, settings)
 	}
 	if err == nil {
-		return p, Review{Warnings: p.Warnings}
+		return p, Review{Warnings: p.Warnings, Behavior: w.env.Catalog.DescribeBehavior(settings)}
 	}
 	problems, ok := errors.AsType[Problems](err)
 	if !ok {

@@ -142,6 +142,11 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 	if p.Border != nil {
 		f["border"] = *p.Border
 	}
+	if p.OnlyDeletes {
+		// Release 0.3.0 would take the tables for read. This field of Debezium makes it read them all,
+		// and later releases ignore it beside "changes".
+		f["snapshot"] = true
+	}
 	if len(p.Requests.Incremental)+len(p.Requests.Blocking) > 0 {
 		f["requests"] = p.Requests
 	}

@@ -46,6 +46,8 @@ type Info struct {
 	Type string `json:"type"`
 	// Warnings are those of a [Validation], in the response to a change.
 	Warnings []Problem `json:"warnings,omitempty"`
+	// Behavior is that of a [Validation], in the response to a change.
+	Behavior string `json:"behavior,omitempty"`
 }
 
 // TaskID names a task.
@@ -180,6 +182,8 @@ type Validation struct {
 	Settings   []Setting `json:"configs"`
 	// Warnings are about settings without an effect. Only Troupe's workers send them.
 	Warnings []Problem `json:"warnings,omitempty"`
+	// Behavior explains whether Java's class names give Java's defaults or Troupe's.
+	Behavior string `json:"behavior,omitempty"`
 }
 
 // Problems returns the errors of all settings.

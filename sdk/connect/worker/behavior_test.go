@@ -1,0 +1,86 @@
+//go:build integration
+
+package worker_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+	"github.com/troupe-broker/troupe/sdk/connect/worker"
+	"github.com/troupe-broker/troupe/sdk/embed"
+)
+
+const (
+	oldBehavior = "keeps the defaults and formats of Troupe 0.3.0"
+	newBehavior = "get Java's defaults"
+)
+
+var vendorFile = []string{"connector.class=com.vendor.Numbers", "count=0", "topic=t"}
+
+func startWithVendor(t *testing.T, broker ...embed.Option) *connecttest.Cluster {
+	source := *counterSource
+	source.Java = []connect.JavaClass{{Name: "com.vendor.Numbers"}}
+	return connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{&source}}, broker...)
+}
+
+func requireBehavior(t *testing.T, w *worker.Worker, name, want string) {
+	t.Helper()
+	settings := connecttest.Settings(append(vendorFile, "name="+name)...)
+	reviewed := w.Review(t.Context(), settings).Behavior
+	_, _, err := w.Put(t.Context(), name, settings)
+	must(t, err)
+	if got := w.Behavior(name); !strings.Contains(got, want) || reviewed != got {
+		t.Errorf("%s has the behavior %q, and its review %q", name, got, reviewed)
+	}
+}
+
+func TestANameKeepsItsBehavior(t *testing.T) {
+	t.Parallel()
+	c := startWithVendor(t)
+	other := c.AddWorker("other")
+	requireBehavior(t, c.Worker, "replaced", newBehavior)
+	for _, name := range []string{"purged", "reset", "deleted", "replaced"} {
+		const rowOf030 = `{"settings":{"name":%q,"connector.class":"com.vendor.Numbers","count":"0","topic":"t"},` +
+			`"tasks":1,"target":"STOPPED","change":"1"}`
+		c.Broker.Write("troupe-connect-configs", kgo.KeyStringRecord(name, fmt.Sprintf(rowOf030, name)))
+		remove := c.Worker.Delete
+		switch name {
+		case "purged":
+			remove = c.Worker.Purge
+		case "reset":
+			must(t, c.Worker.ResetOffsets(t.Context(), name))
+		}
+		must(t, remove(t.Context(), name))
+		requireBehavior(t, other, name, oldBehavior)
+	}
+	requireBehavior(t, c.Worker, "new", newBehavior)
+	must(t, c.Worker.Purge(t.Context(), "new"))
+	requireBehavior(t, other, "new", newBehavior)
+	for _, setting := range []string{"behavior=java", "behavior=troupe", "connector.class=CounterSource"} {
+		c.Put("new", append(vendorFile, setting)...)
+		if got := c.Worker.Behavior("new"); got != "" {
+			t.Errorf("%s gives %q", setting, got)
+		}
+	}
+}
+
+func TestAHeldLevelHoldsTheBehavior(t *testing.T) {
+	t.Parallel()
+	c := startWithVendor(t, embed.Set("feature.level.hold", "3"))
+	requireBehavior(t, c.Worker, "in", oldBehavior)
+	_, _, err := c.Worker.Put(t.Context(), "java", connecttest.Settings(append(vendorFile, "behavior=java")...))
+	if !strings.Contains(fmt.Sprint(err), "feature level 4") {
+		t.Errorf("behavior=java gives %v", err)
+	}
+	for _, r := range c.Broker.ReadAll("troupe-connect-configs") {
+		if strings.Contains(string(r.Value), "java") {
+			t.Errorf("release 0.3.0 would refuse %s", r.Value)
+		}
+	}
+	requireBehavior(t, startWithVendor(t, embed.Set("feature.level.hold", "4")).Worker, "in", newBehavior)
+}
