@@ -88,7 +88,8 @@ func (t *task) admitBroker(m *message.RegisterBroker) *message.BrokerRegistered 
 		return &message.BrokerRegistered{Problem: message.Problem{Code: message.NotController}}
 	}
 	return &message.BrokerRegistered{Problem: refuse(message.UnsupportedVersion,
-		"the cluster is at feature level %d, and the release on node %d is too old for that: start it with the release that the other nodes run",
+		"the cluster is at feature level %d, and the release on node %d is too old for that: "+
+			"start it with a release that has this level",
 		need, m.Node)}
 }
 
