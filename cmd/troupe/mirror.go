@@ -100,7 +100,7 @@ func newMirrorPause() *cobra.Command {
 	var m mirrorCommand
 	return m.define(&cobra.Command{
 		Use: "pause NAME", Short: "Stop copying until the mirror is resumed", Args: cobra.ExactArgs(1),
-		Long:    "Stop copying until the mirror is resumed. A topic stops permanently if the source deletes records before they are copied.",
+		Long:    "Stop copying until the mirror is resumed. Records that the source deletes meanwhile are skipped.",
 		Example: "  troupe mirror pause old",
 	}, func(args []string) error {
 		return m.change(protocol.MirrorJob{Op: protocol.MirrorPause, Mirror: args[0]}, "is paused")

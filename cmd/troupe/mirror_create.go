@@ -215,24 +215,3 @@ func (m *mirrorCommand) printList(head string, items []string) {
 		printEscaped(m.c.OutOrStdout(), "  - %s\n", item)
 	}
 }
-
-func newMirrorUpdate() *cobra.Command {
-	var m mirrorCommand
-	var source mirrorSource
-	c := m.define(&cobra.Command{
-		Use: "update NAME", Short: "Change the rate limit, or the address and credentials of the source", Args: cobra.ExactArgs(1),
-		Long:    "Change the rate limit, or the address and credentials of the source. --from replaces the whole connection, and must lead to the same cluster.",
-		Example: "  troupe mirror update old --rate 20MiB\n  troupe mirror update old --from renewed.properties",
-	}, func(args []string) error {
-		job := protocol.MirrorJob{Op: protocol.MirrorUpdate, Mirror: args[0], Source: source.properties, BytesPerSecond: source.bytesPerSecond}
-		return m.change(job, "is updated")
-	})
-	m.check = func() error {
-		if source.from+source.file+source.rate == "" {
-			return usagef("there is nothing to change: give --rate or --from")
-		}
-		return source.parse()
-	}
-	source.add(c)
-	return c
-}

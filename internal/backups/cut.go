@@ -146,7 +146,7 @@ func takeSnapshot(ctx context.Context, client *kgo.Client, chosen selection, pau
 	if err := l.begin(ctx); err != nil {
 		return nil, err
 	}
-	s, err = n.cut(ctx, before, chosen, l.token, pause)
+	s, err = n.cut(ctx, before, chosen.narrow, l.token, pause)
 	if s != nil {
 		s.lease = l
 	}
@@ -156,28 +156,9 @@ func takeSnapshot(ctx context.Context, client *kgo.Client, chosen selection, pau
 	return s, s.checkStarts(earlier)
 }
 
-// takeUnheldSnapshot tries once to find a cut of the whole cluster, without a lease. It also
-// returns the bounds from before the cut.
-func takeUnheldSnapshot(ctx context.Context, client *kgo.Client, pause time.Duration) (s *snapshot, earlier map[string]cut.Bounds, err error) {
-	before, err := readMetadata(ctx, client)
-	if err != nil {
-		return nil, nil, err
-	}
-	n, err := leadersOf(client, before)
-	if err != nil {
-		return nil, nil, err
-	}
-	earlier, err = n.bounds(ctx, 0)
-	if err != nil {
-		return nil, nil, err
-	}
-	n.origins = originRounds(before)
-	s, err = n.cut(ctx, before, nil, 0, pause)
-	return s, earlier, err
-}
-
 // cut pauses the commits for one cut. A snapshot with an error has only its times.
-func (n nodes) cut(ctx context.Context, before *cut.Metadata, chosen selection, hold uint64, pause time.Duration) (*snapshot, error) {
+func (n nodes) cut(ctx context.Context, before *cut.Metadata, narrow func(*cut.Metadata), hold uint64,
+	pause time.Duration) (*snapshot, error) {
 	s := &snapshot{time: time.Now()}
 	bounds, held, err := n.boundsInPause(ctx, hold, pause)
 	if err != nil {
@@ -188,7 +169,7 @@ func (n nodes) cut(ctx context.Context, before *cut.Metadata, chosen selection, 
 	if err != nil {
 		return nil, err
 	}
-	chosen.narrow(s.metadata)
+	narrow(s.metadata)
 	return s, s.confirm(n.client, hold, before, bounds, held)
 }
 

@@ -23,7 +23,8 @@ type Cutter struct {
 	client *kgo.Client
 	tables map[message.PartitionID]*table
 	// states are those of the last cut.
-	states map[message.PartitionID]partitionStates
+	states   map[message.PartitionID]partitionStates
+	failures pauseFailures
 }
 
 // NewCutter returns a Cutter for a client that may make backups.
@@ -34,7 +35,7 @@ func NewCutter(client *kgo.Client) *Cutter {
 // Take tries once to take a cut.
 func (c *Cutter) Take(ctx context.Context) (*mirroring.Cut, error) {
 	began := time.Now()
-	s, earlier, err := takeUnheldSnapshot(ctx, c.client, cutterPause)
+	s, err := c.takeSnapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +63,17 @@ func (c *Cutter) Take(ctx context.Context) (*mirroring.Cut, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.describe(s, earlier, began)
+	result, err := c.describe(s.snapshot, s.earlier, began)
+	if err != nil {
+		return nil, err
+	}
+	for i := range result.Topics {
+		result.Topics[i].IsUnpaused = s.isUnpaused
+	}
+	for _, t := range s.leaderless {
+		result.Topics = append(result.Topics, mirroring.CutTopic{Name: t.Name, ID: t.ID, LacksLeader: true})
+	}
+	return result, nil
 }
 
 func (c *Cutter) describe(s *snapshot, earlier map[string]cut.Bounds, began time.Time) (*mirroring.Cut, error) {

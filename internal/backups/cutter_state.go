@@ -42,7 +42,9 @@ func (before partitionStates) next(s *source, stored storedProgress, at time.Tim
 	for _, q := range queues {
 		p.frontier = max(p.frontier, q.Frontier())
 		values := map[string][]byte{}
-		for _, e := range q.Truncated(q.Generation(), keptOf(q, s.bounds.Start, s.bounds.End, s.UncleanEpoch)).Changes(nil) {
+		kept := q.Truncated(q.Generation(), keptOf(q, s.bounds.Start, s.bounds.End, s.UncleanEpoch))
+		kept.SetLevel(message.Level5) // the mirror leaves out what its own cluster cannot store
+		for _, e := range kept.Changes(nil) {
 			values[e.Name] = []byte(e.Value)
 		}
 		p.all = append(p.all, mirroring.NextState(mirroring.StateOf(before.all, q.Group()), q.Group(), values, at))

@@ -63,8 +63,8 @@ func (l *link) close() {
 
 func newConductor(node *Node, d *definition) *conductor {
 	c := &conductor{link: newLink(node, d), ended: make(chan struct{})}
-	c.topics = newTopicSync(c.link)
 	c.groups = newGroupSync(c.link)
+	c.topics = newTopicSync(c.link, c.groups)
 	c.cuts = newCutSync(c.link, c.topics, c.groups)
 	c.watcher = newWatcher(c.link, c.topics, c.groups, c.cuts)
 	c.failover = &failover{link: c.link, groups: c.groups, watcher: c.watcher, turn: newTurn()}

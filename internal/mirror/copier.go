@@ -75,6 +75,7 @@ func (c *copier) run(ctx context.Context) {
 			c.running.Go(func() { newLane(c, broker).run(ctx) })
 		}
 		c.findBounds(ctx)
+		c.passDeleted(ctx)
 		c.askController(ctx)
 	})
 }

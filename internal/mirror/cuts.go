@@ -46,10 +46,17 @@ type cutSync struct {
 	oldest, newest *sourceCut
 	// unstored is the last committed cut while some of its states are not stored; else nil.
 	unstored *mirroring.Cut
+	// waited is for how long cuts have arrived without a commit.
+	waited time.Duration
+	// laggards are the topics that are behind, by name.
+	laggards map[string]laggard
 
 	mu sync.Mutex
 	// appliedAt is the time of the last cut whose offsets and states are stored here.
 	appliedAt time.Time
+	// noted are the notes of the stored cut with notedSequence.
+	noted         cutNotes
+	notedSequence int64
 }
 
 func newCutSync(l *link, topics *topicSync, groups *groupSync) *cutSync {
@@ -101,7 +108,7 @@ func (s *cutSync) poll(ctx context.Context) error {
 		}
 		s.leader = s.source.kafka
 	}
-	sent, query := time.Now(), &mirroring.CutQuery{}
+	sent, query := time.Now(), &mirroring.CutQuery{TakesPartial: s.node.Image().Level() >= message.Level5}
 	if s.known != nil {
 		query.Known = s.known.Time
 	}
@@ -117,6 +124,9 @@ func (s *cutSync) poll(ctx context.Context) error {
 	case !completeStates(reply.Cut, s.known):
 		s.known = nil
 	default:
+		if s.known != nil {
+			s.waited += min(max(reply.Cut.Time.Sub(s.known.Time), 0), cutStepMax)
+		}
 		s.known = reply.Cut
 		s.newest = &sourceCut{reply.Cut, sent.Add(-max(reply.Now.Sub(reply.Cut.Time), 0))}
 	}
@@ -132,28 +142,28 @@ func (s *cutSync) advance(ctx context.Context) error {
 		return nil
 	}
 	conflicts, _ := s.topics.lastProblems()
-	judge := cutJudge{s.link, img, m, conflicts, s.readProgress(ctx, img, false)}
-	if s.newest != nil {
-		switch moves, v := judge.decide(s.newest.Cut); v {
-		case reached:
-			cut := s.newest
-			s.oldest = nil
-			s.newest = nil
-			return s.commit(ctx, judge, cut, moves)
-		case lacksTopic:
+	judge := cutJudge{link: s.link, img: img, m: m, conflicts: conflicts, progress: s.readProgress(ctx, img, false),
+		notes: s.notes(m), mayLeave: img.Level() >= message.Level5}
+	if cut := s.newest; cut != nil {
+		v := judge.decide(cut.Cut)
+		if v == lacksTopic {
 			s.state.mustReread.Store(true) // a deleted copy returns with its id
 			delay.Wake(s.topics.wake)
 		}
+		if v == reached || judge.leavesBehind(cut, false) {
+			s.oldest = nil
+			s.newest = nil
+			return s.commit(ctx, judge, cut)
+		}
 	}
-	if s.oldest != nil {
-		cut := s.oldest
-		switch moves, v := judge.decide(cut.Cut); v {
-		case ahead:
-			return nil
-		case reached:
+	if cut := s.oldest; cut != nil {
+		switch v := judge.decide(cut.Cut); {
+		case v == reached || judge.leavesBehind(cut, s.waited > cutPatience):
 			s.oldest = s.newest
 			s.newest = nil
-			return s.commit(ctx, judge, cut, moves)
+			return s.commit(ctx, judge, cut)
+		case judge.decideAwaited(cut) == ahead:
+			return nil
 		}
 	}
 	if s.newest != nil {
@@ -180,52 +190,80 @@ type cutJudge struct {
 	m         *image.Mirror
 	conflicts map[string]conflict
 	progress  progress
+	notes     cutNotes
+	// mayLeave: the metadata can store that topics are behind.
+	mayLeave bool
 }
 
-// decide returns the partitions that a cut moves. Topics that are not being copied do not count.
-func (j cutJudge) decide(cut *mirroring.Cut) (moves []message.CutPartition, v verdict) {
+// decide returns the worst verdict of a cut's topics.
+func (j cutJudge) decide(cut *mirroring.Cut) (worst verdict) {
 	for _, t := range cut.Topics {
-		local := j.copyOf(j.img, t.Name)
-		_, hasConflict := j.conflicts[t.Name]
+		_, v := j.decideTopic(t)
+		worst = max(worst, v)
+	}
+	return worst
+}
+
+// decideTopic also returns the partitions that move. A topic that is not being copied has reached
+// every cut.
+func (j cutJudge) decideTopic(t mirroring.CutTopic) (moves []message.CutPartition, v verdict) {
+	local := j.copyOf(j.img, t.Name)
+	_, hasConflict := j.conflicts[t.Name]
+	switch {
+	case !j.selectsTopic(t.Name), local == nil && (hasConflict || slices.Contains(j.m.PromotedTopics, t.Name)):
+		return nil, reached
+	case local == nil, isCopying(local) && len(local.Partitions) < len(t.Partitions):
+		return nil, lacksTopic
+	case !isCopying(local) || local.Mirror.SourceID != t.ID:
+		return nil, reached
+	case t.LacksLeader || t.HidesStates:
+		return nil, void
+	}
+	for i, p := range t.Partitions {
+		id, now := local.PartitionID(int32(i)), local.Partitions[i].Mirror
+		r, isReported := j.progress[id]
 		switch {
-		case !j.selectsTopic(t.Name) || local == nil && (hasConflict || slices.Contains(j.m.PromotedTopics, t.Name)):
-			continue
-		case local == nil || local.IsMirrored() && local.Mirror.Stopped == "" && len(local.Partitions) < len(t.Partitions):
-			v = max(v, lacksTopic)
-			continue
-		case local.Mirror.Promoted || local.Mirror.Stopped != "" || local.Mirror.SourceID != t.ID:
-			continue
-		}
-		for i, p := range t.Partitions {
-			id, now := local.PartitionID(int32(i)), local.Partitions[i].Mirror
-			r, isReported := j.progress[id]
-			switch {
-			case p.End < now.End, p.End > now.End && p.End < r.LowestCut:
-				v = void
-			// A log can end below the last cut too, if a rewind has emptied it.
-			case isReported && 0 <= r.End && r.End < p.End,
-				p.End > now.End && (!isReported || !r.Confirmed || r.End < p.End || r.LowestCut < 0):
-				v = max(v, ahead)
-			case p.End > now.End || p.Stable != now.Stable || p.Start != now.Start:
-				moves = append(moves, message.CutPartition{Partition: id, Start: p.Start, Stable: p.Stable, End: p.End, RewindEpoch: now.Rewind.LeaderEpoch})
-			}
+		case p.End < now.End, p.End > now.End && (p.End < r.LowestCut || hasHole(r.Skipped, p)):
+			v = void
+		// A log can end below the last cut too, if a rewind has emptied it.
+		case isReported && 0 <= r.End && r.End < p.End,
+			p.End > now.End && (!isReported || !r.Confirmed || r.End < p.End || r.LowestCut < 0):
+			v = max(v, ahead)
+		case p.End > now.End || p.Stable != now.Stable || p.Start != now.Start:
+			moves = append(moves, message.CutPartition{Partition: id, Start: p.Start, Stable: p.Stable, End: p.End,
+				RewindEpoch: now.Rewind.LeaderEpoch})
 		}
 	}
 	return moves, v
 }
 
-// commit stores a cut together with its offsets, and then gives them to the groups. A failover
-// gives them those of the stored cut again, so it does not matter whether that succeeds. The states
-// of streams and share groups follow the cut too. A failover in between has earlier ones.
-func (s *cutSync) commit(ctx context.Context, j cutJudge, cut *sourceCut, moves []message.CutPartition) error {
-	ends, offsets := map[message.PartitionID]int64{}, map[groupPartition]position{}
-	for _, p := range moves {
-		ends[p.Partition] = p.End
+// offsetsIn returns those of a cut, except in topics that the source has created again.
+func (j cutJudge) offsetsIn(cut *mirroring.Cut) map[groupPartition]position {
+	offsets, isOther := map[groupPartition]position{}, map[string]bool{}
+	for _, t := range cut.Topics {
+		if local := j.copyOf(j.img, t.Name); local != nil && local.Mirror.SourceID != t.ID {
+			isOther[t.Name] = true
+		}
 	}
 	for _, g := range cut.Groups {
 		for _, o := range g.Offsets {
-			offsets[groupPartition{g.Name, partition{o.Topic, o.Partition}}] = position{o.Offset, string(o.Metadata)}
+			if key := (groupPartition{g.Name, partition{o.Topic, o.Partition}}); !isOther[o.Topic] {
+				offsets[key] = position{o.Offset, string(o.Metadata)}
+			}
 		}
+	}
+	return offsets
+}
+
+// commit stores a cut together with its offsets, and then gives them to the groups. A failover
+// gives them those of the stored cut again, so it does not matter whether that succeeds. The states
+// of streams and share groups follow the cut too. A failover in between has earlier ones.
+func (s *cutSync) commit(ctx context.Context, j cutJudge, whole *sourceCut) error {
+	cut := j.mix(whole, s.laggards)
+	moves := cut.moves
+	ends, offsets := map[message.PartitionID]int64{}, j.offsetsIn(cut.Cut)
+	for _, p := range moves {
+		ends[p.Partition] = p.End
 	}
 	if err := s.groups.turn.take(ctx); err != nil {
 		return err
@@ -237,16 +275,20 @@ func (s *cutSync) commit(ctx context.Context, j cutJudge, cut *sourceCut, moves 
 		}
 		return j.progress.readableEnd(t, index)
 	}, false)
+	s.groups.noteWaiting(r, cut)
 	if err := s.state.replaceDiverged(ctx, j.img, j.m, cut.Cut); err != nil {
 		return err
 	}
-	next := message.MirrorCut{Sequence: j.m.Cut.Sequence + 1, Millis: cut.at.UnixMilli(), Offsets: encodeChanges(r.changes),
+	next := message.MirrorCut{Sequence: j.m.Cut.Sequence + 1, Millis: cut.at.UnixMilli(),
+		Offsets:  cut.notes.addTo(encodeChanges(r.changes)),
 		OfCopies: slices.ContainsFunc(cut.Topics, func(t mirroring.CutTopic) bool { return t.IsCopy && s.selectsTopic(t.Name) })}
 	if len(moves) > 0 || next.Offsets != j.m.Cut.Offsets || next.OfCopies != j.m.Cut.OfCopies || next.Millis-j.m.Cut.Millis > idleCutInterval.Milliseconds() {
 		if err := s.store(ctx, next, moves); err != nil {
 			return fmt.Errorf("the cut is not stored: %w", err)
 		}
 	}
+	s.waited = 0
+	s.laggards = cut.laggards
 	failed := s.groups.apply(ctx, r)
 	s.groups.update(func(state *groupsState) {
 		state.failed = failed

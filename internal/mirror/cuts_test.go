@@ -34,6 +34,9 @@ func TestWhichCutsTheCopiesHaveReached(t *testing.T) {
 		"not reported":       {func(c *judgedCut) { c.report.Partition.Index++ }, ahead, false},
 		"gaps are unknown":   {func(c *judgedCut) { c.report.LowestCut = -1 }, ahead, false},
 		"below a compaction": {func(c *judgedCut) { c.report.LowestCut = 16 }, void, false},
+		"with a hole":        {func(c *judgedCut) { c.report.Skipped = []mirroring.Range{{To: 13}} }, void, false},
+		"without a leader":   {func(c *judgedCut) { c.cut[0].LacksLeader = true }, void, false},
+		"hidden states":      {func(c *judgedCut) { c.cut[0].HidesStates = true }, void, false},
 		"below the last cut": {func(c *judgedCut) { c.at.End = 9 }, void, false},
 		"unchanged":          {func(c *judgedCut) { c.at.End = 10 }, reached, false},
 		"emptied by a rewind": {func(c *judgedCut) {
@@ -69,7 +72,8 @@ func TestWhichCutsTheCopiesHaveReached(t *testing.T) {
 		if one.moves {
 			want = append(want, message.CutPartition{Partition: id, Start: c.at.Start, End: c.at.End, RewindEpoch: 4})
 		}
-		if moves, v := judge.decide(&mirroring.Cut{Topics: c.cut}); v != one.want || !slices.Equal(moves, want) {
+		moves, _ := judge.decideTopic(c.cut[0])
+		if v := judge.decide(&mirroring.Cut{Topics: c.cut}); v != one.want || !slices.Equal(moves, want) {
 			t.Errorf("%s: the verdict is %d with %+v, want %d with %+v", name, v, moves, one.want, want)
 		}
 	}

@@ -36,7 +36,8 @@ func (d *definition) describes(m *image.Mirror) bool {
 
 // brokersOwn are topics that a cluster keeps about itself. Only a name without * selects one.
 var brokersOwn = []string{"__*", "_confluent-metrics", "_confluent-telemetry-metrics", "_confluent-monitoring", "_confluent_balancer_*",
-	"_confluent-controlcenter*", "_confluent-link-metadata", "_confluent-tier-state", "_redpanda.*"}
+	"_confluent-controlcenter*", "_confluent-link-metadata", "_confluent-tier-state", "_redpanda.*",
+	"strimzi.cruisecontrol.*", "_confluent-durability-audit", "_confluent-quotas", "_confluent-metadata-auth"}
 
 // selectsTopic includes the schemas with any selection, since records refer to them.
 func (d *definition) selectsTopic(name string) bool {

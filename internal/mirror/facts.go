@@ -20,6 +20,11 @@ func (w *watcher) mirrorFacts(img *image.Image, o *observation, named selection)
 		one := o.topicFacts(t)
 		one.IsNamed = matchesAny(named.topics, t.Name)
 		one.CompleteAt = w.readableSince(o, m, t)
+		if w.isLeftOut(t) { // nothing waits for it
+			one.IsDeleted = true
+			one.Stopped = ""
+			one.Partitions = nil
+		}
 		f.Topics = append(f.Topics, one)
 		names = append(names, t.Name)
 	}

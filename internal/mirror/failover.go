@@ -127,6 +127,7 @@ func (f *failover) promoteAsIs(ctx context.Context, job promotion.Job, named sel
 	if err := firstPassing(f.groups.apply(ctx, offsetRound{changes: changes})); err != nil {
 		return err
 	}
+	f.moveStartsToCut(ctx, img)
 	// The source may have had elections since it last answered.
 	return f.promoteTopics(ctx, img, o, job.FailsOver(f.facts(img, o, named).Topics), image.RecoveryEpochStep)
 }
@@ -150,6 +151,7 @@ func (f *failover) facts(img *image.Image, o *observation, named selection) prom
 		HasCuts:       m.HasCuts,
 		HasReachedCut: m.Cut.Sequence > 0,
 		IsCutOfCopies: m.Cut.OfCopies,
+		IsCutMixed:    f.watcher.cuts.mayTear(img, m),
 		OffsetsAt:     f.groups.last().at,
 	}
 	if o.sourceErr == nil {

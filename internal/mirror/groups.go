@@ -36,13 +36,16 @@ var errHasMembers = errors.New("the group has members here, so only they can com
 type groupSync struct {
 	*link
 
-	// turn is held while offsets are compared and committed, and guards the next three fields.
+	// turn is held while offsets are compared and committed, and guards the fields up to mu.
 	turn turn
 	// copied has the source's offsets that need no commit here.
 	copied     map[groupPartition]position
 	restoredAt time.Time
 	// ahead are the offsets that were not copied, because the group had a higher one here.
 	ahead map[groupPartition]bool
+	// topicIDs has those of the topics in copied. A copy that is created again has no offsets.
+	topicIDs  map[string]message.TopicID
+	deletions offsetDeletions
 
 	mu    sync.Mutex
 	state groupsState
@@ -62,7 +65,9 @@ type groupsState struct {
 }
 
 func newGroupSync(l *link) *groupSync {
-	return &groupSync{link: l, turn: newTurn(), copied: map[groupPartition]position{}, ahead: map[groupPartition]bool{}}
+	return &groupSync{link: l, turn: newTurn(), copied: map[groupPartition]position{},
+		ahead: map[groupPartition]bool{}, topicIDs: map[string]message.TopicID{},
+		deletions: offsetDeletions{suspects: map[string]bool{}, comparedAt: map[string]time.Time{}}}
 }
 
 func (s *groupSync) last() groupsState {
@@ -91,6 +96,13 @@ func (s *groupSync) sync(ctx context.Context, final bool) error {
 	s.update(func(state *groupsState) { state.atSource = atSource })
 	if err := s.noteMoved(ctx, atSource); err != nil {
 		return err
+	}
+	if _, m := s.mirror(); m != nil && m.State == message.MirrorRunning && listErr == nil {
+		err := s.followDeletions(ctx, m, final)
+		if err != nil && final {
+			return err
+		}
+		s.report(ctx, "offsets that the source has deleted are still here", err)
 	}
 	img, m := s.mirror()
 	if m == nil || s.hasCuts && m.State != message.MirrorPromoted {
@@ -158,6 +170,7 @@ func (s *groupSync) plan(img *image.Image, m *image.Mirror, offsets map[groupPar
 			return s.copyOf(img, key.topic) == nil || hasMoved(m, key.group)
 		})
 	}
+	s.noteMissing(img, offsets)
 	for key, at := range offsets {
 		t := s.copyOf(img, key.topic)
 		if t == nil || t.Mirror.Stopped != "" || !s.selectsGroup(key.group) || hasMoved(m, key.group) {
@@ -171,6 +184,7 @@ func (s *groupSync) plan(img *image.Image, m *image.Mirror, offsets map[groupPar
 			continue
 		}
 		change := offsetChange{key, position{min(at.offset, end), backups.RebindCheckpoint(at.metadata, t.Mirror.SourceID, t.ID)}, -1}
+		s.topicIDs[t.Name] = t.ID
 		before, isCopied := s.copied[key]
 		if isCopied {
 			change.previous = before.offset
@@ -185,6 +199,32 @@ func (s *groupSync) plan(img *image.Image, m *image.Mirror, offsets map[groupPar
 	return r
 }
 
+// noteMissing looks for the copied offsets that are gone on either side.
+func (s *groupSync) noteMissing(img *image.Image, offsets map[groupPartition]position) {
+	maps.DeleteFunc(s.topicIDs, func(_ string, id message.TopicID) bool { return img.TopicByID(id) == nil })
+	for key := range s.copied {
+		if _, hasCopy := s.topicIDs[key.topic]; !hasCopy {
+			delete(s.copied, key)
+		} else if _, exists := offsets[key]; !exists {
+			s.deletions.suspects[key.group] = true
+		}
+	}
+}
+
+// noteWaiting adds the groups that read a topic which is behind to a round. The caller has the
+// turn.
+func (s *groupSync) noteWaiting(r offsetRound, cut mixedCut) {
+	if len(cut.laggards) == 0 {
+		return
+	}
+	maps.Copy(r.behind, cut.waiting)
+	for key := range s.copied { // a topic without a leader has no offsets in the cut
+		if _, isBehind := cut.laggards[key.topic]; isBehind {
+			r.behind[key.group] = true
+		}
+	}
+}
+
 // apply commits what the groups here lack, and returns the errors by group. The caller has the
 // turn.
 func (s *groupSync) apply(ctx context.Context, r offsetRound) map[string]error {
@@ -192,6 +232,7 @@ func (s *groupSync) apply(ctx context.Context, r offsetRound) map[string]error {
 	for _, c := range slices.Concat(r.changes, r.unchanged) {
 		names[c.group] = true
 	}
+	_ = s.noteCopied(ctx, names) // all groups return within restoreInterval
 	local, failed := s.local.committed(ctx, sortedKeys(names), false)
 	var commits []offsetChange
 	for i, c := range slices.Concat(r.changes, r.unchanged) {

@@ -140,8 +140,9 @@ func (r *Runner) runJob(ctx context.Context, q *protocol.MirrorJob, caller calle
 		result.Plan, err = r.create(ctx, q, caller)
 		return result, err
 	}
-	if q.Op == protocol.MirrorUpdate || q.Op == protocol.MirrorDelete { // both end the conductor
-		return result, r.redefine(ctx, q)
+	if q.Op == protocol.MirrorUpdate || q.Op == protocol.MirrorFilter || q.Op == protocol.MirrorDelete {
+		result.LeftOut, err = r.update(ctx, q) // it ends the conductor
+		return result, err
 	}
 	err = r.withConductor(ctx, q.Mirror, func(ctx context.Context, c *conductor) (err error) {
 		switch q.Op {
@@ -199,13 +200,25 @@ func (r *Runner) withConductor(ctx context.Context, name string, work func(conte
 	return err
 }
 
-// redefine updates or deletes a mirror.
-func (r *Runner) redefine(ctx context.Context, q *protocol.MirrorJob) error {
-	m := r.node.Image().Mirror(q.Mirror)
+// update changes or deletes a mirror, and returns the copies that new filters leave out.
+func (r *Runner) update(ctx context.Context, q *protocol.MirrorJob) (leftOut []string, err error) {
+	img := r.node.Image()
+	m := img.Mirror(q.Mirror)
 	if m == nil {
-		return noMirror(q.Mirror)
+		return nil, noMirror(q.Mirror)
 	}
 	d := definitionOf(m)
+	if q.Op == protocol.MirrorFilter {
+		leftOut, err = d.setFilters(img, q.Filters)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return leftOut, r.redefine(ctx, q, d)
+}
+
+// redefine stores a definition with the job's source and rate, or deletes its mirror.
+func (r *Runner) redefine(ctx context.Context, q *protocol.MirrorJob, d *definition) error {
 	if q.Source != nil {
 		d.Source = q.Source
 	}
@@ -252,7 +265,7 @@ func (c *conductor) resume(ctx context.Context, groups []string) error {
 	}
 	var changes []message.MirrorTopicChange
 	for t := range img.TopicsOfMirror(c.name) {
-		if t.Mirror.Stopped != "" {
+		if t.Mirror.Stopped != "" && !c.isLeftOut(t) {
 			changes = append(changes, message.MirrorTopicChange{Op: message.MirrorStop, Name: t.Name, ID: t.ID})
 		}
 	}

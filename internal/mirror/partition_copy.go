@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,6 +22,7 @@ const (
 	probing    phase = iota // ask this cluster where the log ends, and for its last record
 	fetching                // fetch from the source, and append
 	outOfRange              // ask the source for its bounds
+	overtaken               // ask this cluster whether the log can go on after a gap
 	restarting              // have the controller empty the log
 	stopping                // have the controller stop the topic
 )
@@ -61,6 +61,8 @@ type partitionCopy struct {
 	last *mirroring.Digest
 	// sourceEpoch is the source's leader epoch of the last fetched batch, or -1.
 	sourceEpoch int32
+	// sourceStart is the source's log start in the phase overtaken.
+	sourceStart int64
 	// start is the log start that was last sent.
 	start int64
 	// servedAt orders the partitions of a fetch, so that a full response starves none.
@@ -84,6 +86,11 @@ type history struct {
 	// lowestCut is negative after a probe, until the source's end is known.
 	lowestCut         int64
 	lastMillis, bytes int64
+	// skipped are the offsets that a cut must not have, because the log may lack them.
+	skipped []mirroring.Range
+	// missed describes the last of them that were worth a warning, at missedAt.
+	missed   string
+	missedAt time.Time
 	// commits has when the last commit marker of each producer arrived, in milliseconds.
 	commits map[int64]int64
 }
@@ -148,27 +155,22 @@ func (p *partitionCopy) probed(r mirroring.Appended, now time.Time) {
 
 // bounded takes the source's bounds after a fetch outside of them.
 func (p *partitionCopy) bounded(start, end int64, now time.Time) {
-	switch caughtUp := p.rules.topic.CaughtUp || !p.completeAt.IsZero(); {
+	switch {
 	case end < p.next:
 		p.stop("partition %d of the source ends at offset %d, and its copy at %d: it was truncated or recreated", p.index, end, p.next)
-	case start > p.next && caughtUp && !isPurgedWhenRead(p.topic):
-		p.stop("the source has deleted the offsets %d to %d of partition %d before they were copied", p.next, start-1, p.index)
-	case start > p.next && p.next > 0: // the source no longer has any of the copy
-		p.phase = restarting
+	case start > p.next:
+		p.phase = overtaken
+		p.sourceStart = start
 	default:
 		p.phase = fetching
 		p.retryAt = now.Add(retries.Min)
 		if start > p.fetchAt {
 			p.last = nil
-			p.fetchAt = max(start, p.next)
+			p.fetchAt = p.next
 		}
 		p.sourceEpoch = -1
 	}
 }
-
-// isPurgedWhenRead reports whether a topic is one whose records a stream application deletes as
-// soon as it has processed them. Nobody needs those that a copy misses.
-func isPurgedWhenRead(topic string) bool { return strings.HasSuffix(topic, "-repartition") }
 
 // fetched takes the source's response to a fetch that was sent at a time. It returns nil if there
 // is nothing to append.
@@ -180,6 +182,9 @@ func (p *partitionCopy) fetched(r *kmsg.FetchResponseTopicPartition, sent, now t
 	case err != nil, r.DivergingEpoch.EndOffset >= 0:
 		p.fail(err, now)
 		return nil
+	}
+	if p.movedAt.IsZero() { // an earlier leader may have skipped any of these
+		p.noteSkipped(p.rules.partition.End, min(r.LogStartOffset, p.next))
 	}
 	p.noteSourceEnd(r.HighWatermark, sent, now)
 	a := &appending{of: p, generation: p.generation, next: p.next,
@@ -260,7 +265,7 @@ func (p *partitionCopy) takeBatches(a *appending, raw []byte, now time.Time) boo
 			p.phase = restarting
 			return false
 		default:
-			if hasGap || b.BaseOffset() > a.next {
+			if hasGap {
 				p.lowestCut = p.sourceEnd
 			}
 			if a.Bytes == 0 {
@@ -372,6 +377,10 @@ func (p *partitionCopy) progress(withCommits bool, now time.Time) mirroring.Prog
 	}
 	if !p.movedAt.IsZero() {
 		r.QuietMillis = now.Sub(p.movedAt).Milliseconds()
+	}
+	r.Skipped = p.skippedAboveCut()
+	if now.Sub(p.missedAt) < missedMemory {
+		r.Missed = p.missed
 	}
 	if withCommits {
 		r.Commits = maps.Clone(p.commits)

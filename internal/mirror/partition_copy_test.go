@@ -145,9 +145,9 @@ func TestACopyOutsideOfTheSourcesBounds(t *testing.T) {
 		problem    string
 	}{
 		"truncated":             {"t", false, 0, 1, stopping, "truncated or recreated"},
-		"deleted before a copy": {"t", true, 5, 9, stopping, "offsets 2 to 4"},
-		"the first pass":        {"t", false, 5, 9, restarting, ""},
-		"purged when read":      {"t-repartition", true, 5, 9, restarting, ""},
+		"deleted before a copy": {"t", true, 5, 9, overtaken, ""},
+		"the first pass":        {"t", false, 5, 9, overtaken, ""},
+		"purged when read":      {"t-repartition", true, 5, 9, overtaken, ""},
 		"deleted after a copy":  {"t", true, 2, 9, fetching, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -188,6 +188,7 @@ func TestACopyProbesAgainAfterAnInterruption(t *testing.T) {
 func TestTheLogStartFollowsTheSourceOrItsCut(t *testing.T) {
 	c := newCopyTest(t, -1)
 	c.bounded(100, 100, c.now)
+	c.pass(false, c.now)
 	a := c.fetch(100, 100)
 	c.commit(a, 100)
 	if err := mirroring.Check(a.batches, false); err != nil || len(digestsOf(a.batches)) > 0 || a.LogStart != 0 {

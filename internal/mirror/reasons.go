@@ -81,7 +81,7 @@ func sentence(mirror string, r promotion.Reason) string {
 		return clause("group", "has", "have", "read records that are not copied yet")
 
 	case promotion.DeletedAtSource:
-		return "The source no longer has " + the("topic") + "; the last copy is promoted."
+		return "The source no longer has " + the("topic") + ", or a filter applies; the last copy is promoted."
 	case promotion.GroupIncomplete:
 		return fmt.Sprintf("The group %s is not copied wholly: %v.", r.Names[0], r.Err)
 	case promotion.WorkersRemain:

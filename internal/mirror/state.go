@@ -312,7 +312,8 @@ func (s *stateSync) advance(m *image.Mirror, t *stateTask) (err error) {
 		return nil
 	case t.wanted != nil:
 	case t.ofShares:
-		t.wanted, err = shareValues(t.source, t.stored.values, func(group string) bool { return s.follows(m, group, t.partition.Topic) }, t.local)
+		follows := func(group string) bool { return s.follows(m, group, t.partition.Topic) }
+		t.wanted, err = shareValues(t.source, t.stored.values, follows, t.local, s.node.Image().Level())
 		t.steps = replacement(t.step(), t.stored.values, t.wanted)
 	default:
 		t.wanted = streamValues(mirroring.StateOf(t.source, ""), t.local)

@@ -255,8 +255,8 @@ func (w *watcher) readableSince(o *observation, m *image.Mirror, t *image.Topic)
 	if t.Mirror.CaughtUp {
 		millis = max(millis, t.Mirror.CompleteMillis)
 	}
-	if cut := max(m.Cut.Millis, w.cuts.lastApplied().UnixMilli()); m.HasCuts && t.Mirror.Stopped == "" {
-		millis = cut
+	if m.HasCuts && t.Mirror.Stopped == "" {
+		millis = w.cuts.millisOf(m, t.Name)
 	}
 	if millis <= 0 {
 		return time.Time{}
@@ -300,7 +300,7 @@ func (w *watcher) status(img *image.Image, m *image.Mirror) protocol.MirrorStatu
 	for i := range s.Topics {
 		one := &s.Topics[i]
 		w.addLag(one, o, m, img.Topic(one.Name))
-		one.Problem = cmp.Or(one.Problem, outdated[one.Name])
+		one.Problem = cmp.Or(one.Problem, outdated[one.Name], o.progress.missedIn(img.Topic(one.Name)))
 		s.AwaitingCut += o.progress.beyondCut(img.Topic(one.Name))
 		s.LagRecords += one.LagRecords
 		s.LagSeconds = max(s.LagSeconds, one.LagSeconds)
@@ -320,6 +320,10 @@ func (w *watcher) status(img *image.Image, m *image.Mirror) protocol.MirrorStatu
 func (w *watcher) addLag(s *protocol.MirrorTopicStatus, o *observation, m *image.Mirror, t *image.Topic) {
 	if t.IsMirrored() && t.Mirror.Stopped == "" && o.isDeleted(t) {
 		s.State = protocol.MirrorSourceDeleted
+		return
+	}
+	if w.isLeftOut(t) {
+		s.State = protocol.MirrorLeftOut
 		return
 	}
 	isCurrent, oldest := true, o.at.UnixMilli()

@@ -27,6 +27,7 @@ type topicSync struct {
 	// turn is held during a sync.
 	turn       turn
 	settingsAt time.Time
+	resets     resetSync
 
 	mu sync.Mutex
 	// conflicts are the source's topics that have no copy and cannot get one, by name.
@@ -44,8 +45,9 @@ type conflict struct {
 	at    time.Time
 }
 
-func newTopicSync(l *link) *topicSync {
-	return &topicSync{link: l, turn: newTurn(), wake: make(chan struct{}, 1)}
+func newTopicSync(l *link, groups *groupSync) *topicSync {
+	return &topicSync{link: l, turn: newTurn(), wake: make(chan struct{}, 1),
+		resets: resetSync{link: l, groups: groups, foreign: map[message.TopicID]bool{}}}
 }
 
 func (s *topicSync) lastProblems() (map[string]conflict, map[string]string) {
@@ -71,7 +73,7 @@ func (s *topicSync) sync(ctx context.Context, thorough bool) error {
 		return err
 	}
 	defer s.turn.release()
-	source, err := s.source.describe(ctx, false)
+	source, err := s.prepare(ctx)
 	if err != nil {
 		return err
 	}
@@ -113,6 +115,18 @@ func (s *topicSync) sync(ctx context.Context, thorough bool) error {
 	}
 	s.keep(r, before)
 	return r.err
+}
+
+// prepare deals with the copies that are no longer wanted, and returns the source's topics.
+func (s *topicSync) prepare(ctx context.Context) (*listing, error) {
+	if err := s.followFilters(ctx); err != nil {
+		return nil, err
+	}
+	source, err := s.source.describe(ctx, false)
+	if err == nil {
+		s.report(ctx, "the reset of a stream application is not followed", s.resets.sync(ctx, source))
+	}
+	return source, err
 }
 
 func (s *topicSync) keep(r *topicRound, before map[string]conflict) {

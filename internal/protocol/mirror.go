@@ -254,6 +254,8 @@ const (
 	// MirrorStopped and MirrorSourceDeleted are only for topics.
 	MirrorStopped       MirrorState = "stopped"
 	MirrorSourceDeleted MirrorState = "deleted at the source"
+	// MirrorLeftOut is a copy that the filters no longer select.
+	MirrorLeftOut MirrorState = "left out"
 )
 
 // MirrorStatus is how far a mirror is. It has no credentials.

@@ -74,11 +74,9 @@ func TestVerifyFailsForWhatWillNeverBeEqual(t *testing.T) {
 	if out, err := west.try("mirror", "verify", "m"); err == nil || !strings.Contains(out, "retention.ms=1000 here") {
 		t.Errorf("verify prints %s, and ends with %v", out, err)
 	}
-	west.troupe("mirror", "pause", "m")
-	east.write("orders", 0, "lost", 10)
-	east.troupe("topic", "delete-records", "orders=15")
-	west.troupe("mirror", "resume", "m")
-	west.awaitTopic("orders", protocol.MirrorStopped, "before they were copied")
+	east.troupe("topic", "delete", "orders")
+	east.fill("orders", 10)
+	west.awaitTopic("orders", protocol.MirrorStopped, "created again")
 	if out, err := west.try("mirror", "verify", "m"); err == nil || !strings.Contains(out, "orders is stopped") {
 		t.Errorf("verify prints %s, and ends with %v", out, err)
 	}

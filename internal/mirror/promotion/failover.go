@@ -22,6 +22,8 @@ type FailoverFacts struct {
 	HasReachedCut bool
 	// IsCutOfCopies: the source's topics are the copies of another mirror.
 	IsCutOfCopies bool
+	// IsCutMixed: some topics end at earlier cuts, or the source has not paused its commits.
+	IsCutMixed bool
 	// OffsetsAt is a time of which the groups have the source's offsets.
 	OffsetsAt time.Time
 	// Transactions are those in the job's copies. They are needed only without HasCuts.
@@ -76,7 +78,7 @@ func (j Job) failsOver(t Topic) bool { return j.Chooses(t.IsNamed) && !t.IsPromo
 // job ends the mirror, the facts must be from afterwards.
 func EstimateLoss(j Job, f FailoverFacts) (protocol.MirrorLoss, []Reason) {
 	copies := slices.DeleteFunc(slices.Clone(f.Topics), func(t Topic) bool { return !j.failsOver(t) })
-	loss := protocol.MirrorLoss{WholeTransactions: f.HasCuts && f.HasReachedCut && !f.IsCutOfCopies}
+	loss := protocol.MirrorLoss{WholeTransactions: f.HasCuts && f.HasReachedCut && !f.IsCutOfCopies && !f.IsCutMixed}
 	for n, t := range copies {
 		if !t.IsDeleted && (n == 0 || t.CompleteAt.Before(loss.CompleteAt)) {
 			loss.CompleteAt = t.CompleteAt
