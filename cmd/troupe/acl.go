@@ -61,6 +61,7 @@ func (p *printer) printACLs(c *cobra.Command, rules []security.Rule) error {
 func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
 	var b clientFlags
 	var t security.Target
+	var open openResources
 	short := map[string]string{
 		"allow": "Add ACLs that allow operations on a resource",
 		"deny":  "Add ACLs that deny operations on a resource; deny overrides allow",
@@ -79,8 +80,11 @@ func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
 				return usageError{err}
 			}
 			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				rules := t.Rules(permission)
-				if err := security.CreateRules(c.Context(), client, rules); err != nil {
+				rules, err := open.check(c, client, t.Rules(permission))
+				if len(rules) > 0 && !open.dry {
+					err = security.CreateRules(c.Context(), client, rules)
+				}
+				if err != nil {
 					return err
 				}
 				return b.printACLs(c, rules)
@@ -88,6 +92,7 @@ func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
 		},
 	})
 	targetFlags(c, &t)
+	open.add(c)
 	return c
 }
 

@@ -18,6 +18,8 @@ func newACLTest() *cobra.Command {
 		Long: `Check whether a user has a permission, and show which ACL decides it. The exit code is 0 if everything is allowed, and 1 otherwise.
 
 The command reads the ACLs and the brokers' settings, and decides as a broker does. Without --host, ACLs for a specific host are ignored.
+Kafka hides the value of allow.everyone.if.no.acl.found. If the answer depends on it, a super user gets "unknown":
+run the command as another user, who can try it out.
 ` + aclArguments,
 		Example: `  troupe acl test anna write topic orders
   troupe acl test anna read group billing --host 192.0.2.7`,
@@ -45,7 +47,11 @@ The command reads the ACLs and the brokers' settings, and decides as a broker do
 func (p *printer) printAnswers(c *cobra.Command, answers []security.Answer) error {
 	err := p.print(c.OutOrStdout(), answers, "OPERATION ALLOWED REASON", func(row func(...any)) {
 		for _, a := range answers {
-			row(a.Operation, map[bool]string{true: "yes", false: "no"}[a.Allowed], a.Reason)
+			word := map[bool]string{true: "yes", false: "no"}[a.Allowed]
+			if a.Unknown {
+				word = "unknown"
+			}
+			row(a.Operation, word, a.Reason)
 		}
 	})
 	if err == nil && slices.ContainsFunc(answers, func(a security.Answer) bool { return !a.Allowed }) {

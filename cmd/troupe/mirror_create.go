@@ -67,6 +67,7 @@ func (m *mirrorCreation) command(c *cobra.Command) *cobra.Command {
 	f.StringSliceVar(&d.Groups, "groups", nil, "copy only the offsets of these `groups`, where * is a wildcard")
 	f.StringSliceVar(&d.ExcludeGroups, "exclude-groups", nil, "exclude these `groups`")
 	f.BoolVar(&d.SkipACLs, "skip-acls", false, "do not copy ACLs")
+	addUserFlags(c, d)
 	f.Int16VarP(&d.ReplicationFactor, "replicas", "r", 0, "replication factor of mirrored topics; 0 uses this cluster's default")
 	f.BoolVar(&m.dry, "dry-run", false, "only report the size, missing permissions and anything that cannot be mirrored")
 	return c
@@ -81,8 +82,8 @@ and schemas.
 The nodes connect to the source, and store the credentials and the contents of key stores. The source's user needs Read and
 DescribeConfigs on the topics, and Describe on the groups and the cluster. Nothing in this cluster is overwritten.
 
-If the source has allow.everyone.if.no.acl.found=true, as Amazon MSK does by default, grant these only on resources
-that already have ACLs. The first ACL on a resource locks out its other clients. See docs/from-kafka.md.`,
+If the source has allow.everyone.if.no.acl.found=true, as Amazon MSK does by default, grant these with
+'troupe acl allow --keep-open'. The first ACL on a resource locks out its other clients. See docs/from-kafka.md.`,
 		Example: `  troupe mirror create old --from kafka-1:9092 --dry-run
   troupe mirror create old --from kafka.properties --rate 100MiB
   troupe mirror create shop --from kafka-1:9093 --from-config client.properties --topics 'shop.*' --groups 'shop-*'`,
@@ -119,6 +120,9 @@ func (m *mirrorCreation) checkFlags() error {
 }
 
 func (m *mirrorCreation) create(name string) error {
+	if err := m.checkUserLevel(); err != nil {
+		return err
+	}
 	m.definition.Source = m.source.properties
 	m.definition.BytesPerSecond = *cmp.Or(m.source.bytesPerSecond, new(int64))
 	job := protocol.MirrorJob{Op: protocol.MirrorCreate, Mirror: name, Definition: &m.definition, DryRun: true}

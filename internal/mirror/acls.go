@@ -1,21 +1,19 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/mirror/rights"
 )
 
-// sourceACLs returns the source's ACLs that the mirror copies. A source without an authorizer gives
-// the error SECURITY_DISABLED.
+// sourceACLs returns the source's ACLs, with its names for users. A source without an authorizer
+// gives the error SECURITY_DISABLED.
 func (l *link) sourceACLs(ctx context.Context) (all []message.ACL, err error) {
 	q := kmsg.NewPtrDescribeACLsRequest()
 	q.ResourceType = kmsg.ACLResourceTypeAny
@@ -34,7 +32,7 @@ func (l *link) sourceACLs(ctx context.Context) (all []message.ACL, err error) {
 				Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.PermissionType})
 		}
 	}
-	return slices.DeleteFunc(all, l.leavesOut), fault.OfResponse(r.ErrorCode, nil)
+	return all, fault.OfResponse(r.ErrorCode, nil)
 }
 
 // leavesOut reports whether an ACL names only a topic or a group that the mirror does not copy.
@@ -43,66 +41,71 @@ func (d *definition) leavesOut(a message.ACL) bool {
 		(a.ResourceType == kmsg.ACLResourceTypeTopic && !d.selectsTopic(a.Name) || a.ResourceType == kmsg.ACLResourceTypeGroup && !d.selectsGroup(a.Name))
 }
 
-// firstACLs returns those that a new mirror takes for the source's last. In a failback they are the
-// ones here, so that all which were revoked since the failover are removed.
-func (d *definition) firstACLs(img *image.Image) (all []message.ACL) {
+func (d *definition) renames() rights.Renames { return d.RenameUsers }
+
+func aclsOf(img *image.Image) rights.Set {
+	all := make(rights.Set, img.ACLCount())
 	for a := range img.ACLs() {
-		if d.Failback && !d.SkipACLs && !d.leavesOut(*a) {
-			all = append(all, *a)
-		}
+		all[*a] = true
 	}
 	return all
 }
 
-// syncACLs follows the source's additions and removals.
-func (l *link) syncACLs(ctx context.Context) error {
-	if l.SkipACLs {
-		return nil
+// aclFacts counts a copy that a changed filter leaves out as selected, since it can still be read.
+func (l *link) aclFacts(img *image.Image, m *message.Mirror, r *sourceRights) rights.ACLs {
+	const topic, group = kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup
+	f := rights.ACLs{Stored: m.ACLs, Source: r.acls, Here: aclsOf(img), Inputs: r.inputs,
+		Moved:   rights.Resources{topic: m.PromotedTopics, group: m.MovedGroups},
+		Foreign: rights.Resources{}, Shared: rights.Resources{},
+		LeavesOut: func(a message.ACL) bool {
+			return l.leavesOut(a) && (a.ResourceType != topic || l.copyOf(img, a.Name) == nil)
+		}}
+	add := func(kind kmsg.ACLResourceType, name string, isShared bool) {
+		if isShared {
+			f.Shared[kind] = append(f.Shared[kind], name)
+		} else {
+			f.Foreign[kind] = append(f.Foreign[kind], name)
+		}
 	}
-	source, err := l.sourceACLs(ctx)
-	if errors.Is(err, kerr.SecurityDisabled) {
-		return nil
+	if l.Failback && len(l.Topics)+len(l.ExcludeTopics) > 0 {
+		for t := range img.Topics() {
+			if !t.Internal {
+				add(topic, t.Name, l.selectsTopic(t.Name) || l.copyOf(img, t.Name) != nil)
+			}
+		}
 	}
-	if err != nil {
-		return err
+	for _, name := range r.groupsHere {
+		add(group, name, l.selectsGroup(name))
 	}
-	return l.change(ctx, func(q *message.SetMirror) bool {
-		before := q.Mirror.ACLs
-		q.Mirror.ACLs = nextACLs(&q.Mirror, source)
-		return !slices.Equal(before, q.Mirror.ACLs)
-	})
+	return f
 }
 
-// nextACLs returns those that a mirror stores, in order. The ACLs of a promoted topic and of a
-// moved group stay as they are, since teams revoke rights at the source once they have left it.
-func nextACLs(m *message.Mirror, source []message.ACL) (next []message.ACL) {
-	hasMoved := func(a message.ACL) bool {
-		switch a.ResourceType {
-		case kmsg.ACLResourceTypeTopic:
-			return a.Name != "*" && slices.ContainsFunc(m.PromotedTopics, a.AppliesTo)
-		case kmsg.ACLResourceTypeGroup:
-			return a.Name != "*" && slices.ContainsFunc(m.MovedGroups, a.AppliesTo)
+// readGroupsHere adds what the decisions need of this cluster's groups.
+func (l *link) readGroupsHere(ctx context.Context, moved []string, r *sourceRights) error {
+	offsets, failed := l.local.committed(ctx, moved, false)
+	if err := firstPassing(failed); err != nil {
+		return err
+	}
+	r.inputs = map[string][]string{}
+	for at := range offsets {
+		r.inputs[at.group] = append(r.inputs[at.group], at.topic)
+	}
+	if !l.Failback || len(l.Groups)+len(l.ExcludeGroups) == 0 {
+		return nil
+	}
+	groups, err := l.local.groups(ctx)
+	r.groupsHere = sortedKeys(groups)
+	return err
+}
+
+// copyACLs follows the source's additions and removals.
+func (l *link) copyACLs(ctx context.Context, r *sourceRights) error {
+	return l.change(ctx, func(q *message.SetMirror) bool {
+		img, before := l.node.Image(), q.Mirror.ACLs
+		if img == nil || q.Mirror.State != message.MirrorRunning {
+			return false
 		}
-		return false
-	}
-	known, present := map[message.ACL]bool{}, map[message.ACL]bool{}
-	for _, a := range source {
-		present[a] = true
-	}
-	for _, a := range m.ACLs {
-		known[a] = true
-		if !present[a] && hasMoved(a) {
-			next = append(next, a)
-		}
-	}
-	for a := range present {
-		if known[a] || a.Pattern != kmsg.ACLResourcePatternTypeLiteral || !hasMoved(a) {
-			next = append(next, a)
-		}
-	}
-	slices.SortFunc(next, func(a, b message.ACL) int {
-		return cmp.Or(cmp.Compare(a.ResourceType, b.ResourceType), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Pattern, b.Pattern),
-			cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Operation, b.Operation), cmp.Compare(a.Permission, b.Permission))
+		q.Mirror.ACLs = l.aclFacts(img, &q.Mirror, r).Next()
+		return !slices.Equal(before, q.Mirror.ACLs)
 	})
-	return next
 }

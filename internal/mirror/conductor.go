@@ -35,6 +35,7 @@ type link struct {
 	local, source *cluster
 	tiersAside    tiersAside
 	problems      problems
+	rights        rightsSync
 }
 
 // conductor does the work of a mirror that only one node may do. Each part has its own goroutine
@@ -53,6 +54,7 @@ type conductor struct {
 func newLink(node *Node, d *definition) *link {
 	l := &link{node: node, definition: d, local: node.connect(), source: node.connectSource(d.Source, d.sourceCluster)}
 	l.source.listsShares = d.hasCuts
+	l.rights.turn = newTurn()
 	return l
 }
 

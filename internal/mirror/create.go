@@ -49,7 +49,8 @@ func (r *Runner) create(ctx context.Context, q *protocol.MirrorJob, caller calle
 	if existing == nil {
 		stored, _ := json.Marshal(d.MirrorDefinition) // it was decoded from JSON
 		err := l.local.decideOne(ctx, mirroring.Query{Set: &message.SetMirror{Mirror: message.Mirror{Name: d.name, ID: d.id, Version: 1,
-			Definition: string(stored), SourceCluster: plan.SourceCluster, HasCuts: plan.HasCuts, ACLs: d.firstACLs(img)}}})
+			Definition: string(stored), SourceCluster: plan.SourceCluster, HasCuts: plan.HasCuts,
+			ACLs: l.rights.first}}})
 		if kerr.IsRetriable(err) || errors.Is(err, kerr.InvalidUpdateVersion) {
 			return plan, errRestarted
 		}
@@ -75,6 +76,9 @@ func (r *Runner) create(ctx context.Context, q *protocol.MirrorJob, caller calle
 }
 
 func (d *definition) check(img *image.Image) error {
+	if err := d.checkUserOptions(img); err != nil {
+		return err
+	}
 	switch {
 	case d.BytesPerSecond < 0 || d.ReplicationFactor < 0:
 		return errors.New("the rate and the number of replicas cannot be negative")

@@ -86,7 +86,7 @@ func (s *groupSettings) sourceSettings(img *image.Image, cut *mirroring.Cut) map
 		}
 	}
 	for _, g := range cut.GroupSettings {
-		source[g.Group] = g.Values
+		source[g.Group] = s.renameAuthors(g.Values)
 	}
 	return source
 }

@@ -22,6 +22,8 @@ type Policy struct {
 	SuperUsers []string
 	// AllowsByDefault is set if everybody may use a resource that has no rule.
 	AllowsByDefault bool
+	// HidesDefault and HidesSuperUsers: the value is not known. Kafka reports only that it has one.
+	HidesDefault, HidesSuperUsers bool
 
 	decider *access.Policy
 }
@@ -35,7 +37,8 @@ func NewPolicy(settings map[string]string) Policy {
 
 // LoadPolicy asks a broker for its settings.
 func LoadPolicy(ctx context.Context, client *kgo.Client) (Policy, error) {
-	about, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, anynode.Of(client))
+	brokers := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
+	about, err := brokers.RequestWith(ctx, anynode.Of(client))
 	if err != nil {
 		return Policy{}, err
 	}
@@ -47,18 +50,23 @@ func LoadPolicy(ctx context.Context, client *kgo.Client) (Policy, error) {
 	if err != nil {
 		return Policy{}, err
 	}
-	given := map[string]string{}
+	given, hidden := map[string]string{}, map[string]bool{}
 	for _, r := range answer.Resources {
 		if r.ErrorCode != 0 {
 			return Policy{}, fmt.Errorf("read super.users and other settings: %w", responseError(r.ErrorCode, r.ErrorMessage))
 		}
 		for _, c := range r.Configs {
+			hidden[c.Name] = c.Value == nil
 			if c.Value != nil {
 				given[c.Name] = *c.Value
 			}
 		}
 	}
-	return NewPolicy(given), nil
+	p := NewPolicy(given)
+	_, isListed := hidden["authorizer.class.name"] // a hosted service lists none of them
+	p.HidesDefault = hidden["allow.everyone.if.no.acl.found"] || !isListed
+	p.HidesSuperUsers = hidden["super.users"] || !isListed
+	return p, nil
 }
 
 // Answer is whether a user may do something, and why.
@@ -66,6 +74,8 @@ type Answer struct {
 	Operation string `json:"operation"`
 	Allowed   bool   `json:"allowed"`
 	Reason    string `json:"reason"`
+	// Unknown: the answer depends on a setting that the cluster hides. Allowed is false then.
+	Unknown bool `json:"unknown,omitempty"`
 }
 
 // Decide answers for each operation as a broker with these rules does. Unless the target's host is
@@ -84,7 +94,15 @@ func (p Policy) Decide(rules []Rule, t Target) ([]Answer, error) {
 	answers := []Answer{}
 	for _, op := range t.Operations {
 		d := p.decider.Decide(img, who, access.Action{Operation: op, Type: t.Kind, Name: t.Name})
-		answers = append(answers, Answer{access.Word(op), d.Allowed, d.String()})
+		a := Answer{Operation: access.Word(op), Allowed: d.Allowed, Reason: d.String()}
+		switch {
+		case d.Reason == access.ByDefault && p.HidesDefault:
+			a.Unknown = true
+			a.Reason = "no rule applies, so allow.everyone.if.no.acl.found decides, whose value the cluster hides"
+		case !d.Allowed && p.HidesSuperUsers:
+			a.Reason += ", unless the user is in super.users, which the cluster hides"
+		}
+		answers = append(answers, a)
 	}
 	return answers, nil
 }
@@ -99,5 +117,12 @@ func Test(ctx context.Context, client *kgo.Client, t Target) ([]Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return policy.Decide(rules, t)
+	if policy.HidesDefault && len(rules) == 0 {
+		all, err := ListRules(ctx, client, AnyRule())
+		if err != nil {
+			return nil, err
+		}
+		policy = policy.probe(ctx, client, all, !policy.HidesSuperUsers && len(policy.SuperUsers) == 0)
+	}
+	return policy.enforced().Decide(rules, t)
 }

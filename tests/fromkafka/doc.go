@@ -1,5 +1,6 @@
 // Package fromkafka tests mirrors against real brokers of Apache Kafka, with the real command.
 //
 // CI runs one broker. The move from three brokers and the one from Kafka 2.8 need TROUPE_FULL=all.
-// tests/manual runs the commands of docs/from-kafka.md.
+// The commands of docs/from-kafka.md run here against a Kafka that allows access by default, and in
+// tests/manual against one that does not.
 package fromkafka

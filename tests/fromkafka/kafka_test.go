@@ -52,7 +52,7 @@ func kafkaJars(t *testing.T) string {
 
 // startKafka starts n nodes, each of which is a broker and a controller. protocol is SASL_PLAINTEXT
 // or SASL_SSL.
-func startKafka(t *testing.T, n int, protocol string) *kafka {
+func startKafka(t *testing.T, n int, protocol string, settings ...string) *kafka {
 	jars, controllers := kafkaJars(t), freeAddrs(t, n)
 	k := &kafka{cluster: cluster{addrs: freeAddrs(t, n)}, secured: freeAddrs(t, n), security: []string{"security.protocol=" + protocol}}
 	var voters []string
@@ -66,6 +66,7 @@ func startKafka(t *testing.T, n int, protocol string) *kafka {
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		fmt.Sprint("default.replication.factor=", n), fmt.Sprint("offsets.topic.replication.factor=", n), fmt.Sprint("min.insync.replicas=", n/2+1),
 		fmt.Sprint("transaction.state.log.replication.factor=", n), fmt.Sprint("transaction.state.log.min.isr=", n/2+1)}, frugal...)
+	common = append(common, settings...)
 	if protocol == "SASL_SSL" {
 		store := filepath.Join(t.TempDir(), "broker.jks")
 		run(t, "keytool", "-J-XX:TieredStopAtLevel=1", "-genkeypair", "-keystore", store, "-storetype", "JKS", "-storepass", passwordOf("store"),

@@ -18,7 +18,10 @@ func (r *Request) auditMirror(m *message.SetMirror) {
 	}
 	r.auditCluster("store version %d of the mirror %s of the cluster %s", m.Mirror.Version, m.Mirror.Name, m.Mirror.SourceCluster)
 	code := r.changes[len(r.changes)-1].code
-	before := m.Mirror.ACLs // the first version changes none
+	if m.Mirror.Version == 1 { // it changes no ACL
+		return
+	}
+	var before []message.ACL
 	if stored := r.Image.Mirror(m.Mirror.Name); stored != nil {
 		before = stored.ACLs
 	}

@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
@@ -17,6 +19,13 @@ func onMirrorRights(q ownRequest, c stage.Context, query *mirroring.Query) {
 			r.HasMirror = true
 			r.HasFailedOver = r.HasFailedOver || m.State == message.MirrorFailedOver
 			r.ACLs = append(r.ACLs, m.ACLs...)
+		}
+	}
+	for _, m := range slices.Backward(q.Image.FormerMirrors()) {
+		if m.SourceCluster == query.Rights && m.State >= message.MirrorFailedOver && !r.HasMirror {
+			r.HasMirror = true
+			r.HasFailedOver = m.State == message.MirrorFailedOver
+			r.ACLs = m.ACLs
 		}
 	}
 	mirrorStep(q).reply(c, mirroring.Reply{Rights: r})

@@ -179,10 +179,11 @@ func TestChangesOfMirrorsAreLoggedWithoutCredentials(t *testing.T) {
 	h.mirrorCode(job)
 	h.mirrorCode(job)
 	acls := []message.ACL{rule(kmsg.ACLOperationWrite, "pay").ACL}
-	h.mirrorStep(mirroring.Query{Set: &message.SetMirror{Mirror: message.Mirror{Name: "m", Version: 1, Definition: "hunter2", ACLs: acls}}})
+	h.mirrorStep(mirroring.Query{Set: &message.SetMirror{Mirror: message.Mirror{Name: "m", Version: 2,
+		Definition: "hunter2", ACLs: acls}}})
 	h.mirrorStep(mirroring.Query{Topics: &message.AlterMirrorTopics{Mirror: "m", Topics: []message.MirrorTopicChange{{Op: message.MirrorPromote, Name: "t"}}}})
 	h.mirrorStep(mirroring.Query{Set: &message.SetMirror{Mirror: message.Mirror{Name: "m", Definition: "hunter2"}, Remove: true}})
-	expectLogged(t, h, "store version 1 of the mirror m", "add the rule", "promote the copy", "delete the mirror m")
+	expectLogged(t, h, "store version 2 of the mirror m", "add the rule", "promote the copy", "delete the mirror m")
 	if text := h.logged.String(); strings.Contains(text, "hunter2") || strings.Count(text, "begin to create the mirror m") != 1 {
 		t.Errorf("the log is\n%s", text)
 	}

@@ -26,7 +26,8 @@ func (t *task) setMirror(m *message.SetMirror) *message.Results {
 	return oneResult(t.attempt(true, func(t *task) message.Problem {
 		next, before := &m.Mirror, t.image().Mirror(m.Mirror.Name)
 		if before == nil {
-			before = &image.Mirror{Mirror: message.Mirror{ID: next.ID, HasCuts: next.HasCuts}}
+			// The first ACLs are not added: a failback names some that were revoked here.
+			before = &image.Mirror{Mirror: message.Mirror{ID: next.ID, HasCuts: next.HasCuts, ACLs: next.ACLs}}
 		}
 		switch {
 		case before.ID != next.ID:

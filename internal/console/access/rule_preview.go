@@ -30,6 +30,9 @@ func previewRules(r *web.Request, changed []security.Rule, adds bool) (blocks []
 			return nil, err
 		}
 		after := slices.DeleteFunc(slices.Clone(before), func(a security.Rule) bool { return slices.Contains(changed, a) })
+		if warning := policy.ClosingWarning([]security.Rule{rule}, before); adds && warning != "" {
+			blocks = append(blocks, web.Notice{Tone: web.Warning, Title: "This closes an open resource", Text: warning})
+		}
 		if adds {
 			after = append(after, changed...)
 		}
