@@ -20,6 +20,7 @@ func mirrorClusterAt(t *testing.T, hold message.Level) mirrorCluster {
 func TestATierIsRewoundOnlyFromTheVersionThatWasSetAside(t *testing.T) {
 	rejoin := func(c mirrorCluster, want message.Code, tier logview.Tier) {
 		t.Helper()
+		c.set("pay")
 		c.upload("pay", 9)
 		change := c.change(message.MirrorRejoin, "pay", 4)
 		change.Diverged = true
