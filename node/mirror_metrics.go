@@ -24,13 +24,15 @@ var (
 	mirrorRateDesc    = newMirrorDesc("troupe_mirror_bytes_per_second", "Bytes a second that all nodes have copied in the last ten seconds.")
 	mirrorStoppedDesc = newMirrorDesc("troupe_mirror_stopped_topics",
 		"Topics that are not copied until an operator acts. 'troupe mirror status' has the remedy.")
+	mirrorGapsDesc = newMirrorDesc("troupe_mirror_gaps",
+		"Topics, settings, users and rights that this cluster lacks to take over. 'troupe mirror status' lists them.")
 	mirrorLateDesc = newMirrorDesc("troupe_mirror_late_records",
 		"Records that were written to the source after their topics were promoted. This cluster lacks them.")
 	mirrorTopicLagDesc = newMirrorDesc("troupe_mirror_topic_lag_records", "The lag of a copy in offsets. It needs http.partition.metrics.", "topic")
 	mirrorTopicAgeDesc = newMirrorDesc("troupe_mirror_topic_lag_seconds", "The lag of a copy in time. It needs http.partition.metrics.", "topic")
 
 	mirrorDescs = []*prometheus.Desc{mirrorStateDesc, mirrorSourceUpDesc, mirrorLagRecordsDesc, mirrorLagSecondsDesc, mirrorLeftDesc, mirrorRateDesc,
-		mirrorStoppedDesc, mirrorLateDesc, mirrorTopicLagDesc, mirrorTopicAgeDesc}
+		mirrorStoppedDesc, mirrorGapsDesc, mirrorLateDesc, mirrorTopicLagDesc, mirrorTopicAgeDesc}
 )
 
 // collectMirrors collects the last status of each mirror. Only the active controller calls it.
@@ -56,6 +58,7 @@ func collectMirror(s protocol.MirrorStatus, withTopics bool, to chan<- prometheu
 		return
 	}
 	gauge(mirrorStoppedDesc, float64(s.Count(protocol.MirrorStopped)))
+	gauge(mirrorGapsDesc, float64(len(protocol.KnownGaps(s.Gaps))))
 	gauge(mirrorLateDesc, float64(s.LateRecords()))
 	if s.HasEnded() {
 		return

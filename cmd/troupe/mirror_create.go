@@ -80,7 +80,8 @@ func newMirrorCreate() *cobra.Command {
 and schemas.
 
 The nodes connect to the source, and store the credentials and the contents of key stores. The source's user needs Read and
-DescribeConfigs on the topics, and Describe on the groups and the cluster. Nothing in this cluster is overwritten.
+DescribeConfigs on the topics, and Describe on the groups and the cluster. From Troupe, it also needs DescribeConfigs on
+the groups that have settings. Nothing in this cluster is overwritten.
 
 If the source has allow.everyone.if.no.acl.found=true, as Amazon MSK does by default, grant these with
 'troupe acl allow --keep-open'. The first ACL on a resource locks out its other clients. See docs/from-kafka.md.`,

@@ -3,12 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/internal/client/mirrors"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
@@ -55,7 +57,10 @@ func newMirrorFailover() *cobra.Command {
 		Long: `Make the topics writable as they are when the source is lost, and show what may be missing.
 
 With a Troupe source, every transaction is either complete or absent, with its group offsets. With a Kafka source, transactions that
-may be incomplete are listed. The mirror ends, unless --topic is given.`,
+may be incomplete are listed. The mirror ends, unless --topic is given.
+
+It opens every topic that it can. The exit code is 1 if it had to skip a topic, or the settings or state of a group.
+A dry run exits with 1 if this cluster lacks anything to take over, including users.`,
 		Example: "  troupe mirror failover east --dry-run\n  troupe mirror failover east --yes",
 	})
 }
@@ -82,23 +87,39 @@ func (m *mirrorPromotion) runPromotion(dry bool) error {
 	}
 	job.DryRun = dry
 	result, err := m.run(ctx, job)
-	p, out := result.Promotion, m.c.OutOrStdout()
 	if err != nil && ctx.Err() != nil {
 		return withAdvice(err, fmt.Sprintf("'troupe mirror status %s' shows what is promoted. The command can be repeated.", job.Mirror))
 	}
-	if err != nil {
+	if result.Promotion == nil {
 		return err
 	}
+	printErr := m.printPromotion(result, dry)
+	gaps := len(protocol.KnownGaps(result.Gaps))
+	switch {
+	case dry && !m.dry && job.Op == protocol.MirrorFailover: // no gap keeps the question from being asked
+		return printErr
+	case err == nil && m.dry && gaps > 0:
+		err = fmt.Errorf("this cluster is not ready to take over: it has %s. --yes goes on anyway",
+			text.Plural(gaps, "gap"))
+	}
+	return errors.Join(printErr, err)
+}
+
+func (m *mirrorPromotion) printPromotion(result protocol.MirrorResult, dry bool) error {
+	p, out := result.Promotion, m.c.OutOrStdout()
 	if m.json {
 		p.Topics = notNull(p.Topics)
 		p.Groups = notNull(p.Groups)
-		return m.printJSON(out, p)
+		return m.printJSON(out, struct {
+			*protocol.MirrorPromotion
+			Gaps []protocol.MirrorGap `json:"gaps,omitempty"`
+		}{p, result.Gaps})
 	}
 	topics, groups := "Writable now:", "Moved, with their last offsets:"
 	if dry {
 		topics, groups = "Would become writable:", "Would move:"
 	}
-	if len(p.Topics) > 0 || len(job.Groups) == 0 {
+	if len(p.Topics) > 0 || len(m.job.Groups) == 0 {
 		printEscaped(out, "%s %s\n", topics, namesOf("topic", p.Topics))
 	}
 	if len(p.Groups) > 0 {
@@ -108,7 +129,12 @@ func (m *mirrorPromotion) runPromotion(dry bool) error {
 	if p.Loss != nil {
 		m.printLoss(p.Loss)
 	}
-	m.printList("Note:", p.Notes)
+	m.printList("Note:", withoutGaps(p.Notes, result.Gaps))
+	if dry {
+		m.printGaps(result.Gaps)
+	} else {
+		m.printList("Before clients start here:", mirrors.GapLines(result.Gaps))
+	}
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -62,7 +63,12 @@ func (m *mirrorCommand) printStatus(s protocol.MirrorStatus) error {
 		if left := mirrors.TimeLeft(s); left != "" {
 			more += "; time left: " + left
 		}
-		printEscaped(out, "lag %s, %s behind; %s/s%s\n", text.Plural(s.LagRecords, "record"), text.Duration(s.Behind()), text.Bytes(s.BytesPerSecond), more)
+		lag := text.Plural(s.LagRecords, "record")
+		if s.SourceError != "" {
+			lag = "unknown (" + lag + " when the source last answered)"
+		}
+		printEscaped(out, "lag %s, %s behind; %s/s%s\n", lag, text.Duration(s.Behind()),
+			text.Bytes(s.BytesPerSecond), more)
 		if s.AwaitingCut > 0 {
 			printEscaped(out, "%s of them are copied, and can be read once all topics have reached a cut of the source\n", text.Count(s.AwaitingCut))
 		}
@@ -83,7 +89,20 @@ func (m *mirrorCommand) printStatus(s protocol.MirrorStatus) error {
 		}))
 	}
 	m.printList("Problems:", mirrors.Problems(s))
+	m.printGaps(s.Gaps)
 	return err
+}
+
+func (m *mirrorCommand) printGaps(gaps []protocol.MirrorGap) {
+	if !m.json {
+		m.printList(mirrors.GapsTitle(gaps)+":", mirrors.GapLines(gaps))
+	}
+}
+
+// withoutGaps leaves out the sentences that a broker repeats for older commands.
+func withoutGaps(sentences []string, gaps []protocol.MirrorGap) []string {
+	lines := mirrors.GapLines(gaps)
+	return slices.DeleteFunc(slices.Clone(sentences), func(s string) bool { return slices.Contains(lines, s) })
 }
 
 // lagCells returns dashes for a lag that is not measured.
@@ -100,11 +119,13 @@ func newMirrorVerify() *cobra.Command {
 	c := m.define(&cobra.Command{
 		Use: "verify NAME", Short: "Compare every record, the settings and the offsets of both sides", Args: cobra.ExactArgs(1),
 		Long: `Compare every record that both sides have, the partitions and settings of the topics, and the offsets of groups without members.
-It reads both clusters once, while the mirror keeps running. The exit code is 1 if anything differs.`,
+It reads both clusters once, while the mirror keeps running. The exit code is 1 if anything differs,
+or if this cluster lacks something else to take over, such as a user or the settings of a group.`,
 		Example: "  troupe mirror verify old\n  troupe mirror verify old --topic orders",
 	}, func(args []string) error {
 		result, err := m.run(m.c.Context(), protocol.MirrorJob{Op: protocol.MirrorVerify, Mirror: args[0], Topics: topics})
 		if err != nil {
+			m.printGaps(result.Gaps)
 			return err
 		}
 		v, out := result.Verification, m.c.OutOrStdout()
@@ -112,12 +133,16 @@ It reads both clusters once, while the mirror keeps running. The exit code is 1 
 		m.printf(out, "compared %s with %s, and %s: %s equal, %s not copied yet, %s\n", text.Plural(v.Topics, "topic"), text.Plural(v.Partitions, "partition"),
 			text.Plural(v.Groups, "group"), text.Plural(v.Records, "record"), text.Count(v.Behind), text.Plural(len(v.Differences), "difference"))
 		if !m.json {
-			m.printList("Differences:", v.Differences)
+			m.printList("Differences:", withoutGaps(v.Differences, result.Gaps))
 		}
+		m.printGaps(result.Gaps)
 		if len(v.Differences) > 0 {
 			err = errors.New("the copy differs from its source")
 		}
-		return errors.Join(m.printJSON(out, v), err)
+		return errors.Join(m.printJSON(out, struct {
+			*protocol.MirrorVerification
+			Gaps []protocol.MirrorGap `json:"gaps,omitempty"`
+		}{v, result.Gaps}), err)
 	})
 	m.check = func() error { return refuseEmptyLists(c, "topic") }
 	c.Flags().StringSliceVar(&topics, "topic", nil, "compare only this `topic`, where * is a wildcard; may be repeated")

@@ -334,6 +334,13 @@ groups:
         annotations:
           summary: a mirror does not copy some topics
           description: "'troupe mirror status {{ $labels.mirror }}' has the remedy for each."
+      - alert: TroupeMirrorNotReady
+        expr: max by (job, mirror) (troupe_mirror_gaps) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: a standby is not ready to take over
+          description: "'troupe mirror status {{ $labels.mirror }}' lists what clients would miss after a failover."
       - alert: TroupeMirrorLateRecords
         expr: max by (job, mirror) (troupe_mirror_late_records) > 0
         for: 1m

@@ -85,6 +85,8 @@ type listing struct {
 	cluster string
 	// topics are by name, without the internal ones.
 	topics map[string]*topic
+	// isOutdated: the node that has answered is one of Troupe, and lacks its lease.
+	isOutdated bool
 }
 
 // reach returns an error unless the right cluster answers. It or describe comes before any other
@@ -101,6 +103,9 @@ func (c *cluster) describe(ctx context.Context, withRights bool, names ...string
 	}
 	q := kmsg.NewPtrMetadataRequest()
 	q.IncludeTopicAuthorizedOperations = withRights
+	if c.listsShares { // only Troupe knows the tag
+		q.UnknownTags.Set(protocol.OutdatedTag, nil)
+	}
 	if names != nil {
 		q.Topics = []kmsg.MetadataRequestTopic{}
 	}
@@ -117,6 +122,7 @@ func (c *cluster) describe(ctx context.Context, withRights bool, names ...string
 	if c.id != "" && l.cluster != c.id {
 		return nil, fmt.Errorf("its address leads to the cluster %s, and the mirror is of the cluster %s", l.cluster, c.id)
 	}
+	_, l.isOutdated = protocol.Field(&r.UnknownTags, protocol.OutdatedTag)
 	for _, t := range r.Topics {
 		if t.Topic == nil || t.IsInternal {
 			continue

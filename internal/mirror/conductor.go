@@ -28,6 +28,8 @@ const (
 	progressTimeout = time.Second
 )
 
+const topicsProblem = "topics and their settings are not followed"
+
 // link is what all parts of a conductor share.
 type link struct {
 	node *Node
@@ -88,7 +90,7 @@ func (c *conductor) run(ctx context.Context) {
 		})
 	}
 	every(watchInterval, c.watcher.wake, "the progress is not saved", c.watcher.watch)
-	every(topicsInterval, c.topics.wake, "topics and their settings are not followed", func(ctx context.Context, m *image.Mirror) error {
+	every(topicsInterval, c.topics.wake, topicsProblem, func(ctx context.Context, m *image.Mirror) error {
 		switch m.State {
 		case message.MirrorRunning:
 			return c.topics.sync(ctx, false)
@@ -104,6 +106,11 @@ func (c *conductor) run(ctx context.Context) {
 			return nil
 		}
 		return c.groups.sync(ctx, false)
+	})
+	parts.Go(func() {
+		repeat(ctx, settingsInterval, c.watcher.standby.wake, func(ctx context.Context) {
+			_ = c.watcher.standby.readSource(ctx, false) // the gaps have the error
+		})
 	})
 	if c.hasCuts {
 		every(cutPollInterval, nil, "readers get no new records", c.cuts.sync)

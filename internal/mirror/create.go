@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -37,20 +36,24 @@ func (r *Runner) create(ctx context.Context, q *protocol.MirrorJob, caller calle
 	l := newLink(r.node, d)
 	defer l.close()
 	caller.report(protocol.MirrorProgress{Waiting: []string{"the source is being read"}})
-	plan, err := (&survey{link: l, img: img}).runFor(ctx, q)
-	switch {
+	s := &survey{link: l, img: img}
+	plan, err := s.runFor(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	stored, _ := json.Marshal(d.MirrorDefinition) // it was decoded from JSON
+	set := &message.SetMirror{Mirror: message.Mirror{Name: d.name, ID: d.id, Version: 1, Definition: string(stored),
+		SourceCluster: plan.SourceCluster, HasCuts: plan.HasCuts, ACLs: l.rights.first}}
+	switch err := s.assess(ctx, set); {
 	case err != nil:
 		return nil, err
 	case len(plan.MissingRights) > 0:
 		return plan, fmt.Errorf("the mirror's user lacks rights at the source: %s", text.Clip(strings.Join(plan.MissingRights, "; "), 1000))
 	case q.DryRun:
-		return plan, nil
+		return plan, skippedError("the mirror would not copy", plan)
 	}
 	if existing == nil {
-		stored, _ := json.Marshal(d.MirrorDefinition) // it was decoded from JSON
-		err := l.local.decideOne(ctx, mirroring.Query{Set: &message.SetMirror{Mirror: message.Mirror{Name: d.name, ID: d.id, Version: 1,
-			Definition: string(stored), SourceCluster: plan.SourceCluster, HasCuts: plan.HasCuts,
-			ACLs: l.rights.first}}})
+		err := l.local.decideOne(ctx, mirroring.Query{Set: set})
 		if kerr.IsRetriable(err) || errors.Is(err, kerr.InvalidUpdateVersion) {
 			return plan, errRestarted
 		}
@@ -63,16 +66,21 @@ func (r *Runner) create(ctx context.Context, q *protocol.MirrorJob, caller calle
 		return plan, errRestarted
 	}
 	return plan, r.withConductor(ctx, d.name, func(ctx context.Context, c *conductor) error {
-		err := insist(ctx, func() error { return c.topics.sync(ctx, false) })
-		conflicts, _ := c.topics.lastProblems()
-		for i := range plan.Topics {
-			plan.Topics[i].Conflict = conflicts[plan.Topics[i].Name].reason
-		}
-		if err != nil {
-			plan.LeftBehind = append(plan.LeftBehind, fmt.Sprintf("Some topics are not created yet, and the mirror keeps trying: %v.", err))
-		}
-		return nil
+		return c.createTopics(ctx, plan)
 	})
+}
+
+// createTopics makes the first round of a mirror, and puts its conflicts into the plan.
+func (c *conductor) createTopics(ctx context.Context, plan *protocol.MirrorPlan) error {
+	err := insist(ctx, func() error { return c.topics.sync(ctx, false) })
+	conflicts, _ := c.topics.lastProblems()
+	for i := range plan.Topics {
+		plan.Topics[i].Conflict = conflicts[plan.Topics[i].Name].reason
+	}
+	if err != nil {
+		return fmt.Errorf("the mirror %s is created and keeps trying, but some topics have no copy yet: %w", c.name, err)
+	}
+	return skippedError("the mirror "+c.name+" is created, but does not copy", plan)
 }
 
 func (d *definition) check(img *image.Image) error {
@@ -101,6 +109,8 @@ type survey struct {
 	*link
 	img  *image.Image
 	plan protocol.MirrorPlan
+	// settings are those of the plan's topics.
+	settings map[string]topicSettings
 }
 
 func (s *survey) run(ctx context.Context) (*protocol.MirrorPlan, error) {
@@ -144,7 +154,9 @@ func (s *survey) findTopics(ctx context.Context, source *listing) error {
 	// A partition without a leader counts as empty.
 	starts, _ := s.source.offsets(ctx, logStart, partitionsOf(selected...))
 	ends, _ := s.source.offsets(ctx, highWatermark, partitionsOf(selected...))
+	s.settings = settings
 	sizes := s.sizes(ctx)
+	s.addTiers(ctx, sizes, starts, ends, selected)
 	lacking, dropped := map[string][]string{}, map[string][]string{}
 	for _, t := range selected {
 		one := protocol.MirrorPlannedTopic{Name: t.name, Partitions: len(t.leaders), Bytes: -1}
@@ -154,7 +166,7 @@ func (s *survey) findTopics(ctx context.Context, source *listing) error {
 				one.Bytes = max(one.Bytes, 0) + size
 			}
 		}
-		mayRead := t.operations < 0 || t.operations&(1<<kmsg.ACLOperationRead) != 0
+		mayRead := t.mayRead()
 		if !mayRead {
 			lacking["Read"] = append(lacking["Read"], t.name)
 		}

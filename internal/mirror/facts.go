@@ -11,6 +11,8 @@ import (
 // selection has the patterns of a promotion or a failover.
 type selection struct{ topics, groups []string }
 
+func (s selection) isWhole() bool { return len(s.topics)+len(s.groups) == 0 }
+
 // mirrorFacts describes the mirror for a decision, without a request. img must have the mirror.
 func (w *watcher) mirrorFacts(img *image.Image, o *observation, named selection) promotion.Mirror {
 	m := img.Mirror(w.name)

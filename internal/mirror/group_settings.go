@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,22 +25,51 @@ type groupSettings struct {
 	*link
 	// copied has the source's settings that need no change here, by group.
 	copied map[string]map[string]string
-	// refused has why this cluster does not take some of those.
-	refused map[string]error
+	// refused has why this cluster does not take some of those, by group and name.
+	refused map[string]map[string]error
+	// retries are the groups whose refused settings are tried again.
+	retries map[string]bool
 }
 
 func (s *groupSettings) forgetRefusals() {
+	s.retries = map[string]bool{}
 	for group := range s.refused {
-		delete(s.copied, group)
+		s.retries[group] = true
 	}
-	clear(s.refused)
+}
+
+// refusal returns one error for all refused settings of a group; nil if there are none.
+func (s *groupSettings) refusal(group string) error {
+	var clauses []string
+	for _, name := range sortedKeys(s.refused[group]) {
+		why := strings.TrimSuffix(s.refused[group][name].Error(), ".")
+		clauses = append(clauses, "its setting "+name+" is not copied: "+why)
+	}
+	if len(clauses) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(clauses, "; "))
+}
+
+// withRefused adds the changes that were refused earlier.
+func (s *groupSettings) withRefused(group string, changes []settingChange, wanted map[string]string) []settingChange {
+	for _, name := range sortedKeys(s.refused[group]) {
+		change := settingChange{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete}
+		if value, stays := wanted[name]; stays {
+			change = settingChange{Name: name, Value: &value}
+		}
+		if !slices.ContainsFunc(changes, func(c settingChange) bool { return c.Name == name }) {
+			changes = append(changes, change)
+		}
+	}
+	return changes
 }
 
 // sync returns the groups that lack settings for good, also with an error that can pass.
 func (s *groupSettings) sync(ctx context.Context, img *image.Image, cut *mirroring.Cut, follows func(group string) bool) (map[string]error, error) {
 	if s.copied == nil {
 		s.copied = map[string]map[string]string{}
-		s.refused = map[string]error{}
+		s.refused = map[string]map[string]error{}
 	}
 	source, problems := s.sourceSettings(img, cut), map[string]error{}
 	for group, wanted := range source {
@@ -49,17 +80,19 @@ func (s *groupSettings) sync(ctx context.Context, img *image.Image, cut *mirrori
 		case wanted == nil:
 			problems[group] = errSettingsHidden
 			continue
-		case !isCopied || !maps.Equal(before, wanted):
+		case !isCopied || s.retries[group] || !maps.Equal(before, wanted):
 			own := img.Config(message.ResourceGroup, group)
 			if !isCopied && s.Failback { // its own settings are from before the failover
 				before = own
 			}
-			if err := s.alter(ctx, group, settingChanges(own, before, wanted)); err != nil {
+			changes := s.withRefused(group, settingChanges(own, before, wanted), wanted)
+			if err := s.alter(ctx, group, changes); err != nil {
 				return problems, fmt.Errorf("the settings of the group %s: %w", group, err)
 			}
 			s.copied[group] = wanted
+			delete(s.retries, group)
 		}
-		problems[group] = s.refused[group]
+		problems[group] = s.refusal(group)
 	}
 	return problems, nil
 }
@@ -117,17 +150,22 @@ func isRefusedSetting(err error) bool {
 // alter makes all changes that this cluster allows, and notes the refusal of any other.
 func (s *groupSettings) alter(ctx context.Context, group string, changes []settingChange) error {
 	err := s.local.alterGroup(ctx, group, changes)
+	if err == nil {
+		delete(s.refused, group)
+	}
 	if !isRefusedSetting(err) {
 		return err
 	}
+	refused := map[string]error{}
 	for i, change := range changes {
 		err := s.local.alterGroup(ctx, group, changes[i:i+1])
 		if isRefusedSetting(err) {
-			s.refused[group] = fmt.Errorf("its setting %s is not copied: %w", change.Name, err)
+			refused[change.Name] = err
 		} else if err != nil {
 			return err
 		}
 	}
+	s.refused[group] = refused
 	return nil
 }
 

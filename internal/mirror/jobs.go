@@ -150,12 +150,8 @@ func (r *Runner) runJob(ctx context.Context, q *protocol.MirrorJob, caller calle
 			err = c.setState(ctx, message.MirrorPaused)
 		case protocol.MirrorResume:
 			err = c.resume(ctx, q.Groups)
-		case protocol.MirrorVerify:
-			result.Verification, err = c.verify(ctx, q.Topics, caller)
-		case protocol.MirrorPromote:
-			result.Promotion, err = c.promote(ctx, q, caller)
-		case protocol.MirrorFailover:
-			result.Promotion, err = c.failover.run(ctx, q)
+		case protocol.MirrorVerify, protocol.MirrorPromote, protocol.MirrorFailover:
+			result, err = c.runChecked(ctx, q, caller)
 		default:
 			err = fmt.Errorf("this release has no operation %q on mirrors", q.Op)
 		}

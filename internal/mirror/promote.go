@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/mirror/promotion"
+	"github.com/troupe-broker/troupe/internal/mirror/readiness"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -37,13 +39,32 @@ type promoter struct {
 	seen *observation
 	// ahead are the groups that the job moves with a higher offset here than at the source.
 	ahead []string
+	// gaps are from before the last step, and released has the notes on replaced streams.
+	gaps     readiness.Gaps
+	released []string
+	// isInspected: the job has read the source for its gaps, which further attempts do not repeat.
+	isInspected bool
 }
 
-func (c *conductor) promote(ctx context.Context, q *protocol.MirrorJob, by caller) (*protocol.MirrorPromotion, error) {
+func (c *conductor) promote(ctx context.Context, q *protocol.MirrorJob,
+	by caller) (*protocol.MirrorPromotion, readiness.Gaps, error) {
 	p := &promoter{link: c.link, topics: c.topics, groups: c.groups, cuts: c.cuts, watcher: c.watcher,
 		caller: by, named: selection{q.Topics, q.Groups}}
-	return p.run(ctx, promotion.Job{NamesTopics: len(q.Topics) > 0, NamesGroups: len(q.Groups) > 0,
+	s := c.watcher.standby
+	if q.DryRun {
+		s.refresh(ctx)
+	}
+	result, err := p.run(ctx, promotion.Job{NamesTopics: len(q.Topics) > 0, NamesGroups: len(q.Groups) > 0,
 		DryRun: q.DryRun, Quiet: q.Quiet})
+	if err == nil && q.DryRun {
+		p.gaps = s.gapsOf(p.named)
+		p.released, err = s.releaseSubjects(ctx, p.named, true)
+		err = cmp.Or(err, s.refusePromotion(p.gaps))
+	}
+	if result != nil {
+		result.Notes = append(result.Notes, p.released...)
+	}
+	return result, p.gaps, err
 }
 
 func (p *promoter) run(ctx context.Context, job promotion.Job) (*protocol.MirrorPromotion, error) {
@@ -211,6 +232,48 @@ func (p *promoter) copyRest(ctx context.Context) error {
 		p.facts.IsCutPending = await(ctx, func() bool { return p.cuts.lastApplied().After(began) }) != nil
 	}
 	p.facts.Groups = p.lastGroups(p.atCheck)
+	for i, g := range p.facts.Groups {
+		p.facts.Groups[i].IsBeyondSource = g.IsNamed && g.IsBehind && p.isBeyondSource(ctx, g.Name)
+	}
+	if p.facts.IsCutPending {
+		return nil
+	}
+	return p.checkGaps(ctx)
+}
+
+// isBeyondSource reports whether a group lacks only offsets that are beyond the source's end too.
+func (p *promoter) isBeyondSource(ctx context.Context, group string) bool {
+	source, failed := p.link.source.committed(ctx, []string{group}, true)
+	here, _ := p.link.local.committed(ctx, []string{group}, false)
+	for key, at := range source {
+		local, exists := here[key]
+		if t := p.link.copyOf(p.link.node.Image(), key.topic); t == nil || !t.IsMirrored() {
+			continue
+		}
+		if exists && local.offset >= at.offset {
+			continue
+		}
+		ends, err := p.link.source.offsets(ctx, highWatermark, []partition{key.partition})
+		if err != nil || !exists || at.offset <= ends[key.partition] || local.offset < known(p.seen.ends[key.partition]) {
+			return false
+		}
+	}
+	return len(failed) == 0
+}
+
+// checkGaps refuses the promotion before it has changed anything.
+func (p *promoter) checkGaps(ctx context.Context) error {
+	s := p.watcher.standby
+	if !p.isInspected {
+		p.isInspected = s.readSource(ctx, true) == nil // else the gaps admit it
+	}
+	if _, err := s.replanStreams(true); err != nil {
+		return err
+	}
+	p.gaps = s.gapsOf(p.named)
+	if err := s.refusePromotion(p.gaps); err != nil {
+		return final{err}
+	}
 	return nil
 }
 
@@ -226,6 +289,11 @@ func (p *promoter) findAhead(ctx context.Context) {
 // finish moves the groups before the topics are promoted, so that none gets an offset afterwards.
 func (p *promoter) finish(ctx context.Context) error {
 	p.findAhead(ctx)
+	released, err := p.watcher.standby.releaseSubjects(ctx, p.named, false)
+	if err != nil {
+		return err
+	}
+	p.released = append(p.released, released...)
 	if err := p.groups.move(ctx, p.state.Moves(p.lastGroups(p.atCheck))); err != nil {
 		return err
 	}

@@ -55,7 +55,9 @@ func sentence(mirror string, r promotion.Reason) string {
 	case promotion.NoSuchCopy:
 		return hasNo("copy of")
 	case promotion.ProducersWrite:
-		return "producers still write to " + the("topic") + " at the source: stop them, and run the command again"
+		return "producers still write to " + the("topic") + " at the source: stop them, and run the command again. " +
+			"If a topic's last records do not matter, open it with `troupe mirror failover " + mirror +
+			" --topic NAME`, or leave it out with `troupe mirror update " + mirror + " --exclude-topics`"
 
 	case promotion.StepFailed:
 		return r.Err.Error()

@@ -54,10 +54,11 @@ type sample struct {
 // watcher observes both clusters, and derives the status.
 type watcher struct {
 	*link
-	topics *topicSync
-	groups *groupSync
-	cuts   *cutSync
-	wake   chan struct{}
+	topics  *topicSync
+	groups  *groupSync
+	cuts    *cutSync
+	standby *standby
+	wake    chan struct{}
 	// producersAt is when watch has last listed the source's producers.
 	producersAt time.Time
 
@@ -69,7 +70,10 @@ type watcher struct {
 }
 
 func newWatcher(l *link, topics *topicSync, groups *groupSync, cuts *cutSync) *watcher {
-	return &watcher{link: l, topics: topics, groups: groups, cuts: cuts, wake: make(chan struct{}, 1), seen: &observation{}}
+	w := &watcher{link: l, topics: topics, groups: groups, cuts: cuts, wake: make(chan struct{}, 1),
+		seen: &observation{}}
+	w.standby = &standby{link: l, watcher: w, wake: make(chan struct{}, 1)}
+	return w
 }
 
 func (w *watcher) last() *observation {
@@ -80,7 +84,13 @@ func (w *watcher) last() *observation {
 
 // watch makes one round.
 func (w *watcher) watch(ctx context.Context, m *image.Mirror) error {
+	_, planErr := w.standby.replanStreams(false) // first, since clients wait only for the observation
+	w.report(ctx, "the streams are not checked", planErr)
+	wasDown := w.last().sourceErr != nil
 	o, img := w.observe(ctx, m.State != message.MirrorFailedOver)
+	if wasDown && o.sourceErr == nil {
+		delay.Wake(w.standby.wake)
+	}
 	if img == nil || m.State >= message.MirrorFailedOver {
 		return nil
 	}
@@ -169,7 +179,10 @@ func (w *watcher) observe(ctx context.Context, withSource bool) (*observation, *
 	return o, img
 }
 
-var errNotAsked = errors.New("it is no longer asked")
+var (
+	errNotAsked = errors.New("it is no longer asked")
+	errNoQuorum = errors.New("its node has no contact with a metadata quorum, so its offsets may be outdated")
+)
 
 func (w *watcher) keep(o *observation, s sample) {
 	w.mu.Lock()
@@ -194,6 +207,9 @@ func (w *watcher) readSource(ctx context.Context, img *image.Image, o *observati
 	}
 	var listed *listing
 	listed, o.sourceErr = w.source.describe(ctx, false, names...)
+	if o.sourceErr == nil && listed.isOutdated {
+		o.sourceErr = errNoQuorum
+	}
 	if o.sourceErr != nil {
 		return
 	}
@@ -312,6 +328,7 @@ func (w *watcher) status(img *image.Image, m *image.Mirror) protocol.MirrorStatu
 	}
 	slices.SortFunc(s.Topics, func(a, b protocol.MirrorTopicStatus) int { return strings.Compare(a.Name, b.Name) })
 	s.Groups = w.groupStatus(m)
+	s.Gaps = w.standby.gaps(img, m).Report()
 	s.BytesPerSecond, s.SecondsLeft = w.rates(s.LagRecords)
 	s.MeasuredSeconds = w.measuredSeconds()
 	return s

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/mirror/readiness"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -25,6 +26,8 @@ type verification struct {
 	*conductor
 	img    *image.Image
 	caller caller
+	// found has the facts that only a comparison of all offsets gives.
+	found readiness.Facts
 
 	mu       sync.Mutex
 	result   protocol.MirrorVerification
@@ -38,7 +41,20 @@ type rangePair struct {
 	from, to     int64
 }
 
-func (c *conductor) verify(ctx context.Context, patterns []string, caller caller) (*protocol.MirrorVerification, error) {
+// verifyStandby counts each known gap as a difference.
+func (c *conductor) verifyStandby(ctx context.Context, q *protocol.MirrorJob,
+	by caller) (*protocol.MirrorVerification, readiness.Gaps, error) {
+	c.watcher.standby.refresh(ctx)
+	v, err := c.verify(ctx, q.Topics, by)
+	if err != nil {
+		return nil, c.watcher.standby.gapsOf(selection{topics: q.Topics}), err
+	}
+	gaps := append(c.watcher.standby.gapsOf(selection{topics: q.Topics}), readiness.Assess(v.found)...)
+	v.result.Differences = append(v.result.Differences, gaps.From(readiness.FailsChecks).Sentences()...)
+	return &v.result, gaps, nil
+}
+
+func (c *conductor) verify(ctx context.Context, patterns []string, caller caller) (*verification, error) {
 	img, m := c.mirror()
 	if m == nil {
 		return nil, errDeleted
@@ -76,7 +92,7 @@ func (c *conductor) verify(ctx context.Context, patterns []string, caller caller
 		err = v.compareOffsets(ctx, m)
 	}
 	slices.Sort(v.result.Differences)
-	return &v.result, err
+	return v, err
 }
 
 func (v *verification) differs(format string, values ...any) {
@@ -94,13 +110,15 @@ func (v *verification) compareTopic(ctx context.Context, m *image.Mirror, t *top
 	case local == nil && (m.State >= message.MirrorFailedOver || slices.Contains(m.PromotedTopics, t.name)):
 		return nil, nil
 	case local == nil:
-		v.differs("%s has no copy.", t.name)
+		if conflicts, _ := v.topics.lastProblems(); conflicts[t.name].reason == "" { // else it is a gap
+			v.differs("%s has no copy.", t.name)
+		}
 		return nil, nil
 	case !sameTopic(local.Mirror, t.id):
 		v.differs("%s was deleted and created again at the source.", t.name)
 		return nil, nil
-	case local.Mirror.Stopped != "":
-		v.differs("%s is stopped: %s.", t.name, local.Mirror.Stopped)
+	case v.watcher.standby.last().unreadable[t.name] && local.IsMirrored(): // it is a gap
+		return nil, nil
 	}
 	var here, source []side
 	err = insist(ctx, func() (err error) {
@@ -236,6 +254,49 @@ func (v *verification) compareOffsets(ctx context.Context, m *image.Mirror) erro
 		for _, name := range lower {
 			v.differs("The group %s has a lower offset here than at the source, or none.", name)
 		}
+	}
+	return insist(ctx, func() error { return v.findDeletedOffsets(ctx, m, atSource) })
+}
+
+// findDeletedOffsets finds the groups at rest with an offset in a copy that the source lacks. One
+// that the mirror does not know may as well belong to a reader of the standby.
+func (v *verification) findDeletedOffsets(ctx context.Context, m *image.Mirror, atSource map[string]bool) error {
+	running, err := v.local.groups(ctx)
+	if err != nil {
+		return fmt.Errorf("the groups of this cluster cannot be listed: %w", err)
+	}
+	groups := slices.DeleteFunc(sortedKeys(running), func(name string) bool {
+		return running[name] || !v.selectsGroup(name) || hasMoved(m, name)
+	})
+	var deleted, others map[string]bool
+	_ = insist(ctx, func() error { // the mirror may be about to follow a deletion
+		deleted, others = map[string]bool{}, map[string]bool{}
+		here, _ := v.local.committed(ctx, groups, false)
+		source, failed := v.source.committed(ctx, groups, false)
+		for key := range here {
+			_, hasOffset := source[key]
+			_, hasGroup := atSource[key.group]
+			switch t := v.copyOf(v.img, key.topic); {
+			case hasOffset || failed[key.group] != nil || t == nil || !t.IsMirrored():
+			case t.Mirror.Stopped != "" || v.watcher.last().isDeleted(t):
+			case hasGroup || slices.Contains(m.CopiedGroups, key.group):
+				deleted[key.group] = true
+			default:
+				others[key.group] = true
+			}
+		}
+		if len(deleted) > 0 {
+			return errors.New("offsets are left over")
+		}
+		return nil
+	})
+	const remedy = "it has offsets here that the source lacks, and would skip records. Run `troupe group delete` here"
+	for _, name := range sortedKeys(deleted) {
+		v.found.Groups = append(v.found.Groups, readiness.Group{Name: name, Differs: []string{remedy}})
+	}
+	if len(others) > 0 {
+		v.found.Unchecked = []string{nameSome("group", sortedKeys(others)) +
+			", which only this cluster has. Delete a group here if it was deleted at the source"}
 	}
 	return nil
 }

@@ -63,7 +63,8 @@ type mirrorFacts struct {
 func (f *clusterFacts) checkMirrors() (findings []Finding) {
 	for _, status := range f.mirrors {
 		m := mirrorFacts{status, f.flags}
-		findings = slices.Concat(findings, m.checkLateRecords(), m.checkStopped(), m.checkFlow(), m.checkEnded())
+		findings = slices.Concat(findings, m.checkLateRecords(), m.checkStopped(), m.checkFlow(), m.checkGaps(),
+			m.checkEnded())
 	}
 	return findings
 }
@@ -105,6 +106,33 @@ func (m mirrorFacts) checkStopped() []Finding {
 	return m.withTopics(f, func(t protocol.MirrorTopicStatus) string {
 		return textIf(t.State == protocol.MirrorStopped, "%s", t.Problem)
 	})
+}
+
+// checkGaps leaves out stopped topics and the mirror's problems, which have findings of their own.
+func (m mirrorFacts) checkGaps() []Finding {
+	f := m.finding(FindingMirrorNotReady, "lacks something that clients need after a failover",
+		"Apply the fix given for each. To list them all:", "status")
+	stopped := map[string]bool{}
+	for _, t := range m.Topics {
+		stopped[t.Name] = t.State == protocol.MirrorStopped
+	}
+	var lines []string
+	for _, g := range protocol.KnownGaps(m.Gaps) {
+		switch {
+		case g.Kind == protocol.GapMirror && len(m.Problems) > 0, g.Kind == protocol.GapTopic && stopped[g.Name]:
+			continue
+		case g.Kind == protocol.GapTopic && !slices.Contains(f.Topics, g.Name):
+			f.Topics = append(f.Topics, g.Name)
+		case g.Kind == protocol.GapGroup && !slices.Contains(f.Groups, g.Name):
+			f.Groups = append(f.Groups, g.Name)
+		}
+		lines = append(lines, g.Problem)
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	f.Evidence = firstLines(lines)
+	return []Finding{f}
 }
 
 // checkFlow returns the one cause for which a mirror that has not ended falls behind.

@@ -35,8 +35,14 @@ func TestDiagnoseMirrors(t *testing.T) {
 	group := func(s *status) {
 		s.Groups = []protocol.MirrorGroupStatus{{Name: "billing", State: protocol.MirrorCopying}}
 	}
+	gap := func(kind string) func(*status) {
+		return func(s *status) { s.Gaps = []protocol.MirrorGap{{Kind: kind, Problem: "The user anna is missing."}} }
+	}
 	runDiagnosisCases(t, []diagnosisCase{
 		{"caught up", with(), "", ""},
+		{"a gap", with(gap("user")), "warning mirror-not-ready", "anna is missing"},
+		{"something is not checked", with(gap(protocol.GapUnknown)), "", ""},
+		{"a problem is a gap too", with(problem, gap(protocol.GapMirror)), "warning mirror-incomplete", ""},
 		{"a burst", with(behind(59)), "", ""},
 		{"catching up", with(behind(9000), func(s *status) { s.SecondsLeft = 600 }), "", ""},
 		{"just begun", with(behind(9000), func(s *status) { s.MeasuredSeconds = 2 }), "", ""},

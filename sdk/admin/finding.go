@@ -114,6 +114,7 @@ const (
 	FindingMirrorLateRecords  FindingKind = "mirror-late-records"
 	FindingMirrorBehind       FindingKind = "mirror-behind"
 	FindingMirrorIncomplete   FindingKind = "mirror-incomplete"
+	FindingMirrorNotReady     FindingKind = "mirror-not-ready"
 	FindingMirrorPaused       FindingKind = "mirror-paused"
 	FindingMirrorEnded        FindingKind = "mirror-ended"
 	FindingRiskySetting       FindingKind = "risky-setting"
@@ -170,7 +171,7 @@ func sortByHarm(findings []Finding) {
 		FindingQueuePaused, FindingQueueHoldsRetention, FindingQueueTTL,
 		FindingNoDeadLetterTopic, FindingMalformedHeaders,
 		FindingMirrorLateRecords, FindingMirrorSourceDown, FindingMirrorStopped, FindingMirrorBehind, FindingMirrorIncomplete,
-		FindingMirrorPaused, FindingMirrorEnded,
+		FindingMirrorNotReady, FindingMirrorPaused, FindingMirrorEnded,
 		FindingNodeNotReady, FindingDiskFilling, FindingSetAside, FindingOpenPort, FindingFragileQuorum, FindingAtMinISR, FindingOutOfSync,
 		FindingStoreCopied, FindingUnfinishedRestore, FindingOldBackup,
 		FindingOneReplica, FindingRiskySetting,

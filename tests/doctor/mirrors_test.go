@@ -112,7 +112,12 @@ func TestMirror(t *testing.T) {
 
 	source.Node(1).Kill()
 	awaitMetrics(t, node, `mirror_source_up\S+ 0$`)
-	here.paste(here.await(admin.FindingMirrorSourceDown, admin.FindingMirrorStopped).Findings[0])
+	awaitMetrics(t, node, `mirror_gaps\S+ 1$`)
+	preview := here.await(admin.FindingMirrorSourceDown, admin.FindingMirrorStopped).Findings[0].Commands[0]
+	out, code := here.try(strings.Fields(preview)[1:5]...)
+	if code != 1 || !strings.Contains(out, "payments is stopped") {
+		t.Errorf("%s ends with %d: %s", preview, code, out)
+	}
 	here.run("mirror", "failover", "old", "--yes")
 	if metrics := awaitMetrics(t, node, `state="failed over"\} 1$`); strings.Contains(metrics, "source_up") {
 		t.Errorf("a mirror that has ended reports its source:\n%s", metrics)

@@ -217,7 +217,7 @@ func TestFailoverSetsAsideWhatFollowsTheLastCut(t *testing.T) {
 	east.awaitInSync("orders", 2)
 	east.write("orders", 0, "beyond", 7)
 	west.eventually(func() error {
-		loss := west.failover("--dry-run").Loss
+		loss := west.preview().Loss
 		return unless(loss.SetAside == 7 && loss.Records == 7, "the loss would be %+v", loss)
 	})
 	west.awaitRecords("orders", before)

@@ -23,6 +23,10 @@ func (v viewer) visibleMirrors(all []protocol.MirrorStatus) []protocol.MirrorSta
 		m.Groups = slices.DeleteFunc(slices.Clone(m.Groups), func(g protocol.MirrorGroupStatus) bool {
 			return !v.maySee(kmsg.ACLResourceTypeGroup, g.Name)
 		})
+		m.Ends = slices.DeleteFunc(slices.Clone(m.Ends), func(e protocol.MirrorEnd) bool {
+			return !v.maySee(kmsg.ACLResourceTypeTopic, e.Topic)
+		})
+		m.Gaps = v.visibleGaps(m.Gaps, len(m.Topics)+len(m.Groups) == whole)
 		if len(m.Topics)+len(m.Groups) < whole && len(m.Problems) > 0 {
 			m.Problems = []string{"something is not being copied: the cause needs the right to describe all of the mirror's topics and groups"}
 		}

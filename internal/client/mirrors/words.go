@@ -41,3 +41,19 @@ func Problems(s protocol.MirrorStatus) (all []string) {
 	}
 	return all
 }
+
+// GapLines returns the sentence of each gap.
+func GapLines(gaps []protocol.MirrorGap) (all []string) {
+	for _, g := range gaps {
+		all = append(all, g.Problem)
+	}
+	return all
+}
+
+// GapsTitle returns the heading for some gaps, which may all be unknown.
+func GapsTitle(gaps []protocol.MirrorGap) string {
+	if len(protocol.KnownGaps(gaps)) == 0 {
+		return "No gap is known, but not everything is checked"
+	}
+	return "Not ready to take over"
+}

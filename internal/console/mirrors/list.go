@@ -65,6 +65,8 @@ func badges(s protocol.MirrorStatus) []web.Cell {
 		return []web.Cell{web.Badge("Source down", web.Bad)}
 	case len(problems) > 0:
 		return append(all, web.Badge(text.Plural(len(problems), "problem"), web.Bad))
+	case len(protocol.KnownGaps(s.Gaps)) > 0:
+		return append(all, web.Badge("Not ready", web.Warning))
 	}
 	return all
 }

@@ -26,7 +26,12 @@ func mirrorPage(r *web.Request) (*web.Page, error) {
 	if mayChange {
 		page.Actions = actionLinks(s)
 	}
-	page.Add(problemNotices(r, s)...)
+	page.Add(notices(r, s, web.Notice{Tone: web.Bad, Title: "Not everything is copied"}, mirrors.Problems(s))...)
+	gaps := web.Notice{Tone: web.Info, Title: mirrors.GapsTitle(s.Gaps)}
+	if len(protocol.KnownGaps(s.Gaps)) > 0 {
+		gaps.Tone = web.Warning
+	}
+	page.Add(notices(r, s, gaps, mirrors.GapLines(s.Gaps))...)
 	if !s.HasEnded() {
 		page.Add(stats(s))
 	}
@@ -34,12 +39,11 @@ func mirrorPage(r *web.Request) (*web.Page, error) {
 	return page, nil
 }
 
-func problemNotices(r *web.Request, s protocol.MirrorStatus) []web.Block {
-	problems := mirrors.Problems(s)
+// notices returns a notice with the first problems; none if there are none.
+func notices(r *web.Request, s protocol.MirrorStatus, notice web.Notice, problems []string) []web.Block {
 	if len(problems) == 0 {
 		return nil
 	}
-	notice := web.Notice{Tone: web.Bad, Title: "Not everything is copied"}
 	if len(problems) > problemsMax {
 		notice.Text = "These are the first of " + text.Plural(len(problems), "problem") + ". The command shows all."
 		notice.Commands = []string{r.Command("mirror status", []string{s.Name}).String()}

@@ -272,6 +272,7 @@ func (s *State) judgeOffsets(f Facts, now time.Time) Decision {
 		case g.OffsetsErr != nil && !g.IsLasting:
 			failed.Names = append(failed.Names, g.Name)
 			failed.Err = cmp.Or(failed.Err, g.OffsetsErr)
+		case g.IsBeyondSource:
 		case g.IsBehind && !s.IsWhole(): // else such an offset is beyond the source's end too
 			behind.Names = append(behind.Names, g.Name)
 		}

@@ -203,6 +203,10 @@ func TestRulesOfOneAttempt(t *testing.T) {
 		{"failed offsets of a running group", whole, both(uncopied, running), promoted},
 		{"offsets that always fail", whole, both(uncopied, func(s *scene) { s.g.IsLasting = true }), promoted},
 		{"group beyond a copy", ofGroup, func(s *scene) { s.g.IsBehind = true }, waits(0, about(GroupsBehind, "g"))},
+		{"group beyond the source", ofGroup, func(s *scene) {
+			s.g.IsBehind = true
+			s.g.IsBeyondSource = true
+		}, promoted},
 		{"group beyond complete copies", whole, func(s *scene) { s.g.IsBehind = true }, promoted},
 
 		{"write during the last copy", whole, from(CopyRest, writtenTo(11)), isRecent},

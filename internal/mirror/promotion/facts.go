@@ -101,6 +101,8 @@ type Group struct {
 	HasMoved bool
 	// IsBehind: it has an offset at the source that is beyond the end of a copy.
 	IsBehind bool
+	// IsBeyondSource: each such offset is beyond the source's end too, so no wait helps.
+	IsBeyondSource bool
 	// OffsetsErr is why its offsets are not copied. With IsLasting, no wait changes that.
 	OffsetsErr error
 	IsLasting  bool

@@ -79,8 +79,9 @@ func (j Job) failsOver(t Topic) bool { return j.Chooses(t.IsNamed) && !t.IsPromo
 func EstimateLoss(j Job, f FailoverFacts) (protocol.MirrorLoss, []Reason) {
 	copies := slices.DeleteFunc(slices.Clone(f.Topics), func(t Topic) bool { return !j.failsOver(t) })
 	loss := protocol.MirrorLoss{WholeTransactions: f.HasCuts && f.HasReachedCut && !f.IsCutOfCopies && !f.IsCutMixed}
+	first := slices.IndexFunc(copies, func(t Topic) bool { return !t.IsDeleted })
 	for n, t := range copies {
-		if !t.IsDeleted && (n == 0 || t.CompleteAt.Before(loss.CompleteAt)) {
+		if !t.IsDeleted && (n == first || t.CompleteAt.Before(loss.CompleteAt)) {
 			loss.CompleteAt = t.CompleteAt
 		}
 		loss.WholeTransactions = loss.WholeTransactions && t.Stopped == "" && !t.IsStartingOver

@@ -63,6 +63,7 @@ func TestLossOfAFailover(t *testing.T) {
 			loss{CompleteAt: earlier, WholeTransactions: true}, nil},
 		{"never complete", whole, func(f *facts) { f.Topics[0] = Topic{} }, loss{WholeTransactions: true}, nil},
 		{"deleted topic", whole, func(f *facts) { f.Topics[1] = Topic{IsDeleted: true} }, none, nil},
+		{"deleted first topic", whole, func(f *facts) { f.Topics[0] = Topic{IsDeleted: true} }, none, nil},
 		{"promoted topic", whole, func(f *facts) { f.Topics[0] = Topic{IsPromoted: true} }, none, nil},
 		{"no cuts", whole, func(f *facts) { *f = facts{Mirror: f.Mirror, IsFailback: true} }, torn, nil},
 		{"no cut yet", whole, func(f *facts) { f.HasReachedCut = false }, torn, nil},

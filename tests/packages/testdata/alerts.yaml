@@ -81,6 +81,8 @@ tests:
       - {series: 'troupe_mirror_lag_records{job="troupe-bad",instance="bad",mirror="old"}', values: 5000+10x90}
       - {series: 'troupe_mirror_stopped_topics{job="troupe-good",instance="good",mirror="old"}', values: 0x90}
       - {series: 'troupe_mirror_stopped_topics{job="troupe-bad",instance="bad",mirror="old"}', values: 1x90}
+      - {series: 'troupe_mirror_gaps{job="troupe-good",instance="good",mirror="old"}', values: 0x90}
+      - {series: 'troupe_mirror_gaps{job="troupe-bad",instance="bad",mirror="old"}', values: 2x90}
       - {series: 'troupe_mirror_late_records{job="troupe-good",instance="good",mirror="old"}', values: 0x90}
       - {series: 'troupe_mirror_late_records{job="troupe-bad",instance="bad",mirror="old"}', values: 12x90}
       # Other programs are not Troupe's concern.
@@ -125,6 +127,7 @@ tests:
           - {labels: '{alertname="TroupeMirrorSourceDown",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeMirrorBehind",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeMirrorTopicStopped",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeMirrorNotReady",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeMirrorLateRecords",job="troupe-bad"}', value: 1}
     alert_rule_test:
       - alertname: TroupeGroupLag
