@@ -88,7 +88,7 @@ func (m *mirrorPromotion) runPromotion(dry bool) error {
 	job.DryRun = dry
 	result, err := m.run(ctx, job)
 	if err != nil && ctx.Err() != nil {
-		return withAdvice(err, fmt.Sprintf("'troupe mirror status %s' shows what is promoted. The command can be repeated.", job.Mirror))
+		return mirrors.MayTakeEffect(&job, err)
 	}
 	if result.Promotion == nil {
 		return err
@@ -125,6 +125,7 @@ func (m *mirrorPromotion) printPromotion(result protocol.MirrorResult, dry bool)
 	if len(p.Groups) > 0 {
 		printEscaped(out, "%s %s\n", groups, namesOf("group", p.Groups))
 	}
+	m.printEnds(p.Ends)
 	m.printList("It would wait, because:", p.Waiting)
 	if p.Loss != nil {
 		m.printLoss(p.Loss)

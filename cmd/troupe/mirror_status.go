@@ -88,6 +88,7 @@ func (m *mirrorCommand) printStatus(s protocol.MirrorStatus) error {
 			}
 		}))
 	}
+	m.printEnds(s.Ends)
 	m.printList("Problems:", mirrors.Problems(s))
 	m.printGaps(s.Gaps)
 	return err

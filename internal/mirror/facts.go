@@ -71,6 +71,9 @@ func (o *observation) topicFacts(t *image.Topic) promotion.Topic {
 // isStartingOver reports whether a partition of a copy was emptied, and has reached no cut since.
 func isStartingOver(t *image.Topic) bool {
 	return slices.ContainsFunc(t.Partitions, func(p image.Partition) bool {
+		if p.IsLimited() && p.Mirror.Rewind.Cause == message.RewindDiverged {
+			return p.Mirror.End < p.Mirror.Rewind.AsideFrom
+		}
 		return p.IsLimited() && p.Mirror.Rewind.Cause == message.RewindOutdated && p.Mirror.End == 0
 	})
 }

@@ -202,7 +202,29 @@ func (p *promoter) readStarts(ctx context.Context) error {
 		facts[i].SourceStart = source[at]
 		facts[i].Start, facts[i].HasStart = here[at]
 	}
+	unexpired := map[partition]int64{}
+	for i, at := range partitions {
+		if here[at] <= source[at] || !facts[i].IsConfirmed { // a rewind may be under way
+			continue
+		}
+		if _, isRead := unexpired[at]; !isRead {
+			starts, err := p.link.unexpiredStarts(ctx, at.topic)
+			if err != nil {
+				return fmt.Errorf("the source's oldest records cannot be found: %w", err)
+			}
+			maps.Copy(unexpired, starts)
+		}
+		if start := max(source[at], unexpired[at]); here[at] > start {
+			return final{errors.New(lateStart(at, here[at], start))}
+		}
+	}
 	return nil
+}
+
+// lateStart describes a copy that lacks the oldest records of its source.
+func lateStart(at partition, here, source int64) string {
+	return fmt.Sprintf("%s starts at offset %d here, and at %d at the source. "+
+		"To copy it anew, run `troupe topic delete %s` here", at, here, source, at.topic)
 }
 
 func (p *promoter) listGroups(ctx context.Context) error {
@@ -329,6 +351,9 @@ func (p *promoter) result(notes []promotion.Reason) *protocol.MirrorPromotion {
 		if p.state.Chooses(matchesAny(p.named.topics, t.Name)) {
 			r.Topics = append(r.Topics, t.Name)
 		}
+	}
+	if !p.state.DryRun {
+		r.Ends = endsOf(img, r.Topics)
 	}
 	for _, g := range p.watcher.groupStatus(m) {
 		wouldMove := p.state.DryRun && !g.AtSource

@@ -121,6 +121,7 @@ func (s *standby) gaps(img *image.Image, m *image.Mirror) readiness.Gaps {
 	}
 	f.Groups = s.groupFacts(m, known)
 	f.Rights = s.rightsGaps(img, known.rights)
+	f.Cuts = s.watcher.cuts.gaps(img, m, o)
 	if o.sourceErr == nil {
 		f.Failures = s.problems.all()
 	}

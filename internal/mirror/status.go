@@ -299,6 +299,7 @@ func statusFromMetadata(img *image.Image, m *image.Mirror, d *definition) protoc
 		}
 		s.Topics = append(s.Topics, one)
 	}
+	s.Ends = promotedEnds(img, m.Name)
 	return s
 }
 

@@ -149,7 +149,7 @@ func (v *verification) compareTopic(ctx context.Context, m *image.Mirror, t *top
 		case local.Mirror.Promoted && p.to < p.source.end:
 			v.differs("%s/%d has %s at the source that it was promoted without.", t.name, i, text.Plural(p.source.end-p.to, "record"))
 		case local.IsMirrored() && p.here.start > p.source.start:
-			v.differs("%s/%d starts at offset %d here, and at %d at the source.", t.name, i, p.here.start, p.source.start)
+			err = cmp.Or(err, v.compareStart(ctx, p))
 		}
 		v.result.Partitions++
 		v.result.Behind += max(p.source.end-p.to, 0)
@@ -158,6 +158,15 @@ func (v *verification) compareTopic(ctx context.Context, m *image.Mirror, t *top
 		pairs = append(pairs, p)
 	}
 	return pairs, err
+}
+
+// compareStart allows a copy to lack records that have expired at the source too.
+func (v *verification) compareStart(ctx context.Context, p rangePair) error {
+	starts, err := v.unexpiredStarts(ctx, p.topic.Name)
+	if at := (partition{p.topic.Name, p.here.index}); err == nil && p.here.start > starts[at] {
+		v.differs("%s.", lateStart(at, p.here.start, starts[at]))
+	}
+	return err
 }
 
 func (v *verification) compareSettings(ctx context.Context, t *image.Topic) error {

@@ -53,7 +53,7 @@ func GapLines(gaps []protocol.MirrorGap) (all []string) {
 // GapsTitle returns the heading for some gaps, which may all be unknown.
 func GapsTitle(gaps []protocol.MirrorGap) string {
 	if len(protocol.KnownGaps(gaps)) == 0 {
-		return "No gap is known, but not everything is checked"
+		return "To check before this cluster takes over"
 	}
 	return "Not ready to take over"
 }

@@ -43,7 +43,7 @@ func Assess(f Facts) (all Gaps) {
 		all.add(FailsFailover, protocol.GapGroup, g.Name, "The group "+g.Name+" is incomplete: ", g.Missing...)
 		all.add(FailsChecks, protocol.GapGroup, g.Name, "The group "+g.Name+" differs: ", g.Differs...)
 	}
-	for _, g := range f.Rights {
+	for _, g := range slices.Concat(f.Cuts, f.Rights) {
 		weight := FailsChecks
 		if g.Kind == protocol.GapUnknown {
 			weight = Shown

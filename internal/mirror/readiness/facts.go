@@ -14,8 +14,8 @@ type Facts struct {
 	HasSchemas, CopiesSchemas bool
 	// HasRegistry: this cluster serves a schema registry.
 	HasRegistry bool
-	// Rights are the differences in users, ACLs and quotas.
-	Rights []protocol.MirrorGap
+	// Rights are the differences in users, ACLs and quotas, and Cuts the flaws of the last cut.
+	Rights, Cuts []protocol.MirrorGap
 	// Failures are those of the mirror's parts that have lasted.
 	Failures []string
 	// Unchecked has what could not be compared, and why.
