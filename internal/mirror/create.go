@@ -78,7 +78,7 @@ func (c *conductor) createTopics(ctx context.Context, plan *protocol.MirrorPlan)
 		plan.Topics[i].Conflict = conflicts[plan.Topics[i].Name].reason
 	}
 	if err != nil {
-		return fmt.Errorf("the mirror %s is created and keeps trying, but some topics have no copy yet: %w", c.name, err)
+		return fmt.Errorf("the mirror %s is created and keeps trying, but some copies are missing: %w", c.name, err)
 	}
 	return skippedError("the mirror "+c.name+" is created, but does not copy", plan)
 }

@@ -276,7 +276,8 @@ func (p *promoter) isBeyondSource(ctx context.Context, group string) bool {
 			continue
 		}
 		ends, err := p.link.source.offsets(ctx, highWatermark, []partition{key.partition})
-		if err != nil || !exists || at.offset <= ends[key.partition] || local.offset < known(p.seen.ends[key.partition]) {
+		isAtEnd := exists && local.offset >= known(p.seen.ends[key.partition])
+		if err != nil || !isAtEnd || at.offset <= ends[key.partition] {
 			return false
 		}
 	}

@@ -155,7 +155,8 @@ func (l *link) copyFacts(img *image.Image, o *observation, known standbyFindings
 		f.Topics = append(f.Topics, one)
 	}
 	for _, name := range known.hiddenTopics {
-		if m.State < message.MirrorFailedOver && l.copyOf(img, name) == nil && !slices.Contains(m.PromotedTopics, name) {
+		isWanted := m.State < message.MirrorFailedOver && !slices.Contains(m.PromotedTopics, name)
+		if isWanted && l.copyOf(img, name) == nil {
 			f.Topics = append(f.Topics, readiness.Topic{Name: name, IsHidden: true})
 		}
 	}
@@ -165,7 +166,8 @@ func (l *link) copyFacts(img *image.Image, o *observation, known standbyFindings
 // groupFacts includes the groups that have only settings at the source.
 func (s *standby) groupFacts(m *image.Mirror, known standbyFindings) (all []readiness.Group) {
 	offsets, states := s.watcher.groups.last(), s.watcher.cuts.state.lastProblems()
-	names := slices.Concat(sortedKeys(offsets.failed), offsets.ahead, sortedKeys(states), sortedKeys(known.hiddenGroups))
+	names := slices.Concat(sortedKeys(offsets.failed), offsets.ahead, sortedKeys(states),
+		sortedKeys(known.hiddenGroups))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		g := readiness.Group{Name: name}

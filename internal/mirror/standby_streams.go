@@ -98,10 +98,7 @@ func keepSubjects(t *image.Topic, subjects []string) message.MirrorTopicChange {
 // releaseSubjects takes their subjects from a job's streams that were replaced, and returns a note
 // for each. It must come before the mirror ends.
 func (s *standby) releaseSubjects(ctx context.Context, named selection, isDry bool) (notes []string, err error) {
-	plan, err := s.replanStreams(true)
-	if err != nil {
-		return nil, err
-	}
+	plan, _ := s.replanStreams(true) // a failover goes on without it, and the watcher reports the error
 	var changes []message.MirrorTopicChange
 	for _, change := range plan.releases {
 		if named.isWhole() || matchesAny(named.topics, change.Name) {

@@ -54,7 +54,8 @@ func (s *survey) rehearseTopics(r *rehearsal) {
 			continue
 		}
 		change := message.MirrorTopicChange{Op: message.MirrorCreate, Name: t.Name, Settings: s.settings[t.Name].kept,
-			ReplicationFactor: cmp.Or(s.ReplicationFactor, -1), Partitions: make([]message.MirrorPosition, t.Partitions)}
+			ReplicationFactor: cmp.Or(s.ReplicationFactor, -1),
+			Partitions:        make([]message.MirrorPosition, t.Partitions)}
 		if local := s.img.Topic(t.Name); local != nil {
 			change.Op = message.MirrorAdopt
 			change.ID = local.ID
