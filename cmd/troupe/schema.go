@@ -16,7 +16,7 @@ func newSchema() *cobra.Command {
   troupe schema check orders-value order.avsc
   troupe schema diff orders-value:1 orders-value:2`,
 		newSchemaRegister(), newSchemaRegisterTree(), newSchemaGet(), newSchemaList(), newSchemaDiff(), newSchemaCheck(),
-		newSchemaDelete(), newSchemaConfig())
+		newSchemaDelete(), newSchemaConfig(), newSchemaCopy())
 	c.Long = `Register, compare and delete schemas in a schema registry.
 
 The commands work with any registry that has Confluent's REST API. They connect to no broker: --user, --ca and the other connection

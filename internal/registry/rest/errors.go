@@ -18,7 +18,10 @@ type AccessError struct {
 	Refused bool
 	// NeedsLogin and NeedsCertificate are set if an address has refused for that reason.
 	NeedsLogin, NeedsCertificate bool
-	causes                       []string
+	// Status and RetryAfter are those of the last response; 0 if there was none.
+	Status     int
+	RetryAfter time.Duration
+	causes     []string
 }
 
 func (e *AccessError) Error() string {

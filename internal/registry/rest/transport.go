@@ -11,6 +11,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -65,6 +66,11 @@ func (t *transport) RoundTrip(q *http.Request) (*http.Response, error) {
 			return nil, q.Context().Err()
 		case errors.Is(err, context.DeadlineExceeded):
 			err = fmt.Errorf("no answer within %v", t.timeout)
+		}
+		if response != nil {
+			seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16) // a date counts as none
+			failure.Status = response.StatusCode
+			failure.RetryAfter = time.Duration(seconds) * time.Second
 		}
 		cause, refused := errors.AsType[refusal](err)
 		failure.Refused = failure.Refused && refused
