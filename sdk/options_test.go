@@ -109,7 +109,7 @@ func TestRefusedProperties(t *testing.T) {
 		"SSL_CA_LOCATION=ca.pem":                       "is ssl.ca.location meant?",
 		"ssl.crl.location=x":                           "ssl.crl.location is not supported",
 		"bootstrap.servers=SASL_SSL://a:1":             "write security.protocol=SASL_SSL",
-		"config.providers=env\nsasl.password=${env:A}": "sasl.password comes from a config provider",
+		"config.providers=ssm\nsasl.password=${ssm:A}": "sasl.password comes from a config provider",
 		"bootstrap.servers=,":                          "has no address: write HOST:PORT",
 		"security.protocol=SSL\nssl.truststore.location=store.jks":                                     "ssl.truststore.location=store.jks: the JKS store cannot be read",
 		"security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER":                                       "OAUTHBEARER has no token: write sasl.oauthbearer.token.endpoint.url=https://HOST/PATH or file:///PATH",

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/tagged"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
@@ -54,8 +53,9 @@ func (n *Node) connect() *cluster {
 func (n *Node) connectSource(properties map[string]string, id string) *cluster {
 	c := &cluster{id: id}
 	var options []kgo.Opt
-	options, c.err = clientconfig.PortableOptions(properties)
+	options, c.err = n.sourceLogin(properties)
 	if c.err == nil {
+		options = append(options, offsetsByName())
 		c.kafka, c.err = kgo.NewClient(ssl.KafkaOptions(options, append(clientOptions(), n.SourceOptions...))...)
 	}
 	return c
@@ -219,7 +219,9 @@ func step(ctx context.Context, to kmsg.Requestor, query mirroring.Query) (reply 
 	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
 	defer cancel()
 	field := tagged.Field{Tag: protocol.MirroringTag, Unsupported: errNoMirroring}
-	if err := field.Ask(ctx, to, query, &reply); err != nil {
+	if err := field.Ask(ctx, to, query, &reply); isUnsupported(err) {
+		return reply, errNoMirroring
+	} else if err != nil {
 		return reply, err
 	}
 	return reply, problemError(reply.Problem)

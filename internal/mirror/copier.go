@@ -224,10 +224,11 @@ func (c *copier) findLeaders(ctx context.Context) {
 	if len(names) == 0 {
 		return
 	}
-	// The conductor reports the error.
-	leaders, _ := c.source.describe(ctx, false, slices.Sorted(maps.Keys(names))...)
+	// The conductor reports the errors that all nodes have.
+	leaders, err := c.source.describe(ctx, false, slices.Sorted(maps.Keys(names))...)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.noteLogin(err)
 	if leaders != nil && c.leaders != nil {
 		maps.Copy(c.leaders.topics, leaders.topics)
 	} else {

@@ -114,6 +114,7 @@ func (c *cluster) groups(ctx context.Context) (map[string]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	listed, err := c.admin().ListGroups(ctx)
+	c.addStates(ctx, listed)
 	all := make(map[string]bool, len(listed))
 	for name, g := range listed {
 		if hasOffsets(g) || c.listsShares && g.ProtocolType == "share" {
@@ -121,6 +122,30 @@ func (c *cluster) groups(ctx context.Context) (map[string]bool, error) {
 		}
 	}
 	return all, err
+}
+
+// addStates describes the groups that ListGroups has left without a state, as it does before
+// version 4. A group that cannot be described keeps none, and so counts as running.
+func (c *cluster) addStates(ctx context.Context, listed kadm.ListedGroups) {
+	var unknown []string
+	for name, g := range listed {
+		if g.State == "" && hasOffsets(g) {
+			unknown = append(unknown, name)
+		}
+	}
+	for some := range slices.Chunk(unknown, offsetsPerRequest) {
+		for _, shard := range c.kafka.RequestSharded(ctx, &kmsg.DescribeGroupsRequest{Groups: some}) {
+			if shard.Err != nil {
+				continue
+			}
+			for _, described := range shard.Resp.(*kmsg.DescribeGroupsResponse).Groups {
+				if g, isListed := listed[described.Group]; isListed && described.ErrorCode == 0 {
+					g.State = described.State
+					listed[g.Group] = g
+				}
+			}
+		}
+	}
 }
 
 // committed returns the offsets of groups, and an error for each group that lacks any. If they must

@@ -29,7 +29,14 @@ type topicSettings struct {
 	kept []message.ConfigEntry
 	// leftBehind has a clause for each of the topic's own settings that the copy does not get.
 	leftBehind []string
-	err        error
+	// isUnknown is set if the source lacks the API for them.
+	isUnknown bool
+	err       error
+}
+
+// unknownSettings keep all records, since the source's topic may be compacted or kept for years.
+func unknownSettings() topicSettings {
+	return topicSettings{isUnknown: true, kept: []message.ConfigEntry{{Name: "retention.ms", Value: new("-1")}}}
 }
 
 func defaultOf(name string, layers setting.Layers) string {
@@ -100,6 +107,12 @@ func (c *cluster) settings(ctx context.Context, names []string, layers setting.L
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		r, err := q.RequestWith(ctx, c.kafka)
 		cancel()
+		if isUnsupported(err) {
+			for _, name := range some {
+				all[name] = unknownSettings()
+			}
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -107,6 +120,10 @@ func (c *cluster) settings(ctx context.Context, names []string, layers setting.L
 			t := translateSettings(one.Configs, layers)
 			t.limitToLevel(level)
 			t.err = fault.OfResponse(one.ErrorCode, nil)
+			if isUnsupported(t.err) {
+				t = unknownSettings()
+				t.leftBehind = []string{"retention.ms: the source describes no settings, so the copy has -1"}
+			}
 			all[one.ResourceName] = t
 		}
 	}

@@ -172,7 +172,7 @@ func (v *verification) compareStart(ctx context.Context, p rangePair) error {
 func (v *verification) compareSettings(ctx context.Context, t *image.Topic) error {
 	layers := v.img.Layers(v.node.ID, v.node.Static)
 	source, err := v.source.settings(ctx, []string{t.Name}, layers, v.img.Level())
-	if err != nil {
+	if err != nil || source[t.Name].isUnknown {
 		return err
 	}
 	own := v.img.Config(message.ResourceTopic, t.Name)

@@ -65,6 +65,20 @@ var brokerOwn = []Setting{
 			"like the first of listeners that authenticates its clients, preferably with SSL, or else like the first."},
 	{Name: "registry.max.bytes", Type: Long, Default: "536870912", Min: 1, MinSet: true, TroupeOnly: true,
 		Doc: "Memory that the schemas may take on each node. From there on, the registry takes only deletions."},
+	{Name: "mirror.secret.dirs", Type: List, Default: "/etc/troupe/mirror-secrets", TroupeOnly: true,
+		Doc: "Directories whose files a mirror may use to log in to its source. Anyone who may create mirrors " +
+			"can send them to mirror.secret.hosts. See docs/from-hosted-kafka.md."},
+	{Name: "mirror.secret.variables", Type: List, Default: "MIRROR_SECRET_*", TroupeOnly: true,
+		Doc: "Environment variables that a mirror may use to log in to its source. * matches any characters."},
+	{Name: "mirror.secret.hosts", Type: List, Default: "*", TroupeOnly: true,
+		Doc: "Brokers and token issuers to which a mirror may send a secret from this node's files or variables, " +
+			"as HOST or HOST:PORT. * matches any characters."},
+	{Name: "mirror.aws.identities", Type: List, Default: "default", TroupeOnly: true,
+		Doc: "AWS identities of this node that a mirror may use for an IAM login: default, profile:NAME, " +
+			"or the ARN of a role. * matches any characters. Empty allows none."},
+	{Name: "mirror.aws.hosts", Type: List, Default: "", TroupeOnly: true,
+		Doc: "Brokers at which a mirror may log in with mirror.aws.identities, as HOST or HOST:PORT. " +
+			"* matches any characters. Empty means the brokers of Amazon MSK, over TLS."},
 	{Name: "http.security.protocol", Type: String, Default: "PLAINTEXT", Valid: SecurityProtocols, TroupeOnly: true,
 		Doc: "How http.listener encrypts connections and authenticates clients, with the settings of a Kafka listener that is named HTTP. " +
 			"With SASL, all but /healthz, /readyz and the console, which has its own, need a login (basic authentication), " +

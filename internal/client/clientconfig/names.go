@@ -40,12 +40,12 @@ var securityProperties = slices.Concat(ssl.Properties, []string{
 	"sasl.login.callback.handler.class", "sasl.oauthbearer.token.endpoint.url", "sasl.oauthbearer.scope",
 	"sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret",
 	"sasl.oauthbearer.client.id", "sasl.oauthbearer.client.secret", "sasl.oauthbearer.method", "sasl.oauthbearer.extensions",
-	"https.ca.location", "https.ca.pem", ssl.Verification,
+	"https.ca.location", "https.ca.pem", ssl.Verification, clientHandler,
 })
 
 // unsupported maps properties that must not be ignored to what the user can do.
 var unsupported = map[string]string{
-	"sasl.client.callback.handler.class": "write the user name and the password in sasl.jaas.config",
+	"sasl.client.callback.handler.class": "write a password in sasl.jaas.config, or use a handler of Amazon MSK",
 	"sasl.login.class":                   "write the user name and the password in sasl.jaas.config",
 	"sasl.kerberos.service.name":         "use the mechanism PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512",
 	"interceptor.classes":                "use a codec, or a hook of franz-go",
@@ -66,7 +66,7 @@ func (s settings) set(name, value string) {
 // obeyed reports whether a property has an effect.
 func obeyed(name string) bool {
 	return name == "bootstrap.servers" || converters[name] != nil || synonyms[name] != "" || slices.Contains(securityProperties, name) ||
-		ofRegistry(name)
+		ofRegistry(name) || declaresProvider(name)
 }
 
 // ofRegistry reports whether a property is for the client of a schema registry, which checks it.
@@ -94,11 +94,8 @@ func (s settings) check(p properties.Property) error {
 // refuse returns an error for a property that would change security or guarantees, if this client
 // cannot obey it.
 func (s settings) refuse(name, value string) error {
-	if obeyed(name) {
-		if s["config.providers"] != "" && strings.Contains(value, "${") {
-			return fmt.Errorf("%s comes from a config provider, which this client does not have: write the value itself", name)
-		}
-		return nil
+	if obeyed(name) && (name != clientHandler || isIAMHandler(value)) {
+		return s.checkProviders(name, value)
 	}
 	otherMechanism := name == "sasl.kerberos.service.name" && s["sasl.mechanism"] != ""
 	if remedy, ok := unsupported[name]; ok && value != "" && !otherMechanism {

@@ -27,7 +27,7 @@ func Options(address string, properties map[string]string) ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	options, err := s.options()
+	options, err := s.options(nil)
 	if err != nil {
 		return nil, inFile(path, err)
 	}
@@ -61,7 +61,16 @@ func loadSettings(address string, overrides map[string]string, check propertyChe
 	if err != nil {
 		return nil, "", err
 	}
-	return s, path, inFile(path, s.override(overrides))
+	for name := range overrides {
+		if s.refers(name) {
+			delete(s, name) // it need not resolve
+		}
+	}
+	s, err = s.resolveExcept(loginSecrets)
+	if err == nil {
+		err = s.override(overrides)
+	}
+	return s, path, inFile(path, err)
 }
 
 // errNoFile is the error for a client.properties file that does not exist.

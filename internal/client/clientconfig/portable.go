@@ -3,6 +3,7 @@ package clientconfig
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -15,7 +16,11 @@ import (
 )
 
 // Portable properties are those of a connection that another machine makes. They have the contents
-// of their files, and that machine reads none of its own for them.
+// of their files, and that machine reads only those of its own that its Bounds allow.
+
+// referencesMark follows the security.protocol of portable properties that have references. Older
+// releases refuse such a protocol. Otherwise they would take a reference for the password.
+const referencesMark = " WITH SECRET REFERENCES (FEATURE LEVEL 5)"
 
 // Portable returns the portable properties for an address, or for a client.properties file. With
 // both, the address replaces the file's. Neither the environment nor the working directory supplies
@@ -42,16 +47,38 @@ func Portable(address, path string) (map[string]string, error) {
 			return nil, fmt.Errorf("%s has no bootstrap.servers", path)
 		}
 	}
+	s, err := s.portable()
+	return s, inFile(path, err)
+}
+
+// portable leaves the references to secrets as they are, so only a node can check such a login.
+func (s settings) portable() (settings, error) {
 	maps.DeleteFunc(s, func(name, _ string) bool {
-		return name != "bootstrap.servers" && !slices.Contains(securityProperties, name)
+		return name != "bootstrap.servers" && !slices.Contains(securityProperties, name) && !declaresProvider(name)
 	})
-	if _, err := s.options(); err != nil {
-		return nil, inFile(path, err)
+	s, err := s.resolveExcept(allSecrets)
+	if err != nil {
+		return nil, err
+	}
+	refers := s.refers(allSecrets...)
+	if !refers {
+		if i := slices.IndexFunc(allSecrets, func(name string) bool { return reference.MatchString(s[name]) }); i >= 0 {
+			slog.Warn("a reference is taken literally, since config.providers is missing", "name", allSecrets[i])
+		}
+		maps.DeleteFunc(s, func(name, _ string) bool { return declaresProvider(name) })
+		if _, err := s.options(nil); err != nil {
+			return nil, err
+		}
 	}
 	if err := s.includeFiles(); err != nil {
-		return nil, inFile(path, err)
+		return nil, err
 	}
-	return s, inFile(path, s.checkPortable())
+	if !refers {
+		return s, s.checkPortable()
+	}
+	s["security.protocol"] += referencesMark
+	_, err = PortableOptions(s, Bounds{})
+	return s, err
 }
 
 // includeFiles adds the contents of the stores, and the login of a JAAS file.
@@ -63,7 +90,7 @@ func (s settings) includeFiles() error {
 	for name, value := range trust {
 		s["https."+strings.TrimPrefix(name, "ssl.")] = value
 	}
-	if _, p, _ := s.protocol(); p.sasl {
+	if _, p, _ := s.protocol(); p.sasl && !s.refersToModule() {
 		if err := s.includeLogin(); err != nil {
 			return err
 		}
@@ -74,11 +101,16 @@ func (s settings) includeFiles() error {
 // includeLogin writes the login to sasl.jaas.config, wherever it is from. Its options can name the
 // stores for the token's issuer.
 func (s settings) includeLogin() error {
-	mechanism, err := s.sasl()
+	mechanism, err := s.mechanism()
 	if err != nil {
 		return err
 	}
-	login, err := s.login(mechanism.Name())
+	login, err := s.handlerOptions(mechanism, nil)
+	for name, value := range login {
+		if err == nil && namesPlace(name) && s.refers("sasl.jaas.config") {
+			login[name], err = (&resolver{of: s}).expand(value)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -89,21 +121,28 @@ func (s settings) includeLogin() error {
 	return nil
 }
 
-// checkPortable returns an error if a client with the properties would read a file.
+// refersToModule reports whether all of sasl.jaas.config is one reference.
+func (s settings) refersToModule() bool {
+	return s.refers("sasl.jaas.config") && reference.FindString(s["sasl.jaas.config"]) == s["sasl.jaas.config"]
+}
+
+// checkPortable returns an error if a client with the properties would read a file without asking
+// its Bounds.
 func (s settings) checkPortable() error {
 	if err := ssl.CheckIncluded(s); err != nil {
 		return err
 	}
-	_, p, err := s.protocol()
-	switch {
-	case err != nil || !p.sasl:
+	if _, p, err := s.protocol(); err != nil || !p.sasl || s.refersToModule() {
 		return err
-	case s["sasl.jaas.config"] == "" && s["sasl.username"] == "":
-		return errors.New("sasl.jaas.config is missing")
-	case strings.HasPrefix(strings.ToLower(s["sasl.oauthbearer.token.endpoint.url"]), "file:"):
-		return errors.New("the nodes cannot read a token from a file: write the https address of its issuer in sasl.oauthbearer.token.endpoint.url")
 	}
-	login, err := s.login("")
+	return s.checkPortableLogin()
+}
+
+func (s settings) checkPortableLogin() error {
+	if s["sasl.jaas.config"] == "" && s["sasl.username"] == "" {
+		return errors.New("sasl.jaas.config is missing")
+	}
+	login, err := s.handlerOptions("", &Bounds{})
 	if err != nil {
 		return err
 	}
@@ -116,10 +155,41 @@ func (s settings) checkPortable() error {
 }
 
 // PortableOptions returns the options for portable properties, and refuses any others.
-func PortableOptions(portable map[string]string) ([]kgo.Opt, error) {
-	s := settings(portable)
+func PortableOptions(portable map[string]string, b Bounds) ([]kgo.Opt, error) {
+	s := received(portable)
 	if err := s.checkPortable(); err != nil {
 		return nil, err
 	}
-	return s.options()
+	if !s.refers(allSecrets...) && !s.readsTokenFiles() {
+		b = Bounds{Hosts: []string{"*"}, AWSIdentities: b.AWSIdentities, AWSHosts: b.AWSHosts}
+	}
+	return s.options(&b)
+}
+
+// received returns the settings of portable properties. Without the mark they have no references.
+func received(portable map[string]string) settings {
+	s := settings{}
+	maps.Copy(s, portable)
+	protocol, isMarked := strings.CutSuffix(s["security.protocol"], referencesMark)
+	s["security.protocol"] = protocol
+	if !isMarked {
+		delete(s, providersProperty)
+	}
+	return s
+}
+
+// Level5Feature names the part of portable properties that nodes before feature level 5 lack. It is
+// empty if there is none.
+func Level5Feature(portable map[string]string) string {
+	switch s := received(portable); {
+	case s["security.protocol"] != portable["security.protocol"]:
+		return "a reference to a secret"
+	case s.usesIAM():
+		return "an IAM login"
+	case s.usesStrimzi():
+		return "a login with Strimzi's settings"
+	case s.readsTokenFiles():
+		return "a token in a file"
+	}
+	return ""
 }

@@ -18,10 +18,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// storesFolder is absolute, since tests change their folder.
+var storesFolder, _ = filepath.Abs("../../format/keystore/testdata")
+
 // inFolder changes to an empty folder with the stores of package keystore, and some more files.
 func inFolder(t *testing.T, files map[string]string) {
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("../../format/keystore/testdata")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(storesFolder)); err != nil {
 		t.Fatal(err)
 	}
 	for name, content := range files {
@@ -46,7 +49,7 @@ func carried(t *testing.T) map[string]string {
 		t.Fatal(err)
 	}
 	t.Chdir(t.TempDir())
-	if _, err := PortableOptions(received); err != nil {
+	if _, err := PortableOptions(received, Bounds{}); err != nil {
 		t.Fatal(err)
 	}
 	return received
@@ -68,7 +71,7 @@ func TestStoresTravelWithTheirProperties(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inFolder(t, map[string]string{"c.properties": file})
-			options, _ := PortableOptions(carried(t))
+			options, _ := PortableOptions(carried(t), Bounds{})
 			client, err := kgo.NewClient(options...)
 			if err != nil {
 				t.Fatal(err)
@@ -170,10 +173,10 @@ func TestANodeReadsNoFileThatAClientNames(t *testing.T) {
 			name, value, _ := strings.Cut(line, "=")
 			s[name] = value
 		}
-		if _, err := s.options(); err != nil {
+		if _, err := s.options(nil); err != nil {
 			t.Errorf("%q do not work for a client: %v", lines, err)
 		}
-		if _, err := PortableOptions(s); err == nil {
+		if _, err := nodeLogin(t, s, Bounds{Hosts: anyHost})(broker); !isGuard(err) {
 			t.Errorf("%q are accepted", lines)
 		}
 	}

@@ -72,6 +72,9 @@ func (s settings) override(properties map[string]string) error {
 		s.set(name, value)
 	}
 	for name, value := range properties {
+		if obeyed(name) && s[providersProperty] != "" && reference.MatchString(value) {
+			return fmt.Errorf("%s comes from a config provider, which only a file can use: write the value", name)
+		}
 		if err := s.refuse(name, value); err != nil {
 			return err
 		}
@@ -80,7 +83,7 @@ func (s settings) override(properties map[string]string) error {
 }
 
 // security returns the options for encryption and authentication.
-func (s settings) security() (all []kgo.Opt, err error) {
+func (s settings) security(b *Bounds) (all []kgo.Opt, err error) {
 	name, protocol, err := s.protocol()
 	if err != nil {
 		return nil, err
@@ -93,7 +96,9 @@ func (s settings) security() (all []kgo.Opt, err error) {
 			return nil, fmt.Errorf("%s has no effect with security.protocol=%s: write security.protocol=SSL, SASL_SSL or SASL_PLAINTEXT", property, name)
 		}
 	}
-	if protocol.tls {
+	if b != nil && s.refers(tlsSecrets...) {
+		all = append(all, kgo.Dialer(s.rotatingTLS(b)))
+	} else if protocol.tls {
 		config, err := ssl.Client(s)
 		if err != nil {
 			return nil, err
@@ -101,7 +106,7 @@ func (s settings) security() (all []kgo.Opt, err error) {
 		all = append(all, kgo.DialTLSConfig(config))
 	}
 	if protocol.sasl {
-		mechanism, err := s.sasl()
+		mechanism, err := s.sasl(b)
 		if err != nil {
 			return nil, err
 		}

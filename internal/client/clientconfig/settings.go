@@ -70,7 +70,7 @@ var converters = map[string]converter{
 }
 
 // options converts the settings.
-func (s settings) options() (all []kgo.Opt, err error) {
+func (s settings) options(b *Bounds) (all []kgo.Opt, err error) {
 	for name, value := range s {
 		convert, ok := converters[name]
 		if !ok {
@@ -86,7 +86,7 @@ func (s settings) options() (all []kgo.Opt, err error) {
 	if err != nil {
 		return nil, err
 	}
-	security, err := s.security()
+	security, err := s.security(b)
 	return append(append(all, addresses), security...), err
 }
 

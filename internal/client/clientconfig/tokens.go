@@ -10,7 +10,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -26,6 +25,9 @@ import (
 // unsignedClaim begins the options for the claims of an unsigned token.
 const unsignedClaim = "unsecuredLoginStringClaim_"
 
+// tokenEndpoint is the property with the issuer or the file of tokens.
+const tokenEndpoint = "sasl.oauthbearer.token.endpoint.url"
+
 // tokenTimeout limits a request for a token.
 const tokenTimeout = 10 * time.Second
 
@@ -33,7 +35,7 @@ const tokenTimeout = 10 * time.Second
 type tokenSource func(context.Context) (string, error)
 
 // bearer returns the mechanism OAUTHBEARER.
-func (s settings) bearer(login map[string]string) (sasl.Mechanism, error) {
+func (s settings) bearer(login map[string]string, b *Bounds) (sasl.Mechanism, error) {
 	m := bearer{extensions: map[string]string{}}
 	for pair := range strings.SplitSeq(s["sasl.oauthbearer.extensions"], ",") { // librdkafka's
 		if name, value, ok := strings.Cut(strings.TrimSpace(pair), "="); ok {
@@ -53,7 +55,7 @@ func (s settings) bearer(login map[string]string) (sasl.Mechanism, error) {
 		}
 	}
 	var err error
-	m.token, err = s.tokens(login, claims)
+	m.token, err = s.tokens(login, claims, b)
 	return m, err
 }
 
@@ -89,19 +91,19 @@ func (bearer) Challenge(refusal []byte) (done bool, answer []byte, err error) {
 // tokens returns a function that gets a token for the next login: from the file or the address in
 // sasl.oauthbearer.token.endpoint.url, or, for tests, an unsigned one with the claims of
 // sasl.jaas.config.
-func (s settings) tokens(login map[string]string, claims map[string]any) (tokenSource, error) {
-	const setting = "sasl.oauthbearer.token.endpoint.url"
+func (s settings) tokens(login map[string]string, claims map[string]any, b *Bounds) (tokenSource, error) {
+	if s.usesStrimzi() {
+		return s.strimziTokens(login, b)
+	}
+	const setting = tokenEndpoint
 	endpoint, err := url.Parse(s[setting])
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", setting, errors.Unwrap(err)) // without the address
 	case endpoint.Scheme == "file":
-		return func(context.Context) (string, error) {
-			token, err := os.ReadFile(endpoint.Opaque + endpoint.Path)
-			return strings.TrimSpace(strings.TrimPrefix(string(token), "\ufeff")), err
-		}, nil
+		return tokenFile(endpoint.Opaque+endpoint.Path, b), nil
 	case endpoint.Scheme == "https", endpoint.Scheme == "http":
-		return s.requestTokens(endpoint, login)
+		return s.requestTokens(endpoint, login, b)
 	case endpoint.Scheme != "":
 		return nil, fmt.Errorf("%s=%s is not supported: write https://HOST/PATH or file:///PATH", setting, endpoint.Redacted())
 	case len(claims) == 0:
@@ -110,9 +112,24 @@ func (s settings) tokens(login map[string]string, claims map[string]any) (tokenS
 	return func(context.Context) (string, error) { return unsignedToken(claims, time.Now()), nil }, nil
 }
 
+// tokenFile returns a function that reads a token which another program renews.
+func tokenFile(path string, b *Bounds) tokenSource {
+	return func(context.Context) (string, error) {
+		token, err := b.text(path)
+		return strings.TrimSpace(token), err
+	}
+}
+
+// readsTokenFiles reports whether portable settings name a file with a token.
+func (s settings) readsTokenFiles() bool {
+	module, _ := parseModule(s["sasl.jaas.config"]) // the login reports an error
+	return strings.HasPrefix(strings.ToLower(s[tokenEndpoint]), "file:") ||
+		(s.usesStrimzi() && strimzi(module.Options).readsFiles())
+}
+
 // requestTokens returns a function that requests a token with the client's id and secret (KIP-768).
 // Java's clients and librdkafka have different names for the settings.
-func (s settings) requestTokens(endpoint *url.URL, login map[string]string) (tokenSource, error) {
+func (s settings) requestTokens(endpoint *url.URL, login map[string]string, b *Bounds) (tokenSource, error) {
 	config := clientcredentials.Config{
 		TokenURL:     endpoint.String(),
 		ClientID:     cmp.Or(s["sasl.oauthbearer.client.credentials.client.id"], s["sasl.oauthbearer.client.id"], login["clientId"]),
@@ -122,6 +139,25 @@ func (s settings) requestTokens(endpoint *url.URL, login map[string]string) (tok
 	if config.ClientID == "" || config.ClientSecret == "" {
 		return nil, errors.New(`OAUTHBEARER has no client for the token's address: write clientId="ID" clientSecret="SECRET" in sasl.jaas.config`)
 	}
+	return s.cachedTokens(endpoint, login, b, config.Token)
+}
+
+// boundTransport checks the host of each request, since an issuer can redirect one.
+type boundTransport struct {
+	next   http.RoundTripper
+	bounds *Bounds
+}
+
+func (t boundTransport) RoundTrip(q *http.Request) (*http.Response, error) {
+	if err := t.bounds.checkHost(q.URL.Host); err != nil {
+		return nil, err
+	}
+	return t.next.RoundTrip(q)
+}
+
+// cachedTokens gives a request its connection to the issuer, and keeps its tokens.
+func (s settings) cachedTokens(endpoint *url.URL, login map[string]string, b *Bounds,
+	request func(context.Context) (*oauth2.Token, error)) (tokenSource, error) {
 	// The broker's authorities do not count for this address.
 	trust := s.issuerTrust()
 	maps.Copy(trust, login)
@@ -129,9 +165,9 @@ func (s settings) requestTokens(endpoint *url.URL, login map[string]string) (tok
 	if err != nil {
 		return nil, fmt.Errorf("the connection to %s: %w", endpoint.Redacted(), err)
 	}
-	client := &http.Client{Transport: ssl.Transport(encryption), Timeout: tokenTimeout}
+	client := &http.Client{Transport: boundTransport{ssl.Transport(encryption), b}, Timeout: tokenTimeout}
 	cache := &tokenCache{request: func(ctx context.Context) (*oauth2.Token, error) {
-		t, err := config.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
+		t, err := request(context.WithValue(ctx, oauth2.HTTPClient, client))
 		if err != nil {
 			return nil, fmt.Errorf("%s gives no token: %w", endpoint.Redacted(), err)
 		}

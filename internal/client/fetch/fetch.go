@@ -4,6 +4,7 @@ package fetch
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -51,12 +52,23 @@ type Part struct {
 
 // Send sends the request to a broker, and reads its response.
 func (r Request) Send(ctx context.Context, broker kmsg.Requestor) (Response, error) {
-	response, err := r.Build().RequestWith(ctx, broker)
+	built := r.Build()
+	var q kmsg.Request = built
+	if slices.ContainsFunc(built.Topics, func(t kmsg.FetchRequestTopic) bool { return t.TopicID == [16]byte{} }) {
+		q = byName{built}
+	}
+	answer, err := broker.Request(ctx, q)
 	if err != nil {
 		return Response{}, err
 	}
+	response := answer.(*kmsg.FetchResponse)
 	return r.Read(response), kerr.ErrorForCode(response.ErrorCode)
 }
+
+// byName is a request for topics whose IDs the cluster has not reported.
+type byName struct{ *kmsg.FetchRequest }
+
+func (byName) MaxVersion() int16 { return 12 }
 
 // Build returns the request in Kafka's protocol.
 func (r Request) Build() *kmsg.FetchRequest {
