@@ -34,7 +34,7 @@ func newConnect() *cobra.Command {
 		newConnectState("pause", "paused", "Pause connectors; their tasks close their connections", (*client.Client).Pause),
 		newConnectState("resume", "resumed", "Resume paused or stopped connectors", (*client.Client).Resume),
 		newConnectState("stop", "stopped", "Stop connectors, so that their offsets can be changed", (*client.Client).Stop),
-		newConnectOffsets(), newConnectTakeover(), newConnectPlugins())
+		newConnectSet(), newConnectOffsets(), newConnectTakeover(), newConnectPlugins())
 }
 
 // withUsageErrors gives those of package cli the exit code of this program's own.

@@ -53,6 +53,13 @@ type SinkTask struct {
 	// them. It stores a Checksum with each, and OpenSink passes both. Verify fails unless the logs
 	// still have those records: restored brokers give their offsets to new ones.
 	Verify func(ctx context.Context, own Checkpoints) error
+	// Rewind is Verify for a sink that can lower its offsets. If a mirror's failover has lost records
+	// that the sink has written, Rewind lowers their Next in own to the first new record. The sink
+	// must store that before it writes.
+	Rewind func(ctx context.Context, own Checkpoints) error
+	// MayBeAhead is set after a failover or a restore of the brokers, until an operator sets the
+	// offsets. The other system can then have records after Checkpoints that were once committed.
+	MayBeAhead bool
 	// Reject reports a record that the other system will never take. With errors.tolerance=all it
 	// returns nil when the dead letter is durable. Otherwise the sink must return its error.
 	//

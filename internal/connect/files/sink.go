@@ -30,6 +30,10 @@ type sink struct {
 	// isEnding is set before the last flush.
 	isEnding bool
 	inexact  cdc.Inexact
+	// surplus is nil unless the file is ahead of its commits. hasDropped is set if it has had a record
+	// since the last flush.
+	surplus    *surplus
+	hasDropped bool
 }
 
 // lines are those that are not written yet.
@@ -102,6 +106,10 @@ func (s *sink) open(ctx context.Context) (err error) {
 	if err := s.follow(); err != nil {
 		return err
 	}
+	s.surplus, err = readSurplus(s.SinkTask, s.file)
+	if err != nil {
+		return err
+	}
 	if err := s.mark(s.Checkpoints); err != nil {
 		return err
 	}
@@ -140,7 +148,7 @@ func (s *sink) mark(c connect.Checkpoints) error {
 	if s.end > 0 && (isDeleted(info) || info.Size() < s.end) {
 		return fmt.Errorf("%s was deleted or truncated during a write, which is repeated", s.name)
 	}
-	s.state = fmt.Sprintf("%d:%d:%.12s", inode(info), info.Size(), rand.Text())
+	s.state = fmt.Sprintf("%d:%d:%.12s", inode(info), s.surplus.committedLength(info), rand.Text())
 	s.end = 0
 	for p, checkpoint := range c {
 		checkpoint.State = s.state
@@ -152,9 +160,11 @@ func (s *sink) mark(c connect.Checkpoints) error {
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	for i := range records {
 		s.inexact.Note(&s.Task, &records[i])
+		start := len(s.buffer)
 		if err := s.add(ctx, s.SinkTask, &records[i]); err != nil {
 			return err
 		}
+		s.dropRepeated(&records[i], start)
 	}
 	if len(s.buffer) < writeBytes {
 		return nil
@@ -217,7 +227,7 @@ func (s *sink) Flush(ctx context.Context, c connect.Checkpoints) error {
 	if err := s.write(); err != nil {
 		return err
 	}
-	if s.end == 0 {
+	if hasDropped := s.settleSurplus(); s.end == 0 && !hasDropped {
 		// An idle sink needs no buffer, and releases a rotated file.
 		s.lines = lines{writesStructText: s.writesStructText}
 		return errors.Join(s.journal.clear(), s.follow())

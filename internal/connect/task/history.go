@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/internal/connect/state"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -78,8 +79,8 @@ func (f probed) match(last state.Last) match {
 func (l *ledger) checkHistory(ctx context.Context) error {
 	wanted := map[connect.Partition]state.Last{}
 	for p, at := range l.places {
-		if at.progress.Gap.Cause == causeReplaced {
-			return replacedError(p, at)
+		if isRefusal(at.progress.Gap) {
+			return l.replacedError(p)
 		}
 		if at.progress.Last.Checksum != 0 && at.progress.Last.Offset >= at.start {
 			wanted[p] = at.progress.Last
@@ -99,58 +100,100 @@ func (l *ledger) checkHistory(ctx context.Context) error {
 	for p, at := range l.places {
 		if at.read > at.end {
 			delete(matches, p)
+		} else if matches[p] != matchSame && at.isPastCommonEnd(at.progress.ReadEnd()) {
+			matches[p] = matchOther
 		}
 	}
-	return l.refuseReplaced(ctx, matches)
+	return l.refuseReplaced(ctx, matches, causeReplaced)
+}
+
+// commonEnd returns an offset below which a log that has gone back is the one that was read.
+func (at *place) commonEnd() (int64, bool) {
+	if gap := at.progress.Gap; gap.Cause == causeWentBack && at.progress.Epoch == nil {
+		return gap.From, at.progress.Last.Checksum != 0 // an operator may set an offset past the end
+	}
+	return at.progress.CommonEnd()
+}
+
+// isPastCommonEnd reports whether continuing at an offset from before a failover or a restore could
+// skip new records. That decides if compaction or retention has left no record to compare.
+func (at *place) isPastCommonEnd(next int64) bool {
+	end, isKnown := at.commonEnd()
+	return isKnown && at.progress.Epoch == nil && next > end
 }
 
 // verify is the function Verify of the sink's task.
 func (l *ledger) verify(ctx context.Context, own connect.Checkpoints) error {
+	matches, err := l.compareOwn(ctx, own)
+	if err != nil {
+		return err
+	}
+	return l.refuseOwn(ctx, own, matches)
+}
+
+// compareOwn compares the offsets in the other system that are past the committed ones.
+func (l *ledger) compareOwn(ctx context.Context, own connect.Checkpoints) (map[connect.Partition]match, error) {
 	wanted := map[connect.Partition]state.Last{}
 	for p, c := range own {
 		if at := l.places[p]; at != nil && c.Next > at.progress.Next {
 			wanted[p] = state.Last{Offset: c.Next - 1, Checksum: c.Checksum}
 		}
 	}
-	matches, err := l.compare(ctx, wanted)
-	if err != nil {
-		return err
-	}
+	return l.compare(ctx, wanted)
+}
+
+func (l *ledger) refuseOwn(ctx context.Context, own connect.Checkpoints, matches map[connect.Partition]match) error {
 	for p, m := range matches {
-		if m == matchCompacted {
-			l.noteGap(p, state.Gap{Cause: causeUnproven, From: l.places[p].progress.Next})
+		switch at := l.places[p]; {
+		case m != matchCompacted:
+		case at.isPastCommonEnd(own[p].Next):
+			matches[p] = matchOther
+		default:
+			l.noteGap(p, state.Gap{Cause: causeUnproven, From: at.progress.Next})
 		}
 	}
-	return l.refuseReplaced(ctx, matches)
+	return l.refuseReplaced(ctx, matches, causeAhead) // the log has the last committed record
 }
 
 // refuseReplaced commits a gap for each log that has another record, and then fails. The gap keeps
-// the task failed when retention has removed that record.
-func (l *ledger) refuseReplaced(ctx context.Context, matches map[connect.Partition]match) (replaced error) {
+// the task failed when retention has removed that record. cause applies without a common end.
+func (l *ledger) refuseReplaced(ctx context.Context, matches map[connect.Partition]match, cause string) error {
+	var replaced []connect.Partition
 	for p, m := range matches {
-		if m != matchOther {
-			continue
+		if m == matchOther {
+			replaced = append(replaced, p)
 		}
-		at := l.places[p]
-		from := min(at.progress.Next, at.end)
-		if at.progress.Gap.Cause == causeWentBack {
-			from = min(from, at.progress.Gap.From)
-		}
-		l.noteGap(p, state.Gap{Cause: causeReplaced, From: from})
-		replaced = replacedError(p, at)
 	}
-	if replaced == nil {
+	if len(replaced) == 0 {
 		return nil
+	}
+	for p, at := range l.places {
+		end, isKnown := at.commonEnd()
+		switch from := min(at.progress.Next, at.end); {
+		case matches[p] != matchOther && (at.read <= at.end || !at.isPastCommonEnd(at.read)):
+		case isKnown && cause == causeAhead:
+			l.noteGap(p, state.Gap{Cause: causeAhead, From: end})
+		case isKnown, at.progress.Gap.Cause == causeWentBack:
+			l.noteGap(p, state.Gap{Cause: causeAhead, From: min(from, at.progress.Gap.From)})
+		default:
+			l.noteGap(p, state.Gap{Cause: cause, From: from})
+		}
 	}
 	if err := l.commit(ctx, nil); err != nil {
 		return err
 	}
-	return replaced
+	return l.replacedError(replaced[0])
 }
 
-func replacedError(p connect.Partition, at *place) error {
-	return fmt.Errorf("%s lacks records that the sink has read, as after a restore of the brokers, so new ones would be skipped: "+
-		"stop the connector, and set its offset to where the log ended after the restore (the last commit has %d)", p, at.progress.Next)
+func (l *ledger) replacedError(p connect.Partition) error {
+	progress := l.places[p].progress
+	remedy := "set its offsets with: " + l.seekCommand()
+	if progress.Gap.Cause != causeAhead {
+		remedy = fmt.Sprintf("set its offset to where the log ended then (the last commit has %d) with: "+
+			"troupe group seek %s %s:%d=OFFSET", progress.Next, text.Quote(l.plan.Group), p.Topic, p.Number)
+	}
+	return fmt.Errorf("%s lacks records that the sink has read, as after a restore of the brokers or a failover, "+
+		"so new ones would be skipped: %s", p, remedy)
 }
 
 func strayError(p connect.Partition, offset int64) error {
@@ -191,5 +234,5 @@ func (s *sinkRun) checkAfterInterruption(fetches kgo.Fetches, before int64) erro
 	if err != nil {
 		return err
 	}
-	return s.refuseReplaced(s.work, matches)
+	return s.refuseReplaced(s.work, matches, causeReplaced)
 }

@@ -63,13 +63,17 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 	})
 	logs, doubtful := map[connect.Partition]state.Log{}, map[connect.Partition]state.Last{}
 	partitions := topics.partitions(u.id.Task, u.connector.Tasks)
+	setbacks, err := l.findSetbacks(partitions, offsets)
+	if err != nil {
+		return nil, err
+	}
 	for _, p := range partitions {
 		start, end, err := bounds.of(p)
 		if err != nil {
 			return nil, err
 		}
 		logs[p] = state.Log{Topic: topics[p.Topic].ID, Start: start, End: end, MayBeRestored: true, HasRun: hasRun, Lineage: rand.Text()}
-		if v := offsets.Decide(p, logs[p]); v.NeedsLast {
+		if v := setbacks.decide(p, logs[p]); v.NeedsLast {
 			doubtful[p] = v.Progress.Last
 		}
 	}
@@ -80,7 +84,7 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 	for _, p := range partitions {
 		log := logs[p]
 		log.MayBeRestored = matches[p] != matchOther
-		if err := l.addPlace(p, log, offsets.Decide(p, log)); err != nil {
+		if err := l.addPlace(p, log, setbacks.decide(p, log)); err != nil {
 			return nil, err
 		}
 	}

@@ -23,11 +23,16 @@ const (
 	causeWentBack  = "the log has gone back"
 	causeGone      = "the partition is deleted, or access rules hide it"
 	causeReplaced  = "the log lacks records that the sink has read"
+	causeAhead     = causeReplaced + " from there on"
 	causeUnproven  = "compaction has removed the record that would show whether the brokers were restored"
 	causeCompacted = "compaction may have removed tombstones while the sink was behind, so raise delete.retention.ms"
 	causeNoDelete  = "compaction has removed a delete event, and the sink leaves out its tombstone, so raise min.compaction.lag.ms"
 	causeNoValues  = "compaction may have removed the long values that an update lacks, so set REPLICA IDENTITY FULL"
 )
+
+// isRefusal reports whether a gap keeps the task failed. Only with causeAhead is its From known to
+// skip nothing.
+func isRefusal(gap state.Gap) bool { return gap.Cause == causeReplaced || gap.Cause == causeAhead }
 
 // noteGap reports a gap, which the next commit stores.
 func (l *ledger) noteGap(p connect.Partition, gap state.Gap) {
@@ -125,9 +130,11 @@ func (l *ledger) checkEnds(ctx context.Context) (wentBack error) {
 		if at.read <= at.end {
 			continue
 		}
-		wentBack = fmt.Errorf("%s ends at offset %d or has gone back to it, but the connector was at %d: stop it and set its offsets",
+		wentBack = fmt.Errorf("%s ends at offset %d or has gone back to it, but the connector was at %d",
 			p, at.end, at.read)
-		if gap := at.progress.Gap; gap.Cause != causeWentBack || gap.From > at.end {
+		if end, isKnown := at.progress.CommonEnd(); isKnown {
+			l.noteGap(p, state.Gap{Cause: causeWentBack, From: min(end, at.end)})
+		} else if gap := at.progress.Gap; gap.Cause != causeWentBack || gap.From > at.end {
 			l.noteGap(p, state.Gap{Cause: causeWentBack, From: at.end})
 		}
 	}
@@ -137,5 +144,5 @@ func (l *ledger) checkEnds(ctx context.Context) (wentBack error) {
 	if err := l.commit(ctx, nil); err != nil {
 		return err
 	}
-	return wentBack
+	return fmt.Errorf("%w: stop it and set its offsets, or run: %s", wentBack, l.seekCommand())
 }

@@ -53,6 +53,8 @@ func settings() []connect.Setting {
 		{Name: "topic.prefix", Doc: "The beginning of the topics' names, and the name of the offset. It is required."},
 		{Name: "database.server.name", Doc: "The former name of topic.prefix."},
 		{Name: "slot.name", Default: "debezium", Doc: "The replication slot. Each connector needs its own."},
+		{Name: "slot.confirm.delay.ms", Kind: connect.Integer, Default: "0",
+			Doc: "How long the slot keeps committed changes, for a failover or a restore of the brokers."},
 		{Name: "publication.name", Default: "dbz_publication", Doc: "The publication."},
 		choice("publication.autocreate.mode", "How a missing publication is made. all_tables is the same as filtered.",
 			"filtered", "all_tables", "no_tables", "disabled"),

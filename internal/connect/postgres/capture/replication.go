@@ -98,9 +98,9 @@ func (r *replication) start(ctx context.Context, slot string, from pglogrepl.LSN
 }
 
 // sendStatus confirms a position, and asks for a keepalive. It can run beside a read.
-func (r *replication) sendStatus(confirmed uint64) error {
+func (r *replication) sendStatus(written, confirmed uint64) error {
 	status := []byte{'r'}
-	for _, n := range []uint64{confirmed, confirmed, confirmed, uint64(time.Now().UnixMicro() - epochMicros)} {
+	for _, n := range []uint64{written, confirmed, confirmed, uint64(time.Now().UnixMicro() - epochMicros)} {
 		status = binary.BigEndian.AppendUint64(status, n)
 	}
 	message, err := (&pgproto3.CopyData{Data: append(status, 1)}).Encode(nil)

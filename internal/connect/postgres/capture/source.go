@@ -45,6 +45,8 @@ type source struct {
 	followed *listing
 	// confirmed is the LSN of the last offset that is durable. The slot never gets a later one.
 	confirmed atomic.Uint64
+	// holdback belongs to the goroutine that sends the current stream's status.
+	holdback holdback
 	// isProven is set once the server's log is known to have the position's [history].
 	isProven atomic.Bool
 	// isFinal is set when the last offset of snapshot.mode=initial_only is durable.

@@ -144,7 +144,7 @@ func (r *stream) open(ctx context.Context) (err error) {
 		state, err = r.db.readSlot(ctx)
 	}
 	if gap := r.db.gap(&r.at, state, &publication{}); err == nil && gap != "" {
-		err = gapError(gap)
+		err = r.gapError(gap)
 	}
 	if err != nil {
 		r.close()
@@ -159,7 +159,7 @@ func (r *stream) keepAlive(ctx context.Context) (stop func()) {
 	var sending sync.WaitGroup
 	sending.Go(func() {
 		// The reader notices a broken connection.
-		for isLast := false; r.sendStatus(r.confirmable()) == nil && !isLast; {
+		for isLast := false; r.confirm() == nil && !isLast; {
 			isLast = !delay.For(ctx, statusInterval)
 		}
 	})

@@ -166,7 +166,7 @@ func (f *fixture) tryOpen(from connect.Partition, at connect.Checkpoint, fenced 
 	d.task = &connect.SinkTask{Task: f.task(from.Topic, settings...), Checkpoints: connect.Checkpoints{from: at},
 		Partitions: map[string]int32{from.Topic: 1},
 		Commit:     func(context.Context, connect.Checkpoints) error { return fenced },
-		Verify:     func(context.Context, connect.Checkpoints) error { return nil },
+		Rewind:     func(context.Context, connect.Checkpoints) error { return nil },
 		Reject: func(_ context.Context, r *connect.Record, reason error) error {
 			d.rejected[r.Offset] = reason
 			return nil

@@ -81,7 +81,7 @@ func claimOffsets(ctx context.Context, db *database, t *connect.SinkTask, name t
 		if err != nil || !isOurs {
 			offset = c.Next
 		}
-		o.stored[p] = offset
+		o.stored[p] = min(offset, c.Next) // a failover can have lowered Next
 		claims[p] = c
 	}
 	firsts := maps.Clone(o.stored)
@@ -89,7 +89,7 @@ func claimOffsets(ctx context.Context, db *database, t *connect.SinkTask, name t
 	if err != nil {
 		return nil, err
 	}
-	if err := t.Verify(ctx, own); err != nil {
+	if err := o.rewind(ctx, own); err != nil {
 		return nil, err
 	}
 	for p, c := range claims {

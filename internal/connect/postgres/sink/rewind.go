@@ -1,0 +1,33 @@
+package sink
+
+import (
+	"context"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// rewind lowers the offsets that are past the end at which the brokers have failed over. The tables
+// have all records before that end, and none of those after it.
+func (o *offsets) rewind(ctx context.Context, own connect.Checkpoints) error {
+	if err := o.task.Rewind(ctx, own); err != nil {
+		return err
+	}
+	var lowered []offsetRow
+	for p, c := range own {
+		if c.Next < o.stored[p] {
+			row := o.rowOf(p)
+			row.Next = c.Next
+			lowered = append(lowered, row)
+			o.stored[p] = c.Next
+		}
+	}
+	if len(lowered) == 0 {
+		return nil
+	}
+	rows, err := o.runWith(ctx, "UPDATE "+o.table+" SET next_offset = next, last_record = NULL FROM "+offsetRows+
+		" WHERE "+ownedRow+" RETURNING 1", lowered)
+	if err == nil && len(rows) != len(lowered) {
+		return errFenced
+	}
+	return err
+}
