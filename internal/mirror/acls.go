@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -13,7 +14,7 @@ import (
 )
 
 // sourceACLs returns the source's ACLs, with its names for users. A source without an authorizer
-// gives the error SECURITY_DISABLED.
+// or without the API gives the error SECURITY_DISABLED.
 func (l *link) sourceACLs(ctx context.Context) (all []message.ACL, err error) {
 	q := kmsg.NewPtrDescribeACLsRequest()
 	q.ResourceType = kmsg.ACLResourceTypeAny
@@ -23,6 +24,9 @@ func (l *link) sourceACLs(ctx context.Context) (all []message.ACL, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	r, err := q.RequestWith(ctx, l.source.kafka)
+	if isUnsupported(err) || (err == nil && isUnsupported(kerr.ErrorForCode(r.ErrorCode))) {
+		return nil, kerr.SecurityDisabled
+	}
 	if err != nil {
 		return nil, err
 	}
