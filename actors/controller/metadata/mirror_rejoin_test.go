@@ -28,7 +28,7 @@ func TestATierIsRewoundOnlyFromTheVersionThatWasSetAside(t *testing.T) {
 		c.alter(want, change)
 	}
 	c, rest := mirrorClusterAt(t, 0), logview.Tier{Version: 1, End: 4}
-	rejoin(mirrorClusterAt(t, message.Level4), message.UnsupportedVersion, rest)
+	rejoin(mirrorClusterAt(t, message.Level4), message.PolicyViolation, rest)
 	rejoin(c, message.InvalidUpdateVersion, logview.Tier{End: 4})
 	rejoin(c, message.InvalidRequest, logview.Tier{Version: 1, End: 5})
 	rejoin(c, message.OK, rest)
