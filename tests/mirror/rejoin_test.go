@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -99,9 +100,9 @@ func (r *region) withoutEachNode(topic string, check func()) {
 	}
 }
 
-func newTieredRegion(t *testing.T, nodes int) *region {
-	return newRegion(t, nodes, "remote.storage.url=file://"+t.TempDir(), "remote.storage.upload.interval.ms=100",
-		"log.retention.check.interval.ms=200")
+func newTieredRegion(t *testing.T, nodes int, settings ...string) *region {
+	return newRegion(t, nodes, append(settings, "remote.storage.url=file://"+t.TempDir(),
+		"remote.storage.upload.interval.ms=100", "log.retention.check.interval.ms=200")...)
 }
 
 // awaitOnlyInTier waits until the records of orders have left the leader's disk up to an offset.
@@ -154,4 +155,44 @@ func failBackTier(t *testing.T, nodes int) {
 	east.restart()
 	east.awaitCopy(west, "orders")
 	east.withoutEachNode("orders", func() { east.awaitCopy(west, "orders") })
+}
+
+func TestFailbackCopiesNothingAgainForExpiredRecords(t *testing.T) {
+	long.Skip(t)
+	east, west := newPair(t)
+	east.create("orders", 1)
+	east.produce(&kgo.Record{Topic: "orders", Timestamp: time.Now().AddDate(0, -1, 0)}, &kgo.Record{Topic: "orders"})
+	west.mirror(east)
+	west.awaitCopy(east, "orders")
+	west.failover()
+	east.troupe("topic", "delete-records", "orders=1")
+	if got := east.failback(west).Topics[0]; got.CopiedAgain+got.SetAside != 0 {
+		t.Errorf("the plan is %+v", got)
+	}
+	east.promote()
+	east.awaitBounds("orders", 1, 2)
+	west.awaitBounds("orders", 0, 2)
+}
+
+func TestFailbackAtAHeldLevelRefusesOnlyATier(t *testing.T) {
+	long.Skip(t)
+	t.Parallel()
+	east, west := newTieredRegion(t, 1, "feature.level.hold=4"), newRegion(t, 1, "feature.level.hold=4")
+	east.fill("orders", 10, "remote.storage.enable=true", "local.retention.ms=1")
+	east.fill("plain", 10)
+	west.mirror(east)
+	west.awaitCopy(east, "orders", "plain")
+	west.failover()
+	west.troupe("mirror", "delete", "m")
+	for _, topic := range []string{"orders", "plain"} {
+		east.write(topic, 0, "lost", 4)
+		west.write(topic, 0, "west", 20)
+	}
+	east.troupe("topic", "delete-records", "plain=5")
+	east.awaitOnlyInTier(14)
+	for _, flag := range []string{"--dry-run", "--yes"} {
+		east.refused("needs feature level 5", "mirror", "failback", "m", "--from", west.bootstrap, flag)
+	}
+	east.awaitCopy(west, "plain")
+	east.wantAsideFiles(1, "plain/0 5 14")
 }
