@@ -125,7 +125,8 @@ func (p accountPair) either() account {
 }
 
 // pairAccounts returns the accounts of both clusters, ordered by key. moved has principals.
-func (l *link) pairAccounts(ctx context.Context, moved map[string]bool) (pairs []accountPair, err error) {
+func (s *rightsSync) pairAccounts(ctx context.Context, moved map[string]bool) (pairs []accountPair, err error) {
+	l := s.link
 	there, err := l.source.backupMetadata(ctx)
 	img := l.node.Image()
 	if err != nil || img == nil {
@@ -153,12 +154,13 @@ func (l *link) pairAccounts(ctx context.Context, moved map[string]bool) (pairs [
 
 // copyAccounts notes each account as pending before it changes it. So a conductor that ends in
 // between leaves none that looks like this cluster's own.
-func (l *link) copyAccounts(ctx context.Context, r *sourceRights) error {
+func (s *rightsSync) copyAccounts(ctx context.Context, r *sourceRights) error {
+	l := s.link
 	img, m := l.mirror()
 	if m == nil {
 		return errDeleted
 	}
-	pairs, err := l.pairAccounts(ctx, l.aclFacts(img, &m.Mirror, r).MovedPrincipals())
+	pairs, err := s.pairAccounts(ctx, s.aclFacts(img, &m.Mirror, r).MovedPrincipals())
 	if _, m := l.mirror(); err != nil || m == nil || m.State != message.MirrorRunning {
 		return err
 	}
@@ -181,7 +183,7 @@ func (l *link) copyAccounts(ctx context.Context, r *sourceRights) error {
 			r.otherPasswords = append(r.otherPasswords, p.here.user)
 		}
 	}
-	if err := l.noteAccounts(ctx, message.AccountCopied, before); err != nil {
+	if err := s.noteAccounts(ctx, message.AccountCopied, before); err != nil {
 		return err
 	}
 	for some := range slices.Chunk(changes, accountsPerRequest) {
@@ -189,7 +191,7 @@ func (l *link) copyAccounts(ctx context.Context, r *sourceRights) error {
 			return err
 		}
 	}
-	return l.noteAccounts(ctx, message.AccountCopied, after)
+	return s.noteAccounts(ctx, message.AccountCopied, after)
 }
 
 // storeAccounts makes accounts equal to the source's. A request may name a user only once.

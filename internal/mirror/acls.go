@@ -56,7 +56,8 @@ func aclsOf(img *image.Image) rights.Set {
 }
 
 // aclFacts counts a copy that a changed filter leaves out as selected, since it can still be read.
-func (l *link) aclFacts(img *image.Image, m *message.Mirror, r *sourceRights) rights.ACLs {
+func (s *rightsSync) aclFacts(img *image.Image, m *message.Mirror, r *sourceRights) rights.ACLs {
+	l := s.link
 	const topic, group = kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup
 	f := rights.ACLs{Stored: m.ACLs, Source: r.acls, Here: aclsOf(img), Inputs: r.inputs,
 		Moved:   rights.Resources{topic: m.PromotedTopics, group: m.MovedGroups},
@@ -85,7 +86,8 @@ func (l *link) aclFacts(img *image.Image, m *message.Mirror, r *sourceRights) ri
 }
 
 // readGroupsHere adds what the decisions need of this cluster's groups.
-func (l *link) readGroupsHere(ctx context.Context, moved []string, r *sourceRights) error {
+func (s *rightsSync) readGroupsHere(ctx context.Context, moved []string, r *sourceRights) error {
+	l := s.link
 	offsets, failed := l.local.committed(ctx, moved, false)
 	if err := firstPassing(failed); err != nil {
 		return err
@@ -103,13 +105,13 @@ func (l *link) readGroupsHere(ctx context.Context, moved []string, r *sourceRigh
 }
 
 // copyACLs follows the source's additions and removals.
-func (l *link) copyACLs(ctx context.Context, r *sourceRights) error {
-	return l.change(ctx, func(q *message.SetMirror) bool {
-		img, before := l.node.Image(), q.Mirror.ACLs
+func (s *rightsSync) copyACLs(ctx context.Context, r *sourceRights) error {
+	return s.link.change(ctx, func(q *message.SetMirror) bool {
+		img, before := s.link.node.Image(), q.Mirror.ACLs
 		if img == nil || q.Mirror.State != message.MirrorRunning {
 			return false
 		}
-		q.Mirror.ACLs = l.aclFacts(img, &q.Mirror, r).Next()
+		q.Mirror.ACLs = s.aclFacts(img, &q.Mirror, r).Next()
 		return !slices.Equal(before, q.Mirror.ACLs)
 	})
 }

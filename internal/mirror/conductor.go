@@ -56,7 +56,7 @@ type conductor struct {
 func newLink(node *Node, d *definition) *link {
 	l := &link{node: node, definition: d, local: node.connect(), source: node.connectSource(d.Source, d.sourceCluster)}
 	l.source.listsShares = d.hasCuts
-	l.rights.turn = newTurn()
+	l.rights = rightsSync{link: l, turn: newTurn()}
 	return l
 }
 

@@ -52,32 +52,33 @@ const gapsPerCause = 20
 
 // rightsGaps compares this cluster with the source. Without r, it takes what the metadata has of
 // the source.
-func (l *link) rightsGaps(img *image.Image, r *sourceRights) []protocol.MirrorGap {
-	m := img.Mirror(l.name)
+func (s *rightsSync) rightsGaps(img *image.Image, r *sourceRights) []protocol.MirrorGap {
+	m := img.Mirror(s.link.name)
 	if m == nil || m.State == message.MirrorPromoted {
 		return nil
 	}
-	basis, last := rightsBasis{r, img.ACLVersion(), img.LoginVersion(), m.Version}, l.rights.compared.Load()
+	basis, last := rightsBasis{r, img.ACLVersion(), img.LoginVersion(), m.Version}, s.compared.Load()
 	if last == nil || last.basis != basis {
-		last = &comparedRights{basis, l.compareRights(img, m, r)}
-		l.rights.compared.Store(last)
+		last = &comparedRights{basis, s.compareRights(img, m, r)}
+		s.compared.Store(last)
 	}
 	return slices.Clone(last.gaps)
 }
 
-func (l *link) compareRights(img *image.Image, m *image.Mirror, r *sourceRights) []protocol.MirrorGap {
+func (s *rightsSync) compareRights(img *image.Image, m *image.Mirror, r *sourceRights) []protocol.MirrorGap {
+	l := s.link
 	if r == nil {
 		r = &sourceRights{acls: m.ACLs, seen: img.AccountNotes(l.sourceCluster, message.AccountSeen),
 			policy: security.Policy{HidesDefault: true, HidesSuperUsers: true}}
 	}
-	p := &rightsReport{link: l, img: img, source: r}
+	p := &rightsReport{link: s.link, img: img, source: r}
 	var moved map[string]bool
 	switch {
 	case l.SkipACLs:
 	case errors.Is(r.aclsErr, kerr.ClusterAuthorizationFailed):
 		p.add(gapACL, "", "The ACLs are not copied: allow the mirror's user Describe on the source's cluster.")
 	case r.aclsErr == nil:
-		facts := l.aclFacts(img, &m.Mirror, r)
+		facts := s.aclFacts(img, &m.Mirror, r)
 		moved = facts.MovedPrincipals()
 		p.compareACLs(facts)
 		fallthrough

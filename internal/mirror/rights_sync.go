@@ -18,8 +18,9 @@ import (
 // each refusal.
 const policyInterval = 10 * time.Minute
 
-// rightsSync is the state of the copying of ACLs, users and quotas.
+// rightsSync copies and compares ACLs, users and quotas.
 type rightsSync struct {
+	link     *link
 	compared atomic.Pointer[comparedRights]
 	// turn is held from reading the source until the result is stored, and guards the fields below.
 	turn     turn
@@ -51,8 +52,8 @@ type sourceRights struct {
 }
 
 // syncACLs makes a round. Only a failure of the ACLs is an error, since it must hold back topics.
-func (l *link) syncACLs(ctx context.Context) error {
-	r, err := l.readRights(ctx)
+func (s *rightsSync) syncACLs(ctx context.Context) error {
+	r, err := s.readRights(ctx)
 	if err == nil && !errors.Is(r.aclsErr, kerr.SecurityDisabled) {
 		return r.aclsErr
 	}
@@ -60,11 +61,12 @@ func (l *link) syncACLs(ctx context.Context) error {
 }
 
 // readRights reads the source's ACLs and users, and copies them if the mirror is running.
-func (l *link) readRights(ctx context.Context) (*sourceRights, error) {
-	if err := l.rights.turn.take(ctx); err != nil {
+func (s *rightsSync) readRights(ctx context.Context) (*sourceRights, error) {
+	l := s.link
+	if err := s.turn.take(ctx); err != nil {
 		return nil, err
 	}
-	defer l.rights.turn.release()
+	defer s.turn.release()
 	if err := l.source.reach(ctx); err != nil {
 		return nil, err
 	}
@@ -72,33 +74,34 @@ func (l *link) readRights(ctx context.Context) (*sourceRights, error) {
 	if img == nil {
 		return nil, errDeleted
 	}
-	r := l.rights.last
-	if err := l.readACLs(ctx, img, &r); err != nil {
+	r := s.last
+	if err := s.readACLs(ctx, img, &r); err != nil {
 		return nil, err
 	}
 	isRunning := m != nil && m.State == message.MirrorRunning
 	if isRunning && r.aclsErr == nil {
-		if err := l.readGroupsHere(ctx, m.MovedGroups, &r); err != nil {
+		if err := s.readGroupsHere(ctx, m.MovedGroups, &r); err != nil {
 			return nil, err
 		}
-		if err := l.copyACLs(ctx, &r); err != nil {
+		if err := s.copyACLs(ctx, &r); err != nil {
 			return nil, err
 		}
 	}
-	r.usersErr = l.listUsers(ctx, &r)
+	r.usersErr = s.listUsers(ctx, &r)
 	if isRunning && l.CopyUsers {
-		r.copyErr = l.copyAccounts(ctx, &r)
+		r.copyErr = s.copyAccounts(ctx, &r)
 		l.report(ctx, "users and quotas are not copied", r.copyErr)
 	}
 	if r.usersErr == nil {
-		l.report(ctx, "the list of users is not saved", l.noteSeen(ctx, &r))
+		l.report(ctx, "the list of users is not saved", s.noteSeen(ctx, &r))
 	}
-	l.rights.last = r
+	s.last = r
 	return &r, ctx.Err()
 }
 
 // readACLs also reads the settings that decide on access, as far as the source shows them.
-func (l *link) readACLs(ctx context.Context, img *image.Image, r *sourceRights) error {
+func (s *rightsSync) readACLs(ctx context.Context, img *image.Image, r *sourceRights) error {
+	l := s.link
 	var all []message.ACL
 	r.aclsErr = kerr.SecurityDisabled
 	if !l.SkipACLs {
@@ -110,7 +113,7 @@ func (l *link) readACLs(ctx context.Context, img *image.Image, r *sourceRights) 
 	}
 	r.acls = l.renames().ACLs(all)
 	isShown := r.aclsErr == nil && !r.policy.HidesSuperUsers && l.hasCuts
-	isDue := time.Since(l.rights.policyAt) > policyInterval
+	isDue := time.Since(s.policyAt) > policyInterval
 	if !isShown && !isDue {
 		return nil
 	}
@@ -123,25 +126,25 @@ func (l *link) readACLs(ctx context.Context, img *image.Image, r *sourceRights) 
 	if !isDue && !r.policy.HidesDefault {
 		return nil
 	}
-	own, err := l.askRights(ctx, img)
+	own, err := s.askRights(ctx, img)
 	if own != nil {
 		r.policy.AllowsByDefault = own.AllowsByDefault
 		r.policy.HidesDefault = false
 		r.seenThere = own.Seen
 	}
 	if err == nil {
-		l.rights.policyAt = time.Now()
-		l.rights.last = *r
+		s.policyAt = time.Now()
+		s.last = *r
 	}
 	return err
 }
 
 // askRights returns nil for Kafka and for release 0.4.0, which refuses an unknown query.
-func (l *link) askRights(ctx context.Context, img *image.Image) (*mirroring.Rights, error) {
-	if !l.hasCuts {
+func (s *rightsSync) askRights(ctx context.Context, img *image.Image) (*mirroring.Rights, error) {
+	if !s.link.hasCuts {
 		return nil, nil
 	}
-	reply, err := step(ctx, l.source.kafka, mirroring.Query{Rights: img.Cluster})
+	reply, err := step(ctx, s.link.source.kafka, mirroring.Query{Rights: img.Cluster})
 	if isRefusal(reply.Problem) {
 		return nil, nil
 	}

@@ -67,7 +67,7 @@ func (s *standby) readSource(ctx context.Context, thorough bool) error {
 }
 
 func (s *standby) rereadRights(ctx context.Context) error {
-	rights, err := s.readRights(ctx)
+	rights, err := s.rights.readRights(ctx)
 	if err == nil {
 		s.update(func(f *standbyFindings) { f.rights = rights })
 	}
@@ -120,7 +120,7 @@ func (s *standby) gaps(img *image.Image, m *image.Mirror) readiness.Gaps {
 		}
 	}
 	f.Groups = s.groupFacts(m, known)
-	f.Rights = s.rightsGaps(img, known.rights)
+	f.Rights = s.rights.rightsGaps(img, known.rights)
 	f.Cuts = s.watcher.cuts.gaps(img, m, o)
 	if o.sourceErr == nil {
 		f.Failures = s.problems.all()

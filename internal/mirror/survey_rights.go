@@ -74,7 +74,7 @@ func (s *survey) findPolicy(ctx context.Context) error {
 		return nil
 	}
 	p := &rightsReport{link: s.link, img: s.img, source: new(s.rights.last)}
-	if err := s.readACLs(ctx, s.img, p.source); err != nil {
+	if err := s.rights.readACLs(ctx, s.img, p.source); err != nil {
 		return err
 	}
 	p.comparePolicies()
@@ -86,8 +86,8 @@ func (s *survey) findPolicy(ctx context.Context) error {
 
 // findFirstACLs finds those with which a failback begins, and lists the ones that the source lacks.
 func (s *survey) findFirstACLs(ctx context.Context, source *listing, r *sourceRights) error {
-	former, err := s.askRights(ctx, s.img)
-	if err := cmp.Or(err, s.readGroupsHere(ctx, nil, r)); err != nil {
+	former, err := s.rights.askRights(ctx, s.img)
+	if err := cmp.Or(err, s.rights.readGroupsHere(ctx, nil, r)); err != nil {
 		return err
 	}
 	former = cmp.Or(former, &mirroring.Rights{})
@@ -96,7 +96,7 @@ func (s *survey) findFirstACLs(ctx context.Context, source *listing, r *sourceRi
 		HasMirror: former.HasMirror, HasFailedOver: former.HasFailedOver, Copied: s.renames().ACLs(former.ACLs),
 		Shared: rights.Resources{kmsg.ACLResourceTypeTopic: topics, kmsg.ACLResourceTypeGroup: s.plan.Groups}}
 	s.rights.first = slices.DeleteFunc(f.First(), s.leavesOut)
-	facts := s.aclFacts(s.img, &message.Mirror{ACLs: s.rights.first}, r)
+	facts := s.rights.aclFacts(s.img, &message.Mirror{ACLs: s.rights.first}, r)
 	first, next, there := rights.SetOf(s.rights.first), rights.SetOf(facts.Next()), rights.SetOf(r.acls)
 	for _, a := range f.Here {
 		switch {
@@ -126,7 +126,7 @@ func (s *survey) findUsers(ctx context.Context, _ *listing) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var r sourceRights
-	_ = s.listUsers(ctx, &r) // the list is empty then
+	_ = s.rights.listUsers(ctx, &r) // the list is empty then
 	missing := slices.DeleteFunc(sortedKeys(r.mechanisms), func(name string) bool {
 		return hasPassword(s.img, name, scramMechanisms) || slices.Contains(s.node.ConfiguredUsers, name)
 	})
@@ -151,7 +151,7 @@ func (s *survey) findAccounts(ctx context.Context) error {
 			"reading password hashes, which only Troupe allows: leave out --copy-users")
 		return nil
 	}
-	pairs, err := s.pairAccounts(ctx, nil)
+	pairs, err := s.rights.pairAccounts(ctx, nil)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		s.plan.MissingRights = append(s.plan.MissingRights, "Alter on the cluster, for --copy-users "+
 			"(and a place in super.users, if a super user has a stored password)")

@@ -98,7 +98,7 @@ func (s *topicSync) sync(ctx context.Context, thorough bool) error {
 	}
 	// ACLs come first, so that no copy can be read without them.
 	if withSettings || slices.ContainsFunc(wanted, func(t *topic) bool { return s.copyOf(img, t.name) == nil }) {
-		err := s.syncACLs(ctx)
+		err := s.rights.syncACLs(ctx)
 		s.report(ctx, "the ACLs are not copied", err)
 		if err != nil && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			return fmt.Errorf("the ACLs: %w", err)

@@ -28,12 +28,12 @@ const accountsPerRequest = 500
 var scramMechanisms = []message.SCRAMMechanism{message.SCRAMSHA256, message.SCRAMSHA512}
 
 // listUsers reads the names of the source's users that have a stored password.
-func (l *link) listUsers(ctx context.Context, r *sourceRights) error {
+func (s *rightsSync) listUsers(ctx context.Context, r *sourceRights) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	// An empty list stands for all users too. Kafka never answers a null one that it has to refuse.
 	q := &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{}}
-	response, err := q.RequestWith(ctx, l.source.kafka)
+	response, err := q.RequestWith(ctx, s.link.source.kafka)
 	if err == nil {
 		err = kerr.ErrorForCode(response.ErrorCode)
 	}
@@ -42,7 +42,7 @@ func (l *link) listUsers(ctx context.Context, r *sourceRights) error {
 	}
 	r.mechanisms = map[string][]message.SCRAMMechanism{}
 	for _, one := range response.Results {
-		name := l.renames().User(one.User)
+		name := s.link.renames().User(one.User)
 		for _, c := range one.CredentialInfos {
 			r.mechanisms[name] = append(r.mechanisms[name], message.SCRAMMechanism(c.Mechanism))
 		}
@@ -63,7 +63,8 @@ func (d *definition) login() string {
 }
 
 // noteSeen remembers the source's users, so that a deleted one is recognized here.
-func (l *link) noteSeen(ctx context.Context, r *sourceRights) error {
+func (s *rightsSync) noteSeen(ctx context.Context, r *sourceRights) error {
+	l := s.link
 	img, m := l.mirror()
 	if img == nil {
 		return errDeleted
@@ -92,11 +93,12 @@ func (l *link) noteSeen(ctx context.Context, r *sourceRights) error {
 	if m == nil || m.State >= message.MirrorFailedOver || img.Level() < message.Level5 {
 		return nil
 	}
-	return l.noteAccounts(ctx, message.AccountSeen, changed)
+	return s.noteAccounts(ctx, message.AccountSeen, changed)
 }
 
 // noteAccounts returns when this node's metadata has the notes. An empty one is removed.
-func (l *link) noteAccounts(ctx context.Context, kind string, notes map[string]string) error {
+func (s *rightsSync) noteAccounts(ctx context.Context, kind string, notes map[string]string) error {
+	l := s.link
 	for keys := range slices.Chunk(sortedKeys(notes), accountsPerRequest) {
 		q := &message.NoteAccounts{Mirror: l.name, Key: kind}
 		for _, key := range keys {

@@ -29,7 +29,7 @@ func (a Account) Decide() (follows bool, copied string) {
 	case a.HasMoved && a.Copied != "" && (a.Source == "" || a.Here != a.Copied):
 		return false, a.Copied
 	case a.Here != "" && (a.Here == a.Copied || a.Here == a.Given):
-	case a.IsFailback && a.Source != "" && a.Source == a.Given: // it was changed here during the outage
+	case a.IsFailback && a.Source != "" && a.Source == a.Given: // changed here in the outage
 		return false, a.Source
 	case a.Here == "":
 	case a.Copied == "" || a.Copied == a.Source:
