@@ -180,8 +180,9 @@ func TestTheResetOfAnApplicationFollows(t *testing.T) {
 	east.troupe("streams", "reset", "shop")
 	run(3)
 	west.StartAll()
-	west.awaitCopy(east, store, "shop-topology")
 	west.awaitOffset("shop", "orders", 3)
+	west.awaitBounds(store, 0, 3) // a read of the old copy would wait for its timeout
+	west.awaitCopy(east, store, "shop-topology")
 
 	east.troupe("streams", "reset", "shop")
 	west.awaitOffset("shop", "orders", -1)

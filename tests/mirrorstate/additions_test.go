@@ -27,10 +27,10 @@ func (s *site) groupSettings() string {
 
 func (s *site) cancelled() string {
 	q, err := admin.NewClient(s.kafka).DescribeQueue(s.limited(), "workers")
-	if err != nil {
-		return err.Error()
+	if err != nil || q.Records == nil {
+		return fmt.Sprint(err)
 	}
-	return fmt.Sprint(q.Cancelled)
+	return fmt.Sprint(q.Records.Cancelled)
 }
 
 func TestAQueueKeepsItsAuthorsAndItsStateOfLevel5(t *testing.T) {
