@@ -65,7 +65,8 @@ func nextFrame(from io.Reader) []byte {
 }
 
 func sendFrame(to io.Writer, frame []byte) {
-	_, _ = to.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame...)) // a read fails next
+	// After an error, the next read fails too.
+	_, _ = to.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame...))
 }
 
 func (h *hostedKafka) serve(client net.Conn, address string) {

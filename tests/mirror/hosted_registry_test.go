@@ -127,6 +127,8 @@ func TestHostedRegistryIsCopiedWithItsIDs(t *testing.T) {
 	old.call("DELETE", "/subjects/z%2Fmoney.proto", "")
 	old.call("DELETE", "/config/bill", "")
 	next.call("PUT", "/mode/gone", `{"mode":"IMPORT"}`) // as a killed copy leaves it
+	next.call("PUT", "/config", `{"normalize":true}`)
+	old.register("unsorted", `{"type":"object","description":"a"}`, `,"schemaType":"JSON"`)
 	next.copyFrom(source)
 	next.expect(allSchemas, old.call("GET", allSchemas, ""))
 	next.expect("/config/bill", "NONE")

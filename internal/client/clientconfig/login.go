@@ -160,7 +160,7 @@ func loginInFile(java jaas.Java, mechanism string) (map[string]string, error) {
 	}
 	modules := file["KafkaClient"]
 	switch {
-	case len(modules) == 0 && (mechanism == "OAUTHBEARER" || mechanism == iamMechanism): // they need no options
+	case len(modules) == 0 && (mechanism == "OAUTHBEARER" || mechanism == iamMechanism):
 		return nil, nil
 	case len(modules) == 0:
 		return nil, fmt.Errorf("sasl.jaas.config has no user, and the JAAS file %s has no section KafkaClient", java.Path())

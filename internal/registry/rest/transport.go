@@ -68,7 +68,8 @@ func (t *transport) RoundTrip(q *http.Request) (*http.Response, error) {
 			err = fmt.Errorf("no answer within %v", t.timeout)
 		}
 		if response != nil {
-			seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16) // a date counts as none
+			// A date in the header counts as no pause.
+			seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16)
 			failure.Status = response.StatusCode
 			failure.RetryAfter = time.Duration(seconds) * time.Second
 		}

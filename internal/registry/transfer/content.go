@@ -135,7 +135,8 @@ func (r registry) subjects(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	for _, name := range contexts {
-		if name = strings.Trim(name, ":"); name == "." {
+		name = strings.Trim(name, ":")
+		if name == "." {
 			continue
 		}
 		more, err := list[string](ctx, r, "/subjects", sr.ShowDeleted, sr.SubjectPrefix(":"+name+":"))

@@ -80,14 +80,29 @@ func (p *planner) planImports() {
 			if _, err := v.parse(present); err != nil {
 				p.report.conflict("%s cannot be imported: %.300v.", at, err)
 			}
-			if isTaken && (v.Type != format.Protobuf || !protobuf.MayNeedRewriting(v.Text)) { // an ID has one spelling
+			// A registry allows one spelling for each ID.
+			if isTaken && (v.Type != format.Protobuf || !protobuf.MayNeedRewriting(v.Text)) {
 				v.Text = holder.Text
 				v.References = holder.References
 			}
 			holders[id] = v
+			p.suspendNormalizing(at.Subject)
 			p.report.add(Change{Action: Import, Subject: at.Subject, Version: at.Version, ID: v.ID, body: v.version})
 		}
 		present[at] = cmp.Or(here, v.version)
+	}
+}
+
+// suspendNormalizing keeps the target from changing the texts that a subject imports. planConfigs
+// then gives the subject the source's setting.
+func (p *planner) suspendNormalizing(subject string) {
+	own := config{}
+	maps.Copy(own, p.target.subjects[subject])
+	if sameJSON(own["normalize"], true) ||
+		(own["normalize"] == nil && sameJSON(p.target.contexts[rest.ContextOf(subject)]["normalize"], true)) {
+		own["normalize"] = false
+		p.target.subjects[subject] = own
+		p.report.add(Change{Action: Configure, Subject: subject, Config: config{"normalize": false}})
 	}
 }
 

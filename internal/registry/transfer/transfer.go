@@ -30,7 +30,7 @@ type Options struct {
 // Action is the kind of a Change.
 type Action string
 
-// The actions, in the order of their changes.
+// The actions of a copy.
 const (
 	Import     Action = "import"
 	SoftDelete Action = "soft-delete"
