@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/mirrors"
 	"github.com/troupe-broker/troupe/internal/mirror/rejoin"
 	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/persistence/aside"
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
@@ -28,6 +29,17 @@ const (
 	// comparisonsMax limits the partitions that are compared at once.
 	comparisonsMax = 8
 )
+
+// adopter makes copies of the topics that exist here.
+type adopter struct {
+	link *link
+	// tiersAside has the range of each tier that is set aside. The turn of the topics guards it.
+	tiersAside map[message.PartitionID]aside.File
+}
+
+func newAdopter(l *link) *adopter {
+	return &adopter{link: l, tiersAside: map[message.PartitionID]aside.File{}}
+}
 
 // adoption is the result of comparing an existing topic with the source's.
 type adoption struct {
@@ -79,7 +91,7 @@ func (a adoption) change(c message.MirrorTopicChange, local *image.Topic, isFail
 	return c
 }
 
-func (l *link) compareExisting(ctx context.Context, t *topic, local *image.Topic) (a adoption, err error) {
+func (d *adopter) compareExisting(ctx context.Context, t *topic, local *image.Topic) (a adoption, err error) {
 	remedy := fmt.Sprintf(". Delete it here with `troupe topic delete %s`, or create the mirror with --exclude-topics %[1]s", t.name)
 	switch {
 	case local.IsMirrored():
@@ -89,10 +101,10 @@ func (l *link) compareExisting(ctx context.Context, t *topic, local *image.Topic
 	case len(local.Partitions) > len(t.leaders):
 		return adoption{conflict: "this cluster has a topic of this name with more partitions" + remedy}, nil
 	}
-	if isOurs, err := l.isCopyOfOurs(ctx, t, local); isOurs || err != nil {
+	if isOurs, err := d.isCopyOfOurs(ctx, t, local); isOurs || err != nil {
 		return adoption{conflict: "the source's topic is a mirror's copy of this one. Promote it there first, or leave it out"}, err
 	}
-	all, err := l.compareLogs(ctx, t, local)
+	all, err := d.compareLogs(ctx, t, local)
 	if err != nil {
 		return a, err
 	}
@@ -105,8 +117,8 @@ func (l *link) compareExisting(ctx context.Context, t *topic, local *image.Topic
 		isRelated = isRelated || f.Takeover != nil || f.Equal > f.Here.Start
 	}
 	switch {
-	case !hasTail || (isRelated && l.Failback):
-		err = l.planTiers(&a, local)
+	case !hasTail || (isRelated && d.link.Failback):
+		err = d.planTiers(&a, local)
 	case isRelated:
 		a.conflict = "the topic here has records that the source lacks. To set them aside, use `troupe mirror failback` in place of `create`"
 	default:
@@ -116,13 +128,13 @@ func (l *link) compareExisting(ctx context.Context, t *topic, local *image.Topic
 }
 
 // prepareAdoption does all that must precede the request to the controller.
-func (l *link) prepareAdoption(ctx context.Context, t *image.Topic, a adoption) error {
-	if l.Failback {
+func (d *adopter) prepareAdoption(ctx context.Context, t *image.Topic, a adoption) error {
+	if d.link.Failback {
 		shared := make([]int64, len(a.partitions))
 		for i, p := range a.partitions {
 			shared[i] = p.Shared
 		}
-		if err := l.prepareFailback(ctx, t, shared); err != nil {
+		if err := d.prepareFailback(ctx, t, shared); err != nil {
 			return err
 		}
 	}
@@ -130,7 +142,7 @@ func (l *link) prepareAdoption(ctx context.Context, t *image.Topic, a adoption) 
 		if p.tier.Version == 0 {
 			continue
 		}
-		if err := l.setTierAside(ctx, t, int32(i), p.Shared); err != nil {
+		if err := d.setTierAside(ctx, t, int32(i), p.Shared); err != nil {
 			return err
 		}
 	}
@@ -161,12 +173,12 @@ func commonEnd(start, end, sourceEnd int64, search bool, compareRange func(from,
 
 // isCopyOfOurs reports whether the source still mirrors a topic from this cluster. Neither side
 // could be written if this one became a copy too.
-func (l *link) isCopyOfOurs(ctx context.Context, t *topic, local *image.Topic) (bool, error) {
-	if !l.hasCuts {
+func (d *adopter) isCopyOfOurs(ctx context.Context, t *topic, local *image.Topic) (bool, error) {
+	if !d.link.hasCuts {
 		return false, nil
 	}
-	all, err := mirrors.NewClient(l.source.kafka).LastStatus(ctx, "")
-	own := l.node.Image()
+	all, err := mirrors.NewClient(d.link.source.kafka).LastStatus(ctx, "")
+	own := d.link.node.Image()
 	return slices.ContainsFunc(all, func(m protocol.MirrorStatus) bool {
 		return (own != nil && m.SourceCluster == own.Cluster || t.id == local.ID) &&
 			slices.ContainsFunc(m.Topics, func(one protocol.MirrorTopicStatus) bool {
@@ -180,21 +192,21 @@ var errGroupRuns = errors.New("a consumer group still reads the topic here")
 // prepareFailback ends what this cluster's clients did with a topic after the failover. Their
 // transactions are aborted. Their offsets are deleted if the source has the group, and otherwise
 // lowered to the common ends.
-func (l *link) prepareFailback(ctx context.Context, t *image.Topic, common []int64) error {
+func (d *adopter) prepareFailback(ctx context.Context, t *image.Topic, common []int64) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*requestTimeout)
 	defer cancel()
-	if err := l.fenceProducers(ctx, t.Name); err != nil {
+	if err := d.fenceProducers(ctx, t.Name); err != nil {
 		return fmt.Errorf("its transactions are not aborted: %w", err)
 	}
-	here, err := l.local.groups(ctx)
+	here, err := d.link.local.groups(ctx)
 	if err != nil {
 		return err
 	}
-	atSource, err := l.source.groups(ctx)
+	atSource, err := d.link.source.groups(ctx)
 	if err != nil {
 		return err
 	}
-	offsets, failed := l.local.committed(ctx, sortedKeys(here), true)
+	offsets, failed := d.link.local.committed(ctx, sortedKeys(here), true)
 	for group, err := range failed {
 		return fmt.Errorf("the offsets of the group %s: %w", group, err)
 	}
@@ -205,7 +217,7 @@ func (l *link) prepareFailback(ctx context.Context, t *image.Topic, common []int
 		case key.topic != t.Name || int(key.index) >= len(common):
 		case here[key.group]:
 			return fmt.Errorf("%w: stop the members of %s, or wait until their sessions expire. The mirror then goes on by itself", errGroupRuns, key.group)
-		case isAtSource && l.selectsGroup(key.group):
+		case isAtSource && d.link.selectsGroup(key.group):
 			set := doomed[key.group]
 			set.Add(key.topic, key.index)
 			doomed[key.group] = set
@@ -214,13 +226,13 @@ func (l *link) prepareFailback(ctx context.Context, t *image.Topic, common []int
 		}
 	}
 	for _, group := range sortedKeys(doomed) {
-		deleted, err := l.local.admin().DeleteOffsets(ctx, group, doomed[group])
+		deleted, err := d.link.local.admin().DeleteOffsets(ctx, group, doomed[group])
 		if err := errors.Join(err, deleted.Error()); err != nil {
 			return fmt.Errorf("the offsets of the group %s: %w", group, err)
 		}
 	}
 	for group, changes := range byGroup(lowered) {
-		if _, err := l.commit(ctx, changes, offsets); err != nil {
+		if _, err := d.link.commit(ctx, changes, offsets); err != nil {
 			return fmt.Errorf("the offsets of the group %s: %w", group, err)
 		}
 	}
@@ -228,12 +240,12 @@ func (l *link) prepareFailback(ctx context.Context, t *image.Topic, common []int
 }
 
 // fenceProducers aborts the open transactions that have written to a topic, or have offsets.
-func (l *link) fenceProducers(ctx context.Context, topic string) error {
-	open, err := l.local.admin().ListTransactions(ctx, nil, []string{"Ongoing"})
+func (d *adopter) fenceProducers(ctx context.Context, topic string) error {
+	open, err := d.link.local.admin().ListTransactions(ctx, nil, []string{"Ongoing"})
 	if err != nil || len(open) == 0 {
 		return err
 	}
-	local := l.node.connect() // a client keeps a coordinator that has died
+	local := d.link.node.connect() // a client keeps a coordinator that has died
 	defer local.close()
 	described, err := local.admin().DescribeTransactions(ctx, open.TransactionalIDs()...)
 	if err != nil {

@@ -14,22 +14,22 @@ import (
 )
 
 // compareLogs returns the facts of each partition of a topic here.
-func (l *link) compareLogs(ctx context.Context, t *topic, local *image.Topic) ([]rejoin.Facts, error) {
-	all, err := l.recordedFacts(ctx, t, local)
+func (d *adopter) compareLogs(ctx context.Context, t *topic, local *image.Topic) ([]rejoin.Facts, error) {
+	all, err := d.recordedFacts(ctx, t, local)
 	if err != nil {
 		return nil, err
 	}
-	here, err := l.local.sides(ctx, t.name)
+	here, err := d.link.local.sides(ctx, t.name)
 	if err != nil || len(here) != len(all) {
 		return nil, errors.Join(err, errors.New("the partitions here cannot be read"))
 	}
-	source, err := l.source.sides(ctx, t.name)
+	source, err := d.link.source.sides(ctx, t.name)
 	if err != nil || len(source) < len(here) {
 		return nil, errors.Join(err, errors.New("the source's partitions cannot be read"))
 	}
 	var unexpired map[partition]int64
 	if slices.ContainsFunc(here, func(s side) bool { return s.start > source[s.index].start }) {
-		unexpired, err = l.unexpiredStarts(ctx, t.name)
+		unexpired, err = d.link.unexpiredStarts(ctx, t.name)
 	}
 	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) { // the survey names that right
 		return nil, err
@@ -48,7 +48,7 @@ func (l *link) compareLogs(ctx context.Context, t *topic, local *image.Topic) ([
 		}
 		g.Go(func() (err error) {
 			both := f.Overlap()
-			f.Equal, err = commonEnd(both.Start, f.Here.End, both.End, l.Failback, compareRange)
+			f.Equal, err = commonEnd(both.Start, f.Here.End, both.End, d.link.Failback, compareRange)
 			return err
 		})
 	}
@@ -56,22 +56,22 @@ func (l *link) compareLogs(ctx context.Context, t *topic, local *image.Topic) ([
 }
 
 // recordedFacts returns those that the metadata of both clusters has.
-func (l *link) recordedFacts(ctx context.Context, t *topic, local *image.Topic) ([]rejoin.Facts, error) {
-	img := l.node.Image()
+func (d *adopter) recordedFacts(ctx context.Context, t *topic, local *image.Topic) ([]rejoin.Facts, error) {
+	img := d.link.node.Image()
 	if img == nil {
 		return nil, errImageBehind
 	}
-	takeover, err := l.readTakeover(ctx, img, t.name)
+	takeover, err := d.readTakeover(ctx, img, t.name)
 	if err != nil {
 		return nil, err
 	}
 	isOurs := takeover.SourceID == local.ID
-	settings := img.TopicConfig(local, img.Layers(l.node.ID, l.node.Static))
+	settings := img.TopicConfig(local, img.Layers(d.link.node.ID, d.link.node.Static))
 	all := make([]rejoin.Facts, len(local.Partitions))
 	for i, p := range local.Partitions {
-		f := rejoin.Facts{IsFailback: l.Failback, Unclean: len(p.Unclean) > 0, CanSpare: img.Level() >= message.Level5,
+		f := rejoin.Facts{IsFailback: d.link.Failback, Unclean: len(p.Unclean) > 0,
 			ReplacesValues: replacesValues(&settings), IsTiered: settings.Remote.Enabled || p.Tier.HasRecords(),
-			HasTransactions: img.Topic(message.TransactionStateTopic) != nil}
+			HasTransactions: img.Topic(message.TransactionStateTopic) != nil, CanSpare: img.Level() >= message.Level5}
 		if p.Mirror != nil {
 			f.OwnEnd = p.Mirror.End
 		}

@@ -7,7 +7,6 @@ import (
 	"iter"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/persistence/aside"
 	"github.com/troupe-broker/troupe/persistence/logview"
@@ -18,7 +17,7 @@ import (
 // disk, so the conductor's node sets that aside first. The replicas set aside the rest.
 
 // planTiers adds the tiers that remain to an adoption, or a conflict. It changes nothing.
-func (l *link) planTiers(a *adoption, t *image.Topic) (err error) {
+func (d *adopter) planTiers(a *adoption, t *image.Topic) (err error) {
 	const reason = "its tier in the object store has to be rewound, "
 	for i := range a.partitions {
 		p, tier := &a.partitions[i], t.Partitions[i].Tier
@@ -28,11 +27,11 @@ func (l *link) planTiers(a *adoption, t *image.Topic) (err error) {
 		case !a.canSpare:
 			a.conflict = reason + "which needs feature level 5. Finish the upgrade of this cluster"
 			return nil
-		case l.node.Store == nil:
-			a.conflict = fmt.Sprintf(reason+"and node %d has no %s. Set it there", l.node.ID, setting.RemoteURL)
+		case d.link.node.Store == nil:
+			a.conflict = fmt.Sprintf(reason+"and node %d has no %s. Set it there", d.link.node.ID, setting.RemoteURL)
 			return nil
 		}
-		p.tier, err = remote.Truncate(l.node.Store, tier, p.Keep)
+		p.tier, err = remote.Truncate(d.link.node.Store, tier, p.Keep)
 		if err != nil {
 			return fmt.Errorf("the tier of partition %d here: %w", i, err)
 		}
@@ -43,32 +42,26 @@ func (l *link) planTiers(a *adoption, t *image.Topic) (err error) {
 
 // setTierAside makes a durable copy of a tier from an offset on. It continues the copies of earlier
 // attempts, since the tier can grow until the topic is closed.
-func (l *link) setTierAside(ctx context.Context, t *image.Topic, index int32, from int64) error {
+func (d *adopter) setTierAside(ctx context.Context, t *image.Topic, index int32, from int64) error {
 	id, tier := t.PartitionID(index), t.Partitions[index].Tier
 	whole := aside.File{Topic: t.Name, TopicID: t.ID.String(), Partition: index, First: max(from, tier.Start),
 		Next: tier.End, LastEpoch: tier.LastEpoch}
 	f := whole
-	if saved, exists := l.tiersAside[id]; exists && saved.First <= f.First {
+	if saved, exists := d.tiersAside[id]; exists && saved.First <= f.First {
 		f.First = max(f.First, saved.Next)
 	}
 	if f.First >= f.Next {
 		return nil
 	}
-	if err := aside.Write(l.node.Files, f, tierBatches(ctx, l.node.Store, tier, f.First)); err != nil {
-		return fmt.Errorf("node %d cannot set the tier of partition %d aside: %w", l.node.ID, index, err)
+	if err := aside.Write(d.link.node.Files, f, tierBatches(ctx, d.link.node.Store, tier, f.First)); err != nil {
+		return fmt.Errorf("node %d cannot set the tier of partition %d aside: %w", d.link.node.ID, index, err)
 	}
-	if l.tiersAside == nil {
-		l.tiersAside = tiersAside{}
-	}
-	l.tiersAside[id] = whole
-	l.node.Log.Error("committed records set aside: the cluster has continued without them; "+
+	d.tiersAside[id] = whole
+	d.link.node.Log.Error("committed records set aside: the cluster has continued without them; "+
 		"'troupe salvage produce' brings them back",
 		"topic", t.Name, "partition", index, "first", f.First, "next", f.Next, "file", f.Path())
 	return nil
 }
-
-// tiersAside has the range of each tier that is set aside. The turn of the topics guards it.
-type tiersAside map[message.PartitionID]aside.File
 
 var errScanEnded = errors.New("the reader has stopped")
 

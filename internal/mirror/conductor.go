@@ -35,7 +35,7 @@ type link struct {
 	node *Node
 	*definition
 	local, source *cluster
-	tiersAside    tiersAside
+	adopter       *adopter
 	problems      problems
 	rights        rightsSync
 }
@@ -55,6 +55,7 @@ type conductor struct {
 
 func newLink(node *Node, d *definition) *link {
 	l := &link{node: node, definition: d, local: node.connect(), source: node.connectSource(d.Source, d.sourceCluster)}
+	l.adopter = newAdopter(l)
 	l.source.listsShares = d.hasCuts
 	l.rights = rightsSync{link: l, turn: newTurn()}
 	return l

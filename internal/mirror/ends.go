@@ -46,7 +46,8 @@ func promotedEnds(img *image.Image, mirror string) []protocol.MirrorEnd {
 
 // correctEnds records where the leader epoch of each promotion begins. Without cuts, a copier can
 // append after its last report.
-func (l *link) correctEnds(ctx context.Context, names []string) error {
+func (f *failover) correctEnds(ctx context.Context, names []string) error {
+	l := f.link
 	img, m := l.mirror()
 	if m == nil || m.HasCuts {
 		return nil
@@ -64,7 +65,8 @@ func (l *link) correctEnds(ctx context.Context, names []string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	found, failure := l.local.admin().OffsetForLeaderEpoch(ctx, q)
-	starts, err := l.local.offsets(ctx, logStart, partitions) // a log forgets the epochs below its start
+	// A log forgets the epochs below its start.
+	starts, err := l.local.offsets(ctx, logStart, partitions)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 // The mirror ends first, which fixes its cut. The offsets of that cut are committed next, and the
 // topics are promoted last. A conductor finishes a failover that it finds.
 type failover struct {
-	*link
+	link    *link
 	groups  *groupSync
 	watcher *watcher
 	// turn is held while a failover runs.
@@ -37,10 +37,10 @@ func (f *failover) run(ctx context.Context, q *protocol.MirrorJob) (*protocol.Mi
 	before := f.lastFacts(named)
 	d := promotion.DecideFailover(job, before, time.Now())
 	if d.Verdict == promotion.Refuse {
-		return nil, refusalError(f.name, d.Reasons[0], false)
+		return nil, refusalError(f.link.name, d.Reasons[0], false)
 	}
 	if d.EndsMirror {
-		if err := f.setState(ctx, message.MirrorFailedOver); err != nil {
+		if err := f.link.setState(ctx, message.MirrorFailedOver); err != nil {
 			return nil, mirrors.MayTakeEffect(q, err)
 		}
 	}
@@ -54,14 +54,14 @@ func (f *failover) run(ctx context.Context, q *protocol.MirrorJob) (*protocol.Mi
 	}
 	loss, gaps := promotion.EstimateLoss(job, after)
 	result := &protocol.MirrorPromotion{Topics: []string{}, Groups: []string{}, Loss: &loss,
-		Notes: sentences(f.name, slices.Concat(d.Reasons, gaps))}
+		Notes: sentences(f.link.name, slices.Concat(d.Reasons, gaps))}
 	for _, t := range before.Topics {
 		if job.Chooses(t.IsNamed) {
 			result.Topics = append(result.Topics, t.Name)
 		}
 	}
 	if job.IsWhole() {
-		for _, g := range f.watcher.groupStatus(img.Mirror(f.name)) {
+		for _, g := range f.watcher.groupStatus(img.Mirror(f.link.name)) {
 			result.Groups = append(result.Groups, g.Name)
 		}
 	}
@@ -89,7 +89,7 @@ func (f *failover) finish(ctx context.Context, q *protocol.MirrorJob, job promot
 	if err := f.correctEnds(ctx, result.Topics); err != nil {
 		result.Notes = append(result.Notes, fmt.Sprintf("Some ends may be too low. Repeat the command: %v.", err))
 	}
-	result.Ends = endsOf(f.node.Image(), result.Topics)
+	result.Ends = endsOf(f.link.node.Image(), result.Topics)
 	return refusal
 }
 
@@ -115,26 +115,26 @@ func (f *failover) promoteAsIs(ctx context.Context, job promotion.Job, named sel
 	if img == nil {
 		return errDeleted
 	}
-	m := img.Mirror(f.name)
+	m := img.Mirror(f.link.name)
 	changes, err := decodeChanges(m.Cut.Offsets)
 	if err != nil {
 		return fmt.Errorf("the offsets of the last cut cannot be read: %w", err)
 	}
 	changes = slices.DeleteFunc(changes, func(change offsetChange) bool {
-		t := f.copyOf(img, change.topic)
+		t := f.link.copyOf(img, change.topic)
 		return t == nil || !t.IsMirrored() || hasMoved(m, change.group)
 	})
 	if err := firstPassing(f.groups.apply(ctx, offsetRound{changes: changes})); err != nil {
 		return err
 	}
-	f.moveStartsToCut(ctx, img)
+	f.link.moveStartsToCut(ctx, img)
 	// The source may have had elections since it last answered.
-	return f.promoteTopics(ctx, img, o, job.FailsOver(f.facts(img, o, named).Topics), image.RecoveryEpochStep)
+	return f.link.promoteTopics(ctx, img, o, job.FailsOver(f.facts(img, o, named).Topics), image.RecoveryEpochStep)
 }
 
 // lastFacts returns those of the present metadata and the watcher's last observation.
 func (f *failover) lastFacts(named selection) promotion.FailoverFacts {
-	img, m := f.mirror()
+	img, m := f.link.mirror()
 	if m == nil {
 		return promotion.FailoverFacts{Mirror: promotion.Mirror{IsDeleted: true}}
 	}
@@ -143,11 +143,11 @@ func (f *failover) lastFacts(named selection) promotion.FailoverFacts {
 
 // facts returns all but the transactions. img must have the mirror.
 func (f *failover) facts(img *image.Image, o *observation, named selection) promotion.FailoverFacts {
-	m := img.Mirror(f.name)
+	m := img.Mirror(f.link.name)
 	facts := promotion.FailoverFacts{
 		Mirror:        f.watcher.mirrorFacts(img, o, named),
 		AskInterval:   watchInterval,
-		IsFailback:    f.Failback,
+		IsFailback:    f.link.Failback,
 		HasCuts:       m.HasCuts,
 		HasReachedCut: m.Cut.Sequence > 0,
 		IsCutOfCopies: m.Cut.OfCopies,
@@ -169,7 +169,7 @@ func (f *failover) readTransactions(ctx context.Context, img *image.Image, copie
 		x.Partition = at.String()
 		all = append(all, x)
 	}
-	progress, set := f.readProgress(ctx, img, true), kadm.TopicsSet{}
+	progress, set := f.link.readProgress(ctx, img, true), kadm.TopicsSet{}
 	for _, name := range copies {
 		t := img.Topic(name)
 		for i := range int32(len(t.Partitions)) {
@@ -181,7 +181,7 @@ func (f *failover) readTransactions(ctx context.Context, img *image.Image, copie
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	described, _ := f.local.admin().DescribeProducers(ctx, set)
+	described, _ := f.link.local.admin().DescribeProducers(ctx, set)
 	for _, p := range described.SortedProducers() {
 		if producer := p.ProducerID &^ message.MirroredProducer; p.CurrentTxnStartOffset >= 0 {
 			add(producer, partition{p.Topic, p.Partition}, promotion.Transaction{IsOpen: true})

@@ -13,7 +13,7 @@ func (s *survey) planExisting(ctx context.Context, t *topic, one *protocol.Mirro
 	if local == nil || s.copyOf(s.img, t.name) != nil {
 		return nil
 	}
-	a, err := s.compareExisting(ctx, t, local)
+	a, err := s.adopter.compareExisting(ctx, t, local)
 	if err != nil {
 		return fmt.Errorf("%s: %w", t.name, err)
 	}

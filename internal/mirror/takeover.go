@@ -18,12 +18,12 @@ import (
 
 // readTakeover asks the source what it has taken over from this cluster. The result is zero from
 // Kafka, and from a release that refuses the query as unknown.
-func (l *link) readTakeover(ctx context.Context, img *image.Image, topic string) (mirroring.Takeover, error) {
-	if !l.hasCuts {
+func (d *adopter) readTakeover(ctx context.Context, img *image.Image, topic string) (mirroring.Takeover, error) {
+	if !d.link.hasCuts {
 		return mirroring.Takeover{}, nil
 	}
 	query := mirroring.Query{Takeover: &mirroring.TakeoverQuery{Cluster: img.Cluster, Topic: topic}}
-	reply, err := step(ctx, l.source.kafka, query)
+	reply, err := step(ctx, d.link.source.kafka, query)
 	if errors.Is(err, errNoMirroring) || fault.IsOneOf(err, kerr.InvalidRequest, kerr.ClusterAuthorizationFailed) {
 		return mirroring.Takeover{}, nil
 	}
@@ -75,7 +75,7 @@ func (s *survey) readFirstMirrors(ctx context.Context) (all []protocol.MirrorDef
 		if err := s.findCuts(ctx, source); err != nil {
 			return err
 		}
-		takeover, err := s.readTakeover(ctx, s.img, "")
+		takeover, err := s.adopter.readTakeover(ctx, s.img, "")
 		all = takeover.Mirrors
 		return err
 	})

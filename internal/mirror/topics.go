@@ -219,9 +219,9 @@ func (r *topicRound) planTopic(ctx context.Context, t *topic, change message.Mir
 }
 
 func (r *topicRound) planAdoption(ctx context.Context, t *topic, local *image.Topic, change message.MirrorTopicChange) {
-	a, err := r.compareExisting(ctx, t, local)
+	a, err := r.adopter.compareExisting(ctx, t, local)
 	if err == nil && a.conflict == "" {
-		err = r.prepareAdoption(ctx, local, a)
+		err = r.adopter.prepareAdoption(ctx, local, a)
 	}
 	switch {
 	case errors.Is(err, errGroupRuns):

@@ -72,7 +72,9 @@ func (t mirroredTopic) decide() message.Problem {
 	p := message.Problem{}
 	switch {
 	case next.Promoted && t.Op == message.MirrorPromote:
-		t.raiseEnds()
+		if !t.mirror.HasCuts {
+			t.collect(raisedEnds(t.topic, t.Partitions)...)
+		}
 		return p
 	case next.Promoted:
 		return refuse(message.InvalidUpdateVersion, "The topic %s is promoted.", t.Name)
@@ -186,9 +188,11 @@ func (t mirroredTopic) adopt() message.Problem {
 		if t.Op == message.MirrorRejoin && i < len(t.Tails) {
 			tail = t.Tails[i]
 		}
-		if p := t.rewindTier(int32(i), end, tail.Tier); p.Code != message.OK {
+		tier, p := rewoundTier(t.topic, int32(i), end, t.Diverged, tail.Tier)
+		if p.Code != message.OK {
 			return p
 		}
+		t.collect(tier...)
 		next := message.MirroredPartition{Limited: t.mirror.HasCuts, End: end, Stable: end}
 		if before := t.topic.Partitions[i].Mirror; before != nil {
 			next.Rewind = before.Rewind
@@ -272,7 +276,7 @@ func (t mirroredTopic) startOver() message.Problem {
 		if p := t.topic.Partition(at.Index); p == nil || p.LeaderEpoch != at.LeaderEpoch {
 			return refuse(message.FencedLeaderEpoch, "The partition %d of %s has another leader meanwhile.", at.Index, t.Name)
 		}
-		t.emptyTier(at.Index)
+		t.collect(emptiedTier(t.topic, at.Index)...)
 		rewind := message.Rewind{Cause: message.RewindOutdated, LeaderEpoch: t.collectNextEpoch(at.Index, 0)}
 		t.collectPartition(at.Index, message.MirroredPartition{Limited: t.mirror.HasCuts, Rewind: rewind})
 	}
@@ -300,16 +304,17 @@ func (t mirroredTopic) promote() message.Problem {
 	return t.changeSettings(overridesWhileMirrored(source), overridesOf(source))
 }
 
-// raiseEnds corrects the ends of a promoted topic without cuts, whose copiers could append until
+// raisedEnds corrects the ends of a promoted topic without cuts, whose copiers could append until
 // the promotion.
-func (t mirroredTopic) raiseEnds() {
-	for _, at := range t.Partitions {
-		if p := t.topic.Partition(at.Index); !t.mirror.HasCuts && p != nil && p.Mirror != nil && at.End > p.Mirror.End {
-			next := *p.Mirror
+func raisedEnds(t *image.Topic, ends []message.MirrorPosition) (records []message.MetadataRecord) {
+	for _, at := range ends {
+		if p := t.Partition(at.Index); p != nil && p.Mirror != nil && at.End > p.Mirror.End {
+			next := &message.MirroredPartitionRecord{Partition: t.PartitionID(at.Index), MirroredPartition: *p.Mirror}
 			next.End = at.End
-			t.collectPartition(at.Index, next)
+			records = append(records, next)
 		}
 	}
+	return records
 }
 
 // rewindToCut returns the rewind of a promotion. If no cut has followed an earlier rewind, a

@@ -16,7 +16,7 @@ type TakeoverQuery struct {
 
 // Takeover answers a TakeoverQuery.
 type Takeover struct {
-	// Mirrors are the options of those that have promoted the other's topics, also if they are deleted.
+	// Mirrors are the options of those that have promoted the other's topics, even if deleted.
 	Mirrors []protocol.MirrorDefinition `json:"mirrors,omitempty"`
 	// SourceID is the id that the topic had in the other cluster; zero unless it is known to be from
 	// there.
