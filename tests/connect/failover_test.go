@@ -10,15 +10,17 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/tests/broker"
-	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/servers"
 	"github.com/troupe-broker/troupe/tests/wait"
 )
+
+const movePatience = time.Minute
 
 // regions has connectors that move from east to west, and lose records on the way. Three sinks read
 // the topic "events". The table "items" is polled, and captured with and without a held slot.
@@ -107,7 +109,7 @@ func (r *regions) value(query string) (value string) {
 
 func (r *regions) awaitRows(table, want string) {
 	r.Helper()
-	wait.Equal(r, patience, want, func() string {
+	wait.Equal(r, movePatience, want, func() string {
 		return r.value("SELECT coalesce(string_agg(n::text, ' ' ORDER BY n), '') FROM " + table)
 	})
 }
@@ -115,7 +117,7 @@ func (r *regions) awaitRows(table, want string) {
 func (r *regions) awaitCount(topic string, want int) {
 	r.Helper()
 	tail, count := broker.NewTail(r.T, r.current.Addr, topic), 0
-	wait.Equal(r, patience, want, func() int {
+	wait.Equal(r, movePatience, want, func() int {
 		records, _ := tail.Read(r.Context()) // the next read continues
 		count += len(records)
 		return count
@@ -127,7 +129,7 @@ func (r *regions) awaitSinks(want, inObjects string) {
 	r.Helper()
 	r.awaitRows("events", want)
 	for pattern, want := range map[string]string{"file": want, "lake/topics/events/*/events*": inObjects} {
-		wait.Equal(r, patience, want, func() string {
+		wait.Equal(r, movePatience, want, func() string {
 			var numbers []string
 			names, _ := filepath.Glob(filepath.Join(r.dir, pattern))
 			for _, name := range names {
@@ -150,10 +152,10 @@ func (r *regions) awaitCopies(topics ...string) {
 			ends, _ := at.ListEndOffsets(r.Context(), topic) // the copy may not exist yet
 			return ends[topic][0].Offset
 		}
-		wait.Equal(r, patience, end(east), func() int64 { return end(west) })
+		wait.Equal(r, movePatience, end(east), func() int64 { return end(west) })
 	}
 	for _, sink := range []string{"table", "file", "lake", "copy"} {
-		wait.Until(r, patience, "the offset of "+sink, func() bool {
+		wait.Until(r, movePatience, "the offset of "+sink, func() bool {
 			offsets, _ := west.FetchOffsets(r.Context(), "connect-"+sink)
 			return len(offsets) > 0
 		})
@@ -169,7 +171,7 @@ func (r *regions) workOn() {
 	r.awaitSinks("1 2 3 4", "1 2 3 4")
 	r.awaitRows("copied", "2 3")
 	r.awaitCount("polled-items", 3)
-	wait.Equal(r, patience, "plain", func() string {
+	wait.Equal(r, movePatience, "plain", func() string {
 		return r.value("SELECT coalesce(string_agg(slot_name, ' '), '') FROM pg_replication_slots " +
 			"WHERE confirmed_flush_lsn >= '" + end + "'")
 	})
@@ -194,7 +196,7 @@ func (r *regions) obey(connector, command string, flags ...string) {
 
 func (r *regions) awaitStatus(connector, text string) (shown string) {
 	r.Helper()
-	wait.NoError(r, patience, func() error {
+	wait.NoError(r, movePatience, func() error {
 		status, err := r.worker.rest.Status(r.Context(), connector)
 		for _, task := range status.Tasks {
 			shown = fmt.Sprint(task.Trace, "\n", task.Details)
@@ -226,6 +228,12 @@ func (r *regions) failOver() {
 	r.atWest("mirror", "failover", "east", "--yes")
 }
 
+func skipInCI(t *testing.T) {
+	if os.Getenv("TROUPE_FULL") != "all" {
+		t.Skip("a variant of TestConnectorsContinueAfterAFailover: run it with TROUPE_FULL=all")
+	}
+}
+
 func TestConnectorsContinueAfterAFailover(t *testing.T) {
 	r := newRegions(t)
 	r.failOver()
@@ -247,7 +255,7 @@ func TestConnectorsContinueAfterAFailover(t *testing.T) {
 
 // TestSinksPastTheEndOfAFailover has committed offsets that the standby's topic never reached.
 func TestSinksPastTheEndOfAFailover(t *testing.T) {
-	long.Skip(t)
+	skipInCI(t)
 	r := newRegions(t)
 	r.atWest("mirror", "create", "events", "--from", r.east.Addr, "--topics", "events", "--exclude-topics", "_schemas")
 	r.atWest("mirror", "create", "rest", "--from", r.east.Addr, "--exclude-topics", "events")
@@ -264,7 +272,7 @@ func TestSinksPastTheEndOfAFailover(t *testing.T) {
 
 // TestASinkWithoutTheEndOfAFailover names its last commit, which repeats a row and skips none.
 func TestASinkWithoutTheEndOfAFailover(t *testing.T) {
-	long.Skip(t)
+	skipInCI(t)
 	r := newRegions(t)
 	r.failOver()
 	r.atWest("mirror", "delete", "east")
@@ -274,7 +282,7 @@ func TestASinkWithoutTheEndOfAFailover(t *testing.T) {
 }
 
 func TestConnectorsContinueAfterARestore(t *testing.T) {
-	long.Skip(t)
+	skipInCI(t)
 	r, backups := newRegions(t), t.TempDir()
 	r.troupe("", "backup", "create", backups, "-b", r.east.Addr)
 	r.workOn()

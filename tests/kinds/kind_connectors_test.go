@@ -167,7 +167,7 @@ func (s *fileSource) plantLoss(ctx context.Context) error { return s.site.dropRe
 type fileSink struct {
 	connectorWorker
 	producer *kgo.Client
-	// mayRepeat is set once an earlier release has gone through a setback. Its manual allows that.
+	// mayRepeat is set after a setback below feature level 5, where the manual allows repeats.
 	mayRepeat bool
 }
 
@@ -189,7 +189,7 @@ func (s *fileSink) stop() {
 }
 
 func (s *fileSink) resume(context.Context, setback) error {
-	s.mayRepeat = s.mayRepeat || s.site.program() != broker.Command(s.site.t).Path
+	s.mayRepeat = s.mayRepeat || s.site.featureLevel() < 5
 	return nil
 }
 

@@ -34,6 +34,9 @@ type Progress struct {
 	// Epoch is the leader epoch of the last record that was read; nil before the first.
 	Epoch   *int32  `json:"epoch,omitempty"`
 	TopicID TopicID `json:"topic_id"`
+	// Cluster is the ID of the one that the sink has read, since a copy or a restore of a topic can
+	// keep its ID. It is empty below feature level 5.
+	Cluster string `json:"cluster,omitempty"`
 	// Last is the last record that was read; zero before the first.
 	Last Last `json:"last,omitzero"`
 	// CaughtUp is a time at which the log had no records from Next on, or at which the sink began.

@@ -7,11 +7,15 @@ import (
 // causeFailover is that of a gap whose From is exactly where the copy of a log has ended.
 const causeFailover = "the brokers have failed over to a copy that ended there"
 
+// CauseMoved is that of a gap which is not reported, since nothing shows a loss.
+const CauseMoved = "the topic was restored or mirrored from another cluster"
+
 // CopyEnd is where a mirror's copy of a partition ended when it became writable.
 type CopyEnd struct {
-	// Source is the topic that it was copied from; zero if the partition is no copy.
-	Source TopicID
-	Offset int64
+	// Cluster and Source are where it was copied from; zero if the partition is no copy.
+	Cluster string
+	Source  TopicID
+	Offset  int64
 	// IsComplete is set if the source is not known or suspected to have more.
 	IsComplete bool
 }
@@ -22,7 +26,7 @@ func (s SinkOffsets) InCopy(p connect.Partition, topic TopicID, end CopyEnd) (Ve
 	at, isStored := s.stored[p]
 	committed, hasCommitted := s.committed[p]
 	isForeign := hasCommitted && committed.Metadata != lineagePrefix+at.Lineage
-	if !isStored || isForeign || end.Source == (TopicID{}) || at.TopicID != end.Source {
+	if !isStored || isForeign || at.Cluster == "" || at.Cluster != end.Cluster || at.TopicID != end.Source {
 		return Verdict{}, false
 	}
 	v := Verdict{Reason: Restored}
@@ -63,7 +67,7 @@ func (p Progress) ReadEnd() int64 {
 
 // HasSetback reports whether the latest gap is that of a failover or a restore.
 func (p Progress) HasSetback() bool {
-	return p.Gap.Cause == causeFailover || p.Gap.Cause == causeRestored
+	return p.Gap.Cause == causeFailover || p.Gap.Cause == causeRestored || p.Gap.Cause == CauseMoved
 }
 
 // CommonEnd returns an offset below which the log is the one that the sink read before a setback.

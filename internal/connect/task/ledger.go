@@ -16,6 +16,8 @@ import (
 // ledger has the places of a sink task in its partitions, and commits them with the dead letters.
 type ledger struct {
 	*run
+	// cluster is stored with each progress.
+	cluster string
 	topics  layout
 	leaders leaderCache
 	places  map[connect.Partition]*place
@@ -56,6 +58,10 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		return nil, err
 	}
 	l := &ledger{run: u, topics: topics, spans: sinkSpans{}, places: map[connect.Partition]*place{}}
+	l.cluster, err = u.storedCluster(ctx)
+	if err != nil {
+		return nil, err
+	}
 	own := slices.DeleteFunc(offsets.Partitions(), func(p connect.Partition) bool { return taskOf(p, u.connector.Tasks) != u.id.Task })
 	hasRun := u.hasOpened || slices.ContainsFunc(own, func(p connect.Partition) bool {
 		stored, _ := offsets.Stored(p)
@@ -115,6 +121,8 @@ func (l *ledger) addPlace(p connect.Partition, log state.Log, v state.Verdict) e
 		at.progress.Read = at.progress.Next
 		at.isStored = false
 	}
+	at.isStored = at.isStored && at.progress.Cluster == l.cluster
+	at.progress.Cluster = l.cluster
 	l.places[p] = at
 	return nil
 }

@@ -73,7 +73,7 @@ func (l *ledger) noteGone(own []connect.Partition, offsets state.SinkOffsets) {
 func (l *ledger) reportLosses() {
 	var losses []string
 	add := func(p connect.Partition, progress state.Progress) {
-		if gap := progress.Gap; gap.Cause != "" {
+		if gap := progress.Gap; gap.Cause != "" && gap.Cause != state.CauseMoved {
 			losses = append(losses, fmt.Sprintf("%s: records from offset %d on may be missing, since %s", p, gap.From, gap.Cause))
 		}
 		if progress.Lost > 0 {

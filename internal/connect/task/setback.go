@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/client/mirrors"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -16,10 +18,12 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// After a failover or a restore, a topic has another ID, and new records get the offsets of the
-// lost ones. A sink then needs the offset at which the two logs part.
+// After a failover or a restore, the cluster or the topic has another ID, and new records get the
+// offsets of the lost ones. A sink then needs the offset at which the two logs part.
 
 const (
+	// clusterLevel is the feature level from which a sink stores the ID of its cluster.
+	clusterLevel = 5
 	// skippedEpochs is half of the leader epochs that a restore skips.
 	skippedEpochs = 5000
 	// commandBytesMax lets a command fit into a task's error. The next error has the rest.
@@ -28,31 +32,44 @@ const (
 
 // setbacks has the ends of the copies and the backups that have replaced a sink's logs.
 type setbacks struct {
+	cluster  string
 	offsets  state.SinkOffsets
 	copies   map[connect.Partition]state.CopyEnd
 	restores map[connect.Partition]int64
 }
 
-// findSetbacks sends no request unless a topic has another ID than the sink has stored.
+// findSetbacks sends no request unless an ID differs from the one that the sink has stored.
 func (l *ledger) findSetbacks(partitions []connect.Partition, offsets state.SinkOffsets) (s setbacks, err error) {
-	s.offsets = offsets
+	s = setbacks{cluster: l.clusterID, offsets: offsets}
 	var epochs kadm.OffsetForLeaderEpochRequest
 	for _, p := range partitions {
 		stored, isStored := offsets.Stored(p)
-		if !isStored || stored.TopicID == l.topics[p.Topic].ID {
+		if !isStored || (stored.TopicID == l.topics[p.Topic].ID && !s.hasMoved(stored)) {
 			continue
 		}
 		if s.copies == nil {
 			s.copies = l.loadCopyEnds()
 		}
-		if _, isCopy := s.copies[p]; !isCopy && stored.Epoch != nil {
-			epochs.Add(p.Topic, p.Number, *stored.Epoch+skippedEpochs)
+		if _, isCopy := s.copies[p]; !isCopy {
+			epochs.Add(p.Topic, p.Number, *cmp.Or(stored.Epoch, new(int32))+skippedEpochs)
 		}
 	}
 	if len(epochs) > 0 {
 		s.restores, err = l.loadRestoredEnds(epochs)
 	}
 	return s, err
+}
+
+func (s setbacks) hasMoved(stored state.Progress) bool {
+	return stored.Cluster != "" && stored.Cluster != s.cluster
+}
+
+// storedCluster returns the Cluster for a sink's progress.
+func (u *run) storedCluster(ctx context.Context) (string, error) {
+	if isHeld, err := level.IsBelow(ctx, u.env.Cluster.Kafka, clusterLevel); err != nil || isHeld {
+		return "", err
+	}
+	return u.clusterID, nil
 }
 
 // loadCopyEnds returns none if the brokers have no mirrors, or the user may not see them. A sink
@@ -70,7 +87,8 @@ func (l *ledger) loadCopyEnds() map[connect.Partition]state.CopyEnd {
 			(m.SourceError == "" || m.State == protocol.MirrorPromoted)
 		for _, end := range m.Ends {
 			p := connect.Partition{Topic: end.Topic, Number: end.Partition}
-			ends[p] = state.CopyEnd{Source: end.SourceID, Offset: end.Offset, IsComplete: isComplete}
+			ends[p] = state.CopyEnd{Cluster: m.SourceCluster, Source: end.SourceID, Offset: end.Offset,
+				IsComplete: isComplete}
 		}
 	}
 	return ends
@@ -103,14 +121,21 @@ func (s setbacks) decide(p connect.Partition, log state.Log) state.Verdict {
 	if !isCopy {
 		v = s.offsets.Decide(p, log)
 	}
+	common := min(max(s.offsets.Committed(p), s.restores[p]), log.End)
+	if earlier, isPending := stored.CommonEnd(); isPending {
+		common = min(common, earlier)
+	}
+	// The gap of a move replaces no report of another loss.
+	isClear := stored.Gap.Cause == "" || stored.HasSetback()
+	if v.Reason == state.Stored && s.hasMoved(stored) && isClear && common >= stored.Next {
+		v.Progress.Gap = state.Gap{Cause: state.CauseMoved, From: common}
+		v.Progress.Epoch = nil
+	}
 	if v.Reason != state.Restored {
 		return v
 	}
 	if !isCopy {
-		v.Gap.From = min(max(s.offsets.Committed(p), s.restores[p]), log.End)
-		if earlier, isPending := stored.CommonEnd(); isPending {
-			v.Gap.From = min(v.Gap.From, earlier)
-		}
+		v.Gap.From = common
 		v.Progress.Gap = v.Gap
 	}
 	wentBack := stored.Gap.Cause == causeWentBack && stored.ReadEnd() > v.Gap.From

@@ -155,6 +155,11 @@ func (s *sinkRun) watchLayout(ctx context.Context, stop context.CancelCauseFunc)
 		if now, err := loadLayout(ctx, s.env.Cluster, s.plan); err == nil && !maps.Equal(now, s.topics) {
 			stop(errReopen)
 		}
+		if s.cluster == "" {
+			if id, _ := s.storedCluster(ctx); id != "" { // the feature level has been raised
+				stop(errReopen)
+			}
+		}
 		s.listEnds(ctx)
 	}
 }
