@@ -12,7 +12,7 @@ import (
 
 const (
 	// pace is the pause between two steps of a workload.
-	pace = 300 * time.Millisecond
+	pace = 500 * time.Millisecond
 	// shortRetention is for records that are meant to expire. A pause in an operation outlasts it.
 	shortRetention = 5 * time.Second
 )

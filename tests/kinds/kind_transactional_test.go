@@ -46,7 +46,7 @@ func (t transactionalTopic) transact(ctx context.Context, id int) error {
 		if err := t.produce(ctx, &kgo.Record{Partition: p, Value: []byte(strconv.Itoa(id))}); err != nil {
 			return err
 		}
-		time.Sleep(pace / 2) // so that operations meet an open transaction
+		time.Sleep(pace / 4) // so that operations meet an open transaction
 	}
 	err := t.producer.EndTransaction(ctx, kgo.TransactionEndTry(!isToBeAborted(id)))
 	if err == nil && isToBeAborted(id) {

@@ -102,6 +102,11 @@ func (r *run) stopClients() { r.each("stopping", (*runner).stop) }
 // verify checks all workloads. Those that are done stay idle until the last one is.
 func (r *run) verify(when string) {
 	r.each(when, (*runner).verify)
+	r.takeSteps()
+}
+
+// takeSteps has the paused workloads continue.
+func (r *run) takeSteps() {
 	for _, w := range r.runners {
 		if w.failure == nil {
 			w.takeSteps(r.t.Context())
@@ -110,7 +115,7 @@ func (r *run) verify(when string) {
 }
 
 // letWork gives the workloads the time for a few steps.
-func (r *run) letWork() { time.Sleep(5 * pace) }
+func (r *run) letWork() { time.Sleep(3 * pace) }
 
 // moveTo points the site at a cluster and its program. The workloads must be stopped.
 func (r *run) moveTo(c *cluster) {

@@ -29,7 +29,7 @@ func poll(ctx context.Context, limit time.Duration, try func(context.Context) er
 		if err == nil || errors.As(err, new(final)) || waited >= limit || ctx.Err() != nil {
 			return err
 		}
-		time.Sleep(pace + waited/4)
+		time.Sleep(pace/2 + waited/3)
 	}
 }
 
@@ -87,13 +87,16 @@ func (r *runner) takeSteps(ctx context.Context) {
 	pauses := make(chan struct{})
 	r.pauses = pauses
 	go func() {
-		for {
+		for rest := time.Duration(0); ; {
+			// All workloads step at the same moments, so that the nodes wake and sync less often.
+			// Slow steps are followed by a longer rest, which spares a busy machine.
+			next := time.Now().Add(rest).Truncate(pace).Add(pace)
 			select {
 			case <-pauses:
 				return
-			// All workloads step at the same moments, so that the nodes wake and sync less often.
-			case <-time.After(time.Until(time.Now().Truncate(pace).Add(pace))):
+			case <-time.After(time.Until(next)):
 				callWithin(ctx, callTimeout, r.work.step) // the ledger has the result
+				rest = min(2*time.Since(next), 4*pace)
 			}
 		}
 	}()
@@ -116,13 +119,21 @@ func (r *runner) stop(context.Context) error {
 	return nil
 }
 
-// verify checks that the workload can work, and that it has all its earlier work.
-func (r *runner) verify(ctx context.Context) error {
+// advance has three steps succeed, and leaves the workload paused.
+func (r *runner) advance(ctx context.Context) error {
 	r.pause()
 	for range 3 {
 		if err := poll(ctx, *patience, r.work.step); err != nil {
 			return fmt.Errorf("it cannot work: %w", err)
 		}
+	}
+	return nil
+}
+
+// verify checks that the workload can work, and that it has all its earlier work.
+func (r *runner) verify(ctx context.Context) error {
+	if err := r.advance(ctx); err != nil {
+		return err
 	}
 	return poll(ctx, *patience, r.work.check)
 }
