@@ -23,7 +23,7 @@ import (
 // their manifest last. With the old copies, the application would not start after a failover, or
 // would count its input twice.
 type resetSync struct {
-	*link
+	link   *link
 	groups *groupSync
 	// foreign are the copies that only have the name of a manifest.
 	foreign map[message.TopicID]bool
@@ -31,9 +31,9 @@ type resetSync struct {
 
 // sync looks for manifests that the source has deleted or created again.
 func (s *resetSync) sync(ctx context.Context, source *listing) (first error) {
-	for t := range s.node.Image().TopicsOfMirror(s.name) {
+	for t := range s.link.node.Image().TopicsOfMirror(s.link.name) {
 		app, isManifest := strings.CutSuffix(t.Name, manifest.TopicOf(""))
-		if !isManifest || !t.IsMirrored() || s.isLeftOut(t) || s.foreign[t.ID] {
+		if !isManifest || !t.IsMirrored() || s.link.isLeftOut(t) || s.foreign[t.ID] {
 			continue
 		}
 		if at := source.topics[t.Name]; at != nil && sameTopic(t.Mirror, at.id) {
@@ -49,7 +49,7 @@ func (s *resetSync) sync(ctx context.Context, source *listing) (first error) {
 // reset deletes the copies that a manifest claims and the source no longer has.
 func (s *resetSync) reset(ctx context.Context, app string, own *image.Topic) error {
 	m, err := manifest.Client(func(more ...kgo.Opt) (*kgo.Client, error) {
-		return kgo.NewClient(slices.Concat(s.local.kafka.Opts(), more)...)
+		return kgo.NewClient(slices.Concat(s.link.local.kafka.Opts(), more)...)
 	}).Read(ctx, app)
 	if errors.Is(err, manifest.ErrForeign) || (err == nil && m.End == 0) {
 		s.foreign[own.ID] = true
@@ -63,7 +63,7 @@ func (s *resetSync) reset(ctx context.Context, app string, own *image.Topic) err
 		names = append(names, e.Topic)
 	}
 	names = append(names, own.Name)
-	source, err := s.source.describe(ctx, false, names...) // by name, a hidden topic has another error
+	source, err := s.link.source.describe(ctx, false, names...) // by name, a hidden topic has another error
 	if err != nil || !isGoneAt(source, own) {
 		return err
 	}
@@ -73,11 +73,11 @@ func (s *resetSync) reset(ctx context.Context, app string, own *image.Topic) err
 				return fmt.Errorf("the offsets of its group: %w", err)
 			}
 		}
-		img, mirror := s.mirror()
+		img, mirror := s.link.mirror()
 		if mirror == nil || mirror.State != message.MirrorRunning {
 			return nil
 		}
-		if t := s.copyOf(img, name); t != nil && t.IsMirrored() && !s.isLeftOut(t) && isGoneAt(source, t) {
+		if t := s.link.copyOf(img, name); t != nil && t.IsMirrored() && !s.link.isLeftOut(t) && isGoneAt(source, t) {
 			if err := s.deleteCopy(ctx, t); err != nil {
 				return fmt.Errorf("the copy %s is not deleted: %w", name, err)
 			}
@@ -93,7 +93,8 @@ func (s *resetSync) deleteGroup(ctx context.Context, app string) error {
 		return err
 	}
 	defer s.groups.turn.release()
-	if _, m := s.mirror(); m == nil || m.State != message.MirrorRunning || hasMoved(m, app) || !s.selectsGroup(app) {
+	_, m := s.link.mirror()
+	if m == nil || m.State != message.MirrorRunning || hasMoved(m, app) || !s.link.selectsGroup(app) {
 		return nil
 	}
 	maps.DeleteFunc(s.groups.copied, func(key groupPartition, _ position) bool { return key.group == app })
@@ -114,7 +115,7 @@ func (s *resetSync) deleteCopy(ctx context.Context, t *image.Topic) error {
 	q.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: t.ID}}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	r, err := q.RequestWith(ctx, s.local.kafka.SeedBrokers()[0])
+	r, err := q.RequestWith(ctx, s.link.local.kafka.SeedBrokers()[0])
 	if err != nil {
 		return err
 	}
@@ -123,6 +124,7 @@ func (s *resetSync) deleteCopy(ctx context.Context, t *image.Topic) error {
 			return err
 		}
 	}
-	s.node.Log.Info("a copy is deleted: its application was reset at the source", "mirror", s.name, "topic", t.Name)
-	return await(ctx, func() bool { return s.node.Image().TopicByID(t.ID) == nil })
+	s.link.node.Log.Info("a copy is deleted: its application was reset at the source",
+		"mirror", s.link.name, "topic", t.Name)
+	return await(ctx, func() bool { return s.link.node.Image().TopicByID(t.ID) == nil })
 }

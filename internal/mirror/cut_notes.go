@@ -67,7 +67,7 @@ func (s *cutSync) millisOf(m *image.Mirror, topic string) int64 {
 // behind returns the topics that are being copied, and are at earlier cuts than the others.
 func (s *cutSync) behind(img *image.Image, m *image.Mirror) (names []string) {
 	for _, name := range sortedKeys(s.notes(m).Behind) {
-		if t := s.copyOf(img, name); s.selectsTopic(name) && (t == nil || isCopying(t)) {
+		if t := s.link.copyOf(img, name); s.link.selectsTopic(name) && (t == nil || isCopying(t)) {
 			names = append(names, name)
 		}
 	}
@@ -97,7 +97,7 @@ func (s *cutSync) gaps(img *image.Image, m *image.Mirror, o *observation) (all [
 		all = append(all, protocol.MirrorGap{Kind: protocol.GapMirror, Problem: "The last transactions in any topic " +
 			"can be partial, because a commit at the source waits for a partition without a leader."})
 	}
-	for t := range img.TopicsOfMirror(s.name) {
+	for t := range img.TopicsOfMirror(s.link.name) {
 		if isCopying(t) && strings.HasSuffix(t.Name, "-changelog") && o.isDeleted(t) {
 			all = append(all, protocol.MirrorGap{Kind: protocol.GapTopic, Name: t.Name, Problem: fmt.Sprintf(
 				"The topic %s is deleted at the source. If its application was reset, it would find its old state "+

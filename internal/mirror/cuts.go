@@ -33,7 +33,7 @@ type sourceCut struct {
 
 // cutSync moves the mirror's cut to the newest one of the source that all copies have reached.
 type cutSync struct {
-	*link
+	link   *link
 	topics *topicSync
 	groups *groupSync
 	state  *stateSync
@@ -103,19 +103,19 @@ func (s *cutSync) poll(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cutQueryTimeout)
 	defer cancel()
 	if s.leader == nil {
-		if err := s.source.reach(ctx); err != nil {
+		if err := s.link.source.reach(ctx); err != nil {
 			return err
 		}
-		s.leader = s.source.kafka
+		s.leader = s.link.source.kafka
 	}
-	sent, query := time.Now(), &mirroring.CutQuery{TakesPartial: s.node.Image().Level() >= message.Level5}
+	sent, query := time.Now(), &mirroring.CutQuery{TakesPartial: s.link.node.Image().Level() >= message.Level5}
 	if s.known != nil {
 		query.Known = s.known.Time
 	}
 	reply, err := step(ctx, s.leader, mirroring.Query{Cut: query})
 	switch {
 	case (err == nil || errors.Is(err, kerr.NotController)) && reply.Leader >= 0:
-		s.leader = s.source.kafka.Broker(int(reply.Leader))
+		s.leader = s.link.source.kafka.Broker(int(reply.Leader))
 	case err != nil:
 		s.leader = nil
 	}
@@ -137,13 +137,13 @@ func (s *cutSync) poll(ctx context.Context) error {
 }
 
 func (s *cutSync) advance(ctx context.Context) error {
-	img, m := s.mirror()
+	img, m := s.link.mirror()
 	if m == nil || s.oldest == nil && s.newest == nil {
 		return nil
 	}
 	conflicts, _ := s.topics.lastProblems()
-	judge := cutJudge{link: s.link, img: img, m: m, conflicts: conflicts, progress: s.readProgress(ctx, img, false),
-		notes: s.notes(m), mayLeave: img.Level() >= message.Level5}
+	judge := cutJudge{link: s.link, img: img, m: m, conflicts: conflicts,
+		progress: s.link.readProgress(ctx, img, false), notes: s.notes(m), mayLeave: img.Level() >= message.Level5}
 	if cut := s.newest; cut != nil {
 		v := judge.decide(cut.Cut)
 		if v == lacksTopic {
@@ -185,7 +185,7 @@ const (
 
 // cutJudge decides on cuts. It does no input or output.
 type cutJudge struct {
-	*link
+	link      *link
 	img       *image.Image
 	m         *image.Mirror
 	conflicts map[string]conflict
@@ -207,10 +207,10 @@ func (j cutJudge) decide(cut *mirroring.Cut) (worst verdict) {
 // decideTopic also returns the partitions that move. A topic that is not being copied has reached
 // every cut.
 func (j cutJudge) decideTopic(t mirroring.CutTopic) (moves []message.CutPartition, v verdict) {
-	local := j.copyOf(j.img, t.Name)
+	local := j.link.copyOf(j.img, t.Name)
 	_, hasConflict := j.conflicts[t.Name]
 	switch {
-	case !j.selectsTopic(t.Name), local == nil && (hasConflict || slices.Contains(j.m.PromotedTopics, t.Name)):
+	case !j.link.selectsTopic(t.Name), local == nil && (hasConflict || slices.Contains(j.m.PromotedTopics, t.Name)):
 		return nil, reached
 	case local == nil, isCopying(local) && len(local.Partitions) < len(t.Partitions):
 		return nil, lacksTopic
@@ -241,7 +241,7 @@ func (j cutJudge) decideTopic(t mirroring.CutTopic) (moves []message.CutPartitio
 func (j cutJudge) offsetsIn(cut *mirroring.Cut) map[groupPartition]position {
 	offsets, isOther := map[groupPartition]position{}, map[string]bool{}
 	for _, t := range cut.Topics {
-		if local := j.copyOf(j.img, t.Name); local != nil && local.Mirror.SourceID != t.ID {
+		if local := j.link.copyOf(j.img, t.Name); local != nil && local.Mirror.SourceID != t.ID {
 			isOther[t.Name] = true
 		}
 	}
@@ -280,8 +280,10 @@ func (s *cutSync) commit(ctx context.Context, j cutJudge, whole *sourceCut) erro
 		return err
 	}
 	next := message.MirrorCut{Sequence: j.m.Cut.Sequence + 1, Millis: cut.at.UnixMilli(),
-		Offsets:  cut.notes.addTo(encodeChanges(r.changes)),
-		OfCopies: slices.ContainsFunc(cut.Topics, func(t mirroring.CutTopic) bool { return t.IsCopy && s.selectsTopic(t.Name) })}
+		Offsets: cut.notes.addTo(encodeChanges(r.changes)),
+		OfCopies: slices.ContainsFunc(cut.Topics, func(t mirroring.CutTopic) bool {
+			return t.IsCopy && s.link.selectsTopic(t.Name)
+		})}
 	if len(moves) > 0 || next.Offsets != j.m.Cut.Offsets || next.OfCopies != j.m.Cut.OfCopies || next.Millis-j.m.Cut.Millis > idleCutInterval.Milliseconds() {
 		if err := s.store(ctx, next, moves); err != nil {
 			return fmt.Errorf("the cut is not stored: %w", err)
@@ -304,12 +306,13 @@ func (s *cutSync) commit(ctx context.Context, j cutJudge, whole *sourceCut) erro
 }
 
 func (s *cutSync) store(ctx context.Context, next message.MirrorCut, moves []message.CutPartition) error {
-	err := s.local.decideOne(ctx, mirroring.Query{CommitCut: &message.CommitMirrorCut{Mirror: s.name, MirrorID: s.id, Cut: next, Partitions: moves}})
+	q := &message.CommitMirrorCut{Mirror: s.link.name, MirrorID: s.link.id, Cut: next, Partitions: moves}
+	err := s.link.local.decideOne(ctx, mirroring.Query{CommitCut: q})
 	if err != nil {
 		return err
 	}
 	return await(ctx, func() bool {
-		_, m := s.mirror()
+		_, m := s.link.mirror()
 		return m == nil || m.Cut.Sequence >= next.Sequence
 	})
 }

@@ -33,10 +33,10 @@ type offsetDeletions struct {
 
 // noteCopied adds groups to the mirror's CopiedGroups, for the next conductor.
 func (s *groupSync) noteCopied(ctx context.Context, groups map[string]bool) error {
-	if len(groups) == 0 || s.node.Image().Level() < message.Level5 {
+	if len(groups) == 0 || s.link.node.Image().Level() < message.Level5 {
 		return nil
 	}
-	return s.change(ctx, func(q *message.SetMirror) bool {
+	return s.link.change(ctx, func(q *message.SetMirror) bool {
 		var added []string
 		for name := range groups {
 			if _, has := slices.BinarySearch(q.Mirror.CopiedGroups, name); !has {
@@ -64,7 +64,7 @@ func (s *groupSync) dueGroups(m *image.Mirror, final bool) (due []string, copied
 			names[name] = true
 		}
 	}
-	maps.DeleteFunc(names, func(name string, _ bool) bool { return hasMoved(m, name) || !s.selectsGroup(name) })
+	maps.DeleteFunc(names, func(name string, _ bool) bool { return hasMoved(m, name) || !s.link.selectsGroup(name) })
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -108,8 +108,8 @@ func (s *groupSync) followDeletions(ctx context.Context, m *image.Mirror, final 
 	if len(due) == 0 {
 		return nil
 	}
-	source, failed := s.source.committed(ctx, due, false)
-	listed, err := s.source.describe(ctx, false) // the offsets of a hidden topic are left out too
+	source, failed := s.link.source.committed(ctx, due, false)
+	listed, err := s.link.source.describe(ctx, false) // the offsets of a hidden topic are left out too
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (s *groupSync) followDeletions(ctx context.Context, m *image.Mirror, final 
 		return err
 	}
 	defer s.turn.release()
-	img, m := s.mirror()
+	img, m := s.link.mirror()
 	if m == nil || m.State != message.MirrorRunning {
 		return nil
 	}
@@ -138,19 +138,19 @@ func (s *groupSync) followDeletions(ctx context.Context, m *image.Mirror, final 
 			return !isCompared
 		},
 		follows: func(name string) bool {
-			t, at := s.copyOf(img, name), listed.topics[name]
+			t, at := s.link.copyOf(img, name), listed.topics[name]
 			return isCopying(t) && at != nil && at.err == nil && sameTopic(t.Mirror, at.id)
 		}})
 }
 
 // deleteOffsets completes a comparison of groups, and acts on it. The caller has the turn.
 func (s *groupSync) deleteOffsets(ctx context.Context, groups []string, c groupComparison) error {
-	hasMembers, err := s.local.groups(ctx)
+	hasMembers, err := s.link.local.groups(ctx)
 	if err != nil {
 		return err
 	}
 	var failed map[string]error
-	c.here, failed = s.local.committed(ctx, groups, false)
+	c.here, failed = s.link.local.committed(ctx, groups, false)
 	doomed, keep := c.deleted()
 	done, gone, atSource := map[string]bool{}, map[string]bool{}, s.last().atSource
 	for _, name := range groups {
@@ -182,10 +182,10 @@ func (s *groupSync) deleteOf(ctx context.Context, group string, offsets kadm.Top
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if whole {
-		_, err = s.local.admin().DeleteGroup(ctx, group)
+		_, err = s.link.local.admin().DeleteGroup(ctx, group)
 	} else {
 		var deleted kadm.DeleteOffsetsResponses
-		deleted, err = s.local.admin().DeleteOffsets(ctx, group, offsets)
+		deleted, err = s.link.local.admin().DeleteOffsets(ctx, group, offsets)
 		err = cmp.Or(err, deleted.Error())
 	}
 	switch {
@@ -194,14 +194,14 @@ func (s *groupSync) deleteOf(ctx context.Context, group string, offsets kadm.Top
 	case err != nil:
 		return fmt.Errorf("they are not deleted: %w", err)
 	}
-	s.node.Log.Info("offsets are deleted, as at the source", "mirror", s.name, "group", group)
+	s.link.node.Log.Info("offsets are deleted, as at the source", "mirror", s.link.name, "group", group)
 	return nil
 }
 
 // forgetGroups removes groups from the mirror's CopiedGroups.
 func (s *groupSync) forgetGroups(ctx context.Context, gone map[string]bool) error {
 	isGone := func(name string) bool { return gone[name] }
-	err := s.change(ctx, func(q *message.SetMirror) bool {
+	err := s.link.change(ctx, func(q *message.SetMirror) bool {
 		before := q.Mirror.CopiedGroups
 		q.Mirror.CopiedGroups = slices.DeleteFunc(slices.Clone(before), isGone)
 		return len(q.Mirror.CopiedGroups) < len(before)

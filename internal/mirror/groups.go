@@ -34,7 +34,7 @@ var errHasMembers = errors.New("the group has members here, so only they can com
 
 // groupSync copies the offsets of the source's groups. With cuts, it gets them from cutSync.
 type groupSync struct {
-	*link
+	link *link
 
 	// turn is held while offsets are compared and committed, and guards the fields up to mu.
 	turn turn
@@ -85,11 +85,11 @@ func (s *groupSync) update(edit func(*groupsState)) {
 // sync makes one round. A final one waits for no later round, so it takes only stable offsets.
 func (s *groupSync) sync(ctx context.Context, final bool) error {
 	began := time.Now()
-	if err := s.source.reach(ctx); err != nil {
+	if err := s.link.source.reach(ctx); err != nil {
 		return err
 	}
-	atSource, listErr := s.source.groups(ctx)
-	maps.DeleteFunc(atSource, func(name string, _ bool) bool { return !s.selectsGroup(name) })
+	atSource, listErr := s.link.source.groups(ctx)
+	maps.DeleteFunc(atSource, func(name string, _ bool) bool { return !s.link.selectsGroup(name) })
 	if listErr != nil && (final || len(atSource) == 0) {
 		return listErr
 	}
@@ -97,15 +97,15 @@ func (s *groupSync) sync(ctx context.Context, final bool) error {
 	if err := s.noteMoved(ctx, atSource); err != nil {
 		return err
 	}
-	if _, m := s.mirror(); m != nil && m.State == message.MirrorRunning && listErr == nil {
+	if _, m := s.link.mirror(); m != nil && m.State == message.MirrorRunning && listErr == nil {
 		err := s.followDeletions(ctx, m, final)
 		if err != nil && final {
 			return err
 		}
-		s.report(ctx, "offsets that the source has deleted are still here", err)
+		s.link.report(ctx, "offsets that the source has deleted are still here", err)
 	}
-	img, m := s.mirror()
-	if m == nil || s.hasCuts && m.State != message.MirrorPromoted {
+	img, m := s.link.mirror()
+	if m == nil || (s.link.hasCuts && m.State != message.MirrorPromoted) {
 		return listErr
 	}
 	// The turn comes before the offsets are read, or an earlier round could undo a later one.
@@ -113,8 +113,9 @@ func (s *groupSync) sync(ctx context.Context, final bool) error {
 		return err
 	}
 	defer s.turn.release()
-	offsets, failed := s.source.committed(ctx, slices.DeleteFunc(sortedKeys(atSource), func(name string) bool { return hasMoved(m, name) }), final)
-	r := s.plan(img, m, offsets, s.readProgress(ctx, img, false).readableEnd, final)
+	followed := slices.DeleteFunc(sortedKeys(atSource), func(name string) bool { return hasMoved(m, name) })
+	offsets, failed := s.link.source.committed(ctx, followed, final)
+	r := s.plan(img, m, offsets, s.link.readProgress(ctx, img, false).readableEnd, final)
 	maps.Copy(failed, s.apply(ctx, r))
 	s.update(func(state *groupsState) {
 		state.failed = failed
@@ -134,16 +135,16 @@ func hasMoved(m *image.Mirror, group string) bool {
 // noteMoved records the groups that have members here and none at the source. The members in a
 // cluster that has returned are from before the failover.
 func (s *groupSync) noteMoved(ctx context.Context, atSource map[string]bool) error {
-	if len(atSource) == 0 || s.Failback {
+	if len(atSource) == 0 || s.link.Failback {
 		return nil
 	}
-	here, _ := s.local.groups(ctx) // the next round sees those that are missing
+	here, _ := s.link.local.groups(ctx) // the next round sees those that are missing
 	return s.move(ctx, slices.DeleteFunc(sortedKeys(atSource), func(name string) bool { return atSource[name] || !here[name] }))
 }
 
 // move ends the copying of the offsets of groups.
 func (s *groupSync) move(ctx context.Context, groups []string) error {
-	return s.change(ctx, func(q *message.SetMirror) bool {
+	return s.link.change(ctx, func(q *message.SetMirror) bool {
 		before := len(q.Mirror.MovedGroups)
 		q.Mirror.MovedGroups = slices.Compact(slices.Sorted(slices.Values(slices.Concat(q.Mirror.MovedGroups, groups))))
 		return len(q.Mirror.MovedGroups) > before
@@ -167,13 +168,13 @@ func (s *groupSync) plan(img *image.Image, m *image.Mirror, offsets map[groupPar
 		s.restoredAt = time.Now()
 		clear(s.ahead) // this round compares all offsets
 		maps.DeleteFunc(s.copied, func(key groupPartition, _ position) bool {
-			return s.copyOf(img, key.topic) == nil || hasMoved(m, key.group)
+			return s.link.copyOf(img, key.topic) == nil || hasMoved(m, key.group)
 		})
 	}
 	s.noteMissing(img, offsets)
 	for key, at := range offsets {
-		t := s.copyOf(img, key.topic)
-		if t == nil || t.Mirror.Stopped != "" || !s.selectsGroup(key.group) || hasMoved(m, key.group) {
+		t := s.link.copyOf(img, key.topic)
+		if t == nil || t.Mirror.Stopped != "" || !s.link.selectsGroup(key.group) || hasMoved(m, key.group) {
 			continue
 		}
 		end, known := endOf(t, key.index)
@@ -233,7 +234,7 @@ func (s *groupSync) apply(ctx context.Context, r offsetRound) map[string]error {
 		names[c.group] = true
 	}
 	_ = s.noteCopied(ctx, names) // all groups return within restoreInterval
-	local, failed := s.local.committed(ctx, sortedKeys(names), false)
+	local, failed := s.link.local.committed(ctx, sortedKeys(names), false)
 	var commits []offsetChange
 	for i, c := range slices.Concat(r.changes, r.unchanged) {
 		switch at, exists := local[c.groupPartition]; {
@@ -259,7 +260,7 @@ func (s *groupSync) apply(ctx context.Context, r offsetRound) map[string]error {
 	g.SetLimit(commitsAtOnce)
 	for group, changes := range byGroup(commits) {
 		g.Go(func() error {
-			done, err := s.commit(ctx, changes, local)
+			done, err := s.link.commit(ctx, changes, local)
 			mu.Lock()
 			defer mu.Unlock()
 			for _, c := range changes[:done] {

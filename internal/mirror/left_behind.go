@@ -36,7 +36,7 @@ func (j cutJudge) leavesBehind(cut *sourceCut, isOverdue bool) bool {
 	for _, t := range cut.Topics {
 		switch _, v := j.decideTopic(t); {
 		case v == reached:
-			isUseful = isUseful || isCopying(j.copyOf(j.img, t.Name))
+			isUseful = isUseful || isCopying(j.link.copyOf(j.img, t.Name))
 		case j.isFarBehind(t.Name, cut):
 			isUseful = true // it moves only with a commit
 		case !j.isDenied(t.Name):
@@ -64,7 +64,7 @@ func (j cutJudge) decideAwaited(cut *sourceCut) (worst verdict) {
 
 // isDenied reports whether the source refuses to serve a topic to the mirror's user.
 func (j cutJudge) isDenied(name string) bool {
-	t := j.copyOf(j.img, name)
+	t := j.link.copyOf(j.img, name)
 	return t != nil && strings.HasPrefix(j.progress[t.PartitionID(0)].Error, kerr.TopicAuthorizationFailed.Message)
 }
 
@@ -91,7 +91,7 @@ func (j cutJudge) mix(cut *sourceCut, before map[string]laggard) mixedCut {
 	parts := map[string]*sourceCut{}
 	for _, t := range cut.Topics {
 		moves, v := j.decideTopic(t)
-		local := j.copyOf(j.img, t.Name)
+		local := j.link.copyOf(j.img, t.Name)
 		x.notes.IsUnpaused = x.notes.IsUnpaused || t.IsUnpaused
 		switch {
 		case v != reached:
@@ -114,7 +114,7 @@ func (j cutJudge) mix(cut *sourceCut, before map[string]laggard) mixedCut {
 
 // lastMillis returns the time of the last cut that a topic has reached; 0 if it has no records.
 func (j cutJudge) lastMillis(name string) int64 {
-	t := j.copyOf(j.img, name)
+	t := j.link.copyOf(j.img, name)
 	if t == nil || !slices.ContainsFunc(t.Partitions, func(p image.Partition) bool { return p.Mirror.End > 0 }) {
 		return 0
 	}

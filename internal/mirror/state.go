@@ -29,7 +29,7 @@ var errOtherGroup = errors.New("it is that of another group")
 // stateSync stores the states of streams and share groups that a cut has. Its callers have the
 // groups' turn.
 type stateSync struct {
-	*link
+	link     *link
 	settings groupSettings
 	// stored is what the coordinators here have, as far as that is known.
 	stored map[stateKey]*storedState
@@ -108,7 +108,7 @@ func (s *stateSync) problem(group string) error {
 
 // sync stores what the copies lack of a cut that is committed.
 func (s *stateSync) sync(ctx context.Context, cut *mirroring.Cut) error {
-	img, m := s.mirror()
+	img, m := s.link.mirror()
 	if m == nil {
 		return errDeleted
 	}
@@ -119,7 +119,7 @@ func (s *stateSync) sync(ctx context.Context, cut *mirroring.Cut) error {
 	// A share group without its settings would deliver delayed records at once.
 	problems, err := s.settings.sync(ctx, img, cut, func(group string) bool {
 		hasCopy, isShare := shares[group]
-		return s.selectsGroup(group) && !hasMoved(m, group) && (hasCopy || !isShare)
+		return s.link.selectsGroup(group) && !hasMoved(m, group) && (hasCopy || !isShare)
 	})
 	err = cmp.Or(err, s.register(ctx, img, m, cut))
 	for key, refusal := range s.registered {
@@ -162,7 +162,7 @@ func (s *stateSync) forget(img *image.Image) {
 
 // copied returns the copy of a topic in a cut; nil unless it follows the cuts.
 func (s *stateSync) copied(img *image.Image, t mirroring.CutTopic) *image.Topic {
-	local := s.copyOf(img, t.Name)
+	local := s.link.copyOf(img, t.Name)
 	if local == nil || !local.IsMirrored() || local.Mirror.Stopped != "" || local.Mirror.SourceID != t.ID || len(local.Partitions) < len(t.Partitions) {
 		return nil
 	}
@@ -192,14 +192,15 @@ func (s *stateSync) register(ctx context.Context, img *image.Image, m *image.Mir
 		for i := 0; local != nil && i < len(t.Partitions); i++ {
 			for _, state := range t.Partitions[i].States {
 				key := shareTopic{state.Group, local.ID}
-				if _, isKnown := s.registered[key]; !isKnown && key.group != "" && s.selectsGroup(key.group) && !hasMoved(m, key.group) {
+				_, isKnown := s.registered[key]
+				if !isKnown && key.group != "" && s.link.selectsGroup(key.group) && !hasMoved(m, key.group) {
 					missing[key] = mirroring.StateStep{Partition: local.PartitionID(0), LeaderEpoch: local.Partitions[0].LeaderEpoch, Register: key.group}
 				}
 			}
 		}
 	}
 	steps := slices.Collect(maps.Values(missing))
-	results, err := s.local.takeStateSteps(ctx, steps)
+	results, err := s.link.local.takeStateSteps(ctx, steps)
 	for i, r := range results {
 		key, failure := shareTopic{steps[i].Register, steps[i].Partition.Topic}, problemError(r.Problem)
 		if failure != nil {
@@ -216,7 +217,7 @@ func (s *stateSync) register(ctx context.Context, img *image.Image, m *image.Mir
 
 // follows reports whether a share group gets the source's state of a topic.
 func (s *stateSync) follows(m *image.Mirror, group string, topic message.TopicID) bool {
-	return s.selectsGroup(group) && !hasMoved(m, group) && s.registered[shareTopic{group, topic}] == nil
+	return s.link.selectsGroup(group) && !hasMoved(m, group) && s.registered[shareTopic{group, topic}] == nil
 }
 
 // plan returns a task for each state that is not known to be that of a cut. only may be nil.
@@ -275,7 +276,7 @@ func (s *stateSync) run(ctx context.Context, m *image.Mirror, tasks []*stateTask
 			steps[i] = t.steps[0]
 			t.steps = t.steps[1:]
 		}
-		results, err := s.local.takeStateSteps(ctx, steps)
+		results, err := s.link.local.takeStateSteps(ctx, steps)
 		var going []*stateTask
 		for i, t := range tasks {
 			if i >= len(results) {
@@ -313,7 +314,7 @@ func (s *stateSync) advance(m *image.Mirror, t *stateTask) (err error) {
 	case t.wanted != nil:
 	case t.ofShares:
 		follows := func(group string) bool { return s.follows(m, group, t.partition.Topic) }
-		t.wanted, err = shareValues(t.source, t.stored.values, follows, t.local, s.node.Image().Level())
+		t.wanted, err = shareValues(t.source, t.stored.values, follows, t.local, s.link.node.Image().Level())
 		t.steps = replacement(t.step(), t.stored.values, t.wanted)
 	default:
 		t.wanted = streamValues(mirroring.StateOf(t.source, ""), t.local)

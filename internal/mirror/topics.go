@@ -21,7 +21,7 @@ const conflictAge = time.Minute
 
 // topicSync creates the copies of the source's topics, and follows their partitions and settings.
 type topicSync struct {
-	*link
+	link *link
 	wake chan struct{}
 
 	// turn is held during a sync.
@@ -58,7 +58,7 @@ func (s *topicSync) lastProblems() (map[string]conflict, map[string]string) {
 
 // topicRound is one sync.
 type topicRound struct {
-	*link
+	link      *link
 	img       *image.Image
 	changes   []message.MirrorTopicChange
 	conflicts map[string]conflict
@@ -77,7 +77,7 @@ func (s *topicSync) sync(ctx context.Context, thorough bool) error {
 	if err != nil {
 		return err
 	}
-	img, m := s.mirror()
+	img, m := s.link.mirror()
 	if m == nil {
 		return errDeleted
 	}
@@ -88,7 +88,7 @@ func (s *topicSync) sync(ctx context.Context, thorough bool) error {
 		maps.Copy(r.outdated, outdated)
 	}
 	var wanted []*topic
-	for _, t := range s.selected(source) {
+	for _, t := range s.link.selected(source) {
 		c, local := before[t.name], img.Topic(t.name)
 		if local != nil && c.local == local.ID && !thorough && time.Since(c.at) < conflictAge {
 			r.conflicts[t.name] = c
@@ -97,9 +97,9 @@ func (s *topicSync) sync(ctx context.Context, thorough bool) error {
 		}
 	}
 	// ACLs come first, so that no copy can be read without them.
-	if withSettings || slices.ContainsFunc(wanted, func(t *topic) bool { return s.copyOf(img, t.name) == nil }) {
-		err := s.rights.syncACLs(ctx)
-		s.report(ctx, "the ACLs are not copied", err)
+	if withSettings || slices.ContainsFunc(wanted, func(t *topic) bool { return s.link.copyOf(img, t.name) == nil }) {
+		err := s.link.rights.syncACLs(ctx)
+		s.link.report(ctx, "the ACLs are not copied", err)
 		if err != nil && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			return fmt.Errorf("the ACLs: %w", err)
 		}
@@ -119,12 +119,12 @@ func (s *topicSync) sync(ctx context.Context, thorough bool) error {
 
 // prepare deals with the copies that are no longer wanted, and returns the source's topics.
 func (s *topicSync) prepare(ctx context.Context) (*listing, error) {
-	if err := s.followFilters(ctx); err != nil {
+	if err := s.link.followFilters(ctx); err != nil {
 		return nil, err
 	}
-	source, err := s.source.describe(ctx, false)
+	source, err := s.link.source.describe(ctx, false)
 	if err == nil {
-		s.report(ctx, "the reset of a stream application is not followed", s.resets.sync(ctx, source))
+		s.link.report(ctx, "the reset of a stream application is not followed", s.resets.sync(ctx, source))
 	}
 	return source, err
 }
@@ -132,7 +132,7 @@ func (s *topicSync) prepare(ctx context.Context) (*listing, error) {
 func (s *topicSync) keep(r *topicRound, before map[string]conflict) {
 	for name, c := range r.conflicts {
 		if before[name].reason != c.reason {
-			s.node.Log.Error("a topic cannot be copied: "+c.reason, "mirror", s.name, "topic", name)
+			s.link.node.Log.Error("a topic cannot be copied: "+c.reason, "mirror", s.link.name, "topic", name)
 		}
 	}
 	s.mu.Lock()
@@ -154,14 +154,14 @@ func (d *definition) selected(source *listing) (all []*topic) {
 // needsChange reports whether a topic's settings have to be read. It stops a copy whose source was
 // recreated.
 func (r *topicRound) needsChange(t *topic, withSettings bool) bool {
-	switch local := r.copyOf(r.img, t.name); {
+	switch local := r.link.copyOf(r.img, t.name); {
 	case local == nil:
 		return true
 	case local.Mirror.Promoted || local.Mirror.Stopped != "":
 		return false
 	case !sameTopic(local.Mirror, t.id):
 		r.changes = append(r.changes, message.MirrorTopicChange{Op: message.MirrorStop, Name: t.name, ID: local.ID,
-			Stopped: "the topic was deleted and created again at the source" + stopRemedy(r.name, t.name)})
+			Stopped: "the topic was deleted and created again at the source" + stopRemedy(r.link.name, t.name)})
 		return false
 	default:
 		return withSettings || len(t.leaders) > len(local.Partitions)
@@ -179,16 +179,16 @@ func (r *topicRound) plan(ctx context.Context, wanted []*topic) error {
 	for i, t := range wanted {
 		names[i] = t.name
 	}
-	settings, err := r.source.settings(ctx, names, r.img.Layers(r.node.ID, r.node.Static), r.img.Level())
+	settings, err := r.link.source.settings(ctx, names, r.img.Layers(r.link.node.ID, r.link.node.Static), r.img.Level())
 	if err != nil {
 		return err
 	}
 	// A topic that is empty now has missed nothing. One whose end is not known counts as filled.
-	ends, _ := r.source.offsets(ctx, highWatermark,
+	ends, _ := r.link.source.offsets(ctx, highWatermark,
 		partitionsOf(slices.DeleteFunc(slices.Clone(wanted), func(t *topic) bool { return r.img.Topic(t.name) != nil })...))
 	for _, t := range wanted {
 		change := message.MirrorTopicChange{Op: message.MirrorCreate, Name: t.name, SourceID: t.id, Settings: settings[t.name].kept,
-			ReplicationFactor: cmp.Or(r.ReplicationFactor, -1)}
+			ReplicationFactor: cmp.Or(r.link.ReplicationFactor, -1)}
 		for _, p := range partitionsOf(t) {
 			end, known := ends[p]
 			if !known {
@@ -209,7 +209,7 @@ func (r *topicRound) planTopic(ctx context.Context, t *topic, change message.Mir
 		r.err = cmp.Or(r.err, fmt.Errorf("the settings of %s: %w", t.name, settingsErr))
 	case local == nil:
 		r.changes = append(r.changes, change)
-	case r.copyOf(r.img, t.name) == nil:
+	case r.link.copyOf(r.img, t.name) == nil:
 		r.planAdoption(ctx, t, local, change)
 	case len(t.leaders) > len(local.Partitions) || !equalSettings(local.Mirror.Settings, change.Settings):
 		change.Op = message.MirrorFollow
@@ -219,9 +219,9 @@ func (r *topicRound) planTopic(ctx context.Context, t *topic, change message.Mir
 }
 
 func (r *topicRound) planAdoption(ctx context.Context, t *topic, local *image.Topic, change message.MirrorTopicChange) {
-	a, err := r.adopter.compareExisting(ctx, t, local)
+	a, err := r.link.adopter.compareExisting(ctx, t, local)
 	if err == nil && a.conflict == "" {
-		err = r.adopter.prepareAdoption(ctx, local, a)
+		err = r.link.adopter.prepareAdoption(ctx, local, a)
 	}
 	switch {
 	case errors.Is(err, errGroupRuns):
@@ -231,12 +231,12 @@ func (r *topicRound) planAdoption(ctx context.Context, t *topic, local *image.To
 	case a.conflict != "":
 		r.conflicts[t.name] = conflict{reason: a.conflict, partitions: len(t.leaders), local: local.ID, at: time.Now()}
 	default:
-		r.changes = append(r.changes, a.change(change, local, r.Failback))
+		r.changes = append(r.changes, a.change(change, local, r.link.Failback))
 	}
 }
 
 func (r *topicRound) refuse(change message.MirrorTopicChange, reason string) {
-	if r.copyOf(r.img, change.Name) != nil {
+	if r.link.copyOf(r.img, change.Name) != nil {
 		r.outdated[change.Name] = reason
 		return
 	}
@@ -244,7 +244,7 @@ func (r *topicRound) refuse(change message.MirrorTopicChange, reason string) {
 }
 
 func (r *topicRound) apply(ctx context.Context) error {
-	problems, err := r.local.alterTopics(ctx, r.definition, r.changes)
+	problems, err := r.link.local.alterTopics(ctx, r.link.definition, r.changes)
 	if err != nil {
 		return err
 	}
@@ -255,10 +255,11 @@ func (r *topicRound) apply(ctx context.Context) error {
 		case p.Code != message.OK:
 			r.err = cmp.Or(r.err, fmt.Errorf("%s: %w", change.Name, problemError(p)))
 		case change.Op == message.MirrorStop:
-			r.node.Log.Error("a topic is no longer copied: "+change.Stopped, "mirror", r.name, "topic", change.Name)
+			r.link.node.Log.Error("a topic is no longer copied: "+change.Stopped,
+				"mirror", r.link.name, "topic", change.Name)
 		default:
 			err := await(ctx, func() bool {
-				t := r.copyOf(r.node.Image(), change.Name)
+				t := r.link.copyOf(r.link.node.Image(), change.Name)
 				return t != nil && len(t.Partitions) >= len(change.Partitions)
 			})
 			if err != nil {
@@ -283,14 +284,14 @@ func (s *topicSync) forgetConflicts() {
 // findLate reports the topics that the source has got after the promotion. That the source is gone
 // by then is no problem.
 func (s *topicSync) findLate(ctx context.Context) error {
-	source, _ := s.source.describe(ctx, false)
-	img, m := s.mirror()
+	source, _ := s.link.source.describe(ctx, false)
+	img, m := s.link.mirror()
 	if source == nil || m == nil {
 		return nil
 	}
 	var late []string
-	for _, t := range s.selected(source) {
-		if s.copyOf(img, t.name) == nil {
+	for _, t := range s.link.selected(source) {
+		if s.link.copyOf(img, t.name) == nil {
 			late = append(late, t.name)
 		}
 	}
