@@ -29,6 +29,7 @@ var settings = map[string]string{
 	"transaction.abort.timed.out.transaction.cleanup.interval.ms": "500",
 	"log.cleaner.backoff.ms":                                      "300",
 	"log.retention.check.interval.ms":                             "300",
+	"log.initial.task.delay.ms":                                   "0",
 	"files.open.max":                                              "200",
 }
 
