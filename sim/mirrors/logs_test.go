@@ -7,7 +7,9 @@ import (
 	"io"
 	"math"
 	"slices"
+	"time"
 
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/aside"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -57,10 +59,32 @@ func contradiction(a, b replicaLog) int64 {
 	return -1
 }
 
+// withOpenLogs runs a function when every replica has a view. Checks of retention close idle logs.
+func (s *story) withOpenLogs(f func()) {
+	s.await("the opening of all logs", func() (closed string) {
+		for _, m := range s.machines {
+			for _, name := range topics {
+				t := m.region.newestImage().Topic(name)
+				for i := range partitions[name] {
+					if id := t.PartitionID(i); t.Partition(i).IsReplica(m.ID) && m.View(id) == nil {
+						watch := &message.WatchLog{HighWatermark: -1, LeaderEpoch: -1}
+						m.Stage.Ask(message.PartitionAt(m.ID, id), watch, time.Second, func(any) {})
+						closed = fmt.Sprintf("node %d has no log of %s/%d", m.ID, name, i)
+					}
+				}
+			}
+		}
+		if closed == "" {
+			f()
+		}
+		return closed
+	})
+}
+
 // checkReplicas compares the logs on all disks. After a promotion, those of away begin those of
 // home. Each replica compacts by itself, so such logs must only not contradict each other.
 func (s *story) checkReplicas() {
-	s.do(func() {
+	s.withOpenLogs(func() {
 		for _, name := range topics {
 			for i := range partitions[name] {
 				home, away := s.agreedLog(s.home, name, i), s.agreedLog(s.away, name, i)
@@ -79,12 +103,7 @@ func (s *story) agreedLog(g *region, name string, index int32) replicaLog {
 	logs, at := map[*machine]replicaLog{}, t.Partition(index)
 	for _, id := range at.Replicas {
 		m := s.machines[id-1]
-		view := m.View(t.PartitionID(index))
-		if view == nil {
-			s.fail(replicasAgree, "node %d has no log of %s/%d", id, name, index)
-			continue
-		}
-		l, err := readLog(view)
+		l, err := readLog(m.View(t.PartitionID(index)))
 		if err != nil {
 			s.fail(replicasAgree, "%s/%d on node %d: %v", name, index, id, err)
 		}
@@ -105,7 +124,7 @@ func (s *story) agreedLog(g *region, name string, index int32) replicaLog {
 // in the logs, where they are aborted.
 func (s *story) checkSetAside(home *books) {
 	setAside, inLogs := map[logRecord]bool{}, map[logRecord]bool{}
-	s.do(func() {
+	s.withOpenLogs(func() {
 		for _, name := range topics {
 			for i := range partitions[name] {
 				if err := addRecords(inLogs, name, i, s.agreedLog(s.home, name, i).raw); err != nil {
