@@ -96,7 +96,7 @@ func (m *mirrorPromotion) runPromotion(dry bool) error {
 	printErr := m.printPromotion(result, dry)
 	gaps := len(protocol.KnownGaps(result.Gaps))
 	switch {
-	case dry && !m.dry && job.Op == protocol.MirrorFailover: // no gap keeps the question from being asked
+	case dry && !m.dry && job.Op == protocol.MirrorFailover: // the question is still asked
 		return printErr
 	case err == nil && m.dry && gaps > 0:
 		err = fmt.Errorf("this cluster is not ready to take over: it has %s. --yes goes on anyway",

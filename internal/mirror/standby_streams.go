@@ -97,18 +97,18 @@ func keepSubjects(t *image.Topic, subjects []string) message.MirrorTopicChange {
 
 // releaseSubjects takes their subjects from a job's streams that were replaced, and returns a note
 // for each. It must come before the mirror ends.
-func (s *standby) releaseSubjects(ctx context.Context, named selection, isDry bool) (notes []string, err error) {
-	plan, _ := s.replanStreams(true) // a failover goes on without it, and the watcher reports the error
+func (s *standby) releaseSubjects(ctx context.Context, named selection, isDry bool) (outcomes []string, err error) {
+	plan, _ := s.replanStreams(true) // the watcher reports the error, and a failover goes on
 	var changes []message.MirrorTopicChange
 	for _, change := range plan.releases {
 		if named.isWhole() || matchesAny(named.topics, change.Name) {
 			changes = append(changes, change)
-			notes = append(notes, "The stream "+change.Name+" keeps its messages, "+
+			outcomes = append(outcomes, "The stream "+change.Name+" keeps its messages, "+
 				"but not the subjects that another stream has taken over.")
 		}
 	}
 	if isDry {
-		return notes, nil
+		return outcomes, nil
 	}
 	problems, err := s.local.alterTopics(ctx, s.definition, changes)
 	for _, p := range problems {
@@ -116,5 +116,5 @@ func (s *standby) releaseSubjects(ctx context.Context, named selection, isDry bo
 			err = cmp.Or(err, problemError(p))
 		}
 	}
-	return notes, err
+	return outcomes, err
 }

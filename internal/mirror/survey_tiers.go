@@ -39,7 +39,8 @@ func (s *survey) addTiers(ctx context.Context, sizes, starts, ends map[partition
 	field := tagged.Field{Tag: vitals.Tag, Unsupported: errors.ErrUnsupported}
 	for leader := range leaders {
 		var reply vitals.Reply
-		_ = field.Ask(ctx, s.source.kafka.Broker(int(leader)), vitals.Query{Tiers: true}, &reply) // as above
+		// Without a reply, the sizes stay.
+		_ = field.Ask(ctx, s.source.kafka.Broker(int(leader)), vitals.Query{Tiers: true}, &reply)
 		for name, replicas := range reply.Tiers {
 			for _, r := range replicas {
 				at := partition{name, r.Partition}
