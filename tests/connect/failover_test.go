@@ -270,15 +270,15 @@ func TestSinksPastTheEndOfAFailover(t *testing.T) {
 	r.awaitSinks("1 2 3 4 5 6 7", "1 2 3 4 5 6 7")
 }
 
-// TestASinkWithoutTheEndOfAFailover names its last commit, which repeats a row and skips none.
+// TestASinkWithoutTheEndOfAFailover finds it by the leader epochs, and names it in a command.
 func TestASinkWithoutTheEndOfAFailover(t *testing.T) {
 	skipInCI(t)
 	r := newRegions(t)
 	r.failOver()
 	r.atWest("mirror", "delete", "east")
 	r.moveWest()
-	r.obey("table", "group seek connect-table events:0=1", "-b", r.west.Addr)
-	r.awaitRows("events", "1 2 2 3 4 5 6 7")
+	r.obey("table", "group seek connect-table events:0=2", "-b", r.west.Addr)
+	r.awaitSinks("1 2 3 4 5 6 7", "1 2 2 3 4 5 6 7")
 }
 
 func TestConnectorsContinueAfterARestore(t *testing.T) {

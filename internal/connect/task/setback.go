@@ -94,8 +94,8 @@ func (l *ledger) loadCopyEnds() map[connect.Partition]state.CopyEnd {
 	return ends
 }
 
-// loadRestoredEnds asks for leader epochs that a restore has skipped. They end where the backup
-// did. A log that was not restored has not reached them.
+// loadRestoredEnds asks for leader epochs that a restore or a failover has skipped. They end where
+// the backup or the copy did. Any other log has not reached them.
 func (l *ledger) loadRestoredEnds(epochs kadm.OffsetForLeaderEpochRequest) (map[connect.Partition]int64, error) {
 	ctx, cancel := context.WithTimeout(l.ctx, state.TransactionTimeout)
 	defer cancel()
