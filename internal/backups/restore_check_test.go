@@ -175,7 +175,8 @@ func TestWhatARestoreLosesAtOnceIsNamed(t *testing.T) {
 	stream := func(limit string) map[string]string {
 		return map[string]string{"nats.stream": `{"config":{` + limit + `}}`, "retention.ms": "-1"}
 	}
-	fresh, aging, old := contents{0, time.Minute, 10}, contents{time.Minute, 25 * time.Hour, 10}, contents{25 * time.Hour, 30 * time.Hour, 10}
+	fresh, aging := contents{0, time.Minute, 10, nil}, contents{time.Minute, 25 * time.Hour, 10, nil}
+	old := contents{25 * time.Hour, 30 * time.Hour, 10, nil}
 	for _, c := range []struct {
 		configs map[string]string
 		has     contents
