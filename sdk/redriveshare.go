@@ -89,7 +89,7 @@ const clockSlack = 100 * time.Millisecond
 // shareRecord returns the record of a share group's letter: the letter itself if it has a copy. It
 // returns nil if it has set the letter's Err.
 func (r *redrive) shareRecord(ctx context.Context, from *kgo.Record, letter *Letter) (*kgo.Record, error) {
-	if from.Key != nil || from.Value != nil || len(r.headers.others(from)) > 0 {
+	if hasCopy(from) {
 		return from, nil
 	}
 	found, err := r.source(ctx, letter)
@@ -112,6 +112,10 @@ func (r *redrive) shareRecord(ctx context.Context, from *kgo.Record, letter *Let
 		return found, nil
 	}
 	return nil, nil
+}
+
+func hasCopy(letter *kgo.Record) bool {
+	return letter.Key != nil || letter.Value != nil || len(shareLetterHeaders.others(letter)) > 0
 }
 
 func uuidText(id [16]byte) string {
@@ -154,5 +158,7 @@ func (l *recentLetters) repeats(from *kgo.Record, letter *Letter) bool {
 	}
 	topicID := lastHeader(from, protocol.DeadTopicIDHeader)
 	l.newer[id] = cmp.Or(topicID, was)
-	return seen && (was == topicID || was == "" || topicID == "")
+	// Letters without a copy have both found their record in the topic, which a restore can give
+	// another id between them.
+	return seen && (was == topicID || was == "" || topicID == "" || !hasCopy(from))
 }

@@ -37,8 +37,11 @@ func TestLettersReturnToATopicThatIsRestoredUnderANewID(t *testing.T) {
 	client, err := sdk.Connect(t.Context(), h.Addrs()[0])
 	h.check(err)
 	defer client.Close()
-	_, err = client.Redrive(t.Context(), "workers", sdk.RedriveOptions{})
-	h.check(err)
+	options := sdk.RedriveOptions{Report: func(l sdk.Letter) { h.check(l.Err) }}
+	returned, err := client.Redrive(t.Context(), "workers", options)
+	if returned != 1 || err != nil {
+		t.Fatalf("%d letters have returned: %v", returned, err)
+	}
 	h.awaitUnfinished("new:ready bad:ready")
 }
 
