@@ -23,7 +23,7 @@ type faults struct {
 
 	mu      sync.Mutex
 	streaks map[*graph.Part][]*namedStreak
-	// logged has the meetings, the watches with a suspicion and the places of losses that are in the log.
+	// logged has the meetings, the suspicious watches and the places of losses that are in the log.
 	logged map[any]bool
 }
 
