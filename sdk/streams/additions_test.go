@@ -138,8 +138,7 @@ func TestTypesThatACodecCannotStore(t *testing.T) {
 	for i, c := range [][3]string{
 		{outcomeOf(t, sdk.JSON, func(a tally) tally { return tally{a.sum + 5, a.count + 1} }), "stopped", "streams.tally are lost (sum, count)"},
 		{outcomeOf(t, sdk.MessagePack, func(a []tally) []tally { return append(a, tally{1, 1}) }), "stopped", "streams.tally are lost"},
-		{outcomeOf(t, sdk.JSON, func(a average) average { return average{a.Sum + 5, a.count + 1} }),
-			"logged", "streams.average are lost (count)"},
+		{outcomeOf(t, sdk.JSON, func(a average) average { return average{a.Sum + 5, a.count + 1} }), "stopped", "streams.average are lost (count)"},
 		{outcomeOf(t, sdk.JSON, func(abstract) abstract { return abstract{fmt.Errorf("no")} }), "stopped", "cannot decode its own bytes"},
 		{outcomeOf(t, sdk.JSON, func(a piped) piped { return a }), "stopped", "unsupported type: chan int"},
 		{outcomeOf(t, sdk.JSON, func(a cached) cached { return cached{a.Sum + 1, fmt.Sprint(a.Sum)} }), "logged", "streams.cached are lost (text)"},
@@ -152,14 +151,16 @@ func TestTypesThatACodecCannotStore(t *testing.T) {
 	}
 }
 
-func TestChecksDoNotCallAnAggregateAgain(t *testing.T) {
+func TestTheCheckOfAnAggregateEnds(t *testing.T) {
 	type total struct{ Sum, before int }
-	calls := 0
-	outcomeOf(t, sdk.JSON, func(a total) total {
-		calls++
-		return total{a.Sum + 1, a.Sum}
-	})
-	if calls != 3 {
-		t.Errorf("3 records have caused %d calls", calls)
+	check, calls := newAggregateCheck("sums", sdk.JSON[total]()), 0
+	for i := range 5000 {
+		check(total{i + 1, i}, func(a total) total {
+			calls++
+			return total{a.Sum + 1, a.Sum}
+		})
+	}
+	if calls != 9 {
+		t.Errorf("it has made %d calls", calls)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/loss"
+	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
 )
 
 // valueSample chooses the values that are decoded again after their encoding.
@@ -71,6 +72,40 @@ func (s Stream[K, V]) storing(place string) Stream[K, V] {
 	s.keys = storing(s.flow.topology, place, s.keys)
 	s.values = storing(s.flow.topology, place, s.values)
 	return s
+}
+
+// proofsMax limits the values for which an aggregate's function is called again.
+const proofsMax = 3
+
+// newAggregateCheck returns a function that ends the application if an aggregate accumulates in a
+// field that its codec loses. It is nil if the codec needs no check. The function adds the last
+// record again to two copies of the aggregate, of which one was stored in between. A cache is then
+// equal in both, and a count is not.
+func newAggregateCheck[A any](name string, codec sdk.Codec[A]) func(sum A, add func(A) A) {
+	if !mayLose(codec) {
+		return nil
+	}
+	var sample valueSample
+	var proofs atomic.Int32
+	stored := func(sum A) A { return decodeStored(codec, name, encode(codec, sum)) }
+	return func(sum A, add func(A) A) {
+		var lost *loss.Loss
+		matters := false
+		if proofs.Load() < proofsMax && sample.next() {
+			attempt(func() {
+				copied := stored(sum)
+				lost = loss.Find(sum, copied)
+				if lost != nil && proofs.Add(1) <= proofsMax {
+					kept := add(copied)
+					restored := stored(kept)
+					matters = loss.Diverge(add(kept), add(restored))
+				}
+			})
+		}
+		if matters {
+			task.Fail(cannotStore[A]("the store "+name, lost.Detail))
+		}
+	}
 }
 
 // attempt calls do, which only checks something, and ends it if it fails. The step that needs the

@@ -116,6 +116,13 @@ func AggregateRows[K, V, A any](g GroupedRows[K, V], name string, add, subtract 
 	values sdk.Codec[A]) Table[K, A] {
 	s := g.stream
 	s.flow.topology.require("the aggregate "+name, add, subtract)
+	if check, unchecked := newAggregateCheck(name, values), add; check != nil {
+		add = func(key K, value V, sum A) A {
+			sum = unchecked(key, value, sum)
+			check(sum, func(sum A) A { return unchecked(key, value, sum) })
+			return sum
+		}
+	}
 	out := newTable(s.flow.topology, graph.StepAggregateRows, name, s.keys, values)
 	out.deletion.onlyEmpty = true
 	out.store.Follows = []graph.Path{g.path}

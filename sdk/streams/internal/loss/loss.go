@@ -157,6 +157,27 @@ func isSameNumber(a, b reflect.Value) bool {
 	return isNumber(a) && isNumber(b) && b.Convert(a.Type()).Equal(a)
 }
 
+// Diverge reports whether two values differ in the number, the text or the length of an unexported
+// field.
+func Diverge[T any](x, y T) (differ bool) {
+	walk(reflect.ValueOf(&x).Elem(), reflect.ValueOf(&y).Elem(), 0, func(a, b reflect.Value) {
+		if a.Type() != b.Type() {
+			return
+		}
+		for f, one := range a.Fields() {
+			other := b.FieldByIndex(f.Index)
+			switch {
+			case !counts(f) || isVisible(f):
+			case one.Kind() == reflect.Slice || one.Kind() == reflect.Map:
+				differ = differ || one.Len() != other.Len()
+			case one.CanInt() || one.CanUint() || one.CanFloat() || one.Kind() == reflect.String:
+				differ = differ || fmt.Sprint(one) != fmt.Sprint(other)
+			}
+		}
+	})
+	return differ
+}
+
 // walk calls visit for the structs that two values have in the same visible places, and for the
 // contents of interfaces that differ in their types.
 func walk(a, b reflect.Value, depth int, visit func(a, b reflect.Value)) {
