@@ -19,17 +19,17 @@ func TestWhereASinkContinuesInACopy(t *testing.T) {
 		end      CopyEnd
 		want     string
 	}{
-		"a promotion":          {50, own, Gap{}, CopyEnd{"a", source, 50, true}, "at 50 note, gap 0"},
-		"before the end":       {50, own, Gap{}, CopyEnd{"a", source, 60, false}, "at 50 note, gap 60"},
-		"past the end":         {50, own, Gap{}, CopyEnd{"a", source, 40, false}, "at 40 note, gap 40"},
-		"past a promotion":     {50, own, Gap{}, CopyEnd{"a", source, 40, true}, "at 40 note, gap 40"},
-		"holding lost records": {30, own, Gap{}, CopyEnd{"a", source, 40, false}, "at 30 , gap 40"},
-		"two failovers":        {50, own, Gap{causeFailover, 55}, CopyEnd{"a", source, 70, true}, "at 50 note, gap 55"},
-		"an old failover":      {50, own, Gap{causeFailover, 20}, CopyEnd{"a", source, 70, false}, "at 50 note, gap 70"},
-		"a copy of a copy":     {50, own, Gap{}, CopyEnd{"b", source, 60, false}, none},
-		"another topic":        {50, own, Gap{}, CopyEnd{"a", TopicID{3}, 60, false}, none},
-		"no copy":              {50, own, Gap{}, CopyEnd{}, none},
-		"an operator's offset": {50, "", Gap{}, CopyEnd{"a", source, 60, false}, none},
+		"a promotion":        {50, own, Gap{}, CopyEnd{"a", source, 50, true}, "at 50 note, gap 0"},
+		"before the end":     {50, own, Gap{}, CopyEnd{"a", source, 60, false}, "at 50 note, gap 60"},
+		"past the end":       {50, own, Gap{}, CopyEnd{"a", source, 40, false}, "at 40 note, gap 40"},
+		"past a promotion":   {50, own, Gap{}, CopyEnd{"a", source, 40, true}, "at 40 note, gap 40"},
+		"lost records held":  {30, own, Gap{}, CopyEnd{"a", source, 40, false}, "at 30 , gap 40"},
+		"two failovers":      {50, own, Gap{causeFailover, 55}, CopyEnd{"a", source, 70, true}, "at 50 note, gap 55"},
+		"an old failover":    {50, own, Gap{causeFailover, 20}, CopyEnd{"a", source, 70, false}, "at 50 note, gap 70"},
+		"a copy of a copy":   {50, own, Gap{}, CopyEnd{"b", source, 60, false}, none},
+		"another topic":      {50, own, Gap{}, CopyEnd{"a", TopicID{3}, 60, false}, none},
+		"no copy":            {50, own, Gap{}, CopyEnd{}, none},
+		"set by an operator": {50, "", Gap{}, CopyEnd{"a", source, 60, false}, none},
 	} {
 		stored := Progress{Next: c.next, Read: 50, Lineage: "own", TopicID: source, Epoch: new(int32(4)),
 			Last: Last{49, 7}, State: []byte("note"), Gap: c.earlier, Cluster: "a"}

@@ -76,5 +76,5 @@ func (r *stream) breakHistory(ctx context.Context) error {
 	if err := r.flush(ctx); err != nil {
 		return fmt.Errorf("%s: %w", brokenHistory, err)
 	}
-	return r.gapError(brokenHistory)
+	return gapError(r.connector, brokenHistory)
 }

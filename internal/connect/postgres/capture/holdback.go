@@ -31,9 +31,8 @@ func (h *holdback) pass(lsn uint64, now time.Time, delay time.Duration) uint64 {
 
 // confirm sends the status. A server that shuts down waits until all is flushed, or written if the
 // last status has no flushed position. So a second status keeps a held slot from delaying that.
-func (r *stream) confirm() error {
-	durable := r.confirmable()
-	due := r.holdback.pass(durable, time.Now(), r.Duration("slot.confirm.delay.ms"))
+func (h *holdback) confirm(r *replication, durable uint64, delay time.Duration) error {
+	due := h.pass(durable, time.Now(), delay)
 	if err := r.sendStatus(due, due); err != nil || due == durable {
 		return err
 	}

@@ -124,10 +124,10 @@ func (d *database) gap(at *position, s slot, p *publication) string {
 // keylessRepeat is the harm of reading all tables again.
 const keylessRepeat = "copies of tables without a key get their rows twice"
 
-func (o *options) gapError(gap string) error {
+func gapError(connector, gap string) error {
 	return fmt.Errorf("%s, so changes may be missing: to read all tables again, set snapshot.mode=when_needed or reset the offsets; "+
 		"%s, so empty those first, and run: troupe connect set %s snapshot.mode=when_needed",
-		gap, keylessRepeat, text.Quote(o.connector))
+		gap, keylessRepeat, text.Quote(connector))
 }
 
 // endEarlierSessions ends those of the connector's earlier tasks, which may be frozen. They would

@@ -114,7 +114,7 @@ func (s *source) resume(ctx context.Context) (state slot, err error) {
 	s.catchUpWithSlot(state)
 	if gap := s.db.gap(&s.at, state, s.publication); gap != "" && s.at.LSN != 0 {
 		if s.Text("snapshot.mode") != "when_needed" {
-			return state, s.gapError(gap)
+			return state, gapError(s.connector, gap)
 		}
 		s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", gap, "outcome", keylessRepeat)
 		s.task.Report("read again", gap+"; "+keylessRepeat)

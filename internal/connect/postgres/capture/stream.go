@@ -144,7 +144,7 @@ func (r *stream) open(ctx context.Context) (err error) {
 		state, err = r.db.readSlot(ctx)
 	}
 	if gap := r.db.gap(&r.at, state, &publication{}); err == nil && gap != "" {
-		err = r.gapError(gap)
+		err = gapError(r.connector, gap)
 	}
 	if err != nil {
 		r.close()
@@ -156,10 +156,11 @@ func (r *stream) open(ctx context.Context) (err error) {
 // returns ends it, after a last status.
 func (r *stream) keepAlive(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
+	held := r.Duration("slot.confirm.delay.ms")
 	var sending sync.WaitGroup
 	sending.Go(func() {
 		// The reader notices a broken connection.
-		for isLast := false; r.confirm() == nil && !isLast; {
+		for isLast := false; r.holdback.confirm(r.replication, r.confirmable(), held) == nil && !isLast; {
 			isLast = !delay.For(ctx, statusInterval)
 		}
 	})
