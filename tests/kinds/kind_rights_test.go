@@ -110,12 +110,25 @@ func (r *tenantRights) step(ctx context.Context) error {
 	if r.steps%8 != 1 {
 		return r.records.record(func(id int) error { return sendRecord(ctx, r.client, numbered(tenantTopic, id)) })
 	}
-	return r.changes.record(func(id int) error {
-		if r.isRevocation(id) {
-			return r.revoke(ctx, tenantReaders(tenantGuest(id-1)))
+	return r.changes.record(func(id int) error { return r.change(ctx, id) })
+}
+
+func (r *tenantRights) change(ctx context.Context, id int) error {
+	if r.isRevocation(id) {
+		return r.revoke(ctx, tenantReaders(tenantGuest(id-1)))
+	}
+	return r.grant(ctx, tenantReaders(tenantGuest(id)))
+}
+
+// resume repeats the changes that a failover may have lost. A failback keeps them on the old
+// primary, and its verification fails until both clusters agree.
+func (r *tenantRights) resume(ctx context.Context, after setback) (err error) {
+	for id := r.changes.first; r.changes.has(id) && after.mirror != "" && err == nil; id++ {
+		if r.changes.entry(id).began.Add(tenantACLLag).After(after.from) {
+			err = insist(ctx, func() error { return r.change(ctx, id) })
 		}
-		return r.grant(ctx, tenantReaders(tenantGuest(id)))
-	})
+	}
+	return err
 }
 
 func (r *tenantRights) check(ctx context.Context) error {
