@@ -18,6 +18,8 @@ var partitionBugs = []struct {
 		`return m.End, m.Stable`, `if BUG { return m.End, m.End }; return m.End, m.Stable`}},
 	{"follower-rewinds-nothing", "TestAFollowerRewindsWithoutItsLeader", edit{"actors/partition/truncate.go",
 		`case p.mustRewind():`, `case p.mustRewind() && (p.replica.Leads() || !BUG):`}},
+	{"empty-log-stays", "TestAFailbackRewindsEmptyLogsInALaterEpoch", edit{"actors/partition/mirror.go",
+		`isBeyondCut :=`, `isBeyondCut := !BUG &&`}},
 	{"rest-unwoken", "TestALostWakeIsRepeated", edit{"actors/partition/rest.go",
 		`p.replica.EndRest()`, `if !BUG { p.replica.EndRest() }`}},
 }
