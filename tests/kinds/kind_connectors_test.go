@@ -80,6 +80,7 @@ func (w *connectorWorker) start(ctx context.Context) error {
 	process.Path = w.site.program()
 	process.Stdout = log
 	process.Stderr = log
+	process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := process.Start(); err != nil {
 		return err
 	}

@@ -93,7 +93,8 @@ func (c *countingApp) stop() {
 	}
 }
 
-// resume deletes the stores after a restore, as the manual asks.
+// resume deletes the stores after a restore, as the manual asks. After a failover they stay, so
+// that the application has to notice that they are ahead.
 func (c *countingApp) resume(_ context.Context, after setback) error {
 	if after.mirror != "" {
 		return nil

@@ -22,7 +22,7 @@ var (
 	firstSeed      = flag.Uint64("first-seed", 1, "the seed of the table, and of the first sequence")
 	seeds          = flag.Int("seeds", 0, "the number of sequences; with TROUPE_FULL=all, 50 by default")
 	atOnce         = flag.Int("at-once", 3, "the number of operations or sequences that run at the same time")
-	patience       = flag.Duration("patience", time.Minute, "how long to wait for a state")
+	patience       = flag.Duration("patience", 90*time.Second, "how long to wait for a state")
 	copyUsers      = flag.Bool("copy-users", true, "let mirrors copy users if the feature level allows it")
 	update         = flag.Bool("update", false, "write "+pagePath)
 )
@@ -32,6 +32,7 @@ func TestTable(t *testing.T) {
 	kinds, operations := chosenKinds(t), chosenOperations(t)
 	runs := make([]*run, len(operations))
 	sideBySide(len(operations), func(i int) {
+		i = len(operations) - 1 - i // the longest are last in the list
 		t.Run(operations[i].name, func(t *testing.T) {
 			runs[i] = newRun(t, *firstSeed+uint64(i), kinds)
 			runs[i].perform(operations[i])

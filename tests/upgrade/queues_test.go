@@ -118,19 +118,10 @@ func TestQueuesWaitForAllNodes(t *testing.T) {
 	c.checkLogs()
 }
 
-// startQueue adds a producer of jobs and a worker. A second share group rests with a released and
-// an accepted job.
+// startQueue adds a share group that rests with a released and an accepted job. tests/kinds has a
+// queue under load.
 func (l *load) startQueue() {
 	c := l.c
-	c.succeeds(1, "topic create jobs --partitions 3")
-	c.succeeds(1, "queue reset workers --topic jobs --to start")
-	worker := c.client("anna", kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"),
-		kgo.FetchMaxWait(100*time.Millisecond))
-	// Each poll accepts the jobs of the one before.
-	f := startFlow(c.t, "queue", "jobs", c.sendTo("jobs"), receiveFrom(worker))
-	f.isUntimed = true
-	l.flows = append(l.flows, f)
-
 	c.succeeds(1, "topic create tasks --partitions 1")
 	c.produce("tasks", "released", "accepted", "ready")
 	c.succeeds(1, "config set group resting share.retry.backoff.ms=3600000")
@@ -138,7 +129,6 @@ func (l *load) startQueue() {
 	c.succeeds(1, "consume tasks --queue resting --count 1 --ack release")
 	c.succeeds(1, "consume tasks --queue resting --count 1")
 	l.lastChecks = append(l.lastChecks, func() {
-		c.awaitOutput("queue list", `workers +jobs +1( +0){6} `)
 		c.awaitOutput("queue peek resting", `tasks +0 +0 +delayed +\S+ +1 .*\ntasks +0 +2 +ready `)
 	})
 }
