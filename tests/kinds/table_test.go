@@ -21,7 +21,7 @@ var (
 	operationNames = flag.String("operations", "", "run or draw only these operations, separated by commas")
 	firstSeed      = flag.Uint64("first-seed", 1, "the seed of the table, and of the first sequence")
 	seeds          = flag.Int("seeds", 0, "the number of sequences; with TROUPE_FULL=all, 50 by default")
-	atOnce         = flag.Int("at-once", 3, "the number of operations or sequences that run at the same time")
+	atOnce         = flag.Int("at-once", 2, "the number of operations or sequences that run at the same time")
 	patience       = flag.Duration("patience", 90*time.Second, "how long to wait for a state")
 	copyUsers      = flag.Bool("copy-users", true, "let mirrors copy users if the feature level allows it")
 	update         = flag.Bool("update", false, "write "+pagePath)
