@@ -127,6 +127,17 @@ func nextOffset(raw []byte) (next int64) {
 	return next
 }
 
+// asideRemedy returns the advice for a topic's records. Old state must not replace newer state.
+func asideRemedy(topic string) string {
+	switch topic {
+	case message.SchemasTopic:
+		return "register the missing schemas again, since their IDs may be taken"
+	case message.OffsetsTopic, message.TransactionStateTopic, message.ShareStateTopic, message.StreamStateTopic:
+		return "they are the cluster's own state, and must not be written back"
+	}
+	return "'troupe salvage produce' brings them back"
+}
+
 // done logs the result of a copy.
 func (s *setAside) done(c stage.Context, m *setAsideDone) {
 	s.running = false
@@ -140,7 +151,7 @@ func (s *setAside) done(c stage.Context, m *setAsideDone) {
 	switch {
 	case m.err == nil:
 		s.saved = f
-		c.Log().Error("committed records set aside: "+reason+"; 'troupe salvage produce' brings them back",
+		c.Log().Error("committed records set aside: "+reason+"; "+asideRemedy(f.Topic),
 			append(where, "file", f.Path())...)
 		if m.damaged > 0 {
 			c.Log().Error("damaged records not set aside: another replica may have them", append(where, "offsets", m.damaged)...)

@@ -69,6 +69,7 @@ func listAside(data string) ([]asideFile, error) {
 type salvageFlags struct {
 	produceFlags
 	printer printer
+	force   bool
 	segment.Selection
 }
 
@@ -87,6 +88,7 @@ Several replicas may have set the same records aside. Write them once, and then 
 	}
 	f.flag(c)
 	f.printer.flag(c)
+	c.Flags().BoolVar(&f.force, "force", false, "also write to a topic with Troupe's own state, such as _schemas")
 	c.Flags().Int64Var(&f.From, "from", 0, "leave out the records below this `offset`, in every file")
 	c.Flags().BoolVar(&f.OpenTransactions, "open-transactions", false, "include transactions whose end is not in the files")
 	return c
@@ -107,6 +109,9 @@ func (f *salvageFlags) run(c *cobra.Command, name string, paths []string) error 
 		return err
 	}
 	defer w.client.Close()
+	if err := f.refuseState(c.Context(), w); err != nil {
+		return err
+	}
 	err = w.writeAll(c.Context(), source)
 	written := w.written.Load()
 	if err != nil {
