@@ -68,6 +68,7 @@ func (m *mirrorCreation) command(c *cobra.Command) *cobra.Command {
 	f.StringSliceVar(&d.ExcludeGroups, "exclude-groups", nil, "exclude these `groups`")
 	f.BoolVar(&d.SkipACLs, "skip-acls", false, "do not copy ACLs")
 	addUserFlags(c, d)
+	f.BoolVar(&m.noInherit, "no-inherit", false, "take no options from an earlier mirror between the two clusters")
 	f.Int16VarP(&d.ReplicationFactor, "replicas", "r", 0, "replication factor of mirrored topics; 0 uses this cluster's default")
 	f.BoolVar(&m.dry, "dry-run", false, "only report the size, missing permissions and anything that cannot be mirrored")
 	return c
@@ -82,6 +83,9 @@ and schemas.
 The nodes connect to the source, and store the credentials and the contents of key stores. The source's user needs Read and
 DescribeConfigs on the topics, and Describe on the groups and the cluster. From Troupe, it also needs DescribeConfigs on
 the groups that have settings. Nothing in this cluster is overwritten.
+
+If this cluster has taken over from the same Troupe source before, the new mirror inherits --copy-users and
+--rename-user from the earlier one, but no filters.
 
 If the source has allow.everyone.if.no.acl.found=true, as Amazon MSK does by default, grant these with
 'troupe acl allow --keep-open'. The first ACL on a resource locks out its other clients. See docs/from-kafka.md.`,
@@ -105,7 +109,6 @@ It starts from the ends that the failover has recorded, with the filters and opt
 		Example: `  troupe mirror failback back --from west-1:9092 --dry-run -b east-1:9092
   troupe mirror failback back --from west-1:9092 --yes -b east-1:9092`,
 	})
-	c.Flags().BoolVar(&m.noInherit, "no-inherit", false, "do not take the filters and options of the first mirror")
 	c.Flags().BoolVarP(&m.yes, "yes", "y", false, "skip the confirmation prompt")
 	return c
 }
@@ -113,6 +116,9 @@ It starts from the ends that the failover has recorded, with the filters and opt
 func (m *mirrorCreation) checkFlags() error {
 	if m.source.from+m.source.file == "" {
 		return usagef("--from is missing: write the address of the source, or its client.properties file")
+	}
+	if m.c.Flags().Changed("copy-users") && !m.definition.CopyUsers && !m.noInherit {
+		return usagef("--copy-users=false needs --no-inherit, since an earlier mirror may have copied users")
 	}
 	if m.definition.ReplicationFactor < 0 {
 		return usagef("--replicas %d: write 1 or more, or 0 for this cluster's default", m.definition.ReplicationFactor)

@@ -48,7 +48,7 @@ func (r *Runner) create(ctx context.Context, q *protocol.MirrorJob, caller calle
 	case err != nil:
 		return nil, err
 	case len(plan.MissingRights) > 0:
-		return plan, fmt.Errorf("the mirror's user lacks rights at the source: %s", text.Clip(strings.Join(plan.MissingRights, "; "), 1000))
+		return plan, withInherited(s.missingRights(), plan.Inherited)
 	case q.DryRun:
 		return plan, skippedError("the mirror would not copy", plan)
 	}
@@ -137,6 +137,15 @@ func (s *survey) run(ctx context.Context) (*protocol.MirrorPlan, error) {
 	return &s.plan, nil
 }
 
+// missingRights returns nil if the plan has none.
+func (s *survey) missingRights() error {
+	if len(s.plan.MissingRights) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the mirror's user lacks rights at the source: %s",
+		text.Clip(strings.Join(s.plan.MissingRights, "; "), 1000))
+}
+
 func (s *survey) leaveBehind(format string, values ...any) {
 	s.plan.LeftBehind = append(s.plan.LeftBehind, fmt.Sprintf(format, values...))
 }
@@ -210,7 +219,8 @@ func (s *survey) noteOthers(source *listing, selected []string) {
 		s.leaveBehind("The source has no topic that the user may describe.")
 	}
 	if !slices.Contains(selected, message.SchemasTopic) {
-		s.leaveBehind("Schemas: no topic %s is copied. If a registry keeps them elsewhere, import them with their ids.", message.SchemasTopic)
+		s.leaveBehind("Schemas: no topic %s is copied. If the source has a registry, run `troupe schema copy`.",
+			message.SchemasTopic)
 	}
 }
 

@@ -61,9 +61,7 @@ func (f *failover) run(ctx context.Context, q *protocol.MirrorJob) (*protocol.Mi
 		}
 	}
 	if job.IsWhole() {
-		for _, g := range f.watcher.groupStatus(img.Mirror(f.link.name)) {
-			result.Groups = append(result.Groups, g.Name)
-		}
+		result.Groups = append(result.Groups, f.movedGroups(ctx, img)...)
 	}
 	if d.Verdict == promotion.Preview {
 		result.Ends = endsOf(img, result.Topics)

@@ -213,7 +213,7 @@ func (r *Runner) update(ctx context.Context, q *protocol.MirrorJob) (leftOut []s
 	return leftOut, r.redefine(ctx, q, d)
 }
 
-// redefine stores a definition with the job's source and rate, or deletes its mirror.
+// redefine stores a definition with the job's source, rate and CopyUsers, or deletes its mirror.
 func (r *Runner) redefine(ctx context.Context, q *protocol.MirrorJob, d *definition) error {
 	if q.Source != nil {
 		d.Source = q.Source
@@ -221,11 +221,20 @@ func (r *Runner) redefine(ctx context.Context, q *protocol.MirrorJob, d *definit
 	if q.BytesPerSecond != nil {
 		d.BytesPerSecond = max(*q.BytesPerSecond, 0)
 	}
+	setsUsers := q.Op == protocol.MirrorFilter && q.Definition != nil
+	if setsUsers {
+		d.CopyUsers = q.Definition.CopyUsers
+	}
 	l := newLink(r.node, d)
 	defer l.close()
 	if q.Source != nil {
 		if err := l.source.reach(ctx); err != nil {
 			return l.unreachable(err)
+		}
+	}
+	if setsUsers {
+		if err := l.checkCopyUsers(ctx); err != nil {
+			return err
 		}
 	}
 	stored, err := json.Marshal(d.MirrorDefinition)

@@ -214,7 +214,7 @@ func (p *rightsReport) compareUsers(moved map[string]bool) {
 	case r.usersErr != nil && r.seen == nil:
 		p.add(gapNote, "", "The source does not list its users: check that each can log in here.")
 	}
-	var missing, deleted []string
+	var missing, deleted, revoked []string
 	for _, key := range sortedKeys(r.seen) {
 		name, mechanisms := strings.TrimPrefix(key, userKey), scramMechanisms
 		if r.mechanisms[name] != nil {
@@ -226,11 +226,14 @@ func (p *rightsReport) compareUsers(moved map[string]bool) {
 		case back.User(name) != name && strings.Contains(name, "="): // it has a certificate here
 		case isDeleted && isHere:
 			deleted = append(deleted, name)
+		case !isDeleted && p.link.hasDeleted(p.img, r.seenThere, back.User(name)):
+			revoked = append(revoked, name)
 		case !isDeleted && !isHere:
 			missing = append(missing, name)
 		}
 	}
 	p.addUsers(gapUser, "This cluster has no password for %s: set one with `troupe user add`.", missing)
+	p.addUsers(gapUser, deletedHereProblem, revoked)
 	p.addUsers(gapUser, "The source has deleted %s, who can still log in here: run `troupe user delete`.",
 		deleted)
 	p.addUsers(gapNote, "The password of %s was set here, and may differ from the source's: "+

@@ -13,7 +13,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/mirror/readiness"
 )
 
@@ -36,6 +35,8 @@ type standbyFindings struct {
 	// rights is nil until they have been read.
 	rights  *sourceRights
 	streams streamPlan
+	// hasEmptyRegistry counts only while the schemas are not copied.
+	hasEmptyRegistry bool
 	// err is why the last round has failed.
 	err error
 }
@@ -58,6 +59,7 @@ func (s *standby) readSource(ctx context.Context, thorough bool) error {
 	if m == nil || m.State >= message.MirrorFailedOver {
 		return nil
 	}
+	s.rereadRegistry(ctx, img)
 	err := s.source.reach(ctx)
 	if err == nil {
 		err = cmp.Or(s.rereadRights(ctx), s.reinspect(ctx, img, thorough))
@@ -136,7 +138,8 @@ func isCircle(conflict string) bool { return strings.Contains(conflict, "copy of
 // copyFacts returns those of the copies, the hidden topics and the schemas. img has the mirror.
 func (l *link) copyFacts(img *image.Image, o *observation, known standbyFindings) readiness.Facts {
 	m, layers := img.Mirror(l.name), img.Layers(l.node.ID, l.node.Static)
-	f := readiness.Facts{HasSchemas: img.Topic(message.SchemasTopic) != nil,
+	hasOwnSchemas := img.Topic(message.SchemasTopic) != nil && !known.hasEmptyRegistry
+	f := readiness.Facts{HasSchemas: hasOwnSchemas || l.followsSchemas(img),
 		CopiesSchemas: l.copyOf(img, message.SchemasTopic) != nil, HasRegistry: layers.Text("registry.listener") != ""}
 	for t := range img.TopicsOfMirror(l.name) {
 		if !t.IsMirrored() {
@@ -144,13 +147,12 @@ func (l *link) copyFacts(img *image.Image, o *observation, known standbyFindings
 		}
 		one := readiness.Topic{Name: t.Name, HasCopy: true, IsDeleted: true, Refusal: known.streams.refusals[t.Name]}
 		if l.selectsTopic(t.Name) {
-			own := img.Config(message.ResourceTopic, t.Name)
 			one.IsDeleted = o.isDeleted(t)
 			one.IsHidden = isHidden(o.topics[t.Name])
 			one.IsUnreadable = known.unreadable[t.Name]
 			one.Stopped = t.Mirror.Stopped
 			one.Settings = known.refused[t.Name]
-			one.Validates = !f.HasSchemas && len(own) > 0 && setting.TopicFrom(own, layers).Schemas.IsOn()
+			one.Validates = !f.HasSchemas && validates(img, t, layers)
 		}
 		f.Topics = append(f.Topics, one)
 	}

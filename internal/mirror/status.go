@@ -378,7 +378,11 @@ func (w *watcher) addLag(s *protocol.MirrorTopicStatus, o *observation, m *image
 
 func (w *watcher) groupStatus(m *image.Mirror) []protocol.MirrorGroupStatus {
 	state, all := w.groups.last(), []protocol.MirrorGroupStatus{}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Clone(m.MovedGroups), maps.Keys(state.atSource))))) {
+	names := slices.AppendSeq(slices.Clone(m.MovedGroups), maps.Keys(state.atSource))
+	if state.atSource == nil && m.State == message.MirrorFailedOver {
+		names = append(names, w.storedGroups(m)...)
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		g := protocol.MirrorGroupStatus{Name: name, State: protocol.MirrorCopying, AtSource: state.atSource[name]}
 		if hasMoved(m, name) || m.State == message.MirrorFailedOver {
 			g.State = protocol.MirrorPromoted

@@ -127,9 +127,10 @@ func (s *survey) findUsers(ctx context.Context, _ *listing) error {
 	defer cancel()
 	var r sourceRights
 	_ = s.rights.listUsers(ctx, &r) // the list is empty then
-	missing := slices.DeleteFunc(sortedKeys(r.mechanisms), func(name string) bool {
-		return hasPassword(s.img, name, scramMechanisms) || slices.Contains(s.node.ConfiguredUsers, name)
-	})
+	own := s.login()
+	missing := s.noteDeletedHere(ctx, slices.DeleteFunc(sortedKeys(r.mechanisms), func(name string) bool {
+		return name == own || hasPassword(s.img, name, scramMechanisms) || slices.Contains(s.node.ConfiguredUsers, name)
+	}))
 	other := ""
 	if s.hasCuts {
 		other = ", or add --copy-users"
@@ -143,6 +144,23 @@ func (s *survey) findUsers(ctx context.Context, _ *listing) error {
 		s.leaveBehind("%s: set them here with `troupe quota set`%s.", text.Plural(len(quotas), "client quota"), other)
 	}
 	return nil
+}
+
+// noteDeletedHere reports the missing users that this cluster has deleted, and returns the others.
+func (s *survey) noteDeletedHere(ctx context.Context, missing []string) (others []string) {
+	if !s.Failback || len(missing) == 0 {
+		return missing
+	}
+	former, _ := s.rights.askRights(ctx, s.img) // without an answer, they count as missing
+	back := s.renames().Inverse()
+	for _, name := range missing {
+		if former != nil && s.hasDeleted(s.img, former.Seen, back.User(name)) {
+			s.leaveBehind(deletedHereProblem, "the user "+name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	return others
 }
 
 func (s *survey) findAccounts(ctx context.Context) error {
@@ -164,6 +182,8 @@ func (s *survey) findAccounts(ctx context.Context) error {
 		case follows || p.Source == "" || p.Source == p.Here:
 		case p.IsProtected:
 			s.leaveBehind("The %s, who is a super user here, or has a password in the configuration.", p.key)
+		case p.Here == "" && p.source.credentials != nil:
+			s.leaveBehind(deletedHereProblem, "the "+p.key)
 		default:
 			s.leaveBehind("The %s, which stays as it is here.", p.key)
 		}

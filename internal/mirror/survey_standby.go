@@ -37,6 +37,7 @@ func (s *survey) assess(ctx context.Context, set *message.SetMirror) error {
 	s.rehearseTopics(r)
 	groups, unchecked := s.rehearseGroups(ctx, r)
 	copied := r.img
+	known.hasEmptyRegistry, _ = s.isRegistryEmpty(ctx, copied) // the conductor asks again
 	known.streams.refusals = r.promoteStreams()
 	known.refused = nil // the plan has them, and the missing rights
 	known.unreadable = nil

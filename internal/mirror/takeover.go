@@ -32,8 +32,11 @@ func (d *adopter) readTakeover(ctx context.Context, img *image.Image, topic stri
 
 // runFor is run for a job. A failback first gets the options of the mirror that it reverses.
 func (s *survey) runFor(ctx context.Context, q *protocol.MirrorJob) (*protocol.MirrorPlan, error) {
-	if !s.Failback || q.NoInherit {
+	if q.NoInherit {
 		return s.run(ctx)
+	}
+	if !s.Failback {
+		return s.runAgain(ctx)
 	}
 	mirrors, err := s.readFirstMirrors(ctx)
 	if err != nil {
@@ -87,5 +90,5 @@ func withInherited(err error, flags []string) error {
 	if len(flags) == 0 {
 		return err
 	}
-	return fmt.Errorf("%w. Without --no-inherit, the failback has %s", err, text.Clip(strings.Join(flags, " "), 400))
+	return fmt.Errorf("%w. Without --no-inherit, the mirror has %s", err, text.Clip(strings.Join(flags, " "), 400))
 }

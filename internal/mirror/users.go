@@ -56,6 +56,15 @@ func hasPassword(img *image.Image, user string, mechanisms []message.SCRAMMechan
 	})
 }
 
+const deletedHereProblem = "This cluster has deleted %s, who can still log in at the source: " +
+	"run `troupe user delete` there, unless the deletion was a mistake."
+
+// hasDeleted reports whether, in a failback, this cluster no longer has a user that the source saw
+// here while it was the standby. The notes and the name are the source's.
+func (d *definition) hasDeleted(img *image.Image, seenThere map[string]string, name string) bool {
+	return d.Failback && seenThere[userKey+name] != "" && !hasPassword(img, d.renames().User(name), scramMechanisms)
+}
+
 // login returns the mirror's own user at the source, which no client needs here.
 func (d *definition) login() string {
 	module, _ := jaas.Parse(d.Source["sasl.jaas.config"]) // a source without SASL has none

@@ -62,12 +62,44 @@ func TestUsersComeAlongAndBack(t *testing.T) {
 	east.troupe("user", "delete", "fired")
 	west.troupe("user", "delete", "late")
 	west.troupe("user", "password", "anna", "--new-password-file", west.file(second))
-	east.failback(west)
+	const revoked = "This cluster has deleted the user fired, who can still log in at the source"
+	east.wantPrinted(strings.Join(east.failback(west).LeftBehind, " "), revoked, true)
 	east.wantLogin("sa-1", second, true)
 	east.wantLogin("late", second, false)
 	east.wantLogin("fired", first, false)
 	east.wantLogin("own", first, true)
 	east.troupe("acl", "test", "sa-1", "read", "topic", "orders")
+	east.wantPrinted(east.followRights(), revoked, true)
+
+	east.promote()
+	east.troupe("mirror", "delete", "m")
+	west.troupe("mirror", "delete", "m")
+	west.wantPrinted(strings.Join(west.mirror(east, "--dry-run", "--no-inherit").Inherited, " "), "--", false)
+	west.wantPrinted(strings.Join(west.mirror(east).Inherited, " "), "--copy-users --rename-user", true)
+	east.troupe("user", "password", "sa-1", "--new-password-file", east.file(first))
+	west.wantPrinted(west.followRights(), "user anna", false)
+	west.wantLogin("anna", first, true)
+}
+
+func TestAnUpdateTurnsTheCopyingOfUsersOnAndOff(t *testing.T) {
+	long.Skip(t)
+	t.Parallel()
+	const password = "a-long-password"
+	east, west := newSecureRegion(t), newSecureRegion(t)
+	east.fill("orders", 1)
+	east.allowCopying()
+	east.addUser("anna", password)
+	west.mirror(east.addUser("copier", password))
+	west.refused("Alter on the cluster", "mirror", "update", "m", "--copy-users")
+	west.troupe("mirror", "update", "m", "--copy-users", "--from", east.bootstrap)
+	west.wantLogin("anna", password, true)
+	west.troupe("mirror", "update", "m", "--copy-users=false")
+	east.addUser("ben", password)
+	west.wantPrinted(west.followRights(), "no password for the user ben", true)
+
+	west.failover()
+	east.troupe("user", "delete", "anna")
+	east.wantPrinted(strings.Join(east.failback(west).LeftBehind, " "), "has deleted the user anna", true)
 }
 
 func TestUsersAreCompared(t *testing.T) {

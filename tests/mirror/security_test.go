@@ -107,8 +107,9 @@ func TestACLsAreFollowedWithRightsToReadAndDescribe(t *testing.T) {
 	west.troupe("mirror", "delete", "m", "--with-topics", "--yes")
 
 	west.troupe("acl", "allow", "anna", "read", "topic", "own")
+	east.addUser("ben", "a-long-password")
 	plan := west.mirror(copier, "--exclude-topics", "excluded")
-	if !strings.Contains(strings.Join(plan.LeftBehind, " "), "passwords of the user copier") {
+	if !strings.Contains(strings.Join(plan.LeftBehind, " "), "passwords of the user ben:") {
 		t.Errorf("the plan does not report the passwords: %+v", plan)
 	}
 	west.awaitRights("invoices:READ", "orders:READ", "own:READ")

@@ -85,7 +85,7 @@ func (all *Gaps) addTopic(t Topic, hasSchemas bool) {
 		add(FailsChecks, "is not set up as at the source", t.Settings...)
 		if t.Validates && !hasSchemas {
 			add(FailsChecks, "validates its records, and this cluster has no schemas",
-				"mirror the topic _schemas, or import them with their ids")
+				"mirror the topic _schemas, or run `troupe schema copy`")
 		}
 	}
 }

@@ -9,8 +9,7 @@ import "github.com/troupe-broker/troupe/internal/protocol"
 type Facts struct {
 	Topics []Topic
 	Groups []Group
-	// HasSchemas: this cluster has the topic of the registry. With CopiesSchemas, it has the
-	// source's schemas in it.
+	// HasSchemas: this cluster's registry has some. With CopiesSchemas, they are the source's.
 	HasSchemas, CopiesSchemas bool
 	// HasRegistry: this cluster serves a schema registry.
 	HasRegistry bool

@@ -90,6 +90,10 @@ func Copy(ctx context.Context, from, to *rest.Client, o Options) (*Report, error
 		return nil, err
 	}
 	report := plan(source, target)
+	if report.Subjects == 0 {
+		report.Notes = append(report.Notes, "The source lists no subject to copy. "+
+			"A registry hides those that its user may not read: check that user's rights, and any exclusions.")
+	}
 	if err := w.readModes(ctx, source, report); err != nil {
 		return nil, err
 	}
