@@ -4,6 +4,8 @@ package mirror
 
 import (
 	"hash/crc32"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -30,7 +32,7 @@ func TestAnEmptyRegistryIsAGapForAValidatedTopic(t *testing.T) {
 	west.troupe("mirror", "verify", "m")
 }
 
-func segmentOfOneRecord() string {
+func segmentOfOneRecord() []byte {
 	const lengthEnd, checksumEnd = 12, 21
 	r := kmsg.Record{Key: []byte(`{"keytype":"NOOP"}`), Value: []byte("{}")}
 	r.Length = int32(len(r.AppendTo(nil)) - 1)
@@ -38,7 +40,7 @@ func segmentOfOneRecord() string {
 		Records: r.AppendTo(nil)}
 	b.Length = int32(len(b.AppendTo(nil)) - lengthEnd)
 	b.CRC = int32(crc32.Checksum(b.AppendTo(nil)[checksumEnd:], crc32.MakeTable(crc32.Castagnoli)))
-	return string(b.AppendTo(nil))
+	return b.AppendTo(nil)
 }
 
 func TestSalvageRefusesTopicsWithState(t *testing.T) {
@@ -48,7 +50,8 @@ func TestSalvageRefusesTopicsWithState(t *testing.T) {
 		"my-app-sums-changelog", "order-status", "net-topology"} {
 		r.create(topic, 1, "cleanup.policy=compact")
 	}
-	file := r.file(segmentOfOneRecord())
+	file := filepath.Join(t.TempDir(), "0.log")
+	r.must(os.WriteFile(file, segmentOfOneRecord(), 0o600))
 	r.troupe("salvage", "produce", "_schemas", file)
 	r.produce(keyedRecord("my-app-topology", "changelog sums",
 		`{"application":"my-app","type":"changelog","name":"sums","topic":"my-app-sums-changelog"}`))
