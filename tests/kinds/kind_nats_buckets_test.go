@@ -15,8 +15,10 @@ import (
 
 func init() {
 	register(kind{name: "bucket", title: "NATS bucket", build: newNATSBucket("prices", 16, 1),
+		topics:  []string{"KV_prices"},
 		promise: "Each key has its last value, and a deleted key stays deleted."},
 		kind{name: "busykey", title: "NATS bucket with one busy key", build: newNATSBucket("lease", 1, 2),
+			topics:  []string{"KV_lease"},
 			promise: "The key has its last value, although each write removes the one before."})
 }
 

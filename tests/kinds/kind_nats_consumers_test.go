@@ -28,7 +28,11 @@ func init() {
 // natsConsumerKind has a stream for each backlog. Waiting messages show a loss, and a stream
 // without any moves its start at once.
 func natsConsumerKind(name, title, promise string, retention jetstream.RetentionPolicy, backlogs ...int) kind {
-	return kind{name: name, title: title, promise: promise, build: func(s *site) workload {
+	var topics []string
+	if retention != jetstream.LimitsPolicy { // such a stream would become several, with other names
+		topics = []string{fmt.Sprint(strings.ToUpper(name), backlogs[0])}
+	}
+	return kind{name: name, title: title, promise: promise, topics: topics, build: func(s *site) workload {
 		c := &natsConsumers{natsClient: natsClient{site: s}, retention: retention}
 		for _, backlog := range backlogs {
 			stream := fmt.Sprint(strings.ToUpper(name), backlog)

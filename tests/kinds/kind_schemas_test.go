@@ -109,6 +109,9 @@ func (v *validatedSchemas) check(ctx context.Context) error {
 		if err != nil || !strings.Contains(schema.Schema, strconv.Itoa(version)) {
 			return errors.Join(fmt.Errorf("schema %d is missing: its ID %d has %q", version, id, schema.Schema), err)
 		}
+		if found, err := v.registry.LookupSchema(ctx, validatedSubject, schema); err != nil || found.ID != id {
+			return errors.Join(fmt.Errorf("the subject lacks schema %d with the ID %d", version, id), err)
+		}
 	}
 	switch err := v.send(ctx, 0, []byte{0xff}); {
 	case err == nil:

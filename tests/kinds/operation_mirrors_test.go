@@ -136,7 +136,7 @@ func (d disaster) perform(r *run) {
 	west.kill()
 }
 
-// deleteRefusedTiers follows the remedy of a failback that cannot rewind a tier at a held level.
+// deleteRefusedTiers has a topic copied anew if a failback at a held level cannot rewind its tier.
 // The dry run must announce that refusal, or the failback fails the test.
 func (r *run) deleteRefusedTiers(east *cluster) {
 	var plan protocol.MirrorPlan
@@ -147,7 +147,7 @@ func (r *run) deleteRefusedTiers(east *cluster) {
 	for _, topic := range plan.Topics {
 		if err != nil && strings.Contains(topic.Conflict, "level") {
 			r.t.Logf("the failback refuses %s: %s", topic.Name, topic.Conflict)
-			east.troupe("topic", "delete", topic.Name, "--yes")
+			east.troupe("topic", "delete", topic.Name)
 		}
 	}
 }

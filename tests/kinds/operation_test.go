@@ -26,7 +26,8 @@ var allOperations = []operation{
 	{name: "rack", perform: (*run).loseRack,
 		steps: "A [rack is lost](racks.md#when-a-zone-is-lost). The workloads are also checked before it returns."},
 	{name: "partitions", perform: (*run).addPartitions,
-		steps: "The workload's [topics](topics.md) each get another partition."},
+		steps: "The workload's [topics](topics.md) each get another partition. Not tried for NATS streams " +
+			"that would [become several](nats-reference.md#several-partitions)."},
 	{name: "recreate", perform: (*run).recreate,
 		steps: "Everything is deleted, and created again under the same names. Nothing old may reappear."},
 	{name: "restore", perform: (*run).backUpAndRestore,

@@ -11,6 +11,7 @@ import (
 
 func (r *run) addPartitions() {
 	r.each("adding partitions", func(w *runner, ctx context.Context) error {
+		w.isUntried = len(w.topics) == 0
 		for _, topic := range w.topics {
 			refusal, err := r.addPartition(ctx, topic)
 			if err != nil {
@@ -41,6 +42,7 @@ func (r *run) addPartition(ctx context.Context, topic string) (refusal string, e
 	if reason == "" || dryErr == nil || !strings.HasSuffix(dryErr.Error(), reason) {
 		return "", fmt.Errorf("%w\nbut a dry run returns: %v", err, dryErr)
 	}
+	reason, _, _ = strings.Cut(strings.TrimPrefix(reason, "troupe: "), " (")
 	return strings.Join(strings.Fields(reason), " "), nil
 }
 

@@ -45,6 +45,8 @@ func (t table) cells() string {
 			case c.refusal != "":
 				text.WriteString(" refused |")
 				fmt.Fprintf(&refusals, "- %s, %s: \"%s\"\n", k.title, t.operations[column].name, c.refusal)
+			case c.isUntried:
+				text.WriteString(" not tried |")
 			default:
 				text.WriteString(" ✓ |")
 			}

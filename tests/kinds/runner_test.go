@@ -45,6 +45,8 @@ type cell struct {
 	failure error
 	// refusal is the reason that the operation gave for leaving the kind alone.
 	refusal string
+	// isUntried is set if the operation was not applied to the kind, which only ran beside it.
+	isUntried bool
 }
 
 // runner keeps the workload of a kind running. Only one goroutine at a time may use it.

@@ -69,7 +69,7 @@ func TestSequences(t *testing.T) {
 		seed := *firstSeed + uint64(i)
 		sequence, name := drawSequence(seed, operations), fmt.Sprint("seed=", seed)
 		for _, op := range sequence {
-			name += "," + op.name
+			name += "-" + op.name
 		}
 		t.Run(name, func(t *testing.T) { newRun(t, seed, kinds).perform(sequence...) })
 	})
