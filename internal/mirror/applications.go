@@ -63,7 +63,8 @@ func (s *resetSync) reset(ctx context.Context, app string, own *image.Topic) err
 		names = append(names, e.Topic)
 	}
 	names = append(names, own.Name)
-	source, err := s.link.source.describe(ctx, false, names...) // by name, a hidden topic has another error
+	// By name, a hidden topic has another error.
+	source, err := s.link.source.describe(ctx, false, names...)
 	if err != nil || !isGoneAt(source, own) {
 		return err
 	}

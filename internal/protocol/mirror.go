@@ -86,7 +86,7 @@ type MirrorJob struct {
 	Mirror string   `json:"mirror"`
 	// DryRun has create, promote and failover report what they would do now.
 	DryRun bool `json:"dry_run,omitempty"`
-	// Definition is that of create.
+	// Definition is that of create. For filter, it has CopyUsers.
 	Definition *MirrorDefinition `json:"definition,omitempty"`
 	// Source and BytesPerSecond are what update replaces, unless they are nil.
 	Source         map[string]string `json:"source,omitempty"`
@@ -99,7 +99,7 @@ type MirrorJob struct {
 	Groups []string `json:"groups,omitempty"`
 	// Quiet is how long the source must have had no new record before a promotion; 0: two seconds.
 	Quiet time.Duration `json:"quiet,omitempty"`
-	// NoInherit keeps a failback from taking the filters and options of the mirror that it reverses.
+	// NoInherit keeps a new mirror from taking options from the one that it reverses or replaces.
 	NoInherit bool `json:"no_inherit,omitempty"`
 	// WithTopics has delete remove the topics that are not promoted.
 	WithTopics bool `json:"with_topics,omitempty"`
@@ -150,7 +150,7 @@ type MirrorPlan struct {
 	LeftBehind []string `json:"left_behind,omitempty"`
 	// OnlyHere has, in a failback, a sentence for each ACL and topic that the source lacks.
 	OnlyHere []string `json:"only_here,omitempty"`
-	// Inherited has, as flags, what a failback takes from the mirror that it reverses.
+	// Inherited has, as flags, what the mirror takes from the one that it reverses or replaces.
 	Inherited []string `json:"inherited,omitempty"`
 }
 
