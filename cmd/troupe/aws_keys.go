@@ -8,7 +8,10 @@ import (
 	"github.com/troupe-broker/troupe/persistence/objstore/s3"
 )
 
-func init() { clientconfig.FindAWSKeys = findAWSKeys }
+func init() {
+	clientconfig.FindAWSKeys = findAWSKeys
+	clientconfig.FindAWSRegion = func(profile string) string { return s3.ProfileRegion(profile, os.Getenv) }
+}
 
 // findAWSKeys gives the IAM logins of commands and mirrors the sources of keys that buckets have.
 func findAWSKeys(ctx context.Context, id clientconfig.AWSIdentity) (clientconfig.AWSKeys, error) {

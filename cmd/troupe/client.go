@@ -101,7 +101,7 @@ func (b *clusterAddress) dial(ctx context.Context, options ...kgo.Opt) (*kgo.Cli
 	}
 	if err := b.ping(ctx, client); err != nil {
 		client.Close()
-		if remedy, _ := refusalRemedy(err); remedy != "" {
+		if remedy, _ := refusalRemedy(client, err); remedy != "" {
 			return nil, fmt.Errorf("%s: %s (%w)", seedsOf(client), remedy, err)
 		}
 		return nil, fmt.Errorf("no broker answers at %s: start one with 'troupe server', or name another with --bootstrap (%w)", seedsOf(client), err)
@@ -130,7 +130,7 @@ func (b *clusterAddress) ping(ctx context.Context, client *kgo.Client) error {
 			b.wait.arrived(false)
 			return nil
 		}
-		if _, certain := refusalRemedy(err); certain {
+		if _, certain := refusalRemedy(client, err); certain {
 			return err
 		}
 		b.wait.failed(err.Error() + " (start one with 'troupe server', or name another with --bootstrap)")

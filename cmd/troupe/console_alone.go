@@ -152,7 +152,7 @@ func (c *otherCluster) CheckPassword(r *http.Request, user, password string) (*c
 // explainBrokers returns the error for brokers that have not answered, with a remedy if there is
 // one.
 func explainBrokers(client *kgo.Client, err error) error {
-	if remedy, _ := refusalRemedy(err); remedy != "" {
+	if remedy, _ := refusalRemedy(client, err); remedy != "" {
 		return fmt.Errorf("at %s: %s (%w)", seedsOf(client), remedy, err)
 	}
 	return fmt.Errorf("no broker answers at %s (%w)", seedsOf(client), err)

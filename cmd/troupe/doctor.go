@@ -46,7 +46,7 @@ cluster that does not answer is critical. An authentication failure exits with 1
 			defer client.Close()
 			d := admin.NewClient(client).Diagnose(c.Context(), admin.DiagnoseOptions{Flags: connectionFlags(c)})
 			if d.Err != nil && d.Findings[0].Kind == admin.FindingNoBroker {
-				remedy, certain := refusalRemedy(d.Err)
+				remedy, certain := refusalRemedy(client, d.Err)
 				if certain {
 					return fmt.Errorf("%s (%w)", remedy, d.Err)
 				}

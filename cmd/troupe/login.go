@@ -9,12 +9,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/sdk"
 )
@@ -137,7 +140,8 @@ func (l *loginFlags) properties(c *cobra.Command) (map[string]string, error) {
 
 // refusalRemedy returns what the user can do if a broker and this client do not agree on encryption
 // or the user, and otherwise an empty text. If it is certain, another attempt would not help.
-func refusalRemedy(err error) (remedy string, certain bool) {
+func refusalRemedy(client *kgo.Client, err error) (remedy string, certain bool) {
+	mechanisms, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism)
 	var guess *kgo.ErrFirstReadEOF
 	var noTLS tls.RecordHeaderError
 	var otherName x509.HostnameError
@@ -147,6 +151,12 @@ func refusalRemedy(err error) (remedy string, certain bool) {
 	case errors.Is(err, sdk.ErrNoToken):
 		// An issuer that is down may return.
 		return "check sasl.oauthbearer.token.endpoint.url, and the options for it in sasl.jaas.config", false
+	case clientconfig.LacksSecret(err):
+		// A source of keys may return too.
+		return "this machine cannot prepare the login", false
+	case errors.Is(err, kerr.SaslAuthenticationFailed) && slices.ContainsFunc(mechanisms, clientconfig.IsIAM):
+		return "the broker has refused the IAM login: check the AWS identity, the region, " +
+			"and that a policy allows kafka-cluster:Connect", true
 	case errors.Is(err, kerr.SaslAuthenticationFailed) && strings.Contains(err.Error(), `"status"`):
 		return "the broker has refused the token: check its expiry, audience and issuer; the broker's log has the cause", true
 	case errors.Is(err, kerr.SaslAuthenticationFailed):

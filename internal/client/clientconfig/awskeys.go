@@ -41,6 +41,10 @@ func (id AWSIdentity) name() string {
 // with one that knows profiles and roles, whose library package sdk must not link.
 var FindAWSKeys = keysInVariables
 
+// FindAWSRegion returns the region of a profile, or else of the process's; empty if it has none.
+// It is replaced along with FindAWSKeys.
+var FindAWSRegion = func(profile string) string { return "" }
+
 func keysInVariables(_ context.Context, id AWSIdentity) (AWSKeys, error) {
 	keys := AWSKeys{ID: os.Getenv("AWS_ACCESS_KEY_ID"), Secret: os.Getenv("AWS_SECRET_ACCESS_KEY"),
 		Token: os.Getenv("AWS_SESSION_TOKEN")}

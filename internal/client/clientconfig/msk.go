@@ -3,17 +3,14 @@ package clientconfig
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
+	"net"
 	"os"
 	"regexp"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/aws"
 
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
@@ -29,6 +26,8 @@ const regionPattern = `[a-z]{2,4}(?:-[a-z]+)+-\d+`
 
 var (
 	regionName = regexp.MustCompile(`^` + regionPattern + `$`)
+	// regionalHost matches any name in a region.
+	regionalHost = regexp.MustCompile(`\.(` + regionPattern + `)\.amazonaws\.com(?:\.cn)?$`)
 	// mskHost matches the names of MSK's brokers. Anybody can have other hosts in amazonaws.com.
 	mskHost = regexp.MustCompile(`^[a-z0-9.-]+\.kafka(?:-serverless)?\.(` + regionPattern +
 		`)\.amazonaws\.com(?:\.cn)?$`)
@@ -80,12 +79,10 @@ func (m *iam) Authenticate(ctx context.Context, address string) (sasl.Session, [
 	if err := m.bounds.checkAWS(m.identity, address, m.encrypted); err != nil {
 		return nil, nil, secretError{err}
 	}
-	region := cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
-	if parts := mskHost.FindStringSubmatch(hostOf(address)); parts != nil {
-		region = parts[1]
-	}
+	region := m.region(address)
 	if region == "" {
-		return nil, nil, secretError{fmt.Errorf("%s names no region for the IAM login: set AWS_REGION", address)}
+		return nil, nil, secretError{fmt.Errorf("%s names no region for the IAM login: "+
+			"set AWS_REGION, or the profile's region", address)}
 	}
 	id := m.identity
 	id.Region = cmp.Or(id.Region, region)
@@ -93,29 +90,26 @@ func (m *iam) Authenticate(ctx context.Context, address string) (sasl.Session, [
 	if err != nil {
 		return nil, nil, secretError{fmt.Errorf("the IAM login: %w", err)}
 	}
-	signer := aws.Auth{AccessKey: keys.ID, SecretKey: keys.Secret, SessionToken: keys.Token, UserAgent: "troupe"}.
-		AsManagedStreamingIAMMechanism()
 	if m.name == iamMechanism {
-		return signer.Authenticate(ctx, address)
+		host, _, err := net.SplitHostPort(address)
+		return iamSession{}, iamMessage(keys, host, region), err
 	}
-	token := func(ctx context.Context) (string, error) { return iamToken(ctx, signer, region) }
+	token := func(context.Context) (string, error) { return iamToken(keys, region), nil }
 	return bearer{token: token}.Authenticate(ctx, address)
 }
 
-// iamToken rewrites the signer's JSON as a presigned URL. It sends nothing.
-func iamToken(ctx context.Context, signer sasl.Mechanism, region string) (string, error) {
-	host := "kafka." + region + ".amazonaws.com"
-	_, payload, err := signer.Authenticate(ctx, host+":443")
-	var signed map[string]string
-	if err := cmp.Or(err, json.Unmarshal(payload, &signed)); err != nil {
-		return "", err
+func (m *iam) region(address string) string {
+	if parts := regionalHost.FindStringSubmatch(hostOf(address)); parts != nil {
+		return parts[1]
 	}
-	query := url.Values{}
-	for _, name := range []string{"Action", "User-Agent", "X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date",
-		"X-Amz-Expires", "X-Amz-Security-Token", "X-Amz-Signature", "X-Amz-SignedHeaders"} {
-		if value := signed[strings.ToLower(name)]; value != "" {
-			query.Set(name, value)
-		}
+	if region := cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")); region != "" {
+		return region
 	}
-	return base64.RawURLEncoding.EncodeToString([]byte("https://" + host + "/?" + query.Encode())), nil
+	return FindAWSRegion(m.identity.Profile)
+}
+
+// IsIAM reports whether a mechanism is either IAM login.
+func IsIAM(m sasl.Mechanism) bool {
+	_, is := m.(*iam)
+	return is || m.Name() == iamMechanism
 }

@@ -66,7 +66,7 @@ func (s settings) set(name, value string) {
 // obeyed reports whether a property has an effect.
 func obeyed(name string) bool {
 	return name == "bootstrap.servers" || converters[name] != nil || synonyms[name] != "" || slices.Contains(securityProperties, name) ||
-		ofRegistry(name) || declaresProvider(name)
+		ofRegistry(name) || declaresProvider(name) || name == encodeHeader
 }
 
 // ofRegistry reports whether a property is for the client of a schema registry, which checks it.

@@ -124,6 +124,7 @@ func (s settings) strimziTokens(o strimzi, b *Bounds) (tokenSource, error) {
 	if config.ClientSecret == "" {
 		config.AuthStyle = oauth2.AuthStyleInParams
 	}
+	request := s.inEitherForm(config)
 	return s.cachedTokens(endpoint, o, b, func(ctx context.Context) (*oauth2.Token, error) {
 		for name, read := range fresh {
 			value, err := read(ctx)
@@ -132,7 +133,7 @@ func (s settings) strimziTokens(o strimzi, b *Bounds) (tokenSource, error) {
 			}
 			fixed.Set(name, value) // the cache sends one request at a time
 		}
-		t, err := config.Token(ctx)
+		t, err := request(ctx)
 		limit := time.Now().Add(time.Duration(seconds) * time.Second)
 		if err == nil && seconds > 0 && (t.Expiry.IsZero() || t.Expiry.After(limit)) {
 			t.Expiry = limit

@@ -139,7 +139,7 @@ func (s settings) requestTokens(endpoint *url.URL, login map[string]string, b *B
 	if config.ClientID == "" || config.ClientSecret == "" {
 		return nil, errors.New(`OAUTHBEARER has no client for the token's address: write clientId="ID" clientSecret="SECRET" in sasl.jaas.config`)
 	}
-	return s.cachedTokens(endpoint, login, b, config.Token)
+	return s.cachedTokens(endpoint, login, b, s.inEitherForm(&config))
 }
 
 // boundTransport checks the host of each request, since an issuer can redirect one.

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,6 +61,15 @@ func (id Identity) Keys(ctx context.Context, getenv func(string) string) (Keys, 
 		return Keys{}, fmt.Errorf("%s gives no keys: %w", s.name, err)
 	}
 	return Keys{value.AccessKeyID, value.SecretAccessKey, value.SessionToken, value.Expiration}, nil
+}
+
+// ProfileRegion returns the region of a profile, or else of the process's; empty if it has none.
+func ProfileRegion(profile string, getenv func(string) string) string {
+	env, err := loadEnvironment(getenv)
+	if err != nil {
+		return ""
+	}
+	return cmp.Or(env.findProfile(profile)["region"], env.profile["region"])
 }
 
 func (id Identity) source(f sourceFinder) (s source, err error) {
