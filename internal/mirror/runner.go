@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -75,10 +76,24 @@ type running struct {
 // NewRunner returns a Runner, which begins with Run.
 func NewRunner(node Node) *Runner {
 	node.handover = &handover{}
+	node.Image = keepingLast(node.Image)
 	r := &Runner{node: &node, changed: make(chan struct{}, 1), mirrors: map[string]*running{}}
 	r.jobs.run = r.runJob
 	r.cuts.node = r.node
 	return r
+}
+
+// keepingLast returns a function whose result is nil only before the first image. A node that
+// stops withdraws its metadata while the parts of its mirrors still run.
+func keepingLast(current func() *image.Image) func() *image.Image {
+	var last atomic.Pointer[image.Image]
+	return func() *image.Image {
+		if img := current(); img != nil {
+			last.Store(img)
+			return img
+		}
+		return last.Load()
+	}
 }
 
 // ImageChanged is called after each change of the metadata.
