@@ -77,6 +77,9 @@ func (m *mirrorCommand) printStatus(s protocol.MirrorStatus) error {
 	err := table(out, "TOPIC STATE PARTITIONS LAG BEHIND", func(row func(...any)) {
 		for _, t := range s.Topics {
 			lag, behind := lagCells(t.MirrorLag, t.IsCopy && t.State != protocol.MirrorPromoted && !s.At.IsZero())
+			if t.State == protocol.MirrorStopped && t.LagRecords == 0 { // it is not known
+				lag = "-"
+			}
 			row(t.Name, t.State, t.Partitions, lag, behind)
 		}
 	})

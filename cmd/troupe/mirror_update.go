@@ -65,6 +65,7 @@ func (m *mirrorCommand) update(job protocol.MirrorJob) error {
 		return m.printJSON(m.c.OutOrStdout(), outcome)
 	}
 	m.printf(m.c.OutOrStdout(), "the mirror %s is updated\n", job.Mirror)
-	m.printList("These copies get no more records. Remove them with `troupe topic delete`:", result.LeftOut)
+	m.printList("These copies get no more records. "+
+		"`troupe topic delete` removes them, with any records that the source no longer has:", result.LeftOut)
 	return nil
 }

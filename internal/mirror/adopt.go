@@ -92,12 +92,17 @@ func (a adoption) change(c message.MirrorTopicChange, local *image.Topic, isFail
 }
 
 func (d *adopter) compareExisting(ctx context.Context, t *topic, local *image.Topic) (a adoption, err error) {
-	remedy := fmt.Sprintf(". Delete it here with `troupe topic delete %s`, or create the mirror with --exclude-topics %[1]s", t.name)
+	remedy := fmt.Sprintf(". Delete it here with `troupe topic delete %s`, "+
+		"or create the mirror with --exclude-topics %[1]s", t.name) + backupFirst(t.name)
 	switch {
 	case local.IsMirrored():
 		return adoption{conflict: "the mirror " + local.Mirror.Mirror + " copies a topic of this name. Leave it out of one of them"}, nil
 	case local.Restoring || local.Internal:
 		return adoption{conflict: "this cluster is using a topic of this name for itself, or for a restore"}, nil
+	case len(local.Partitions) > len(t.leaders) && d.link.Failback:
+		return adoption{conflict: fmt.Sprintf("this cluster has a topic of this name with more partitions. "+
+			"To have their records set aside, run `troupe topic alter %s --partitions %d` at the source",
+			t.name, len(local.Partitions))}, nil
 	case len(local.Partitions) > len(t.leaders):
 		return adoption{conflict: "this cluster has a topic of this name with more partitions" + remedy}, nil
 	}
@@ -114,7 +119,7 @@ func (d *adopter) compareExisting(ctx context.Context, t *topic, local *image.To
 		a.partitions = append(a.partitions, adoptedPartition{Log: f.Here, Plan: plan})
 		a.canSpare = f.CanSpare
 		hasTail = hasTail || f.Here.End > max(plan.Shared, f.Here.Start)
-		isRelated = isRelated || f.Takeover != nil || f.Equal > f.Here.Start
+		isRelated = isRelated || f.Takeover != nil || f.IsRecreated || f.Equal > f.Here.Start
 	}
 	switch {
 	case !hasTail || (isRelated && d.link.Failback):

@@ -101,7 +101,7 @@ func (s *cutSync) gaps(img *image.Image, m *image.Mirror, o *observation) (all [
 		if isCopying(t) && strings.HasSuffix(t.Name, "-changelog") && o.isDeleted(t) {
 			all = append(all, protocol.MirrorGap{Kind: protocol.GapTopic, Name: t.Name, Problem: fmt.Sprintf(
 				"The topic %s is deleted at the source. If its application was reset, it would find its old state "+
-					"here: run `troupe topic delete %[1]s`.", t.Name)})
+					"here: run `troupe topic delete %[1]s`, which destroys the last copy of that state.", t.Name)})
 		}
 	}
 	return all

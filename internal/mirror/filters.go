@@ -60,6 +60,7 @@ func (l *link) followFilters(ctx context.Context) error {
 		if l.isLeftOut(t) {
 			change.Stopped = fmt.Sprintf("%s. To remove the copy, run `troupe topic delete %s` here; "+
 				"to make it writable, run `troupe mirror failover %s --topic %[2]s`", leftOutReason, t.Name, l.name)
+			change.Stopped += backupFirst(t.Name)
 		}
 		changes = append(changes, change)
 	}

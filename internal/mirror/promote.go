@@ -224,7 +224,7 @@ func (p *promoter) readStarts(ctx context.Context) error {
 // lateStart describes a copy that lacks the oldest records of its source.
 func lateStart(at partition, here, source int64) string {
 	return fmt.Sprintf("%s starts at offset %d here, and at %d at the source. "+
-		"To copy it anew, run `troupe topic delete %s` here", at, here, source, at.topic)
+		"To copy it anew, run `troupe topic delete %s` here", at, here, source, at.topic) + backupFirst(at.topic)
 }
 
 func (p *promoter) listGroups(ctx context.Context) error {

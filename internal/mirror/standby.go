@@ -141,6 +141,7 @@ func (l *link) copyFacts(img *image.Image, o *observation, known standbyFindings
 	hasOwnSchemas := img.Topic(message.SchemasTopic) != nil && !known.hasEmptyRegistry
 	f := readiness.Facts{HasSchemas: hasOwnSchemas || l.followsSchemas(img),
 		CopiesSchemas: l.copyOf(img, message.SchemasTopic) != nil, HasRegistry: layers.Text("registry.listener") != ""}
+	stale := l.staleOrigins(img, o, layers)
 	for t := range img.TopicsOfMirror(l.name) {
 		if !t.IsMirrored() {
 			continue
@@ -151,6 +152,7 @@ func (l *link) copyFacts(img *image.Image, o *observation, known standbyFindings
 			one.IsHidden = isHidden(o.topics[t.Name])
 			one.IsUnreadable = known.unreadable[t.Name]
 			one.Stopped = t.Mirror.Stopped
+			one.StaleOrigins = stale[t.Name]
 			one.Settings = known.refused[t.Name]
 			one.Validates = !f.HasSchemas && validates(img, t, layers)
 		}

@@ -108,6 +108,9 @@ func (c *conductor) failOver(ctx context.Context,
 	if result == nil {
 		return nil, gaps, err
 	}
+	if !q.DryRun {
+		gaps = gaps.AfterFailover()
+	}
 	img, refusals := c.node.Image(), s.last().streams.refusals
 	result.Notes = append(result.Notes, notes...)
 	result.Topics = slices.DeleteFunc(result.Topics, func(name string) bool {

@@ -41,6 +41,8 @@ type observation struct {
 	// endsErr is why some ends are those of an earlier observation.
 	endsErr  error
 	progress progress
+	// recreated has the records of the topics that have replaced those of some copies.
+	recreated map[string]int64
 	// complete has, by topic, a time of which the copy has all records.
 	complete map[message.TopicID]time.Time
 }
@@ -146,6 +148,7 @@ func (w *watcher) observeHere(ctx context.Context) (*observation, *image.Image) 
 func (w *watcher) observe(ctx context.Context, withSource bool) (*observation, *image.Image) {
 	before := w.last()
 	o := &observation{at: time.Now(), sourceErr: errNotAsked, topics: before.topics, ends: before.ends, complete: map[message.TopicID]time.Time{}}
+	o.recreated = before.recreated
 	img, m := w.mirror()
 	if m != nil && withSource {
 		w.readSource(ctx, img, o)
@@ -228,6 +231,7 @@ func (w *watcher) readSource(ctx context.Context, img *image.Image, o *observati
 	o.topics = listed.topics
 	o.ends = ends
 	o.endsErr = err
+	o.recreated = w.countRecreated(ctx, img, o)
 }
 
 // known decodes an end of an observation. One that is from an earlier observation is below zero.
@@ -360,6 +364,9 @@ func (w *watcher) addLag(s *protocol.MirrorTopicStatus, o *observation, m *image
 		if r.Error != "" && s.Problem == "" {
 			s.Problem = fmt.Sprintf("partition %d: %s", i, r.Error)
 		}
+	}
+	if t.IsMirrored() && o.isRecreated(t) {
+		s.LagRecords = o.recreated[t.Name]
 	}
 	if source := o.topics[t.Name]; source != nil && source.err != nil && t.IsMirrored() {
 		s.Problem = cmp.Or(s.Problem, "the source: "+source.err.Error())

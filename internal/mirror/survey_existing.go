@@ -29,7 +29,8 @@ func (s *survey) planExisting(ctx context.Context, t *topic, one *protocol.Mirro
 func (s *survey) noteOnlyHere(source *listing) {
 	for t := range s.img.Topics() {
 		if s.Failback && !t.Internal && s.selectsTopic(t.Name) && source.topics[t.Name] == nil {
-			s.plan.OnlyHere = append(s.plan.OnlyHere, fmt.Sprintf("The topic %s stays. Delete it if it was deleted there.", t.Name))
+			s.plan.OnlyHere = append(s.plan.OnlyHere,
+				"The topic "+t.Name+" stays. Delete it if it was deleted there"+backupFirst(t.Name)+".")
 		}
 	}
 }

@@ -90,7 +90,8 @@ func (s *topicSync) sync(ctx context.Context, thorough bool) error {
 	var wanted []*topic
 	for _, t := range s.link.selected(source) {
 		c, local := before[t.name], img.Topic(t.name)
-		if local != nil && c.local == local.ID && !thorough && time.Since(c.at) < conflictAge {
+		isSame := local != nil && c.local == local.ID && c.partitions == len(t.leaders)
+		if isSame && !thorough && time.Since(c.at) < conflictAge {
 			r.conflicts[t.name] = c
 		} else if !slices.Contains(m.PromotedTopics, t.name) && r.needsChange(t, withSettings) {
 			wanted = append(wanted, t)
@@ -171,7 +172,14 @@ func (r *topicRound) needsChange(t *topic, withSettings bool) bool {
 // stopRemedy follows the reason for which a topic is stopped.
 func stopRemedy(mirror, topic string) string {
 	return fmt.Sprintf(". To copy it anew, run `troupe topic delete %s` here; "+
-		"to keep the copy and make it writable, run `troupe mirror failover %s --topic %[1]s`", topic, mirror)
+		"to keep the copy and make it writable, run `troupe mirror failover %s --topic %[1]s`", topic, mirror) +
+		backupFirst(topic)
+}
+
+// backupFirst follows any advice to delete a topic whose records the source may lack.
+func backupFirst(topic string) string {
+	return ". Deleting it destroys the records that only this cluster has, " +
+		"so run `troupe backup create DIR --topic " + topic + "` first"
 }
 
 func (r *topicRound) plan(ctx context.Context, wanted []*topic) error {

@@ -186,7 +186,7 @@ func (s *story) loseSource(name string, from, to *region, disaster fault) (end f
 	var hasCut bool
 	s.do(func() { hasCut = to.lastCut(name) > 0 })
 	loss := s.runJob(to, protocol.MirrorJob{Op: protocol.MirrorFailover, Mirror: name}).Promotion.Loss
-	if hasCut && !loss.WholeTransactions {
+	if isRepeated := loss.CompleteAt.IsZero(); hasCut && !isRepeated && !loss.WholeTransactions {
 		s.fail(transactionIsWhole, "the failover does not promise whole transactions")
 	}
 	if loss.SetAside > 0 {

@@ -79,6 +79,9 @@ func (j Job) failsOver(t Topic) bool { return j.Chooses(t.IsNamed) && !t.IsPromo
 func EstimateLoss(j Job, f FailoverFacts) (protocol.MirrorLoss, []Reason) {
 	copies := slices.DeleteFunc(slices.Clone(f.Topics), func(t Topic) bool { return !j.failsOver(t) })
 	loss := protocol.MirrorLoss{WholeTransactions: f.HasCuts && f.HasReachedCut && !f.IsCutOfCopies && !f.IsCutMixed}
+	if len(copies) == 0 { // a promoted topic no longer shows whether it had stopped
+		loss.WholeTransactions = false
+	}
 	first := slices.IndexFunc(copies, func(t Topic) bool { return !t.IsDeleted })
 	for n, t := range copies {
 		if !t.IsDeleted && (n == first || t.CompleteAt.Before(loss.CompleteAt)) {

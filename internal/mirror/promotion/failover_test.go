@@ -65,6 +65,7 @@ func TestLossOfAFailover(t *testing.T) {
 		{"deleted topic", whole, func(f *facts) { f.Topics[1] = Topic{IsDeleted: true} }, none, nil},
 		{"deleted first topic", whole, func(f *facts) { f.Topics[0] = Topic{IsDeleted: true} }, none, nil},
 		{"promoted topic", whole, func(f *facts) { f.Topics[0] = Topic{IsPromoted: true} }, none, nil},
+		{"repeated", whole, func(f *facts) { f.Topics = []Topic{{IsPromoted: true}} }, loss{}, nil},
 		{"no cuts", whole, func(f *facts) { *f = facts{Mirror: f.Mirror, IsFailback: true} }, torn, nil},
 		{"no cut yet", whole, func(f *facts) { f.HasReachedCut = false }, torn, nil},
 		{"failback", whole, func(f *facts) { f.IsFailback = true }, none, nil},

@@ -29,6 +29,8 @@ type Gap struct {
 	Weight Weight
 	// isGuess: the topic need not exist, so no pattern stands for it.
 	isGuess bool
+	// afterwards replaces a problem whose remedy needs a mirror that still copies the topic.
+	afterwards string
 }
 
 // Gaps are ordered by weight, the heaviest first.
@@ -66,13 +68,19 @@ func (all *Gaps) addTopic(t Topic, hasSchemas bool) {
 			all.add(w, protocol.GapTopic, t.Name, "The topic "+t.Name+" "+predicate+": ", causes...)
 		}
 	}
+	afterwards := func(predicate, cause string) {
+		cause, _, _ = strings.Cut(cause, ". ") // the remedy follows
+		(*all)[len(*all)-1].afterwards = "The topic " + t.Name + " " + predicate + ": " + cause + "."
+	}
 	const grant = "grant Read and DescribeConfigs on it at the source, or add it to the mirror's --exclude-topics"
 	add(FailsFailover, "cannot become writable", t.Refusal)
 	switch {
 	case t.Conflict != "":
 		add(FailsFailover, "has no copy", t.Conflict)
+		afterwards("has no copy", t.Conflict)
 	case t.Stopped != "":
 		add(RefusesPromotion, "is stopped", t.Stopped)
+		afterwards("lacks the source's later records", t.Stopped)
 	case t.IsDeleted:
 	case t.IsHidden && !t.HasCopy:
 		add(RefusesPromotion, "is named by an ACL or a filter, but hidden from the mirror's user", grant)
@@ -83,6 +91,8 @@ func (all *Gaps) addTopic(t Topic, hasSchemas bool) {
 		add(FailsChecks, "cannot be read by the mirror's user", grant)
 	default:
 		add(FailsChecks, "is not set up as at the source", t.Settings...)
+		add(FailsChecks, "can repeat or miss messages once it is writable, "+
+			"since it takes them from streams whose copying has stopped", strings.Join(t.StaleOrigins, ", "))
 		if t.Validates && !hasSchemas {
 			add(FailsChecks, "validates its records, and this cluster has no schemas",
 				"mirror the topic _schemas, or run `troupe schema copy`")
@@ -98,6 +108,15 @@ func (all *Gaps) add(w Weight, kind, name, lead string, causes ...string) {
 			*all = append(*all, Gap{MirrorGap: protocol.MirrorGap{Kind: kind, Name: name, Problem: problem}, Weight: w})
 		}
 	}
+}
+
+// AfterFailover returns the gaps without the remedies that would now delete a topic in use.
+func (all Gaps) AfterFailover() Gaps {
+	all = slices.Clone(all)
+	for i, g := range all {
+		all[i].Problem = cmp.Or(g.afterwards, g.Problem)
+	}
+	return all
 }
 
 // From returns the gaps of a weight or more.

@@ -27,6 +27,7 @@ func TestAssess(t *testing.T) {
 		{"conflict", topic(Topic{Conflict: "x"}), weights{FailsFailover}, "has no copy: x."},
 		{"refused", topic(Topic{Refusal: "x"}), weights{FailsFailover}, "cannot become writable"},
 		{"stopped", topic(Topic{Stopped: "x"}), weights{RefusesPromotion}, "is stopped"},
+		{"stale origin", topic(Topic{StaleOrigins: x}), weights{FailsChecks}, "has stopped: x."},
 		{"hidden copy", topic(Topic{HasCopy: true, IsHidden: true}), weights{RefusesPromotion}, "become hidden"},
 		{"hidden", topic(Topic{IsHidden: true}), weights{RefusesPromotion}, "named by an ACL"},
 		{"unreadable", topic(Topic{IsUnreadable: true}), weights{FailsChecks}, "cannot be read"},
@@ -54,6 +55,13 @@ func TestACommandWithNamesHasOnlyTheirGaps(t *testing.T) {
 	got := all.Of(func(_, name string) bool { return name != "b" })
 	if len(got) != 2 || got[0].Name != "a" || len(got.From(FailsChecks)) != 1 {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestAFailoverEndsTheAdviceToDelete(t *testing.T) {
+	all := Assess(Facts{Topics: []Topic{{Stopped: "why. Delete it"}, {Conflict: "why. Delete it"}}})
+	if got := strings.Join(all.AfterFailover().Sentences(), "\n") + "\n"; strings.Count(got, ": why.\n") != 2 {
+		t.Errorf("got %s", got)
 	}
 }
 

@@ -20,6 +20,8 @@ type Facts struct {
 	Unexpired int64
 	// Takeover is nil if the source reports none.
 	Takeover *Takeover
+	// IsRecreated: the source has taken over an earlier topic of this name from this cluster.
+	IsRecreated bool
 	// OwnEnd is where this log ended when it was last promoted itself.
 	OwnEnd int64
 	// Unclean: an unclean election on either side may have replaced records below the takeover's end.
