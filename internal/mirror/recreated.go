@@ -36,15 +36,17 @@ func (l *link) countRecreated(ctx context.Context, img *image.Image, o *observat
 }
 
 // staleOrigins returns, by stream, the copies that it takes messages from and that no longer follow
-// the source. The stream's position in them is that of the source's log.
+// the source, or have another id. The stream's position in them is that of the source's topic.
 func (l *link) staleOrigins(img *image.Image, o *observation, layers setting.Layers) map[string][]string {
-	var stale []string
+	var stale, withOtherID []string
 	for t := range img.TopicsOfMirror(l.name) {
 		if t.Mirror.Stopped != "" || o.isRecreated(t) {
 			stale = append(stale, t.Name)
+		} else if !sameTopic(t.Mirror, t.ID) {
+			withOtherID = append(withOtherID, t.Name)
 		}
 	}
-	if len(stale) == 0 {
+	if len(stale)+len(withOtherID) == 0 {
 		return nil
 	}
 	all := map[string][]string{}
@@ -52,7 +54,8 @@ func (l *link) staleOrigins(img *image.Image, o *observation, layers setting.Lay
 		settings := setting.TopicFrom(valuesOf(t.Mirror.Settings), layers)
 		d := config.FromTopic(t.Name, &settings, 1)
 		for _, from := range config.Origins(&d.Stream) {
-			if name, _ := config.TopicOf(from.Name); slices.Contains(stale, name) {
+			name, _ := config.TopicOf(from.Name)
+			if slices.Contains(stale, name) || (from != d.Stream.Mirror && slices.Contains(withOtherID, name)) {
 				all[t.Name] = append(all[t.Name], name)
 			}
 		}

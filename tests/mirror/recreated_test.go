@@ -37,4 +37,6 @@ func TestRecordsOfRecreatedAndGrownTopicsSurviveAFailback(t *testing.T) {
 	west.troupe("topic", "alter", "grown", "--partitions", "2")
 	east.wantAsideFiles(1, "again/0 0 7", "grown/1 0 4")
 	east.awaitCopy(west, "again", "grown")
+
+	east.refused("The topic all can repeat or miss messages", "mirror", "verify", "m")
 }

@@ -92,7 +92,7 @@ func (all *Gaps) addTopic(t Topic, hasSchemas bool) {
 	default:
 		add(FailsChecks, "is not set up as at the source", t.Settings...)
 		add(FailsChecks, "can repeat or miss messages once it is writable, "+
-			"since it takes them from streams whose copying has stopped", strings.Join(t.StaleOrigins, ", "))
+			"since it takes them from streams that were stopped or recreated", strings.Join(t.StaleOrigins, ", "))
 		if t.Validates && !hasSchemas {
 			add(FailsChecks, "validates its records, and this cluster has no schemas",
 				"mirror the topic _schemas, or run `troupe schema copy`")

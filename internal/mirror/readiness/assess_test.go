@@ -27,7 +27,7 @@ func TestAssess(t *testing.T) {
 		{"conflict", topic(Topic{Conflict: "x"}), weights{FailsFailover}, "has no copy: x."},
 		{"refused", topic(Topic{Refusal: "x"}), weights{FailsFailover}, "cannot become writable"},
 		{"stopped", topic(Topic{Stopped: "x"}), weights{RefusesPromotion}, "is stopped"},
-		{"stale origin", topic(Topic{StaleOrigins: x}), weights{FailsChecks}, "has stopped: x."},
+		{"stale origin", topic(Topic{StaleOrigins: x}), weights{FailsChecks}, "recreated: x."},
 		{"hidden copy", topic(Topic{HasCopy: true, IsHidden: true}), weights{RefusesPromotion}, "become hidden"},
 		{"hidden", topic(Topic{IsHidden: true}), weights{RefusesPromotion}, "named by an ACL"},
 		{"unreadable", topic(Topic{IsUnreadable: true}), weights{FailsChecks}, "cannot be read"},

@@ -37,7 +37,7 @@ type Topic struct {
 	Refusal string
 	// Settings has why the copy lacks each of some settings, or partitions.
 	Settings []string
-	// StaleOrigins are the streams that it sources or mirrors, and whose copies have stopped.
+	// StaleOrigins are the streams that it sources or mirrors, and that were stopped or recreated.
 	StaleOrigins []string
 	// Validates: its producers need registered schemas.
 	Validates bool
