@@ -12,7 +12,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/internal/client/mirrors"
 	"github.com/troupe-broker/troupe/internal/mirror/rejoin"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/aside"
@@ -35,6 +34,8 @@ type adopter struct {
 	link *link
 	// tiersAside has the range of each tier that is set aside. The turn of the topics guards it.
 	tiersAside map[message.PartitionID]aside.File
+	// pass is replaced in that turn too, or by a survey, which has its own link.
+	pass adoptionPass
 }
 
 func newAdopter(l *link) *adopter {
@@ -182,7 +183,7 @@ func (d *adopter) isCopyOfOurs(ctx context.Context, t *topic, local *image.Topic
 	if !d.link.hasCuts {
 		return false, nil
 	}
-	all, err := mirrors.NewClient(d.link.source.kafka).LastStatus(ctx, "")
+	all, err := d.pass.sourceMirrors(ctx)
 	own := d.link.node.Image()
 	return slices.ContainsFunc(all, func(m protocol.MirrorStatus) bool {
 		return (own != nil && m.SourceCluster == own.Cluster || t.id == local.ID) &&
@@ -207,7 +208,7 @@ func (d *adopter) prepareFailback(ctx context.Context, t *image.Topic, common []
 	if err != nil {
 		return err
 	}
-	atSource, err := d.link.source.groups(ctx)
+	atSource, err := d.pass.sourceGroups(ctx)
 	if err != nil {
 		return err
 	}

@@ -47,6 +47,8 @@ func (d *adopter) compareLogs(ctx context.Context, t *topic, local *image.Topic)
 			return c, err
 		}
 		g.Go(func() (err error) {
+			d.pass.comparing <- struct{}{}
+			defer func() { <-d.pass.comparing }()
 			both := f.Overlap()
 			f.Equal, err = commonEnd(both.Start, f.Here.End, both.End, d.link.Failback, compareRange)
 			return err

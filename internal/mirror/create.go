@@ -175,8 +175,7 @@ func (s *survey) findTopics(ctx context.Context, source *listing) error {
 				one.Bytes = max(one.Bytes, 0) + size
 			}
 		}
-		mayRead := t.mayRead()
-		if !mayRead {
+		if !t.mayRead() {
 			lacking["Read"] = append(lacking["Read"], t.name)
 		}
 		if errors.Is(settings[t.name].err, kerr.TopicAuthorizationFailed) {
@@ -184,11 +183,6 @@ func (s *survey) findTopics(ctx context.Context, source *listing) error {
 		}
 		for _, clause := range settings[t.name].leftBehind {
 			dropped[clause] = append(dropped[clause], t.name)
-		}
-		if mayRead {
-			if err := s.planExisting(ctx, t, &one); err != nil {
-				return err
-			}
 		}
 		s.plan.Topics = append(s.plan.Topics, one)
 	}
@@ -200,7 +194,7 @@ func (s *survey) findTopics(ctx context.Context, source *listing) error {
 		s.leaveBehind("The setting %s of %s: %s.", name, nameSome("topic", dropped[clause]), why)
 	}
 	s.noteOthers(source, names)
-	return nil
+	return s.planAllExisting(ctx, selected)
 }
 
 // noteOthers reports the topics that an operator may expect among the selected ones.

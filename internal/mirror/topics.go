@@ -61,6 +61,7 @@ type topicRound struct {
 	link      *link
 	img       *image.Image
 	changes   []message.MirrorTopicChange
+	compared  map[string]*comparedTopic
 	conflicts map[string]conflict
 	outdated  map[string]string
 	// err is the first error that can pass.
@@ -191,6 +192,10 @@ func (r *topicRound) plan(ctx context.Context, wanted []*topic) error {
 	if err != nil {
 		return err
 	}
+	r.compared, err = r.link.adopter.compareAll(ctx, r.img, wanted, settings)
+	if err != nil {
+		return err
+	}
 	// A topic that is empty now has missed nothing. One whose end is not known counts as filled.
 	ends, _ := r.link.source.offsets(ctx, highWatermark,
 		partitionsOf(slices.DeleteFunc(slices.Clone(wanted), func(t *topic) bool { return r.img.Topic(t.name) != nil })...))
@@ -227,7 +232,7 @@ func (r *topicRound) planTopic(ctx context.Context, t *topic, change message.Mir
 }
 
 func (r *topicRound) planAdoption(ctx context.Context, t *topic, local *image.Topic, change message.MirrorTopicChange) {
-	a, err := r.link.adopter.compareExisting(ctx, t, local)
+	a, err := r.compared[t.name].adoption, r.compared[t.name].err
 	if err == nil && a.conflict == "" {
 		err = r.link.adopter.prepareAdoption(ctx, local, a)
 	}

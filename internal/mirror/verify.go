@@ -64,25 +64,32 @@ func (c *conductor) verify(ctx context.Context, patterns []string, caller caller
 		return nil, c.unreachable(err)
 	}
 	v := &verification{conductor: c, img: img, caller: caller, result: protocol.MirrorVerification{Differences: []string{}}}
-	var pairs []rangePair
+	var topics []*topic
 	var names []string
 	for _, t := range c.selected(source) {
 		if len(patterns) > 0 && !matchesAny(patterns, t.name) {
 			continue
 		}
 		names = append(names, t.name)
-		some, err := v.compareTopic(ctx, m, t)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", t.name, err)
-		}
-		pairs = append(pairs, some...)
+		topics = append(topics, t)
 	}
 	if missing := unmatched(patterns, names); len(missing) > 0 {
 		return nil, fmt.Errorf("the mirror copies no topic %s that the source has", missing[0])
 	}
+	pairs := make([][]rangePair, len(topics))
+	err = overlap(ctx, topics, func(ctx context.Context, i int, t *topic) (err error) {
+		pairs[i], err = v.compareTopic(ctx, m, t)
+		if err != nil {
+			return fmt.Errorf("%s: %w", t.name, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
 	g, inner := errgroup.WithContext(ctx)
 	g.SetLimit(comparisonsMax)
-	for _, p := range pairs {
+	for _, p := range slices.Concat(pairs...) {
 		g.Go(func() error { return v.compareRecords(inner, p) })
 	}
 	if err := g.Wait(); err != nil {
@@ -137,7 +144,6 @@ func (v *verification) compareTopic(ctx context.Context, m *image.Mirror, t *top
 		}
 		err = v.compareSettings(ctx, local)
 	}
-	v.result.Topics++
 	for i := range min(len(here), len(source)) {
 		p := rangePair{topic: local, here: here[i], source: source[i], from: max(here[i].start, source[i].start), to: here[i].end}
 		if at := local.Partitions[i].Mirror; local.Mirror.Promoted && at != nil {
@@ -151,13 +157,22 @@ func (v *verification) compareTopic(ctx context.Context, m *image.Mirror, t *top
 		case local.IsMirrored() && p.here.start > p.source.start:
 			err = cmp.Or(err, v.compareStart(ctx, p))
 		}
-		v.result.Partitions++
-		v.result.Behind += max(p.source.end-p.to, 0)
 		p.to = min(p.to, p.source.end)
-		v.progress.Total += max(p.to-p.from, 0)
 		pairs = append(pairs, p)
 	}
+	v.countTopic(pairs)
 	return pairs, err
+}
+
+func (v *verification) countTopic(pairs []rangePair) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.result.Topics++
+	v.result.Partitions += len(pairs)
+	for _, p := range pairs {
+		v.result.Behind += p.source.end - p.to
+		v.progress.Total += max(p.to-p.from, 0)
+	}
 }
 
 // compareStart allows a copy to lack records that have expired at the source too.
