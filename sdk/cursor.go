@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/link"
 )
 
 // cursor is a reader's place in one partition. It decides what the result of a fetch means.
@@ -43,6 +44,8 @@ type cursor struct {
 	// be deposed. behindSince is when that wait began.
 	patience    time.Duration
 	behindSince time.Time
+	// recovery ends that wait, as long as the cursor has read nothing.
+	recovery link.RecoveryEpoch
 }
 
 // delivery is the news of one partition.
@@ -137,6 +140,9 @@ var errLeaderBehind = errors.New("the leader's log ends before the offset to rea
 // awaitsLeader reports whether a response would move the cursor back, and could be that of a leader
 // which does not know yet that it was replaced.
 func (c *cursor) awaitsLeader(f *partitionFetch, now time.Time) bool {
+	if c.epoch < 0 && c.recovery.IsReachedBy(c.leader.epoch) {
+		return false
+	}
 	older := c.epoch > c.leader.epoch && c.leader.epoch >= 0
 	if behind := f.outOfRange != nil && (older || c.offset > f.outOfRange.end) || f.diverging != nil && older; !behind {
 		c.behindSince = time.Time{}

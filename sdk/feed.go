@@ -98,7 +98,7 @@ func (f *feed) poll() error {
 	for _, d := range news.deliveries {
 		if s := f.subscriptions[d.partition]; s != nil && s.cursor == r.cursors[d.partition] {
 			s.add(&link.Delivery{Records: d.records, Next: d.next, HighWatermark: d.highWatermark, CaughtUp: d.caughtUp,
-				AsOf: d.asOf, Arrived: time.Now(), Compacted: d.compacted, Jump: d.jump})
+				AsOf: d.asOf, Arrived: time.Now(), Compacted: d.compacted, Jump: d.jump, LeaderEpoch: d.leaderEpoch})
 		}
 	}
 	f.setCursors()
@@ -119,6 +119,7 @@ func (f *feed) setCursors() {
 				patience: feedPatience}
 			s.cursor.moveTo(max(s.offset, 0))
 		}
+		s.cursor.recovery = s.recovery
 		r.cursors[partition] = s.cursor
 	}
 }
@@ -128,6 +129,7 @@ type subscription struct {
 	feed      *feed
 	partition int32
 	offset    int64
+	recovery  link.RecoveryEpoch
 	wake      func()
 	// cursor is nil until the reader has it.
 	cursor *cursor
@@ -166,6 +168,13 @@ func (s *subscription) Take() *link.Delivery {
 	d := s.queue[0]
 	s.setQueue(slices.Delete(s.queue, 0, 1))
 	return d
+}
+
+func (s *subscription) SetRecoveryEpoch(epoch link.RecoveryEpoch) {
+	s.feed.mu.Lock()
+	defer s.feed.mu.Unlock()
+	s.recovery = epoch
+	s.feed.reader.nudge()
 }
 
 func (s *subscription) Close() {

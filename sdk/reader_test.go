@@ -88,6 +88,18 @@ func TestDeletedKeysAreForgottenOnceAllPartitionsHaveCaughtUp(t *testing.T) {
 	}
 }
 
+func TestPatientCursorGoesBackAtOnceAfterAFailover(t *testing.T) {
+	for epoch, want := range map[int32]int64{-1: 100, 6: 100, 8: 100, 10_007: 90} {
+		c := &cursor{patience: time.Minute, recovery: 5007, leader: partitionLeader{epoch: epoch}}
+		c.moveTo(100)
+		short := &partitionFetch{offset: 100, leader: c.leader, replica: -1, outOfRange: &logRange{0, 90}}
+		c.apply(short, time.Now(), time.Now())
+		if c.offset != want {
+			t.Errorf("a leader of epoch %d leaves the cursor at %d", epoch, c.offset)
+		}
+	}
+}
+
 func TestPatientCursorDoesNotGoBackForADeposedLeader(t *testing.T) {
 	c, now := &cursor{patience: time.Minute}, time.Now()
 	c.moveTo(100)

@@ -62,8 +62,29 @@ type Feed interface {
 type Subscription interface {
 	// Take returns the next delivery, or nil.
 	Take() *Delivery
+	// SetRecoveryEpoch takes that of the delivery which has led to the first offset. If a leader has
+	// reached it and lacks the offset, reading goes back without waiting for another leader.
+	SetRecoveryEpoch(RecoveryEpoch)
 	Close()
 }
+
+// RecoveryEpoch is a leader epoch that a partition reaches only by a restore or a failover. Zero
+// stands for an unknown one.
+type RecoveryEpoch int32
+
+// recoveryDistance is half of what both add to a leader epoch, which may be an older one.
+const recoveryDistance = 5000
+
+// RecoveryEpochAfter returns the one for a log that was read in a leader epoch, which may be -1.
+func RecoveryEpochAfter(leaderEpoch int32) RecoveryEpoch {
+	if leaderEpoch < 0 {
+		return 0
+	}
+	return RecoveryEpoch(leaderEpoch + recoveryDistance)
+}
+
+// IsReachedBy reports whether a leader epoch is from after a restore or a failover.
+func (e RecoveryEpoch) IsReachedBy(leaderEpoch int32) bool { return e > 0 && leaderEpoch >= int32(e) }
 
 // Delivery is the news of a partition.
 type Delivery struct {
@@ -71,6 +92,7 @@ type Delivery struct {
 	// Next is the offset below which everything is delivered.
 	Next          int64
 	HighWatermark int64
+	LeaderEpoch   int32
 	// CaughtUp is true if the broker had nothing more that is committed.
 	CaughtUp bool
 	// The broker has read its log between AsOf and Arrived.

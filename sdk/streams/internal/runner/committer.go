@@ -47,6 +47,8 @@ type changelogWrite struct {
 	end   int64
 	// last is the last record that the committer has written.
 	last state.Fingerprint
+	// recoveryEpoch is that of the checkpoint when the store was restored.
+	recoveryEpoch int32
 }
 
 func (b *batch) bookmark() bookmark {

@@ -87,8 +87,12 @@ func (c *cursor) pass(ctx context.Context, d *link.Delivery) (moved bool, err er
 	if n := len(d.Records); n > 0 {
 		c.at.Last = fingerprintOf(d.Records[n-1])
 	}
+	moved = moved || c.recoveryEpoch().IsReachedBy(d.LeaderEpoch) // to store the next one
+	c.at.RecoveryEpoch = int32(link.RecoveryEpochAfter(d.LeaderEpoch))
 	return moved, nil
 }
+
+func (c *cursor) recoveryEpoch() link.RecoveryEpoch { return link.RecoveryEpoch(c.at.RecoveryEpoch) }
 
 // verify takes the store's last record out of the first delivery that reaches it. Nothing can be
 // compared if compaction has removed it.
@@ -100,7 +104,8 @@ func (c *cursor) verify(d *link.Delivery) error {
 		if c.shortSince.IsZero() {
 			c.shortSince = d.AsOf
 		}
-		if d.AsOf.Sub(c.shortSince) > shortLimit {
+		isCut := c.recoveryEpoch().IsReachedBy(d.LeaderEpoch) && d.HighWatermark < c.at.Last.Next
+		if isCut || d.AsOf.Sub(c.shortSince) > shortLimit {
 			return staleRows("its topic ends before the records that it has")
 		}
 		return nil

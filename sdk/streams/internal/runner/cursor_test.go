@@ -22,7 +22,7 @@ func TestCursorStartsOverOnlyIfTheRestCannotUpdateTheStore(t *testing.T) {
 	now := time.Now()
 	old := now.Add(-2 * time.Hour)
 	last, next := recordAt(7, "a"), recordAt(9, "b")
-	recent := state.Checkpoint{Offset: 9, At: now.UnixMilli(), Last: fingerprintOf(last)}
+	recent := state.Checkpoint{Offset: 9, At: now.UnixMilli(), Last: fingerprintOf(last), RecoveryEpoch: 5000}
 	aged := state.Checkpoint{Offset: 9, At: old.UnixMilli(), Last: recent.Last}
 	type deliveries = []link.Delivery
 	type records = []*kgo.Record
@@ -46,6 +46,11 @@ func TestCursorStartsOverOnlyIfTheRestCannotUpdateTheStore(t *testing.T) {
 		"expired beyond it": {at: recent, deliveries: deliveries{{Jump: sdk.ErrRecordsLost, Next: 10}}, stale: "lost"},
 		"short for a moment": {at: recent, deliveries: deliveries{{Next: 7, AsOf: now}, {Records: records{last, next}, Next: 10}},
 			applied: 1},
+		"short at a new leader": {at: recent, deliveries: deliveries{{Next: 7, AsOf: now, LeaderEpoch: 1}}},
+		"short after a failover": {at: recent, deliveries: deliveries{{Next: 7, AsOf: now, LeaderEpoch: 10_000}},
+			stale: "ends before"},
+		"whole after a failover": {at: recent, applied: 1,
+			deliveries: deliveries{{Records: records{last, next}, Next: 10, LeaderEpoch: 10_000}}},
 		"short for good": {at: recent, deliveries: deliveries{{Next: 7, AsOf: old}, {Next: 7, AsOf: now}}, stale: "ends before"},
 		"a response from before a pause": {at: aged, deliveries: deliveries{{Records: records{last}, Next: 9, CaughtUp: true, AsOf: old},
 			{Next: 20, Compacted: true}}, stale: "tombstones"},

@@ -53,6 +53,9 @@ func (r *replica) open() error {
 	}
 	r.from = at.Offset
 	r.subscription, err = r.session.subscribe(r.topic.Name, r.partition, r.resume(r.session.client, r.topic, at), r.wake)
+	if err == nil {
+		r.subscription.SetRecoveryEpoch(r.recoveryEpoch())
+	}
 	return err
 }
 
@@ -205,7 +208,7 @@ func (w *worker) restore(ctx context.Context, mark bookmark) ([]changelogWrite, 
 		if !r.caughtUp || r.at.Offset < targets[i] { // it has started over meanwhile
 			return nil, fmt.Errorf("the store %s is not complete", r.store.Name)
 		}
-		ends[i] = changelogWrite{topic: r.topic, end: r.at.Offset}
+		ends[i] = changelogWrite{topic: r.topic, end: r.at.Offset, recoveryEpoch: r.at.RecoveryEpoch}
 	}
 	w.caughtUp.Store(true)
 	return ends, nil

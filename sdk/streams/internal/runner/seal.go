@@ -68,7 +68,8 @@ func (a *activeTask) finishCommit(outcome error) error {
 			continue
 		}
 		changelog := b.changelogs[i]
-		at := state.Checkpoint{Topic: changelog.topic.ID, Offset: changelog.end, At: b.sealedAt.UnixMilli(), Last: changelog.last}
+		at := state.Checkpoint{Topic: changelog.topic.ID, Offset: changelog.end, At: b.sealedAt.UnixMilli(),
+			Last: changelog.last, RecoveryEpoch: changelog.recoveryEpoch}
 		if err := a.stores[i].Apply(writes, a.id.Partition, at); err != nil {
 			return err
 		}

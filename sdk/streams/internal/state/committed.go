@@ -32,6 +32,8 @@ type Checkpoint struct {
 	At int64
 	// Last is the last record that the store has got. It is zero if there is none.
 	Last Fingerprint
+	// RecoveryEpoch is a link.RecoveryEpoch. Releases up to 0.4.0 ignore it, and do not store it.
+	RecoveryEpoch int32
 }
 
 // Fingerprint distinguishes a record from others that a log can have at its offset.
@@ -116,7 +118,8 @@ func checkpointKey(partition int32) []byte {
 func (c *Committed) Checkpoint(partition int32) (at Checkpoint, err error) {
 	stored, err := c.db.Get(c.full(checkpointKey(partition)))
 	if err == nil && stored != nil {
-		if _, short := binary.Decode(stored, binary.BigEndian, &at); short != nil {
+		padded := append(slices.Clip(stored), 0, 0, 0, 0) // it may lack RecoveryEpoch
+		if _, short := binary.Decode(padded, binary.BigEndian, &at); short != nil {
 			err = fmt.Errorf("%w: %w", ErrDamaged, short)
 		}
 	}
