@@ -389,6 +389,7 @@ func (f *alterFlags) alterTopic(c *cobra.Command, client *kgo.Client, name strin
 	if f.dryRun {
 		update = a.ValidateUpdatePartitions
 	}
+	wasSingleStream := isSingleStream(c, a, name)
 	grown, err := update(ctx, partitions, name)
 	if err != nil {
 		return err
@@ -399,6 +400,9 @@ func (f *alterFlags) alterTopic(c *cobra.Command, client *kgo.Client, name strin
 	}
 	if r.Err == nil {
 		warnOfKeyOrder(c, client, name)
+		if wasSingleStream {
+			warnOfStreamNames(c, name)
+		}
 	}
 	return fault.WithBrokerMessage(r.Err, r.ErrMessage)
 }
