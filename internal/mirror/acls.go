@@ -59,7 +59,7 @@ func aclsOf(img *image.Image) rights.Set {
 func (s *rightsSync) aclFacts(img *image.Image, m *message.Mirror, r *sourceRights) rights.ACLs {
 	l := s.link
 	const topic, group = kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup
-	f := rights.ACLs{Stored: m.ACLs, Source: r.acls, Here: aclsOf(img), Inputs: r.inputs,
+	f := rights.ACLs{Stored: m.ACLs, Source: r.acls, Here: aclsOf(img), Inputs: r.inputs, IsCopied: r.areCopied,
 		Moved:   rights.Resources{topic: m.PromotedTopics, group: m.MovedGroups},
 		Foreign: rights.Resources{}, Shared: rights.Resources{},
 		LeavesOut: func(a message.ACL) bool {

@@ -33,6 +33,8 @@ type rightsSync struct {
 // sourceRights is the result of a round, with this cluster's names for users. It does not change.
 type sourceRights struct {
 	acls []message.ACL
+	// areCopied is false if the round has only read the ACLs.
+	areCopied bool
 	// aclsErr is SECURITY_DISABLED without an authorizer, and with --skip-acls.
 	aclsErr error
 	policy  security.Policy
@@ -79,7 +81,8 @@ func (s *rightsSync) readRights(ctx context.Context) (*sourceRights, error) {
 		return nil, err
 	}
 	isRunning := m != nil && m.State == message.MirrorRunning
-	if isRunning && r.aclsErr == nil {
+	r.areCopied = isRunning && r.aclsErr == nil
+	if r.areCopied {
 		if err := s.readGroupsHere(ctx, m.MovedGroups, &r); err != nil {
 			return nil, err
 		}

@@ -101,6 +101,8 @@ type ACLs struct {
 	Stored []message.ACL
 	Source []message.ACL
 	Here   Set
+	// IsCopied: Stored follows from Source, or from a later round that has outdated Source.
+	IsCopied bool
 	// LeavesOut reports whether an ACL names only a resource that is not copied.
 	LeavesOut func(message.ACL) bool
 	// Moved are the promoted topics and the moved groups.

@@ -17,6 +17,9 @@ type Differences struct {
 // Compare returns the differences. copies are the topics that are not promoted.
 func (f ACLs) Compare(copies Resources) (d Differences) {
 	next, source, moved := f.Next(), SetOf(f.Source), f.services()
+	if f.IsCopied {
+		next = f.Stored
+	}
 	wanted, users := SetOf(next), map[string]bool{everybody: true}
 	for _, a := range next {
 		hasMoved := moved.principals[a.Principal] || (NamesOne(a) && f.Moved.anyUnder(a))
