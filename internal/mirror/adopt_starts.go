@@ -11,7 +11,8 @@ import (
 
 // unexpiredStarts returns, for each partition of a topic, the source's first offset that is not due
 // for deletion by its age. Two clusters delete expired records at different times, so a copy may
-// lack those.
+// lack those, unless a queue can hold them or a group has yet to read them. The result can be
+// below the log start.
 func (l *link) unexpiredStarts(ctx context.Context, name string) (map[partition]int64, error) {
 	img := l.node.Image()
 	if img == nil {
@@ -26,23 +27,34 @@ func (l *link) unexpiredStarts(ctx context.Context, name string) (map[partition]
 	for _, e := range all[name].kept {
 		own[e.Name] = *e.Value
 	}
+	takeover, err := l.adopter.readTakeover(ctx, img, name)
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	settings, since := setting.TopicFrom(own, layers), int64(-2) // the timestamp of the log start
-	if life, now := lifeMillis(&settings), time.Now().UnixMilli(); 0 <= life && life < now {
+	if life, now := lifeMillis(&settings), time.Now().UnixMilli(); 0 <= life && life < now && !takeover.KeepsExpired {
 		since = now - life
 	}
 	listed, err := l.source.admin().ListOffsetsAfterMilli(ctx, since, name)
-	starts := map[partition]int64{}
+	starts := unreadStarts{}
 	for index, at := range listed[name] {
 		starts[partition{name, index}] = at.Offset
 	}
-	return starts, cmp.Or(err, listed.Error())
+	if err := cmp.Or(err, listed.Error()); err != nil || since < 0 {
+		return starts, err
+	}
+	return starts, starts.addGroups(ctx, l)
 }
 
-// lifeMillis returns the age at which a topic's records expire; -1 if they never do.
+// lifeMillis returns the age at which a topic's records expire; -1 if some may never.
 func lifeMillis(t *setting.Topic) int64 {
-	if d := config.FromTopic("", t, 1); !d.Shared && d.Stream.MaxAge > 0 {
+	switch d := config.FromTopic("", t, 1); {
+	case d.Shared:
+	case d.Stream.AllowMsgTTL: // a message can outlive the stream's limit
+		return -1
+	case d.Stream.MaxAge > 0:
 		return d.Stream.MaxAge.Milliseconds()
 	}
 	if t.CleanupDelete {

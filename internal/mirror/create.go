@@ -28,6 +28,10 @@ func (r *Runner) create(ctx context.Context, q *protocol.MirrorJob, caller calle
 	}
 	d, existing := &definition{MirrorDefinition: *q.Definition, name: q.Mirror, id: q.ID}, img.Mirror(q.Mirror)
 	if existing != nil && existing.ID != d.id {
+		if existing.State >= message.MirrorFailedOver {
+			return nil, fmt.Errorf("the mirror %s exists already, and has ended: choose another name, "+
+				"or run `troupe mirror delete %[1]s`, which keeps its promoted topics", q.Mirror)
+		}
 		return nil, fmt.Errorf("the mirror %s exists already: see `troupe mirror status %[1]s`", q.Mirror)
 	}
 	if err := d.check(img); err != nil {

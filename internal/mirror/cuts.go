@@ -37,6 +37,7 @@ type cutSync struct {
 	topics *topicSync
 	groups *groupSync
 	state  *stateSync
+	hidden hiddenTopics
 
 	// leader is nil until the source has named it, and after an error.
 	leader kmsg.Requestor
@@ -60,7 +61,8 @@ type cutSync struct {
 }
 
 func newCutSync(l *link, topics *topicSync, groups *groupSync) *cutSync {
-	return &cutSync{link: l, topics: topics, groups: groups, state: newStateSync(l)}
+	return &cutSync{link: l, topics: topics, groups: groups, state: newStateSync(l),
+		hidden: hiddenTopics{link: l, gone: map[message.TopicID]bool{}}}
 }
 
 func (s *cutSync) lastApplied() time.Time {
@@ -92,7 +94,7 @@ func (s *cutSync) storeRest(ctx context.Context) error {
 
 func (s *cutSync) storeStates(ctx context.Context, cut *mirroring.Cut) error {
 	s.unstored = cut
-	err := s.state.sync(ctx, cut)
+	err := s.state.sync(ctx, cut, s.laggards)
 	if err == nil {
 		s.unstored = nil
 	}
@@ -124,6 +126,9 @@ func (s *cutSync) poll(ctx context.Context) error {
 	case !completeStates(reply.Cut, s.known):
 		s.known = nil
 	default:
+		if err := s.findWithheld(ctx, reply.Cut); err != nil {
+			return fmt.Errorf("the source does not say what its cut leaves out: %w", err)
+		}
 		if s.known != nil {
 			s.waited += min(max(reply.Cut.Time.Sub(s.known.Time), 0), cutStepMax)
 		}
@@ -134,6 +139,14 @@ func (s *cutSync) poll(ctx context.Context) error {
 		return errors.New("the source takes no cut: " + reply.CutError)
 	}
 	return err
+}
+
+// findWithheld asks whether the topics and groups that a new cut lacks are deleted or hidden.
+func (s *cutSync) findWithheld(ctx context.Context, cut *mirroring.Cut) error {
+	if err := s.hidden.mark(ctx, cut, s.known); err != nil {
+		return err
+	}
+	return s.state.sights.ask(ctx, s.leader, s.state.sights.noteCut(cut, s.link.selectsGroup), cut.Time)
 }
 
 func (s *cutSync) advance(ctx context.Context) error {
@@ -296,7 +309,7 @@ func (s *cutSync) commit(ctx context.Context, j cutJudge, whole *sourceCut) erro
 		state.failed = failed
 		state.behind = r.behind
 	})
-	if err := errors.Join(firstPassing(failed), s.storeStates(ctx, cut.Cut)); err != nil {
+	if err := errors.Join(firstPassing(failed), s.storeStates(ctx, cut.Cut)); err != nil || s.state.awaitsSource() {
 		return err
 	}
 	s.mu.Lock()

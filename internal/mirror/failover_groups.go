@@ -32,7 +32,9 @@ func (d *definition) storedGroups(m *image.Mirror) []string {
 	names := slices.Clone(m.CopiedGroups)
 	changes, _ := decodeChanges(m.Cut.Offsets) // a failover reports the error
 	for _, change := range changes {
-		names = append(names, change.group)
+		if change.topic != "" { // else it has the notes of the cut
+			names = append(names, change.group)
+		}
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return !d.selectsGroup(name) })
 }

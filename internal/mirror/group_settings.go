@@ -66,7 +66,8 @@ func (s *groupSettings) withRefused(group string, changes []settingChange, wante
 }
 
 // sync returns the groups that lack settings for good, also with an error that can pass.
-func (s *groupSettings) sync(ctx context.Context, img *image.Image, cut *mirroring.Cut, follows func(group string) bool) (map[string]error, error) {
+func (s *groupSettings) sync(ctx context.Context, img *image.Image, cut *mirroring.Cut,
+	follows, mayDelete func(group string) bool) (map[string]error, error) {
 	if s.copied == nil {
 		s.copied = map[string]map[string]string{}
 		s.refused = map[string]map[string]error{}
@@ -79,6 +80,8 @@ func (s *groupSettings) sync(ctx context.Context, img *image.Image, cut *mirrori
 			continue
 		case wanted == nil:
 			problems[group] = errSettingsHidden
+			continue
+		case len(wanted) == 0 && len(before) > 0 && !mayDelete(group):
 			continue
 		case !isCopied || s.retries[group] || !maps.Equal(before, wanted):
 			own := img.Config(message.ResourceGroup, group)

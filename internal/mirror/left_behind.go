@@ -37,7 +37,7 @@ func (j cutJudge) leavesBehind(cut *sourceCut, isOverdue bool) bool {
 		switch _, v := j.decideTopic(t); {
 		case v == reached:
 			isUseful = isUseful || isCopying(j.link.copyOf(j.img, t.Name))
-		case j.isFarBehind(t.Name, cut):
+		case j.isFarBehind(t.Name, cut), t.HidesStates:
 			isUseful = true // it moves only with a commit
 		case !j.isDenied(t.Name):
 			isAwaited = true

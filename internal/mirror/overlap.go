@@ -62,7 +62,7 @@ func newAdoptionPass(source *cluster) adoptionPass {
 	lastStatus := func(ctx context.Context) ([]protocol.MirrorStatus, error) {
 		return mirrors.NewClient(source.kafka).LastStatus(ctx, "")
 	}
-	return adoptionPass{sourceMirrors: readOnce(lastStatus), sourceGroups: readOnce(source.groups),
+	return adoptionPass{sourceMirrors: readOnce(lastStatus), sourceGroups: readOnce(source.visibleGroups),
 		comparing: make(chan struct{}, comparisonsMax)}
 }
 

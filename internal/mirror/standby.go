@@ -175,7 +175,7 @@ func (s *standby) groupFacts(m *image.Mirror, known standbyFindings) (all []read
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		g := readiness.Group{Name: name}
-		if known.hiddenGroups[name] {
+		if known.hiddenGroups[name] && !errors.Is(states[name], errGroupHidden) {
 			g.Missing = append(g.Missing, "the mirror's user lacks the right Describe on it at the source")
 		}
 		if err := states[name]; err != nil {

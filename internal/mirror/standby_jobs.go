@@ -103,7 +103,7 @@ func (c *conductor) failOver(ctx context.Context,
 	if err != nil {
 		return nil, nil, err
 	}
-	gaps := s.gapsOf(named)
+	gaps, leftOut := s.gapsOf(named), c.watcher.leftOutNotes(named)
 	result, err := c.failover.run(ctx, q)
 	if result == nil {
 		return nil, gaps, err
@@ -112,7 +112,8 @@ func (c *conductor) failOver(ctx context.Context,
 		gaps = gaps.AfterFailover()
 	}
 	img, refusals := c.node.Image(), s.last().streams.refusals
-	result.Notes = append(result.Notes, notes...)
+	result.Notes = slices.Concat(result.Notes, notes, leftOut)
+	result.Loss.WholeTransactions = result.Loss.WholeTransactions && len(leftOut) == 0
 	result.Topics = slices.DeleteFunc(result.Topics, func(name string) bool {
 		if q.DryRun {
 			return refusals[name] != ""

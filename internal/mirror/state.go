@@ -36,6 +36,10 @@ type stateSync struct {
 	// registered has the result for each share group with state in a topic: nil, or a lasting refusal.
 	registered map[shareTopic]error
 	readAt     time.Time
+	// sights is only for the goroutine that polls and commits cuts, and needs no turn.
+	sights groupSights
+	// kept are the groups of which the last round has kept something that its cut lacks.
+	kept map[string]bool
 	// mustReread has the next round read the stored states again. Any goroutine may set it.
 	mustReread atomic.Bool
 
@@ -63,6 +67,8 @@ type storedState struct {
 	sums   []uint64
 	// leaderEpoch is the copy's at that time; -1 while the values are not the source's.
 	leaderEpoch int32
+	// hasKept: some values are of a group that the cut lacks, and that may only be hidden.
+	hasKept bool
 }
 
 // stateTask brings one stored state up to a cut.
@@ -75,6 +81,9 @@ type stateTask struct {
 	// steps are those that are left. wanted is nil until they are the ones that store it.
 	steps  []mirroring.StateStep
 	wanted values
+	// cutTime is zero for a topic that is at an earlier cut than the others.
+	cutTime time.Time
+	hasKept bool
 }
 
 func (t *stateTask) step() mirroring.StateStep {
@@ -89,7 +98,8 @@ func sumsOf(states []mirroring.State) (sums []uint64) {
 }
 
 func newStateSync(l *link) *stateSync {
-	return &stateSync{link: l, settings: groupSettings{link: l}, stored: map[stateKey]*storedState{}, registered: map[shareTopic]error{}, readAt: time.Now()}
+	return &stateSync{link: l, settings: groupSettings{link: l}, stored: map[stateKey]*storedState{},
+		registered: map[shareTopic]error{}, readAt: time.Now(), sights: groupSights{}, kept: map[string]bool{}}
 }
 
 // isShareGroup reports whether the source had state of a share group in the last cut.
@@ -107,7 +117,7 @@ func (s *stateSync) problem(group string) error {
 }
 
 // sync stores what the copies lack of a cut that is committed.
-func (s *stateSync) sync(ctx context.Context, cut *mirroring.Cut) error {
+func (s *stateSync) sync(ctx context.Context, cut *mirroring.Cut, laggards map[string]laggard) error {
 	img, m := s.link.mirror()
 	if m == nil {
 		return errDeleted
@@ -115,15 +125,28 @@ func (s *stateSync) sync(ctx context.Context, cut *mirroring.Cut) error {
 	if s.mustReread.Swap(false) || time.Since(s.readAt) > rereadInterval {
 		s.forget(img)
 	}
+	clear(s.kept)
 	shares := s.shareGroups(img, cut)
 	// A share group without its settings would deliver delayed records at once.
 	problems, err := s.settings.sync(ctx, img, cut, func(group string) bool {
 		hasCopy, isShare := shares[group]
 		return s.link.selectsGroup(group) && !hasMoved(m, group) && (hasCopy || !isShare)
-	})
+	}, func(group string) bool { return s.mayDelete(group, cut.Time) })
 	err = cmp.Or(err, s.register(ctx, img, m, cut))
 	for key, refusal := range s.registered {
 		problems[key.group] = cmp.Or(refusal, problems[key.group])
+	}
+	tasks := s.plan(img, m, cut, nil)
+	for _, t := range tasks {
+		if _, isBehind := laggards[t.at.topic]; !isBehind {
+			t.cutTime = cut.Time
+		}
+	}
+	err = cmp.Or(s.run(ctx, m, tasks), err)
+	for group := range s.kept {
+		if !s.sights[group].hiddenAt.IsZero() {
+			problems[group] = errGroupHidden
+		}
 	}
 	s.mu.Lock()
 	s.shares = map[string]bool{}
@@ -132,7 +155,34 @@ func (s *stateSync) sync(ctx context.Context, cut *mirroring.Cut) error {
 	}
 	s.problems = problems
 	s.mu.Unlock()
-	return cmp.Or(s.run(ctx, m, s.plan(img, m, cut, nil)), err)
+	return err
+}
+
+// mayDelete reports whether a group may lose what a cut lacks of it.
+func (s *stateSync) mayDelete(group string, cut time.Time) bool {
+	isConfirmed := s.sights.confirms(group, cut)
+	if !isConfirmed && !cut.IsZero() {
+		s.kept[group] = true
+	}
+	return isConfirmed
+}
+
+// awaitsSource reports whether a later cut has to show if a group is deleted or hidden.
+func (s *stateSync) awaitsSource() bool {
+	return slices.ContainsFunc(sortedKeys(s.kept), func(group string) bool { return s.sights[group].hiddenAt.IsZero() })
+}
+
+// replaces reports whether a task replaces or deletes the stored state of a share group.
+func (s *stateSync) replaces(m *image.Mirror, t *stateTask, group string) bool {
+	if !s.follows(m, group, t.partition.Topic) {
+		return false
+	}
+	isInCut := slices.ContainsFunc(t.source, func(state mirroring.State) bool { return state.Group == group })
+	if isInCut || s.mayDelete(group, t.cutTime) {
+		return true
+	}
+	t.hasKept = true
+	return false
 }
 
 // replaceDiverged stores the streams' states of a cut before that moves their logs beyond a
@@ -254,7 +304,8 @@ func (s *stateSync) isOutdated(img *image.Image, t *stateTask) bool {
 		}
 	}
 	t.stored = s.stored[t.stateKey]
-	return t.stored.leaderEpoch < 0 || !slices.Equal(t.stored.sums, sumsOf(t.source)) || len(t.source) > 0 && t.stored.leaderEpoch != t.local.LeaderEpoch
+	return t.stored.leaderEpoch < 0 || t.stored.hasKept || !slices.Equal(t.stored.sums, sumsOf(t.source)) ||
+		(len(t.source) > 0 && t.stored.leaderEpoch != t.local.LeaderEpoch)
 }
 
 // run takes the steps of each task in their order. A task that fails begins with a read next time.
@@ -313,7 +364,7 @@ func (s *stateSync) advance(m *image.Mirror, t *stateTask) (err error) {
 		return nil
 	case t.wanted != nil:
 	case t.ofShares:
-		follows := func(group string) bool { return s.follows(m, group, t.partition.Topic) }
+		follows := func(group string) bool { return s.replaces(m, t, group) }
 		t.wanted, err = shareValues(t.source, t.stored.values, follows, t.local, s.link.node.Image().Level())
 		t.steps = replacement(t.step(), t.stored.values, t.wanted)
 	default:
@@ -321,7 +372,8 @@ func (s *stateSync) advance(m *image.Mirror, t *stateTask) (err error) {
 		t.steps = replacement(t.step(), t.stored.values, t.wanted)
 	}
 	if len(t.steps) == 0 {
-		*t.stored = storedState{values: t.wanted, sums: sumsOf(t.source), leaderEpoch: t.local.LeaderEpoch}
+		*t.stored = storedState{values: t.wanted, sums: sumsOf(t.source), leaderEpoch: t.local.LeaderEpoch,
+			hasKept: t.hasKept}
 	}
 	return err
 }

@@ -325,6 +325,9 @@ func (w *watcher) status(img *image.Image, m *image.Mirror) protocol.MirrorStatu
 		s.AwaitingCut += o.progress.beyondCut(img.Topic(one.Name))
 		s.LagRecords += one.LagRecords
 		s.LagSeconds = max(s.LagSeconds, one.LagSeconds)
+		if one.State == protocol.MirrorLeftOut { // its age is no lag of the mirror
+			one.LagSeconds = w.leftOutSeconds(o, m, img.Topic(one.Name))
+		}
 	}
 	for name, c := range conflicts {
 		if m.State < message.MirrorFailedOver && w.copyOf(img, name) == nil {

@@ -178,8 +178,11 @@ func (v *verification) countTopic(pairs []rangePair) {
 // compareStart allows a copy to lack records that have expired at the source too.
 func (v *verification) compareStart(ctx context.Context, p rangePair) error {
 	starts, err := v.unexpiredStarts(ctx, p.topic.Name)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) { // compareSettings reports it
+		return nil
+	}
 	if at := (partition{p.topic.Name, p.here.index}); err == nil && p.here.start > starts[at] {
-		v.differs("%s.", lateStart(at, p.here.start, starts[at]))
+		v.differs("%s.", lateStart(at, p.here.start, max(starts[at], p.source.start)))
 	}
 	return err
 }
@@ -189,6 +192,12 @@ func (v *verification) compareSettings(ctx context.Context, t *image.Topic) erro
 	source, err := v.source.settings(ctx, []string{t.Name}, layers, v.img.Level())
 	if err != nil || source[t.Name].isUnknown {
 		return err
+	}
+	if errors.Is(source[t.Name].err, kerr.TopicAuthorizationFailed) {
+		if _, outdated := v.topics.lastProblems(); outdated[t.Name] == "" { // else it is a gap
+			v.differs("The mirror's user lacks the right DescribeConfigs on %s at the source.", t.Name)
+		}
+		return nil
 	}
 	own := v.img.Config(message.ResourceTopic, t.Name)
 	if slices.ContainsFunc(t.Mirror.Settings, func(e message.ConfigEntry) bool { return e.Name == "nats.stream" || e.Name == "nats.subjects" }) {
@@ -302,7 +311,7 @@ func (v *verification) findDeletedOffsets(ctx context.Context, m *image.Mirror, 
 			_, hasGroup := atSource[key.group]
 			switch t := v.copyOf(v.img, key.topic); {
 			case hasOffset || failed[key.group] != nil || t == nil || !t.IsMirrored():
-			case t.Mirror.Stopped != "" || v.watcher.last().isDeleted(t):
+			case t.Mirror.Stopped != "" || v.watcher.last().isDeleted(t), isHidden(v.watcher.last().topics[t.Name]):
 			case hasGroup || slices.Contains(m.CopiedGroups, key.group):
 				deleted[key.group] = true
 			default:
@@ -333,7 +342,7 @@ func (l *link) compareGroups(ctx context.Context, img *image.Image, groups []str
 	isLower, isHigher := map[string]bool{}, map[string]bool{}
 	for key, at := range source {
 		switch local, exists := here[key]; {
-		case l.copyOf(img, key.topic) == nil:
+		case l.copyOf(img, key.topic) == nil, !l.selectsTopic(key.topic):
 		case !exists || local.offset < at.offset:
 			isLower[key.group] = true
 		case local.offset > at.offset:

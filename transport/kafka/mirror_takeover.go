@@ -18,7 +18,11 @@ func onTakeover(q ownRequest, c stage.Context, query *mirroring.Query) {
 	switch ask, t := query.Takeover, q.Image.Topic(query.Takeover.Topic); {
 	case ask.Topic == "":
 		reply.Mirrors = promotingMirrors(q.Image, ask.Cluster)
-	case t != nil && !t.IsMirrored() && q.viewer().maySee(kmsg.ACLResourceTypeTopic, t.Name):
+	case t == nil || !q.viewer().maySee(kmsg.ACLResourceTypeTopic, t.Name):
+	case t.IsMirrored():
+		reply.KeepsExpired = true
+	default:
+		reply.KeepsExpired = len(q.Image.QueuesOf(t.Name)) > 0
 		reply.Ends = takeoverEnds(t)
 		if cluster, id := promotedFrom(q.Image, t); cluster == ask.Cluster {
 			reply.SourceID = id

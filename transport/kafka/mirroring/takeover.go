@@ -23,6 +23,8 @@ type Takeover struct {
 	SourceID message.TopicID `json:"source_id,omitzero"`
 	// Ends has one for each partition; none unless the topic was promoted.
 	Ends []TakeoverEnd `json:"ends,omitempty"`
+	// KeepsExpired: its records can outlast its retention, since it has a queue or is a copy.
+	KeepsExpired bool `json:"keeps_expired,omitempty"`
 }
 
 // TakeoverEnd is where the copy of a partition ended.
