@@ -105,7 +105,7 @@ func (c *cluster) newNode(rack string) *node {
 	c.lastID++
 	n := &node{Broker: broker.New(c.t, c.t.TempDir()), id: strconv.Itoa(c.lastID), rack: rack,
 		registry: free[0], far: free[1], relay: c.link.relay(c.t, free[1])}
-	n.Env = []string{"GOGC=400"}
+	n.Env = []string{"GOGC=400", "GOMAXPROCS=1"}
 	n.Mesh = free[2]
 	n.NATS = free[3]
 	return n
