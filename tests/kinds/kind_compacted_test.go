@@ -82,7 +82,8 @@ func (c *compactedTopic) check(ctx context.Context) error {
 		}
 	}
 	if c.replaced != 0 && c.replaced != values["busy"] && slices.Contains(idsOf(records), c.replaced) {
-		return fmt.Errorf("compaction does not remove the replaced value %d", c.replaced)
+		// Compaction skips the active segment, which only a further record ends.
+		return cmp.Or(c.step(ctx), fmt.Errorf("compaction does not remove the replaced value %d", c.replaced))
 	}
 	c.replaced = values["busy"]
 	return nil

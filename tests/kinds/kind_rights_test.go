@@ -120,8 +120,8 @@ func (r *tenantRights) change(ctx context.Context, id int) error {
 	return r.grant(ctx, tenantReaders(tenantGuest(id)))
 }
 
-// resume repeats the changes that a failover may have lost. A failback keeps them on the old
-// primary, and its verification fails until both clusters agree.
+// resume repeats the changes that a failover may have lost. A failback keeps revocations on the
+// old primary, and its verification fails until both clusters agree.
 func (r *tenantRights) resume(ctx context.Context, after setback) (err error) {
 	for id := r.changes.first; r.changes.has(id) && after.mirror != "" && err == nil; id++ {
 		if r.changes.entry(id).began.Add(tenantACLLag).After(after.from) {
