@@ -175,10 +175,17 @@ type Failback struct {
 }
 
 // First returns the ACLs from which the first round takes its difference. After a failover they are
-// the last common ones, so the changes of both sides during the outage stay.
+// the last common ones, so the changes of both sides during the outage stay. A grant on a shared
+// resource stays only if the standby has it, since it may have been repeated and revoked there.
 func (f Failback) First() []message.ACL {
 	if f.HasFailedOver {
-		return SetOf(f.Copied).Sorted()
+		first := SetOf(f.Copied)
+		for _, a := range f.Here {
+			if !denies(a) && NamesOne(a) && f.Shared.anyUnder(a) {
+				first[a] = true
+			}
+		}
+		return first.Sorted()
 	}
 	source, first := SetOf(f.Source), Set{}
 	for _, a := range f.Here {
