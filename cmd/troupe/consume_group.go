@@ -117,7 +117,7 @@ func (m *groupConsumer) positions(ctx context.Context, a *kadm.Client, name stri
 	if m.bounds == nil {
 		return places
 	}
-	committed, err := a.FetchOffsets(ctx, name)
+	committed, err := offsets.Committed(ctx, a, name)
 	for _, p := range got[m.bounds.Topic] {
 		o, ok := committed.Lookup(m.bounds.Topic, p)
 		switch {

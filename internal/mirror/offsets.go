@@ -159,11 +159,13 @@ func (c *cluster) committed(ctx context.Context, groups []string, stable bool) (
 		fetched := c.fetchOffsets(ctx, some)
 		for _, group := range some {
 			r, answered := fetched[group]
-			switch {
+			switch unnamed := clientoffsets.CheckNamed(r.Fetched); {
 			case !answered:
 				failed[group] = kerr.CoordinatorNotAvailable
 			case r.Err != nil && !errors.Is(r.Err, kerr.GroupIDNotFound):
 				failed[group] = r.Err
+			case unnamed != nil:
+				failed[group] = unnamed
 			}
 			r.Fetched.Each(func(o kadm.OffsetResponse) {
 				if o.Err != nil && !errors.Is(o.Err, kerr.UnknownTopicID) && !errors.Is(o.Err, kerr.UnknownTopicOrPartition) {

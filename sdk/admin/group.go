@@ -78,7 +78,7 @@ func (c *Client) DescribeGroup(ctx context.Context, name string) (*Group, error)
 // loadPartitions adds the partitions of a group from findGroup.
 func (c *Client) loadPartitions(ctx context.Context, s *Group) error {
 	if s.Type != shareKind {
-		committed, err := c.kadm.FetchOffsets(ctx, s.Name)
+		committed, err := offsets.Committed(ctx, c.kadm, s.Name)
 		s.addPartitions(committed)
 		return err
 	}

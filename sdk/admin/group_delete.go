@@ -7,12 +7,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
 // DeleteOffsets deletes a group's committed offsets in a topic. It returns [ErrNoCommittedOffset]
 // if there are none, and [ErrGroupHasMembers] if a member subscribes to the topic.
 func (c *Client) DeleteOffsets(ctx context.Context, group, topic string) error {
-	committed, err := c.kadm.FetchOffsets(ctx, group)
+	committed, err := offsets.Committed(ctx, c.kadm, group)
 	if err != nil {
 		return err
 	}

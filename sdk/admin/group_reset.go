@@ -69,7 +69,7 @@ func (c *Client) PlanReset(ctx context.Context, group string, targets ...ResetTa
 	if err := validateReset(c.findGroup(ctx, group)); err != nil {
 		return nil, err
 	}
-	committed, err := c.kadm.FetchOffsets(ctx, group)
+	committed, err := offsets.Committed(ctx, c.kadm, group)
 	if err != nil {
 		return nil, err
 	}

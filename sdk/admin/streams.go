@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -64,7 +65,7 @@ func (c *Client) planStreamsReset(ctx context.Context, app string) (*StreamsRese
 	}
 	if err == nil {
 		var committed kadm.OffsetResponses
-		committed, err = c.kadm.FetchOffsets(ctx, app)
+		committed, err = offsets.Committed(ctx, c.kadm, app)
 		plan.Offsets = append(plan.Offsets, committed.Partitions().Topics()...)
 		slices.Sort(plan.Offsets)
 	}

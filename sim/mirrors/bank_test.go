@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/sim/bubble"
 )
 
@@ -248,7 +249,7 @@ func (w worker) commitOffset(client *kgo.Client, next int64) error {
 
 // committedOffsets returns the group's stable offsets of some partitions; 0 where it has none.
 func committedOffsets(ctx context.Context, client *kgo.Client, of ...int32) (map[int32]int64, error) {
-	all, err := kadm.NewClient(client).FetchOffsets(kadm.RequireStable(ctx), group)
+	all, err := offsets.Committed(kadm.RequireStable(ctx), kadm.NewClient(client), group)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, err
 	}

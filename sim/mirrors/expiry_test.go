@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
 // Beside the bank, a clerk writes two topics whose log starts move. It purges the jobs below its
@@ -62,7 +63,7 @@ func finishJobs(ctx context.Context, client *kgo.Client, below int64) error {
 }
 
 func finishedJobs(ctx context.Context, client *kgo.Client) (int64, error) {
-	all, err := kadm.NewClient(client).FetchOffsets(ctx, clerks)
+	all, err := offsets.Committed(ctx, kadm.NewClient(client), clerks)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return 0, err
 	}
