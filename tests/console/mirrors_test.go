@@ -39,7 +39,7 @@ func addMirror(t *testing.T, n *node) (source *node) {
 		"sasl.username=%s\nsasl.password=%s\n", source.Addr, sourceUser, passwordOf(sourceUser)), 0o600))
 	out, err := broker.Command(t, "mirror", "create", "old", "--from", properties, "--skip-acls",
 		"-b", n.Addr, "--user", administrator, "--password-file", passwordFile(t, administrator)).CombinedOutput()
-	if err != nil {
+	if err == nil || !strings.Contains(string(out), "is created, but does not copy the topic taken") {
 		t.Fatalf("%v: %s", err, out)
 	}
 	return source
