@@ -98,7 +98,8 @@ func (c *copier) followImage() {
 			continue
 		}
 		total += len(t.Partitions)
-		life := tombstoneLife(t, img.Layers(c.node.ID, c.node.Static))
+		layers := img.Layers(c.node.ID, c.node.Static)
+		life, keptFor := tombstoneLife(t, layers), leastRecordLife(t.Mirror, layers)
 		for i := range int32(len(t.Partitions)) {
 			at, id := &t.Partitions[i], t.PartitionID(i)
 			if !at.IsLeader(c.node.ID) {
@@ -117,21 +118,25 @@ func (c *copier) followImage() {
 				*p = partitionCopy{id: id, partition: p.partition, end: end, generation: p.generation + 1, history: p.history}
 				c.leadersDue = time.Time{}
 			}
-			p.rules = copyRules{leaderEpoch: at.LeaderEpoch, topic: t.Mirror, partition: at.Mirror, tombstoneLife: life}
+			p.rules = copyRules{leaderEpoch: at.LeaderEpoch, topic: t.Mirror, partition: at.Mirror, tombstoneLife: life,
+				keptFor: keptFor}
 			c.partitions[id] = p
 		}
 	}
 	c.share = float64(len(c.partitions)) / float64(max(total, 1))
 }
 
+// sourceValue returns a setting that a copied topic has at its source.
+func sourceValue(t *message.MirroredTopic, name string, layers setting.Layers) string {
+	if i := slices.IndexFunc(t.Settings, func(e message.ConfigEntry) bool { return e.Name == name }); i >= 0 {
+		return *t.Settings[i].Value
+	}
+	return defaultOf(name, layers)
+}
+
 // tombstoneLife returns the source's delete.retention.ms of a topic; -1 unless it is compacted.
 func tombstoneLife(t *image.Topic, layers setting.Layers) time.Duration {
-	value := func(name string) string {
-		if i := slices.IndexFunc(t.Mirror.Settings, func(e message.ConfigEntry) bool { return e.Name == name }); i >= 0 {
-			return *t.Mirror.Settings[i].Value
-		}
-		return defaultOf(name, layers)
-	}
+	value := func(name string) string { return sourceValue(t.Mirror, name, layers) }
 	if !strings.Contains(value("cleanup.policy"), "compact") {
 		return -1
 	}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -20,13 +22,16 @@ import (
 )
 
 // A copy is overtaken when the source's log start passes its end. It goes on at that start, since
-// its own start follows, and the missed records would be deleted here too.
+// its own start follows, and the missed records would be deleted here too. If somebody has deleted
+// them before their time, the topic stops instead.
 
 const (
 	// skippedMax bounds the ranges that a partition remembers. The oldest are joined.
 	skippedMax = 16
 	// missedMemory is for how long the status shows missed records.
 	missedMemory = 24 * time.Hour
+	// ageOnArrival is how old a record can be when it is stored, by Kafka's delivery.timeout.ms.
+	ageOnArrival = 2 * time.Minute
 )
 
 // passDeleted has the overtaken copies go on, once their appends are done.
@@ -93,13 +98,41 @@ func deletesWhenFinished(name string, t *message.MirroredTopic) bool {
 		})
 }
 
+// leastRecordLife returns the age below which the source's retention deletes no record of a topic.
+func leastRecordLife(t *message.MirroredTopic, layers setting.Layers) time.Duration {
+	// The controller has checked both.
+	bytes, _ := strconv.ParseInt(sourceValue(t, "retention.bytes", layers), 10, 64)
+	millis, _ := strconv.ParseInt(sourceValue(t, "retention.ms", layers), 10, 64)
+	switch {
+	case bytes >= 0:
+		return 0
+	case millis >= 0:
+		return setting.Duration(millis)
+	}
+	return math.MaxInt64
+}
+
+func (p *partitionCopy) expectsAllRecords() bool {
+	return (p.rules.topic.CaughtUp || !p.completeAt.IsZero()) && !deletesWhenFinished(p.topic, p.rules.topic)
+}
+
+// mayHaveExpired reports whether retention can have deleted records that the copy lacks.
+func (p *partitionCopy) mayHaveExpired(now time.Time) bool {
+	complete := time.UnixMilli(max(p.rules.topic.CompleteMillis, p.completeAt.UnixMilli()))
+	return now.Sub(complete)+ageOnArrival > p.rules.keptFor
+}
+
+func (p *partitionCopy) describeMissed(sourceStart int64) string {
+	return fmt.Sprintf("the source has deleted the offsets %d to %d of partition %d before they were copied",
+		p.next, sourceStart-1, p.index)
+}
+
 // noteMissed reports whether readers of an overtaken copy could expect the deleted records.
 func (p *partitionCopy) noteMissed(now time.Time) bool {
-	if (!p.rules.topic.CaughtUp && p.completeAt.IsZero()) || deletesWhenFinished(p.topic, p.rules.topic) {
+	if !p.expectsAllRecords() {
 		return false
 	}
-	p.missed = fmt.Sprintf("the source has deleted the offsets %d to %d of partition %d before they were copied",
-		p.next, p.sourceStart-1, p.index)
+	p.missed = p.describeMissed(p.sourceStart)
 	p.missedAt = now
 	return true
 }

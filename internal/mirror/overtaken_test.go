@@ -34,6 +34,19 @@ func TestWhichMissedRecordsAreReported(t *testing.T) {
 	}
 }
 
+// M3.
+func TestOnlyRecordsThatCanHaveExpiredArePassed(t *testing.T) {
+	for away, want := range map[time.Duration]phase{time.Minute: stopping, time.Hour: overtaken} {
+		c := newCopyTest(t, -1, batchOf(0, "ab"))
+		c.rules.topic = &message.MirroredTopic{CaughtUp: true, CompleteMillis: c.now.UnixMilli()}
+		c.rules.keptFor = time.Hour
+		c.bounded(5, 9, c.now.Add(away))
+		if c.phase != want {
+			t.Errorf("after %v the phase is %d, want %d", away, c.phase, want)
+		}
+	}
+}
+
 func TestNoCutWithSkippedRecordsCounts(t *testing.T) {
 	cut := &message.MirroredPartition{Limited: true, End: 2}
 	first, next := newCopyTest(t, time.Hour, batchOf(0, "ab")), newCopyTest(t, -1, batchOf(5, "fg"))

@@ -34,6 +34,8 @@ type copyRules struct {
 	partition   *message.MirroredPartition
 	// tombstoneLife is delete.retention.ms; negative unless the source compacts the topic.
 	tombstoneLife time.Duration
+	// keptFor is the age below which the source's retention deletes no record.
+	keptFor time.Duration
 }
 
 // partitionCopy decides how the copy of one partition goes on. It does no input or output.
@@ -158,6 +160,8 @@ func (p *partitionCopy) bounded(start, end int64, now time.Time) {
 	switch {
 	case end < p.next:
 		p.stop("partition %d of the source ends at offset %d, and its copy at %d: it was truncated or recreated", p.index, end, p.next)
+	case start > p.next && p.expectsAllRecords() && !p.mayHaveExpired(now):
+		p.stop("%s", p.describeMissed(start))
 	case start > p.next:
 		p.phase = overtaken
 		p.sourceStart = start

@@ -18,9 +18,9 @@ import (
 )
 
 // Beside the bank, a clerk writes two topics whose log starts move. It purges the jobs below its
-// group's offset, as a work queue does, and retention deletes the events.
+// group's offset, as a stream application does, and retention deletes the events.
 const (
-	jobs   = "jobs"
+	jobs   = "jobs-repartition"
 	events = "events"
 	clerks = "clerks"
 

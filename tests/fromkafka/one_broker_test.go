@@ -205,11 +205,8 @@ func testDeletedRecords(t *testing.T, k *kafka) {
 	produce(t, client, numbered("shortened", "missed", 10)...)
 	k.deleteRecords(t, "shortened", 15)
 	to.mirror("resume")
-	s := to.awaitTopic("shortened", func(s protocol.MirrorTopicStatus) bool {
-		return s.Problem != "" && s.LagRecords == 0
-	})
-	expectWords(t, s.Problem, "has deleted the offsets 10 to 14")
-	to.expectCopies(k, "shortened")
+	to.awaitStopped("shortened", "has deleted the offsets 10 to 14")
+	expectSame(t, "the stopped copy", valuesOf(to.read(t, "shortened")), valuesOf(numbered("", "copied", 10)))
 }
 
 // testMissedTombstone has Kafka remove a tombstone that the paused mirror has never seen.

@@ -79,9 +79,25 @@ func TestM3TruncatedSourceStopsTheTopic(t *testing.T) {
 	west.wantReadOnly("longer")
 }
 
-func TestM3DeletionOfUncopiedRecordsIsReported(t *testing.T) {
+func TestM3DeletionOfUncopiedRecordsStopsTheTopic(t *testing.T) {
 	east, west := newPair(t)
 	east.create("orders", 1)
+	west.mirror(east)
+	east.write("orders", 0, "first", 10)
+	west.awaitCopy(east, "orders")
+	before := west.read("orders")
+	west.troupe("mirror", "pause", "m")
+	west.restart() // no fetch from before the pause is left
+	east.write("orders", 0, "missed", 10)
+	east.troupe("topic", "delete-records", "orders=15")
+	west.troupe("mirror", "resume", "m")
+	west.awaitTopic("orders", protocol.MirrorStopped, "deleted the offsets 10 to 14")
+	west.awaitRecords("orders", before)
+}
+
+func TestRecordsThatRetentionMayHaveTakenAreReported(t *testing.T) {
+	east, west := newPair(t)
+	east.create("orders", 1, "retention.bytes=1000000")
 	west.mirror(east)
 	east.write("orders", 0, "first", 10)
 	west.awaitCopy(east, "orders")

@@ -18,7 +18,7 @@ import (
 func TestAMissedMarkerLeavesNoTransactionOpen(t *testing.T) {
 	long.Skip(t)
 	east, west := newPair(t)
-	east.create("orders", 1)
+	east.create("orders", 1, "retention.bytes=1000000")
 	end := east.begin("x", numbered("orders", 0, "open", 3)...)
 	west.mirror(east)
 	west.awaitStatus("the open records", func(s protocol.MirrorStatus) bool {
