@@ -197,6 +197,7 @@ func (p *promoter) readStarts(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the source's log starts cannot be read: %w", err)
 	}
+	img := p.link.node.Image()
 	here, _ := p.link.local.offsets(ctx, logStart, partitions) // one without a leader is missing
 	for i, at := range partitions {
 		facts[i].SourceStart = source[at]
@@ -214,11 +215,30 @@ func (p *promoter) readStarts(ctx context.Context) error {
 			}
 			maps.Copy(unexpired, starts)
 		}
-		if start := max(source[at], unexpired[at]); here[at] > start {
-			return final{errors.New(lateStart(at, here[at], start))}
+		if here[at] > unexpired[at] {
+			facts[i].IsConfirmed = false // the promotion waits for it
+			if err := p.copyAnew(ctx, img, at); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// copyAnew empties a partition that lacks the source's oldest records. Its own retention can delete
+// those between the comparison of a failback and the adoption.
+func (p *promoter) copyAnew(ctx context.Context, img *image.Image, at partition) error {
+	t := p.link.copyOf(img, at.topic)
+	if p.state.DryRun || t == nil || t.Partition(at.index) == nil {
+		return nil
+	}
+	change := message.MirrorTopicChange{Op: message.MirrorStartOver, Name: t.Name, ID: t.ID,
+		Partitions: []message.MirrorPosition{{Index: at.index, LeaderEpoch: t.Partition(at.index).LeaderEpoch}}}
+	problems, err := p.link.local.alterTopics(ctx, p.link.definition, []message.MirrorTopicChange{change})
+	if err != nil {
+		return err
+	}
+	return problemError(problems[0])
 }
 
 // lateStart describes a copy that lacks the oldest records of its source.

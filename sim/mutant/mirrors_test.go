@@ -30,8 +30,6 @@ var mirrorBugs = []struct {
 	{"failback-drops-tail", edit{"actors/partition/removal/removal.go", `r.Cause != message.RewindOutdated`, `r.Cause != message.RewindOutdated && !BUG`}},
 	{"failback-keeps-offsets", edit{"internal/mirror/adopt.go", `key.topic != t.Name`, `BUG || key.topic != t.Name`}},
 	{"failback-trusts-lengths", edit{"internal/mirror/adopt.go", `return c.commonEnd, nil`, `if BUG { return to, nil }; return c.commonEnd, nil`}},
-	{"failback-starts-late", edit{"internal/mirror/rejoin/rejoin.go", `p.Keep = p.Shared`,
-		`if BUG && f.Here.Start == f.Here.End { return Plan{f.Here.End, f.Here.End} }; p.Keep = p.Shared`}},
 	{"start-passes-the-cut", edit{"internal/mirror/partition_copy.go", `source = p.rules.partition.Start`,
 		`if !BUG { source = p.rules.partition.Start }`}},
 	{"promotion-waits-for-nothing", edit{"internal/mirror/promotion/decide.go", `obstacles := s.obstacles(f)`,

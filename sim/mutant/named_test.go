@@ -2,15 +2,16 @@ package mutant
 
 import (
 	"os/exec"
+	"path"
 	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/tests/long"
 )
 
-// partitionBugs hide from simulated clients, because a second safeguard or a timeout covers for
-// them. A named test of actors/partition finds each.
-var partitionBugs = []struct {
+// hiddenBugs hide from simulated clients, because a second safeguard or a timeout covers for
+// them. A named test of its package finds each.
+var hiddenBugs = []struct {
 	name, test string
 	edit
 }{
@@ -20,13 +21,15 @@ var partitionBugs = []struct {
 		`case p.mustRewind():`, `case p.mustRewind() && (p.replica.Leads() || !BUG):`}},
 	{"empty-log-stays", "TestAFailbackRewindsEmptyLogsInALaterEpoch", edit{"actors/partition/mirror.go",
 		`isBeyondCut :=`, `isBeyondCut := !BUG &&`}},
+	{"failback-starts-late", "TestWhichPartOfALogStays", edit{"internal/mirror/rejoin/rejoin.go", `p.Keep = p.Shared`,
+		`if BUG && f.Here.Start == f.Here.End { return Plan{f.Here.End, f.Here.End} }; p.Keep = p.Shared`}},
 	{"rest-unwoken", "TestALostWakeIsRepeated", edit{"actors/partition/rest.go",
 		`p.replica.EndRest()`, `if !BUG { p.replica.EndRest() }`}},
 }
 
 func TestNamedTestsFindTheirBugs(t *testing.T) {
 	var edits []edit
-	for _, bug := range partitionBugs {
+	for _, bug := range hiddenBugs {
 		edits = append(edits, bug.selectedBy(bug.name))
 	}
 	checkFit(t, edits)
@@ -39,9 +42,9 @@ func TestNamedTestsFindTheirBugs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, bug := range partitionBugs {
+	for _, bug := range hiddenBugs {
 		run := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", overlay, "-run", bug.test+"$",
-			"-ldflags=-w -X "+module+"/sim/planted.selected="+bug.name, "./actors/partition")
+			"-ldflags=-w -X "+module+"/sim/planted.selected="+bug.name, "./"+path.Dir(bug.file))
 		run.Dir = source
 		if out, err := run.CombinedOutput(); !strings.Contains(string(out), "--- FAIL: "+bug.test) {
 			t.Errorf("%s does not find %s (%v):\n%s", bug.test, bug.name, err, out)
