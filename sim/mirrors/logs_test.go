@@ -60,25 +60,40 @@ func contradiction(a, b replicaLog) int64 {
 }
 
 // withOpenLogs runs a function when every replica has a view. Checks of retention close idle logs.
+// So it looks again before the next of those.
 func (s *story) withOpenLogs(f func()) {
-	s.await("the opening of all logs", func() (closed string) {
-		for _, m := range s.machines {
-			for _, name := range topics {
-				t := m.region.newestImage().Topic(name)
-				for i := range partitions[name] {
-					if id := t.PartitionID(i); t.Partition(i).IsReplica(m.ID) && m.View(id) == nil {
-						watch := &message.WatchLog{HighWatermark: -1, LeaderEpoch: -1}
-						m.Stage.Ask(message.PartitionAt(m.ID, id), watch, time.Second, func(any) {})
-						closed = fmt.Sprintf("node %d has no log of %s/%d", m.ID, name, i)
-					}
+	for began := time.Now(); ; s.sleep(10 * time.Millisecond) {
+		var closed string
+		s.do(func() {
+			closed = s.openLogs()
+			if closed == "" {
+				f()
+			}
+		})
+		if closed == "" {
+			return
+		}
+		if time.Since(began) > patience {
+			s.fail(replicasAgree, "%s", closed)
+		}
+	}
+}
+
+// openLogs has the replicas without a view open their logs, and describes one of them.
+func (s *story) openLogs() (closed string) {
+	for _, m := range s.machines {
+		for _, name := range topics {
+			t := m.region.newestImage().Topic(name)
+			for i := range partitions[name] {
+				if id := t.PartitionID(i); t.Partition(i).IsReplica(m.ID) && m.View(id) == nil {
+					watch := &message.WatchLog{HighWatermark: -1, LeaderEpoch: -1}
+					m.Stage.Ask(message.PartitionAt(m.ID, id), watch, time.Second, func(any) {})
+					closed = fmt.Sprintf("node %d has no log of %s/%d", m.ID, name, i)
 				}
 			}
 		}
-		if closed == "" {
-			f()
-		}
-		return closed
-	})
+	}
+	return closed
 }
 
 // checkReplicas compares the logs on all disks. After a promotion, those of away begin those of
