@@ -22,7 +22,7 @@ const (
 var errGroupHidden = errors.New("the mirror's user lacks the right Describe on it at the source, so it keeps its " +
 	"last settings and state. Grant that right, or add it to the mirror's --exclude-groups")
 
-// groupSights tells deleted groups from hidden ones, since a cut lacks both. It has the groups with
+// groupSights records whether a group that a cut lacks is deleted or hidden. It has the groups with
 // settings or a queue's state. All times are those of the source's cuts.
 type groupSights map[string]groupSight
 

@@ -81,7 +81,14 @@ func sentence(mirror string, r promotion.Reason) string {
 		return "some topic of the mirror has not reached the source's last cut"
 	case promotion.GroupsBehind:
 		return clause("group", "has", "have", "read records that are not copied yet")
+	}
+	return noteOf(mirror, r)
+}
 
+// noteOf words a reason that neither refuses nor delays a job.
+func noteOf(mirror string, r promotion.Reason) string {
+	the := func(noun string) string { return nameSome(noun, r.Names) }
+	switch r.Kind {
 	case promotion.DeletedAtSource:
 		return "The source no longer has " + the("topic") + ", or a filter applies; the last copy is promoted."
 	case promotion.GroupIncomplete:
