@@ -23,10 +23,7 @@ func (l *link) unexpiredStarts(ctx context.Context, name string) (map[partition]
 	if err := cmp.Or(err, all[name].err); err != nil {
 		return nil, err
 	}
-	own := map[string]string{}
-	for _, e := range all[name].kept {
-		own[e.Name] = *e.Value
-	}
+	own := valuesOf(all[name].kept)
 	takeover, err := l.adopter.readTakeover(ctx, img, name)
 	if err != nil {
 		return nil, err
