@@ -18,6 +18,7 @@ import (
 //
 //	["NAME",{...}]                              a source's position, as Kafka Connect stores it
 //	{"source":"NAME",...,"piece":0}             a piece of a long field of that position
+//	{"receipt":"NAME",...,"task":0}             a source's Receipt for a partition
 //	{"sink":"NAME","topic":"T","partition":0}   a sink's Progress
 //	{"tasks":"NAME"}                            a Generation
 //	{"edition":"NAME"}                          2 for a connector that is newer than release 0.3.0
@@ -128,7 +129,7 @@ func (o *Offsets) rows(connector string, prefixes ...string) map[string][]byte {
 
 // Tombstones returns the records that delete all offsets of a connector.
 func (o *Offsets) Tombstones(connector string) (all []*kgo.Record) {
-	for key := range o.rows(connector, positionPrefix, piecePrefix, `{"sink":`) {
+	for key := range o.rows(connector, positionPrefix, piecePrefix, receiptPrefix, `{"sink":`) {
 		all = append(all, o.rawRecord(key, nil))
 	}
 	return all

@@ -78,6 +78,11 @@ func (p *Producer) begin(ctx context.Context, produce func(*txn.Writer)) error {
 	if err := p.inner.Begin(ctx); err != nil {
 		return err
 	}
+	return p.add(ctx, produce)
+}
+
+// add returns when the brokers have further records of the open transaction.
+func (p *Producer) add(ctx context.Context, produce func(*txn.Writer)) error {
 	err := p.inner.Write(ctx, produce)
 	failed, ok := errors.AsType[*txn.RecordError](err)
 	switch {
@@ -98,11 +103,21 @@ type GroupOffsets struct {
 }
 
 // Transact returns when the records of produce and the offsets are durable. With offsets, there
-// must be a record too. produce is not called if no transaction can begin.
-func (p *Producer) Transact(ctx context.Context, offsets GroupOffsets, produce func(*txn.Writer)) error {
+// must be a record too. produce is not called if no transaction can begin. receipts, unless it is
+// nil, returns further records once those of produce have their offsets.
+func (p *Producer) Transact(ctx context.Context, offsets GroupOffsets, produce func(*txn.Writer),
+	receipts func(context.Context) ([]*kgo.Record, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, TransactionTimeout)
 	defer cancel()
-	if err := p.begin(ctx, produce); errors.Is(err, context.DeadlineExceeded) {
+	var further []*kgo.Record
+	err := p.begin(ctx, produce)
+	if err == nil && receipts != nil {
+		further, err = receipts(ctx)
+	}
+	if err == nil && len(further) > 0 {
+		err = p.add(ctx, func(w *txn.Writer) { w.Produce(further...) })
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("the brokers have not acknowledged a transaction within %v: %w", TransactionTimeout, err)
 	} else if err != nil {
 		return err
@@ -115,13 +130,13 @@ func (p *Producer) Transact(ctx context.Context, offsets GroupOffsets, produce f
 			return fmt.Errorf("group %s: %w", offsets.Group, p.explain(err))
 		}
 	}
-	_, err := p.inner.Commit(ctx)
+	_, err = p.inner.Commit(ctx)
 	return p.explain(err)
 }
 
 // Write commits records and offsets in one transaction.
 func (p *Producer) Write(ctx context.Context, offsets GroupOffsets, records ...*kgo.Record) error {
-	return p.Transact(ctx, offsets, func(w *txn.Writer) { w.Produce(records...) })
+	return p.Transact(ctx, offsets, func(w *txn.Writer) { w.Produce(records...) }, nil)
 }
 
 // IsRefusal reports whether the brokers will not take some records. The transaction is then open,

@@ -1,8 +1,10 @@
 package task
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -27,7 +29,7 @@ func (s *sourceRun) commitAgain(b *encoded) error {
 	for {
 		err := s.producer.Abort(s.work)
 		if err == nil {
-			err = s.producer.Write(s.work, state.GroupOffsets{}, append(b.copies(0, len(b.records)), b.offsetCopies()...)...)
+			err = s.commitCopy(b)
 		}
 		if !state.IsRefusal(err) {
 			return err
@@ -43,6 +45,16 @@ func (s *sourceRun) commitAgain(b *encoded) error {
 			return err
 		}
 	}
+}
+
+func (s *sourceRun) commitCopy(b *encoded) error {
+	records := b.copies(0, len(b.records))
+	return s.producer.Transact(s.work, state.GroupOffsets{}, func(w *txn.Writer) {
+		w.Produce(records...)
+		w.Produce(b.offsetCopies()...)
+	}, func(ctx context.Context) ([]*kgo.Record, error) {
+		return s.receipts.recordsFor(ctx, slices.Backward(records))
+	})
 }
 
 // findRefused searches a batch in transactions that it never commits. It stops at the first record

@@ -22,10 +22,8 @@ import (
 // offsets of the lost ones. A sink then needs the offset at which the two logs part.
 
 const (
-	// clusterLevel is the feature level from which a sink stores the ID of its cluster.
+	// clusterLevel is the feature level from which a task stores the ID of its cluster.
 	clusterLevel = 5
-	// skippedEpochs is half of the leader epochs that a restore skips.
-	skippedEpochs = 5000
 	// commandBytesMax lets a command fit into a task's error. The next error has the rest.
 	commandBytesMax = 3000
 )
@@ -51,7 +49,7 @@ func (l *ledger) findSetbacks(partitions []connect.Partition, offsets state.Sink
 			s.copies = l.loadCopyEnds()
 		}
 		if _, isCopy := s.copies[p]; !isCopy {
-			epochs.Add(p.Topic, p.Number, *cmp.Or(stored.Epoch, new(int32))+skippedEpochs)
+			epochs.Add(p.Topic, p.Number, *cmp.Or(stored.Epoch, new(int32))+state.SkippedEpochs)
 		}
 	}
 	if len(epochs) > 0 {
@@ -64,7 +62,7 @@ func (s setbacks) hasMoved(stored state.Progress) bool {
 	return stored.Cluster != "" && stored.Cluster != s.cluster
 }
 
-// storedCluster returns the Cluster for a sink's progress.
+// storedCluster returns the Cluster for a sink's progress or a source's receipts.
 func (u *run) storedCluster(ctx context.Context) (string, error) {
 	if isHeld, err := level.IsBelow(ctx, u.env.Cluster.Kafka, clusterLevel); err != nil || isHeld {
 		return "", err

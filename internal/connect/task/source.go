@@ -36,6 +36,8 @@ type sourceRun struct {
 	source connect.Source
 	queue  chan *encoded
 	room   *semaphore.Weighted
+	// receipts belongs to the goroutine that commits.
+	receipts *receipts
 }
 
 func runSource(u *run) error {
@@ -50,6 +52,10 @@ func runSource(u *run) error {
 		return err
 	}
 	s := &sourceRun{run: u, queue: make(chan *encoded, queueLength), room: semaphore.NewWeighted(queueBytes)}
+	s.receipts, err = openReceipts(u, len(offsets) > 0)
+	if err != nil {
+		return err
+	}
 	policies := &cleanupPolicies{limits: &u.limits, plan: u.plan}
 	isOpening := context.AfterFunc(u.ctx, u.endWork) // nothing is to be committed yet
 	s.source, err = u.plan.Connector.OpenSource(u.work, &connect.SourceTask{Task: u.task(), Offsets: offsets, IsCompacted: policies.isCompacted})
@@ -163,6 +169,8 @@ func (s *sourceRun) commit(first *encoded) (batches []*encoded, err error) {
 		for _, r := range offsets {
 			w.Produce(r)
 		}
+	}, func(ctx context.Context) ([]*kgo.Record, error) {
+		return s.receipts.recordsFor(ctx, newestFirst(batches))
 	})
 	if err == nil && records > 0 {
 		s.worked()

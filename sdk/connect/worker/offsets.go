@@ -153,6 +153,7 @@ func (w *Worker) AlterOffsets(ctx context.Context, name string, offsets []connec
 
 func (w *Worker) alterSource(connector *connect.Connector, name string, offsets []connect.Offset) (change state.Change, err error) {
 	writer := w.env.Offsets.SourceWriter(name)
+	change.Records = w.env.Offsets.ReceiptTombstones(name) // an operator's offsets need no proof
 	for _, offset := range offsets {
 		change.Records, err = writer.Append(change.Records, offset)
 		if err == nil && offset.Position != nil && connector.CheckOffset != nil {
