@@ -19,12 +19,19 @@ type figure struct {
 }
 
 const (
-	kafka     = "Kafka"
-	jetStream = "JetStream"
+	kafka      = "Kafka"
+	jetStream  = "JetStream"
+	nullBroker = "null broker that syncs"
 
-	rate, rateField = "messages a second", "msg_s"
-	cost, costField = "CPU s/GB", "broker_cpu_s_per_gb"
+	rate, rateField   = "messages a second", "msg_s"
+	cost, costField   = "CPU s/GB", "broker_cpu_s_per_gb"
+	cores, coresField = "cores", "broker_cores"
+	p50, p50Field     = "p50 end to end, ms", "e2e_p50_ms"
+	p99, p99Field     = "p99 end to end, ms", "e2e_p99_ms"
 )
+
+// targets has the name of each peer in tests/peers/compare.
+var targets = map[string]string{kafka: "kafka", jetStream: "jetstream", nullBroker: "null-wal"}
 
 var figures = []figure{
 	{"one-rate", "1", "one node, full rate", rate, kafka, true, "kb", rateField},
@@ -36,14 +43,34 @@ var figures = []figure{
 	{"pull-rate", "3", "NATS pull", rate, jetStream, true, "fetch", rateField},
 	{"pull-cpu", "3", "NATS pull", cost, jetStream, false, "fetch", costField},
 	{key: "failover", row: "4", load: "a crash among 100,000 partitions", what: "ms until writes", beside: "3,000 partitions"},
-	{"three-rate", "5", "three nodes, full rate", rate, kafka, true, "kb", rateField},
-	{"three-cpu", "5", "three nodes, full rate", cost, kafka, false, "kb", costField},
 	{"steady-cpu", "5", "three nodes, 2,000 a second", "cores", kafka, false, "steady", "broker_cores"},
 	{"steady-p99", "5", "three nodes, 2,000 a second", "p99 of acks, ms", kafka, false, "steady", "ack_p99_ms"},
+	{"three-rate", "5", "three nodes, full rate", rate, kafka, true, "kb", rateField},
+	{"three-cpu", "5", "three nodes, full rate", cost, kafka, false, "kb", costField},
 	{"e2e-p99", "6", "one node, 10,000 a second", "p99 end to end, ms", kafka, false, "e2e", "e2e_p99_ms"},
 	{"e2e-p50", "6", "one node, 10,000 a second", "p50 end to end, ms", kafka, false, "e2e", "e2e_p50_ms"},
 	{key: "cold-read", row: "7", load: "cold reads from a tier", what: "MB a second", beside: "a download", moreIsBetter: true},
 	{key: "cold-p99", row: "8", load: "a producer beside 1,000 cold readers", what: "p99, ms", beside: "no readers"},
+	{"java-rate", "9", "three nodes, Java, full rate", rate, kafka, true, "java", rateField},
+	{"java-cpu", "9", "three nodes, Java, full rate", cost, kafka, false, "java", costField},
+	{"java-cores", "10", "three nodes, Java, 5,000 a second", cores, kafka, false, "java-e2e", coresField},
+	{"java-p50", "10", "three nodes, Java, 5,000 a second", p50, kafka, false, "java-e2e", p50Field},
+	{"java-p99", "10", "three nodes, Java, 5,000 a second", p99, kafka, false, "java-e2e", p99Field},
+	{"rdk-rate", "11", "three nodes, librdkafka, full rate", rate, kafka, true, "rdk", rateField},
+	{"rdk-cpu", "11", "three nodes, librdkafka, full rate", cost, kafka, false, "rdk", costField},
+	{"rdk-cores", "12", "three nodes, librdkafka, 5,000 a second", cores, kafka, false, "rdk-e2e", coresField},
+	{"rdk-p50", "12", "three nodes, librdkafka, 5,000 a second", p50, kafka, false, "rdk-e2e", p50Field},
+	{"rdk-p99", "12", "three nodes, librdkafka, 5,000 a second", p99, kafka, false, "rdk-e2e", p99Field},
+	{"trickle-cores", "13", "three nodes, a trickle on 300 partitions", cores, kafka, false, "trickle", coresField},
+	{"trickle-p99", "13", "three nodes, a trickle on 300 partitions", p99, kafka, false, "trickle", p99Field},
+	{"batches-rate", "14", "one node, batches of 16 KiB", rate, kafka, true, "batches", rateField},
+	{"batches-cpu", "14", "one node, batches of 16 KiB", cost, kafka, false, "batches", costField},
+	{"ack-p50", "15", "one node, 2,000 a second", "p50 of acks, ms", kafka, false, "steady", "ack_p50_ms"},
+	{"ack-p50-null", "15", "one node, 2,000 a second", "p50 of acks, ms", nullBroker, false, "steady", "ack_p50_ms"},
+	{"secure-rate", "16", "one node, librdkafka, TLS and SCRAM", rate, kafka, true, "secure", rateField},
+	{"secure-cpu", "16", "one node, librdkafka, TLS and SCRAM", cost, kafka, false, "secure", costField},
+	{"long-rate", "17", "one node, sustained full rate", rate, kafka, true, "long", rateField},
+	{"long-cpu", "17", "one node, sustained full rate", cost, kafka, false, "long", costField},
 }
 
 // measurement has a value for each round, of Troupe and of what it is compared with.
@@ -60,6 +87,12 @@ type measurement struct {
 	StillWarming bool `json:"still_warming,omitempty"`
 	// Compiling has the share of the JVM's CPU time that its compilers took in each round.
 	Compiling []float64 `json:"compiling,omitempty"`
+	// ClientCompiling has the same for Java's client, in the busier of a round's two runs.
+	ClientCompiling []float64 `json:"client_compiling,omitempty"`
+	// PeerOnDisk has the bytes that reached the disk for each byte produced to the peer.
+	PeerOnDisk []float64 `json:"peer_on_disk,omitempty"`
+	// Before has the values of an earlier binary, with 0 for a failed run. They are only printed.
+	Before []float64 `json:"-"`
 }
 
 // results has the content of the data file: the measurement for the key of each figure.

@@ -3,14 +3,14 @@
 //
 //	go run ./tests/bench/table [flags] [ROW...]
 //
-// Results are merged into docs/speed.json as soon as the rows that share their brokers are done.
-// The table and the chart are then written from that file. A row that fails keeps its old figures,
-// and the others go on.
+// Results are merged into docs/speed.json after each round beside a peer, and after each other row.
+// The table and the chart are then written from that file. A row without a valid round keeps its
+// old figures, and the others go on. If root starts the command, Troupe runs as the user nobody.
 //
 // These environment variables are read:
 //
 //	TROUPE_BIN         the binary to measure; built if empty
-//	TROUPE_PEERS_DATA  the directory for data
+//	TROUPE_PEERS_DATA  the directory for data, /var/tmp if empty; that user must be able to enter it
 //	PORT               the first of 150 ports; Kafka and JetStream use others up to 10,000 above
 //	WARM_LIMIT         the longest warm-up of a JVM, 5m if empty; each load adds up to a quarter
 package main
@@ -33,12 +33,16 @@ import (
 const usage = `usage: go run ./tests/bench/table [flags] [ROW...]
 
 Without a ROW all are measured:
-  1 2 6    one node beside Kafka: full rate, 1,000 partitions, latency
+  9 10     three nodes, Java's clients: full rate, 5,000 a second
+  11 12    the same with librdkafka
+  5 13     three nodes: full rate and 2,000 a second, a trickle on 300 partitions
+  1 2 14   one node at full rate: large batches, 1,000 partitions, batches of 16 KiB
+  6 15     one node's latency: end to end, of acknowledgements
+  16 17    one node: with TLS and SCRAM, and with more than the page cache absorbs
   3        NATS clients beside JetStream
   4        a failover among many partitions
-  5        three nodes beside Kafka
   7 8      cold reads from a tier, and a producer beside them
-  written  bytes written for each byte in ten runs of row 1, half of them after low traffic
+  written  bytes written for each byte in row 1, on new nodes and after low traffic
 `
 
 // bench has the flags, and what the parts share.
@@ -49,19 +53,24 @@ type bench struct {
 	docs                   string
 	scaleFlags, tiersFlags string
 	binary, port, work     string
+	compareFlags           string
+	before, beforeRows     string
 	// written has the bytes written for each byte in this run's rounds of row 1.
 	written []float64
 }
 
 func main() {
 	b := &bench{binary: os.Getenv("TROUPE_BIN"), port: cmp.Or(os.Getenv("PORT"), "19500")}
-	flag.IntVar(&b.rounds, "rounds", 3, "rounds of each row; row 1 has two more")
+	flag.IntVar(&b.rounds, "rounds", 3, "rounds of each row")
 	flag.DurationVar(&b.duration, "duration", 5*time.Second, "measured time of a round")
 	flag.DurationVar(&b.lowTraffic, "low-traffic", time.Minute, "time of low traffic for the row written")
-	flag.DurationVar(&b.partLimit, "limit", 20*time.Minute, "longest time for rows that share their brokers; finished rounds count")
+	flag.DurationVar(&b.partLimit, "limit", time.Hour, "longest time for rows that share their brokers")
 	flag.StringVar(&b.docs, "docs", "docs", "the `directory` with speed.md, speed.json and speed.svg")
 	flag.StringVar(&b.scaleFlags, "scale", "", "further `flags` for tests/bench/scale")
 	flag.StringVar(&b.tiersFlags, "tiers", "", "further `flags` for tests/bench/tiers")
+	flag.StringVar(&b.compareFlags, "compare", "", "further `flags` for tests/peers/compare")
+	flag.StringVar(&b.before, "before", "", "an earlier `binary` to measure in the same rounds")
+	flag.StringVar(&b.beforeRows, "before-rows", "", "the `rows` for -before, with commas between them; all if empty")
 	drawOnly := flag.Bool("draw", false, "measure nothing, and only write the table and the chart")
 	flag.Usage = func() {
 		fmt.Fprint(os.Stderr, usage+"\n")
@@ -101,16 +110,12 @@ func (b *bench) run(rows []string) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	b.work, err = os.MkdirTemp("", "troupe-table-")
-	if err != nil {
+	if err := b.makeWork(); err != nil {
 		return err
 	}
 	defer os.RemoveAll(b.work)
-	if b.binary == "" {
-		b.binary, err = b.build(ctx, "./cmd/troupe")
-		if err != nil {
-			return err
-		}
+	if err := b.prepareBinaries(ctx); err != nil {
+		return err
 	}
 	for _, p := range selected {
 		if ctx.Err() == nil {
@@ -118,6 +123,20 @@ func (b *bench) run(rows []string) error {
 		}
 	}
 	return errors.Join(err, ctx.Err())
+}
+
+// prepareBinaries builds Troupe without flags, as the README does, unless a binary is given.
+func (b *bench) prepareBinaries(ctx context.Context) (err error) {
+	if b.binary == "" {
+		b.binary, err = b.build(ctx, "./cmd/troupe")
+	}
+	if err == nil {
+		b.binary, err = b.install(b.binary, "troupe")
+	}
+	if err == nil && b.before != "" {
+		b.before, err = b.install(b.before, "before")
+	}
+	return err
 }
 
 // runPart measures a part, and stores and prints its results.
@@ -128,6 +147,9 @@ func (b *bench) runPart(ctx context.Context, p part) error {
 	fmt.Printf("\n=== %s begins at %s\n", name, began.Format(time.TimeOnly))
 	found, err := p.measure(b, ctx, p.rows)
 	fmt.Printf("\n=== %s took %.0f s\n%s", name, time.Since(began).Seconds(), found.table())
+	if slices.ContainsFunc(p.rows, b.hasBefore) {
+		fmt.Printf("\n=== %s beside the earlier binary\n%s", name, b.changes(found))
+	}
 	if err := errors.Join(err, b.merge(found)); err != nil {
 		fmt.Printf("=== %s has FAILED: %v\n", name, err)
 		return fmt.Errorf("%s: %w", name, err)

@@ -98,8 +98,16 @@ func (l line) warmUpNote() string {
 	if l.StillWarming {
 		state = "**had not levelled off**"
 	}
-	return fmt.Sprintf("- Row %s, %s: Kafka's CPU time %s after %.0f s of warm-up. Its compilers took %.0f %% of it in the median round.\n",
-		l.row, l.load, state, l.WarmSeconds, 100*spread.Of(l.Compiling).Median)
+	note := fmt.Sprintf("- Row %s, %s: Kafka's CPU time %s after %.0f s of warm-up.",
+		l.row, l.load, state, l.WarmSeconds)
+	note += fmt.Sprintf(" Its compilers took %.0f %% of it in the median round.", 100*spread.Of(l.Compiling).Median)
+	if l.ClientCompiling != nil {
+		note += fmt.Sprintf(" In the client they took %.0f %%.", 100*spread.Of(l.ClientCompiling).Median)
+	}
+	if l.PeerOnDisk != nil {
+		note += fmt.Sprintf(" The disk took %s bytes for each byte sent to Kafka.", cell(l.PeerOnDisk))
+	}
+	return note + "\n"
 }
 
 func cell(values []float64) string {

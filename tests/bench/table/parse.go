@@ -32,6 +32,16 @@ func (r run) number(field string) float64 {
 // isValid reports whether the broker did all that it was asked for.
 func (r run) isValid() bool { return r.number("errors") == 0 && r.number("missing") == 0 }
 
+// inSameRound returns the run of another target, or nil.
+func (r run) inSameRound(runs []run, target string) run {
+	for _, other := range runs {
+		if other["target"] == target && other["round"] == r["round"] {
+			return other
+		}
+	}
+	return nil
+}
+
 // fromRuns returns the figures of these rows. A round counts if both sides have a valid run in it.
 func fromRuns(runs []run, rows ...string) (results, error) {
 	found := results{}
@@ -53,18 +63,26 @@ func fromRuns(runs []run, rows ...string) (results, error) {
 func (f figure) measurementOf(runs []run) (m measurement) {
 	// Bytes written stand beside the first figure of each load.
 	isFirst := f == figures[slices.IndexFunc(figures, func(other figure) bool { return other.load == f.load })]
+	runs = slices.DeleteFunc(slices.Clone(runs), func(r run) bool { return r["scenario"] != f.scenario })
+	hasBefore := slices.ContainsFunc(runs, func(r run) bool { return r["target"] == "before" })
 	for _, r := range runs {
 		target, _ := r["target"].(string)
-		if r["scenario"] == f.scenario && strings.HasPrefix(target, "null") {
+		if strings.HasPrefix(target, "null") && f.beside != nullBroker {
 			m.Null = append(m.Null, r.number(f.field))
 		}
-		i := slices.IndexFunc(runs, func(other run) bool {
-			return other["target"] == strings.ToLower(f.beside) && other["scenario"] == f.scenario && other["round"] == r["round"]
-		})
-		if r["scenario"] != f.scenario || target != "troupe" || i < 0 || r[f.field] == nil {
+		peer := r.inSameRound(runs, targets[f.beside])
+		if target != "troupe" || peer == nil || r[f.field] == nil {
 			continue
 		}
-		peer := runs[i]
+		if hasBefore {
+			m.Before = append(m.Before, r.inSameRound(runs, "before").number(f.field))
+		}
+		if share, isJVM := r["library_compiling_share"].(float64); isJVM {
+			m.ClientCompiling = append(m.ClientCompiling, max(share, peer.number("library_compiling_share")))
+		}
+		if f.scenario == "long" {
+			m.PeerOnDisk = append(m.PeerOnDisk, peer.number("device_written_per_byte"))
+		}
 		m.Troupe = append(m.Troupe, r.number(f.field))
 		m.Beside = append(m.Beside, peer.number(f.field))
 		if isFirst && f.scenario != "fetch" {

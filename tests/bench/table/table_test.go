@@ -103,12 +103,71 @@ func TestOutputOfOtherBenchmarks(t *testing.T) {
 	}
 }
 
+func TestEveryFigureIsMeasuredAndDrawn(t *testing.T) {
+	all := results{}
+	for _, f := range figures {
+		all[f.key] = measurement{Troupe: []float64{1}, Beside: []float64{2}}
+		if _, err := selectParts([]string{f.row}); err != nil {
+			t.Error(err)
+		}
+	}
+	drawn := chart(all.lines())
+	if bars := strings.Count(drawn, "0.50×"); bars != len(figures) || len(all) != len(figures) {
+		t.Errorf("%d figures have %d keys and %d bars", len(figures), len(all), bars)
+	}
+	if first, _, _ := strings.Cut(drawn, "0.50×"); !strings.Contains(first, "Three nodes, clients at their defaults") {
+		t.Errorf("the chart does not lead with default clients:\n%s", first)
+	}
+	if strings.Contains(chart(results{"one-cpu": all["one-cpu"]}.lines()), "Three nodes") {
+		t.Error("a section without figures has a title")
+	}
+}
+
+func TestRegressionsAreFlagged(t *testing.T) {
+	b := &bench{before: "earlier"}
+	for _, c := range []struct {
+		key         string
+		now, before float64
+		flag        string
+	}{
+		{"one-rate", 84, 100, "MORE THAN 15 % WORSE"},
+		{"one-rate", 86, 100, ""},
+		{"one-rate", 200, 100, ""},
+		{"one-cpu", 116, 100, "MORE THAN 15 % WORSE"},
+		{"one-cpu", 114, 100, ""},
+		{"one-cpu", 50, 100, ""},
+		{"one-cpu", 50, 0, "NOT COMPARED"},
+	} {
+		got := b.changes(results{c.key: {Troupe: []float64{c.now}, Before: []float64{c.before}}})
+		if !strings.HasSuffix(got, "| "+c.flag+" |\n") {
+			t.Errorf("%+v has the table\n%s", c, got)
+		}
+	}
+}
+
+func TestTheEarlierBinaryIsPairedByRound(t *testing.T) {
+	b := &bench{before: "earlier", beforeRows: "1,5"}
+	want := "steady kb trickle -- kafka troupe before@steady,kb"
+	if got := b.compareArgs([]string{"5", "13"}, kafka); got != want {
+		t.Errorf("the arguments are %q, want %q", got, want)
+	}
+	found, _ := fromRuns(decodeLines[run]([]byte(`{"scenario":"kb","target":"kafka","round":0,"msg_s":1}
+{"scenario":"kb","target":"troupe","round":0,"msg_s":2}
+{"scenario":"kb","target":"kafka","round":1,"msg_s":3}
+{"scenario":"kb","target":"troupe","round":1,"msg_s":4}
+{"scenario":"kb","target":"before","round":1,"msg_s":5}
+`)), "1")
+	if got := found["one-rate"].Before; !slices.Equal(got, []float64{0, 5}) {
+		t.Errorf("the earlier binary has %v, want none in the first round and 5 in the second", got)
+	}
+}
+
 func TestSelectParts(t *testing.T) {
 	selected, err := selectParts([]string{"2", "5", "1"})
-	if err != nil || len(selected) != 2 || !slices.Equal(selected[0].rows, []string{"1", "2"}) {
+	if err != nil || len(selected) != 2 || !slices.Equal(selected[1].rows, []string{"1", "2"}) {
 		t.Errorf("the parts are %v, %v; want one for rows 1 and 2, and one for row 5", selected, err)
 	}
-	if _, err := selectParts([]string{"9"}); err == nil {
-		t.Error("row 9 is accepted")
+	if _, err := selectParts([]string{"99"}); err == nil {
+		t.Error("row 99 is accepted")
 	}
 }

@@ -20,7 +20,8 @@ import (
 
 const compareUsage = `usage: load compare [flags] SCENARIO[=ROUNDS]... -- TARGET[@SCENARIO,...]...
 targets: kafka kafka-fsync jetstream jetstream-sync null null-sync null-wal, troupe (started by $TROUPE_START,
-         which prints: BOOTSTRAP PID), or NAME=BOOTSTRAP:PIDS for one that already runs
+         which prints: BOOTSTRAP PID), before (the same with the binary $TROUPE_BEFORE),
+         or NAME=BOOTSTRAP:PIDS for one that already runs
 A JVM is warmed for at most $WARM_LIMIT (5m), and for a quarter of that with each scenario.
 scenarios:`
 
@@ -33,6 +34,7 @@ type comparison struct {
 	port, nodes, rounds int
 	duration, leadIn    time.Duration
 	lowTraffic          time.Duration
+	dirtyBytes          int64
 	raw                 io.Writer
 	targets             []*peer
 	scenarios           []scenario
@@ -76,6 +78,7 @@ func parseCompare(args []string) (*comparison, error) {
 	}
 	c.addFlags(f)
 	f.DurationVar(&c.lowTraffic, "low-traffic", 0, "give each run a broker that has had this time of low traffic on the same topic")
+	f.Int64Var(&c.dirtyBytes, "dirty-bytes", dirtyLimit(), "the limit of dirty pages that the scenario long assumes")
 	raw := f.String("raw", "", "append every run's JSON line to this file")
 	f.Parse(args)
 	names, targets, _ := strings.Cut(strings.Join(f.Args(), " "), "--")
@@ -84,7 +87,7 @@ func parseCompare(args []string) (*comparison, error) {
 		if err != nil {
 			return nil, err
 		}
-		if s.signal != "" && c.nodes < 3 || s.early && c.lowTraffic > 0 {
+		if (s.signal != "" && c.nodes < 3) || (s.early && c.lowTraffic > 0) || (s.secure && c.nodes > 1) {
 			return nil, fmt.Errorf("compare: %s does not work with these flags: %s", s.name, s.about)
 		}
 		c.scenarios = append(c.scenarios, s)
@@ -128,8 +131,16 @@ func findScenario(word string, rounds int) (s scenario, err error) {
 // A JVM keeps running, idle while the others are measured. Other brokers start anew for each run.
 func (c *comparison) run(ctx context.Context, s scenario) {
 	targets := slices.DeleteFunc(slices.Clone(c.targets), func(p *peer) bool { return !p.takesPart(s) })
+	if s.sustained {
+		if err := checkRoom((sustainedLeadIn + sustainedMeasured) * c.dirtyBytes * int64(min(c.nodes, 3))); err != nil {
+			c.failures = append(c.failures, fmt.Errorf("%s: %w", s.name, err))
+			return
+		}
+	}
+	anySecure := slices.ContainsFunc(c.scenarios, func(s scenario) bool { return s.secure })
 	runs := make([][]result, len(targets))
-	for i := range runs {
+	for i, p := range targets {
+		p.secure = s.secure || (anySecure && p.isKafka())
 		runs[i] = make([]result, s.rounds)
 	}
 	if c.lowTraffic > 0 {
@@ -137,6 +148,7 @@ func (c *comparison) run(ctx context.Context, s scenario) {
 			c.fail(s, p, c.runAfterLowTraffic(ctx, s, p, runs[i]))
 		}
 	}
+rounds:
 	for round := 0; c.lowTraffic == 0 && round < s.rounds; round++ {
 		for i, p := range targets {
 			var err error
@@ -144,6 +156,9 @@ func (c *comparison) run(ctx context.Context, s scenario) {
 				runs[i][round], err = c.once(ctx, s, p, round, newTopicName())
 			}
 			c.fail(s, p, err)
+			if err != nil && p.isKafka() {
+				break rounds // each further attempt would cost a warm-up of minutes
+			}
 		}
 	}
 	printSummary(os.Stdout, s, targets, runs)
@@ -165,6 +180,9 @@ func (c *comparison) once(ctx context.Context, s scenario, p *peer, round int, t
 		return nil, err
 	}
 	commands := s.commands(c.duration, c.leadIn)
+	if s.sustained {
+		commands = s.sustainedCommands(c.dirtyBytes)
+	}
 	if s.signal != "" {
 		commands[0] = append(commands[0], "--kill", fmt.Sprintf("set -- %s; shift $(({node} - 1)); kill -%s $1", p.pidList(" "), s.signal))
 	}

@@ -64,6 +64,25 @@ func settleDisk(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// dirtyLimit returns the bytes of dirty pages that Linux allows.
+func dirtyLimit() int64 {
+	return numberAfter("/proc/vmstat", "\nnr_dirty_threshold ") * int64(os.Getpagesize())
+}
+
+// checkRoom fails unless the disk can take so many bytes of records, and keep a reserve.
+func checkRoom(records int64) error {
+	const reserve = 4e9
+	root, err := dataRoot()
+	var disk syscall.Statfs_t
+	if err := errors.Join(err, syscall.Statfs(root, &disk)); err != nil {
+		return err
+	}
+	if free, needed := float64(disk.Bavail)*float64(disk.Bsize), 1.05*float64(records)+reserve; free < needed {
+		return fmt.Errorf("%s has %.0f GB free, and needs %.0f GB", root, free/1e9, needed/1e9)
+	}
+	return nil
+}
+
 // hasFilesOf reports whether the name of a file or a directory begins with that of a topic.
 func hasFilesOf(data fs.FS, topic string) (found bool) {
 	// Errors are those of files that the broker deletes meanwhile.

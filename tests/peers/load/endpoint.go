@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -64,8 +65,14 @@ func (e *endpoint) run(ctx context.Context, topic string, commands ...[]string) 
 	self, err := os.Executable()
 	common := []string{"--bootstrap", e.bootstrap, "--pids", e.pidList(","), "--rf", strconv.Itoa(e.replicas), "--topic", topic, "--keep"}
 	for _, args := range commands {
-		if err == nil {
-			r, err = resultOf(ctx, self, slices.Concat(args, common)...)
+		if err != nil {
+			break
+		}
+		args = slices.Concat(args, common)
+		if args[0] == "client" {
+			r, err = clientResult(ctx, append(args, "--ca", filepath.Join(e.data, authorityFile)))
+		} else {
+			r, err = resultOf(ctx, self, args...)
 		}
 	}
 	return r, err

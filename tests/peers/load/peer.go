@@ -27,6 +27,8 @@ type peer struct {
 	port int
 	// only has the names of its scenarios. It is empty for all.
 	only []string
+	// secure gives the next start a listener with TLS and SCRAM.
+	secure bool
 	// warmed describes all warm-ups of the running JVM. It is nil before the first.
 	warmed *warm.Result
 }
@@ -48,12 +50,19 @@ func findPeer(target, dir string, nodes int) (*peer, error) {
 		}
 		return p, nil
 	}
-	if name == "troupe" {
+	if name == "troupe" || name == "before" {
 		command := os.Getenv("TROUPE_START")
 		if command == "" {
 			return nil, errors.New("troupe: TROUPE_START must be a command that starts it and prints: BOOTSTRAP PID")
 		}
 		p.start = []string{"sh", "-c", command}
+		if name == "before" {
+			binary := os.Getenv("TROUPE_BEFORE")
+			if binary == "" {
+				return nil, errors.New("before: TROUPE_BEFORE must be an earlier binary of Troupe")
+			}
+			p.start = append([]string{"env", "TROUPE_BIN=" + binary}, p.start...)
+		}
 		return p, nil
 	}
 	label, rest, ok := strings.Cut(name, "=")
@@ -73,7 +82,7 @@ func (p *peer) takesPart(s scenario) bool {
 	if len(p.only) > 0 {
 		return slices.Contains(p.only, s.name)
 	}
-	needsOwnProcess := s.early || s.signal != ""
+	needsOwnProcess := s.early || s.signal != "" || s.secure
 	return !(s.readsOnly && strings.Contains(p.name, "-") || needsOwnProcess && p.start == nil)
 }
 
@@ -107,6 +116,12 @@ func (p *peer) up(early bool) error {
 	args := p.start
 	if early && p.stop != nil {
 		args = append(slices.Clone(args), "--no-wait")
+	}
+	if p.secure {
+		if err := writeCertificate(p.data); err != nil {
+			return err
+		}
+		args = p.withSecureListener(args)
 	}
 	out, err := p.command(args).Output()
 	fields := strings.Fields(string(out))

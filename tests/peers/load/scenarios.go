@@ -20,6 +20,9 @@ type scenario struct {
 	signal    string
 	early     bool // start the peer anew, without waiting for it
 	readsOnly bool // syncs make no difference, so only one variant of a peer runs
+	secure    bool // needs a listener with TLS and SCRAM
+	// sustained replaces the times of its one step with amounts that the page cache cannot absorb.
+	sustained bool
 	// rounds is set from the command line.
 	rounds int
 }
@@ -29,6 +32,10 @@ var (
 	latencies  = []string{"e2e_p99_ms", "e2e_p50_ms", "e2e_p999_ms", "ack_p50_ms", "ack_p99_ms", "undelivered", "broker_cores", "written_per_byte"}
 	buckets    = []string{"put_p99_ms", "put_p50_ms", "get_p99_ms", "get_p50_ms", "both_p99_ms", "concurrent_gets_s", "rss_mb", "fill_msg_s"}
 	gaps       = []string{"longest_gap_led_by_victim_ms", "longest_gap_of_others_ms", "acked", "acked_and_lost", "doubled", "broker_cores"}
+
+	clientCosts      = []string{"broker_cores", "library_cores", "library_compiling_share", "written_per_byte"}
+	clientThroughput = append([]string{"msg_s", "broker_cpu_s_per_gb"}, clientCosts...)
+	clientLatencies  = append([]string{"e2e_p99_ms", "e2e_p50_ms"}, clientCosts...)
 )
 
 const (
@@ -51,6 +58,22 @@ var scenarios = []scenario{
 	{name: "e2e", about: "10,000 msg/s of 1 KiB, 12 partitions, no linger", steps: []string{"e2e --rate 10000 --linger 0" + timed}, figures: latencies},
 	{name: "e2e-300", about: "the same with 300 partitions", figures: latencies,
 		steps: []string{"e2e --partitions 300 --rate 10000 --linger 0 --duration {D} --warm {W2}"}},
+	{name: "trickle", about: "5,000 msg/s of 1 KiB, 300 partitions", figures: latencies,
+		steps: []string{"e2e --partitions 300 --rate 5000 --duration {D} --warm {W2}"}},
+	{name: "batches", about: "kb with batches of 16 KiB", figures: throughput,
+		steps: []string{"produce --producers 2 --batch-max 16384" + timed}},
+	{name: "long", about: "kb, after twice as many bytes as may be dirty in the page cache", figures: throughput,
+		steps: []string{"produce --producers 2" + timed}, sustained: true},
+	{name: "java", about: "Java's producer and consumer at their defaults, 1 KiB with keys, 12 partitions",
+		steps: []string{"client --library java" + timed}, figures: clientThroughput},
+	{name: "java-e2e", about: "java at 5,000 msg/s", figures: clientLatencies,
+		steps: []string{"client --library java --rate 5000" + timed}},
+	{name: "rdk", about: "librdkafka's producer and consumer at their defaults, 1 KiB with keys, 12 partitions",
+		steps: []string{"client --library librdkafka" + timed}, figures: clientThroughput},
+	{name: "rdk-e2e", about: "rdk at 5,000 msg/s", figures: clientLatencies,
+		steps: []string{"client --library librdkafka --rate 5000" + timed}},
+	{name: "secure", about: "rdk with TLS and SCRAM; needs --nodes 1", figures: clientThroughput,
+		steps: []string{"client --library librdkafka --secure" + timed}, secure: true},
 	{name: "bucket", about: "a NATS bucket of a million keys of 100 B, then put and get one at a time", figures: buckets,
 		steps: []string{"bucket --size 100 --duration {D2}"}},
 	{name: "history", about: "the same with 100,000 keys that have five values each", figures: buckets,
@@ -59,6 +82,18 @@ var scenarios = []scenario{
 		figures: []string{"start_ms", "idle_rss_mb", "broker_cores"}, early: true},
 	{name: "failover", about: "kill -9 of a leader at 2,000 msg/s; needs --nodes 3", steps: []string{failoverStep}, figures: gaps, signal: "KILL"},
 	{name: "restart", about: "the same with SIGTERM", steps: []string{failoverStep}, figures: gaps, signal: "TERM"},
+}
+
+// A sustained scenario writes these multiples of the limit of dirty pages.
+const sustainedLeadIn, sustainedMeasured = 2, 1
+
+// sustainedCommands returns the step twice: to fill the page cache, and to be measured.
+func (s scenario) sustainedCommands(dirtyBytes int64) (all [][]string) {
+	for _, multiple := range []int64{sustainedLeadIn, sustainedMeasured} {
+		count := strconv.FormatInt(max(1, multiple*dirtyBytes/1024), 10)
+		all = append(all, append(s.commands(10*time.Minute, 0)[0], "--count", count))
+	}
+	return all
 }
 
 // commands returns the arguments of each step.

@@ -42,6 +42,12 @@ func (e *endpoint) sample(ctx context.Context, commands ...[]string) (warm.Sampl
 	topic := newTopicName()
 	r, err := e.run(ctx, topic, commands...)
 	s := warm.Sample{Work: r.number("gb"), CPU: r.number("broker_cpu_s"), Compiling: r.number("broker_compiling_s")}
+	// A client's JVM is warmed with the broker's. The busier compilers of the two count.
+	if client := r.number("library_cpu_s"); client > 0 && s.CPU > 0 {
+		share := max(s.Compiling/s.CPU, r.number("library_compiling_share"))
+		s.CPU += client
+		s.Compiling = share * s.CPU
+	}
 	return s, errors.Join(err, e.remove(ctx, topic))
 }
 
