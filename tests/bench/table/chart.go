@@ -67,7 +67,7 @@ func chart(lines []line) string {
 		width, height)
 	d.add(`<rect width="%d" height="%d" rx="8" fill="#ffffff"/>`, width, height)
 	d.text(margin, 28, ink, bold+` font-size="16"`, "Troupe beside a warm Kafka and JetStream")
-	d.text(margin, 48, faint, "", "Troupe syncs before it acknowledges. Kafka and JetStream do not.")
+	d.text(margin, 48, faint, "", "Troupe syncs before it acknowledges. These two do not.")
 	d.text(middle-10, 52, colours[behind], bold+` text-anchor="end"`, "← Troupe is worse")
 	d.text(middle+10, 52, colours[ahead], bold, "Troupe is better →")
 	d.text(ratioLeft, top-10, faint, "", "Troupe's figure")

@@ -21,7 +21,7 @@ type figure struct {
 const (
 	kafka      = "Kafka"
 	jetStream  = "JetStream"
-	nullBroker = "null broker that syncs"
+	nullBroker = "null broker"
 
 	rate, rateField   = "messages a second", "msg_s"
 	cost, costField   = "CPU s/GB", "broker_cpu_s_per_gb"

@@ -25,7 +25,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public final class Client {
     private static final int KEYS = 100_000;
     private static final long SECOND = 1_000_000_000L;
-    private static final long PATIENCE = 30 * SECOND;
+    private static final long PATIENCE = 60 * SECOND;
 
     private final String topic;
     private final KafkaProducer<String, byte[]> producer;

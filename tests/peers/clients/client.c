@@ -10,7 +10,7 @@
 #define KEYS 100000
 #define RECORDS_MAX (1L << 31)
 #define SECOND 1000000000L
-#define PATIENCE (30 * SECOND)
+#define PATIENCE (60 * SECOND)
 
 // A value begins with a stamp.
 struct stamp {

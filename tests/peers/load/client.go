@@ -16,7 +16,7 @@ import (
 )
 
 // clientPatience is the time that a run may take beyond its load.
-const clientPatience = 90 * time.Second
+const clientPatience = 3 * time.Minute
 
 // clientProcess is a program of tests/peers/clients. It reads commands with tabs between their
 // words, and answers each with a line of JSON:

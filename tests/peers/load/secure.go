@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -56,7 +57,8 @@ func (p *peer) withSecureListener(start []string) []string {
 		set := "TROUPE_SET=" + os.Getenv("TROUPE_SET") + " " + strings.Join(settings, " ")
 		return append([]string{"env", "TROUPE_LISTENERS=" + second, set}, start...)
 	}
-	listeners := fmt.Sprintf("PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d%s", p.port, p.port+10_000, second)
+	controller := cmp.Or(os.Getenv("CONTROLLER_PORT"), fmt.Sprint(p.port+10_000))
+	listeners := fmt.Sprintf("PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%s%s", p.port, controller, second)
 	settings = append(settings, "listeners="+listeners, "advertised.listeners="+listeners,
 		"listener.name.clients.scram-sha-512.sasl.jaas.config="+
 			"org.apache.kafka.common.security.scram.ScramLoginModule required;")
