@@ -24,6 +24,13 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/vfs"
+)
+
+// The tails of logs get a share of the memory limit, up to a maximum.
+const (
+	tailsShare    = 32
+	tailsBytesMax = 128 << 20
 )
 
 // Parts configure a node's actors, on the real stage and on the simulated one.
@@ -38,6 +45,8 @@ type Parts struct {
 	RoundBytes int64
 	// BulkBytes is that of disk.Options. The simulator needs less than the default.
 	BulkBytes int64
+	// Tails is that of disk.Options; by default they get a share of MemoryBytes.
+	Tails vfs.TailOptions
 	// NoZerosAhead is that of journal.Options. The simulator tries both.
 	NoZerosAhead bool
 	// MemoryBytes is that of partition.Options.
@@ -85,6 +94,9 @@ func Raise(s stage.Stage, p Parts) {
 	if p.Usage == nil {
 		p.Usage = usage.New(l, p.MemoryBytes)
 	}
+	if p.Tails.Bytes == 0 {
+		p.Tails.Bytes = min(p.MemoryBytes/tailsShare, tailsBytesMax)
+	}
 	s.Spawn(message.DiskAt(n), disk.New(disk.Options{
 		FileBytes:     l.Number("journal.file.bytes"),
 		Files:         int(l.Number("journal.files")),
@@ -92,6 +104,7 @@ func Raise(s stage.Stage, p Parts) {
 		Parallel:      p.Parallel,
 		RoundBytes:    p.RoundBytes,
 		BulkBytes:     p.BulkBytes,
+		Tails:         p.Tails,
 		NoZerosAhead:  p.NoZerosAhead,
 		Spans:         p.Spans,
 	}))

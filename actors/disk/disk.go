@@ -44,6 +44,8 @@ type Options struct {
 	BulkBytes int64
 	// RoundInterval is the Interval of plan.Pace.
 	RoundInterval time.Duration
+	// Tails bounds the appends that logs keep in memory; by default there are none.
+	Tails vfs.TailOptions
 	// NoZerosAhead is that of journal.Options.
 	NoZerosAhead bool
 	// Parallel is the least number of files that a checkpoint syncs at a time; 16 by default, and 1 in
@@ -124,6 +126,7 @@ type Disk struct {
 	replays    replays
 	checkpoint checkpoint
 	writeback  writeback
+	sweeper    tailSweeper
 	// firstRound is the first journal round that the durable checkpoint still needs.
 	firstRound uint64
 	// shutdownCaller is the sender of CloseDisk; zero until a shutdown begins.
@@ -181,6 +184,7 @@ func (d *Disk) Receive(c stage.Context) {
 	switch m := c.Message().(type) {
 	case *message.Commit:
 		d.commit(c, m)
+		d.sweeper.schedule(c)
 	case *directDone:
 		d.directDone(c, m)
 	case *journalDone:
@@ -222,6 +226,10 @@ func (d *Disk) Receive(c stage.Context) {
 	case *checkpointSaved:
 		d.checkpointSaved(c, m)
 	case *journalFilesRemoved:
+	case *sweepTails:
+		d.sweeper.sweep(c)
+	case *tailsSwept:
+		d.sweeper.swept(c)
 	case *writeBackNext:
 		d.writeBackNext(c)
 	case *writtenBack:
@@ -302,6 +310,7 @@ func (d *Disk) journalOpened(c stage.Context, m *journalOpened) {
 		d.pending = nil
 	} else {
 		d.journal = m.journal
+		d.sweeper.tails = vfs.KeepTails(c.FS(), d.opts.Tails)
 		d.firstRound = m.from
 		d.restorePartitions(m.found)
 		d.removeJournalFiles(c, d.journal.Recycle(d.firstRound))

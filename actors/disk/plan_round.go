@@ -23,8 +23,31 @@ func (d *Disk) requireDirectForBulk() {
 	}
 }
 
+// smallShare divides Options.BulkBytes: a backlog below that is small.
+const smallShare = 16
+
+// requireJournalForSmall keeps small backlogs in their logs' tails while the journal has room. A
+// direct sync may be as quick, but takes the CPU time of a write and a sync for each of them.
+func (d *Disk) requireJournalForSmall() {
+	room := d.journalRoom()
+	for _, p := range d.round.partitions {
+		if p.requiredWay != plan.Direct {
+			room -= p.bytes
+		}
+	}
+	if room < 0 || d.sweeper.tails == nil {
+		return
+	}
+	for _, p := range d.round.partitions {
+		if p.requiredWay == plan.Either && p.bytes > 0 && p.bytes+p.laterBytes < d.opts.BulkBytes/smallShare {
+			p.requiredWay = plan.Journal
+		}
+	}
+}
+
 // chooseWays lets the plan decide between the journal and a direct sync for each partition.
 func (d *Disk) chooseWays(now time.Time) {
+	d.requireJournalForSmall()
 	r := &d.round
 	for _, p := range r.partitions {
 		r.planned = append(r.planned, plan.Partition{Files: len(p.unsyncedFiles), Bytes: p.bytes, Unwritten: p.unwritten, Required: p.requiredWay})

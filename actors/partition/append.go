@@ -51,6 +51,9 @@ func (p *Partition) appendVerified(c stage.Context, from stage.Caller, m *messag
 		p.appendFailed(c, from, b, err)
 		return
 	}
+	if m.Acks == 0 { // the producer will not repeat the batch if this process is killed
+		_ = p.log.WriteTail()
+	}
 	if spans := p.carried.Spans; spans.Records(m.Trace) {
 		spans(m.Trace, "append", now, c.Now())
 	}

@@ -290,7 +290,7 @@ const outgrownBytes = 1 << 20
 func logConfig(leadership *message.Leadership) log.Config {
 	t := &leadership.Config
 	c := log.Config{SegmentBytes: t.SegmentBytes, SegmentAge: segmentAge(t.SegmentMillis, t.CleanupCompact || t.NATSStream != "", t.MaxCompactionLagMillis),
-		IndexIntervalBytes: t.IndexIntervalBytes, Gaps: t.CleanupCompact}
+		IndexIntervalBytes: t.IndexIntervalBytes, Gaps: t.CleanupCompact, Tail: t.Fsync}
 	if leadership.Internal && t.CleanupCompact {
 		c.OutgrownBytes = outgrownBytes
 	}

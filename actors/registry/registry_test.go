@@ -251,6 +251,7 @@ func TestDamageIsRepairedOrSkipped(t *testing.T) {
 			for i := range int32(3) {
 				c.produce(-1, version("a", i+1, i+1).Record())
 			}
+			c.RunFor(3*time.Second, 1_000_000) // the log's tail is written
 			leader := c.leader()
 			disk, path := c.Nodes()[leader.Node-1].Disk, leader.Partition.Dir()+"/00000000000000000000.log"
 			info, err := disk.Stat(path)

@@ -51,7 +51,7 @@ func (l *Log) appendOnce(b record.Batch, aborted *logview.AbortedTxn, now time.T
 	if err := l.beginEpoch(b.LeaderEpoch(), b.BaseOffset()); err != nil {
 		return fmt.Errorf("saving leader epoch %d of %s: %w", b.LeaderEpoch(), l.dir.name, err)
 	}
-	if err := l.writeWithAbort(b, aborted); err != nil {
+	if err := l.writeWithAbort(b, aborted, now); err != nil {
 		if l.layout.epochs.last() != before.last() {
 			l.copyLayout().epochs = before
 		}
@@ -70,9 +70,9 @@ func (l *Log) appendOnce(b record.Batch, aborted *logview.AbortedTxn, now time.T
 
 // writeWithAbort writes a batch, and before it its entry in the index of aborted transactions: both
 // or neither. An abort marker without an entry is noted as unindexed.
-func (l *Log) writeWithAbort(b record.Batch, aborted *logview.AbortedTxn) error {
+func (l *Log) writeWithAbort(b record.Batch, aborted *logview.AbortedTxn, now time.Time) error {
 	if aborted == nil {
-		err := l.write(b)
+		err := l.write(b, now)
 		if err == nil && isAbortMarker(b) {
 			l.aborts.unindexed = append(l.aborts.unindexed, b.BaseOffset())
 		}
@@ -82,7 +82,7 @@ func (l *Log) writeWithAbort(b record.Batch, aborted *logview.AbortedTxn) error 
 	if err != nil {
 		return fmt.Errorf("indexing an aborted transaction of %s: %w", l.dir.name, err)
 	}
-	if err := l.write(b); err != nil {
+	if err := l.write(b, now); err != nil {
 		l.trimAborts()
 		return err
 	}
@@ -138,13 +138,16 @@ func (l *Log) outgrown() bool {
 }
 
 // write writes a batch at the end of the active segment: all of it or nothing.
-func (l *Log) write(b record.Batch) error {
+func (l *Log) write(b record.Batch, now time.Time) error {
 	file, err := l.active().log.open()
 	if err != nil {
 		return err
 	}
 	if err := l.truncatePartialWrite(file); err != nil {
 		return fmt.Errorf("appending to %s: %w", l.dir.name, err)
+	}
+	if l.appendToTail(file, b, now) {
+		return nil
 	}
 	var n int
 	err = vfs.WithSpare(l.class, file, int64(len(b)), func() (err error) {
@@ -181,6 +184,9 @@ func (l *Log) truncatePartialWrite(file vfs.File) error {
 
 // roll seals the active segment, if there is one, and begins another at an offset.
 func (l *Log) roll(base int64) error {
+	if err := l.WriteTail(); err != nil {
+		return err
+	}
 	if l.active() == nil {
 		if err := l.dir.fs.MkdirAll(l.dir.name); err != nil {
 			return err

@@ -69,6 +69,9 @@ type Config struct {
 	// Gaps: offsets may be missing between batches, because the log is compacted. Without it every
 	// batch must begin where the previous one ended.
 	Gaps bool
+	// Tail: small appends may stay in memory for a while (vfs.Tails), because none counts before it
+	// is synced or in the journal.
+	Tail bool
 }
 
 const (
@@ -94,6 +97,7 @@ type Log struct {
 	config Config
 	// class is that of the next appends.
 	class vfs.Class
+	tail  vfs.TailWriter
 
 	// layout changes rarely and is shared with the views.
 	layout *layout
@@ -169,6 +173,9 @@ func (l *Log) active() *segment {
 
 // Configure changes how the log rolls from now on.
 func (l *Log) Configure(c Config) {
+	if !c.Tail {
+		_ = l.WriteTail() // the sync that follows each of its appends reports the error
+	}
 	l.config = c.withDefaults()
 	if l.layout.rules != l.rules() {
 		l.copyLayout().rules = l.rules()

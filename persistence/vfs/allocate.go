@@ -15,6 +15,30 @@ func Allocate(f File, size int64) error {
 	return errors.ErrUnsupported
 }
 
+// allocateAhead reserves disk space for the bytes between two positions, and keeps the file's size.
+func allocateAhead(f File, from, to int64) error {
+	switch f := f.(type) {
+	case *osFile:
+		defer f.stalls.beginWrite().end()
+		return f.Fd(func(fd uintptr) error { return withSentinel(allocateBeyondEnd(fd, from, to)) })
+	case *memoryFile:
+		return f.setAllocated(to)
+	}
+	return errors.ErrUnsupported
+}
+
+// freeAhead frees the disk space beyond a file's end. The file must not be written meanwhile.
+func freeAhead(f File) error {
+	if f, ok := f.(*memoryFile); ok {
+		return f.setAllocated(0)
+	}
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
+	return f.Truncate(size)
+}
+
 // WriteBack starts to write a file's dirty pages to disk without waiting. It returns false if the
 // system cannot do that. It makes nothing durable. The Sync that must follow has less to write, and
 // it also reports errors of this write.

@@ -14,9 +14,9 @@ func writeBack(fd uintptr) error {
 }
 
 // allocateBeyondEnd allocates space and leaves the file's length as it is.
-func allocateBeyondEnd(fd uintptr, size int64) error {
+func allocateBeyondEnd(fd uintptr, from, to int64) error {
 	_, err := retryInterrupted(func() (int, error) {
-		return 0, unix.Fallocate(int(fd), unix.FALLOC_FL_KEEP_SIZE, 0, size)
+		return 0, unix.Fallocate(int(fd), unix.FALLOC_FL_KEEP_SIZE, from, to-from)
 	})
 	return err
 }

@@ -83,7 +83,7 @@ func (b *ballast) release(n, margin, kept int64, use func()) bool {
 // hold allocates the first bytes of a file.
 func hold(f File, size int64) error {
 	if s, ok := f.(Sender); ok {
-		return s.Fd(func(fd uintptr) error { return allocateBeyondEnd(fd, size) })
+		return s.Fd(func(fd uintptr) error { return allocateBeyondEnd(fd, 0, size) })
 	}
 	return Allocate(f, size)
 }

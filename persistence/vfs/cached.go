@@ -37,6 +37,8 @@ type cachedFS struct {
 	openMax int
 	// space is set by KeepSpace.
 	space atomic.Pointer[Space]
+	// tails is set by KeepTails.
+	tails atomic.Pointer[Tails]
 
 	mu sync.Mutex
 	// byPath has the first file of each path. Files of the same path are linked by sibling.
@@ -49,10 +51,12 @@ type cachedFS struct {
 	scanned int
 }
 
-// cachedFile is a file that may have a descriptor. fs.mu guards all fields but fs.
+// cachedFile is a file that may have a descriptor. fs.mu guards all fields but fs and tail.
 type cachedFile struct {
 	fs   *cachedFS
 	path string
+	// tail is nil unless the file is busy with small appends.
+	tail atomic.Pointer[tail]
 
 	// file is nil without a descriptor.
 	file File
@@ -76,6 +80,9 @@ type cachedSender struct{ *cachedFile }
 
 // Create implements FS.
 func (c *cachedFS) Create(path string) (File, error) {
+	if err := c.tailAt(path).end(); err != nil {
+		return nil, err
+	}
 	return c.register(c.openEvicting(func() (file File, err error) {
 		err = c.withRoom(need{path: path}, func() error {
 			file, err = c.FS.Create(path)
@@ -85,8 +92,13 @@ func (c *cachedFS) Create(path string) (File, error) {
 	}))
 }
 
-// Open implements FS.
-func (c *cachedFS) Open(path string) (File, error) { return c.register(c.open(path)) }
+// Open implements FS. It ends the tail of another handle, whose owner may have crashed.
+func (c *cachedFS) Open(path string) (File, error) {
+	if err := c.tailAt(path).end(); err != nil {
+		return nil, err
+	}
+	return c.register(c.open(path))
+}
 
 func (c *cachedFS) open(path string) (File, error) {
 	return c.openEvicting(func() (File, error) { return c.FS.Open(path) })
@@ -280,8 +292,17 @@ func closeAll(files []File) {
 	}
 }
 
-// pin returns a descriptor that stays open until unpin.
+// pin returns a descriptor that stays open until unpin. It ends the file's tail first, so the
+// caller may do anything to the file.
 func (f *cachedFile) pin(op string) (File, error) {
+	if err := f.tail.Load().end(); err != nil {
+		return nil, err
+	}
+	return f.pinAsIs(op)
+}
+
+// pinAsIs is pin for an operation that knows of the tail.
+func (f *cachedFile) pinAsIs(op string) (File, error) {
 	c := f.fs
 	c.mu.Lock()
 	for f.file == nil && !f.closed && !f.unlinked {
@@ -304,6 +325,14 @@ func (f *cachedFile) pin(op string) (File, error) {
 	c.mu.Unlock()
 	closeAll(surplus)
 	return file, nil
+}
+
+// pinFlushed is pin for an operation that needs all bytes in the file, and changes none.
+func (f *cachedFile) pinFlushed(op string) (File, error) {
+	if err := f.tail.Load().flush(); err != nil {
+		return nil, err
+	}
+	return f.pinAsIs(op)
 }
 
 // reopen opens the file by its path. It releases the lock meanwhile, so it checks the state again
@@ -347,6 +376,12 @@ func (f *cachedFile) setDirty(dirty bool) {
 	f.fs.mu.Unlock()
 }
 
+func (f *cachedFile) isUnlinked() bool {
+	f.fs.mu.Lock()
+	defer f.fs.mu.Unlock()
+	return f.unlinked
+}
+
 // Path implements File.
 func (f *cachedFile) Path() string {
 	f.fs.mu.Lock()
@@ -356,6 +391,13 @@ func (f *cachedFile) Path() string {
 
 // Close implements File. Running operations finish first.
 func (f *cachedFile) Close() error {
+	if t := f.tail.Load(); t != nil {
+		return t.closeFile()
+	}
+	return f.closeNow()
+}
+
+func (f *cachedFile) closeNow() error {
 	c := f.fs
 	c.mu.Lock()
 	if f.closed {
@@ -379,7 +421,14 @@ func (f *cachedFile) Close() error {
 
 // ReadAt implements File.
 func (f *cachedFile) ReadAt(b []byte, at int64) (int, error) {
-	file, err := f.pin("read")
+	if t := f.tail.Load(); t != nil {
+		return t.readAt(b, at)
+	}
+	return f.readWritten(b, at)
+}
+
+func (f *cachedFile) readWritten(b []byte, at int64) (int, error) {
+	file, err := f.pinAsIs("read")
 	if err != nil {
 		return 0, err
 	}
@@ -391,7 +440,14 @@ func (f *cachedFile) ReadAt(b []byte, at int64) (int, error) {
 func (f *cachedFile) WriteAt(b []byte, at int64) (int, error) { return f.writeAs(Unclassified, b, at) }
 
 func (f *cachedFile) writeAs(class Class, b []byte, at int64) (written int, err error) {
-	file, err := f.pin("write")
+	if t := f.tail.Load(); t != nil { // it goes on after an append that it had no room for
+		t.writing.Lock()
+		defer t.writing.Unlock()
+		if err := t.flushLocked(); err != nil {
+			return 0, err
+		}
+	}
+	file, err := f.pinAsIs("write")
 	if err != nil {
 		return 0, err
 	}
@@ -430,7 +486,7 @@ func (f *cachedFile) Truncate(size int64) error {
 
 // Size implements File.
 func (f *cachedFile) Size() (int64, error) {
-	file, err := f.pin("stat")
+	file, err := f.pinFlushed("stat")
 	if err != nil {
 		return 0, err
 	}
@@ -442,7 +498,7 @@ func (f *cachedFile) Size() (int64, error) {
 // from here on, even if it is written during the sync. That only affects which descriptor is closed
 // first.
 func (f *cachedFile) Sync() error {
-	file, err := f.pin("sync")
+	file, err := f.pinFlushed("sync")
 	if err != nil {
 		return err
 	}
@@ -453,7 +509,18 @@ func (f *cachedFile) Sync() error {
 
 // Fd implements Sender.
 func (f cachedSender) Fd(use func(fd uintptr) error) error {
-	file, err := f.pin("sendfile")
+	if err := f.tail.Load().flush(); err != nil {
+		return err
+	}
+	return writtenPart(f).Fd(use)
+}
+
+// writtenPart is the Sender of a file without its tail.
+type writtenPart struct{ *cachedFile }
+
+// Fd implements Sender.
+func (f writtenPart) Fd(use func(fd uintptr) error) error {
+	file, err := f.pinAsIs("sendfile")
 	if err != nil {
 		return err
 	}

@@ -126,7 +126,7 @@ func (m *MemoryFS) create(path string) (File, error) {
 	case n.dir != nil:
 		return nil, syscall.EISDIR
 	default:
-		m.used -= n.file.live.size
+		m.used -= n.file.diskBytes()
 		n.file.truncate(0)
 	}
 	m.setModified(n.file)
@@ -210,7 +210,7 @@ func (m *MemoryFS) unlink(d *directory, name string) {
 // use it, and its bytes no longer count.
 func (m *MemoryFS) freeSpace(n *node) {
 	if n.file != nil {
-		m.used -= n.file.live.size
+		m.used -= n.file.diskBytes()
 		n.file.unlinked = true
 	}
 }

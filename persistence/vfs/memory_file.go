@@ -18,6 +18,8 @@ type file struct {
 	unsyncedBytes int
 	unlinked      bool
 	modified      time.Time
+	// allocated is where the space of allocateAhead ends. A truncation or a loss of power frees it.
+	allocated int64
 }
 
 // unsyncedWrite is an unsynced write, or a truncation to size at.
@@ -68,6 +70,7 @@ func (f *file) dropUnsynced() {
 }
 
 func (f *file) truncate(size int64) {
+	f.allocated = 0
 	f.live.truncate(size)
 	f.addUnsynced(unsyncedWrite{at: size, truncate: true})
 }
@@ -152,7 +155,7 @@ func (f *memoryFile) write(b []byte, at int64, v faultResult) (int, error) {
 		b = bytes.Clone(b)
 		b[v.random%uint64(len(b))] ^= 1 << (v.random >> 61)
 	}
-	f.accountSize(max(f.file.live.size, at+int64(len(b))))
+	f.accountSize(max(f.file.diskBytes(), at+int64(len(b))))
 	f.file.live.write(b, at)
 	if v.misdirect {
 		at = int64(v.random % uint64(f.file.live.size))
@@ -165,7 +168,7 @@ func (f *memoryFile) write(b []byte, at int64, v faultResult) (int, error) {
 func (f *memoryFile) accountSize(size int64) {
 	f.fs.setModified(f.file)
 	if !f.file.unlinked {
-		f.fs.used += size - f.file.live.size
+		f.fs.used += size - f.file.diskBytes()
 	}
 }
 
@@ -181,11 +184,32 @@ func (m *MemoryFS) bytesFitting(f *file, at int64, n int) int {
 	if m.opts.FullAtSync || f.unlinked {
 		return n
 	}
-	room := f.size() + max(m.opts.Capacity-m.used, 0) // the largest possible size of the file
+	room := f.diskBytes() + max(m.opts.Capacity-m.used, 0) // the largest possible size of the file
 	return int(min(max(room-at, 0), int64(n)))
 }
 
 func (f *file) size() int64 { return f.live.size }
+
+// diskBytes returns the space that the file takes.
+func (f *file) diskBytes() int64 { return max(f.live.size, f.allocated) }
+
+// setAllocated implements allocateAhead, and with 0 freeAhead.
+func (f *memoryFile) setAllocated(to int64) error {
+	m := f.fs
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case m.crashed:
+		return ErrCrashed
+	case m.opts.FullAtSync:
+		return errors.ErrUnsupported
+	case to > 0 && m.bytesFitting(f.file, to-1, 1) < 1:
+		return ErrDiskFull
+	}
+	f.accountSize(max(f.file.size(), to))
+	f.file.allocated = to
+	return nil
+}
 
 func (f *memoryFile) Truncate(size int64) error {
 	_, err := f.do(OpTruncate, size, 0, func(faultResult) (int, error) {

@@ -128,7 +128,7 @@ func (f *osFile) Fd(use func(fd uintptr) error) error {
 // synced: unsynced bytes stay, and are written back sooner. It is only a hint, so it ignores errors
 // and does nothing for files that the system does not know.
 func DropPageCache(f File, from, to int64) {
-	if s, ok := f.(Sender); ok {
+	if s, _ := Sendable(f, from, 0); s != nil {
 		_ = s.Fd(func(fd uintptr) error { return dropCached(fd, from, to-from) })
 	}
 }

@@ -186,7 +186,7 @@ func (o *output) sendBatch(batch []*Response) error {
 				return err
 			}
 			at = cut.At
-			if _, inMemory := cut.Slice.File.(*logview.Memory); inMemory || cut.Slice.Bytes <= copyBytesMax {
+			if joinsVectoredWrite(&cut.Slice) {
 				if err := g.addSlice(&cut.Slice); err != nil {
 					return err
 				}
@@ -204,6 +204,15 @@ func (o *output) sendBatch(batch []*Response) error {
 		}
 	}
 	return g.flush()
+}
+
+// joinsVectoredWrite reports whether a slice has too few bytes in a file to be sent by itself.
+func joinsVectoredWrite(s *logview.Slice) bool {
+	if _, inMemory := s.File.(*logview.Memory); inMemory || s.Bytes <= copyBytesMax {
+		return true
+	}
+	_, inFile := vfs.Sendable(s.File, s.Position, s.Bytes)
+	return inFile <= copyBytesMax && s.Bytes <= vectoredWriteBytes
 }
 
 // vectoredWrite collects bytes for one vectored write.
@@ -274,12 +283,12 @@ func (o *output) setWriteDeadline() error {
 
 // sendSlice sends a range of a file, without a copy if possible.
 func (o *output) sendSlice(s *logview.Slice) error {
-	if file, ok := s.File.(vfs.Sender); ok && o.raw != nil {
-		sent, err := o.sendFile(file, s.Position, s.Bytes)
-		if err == nil {
+	if file, inFile := vfs.Sendable(s.File, s.Position, s.Bytes); inFile > 0 && o.raw != nil {
+		sent, err := o.sendFile(file, s.Position, inFile)
+		if sent == s.Bytes {
 			return nil
 		}
-		if !errors.Is(err, errors.ErrUnsupported) {
+		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 			return err
 		}
 		s = &logview.Slice{File: s.File, Position: s.Position + int64(sent), Bytes: s.Bytes - sent}

@@ -192,9 +192,10 @@ func (p *Plan) journalByteCost() float64 { return p.journal.slope + p.load()*p.b
 // first writes take half of the disk's time.
 func (p *Plan) load() float64 { return min(1, 2*p.byteRate*p.byteCost()) }
 
-// byteCost is the disk's cost per byte, from the steeper line. When all rounds are alike, a line
-// can hardly tell the cost of bytes from that of files.
-func (p *Plan) byteCost() float64 { return max(p.journal.slope, p.direct.slope) }
+// byteCost is the disk's cost per byte, as the journal shows it. When all rounds are alike, the
+// line of direct syncs may charge the cost of files to the bytes. With that cost for its second
+// write, the journal could never be the cheaper way again.
+func (p *Plan) byteCost() float64 { return p.journal.slope }
 
 // syncUnits is the number of parallel batches that syncing the files takes, plus a quarter for the
 // first file. It scales the fixed cost of a direct sync.
