@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/manifest"
+	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/chaos"
 	"github.com/troupe-broker/troupe/sdk/streams"
 	"github.com/troupe-broker/troupe/tests/wait"
@@ -141,21 +142,89 @@ func TestRollbackFromAHeldLevelFindsNoPassedRecord(t *testing.T) {
 	})
 }
 
-// A copy that counts in any order has the fingerprint of release 0.3.0.
-func TestRollbackToARunningCopyFindsNoPassedRecord(t *testing.T) {
+// startOldCopies starts copies that run laggingSums after an upgrade. Until then they count in any
+// order, and so look like release 0.3.0 to the group.
+func startOldCopies(t *testing.T, c *chaos.Cluster, copies int) (f *fleet, isUpgraded *atomic.Bool) {
+	writeManifestOf(t, c, manifest.Entry{Type: manifest.Version, Name: "old"})
+	isUpgraded = new(atomic.Bool)
+	f = fleetOf("app", func(topology *streams.Topology) {
+		if isUpgraded.Load() {
+			laggingSums(topology)
+			return
+		}
+		all := allInOne(paced(topology), "all").AnyOrder()
+		streams.Reduce(all, "sums", func(sum, n int64) int64 { return sum + n }).Stream().To("out")
+	}).start(c, copies)
+	time.Sleep(10 * time.Second)
+	return f, isUpgraded
+}
+
+func TestRollbackToADeadCopyDoesNotDisorderABacklog(t *testing.T) {
+	for name, before := range map[string]func(*fleet){
+		"in its place": func(f *fleet) {
+			f.Stop(2)
+			time.Sleep(5 * time.Second)
+			f.Kill(1)
+		},
+		"beside it": func(f *fleet) {
+			f.Stop(1)
+			time.Sleep(5 * time.Second)
+			f.Kill(2)
+		},
+		"one of two": func(f *fleet) {
+			f.Kill(1)
+			f.Kill(2)
+		},
+		"within rollout": func(f *fleet) {
+			f.Stop(1)
+			f.Start(1)
+			time.Sleep(5 * time.Second)
+			f.Kill(1)
+			f.Kill(2)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, c *chaos.Cluster) {
+				in := newPacedInput(t, c, 2)
+				f, isUpgraded := startOldCopies(t, c, 2)
+				isUpgraded.Store(true)
+				before(f)
+				in.write(1, 5, 0, 1)
+				f.Start(1)
+				awaitOutput(t, c, "out", "map[all:[1 2 4 6 9 12 16 20 25 30]]")
+				requireNoDisorder(t, f)
+				requireFence(t, c, true)
+			})
+		})
+	}
+}
+
+func TestRollbackToAnotherTopologyOfThisReleaseKeepsTheOrder(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *chaos.Cluster) {
 		writeManifestOf(t, c, manifest.Entry{Type: manifest.Version, Name: "old"})
+		c.CreateTopic("more", 1)
 		in := newPacedInput(t, c, 2)
-		var isUpgraded atomic.Bool
+		var isChanged atomic.Bool
 		f := fleetOf("app", func(topology *streams.Topology) {
-			if isUpgraded.Load() {
-				laggingSums(topology)
-				return
+			laggingSums(topology)
+			if isChanged.Load() {
+				streams.From(topology, "more", sdk.String(), sdk.String()).To("copied")
 			}
-			all := allInOne(paced(topology), "all").AnyOrder()
-			streams.Reduce(all, "sums", func(sum, n int64) int64 { return sum + n }).Stream().To("out")
 		}).start(c, 2)
 		time.Sleep(10 * time.Second)
+		f.Stop(2)
+		isChanged.Store(true)
+		f.Start(2)
+		time.Sleep(20 * time.Second)
+		in.write(1, 5, 0, 1)
+		awaitOutput(t, c, "out", "map[all:[1 2 4 6 9 12 16 20 25 30]]")
+	})
+}
+
+func TestRollbackToARunningCopyFindsNoPassedRecord(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *chaos.Cluster) {
+		in := newPacedInput(t, c, 2)
+		f, isUpgraded := startOldCopies(t, c, 2)
 		f.Stop(2)
 		isUpgraded.Store(true)
 		f.Start(2)

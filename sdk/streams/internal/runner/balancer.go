@@ -34,6 +34,8 @@ type report struct {
 	Warmup     []int         `json:"warmup"`
 	Generation int32         `json:"generation"`
 	Standbys   int           `json:"standbys"`
+	// Sorts is true if the layout has a sorted input, which proves a release after 0.3.0.
+	Sorts bool `json:"sorts,omitempty"`
 }
 
 type partReport struct {
@@ -66,6 +68,7 @@ func (balancer) IsCooperative() bool { return false }
 func (b balancer) JoinGroupMetadata(topics []string, _ map[string][]int32, _ int32) []byte {
 	s, r := b.m.session, b.m.report()
 	r.Standbys = s.config.Standbys
+	r.Sorts = sorts(s.plan)
 	for _, part := range s.plan.Parts {
 		r.Parts = append(r.Parts, s.layout.reportPart(part))
 	}
@@ -98,16 +101,20 @@ func (b balancer) ParseSyncAssignment(encoded []byte) (map[string][]int32, error
 func (b balancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
 	var r round
 	for _, m := range members {
-		var metadata kmsg.ConsumerMemberMetadata
-		var reported report
-		if metadata.ReadFrom(m.ProtocolMetadata) != nil || json.Unmarshal(metadata.UserData, &reported) != nil || !reported.isValid() {
-			reported = report{}
-		}
 		r.ids = append(r.ids, m.MemberID)
-		r.reports = append(r.reports, reported)
+		r.reports = append(r.reports, parseReport(m.ProtocolMetadata))
 	}
 	b.m.abortTransactionsOf(r.departed())
 	return r, nil, nil
+}
+
+// parseReport returns an empty report if a member's metadata has no valid one.
+func parseReport(encoded []byte) (r report) {
+	var metadata kmsg.ConsumerMemberMetadata
+	if metadata.ReadFrom(encoded) != nil || json.Unmarshal(metadata.UserData, &r) != nil || !r.isValid() {
+		return report{}
+	}
+	return r
 }
 
 func (r *report) isValid() bool {

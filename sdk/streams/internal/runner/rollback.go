@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -42,11 +41,15 @@ type rollbackGuard struct {
 	fencedEnd chan int64
 }
 
-func newRollbackGuard(ctx context.Context, c *claims, l *layout) (g *rollbackGuard, err error) {
-	sorts := slices.ContainsFunc(c.plan.Parts, func(part *graph.Part) bool {
+// sorts reports whether a plan has an input whose records wait for their turn.
+func sorts(plan *graph.Plan) bool {
+	return slices.ContainsFunc(plan.Parts, func(part *graph.Part) bool {
 		return slices.ContainsFunc(part.Inputs, func(in *graph.Input) bool { return in.Sorted })
 	})
-	isNeeded := sorts && c.manifest.Predecessor() != manifest.Release040
+}
+
+func newRollbackGuard(ctx context.Context, c *claims, l *layout) (g *rollbackGuard, err error) {
+	isNeeded := sorts(c.plan) && c.manifest.Predecessor() != manifest.Release040
 	g = &rollbackGuard{Runner: c.Runner, layout: l, active: isNeeded || c.manifest.IsFenced()}
 	g.fencedEnd = make(chan int64, 1)
 	g.fencedEnd <- 0
@@ -71,7 +74,7 @@ func (g *rollbackGuard) mustHold(ctx context.Context, m *manifest.Manifest) (boo
 		if len(member.ProtocolMetadata) == 0 {
 			return false, errors.New("the group is rebalancing")
 		}
-		if !bytes.Contains(member.ProtocolMetadata, []byte(g.layout.fingerprint)) {
+		if r := parseReport(member.ProtocolMetadata); r.Layout != g.layout.fingerprint && !r.Sorts {
 			return true, nil
 		}
 	}
@@ -79,16 +82,30 @@ func (g *rollbackGuard) mustHold(ctx context.Context, m *manifest.Manifest) (boo
 }
 
 // holdHasEnded reports whether a new session would let records wait for their turn.
-func (g *rollbackGuard) holdHasEnded(ctx context.Context) bool {
+func (g *rollbackGuard) holdHasEnded(ctx context.Context) (bool, error) {
 	if !g.held {
-		return false
+		return false, nil
 	}
 	m, err := g.readManifest(ctx)
 	if err != nil {
-		return false
+		return false, err
 	}
 	held, err := g.mustHold(ctx, m)
-	return !held && err == nil
+	return !held && err == nil, err
+}
+
+// confirmHold returns nil if the tasks of a new assignment may start. The hold was decided before
+// the copy joined, when the group still listed dead members. Only live ones finish a rebalance.
+func (g *rollbackGuard) confirmHold(ctx context.Context) error {
+	hasEnded := false
+	err := g.persist(ctx, "its group", func() (err error) {
+		hasEnded, err = g.holdHasEnded(ctx)
+		return err
+	})
+	if hasEnded {
+		return errHoldEnded
+	}
+	return err
 }
 
 func (g *rollbackGuard) members(ctx context.Context) ([]kmsg.DescribeGroupsResponseGroupMember, error) {

@@ -143,7 +143,7 @@ func (s *session) watchTopics(ctx context.Context) {
 	for delay.For(ctx, checkInterval) {
 		if _, change := s.topicsAreUnchanged(ctx, s.layout); change != nil {
 			s.end(change)
-		} else if s.layout.rollback.holdHasEnded(ctx) {
+		} else if hasEnded, _ := s.layout.rollback.holdHasEnded(ctx); hasEnded { // it asks again
 			s.end(errHoldEnded)
 		}
 	}
@@ -155,7 +155,12 @@ func (s *session) followAssignments(ctx context.Context) {
 	for {
 		select {
 		case <-s.group.assigned:
-			s.setWorkers(ctx, s.group.roles())
+			roles := s.group.roles() // they must not be newer than the confirmation
+			if err := s.layout.rollback.confirmHold(ctx); err != nil {
+				s.end(err)
+				return
+			}
+			s.setWorkers(ctx, roles)
 		case <-ticker.C:
 			s.removeUnused()
 		case <-ctx.Done():
