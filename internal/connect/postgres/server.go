@@ -132,10 +132,25 @@ func (s *Server) Blame(err error) error {
 	if _, is := errors.AsType[*tls.CertificateVerificationError](err); is {
 		return connect.Invalid(s.RootCert.Setting, "the server's certificate is not trusted: %s", cause)
 	}
-	if strings.Contains(cause, "server refused TLS") && !strings.Contains(cause, "dial") {
+	if onlyLacksTLS(err) {
 		return connect.Invalid(s.SSLMode.Setting, "the server offers no TLS: %s", cause)
 	}
 	return connect.Unavailable(connect.Invalid(s.Host.Setting, "PostgreSQL cannot be reached, check host and port: %s", cause))
+}
+
+// onlyLacksTLS reports whether each attempt to connect has ended with a refusal of TLS. There is
+// one for each address, and a second one if sslmode has a fallback.
+func onlyLacksTLS(err error) bool {
+	attempts := []error{err}
+	if joined, is := errors.Unwrap(err).(interface{ Unwrap() []error }); is {
+		attempts = joined.Unwrap()
+	}
+	for _, attempt := range attempts {
+		if !strings.Contains(attempt.Error(), "server refused TLS") {
+			return false
+		}
+	}
+	return true
 }
 
 // Close closes a connection, and waits a second at most.

@@ -1,15 +1,19 @@
 package postgres
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/pem"
 	"fmt"
 	"io"
+	"net"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -76,6 +80,41 @@ func TestOnlyOutagesAreUnavailable(t *testing.T) {
 		if connect.IsUnavailable(new(Server).Blame(cause)) != want {
 			t.Errorf("%v: want %t", cause, want)
 		}
+	}
+}
+
+// dialWithoutTLS reaches a server that refuses TLS on port 1. It answers nothing else.
+func dialWithoutTLS(_ context.Context, _, address string) (net.Conn, error) {
+	const sslRequestBytes = 8
+	near, far := net.Pipe()
+	go func() {
+		if n, _ := far.Read(make([]byte, 1024)); n == sslRequestBytes && strings.HasSuffix(address, ":1") {
+			far.Write([]byte("N"))
+		}
+		io.Copy(io.Discard, far)
+	}()
+	return near, nil
+}
+
+func TestATimeoutIsNotBlamedOnTLS(t *testing.T) {
+	for _, c := range []struct{ mode, ports, blamed string }{
+		{"prefer", "1", "host"}, {"allow", "1", "host"}, {"require", "1,2", "host"}, {"require", "1", "mode"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := Server{Host: Value{"host", "127.0.0.1,127.0.0.2"}, Port: Value{"port", c.ports},
+				User: Value{"user", "dialer"}, SSLMode: Value{"mode", c.mode}}
+			config, err := s.Config()
+			if err != nil {
+				t.Fatal(err)
+			}
+			config.DialFunc = dialWithoutTLS
+			_, err = pgconn.ConnectConfig(t.Context(), &config.Config)
+			err = s.Blame(err)
+			if !strings.HasPrefix(err.Error(), c.blamed) || connect.IsUnavailable(err) != (c.blamed == "host") {
+				t.Errorf("%+v gives %v", c, err)
+			}
+			time.Sleep(time.Minute) // pgx closes connections in the background
+		})
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -27,7 +28,11 @@ func TestCapture(t *testing.T) {
 	t.Parallel()
 	server := servers.StartPostgres(t, "autovacuum=off", "max_connections=400", "max_replication_slots=120",
 		"max_wal_senders=120")
-	var running sync.WaitGroup
+	// The cases wait a lot, so -parallel would allow too few. Each keeps several of the server's
+	// processes busy, though, and all at once can starve a new connection until it times out.
+	const casesAtOnce = 12
+	var running errgroup.Group
+	running.SetLimit(casesAtOnce)
 	for name, run := range map[string]func(*rig){
 		"conformance": testConformance, "status": testStatus, "debezium": testDebezium, "types": testTypes, "changes": testChanges,
 		"resume": testResume, "transaction": testLargeTransaction, "tables": testTables, "foreign": testForeignPublication,
@@ -48,11 +53,12 @@ func TestCapture(t *testing.T) {
 		"signals": testSignals, "paused": testPausedSnapshot, "chunks": testIncrementalUnderWrites, "held": testChangesDuringAChunk,
 		"forms": testDebeziumsForms, "masks": testMasks, "boundaries": testTransactionMetadata, "choices": testSnapshotChoices,
 	} {
-		running.Go(func() { // they mostly wait, so -parallel should not limit them
+		running.Go(func() error {
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })
+			return nil
 		})
 	}
-	running.Wait()
+	_ = running.Wait() // the cases report their own failures
 }
 
 // rig runs a source without a worker, so that a test decides which batches become durable.
