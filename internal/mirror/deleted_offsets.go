@@ -27,8 +27,23 @@ const recheckInterval = time.Minute
 type offsetDeletions struct {
 	// suspects are the groups with a copied offset that the last round lacked.
 	suspects map[string]bool
-	// comparedAt has when this conductor has compared each group with the source's.
+	// comparedAt has when this conductor has compared each group with the source's. It is zero if the
+	// source listed the group then, so that the group is due as soon as it is gone.
 	comparedAt map[string]time.Time
+}
+
+// noteEmpty spares the groups without offsets here their first comparison. They have none from an
+// earlier conductor, so it could only delete what is committed here in the meantime.
+func (d *offsetDeletions) noteEmpty(groups map[string]bool, here map[groupPartition]position, failed map[string]error) {
+	empty := maps.Clone(groups)
+	for key := range here {
+		delete(empty, key.group)
+	}
+	for name := range empty {
+		if failed[name] == nil {
+			d.comparedAt[name] = time.Now()
+		}
+	}
 }
 
 // noteCopied adds groups to the mirror's CopiedGroups, for the next conductor.
@@ -161,6 +176,9 @@ func (s *groupSync) deleteOffsets(ctx context.Context, groups []string, c groupC
 		if failed[name] == nil {
 			delete(failed, name)
 			s.deletions.comparedAt[name] = time.Now()
+			if exists {
+				s.deletions.comparedAt[name] = time.Time{}
+			}
 			done[name] = true
 			gone[name] = !exists
 		}

@@ -235,6 +235,7 @@ func (s *groupSync) apply(ctx context.Context, r offsetRound) map[string]error {
 	}
 	_ = s.noteCopied(ctx, names) // all groups return within restoreInterval
 	local, failed := s.link.local.committed(ctx, sortedKeys(names), false)
+	s.deletions.noteEmpty(names, local, failed)
 	var commits []offsetChange
 	for i, c := range slices.Concat(r.changes, r.unchanged) {
 		switch at, exists := local[c.groupPartition]; {

@@ -39,6 +39,8 @@ type promoter struct {
 	seen *observation
 	// ahead are the groups that the job moves with a higher offset here than at the source.
 	ahead []string
+	// unread are the groups whose offsets could not be compared.
+	unread []string
 	// gaps are from before the last step, and released has the notes on replaced streams.
 	gaps     readiness.Gaps
 	released []string
@@ -63,6 +65,10 @@ func (c *conductor) promote(ctx context.Context, q *protocol.MirrorJob,
 	}
 	if result != nil {
 		result.Notes = append(result.Notes, p.released...)
+		if len(p.unread) > 0 {
+			result.Notes = append(result.Notes, "Not checked: the offsets of "+nameSome("group", p.unread)+
+				", which could not be read. Compare them on both clusters.")
+		}
 	}
 	return result, p.gaps, err
 }
@@ -320,11 +326,18 @@ func (p *promoter) checkGaps(ctx context.Context) error {
 	return nil
 }
 
+// compareGroups keeps the groups that it cannot compare for a note. A difference is a note too.
+func (p *promoter) compareGroups(ctx context.Context, img *image.Image, groups []string) (lower, higher []string) {
+	lower, higher, unread := p.link.compareGroups(ctx, img, groups)
+	p.unread = slices.Compact(slices.Sorted(slices.Values(append(sortedKeys(unread), p.unread...))))
+	return lower, higher
+}
+
 // findAhead leaves out the groups that have moved earlier, which are ahead by their own work.
 func (p *promoter) findAhead(ctx context.Context) {
 	if img, m := p.link.mirror(); m != nil {
 		groups := slices.DeleteFunc(p.lastGroups(m), func(g promotion.Group) bool { return g.HasMoved })
-		_, higher := p.link.compareGroups(ctx, img, p.state.Moves(groups))
+		_, higher := p.compareGroups(ctx, img, p.state.Moves(groups))
 		p.ahead = slices.Compact(slices.Sorted(slices.Values(append(higher, p.ahead...))))
 	}
 }
@@ -357,7 +370,7 @@ func (p *promoter) notes(ctx context.Context) []promotion.Reason {
 		return nil
 	}
 	facts := p.watcher.mirrorFacts(img, p.seen, p.named)
-	lower, _ := p.link.compareGroups(ctx, img, p.result(nil).Groups)
+	lower, _ := p.compareGroups(ctx, img, p.result(nil).Groups)
 	return p.state.Notes(facts, lower, p.ahead)
 }
 

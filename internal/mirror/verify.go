@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -28,6 +29,8 @@ type verification struct {
 	caller caller
 	// found has the facts that only a comparison of all offsets gives.
 	found readiness.Facts
+	// unread has the groups whose offsets could not be read on one of the sides.
+	unread map[string]error
 
 	mu       sync.Mutex
 	result   protocol.MirrorVerification
@@ -274,11 +277,11 @@ func (v *verification) compareOffsets(ctx context.Context, m *image.Mirror) erro
 	v.result.Groups = len(groups)
 	var lower, higher []string
 	_ = insist(ctx, func() error { // the lists have the result
-		lower, higher = v.compareGroups(ctx, v.node.Image(), groups)
+		lower, higher, v.unread = v.compareGroups(ctx, v.node.Image(), groups)
 		if len(lower) > 0 && v.result.Behind == 0 {
 			return errors.New("offsets are behind")
 		}
-		return nil
+		return worthRetrying(v.unread)
 	})
 	for _, name := range higher {
 		v.differs("The group %s has a higher offset here than at the source.", name)
@@ -288,7 +291,11 @@ func (v *verification) compareOffsets(ctx context.Context, m *image.Mirror) erro
 			v.differs("The group %s has a lower offset here than at the source, or none.", name)
 		}
 	}
-	return insist(ctx, func() error { return v.findDeletedOffsets(ctx, m, atSource) })
+	err = insist(ctx, func() error { return v.findDeletedOffsets(ctx, m, atSource) })
+	for _, name := range sortedKeys(v.unread) {
+		v.differs("The offsets of the group %s cannot be read %v.", name, v.unread[name])
+	}
+	return err
 }
 
 // findDeletedOffsets finds the groups at rest with an offset in a copy that the source lacks. One
@@ -302,17 +309,25 @@ func (v *verification) findDeletedOffsets(ctx context.Context, m *image.Mirror, 
 		return running[name] || !v.selectsGroup(name) || hasMoved(m, name)
 	})
 	var deleted, others map[string]bool
+	var unread map[string]error
+	isKnown := func(group string) bool {
+		_, isListed := atSource[group]
+		return isListed || slices.Contains(m.CopiedGroups, group)
+	}
 	_ = insist(ctx, func() error { // the mirror may be about to follow a deletion
 		deleted, others = map[string]bool{}, map[string]bool{}
-		here, _ := v.local.committed(ctx, groups, false)
-		source, failed := v.source.committed(ctx, groups, false)
+		var here, source map[groupPartition]position
+		here, source, unread = v.readBothSides(ctx, groups)
+		// The mirror's user needs no rights on the standby's own groups.
+		maps.DeleteFunc(unread, func(name string, err error) bool {
+			return errors.Is(err, kerr.GroupAuthorizationFailed) && !isKnown(name)
+		})
 		for key := range here {
 			_, hasOffset := source[key]
-			_, hasGroup := atSource[key.group]
 			switch t := v.copyOf(v.img, key.topic); {
-			case hasOffset || failed[key.group] != nil || t == nil || !t.IsMirrored():
+			case hasOffset || unread[key.group] != nil || t == nil || !t.IsMirrored():
 			case t.Mirror.Stopped != "" || v.watcher.last().isDeleted(t), isHidden(v.watcher.last().topics[t.Name]):
-			case hasGroup || slices.Contains(m.CopiedGroups, key.group):
+			case isKnown(key.group):
 				deleted[key.group] = true
 			default:
 				others[key.group] = true
@@ -321,8 +336,9 @@ func (v *verification) findDeletedOffsets(ctx context.Context, m *image.Mirror, 
 		if len(deleted) > 0 {
 			return errors.New("offsets are left over")
 		}
-		return nil
+		return worthRetrying(unread)
 	})
+	maps.Copy(v.unread, unread)
 	const remedy = "it has offsets here that the source lacks, and would skip records. Run `troupe group delete` here"
 	for _, name := range sortedKeys(deleted) {
 		v.found.Groups = append(v.found.Groups, readiness.Group{Name: name, Differs: []string{remedy}})
@@ -334,20 +350,45 @@ func (v *verification) findDeletedOffsets(ctx context.Context, m *image.Mirror, 
 	return nil
 }
 
-// compareGroups returns the groups with a lower offset here than at the source, and those with a
-// higher one. An offset that cannot be read here counts as lower.
-func (l *link) compareGroups(ctx context.Context, img *image.Image, groups []string) (lower, higher []string) {
-	here, _ := l.local.committed(ctx, groups, false)
-	source, _ := l.source.committed(ctx, groups, false)
+// readBothSides returns the offsets of groups. A group in unread can lack some, and its error
+// begins with the side.
+func (l *link) readBothSides(ctx context.Context,
+	groups []string) (here, source map[groupPartition]position, unread map[string]error) {
+	here, failedHere := l.local.committed(ctx, groups, false)
+	source, unread = l.source.committed(ctx, groups, false)
+	for name, err := range unread {
+		unread[name] = fmt.Errorf("at the source: %w", err)
+	}
+	for name, err := range failedHere {
+		unread[name] = fmt.Errorf("here: %w", err)
+	}
+	return here, source, unread
+}
+
+// worthRetrying returns an error of a lookup that may succeed the next time, or nil.
+func worthRetrying(unread map[string]error) error {
+	for _, err := range unread {
+		if !errors.Is(err, kerr.GroupAuthorizationFailed) {
+			return err
+		}
+	}
+	return nil
+}
+
+// compareGroups returns the groups with a lower offset here than at the source, those with a higher
+// one, and those that could not be compared.
+func (l *link) compareGroups(ctx context.Context, img *image.Image,
+	groups []string) (lower, higher []string, unread map[string]error) {
+	here, source, unread := l.readBothSides(ctx, groups)
 	isLower, isHigher := map[string]bool{}, map[string]bool{}
 	for key, at := range source {
 		switch local, exists := here[key]; {
-		case l.copyOf(img, key.topic) == nil, !l.selectsTopic(key.topic):
+		case unread[key.group] != nil, l.copyOf(img, key.topic) == nil, !l.selectsTopic(key.topic):
 		case !exists || local.offset < at.offset:
 			isLower[key.group] = true
 		case local.offset > at.offset:
 			isHigher[key.group] = true
 		}
 	}
-	return sortedKeys(isLower), sortedKeys(isHigher)
+	return sortedKeys(isLower), sortedKeys(isHigher), unread
 }

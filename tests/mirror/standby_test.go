@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/long"
 )
@@ -131,12 +133,16 @@ func TestVerifyFindsOffsetsThatTheSourceLacks(t *testing.T) {
 	east.commit("billing", "orders", 5)
 	west.mirror(east)
 	west.awaitOffset("billing", "orders", 5)
+	west.commit("billing", "invoices", 3) // it stays, however soon it follows the first copy
 	west.commit("reader", "orders", 3)
-	if out := west.troupe("mirror", "verify", "m"); !strings.Contains(out, "reader, which only this cluster has") {
-		t.Error(out)
-	}
-	west.commit("billing", "invoices", 3)
 	west.refused("offsets here that the source lacks", "mirror", "verify", "m")
+	west.wantOffset("billing", "invoices", 3)
+
+	admin := west.admin()
+	defer admin.Close()
+	_, err := admin.DeleteOffsets(west.bounded(), "billing", kadm.TopicsSet{"invoices": {0: {}}})
+	west.must(err)
+	west.wantPrinted(west.troupe("mirror", "verify", "m"), "reader, which only this cluster has", true)
 }
 
 func TestTheLagIsUnknownWhileTheSourceHasNoQuorum(t *testing.T) {
@@ -173,4 +179,20 @@ func TestADryRunCountsTheBytesInTheTier(t *testing.T) {
 	if plan := west.mirror(east, "--dry-run"); plan.Topics[0].Bytes < 5000 {
 		t.Errorf("the plan is %+v", plan)
 	}
+}
+
+func TestOffsetsThatCannotBeReadAreNotEqual(t *testing.T) {
+	t.Parallel()
+	east, west := newSecureRegion(t), newRegion(t, 1)
+	copier := east.addUser("copier", "of-the-copier")
+	east.allowCopying()
+	east.fill("orders", 10)
+	east.commit("billing", "orders", 5)
+	west.mirror(copier, "--skip-acls")
+	west.awaitOffset("billing", "orders", 5)
+	west.commit("reader", "orders", 3)
+	east.troupe("acl", "deny", "copier", "all", "group", "reader")
+	west.wantPrinted(west.troupe("mirror", "verify", "m"), "reader, which only this cluster has", true)
+	east.troupe("acl", "deny", "copier", "all", "group", "billing")
+	west.wantPrinted(west.followRights(), "group billing cannot be read at the source", true)
 }
