@@ -92,8 +92,8 @@ func (e *excerpts) cutAll() any {
 				part.damage, _ = errors.AsType[*logview.Damaged](logview.FindDamage(part.view, s))
 			}
 			if b != nil {
-				e.bytes += len(b)
-				m.Slices[i] = logview.Slice{File: logview.NewMemory(b, func([]byte) {}), Bytes: len(b),
+				e.bytes += cap(b)
+				m.Slices[i] = logview.Slice{File: logview.NewMemory(b, bufpool.Put), Bytes: len(b),
 					First: s.First, Next: s.Next}
 			}
 		}

@@ -14,13 +14,14 @@ import (
 	"github.com/troupe-broker/troupe/transport/kafka/excerpt"
 )
 
-// jobBatch is a file with one batch that counts the bytes that are read.
+// jobBatch is a file with one batch that counts the reads and their bytes.
 type jobBatch struct {
 	record.Batch
-	read int
+	reads, read int
 }
 
 func (b *jobBatch) ReadAt(into []byte, at int64) (int, error) {
+	b.reads++
 	b.read += len(into)
 	return bytes.NewReader(b.Batch).ReadAt(into, at)
 }
@@ -103,6 +104,28 @@ func TestExcerptsHaveTheAcquiredRecordsAndReadTheBatchOnce(t *testing.T) {
 		}
 		if size := len(b.Batch); sent > 3*size || b.read > size*21/10 {
 			t.Errorf("%s: %d bytes were sent and %d read for a batch of %d", name, sent, b.read, size)
+		}
+	}
+}
+
+// Priorities and delays scatter the records that a member acquires.
+func TestNearRecordsOfAnExcerptShareARead(t *testing.T) {
+	for _, c := range []struct {
+		every, length int64
+		reads         int
+	}{{3, 1, 3}, {20, 2, 3}, {100, 1, 10}, {1000, 450, 1}} {
+		var indexes batchIndexes
+		var ranges []message.AcquiredRange
+		b := newJobBatch(t, record.None, 0, 0)
+		for first := int64(100); first < b.NextOffset(); first += c.every {
+			ranges = append(ranges, acquiredRun(first, c.length))
+		}
+		want := jobsOf(t, b.Batch)
+		maps.DeleteFunc(want, func(offset int64, _ string) bool { return (offset-100)%c.every >= c.length })
+		got := jobsOf(t, b.excerptOf(&indexes, ranges...))
+		const others = 2 // the header, and the batch for its index
+		if !maps.Equal(got, want) || b.reads-others != c.reads {
+			t.Errorf("%+v: %d of %d records after %d reads", c, len(got), len(want), b.reads-others)
 		}
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
-	"slices"
 	"sort"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -23,6 +23,10 @@ const (
 	partBytesMax = 16 << 20
 	// compressedBytesMin is the size from which the excerpt of a compressed batch is compressed.
 	compressedBytesMin = 1 << 10
+	// One read gets runs of records that are at most gapBytesMax apart, up to readBytesMax. Copying
+	// such a gap costs less than another system call.
+	gapBytesMax  = 4 << 10
+	readBytesMax = 64 << 10
 )
 
 // ErrChanged is the error for a record whose bytes differ from those that were indexed.
@@ -100,34 +104,38 @@ func Within(ranges []message.AcquiredRange, first, next int64) (some []message.A
 }
 
 // Cut returns a batch with the records of ascending ranges; nil if it would be empty, or no smaller
-// than the original. That begins at a position in a file.
+// than the original. That begins at a position in a file. The result may be given to bufpool.Put.
 func (x *Index) Cut(file io.ReaderAt, position int64, ranges []message.AcquiredRange) (record.Batch, error) {
-	position += record.HeaderSize
-	if x.plain != nil {
-		file = bytes.NewReader(x.plain)
-		position = 0
-	}
-	out, count := slices.Clip(x.header), 0
+	runs, size, count := make([]run, 0, len(ranges)), record.HeaderSize, 0
 	for _, r := range ranges {
 		from, to := x.search(r.First), x.search(r.Last+1)
-		if from == to {
-			continue
+		if from < to {
+			runs = append(runs, x.entries[from:to+1])
+			size += int(x.entries[to].start - x.entries[from].start)
+			count += to - from
 		}
-		size := int(x.entries[to].start - x.entries[from].start)
-		out = slices.Grow(out, size)[:len(out)+size]
-		if err := readRun(out[len(out)-size:], file, position, x.entries[from:to+1]); err != nil {
-			return nil, err
-		}
-		count += to - from
 	}
 	if count == 0 {
 		return nil, nil
 	}
-	out, err := seal(out, count)
+	out, err := x.appendRuns(append(x.buffer(size), x.header...), file, position+record.HeaderSize, runs)
+	if err != nil {
+		return nil, err
+	}
+	out, err = seal(out, count)
 	if err != nil || len(out) >= x.header.Size() {
 		return nil, err
 	}
 	return out, nil
+}
+
+// buffer returns memory for an excerpt. The pool has no small buffers, and would not get back one
+// that compression replaces.
+func (x *Index) buffer(size int) []byte {
+	if size < BatchBytesMin || x.plain != nil {
+		return make([]byte, 0, size)
+	}
+	return bufpool.Get(size)
 }
 
 // search returns the number of records below an offset.
@@ -136,19 +144,60 @@ func (x *Index) search(offset int64) int {
 	return sort.Search(len(x.entries)-1, func(i int) bool { return int64(x.entries[i].offsetDelta) >= delta })
 }
 
-// readRun reads the records of all entries but the last. It checks each, since the new checksum of
-// the excerpt would hide any damage.
-func readRun(into []byte, file io.ReaderAt, position int64, run []entry) error {
-	first := run[0].start
-	if n, err := file.ReadAt(into, position+int64(first)); n < len(into) {
-		return errors.Join(io.ErrUnexpectedEOF, err)
-	}
-	for i, e := range run[:len(run)-1] {
-		if checksum(into[e.start-first:run[i+1].start-first]) != e.checksum {
-			return ErrChanged
+// run has the entries of records in a row, and the entry after them.
+type run []entry
+
+func (r run) start() int { return int(r[0].start) }
+func (r run) end() int   { return int(r[len(r)-1].start) }
+
+// matches reports whether these are the bytes that were indexed.
+func (r run) matches(records []byte) bool {
+	for i, e := range r[:len(r)-1] {
+		if checksum(records[e.start-r[0].start:r[i+1].start-r[0].start]) != e.checksum {
+			return false
 		}
 	}
-	return nil
+	return true
+}
+
+// readEnd returns where the read ends that gets the first run and those near it.
+func readEnd(runs []run) int {
+	end := runs[0].end()
+	for _, r := range runs[1:] {
+		if r.start()-end > gapBytesMax || r.end()-runs[0].start() > readBytesMax {
+			break
+		}
+		end = r.end()
+	}
+	return end
+}
+
+// appendRuns appends the records of runs. It checks each, since the new checksum of the excerpt
+// would hide any damage. position is that of the batch's first record.
+func (x *Index) appendRuns(out []byte, file io.ReaderAt, position int64, runs []run) (record.Batch, error) {
+	var pooled []byte
+	defer func() { bufpool.Put(pooled) }()
+	known, start := x.plain, 0 // the bytes of the records from start on
+	for i, r := range runs {
+		if r.end() > start+len(known) {
+			start = r.start()
+			size := readEnd(runs[i:]) - start
+			if size > cap(pooled) {
+				bufpool.Put(pooled)
+				pooled = bufpool.Get(max(size, readBytesMax))
+			}
+			known = pooled[:size]
+			if n, err := file.ReadAt(known, position+int64(start)); n < size {
+				return nil, errors.Join(io.ErrUnexpectedEOF, err)
+			}
+		}
+		records := known[r.start()-start : r.end()-start]
+		if !r.matches(records) {
+			return nil, ErrChanged
+		}
+		out = append(out, records...)
+	}
+	return out, nil
 }
 
 // The positions of the fields that differ in the header of an excerpt, and the bits of the codec.
