@@ -34,6 +34,8 @@ type excerpts struct {
 	now     time.Time
 	parts   []*excerptPart
 	bytes   int
+	// made are held until the response holds them.
+	made []*logview.Memory
 }
 
 // excerptPart is the work for one partition.
@@ -75,6 +77,9 @@ func (f *shareRequest) cutBatches(c stage.Context) bool {
 			}
 		}
 		f.writeResponse(c)
+		for _, memory := range e.made {
+			memory.Release()
+		}
 	})
 	return true
 }
@@ -93,8 +98,9 @@ func (e *excerpts) cutAll() any {
 			}
 			if b != nil {
 				e.bytes += cap(b)
-				m.Slices[i] = logview.Slice{File: logview.NewMemory(b, bufpool.Put), Bytes: len(b),
-					First: s.First, Next: s.Next}
+				memory := logview.NewMemory(b, bufpool.Put)
+				e.made = append(e.made, memory)
+				m.Slices[i] = logview.Slice{File: memory, Bytes: len(b), First: s.First, Next: s.Next}
 			}
 		}
 	}
