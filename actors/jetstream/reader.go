@@ -36,6 +36,8 @@ type reader struct {
 	// recent are the last messages that were appended, from the oldest on.
 	recent      []Record
 	recentBytes int
+	// unreadBytes is how much was kept since a message was last looked for.
+	unreadBytes int
 	// chunk are the messages that were read last, and got those that were read one by one.
 	chunk, got []Record
 	// readFrom and readTo are the sequences that the last read has covered, without readTo. A message
@@ -64,6 +66,8 @@ type output struct {
 
 const (
 	recentBytesMax = 2 << 20
+	// unreadBytesMax is more than the batches of one step usually have.
+	unreadBytesMax = 4 * recentBytesMax
 	loadCost       = 100 * 1000 // nanoseconds
 )
 
@@ -95,13 +99,20 @@ func (d *reader) putBack(all []output) {
 	}
 }
 
-// keep remembers a message that consumers are likely to need soon.
+// keep remembers a message that consumers are likely to need soon. A stream that is only written
+// keeps none until it is read again.
 func (d *reader) keep(r *Record) {
+	if d.unreadBytes > unreadBytesMax {
+		d.recent = nil
+		d.recentBytes = 0
+		return
+	}
 	if n := len(d.recent); n > 0 && d.recent[n-1].Offset >= r.Offset {
 		return
 	}
 	d.recent = append(d.recent, *r)
 	d.recentBytes += r.size()
+	d.unreadBytes += r.size()
 	for d.recentBytes > recentBytesMax && len(d.recent) > 1 {
 		d.recentBytes -= d.recent[0].size()
 		d.recent[0] = Record{}
@@ -111,6 +122,7 @@ func (d *reader) keep(r *Record) {
 
 // find returns a message that is in memory. Most follow the one that was found last.
 func (d *reader) find(sequence uint64) *Record {
+	d.unreadBytes = 0
 	if d.next < len(d.chunk) && uint64(d.chunk[d.next].Offset)+1 == sequence {
 		d.next++
 		return &d.chunk[d.next-1]

@@ -62,3 +62,23 @@ func TestTimestampsAreLimited(t *testing.T) {
 		}
 	}
 }
+
+func TestMessagesAreKeptOnlyWhileTheStreamIsRead(t *testing.T) {
+	const messages = 20
+	var d reader
+	r := Record{Data: make([]byte, 2*unreadBytesMax/messages)}
+	for range messages {
+		d.keep(&r)
+		r.Offset++
+	}
+	if d.find(uint64(r.Offset)) != nil || d.recentBytes != 0 {
+		t.Errorf("%d bytes are kept without a reader", d.recentBytes)
+	}
+	for range messages {
+		d.keep(&r)
+		r.Offset++
+		if d.find(uint64(r.Offset)) == nil {
+			t.Fatalf("message %d is not kept for a reader", r.Offset)
+		}
+	}
+}
