@@ -56,6 +56,9 @@ type gate struct {
 	// runAt is where the first line of input begins; -1: its messages are not offered to the bridge.
 	// readBytes is how much is read next if the server asks for less. They belong to Read.
 	runAt, readBytes int
+	// wasThrottled is set once a quota has held input back, which takes longer after a larger read.
+	// It belongs to Read.
+	wasThrottled bool
 	// large is nil if the gate has no room for a payload. It belongs to Read.
 	large *largePayload
 
@@ -70,9 +73,11 @@ type gate struct {
 const (
 	// outputBytes is how much is collected for one write to the socket.
 	outputBytes = 64 << 10
-	// runBytesMax is the most that is read for a run. Half of it is the most after a read that has
-	// emptied the socket, because an idle client keeps that buffer.
-	runBytesMax = 128 << 10
+	// runBytes is how much any client may have read for a run, and runBytesMax the same on a node
+	// with memory to spare. Half of runBytes is the most after a read that has emptied the socket,
+	// because an idle client keeps that buffer.
+	runBytes    = 128 << 10
+	runBytesMax = 512 << 10
 	// farewellTimeout limits how long the last bytes for a client may take.
 	farewellTimeout = time.Second
 )
@@ -134,10 +139,12 @@ func (g *gate) readInput(p []byte) error {
 	switch {
 	case g.runAt < 0 || g.runAt >= len(g.input):
 		g.readBytes = 0
-	case n == len(p):
-		g.readBytes = min(2*n, runBytesMax)
+	case n < len(p):
+		g.readBytes = min(2*n, runBytes/2)
+	case 2*n <= runBytes || g.wasThrottled:
+		g.readBytes = min(2*n, runBytes)
 	default:
-		g.readBytes = min(2*n, runBytesMax/2)
+		g.readBytes = min(2*n, g.door.runLimit())
 	}
 	return nil
 }

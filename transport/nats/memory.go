@@ -36,6 +36,16 @@ const (
 	turnMin = 1 << 20
 )
 
+// runLimit is the most that is read for a run. A run costs a PING and a step of each of its
+// streams, so long ones are cheaper. But every client may hold such a read, or get a copy of its
+// messages before the readers are checked. Together that stays far below their budget.
+func (d *door) runLimit() int {
+	const share = 16
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return min(max(d.bridge.readers.budget/share/max(len(d.gates), 1), runBytes), runBytesMax)
+}
+
 // Room implements message.NATSInterest.
 func (l *Listener) Room(subject string) int {
 	if l.bridge.subscribers.isSlow(subject) {

@@ -230,6 +230,42 @@ func TestFloodsKeepTheirOrder(t *testing.T) {
 	checkNumbered(t, r.take(t, 20*each), 20*each)
 }
 
+func TestLongRunsNeedSpareMemory(t *testing.T) {
+	for _, c := range []struct{ budget, clients, want int }{
+		{1 << 30, 0, runBytesMax}, {1 << 30, 128, runBytesMax}, {1 << 30, 256, 256 << 10},
+		{1 << 30, 5000, runBytes}, {readersBudgetMin, 16, runBytes},
+	} {
+		d := door{bridge: newBridge(nil, nil, nil), gates: map[*gate]struct{}{}}
+		d.bridge.readers.budget = c.budget
+		for range c.clients {
+			d.gates[&gate{}] = struct{}{}
+		}
+		if got := d.runLimit(); got != c.want {
+			t.Errorf("%+v: the limit is %d", c, got)
+		}
+	}
+}
+
+// A long read may have a whole large message, or end within one.
+func TestLongRunsKeepTheOrderOfLargeMessages(t *testing.T) {
+	l, _ := open(t)
+	r, c := record(t, l), dialRaw(t, l, plainOptions)
+	const n = 8000
+	var text strings.Builder
+	for i := range n {
+		size := 1 << 10
+		if i%1500 == 1499 {
+			size = 3 * payloadFree
+		}
+		fmt.Fprintf(&text, "PUB orders.a %d\r\n%*d\r\n", size, size, i)
+	}
+	all := asRun(t, l, c, r, text.String(), n)
+	for i := range all {
+		all[i].Data = bytes.TrimSpace(all[i].Data)
+	}
+	checkNumbered(t, all, n)
+}
+
 func TestRunsHaveOnlyWhatRightsAllow(t *testing.T) {
 	l, publish := secured(t)
 	r, c := record(t, l), dialRaw(t, l, `{"verbose":false,"headers":true,"user":"alice","pass":"secret"}`)

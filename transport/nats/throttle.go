@@ -18,7 +18,8 @@ const anonymous = "User:ANONYMOUS"
 // throttleInput holds back what the client has published for as long as its quota requires.
 func (g *gate) throttleInput(principal string, bytes int) {
 	if q := g.door.security.Quotas; q != nil && bytes > 0 {
-		g.pause(q.Published, principal, bytes)
+		waited := g.pause(q.Published, principal, bytes)
+		g.wasThrottled = g.wasThrottled || waited > 0
 	}
 }
 
