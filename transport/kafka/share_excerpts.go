@@ -122,7 +122,7 @@ func (e *excerpts) cut(id message.PartitionID, s logview.Slice, ranges []message
 	if index == nil {
 		return nil, err
 	}
-	return index.Cut(s.File, s.Position, ranges)
+	return index.Cut(excerpt.Pool{Get: bufpool.Get, Put: bufpool.Put}, s.File, s.Position, ranges)
 }
 
 // indexBatch reads and checks the batch of a slice, which must still have this header.

@@ -12,7 +12,6 @@ import (
 	"sort"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -103,9 +102,15 @@ func Within(ranges []message.AcquiredRange, first, next int64) (some []message.A
 	return some, offsets
 }
 
+// Pool lends memory. Get returns an empty buffer with room for size bytes, and Put ignores nil.
+type Pool struct {
+	Get func(size int) []byte
+	Put func([]byte)
+}
+
 // Cut returns a batch with the records of ascending ranges; nil if it would be empty, or no smaller
-// than the original. That begins at a position in a file. The result may be given to bufpool.Put.
-func (x *Index) Cut(file io.ReaderAt, position int64, ranges []message.AcquiredRange) (record.Batch, error) {
+// than the original. That begins at a position in a file. The result may be put into the pool.
+func (x *Index) Cut(pool Pool, file io.ReaderAt, position int64, ranges []message.AcquiredRange) (record.Batch, error) {
 	runs, size, count := make([]run, 0, len(ranges)), record.HeaderSize, 0
 	for _, r := range ranges {
 		from, to := x.search(r.First), x.search(r.Last+1)
@@ -118,7 +123,8 @@ func (x *Index) Cut(file io.ReaderAt, position int64, ranges []message.AcquiredR
 	if count == 0 {
 		return nil, nil
 	}
-	out, err := x.appendRuns(append(x.buffer(size), x.header...), file, position+record.HeaderSize, runs)
+	out := record.Batch(append(x.buffer(pool, size), x.header...))
+	out, err := x.appendRuns(pool, out, file, position+record.HeaderSize, runs)
 	if err != nil {
 		return nil, err
 	}
@@ -131,11 +137,11 @@ func (x *Index) Cut(file io.ReaderAt, position int64, ranges []message.AcquiredR
 
 // buffer returns memory for an excerpt. The pool has no small buffers, and would not get back one
 // that compression replaces.
-func (x *Index) buffer(size int) []byte {
+func (x *Index) buffer(pool Pool, size int) []byte {
 	if size < BatchBytesMin || x.plain != nil {
 		return make([]byte, 0, size)
 	}
-	return bufpool.Get(size)
+	return pool.Get(size)
 }
 
 // search returns the number of records below an offset.
@@ -174,17 +180,17 @@ func readEnd(runs []run) int {
 
 // appendRuns appends the records of runs. It checks each, since the new checksum of the excerpt
 // would hide any damage. position is that of the batch's first record.
-func (x *Index) appendRuns(out []byte, file io.ReaderAt, position int64, runs []run) (record.Batch, error) {
+func (x *Index) appendRuns(pool Pool, out []byte, file io.ReaderAt, position int64, runs []run) (record.Batch, error) {
 	var pooled []byte
-	defer func() { bufpool.Put(pooled) }()
+	defer func() { pool.Put(pooled) }()
 	known, start := x.plain, 0 // the bytes of the records from start on
 	for i, r := range runs {
 		if r.end() > start+len(known) {
 			start = r.start()
 			size := readEnd(runs[i:]) - start
 			if size > cap(pooled) {
-				bufpool.Put(pooled)
-				pooled = bufpool.Get(max(size, readBytesMax))
+				pool.Put(pooled)
+				pooled = pool.Get(max(size, readBytesMax))
 			}
 			known = pooled[:size]
 			if n, err := file.ReadAt(known, position+int64(start)); n < size {
