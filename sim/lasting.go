@@ -60,7 +60,8 @@ const (
 // draws their number. Fewer than three have no minority, so their disks fill. The timeouts of
 // nodes have their defaults, and the traffic is sparse, since a run covers about a minute.
 func DrawLasting(seed uint64, nodes int) *Scenario {
-	s := &Scenario{Seed: seed, Nodes: nodes, Millis: 3000, Disk: Disk{Slow: 1}, Lasting: &Lasting{}}
+	s := &Scenario{Seed: seed, Tails: true,
+		Nodes: nodes, Millis: 3000, Disk: Disk{Slow: 1}, Lasting: &Lasting{}}
 	s.Broker = map[string]string{
 		"journal.file.bytes":                   "65536",
 		"log.initial.task.delay.ms":            "100",

@@ -16,7 +16,8 @@ import (
 // jobs, and its second their dead letters. With 0 nodes the seed draws one or three.
 func DrawQueues(seed uint64, nodes int) *Scenario {
 	r := stream(seed, "queues")
-	s := &Scenario{Seed: seed, Nodes: pickInt(r, 1, 3), Millis: pickInt(r, 2000, 3000, 5000), Broker: map[string]string{}}
+	s := &Scenario{Seed: seed, Tails: true,
+		Nodes: pickInt(r, 1, 3), Millis: pickInt(r, 2000, 3000, 5000), Broker: map[string]string{}}
 	if nodes > 0 {
 		s.Nodes = nodes
 	}

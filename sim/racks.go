@@ -47,7 +47,8 @@ const firstNodes = 3
 // DrawRacks makes the scenario of a seed for a cluster in three racks. If nodes is below 3, the
 // seed draws their number too. The load is light, since the nodes are many.
 func DrawRacks(seed uint64, nodes int) *Scenario {
-	s := &Scenario{Seed: seed, Nodes: nodes, Broker: map[string]string{}, Racks: &Racks{}, Disk: Disk{Slow: 1}}
+	s := &Scenario{Seed: seed, Tails: true,
+		Nodes: nodes, Broker: map[string]string{}, Racks: &Racks{}, Disk: Disk{Slow: 1}}
 	s.drawLayout(stream(seed, "racks/layout"))
 	s.drawRackSettings(stream(seed, "racks/settings"))
 	s.drawUpgrade(stream(seed, "racks/upgrade"))

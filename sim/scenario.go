@@ -52,6 +52,9 @@ type Scenario struct {
 	Millis int
 	// Recoveries is the number of power losses at the end, with an audit after each.
 	Recoveries int
+	// Tails: logs keep small appends in memory, as on a real node. Schedules that were stored without
+	// that keep their order of events.
+	Tails bool `json:",omitempty"`
 }
 
 // Topic is a topic of a scenario.
@@ -119,7 +122,7 @@ func (s *Scenario) drawGuests(r *rand.Rand) {
 }
 
 func draw(seed uint64) *Scenario {
-	s := &Scenario{Seed: seed, Broker: map[string]string{}}
+	s := &Scenario{Seed: seed, Tails: true, Broker: map[string]string{}}
 	s.drawBroker(stream(seed, "broker"))
 	s.drawTopics(stream(seed, "topics"))
 	s.drawClients(stream(seed, "clients"))

@@ -91,6 +91,7 @@ func newTrial(s *Scenario, o Options) (*trial, error) {
 	t.hasGroups = slices.ContainsFunc(s.Clients, func(c workload.Spec) bool { return c.Kind == workload.Member })
 	options := world.Options{Seed: s.Seed + s.Order, NoZerosAhead: !s.Disk.ZerosAhead, Network: network.Options{SlowReader: s.Net.SlowReader, Reset: s.Net.Reset},
 		Cluster: s.Nodes, Founders: s.Founders, Mesh: network.MeshOptions{Credits: s.Net.Credits, Queue: s.Net.Queue, Observe: t.observeEnvelope}}
+	options.NoTails = !s.Tails
 	if s.Lasting != nil {
 		options.Mesh.SilenceMin = realSilence
 	}

@@ -5,19 +5,17 @@ var tailEdits = []edit{
 	{"actors/disk/checkpoint.go", `c.Offload(d.expectedTime(len(files), 0, 0), func() any {`, `
 c.Offload(d.expectedTime(len(files), 0, 0), func() any {
 	if planted.Is("checkpoint-passes-tail") && d.sweeper.tails != nil {
-		d.sweeper.tails.Skipped = true
-		defer func() { d.sweeper.tails.Skipped = false }()
+		d.sweeper.tails.InCheckpoint = true
+		defer func() { d.sweeper.tails.InCheckpoint = false }()
 	}
 `},
 	{"persistence/vfs/tails.go", `type Tails struct {`, `
+func (s *Tails) skips() bool { return s.InCheckpoint && planted.Is("checkpoint-passes-tail") }
+
 type Tails struct {
-	Skipped bool
+	InCheckpoint bool
 `},
-	{"persistence/vfs/tails.go", `if err := c.tailAt(path).flush(); err != nil {`, `
-if planted.Is("tail-unseen-by-path") {
-} else if err := c.tailAt(path).flush(); err != nil {
-`},
-	{"persistence/vfs/tail.go", `if len(pieces) == 0 {`, `if len(pieces) == 0 || t.tails.Skipped {`},
+	{"persistence/vfs/tail.go", `if len(pieces) == 0 {`, `if len(pieces) == 0 || t.tails.skips() {`},
 	{"persistence/vfs/tail.go", `&& !t.file.isUnlinked() {`,
 		`&& !t.file.isUnlinked() && !planted.Is("failed-tail-dropped") {`},
 	{"persistence/vfs/tail.go", `t.closesFile = true`, `
@@ -25,13 +23,6 @@ t.closesFile = true
 if planted.Is("tail-lost-at-close") {
 	t.dropBelow(t.to)
 }
-`},
-	{"persistence/vfs/cached.go", `file, err := f.pin("truncate")`, `
-pin := f.pin
-if planted.Is("tail-outlives-truncation") {
-	pin = f.pinAsIs
-}
-file, err := pin("truncate")
 `},
 	{"persistence/vfs/cached.go", `if err := t.flushLocked(); err != nil {`, `
 if planted.Is("tail-overtaken") {

@@ -23,6 +23,10 @@ var hiddenBugs = []struct {
 		`isBeyondCut :=`, `isBeyondCut := !BUG &&`}},
 	{"failback-starts-late", "TestWhichPartOfALogStays", edit{"internal/mirror/rejoin/rejoin.go", `p.Keep = p.Shared`,
 		`if BUG && f.Here.Start == f.Here.End { return Plan{f.Here.End, f.Here.End} }; p.Keep = p.Shared`}},
+	{"tail-unseen-by-path", "TestEveryUseWritesTheTailOrFails", edit{"persistence/vfs/tails.go",
+		`if err := c.tailAt(path).flush();`, `if BUG {} else if err := c.tailAt(path).flush();`}},
+	{"tail-outlives-truncation", "TestEveryUseWritesTheTailOrFails", edit{"persistence/vfs/cached.go",
+		`file, err := f.pin("truncate")`, `pin := f.pin; if BUG { pin = f.pinAsIs }; file, err := pin("truncate")`}},
 	{"rest-unwoken", "TestALostWakeIsRepeated", edit{"actors/partition/rest.go",
 		`p.replica.EndRest()`, `if !BUG { p.replica.EndRest() }`}},
 }

@@ -150,7 +150,7 @@ func (n *Node) Start() error {
 	parser := n.parser()
 	validator := node.NewValidator(n.config, parser, func(validation.Outcome, int) {})
 	node.Raise(s, node.Parts{Config: n.config, Parallel: 1, RoundBytes: roundBytes, BulkBytes: bulkBytes,
-		NoZerosAhead: n.world.opts.NoZerosAhead, IndexBlock: indexBlock, Tails: tailOptions(n.world.opts.Seed),
+		NoZerosAhead: n.world.opts.NoZerosAhead, IndexBlock: indexBlock, Tails: n.world.opts.tails(),
 		PartSequences: partSequences, Contacts: n.cluster.contacts(), Directory: n.Directory(), MemoryBytes: memoryLimit(n.world.opts.Seed),
 		Parser: parser, Validator: validator, Store: n.Store, Level: n.Level, Version: "simulated", ImageChanged: n.imageChanged()})
 	n.world.Net.Open(s, n.connectionOptions(validator), login, n.connectionLimits())

@@ -7,10 +7,13 @@ import (
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
-// tailOptions draws bounds that a short run with small batches reaches. One world in five has too
+// tails draws bounds that a short run with small batches reaches. One world in five has too
 // little memory for any tail.
-func tailOptions(seed uint64) vfs.TailOptions {
-	chance := rand.New(rand.NewPCG(seed, 0))
+func (o Options) tails() vfs.TailOptions {
+	if o.NoTails {
+		return vfs.TailOptions{Bytes: -1}
+	}
+	chance := rand.New(rand.NewPCG(o.Seed, 0))
 	chunk := int64(64) << chance.IntN(5)
 	return vfs.TailOptions{
 		Bytes:       []int64{1, 8 * chunk, 64 * chunk, 1 << 20, 1 << 20}[chance.IntN(5)],

@@ -34,6 +34,8 @@ type Options struct {
 	Mesh     network.MeshOptions
 	// NoZerosAhead is that of node.Parts.
 	NoZerosAhead bool
+	// NoTails has every append written to its file at once.
+	NoTails bool
 	// Schemas gives every node a registry actor.
 	Schemas bool
 	// Log gets the nodes' log records; nil discards them.
