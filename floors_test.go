@@ -79,8 +79,8 @@ var layers = []layer{
 		allowed: []string{messages, "actors/broker/(image|access)", "transport/audit", "transport/kafka/auth"}},
 	{name: "transport", packages: []string{"transport/.+"},
 		allowed: []string{shared, storedValues, "persistence/(vfs|snapshot|bufpool)", messages,
-			"actors/stage", "actors/broker/(image|access)", "transport/(audit|login)", "transport/nats/rights", "own state machines",
-			"actors/registry/(catalog|catalogview|subjects|validation)"}},
+			"actors/stage", "actors/broker/(image|access)", "transport/(audit|login|sockets)", "transport/nats/rights",
+			"own state machines", "actors/registry/(catalog|catalogview|subjects|validation)"}},
 	{name: "node", packages: []string{"node(/.*)?"},
 		allowed: []string{shared, "(actors|persistence|transport)/.*", "node(/history|/links)?"}},
 

@@ -31,6 +31,8 @@ type connection struct {
 
 	// queue has the requests whose responses are not sent yet, in order of arrival.
 	queue []*Request
+	// joined has responses that have left the queue, and wait to be written together.
+	joined joinedResponses
 	// started is how many requests at the front of the queue have started.
 	started int
 	// producesInFlight counts started Produce requests without a response.
@@ -170,6 +172,8 @@ func (k *connection) Receive(c stage.Context) {
 		}
 	case *Frame:
 		k.enqueue(c, m)
+	case *sendJoined:
+		k.joined.send(k.clientConn)
 	case *startNext:
 		k.waitingForImage = false
 		k.startRequests(c)
@@ -415,7 +419,7 @@ func (k *connection) sendResponse(c stage.Context, r *Request) {
 	r.frame.done(!r.frameInUse)
 	if a := r.response; a != nil {
 		r.response = nil
-		k.clientConn.Respond(a)
+		k.joined.respond(c, k.clientConn, a, r.Key == produceKey && r != k.queue[len(k.queue)-1])
 	}
 	if r.thenClose {
 		k.disconnect(c)
@@ -457,6 +461,7 @@ func (k *connection) releaseAll(c stage.Context) {
 		return
 	}
 	k.closed = true
+	k.joined.send(k.clientConn)
 	k.clientConn.Close()
 	for _, r := range k.queue {
 		r.logChanges(false)

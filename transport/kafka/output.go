@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
+	"github.com/troupe-broker/troupe/transport/sockets"
 )
 
 // output is the writing half of a socket. A response that the socket takes at once is written by
@@ -87,17 +88,8 @@ func (o *output) writeAtOnce(b []byte) bool {
 
 // tryWrite writes without blocking.
 func (o *output) tryWrite(fd uintptr) bool {
-	o.tryWritten = writeSome(fd, o.tryBytes)
+	o.tryWritten = sockets.WriteNow(fd, o.tryBytes)
 	return true
-}
-
-// writeSome writes without blocking, and returns the number of bytes.
-func writeSome(fd uintptr, b []byte) int {
-	n, err := writeNow(fd, b)
-	for err == syscall.EINTR {
-		n, err = writeNow(fd, b)
-	}
-	return max(n, 0)
 }
 
 // Close ends the connection when all responses are written.

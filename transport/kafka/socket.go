@@ -13,8 +13,10 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/transport/audit"
+	"github.com/troupe-broker/troupe/transport/sockets"
 )
 
 // socket is a client's TCP connection: the goroutine that reads its frames, and the ClientConn of
@@ -165,7 +167,11 @@ func (s *socket) readFrames() error {
 			s.listener.budget.release(int64(s.input.charged))
 			return err
 		}
-		s.listener.stage.Deliver(s.address, &Frame{Bytes: body, Done: func(reusable bool) {
+		pass := stage.Stage.Deliver
+		if len(s.input.buffer) > 0 { // requests that have arrived together are handled together
+			pass = stage.Stage.Send
+		}
+		pass(s.listener.stage, s.address, &Frame{Bytes: body, Done: func(reusable bool) {
 			if reusable {
 				bufpool.Put(body)
 			}
@@ -345,10 +351,7 @@ func (in *input) setReadDeadline(d time.Duration) error {
 // tryRead reads without blocking. It returns false if there is nothing to read.
 func (in *input) tryRead(fd uintptr) bool {
 	in.acquireBuffer()
-	n, err := readNow(fd, in.pooled[:cap(in.pooled)])
-	for err == syscall.EINTR {
-		n, err = readNow(fd, in.pooled[:cap(in.pooled)])
-	}
+	n, err := sockets.ReadNow(fd, in.pooled[:cap(in.pooled)])
 	if err == syscall.EAGAIN {
 		in.releaseBuffer()
 		return false
@@ -357,7 +360,7 @@ func (in *input) tryRead(fd uintptr) bool {
 	if err == nil && n == 0 {
 		in.err = io.EOF
 	}
-	in.buffer = in.pooled[:max(n, 0)]
+	in.buffer = in.pooled[:n]
 	return true
 }
 

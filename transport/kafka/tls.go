@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/transport/sockets"
 )
 
 // TLS is how a listener encrypts connections.
@@ -106,7 +107,7 @@ func (r *recordBuffer) trySend() bool {
 	if len(r.unsent) > 0 {
 		// After an error, send meets it again.
 		_ = r.raw.Write(func(fd uintptr) bool {
-			sent = writeSome(fd, r.unsent)
+			sent = sockets.WriteNow(fd, r.unsent)
 			return true
 		})
 	}

@@ -26,7 +26,7 @@ type Closed struct {
 type ClientConn interface {
 	// Respond sends a response after all earlier ones. It calls a.Finish once, when it needs the
 	// response no longer, and a's memory is reused from then on. Each call is the response to one
-	// request; a request without a response makes no call.
+	// request, and only a socket may get several in one. A request without a response makes no call.
 	Respond(a *Response)
 	// Close ends the connection after all responses are written. The actor then receives *Closed.
 	Close()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/mesh/link"
+	"github.com/troupe-broker/troupe/transport/sockets"
 )
 
 // bulkListener accepts the bulk lane's streams from other nodes, one from each node that sends.
@@ -28,7 +29,7 @@ type bulkListener struct {
 
 const (
 	unauthenticatedMax = 64
-	receiveBufferBytes = 16 << 10             // larger reads go directly to their destination
+	receiveBufferBytes = 64 << 10             // larger reads go directly to their destination
 	acceptPause        = 5 * time.Millisecond // after an error, such as too many open files
 )
 
@@ -53,7 +54,7 @@ func (s *bulkListener) accept() {
 		}
 		select {
 		case s.unauthenticated <- struct{}{}:
-			s.serveNew(conn)
+			s.serveNew(sockets.Wrap(conn))
 		default:
 			conn.Close()
 		}

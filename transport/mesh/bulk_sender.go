@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"runtime"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/mesh/link"
+	"github.com/troupe-broker/troupe/transport/sockets"
 )
 
 // bulkSender is the bulk lane's stream to a peer. It is opened when there is something to send, and
@@ -44,6 +46,7 @@ func (p *peer) sendBulk() {
 			return
 		case <-p.bulk.wake:
 		}
+		runtime.Gosched() // actors that are ready add their messages to the frame
 		for p.sendBulkFrame(&frame) {
 		}
 	}
@@ -55,8 +58,8 @@ func (p *peer) sendBulkFrame(frame *link.FrameBuffers) bool {
 	if conn == nil {
 		return p.connectBulk()
 	}
-	size, pieces := frame.Size(), net.Buffers(frame.Buffers)
-	_, err := pieces.WriteTo(conn)
+	size := frame.Size()
+	err := sockets.WritePieces(conn, frame.Buffers)
 	frame.Release()
 	if err == nil {
 		p.mesh.counts.sent(size)
@@ -114,7 +117,7 @@ func (p *peer) dialBulk(at bulkEndpoint) bool {
 		conn.Close()
 		return true
 	}
-	p.bulk.conn = conn
+	p.bulk.conn = sockets.Wrap(conn)
 	return true
 }
 

@@ -54,15 +54,15 @@ type lane struct {
 	peer      SessionID // as received on this lane
 	confirmed bool      // the peer receives on this lane
 
-	queue            []Message // with their sizes filled in
-	urgent           []Message // the same for those that are Urgent
-	sendsUrgent      bool      // the message that is being sent is the first in urgent
-	firstSent        int       // sent bytes of that message
-	queuedBytes      int       // not sent yet
-	countedBytes     int       // of messages in the queue that are not Retryable
-	lastSequenceSent uint64    // of the last frame
-	sentBytes        uint64    // of payload in this session
-	sendCredit       uint64    // limit of sentBytes
+	queue            messageQueue // with their sizes filled in
+	urgent           messageQueue // the same for those that are Urgent
+	sendsUrgent      bool         // the message that is being sent is the first in urgent
+	firstSent        int          // sent bytes of that message
+	queuedBytes      int          // not sent yet
+	countedBytes     int          // of messages in the queue that are not Retryable
+	lastSequenceSent uint64       // of the last frame
+	sentBytes        uint64       // of payload in this session
+	sendCredit       uint64       // limit of sentBytes
 	lastSent         time.Time
 	frameDue         bool // a frame is due, even if it is empty
 
@@ -82,9 +82,9 @@ func (l *lane) reset(granted uint64) {
 func (l *lane) push(msg Message) {
 	binary.BigEndian.PutUint32(msg.Head, uint32(msg.size()-SizePrefix))
 	if msg.Urgent {
-		l.urgent = append(l.urgent, msg)
+		l.urgent.push(msg)
 	} else {
-		l.queue = append(l.queue, msg)
+		l.queue.push(msg)
 	}
 	l.queuedBytes += msg.size()
 	l.countedBytes += msg.countedSize()
@@ -94,9 +94,9 @@ func (l *lane) push(msg Message) {
 func (l *lane) ready() bool { return l.frameDue || l.queuedBytes > 0 && l.sentBytes < l.sendCredit }
 
 // nextQueue returns the queue whose first message is sent next.
-func (l *lane) nextQueue() *[]Message {
+func (l *lane) nextQueue() *messageQueue {
 	if l.firstSent == 0 {
-		l.sendsUrgent = len(l.urgent) > 0
+		l.sendsUrgent = len(l.urgent.waiting) > 0
 	}
 	if l.sendsUrgent {
 		return &l.urgent
@@ -105,15 +105,15 @@ func (l *lane) nextQueue() *[]Message {
 }
 
 // ownFrameMin is the size from which a message gets frames of its own. The receiver can then leave
-// it in the buffer that the frame was read into.
-const ownFrameMin = 16 << 10
+// it in the buffer that the frame was read into. Below it, a copy costs less than a system call.
+const ownFrameMin = 128 << 10
 
 // fillFrame adds the next piece of the stream to a frame, up to the frame's size and the credit.
 func (l *lane) fillFrame(p *FrameBuffers, frameBytes int) {
 	room := int(min(uint64(frameBytes), l.sendCredit-min(l.sendCredit, l.sentBytes)))
 	for first := true; room > 0 && l.queuedBytes > 0; first = false {
 		queue := l.nextQueue()
-		msg := &(*queue)[0]
+		msg := &queue.waiting[0]
 		large := msg.size() >= ownFrameMin
 		if large && !first {
 			return
@@ -130,8 +130,7 @@ func (l *lane) fillFrame(p *FrameBuffers, frameBytes int) {
 		if l.firstSent == msg.size() {
 			p.releaseLater(msg.PooledBuffer)
 			l.countedBytes -= msg.countedSize()
-			*msg = Message{}
-			*queue = (*queue)[1:]
+			queue.pop()
 			l.firstSent = 0
 		}
 		if large {
