@@ -85,7 +85,7 @@ type Disk struct {
 	opts Options
 	plan *plan.Plan
 	pace plan.Pace
-	// paused is set while the timer for a paced round runs.
+	// paused is set while a pauseOver is on its way, which begins the next round.
 	paused bool
 
 	// journal is nil until it is open.

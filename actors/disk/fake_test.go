@@ -22,6 +22,15 @@ func newFakeStage(files vfs.FS, seed uint64, o Options) *fakeStage {
 	return &fakeStage{a}
 }
 
+// Receive handles the next message, and delivers what the disk sends to itself meanwhile.
+func (b *fakeStage) Receive() {
+	b.Actor.Receive()
+	if last := len(b.Sent) - 1; last >= 0 && b.Sent[last].To == diskAddress {
+		b.Deliver(b.Sent[last].From, b.Sent[last].Message)
+		b.Sent = b.Sent[:last]
+	}
+}
+
 // deliver sends a message to the disk.
 func (b *fakeStage) deliver(from message.Address, m any) {
 	b.Deliver(stage.Caller{Address: from, Request: 1}, m)

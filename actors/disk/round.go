@@ -69,7 +69,7 @@ const (
 	costMin = 20 * time.Microsecond
 )
 
-// commit adds a commit to the next round, and starts it if none is running.
+// commit adds a commit to the next round, which also takes those that are in the mailbox already.
 func (d *Disk) commit(c stage.Context, m *message.Commit) {
 	if d.openErr != nil || d.closed || !d.shutdownCaller.IsZero() {
 		d.refuseCommit(c, m)
@@ -79,7 +79,10 @@ func (d *Disk) commit(c stage.Context, m *message.Commit) {
 		d.pace.Arrived(c.Now(), m.LogEnd-m.BaseOffset, !d.idle())
 	}
 	d.pending = append(d.pending, m)
-	d.startRound(c)
+	if !d.paused && !d.round.running {
+		d.paused = true
+		c.Send(c.Self(), &pauseOver{})
+	}
 }
 
 // startRound starts a round if commits are pending.

@@ -17,8 +17,9 @@ const (
 	// readCost is the expected duration of reading what was just written.
 	readCost = 50 * time.Microsecond
 	// updateFollowersDelay is how long followers may not know the new high watermark, unless
-	// records carry it to them earlier.
-	updateFollowersDelay = 5 * time.Millisecond
+	// records carry it to them earlier. All partitions send it at multiples of this time, so that
+	// their messages share a frame.
+	updateFollowersDelay = 10 * time.Millisecond
 	// fetchBytesLimit bounds one answer, whatever the follower asks for.
 	fetchBytesLimit = 16 << 20
 )
@@ -237,7 +238,7 @@ func (f *followers) take(i int) followerFetch {
 func (f *followers) updateSoon(c stage.Context, r *replica.Replica) {
 	if !f.updateScheduled && slices.ContainsFunc(f.fetches, func(q followerFetch) bool { return q.needsUpdate(r) }) {
 		f.updateScheduled = true
-		c.After(updateFollowersDelay, &updateFollowers{})
+		c.After(updateFollowersDelay-time.Duration(c.Now().UnixNano())%updateFollowersDelay, &updateFollowers{})
 	}
 }
 

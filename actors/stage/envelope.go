@@ -119,7 +119,7 @@ func (s *actorSystem) answerUndeliverable(env Envelope) {
 
 // mailboxEntryOf converts an envelope to a mailbox entry; nil if its kind is unknown.
 func (c *mailboxRunner) mailboxEntryOf(env Envelope) *mailboxEntry {
-	e := &mailboxEntry{from: &env.From, requestID: env.Request}
+	e := &mailboxEntry{from: new(env.From), requestID: env.Request}
 	switch env.Kind {
 	case EnvelopeMessage:
 		e.kind = kindSend

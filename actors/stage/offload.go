@@ -29,8 +29,8 @@ type job struct {
 }
 
 // offloadPool runs offloaded work in order, at most max jobs at once. Its goroutines end when there
-// is no work, except for a spare one: a new goroutine takes as long to grow its stack as a read
-// from the page cache takes.
+// is no work, except for a few spare ones: a new goroutine takes as long to grow its stack as a
+// read from the page cache takes.
 type offloadPool struct {
 	max int
 	// runInline runs an actor on the goroutine that has made its result.
@@ -40,13 +40,15 @@ type offloadPool struct {
 	waiting []job
 	running int
 	idle    sync.Cond // signalled when nothing runs
-	// spare wakes the spare goroutine; nil if there is none. Closing it ends the goroutine.
-	spare chan struct{}
+	// spares wake the spare goroutines. Closing one ends its goroutine.
+	spares []chan struct{}
 	// extra is how many jobs may run beyond max, because others are blocked.
 	extra int
 	// progressed is set if a job has started since the last relieve.
 	progressed bool
 }
+
+const sparesMax = 4
 
 func newOffloadPool(max int) *offloadPool {
 	j := &offloadPool{max: max}
@@ -62,13 +64,15 @@ func (j *offloadPool) put(w job) {
 		return
 	}
 	j.running++
-	spare := j.spare
-	j.spare = nil
-	j.mu.Unlock()
-	if spare == nil {
+	last := len(j.spares) - 1
+	if last < 0 {
+		j.mu.Unlock()
 		go j.run()
 		return
 	}
+	spare := j.spares[last]
+	j.spares = j.spares[:last]
+	j.mu.Unlock()
 	spare <- struct{}{}
 }
 
@@ -87,7 +91,7 @@ func (j *offloadPool) run() {
 	}
 }
 
-// next takes a job. Without one, the caller becomes the spare goroutine, unless there is one.
+// next takes a job. Without one, the caller becomes a spare goroutine, unless there are enough.
 func (j *offloadPool) next(wake chan struct{}) (w job, spare bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -100,10 +104,11 @@ func (j *offloadPool) next(wake chan struct{}) (w job, spare bool) {
 		if j.running--; j.running == 0 {
 			j.idle.Broadcast()
 		}
-		if j.spare == nil {
-			j.spare = wake
+		if len(j.spares) == sparesMax {
+			return job{}, false
 		}
-		return job{}, j.spare == wake
+		j.spares = append(j.spares, wake)
+		return job{}, true
 	}
 	w = j.waiting[0]
 	j.progressed = true
@@ -112,15 +117,15 @@ func (j *offloadPool) next(wake chan struct{}) (w job, spare bool) {
 	return w, false
 }
 
-// close waits until nothing runs any more, and ends the spare goroutine.
+// close waits until nothing runs any more, and ends the spare goroutines.
 func (j *offloadPool) close() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for j.running > 0 {
 		j.idle.Wait()
 	}
-	if j.spare != nil {
-		close(j.spare)
-		j.spare = nil
+	for _, spare := range j.spares {
+		close(spare)
 	}
+	j.spares = nil
 }

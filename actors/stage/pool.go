@@ -20,12 +20,17 @@ const sharedQueueInterval = 61
 // while the goroutine with its next write waits for a core.
 const yieldInterval = 64
 
+// shortQueueMax is the length up to which no actor overtakes the shared queue. The partitions of a
+// request, frame or round then all run before the disk or the connection that they send to, which
+// needs one sync or one write for all. A longer queue would keep these waiting.
+const shortQueueMax = 64
+
 // pool runs ready actors on a few workers.
 //
 // An actor that gets a message from another actor goes into the slot of that actor's worker and
 // runs there next: no lock, no wake-up, warm cache. A second one goes to the shared queue. So does
-// the first if its worker goes on with other messages while another worker is idle. So
-// one actor at most waits for the end of a slow message although a worker is idle.
+// the first if a few others wait there, or if its worker goes on with other messages while another
+// is idle. So one actor at most waits for the end of a slow message although a worker is idle.
 //
 // A worker without work takes from the shared queue, then from the slots of others. At most one
 // worker is being woken at a time, and it wakes the next if there is work left.
@@ -33,6 +38,7 @@ type pool struct {
 	mu        sync.Mutex
 	head      *mailboxRunner // the shared queue, linked through nextReady
 	tail      *mailboxRunner
+	length    atomic.Int32 // of that queue
 	idle      []*worker
 	waking    bool
 	closed    bool
@@ -64,18 +70,21 @@ func newPool(workers int) *pool {
 	return p
 }
 
-// put queues an actor where any worker finds it. The disk actor goes first: it has a message from
-// each partition, and would wait behind all of them after every turn. It cannot starve the others,
-// because its work comes from them.
+// put queues an actor where any worker finds it. In a long queue the disk actor goes first: it has
+// a message from each partition, and would wait behind all of them after every turn. It cannot
+// starve the others, because its work comes from them.
 func (p *pool) put(c *mailboxRunner, wake bool) {
 	p.mu.Lock()
-	switch {
-	case p.overflows:
+	if p.overflows {
+		p.mu.Unlock()
 		go p.runInline(c)
+		return
+	}
+	switch ahead := p.length.Add(1) - 1; {
 	case p.tail == nil:
 		p.head = c
 		p.tail = c
-	case c.address.Kind == message.KindDisk:
+	case c.address.Kind == message.KindDisk && ahead > shortQueueMax:
 		c.nextReady = p.head
 		p.head = c
 	default:
@@ -139,6 +148,7 @@ func (p *pool) get(w *worker) *mailboxRunner {
 func (p *pool) takeReady() *mailboxRunner {
 	if c := p.head; c != nil {
 		p.progressed = true
+		p.length.Add(-1)
 		p.head = c.nextReady
 		if p.head == nil {
 			p.tail = nil
@@ -226,7 +236,7 @@ func (w *worker) next() *mailboxRunner {
 
 // offer takes an actor that got a message from the one that this worker runs.
 func (w *worker) offer(c *mailboxRunner) {
-	if !w.slot.CompareAndSwap(nil, c) {
+	if n := w.pool.length.Load(); (n > 0 && n <= shortQueueMax) || !w.slot.CompareAndSwap(nil, c) {
 		w.pool.put(c, true)
 	}
 }
