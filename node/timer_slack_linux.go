@@ -23,9 +23,27 @@ const (
 // bursts, so that pause never grows, and the wake-ups take up to a fifth of its CPU time. The
 // runtime has no setting for this. A node works the same if the slack cannot be set.
 func raiseTimerSlack() {
-	if slack, err := currentTimerSlack(); err == nil && slack == kernelTimerSlack {
+	if hasTimerSlack(kernelTimerSlack) {
 		_ = setTimerSlack(timerSlack)
 	}
+}
+
+// ExecWithTimerSlack raises the timer slack of a program that will run a node. If it cannot do so
+// for all threads, it replaces the process by the same program, whose threads all inherit the slack
+// of the caller. Call it from an init function, which runs on the main thread.
+func ExecWithTimerSlack() {
+	if !hasTimerSlack(kernelTimerSlack) || setTimerSlack(timerSlack) == nil {
+		return
+	}
+	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0, 0, 0)
+	if program, err := os.Executable(); err == nil && hasTimerSlack(timerSlack) {
+		_ = syscall.Exec(program, os.Args, os.Environ())
+	}
+}
+
+func hasTimerSlack(slack time.Duration) bool {
+	current, err := currentTimerSlack()
+	return err == nil && current == slack
 }
 
 // currentTimerSlack returns the slack of the calling thread.

@@ -3,3 +3,6 @@
 package node
 
 func raiseTimerSlack() {}
+
+// ExecWithTimerSlack does nothing on this system.
+func ExecWithTimerSlack() {}

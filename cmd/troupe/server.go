@@ -28,6 +28,12 @@ type serverFlags struct {
 	expect  int32
 }
 
+func init() {
+	if len(os.Args) > 1 && os.Args[1] == "server" {
+		node.ExecWithTimerSlack()
+	}
+}
+
 func newServer() *cobra.Command {
 	var s serverFlags
 	c := &cobra.Command{
