@@ -392,6 +392,7 @@ func TestFailedDiskStaysDown(t *testing.T) {
 	n.run(time.Second)
 	n.want(0, "synced 1")
 	n.commit(0, 10)
+	n.run(time.Second)
 	n.send(0, &message.Commit{BaseOffset: 2, LogEnd: 2, Files: []logsync.Syncer{panicking{}}})
 	n.run(time.Second)
 	n.want(0, "synced 2", "failed")

@@ -110,8 +110,8 @@ if planted.Is("checkpoint-unsynced") {
 return &flushDone{errs: journal.SyncAll(files, parallel), began: began}
 `},
 	{"actors/disk/checkpoint.go", `if needed := p.firstNeeded(); needed > 0 {`, `if needed := p.firstNeeded(); needed > 0 && !planted.Is("journal-recycled-early") {`},
-	{"actors/disk/round.go", `d.paused = true`, `
-d.paused = true
+	{"actors/disk/round.go", `c.After(pause, &pauseOver{})`, `
+c.After(pause, &pauseOver{})
 if planted.Is("pause-forgets-commits") {
 	d.pending = nil
 }

@@ -33,7 +33,8 @@ var brokerOwn = []Setting{
 	{Name: "journal.file.bytes", Type: Long, Default: "67108864", Min: 1 << 16, MinSet: true, Max: 1 << 32, MaxSet: true, TroupeOnly: true,
 		Doc:       "Size of a journal file. The journal makes small appends of many partitions durable with one sync.",
 		SimValues: []string{"65536", "1048576"}},
-	{Name: "journal.round.interval.ms", Type: Int, Default: "0", Min: 0, MinSet: true, Max: 100, MaxSet: true, TroupeOnly: true,
+	{Name: "journal.round.interval.ms", Type: Int, Default: "0", Min: 0, MinSet: true, Max: 100, MaxSet: true,
+		TroupeOnly: true,
 		Doc: "Time between the syncs of a node that would otherwise sync small appends without a break. " +
 			"That saves CPU time, and adds up to this time to an acknowledgement. " +
 			"The node leaves it out if it slows producers down. With 0, a sync always begins at once.",
