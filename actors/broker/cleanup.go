@@ -3,12 +3,14 @@ package broker
 import (
 	"errors"
 	"io/fs"
+	"math"
 	"slices"
 	"strconv"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/aside"
 	"github.com/troupe-broker/troupe/persistence/ids"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -189,4 +191,16 @@ func (b *Broker) leftoversRemoved(c stage.Context, m *cleanupResult) {
 	if m.err != nil {
 		c.Log().Error("files of deleted or moved replicas not removed", "err", m.err)
 	}
+}
+
+// knownTopics returns the topics that exist or are known to be deleted.
+func knownTopics(img *image.Image) *aside.KnownTopics {
+	counts := map[message.TopicID]int32{}
+	for id := range img.RemovedTopics() {
+		counts[id] = math.MaxInt32
+	}
+	for t := range img.Topics() {
+		counts[t.ID] = int32(len(t.Partitions))
+	}
+	return &aside.KnownTopics{Partitions: counts}
 }

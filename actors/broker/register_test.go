@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/actors/stage/stagetest"
+	"github.com/troupe-broker/troupe/persistence/aside"
 )
 
 // TestPartitionsStartOnceTheImageHasTheRegistration checks that an image from before this start's
@@ -25,6 +26,10 @@ func TestPartitionsStartOnceTheImageHasTheRegistration(t *testing.T) {
 	s.apply(registration())
 	if s.published() == nil || len(s.Spawned) != 2 || !s.runs(message.PartitionID{Topic: topicT}) || !s.runs(message.PartitionID{Topic: topicT, Index: 2}) {
 		t.Errorf("%d actors run, and %v is published", len(s.Spawned), s.published())
+	}
+	known := stagetest.Take[*aside.KnownTopics](s.Actor)
+	if len(known) != 1 || known[0].Message.(*aside.KnownTopics).Partitions[topicT] != 3 {
+		t.Errorf("the disk was sent %+v", known)
 	}
 	if all := stagetest.Take[*message.PartitionsStarted](s.Actor); len(all) != 1 || len(all[0].Message.(*message.PartitionsStarted).Partitions) != 2 {
 		t.Errorf("the disk was sent %+v", all)

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/disk/plan"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/aside"
 	"github.com/troupe-broker/troupe/persistence/journal"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -99,6 +100,8 @@ type Disk struct {
 	lostLogsRequest *lostLogsRequest
 	// startedPartitions is a PartitionsStarted that arrived before the journal was open.
 	startedPartitions *message.PartitionsStarted
+	// knownTopics precedes PartitionsStarted, and is kept until that is handled.
+	knownTopics *aside.KnownTopics
 
 	partitions map[message.PartitionID]*partitionState
 	// order has the same partitions as the map, in a reproducible order.
@@ -216,7 +219,11 @@ func (d *Disk) Receive(c stage.Context) {
 		d.cleaner.Forget(m.Partition)
 		d.forgetPartition(m.Partition)
 	case *message.PartitionsStarted:
-		d.forgetDeleted(m)
+		d.forgetDeleted(c, m)
+	case *aside.KnownTopics:
+		d.knownTopics = m
+	case *unknownSetAside:
+		d.forgetUnknown(c, m)
 	case *checkpointDue:
 		d.checkpointDue(c)
 	case *flushNext:
@@ -320,7 +327,7 @@ func (d *Disk) journalOpened(c stage.Context, m *journalOpened) {
 	d.recoverWaiting(c)
 	d.findLostLogs(c)
 	if d.startedPartitions != nil {
-		d.forgetDeleted(d.startedPartitions)
+		d.forgetDeleted(c, d.startedPartitions)
 	}
 	d.scheduleCheckpoint(c)
 	d.startRound(c)
@@ -389,7 +396,7 @@ func (d *Disk) removePartition(p *partitionState) {
 }
 
 // forgetDeleted drops the entries of partitions that no longer exist on this node.
-func (d *Disk) forgetDeleted(m *message.PartitionsStarted) {
+func (d *Disk) forgetDeleted(c stage.Context, m *message.PartitionsStarted) {
 	d.startedPartitions = m
 	if d.journal == nil {
 		return
@@ -406,8 +413,13 @@ func (d *Disk) forgetDeleted(m *message.PartitionsStarted) {
 		}
 	}
 	for _, id := range gone {
+		if p := d.partitions[id]; len(p.toReplay) > 0 && d.knownTopics.Lacks(id) {
+			setUnknownAside(c, p)
+			continue
+		}
 		d.forgetPartition(id)
 	}
+	d.knownTopics = nil
 	d.startedPartitions = nil
 }
 

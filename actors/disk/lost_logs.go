@@ -110,22 +110,26 @@ func (k *logCheck) measure(files vfs.FS) error {
 	return nil
 }
 
-// setDetachedAside saves the batches of a detached journal, which may be the only copy. Their topic
-// is named by its id.
-func (k *logCheck) setDetachedAside(files vfs.FS) error {
-	if !k.detached {
-		return nil
+// setDetachedAside saves the batches of a detached journal, which may be the only copy.
+func (k *logCheck) setDetachedAside(files vfs.FS) (err error) {
+	if k.detached {
+		k.SetAside, err = setEntriesAside(files, k.Partition, k.entries)
 	}
-	entries, err := journal.LoadEntries(k.entries)
+	return err
+}
+
+// setEntriesAside saves the batches among a partition's entries, and returns the file's path if
+// there are any. Their topic is named by its id.
+func setEntriesAside(files vfs.FS, p message.PartitionID, refs []journal.EntryRef) (string, error) {
+	entries, err := journal.LoadEntries(refs)
 	entries = slices.DeleteFunc(entries, func(e logsync.JournalEntry) bool { return e.Batch == nil })
 	if err != nil || len(entries) == 0 {
-		return err
+		return "", err
 	}
-	id, last := k.Partition.Topic.String(), entries[len(entries)-1]
-	f := aside.File{Topic: id, TopicID: id, Partition: k.Partition.Index, First: entries[0].BaseOffset,
+	id, last := p.Topic.String(), entries[len(entries)-1]
+	f := aside.File{Topic: id, TopicID: id, Partition: p.Index, First: entries[0].BaseOffset,
 		Next: record.Batch(last.Batch).NextOffset(), LastEpoch: last.LeaderEpoch}
-	k.SetAside = f.Path()
-	return aside.Write(files, f, func(yield func([]byte, error) bool) {
+	return f.Path(), aside.Write(files, f, func(yield func([]byte, error) bool) {
 		for _, e := range entries {
 			if !yield(e.Batch, nil) {
 				return

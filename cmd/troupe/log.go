@@ -113,13 +113,14 @@ func newLogVerify() *cobra.Command {
 	var p printer
 	c := &cobra.Command{
 		Use: "verify", Short: "Check every batch and every record", Args: cobra.NoArgs,
-		Long: `Check every batch and every record. It fails if there is damage.
+		Long: `Check every batch and every record. That includes those that a killed broker has only in its journal.
+It fails if there is damage, or if the journal cannot be read.
 
 Invalid bytes at the end of a partition that were not synced do not count as damage: they were never acknowledged, or the journal
 has them, and the broker repairs them when it starts.`,
 		Example: "  troupe log verify --data troupe-data --json",
 		RunE: func(c *cobra.Command, _ []string) error {
-			return d.open(c, func(files vfs.FS, all []segment.Partition) error {
+			return d.openWithJournal(c, func(files vfs.FS, all []segment.Partition) error {
 				reports, damaged, err := verifyAll(files, all)
 				if err != nil {
 					return err
@@ -209,7 +210,7 @@ func newLogDump() *cobra.Command {
 		Use: "dump", Short: "Print every batch as a line of JSON", Args: cobra.NoArgs,
 		Example: "  troupe log dump --records --topic orders | jq .records",
 		RunE: func(c *cobra.Command, _ []string) error {
-			return d.open(c, func(files vfs.FS, all []segment.Partition) error {
+			return d.openWithJournal(c, func(files vfs.FS, all []segment.Partition) error {
 				var incomplete error
 				for _, p := range all {
 					switch err := dumpAll(c, files, p, records); {

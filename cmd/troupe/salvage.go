@@ -81,7 +81,9 @@ func newSalvageProduce() *cobra.Command {
 
 Records keep their keys, values, headers and timestamps, and get new offsets. TOPIC/3 writes to partition 3. Records of aborted
 transactions are left out. In a compacted topic they replace newer records of their keys: write them to a separate topic instead.
-Several replicas may have set the same records aside. Write them once, and then delete the files.`,
+Several replicas may have set the same records aside. Write them once, and then delete the files.
+
+Leave segments in their data directory: a killed node's newest records are read from its journal.`,
 		Example: `  troupe salvage produce orders/0 n1/aside/orders/0-100-200-*.log
   troupe salvage produce orders-lost --from 100 old-n1/topics/5b5ef9a0-6c4e-4cf7-9f50-1f2f2f0a8b11/0/*.log`,
 		RunE: func(c *cobra.Command, args []string) error { return f.run(c, args[0], args[1:]) },
@@ -104,6 +106,7 @@ func (f *salvageFlags) run(c *cobra.Command, name string, paths []string) error 
 	if err != nil {
 		return err
 	}
+	defer source.Close()
 	w, err := f.dialWriter(c.Context(), topic)
 	if err != nil {
 		return err
@@ -141,6 +144,9 @@ func printSalvageWarnings(out io.Writer, source *segment.Salvage) {
 		fmt.Fprintf(out, "warning: %d committed transactions have only their marker here, and were not written. Their records are in the topic, "+
 			"and may be aborted there: the log says \"transaction aborted\" with the first offset. Read them without --read-committed, "+
 			"or name the segments of a directory that has the marker, with --from that offset\n", source.MarkerOnly)
+	}
+	for _, folder := range source.WithoutJournal {
+		fmt.Fprintf(out, "warning: %s: %v\n", folder, segment.ErrNoJournal)
 	}
 	for _, damage := range source.Damage {
 		fmt.Fprintf(out, "not read to its end: %s\n", damage)

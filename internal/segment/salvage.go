@@ -35,6 +35,8 @@ type Salvage struct {
 	MarkerOnly int64
 	// Damage describes the files that cannot be read to their end.
 	Damage []string
+	// WithoutJournal are the folders of segments for which no journal was found.
+	WithoutJournal []string
 
 	selection Selection
 	files     []salvageFile
@@ -42,6 +44,9 @@ type Salvage struct {
 	markers map[producerInLog][]marker
 	// begun has the producers of which Each has met a batch or a marker.
 	begun map[producerInLog]bool
+	// journals are by data directory, and segments by log.
+	journals map[string]Journal
+	segments map[string][]Segment
 }
 
 // Position is where a record is stored.
@@ -77,12 +82,15 @@ type marker struct {
 // does not begin with a batch.
 func OpenSalvage(paths []string, selection Selection) (*Salvage, error) {
 	s := &Salvage{selection: selection, markers: map[producerInLog][]marker{}, begun: map[producerInLog]bool{}}
+	s.journals = map[string]Journal{}
+	s.segments = map[string][]Segment{}
 	for _, path := range paths {
-		f, err := openSalvageFile(path)
+		f, err := s.openFile(path)
 		if err == nil {
 			err = s.readMarkers(f, path)
 		}
 		if err != nil {
+			s.Close()
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 		f.name = path
@@ -98,7 +106,7 @@ func OpenSalvage(paths []string, selection Selection) (*Salvage, error) {
 	return s, nil
 }
 
-func openSalvageFile(path string) (f salvageFile, err error) {
+func (s *Salvage) openFile(path string) (f salvageFile, err error) {
 	f.log, err = filepath.Abs(path)
 	if err != nil {
 		return f, err
@@ -110,6 +118,7 @@ func openSalvageFile(path string) (f salvageFile, err error) {
 	}
 	if !strings.Contains(f.Path, "-") {
 		f.log = filepath.Dir(f.log)
+		s.attachJournal(&f)
 	}
 	info, err := f.dir.Stat(f.Path)
 	if err != nil {

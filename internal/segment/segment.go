@@ -3,10 +3,12 @@
 package segment
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"path"
 	"strconv"
 	"strings"
@@ -31,6 +33,8 @@ type Segment struct {
 	Base   int64  `json:"base_offset"`
 	Size   int64  `json:"bytes"`
 	Active bool   `json:"active"` // the partition's last one
+
+	journal *continuation // nil if the journal has nothing of the partition
 }
 
 // ListPartitions returns the partitions in a data directory.
@@ -96,6 +100,8 @@ func ListSegments(files vfs.FS, folder string) ([]Segment, error) {
 type Corruption struct {
 	At  int64  // position in the file
 	Why string // the reason, a sentence
+
+	lost bool // the journal proves that records are missing
 }
 
 // Error returns the place and the reason.
@@ -103,7 +109,8 @@ func (f *Corruption) Error() string { return fmt.Sprintf("byte %d: %s", f.At, f.
 
 // Walk calls each with every batch of a segment in order. It checks each batch in full, and stops
 // with a *Corruption at the first place without a valid batch, or with one that does not belong
-// there. The batch is valid during the call.
+// there. The batch is valid during the call. The batches that only an attached journal has follow
+// those of the file, even of a corrupt one.
 func (s Segment) Walk(files vfs.FS, each func(at int64, b record.Batch) error) error {
 	file, err := files.Open(s.Path)
 	if err != nil {
@@ -111,9 +118,21 @@ func (s Segment) Walk(files vfs.FS, each func(at int64, b record.Batch) error) e
 	}
 	defer file.Close()
 	w := walk{file: file, next: s.Base, epoch: -1, size: s.Size}
-	for w.at < w.size {
+	if s.journal == nil {
+		return w.until(math.MaxInt64, each)
+	}
+	err = w.until(s.journal.cut, each)
+	if _, corrupt := errors.AsType[*Corruption](err); err != nil && !corrupt {
+		return err
+	}
+	return cmp.Or(s.journal.walk(w.next, w.at, each), err)
+}
+
+// until calls each with the file's batches below an offset.
+func (w *walk) until(cut int64, each func(at int64, b record.Batch) error) error {
+	for w.at < w.size && w.next < cut {
 		b, err := w.batch()
-		if err != nil {
+		if err != nil || b.NextOffset() > cut {
 			return err
 		}
 		if err := each(w.at, b); err != nil {
@@ -165,7 +184,7 @@ func (w *walk) batch() (record.Batch, error) {
 }
 
 func (w *walk) flaw(why string, args ...any) error {
-	return &Corruption{w.at, fmt.Sprintf(why, args...)}
+	return &Corruption{At: w.at, Why: fmt.Sprintf(why, args...)}
 }
 
 func (w *walk) read(n int64) ([]byte, error) {

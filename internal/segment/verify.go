@@ -44,14 +44,20 @@ func Verify(files vfs.FS, p Partition, recoveryPoint int64, maxDecompressedBytes
 			r.Next = s.Base
 		}
 		r.Bytes += s.Size
+		fileEnd := r.Next
 		err := s.Walk(files, func(at int64, b record.Batch) error {
 			r.Batches++
 			r.Records += int64(b.Count())
 			r.Next = b.NextOffset()
+			if at == InJournal {
+				r.Bytes += int64(len(b))
+			} else {
+				fileEnd = r.Next
+			}
 			var err error
 			plain, err = checkRecords(b, plain, maxDecompressedBytes)
 			if err != nil {
-				r.Damage = append(r.Damage, s.Path+": "+(&Corruption{at, err.Error()}).Error())
+				r.Damage = append(r.Damage, s.Path+": "+(&Corruption{At: at, Why: err.Error()}).Error())
 			}
 			return nil
 		})
@@ -60,7 +66,7 @@ func Verify(files vfs.FS, p Partition, recoveryPoint int64, maxDecompressedBytes
 		case err == nil:
 		case !errors.As(err, &flaw):
 			return r, err
-		case s.Active && r.Next >= recoveryPoint:
+		case s.Active && fileEnd >= recoveryPoint && !flaw.lost:
 			r.Tail = s.Path + ": " + flaw.Error()
 		default:
 			r.Damage = append(r.Damage, s.Path+": "+flaw.Error())

@@ -23,6 +23,7 @@ func (d *Damaged) Unwrap() error { return d.cause }
 // Error returns the damaged range and the remedy.
 func (d *Damaged) Error() string {
 	return fmt.Sprintf("journal %s: bytes %d to %d: %s: rounds %d to %d were synced and cannot be read; "+
-		"restore the data directory, or remove the journal and its checkpoint to start without these rounds",
+		"restore the data directory, or remove the journal and its checkpoint to start without these rounds "+
+		"and without the newest acknowledged records of every partition",
 		d.File, d.From, d.To, d.Why, d.FirstRound, d.LastRound)
 }

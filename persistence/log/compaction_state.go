@@ -4,12 +4,14 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/snapshot"
+	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
 // The file "cleaned" exists if offsets may be missing between batches, because this log was
@@ -74,6 +76,20 @@ func decodeCompactionState(b []byte) (compactionState, error) {
 		return compactionState{}, fmt.Errorf("impossible compaction state %+v", c)
 	}
 	return c, nil
+}
+
+// StoredCompaction returns, for a log that is not open, the offset below which journal entries are
+// ignored, and whether offsets may be missing between batches.
+func StoredCompaction(files vfs.FS, dir string) (rewrittenBelow int64, gaps bool, err error) {
+	b, err := snapshot.Read(files, dir+"/"+cleanedName)
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, false, nil
+	}
+	if err != nil {
+		return 0, false, err
+	}
+	c, err := decodeCompactionState(b)
+	return c.rewrittenBelow, true, err
 }
 
 // cutAt returns the state after a truncation at an offset.
