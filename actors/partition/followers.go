@@ -151,7 +151,10 @@ type followerRead struct {
 // more than quotaBytes.
 func (p *Partition) readForFollower(c stage.Context, q *followerFetch, quotaBytes int32) {
 	q.reading = true
-	v, from, gaps := p.log.View(p.published), q.from, p.log.Gaps()
+	// The disk keeps records below the tier's start until enough followers are in sync.
+	onDisk := p.published
+	onDisk.Tier = nil
+	v, from, gaps := p.log.View(onDisk), q.from, p.log.Gaps()
 	at, maxBytes := max(q.window.Next(), p.log.Start()), int(min(max(q.message.MaxBytes, 0), fetchBytesLimit))
 	if quotaBytes > 0 {
 		maxBytes = min(maxBytes, int(quotaBytes))

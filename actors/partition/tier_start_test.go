@@ -190,3 +190,22 @@ func TestALeaderThatOnlyLagsBehindTheTierSetsNothingAside(t *testing.T) {
 		t.Errorf("set aside: %+v, %v; the log has %+v", files, err, b)
 	}
 }
+
+// Below min.insync.replicas the leader's disk keeps its start until a follower is in sync again.
+func TestAFollowerReturnsFromBelowTheStartOfTheTier(t *testing.T) {
+	w := newWithTail(t)
+	m := w.nodes[1]
+	w.kill(m)
+	w.fence()
+	w.appendAcked(60)
+	w.world.RunFor(time.Minute)
+	w.leadership.Config.MinInsyncReplicas = 2
+	w.leadership.Tier = new(*w.leadership.Tier)
+	w.leadership.Tier.Start = w.leadership.Tier.End - 1
+	w.configure(func(*setting.Remote) {})
+	w.revive(m)
+	w.world.RunFor(5 * time.Second)
+	if len(w.leadership.ISR) != 2 {
+		t.Fatalf("in sync are %v", w.leadership.ISR)
+	}
+}
