@@ -33,6 +33,7 @@ type connection struct {
 	queue []*Request
 	// joined has responses that have left the queue, and wait to be written together.
 	joined joinedResponses
+	early  earlyBatches
 	// started is how many requests at the front of the queue have started.
 	started int
 	// producesInFlight counts started Produce requests without a response.

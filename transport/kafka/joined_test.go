@@ -7,7 +7,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage/stagetest"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestSmallResponsesShareAWrite(t *testing.T) {
@@ -29,18 +28,16 @@ func TestSmallResponsesShareAWrite(t *testing.T) {
 	}
 }
 
-func TestJoinedResponsesPrecedeAClose(t *testing.T) {
-	l, _ := open(t, Limits{}, func(h *harness) { h.views[message.BrokerAt(me)] = cluster(map[string]int{"t": 1}) })
-	conn := dial(t, l)
-	var all []byte
-	for i := range int32(200) {
-		all = append(all, framed(request(produceOf(-1, "t", batch(1)), 9, i))...)
+func TestJoinedResponsesAreSentWithoutAnotherRequest(t *testing.T) {
+	for _, next := range []any{&sendJoined{}, &Closed{}} {
+		h, s := newHarness(t, cluster(nil)), &socket{output: output{writing: true}}
+		k := h.actor.(*connection)
+		k.clientConn = s
+		k.joined.respond(h, s, &Response{Bytes: []byte("a")}, true)
+		before := len(s.output.queue)
+		h.tell(next)
+		if after := len(s.output.queue); before != 0 || after != 1 {
+			t.Errorf("%d responses before a %T, and %d after it", before, next, after)
+		}
 	}
-	if _, err := conn.Write(append(all, framed([]byte("no request"))...)); err != nil {
-		t.Fatal(err)
-	}
-	for i := range int32(200) {
-		receive(t, conn, kmsg.NewPtrProduceResponse(), 9, i)
-	}
-	hungUp(t, conn)
 }

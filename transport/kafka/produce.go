@@ -72,6 +72,10 @@ type producedPartition struct {
 	heldBytes int64 // memory taken for a batch that is rewritten
 	id        message.PartitionID
 	result    message.Appended
+	topic     *producedTopic
+	// header is a copy, since the partition changes the batch.
+	header    [record.HeaderSize]byte
+	hasHeader bool
 }
 
 func onProduce(c stage.Context, r *Request) {
@@ -169,8 +173,13 @@ func (p *produce) finishValidation(c stage.Context) {
 func (p *produce) validatePartition(c stage.Context, t *producedTopic, at int, now time.Time) {
 	part := &p.partitions[at]
 	part.result = message.Appended{BaseOffset: -1, LogAppendTime: -1, LogStart: -1, Leader: message.NoNode, LeaderEpoch: -1}
+	part.topic = t
+	part.hasHeader = p.r.Version >= 3 && copy(part.header[:], part.records) == record.HeaderSize
 	if refused := p.checkMetadata(t, part, now); refused != message.OK {
 		part.result.Code = refused
+		if refused == message.UnknownTopicOrPartition || refused == message.UnknownTopicID {
+			p.r.conn.early.note(part, now)
+		}
 		p.reportRefusal(c, t, part)
 		return
 	}
@@ -371,6 +380,7 @@ func (p *produce) sendAppend(c stage.Context, at int) {
 	p.unanswered++
 	p.appends[at].Client = p.r.sender()
 	to := message.PartitionAt(p.r.Node(), part.id)
+	p.r.conn.early.report(c, to, part)
 	p.r.conn.onAnswer(c.Ask(to, &p.appends[at], p.timeout), p, at)
 	p.r.conn.deposedCheck.schedule(c, p.r.conn, p.r.Image)
 }
@@ -382,6 +392,7 @@ func (p *produce) handleAnswer(c stage.Context, at int, answer any) {
 	switch a := answer.(type) {
 	case *message.Appended:
 		part.result = *a
+		p.r.conn.early.forget(part)
 		if batch := record.Batch(p.appends[at].Batch); a.Code == message.OK {
 			p.r.countTraffic(part.id, true, int64(batch.Count()), len(batch))
 			if part.expired {
@@ -398,6 +409,7 @@ func (p *produce) handleAnswer(c stage.Context, at int, answer any) {
 	default:
 		p.r.frameInUse = true
 		part.result.Code = message.KafkaStorageError
+		p.r.conn.early.note(part, c.Now())
 	}
 	p.redirectIfMoved(c, part)
 	p.keepMemory(at, 0)
