@@ -126,8 +126,9 @@ func NewApp(client *sdk.Client, name string, t *Topology, config Config) (*App, 
 		return nil, err
 	}
 	a := &App{client: link.ClientOf(client), plan: plan, config: c}
-	// Transactions and fetches gain little from more than 8 MiB.
-	share := int(max(c.Memory/16, min(c.Memory/8, 8<<20)))
+	// Transactions and fetches gain little from more than 8 MiB. With copies and garbage, each takes
+	// about three times its share.
+	share := int(max(c.Memory/16, min(c.Memory/11, 8<<20)))
 	a.runner = runner.New(a.client, plan, runner.Config{BufferBytes: share, FetchBytes: share,
 		CommitInterval: c.CommitInterval, IdleTimeout: c.IdleTimeout, SessionTimeout: c.SessionTimeout, Standbys: c.Standbys,
 		Retries: c.Retries, Replicas: c.Replicas, DeadLetters: c.DeadLetters, LateRecords: c.LateRecords, Address: c.Address,

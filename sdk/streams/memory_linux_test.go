@@ -39,7 +39,7 @@ func TestMemoryIsBoundedWithTenTimesAsMuchState(t *testing.T) {
 				// Compression makes a row much smaller.
 				value := strings.Repeat(fmt.Sprintf("%020d", random.Uint64()), rowBytes/20)
 				records = append(records, kgo.KeyStringRecord(fmt.Sprint(random.Uint64()), value))
-				// Two batches of each partition fit into the eighth of the memory that is for fetches.
+				// Two batches of each partition fit into the share of the memory that is for fetches.
 				if len(records) == 2500 || i == manyRows-1 {
 					cluster.Write("rows", records...)
 					records = nil
