@@ -18,8 +18,6 @@ import (
 func TestStreamIsReachable(t *testing.T) {
 	long.Skip(t)
 	c := startCluster(t)
-	ctx, done := context.WithTimeout(t.Context(), recovery)
-	defer done()
 	nc := connectTo(t, c.Nodes[0].NATS)
 	js, err := jetstream.New(nc)
 	if err != nil {
@@ -27,7 +25,10 @@ func TestStreamIsReachable(t *testing.T) {
 	}
 	for i := range 300 {
 		name := fmt.Sprint("s", i)
-		if _, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Subjects: []string{name + ".>"}}); err != nil {
+		ctx, done := context.WithTimeout(t.Context(), recovery)
+		_, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Subjects: []string{name + ".>"}})
+		done()
+		if err != nil {
 			t.Fatal(err)
 		}
 		if _, err := nc.Request(name+".x", nil, 5*time.Second); err != nil {
