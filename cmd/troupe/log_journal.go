@@ -16,7 +16,9 @@ import (
 func (d *dataDirFlags) openWithJournal(c *cobra.Command, do func(vfs.FS, []segment.Partition) error) error {
 	return d.open(c, func(files vfs.FS, all []segment.Partition) error {
 		j, err := segment.OpenJournal(files)
-		defer j.Close()
+		if err == nil {
+			defer j.Close()
+		}
 		for _, p := range all {
 			err = errors.Join(err, j.Attach(p.Segments))
 		}

@@ -200,7 +200,7 @@ func (c *cachedFS) Stat(path string) (fs.FileInfo, error) {
 func Sendable(file io.ReaderAt, at int64, n int) (Sender, int) {
 	switch f := file.(type) {
 	case cachedSender:
-		return writtenPart{f.cachedFile}, f.tail.Load().bytesBefore(at, n)
+		return writtenPart(f), f.tail.Load().bytesBefore(at, n)
 	case Sender:
 		return f, n
 	}
