@@ -142,9 +142,10 @@ var restricted = []struct{ packages, importers string }{
 	{"go.etcd.io/raft/v3", "actors/controller(/metadata)?"},
 	{"github.com/cockroachdb/pebble/.*", "sdk/streams(/internal/disk)?"},
 	{"github.com/jackc/.*", "internal/connect/postgres(/.*)?|tests/.*"},
+	{"github.com/go-mysql-org/.*", "internal/connect/mysql(/.*)?|tests/.*"},
 	{"github.com/minio/.*", "internal/connect/objects/store|persistence/objstore/s3(/.*)?|tests/.*"},
 	{"github.com/Azure/.*", "persistence/objstore/azblob"},
-	{"github.com/parquet-go/.*", "internal/connect/objects/columnar"},
+	{"github.com/parquet-go/.*", "internal/connect/(objects/columnar|iceberg/datafile)"},
 	{"github.com/coreos/go-oidc/.*", "internal/console/sso"},
 	// A struct that many packages use takes its trees from internal/sorted.
 	{"github.com/tidwall/btree",
