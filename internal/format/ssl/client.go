@@ -106,7 +106,7 @@ func (p settings) readVerification(config *tls.Config) {
 	case set && (algorithm == "" || strings.EqualFold(algorithm, "none")):
 		config.InsecureSkipVerify = true // VerifyConnection checks all but the host name
 		config.VerifyConnection = func(state tls.ConnectionState) error {
-			_, err := verifyChain(state, config.RootCAs)
+			_, err := VerifyChain(state, config.RootCAs)
 			return err
 		}
 	}

@@ -18,8 +18,8 @@ import (
 // names, and keytool makes such certificates. Go does not. A tls.Config alone cannot add that
 // check, because its callbacks do not learn the host if that is an IP address.
 
-// forHost returns the configuration for one connection.
-func forHost(config *tls.Config, host string) *tls.Config {
+// ForHost returns the configuration for one connection.
+func ForHost(config *tls.Config, host string) *tls.Config {
 	one := config.Clone()
 	one.ServerName = host
 	if config.InsecureSkipVerify {
@@ -27,7 +27,7 @@ func forHost(config *tls.Config, host string) *tls.Config {
 	}
 	one.InsecureSkipVerify = true // VerifyConnection checks everything
 	one.VerifyConnection = func(state tls.ConnectionState) error {
-		chains, err := verifyChain(state, config.RootCAs)
+		chains, err := VerifyChain(state, config.RootCAs)
 		if err != nil {
 			return err
 		}
@@ -45,8 +45,8 @@ func forHost(config *tls.Config, host string) *tls.Config {
 	return one
 }
 
-// verifyChain checks that a server's certificate is trusted, whatever its host name is.
-func verifyChain(state tls.ConnectionState, roots *x509.CertPool) ([][]*x509.Certificate, error) {
+// VerifyChain checks that a server's certificate is trusted, whatever its host name is.
+func VerifyChain(state tls.ConnectionState, roots *x509.CertPool) ([][]*x509.Certificate, error) {
 	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
 	for _, c := range state.PeerCertificates[1:] {
 		options.Intermediates.AddCert(c)
@@ -77,7 +77,7 @@ func Transport(config *tls.Config) http.RoundTripper { return transport{config} 
 type transport struct{ config *tls.Config }
 
 func (t transport) RoundTrip(q *http.Request) (*http.Response, error) {
-	one := &http.Transport{TLSClientConfig: forHost(t.config, q.URL.Hostname()), DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment}
+	one := &http.Transport{TLSClientConfig: ForHost(t.config, q.URL.Hostname()), DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment}
 	return one.RoundTrip(q)
 }
 
@@ -119,6 +119,6 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	encrypted := tls.Dialer{NetDialer: &net.Dialer{Timeout: time.Duration(d.timeout.Load())}, Config: forHost(d.config, host)}
+	encrypted := tls.Dialer{NetDialer: &net.Dialer{Timeout: time.Duration(d.timeout.Load())}, Config: ForHost(d.config, host)}
 	return encrypted.DialContext(ctx, network, address)
 }
