@@ -125,7 +125,7 @@ type Marks []connect.Header
 // NewRun returns the marks of all events from one start of a source for a kind of database.
 func NewRun(database, name string, settings connect.Config) (m Marks) {
 	for _, mode := range [][2]string{{TimeMode, "adaptive"}, {BinaryMode, "bytes"}, {MoneyDigits, "2"}} {
-		if value := settings.Text(mode[0]); value != mode[1] {
+		if value := settings.Text(mode[0]); value != "" && value != mode[1] {
 			m.add(modeHeader+mode[0], value)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -13,7 +14,7 @@ const autosetSetting = "replica.identity.autoset.values"
 
 // identityRule is an entry of that setting.
 type identityRule struct {
-	tables patterns
+	tables core.Patterns
 	// kind is DEFAULT, FULL, NOTHING or INDEX. Its first letter is that of pg_class.relreplident.
 	kind, index string
 }
@@ -22,8 +23,8 @@ func parseIdentityRules(c connect.Config) (rules []identityRule, errs []error) {
 	for _, entry := range c.List(autosetSetting) {
 		names, identity, _ := strings.Cut(entry, ":")
 		kind, index, _ := strings.Cut(strings.TrimSpace(identity), " ")
-		tables, err := compilePatterns(names)
-		rule := identityRule{tables, strings.ToUpper(kind), unquote(index)}
+		tables, err := core.CompilePatterns(names)
+		rule := identityRule{tables, strings.ToUpper(kind), core.Unquote(index)}
 		if err != nil || !slices.Contains([]string{"DEFAULT", "FULL", "NOTHING", "INDEX"}, rule.kind) || (rule.kind == "INDEX") != (rule.index != "") {
 			return nil, []error{connect.Invalid(autosetSetting, "write SCHEMA.TABLE:FULL, or DEFAULT, NOTHING or INDEX NAME, with commas between tables")}
 		}
@@ -42,7 +43,9 @@ func (d *database) setIdentities(ctx context.Context) error {
 		return err
 	}
 	for _, t := range d.choose(all) {
-		if at := slices.IndexFunc(d.identities, func(r identityRule) bool { return r.tables.match(t.String()) }); at >= 0 {
+		if at := slices.IndexFunc(d.identities, func(r identityRule) bool {
+			return r.tables.Match(t.String())
+		}); at >= 0 {
 			if err := d.setIdentity(ctx, t, d.identities[at]); err != nil {
 				return fmt.Errorf("%s cannot be applied to %s: %w", autosetSetting, t, err)
 			}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 )
 
 // border divides a table into the rows that have been read and the others. Rows are read in the
@@ -35,10 +37,10 @@ func newBorder(t *table, m membership) *border {
 	b := &border{Table: t.oid, Membership: m}
 	b.IsHashed = columns == nil || slices.ContainsFunc(columns, func(i int) bool { return !t.columns[i].dataType.isBuiltin })
 	if columns == nil {
-		columns = slices.DeleteFunc(slices.Clone(t.fields), func(i int) bool { return t.columns[i].isGenerated })
+		columns = slices.DeleteFunc(slices.Clone(t.Fields), func(i int) bool { return t.columns[i].isGenerated })
 	}
 	for _, i := range columns {
-		b.Columns = append(b.Columns, t.columns[i].name)
+		b.Columns = append(b.Columns, t.columns[i].Name)
 		b.Types = append(b.Types, t.columns[i].typeOID)
 	}
 	return b
@@ -81,10 +83,10 @@ func hashRow(columns []int, row []cell) string {
 	var text []byte
 	for _, i := range columns {
 		nulls := byte('1')
-		if row[i].kind == textCell {
+		if row[i].Kind == core.TextCell {
 			nulls = '0'
 		}
-		text = append(append(append(text, nulls), row[i].text...), 31)
+		text = append(append(append(text, nulls), row[i].Text...), 31)
 	}
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:])
@@ -118,7 +120,7 @@ func (b *border) covers(ctx context.Context, d *database, t *table, row []cell, 
 	}
 	key := make([]string, len(columns))
 	for n, i := range columns {
-		key[n] = row[i].text
+		key[n] = row[i].Text
 	}
 	if order, ok := b.compareIntegers(key); ok {
 		return order <= 0, nil
@@ -157,7 +159,7 @@ func (b *border) after(row []cell, key []int) *border {
 	if !b.IsHashed {
 		moved.Last = make([]string, len(key))
 		for n, i := range key {
-			moved.Last[n] = row[i].text
+			moved.Last[n] = row[i].Text
 		}
 	}
 	return &moved

@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
-	"github.com/troupe-broker/troupe/internal/connect/cdc"
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -53,7 +53,7 @@ func (r *stream) apply(ctx context.Context, lsn pglogrepl.LSN, data []byte) (err
 	if data[0] == 'R' {
 		return r.noteRelation(data)
 	}
-	m, t := message{rest: r.keep(data[1:])}, &r.transaction
+	m, t := message{rest: r.Keep(data[1:])}, &r.transaction
 	switch data[0] {
 	case 'B':
 		err = r.begin(ctx, lsn, &m)
@@ -83,13 +83,13 @@ func (r *stream) applyChange(ctx context.Context, lsn pglogrepl.LSN, kind byte, 
 	if isPast, err := r.proveChange(ctx); isPast || err != nil {
 		return err
 	}
-	t, from := &r.transaction, len(r.records)
+	t, from := &r.transaction, len(r.Records)
 	t.changes++
 	delivered := t.inherited.pass(lsn)
 	if t.changes <= t.skip || delivered == deliveredAll || delivered == deliveredFirst && kind == 'I' {
 		return r.replay(ctx, kind, m)
 	}
-	if kind == 'I' && r.signalTables != nil {
+	if kind == 'I' && r.SignalTables != nil {
 		if err := r.receiveSignal(ctx, *m); err != nil {
 			return err
 		}
@@ -99,8 +99,8 @@ func (r *stream) applyChange(ctx context.Context, lsn pglogrepl.LSN, kind byte, 
 	} else {
 		err = r.change(ctx, lsn, kind, m)
 	}
-	if delivered == deliveredFirst && len(r.records) > from {
-		r.records = slices.Delete(r.records, from, from+1)
+	if delivered == deliveredFirst && len(r.Records) > from {
+		r.Records = slices.Delete(r.Records, from, from+1)
 	}
 	r.numberEvents(from, lsn)
 	r.notePlace()
@@ -139,7 +139,8 @@ func (r *stream) noteRelation(data []byte) error {
 	if err != nil || !ok {
 		return errMalformed
 	}
-	r.relations[described.RelationID] = &relation{described: described, hasSignals: r.isSignalTable(described.Namespace, described.RelationName)}
+	r.relations[described.RelationID] = &relation{described: described,
+		hasSignals: r.IsSignalTable(described.Namespace, described.RelationName)}
 	r.described = described.RelationID
 	return nil
 }
@@ -180,12 +181,12 @@ func (r *stream) borderOf(oid uint32) *border {
 func (r *stream) sequence(lsn pglogrepl.LSN) string {
 	var buffer [64]byte
 	sequence := strconv.AppendUint(append(buffer[:0], `["`...), uint64(r.at.LSN), 10)
-	return r.keep(append(strconv.AppendUint(append(sequence, `","`...), uint64(lsn), 10), `"]`...))
+	return r.Keep(append(strconv.AppendUint(append(sequence, `","`...), uint64(lsn), 10), `"]`...))
 }
 
 func (r *stream) sourceAt(t *table, lsn pglogrepl.LSN) *connect.Struct {
 	source := r.newSource(t, &r.transaction.source)
-	source.Values[sourceSequence] = r.sequence(lsn)
+	source.Values[core.SourceSequence] = r.sequence(lsn)
 	source.Values[sourceLSN] = int64(lsn)
 	return source
 }
@@ -205,8 +206,8 @@ func (r *stream) truncate(ctx context.Context, lsn pglogrepl.LSN, m *message) er
 		if b := r.borderOf(t.oid); b != nil {
 			b.Ties = 0
 		}
-		if !r.skips("t") {
-			r.add(t, "t", nil, nil, r.sourceAt(t, lsn))
+		if !r.Skips("t") {
+			r.Add(&t.Table, "t", nil, nil, r.sourceAt(t, lsn))
 			continue
 		}
 		r.truncates++
@@ -234,7 +235,7 @@ func (r *stream) readRows(t *table, m *message) (before, after []cell, err error
 		return nil, nil, errMalformed
 	}
 	for i := range min(len(before), len(after)) {
-		if after[i].kind == unchangedCell && before[i].kind == textCell {
+		if after[i].Kind == core.UnchangedCell && before[i].Kind == core.TextCell {
 			after[i] = before[i]
 		}
 	}
@@ -273,7 +274,8 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 			hasNew, err = b.covers(ctx, r.db, t, after, false)
 		}
 	}
-	if err != nil || !hasOld && !hasNew || kind == 'I' && r.skips("c") || kind == 'U' && r.skips("u") || kind == 'D' && r.skips("d") {
+	if err != nil || !hasOld && !hasNew || kind == 'I' && r.Skips("c") || kind == 'U' && r.Skips("u") ||
+		kind == 'D' && r.Skips("d") {
 		return err
 	}
 	source := r.sourceAt(t, lsn)
@@ -288,48 +290,15 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 	}
 	if hasOld && t.uniqueness == uniqueAtCommit { // without the headers, as the new key may be taken
 		err = r.release(ctx, t, before, holder, source)
-	} else if hasOld && !t.hasExactKey(after) { // the header would name another key
-		err = r.addDelete(ctx, t, before, source)
-		r.markUnchanged(t, after)
 	} else if hasOld {
-		r.marks.NewKey(r.keyJSON(t, after))
-		err = r.addDelete(ctx, t, before, source)
-		r.marks.OldKey(r.keyJSON(t, before))
+		return r.AddKeyChange(ctx, r.task, &t.Table, before, after, source)
 	} else {
-		r.markUnchanged(t, after)
+		r.MarkUnchanged(&t.Table, after)
 	}
-	r.add(t, "c", nil, after, source)
+	r.Add(&t.Table, "c", nil, after, source)
 	return err
-}
-
-// addDelete appends a delete and its tombstone. Compaction keeps only the latter, which then needs
-// the name of its table.
-func (r *stream) addDelete(ctx context.Context, t *table, before []cell, source *connect.Struct) error {
-	r.add(t, "d", before, nil, source)
-	if !r.hasTombstones {
-		return nil
-	}
-	tombstone := r.records[len(r.records)-1]
-	tombstone.Value = connect.Data{}
-	isCompacted, err := r.task.IsCompacted(ctx, t.topic)
-	if isCompacted {
-		tombstone.Headers = cdc.WithTable(tombstone.Headers, r.server.Database.Text, t.schema, t.name)
-	}
-	r.records = append(r.records, tombstone)
-	return err
-}
-
-// hasExactKey reports whether the fields of a row's key have its values without a header.
-func (t *table) hasExactKey(row []cell) bool {
-	return !slices.ContainsFunc(t.key, func(i int) bool {
-		if row[i].kind != textCell {
-			return false
-		}
-		_, isExact := t.columns[i].codec.decode(row[i].text)
-		return !isExact
-	})
 }
 
 func (t *table) changesKey(before, after []cell) bool {
-	return slices.ContainsFunc(t.key, func(i int) bool { return t.columns[i].isIdentity && before[i] != after[i] })
+	return slices.ContainsFunc(t.Key, func(i int) bool { return t.columns[i].isIdentity && before[i] != after[i] })
 }

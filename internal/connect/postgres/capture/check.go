@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -77,9 +78,9 @@ func (d *database) checkServer(ctx context.Context, p *publication) (errs []erro
 // full. Those that only match an expression appear in the status.
 func (o *options) checkTables(l *listing) (errs []error) {
 	const setting = "table.include.list"
-	include := o.tables.include
+	include := o.Tables.Include
 	for _, t := range sorted(l.captured) {
-		if include.names(t.String()) && !t.hasIdentity && !(o.skips("u") && o.skips("d")) {
+		if include.Names(t.String()) && !t.hasIdentity && !(o.Skips("u") && o.Skips("d")) {
 			cause := "has no primary key or replica identity: add a key"
 			if t.isDeferred {
 				cause = "has a deferrable primary key, which cannot be a replica identity: make it NOT DEFERRABLE"
@@ -87,17 +88,19 @@ func (o *options) checkTables(l *listing) (errs []error) {
 			errs = append(errs, connect.Invalid(setting, "%s %s, run ALTER TABLE %s REPLICA IDENTITY FULL, "+
 				"or capture only inserts with skipped.operations=u,d", t, cause, quote(t.schema, t.name)))
 		}
-		if t.unsentKey != "" && t.isPartitioned && !o.skips("d") {
+		if t.unsentKey != "" && t.isPartitioned && !o.Skips("d") {
 			errs = append(errs, connect.Invalid(setting, "%s, and do the same for each further partition", t.unsentKey))
 		}
 	}
 	for _, t := range l.uncaptured {
 		isEmptyOnPurpose := o.Text("publication.autocreate.mode") == "no_tables"
-		if (include.names(t.String()) || len(l.captured) == 0) && !isEmptyOnPurpose && len(errs) < 20 {
+		if (include.Names(t.String()) || len(l.captured) == 0) && !isEmptyOnPurpose && len(errs) < 20 {
 			errs = append(errs, connect.Invalid(setting, "%s cannot be captured: %s", t, t.obstacle))
 		}
 	}
-	lacksSchemas := include != nil && !slices.ContainsFunc(include, func(p pattern) bool { return p.name == "" || strings.Contains(p.name, ".") })
+	lacksSchemas := include != nil && !slices.ContainsFunc(include, func(p core.Pattern) bool {
+		return p.Name == "" || strings.Contains(p.Name, ".")
+	})
 	if lacksSchemas && len(l.captured)+len(l.uncaptured) == 0 {
 		errs = append(errs, connect.Invalid(setting, "the database has none of these tables: write each as SCHEMA.TABLE, such as public.orders"))
 	}
@@ -107,7 +110,7 @@ func (o *options) checkTables(l *listing) (errs []error) {
 // checkMasks refuses masks that name a column which they cannot hide.
 func (d *database) checkMasks(ctx context.Context, l *listing) (errs []error) {
 	for _, t := range sorted(l.captured) {
-		if d.masks == nil || len(d.nextExclusions(nil, t)) == 0 {
+		if !d.HasMasks() || len(d.nextExclusions(nil, t)) == 0 {
 			continue
 		}
 		columns, err := d.readColumns(ctx, t.oid, d.Bool("snapshot.generated.columns"))
@@ -122,25 +125,25 @@ func (d *database) checkMasks(ctx context.Context, l *listing) (errs []error) {
 // checkKeys refuses keys of message.key.columns that a delete would lack.
 func (d *database) checkKeys(ctx context.Context, l *listing) (errs []error) {
 	const setting = "message.key.columns"
-	for _, custom := range d.keys {
+	for _, custom := range d.Keys {
 		for _, found := range sorted(l.captured) {
-			if !custom.table.match(found.String()) {
+			if !custom.Table.Match(found.String()) {
 				continue
 			}
 			columns, err := d.readColumns(ctx, found.oid, false)
 			if err != nil {
 				return append(errs, err)
 			}
-			t := &table{schema: found.schema, name: found.name, columns: columns}
-			for _, p := range custom.columns {
-				exists := slices.ContainsFunc(columns, func(c column) bool { return p.MatchString(c.name) })
-				if p.name != "" && custom.table.names(t.String()) && !exists {
-					errs = append(errs, connect.Invalid(setting, "%s has no column %s", t, p.name))
+			t := bareTable(found.schema, found.name, columns)
+			for _, p := range custom.Columns {
+				exists := slices.ContainsFunc(columns, func(c column) bool { return p.MatchString(c.Name) })
+				if p.Name != "" && custom.Table.Names(t.String()) && !exists {
+					errs = append(errs, connect.Invalid(setting, "%s has no column %s", t, p.Name))
 				}
 			}
-			if found.hasIdentity && !t.identifies(d.keyOf(t)) && !d.skips("d") {
+			if found.hasIdentity && !t.identifies(d.keyOf(t)) && !d.Skips("d") {
 				errs = append(errs, connect.Invalid(setting, "PostgreSQL does not send this key with a delete: run ALTER TABLE %s "+
-					"REPLICA IDENTITY FULL", quote(t.schema, t.name)))
+					"REPLICA IDENTITY FULL", quote(t.Schema, t.Name)))
 			}
 		}
 	}

@@ -8,18 +8,14 @@ import (
 	"strings"
 
 	"github.com/jackc/pglogrepl"
-)
 
-// chunkRowsMax bounds incremental.snapshot.chunk.size. A chunk also ends at batchBytes.
-const chunkRowsMax = 4 * batchRecords
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
+)
 
 // chunk has consecutive rows of an incremental snapshot.
 type chunk struct {
+	core.Chunk
 	table *table
-	key   []int
-	// rows has nil for those that are gone. places has their indexes, by key.
-	rows   [][]cell
-	places map[string]int
 	// horizon has the transactions that its query saw, and lsn is the end of the log after them.
 	horizon horizon
 	lsn     pglogrepl.LSN
@@ -29,50 +25,22 @@ type chunk struct {
 	isLast bool
 }
 
-func (c *chunk) keyOf(row []cell) (key string) {
-	for _, i := range c.key {
-		key += row[i].text + "\x00"
-	}
-	return key
-}
-
 // apply brings the rows up to a change that the query has not seen. It returns false if the chunk
 // must be read again: after a truncate, or if the table has been altered.
 func (c *chunk) apply(t *table, before, after []cell) bool {
 	isSame := func(a, b column) bool {
-		return a.name == b.name && a.typeOID == b.typeOID && a.modifier == b.modifier && a.isIdentity == b.isIdentity
+		return a.Name == b.Name && a.typeOID == b.typeOID && a.modifier == b.modifier && a.isIdentity == b.isIdentity
 	}
-	if before == nil && after == nil || t.topic != c.table.topic || !slices.EqualFunc(t.columns, c.table.columns, isSame) {
+	if before == nil && after == nil || t.Topic != c.table.Topic || !slices.EqualFunc(t.columns, c.table.columns,
+		isSame) {
 		return false
 	}
-	if after != nil && (before == nil || c.keyOf(before) == c.keyOf(after)) && t.uniqueness != uniqueAtCommit {
-		c.update(after)
-		return true
-	}
-	for _, row := range [][]cell{before, after} {
-		if row != nil {
-			c.remove(row)
-		}
+	if t.uniqueness == uniqueAtCommit {
+		c.Remove(&c.table.Table, before, after)
+	} else {
+		c.Apply(&c.table.Table, before, after)
 	}
 	return true
-}
-
-// update keeps the long values that a change leaves out.
-func (c *chunk) update(row []cell) {
-	if at, isHeld := c.places[c.keyOf(row)]; isHeld {
-		for i, value := range row {
-			if value.kind != unchangedCell {
-				c.rows[at][i] = cell{value.kind, strings.Clone(value.text)}
-			}
-		}
-	}
-}
-
-func (c *chunk) remove(row []cell) {
-	if at, isHeld := c.places[c.keyOf(row)]; isHeld {
-		c.rows[at] = nil
-		delete(c.places, c.keyOf(row))
-	}
 }
 
 // readChunk returns the rows after the request's border that fulfill a condition.
@@ -104,7 +72,7 @@ func (r *stream) readChunk(ctx context.Context, l *listed, condition string) (_ 
 
 // beginChunk returns one without rows. A table whose key has changed is read from its beginning.
 func (r *stream) beginChunk(ctx context.Context, l *listed) (c *chunk, err error) {
-	c = &chunk{places: map[string]int{}}
+	c = &chunk{}
 	c.horizon, err = r.db.readHorizon(ctx)
 	if err == nil {
 		c.table, _, err = r.db.lock(ctx, l, r.at.Layouts[l.oid].Excluded, r.db.streamsGenerated(l))
@@ -112,8 +80,8 @@ func (r *stream) beginChunk(ctx context.Context, l *listed) (c *chunk, err error
 	if err != nil {
 		return nil, err
 	}
-	c.key = c.table.ownKey()
-	if c.key == nil {
+	c.Key = c.table.ownKey()
+	if c.Key == nil {
 		return nil, errStale
 	}
 	c.border = newBorder(c.table, l.membership)
@@ -141,23 +109,23 @@ func (r *stream) findEnd(ctx context.Context, c *chunk, l *listed) error {
 }
 
 func (r *stream) fillChunk(ctx context.Context, c *chunk, l *listed, condition string) error {
-	size := int(min(max(r.Int("incremental.snapshot.chunk.size"), 1), chunkRowsMax))
+	size := r.ChunkSize()
 	b, limit := c.border, min(cmp.Or(r.window.limit, size), size)
 	query := fmt.Sprintf("%s AND (%s) <= (%s) AND (%s\n) ORDER BY %[2]s LIMIT %[5]d", selectRows(c.table, l, b, false), b.order(),
-		castParameters(c.table, c.key, len(b.Last)+1), condition, limit)
+		castParameters(c.table, c.Key, len(b.Last)+1), condition, limit)
 	rows := r.db.conn.PgConn().ExecParams(ctx, query, parameters(slices.Concat(b.Last, c.end)), nil, nil, nil)
-	var buffer events
-	for buffer.bytes < batchBytes && rows.NextRow() {
-		row := make([]cell, len(c.table.columns))
-		buffer.copyRow(row, rows.Values())
-		c.places[c.keyOf(row)] = len(c.rows)
-		c.rows = append(c.rows, row)
+	var buffer core.Events
+	var row []cell
+	for buffer.Bytes < core.BatchBytes && rows.NextRow() {
+		row = make([]cell, len(c.table.columns))
+		buffer.CopyRow(row, rows.Values())
+		c.Hold(&c.table.Table, row)
 	}
-	c.isLast = len(c.rows) < limit && buffer.bytes < batchBytes
+	c.isLast = c.Len() < limit && buffer.Bytes < core.BatchBytes
 	if !c.isLast {
-		c.border = b.after(c.rows[len(c.rows)-1], c.key)
+		c.border = b.after(row, c.Key)
 	}
-	r.window.limit = len(c.rows) + len(c.rows)/4 + 1
+	r.window.limit = c.Len() + c.Len()/4 + 1
 	_, err := rows.Close()
 	return err
 }

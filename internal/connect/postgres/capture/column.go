@@ -6,18 +6,18 @@ import (
 	"crypto/md5"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"math"
-	"strconv"
 	"strings"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // column is a column of a table.
 type column struct {
-	name string
+	core.Column
 	// number is its attnum, or 0 if the catalog lacks its name.
 	number   int
 	typeOID  uint32
@@ -38,14 +38,6 @@ type column struct {
 	isCollatedLoosely bool
 
 	dataType *dataType
-	codec    codec
-	// fieldName and field describe it in "before" and "after". A key has the codec's schema.
-	fieldName string
-	field     *connect.Schema
-	// hide is nil unless a mask changes its values there.
-	hide func(any) any
-	// filler stands in "before" for an old value that PostgreSQL does not send. It can be nil.
-	filler any
 }
 
 // readColumns returns those that pgoutput sends, and on request the generated ones, as the catalog
@@ -66,7 +58,8 @@ func (d *database) readColumns(ctx context.Context, table uint32, hasGenerated b
 			LEFT JOIN pg_index i ON i.indrelid = attrelid AND i.indimmediate
 				AND (relreplident = 'd' AND i.indisprimary OR relreplident = 'i' AND i.indisreplident)
 		WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped AND ($2 OR attgenerated = '') ORDER BY attnum`, []any{table, hasGenerated},
-		[]any{&c.name, &c.typeOID, &c.modifier, &c.isRequired, &c.defaultSQL, &c.isIdentity, &c.primary, &c.identity, &c.cast,
+		[]any{&c.Name, &c.typeOID, &c.modifier, &c.isRequired, &c.defaultSQL, &c.isIdentity, &c.primary, &c.identity,
+			&c.cast,
 			&c.number, &c.isCollatedLoosely, &c.isGenerated, &c.unique}, func() {
 			c.isIdentity = c.isIdentity || c.identity > 0
 			all = append(all, c)
@@ -83,35 +76,40 @@ func (d *database) resolve(ctx context.Context, table string, c *column, isKey b
 	}
 	coder := d
 	losesOnlyZeros := cmp.Or(c.dataType.item, c.dataType).name == "numeric" && d.Text("decimal.handling.mode") != "double"
-	if isKey && !d.hasExactHeaders && !losesOnlyZeros {
+	if isKey && !d.HasExactHeaders && !losesOnlyZeros {
 		coder = new(*d)
 		coder.options = new(*d.options)
-		coder.hasExactHeaders = true
+		coder.Options = d.WithExactHeaders()
 	}
-	c.codec = coder.codec(c.dataType, c.modifier)
-	c.codec.Optional = !c.isRequired && !c.dataType.isRequired || d.isAllOptional && !isKey
-	c.codec.Default = c.defaultValue()
+	c.Codec = coder.codec(c.dataType, c.modifier)
+	c.Codec.Optional = (!c.isRequired && !c.dataType.isRequired) || (d.IsAllOptional && !isKey)
+	c.Codec.Default = c.defaultValue()
 	typeName := c.dataType.name
 	if d.behavior.guessesDefaults {
-		c.codec.Default = c.debeziumDefault()
+		c.Codec.Default = c.debeziumDefault()
 	}
 	if d.behavior.namesDomains {
 		typeName = cmp.Or(c.dataType.domain, typeName)
 	}
-	c.fieldName = d.fieldName(c.name)
-	c.field = &c.codec.Schema
+	c.IsText = c.dataType.isText()
+	c.IsBinary = c.dataType.name == "bytea"
+	c.Length, _ = c.jdbcSize()
+	c.Placeholder = func() (any, bool) {
+		value, isPlain := c.placeholder(d.unavailable)
+		return value, isPlain && d.unavailable == cdc.Unavailable
+	}
 	shownType := c.serialOr(typeName)
 	if d.behavior.matchesSerials {
 		typeName = shownType
 	}
-	if d.typedColumns.match(table+"."+c.name) || d.typedTypes.match(table+"."+typeName) {
-		c.field = c.typedSchema(shownType)
+	if d.PropagatesType(table, c.Name, typeName) {
+		c.Field = c.typedSchema(shownType)
 		if !d.behavior.keepsKeySchemas {
-			c.codec.Schema = *c.field
+			c.Codec.Schema = *c.Field
 		}
 	}
-	if !c.codec.Optional && !c.isIdentity && !isKey && d.Bool("fill.unsent.columns") {
-		c.filler = c.fallback()
+	if !c.Codec.Optional && !c.isIdentity && !isKey && d.Bool("fill.unsent.columns") {
+		c.Filler = c.fallback()
 	}
 	return nil
 }
@@ -141,15 +139,11 @@ func (c *column) serialOr(name string) string {
 
 // typedSchema returns the column's schema with its type in the parameters.
 func (c *column) typedSchema(name string) *connect.Schema {
-	const prefix = "__debezium.source.column."
 	length, scale := c.jdbcSize()
-	typed := c.codec
-	typed.Parameters = maps.Clone(typed.Parameters)
-	typed = typed.with(prefix+"type", strings.ToUpper(name)).with(prefix+"length", strconv.Itoa(length)).with(prefix+"name", c.name)
-	if length > 0 {
-		typed = typed.with(prefix+"scale", strconv.Itoa(scale))
+	if length <= 0 {
+		scale = core.NoSize
 	}
-	return &typed.Schema
+	return c.TypedSchema(name, length, scale)
 }
 
 // jdbcSize returns the length and scale that JDBC reports for the column.
@@ -177,20 +171,20 @@ func (c *column) jdbcSize() (length, scale int) {
 // placeholder returns the field for an unchanged long value, and whether it needs no header. Arrays
 // and maps have Debezium's form, as far as it has one.
 func (c *column) placeholder(text string) (value any, isPlain bool) {
-	s := &c.codec.Schema
+	s := &c.Codec.Schema
 	switch {
 	case c.dataType.name == "bytea":
-		value, _ = c.codec.decode(hex.EncodeToString([]byte(text)))
+		value, _ = c.Codec.Decode(hex.EncodeToString([]byte(text)))
 		return value, s.Type == connect.TypeBytes
 	case s.Type == connect.TypeString:
 		return text, true
-	case s.Name == postgres.BitsName, s.Type == connect.TypeBytes && s.Name == "":
+	case s.Name == cdc.BitsName, s.Type == connect.TypeBytes && s.Name == "":
 		return []byte(text), true
 	case s.Type == connect.TypeMap:
 		return connect.Map{{Key: text, Value: text}}, false
 	case s.Type != connect.TypeArray:
 		return nil, false
-	case s.Items.Name == postgres.UUIDName:
+	case s.Items.Name == cdc.UUIDName:
 		return []any{placeholderUUID(text)}, false
 	case s.Items.Type == connect.TypeString:
 		return []any{text}, false

@@ -6,8 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -36,7 +37,7 @@ func cutItem(text, ends string) (item string, isNull bool, rest string) {
 func arrayCodec(item codec, t *dataType) codec {
 	item.Optional = t.item.labels == nil
 	ends := string(t.delimiter) + "}"
-	c := newCodec(connect.TypeArray, "", func(text string) (any, bool) {
+	c := core.NewCodec(connect.TypeArray, "", func(text string) (any, bool) {
 		bounds, text, _ := strings.Cut(text, "{")
 		items, isExact := []any{}, bounds == "" && !strings.HasPrefix(text, "{")
 		for text != "" {
@@ -47,7 +48,7 @@ func arrayCodec(item codec, t *dataType) codec {
 			part, isNull, rest := cutItem(text, ends)
 			var value any
 			if !isNull {
-				decoded, isItemExact := item.decode(part)
+				decoded, isItemExact := item.Decode(part)
 				value, isExact = decoded, isExact && isItemExact
 			} else if !item.Optional {
 				return nil, false
@@ -57,7 +58,7 @@ func arrayCodec(item codec, t *dataType) codec {
 		return items, isExact
 	})
 	c.Items = &item.Schema
-	c.isOmitted = item.isOmitted
+	c.IsOmitted = item.IsOmitted
 	return c
 }
 
@@ -77,23 +78,20 @@ func parseHstore(text string) connect.Map {
 
 func hstoreCodec(isMap bool) codec {
 	if !isMap {
-		return newCodec(connect.TypeString, postgres.JSONName, func(text string) (any, bool) {
+		return core.NewCodec(connect.TypeString, cdc.JSONName, func(text string) (any, bool) {
 			object, err := convert.AppendJSON(nil, connect.Data{Value: parseHstore(text)})
 			return string(object), err == nil
 		})
 	}
-	c := newCodec(connect.TypeMap, "", func(text string) (any, bool) { return parseHstore(text), true })
+	c := core.NewCodec(connect.TypeMap, "", func(text string) (any, bool) { return parseHstore(text), true })
 	c.Keys = &connect.Schema{Type: connect.TypeString}
 	c.Items = &connect.Schema{Type: connect.TypeString, Optional: true}
 	return c
 }
 
 func pointCodec() codec {
-	c := newCodec(connect.TypeStruct, postgres.PointName, nil)
-	c.Doc = "Geometry (POINT)"
-	c.Fields = []connect.Field{required("x", connect.TypeFloat64), required("y", connect.TypeFloat64), optional("wkb", connect.TypeBytes),
-		optional("srid", connect.TypeInt32)}
-	c.decode = func(text string) (any, bool) {
+	c := core.PointCodec()
+	c.Decode = func(text string) (any, bool) {
 		left, right, _ := strings.Cut(strings.Trim(text, "()"), ",")
 		x, errX := strconv.ParseFloat(left, 64)
 		y, errY := strconv.ParseFloat(right, 64)

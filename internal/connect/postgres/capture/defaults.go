@@ -17,14 +17,14 @@ var defaultForm = sync.OnceValue(func() *regexp.Regexp {
 // the zero of the type.
 func (c *column) defaultValue() any {
 	match := defaultForm().FindStringSubmatch(c.defaultSQL)
-	if match == nil || c.codec.zero == nil || c.codec.Type == connect.TypeStruct {
+	if match == nil || c.Codec.Zero == nil || c.Codec.Type == connect.TypeStruct {
 		return nil
 	}
 	text := strings.ReplaceAll(match[1], "''", "'") + match[2]
 	if text == "" && c.defaultSQL[0] != '\'' {
-		text = *c.codec.zero
+		text = *c.Codec.Zero
 	}
-	value, _ := c.codec.decode(text)
+	value, _ := c.Codec.Decode(text)
 	return value
 }
 
@@ -38,11 +38,12 @@ var (
 // bytes, and so decides its partition.
 func (c *column) debeziumDefault() any {
 	switch t := c.dataType; {
-	case c.defaultSQL == "", strings.HasPrefix(c.defaultSQL, "NULL::"), c.codec.zero == nil, c.codec.Type == connect.TypeStruct,
+	case c.defaultSQL == "", strings.HasPrefix(c.defaultSQL, "NULL::"), c.Codec.Zero == nil,
+		c.Codec.Type == connect.TypeStruct,
 		t.domain != "", t.name == "timetz":
 		return nil
 	case leadingCall().MatchString(c.defaultSQL) && t.labels == nil:
-		value, _ := c.codec.decode(*c.codec.zero)
+		value, _ := c.Codec.Decode(*c.Codec.Zero)
 		return value
 	case !t.isText() || t.labels != nil:
 		return c.defaultValue()
@@ -57,15 +58,15 @@ func (c *column) debeziumDefault() any {
 func (c *column) fallback() any {
 	text := ""
 	switch name := c.dataType.name; {
-	case c.codec.Default != nil:
-		return c.codec.Default
+	case c.Codec.Default != nil:
+		return c.Codec.Default
 	case name == "timestamptz":
 		return "1970-01-01T00:00:00Z"
 	case name == "point":
 		text = "(0,0)"
-	case c.codec.zero != nil && name != "uuid" && name != "json" && name != "jsonb":
-		text = *c.codec.zero
+	case c.Codec.Zero != nil && name != "uuid" && name != "json" && name != "jsonb":
+		text = *c.Codec.Zero
 	}
-	value, _ := c.codec.decode(text)
+	value, _ := c.Codec.Decode(text)
 	return value
 }

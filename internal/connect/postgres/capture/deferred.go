@@ -21,12 +21,12 @@ const (
 
 // readUniqueness returns what the indexes of a table ensure for its key.
 func (d *database) readUniqueness(ctx context.Context, t *table) (u uniqueness, err error) {
-	if t.key == nil || slices.Equal(t.key, t.ordered(func(c *column) int { return c.identity })) {
+	if t.Key == nil || slices.Equal(t.Key, t.ordered(func(c *column) int { return c.identity })) {
 		return uniqueAlways, nil
 	}
 	var names []string
-	for _, i := range t.key {
-		names = append(names, t.columns[i].name)
+	for _, i := range t.Key {
+		names = append(names, t.columns[i].Name)
 	}
 	err = d.scan(ctx, `SELECT coalesce(max(1 + indimmediate::int), 0) FROM pg_index
 		WHERE indrelid = $1 AND indisunique AND indisvalid AND indpred IS NULL AND (indkey::int2[])[:indnkeyatts - 1]
@@ -95,7 +95,7 @@ func (c *claims) hash(t *table, cells []cell) (key, row uint64) {
 		cell cell
 	}
 	key = uint64(t.oid)
-	for _, i := range t.key {
+	for _, i := range t.Key {
 		key = maphash.Comparable(c.seed, link{key, cells[i]})
 	}
 	for i := range cells {
@@ -109,27 +109,27 @@ func (c *claims) hash(t *table, cells []cell) (key, row uint64) {
 // release adds the events for a key that a row has left. If another row may still have it, that is
 // read as it is now: its later changes follow in the stream.
 func (r *stream) release(ctx context.Context, t *table, old []cell, h holder, source *connect.Struct) error {
-	if h == holderLatest && !r.skips("c") && !r.skips("u") {
+	if h == holderLatest && !r.Skips("c") && !r.Skips("u") {
 		return nil
 	}
-	if err := r.addDelete(ctx, t, old, source); err != nil || h == holderNone || r.skips("c") {
+	if err := r.AddDelete(ctx, r.task, &t.Table, old, source); err != nil || h == holderNone || r.Skips("c") {
 		return err
 	}
 	results := make([]string, len(t.columns))
 	for i, c := range t.columns {
 		results[i] = "NULL"
-		if c.cast != "" && (slices.Contains(t.fields, i) || slices.Contains(t.key, i)) {
-			results[i] = quote(c.name)
+		if c.cast != "" && (slices.Contains(t.Fields, i) || slices.Contains(t.Key, i)) {
+			results[i] = quote(c.Name)
 		}
 	}
-	values, err := r.lookUp(ctx, t, t.key, old, strings.Join(results, ", "))
+	values, err := r.lookUp(ctx, t, t.Key, old, strings.Join(results, ", "))
 	if err != nil {
 		return fmt.Errorf("a row of %s, whose key is deferrable, cannot be read: %w", t, err)
 	}
 	if values != nil {
 		row := make([]cell, len(t.columns))
-		r.copyRow(row, values)
-		r.add(t, "c", nil, row, source)
+		r.CopyRow(row, values)
+		r.Add(&t.Table, "c", nil, row, source)
 	}
 	return nil
 }

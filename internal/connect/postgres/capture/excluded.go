@@ -5,6 +5,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 )
 
 // column.exclude.list and masks keep secrets out of topics. So they hold for a table's partitions
@@ -28,19 +30,11 @@ const ancestorsSQL = `(WITH RECURSIVE up(above) AS (SELECT inhparent FROM pg_inh
 	SELECT array_agg((SELECT nspname || '.' || relname FROM pg_class a JOIN pg_namespace s ON s.oid = a.relnamespace WHERE a.oid = above))
 	FROM up)`
 
-// allowsColumn reports whether the lists allow a column of a table with these names.
-func (o *options) allowsColumn(tables []string, column string) bool {
-	matches := func(list patterns) bool {
-		return slices.ContainsFunc(tables, func(table string) bool { return list.match(table + "." + column) })
-	}
-	return (o.columns.include == nil || matches(o.columns.include)) && (o.columns.exclude == nil || !matches(o.columns.exclude))
-}
-
 // inForce returns the exclusions whose names the list still has.
 func (o *options) inForce(old exclusions) exclusions {
 	all := exclusions{}
 	for number, e := range old {
-		if o.protected.match(e.String()) {
+		if o.Protected.Match(e.String()) {
 			all[number] = e
 		}
 	}
@@ -49,7 +43,7 @@ func (o *options) inForce(old exclusions) exclusions {
 
 // nextExclusions adds the columns that the list matches now to earlier ones.
 func (o *options) nextExclusions(old exclusions, t *listed) exclusions {
-	if o.protected == nil {
+	if o.Protected == nil {
 		return nil
 	}
 	next := o.inForce(old)
@@ -59,7 +53,8 @@ func (o *options) nextExclusions(old exclusions, t *listed) exclusions {
 		}
 		for _, table := range t.names {
 			e := exclusion{table, a.Name, a.Type}
-			if _, isKnown := next[i+1]; a.Name != "" && (o.columns.exclude.match(e.String()) || !isKnown && o.protected.match(e.String())) {
+			if _, isKnown := next[i+1]; a.Name != "" && (o.Columns.Exclude.Match(e.String()) ||
+				!isKnown && o.Protected.Match(e.String())) {
 				next[i+1] = e
 			}
 		}
@@ -69,33 +64,34 @@ func (o *options) nextExclusions(old exclusions, t *listed) exclusions {
 
 // unmatchedExclusions returns the entries of column.exclude.list and of masks that match no column.
 func (o *options) unmatchedExclusions(tables map[uint32]*listed) (entries []string) {
-	rest := slices.Clone(o.protected)
+	rest := slices.Clone(o.Protected)
 	for _, t := range tables {
-		rest = slices.DeleteFunc(rest, func(p pattern) bool {
+		rest = slices.DeleteFunc(rest, func(p core.Pattern) bool {
 			return slices.ContainsFunc(t.attributes, func(a attribute) bool { return p.MatchString(t.String() + "." + a.Name + a.Generated) })
 		})
 	}
 	for _, p := range rest {
-		entries = append(entries, p.source)
+		entries = append(entries, p.Source)
 	}
 	return entries
 }
 
 // reportRenamedExclusions names the columns that only an earlier name excludes.
 func (s *source) reportRenamedExclusions(l *listing) {
-	if s.columns.exclude == nil {
+	if s.Columns.Exclude == nil {
 		return
 	}
 	var names []string
 	for oid, t := range l.captured {
 		for i, a := range t.attributes {
-			if e, has := s.at.Layouts[oid].Excluded[i+1]; has && a.Name != "" && s.columns.exclude.match(e.String()) && s.allowsColumn(t.names, a.Name) {
+			if e, has := s.at.Layouts[oid].Excluded[i+1]; has && a.Name != "" &&
+				s.Columns.Exclude.Match(e.String()) && s.AllowsColumn(t.names, a.Name) {
 				names = append(names, t.String()+"."+a.Name+" (was "+e.String()+")")
 			}
 		}
 	}
 	slices.Sort(names)
-	if text := abridge(names, ": put the new name in column.exclude.list, or take the old one out"); text != s.renamedExclusions {
+	if text := core.Abridge(names, ": put the new name in column.exclude.list, or take the old one out"); text != s.renamedExclusions {
 		s.renamedExclusions = text
 		s.task.Report("still excluded", text)
 	}
@@ -107,38 +103,40 @@ func (s *source) reportRenamedExclusions(l *listing) {
 // passing one of an excluded column with the same type, unless that is among the others.
 func (d *database) chooseFields(ctx context.Context, t *table, known exclusions) (err error) {
 	var names []string
-	if d.columns.include != nil || d.protected != nil {
+	if d.Columns.Include != nil || d.Protected != nil {
 		err = d.scan(ctx, "SELECT "+ancestorsSQL+" FROM (SELECT $1::oid AS oid) c", []any{t.oid}, &names)
 	}
 	names = append(names, t.String())
 	known = d.inForce(known)
 	unmatched, fullNames := maps.Clone(known), make([][]string, len(t.columns))
 	for i, c := range t.columns {
-		isAllowed := d.allowsColumn(names, c.name)
+		isAllowed := d.AllowsColumn(names, c.Name)
 		for _, table := range names {
-			fullNames[i] = append(fullNames[i], table+"."+c.name)
+			fullNames[i] = append(fullNames[i], table+"."+c.Name)
 		}
 		for number, e := range known {
-			if number == c.number || e.Column == c.name {
-				isAllowed = isAllowed && !d.columns.exclude.match(e.String())
+			if number == c.number || e.Column == c.Name {
+				isAllowed = isAllowed && !d.Columns.Exclude.Match(e.String())
 				fullNames[i] = append(fullNames[i], e.String())
 			}
-			if number == c.number || c.number == 0 && e.Column == c.name {
+			if number == c.number || c.number == 0 && e.Column == c.Name {
 				delete(unmatched, number)
 			}
 		}
-		if isAllowed && c.codec.isOmitted {
-			t.findings = append(t.findings, finding{unknownTypes, t.String() + "." + c.name})
+		if isAllowed && c.Codec.IsOmitted {
+			t.Findings = append(t.Findings, core.Finding{Detail: core.UnknownTypes, Subject: t.String() + "." + c.Name})
 		} else if isAllowed {
 			t.allowed = append(t.allowed, i)
 		}
 	}
-	t.fields = slices.Clone(t.allowed)
+	t.Fields = slices.Clone(t.allowed)
 	for _, e := range unmatched {
-		t.fields = slices.DeleteFunc(t.fields, func(i int) bool { return t.columns[i].number == 0 && t.columns[i].typeOID == e.Type })
+		t.Fields = slices.DeleteFunc(t.Fields, func(i int) bool {
+			return t.columns[i].number == 0 && t.columns[i].typeOID == e.Type
+		})
 	}
-	for _, i := range t.fields {
-		err = cmp.Or(err, d.applyMask(t, i, fullNames[i]))
+	for _, i := range t.Fields {
+		err = cmp.Or(err, d.ApplyMask(&t.Table, i, fullNames[i]))
 	}
 	return err
 }

@@ -3,6 +3,8 @@ package capture
 import (
 	"slices"
 	"strings"
+
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 )
 
 // PostgreSQL sends the old values of the replica identity of the table that stores a row. A
@@ -13,9 +15,9 @@ const unsentCause = "a replica identity has lacked a part of the key"
 
 // keyNames returns the columns in the keys of a table's events.
 func (o *options) keyNames(l *listed) (names []string) {
-	t := &table{schema: l.schema, name: l.name}
+	var columns []column
 	for i, a := range l.attributes {
-		c := column{name: a.Name, isIdentity: a.IsIdentity}
+		c := column{Column: core.Column{Name: a.Name}, isIdentity: a.IsIdentity}
 		if a.IsPrimary {
 			c.primary = i + 1
 		}
@@ -23,11 +25,11 @@ func (o *options) keyNames(l *listed) (names []string) {
 			c.identity = i + 1
 		}
 		if a.Name != "" {
-			t.columns = append(t.columns, c)
+			columns = append(columns, c)
 		}
 	}
-	for _, i := range o.keyOf(t) {
-		names = append(names, t.columns[i].name)
+	for _, i := range o.keyOf(bareTable(l.schema, l.name, columns)) {
+		names = append(names, columns[i].Name)
 	}
 	return names
 }
@@ -35,7 +37,7 @@ func (o *options) keyNames(l *listed) (names []string) {
 // unsentKey returns why a table's deletes and changed keys can lack the old key, with the remedy.
 // It is empty if they have it, or are not captured.
 func (o *options) unsentKey(t *listed, all map[uint32]*listed) string {
-	if !t.hasIdentity || o.skips("u") && o.skips("d") || t.parts == nil && o.keys == nil && !o.prefersPrimaryKey() {
+	if !t.hasIdentity || (o.Skips("u") && o.Skips("d")) || (t.parts == nil && o.Keys == nil && !o.prefersPrimaryKey()) {
 		return ""
 	}
 	key, senders := o.keyNames(t), map[uint32]*listed{t.oid: t}

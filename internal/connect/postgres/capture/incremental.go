@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
@@ -70,7 +70,7 @@ func (r *stream) stepIncremental(ctx context.Context) error {
 }
 
 // openWindow reads the next chunk, puts it off, or gives the request up.
-func (r *stream) openWindow(ctx context.Context, first request) error {
+func (r *stream) openWindow(ctx context.Context, first core.Request[uint32]) error {
 	l := r.listing.Load().captured[first.Table]
 	switch {
 	case l == nil:
@@ -97,7 +97,7 @@ func (r *stream) openWindow(ctx context.Context, first request) error {
 
 func (r *stream) giveUp(ctx context.Context, cause string) error {
 	r.rejectSignal(r.at.Requests.Incremental[0].Signal, cause)
-	r.at.Requests.endFirst()
+	r.at.Requests.EndFirst()
 	r.window = window{}
 	r.reportIncremental("")
 	return r.flush(ctx)
@@ -135,36 +135,26 @@ func (r *stream) awaitWriters(ctx context.Context, table uint32) (areVisible boo
 func (r *stream) addChunk() {
 	q, w, c := &r.at.Requests, &r.window, r.window.chunk
 	values := r.sourceValues(r.server.Database.Text, time.Now().Truncate(time.Microsecond), 0)
-	values[sourceSnapshot] = "incremental"
+	values[core.SourceSnapshot] = "incremental"
 	values[sourceTransaction] = nil
-	values[sourceSequence] = r.sequence(r.at.LSN)
-	source := r.newSource(c.table, &values)
-	for _, row := range c.rows {
-		if row != nil {
-			r.add(c.table, "r", nil, row, source)
-			w.rows++
-		}
-	}
+	values[core.SourceSequence] = r.sequence(r.at.LSN)
+	w.rows += r.AddChunk(&c.Chunk, r.newSource(c.table, &values))
 	q.Border = c.border
 	q.End = c.end
 	w.chunk = nil
 	if c.isLast {
 		r.task.Log.Info("an incremental snapshot has ended", "table", c.table.String(), "signal", text.Escape(q.Incremental[0].Signal))
-		q.endFirst()
+		q.EndFirst()
 		*w = window{}
 	}
 	r.reportIncremental(text.Plural(w.rows, "row"))
 }
 
 func (s *source) reportIncremental(state string) {
-	var names []string
-	for _, waiting := range s.at.Requests.Incremental {
-		if t := s.listing.Load().all[waiting.Table]; t != nil {
-			names = append(names, t.String())
+	s.at.Requests.Report(s.task, state, func(oid uint32) string {
+		if t := s.listing.Load().all[oid]; t != nil {
+			return t.String()
 		}
-	}
-	if s.at.Requests.IsPaused {
-		state = "paused"
-	}
-	s.task.Report("incremental snapshot", abridge(names, strings.TrimSuffix(": "+state, ": ")))
+		return ""
+	})
 }

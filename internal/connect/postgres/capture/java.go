@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -73,14 +74,13 @@ func debezium() connect.JavaClass {
 			"stream.new.tables":           "true",
 			"logical.messages":            "true",
 		},
-		Settings: slices.Concat(harmlessInDebezium(), refusedOfDebezium(), []connect.Setting{
-			choice("plugin.name", "The plugin of Debezium's slot. A new slot always uses pgoutput.",
+		Settings: slices.Concat(core.DebeziumSettings(), harmlessInDebezium(), refusedOfDebezium(), []connect.Setting{
+			core.Choice("plugin.name", "The plugin of Debezium's slot. A new slot always uses pgoutput.",
 				"decoderbufs", "pgoutput", "wal2json", "wal2json_rds", "wal2json_streaming", "wal2json_rds_streaming"),
-			choice("snapshot.mode", "When existing rows are read. exported is the same as initial.",
+			core.Choice("snapshot.mode", "When existing rows are read. exported is the same as initial.",
 				"initial", "always", "initial_only", "no_data", "never", "when_needed", "exported"),
 			{Name: "include.unknown.datatypes", Kind: connect.Boolean, Default: "false", Doc: "Whether columns of unknown types are sent, as bytes."},
-			{Name: "sanitize.field.names", Kind: connect.Boolean, Default: "false", Doc: "The former name of field.name.adjustment.mode=avro."},
-			choice("truncate.handling.mode", "The former way to capture truncates.", "skip", "include"),
+			core.Choice("truncate.handling.mode", "The former way to capture truncates.", "skip", "include"),
 			{Name: "slot.failover", Kind: connect.Boolean, Default: "false", Doc: "Whether the slot must be a failover slot, from PostgreSQL 17 on."},
 		}),
 		IsComplete:  true,
@@ -89,49 +89,37 @@ func debezium() connect.JavaClass {
 	}
 }
 
-// harmlessInDebezium returns settings that tune Java, that its PostgreSQL connector does not read,
-// or that let it lose data which this connector keeps.
+// harmlessInDebezium returns settings that its PostgreSQL connector does not read, or that let it
+// lose data which this connector keeps.
 func harmlessInDebezium() []connect.Setting {
-	return connect.Ignored("slot.drop.on.stop", "slot.drop_on_stop", "event.processing.failure.handling.mode", "event.converting.failure.handling.mode",
-		"table.ignore.builtin", "database.include.list", "database.exclude.list", "database.whitelist", "database.blacklist", "database.encrypt",
-		"database.history", "schema.history.*", "poll.dispatch.interval.ms", "queue.provider.type", "snapshot.max.threads.multiplier",
-		"legacy.snapshot.max.threads", "snapshot.tables.order.by.row.count", "snapshot.mode.*", "snapshot.custom.class",
-		"snapshot.locking.mode.custom.name", "snapshot.query.mode.custom.name", "incremental.snapshot.allow.schema.changes",
-		"incremental.snapshot.watermarking.strategy", "read.only", "signal.poll.interval.ms", "signal.emit.*", "signal.kafka.*", "signal.consumer.*",
-		"signal.file", "notification.*", "connection.validation.timeout.ms", "executor.shutdown.timeout.ms", "openlineage.*",
-		"custom.sanitize.pattern", "guardrail.collections.max", "statistics.metrics.enabled", "memory.management.*", "lsn.flush.timeout.*",
-		"offset.mismatch.strategy", "internal.*", "database.connection.timeout.ms", "database.connectTimeout", "database.socketTimeout",
-		"database.loginTimeout", "database.ApplicationName")
+	return connect.Ignored("slot.drop.on.stop", "slot.drop_on_stop", "event.processing.failure.handling.mode",
+		"event.converting.failure.handling.mode", "table.ignore.builtin", "database.include.list",
+		"database.exclude.list", "database.whitelist", "database.blacklist", "database.encrypt", "database.history",
+		"schema.history.*", "lsn.flush.timeout.*", "offset.mismatch.strategy", "database.ApplicationName")
 }
 
 // refusedOfDebezium returns settings that change data or protect it, and are not implemented.
 func refusedOfDebezium() []connect.Setting {
-	const unsupported, needsJava = "it is not supported: " + connect.AdviceJavaWorker, "it needs Java code: " + connect.AdviceJavaWorker
 	const useSSLMode = "use database.sslmode=verify-full with database.sslrootcert instead"
 	return slices.Concat(
-		connect.Refused(needsJava, "converters", "database.connection.factory.class", "database.sslfactory", "database.socketFactory",
+		connect.Refused(core.NeedsJava, "database.connection.factory.class", "database.sslfactory",
+			"database.socketFactory",
 			"database.sslhostnameverifier", "database.authenticationPluginClassName"),
 		connect.Refused("reselect.unavailable.values=always replaces ReselectColumnsPostProcessor; for others, "+connect.AdviceJavaWorker,
 			"post.processors"),
-		connect.Refused(unsupported, "database.initial.statements", "database.options", "slot.stream.params", "database.requireAuth", "driver.*"),
+		connect.Refused(core.Unsupported, "database.initial.statements", "database.options", "slot.stream.params",
+			"database.requireAuth", "driver.*"),
 		connect.Refused("give database.sslkey a PEM file without a password", "database.sslpassword"),
 		[]connect.Setting{
 			{Name: "database.ssl", Default: "false", Refusal: useSSLMode},
 			{Name: "database.channelBinding", Default: "prefer", Refusal: useSSLMode},
 			{Name: "database.gssEncMode", Default: "disable", Refusal: useSSLMode},
-			{Name: "database.targetServerType", Default: "primary", Refusal: unsupported},
-			{Name: "topic.naming.strategy", Default: "io.debezium.schema.SchemaTopicNamingStrategy", Refusal: needsJava},
-			{Name: "sourceinfo.struct.maker", Default: "io.debezium.connector.postgresql.PostgresSourceInfoStructMaker", Refusal: needsJava},
-			{Name: "transaction.metadata.factory", Default: "io.debezium.pipeline.txmetadata.DefaultTransactionMetadataFactory", Refusal: needsJava},
-			{Name: "snapshot.query.mode", Default: "select_all", Refusal: needsJava},
-			{Name: "source.struct.version", Default: "v2", Refusal: unsupported},
-			{Name: "transaction.topic", Refusal: "use topic.transaction, which has the part of the name after topic.prefix"},
-			{Name: "include.schema.comments", Default: "false", Refusal: unsupported},
-			{Name: "xmin.fetch.interval.ms", Default: "0", Refusal: unsupported},
-			{Name: "guardrail.collections.limit.action", Default: "warn", Refusal: unsupported},
-			{Name: "flush.lsn.source", Default: "true", Refusal: unsupported},
-			choice("lsn.flush.mode", "The connector always moves its slot.", "connector", "connector_and_driver"),
-			{Name: "notification.enabled.channels", Kind: connect.List, Choices: []string{"log", "jmx"}, Doc: "Progress is in the task's status."},
+			{Name: "database.targetServerType", Default: "primary", Refusal: core.Unsupported},
+			{Name: "topic.naming.strategy", Default: "io.debezium.schema.SchemaTopicNamingStrategy", Refusal: core.NeedsJava},
+			{Name: "sourceinfo.struct.maker", Default: "io.debezium.connector.postgresql.PostgresSourceInfoStructMaker", Refusal: core.NeedsJava},
+			{Name: "xmin.fetch.interval.ms", Default: "0", Refusal: core.Unsupported},
+			{Name: "flush.lsn.source", Default: "true", Refusal: core.Unsupported},
+			core.Choice("lsn.flush.mode", "The connector always moves its slot.", "connector", "connector_and_driver"),
 		})
 }
 
@@ -154,7 +142,9 @@ func differences(c connect.Config) (all []string) {
 // inheritOffsets returns the offset of the connector's prefix as it is, since [parsePosition] reads
 // Debezium's form too.
 func inheritOffsets(c connect.Config, java []connect.Offset) ([]connect.Offset, error) {
-	at := slices.IndexFunc(java, func(o connect.Offset) bool { return o.Partition.Text("server") == topicPrefix(c) && o.Position != nil })
+	at := slices.IndexFunc(java, func(o connect.Offset) bool {
+		return o.Partition.Text("server") == core.TopicPrefix(c) && o.Position != nil
+	})
 	if at < 0 {
 		return nil, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 )
@@ -84,6 +85,7 @@ func testTransactionMetadata(r *rig) {
 }
 
 func testSnapshotChoices(r *rig) {
+	const overridesSetting = "snapshot.select.statement.overrides"
 	r.exec(`CREATE TABLE a (id int PRIMARY KEY, n int, hidden int); INSERT INTO a SELECT generate_series(1, 3), 0;
 		CREATE TABLE b (id int PRIMARY KEY); INSERT INTO b VALUES (1)`)
 	r.start("snapshot.include.collection.list=public.a", overridesSetting+"=public.a", autosetSetting+"=public.a:FULL,public.b:INDEX b_pkey",
@@ -97,7 +99,7 @@ func testSnapshotChoices(r *rig) {
 func TestDebeziumDefault(t *testing.T) {
 	for expression, want := range map[string]any{"(gen_random_uuid())::text": "", "('it''s'::text || now())": "it's", "CURRENT_USER": "CURRENT_USER",
 		"NULL::character varying": nil, "": nil} {
-		c := column{defaultSQL: expression, dataType: &dataType{name: "text"}, codec: textCodec("").withZero("")}
+		c := column{defaultSQL: expression, dataType: &dataType{name: "text"}, Column: core.Column{Codec: core.TextCodec("").WithZero("")}}
 		if got := c.debeziumDefault(); got != want {
 			t.Errorf("%s: got %v, want %v", expression, got, want)
 		}
@@ -107,10 +109,10 @@ func TestDebeziumDefault(t *testing.T) {
 func TestExtensionTypes(t *testing.T) {
 	r := &rig{T: t}
 	decode := func(c codec, text string) string {
-		value, _ := c.decode(text)
+		value, _ := c.Decode(text)
 		return r.json(connect.Data{Schema: &c.Schema, Value: value})
 	}
 	r.equal(decode(spatialCodec("Geometry"), "0107000020E610000000000000"), `{"wkb":"AQcAACDmEAAAAAAAAA==","srid":4326,"extensions":null}`)
 	r.equal(decode(spatialCodec("Geography"), "010700000000000000"), `{"wkb":"AQcAAAAAAAAA","srid":null}`)
-	r.equal(decode(vectorCodec("", floatCodec[float64](connect.TypeFloat64, 64)), "[0.5,-2.5]"), "[0.5,-2.5]")
+	r.equal(decode(vectorCodec("", core.FloatCodec[float64](connect.TypeFloat64, 64)), "[0.5,-2.5]"), "[0.5,-2.5]")
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
 )
 
@@ -41,7 +42,7 @@ func keyFormOf(attributes []attribute) (hash uint32) {
 // defaults leave it as it is.
 func (o *options) keyForm(t *listed) uint32 {
 	hash, names := keyFormOf(t.attributes), o.keyNames(t)
-	if slices.ContainsFunc(o.keys, func(k customKey) bool { return k.table.match(t.String()) }) {
+	if slices.ContainsFunc(o.Keys, func(k core.CustomKey) bool { return k.Table.Match(t.String()) }) {
 		hash = checksum(hash, names)
 	}
 	if len(names) > 0 && o.Text("key.partitioning") == "bytes" {

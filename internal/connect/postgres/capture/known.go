@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
-	"github.com/troupe-broker/troupe/internal/format/text"
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 )
 
 // known is what the offset keeps of a table, since the catalog can lose it.
@@ -111,28 +110,21 @@ func (s *source) warnStale(table, cause string) {
 }
 
 func (s *source) noteStale(table, cause string) {
-	s.at.Stale = appendLatest(s.at.Stale, table+" ("+cause+")")
+	s.at.Stale = core.AppendLatest(s.at.Stale, table+" ("+cause+")")
 	s.reportNotes()
-}
-
-// appendLatest returns a new list of bounded length that has an entry once, at its end.
-func appendLatest(list []string, entry string) []string {
-	const entriesMax = 50
-	others := slices.DeleteFunc(slices.Clone(list), func(other string) bool { return other == entry })
-	return append(others[max(0, len(others)+1-entriesMax):], entry)
 }
 
 // reportNotes puts the position's lists of tables in the status.
 func (s *source) reportNotes() {
-	report := func(name string, notes []string, suffix string) {
-		if len(notes) > 0 {
-			notes = slices.Clone(notes)
-			slices.Reverse(notes) // the status cuts a long text
-			s.task.Report(name, text.Escape(strings.Join(notes, ", "))+suffix)
-		}
+	core.ReportNotes(s.task, "missing deletes", s.at.Stale, ": copies can have rows that are gone")
+	core.ReportNotes(s.task, "missing rows", s.at.Lacking, ": copies lack the rows that the partition had by then")
+	core.ReportNotes(s.task, "failed signals", s.at.Rejected, "")
+	core.ReportNotes(s.task, "altered columns", s.at.Altered, "")
+}
+
+// reportFindings reports those of a table that still exists.
+func (s *source) reportFindings(t *table) {
+	if s.listing.Load().all[t.oid] != nil {
+		s.found.Report(s.task, &t.Table)
 	}
-	report("missing deletes", s.at.Stale, ": copies can have rows that are gone")
-	report("missing rows", s.at.Lacking, ": copies lack the rows that the partition had by then")
-	report("failed signals", s.at.Rejected, "")
-	report("altered columns", s.at.Altered, "")
 }

@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
+
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 )
 
 // attribute is a row of pg_attribute. Dropped columns keep their place, so a place is one column.
@@ -99,9 +101,10 @@ func (a attribute) hashes() []byte {
 // isSent reports whether events have the column at a place.
 func (o *options) isSent(t *listed, excluded exclusions, i int) bool {
 	e, isProtected := excluded[i+1]
-	isExcluded := isProtected && o.columns.exclude.match(e.String())
+	isExcluded := isProtected && o.Columns.Exclude.Match(e.String())
 	name := t.attributes[i].Name
-	return name != "" && !isExcluded && o.allowsColumn(t.names, name) && (t.columns == nil || slices.Contains(t.columns, name))
+	return name != "" && !isExcluded && o.AllowsColumn(t.names, name) && (t.columns == nil ||
+		slices.Contains(t.columns, name))
 }
 
 // nextLayout returns a table's layout after an old one.
@@ -235,7 +238,7 @@ func (s *source) warnAltered(t *listed, change string) (readsAgain bool) {
 
 func (s *source) noteAltered(t *listed, change, outcome string) {
 	s.task.Log.Warn("a change of columns has altered rows without events", "table", t.String(), "change", change, "outcome", outcome)
-	s.at.Altered = appendLatest(s.at.Altered, t.String()+" ("+change+"; "+outcome+")")
+	s.at.Altered = core.AppendLatest(s.at.Altered, t.String()+" ("+change+"; "+outcome+")")
 	s.reportNotes()
 }
 
@@ -250,7 +253,7 @@ func (s *source) restartAltered(l *listing) {
 			continue
 		}
 		_, isRead := s.read[oid]
-		hasRows = hasRows || s.overrides[t.String()] != "" // its query may never read a row that changes
+		hasRows = hasRows || s.Overrides[t.String()] != "" // its query may never read a row that changes
 		isPartial := hasRows && (!isRead || old.IsPartial)
 		kept := layout{Columns: old.Columns, Key: old.Key, Excluded: old.Excluded, IsReading: hasRows, IsPartial: isPartial}
 		s.at.Layouts[oid] = s.nextLayout(kept, t)

@@ -7,9 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-broker/troupe/internal/connect/postgres"
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // membership is the OID of a table's entry in a publication, so it changes if the table has left it
@@ -156,13 +155,15 @@ func (o *options) choose(all map[uint32]*listed) (chosen []*listed) {
 			continue
 		}
 		root := all[l.root]
-		if root == nil || !slices.ContainsFunc(l.names, o.tables.exclude.match) && !(isViaRoot && o.captures(root.schema, root.name)) {
+		if root == nil || !slices.ContainsFunc(l.names, o.Tables.Exclude.Match) &&
+			!(isViaRoot && o.captures(root.schema, root.name)) {
 			chosen = append(chosen, l)
 			hasChosenPart[l.root] = true
 		}
 	}
 	for _, l := range sorted(all) {
-		if l.root == l.oid && !hasChosenPart[l.oid] && o.captures(l.schema, l.name) && (isViaRoot || o.tables.include != nil) {
+		if l.root == l.oid && !hasChosenPart[l.oid] && o.captures(l.schema, l.name) && (isViaRoot ||
+			o.Tables.Include != nil) {
 			chosen = append(chosen, l)
 		}
 	}
@@ -171,9 +172,9 @@ func (o *options) choose(all map[uint32]*listed) (chosen []*listed) {
 
 // absentTables returns the names in the settings that no table has.
 func (o *options) absentTables(all map[uint32]*listed) []string {
-	names, present := slices.Clone(o.signalTables), map[string]bool{"": true}
-	for _, p := range o.tables.include {
-		names = append(names, strings.Trim(p.name, "^$"))
+	names, present := slices.Clone(o.SignalTables), map[string]bool{"": true}
+	for _, p := range o.Tables.Include {
+		names = append(names, strings.Trim(p.Name, "^$"))
 	}
 	for _, t := range all {
 		present[strings.ToLower(t.String())] = true
@@ -193,20 +194,6 @@ func sorted(tables map[uint32]*listed) []*listed {
 		return strings.Compare(a.name, b.name)
 	})
 	return all
-}
-
-// checkTopicNames refuses two tables with one topic, whose rows would replace each other by key.
-func checkTopicNames(tables []*listed) error {
-	byTopic := map[string]*listed{}
-	for _, t := range tables {
-		topic := postgres.TopicName(t.String())
-		if other := byTopic[topic]; other != nil {
-			return connect.Invalid("table.exclude.list", "%s and %s would share a topic, since it has _ for other characters than ASCII's "+
-				"letters and digits: exclude one, and capture it with another topic.prefix", text.Escape(other.String()), text.Escape(t.String()))
-		}
-		byTopic[topic] = t
-	}
-	return nil
 }
 
 // facts returns what an operator should know about the tables, by the names in the status.
@@ -235,24 +222,12 @@ func (l *listing) facts() map[string]string {
 	}
 	return map[string]string{
 		"tables":            fmt.Sprint(len(l.captured)),
-		"inserts only":      abridge(keyless, ": updates and deletes are not captured without a primary key or REPLICA IDENTITY FULL"),
-		"key not sent":      abridge(unsent, ""),
-		"not captured":      abridge(uncaptured, ""),
-		"excludes nothing":  abridge(l.unmatched, ": no column matches this in column.exclude.list or a mask, as SCHEMA.TABLE.COLUMN"),
-		"waits for tables":  abridge(l.absent, ": no table has this name yet, as SCHEMA.TABLE"),
+		"inserts only":      core.Abridge(keyless, ": updates and deletes are not captured without a primary key or REPLICA IDENTITY FULL"),
+		"key not sent":      core.Abridge(unsent, ""),
+		"not captured":      core.Abridge(uncaptured, ""),
+		"excludes nothing":  core.Abridge(l.unmatched, ": no column matches this in column.exclude.list or a mask, as SCHEMA.TABLE.COLUMN"),
+		"waits for tables":  core.Abridge(l.absent, ": no table has this name yet, as SCHEMA.TABLE"),
 		"not published":     text.Escape(l.omitted),
-		"published in part": abridge(limited, ": the connector's publication has got a row filter or a column list, so drop the table from it"),
+		"published in part": core.Abridge(limited, ": the connector's publication has got a row filter or a column list, so drop the table from it"),
 	}
-}
-
-// abridge joins the first names, and appends a text. It returns "" without names.
-func abridge(names []string, end string) string {
-	const namesMax = 10
-	if len(names) == 0 {
-		return ""
-	}
-	if len(names) > namesMax {
-		names = append(names[:namesMax:namesMax], fmt.Sprintf("%d more", len(names)-namesMax))
-	}
-	return text.Escape(strings.Join(names, ", ")) + end
 }

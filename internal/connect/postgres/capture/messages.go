@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -25,11 +26,15 @@ func (d *database) newMessageFormat() *messageFormat {
 	if !d.Bool("logical.messages") || d.version < versionMin {
 		return nil
 	}
-	f := &messageFormat{content: d.rawCodec(), origin: &table{source: sourceSchema(), boxedSchema: "", boxedName: ""}}
-	f.key = structSchema(name+"Key", optional("prefix", connect.TypeString))
-	f.block = structSchema(name, optional("prefix", connect.TypeString), optional("content", f.content.Type))
-	f.value = structSchema(name+"Value", required("op", connect.TypeString), optional("ts_ms", connect.TypeInt64),
-		connect.Field{Name: "source", Schema: f.origin.source}, transactionField(), connect.Field{Name: "message", Schema: f.block})
+	f := &messageFormat{content: d.RawCodec(), origin: bareTable("", "", nil)}
+	f.origin.Source = sourceSchema()
+	f.key = core.StructSchema(name+"Key", core.Optional("prefix", connect.TypeString))
+	f.block = core.StructSchema(name, core.Optional("prefix", connect.TypeString), core.Optional("content",
+		f.content.Type))
+	f.value = core.StructSchema(name+"Value", core.Required("op", connect.TypeString), core.Optional("ts_ms",
+		connect.TypeInt64),
+		connect.Field{Name: "source", Schema: f.origin.Source}, core.TransactionField(),
+		connect.Field{Name: "message", Schema: f.block})
 	return f
 }
 
@@ -40,7 +45,7 @@ func (r *stream) applyMessage(ctx context.Context, m *message) error {
 	prefix := m.bytes(strings.IndexByte(m.rest, 0))
 	m.bytes(1)
 	content := m.bytes(int(m.number(4)))
-	switch t, from := &r.transaction, len(r.records); {
+	switch t, from := &r.transaction, len(r.Records); {
 	case m.isShort || r.messages == nil:
 		return errMalformed
 	case !isTransactional:
@@ -63,9 +68,10 @@ func (r *stream) applyMessage(ctx context.Context, m *message) error {
 }
 
 func (r *stream) addMessage(prefix, text string, lsn pglogrepl.LSN) {
-	if f := r.messages; r.prefixes.allows(prefix) {
-		content, _ := f.content.decode(text)
-		r.records = append(r.records, connect.Record{Topic: r.prefix + ".message", Key: structData(f.key, prefix),
-			Value: structData(f.value, cdc.Message, time.Now().UnixMilli(), r.sourceAt(f.origin, lsn), nil, structData(f.block, prefix, content).Value)})
+	if f := r.messages; r.prefixes.Allows(prefix) {
+		content, _ := f.content.Decode(text)
+		r.Records = append(r.Records, connect.Record{Topic: r.Prefix + ".message", Key: core.StructData(f.key, prefix),
+			Value: core.StructData(f.value, cdc.Message, time.Now().UnixMilli(), r.sourceAt(f.origin, lsn), nil,
+				core.StructData(f.block, prefix, content).Value)})
 	}
 }

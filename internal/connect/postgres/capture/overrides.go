@@ -9,27 +9,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/sdk/connect"
 )
-
-const overridesSetting = "snapshot.select.statement.overrides"
-
-// parseOverrides returns the queries that replace the snapshots of tables, by SCHEMA.TABLE.
-func parseOverrides(c connect.Config) (queries map[string]string, errs []error) {
-	queries = map[string]string{}
-	for _, table := range c.List(overridesSetting) {
-		query := strings.TrimSpace(c.Text(overridesSetting + "." + table))
-		if query == "" || !strings.Contains(table, ".") {
-			errs = append(errs, connect.Invalid(overridesSetting, "%q must be SCHEMA.TABLE, with a query in %s.SCHEMA.TABLE", table, overridesSetting))
-		}
-		queries[unquote(table)] = query
-	}
-	return queries, errs
-}
 
 // isSnapshotted reports whether snapshot.mode applies to a table.
 func (o *options) isSnapshotted(t fmt.Stringer) bool {
-	return o.readsAtFirst() && (o.snapshotted == nil || o.snapshotted.match(t.String()))
+	return o.readsAtFirst() && (o.Snapshotted == nil || o.Snapshotted.Match(t.String()))
 }
 
 // selectFrom returns a query with a result for each column of a table, from a user's query that
@@ -43,8 +27,10 @@ func (d *database) selectFrom(ctx context.Context, t *table, query string) (stri
 	results := make([]string, len(t.columns))
 	for i, c := range t.columns {
 		results[i] = "NULL"
-		if slices.Contains(t.key, i) || slices.ContainsFunc(described.Fields, func(f pgconn.FieldDescription) bool { return f.Name == c.name }) {
-			results[i] = quote(c.name) + c.cast
+		if slices.Contains(t.Key, i) || slices.ContainsFunc(described.Fields, func(f pgconn.FieldDescription) bool {
+			return f.Name == c.Name
+		}) {
+			results[i] = quote(c.Name) + c.cast
 		}
 	}
 	return fmt.Sprintf("SELECT %s FROM (%s\n) selected", strings.Join(results, ", "), query), nil
@@ -68,18 +54,18 @@ func (s *source) readQuery(ctx context.Context, n *snapshot, l *listed, query st
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	rows := n.conn.PgConn().ExecParams(ctx, statement, nil, nil, nil, nil)
-	row, source := make([]cell, len(t.columns)), n.newSource(s.events, t, "true")
+	row, source := make([]cell, len(t.columns)), s.newSource(t, &n.source)
 	for isFirst := true; rows.NextRow(); isFirst = false {
 		if isFirst {
-			n.markTableEnd()
+			n.MarkTableEnd()
 		}
-		if s.isFull() {
+		if s.IsFull() {
 			if err := s.flushRows(ctx, n, progress); err != nil {
 				return err
 			}
 		}
-		s.copyRow(row, rows.Values())
-		n.noteRow(s.add(t, "r", nil, row, source), isFirst)
+		s.CopyRow(row, rows.Values())
+		n.NoteRow(s.Add(&t.Table, "r", nil, row, source), isFirst)
 	}
 	if _, err := rows.Close(); err != nil {
 		return err

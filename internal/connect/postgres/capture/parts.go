@@ -3,6 +3,8 @@ package capture
 import (
 	"context"
 	"slices"
+
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 )
 
 const partGoneCause = "a partition was detached, dropped, truncated or rewritten"
@@ -72,7 +74,7 @@ func (s *source) compareParts(old known, t *listed) {
 	}
 	if cause != "" {
 		s.task.Log.Warn("a topic may lack the rows that a partition has brought", "table", t.String(), "cause", cause)
-		s.at.Lacking = appendLatest(s.at.Lacking, t.String()+" ("+cause+")")
+		s.at.Lacking = core.AppendLatest(s.at.Lacking, t.String()+" ("+cause+")")
 		s.reportNotes()
 	}
 }

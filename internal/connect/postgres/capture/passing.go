@@ -67,10 +67,12 @@ func (s *source) unknownColumn(t *table) string {
 	}
 	known := slices.Collect(slices.Chunk(l.Columns, columnBytes))
 	for _, i := range t.allowed {
-		sent := attribute{Name: t.columns[i].name, Type: t.columns[i].typeOID}.hashes()
-		isGenerated := slices.ContainsFunc(now.attributes, func(a attribute) bool { return a.Generated == t.columns[i].name })
+		sent := attribute{Name: t.columns[i].Name, Type: t.columns[i].typeOID}.hashes()
+		isGenerated := slices.ContainsFunc(now.attributes, func(a attribute) bool {
+			return a.Generated == t.columns[i].Name
+		})
 		if !isGenerated && !slices.ContainsFunc(known, func(hashes []byte) bool { return bytes.Equal(hashes, sent) }) {
-			return t.columns[i].name
+			return t.columns[i].Name
 		}
 	}
 	return ""

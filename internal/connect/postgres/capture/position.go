@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -26,7 +27,7 @@ type position struct {
 	// Message is the place of the last logical message of that transaction, or 0.
 	Message pglogrepl.LSN `json:"lsn_message"`
 	// Events counts those of an incomplete transaction, for provide.transaction.metadata.
-	Events []eventCount `json:"events"`
+	Events []core.EventCount `json:"events"`
 	// Inherited is zero once the transaction in which Debezium has stopped is complete.
 	Inherited lastEvent `json:"inherited"`
 	// OnlyDeletes is set while the deletes before a first snapshot are streamed.
@@ -34,8 +35,8 @@ type position struct {
 	// Newest is the highest OID of a table that is not new, or 0 if new tables get a snapshot.
 	Newest uint32 `json:"newest_table"`
 	// Requests has the snapshots of signals, and Rejected names the latest signals that have failed.
-	Requests requests `json:"requests"`
-	Rejected []string `json:"failed_signals"`
+	Requests core.Requests[uint32, border] `json:"requests"`
+	Rejected []string                      `json:"failed_signals"`
 	// Database is the identity of the database.
 	Database string `json:"database"`
 	// Slot is the one that keeps the changes after LSN.
@@ -95,7 +96,7 @@ func parsePosition(fields connect.Fields) (p position, read map[uint32]membershi
 	}
 	if isDebeziumOffset(fields) {
 		p = debeziumPosition(fields)
-		p.IsSnapshot = unfinishedSnapshot(fields) == "initial"
+		p.IsSnapshot = core.UnfinishedSnapshot(fields) == "initial"
 	}
 	if p.History.LSN != p.LSN {
 		p.History = history{}

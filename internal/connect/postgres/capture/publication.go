@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -170,7 +171,7 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool, begu
 		return nil, err
 	}
 	chosen := d.choose(all)
-	if err := checkTopicNames(chosen); err != nil {
+	if err := core.CheckTopicNames(chosen); err != nil {
 		return nil, err
 	}
 	if (d.manages(p) || d.extends(p)) && mayAlter {

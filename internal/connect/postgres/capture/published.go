@@ -101,7 +101,7 @@ func (s *source) followPublished(l *listing) {
 // omissions returns the operations that are wanted, and that a publication does not publish.
 func (o *options) omissions(r revision) (names []string) {
 	for _, letter := range r.Omitted {
-		if !o.skips(string(letter)) {
+		if !o.Skips(string(letter)) {
 			names = append(names, map[rune]string{'c': "inserts", 'u': "updates", 'd': "deletes", 't': "truncates"}[letter])
 		}
 	}

@@ -14,7 +14,7 @@ type usedSettings struct {
 // compareSettings reports new settings under which events do not continue the earlier ones.
 func (s *source) compareSettings() {
 	const all = "all tables"
-	old, now := s.at.Settings, usedSettings{Skipped: s.skipped,
+	old, now := s.at.Settings, usedSettings{Skipped: s.Skipped,
 		Transforms:   max(checksum(s.Below("transforms"), s.Below("predicates")), 1),
 		KeyConverter: max(checksum(s.Text("key.converter"), s.Text("key.converter.schemas.enable")), 1)}
 	s.at.Settings = now
@@ -27,7 +27,9 @@ func (s *source) compareSettings() {
 	if old.KeyConverter != now.KeyConverter {
 		s.warnStale(all, "key.converter has changed, so tombstones miss older records, and a key that is no struct moves")
 	}
-	if strings.ContainsFunc("cud", func(op rune) bool { return strings.ContainsRune(old.Skipped, op) && !s.skips(string(op)) }) {
+	if strings.ContainsFunc("cud", func(op rune) bool {
+		return strings.ContainsRune(old.Skipped, op) && !s.Skips(string(op))
+	}) {
 		s.warnStale(all, "skipped.operations was "+old.Skipped)
 	}
 }

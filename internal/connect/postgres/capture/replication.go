@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 )
 
@@ -141,9 +142,9 @@ func (m *message) number(size int) (n uint64) {
 func (m *message) row(buffer []cell) []cell {
 	buffer = buffer[:0]
 	for range m.number(2) {
-		c := cell{kind: byte(m.number(1))}
-		if c.kind == textCell {
-			c.text = m.bytes(int(m.number(4)))
+		c := cell{Kind: byte(m.number(1))}
+		if c.Kind == core.TextCell {
+			c.Text = m.bytes(int(m.number(4)))
 		}
 		buffer = append(buffer, c)
 	}

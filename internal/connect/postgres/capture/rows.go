@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // from returns the table's name for a statement.
@@ -41,7 +40,7 @@ func (d *database) lock(ctx context.Context, l *listed, excluded exclusions, has
 	if err != nil {
 		return nil, 0, err
 	}
-	isUnlisted := func(c column) bool { return l.columns != nil && !slices.Contains(l.columns, c.name) }
+	isUnlisted := func(c column) bool { return l.columns != nil && !slices.Contains(l.columns, c.Name) }
 	hasList := slices.ContainsFunc(columns, func(c column) bool { return isUnlisted(c) && !c.isGenerated })
 	columns = slices.DeleteFunc(columns, func(c column) bool { return hasList && isUnlisted(c) })
 	t, err = d.newTable(ctx, l.oid, l.schema, l.name, columns, excluded)
@@ -53,8 +52,8 @@ func (d *database) lock(ctx context.Context, l *listed, excluded exclusions, has
 func selectRows(t *table, l *listed, b *border, isSorted bool) string {
 	var results []string
 	for i, c := range t.columns {
-		if slices.Contains(t.fields, i) || slices.Contains(t.key, i) || slices.Contains(b.Columns, c.name) {
-			results = append(results, quote(c.name))
+		if slices.Contains(t.Fields, i) || slices.Contains(t.Key, i) || slices.Contains(b.Columns, c.Name) {
+			results = append(results, quote(c.Name))
 		} else {
 			results = append(results, "NULL")
 		}
@@ -100,7 +99,7 @@ func (s *source) beginTable(ctx context.Context, n *snapshot, l *listed, progres
 
 func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress string) error {
 	const smallBytes = 256 << 10
-	if query := s.overrides[l.String()]; query != "" {
+	if query := s.Overrides[l.String()]; query != "" {
 		return s.readQuery(ctx, n, l, query)
 	}
 	t, bytes, err := s.beginTable(ctx, n, l, progress)
@@ -113,7 +112,7 @@ func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress
 	defer cancel()
 	rows := n.conn.PgConn().ExecParams(ctx, selectRows(t, l, b, isSorted), parameters(b.Last), nil, nil, nil)
 	keyColumns, _ := b.find(t)
-	row, source, skip := make([]cell, len(t.columns)), n.newSource(s.events, t, "true"), b.Ties
+	row, source, skip := make([]cell, len(t.columns)), s.newSource(t, &n.source), b.Ties
 	for count := 0; rows.NextRow(); count++ {
 		values := rows.Values()
 		if skip > 0 && string(values[len(row)]) == b.Last[0] {
@@ -122,9 +121,9 @@ func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress
 			continue
 		}
 		if count == 0 {
-			n.markTableEnd()
+			n.MarkTableEnd()
 		}
-		if s.isFull() && (isSorted || count == 0) {
+		if s.IsFull() && (isSorted || count == 0) {
 			if count > 0 {
 				s.at.Border = b.after(row, keyColumns)
 			}
@@ -132,11 +131,11 @@ func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress
 				return err
 			}
 		}
-		s.copyRow(row, values)
+		s.CopyRow(row, values)
 		if len(values) > len(row) {
 			b.count(values[len(row)])
 		}
-		n.noteRow(s.add(t, "r", nil, row, source), count == 0)
+		n.NoteRow(s.Add(&t.Table, "r", nil, row, source), count == 0)
 	}
 	if _, err := rows.Close(); err != nil {
 		return err
@@ -148,48 +147,6 @@ func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress
 func (n *snapshot) unlock(ctx context.Context) error { return n.exec(ctx, "ROLLBACK TO unlocked") }
 
 func (s *source) flushRows(ctx context.Context, n *snapshot, progress string) error {
-	s.task.Report("snapshot", progress+", "+text.Plural(n.rows, "row"))
+	s.task.Report("snapshot", progress+", "+text.Plural(n.Rows, "row"))
 	return s.flush(ctx)
-}
-
-func (n *snapshot) noteRow(envelope *connect.Struct, beginsTable bool) {
-	n.last = envelope
-	if n.rows == 0 {
-		n.markLast("first")
-	} else if beginsTable {
-		n.markLast("first_in_data_collection")
-	}
-	n.rows++
-}
-
-func (e *events) copyRow(row []cell, values [][]byte) {
-	for i := range row {
-		row[i] = cell{kind: nullCell}
-		if values[i] != nil {
-			row[i] = cell{textCell, e.keep(values[i])}
-		}
-	}
-}
-
-func (n *snapshot) newSource(e *events, t *table, mark string) *connect.Struct {
-	source := e.newSource(t, &n.source)
-	source.Values[sourceSnapshot] = mark
-	return source
-}
-
-// markTableEnd marks the latest row as the last of its table. Debezium keeps the mark "first".
-func (n *snapshot) markTableEnd() {
-	if n.rows > 1 || !n.behavior.keepsFirstMark {
-		n.markLast("last_in_data_collection")
-	}
-}
-
-// markLast sets source.snapshot of the latest row.
-func (n *snapshot) markLast(mark string) {
-	if n.last != nil {
-		source := *n.last.Values[envelopeSource].(*connect.Struct)
-		source.Values = slices.Clone(source.Values)
-		source.Values[sourceSnapshot] = mark
-		n.last.Values[envelopeSource] = &source
-	}
 }

@@ -13,8 +13,8 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // errStale ends a snapshot in which a table cannot be read any more. A new one continues it.
@@ -30,10 +30,7 @@ type snapshot struct {
 	newest uint32
 	// source has the values of the field "source".
 	source [16]any
-	rows   int64
-	// last is the envelope of the latest row. It is still in the open batch, so that it can be marked
-	// as the last of its table or of all.
-	last *connect.Struct
+	core.Progress
 }
 
 // beginSnapshot creates the connector's slot, or a temporary one, for the snapshot that comes with
@@ -70,7 +67,9 @@ func (s *source) beginSnapshot(ctx context.Context, l *listing, isTemporary bool
 	}
 	n := &snapshot{database: d, lsn: lsn, listing: l, newest: newest}
 	n.source = s.sourceValues(s.server.Database.Text, time.Now().Truncate(time.Microsecond), next)
-	n.source[sourceSequence] = fmt.Sprintf(`[null,"%d"]`, uint64(lsn))
+	n.source[core.SourceSequence] = fmt.Sprintf(`[null,"%d"]`, uint64(lsn))
+	n.KeepsFirstMark = s.behavior.keepsFirstMark
+	n.source[core.SourceSnapshot] = "true"
 	n.source[sourceLSN] = int64(lsn)
 	return n, nil
 }
@@ -103,7 +102,7 @@ func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
 	if err := s.readRequested(ctx, n); err != nil {
 		return err
 	}
-	n.markLast("last")
+	n.MarkLast("last")
 	s.at.IsSnapshot = false
 	s.at.IsFinal = s.Text("snapshot.mode") == "initial_only"
 	s.task.Report("snapshot", "")
@@ -161,12 +160,12 @@ func (s *source) unread(l *listing) (tables []*listed) {
 
 // snapshotOrder sorts the tables by name. Debezium first goes by their order in table.include.list.
 func (o *options) snapshotOrder(l *listing) []*listed {
-	tables, places := sorted(l.captured), map[*listed]uint{}
+	tables, places := sorted(l.captured), map[*listed]int{}
 	if !o.behavior.snapshotsInListOrder {
 		return tables
 	}
-	for _, t := range tables { // -1 becomes the last place
-		places[t] = uint(slices.IndexFunc(o.tables.include, func(p pattern) bool { return p.MatchString(t.String()) }))
+	for _, t := range tables {
+		places[t] = o.Tables.Include.Place(t.String())
 	}
 	slices.SortStableFunc(tables, func(a, b *listed) int { return cmp.Compare(places[a], places[b]) })
 	return tables

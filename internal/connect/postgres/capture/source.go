@@ -3,21 +3,22 @@ package capture
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // source has one goroutine that makes the batches, and one that watches the tables.
 type source struct {
-	*events
+	*options
+	*core.Events
+	*core.Feed
 	task        *connect.SourceTask
 	db          *database
 	publication *publication
@@ -30,7 +31,7 @@ type source struct {
 	// truncates counts those that were skipped.
 	truncates int
 	// found has the subjects of the findings so far, by detail.
-	found map[string][]string
+	found core.Findings
 	// inherited is nil unless the task has begun with an offset of Debezium.
 	inherited connect.Fields
 	// renamedExclusions is the detail "still excluded".
@@ -51,12 +52,6 @@ type source struct {
 	isProven atomic.Bool
 	// isFinal is set when the last offset of snapshot.mode=initial_only is durable.
 	isFinal atomic.Bool
-
-	batches chan connect.Batch
-	// life ends with the first error of either goroutine, or with io.EOF.
-	life    context.Context
-	end     context.CancelCauseFunc
-	running sync.WaitGroup
 }
 
 func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
@@ -64,7 +59,8 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &source{events: newEvents(o), task: t, read: map[uint32]membership{}, found: map[string][]string{}, batches: make(chan connect.Batch)}
+	s := &source{options: o, Events: core.NewEvents(o.Options, "postgresql"), task: t, read: map[uint32]membership{},
+		found: core.Findings{}}
 	if stored := t.Position(s.partition()); stored != nil {
 		s.at, s.read, err = parsePosition(stored)
 		if err != nil {
@@ -80,17 +76,17 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.life, s.end = context.WithCancelCause(ctx)
+	s.Feed = core.NewFeed(ctx)
 	if o.Text("snapshot.mode") == "initial_only" && s.at.LSN != 0 && !s.at.IsSnapshot {
 		s.publication, err = s.db.findPublication(ctx)
 		s.isFinal.Store(s.at.IsFinal && err == nil)
-		s.end(io.EOF)
+		s.End(io.EOF)
 		return s, nil
 	}
 	s.reportNotes()
 	begin, err := s.prepare(ctx)
 	if err != nil {
-		s.end(err)
+		s.End(err)
 		s.db.close()
 		return nil, err
 	}
@@ -98,18 +94,7 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	return s, nil
 }
 
-func (s *source) spawn(work func() error) {
-	s.running.Go(func() {
-		defer func() {
-			if cause := recover(); cause != nil {
-				s.end(fmt.Errorf("panic: %v", cause))
-			}
-		}()
-		s.end(work())
-	})
-}
-
-func (s *source) partition() connect.Fields { return connect.Fields{"server": s.prefix} }
+func (s *source) partition() connect.Fields { return connect.Fields{"server": s.Prefix} }
 
 func (s *source) setRead(table uint32, m membership) {
 	s.read[table] = m
@@ -171,35 +156,15 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 func (s *source) flush(ctx context.Context) error {
 	s.remember()
 	lsn, isFinal := uint64(s.at.LSN), s.at.IsFinal
-	batch := connect.Batch{Records: s.cut(), Offsets: []connect.Offset{{Partition: s.partition(), Position: s.at.fields(s.read)}},
-		Done: func(_ int, err error) {
-			if err == nil {
-				s.confirmed.Store(lsn)
-				s.isFinal.Store(isFinal)
-			}
-		}}
-	select {
-	case s.batches <- batch:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-func (s *source) Poll(ctx context.Context) (connect.Batch, error) {
-	select {
-	case batch := <-s.batches:
-		return batch, nil
-	case <-s.life.Done():
-		return connect.Batch{}, context.Cause(s.life)
-	case <-ctx.Done():
-		return connect.Batch{}, ctx.Err()
-	}
+	offsets := []connect.Offset{{Partition: s.partition(), Position: s.at.fields(s.read)}}
+	return s.Send(ctx, s.Events, offsets, func() {
+		s.confirmed.Store(lsn)
+		s.isFinal.Store(isFinal)
+	})
 }
 
 func (s *source) Close() error {
-	s.end(context.Canceled)
-	s.running.Wait()
+	s.Stop()
 	defer s.db.close()
 	if s.isFinal.Load() && s.publication.isOurs {
 		return s.db.dropOwn(context.Background())

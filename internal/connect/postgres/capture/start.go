@@ -13,14 +13,14 @@ import (
 func (s *source) launch(begin func() (*snapshot, error)) {
 	const slotWait = 2 * time.Second
 	begun := make(chan struct{})
-	s.spawn(func() error {
+	s.Spawn(func() error {
 		first, err := begin()
 		close(begun)
 		if err != nil {
 			return err
 		}
-		s.spawn(func() error { return s.watch(s.life) })
-		return s.run(s.life, first)
+		s.Spawn(func() error { return s.watch(s.Life) })
+		return s.run(s.Life, first)
 	})
 	select {
 	case <-begun:
@@ -85,7 +85,7 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	s.reportIncremental("")
 	return func() (first *snapshot, err error) {
 		if !state.exists || s.publication.isMissing {
-			first, err = s.beginSnapshot(s.life, l, state.exists, 0)
+			first, err = s.beginSnapshot(s.Life, l, state.exists, 0)
 		}
 		if first != nil {
 			s.at.LSN = first.lsn

@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
-	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 const (
@@ -46,7 +46,7 @@ type stream struct {
 	transaction transaction
 	window      window
 	// boundaries and messages are nil unless their settings are on.
-	boundaries *boundaries
+	boundaries *core.Boundaries
 	messages   *messageFormat
 	// oldRow and newRow are buffers.
 	oldRow, newRow []cell
@@ -55,9 +55,7 @@ type stream struct {
 	flushed   pglogrepl.LSN
 	flushedAt time.Time
 	// silence is the time that reads have waited since the last message.
-	silence     time.Duration
-	heartbeat   func() connect.Record
-	heartbeatAt time.Time
+	silence time.Duration
 }
 
 // catchUp streams the changes before a snapshot.
@@ -81,7 +79,7 @@ func (s *source) follow(ctx context.Context, atLeast time.Duration) error {
 
 // run streams up to r.until, or until isOver, which it calls between transactions.
 func (r *stream) run(ctx context.Context, isOver func() bool) error {
-	r.boundaries = r.newBoundaries()
+	r.boundaries = r.NewBoundaries()
 	r.messages = r.db.newMessageFormat()
 	if err := r.open(ctx); err != nil {
 		return err
@@ -89,7 +87,6 @@ func (r *stream) run(ctx context.Context, isOver func() bool) error {
 	defer r.close()
 	defer r.keepAlive(ctx)()
 	r.relations = map[uint32]*relation{}
-	r.heartbeat = r.heartbeats()
 	r.wait(linger)
 	for r.until == 0 || r.at.LSN < r.until {
 		received, err := r.conn.ReceiveMessage(context.Background())
@@ -189,11 +186,8 @@ func (r *stream) tick(ctx context.Context) (err error) {
 	if r.silence > silenceMax {
 		return fmt.Errorf("the server has sent nothing for %v", silenceMax)
 	}
-	if interval := r.Duration("heartbeat.interval.ms"); interval > 0 && time.Since(r.heartbeatAt) >= interval {
-		r.heartbeatAt = time.Now()
-		r.records = append(r.records, r.heartbeat())
-	}
-	if r.remember() || len(r.records) > 0 || r.at.LSN != r.flushed && time.Since(r.flushedAt) >= statusInterval {
+	r.AddHeartbeat()
+	if r.remember() || len(r.Records) > 0 || r.at.LSN != r.flushed && time.Since(r.flushedAt) >= statusInterval {
 		r.flushed = r.at.LSN
 		r.flushedAt = time.Now()
 		err = r.flush(ctx)
@@ -217,14 +211,14 @@ func (r *stream) receive(ctx context.Context, data []byte) error {
 	case len(data) <= headerBytes || data[0] != 'w':
 		return errMalformed
 	}
-	wasEmpty := len(r.records) == 0
+	wasEmpty := len(r.Records) == 0
 	if err := r.apply(ctx, pglogrepl.LSN(binary.BigEndian.Uint64(data[1:])), data[headerBytes:]); err != nil {
 		return err
 	}
 	switch {
-	case len(r.records) == 0:
-		r.bytes = 0
-	case r.isFull():
+	case len(r.Records) == 0:
+		r.Bytes = 0
+	case r.IsFull():
 		return r.tick(ctx)
 	case wasEmpty:
 		r.wait(linger)

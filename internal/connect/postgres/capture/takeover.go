@@ -2,7 +2,6 @@ package capture
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -67,21 +67,10 @@ func debeziumPosition(f connect.Fields) position {
 	}
 	for _, name := range slices.Sorted(maps.Keys(f)) {
 		if table, isCount := strings.CutPrefix(name, "transaction_data_collection_order_"); isCount {
-			p.Events = append(p.Events, eventCount{table, f.Int(name)})
+			p.Events = append(p.Events, core.EventCount{Table: table, Events: f.Int(name)})
 		}
 	}
 	return p
-}
-
-// unfinishedSnapshot returns the kind of snapshot that Debezium was stopped in, or "".
-func unfinishedSnapshot(f connect.Fields) string {
-	switch kind := strings.ToLower(fmt.Sprint(f["snapshot"])); {
-	case f["snapshot"] == nil, kind == "false", f["snapshot_completed"] == true, f["last_snapshot_record"] == true:
-		return ""
-	case kind == "blocking", kind == "incremental":
-		return kind
-	}
-	return "initial"
 }
 
 // catchUpWithSlot moves Debezium's position up to its slot, as Debezium would. Its driver confirms
@@ -96,25 +85,10 @@ func (s *source) catchUpWithSlot(state slot) {
 
 // inheritSnapshots begins again the snapshots that Debezium has not finished.
 func (s *source) inheritSnapshots(l *listing) {
-	switch unfinishedSnapshot(s.inherited) {
-	case "initial":
+	if core.UnfinishedSnapshot(s.inherited) == "initial" {
 		s.streamBeforeSnapshot(l)
-	case "blocking":
-		s.rejectSignal("Debezium's blocking snapshot", "it was interrupted, so send its signal again")
 	}
-	pending := s.inherited.Text("incremental_snapshot_collections")
-	var tables []struct {
-		Name   string `json:"incremental_snapshot_collections_id"`
-		Filter string `json:"incremental_snapshot_collections_additional_condition"`
-	}
-	if pending != "" && json.Unmarshal([]byte(pending), &tables) != nil {
-		s.rejectSignal("Debezium's incremental snapshot", "it was interrupted, so send its signal again")
-	}
-	for _, t := range tables {
-		if err := s.at.Requests.execute(signalData{Tables: []string{t.Name}, Condition: t.Filter}, "takeover", l); err != nil {
-			s.rejectSignal("Debezium's incremental snapshot", err.Error())
-		}
-	}
+	s.at.Requests.Inherit(s.inherited, l.named(), s.rejectSignal)
 }
 
 // keepWaitingChanges delivers what waits in a slot that has no offset. If the slot is the

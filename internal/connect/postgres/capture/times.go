@@ -7,14 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-broker/troupe/internal/connect/postgres"
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // Debezium's numbers for infinite dates.
 const lastDay, firstDay = 2146033979, -2147472691
-
-const clockLayout = "15:04:05.999999Z"
 
 // cutNumber returns the digits at the beginning of a text, and the rest after one separator.
 func cutNumber(text string) (n int, rest string) {
@@ -44,9 +43,9 @@ func parseClock(text string) time.Duration {
 func parseTime(text string) (t time.Time, isFinite bool) {
 	switch text {
 	case "infinity":
-		return time.UnixMilli(postgres.Infinity).UTC(), false
+		return time.UnixMilli(cdc.Infinity).UTC(), false
 	case "-infinity":
-		return time.UnixMilli(postgres.NegativeInfinity).UTC(), false
+		return time.UnixMilli(cdc.NegativeInfinity).UTC(), false
 	}
 	text, isBC := strings.CutSuffix(text, " BC")
 	year, text := cutNumber(strings.TrimSuffix(text, "+00"))
@@ -58,60 +57,28 @@ func parseTime(text string) (t time.Time, isFinite bool) {
 	return time.Date(year, time.Month(month), day, 0, 0, 0, 0, time.UTC).Add(parseClock(text)), true
 }
 
-// formatISO writes a year above 9999 with a sign.
-func formatISO(t time.Time, layout string) string {
-	if t.Year() > 9999 {
-		return "+" + t.Format(layout)
-	}
-	return t.Format(layout)
-}
-
 func (o *options) dateCodec() codec {
-	const daySeconds = 24 * 3600
-	days := func(text string) (int32, bool) {
-		switch t, isFinite := parseTime(text); {
-		case isFinite:
-			return int32(t.Unix() / daySeconds), true
-		case text == "infinity":
-			return lastDay, false
+	f := o.DateForm()
+	return f.Codec(func(text string) (any, bool) {
+		if t, isFinite := parseTime(text); isFinite {
+			return f.Convert(int32(t.Unix() / core.DaySeconds))
 		}
-		return firstDay, false
-	}
-	name := postgres.DateName
-	switch o.Text("time.precision.mode") {
-	case "isostring":
-		return newCodec(connect.TypeString, postgres.IsoDateName, func(text string) (any, bool) {
-			n, isFinite := days(text)
-			return formatISO(time.Unix(int64(n)*daySeconds, 0).UTC(), "2006-01-02Z"), isFinite
-		})
-	case "connect":
-		name = connect.DateName
-	}
-	return newCodec(connect.TypeInt32, name, func(text string) (any, bool) { return days(text) })
+		days := int32(firstDay)
+		if text == "infinity" {
+			days = lastDay
+		}
+		value, _ := f.Convert(days)
+		return value, false
+	})
 }
 
 func (o *options) timeCodec(precision int32) codec {
-	millis := func(text string) (any, bool) {
-		d := parseClock(text)
-		return int32(d.Milliseconds()), d%time.Millisecond == 0 || !o.hasExactHeaders
-	}
-	switch mode := o.Text("time.precision.mode"); {
-	case mode == "isostring":
-		return newCodec(connect.TypeString, postgres.IsoTimeName, func(text string) (any, bool) {
-			return time.Time{}.Add(parseClock(text)).Format(clockLayout), text != "24:00:00"
-		})
-	case mode == "connect":
-		return newCodec(connect.TypeInt32, connect.TimeName, millis)
-	case mode == "adaptive" && precision >= 0 && precision <= 3:
-		return newCodec(connect.TypeInt32, postgres.TimeName, millis)
-	case mode == "nanoseconds":
-		return newCodec(connect.TypeInt64, postgres.NanoTimeName, func(text string) (any, bool) { return int64(parseClock(text)), true })
-	}
-	return newCodec(connect.TypeInt64, postgres.MicroTimeName, func(text string) (any, bool) { return parseClock(text).Microseconds(), true })
+	f := o.TimeForm(int(precision))
+	return f.Codec(func(text string) (any, bool) { return f.Convert(parseClock(text)) })
 }
 
 func (o *options) zonedTimeCodec() codec {
-	return newCodec(connect.TypeString, postgres.ZonedTimeName, func(text string) (any, bool) {
+	return core.NewCodec(connect.TypeString, cdc.ZonedTimeName, func(text string) (any, bool) {
 		sign := strings.IndexAny(text, "+-")
 		if sign < 0 {
 			return nil, false
@@ -120,59 +87,32 @@ func (o *options) zonedTimeCodec() codec {
 		if text[sign] == '-' {
 			offset = -offset
 		}
-		isExact := (offset == 0 || !o.hasExactHeaders) && !strings.HasPrefix(text, "24")
-		return time.Time{}.Add(parseClock(text[:sign]) - offset).Format(clockLayout), isExact
+		isExact := (offset == 0 || !o.HasExactHeaders) && !strings.HasPrefix(text, "24")
+		return time.Time{}.Add(parseClock(text[:sign]) - offset).Format(core.ClockLayout), isExact
 	})
 }
 
 func (o *options) timestampCodec(precision int32) codec {
-	millis := func(text string) (any, bool) {
-		t, _ := parseTime(text)
-		return t.UnixMilli(), t.Nanosecond()%1e6 == 0 || !o.hasExactHeaders
-	}
-	switch mode := o.Text("time.precision.mode"); {
-	case mode == "isostring":
-		return newCodec(connect.TypeString, postgres.IsoTimestampName, func(text string) (any, bool) {
-			t, isFinite := parseTime(text)
-			return formatISO(t, "2006-01-02T"+clockLayout), isFinite
-		})
-	case mode == "connect":
-		return newCodec(connect.TypeInt64, connect.TimestampName, millis)
-	case mode == "nanoseconds":
-		return newCodec(connect.TypeInt64, postgres.NanoTimestampName, sinceEpoch(1))
-	case mode != "microseconds" && precision >= 0 && precision <= 3:
-		return newCodec(connect.TypeInt64, postgres.TimestampName, millis)
-	}
-	return newCodec(connect.TypeInt64, postgres.MicroTimestampName, sinceEpoch(1000))
-}
-
-// sinceEpoch counts units of some nanoseconds. Readers take the numbers from Debezium's infinities
-// on for infinite, so a time that has none below them is not exact.
-func sinceEpoch(unit int64) decoder {
-	perSecond := 1e9 / unit
-	limit := postgres.Infinity / perSecond
-	return func(text string) (any, bool) {
+	f := o.TimestampForm(int(precision))
+	return f.Codec(func(text string) (any, bool) {
 		t, isFinite := parseTime(text)
-		switch seconds := t.Unix(); {
-		case seconds >= limit:
-			return int64(math.MaxInt64), !isFinite
-		case seconds <= -limit:
-			return int64(math.MinInt64), !isFinite
-		default:
-			return seconds*perSecond + int64(t.Nanosecond())/unit, true
+		value, isExact := f.Convert(t)
+		if !isFinite { // Debezium has numbers for these, but no text
+			return value, f.Type != connect.TypeString
 		}
-	}
+		return value, isExact
+	})
 }
 
 func zonedTimestampCodec() codec {
-	return newCodec(connect.TypeString, postgres.ZonedTimestampName, func(text string) (any, bool) {
+	return core.NewCodec(connect.TypeString, cdc.ZonedTimestampName, func(text string) (any, bool) {
 		const day, second, fraction = len("2006-01-02"), len("2006-01-02 15:04:05"), ".000000"
 		// The usual case, faster.
 		if local, isAD := strings.CutSuffix(text, "+00"); isAD && len(local) >= second && local[day] == ' ' {
 			return local[:day] + "T" + local[day+1:] + fraction[min(len(local)-second, len(fraction)):] + "Z", true
 		}
 		if t, isFinite := parseTime(text); isFinite {
-			return formatISO(t, "2006-01-02T15:04:05.000000Z"), true
+			return core.FormatISO(t, "2006-01-02T15:04:05.000000Z"), true
 		}
 		return text, true
 	})
@@ -201,18 +141,18 @@ func parseInterval(text string) (parts [6]int64) {
 
 func (o *options) intervalCodec() codec {
 	if o.Text("interval.handling.mode") == "string" {
-		return newCodec(connect.TypeString, postgres.IntervalName, func(text string) (any, bool) {
+		return core.NewCodec(connect.TypeString, cdc.IntervalName, func(text string) (any, bool) {
 			p := parseInterval(text)
 			return fmt.Sprintf("P%dY%dM%dDT%dH%dM%sS", p[0], p[1], p[2], p[3], p[4], strconv.FormatFloat(float64(p[5])/1e6, 'f', -1, 64)), true
 		})
 	}
-	return newCodec(connect.TypeInt64, postgres.MicroDurationName, func(text string) (any, bool) {
+	return core.NewCodec(connect.TypeInt64, cdc.MicroDurationName, func(text string) (any, bool) {
 		const monthSeconds = 30.4375 * 24 * 3600
 		p := parseInterval(text)
 		seconds := (p[0]*12+p[1])*monthSeconds + p[2]*24*3600 + p[3]*3600 + p[4]*60
 		if max(seconds, -seconds) >= math.MaxInt64/1_000_000-60 || strings.HasSuffix(text, "infinity") {
 			return nil, false
 		}
-		return seconds*1e6 + p[5], !o.hasExactHeaders || p[0]|p[1]|p[2] == 0
+		return seconds*1e6 + p[5], !o.HasExactHeaders || p[0]|p[1]|p[2] == 0
 	})
 }

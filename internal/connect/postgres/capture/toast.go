@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -30,10 +31,10 @@ func (r *stream) reselect(ctx context.Context, t *table, row []cell) ([]cell, er
 	if !t.lacksValues(row) || r.Text("reselect.unavailable.values") == "false" {
 		return nil, nil
 	}
-	readable := slices.DeleteFunc(slices.Clone(t.fields), func(i int) bool { return t.columns[i].cast == "" })
+	readable := slices.DeleteFunc(slices.Clone(t.Fields), func(i int) bool { return t.columns[i].cast == "" })
 	var results []string
 	for _, i := range readable {
-		results = append(results, quote(t.columns[i].name))
+		results = append(results, quote(t.columns[i].Name))
 	}
 	values, err := r.lookUp(ctx, t, t.ownKey(), row, strings.Join(results, ", "))
 	switch {
@@ -50,14 +51,14 @@ func (r *stream) reselect(ctx context.Context, t *table, row []cell) ([]cell, er
 	}
 	present := slices.Clone(row)
 	for n, i := range readable {
-		r.copyRow(present[i:i+1], values[n:])
+		r.CopyRow(present[i:i+1], values[n:])
 	}
 	return present, nil
 }
 
 func fillUnchanged(row, present []cell) {
 	for i := range present {
-		if row[i].kind == unchangedCell {
+		if row[i].Kind == core.UnchangedCell {
 			row[i] = present[i]
 		}
 	}
@@ -66,7 +67,7 @@ func fillUnchanged(row, present []cell) {
 // addUpdate adds the event of an update that keeps the key. If copies may lack the row, it gets its
 // long values. If those are gone, it becomes a create, which a copy can apply without the row.
 func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, source *connect.Struct) error {
-	if r.skipsUnchanged && before != nil && t.identifies(t.fields) && !slices.ContainsFunc(t.fields, func(i int) bool { return before[i] != after[i] }) {
+	if r.SkipsUnchanged && before != nil && t.identifies(t.Fields) && !core.Differ(t.Fields, before, after) {
 		return nil
 	}
 	if b := r.borderOf(t.oid); r.at.Layouts[t.oid].IsPartial || b != nil && b.IsVoid {
@@ -74,15 +75,15 @@ func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, 
 			return err
 		}
 		if t.lacksValues(after) {
-			r.markUnchanged(t, after)
-			r.add(t, "c", nil, after, source)
+			r.MarkUnchanged(&t.Table, after)
+			r.Add(&t.Table, "c", nil, after, source)
 			return nil
 		}
 	}
 	if err := r.completeLatest(ctx, t, after); err != nil {
 		return err
 	}
-	r.add(t, "u", before, after, source)
+	r.Add(&t.Table, "u", before, after, source)
 	return nil
 }
 
@@ -97,7 +98,7 @@ func (r *stream) completeLatest(ctx context.Context, t *table, row []cell) error
 	case "false":
 		return nil
 	case "true":
-		if isCompacted, err := r.task.IsCompacted(ctx, t.topic); !isCompacted {
+		if isCompacted, err := r.task.IsCompacted(ctx, t.Topic); !isCompacted {
 			return err
 		}
 	}
@@ -105,42 +106,34 @@ func (r *stream) completeLatest(ctx context.Context, t *table, row []cell) error
 	if err != nil {
 		return err
 	}
-	if present != nil && !slices.EqualFunc(row, present, func(then, now cell) bool { return then.kind == unchangedCell || then == now }) {
-		r.marks.Superseded()
+	if present != nil && !slices.EqualFunc(row, present, func(then, now cell) bool {
+		return then.Kind == core.UnchangedCell || then == now
+	}) {
+		r.Marks.Superseded()
 		return nil
 	}
 	fillUnchanged(row, present)
 	if t.lacksValues(row) {
-		r.marks.Gone()
+		r.Marks.Gone()
 	}
 	return nil
 }
 
 func (t *table) lacksValues(row []cell) bool {
-	return slices.ContainsFunc(t.fields, func(i int) bool { return row[i].kind == unchangedCell })
-}
-
-// markUnchanged names each placeholder in a header. A create without an old key needs that, since
-// consumers expect none there.
-func (e *events) markUnchanged(t *table, row []cell) {
-	for _, i := range t.fields {
-		if row[i].kind == unchangedCell {
-			e.marks.Unchanged(t.columns[i].fieldName)
-		}
-	}
+	return slices.ContainsFunc(t.Fields, func(i int) bool { return row[i].Kind == core.UnchangedCell })
 }
 
 // lookUp returns some results of the row that has a key now, or nil.
 func (r *stream) lookUp(ctx context.Context, t *table, key []int, row []cell, results string) ([][]byte, error) {
 	current := r.listing.Load().all[t.oid]
-	isMissing := func(i int) bool { return t.columns[i].cast == "" || row[i].kind != textCell }
+	isMissing := func(i int) bool { return t.columns[i].cast == "" || row[i].Kind != core.TextCell }
 	if key == nil || current == nil || slices.ContainsFunc(key, isMissing) {
 		return nil, nil
 	}
 	var names, values []string
 	for _, i := range key {
-		names = append(names, quote(t.columns[i].name))
-		values = append(values, row[i].text)
+		names = append(names, quote(t.columns[i].Name))
+		values = append(values, row[i].Text)
 	}
 	if err := r.awaitVisible(ctx); err != nil {
 		return nil, err

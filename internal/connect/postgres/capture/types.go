@@ -1,13 +1,14 @@
 package capture
 
 import (
-	"encoding/base64"
 	"encoding/hex"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/postgres"
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -29,57 +30,11 @@ type dataType struct {
 	delimiter byte
 }
 
-// decoder turns PostgreSQL's text into a value. isExact is false if a header must carry the text.
-type decoder func(text string) (value any, isExact bool)
-
-// codec is the schema of a type, with its decoder.
-type codec struct {
-	connect.Schema
-	decode decoder
-	// zero is the text whose value is the schema's default if the column's is computed. nil is for a
-	// type that never has a default in its schema.
-	zero *string
-	// isOmitted is set for a type whose columns are left out of rows.
-	isOmitted bool
-}
-
-func newCodec(physical connect.Type, name string, decode decoder) codec {
-	c := codec{Schema: connect.Schema{Type: physical, Optional: true, Name: name}, decode: decode}
-	if name != "" {
-		c.Version = 1
-	}
-	return c
-}
-
-func (c codec) withZero(text string) codec {
-	c.zero = &text
-	return c
-}
-
-func (c codec) with(parameter, value string) codec {
-	if c.Parameters == nil {
-		c.Parameters = map[string]string{}
-	}
-	c.Parameters[parameter] = value
-	return c
-}
-
-func textCodec(name string) codec {
-	return newCodec(connect.TypeString, name, func(text string) (any, bool) { return text, true })
-}
-
 func integerCodec[N int16 | int32 | int64](physical connect.Type) codec {
-	return newCodec(physical, "", func(text string) (any, bool) {
+	return core.NewCodec(physical, "", func(text string) (any, bool) {
 		n, err := strconv.ParseInt(text, 10, 64)
 		return N(n), err == nil && int64(N(n)) == n
-	}).withZero("0")
-}
-
-func floatCodec[N float32 | float64](physical connect.Type, bits int) codec {
-	return newCodec(physical, "", func(text string) (any, bool) {
-		n, err := strconv.ParseFloat(text, bits)
-		return N(n), err == nil
-	}).withZero("0")
+	}).WithZero("0")
 }
 
 // codec returns that of a type with a column's modifier.
@@ -91,13 +46,15 @@ func (d *database) codec(t *dataType, modifier int32) codec {
 	case t.item != nil:
 		return arrayCodec(d.codec(t.item, modifier), t)
 	case t.labels != nil:
-		return textCodec(postgres.EnumName).with("allowed", *t.labels).withZero("")
+		return core.TextCodec(cdc.EnumName).With("allowed", *t.labels).WithZero("")
 	case !t.isBuiltin:
 		return d.extensionCodec(t.name)
 	}
 	switch t.name {
 	case "bool":
-		return newCodec(connect.TypeBoolean, "", func(text string) (any, bool) { return text == "t" || text == "true", true }).withZero("f")
+		return core.NewCodec(connect.TypeBoolean, "", func(text string) (any, bool) {
+			return text == "t" || text == "true", true
+		}).WithZero("f")
 	case "int2":
 		return integerCodec[int16](connect.TypeInt16)
 	case "int4":
@@ -105,41 +62,41 @@ func (d *database) codec(t *dataType, modifier int32) codec {
 	case "int8", "oid":
 		return integerCodec[int64](connect.TypeInt64)
 	case "float4":
-		return floatCodec[float32](connect.TypeFloat32, 32)
+		return core.FloatCodec[float32](connect.TypeFloat32, 32)
 	case "float8":
-		return floatCodec[float64](connect.TypeFloat64, 64)
+		return core.FloatCodec[float64](connect.TypeFloat64, 64)
 	case "numeric":
-		return d.numericCodec(modifier).withZero("0")
+		return d.numericCodec(modifier).WithZero("0")
 	case "money":
 		return d.moneyCodec()
 	case "text", "varchar", "bpchar":
-		return textCodec("").withZero("")
+		return core.TextCodec("").WithZero("")
 	case "uuid":
-		return textCodec(postgres.UUIDName).withZero("00000000-0000-0000-0000-000000000000")
+		return core.TextCodec(cdc.UUIDName).WithZero("00000000-0000-0000-0000-000000000000")
 	case "json", "jsonb":
-		return textCodec(postgres.JSONName).withZero("{}")
+		return core.TextCodec(cdc.JSONName).WithZero("{}")
 	case "xml":
-		return textCodec(postgres.XMLName).withZero("")
+		return core.TextCodec(cdc.XMLName).WithZero("")
 	case "tsvector":
-		return textCodec("io.debezium.data.Tsvector")
+		return core.TextCodec("io.debezium.data.Tsvector")
 	case "bytea":
 		return d.bytesCodec()
 	case "bit", "varbit":
-		return bitsCodec(modifier).withZero("0")
+		return bitsCodec(modifier).WithZero("0")
 	case "point":
 		return pointCodec()
 	case "date":
-		return d.dateCodec().withZero("1970-01-01")
+		return d.dateCodec().WithZero("1970-01-01")
 	case "time":
-		return d.timeCodec(modifier).withZero("00:00:00")
+		return d.timeCodec(modifier).WithZero("00:00:00")
 	case "timetz":
-		return d.zonedTimeCodec().withZero("00:00:00+00")
+		return d.zonedTimeCodec().WithZero("00:00:00+00")
 	case "timestamp":
-		return d.timestampCodec(modifier).withZero("1970-01-01 00:00:00")
+		return d.timestampCodec(modifier).WithZero("1970-01-01 00:00:00")
 	case "timestamptz":
-		return zonedTimestampCodec().withZero("1970-01-01 00:00:00+00")
+		return zonedTimestampCodec().WithZero("1970-01-01 00:00:00+00")
 	case "interval":
-		return d.intervalCodec().withZero("PT0S")
+		return d.intervalCodec().WithZero("PT0S")
 	}
 	return d.otherCodec(t.name)
 }
@@ -149,41 +106,39 @@ func (o *options) extensionCodec(name string) codec {
 	case "hstore":
 		return hstoreCodec(o.Text("hstore.handling.mode") == "map")
 	case "ltree":
-		return textCodec(postgres.LtreeName)
+		return core.TextCodec(cdc.LtreeName)
 	}
 	return o.otherCodec(name)
 }
 
 func (o *options) bytesCodec() codec {
-	encode := map[string]func([]byte) string{"base64": base64.StdEncoding.EncodeToString, "hex": hex.EncodeToString,
-		"base64-url-safe": base64.URLEncoding.EncodeToString}[o.Text("binary.handling.mode")]
-	physical := connect.TypeBytes
-	if encode != nil {
-		physical = connect.TypeString
-	}
-	return newCodec(physical, "", func(text string) (any, bool) {
+	f := o.BinaryForm()
+	return f.Codec(func(text string) (any, bool) {
 		bytes, err := hex.DecodeString(strings.TrimPrefix(text, `\x`))
-		if encode != nil {
-			return encode(bytes), err == nil
-		}
-		return bytes, err == nil
+		value, _ := f.Convert(bytes)
+		return value, err == nil
 	})
 }
 
 // bitsCodec returns bytes in little-endian order, without zeros at their end.
 func bitsCodec(length int32) codec {
 	if length == 1 {
-		return newCodec(connect.TypeBoolean, "", func(text string) (any, bool) { return text == "1", text != "" })
+		return core.NewCodec(connect.TypeBoolean, "", func(text string) (any, bool) { return text == "1", text != "" })
 	}
 	if length < 0 {
 		length = math.MaxInt32
 	}
-	return newCodec(connect.TypeBytes, postgres.BitsName, func(text string) (any, bool) {
+	return core.NewCodec(connect.TypeBytes, cdc.BitsName, func(text string) (any, bool) {
 		bits := strings.TrimLeft(text, "0")
 		bytes := make([]byte, (len(bits)+7)/8)
 		for i := range len(bits) {
 			bytes[i/8] |= bits[len(bits)-1-i] & 1 << (i % 8)
 		}
 		return bytes, len(text) == int(length)
-	}).with("length", strconv.Itoa(int(length)))
+	}).With("length", strconv.Itoa(int(length)))
+}
+
+// isText also holds for a type that has been dropped, whose values are strings.
+func (t *dataType) isText() bool {
+	return t.labels != nil || slices.Contains([]string{"text", "varchar", "bpchar", "name", "char", "citext", ""}, t.name)
 }

@@ -37,31 +37,31 @@ type mask struct {
 	// setting is its name, without the salt.
 	setting string
 	kind    maskKind
-	columns patterns
+	columns Patterns
 	length  int
 	salt    string
 	newHash func() hash.Hash
 }
 
-func parseMasks(c connect.Config) (all []mask, errs []error) {
+func (p *parser) masks() (all []mask) {
 	for _, prefix := range []string{"column.mask.", "column.truncate."} {
-		given := c.Below(prefix)
+		given := p.Below(prefix)
 		for _, rest := range slices.Sorted(maps.Keys(given)) {
 			m, err := parseMask(prefix + rest)
 			if err == nil {
-				m.columns, err = compilePatterns(given[rest])
+				m.columns, err = CompilePatterns(given[rest])
 			}
 			if err == nil {
-				err = m.columns.checkColumns()
+				err = m.columns.checkColumns(p.qualifier)
 			}
 			if err != nil {
-				errs = append(errs, connect.Invalid(m.setting, "%v", err))
+				p.refuse(m.setting, "%v", err)
 			}
 			all = append(all, m)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b mask) int { return int(a.kind - b.kind) })
-	return all, errs
+	return all
 }
 
 func parseMask(setting string) (m mask, err error) {
@@ -81,7 +81,7 @@ func parseMask(setting string) (m mask, err error) {
 	}
 	digits, hasUnit := strings.CutSuffix(strings.TrimPrefix(digits, "column.mask.with."), ".chars")
 	m.length, err = strconv.Atoi(digits)
-	if err != nil || !hasUnit || m.length < 0 || !isTruncation && m.length > starsMax {
+	if err != nil || !hasUnit || m.length < 0 || (!isTruncation && m.length > starsMax) {
 		return m, fmt.Errorf("write column.mask.with.N.chars with N up to %d, column.mask.hash.v2.ALGORITHM.with.salt.SALT, "+
 			"or column.truncate.to.N.chars", starsMax)
 	}
@@ -101,41 +101,36 @@ func findHash(name string) (func() hash.Hash, error) {
 	return found, nil
 }
 
-// applyMask gives a column the first mask that matches one of its full names. Masks and hashes need
+// ApplyMask gives a column the first mask that matches one of its full names. Masks and hashes need
 // a text column: an expression passes over others, as in Debezium, and a name is refused.
-func (o *options) applyMask(t *table, i int, names []string) error {
-	c := &t.columns[i]
-	at := slices.IndexFunc(o.masks, func(m mask) bool { return slices.ContainsFunc(names, m.columns.match) })
+func (o *Options) ApplyMask(t *Table, i int, names []string) error {
+	c := t.Columns[i]
+	at := slices.IndexFunc(o.masks, func(m mask) bool { return slices.ContainsFunc(names, m.columns.Match) })
 	if at < 0 {
 		return nil
 	}
-	m, field := &o.masks[at], c.codec
+	m, field := &o.masks[at], c.Codec
 	field.Parameters = maps.Clone(field.Parameters)
-	switch length, _ := c.jdbcSize(); {
+	switch length := c.Length; {
 	case m.kind == maskTruncate && length <= m.length:
 	case m.kind == maskTruncate:
-		field = field.with("truncateLength", strconv.Itoa(m.length))
-		if field.Type == connect.TypeString || c.dataType.name == "bytea" {
+		field = field.With("truncateLength", strconv.Itoa(m.length))
+		if field.Type == connect.TypeString || c.IsBinary {
 			c.hide = m.truncate
 		}
-	case !c.dataType.isText() && slices.ContainsFunc(names, m.columns.names):
-		return connect.Invalid(m.setting, "%s.%s is no text column, so it cannot be masked: put it in column.exclude.list", t, c.name)
+	case !c.IsText && slices.ContainsFunc(names, m.columns.Names):
+		return connect.Invalid(m.setting, "%s.%s is no text column, so it cannot be masked: put it in column.exclude.list", t, c.Name)
 	default:
-		field = field.with("masked", "true")
-		if c.dataType.isText() {
+		field = field.With("masked", "true")
+		if c.IsText {
 			c.hide = m.replacer(length)
 		}
-		if c.hide == nil || slices.Contains(t.key, i) {
-			t.findings = append(t.findings, finding{notMasked, t.String() + "." + c.name})
+		if c.hide == nil || slices.Contains(t.Key, i) {
+			t.Findings = append(t.Findings, Finding{NotMasked, t.String() + "." + c.Name})
 		}
 	}
-	c.field = &field.Schema
+	c.Field = &field.Schema
 	return nil
-}
-
-// isText also holds for a type that has been dropped, whose values are strings.
-func (t *dataType) isText() bool {
-	return t.labels != nil || slices.Contains([]string{"text", "varchar", "bpchar", "name", "char", "citext", ""}, t.name)
 }
 
 // replacer returns the function for a text column of some length. Stars also replace a null.

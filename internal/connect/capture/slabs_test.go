@@ -9,13 +9,13 @@ import (
 )
 
 func TestABatchKeepsNoEarlierOneAlive(t *testing.T) {
-	e, schema := newEvents(&options{}), &connect.Schema{Type: connect.TypeStruct, Fields: make([]connect.Field, 7)}
-	first := weak.Make(e.newStruct(schema))
+	e, schema := NewEvents(&Options{}, ""), &connect.Schema{Type: connect.TypeStruct, Fields: make([]connect.Field, 7)}
+	first := weak.Make(e.NewStruct(schema))
 	for range 20 {
 		for range 100 {
-			e.newStruct(schema).Values[0] = e.newStruct(schema)
+			e.NewStruct(schema).Values[0] = e.NewStruct(schema)
 		}
-		e.cut()
+		e.Cut()
 	}
 	runtime.GC()
 	if first.Value() != nil {
