@@ -17,11 +17,14 @@ import (
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/tests/servers"
 )
+
+const batchRecords = core.BatchRecords
 
 // TestCapture shares one server among all cases. Each has a database and a slot of its name.
 func TestCapture(t *testing.T) {
