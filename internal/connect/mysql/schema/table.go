@@ -22,7 +22,7 @@ type Table struct {
 	Columns []Column `json:"columns,omitempty"`
 	// Key has the columns of the primary key, or else of the first unique index, as in Debezium.
 	Key []string `json:"key,omitempty"`
-	// Indexes are in the order of their creation.
+	// Indexes can lack those that the server has made for foreign keys.
 	Indexes []Index `json:"indexes,omitempty"`
 	// Charset is the default for new columns.
 	Charset string `json:"charset,omitempty"`
@@ -66,6 +66,8 @@ type Column struct {
 	// Default is nil if there is none, or if it is NULL.
 	Default         *Default `json:"default,omitempty"`
 	IsAutoIncrement bool     `json:"autoIncrement,omitempty"`
+	// IsSetOnUpdate marks ON UPDATE CURRENT_TIMESTAMP.
+	IsSetOnUpdate bool `json:"onUpdate,omitempty"`
 	// IsGenerated marks a virtual or stored column that an expression computes.
 	IsGenerated bool `json:"generated,omitempty"`
 	// IsInvisible marks a column that SELECT * leaves out.
