@@ -57,7 +57,8 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	if f.problems.add("", checkSize(settings)); len(f.problems) > 0 {
 		return nil, f.problems
 	}
-	defined := java.Adapt(Settings(connector))
+	own := append(Settings(connector), columnConverters(connector, settings)...)
+	defined := java.Adapt(own)
 	used := f.sift("", defined, Unmarked(settings), func(name string) verdict {
 		return cmp.Or(judgeOfConnector(name, settings[name], IsSink(connector)),
 			judgeUnknown(defined, name, settings[name], java != nil && java.IsComplete))
@@ -69,7 +70,7 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	f.problems.add("", errors.Join(checkReferences(defined, used), checkReferences(nil, c.Defaults)))
 	p := &Plan{Connector: connector, Java: java, Name: settings["name"], Group: state.SinkGroup(settings), directories: c.Directories,
 		ownTopics: c.OwnTopics, Redact: redactor(slices.Concat(secrets, defaultSecrets, c.literalSecrets(settings), c.literalSecrets(c.Defaults)))}
-	p.Config, err = java.NewConfig(Settings(connector), values)
+	p.Config, err = java.NewConfig(own, values)
 	f.problems.add("", err)
 	f.problems.add("", checkName(p.Name))
 	for _, name := range []string{"behavior", state.GroupSetting} { // both are read as they are stored
