@@ -187,3 +187,11 @@ func canonicalLabels(c *Column, text string) (canonical string, isKnown bool) {
 func hasFold(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(other, name) })
 }
+
+// setDefault returns ALTER COLUMN's change. MariaDB drops ON UPDATE with the old default.
+func (s *Server) setDefault(value literal) func(*Column) {
+	return func(c *Column) {
+		c.Default = value.of(c)
+		c.IsSetOnUpdate = c.IsSetOnUpdate && !s.IsMariaDB
+	}
+}

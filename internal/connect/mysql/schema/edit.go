@@ -67,6 +67,9 @@ func (e edit) applyTo(old *Table, databaseCharset string) (*Table, error) {
 		}
 		*charset = databaseCharset
 	}
+	if e.conversion != "" && !e.hasCertainConversion(old) {
+		return nil, errUncertainConversion
+	}
 	t := &Table{Charset: cmp.Or(e.charset, e.conversion, old.Charset), Comment: *cmp.Or(e.comment, &old.Comment),
 		IsVersioned: *cmp.Or(e.isVersioned, &old.IsVersioned)}
 	renamed := e.keepColumns(t, old)
@@ -76,6 +79,19 @@ func (e edit) applyTo(old *Table, databaseCharset string) (*Table, error) {
 	e.defaultTimestamps(t)
 	t.Key = chooseKey(t, renameAll(old.Key, renamed))
 	return t, t.check()
+}
+
+var errUncertainConversion = errors.New("the result of its CONVERT TO CHARACTER SET depends on the server's version")
+
+// hasCertainConversion rules out two faults of servers: labels can keep their bytes instead of
+// their characters, and a text that is modified at the same time can shrink.
+func (e *edit) hasCertainConversion(old *Table) bool {
+	isGarbled := func(c Column) bool {
+		staysUTF8 := strings.HasPrefix(c.Charset, "utf8") && e.conversion == "utf8mb4"
+		return c.Charset != e.conversion && !staysUTF8 && !isASCII(strings.Join(c.Labels, ""))
+	}
+	isResized := func(c columnEdit) bool { return c.replaces != "" && c.lengthBytes() > 0 }
+	return !slices.ContainsFunc(old.Columns, isGarbled) && !slices.ContainsFunc(e.columns, isResized)
 }
 
 // keepColumns gives t the old columns that remain, and returns their new names by the old ones.
@@ -194,80 +210,4 @@ func (e *edit) defaultTimestamps(t *Table) {
 			t.Columns[at].Default = textLiteral("0").of(&t.Columns[at])
 		}
 	}
-}
-
-// applyIndexes ignores a name that it lacks, since a foreign key's own index is not followed.
-func (e *edit) applyIndexes(t, old *Table, renamed map[string]string) error {
-	for _, x := range old.Indexes {
-		x.Columns = renameAll(x.Columns, renamed)
-		if len(x.Columns) == 0 || hasFold(e.droppedIndexes, x.Name) {
-			continue
-		}
-		isRenamed := func(names [2]string) bool { return strings.EqualFold(names[0], x.Name) }
-		if i := slices.IndexFunc(e.renamedIndexes, isRenamed); i >= 0 {
-			x.Name = e.renamedIndexes[i][1]
-		}
-		t.Indexes = append(t.Indexes, x)
-	}
-	if len(t.Indexes)+len(e.indexes) > 512 {
-		return errors.New("it has too many indexes")
-	}
-	for _, x := range e.indexes {
-		if x.isOptional && t.index(cmp.Or(x.Name, x.Columns[0])) >= 0 {
-			continue
-		}
-		if err := t.addIndex(x.Index); err != nil {
-			return err
-		}
-	}
-	for _, name := range t.PrimaryKey() {
-		if at := t.Position(name); at >= 0 {
-			t.Columns[at].IsNullable = false
-		}
-	}
-	return nil
-}
-
-// addIndex names an index without a name as the server does.
-func (t *Table) addIndex(x Index) error {
-	x.Columns = slices.Clone(x.Columns)
-	for i, name := range x.Columns {
-		if at := t.Position(name); at >= 0 {
-			x.Columns[i] = t.Columns[at].Name
-		} else if name != "" {
-			return missingColumn(name)
-		}
-	}
-	if x.Name == "" {
-		base := cmp.Or(x.Columns[0], "functional_index")
-		x.Name = base
-		for n := 2; t.index(x.Name) >= 0 || strings.EqualFold(x.Name, primary); n++ {
-			x.Name = fmt.Sprintf("%s_%d", base, n)
-		}
-	}
-	t.Indexes = append(t.Indexes, x)
-	return nil
-}
-
-func renameAll(columns []string, renamed map[string]string) (kept []string) {
-	for _, old := range columns {
-		if name, remains := renamed[old]; remains {
-			kept = append(kept, name)
-		}
-	}
-	return kept
-}
-
-// chooseKey prefers the primary key, then the current key while it is unique.
-func chooseKey(t *Table, current []string) (key []string) {
-	for _, x := range t.Indexes {
-		switch {
-		case !x.IsUnique || slices.Contains(x.Columns, ""):
-		case x.Name == primary:
-			return x.Columns
-		case key == nil || slices.Equal(x.Columns, current):
-			key = x.Columns
-		}
-	}
-	return key
 }

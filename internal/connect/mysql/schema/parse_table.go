@@ -273,6 +273,7 @@ func (p *parser) alterClause(e *edit) bool {
 		e.renamedIndexes = append(e.renamedIndexes, [2]string{from, p.name()})
 	case p.accept("CONVERT TO"):
 		p.charsetOption(&e.conversion)
+		p.charsetOption(&e.conversion) // COLLATE
 	default:
 		return false
 	}
@@ -285,10 +286,9 @@ func (p *parser) columnPatch() func(*Column) {
 		name := p.name()
 		return func(c *Column) { c.Name = name }
 	case p.accept("SET DEFAULT"):
-		value := p.defaultValue()
-		return func(c *Column) { c.Default = value.of(c) }
+		return p.setDefault(p.defaultValue())
 	case p.accept("DROP DEFAULT"):
-		return func(c *Column) { c.Default = nil }
+		return p.setDefault(literal{})
 	}
 	isInvisible := p.sees("SET INVISIBLE")
 	p.expect("SET INVISIBLE", "SET VISIBLE")

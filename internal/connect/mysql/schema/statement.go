@@ -93,7 +93,7 @@ func (s *Server) Parse(e *replication.QueryEvent) *Statement {
 	return statement
 }
 
-// decodeQuery returns the text as it is if it fails. The server writes its own statements in
+// decodeQuery also returns a text if it fails. The server writes its own statements in
 // UTF-8, whatever the client uses.
 func (s *session) decodeQuery(query []byte) (string, error) {
 	text := string(query)
@@ -103,7 +103,7 @@ func (s *session) decodeQuery(query []byte) (string, error) {
 	}
 	decoded, err := decode(s.clientCharset, query)
 	if err != nil {
-		return text, err
+		return strings.ToValidUTF8(text, "\uFFFD"), err
 	}
 	return decoded, nil
 }

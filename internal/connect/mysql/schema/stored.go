@@ -118,6 +118,8 @@ func (t *Table) check() error {
 			return fmt.Errorf("it has the column %.64q twice", c.Name)
 		case c.isText() && c.Charset == "":
 			return fmt.Errorf("the character set of its column %.64q is not known", c.Name)
+		case c.hasLabels() && len(c.Labels) == 0:
+			return fmt.Errorf("the labels of its column %.64q are not known", c.Name)
 		case !utf8.ValidString(c.Name + strings.Join(c.Labels, ",")):
 			return fmt.Errorf("the name or a label of its column %.64q is not UTF-8", c.Name)
 		case c.Length < 0 || c.Length > 65535 || c.Scale < 0 || c.Scale > 38:
