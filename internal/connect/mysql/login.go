@@ -96,6 +96,20 @@ func (s *Server) loginGuard(hasTLS bool) func([]byte) error {
 	}
 }
 
+// trimSalt removes the zero after the salt of a switch to SHA-256. The library takes it for a part of
+// the salt, and then encrypts a password of 20 bytes or more wrongly.
+func trimSalt(packet []byte) []byte {
+	const headerBytes, saltBytes = 4, 20
+	for _, plugin := range []string{protocol.AUTH_SHA256_PASSWORD, protocol.AUTH_CACHING_SHA2_PASSWORD} {
+		start := "\xfe" + plugin + "\x00"
+		if len(packet) == headerBytes+len(start)+saltBytes+1 && bytes.HasPrefix(packet[headerBytes:], []byte(start)) {
+			packet[0]--
+			return packet[:len(packet)-1]
+		}
+	}
+	return packet
+}
+
 // socket is a connection that waits for a silent server only while that is alive.
 type socket struct {
 	net.Conn
@@ -172,6 +186,7 @@ func (k *socket) Read(p []byte) (int, error) {
 			if k.refusal != nil {
 				return 0, k.refusal
 			}
+			n = len(trimSalt(p[:n]))
 		}
 		if !k.isOnlySlow(err) {
 			return n, err

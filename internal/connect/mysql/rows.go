@@ -45,6 +45,10 @@ func (c *Conn) stream(ctx context.Context, query string, args []any, isPrepared 
 		if err != nil {
 			return nil, err
 		}
+		if r.statement.prepared.ParamNum() != len(args) {
+			r.statement.Close()
+			return nil, protocol.NewError(CodeSyntax, "the query has a question mark without a value")
+		}
 	}
 	setColumns := func(result *protocol.Result) error {
 		for _, field := range result.Fields {

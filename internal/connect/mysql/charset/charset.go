@@ -3,6 +3,7 @@ package charset
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -20,6 +21,65 @@ const replacement = string(utf8.RuneError)
 
 // Decoder returns the conversion from a character set, by the server's name for it.
 func Decoder(name string) (func(raw string) (string, error), error) {
+	decode, err := webDecoder(name)
+	web, server := differences(name)
+	if web == "" {
+		return decode, err
+	}
+	from, to := []rune(web), []rune(server)
+	correct := func(r rune) rune {
+		if i := slices.Index(from, r); i >= 0 {
+			return to[i]
+		}
+		return r
+	}
+	return func(raw string) (string, error) {
+		text, err := decode(raw)
+		return strings.Map(correct, text), err
+	}, nil
+}
+
+// differences returns characters of the web's tables, and those that the servers have instead.
+func differences(name string) (web, server string) {
+	switch name {
+	case "sjis", "ujis":
+		return "\uff3c\uffe0\uffe1\uffe2\u2225\uff0d\uff5e", "\\\u00a2\u00a3\u00ac\u2016\u2212\u301c"
+	case "eucjpms":
+		return "\u00a6", "\uffe4"
+	case "big5":
+		return "\uffe0\uffe1\uffe5\u2027\ufe51\u00af\uff5e\u2295\u2299\u2215\ufe68",
+			"\u00a2\u00a3\u00a5\u2022\uff64\u203e\u223c\u2641\u2609\uff0f\uff3c"
+	case "gb2312":
+		return "\u2014\u00b7", "\u2015\u30fb"
+	case "hebrew":
+		return "\u00af", "\u203e"
+	case "greek":
+		return "\u2019\u2018", "\u02bc\u02bd"
+	case "koi8u":
+		return "\u2219\u045e\u040e", "\u2022\u255d\u256c"
+	case "cp866":
+		return "\u00a4\u2116", "\u00b2\u207f"
+	case "tis620":
+		return "\u20ac\u2026\u2018\u2019\u201c\u201d\u2022\u2013\u2014",
+			"\u0080\u0085\u0091\u0092\u0093\u0094\u0095\u0096\u0097"
+	}
+	return "", ""
+}
+
+// hasVendorCodes reports whether a text in Big5 uses the range that each vendor fills differently.
+func hasVendorCodes(raw string) bool {
+	for i := 0; i+1 < len(raw); i++ {
+		if code := raw[i : i+2]; code >= "\xc6\xa1" && code < "\xc9" {
+			return true
+		} else if code[0] >= utf8.RuneSelf {
+			i++
+		}
+	}
+	return false
+}
+
+// webDecoder follows the tables of the WHATWG Encoding Standard.
+func webDecoder(name string) (func(string) (string, error), error) {
 	switch name {
 	case "utf8", "utf8mb3", "utf8mb4", "ascii", "binary":
 		return fromUTF8, nil
@@ -73,11 +133,14 @@ func fromMultibyte(name string, e encoding.Encoding) func(string) (string, error
 			return raw, nil
 		}
 		text, err := e.NewDecoder().String(raw)
-		if err != nil || strings.Contains(text, replacement) {
-			// GB 18030 has a code for the replacement character itself.
-			if back, _ := e.NewEncoder().String(text); back != raw {
-				return "", fmt.Errorf("a character of %s has no standard equivalent in Unicode", name)
-			}
+		isUnknown := err != nil || (name == "big5" && hasVendorCodes(raw))
+		if strings.Contains(text, replacement) { // GB 18030 has a code for this character itself
+			back, _ := e.NewEncoder().String(text)
+			isUnknown = back != raw
+		}
+		if isUnknown {
+			return "", fmt.Errorf("a character of %s has no standard equivalent in Unicode: "+
+				"exclude the column until it has been converted to utf8mb4", name)
 		}
 		return text, nil
 	}

@@ -61,16 +61,14 @@ func (o *Options) Describe(definition *schema.Table, logged *replication.TableMa
 		c, own := &definition.Columns[i], *o
 		if slices.Contains(t.Key, i) {
 			own.Options = o.WithExactHeaders()
-		} else if !o.AllowsColumn([]string{t.String()}, c.Name) {
-			column.Codec = core.TextCodec("")
-			column.Codec.IsOmitted = true
-			continue
 		}
 		read, err := readerOf(definition, logged, i)
 		if err == nil {
 			err = own.describeColumn(column, t.String(), c, read)
 		}
-		if err != nil {
+		if err != nil && !slices.Contains(t.Key, i) && !o.AllowsColumn([]string{t.String()}, c.Name) {
+			column.Codec = core.TextCodec("")
+		} else if err != nil {
 			return nil, fmt.Errorf("the column %s.%s cannot be captured, so convert it or add it to "+
 				"column.exclude.list: %w", t, c.Name, err)
 		}
