@@ -67,7 +67,7 @@ func (c *pageChecker) checkChunk(codec format.CompressionCodec, others int64) (l
 		}
 		largest = max(largest, pageMemory(h))
 		if others+largest > pagesBytesMax {
-			return 0, fmt.Errorf("its pages need at least %s of memory: write it with smaller pages", text.Bytes(others+largest))
+			return 0, pagesTooLarge(others + largest)
 		}
 		if err := cmp.Or(c.checkBody(codec, h), c.patchEmpty(codec, h, start)); err != nil {
 			return 0, err
@@ -109,6 +109,10 @@ func (c *pageChecker) readHeader() (*format.PageHeader, error) {
 	return h, nil
 }
 
+func pagesTooLarge(size int64) error {
+	return fmt.Errorf("its pages need at least %s of memory: write it with smaller pages", text.Bytes(size))
+}
+
 func pageMemory(h *format.PageHeader) int64 {
 	const valueBytes = 8
 	values := max(uint32(h.DataPageHeader.V.NumValues), uint32(h.DataPageHeaderV2.V.NumValues), uint32(h.DictionaryPageHeader.V.NumValues))
@@ -116,24 +120,32 @@ func pageMemory(h *format.PageHeader) int64 {
 }
 
 func (c *pageChecker) checkBody(codec format.CompressionCodec, h *format.PageHeader) error {
+	plain, err := c.readBody(h)
+	if err != nil {
+		return err
+	}
+	return c.check(codec, c.body[plain:], int(h.UncompressedPageSize))
+}
+
+// readBody reads a page into c.body, and returns how many bytes at its start are not compressed.
+func (c *pageChecker) readBody(h *format.PageHeader) (plain int, err error) {
 	c.body = slices.Grow(c.body[:0], int(h.CompressedPageSize))[:h.CompressedPageSize]
 	if _, err := io.ReadFull(c.in, c.body); err != nil {
-		return errPageHeader
+		return 0, errPageHeader
 	}
 	if h.CRC != 0 && uint32(h.CRC) != crc32.ChecksumIEEE(c.body) { // the library skips a dictionary's
-		return errors.New("a page does not match its checksum")
+		return 0, errors.New("a page does not match its checksum")
 	}
-	packed := c.body
-	if h.Type == format.DataPageV2 { // its levels are never compressed
-		v2 := &h.DataPageHeaderV2.V
-		levels := int64(uint32(v2.RepetitionLevelsByteLength)) + int64(uint32(v2.DefinitionLevelsByteLength))
-		if levels > int64(len(packed)) {
-			return errPageHeader
-		}
-		if v2.IsCompressed.Valid && !v2.IsCompressed.V {
-			return nil
-		}
-		packed = packed[levels:]
+	if h.Type != format.DataPageV2 {
+		return 0, nil
 	}
-	return c.check(codec, packed, int(h.UncompressedPageSize))
+	v2 := &h.DataPageHeaderV2.V
+	levels := int64(uint32(v2.RepetitionLevelsByteLength)) + int64(uint32(v2.DefinitionLevelsByteLength))
+	if levels > int64(len(c.body)) {
+		return 0, errPageHeader
+	}
+	if v2.IsCompressed.Valid && !v2.IsCompressed.V {
+		return len(c.body), nil
+	}
+	return int(levels), nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go/format"
 	"github.com/pierrec/lz4/v4"
@@ -44,23 +45,60 @@ func (u *unpacker) check(codec format.CompressionCodec, packed []byte, size int)
 		fits = u.gzip.Reset(bytes.NewReader(packed)) == nil && endsWithin(&u.gzip, size)
 	case format.Brotli:
 		fits = endsWithin(brotli.NewReader(bytes.NewReader(packed)), size)
-	case format.Lz4Raw:
-		_, err := lz4.UncompressBlock(packed, u.room(size))
-		fits = err == nil
-	case format.Zstd:
-		if u.zstd == nil {
-			// The options are valid.
-			u.zstd, _ = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecodeAllCapLimit(true))
-		}
-		out, err := u.zstd.DecodeAll(packed, u.room(size)[:0])
-		fits = err == nil && len(out) <= size
 	default:
-		return fmt.Errorf("the codec %s is not supported: write the file with snappy, zstd or gzip", codec)
+		_, err := u.unpack(codec, packed, u.room(size))
+		return err
 	}
 	if !fits {
 		return errPageSize
 	}
 	return nil
+}
+
+// unpack writes a page into out, and returns its size.
+func (u *unpacker) unpack(codec format.CompressionCodec, packed, out []byte) (n int, err error) {
+	switch codec {
+	case format.Uncompressed:
+		copy(out, packed)
+		n = len(packed)
+	case format.Snappy:
+		n, err = snappy.DecodedLen(packed)
+		if err == nil && n <= len(out) {
+			_, err = snappy.Decode(out, packed)
+		}
+	case format.Gzip:
+		err = u.gzip.Reset(bytes.NewReader(packed))
+		if err == nil {
+			n, err = readWhole(&u.gzip, out)
+		}
+	case format.Brotli:
+		n, err = readWhole(brotli.NewReader(bytes.NewReader(packed)), out)
+	case format.Lz4Raw:
+		n, err = lz4.UncompressBlock(packed, out)
+	case format.Zstd:
+		if u.zstd == nil {
+			// The options are valid.
+			u.zstd, _ = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecodeAllCapLimit(true))
+		}
+		var page []byte
+		page, err = u.zstd.DecodeAll(packed, slices.Clip(out)[:0])
+		copy(out, page)
+		n = len(page)
+	default:
+		return 0, fmt.Errorf("the codec %s is not supported: write the file with snappy, zstd or gzip", codec)
+	}
+	if err != nil || n > len(out) {
+		return 0, errPageSize
+	}
+	return n, nil
+}
+
+// readWhole reads a stream that has exactly the length of out.
+func readWhole(in io.Reader, out []byte) (int, error) {
+	if _, err := io.ReadFull(in, out); err != nil || !endsWithin(in, 0) {
+		return 0, errPageSize
+	}
+	return len(out), nil
 }
 
 // room returns a buffer that has no capacity beyond its size.
