@@ -53,7 +53,7 @@ func (s *Server) readCatalog(q Query, wanted Name) ([]*Table, error) {
 		}
 		t.Key = chooseKey(t, nil)
 		if err := cmp.Or(err, t.check()); err != nil {
-			t = unknown(name, err)
+			t = unknown(name, nil, err)
 		}
 		all = append(all, t)
 	}

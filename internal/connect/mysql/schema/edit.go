@@ -77,7 +77,10 @@ func (e edit) applyTo(old *Table, databaseCharset string) (*Table, error) {
 		return nil, err
 	}
 	e.defaultTimestamps(t)
-	t.Key = chooseKey(t, renameAll(old.Key, renamed))
+	t.Key = renameAll(old.Key, renamed)
+	if len(t.Key) < len(old.Key) || e.indexes != nil || e.droppedIndexes != nil {
+		t.Key = chooseKey(t, t.Key)
+	}
 	return t, t.check()
 }
 
@@ -98,7 +101,7 @@ func (e *edit) hasCertainConversion(old *Table) bool {
 func (e *edit) keepColumns(t, old *Table) (renamed map[string]string) {
 	renamed = map[string]string{"": ""}
 	for _, c := range old.Columns {
-		name, isDropped := c.Name, false
+		name, former, isDropped := c.Name, c.FormerNames, false
 		if e.conversion != "" {
 			c.convert(e.conversion)
 		}
@@ -117,6 +120,7 @@ func (e *edit) keepColumns(t, old *Table) (renamed map[string]string) {
 			}
 		}
 		if !isDropped {
+			c.FormerNames = withFormerName(former, name, c.Name)
 			t.Columns = append(t.Columns, c)
 			renamed[name] = c.Name
 		}
@@ -160,6 +164,7 @@ func (e *edit) placeColumns(t, old *Table) error {
 		case !c.isFirst && c.after == "":
 			continue
 		default:
+			c.FormerNames = t.Columns[at].FormerNames
 			t.Columns = slices.Delete(t.Columns, at, at+1)
 		}
 		at = len(t.Columns)

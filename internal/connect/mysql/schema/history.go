@@ -123,12 +123,23 @@ func (h *History) Apply(s *Statement) (changes []Change) {
 		}
 	}
 	for _, name := range names {
-		changes = append(changes, h.record(Change{Type: verbAlter, Name: name, Table: unknown(name, s.err)})...)
+		t := unknown(name, h.Table(name), s.err)
+		changes = append(changes, h.record(Change{Type: verbAlter, Name: name, Table: t})...)
 	}
 	return changes
 }
 
-func unknown(name Name, reason error) *Table { return &Table{Name: name, Unknown: reason.Error()} }
+// unknown keeps the former names in old, which can be nil, since masks apply by them.
+func unknown(name Name, old *Table, reason error) *Table {
+	old = cmp.Or(old, &Table{})
+	t := &Table{Name: name, FormerNames: old.FormerNames, Unknown: reason.Error()}
+	for _, c := range old.Columns {
+		if c.FormerNames != nil {
+			t.Columns = append(t.Columns, Column{Name: c.Name, FormerNames: c.FormerNames})
+		}
+	}
+	return t
+}
 
 // record makes a change, and returns it if its database is followed.
 func (h *History) record(c Change) []Change {
@@ -151,15 +162,16 @@ func (h *History) charsetOf(database string) string {
 func (h *History) edited(name Name, old *Table, e *edit) *Table {
 	switch {
 	case old == nil:
-		return unknown(name, errors.New("it comes from a table whose DDL was not followed"))
+		return unknown(name, nil, errors.New("it comes from a table whose DDL was not followed"))
 	case old.Unknown != "":
-		return &Table{Name: name, Unknown: old.Unknown}
+		return unknown(name, old, errors.New(old.Unknown))
 	}
 	t, err := e.applyTo(old, h.charsetOf(old.Name.Database))
 	if err != nil {
-		return unknown(name, err)
+		return unknown(name, old, err)
 	}
 	t.Name = name
+	t.FormerNames = old.FormerNames
 	return t
 }
 
@@ -190,6 +202,7 @@ func (h *History) alter(names []Name, e *edit) (changes []Change) {
 			c = Change{Type: verbDrop, Name: from}
 		case from != to:
 			c.Previous = from
+			c.Table.FormerNames = withFormerName(c.Table.FormerNames, from.String(), to.String())
 			h.remove(from)
 		}
 		changes = append(changes, h.record(c)...)

@@ -119,11 +119,14 @@ func withNullability(t *Table, logged []loggedColumn) *Table {
 // rebuild makes a definition from full metadata. Columns that still fit keep what the map lacks,
 // such as their defaults.
 func (s *Server) rebuild(old *Table, logged []loggedColumn, key []uint64) *Table {
-	t := &Table{Name: old.Name, Charset: old.Charset, Comment: old.Comment, IsVersioned: old.IsVersioned}
+	t := &Table{Name: old.Name, Charset: old.Charset, Comment: old.Comment, IsVersioned: old.IsVersioned,
+		FormerNames: old.FormerNames}
 	for _, l := range logged {
 		c := l.column()
 		if at := old.Position(l.name); at >= 0 && s.fits(&old.Columns[at], &l) {
 			c = old.Columns[at]
+		} else if at >= 0 {
+			c.FormerNames = old.Columns[at].FormerNames
 		}
 		c.IsNullable = l.isNullable
 		t.Columns = append(t.Columns, c)

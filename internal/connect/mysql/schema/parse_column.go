@@ -152,7 +152,7 @@ func (p *parser) typeArguments(c *Column) {
 	}
 	p.list(listMax, func() {
 		label := literal{token: p.token}.bytes()
-		if p.kind != tokenString && !isASCII(label) { // its encoding is not known yet
+		if p.kind == tokenSymbol || (p.kind != tokenString && !isASCII(label)) { // the encoding is not known yet
 			p.fail()
 		}
 		p.next()

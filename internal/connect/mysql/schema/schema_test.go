@@ -133,6 +133,14 @@ func TestDDLChangesOnlyItsTables(t *testing.T) {
 	}
 }
 
+func TestFormerNamesSurviveLaterDDL(t *testing.T) {
+	h := after(t, someServer(), `CREATE TABLE a (id int, x int); ALTER TABLE a CHANGE x y int FIRST, RENAME b;
+		ALTER TABLE b RENAME COLUMN y TO z; ALTER TABLE b MODIFY z text; CREATE TABLE c LIKE b; ALTER TABLE c ?`)
+	for _, table := range restored(t, h.server, h.Offsets()).Tables() {
+		equal(t, fmt.Sprint(table.FormerNames, table.Columns[0].FormerNames), "[shop.a] [x y]")
+	}
+}
+
 func TestStoredFormStays(t *testing.T) {
 	s := someServer()
 	s.FoldsNames = true

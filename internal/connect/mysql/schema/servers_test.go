@@ -112,6 +112,7 @@ func outline(t *Table) []string {
 	var columns, indexes []string
 	for i, c := range t.Columns {
 		c.Declared = Declared{}
+		c.FormerNames = nil
 		if strings.HasSuffix(c.Type, "int") {
 			c.Length = 0
 		}
@@ -125,6 +126,7 @@ func outline(t *Table) []string {
 	slices.Sort(indexes)
 	rest := *t
 	rest.Columns = nil
+	rest.FormerNames = nil
 	rest.Indexes = nil
 	if t.PrimaryKey() == nil && len(indexes) > 1 { // the server reorders them, and a key must stay
 		rest.Key = nil

@@ -31,7 +31,10 @@ type Table struct {
 	IsVersioned bool `json:"versioned,omitempty"`
 	// IsSequence marks a sequence of MariaDB. The log has rows for it, but it has no Columns here.
 	IsSequence bool `json:"sequence,omitempty"`
-	// Unknown is the reason why the definition is not known. Only Name is set beside it.
+	// FormerNames has the first and the latest names before renames, each as DATABASE.TABLE.
+	FormerNames []string `json:"formerNames,omitempty"`
+	// Unknown is the reason why the definition is not known. Only names are set beside it: Columns
+	// has those that had FormerNames.
 	Unknown string `json:"unknown,omitempty"`
 }
 
@@ -73,6 +76,8 @@ type Column struct {
 	// IsInvisible marks a column that SELECT * leaves out.
 	IsInvisible bool   `json:"invisible,omitempty"`
 	Comment     string `json:"comment,omitempty"`
+	// FormerNames has the first and the latest names before renames.
+	FormerNames []string `json:"formerNames,omitempty"`
 	// Declared is the type as Debezium knows it.
 	Declared Declared `json:"declared"`
 }
@@ -125,4 +130,16 @@ func (t *Table) PrimaryKey() []string {
 
 func (t *Table) index(name string) int {
 	return slices.IndexFunc(t.Indexes, func(x Index) bool { return strings.EqualFold(x.Name, name) })
+}
+
+// withFormerName returns a list of former names after a change that may be a rename.
+func withFormerName(former []string, from, to string) []string {
+	const kept = 16
+	switch {
+	case from == to || slices.Contains(former, from):
+		return former
+	case len(former) >= kept:
+		return slices.Concat(former[:1], former[2:], []string{from})
+	}
+	return append(slices.Clip(former), from)
 }

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"strconv"
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -37,7 +38,7 @@ func ChangeSchema() *connect.Schema {
 func (c Change) Struct(schema *connect.Schema, withComments bool) *connect.Struct {
 	id := quote(c.Name.Database, `"`) + "." + quote(c.Name.Table, `"`)
 	change := &connect.Struct{Schema: schema, Values: []any{c.Type, id, nil}}
-	if c.Table == nil || len(c.Table.Columns) == 0 {
+	if c.Table == nil || c.Table.Unknown != "" || c.Table.IsSequence {
 		return change
 	}
 	comment := func(text string) any {
@@ -66,6 +67,8 @@ func (c Change) Struct(schema *connect.Schema, withComments bool) *connect.Struc
 
 func quote(text, mark string) string { return mark + strings.ReplaceAll(text, mark, mark+mark) + mark }
 
+func quoteText(text string) string { return quote(strings.ReplaceAll(text, `\`, `\\`), "'") }
+
 func textOrNil(text string) any {
 	if text == "" {
 		return nil
@@ -89,6 +92,9 @@ func (c *Column) defaultExpression() any {
 		return nil
 	case c.Default.Kind == DefaultNow:
 		return debeziumNow
+	case c.Type == "bit":
+		bits, _ := strconv.ParseUint(c.Default.Text, 10, 64)
+		return strconv.FormatUint(bits, 2)
 	case c.Default.Kind == DefaultBytes:
 		return strings.ToValidUTF8(literal{token: token{kind: tokenHex, text: c.Default.Text}}.bytes(), "?")
 	}
@@ -101,7 +107,7 @@ func (c *Column) quotedLabels() any {
 	}
 	labels := make([]any, len(c.Labels))
 	for i, label := range c.Labels {
-		labels[i] = quote(strings.ReplaceAll(label, `\`, `\\`), "'")
+		labels[i] = quoteText(label)
 	}
 	return labels
 }

@@ -72,7 +72,7 @@ CREATE TABLE copied AS SELECT id, state, 1.5 AS share FROM jobs
 
 ALTER TABLE copied CHANGE id state bigint, CHANGE state id char(4), RENAME AS shop.2copied
 
-CREATE TABLE moods (a enum('😀', 'why?', '😢'), b set('x', '👍 up'), c serial, d int UNIQUE)
+CREATE TABLE moods (a enum('😀', 'why?', '😢!'), b set('x', '👍 up'), c serial, d int UNIQUE)
 
 SET sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES', explicit_defaults_for_timestamp = OFF
 
