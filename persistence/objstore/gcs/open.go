@@ -2,9 +2,12 @@ package gcs
 
 import (
 	"cmp"
+	"context"
+	"net/http"
 	"net/url"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/persistence/objstore/blob"
 )
@@ -15,7 +18,10 @@ const (
 )
 
 // New returns a bucket, and sends no request.
-func New(bucket string, o blob.Options) (blob.Client, error) {
+func New(bucket string, o blob.Options) (blob.Client, error) { return NewWithToken(bucket, "", o) }
+
+// NewWithToken is New with an access token that the caller has got. An empty one has no effect.
+func NewWithToken(bucket, token string, o blob.Options) (blob.Client, error) {
 	emulator := o.Variable(emulatorVariable)
 	if emulator != "" && !strings.Contains(emulator, "://") {
 		emulator = "http://" + emulator
@@ -26,7 +32,14 @@ func New(bucket string, o blob.Options) (blob.Client, error) {
 	}
 	c := &client{Conn: blob.NewConn(service, endpoint, o), bucket: bucket}
 	c.Explain = c.explain
-	c.login, err = findLogin(o)
+	if token == "" {
+		c.login, err = findLogin(o)
+	} else {
+		c.login = blob.Source{Name: "the access token", Remedy: "get a new one", Secrets: []string{token},
+			Fetch: func(context.Context, *http.Client) (blob.Token, error) {
+				return blob.Token{Value: token, Expires: time.Now().Add(time.Hour)}, nil
+			}}
+	}
 	if err == nil && c.login.Fetch != nil {
 		err = c.UseTokens(c.login)
 	}

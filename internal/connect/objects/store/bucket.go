@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +21,8 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/connect/dial"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/persistence/objstore"
+	"github.com/troupe-broker/troupe/persistence/objstore/blob"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -86,11 +89,30 @@ func withTimeout(ctx context.Context, bytes int) (context.Context, context.Cance
 	return context.WithTimeout(ctx, requestTimeout+time.Duration(bytes/bytesPerSecond)*time.Second)
 }
 
-// explain names the setting that is the likely cause of an error.
+// explain names the setting that is the likely cause of an error, and marks a transient one.
 func (b *bucket) explain(err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
 	}
+	if isTransientInS3(err) {
+		return transient{b.blameSetting(err)}
+	}
+	return b.blameSetting(err)
+}
+
+func isTransientInS3(err error) bool {
+	if denied, isRole := errors.AsType[roleError](err); isRole {
+		return !objstore.IsPermanent(denied.error)
+	}
+	if response := minio.ToErrorResponse(err); response.StatusCode != 0 {
+		isBusy := blob.IsBusy(response.StatusCode) && response.StatusCode != http.StatusNotImplemented
+		return isBusy || response.Code == "RequestTimeout"
+	}
+	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	return !isUntrusted && !errors.Is(err, http.ErrSchemeMismatch)
+}
+
+func (b *bucket) blameSetting(err error) error {
 	response := minio.ToErrorResponse(err)
 	message := text.Escape(text.Clip(err.Error(), 300))
 	if denied, isRole := errors.AsType[roleError](err); isRole {
@@ -186,6 +208,19 @@ func (b *bucket) Create(ctx context.Context, key, writer string, data []byte, ta
 		}
 		b.log.Warn("an object with tags is refused, and is sent without them: allow s3:PutObjectTagging", "key", key)
 		return b.Create(ctx, key, writer, data, nil)
+	}
+	return b.explain(err)
+}
+
+func (b *bucket) Delete(ctx context.Context, key string) error {
+	ctx, cancel := withTimeout(ctx, 0)
+	defer cancel()
+	err := b.client.RemoveObject(ctx, b.name, key, minio.RemoveObjectOptions{})
+	switch minio.ToErrorResponse(err).Code {
+	case "NoSuchKey":
+		return nil
+	case "AccessDenied":
+		return connect.Invalid("aws.access.key.id", "access to %s is denied: allow s3:DeleteObject", b.name)
 	}
 	return b.explain(err)
 }

@@ -48,6 +48,8 @@ func (s sources) explain(err error) error {
 	}
 	setting, message := s.endpoint, strings.NewReplacer(s.variables...).Replace(failed.Error())
 	switch failed.Cause {
+	case blob.Unavailable:
+		return transient{withOutage(err, connect.Invalid(setting, "%s", message))}
 	case blob.BadAccount:
 		setting = s.account
 	case blob.BadContainer, blob.Refused:
@@ -137,6 +139,10 @@ func (c *cloud) Create(ctx context.Context, key, writer string, data []byte, _ m
 
 func (c *cloud) Replace(ctx context.Context, key string, data []byte) error {
 	return c.sources.explain(c.client.Put(ctx, c.prefix+key, data, blob.PutOptions{Encoding: c.encoding}))
+}
+
+func (c *cloud) Delete(ctx context.Context, key string) error {
+	return c.sources.explain(c.client.Delete(ctx, c.prefix+key))
 }
 
 func (c *cloud) ReadAt(ctx context.Context, o Object, p []byte, offset int64) error {

@@ -36,7 +36,12 @@ func openDirectory(t *connect.Task, location string) (Store, error) {
 			return nil, connect.Invalid(s.Name, "it needs a bucket, and store.url names a directory")
 		}
 	}
-	root, within, err := t.Directories.Root(location)
+	return OpenDirectory(t.Directories, location)
+}
+
+// OpenDirectory returns the store at a path, which need not exist yet.
+func OpenDirectory(allowed connect.Directories, location string) (Store, error) {
+	root, within, err := allowed.Root(location)
 	if err != nil {
 		return nil, connect.Invalid("store.url", "%v", err)
 	}
@@ -72,6 +77,20 @@ func (d *directory) Stat(_ context.Context, key string) (Object, error) {
 func temporaryPrefix(key string) string {
 	sum := sha256.Sum256([]byte(key))
 	return fmt.Sprintf(".troupe-%x-", sum[:12])
+}
+
+// IsUnfinished reports whether a key is that of a file in the making, or of one that a crash has
+// left. Deleting it makes its write fail.
+func IsUnfinished(key string) bool {
+	parts := strings.Split(path.Base(key), "-")
+	return len(parts) == 3 && parts[0] == ".troupe" && len(parts[1]) == 24
+}
+
+func (d *directory) Delete(_ context.Context, key string) error {
+	if err := d.root.Remove(d.path(key)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 func (d *directory) Create(ctx context.Context, key, writer string, data []byte, _ map[string]string) error {

@@ -79,6 +79,18 @@ func OpenGoogle(t *connect.Task) (Store, error) {
 		sources: s}, nil
 }
 
+// OpenGoogleWithToken returns a bucket that is reached with an access token, or with no credentials
+// if that is empty.
+func OpenGoogleWithToken(endpoint, bucket, token string) (Store, error) {
+	s := sources{endpoint: googleEndpoint, container: googleBucket, credentials: googleJSON}
+	v := variables{emulatorVariable: cmp.Or(endpoint, workerGoogleEndpoint())}
+	client, err := gcs.NewWithToken(bucket, token, blob.Options{Getenv: v.get})
+	if err != nil {
+		return nil, s.explain(err)
+	}
+	return &cloud{client: client, checkName: checkGoogleName, sources: s}, nil
+}
+
 // googleOrigin removes the path with which Google's tools write an endpoint.
 func googleOrigin(endpoint string) string {
 	return strings.TrimSuffix(strings.TrimRight(endpoint, "/"), "/storage/v1")

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -17,6 +18,18 @@ import (
 
 // ErrChanged is the error for reading an object that has been replaced or deleted.
 var ErrChanged = errors.New("the object has changed while it was read")
+
+// transient marks a failure that can end without a change of the settings.
+type transient struct{ error }
+
+func (t transient) Unwrap() error { return t.error }
+
+// IsTransient reports whether an error is that of a store that is down, busy or full. Of these,
+// connect.IsUnavailable covers only failed dials.
+func IsTransient(err error) bool {
+	_, is := errors.AsType[transient](err)
+	return is || connect.IsUnavailable(err) || errors.Is(err, syscall.ENOSPC)
+}
 
 // Object describes an object.
 type Object struct {
@@ -43,6 +56,8 @@ type Store interface {
 	Create(ctx context.Context, key, writer string, data []byte, tags map[string]string) error
 	// Replace writes a whole object durably, in place of any that has the key.
 	Replace(ctx context.Context, key string, data []byte) error
+	// Delete succeeds if there is no such object. A crash can undo it.
+	Delete(ctx context.Context, key string) error
 	// Writer returns the mark of an object, or "" if it has none.
 	Writer(ctx context.Context, key string) (string, error)
 	// Recover reports whether a Create that a crash may have interrupted has left a durable object.
