@@ -1,0 +1,121 @@
+package capture
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
+	"github.com/troupe-broker/troupe/internal/connect/mysql/binlog"
+	"github.com/troupe-broker/troupe/internal/connect/mysql/schema"
+)
+
+func (s *source) applyStatement(e *binlog.Event) error {
+	x := &s.transaction
+	q, err := e.Statement()
+	if err != nil {
+		return err
+	}
+	verb, _ := binlog.Control(q.Query)
+	if verb == "BEGIN" || verb == "XA START " {
+		x.event = 0
+		x.thread = int64(q.SlaveProxyID)
+	}
+	if x.id == "" && s.boundaries != nil {
+		x.id = fmt.Sprintf("file=%s,pos=%d", x.group.Start.File, e.Pos)
+	}
+	if verb != "" {
+		return nil
+	}
+	switch statement := s.dialect.Parse(&q); {
+	case statement.Kind == schema.KindDML:
+		return s.refuseDML(statement)
+	case x.isResumed: // DDL comes before the rows of its transaction
+	case statement.Kind == schema.KindTruncate:
+		return s.applyTruncate(e, statement.Tables)
+	default:
+		s.applyDDL(e, statement)
+	}
+	return nil
+}
+
+// refuseDML fails if a statement may have changed captured rows. Its text can have secrets.
+func (s *source) refuseDML(statement *schema.Statement) error {
+	cause := errors.New("a change is logged as a statement: binlog_format must be ROW in every session")
+	if i := slices.IndexFunc(statement.Tables, s.isCaptured); i >= 0 {
+		return &undecodable{statement.Tables[i], cause}
+	}
+	if len(statement.Tables) == 0 && (statement.Database == "" || s.follows(statement.Database)) {
+		return &undecodable{cause: cause}
+	}
+	return nil
+}
+
+func (s *source) applyTruncate(e *binlog.Event, names []schema.Name) error {
+	if len(names) == 0 {
+		return &undecodable{cause: errors.New("the table of a TRUNCATE cannot be read")}
+	}
+	if !s.isCaptured(names[0]) {
+		return nil
+	}
+	definition := cmp.Or(s.history.Table(names[0]), &schema.Table{Name: names[0]})
+	s.noteTableChange(definition.Name, definition.Name)
+	if s.Skips(cdc.Truncate) {
+		s.noteStale(definition.Name.String(), "truncated, which skipped.operations leaves out")
+		return nil
+	}
+	if definition.Unknown != "" {
+		definition = &schema.Table{Name: definition.Name}
+	}
+	t, err := s.newTable(definition, nil)
+	if err != nil {
+		return err
+	}
+	s.Add(t.Table, cdc.Truncate, nil, nil, s.newSource(s.sourceAt(e, t)))
+	return nil
+}
+
+func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) {
+	earlier := map[schema.Name]*schema.Table{}
+	for _, name := range statement.Tables {
+		earlier[name] = s.history.Table(name)
+	}
+	changes := s.history.Apply(statement)
+	if len(changes) > 0 {
+		s.transaction.hasDDL = true
+		clear(s.mapped)
+	}
+	s.addSchemaEvents(statement, changes, s.sourceAt(e, &table{}))
+	for _, c := range changes {
+		if current := s.history.Table(c.Name); s.isShadow(c.Previous) && current != nil && earlier[c.Name] != nil {
+			s.history.Put(withFormerNames(current, earlier[c.Name]))
+		}
+		s.followChange(c, earlier[c.Name] != nil || statement.Kind == schema.KindDatabase)
+	}
+	for _, name := range statement.Tables {
+		if statement.DropsRows && s.isCaptured(name) {
+			s.noteStale(name.String(), "a partition or tablespace was replaced or removed")
+		}
+	}
+}
+
+// followChange informs the snapshots, and reports rows that come or go without events.
+func (s *source) followChange(c schema.Change, hasExisted bool) {
+	from, to, cause := cmp.Or(c.Previous, c.Name), c.Name, ""
+	switch {
+	case from != to && s.isShadow(to): // the first half of an online schema change's swap
+		to = from
+	case from != to && s.isShadow(from):
+		from = to
+	case from != to:
+		cause = "renamed to " + to.String()
+	case c.Table == nil && hasExisted:
+		to = schema.Name{}
+		cause = "dropped"
+	}
+	s.noteTableChange(from, to)
+	if cause != "" && (s.isCaptured(from) || s.isCaptured(c.Name)) {
+		s.noteStale(from.String(), cause)
+	}
+}
