@@ -115,7 +115,7 @@ func (r *Reader) SeekRow(position int64) (err error) {
 }
 
 func (r *Reader) seek(position int64) {
-	if position == r.Rows() {
+	if position == r.Rows() || (position == r.position && position < r.groupEnd) {
 		r.position = position
 		return
 	}

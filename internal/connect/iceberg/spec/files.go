@@ -112,7 +112,8 @@ func (e *Entry) AppliesTo(data *Entry) bool {
 		return false
 	}
 	if deletes.Content == EqualityDeletes {
-		isGlobal := len(deletes.Partition) == 0
+		// A spec of only void transforms is unpartitioned too.
+		isGlobal := !slices.ContainsFunc(deletes.Partition, func(v any) bool { return v != nil })
 		return e.SequenceNumber > data.SequenceNumber &&
 			(isGlobal || deletes.PartitionKey() == data.File.PartitionKey())
 	}
