@@ -3,7 +3,6 @@ package jdbc
 import (
 	"strings"
 	"time"
-	_ "time/tzdata" // all workers must know a time zone, also on machines without any
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 )

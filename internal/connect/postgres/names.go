@@ -2,6 +2,8 @@
 // names of types in change events. It has no stable API.
 package postgres
 
+import "github.com/troupe-broker/troupe/internal/connect/jdbc"
+
 // Names of Debezium's logical types. Each comment has the physical type and its meaning.
 const (
 	DateName           = "io.debezium.time.Date"           // int32, days since 1970
@@ -32,5 +34,5 @@ const (
 // Debezium writes infinite timestamps as these numbers, or as numbers beyond them.
 const Infinity, NegativeInfinity = 9223372036825200000, -9223372036832400000
 
-// OffsetsTable is the sink's by default. The source leaves it out, so that a copy can be copied.
-const OffsetsTable = "troupe_connect_offsets"
+// OffsetsTable is that of the sink.
+const OffsetsTable = jdbc.OffsetsTable

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -121,7 +122,7 @@ func testIncomplete(f *fixture) {
 	d.write(event("c", 3, lacking, old), event("c", 4, `"v":1,"a":"read","b":"again"`, old))
 	f.want("TABLE t ORDER BY id", "2|1|NULL|__debezium_unavailable_value|1;3|1|NULL|__debezium_unavailable_value|1;4|1|read|again|1")
 	d.write(event("c", 5, `"v":1,"b":null`, "__troupe.unchanged.b="))
-	if got := d.Sink.(*sink).counts["incomplete"]; got != 3 {
+	if got := d.Sink.(*dbsink.Sink).Counts["incomplete"]; got != 3 {
 		f.Errorf("%d rows are incomplete, want 3", got)
 	}
 }

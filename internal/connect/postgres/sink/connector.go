@@ -1,68 +1,71 @@
-// Package sink writes records to PostgreSQL, exactly once. It has no stable API.
+// Package sink is the part of the sink for databases that knows PostgreSQL. It has no stable API.
 //
-// A record becomes a row of fields, and then a change: a line of COPY's text format for the columns
-// of its table. A batch of changes becomes a few statements, which run while the next records are
-// decoded. Each transaction ends by storing the offsets.
+// A change is a line of COPY's text format. Lines are copied into their table, or into a temporary
+// one from which a statement applies them.
 package sink
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"strings"
+	"unicode/utf8"
 
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-const checkTimeout = 30 * time.Second
+const (
+	// nameBytesMax is the length beyond which PostgreSQL would cut a name.
+	nameBytesMax = 63
+	// columnsMax is PostgreSQL's limit.
+	columnsMax = 1600
+)
 
-// Connector returns the sink.
-func Connector() *connect.Connector {
-	return &connect.Connector{
-		Class:    confluentClass,
-		Aliases:  []string{"PostgresSink"},
-		Java:     javaClasses(),
-		Settings: settings(),
-		OpenSink: open,
-		Check:    check,
-		Remove:   remove,
+// Connector returns a sink for PostgreSQL alone.
+func Connector() *connect.Connector { return dbsink.Connector(Dialect()) }
+
+// Dialect returns PostgreSQL's.
+func Dialect() *dbsink.Dialect {
+	return &dbsink.Dialect{
+		Name:           "PostgreSQL",
+		Classes:        []string{"PostgresSink"},
+		Schemes:        []string{"postgresql", "postgres"},
+		HasSchemas:     true,
+		FoldsNames:     true,
+		CutNameBytes:   nameBytesMax,
+		ColumnsMax:     columnsMax,
+		CheckName:      checkName,
+		IsSystemSchema: isSystemSchema,
+		Locate:         locate,
 	}
 }
 
-func remove(ctx context.Context, t *connect.Task) error {
-	o, err := newOptions(t)
+func locate(t *connect.Task) (*dbsink.Server, error) {
+	server, err := postgres.ServerOf(t)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	db, err := dial(ctx, o)
-	if err != nil {
-		return err
-	}
-	defer postgres.Close(db.conn)
-	offsets, err := db.describe(ctx, o.offsetsTable)
-	if err != nil || offsets == nil {
-		return err
-	}
-	_, err = db.query(ctx, "DELETE FROM "+offsets.sql+" WHERE worker_group IN ($1, $2) AND connector = $3", groupOf(t), t.Group, t.Name)
-	return err
+	open := func(ctx context.Context, o *dbsink.Options) (dbsink.Database, error) { return dial(ctx, server, o) }
+	return &dbsink.Server{Database: server.Database.Text, Dial: open}, nil
 }
 
-func check(ctx context.Context, t *connect.Task) error {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	o, wrong := newOptions(t)
-	if o.server == nil {
-		return wrong
+func quote(name string) string { return dbsink.TableName{Table: name}.String() }
+
+func checkName(name string) error {
+	if name == "" || len(name) > nameBytesMax || !utf8.ValidString(name) || strings.ContainsRune(name, 0) {
+		return fmt.Errorf("%q is no name for PostgreSQL, which takes 1 to %d bytes of UTF-8", text.Clip(name, 100), nameBytesMax)
 	}
-	db, err := dial(ctx, o)
-	if err != nil {
-		return errors.Join(wrong, err)
-	}
-	defer postgres.Close(db.conn)
-	if wrong != nil {
-		return wrong
-	}
+	return nil
+}
+
+func isSystemSchema(name string) bool {
+	return strings.HasPrefix(name, "pg_") || name == "information_schema"
+}
+
+func (db *database) CheckServer(ctx context.Context) error {
 	switch rows, err := db.query(ctx, "SELECT current_setting('transaction_read_only'), "+
 		"has_database_privilege(current_database(), 'TEMPORARY')"); {
 	case err != nil:
@@ -72,34 +75,10 @@ func check(ctx context.Context, t *connect.Task) error {
 	case rows[0][1] != "t":
 		return connect.Invalid("connection.user", "the user may not make temporary tables: GRANT TEMPORARY ON DATABASE")
 	}
-	errs := []error{db.checkRights(ctx, "offsets.table.name", o.offsetsTable, true, "SELECT", "INSERT", "UPDATE")}
-	if t.Config.Text("transforms") != "" || o.format.usesSource() {
-		return errs[0] // only the records show the tables
-	}
-	rights := []string{"INSERT"}
-	switch o.insertMode {
-	case "upsert":
-		rights = []string{"SELECT", "INSERT", "UPDATE"}
-	case "update":
-		rights = []string{"SELECT", "UPDATE"}
-	}
-	if o.deletes == "true" {
-		rights = append(rights, "DELETE")
-	}
-	for _, topic := range t.Config.List("topics") {
-		name, err := o.tableName(origin{topic: topic})
-		if err != nil {
-			errs = append(errs, connect.Invalid("table.name.format", "%v", err))
-			continue
-		}
-		errs = append(errs, db.checkRights(ctx, "table.name.format", name, o.creates, rights...))
-	}
-	return errors.Join(errs...)
+	return nil
 }
 
-// checkRights returns an error if the user lacks a right on a table, or cannot create it although
-// the sink would. Any other missing table may still come.
-func (db *database) checkRights(ctx context.Context, setting string, name tableName, creates bool, rights ...string) error {
+func (db *database) CheckRights(ctx context.Context, setting string, name dbsink.TableName, creates bool, rights ...string) error {
 	t, err := db.describe(ctx, name)
 	if err != nil {
 		return connect.Invalid(setting, "%v", err)
@@ -119,11 +98,11 @@ func (db *database) checkRights(ctx context.Context, setting string, name tableN
 			"with currentSchema if the search_path has none, or create the table", name),
 			`SELECT coalesce((SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace
 				WHERE nspname = coalesce(nullif($1, ''), current_schema())),
-				$1 <> '' AND has_database_privilege(current_database(), 'CREATE'))`, name.schema)
+				$1 <> '' AND has_database_privilege(current_database(), 'CREATE'))`, name.Schema)
 	}
 	for i := 0; t != nil && err == nil && i < len(rights); i++ {
-		err = ask(fmt.Sprintf("the user lacks a right: GRANT %s ON %s", rights[i], t.sql),
-			"SELECT CASE $2::text WHEN 'DELETE' THEN has_table_privilege($1, $2) ELSE has_any_column_privilege($1, $2) END", t.sql, rights[i])
+		err = ask(fmt.Sprintf("the user lacks a right: GRANT %s ON %s", rights[i], t.SQL),
+			"SELECT CASE $2::text WHEN 'DELETE' THEN has_table_privilege($1, $2) ELSE has_any_column_privilege($1, $2) END", t.SQL, rights[i])
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -19,21 +20,24 @@ type database struct {
 	conn *pgconn.PgConn
 	// timeout is a little longer than the server's, whose error is clearer.
 	timeout time.Duration
+	options *dbsink.Options
+	// stages counts the names of temporary tables.
+	stages int
 }
 
-func dial(ctx context.Context, o *options) (*database, error) {
-	conn, err := o.server.Connect(ctx)
+func dial(ctx context.Context, server *postgres.Server, o *dbsink.Options) (dbsink.Database, error) {
+	conn, err := server.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	db := &database{conn.PgConn(), o.timeout + 5*time.Second}
-	millis := o.timeout.Milliseconds()
+	db := &database{conn: conn.PgConn(), options: o, timeout: o.Timeout + 5*time.Second}
+	millis := o.Timeout.Milliseconds()
 	// The cost makes joins with a batch use the index. A scan of the table for each batch is slower.
 	_, err = db.exec(ctx, fmt.Sprintf("SET statement_timeout = %d; SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d; "+
 		"SET client_min_messages = error; SET lc_monetary = 'C'; SET jit = off; SET random_page_cost = 1; "+
 		"SET default_transaction_isolation = 'read committed'; SET row_security = off",
 		millis, millis/4, max(millis, time.Minute.Milliseconds())))
-	if err == nil && o.isReplica {
+	if err == nil && o.IsReplica {
 		_, err = db.exec(ctx, "SET session_replication_role = replica")
 		if err != nil {
 			err = connect.Invalid("session.replication.role", "the user needs GRANT SET ON PARAMETER session_replication_role, "+
@@ -46,6 +50,23 @@ func dial(ctx context.Context, o *options) (*database, error) {
 	}
 	return db, nil
 }
+
+func (db *database) Begin(ctx context.Context, owner string) error {
+	_, err := db.exec(ctx, "BEGIN; SET LOCAL application_name = '"+sessionPrefix+owner+"'")
+	return err
+}
+
+func (db *database) Commit(ctx context.Context) error {
+	_, err := db.exec(ctx, "COMMIT")
+	return err
+}
+
+func (db *database) Rollback(ctx context.Context) error {
+	_, err := db.exec(ctx, "ROLLBACK")
+	return err
+}
+
+func (db *database) Close() { postgres.Close(db.conn) }
 
 // exec runs statements, and returns the number of rows that the last one has changed.
 func (db *database) exec(ctx context.Context, sql string) (int64, error) {

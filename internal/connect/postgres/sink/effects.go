@@ -44,31 +44,20 @@ ORDER BY 2 DESC, 1 LIMIT 10`
 
 // loadEffects adds to a table what the database does beside the sink's statements.
 func (db *database) loadEffects(ctx context.Context, t *table) error {
-	rows, err := db.query(ctx, effectsSQL, t.sql)
+	rows, err := db.query(ctx, effectsSQL, t.SQL)
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	t.definition = append(t.definition, rows...)
+	t.Definition = append(t.Definition, rows...)
 	t.isOrdered = true
 	effects := make([]string, len(rows))
 	for i, row := range rows {
 		effects[i] = row[0]
 	}
-	t.effects = strings.Join(effects, "; ")
+	t.Effects = strings.Join(effects, "; ")
 	if remedy := rows[0][1]; remedy != "" {
-		t.captureRefusal = fmt.Errorf("the table %s cannot take change events, which have all that the source did, since %s: "+
-			"set session.replication.role to replica, or run %s", t.sql, effects[0], remedy)
+		t.CaptureRefusal = fmt.Errorf("the table %s cannot take change events, which have all that the source did, since %s: "+
+			"set session.replication.role to replica, or run %s", t.SQL, effects[0], remedy)
 	}
 	return nil
-}
-
-// reportEffects reports those of a table if they differ from those of its known definition.
-func (s *sink) reportEffects(t, known *table) {
-	if known == nil && t.effects == "" || known != nil && known.effects == t.effects {
-		return
-	}
-	s.task.Report("table "+t.sql, t.effects)
-	if t.effects != "" {
-		s.task.Log.Warn("a table may not hold just what the records have", "table", t.sql, "cause", t.effects)
-	}
 }

@@ -57,7 +57,7 @@ func testEffects(f *fixture) {
 	f.exec("CREATE ROLE limited LOGIN; GRANT USAGE ON SCHEMA effects TO limited; GRANT ALL ON secured, troupe_connect_offsets TO limited")
 	f.open("secured", "connection.user=limited").wantFailure("BYPASSRLS", event("d", 1, ""))
 	task := f.task("c", "connection.user=limited", replica)
-	f.wantError(check(f.Context(), &task), "GRANT SET ON PARAMETER")
+	f.wantError(Connector().Check(f.Context(), &task), "GRANT SET ON PARAMETER")
 }
 
 func testOrder(f *fixture) {

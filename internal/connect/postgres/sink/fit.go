@@ -6,13 +6,12 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-var (
-	errRounded  = errors.New("the value would be rounded: give the column a wider type, or round it before")
-	errCut      = errors.New("a part of the value would be lost: give the column a wider type")
-	errRelative = errors.New("the value would depend on the time of writing: send the date or time itself")
-)
+var errRelative = errors.New("the value would depend on the time of writing: send the date or time itself")
 
 // checkFit returns an error for a text that PostgreSQL would round or cut for a column. It passes
 // the texts that PostgreSQL refuses by itself.
@@ -24,26 +23,26 @@ func (c *column) checkFit(text []byte) error {
 	case "numeric", "money":
 		return c.checkDecimal(text)
 	case "float4":
-		return checkFloat(text, 32)
+		return dbsink.CheckFloat(text, 32)
 	case "float8":
-		return checkFloat(text, 64)
+		return dbsink.CheckFloat(text, 64)
 	case "date", "time", "timetz", "timestamp", "timestamptz", "interval":
 		return c.checkTime(text)
 	case "varchar", "bpchar": // PostgreSQL cuts blanks at the end
 		if c.modifier >= 0 && len(text) > c.modifier-4 && utf8.RuneCount(text) > c.modifier-4 {
-			return errCut
+			return dbsink.ErrCut
 		}
 	case "oid": // PostgreSQL wraps negative numbers
 		if bytes.ContainsRune(text, '-') {
-			return errRange
+			return dbsink.ErrRange
 		}
 	case "name":
 		if len(text) > nameBytesMax {
-			return errCut
+			return dbsink.ErrCut
 		}
 	case "char":
 		if len(text) > 1 && (len(text) != 4 || text[0] != '\\') {
-			return errCut
+			return dbsink.ErrCut
 		}
 	}
 	return nil
@@ -51,18 +50,18 @@ func (c *column) checkFit(text []byte) error {
 
 func (c *column) checkDecimal(text []byte) error {
 	if c.kind == "money" && hasDecimalComma(text) {
-		return errChanged
+		return dbsink.ErrChanged
 	}
 	scale, hasScale := c.scale()
 	if !hasScale {
 		return nil
 	}
-	switch digits, power := splitNumber(make([]byte, 0, 40), text); {
+	switch digits, power := dbsink.SplitNumber(make([]byte, 0, 40), text); {
 	case len(digits) == 0:
 	case -power > scale:
-		return errRounded
+		return dbsink.ErrRounded
 	case c.kind == "numeric" && len(digits)+power+scale > (c.modifier-4)>>16:
-		return errRange
+		return dbsink.ErrRange
 	}
 	return nil
 }
@@ -101,40 +100,17 @@ func (c *column) scale() (scale int, ok bool) {
 	return ((c.modifier-4)&0x7ff ^ 0x400) - 0x400, c.modifier >= 4
 }
 
-// splitNumber returns the digits of a number without zeros at either end, and the power of ten of
-// the last one.
-func splitNumber(dst, text []byte) (digits []byte, power int) {
-	isFraction := false
-	for i, b := range text {
-		if b == 'e' || b == 'E' {
-			exponent, _ := strconv.ParseInt(string(bytes.TrimSpace(text[i+1:])), 10, 32)
-			power += int(exponent)
-			break
-		}
-		isDigit := '0' <= b && b <= '9'
-		if isDigit && isFraction {
-			power--
-		}
-		if isDigit && (b != '0' || len(dst) > 0) {
-			dst = append(dst, b)
-		}
-		isFraction = isFraction || b == '.'
-	}
-	digits = bytes.TrimRight(dst, "0")
-	return digits, power + len(dst) - len(digits)
-}
-
 // fitInteger rewrites a whole number such as 1.0 or 1e3 in dst[start:], so that an integer takes
 // it. It refuses a fraction or an overflow. PostgreSQL would too, but without a remedy.
 func (c *column) fitInteger(dst []byte, start int) ([]byte, error) {
 	const digitsMax = 19
 	if text := dst[start:]; bytes.ContainsAny(text, ".eE") {
-		digits, power := splitNumber(nil, text)
+		digits, power := dbsink.SplitNumber(nil, text)
 		if len(digits) == 0 {
 			digits, power = []byte("0"), 0
 		}
 		if power < 0 {
-			return dst, errRounded
+			return dst, dbsink.ErrRounded
 		}
 		if _, err := strconv.ParseFloat(string(text), 64); err == nil && power <= digitsMax && !bytes.ContainsAny(text, "xX") {
 			sign := len(text) - len(bytes.TrimPrefix(text, []byte("-")))
@@ -142,30 +118,26 @@ func (c *column) fitInteger(dst []byte, start int) ([]byte, error) {
 		}
 	}
 	if _, err := strconv.ParseInt(string(dst[start:]), 10, 8*int(c.kind[3]-'0')); errors.Is(err, strconv.ErrRange) {
-		return dst, errRange
+		return dst, dbsink.ErrRange
 	}
 	return dst, nil
 }
 
-// checkFloat passes a number if the nearest float, printed with as many digits, gives it back.
-func checkFloat(text []byte, bits int) error {
-	const digitsMax = 800
-	if bytes.ContainsAny(text, "xX") {
-		return errors.New("it is no decimal number")
+// scale returns that with which the source writes a decimal column.
+func (e encoder) scale(c *column) (scale int, ok bool) {
+	if digits, err := strconv.ParseUint(e.MoneyDigits, 10, 5); err == nil && c.kind == "money" {
+		return int(digits), true
 	}
-	digits, _ := splitNumber(make([]byte, 0, 40), text)
-	if len(digits) <= 6 || bits == 64 && len(digits) <= 15 {
-		return nil
+	return c.scale()
+}
+
+// tolerate returns nil for an error of checkFit if PostgreSQL may round the value, and counts it.
+func (e encoder) tolerate(c *column, s *connect.Schema, err error) error {
+	if err == nil || !e.Rounds || e.isKey || s == nil || !errors.Is(err, dbsink.ErrRounded) && (!errors.Is(err, dbsink.ErrCut) || !isTimeType(c.kind)) {
+		return err
 	}
-	f, err := strconv.ParseFloat(string(bytes.TrimSpace(text)), bits)
-	if err != nil {
-		return nil
+	if e.Counts != nil {
+		e.Counts["rounded"]++
 	}
-	for _, precision := range []int{-1, min(len(digits), digitsMax) - 1} {
-		printed, _ := splitNumber(make([]byte, 0, 40), strconv.AppendFloat(make([]byte, 0, 40), f, 'e', precision, bits))
-		if bytes.Equal(printed, digits) {
-			return nil
-		}
-	}
-	return errRounded
+	return nil
 }

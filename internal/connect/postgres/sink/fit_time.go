@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 )
 
 var errTimeForm = errors.New("the text is no day or time in a known form: write it as in 2024-01-31 10:30:00")
@@ -52,12 +54,12 @@ func (c *column) checkTime(text []byte) error {
 	isMidnight := !bytes.ContainsAny(clock, "123456789") && !bytes.ContainsAny(zone, "Pp")
 	switch {
 	case c.kind == "date" && !isMidnight, c.kind != "timetz" && c.kind != "timestamptz" && !isUTC(zone):
-		return errCut
+		return dbsink.ErrCut
 	case hasDoubtfulZone(date, zone):
 		return errZone
 	case c.kind == "time" || c.kind == "timetz":
 		if bytes.ContainsAny(date, "0123456789") {
-			return errCut
+			return dbsink.ErrCut
 		}
 	case isISODate(date):
 	case shortFirst().Match(date):
@@ -84,7 +86,7 @@ func (c *column) checkFraction(clock []byte) error {
 	_, fraction, _ := bytes.Cut(clock[bytes.IndexByte(clock, ':')+1:], []byte("."))
 	fraction = fraction[:len(fraction)-len(bytes.TrimLeft(fraction, "0123456789"))]
 	if len(bytes.TrimRight(fraction, "0")) > precision {
-		return errRounded
+		return dbsink.ErrRounded
 	}
 	return nil
 }

@@ -18,6 +18,12 @@ import (
 	"github.com/troupe-broker/troupe/tests/servers"
 )
 
+const (
+	confluentClass = "io.confluent.connect.jdbc.JdbcSinkConnector"
+	debeziumClass  = "io.debezium.connector.jdbc.JdbcSinkConnector"
+	aivenClass     = "io.aiven.connect.jdbc.JdbcSinkConnector"
+)
+
 // TestPostgres runs all tests that need a server on one, each in a schema of its own.
 func TestPostgres(t *testing.T) {
 	server := servers.StartPostgres(t)
@@ -117,9 +123,9 @@ func (f *fixture) wantColumns(table, want string) {
 
 func (f *fixture) task(name string, given ...string) connect.Task {
 	f.Helper()
-	all := append(settings(), connect.Setting{Name: "connector.class"}, connect.Setting{Name: "topics", Kind: connect.List})
+	all := append(Connector().Settings, connect.Setting{Name: "connector.class"}, connect.Setting{Name: "topics", Kind: connect.List})
 	newConfig := connect.NewConfig
-	for _, class := range javaClasses() {
+	for _, class := range Connector().Java {
 		if class.Name == f.javaClass {
 			newConfig = class.NewConfig
 		}
@@ -171,7 +177,7 @@ func (f *fixture) tryOpen(from connect.Partition, at connect.Checkpoint, fenced 
 			d.rejected[r.Offset] = reason
 			return nil
 		}}
-	d.Sink, err = open(f.Context(), d.task)
+	d.Sink, err = Connector().OpenSink(f.Context(), d.task)
 	if err != nil {
 		return nil, err
 	}

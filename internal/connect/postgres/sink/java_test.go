@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/postgres"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -38,11 +39,11 @@ func testJavaDefaults(f *fixture) {
 
 func testJavaTypes(f *fixture) {
 	const uuid = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
-	row := flattened("at|int64|"+postgres.MicroTimestampName+`|"default":0,|1000001`, "id|int32|||1", "day|int32|"+postgres.DateName+"||1",
-		"clock|int64|"+postgres.MicroTimeName+"||5", "zoned|string|"+postgres.ZonedTimestampName+`||"2024-01-01T00:00:00Z"`,
-		"span|int64|"+postgres.MicroDurationName+"||1000000", "u|string|"+postgres.UUIDName+`||"`+uuid+`"`, "j|string|"+postgres.JSONName+`||"{}"`,
+	row := flattened("at|int64|"+cdc.MicroTimestampName+`|"default":0,|1000001`, "id|int32|||1", "day|int32|"+cdc.DateName+"||1",
+		"clock|int64|"+cdc.MicroTimeName+"||5", "zoned|string|"+cdc.ZonedTimestampName+`||"2024-01-01T00:00:00Z"`,
+		"span|int64|"+cdc.MicroDurationName+"||1000000", "u|string|"+cdc.UUIDName+`||"`+uuid+`"`, "j|string|"+cdc.JSONName+`||"{}"`,
 		"price|bytes|"+connect.DecimalName+`|"parameters":{"scale":"2","connect.decimal.precision":"6"},|"AJY="`,
-		"bits|bytes|"+postgres.BitsName+`|"parameters":{"length":"3"},|"BQ=="`, `note|string||"optional":true,"default":"it's",|null`)
+		"bits|bytes|"+cdc.BitsName+`|"parameters":{"length":"3"},|"BQ=="`, `note|string||"optional":true,"default":"it's",|null`)
 	settings := []string{"auto.create=true", "auto.evolve=true", "pk.mode=record_value", "pk.fields=id"}
 
 	f.openAs(confluentClass, "c", settings...).write(row)
@@ -89,9 +90,9 @@ func testJavaNames(f *fixture) {
 	} {
 		f.javaClass = c[0]
 		task := f.task("names", c[1])
-		o, err := newOptions(&task)
+		o, err := dbsink.Dialects{Dialect()}.NewOptions(&task)
 		f.must(err)
-		if name, err := o.tableName(origin{topic: c[2]}); err != nil || name.String() != c[3] {
+		if name, err := o.TableName(dbsink.Origin{Topic: c[2]}); err != nil || name.String() != c[3] {
 			f.Errorf("%q: got %s, %v", c, name, err)
 		}
 	}

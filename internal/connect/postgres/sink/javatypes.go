@@ -5,45 +5,42 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/postgres"
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// The choices of column.types.
-const ownTypes, connectTypes, debeziumTypes = "troupe", "connect", "debezium"
-
 // defineColumn returns the type of a new column, with the default and the constraint that Java's
 // sinks give it. A column that is added later takes NULL, because the older rows have no value.
-func (o *options) defineColumn(f field, r *row, isNewTable bool) string {
-	sql := columnType(f, r.hasKey(f.name), r.change.IsEvent)
+func defineColumn(o *dbsink.Options, f dbsink.Field, r *dbsink.Row, isNewTable bool) string {
+	sql := columnType(f, r.HasKey(f.Name), r.Change.IsEvent)
 	switch {
-	case f.Schema == nil || o.types == ownTypes:
+	case f.Schema == nil || o.Types == dbsink.OwnTypes:
 		return sql
-	case o.types == connectTypes:
+	case o.Types == dbsink.ConnectTypes:
 		sql = connectType(f.Schema)
 	default:
 		sql = cmp.Or(debeziumType(f.Schema), sql)
 	}
-	sql += o.defaultClause(f.Schema, sql)
-	if isNewTable && !f.Schema.Optional && (f.Schema.Default == nil || o.types == debeziumTypes) {
+	sql += defaultClause(o, f.Schema, sql)
+	if isNewTable && !f.Schema.Optional && (f.Schema.Default == nil || o.Types == dbsink.DebeziumTypes) {
 		sql += " NOT NULL"
 	}
 	return sql
 }
 
 // defaultClause returns "" unless the schema has a default that the type can hold.
-func (o *options) defaultClause(s *connect.Schema, typeSQL string) string {
+func defaultClause(o *dbsink.Options, s *connect.Schema, typeSQL string) string {
 	if s.Default == nil || s.Type >= connect.TypeArray {
 		return ""
 	}
 	c := &column{modifier: -1}
 	c.kind, _, _ = strings.Cut(typeSQL, "(")
-	e := o.newEncoder()
+	e := encoder{Encoding: o.NewEncoding()}
 	e.isPhysical = e.storesPhysical(c, s)
 	text, err := e.appendText(nil, c, connect.Data{Schema: s, Value: s.Default})
 	if err != nil || bytes.IndexByte(text, 0) >= 0 {
@@ -59,7 +56,7 @@ func connectType(s *connect.Schema) string {
 	switch {
 	case s.Type == connect.TypeArray && s.Items != nil && s.Items.Type < connect.TypeArray:
 		return connectType(s.Items) + "[]"
-	case s.Type >= connect.TypeArray, strings.HasPrefix(s.Name, "org.apache.kafka."), isListedTimestamp(s):
+	case s.Type >= connect.TypeArray, strings.HasPrefix(s.Name, "org.apache.kafka."), dbsink.IsListedTimestamp(s):
 		return schemaType(s)
 	}
 	return schemaType(&connect.Schema{Type: s.Type})
@@ -76,11 +73,11 @@ func debeziumType(s *connect.Schema) string {
 	switch own, length := schemaType(s), number(sourceColumn+"length"); {
 	case s.Name == connect.DecimalName:
 		return fmt.Sprintf("numeric(%d,%d)", cmp.Or(number("connect.decimal.precision"), precisionDefault), max(number("scale"), 0))
-	case s.Name == postgres.VariableDecimalName:
+	case s.Name == cdc.VariableDecimalName:
 		return "double precision"
-	case s.Name == postgres.LtreeName:
+	case s.Name == cdc.LtreeName:
 		return "ltree"
-	case s.Name == postgres.BitsName && source != "varbit" && number("length") > 0 && number("length") < math.MaxInt32:
+	case s.Name == cdc.BitsName && source != "varbit" && number("length") > 0 && number("length") < math.MaxInt32:
 		return fmt.Sprintf("bit(%d)", number("length"))
 	case own == "time", own == "timestamp", own == "timestamptz":
 		return fmt.Sprintf("%s(%d)", own, min(cmp.Or(number(sourceColumn+"scale"), 6), 6))
@@ -94,14 +91,12 @@ func debeziumType(s *connect.Schema) string {
 	return ""
 }
 
-// inValueOrder returns fields in the order of Confluent's columns: Kafka's coordinates, the fields
-// of the value, and then the other fields of the key by name.
-func (o *options) inValueOrder(fields []field, value connect.Data) []field {
-	ranks := map[string]int{"__connect_topic": 1, "__connect_partition": 2, "__connect_offset": 3}
-	for name := range convert.Fields(value) {
-		ranks[o.fold(name)] = len(ranks) + 1
+// storesPhysical reports whether a column holds a logical type of Debezium as it is in the record,
+// such as a timestamp as its microseconds in a bigint. Java's sinks create such columns.
+func (e encoder) storesPhysical(c *column, s *connect.Schema) bool {
+	if e.Types != dbsink.ConnectTypes && e.Types != dbsink.DebeziumTypes {
+		return false
 	}
-	return slices.SortedFunc(slices.Values(fields), func(a, b field) int {
-		return cmp.Or(cmp.Compare(cmp.Or(ranks[a.name], math.MaxInt), cmp.Or(ranks[b.name], math.MaxInt)), strings.Compare(a.name, b.name))
-	})
+	name := dbsink.LogicalName(cmp.Or(convert.Items(s), s))
+	return name == cdc.BitsName && c.kind != "varbit" || e.Types == dbsink.ConnectTypes && strings.HasPrefix(name, "io.debezium.time.") && !isTimeType(c.kind)
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 )
 
 // explain adds the table to the error of a statement, and the remedy if one is known.
@@ -20,28 +22,26 @@ func explain(s *shape, err error) error {
 	case !isServers:
 	case refusal.Code == noUniqueIndex && len(t.key) > 0:
 		return fmt.Errorf("%s; to keep both keys, run ALTER TABLE %s ADD UNIQUE (%s): %w",
-			s.newKeyRemedy(), t.sql, list(s.columns[:s.keys], "@", ", "), err)
+			s.newKeyRemedy(), t.SQL, list(s.columns[:s.Keys], "@", ", "), err)
 	case refusal.Code == noUniqueIndex:
 		return fmt.Errorf("the table needs a primary key or unique index on the key's columns: run ALTER TABLE %s ADD PRIMARY KEY (%s): %w",
-			t.sql, list(s.columns[:s.keys], "@", ", "), err)
+			t.SQL, list(s.columns[:s.Keys], "@", ", "), err)
 	case refusal.Routine == "ExecCheckIndexConstraints" && refusal.ConstraintName != "":
 		return fmt.Errorf("an upsert needs a key that is not deferrable: drop the constraint %s of the table %s, "+
-			"and add it again without DEFERRABLE: %w", quote(refusal.ConstraintName), t.sql, err)
+			"and add it again without DEFERRABLE: %w", quote(refusal.ConstraintName), t.SQL, err)
 	case refusal.Routine == "check_enable_rls":
 		return fmt.Errorf("row-level security could hide rows of the table %s from updates and deletes: "+
-			"disable it, or give the user BYPASSRLS: %w", t.sql, err)
+			"disable it, or give the user BYPASSRLS: %w", t.SQL, err)
 	default:
 		_, context, _ := strings.Cut(refusal.Where, ", column ")
 		if name, _, _ := strings.Cut(context, ": "); t.byName[name] != nil {
 			err = fmt.Errorf("column %s: %w", name, err)
 		}
 	}
-	return fmt.Errorf("the table %s: %w", t.sql, err)
+	return fmt.Errorf("the table %s: %w", t.SQL, err)
 }
 
-// explainOrder returns an error with a remedy if a constraint between rows or a missing partition
-// has refused a change, and otherwise nil. The source has accepted that change, so it is not bad.
-func explainOrder(s *shape, err error) error {
+func (s *shape) ExplainOrder(err error) error {
 	refusal, isServers := errors.AsType[*pgconn.PgError](err)
 	if isServers && refusal.Routine == "ExecFindPartition" {
 		return fmt.Errorf("the copy lacks a partition for a change event: create it: %w", err)
@@ -52,7 +52,7 @@ func explainOrder(s *shape, err error) error {
 	isKey := refusal.ConstraintName == s.table.keyName
 	remedy := "drop the constraint or index " + quote(refusal.ConstraintName) + " in the copy"
 	switch {
-	case isKey && s.op == opInsert:
+	case isKey && s.Op == dbsink.OpInsert:
 		return fmt.Errorf("change events repeat a key: set insert.mode to upsert with a pk.mode, or %s: %w", remedy, err)
 	case isKey && !s.isPrimary:
 		return fmt.Errorf("%s: %w", s.newKeyRemedy(), err)
@@ -64,13 +64,7 @@ func explainOrder(s *shape, err error) error {
 	return fmt.Errorf("a change event can arrive before another that it depends on: %s: %w", remedy, err)
 }
 
-func (s *shape) newKeyRemedy() string {
-	names := make([]string, len(s.columns))
-	for i, c := range s.columns {
-		names[i] = c.name
-	}
-	return s.table.newKeyRemedy(names[:s.keys], names)
-}
+func (s *shape) newKeyRemedy() string { return s.table.newKeyRemedy(s.Names[:s.Keys], s.Names) }
 
 // newKeyRemedy explains how a table's primary key becomes that of records with some fields.
 func (t *table) newKeyRemedy(key, fields []string) string {
@@ -92,21 +86,19 @@ func (t *table) newKeyRemedy(key, fields []string) string {
 	}
 	remedy := "the records' key is not the table's primary key: "
 	if len(added) == 1 && len(gone) == 1 && t.byName[added[0]] == nil {
-		remedy += fmt.Sprintf("if the source has renamed it, run ALTER TABLE %s RENAME %s TO %s; ", t.sql, quote(gone[0]), quote(added[0]))
+		remedy += fmt.Sprintf("if the source has renamed it, run ALTER TABLE %s RENAME %s TO %s; ", t.SQL, quote(gone[0]), quote(added[0]))
 	}
 	return remedy + fmt.Sprintf("if the source has a new key, add and fill its columns as they are there, "+
-		"and run ALTER TABLE %s %s, ADD PRIMARY KEY (%s)", t.sql, alter, strings.Join(quoted, ", "))
+		"and run ALTER TABLE %s %s, ADD PRIMARY KEY (%s)", t.SQL, alter, strings.Join(quoted, ", "))
 }
 
-// checkKeyColumns refuses a row whose key needs a new column beside the primary key. That column
-// would be null in all rows, so updates and deletes would miss them.
-func (t *table) checkKeyColumns(r *row) error {
-	if len(t.key) == 0 || r.op == opInsert || !slices.ContainsFunc(r.fields[:r.keys], func(f field) bool { return t.byName[f.name] == nil }) {
+func (t *table) CheckKeyColumns(r *dbsink.Row) error {
+	if len(t.key) == 0 || r.Op == dbsink.OpInsert || !slices.ContainsFunc(r.Fields[:r.Keys], func(f dbsink.Field) bool { return t.byName[f.Name] == nil }) {
 		return nil
 	}
-	names := make([]string, len(r.fields))
-	for i, f := range r.fields {
-		names[i] = f.name
+	names := make([]string, len(r.Fields))
+	for i, f := range r.Fields {
+		names[i] = f.Name
 	}
-	return errors.New(t.newKeyRemedy(names[:r.keys], names))
+	return errors.New(t.newKeyRemedy(names[:r.Keys], names))
 }

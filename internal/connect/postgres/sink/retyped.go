@@ -9,12 +9,8 @@ import (
 	"sync"
 
 	"github.com/troupe-broker/troupe/internal/connect/convert"
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/sdk/connect"
-)
-
-var (
-	errChanged = errors.New("the column's type would change the value")
-	errRange   = errors.New("the value is out of the column's range")
 )
 
 // spellings has the texts that a column gives back as they are, by its kind.
@@ -52,21 +48,21 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 	switch {
 	case isText:
 		if !e.keepsText(c, d.Schema, given, text) {
-			return errChanged
+			return dbsink.ErrChanged
 		}
-	case !e.isCaptured, e.isPhysical:
+	case !e.IsCaptured, e.isPhysical:
 	case c.kind == "bool":
 		if _, isBool := d.Value.(bool); !isBool {
-			return errChanged
+			return dbsink.ErrChanged
 		}
 	case c.isNumber() && d.Schema != nil && d.Schema.Name != "":
-		if name := logicalType(d.Schema.Name); name != "" && name != "numeric" {
-			return errChanged
+		if name := dbsink.LogicalType(d.Schema.Name); name != "" && name != "numeric" {
+			return dbsink.ErrChanged
 		}
 	case isTimeType(c.kind):
 		_, isInteger := convert.Int64(d.Value)
-		if !isInteger || d.Schema != nil && d.Schema.Name == "" && !e.hasTimeSetting {
-			return errChanged
+		if !isInteger || d.Schema != nil && d.Schema.Name == "" && !e.HasTimeSetting {
+			return dbsink.ErrChanged
 		}
 	}
 	return nil
@@ -75,17 +71,17 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 func (e encoder) keepsText(c *column, s *connect.Schema, given string, text []byte) bool {
 	kind := c.kind
 	switch isTime := kind == "date" || kind == "time" || kind == "timestamp" || kind == "timestamptz"; {
-	case !e.isCaptured, e.rounds && s != nil:
+	case !e.IsCaptured, e.Rounds && s != nil:
 		digits := bytes.TrimLeft(text, " +-")
 		return !c.isNumber() || len(digits) < 2 || digits[0] != '0' || digits[1] < '0' || digits[1] > '9'
 	// A transform may have written it.
-	case isTime && (!e.isEvent || logicalType(logicalName(s)) != ""):
+	case isTime && (!e.IsEvent || dbsink.LogicalType(dbsink.LogicalName(s)) != ""):
 		return true
 	case isTime && s == nil:
 		kind = "iso"
 	case kind == "numeric" && given != string(text): // it was base64
 		return true
-	case kind == "uuid" && logicalType(logicalName(s)) == kind:
+	case kind == "uuid" && dbsink.LogicalType(dbsink.LogicalName(s)) == kind:
 		return true
 	}
 	spelling := spellings()[kind]
@@ -93,12 +89,12 @@ func (e encoder) keepsText(c *column, s *connect.Schema, given string, text []by
 }
 
 // explainType adds to an error the statement that makes a column fit a field, if there is one.
-func (e encoder) explainType(t *table, c *column, f *field, err error) error {
-	isChanged := errors.Is(err, errChanged)
-	if !isChanged && !errors.Is(err, errRange) && !errors.Is(err, errRounded) && !errors.Is(err, errCut) {
+func (e encoder) explainType(t *table, c *column, f *dbsink.Field, err error) error {
+	isChanged := errors.Is(err, dbsink.ErrChanged)
+	if !isChanged && !errors.Is(err, dbsink.ErrRange) && !errors.Is(err, dbsink.ErrRounded) && !errors.Is(err, dbsink.ErrCut) {
 		return err
 	}
-	wider := columnType(*f, c.isInteger(), e.isEvent)
+	wider := columnType(*f, c.isInteger(), e.IsEvent)
 	switch {
 	case c.isArray && f.Schema == nil:
 		return err
@@ -111,5 +107,5 @@ func (e encoder) explainType(t *table, c *column, f *field, err error) error {
 		return err
 	}
 	return fmt.Errorf("%w; if the source has changed its type, run ALTER TABLE %s ALTER %s TYPE %s, and if that needs USING, "+
-		"have the table read again afterwards: some rows can have their new values already", err, t.sql, quote(c.name), wider)
+		"have the table read again afterwards: some rows can have their new values already", err, t.SQL, quote(c.name), wider)
 }

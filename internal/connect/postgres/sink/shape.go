@@ -4,21 +4,20 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 )
 
-// shape is an operation on some columns of a table. Changes of one shape can share a statement.
+// shape has the statements of an operation on some columns.
 type shape struct {
+	dbsink.Shape
 	table *table
-	op    operation
 	// slots has the column for each field of a row, and nil for a field that is not written.
 	slots []*column
-	// columns are the slots without nil, and keys is the number of the key's, which come first.
+	// columns are the slots without nil.
 	columns []*column
-	keys    int
 	// isPrimary is set if the key is the table's primary key.
 	isPrimary bool
-	// isOrdered is set if changes of different keys must keep their order, or the keys may be equal.
-	isOrdered bool
 
 	// copySQL copies lines into the table. It is empty if that cannot have the same effect.
 	copySQL string
@@ -28,64 +27,34 @@ type shape struct {
 	identities []*column
 }
 
-// appendSignature appends a text that is equal for the rows of one shape.
-func (r *row) appendSignature(dst []byte, t *table) []byte {
-	dst = append(dst, byte(r.op), byte(r.keys), byte(r.keys>>8))
-	for i := range r.fields {
-		f := &r.fields[i]
-		size := min(len(f.name), nameBytesMax+1)
-		dst = append(append(dst, byte(size)), f.name[:size]...)
-		if f.isBareNull() && t.byName[f.name] == nil {
-			dst = append(dst, 0xff)
-		}
-	}
-	return dst
-}
-
-// checkFields returns an error unless each field can be a column.
-func (r *row) checkFields() error {
-	if len(r.fields) > columnsMax {
-		return fmt.Errorf("the record has over %d fields", columnsMax)
-	}
-	seen := map[string]bool{}
-	for _, f := range r.fields {
-		if err := checkName(f.name); err != nil {
-			return err
-		}
-		if seen[f.name] {
-			return fmt.Errorf("two fields are named %q", f.name)
-		}
-		seen[f.name] = true
-	}
-	return nil
-}
-
-func newShape(t *table, r *row) (*shape, error) {
-	s := &shape{table: t, op: r.op, keys: r.keys, slots: make([]*column, len(r.fields))}
-	s.isPrimary = t.hasPrimaryKey(r)
-	for i, f := range r.fields {
-		if c := t.byName[f.name]; c != nil && (i < r.keys || !c.isGenerated) {
+func (t *table) NewShape(r *dbsink.Row) (*dbsink.Shape, error) {
+	s := &shape{table: t, slots: make([]*column, len(r.Fields))}
+	s.Shape = dbsink.Shape{Table: &t.Table, Op: r.Op, Keys: r.Keys, Writer: s}
+	s.isPrimary = t.HasPrimaryKey(r)
+	for i, f := range r.Fields {
+		if c := t.byName[f.Name]; c != nil && (i < r.Keys || !c.isGenerated) {
 			s.slots[i] = c
 			s.columns = append(s.columns, c)
+			s.Names = append(s.Names, c.name)
 		}
 	}
-	if r.op == opTruncate {
+	if r.Op == dbsink.OpTruncate {
 		s.applySQL = "TRUNCATE " + t.only
 		if t.isReferenced || !t.takesCopy {
 			s.applySQL = "DELETE FROM " + t.only
 		}
-		return s, nil
+		return &s.Shape, nil
 	}
 	if len(s.columns) == 0 {
-		return nil, errNoFields
+		return nil, dbsink.BadRecord{Reason: dbsink.ErrNoFields}
 	}
-	s.isOrdered = t.isOrdered || slices.ContainsFunc(s.columns[:s.keys], func(c *column) bool { return c.hasSpellings })
+	s.IsOrdered = t.isOrdered || slices.ContainsFunc(s.columns[:s.Keys], func(c *column) bool { return c.hasSpellings })
 	s.writeSQL()
-	return s, nil
+	return &s.Shape, nil
 }
 
-func (t *table) hasPrimaryKey(r *row) bool {
-	return r.keys > 0 && len(t.key) == r.keys && !slices.ContainsFunc(t.key, func(name string) bool { return !r.hasKey(name) })
+func (t *table) HasPrimaryKey(r *dbsink.Row) bool {
+	return r.Keys > 0 && len(t.key) == r.Keys && !slices.ContainsFunc(t.key, func(name string) bool { return !r.HasKey(name) })
 }
 
 // list joins a pattern for each column. In the pattern, @ is the column's name.
@@ -104,30 +73,30 @@ func without(columns []*column, isLeftOut func(*column) bool) []*column {
 func isGenerated(c *column) bool { return c.isGenerated }
 
 func (s *shape) writeSQL() {
-	t, key := s.table, s.columns[:s.keys]
+	t, key := s.table, s.columns[:s.Keys]
 	inserted := without(s.columns, isGenerated)
-	updated := without(s.columns[s.keys:], func(c *column) bool { return c.isIdentity })
-	if s.op != opInsert {
-		s.identities = without(s.columns[s.keys:], func(c *column) bool { return !c.isIdentity })
+	updated := without(s.columns[s.Keys:], func(c *column) bool { return c.isIdentity })
+	if s.Op != dbsink.OpInsert {
+		s.identities = without(s.columns[s.Keys:], func(c *column) bool { return !c.isIdentity })
 	}
 	s.stageSQL = fmt.Sprintf("COPY %s (%s) FROM STDIN", t.stage, list(s.columns, "@", ", "))
-	if t.takesCopy && len(inserted) == len(s.columns) && (s.op == opInsert || s.op == opUpsert && s.isPrimary && !t.isOrdered) {
-		s.copySQL = fmt.Sprintf("COPY %s (%s) FROM STDIN", t.sql, list(s.columns, "@", ", "))
+	if t.takesCopy && len(inserted) == len(s.columns) && (s.Op == dbsink.OpInsert || s.Op == dbsink.OpUpsert && s.isPrimary && !t.isOrdered) {
+		s.copySQL = fmt.Sprintf("COPY %s (%s) FROM STDIN", t.SQL, list(s.columns, "@", ", "))
 	}
 	insert := s.insertSQL(inserted)
-	isUpsert := s.op == opUpsert || s.op == opIncomplete
+	isUpsert := s.Op == dbsink.OpUpsert || s.Op == dbsink.OpIncomplete
 	upsert := insert + " ON CONFLICT (" + list(key, "@", ", ") + ") DO "
 	match := s.matchSQL()
 	switch {
-	case s.op == opInsert:
+	case s.Op == dbsink.OpInsert:
 		s.applySQL = insert
 	case isUpsert && len(updated) == 0:
 		s.applySQL = upsert + "NOTHING"
 	case isUpsert:
 		s.applySQL = upsert + "UPDATE SET " + list(updated, "@ = excluded.@", ", ")
-	case s.op == opDelete:
+	case s.Op == dbsink.OpDelete:
 		s.applySQL = "DELETE FROM " + t.only + " t USING " + match
-	case s.op == opMove:
+	case s.Op == dbsink.OpMove:
 		s.applySQL = s.moveSQL()
 	case len(updated) == 0:
 		s.applySQL = "SELECT FROM " + t.only + " t, " + match
@@ -142,22 +111,22 @@ func (s *shape) insertSQL(columns []*column) string {
 	names := list(columns, "@", ", ")
 	values := names
 	for _, c := range s.table.columns {
-		if s.op == opIncomplete && c.isRequired && c.standIn() != "" && !slices.Contains(columns, c) {
+		if s.Op == dbsink.OpIncomplete && c.isRequired && c.standIn() != "" && !slices.Contains(columns, c) {
 			names += ", " + quote(c.name)
 			values += ", " + c.standIn()
 		}
-		if s.op == opUpsert && c.isChecked && !slices.Contains(columns, c) {
+		if s.Op == dbsink.OpUpsert && c.isChecked && !slices.Contains(columns, c) {
 			names += ", " + quote(c.name)
-			values += fmt.Sprintf(", (SELECT t.%s FROM %s t WHERE %s)", quote(c.name), s.table.only, list(s.columns[:s.keys], "t.@ = s.@", " AND "))
+			values += fmt.Sprintf(", (SELECT t.%s FROM %s t WHERE %s)", quote(c.name), s.table.only, list(s.columns[:s.Keys], "t.@ = s.@", " AND "))
 		}
 	}
-	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s s", s.table.sql, names, values, s.table.stage)
+	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s s", s.table.SQL, names, values, s.table.stage)
 }
 
 // matchSQL joins the table t with the staged lines s. $1 is their number, without which the planner
 // would expect thousands, and read the whole table for a single line.
 func (s *shape) matchSQL() string {
-	return fmt.Sprintf("(SELECT * FROM %s LIMIT $1) s WHERE %s", s.table.stage, list(s.columns[:s.keys], "t.@ = s.@", " AND "))
+	return fmt.Sprintf("(SELECT * FROM %s LIMIT $1) s WHERE %s", s.table.stage, list(s.columns[:s.Keys], "t.@ = s.@", " AND "))
 }
 
 // moveSQL returns a statement for two staged lines, the old key and the new one. It deletes and
@@ -169,14 +138,28 @@ func (s *shape) moveSQL() string {
 	return fmt.Sprintf("WITH moved AS (DELETE FROM %[1]s t USING (SELECT * FROM %[2]s ORDER BY ctid LIMIT 1) s WHERE %[3]s RETURNING t.*) "+
 		"INSERT INTO %[6]s (%[4]s) OVERRIDING SYSTEM VALUE SELECT %[5]s FROM moved, (SELECT * FROM %[2]s ORDER BY ctid DESC LIMIT 1) n "+
 		"WHERE NOT EXISTS (SELECT FROM %[1]s t WHERE %[7]s)", t.only, t.stage, list(s.columns, "t.@ = s.@", " AND "),
-		list(slices.Concat(key, others), "@", ", "), values, t.sql, list(s.columns, "t.@ = n.@", " AND "))
+		list(slices.Concat(key, others), "@", ", "), values, t.SQL, list(s.columns, "t.@ = n.@", " AND "))
 }
 
-// replaces reports whether a change of this shape makes an earlier one of the same key needless.
-func (s *shape) replaces(earlier *shape) bool {
-	if s == earlier {
-		return s.op != opInsert
+func (s *shape) AppendLine(dst []byte, encoding dbsink.Encoding, r *dbsink.Row) (_ []byte, keyBytes int, err error) {
+	e := encoder{Encoding: encoding}
+	start := len(dst)
+	for i, c := range s.slots {
+		if c == nil {
+			continue
+		}
+		e.isKey = i < s.Keys
+		dst, err = e.appendField(dst, c, &r.Fields[i])
+		if err != nil {
+			return nil, 0, e.explainType(s.table, c, &r.Fields[i], err)
+		}
+		if i < s.Keys {
+			keyBytes = len(dst) - start
+		}
+		dst = append(dst, '\t')
 	}
-	return s.op == opDelete || s.op == opUpsert && (earlier.op == opUpsert || earlier.op == opPatch) &&
-		!slices.ContainsFunc(earlier.columns, func(c *column) bool { return !slices.Contains(s.columns, c) })
+	if len(dst) > start {
+		dst[len(dst)-1] = '\n'
+	}
+	return dst, keyBytes, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 )
@@ -57,7 +58,7 @@ func testManyBadRows(f *fixture) {
 	}
 	d := f.open("t")
 	f.must(d.put(records...))
-	f.must(d.Sink.(*sink).drain(f.Context()))
+	f.must(d.Sink.(*dbsink.Sink).Drain(f.Context()))
 	f.want("SELECT count(v) >= 50, count(v) = (SELECT next_offset - (next_offset + 49) / 100 FROM troupe_connect_offsets) FROM t", "t|t")
 	if len(d.rejected) != 10 {
 		f.Errorf("%d records are rejected, want 10", len(d.rejected))
@@ -83,8 +84,8 @@ func testFailures(f *fixture) {
 	f.exec("BEGIN; LOCK t")
 	fails(d, plain(`{"n":1}`), "timeout")
 	f.exec("ROLLBACK")
-	d = f.open("t")
-	f.exec(fmt.Sprintf("SELECT pg_terminate_backend(%d, 60000)", d.Sink.(*sink).db.conn.PID()))
+	d = f.open("t", "connection.url="+f.url+"&ApplicationName=doomed")
+	f.want("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE application_name = 'doomed'", "t")
 	fails(d, plain(`{"n":1}`), "")
 	f.want("SELECT count(*) FROM t", "0")
 }
@@ -94,22 +95,22 @@ func testFencing(f *fixture) {
 	hanging := f.open("t")
 	hanging.write(numbered(0, 2)...)
 	f.must(hanging.put(numbered(2, 4)...))
-	f.must(hanging.Sink.(*sink).drain(f.Context()))
+	f.must(hanging.Sink.(*dbsink.Sink).Drain(f.Context()))
 
 	idle := f.open("t")
 	idle.write(numbered(0, 5)...) // the first two are below the stored offset
 	f.wantError(hanging.try(), "")
 
 	last := f.open("t")
-	f.wantError(idle.try(numbered(5, 6)...), errFenced.Error())
+	f.wantError(idle.try(numbered(5, 6)...), dbsink.ErrFenced.Error())
 	_, err := f.tryOpen(last.from, connect.Checkpoint{Lineage: "older"}, errors.New("fenced in Kafka"))
 	f.wantError(err, "fenced in Kafka")
 	last.write(numbered(0, 6)...)
 
 	f.must(last.put(numbered(6, 7)...))
-	f.must(last.Sink.(*sink).drain(f.Context()))
+	f.must(last.Sink.(*dbsink.Sink).Drain(f.Context()))
 	f.exec("UPDATE troupe_connect_offsets SET owner = 'another'")
-	f.wantError(last.try(), errFenced.Error())
+	f.wantError(last.try(), dbsink.ErrFenced.Error())
 	f.want("TABLE t ORDER BY n", "0;1;2;3;4;5")
 }
 
@@ -126,7 +127,7 @@ func testLostCommits(f *fixture) {
 	d := reopen(connect.Checkpoint{Next: 10, Lineage: "first"}, 10)
 	d.write(numbered(10, 20)...)
 	f.exec("DELETE FROM t WHERE n >= 15; UPDATE troupe_connect_offsets SET next_offset = 15")
-	f.wantError(d.try(), errFenced.Error())
+	f.wantError(d.try(), dbsink.ErrFenced.Error())
 	d = reopen(d.checkpoint(), 15)
 	d.write(numbered(15, 20)...)
 	f.want("SELECT count(*), count(DISTINCT n) FROM t", "10|10")
@@ -170,7 +171,7 @@ func testCheck(f *fixture) {
 	f.exec("CREATE ROLE guest LOGIN; GRANT USAGE ON SCHEMA checks TO guest; CREATE TABLE t (n int)")
 	try := func(settings ...string) error {
 		task := f.task("c", settings...)
-		return check(f.Context(), &task)
+		return Connector().Check(f.Context(), &task)
 	}
 	f.must(try("topics=t,later", "delete.enabled=true"))
 	f.wantError(try("connection.url=jdbc:mysql://127.0.0.1/x"), "connection.url: ")

@@ -6,15 +6,14 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 )
 
 // table is a table as the catalog describes it.
 type table struct {
-	name tableName
-	// sql is its name with the schema, quoted.
-	sql string
-	// only is sql without the tables that inherit from it. Partitions belong to it.
+	dbsink.Table
+	// only is SQL without the tables that inherit from it. Partitions belong to it.
 	only    string
 	columns []*column
 	byName  map[string]*column
@@ -28,25 +27,18 @@ type table struct {
 	isReferenced bool
 	// takesCopy is not set for views, with rules, and under row-level security.
 	takesCopy bool
-	// effects describes what the database does beside the sink's statements.
-	effects string
-	// captureRefusal is set if such an effect would make a copy differ from its source.
-	captureRefusal error
-	// definition has the catalog's rows, to notice a change.
-	definition [][]string
 
-	// checkedIn is the transaction in which the definition was last read.
-	checkedIn int64
 	// stage is the name of the temporary table with the same columns.
-	stage  string
-	shapes map[string]*shape
+	stage string
 	// hasConflicts is set once COPY has met an existing key in place of an upsert.
 	hasConflicts bool
 	// staged counts the rows that the temporary table has got since it was truncated.
 	staged int
-	// hasUniqueKey is set once an index was found for the upserts of a table without a primary key.
-	hasUniqueKey bool
 }
+
+func (t *table) Len() int { return len(t.columns) }
+
+func (t *table) Has(name string) bool { return t.byName[name] != nil }
 
 type column struct {
 	name string
@@ -102,18 +94,21 @@ LEFT JOIN LATERAL (
 WHERE c.oid = to_regclass($1) ORDER BY a.attnum`
 
 // describe returns nil if there is no such table.
-func (db *database) describe(ctx context.Context, name tableName) (*table, error) {
+func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table, error) {
 	rows, err := db.query(ctx, describeSQL, name.String())
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
 	first := rows[0]
-	t := &table{name: tableName{first[0], first[1]}, isOrdered: first[2] == "t", isReferenced: first[3] == "t", takesCopy: first[4] == "t",
-		definition: rows, byName: map[string]*column{}, shapes: map[string]*shape{}}
-	t.sql = t.name.String()
-	t.only = t.sql
+	t := &table{isOrdered: first[2] == "t", isReferenced: first[3] == "t", takesCopy: first[4] == "t",
+		byName: map[string]*column{}}
+	t.Table = dbsink.Table{Name: dbsink.TableName{Schema: first[0], Table: first[1]}, Definition: rows, Columns: t}
+	db.stages++
+	t.stage = fmt.Sprintf("pg_temp.troupe_stage_%d", db.stages)
+	t.SQL = t.Name.String()
+	t.only = t.SQL
 	if first[14] != "p" {
-		t.only = "ONLY " + t.sql
+		t.only = "ONLY " + t.SQL
 	}
 	t.keyName = first[15]
 	for _, row := range rows {
@@ -134,10 +129,11 @@ func (db *database) describe(ctx context.Context, name tableName) (*table, error
 		t.byName[c.name] = c
 	}
 	slices.Sort(t.key)
+	t.MayLackKey = len(t.key) == 0 && t.takesCopy
 	return t, nil
 }
 
-func (db *database) describeExisting(ctx context.Context, name tableName) (*table, error) {
+func (db *database) describeExisting(ctx context.Context, name dbsink.TableName) (*table, error) {
 	t, err := db.describe(ctx, name)
 	if err == nil && t == nil {
 		err = fmt.Errorf("the table %s is gone", name)
@@ -149,14 +145,14 @@ func (db *database) describeExisting(ctx context.Context, name tableName) (*tabl
 const lockDefinitions = "SELECT pg_advisory_xact_lock(x'74726f757065'::bigint)"
 
 // createTable creates a table with its schema, unless they exist. It needs lockDefinitions.
-func (db *database) createTable(ctx context.Context, name tableName, columns string) error {
+func (db *database) createTable(ctx context.Context, name dbsink.TableName, columns string) error {
 	sql := "CREATE TABLE IF NOT EXISTS " + name.String() + " (" + columns + ")"
-	rows, err := db.query(ctx, "SELECT 1 FROM pg_namespace WHERE nspname = $1", name.schema)
+	rows, err := db.query(ctx, "SELECT 1 FROM pg_namespace WHERE nspname = $1", name.Schema)
 	if err != nil {
 		return err
 	}
-	if name.schema != "" && len(rows) == 0 { // IF NOT EXISTS would need the right to create one
-		sql = "CREATE SCHEMA " + quote(name.schema) + "; " + sql
+	if name.Schema != "" && len(rows) == 0 { // IF NOT EXISTS would need the right to create one
+		sql = "CREATE SCHEMA " + quote(name.Schema) + "; " + sql
 	}
 	_, err = db.exec(ctx, sql)
 	return err

@@ -77,5 +77,5 @@ func testGoneRow(f *fixture) {
 	f.open("t").write(event("u", 1, `"n":1,"body":`+unchanged, "__troupe.gone=true"),
 		event("u", 2, `"n":1,"body":`+unchanged, "__troupe.superseded=true"))
 	f.want("TABLE t", "1|1|NULL")
-	f.wantError(check(f.Context(), new(f.task("t", "delete.enabled=true", "pk.mode=record_value"))), "delete.enabled: a tombstone has no value")
+	f.wantError(Connector().Check(f.Context(), new(f.task("t", "delete.enabled=true", "pk.mode=record_value"))), "delete.enabled: a tombstone has no value")
 }

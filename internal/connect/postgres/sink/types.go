@@ -5,14 +5,14 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
-	"github.com/troupe-broker/troupe/internal/connect/postgres"
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // columnType returns the type of a new column. It has no length or scale, so that later values fit
 // too. No text of a record is part of it.
-func columnType(f field, isKey, isEvent bool) string {
-	if f.Schema == nil && f.exact != nil {
+func columnType(f dbsink.Field, isKey, isEvent bool) string {
+	if f.Schema == nil && f.Exact != nil {
 		return "text"
 	}
 	if f.Schema == nil {
@@ -42,9 +42,9 @@ func inferredType(d connect.Data, isKey, isEvent bool) string {
 		return "bytea"
 	case []any, connect.Map:
 		switch {
-		case isEvent && hasFields(d, "scale", "value"):
+		case isEvent && dbsink.HasFields(d, "scale", "value"):
 			return "numeric"
-		case isEvent && hasFields(d, "x", "y", "wkb", "srid"):
+		case isEvent && dbsink.HasFields(d, "x", "y", "wkb", "srid"):
 			return "point"
 		}
 		return "jsonb"
@@ -58,10 +58,10 @@ func schemaType(s *connect.Schema) string {
 		"jsonb inet cidr macaddr macaddr8 int4range int8range numrange tsrange tstzrange daterange numeric"), source) {
 		return source
 	}
-	if logicalType(s.Name) == "timestamp" && s.Parameters[cdc.UTCParameter] == "true" {
+	if dbsink.LogicalType(s.Name) == "timestamp" && s.Parameters[cdc.UTCParameter] == "true" {
 		return "timestamptz"
 	}
-	if name := logicalType(s.Name); name != "" {
+	if name := dbsink.LogicalType(s.Name); name != "" {
 		return name
 	}
 	switch s.Type {
@@ -82,55 +82,9 @@ func schemaType(s *connect.Schema) string {
 	case connect.TypeBytes:
 		return "bytea"
 	case connect.TypeArray:
-		if s.Items != nil && (s.Items.Type < connect.TypeArray || logicalType(s.Items.Name) != "") {
+		if s.Items != nil && (s.Items.Type < connect.TypeArray || dbsink.LogicalType(s.Items.Name) != "") {
 			return schemaType(s.Items) + "[]"
 		}
 	}
 	return "jsonb"
-}
-
-// logicalType returns the type for the name of a schema, or "".
-func logicalType(name string) string {
-	switch name {
-	case connect.DecimalName, postgres.VariableDecimalName:
-		return "numeric"
-	case connect.DateName, postgres.DateName, postgres.IsoDateName:
-		return "date"
-	case connect.TimeName, postgres.TimeName, postgres.MicroTimeName, postgres.NanoTimeName, postgres.IsoTimeName:
-		return "time"
-	case connect.TimestampName, postgres.TimestampName, postgres.MicroTimestampName, postgres.NanoTimestampName, postgres.IsoTimestampName:
-		return "timestamp"
-	case postgres.ZonedTimeName:
-		return "timetz"
-	case postgres.ZonedTimestampName:
-		return "timestamptz"
-	case postgres.MicroDurationName, postgres.IntervalName:
-		return "interval"
-	case postgres.UUIDName:
-		return "uuid"
-	case postgres.JSONName:
-		return "json"
-	case postgres.XMLName:
-		return "xml"
-	case postgres.BitsName:
-		return "varbit"
-	case postgres.PointName:
-		return "point"
-	}
-	return ""
-}
-
-func hasFields(d connect.Data, names ...string) bool {
-	m, _ := d.Value.(connect.Map)
-	return len(m) == len(names) && !slices.ContainsFunc(names, func(name string) bool {
-		_, has := d.Field(name)
-		return !has
-	})
-}
-
-func logicalName(s *connect.Schema) string {
-	if s == nil {
-		return ""
-	}
-	return s.Name
 }

@@ -2,7 +2,6 @@ package sink
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -10,43 +9,30 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/postgres"
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // encoder writes values as PostgreSQL's text for their columns.
 type encoder struct {
-	modes
-	conversions
-	// counts, unless it is nil, has the counters of the task's status.
-	counts map[string]int64
-	// isEvent is set for a change event with its envelope.
-	isEvent bool
-	// isCaptured is also set for a flattened event, and for the tombstone of one. A value without a
-	// schema then follows Debezium's rules for the type of its column.
-	isCaptured bool
-	// hasUnits extends those rules to times. A transform may have changed those of a flattened event.
-	hasUnits bool
-	// hasTimeSetting extends them to integers whose schema names no time.
-	hasTimeSetting bool
+	dbsink.Encoding
 	// isKey is set for a field of the key. It is never rounded, since two keys could become one.
 	isKey bool
 	// isPhysical is set if the field's logical type does not count for its column.
 	isPhysical bool
 }
 
-func (o *options) newEncoder() encoder { return encoder{modes: o.modes, conversions: o.conversions} }
-
 // appendField appends a field in COPY's text format.
-func (e encoder) appendField(dst []byte, c *column, f *field) (_ []byte, err error) {
+func (e encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte, err error) {
 	start := len(dst)
 	e.isPhysical = e.storesPhysical(c, f.Schema)
 	switch {
-	case f.exact != nil && (!e.isPhysical || f.Value == nil):
-		dst = append(dst, f.exact...)
+	case f.Exact != nil && (!e.isPhysical || f.Value == nil):
+		dst = append(dst, f.Exact...)
 		if !c.isArray {
-			err = e.tolerate(c, f.Schema, c.checkFit(f.exact))
+			err = e.tolerate(c, f.Schema, c.checkFit(f.Exact))
 		}
 	case f.Value == nil:
 		return append(dst, `\N`...), nil
@@ -156,7 +142,8 @@ func (e encoder) appendText(dst []byte, c *column, d connect.Data) ([]byte, erro
 		if e.isPhysical || c.isInteger() || c.kind == "numeric" {
 			return strconv.AppendInt(dst, n, 10), nil
 		}
-		return e.appendInteger(dst, c, logicalName(d.Schema), e.toWallClock(c, d.Schema, n))
+		wall := e.ToWallClock(d.Schema, n, c.kind == "timestamptz" || c.kind == "timetz")
+		return e.appendInteger(dst, c, dbsink.LogicalName(d.Schema), wall)
 	}
 	if unscaled, scale, isDecimal := convert.Decimal(d); isDecimal {
 		return append(dst, convert.DecimalText(unscaled, scale)...), nil
@@ -188,57 +175,39 @@ func appendFloat(dst []byte, f float64, bits int) []byte {
 
 func (e encoder) appendString(dst []byte, c *column, s *connect.Schema, text string) ([]byte, error) {
 	switch {
-	case c.isJSON() && s == nil && !e.isCaptured:
+	case c.isJSON() && s == nil && !e.IsCaptured:
 		return convert.AppendJSON(dst, connect.Data{Value: text})
-	case c.kind == "bytea" && s != nil && e.isCaptured && (e.binary == "" || e.binary == "bytes"):
+	case c.kind == "bytea" && s != nil && e.IsCaptured && (e.Binary == "" || e.Binary == "bytes"):
 		return nil, errors.New("the source sends a text, which may be encoded: set binary.handling.mode as in the source, or use a column of text")
-	case c.kind == "bytea" && s != nil && !e.isCaptured:
+	case c.kind == "bytea" && s != nil && !e.IsCaptured:
 		return appendBytes(dst, c, s, []byte(text))
-	case c.kind == "bytea", c.isBits() && s == nil && e.isCaptured:
+	case c.kind == "bytea", c.isBits() && s == nil && e.IsCaptured:
 		if c.isBits() {
-			e.binary = ""
+			e.Binary = ""
 		}
-		decoded, err := e.decodeBytes(text)
+		decoded, err := e.DecodeBytes(text)
 		if err != nil {
 			return nil, err
 		}
 		return appendBytes(dst, c, nil, decoded)
-	case (c.kind == "numeric" || c.kind == "money") && s == nil && e.isCaptured:
-		return e.appendEventDecimal(dst, c, text)
+	case (c.kind == "numeric" || c.kind == "money") && s == nil && e.IsCaptured:
+		scale, hasScale := e.scale(c)
+		return e.AppendEventDecimal(dst, text, scale, hasScale)
 	case c.kind == "hstore" && strings.HasPrefix(text, "{"):
 		if object, err := convert.ParseJSON([]byte(text)); err == nil {
 			return appendObject(dst, c, connect.Data{Value: object})
 		}
 	case c.kind == "timestamptz" || c.kind == "timestamp" || c.kind == "date":
-		return appendISO(dst, text), nil
+		return dbsink.AppendISO(dst, text), nil
 	}
 	return append(dst, text...), nil
-}
-
-// appendEventDecimal appends a decimal that has lost its schema. It is a number, or base64 with the
-// column's scale. Debezium writes a point in each number with a scale, and base64 has none.
-func (e encoder) appendEventDecimal(dst []byte, c *column, text string) ([]byte, error) {
-	const bytesMax = 1 << 10
-	scale, hasScale := e.scale(c)
-	unscaled, err := base64.StdEncoding.DecodeString(text)
-	if err != nil || len(unscaled) == 0 || len(unscaled) > bytesMax || text == "Infinity" || e.decimals == "string" ||
-		!hasScale && e.decimals == "" {
-		return append(dst, text...), nil
-	}
-	if !hasScale {
-		return nil, errors.New("the decimal's scale is unknown: give the column that of the source, or send schemas")
-	}
-	if scale <= 0 && e.decimals == "" && strings.Trim(text, "0123456789") == "" {
-		return nil, errors.New("the text can be a number or base64: set decimal.handling.mode as in the source")
-	}
-	return append(dst, convert.DecimalText(unscaled, scale)...), nil
 }
 
 func appendBytes(dst []byte, c *column, s *connect.Schema, value []byte) ([]byte, error) {
 	switch {
 	case c.kind == "bytea":
 		return hex.AppendEncode(append(dst, `\x`...), value), nil
-	case c.isBits() || logicalName(s) == postgres.BitsName:
+	case c.isBits() || dbsink.LogicalName(s) == cdc.BitsName:
 		return appendBits(dst, c, s, value)
 	}
 	return append(dst, value...), nil
@@ -277,14 +246,8 @@ func appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
 		x, _ := d.Field("x")
 		y, _ := d.Field("y")
 		return fmt.Appendf(dst, "(%v,%v)", x.Value, y.Value), nil
-	case c.kind == "numeric" && hasFields(d, "scale", "value"):
-		scale, _ := d.Field("scale")
-		n, isInteger := convert.Int64(scale.Value)
-		unscaled, err := base64.StdEncoding.DecodeString(convert.TextField(d, "value"))
-		if err != nil || !isInteger || len(unscaled) == 0 || len(unscaled) > 64<<10 || int64(int32(n)) != n {
-			return nil, errors.New("the object is no decimal")
-		}
-		return append(dst, convert.DecimalText(unscaled, int(n))...), nil
+	case c.kind == "numeric" && dbsink.HasFields(d, "scale", "value"):
+		return dbsink.AppendVariableDecimal(dst, d)
 	case c.kind == "hstore" && convert.IsObject(d):
 		return appendHstore(dst, d)
 	}

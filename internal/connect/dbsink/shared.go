@@ -1,4 +1,4 @@
-package sink
+package dbsink
 
 import (
 	"fmt"
@@ -11,22 +11,22 @@ import (
 )
 
 // sharedTables returns the tables whose name is made from several topics' names, with those topics.
-func (o *options) sharedTables(topics []string) map[tableName][]string {
-	shared := map[tableName][]string{}
-	if format := o.format.schema + o.format.table; !strings.Contains(format, "${") || strings.Contains(format, "${source.db}") {
+func (o *Options) sharedTables(topics []string) map[TableName][]string {
+	shared := map[TableName][]string{}
+	if format := o.format.Schema + o.format.Table; !strings.Contains(format, "${") || strings.Contains(format, "${source.db}") {
 		return shared // one table is meant, or the topics' names do not tell
 	}
 	for _, topic := range topics {
-		if name, err := o.tableName(topicOrigin(topic)); err == nil {
+		if name, err := o.TableName(topicOrigin(topic)); err == nil {
 			shared[name] = append(shared[name], topic)
 		}
 	}
-	maps.DeleteFunc(shared, func(_ tableName, topics []string) bool { return len(topics) < 2 })
+	maps.DeleteFunc(shared, func(_ TableName, topics []string) bool { return len(topics) < 2 })
 	return shared
 }
 
 // reportShared reports, once, a table that also gets the rows of another topic.
-func (s *sink) reportShared(name tableName, record *connect.Record) {
+func (s *Sink) reportShared(name TableName, record *connect.Record) {
 	if s.shared == nil {
 		s.shared = s.options.sharedTables(slices.Sorted(maps.Keys(s.task.Partitions)))
 	}

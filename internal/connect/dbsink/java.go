@@ -1,4 +1,4 @@
-package sink
+package dbsink
 
 import (
 	"maps"
@@ -60,18 +60,24 @@ func behaviorOf(c connect.Config) behavior {
 	return behavior{}
 }
 
-func javaClasses() []connect.JavaClass {
+func javaClasses(driverSettings []connect.Setting) []connect.JavaClass {
+	confluent := jdbc.ConfluentSettings()
+	for _, s := range driverSettings {
+		if !slices.ContainsFunc(confluent, func(known connect.Setting) bool { return known.Name == s.Name }) {
+			confluent = append(confluent, s)
+		}
+	}
 	debeziumNames := connect.Ignored("collection.name.format", "primary.key.mode", "primary.key.fields", "database.time_zone", "use.time.zone")
 	return []connect.JavaClass{{
 		Name: confluentClass,
-		Defaults: javaDefaults(map[string]string{"column.types": connectTypes, "quote.sql.identifiers": "always", "date.calendar.system": "LEGACY",
+		Defaults: javaDefaults(map[string]string{"column.types": ConnectTypes, "quote.SQL.identifiers": "always", "date.calendar.system": "LEGACY",
 			"date.timezone": "DB_TIMEZONE", "replace.null.with.default": "true", "string.output.value.column.name": "record_value"}),
-		Settings:    slices.Concat(jdbc.ConfluentSettings(), debeziumNames, connect.Ignored("mssql.use.merge.holdlock")),
+		Settings:    slices.Concat(confluent, debeziumNames, connect.Ignored("mssql.use.merge.holdlock")),
 		IsComplete:  true,
 		Differences: differences,
 	}, {
 		Name: aivenClass,
-		Defaults: javaDefaults(map[string]string{"column.types": connectTypes, "date.calendar.system": "LEGACY", "date.timezone": "DB_TIMEZONE",
+		Defaults: javaDefaults(map[string]string{"column.types": ConnectTypes, "date.calendar.system": "LEGACY", "date.timezone": "DB_TIMEZONE",
 			"replace.null.with.default": "true"}),
 		Settings: slices.Concat(debeziumNames, []connect.Setting{
 			{Name: "sql.quote.identifiers", Kind: connect.Boolean, Default: "true", Doc: "With false, names are turned into lower case."},
@@ -82,7 +88,7 @@ func javaClasses() []connect.JavaClass {
 		Differences: differences,
 	}, {
 		Name:        debeziumClass,
-		Defaults:    javaDefaults(map[string]string{"column.types": debeziumTypes, "quote.identifiers": "false"}),
+		Defaults:    javaDefaults(map[string]string{"column.types": DebeziumTypes, "quote.identifiers": "false"}),
 		Settings:    debeziumSettings(),
 		IsComplete:  true,
 		Differences: differences,

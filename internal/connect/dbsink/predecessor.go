@@ -1,7 +1,6 @@
-package sink
+package dbsink
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -32,19 +31,11 @@ func predecessorIn(state string) (p predecessor) {
 	return p
 }
 
-// checkPredecessors notes the rows that new lineages replace, and fails if one has gone back. It
-// locks the rows.
-func (o *offsets) checkPredecessors(ctx context.Context) error {
-	rows, err := o.run(ctx, "SELECT topic, partition, lineage, next_offset, $4::text FROM "+o.table+" o, "+offsetRows+
-		" WHERE "+sameRow+" ORDER BY t, p FOR UPDATE OF o")
-	if err != nil {
-		return err
-	}
+// checkPredecessors notes the rows that new lineages replace, and fails if one has gone back.
+func (o *offsets) checkPredecessors(rows []OffsetRow) error {
 	found := map[connect.Partition]predecessor{}
 	for _, row := range rows {
-		number, _ := strconv.ParseInt(row[1], 10, 32)
-		next, _ := strconv.ParseInt(row[3], 10, 64)
-		found[connect.Partition{Topic: row[0], Number: int32(number)}] = predecessor{row[2], next}
+		found[row.partition()] = predecessor{row.Lineage, row.Stored}
 	}
 	for p, c := range o.task.Checkpoints {
 		row, known := found[p], predecessorIn(c.State)

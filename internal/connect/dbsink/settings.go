@@ -1,4 +1,4 @@
-package sink
+package dbsink
 
 import (
 	"cmp"
@@ -9,13 +9,12 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/jdbc"
-	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 func settings() []connect.Setting {
 	all := []connect.Setting{
-		{Name: "connection.url", IsRequired: true, Doc: "jdbc:postgresql://HOST:PORT/DATABASE, perhaps with ?sslmode=verify-full."},
+		{Name: "connection.url", IsRequired: true, Doc: "jdbc:postgresql://HOST:PORT/DATABASE, or the same with mysql or mariadb."},
 		{Name: "connection.user", Aliases: []string{"connection.username"}, Doc: "The user of the database."},
 		{Name: "connection.password", Kind: connect.Password, Doc: "The user's password."},
 		{Name: "table.name.format", Aliases: []string{"collection.name.format"}, Default: "${topic}",
@@ -35,7 +34,7 @@ func settings() []connect.Setting {
 		{Name: "auto.create", Kind: connect.Boolean, Default: "false", Doc: "Creates missing tables."},
 		{Name: "auto.evolve", Kind: connect.Boolean, Default: "false", Doc: "Adds missing columns."},
 		{Name: "schema.evolution", Default: "none", Choices: []string{"none", "basic"}, Doc: "basic is auto.create and auto.evolve."},
-		{Name: "quote.sql.identifiers", Choices: []string{"always", "never"}, Doc: "With never, names are turned into lower case."},
+		{Name: "quote.SQL.identifiers", Choices: []string{"always", "never"}, Doc: "With never, names are turned into lower case."},
 		{Name: "quote.identifiers", Kind: connect.Boolean,
 			Doc: "With false, names are turned into lower case. That is the default of Debezium's class."},
 		{Name: "decimal.handling.mode", Choices: []string{"precise", "string", "double"},
@@ -45,19 +44,19 @@ func settings() []connect.Setting {
 		{Name: cdc.BinaryMode, Choices: []string{"bytes", "base64", "base64-url-safe", "hex"}, Doc: "The source's setting, for change events."},
 		{Name: cdc.MoneyDigits, Kind: connect.Integer, Max: 18, Doc: "The source's setting, for change events without schemas."},
 		{Name: "session.replication.role", Default: "origin", Choices: []string{"origin", "replica"},
-			Doc: "With replica, foreign keys, deferrable constraints, triggers and rules are off, as in PostgreSQL's logical replication."},
-		{Name: "offsets.table.name", Default: postgres.OffsetsTable, Doc: "TABLE or SCHEMA.TABLE for the offsets."},
+			Doc: "With replica, foreign keys are off, and in PostgreSQL also deferrable constraints, triggers and rules."},
+		{Name: "offsets.table.name", Default: jdbc.OffsetsTable, Doc: "TABLE or SCHEMA.TABLE for the offsets."},
 		{Name: "batch.size", Kind: connect.Integer, Default: "4096", Min: 0, Doc: "The most rows of a statement; 0 is one."},
 		{Name: "statement.timeout.ms", Kind: connect.Integer, Default: "120000", Min: 1000, Max: 86400000,
 			Doc: "The longest time of a statement. It waits a quarter of that for a lock."},
-		{Name: "dialect.name", Doc: "Only PostgreSQL is supported."},
+		{Name: "dialect.name", Doc: "It must be that of connection.url."},
 		{Name: "db.timezone", Aliases: []string{"database.time_zone", "use.time.zone"}, Default: "UTC",
 			Doc: "The time zone in which Connect's timestamps and times are written to columns without one."},
 		{Name: "date.timezone", Default: "UTC", Choices: []string{"UTC", "DB_TIMEZONE"}, Doc: "Whether db.timezone also applies to dates."},
 		jdbc.CalendarSetting(),
-		{Name: "column.types", Default: ownTypes, Choices: []string{ownTypes, connectTypes, debeziumTypes},
+		{Name: "column.types", Default: OwnTypes, Choices: []string{OwnTypes, ConnectTypes, DebeziumTypes},
 			Doc: "With connect, columns have the types of Confluent's and Aiven's sinks, and with debezium those of Debezium's."},
-		{Name: "round.values", Kind: connect.Boolean, Default: "false", Doc: "Lets PostgreSQL round numbers and times to fit their columns."},
+		{Name: "round.values", Kind: connect.Boolean, Default: "false", Doc: "Lets the database round numbers and times to fit their columns."},
 		{Name: "replace.null.with.default", Kind: connect.Boolean, Default: "false", Doc: "Writes the default of a field's schema for null."},
 		{Name: "string.output.value.column.name", Doc: "The column for a value that is a string instead of a struct."},
 		{Name: "timestamp.fields.list", Kind: connect.List, Doc: "Fields whose numbers are timestamps."},
@@ -72,16 +71,17 @@ func settings() []connect.Setting {
 	return all
 }
 
-// options are the settings in the form that the sink uses. An empty text is a setting not given.
-type options struct {
+// Options are the settings in the form that the sink uses. An empty text is a setting not given.
+type Options struct {
+	dialect  *Dialect
 	behavior behavior
 	// server is nil if the URL is wrong.
-	server    *postgres.Server
-	timeout   time.Duration
-	isReplica bool
+	server    *Server
+	Timeout   time.Duration
+	IsReplica bool
 
 	format       nameFormat
-	offsetsTable tableName
+	OffsetsTable TableName
 	// dotted is nil without behavior.splitsNamesAtDots.
 	dotted    *dottedNames
 	foldsCase bool
@@ -94,25 +94,27 @@ type options struct {
 	deletes, truncates string
 	readsEvents        bool
 	included, excluded []string
-	creates, evolves   bool
-	modes              modes
+	Creates, Evolves   bool
+	Modes              Modes
 	batchRows          int
 
-	conversions
+	Conversions
 	replacesNull    bool
 	stringColumn    string
 	timestampFields []string
 	timestampSchema *connect.Schema
 }
 
-// newOptions returns options even with an error, which joins those of all wrong settings.
-func newOptions(t *connect.Task) (*options, error) {
+// NewOptions returns options even with an error, which joins those of all wrong settings.
+func (all Dialects) NewOptions(t *connect.Task) (*Options, error) {
 	c := t.Config
 	isBasic := c.Text("schema.evolution") == "basic"
-	o := &options{
-		timeout:     c.Duration("statement.timeout.ms"),
+	dialect, err := all.choose(c.Text("connection.url"))
+	o := &Options{
+		dialect:     dialect,
+		Timeout:     c.Duration("statement.timeout.ms"),
 		behavior:    behaviorOf(c),
-		isReplica:   c.Text("session.replication.role") == "replica",
+		IsReplica:   c.Text("session.replication.role") == "replica",
 		insertMode:  strings.Replace(c.Text("insert.mode"), "multi", "insert", 1),
 		keyMode:     c.Text("pk.mode"),
 		keyFields:   c.List("pk.fields"),
@@ -121,9 +123,9 @@ func newOptions(t *connect.Task) (*options, error) {
 		readsEvents: c.Bool("change.events"),
 		included:    slices.Concat(c.List("fields.whitelist"), c.List("field.include.list")),
 		excluded:    c.List("field.exclude.list"),
-		creates:     isBasic || c.Bool("auto.create"),
-		evolves:     isBasic || c.Bool("auto.evolve"),
-		modes:       modesOf(c),
+		Creates:     isBasic || c.Bool("auto.create"),
+		Evolves:     isBasic || c.Bool("auto.evolve"),
+		Modes:       modesOf(c),
 		batchRows:   int(max(c.Int("batch.size"), 1)),
 	}
 	for name, class := range c.Below("transforms.") {
@@ -132,17 +134,19 @@ func newOptions(t *connect.Task) (*options, error) {
 			o.transformsValues = o.transformsValues || strings.HasSuffix(class, "Value")
 		}
 	}
-	quotes := cmp.Or(c.Text("sql.quote.identifiers"), c.Text("quote.sql.identifiers"), c.Text("quote.identifiers"))
+	quotes := cmp.Or(c.Text("sql.quote.identifiers"), c.Text("quote.SQL.identifiers"), c.Text("quote.identifiers"))
 	if o.behavior.ignoresSQLQuotes {
 		quotes = c.Text("quote.identifiers")
 	}
-	o.foldsCase = quotes == "never" || quotes == "false" || (quotes == "" && o.behavior.foldsByDefault)
-	var err error
-	o.server, err = postgres.ServerOf(t)
+	isUnquoted := quotes == "never" || quotes == "false" || (quotes == "" && o.behavior.foldsByDefault)
+	o.foldsCase = isUnquoted && dialect.FoldsNames
+	if err == nil {
+		o.server, err = dialect.Locate(t)
+	}
 	return o, errors.Join(err, o.setKey(), o.setNames(c), o.setValues(c))
 }
 
-func (o *options) setValues(c connect.Config) (err error) {
+func (o *Options) setValues(c connect.Config) (err error) {
 	o.replacesNull = c.Bool("replace.null.with.default")
 	o.stringColumn = c.Text("string.output.value.column.name")
 	for _, name := range c.List("timestamp.fields.list") {
@@ -152,21 +156,21 @@ func (o *options) setValues(c connect.Config) (err error) {
 	if c.Text("timestamp.precision.mode") == "nanoseconds" {
 		o.timestampSchema = &listedNanos
 	}
-	o.conversions, err = newConversions(c)
+	o.Conversions, err = newConversions(c)
 	return err
 }
 
-func (o *options) setNames(c connect.Config) error {
+func (o *Options) setNames(c connect.Config) error {
 	var errs []error
-	offsets, err := parseFormat(c.Text("offsets.table.name"))
+	offsets, err := o.dialect.parseFormat(c.Text("offsets.table.name"))
 	if err == nil && strings.Contains(c.Text("offsets.table.name"), "${") {
 		err = errors.New("it can have no placeholder")
 	}
 	if err != nil {
 		errs = append(errs, connect.Invalid("offsets.table.name", "%v", err))
 	}
-	o.offsetsTable = tableName(offsets)
-	o.format, err = parseFormat(cmp.Or(strings.TrimSpace(c.Text("table.name.format")), "${topic}"))
+	o.OffsetsTable = TableName(offsets)
+	o.format, err = o.dialect.parseFormat(cmp.Or(strings.TrimSpace(c.Text("table.name.format")), "${topic}"))
 	if err != nil {
 		errs = append(errs, connect.Invalid("table.name.format", "%v", err))
 	}
@@ -177,7 +181,7 @@ func (o *options) setNames(c connect.Config) error {
 	return errors.Join(errs...)
 }
 
-func (o *options) setKey() error {
+func (o *Options) setKey() error {
 	var errs []error
 	if o.keyMode == "kafka" && len(o.keyFields) == 0 {
 		o.keyFields = []string{"__connect_topic", "__connect_partition", "__connect_offset"}
@@ -198,7 +202,7 @@ func (o *options) setKey() error {
 }
 
 // writes reports whether a field of a value passes the lists of fields.
-func (o *options) writes(topic, field string) bool {
+func (o *Options) writes(topic, field string) bool {
 	matches := func(item string) bool {
 		scope, name, _ := strings.Cut(item, ":")
 		return item == field || scope == topic && name == field

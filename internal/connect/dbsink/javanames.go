@@ -1,4 +1,4 @@
-package sink
+package dbsink
 
 import (
 	"cmp"
@@ -32,7 +32,7 @@ func newDottedNames(c connect.Config) (*dottedNames, error) {
 }
 
 // resolve returns the table of a topic, and the database if the name has one.
-func (n *dottedNames) resolve(topic string) (database string, name tableName, err error) {
+func (n *dottedNames) resolve(topic string) (database string, name TableName, err error) {
 	full := strings.ReplaceAll(n.format, "${topic}", topic)
 	if n.normalizes {
 		full = strings.NewReplacer(".", "_", "-", "_").Replace(jdbc.TopicName(full))
@@ -45,12 +45,11 @@ func (n *dottedNames) resolve(topic string) (database string, name tableName, er
 	}
 	switch parts, _ := splitName(full); len(parts) {
 	case 1:
-		name.table = parts[0]
+		name.Table = parts[0]
 	case 3:
-		database, name = parts[0], tableName{parts[1], parts[2]}
+		database, name = parts[0], TableName{parts[1], parts[2]}
 	default: // Java also takes the first two of more than three parts
-		name = tableName{parts[0], parts[1]}
+		name = TableName{parts[0], parts[1]}
 	}
-	name.table = name.table[:min(len(name.table), nameBytesMax)]
 	return database, name, nil
 }

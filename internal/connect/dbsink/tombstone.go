@@ -1,4 +1,4 @@
-package sink
+package dbsink
 
 import (
 	"slices"
@@ -8,11 +8,11 @@ import (
 
 // appliesTombstone reports whether a tombstone deletes. If the sink takes a row's table or key from
 // the value, it does so only in the place of its delete event, and only if it shows both.
-func (o *options) appliesTombstone(r *row, record *connect.Record) bool {
+func (o *Options) appliesTombstone(r *Row, record *connect.Record) bool {
 	switch {
 	case record.Key.Value == nil:
 		return false
-	case o.format.usesSource() && (!record.ReplacesDelete || r.change.Source().Table == ""):
+	case o.format.usesSource() && (!record.ReplacesDelete || r.Change.Source().Table == ""):
 		return false
 	case o.keyMode == "record_value":
 		return record.ReplacesDelete && !o.transformsKeys && !o.transformsValues && len(o.keyFields) > 0 &&
@@ -25,8 +25,8 @@ func (o *options) appliesTombstone(r *row, record *connect.Record) bool {
 }
 
 // skip counts a record that the settings leave out.
-func (s *sink) skip(record *connect.Record) {
-	s.counts["skipped"]++
+func (s *Sink) skip(record *connect.Record) {
+	s.Counts["skipped"]++
 	if s.options.deletes != "false" {
 		s.task.Ignore(record)
 	}

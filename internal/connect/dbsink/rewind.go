@@ -1,4 +1,4 @@
-package sink
+package dbsink
 
 import (
 	"context"
@@ -12,7 +12,7 @@ func (o *offsets) rewind(ctx context.Context, own connect.Checkpoints) error {
 	if err := o.task.Rewind(ctx, own); err != nil {
 		return err
 	}
-	var lowered []offsetRow
+	var lowered []OffsetRow
 	for p, c := range own {
 		if c.Next < o.stored[p] {
 			row := o.rowOf(p)
@@ -21,13 +21,5 @@ func (o *offsets) rewind(ctx context.Context, own connect.Checkpoints) error {
 			o.stored[p] = c.Next
 		}
 	}
-	if len(lowered) == 0 {
-		return nil
-	}
-	rows, err := o.runWith(ctx, "UPDATE "+o.table+" SET next_offset = next, last_record = NULL FROM "+offsetRows+
-		" WHERE "+ownedRow+" RETURNING 1", lowered)
-	if err == nil && len(rows) != len(lowered) {
-		return errFenced
-	}
-	return err
+	return o.update(ctx, lowered)
 }

@@ -1,4 +1,4 @@
-package sink
+package dbsink
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
-	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -18,23 +17,21 @@ const batchBytesMax = 8 << 20
 // rejectCommitInterval is the least time between two commits for bad records.
 const rejectCommitInterval = 100 * time.Millisecond
 
-// badRecord is the error of a record that can never be written.
-type badRecord struct{ error }
-
-type sink struct {
+// Sink is a task.
+type Sink struct {
 	task    *connect.SinkTask
-	options *options
-	db      *database
+	options *Options
+	db      Database
 	offsets *offsets
 
-	destinations map[origin]*destination
-	tables       map[tableName]*table
+	destinations map[Origin]*destination
+	tables       map[TableName]*Table
 	// shared has the tables of several topics until they are reported; nil before the first row.
-	shared map[tableName][]string
-	// stages counts the temporary tables, to name them, and shapes those in the tables' caches.
-	stages, shapes int
+	shared map[TableName][]string
+	// shapes counts those in the tables' caches.
+	shapes int
 	// row and signature are reused for each record.
-	row       row
+	row       Row
 	signature []byte
 
 	// filling takes the next changes. While result is not nil, another goroutine applies running,
@@ -51,8 +48,8 @@ type sink struct {
 	isOpen      bool
 	// rejectCommitted is the time of the last commit for a bad record.
 	rejectCommitted time.Time
-	// counts are the facts of the task's status.
-	counts  map[string]int64
+	// Counts are the facts of the task's status.
+	Counts  map[string]int64
 	inexact cdc.Inexact
 }
 
@@ -62,35 +59,36 @@ type batch struct {
 	lines []byte
 }
 
-func open(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
-	o, err := newOptions(&t.Task)
+func (all Dialects) open(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
+	o, err := all.NewOptions(&t.Task)
 	if err != nil {
 		return nil, err
 	}
-	db, err := dial(ctx, o)
+	db, err := o.server.Dial(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	offsets, err := claimOffsets(ctx, db, t, o.offsetsTable)
+	offsets, err := claimOffsets(ctx, db, t, o)
 	if err != nil {
-		postgres.Close(db.conn)
+		db.Close()
 		return nil, err
 	}
-	return &sink{task: t, options: o, db: db, offsets: offsets, destinations: map[origin]*destination{}, tables: map[tableName]*table{},
-		applied: map[connect.Partition]mark{}, counts: map[string]int64{}}, nil
+	return &Sink{task: t, options: o, db: db, offsets: offsets, destinations: map[Origin]*destination{}, tables: map[TableName]*Table{},
+		applied: map[connect.Partition]mark{}, Counts: map[string]int64{}}, nil
 }
 
-func (s *sink) Put(ctx context.Context, records []connect.Record) error {
+// Put implements [connect.Sink].
+func (s *Sink) Put(ctx context.Context, records []connect.Record) error {
 	for i := range records {
 		record := &records[i]
 		if record.Offset < s.offsets.stored[record.From] {
 			continue
 		}
 		err := s.add(ctx, record, records[i+1:])
-		if bad, isBad := err.(badRecord); isBad {
-			err = s.drain(ctx)
+		if bad, isBad := err.(BadRecord); isBad {
+			err = s.Drain(ctx)
 			if err == nil {
-				err = s.reject(ctx, record, bad.error)
+				err = s.reject(ctx, record, bad.Reason)
 			}
 		}
 		if err == nil && (len(s.filling.changes) >= s.options.batchRows || len(s.filling.lines) >= batchBytesMax) {
@@ -104,11 +102,11 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 }
 
 // Flush also checks the offsets of an idle task, which thus notices a database that has lost rows.
-func (s *sink) Flush(ctx context.Context, checkpoints connect.Checkpoints) error {
-	if err := s.drain(ctx); err != nil {
+func (s *Sink) Flush(ctx context.Context, checkpoints connect.Checkpoints) error {
+	if err := s.Drain(ctx); err != nil {
 		return err
 	}
-	for name, count := range s.counts {
+	for name, count := range s.Counts {
 		s.task.Report(name, strconv.FormatInt(count, 10))
 	}
 	for p, c := range checkpoints {
@@ -131,16 +129,17 @@ func (s *sink) Flush(ctx context.Context, checkpoints connect.Checkpoints) error
 	return s.commit(ctx)
 }
 
-func (s *sink) Close() error {
+// Close implements [connect.Sink].
+func (s *Sink) Close() error {
 	if s.result != nil {
 		s.cancel()
 		<-s.result
 	}
-	postgres.Close(s.db.conn)
+	s.db.Close()
 	return nil
 }
 
-func (s *sink) begin(ctx context.Context) error {
+func (s *Sink) begin(ctx context.Context) error {
 	if s.isOpen {
 		return nil
 	}
@@ -149,15 +148,20 @@ func (s *sink) begin(ctx context.Context) error {
 }
 
 // commit commits all changes so far.
-func (s *sink) commit(ctx context.Context) error {
-	if err := s.drain(ctx); err != nil {
+func (s *Sink) commit(ctx context.Context) error {
+	if err := s.Drain(ctx); err != nil {
 		return err
 	}
 	return s.commitApplied(ctx)
 }
 
-func (s *sink) commitApplied(ctx context.Context) error {
+func (s *Sink) commitApplied(ctx context.Context) error {
 	s.transaction++
+	return s.endTransaction(ctx)
+}
+
+// endTransaction commits without having the definitions of the tables read again.
+func (s *Sink) endTransaction(ctx context.Context) error {
 	if !s.isOpen {
 		return nil
 	}
@@ -167,7 +171,7 @@ func (s *sink) commitApplied(ctx context.Context) error {
 }
 
 // send begins to apply the changes so far, so that the database works while more are decoded.
-func (s *sink) send(ctx context.Context) error {
+func (s *Sink) send(ctx context.Context) error {
 	if err := s.await(ctx); err != nil || len(s.filling.changes) == 0 {
 		return err
 	}
@@ -178,12 +182,12 @@ func (s *sink) send(ctx context.Context) error {
 	result, changes := make(chan error, 1), s.running.changes
 	s.result = result
 	ctx, s.cancel = context.WithCancel(ctx)
-	go func() { result <- s.db.apply(ctx, changes) }()
+	go func() { result <- s.db.Apply(ctx, plan(changes)) }()
 	return nil
 }
 
 // await waits until the running batch is applied, but for its bad rows.
-func (s *sink) await(ctx context.Context) error {
+func (s *Sink) await(ctx context.Context) error {
 	if s.result == nil {
 		return nil
 	}
@@ -196,8 +200,8 @@ func (s *sink) await(ctx context.Context) error {
 	return err
 }
 
-// drain applies all changes so far.
-func (s *sink) drain(ctx context.Context) error {
+// Drain applies all changes so far.
+func (s *Sink) Drain(ctx context.Context) error {
 	if err := s.send(ctx); err != nil {
 		return err
 	}
@@ -205,17 +209,17 @@ func (s *sink) drain(ctx context.Context) error {
 }
 
 // apply applies changes while no batch is running.
-func (s *sink) apply(ctx context.Context, changes []change) error {
+func (s *Sink) apply(ctx context.Context, changes []change) error {
 	if err := s.begin(ctx); err != nil {
 		return err
 	}
-	return s.db.apply(ctx, changes)
+	return s.db.Apply(ctx, plan(changes))
 }
 
 // bisect handles the result of applying changes. It halves those that were refused, until a bad row
 // is alone. Changes that only fail together, such as a swap of unique values, succeed on the way.
-func (s *sink) bisect(ctx context.Context, changes []change, err error) error {
-	for errors.Is(err, errConflict) {
+func (s *Sink) bisect(ctx context.Context, changes []change, err error) error {
+	for errors.Is(err, ErrConflict) {
 		err = s.apply(ctx, changes)
 	}
 	if len(changes) == 1 {
@@ -224,13 +228,16 @@ func (s *sink) bisect(ctx context.Context, changes []change, err error) error {
 	switch {
 	case err == nil:
 		s.markApplied(changes)
+		if s.options.dialect.CommitsBatches {
+			return s.endTransaction(ctx)
+		}
 		return nil
-	case len(changes) == 1 && isBadRow(err):
-		if changes[0].shape.op == opMove { // the delete of the same record follows
+	case len(changes) == 1 && s.db.IsBadRow(err):
+		if changes[0].shape.Op == OpMove { // the delete of the same record follows
 			return nil
 		}
 		return s.refuse(ctx, &changes[0], err)
-	case len(changes) == 1 || !isRefusal(err):
+	case len(changes) == 1 || !s.db.IsRefusal(err):
 		return err
 	}
 	for _, half := range [][]change{changes[:len(changes)/2], changes[len(changes)/2:]} {
@@ -242,15 +249,15 @@ func (s *sink) bisect(ctx context.Context, changes []change, err error) error {
 }
 
 // refuse rejects a change that the database refuses, unless the order of changes may be the cause.
-func (s *sink) refuse(ctx context.Context, c *change, reason error) error {
-	err := explainOrder(c.shape, reason)
-	if err == nil || !c.isCaptured && c.shape.op != opDelete {
+func (s *Sink) refuse(ctx context.Context, c *change, reason error) error {
+	err := c.shape.Writer.ExplainOrder(reason)
+	if err == nil || !c.isCaptured && c.shape.Op != OpDelete {
 		return s.reject(ctx, &c.record, reason)
 	}
 	return errors.Join(fmt.Errorf("offset %d of %s: %w", c.record.Offset, c.record.From, err), s.commitApplied(ctx))
 }
 
-func (s *sink) markApplied(changes []change) {
+func (s *Sink) markApplied(changes []change) {
 	for i := range changes {
 		r := &changes[i].record
 		if !changes[i].isPartial && (i == len(changes)-1 || changes[i+1].isPartial || changes[i+1].record.From != r.From) {
@@ -262,7 +269,7 @@ func (s *sink) markApplied(changes []change) {
 // reject reports a record after all earlier ones are applied. If that ends the task, they are
 // committed first, so that an operator can step over this record alone. Otherwise it commits now
 // and then, so that many bad records do not keep a transaction open.
-func (s *sink) reject(ctx context.Context, r *connect.Record, reason error) error {
+func (s *Sink) reject(ctx context.Context, r *connect.Record, reason error) error {
 	if err := s.task.Reject(ctx, r, reason); err != nil {
 		return errors.Join(err, s.commitApplied(ctx))
 	}

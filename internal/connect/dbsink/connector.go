@@ -1,0 +1,65 @@
+// Package dbsink writes records to the tables of a database, exactly once. A [Dialect] has the SQL,
+// the types and the driver. It has no stable API.
+//
+// A record becomes a row of fields, and then a change: a line with the values for the columns of
+// its table. A batch of changes becomes a few statements, which run while the next records are
+// decoded. Each transaction ends by storing the offsets.
+package dbsink
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// Dialects are the databases among which connection.url chooses.
+type Dialects []*Dialect
+
+// Connector returns the sink for some databases.
+func Connector(dialects ...*Dialect) *connect.Connector {
+	all := Dialects(dialects)
+	c := &connect.Connector{Class: confluentClass, Settings: settings(), OpenSink: all.open, Check: all.check,
+		Remove: all.remove}
+	var driverSettings []connect.Setting
+	for _, d := range all {
+		c.Aliases = append(c.Aliases, d.Classes...)
+		driverSettings = append(driverSettings, d.DriverSettings...)
+	}
+	c.Java = javaClasses(driverSettings)
+	return c
+}
+
+// choose returns the dialect of a URL. With an error it returns the first, so that the other
+// settings can be checked.
+func (all Dialects) choose(url string) (*Dialect, error) {
+	rest, isJDBC := strings.CutPrefix(strings.ToLower(strings.TrimSpace(url)), "jdbc:")
+	scheme, _, _ := strings.Cut(rest, ":")
+	var names, forms []string
+	for _, d := range all {
+		if slices.Contains(d.Schemes, scheme) {
+			return d, nil
+		}
+		names = append(names, d.Name)
+		forms = append(forms, "jdbc:"+d.Schemes[0]+"://HOST:PORT/DATABASE")
+	}
+	if isJDBC {
+		return all[0], connect.Invalid("connection.url", "the sink supports %s, not %.20q: %s",
+			strings.Join(names, ", "), scheme, connect.AdviceJavaWorker)
+	}
+	return all[0], connect.Invalid("connection.url", "write %s", strings.Join(forms, " or "))
+}
+
+func (all Dialects) remove(ctx context.Context, t *connect.Task) error {
+	o, err := all.NewOptions(t)
+	if err != nil {
+		return err
+	}
+	db, err := o.server.Dial(ctx, o)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	return db.RemoveOffsets(ctx, t)
+}
