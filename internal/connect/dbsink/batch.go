@@ -24,7 +24,8 @@ type change struct {
 	record    connect.Record
 }
 
-// Statement applies changes of one shape. Unless they are inserts, each key is there once.
+// Statement applies changes of one shape. Each key is there once, except in inserts and with
+// TakesRepeats.
 type Statement struct {
 	Shape *Shape
 	// Lines has nil for a change that a later one has replaced.
@@ -128,7 +129,8 @@ func (p *planner) dropReplaced(s *Shape, at int) int {
 
 // mustFollow reports whether a statement is too early for a change after the one at a place.
 func (p *planner) mustFollow(at int, s *Shape, earlier int) bool {
-	return at < p.places[earlier].statement || at == p.places[earlier].statement && s.Op != OpInsert
+	last := p.places[earlier].statement
+	return at < last || (at == last && s.Op != OpInsert && !s.TakesRepeats)
 }
 
 // Read returns the lines, once.
@@ -149,6 +151,9 @@ func (st *Statement) Read(buffer []byte) (n int, err error) {
 
 // replaces reports whether a change of this shape makes an earlier one of the same key needless.
 func (s *Shape) replaces(earlier *Shape) bool {
+	if s.KeepsAll {
+		return false
+	}
 	if s == earlier {
 		return s.Op != OpInsert
 	}

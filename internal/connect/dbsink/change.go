@@ -66,18 +66,22 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	s.reportShared(d.name, record)
 	s.markInserted(record, sh, rows[0])
 	c := change{shape: sh, isUpdate: rows[0].Change.Op == cdc.Update && !rows[0].isPartial, record: *record}
-	c.isCreate = sh.Op == OpPatch && rows[0].Change.MayBeNew()
+	c.isCreate = sh.Op == OpPatch && (rows[0].Change.MayBeNew() || s.options.TrustsTables)
 	d.hasEvents = d.hasEvents || rows[0].Change.IsEvent
 	c.isCaptured = rows[0].Change.IsEvent || rows[0].Change.IsFlattened() || rows[0].isTombstone && d.hasEvents
 	c.isPartial = rows[0].isPartial
-	if c.isCaptured && sh.Op != OpInsert && sh.Table.CaptureRefusal != nil {
+	if c.isCaptured && sh.Op != OpInsert && sh.Table.CaptureRefusal != nil && !s.options.TrustsTables {
 		return sh.Table.CaptureRefusal
 	}
 	lines, e := s.filling.lines, s.options.NewEncoding()
 	e.IsCaptured = c.isCaptured
 	e.Counts = s.Counts
 	if c.isCaptured {
+		e.record = record
 		e.Modes = e.Modes.in(&rows[0].Change)
+		if e.Modes.times == "" && record.Value.Schema == nil && e.IsFromMySQL() {
+			e.Modes.times = "adaptive_time_microseconds" // its default
+		}
 		e.HasTimeSetting = s.options.Modes.times != ""
 		e.HasUnits = rows[0].Change.IsEvent || rows[0].isTombstone || e.HasTimeSetting
 	}

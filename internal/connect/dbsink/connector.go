@@ -61,5 +61,8 @@ func (all Dialects) remove(ctx context.Context, t *connect.Task) error {
 		return err
 	}
 	defer db.Close()
+	if remedy, _ := o.findOffsetsRemedy(ctx, db); remedy != "" && o.mayLackOffsets {
+		return nil
+	}
 	return db.RemoveOffsets(ctx, t)
 }

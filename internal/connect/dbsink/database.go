@@ -55,6 +55,8 @@ type Database interface {
 
 	// OpenOffsets returns the table of offsets, and creates it if it is missing.
 	OpenOffsets(ctx context.Context, owner Owner) (OffsetTable, error)
+	// OffsetsSQL returns the statements by which an administrator gives the user that table.
+	OffsetsSQL() string
 	// RemoveOffsets deletes the rows of a connector.
 	RemoveOffsets(ctx context.Context, t *connect.Task) error
 	Close()
@@ -75,9 +77,11 @@ type Catalog interface {
 
 	// CheckServer returns an error of [connect.Invalid] if the server takes no writes.
 	CheckServer(ctx context.Context) error
-	// CheckRights returns an error of [connect.Invalid] if the user lacks a right on a table, or
-	// cannot create it although the sink would. Any other missing table may still come.
-	CheckRights(ctx context.Context, setting string, name TableName, creates bool, rights ...string) error
+	// FindMissingRights returns a remedy if the user lacks a right on a table, or cannot create it
+	// although the sink would.
+	FindMissingRights(ctx context.Context, name TableName, creates bool, rights ...string) (remedy string, err error)
+	// CheckKey returns an error unless a table takes upserts by some columns, or with nil by any.
+	CheckKey(ctx context.Context, t *Table, key []string) error
 }
 
 // Extension has the columns that a row needs.
@@ -96,7 +100,9 @@ type Table struct {
 	SQL  string
 	// Effects describes what the database does beside the sink's statements.
 	Effects string
-	// CaptureRefusal is set if such an effect would make a copy differ from its source.
+	// Refusal is set if such an effect could lose any row, and CaptureRefusal if it would make a
+	// copy differ from its source. Neither counts with [Options.TrustsTables].
+	Refusal        error
 	CaptureRefusal error
 	// MayLackKey is set for a table that could get a primary key.
 	MayLackKey bool
@@ -131,7 +137,11 @@ type Shape struct {
 	Keys  int
 	// IsOrdered is set if changes of different keys must keep their order, or the keys may be equal.
 	IsOrdered bool
-	Writer    Writer
+	// KeepsAll is set if a change is applied even if a later one replaces it.
+	KeepsAll bool
+	// TakesRepeats is set if one statement can change a key several times, in order.
+	TakesRepeats bool
+	Writer       Writer
 }
 
 // Writer is the database's own part of a [Shape]. It does not use the connection.

@@ -40,3 +40,12 @@ func ExplainNewKey(alter string, err error) error {
 	return fmt.Errorf("the records have a key that the table lacks: delete the rows whose key is null or repeated, "+
 		"or all if the source sends them again, and run %s: %w", alter, err)
 }
+
+// ErrTimeForm is the reason against a text that the database would have to guess at.
+var ErrTimeForm = errors.New("the text is no day or time in a known form: write it as in 2024-01-31 10:30:00")
+
+// ErrEncoded is the reason against a captured text for a binary column.
+var ErrEncoded = errors.New("the source sends a text, which may be encoded: set binary.handling.mode as in the source, or use a column of text")
+
+// ErrNoIndex is the reason for which a table takes no upserts.
+var ErrNoIndex = errors.New("the table needs a primary key or unique index on the key's columns")

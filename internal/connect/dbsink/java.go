@@ -36,6 +36,14 @@ type behavior struct {
 	skipsSchemaChanges bool
 	// refusesCloudEvents takes a CloudEvent as a bad record instead of a row.
 	refusesCloudEvents bool
+	// trustsDatabase leaves it to the database which values fit, and what its tables do on their own.
+	trustsDatabase bool
+	// mayLackOffsets writes at least once if the user has no rights for the table of offsets.
+	mayLackOffsets bool
+	// rejectsRefused sends any row that the database refuses to the dead-letter topic, if there is one.
+	rejectsRefused bool
+	// hasShortStrings creates MySQL's columns for strings as varchar(256).
+	hasShortStrings bool
 }
 
 func behaviorOf(c connect.Config) behavior {
@@ -50,12 +58,20 @@ func behaviorOf(c connect.Config) behavior {
 			deletesByValue:     true,
 			skipsSchemaChanges: true,
 			refusesCloudEvents: true,
+			trustsDatabase:     true,
+			mayLackOffsets:     true,
 		}
 	case strings.TrimSpace(c.Text("connector.class")) == debeziumClass:
 		// This name chooses the tables with our behavior too, as for a connector of release 0.3.0.
 		return behavior{flattensTopics: true, foldsByDefault: true}
 	case c.JavaClass() != "":
-		return behavior{splitsNamesAtDots: true}
+		return behavior{
+			splitsNamesAtDots: true,
+			trustsDatabase:    true,
+			mayLackOffsets:    true,
+			rejectsRefused:    c.JavaClass() == confluentClass,
+			hasShortStrings:   c.JavaClass() == aivenClass,
+		}
 	}
 	return behavior{}
 }
@@ -121,11 +137,17 @@ func debeziumSettings() []connect.Setting {
 const cloudEventsRefusal = "CloudEvents are not supported: " + connect.AdviceJavaWorker
 
 func differences(c connect.Config) []string {
-	all := []string{"the sink keeps its offsets in the table " + c.Text("offsets.table.name") + ", which it creates"}
+	all := []string{"the sink keeps its offsets in the table " + c.Text("offsets.table.name") +
+		", which it creates; without the rights for that it writes at least once, as Java's does"}
+	if c.Text("insert.mode") == "upsert" && !strings.Contains(c.Text("connection.url"), ":postgres") {
+		all = append(all, "an upsert that meets another key's row in a unique index is refused instead of overwriting it")
+	}
 	foreign := []string{"field.include.list", "field.exclude.list", "schema.evolution"}
 	if c.JavaClass() == debeziumClass {
 		foreign = []string{"fields.whitelist", "auto.create", "auto.evolve"}
-		all = append(all, "PostGIS columns cannot be written")
+		if strings.Contains(c.Text("connection.url"), ":postgres") {
+			all = append(all, "new columns for geometries are jsonb or point instead of PostGIS types")
+		}
 	} else if !c.Bool("delete.enabled") {
 		all = append(all, "tombstones are skipped and counted, whereas they fail Java's task")
 	}

@@ -29,6 +29,8 @@ type Conversions struct {
 	Types string
 	// Rounds lets the database round a value that has a schema.
 	Rounds bool
+	// IsLenient leaves all else about such a value to the database too.
+	IsLenient bool
 	// calendar is for Connect's timestamps and times, and dateCalendar for its dates.
 	calendar, dateCalendar jdbc.Calendar
 }
@@ -39,11 +41,16 @@ func newConversions(c connect.Config) (Conversions, error) {
 		calendar = calendar.InUTC()
 	}
 	v := Conversions{Types: c.Text("column.types"), Rounds: c.Bool("round.values"), calendar: calendar, dateCalendar: calendar}
+	v.IsLenient = v.Rounds && behaviorOf(c).trustsDatabase
 	if c.Text("date.timezone") == "UTC" {
 		v.dateCalendar = calendar.InUTC()
 	}
 	return v, err
 }
+
+// Defers reports whether the database alone decides if a value fits. Java's sinks write none
+// without a schema.
+func (v Conversions) Defers(s *connect.Schema) bool { return v.IsLenient && s != nil }
 
 // adaptFields applies the settings that give a field another value, type or name.
 func (o *Options) adaptFields(r *Row) {

@@ -1,6 +1,7 @@
 package dbsink
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -102,10 +103,16 @@ func (d *Dialect) parseFormat(format string) (nameFormat, error) {
 // TableName returns the table for records of an origin. Our class reads the dots of a bare topic
 // as those of SQL. In other formats they become underscores, as always with Debezium's class.
 func (o *Options) TableName(from Origin) (TableName, error) {
+	if o.format.Schema == "${source.schema}" {
+		from.Schema = cmp.Or(from.Schema, from.DB) // MySQL has no schemas
+	}
 	name := TableName{from.expand(o.format.Schema), from.expand(o.format.Table)}
 	if o.format == (nameFormat{Table: "${topic}"}) && !o.behavior.flattensTopics {
 		from = topicOrigin(from.Topic)
 		name = TableName{from.Schema, from.Table}
+		if !o.dialect.HasSchemas && o.server.Database != "" { // the topic names the source's database
+			name.Schema = ""
+		}
 	}
 	if o.dotted != nil {
 		database, dotted, err := o.dotted.resolve(from.Topic)
@@ -116,7 +123,8 @@ func (o *Options) TableName(from Origin) (TableName, error) {
 			dotted.Table = dotted.Table[:min(len(dotted.Table), limit)]
 		}
 		// Java fails for a name in another database. Ours then keeps the format's schema and prefix.
-		if database == "" || o.fold(database) == o.server.Database || len(o.dotted.tables) > 0 {
+		isHere := o.dialect.HasSchemas && o.fold(database) == o.server.Database
+		if database == "" || isHere || len(o.dotted.tables) > 0 {
 			name = dotted
 		}
 	}

@@ -18,8 +18,9 @@ import (
 // The State of a checkpoint is "FIRST OWNER", and then its [predecessor]. No record of the lineage
 // before FIRST has changed a table, so reading begins there if the database has lost the row.
 type offsets struct {
-	db    Database
-	task  *connect.SinkTask
+	db   Database
+	task *connect.SinkTask
+	// table is nil if Kafka alone has the offsets.
 	table OffsetTable
 	// owner is new each time that a task is opened.
 	owner  string
@@ -84,6 +85,9 @@ type OffsetTable interface {
 func claimOffsets(ctx context.Context, db Database, t *connect.SinkTask, settings *Options) (_ *offsets, err error) {
 	o := &offsets{db: db, task: t, owner: rand.Text(), stored: map[connect.Partition]int64{},
 		hasWritten: map[connect.Partition]bool{}, predecessors: map[connect.Partition]predecessor{}}
+	if isLacking, err := o.startWithoutTable(ctx, settings); isLacking || err != nil {
+		return o, err
+	}
 	o.table, err = db.OpenOffsets(ctx, Owner{GroupOf(&t.Task), t.Name, o.owner})
 	if err != nil {
 		return nil, fmt.Errorf("the table of offsets %s: %w", settings.OffsetsTable, err)
@@ -186,7 +190,7 @@ func (o *offsets) rowOf(p connect.Partition) OffsetRow {
 // verify returns ErrFenced unless the rows are as this task has left them.
 func (o *offsets) verify(ctx context.Context) error {
 	const verifiedAlwaysMax, pauseForEachRow = 100, time.Millisecond
-	if len(o.stored) > verifiedAlwaysMax && time.Now().Before(o.verifyAt) {
+	if o.table == nil || (len(o.stored) > verifiedAlwaysMax && time.Now().Before(o.verifyAt)) {
 		return nil
 	}
 	count, err := o.table.Count(ctx, o.rows())
@@ -207,6 +211,9 @@ func (o *offsets) begin(ctx context.Context) error {
 
 // commit stores the offsets that are higher than before, and commits the transaction.
 func (o *offsets) commit(ctx context.Context, next map[connect.Partition]mark) error {
+	if o.table == nil {
+		return o.commitWithoutTable(ctx, next)
+	}
 	advanced := []OffsetRow{}
 	for p, at := range next {
 		if stored, isOwn := o.stored[p]; isOwn && at.next > stored {

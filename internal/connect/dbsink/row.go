@@ -48,7 +48,7 @@ func (f *Field) isBareNull() bool { return f.Value == nil && f.Schema == nil && 
 type Row struct {
 	Op   Operation
 	from Origin
-	// Fields begins with those of the key, and keys is their number.
+	// Fields begins with those of the key, and Keys is their number.
 	Fields []Field
 	Keys   int
 	// Change is that of the record. Its Op is empty unless it is an event.
@@ -126,8 +126,12 @@ func (o *Options) readRow(r *Row, record *connect.Record) error {
 		return err
 	}
 	o.readExact(r, image)
-	if r.hasNullKey() {
+	switch {
+	case !r.hasNullKey():
+	case !o.Defers(r.Fields[0].Schema):
 		return errors.New("a field of the key is null")
+	case r.Op == OpUpsert: // it equals no key, and the database may fill it in
+		r.Op = OpInsert
 	}
 	return nil
 }

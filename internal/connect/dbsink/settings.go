@@ -33,6 +33,8 @@ func settings() []connect.Setting {
 		{Name: "field.exclude.list", Kind: connect.List, Doc: "The fields of the value that are left out, as FIELD or TOPIC:FIELD."},
 		{Name: "auto.create", Kind: connect.Boolean, Default: "false", Doc: "Creates missing tables."},
 		{Name: "auto.evolve", Kind: connect.Boolean, Default: "false", Doc: "Adds missing columns."},
+		{Name: "tables.must.exist", Kind: connect.Boolean, Default: "false",
+			Doc: "Has validation refuse a missing table that the sink would not create."},
 		{Name: "schema.evolution", Default: "none", Choices: []string{"none", "basic"}, Doc: "basic is auto.create and auto.evolve."},
 		{Name: "quote.SQL.identifiers", Choices: []string{"always", "never"}, Doc: "With never, names are turned into lower case."},
 		{Name: "quote.identifiers", Kind: connect.Boolean,
@@ -79,6 +81,13 @@ type Options struct {
 	server    *Server
 	Timeout   time.Duration
 	IsReplica bool
+	// TrustsTables writes every change as plain SQL would, whatever a table makes of it.
+	TrustsTables bool
+	// RejectsRefused takes a row that a constraint, trigger or policy refuses as a bad record.
+	RejectsRefused bool
+	// HasShortStrings is that of [behavior].
+	HasShortStrings bool
+	mayLackOffsets  bool
 
 	format       nameFormat
 	OffsetsTable TableName
@@ -128,6 +137,11 @@ func (all Dialects) NewOptions(t *connect.Task) (*Options, error) {
 		Modes:       modesOf(c),
 		batchRows:   int(max(c.Int("batch.size"), 1)),
 	}
+	o.TrustsTables = o.behavior.trustsDatabase
+	o.RejectsRefused = o.behavior.rejectsRefused && c.Text("errors.tolerance") == "all" &&
+		strings.TrimSpace(c.Text("errors.deadletterqueue.topic.name")) != ""
+	o.HasShortStrings = o.behavior.hasShortStrings
+	o.mayLackOffsets = o.behavior.mayLackOffsets && !c.Has("offsets.table.name")
 	for name, class := range c.Below("transforms.") {
 		if class := strings.TrimSpace(class); strings.HasSuffix(name, ".type") {
 			o.transformsKeys = o.transformsKeys || strings.HasSuffix(class, "Key")

@@ -114,7 +114,7 @@ func (s *Sink) Flush(ctx context.Context, checkpoints connect.Checkpoints) error
 		if c.Next <= s.offsets.stored[p] {
 			continue
 		}
-		if !s.offsets.hasWritten[p] {
+		if !s.offsets.hasWritten[p] && s.offsets.table != nil {
 			c.State = s.offsets.state(p, c.Next)
 			checkpoints[p] = c
 		}
@@ -251,7 +251,7 @@ func (s *Sink) bisect(ctx context.Context, changes []change, err error) error {
 // refuse rejects a change that the database refuses, unless the order of changes may be the cause.
 func (s *Sink) refuse(ctx context.Context, c *change, reason error) error {
 	err := c.shape.Writer.ExplainOrder(reason)
-	if err == nil || !c.isCaptured && c.shape.Op != OpDelete {
+	if err == nil || s.options.RejectsRefused || (!c.isCaptured && c.shape.Op != OpDelete) {
 		return s.reject(ctx, &c.record, reason)
 	}
 	return errors.Join(fmt.Errorf("offset %d of %s: %w", c.record.Offset, c.record.From, err), s.commitApplied(ctx))

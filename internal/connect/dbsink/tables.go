@@ -70,6 +70,9 @@ func (s *Sink) loadTable(ctx context.Context, d *destination) error {
 	if s.options.dialect.IsSystemSchema(t.Name.Schema) {
 		return BadRecord{fmt.Errorf("the table %s is reserved", t.SQL)}
 	}
+	if t.Refusal != nil && !s.options.TrustsTables {
+		return t.Refusal
+	}
 	known := s.tables[t.Name]
 	if known == nil || !slices.EqualFunc(known.Definition, t.Definition, slices.Equal) {
 		if err := s.retire(ctx, known); err != nil {

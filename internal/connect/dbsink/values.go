@@ -27,6 +27,39 @@ type Encoding struct {
 	HasUnits bool
 	// HasTimeSetting extends them to integers whose schema names no time.
 	HasTimeSetting bool
+
+	// record is set with IsCaptured.
+	record *connect.Record
+}
+
+// IsFromMySQL reports whether the record was captured from MySQL or MariaDB. Their booleans can be
+// numbers, and their unsigned numbers negative.
+func (e *Encoding) IsFromMySQL() bool {
+	if e.record == nil {
+		return false
+	}
+	source, _ := e.record.Value.Field("source")
+	name := convert.TextField(source, "connector")
+	for _, h := range e.record.Headers {
+		if h.Key == "__debezium.context.connectorName" {
+			name = string(h.Value)
+		}
+	}
+	return name == "mysql" || name == "mariadb"
+}
+
+// Tolerate returns nil for the reason against a value if the settings leave it to the database, and
+// counts a rounded one. round.values alone rounds no key, since two could become one.
+func (e *Encoding) Tolerate(s *connect.Schema, reason error, isKey, isTime bool) error {
+	isRounded := errors.Is(reason, ErrRounded) || (isTime && errors.Is(reason, ErrCut))
+	mayRound := e.Rounds && !isKey && s != nil
+	if !e.Defers(s) && (!isRounded || !mayRound) {
+		return reason
+	}
+	if isRounded && e.Counts != nil {
+		e.Counts["rounded"]++
+	}
+	return nil
 }
 
 // NewEncoding returns that of a record which is no change event.
@@ -135,4 +168,12 @@ func AppendVariableDecimal(dst []byte, d connect.Data) ([]byte, error) {
 		return nil, errors.New("the object is no decimal")
 	}
 	return append(dst, convert.DecimalText(unscaled, int(n))...), nil
+}
+
+// AppendBit appends a boolean as a number.
+func AppendBit(dst []byte, isSet bool) []byte {
+	if isSet {
+		return append(dst, '1')
+	}
+	return append(dst, '0')
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 )
@@ -53,12 +55,12 @@ func (db *database) run(ctx context.Context, s *shape, st *dbsink.Statement) err
 			return dbsink.ErrConflict
 		}
 		return err
-	case s.stageSQL != "":
+	case s.stageSQL != "" && !db.lacksTemporary:
 		if err := db.copyFrom(ctx, s.table.clearStageSQL(st.Count)+s.stageSQL, st); err != nil {
 			return err
 		}
 	}
-	changed, err := db.execStaged(ctx, s.applySQL, st.Count)
+	changed, err := db.execStaged(ctx, s.applySQL, st)
 	switch {
 	case err != nil:
 		return err
@@ -91,7 +93,7 @@ func (t *table) clearStageSQL(rows int) string {
 func (db *database) setIdentities(ctx context.Context, s *shape, st *dbsink.Statement) error {
 	t := s.table
 	match := s.matchSQL() + " AND (" + list(s.identities, "t.@ IS DISTINCT FROM s.@", " OR ") + ")"
-	differing, err := db.execStaged(ctx, "SELECT FROM "+t.only+" t, "+match, st.Count)
+	differing, err := db.execStaged(ctx, "SELECT FROM "+t.only+" t, "+match, st)
 	if err != nil || differing == 0 {
 		return err
 	}
@@ -102,13 +104,18 @@ func (db *database) setIdentities(ctx context.Context, s *shape, st *dbsink.Stat
 	values := strings.TrimSuffix(list(s.identities, "s.@", ", ")+", "+list(kept, "t.@", ", "), ", ")
 	_, err = db.execStaged(ctx, fmt.Sprintf("WITH old AS (DELETE FROM %[1]s t USING %[2]s RETURNING %[3]s) "+
 		"INSERT INTO %[5]s (%[4]s) OVERRIDING SYSTEM VALUE TABLE old",
-		t.only, match, values, list(slices.Concat(s.identities, kept), "@", ", "), t.SQL), st.Count)
+		t.only, match, values, list(slices.Concat(s.identities, kept), "@", ", "), t.SQL), st)
 	return err
 }
 
 // IsBadRow reports whether the database refuses a row for its data.
 func (db *database) IsBadRow(err error) bool {
 	code := postgres.SQLState(err)
+	if refusal, is := errors.AsType[*pgconn.PgError](err); is && db.options.RejectsRefused {
+		if refusal.Routine == "exec_stmt_raise" || refusal.Routine == "ExecWithCheckOptions" { // a trigger or policy
+			return true
+		}
+	}
 	// This code is also that of limits of the server, such as exhausted transaction IDs.
 	const rowTooLarge = "54000"
 	isTooLarge := code == rowTooLarge && strings.Contains(err.Error(), "row") && strings.Contains(err.Error(), "size")

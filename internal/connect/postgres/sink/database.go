@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -23,20 +24,34 @@ type database struct {
 	options *dbsink.Options
 	// stages counts the names of temporary tables.
 	stages int
+	// user and schema are the session's current ones.
+	user, schema string
+	// lacksTemporary is set if the user may not create temporary tables.
+	lacksTemporary bool
 }
 
 func dial(ctx context.Context, server *postgres.Server, o *dbsink.Options) (dbsink.Database, error) {
-	conn, err := server.Connect(ctx)
+	config, err := server.Config()
 	if err != nil {
 		return nil, err
+	}
+	if o.IsLenient {
+		config.RuntimeParams["DateStyle"] = "ISO" // the server's order of day and month stays
+	}
+	conn, err := pgx.ConnectConfig(ctx, config)
+	if err != nil {
+		return nil, server.Blame(err)
 	}
 	db := &database{conn: conn.PgConn(), options: o, timeout: o.Timeout + 5*time.Second}
 	millis := o.Timeout.Milliseconds()
 	// The cost makes joins with a batch use the index. A scan of the table for each batch is slower.
 	_, err = db.exec(ctx, fmt.Sprintf("SET statement_timeout = %d; SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d; "+
 		"SET client_min_messages = error; SET lc_monetary = 'C'; SET jit = off; SET random_page_cost = 1; "+
-		"SET default_transaction_isolation = 'read committed'; SET row_security = off",
-		millis, millis/4, max(millis, time.Minute.Milliseconds())))
+		"SET default_transaction_isolation = 'read committed'; SET row_security = %t",
+		millis, millis/4, max(millis, time.Minute.Milliseconds()), o.TrustsTables))
+	if err == nil {
+		err = db.readSession(ctx)
+	}
 	if err == nil && o.IsReplica {
 		_, err = db.exec(ctx, "SET session_replication_role = replica")
 		if err != nil {
@@ -49,6 +64,17 @@ func dial(ctx context.Context, server *postgres.Server, o *dbsink.Options) (dbsi
 		return nil, err
 	}
 	return db, nil
+}
+
+func (db *database) readSession(ctx context.Context) error {
+	rows, err := db.query(ctx, "SELECT current_user, current_schema(), has_database_privilege(current_database(), 'TEMPORARY')")
+	if err != nil {
+		return err
+	}
+	db.user = rows[0][0]
+	db.schema = rows[0][1]
+	db.lacksTemporary = rows[0][2] != "t"
+	return nil
 }
 
 func (db *database) Begin(ctx context.Context, owner string) error {
@@ -79,11 +105,16 @@ func (db *database) exec(ctx context.Context, sql string) (int64, error) {
 	return results[len(results)-1].CommandTag.RowsAffected(), nil
 }
 
-// execStaged is exec for one statement, in which $1 may be the number of staged lines.
-func (db *database) execStaged(ctx context.Context, sql string, lines int) (int64, error) {
+// execStaged is exec for one statement, in which $1 may be the number of staged lines. $2 has them
+// as JSON if there is no temporary table.
+func (db *database) execStaged(ctx context.Context, sql string, st *dbsink.Statement) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, db.timeout)
 	defer cancel()
-	tag, err := db.conn.ExecParams(ctx, sql, [][]byte{[]byte(strconv.Itoa(lines))}, []uint32{pgtype.Int8OID}, nil, nil).Close()
+	values := [][]byte{[]byte(strconv.Itoa(st.Count)), nil}
+	if db.lacksTemporary {
+		values[1] = linesAsJSON(st.Lines)
+	}
+	tag, err := db.conn.ExecParams(ctx, sql, values, []uint32{pgtype.Int8OID, pgtype.JSONOID}, nil, nil).Close()
 	return tag.RowsAffected(), err
 }
 

@@ -19,6 +19,9 @@ func (db *database) Describe(ctx context.Context, name dbsink.TableName) (*dbsin
 }
 
 func (db *database) Forget(ctx context.Context, t *dbsink.Table) error {
+	if db.lacksTemporary {
+		return nil
+	}
 	_, err := db.exec(ctx, "DROP TABLE IF EXISTS "+t.Columns.(*table).stage)
 	return err
 }

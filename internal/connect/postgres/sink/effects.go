@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -39,12 +40,14 @@ SELECT format('the unlogged table %s loses its rows in a crash', oid::regclass),
 FROM pg_class WHERE oid IN (TABLE reached) AND relkind = 'r' AND relpersistence = 'u'
 UNION
 SELECT 'updates, deletes and truncates leave out the tables that inherit from it', ''
-FROM pg_inherits JOIN pg_class c ON c.oid = inhparent WHERE inhparent = to_regclass($1) AND relkind <> 'p'
+FROM pg_inherits JOIN pg_class c ON c.oid = inhparent WHERE inhparent = to_regclass($1) AND relkind <> 'p' AND NOT $2
+UNION
+SELECT 'row-level security can hide rows from updates and deletes', '' WHERE row_security_active(to_regclass($1)::oid)
 ORDER BY 2 DESC, 1 LIMIT 10`
 
 // loadEffects adds to a table what the database does beside the sink's statements.
 func (db *database) loadEffects(ctx context.Context, t *table) error {
-	rows, err := db.query(ctx, effectsSQL, t.SQL)
+	rows, err := db.query(ctx, effectsSQL, t.SQL, strconv.FormatBool(t.isTrusted))
 	if err != nil || len(rows) == 0 {
 		return err
 	}

@@ -3,6 +3,8 @@ package sink
 import (
 	"bytes"
 	"errors"
+	"math"
+	"math/big"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -131,13 +133,32 @@ func (e encoder) scale(c *column) (scale int, ok bool) {
 	return c.scale()
 }
 
-// tolerate returns nil for an error of checkFit if PostgreSQL may round the value, and counts it.
-func (e encoder) tolerate(c *column, s *connect.Schema, err error) error {
-	if err == nil || !e.Rounds || e.isKey || s == nil || !errors.Is(err, dbsink.ErrRounded) && (!errors.Is(err, dbsink.ErrCut) || !isTimeType(c.kind)) {
+// checkValue returns the error of checkFit, unless the settings leave the value to PostgreSQL. It
+// keeps one that PostgreSQL would raise too, since ours gets a remedy.
+func (e encoder) checkValue(c *column, s *connect.Schema, text []byte) error {
+	err := c.checkFit(text)
+	switch {
+	case err == nil, c.kind == "numeric" && errors.Is(err, dbsink.ErrRange):
+		return err
+	case c.kind == "money" && errors.Is(err, dbsink.ErrChanged): // the session lacks the server's locale
+		return err
+	case (c.kind == "varchar" || c.kind == "bpchar") && c.checkFit(bytes.TrimRight(text, " ")) != nil:
 		return err
 	}
-	if e.Counts != nil {
-		e.Counts["rounded"]++
+	return e.Tolerate(s, err, e.isKey, isTimeType(c.kind))
+}
+
+// roundInteger rounds the number in dst[start:] as PostgreSQL does when it assigns one to an
+// integer: a float to the even neighbor, and a decimal away from zero.
+func roundInteger(dst []byte, start int, value any) []byte {
+	switch v := value.(type) {
+	case float32:
+		return strconv.AppendFloat(dst[:start], math.RoundToEven(float64(v)), 'f', 0, 64)
+	case float64:
+		return strconv.AppendFloat(dst[:start], math.RoundToEven(v), 'f', 0, 64)
 	}
-	return nil
+	if exact, ok := new(big.Rat).SetString(string(dst[start:])); ok {
+		return append(dst[:start], exact.FloatString(0)...)
+	}
+	return dst
 }

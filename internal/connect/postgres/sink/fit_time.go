@@ -11,8 +11,6 @@ import (
 	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 )
 
-var errTimeForm = errors.New("the text is no day or time in a known form: write it as in 2024-01-31 10:30:00")
-
 var errDayOrder = errors.New("the date can begin with the day or the month: write it as in 2024-01-31, " +
 	"or read it with TimestampConverter and its format")
 
@@ -66,7 +64,7 @@ func (c *column) checkTime(text []byte) error {
 		return errDayOrder
 	case c.kind == "timestamptz" && (clock != nil || !bytes.ContainsRune(date, '.')):
 	case !bareDate().Match(date):
-		return errTimeForm
+		return dbsink.ErrTimeForm
 	}
 	return nil
 }

@@ -47,6 +47,8 @@ func TestPostgres(t *testing.T) {
 		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,
 		"restored": testRestoredBroker, "dropped": testDroppedTable, "rounded": testRoundedKeys, "older": testOlderOffsets,
 		"java_defaults": testJavaDefaults, "java_types": testJavaTypes, "java_values": testJavaValues, "java_names": testJavaNames,
+		"java_fit": testJavaFit, "java_effects": testJavaEffects, "writer": testWriterOfRows,
+		"checked_tables": testCheckOfTables, "mysql": testEventsOfMySQL,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -123,7 +125,7 @@ func (f *fixture) wantColumns(table, want string) {
 
 func (f *fixture) task(name string, given ...string) connect.Task {
 	f.Helper()
-	all := append(Connector().Settings, connect.Setting{Name: "connector.class"}, connect.Setting{Name: "topics", Kind: connect.List})
+	all := append(Connector().Settings, connect.Ignored("connector.class", "topics", "transforms*", "errors.*")...)
 	newConfig := connect.NewConfig
 	for _, class := range Connector().Java {
 		if class.Name == f.javaClass {

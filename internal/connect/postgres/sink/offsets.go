@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,9 +15,11 @@ import (
 const sessionPrefix = "troupe connect sink "
 
 const (
-	offsetRows   = "json_to_recordset($3) AS r(t text, p integer, l text, stored bigint, next bigint, last text)"
-	sameRow      = "(worker_group, connector, topic, partition) = ($1, $2, t, p)"
-	ownedRow     = sameRow + " AND owner = $4 AND next_offset = stored"
+	offsetRows    = "json_to_recordset($3) AS r(t text, p integer, l text, stored bigint, next bigint, last text)"
+	sameRow       = "(worker_group, connector, topic, partition) = ($1, $2, t, p)"
+	ownedRow      = sameRow + " AND owner = $4 AND next_offset = stored"
+	offsetColumns = "worker_group text, connector text, topic text, partition integer, lineage text NOT NULL, " +
+		"next_offset bigint NOT NULL, owner text NOT NULL, last_record text, PRIMARY KEY (worker_group, connector, topic, partition)"
 	foundColumns = "topic, partition, lineage, next_offset, last_record"
 )
 
@@ -43,6 +46,13 @@ func (db *database) OpenOffsets(ctx context.Context, owner dbsink.Owner) (dbsink
 	return o, nil
 }
 
+func (db *database) OffsetsSQL() string {
+	name := db.options.OffsetsTable
+	name.Schema = cmp.Or(name.Schema, db.schema)
+	return fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s); GRANT SELECT, INSERT, UPDATE, DELETE ON %[1]s TO %[3]s",
+		name, offsetColumns, quote(db.user))
+}
+
 func (db *database) RemoveOffsets(ctx context.Context, t *connect.Task) error {
 	found, err := db.describe(ctx, db.options.OffsetsTable)
 	if err != nil || found == nil {
@@ -57,8 +67,7 @@ func (o *offsetTable) createTable(ctx context.Context, name dbsink.TableName) (*
 	if _, err := o.db.exec(ctx, "BEGIN; "+lockDefinitions); err != nil {
 		return nil, err
 	}
-	err := o.db.createTable(ctx, name, "worker_group text, connector text, topic text, partition integer, lineage text NOT NULL, "+
-		"next_offset bigint NOT NULL, owner text NOT NULL, last_record text, PRIMARY KEY (worker_group, connector, topic, partition)")
+	err := o.db.createTable(ctx, name, offsetColumns)
 	if err != nil {
 		return nil, err
 	}

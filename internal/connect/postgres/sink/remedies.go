@@ -24,14 +24,17 @@ func explain(s *shape, err error) error {
 		return fmt.Errorf("%s; to keep both keys, run ALTER TABLE %s ADD UNIQUE (%s): %w",
 			s.newKeyRemedy(), t.SQL, list(s.columns[:s.Keys], "@", ", "), err)
 	case refusal.Code == noUniqueIndex:
-		return fmt.Errorf("the table needs a primary key or unique index on the key's columns: run ALTER TABLE %s ADD PRIMARY KEY (%s): %w",
+		return fmt.Errorf("%w: run ALTER TABLE %s ADD PRIMARY KEY (%s): %w", dbsink.ErrNoIndex,
 			t.SQL, list(s.columns[:s.Keys], "@", ", "), err)
 	case refusal.Routine == "ExecCheckIndexConstraints" && refusal.ConstraintName != "":
 		return fmt.Errorf("an upsert needs a key that is not deferrable: drop the constraint %s of the table %s, "+
 			"and add it again without DEFERRABLE: %w", quote(refusal.ConstraintName), t.SQL, err)
 	case refusal.Routine == "check_enable_rls":
-		return fmt.Errorf("row-level security could hide rows of the table %s from updates and deletes: "+
-			"disable it, or give the user BYPASSRLS: %w", t.SQL, err)
+		return fmt.Errorf("%s: %w", t.explainRowSecurity(), err)
+	case refusal.Routine == "DateTimeParseError" && refusal.Code == "22008" &&
+		slices.ContainsFunc(s.columns, func(c *column) bool { return c.kind == "time" }):
+		err = fmt.Errorf("%w; a TIME of MySQL beyond one day needs a column of the type interval", err)
+		fallthrough
 	default:
 		_, context, _ := strings.Cut(refusal.Where, ", column ")
 		if name, _, _ := strings.Cut(context, ": "); t.byName[name] != nil {
@@ -101,4 +104,9 @@ func (t *table) CheckKeyColumns(r *dbsink.Row) error {
 		names[i] = f.Name
 	}
 	return errors.New(t.newKeyRemedy(names[:r.Keys], names))
+}
+
+func (t *table) explainRowSecurity() string {
+	return "row-level security could hide rows of the table " + t.SQL +
+		" from updates and deletes: disable it, or give the user BYPASSRLS"
 }

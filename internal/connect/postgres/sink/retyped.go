@@ -46,13 +46,14 @@ func isTimeType(kind string) bool {
 func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 	given, isText := d.Value.(string)
 	switch {
+	case isText && e.Defers(d.Schema):
 	case isText:
 		if !e.keepsText(c, d.Schema, given, text) {
 			return dbsink.ErrChanged
 		}
 	case !e.IsCaptured, e.isPhysical:
 	case c.kind == "bool":
-		if _, isBool := d.Value.(bool); !isBool {
+		if _, isBool := d.Value.(bool); !isBool && !e.IsFromMySQL() { // PostgreSQL takes only 0 and 1
 			return dbsink.ErrChanged
 		}
 	case c.isNumber() && d.Schema != nil && d.Schema.Name != "":

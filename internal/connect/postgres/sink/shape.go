@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
+	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 )
 
@@ -49,6 +51,14 @@ func (t *table) NewShape(r *dbsink.Row) (*dbsink.Shape, error) {
 		return nil, dbsink.BadRecord{Reason: dbsink.ErrNoFields}
 	}
 	s.IsOrdered = t.isOrdered || slices.ContainsFunc(s.columns[:s.Keys], func(c *column) bool { return c.hasSpellings })
+	if t.isTrusted {
+		s.KeepsAll = t.Effects != ""           // a trigger may count the changes
+		for i, c := range s.columns[:s.Keys] { // the database may read "07" as 7, or round two keys to one
+			_, isInteger := convert.Int64(r.Fields[i].Value)
+			s.IsOrdered = s.IsOrdered || (c.kind != "text" && c.kind != "varchar" && (!isInteger || !c.isInteger()) &&
+				dbsink.LogicalName(r.Fields[i].Schema) != cdc.UUIDName)
+		}
+	}
 	s.writeSQL()
 	return &s.Shape, nil
 }
@@ -120,13 +130,13 @@ func (s *shape) insertSQL(columns []*column) string {
 			values += fmt.Sprintf(", (SELECT t.%s FROM %s t WHERE %s)", quote(c.name), s.table.only, list(s.columns[:s.Keys], "t.@ = s.@", " AND "))
 		}
 	}
-	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s s", s.table.SQL, names, values, s.table.stage)
+	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s s", s.table.SQL, names, values, s.stagedSQL())
 }
 
 // matchSQL joins the table t with the staged lines s. $1 is their number, without which the planner
 // would expect thousands, and read the whole table for a single line.
 func (s *shape) matchSQL() string {
-	return fmt.Sprintf("(SELECT * FROM %s LIMIT $1) s WHERE %s", s.table.stage, list(s.columns[:s.Keys], "t.@ = s.@", " AND "))
+	return fmt.Sprintf("(SELECT * FROM %s l LIMIT $1) s WHERE %s", s.stagedSQL(), list(s.columns[:s.Keys], "t.@ = s.@", " AND "))
 }
 
 // moveSQL returns a statement for two staged lines, the old key and the new one. It deletes and
@@ -135,10 +145,14 @@ func (s *shape) moveSQL() string {
 	t, key := s.table, without(s.columns, isGenerated)
 	others := without(t.columns, func(c *column) bool { return c.isGenerated || slices.Contains(key, c) })
 	values := strings.Trim(list(key, "n.@", ", ")+", "+list(others, "moved.@", ", "), ", ")
-	return fmt.Sprintf("WITH moved AS (DELETE FROM %[1]s t USING (SELECT * FROM %[2]s ORDER BY ctid LIMIT 1) s WHERE %[3]s RETURNING t.*) "+
-		"INSERT INTO %[6]s (%[4]s) OVERRIDING SYSTEM VALUE SELECT %[5]s FROM moved, (SELECT * FROM %[2]s ORDER BY ctid DESC LIMIT 1) n "+
-		"WHERE NOT EXISTS (SELECT FROM %[1]s t WHERE %[7]s)", t.only, t.stage, list(s.columns, "t.@ = s.@", " AND "),
-		list(slices.Concat(key, others), "@", ", "), values, t.SQL, list(s.columns, "t.@ = n.@", " AND "))
+	order := "ORDER BY ctid"
+	if t.stage == "" {
+		order = ""
+	}
+	return fmt.Sprintf("WITH moved AS (DELETE FROM %[1]s t USING (SELECT * FROM %[2]s l %[8]s LIMIT 1) s WHERE %[3]s RETURNING t.*) "+
+		"INSERT INTO %[6]s (%[4]s) OVERRIDING SYSTEM VALUE SELECT %[5]s FROM moved, (SELECT * FROM %[2]s l %[8]s OFFSET 1 LIMIT 1) n "+
+		"WHERE NOT EXISTS (SELECT FROM %[1]s t WHERE %[7]s)", t.only, s.stagedSQL(), list(s.columns, "t.@ = s.@", " AND "),
+		list(slices.Concat(key, others), "@", ", "), values, t.SQL, list(s.columns, "t.@ = n.@", " AND "), order)
 }
 
 func (s *shape) AppendLine(dst []byte, encoding dbsink.Encoding, r *dbsink.Row) (_ []byte, keyBytes int, err error) {

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,7 +14,7 @@ import (
 // table is a table as the catalog describes it.
 type table struct {
 	dbsink.Table
-	// only is SQL without the tables that inherit from it. Partitions belong to it.
+	// only is SQL without the tables that inherit from it, unless isTrusted. Partitions belong to it.
 	only    string
 	columns []*column
 	byName  map[string]*column
@@ -25,10 +26,13 @@ type table struct {
 	// to different keys.
 	isOrdered    bool
 	isReferenced bool
+	isView       bool
+	// isTrusted is [dbsink.Options.TrustsTables].
+	isTrusted bool
 	// takesCopy is not set for views, with rules, and under row-level security.
 	takesCopy bool
 
-	// stage is the name of the temporary table with the same columns.
+	// stage is the name of the temporary table with the same columns, if there can be one.
 	stage string
 	// hasConflicts is set once COPY has met an existing key in place of an upsert.
 	hasConflicts bool
@@ -77,7 +81,7 @@ const describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
 		FROM pg_type WHERE oid = a.atttypid),
 	EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic),
 	base.is_array AND (SELECT typcategory = 'A' FROM pg_type WHERE oid = base.oid),
-	(SELECT typtype = 'e' FROM pg_type WHERE oid = base.oid)
+	(SELECT typtype = 'e' FROM pg_type WHERE oid = base.oid), row_security_active(c.oid)
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 LEFT JOIN LATERAL (
@@ -103,11 +107,18 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 	t := &table{isOrdered: first[2] == "t", isReferenced: first[3] == "t", takesCopy: first[4] == "t",
 		byName: map[string]*column{}}
 	t.Table = dbsink.Table{Name: dbsink.TableName{Schema: first[0], Table: first[1]}, Definition: rows, Columns: t}
-	db.stages++
-	t.stage = fmt.Sprintf("pg_temp.troupe_stage_%d", db.stages)
+	if !db.lacksTemporary {
+		db.stages++
+		t.stage = fmt.Sprintf("pg_temp.troupe_stage_%d", db.stages)
+	}
 	t.SQL = t.Name.String()
 	t.only = t.SQL
-	if first[14] != "p" {
+	t.isView = first[14] == "v"
+	t.isTrusted = db.options.TrustsTables
+	if first[20] == "t" {
+		t.Refusal = errors.New(t.explainRowSecurity())
+	}
+	if first[14] != "p" && !t.isTrusted {
 		t.only = "ONLY " + t.SQL
 	}
 	t.keyName = first[15]

@@ -18,7 +18,7 @@ import (
 // encoder writes values as PostgreSQL's text for their columns.
 type encoder struct {
 	dbsink.Encoding
-	// isKey is set for a field of the key. It is never rounded, since two keys could become one.
+	// isKey is set for a field of the key.
 	isKey bool
 	// isPhysical is set if the field's logical type does not count for its column.
 	isPhysical bool
@@ -32,7 +32,7 @@ func (e encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte, 
 	case f.Exact != nil && (!e.isPhysical || f.Value == nil):
 		dst = append(dst, f.Exact...)
 		if !c.isArray {
-			err = e.tolerate(c, f.Schema, c.checkFit(f.Exact))
+			err = e.checkValue(c, f.Schema, f.Exact)
 		}
 	case f.Value == nil:
 		return append(dst, `\N`...), nil
@@ -73,7 +73,7 @@ func (e encoder) appendArray(dst []byte, c *column, d connect.Data) (_ []byte, e
 	values, isArray := d.Value.([]any)
 	if !isArray {
 		if literal, isText := d.Value.(string); isText {
-			if c.isRelative([]byte(literal)) {
+			if c.isRelative([]byte(literal)) && !e.Defers(d.Schema) {
 				return nil, errRelative
 			}
 			return append(dst, literal...), nil
@@ -126,9 +126,13 @@ func (e encoder) appendItem(dst []byte, c *column, d connect.Data) ([]byte, erro
 		return dst, nil
 	}
 	if c.isInteger() {
-		return c.fitInteger(dst, start)
+		dst, err = c.fitInteger(dst, start)
+		if _, isText := d.Value.(string); errors.Is(err, dbsink.ErrRounded) && !isText && e.Defers(d.Schema) {
+			return roundInteger(dst, start, d.Value), e.Tolerate(d.Schema, err, e.isKey, false)
+		}
+		return dst, err
 	}
-	return dst, e.tolerate(c, d.Schema, c.checkFit(dst[start:]))
+	return dst, e.checkValue(c, d.Schema, dst[start:])
 }
 
 func (e encoder) appendText(dst []byte, c *column, d connect.Data) ([]byte, error) {
@@ -152,6 +156,9 @@ func (e encoder) appendText(dst []byte, c *column, d connect.Data) ([]byte, erro
 	case bool:
 		if c.isBits() {
 			return appendBits(dst, c, nil, map[bool][]byte{false: {0}, true: {1}}[v])
+		}
+		if c.isNumber() && e.IsFromMySQL() {
+			return dbsink.AppendBit(dst, v), nil
 		}
 		return strconv.AppendBool(dst, v), nil
 	case float32:
@@ -178,7 +185,9 @@ func (e encoder) appendString(dst []byte, c *column, s *connect.Schema, text str
 	case c.isJSON() && s == nil && !e.IsCaptured:
 		return convert.AppendJSON(dst, connect.Data{Value: text})
 	case c.kind == "bytea" && s != nil && e.IsCaptured && (e.Binary == "" || e.Binary == "bytes"):
-		return nil, errors.New("the source sends a text, which may be encoded: set binary.handling.mode as in the source, or use a column of text")
+		if !e.Defers(s) {
+			return nil, dbsink.ErrEncoded
+		}
 	case c.kind == "bytea" && s != nil && !e.IsCaptured:
 		return appendBytes(dst, c, s, []byte(text))
 	case c.kind == "bytea", c.isBits() && s == nil && e.IsCaptured:
@@ -242,6 +251,9 @@ func appendBits(dst []byte, c *column, s *connect.Schema, value []byte) ([]byte,
 // appendObject appends a struct, a map or an array for a column that is neither JSON nor an array.
 func appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
 	switch {
+	case c.kind == "geometry", c.kind == "geography":
+		wkb, err := dbsink.ExtendedWKB(d)
+		return hex.AppendEncode(dst, wkb), err
 	case c.kind == "point":
 		x, _ := d.Field("x")
 		y, _ := d.Field("y")

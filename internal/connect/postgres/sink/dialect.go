@@ -6,7 +6,6 @@ package sink
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -63,46 +62,4 @@ func checkName(name string) error {
 
 func isSystemSchema(name string) bool {
 	return strings.HasPrefix(name, "pg_") || name == "information_schema"
-}
-
-func (db *database) CheckServer(ctx context.Context) error {
-	switch rows, err := db.query(ctx, "SELECT current_setting('transaction_read_only'), "+
-		"has_database_privilege(current_database(), 'TEMPORARY')"); {
-	case err != nil:
-		return connect.Invalid("connection.url", "%v", err)
-	case rows[0][0] == "on":
-		return connect.Invalid("connection.url", "the database is read-only: name the primary")
-	case rows[0][1] != "t":
-		return connect.Invalid("connection.user", "the user may not make temporary tables: GRANT TEMPORARY ON DATABASE")
-	}
-	return nil
-}
-
-func (db *database) CheckRights(ctx context.Context, setting string, name dbsink.TableName, creates bool, rights ...string) error {
-	t, err := db.describe(ctx, name)
-	if err != nil {
-		return connect.Invalid(setting, "%v", err)
-	}
-	ask := func(remedy, sql string, args ...string) error {
-		rows, err := db.query(ctx, sql, args...)
-		if err == nil && rows[0][0] != "t" {
-			err = errors.New(remedy)
-		}
-		if err != nil {
-			return connect.Invalid("connection.user", "%v", err)
-		}
-		return nil
-	}
-	if t == nil && creates {
-		return ask(fmt.Sprintf("the user may not create the table %s: GRANT CREATE ON SCHEMA, name a schema "+
-			"with currentSchema if the search_path has none, or create the table", name),
-			`SELECT coalesce((SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace
-				WHERE nspname = coalesce(nullif($1, ''), current_schema())),
-				$1 <> '' AND has_database_privilege(current_database(), 'CREATE'))`, name.Schema)
-	}
-	for i := 0; t != nil && err == nil && i < len(rights); i++ {
-		err = ask(fmt.Sprintf("the user lacks a right: GRANT %s ON %s", rights[i], t.SQL),
-			"SELECT CASE $2::text WHEN 'DELETE' THEN has_table_privilege($1, $2) ELSE has_any_column_privilege($1, $2) END", t.SQL, rights[i])
-	}
-	return err
 }
