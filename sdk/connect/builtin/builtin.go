@@ -2,7 +2,9 @@
 package builtin
 
 import (
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/internal/connect/files"
+	mysqlsink "github.com/troupe-broker/troupe/internal/connect/mysql/sink"
 	"github.com/troupe-broker/troupe/internal/connect/objects"
 	"github.com/troupe-broker/troupe/internal/connect/polling"
 	"github.com/troupe-broker/troupe/internal/connect/postgres/capture"
@@ -21,7 +23,7 @@ func Connectors() []*connect.Connector {
 		objects.AzureSink(), objects.AzureSource(),
 		objects.GoogleSink(), objects.GoogleSource(),
 		capture.Connector(),
-		sink.Connector(),
+		dbsink.Connector(sink.Dialect(), mysqlsink.Dialect()),
 		polling.Connector(dialect.Dial),
 	}
 }
