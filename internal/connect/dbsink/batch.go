@@ -82,7 +82,7 @@ func (p *planner) add(c *change) {
 		earlier = p.dropReplaced(s, p.latest[key])
 	}
 	at, isOpen := p.open[s]
-	if !isOpen || s.IsOrdered && at != len(p.statements)-1 || earlier != 0 && p.mustFollow(at, s, earlier) {
+	if !isOpen || (s.IsOrdered && at != len(p.statements)-1) || (earlier != 0 && p.mustFollow(at, s, earlier)) {
 		at = len(p.statements)
 		p.open[s] = at
 		p.statements = append(p.statements, Statement{Shape: s})
@@ -118,7 +118,7 @@ func (p *planner) dropReplaced(s *Shape, at int) int {
 		earlier := p.places[at]
 		st := &p.statements[earlier.statement]
 		isLast := earlier.statement == len(p.statements)-1 && st.Shape == s
-		if !s.replaces(st.Shape) || s.IsOrdered && !isLast {
+		if !s.replaces(st.Shape) || (s.IsOrdered && !isLast) {
 			break
 		}
 		st.Lines[earlier.line] = nil
@@ -157,6 +157,9 @@ func (s *Shape) replaces(earlier *Shape) bool {
 	if s == earlier {
 		return s.Op != OpInsert
 	}
-	return s.Op == OpDelete || s.Op == OpUpsert && (earlier.Op == OpUpsert || earlier.Op == OpPatch) &&
+	if s.Op == OpDelete {
+		return true
+	}
+	return s.Op == OpUpsert && (earlier.Op == OpUpsert || earlier.Op == OpPatch) &&
 		!slices.ContainsFunc(earlier.Names, func(name string) bool { return !slices.Contains(s.Names, name) })
 }

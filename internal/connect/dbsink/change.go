@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// add turns a record into a change. It returns a badRecord, unwrapped, for one that cannot be any.
+// add turns a record into a change. It returns a BadRecord, unwrapped, for one that cannot be any.
 // later has the records after it, as far as they are here.
 func (s *Sink) add(ctx context.Context, record *connect.Record, later []connect.Record) error {
 	r := &s.row
@@ -32,9 +32,10 @@ func (s *Sink) add(ctx context.Context, record *connect.Record, later []connect.
 		return err
 	}
 	switch {
-	case d.table == nil && s.options.Creates && (r.Op == OpDelete || r.Op == OpTruncate):
+	case d.table == nil && s.options.creates && (r.Op == OpDelete || r.Op == OpTruncate):
 		return nil // there are no rows yet
-	case d.table != nil && r.isTombstone && s.options.keyMode != "record_key" && s.options.deletes == "" && !d.table.Columns.HasPrimaryKey(r):
+	case d.table != nil && r.isTombstone && s.options.keyMode != "record_key" && s.options.deletes == "" &&
+		!d.table.Columns.HasPrimaryKey(r):
 		s.skip(record)
 		return nil
 	case r.Op == OpTruncate:
@@ -68,7 +69,7 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	c := change{shape: sh, isUpdate: rows[0].Change.Op == cdc.Update && !rows[0].isPartial, record: *record}
 	c.isCreate = sh.Op == OpPatch && (rows[0].Change.MayBeNew() || s.options.TrustsTables)
 	d.hasEvents = d.hasEvents || rows[0].Change.IsEvent
-	c.isCaptured = rows[0].Change.IsEvent || rows[0].Change.IsFlattened() || rows[0].isTombstone && d.hasEvents
+	c.isCaptured = rows[0].Change.IsEvent || rows[0].Change.IsFlattened() || (rows[0].isTombstone && d.hasEvents)
 	c.isPartial = rows[0].isPartial
 	if c.isCaptured && sh.Op != OpInsert && sh.Table.CaptureRefusal != nil && !s.options.TrustsTables {
 		return sh.Table.CaptureRefusal
@@ -150,7 +151,8 @@ func (s *Sink) findShape(ctx context.Context, d *destination, r *Row) (*Shape, e
 // only the sink knows.
 func (s *Sink) addOldKey(ctx context.Context, d *destination, record *connect.Record) error {
 	old, after := Row{Op: OpDelete, Change: s.row.Change, isPartial: true}, s.row.Fields[:s.row.Keys]
-	if !convert.IsObject(old.Change.Before) || s.row.lacksValues || s.options.pickKey(&old, old.Change.Before, "value") != nil {
+	if !convert.IsObject(old.Change.Before) || s.row.lacksValues ||
+		s.options.pickKey(&old, old.Change.Before, "value") != nil {
 		return nil
 	}
 	old.Keys = len(old.Fields)
@@ -171,7 +173,8 @@ func (s *Sink) checkTruncate(record *connect.Record, name TableName) error {
 		return fmt.Errorf("offset %d of %s is a truncate, which could delete newer rows of the topic's other partitions: "+
 			"use a topic with one partition, or set truncate.enabled to false", record.Offset, record.From)
 	}
-	if s.options.truncates != "true" && !s.options.format.usesSource() && isRouted(record.From.Topic, s.row.Change.Source()) {
+	if s.options.truncates != "true" && !s.options.format.usesSource() &&
+		isRouted(record.From.Topic, s.row.Change.Source()) {
 		return fmt.Errorf("offset %d of %s is a truncate, and the topic is not named after its table, so it may also have rows of others: "+
 			"set truncate.enabled to true or false", record.Offset, record.From)
 	}

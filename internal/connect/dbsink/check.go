@@ -75,12 +75,12 @@ func (o *Options) checkTable(ctx context.Context, db Database, name TableName, m
 	if t == nil && o.format.usesSource() { // the name is a guess
 		return nil
 	}
-	switch remedy, err := db.FindMissingRights(ctx, name, o.Creates, o.rights()...); {
+	switch remedy, err := db.FindMissingRights(ctx, name, o.creates, o.rights()...); {
 	case err != nil:
 		return connect.Invalid("connection.user", "%v", err)
 	case remedy != "":
 		return connect.Invalid("connection.user", "%s", remedy)
-	case t == nil && mustExist && !o.Creates:
+	case t == nil && mustExist && !o.creates:
 		return connect.Invalid("table.name.format", "there is no table %s: create it, or set auto.create", name)
 	case t == nil:
 		return nil
@@ -94,13 +94,13 @@ func (o *Options) checkTable(ctx context.Context, db Database, name TableName, m
 		switch column := o.fold(field); {
 		case t.Columns.Has(column):
 			key = append(key, column)
-		case o.Evolves || o.behavior.usesSourceColumns:
+		case o.evolves || o.behavior.usesSourceColumns:
 			return nil
 		default:
 			return connect.Invalid("pk.fields", "the table %s has no column %q", t.SQL, column)
 		}
 	}
-	if o.insertMode != "upsert" || (o.Evolves && t.MayLackKey) {
+	if o.insertMode != "upsert" || (o.evolves && t.MayLackKey) {
 		return nil
 	}
 	if err := db.CheckKey(ctx, t, key); err != nil {

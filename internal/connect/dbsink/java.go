@@ -86,15 +86,25 @@ func javaClasses(driverSettings []connect.Setting) []connect.JavaClass {
 	debeziumNames := connect.Ignored("collection.name.format", "primary.key.mode", "primary.key.fields", "database.time_zone", "use.time.zone")
 	return []connect.JavaClass{{
 		Name: confluentClass,
-		Defaults: javaDefaults(map[string]string{"column.types": ConnectTypes, "quote.SQL.identifiers": "always", "date.calendar.system": "LEGACY",
-			"date.timezone": "DB_TIMEZONE", "replace.null.with.default": "true", "string.output.value.column.name": "record_value"}),
+		Defaults: javaDefaults(map[string]string{
+			"column.types":                    ConnectTypes,
+			"quote.sql.identifiers":           "always",
+			"date.calendar.system":            "LEGACY",
+			"date.timezone":                   "DB_TIMEZONE",
+			"replace.null.with.default":       "true",
+			"string.output.value.column.name": "record_value",
+		}),
 		Settings:    slices.Concat(confluent, debeziumNames, connect.Ignored("mssql.use.merge.holdlock")),
 		IsComplete:  true,
 		Differences: differences,
 	}, {
 		Name: aivenClass,
-		Defaults: javaDefaults(map[string]string{"column.types": ConnectTypes, "date.calendar.system": "LEGACY", "date.timezone": "DB_TIMEZONE",
-			"replace.null.with.default": "true"}),
+		Defaults: javaDefaults(map[string]string{
+			"column.types":              ConnectTypes,
+			"date.calendar.system":      "LEGACY",
+			"date.timezone":             "DB_TIMEZONE",
+			"replace.null.with.default": "true",
+		}),
 		Settings: slices.Concat(debeziumNames, []connect.Setting{
 			{Name: "sql.quote.identifiers", Kind: connect.Boolean, Default: "true", Doc: "With false, names are turned into lower case."},
 			{Name: "table.name.normalize", Kind: connect.Boolean, Doc: "Replaces everything but letters and digits in table names by _."},

@@ -40,7 +40,8 @@ func newConversions(c connect.Config) (Conversions, error) {
 	if behaviorOf(c).ignoresTimeZone {
 		calendar = calendar.InUTC()
 	}
-	v := Conversions{Types: c.Text("column.types"), Rounds: c.Bool("round.values"), calendar: calendar, dateCalendar: calendar}
+	v := Conversions{Types: c.Text("column.types"), Rounds: c.Bool("round.values"), calendar: calendar,
+		dateCalendar: calendar}
 	v.IsLenient = v.Rounds && behaviorOf(c).trustsDatabase
 	if c.Text("date.timezone") == "UTC" {
 		v.dateCalendar = calendar.InUTC()
@@ -107,6 +108,7 @@ func (o *Options) inValueOrder(fields []Field, value connect.Data) []Field {
 		ranks[o.fold(name)] = len(ranks) + 1
 	}
 	return slices.SortedFunc(slices.Values(fields), func(a, b Field) int {
-		return cmp.Or(cmp.Compare(cmp.Or(ranks[a.Name], math.MaxInt), cmp.Or(ranks[b.Name], math.MaxInt)), strings.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(cmp.Or(ranks[a.Name], math.MaxInt), cmp.Or(ranks[b.Name], math.MaxInt)),
+			strings.Compare(a.Name, b.Name))
 	})
 }

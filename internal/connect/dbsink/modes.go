@@ -21,7 +21,8 @@ func modesOf(c connect.Config) Modes {
 
 // in returns the modes of a change. Troupe's source names those that are not the default.
 func (m Modes) in(c *cdc.Change) Modes {
-	return Modes{m.decimals, c.Mode(cdc.TimeMode, m.times), c.Mode(cdc.BinaryMode, m.Binary), c.Mode(cdc.MoneyDigits, m.MoneyDigits)}
+	return Modes{m.decimals, c.Mode(cdc.TimeMode, m.times), c.Mode(cdc.BinaryMode, m.Binary),
+		c.Mode(cdc.MoneyDigits, m.MoneyDigits)}
 }
 
 // TimeType returns the logical type in which the source writes a column, if as a number.
@@ -42,7 +43,8 @@ func (m Modes) TimeType(kind string, precision int) string {
 	case "interval":
 		return cdc.MicroDurationName
 	case "time":
-		return pick(isShort && m.times != "adaptive_time_microseconds", cdc.TimeName, cdc.MicroTimeName, cdc.NanoTimeName)
+		return pick(isShort && m.times != "adaptive_time_microseconds", cdc.TimeName, cdc.MicroTimeName,
+			cdc.NanoTimeName)
 	case "timestamp":
 		return pick(isShort, cdc.TimestampName, cdc.MicroTimestampName, cdc.NanoTimestampName)
 	}

@@ -22,7 +22,8 @@ func (s *Sink) needsMove(record *connect.Record, later []connect.Record) bool {
 		return !s.row.Change.IsOwn()
 	}
 	var create Row
-	return later[0].Topic == record.Topic && s.options.readRow(&create, &later[0]) == nil && create.Change.OldKey() != nil && create.lacksValues
+	return later[0].Topic == record.Topic && s.options.readRow(&create, &later[0]) == nil &&
+		create.Change.OldKey() != nil && create.lacksValues
 }
 
 // canMove reports whether the delete and the create of a changed key arrive in order, and whether

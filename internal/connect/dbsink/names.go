@@ -56,7 +56,7 @@ func topicOrigin(topic string) Origin {
 	return Origin{topic, cdc.Source{Name: parts[last-2], Schema: parts[last-1], Table: parts[last]}}
 }
 
-// nameFormat is a tableName with placeholders.
+// nameFormat is a TableName with placeholders.
 type nameFormat TableName
 
 func (f nameFormat) usesSource() bool {
@@ -129,7 +129,7 @@ func (o *Options) TableName(from Origin) (TableName, error) {
 		}
 	}
 	name = TableName{o.fold(name.Schema), o.fold(name.Table)}
-	if name.Schema != "" || o.format.Schema != "" && o.dotted == nil {
+	if name.Schema != "" || (o.format.Schema != "" && o.dotted == nil) {
 		if err := o.dialect.CheckName(name.Schema); err != nil {
 			return name, err
 		}

@@ -71,7 +71,8 @@ func (r *Row) HasKey(name string) bool {
 
 // readRow fills r with a record. Any error is that of a bad record.
 func (o *Options) readRow(r *Row, record *connect.Record) error {
-	*r = Row{Change: cdc.Parse(record), Fields: r.Fields[:0], from: Origin{Topic: record.Topic}, isTombstone: record.Value.Value == nil}
+	*r = Row{Change: cdc.Parse(record), Fields: r.Fields[:0], from: Origin{Topic: record.Topic},
+		isTombstone: record.Value.Value == nil}
 	r.Change.IsEvent = r.Change.IsEvent && o.readsEvents
 	value := r.Change.After
 	if !r.Change.IsEvent {
@@ -86,8 +87,8 @@ func (o *Options) readRow(r *Row, record *connect.Record) error {
 	r.value = value
 	isDelete := r.isTombstone || r.Change.Op == cdc.Delete
 	switch {
-	case r.Change.Op == cdc.Message, r.Change.Op == cdc.Truncate && o.truncates == "false", isDelete && o.deletes == "false",
-		r.isTombstone && !o.appliesTombstone(r, record):
+	case r.Change.Op == cdc.Message, r.Change.Op == cdc.Truncate && o.truncates == "false",
+		isDelete && o.deletes == "false", r.isTombstone && !o.appliesTombstone(r, record):
 		return nil
 	case o.behavior.skipsSchemaChanges && strings.HasSuffix(LogicalName(value.Schema), ".SchemaChangeValue"):
 		return nil
@@ -223,7 +224,7 @@ func (o *Options) chooseOperation(r *Row) error {
 		r.Op = OpDelete
 	case r.Keys == 0 && !isLog && (r.Change.Op == cdc.Update || o.insertMode == "update"):
 		return errors.New("an update event has no key: set pk.mode to record_value with pk.fields")
-	case r.Keys == 0 || o.insertMode == "insert" || o.insertMode == "" && !r.Change.IsEvent:
+	case r.Keys == 0 || o.insertMode == "insert" || (o.insertMode == "" && !r.Change.IsEvent):
 		r.Op = OpInsert
 	case o.insertMode == "update":
 		r.Op = OpUpdate

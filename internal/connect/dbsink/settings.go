@@ -36,7 +36,7 @@ func settings() []connect.Setting {
 		{Name: "tables.must.exist", Kind: connect.Boolean, Default: "false",
 			Doc: "Has validation refuse a missing table that the sink would not create."},
 		{Name: "schema.evolution", Default: "none", Choices: []string{"none", "basic"}, Doc: "basic is auto.create and auto.evolve."},
-		{Name: "quote.SQL.identifiers", Choices: []string{"always", "never"}, Doc: "With never, names are turned into lower case."},
+		{Name: "quote.sql.identifiers", Choices: []string{"always", "never"}, Doc: "With never, names are turned into lower case."},
 		{Name: "quote.identifiers", Kind: connect.Boolean,
 			Doc: "With false, names are turned into lower case. That is the default of Debezium's class."},
 		{Name: "decimal.handling.mode", Choices: []string{"precise", "string", "double"},
@@ -103,7 +103,7 @@ type Options struct {
 	deletes, truncates string
 	readsEvents        bool
 	included, excluded []string
-	Creates, Evolves   bool
+	creates, evolves   bool
 	Modes              Modes
 	batchRows          int
 
@@ -132,8 +132,8 @@ func (all Dialects) NewOptions(t *connect.Task) (*Options, error) {
 		readsEvents: c.Bool("change.events"),
 		included:    slices.Concat(c.List("fields.whitelist"), c.List("field.include.list")),
 		excluded:    c.List("field.exclude.list"),
-		Creates:     isBasic || c.Bool("auto.create"),
-		Evolves:     isBasic || c.Bool("auto.evolve"),
+		creates:     isBasic || c.Bool("auto.create"),
+		evolves:     isBasic || c.Bool("auto.evolve"),
 		Modes:       modesOf(c),
 		batchRows:   int(max(c.Int("batch.size"), 1)),
 	}
@@ -148,7 +148,7 @@ func (all Dialects) NewOptions(t *connect.Task) (*Options, error) {
 			o.transformsValues = o.transformsValues || strings.HasSuffix(class, "Value")
 		}
 	}
-	quotes := cmp.Or(c.Text("sql.quote.identifiers"), c.Text("quote.SQL.identifiers"), c.Text("quote.identifiers"))
+	quotes := cmp.Or(c.Text("sql.quote.identifiers"), c.Text("quote.sql.identifiers"), c.Text("quote.identifiers"))
 	if o.behavior.ignoresSQLQuotes {
 		quotes = c.Text("quote.identifiers")
 	}

@@ -13,7 +13,8 @@ import (
 // sharedTables returns the tables whose name is made from several topics' names, with those topics.
 func (o *Options) sharedTables(topics []string) map[TableName][]string {
 	shared := map[TableName][]string{}
-	if format := o.format.Schema + o.format.Table; !strings.Contains(format, "${") || strings.Contains(format, "${source.db}") {
+	if format := o.format.Schema + o.format.Table; !strings.Contains(format, "${") ||
+		strings.Contains(format, "${source.db}") {
 		return shared // one table is meant, or the topics' names do not tell
 	}
 	for _, topic := range topics {

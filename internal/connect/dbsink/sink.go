@@ -73,8 +73,8 @@ func (all Dialects) open(ctx context.Context, t *connect.SinkTask) (connect.Sink
 		db.Close()
 		return nil, err
 	}
-	return &Sink{task: t, options: o, db: db, offsets: offsets, destinations: map[Origin]*destination{}, tables: map[TableName]*Table{},
-		applied: map[connect.Partition]mark{}, Counts: map[string]int64{}}, nil
+	return &Sink{task: t, options: o, db: db, offsets: offsets, destinations: map[Origin]*destination{},
+		tables: map[TableName]*Table{}, applied: map[connect.Partition]mark{}, Counts: map[string]int64{}}, nil
 }
 
 // Put implements [connect.Sink].

@@ -114,7 +114,7 @@ func (s *Sink) extendTable(ctx context.Context, d *destination, r *Row) error {
 	if err := s.commit(ctx); err != nil {
 		return err
 	}
-	if err := s.loadTable(ctx, d); err != nil || d.table != nil && MissingFields(d.table, r) == nil {
+	if err := s.loadTable(ctx, d); err != nil || (d.table != nil && MissingFields(d.table, r) == nil) {
 		return err
 	}
 	columns, err := s.newColumns(d, r)
@@ -157,12 +157,12 @@ func (s *Sink) newColumns(d *destination, r *Row) ([]Field, error) {
 	}
 	missing := MissingFields(d.table, r)
 	switch {
-	case d.table == nil && !s.options.Creates:
+	case d.table == nil && !s.options.creates:
 		return nil, fmt.Errorf("there is no table %s: create it, or set auto.create or table.name.format", d.name)
-	case d.table == nil && !s.options.Evolves:
+	case d.table == nil && !s.options.evolves:
 		missing = r.Fields // no column can be added later
 	case d.table == nil:
-	case !s.options.Evolves:
+	case !s.options.evolves:
 		return nil, fmt.Errorf("the table %s has no column %q: add it, or set auto.evolve or field.exclude.list", d.table.SQL, missing[0].Name)
 	case d.table.Columns.Len()+len(missing) > columnsMax:
 		return nil, BadRecord{fmt.Errorf("the table %s would have over %d columns", d.table.SQL, columnsMax)}
@@ -180,7 +180,7 @@ func (s *Sink) newColumns(d *destination, r *Row) ([]Field, error) {
 // unique index would keep the rows without a key, which a source sends again with theirs.
 func (s *Sink) addPrimaryKey(ctx context.Context, d *destination, r *Row) error {
 	t := d.table
-	if !s.options.Evolves || (r.Op != OpUpsert && r.Op != OpIncomplete) || !t.MayLackKey {
+	if !s.options.evolves || (r.Op != OpUpsert && r.Op != OpIncomplete) || !t.MayLackKey {
 		return nil
 	}
 	if err := s.commit(ctx); err != nil {
@@ -201,7 +201,7 @@ func (s *Sink) addPrimaryKey(ctx context.Context, d *destination, r *Row) error 
 
 // reportEffects reports those of a table if they differ from those of its known definition.
 func (s *Sink) reportEffects(t, known *Table) {
-	if known == nil && t.Effects == "" || known != nil && known.Effects == t.Effects {
+	if (known == nil && t.Effects == "") || (known != nil && known.Effects == t.Effects) {
 		return
 	}
 	s.task.Report("table "+t.SQL, t.Effects)

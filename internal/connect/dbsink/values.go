@@ -151,7 +151,8 @@ func CheckFloat(text []byte, bits int) error {
 		return nil
 	}
 	for _, precision := range []int{-1, min(len(digits), digitsMax) - 1} {
-		printed, _ := SplitNumber(make([]byte, 0, 40), strconv.AppendFloat(make([]byte, 0, 40), f, 'e', precision, bits))
+		printed, _ := SplitNumber(make([]byte, 0, 40),
+			strconv.AppendFloat(make([]byte, 0, 40), f, 'e', precision, bits))
 		if bytes.Equal(printed, digits) {
 			return nil
 		}

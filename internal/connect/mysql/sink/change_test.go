@@ -17,7 +17,8 @@ import (
 func testModes(f *fixture) {
 	f.db.Run("CREATE TABLE t (id int PRIMARY KEY, a int NOT NULL, b int, twice int AS (2 * a))")
 	k := f.open("t", "truncate.enabled=true")
-	k.write(event("c", 1, `,"a":1,"twice":9`), event("c", 2, `,"a":2`), event("c", 3, `,"a":3`), event("u", 1, `,"b":5`),
+	k.write(event("c", 1, `,"a":1,"twice":9`), event("c", 2, `,"a":2`), event("c", 3, `,"a":3`),
+		event("u", 1, `,"b":5`),
 		event("d", 2, ""), connect.Record{Key: parse(`{"id":3}`)})
 	f.want("SELECT * FROM t", "1|1|5|2")
 	f.expect(k.try(event("c", 4, `,"b":1`)), "rejected 1")
@@ -115,7 +116,8 @@ func testKeyTypes(f *fixture) {
 		{"bigint unsigned", "18446744073709551615", "18446744073709551614"},
 		{"decimal(30,2)", "90071992547409930.01", "90071992547409930.02"},
 		{"float", "0.1", "0.2"}, {"bit(9)", "1", "257"}, {"char(3)", `"a "`, `"b"`}, {"varchar(3)", "0", `"b"`},
-		{"enum('2','1')", `"1"`, `"2"`}, {"binary(2)", `"AAA="`, `"AP8="`}, {"datetime(6)", "1", "2"}, {"year", "0", "2000"},
+		{"enum('2','1')", `"1"`, `"2"`}, {"binary(2)", `"AAA="`, `"AP8="`}, {"datetime(6)", "1", "2"},
+		{"year", "0", "2000"},
 	} {
 		name := fmt.Sprint("t", i)
 		f.db.Run("CREATE TABLE " + name + " (id " + c[0] + " PRIMARY KEY, v int UNIQUE)")

@@ -199,8 +199,8 @@ func (c *column) checkTime(date, clock, fraction string) error {
 func explainType(t *table, c *column, f *dbsink.Field, isKey bool, err error) error {
 	err = fmt.Errorf("the column %q of type %.100s: %w", c.name, c.typeSQL, err)
 	wider := ownType(f.Data, false)
-	isUnfit := slices.ContainsFunc([]error{dbsink.ErrChanged, dbsink.ErrRange, dbsink.ErrRounded, dbsink.ErrCut, errNoNumber},
-		func(reason error) bool { return errors.Is(err, reason) })
+	reasons := []error{dbsink.ErrChanged, dbsink.ErrRange, dbsink.ErrRounded, dbsink.ErrCut, errNoNumber}
+	isUnfit := slices.ContainsFunc(reasons, func(reason error) bool { return errors.Is(err, reason) })
 	if !isUnfit || isKey || wider == c.typeSQL || (f.Schema == nil && c.family == timeFamily) {
 		return err
 	}

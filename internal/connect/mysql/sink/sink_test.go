@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/connect/dbsink"
+	"github.com/troupe-broker/troupe/internal/connect/postgres/capture"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+	"github.com/troupe-broker/troupe/tests/servers"
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
@@ -21,7 +23,8 @@ func (k *task) tryBlocked(records ...connect.Record) <-chan error {
 	go func() { result <- k.try(records...) }()
 	dirty := k.f.server.Connect(k.f.T, k.f.database)
 	dirty.Run("SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED")
-	wait.Until(k.f, time.Minute, "the first row", func() bool { return dirty.Rows("SELECT 1 FROM t WHERE id = 1") != nil })
+	wait.Until(k.f, time.Minute, "the first row",
+		func() bool { return dirty.Rows("SELECT 1 FROM t WHERE id = 1") != nil })
 	return result
 }
 
@@ -138,4 +141,33 @@ func testConformance(f *fixture) {
 		Settings:  func(string) []string { return f.settings() },
 		Read:      func(string) []string { return f.db.Rows("SELECT item FROM items") },
 	})
+}
+
+// testReadOnly needs the server for itself.
+func testReadOnly(f *fixture) {
+	f.db.Run("CREATE USER writer", "GRANT ALL ON standby.* TO writer", "SET GLOBAL read_only = 1")
+	f.expect(f.newTask("t", "connection.user=writer").check(), "name the primary")
+	f.db.Run("SET GLOBAL read_only = 0")
+}
+
+func testCopyOfPostgres(f *fixture) {
+	source := servers.StartPostgres(f.T)
+	conn := source.Connect(f.T, "postgres")
+	_, err := conn.Exec(f.Context(), `CREATE TABLE t (id uuid, name text, price numeric(5,2), n numeric, ok bool, day date,
+		at timestamptz, clock time, span interval, j jsonb, list int[], raw bytea, bits bit(3), p point, body text,
+		PRIMARY KEY (id, name)); ALTER TABLE t ALTER body SET STORAGE EXTERNAL;
+		INSERT INTO t SELECT md5('')::uuid, unnest('{a,A}'::text[]), 1.5, 0.125, true, '2024-02-29', '2040-01-01 02:00+02',
+		'24:00', '1 s', '{"a":1}', '{1}', 'x', '101', '(1,2)', repeat('x', 9000)`)
+	f.expect(err, "")
+	c := connecttest.Start(f.T, capture.Connector(), dbsink.Connector(Dialect()))
+	c.Broker.CreateTopic("shop.public.t", 1)
+	c.Put("from", "connector.class=PostgresConnector", "database.hostname=127.0.0.1", "database.port="+source.Port,
+		"database.user=postgres", "database.dbname=postgres", "topic.prefix=shop")
+	c.Put("to", f.settings("connector.class=MySqlSink", "topics=shop.public.t", evolves)...)
+	c.Await("the snapshot", func() bool { return f.db.Rows("SHOW TABLES LIKE 't'") != nil })
+	_, err = conn.Exec(f.Context(), "DELETE FROM t WHERE name = 'A'; ALTER TABLE t ADD more int; UPDATE t SET more = 7, ok = false")
+	f.expect(err, "")
+	c.Await("the update", func() bool { return f.db.Rows("SELECT 1 FROM t WHERE NOT ok") != nil })
+	f.want("SELECT name, price, n = 0.125, day, at, clock, span, j, list, raw, bits + 0, ST_AsText(p), length(body), more FROM t",
+		`a|1.50|1|2024-02-29|2040-01-01 00:00:00.000000|24:00:00.000000|1000000|{"a": 1}|[1]|x|5|POINT(1 2)|9000|7`)
 }

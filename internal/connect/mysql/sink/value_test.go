@@ -104,7 +104,8 @@ func testCreatedTypes(f *fixture) {
 		typed(connect.TypeInt64, connect.TimestampName, int64(1)), typed(connect.TypeInt32, cdc.DateName, int32(1)),
 		typed(connect.TypeString, cdc.ZonedTimestampName, "2024-01-01T00:00:00Z"),
 		typed(connect.TypeString, cdc.EnumName, "a,b", `allowed=x'),a\,b`),
-		typed(connect.TypeBytes, cdc.BitsName, []byte{65}, "length=7"), typed(connect.TypeInt32, yearName, int32(2006)), seven)
+		typed(connect.TypeBytes, cdc.BitsName, []byte{65}, "length=7"),
+		typed(connect.TypeInt32, yearName, int32(2006)), seven)
 	const raw = "k|v|b|2.5|1970-01-01 00:00:00.001|1|2024-01-01T00:00:00Z|a,b|A|2006|7"
 	for name, c := range map[string][3]string{
 		"own": {evolves,
@@ -133,7 +134,8 @@ func testJavaValues(f *fixture) {
 		typed(connect.TypeInt64, connect.TimestampName, int64(1400)))
 	k.write(r, r)
 	f.want("SELECT * FROM t", "1|ab|7|3|2024-03-25|1970-01-01 09:00:01", "2|ab|7|3|2024-03-25|1970-01-01 09:00:01")
-	f.expect(k.try(flattened(connect.String("01"), connect.String("abc")), flattened(connect.String("x"))), "rejected 2")
+	f.expect(k.try(flattened(connect.String("01"), connect.String("abc")), flattened(connect.String("x"))),
+		"rejected 2")
 	f.open("t").write(plain(`{"c0":0}`)...)
 	f.want("SELECT min(c0) FROM t", "0")
 }

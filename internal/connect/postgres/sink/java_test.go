@@ -39,9 +39,11 @@ func testJavaDefaults(f *fixture) {
 
 func testJavaTypes(f *fixture) {
 	const uuid = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
-	row := flattened("at|int64|"+cdc.MicroTimestampName+`|"default":0,|1000001`, "id|int32|||1", "day|int32|"+cdc.DateName+"||1",
+	row := flattened("at|int64|"+cdc.MicroTimestampName+`|"default":0,|1000001`, "id|int32|||1",
+		"day|int32|"+cdc.DateName+"||1",
 		"clock|int64|"+cdc.MicroTimeName+"||5", "zoned|string|"+cdc.ZonedTimestampName+`||"2024-01-01T00:00:00Z"`,
-		"span|int64|"+cdc.MicroDurationName+"||1000000", "u|string|"+cdc.UUIDName+`||"`+uuid+`"`, "j|string|"+cdc.JSONName+`||"{}"`,
+		"span|int64|"+cdc.MicroDurationName+"||1000000", "u|string|"+cdc.UUIDName+`||"`+uuid+`"`,
+		"j|string|"+cdc.JSONName+`||"{}"`,
 		"price|bytes|"+connect.DecimalName+`|"parameters":{"scale":"2","connect.decimal.precision":"6"},|"AJY="`,
 		"bits|bytes|"+cdc.BitsName+`|"parameters":{"length":"3"},|"BQ=="`, `note|string||"optional":true,"default":"it's",|null`)
 	settings := []string{"auto.create=true", "auto.evolve=true", "pk.mode=record_value", "pk.fields=id"}
@@ -83,6 +85,7 @@ func testJavaNames(f *fixture) {
 		{confluentClass, "table.name.format=k_${topic}", "a.b", `"k_a"."b"`},
 		{confluentClass, "table.name.format=copy.${topic}", "a.b", `"copy"."a_b"`},
 		{confluentClass, "quote.identifiers=false", strings.Repeat("X", 70), quote(strings.Repeat("X", 63))},
+		{confluentClass, "quote.sql.identifiers=never", "A", `"a"`},
 		{debeziumClass, "collection.name.format=copy.${topic}", "shop.public.A", `"copy"."shop_public_a"`},
 		{aivenClass, "table.name.normalize=true", "a.b-C", `"a_b_C"`},
 		{aivenClass, "sql.quote.identifiers=false", "A", `"a"`},

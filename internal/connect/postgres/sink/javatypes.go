@@ -98,5 +98,8 @@ func (e encoder) storesPhysical(c *column, s *connect.Schema) bool {
 		return false
 	}
 	name := dbsink.LogicalName(cmp.Or(convert.Items(s), s))
-	return name == cdc.BitsName && c.kind != "varbit" || e.Types == dbsink.ConnectTypes && strings.HasPrefix(name, "io.debezium.time.") && !isTimeType(c.kind)
+	if name == cdc.BitsName {
+		return c.kind != "varbit"
+	}
+	return e.Types == dbsink.ConnectTypes && strings.HasPrefix(name, "io.debezium.time.") && !isTimeType(c.kind)
 }

@@ -48,6 +48,9 @@ func testJavaFit(f *fixture) {
 	keyless := flattened(`id|int32||"optional":true,|null`, `day|string|||"today"`)
 	d.write(keyless, keyless)
 	f.want("SELECT count(day) FROM t", "2")
+	f.open("dmy", "table.name.format=t", "connection.url="+f.url+"&options=-cDateStyle%3DDMY").write(
+		flattened("id|int32|||5", `day|string|||"01/02/2024"`))
+	f.want("SELECT day FROM t WHERE id = 5", "2024-02-01")
 }
 
 func testJavaEffects(f *fixture) {
@@ -58,7 +61,8 @@ func testJavaEffects(f *fixture) {
 			'BEGIN IF new.v < 0 THEN RAISE ''negative''; END IF; INSERT INTO audit VALUES (new.v); RETURN new; END';
 		CREATE TRIGGER note AFTER INSERT OR UPDATE ON t FOR EACH ROW EXECUTE FUNCTION note()`)
 	letters := []string{"errors.tolerance=all", "errors.deadletterqueue.topic.name=letters"}
-	d := f.openAs(confluentClass, "t", append(letters, "insert.mode=upsert", "pk.mode=record_key", "delete.enabled=true")...)
+	d := f.openAs(confluentClass, "t", append(letters, "insert.mode=upsert", "pk.mode=record_key",
+		"delete.enabled=true")...)
 	d.write(event("d", 1, ""), event("c", 2, `"v":1`), event("u", 2, `"v":2`), event("u", 2, `"v":3`))
 	f.want("SELECT *, (SELECT count(*) FROM child), (SELECT sum(v) FROM audit) FROM t", "2|3|0|6")
 	d.wantRejected(event("c", 3, `"v":-1`), "negative")
@@ -110,9 +114,10 @@ func testCheckOfTables(f *fixture) {
 		CREATE TABLE late (id int PRIMARY KEY DEFERRABLE)`)
 	f.javaClass = confluentClass
 	try := func(settings ...string) error {
-		return Connector().Check(f.Context(), new(f.task("c", append(settings, "insert.mode=upsert", "pk.mode=record_key",
-			"transforms=u,r", "transforms.u.type=io.debezium.transforms.ExtractNewRecordState",
-			"transforms.r.type=RegexRouter", `transforms.r.regex=a\.(.*)`, "transforms.r.replacement=$1")...)))
+		return Connector().Check(f.Context(),
+			new(f.task("c", append(settings, "insert.mode=upsert", "pk.mode=record_key",
+				"transforms=u,r", "transforms.u.type=io.debezium.transforms.ExtractNewRecordState",
+				"transforms.r.type=RegexRouter", `transforms.r.regex=a\.(.*)`, "transforms.r.replacement=$1")...)))
 	}
 	f.must(try("topics=a.good,a.missing", "pk.fields=id"))
 	f.must(try("topics=a.keyless", "auto.evolve=true"))

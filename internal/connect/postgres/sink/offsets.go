@@ -142,7 +142,8 @@ func (o *offsetTable) Update(ctx context.Context, rows []dbsink.OffsetRow) (int,
 }
 
 // read runs a statement that returns the foundColumns.
-func (o *offsetTable) read(ctx context.Context, rows []dbsink.OffsetRow, sql string) (found []dbsink.OffsetRow, err error) {
+func (o *offsetTable) read(ctx context.Context, rows []dbsink.OffsetRow, sql string) ([]dbsink.OffsetRow, error) {
+	var found []dbsink.OffsetRow
 	texts, err := o.run(ctx, rows, sql)
 	for _, row := range texts {
 		number, _ := strconv.ParseInt(row[1], 10, 32)

@@ -96,7 +96,8 @@ func (t *table) newKeyRemedy(key, fields []string) string {
 }
 
 func (t *table) CheckKeyColumns(r *dbsink.Row) error {
-	if len(t.key) == 0 || r.Op == dbsink.OpInsert || !slices.ContainsFunc(r.Fields[:r.Keys], func(f dbsink.Field) bool { return t.byName[f.Name] == nil }) {
+	if len(t.key) == 0 || r.Op == dbsink.OpInsert ||
+		!slices.ContainsFunc(r.Fields[:r.Keys], func(f dbsink.Field) bool { return t.byName[f.Name] == nil }) {
 		return nil
 	}
 	names := make([]string, len(r.Fields))

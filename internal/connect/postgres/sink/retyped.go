@@ -62,7 +62,7 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 		}
 	case isTimeType(c.kind):
 		_, isInteger := convert.Int64(d.Value)
-		if !isInteger || d.Schema != nil && d.Schema.Name == "" && !e.HasTimeSetting {
+		if !isInteger || (d.Schema != nil && d.Schema.Name == "" && !e.HasTimeSetting) {
 			return dbsink.ErrChanged
 		}
 	}
@@ -92,7 +92,8 @@ func (e encoder) keepsText(c *column, s *connect.Schema, given string, text []by
 // explainType adds to an error the statement that makes a column fit a field, if there is one.
 func (e encoder) explainType(t *table, c *column, f *dbsink.Field, err error) error {
 	isChanged := errors.Is(err, dbsink.ErrChanged)
-	if !isChanged && !errors.Is(err, dbsink.ErrRange) && !errors.Is(err, dbsink.ErrRounded) && !errors.Is(err, dbsink.ErrCut) {
+	if !isChanged && !errors.Is(err, dbsink.ErrRange) && !errors.Is(err, dbsink.ErrRounded) &&
+		!errors.Is(err, dbsink.ErrCut) {
 		return err
 	}
 	wider := columnType(*f, c.isInteger(), e.IsEvent)

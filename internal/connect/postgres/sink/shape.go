@@ -64,7 +64,8 @@ func (t *table) NewShape(r *dbsink.Row) (*dbsink.Shape, error) {
 }
 
 func (t *table) HasPrimaryKey(r *dbsink.Row) bool {
-	return r.Keys > 0 && len(t.key) == r.Keys && !slices.ContainsFunc(t.key, func(name string) bool { return !r.HasKey(name) })
+	return r.Keys > 0 && len(t.key) == r.Keys &&
+		!slices.ContainsFunc(t.key, func(name string) bool { return !r.HasKey(name) })
 }
 
 // list joins a pattern for each column. In the pattern, @ is the column's name.
@@ -90,7 +91,8 @@ func (s *shape) writeSQL() {
 		s.identities = without(s.columns[s.Keys:], func(c *column) bool { return !c.isIdentity })
 	}
 	s.stageSQL = fmt.Sprintf("COPY %s (%s) FROM STDIN", t.stage, list(s.columns, "@", ", "))
-	if t.takesCopy && len(inserted) == len(s.columns) && (s.Op == dbsink.OpInsert || s.Op == dbsink.OpUpsert && s.isPrimary && !t.isOrdered) {
+	if t.takesCopy && len(inserted) == len(s.columns) &&
+		(s.Op == dbsink.OpInsert || (s.Op == dbsink.OpUpsert && s.isPrimary && !t.isOrdered)) {
 		s.copySQL = fmt.Sprintf("COPY %s (%s) FROM STDIN", t.SQL, list(s.columns, "@", ", "))
 	}
 	insert := s.insertSQL(inserted)
@@ -127,7 +129,8 @@ func (s *shape) insertSQL(columns []*column) string {
 		}
 		if s.Op == dbsink.OpUpsert && c.isChecked && !slices.Contains(columns, c) {
 			names += ", " + quote(c.name)
-			values += fmt.Sprintf(", (SELECT t.%s FROM %s t WHERE %s)", quote(c.name), s.table.only, list(s.columns[:s.Keys], "t.@ = s.@", " AND "))
+			values += fmt.Sprintf(", (SELECT t.%s FROM %s t WHERE %s)", quote(c.name), s.table.only,
+				list(s.columns[:s.Keys], "t.@ = s.@", " AND "))
 		}
 	}
 	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s s", s.table.SQL, names, values, s.stagedSQL())
