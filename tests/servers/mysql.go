@@ -35,8 +35,8 @@ type MySQL struct {
 	process       *exec.Cmd
 }
 
-// StartMySQL starts MySQL, which ends with the test. Its binlog has the default settings, so there
-// are no GTIDs. TEST_MYSQL_VERSION selects another version that .ci/mysql-tools has installed.
+// StartMySQL starts MySQL, which ends with the test. Its binlog has the default settings, so 9.6
+// has GTIDs. TEST_MYSQL_VERSION selects another version that .ci/mysql-tools has installed.
 func StartMySQL(t *testing.T, flags ...string) *MySQL {
 	t.Helper()
 	home := installed(t, "troupe-peers/mysql-"+cmp.Or(os.Getenv("TEST_MYSQL_VERSION"), "9.6"))
