@@ -92,6 +92,27 @@ func (i *Iceberg) VendKeys(lifetime time.Duration) {
 	i.proxy.keys.lifetime.Store(int64(lifetime))
 }
 
+// Signature returns the Authorization that Amazon's SDK computes for a request, over the headers
+// that the request has signed. It leaves the body to be read again.
+func (i *Iceberg) Signature(q *http.Request, key, secret, region, service string) (authorization string, err error) {
+	body, err := io.ReadAll(q.Body)
+	if err != nil {
+		return "", err
+	}
+	q.Body = io.NopCloser(bytes.NewReader(body))
+	_, names, _ := strings.Cut(q.Header.Get("Authorization"), "SignedHeaders=")
+	names, _, _ = strings.Cut(names, ",")
+	headers := map[string]string{}
+	for name := range strings.SplitSeq(names, ";") {
+		headers[name] = q.Header.Get(name)
+	}
+	rows, err := i.java.call("sign", i.URL+q.RequestURI, q.Method, headers, string(body), key, secret, region, service)
+	if err == nil {
+		err = json.Unmarshal(rows[0], &authorization)
+	}
+	return authorization, err
+}
+
 func (i *Iceberg) serve(w http.ResponseWriter, q *http.Request) {
 	p := &i.proxy
 	token := strings.TrimPrefix(q.Header.Get("Authorization"), "Bearer ")

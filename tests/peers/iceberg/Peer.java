@@ -86,6 +86,7 @@ public class Peer {
     JsonNode a = request.get("arguments");
     switch (command) {
       case "ping" -> {}
+      case "sign" -> { return List.of(Signatures.of(name, a)); }
       case "create" -> create(name, a);
       case "drop" -> CATALOG.dropTable(TableIdentifier.parse(name), false);
       default -> {

@@ -94,8 +94,8 @@ func (n Name) check() error {
 			return fmt.Errorf("the table name %.100q is too long", n)
 		case strings.Trim(part, ". ") == "":
 			return fmt.Errorf("the table name %.100q has an empty part: write NAMESPACE.TABLE", n)
-		case strings.ContainsAny(part, `/\`) || strings.ContainsFunc(part, unicode.IsControl) || !utf8.ValidString(part):
-			return fmt.Errorf("the table name %.100q has a slash or an unprintable character", n)
+		case strings.ContainsAny(part, `/\?#`), strings.ContainsFunc(part, unicode.IsControl), !utf8.ValidString(part):
+			return fmt.Errorf("the table name %.100q has a slash, ?, # or an unprintable character", n)
 		}
 	}
 	return nil

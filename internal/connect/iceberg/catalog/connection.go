@@ -129,6 +129,8 @@ func (c *connection) send(ctx context.Context, q request) (response, error) {
 	switch {
 	case isUntrusted:
 		failed = invalid("ssl.truststore.location", "%s is not trusted: %s", out.URL.Host, c.quote(err.Error(), nil))
+	case ssl.IsAlert(err) && strings.Contains(err.Error(), "certificate"):
+		return r, invalid("ssl.keystore.location", "%s requires a certificate that it trusts: %v", out.URL.Host, err)
 	case isPlain:
 		failed = invalid(q.property, "%s has no TLS: begin the URL with http://", out.URL.Host)
 	case isLarge:

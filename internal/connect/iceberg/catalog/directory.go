@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -35,6 +36,8 @@ func openDirectory(t *connect.Task, p fileio.Properties) (Catalog, error) {
 	switch {
 	case warehouse == "":
 		return nil, invalid("warehouse", "name a directory for the tables, or a REST catalog in %suri", prefix)
+	case runtime.GOOS == "windows":
+		return nil, invalid("warehouse", "Windows cannot sync a directory: use a REST catalog and a bucket")
 	case !isAbsolute && strings.HasPrefix(p["warehouse"], "file:"):
 		return nil, invalid("warehouse", "write file:///PATH with three slashes, or only the path")
 	case strings.Contains(warehouse, "://"):

@@ -24,7 +24,7 @@ type bucket struct {
 	host string
 }
 
-// parseLocation decodes nothing: as in Java, %, ? and # are part of a name.
+// parseLocation decodes nothing: as in Java, % is part of a name.
 func parseLocation(location string) (b bucket, key string, err error) {
 	if name, is := LocalPath(location); is {
 		return bucket{kind: local}, name, nil
@@ -45,6 +45,8 @@ func parseLocation(location string) (b bucket, key string, err error) {
 	case b.kind == "" || b.name == "" || (b.kind == azure && b.host == ""):
 		err = errors.New("this location is not supported: the table must be in s3://BUCKET, gs://BUCKET, " +
 			"abfss://CONTAINER@ACCOUNT.dfs.core.windows.net or file:///PATH")
+	case b.kind != azure && strings.ContainsAny(key, "?#"):
+		err = errors.New("a location must not have ? or #, at which Java's readers end it")
 	case slices.Contains(strings.Split(key, "/"), ".."):
 		err = errors.New("a location must not have two dots as a name")
 	}

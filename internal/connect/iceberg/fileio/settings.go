@@ -156,8 +156,6 @@ func PropertiesOf(c connect.Config) (Properties, error) {
 		p["s3.endpoint"] = "http://" + endpoint
 	}
 	switch {
-	case p.Is("s3.ssl-enabled", "true") && strings.HasPrefix(p["s3.endpoint"], "http://"):
-		return nil, connect.Invalid(Prefix+"s3.ssl-enabled", "the endpoint has no TLS: begin it with https://")
 	case p["s3.sse.key"] != "" && !p.Is("s3.sse.type", "kms") && !p.Is("s3.sse.type", "custom"):
 		return nil, connect.Invalid(Prefix+"s3.sse.key", "it needs %ss3.sse.type=kms or custom", Prefix)
 	case p[s3Key] == "" && p[provider+".access-key-id"] == "":

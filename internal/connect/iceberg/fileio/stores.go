@@ -105,6 +105,10 @@ func amazonValues(p Properties) map[string]string {
 }
 
 func openAmazon(t *connect.Task, b bucket, p Properties) (s store.Store, err error) {
+	endpoint := cmp.Or(p["s3.endpoint"], os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
+	if p.Is("s3.ssl-enabled", "true") && strings.HasPrefix(strings.ToLower(endpoint), "http://") {
+		return nil, connect.Invalid(Prefix+"s3.ssl-enabled", "the endpoint has no TLS: begin it with https://")
+	}
 	values := amazonValues(p)
 	values["s3.bucket.name"] = b.name
 	switch strings.ToLower(p["s3.sse.type"]) {
