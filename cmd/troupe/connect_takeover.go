@@ -28,6 +28,7 @@ func newConnectTakeover() *cobra.Command {
 
 The command first reports what would differ for each connector, and moves nothing if one is blocked. It then stops each connector on the
 Java cluster, copies its configuration and offsets, and starts it on Troupe's workers. Java's connectors stay there, stopped.
+A connector that does not run on Troupe's workers is resumed on the Java cluster.
 If the Java cluster uses other brokers, the connectors' topics must be promoted copies in a mirror of those.
 It is safe to run the command again. The exit code is 1 if a connector is blocked or cannot be moved.`,
 		Example: `  troupe connect takeover --from http://connect-1:8083 --dry-run

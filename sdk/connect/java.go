@@ -1,6 +1,9 @@
 package connect
 
-import "slices"
+import (
+	"context"
+	"slices"
+)
 
 // AdviceJavaWorker ends the refusal of something that only Java's Connect can do.
 const AdviceJavaWorker = "run this connector in Java's Kafka Connect, with Troupe as its broker"
@@ -22,6 +25,20 @@ type JavaClass struct {
 	// Offsets converts the offsets of Java's source to the connector's. Without it, a source that
 	// has offsets cannot be taken over.
 	Offsets func(c Config, java []Offset) ([]Offset, error)
+	// Inherit replaces Offsets for a source that needs more than Java's offsets. It changes nothing.
+	Inherit func(ctx context.Context, t *Takeover) ([]Offset, error)
+	// Topics, unless it is nil, lists those that a source could write to now, before any transform.
+	// A takeover is refused if Java's connector has written to another.
+	Topics func(ctx context.Context, t *Task) ([]string, error)
+}
+
+// Takeover is a source that is about to continue one of Java's.
+type Takeover struct {
+	// SourceTask has Java's Offsets, and no IsCompacted.
+	SourceTask
+	// ReadTopic calls visit with each value in the first partition of a topic in which Java's
+	// connector keeps state. It fails if the worker's brokers lack the topic or its beginning.
+	ReadTopic func(ctx context.Context, topic string, visit func(value []byte) error) error
 }
 
 // Adapt returns settings with the additions and defaults of the class. A nil class changes nothing.

@@ -49,6 +49,42 @@ func pinDefaults(settings map[string]string, version int) (added []string) {
 	return added
 }
 
+// The settings that only Debezium 1 reads, and those that only later releases read. Troupe obeys
+// both. Each name also stands for those below it.
+const (
+	onlyInDebezium1 = `database.whitelist database.blacklist schema.whitelist schema.blacklist table.whitelist
+		table.blacklist column.whitelist column.blacklist heartbeat.topics.prefix transaction.topic
+		toasted.value.placeholder database.history`
+	onlySinceDebezium2 = `topic.prefix topic.delimiter topic.transaction topic.heartbeat schema.history.internal`
+)
+
+// dropIgnored removes the settings that the installed release of a Debezium source does not read,
+// and describes them. Obeying one would change what is captured, or where it goes.
+func dropIgnored(settings map[string]string, plugins []client.Plugin) (notes []string) {
+	class := settings["connector.class"]
+	if !strings.HasPrefix(class, "io.debezium.") || strings.HasSuffix(class, "SinkConnector") {
+		return nil
+	}
+	isOther := func(p client.Plugin) bool { return p.Class != class }
+	version, ignored := debeziumVersion(slices.DeleteFunc(slices.Clone(plugins), isOther)), onlyInDebezium1
+	if version/100 == 1 {
+		ignored = onlySinceDebezium2
+	}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		covers := func(prefix string) bool { return strings.HasPrefix(name+".", prefix+".") }
+		switch {
+		case !slices.ContainsFunc(strings.Fields(ignored), covers):
+		case version == 0:
+			notes = append(notes, name+" is kept, although Debezium 2 and newer ignore it: Java shows no version")
+		default:
+			delete(settings, name)
+			notes = append(notes, fmt.Sprintf("%s is left out, since Debezium %d.%d ignores it",
+				name, version/100, version%100))
+		}
+	}
+	return notes
+}
+
 // checkStop blocks a connector that would lose changes by being stopped. java are its settings on
 // the Java cluster.
 func (c *Connector) checkStop(java map[string]string) {

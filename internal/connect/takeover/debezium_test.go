@@ -27,3 +27,18 @@ func TestConnectorThatDropsItsSlotIsBlocked(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingsThatDebeziumIgnoresAreLeftOut(t *testing.T) {
+	const class = "io.debezium.connector.mysql.MySqlConnector"
+	java := client.Connector{Info: client.Info{Config: map[string]string{"connector.class": "MySql",
+		"database.whitelist": "a", "database.history.kafka.topic": "b", "topic.prefix": "c", "table.whitelist": "x"}}}
+	takeover := Takeover{Set: map[string]string{"table.whitelist": "d"}}
+	for version, want := range map[string]string{"1.9.7.Final": "abd", "2.0.0.Final": "cd", "": "abcd"} {
+		c := takeover.describe(java, []client.Plugin{{Class: class, Version: version}, {Class: unwrapClass, Version: "3.0"}})
+		s := c.settings
+		got := s["database.whitelist"] + s["database.history.kafka.topic"] + s["topic.prefix"] + s["table.whitelist"]
+		if got != want || len(c.pinned) == 0 {
+			t.Errorf("version %q keeps %s, want %s, with the notes %q", version, got, want, c.pinned)
+		}
+	}
+}

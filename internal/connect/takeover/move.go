@@ -22,20 +22,26 @@ const (
 	quietTime = time.Second
 )
 
-// Move moves a connector that is Ready. If that fails before Troupe's connector can have run,
-// Java's gets its state back.
+// Move moves a connector that is Ready, and waits until it runs. If that fails, Java's gets its
+// state back.
 func (t *Takeover) Move(ctx context.Context, c *Connector) error {
 	err := t.handOver(ctx, c)
+	if err == nil {
+		err = t.start(ctx, c)
+	}
 	ctx = context.WithoutCancel(ctx) // an interrupt must not leave both sides stopped
 	c.Result = Failed
 	if err != nil {
+		if stopErr := t.stopOurs(ctx, c); stopErr != nil {
+			return fmt.Errorf("%w; it may still run on Troupe's workers, so Java's stays stopped: %w", err, stopErr)
+		}
+		if c.hasWritten && c.Type == "source" {
+			err = fmt.Errorf("%w; Java can repeat the records that Troupe has written, so check its status", err)
+		}
 		if undoErr := t.undo(ctx, c); undoErr != nil {
 			return fmt.Errorf("%w; it may be stopped on both sides, so run the takeover again: %w", err, undoErr)
 		}
 		return fmt.Errorf("%w; it is %s on the Java cluster again", err, c.State)
-	}
-	if err := setState(ctx, t.Troupe, c); err != nil {
-		return fmt.Errorf("it has moved, but may need 'troupe connect resume': %w", err)
 	}
 	c.Result = Moved
 	return nil

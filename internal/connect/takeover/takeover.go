@@ -52,10 +52,12 @@ type Connector struct {
 	Differences []string         `json:"differences,omitempty"`
 
 	settings map[string]string
-	// pinned describes the defaults that were added to settings.
+	// pinned describes the settings that were added or left out for Debezium's version.
 	pinned []string
 	// exists is set if an interrupted takeover has created it on Troupe's workers.
 	exists bool
+	// mayRun is set once Troupe's connector was asked to start, and hasWritten once it has records.
+	mayRun, hasWritten bool
 }
 
 func (c *Connector) block(setting, message string) {
@@ -134,8 +136,9 @@ func (t *Takeover) describe(java client.Connector, plugins []client.Plugin) *Con
 	maps.Copy(c.settings, java.Info.Config)
 	c.settings["connector.class"] = c.Class
 	c.settings["behavior"] = "java"
+	c.pinned = dropIgnored(c.settings, plugins)
 	maps.Copy(c.settings, t.Set)
-	c.pinned = pinDefaults(c.settings, debeziumVersion(plugins))
+	c.pinned = append(c.pinned, pinDefaults(c.settings, debeziumVersion(plugins))...)
 	c.settings["name"] = c.Name
 	return c
 }
@@ -192,7 +195,7 @@ func (t *Takeover) findEarlier(ctx context.Context, c *Connector) error {
 
 // review asks Troupe's worker about a connector, and returns Java's offsets in its format.
 func (t *Takeover) review(ctx context.Context, c *Connector, java []client.Offset) ([]client.Offset, error) {
-	topics, err := t.topicsToMirror(ctx, c)
+	topics, areTracked, err := t.activeTopics(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -202,19 +205,22 @@ func (t *Takeover) review(ctx context.Context, c *Connector, java []client.Offse
 	}
 	c.Warnings = review.Warnings
 	c.Differences = append(review.Differences, c.pinned...)
+	if !areTracked {
+		c.Differences = append(c.Differences, "Java does not show its active topics, so they are not compared")
+	}
 	c.Offsets = len(review.Offsets)
 	return review.Offsets, err
 }
 
-// topicsToMirror returns the topics that a source has written to in another cluster. Those of a
-// sink are in its offsets.
-func (t *Takeover) topicsToMirror(ctx context.Context, c *Connector) ([]string, error) {
-	if t.otherCluster == "" || c.Type != "source" {
-		return nil, nil
+// activeTopics returns those that a connector has used. Java can have topic.tracking.enable=false,
+// which only a source that moves to other brokers cannot do without.
+func (t *Takeover) activeTopics(ctx context.Context, c *Connector) (topics []string, areTracked bool, err error) {
+	topics, err = t.Java.Topics(ctx, c.Name)
+	switch {
+	case err == nil:
+		return topics, true, nil
+	case client.HasStatus(err, http.StatusForbidden) && (t.otherCluster == "" || c.Type != "source"):
+		return nil, false, nil
 	}
-	topics, err := t.Java.Topics(ctx, c.Name)
-	if err != nil {
-		return nil, ofJava(fmt.Errorf("listing the topics that must be mirrored: %w", err))
-	}
-	return topics, nil
+	return nil, false, ofJava(fmt.Errorf("listing the connector's topics: %w", err))
 }

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ type JavaConnector struct {
 	Offsets  []connect.Offset
 	// OtherCluster is the ID of its Kafka cluster, or empty if that is the worker's.
 	OtherCluster string
-	// Topics are those that a source has written to in the other cluster.
+	// Topics are its active topics, which it has written to or read.
 	Topics []string
 }
 
@@ -49,9 +50,11 @@ func (w *Worker) ReviewTakeover(ctx context.Context, java JavaConnector) Takeove
 	err := task.Guard(func() (err error) {
 		r.Differences = append(r.Differences, differences(p)...)
 		if plan.IsSink(p.Connector) {
+			r.checkTargets(ctx, w.env, p, java.Settings, append(topicsOf(offsets), java.Topics...))
 			r.Offsets, err = w.continuedBySink(ctx, offsets)
 		} else {
-			r.Offsets, err = continuedBySource(p, offsets)
+			r.checkTopics(ctx, w.env, p, java.Topics)
+			r.Offsets, err = w.continuedBySource(ctx, p, offsets, java.OtherCluster)
 		}
 		return err
 	})
@@ -94,9 +97,20 @@ func differences(p *plan.Plan) []string {
 	return all
 }
 
-func continuedBySource(p *plan.Plan, java []connect.Offset) ([]connect.Offset, error) {
+func (w *Worker) continuedBySource(ctx context.Context, p *plan.Plan, java []connect.Offset, otherCluster string,
+) ([]connect.Offset, error) {
 	if len(java) == 0 {
 		return nil, nil
+	}
+	if p.Java != nil && p.Java.Inherit != nil {
+		t := connect.Takeover{SourceTask: connect.SourceTask{Task: *task.Outside(w.env, p), Offsets: java}}
+		t.ReadTopic = func(ctx context.Context, topic string, visit func([]byte) error) error {
+			if err := cmp.Or(p.CheckTopic(topic), w.checkStateMirrored(ctx, otherCluster, topic)); err != nil {
+				return err
+			}
+			return readWhole(ctx, w.env.Cluster, topic, visit)
+		}
+		return p.Java.Inherit(ctx, &t)
 	}
 	if p.Java == nil || p.Java.Offsets == nil {
 		return nil, errors.New("this class cannot continue at Java's offsets: create the connector to read everything again, or " + connect.AdviceJavaWorker)

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,6 +28,19 @@ func (w *Worker) checkMirrored(ctx context.Context, p *plan.Plan, java JavaConne
 	// Mirrors leave out such topics, as for Debezium's heartbeats.
 	topics := slices.DeleteFunc(slices.Clone(java.Topics), func(topic string) bool { return strings.HasPrefix(topic, "__") })
 	return mirrorProblems(all, java.OtherCluster, topics, sourceRemedies)
+}
+
+// checkStateMirrored does the same for a topic with a source's state, unless cluster is empty.
+func (w *Worker) checkStateMirrored(ctx context.Context, cluster, topic string) error {
+	if cluster == "" {
+		return nil
+	}
+	all, err := mirrors.NewClient(w.env.Cluster.Kafka).Status(ctx, "")
+	remedy := remedies{missing: sinkRemedies.missing, late: "the connector needs them"}
+	if problems := mirrorProblems(all, cluster, []string{topic}, remedy); err == nil && problems != nil {
+		return errors.New(problems[0])
+	}
+	return err
 }
 
 // remedies are for a topic that has no copy, and for one whose copy lacks records.

@@ -202,7 +202,7 @@ type Takeover struct {
 	Offsets []Offset          `json:"offsets"`
 	// OtherCluster is the ID of its Kafka cluster, or empty if that is the one of Troupe's workers.
 	OtherCluster string `json:"other_cluster,omitempty"`
-	// Topics are those that a source has written to in the other cluster.
+	// Topics are its active topics, which it has written to or read.
 	Topics []string `json:"topics,omitempty"`
 }
 
