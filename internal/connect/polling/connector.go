@@ -25,7 +25,7 @@ func Connector(dial Dial) *connect.Connector {
 	return &connect.Connector{
 		Class:       confluentClass,
 		Aliases:     []string{"JdbcSource"},
-		Java:        javaClasses(),
+		Java:        dial.withTopics(javaClasses()),
 		Settings:    settings(),
 		TasksMax:    tasksMax,
 		OpenSource:  dial.open,

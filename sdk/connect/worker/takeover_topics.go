@@ -42,7 +42,7 @@ func (r *TakeoverReview) checkTopics(ctx context.Context, env *task.Environment,
 		r.Problems = append(r.Problems, connect.SettingError{Setting: "topics", Message: fmt.Sprintf(
 			"Java has written to %s, and Troupe would not: correct the settings with --set, or if no more records "+
 				"are expected there, send PUT /connectors/%s/topics/reset to Java's worker",
-			text.List(missing), url.PathEscape(p.Name))})
+			strings.Join(missing, ", "), url.PathEscape(p.Name))})
 	}
 }
 
