@@ -21,7 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// directory keeps tables in the layout of Apache's HadoopCatalog, which readers open by their paths.
+// directory keeps tables in the layout of Apache's HadoopCatalog, which readers open by path.
 type directory struct {
 	root *os.Root
 	// within is the place of the warehouse in root.
@@ -129,7 +129,7 @@ func (d *directory) Create(ctx context.Context, name Name, definition Definition
 	return t, err
 }
 
-// checkNesting refuses a table among the files of another, whose maintenance would see only orphans.
+// checkNesting refuses a table among the files of another, which could delete it as orphans.
 func checkNesting(parts []string) error {
 	if slices.ContainsFunc(parts[1:], func(part string) bool {
 		return strings.EqualFold(part, "data") || strings.EqualFold(part, "metadata")

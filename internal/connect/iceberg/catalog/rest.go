@@ -117,7 +117,7 @@ func (c *rest) explain(r response) error {
 	switch {
 	case r.status == http.StatusNotFound && r.reason != "":
 		return fmt.Errorf("%w: the catalog answers with %s", ErrNotFound, r)
-	case r.isOutage() || r.status == http.StatusNotFound: // a bare 404 is from a proxy without its server
+	case r.isOutage() || r.status == http.StatusNotFound: // a bare 404 is a proxy's
 		return connect.Unavailable(invalid("uri", "the catalog answers with %s", r))
 	case r.isUnauthorized():
 		return invalid(c.login.property, "the catalog refuses the login with %s", r)
@@ -230,7 +230,8 @@ func (c *rest) Create(ctx context.Context, name Name, d Definition) (*Table, err
 // createNamespace tries every level, and returns the first failure.
 func (c *rest) createNamespace(ctx context.Context, s *session, levels []string) (first error) {
 	for n := range levels {
-		body, _ := json.Marshal(object{"namespace": levels[:n+1], "properties": object{}}) // texts cannot fail
+		// Texts can always be marshaled.
+		body, _ := json.Marshal(object{"namespace": levels[:n+1], "properties": object{}})
 		switch r, err := c.login.send(ctx, s.request(s.namespaces, body)); {
 		case err != nil:
 			return err
