@@ -16,12 +16,15 @@ import (
 type Chunk struct {
 	// Key has the columns that identify a row.
 	Key []int
+	// MayRepeatKeys is set if Key is not unique. A row is then identified by all of its fields, so
+	// updates and deletes must have the whole old row.
+	MayRepeatKeys bool
 	// DecodesKeys compares the values of keys, for a stream whose cells have another form than those
 	// of queries.
 	DecodesKeys bool
 
 	rows []heldRow
-	// places has the indexes in rows, by key.
+	// places has one more than the indexes in rows, by identity.
 	places map[string]int
 }
 
@@ -29,6 +32,8 @@ type Chunk struct {
 type heldRow struct {
 	table *Table
 	cells []Cell
+	// twin is 0, or one more than the index of another row with the same identity.
+	twin int
 }
 
 // ChunkSize returns incremental.snapshot.chunk.size, bounded. A chunk also ends at [BatchBytes].
@@ -49,6 +54,9 @@ func ChunkKey(t *Table, own []int, surrogate string) ([]int, error) {
 		return nil, fmt.Errorf("%s has no column %q for surrogate-key", t, text.Clip(surrogate, 100))
 	case own != nil:
 		return own, nil
+	case surrogate != "" && !slices.Contains(t.Key, at) && (t.Columns[at].hide != nil ||
+		!slices.Contains(t.Fields, at)):
+		return nil, fmt.Errorf("the surrogate-key of %s is masked or excluded, and the offset would show its values", t)
 	case surrogate != "":
 		return []int{at}, nil
 	case t.Key != nil:
@@ -58,8 +66,15 @@ func ChunkKey(t *Table, own []int, surrogate string) ([]int, error) {
 }
 
 func (c *Chunk) keyOf(t *Table, row []Cell) string {
+	if c.MayRepeatKeys {
+		return c.encode(t, c.Key, row) + c.encode(t, t.Fields, row)
+	}
+	return c.encode(t, c.Key, row)
+}
+
+func (c *Chunk) encode(t *Table, columns []int, row []Cell) string {
 	var key []byte
-	for _, i := range c.Key {
+	for _, i := range columns {
 		part := row[i].Text
 		if c.DecodesKeys && row[i].Kind == TextCell {
 			value, _ := t.Columns[i].Codec.Decode(part)
@@ -75,8 +90,29 @@ func (c *Chunk) Hold(t *Table, row []Cell) {
 	if c.places == nil {
 		c.places = map[string]int{}
 	}
-	c.places[c.keyOf(t, row)] = len(c.rows)
-	c.rows = append(c.rows, heldRow{t, row})
+	c.rows = append(c.rows, heldRow{table: t, cells: row})
+	c.link(len(c.rows) - 1)
+}
+
+// link adds a row to places.
+func (c *Chunk) link(at int) {
+	row := &c.rows[at]
+	key := c.keyOf(row.table, row.cells)
+	row.twin = c.places[key]
+	c.places[key] = at + 1
+}
+
+// unlink takes a row with another's identity out of places. It returns its index, or -1.
+func (c *Chunk) unlink(t *Table, row []Cell) int {
+	if row == nil {
+		return -1
+	}
+	key := c.keyOf(t, row)
+	at := c.places[key] - 1
+	if at >= 0 {
+		c.places[key] = c.rows[at].twin
+	}
+	return at
 }
 
 // Len returns the number of rows that the query had.
@@ -85,14 +121,21 @@ func (c *Chunk) Len() int { return len(c.rows) }
 // Apply brings the rows up to a change. Either row can be nil. The table must have the columns of
 // the query's. An update keeps the long values that it leaves out.
 func (c *Chunk) Apply(t *Table, before, after []Cell) {
-	if after == nil || (before != nil && c.keyOf(t, before) != c.keyOf(t, after)) {
-		c.Remove(t, before, after)
+	if before == nil && !c.MayRepeatKeys {
+		before = after
+	}
+	if before == nil || after == nil || c.encode(t, c.Key, before) != c.encode(t, c.Key, after) {
+		c.Remove(t, before)
+		if !c.MayRepeatKeys {
+			c.Remove(t, after)
+		}
 		return
 	}
-	at, isHeld := c.places[c.keyOf(t, after)]
-	if !isHeld {
+	at := c.unlink(t, before)
+	if at < 0 {
 		return
 	}
+	defer c.link(at)
 	c.rows[at].table = t
 	for i, value := range after {
 		if value.Kind != UnchangedCell {
@@ -101,16 +144,11 @@ func (c *Chunk) Apply(t *Table, before, after []Cell) {
 	}
 }
 
-// Remove drops the rows with the keys of some others, which can be nil.
+// Remove drops the rows with the identities of some others, which can be nil.
 func (c *Chunk) Remove(t *Table, rows ...[]Cell) {
 	for _, row := range rows {
-		if row == nil {
-			continue
-		}
-		key := c.keyOf(t, row)
-		if at, isHeld := c.places[key]; isHeld {
+		if at := c.unlink(t, row); at >= 0 {
 			c.rows[at] = heldRow{}
-			delete(c.places, key)
 		}
 	}
 }

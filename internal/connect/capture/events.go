@@ -71,6 +71,9 @@ func NewEvents(o *Options, connector string) *Events {
 	return &Events{options: o, headers: headers, connector: connector, prefix: o.Prefix, heartbeat: o.heartbeats()}
 }
 
+// Headers returns those of every event. They must not be changed.
+func (e *Events) Headers() []connect.Header { return e.headers }
+
 // IsFull reports whether the batch should be flushed.
 func (e *Events) IsFull() bool { return len(e.Records) >= BatchRecords || e.Bytes >= BatchBytes }
 
@@ -79,6 +82,7 @@ func (e *Events) Cut() []connect.Record {
 	records := e.Records
 	e.Records = make([]connect.Record, 0, len(records)+len(records)/8)
 	e.Bytes = 0
+	e.now = [3]any{}
 	// The two kinds of slabs refer to each other, so shared ones would keep every earlier batch alive.
 	e.values = nil
 	e.structs = nil
@@ -184,7 +188,7 @@ func (e *Events) decode(t *Table, s *connect.Schema, columns []int, row []Cell, 
 
 // Add appends an event, and returns its envelope. Either row can be nil. op is a string.
 func (e *Events) Add(t *Table, op any, before, after []Cell, source *connect.Struct) *connect.Struct {
-	if len(e.Records) == 0 {
+	if e.now[0] == nil {
 		now := time.Now()
 		e.now = [3]any{now.UnixMilli(), now.UnixMicro(), now.UnixNano()}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // Settings returns those that [NewOptions] reads. qualifier is the part of a table's name before
-// the dot: SCHEMA or DATABASE. A source adds snapshot.mode and time.precision.mode with its choices.
+// the dot: SCHEMA or DATABASE. A source adds its own snapshot.mode and time.precision.mode.
 func Settings(qualifier string) []connect.Setting {
 	all := slices.Concat(nameSettings(), filterSettings(), snapshotSettings(), eventSettings())
 	for i := range all {

@@ -34,11 +34,20 @@ type border struct {
 
 func newBorder(t *table, m membership) *border {
 	columns := t.ownKey()
-	b := &border{Table: t.oid, Membership: m}
-	b.IsHashed = columns == nil || slices.ContainsFunc(columns, func(i int) bool { return !t.columns[i].dataType.isBuiltin })
+	isHashed := columns == nil || slices.ContainsFunc(columns, func(i int) bool {
+		return !t.columns[i].dataType.isBuiltin
+	})
 	if columns == nil {
 		columns = slices.DeleteFunc(slices.Clone(t.Fields), func(i int) bool { return t.columns[i].isGenerated })
 	}
+	b := borderBy(t, m, columns)
+	b.IsHashed = isHashed
+	return b
+}
+
+// borderBy returns one before the first row in the order of some columns.
+func borderBy(t *table, m membership, columns []int) *border {
+	b := &border{Table: t.oid, Membership: m}
 	for _, i := range columns {
 		b.Columns = append(b.Columns, t.columns[i].Name)
 		b.Types = append(b.Types, t.columns[i].typeOID)

@@ -55,6 +55,10 @@ func TestCapture(t *testing.T) {
 		"midsnapshot": testTakeoverWithinASnapshot, "leftover": testSlotWithoutOffsets, "reset": testResetOffsets, "later": testLaterTables,
 		"signals": testSignals, "paused": testPausedSnapshot, "chunks": testIncrementalUnderWrites, "held": testChangesDuringAChunk,
 		"forms": testDebeziumsForms, "masks": testMasks, "boundaries": testTransactionMetadata, "choices": testSnapshotChoices,
+		"born": testNewTablesFromTheirFirstRow, "unprivileged": testNewTablesWithoutSuperuser,
+		"nodata": testNoDataReadsNoTable, "once": testNoTableIsReadTwice, "swapped": testSwappedOutbox,
+		"prepublished": testNewTablesOfAUsersPublication, "older": testOlderOffsetKeepsItsSnapshots,
+		"amid": testTableCreatedDuringASnapshot, "surrogate": testIncrementalWithoutPrimaryKey,
 	} {
 		running.Go(func() error {
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

@@ -42,6 +42,8 @@ type relation struct {
 	described *pglogrepl.RelationMessage
 	// isExcluded is set once its changes are known to have no topic.
 	isExcluded bool
+	// isAwaited is set from its first change on.
+	isAwaited bool
 	// hasSignals is set for the signal table.
 	hasSignals bool
 	// table is nil until a change needs it.
@@ -151,10 +153,15 @@ func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
 	if found == nil {
 		return nil, errMalformed
 	}
-	if err := r.awaitNewTable(ctx, oid); err != nil {
-		return nil, err
+	if !found.isAwaited {
+		found.isAwaited = true
+		if err := r.awaitNewTable(ctx, found); err != nil {
+			return nil, err
+		}
+		r.followRoot(found.described)
 	}
-	if found.isExcluded || !r.hasRows(oid) && !r.isDroppedUnseen(oid) {
+	hasRows := r.hasRows(found.described.RelationID)
+	if found.isExcluded || (!hasRows && !r.isGoneUnseen(found.described)) {
 		return nil, nil
 	}
 	if found.table == nil {
@@ -164,6 +171,9 @@ func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
 			return nil, err
 		}
 		r.reportFindings(found.table)
+		if !hasRows && r.publication.hasAllInserts {
+			r.warnMissed(found.table.String(), earlyChanges)
+		}
 	}
 	return found.table, nil
 }
@@ -274,8 +284,8 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 			hasNew, err = b.covers(ctx, r.db, t, after, false)
 		}
 	}
-	if err != nil || !hasOld && !hasNew || kind == 'I' && r.Skips("c") || kind == 'U' && r.Skips("u") ||
-		kind == 'D' && r.Skips("d") {
+	isSkipped := (kind == 'I' && r.Skips("c")) || (kind == 'U' && r.Skips("u")) || (kind == 'D' && r.Skips("d"))
+	if err != nil || (!hasOld && !hasNew) || isSkipped {
 		return err
 	}
 	source := r.sourceAt(t, lsn)

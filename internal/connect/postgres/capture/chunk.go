@@ -12,6 +12,12 @@ import (
 	core "github.com/troupe-broker/troupe/internal/connect/capture"
 )
 
+// A chunk ends only after the last row with its last key. These bound it if keys can repeat.
+const tiedRowsMax, tiedBytesMax = 1 << 16, 16 * core.BatchBytes
+
+// keyError is why no incremental snapshot can read a table by its key.
+type keyError struct{ error }
+
 // chunk has consecutive rows of an incremental snapshot.
 type chunk struct {
 	core.Chunk
@@ -31,11 +37,11 @@ func (c *chunk) apply(t *table, before, after []cell) bool {
 	isSame := func(a, b column) bool {
 		return a.Name == b.Name && a.typeOID == b.typeOID && a.modifier == b.modifier && a.isIdentity == b.isIdentity
 	}
-	if before == nil && after == nil || t.Topic != c.table.Topic || !slices.EqualFunc(t.columns, c.table.columns,
+	if (before == nil && after == nil) || t.Topic != c.table.Topic || !slices.EqualFunc(t.columns, c.table.columns,
 		isSame) {
 		return false
 	}
-	if t.uniqueness == uniqueAtCommit {
+	if t.uniqueness == uniqueAtCommit && !c.MayRepeatKeys {
 		c.Remove(&c.table.Table, before, after)
 	} else {
 		c.Apply(&c.table.Table, before, after)
@@ -80,12 +86,13 @@ func (r *stream) beginChunk(ctx context.Context, l *listed) (c *chunk, err error
 	if err != nil {
 		return nil, err
 	}
-	c.Key = c.table.ownKey()
-	if c.Key == nil {
-		return nil, errStale
+	own := c.table.ownKey()
+	c.MayRepeatKeys = own == nil
+	c.Key, err = core.ChunkKey(&c.table.Table, own, r.at.Requests.Incremental[0].SurrogateKey)
+	if err != nil {
+		return nil, keyError{err}
 	}
-	c.border = newBorder(c.table, l.membership)
-	c.border.IsHashed = false
+	c.border = borderBy(c.table, l.membership, c.Key)
 	if q := r.at.Requests; q.Border != nil && slices.Equal(q.Border.Columns, c.border.Columns) && slices.Equal(q.Border.Types, c.border.Types) {
 		c.border = q.Border
 		c.end = q.End
@@ -96,6 +103,16 @@ func (r *stream) beginChunk(ctx context.Context, l *listed) (c *chunk, err error
 
 // findEnd reads the highest key, so that a snapshot ends although its table grows.
 func (r *stream) findEnd(ctx context.Context, c *chunk, l *listed) error {
+	if c.MayRepeatKeys {
+		null, err := r.db.texts(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE NOT (ROW(%s) IS NOT NULL) LIMIT 1", l.from(),
+			c.border.order()), nil)
+		if null != nil {
+			err = keyError{fmt.Errorf("%s has NULL in %s: ask for a blocking snapshot", l, c.border.order())}
+		}
+		if err != nil {
+			return err
+		}
+	}
 	var order []string
 	for _, name := range c.border.Columns {
 		order = append(order, quote(name)+" DESC")
@@ -111,23 +128,35 @@ func (r *stream) findEnd(ctx context.Context, c *chunk, l *listed) error {
 func (r *stream) fillChunk(ctx context.Context, c *chunk, l *listed, condition string) error {
 	size := r.ChunkSize()
 	b, limit := c.border, min(cmp.Or(r.window.limit, size), size)
-	query := fmt.Sprintf("%s AND (%s) <= (%s) AND (%s\n) ORDER BY %[2]s LIMIT %[5]d", selectRows(c.table, l, b, false), b.order(),
+	query := fmt.Sprintf("%s AND (%s) <= (%s) AND (%s\n) ORDER BY %[2]s FETCH FIRST %[5]d ROWS WITH TIES", selectRows(c.table, l, b, false), b.order(),
 		castParameters(c.table, c.Key, len(b.Last)+1), condition, limit)
 	rows := r.db.conn.PgConn().ExecParams(ctx, query, parameters(slices.Concat(b.Last, c.end)), nil, nil, nil)
 	var buffer core.Events
 	var row []cell
-	for buffer.Bytes < core.BatchBytes && rows.NextRow() {
+	isFull := func() bool {
+		if c.MayRepeatKeys {
+			return c.Len() > tiedRowsMax || (buffer.Bytes > tiedBytesMax && c.Len() > 1)
+		}
+		return buffer.Bytes >= core.BatchBytes
+	}
+	for !isFull() && rows.NextRow() {
 		row = make([]cell, len(c.table.columns))
 		buffer.CopyRow(row, rows.Values())
 		c.Hold(&c.table.Table, row)
 	}
-	c.isLast = c.Len() < limit && buffer.Bytes < core.BatchBytes
+	c.isLast = c.Len() < limit && !isFull()
 	if !c.isLast {
 		c.border = b.after(row, c.Key)
 	}
 	r.window.limit = c.Len() + c.Len()/4 + 1
-	_, err := rows.Close()
-	return err
+	if _, err := rows.Close(); err != nil || !c.MayRepeatKeys || !isFull() {
+		return err
+	}
+	if limit == 1 {
+		return keyError{fmt.Errorf("too many rows of %s have the same %s: ask for a blocking snapshot", l, b.order())}
+	}
+	r.window.limit = max(min(limit, c.Len())/8, 1)
+	return errStale
 }
 
 // streamsGenerated reports whether a table's changes have its generated columns.

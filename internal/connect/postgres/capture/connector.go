@@ -47,7 +47,7 @@ func settings() []connect.Setting {
 		{Name: "slot.confirm.delay.ms", Kind: connect.Integer, Default: "0",
 			Doc: "How long the slot keeps committed changes, for a failover or a restore of the brokers."},
 		{Name: "publication.name", Default: "dbz_publication", Doc: "The publication."},
-		core.Choice("publication.autocreate.mode", "How a missing publication is made. all_tables is the same as filtered.",
+		core.Choice("publication.autocreate.mode", "How a missing publication is made.",
 			"filtered", "all_tables", "no_tables", "disabled"),
 		{Name: "publish.via.partition.root", Kind: connect.Boolean, Doc: "Whether partitions appear under the name of their table."},
 		core.Choice("snapshot.mode", "When existing rows are read.", "initial", "always", "initial_only", "no_data",
@@ -72,7 +72,8 @@ func snapshotSettings() []connect.Setting {
 	return []connect.Setting{
 		core.Toggle("snapshot.generated.columns", "false", "Whether the rows of a snapshot have generated columns, which changes lack."),
 		core.Toggle("snapshot.altered.tables", "true", "Whether a table is read again after a migration has changed its rows."),
-		core.Toggle("stream.new.tables", "false", "Whether new tables are streamed from their creation on, with a publication for all tables."),
+		core.Toggle(gapsSetting, "", "Whether a table is read whenever its topic may lack changes, in every snapshot.mode."),
+		core.Toggle("stream.new.tables", "false", "Whether new tables are streamed from their creation on, where the publication allows it."),
 	}
 }
 

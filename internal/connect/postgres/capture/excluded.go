@@ -54,7 +54,7 @@ func (o *options) nextExclusions(old exclusions, t *listed) exclusions {
 		for _, table := range t.names {
 			e := exclusion{table, a.Name, a.Type}
 			if _, isKnown := next[i+1]; a.Name != "" && (o.Columns.Exclude.Match(e.String()) ||
-				!isKnown && o.Protected.Match(e.String())) {
+				(!isKnown && o.Protected.Match(e.String()))) {
 				next[i+1] = e
 			}
 		}
@@ -119,7 +119,7 @@ func (d *database) chooseFields(ctx context.Context, t *table, known exclusions)
 				isAllowed = isAllowed && !d.Columns.Exclude.Match(e.String())
 				fullNames[i] = append(fullNames[i], e.String())
 			}
-			if number == c.number || c.number == 0 && e.Column == c.Name {
+			if number == c.number || (c.number == 0 && e.Column == c.Name) {
 				delete(unmatched, number)
 			}
 		}

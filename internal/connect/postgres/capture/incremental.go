@@ -72,15 +72,15 @@ func (r *stream) stepIncremental(ctx context.Context) error {
 // openWindow reads the next chunk, puts it off, or gives the request up.
 func (r *stream) openWindow(ctx context.Context, first core.Request[uint32]) error {
 	l := r.listing.Load().captured[first.Table]
-	switch {
-	case l == nil:
+	if l == nil {
 		return r.giveUp(ctx, "its table is not captured")
-	case !l.hasKey:
-		return r.giveUp(ctx, l.String()+" has no primary key: ask for a blocking snapshot")
 	}
 	isReady, err := r.awaitWriters(ctx, l.oid)
 	if _, isRead := r.read[l.oid]; isReady && isRead && !r.isRenamed(l) {
 		r.window.chunk, err = r.readChunk(ctx, l, first.Filter)
+	}
+	if refusal, is := errors.AsType[keyError](err); is {
+		return r.giveUp(ctx, refusal.Error())
 	}
 	if fault := requestFault(err); fault != "" {
 		return r.giveUp(ctx, l.String()+": "+fault)

@@ -20,6 +20,11 @@ type behavior struct {
 	acceptsForeignReader bool
 	// extendsPublication adds missing tables to a filtered publication that is not ours.
 	extendsPublication bool
+	// publishesAllInserts makes all_tables create [publication.allInserts].
+	publishesAllInserts bool
+	// reportsGaps names the tables that join the capture late, and makes false the default of
+	// snapshot.after.gaps.
+	reportsGaps bool
 	// followsSlot moves an inherited position up to the one that the slot has confirmed.
 	followsSlot bool
 	// survivesHeartbeatError reports a refused heartbeat.action.query and goes on.
@@ -48,6 +53,8 @@ func behaviorOf(c connect.Config) behavior {
 		acceptsFaultyTables:    true,
 		acceptsForeignReader:   true,
 		extendsPublication:     true,
+		publishesAllInserts:    true,
+		reportsGaps:            true,
 		followsSlot:            true,
 		survivesHeartbeatError: true,
 		guessesDefaults:        true,
@@ -132,7 +139,7 @@ func differences(c connect.Config) (all []string) {
 	add(c.Text("plugin.name") != "pgoutput", "pgoutput is used instead of "+c.Text("plugin.name")+", whose slot cannot be continued")
 	add(c.Text("reselect.unavailable.values") != "false",
 		"unchanged TOAST values are read from the table after a key change and for compacted topics, where Debezium writes a placeholder")
-	add(true, "a table that you add to the lists later gets a snapshot")
+	add(readsAtFirst(c), "a table that you add to the lists later gets a snapshot")
 	add(c.Bool("provide.transaction.metadata"), "a transaction without captured changes has no BEGIN and END records")
 	add(c.Text("signal.data.collection") != "", "incremental snapshots write no watermarks to the signal table, and one in progress starts again")
 	add(c.Bool("openlineage.integration.enabled"), "no OpenLineage events are sent")

@@ -99,7 +99,8 @@ func testSnapshotChoices(r *rig) {
 func TestDebeziumDefault(t *testing.T) {
 	for expression, want := range map[string]any{"(gen_random_uuid())::text": "", "('it''s'::text || now())": "it's", "CURRENT_USER": "CURRENT_USER",
 		"NULL::character varying": nil, "": nil} {
-		c := column{defaultSQL: expression, dataType: &dataType{name: "text"}, Column: core.Column{Codec: core.TextCodec("").WithZero("")}}
+		c := column{defaultSQL: expression, dataType: &dataType{name: "text"},
+			Column: core.Column{Codec: core.TextCodec("").WithZero("")}}
 		if got := c.debeziumDefault(); got != want {
 			t.Errorf("%s: got %v, want %v", expression, got, want)
 		}

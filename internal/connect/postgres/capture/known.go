@@ -35,6 +35,9 @@ func (s *source) remember() bool {
 		return false
 	}
 	s.remembered = l
+	if s.behavior.reportsGaps || s.readsOnce {
+		s.admit(l)
+	}
 	all := map[uint32]known{}
 	for oid, k := range s.at.Known {
 		if s.hasRows(oid) || s.at.IsSnapshot {
@@ -67,6 +70,9 @@ func (s *source) warnLeft(oid uint32, l *listing) {
 	name := s.at.Known[oid].Name
 	if name == "" {
 		name = fmt.Sprint("the table with the OID ", oid)
+	}
+	if s.readsOnce {
+		s.at.Former = withFormer(s.at.Former, formerTable{oid, name}, l)
 	}
 	switch t := l.all[oid]; {
 	case t == nil:
@@ -118,6 +124,7 @@ func (s *source) noteStale(table, cause string) {
 func (s *source) reportNotes() {
 	core.ReportNotes(s.task, "missing deletes", s.at.Stale, ": copies can have rows that are gone")
 	core.ReportNotes(s.task, "missing rows", s.at.Lacking, ": copies lack the rows that the partition had by then")
+	core.ReportNotes(s.task, "missing changes", s.at.Missed, ": a signal can read the present rows")
 	core.ReportNotes(s.task, "failed signals", s.at.Rejected, "")
 	core.ReportNotes(s.task, "altered columns", s.at.Altered, "")
 }

@@ -222,7 +222,7 @@ func (s *source) warnAltered(t *listed, change string) (readsAgain bool) {
 	switch {
 	case !t.hasKey:
 		outcome += ": without a key, its rows would repeat"
-	case !s.readsAtFirst():
+	case !readsAtFirst(s.Config):
 		outcome += ": snapshot.mode is " + s.Text("snapshot.mode")
 	case !s.isSnapshotted(t):
 		outcome += ": snapshot.include.collection.list lacks it"

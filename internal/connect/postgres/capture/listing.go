@@ -9,6 +9,7 @@ import (
 
 	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // membership is the OID of a table's entry in a publication, so it changes if the table has left it
@@ -51,6 +52,9 @@ type listed struct {
 	membership membership
 	// publication is the name of the one that has it.
 	publication string
+	// isWhole is set if it is known to have had no rows before it got its membership. Only the first
+	// listing with that membership shows it.
+	isWhole bool
 	// isLimited is set if somebody has given it a row filter or a column list in a managed one.
 	isLimited bool
 	// rowFilter and columns are the limits that a publication sets. They can be empty.
@@ -110,7 +114,7 @@ func (d *database) readTables(ctx context.Context, begun []uint32) (all map[uint
 				AND (relreplident = 'd' AND i.indisprimary OR relreplident = 'i' AND i.indisreplident)
 			LEFT JOIN (SELECT oid, relfilenode AS file FROM pg_class) k ON k.oid = coalesce(i.indexrelid, p.indexrelid)
 		WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' AND nspname <> 'information_schema'
-			AND relname <> 'spatial_ref_sys'`, []any{d.readsAtFirst(), begun},
+			AND relname <> 'spatial_ref_sys'`, []any{readsAtFirst(d.Config), begun},
 		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle, &l.fullKey,
 			&l.isDeferred, &l.file, &link, &l.keyIndex.OID, &l.keyIndex.File, &l.attributes, &p.isUnlogged, &p.isAttached, &l.names}, func() {
 			l.names = append(l.names, l.String())
@@ -140,8 +144,8 @@ func (d *database) readTables(ctx context.Context, begun []uint32) (all map[uint
 }
 
 // readsAtFirst reports whether the first start reads the rows that exist.
-func (o *options) readsAtFirst() bool {
-	mode := o.Text("snapshot.mode")
+func readsAtFirst(c connect.Config) bool {
+	mode := c.Text("snapshot.mode")
 	return mode != "no_data" && mode != "never"
 }
 
@@ -155,8 +159,8 @@ func (o *options) choose(all map[uint32]*listed) (chosen []*listed) {
 			continue
 		}
 		root := all[l.root]
-		if root == nil || !slices.ContainsFunc(l.names, o.Tables.Exclude.Match) &&
-			!(isViaRoot && o.captures(root.schema, root.name)) {
+		if root == nil || (!slices.ContainsFunc(l.names, o.Tables.Exclude.Match) &&
+			!(isViaRoot && o.captures(root.schema, root.name))) {
 			chosen = append(chosen, l)
 			hasChosenPart[l.root] = true
 		}

@@ -96,5 +96,5 @@ func (o *options) captures(schema, table string) bool {
 	if table == postgres.OffsetsTable && !o.Tables.Include.Names(schema+"."+table) {
 		return false
 	}
-	return o.schemas.Allows(schema) && o.Tables.Allows(schema+"."+table) || o.IsSignalTable(schema, table)
+	return (o.schemas.Allows(schema) && o.Tables.Allows(schema+"."+table)) || o.IsSignalTable(schema, table)
 }

@@ -13,7 +13,7 @@ import (
 
 // isSnapshotted reports whether snapshot.mode applies to a table.
 func (o *options) isSnapshotted(t fmt.Stringer) bool {
-	return o.readsAtFirst() && (o.Snapshotted == nil || o.Snapshotted.Match(t.String()))
+	return readsAtFirst(o.Config) && (o.Snapshotted == nil || o.Snapshotted.Match(t.String()))
 }
 
 // selectFrom returns a query with a result for each column of a table, from a user's query that

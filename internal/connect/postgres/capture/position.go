@@ -43,6 +43,10 @@ type position struct {
 	Slot string `json:"slot"`
 	// History is zero in an offset that has none, until a stream begins.
 	History history `json:"history"`
+	// HasAllInserts is set if the stream has [publication.allInserts]. History is then stored under
+	// another name, since release 0.4.0 would receive other transactions.
+	HasAllInserts bool    `json:"all_inserts"`
+	StoredHistory history `json:"all_inserts_history"`
 	// Published has no revisions in an offset that has none, until a task begins.
 	Published published `json:"published"`
 	// Settings is zero in an offset that has none, until a task begins.
@@ -56,6 +60,12 @@ type position struct {
 	Stale []string         `json:"missing_deletes"`
 	// Lacking names the latest whose topics may lack rows, like Stale.
 	Lacking []string `json:"missing_rows"`
+	// Missed names the latest whose topics may lack any kind of change, like Stale.
+	Missed []string `json:"missing_changes"`
+	// ReadsOnce makes false the default of snapshot.after.gaps. Offsets of release 0.4.0 lack it.
+	ReadsOnce bool `json:"reads_once"`
+	// Former has the tables that have left their topics. It is replaced, never changed.
+	Former []formerTable `json:"former_tables"`
 	// Layouts describes the columns of the captured tables. Altered names the latest whose rows a
 	// change of columns has altered. Both are replaced, never changed.
 	Layouts map[uint32]layout `json:"layouts"`
@@ -98,6 +108,9 @@ func parsePosition(fields connect.Fields) (p position, read map[uint32]membershi
 		p = debeziumPosition(fields)
 		p.IsSnapshot = core.UnfinishedSnapshot(fields) == "initial"
 	}
+	if p.HasAllInserts {
+		p.History = p.StoredHistory
+	}
 	if p.History.LSN != p.LSN {
 		p.History = history{}
 	}
@@ -129,7 +142,11 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 		"slot": p.Slot, "tables": p.encoded.tables.of(p.Tables), "settings": p.Settings}
 	if p.History.Commit != 0 {
 		p.History.LSN = p.LSN
-		f["history"] = p.History
+		name := "history"
+		if p.HasAllInserts {
+			name = "all_inserts_history"
+		}
+		f[name] = p.History
 	}
 	if len(p.Published.Revisions) > 0 {
 		f["published"] = p.Published
@@ -152,6 +169,8 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 		f["requests"] = p.Requests
 	}
 	for name, value := range map[string]any{"missing_deletes": p.Stale, "missing_rows": p.Lacking, "altered_columns": p.Altered,
+		"missing_changes": p.Missed, "reads_once": p.ReadsOnce, "former_tables": p.Former,
+		"all_inserts":    p.HasAllInserts,
 		"failed_signals": p.Rejected, "snapshot_running": p.IsSnapshot, "final": p.IsFinal, "lsn_message": int64(p.Message),
 		"events": slices.Clone(p.Events), "inherited": p.Inherited, "only_deletes": p.OnlyDeletes, "newest_table": p.Newest} {
 		if !reflect.ValueOf(value).IsZero() {

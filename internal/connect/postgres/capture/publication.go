@@ -26,6 +26,8 @@ type publication struct {
 	// isMissing is set if it or its twin does not exist.
 	isMissing   bool
 	isAllTables bool
+	// hasAllInserts is set if the stream also reads [publication.allInserts].
+	hasAllInserts bool
 	// isOwned is set if the user can alter it.
 	isOwned bool
 	// marks has the comments of all publications of the database.
@@ -35,6 +37,10 @@ type publication struct {
 }
 
 func (p *publication) twin() string { return fmt.Sprintf("%.55s_inserts", p.name) }
+
+// allInserts names a third publication, which has the inserts of all tables from their creation on.
+// With updates or deletes, it would make PostgreSQL refuse those for tables without a key.
+func (p *publication) allInserts() string { return fmt.Sprintf("%.55s_all", p.name) }
 
 func (p *publication) names() []string {
 	if p.isOurs {
@@ -74,6 +80,7 @@ func (d *database) findPublication(ctx context.Context) (*publication, error) {
 	p.isOurs = !exists || isOfSlot(p.name)
 	p.isMissing = !exists || p.isOurs && !hasTwin
 	p.isAllTables = allTables[p.name]
+	p.hasAllInserts = d.wantsAllInserts(p) && isOfSlot(p.allInserts())
 	switch {
 	case err != nil:
 	case p.isMissing && d.Text("publication.autocreate.mode") == "disabled":
@@ -86,6 +93,9 @@ func (d *database) findPublication(ctx context.Context) (*publication, error) {
 
 // createPublication creates what is missing of our publication, and marks it.
 func (d *database) createPublication(ctx context.Context, p *publication) error {
+	if err := d.createAllInserts(ctx, p); err != nil {
+		return fmt.Errorf("the publication %s cannot be created: %w", p.allInserts(), err)
+	}
 	var statements string
 	for i, name := range p.names() {
 		mark, exists := p.marks[name]
@@ -94,7 +104,7 @@ func (d *database) createPublication(ctx context.Context, p *publication) error 
 				[]string{"insert, update, delete, truncate", "insert, truncate"}[i])
 		}
 		if mark != d.mark() {
-			statements += fmt.Sprintf("COMMENT ON PUBLICATION %s IS '%s';", quote(name), strings.ReplaceAll(d.mark(), "'", "''"))
+			statements += markSQL(name, d.mark())
 		}
 	}
 	if !p.isOurs || statements == "" {
@@ -104,6 +114,10 @@ func (d *database) createPublication(ctx context.Context, p *publication) error 
 		return fmt.Errorf("the publication %s cannot be created: %w", p.name, err)
 	}
 	return nil
+}
+
+func markSQL(publication, mark string) string {
+	return fmt.Sprintf("COMMENT ON PUBLICATION %s IS '%s';", quote(publication), strings.ReplaceAll(mark, "'", "''"))
 }
 
 // manages reports whether the connector chooses the tables of a publication.
@@ -205,6 +219,11 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool, begu
 	for _, t := range l.captured {
 		t.unsentKey = d.unsentKey(t, all)
 	}
+	if d.behavior.reportsGaps && !d.manages(p) && !p.isAllTables {
+		if err := d.findBornPublished(ctx, p, l.captured, begun); err != nil {
+			return nil, err
+		}
+	}
 	l.published, err = d.readPublished(ctx, p, l.captured)
 	if omitted := d.omissions(l.published.Revisions[p.name]); omitted != nil {
 		l.omitted = fmt.Sprintf("%s: the publication %s leaves them out, so change its publish, or name them in skipped.operations",
@@ -244,6 +263,7 @@ func (d *database) alterPublication(ctx context.Context, p *publication, all, me
 	for t, statements := range changes {
 		switch err := d.exec(ctx, "SET LOCAL lock_timeout = '2s';"+statements); {
 		case err == nil:
+			t.isWhole = d.behavior.reportsGaps && d.isUnused(ctx, t.oid)
 		case postgres.SQLState(err) != lockTimeout && postgres.SQLState(err) != undefinedTable:
 			return nil, fmt.Errorf("the publication of %s cannot be changed: %w", t, err)
 		case members[t.oid] == nil:

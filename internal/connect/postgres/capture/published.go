@@ -37,12 +37,14 @@ const routesSQL = `WITH RECURSIVE up(member, above, path) AS (
 	SELECT member, path || r.oid FROM up JOIN pg_publication_rel r ON prrelid = above
 		JOIN pg_publication p ON p.oid = prpubid WHERE pubname = ANY ($1)`
 
+// schemasVersion is the first that can publish a schema.
+const schemasVersion = 150000
+
 const schemaRoutesSQL = ` UNION ALL SELECT member, path || n.oid || ' ' || d.xmin::text FROM up
 	JOIN pg_depend d ON classid = 'pg_class'::regclass AND objid = above AND refclassid = 'pg_namespace'::regclass
 	JOIN pg_publication_namespace n ON pnnspid = refobjid JOIN pg_publication p ON p.oid = pnpubid WHERE pubname = ANY ($1)`
 
 func (d *database) readPublished(ctx context.Context, p *publication, captured map[uint32]*listed) (published, error) {
-	const schemasVersion = 150000
 	found := published{Revisions: map[string]revision{}, Routes: map[uint32][]uint32{}}
 	var name, route string
 	var r revision
@@ -63,10 +65,16 @@ func (d *database) readPublished(ctx context.Context, p *publication, captured m
 	return found, err
 }
 
+// isRevised reports whether a publication has been altered or replaced since.
+func (p published) isRevised(name string, now published) bool {
+	old, isKnown := p.Revisions[name]
+	return isKnown && old.Version != now.Revisions[name].Version
+}
+
 // isInterrupted reports whether changes of a table may have gone unpublished since it was read.
 func (s *source) isInterrupted(t *listed, l *listing) bool {
 	then := s.at.Published
-	if old, isKnown := then.Revisions[t.publication]; isKnown && old.Version != l.published.Revisions[t.publication].Version {
+	if then.isRevised(t.publication, l.published) {
 		return true
 	}
 	old, now := then.Routes[t.oid], l.published.Routes[t.oid]

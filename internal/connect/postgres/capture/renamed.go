@@ -28,21 +28,26 @@ func (s *source) takeNames(l *listing) {
 	s.remembered = nil
 }
 
-// moveTopic has a renamed table read again, into the topic of its new name. Its changes until then
-// go there too, unless it has no key: the reading would repeat those.
+// moveTopic sends a renamed table to the topic of its new name. With snapshot.after.gaps it is read
+// again. Its changes until then go there too, unless it has no key: the reading would repeat those.
 func (s *source) moveTopic(t *listed) {
 	k, l := s.at.Known[t.oid], s.at.Layouts[t.oid]
 	s.warnStale(k.Name, withRepeats("renamed", t))
-	if !t.hasKey {
+	switch {
+	case s.readsOnce:
+		s.at.Former = withFormer(s.at.Former, formerTable{t.oid, k.Name}, s.compared)
+		s.warnMissed(t.String(), "its earlier changes are in the topic of "+k.Name)
+	case !t.hasKey:
 		s.forget(t.oid)
 		return
+	default:
+		l.IsAltered = true
+		l.IsPartial = true
+		s.setLayout(t.oid, l)
 	}
 	k.Name = t.String()
 	s.at.Known = maps.Clone(s.at.Known)
 	s.at.Known[t.oid] = k
-	l.IsAltered = true
-	l.IsPartial = true
-	s.setLayout(t.oid, l)
 }
 
 // forget makes a table unread.
@@ -68,6 +73,11 @@ func (r *stream) followName(ctx context.Context, described *pglogrepl.RelationMe
 	if now == nil {
 		r.warnLeft(oid, r.remembered)
 		r.forget(oid)
+		return false, nil
+	}
+	if r.readsOnce && !r.captures(described.Namespace, described.RelationName) && r.isSuccessor(now) {
+		// A migration has copied the rows of the table that this one replaces.
+		r.warnMissed(now.String(), "its changes under the name "+described.Namespace+"."+described.RelationName)
 		return false, nil
 	}
 	if r.isRenamed(now) {

@@ -89,7 +89,11 @@ func (r *replication) createSlot(ctx context.Context, name string, isTemporary b
 func (r *replication) start(ctx context.Context, slot string, from pglogrepl.LSN, p *publication, hasMessages bool) error {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	names := `publication_names '"` + strings.Join(p.names(), `","`) + `"'`
+	all := p.names()
+	if p.hasAllInserts {
+		all = append(all, p.allInserts())
+	}
+	names := `publication_names '"` + strings.Join(all, `","`) + `"'`
 	args := []string{"proto_version '1'", names}
 	if hasMessages {
 		args = append(args, "messages 'true'")

@@ -127,6 +127,13 @@ func (s *source) isComplete(oid uint32, old membership, l *listing) bool {
 func (s *source) unread(l *listing) (tables []*listed) {
 	s.takeNames(l)
 	maps.DeleteFunc(s.read, func(oid uint32, m membership) bool {
+		hasJoined := l.captured[oid] == nil && s.compared.captured[oid] != nil // after the listing
+		if hasJoined && (s.readsOnce || l.all[oid] == nil) {
+			if l.all[oid] != nil {
+				s.warnMissed(l.all[oid].String(), "any changes from while it was not captured")
+			}
+			return false
+		}
 		hasLeft := !s.isComplete(oid, m, l)
 		if hasLeft {
 			s.warnLeft(oid, l)

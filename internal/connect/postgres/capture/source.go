@@ -28,6 +28,10 @@ type source struct {
 	read map[uint32]membership
 	// rereadsAll is set until snapshot.mode=always has begun its snapshot.
 	rereadsAll bool
+	// readsOnce is set without snapshot.after.gaps.
+	readsOnce bool
+	// firstTables has those that the position has begun with, if this task has begun it.
+	firstTables map[uint32]*listed
 	// truncates counts those that were skipped.
 	truncates int
 	// found has the subjects of the findings so far, by detail.
@@ -72,6 +76,7 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	} else if len(t.Offsets) > 0 {
 		s.warnStale("all tables", "a new topic.prefix begins without the offset, and "+keylessRepeat)
 	}
+	s.chooseGapRule()
 	s.db, err = o.connect(ctx, o.application())
 	if err != nil {
 		return nil, err
@@ -105,7 +110,8 @@ func (s *source) setRead(table uint32, m membership) {
 func (s *source) isCurrent(l *listing) bool {
 	s.compareLayouts()
 	s.followPublished(l)
-	s.adoptNewTables(l)
+	s.passGaps(l)
+	s.admit(s.compared)
 	return !s.at.IsSnapshot && !s.rereadsAll && len(s.at.Requests.Blocking) == 0 &&
 		maps.EqualFunc(s.read, l.captured, func(m membership, t *listed) bool {
 			return m == t.membership && !s.isRenamed(t) && !s.isInterrupted(t, l) && !s.at.Layouts[t.oid].IsAltered

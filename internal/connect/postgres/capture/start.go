@@ -58,23 +58,20 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	if s.rereadsAll {
 		s.task.Report("read again", "snapshot.mode is always; "+keylessRepeat)
 	}
+	if isNew || s.at.Tables == nil {
+		s.firstTables = l.captured
+	}
 	countsAsRead := !isNew && s.at.Tables == nil
 	for _, t := range l.captured {
 		if countsAsRead || isNew && !s.isSnapshotted(t) {
 			s.setRead(t.oid, t.membership)
 		}
 	}
-	if s.at.Newest == 0 || !s.streamsNewTables() {
-		s.noteNewest(l.newest())
-	}
-	if _, isKnown := s.at.Published.Revisions[s.publication.name]; !isKnown {
-		s.at.Published = l.published
-		s.at.History = history{} // another publication sends other transactions
-	}
+	s.usePublication(l)
 	s.at.Database = s.db.identity
 	s.at.Slot = s.slot
 	if isNew {
-		s.at.IsSnapshot = s.readsAtFirst()
+		s.at.IsSnapshot = readsAtFirst(s.Config)
 		s.at.LSN = state.confirmed
 	}
 	if state.exists && len(s.task.Offsets) == 0 {
@@ -121,7 +118,7 @@ func (s *source) resume(ctx context.Context) (state slot, err error) {
 		if s.at.Database != s.db.identity {
 			s.at.Layouts = nil // its tables have other OIDs
 		}
-		s.at = position{Stale: s.at.Stale, Layouts: s.at.Layouts}
+		s.at = position{Stale: s.at.Stale, Missed: s.at.Missed, ReadsOnce: s.at.ReadsOnce, Layouts: s.at.Layouts}
 		s.noteStale("all tables", "read again after a gap")
 		clear(s.read)
 	}
@@ -129,4 +126,19 @@ func (s *source) resume(ctx context.Context) (state slot, err error) {
 		return slot{}, s.db.dropSlot(ctx)
 	}
 	return state, nil
+}
+
+// usePublication fits the position to the publication, which can be another than before.
+func (s *source) usePublication(l *listing) {
+	if s.at.Newest == 0 || !s.streamsNewTables() {
+		s.noteNewest(l.newest())
+	}
+	if _, isKnown := s.at.Published.Revisions[s.publication.name]; !isKnown {
+		s.at.Published = l.published
+		s.at.History = history{} // another publication sends other transactions
+	}
+	if s.at.HasAllInserts != s.publication.hasAllInserts {
+		s.at.HasAllInserts = s.publication.hasAllInserts
+		s.at.History = history{}
+	}
 }

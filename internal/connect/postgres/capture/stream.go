@@ -187,7 +187,7 @@ func (r *stream) tick(ctx context.Context) (err error) {
 		return fmt.Errorf("the server has sent nothing for %v", silenceMax)
 	}
 	r.AddHeartbeat()
-	if r.remember() || len(r.Records) > 0 || r.at.LSN != r.flushed && time.Since(r.flushedAt) >= statusInterval {
+	if r.remember() || len(r.Records) > 0 || (r.at.LSN != r.flushed && time.Since(r.flushedAt) >= statusInterval) {
 		r.flushed = r.at.LSN
 		r.flushedAt = time.Now()
 		err = r.flush(ctx)

@@ -97,7 +97,7 @@ func (s *source) keepWaitingChanges(l *listing) {
 	switch {
 	case s.publication.isMissing:
 		s.warnStale("all tables", "only if the slot had a reader before: its waiting changes cannot be read without their publication")
-	case !s.readsAtFirst(), s.publication.isOurs && s.Text("snapshot.mode") == "initial_only":
+	case !readsAtFirst(s.Config), s.publication.isOurs && s.Text("snapshot.mode") == "initial_only":
 	case s.publication.isOurs:
 		s.at.OnlyDeletes = true
 		for _, t := range l.captured {
