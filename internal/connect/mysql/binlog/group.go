@@ -42,10 +42,11 @@ type Group struct {
 	// HasStatements is set if it has others than those that steer transactions.
 	HasStatements bool
 
-	// events has all events unless isLarge is set. bodies has their bytes.
-	events  []Event
-	bodies  []byte
-	isLarge bool
+	// events has all events unless isLarge is set. bodies is the buffer of the latest ones.
+	events    []Event
+	bodies    []byte
+	bodyBytes int
+	isLarge   bool
 	// hasBegun is set if the group goes on after a statement.
 	hasBegun bool
 	// isVoid marks the start or the rollback of MariaDB's two-phase ALTER. Its commit repeats it.
@@ -62,7 +63,7 @@ const heldBytesMax = 8 << 20
 // HeldBytes returns the memory that the group's events take.
 func (g *Group) HeldBytes() int {
 	const overhead = 64
-	return len(g.bodies) + overhead*len(g.events)
+	return g.bodyBytes + overhead*len(g.events)
 }
 
 // Clone returns a group that outlasts the next read. Without its events, those are read again.
@@ -70,6 +71,7 @@ func (g *Group) Clone(withEvents bool) *Group {
 	clone := *g
 	clone.events = nil
 	clone.bodies = nil
+	clone.bodyBytes = 0
 	clone.isLarge = g.isLarge || !withEvents
 	for i := range g.events {
 		clone.hold(&g.events[i])
@@ -79,10 +81,15 @@ func (g *Group) Clone(withEvents bool) *Group {
 
 func (g *Group) hold(e *Event) {
 	g.isLarge = g.isLarge || g.HeldBytes()+len(e.Body) > heldBytesMax
-	if !g.isLarge {
-		g.bodies = append(g.bodies, e.Body...)
-		g.events = append(g.events, Event{e.EventHeader, e.Pos, g.bodies[len(g.bodies)-len(e.Body):]})
+	if g.isLarge {
+		return
 	}
+	if len(g.bodies)+len(e.Body) > cap(g.bodies) { // the earlier events keep the old buffer
+		g.bodies = make([]byte, 0, max(len(e.Body), min(2*cap(g.bodies), 1<<20)))
+	}
+	g.bodies = append(g.bodies, e.Body...)
+	g.events = append(g.events, Event{e.EventHeader, e.Pos, g.bodies[len(g.bodies)-len(e.Body):]})
+	g.bodyBytes += len(e.Body)
 }
 
 // noteFirst reads a group's first event.

@@ -45,8 +45,6 @@ func settings() []connect.Setting {
 		core.Toggle("snapshot.added.tables", "true", "Whether a table that you add to the lists gets a snapshot."),
 		core.Choice("snapshot.locking.mode", "With none, a snapshot takes no locks. The others lock briefly.", "minimal",
 			"none", "extended", "minimal_percona", "minimal_percona_no_table_locks"),
-		{Name: "snapshot.lock.timeout.ms", Kind: connect.Integer, Default: "10000",
-			Doc: "The longest wait for a snapshot's lock."},
 		core.Toggle("include.schema.changes", "false", "Whether DDL is written to the topic named topic.prefix."),
 		{Name: onlyCapturedDDL, Kind: connect.Boolean, Default: "false",
 			Aliases: []string{"database.history.store.only.captured.tables.ddl",
@@ -65,5 +63,5 @@ func settings() []connect.Setting {
 func ignoredSettings() []connect.Setting {
 	return connect.Ignored("schema.history.*", "database.history", "database.history.*", "binlog.buffer.size",
 		"binlog.net.*", "connect.keep.alive", "use.nongraceful.disconnect", "min.row.count.to.stream.results",
-		"database.server.id.offset", "ddl.parser.*")
+		"database.server.id.offset", "ddl.parser.*", "snapshot.lock.timeout.ms")
 }

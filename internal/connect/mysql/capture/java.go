@@ -65,6 +65,7 @@ func debezium(class string) connect.JavaClass {
 			"snapshot.added.tables":  "false",
 		},
 		Settings: slices.Concat(common, harmless, connect.Refused(core.NeedsJava, "post.processors"), []connect.Setting{
+			takeoverSetting(),
 			{Name: "topic.naming.strategy", Default: "io.debezium.schema.DefaultTopicNamingStrategy",
 				Refusal: core.NeedsJava},
 			{Name: "sourceinfo.struct.maker", Default: strings.TrimSuffix(class, "Connector") + "SourceInfoStructMaker",
@@ -72,6 +73,8 @@ func debezium(class string) connect.JavaClass {
 		}),
 		IsComplete:  true,
 		Differences: differences,
+		Inherit:     inherit,
+		Topics:      listTopics,
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	core "github.com/troupe-broker/troupe/internal/connect/capture"
+	"github.com/troupe-broker/troupe/internal/connect/jdbc"
 	"github.com/troupe-broker/troupe/internal/connect/mysql"
 	"github.com/troupe-broker/troupe/internal/connect/mysql/schema"
 	"github.com/troupe-broker/troupe/internal/connect/mysql/values"
@@ -84,7 +85,7 @@ func (o *options) captures(name schema.Name) bool {
 		return false
 	case o.IsSignalTable(name.Database, name.Table):
 		return true
-	case name.Table == "troupe_connect_offsets" && !o.Tables.Include.Names(name.String()):
+	case name.Table == jdbc.OffsetsTable && !o.Tables.Include.Names(name.String()):
 		return false
 	}
 	return o.databases.Allows(name.Database) && o.Tables.Allows(name.String())

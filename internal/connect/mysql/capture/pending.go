@@ -11,6 +11,7 @@ import (
 // The connector is not listed until snapshots and validation have replaced this file.
 
 type (
+	view          struct{}
 	snapshotState struct{}
 	border        struct{}
 	window        struct{}
@@ -28,3 +29,5 @@ func (s *source) reportFindings(context.Context) error     { return nil }
 func (s *source) keepRead(_ context.Context, _ *table, b, a []core.Cell) (_, _ []core.Cell, _ bool, _ error) {
 	return b, a, false, nil
 }
+func (s *source) closeView()                     {}
+func (s *source) noteCascades(*schema.Statement) {}

@@ -44,6 +44,8 @@ type source struct {
 	// mapped has the tables of the table maps so far, by their IDs.
 	mapped map[uint64]*mappedTable
 	window window
+	// view is nil unless a snapshot is being read.
+	view *view
 
 	sourceSchema *connect.Schema
 	// boundaries and schemaEvents are nil unless their settings are on.
@@ -82,6 +84,7 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 func (s *source) Close() error {
 	s.Stop()
 	s.closeReader()
+	s.closeView()
 	s.db.Close()
 	return nil
 }

@@ -153,6 +153,7 @@ func (s *source) bridgeGap(ctx context.Context, err error) error {
 	s.task.Report("read again", text.Escape(string(cause)))
 	s.noteStale("all tables", "read again after a gap")
 	s.closeReader()
+	s.closeView()
 	s.prepared = prepared{}
 	s.window = window{}
 	clear(s.mapped)

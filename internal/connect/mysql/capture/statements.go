@@ -98,6 +98,7 @@ func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) {
 			s.noteStale(name.String(), "a partition or tablespace was replaced or removed")
 		}
 	}
+	s.noteCascades(statement)
 }
 
 // followChange informs the snapshots, and reports rows that come or go without events.
