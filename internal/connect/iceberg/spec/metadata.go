@@ -127,7 +127,7 @@ func (m *Metadata) UnmarshalJSON(data []byte) error {
 		m.Schemas = []*Schema{stored.Schema}
 		m.CurrentSchemaID = stored.Schema.ID
 	}
-	if m.Specs == nil && m.FormatVersion == 1 {
+	if m.Specs == nil && stored.Spec != nil {
 		m.Specs = []*PartitionSpec{{Fields: stored.Spec}}
 	}
 	if slices.Contains(m.Schemas, nil) || slices.Contains(m.Specs, nil) || slices.Contains(m.Snapshots, nil) ||
