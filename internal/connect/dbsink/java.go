@@ -40,7 +40,7 @@ type behavior struct {
 	trustsDatabase bool
 	// mayLackOffsets writes at least once if the user has no rights for the table of offsets.
 	mayLackOffsets bool
-	// rejectsRefused sends any row that the database refuses to the dead-letter topic, if there is one.
+	// rejectsRefused sends any refused row to the dead-letter topic, if there is one.
 	rejectsRefused bool
 	// hasShortStrings creates MySQL's columns for strings as varchar(256).
 	hasShortStrings bool

@@ -73,7 +73,7 @@ func (m Modes) AppendEventDecimal(dst []byte, text string, scale int, hasScale b
 	const bytesMax = 1 << 10
 	unscaled, err := base64.StdEncoding.DecodeString(text)
 	if err != nil || len(unscaled) == 0 || len(unscaled) > bytesMax || text == "Infinity" || m.decimals == "string" ||
-		!hasScale && m.decimals == "" {
+		(!hasScale && m.decimals == "") {
 		return append(dst, text...), nil
 	}
 	if !hasScale {

@@ -18,7 +18,8 @@ func (db *database) CheckServer(ctx context.Context) error {
 	if row.Text(0) == "0" || row.Text(0) == "OFF" {
 		return nil
 	}
-	if err := db.run(ctx, "START TRANSACTION READ WRITE", "ROLLBACK"); err != nil { // some users may write
+	// Some users may write.
+	if err := db.run(ctx, "START TRANSACTION READ WRITE", "ROLLBACK"); err != nil {
 		return connect.Invalid("connection.url", "the database is read-only: name the primary: %v", err)
 	}
 	return nil

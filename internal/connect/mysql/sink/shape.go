@@ -100,7 +100,8 @@ func (s *shape) StandIn(field int) []byte { return s.slots[field].standIn() }
 func (c *column) standIn() []byte {
 	switch {
 	case c == nil:
-	case c.kind == "json", c.kind == "longtext" && c.collation == "utf8mb4_bin": // that is MariaDB's JSON
+	// The second is MariaDB's JSON.
+	case c.kind == "json", c.kind == "longtext" && c.collation == "utf8mb4_bin":
 		return []byte(`"` + cdc.Unavailable + `"`)
 	case c.length >= len(cdc.Unavailable):
 		return []byte(cdc.Unavailable)

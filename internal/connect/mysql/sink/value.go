@@ -58,7 +58,7 @@ func (e *encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte,
 	start := len(dst)
 	e.schema = f.Schema
 	switch {
-	case f.Exact != nil && (f.Value == nil || (c.family == timeFamily && e.IsFromMySQL())):
+	case f.Exact != nil && e.takesExact(c, f):
 		dst = append(dst, f.Exact...)
 	case f.Value == nil:
 		return append(dst, "NULL"...), nil
@@ -74,6 +74,18 @@ func (e *encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte,
 		return nil, err
 	}
 	return append(dst[:start], dst[end:]...), nil
+}
+
+// takesExact reports whether the source's own text replaces a value. Java's sinks would not see it,
+// and that of another database only shows what a null stands for.
+func (e *encoder) takesExact(c *column, f *dbsink.Field) bool {
+	switch {
+	case c.family == textFamily, c.family == bytesFamily:
+		return f.Value == nil
+	case e.Defers(f.Schema):
+		return false
+	}
+	return f.Value == nil || e.IsFromMySQL()
 }
 
 func (e *encoder) appendLiteral(dst []byte, c *column, text []byte) ([]byte, error) {

@@ -58,6 +58,12 @@ func testValues(f *fixture) {
 		k.write(event("u", 1, fmt.Sprintf(",%q:%s", name, c[1])))
 		f.want("SELECT "+strings.ReplaceAll(append(c, "@")[3], "@", name)+" FROM t", c[2])
 	}
+	f.db.Run("CREATE TABLE exact (id int PRIMARY KEY, day date, flag boolean)")
+	r := event("c", 1, `,"day":0,"flag":true`)
+	r.Headers = []connect.Header{{Key: "__troupe.value.day", Value: []byte("2024-00-00")},
+		{Key: "__troupe.value.flag", Value: []byte("2")}}
+	f.open("exact").write(r)
+	f.want("SELECT * FROM exact", "1|2024-00-00|2")
 }
 
 func testUnfitValues(f *fixture) {

@@ -113,7 +113,8 @@ func (db *database) setIdentities(ctx context.Context, s *shape, st *dbsink.Stat
 func (db *database) IsBadRow(err error) bool {
 	code := postgres.SQLState(err)
 	if refusal, is := errors.AsType[*pgconn.PgError](err); is && db.options.RejectsRefused {
-		if refusal.Routine == "exec_stmt_raise" || refusal.Routine == "ExecWithCheckOptions" { // a trigger or policy
+		// These are the errors of triggers and policies.
+		if refusal.Routine == "exec_stmt_raise" || refusal.Routine == "ExecWithCheckOptions" {
 			return true
 		}
 	}

@@ -23,9 +23,6 @@ const (
 	columnsMax = 1600
 )
 
-// Connector returns a sink for PostgreSQL alone.
-func Connector() *connect.Connector { return dbsink.Connector(Dialect()) }
-
 // Dialect returns PostgreSQL's.
 func Dialect() *dbsink.Dialect {
 	return &dbsink.Dialect{

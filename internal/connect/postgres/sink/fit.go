@@ -140,7 +140,8 @@ func (e encoder) checkValue(c *column, s *connect.Schema, text []byte) error {
 	switch {
 	case err == nil, c.kind == "numeric" && errors.Is(err, dbsink.ErrRange):
 		return err
-	case c.kind == "money" && errors.Is(err, dbsink.ErrChanged): // the session lacks the server's locale
+	// The session lacks the server's locale.
+	case c.kind == "money" && errors.Is(err, dbsink.ErrChanged):
 		return err
 	case (c.kind == "varchar" || c.kind == "bpchar") && c.checkFit(bytes.TrimRight(text, " ")) != nil:
 		return err

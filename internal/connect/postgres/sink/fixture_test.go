@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/troupe-broker/troupe/internal/connect/convert"
+	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/tests/servers"
@@ -272,3 +273,6 @@ func truncateOf(schema, table string) connect.Record {
 	return record("", fmt.Sprintf(`{"before":null,"after":null,"source":{"schema":%q,"table":%q},"op":"t"}`, schema, table),
 		"__debezium.context.taskId=0")
 }
+
+// Connector returns a sink for PostgreSQL alone.
+func Connector() *connect.Connector { return dbsink.Connector(Dialect()) }

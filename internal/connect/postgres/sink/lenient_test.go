@@ -146,10 +146,14 @@ func testEventsOfMySQL(f *fixture) {
 
 	// The enum takes only the text in which PostGIS prints that point.
 	f.exec(`CREATE TYPE geometry AS ENUM ('0101000020e6100000000000000000f03f0000000000000040');
-		CREATE TABLE t (flag bool, n smallint, g geometry, long interval, short time)`)
+		CREATE TABLE t (flag bool, n smallint, g geometry, long interval, short time, day date)`)
 	d, clock := f.open("t"), "|int64|"+cdc.MicroTimeName+"||-360000000000"
 	d.write(captured("flag|int16|||1", "n|boolean|||true", geometry, "long"+clock))
 	f.want("SELECT flag, n, long = '-100 hours' FROM t", "t|1|t")
+	zero := captured("day|int32|" + cdc.DateName + `|"optional":true,|null`)
+	zero.Headers = append(zero.Headers, connect.Header{Key: "__troupe.value.day", Value: []byte("0000-00-00")})
+	d.write(zero)
+	f.want("SELECT count(*), count(day) FROM t", "2|0")
 	d.wantRejected(captured("flag|int16|||2"), "boolean")
 	d.wantRejected(captured("short|int64|"+cdc.MicroTimeName+"||360000000000"), "interval")
 

@@ -52,8 +52,9 @@ func (t *table) NewShape(r *dbsink.Row) (*dbsink.Shape, error) {
 	}
 	s.IsOrdered = t.isOrdered || slices.ContainsFunc(s.columns[:s.Keys], func(c *column) bool { return c.hasSpellings })
 	if t.isTrusted {
-		s.KeepsAll = t.Effects != ""           // a trigger may count the changes
-		for i, c := range s.columns[:s.Keys] { // the database may read "07" as 7, or round two keys to one
+		s.KeepsAll = t.Effects != "" // a trigger may count the changes
+		// The database may read "07" as 7, or round two keys to one.
+		for i, c := range s.columns[:s.Keys] {
 			_, isInteger := convert.Int64(r.Fields[i].Value)
 			s.IsOrdered = s.IsOrdered || (c.kind != "text" && c.kind != "varchar" && (!isInteger || !c.isInteger()) &&
 				dbsink.LogicalName(r.Fields[i].Schema) != cdc.UUIDName)

@@ -29,7 +29,7 @@ func (e encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte, 
 	start := len(dst)
 	e.isPhysical = e.storesPhysical(c, f.Schema)
 	switch {
-	case f.Exact != nil && (!e.isPhysical || f.Value == nil):
+	case f.Exact != nil && (!e.isPhysical || f.Value == nil) && !e.dropsExact(c, f):
 		dst = append(dst, f.Exact...)
 		if !c.isArray {
 			err = e.checkValue(c, f.Schema, f.Exact)
