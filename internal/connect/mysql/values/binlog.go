@@ -1,11 +1,8 @@
 package values
 
 import (
-	"compress/flate"
 	"fmt"
-	"io"
 	"net/netip"
-	"strings"
 	"time"
 
 	protocol "github.com/go-mysql-org/go-mysql/mysql"
@@ -13,15 +10,10 @@ import (
 	"github.com/troupe-broker/troupe/internal/connect/mysql/schema"
 )
 
-// The types of MariaDB's COMPRESSED columns.
-const typeCompressedBlob, typeCompressedVarchar = 140, 141
-
 // binlogReader returns the reader for a column with a type and its metadata from a table map. Cells
 // come without the prefix that has their length.
 func binlogReader(c *schema.Column, logType byte, meta uint16) (reader, error) {
 	switch k := kindOf(c); {
-	case logType == typeCompressedBlob, logType == typeCompressedVarchar:
-		return readCompressed, nil
 	case k == kindInteger && !c.IsUnsigned:
 		return readSigned, nil
 	case k == kindInteger, k == kindEnum, k == kindSet:
@@ -198,26 +190,4 @@ func addressText(typeName, cell string) string {
 		return netip.AddrFrom4([4]byte(b)).String()
 	}
 	return netip.AddrFrom16([16]byte(b)).String()
-}
-
-// readCompressed reads a header, the original length, and a stream of zlib or deflate.
-func readCompressed(cell string) (datum, error) {
-	const zlibMethod, withoutWrapper, bytesMax = 8, 8, 1 << 30
-	if cell == "" || cell[0] == 0 {
-		return datum{text: strings.TrimPrefix(cell, "\x00")}, nil
-	}
-	start := 1 + int(cell[0]&7)
-	if cell[0]>>4 != zlibMethod || len(cell) < start+2 {
-		return datum{}, errMalformed
-	}
-	size := bigEndian(cell[1:start])
-	if cell[0]&withoutWrapper == 0 {
-		start += 2
-	}
-	var text strings.Builder
-	n, err := io.CopyN(&text, flate.NewReader(strings.NewReader(cell[start:])), min(size, bytesMax))
-	if err != nil || n != size {
-		return datum{}, errMalformed
-	}
-	return datum{text: text.String()}, nil
 }

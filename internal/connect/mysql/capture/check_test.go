@@ -1,0 +1,92 @@
+//go:build integration
+
+package capture
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// followAdvice runs the statements that validation asks for, until it passes.
+func (r *rig) followAdvice() (statements []string) {
+	advice := regexp.MustCompile(`run ((GRANT|SET) [^,;]*)`)
+	for range 3 {
+		for _, match := range advice.FindAllStringSubmatch(fmt.Sprint(check(r.Context(), r.task())), -1) {
+			r.exec(match[1])
+			statements = append(statements, match[1])
+		}
+	}
+	r.must(check(r.Context(), r.task()))
+	return statements
+}
+
+func testValidationNamesGrants(r *rig) {
+	r.exec("CREATE TABLE a (id INT PRIMARY KEY, n INT)", "INSERT a VALUES (1, 2)", "CREATE USER `o'@dd`, member, partial")
+	r.settings = append(r.settings, "database.user=o'@dd")
+	advice := r.followAdvice()
+	for _, privilege := range []string{"REPLICATION CLIENT", "REPLICATION SLAVE", "SELECT ON `grants`.*"} {
+		r.contains(advice, privilege)
+	}
+	if strings.Contains(fmt.Sprint(advice), "LOCK TABLES") == r.server.IsMariaDB {
+		r.Errorf("advice: %q", advice)
+	}
+	r.start()
+	r.expect(r.drain(), "a r {id:1} null {id:1,n:2}")
+
+	r.exec("CREATE ROLE reader", "GRANT REPLICATION CLIENT, REPLICATION SLAVE, RELOAD ON *.* TO reader",
+		"GRANT SELECT ON `gra%`.* TO member", "GRANT reader TO member", "GRANT SELECT (id) ON a TO partial")
+	r.contains(check(r.Context(), r.task("database.user=member")), "the user's default")
+	r.exec("SET DEFAULT ROLE reader " + map[bool]string{false: "TO", true: "FOR"}[r.server.IsMariaDB] + " member")
+	r.must(check(r.Context(), r.task("database.user=member")))
+	r.contains(check(r.Context(), r.task("database.user=partial")), "GRANT SELECT ON `grants`.`a`")
+	r.contains(check(r.Context(), r.task("database.password=wrong")), "database.password: ")
+	r.contains(check(r.Context(), r.task("table.include.list=a")), "write DATABASE.TABLE")
+	r.contains(check(r.Context(), r.task("message.key.columns=DB.a:m")), "has no column m")
+}
+
+func testValidationNamesVariables(r *rig) {
+	r.exec("SET GLOBAL binlog_format = MIXED, GLOBAL binlog_row_image = MINIMAL, GLOBAL binlog_expire_logs_seconds = 3600")
+	if advice := r.followAdvice(); len(advice) != 2 {
+		r.Errorf("advice: %q", advice)
+	}
+	r.start()
+	r.contains(r.detail("binlog retention"), "only 3600 s")
+	r.exec("SET GLOBAL binlog_expire_logs_seconds = DEFAULT", "CREATE TABLE a (id INT, s TEXT CHARSET hp8)")
+	r.contains(check(r.Context(), r.task()), `the character set "hp8" is not supported`)
+	r.must(check(r.Context(), r.task("column.exclude.list=DB.a.s")))
+	if r.server.IsMariaDB {
+		r.exec("ALTER TABLE a MODIFY s TEXT COMPRESSED")
+		r.contains(check(r.Context(), r.task()), "a.s is COMPRESSED")
+	}
+}
+
+func TestAdviceForRDS(t *testing.T) {
+	r := &rig{T: t}
+	v := variables{"basedir": "/rdsdbbin/mysql-8.0.40.R1/", "log_bin": "OFF", "binlog_format": "MIXED"}
+	r.contains(v.faults(), "turn on automated backups")
+	r.contains(v.faults(), "set binlog_format to 'ROW' in the parameter group")
+	r.contains(judgeRDSRetention(0, true), "CALL mysql.rds_set_configuration")
+	if warning := judgeRDSRetention(24, true); warning != "" {
+		t.Error(warning)
+	}
+}
+
+// testCascadesAreLoggedOrReported is about clickhouse-sink-connector#421.
+func testCascadesAreLoggedOrReported(r *rig) {
+	const child = " (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id)"
+	r.useAccount("")
+	r.exec("CREATE TABLE parent (id INT PRIMARY KEY)", "CREATE TABLE early"+child+" ON DELETE CASCADE)",
+		"CREATE TABLE plain"+child+")")
+	r.start("snapshot.mode=no_data", "skipped.operations=c", "tombstones.on.delete=false", "table.exclude.list=DB.parent")
+	r.exec("CREATE TABLE late"+child+" ON DELETE CASCADE)", "INSERT parent VALUES (1)", "INSERT early VALUES (1)",
+		"DELETE FROM parent")
+	records := r.drain()
+	if reported := r.detail("cascades without events"); reported == "" {
+		r.expect(records, "early d {id:1} {id:1} null")
+	} else {
+		r.expect(records)
+		r.contains(reported, "cascades.early, cascades.late: ")
+	}
+}
