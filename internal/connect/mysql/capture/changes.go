@@ -68,6 +68,8 @@ func (s *source) applyRows(ctx context.Context, e *binlog.Event, kind binlog.Kin
 		return nil
 	case m == nil:
 		return &undecodable{cause: errors.New("the binlog has rows without a table map")}
+	case m.isCaptured && m.table == nil && s.leavesToSnapshot(m.name):
+		return nil
 	case m.isCaptured && m.table == nil:
 		if err := s.describe(ctx, m); err != nil {
 			return err

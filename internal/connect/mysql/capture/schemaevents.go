@@ -45,7 +45,7 @@ func (s *source) addSchemaEvent(c schema.Change, ddl string, sourceValues []any)
 		source.Values[sourceTable] = c.Name.Table
 		changes = append(changes, c.Struct(f.change, s.Bool("include.schema.comments")))
 	}
-	s.Records = append(s.Records, connect.Record{Topic: s.Prefix, Partition: new(int32), Headers: nil,
+	s.Records = append(s.Records, connect.Record{Topic: s.Prefix, Partition: new(int32), Headers: s.Headers(),
 		Key:   core.StructData(f.key, database),
 		Value: core.StructData(f.value, source, time.Now().UnixMilli(), database, nil, ddl, changes)})
 	s.Bytes += 4096 + 10*len(ddl)
