@@ -52,7 +52,8 @@ func (t *Table) NextSequenceNumber() int64 {
 // file: a proxy that repeats a request can report a conflict for a commit that was applied.
 func (t *Table) Commit(ctx context.Context, c Change) error {
 	m := t.Metadata()
-	requirements := []spec.Requirement{spec.AssertUUID(m.UUID), spec.AssertRef(t.Branch(), m.Refs[t.Branch()].SnapshotID)}
+	requirements := []spec.Requirement{spec.AssertUUID(m.UUID),
+		spec.AssertRef(t.Branch(), m.Refs[t.Branch()].SnapshotID)}
 	updates := slices.Clone(c.Updates)
 	var d *draft
 	if c.Operation != "" {

@@ -1,0 +1,87 @@
+package iceberg
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/internal/connect/iceberg/table"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+const (
+	apacheClass  = "org.apache.iceberg.connect.IcebergSinkConnector"
+	tabularClass = "io.tabular.iceberg.connect.IcebergSinkConnector"
+)
+
+// behavior lists what a Java class changes, besides its defaults. The zero value is our own.
+type behavior struct {
+	// needsTables refuses settings that name no tables, instead of naming them after the topics.
+	needsTables bool
+	// skipsUnrouted counts a record without a table, instead of rejecting it.
+	skipsUnrouted bool
+	// keepsPhysicalTypes gives Debezium's logical types the columns of their numbers and texts.
+	keepsPhysicalTypes bool
+	// roundsDecimals rounds a number to its column's scale, instead of rejecting it.
+	roundsDecimals bool
+	// dropsUnknownFields leaves out fields without a column, if the schema may not evolve.
+	dropsUnknownFields bool
+}
+
+func behaviorOf(c connect.Config) behavior {
+	if c.JavaClass() == "" {
+		return behavior{}
+	}
+	return behavior{needsTables: true, skipsUnrouted: true, keepsPhysicalTypes: true, roundsDecimals: true,
+		dropsUnknownFields: true}
+}
+
+func javaClasses() []connect.JavaClass {
+	class := connect.JavaClass{
+		Name: apacheClass,
+		Defaults: map[string]string{createSetting: "false", evolveSetting: "false", optionalSetting: "false",
+			nullDefaultSetting: "true", upsertSetting: "false", eventsSetting: "false", metadataSetting: "",
+			intervalSetting: "300000", maintainSetting: "false", ignoreCaseSetting: "false"},
+		Settings: slices.Concat(
+			// These configure the control topic and its coordinator, which this sink does not need.
+			connect.Ignored("iceberg.control.topic", "iceberg.control.group-id", "iceberg.control.group-id-prefix",
+				"iceberg.control.commit.timeout-ms", "iceberg.control.commit.threads", "iceberg.connect.group-id",
+				"iceberg.control.commit.max-consecutive-failures", "iceberg.coordinator.transactional.prefix",
+				"iceberg.coordinator.transactional.suffix", "iceberg.coordinator-executor-keep-alive-timeout-ms",
+				"iceberg.kafka.*"),
+			// Java ignores these or has renamed them. Their authors expect one row for each key.
+			connect.Refused(upsertAdvice, "iceberg.tables.upsert-mode", "iceberg.tables.upsert-enabled",
+				"iceberg.tables.upsert", "iceberg.tables.upsertModeEnabled", "iceberg.tables.cdcField",
+				"iceberg.upsert",
+				"iceberg.tables.write.upsert.enabled", "iceberg.tables.id-columns")),
+		IsComplete:  true,
+		Differences: differences,
+	}
+	older := class
+	older.Name = tabularClass
+	return []connect.JavaClass{class, older}
+}
+
+func differences(c connect.Config) []string {
+	all := []string{
+		"the control topic is not read: Java's sink must have committed all its files before this one continues",
+		"a table that is dropped or rolled back gets its records again",
+		"a number that an integer column cannot hold, or a text that is no boolean, is a bad record",
+	}
+	if c.Bool(upsertSetting) || strings.TrimSpace(c.Text(operationSetting)) != "" {
+		all = append(all, "rows are replaced by position deletes, and a tombstone deletes the row of its key")
+	}
+	return all
+}
+
+// describePredecessor returns a warning if Apache's sink has written a table. That sink advances
+// its consumer group before it commits the table.
+func describePredecessor(t *table.Table) string {
+	for _, s := range table.Ancestors(t.Metadata(), t.Snapshot()) {
+		if s.Summary["kafka.connect.commit-id"] != "" {
+			return "Apache's sink last committed at " + time.UnixMilli(s.TimestampMS).UTC().Format(time.RFC3339) +
+				"; if it was stopped during a later commit, set the offsets back to that commit's first records"
+		}
+	}
+	return ""
+}
