@@ -4,6 +4,7 @@ package builtin
 import (
 	"github.com/troupe-broker/troupe/internal/connect/dbsink"
 	"github.com/troupe-broker/troupe/internal/connect/files"
+	"github.com/troupe-broker/troupe/internal/connect/iceberg"
 	mysqlcapture "github.com/troupe-broker/troupe/internal/connect/mysql/capture"
 	mysqlsink "github.com/troupe-broker/troupe/internal/connect/mysql/sink"
 	"github.com/troupe-broker/troupe/internal/connect/objects"
@@ -23,6 +24,7 @@ func Connectors() []*connect.Connector {
 		objects.Sink(), objects.Source(),
 		objects.AzureSink(), objects.AzureSource(),
 		objects.GoogleSink(), objects.GoogleSource(),
+		iceberg.Connector(),
 		capture.Connector(), mysqlcapture.Connector(),
 		dbsink.Connector(sink.Dialect(), mysqlsink.Dialect()),
 		polling.Connector(dialect.Dial),
