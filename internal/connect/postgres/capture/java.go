@@ -93,6 +93,7 @@ func debezium() connect.JavaClass {
 		IsComplete:  true,
 		Differences: differences,
 		Offsets:     inheritOffsets,
+		Topics:      listTopics,
 	}
 }
 
