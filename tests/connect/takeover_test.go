@@ -59,6 +59,18 @@ func TestTakeover(t *testing.T) {
 	stranger := startWorker(t, startBroker(t, 1).Addr, dir).rest.URLs()[0]
 	takeOver(t, from, stranger, "copy", 1, "different Kafka clusters", "refused  value.converter")
 	takeOver(t, from, refusingOffsets(t, to), "read", 1, "it is RUNNING on the Java cluster again")
+	takeOver(t, from, to, "capture --set table.include.list=public.copies", 1, "Java has written to shop.public.orders")
+	const route = "capture --dry-run --set transforms=r --set transforms.r.type=RegexRouter --set transforms.r.regex=(.*)"
+	takeOver(t, from, to, route+" --set transforms.r.replacement=x$1", 1, "Java has written to shop.public.orders")
+	takeOver(t, from, to, route+"copies --set transforms.r.replacement=$1orders --set table.include.list=public.copies",
+		0, "capture: ready")
+	takeOver(t, from, to, "copy --set schema.evolution=none --set collection.name.format=absent", 1, "blocked", "absent")
+	const failing = " --set transforms=f --set transforms.f.type=ExtractField$Value --set transforms.f.field=absent"
+	for _, name := range []string{"capture", "copy"} {
+		takeOver(t, from, to, name+failing, 1, "fails on Troupe's workers", "it is RUNNING on the Java cluster again")
+		awaitSQL(t, database, java.rest, "SELECT max(id) > "+sql(t, database, "SELECT max(id) FROM orders")+" FROM copies",
+			"true")
+	}
 	if names, err := own.rest.Names(t.Context()); err != nil || len(names) > 0 {
 		t.Fatalf("before the takeover, the worker has %v (%v)", names, err)
 	}
@@ -157,11 +169,25 @@ func takeOver(t *testing.T, from, to, args string, code int, parts ...string) st
 
 // refusingOffsets returns a proxy of a worker that fails when offsets are set.
 func refusingOffsets(t *testing.T, worker string) string {
+	return guardedProxy(t, worker, func(r *http.Request) bool { return r.Method != http.MethodPatch })
+}
+
+// beforeResume returns a proxy of a worker that calls do while a connector runs on neither side.
+func beforeResume(t *testing.T, worker string, do func()) string {
+	return guardedProxy(t, worker, func(r *http.Request) bool {
+		if strings.HasSuffix(r.URL.Path, "/resume") {
+			do()
+		}
+		return true
+	})
+}
+
+func guardedProxy(t *testing.T, worker string, admits func(*http.Request) bool) string {
 	target, err := url.Parse(worker)
 	must(t, err)
 	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPatch {
+		if !admits(r) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
