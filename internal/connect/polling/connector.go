@@ -9,8 +9,11 @@ package polling
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/connect/jdbc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -20,25 +23,50 @@ const (
 	tasksMax = 64
 )
 
-// Connector returns the source for the databases that dial reaches.
-func Connector(dial Dial) *connect.Connector {
+// Connector returns the source for some databases, among which connection.url chooses.
+func Connector(list ...Dialect) *connect.Connector {
+	all := dialects(list)
 	return &connect.Connector{
 		Class:       confluentClass,
 		Aliases:     []string{"JdbcSource"},
-		Java:        dial.withTopics(javaClasses()),
+		Java:        all.withTopics(javaClasses(all.properties())),
 		Settings:    settings(),
 		TasksMax:    tasksMax,
-		OpenSource:  dial.open,
-		Check:       dial.check,
+		OpenSource:  all.open,
+		Check:       all.check,
 		CheckOffset: checkOffset,
 	}
 }
 
-func (dial Dial) check(ctx context.Context, t *connect.Task) error {
+type dialects []Dialect
+
+func (all dialects) properties() (names []string) {
+	for _, d := range all {
+		names = append(names, d.Properties...)
+	}
+	return names
+}
+
+func (all dialects) dial(ctx context.Context, t *connect.Task) (Database, error) {
+	url := t.Config.Text("connection.url")
+	d, err := jdbc.Choose("source", url, all, func(d Dialect) (string, []string) { return d.Name, d.Schemes })
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range all.properties() {
+		isForeignTLS := strings.HasPrefix(name, "ssl") && !slices.Contains(d.Properties, name)
+		if isForeignTLS && t.Config.Text("connection."+name) != "" {
+			return nil, connect.Invalid("connection."+name, "it has no effect on %s: set up TLS in connection.url", d.Name)
+		}
+	}
+	return d.Dial(ctx, t)
+}
+
+func (all dialects) check(ctx context.Context, t *connect.Task) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	o, wrong := newOptions(t.Config)
-	db, err := dial(ctx, t)
+	db, err := all.dial(ctx, t)
 	if err != nil {
 		return errors.Join(wrong, err)
 	}
@@ -49,6 +77,11 @@ func (dial Dial) check(ctx context.Context, t *connect.Task) error {
 	relations, err := o.list(ctx, db)
 	for i := 0; err == nil && i < len(relations); i++ {
 		err = o.checkRelation(ctx, db, relations[i])
+	}
+	for _, name := range o.unlisted(relations) {
+		if err == nil {
+			err = db.CheckUnlisted(ctx, name)
+		}
 	}
 	if ctx.Err() != nil && err != nil {
 		return connect.Unavailable(err)
@@ -61,6 +94,8 @@ func (o *options) checkRelation(ctx context.Context, db Database, r Relation) er
 	switch {
 	case errors.Is(err, ErrNoTable): // it may still come
 		return nil
+	case connect.IsUnavailable(err):
+		return err
 	case err != nil && r.Query != "":
 		return connect.Invalid("query", "%v", err)
 	case err != nil:

@@ -11,23 +11,42 @@ import (
 // ErrNoTable is wrapped by the error of a table that does not exist.
 var ErrNoTable = errors.New("the table does not exist")
 
-// Dial connects to the database of a task. Its errors are of [connect.Invalid].
-type Dial func(context.Context, *connect.Task) (Database, error)
+// ErrZeroDate is returned by Decode for 0000-00-00. In the order, that date is NegativeInfinity.
+var ErrZeroDate = errors.New("the date is zero: add zeroDateTimeBehavior=CONVERT_TO_NULL to connection.url, " +
+	"or zeroDateTimeBehavior=ROUND if the field is required")
+
+// Dialect is a kind of database.
+type Dialect struct {
+	Name string
+	// Schemes are those of its URLs, without "jdbc:". The first is the usual one.
+	Schemes []string
+	// Properties are the parameters of a URL that Confluent's class also takes as connection.NAME.
+	// Those that end in Password are secrets.
+	Properties []string
+	// Dial connects to the database of a task. Its errors are of [connect.Invalid].
+	Dial func(context.Context, *connect.Task) (Database, error)
+}
 
 // Database is a connection in one SQL dialect. The poller writes no SQL itself.
 type Database interface {
 	// Tables lists the user's tables whose schemas match a LIKE pattern.
 	Tables(ctx context.Context, schemaPattern string) ([]Table, error)
-	// Begin starts a read-only transaction with one snapshot, and returns the database's time.
+	// CheckUnlisted fails if a name of table.whitelist may be hidden from Tables for lack of a right.
+	CheckUnlisted(ctx context.Context, name string) error
+	// Begin starts a read-only transaction with one snapshot, and returns the database's time in the
+	// zone of the session.
 	Begin(ctx context.Context) (time.Time, error)
 	// End ends that transaction, also after an error.
 	End(ctx context.Context) error
 	// Describe returns the columns of a relation. It fails if the user may not read them.
 	Describe(ctx context.Context, from Relation) ([]Column, error)
-	// Select streams rows. They must be read to their end before any call other than Decode and Close.
+	// Select streams rows of the relation that was described last. They must be read to their end
+	// before any call other than Decode, Text and Close.
 	Select(ctx context.Context, s Selection) Rows
 	// Decode returns a value that is not NULL, in the Go type of its column's Kind.
 	Decode(c *Column, raw []byte) (any, error)
+	// Text returns a value of a key or a counter in UTF-8, as offsets store it.
+	Text(c *Column, raw []byte) string
 	Close()
 }
 
@@ -37,7 +56,7 @@ type Rows interface {
 	Next() ([][]byte, error)
 }
 
-// Table names a table. Without a Schema, the session decides.
+// Table names a table. Without a Schema, the session decides. A database of MySQL is a Schema.
 type Table struct {
 	Database, Schema, Name string
 	// Type is JDBC's name, such as TABLE or VIEW.
@@ -73,6 +92,7 @@ type Kind uint8
 const (
 	Other     Kind = iota // string; Java's connectors leave the column out
 	Boolean               // bool
+	Int8                  // int64
 	Int16                 // int64
 	Int32                 // int64
 	Int64                 // int64
@@ -80,6 +100,7 @@ const (
 	Float64               // float64
 	Money                 // float64
 	Numeric               // string
+	Decimal               // string; numeric.mapping does not apply
 	Text                  // string
 	Bits                  // string of 0 and 1
 	Bytes                 // []byte
@@ -95,16 +116,34 @@ const Infinity, NegativeInfinity = 9223372036825200000, -9223372036832400000
 type Column struct {
 	Name string
 	Kind Kind
+	// Index is its place in a row, for the dialect's own use.
+	Index int
 	// Precision is 0 for a Numeric that has none. For Bits it is their number.
 	Precision, Scale int
 	// HasZone is set if the values are instants. Other times are wall-clock times, held in UTC.
-	HasZone    bool
+	HasZone bool
+	// IsSessionTime is set if the values follow the session's clock, whatever db.timezone is.
+	IsSessionTime bool
+	// Tick is the step of the clock that writes the column, if it is coarse. The rows of the current
+	// step are not read, since more can follow.
+	Tick       time.Duration
+	ZeroDate   ZeroDate
 	IsOptional bool
 	// IsSerial is set if the database counts the column up.
 	IsSerial bool
 	// IsKey is set for the columns of a key that is unique in the whole relation.
 	IsKey bool
 }
+
+// ZeroDate is what becomes of a value with [ErrZeroDate].
+type ZeroDate uint8
+
+// The treatments of zero dates.
+const (
+	ZeroIsBad ZeroDate = iota
+	ZeroIsNull
+	ZeroIsYearOne
+)
 
 // Order is a total order of rows. Its terms are the fields that are not empty, in this sequence.
 type Order struct {
@@ -122,7 +161,7 @@ type Selection struct {
 	From  Relation
 	Order Order
 	// Each of these bounds has values for the first terms of the order, or is empty. A value is a
-	// time.Time, an int64, or the raw string of a key's column.
+	// time.Time, an int64, or the Text of a key's column.
 	Above, AtLeast, Equal, Below []any
 	// Skip and Limit count rows. A Limit of 0 is none.
 	Skip, Limit int64

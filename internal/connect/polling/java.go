@@ -37,11 +37,11 @@ func behaviorOf(c connect.Config) behavior {
 	return behavior{trustsNotNull: true, omitsPrecision: true, readsInitialMillis: c.JavaClass() == aivenClass}
 }
 
-func javaClasses() []connect.JavaClass {
+func javaClasses(properties []string) []connect.JavaClass {
 	return []connect.JavaClass{{
 		Name:     confluentClass,
 		Defaults: javaDefaults(map[string]string{"numeric.default.scale": "127"}),
-		Settings: slices.Concat(jdbc.ConfluentSettings(),
+		Settings: slices.Concat(jdbc.WithProperties(jdbc.ConfluentSettings(), properties),
 			connect.Ignored("max.buffer.size", "poll.linger.ms", "table.monitoring.startup.polling.limit.ms")),
 		IsComplete:  true,
 		Differences: differences,

@@ -45,6 +45,9 @@ func (o *options) newLayout(r Relation, columns []Column) (*layout, error) {
 		schema, convert := o.typeOf(c)
 		// An outer join can make any column NULL.
 		schema.Optional = c.IsOptional || (r.Query != "" && !o.behavior.trustsNotNull)
+		if c.ZeroDate == ZeroIsNull && !o.behavior.trustsNotNull {
+			schema.Optional = true
+		}
 		l.schema.Fields = append(l.schema.Fields, connect.Field{Name: c.Name, Schema: &schema})
 		l.fields = append(l.fields, field{i, convert})
 	}
@@ -98,7 +101,7 @@ func (l *layout) findCounter(o *options, r Relation) (err error) {
 		return connect.Invalid(o.counter.setting, "name exactly one column of %s", r)
 	}
 	c := l.columns[l.counter[0]]
-	if !slices.Contains([]Kind{Int16, Int32, Int64, Numeric}, c.Kind) || c.Scale > 0 {
+	if !slices.Contains([]Kind{Int8, Int16, Int32, Int64, Numeric, Decimal}, c.Kind) || c.Scale > 0 {
 		return connect.Invalid(o.counter.setting, "the column %q of %s does not hold whole numbers: choose another, or use mode=timestamp", c.Name, r)
 	}
 	l.order.Counter = c.Name
@@ -131,8 +134,8 @@ func (l *layout) value(db Database, row [][]byte) (connect.Data, error) {
 	for i, f := range l.fields {
 		var err error
 		if raw := row[f.column]; raw != nil {
-			values[i], err = db.Decode(&l.columns[f.column], raw)
-			if err == nil && f.convert != nil {
+			values[i], err = decode(db, &l.columns[f.column], raw, l.schema.Fields[i].Schema.Optional)
+			if err == nil && values[i] != nil && f.convert != nil {
 				values[i], err = f.convert(values[i])
 			}
 		} else if !l.schema.Fields[i].Schema.Optional {
@@ -145,20 +148,57 @@ func (l *layout) value(db Database, row [][]byte) (connect.Data, error) {
 	return connect.Data{Schema: l.schema, Value: &connect.Struct{Schema: l.schema, Values: values}}, nil
 }
 
+// decode applies a column's treatment of zero dates.
+func decode(db Database, c *Column, raw []byte, isOptional bool) (any, error) {
+	value, err := db.Decode(c, raw)
+	switch {
+	case !errors.Is(err, ErrZeroDate):
+	case c.ZeroDate == ZeroIsYearOne:
+		return time.Time{}, nil
+	case c.ZeroDate == ZeroIsNull && isOptional:
+		return nil, nil
+	}
+	return value, err
+}
+
+// present returns the instant that a timestamp is read as, if it is written at the database's time.
+func (l *layout) present(now time.Time) time.Time {
+	if !l.columns[l.times[0]].IsSessionTime {
+		return now
+	}
+	return l.calendar.Instant(jdbc.Calendar{Zone: now.Location()}.Wall(now))
+}
+
+// upperBound returns the first timestamp that is too young to be read.
+func (l *layout) upperBound(now time.Time, delay time.Duration) time.Time {
+	return l.calendar.Wall(l.present(now).Add(-delay).Truncate(l.columns[l.times[0]].Tick))
+}
+
+// startAt returns an offset before all rows that are written from now on.
+func (l *layout) startAt(now time.Time) offset {
+	start := l.present(now)
+	if tick := l.columns[l.times[0]].Tick; tick > 0 {
+		start = start.Truncate(tick).Add(-time.Millisecond)
+	}
+	return offset{Millis: new(start.UnixMilli())}
+}
+
 // position returns the timestamp and the counter of a row.
 func (l *layout) position(db Database, row [][]byte) (p position, err error) {
 	for _, i := range l.times {
 		if row[i] != nil && !p.hasTime {
 			value, err := db.Decode(&l.columns[i], row[i])
-			if err != nil {
-				return p, err
+			if errors.Is(err, ErrZeroDate) {
+				value = time.UnixMilli(NegativeInfinity).UTC()
+			} else if err != nil {
+				return p, fmt.Errorf("the timestamp column %q: %w", l.columns[i].Name, err)
 			}
 			p.time, p.hasTime = value.(time.Time)
 		}
 	}
 	for _, i := range l.counter {
 		p.hasCounter = true
-		p.counter, err = strconv.ParseInt(string(row[i]), 10, 64)
+		p.counter, err = strconv.ParseInt(db.Text(&l.columns[i], row[i]), 10, 64)
 		if err != nil {
 			return p, fmt.Errorf("the incrementing column %q has a value that is NULL or not a 64-bit integer", l.columns[i].Name)
 		}

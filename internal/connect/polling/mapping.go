@@ -46,6 +46,8 @@ func (m *mapping) typeOf(c Column) (connect.Schema, conversion) {
 	switch c.Kind {
 	case Boolean:
 		return connect.Schema{Type: connect.TypeBoolean}, nil
+	case Int8:
+		return connect.Schema{Type: connect.TypeInt8}, func(v any) (any, error) { return int8(v.(int64)), nil }
 	case Int16:
 		return connect.Schema{Type: connect.TypeInt16}, func(v any) (any, error) { return int16(v.(int64)), nil }
 	case Int32:
@@ -58,7 +60,7 @@ func (m *mapping) typeOf(c Column) (connect.Schema, conversion) {
 		return connect.Schema{Type: connect.TypeFloat64}, nil
 	case Bytes:
 		return connect.Schema{Type: connect.TypeBytes}, nil
-	case Numeric:
+	case Numeric, Decimal:
 		return m.numericType(c)
 	case Bits:
 		return m.bitsType(c)
@@ -90,7 +92,7 @@ func (m *mapping) numericType(c Column) (connect.Schema, conversion) {
 		return connect.Schema{Type: connect.TypeString}, nil
 	case c.Precision == 0:
 		c.Scale = m.defaultScale
-	case m.numerics == "none":
+	case m.numerics == "none", c.Kind == Decimal:
 	case isShort && c.Scale == 0:
 		return integerType(c.Precision)
 	case c.Scale > 0 && (m.numerics == "best_fit" && isShort || m.numerics == "best_fit_eager_double"):

@@ -39,10 +39,10 @@ type tie struct {
 }
 
 // add notes a row as sent.
-func (t *tie) add(l *layout, row [][]byte) {
+func (t *tie) add(db Database, l *layout, row [][]byte) {
 	t.Key = t.Key[:0]
 	for _, i := range l.key {
-		t.Key = append(t.Key, string(row[i]))
+		t.Key = append(t.Key, db.Text(&l.columns[i], row[i]))
 	}
 	if !l.order.ByContent {
 		return

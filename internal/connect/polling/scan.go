@@ -51,7 +51,7 @@ func (s *scan) resumeTie(ctx context.Context, stored tie) (isExact bool, err err
 			if err != nil {
 				return false, err
 			}
-			found.add(s.layout, row)
+			found.add(s.db, s.layout, row)
 		}
 	}
 	if found.Rows != stored.Rows || found.Checksum != stored.Checksum {
@@ -138,5 +138,5 @@ func (s *scan) addRow(b *connect.Batch) {
 	}
 	s.sent = s.at
 	s.isTied = s.layout.order.ByContent || len(s.layout.key) > 0
-	s.tie.add(s.layout, s.row)
+	s.tie.add(s.db, s.layout, s.row)
 }

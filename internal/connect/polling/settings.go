@@ -16,10 +16,10 @@ const pauseMin = 10 * time.Millisecond
 
 func settings() []connect.Setting {
 	return append([]connect.Setting{
-		{Name: "connection.url", IsRequired: true, Doc: "jdbc:postgresql://HOST:PORT/DATABASE, perhaps with ?sslmode=verify-full."},
+		{Name: "connection.url", IsRequired: true, Doc: "jdbc:postgresql://HOST:PORT/DATABASE, or with mysql or mariadb."},
 		{Name: "connection.user", Doc: "The user of the database."},
 		{Name: "connection.password", Kind: connect.Password, Doc: "The user's password."},
-		{Name: "dialect.name", Doc: "Only PostgreSQL is supported."},
+		{Name: "dialect.name", Doc: "If given, it must agree with connection.url."},
 		{Name: "mode", IsRequired: true, Choices: []string{"bulk", "incrementing", "timestamp", "timestamp+incrementing"},
 			Doc: "How new rows are found. bulk reads all rows in every poll."},
 		{Name: "topic.prefix", Doc: "The topic is this followed by the table's name. For a query it is the whole name."},
@@ -29,6 +29,7 @@ func settings() []connect.Setting {
 		{Name: "table.exclude.list", Kind: connect.List, Doc: "Regular expressions for the tables to leave out."},
 		{Name: "table.types", Kind: connect.List, Default: "TABLE", Doc: "TABLE, PARTITIONED TABLE, VIEW, MATERIALIZED VIEW or FOREIGN TABLE."},
 		{Name: "schema.pattern", Doc: "A LIKE pattern for the schemas of the tables."},
+		{Name: "catalog.pattern", Doc: "The database of the tables in MySQL or MariaDB, or a LIKE pattern with %."},
 		{Name: "query", Doc: "A SELECT statement to read instead of tables."},
 		{Name: "query.masked", Kind: connect.Password, Doc: "Like query, but hidden like a password."},
 		{Name: "query.suffix", Doc: "SQL for the end of each statement, such as LIMIT 10000."},
@@ -55,7 +56,7 @@ func settings() []connect.Setting {
 		{Name: "numeric.default.scale", Kind: connect.Integer, Max: 1000, Doc: "The scale for a numeric column that declares none. By default it is a string."},
 		{Name: "other.columns", Default: "text", Choices: []string{"text", "skip"},
 			Doc: "What happens to columns that have no type in Connect, such as arrays and intervals."},
-	}, connect.Ignored("connection.attempts", "connection.backoff.ms", "query.retry.attempts", "catalog.pattern", "quote.sql.identifiers",
+	}, connect.Ignored("connection.attempts", "connection.backoff.ms", "query.retry.attempts", "quote.sql.identifiers",
 		"transaction.isolation.mode")...)
 }
 

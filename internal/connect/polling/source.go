@@ -56,12 +56,12 @@ func (st *stream) newOffsets() ([]connect.Offset, error) {
 	return offsets, recode(st.offset, &offsets[0].Position)
 }
 
-func (dial Dial) open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
+func (all dialects) open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	o, err := newOptions(t.Config)
 	if err != nil {
 		return nil, err
 	}
-	db, err := dial(ctx, &t.Task)
+	db, err := all.dial(ctx, &t.Task)
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +191,7 @@ func (s *source) startScan(st *stream) error {
 		return err
 	}
 	if o.startsNow && st.offset.Millis == nil { // a restart must not choose a later time
-		st.offset = offset{Millis: new(now.UnixMilli())}
+		st.offset = st.layout.startAt(now)
 		st.isStored = false
 	}
 	l := st.layout
@@ -208,7 +208,7 @@ func (s *source) startScan(st *stream) error {
 	selection := s.scan.unsent()
 	selection.Suffix = o.suffix
 	if o.usesTime {
-		selection.Below = []any{l.calendar.Wall(now.Add(-o.delay))}
+		selection.Below = []any{l.upperBound(now, o.delay)}
 	}
 	s.scan.rows = s.db.Select(s.ctx, selection)
 	return s.scan.advance(s.ctx)

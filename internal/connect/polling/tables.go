@@ -54,7 +54,9 @@ func (f *filter) selects(t Table) bool {
 func (t Table) names() []string { return []string{t.String(), t.Database + "." + t.String(), t.Name} }
 
 func (t Table) isNamed(name string) bool {
-	return slices.Contains(t.names(), name) || slices.Contains(t.names(), strings.ReplaceAll(name, "\"", ""))
+	return slices.ContainsFunc(t.names(), func(own string) bool {
+		return own == name || own == strings.ReplaceAll(name, `"`, "") || own == strings.ReplaceAll(name, "`", "")
+	})
 }
 
 func (t Table) matches(pattern *regexp.Regexp) bool {
@@ -67,6 +69,9 @@ func (o *options) list(ctx context.Context, db Database) (all []Relation, err er
 		return []Relation{{Query: o.query}}, nil
 	}
 	tables, err := db.Tables(ctx, o.schemaPattern)
+	if connect.IsUnavailable(err) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, connect.Invalid("connection.url", "cannot list the tables: %v", err)
 	}
@@ -96,12 +101,17 @@ func (f *filter) missing(relations []Relation) string {
 	if len(relations)+len(f.whitelist) == 0 {
 		return "no table matches the settings"
 	}
-	return strings.Join(slices.DeleteFunc(slices.Clone(f.whitelist), func(name string) bool {
+	return strings.Join(f.unlisted(relations), ", ")
+}
+
+// unlisted returns the names of table.whitelist that no relation has.
+func (f *filter) unlisted(relations []Relation) []string {
+	return slices.DeleteFunc(slices.Clone(f.whitelist), func(name string) bool {
 		if f.dropsSchemas {
 			name = name[strings.LastIndexByte(name, '.')+1:]
 		}
 		return slices.ContainsFunc(relations, func(r Relation) bool { return r.Table.isNamed(name) })
-	}), ", ")
+	})
 }
 
 // columnChoice names the timestamp columns, or the incrementing column, of each table.

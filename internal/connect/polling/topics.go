@@ -7,19 +7,19 @@ import (
 )
 
 // withTopics lets a takeover compare the topics of these classes.
-func (dial Dial) withTopics(classes []connect.JavaClass) []connect.JavaClass {
+func (all dialects) withTopics(classes []connect.JavaClass) []connect.JavaClass {
 	for i := range classes {
-		classes[i].Topics = dial.listTopics
+		classes[i].Topics = all.listTopics
 	}
 	return classes
 }
 
-func (dial Dial) listTopics(ctx context.Context, t *connect.Task) (topics []string, err error) {
+func (all dialects) listTopics(ctx context.Context, t *connect.Task) (topics []string, err error) {
 	o, err := newOptions(t.Config)
 	if err != nil {
 		return nil, err
 	}
-	db, err := dial(ctx, t)
+	db, err := all.dial(ctx, t)
 	if err != nil {
 		return nil, err
 	}

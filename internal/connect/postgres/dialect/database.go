@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/troupe-broker/troupe/internal/connect/jdbc"
 	"github.com/troupe-broker/troupe/internal/connect/polling"
 	"github.com/troupe-broker/troupe/internal/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -18,8 +19,16 @@ const sessionSQL = "SET default_transaction_read_only = on; SET lock_timeout = '
 
 type database struct{ conn *pgconn.PgConn }
 
-// Dial is a [polling.Dial].
-func Dial(ctx context.Context, t *connect.Task) (polling.Database, error) {
+// Dial is the former name of the dialect.
+var Dial = Dialect()
+
+// Dialect returns that of PostgreSQL.
+func Dialect() polling.Dialect {
+	return polling.Dialect{Name: "PostgreSQL", Schemes: []string{"postgresql", "postgres"},
+		Properties: jdbc.DriverProperties(), Dial: dial}
+}
+
+func dial(ctx context.Context, t *connect.Task) (polling.Database, error) {
 	server, err := postgres.ServerOf(t)
 	if err != nil {
 		return nil, err
@@ -37,6 +46,11 @@ func Dial(ctx context.Context, t *connect.Task) (polling.Database, error) {
 }
 
 func (db *database) Close() { postgres.Close(db.conn) }
+
+// CheckUnlisted accepts every name, since all users see the whole catalog.
+func (*database) CheckUnlisted(context.Context, string) error { return nil }
+
+func (*database) Text(_ *polling.Column, raw []byte) string { return string(raw) }
 
 func (db *database) Begin(ctx context.Context) (time.Time, error) {
 	results, err := db.conn.Exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT now()").ReadAll()

@@ -3,21 +3,12 @@
 package dialect
 
 import (
-	"context"
-	"encoding/json"
-	"log/slog"
-	"maps"
-	"slices"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/internal/connect/polling"
-	"github.com/troupe-broker/troupe/sdk/connect"
-	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+	"github.com/troupe-broker/troupe/internal/connect/polling/pollingtest"
 	"github.com/troupe-broker/troupe/tests/servers"
 )
 
@@ -33,8 +24,9 @@ func TestPolling(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := &fixture{T: t, conn: server.Connect(t, "postgres"), offsets: map[string]connect.Offset{}, settings: []string{
-				"connection.url=" + server.URL("postgres") + "&currentSchema=" + name, "schema.pattern=" + name, "topic.prefix=db.", "poll.interval.ms=50"}}
+			f := &fixture{conn: server.Connect(t, "postgres"), Fixture: pollingtest.New(t, polling.Connector(Dialect()),
+				"connection.url="+server.URL("postgres")+"&currentSchema="+name, "schema.pattern="+name,
+				"topic.prefix=db.", "poll.interval.ms=50")}
 			f.exec("CREATE SCHEMA " + name + "; SET search_path = " + name)
 			test(f)
 		})
@@ -42,96 +34,12 @@ func TestPolling(t *testing.T) {
 }
 
 type fixture struct {
-	*testing.T
-	conn     *pgx.Conn
-	settings []string
-	// offsets are the committed ones, by their partitions.
-	offsets map[string]connect.Offset
-}
-
-func (f *fixture) must(err error) {
-	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
+	*pollingtest.Fixture
+	conn *pgx.Conn
 }
 
 func (f *fixture) exec(sql string, args ...any) {
 	f.Helper()
 	_, err := f.conn.Exec(f.Context(), sql, args...)
-	f.must(err)
-}
-
-func (f *fixture) equal(got, want string) {
-	f.Helper()
-	if got != want {
-		f.Errorf("\n got %s\nwant %s", got, want)
-	}
-}
-
-func (f *fixture) task(class string, settings ...string) connect.Task {
-	f.Helper()
-	c, newConfig := polling.Connector(Dial), connect.NewConfig
-	for _, java := range c.Java {
-		if java.Name == class {
-			newConfig = java.NewConfig
-		}
-	}
-	config, err := newConfig(c.Settings, connecttest.Settings(slices.Concat(f.settings, settings)...))
-	f.must(err)
-	return connect.Task{Count: 1, Config: config, Log: slog.New(slog.DiscardHandler), Report: func(_, _ string) {}}
-}
-
-// batch starts a task at the committed offsets, commits its first batch, and ends it.
-func (f *fixture) batch(class string, settings ...string) connect.Batch {
-	f.Helper()
-	ctx, cancel := context.WithTimeout(f.Context(), time.Minute)
-	defer cancel()
-	task := &connect.SourceTask{Task: f.task(class, settings...), Offsets: slices.Collect(maps.Values(f.offsets))}
-	source, err := polling.Connector(Dial).OpenSource(ctx, task)
-	f.must(err)
-	defer source.Close()
-	b, err := source.Poll(ctx)
-	f.must(err)
-	f.commit(f.json(b.Offsets))
-	return b
-}
-
-// commit takes offsets in the form of the REST API.
-func (f *fixture) commit(text string) {
-	f.Helper()
-	var offsets []connect.Offset
-	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.UseNumber()
-	f.must(decoder.Decode(&offsets))
-	offsets, err := polling.Connector(Dial).Java[0].Offsets(connect.Config{}, offsets)
-	f.must(err)
-	for _, o := range offsets {
-		f.offsets[f.json(o.Partition)] = o
-	}
-}
-
-func (f *fixture) json(value any) string {
-	text, err := json.Marshal(value)
-	f.must(err)
-	return string(text)
-}
-
-// column returns a field of all records, as JSON.
-func (f *fixture) column(b connect.Batch, name string) (all []string) {
-	for _, r := range b.Records {
-		field, _ := r.Value.Field(name)
-		text, err := convert.AppendJSON(nil, field)
-		f.must(err)
-		all = append(all, string(text))
-	}
-	return all
-}
-
-// wantIDs checks the field id in the next batch.
-func (f *fixture) wantIDs(want, class string, settings ...string) connect.Batch {
-	f.Helper()
-	b := f.batch(class, settings...)
-	f.equal(strings.Join(f.column(b, "id"), " "), want)
-	return b
+	f.Must(err)
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/connect/polling"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 )
@@ -35,7 +34,7 @@ func testTypes(f *fixture) {
 		{confluent, "timestamp.granularity=nanos_string", at, `string "1234567000"`},
 		{confluent, "timestamp.granularity=nanos_iso_datetime_string", at, `string "1970-01-01T00:00:01.234567000"`},
 	} {
-		b := f.batch(c[0], append(strings.Fields(c[1]), "mode=bulk", "query=VALUES ("+c[2]+");")...)
+		b := f.Batch(c[0], append(strings.Fields(c[1]), "mode=bulk", "query=VALUES ("+c[2]+");")...)
 		var got []string
 		for _, field := range b.Records[0].Value.Schema.Fields {
 			s := field.Schema
@@ -43,11 +42,11 @@ func testTypes(f *fixture) {
 			if s.Parameters != nil {
 				name += "(" + s.Parameters["connect.decimal.precision"] + "," + s.Parameters["scale"] + ")"
 			}
-			got = append(got, name+" "+f.column(b, field.Name)[0])
+			got = append(got, name+" "+f.Column(b, field.Name)[0])
 		}
-		f.equal(strings.Join(got, ";"), c[3])
+		f.Equal(strings.Join(got, ";"), c[3])
 	}
-	if b := f.wantIDs("1", confluent, "mode=bulk", "query=SELECT 1 id, 1.0 n UNION ALL SELECT 2, 'NaN'"); len(b.Skipped) != 1 {
+	if b := f.WantIDs("1", confluent, "mode=bulk", "query=SELECT 1 id, 1.0 n UNION ALL SELECT 2, 'NaN'"); len(b.Skipped) != 1 {
 		f.Errorf("the bad rows are %v", b.Skipped)
 	}
 }
@@ -55,18 +54,18 @@ func testTypes(f *fixture) {
 func testModes(f *fixture) {
 	f.exec(`CREATE TABLE t (id serial PRIMARY KEY, at timestamp NOT NULL, changed timestamp);
 		INSERT INTO t VALUES (-5, '-infinity'), (1, '2020-01-02'), (2, '2020-01-01')`)
-	f.wantIDs("-5 1 2", confluent, "mode=bulk")
-	f.wantIDs("2", confluent, "mode=bulk", "query.suffix=WHERE t.id > 1")
-	f.wantIDs("1 2", confluent, "mode=incrementing")
-	clear(f.offsets)
-	f.wantIDs("-5 1", own, "mode=incrementing", "batch.max.rows=2")
-	f.wantIDs("2", own, "mode=incrementing")
-	clear(f.offsets)
-	f.wantIDs("-5", own, byBoth, timeColumn, "batch.max.rows=1")
-	f.wantIDs("2 1", own, byBoth, timeColumn)
+	f.WantIDs("-5 1 2", confluent, "mode=bulk")
+	f.WantIDs("2", confluent, "mode=bulk", "query.suffix=WHERE t.id > 1")
+	f.WantIDs("1 2", confluent, "mode=incrementing")
+	clear(f.Offsets)
+	f.WantIDs("-5 1", own, "mode=incrementing", "batch.max.rows=2")
+	f.WantIDs("2", own, "mode=incrementing")
+	clear(f.Offsets)
+	f.WantIDs("-5", own, byBoth, timeColumn, "batch.max.rows=1")
+	f.WantIDs("2 1", own, byBoth, timeColumn)
 	f.exec("INSERT INTO t VALUES (3, '2020-01-02'); UPDATE t SET changed = '2020-01-03' WHERE id = 2")
-	f.wantIDs("3 2", own, byBoth, `timestamp.columns.mapping=other:[x],modes\..*:[changed|AT]`)
-	f.wantIDs("2 3", confluent, byTime, timeColumn, "query=SELECT id, at FROM t WHERE id > 1 -- comment")
+	f.WantIDs("3 2", own, byBoth, `timestamp.columns.mapping=other:[x],modes\..*:[changed|AT]`)
+	f.WantIDs("2 3", confluent, byTime, timeColumn, "query=SELECT id, at FROM t WHERE id > 1 -- comment")
 }
 
 // tiedRows fills the table t. The rows of the first timestamp are too wide for one batch.
@@ -77,7 +76,7 @@ const tiedRows = `CREATE TABLE t (id int, name text, at timestamptz NOT NULL, n 
 func (f *fixture) drain(settings ...string) map[string]int {
 	counts := map[string]int{}
 	for counts["100"] == 0 {
-		for _, id := range f.column(f.batch(own, settings...), "id") {
+		for _, id := range f.Column(f.Batch(own, settings...), "id") {
 			counts[id]++
 		}
 	}
@@ -88,7 +87,7 @@ func testCrashesWithinTies(f *fixture) {
 	f.exec(tiedRows)
 	const twice = "query=TABLE t UNION ALL TABLE t"
 	for _, more := range [][]string{{}, {twice}, {"query.suffix=LIMIT 7"}, {twice, "query.suffix=LIMIT 1"}, {"mode=incrementing"}, {byBoth, twice}} {
-		clear(f.offsets)
+		clear(f.Offsets)
 		counts, want := f.drain(append([]string{byTime, timeColumn, "incrementing.column.name=n"}, more...)...), 1
 		if slices.Contains(more, twice) {
 			want = 2
@@ -106,7 +105,7 @@ func testChangedTies(f *fixture) {
 	for _, query := range []string{"", "TABLE t"} {
 		f.exec("DROP TABLE IF EXISTS t; " + tiedRows)
 		settings := []string{byTime, timeColumn, "query=" + query}
-		sent := f.column(f.batch(own, settings...), "id")
+		sent := f.Column(f.Batch(own, settings...), "id")
 		f.exec("DELETE FROM t WHERE id = " + sent[0])
 		want := 99
 		if query == "" {
@@ -123,15 +122,15 @@ func testJavaOffsets(f *fixture) {
 		INSERT INTO t (at) SELECT '1970-01-01 00:00:01.234567' FROM generate_series(1, 3)`)
 	const offset = `[{"partition":%s,"offset":{"incrementing":%d,"timestamp":1234,"timestamp_nanos":234567000}}]`
 	const usual = `{"protocol":"1","table":"java.t"}`
-	f.equal(f.json(f.batch(confluent, byBoth, timeColumn).Offsets), fmt.Sprintf(offset, usual, 3))
+	f.Equal(f.JSON(f.Batch(confluent, byBoth, timeColumn).Offsets), fmt.Sprintf(offset, usual, 3))
 	for partition, query := range map[string]string{usual: "", `{"protocol":"1","table":"postgres.java.t"}`: "", `{"table":"t"}`: "",
 		`{"query":"query"}`: "TABLE t"} {
-		clear(f.offsets)
-		f.commit(fmt.Sprintf(offset, partition, 1))
-		f.equal(f.json(f.wantIDs("2 3", confluent, byBoth, timeColumn, "query="+query).Offsets), fmt.Sprintf(offset, partition, 3))
+		clear(f.Offsets)
+		f.Commit(fmt.Sprintf(offset, partition, 1))
+		f.Equal(f.JSON(f.WantIDs("2 3", confluent, byBoth, timeColumn, "query="+query).Offsets), fmt.Sprintf(offset, partition, 3))
 	}
 	for _, position := range []connect.Fields{{"incremeting": 1}, {"timestamp": "1"}, {"timestamp_nanos": 1}} {
-		if polling.Connector(Dial).CheckOffset(connect.Offset{Partition: connect.Fields{"table": "t"}, Position: position}) == nil {
+		if f.Connector.CheckOffset(connect.Offset{Partition: connect.Fields{"table": "t"}, Position: position}) == nil {
 			f.Errorf("the offset %v is accepted", position)
 		}
 	}
@@ -142,36 +141,36 @@ func testTimeZones(f *fixture) {
 	f.exec(`CREATE TABLE t (id serial, at timestamp NOT NULL, zoned timestamptz DEFAULT 'epoch');
 		INSERT INTO t (at) VALUES ('1970-01-01 01:00:01'), ('2024-03-31 02:30'), ('2024-03-31 03:10'), (now() AT TIME ZONE 'Europe/Berlin')`)
 	settings := []string{byTime, timeColumn, "db.timezone=Europe/Berlin", "batch.max.rows=1"}
-	b := f.wantIDs("1", confluent, settings...)
-	f.equal(fmt.Sprint(f.column(b, "at"), f.column(b, "zoned")), "[1000] [0]")
+	b := f.WantIDs("1", confluent, settings...)
+	f.Equal(fmt.Sprint(f.Column(b, "at"), f.Column(b, "zoned")), "[1000] [0]")
 	for _, id := range []string{"2", "3", "4"} {
-		f.wantIDs(id, confluent, settings...)
+		f.WantIDs(id, confluent, settings...)
 	}
 }
 
 func testStartAndDelay(f *fixture) {
 	f.exec(`CREATE TABLE t (id serial, at timestamptz NOT NULL);
 		INSERT INTO t (at) VALUES (to_timestamp(1)), (to_timestamp(2)), (now() - interval '1 min'), (now() + interval '1 day')`)
-	f.wantIDs("2", aiven, byTime, timeColumn, "timestamp.initial.ms=1000", "timestamp.delay.interval.ms=1h")
-	f.wantIDs("3", aiven, byTime, timeColumn)
-	clear(f.offsets)
-	f.wantIDs("", confluent, byTime, timeColumn, "timestamp.initial=-1")
+	f.WantIDs("2", aiven, byTime, timeColumn, "timestamp.initial.ms=1000", "timestamp.delay.interval.ms=1h")
+	f.WantIDs("3", aiven, byTime, timeColumn)
+	clear(f.Offsets)
+	f.WantIDs("", confluent, byTime, timeColumn, "timestamp.initial=-1")
 	f.exec("INSERT INTO t (at) VALUES (now())")
-	f.wantIDs("5", confluent, byTime, timeColumn, "timestamp.initial=-1")
+	f.WantIDs("5", confluent, byTime, timeColumn, "timestamp.initial=-1")
 }
 
 func testNames(f *fixture) {
 	f.exec(`CREATE TABLE "a""; b.C" (id int, q int, "$1 ""n" int NOT NULL, "order') --" timestamp NOT NULL);
 		INSERT INTO "a""; b.C" VALUES (7, 0, 1, '2020-01-01')`)
-	b := f.wantIDs("7", confluent, byBoth, `table.whitelist=a"; b.C`, `incrementing.column.name=$1 "n`, "timestamp.column.name=order') --")
-	f.equal(b.Records[0].Topic, "db.a___b.C")
+	b := f.WantIDs("7", confluent, byBoth, `table.whitelist=a"; b.C`, `incrementing.column.name=$1 "n`, "timestamp.column.name=order') --")
+	f.Equal(b.Records[0].Topic, "db.a___b.C")
 }
 
 func testFilters(f *fixture) {
 	f.exec("CREATE TABLE a AS SELECT 1 id; CREATE TABLE b AS SELECT 2 id; CREATE VIEW c AS SELECT 3 id")
 	for setting, want := range map[string]string{`table.whitelist="filters"."b"`: "2", "table.blacklist=a": "2", `table.include.list=.*\.b`: "2",
 		"table.exclude.list=filters.a": "2", "table.types=view": "3", "table.names.qualify=false": "1"} {
-		f.wantIDs(want, aiven, "mode=bulk", setting)
+		f.WantIDs(want, aiven, "mode=bulk", setting)
 	}
 }
 
@@ -191,8 +190,8 @@ func testRefusals(f *fixture) {
 		"unknown time zone":      {"db.timezone=Mars"},
 		"<nil>":                  {byTime, timeColumn, "validate.non.null=false"},
 	} {
-		task := f.task(confluent, append([]string{"mode=bulk"}, settings...)...)
-		if err := polling.Connector(Dial).Check(f.Context(), &task); !strings.Contains(fmt.Sprint(err), want) {
+		task := f.Task(confluent, append([]string{"mode=bulk"}, settings...)...)
+		if err := f.Connector.Check(f.Context(), &task); !strings.Contains(fmt.Sprint(err), want) {
 			f.Errorf("%q: got %v, want %q", settings, err, want)
 		}
 	}
@@ -200,15 +199,15 @@ func testRefusals(f *fixture) {
 
 // testWorker has several tasks, and tables that appear, change and go.
 func testWorker(f *fixture) {
-	c := connecttest.Start(f.T, polling.Connector(Dial))
-	c.Put("poll", append(f.settings, "connector.class="+confluent, "mode=incrementing", "tasks.max=3", "table.poll.interval.ms=300",
+	c := connecttest.Start(f.T, f.Connector)
+	c.Put("poll", append(f.Settings, "connector.class="+confluent, "mode=incrementing", "tasks.max=3", "table.poll.interval.ms=300",
 		"value.converter=org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable=true")...)
 	c.Await("the report", func() bool { return strings.Contains(fmt.Sprint(c.Status("poll")), "no table matches") })
 	tables := []string{"a", "b", "c", "d"}
 	for _, table := range tables {
 		f.exec("CREATE TABLE " + table + " (id serial, s text); INSERT INTO " + table + " DEFAULT VALUES")
 	}
-	f.equal(c.AwaitValues("db.a", 1)[0], `{"schema":{"type":"struct","fields":[{"type":"int32","optional":false,"field":"id"},`+
+	f.Equal(c.AwaitValues("db.a", 1)[0], `{"schema":{"type":"struct","fields":[{"type":"int32","optional":false,"field":"id"},`+
 		`{"type":"string","optional":true,"field":"s"}],"optional":false,"name":"a"},"payload":{"id":1,"s":null}}`)
 	f.exec("DROP TABLE a")
 	for _, table := range tables[1:] {
@@ -222,8 +221,8 @@ func testWorker(f *fixture) {
 func testConformance(f *fixture) {
 	f.exec("CREATE TABLE t (item text, at timestamptz NOT NULL DEFAULT now())")
 	connecttest.TestSource(f.T, connecttest.Source{
-		Connector: polling.Connector(Dial),
-		Settings:  func(string) []string { return append(f.settings, byTime, timeColumn) },
+		Connector: f.Connector,
+		Settings:  func(string) []string { return append(f.Settings, byTime, timeColumn) },
 		Topic:     "db.t",
 		Add:       func(_ string, items []string) { f.exec("INSERT INTO t SELECT unnest($1::text[])", items) },
 	})
