@@ -8,9 +8,8 @@ package dbsink
 
 import (
 	"context"
-	"slices"
-	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/jdbc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -31,24 +30,8 @@ func Connector(dialects ...*Dialect) *connect.Connector {
 	return c
 }
 
-// choose returns the dialect of a URL. With an error it returns the first, so that the other
-// settings can be checked.
 func (all Dialects) choose(url string) (*Dialect, error) {
-	rest, isJDBC := strings.CutPrefix(strings.ToLower(strings.TrimSpace(url)), "jdbc:")
-	scheme, _, _ := strings.Cut(rest, ":")
-	var names, forms []string
-	for _, d := range all {
-		if slices.Contains(d.Schemes, scheme) {
-			return d, nil
-		}
-		names = append(names, d.Name)
-		forms = append(forms, "jdbc:"+d.Schemes[0]+"://HOST:PORT/DATABASE")
-	}
-	if isJDBC {
-		return all[0], connect.Invalid("connection.url", "the sink supports %s, not %.20q: %s",
-			strings.Join(names, ", "), scheme, connect.AdviceJavaWorker)
-	}
-	return all[0], connect.Invalid("connection.url", "write %s", strings.Join(forms, " or "))
+	return jdbc.Choose("sink", url, all, func(d *Dialect) (string, []string) { return d.Name, d.Schemes })
 }
 
 func (all Dialects) remove(ctx context.Context, t *connect.Task) error {

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/internal/connect/dbsink"
+	"github.com/troupe-broker/troupe/internal/connect/jdbc"
 	"github.com/troupe-broker/troupe/internal/connect/mysql"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -36,13 +37,7 @@ func Dialect() *dbsink.Dialect {
 		IsSystemSchema: isSystemSchema,
 		Locate:         locate,
 	}
-	for _, name := range mysql.DriverProperties() {
-		s := connect.Setting{Name: "connection." + name, Doc: "The same as this parameter in a URL of MySQL."}
-		if strings.HasSuffix(name, "Password") {
-			s.Kind = connect.Password
-		}
-		d.DriverSettings = append(d.DriverSettings, s)
-	}
+	d.DriverSettings = jdbc.WithProperties(nil, mysql.DriverProperties())
 	return d
 }
 
