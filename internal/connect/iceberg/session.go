@@ -74,7 +74,8 @@ func (s *session) retry(ctx context.Context, attempt func() error) error {
 			s.status.noteOutage(err)
 		case errors.Is(err, catalog.ErrConflict) && conflicts < conflictsMax:
 			conflicts++
-			pause = time.Duration(time.Now().UnixNano()) % (time.Duration(conflicts) * conflictPause) // with jitter
+			// The clock is the jitter that keeps tasks from colliding again.
+			pause = time.Duration(time.Now().UnixNano()) % (time.Duration(conflicts) * conflictPause)
 		default:
 			s.status.noteOutage(nil)
 			return err

@@ -160,7 +160,8 @@ func testDeadLetters(f *fixture) {
 // testRestoredBroker gives new records the offsets of those that the table has.
 func testRestoredBroker(f *fixture) {
 	c := connecttest.StartWith(f.T, worker.Options{Connectors: []*connect.Connector{Connector()}}, embed.OnDisk())
-	data := icetest.Must(filepath.Glob(filepath.Join(filepath.Dir(c.Dir), "*")))[1] // the broker's follows c.Dir
+	// The broker's temporary directory follows that for connectors.
+	data := icetest.Must(filepath.Glob(filepath.Join(filepath.Dir(c.Dir), "*")))[1]
 	backup := f.TempDir()
 	copyStopped := func(to, from string) {
 		c.Worker.Close()
