@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/connect/files"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg"
 	mysqlcapture "github.com/troupe-broker/troupe/internal/connect/mysql/capture"
+	mysqldialect "github.com/troupe-broker/troupe/internal/connect/mysql/dialect"
 	mysqlsink "github.com/troupe-broker/troupe/internal/connect/mysql/sink"
 	"github.com/troupe-broker/troupe/internal/connect/objects"
 	"github.com/troupe-broker/troupe/internal/connect/polling"
@@ -27,6 +28,6 @@ func Connectors() []*connect.Connector {
 		iceberg.Connector(),
 		capture.Connector(), mysqlcapture.Connector(),
 		dbsink.Connector(sink.Dialect(), mysqlsink.Dialect()),
-		polling.Connector(dialect.Dial),
+		polling.Connector(dialect.Dialect(), mysqldialect.Dialect()),
 	}
 }
