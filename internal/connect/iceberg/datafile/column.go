@@ -195,7 +195,8 @@ func (c *column) endChunk(n *node, o *options, offset int64, m *format.ColumnMet
 	*m = format.ColumnMetaData{Type: n.physical, PathInSchema: n.path, Codec: o.codec.CompressionCodec(),
 		NumValues: k.values, DataPageOffset: offset, Statistics: k.stored(n), Encoding: []format.Encoding{format.RLE}}
 	count := func(t format.PageType, e format.Encoding, pages int) {
-		m.EncodingStats = append(m.EncodingStats, format.PageEncodingStats{PageType: t, Encoding: e, Count: int32(pages)})
+		m.EncodingStats = append(m.EncodingStats,
+			format.PageEncodingStats{PageType: t, Encoding: e, Count: int32(pages)})
 		m.Encoding = slices.Compact(append(m.Encoding, e))
 	}
 	if len(k.pages) > k.indexed {
@@ -206,7 +207,8 @@ func (c *column) endChunk(n *node, o *options, offset int64, m *format.ColumnMet
 		count(format.DataPage, format.PlainDictionary, k.indexed)
 		s := scratches.Get().(*scratch)
 		defer scratches.Put(s)
-		header := format.DictionaryPageHeader{NumValues: int32(len(k.dictionary.starts)), Encoding: format.PlainDictionary}
+		header := format.DictionaryPageHeader{NumValues: int32(len(k.dictionary.starts)),
+			Encoding: format.PlainDictionary}
 		page, err := k.pack(o, s, k.dictionary.values,
 			&format.PageHeader{Type: format.DictionaryPage, DictionaryPageHeader: thrift.New(header)})
 		if err != nil {

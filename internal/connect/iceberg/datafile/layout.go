@@ -124,7 +124,8 @@ func (l *Layout) addField(n *node) error {
 	}
 	l.elements[len(l.elements)-1].NumChildren = thrift.New[int32](1)
 	l.elements = append(l.elements, format.SchemaElement{Name: name, RepetitionType: thrift.New(format.Repeated)})
-	return l.addChildren(n, node{path: append(n.path, name), definition: n.definition + 1, repetition: n.repetition + 1})
+	group := node{path: append(n.path, name), definition: n.definition + 1, repetition: n.repetition + 1}
+	return l.addChildren(n, group)
 }
 
 // elementOf returns the Parquet type that Iceberg's specification gives to a type.

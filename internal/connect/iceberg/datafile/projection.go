@@ -1,6 +1,7 @@
 package datafile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -186,9 +187,10 @@ func newConversion(t spec.Type, n *fileNode) func([]byte) any {
 		return func(v []byte) any { return float(v) }
 	case t.Kind == spec.String && isBytes:
 		return func(v []byte) any { return string(v) }
-	case t.Kind == spec.Binary && isBytes, physical == physicalOf(t) && (!isBytes || n.size == t.FixedBytes()):
+	case physical == physicalOf(t), isBytes && (t.Kind == spec.Binary || t.Kind == spec.Fixed):
+		size := cmp.Or(t.FixedBytes(), n.size) // DuckDB stores a fixed with its length
 		return func(v []byte) any {
-			need(n.size == 0 || len(v) == n.size)
+			need(size == 0 || len(v) == size)
 			return spec.ParseValue(t, v)
 		}
 	}

@@ -84,7 +84,8 @@ func TestImportedFilesAreReadByTheNameMapping(t *testing.T) {
 			v := imported{int32(rand.Uint32()), int64(rand.Uint64()), fmt.Sprint("p", i), fmt.Sprint(i), rand.Float64(),
 				i%3 == 0, int64(-i), deprecated.Int96{5000, 0, 2440589}, 1 << 31, nil, []int32{1, 2}[:i%3]}
 			check(w.Write(&v))
-			want = append(want, []any{v.A, v.B, v.C, v.D, v.E, v.F, v.G * 1000, int64(86_400_000_005), int64(1 << 31), nil,
+			want = append(want, []any{v.A, v.B, v.C, v.D, v.E, v.F, v.G * 1000, int64(86_400_000_005), int64(1 << 31),
+				nil,
 				[]any{int32(1), int32(2)}[:i%3]})
 		}
 		check(w.Close())
@@ -115,7 +116,8 @@ func TestOutagesAndDamageAreKeptApart(t *testing.T) {
 }
 
 func TestATinyFileCannotClaimAHugeRow(t *testing.T) {
-	schema := icetest.Schema(icetest.Nested("a", spec.List, icetest.Nested("element", spec.Struct, icetest.Column("b", "int"))))
+	schema := icetest.Schema(icetest.Nested("a", spec.List,
+		icetest.Nested("element", spec.Struct, icetest.Column("b", "int"))))
 	items := make([]any, 5000)
 	for i := range items {
 		items[i] = []any{}

@@ -68,7 +68,8 @@ func TestRowsAndBoundsSurviveEveryCodec(t *testing.T) {
 	for codec := range strings.FieldsSeq("zstd SNAPPY gzip lz4 brotli uncompressed") {
 		data, file := write(schema, smallPages(codec), rows...)
 		equal(t, icetest.Must(read(data, schema, ReadOptions{})), rows)
-		equal(t, []any{file.Bytes, file.Records, len(file.SplitOffsets) > 1}, []any{int64(len(data)), int64(1000), true})
+		equal(t, []any{file.Bytes, file.Records, len(file.SplitOffsets) > 1}, []any{int64(len(data)), int64(1000),
+			true})
 		for _, nulls := range file.Metrics.Nulls {
 			f, path := schema.Field(nulls.ID)
 			var values []any
@@ -109,7 +110,8 @@ func TestMetricsFollowTheTablesModes(t *testing.T) {
 		prefix + "column.c": "counts", prefix + "column.d": "Full"}, row, row, []any{4: float32(1)})
 	equal(t, fmt.Sprint(file.Metrics.Nulls, file.Metrics.NaNs), "[{1 1} {3 1} {4 1} {5 0}] [{5 2}]")
 	equal(t, file.Metrics.Upper, []spec.Bound{{ID: 1, Value: []byte("ä÷")}, {ID: 4, Value: []byte("äöü")}})
-	for _, name := range []string{prefix + "default", "write.parquet.compression-codec", "write.parquet.page-row-limit"} {
+	for _, name := range []string{prefix + "default", "write.parquet.compression-codec",
+		"write.parquet.page-row-limit"} {
 		_, err := NewLayout(schema, map[string]string{name: "lzo"})
 		equal(t, err != nil && strings.Contains(err.Error(), `"lzo"`), true)
 	}
@@ -119,8 +121,9 @@ func TestARefusedRowLeavesNoTrace(t *testing.T) {
 	schema := icetest.AllTypes()
 	var out bytes.Buffer
 	w, rows := icetest.Must(NewLayout(schema, nil)).NewWriter(&out), icetest.Rows(schema, 1)
-	for name, v := range map[string]any{"id": nil, "int": int64(1), "string": "\xff", "uuid": []byte{1}, "time": int64(-1),
-		"d9": spec.DecimalOf(-1e9), "map": connect.Map{{}}, "lists": []any{[]any{"x"}}, "struct": make([]any, 3)} {
+	for name, v := range map[string]any{"id": nil, "int": int64(1), "string": "\xff", "uuid": []byte{1},
+		"time": int64(-1),
+		"d9":   spec.DecimalOf(-1e9), "map": connect.Map{{}}, "lists": []any{[]any{"x"}}, "struct": make([]any, 3)} {
 		bad := slices.Clone(rows[0])
 		bad[schema.Find(name).ID-1] = v
 		refusal, ok := errors.AsType[*RowError](w.Write(bad))
@@ -162,7 +165,8 @@ func TestDeletesAreSortedAndNameTheirOnlyFile(t *testing.T) {
 	var out bytes.Buffer
 	file := icetest.Must(WriteDeletes(&out, nil, map[string][]int64{"b": {9, 2, 9}, "a": {5}}))
 	var got []any
-	check(ReadDeletes(bytes.NewReader(out.Bytes()), file.Bytes, func(p string, at int64) { got = append(got, p, int(at)) }))
+	check(ReadDeletes(bytes.NewReader(out.Bytes()), file.Bytes,
+		func(p string, at int64) { got = append(got, p, int(at)) }))
 	equal(t, got, []any{"a", 5, "b", 2, "b", 9})
 	equal(t, file.Target(), "")
 	equal(t, icetest.Must(WriteDeletes(&out, nil, map[string][]int64{long: {1}})).ReferencedDataFile, long)

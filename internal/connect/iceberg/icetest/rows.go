@@ -39,7 +39,8 @@ func Schema(fields ...spec.Field) *spec.Schema {
 // AllTypes returns a schema with a required id, and a column for each way to store a type.
 func AllTypes() *spec.Schema {
 	fields := []spec.Field{{Name: "id", Required: true, Type: spec.Type{Kind: spec.Long}}}
-	for kind := range strings.FieldsSeq("boolean int long float double date time timestamp timestamptz string uuid binary") {
+	const kinds = "boolean int long float double date time timestamp timestamptz string uuid binary"
+	for kind := range strings.FieldsSeq(kinds) {
 		fields = append(fields, Column(kind, kind))
 	}
 	return Schema(append(fields, Column("fixed", "fixed[3]"),
@@ -108,7 +109,8 @@ func primitive(t spec.Type, n int64) any {
 		return spec.AppendDecimal(nil, spec.DecimalOf(n), t.FixedBytes())
 	case spec.Decimal:
 		unscaled, _ := big.NewFloat(float64(n) * 4.1 * math.Pow10(t.Precision-2)).Int(nil)
-		return spec.TrimDecimal(unscaled.Mod(unscaled, new(big.Int).Lsh(big.NewInt(1), 128)).FillBytes(make([]byte, 16)))
+		unscaled.Mod(unscaled, new(big.Int).Lsh(big.NewInt(1), 128))
+		return spec.TrimDecimal(unscaled.FillBytes(make([]byte, 16)))
 	}
 	return n * 2_345_678_901_234
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/catalog"
@@ -97,7 +98,8 @@ func (e *expirer) plan(t *table.Table, now time.Time) (c table.Change, err error
 		return c, err
 	}
 	// By default a catalog lists 100 old metadata files, and then forgets them.
-	if t.Properties()[pruneProperty] == "" && len(m.MetadataLog) >= 90 && !e.hasAskedToPrune {
+	isUnset := m.Properties[pruneProperty] == "" && !strings.EqualFold(t.Properties()[pruneProperty], "false")
+	if isUnset && len(m.MetadataLog) >= 90 && !e.hasAskedToPrune {
 		c.Properties = map[string]string{pruneProperty: "true"}
 	}
 	refs, snapshots := planExpiry(m, t.Branch(), p, now.UnixMilli())

@@ -81,10 +81,12 @@ func keyValue() *spec.Schema {
 
 func inDirectory(t testing.TB, by string, properties ...string) *fixture {
 	directory := t.TempDir()
-	return create(t, openCatalog(t, directory, "iceberg.catalog.warehouse="+directory), "t", keyValue(), by, properties...)
+	return create(t, openCatalog(t, directory, "iceberg.catalog.warehouse="+directory), "t", keyValue(), by,
+		properties...)
 }
 
-func create(t testing.TB, c *hookedCatalog, name string, schema *spec.Schema, by string, properties ...string) *fixture {
+func create(t testing.TB, c *hookedCatalog, name string, schema *spec.Schema, by string,
+	properties ...string) *fixture {
 	parsed := icetest.Must(catalog.ParseName(name))
 	_, err := c.Create(t.Context(), parsed, catalog.Definition{Schema: schema,
 		Spec: *icetest.Must(spec.ParsePartitionSpec(by, schema)), Properties: pairs(properties...)})
@@ -93,7 +95,8 @@ func create(t testing.TB, c *hookedCatalog, name string, schema *spec.Schema, by
 }
 
 func open(t testing.TB, c *hookedCatalog, name catalog.Name, writer string) *fixture {
-	f := &fixture{t: t, catalog: c, Table: icetest.Must(table.Open(t.Context(), c, name, table.Options{Writer: writer}))}
+	f := &fixture{t: t, catalog: c,
+		Table: icetest.Must(table.Open(t.Context(), c, name, table.Options{Writer: writer}))}
 	f.maintainer = New(Options{Now: func() time.Time { return time.Now().Add(f.ahead) }})
 	return f
 }
@@ -131,7 +134,8 @@ func (f *fixture) write(rows ...[]any) (files []spec.DataFile) {
 		for _, row := range group {
 			equal(f.t, w.Write(row), nil)
 		}
-		file, in := icetest.Must(w.Close()), spec.DataFile{SpecID: m.DefaultSpecID, Partition: p.Partition(nil, group[0])}
+		file := icetest.Must(w.Close())
+		in := spec.DataFile{SpecID: m.DefaultSpecID, Partition: p.Partition(nil, group[0])}
 		files = append(files, f.store(file, in, p.Path(in.Partition), out.Bytes()))
 	}
 	return files
@@ -243,7 +247,8 @@ func (f *fixture) checkBounded(commits int) (rows [][]any) {
 		f.maintain()
 		snapshots, manifests := f.Metadata().Snapshots, icetest.Must(f.Manifests(f.t.Context(), f.Snapshot()))
 		if len(snapshots) > 110 || len(manifests) > 18 || len(f.live()) > 16 {
-			f.t.Fatalf("commit %d: %d snapshots, %d manifests, %d files", i, len(snapshots), len(manifests), len(f.live()))
+			f.t.Fatalf("commit %d: %d snapshots, %d manifests, %d files", i, len(snapshots), len(manifests),
+				len(f.live()))
 		}
 	}
 	f.maintain()

@@ -36,14 +36,15 @@ func tableOf(version string, types ...string) *Metadata {
 func TestManifestsKeepEntries(t *testing.T) {
 	for version, sequence := range map[string]int64{"1": 0, "2": 3} {
 		m := tableOf(version, "boolean", "int", "long", "float", "double", "date", "time", "timestamptz", "string",
-			"uuid", "binary", "fixed[2]", "decimal(20,2)")
+			"uuid", "binary", "decimal(20,2)")
 		file := DataFile{Path: "/t/a", Format: Parquet, Records: 5, Bytes: 9, SplitOffsets: []int64{4}, SortOrderID: 2,
 			Partition: []any{false, int32(0), int64(-2), float32(1.5), 2.5, int32(-3), int64(4), int64(math.MinInt64),
-				"", make([]byte, 16), []byte{}, []byte{1, 2}, DecimalOf(-300)},
+				"", make([]byte, 16), []byte{}, DecimalOf(-300)},
 			Metrics: Metrics{Nulls: []Count{{1, 0}}, Lower: []Bound{{9, []byte{}}}, Upper: []Bound{{9, []byte("z")}}}}
 		nulls := DataFile{Path: "/t/b", Format: "ORC", Partition: make([]any, len(file.Partition))}
 		s := &Snapshot{ID: 7, SequenceNumber: 3 * sequence}
-		entries := []Entry{{Added, 0, 0, 0, file}, {Existing, 6, sequence, 2 * sequence, nulls}, {Deleted, 5, 0, 0, file}}
+		entries := []Entry{{Added, 0, 0, 0, file}, {Existing, 6, sequence, 2 * sequence, nulls},
+			{Deleted, 5, 0, 0, file}}
 		data, manifest, err := EncodeManifest(m, s, "/t/m", entries)
 		if err != nil {
 			t.Fatal(err)

@@ -121,7 +121,17 @@ type boundField struct {
 
 // NewPartitioner binds a spec to the schema of the rows.
 func NewPartitioner(s *PartitionSpec, schema *Schema) (*Partitioner, error) {
-	return bind(s, []*Schema{schema})
+	p, err := bind(s, []*Schema{schema})
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range p.fields {
+		// Iceberg 1.12 for Java expects a length before such a value, which no other reader accepts.
+		if f.name == "identity" && f.source.Kind == Fixed {
+			return nil, fmt.Errorf("partition field %q: engines disagree on the type fixed: use bucket", f.Name)
+		}
+	}
+	return p, nil
 }
 
 // bind takes each column from the last schema that has it.

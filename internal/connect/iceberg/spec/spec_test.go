@@ -38,7 +38,8 @@ func TestTransforms(t *testing.T) {
 }
 
 func TestPartitionsAsPeopleTypeThem(t *testing.T) {
-	schema := &Schema{Fields: []Field{{ID: 1, Name: "s", Type: Type{Kind: String}}, {ID: 2, Name: "d", Type: Type{Kind: Date}}}}
+	schema := &Schema{Fields: []Field{{ID: 1, Name: "s", Type: Type{Kind: String}},
+		{ID: 2, Name: "d", Type: Type{Kind: Date}}}}
 	s := must(ParsePartitionSpec(" s, Days( d ),bucket(1, s), truncate(s,1),", schema))
 	p := must(NewPartitioner(s, schema))
 	equal(t, p.Path(p.Partition(nil, []any{"../a%2F?", nil})), "s=_a_2F_/d_day=null/s_bucket=0/s_trunc=")
@@ -96,6 +97,7 @@ func TestUnsupportedFeaturesAreNamed(t *testing.T) {
 		{`n": 1`, `n": 3`, "format version 3"},
 		{`"int"`, `"variant"`, "variant"},
 		{`"int"`, `"int", "initial-default": 1`, "initial default"},
+		{`"int"`, `"fixed[2]"`, "use bucket"},
 		{`identity`, `zorder`, "zorder"},
 		{`{}`, `{"encryption.key-id": "k"}`, "encrypted"},
 		{`{}`, `{"write.format.default": "orc"}`, "orc"},
@@ -109,7 +111,7 @@ func TestUnsupportedFeaturesAreNamed(t *testing.T) {
 
 func FuzzMetadata(f *testing.F) {
 	f.Add(oldTable)
-	f.Add(string(must(json.Marshal(tableOf("2", "decimal(9,2)", "fixed[4]")))))
+	f.Add(string(must(json.Marshal(tableOf("2", "decimal(9,2)", "uuid")))))
 	f.Fuzz(func(t *testing.T, text string) {
 		if m, err := parse(text); err == nil {
 			equal(t, json.Valid(must(json.Marshal(m))), true)
