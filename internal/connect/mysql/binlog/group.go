@@ -211,7 +211,8 @@ func Control(statement []byte) (verb, name string) {
 			return verb, ""
 		}
 	}
-	for _, verb := range [...]string{"SAVEPOINT ", "ROLLBACK TO ", "XA START ", "XA END ", "XA COMMIT ", "XA ROLLBACK "} {
+	for _, verb := range [...]string{"SAVEPOINT ", "ROLLBACK TO ", "XA START ", "XA END ",
+		"XA COMMIT ", "XA ROLLBACK "} {
 		if rest, has := bytes.CutPrefix(statement, []byte(verb)); has {
 			return verb, strings.ToLower(strings.Trim(string(rest), "`\""))
 		}

@@ -88,7 +88,8 @@ func addDomains(set *mysql.MariadbGTIDSet, list cursor) {
 	entries := list.bytes(list.number(4) & countMask * entryBytes)
 	for at := len(entries) - entryBytes; at >= 0; at -= entryBytes {
 		c := cursor{rest: entries[at:]}
-		g := mysql.MariadbGTID{DomainID: uint32(c.number(4)), ServerID: uint32(c.number(4)), SequenceNumber: c.number(8)}
+		g := mysql.MariadbGTID{DomainID: uint32(c.number(4)), ServerID: uint32(c.number(4)),
+			SequenceNumber: c.number(8)}
 		if set.Sets[g.DomainID] == nil {
 			set.Sets[g.DomainID] = &g
 		}

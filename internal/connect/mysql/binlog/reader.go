@@ -33,7 +33,8 @@ func (r *Reader) Next(wait time.Duration) (*Group, error) {
 			return nil, err
 		case e == nil:
 			continue
-		case isFirst, e.EventType == replication.FORMAT_DESCRIPTION_EVENT: // a crash rolls an open group back
+		// A crash rolls an open group back.
+		case isFirst, e.EventType == replication.FORMAT_DESCRIPTION_EVENT:
 			*g = Group{Start: Place{File: r.events.at.File, Pos: e.Pos}, events: g.events[:0], bodies: g.bodies[:0]}
 			err = g.noteFirst(e)
 		default:

@@ -60,7 +60,8 @@ func (recordedConn) SetReadDeadline(time.Time) error { return nil }
 func (recordedConn) Close() error                    { return nil }
 
 func readGroups(t *testing.T, data []byte) (groups []*Group, err error) {
-	r := Reader{events: &events{packets: newPackets(t.Context(), recordedConn{data: bytes.NewReader(data)}, time.Second)}}
+	conn := recordedConn{data: bytes.NewReader(data)}
+	r := Reader{events: &events{packets: newPackets(t.Context(), conn, time.Second)}}
 	defer r.Close()
 	for {
 		g, err := r.Next(time.Second)

@@ -121,10 +121,14 @@ func (s *source) addRows(ctx context.Context, m *mappedTable, source []any, imag
 		if after != nil && err == nil {
 			images, err = m.layout.Split(images, after)
 		}
+		s.lastRow = int32(row)
+		source[sourceRow] = s.lastRow
+		if err == nil && row == written-1 && s.at.Partial == nil {
+			err = s.completeInheritedRow(ctx, t, before, after, source)
+		}
 		if err != nil || row < written {
 			continue
 		}
-		source[sourceRow] = int32(row)
 		err = s.addRow(ctx, t, before, after, source)
 		if err == nil && s.IsFull() {
 			x.rows[t.fullName] = earlier + row + 1
@@ -134,6 +138,15 @@ func (s *source) addRows(ctx context.Context, m *mappedTable, source []any, imag
 		}
 	}
 	x.rows[t.fullName] = earlier + row
+	return err
+}
+
+// completeInheritedRow adds all records of Debezium's last row but the first. A delete, its
+// tombstone and a new key's create share one offset, and Debezium can stop between them.
+func (s *source) completeInheritedRow(ctx context.Context, t *table, before, after []core.Cell, source []any) error {
+	first := len(s.Records)
+	err := s.AddChange(ctx, s.task, t.Table, before, after, s.newSource(source))
+	s.Records = slices.Delete(s.Records, first, min(first+1, len(s.Records)))
 	return err
 }
 

@@ -45,7 +45,8 @@ type rig struct {
 }
 
 func newRig(t *testing.T, server *servers.MySQL, name string) *rig {
-	r := &rig{T: t, name: name, server: server, db: server.CreateDatabase(t, name), offsets: map[string]connect.Offset{},
+	r := &rig{T: t, name: name, server: server, db: server.CreateDatabase(t, name),
+		offsets: map[string]connect.Offset{},
 		settings: []string{"database.hostname=127.0.0.1", "database.port=" + server.Port, "database.user=root",
 			"database.include.list=" + name, "topic.prefix=shop"}}
 	t.Cleanup(r.stop)
@@ -117,7 +118,8 @@ func (r *rig) tryStart(settings ...string) (err error) {
 	r.Helper()
 	r.stop()
 	r.settings = append(r.settings, settings...)
-	r.source, err = open(r.Context(), &connect.SourceTask{Task: *r.task(), Offsets: slices.Collect(maps.Values(r.offsets)),
+	r.source, err = open(r.Context(), &connect.SourceTask{Task: *r.task(),
+		Offsets:     slices.Collect(maps.Values(r.offsets)),
 		IsCompacted: func(context.Context, string) (bool, error) { return false, nil }})
 	return err
 }

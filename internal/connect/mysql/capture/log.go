@@ -259,7 +259,8 @@ func (l *serverLog) align(ctx context.Context, p *position) (fits bool, err erro
 	if !fits || !slices.Contains(ids, p.ServerID) || (p.GTIDs != "" && !hasGTIDs) {
 		return false, nil
 	}
-	if !l.IsMariaDB && place.Pos == p.Pos && p.Row == 0 { // Debezium also counts between transactions
+	// Debezium also counts between transactions.
+	if !l.IsMariaDB && place.Pos == p.Pos && p.Row == 0 {
 		p.Event = 0
 	}
 	return true, l.moveTo(ctx, p, place)

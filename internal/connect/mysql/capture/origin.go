@@ -42,6 +42,8 @@ func (s *source) sourceAt(e *binlog.Event, t *table) []any {
 	fields, at := x.source[:], x.group.Time
 	if x.gtid == "" || s.log.IsMariaDB {
 		at = time.Unix(int64(e.Timestamp), 0)
+	} else if e.Kind() == binlog.Statement {
+		at = at.Truncate(time.Millisecond)
 	}
 	if !at.Equal(x.sourceTime) {
 		x.sourceTime = at
@@ -58,7 +60,7 @@ func (s *source) sourceAt(e *binlog.Event, t *table) []any {
 	if x.group.Outcome == binlog.CommitsPrepared { // positions must grow in the order of the events
 		fields[sourcePos] = x.group.Start.Pos
 	}
-	fields[sourceRow] = int32(0)
+	fields[sourceRow] = s.lastRow
 	fields[sourceThread] = x.thread
 	fields[sourceQuery] = x.query
 	return fields

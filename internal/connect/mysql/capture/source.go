@@ -48,6 +48,8 @@ type source struct {
 	view *view
 
 	sourceSchema *connect.Schema
+	// lastRow is source.row of the latest change. Debezium repeats it for statements.
+	lastRow int32
 	// boundaries and schemaEvents are nil unless their settings are on.
 	boundaries   *core.Boundaries
 	schemaEvents *schemaEvents

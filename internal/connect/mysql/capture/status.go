@@ -38,7 +38,8 @@ func inspect(ctx context.Context, t *connect.Task) (map[string]string, error) {
 		return facts, err
 	}
 	var at binlog.Place
-	for _, f := range t.FindPositions("server_identity", identity)[t.Name] { // one for each prefix so far
+	// There is one for each prefix so far.
+	for _, f := range t.FindPositions("server_identity", identity)[t.Name] {
 		if stored := (binlog.Place{File: f.Text("file"), Pos: f.Int("pos")}); at.Before(stored) {
 			at = stored
 		}

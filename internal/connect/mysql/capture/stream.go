@@ -161,7 +161,9 @@ func (s *source) applyChanges(ctx context.Context, g *binlog.Group) error {
 	if len(s.mapped) > mappedMax {
 		clear(s.mapped)
 	}
-	err = s.log.Visit(ctx, changes, func(e *binlog.Event, isUndone bool) error { return s.applyEvent(ctx, e, isUndone) })
+	err = s.log.Visit(ctx, changes, func(e *binlog.Event, isUndone bool) error {
+		return s.applyEvent(ctx, e, isUndone)
+	})
 	if _, is := errors.AsType[*undecodable](err); is {
 		return cmp.Or(s.commitBeforeFailure(ctx), err)
 	}

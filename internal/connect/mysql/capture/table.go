@@ -33,7 +33,8 @@ func (s *source) newTable(definition *schema.Table, logged *replication.TableMap
 	s.found.Report(s.task, described)
 	name := definition.Name
 	return &table{Table: described, name: name, definition: definition, logged: logged, fullName: name.String(),
-		hasSignals: s.IsSignalTable(name.Database, name.Table), boxedDatabase: name.Database, boxedName: name.Table}, nil
+		hasSignals:    s.IsSignalTable(name.Database, name.Table),
+		boxedDatabase: name.Database, boxedName: name.Table}, nil
 }
 
 // describeTable chooses a table's fields, masks and schemas.
