@@ -24,7 +24,7 @@ import (
 func newConnect() *cobra.Command {
 	p := cli.Program{Name: "troupe connect", Version: node.Version, Connectors: builtin.Connectors, Brokers: connectBrokers, Traces: connectTraces,
 		StopOnSignal: func(c *cobra.Command) context.Context { return stopOnSignal(c.Context(), c.ErrOrStderr(), nil) }}
-	return commandGroup("connect", "Run and manage connectors for databases, object stores, files and HTTP",
+	c := commandGroup("connect", "Run and manage connectors for databases, Iceberg, object stores, files and HTTP",
 		`  troupe connect run orders.yaml
   troupe connect worker
   troupe connect create orders.yaml
@@ -35,6 +35,8 @@ func newConnect() *cobra.Command {
 		newConnectState("resume", "resumed", "Resume paused or stopped connectors", (*client.Client).Resume),
 		newConnectState("stop", "stopped", "Stop connectors, so that their offsets can be changed", (*client.Client).Stop),
 		newConnectSet(), newConnectOffsets(), newConnectTakeover(), newConnectPlugins())
+	c.Long = c.Short + ".\n\nStart with docs/connect.md. To query a topic with SQL, see docs/connect-iceberg.md."
+	return c
 }
 
 // withUsageErrors gives those of package cli the exit code of this program's own.

@@ -81,10 +81,15 @@ func (i *Iceberg) ReadAll(t *testing.T, table string, filters ...IcebergFilter) 
 	return want
 }
 
-// SQL runs a query in DuckDB, and returns rows as TryRead does.
+// TrySQL runs a query in DuckDB, and returns rows as TryRead does.
+func (i *Iceberg) TrySQL(query string) ([]string, error) {
+	return normalRows(i.python.call("sql", query, nil))
+}
+
+// SQL is TrySQL that must succeed.
 func (i *Iceberg) SQL(t *testing.T, query string) []string {
 	t.Helper()
-	rows, err := normalRows(i.python.call("sql", query, nil))
+	rows, err := i.TrySQL(query)
 	must(t, err)
 	return rows
 }
