@@ -13,8 +13,8 @@ func TestHeadersKeepNoValueOfAChangedColumn(t *testing.T) {
 		unwrap = "ExtractNewRecordState"
 		row    = `{"id":1,"a":["x"],"n":null}`
 		create = `{"op":"c","source":{},"before":null,"after":` + row + `}`
-		update = `{"op":"u","source":{},"before":{"id":1,"a":["y"],"n":2},"after":` + row + `}`
-		remove = `{"op":"d","source":{},"after":null,"before":` + row + `}`
+		update = `{"op":"u","source":{"db":"d","table":"t"},"before":{"id":1,"a":["y"],"n":2},"after":` + row + `}`
+		remove = `{"op":"d","source":{"db":"d","table":"t"},"after":null,"before":` + row + `}`
 	)
 	// inPlace is a user's own transform that breaks the rule against changing a value.
 	inPlace := func(r *connect.Record) (bool, error) {
@@ -35,6 +35,11 @@ func TestHeadersKeepNoValueOfAChangedColumn(t *testing.T) {
 		{update, unwrap + ";HoistField$Value field=doc;HoistField$Value field=all", "unchanged.a", "refused"},
 		{update, unwrap + ";ExtractField$Value field=n", "unchanged.n", "refused"},
 		{update, "HoistField$Value field=doc", "unchanged.n", ""},
+		{update, "DebeziumTransform;KafkaMetadataTransform", "value.a unit.id unchanged.n oldkey",
+			"value.a unit.id unchanged.n oldkey"},
+		{remove, "DebeziumTransform", "before.id", "before.id"},
+		{row, "CopyValue source.field=n target.field=m", "unchanged.n", "unchanged.n unchanged.m"},
+		{row, "CopyValue source.field=id target.field=m", "value.id unit.id", "value.id unit.id unit.m"},
 		{create, unwrap + ";own", "value.a value.n", "value.n"},
 		{create, unwrap + ";ExtractField$Key field=id", "value.id oldkey", "value.id oldkey"},
 		{create, unwrap + ";ValueToKey fields=a", "value.a", "value.a"},
@@ -62,7 +67,7 @@ func TestHeadersKeepNoValueOfAChangedColumn(t *testing.T) {
 		for line := range strings.SplitSeq(e.transforms, ";") {
 			apply, err := connect.Transform(inPlace), error(nil)
 			if line != "own" {
-				apply, err = build(Classes(), line, false)
+				apply, err = build(Classes(), line, line == "KafkaMetadataTransform")
 			}
 			if err == nil {
 				_, err = apply(&r)

@@ -1,5 +1,5 @@
 // Package transform has the transforms and predicates of Kafka Connect, and the common ones of
-// Debezium and Confluent. It is no stable API.
+// Debezium, Confluent and Iceberg. It is no stable API.
 package transform
 
 import (
@@ -17,7 +17,7 @@ type class = connect.Class[connect.Transform]
 // Classes returns all transforms.
 func Classes() []*class {
 	all := slices.Concat(cast(), extractField(), flatten(), headerFrom(), hoistField(), insertField(), maskField(), replaceField(),
-		setSchemaMetadata(), timestampConverter(), logicalTableRouters(),
+		setSchemaMetadata(), timestampConverter(), logicalTableRouters(), icebergClasses(), []*class{timezoneConverter()},
 		[]*class{dropHeaders(), filter(), insertHeader(), regexRouter(), timestampRouter(), valueToKey(), extractNewRecordState(), eventRouter()})
 	for _, c := range all {
 		c.IsComplete = true
