@@ -36,8 +36,12 @@ var reference = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile
 // passwordsInValue match a password in a URL's login, and in a query or a connection string. It is
 // the second of three groups.
 var passwordsInValue = sync.OnceValue(func() []*regexp.Regexp {
-	return []*regexp.Regexp{regexp.MustCompile(`(://[^/:@\s]*:)([^\s/]*)(@)`),
-		regexp.MustCompile(`(?i)((?:password|secret|token|api[_-]?key|signature|[?&]sig|[?&]key)=)('[^']*'|[^&;\s]+)()`)}
+	return []*regexp.Regexp{
+		// Drivers accept a URL with an @ in the user, and with blanks or semicolons in the password.
+		regexp.MustCompile(`^(\s*[\w:]+://[^/:?]*:)([^/?]*)(@[^@/]*(?:/|$))`),
+		regexp.MustCompile(`(?i)([?&](?:amp;)?\s*\w*password=)([^&]+)()`),
+		regexp.MustCompile(`(://[^/:@\s]*:)([^\s/]*)(@)`),
+		regexp.MustCompile(`(?i)((?:password[123]?|secret|token|api[_-]?key|signature|[?&]sig|[?&]key)=)('[^']*'|[^&;\s]+)()`)}
 })
 
 // resolve replaces the references in settings, and returns the values that they stand for.
@@ -130,8 +134,9 @@ func isSecret(definitions []connect.Setting, name string) bool {
 		}
 	}
 	words := []string{"password", "secret", "token", "user.info", "jaas.config", "keystore.key", "license",
-		"account.key", "connection.string", "credentials.json", "credentials.config"}
-	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(strings.ToLower(name), word) })
+		"account.key", "connection.string", "connectionstring", "credentials.json", "credentials.config"}
+	return strings.HasSuffix(name, ".credential") ||
+		slices.ContainsFunc(words, func(word string) bool { return strings.Contains(strings.ToLower(name), word) })
 }
 
 // Hide returns settings as they may be shown. References to files and variables stay.
@@ -186,7 +191,7 @@ func (c *Catalog) eachSecret(settings map[string]string, visit func(name, hidden
 		for _, password := range passwordsInValue() {
 			value = password.ReplaceAllStringFunc(value, func(found string) string {
 				parts := password.FindStringSubmatch(found)
-				if !isLiteral(parts[2]) {
+				if !isLiteral(parts[2]) || parts[2] == Hidden {
 					return found
 				}
 				secrets = append(secrets, parts[2])
