@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/internal/connect/rest/client"
+	"github.com/troupe-broker/troupe/internal/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
@@ -46,7 +47,7 @@ func connectorRow(s client.Status) []any {
 		switch t.State {
 		case worker.Running:
 			running++
-			trouble = cmp.Or(trouble, t.Details["blocked"], recentError(t), reportedLoss(t))
+			trouble = cmp.Or(trouble, t.Details["outage"], t.Details["blocked"], recentError(t), reportedLoss(t))
 		case worker.Failed:
 			state = worker.Failed
 			failure = cmp.Or(failure, t.Trace)
@@ -138,8 +139,9 @@ func printConnectorTasks(out io.Writer, tasks []client.TaskStatus) error {
 			row(t.ID, t.State, dash(t.Worker), t.Records, t.Skipped, t.Failures)
 		}
 	})
+	tables := tablestatus.Tables{}
 	for _, t := range tasks {
-		for _, name := range slices.Sorted(maps.Keys(t.Details)) {
+		for _, name := range slices.Sorted(maps.Keys(tables.Add(t.Details))) {
 			printEscaped(out, "task %d, %s: %s\n", t.ID, name, t.Details[name])
 		}
 		if t.LastError != "" {
@@ -149,7 +151,23 @@ func printConnectorTasks(out io.Writer, tasks []client.TaskStatus) error {
 			printEscaped(out, "task %d, error: %v\n", t.ID, errors.New(t.Trace))
 		}
 	}
-	return err
+	return cmp.Or(err, printSinkTables(out, tables))
+}
+
+func printSinkTables(out io.Writer, tables tablestatus.Tables) error {
+	if len(tables) == 0 {
+		return nil
+	}
+	fmt.Fprintln(out)
+	return table(out, "TABLE COMMITTED WAITING BEHIND", func(row func(...any)) {
+		for _, t := range tables.Sorted() {
+			committed := "-"
+			if !t.Committed.IsZero() {
+				committed = t.Committed.Format(time.RFC3339)
+			}
+			row(t.Name, committed, t.Waiting, text.Duration(t.Behind(time.Now())))
+		}
+	})
 }
 
 func newConnectPlugins() *cobra.Command {

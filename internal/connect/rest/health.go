@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/metric"
 	"github.com/troupe-broker/troupe/internal/connect/rest/client"
+	"github.com/troupe-broker/troupe/internal/connect/tablestatus"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
 
@@ -67,16 +68,18 @@ func (s *Server) metrics(r *request) (response, error) {
 		if status.Lag != nil {
 			samples.Add(lag, *status.Lag, "connector", status.Name)
 		}
+		tables := tablestatus.Tables{}
 		for _, t := range status.Tasks {
 			labels := []string{"connector", status.Name, "task", strconv.Itoa(t.ID)}
 			samples.Add(tasks, 1, append(labels, "state", t.State, "worker", t.Worker)...)
 			samples.Add(records, t.Records, labels...)
 			samples.Add(skipped, t.Skipped, labels...)
 			samples.Add(failures, t.Failures, labels...)
-			for name := range t.Details {
+			for name := range tables.Add(t.Details) {
 				samples.Add(details, 1, append(labels, "detail", name)...)
 			}
 		}
+		addTables(samples, status.Name, tables)
 	}
 	var content strings.Builder
 	samples.Print(&content)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/internal/connect/rest/client"
+	"github.com/troupe-broker/troupe/internal/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
@@ -51,7 +52,15 @@ func connectorPage(ctx context.Context, r *web.Request, mayChange bool) (*web.Pa
 	for _, p := range all[:min(len(all), problemsMax)] {
 		page.Add(p.notice())
 	}
-	page.Add(facts(ctx, r, c), taskTable(r, s.Tasks))
+	page.Add(facts(ctx, r, c))
+	tables := tablestatus.Tables{}
+	for i, t := range s.Tasks {
+		s.Tasks[i].Details = tables.Add(t.Details)
+	}
+	if len(tables) > 0 {
+		page.Add(progressTable(r, tables))
+	}
+	page.Add(taskTable(r, s.Tasks))
 	if definitionsErr != nil {
 		page.Add(web.Notice{Tone: web.Warning, Title: "The settings are not shown", Detail: clip(definitionsErr.Error()),
 			Text: "The worker does not report which settings of this class are secrets."})
@@ -62,6 +71,9 @@ func connectorPage(ctx context.Context, r *web.Request, mayChange bool) (*web.Pa
 }
 
 func (p problem) notice() web.Notice {
+	if p.isOutage {
+		return web.Notice{Tone: web.Warning, Title: p.of + " is waiting out an outage", Detail: clip(p.message)}
+	}
 	if p.isOver {
 		return web.Notice{Tone: web.Info, Title: strings.TrimSpace(p.of + " had an error " + p.age()), Detail: clip(p.message)}
 	}

@@ -126,6 +126,8 @@ type problem struct {
 	// at is zero if it is unknown.
 	at     time.Time
 	isOver bool
+	// isOutage is set while a running task waits for another system.
+	isOutage bool
 }
 
 // problems returns the last error of the connector and of each task, the present ones first.
@@ -135,7 +137,10 @@ func problems(s client.Status) []problem {
 		present = append(present, problem{of: "The connector", message: s.Connector.Trace})
 	}
 	for _, t := range s.Tasks {
-		p := problem{fmt.Sprint("Task ", t.ID), cmp.Or(t.Trace, t.LastError), t.LastErrorTime, t.State != failed}
+		p := problem{fmt.Sprint("Task ", t.ID), cmp.Or(t.Trace, t.LastError), t.LastErrorTime, t.State != failed, false}
+		if outage := t.Details["outage"]; outage != "" && t.State == running {
+			p = problem{of: p.of, message: outage, isOutage: true}
+		}
 		if p.message != "" && p.isOver {
 			over = append(over, p)
 		} else if p.message != "" {
