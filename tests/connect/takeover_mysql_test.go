@@ -64,7 +64,10 @@ func (m *binlogMove) run() {
 	m.create(within, 4, "max.batch.size=1", "transforms=row,cast",
 		"transforms.row.type=io.debezium.transforms.ExtractNewRecordState",
 		"transforms.cast.type=org.apache.kafka.connect.transforms.Cast$Value", "transforms.cast.spec=code:int32")
-	m.await(1, stays, running, afterDDL, within)
+	afterSnapshot := m.prefix + "snapshot"
+	m.create(afterSnapshot, 5)
+	m.await(1, stays, running, afterDDL, within, afterSnapshot)
+	stopOnJava(t, m.java, afterSnapshot)
 	db.Run("CREATE TABLE _orders_new LIKE orders", "ALTER TABLE _orders_new ADD paid boolean DEFAULT true AFTER id",
 		"RENAME TABLE orders TO _orders_old, _orders_new TO orders", "DROP TABLE _orders_old",
 		"INSERT INTO orders (id, item) VALUES (2, 'thé')", "ALTER TABLE orders ADD code char(1) FIRST")
@@ -83,12 +86,16 @@ func (m *binlogMove) run() {
 	}
 	from, to := m.java.URLs()[0], m.own.URLs()[0]
 	takeOver(t, from, beforeResume(t, to, backlog), running, 0, "moved", "table.whitelist is left out")
-	takeOver(t, from, to, afterDDL+" "+within+" --set transforms=", 0, afterDDL+": moved", within+": moved")
+	takeOver(t, from, to, afterSnapshot+" "+afterDDL+" "+within+" --set transforms=", 0, within+": moved")
+	must(t, m.own.Resume(t.Context(), afterSnapshot))
 	must(t, m.own.Resume(t.Context(), afterDDL))
 	db.Run("INSERT INTO orders (id) VALUES (10)")
-	m.await(11, stays, running, afterDDL, within)
+	m.await(11, stays, running, afterDDL, within, afterSnapshot)
+	if got, want := m.awaitSchemaChange(running, "ADD price"), m.awaitSchemaChange(stays, "ADD price"); got != want {
+		t.Errorf("the tableChanges are\n%s\nand Debezium's are\n%s", got, want)
+	}
 	want := m.events(stays)
-	for name, first := range map[string]int{running: 0, afterDDL: 0, within: 6} {
+	for name, first := range map[string]int{running: 0, afterSnapshot: 0, afterDDL: 0, within: 6} {
 		for i, got := range m.events(name)[first:] {
 			if !reflect.DeepEqual(got, want[first+i]) {
 				t.Errorf("event %d of %s is\n%v\nand Debezium's is\n%v", first+i, name, got, want[first+i])
@@ -168,10 +175,17 @@ func (m *binlogMove) await(count int, names ...string) {
 	}
 }
 
-func (m *binlogMove) awaitSchemaChange(name, text string) {
+// awaitSchemaChange returns the tableChanges of the latest event, once its DDL has a text.
+func (m *binlogMove) awaitSchemaChange(name, text string) string {
 	changes := follow(m.t, m.broker, "^"+name+"$")
+	var event struct {
+		Payload struct{ DDL, TableChanges json.RawMessage }
+	}
 	wait.Equal(m.t, javaPatience, true, func() bool {
-		all := changes.read()
-		return len(all) > 0 && strings.Contains(string(all[len(all)-1].Value), text)
+		if all := changes.read(); len(all) > 0 {
+			must(m.t, json.Unmarshal(all[len(all)-1].Value, &event))
+		}
+		return strings.Contains(string(event.Payload.DDL), text)
 	})
+	return string(event.Payload.TableChanges)
 }

@@ -68,8 +68,8 @@ func TestTakeover(t *testing.T) {
 	const failing = " --set transforms=f --set transforms.f.type=ExtractField$Value --set transforms.f.field=absent"
 	for _, name := range []string{"capture", "copy"} {
 		takeOver(t, from, to, name+failing, 1, "fails on Troupe's workers", "it is RUNNING on the Java cluster again")
-		awaitSQL(t, database, java.rest, "SELECT max(id) > "+sql(t, database, "SELECT max(id) FROM orders")+" FROM copies",
-			"true")
+		newest := sql(t, database, "SELECT max(id) FROM orders")
+		awaitSQL(t, database, java.rest, "SELECT max(id) > "+newest+" FROM copies", "true")
 	}
 	if names, err := own.rest.Names(t.Context()); err != nil || len(names) > 0 {
 		t.Fatalf("before the takeover, the worker has %v (%v)", names, err)

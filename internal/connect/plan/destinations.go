@@ -31,7 +31,7 @@ func (p *Plan) Destinations(topics []string) (all map[string]bool, isComplete bo
 	return all, isComplete
 }
 
-// route applies a transform that reads only the topic. A predicate that reads more can go both ways.
+// route applies a transform that reads only the topic. Other predicates can go both ways.
 func (t *transform) route(topics map[string]bool, hasTopicPredicate bool) map[string]bool {
 	routed := map[string]bool{}
 	for topic := range topics {

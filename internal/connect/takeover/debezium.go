@@ -60,7 +60,7 @@ const (
 
 // dropIgnored removes the settings that the installed release of a Debezium source does not read,
 // and describes them. Obeying one would change what is captured, or where it goes.
-func dropIgnored(settings map[string]string, plugins []client.Plugin) (notes []string) {
+func dropIgnored(settings map[string]string, plugins []client.Plugin) (differences []string) {
 	class := settings["connector.class"]
 	if !strings.HasPrefix(class, "io.debezium.") || strings.HasSuffix(class, "SinkConnector") {
 		return nil
@@ -75,14 +75,15 @@ func dropIgnored(settings map[string]string, plugins []client.Plugin) (notes []s
 		switch {
 		case !slices.ContainsFunc(strings.Fields(ignored), covers):
 		case version == 0:
-			notes = append(notes, name+" is kept, although Debezium 2 and newer ignore it: Java shows no version")
+			differences = append(differences,
+				name+" is kept, although Debezium 2 and newer ignore it: Java shows no version")
 		default:
 			delete(settings, name)
-			notes = append(notes, fmt.Sprintf("%s is left out, since Debezium %d.%d ignores it",
+			differences = append(differences, fmt.Sprintf("%s is left out, since Debezium %d.%d ignores it",
 				name, version/100, version%100))
 		}
 	}
-	return notes
+	return differences
 }
 
 // checkStop blocks a connector that would lose changes by being stopped. java are its settings on

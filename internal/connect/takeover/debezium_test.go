@@ -34,7 +34,8 @@ func TestSettingsThatDebeziumIgnoresAreLeftOut(t *testing.T) {
 		"database.whitelist": "a", "database.history.kafka.topic": "b", "topic.prefix": "c", "table.whitelist": "x"}}}
 	takeover := Takeover{Set: map[string]string{"table.whitelist": "d"}}
 	for version, want := range map[string]string{"1.9.7.Final": "abd", "2.0.0.Final": "cd", "": "abcd"} {
-		c := takeover.describe(java, []client.Plugin{{Class: class, Version: version}, {Class: unwrapClass, Version: "3.0"}})
+		plugins := []client.Plugin{{Class: class, Version: version}, {Class: unwrapClass, Version: "3.0"}}
+		c := takeover.describe(java, plugins)
 		s := c.settings
 		got := s["database.whitelist"] + s["database.history.kafka.topic"] + s["topic.prefix"] + s["table.whitelist"]
 		if got != want || len(c.pinned) == 0 {

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"encoding/hex"
 	"fmt"
 	"math/big"
@@ -15,6 +16,8 @@ type literal struct {
 	token
 	// computed is DefaultNow or DefaultExpression if there is no token.
 	computed DefaultKind
+	// keyword is TRUE or FALSE as it was written, or empty.
+	keyword string
 }
 
 func textLiteral(text string) literal { return literal{token: token{kind: tokenString, text: text}} }
@@ -37,10 +40,10 @@ func (p *parser) simpleValue() literal {
 	switch {
 	case p.accept("NULL"):
 		return literal{}
-	case p.accept("TRUE"):
-		return literal{token: token{kind: tokenNumber, text: "1"}}
-	case p.accept("FALSE"):
-		return literal{token: token{kind: tokenNumber, text: "0"}}
+	case p.is("TRUE"):
+		return literal{token: token{kind: tokenNumber, text: "1"}, keyword: p.name()}
+	case p.is("FALSE"):
+		return literal{token: token{kind: tokenNumber, text: "0"}, keyword: p.name()}
 	case p.isName():
 		value := literal{computed: DefaultExpression}
 		if p.is("CURRENT_TIMESTAMP", "NOW", "LOCALTIME", "LOCALTIMESTAMP") {
@@ -109,9 +112,13 @@ func (l literal) of(c *Column) *Default {
 	case !isKnown:
 		return &Default{Kind: DefaultExpression}
 	case c.isBinary():
-		return &Default{DefaultBytes, hex.EncodeToString([]byte(text))}
+		return &Default{Kind: DefaultBytes, Text: hex.EncodeToString([]byte(text))}
 	}
-	return &Default{Text: strings.ToValidUTF8(text, "?")}
+	value := &Default{Text: strings.ToValidUTF8(text, "?")}
+	if given := cmp.Or(l.keyword, l.text); given != text && l.kind != tokenHex && l.kind != tokenBits {
+		value.Spelling = given
+	}
+	return value
 }
 
 func (l literal) number(c *Column) (text string, isKnown bool) {

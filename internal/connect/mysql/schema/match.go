@@ -105,7 +105,8 @@ func (s *Server) inLog(c *Column) (code byte, size int) {
 }
 
 func withNullability(t *Table, logged []loggedColumn) *Table {
-	if slices.EqualFunc(t.Columns, logged, func(c Column, l loggedColumn) bool { return c.IsNullable == l.isNullable }) {
+	agree := func(c Column, l loggedColumn) bool { return c.IsNullable == l.isNullable }
+	if slices.EqualFunc(t.Columns, logged, agree) {
 		return t
 	}
 	changed := *t

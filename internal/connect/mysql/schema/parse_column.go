@@ -110,7 +110,7 @@ func (p *parser) charsetOption(charset *string) bool {
 	return true
 }
 
-// dataType sets what a type says without the table's character set.
+// dataType sets the parts of a type that do not depend on the table's character set.
 func (p *parser) dataType(c *Column) {
 	isOracle := p.IsMariaDB && !p.accept("mariadb_schema .") && p.has(modeOracle)
 	spelling := p.which("DOUBLE PRECISION", "CHAR VARYING", "CHARACTER VARYING", "NATIONAL CHAR VARYING",
@@ -152,8 +152,8 @@ func (p *parser) typeArguments(c *Column) {
 	}
 	p.list(listMax, func() {
 		label := literal{token: p.token}.bytes()
-		if p.kind == tokenSymbol || (p.kind != tokenString && !isASCII(label)) { // the encoding is not known yet
-			p.fail()
+		if p.kind == tokenSymbol || (p.kind != tokenString && !isASCII(label)) {
+			p.fail() // the encoding of such bytes is not known yet
 		}
 		p.next()
 		c.Labels = append(c.Labels, label)

@@ -144,7 +144,7 @@ func TestFormerNamesSurviveLaterDDL(t *testing.T) {
 func TestStoredFormStays(t *testing.T) {
 	s := someServer()
 	s.FoldsNames = true
-	h := after(t, s, "CREATE TABLE T (a bool KEY DEFAULT true)")
+	h := after(t, s, "CREATE TABLE T (a bool KEY DEFAULT 1)")
 	offsets := h.Offsets()
 	equal(t, asJSON(offsets[1]), `{"partition":{"database":"shop","server":"p","table":"t"},"offset":{"definition":{`+
 		`"columns":[{"name":"a","type":"tinyint","length":1,"default":{"text":"1"},"declared":{"name":"BOOL"}}],`+

@@ -104,7 +104,7 @@ func only(lines, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return slices.Contains(others, line) })
 }
 
-// outline leaves out what the catalog does not keep: the spelling of types, and display widths.
+// outline leaves out what the catalog does not keep: spellings, former names, and display widths.
 func outline(t *Table) []string {
 	if t == nil {
 		return nil
@@ -113,6 +113,9 @@ func outline(t *Table) []string {
 	for i, c := range t.Columns {
 		c.Declared = Declared{}
 		c.FormerNames = nil
+		if c.Default != nil {
+			c.Default = &Default{Kind: c.Default.Kind, Text: c.Default.Text}
+		}
 		if strings.HasSuffix(c.Type, "int") {
 			c.Length = 0
 		}

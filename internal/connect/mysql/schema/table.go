@@ -91,7 +91,7 @@ type Declared struct {
 	Scale  *int `json:"scale,omitempty"`
 }
 
-// DefaultKind says how the text of a default is read.
+// DefaultKind determines how the text of a default is read.
 type DefaultKind string
 
 // The kinds of defaults.
@@ -110,6 +110,8 @@ const (
 type Default struct {
 	Kind DefaultKind `json:"kind,omitempty"`
 	Text string      `json:"text,omitempty"`
+	// Spelling is the literal as the DDL had it, such as "true", if that differs from Text.
+	Spelling string `json:"spelling,omitempty"`
 }
 
 // IsBoolean reports whether DDL declared the column as BOOLEAN. The catalog only has TINYINT(1).

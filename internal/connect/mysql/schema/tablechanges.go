@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -98,7 +99,7 @@ func (c *Column) defaultExpression() any {
 	case c.Default.Kind == DefaultBytes:
 		return strings.ToValidUTF8(literal{token: token{kind: tokenHex, text: c.Default.Text}}.bytes(), "?")
 	}
-	return c.Default.Text
+	return cmp.Or(c.Default.Spelling, c.Default.Text)
 }
 
 func (c *Column) quotedLabels() any {
@@ -119,9 +120,9 @@ func (c *Column) jdbcType() int32 {
 		"NVARCHAR": -9}[declared]; code != 0 {
 		return code
 	}
-	if code := map[string]int32{"tinyint": 5, "smallint": 5, "mediumint": 4, "int": 4, "year": 4, "bigint": -5,
+	if code := map[string]int32{"tinyint": -6, "smallint": 5, "mediumint": 4, "int": 4, "year": 4, "bigint": -5,
 		"decimal": 3, "float": 6, "double": 8, "bit": -7, "date": 91, "time": 92, "datetime": 93, "timestamp": 2014,
-		"char": 1, "enum": 1, "set": 1, "binary": -2, "varbinary": -3, "uuid": 12}[c.Type]; code != 0 {
+		"char": 1, "enum": 1, "set": 1, "binary": -2, "varbinary": -3}[c.Type]; code != 0 {
 		return code
 	}
 	switch {
