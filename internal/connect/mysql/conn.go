@@ -202,10 +202,11 @@ func (c *Conn) QueryRow(ctx context.Context, query string, args ...any) (Row, er
 	return rows[0], nil
 }
 
-// TryBinlog asks for a binlog file that does not exist, and returns the server's refusal. That shows
-// whether the user may read the log. The session is of no further use.
+// TryBinlog asks for a binlog file that does not exist, and returns the server's refusal. That
+// shows whether the user may read the log. The session is of no further use.
 func (c *Conn) TryBinlog(ctx context.Context) error {
-	const request = "\x12\x04\x00\x00\x00\x01\x00\x00\x00\x00\x00none" // position 4, no waiting, server ID 0
+	// Position 4, no waiting, server ID 0.
+	const request = "\x12\x04\x00\x00\x00\x01\x00\x00\x00\x00\x00none"
 	return c.Do(ctx, func(conn *client.Conn) error {
 		conn.ResetSequence()
 		if err := conn.WritePacket(append(make([]byte, 4), request...)); err != nil {

@@ -137,7 +137,8 @@ func (r rig) testQueries(t *testing.T) {
 	}
 }
 
-// testCharsets compares each character of the Basic Multilingual Plane with the server's conversion.
+// testCharsets compares each character of the Basic Multilingual Plane with the server's
+// conversion.
 func (r rig) testCharsets(t *testing.T) {
 	c, err := r.connect(t, "root@HOST")
 	must(t, err)

@@ -25,7 +25,8 @@ const (
 
 var errOtherProtocol = errors.New("the server does not speak MySQL's classic protocol")
 
-// login connects and authenticates. It never offers LOAD DATA LOCAL or several statements in a query.
+// login connects and authenticates. It never offers LOAD DATA LOCAL or several statements in a
+// query.
 func (s *Server) login(ctx context.Context, address string) (*Conn, error) {
 	host, _, _ := net.SplitHostPort(address)
 	config, isRequired, err := s.tlsConfig(host)
@@ -96,8 +97,8 @@ func (s *Server) loginGuard(hasTLS bool) func([]byte) error {
 	}
 }
 
-// trimSalt removes the zero after the salt of a switch to SHA-256. The library takes it for a part of
-// the salt, and then encrypts a password of 20 bytes or more wrongly.
+// trimSalt removes the zero after the salt of a switch to SHA-256. The library takes it for a part
+// of the salt, and then encrypts a password of 20 bytes or more wrongly.
 func trimSalt(packet []byte) []byte {
 	const headerBytes, saltBytes = 4, 20
 	for _, plugin := range []string{protocol.AUTH_SHA256_PASSWORD, protocol.AUTH_CACHING_SHA2_PASSWORD} {

@@ -99,7 +99,8 @@ func (s *Server) applyProperties(isMariaDB bool) error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(s.properties)) {
 		if v := s.properties[name]; !isKnownProperty(name, v.Text) {
-			errs = append(errs, connect.Invalid(v.Setting, "the driver's property %q is not supported: remove it, or %s",
+			errs = append(errs, connect.Invalid(v.Setting,
+				"the driver's property %q is not supported: remove it, or %s",
 				text.Clip(name, 40), connect.AdviceJavaWorker))
 		}
 	}

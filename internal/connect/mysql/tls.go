@@ -72,7 +72,8 @@ func (s *Server) loadTrust(c *tls.Config) error {
 	if s.TrustStore.Text == "" {
 		return nil
 	}
-	store, err := s.readStore(s.TrustStore.Text, keystore.Passwords{Store: s.TrustStorePassword.Text, WithoutKeys: true})
+	store, err := s.readStore(s.TrustStore.Text,
+		keystore.Passwords{Store: s.TrustStorePassword.Text, WithoutKeys: true})
 	if err == nil {
 		c.RootCAs, err = store.Pool(x509.ExtKeyUsageServerAuth)
 	}
@@ -83,7 +84,8 @@ func (s *Server) loadKey(c *tls.Config) error {
 	if s.KeyStore.Text == "" {
 		return nil
 	}
-	store, err := s.readStore(s.KeyStore.Text, keystore.Passwords{Store: s.KeyStorePassword.Text, Key: s.KeyPassword.Text})
+	store, err := s.readStore(s.KeyStore.Text,
+		keystore.Passwords{Store: s.KeyStorePassword.Text, Key: s.KeyPassword.Text})
 	if err == nil {
 		c.Certificates, err = store.KeysFor(x509.ExtKeyUsageClientAuth)
 	}

@@ -31,7 +31,8 @@ func ServerOf(t *connect.Task) (*Server, error) {
 }
 
 // SetURL fills in the values that are still empty from a URL that begins with jdbc:mysql://,
-// jdbc:mariadb://, mysql:// or mariadb://. Its errors are of [connect.Invalid], and have no password.
+// jdbc:mariadb://, mysql:// or mariadb://. Its errors are of [connect.Invalid], and have no
+// password.
 func (s *Server) SetURL(u Value) error {
 	isMariaDB, err := s.parseURL(u)
 	if err != nil {

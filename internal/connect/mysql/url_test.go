@@ -21,15 +21,18 @@ func TestURLsAsPeopleWriteThem(t *testing.T) {
 	} {
 		s := &Server{}
 		err := s.SetURL(Value{"url", address})
-		if got := fmt.Sprintf("%s %s %s %s", s, s.User.Text, s.Password.Text, s.SSLMode.Text); err != nil || got != want {
+		if got := fmt.Sprintf("%s %s %s %s", s, s.User.Text, s.Password.Text, s.SSLMode.Text); err != nil ||
+			got != want {
 			t.Errorf("%s: %q, %v", address, got, err)
 		}
 	}
 }
 
 func TestFaultyURLsAreRefusedWithoutTheirPassword(t *testing.T) {
-	for _, rest := range []string{"ann:secret/1@db/s", "ann:secret?1@db/s", "db/s;password=secret", "db?password=a&secret",
-		"db?sslMode=secret", "db?useSSL=ture", "db?serverRSAPublicKeyFile=k", "db?socketFactory=f", "db?readOnly=true"} {
+	for _, rest := range []string{"ann:secret/1@db/s", "ann:secret?1@db/s", "db/s;password=secret",
+		"db?password=a&secret",
+		"db?sslMode=secret", "db?useSSL=ture", "db?serverRSAPublicKeyFile=k", "db?socketFactory=f",
+		"db?readOnly=true"} {
 		err := (&Server{}).SetURL(Value{"url", "jdbc:mysql://" + rest})
 		if err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", rest, err)
@@ -49,7 +52,8 @@ func TestSecurityPropertiesAreObeyedOrRefused(t *testing.T) {
 		"database.tlsCiphersuites=x":                   "refused",
 	} {
 		name, value, _ := strings.Cut(setting, "=")
-		c, err := connect.NewConfig(Settings(), map[string]string{"database.hostname": "db", "database.user": "u", name: value})
+		c, err := connect.NewConfig(Settings(),
+			map[string]string{"database.hostname": "db", "database.user": "u", name: value})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -43,7 +43,8 @@ func check(ctx context.Context, t *connect.Task) error {
 	}
 	user := row.Text(0)
 	at := max(strings.LastIndexByte(user, '@'), 0)
-	c := &checker{options: o, db: db, account: mysql.Quote(user[:at]) + "@" + mysql.Quote(strings.TrimPrefix(user[at:], "@"))}
+	c := &checker{options: o, db: db,
+		account: mysql.Quote(user[:at]) + "@" + mysql.Quote(strings.TrimPrefix(user[at:], "@"))}
 	err = cmp.Or(db.ExecAll(ctx, "SET lock_wait_timeout = 1"), c.checkServer(ctx), c.checkTables(ctx))
 	if errors.Is(staleIfBusy(err), errStale) {
 		err = connect.Unavailable(err)
@@ -99,7 +100,9 @@ func (c *checker) checkTables(ctx context.Context) error {
 	if err := history.Load(schema.On(ctx, c.db)); err != nil {
 		return err
 	}
-	tables := slices.DeleteFunc(history.Tables(), func(t *schema.Table) bool { return !c.captures(t.Name) || t.IsSequence })
+	tables := slices.DeleteFunc(history.Tables(), func(t *schema.Table) bool {
+		return !c.captures(t.Name) || t.IsSequence
+	})
 	c.checkNamed(ctx, tables)
 	for i, t := range tables {
 		if i == 0 || tables[i-1].Name.Database != t.Name.Database {
@@ -118,7 +121,9 @@ func (c *checker) checkNamed(ctx context.Context, tables []*schema.Table) {
 	for _, p := range c.Tables.Include {
 		database, table, isFull := strings.Cut(p.Name, ".")
 		name := schema.Name{Database: database, Table: table}
-		if p.Name == "" || slices.ContainsFunc(tables, func(t *schema.Table) bool { return p.MatchString(t.Name.String()) }) {
+		if p.Name == "" || slices.ContainsFunc(tables, func(t *schema.Table) bool {
+			return p.MatchString(t.Name.String())
+		}) {
 			continue
 		}
 		if isFull && c.captures(name) && c.needs(checkSyntax(ctx, c.db, touchQuery(name)), "SELECT", quoteTable(name)) {
@@ -132,7 +137,9 @@ func (c *checker) checkNamed(ctx context.Context, tables []*schema.Table) {
 		return
 	}
 	for _, p := range c.databases.Include {
-		if p.Name != "" && !slices.ContainsFunc(tables, func(t *schema.Table) bool { return p.MatchString(t.Name.Database) }) {
+		if p.Name != "" && !slices.ContainsFunc(tables, func(t *schema.Table) bool {
+			return p.MatchString(t.Name.Database)
+		}) {
 			absent := schema.Name{Database: p.Name, Table: absentTable}
 			c.needs(checkSyntax(ctx, c.db, touchQuery(absent)), "SELECT", mysql.Quote(p.Name)+".*")
 		}
@@ -141,6 +148,9 @@ func (c *checker) checkNamed(ctx context.Context, tables []*schema.Table) {
 
 // checkLogged refuses a database that the server's filters keep from the binlog.
 func (c *checker) checkLogged(ctx context.Context, database string) {
+	if c.behavior.acceptsFaultyTables && c.databases.Include == nil && c.Tables.Include == nil {
+		return // the server's filter stands in for the lists
+	}
 	row, err := c.db.QueryRow(ctx, "SHOW MASTER STATUS")
 	if mysql.Code(err) == mysql.CodeSyntax {
 		row, _ = c.db.QueryRow(ctx, "SHOW BINARY LOG STATUS") // checkServer reports a refusal

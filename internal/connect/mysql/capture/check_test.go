@@ -56,6 +56,8 @@ func testValidationNamesVariables(r *rig) {
 	r.exec("SET GLOBAL binlog_expire_logs_seconds = DEFAULT", "CREATE TABLE a (id INT, s TEXT CHARSET hp8)")
 	r.contains(check(r.Context(), r.task()), `the character set "hp8" is not supported`)
 	r.must(check(r.Context(), r.task("column.exclude.list=DB.a.s")))
+	r.server.CreateDatabase(r.T, "unlogged").Run("CREATE TABLE a (id INT)")
+	r.contains(check(r.Context(), r.task("database.include.list=unlogged")), "without --binlog-ignore-db=unlogged")
 	if r.server.IsMariaDB {
 		r.exec("ALTER TABLE a MODIFY s TEXT COMPRESSED")
 		r.contains(check(r.Context(), r.task()), "a.s is COMPRESSED")

@@ -25,7 +25,8 @@ func (s *source) reportFindings(ctx context.Context) error {
 		return err
 	}
 	if variables.isRDS() {
-		row, err := s.db.QueryRow(ctx, "SELECT value FROM mysql.rds_configuration WHERE name = 'binlog retention hours'")
+		row,
+			err := s.db.QueryRow(ctx, "SELECT value FROM mysql.rds_configuration WHERE name = 'binlog retention hours'")
 		if s.db.IsClosed() {
 			return err
 		}
@@ -95,7 +96,9 @@ var cascadePattern = sync.OnceValue(func() *regexp.Regexp {
 
 // reportFinding adds subjects to a detail of the status, and logs each once.
 func (s *source) reportFinding(detail string, subjects []string, remedy string) {
-	subjects = slices.DeleteFunc(subjects, func(subject string) bool { return slices.Contains(s.found[detail], subject) })
+	subjects = slices.DeleteFunc(subjects, func(subject string) bool {
+		return slices.Contains(s.found[detail], subject)
+	})
 	if len(subjects) > 0 {
 		s.found[detail] = append(s.found[detail], subjects...)
 		s.task.Log.Warn("tables need attention", "problem", detail, "tables", core.Abridge(subjects, ""))

@@ -18,9 +18,9 @@ import (
 )
 
 // An incremental snapshot reads a table in chunks, between transactions. A chunk's query sees all
-// streamed changes. The chunk is then held, and gets the further changes, until the stream has passed
-// all that the query can have seen. So each row is written as it is at the stream's position, and
-// nothing is written to the database.
+// streamed changes. The chunk is then held, and gets the further changes, until the stream has
+// passed all that the query can have seen. So each row is written as it is at the stream's
+// position, and nothing is written to the database.
 
 // window is the state of the first incremental request.
 type window struct {
@@ -141,7 +141,8 @@ func (s *source) readChunk(ctx context.Context, c *chunk, r core.Request[schema.
 	limit := min(cmp.Or(s.window.limit, s.ChunkSize()), s.ChunkSize())
 	// The range is found without the filter, so that no query reads many rows.
 	within, args := c.between(c.end)
-	c.to, err = c.findKey(ctx, db, fmt.Sprintf("WHERE %s ORDER BY %s LIMIT %d, 1", within, c.order.list("", ", "), limit-1),
+	c.to, err = c.findKey(ctx, db, fmt.Sprintf("WHERE %s ORDER BY %s LIMIT %d, 1", within, c.order.list("", ", "),
+		limit-1),
 		args...)
 	if err != nil {
 		return err
@@ -209,7 +210,8 @@ func (c *chunk) findEnd(ctx context.Context, db *mysql.Conn, filter string) (err
 		found, err = db.QueryRow(ctx, fmt.Sprintf("SELECT 1 FROM %s GROUP BY %s HAVING COUNT(*) > 1 OR %s LIMIT 1",
 			quoteTable(o.definition.Name), o.list("", ", "), o.list(" IS NULL", " OR ")))
 		if found != nil {
-			err = requestFault{fmt.Errorf("%s has nulls or equal values: ask for a blocking snapshot", o.list("", ", "))}
+			err = requestFault{fmt.Errorf("%s has nulls or equal values: ask for a blocking snapshot",
+				o.list("", ", "))}
 		}
 	}
 	if err == nil {

@@ -16,12 +16,15 @@ func (r *rig) startWithSignals(settings ...string) {
 }
 
 func (r *rig) sendSignal(kind, data string) {
-	_, err := r.db.Execute("INSERT signals VALUES ('s', ?, ?)", kind+"-snapshot", strings.ReplaceAll(data, "DB.", r.name+"."))
+	_, err := r.db.Execute("INSERT signals VALUES ('s', ?, ?)", kind+"-snapshot",
+		strings.ReplaceAll(data, "DB.", r.name+"."))
 	r.must(err)
 }
 
 func (r *rig) drainWithoutSignals() []connect.Record {
-	return slices.DeleteFunc(r.drain(), func(record connect.Record) bool { return strings.HasSuffix(record.Topic, ".signals") })
+	return slices.DeleteFunc(r.drain(), func(record connect.Record) bool {
+		return strings.HasSuffix(record.Topic, ".signals")
+	})
 }
 
 func testIncrementalSnapshotUnderWrites(r *rig) {
@@ -55,7 +58,8 @@ func testIncrementalSnapshotUnderWrites(r *rig) {
 
 func testSignalsAndTheirFaults(r *rig) {
 	r.exec("CREATE TABLE a (id INT PRIMARY KEY)", "INSERT a VALUES (1), (2), (3)", "CREATE TABLE vacant LIKE a",
-		"CREATE TABLE b (id INT, n INT)", "INSERT b VALUES (2, 0), (1, 0)", "CREATE TABLE wide (id INT PRIMARY KEY, s LONGTEXT)",
+		"CREATE TABLE b (id INT, n INT)", "INSERT b VALUES (2, 0), (1, 0)",
+		"CREATE TABLE wide (id INT PRIMARY KEY, s LONGTEXT)",
 		"INSERT wide SELECT id, REPEAT('x', 2200000) FROM a")
 	r.startWithSignals("snapshot.mode=no_data", "incremental.snapshot.chunk.size=2")
 	filtered := func(kind, filter string) string {
@@ -74,7 +78,8 @@ func testSignalsAndTheirFaults(r *rig) {
 		r.expect(r.drainWithoutSignals())
 		r.contains(r.detail("failed signals"), cause)
 	}
-	for _, data := range []string{filtered("incremental", "id > 2"), filtered("blocking", "SELECT * FROM DB.a WHERE id > 2")} {
+	for _, data := range []string{filtered("incremental", "id > 2"),
+		filtered("blocking", "SELECT * FROM DB.a WHERE id > 2")} {
 		r.sendSignal("execute", data)
 		r.expect(r.drainWithoutSignals(), "a r {id:3} null {id:3}")
 	}

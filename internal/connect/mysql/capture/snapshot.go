@@ -19,8 +19,8 @@ import (
 type snapshotState struct {
 	// Tables has DATABASE and TABLE of each, in the order of reading.
 	Tables [][2]string `json:"tables,omitempty"`
-	// Border is nil, or lies within the first of them. Without any, it is that of the first blocking
-	// request.
+	// Border is nil, or lies within the first of them. Without any, it is that of the first
+	// blocking request.
 	Border *border `json:"border,omitempty"`
 }
 
@@ -133,8 +133,8 @@ func (s *source) noteTableChange(from, to schema.Name) {
 	}
 }
 
-// leavesToSnapshot reports whether a table's changes can be passed over: their definition is unknown,
-// and the snapshot has still to read all its rows.
+// leavesToSnapshot reports whether a table's changes can be passed over: their definition is
+// unknown, and the snapshot has still to read all its rows.
 func (s *source) leavesToSnapshot(name schema.Name) bool {
 	at := s.at.Snapshot.index(name)
 	if at < 0 || (at == 0 && s.at.Snapshot.Border != nil) || s.Overrides[name.String()] != "" {

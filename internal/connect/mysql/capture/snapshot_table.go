@@ -20,6 +20,9 @@ import (
 	"github.com/troupe-broker/troupe/internal/connect/mysql/values"
 )
 
+// lockedReadMax is the time after which the writers of a locked table get their turn.
+const lockedReadMax = 2 * time.Second
+
 // readTable reads the first unread table from its border on. It returns errStale if another view
 // must continue.
 func (s *source) readTable(ctx context.Context, name schema.Name, progress *core.Progress) error {
@@ -33,10 +36,14 @@ func (s *source) readTable(ctx context.Context, name schema.Name, progress *core
 	}
 	reading, stop := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
-	if n.order.key != nil || !s.view.isLocked { // each writer would make the others begin again
+	if !s.view.isLocked {
 		watcher.Go(func() { stop(s.awaitWaiter(reading, name)) })
 	}
 	rows, err := s.view.Stream(reading, n.query, n.args...)
+	// Without a key, each writer would make it begin again.
+	if s.view.isLocked && n.order.key != nil {
+		defer time.AfterFunc(lockedReadMax, func() { stop(errStale) }).Stop()
+	}
 	if err == nil {
 		err = s.addScanned(ctx, n, rows, progress)
 		rows.Close()
@@ -64,8 +71,8 @@ func staleIfBusy(err error) error {
 
 func touchQuery(name schema.Name) string { return "SELECT 1 FROM " + quoteTable(name) + " LIMIT 0" }
 
-// pin takes a table's metadata lock, and makes sure that no DDL has changed it since the view began.
-// The server only notices DDL that has rebuilt the table.
+// pin takes a table's metadata lock, and makes sure that no DDL has changed it since the view
+// began. The server only notices DDL that has rebuilt the table.
 func (s *source) pin(ctx context.Context, name schema.Name) error {
 	v := s.view
 	if hasVersions, err := s.hasVersions(ctx, name); err != nil || (!hasVersions && v.only != name) {
@@ -180,6 +187,11 @@ func selectRows(t *core.Table, o *order, condition string) string {
 	if o.key == nil { // new rows come last in the table's own order
 		return from + " USE INDEX ()"
 	}
+	isSame := func(name string, k keyColumn) bool { return strings.EqualFold(name, k.Name) }
+	// The server may prefer to sort all rows.
+	if slices.EqualFunc(o.definition.PrimaryKey(), o.key, isSame) {
+		from += " FORCE INDEX (PRIMARY)"
+	}
 	return fmt.Sprintf("%s WHERE %s ORDER BY %s", from, condition, o.list("", ", "))
 }
 
@@ -271,7 +283,8 @@ func (s *source) addScanned(ctx context.Context, n *scan, rows *mysql.Rows, prog
 	return cmp.Or(setBorder(), rows.Err())
 }
 
-// count moves a border without a key past a row. A new column of nulls leaves the checksum as it is.
+// count moves a border without a key past a row. A new column of nulls leaves the checksum as it
+// is.
 func (b *border) count(cells [][]byte) {
 	const prime = 1099511628211
 	b.Rows++

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -40,10 +41,14 @@ func TestSnapshotsTypesAndValidation(t *testing.T) {
 		"cascades":         testCascadesAreLoggedOrReported,
 		"without_locks":    testSnapshotWithoutTableLocks,
 	}
-	const zone = "--default-time-zone=+05:30"
-	t.Run("MariaDB", func(t *testing.T) { runCases(t, servers.StartMariaDB(t, zone), cases) })
+	const zone, ignored = "--default-time-zone=+05:30", "--binlog-ignore-db=unlogged"
+	t.Run("MariaDB", func(t *testing.T) {
+		server := servers.StartMariaDB(t, zone, ignored)
+		runCases(t, server, cases)
+		runCases(t, server, map[string]func(*rig){"large_table": testLargeTableTakesLittleMemoryAndYields})
+	})
 	t.Run("MySQL", func(t *testing.T) {
-		server := servers.StartMySQL(t, zone, "--gtid-mode=OFF")
+		server := servers.StartMySQL(t, zone, ignored, "--gtid-mode=OFF")
 		runCases(t, server, cases)
 		runCases(t, server, map[string]func(*rig){"slow_commit": testLoggedCommitIsAwaited, "locks": testLocksAreBrief})
 		server.Connect(t, "").Run("SET GLOBAL enforce_gtid_consistency = ON", "SET GLOBAL gtid_mode = OFF_PERMISSIVE",
@@ -73,7 +78,8 @@ func (r *rig) keepWriting(rows int, tables ...string) (stop func()) {
 		db := r.server.Connect(r.T, r.name)
 		writers.Go(func() {
 			for i := 0; i < 20000 && !isDone.Load(); i++ {
-				change := []string{"UPDATE %s SET n = n + 1 WHERE id IN (%d, %d)", "DELETE FROM %s WHERE id IN (%d, %d)",
+				change := []string{"UPDATE %s SET n = n + 1 WHERE id IN (%d, %d)",
+					"DELETE FROM %s WHERE id IN (%d, %d)",
 					"INSERT IGNORE %s VALUES (%d, %d)", "UPDATE IGNORE %s SET id = %d WHERE id = %d"}[rand.IntN(4)]
 				change = fmt.Sprintf(change, tables[i%len(tables)], rand.IntN(2*rows)-rows/2, rand.IntN(rows))
 				for _, statement := range []string{"BEGIN", change, "DO SLEEP(0.002)", "COMMIT"} {
@@ -93,7 +99,8 @@ func (r *rig) keepWriting(rows int, tables ...string) (stop func()) {
 	return stop
 }
 
-// expectCopy replays the events of a table of id and n. If isExact, each must fit the ones before it.
+// expectCopy replays the events of a table of id and n. If isExact, each must fit the ones before
+// it.
 func (r *rig) expectCopy(records []connect.Record, table string, isExact bool) {
 	r.Helper()
 	rows := map[string]string{}
@@ -117,7 +124,8 @@ func (r *rig) expectCopy(records []connect.Record, table string, isExact bool) {
 }
 
 func testSnapshotMarks(r *rig) {
-	r.exec("CREATE TABLE a (id INT PRIMARY KEY)", "CREATE TABLE b (id INT) ENGINE = MyISAM", "CREATE VIEW v AS SELECT 1",
+	r.exec("CREATE TABLE a (id INT PRIMARY KEY)", "CREATE TABLE b (id INT) ENGINE = MyISAM",
+		"CREATE VIEW v AS SELECT 1",
 		"INSERT a VALUES (1), (2), (3)", "INSERT b VALUES (1), (1)")
 	r.start()
 	var marks []string
@@ -138,7 +146,8 @@ func testSnapshotUnderWritesAndCrashes(r *rig) {
 	stop := r.keepWriting(rows, "a", "a", "b", "c")
 	for isFirst := true; isFirst || r.position().Snapshot.Tables != nil; isFirst = false {
 		r.start()
-		for count := len(r.records); len(r.records) < count+2000 && (count == 0 || r.position().Snapshot.Tables != nil); {
+		for count := len(r.records); len(r.records) < count+2000 &&
+			(count == 0 || r.position().Snapshot.Tables != nil); {
 			r.must(r.poll())
 		}
 	}
@@ -164,7 +173,9 @@ func testLoggedCommitIsAwaited(r *rig) {
 	earlier, other := r.db.Rows("SHOW BINARY LOGS"), r.server.Connect(r.T, r.name)
 	var writer sync.WaitGroup
 	writer.Go(func() { other.Run("INSERT a VALUES (1)") })
-	wait.Until(r, time.Minute, "the log's growth", func() bool { return !slices.Equal(r.db.Rows("SHOW BINARY LOGS"), earlier) })
+	wait.Until(r, time.Minute, "the log's growth", func() bool {
+		return !slices.Equal(r.db.Rows("SHOW BINARY LOGS"), earlier)
+	})
 	r.start("snapshot.locking.mode=none")
 	r.must(r.poll())
 	writer.Wait()
@@ -179,7 +190,8 @@ func testLocksAreBrief(r *rig) {
 	r.useAccount(", LOCK TABLES")
 	r.exec("CREATE TABLE a (id INT PRIMARY KEY, n INT)")
 	open := r.server.Connect(r.T, r.name)
-	open.Run("SET gtid_next = 'ANONYMOUS'", "BEGIN", "INSERT a VALUES (-1000, 0)") // looks like a slow commit
+	// Looks like a slow commit.
+	open.Run("SET gtid_next = 'ANONYMOUS'", "BEGIN", "INSERT a VALUES (-1000, 0)")
 	r.start()
 	r.must(r.poll())
 	wait.Until(r, time.Minute, "a waiting lock", func() bool {
@@ -251,6 +263,32 @@ func testSnapshotContinuesAfterEachKindOfKey(r *rig) {
 	}
 }
 
+func testLargeTableTakesLittleMemoryAndYields(r *rig) {
+	const rows, growthMax = 100000, 30 << 20
+	r.exec("CREATE TABLE a (id INT PRIMARY KEY, filler TEXT) ENGINE = MyISAM", "SET lock_wait_timeout = 60")
+	r.fill("a", rows, ", REPEAT('x', 800)")
+	heap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	before, count := heap(), 0
+	r.start()
+	r.pollIntoTable()
+	r.exec("INSERT a VALUES (0, '')")
+	for r.position().Snapshot.Tables != nil {
+		r.must(r.poll())
+		count += len(r.takeRecords())
+		if growth := heap() - before; growth > growthMax {
+			r.Fatalf("the heap has grown by %d bytes", growth)
+		}
+	}
+	if count != rows+1 {
+		r.Errorf("%d records", count)
+	}
+}
+
 func testSnapshotWithoutKey(r *rig) {
 	r.exec("CREATE TABLE a (id INT, n INT, KEY (n, id))")
 	r.fill("a", 3000, ", id")
@@ -271,7 +309,8 @@ func testSnapshotWithoutKey(r *rig) {
 
 // testDDLDuringSnapshot alters tables while nobody takes the snapshot's batches.
 func testDDLDuringSnapshot(r *rig) {
-	r.exec("CREATE TABLE a (id INT PRIMARY KEY, n INT, filler TEXT)", "CREATE TABLE b (id INT PRIMARY KEY, n INT, m INT)",
+	r.exec("CREATE TABLE a (id INT PRIMARY KEY, n INT, filler TEXT)",
+		"CREATE TABLE b (id INT PRIMARY KEY, n INT, m INT)",
 		"CREATE TABLE c (id INT PRIMARY KEY, n INT)", "CREATE TABLE _c_gho LIKE c", "CREATE TABLE d LIKE c",
 		"INSERT b VALUES (1, 2, 3)", "INSERT c VALUES (4, 5)", "SET lock_wait_timeout = 60")
 	r.fill("a", 20000, ", id, REPEAT('x', 800)")

@@ -35,7 +35,7 @@ func (v variables) first(names ...string) string {
 
 func (v variables) isRDS() bool { return strings.HasPrefix(v["basedir"], "/rdsdbbin/") }
 
-// remedy says how a variable gets a value.
+// remedy returns the way to set a variable.
 func (v variables) remedy(name, value string) string {
 	switch {
 	case v.isRDS():
@@ -59,7 +59,8 @@ func (v variables) faults() (errs []error) {
 	if v["server_id"] == "0" {
 		refuse("server_id", v.remedy("server_id", "1"))
 	}
-	for _, want := range [][2]string{{"binlog_format", "ROW"}, {"binlog_row_image", "FULL"}, {"binlog_row_value_options"}} {
+	for _, want := range [][2]string{{"binlog_format", "ROW"}, {"binlog_row_image", "FULL"},
+		{"binlog_row_value_options"}} {
 		if name, value := want[0], want[1]; !strings.EqualFold(v[name], value) {
 			refuse(name, v.remedy(name, "'"+value+"'")+"; open sessions keep the old value")
 		}

@@ -16,8 +16,9 @@ import (
 )
 
 // MariaDB reports the place in the log that a transaction sees. MySQL does not, so the transaction
-// begins between two places, and is exact for each table that the log has no change of between them.
-// Only a table that is written all the time needs a lock, for as long as a transaction takes to begin.
+// begins between two places, and is exact for each table that the log has no change of between
+// them. Only a table that is written all the time needs a lock, for as long as a transaction takes
+// to begin.
 
 const beginView = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"
 
@@ -112,9 +113,11 @@ func (s *source) closeView() {
 	}
 }
 
-// hasVersions reports whether a table's engine has consistent reads, unlike MyISAM, Aria and MEMORY.
+// hasVersions reports whether a table's engine has consistent reads, unlike MyISAM, Aria and
+// MEMORY.
 func (s *source) hasVersions(ctx context.Context, name schema.Name) (bool, error) {
-	row, err := s.db.QueryRow(ctx, "SELECT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?",
+	row,
+		err := s.db.QueryRow(ctx, "SELECT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?",
 		name.Database, name.Table)
 	return slices.Contains([]string{"", "innodb", "rocksdb"}, strings.ToLower(row.Text(0))), err
 }
@@ -167,8 +170,8 @@ func (s *source) beginBetweenChanges(ctx context.Context, name schema.Name) (isO
 	return false, nil
 }
 
-// beginAtEnd returns the end of the log, and then begins the view. isVisible reports whether the view
-// is sure to have all commits before that place. It can have later ones too.
+// beginAtEnd returns the end of the log, and then begins the view. isVisible reports whether the
+// view is sure to have all commits before that place. It can have later ones too.
 func (s *source) beginAtEnd(ctx context.Context, patience time.Duration) (end binlog.Place, isVisible bool, err error) {
 	end, err = readEnd(ctx, s.db)
 	if err == nil && !s.db.Version.IsMariaDB {
@@ -180,8 +183,8 @@ func (s *source) beginAtEnd(ctx context.Context, patience time.Duration) (end bi
 	return end, isVisible, err
 }
 
-// awaitCommits waits until queries see all that is in MySQL's log. A transaction is logged before it
-// becomes visible, and owns its GTID, or the anonymous one, in between.
+// awaitCommits waits until queries see all that is in MySQL's log. A transaction is logged before
+// it becomes visible, and owns its GTID, or the anonymous one, in between.
 func awaitCommits(ctx context.Context, db *mysql.Conn, patience time.Duration) (areVisible bool, err error) {
 	var waiting []string
 	for began := time.Now(); ; delay.For(ctx, time.Millisecond) {

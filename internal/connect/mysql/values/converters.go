@@ -134,7 +134,8 @@ func (p *converterParser) zeroDates() converter {
 	}
 }
 
-// zeroDateForm writes a time, or null, for zero dates. Like Debezium, it ignores time.precision.mode.
+// zeroDateForm writes a time, or null, for zero dates. Like Debezium, it ignores
+// time.precision.mode.
 func zeroDateForm(c *schema.Column, at *time.Time, hasDefault bool) *form {
 	out := calendarOutput(&core.Options{}, c)
 	if c.Type == "timestamp" {

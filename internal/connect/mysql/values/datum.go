@@ -13,7 +13,7 @@ import (
 
 var errMalformed = errors.New("the value is malformed")
 
-// kind groups the types whose values are read alike. Each comment says what a datum holds.
+// kind groups the types whose values are read alike. Each comment has the fields of a datum.
 type kind uint8
 
 const (

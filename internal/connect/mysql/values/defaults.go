@@ -61,7 +61,8 @@ func parseDefault(c *schema.Column) (d datum, ok bool) {
 			return timeDatum(t), true
 		}
 		// Debezium has 1970-01-01 for CURRENT_TIMESTAMP and for zero dates.
-		return datum{date: date{1970, 1, 1}}, !c.IsNullable || (c.Default.Kind == schema.DefaultNow && k != kindTimestamp)
+		return datum{date: date{1970, 1, 1}}, !c.IsNullable ||
+			(c.Default.Kind == schema.DefaultNow && k != kindTimestamp)
 	}
 	return datum{}, false
 }

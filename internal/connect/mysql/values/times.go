@@ -15,7 +15,8 @@ func (o *Options) timeForm(c *schema.Column) *form {
 	return newForm(out.Type, out.Name, func(d datum) (any, bool) {
 		span := time.Duration(d.number) * time.Microsecond
 		value, isExact := out.Convert(span)
-		if out.Name == connect.TimeName && (span < 0 || span > 24*time.Hour) { // Java's converters refuse it
+		// Java's converters refuse it.
+		if out.Name == connect.TimeName && (span < 0 || span > 24*time.Hour) {
 			value, isExact = nil, false
 		}
 		if !isExact {

@@ -44,8 +44,8 @@ func NewOptions(common *core.Options) (*Options, error) {
 	return &Options{common, converters}, err
 }
 
-// Describe returns a table with its columns and key, for [core.Options.Prepare]. It decodes the rows
-// of a table map that fits the definition, or with nil the results of [Select].
+// Describe returns a table with its columns and key, for [core.Options.Prepare]. It decodes the
+// rows of a table map that fits the definition, or with nil the results of [Select].
 func (o *Options) Describe(definition *schema.Table, logged *replication.TableMapEvent) (*core.Table, error) {
 	t := &core.Table{Schema: definition.Name.Database, Name: definition.Name.Table}
 	for _, c := range definition.Columns {

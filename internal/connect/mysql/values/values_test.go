@@ -41,7 +41,8 @@ func TestBuiltInConverters(t *testing.T) {
 		zero = "converters=x x.type=ZeroDateFallbackConverter "
 		sink = "converters=x x.type=io.debezium.connector.binlog.converters.JdbcSinkDataTypesConverter "
 	)
-	flag := schema.Column{Type: "tinyint", Declared: schema.Declared{Length: new(1)}, Default: &schema.Default{Text: "0"}}
+	flag := schema.Column{Type: "tinyint", Declared: schema.Declared{Length: new(1)},
+		Default: &schema.Default{Text: "0"}}
 	for _, c := range []struct {
 		settings   string
 		column     schema.Column
@@ -84,10 +85,12 @@ func TestBuiltInConverters(t *testing.T) {
 // FuzzCells checks that no cell makes a decoder panic, or makes JSON grow without a bound.
 func FuzzCells(f *testing.F) {
 	f.Add("\x00\x01\x00\x0c\x00\x0b\x00\x01\x00\x05\x01\x00a", uint16(0x0a02))
-	f.Add("\x02\x02\x00\x0a\x00\x02\x00\x00\x02\x00\x00", uint16(0)) // an array that contains itself
+	// An array that contains itself.
+	f.Add("\x02\x02\x00\x0a\x00\x02\x00\x00\x02\x00\x00", uint16(0))
 	f.Add("\x0f\xf6\x04\x03\x02\x81\x32", uint16(0x0302))
 	o := &Options{Options: &core.Options{}}
-	types := map[string]byte{"json": 0, "decimal": 0, "point": 0, "vector": 0, "set": 0, "enum": 0, "inet4": 0, "bit": 0,
+	types := map[string]byte{"json": 0, "decimal": 0, "point": 0, "vector": 0, "set": 0, "enum": 0, "inet4": 0,
+		"bit":   0,
 		"float": 0, "time": protocol.MYSQL_TYPE_TIME2, "date": protocol.MYSQL_TYPE_DATE,
 		"datetime": protocol.MYSQL_TYPE_DATETIME2, "timestamp": protocol.MYSQL_TYPE_TIMESTAMP2}
 	f.Fuzz(func(t *testing.T, cell string, meta uint16) {
