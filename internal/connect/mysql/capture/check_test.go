@@ -23,7 +23,8 @@ func (r *rig) followAdvice() (statements []string) {
 }
 
 func testValidationNamesGrants(r *rig) {
-	r.exec("CREATE TABLE a (id INT PRIMARY KEY, n INT)", "INSERT a VALUES (1, 2)", "CREATE USER `o'@dd`, member, partial")
+	r.exec("CREATE TABLE a (id INT PRIMARY KEY, n INT)", "INSERT a VALUES (1, 2)",
+		"CREATE USER `o'@dd`, member, partial")
 	r.settings = append(r.settings, "database.user=o'@dd")
 	advice := r.followAdvice()
 	for _, privilege := range []string{"REPLICATION CLIENT", "REPLICATION SLAVE", "SELECT ON `grants`.*"} {
@@ -47,7 +48,8 @@ func testValidationNamesGrants(r *rig) {
 }
 
 func testValidationNamesVariables(r *rig) {
-	r.exec("SET GLOBAL binlog_format = MIXED, GLOBAL binlog_row_image = MINIMAL, GLOBAL binlog_expire_logs_seconds = 3600")
+	r.exec("SET GLOBAL binlog_format = MIXED, GLOBAL binlog_row_image = MINIMAL",
+		"SET GLOBAL binlog_expire_logs_seconds = 3600")
 	if advice := r.followAdvice(); len(advice) != 2 {
 		r.Errorf("advice: %q", advice)
 	}
@@ -81,7 +83,8 @@ func testCascadesAreLoggedOrReported(r *rig) {
 	r.useAccount("")
 	r.exec("CREATE TABLE parent (id INT PRIMARY KEY)", "CREATE TABLE early"+child+" ON DELETE CASCADE)",
 		"CREATE TABLE plain"+child+")")
-	r.start("snapshot.mode=no_data", "skipped.operations=c", "tombstones.on.delete=false", "table.exclude.list=DB.parent")
+	r.start("snapshot.mode=no_data", "skipped.operations=c", "tombstones.on.delete=false",
+		"table.exclude.list=DB.parent")
 	r.exec("CREATE TABLE late"+child+" ON DELETE CASCADE)", "INSERT parent VALUES (1)", "INSERT early VALUES (1)",
 		"DELETE FROM parent")
 	records := r.drain()

@@ -62,7 +62,7 @@ GEOMETRYCOLLECTION | ST_GeomFromText('GEOMETRYCOLLECTION(LINESTRING(0 0, 1 1))')
 INT AS (id * 0 + 7) VIRTUAL | DEFAULT | 7`
 
 const mySQLValues = `
-JSON | '{"b": [1, -70000, true, null, {}], "a b": "\\" \\n\\u0001é"}' | {"b":[1,-70000,true,null,{}],"a b":"\" \n\u0001é"}
+JSON | '{"b": [-70000, true, null, {}], "a b": "\\" \\n\\u0001é"}' | {"b":[-70000,true,null,{}],"a b":"\" \n\u0001é"}
 JSON | '[0.0, -0.0, 1.5, 1e14, 1e15, 1.5e300, 1e-15, 1e-16, 1234567890123456.5, 18446744073709551615, 40000]'
 JSON | JSON_ARRAY(1.50, -0.05, DATE'2020-01-02', TIME'-01:02:03.5', TIMESTAMP'2020-01-02 03:04:05', 0xff)
 JSON | JSON_OBJECT('long', REPEAT('x', 70000), 'n', -70000, 'b', CAST(REPEAT('y', 114) AS BINARY))
@@ -92,7 +92,8 @@ func (r *rig) expectValues(lines string, settings ...string) connect.Record {
 	r.startWithSignals(settings...)
 	records := r.drain()
 	r.exec("INSERT a VALUES (2" + literals + ")")
-	r.sendSignal("execute", `{"type": "blocking", "data-collections": ["DB.a"], "additional-condition": "SELECT * FROM DB.a LIMIT 1"}`)
+	r.sendSignal("execute", `{"type": "blocking", "data-collections": ["DB.a"],
+		"additional-condition": "SELECT * FROM DB.a LIMIT 1"}`)
 	records = append(records, r.drainWithoutSignals()...)
 	if len(records) != 3 {
 		r.Fatalf("%d records", len(records))
@@ -145,7 +146,8 @@ DECIMAL(9,0) | 0 | 0
 BINARY(2) | 0xff | ff00
 DATE | '0069-01-02' | 2069-01-02Z
 DATETIME(3) | '2024-02-29 01:02:03.5' | 2024-02-29T01:02:03.5Z`, "bigint.unsigned.handling.mode=precise",
-		"decimal.handling.mode=string", "binary.handling.mode=hex", "time.precision.mode=isostring", "enable.time.adjuster=true")
+		"decimal.handling.mode=string", "binary.handling.mode=hex", "time.precision.mode=isostring",
+		"enable.time.adjuster=true")
 	r.expectValues("DECIMAL(5,2) | 1.25 | 1.25\nTIME(6) | '00:00:01.5' | 1500\nTIME | '-01:00:00' | <nil>",
 		"decimal.handling.mode=double", "time.precision.mode=connect")
 }
@@ -154,7 +156,8 @@ func testColumnSchemas(r *rig) {
 	r.start("column.propagate.source.type=DB.a.c0", "snapshot.mode=no_data")
 	const typed = "__debezium.source.column."
 	cases := [][2]string{
-		{"VARCHAR(5) DEFAULT 'é'", "string  true é map[" + typed + "length:5 " + typed + "name:c0 " + typed + "type:VARCHAR]"},
+		{"VARCHAR(5) DEFAULT 'é'",
+			"string  true é map[" + typed + "length:5 " + typed + "name:c0 " + typed + "type:VARCHAR]"},
 		{"BOOLEAN NOT NULL DEFAULT TRUE", "boolean  false true map[]"},
 		{"TINYINT DEFAULT -1", "int8  true -1 map[]"},
 		{"INT UNSIGNED DEFAULT (1 + 1)", "int64  true <nil> map[]"},

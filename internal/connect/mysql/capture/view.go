@@ -116,8 +116,8 @@ func (s *source) closeView() {
 // hasVersions reports whether a table's engine has consistent reads, unlike MyISAM, Aria and
 // MEMORY.
 func (s *source) hasVersions(ctx context.Context, name schema.Name) (bool, error) {
-	row,
-		err := s.db.QueryRow(ctx, "SELECT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?",
+	row, err := s.db.QueryRow(ctx,
+		"SELECT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?",
 		name.Database, name.Table)
 	return slices.Contains([]string{"", "innodb", "rocksdb"}, strings.ToLower(row.Text(0))), err
 }
