@@ -193,7 +193,10 @@ func (s *session) applySizes(c *Column) {
 	case c.Type == "year":
 		length = 0
 	case d.Length != nil:
-	case c.Type == "char", c.Type == "binary", c.Type == "bit":
+	case c.Type == "bit":
+		length = 1
+		d.Length = new(1)
+	case c.Type == "char", c.Type == "binary":
 		length = 1
 	case c.Type == "vector":
 		length = 2048

@@ -57,7 +57,7 @@ func (c Change) Struct(schema *connect.Schema, withComments bool) *connect.Struc
 		d := column.Declared
 		isAutomatic := column.IsAutoIncrement || column.IsSetOnUpdate
 		columns = append(columns, &connect.Struct{Schema: table.Fields[2].Schema.Items, Values: []any{
-			column.Name, column.jdbcType(), nil, d.Name, d.Name, textOrNil(column.Charset), sizeOrNil(d.Length),
+			column.Name, column.jdbcType(), nil, d.Name, d.Name, column.charsetName(), sizeOrNil(d.Length),
 			sizeOrNil(d.Scale), int32(i + 1), column.IsNullable, isAutomatic, isAutomatic, comment(column.Comment),
 			column.defaultExpression(), column.quotedLabels()}})
 	}
@@ -82,6 +82,17 @@ func sizeOrNil(n *int) any {
 		return nil
 	}
 	return int32(*n)
+}
+
+// charsetName returns the character set as Debezium derives it from the declared type.
+func (c *Column) charsetName() any {
+	if c.Declared.Name == "JSON" {
+		return nil
+	}
+	if _, implied := canonicalType(strings.ToLower(c.Declared.Name)); implied != "" && implied == c.Charset {
+		return "utf8"
+	}
+	return textOrNil(c.Charset)
 }
 
 // debeziumNow is how Debezium writes the default CURRENT_TIMESTAMP.
@@ -117,7 +128,7 @@ func (c *Column) quotedLabels() any {
 func (c *Column) jdbcType() int32 {
 	declared, _, _ := strings.Cut(c.Declared.Name, " ")
 	if code := map[string]int32{"BOOL": 16, "BOOLEAN": 16, "NUMERIC": 2, "REAL": 7, "JSON": 1111, "NCHAR": -15,
-		"NVARCHAR": -9}[declared]; code != 0 {
+		"NVARCHAR": -9, "FLOAT": 6}[declared]; code != 0 {
 		return code
 	}
 	if code := map[string]int32{"tinyint": -6, "smallint": 5, "mediumint": 4, "int": 4, "year": 4, "bigint": -5,
