@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/mysql/binlog"
 	"github.com/troupe-broker/troupe/internal/connect/mysql/schema"
@@ -91,6 +92,7 @@ func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) {
 		if current := s.history.Table(c.Name); s.isShadow(c.Previous) && current != nil && earlier[c.Name] != nil {
 			s.history.Put(withFormerNames(current, earlier[c.Name]))
 		}
+		s.followNewColumns(earlier[c.Name], c.Table)
 		s.followChange(c, earlier[c.Name] != nil || statement.Kind == schema.KindDatabase)
 	}
 	for _, name := range statement.Tables {
@@ -99,6 +101,25 @@ func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) {
 		}
 	}
 	s.noteCascades(statement)
+}
+
+// followNewColumns reports the values that DDL has put into existing rows, or reads them.
+func (s *source) followNewColumns(old, t *schema.Table) {
+	if old == nil || t == nil || old.Unknown != "" || t.Unknown != "" || !s.isCaptured(t.Name) {
+		return
+	}
+	at := slices.IndexFunc(t.Columns, func(c schema.Column) bool {
+		wasThere := func(name string) bool { return old.Position(name) >= 0 }
+		return !wasThere(c.Name) && !slices.ContainsFunc(c.FormerNames, wasThere) &&
+			(c.Default != nil || c.IsGenerated || !c.IsNullable) && s.Columns.Allows(t.Name.String()+"."+c.Name)
+	})
+	switch q := &s.at.Requests; {
+	case at < 0:
+	case s.Bool("snapshot.added.defaults") && len(t.Key) > 0 && s.isSnapshotted(t.Name):
+		q.Blocking = append(slices.Clip(q.Blocking), core.Request[schema.Name]{Signal: "new column", Table: t.Name})
+	default:
+		s.noteStale(t.Name.String(), t.Columns[at].Name+" was added with values that earlier events lack")
+	}
 }
 
 // followChange informs the snapshots, and reports rows that come or go without events.

@@ -57,6 +57,19 @@ func testOnlineSchemaChange(r *rig) {
 	}
 }
 
+func testAddedDefaults(r *rig) {
+	r.exec(plainTable, "INSERT INTO a VALUES (1)")
+	r.streaming()
+	r.exec("ALTER TABLE a ADD x int DEFAULT 5")
+	r.expect(r.drain())
+	r.contains(r.detail("changes without events"), "x was added with values")
+	r.start("snapshot.added.defaults=true")
+	r.exec("ALTER TABLE a RENAME COLUMN x TO y, ADD n int")
+	r.expect(r.drain())
+	r.exec("ALTER TABLE a ADD z int NOT NULL")
+	r.expect(r.drain(), "a r {id:1} null {id:1,y:5,n:null,z:0}")
+}
+
 func testMasksOutlastRenames(r *rig) {
 	r.exec("CREATE TABLE a (id int PRIMARY KEY, x text, y text, z text)", "INSERT INTO a VALUES (1, 'x', 'y', 'zzz')")
 	r.start("column.exclude.list=DB.a.x,DB.a.typo", "column.mask.with.2.chars=DB.a.y", "column.truncate.to.1.chars=DB.a.z")

@@ -40,7 +40,7 @@ func TestStream(t *testing.T) {
 					"altered": testColumnsOfTheirTime, "swap": testOnlineSchemaChange, "others": testOtherStatements,
 					"undecodable": testUndecodableChanges, "savepoints": testSavepoints, "readers": testSameServerID,
 					"masks": testMasksOutlastRenames, "heartbeats": testHeartbeats, "modes": testStartModes,
-					"moved": testMovedOffset, "packets": testLongRows,
+					"moved": testMovedOffset, "packets": testLongRows, "defaults": testAddedDefaults,
 				})
 			}
 			if name == "mysql" {
