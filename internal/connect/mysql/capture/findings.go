@@ -25,8 +25,8 @@ func (s *source) reportFindings(ctx context.Context) error {
 		return err
 	}
 	if variables.isRDS() {
-		row,
-			err := s.db.QueryRow(ctx, "SELECT value FROM mysql.rds_configuration WHERE name = 'binlog retention hours'")
+		row, err := s.db.QueryRow(ctx,
+			"SELECT value FROM mysql.rds_configuration WHERE name = 'binlog retention hours'")
 		if s.db.IsClosed() {
 			return err
 		}

@@ -141,9 +141,8 @@ func (s *source) readChunk(ctx context.Context, c *chunk, r core.Request[schema.
 	limit := min(cmp.Or(s.window.limit, s.ChunkSize()), s.ChunkSize())
 	// The range is found without the filter, so that no query reads many rows.
 	within, args := c.between(c.end)
-	c.to, err = c.findKey(ctx, db, fmt.Sprintf("WHERE %s ORDER BY %s LIMIT %d, 1", within, c.order.list("", ", "),
-		limit-1),
-		args...)
+	last := fmt.Sprintf("WHERE %s ORDER BY %s LIMIT %d, 1", within, c.order.list("", ", "), limit-1)
+	c.to, err = c.findKey(ctx, db, last, args...)
 	if err != nil {
 		return err
 	}

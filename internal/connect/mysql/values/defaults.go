@@ -7,6 +7,7 @@ import (
 	"time"
 
 	core "github.com/troupe-broker/troupe/internal/connect/capture"
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/mysql/schema"
 )
 
@@ -24,6 +25,9 @@ func (f *form) defaultOf(c *schema.Column) any {
 	d, ok := parseDefault(c)
 	if !ok {
 		return nil
+	}
+	if kindOf(c) == kindTimestamp && d == (datum{date: date{1970, 1, 1}}) && f.Name == cdc.ZonedTimestampName {
+		return "1970-01-01T00:00:00Z" // Debezium leaves out the column's digits here
 	}
 	value, isExact := f.convert(d)
 	if !isExact {
@@ -61,8 +65,8 @@ func parseDefault(c *schema.Column) (d datum, ok bool) {
 			return timeDatum(t), true
 		}
 		// Debezium has 1970-01-01 for CURRENT_TIMESTAMP and for zero dates.
-		return datum{date: date{1970, 1, 1}}, !c.IsNullable ||
-			(c.Default.Kind == schema.DefaultNow && k != kindTimestamp)
+		isKept := c.Default.Kind == schema.DefaultNow && k != kindTimestamp
+		return datum{date: date{1970, 1, 1}}, !c.IsNullable || isKept
 	}
 	return datum{}, false
 }
