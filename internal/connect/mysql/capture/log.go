@@ -188,7 +188,7 @@ func (l *serverLog) resume(ctx context.Context, p *position) error {
 }
 
 func (l *serverLog) hasMark(ctx context.Context, p *position) (bool, error) {
-	if p.Server != l.identity && p.Mark.Pos == binlog.FirstPos { // two servers can begin a file at once
+	if p.Server != l.identity && p.Mark.Pos == binlog.FirstPos { // files can begin at once
 		return false, nil
 	}
 	mark, err := l.MarkAt(ctx, binlog.Place{File: p.File, Pos: p.Mark.Pos})

@@ -37,7 +37,8 @@ func testOnlineSchemaChange(r *rig) {
 	r.streaming("column.mask.with.2.chars=DB.a.secret")
 	r.exec("ALTER TABLE a RENAME COLUMN secret TO s")
 	if r.server.IsMariaDB {
-		if output, err := r.server.OnlineSchemaChange(r.Context(), r.name, "a", "ADD n int").CombinedOutput(); err != nil {
+		output, err := r.server.OnlineSchemaChange(r.Context(), r.name, "a", "ADD n int").CombinedOutput()
+		if err != nil {
 			r.Fatalf("%v: %s", err, output)
 		}
 	} else {
@@ -72,7 +73,8 @@ func testAddedDefaults(r *rig) {
 
 func testMasksOutlastRenames(r *rig) {
 	r.exec("CREATE TABLE a (id int PRIMARY KEY, x text, y text, z text)", "INSERT INTO a VALUES (1, 'x', 'y', 'zzz')")
-	r.start("column.exclude.list=DB.a.x,DB.a.typo", "column.mask.with.2.chars=DB.a.y", "column.truncate.to.1.chars=DB.a.z")
+	r.start("column.exclude.list=DB.a.x,DB.a.typo", "column.mask.with.2.chars=DB.a.y",
+		"column.truncate.to.1.chars=DB.a.z")
 	r.expect(r.drain(), "a r {id:1} null {id:1,y:**,z:z}")
 	r.contains(r.detail("no such column"), "masks.a.typo")
 	r.exec("ALTER TABLE a CHANGE x u text, RENAME COLUMN y TO v, RENAME TO b")
@@ -103,7 +105,8 @@ func testOtherStatements(r *rig) {
 	r.exec("ALTER TABLE b DROP t", "ALTER TABLE a ADD t int")
 	r.expect(r.drain(), "ALTER TABLE a ADD t int")
 	r.stop()
-	if kept := fmt.Sprint(r.logged.String(), r.offsets); strings.Contains(kept, "sesame") || strings.Contains(kept, "IDENT") {
+	kept := fmt.Sprint(r.logged.String(), r.offsets)
+	if strings.Contains(kept, "sesame") || strings.Contains(kept, "IDENT") {
 		r.Errorf("a statement is in the log or the offsets: %s", kept)
 	}
 }

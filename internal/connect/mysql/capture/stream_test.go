@@ -187,7 +187,8 @@ func testSavepoints(r *rig) {
 		"INSERT INTO m VALUES (1)", "INSERT INTO a VALUES (3)", "ROLLBACK TO two", "INSERT INTO a VALUES (4)",
 		"ROLLBACK TO ONE", "INSERT INTO a VALUES (5)", "SAVEPOINT one", "INSERT INTO a VALUES (6)",
 		"CREATE TEMPORARY TABLE y (id int)", "ROLLBACK TO one", "COMMIT")
-	r.exec("BEGIN", "INSERT INTO a VALUES (7)", "CREATE TEMPORARY TABLE x (id int)", "INSERT INTO m VALUES (2)", "ROLLBACK")
+	r.exec("BEGIN", "INSERT INTO a VALUES (7)", "CREATE TEMPORARY TABLE x (id int)", "INSERT INTO m VALUES (2)",
+		"ROLLBACK")
 	r.exec("BEGIN", "SAVEPOINT first", "INSERT INTO a VALUES (8)", "INSERT INTO m VALUES (3)",
 		"CREATE TEMPORARY TABLE z (id int)", "ROLLBACK TO first", "INSERT INTO a VALUES (9)", "COMMIT")
 	r.expect(r.drain(), inserts(1, 5, 9)...)

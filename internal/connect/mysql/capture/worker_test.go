@@ -36,7 +36,9 @@ func testOutbox(r *rig) {
 		"DELETE FROM events", "COMMIT")
 	r.contains(c.AwaitValues("outbox.event.order", 1), "total")
 	r.contains(fmt.Sprintf("%s", c.Broker.ReadAll("outbox.event.order")[0].Headers), "traceparent 00-"+trace)
-	c.Await("the lag in the status", func() bool { return strings.Contains(fmt.Sprint(c.Status("outbox")), "unread binlog") })
+	c.Await("the lag in the status", func() bool {
+		return strings.Contains(fmt.Sprint(c.Status("outbox")), "unread binlog")
+	})
 }
 
 func testTLS(r *rig) {
