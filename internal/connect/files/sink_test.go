@@ -161,3 +161,21 @@ func TestFileToTopicToFile(t *testing.T) {
 		return string(got) == `{"id":"1","name":"Zoë"}`+"\n"+`{"id":"3","name":"last"}`+"\n"
 	})
 }
+
+func TestTheShortNameKeepsItsFormatAndIgnoresUnlistedTransforms(t *testing.T) {
+	c := connecttest.Start(t, Source(), Sink())
+	if err := os.WriteFile(c.Dir+"/in", []byte("id\n1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	json := []string{"value.converter=JsonConverter", "value.converter.schemas.enable=true"}
+	c.Put("in", append(json, "connector.class=FileStreamSource", "file="+c.Dir+"/in", "topic=rows", "format=csv")...)
+	for behavior, want := range map[string]string{"": `{"id":"1"}`, "java": "Struct{id=1}"} {
+		out := c.Dir + "/out" + behavior
+		c.Put("out"+behavior, append(json, "connector.class=FileStreamSink", "behavior="+behavior, "file="+out,
+			"topics=rows", "transforms.off.type=HoistField$Value", "transforms.off.field=row")...)
+		c.Await(want, func() bool {
+			got, _ := os.ReadFile(out)
+			return string(got) == want+"\n"
+		})
+	}
+}

@@ -19,7 +19,9 @@ type behavior struct {
 
 func behaviorOf(c connect.Config) behavior {
 	if c.JavaClass() == "" {
-		return behavior{}
+		// Java's users write this short name too. Its formats stay ours, since files rely on them.
+		isShared := strings.TrimSpace(c.Text("connector.class")) == "FileStreamSink"
+		return behavior{ignoresUnlisted: isShared && c.Text("behavior") == ""}
 	}
 	return behavior{
 		keepsWorkerConverter: true,
