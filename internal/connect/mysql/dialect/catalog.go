@@ -35,7 +35,8 @@ func (db *database) Tables(ctx context.Context, schemaPattern string) (all []pol
 			args = append(args, schema, table)
 		}
 	}
-	rows, err := db.conn.Query(ctx, fmt.Sprintf(tablesSQL, condition), append(args, schemaPattern, jdbc.OffsetsTable)...)
+	args = append(args, schemaPattern, jdbc.OffsetsTable)
+	rows, err := db.conn.Query(ctx, fmt.Sprintf(tablesSQL, condition), args...)
 	for _, row := range rows {
 		all = append(all, polling.Table{Schema: row.Text(0), Name: row.Text(1), Type: row.Text(2)})
 	}

@@ -19,8 +19,8 @@ type clock struct {
 	isDateTimeLocal bool
 }
 
-// chooseZone prefers a session in UTC, where no hour occurs twice. With the server's zone it does so
-// only if the values stay the same.
+// chooseZone prefers a session in UTC, where no hour occurs twice. With the server's zone it does
+// so only if the values stay the same.
 func (db *database) chooseZone(ctx context.Context, c connect.Config, server *mysql.Server) error {
 	if db.keepsServerZone {
 		db.isDateTimeLocal = !c.Has("db.timezone")

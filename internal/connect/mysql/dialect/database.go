@@ -77,8 +77,9 @@ func (db *database) prepareSession(ctx context.Context) error {
 	at := strings.LastIndexByte(row.Text(0), '@')
 	db.account = mysql.Quote(row.Text(0)[:max(at, 0)]) + "@" + mysql.Quote(row.Text(0)[at+1:])
 	// A bound can be any value that a table holds. The other modes stay for the user's query.
+	dropped := []string{"", "TRADITIONAL", "NO_ZERO_DATE", "NO_ZERO_IN_DATE", "EMPTY_STRING_IS_NULL"}
 	modes := slices.DeleteFunc(strings.Split(row.Text(1), ","), func(mode string) bool {
-		return slices.Contains([]string{"", "TRADITIONAL", "NO_ZERO_DATE", "NO_ZERO_IN_DATE", "EMPTY_STRING_IS_NULL"}, mode)
+		return slices.Contains(dropped, mode)
 	})
 	if _, err := db.conn.Exec(ctx, sessionSQL, strings.Join(append(modes, "ALLOW_INVALID_DATES"), ",")); err != nil {
 		return err

@@ -59,7 +59,8 @@ func newOptions(c connect.Config, server *mysql.Server) (o options, err error) {
 func (o *options) chooseCatalog(c connect.Config, server *mysql.Server) {
 	o.usesSchemaPattern = !o.listsAllDatabases || strings.EqualFold(server.Property("databaseTerm"), "schema")
 	o.catalog = strings.TrimSpace(c.Text("catalog.pattern"))
-	meansCurrent := isOn(server, "nullDatabaseMeansCurrent", isOn(server, "nullCatalogMeansCurrent", !o.listsAllDatabases))
+	meansCurrent := isOn(server, "nullDatabaseMeansCurrent",
+		isOn(server, "nullCatalogMeansCurrent", !o.listsAllDatabases))
 	switch {
 	case o.catalog != "":
 	case !meansCurrent, server.Database.Text == "", o.usesSchemaPattern && c.Text("schema.pattern") != "":

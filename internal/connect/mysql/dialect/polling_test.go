@@ -30,9 +30,10 @@ func TestPolling(t *testing.T) {
 			server := start(t)
 			for name, test := range map[string]func(*fixture){
 				"types": testTypes, "modes": testModes, "ties": testCrashesWithinTies, "java": testJavaOffsets,
-				"zones": testTimeZoneAppliesToBothBounds, "seconds": testCurrentSecondWaits, "zeros": testZeroTimestamps,
+				"zones": testTimeZoneAppliesToBothBounds, "seconds": testCurrentSecondWaits,
+				"zeros": testZeroTimestamps,
 				"names": testNames, "catalogs": testCatalogs, "refusals": testRefusals, "worker": testWorker,
-				"conformance": testConformance, "wide": testWideRowsAreSorted,
+				"conformance": testConformance, "wide": testWideRowsAreSorted, "streams": testRowsAreStreamed,
 			} {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
@@ -109,7 +110,8 @@ func testCrashesWithinTies(f *fixture) {
 	for _, c := range cases {
 		f.create("k "+c[0]+", id int, at timestamp NOT NULL, n int NOT NULL, filler longtext, PRIMARY KEY (k, id)",
 			fmt.Sprintf(`(k, id, at, n, filler) WITH RECURSIVE s(i) AS (SELECT 1 UNION SELECT i + 1 FROM s WHERE i < %d)
-			SELECT %s, i, FROM_UNIXTIME(1 + i DIV %[1]d), i DIV %[1]d, REPEAT('x', 360000 * (i < %[1]d)) FROM s`, count, c[1]))
+			SELECT %s, i, FROM_UNIXTIME(1 + i DIV %[1]d), i DIV %[1]d, REPEAT('x', 360000 * (i < %[1]d)) FROM s`,
+				count, c[1]))
 		counts, want := map[string]int{}, 1
 		if slices.Contains(c, twice) {
 			want = 2
@@ -133,8 +135,15 @@ func testWideRowsAreSorted(f *fixture) {
 	f.WantIDs("1 2", own, "mode=incrementing", "incrementing.column.name=id")
 }
 
+// testRowsAreStreamed gets the first batch of a result that no memory could hold.
+func testRowsAreStreamed(f *fixture) {
+	f.create("id int", "VALUES (1)"+strings.Repeat(", (1)", 999))
+	f.WantIDs("1 1", own, "mode=bulk", "batch.max.rows=2", "query=SELECT a.id, SPACE(300000) s FROM t a, t b")
+}
+
 func testJavaOffsets(f *fixture) {
-	f.create("id serial PRIMARY KEY, at timestamp(6) NOT NULL DEFAULT '1970-01-01 00:00:01.234567'", "VALUES (), (), ()")
+	f.create("id serial PRIMARY KEY, at timestamp(6) NOT NULL DEFAULT '1970-01-01 00:00:01.234567'",
+		"VALUES (), (), ()")
 	const offset = `[{"partition":%s,"offset":{"incrementing":%d,"timestamp":1234,"timestamp_nanos":234567000}}]`
 	const usual = `{"protocol":"1","table":"java.t"}`
 	f.Equal(f.JSON(f.WantIDs("1 2 3", confluent, byBoth, timeColumn).Offsets), fmt.Sprintf(offset, usual, 3))
@@ -229,7 +238,8 @@ func testCatalogs(f *fixture) {
 		f.Must(err)
 		f.Equal(c[1]+": "+strings.Join(topics, " "), c[1]+": "+c[2])
 	}
-	f.WantIDs("3", own, "mode=incrementing", "incrementing.column.name=id", "table.types=VIEW", "connection.user=lister")
+	f.WantIDs("3", own, "mode=incrementing", "incrementing.column.name=id", "table.types=VIEW",
+		"connection.user=lister")
 }
 
 func testRefusals(f *fixture) {
@@ -254,6 +264,10 @@ func testRefusals(f *fixture) {
 		if got := check(settings...); !strings.Contains(got, want) || strings.Contains(got, "secret") {
 			f.Errorf("%q: got %s, want %q", settings, got, want)
 		}
+	}
+	f.Connector = polling.Connector(Dialect(), polling.Dialect{Properties: []string{"sslrootcert"}})
+	if got := check("connection.sslrootcert=ca.pem"); !strings.Contains(got, "no effect on MySQL") {
+		f.Errorf("the TLS setting of another database: got %s", got)
 	}
 	for _, table := range []string{"t", "hidden"} {
 		_, rest, _ := strings.Cut(check("connection.user=writer", "table.whitelist="+table), "lacks a right: ")

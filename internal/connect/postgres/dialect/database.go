@@ -19,9 +19,6 @@ const sessionSQL = "SET default_transaction_read_only = on; SET lock_timeout = '
 
 type database struct{ conn *pgconn.PgConn }
 
-// Dial is the former name of the dialect.
-var Dial = Dialect()
-
 // Dialect returns that of PostgreSQL.
 func Dialect() polling.Dialect {
 	return polling.Dialect{Name: "PostgreSQL", Schemes: []string{"postgresql", "postgres"},

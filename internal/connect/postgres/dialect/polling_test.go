@@ -127,7 +127,8 @@ func testJavaOffsets(f *fixture) {
 		`{"query":"query"}`: "TABLE t"} {
 		clear(f.Offsets)
 		f.Commit(fmt.Sprintf(offset, partition, 1))
-		f.Equal(f.JSON(f.WantIDs("2 3", confluent, byBoth, timeColumn, "query="+query).Offsets), fmt.Sprintf(offset, partition, 3))
+		f.Equal(f.JSON(f.WantIDs("2 3", confluent, byBoth, timeColumn, "query="+query).Offsets),
+			fmt.Sprintf(offset, partition, 3))
 	}
 	for _, position := range []connect.Fields{{"incremeting": 1}, {"timestamp": "1"}, {"timestamp_nanos": 1}} {
 		if f.Connector.CheckOffset(connect.Offset{Partition: connect.Fields{"table": "t"}, Position: position}) == nil {
@@ -162,7 +163,8 @@ func testStartAndDelay(f *fixture) {
 func testNames(f *fixture) {
 	f.exec(`CREATE TABLE "a""; b.C" (id int, q int, "$1 ""n" int NOT NULL, "order') --" timestamp NOT NULL);
 		INSERT INTO "a""; b.C" VALUES (7, 0, 1, '2020-01-01')`)
-	b := f.WantIDs("7", confluent, byBoth, `table.whitelist=a"; b.C`, `incrementing.column.name=$1 "n`, "timestamp.column.name=order') --")
+	b := f.WantIDs("7", confluent, byBoth, `table.whitelist=a"; b.C`, `incrementing.column.name=$1 "n`,
+		"timestamp.column.name=order') --")
 	f.Equal(b.Records[0].Topic, "db.a___b.C")
 }
 
@@ -200,7 +202,8 @@ func testRefusals(f *fixture) {
 // testWorker has several tasks, and tables that appear, change and go.
 func testWorker(f *fixture) {
 	c := connecttest.Start(f.T, f.Connector)
-	c.Put("poll", append(f.Settings, "connector.class="+confluent, "mode=incrementing", "tasks.max=3", "table.poll.interval.ms=300",
+	c.Put("poll", append(f.Settings, "connector.class="+confluent, "mode=incrementing", "tasks.max=3",
+		"table.poll.interval.ms=300",
 		"value.converter=org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable=true")...)
 	c.Await("the report", func() bool { return strings.Contains(fmt.Sprint(c.Status("poll")), "no table matches") })
 	tables := []string{"a", "b", "c", "d"}
