@@ -153,3 +153,14 @@ func FuzzDecoders(f *testing.F) {
 		}
 	})
 }
+
+func TestAWideTableIsReadBack(t *testing.T) {
+	var fields []spec.Field
+	for i := range 3000 {
+		fields = append(fields, icetest.Column(fmt.Sprint("column", i), "long"))
+	}
+	schema := icetest.Schema(fields...)
+	rows := icetest.Rows(schema, 2)
+	data, _ := write(schema, nil, rows...)
+	equal(t, icetest.Must(read(data, schema, ReadOptions{})), rows)
+}

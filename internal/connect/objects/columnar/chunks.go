@@ -39,7 +39,7 @@ func OpenFile(in io.ReaderAt, size int64) (f *File, err error) {
 			return nil, err
 		}
 	}
-	if err := checkFooter(bytes.NewReader(tail), int64(len(tail))); err != nil {
+	if err := checkFooter(bytes.NewReader(tail), int64(len(tail)), structsMax); err != nil {
 		return nil, err
 	}
 	f = &File{in: in, size: size}

@@ -19,7 +19,7 @@ const (
 var errMetadata = errors.New("its metadata is damaged, or too large")
 
 // checkFooter checks that a file ends in a whole footer, with a schema of a bounded depth.
-func checkFooter(in io.ReaderAt, size int64) error {
+func checkFooter(in io.ReaderAt, size, childrenMax int64) error {
 	const schemaField, childrenField = 2, 5
 	var end [8]byte
 	if n, _ := in.ReadAt(end[:], size-8); n < len(end) || string(end[4:]) != "PAR1" {
@@ -44,7 +44,7 @@ func checkFooter(in io.ReaderAt, size int64) error {
 			if len(missing) > 0 {
 				missing[len(missing)-1]--
 			}
-			if len(missing) > nestingMax || children < 0 || children > columnsMax {
+			if len(missing) > nestingMax || children < 0 || children > childrenMax {
 				w.fail()
 			}
 			children = 0

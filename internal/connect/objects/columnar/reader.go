@@ -38,7 +38,7 @@ func guard(err *error) {
 func NewReader(in io.ReaderAt, size int64) (r *Reader, err error) {
 	const buffersBytes, bufferBytesMax = 32 << 20, 1 << 20
 	defer guard(&err)
-	if err := checkFooter(in, size); err != nil {
+	if err := checkFooter(in, size, columnsMax); err != nil {
 		return nil, err
 	}
 	patched := &overlay{file: in}
