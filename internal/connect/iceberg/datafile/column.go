@@ -136,7 +136,8 @@ func (c *column) endPage(n *node, o *options) error {
 
 func (s *scratch) addLevels(levels []byte, highest byte) {
 	if highest > 0 {
-		s.part, _ = (&rle.Encoding{BitWidth: bits.Len8(highest)}).EncodeLevels(s.part, levels) // the width is valid
+		// The width is valid.
+		s.part, _ = (&rle.Encoding{BitWidth: bits.Len8(highest)}).EncodeLevels(s.part, levels)
 		s.body = append(binary.LittleEndian.AppendUint32(s.body, uint32(len(s.part))), s.part...)
 	}
 }

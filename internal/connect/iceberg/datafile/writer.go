@@ -190,8 +190,9 @@ func (w *Writer) Close() (spec.DataFile, error) {
 	footer, err := thrift.Marshal(&thrift.CompactProtocol{}, &format.FileMetaData{
 		Version: 1, Schema: l.elements, NumRows: w.rows, RowGroups: w.groups,
 		KeyValueMetadata: []format.KeyValue{{Key: "iceberg.schema", Value: l.schemaJSON}},
-		CreatedBy:        "troupe version 1.0.0 (build iceberg)", // Java trusts statistics only with this form
-		ColumnOrders:     slices.Repeat([]format.ColumnOrder{{Value: &format.TypeDefinedOrder{}}}, len(l.leaves))})
+		// Java trusts statistics only with this form.
+		CreatedBy:    "troupe version 1.0.0 (build iceberg)",
+		ColumnOrders: slices.Repeat([]format.ColumnOrder{{Value: &format.TypeDefinedOrder{}}}, len(l.leaves))})
 	w.write(append(binary.LittleEndian.AppendUint32(footer, uint32(len(footer))), magic...))
 	file := spec.DataFile{Format: spec.Parquet, Records: w.rows, Bytes: w.written}
 	for _, g := range w.groups {

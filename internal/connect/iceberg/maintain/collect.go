@@ -48,7 +48,8 @@ func (c *collector) run(ctx context.Context, t *table.Table, now time.Time) (has
 	}
 	unused, ok := c.references.release(t.Metadata(), now, p.grace)
 	if !ok {
-		if len(c.references.lists) > len(t.Metadata().Snapshots)+garbageMax/10 && !hasMore { // bounds the memory
+		// Starting over bounds the memory.
+		if len(c.references.lists) > len(t.Metadata().Snapshots)+garbageMax/10 && !hasMore {
 			*c = collector{references: newReferences(), started: now}
 		}
 		return hasMore, err

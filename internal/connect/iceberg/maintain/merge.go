@@ -166,7 +166,8 @@ func commitJobs(ctx context.Context, t *table.Table, jobs []*job, before []spec.
 			return false, err
 		}
 		after, err := t.Files(ctx)
-		if err != nil || !slices.ContainsFunc(table.Ancestors(t.Metadata(), t.Snapshot()), follows) { // a rollback
+		// A rollback invalidates all jobs.
+		if err != nil || !slices.ContainsFunc(table.Ancestors(t.Metadata(), t.Snapshot()), follows) {
 			return false, err
 		}
 		jobs = stillValid(jobs, before, after)

@@ -76,7 +76,8 @@ func TestExpiryRespectsRetention(t *testing.T) {
 		{property: "max-snapshot-age-ms=102", want: "[] [1]"},
 		{property: "min-snapshots-to-keep=102", want: "[] [1 2]"},
 		{"", "main", spec.Ref{SnapshotID: 104, MaxSnapshotAgeMS: 1, MinSnapshotsToKeep: 103}, "[] [1]"},
-		{"", "main", spec.Ref{SnapshotID: 102, MaxRefAgeMS: 1}, "[] [1 2]"}, // two are staged or rolled back
+		// Two are staged or rolled back.
+		{"", "main", spec.Ref{SnapshotID: 102, MaxRefAgeMS: 1}, "[] [1 2]"},
 		{"", "x", spec.Ref{SnapshotID: 2, Type: "tag"}, "[] [1 3 4]"},
 		{"max-ref-age-ms=50", "x", spec.Ref{SnapshotID: 2, Type: "tag"}, "[x] [1 2 3 4]"},
 		{"", "x", spec.Ref{SnapshotID: 2, Type: "branch"}, "[] [3 4]"},

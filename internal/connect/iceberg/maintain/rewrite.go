@@ -189,7 +189,8 @@ func (r *rewriter) mergeDeletes(ctx context.Context) error {
 // store writes r.out into the job's partition, which can be one of an earlier spec.
 func (r *rewriter) store(ctx context.Context, f spec.DataFile) error {
 	m, input, directory := r.table.Metadata(), &r.job.removed()[0].File, ""
-	if p, err := spec.NewPartitioner(m.SpecByID(input.SpecID), m.Schema()); err == nil { // or its column is gone
+	// An earlier spec can have lost its column.
+	if p, err := spec.NewPartitioner(m.SpecByID(input.SpecID), m.Schema()); err == nil {
 		directory = p.Path(input.Partition)
 	}
 	f.Path = r.table.NewDataPath(directory)
