@@ -52,8 +52,7 @@ func javaClasses() []connect.JavaClass {
 			// Java ignores these or has renamed them. Their authors expect one row for each key.
 			connect.Refused(upsertAdvice, "iceberg.tables.upsert-mode", "iceberg.tables.upsert-enabled",
 				"iceberg.tables.upsert", "iceberg.tables.upsertModeEnabled", "iceberg.tables.cdcField",
-				"iceberg.upsert",
-				"iceberg.tables.write.upsert.enabled", "iceberg.tables.id-columns")),
+				"iceberg.upsert", "iceberg.tables.write.upsert.enabled")),
 		IsComplete:  true,
 		Differences: differences,
 	}
