@@ -237,9 +237,6 @@ func (t *target) apply(ctx context.Context, c *change) (err error) {
 		err = t.writer.Delete(sh.oldKey, false)
 	}
 	t.next[r.From] = t.session.newMark(r.From, r.Offset+1, r.Checksum)
-	if t.progress.waiting == 0 {
-		t.progress.oldest = r.Time
-	}
-	t.progress.waiting++
+	t.noteWaiting(r)
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/connect/foreground"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/catalog"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/datafile"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/delta"
@@ -47,6 +48,11 @@ func check(ctx context.Context, t *connect.Task) error {
 	}
 	if err := c.Check(ctx); err != nil {
 		return err
+	}
+	if foreground.IsStarting(ctx) { // its tasks would fence those of the first run
+		if err := catalog.LockWriter(c, t.Name, ""); err != nil {
+			return err
+		}
 	}
 	names := o.tables
 	if o.followsTopics() && t.Config.Text("transforms") == "" {

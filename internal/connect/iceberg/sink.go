@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/connect/iceberg/catalog"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/delta"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -54,6 +55,10 @@ func open(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
 	}
 	s := &sink{session: shared, router: router{shared.options, map[string][]string{}}, targets: map[string]*target{},
 		schedule: schedule{interval: shared.options.interval(shared.catalog.IsDirectory())}}
+	shared.status.targets = s.targets
+	if err := catalog.LockWriter(shared.catalog, t.Name, shared.workers); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
 	if err := s.resume(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -75,8 +80,10 @@ func (s *sink) resume(ctx context.Context) error {
 		}
 	}
 	for _, name := range names {
-		t := newTarget(s.session, name)
-		s.targets[name] = t
+		s.targets[name] = newTarget(s.session, name) // the status lists all during an outage
+	}
+	for _, name := range names {
+		t := s.targets[name]
 		if err := t.load(ctx); err != nil {
 			return inTable(name, err)
 		}
@@ -207,7 +214,7 @@ func (s *sink) Flush(ctx context.Context, checkpoints connect.Checkpoints) error
 		}
 	}
 	s.schedule.isBusy = false
-	s.session.status.showTables(s.targets)
+	s.session.status.showTables()
 	for p, at := range s.session.places {
 		checkpoints[p] = at.checkpoint()
 	}
@@ -216,7 +223,7 @@ func (s *sink) Flush(ctx context.Context, checkpoints connect.Checkpoints) error
 
 // commit commits each table that has changes. The checkpoints advance only after all have.
 func (s *sink) commit(ctx context.Context) error {
-	s.session.status.showTables(s.targets)
+	s.session.status.showTables()
 	for _, name := range slices.Sorted(maps.Keys(s.targets)) {
 		if err := s.targets[name].commit(ctx); err != nil {
 			return inTable(name, err)
@@ -269,6 +276,6 @@ func (s *sink) closeTargets() (err error) {
 
 func (s *sink) Close() error {
 	err := s.closeTargets()
-	s.session.status.showTables(nil)
+	s.session.status.showTables()
 	return errors.Join(err, s.session.catalog.Close())
 }

@@ -2,7 +2,6 @@ package iceberg
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
+	"github.com/troupe-broker/troupe/internal/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -18,63 +18,62 @@ import (
 // shownMax bounds the tables and the fields in a status, which has room for a few details.
 const shownMax = 20
 
-// progress is how far a task has written a table.
-type progress struct {
-	// committed is the time of the connector's last commit, or zero.
-	committed time.Time
-	// waiting counts the records that were read since, and oldest is the timestamp of the first.
-	waiting int64
-	oldest  time.Time
-}
-
-func (p progress) describe(now time.Time) string {
-	last := "no commit yet"
-	if !p.committed.IsZero() {
-		last = "committed at " + p.committed.UTC().Format(time.RFC3339)
+// noteWaiting counts a record. One without a timestamp, or from the future, waits from now on.
+func (t *target) noteWaiting(r *connect.Record) {
+	if t.progress.Waiting == 0 {
+		t.progress.Since = time.Now()
+		if r.Time.UnixMilli() > 0 && r.Time.Before(t.progress.Since) {
+			t.progress.Since = r.Time
+		}
 	}
-	if p.waiting == 0 {
-		return last + ", no records waiting"
-	}
-	behind := max(now.Sub(p.oldest), 0).Round(time.Second)
-	return fmt.Sprintf("%s, %s waiting, %v behind", last, text.Plural(p.waiting, "record"), behind)
+	t.progress.Waiting++
 }
 
 // status reports the facts about a task.
 type status struct {
 	task    *connect.SinkTask
+	targets map[string]*target
 	inexact cdc.Inexact
 	// skipped counts the records that the settings leave out.
 	skipped int64
 	// shown has the tables in the status, and dropped the fields without a column.
 	shown, dropped []string
-	hasOutage      bool
+	// outageBegan is zero without an outage.
+	outageBegan time.Time
 	// unmaintained is the table whose maintenance has failed last.
 	unmaintained string
 	warnings     delay.Quota
 }
 
 // showTables prefers the tables with the most waiting records.
-func (s *status) showTables(targets map[string]*target) {
-	names := slices.SortedFunc(maps.Keys(targets), func(a, b string) int {
-		return cmp.Or(cmp.Compare(targets[b].progress.waiting, targets[a].progress.waiting), cmp.Compare(a, b))
+func (s *status) showTables() {
+	names := slices.SortedFunc(maps.Keys(s.targets), func(a, b string) int {
+		return cmp.Or(cmp.Compare(s.targets[b].progress.Waiting, s.targets[a].progress.Waiting), cmp.Compare(a, b))
 	})
 	names = names[:min(len(names), shownMax)]
 	for _, name := range s.shown {
 		if !slices.Contains(names, name) {
-			s.task.Report("table "+text.Escape(name), "")
+			s.task.Report(tablestatus.Prefix+text.Escape(name), "")
 		}
 	}
 	for _, name := range names {
-		state := "does not exist"
-		if t := targets[name]; t.table != nil {
-			state = t.progress.describe(time.Now())
-		}
-		s.task.Report("table "+text.Escape(name), state)
+		s.task.Report(tablestatus.Prefix+text.Escape(name), s.describe(s.targets[name]))
 	}
 	s.shown = names
 	if s.skipped > 0 {
 		s.task.Report("skipped", strconv.FormatInt(s.skipped, 10))
 	}
+}
+
+func (s *status) describe(t *target) string {
+	progress := t.progress
+	if progress.Since.IsZero() { // the task reads no records during an outage
+		progress.Since = s.outageBegan
+	}
+	if t.table == nil && progress.Since.IsZero() {
+		return "does not exist"
+	}
+	return progress.Detail()
 }
 
 func (s *status) noteSkipped(r *connect.Record) {
@@ -92,10 +91,13 @@ func (s *status) noteDropped(field string) {
 
 // noteOutage takes nil for its end.
 func (s *status) noteOutage(err error) {
-	if err != nil && !s.hasOutage {
+	if err == nil {
+		s.outageBegan = time.Time{}
+	} else if s.outageBegan.IsZero() {
 		s.task.Log.Warn("an Iceberg catalog or store is unavailable: the sink waits", "err", err)
+		s.outageBegan = time.Now()
+		s.showTables()
 	}
-	s.hasOutage = err != nil
 	s.showError("outage", err)
 }
 

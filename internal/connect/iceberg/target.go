@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/delta"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/maintain"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/table"
+	"github.com/troupe-broker/troupe/internal/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -33,7 +34,7 @@ type target struct {
 
 	// stored has the task's marks in the table, and next those after the waiting changes.
 	stored, next marks
-	progress     progress
+	progress     tablestatus.Table
 
 	maintainer *maintain.Maintainer
 	// isMaintained is false after a commit, and while the maintenance has more to do.
@@ -79,7 +80,7 @@ func (t *target) resume(ctx context.Context) error {
 		return err
 	}
 	if all.TimeMS != 0 {
-		t.progress.committed = time.UnixMilli(all.TimeMS)
+		t.progress.Committed = time.UnixMilli(all.TimeMS)
 	} else if warning := describePredecessor(t.table); warning != "" {
 		s.task.Report("predecessor", text.Escape(t.name)+": "+warning)
 	}
@@ -141,7 +142,7 @@ func (t *target) commit(ctx context.Context) error {
 	for p, m := range t.stored {
 		t.session.places[p].noteCommitted(t.session.options.noteName(t.name), m.Next)
 	}
-	t.progress = progress{committed: time.Now()}
+	t.progress = tablestatus.Table{Committed: time.Now()}
 	t.isMaintained = false
 	return t.bind()
 }

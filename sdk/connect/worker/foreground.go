@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/troupe-broker/troupe/internal/connect/foreground"
 	"github.com/troupe-broker/troupe/internal/connect/plan"
 	"github.com/troupe-broker/troupe/internal/connect/state"
 	"github.com/troupe-broker/troupe/internal/connect/task"
@@ -106,7 +107,7 @@ func (f *Foreground) endKilledTasks(ctx context.Context, connectors []map[string
 }
 
 func (f *Foreground) add(ctx context.Context, settings map[string]string) error {
-	p, err := task.CheckDespiteOutage(ctx, f.env, settings)
+	p, err := task.CheckDespiteOutage(foreground.Starting(ctx), f.env, settings)
 	if err != nil {
 		return err
 	}

@@ -29,6 +29,8 @@ type directory struct {
 	properties  fileio.Properties
 	files       *fileio.Files
 	syncFailure atomic.Pointer[error]
+	// writerLock is nil before [LockWriter].
+	writerLock *os.File
 }
 
 func openDirectory(t *connect.Task, p fileio.Properties) (Catalog, error) {
@@ -63,6 +65,9 @@ func (*directory) IsDirectory() bool { return true }
 
 func (d *directory) Close() error {
 	d.files.Close()
+	if d.writerLock != nil {
+		d.writerLock.Close()
+	}
 	return d.root.Close()
 }
 
