@@ -17,7 +17,8 @@ type class = connect.Class[connect.Transform]
 // Classes returns all transforms.
 func Classes() []*class {
 	all := slices.Concat(cast(), extractField(), flatten(), headerFrom(), hoistField(), insertField(), maskField(), replaceField(),
-		setSchemaMetadata(), timestampConverter(), logicalTableRouters(), icebergClasses(), []*class{timezoneConverter()},
+		setSchemaMetadata(), timestampConverter(), logicalTableRouters(), icebergClasses(),
+		[]*class{timezoneConverter()},
 		[]*class{dropHeaders(), filter(), insertHeader(), regexRouter(), timestampRouter(), valueToKey(), extractNewRecordState(), eventRouter()})
 	for _, c := range all {
 		c.IsComplete = true

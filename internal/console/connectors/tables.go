@@ -21,6 +21,7 @@ func progressTable(r *web.Request, tables tablestatus.Tables) *web.Table {
 		}},
 		column{Title: "Waiting records", Numeric: true, Minor: true,
 			Cell: func(t row) web.Cell { return web.Count(t.Waiting) }},
-		column{Title: "Behind", Numeric: true, Cell: func(t row) web.Cell { return web.Duration(t.Behind(time.Now())) }},
+		column{Title: "Behind", Numeric: true,
+			Cell: func(t row) web.Cell { return web.Duration(t.Behind(time.Now())) }},
 	).Titled("Tables")
 }
