@@ -77,7 +77,8 @@ func Transport(config *tls.Config) http.RoundTripper { return transport{config} 
 type transport struct{ config *tls.Config }
 
 func (t transport) RoundTrip(q *http.Request) (*http.Response, error) {
-	one := &http.Transport{TLSClientConfig: ForHost(t.config, q.URL.Hostname()), DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment}
+	one := &http.Transport{TLSClientConfig: ForHost(t.config, q.URL.Hostname()), DisableKeepAlives: true,
+		Proxy: http.ProxyFromEnvironment}
 	return one.RoundTrip(q)
 }
 
@@ -119,6 +120,7 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	encrypted := tls.Dialer{NetDialer: &net.Dialer{Timeout: time.Duration(d.timeout.Load())}, Config: ForHost(d.config, host)}
+	encrypted := tls.Dialer{NetDialer: &net.Dialer{Timeout: time.Duration(d.timeout.Load())},
+		Config: ForHost(d.config, host)}
 	return encrypted.DialContext(ctx, network, address)
 }
