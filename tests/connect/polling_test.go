@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -48,9 +47,7 @@ func pollingPeak(t *testing.T, database *servers.Postgres, count int) int {
 		}
 		return ""
 	})
-	_, rest, _ := strings.Cut(m.proc("status"), "VmHWM:")
-	peak, err := strconv.Atoi(strings.Fields(rest)[0])
-	must(t, err)
+	peak := m.peak()
 	t.Logf("%d rows: a peak of %d KiB", count, peak)
 	return peak
 }

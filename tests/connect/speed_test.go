@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -33,18 +34,14 @@ const accountsTable = `CREATE TABLE %s (id integer PRIMARY KEY, owner text, bala
 // TestSpeed compares our worker with Java's. Both use one broker, one after the other, and both
 // repeat each piece of work until their CPU time for it has levelled off.
 func TestSpeed(t *testing.T) {
-	if !*measures {
-		t.Skip("a measurement: run it with -connect.speed")
-	}
-	b := broker.New(t, t.TempDir(), "--set", "group.initial.rebalance.delay.ms=0")
-	b.Start()
+	b := startMeasuring(t)
 	m := measurement{admin: kadm.NewClient(b.NewClient(t)), database: servers.StartPostgres(t, "max_wal_size=8GB"), dir: t.TempDir()}
 	for _, name := range []string{"troupe", "java"} {
 		t.Run(name, func(t *testing.T) {
 			m.t = t
 			began := time.Now()
 			if name == "java" {
-				m.worker = startJava(t, b.Addr)
+				m.worker = startJava(t, b.Addr, servers.DebeziumPlugins(t))
 			} else {
 				m.worker = startWorker(t, b.Addr, m.dir)
 			}
@@ -61,13 +58,22 @@ func TestSpeed(t *testing.T) {
 	}
 }
 
-func startJava(t *testing.T, brokers string) workerProcess {
+// startMeasuring skips the test unless measurements were asked for, and starts its broker.
+func startMeasuring(t *testing.T) *broker.Broker {
+	if !*measures {
+		t.Skip("a measurement: run it with -connect.speed")
+	}
+	return startBroker(t, 1)
+}
+
+func startJava(t *testing.T, brokers, plugins string, settings ...string) workerProcess {
 	address, dir := freeAddress(t), t.TempDir()
 	properties := filepath.Join(dir, "worker.properties")
-	must(t, os.WriteFile(properties, []byte(strings.Join([]string{"bootstrap.servers=" + brokers, "listeners=http://" + address,
-		"plugin.path=" + servers.DebeziumPlugins(t), "plugin.discovery=service_load", "offset.storage.file.filename=" + dir + "/offsets",
-		"key.converter=org.apache.kafka.connect.json.JsonConverter", "value.converter=org.apache.kafka.connect.json.JsonConverter"}, "\n")),
-		0o600))
+	settings = append(settings, "bootstrap.servers="+brokers, "listeners=http://"+address, "plugin.path="+plugins,
+		"plugin.discovery=service_load", "offset.storage.file.filename="+dir+"/offsets",
+		"key.converter=org.apache.kafka.connect.json.JsonConverter",
+		"value.converter=org.apache.kafka.connect.json.JsonConverter")
+	must(t, os.WriteFile(properties, []byte(strings.Join(settings, "\n")), 0o600))
 	p := startProcess(t, func() *exec.Cmd { return exec.Command("../peers/kafka", "connect-standalone", properties) })
 	return workerProcess{p, awaitREST(t, address)}
 }
@@ -96,7 +102,7 @@ func (m *measurement) warmAndMeasure(name string, work func(name string) (figure
 	result, err := warm.Up(limit, func() (warm.Sample, error) {
 		round++
 		meter := m.startMeter()
-		work(fmt.Sprint(name, round))
+		m.t.Logf("warming up:\n%s", work(fmt.Sprint(name, round)))
 		return meter.Sample(1), nil
 	})
 	must(m.t, err)
@@ -113,6 +119,23 @@ func (m *measurement) memory() string {
 	_, rest, _ := strings.Cut(m.proc("status"), "VmRSS:")
 	_, own, _ := strings.Cut(rest, "RssAnon:")
 	return strings.Fields(rest)[0] + " KiB resident, " + strings.Fields(own)[0] + " of them not of files"
+}
+
+// peak returns the most resident KiB that the worker has had.
+func (m *measurement) peak() int {
+	_, rest, _ := strings.Cut(m.proc("status"), "VmHWM:")
+	peak, err := strconv.Atoi(strings.Fields(rest)[0])
+	must(m.t, err)
+	return peak
+}
+
+// cost describes what the worker spends on work with a number of rows.
+func (m *measurement) cost(count int, work func()) string {
+	began, meter := time.Now(), m.startMeter()
+	work()
+	s := meter.Sample(float64(count) / 1e6)
+	return fmt.Sprintf("%d rows in %.1f s; CPU time for a million: %.1f s, and %.1f s in the compilers; peak: %d MiB",
+		count, time.Since(began).Seconds(), (s.CPU-s.Compiling)/s.Work, s.Compiling/s.Work, m.peak()>>10)
 }
 
 func (m *measurement) startMeter() warm.Meter { return warm.StartMeter(m.worker.running.Process.Pid) }
