@@ -110,19 +110,23 @@ func describeEvents(records []*kgo.Record, name string) (all map[string][]string
 		if !strings.HasPrefix(r.Topic, "cdc_"+name+".") {
 			continue
 		}
-		var headers []string
-		for _, h := range r.Headers {
-			if !strings.HasPrefix(h.Key, "__troupe.") {
-				headers = append(headers, h.Key+"="+string(h.Value))
-			}
-		}
-		slices.Sort(headers)
 		place := fmt.Sprint(r.Topic, "/", r.Partition)
-		rest := varying.ReplaceAllString(fmt.Sprintf("value %s headers %s", r.Value, strings.Join(headers, " ")), "$1$2$3")
+		rest := varying.ReplaceAllString(fmt.Sprintf("value %s headers %s", r.Value, describeHeaders(r)), "$1$2$3")
 		all[place] = append(all[place], fmt.Sprintf("key %s %s", r.Key, rest))
 		count++
 	}
 	return all, count
+}
+
+func describeHeaders(r *kgo.Record) string {
+	var headers []string
+	for _, h := range r.Headers {
+		if !strings.HasPrefix(h.Key, "__troupe.") {
+			headers = append(headers, h.Key+"="+string(h.Value))
+		}
+	}
+	slices.Sort(headers)
+	return strings.Join(headers, " ")
 }
 
 // compareEvents returns the places at which records begin to differ, or "".

@@ -247,7 +247,7 @@ func (o *Options) heartbeats() func() connect.Record {
 	topic := cmp.Or(o.TopicName(o.Text("topic.heartbeat.name")), o.TopicName(o.Text("topic.heartbeat.prefix"),
 		o.Prefix))
 	return func() connect.Record {
-		return connect.Record{Topic: topic, Key: StructData(key, o.Prefix), Value: StructData(value,
-			time.Now().UnixMilli())}
+		return connect.Record{Topic: topic, Partition: new(int32), Key: StructData(key, o.Prefix),
+			Value: StructData(value, time.Now().UnixMilli())}
 	}
 }
