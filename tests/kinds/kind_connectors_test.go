@@ -38,6 +38,8 @@ func init() {
 			}})
 }
 
+const newWorkerNote = "The worker always runs this release, since 0.4.0 lacks the connector."
+
 var connectorReady = regexp.MustCompile(`ready url=(\S+) `)
 
 // connectorWorker is a process with one connector, whose settings only the cluster keeps.
@@ -48,18 +50,28 @@ type connectorWorker struct {
 	name, file string
 	process    *exec.Cmd
 	rest       *client.Client
+	// isNew is set for a connector that the last release lacks.
+	isNew bool
 }
 
 // createConnector leaves the worker running.
 func (w *connectorWorker) createConnector(ctx context.Context, class, topicSetting string) error {
-	w.file = filepath.Join(w.site.t.TempDir(), "lines")
-	w.site.t.Cleanup(w.stop)
-	if err := cmp.Or(os.WriteFile(w.file, nil, 0o600), w.site.createTopic(ctx, w.name, 2), w.start(ctx)); err != nil {
+	if err := w.createWorker(ctx); err != nil {
 		return err
 	}
+	return w.put(ctx, map[string]string{"connector.class": class, topicSetting: w.name,
+		"file": w.file, "key.converter": "StringConverter", "value.converter": "StringConverter"})
+}
+
+func (w *connectorWorker) createWorker(ctx context.Context) error {
+	w.file = filepath.Join(w.site.t.TempDir(), "lines")
+	w.site.t.Cleanup(w.stop)
+	return cmp.Or(os.WriteFile(w.file, nil, 0o600), w.site.createTopic(ctx, w.name, 2), w.start(ctx))
+}
+
+func (w *connectorWorker) put(ctx context.Context, settings map[string]string) error {
 	return insist(ctx, func() error {
-		_, err := w.rest.Put(ctx, w.name, map[string]string{"connector.class": class, topicSetting: w.name,
-			"file": w.file, "key.converter": "StringConverter", "value.converter": "StringConverter"})
+		_, err := w.rest.Put(ctx, w.name, settings)
 		return err
 	})
 }
@@ -77,7 +89,9 @@ func (w *connectorWorker) start(ctx context.Context) error {
 	defer log.Close()
 	process := broker.Command(w.site.t, "connect", "worker", "--group", w.name, "--listen", "127.0.0.1:0",
 		"--allow-dir", filepath.Dir(w.file), "-b", w.site.properties)
-	process.Path = w.site.program()
+	if !w.isNew {
+		process.Path = w.site.program()
+	}
 	process.Stdout = log
 	process.Stderr = log
 	process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -113,13 +127,18 @@ func (w *connectorWorker) stop() {
 func (w *connectorWorker) compare(ctx context.Context, judge func(lines, records []int) error) error {
 	records, readErr := w.site.read(ctx, w.name)
 	content, fileErr := os.ReadFile(w.file)
-	status, err := w.rest.Status(ctx, w.name)
 	var lines []int
 	for line := range strings.FieldsSeq(string(content)) {
 		id, _ := strconv.Atoi(line)
 		lines = append(lines, id)
 	}
-	err = cmp.Or(readErr, fileErr, err, judge(lines, idsOf(records)))
+	return w.withStatus(ctx, cmp.Or(readErr, fileErr, judge(lines, idsOf(records))))
+}
+
+// withStatus adds the task's status to the result of a check, which fails unless the task runs.
+func (w *connectorWorker) withStatus(ctx context.Context, result error) error {
+	status, err := w.rest.Status(ctx, w.name)
+	err = cmp.Or(err, result)
 	if err != nil || len(status.Tasks) != 1 || status.Tasks[0].State != "RUNNING" {
 		return errors.Join(err, fmt.Errorf("the tasks are %+v", status.Tasks))
 	}
@@ -129,7 +148,7 @@ func (w *connectorWorker) compare(ctx context.Context, judge func(lines, records
 // notCopied returns an error if a copy lacks IDs of its original. No setback excuses that.
 func notCopied(original, copied []int) error {
 	isCopied := func(id int) bool { return slices.Contains(copied, id) }
-	return listError("missing in the copy", slices.DeleteFunc(original, isCopied))
+	return listError("missing in the copy", slices.DeleteFunc(slices.Clone(original), isCopied))
 }
 
 func (w *connectorWorker) remove(ctx context.Context) error {

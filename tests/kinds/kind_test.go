@@ -7,6 +7,7 @@ package kinds
 
 import (
 	"context"
+	"testing"
 	"time"
 )
 
@@ -50,6 +51,8 @@ type kind struct {
 	title, promise string
 	// topics are those to which a user may try to add partitions. The cluster may refuse.
 	topics []string
+	// setUp, unless it is nil, starts a server that all runs of a test share.
+	setUp func(*testing.T)
 	// build returns the workload. It does no I/O.
 	build func(*site) workload
 }

@@ -123,7 +123,13 @@ func sideBySide(count int, call func(int)) {
 }
 
 func chosenKinds(t *testing.T) []kind {
-	return choose(t, allKinds, *kindNames, func(k kind) string { return k.name })
+	kinds := choose(t, allKinds, *kindNames, func(k kind) string { return k.name })
+	for _, k := range kinds {
+		if k.setUp != nil {
+			k.setUp(t)
+		}
+	}
+	return kinds
 }
 
 func chosenOperations(t *testing.T) []operation {
