@@ -1,6 +1,12 @@
 package connect
 
-import "context"
+import (
+	"context"
+	"errors"
+)
+
+// ErrNoTopic is the error of a [SinkTask]'s ReadBacklog for a missing topic.
+var ErrNoTopic = errors.New("there is no such topic")
 
 // Sink writes to another system. One goroutine calls its methods. After an error it is closed, and
 // later opened again at its committed checkpoints. No more records are read while a method waits.
@@ -70,6 +76,9 @@ type SinkTask struct {
 	Publish func(ctx context.Context, topic NewTopic, key, value []byte, headers []Header) error
 	// PrepareTopic creates a topic for Publish, and fails unless the worker may write to it.
 	PrepareTopic func(ctx context.Context, topic NewTopic) error
+	// ReadBacklog visits the committed values of a topic after a group's offsets, such as the work
+	// that Java's sink has left unfinished. It fails if some have been deleted.
+	ReadBacklog func(ctx context.Context, topic, group string, visit func(value []byte) error) error
 	// MissDelete is the report behind [SinkTask.Ignore].
 	MissDelete func(r *Record)
 }

@@ -38,7 +38,7 @@ func (t *target) prepare(ctx context.Context, c *change, later []connect.Record)
 		return false, err
 	}
 	if c.writesRow() {
-		return true, t.prepareRow(ctx, c, later)
+		return true, t.prepareWidened(ctx, c, later)
 	}
 	err = errNoKey
 	if t.shape.keys != nil {

@@ -35,6 +35,7 @@ func TestTables(t *testing.T) {
 		testUpserts, testDuplicateKeys, testChangeEvents, testUnchangedValues, testOperationField, testForeignRewrites,
 		testPlainJSON, testLogicalTypes, testForeignSchemaChanges, testManyPartitions, testRouting, testApacheDefaults,
 		testRefusedTables, testConformance, testDirectory, testSeveralTasks, testRecreatedTopic, testRegistryFormats,
+		testWidenedNumbers, testWideningBesideOthers, testRolledBackWidening, testUnfinishedJavaCommit,
 		testDeadLetters, testRestoredBroker, testCapturedAppends,
 	} {
 		_, name, _ := strings.Cut(runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name(), "iceberg.test")
@@ -186,6 +187,7 @@ func (f *fixture) tryOpen(more ...string) (*driver, error) {
 		}
 		return nil
 	}
+	t.ReadBacklog = func(context.Context, string, string, func([]byte) error) error { return connect.ErrNoTopic }
 	t.Reject = func(_ context.Context, _ *connect.Record, reason error) error {
 		f.Log("rejected:", reason)
 		f.rejected = append(f.rejected, reason.Error())

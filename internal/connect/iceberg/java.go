@@ -1,11 +1,10 @@
 package iceberg
 
 import (
+	"cmp"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/troupe-broker/troupe/internal/connect/iceberg/table"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -26,6 +25,8 @@ type behavior struct {
 	roundsDecimals bool
 	// dropsUnknownFields leaves out fields without a column, if the schema may not evolve.
 	dropsUnknownFields bool
+	// expectsPredecessor checks Java's control topic even if no known table has a commit of Java's.
+	expectsPredecessor bool
 }
 
 func behaviorOf(c connect.Config) behavior {
@@ -33,7 +34,7 @@ func behaviorOf(c connect.Config) behavior {
 		return behavior{}
 	}
 	return behavior{needsTables: true, skipsUnrouted: true, keepsPhysicalTypes: true, roundsDecimals: true,
-		dropsUnknownFields: true}
+		dropsUnknownFields: true, expectsPredecessor: true}
 }
 
 func javaClasses() []connect.JavaClass {
@@ -43,7 +44,7 @@ func javaClasses() []connect.JavaClass {
 			nullDefaultSetting: "true", upsertSetting: "false", eventsSetting: "false", metadataSetting: "",
 			intervalSetting: "300000", maintainSetting: "false", ignoreCaseSetting: "false"},
 		Settings: slices.Concat(
-			// These configure the control topic and its coordinator, which this sink does not need.
+			// These configure the control topic and its coordinator, which only Java's sink writes.
 			connect.Ignored("iceberg.control.topic", "iceberg.control.group-id", "iceberg.control.group-id-prefix",
 				"iceberg.control.commit.timeout-ms", "iceberg.control.commit.threads", "iceberg.connect.group-id",
 				"iceberg.control.commit.max-consecutive-failures", "iceberg.coordinator.transactional.prefix",
@@ -63,7 +64,7 @@ func javaClasses() []connect.JavaClass {
 
 func differences(c connect.Config) []string {
 	all := []string{
-		"the control topic is not read: Java's sink must have committed all its files before this one continues",
+		"if Java's sink is stopped during a commit, this one refuses to continue until Java has completed it",
 		"a table that is dropped or rolled back gets its records again",
 		"a number that an integer column cannot hold, or a text that is no boolean, is a bad record",
 	}
@@ -73,14 +74,12 @@ func differences(c connect.Config) []string {
 	return all
 }
 
-// describePredecessor returns a warning if Apache's sink has written a table. That sink advances
-// its consumer group before it commits the table.
-func describePredecessor(t *table.Table) string {
-	for _, s := range table.Ancestors(t.Metadata(), t.Snapshot()) {
-		if s.Summary["kafka.connect.commit-id"] != "" {
-			return "Apache's sink last committed at " + time.UnixMilli(s.TimestampMS).UTC().Format(time.RFC3339) +
-				"; if it was stopped during a later commit, set the offsets back to that commit's first records"
-		}
+// controlTopic returns that of Java's sink, and the group that its events name.
+func controlTopic(t *connect.Task) (topic, group string) {
+	given := t.Config.Below("")
+	group = cmp.Or(given["iceberg.connect.group-id"], "connect-"+t.Name)
+	if t.Config.JavaClass() == tabularClass {
+		group = cmp.Or(given["iceberg.control.group-id"], "cg-control-"+t.Name)
 	}
-	return ""
+	return cmp.Or(given["iceberg.control.topic"], "control-iceberg"), group
 }

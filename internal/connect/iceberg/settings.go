@@ -26,6 +26,8 @@ const (
 	bufferSetting      = "buffer.bytes"
 	maintainSetting    = "maintenance.enabled"
 
+	controlCheckSetting = "control.topic.check"
+
 	createPrefix = "iceberg.tables.auto-create-props."
 	writePrefix  = "iceberg.tables.write-props."
 	// A table's own setting is tablePrefix, its name, a dot and one of the endings. Its default is
@@ -70,6 +72,7 @@ func settings() []connect.Setting {
 			Doc: "The time between commits. The default is a minute, or 10 seconds for a directory."},
 		{Name: bufferSetting, Kind: connect.Integer, Default: "67108864", Min: 1 << 20,
 			Doc: "The memory of a task for rows and keys that are not committed."},
+		flag(controlCheckSetting, "true", "Continues after Apache's sink only if that has completed its last commit."),
 		flag(maintainSetting, "true", "Merges small files, expires snapshots, and deletes the sink's unused files."),
 	}, catalog.Settings())
 }

@@ -18,6 +18,7 @@ import (
 // shape turns changes into the rows, keys and columns of one table. It has no input or output.
 type shape struct {
 	options *options
+	branch  string
 	// givenKeys are the ID columns of the settings, and identifiers those of the schema.
 	givenKeys, identifiers []string
 	// keys are the columns by which rows are replaced, or nil while they are appended.
@@ -38,7 +39,8 @@ type shape struct {
 }
 
 func newShape(o *options, name string) shape {
-	return shape{options: o, givenKeys: split(o.ofTable(name, keysEnding), ","), seen: map[*connect.Schema]bool{}}
+	return shape{options: o, givenKeys: split(o.ofTable(name, keysEnding), ","), seen: map[*connect.Schema]bool{},
+		branch: o.ofTable(name, branchEnding)}
 }
 
 func (s *shape) bind(m *spec.Metadata, keys []string) {

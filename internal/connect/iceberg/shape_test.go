@@ -127,12 +127,15 @@ func testApacheDefaults(f *fixture) {
 	f.committed = connect.Checkpoint{Next: 1, Lineage: "java"}
 	f.must(f.open("iceberg.tables=t").sink.targets[f.table].table.Commit(f.Context(),
 		table.Change{Operation: "append", Summary: map[string]string{"kafka.connect.commit-id": "1"}}))
-	f.open("iceberg.tables=t").put(`1|{"n":"1","more":2}`, `1|null`, `{"N":2}`, `{"n":5000000000}`).crash()
+	_, err := f.tryOpen("iceberg.tables=t")
+	f.fails(err, "control-iceberg: there is no such topic")
+	f.open("iceberg.tables=t", controlCheckSetting+"=false").
+		put(`1|{"n":"1","more":2}`, `1|null`, `{"N":2}`, `{"n":5000000000}`).crash()
 	f.open("iceberg.tables=t").write()
 	f.wantAll(numbered(0, 1)...)
 	f.wantRejected("required", "range")
-	if f.report("fields without a column") == "" || f.report("predecessor") == "" {
-		f.Error("the status lacks the dropped fields or the predecessor")
+	if f.report("fields without a column") == "" {
+		f.Error("the status lacks the dropped fields")
 	}
 }
 

@@ -96,6 +96,9 @@ func (s *sink) resume(ctx context.Context) error {
 			}
 		}
 	}
+	if err := s.checkPredecessor(ctx); err != nil {
+		return err
+	}
 	for p, at := range s.session.places {
 		task.Checkpoints[p] = at.checkpoint()
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/maintain"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/table"
 	"github.com/troupe-broker/troupe/internal/connect/tablestatus"
-	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -31,6 +30,8 @@ type target struct {
 	// loaded is when the catalog was last asked.
 	loaded time.Time
 	shape  shape
+	// fixed has the reasons for which columns could not be widened, by their IDs.
+	fixed map[int]error
 
 	// stored has the task's marks in the table, and next those after the waiting changes.
 	stored, next marks
@@ -42,7 +43,7 @@ type target struct {
 }
 
 func newTarget(s *session, name string) *target {
-	return &target{session: s, name: name, shape: newShape(s.options, name)}
+	return &target{session: s, name: name, shape: newShape(s.options, name), fixed: map[int]error{}}
 }
 
 // load opens the table, if it exists.
@@ -66,7 +67,7 @@ func (t *target) load(ctx context.Context) error {
 	s.names[t.table.Metadata().UUID] = t.name
 	t.writer = delta.NewWriter(t.table, delta.Options{Retry: s.retry, Directories: s.task.Directories,
 		BufferBytes: s.options.bufferBytes, Tables: max(len(s.options.tables), len(s.task.Partitions))})
-	if err := t.bind(); err != nil {
+	if err := cmp.Or(t.repeatWidening(ctx), t.bind()); err != nil {
 		return err
 	}
 	return t.resume(ctx)
@@ -81,8 +82,6 @@ func (t *target) resume(ctx context.Context) error {
 	}
 	if all.TimeMS != 0 {
 		t.progress.Committed = time.UnixMilli(all.TimeMS)
-	} else if warning := describePredecessor(t.table); warning != "" {
-		s.task.Report("predecessor", text.Escape(t.name)+": "+warning)
 	}
 	t.stored = all.of(s.places)
 	t.next = maps.Clone(t.stored)
@@ -160,7 +159,7 @@ func (t *target) tryCommit(ctx context.Context) error {
 		return err
 	case maps.Equal(own, t.next): // the response to an earlier attempt was lost
 		return nil
-	case !maps.Equal(own, t.stored):
+	case !maps.Equal(own, t.stored), t.narrowedSchema() != nil:
 		return errOffsetsChanged
 	}
 	// A successor with another lineage would not show in these marks.

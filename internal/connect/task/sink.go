@@ -69,6 +69,7 @@ func runSink(u *run) error {
 	t := &connect.SinkTask{Task: u.task(), Checkpoints: s.checkpoints(), Partitions: map[string]int32{}, Commit: s.confirm,
 		Verify: s.verify, Reject: s.reject, Publish: s.publish, PrepareTopic: s.prepareTopic, MissDelete: s.missDelete}
 	t.Rewind = s.rewind
+	t.ReadBacklog = u.readBacklog
 	t.MayBeAhead = s.hasSetback()
 	for name, topic := range s.topics {
 		t.Partitions[name] = topic.Partitions

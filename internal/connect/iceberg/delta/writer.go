@@ -3,6 +3,7 @@
 package delta
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,6 +59,9 @@ func NewWriter(t *table.Table, o Options) *Writer {
 // Bind takes the table's current schema and partitioning for further rows. No row may have come
 // since [Writer.Seal].
 func (w *Writer) Bind() error {
+	if err := w.checkColumns(); err != nil {
+		return err
+	}
 	w.schema = w.table.Metadata().Schema()
 	if w.keys != nil {
 		if err := w.keys.bind(w.schema); err != nil {
@@ -198,7 +202,7 @@ func (w *Writer) Change(ctx context.Context) (c table.Change, err error) {
 	if len(w.files.stored) > 0 && time.Since(w.files.firstStored) > uncommittedMax {
 		return c, fmt.Errorf("files have waited over %v for their commit, and are written again", uncommittedMax)
 	}
-	if err := w.follow(ctx); err != nil {
+	if err := cmp.Or(w.checkColumns(), w.follow(ctx)); err != nil {
 		return c, err
 	}
 	if w.truncates {

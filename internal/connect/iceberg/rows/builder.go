@@ -143,7 +143,7 @@ func (b *Builder) value(c *column, d connect.Data) (any, error) {
 	case c.Type.Kind == spec.List && isList:
 		return b.listValue(c, items, convert.Items(d.Schema))
 	}
-	value, err := b.rules.primitive(&c.Type, d)
+	value, err := b.rules.fit(&c.Field, d)
 	if err != nil {
 		return nil, fmt.Errorf("its column has the type %v, and %w", c.Type, err)
 	}

@@ -136,7 +136,7 @@ func widenNew(t *spec.Type, kind spec.Kind) {
 }
 
 // Foresee makes new columns of whole numbers doubles, if a later value has fractions for them. JSON
-// writes 10.0 as 10, and a long can never become a double.
+// writes 10.0 as 10, and widening a long later copies the table.
 func (r *Rules) Foresee(columns []spec.Field, later connect.Data) {
 	for i := range columns {
 		c := &columns[i]

@@ -95,7 +95,7 @@ func (r *Rules) logicalKind(s *connect.Schema) spec.Kind {
 }
 
 func inferredKind(value any) spec.Kind {
-	switch v := value.(type) {
+	switch value.(type) {
 	case bool:
 		return spec.Boolean
 	case int8, int16, int32, int64:
@@ -103,7 +103,7 @@ func inferredKind(value any) spec.Kind {
 	case float32, float64:
 		return spec.Double
 	case connect.Number:
-		if !strings.ContainsAny(string(v), ".eE") && v != "-0" {
+		if isLargeInteger(value) {
 			return spec.String // a double would lose digits of this integer
 		}
 		return spec.Double

@@ -27,7 +27,9 @@ type Change struct {
 	Operation string
 	// SnapshotID is chosen by the commit if it is 0.
 	SnapshotID int64
-	Added      []spec.DataFile
+	// SchemaID is that of the snapshot, or nil for the current one.
+	SchemaID *int
+	Added    []spec.DataFile
 	// Removed has the paths of live files.
 	Removed []string
 	// Summary is added to that of the snapshot, and Properties to those of the table.
@@ -105,6 +107,9 @@ func (t *Table) newDraft(c Change) *draft {
 	s := &spec.Snapshot{ID: c.SnapshotID, SequenceNumber: t.NextSequenceNumber(), SchemaID: new(m.CurrentSchemaID),
 		TimestampMS:  max(time.Now().UnixMilli(), m.LastUpdatedMS),
 		ManifestList: t.MetadataDirectory() + "/" + t.newName("-list.avro")}
+	if c.SchemaID != nil {
+		s.SchemaID = c.SchemaID
+	}
 	if s.ID == 0 {
 		s.ID = NewSnapshotID()
 	}

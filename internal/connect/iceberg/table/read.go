@@ -71,24 +71,35 @@ func (t *Table) ReadLive(ctx context.Context, files []spec.Entry, schema *spec.S
 	for i := 0; i < len(files) && err == nil; i++ {
 		e := &files[i]
 		gone := deleted[e.File.Path]
-		err = t.withReader(ctx, &e.File, schema, func(r *datafile.Reader) error {
-			for position := int64(0); ; position++ {
-				row, err := r.Next()
-				switch {
-				case errors.Is(err, io.EOF) && position == e.File.Records:
-					return ctx.Err()
-				case errors.Is(err, io.EOF), err == nil && position == e.File.Records:
-					return fmt.Errorf("it does not have the %d rows that its manifest lists", e.File.Records)
-				case err == nil && !gone.Has(position):
-					err = visit(e, position, row)
-				}
-				if err != nil {
-					return err
-				}
+		err = t.ReadAll(ctx, &e.File, schema, func(position int64, row []any) error {
+			if gone.Has(position) {
+				return nil
 			}
+			return visit(e, position, row)
 		})
 	}
 	return err
+}
+
+// ReadAll visits the rows of a data file, also the deleted ones.
+func (t *Table) ReadAll(ctx context.Context, f *spec.DataFile, schema *spec.Schema,
+	visit func(position int64, row []any) error) error {
+	return t.withReader(ctx, f, schema, func(r *datafile.Reader) error {
+		for position := int64(0); ; position++ {
+			row, err := r.Next()
+			switch {
+			case errors.Is(err, io.EOF) && position == f.Records:
+				return ctx.Err()
+			case errors.Is(err, io.EOF), err == nil && position == f.Records:
+				return fmt.Errorf("it does not have the %d rows that its manifest lists", f.Records)
+			case err == nil:
+				err = visit(position, row)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	})
 }
 
 // ReadAt visits some rows of a data file, which need not be committed. It sorts the positions.
