@@ -58,7 +58,10 @@ func TestCapture(t *testing.T) {
 		"born": testNewTablesFromTheirFirstRow, "unprivileged": testNewTablesWithoutSuperuser,
 		"nodata": testNoDataReadsNoTable, "once": testNoTableIsReadTwice, "swapped": testSwappedOutbox,
 		"prepublished": testNewTablesOfAUsersPublication, "older": testOlderOffsetKeepsItsSnapshots,
-		"amid": testTableCreatedDuringASnapshot, "surrogate": testIncrementalWithoutPrimaryKey,
+		"corrected": testEarlyChangesAreCorrected, "writer": testEarlyWriterIsAwaited,
+		"early": testEarlyChangesUnderCrashes, "added": testTableAddedToTheListsIsNotRead,
+		"ahead": testCorrectionAheadOfTheStream,
+		"amid":  testTableCreatedDuringASnapshot, "surrogate": testIncrementalWithoutPrimaryKey,
 	} {
 		running.Go(func() error {
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

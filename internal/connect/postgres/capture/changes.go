@@ -85,7 +85,7 @@ func (r *stream) applyChange(ctx context.Context, lsn pglogrepl.LSN, kind byte, 
 	if isPast, err := r.proveChange(ctx); isPast || err != nil {
 		return err
 	}
-	t, from := &r.transaction, len(r.Records)
+	t, from, whole := &r.transaction, len(r.Records), *m
 	t.changes++
 	delivered := t.inherited.pass(lsn)
 	if t.changes <= t.skip || delivered == deliveredAll || delivered == deliveredFirst && kind == 'I' {
@@ -106,6 +106,9 @@ func (r *stream) applyChange(ctx context.Context, lsn pglogrepl.LSN, kind byte, 
 	}
 	r.numberEvents(from, lsn)
 	r.notePlace()
+	if err == nil && kind == 'I' && r.at.Early != nil && len(r.Records) > from {
+		return r.noteEarlyInsert(ctx, lsn, whole)
+	}
 	return err
 }
 

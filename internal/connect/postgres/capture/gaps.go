@@ -53,6 +53,10 @@ func (s *source) admit(l *listing) {
 		if isStreamed {
 			s.setRead(oid, t.membership)
 		}
+		if s.isNewTable(oid) && s.publication.hasAllInserts && s.canCompare(t) && !t.isWhole {
+			// An attached partition, or SET LOGGED, brings rows without inserts.
+			s.setEarly(oid, &earlyTable{Differs: t.file != oid})
+		}
 		if missed != "" && !t.isWhole && (s.behavior.reportsGaps || s.readsOnce) {
 			s.warnMissed(t.String(), missed)
 		}
@@ -67,9 +71,11 @@ func (s *source) admission(t *listed) (isStreamed bool, missed string) {
 	switch {
 	case isNew && p.isAllTables:
 		return true, ""
+	case isNew && p.hasAllInserts && t.isPartitioned && s.canCompare(t):
+		return true, "the rows of any partition that was gone before the connector saw the new table"
 	case isNew && p.hasAllInserts && t.isPartitioned:
 		return true, earlyChanges + ", and the rows of any partition that was gone by then"
-	case isNew && p.hasAllInserts && (!t.hasIdentity || (s.Skips("u") && s.Skips("d"))):
+	case isNew && p.hasAllInserts && (s.canCompare(t) || !t.hasIdentity || (s.Skips("u") && s.Skips("d"))):
 		return true, ""
 	case isNew && p.hasAllInserts:
 		return true, earlyChanges
@@ -81,6 +87,8 @@ func (s *source) admission(t *listed) (isStreamed bool, missed string) {
 		return false, ""
 	case s.readsOnce && s.wasCaptured(t):
 		return true, "any changes from before it returned to the capture, or took another table's place"
+	case s.readsOnce && !s.rereadsAll && !s.at.IsSnapshot && slices.Contains(s.at.Added, t.oid):
+		return true, "its rows from before it was added to the lists; " + gapsSetting + "=true reads tables added later"
 	case isKnown || s.firstTables[t.oid] != nil:
 		return false, ""
 	}

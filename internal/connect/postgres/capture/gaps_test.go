@@ -24,6 +24,10 @@ func created(table string, id int) string {
 	return fmt.Sprintf("%s c {id:%d} null {id:%[2]d}", table, id)
 }
 
+func deleted(table string, id int) string {
+	return fmt.Sprintf("%s d {id:%d} {id:%[2]d} null", table, id)
+}
+
 // expectOnly also waits for the end of any snapshot that the task has begun with.
 func (r *rig) expectOnly(want ...string) {
 	r.Helper()
@@ -40,8 +44,8 @@ func testNewTablesFromTheirFirstRow(r *rig) {
 	r.equal(fmt.Sprint(r.detail("missing changes")), "<nil>")
 
 	r.exec("CREATE TABLE outbox" + keyed + "; INSERT INTO outbox VALUES (1); DELETE FROM outbox")
-	r.expectOnly(created("outbox", 1))
-	r.contains(r.detail("missing changes"), "public.outbox (any updates and deletes")
+	r.expectOnly(created("outbox", 1), deleted("outbox", 1))
+	r.equal(fmt.Sprint(r.detail("missing changes")), "<nil>")
 	r.whileStopped("DROP TABLE outbox; CREATE TABLE outbox"+keyed+"; INSERT INTO outbox VALUES (2)",
 		"ALTER TABLE outbox RENAME TO rotated; CREATE TABLE outbox"+keyed+"; INSERT INTO outbox VALUES (3)",
 		"CREATE SCHEMA s; CREATE TABLE s.outbox"+keyed+"; INSERT INTO s.outbox VALUES (4)",
@@ -49,7 +53,8 @@ func testNewTablesFromTheirFirstRow(r *rig) {
 		"CREATE TABLE whole"+keyed+" PARTITION BY LIST (id); CREATE TABLE part PARTITION OF whole DEFAULT",
 		"INSERT INTO whole VALUES (6)", "ALTER TABLE bare REPLICA IDENTITY FULL; UPDATE bare SET n = 3")
 	r.expectOnly(created("outbox", 2), created("outbox", 3), created("shop.s.outbox", 4), created("day_5", 5),
-		created("whole", 6))
+		deleted("day_5", 5), created("whole", 6))
+	r.contains(r.detail("missing changes"), "public.outbox (any updates and deletes")
 	r.contains(r.detail("missing deletes"), "public.bare (updates and deletes have no events")
 	r.exec("DELETE FROM whole; INSERT INTO whole VALUES (7); DELETE FROM bare")
 	r.expectOnly("whole d {id:6} {id:6} null", created("whole", 7), "bare d null {n:3} null")
@@ -163,8 +168,8 @@ func testTableCreatedDuringASnapshot(r *rig) {
 	r.whileStopped("CREATE TABLE outbox"+keyed+"; INSERT INTO outbox VALUES (1); DELETE FROM outbox",
 		"ALTER PUBLICATION dbz_publication SET (publish = 'insert, update, delete')")
 	rest := r.drain()
-	r.expect(rest[:1], created("outbox", 1))
-	r.equal(fmt.Sprint(read+len(rest)), "5001")
+	r.expect(rest[:2], created("outbox", 1), deleted("outbox", 1))
+	r.equal(fmt.Sprint(read+len(rest)), "5002")
 }
 
 func testIncrementalWithoutPrimaryKey(r *rig) {

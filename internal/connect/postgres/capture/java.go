@@ -140,7 +140,6 @@ func differences(c connect.Config) (all []string) {
 	add(c.Text("plugin.name") != "pgoutput", "pgoutput is used instead of "+c.Text("plugin.name")+", whose slot cannot be continued")
 	add(c.Text("reselect.unavailable.values") != "false",
 		"unchanged TOAST values are read from the table after a key change and for compacted topics, where Debezium writes a placeholder")
-	add(readsAtFirst(c), "a table that you add to the lists later gets a snapshot")
 	add(c.Bool("provide.transaction.metadata"), "a transaction without captured changes has no BEGIN and END records")
 	add(c.Text("signal.data.collection") != "", "incremental snapshots write no watermarks to the signal table, and one in progress starts again")
 	add(c.Bool("openlineage.integration.enabled"), "no OpenLineage events are sent")

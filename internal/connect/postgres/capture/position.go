@@ -34,6 +34,12 @@ type position struct {
 	OnlyDeletes bool `json:"only_deletes"`
 	// Newest is the highest OID of a table that is not new, or 0 if new tables get a snapshot.
 	Newest uint32 `json:"newest_table"`
+	// Early has the new tables that are being compared. It is replaced, never changed.
+	Early map[uint32]earlyTable `json:"early_tables"`
+	// Lists is nil in an offset that has none. Added has the tables that a change of the lists has
+	// brought in, and that were unread when the task began.
+	Lists *lists   `json:"lists"`
+	Added []uint32 `json:"added_tables"`
 	// Requests has the snapshots of signals, and Rejected names the latest signals that have failed.
 	Requests core.Requests[uint32, border] `json:"requests"`
 	Rejected []string                      `json:"failed_signals"`
@@ -170,7 +176,7 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 	}
 	for name, value := range map[string]any{"missing_deletes": p.Stale, "missing_rows": p.Lacking, "altered_columns": p.Altered,
 		"missing_changes": p.Missed, "reads_once": p.ReadsOnce, "former_tables": p.Former,
-		"all_inserts":    p.HasAllInserts,
+		"all_inserts": p.HasAllInserts, "early_tables": p.Early, "lists": p.Lists, "added_tables": p.Added,
 		"failed_signals": p.Rejected, "snapshot_running": p.IsSnapshot, "final": p.IsFinal, "lsn_message": int64(p.Message),
 		"events": slices.Clone(p.Events), "inherited": p.Inherited, "only_deletes": p.OnlyDeletes, "newest_table": p.Newest} {
 		if !reflect.ValueOf(value).IsZero() {

@@ -1,6 +1,11 @@
 package capture
 
-import "strings"
+import (
+	"slices"
+	"strings"
+
+	core "github.com/troupe-broker/troupe/internal/connect/capture"
+)
 
 // usedSettings has those that a position's events were made with, as far as no layout shows them.
 type usedSettings struct {
@@ -31,5 +36,36 @@ func (s *source) compareSettings() {
 		return strings.ContainsRune(old.Skipped, op) && !s.Skips(string(op))
 	}) {
 		s.warnStale(all, "skipped.operations was "+old.Skipped)
+	}
+}
+
+// lists has the settings that choose the tables, each as its include list and its exclude list.
+type lists struct {
+	Schemas [2]string `json:"schemas"`
+	Tables  [2]string `json:"tables"`
+}
+
+// storedFilter compiles lists that an earlier task has accepted.
+func storedFilter(stored [2]string) (f core.Filter) {
+	f.Include, _ = core.CompilePatterns(stored[0])
+	f.Exclude, _ = core.CompilePatterns(stored[1])
+	return f
+}
+
+// compareLists notes the unread tables that earlier lists have left out.
+func (s *source) compareLists(l *listing) {
+	old, earlier := s.at.Lists, s.at.Added
+	s.at.Added = nil
+	s.at.Lists = &lists{[2]string{s.Text("schema.include.list"), s.Text("schema.exclude.list")},
+		[2]string{s.Text("table.include.list"), s.Text("table.exclude.list")}}
+	if old == nil {
+		return
+	}
+	schemas, tables := storedFilter(old.Schemas), storedFilter(old.Tables)
+	for _, t := range sorted(l.all) {
+		wasListed := schemas.Allows(t.schema) && tables.Allows(t.String()) && !slices.Contains(earlier, t.oid)
+		if !wasListed && !s.hasRows(t.oid) && s.schemas.Allows(t.schema) && s.Tables.Allows(t.String()) {
+			s.at.Added = append(s.at.Added, t.oid)
+		}
 	}
 }

@@ -32,6 +32,7 @@ type source struct {
 	readsOnce bool
 	// firstTables has those that the position has begun with, if this task has begun it.
 	firstTables map[uint32]*listed
+	early       earlyState
 	// truncates counts those that were skipped.
 	truncates int
 	// found has the subjects of the findings so far, by detail.
@@ -64,7 +65,7 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 		return nil, err
 	}
 	s := &source{options: o, Events: core.NewEvents(o.Options, "postgresql"), task: t, read: map[uint32]membership{},
-		found: core.Findings{}}
+		found: core.Findings{}, early: earlyState{writers: map[uint32][]string{}}}
 	if stored := t.Position(s.partition()); stored != nil {
 		s.at, s.read, err = parsePosition(stored)
 		if err != nil {
@@ -161,6 +162,9 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 // flush hands the records so far to Poll, with the position after them.
 func (s *source) flush(ctx context.Context) error {
 	s.remember()
+	if err := s.correctEarlyInserts(ctx); err != nil {
+		return err
+	}
 	lsn, isFinal := uint64(s.at.LSN), s.at.IsFinal
 	offsets := []connect.Offset{{Partition: s.partition(), Position: s.at.fields(s.read)}}
 	return s.Send(ctx, s.Events, offsets, func() {

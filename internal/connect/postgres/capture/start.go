@@ -52,6 +52,7 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	}
 	s.share(l)
 	s.compareSettings()
+	s.compareLists(l)
 	isNew := s.at.LSN == 0
 	s.confirmed.Store(uint64(s.at.LSN))
 	s.rereadsAll = !isNew && !s.at.IsSnapshot && s.Text("snapshot.mode") == "always"

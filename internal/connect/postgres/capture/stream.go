@@ -106,6 +106,9 @@ func (r *stream) run(ctx context.Context, isOver func() bool) error {
 		if err == nil && r.transaction.commit == 0 {
 			err = r.stepIncremental(ctx)
 		}
+		if err == nil && r.transaction.commit == 0 && r.at.Early != nil {
+			err = r.stepEarly(ctx)
+		}
 		if err != nil {
 			return fmt.Errorf("the stream of the slot %s has ended: %w", r.slot, withRemedy(err))
 		}

@@ -70,6 +70,9 @@ func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, 
 	if r.SkipsUnchanged && before != nil && t.identifies(t.Fields) && !core.Differ(t.Fields, before, after) {
 		return nil
 	}
+	if isGone, err := r.completeEarly(ctx, t, after); isGone || err != nil {
+		return err
+	}
 	if b := r.borderOf(t.oid); r.at.Layouts[t.oid].IsPartial || b != nil && b.IsVoid {
 		if err := r.complete(ctx, t, after); err != nil {
 			return err
