@@ -35,6 +35,10 @@ func (t *Takeover) Move(ctx context.Context, c *Connector) error {
 		if stopErr := t.stopOurs(ctx, c); stopErr != nil {
 			return fmt.Errorf("%w; it may still run on Troupe's workers, so Java's stays stopped: %w", err, stopErr)
 		}
+		if backErr := t.handBack(ctx, c); backErr != nil {
+			return fmt.Errorf("%w; Java has not got the slot's position, so both stay stopped: resume Troupe's: %w",
+				err, backErr)
+		}
 		if c.hasWritten && c.Type == "source" {
 			err = fmt.Errorf("%w; Java can repeat the records that Troupe has written, so check its status", err)
 		}
