@@ -33,12 +33,14 @@ func movedOffsets(java, ours []client.Offset) (moved []client.Offset) {
 	for _, j := range java {
 		for _, o := range ours {
 			old, lsn := connect.Fields(j.Offset), connect.Fields(o.Offset).Int("lsn")
-			if old == nil || !reflect.DeepEqual(j.Partition, o.Partition) || lsn <= max(old.Int("lsn"), old.Int("lsn_commit")) {
+			isPassed := old != nil && lsn > max(old.Int("lsn"), old.Int("lsn_commit"))
+			if !isPassed || !reflect.DeepEqual(j.Partition, o.Partition) {
 				continue
 			}
 			next := maps.Clone(j.Offset)
 			maps.DeleteFunc(next, func(name string, _ any) bool {
-				return name == "messageType" || strings.HasPrefix(name, "lsn_") || strings.HasPrefix(name, "transaction_")
+				return name == "messageType" || strings.HasPrefix(name, "lsn_") ||
+					strings.HasPrefix(name, "transaction_")
 			})
 			next["lsn"] = lsn
 			moved = append(moved, client.Offset{Partition: j.Partition, Offset: next})

@@ -122,7 +122,8 @@ func (s *source) correct(ctx context.Context, now *table, insert earlyInsert, pr
 		then = nil
 	}
 	if isUpdated && !s.Skips("u") {
-		s.Add(&now.Table, "u", then, row, &connect.Struct{Schema: now.Source, Values: slices.Clone(insert.source.Values)})
+		source := &connect.Struct{Schema: now.Source, Values: slices.Clone(insert.source.Values)}
+		s.Add(&now.Table, "u", then, row, source)
 	}
 	return nil
 }

@@ -86,7 +86,8 @@ func (s *source) pollWriters(ctx context.Context, oid uint32) error {
 	err := s.db.scan(ctx, `SELECT array_agg(virtualtransaction) FROM pg_locks
 		WHERE mode = 'RowExclusiveLock' AND granted AND (relation = $1 OR pg_partition_root(relation)::oid = $1)
 			AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-			AND (pid IS NULL OR coalesce(virtualtransaction = ANY ($2), true))`, []any{oid, s.early.writers[oid]}, &open)
+			AND (pid IS NULL OR coalesce(virtualtransaction = ANY ($2), true))`,
+		[]any{oid, s.early.writers[oid]}, &open)
 	if err != nil {
 		return err
 	}
@@ -218,6 +219,7 @@ func (r *stream) completeEarly(ctx context.Context, t *table, row []cell) (isGon
 	}
 	present, err := r.reselect(ctx, t, row)
 	fillUnchanged(row, present)
-	canLookUp := t.ownKey() != nil && !slices.ContainsFunc(t.ownKey(), func(i int) bool { return t.columns[i].cast == "" })
+	key := t.ownKey()
+	canLookUp := key != nil && !slices.ContainsFunc(key, func(i int) bool { return t.columns[i].cast == "" })
 	return present == nil && canLookUp, err
 }
