@@ -59,10 +59,11 @@ func debezium(class string) connect.JavaClass {
 	return connect.JavaClass{
 		Name: class,
 		Defaults: map[string]string{
-			"include.schema.changes": "true",
-			"enable.time.adjuster":   "true",
-			"optional.columns":       "false",
-			"snapshot.added.tables":  "false",
+			"include.schema.changes":  "true",
+			"enable.time.adjuster":    "true",
+			"optional.columns":        "false",
+			"snapshot.altered.tables": "false",
+			"snapshot.added.tables":   "false",
 		},
 		Settings: slices.Concat(common, harmless, connect.Refused(core.NeedsJava, "post.processors"), []connect.Setting{
 			takeoverSetting(),

@@ -31,6 +31,8 @@ type source struct {
 	// history has the definitions at that position, and dialect reads the server's DDL.
 	history *schema.History
 	dialect *schema.Server
+	// programs is nil until DML is logged as a statement, and again after DDL.
+	programs *schema.Programs
 	// isScopeStored is set after the task's first batch.
 	isScopeStored bool
 	// flushed is the place of the last batch, at flushedAt.

@@ -2,17 +2,16 @@ package capture
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"slices"
 
-	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/mysql/binlog"
 	"github.com/troupe-broker/troupe/internal/connect/mysql/schema"
 )
 
-func (s *source) applyStatement(e *binlog.Event) error {
+func (s *source) applyStatement(ctx context.Context, e *binlog.Event) error {
 	x := &s.transaction
 	q, err := e.Statement()
 	if err != nil {
@@ -31,24 +30,13 @@ func (s *source) applyStatement(e *binlog.Event) error {
 	}
 	switch statement := s.dialect.Parse(&q); {
 	case statement.Kind == schema.KindDML:
-		return s.refuseDML(statement)
+		return s.refuseDML(ctx, statement)
 	case x.isResumed: // DDL comes before the rows of its transaction
 	case statement.Kind == schema.KindTruncate:
 		return s.applyTruncate(e, statement.Tables)
 	default:
+		s.programs = nil
 		s.applyDDL(e, statement)
-	}
-	return nil
-}
-
-// refuseDML fails if a statement may have changed captured rows. Its text can have secrets.
-func (s *source) refuseDML(statement *schema.Statement) error {
-	cause := errors.New("a change is logged as a statement: binlog_format must be ROW in every session")
-	if i := slices.IndexFunc(statement.Tables, s.isCaptured); i >= 0 {
-		return &undecodable{statement.Tables[i], cause}
-	}
-	if len(statement.Tables) == 0 && (statement.Database == "" || s.follows(statement.Database)) {
-		return &undecodable{cause: cause}
 	}
 	return nil
 }
@@ -92,34 +80,14 @@ func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) {
 		if current := s.history.Table(c.Name); s.isShadow(c.Previous) && current != nil && earlier[c.Name] != nil {
 			s.history.Put(withFormerNames(current, earlier[c.Name]))
 		}
-		s.followNewColumns(earlier[c.Name], c.Table)
+		if old := earlier[c.Name]; c.Type == "CREATE" && old != nil && old.Unknown == "" && s.isCaptured(c.Name) {
+			s.noteStale(c.Name.String(), "dropped by CREATE OR REPLACE")
+		}
+		s.followValues(statement, earlier[c.Name], c.Table)
 		s.followChange(c, earlier[c.Name] != nil || statement.Kind == schema.KindDatabase)
 	}
-	for _, name := range statement.Tables {
-		if statement.DropsRows && s.isCaptured(name) {
-			s.noteStale(name.String(), "a partition or tablespace was replaced or removed")
-		}
-	}
+	s.followMovedRows(statement)
 	s.noteCascades(statement)
-}
-
-// followNewColumns reports the values that DDL has put into existing rows, or reads them.
-func (s *source) followNewColumns(old, t *schema.Table) {
-	if old == nil || t == nil || old.Unknown != "" || t.Unknown != "" || !s.isCaptured(t.Name) {
-		return
-	}
-	at := slices.IndexFunc(t.Columns, func(c schema.Column) bool {
-		wasThere := func(name string) bool { return old.Position(name) >= 0 }
-		return !wasThere(c.Name) && !slices.ContainsFunc(c.FormerNames, wasThere) &&
-			(c.Default != nil || c.IsGenerated || !c.IsNullable) && s.Columns.Allows(t.Name.String()+"."+c.Name)
-	})
-	switch q := &s.at.Requests; {
-	case at < 0:
-	case s.Bool("snapshot.added.defaults") && len(t.Key) > 0 && s.isSnapshotted(t.Name):
-		q.Blocking = append(slices.Clip(q.Blocking), core.Request[schema.Name]{Signal: "new column", Table: t.Name})
-	default:
-		s.noteStale(t.Name.String(), t.Columns[at].Name+" was added with values that earlier events lack")
-	}
 }
 
 // followChange informs the snapshots, and reports rows that come or go without events.
@@ -132,6 +100,9 @@ func (s *source) followChange(c schema.Change, hasExisted bool) {
 		from = to
 	case from != to:
 		cause = "renamed to " + to.String()
+		if hasExisted || !s.isCaptured(from) { // its rows replace others, or are in no topic
+			cause += s.readAltered(to)
+		}
 	case c.Table == nil && hasExisted:
 		to = schema.Name{}
 		cause = "dropped"

@@ -206,7 +206,7 @@ func (s *source) applyEvent(ctx context.Context, e *binlog.Event, isUndone bool)
 	x := &s.transaction
 	switch kind := e.Kind(); kind {
 	case binlog.Statement:
-		err = s.applyStatement(e)
+		err = s.applyStatement(ctx, e)
 	case binlog.RowsQuery:
 		if s.includesQuery {
 			x.query = strings.ToValidUTF8(string(e.RowsQuery()), "\uFFFD")

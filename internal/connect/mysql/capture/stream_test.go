@@ -39,6 +39,7 @@ func TestStream(t *testing.T) {
 				maps.Copy(cases, map[string]func(*rig){
 					"altered": testColumnsOfTheirTime, "swap": testOnlineSchemaChange, "others": testOtherStatements,
 					"undecodable": testUndecodableChanges, "savepoints": testSavepoints, "readers": testSameServerID,
+					"indirect": testIndirectStatements, "converted": testConvertedValues, "exchanged": testMovedRows,
 					"masks": testMasksOutlastRenames, "heartbeats": testHeartbeats, "modes": testStartModes,
 					"moved": testMovedOffset, "packets": testLongRows, "defaults": testAddedDefaults,
 				})

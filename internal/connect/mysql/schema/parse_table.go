@@ -200,6 +200,7 @@ func (p *parser) alterTable(s *Statement) {
 	if p.kind != tokenEnd {
 		p.fail()
 	}
+	s.defined = e.columns
 	if s.apply == nil {
 		s.apply = func(h *History) []Change { return h.alter([]Name{from, to}, e) }
 	}
@@ -207,6 +208,7 @@ func (p *parser) alterTable(s *Statement) {
 
 // alterPartitions reads a clause about the storage of rows, which ends the statement.
 func (p *parser) alterPartitions(s *Statement) bool {
+	const moved = "a partition or tablespace was replaced or removed"
 	switch {
 	case p.sees("EXCHANGE PARTITION", "CONVERT PARTITION", "CONVERT TABLE"):
 		clause := *p
@@ -214,14 +216,19 @@ func (p *parser) alterPartitions(s *Statement) bool {
 		p.next()
 		other := p.tableName()
 		s.Tables = append(s.Tables, other)
-		s.DropsRows = true
+		s.MovedRows = moved
+		s.Filled = s.Tables
 		if clause.sees("CONVERT PARTITION") {
+			s.Filled = []Name{other}
 			s.apply = func(h *History) []Change { return h.create(other, s.Tables[0], &edit{}) }
 		} else if clause.sees("CONVERT TABLE") {
 			s.apply = func(h *History) []Change { return h.drop(other) }
 		}
-	case p.accept("DROP PARTITION", "TRUNCATE", "DISCARD", "IMPORT"):
-		s.DropsRows = true
+	case p.accept("DROP PARTITION", "TRUNCATE", "DISCARD"):
+		s.MovedRows = moved
+	case p.accept("IMPORT"):
+		s.MovedRows = moved
+		s.Filled = s.Tables
 	case p.accept("ADD PARTITION", "COALESCE", "REORGANIZE", "ANALYZE", "CHECK", "OPTIMIZE", "REBUILD", "REPAIR",
 		"UPGRADE", "SECONDARY_LOAD", "SECONDARY_UNLOAD"):
 	default:

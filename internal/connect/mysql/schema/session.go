@@ -11,6 +11,7 @@ const (
 	modeANSIQuotes         = 1 << 2
 	modeOracle             = 1 << 9
 	modeNoBackslashEscapes = 1 << 20
+	modeStrict             = 1<<21 | 1<<22
 )
 
 // Codes of the status variables of a query event.

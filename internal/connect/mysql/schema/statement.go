@@ -41,9 +41,17 @@ type Statement struct {
 	Tables []Name
 	// Text is in UTF-8. It is empty for KindOther, KindAccount and KindDML.
 	Text string
-	// DropsRows marks DDL that removes or adds rows without events, such as DROP PARTITION.
-	DropsRows bool
+	// MovedRows is empty, or tells how DDL has removed or added rows. Filled has the tables that
+	// got some.
+	MovedRows string
+	Filled    []Name
 
+	// source is at the start of a KindDML.
+	source lexer
+	// defined has the columns that an ALTER TABLE adds or replaces.
+	defined []columnEdit
+	// isStrict is set if an ALTER TABLE would have failed for a value out of range.
+	isStrict bool
 	// apply is nil if no definition changes.
 	apply func(*History) []Change
 	// err is set if the statement is not understood.
@@ -115,6 +123,9 @@ func (s *session) parse(text string) *Statement {
 	statement := &Statement{Database: s.database}
 	p.statement(statement)
 	statement.err = p.err
+	if statement.Kind == KindDML {
+		statement.source = lexer{session: s, input: text}
+	}
 	if slices.ContainsFunc(statement.Tables, func(n Name) bool { return n.Table == "" }) {
 		statement.Tables = nil
 		statement.err = errors.New("DDL for an unknown table is not understood")
@@ -168,7 +179,9 @@ func (p *parser) statement(s *Statement) {
 const verbCreate, verbReplace, verbAlter, verbDrop = "CREATE", "CREATE OR REPLACE", "ALTER", "DROP"
 
 func (p *parser) definition(s *Statement, verb string) {
+	ignoresErrors := false
 	for p.is("ONLINE", "OFFLINE", "IGNORE") {
+		ignoresErrors = ignoresErrors || p.is("IGNORE")
 		p.next()
 	}
 	switch {
@@ -187,6 +200,10 @@ func (p *parser) definition(s *Statement, verb string) {
 		p.dropTables(s)
 	case verb == verbAlter && p.accept("TABLE"):
 		p.alterTable(s)
+		s.isStrict = p.has(modeStrict) && !ignoresErrors
+		if ignoresErrors {
+			s.MovedRows = "ALTER IGNORE may have removed rows"
+		}
 	case verb != verbAlter && p.is("TABLE", "SEQUENCE"):
 		p.createTable(s)
 	}
