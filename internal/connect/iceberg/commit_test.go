@@ -104,6 +104,61 @@ func testRollback(f *fixture) {
 	f.want(numbered(0, 1, 2, 3, 100, 101)...)
 }
 
+func testRollbackPastSetOffsets(f *fixture) {
+	d := f.open().write(numbered(0)...)
+	first := f.metadata().Head(spec.MainBranch).ID
+	d.write(numbered(1)...)
+	second := f.metadata().Head(spec.MainBranch).ID
+	f.committed = connect.Checkpoint{Next: 2, Lineage: "set"}
+	f.open().write(numbered(2)...).setMain(second)
+	d = f.open().write()
+	f.want(numbered(0, 1, 2)...)
+
+	d.setMain(first)
+	_, err := f.tryOpen()
+	f.fails(err, "lacks t/0 from offset 1")
+	f.committed = connect.Checkpoint{Next: 1, Lineage: "set again"}
+	f.open().write()
+	f.want(numbered(0, 1, 2)...)
+}
+
+func testDroppedAfterSetOffsets(f *fixture) {
+	f.open().write(numbered(0)...)
+	f.committed = connect.Checkpoint{Next: 1, Lineage: "set"}
+	f.open().write(numbered(1)...)
+	f.ice.Drop(f.T, f.table)
+	_, err := f.tryOpen()
+	f.fails(err, "lacks t/0 from offset 0")
+	for _, lineage := range []string{"reset", "reset again"} { // these read all records
+		f.committed = connect.Checkpoint{Lineage: lineage}
+		f.open().write()
+	}
+	f.ice.Drop(f.T, f.table)
+	f.open().write()
+	f.want(numbered(0, 1)...)
+}
+
+func testRollbackWithoutHistory(f *fixture) {
+	d := f.open(maintainSetting + "=false").write(numbered(0)...)
+	first := f.metadata().Head(spec.MainBranch).ID
+	d.write(numbered(1)...).setMain(first)
+	f.ice.Append(f.T, f.table, numbered(100)...)
+	f.ice.Expire(f.T, f.table)
+	_, err := f.tryOpen()
+	f.fails(err, "set the offsets")
+}
+
+// testRenamedTable rolls a table back to when the sink knew it by another name.
+func testRenamedTable(f *fixture) {
+	d := f.open().write(numbered(0)...)
+	first := f.metadata().Head(spec.MainBranch).ID
+	d.write(numbered(1)...)
+	f.committed.State = strings.ReplaceAll(f.committed.State, f.table, f.namespace+".former")
+	f.open("iceberg.tables=t").write(numbered(2)...).setMain(first)
+	f.open("iceberg.tables=t").write()
+	f.want(numbered(0, 1, 2)...)
+}
+
 func testDroppedTable(f *fixture) {
 	f.add(numbered(0)...)
 	f.committed.Next = 1

@@ -32,6 +32,7 @@ func TestTables(t *testing.T) {
 	for _, test := range []func(*fixture){
 		testReplacedTask, testLateCommit, testLostResponse, testConflict, testExpiredSnapshots, testRollback,
 		testDroppedTable, testTablesWithDifferentProgress, testFailover, testTwoClusters, testOutage, testBranch,
+		testRollbackPastSetOffsets, testDroppedAfterSetOffsets, testRollbackWithoutHistory, testRenamedTable,
 		testUpserts, testDuplicateKeys, testChangeEvents, testUnchangedValues, testOperationField, testForeignRewrites,
 		testPlainJSON, testLogicalTypes, testForeignSchemaChanges, testManyPartitions, testRouting, testApacheDefaults,
 		testRefusedTables, testConformance, testDirectory, testSeveralTasks, testRecreatedTopic, testRegistryFormats,

@@ -21,10 +21,17 @@ type note struct {
 	Rejected map[int64]uint32 `json:"rejected,omitempty"`
 }
 
-// span is a range of offsets. No record before First has changed the table.
+// span is a range of offsets. First is where the lineage began to write under a table's name.
 type span struct {
 	First int64 `json:"first"`
 	Next  int64 `json:"next"`
+	// Former is what the table had when the offset was set, as far as it is not read again.
+	Former formerMark `json:"former,omitzero"`
+}
+
+type formerMark struct {
+	Lineage string `json:"lineage"`
+	Next    int64  `json:"next"`
 }
 
 // place is the progress of the task in a partition.
@@ -49,7 +56,7 @@ func newPlace(c connect.Checkpoint) *place {
 	at.note = note{Tables: map[string]span{}, Rejected: map[int64]uint32{}}
 	maps.Copy(at.note.Rejected, stored.Rejected)
 	for name, s := range stored.Tables { // a failover can have lowered the checkpoint
-		at.note.Tables[name] = span{First: min(s.First, c.Next), Next: min(s.Next, c.Next)}
+		at.note.Tables[name] = span{First: min(s.First, c.Next), Next: min(s.Next, c.Next), Former: s.Former}
 	}
 	return at
 }
@@ -78,6 +85,17 @@ func (at *place) noteCommitted(table string, next int64) {
 	at.state = ""
 }
 
+// noteFormer records the mark that a new lineage finds in a table.
+func (at *place) noteFormer(table string, m mark) {
+	if _, isKnown := at.note.Tables[table]; isKnown || m.Lineage == at.lineage || at.durable <= 0 {
+		return
+	}
+	at.noteCommitted(table, at.durable)
+	s := at.note.Tables[table]
+	s.Former = formerMark{Lineage: m.Lineage, Next: min(m.Next, at.durable)}
+	at.note.Tables[table] = s
+}
+
 func (at *place) forget(table string) {
 	delete(at.note.Tables, table)
 	at.state = ""
@@ -86,7 +104,7 @@ func (at *place) forget(table string) {
 // goBack returns to the first record that a table has lost, if it has only those before next.
 func (at *place) goBack(table string, next int64) (from int64, hasLost bool) {
 	s := at.note.Tables[table]
-	from = max(s.First, next)
+	from = cmp.Or(next, s.First) // a table that was renamed has marks before First
 	if from >= s.Next {
 		return 0, false
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/spec"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/table"
@@ -87,6 +88,34 @@ func (o offsets) of(at places) marks {
 		}
 	}
 	return own
+}
+
+// checkFormer fails if a table has lost rows from before the offsets were set. Only the operator
+// knows which of their records were skipped on purpose.
+func (o offsets) checkFormer(noted string, all places) error {
+	var gaps []string
+	own := o.of(all)
+	for p, at := range all {
+		former := at.note.Tables[noted].Former
+		if _, has := own[p]; has || former.Next == 0 {
+			continue
+		}
+		var found mark
+		for _, m := range o.Marks {
+			if m.from() == p && found.Lineage != former.Lineage {
+				found = m
+			}
+		}
+		if found.Lineage != former.Lineage || found.Next < former.Next {
+			gaps = append(gaps, fmt.Sprintf("%s from offset %d", p, found.Next))
+		}
+	}
+	if gaps == nil {
+		return nil
+	}
+	slices.Sort(gaps)
+	return fmt.Errorf("it was dropped, or rolled back to before the offsets were last set: stop the connector, "+
+		"and set or reset its offsets. The table lacks %s", strings.Join(gaps, ", "))
 }
 
 // with returns all marks after a task's commit.

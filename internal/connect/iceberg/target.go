@@ -55,7 +55,7 @@ func (t *target) load(ctx context.Context) error {
 	})
 	t.loaded = time.Now()
 	if errors.Is(err, catalog.ErrNotFound) {
-		return nil
+		return offsets{}.checkFormer(s.options.noteName(t.name), s.places)
 	}
 	if err != nil {
 		return err
@@ -82,6 +82,11 @@ func (t *target) resume(ctx context.Context) error {
 	}
 	if all.TimeMS != 0 {
 		t.progress.Committed = time.UnixMilli(all.TimeMS)
+	}
+	for _, m := range all.Marks {
+		if at := s.places[m.from()]; at != nil && m.Workers == s.workers && !s.options.isDynamic {
+			at.noteFormer(s.options.noteName(t.name), m)
+		}
 	}
 	t.stored = all.of(s.places)
 	t.next = maps.Clone(t.stored)
@@ -117,7 +122,9 @@ func (t *target) offsetsKey() string {
 }
 
 func (t *target) offsets() (offsets, error) {
-	return readOffsets(t.table.Metadata(), t.table.Snapshot(), t.offsetsKey(), t.session.places)
+	s := t.session
+	all, err := readOffsets(t.table.Metadata(), t.table.Snapshot(), t.offsetsKey(), s.places)
+	return all, cmp.Or(err, all.checkFormer(s.options.noteName(t.name), s.places))
 }
 
 func (t *target) refresh(ctx context.Context) error {
