@@ -107,7 +107,7 @@ func (r *stream) applyChange(ctx context.Context, lsn pglogrepl.LSN, kind byte, 
 	r.numberEvents(from, lsn)
 	r.notePlace()
 	if err == nil && kind == 'I' && r.at.Early != nil && len(r.Records) > from {
-		return r.noteEarlyInsert(ctx, lsn, whole)
+		return r.early.noteEarlyInsert(ctx, r, lsn, whole)
 	}
 	return err
 }

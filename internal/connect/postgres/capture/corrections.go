@@ -16,28 +16,29 @@ import (
 const (
 	// keysPerQuery keeps a key of 32 columns within the limit of parameters.
 	keysPerQuery = 1000
-	// earlyKeysMax bounds [earlyState.keys].
+	// earlyKeysMax bounds [comparison.keys].
 	earlyKeysMax = 1 << 20
 )
 
 // correctEarlyInserts puts the corrections into the batch, each right after its insert.
-func (s *source) correctEarlyInserts(ctx context.Context) error {
-	if len(s.early.inserts) == 0 {
+func (c *comparison) correctEarlyInserts(ctx context.Context) error {
+	s := c.source
+	if len(c.inserts) == 0 {
 		return nil
 	}
 	byTable, corrections := map[uint32][]earlyInsert{}, map[int][]connect.Record{}
-	for _, insert := range s.early.inserts {
+	for _, insert := range c.inserts {
 		byTable[insert.table.oid] = append(byTable[insert.table.oid], insert)
 	}
-	s.early.inserts = nil
+	c.inserts = nil
 	batch := s.Records
 	for oid, all := range byTable {
 		for inserts := range slices.Chunk(all, keysPerQuery) {
-			err := s.readPresent(ctx, oid, func(now *table, query string) error {
-				present, err := s.readInserted(ctx, now, query, inserts)
+			err := c.readPresent(ctx, oid, func(now *table, query string) error {
+				present, err := c.readInserted(ctx, now, query, inserts)
 				for i := 0; err == nil && i < len(inserts); i++ {
 					s.Records = nil
-					err = s.correct(ctx, now, inserts[i], present)
+					err = c.correct(ctx, now, inserts[i], present)
 					corrections[inserts[i].end] = s.Records
 				}
 				return err
@@ -67,8 +68,9 @@ func (e earlyInsert) rowIn(now *table) []cell {
 }
 
 // readInserted returns the present rows that have the keys of some inserts, by [hashRow].
-func (s *source) readInserted(ctx context.Context, now *table, query string, inserts []earlyInsert) (
+func (c *comparison) readInserted(ctx context.Context, now *table, query string, inserts []earlyInsert) (
 	map[string][]cell, error) {
+	s := c.source
 	const dataException = "22"
 	key := now.ownKey()
 	var tuples, values []string
@@ -97,16 +99,17 @@ func (s *source) readInserted(ctx context.Context, now *table, query string, ins
 }
 
 // correct adds the events that turn an inserted row into the present one.
-func (s *source) correct(ctx context.Context, now *table, insert earlyInsert, present map[string][]cell) error {
+func (c *comparison) correct(ctx context.Context, now *table, insert earlyInsert, present map[string][]cell) error {
+	s := c.source
 	t, then := insert.table, insert.rowIn(now)
 	key := hashRow(now.ownKey(), then)
 	row := present[key]
 	isGone := row == nil || core.Differ(now.Key, then, row)
 	isUpdated := row != nil && (isGone || core.Differ(now.Fields, then, row))
-	isRepeated := row != nil && s.early.noteKey(t.oid, key)
+	isRepeated := row != nil && c.noteKey(t.oid, key)
 	if e, isEarly := s.at.Early[t.oid]; isEarly && !e.Differs && (isGone || isUpdated || isRepeated) {
 		e.Differs = true
-		s.setEarly(t.oid, &e)
+		c.setEarly(t.oid, &e)
 	}
 	if isGone && !s.Skips("d") {
 		for i := range insert.row {
@@ -137,20 +140,20 @@ func shortKey(oid uint32, key string) uint64 {
 }
 
 // noteKey remembers a compared key, and reports whether an earlier insert had it.
-func (e *earlyState) noteKey(oid uint32, key string) bool {
-	if e.keys == nil {
-		e.keys = map[uint64]bool{}
+func (c *comparison) noteKey(oid uint32, key string) bool {
+	if c.keys == nil {
+		c.keys = map[uint64]bool{}
 	}
 	short := shortKey(oid, key)
-	isKnown := e.keys[short]
-	if len(e.keys) < earlyKeysMax {
-		e.keys[short] = true
+	isKnown := c.keys[short]
+	if len(c.keys) < earlyKeysMax {
+		c.keys[short] = true
 	}
 	return isKnown
 }
 
 // addMoved adds an update for each early row whose key no insert had, as after a change of the key.
-func (r *stream) addMoved(ctx context.Context, now *table, query string, e earlyTable) error {
+func (c *comparison) addMoved(ctx context.Context, r *stream, now *table, query string, e earlyTable) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	query += fmt.Sprintf(" AND age(xmin) > age('%d'::xid)", e.Next)
@@ -164,7 +167,7 @@ func (r *stream) addMoved(ctx context.Context, now *table, query string, e early
 	rows := r.db.conn.PgConn().ExecParams(ctx, query, nil, nil, nil, nil)
 	for rows.NextRow() {
 		r.CopyRow(row, rows.Values())
-		if !r.early.keys[shortKey(now.oid, hashRow(key, row))] {
+		if !c.keys[shortKey(now.oid, hashRow(key, row))] {
 			r.Add(&now.Table, "u", nil, row, r.newSource(now, &source))
 		}
 		if r.IsFull() {

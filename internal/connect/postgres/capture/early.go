@@ -33,8 +33,9 @@ type earlyTable struct {
 	Differs bool `json:"differs,omitempty"`
 }
 
-// earlyState is the part of the comparison that a restart may lose.
-type earlyState struct {
+// comparison corrects the early inserts of a source. A restart may lose its state.
+type comparison struct {
+	source *source
 	// inserts has those of the current batch, in its order.
 	inserts []earlyInsert
 	// writers has the open transactions that each table waits for.
@@ -54,7 +55,8 @@ type earlyInsert struct {
 }
 
 // setEarly stores a table's entry, or removes it for nil.
-func (s *source) setEarly(oid uint32, e *earlyTable) {
+func (c *comparison) setEarly(oid uint32, e *earlyTable) {
+	s := c.source
 	all := map[uint32]earlyTable{}
 	maps.Copy(all, s.at.Early)
 	delete(all, oid)
@@ -64,49 +66,50 @@ func (s *source) setEarly(oid uint32, e *earlyTable) {
 	s.at.Early = all
 	if len(all) == 0 {
 		s.at.Early = nil
-		s.early.keys = nil
+		c.keys = nil
 	}
 }
 
-// canCompare reports whether the early changes of a new table are wanted and can be made up for.
-func (o *options) canCompare(t *listed) bool {
+// isComparable reports whether the early changes of a new table are wanted and can be made up for.
+func (t *listed) isComparable(o *options) bool {
 	return t.hasIdentity && t.hasKey && !o.Skips("c") && (!o.Skips("u") || !o.Skips("d"))
 }
 
-func (d *database) readInsertLSN(ctx context.Context) (pglogrepl.LSN, error) {
+func (c *comparison) readInsertLSN(ctx context.Context) (pglogrepl.LSN, error) {
 	var lsn int64
-	err := d.scan(ctx, "SELECT (pg_current_wal_insert_lsn() - '0/0')::int8", nil, &lsn)
+	err := c.source.db.scan(ctx, "SELECT (pg_current_wal_insert_lsn() - '0/0')::int8", nil, &lsn)
 	return pglogrepl.LSN(lsn), err
 }
 
 // pollWriters sets a table's horizon if the writers that the first call has found have ended. ALTER
 // PUBLICATION does not wait for them.
-func (s *source) pollWriters(ctx context.Context, oid uint32) error {
+func (c *comparison) pollWriters(ctx context.Context, oid uint32) error {
+	s := c.source
 	var open []string
 	err := s.db.scan(ctx, `SELECT array_agg(virtualtransaction) FROM pg_locks
 		WHERE mode = 'RowExclusiveLock' AND granted AND (relation = $1 OR pg_partition_root(relation)::oid = $1)
 			AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
 			AND (pid IS NULL OR coalesce(virtualtransaction = ANY ($2), true))`,
-		[]any{oid, s.early.writers[oid]}, &open)
+		[]any{oid, c.writers[oid]}, &open)
 	if err != nil {
 		return err
 	}
 	if len(open) > 0 {
-		s.early.writers[oid] = open
+		c.writers[oid] = open
 		return nil
 	}
-	delete(s.early.writers, oid)
+	delete(c.writers, oid)
 	h, err := s.db.readHorizon(ctx)
 	if err != nil {
 		return err
 	}
-	until, err := s.db.readInsertLSN(ctx)
-	s.setEarly(oid, &earlyTable{Next: h.next, Running: h.running, Until: until, Differs: s.at.Early[oid].Differs})
+	until, err := c.readInsertLSN(ctx)
+	c.setEarly(oid, &earlyTable{Next: h.next, Running: h.running, Until: until, Differs: s.at.Early[oid].Differs})
 	return err
 }
 
 // noteEarlyInsert keeps the insert of the latest event for the comparison, if it is an early one.
-func (r *stream) noteEarlyInsert(ctx context.Context, lsn pglogrepl.LSN, m message) error {
+func (c *comparison) noteEarlyInsert(ctx context.Context, r *stream, lsn pglogrepl.LSN, m message) error {
 	t := r.relations[uint32(m.number(4))].table
 	e, isEarly := r.at.Early[t.oid]
 	if isEarly && e.Until == 0 {
@@ -114,7 +117,7 @@ func (r *stream) noteEarlyInsert(ctx context.Context, lsn pglogrepl.LSN, m messa
 		defer r.task.Report("new table", "")
 	}
 	for isEarly && e.Until == 0 {
-		if err := r.pollWriters(ctx, t.oid); err != nil {
+		if err := c.pollWriters(ctx, t.oid); err != nil {
 			return err
 		}
 		e = r.at.Early[t.oid]
@@ -124,52 +127,52 @@ func (r *stream) noteEarlyInsert(ctx context.Context, lsn pglogrepl.LSN, m messa
 	}
 	if isEarly && (horizon{e.Next, e.Running}).has(r.transaction.id) {
 		insert := earlyInsert{t, slices.Clone(r.newRow), r.sourceAt(t, lsn), len(r.Records)}
-		r.early.inserts = append(r.early.inserts, insert)
+		c.inserts = append(c.inserts, insert)
 	}
 	return nil
 }
 
 // stepEarly moves the comparisons on. It is called between transactions.
-func (r *stream) stepEarly(ctx context.Context) (err error) {
+func (c *comparison) stepEarly(ctx context.Context, r *stream) (err error) {
 	l := r.listing.Load()
 	for oid, e := range r.at.Early {
 		switch {
-		case e.Until == 0 && l != r.early.polled:
-			err = r.pollWriters(ctx, oid)
+		case e.Until == 0 && l != c.polled:
+			err = c.pollWriters(ctx, oid)
 		case e.Until == 0 || r.at.LSN < e.Until:
 		case e.IsCompared:
-			r.setEarly(oid, nil)
+			c.setEarly(oid, nil)
 		default:
-			err = r.endComparison(ctx, oid)
+			err = c.endComparison(ctx, r, oid)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	r.early.polled = l
+	c.polled = l
 	return nil
 }
 
 // endComparison follows the last early insert of a table.
-func (r *stream) endComparison(ctx context.Context, oid uint32) error {
+func (c *comparison) endComparison(ctx context.Context, r *stream, oid uint32) error {
 	if err := r.flush(ctx); err != nil {
 		return err
 	}
 	e := r.at.Early[oid]
 	if !e.Differs || r.Skips("u") {
-		r.setEarly(oid, nil)
+		c.setEarly(oid, nil)
 		return nil
 	}
 	if err := r.awaitVisible(ctx); err != nil {
 		return err
 	}
-	err := r.readPresent(ctx, oid, func(now *table, query string) error { return r.addMoved(ctx, now, query, e) })
+	err := c.readPresent(ctx, oid, func(now *table, query string) error { return c.addMoved(ctx, r, now, query, e) })
 	if err != nil {
 		return err
 	}
 	e.IsCompared = true
-	e.Until, err = r.db.readInsertLSN(ctx)
-	r.setEarly(oid, &e)
+	e.Until, err = c.readInsertLSN(ctx)
+	c.setEarly(oid, &e)
 	return err
 }
 
@@ -177,7 +180,8 @@ var errOtherKey = errors.New("its key has changed")
 
 // readPresent calls read with a table as it is now, and a query for its rows that ends in a
 // condition. It reports a table that cannot be compared any more.
-func (s *source) readPresent(ctx context.Context, oid uint32, read func(now *table, query string) error) error {
+func (c *comparison) readPresent(ctx context.Context, oid uint32, read func(now *table, query string) error) error {
+	s := c.source
 	const undefinedColumn = "42703"
 	for {
 		l := s.listing.Load().captured[oid]
@@ -205,14 +209,14 @@ func (s *source) readPresent(ctx context.Context, oid uint32, read func(now *tab
 			return context.Cause(ctx)
 		}
 	}
-	s.warnMissed(s.knownName(oid), earlyChanges)
-	s.setEarly(oid, nil)
+	s.warnMissed(s.at.knownName(oid), earlyChanges)
+	c.setEarly(oid, nil)
 	return nil
 }
 
 // completeEarly gives an update its long values while copies may lack its row. If the row is gone,
 // a correction may have deleted it already, and a change that removes its key follows.
-func (r *stream) completeEarly(ctx context.Context, t *table, row []cell) (isGone bool, err error) {
+func (c *comparison) completeEarly(ctx context.Context, r *stream, t *table, row []cell) (isGone bool, err error) {
 	_, isEarly := r.at.Early[t.oid]
 	if !isEarly || !t.lacksValues(row) || r.Text("reselect.unavailable.values") == "false" {
 		return false, nil

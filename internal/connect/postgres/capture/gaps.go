@@ -53,9 +53,9 @@ func (s *source) admit(l *listing) {
 		if isStreamed {
 			s.setRead(oid, t.membership)
 		}
-		if s.isNewTable(oid) && s.publication.hasAllInserts && s.canCompare(t) && !t.isWhole {
+		if s.isNewTable(oid) && s.publication.hasAllInserts && t.isComparable(s.options) && !t.isWhole {
 			// An attached partition, or SET LOGGED, brings rows without inserts.
-			s.setEarly(oid, &earlyTable{Differs: t.file != oid})
+			s.early.setEarly(oid, &earlyTable{Differs: t.file != oid})
 		}
 		if missed != "" && !t.isWhole && (s.behavior.reportsGaps || s.readsOnce) {
 			s.warnMissed(t.String(), missed)
@@ -71,11 +71,11 @@ func (s *source) admission(t *listed) (isStreamed bool, missed string) {
 	switch {
 	case isNew && p.isAllTables:
 		return true, ""
-	case isNew && p.hasAllInserts && t.isPartitioned && s.canCompare(t):
+	case isNew && p.hasAllInserts && t.isPartitioned && t.isComparable(s.options):
 		return true, "the rows of any partition that was gone before the connector saw the new table"
 	case isNew && p.hasAllInserts && t.isPartitioned:
 		return true, earlyChanges + ", and the rows of any partition that was gone by then"
-	case isNew && p.hasAllInserts && (s.canCompare(t) || !t.hasIdentity || (s.Skips("u") && s.Skips("d"))):
+	case isNew && p.hasAllInserts && (t.isComparable(s.options) || !t.hasIdentity || (s.Skips("u") && s.Skips("d"))):
 		return true, ""
 	case isNew && p.hasAllInserts:
 		return true, earlyChanges

@@ -65,13 +65,13 @@ func (s *source) hasRows(oid uint32) bool {
 	return isRead || s.at.Border != nil && s.at.Border.Table == oid
 }
 
-func (s *source) knownName(oid uint32) string {
-	return cmp.Or(s.at.Known[oid].Name, fmt.Sprint("the table with the OID ", oid))
+func (p *position) knownName(oid uint32) string {
+	return cmp.Or(p.Known[oid].Name, fmt.Sprint("the table with the OID ", oid))
 }
 
 // warnLeft notes that the topic of a table does not continue in a listing.
 func (s *source) warnLeft(oid uint32, l *listing) {
-	name := s.knownName(oid)
+	name := s.at.knownName(oid)
 	if s.readsOnce {
 		s.at.Former = withFormer(s.at.Former, formerTable{oid, name}, l)
 	}

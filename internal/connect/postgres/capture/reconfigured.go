@@ -53,19 +53,19 @@ func storedFilter(stored [2]string) (f core.Filter) {
 }
 
 // compareLists notes the unread tables that earlier lists have left out.
-func (s *source) compareLists(l *listing) {
-	old, earlier := s.at.Lists, s.at.Added
-	s.at.Added = nil
-	s.at.Lists = &lists{[2]string{s.Text("schema.include.list"), s.Text("schema.exclude.list")},
-		[2]string{s.Text("table.include.list"), s.Text("table.exclude.list")}}
+func (p *position) compareLists(o *options, l *listing, hasRows func(uint32) bool) {
+	old, earlier := p.Lists, p.Added
+	p.Added = nil
+	p.Lists = &lists{[2]string{o.Text("schema.include.list"), o.Text("schema.exclude.list")},
+		[2]string{o.Text("table.include.list"), o.Text("table.exclude.list")}}
 	if old == nil {
 		return
 	}
 	schemas, tables := storedFilter(old.Schemas), storedFilter(old.Tables)
 	for _, t := range sorted(l.all) {
 		wasListed := schemas.Allows(t.schema) && tables.Allows(t.String()) && !slices.Contains(earlier, t.oid)
-		if !wasListed && !s.hasRows(t.oid) && s.schemas.Allows(t.schema) && s.Tables.Allows(t.String()) {
-			s.at.Added = append(s.at.Added, t.oid)
+		if !wasListed && !hasRows(t.oid) && o.schemas.Allows(t.schema) && o.Tables.Allows(t.String()) {
+			p.Added = append(p.Added, t.oid)
 		}
 	}
 }

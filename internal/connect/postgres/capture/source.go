@@ -32,7 +32,7 @@ type source struct {
 	readsOnce bool
 	// firstTables has those that the position has begun with, if this task has begun it.
 	firstTables map[uint32]*listed
-	early       earlyState
+	early       comparison
 	// truncates counts those that were skipped.
 	truncates int
 	// found has the subjects of the findings so far, by detail.
@@ -65,7 +65,8 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 		return nil, err
 	}
 	s := &source{options: o, Events: core.NewEvents(o.Options, "postgresql"), task: t, read: map[uint32]membership{},
-		found: core.Findings{}, early: earlyState{writers: map[uint32][]string{}}}
+		found: core.Findings{}}
+	s.early = comparison{source: s, writers: map[uint32][]string{}}
 	if stored := t.Position(s.partition()); stored != nil {
 		s.at, s.read, err = parsePosition(stored)
 		if err != nil {
@@ -162,7 +163,7 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 // flush hands the records so far to Poll, with the position after them.
 func (s *source) flush(ctx context.Context) error {
 	s.remember()
-	if err := s.correctEarlyInserts(ctx); err != nil {
+	if err := s.early.correctEarlyInserts(ctx); err != nil {
 		return err
 	}
 	lsn, isFinal := uint64(s.at.LSN), s.at.IsFinal

@@ -52,7 +52,7 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	}
 	s.share(l)
 	s.compareSettings()
-	s.compareLists(l)
+	s.at.compareLists(s.options, l, s.hasRows)
 	isNew := s.at.LSN == 0
 	s.confirmed.Store(uint64(s.at.LSN))
 	s.rereadsAll = !isNew && !s.at.IsSnapshot && s.Text("snapshot.mode") == "always"

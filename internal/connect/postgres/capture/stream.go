@@ -107,7 +107,7 @@ func (r *stream) run(ctx context.Context, isOver func() bool) error {
 			err = r.stepIncremental(ctx)
 		}
 		if err == nil && r.transaction.commit == 0 && r.at.Early != nil {
-			err = r.stepEarly(ctx)
+			err = r.early.stepEarly(ctx, r)
 		}
 		if err != nil {
 			return fmt.Errorf("the stream of the slot %s has ended: %w", r.slot, withRemedy(err))

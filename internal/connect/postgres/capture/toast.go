@@ -70,7 +70,7 @@ func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, 
 	if r.SkipsUnchanged && before != nil && t.identifies(t.Fields) && !core.Differ(t.Fields, before, after) {
 		return nil
 	}
-	if isGone, err := r.completeEarly(ctx, t, after); isGone || err != nil {
+	if isGone, err := r.early.completeEarly(ctx, r, t, after); isGone || err != nil {
 		return err
 	}
 	if b := r.borderOf(t.oid); r.at.Layouts[t.oid].IsPartial || b != nil && b.IsVoid {
