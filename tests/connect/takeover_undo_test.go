@@ -64,7 +64,7 @@ func TestFailedTakeoverLosesNothing(t *testing.T) {
 			sql(t, database, next())
 			hasMoved := fmt.Sprintf("SELECT %s >= '%s' FROM pg_replication_slots", column,
 				sql(t, database, "SELECT pg_current_wal_lsn()::text"))
-			wait.Equal(t, javaPatience, "true", func() string {
+			wait.Equal(t, javaPatience, "t", func() string {
 				sql(t, database, "CHECKPOINT")
 				return sql(t, database, hasMoved)
 			})
