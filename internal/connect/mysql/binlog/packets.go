@@ -140,8 +140,18 @@ func serverError(body []byte) error {
 	switch {
 	case code == sameIDInMariaDB, strings.Contains(message, "same server_uuid/server_id"):
 		return ErrSameID
+	case strings.Contains(message, "transaction when @@GLOBAL.GTID_MODE = ON"):
+		return gtidModeError("ON")
+	case strings.Contains(message, "transaction when @@GLOBAL.GTID_MODE = OFF"):
+		return gtidModeError("OFF")
 	case code == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG:
 		return &Refusal{message}
 	}
 	return mysql.NewError(code, message)
+}
+
+// gtidModeError is no [Refusal], since the log is complete and nothing has to be lost.
+func gtidModeError(mode string) error {
+	return fmt.Errorf("the server withholds transactions from before gtid_mode was turned %s: "+
+		"run SET GLOBAL gtid_mode = %[1]s_PERMISSIVE until the connector has caught up, or reset its offsets", mode)
 }
