@@ -22,6 +22,7 @@ import (
 func (s *source) loadDefinitions(ctx context.Context, replacesAll bool) (isComplete bool, err error) {
 	var names []schema.Name
 	if replacesAll {
+		s.protectAll()
 		earlier := s.history.Tables()
 		err = s.history.Load(schema.On(ctx, s.db))
 		for _, t := range earlier {
@@ -44,6 +45,7 @@ func (s *source) loadDefinitions(ctx context.Context, replacesAll bool) (isCompl
 		unknown.Unknown = "its definition at the offset is not stored"
 		s.history.Put(&unknown)
 	}
+	s.protectAll()
 	return altered == nil, err
 }
 

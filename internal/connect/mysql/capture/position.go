@@ -111,6 +111,8 @@ func checkOffset(o connect.Offset) (err error) {
 	case o.Position == nil:
 	case schema.IsOffset(o):
 		err = schema.CheckOffset(o)
+	case o.Partition[guardField] != nil:
+		err = fromFields(o.Position, &guard{})
 	case o.Partition["definitions"] != nil:
 		err = fromFields(o.Position, &scope{})
 	default:

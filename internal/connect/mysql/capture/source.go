@@ -56,6 +56,7 @@ type source struct {
 	boundaries   *core.Boundaries
 	schemaEvents *schemaEvents
 	found        core.Findings
+	guards       *guards
 }
 
 func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
@@ -130,7 +131,7 @@ func (s *source) offsets() []connect.Offset {
 	if s.at.GTIDs != "" {
 		s.at.GTIDs = s.gtids.String()
 	}
-	all := s.history.Offsets()
+	all := append(s.history.Offsets(), s.guards.offsets(s.Prefix)...)
 	if len(all) > 0 || !s.isScopeStored {
 		stored := scope{binlog.Place{File: s.at.File, Pos: s.at.Pos}, s.at.Server, s.lists()}
 		all = append(all, connect.Offset{Partition: s.scopePartition(), Position: toFields(stored)})

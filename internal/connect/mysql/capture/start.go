@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
 
 	core "github.com/troupe-broker/troupe/internal/connect/capture"
 	"github.com/troupe-broker/troupe/internal/connect/mysql/binlog"
@@ -11,6 +12,8 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
+
+const stayConnected = "SET SESSION wait_timeout = 31536000"
 
 // start finds the position and the definitions there. It returns io.EOF if nothing is left to do.
 func (s *source) start(ctx context.Context) (err error) {
@@ -38,13 +41,16 @@ func (s *source) start(ctx context.Context) (err error) {
 func (s *source) readServer(ctx context.Context) (err error) {
 	s.log, err = s.openLog(ctx, s.db)
 	if err == nil { // the session is idle while the stream runs
-		_, err = s.db.Exec(ctx, "SET SESSION wait_timeout = 31536000")
+		_, err = s.db.Exec(ctx, stayConnected)
 	}
 	if err == nil {
 		s.dialect, err = schema.ReadServer(schema.On(ctx, s.db))
 	}
 	if err == nil {
 		s.history, err = schema.NewHistory(s.dialect, s.Prefix, s.follows, s.task.Offsets)
+	}
+	if err == nil {
+		s.guards, err = readGuards(s.Prefix, s.task.Offsets)
 	}
 	return err
 }
@@ -105,6 +111,7 @@ func (s *source) resume(ctx context.Context, stored connect.Fields) (err error) 
 	}
 	s.at.Requests.Inherit(stored, s.signalTargets(), s.rejectSignal)
 	s.planAddedTables(known)
+	s.noteRemovedTables(known)
 	return err
 }
 
@@ -121,6 +128,26 @@ func (s *source) planAddedTables(earlier scope) {
 		}
 		return s.Bool("snapshot.added.tables")
 	})
+}
+
+// noteRemovedTables reports the tables that only earlier lists had. No later snapshot makes up for
+// their deletes.
+func (s *source) noteRemovedTables(earlier scope) {
+	databases, tables := earlier.filter("database"), earlier.filter("table")
+	var removed []string
+	for _, o := range s.task.Offsets { // the history has forgotten the databases that were removed
+		name := schema.Name{Database: o.Partition.Text("database"), Table: o.Partition.Text("table")}
+		isStored := name.Table != "" && o.Position != nil && o.Partition.Text("server") == s.Prefix
+		wasListed := earlier.Lists != nil && databases.Allows(name.Database) && tables.Allows(name.String())
+		isListed := s.databases.Allows(name.Database) && s.Tables.Allows(name.String())
+		if isStored && wasListed && !isListed && !s.captures(name) {
+			removed = append(removed, name.String())
+		}
+	}
+	if removed != nil {
+		slices.Sort(removed)
+		s.noteStale(core.Abridge(removed, ""), "removed from the lists")
+	}
 }
 
 func (s *source) planTables(isWanted func(schema.Name) bool) {

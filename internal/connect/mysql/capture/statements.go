@@ -70,7 +70,7 @@ func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) {
 	for _, name := range statement.Tables {
 		earlier[name] = s.history.Table(name)
 	}
-	changes := s.history.Apply(statement)
+	changes := s.applyGuarded(statement)
 	if len(changes) > 0 {
 		s.transaction.hasDDL = true
 		clear(s.mapped)

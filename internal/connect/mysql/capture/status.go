@@ -59,6 +59,9 @@ func (o *options) watch(ctx context.Context, t *connect.SourceTask) error {
 		return err
 	}
 	defer db.Close()
+	if err := db.ExecAll(ctx, stayConnected); err != nil {
+		return err
+	}
 	action, interval := strings.TrimSpace(o.Text("heartbeat.action.query")), o.Duration("heartbeat.interval.ms")
 	pause, acts := min(o.silenceMax(), 10*time.Second), action != "" && interval > 0
 	if acts {
@@ -101,11 +104,12 @@ func (s *source) reportLag(lag time.Duration) {
 
 // reportTables counts the captured tables, and names working copies and masks that match nothing.
 func (s *source) reportTables() {
-	var shadows, unmatched []string
+	var shadows, unmatched, renamed []string
 	count, protections := 0, slices.Clone(s.Protected)
 	for _, t := range s.history.Tables() {
 		if s.isCaptured(t.Name) {
 			count++
+			renamed = append(renamed, s.renamedColumns(t.Name)...)
 		} else if s.captures(t.Name) && !t.IsSequence {
 			shadows = append(shadows, t.Name.String())
 		}
@@ -120,6 +124,8 @@ func (s *source) reportTables() {
 	}
 	s.task.Report("tables", strconv.Itoa(count))
 	s.task.Report("working copies", core.Abridge(shadows, ": left out unless table.include.list names them"))
+	s.task.Report("renamed columns",
+		core.Abridge(renamed, ": add these names to the masks and exclusions, or a reset of the offsets exposes them"))
 	s.task.Report("no such column", core.Abridge(unmatched, ": these masks and exclusions match nothing"))
 }
 

@@ -2,6 +2,7 @@ package capture
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -26,7 +27,11 @@ type table struct {
 }
 
 func (s *source) newTable(definition *schema.Table, logged *replication.TableMapEvent) (*table, error) {
-	described, err := s.describeTable(definition, logged, s.sourceSchema)
+	protected, err := s.protect(definition)
+	if err != nil {
+		return nil, err
+	}
+	described, err := s.describeTable(protected, logged, s.sourceSchema)
 	if err != nil {
 		return nil, err
 	}
@@ -65,12 +70,23 @@ func (o *options) describeTable(definition *schema.Table, logged *replication.Ta
 // namesOf returns a column's full name, and then its former ones. Masks and exclusions keep secrets
 // out of topics, so they outlast a rename.
 func namesOf(t *schema.Table, c *schema.Column) (names []string) {
-	for _, table := range append([]string{t.Name.String()}, t.FormerNames...) {
-		for _, column := range append([]string{c.Name}, c.FormerNames...) {
-			names = append(names, table+"."+column)
-		}
+	for table, column := range namePairs(t, c) {
+		names = append(names, table+"."+column)
 	}
 	return names
+}
+
+// namePairs yields those names as the table's and the column's part.
+func namePairs(t *schema.Table, c *schema.Column) iter.Seq2[string, string] {
+	return func(yield func(table, column string) bool) {
+		for _, table := range append([]string{t.Name.String()}, t.FormerNames...) {
+			for _, column := range append([]string{c.Name}, c.FormerNames...) {
+				if !yield(table, column) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // withFormerNames returns a definition that also has the former names of one that it replaces.
