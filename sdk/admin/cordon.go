@@ -22,7 +22,8 @@ func cordon(ctx context.Context, client *kgo.Client, p *Cluster, id int32, on bo
 			through = n.ID
 		}
 	}
-	if m.State == Gone || m.Cordoned == on && m.State == Alive {
+	// Cordoned is also false for a node that has responded late, so only true can spare the request.
+	if m.State == Gone || (on && m.Cordoned) {
 		return nil
 	}
 	var dirs *string
