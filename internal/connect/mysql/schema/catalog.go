@@ -47,7 +47,7 @@ func (s *Server) readCatalog(q Query, wanted Name) ([]*Table, error) {
 	var all []*Table
 	for _, name := range slices.SortedFunc(maps.Keys(c.tables), compareNames) {
 		t := c.tables[name]
-		err := cmp.Or(c.orderIndexes(t), c.restoreLabels(t))
+		err := cmp.Or(c.orderIndexes(t), c.restoreLabels(t), c.restoreDefaults(t))
 		if err != nil && mysql.Code(err) == 0 {
 			return nil, err
 		}
@@ -210,6 +210,25 @@ func (c *catalog) labelOf(table Name, column string, number uint64) ([]mysql.Row
 		return nil, err
 	}
 	return c.query("SELECT @troupe_label")
+}
+
+// restoreDefaults reads the defaults in which the catalog may have replaced an emoji with "?". It
+// does so for nullable columns, whose default a converter can write in place of NULL.
+func (c *catalog) restoreDefaults(t *Table) error {
+	for _, column := range t.Columns {
+		if !column.IsNullable || column.Default == nil || !strings.Contains(column.Default.Text, "?") {
+			continue
+		}
+		rows, err := c.query(fmt.Sprintf(`SELECT HEX(CONVERT(DEFAULT(t.%s) USING utf8mb4)) FROM (SELECT 1) o
+			LEFT JOIN %s t ON TRUE LIMIT 1`, mysql.Quote(column.Name), mysql.Quote(t.Name.Database, t.Name.Table)))
+		if err != nil && mysql.Code(err) == 0 { // after a refusal, rows can still be decoded
+			return err
+		}
+		if exact, _ := hex.DecodeString(append(rows, nil)[0].Text(0)); len(exact) > 0 {
+			column.Default.Text = string(exact)
+		}
+	}
+	return nil
 }
 
 func asInCatalog(r rune) rune {

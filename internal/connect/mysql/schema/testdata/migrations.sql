@@ -74,6 +74,8 @@ ALTER TABLE copied CHANGE id state bigint, CHANGE state id char(4), RENAME AS sh
 
 CREATE TABLE moods (a enum('😀', 'why?', '😢!'), b set('x', '👍 up'), c serial, d int UNIQUE)
 
+CREATE TABLE reactions (a varchar(9) DEFAULT 'é😀', b char(9) DEFAULT 'why?', c enum('x', '👍') DEFAULT '👍') CHARSET utf8mb4
+
 SET sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES', explicit_defaults_for_timestamp = OFF
 
 CREATE TABLE "a""b" ("c d" real, e varchar(9) DEFAULT 'c:\', f timestamp, g timestamp(2), h timestamp NULL)
