@@ -17,6 +17,8 @@ import (
 // absentTable is a name for statements that must only reach the check of their privileges.
 const absentTable = "troupe checks a privilege"
 
+const errorsMax = 20
+
 // checker validates a connector against its server. It tries each privilege with a statement that
 // changes nothing, so roles, wildcards and partial revokes count as they do for the task.
 type checker struct {
@@ -24,7 +26,9 @@ type checker struct {
 	db *mysql.Conn
 	// account is the user's, quoted for GRANT.
 	account string
-	errs    []error
+	// grants are the statements that give the user what it lacks.
+	grants []string
+	errs   []error
 }
 
 func check(ctx context.Context, t *connect.Task) error {
@@ -49,11 +53,19 @@ func check(ctx context.Context, t *connect.Task) error {
 	if errors.Is(staleIfBusy(err), errStale) {
 		err = connect.Unavailable(err)
 	}
-	return errors.Join(append(c.errs, err)...)
+	return errors.Join(append(c.errs, c.missingGrants(), err)...)
+}
+
+// missingGrants returns one error for all grants, since only a setting's first error is shown.
+func (c *checker) missingGrants() error {
+	if len(c.grants) == 0 {
+		return nil
+	}
+	return connect.Invalid("database.user", "the user lacks a privilege: run %s; a role counts only if it is "+
+		"the user's default", strings.Join(c.grants[:min(len(c.grants), errorsMax)], "; run "))
 }
 
 func (c *checker) refuse(setting, format string, args ...any) {
-	const errorsMax = 20
 	if len(c.errs) < errorsMax {
 		c.errs = append(c.errs, connect.Invalid(setting, format, args...))
 	}
@@ -62,8 +74,7 @@ func (c *checker) refuse(setting, format string, args ...any) {
 // needs takes the result of trying a privilege, and reports whether it is missing.
 func (c *checker) needs(err error, privilege, on string) bool {
 	if mysql.IsDenied(err) {
-		c.refuse("database.user", "the user lacks a privilege: run GRANT %s ON %s TO %s, "+
-			"or make a role with it the user's default", privilege, on, c.account)
+		c.grants = append(c.grants, fmt.Sprintf("GRANT %s ON %s TO %s", privilege, on, c.account))
 	}
 	return mysql.IsDenied(err)
 }
@@ -117,7 +128,6 @@ func (c *checker) checkTables(ctx context.Context) error {
 
 // checkNamed looks for what the lists name, since the catalog hides it from a user without grants.
 func (c *checker) checkNamed(ctx context.Context, tables []*schema.Table) {
-	earlier := len(c.errs)
 	for _, p := range c.Tables.Include {
 		database, table, isFull := strings.Cut(p.Name, ".")
 		name := schema.Name{Database: database, Table: table}
@@ -133,7 +143,7 @@ func (c *checker) checkNamed(ctx context.Context, tables []*schema.Table) {
 			c.refuse("table.include.list", "the captured databases have no table %q: write DATABASE.TABLE", p.Name)
 		}
 	}
-	if len(c.errs) > earlier || c.Tables.Include != nil {
+	if c.Tables.Include != nil {
 		return
 	}
 	for _, p := range c.databases.Include {
@@ -191,8 +201,8 @@ func (c *checker) checkLocks(ctx context.Context, first schema.Name) {
 		return
 	}
 	if !c.mayLockGlobally() || mysql.IsDenied(c.db.ExecAll(ctx, "FLUSH LOCAL TABLES "+absent)) {
-		c.refuse("database.user", "a snapshot locks a busy table for a moment: run GRANT LOCK TABLES ON %s.* TO %s, "+
-			"or set snapshot.locking.mode=none", mysql.Quote(first.Database), c.account)
+		c.grants = append(c.grants, fmt.Sprintf("GRANT LOCK TABLES ON %s.* TO %s, so that a snapshot can lock a busy "+
+			"table for a moment, or set snapshot.locking.mode=none", mysql.Quote(first.Database), c.account))
 	}
 }
 

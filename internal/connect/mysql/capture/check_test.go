@@ -3,10 +3,13 @@
 package capture
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // followAdvice runs the statements that validation asks for, until it passes.
@@ -26,9 +29,11 @@ func testValidationNamesGrants(r *rig) {
 	r.exec("CREATE TABLE a (id INT PRIMARY KEY, n INT)", "INSERT a VALUES (1, 2)",
 		"CREATE USER `o'@dd`, member, partial")
 	r.settings = append(r.settings, "database.user=o'@dd")
+	shown, _ := errors.AsType[*connect.SettingError](check(r.Context(), r.task()))
 	advice := r.followAdvice()
 	for _, privilege := range []string{"REPLICATION CLIENT", "REPLICATION SLAVE", "SELECT ON `grants`.*"} {
 		r.contains(advice, privilege)
+		r.contains(shown, privilege)
 	}
 	if strings.Contains(fmt.Sprint(advice), "LOCK TABLES") == r.server.IsMariaDB {
 		r.Errorf("advice: %q", advice)
