@@ -83,7 +83,8 @@ func (s *icebergSink) row(key string, id int) *kgo.Record {
 
 func (s *icebergSink) step(ctx context.Context) error {
 	return s.ledger.record(func(id int) error {
-		s.producer.Produce(ctx, s.row(fmt.Sprint("slot", id%3), id), nil) // the check reads what has arrived
+		// The check reads what has arrived.
+		s.producer.Produce(ctx, s.row(fmt.Sprint("slot", id%3), id), nil)
 		s.producer.Produce(ctx, &kgo.Record{Topic: s.name, Key: fmt.Append(nil, "slot", (id+1)%3)}, nil)
 		return cmp.Or(sendRecord(ctx, s.producer, s.row("latest", id)),
 			sendRecord(ctx, s.producer, s.row(strconv.Itoa(id), id)))

@@ -21,7 +21,7 @@ var errUnfinished = errors.New("it was stopped during a commit")
 // not committed to their tables.
 func (s *sink) checkPredecessor(ctx context.Context) error {
 	task := s.session.task
-	var isInherited, followsJava, followsOwn bool
+	var isInherited, hasPredecessor, followsOwn bool
 	for _, c := range task.Checkpoints {
 		isInherited = isInherited || (c.Next > 0 && c.State == "")
 	}
@@ -29,16 +29,16 @@ func (s *sink) checkPredecessor(ctx context.Context) error {
 		return nil
 	}
 	for _, t := range s.targets {
-		isJava := t.table != nil && t.followsJava()
-		followsJava = followsJava || isJava
-		followsOwn = followsOwn || (!isJava && t.table != nil && t.table.Metadata().Properties[t.offsetsKey()] != "")
+		isContinued := t.table != nil && t.hasPredecessor()
+		hasPredecessor = hasPredecessor || isContinued
+		followsOwn = followsOwn || (!isContinued && t.table != nil && t.table.Metadata().Properties[t.offsetsKey()] != "")
 	}
-	if !followsJava && !s.session.options.behavior.expectsPredecessor {
+	if !hasPredecessor && !s.session.options.behavior.expectsPredecessor {
 		return nil
 	}
 	topic, group := controlTopic(&task.Task)
 	err := task.ReadBacklog(ctx, topic, group+"-coord", func(event []byte) error { return checkEvent(event, group) })
-	isUnrelated := !followsJava && errors.Is(err, connect.ErrNoTopic)
+	isUnrelated := !hasPredecessor && errors.Is(err, connect.ErrNoTopic)
 	if err == nil || isUnrelated || (followsOwn && !errors.Is(err, errUnfinished)) {
 		return nil
 	}
@@ -48,8 +48,8 @@ func (s *sink) checkPredecessor(ctx context.Context) error {
 		topic, err, controlCheckSetting)
 }
 
-// followsJava reports whether Apache's sink has committed to the table since this connector.
-func (t *target) followsJava() bool {
+// hasPredecessor reports whether Apache's sink has committed to the table since this connector.
+func (t *target) hasPredecessor() bool {
 	for _, s := range table.Ancestors(t.table.Metadata(), t.table.Snapshot()) {
 		if isOwn := s.Summary[t.offsetsKey()] != ""; isOwn || s.Summary["kafka.connect.commit-id"] != "" {
 			return !isOwn

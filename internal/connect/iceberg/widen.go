@@ -56,7 +56,8 @@ func (t *target) widen(ctx context.Context, column int) error {
 			return err
 		}
 		err := t.copyFiles(ctx, m, m.Schema(), next)
-		if narrow, isNarrow := errors.AsType[*rows.NarrowError](err); isNarrow { // an earlier row needs more
+		// An earlier row needs more.
+		if narrow, isNarrow := errors.AsType[*rows.NarrowError](err); isNarrow {
 			id = narrow.Column
 			continue
 		}

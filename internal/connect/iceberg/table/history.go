@@ -35,7 +35,8 @@ func IsUndone(m *spec.Metadata, head *spec.Snapshot, id, sequenceNumber int64) b
 	if oldest.SequenceNumber < sequenceNumber {
 		return true
 	}
-	if oldest.SequenceNumber == sequenceNumber+1 && oldest.ParentID != 0 { // its parent is an earlier one
+	// Its parent is an earlier one.
+	if oldest.SequenceNumber == sequenceNumber+1 && oldest.ParentID != 0 {
 		return true
 	}
 	// A tag keeps a snapshot while later ones expire.
