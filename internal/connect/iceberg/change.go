@@ -117,7 +117,9 @@ func (c *change) addKey(fields []rows.Field, key connect.Data, columns []string,
 			continue
 		}
 		found := rows.Field{Name: column, Data: key}
-		if column != keyColumn && (len(columns) > 1 || convert.IsObject(key) || strings.Contains(column, ".")) {
+		if column == keyColumn {
+			found.Data = keyAsText(key)
+		} else if len(columns) > 1 || convert.IsObject(key) || strings.Contains(column, ".") {
 			parts := c.appendFields(nil, key)
 			j := slices.IndexFunc(parts, isColumn)
 			if j < 0 {
@@ -132,6 +134,17 @@ func (c *change) addKey(fields []rows.Field, key connect.Data, columns []string,
 		}
 	}
 	return fields
+}
+
+// keyAsText keeps a key without a schema as it was written: 7 can be followed by 007 or abc.
+func keyAsText(key connect.Data) connect.Data {
+	switch key.Value.(type) {
+	case int64, connect.Number, bool:
+		if key.Schema == nil {
+			key.Value = fmt.Sprint(key.Value)
+		}
+	}
+	return key
 }
 
 // keyColumns returns the columns that the record's key stands for.
@@ -181,7 +194,7 @@ func (c *change) addMetadata(fields []rows.Field, columns []string) []rows.Field
 		case "timestamp":
 			d = connect.Data{Schema: &timestampSchema, Value: r.Time.UnixMilli()}
 		default:
-			d = r.Key
+			d = keyAsText(r.Key)
 		}
 		if !slices.ContainsFunc(fields, func(f rows.Field) bool { return f.Name == column }) {
 			fields = append(fields, rows.Field{Name: column, Data: d})

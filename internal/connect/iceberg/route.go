@@ -2,8 +2,10 @@ package iceberg
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/catalog"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -21,7 +23,7 @@ func (x *router) route(r *connect.Record) ([]string, error) {
 	if o.routePath != nil {
 		switch value := fieldAt(r.Value, o.routePath).Value.(type) {
 		case nil:
-			return nil, nil
+			return nil, o.checkTombstone(r)
 		case string:
 			key = value
 		default:
@@ -56,6 +58,21 @@ func (x *router) find(key string) (names []string, err error) {
 		return nil, misfit{err}
 	}
 	return []string{name}, nil
+}
+
+// checkTombstone refuses one that has no route, if it is the only request to delete a row. That of
+// a change event follows a delete, which has the field source.
+func (o *options) checkTombstone(r *connect.Record) error {
+	if r.Value.Value != nil || o.behavior.skipsUnrouted {
+		return nil
+	}
+	upserts := o.alwaysUpserts("") || slices.ContainsFunc(o.tables, o.alwaysUpserts)
+	routesEvents := len(o.routePath) > 1 && o.routePath[0] == "source"
+	if !upserts || routesEvents || o.operationPath != nil || cdc.IsCaptured(r.Headers) {
+		return nil
+	}
+	return misfit{fmt.Errorf("a tombstone lacks the field that %s names, so its row would stay: "+
+		"delete with iceberg.tables.cdc-field, or drop tombstones with the transform Filter", routeSetting)}
 }
 
 // checkTopics refuses topics that would share a table only because their dots are replaced.

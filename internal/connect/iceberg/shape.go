@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/internal/connect/cdc"
 	"github.com/troupe-broker/troupe/internal/connect/convert"
@@ -205,7 +206,10 @@ func (s *shape) define(c *change, later []connect.Record, partitioning string) (
 	if keys == nil {
 		keys = s.givenKeys
 	}
-	rows.MarkTimes(s.fields, partitioning)
+	s.borrowFields(c, later, partitioning)
+	if err := rows.MarkTimes(s.fields, partitioning); err != nil {
+		return d, err
+	}
 	d.Schema, err = s.newColumns(&spec.Schema{}, nil, 0, c, later)
 	if err != nil {
 		return d, err
@@ -229,6 +233,28 @@ func (s *shape) define(c *change, later []connect.Record, partitioning string) (
 	}
 	maps.Copy(d.Properties, s.options.config.Below(createPrefix))
 	return d, nil
+}
+
+// borrowFields takes the partition columns whose types a change does not show from later records.
+func (s *shape) borrowFields(c *change, later []connect.Record, partitioning string) {
+	var other change
+	for name := range strings.FieldsFuncSeq(partitioning, func(r rune) bool { return strings.ContainsRune("(), ", r) }) {
+		isNamed := func(f rows.Field) bool { return s.options.rules.IsSameName(f.Name, name) }
+		i := slices.IndexFunc(s.fields, isNamed)
+		if c.row.Schema != nil || (i >= 0 && s.fields[i].Value != nil) || strings.Contains(partitioning, name+"(") {
+			continue
+		}
+		for j := range later {
+			if later[j].Topic != c.record.Topic || s.options.readChange(&other, &later[j]) != nil {
+				continue
+			}
+			fields := other.appendFields(nil, other.row)
+			if k := slices.IndexFunc(fields, isNamed); k >= 0 && fields[k].Value != nil {
+				s.fields = append(slices.DeleteFunc(s.fields, isNamed), fields[k])
+				break
+			}
+		}
+	}
 }
 
 // setIdentifiers declares a key, unless it has a floating-point number, which Iceberg forbids.

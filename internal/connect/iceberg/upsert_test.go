@@ -37,6 +37,22 @@ func testUpserts(f *fixture) {
 		`"a"|{"n":"bad"}`, `{"n":4}`)
 	f.wantAll(`{"_kafka_key":"a","n":2}`, `{"_kafka_key":"c","n":3}`)
 	f.wantRejected(`field "n"`, "null or missing")
+
+	f.table = "upserts.codes"
+	f.open(upserts, "iceberg.tables=codes").write(`7|{"n":1}`, `1000|{"n":2}`).
+		write(`"007"|{"n":3}`, `1e3|{"n":4}`, `"a"|{"n":5}`, `1000|null`)
+	f.want(`{"_kafka_key":"7","n":1}`, `{"_kafka_key":"007","n":3}`, `{"_kafka_key":"1e3","n":4}`,
+		`{"_kafka_key":"a","n":5}`)
+
+	const field, dynamic = routeSetting + "=to", dynamicSetting + "=true"
+	f.rejected = nil
+	f.open(field, dynamic).write(`1|null`)
+	f.open(field, dynamic, byID).write(`1|{"id":1,"to":"v"}`, `1|null`, `2|null|__debezium.context.taskId=0`)
+	f.wantRejected("its row would stay")
+
+	f.table = "upserts.regions"
+	f.open(byID, byRegion, "iceberg.tables=regions").write(`{"id":1,"region":null}`, `{"id":2,"region":"eu"}`)
+	f.want(`{"id":1,"region":null}`, `{"id":2,"region":"eu"}`)
 }
 
 // testDuplicateKeys upserts into a table that was appended to, and that others delete from.

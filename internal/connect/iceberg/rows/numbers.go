@@ -14,7 +14,10 @@ import (
 // wideScale leaves 20 digits before the point, for any integer of 64 bits.
 const wideScale = 18
 
-var errDigits = errors.New("it would round the integer")
+var (
+	errDigits = errors.New("it would round the integer")
+	errZeros  = errors.New("the text would lose its leading zeros: create the table with a string column")
+)
 
 // NarrowError is for a number without a schema that a wider type than its column's may hold.
 type NarrowError struct {
@@ -44,12 +47,20 @@ func (r *Rules) fit(column *spec.Field, d connect.Data) (any, error) {
 	value, err := r.primitive(&column.Type, d)
 	switch kind := column.Type.Kind; {
 	case d.Schema != nil || r.RoundsDecimals:
+	case kind == spec.Long && err == nil && hasLeadingZero(d.Value):
+		err = errZeros
 	case kind == spec.Double && isLargeInteger(d.Value):
 		err = &NarrowError{errDigits, column.ID}
 	case kind == spec.Long && err != nil && (inferredKind(d.Value) == spec.Double || isLargeInteger(d.Value)):
 		err = &NarrowError{err, column.ID}
 	}
 	return value, err
+}
+
+// hasLeadingZero reports whether a value is a text such as the postal code 01234.
+func hasLeadingZero(value any) bool {
+	text, _ := value.(string)
+	return len(text) > 1 && text[0] == '0' && text[1] != '.'
 }
 
 // isLargeInteger reports whether a value is past the range in which a double has every integer.

@@ -29,11 +29,21 @@ func TestValuesFitTheirColumnsOrAreRefused(t *testing.T) {
 		{"timestamp", `"1970-01-01 00:00:01+01:00"`, "[1000000]"},
 		{"timestamptz", `"1970-01-01T01:00:01+0100"`, "[1000000]"},
 		{"timestamptz", "1700000000000000000", "range"},
+		{"long", `"01234"`, "leading zeros"}, {"long", `"0"`, "[0]"}, {"long", `"0.0"`, "[0]"},
 	} {
 		row, err := (&Rules{}).NewBuilder(icetest.Schema(icetest.Column("v", c[0])), nil).
 			Build(plainFields(`{"v":` + c[1] + "}"))
 		if got := fmt.Sprint(row, err); !strings.Contains(got, c[2]) {
 			t.Errorf("%s in a column of %s gives %s, want %s", c[1], c[0], got, c[2])
+		}
+	}
+}
+
+func TestPartitionTimesMustBeMilliseconds(t *testing.T) {
+	for at, fits := range map[string]bool{"1767323045": false, "1767323045000": true, "1767323045000000": false,
+		"0": true, `"2026-01-02"`: true} {
+		if err := MarkTimes(plainFields(`{"at":`+at+"}"), "day(at)"); (err == nil) != fits {
+			t.Errorf("%s gives the error %v", at, err)
 		}
 	}
 }

@@ -24,6 +24,7 @@ const (
 var (
 	errNoTime    = errors.New("it is neither a number nor a time of ISO 8601")
 	errTimeOfDay = errors.New("it is no time of day")
+	errUnit      = errors.New("it does not look like milliseconds: use TimestampConverter with unix.precision")
 )
 
 func logicalName(s *connect.Schema) string {
@@ -144,7 +145,7 @@ func toTimeOfDay(d connect.Data) (int64, error) {
 
 // MarkTimes makes timestamps of the texts and numbers that a new table is partitioned by, as in
 // day(ts). Plain JSON has no other way to declare one.
-func MarkTimes(fields []Field, partitioning string) {
+func MarkTimes(fields []Field, partitioning string) error {
 	terms := "," + strings.NewReplacer(" ", "", "s(", "(").Replace(partitioning)
 	for i, f := range fields {
 		if kind := (&Rules{KeepsPhysicalTypes: true}).outerType(f.Data).Kind; kind != spec.String && kind != spec.Long {
@@ -152,8 +153,17 @@ func MarkTimes(fields []Field, partitioning string) {
 		}
 		for _, unit := range []string{"year", "month", "day", "hour"} {
 			if logicalName(f.Schema) == "" && strings.Contains(terms, ","+unit+"("+f.Name+")") {
+				if n, _ := convert.Int64(f.Value); hasOtherUnit(n) {
+					return inField(f.Name, errUnit)
+				}
 				fields[i].Schema = &connect.Schema{Type: connect.TypeInt64, Name: connect.TimestampName, Optional: true}
 			}
 		}
 	}
+	return nil
+}
+
+// hasOtherUnit reports whether a number is a recent time in seconds, or in microseconds or less.
+func hasOtherUnit(n int64) bool {
+	return (n >= 1e8 && n < 1e10) || n > latestMicros/1000
 }
