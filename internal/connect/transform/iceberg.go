@@ -13,7 +13,8 @@ const (
 	tabularPackage = "io.tabular.iceberg.connect.transforms."
 )
 
-// icebergClasses come with Apache's Iceberg sink, and with Tabular's before it.
+// icebergClasses come with Apache's Iceberg sink, and with Tabular's before it. They keep null,
+// so that the sink's setting decides. See apache/iceberg#17652.
 func icebergClasses() []*class {
 	return []*class{copyValue(), kafkaMetadata(), debeziumToRow(), dmsToRow(), jsonToMap()}
 }
@@ -21,6 +22,7 @@ func icebergClasses() []*class {
 // icebergClass passes tombstones, and drops a record whose value the edit turns into null.
 func icebergClass(name string, settings []connect.Setting, newEdit func(connect.Use) (edit, error)) *class {
 	return &class{Name: icebergPackage + name, Aliases: []string{tabularPackage + name}, Settings: settings,
+		IsComplete: true,
 		New: func(u connect.Use) (connect.Transform, error) {
 			apply, err := newEdit(u)
 			return func(r *connect.Record) (bool, error) {

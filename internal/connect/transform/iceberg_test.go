@@ -47,7 +47,9 @@ func TestIcebergsTransformsAddFields(t *testing.T) {
 	withDefault := connect.Data{Schema: &connect.Schema{Type: connect.TypeString, Optional: true, Default: "d"}}
 	check(t, []example{
 		{copyTo + "n", order(), `Order(id:int32 name:string n:int32) {"id":7,"name":"ann","n":7}`},
-		{copyTo + "n", structOf("", "id", withDefault), `(id:string?=d n:string?=d) {"id":"d","n":"d"}`},
+		{copyTo + "n", structOf("", "id", withDefault), `(id:string?=d n:string?=d) {"id":null,"n":null}`},
+		{copyTo + "n replace.null.with.default=true", structOf("", "id", withDefault),
+			`(id:string?=d n:string?=d) {"id":"d","n":"d"}`},
 		{copyTo + "n", plain(`{"n":1}`), `{"n":null}`},
 		{copyTo + "n", structOf(""), `error: no field "id"`},
 		{copyTo + "name", order(), `error: "name" twice`},

@@ -17,14 +17,14 @@ type class = connect.Class[connect.Transform]
 // Classes returns all transforms.
 func Classes() []*class {
 	all := slices.Concat(cast(), extractField(), flatten(), headerFrom(), hoistField(), insertField(), maskField(), replaceField(),
-		setSchemaMetadata(), timestampConverter(), logicalTableRouters(), icebergClasses(),
+		setSchemaMetadata(), timestampConverter(), logicalTableRouters(),
 		[]*class{timezoneConverter()},
 		[]*class{dropHeaders(), filter(), insertHeader(), regexRouter(), timestampRouter(), valueToKey(), extractNewRecordState(), eventRouter()})
 	for _, c := range all {
 		c.IsComplete = true
 		convert.SetJavaDefaults(c, map[string]string{"replace.null.with.default": "true"})
 	}
-	return append(all, confluentClasses()...)
+	return slices.Concat(all, icebergClasses(), confluentClasses())
 }
 
 // edit returns the new key or value of a record.
