@@ -37,7 +37,7 @@ func TestTables(t *testing.T) {
 		testPlainJSON, testLogicalTypes, testForeignSchemaChanges, testManyPartitions, testRouting, testApacheDefaults,
 		testRefusedTables, testConformance, testDirectory, testSeveralTasks, testRecreatedTopic, testRegistryFormats,
 		testWidenedNumbers, testWideningBesideOthers, testRolledBackWidening, testUnfinishedJavaCommit,
-		testDeadLetters, testRestoredBroker, testCapturedAppends,
+		testDeadLetters, testRestoredBroker, testCapturedAppends, testConvertedTimes, testFlattenedWithoutHeaders,
 	} {
 		_, name, _ := strings.Cut(runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name(), "iceberg.test")
 		t.Run(name, func(t *testing.T) {

@@ -25,6 +25,8 @@ type options struct {
 	behavior behavior
 	rules    rows.Rules
 
+	transformed transformed
+
 	// tables are named with their namespaces, as are the keys of routes and own.
 	tables []string
 	routes map[string]*regexp.Regexp
@@ -47,7 +49,7 @@ func newOptions(c connect.Config) (*options, error) {
 		routePath: split(c.Text(routeSetting), "."), operationPath: split(c.Text(operationSetting), "."),
 		isDynamic: c.Bool(dynamicSetting), creates: c.Bool(createSetting), evolves: c.Bool(evolveSetting),
 		readsEvents: c.Bool(eventsSetting), upserts: c.Text(upsertSetting), truncates: c.Text(truncateSetting),
-		writeProperties: c.Below(writePrefix), bufferBytes: int(c.Int(bufferSetting))}
+		writeProperties: c.Below(writePrefix), bufferBytes: int(c.Int(bufferSetting)), transformed: readTransforms(c)}
 	o.readsEvents = o.readsEvents && (o.upserts != "false" || c.Has(eventsSetting))
 	o.rules = rows.Rules{ForcesOptional: c.Bool(optionalSetting), IgnoresCase: c.Bool(ignoreCaseSetting),
 		UsesDefaults: c.Bool(nullDefaultSetting), KeepsPhysicalTypes: b.keepsPhysicalTypes,

@@ -144,6 +144,7 @@ func (s *sink) add(ctx context.Context, r *connect.Record, later []connect.Recor
 	if err := s.session.options.readChange(c, r); err != nil {
 		return misfit{err}
 	}
+	s.session.options.followTransforms(c)
 	names, err := s.router.route(r)
 	switch {
 	case err != nil:

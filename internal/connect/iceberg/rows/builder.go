@@ -88,7 +88,7 @@ func (b *Builder) set(parent *column, values []any, position int, f *Field) (err
 	case !has:
 		err = ErrNoColumn
 	case values[position] != nil:
-		err = errors.New("another field of the record has the same column")
+		err = errors.New("another field of the record has the same column: rename one with ReplaceField")
 	case f.IsUnchanged:
 		values[position] = Unchanged{}
 	default:

@@ -82,13 +82,22 @@ func (r *Rules) converted(t *spec.Type, d connect.Data) (any, error) {
 	case spec.Time:
 		return toTimeOfDay(d)
 	case spec.Timestamp, spec.TimestampTZ:
-		return toMicros(d, 1000, t.Kind == spec.TimestampTZ)
+		return toTimestamp(d, t.Kind == spec.TimestampTZ)
 	case spec.String:
 		return toText(d)
 	case spec.UUID, spec.Binary, spec.Fixed:
 		return toBytes(d, t.Kind)
 	}
 	return nil, errType
+}
+
+// toTimestamp refuses a number without a unit that is past the year 9999 in every zone.
+func toTimestamp(d connect.Data, isInstant bool) (int64, error) {
+	micros, err := toMicros(d, 1000, isInstant)
+	if _, isText := d.Value.(string); !isText && logicalName(d.Schema) == "" && micros > latestMicros+microsPerDay {
+		return 0, errors.New("the number is too large for milliseconds: use TimestampConverter with unix.precision")
+	}
+	return micros, err
 }
 
 func toBoolean(d connect.Data) (bool, error) {
