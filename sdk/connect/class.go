@@ -31,6 +31,9 @@ type Use struct {
 	IsSink bool
 	// IsJava is set if it must behave as Java's class does. See [Config.JavaClass].
 	IsJava bool
+	// IsLossless asks a converter to keep what Java's drops in reading: microseconds, whether a
+	// timestamp is an instant, and properties that a JSON Schema does not list.
+	IsLossless bool
 	// Log is the connector's.
 	Log *slog.Logger
 	// Directories are those in which it may read files.

@@ -23,6 +23,8 @@ type Connector struct {
 	TasksMax int
 	// IsAtLeastOnce marks a connector that repeats records after a failure.
 	IsAtLeastOnce bool
+	// IsLossless gives a sink's converters [Use.IsLossless], unless it follows a Java class.
+	IsLossless bool
 
 	// OpenSource and OpenSink begin a task. Earlier tasks are fenced by then: they may still run,
 	// but cannot commit. ctx ends when the task has been closed.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -14,7 +15,7 @@ import (
 const scalePrefix, arraySuffix = "scale=", "[]"
 
 // UTCParameter marks one of Debezium's timestamps as an instant. Without it they have no zone.
-const UTCParameter = "parquet.isAdjustedToUTC"
+const UTCParameter = convert.UTCParameter
 
 // unitOf returns "" for a type whose values need none.
 func unitOf(s *connect.Schema) string {

@@ -36,7 +36,7 @@ type avroType struct {
 	size     int
 }
 
-func compileAvro(c connect.Config, s format.Schema, _ format.Message) (*codec, error) {
+func compileAvro(use connect.Use, s format.Schema, _ format.Message) (*codec, error) {
 	text, err := s.Render("resolved")
 	if err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func compileAvro(c connect.Config, s format.Schema, _ format.Message) (*codec, e
 	if err != nil {
 		return nil, err
 	}
-	compiler := avroCompiler{config: c, defined: map[string]any{}}
+	compiler := avroCompiler{config: use.Config, isLossless: use.IsLossless, defined: map[string]any{}}
 	root, err := compiler.compile(parsed, "")
 	if err != nil {
 		return nil, err
@@ -71,7 +71,8 @@ func compileAvro(c connect.Config, s format.Schema, _ format.Message) (*codec, e
 
 type avroCompiler struct {
 	budget
-	config connect.Config
+	config     connect.Config
+	isLossless bool
 	// defined has the JSON of the named types.
 	defined map[string]any
 }
@@ -107,6 +108,9 @@ func (c *avroCompiler) compile(described any, namespace string) (*avroType, erro
 	}
 	c.weigh(member[any](described, "symbols"), member[any](described, "connect.parameters"), member[any](described, "connect.default"))
 	t.applyMetadata(described)
+	if c.isLossless && member[string](described, "connect.name") == "" {
+		markZone(t.schema, member[string](described, "logicalType"))
+	}
 	return t, checkDecimal(t.schema)
 }
 

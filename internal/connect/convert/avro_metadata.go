@@ -56,6 +56,19 @@ func avroTemporal(logical string, t connect.Type) string {
 	return ""
 }
 
+// UTCParameter marks one of Debezium's timestamps as an instant.
+const UTCParameter = "parquet.isAdjustedToUTC"
+
+// markZone tells instants from local times, which [avroTemporal] gives the same names.
+func markZone(s *connect.Schema, logical string) {
+	switch s.Type.String() + " " + logical {
+	case "int64 local-timestamp-millis":
+		s.Name = "io.debezium.time.Timestamp"
+	case "int64 timestamp-micros", "int64 timestamp-nanos":
+		setParameter(s, UTCParameter, "true")
+	}
+}
+
 // setDefault skips an invalid default, which a registry may hold, and that of a general union.
 func (t *avroType) setDefault(given any) {
 	if given == nil || t.kind == avroUnion {

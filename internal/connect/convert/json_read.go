@@ -22,7 +22,8 @@ func withoutMark(data []byte) []byte { return bytes.TrimPrefix(data, []byte("\uF
 
 // readJSON reads the value that fills data[start:]. The schema can be nil.
 func readJSON(data []byte, start int, s *connect.Schema, prefersDefault bool) (any, error) {
-	r := jsonReader{scanner{text: string(data[start:]), before: data[:start]}, allowanceFor(data), prefersDefault}
+	r := jsonReader{scanner: scanner{text: string(data[start:]), before: data[:start]}, allowance: allowanceFor(data),
+		prefersDefault: prefersDefault}
 	value, err := r.value(s)
 	if err != nil {
 		return nil, err
@@ -34,6 +35,8 @@ type jsonReader struct {
 	scanner
 	allowance
 	prefersDefault bool
+	// skipped is the name of a member with a value that the schema lacks.
+	skipped string
 }
 
 func (r *jsonReader) value(s *connect.Schema) (any, error) {
@@ -253,7 +256,10 @@ func (r *jsonReader) fields(s *connect.Schema) (*connect.Struct, error) {
 			i = s.Index(name)
 		}
 		if i < 0 {
-			_, err = r.value(nil)
+			value, err := r.value(nil)
+			if value != nil {
+				r.skipped = name
+			}
 			return err
 		}
 		next = i + 1

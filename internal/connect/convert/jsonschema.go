@@ -85,7 +85,7 @@ func (d *jsonSchemaDescriber) bare(s *connect.Schema) connect.Map {
 }
 
 // compileJSONSchema returns a codec without a schema if Kafka Connect's cannot express this one.
-func compileJSONSchema(c connect.Config, s format.Schema, message format.Message) (*codec, error) {
+func compileJSONSchema(use connect.Use, s format.Schema, message format.Message) (*codec, error) {
 	parsed, err := ParseJSON([]byte(s.Text()))
 	if err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func compileJSONSchema(c connect.Config, s format.Schema, message format.Message
 	if err != nil {
 		schema = nil
 	}
-	w, validates := jsonSchemaWriter(c), c.Bool("json.fail.invalid.schema")
+	w, validates := jsonSchemaWriter(use.Config), use.Config.Bool("json.fail.invalid.schema")
 	encode := func(dst []byte, d connect.Data) ([]byte, error) {
 		out, err := w.appendValue(dst, cmp.Or(schema, d.Schema), d.Value)
 		if err == nil && validates {
@@ -109,9 +109,39 @@ func compileJSONSchema(c connect.Config, s format.Schema, message format.Message
 				return nil, err
 			}
 		}
+		if use.IsLossless {
+			return readAllProperties(payload, schema)
+		}
 		return readJSON(payload, 0, schema, false)
 	}
 	return &codec{schema, encode, decode, compiler.nodes}, nil
+}
+
+// readAllProperties reads a value as plain JSON if it has properties that its schema lacks.
+func readAllProperties(payload []byte, s *connect.Schema) (any, error) {
+	r := jsonReader{scanner: scanner{text: string(payload)}, allowance: allowanceFor(payload)}
+	value, err := r.value(s)
+	switch {
+	case err != nil:
+		return nil, err
+	case r.skipped == "":
+		return value, r.end()
+	case hasEncodedValues(s):
+		return nil, inField(r.skipped, errors.New("the schema lacks this property, so it would be lost: add it there"))
+	}
+	value, err = ParseJSON(payload)
+	return withoutSchema{value}, err
+}
+
+// hasEncodedValues reports whether JSON means something else without its schema, as a decimal does.
+func hasEncodedValues(s *connect.Schema) bool {
+	if s == nil {
+		return false
+	}
+	isLogical := s.Type != connect.TypeStruct && strings.Contains(s.Name, ".") && !strings.Contains(s.Name, " ")
+	hasPairs := s.Keys != nil && (s.Keys.Type != connect.TypeString || s.Keys.Optional)
+	return isLogical || hasPairs || s.Type == connect.TypeBytes || hasEncodedValues(s.Items) ||
+		slices.ContainsFunc(s.Fields, func(f connect.Field) bool { return hasEncodedValues(f.Schema) })
 }
 
 type jsonSchemaCompiler struct {

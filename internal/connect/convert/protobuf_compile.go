@@ -41,8 +41,8 @@ type protoField struct {
 	slot, branch int
 }
 
-func compileProtobuf(c connect.Config, _ format.Schema, message format.Message) (*codec, error) {
-	t, compiler := protobuf.TypeOf(message), protobufCompiler{config: c}
+func compileProtobuf(use connect.Use, _ format.Schema, message format.Message) (*codec, error) {
+	t, compiler := protobuf.TypeOf(message), protobufCompiler{config: use.Config, isLossless: use.IsLossless}
 	root, err := compiler.message(t, t.Params(), true)
 	if err == nil {
 		err = applyParams(root.schema, t.Params(), itemPrefix)
@@ -66,7 +66,8 @@ func compileProtobuf(c connect.Config, _ format.Schema, message format.Message) 
 
 type protobufCompiler struct {
 	budget
-	config connect.Config
+	config     connect.Config
+	isLossless bool
 }
 
 // message compiles a type. params are those of the field that has it.
@@ -89,6 +90,8 @@ func (c *protobufCompiler) message(t protobuf.Type, params map[string]string, is
 	}
 	if !m.asWellKnown(t.Name(), params, isRoot || c.config.Bool("wrapper.for.nullables")) {
 		c.asStruct(m, t.Name())
+	} else if c.isLossless && params[itemPrefix+"name"] == "" && params[itemPrefix+"default"] == "" {
+		m.keepMicros(t.Name()) // such params would be about milliseconds
 	}
 	return m, nil
 }

@@ -129,6 +129,24 @@ func (m *protoMessage) asWellKnown(name string, params map[string]string, unwrap
 	return true
 }
 
+// keepMicros makes a well-known time count microseconds.
+func (m *protoMessage) keepMicros(name string) {
+	switch name {
+	case timeMessage:
+		m.asTemporal("io.debezium.time.MicroTime", connect.TypeInt64,
+			func(n []int64) (int64, bool) { return ((n[0]*60+n[1])*60+n[2])*1e6 + n[3]/1000, true },
+			func(n int64) []any {
+				return []any{int32(n / 3600e6), int32(n / 60e6 % 60), int32(n / 1e6 % 60), int32(n % 1e6 * 1000)}
+			})
+	case timestampMessage:
+		m.asTemporal("io.debezium.time.MicroTimestamp", connect.TypeInt64, func(n []int64) (int64, bool) {
+			micros := time.Unix(n[0], n[1]).UnixMicro()
+			return micros, time.UnixMicro(micros).Unix() == n[0]
+		}, func(n int64) []any { return []any{time.UnixMicro(n).Unix(), int32(time.UnixMicro(n).Nanosecond())} })
+		setParameter(m.schema, UTCParameter, "true")
+	}
+}
+
 func packDate(n []int64) (days int64, ok bool) {
 	date := time.Date(int(n[0]), time.Month(n[1]), int(n[2]), 0, 0, 0, 0, time.UTC)
 	return date.Unix() / (dayMillis / 1000), int64(date.Month()) == n[1] && int64(date.Day()) == n[2]

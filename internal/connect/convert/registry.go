@@ -20,7 +20,7 @@ type language struct {
 	typ format.Type
 	// describe returns the text to register.
 	describe func(connect.Config, *connect.Schema) (string, error)
-	compile  func(connect.Config, format.Schema, format.Message) (*codec, error)
+	compile  func(connect.Use, format.Schema, format.Message) (*codec, error)
 }
 
 // codec reads and writes the payloads of one schema of a registry.
@@ -33,6 +33,9 @@ type codec struct {
 	nodes int
 }
 
+// withoutSchema is a decoded value that has more than its codec's schema describes.
+type withoutSchema struct{ value any }
+
 // nodeBytes estimates the memory of a type in a codec.
 const nodeBytes = 300
 
@@ -43,6 +46,7 @@ func registryClass(name string, l language, settings ...connect.Setting) *class 
 			return nil, err
 		}
 		c := &registryConverter{language: l, client: client, config: use.Config, part: "value",
+			isLossless:     use.IsLossless,
 			prefersDefault: use.Config.Bool("replace.null.with.default")}
 		c.writesDefault = c.prefersDefault || !use.Config.Has("replace.null.with.default") && !use.Config.Bool("ignore.default.for.nullables")
 		if use.IsKey {
@@ -63,6 +67,7 @@ type registryConverter struct {
 	part           string
 	strategy       string
 	prefersDefault bool
+	isLossless     bool
 	// writesDefault replaces null only in writing, and prefersDefault also in reading.
 	writesDefault bool
 	writers       cache[writerKey, *writer]
@@ -88,7 +93,7 @@ func (c *registryConverter) codec(s format.Schema, indexes []int) (*codec, forma
 	if err != nil {
 		return nil, nil, err
 	}
-	compiled, err := c.compile(c.config, s, message)
+	compiled, err := c.compile(connect.Use{Config: c.config, IsLossless: c.isLossless}, s, message)
 	if errors.Is(err, errTooComplex) {
 		err = errTooComplex // without the long path
 	}
@@ -150,6 +155,9 @@ func (c *registryConverter) read(ctx context.Context, p rest.Payload, subject st
 	}
 	d.Schema = reader.schema
 	d.Value, err = reader.decode(p.Data)
+	if plain, isPlain := d.Value.(withoutSchema); isPlain {
+		d = connect.Data{Value: plain.value}
+	}
 	if err == nil && c.prefersDefault && d.Schema != nil {
 		d.Value, err = conform(d.Schema, d, true)
 	}

@@ -42,7 +42,7 @@ func (t *target) prepare(ctx context.Context, c *change, later []connect.Record)
 	}
 	err = errNoKey
 	if t.shape.keys != nil {
-		err = t.shape.readOldKey(c, t.writer, c.row, c.record.Key)
+		err = t.readDeletedKey(c)
 	}
 	followsDelete := c.isCaptured || t.session.options.operationPath != nil
 	switch {
@@ -221,7 +221,9 @@ func (t *target) checkTruncate(r *connect.Record) error {
 // apply adds the change that was prepared last.
 func (t *target) apply(ctx context.Context, c *change) (err error) {
 	r, sh := c.record, &t.shape
+	isOutdated, err := t.isOutdated(c)
 	switch {
+	case err != nil, isOutdated:
 	case c.op == opTruncate:
 		t.writer.Truncate()
 	case !c.writesRow():
@@ -236,7 +238,11 @@ func (t *target) apply(ctx context.Context, c *change) (err error) {
 	if err == nil && c.op == opUpdate && !bytes.Equal(sh.key, sh.oldKey) {
 		err = t.writer.Delete(sh.oldKey, false)
 	}
-	t.next[r.From] = t.session.newMark(r.From, r.Offset+1, r.Checksum)
+	m := t.session.newMark(r.From, r.Offset+1, r.Checksum)
+	if sh.keys != nil {
+		t.noteKey(c, &m)
+	}
+	t.next[r.From] = m
 	t.noteWaiting(r)
 	return err
 }

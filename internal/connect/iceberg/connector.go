@@ -30,6 +30,8 @@ func Connector() *connect.Connector {
 		Settings: settings(),
 		OpenSink: open,
 		Check:    check,
+
+		IsLossless: true,
 	}
 }
 

@@ -37,6 +37,8 @@ func TestTables(t *testing.T) {
 		testPlainJSON, testLogicalTypes, testForeignSchemaChanges, testManyPartitions, testRouting, testApacheDefaults,
 		testRefusedTables, testConformance, testDirectory, testSeveralTasks, testRecreatedTopic, testRegistryFormats,
 		testWidenedNumbers, testWideningBesideOthers, testRolledBackWidening, testUnfinishedJavaCommit,
+		testKeysThatAreNoIDs, testKeysInTwoPartitions, testChangedRoutes, testUntracedCommit, testShortRuns,
+		testLosslessConverters, testIntegerBecomesDouble,
 		testDeadLetters, testRestoredBroker, testCapturedAppends, testConvertedTimes, testFlattenedWithoutHeaders,
 	} {
 		_, name, _ := strings.Cut(runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name(), "iceberg.test")

@@ -44,6 +44,10 @@ type mark struct {
 	Workers string `json:"workers"`
 	// Run is new each time that a task is opened. It shows whose commit was applied.
 	Run string `json:"run"`
+	// HasOtherKeys is set once a record's key has differed from the ID of its row.
+	HasOtherKeys bool `json:"otherKeys,omitempty"`
+	// Partitions is their number in the topic, if the record has replaced or deleted rows.
+	Partitions int32 `json:"partitions,omitempty"`
 }
 
 type marks map[connect.Partition]mark

@@ -35,6 +35,8 @@ type options struct {
 	// The paths are nil without their settings.
 	routePath, operationPath []string
 	isDynamic                bool
+	// movesRows deletes a key from the tables of other routes, and reportsShared only looks for it.
+	movesRows, reportsShared bool
 
 	creates, evolves, readsEvents bool
 	// upserts and truncates are "true", "false", or empty if the records decide.
@@ -51,6 +53,8 @@ func newOptions(c connect.Config) (*options, error) {
 		readsEvents: c.Bool(eventsSetting), upserts: c.Text(upsertSetting), truncates: c.Text(truncateSetting),
 		writeProperties: c.Below(writePrefix), bufferBytes: int(c.Int(bufferSetting)), transformed: readTransforms(c)}
 	o.readsEvents = o.readsEvents && (o.upserts != "false" || c.Has(eventsSetting))
+	o.movesRows = c.Text(moveSetting) == "true"
+	o.reportsShared = c.Text(moveSetting) == "" && o.routePath != nil
 	o.rules = rows.Rules{ForcesOptional: c.Bool(optionalSetting), IgnoresCase: c.Bool(ignoreCaseSetting),
 		UsesDefaults: c.Bool(nullDefaultSetting), KeepsPhysicalTypes: b.keepsPhysicalTypes,
 		RoundsDecimals: b.roundsDecimals}
@@ -114,6 +118,8 @@ func (o *options) addTableSetting(setting, value string) (err error) {
 
 func (o *options) checkRouting() error {
 	switch {
+	case o.movesRows && (o.routePath == nil || (o.upserts == "false" && o.operationPath == nil && !o.readsEvents)):
+		return connect.Invalid(moveSetting, "it has no effect without %s and upserts", routeSetting)
 	case o.isDynamic && o.tables != nil:
 		return connect.Invalid(tablesSetting, "it has no effect with %s: remove one of them", dynamicSetting)
 	case o.isDynamic && o.routePath == nil:

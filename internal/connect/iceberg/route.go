@@ -72,7 +72,7 @@ func (o *options) checkTombstone(r *connect.Record) error {
 		return nil
 	}
 	return misfit{fmt.Errorf("a tombstone lacks the field that %s names, so its row would stay: "+
-		"delete with iceberg.tables.cdc-field, or drop tombstones with the transform Filter", routeSetting)}
+		"set %s=true if no two tables share a key, or delete with %s", routeSetting, moveSetting, operationSetting)}
 }
 
 // checkTopics refuses topics that would share a table only because their dots are replaced.

@@ -11,6 +11,7 @@ const (
 	tablesSetting      = "iceberg.tables"
 	dynamicSetting     = "iceberg.tables.dynamic-enabled"
 	routeSetting       = "iceberg.tables.route-field"
+	moveSetting        = "route.moves.rows"
 	createSetting      = "iceberg.tables.auto-create-enabled"
 	evolveSetting      = "iceberg.tables.evolve-schema-enabled"
 	optionalSetting    = "iceberg.tables.schema-force-optional"
@@ -49,6 +50,7 @@ func settings() []connect.Setting {
 		{Name: namespaceSetting, Doc: "The namespace of tables whose names have none."},
 		{Name: routeSetting, Doc: "The field whose value chooses a record's tables."},
 		flag(dynamicSetting, "false", "Takes the value of the route field as the table's name."),
+		flag(moveSetting, "", "Keeps a key only in the tables of its latest route. The default reports shared keys."),
 		flag(createSetting, "true", "Creates missing tables."),
 		flag(evolveSetting, "true", "Adds columns, widens their types, and makes them optional."),
 		flag(optionalSetting, "true", "Makes all new columns optional, except for the key."),

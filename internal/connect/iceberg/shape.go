@@ -238,7 +238,8 @@ func (s *shape) define(c *change, later []connect.Record, partitioning string) (
 // borrowFields takes the partition columns whose types a change does not show from later records.
 func (s *shape) borrowFields(c *change, later []connect.Record, partitioning string) {
 	var other change
-	for name := range strings.FieldsFuncSeq(partitioning, func(r rune) bool { return strings.ContainsRune("(), ", r) }) {
+	isSeparator := func(r rune) bool { return strings.ContainsRune("(), ", r) }
+	for name := range strings.FieldsFuncSeq(partitioning, isSeparator) {
 		isNamed := func(f rows.Field) bool { return s.options.rules.IsSameName(f.Name, name) }
 		i := slices.IndexFunc(s.fields, isNamed)
 		if c.row.Schema != nil || (i >= 0 && s.fields[i].Value != nil) || strings.Contains(partitioning, name+"(") {

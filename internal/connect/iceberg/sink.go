@@ -32,6 +32,8 @@ type sink struct {
 	// change and chosen are reused for each record.
 	change change
 	chosen []*target
+	// hasSharedKeys is set once a key was found in the table of another route.
+	hasSharedKeys bool
 }
 
 // schedule decides when the tables commit.
@@ -102,7 +104,10 @@ func (s *sink) resume(ctx context.Context) error {
 	for p, at := range s.session.places {
 		task.Checkpoints[p] = at.checkpoint()
 	}
-	return s.commit(ctx) // offsets that a failover has lowered
+	if err := s.commit(ctx); err != nil { // offsets that a failover has lowered
+		return err
+	}
+	return s.maintain(ctx) // a short run commits only as it stops, with no time for this
 }
 
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
@@ -145,7 +150,7 @@ func (s *sink) add(ctx context.Context, r *connect.Record, later []connect.Recor
 		return misfit{err}
 	}
 	s.session.options.followTransforms(c)
-	names, err := s.router.route(r)
+	names, err := s.route(c)
 	switch {
 	case err != nil:
 		return err
@@ -171,16 +176,21 @@ func (s *sink) add(ctx context.Context, r *connect.Record, later []connect.Recor
 		}
 	}
 	for _, t := range s.chosen {
-		before := t.writer.Bytes()
-		if err := t.apply(ctx, c); err != nil {
+		if err := s.apply(ctx, t, c); err != nil {
 			return inTable(t.name, err)
 		}
-		s.bytes += max(t.writer.Bytes()-before, 0)
-		if s.schedule.began.IsZero() {
-			s.schedule.began = time.Now()
-		}
 	}
-	return nil
+	return s.leaveOthers(ctx, c, names)
+}
+
+func (s *sink) apply(ctx context.Context, t *target, c *change) error {
+	before := t.writer.Bytes()
+	err := t.apply(ctx, c)
+	s.bytes += max(t.writer.Bytes()-before, 0)
+	if s.schedule.began.IsZero() {
+		s.schedule.began = time.Now()
+	}
+	return err
 }
 
 // freeMemory stores the largest open files. It commits if that is not enough.
@@ -270,7 +280,7 @@ func (s *sink) Finish(context.Context) error {
 func (s *sink) closeTargets() (err error) {
 	for _, t := range s.targets {
 		if t.writer != nil {
-			err = errors.Join(err, t.writer.Close())
+			err = errors.Join(err, t.writer.Close(), t.order.reset())
 		}
 	}
 	clear(s.targets)

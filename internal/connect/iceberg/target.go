@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/catalog"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/delta"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/maintain"
+	"github.com/troupe-broker/troupe/internal/connect/iceberg/spec"
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/table"
 	"github.com/troupe-broker/troupe/internal/connect/tablestatus"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -37,13 +39,18 @@ type target struct {
 	stored, next marks
 	progress     tablestatus.Table
 
+	order order
+	// otherKeys has the topics whose keys are not the IDs of their rows.
+	otherKeys map[string]bool
+
 	maintainer *maintain.Maintainer
 	// isMaintained is false after a commit, and while the maintenance has more to do.
 	isMaintained bool
 }
 
 func newTarget(s *session, name string) *target {
-	return &target{session: s, name: name, shape: newShape(s.options, name), fixed: map[int]error{}}
+	return &target{session: s, name: name, shape: newShape(s.options, name), fixed: map[int]error{},
+		otherKeys: map[string]bool{}}
 }
 
 // load opens the table, if it exists.
@@ -93,19 +100,48 @@ func (t *target) resume(ctx context.Context) error {
 	own := connect.Checkpoints{}
 	for p, m := range t.stored {
 		own[p] = connect.Checkpoint{Next: m.Next, Checksum: m.Checksum}
+		t.otherKeys[p.Topic] = t.otherKeys[p.Topic] || m.HasOtherKeys
+	}
+	if err := t.checkHistory(ctx, all); err != nil {
+		return err
 	}
 	if err := s.task.Rewind(ctx, own); err != nil {
 		return err
 	}
 	for p, c := range own {
 		if c.Next < t.stored[p].Next {
-			t.next[p] = s.newMark(p, c.Next, 0)
+			m := s.newMark(p, c.Next, 0)
+			m.HasOtherKeys = t.otherKeys[p.Topic]
+			t.next[p] = m
 		}
 		if noted := s.options.noteName(t.name); c.Next > s.places[p].note.Tables[noted].Next {
 			s.places[p].noteCommitted(noted, c.Next)
 		}
 	}
 	return nil
+}
+
+// checkHistory reports if neither a snapshot nor a file shows that the table still has the last
+// commit. It does not fail, since a rewrite by another program looks the same as a rollback.
+func (t *target) checkHistory(ctx context.Context, last offsets) error {
+	s := t.session
+	follows := func(at *spec.Snapshot) bool { return at.ID == last.Snapshot || at.ParentID == last.Snapshot }
+	if len(t.stored) == 0 || slices.ContainsFunc(table.Ancestors(t.table.Metadata(), t.table.Snapshot()), follows) {
+		return nil
+	}
+	isProof := func(e spec.Entry) bool {
+		isAsNew := last.Sequence > 0 && e.SequenceNumber >= last.Sequence
+		return e.SnapshotID == last.Snapshot || (isAsNew && t.table.IsOwn(e.File.Path))
+	}
+	return s.retry(ctx, func() error {
+		live, err := t.table.Files(ctx)
+		if err == nil && !slices.ContainsFunc(live, isProof) {
+			s.task.Log.Warn("an Iceberg table has no trace of the sink's last commit", "table", t.name)
+			s.status.showError("unverified", inTable(t.name, errors.New("the snapshot and the files of the last commit "+
+				"are gone: if that was a rollback and no rewrite, set the offsets to the first missing records")))
+		}
+		return err
+	})
 }
 
 // bind follows the table's schema and partitioning. The writer must be sealed.

@@ -140,6 +140,53 @@ func testRegistryFormats(f *fixture) {
 	}
 }
 
+func testLosslessConverters(f *fixture) {
+	c := connecttest.StartWith(f.T, worker.Options{Connectors: []*connect.Connector{Connector()}}, embed.Registry())
+	registry := icetest.Must(rest.Open(rest.Config{URL: c.Broker.RegistryURL(), NoFile: true}))
+	const epoch = `"1970-01-01T00:00:00.`
+	for _, format := range []struct {
+		name                          string
+		kind                          sr.SchemaType
+		schema, payload, own, apaches string
+	}{
+		{"Avro", sr.TypeAvro, `{"type":"record","name":"R","fields":[` +
+			`{"name":"a","type":["null",{"type":"long","logicalType":"timestamp-micros"}]},` +
+			`{"name":"b","type":{"type":"long","logicalType":"local-timestamp-millis"}}]}`, "\x02\x02\x02",
+			`{"a":` + epoch + `000001Z","b":` + epoch + `001000"}`, `{"a":1,"b":` + epoch + `001000Z"}`},
+		{"Protobuf", sr.TypeProtobuf, `syntax = "proto3"; import "google/protobuf/timestamp.proto"; ` +
+			`import "google/type/timeofday.proto"; message R { google.protobuf.Timestamp a = 1; google.type.TimeOfDay b = 2; }`,
+			"\x00\x0a\x03\x10\xe8\x07\x12\x05\x08\x01\x20\xe8\x07",
+			`{"a":` + epoch + `000001Z","b":"01:00:00.000001"}`, `{"a":` + epoch + `000000Z","b":"01:00:00.000000"}`},
+		{"JsonSchema", sr.TypeJSON, `{"type":"object","properties":{"a":{"type":"integer"}}}`,
+			`{"a":1,"b":[2]}`, `{"a":1,"b":[2]}`, `{"a":1}`},
+		{"JsonSchema", sr.TypeJSON, `{"type":"object","properties":{"a":{"type":"string","connect.type":"bytes"}}}`,
+			`{"a":"AQ==","b":2}`, "", `{"a":"01"}`},
+	} {
+		id := icetest.Must(registry.API.CreateSchema(f.Context(), fmt.Sprint(format.name, len(format.schema)),
+			sr.Schema{Type: format.kind, Schema: format.schema})).ID
+		for class, want := range map[string]string{"IcebergSink": format.own, apacheClass: format.apaches} {
+			topic := fmt.Sprintf("t%d_%d", id, len(class))
+			c.Broker.Write(topic, &kgo.Record{Value: append([]byte{0, 0, 0, 0, byte(id)}, format.payload...)})
+			f.table = f.namespace + "." + topic
+			c.Put(topic, f.settings("connector.class="+class, "topics="+topic, "iceberg.tables="+f.table, soon,
+				createSetting+"=true", "value.converter="+format.name+"Converter",
+				"value.converter.schema.registry.url="+c.Broker.RegistryURL())...)
+			if want == "" {
+				c.AwaitError(topic, "the schema lacks this property")
+			} else {
+				f.await(c, want)
+			}
+		}
+	}
+}
+
+func testIntegerBecomesDouble(f *fixture) {
+	f.open().write(typed(`{"field":"a","type":"int32"},{"field":"b","type":"int64"}`, `"a":1,"b":2`)).
+		write(typed(`{"field":"a","type":"double"},{"field":"b","type":"float"}`, `"a":1.5,"b":2.5`),
+			typed(`{"field":"a","type":"int32"},{"field":"b","type":"int64"}`, `"a":3,"b":4`))
+	f.wantAll(`{"a":1,"b":2}`, `{"a":1.5,"b":2.5}`, `{"a":3,"b":4}`)
+}
+
 func testDeadLetters(f *fixture) {
 	c := connecttest.Start(f.T, Connector())
 	c.Broker.CreateTopic("t", 1)

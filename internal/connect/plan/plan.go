@@ -86,6 +86,7 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 		p.creation = newCreation(p.Config, &f)
 	}
 	use := connect.Use{IsSink: IsSink(connector), Directories: c.Directories, Log: cmp.Or(c.Log, slog.Default()).With("connector", p.Name)}
+	use.IsLossless = connector.IsLossless && IsSink(connector) && java == nil
 	p.Pipeline = builder{c, settings, p.Config, defaults, use, &f}.pipeline()
 	if len(f.problems) > 0 {
 		return nil, f.problems.redacted(p.Redact)

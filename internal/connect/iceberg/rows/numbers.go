@@ -19,34 +19,40 @@ var (
 	errZeros  = errors.New("the text would lose its leading zeros: create the table with a string column")
 )
 
-// NarrowError is for a number without a schema that a wider type than its column's may hold.
+// NarrowError is for a number that a wider type than its column's may hold.
 type NarrowError struct {
 	error
 	// Column is its ID.
 	Column int
 }
 
-// Wider returns the type after a long or a double.
+// Wider returns the type after an integer or a double.
 func Wider(t spec.Type) spec.Type {
-	if t.Kind == spec.Long {
+	if isInteger(t.Kind) {
 		return spec.Type{Kind: spec.Double}
 	}
 	return spec.Type{Kind: spec.Decimal, Precision: spec.PrecisionMax, Scale: wideScale}
 }
 
+func isInteger(kind spec.Kind) bool { return kind == spec.Int || kind == spec.Long }
+
 // IsWider reports whether [Wider] leads from one type to another.
 func IsWider(from, to spec.Type) bool {
 	if to.Kind == spec.Decimal && to.Scale == wideScale {
-		return from.Kind == spec.Long || from.Kind == spec.Double
+		return isInteger(from.Kind) || from.Kind == spec.Double
 	}
-	return from.Kind == spec.Long && to.Kind == spec.Double
+	return isInteger(from.Kind) && to.Kind == spec.Double
 }
 
 // fit is [Rules.primitive] that also returns a [NarrowError].
 func (r *Rules) fit(column *spec.Field, d connect.Data) (any, error) {
 	value, err := r.primitive(&column.Type, d)
 	switch kind := column.Type.Kind; {
-	case d.Schema != nil || r.RoundsDecimals:
+	case r.RoundsDecimals:
+	case d.Schema != nil:
+		if err != nil && isInteger(kind) && inferredKind(d.Value) == spec.Double {
+			err = &NarrowError{err, column.ID}
+		}
 	case kind == spec.Long && err == nil && hasLeadingZero(d.Value):
 		err = errZeros
 	case kind == spec.Double && isLargeInteger(d.Value):
@@ -86,7 +92,7 @@ func Widen(from, to *spec.Field, value any) (_ any, err error) {
 		for i := 0; i < len(v) && err == nil; i++ {
 			v[i].Value, err = Widen(&from.Type.Fields[1], &to.Type.Fields[1], v[i].Value)
 		}
-	case int64, float64:
+	case int32, int64, float64:
 		if from.Type.Kind != to.Type.Kind {
 			return new(Rules).fit(to, connect.Data{Value: v})
 		}
