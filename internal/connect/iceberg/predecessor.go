@@ -31,7 +31,8 @@ func (s *sink) checkPredecessor(ctx context.Context) error {
 	for _, t := range s.targets {
 		isContinued := t.table != nil && t.hasPredecessor()
 		hasPredecessor = hasPredecessor || isContinued
-		followsOwn = followsOwn || (!isContinued && t.table != nil && t.table.Metadata().Properties[t.offsetsKey()] != "")
+		followsOwn = followsOwn ||
+			(!isContinued && t.table != nil && t.table.Metadata().Properties[t.offsetsKey()] != "")
 	}
 	if !hasPredecessor && !s.session.options.behavior.expectsPredecessor {
 		return nil
