@@ -17,6 +17,9 @@ import (
 	"github.com/troupe-broker/troupe/internal/connect/iceberg/spec"
 )
 
+//lint:ignore SA1019 Java's writer uses this encoding in pages of version 1, so all readers know it.
+const plainDictionary = format.PlainDictionary
+
 // column holds the open page of a leaf.
 type column struct {
 	// values are in the plain encoding, but a boolean takes a byte.
@@ -155,7 +158,7 @@ func (k *chunk) encode(n *node, o *options, s *scratch, values []byte) format.En
 		k.indexed++
 		s.part, _ = parquet.RLEDictionary.EncodeInt32(s.part, s.indexes) // it chooses a valid width
 		s.body = append(s.body, s.part...)
-		return format.PlainDictionary
+		return plainDictionary
 	}
 	*d = dictionary{values: d.values, starts: d.starts}
 	k.observe(n, values)
@@ -204,12 +207,12 @@ func (c *column) endChunk(n *node, o *options, offset int64, m *format.ColumnMet
 		count(format.DataPage, format.Plain, len(k.pages)-k.indexed)
 	}
 	if k.indexed > 0 {
-		count(format.DictionaryPage, format.PlainDictionary, 1)
-		count(format.DataPage, format.PlainDictionary, k.indexed)
+		count(format.DictionaryPage, plainDictionary, 1)
+		count(format.DataPage, plainDictionary, k.indexed)
 		s := scratches.Get().(*scratch)
 		defer scratches.Put(s)
 		header := format.DictionaryPageHeader{NumValues: int32(len(k.dictionary.starts)),
-			Encoding: format.PlainDictionary}
+			Encoding: plainDictionary}
 		page, err := k.pack(o, s, k.dictionary.values,
 			&format.PageHeader{Type: format.DictionaryPage, DictionaryPageHeader: thrift.New(header)})
 		if err != nil {

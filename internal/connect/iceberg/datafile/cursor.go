@@ -94,7 +94,7 @@ func (c *cursor) loadPage(body []byte, h *format.PageHeader) {
 	if len(body) == 0 { // only nulls
 		encoding = format.Plain
 	}
-	if encoding == format.PlainDictionary || encoding == format.RLEDictionary {
+	if encoding == plainDictionary || encoding == format.RLEDictionary {
 		c.decode = nil
 		c.indexes = runReader{data: body[1:], width: uint(body[0])}
 	} else {

@@ -101,6 +101,9 @@ func (o *options) awaitWaiter(ctx context.Context, name schema.Name) error {
 		return nil
 	}
 	conn, err := o.connectReader(ctx)
+	if err != nil {
+		return err
+	}
 	defer conn.Close()
 	for ; err == nil; delay.For(ctx, pause) {
 		err = conn.ExecAll(ctx, touchQuery(name))
