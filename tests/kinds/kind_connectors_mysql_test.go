@@ -34,7 +34,7 @@ func init() {
 type mysqlCapture struct {
 	connectorWorker
 	server *servers.MySQL
-	// number tells its database from those of other runs on the server.
+	// number makes the database's name unique on the shared server.
 	number   int32
 	conn     *client.Conn
 	inserted []int

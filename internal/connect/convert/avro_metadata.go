@@ -59,7 +59,7 @@ func avroTemporal(logical string, t connect.Type) string {
 // UTCParameter marks one of Debezium's timestamps as an instant.
 const UTCParameter = "parquet.isAdjustedToUTC"
 
-// markZone tells instants from local times, which [avroTemporal] gives the same names.
+// markZone marks a timestamp as an instant or a local time. [avroTemporal] names both alike.
 func markZone(s *connect.Schema, logical string) {
 	switch s.Type.String() + " " + logical {
 	case "int64 local-timestamp-millis":

@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 )
 
-// after tells the sink of transforms, whose settings a worker passes along with its own.
+// after gives the sink the settings of transforms, as a worker does.
 func (d *driver) after(transforms ...string) *driver {
 	known := []connect.Setting{{Name: "transforms", Kind: connect.List}, {Name: "transforms.*"}}
 	config, err := connect.NewConfig(known, connecttest.Settings(transforms...))

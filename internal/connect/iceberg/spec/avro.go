@@ -220,7 +220,7 @@ func nonZero[T comparable](v T) *T {
 	return &v
 }
 
-// nonNil tells a missing slice from an empty one.
+// nonNil returns nil for a nil slice, and a pointer to any other.
 func nonNil[T any](v []T) *[]T {
 	if v == nil {
 		return nil

@@ -24,7 +24,7 @@ var ErrReplaced = errors.New("it was dropped")
 type Options struct {
 	// Branch is the main branch if it is empty.
 	Branch string
-	// Writer is the name that tells its files from those of others.
+	// Writer identifies the files that this writer creates.
 	Writer string
 	// Properties take precedence over those of the table.
 	Properties map[string]string

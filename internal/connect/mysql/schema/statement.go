@@ -41,10 +41,10 @@ type Statement struct {
 	Tables []Name
 	// Text is in UTF-8. It is empty for KindOther, KindAccount and KindDML.
 	Text string
-	// MovedRows is empty, or tells how DDL has removed or added rows. Filled has the tables that
-	// got some.
+	// MovedRows describes how DDL has removed or added rows. It is empty if DDL has not.
 	MovedRows string
-	Filled    []Name
+	// Filled has the tables to which DDL has added rows.
+	Filled []Name
 
 	// source is at the start of a KindDML.
 	source lexer
