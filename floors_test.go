@@ -45,7 +45,7 @@ const (
 	// clients matches the SDK without the packages that contain a broker, and all that it stands on.
 	clients = shared + "|internal/client(/.*)?|internal/registry/.*|sdk|sdk/(admin|schema|streams)(/.*)?"
 	// connectors matches the types of connectors, their runtime and the connectors themselves.
-	connectors = "sdk/connect(/.*)?|internal/connect/.*"
+	connectors = "sdk/connect(/.*)?|apps/connect/.*"
 )
 
 var layers = []layer{
@@ -95,34 +95,34 @@ var layers = []layer{
 		allowed: []string{shared, "internal/client(/.*)?", "sdk", "sdk/admin", "sdk/streams/.*"}},
 	{name: "clients of registries", packages: []string{"sdk/schema(/internal/.*)?", "internal/registry/.*"},
 		allowed: []string{shared, "internal/client(/.*)?", "internal/registry/.*", "sdk", "sdk/schema/.*"}},
-	{name: "rights in mirrors", packages: []string{"internal/mirror/rights"}, allowed: []string{messages}},
+	{name: "rights in mirrors", packages: []string{"apps/mirror/rights"}, allowed: []string{messages}},
 	{name: "test of connectors", packages: []string{"sdk/connect/connecttest"}, allowed: []string{clients, connectors, "sdk/embed"}},
-	{name: "stores of connectors", packages: []string{"internal/connect/objects/store"},
+	{name: "stores of connectors", packages: []string{"apps/connect/objects/store"},
 		allowed: []string{clients, connectors, "persistence/(logview|objstore(/.*)?)"}},
 	{name: "connectors", packages: []string{connectors}, allowed: []string{clients, connectors}},
-	{name: "console", packages: []string{"internal/console(/.*)?"},
-		allowed: []string{clients, connectors, "persistence/record", "internal/console/.*", "internal/security",
+	{name: "console", packages: []string{"apps/console(/.*)?"},
+		allowed: []string{clients, connectors, "persistence/record", "apps/console/.*", "apps/security",
 			"docs", "transport/audit", "actors/broker/access"}},
-	{name: "backups", packages: []string{"internal/backups"},
+	{name: "backups", packages: []string{"apps/backups"},
 		allowed: []string{clients, storedValues, "persistence/(objstore|remote)", messages, "actors/jetstream/config",
 			"actors/share/delivery", "transport/kafka/(cut|restoring|mirroring)"}},
-	{name: "decisions of mirrors", packages: []string{"internal/mirror/(promotion|readiness|rejoin)"},
+	{name: "decisions of mirrors", packages: []string{"apps/mirror/(promotion|readiness|rejoin)"},
 		allowed: []string{messages, "internal/protocol", "persistence/subject"}, forbidden: environment, actor: true},
-	{name: "mirrors", packages: []string{"internal/mirror"},
+	{name: "mirrors", packages: []string{"apps/mirror"},
 		allowed: []string{clients, storedValues, messages, "actors/broker/(image|access)", "actors/jetstream/(config|saving)", "actors/share/delivery",
-			"internal/backups", "internal/mirror/(promotion|readiness|rejoin)", "transport/kafka/(restoring|mirroring)",
+			"apps/backups", "apps/mirror/(promotion|readiness|rejoin)", "transport/kafka/(restoring|mirroring)",
 			"persistence/(aside|remote|vfs)", "actors/controller/metadata",
-			"internal/mirror/rights", "internal/security", "transport/kafka/cut"}},
-	{name: "work of commands", packages: []string{"internal/(security|segment|demo|bench)"},
+			"apps/mirror/rights", "apps/security", "transport/kafka/cut"}},
+	{name: "work of commands", packages: []string{"apps/(security|segment|demo|bench)"},
 		allowed: []string{clients, "persistence/.*", messages, "actors/broker/(access|image)"}},
-	{name: "plans of apply", packages: []string{"internal/apply/plan"}, forbidden: environment, actor: true,
-		allowed: []string{clients, messages, "internal/(security|manifest)", "internal/connect/rest/client"}},
-	{name: "apply", packages: []string{"internal/apply"},
-		allowed: []string{clients, messages, "internal/(security|manifest|apply/plan)", "internal/connect/rest/client"}},
-	{name: "files of apply", packages: []string{"internal/manifest"},
-		allowed:   []string{shared, "internal/security", "internal/connect/definition"},
+	{name: "plans of apply", packages: []string{"apps/apply/plan"}, forbidden: environment, actor: true,
+		allowed: []string{clients, messages, "apps/(security|manifest)", "apps/connect/rest/client"}},
+	{name: "apply", packages: []string{"apps/apply"},
+		allowed: []string{clients, messages, "apps/(security|manifest|apply/plan)", "apps/connect/rest/client"}},
+	{name: "files of apply", packages: []string{"apps/manifest"},
+		allowed:   []string{shared, "apps/security", "apps/connect/definition"},
 		forbidden: []string{"net", "net/http"}},
-	{name: "containers", packages: []string{"internal/(kubernetes(/api)?|health)"}, allowed: []string{clients, "internal/security", "internal/kubernetes/api"}},
+	{name: "containers", packages: []string{"apps/(kubernetes(/api)?|health)"}, allowed: []string{clients, "apps/security", "apps/kubernetes/api"}},
 
 	// Programs that contain both.
 	{name: "embedded brokers", packages: []string{"sdk/(embed|chaos)"}, allowed: []string{clients, "sdk/embed", "node", "sim/.*"}},
@@ -137,20 +137,20 @@ var layers = []layer{
 // restricted has packages, and the only folders that may import them. It keeps large libraries out
 // of programs that do not use them.
 var restricted = []struct{ packages, importers string }{
-	{"os", "persistence/(vfs|objstore.*)|transport/freeport|node|(cmd|sim|docs|examples|tests|sdk|internal).*"},
+	{"os", "persistence/(vfs|objstore.*)|transport/freeport|node|(cmd|sim|docs|examples|tests|sdk|internal|apps).*"},
 	{"github.com/asynkron/protoactor-go/actor", "actors/stage"},
 	{"go.etcd.io/raft/v3", "actors/controller(/metadata)?"},
 	{"github.com/cockroachdb/pebble/.*", "sdk/streams(/internal/disk)?"},
-	{"github.com/jackc/.*", "internal/connect/postgres(/.*)?|tests/.*"},
-	{"github.com/go-mysql-org/.*", "internal/connect/mysql(/.*)?|tests/.*"},
-	{"github.com/minio/.*", "internal/connect/objects/store|persistence/objstore/s3(/.*)?|tests/.*"},
+	{"github.com/jackc/.*", "apps/connect/postgres(/.*)?|tests/.*"},
+	{"github.com/go-mysql-org/.*", "apps/connect/mysql(/.*)?|tests/.*"},
+	{"github.com/minio/.*", "apps/connect/objects/store|persistence/objstore/s3(/.*)?|tests/.*"},
 	{"github.com/Azure/.*", "persistence/objstore/azblob"},
-	{"github.com/parquet-go/.*", "internal/connect/(objects/columnar|iceberg/datafile)"},
-	{"github.com/coreos/go-oidc/.*", "internal/console/sso"},
+	{"github.com/parquet-go/.*", "apps/connect/(objects/columnar|iceberg/datafile)"},
+	{"github.com/coreos/go-oidc/.*", "apps/console/sso"},
 	// A struct that many packages use takes its trees from internal/sorted.
 	{"github.com/tidwall/btree",
 		"internal/sorted|actors/jetstream(/consumer|/content)?|persistence/vfs|sdk/streams/internal/state"},
-	{"cel.dev/.*", "internal/console/records/filter"},
+	{"cel.dev/.*", "apps/console/records/filter"},
 	{module + "actors/stage/stagetest", "tests"}, // only _test.go files, which are not checked
 }
 
@@ -314,12 +314,12 @@ func TestLayersRefuse(t *testing.T) {
 		{"persistence/record/a.go", module + "actors/message"},
 		{"node/a.go", module + "sim"},
 		{"node/a.go", module + "sdk"},
-		{"node/a.go", module + "internal/console"},
+		{"node/a.go", module + "apps/console"},
 		{"internal/protocol/a.go", module + "actors/message"},
 		{"internal/format/jaas/a.go", module + "sdk"},
 		{"internal/client/txn/a.go", module + "sdk"},
-		{"internal/console/a.go", module + "node"},
-		{"internal/connect/files/a.go", module + "sdk/embed"},
+		{"apps/console/a.go", module + "node"},
+		{"apps/connect/files/a.go", module + "sdk/embed"},
 		{"sdk/a.go", module + "node"},
 		{"sdk/a.go", module + "sdk/schema"},
 		{"sdk/a.go", "github.com/cockroachdb/pebble/v2"},

@@ -27,7 +27,7 @@ var (
 func TestJavaBehaviorIsData(t *testing.T) {
 	checked := 0
 	eachGoFile(t, func(folder string, file *ast.File, files *token.FileSet) {
-		if !strings.HasPrefix(folder, "internal/connect/") && folder != "sdk/connect/worker" {
+		if !strings.HasPrefix(folder, "apps/connect/") && folder != "sdk/connect/worker" {
 			return
 		}
 		checked++

@@ -23,9 +23,9 @@ const (
 
 // oversized has the types above methodsMax, with their exact counts. They may only shrink.
 var oversized = map[string]int{
-	"actors/partition.Partition":                166,
-	"actors/controller/metadata.StateMachine":   162,
-	"internal/connect/postgres/capture.options": 206,
+	"actors/partition.Partition":              166,
+	"actors/controller/metadata.StateMachine": 162,
+	"apps/connect/postgres/capture.options":   206,
 }
 
 // TestNoTypeHasManyJobs counts the methods of each type, with those of its wrappers.
@@ -145,12 +145,12 @@ func TestCommandsStaySmall(t *testing.T) {
 		}
 	})
 	if lines == 0 || lines > commandLinesMax {
-		t.Errorf("cmd has %d lines, want up to %d: it has flags and printing, and the work belongs in internal", lines, commandLinesMax)
+		t.Errorf("cmd has %d lines, want up to %d: it has flags and printing, and the work belongs in apps", lines, commandLinesMax)
 	}
 }
 
 // namedPath matches a folder or file of the tree in a page, from its root.
-var namedPath = regexp.MustCompile("`((?:actors|cmd|docs|internal|node|persistence|sdk|sim|tests|transport)/[a-z0-9_/*]+(?:\\.go|\\.md)?)`")
+var namedPath = regexp.MustCompile("`((?:actors|apps|cmd|docs|internal|node|persistence|sdk|sim|tests|transport)/[a-z0-9_/*]+(?:\\.go|\\.md)?)`")
 
 // TestArchitectureIsShortAndCurrent checks its size, and the paths in it and in the design pages.
 func TestArchitectureIsShortAndCurrent(t *testing.T) {

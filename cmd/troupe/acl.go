@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/internal/security"
+	"github.com/troupe-broker/troupe/apps/security"
 )
 
 func newACL() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/security"
+	"github.com/troupe-broker/troupe/apps/security"
 )
 
 func newACLTest() *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/term"
 
-	"github.com/troupe-broker/troupe/internal/security"
+	"github.com/troupe-broker/troupe/apps/security"
 )
 
 // closingDelay is how long a user has to react to the warning.

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/troupe-broker/troupe/internal/apply"
-	"github.com/troupe-broker/troupe/internal/apply/plan"
+	"github.com/troupe-broker/troupe/apps/apply"
+	"github.com/troupe-broker/troupe/apps/apply/plan"
+	"github.com/troupe-broker/troupe/apps/manifest"
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/internal/manifest"
 )
 
 // exitDrift is the exit code of --exit-code for a cluster that differs from the files.

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/bench"
+	"github.com/troupe-broker/troupe/apps/bench"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 

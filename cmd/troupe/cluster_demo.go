@@ -11,8 +11,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/troupe-broker/troupe/apps/demo"
 	"github.com/troupe-broker/troupe/internal/client/delay"
-	"github.com/troupe-broker/troupe/internal/demo"
 )
 
 // demoHTTPPort is where the first node of a demo has its console, if that port is free.

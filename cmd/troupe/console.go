@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/internal/console"
-	"github.com/troupe-broker/troupe/internal/console/config"
+	"github.com/troupe-broker/troupe/apps/console"
+	"github.com/troupe-broker/troupe/apps/console/config"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/http"
 )

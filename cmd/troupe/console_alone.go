@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"github.com/troupe-broker/troupe/internal/console"
-	"github.com/troupe-broker/troupe/internal/console/connectors"
+	"github.com/troupe-broker/troupe/apps/console"
+	"github.com/troupe-broker/troupe/apps/console/connectors"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/transport/audit"
 )

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/troupe-broker/troupe/internal/console"
-	"github.com/troupe-broker/troupe/internal/console/config"
-	"github.com/troupe-broker/troupe/internal/console/sso"
+	"github.com/troupe-broker/troupe/apps/console"
+	"github.com/troupe-broker/troupe/apps/console/config"
+	"github.com/troupe-broker/troupe/apps/console/sso"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/transport/audit"
 )

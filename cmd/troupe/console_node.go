@@ -14,9 +14,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/console"
-	"github.com/troupe-broker/troupe/internal/console/connectors"
-	"github.com/troupe-broker/troupe/internal/console/web"
+	"github.com/troupe-broker/troupe/apps/console"
+	"github.com/troupe-broker/troupe/apps/console/connectors"
+	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/internal/format/saslprep"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/node"

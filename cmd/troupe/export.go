@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/internal/apply"
-	"github.com/troupe-broker/troupe/internal/apply/plan"
+	"github.com/troupe-broker/troupe/apps/apply"
+	"github.com/troupe-broker/troupe/apps/apply/plan"
+	"github.com/troupe-broker/troupe/apps/manifest"
 	"github.com/troupe-broker/troupe/internal/client/delay"
-	"github.com/troupe-broker/troupe/internal/manifest"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 

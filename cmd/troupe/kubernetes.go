@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/kubernetes"
-	"github.com/troupe-broker/troupe/internal/kubernetes/api"
+	"github.com/troupe-broker/troupe/apps/kubernetes"
+	"github.com/troupe-broker/troupe/apps/kubernetes/api"
 	"github.com/troupe-broker/troupe/sdk"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
-	"github.com/troupe-broker/troupe/internal/backups"
-	"github.com/troupe-broker/troupe/internal/kubernetes"
-	"github.com/troupe-broker/troupe/internal/kubernetes/api"
+	"github.com/troupe-broker/troupe/apps/backups"
+	"github.com/troupe-broker/troupe/apps/kubernetes"
+	"github.com/troupe-broker/troupe/apps/kubernetes/api"
 	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/node/recovery"
 	"github.com/troupe-broker/troupe/persistence/vfs"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/kubernetes"
+	"github.com/troupe-broker/troupe/apps/kubernetes"
 )
 
 // followListeners makes the operator's clients use a listener that its nodes have at the time.

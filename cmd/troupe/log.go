@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/internal/segment"
+	"github.com/troupe-broker/troupe/apps/segment"
 	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/internal/segment"
+	"github.com/troupe-broker/troupe/apps/segment"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/internal/segment"
+	"github.com/troupe-broker/troupe/apps/segment"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 

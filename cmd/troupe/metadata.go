@@ -14,7 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/internal/segment"
+	"github.com/troupe-broker/troupe/apps/segment"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/snapshot"
 	"github.com/troupe-broker/troupe/persistence/vfs"

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"github.com/troupe-broker/troupe/internal/mirror"
+	"github.com/troupe-broker/troupe/apps/mirror"
 	"github.com/troupe-broker/troupe/node"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/troupe-broker/troupe/internal/security"
+	"github.com/troupe-broker/troupe/apps/security"
 )
 
 // passwordSource reads a password: from a file, a variable, or the terminal without echo. There is

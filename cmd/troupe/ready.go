@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/internal/health"
+	"github.com/troupe-broker/troupe/apps/health"
 	"github.com/troupe-broker/troupe/node"
 )
 

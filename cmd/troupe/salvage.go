@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/apps/segment"
 	"github.com/troupe-broker/troupe/internal/client/origin"
-	"github.com/troupe-broker/troupe/internal/segment"
 	"github.com/troupe-broker/troupe/persistence/aside"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/segment"
+	"github.com/troupe-broker/troupe/apps/segment"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 

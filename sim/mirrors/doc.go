@@ -1,5 +1,5 @@
 // Package mirrors has the simulation of a failover and a failback between two clusters. Each node
-// runs the real internal/mirror, and the programs use franz-go, all on the clock of package bubble.
+// runs the real apps/mirror, and the programs use franz-go, all on the clock of package bubble.
 //
 //	go test -tags synctests ./sim/mirrors -seeds 1000 -timeout 0
 //

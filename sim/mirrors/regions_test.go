@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
-	"github.com/troupe-broker/troupe/internal/mirror"
+	"github.com/troupe-broker/troupe/apps/mirror"
 	"github.com/troupe-broker/troupe/sim/bubble"
 	"github.com/troupe-broker/troupe/sim/world"
 )

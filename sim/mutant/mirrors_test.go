@@ -19,20 +19,20 @@ var mirrorBugs = []struct {
 	edit
 }{
 	{"readers-pass-the-cut", edit{"actors/partition/mirror.go", `case m != nil && m.Limited:`, `case m != nil && m.Limited && !BUG:`}},
-	{"cut-precedes-copies", edit{"internal/mirror/cuts.go", `v = max(v, ahead)`, `if !BUG { v = max(v, ahead) }`}},
+	{"cut-precedes-copies", edit{"apps/mirror/cuts.go", `v = max(v, ahead)`, `if !BUG { v = max(v, ahead) }`}},
 	{"failover-rewinds-nothing", edit{"actors/controller/metadata/mirror_topics.go", `next.Rewind = rewindToCut(next)`,
 		`if !BUG { next.Rewind = rewindToCut(next) }`}},
-	{"failover-skips-offsets", edit{"internal/mirror/failover.go", `return t == nil ||`, `return BUG || t == nil ||`}},
+	{"failover-skips-offsets", edit{"apps/mirror/failover.go", `return t == nil ||`, `return BUG || t == nil ||`}},
 	{"failover-aborts-nothing", edit{"actors/partition/mirror.go", `return x.TxnStart < 0 ||`, `return BUG || x.TxnStart < 0 ||`}},
 	{"producers-keep-ids", edit{"transport/kafka/restoring/batches.go", `case b.ProducerID() < 0:`, `case b.ProducerID() < 0, BUG:`}},
 	{"failback-splits-transaction", edit{"actors/partition/mirror.go", `p.producers.InAnyTransaction(own)`, `p.producers.InAnyTransaction(own) && !BUG`}},
 	{"failback-keeps-tail", edit{"actors/controller/metadata/mirror_topics.go", `if t.Diverged {`, `if t.Diverged && !BUG {`}},
 	{"failback-drops-tail", edit{"actors/partition/removal/removal.go", `r.Cause != message.RewindOutdated`, `r.Cause != message.RewindOutdated && !BUG`}},
-	{"failback-keeps-offsets", edit{"internal/mirror/adopt.go", `key.topic != t.Name`, `BUG || key.topic != t.Name`}},
-	{"failback-trusts-lengths", edit{"internal/mirror/adopt.go", `return c.commonEnd, nil`, `if BUG { return to, nil }; return c.commonEnd, nil`}},
-	{"start-passes-the-cut", edit{"internal/mirror/partition_copy.go", `source = p.rules.partition.Start`,
+	{"failback-keeps-offsets", edit{"apps/mirror/adopt.go", `key.topic != t.Name`, `BUG || key.topic != t.Name`}},
+	{"failback-trusts-lengths", edit{"apps/mirror/adopt.go", `return c.commonEnd, nil`, `if BUG { return to, nil }; return c.commonEnd, nil`}},
+	{"start-passes-the-cut", edit{"apps/mirror/partition_copy.go", `source = p.rules.partition.Start`,
 		`if !BUG { source = p.rules.partition.Start }`}},
-	{"promotion-waits-for-nothing", edit{"internal/mirror/promotion/decide.go", `obstacles := s.obstacles(f)`,
+	{"promotion-waits-for-nothing", edit{"apps/mirror/promotion/decide.go", `obstacles := s.obstacles(f)`,
 		`if BUG { s.Step = Finish; return Decision{Verdict: Promote} }; obstacles := s.obstacles(f)`}},
 }
 

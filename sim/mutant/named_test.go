@@ -21,7 +21,7 @@ var hiddenBugs = []struct {
 		`case p.mustRewind():`, `case p.mustRewind() && (p.replica.Leads() || !BUG):`}},
 	{"empty-log-stays", "TestAFailbackRewindsEmptyLogsInALaterEpoch", edit{"actors/partition/mirror.go",
 		`isBeyondCut :=`, `isBeyondCut := !BUG &&`}},
-	{"failback-starts-late", "TestWhichPartOfALogStays", edit{"internal/mirror/rejoin/rejoin.go", `p.Keep = p.Shared`,
+	{"failback-starts-late", "TestWhichPartOfALogStays", edit{"apps/mirror/rejoin/rejoin.go", `p.Keep = p.Shared`,
 		`if BUG && f.Here.Start == f.Here.End { return Plan{f.Here.End, f.Here.End} }; p.Keep = p.Shared`}},
 	{"tail-unseen-by-path", "TestEveryUseWritesTheTailOrFails", edit{"persistence/vfs/tails.go",
 		`if err := c.tailAt(path).flush();`, `if BUG {} else if err := c.tailAt(path).flush();`}},

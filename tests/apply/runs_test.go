@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/internal/apply"
-	"github.com/troupe-broker/troupe/internal/manifest"
+	"github.com/troupe-broker/troupe/apps/apply"
+	"github.com/troupe-broker/troupe/apps/manifest"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/tests/long"
 )

@@ -19,8 +19,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/apps/connect/rest/client"
 	"github.com/troupe-broker/troupe/internal/client/delay"
-	"github.com/troupe-broker/troupe/internal/connect/rest/client"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/servers"

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/troupe-broker/troupe/internal/console/web"
-	"github.com/troupe-broker/troupe/internal/security"
+	"github.com/troupe-broker/troupe/apps/console/web"
+	"github.com/troupe-broker/troupe/apps/security"
 	"github.com/troupe-broker/troupe/tests/console/browser"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe-broker/troupe/internal/console/web"
+	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/tests/console/browser"
 )
 

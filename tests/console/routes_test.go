@@ -12,7 +12,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/troupe-broker/troupe/internal/console"
+	"github.com/troupe-broker/troupe/apps/console"
 	"github.com/troupe-broker/troupe/tests/console/browser"
 	"github.com/troupe-broker/troupe/tests/long"
 )

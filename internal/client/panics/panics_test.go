@@ -30,7 +30,7 @@ func TestPanicReachesTheWaiter(t *testing.T) {
 }
 
 func TestConsoleHasNoPlainWaitGroup(t *testing.T) {
-	for _, root := range []string{"../../../sdk/admin", "../../console"} {
+	for _, root := range []string{"../../../sdk/admin", "../../../apps/console"} {
 		err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 				return err

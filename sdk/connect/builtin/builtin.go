@@ -2,18 +2,18 @@
 package builtin
 
 import (
-	"github.com/troupe-broker/troupe/internal/connect/dbsink"
-	"github.com/troupe-broker/troupe/internal/connect/files"
-	"github.com/troupe-broker/troupe/internal/connect/iceberg"
-	mysqlcapture "github.com/troupe-broker/troupe/internal/connect/mysql/capture"
-	mysqldialect "github.com/troupe-broker/troupe/internal/connect/mysql/dialect"
-	mysqlsink "github.com/troupe-broker/troupe/internal/connect/mysql/sink"
-	"github.com/troupe-broker/troupe/internal/connect/objects"
-	"github.com/troupe-broker/troupe/internal/connect/polling"
-	"github.com/troupe-broker/troupe/internal/connect/postgres/capture"
-	"github.com/troupe-broker/troupe/internal/connect/postgres/dialect"
-	"github.com/troupe-broker/troupe/internal/connect/postgres/sink"
-	"github.com/troupe-broker/troupe/internal/connect/web"
+	"github.com/troupe-broker/troupe/apps/connect/dbsink"
+	"github.com/troupe-broker/troupe/apps/connect/files"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg"
+	mysqlcapture "github.com/troupe-broker/troupe/apps/connect/mysql/capture"
+	mysqldialect "github.com/troupe-broker/troupe/apps/connect/mysql/dialect"
+	mysqlsink "github.com/troupe-broker/troupe/apps/connect/mysql/sink"
+	"github.com/troupe-broker/troupe/apps/connect/objects"
+	"github.com/troupe-broker/troupe/apps/connect/polling"
+	"github.com/troupe-broker/troupe/apps/connect/postgres/capture"
+	"github.com/troupe-broker/troupe/apps/connect/postgres/dialect"
+	"github.com/troupe-broker/troupe/apps/connect/postgres/sink"
+	"github.com/troupe-broker/troupe/apps/connect/web"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 

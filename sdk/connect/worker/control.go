@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/apps/connect/task"
 	"github.com/troupe-broker/troupe/internal/client/delay"
-	"github.com/troupe-broker/troupe/internal/connect/state"
-	"github.com/troupe-broker/troupe/internal/connect/task"
 )
 
 // settleTimeout is how long a change of state waits for the tasks.

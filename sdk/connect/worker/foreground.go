@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/troupe-broker/troupe/internal/connect/foreground"
-	"github.com/troupe-broker/troupe/internal/connect/plan"
-	"github.com/troupe-broker/troupe/internal/connect/state"
-	"github.com/troupe-broker/troupe/internal/connect/task"
+	"github.com/troupe-broker/troupe/apps/connect/foreground"
+	"github.com/troupe-broker/troupe/apps/connect/plan"
+	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/apps/connect/task"
 )
 
 // Foreground runs all tasks of given connectors in this process. It joins no group, and stores

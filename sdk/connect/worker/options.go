@@ -16,11 +16,11 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/troupe-broker/troupe/internal/connect/convert"
-	"github.com/troupe-broker/troupe/internal/connect/plan"
-	"github.com/troupe-broker/troupe/internal/connect/state"
-	"github.com/troupe-broker/troupe/internal/connect/task"
-	"github.com/troupe-broker/troupe/internal/connect/transform"
+	"github.com/troupe-broker/troupe/apps/connect/convert"
+	"github.com/troupe-broker/troupe/apps/connect/plan"
+	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/apps/connect/task"
+	"github.com/troupe-broker/troupe/apps/connect/transform"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/connect/plan"
-	"github.com/troupe-broker/troupe/internal/connect/state"
-	"github.com/troupe-broker/troupe/internal/connect/task"
+	"github.com/troupe-broker/troupe/apps/connect/plan"
+	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/apps/connect/task"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )

@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/apps/connect/member"
+	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/apps/connect/task"
 	"github.com/troupe-broker/troupe/internal/client/delay"
-	"github.com/troupe-broker/troupe/internal/connect/member"
-	"github.com/troupe-broker/troupe/internal/connect/state"
-	"github.com/troupe-broker/troupe/internal/connect/task"
 )
 
 const defaultSessionTimeout = 6 * time.Second

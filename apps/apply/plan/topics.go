@@ -1,0 +1,232 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/apps/manifest"
+	"github.com/troupe-broker/troupe/internal/client/declare"
+	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
+)
+
+// jobSettings are implied for the topic of a queue.
+var jobSettings = map[string]string{cleanupPolicy: "delete"}
+
+func (p *planner) planTopics() {
+	queueOf := map[string]manifest.Queue{}
+	for _, q := range p.files.Queues {
+		p.planTopic(q.Topic, jobSettings)
+		queueOf[p.lettersOf(q)] = q
+	}
+	for _, t := range p.files.Topics {
+		if q, hasLetters := queueOf[t.Name]; hasLetters {
+			p.planTopic(t, p.letterSettings(q))
+		} else {
+			p.planTopic(t, nil)
+		}
+	}
+	for _, name := range keys(queueOf) {
+		// A new queue creates its dead-letter topic itself.
+		q := queueOf[name]
+		_, exists := p.state.Topics[name]
+		if !exists && !p.topics[name] && declare.IsQueue(p.state.Groups[q.Name].Own) && !p.isCopy(q.Name) {
+			p.planTopic(manifest.Topic{Place: q.Place, Name: name, Partitions: 1, Replicas: q.Replicas},
+				p.letterSettings(q))
+		}
+		if exists && !p.topics[name] && name == "dlq."+q.Name { // another may be shared
+			p.resetLetters(q.Place, name)
+		}
+		p.topics[name] = true
+	}
+	p.checkCollisions()
+}
+
+// letterDrift compares only the settings with which a queue creates its dead-letter topic.
+func letterDrift(t TopicState) (Overrides, []Detail) {
+	return wanted{setting.OfTopic, nil, declare.LetterSettings(), func(string) bool { return true }}.diff(t.Settings)
+}
+
+// resetLetters restores the settings of a dead-letter topic that the files do not list.
+func (p *planner) resetLetters(at manifest.Place, name string) {
+	has := p.state.Topics[name]
+	switch change, details := letterDrift(has); {
+	case p.isCopy(name) || matches(p.Prune.excluded, Topic, name):
+	case has.Err != nil:
+		p.Warn(at, "topic %s is not compared: %v", name, has.Err)
+	case len(change) > 0 && isTrue(has.Own[takesLetters]):
+		p.add(Change{Action: Update, Kind: Topic, Name: name, Phase: AlterTopics, Place: at,
+			Details: details, Step: change})
+	}
+}
+
+func (p *planner) isCopy(topic string) bool { return p.state.Topics[topic].Mirror != "" }
+
+// letterSettings returns those that are implied for the dead-letter topic of a queue.
+func (p *planner) letterSettings(q manifest.Queue) map[string]string {
+	all := declare.LetterSettings()
+	if _, exists := p.state.Topics[p.lettersOf(q)]; !exists {
+		usual, _ := setting.Lookup(setting.OfTopic, messageBytes)
+		size := cmp.Or(q.Config[messageBytes].Value, p.state.Topics[q.Name].inForce(messageBytes), usual.Default)
+		all[messageBytes] = fmt.Sprint(declare.LetterBytes(number(size)))
+	}
+	return all
+}
+
+func (p *planner) planTopic(t manifest.Topic, implied map[string]string) {
+	p.topics[t.Name] = true
+	has, exists := p.state.Topics[t.Name]
+	want := wanted{setting.OfTopic, t.Config.Values(), implied, has.keeps}
+	switch {
+	case has.IsInternal || protocol.StateOf(t.Name) != "":
+		p.Warn(t.Place, "topic %s is skipped: the cluster manages it", t.Name)
+	case has.Mirror != "":
+		p.Warn(t.Place, "topic %s is skipped: it is a read-only copy of the mirror %s", t.Name, has.Mirror)
+	case has.Err != nil:
+		p.Refuse(t.Place, "topic %s: %v", t.Name, has.Err)
+	case !exists:
+		var details []Detail
+		if t.Partitions > 0 {
+			details = append(details, Detail{"partitions", nil, new(fmt.Sprint(t.Partitions))})
+		}
+		if t.Replicas > 0 {
+			details = append(details, Detail{"replicas", nil, new(fmt.Sprint(t.Replicas))})
+		}
+		p.add(Change{Action: Create, Kind: Topic, Name: t.Name, Phase: CreateTopics, Place: t.Place, Settings: t.Config,
+			Details: append(details, detailsOf(want.named)...),
+			Step:    NewTopic{t.Partitions, t.Replicas, want.all(), t.ReplicasPlace}})
+	default:
+		p.planSize(t, has)
+		if change, details := want.diff(has.Settings); len(change) > 0 {
+			p.add(Change{Action: Update, Kind: Topic, Name: t.Name, Phase: AlterTopics, Place: t.Place,
+				Settings: t.Config, Details: details, Step: change, Risk: topicRisk(has.Settings, change)})
+		}
+	}
+}
+
+func (p *planner) planSize(t manifest.Topic, has TopicState) {
+	if t.Replicas > 0 && t.Replicas != has.Replicas {
+		p.Refuse(cmp.Or(t.ReplicasPlace, t.Place), "topic %s has %s, and apply moves no data: "+
+			"write %d, or first give each partition %d with 'troupe partition move'",
+			t.Name, text.Plural(has.Replicas, "replica"), has.Replicas, t.Replicas)
+	}
+	switch at := cmp.Or(t.PartitionsPlace, t.Place); {
+	case t.Partitions > has.Partitions:
+		p.add(Change{Action: Update, Kind: Topic, Name: t.Name, Phase: AddPartitions, Place: at,
+			Details: []Detail{{"partitions", new(fmt.Sprint(has.Partitions)), new(fmt.Sprint(t.Partitions))}},
+			Step:    NewTopic{Partitions: t.Partitions}})
+		p.Warn(at, "topic %s: with more partitions, new records of a key can go to another partition", t.Name)
+	case t.Partitions > 0 && t.Partitions < has.Partitions:
+		p.Refuse(at, "topic %s has %d partitions, and none can be removed: write %[2]d, or use a new topic",
+			t.Name, has.Partitions)
+	}
+}
+
+// checkCollisions finds new topics that brokers accept one by one, but not together.
+func (p *planner) checkCollisions() {
+	seen := map[string]string{}
+	for _, c := range p.Changes {
+		key := strings.ReplaceAll(c.Name, ".", "_")
+		if other := seen[key]; other != "" && c.Phase == CreateTopics {
+			p.Refuse(c.Place, "topic %s collides with %s: brokers do not tell '.' from '_'", c.Name, other)
+		}
+		seen[key] = c.Name
+	}
+}
+
+func (p *planner) pruneTopics() {
+	if !p.Prune.Concerns(Topic) {
+		return
+	}
+	for _, name := range keys(p.state.Topics) {
+		if p.topics[name] || p.deleted[name] || !p.Prune.Covers(Topic, name) || p.state.isInternal(name) {
+			continue
+		}
+		switch why, owner := p.whyUndeletable(name), p.ownerOf(name); {
+		case why != "":
+			p.keep(Topic, name, why)
+		case declare.IsQueue(p.state.Groups[name].Own):
+			p.keep(Topic, name, "it belongs to a queue; --scope queue:"+name+" deletes both")
+		case owner != "" && !p.Prune.hasExactly(Topic, name):
+			p.keep(Topic, name, "it seems to belong to "+owner+"; --scope topic:"+name+" deletes it")
+		case p.state.Groups[name].Err != nil && !p.Prune.hasExactly(Topic, name) && !p.state.Topics[name].IsUndeletable:
+			p.keep(Topic, name, fmt.Sprintf("it may belong to a queue, and the group %s cannot be checked: %v; "+
+				"--scope topic:%[1]s deletes it", name, p.state.Groups[name].Err))
+		default:
+			p.deleteTopic(name)
+		}
+	}
+}
+
+func (p *planner) deleteTopic(name string) {
+	if p.state.Topics[name].IsUndeletable {
+		p.Refuse(manifest.Place{}, "topic %s cannot be pruned without the right DELETE: add an ACL, or --exclude", name)
+	}
+	p.deleted[name] = true
+	p.add(Change{Action: Delete, Kind: Topic, Name: name, Phase: DeleteTopics, Risk: "All its records are deleted."})
+}
+
+// whyUndeletable returns the reason for which no scope deletes a topic; empty if there is none.
+func (p *planner) whyUndeletable(name string) string {
+	switch t := p.state.Topics[name]; {
+	case t.Err != nil:
+		return t.Err.Error()
+	case protocol.IsProtected(t.Own):
+		return "it has deletion.protection=true"
+	case t.Mirror != "":
+		return "it is a copy of the mirror " + t.Mirror
+	}
+	return ""
+}
+
+// ownerOf returns the program that seems to have created a topic for itself; empty for none.
+func (p *planner) ownerOf(name string) string {
+	t := p.state.Topics[name]
+	letters, hasLetters := p.state.Topics["dlq."+name]
+	hasLetters = hasLetters && (len(letters.All) == 0 || isTrue(letters.Own[takesLetters]))
+	for _, connector := range keys(p.state.Connectors) {
+		if slices.Contains(p.state.Connectors[connector].Topics, name) && !p.prunesConnector(connector) {
+			return "the connector " + connector
+		}
+	}
+	switch {
+	case isTrue(t.Own[takesLetters]):
+		return "a queue, as its dead-letter topic"
+	case hasLetters || p.state.Groups[name].IsShareGroup: // the group's settings may be hidden
+		return "a queue"
+	case t.isNATSOwned():
+		return "a JetStream stream"
+	case p.state.isOfWorkers(name), t.isCompacted() && hasSuffix(name, "offsets", "configs"):
+		return "Connect's workers"
+	case hasSuffix(name, "-changelog", "-repartition", "-topology"), strings.Contains(name, "-KTABLE-"),
+		hasSuffix(name, "-subscription-registration-topic", "-subscription-response-topic"):
+		return "a stream application"
+	case strings.HasPrefix(name, "_"), strings.HasPrefix(name, "strimzi."), hasSuffix(name, ".internal", "heartbeats"),
+		strings.Contains(strings.ReplaceAll(name, "-", ""), "schemahistory"), strings.Contains(name, "schema-changes"):
+		return "a tool"
+	}
+	return ""
+}
+
+func hasSuffix(name string, suffixes ...string) bool {
+	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
+}
+
+func (s *State) isInternal(topic string) bool {
+	return s.Topics[topic].IsInternal || protocol.StateOf(topic) != "" || strings.HasPrefix(topic, "__")
+}
+
+// isOfWorkers recognizes the three topics of Connect's workers by each other.
+func (s *State) isOfWorkers(topic string) bool {
+	group, found, isOne := topic[:strings.LastIndexAny(topic, "-_.")+1], 0, false
+	for _, end := range []string{"config", "configs", "offset", "offsets", "status", "statuses"} {
+		if _, exists := s.Topics[group+end]; exists {
+			found++
+			isOne = isOne || group+end == topic
+		}
+	}
+	return isOne && found >= 3 && s.Topics[topic].isCompacted()
+}

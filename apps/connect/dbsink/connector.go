@@ -1,0 +1,51 @@
+// Package dbsink writes records to the tables of a database, exactly once. A [Dialect] has the SQL,
+// the types and the driver. It has no stable API.
+//
+// A record becomes a row of fields, and then a change: a line with the values for the columns of
+// its table. A batch of changes becomes a few statements, which run while the next records are
+// decoded. Each transaction ends by storing the offsets.
+package dbsink
+
+import (
+	"context"
+
+	"github.com/troupe-broker/troupe/apps/connect/jdbc"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// Dialects are the databases among which connection.url chooses.
+type Dialects []*Dialect
+
+// Connector returns the sink for some databases.
+func Connector(dialects ...*Dialect) *connect.Connector {
+	all := Dialects(dialects)
+	c := &connect.Connector{Class: confluentClass, Settings: settings(), OpenSink: all.open, Check: all.check,
+		Remove: all.remove}
+	var driverSettings []connect.Setting
+	for _, d := range all {
+		c.Aliases = append(c.Aliases, d.Classes...)
+		driverSettings = append(driverSettings, d.DriverSettings...)
+	}
+	c.Java = javaClasses(driverSettings)
+	return c
+}
+
+func (all Dialects) choose(url string) (*Dialect, error) {
+	return jdbc.Choose("sink", url, all, func(d *Dialect) (string, []string) { return d.Name, d.Schemes })
+}
+
+func (all Dialects) remove(ctx context.Context, t *connect.Task) error {
+	o, err := all.NewOptions(t)
+	if err != nil {
+		return err
+	}
+	db, err := o.server.Dial(ctx, o)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	if remedy, _ := o.findOffsetsRemedy(ctx, db); remedy != "" && o.mayLackOffsets {
+		return nil
+	}
+	return db.RemoveOffsets(ctx, t)
+}

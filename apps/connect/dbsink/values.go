@@ -1,0 +1,180 @@
+package dbsink
+
+import (
+	"bytes"
+	"encoding/base64"
+	"errors"
+	"slices"
+	"strconv"
+
+	"github.com/troupe-broker/troupe/apps/connect/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/convert"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// Encoding has all that decides what the values of a record mean.
+type Encoding struct {
+	Modes
+	Conversions
+	// Counts, unless it is nil, has the counters of the task's status.
+	Counts map[string]int64
+	// IsEvent is set for a change event with its envelope.
+	IsEvent bool
+	// IsCaptured is also set for a flattened event, and for the tombstone of one. A value without a
+	// schema then follows Debezium's rules for the type of its column.
+	IsCaptured bool
+	// HasUnits extends those rules to times. A transform may have changed those of a flattened event.
+	HasUnits bool
+	// HasTimeSetting extends them to integers whose schema names no time.
+	HasTimeSetting bool
+
+	// record is set with IsCaptured.
+	record *connect.Record
+}
+
+// IsFromMySQL reports whether the record was captured from MySQL or MariaDB. Their booleans can be
+// numbers, and their unsigned numbers negative.
+func (e *Encoding) IsFromMySQL() bool {
+	if e.record == nil {
+		return false
+	}
+	source, _ := e.record.Value.Field("source")
+	name := convert.TextField(source, "connector")
+	for _, h := range e.record.Headers {
+		if h.Key == "__debezium.context.connectorName" {
+			name = string(h.Value)
+		}
+	}
+	return name == "mysql" || name == "mariadb"
+}
+
+// Tolerate returns nil for the reason against a value if the settings leave it to the database, and
+// counts a rounded one. round.values alone rounds no key, since two could become one.
+func (e *Encoding) Tolerate(s *connect.Schema, reason error, isKey, isTime bool) error {
+	isRounded := errors.Is(reason, ErrRounded) || (isTime && errors.Is(reason, ErrCut))
+	mayRound := e.Rounds && !isKey && s != nil
+	if !e.Defers(s) && (!isRounded || !mayRound) {
+		return reason
+	}
+	if isRounded && e.Counts != nil {
+		e.Counts["rounded"]++
+	}
+	return nil
+}
+
+// NewEncoding returns that of a record which is no change event.
+func (o *Options) NewEncoding() Encoding { return Encoding{Modes: o.Modes, Conversions: o.Conversions} }
+
+// LogicalType returns the type for the name of a schema, as PostgreSQL calls it, or "".
+func LogicalType(name string) string {
+	switch name {
+	case connect.DecimalName, cdc.VariableDecimalName:
+		return "numeric"
+	case connect.DateName, cdc.DateName, cdc.IsoDateName:
+		return "date"
+	case connect.TimeName, cdc.TimeName, cdc.MicroTimeName, cdc.NanoTimeName, cdc.IsoTimeName:
+		return "time"
+	case connect.TimestampName, cdc.TimestampName, cdc.MicroTimestampName, cdc.NanoTimestampName, cdc.IsoTimestampName:
+		return "timestamp"
+	case cdc.ZonedTimeName:
+		return "timetz"
+	case cdc.ZonedTimestampName:
+		return "timestamptz"
+	case cdc.MicroDurationName, cdc.IntervalName:
+		return "interval"
+	case cdc.UUIDName:
+		return "uuid"
+	case cdc.JSONName:
+		return "json"
+	case cdc.XMLName:
+		return "xml"
+	case cdc.BitsName:
+		return "varbit"
+	case cdc.PointName:
+		return "point"
+	}
+	return ""
+}
+
+// HasFields reports whether an object without a schema has just some fields.
+func HasFields(d connect.Data, names ...string) bool {
+	m, _ := d.Value.(connect.Map)
+	return len(m) == len(names) && !slices.ContainsFunc(names, func(name string) bool {
+		_, has := d.Field(name)
+		return !has
+	})
+}
+
+// LogicalName returns "" without a schema.
+func LogicalName(s *connect.Schema) string {
+	if s == nil {
+		return ""
+	}
+	return s.Name
+}
+
+// SplitNumber returns the digits of a number without zeros at either end, and the power of ten of
+// the last one.
+func SplitNumber(dst, text []byte) (digits []byte, power int) {
+	isFraction := false
+	for i, b := range text {
+		if b == 'e' || b == 'E' {
+			exponent, _ := strconv.ParseInt(string(bytes.TrimSpace(text[i+1:])), 10, 32)
+			power += int(exponent)
+			break
+		}
+		isDigit := '0' <= b && b <= '9'
+		if isDigit && isFraction {
+			power--
+		}
+		if isDigit && (b != '0' || len(dst) > 0) {
+			dst = append(dst, b)
+		}
+		isFraction = isFraction || b == '.'
+	}
+	digits = bytes.TrimRight(dst, "0")
+	return digits, power + len(dst) - len(digits)
+}
+
+// CheckFloat passes a number if the nearest float, printed with as many digits, gives it back.
+func CheckFloat(text []byte, bits int) error {
+	const digitsMax = 800
+	if bytes.ContainsAny(text, "xX") {
+		return errors.New("it is no decimal number")
+	}
+	digits, _ := SplitNumber(make([]byte, 0, 40), text)
+	if len(digits) <= 6 || bits == 64 && len(digits) <= 15 {
+		return nil
+	}
+	f, err := strconv.ParseFloat(string(bytes.TrimSpace(text)), bits)
+	if err != nil {
+		return nil
+	}
+	for _, precision := range []int{-1, min(len(digits), digitsMax) - 1} {
+		printed, _ := SplitNumber(make([]byte, 0, 40),
+			strconv.AppendFloat(make([]byte, 0, 40), f, 'e', precision, bits))
+		if bytes.Equal(printed, digits) {
+			return nil
+		}
+	}
+	return ErrRounded
+}
+
+// AppendVariableDecimal appends a VariableScaleDecimal that has lost its schema.
+func AppendVariableDecimal(dst []byte, d connect.Data) ([]byte, error) {
+	scale, _ := d.Field("scale")
+	n, isInteger := convert.Int64(scale.Value)
+	unscaled, err := base64.StdEncoding.DecodeString(convert.TextField(d, "value"))
+	if err != nil || !isInteger || len(unscaled) == 0 || len(unscaled) > 64<<10 || int64(int32(n)) != n {
+		return nil, errors.New("the object is no decimal")
+	}
+	return append(dst, convert.DecimalText(unscaled, int(n))...), nil
+}
+
+// AppendBit appends a boolean as a number.
+func AppendBit(dst []byte, isSet bool) []byte {
+	if isSet {
+		return append(dst, '1')
+	}
+	return append(dst, '0')
+}

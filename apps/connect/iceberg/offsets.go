@@ -1,0 +1,136 @@
+package iceberg
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/table"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+const (
+	// offsetsPrefix, the branch, a dot and the connector's name make the key of its offsets.
+	offsetsPrefix = "troupe.offsets."
+	// writerProperty has the name of the only connector that may write a table in a directory.
+	writerProperty = "troupe.writer"
+)
+
+var errOffsetsChanged = errors.New("its offsets have changed, through an earlier task or a rollback")
+
+// offsets are those of a connector in a branch, and a stored format. They are a table property,
+// which outlasts snapshots. The snapshot's summary has a copy, which a rollback returns to.
+type offsets struct {
+	// Snapshot and Sequence identify the commit, and TimeMS is its time.
+	Snapshot int64  `json:"snapshot"`
+	Sequence int64  `json:"sequence"`
+	TimeMS   int64  `json:"time"`
+	Marks    []mark `json:"marks"`
+}
+
+// mark is the offset after the last record of a partition that has changed a table.
+type mark struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Lineage   string `json:"lineage"`
+	Next      int64  `json:"next"`
+	Checksum  uint32 `json:"checksum"`
+	// Workers stands for their group and cluster. Others can run a connector of the same name.
+	Workers string `json:"workers"`
+	// Run is new each time that a task is opened. It shows whose commit was applied.
+	Run string `json:"run"`
+	// HasOtherKeys is set once a record's key has differed from the ID of its row.
+	HasOtherKeys bool `json:"otherKeys,omitempty"`
+	// Partitions is their number in the topic, if the record has replaced or deleted rows.
+	Partitions int32 `json:"partitions,omitempty"`
+}
+
+type marks map[connect.Partition]mark
+
+func (m mark) from() connect.Partition { return connect.Partition{Topic: m.Topic, Number: m.Partition} }
+
+func parseOffsets(key, stored string) (o offsets, err error) {
+	if err := json.Unmarshal([]byte(stored), &o); err != nil {
+		return o, fmt.Errorf("its property %s is damaged: %w", key, err)
+	}
+	return o, nil
+}
+
+// readOffsets returns those that hold for the rows of a snapshot, which can be nil.
+func readOffsets(m *spec.Metadata, head *spec.Snapshot, key string, at places) (offsets, error) {
+	if m.Properties[key] != "" {
+		latest, err := parseOffsets(key, m.Properties[key])
+		if err != nil || !table.IsUndone(m, head, latest.Snapshot, latest.Sequence) {
+			return latest, err
+		}
+	}
+	line := table.Ancestors(m, head)
+	for _, s := range line {
+		if stored := s.Summary[key]; stored != "" {
+			return parseOffsets(key, stored)
+		}
+	}
+	undone, _ := parseOffsets(key, m.Properties[key])
+	if len(line) > 0 && line[len(line)-1].ParentID != 0 && len(undone.of(at)) > 0 {
+		return offsets{}, errors.New("it was rolled back to a snapshot whose offsets have expired: " +
+			"stop the connector, and set the offsets at which it continues")
+	}
+	return offsets{}, nil
+}
+
+// of returns the marks that hold for a task. Those of other lineages are void.
+func (o offsets) of(at places) marks {
+	own := marks{}
+	for _, m := range o.Marks {
+		if p := at[m.from()]; p != nil && p.lineage == m.Lineage {
+			own[m.from()] = m
+		}
+	}
+	return own
+}
+
+// checkFormer fails if a table has lost rows from before the offsets were set. Only the operator
+// knows which of their records were skipped on purpose.
+func (o offsets) checkFormer(noted string, all places) error {
+	var gaps []string
+	own := o.of(all)
+	for p, at := range all {
+		former := at.note.Tables[noted].Former
+		if _, has := own[p]; has || former.Next == 0 {
+			continue
+		}
+		var found mark
+		for _, m := range o.Marks {
+			if m.from() == p && found.Lineage != former.Lineage {
+				found = m
+			}
+		}
+		if found.Lineage != former.Lineage || found.Next < former.Next {
+			gaps = append(gaps, fmt.Sprintf("%s from offset %d", p, found.Next))
+		}
+	}
+	if gaps == nil {
+		return nil
+	}
+	slices.Sort(gaps)
+	return fmt.Errorf("it was dropped, or rolled back to before the offsets were last set: stop the connector, "+
+		"and set or reset its offsets. The table lacks %s", strings.Join(gaps, ", "))
+}
+
+// with returns all marks after a task's commit.
+func (o offsets) with(own marks) []mark {
+	all := slices.DeleteFunc(slices.Clone(o.Marks), func(old mark) bool {
+		m, has := own[old.from()]
+		return has && (m.Lineage == old.Lineage || m.Workers == old.Workers)
+	})
+	all = slices.AppendSeq(all, maps.Values(own))
+	slices.SortFunc(all, func(a, b mark) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return all
+}

@@ -1,0 +1,88 @@
+package rows
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/apps/connect/convert"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/icetest"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+func plainFields(encoded string) []Field {
+	return fieldsOf(connect.Data{Value: icetest.Must(convert.ParseJSON([]byte(encoded)))})
+}
+
+func TestValuesFitTheirColumnsOrAreRefused(t *testing.T) {
+	for _, c := range [][3]string{
+		{"int", `" 7"`, "[7]"}, {"int", "2147483648", "range"}, {"long", "1.0e3", "[1000]"}, {"long", "1.5", "places"},
+		{"long", "9223372036854775808", "range"}, {"long", "1e999999", "range"}, {"long", "true", "another"},
+		{"float", "1e39", "range"}, {"double", `"NaN"`, "[NaN]"}, {"boolean", `"TRUE"`, "[true]"},
+		{"boolean", `"perhaps"`, "another"}, {"decimal(3, 1)", "-0.1", "[[255]]"}, {"decimal(3, 1)", "0.15", "places"},
+		{"decimal(3, 1)", "100", "decimal(3, 1)"}, {"string", `{"a":[1]}`, `[{"a":[1]}]`},
+		{"binary", `"AQ=="`, "[[1]]"},
+		{"uuid", `"12"`, "uuid"}, {"date", "-1", "[-1]"}, {"date", `"+10000-01-01"`, "[2932897]"},
+		{"date", `"-0001-12-31"`, "[-719529]"}, {"date", `"2023-02-29"`, "ISO 8601"}, {"date", `""`, "ISO 8601"},
+		{"time", `"00:01"`, "[60000000]"}, {"time", "86400000", "time of day"},
+		{"timestamp", `"1970-01-01 00:00:01+01:00"`, "[1000000]"},
+		{"timestamptz", `"1970-01-01T01:00:01+0100"`, "[1000000]"},
+		{"timestamptz", "1700000000000000000", "range"},
+		{"long", `"01234"`, "leading zeros"}, {"long", `"0"`, "[0]"}, {"long", `"0.0"`, "[0]"},
+	} {
+		row, err := (&Rules{}).NewBuilder(icetest.Schema(icetest.Column("v", c[0])), nil).
+			Build(plainFields(`{"v":` + c[1] + "}"))
+		if got := fmt.Sprint(row, err); !strings.Contains(got, c[2]) {
+			t.Errorf("%s in a column of %s gives %s, want %s", c[1], c[0], got, c[2])
+		}
+	}
+}
+
+func TestPartitionTimesMustBeMilliseconds(t *testing.T) {
+	for at, fits := range map[string]bool{"1767323045": false, "1767323045000": true, "1767323045000000": false,
+		"0": true, `"2026-01-02"`: true} {
+		if err := MarkTimes(plainFields(`{"at":`+at+"}"), "day(at)"); (err == nil) != fits {
+			t.Errorf("%s gives the error %v", at, err)
+		}
+	}
+}
+
+func TestHalvesAreRoundedAwayFromZero(t *testing.T) {
+	for number, want := range map[string]int64{"0.15": 2, "-0.15": -2, "0.149": 1, "-0.05": -1} {
+		if got := icetest.Must(toUnscaled(connect.Data{Value: number}, 1, true)); got.Int64() != want {
+			t.Errorf("%s gives %v tenths", number, got)
+		}
+	}
+}
+
+// See apache/iceberg#16212.
+func TestNullStructsEvolve(t *testing.T) {
+	rules, schema := &Rules{}, &spec.Schema{}
+	narrow, wide := &connect.Schema{Type: connect.TypeFloat32}, &connect.Schema{Type: connect.TypeFloat64}
+	for _, fields := range [][]connect.Field{{{Name: "a", Schema: narrow}, {Name: "b", Schema: narrow}},
+		{{Name: "a", Schema: wide}, {Name: "c", Schema: narrow}}} {
+		part := connect.Data{Schema: &connect.Schema{Type: connect.TypeStruct, Optional: true, Fields: fields}}
+		schema = icetest.Must(rules.Extend(schema, nil, []Field{{Name: "p", Data: part}}, true))
+		spec.AssignIDs(schema.Fields, schema.LastID())
+	}
+	got := ""
+	schema.Walk(func(f *spec.Field, name string, _ []int) { got += fmt.Sprintf("%s %v %v;", name, f.Type, f.Required) })
+	if got != "p struct false;p.a double true;p.b float false;p.c float false;" {
+		t.Error(got)
+	}
+}
+
+func TestRecordsCannotAddEndlessColumns(t *testing.T) {
+	tree := &connect.Schema{Type: connect.TypeStruct, Optional: true}
+	tree.Fields = []connect.Field{{Name: "left", Schema: tree}, {Name: "right", Schema: tree}}
+	var wide []Field
+	for n := range fieldsMax + 1 {
+		wide = append(wide, Field{Name: fmt.Sprint(n), Data: connect.String("")})
+	}
+	for _, fields := range [][]Field{fieldsOf(connect.Data{Schema: tree}), wide} {
+		if _, err := (&Rules{}).Extend(&spec.Schema{}, nil, fields, true); err == nil {
+			t.Errorf("%d fields are accepted", len(fields))
+		}
+	}
+}

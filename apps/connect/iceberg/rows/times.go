@@ -1,0 +1,169 @@
+package rows
+
+import (
+	"errors"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/apps/connect/convert"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+const (
+	debeziumTime = "io.debezium.time."
+	microsPerDay = 86_400_000_000
+	// Debezium writes these numbers for PostgreSQL's infinite timestamps, in any unit.
+	infinity, negativeInfinity = 9223372036825200000, -9223372036832400000
+	// An infinity becomes the last or first time of the years 1 to 9999, which all readers show.
+	latestMicros, earliestMicros = 253402300799999999, -62135596800000000
+)
+
+var (
+	errNoTime    = errors.New("it is neither a number nor a time of ISO 8601")
+	errTimeOfDay = errors.New("it is no time of day")
+	errUnit      = errors.New("it does not look like milliseconds: use TimestampConverter with unix.precision")
+)
+
+func logicalName(s *connect.Schema) string {
+	if s == nil {
+		return ""
+	}
+	return s.Name
+}
+
+func floorDivide(n, by int64) int64 {
+	if n%by < 0 {
+		return n/by - 1
+	}
+	return n / by
+}
+
+// numberMicros converts a number in the unit of its logical type. Without one, it counts usual
+// microseconds.
+func numberMicros(n int64, s *connect.Schema, usual int64) (int64, error) {
+	switch name := logicalName(s); {
+	case n >= infinity:
+		return latestMicros, nil
+	case n <= negativeInfinity:
+		return earliestMicros, nil
+	case strings.HasPrefix(name, debeziumTime+"Micro"):
+		return n, nil
+	case strings.HasPrefix(name, debeziumTime+"Nano"):
+		return floorDivide(n, 1000), nil
+	case name == connect.DateName, name == debeziumTime+"Date":
+		return dayMicros(n)
+	case name == connect.TimestampName, name == debeziumTime+"Timestamp":
+		usual = 1000
+	}
+	return multiply(n, usual)
+}
+
+// dayMicros knows the numbers that Debezium writes for infinite dates.
+func dayMicros(days int64) (int64, error) {
+	const infiniteDays, negativeInfiniteDays = -2147472692, -2147472691
+	switch days {
+	case infiniteDays, math.MaxInt32:
+		return latestMicros, nil
+	case negativeInfiniteDays, math.MinInt32:
+		return earliestMicros, nil
+	}
+	return multiply(days, microsPerDay)
+}
+
+func multiply(n, by int64) (int64, error) {
+	if n > math.MaxInt64/by || n < math.MinInt64/by {
+		return 0, errRange
+	}
+	return n * by, nil
+}
+
+// toMicros returns microseconds since 1970. A text keeps its wall clock unless isInstant is set.
+func toMicros(d connect.Data, usual int64, isInstant bool) (int64, error) {
+	text, isText := d.Value.(string)
+	if !isText {
+		n, err := toLong(d)
+		if err != nil {
+			return 0, errNoTime
+		}
+		return numberMicros(n, d.Schema, usual)
+	}
+	switch text {
+	case "infinity":
+		return latestMicros, nil
+	case "-infinity":
+		return earliestMicros, nil
+	}
+	t, err := parseTime(text)
+	if _, offset := t.Zone(); !isInstant {
+		t = t.Add(time.Duration(offset) * time.Second)
+	}
+	return t.UnixMicro(), err
+}
+
+// parseTime reads ISO 8601, also with a blank before the time. Without a zone it is UTC.
+func parseTime(text string) (time.Time, error) {
+	const cycle, yearMax = 400, 290_000 // the calendar repeats after a cycle of years
+	shift := 0
+	if end := strings.IndexByte(text[min(1, len(text)):], '-') + 1; end > 4 {
+		year, err := strconv.Atoi(text[:end])
+		if err != nil || year > yearMax || year < -yearMax {
+			return time.Time{}, errNoTime
+		}
+		shift = year - (2000 + year%cycle)
+		text = strconv.Itoa(year-shift) + text[end:]
+	}
+	text = strings.Replace(text, " ", "T", 1)
+	for _, layout := range [...]string{time.RFC3339, "2006-01-02T15:04:05", time.DateOnly, "2006-01-02T15:04:05Z0700",
+		"2006-01-02T15:04:05Z07", "2006-01-02T15:04Z07:00", "2006-01-02T15:04", "2006-01-02Z07:00"} {
+		if t, err := time.ParseInLocation(layout, text, time.UTC); err == nil {
+			return t.AddDate(shift, 0, 0), nil
+		}
+	}
+	return time.Time{}, errNoTime
+}
+
+func toDate(d connect.Data) (int32, error) {
+	micros, err := toMicros(d, microsPerDay, false)
+	return int32(floorDivide(micros, microsPerDay)), err
+}
+
+func toTimeOfDay(d connect.Data) (int64, error) {
+	if text, isText := d.Value.(string); isText {
+		d.Value = "1970-01-01T" + text
+	} else if _, isInteger := convert.Int64(d.Value); !isInteger {
+		return 0, errTimeOfDay
+	}
+	micros, err := toMicros(d, 1000, false)
+	if err != nil || micros < 0 || micros >= microsPerDay {
+		return 0, errTimeOfDay
+	}
+	return micros, nil
+}
+
+// MarkTimes makes timestamps of the texts and numbers that a new table is partitioned by, as in
+// day(ts). Plain JSON has no other way to declare one.
+func MarkTimes(fields []Field, partitioning string) error {
+	terms := "," + strings.NewReplacer(" ", "", "s(", "(").Replace(partitioning)
+	for i, f := range fields {
+		if kind := (&Rules{KeepsPhysicalTypes: true}).outerType(f.Data).Kind; kind != spec.String && kind != spec.Long {
+			continue
+		}
+		for _, unit := range []string{"year", "month", "day", "hour"} {
+			if logicalName(f.Schema) == "" && strings.Contains(terms, ","+unit+"("+f.Name+")") {
+				if n, _ := convert.Int64(f.Value); hasOtherUnit(n) {
+					return inField(f.Name, errUnit)
+				}
+				fields[i].Schema = &connect.Schema{Type: connect.TypeInt64, Name: connect.TimestampName, Optional: true}
+			}
+		}
+	}
+	return nil
+}
+
+// hasOtherUnit reports whether a number is a recent time in seconds, or in microseconds or less.
+func hasOtherUnit(n int64) bool {
+	return (n >= 1e8 && n < 1e10) || n > latestMicros/1000
+}

@@ -1,0 +1,120 @@
+// Package rows turns the values of records into rows of Iceberg tables, and derives the columns
+// that they need. It has no input or output, and no stable API.
+package rows
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/troupe-broker/troupe/apps/connect/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/convert"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// Field is a value for a column.
+type Field struct {
+	Name string
+	connect.Data
+	// IsUnchanged is set if the row's earlier version has the value. Value is then nil.
+	IsUnchanged bool
+}
+
+// Rules are the choices of a sink.
+type Rules struct {
+	// ForcesOptional makes new columns optional, whatever their schemas allow.
+	ForcesOptional bool
+	IgnoresCase    bool
+	// UsesDefaults writes the default of a schema in the place of null.
+	UsesDefaults bool
+	// KeepsPhysicalTypes gives Debezium's logical types the columns of their numbers and texts.
+	KeepsPhysicalTypes bool
+	RoundsDecimals     bool
+	// Drop, unless it is nil, gets the name of each field without a column. That is no error then.
+	Drop func(name string)
+}
+
+// IsSameName reports whether a field belongs to a column.
+func (r *Rules) IsSameName(field, column string) bool {
+	return field == column || (r.IgnoresCase && strings.EqualFold(field, column))
+}
+
+// outerType returns the type for a value, without nested fields. That of a bare null is Unknown.
+func (r *Rules) outerType(d connect.Data) spec.Type {
+	if d.Schema == nil {
+		return spec.Type{Kind: inferredKind(d.Value)}
+	}
+	if scale, isDecimal := convert.DecimalScale(d.Schema); isDecimal {
+		precision, _ := strconv.Atoi(d.Schema.Parameters["connect.decimal.precision"])
+		if scale > spec.PrecisionMax || (precision-min(scale, 0) > spec.PrecisionMax && !r.KeepsPhysicalTypes) {
+			return spec.Type{Kind: spec.String}
+		}
+		return spec.Type{Kind: spec.Decimal, Precision: spec.PrecisionMax, Scale: max(scale, 0)}
+	}
+	if kind := r.logicalKind(d.Schema); kind != spec.Unknown {
+		return spec.Type{Kind: kind}
+	}
+	return spec.Type{Kind: physicalKinds[d.Schema.Type]}
+}
+
+var physicalKinds = [...]spec.Kind{connect.TypeInt8: spec.Int, connect.TypeInt16: spec.Int, connect.TypeInt32: spec.Int,
+	connect.TypeInt64: spec.Long, connect.TypeFloat32: spec.Float, connect.TypeFloat64: spec.Double,
+	connect.TypeBoolean: spec.Boolean, connect.TypeString: spec.String, connect.TypeBytes: spec.Binary,
+	connect.TypeArray: spec.List, connect.TypeMap: spec.Map, connect.TypeStruct: spec.Struct}
+
+func (r *Rules) logicalKind(s *connect.Schema) spec.Kind {
+	switch {
+	case s.Name == connect.DateName:
+		return spec.Date
+	case s.Name == connect.TimeName:
+		return spec.Time
+	case s.Name == connect.TimestampName:
+		return spec.TimestampTZ
+	case s.Name == "uuid" && s.Type == connect.TypeString:
+		return spec.UUID
+	case r.KeepsPhysicalTypes:
+		return spec.Unknown
+	}
+	switch s.Name {
+	case convert.VariableDecimalName:
+		return spec.String
+	case debeziumTime + "Date", debeziumTime + "IsoDate":
+		return spec.Date
+	case debeziumTime + "Time", debeziumTime + "MicroTime", debeziumTime + "NanoTime", debeziumTime + "IsoTime":
+		return spec.Time
+	case debeziumTime + "ZonedTimestamp":
+		return spec.TimestampTZ
+	case debeziumTime + "Timestamp", debeziumTime + "MicroTimestamp", debeziumTime + "NanoTimestamp",
+		debeziumTime + "IsoTimestamp":
+		if s.Parameters[cdc.UTCParameter] == "true" {
+			return spec.TimestampTZ
+		}
+		return spec.Timestamp
+	}
+	return spec.Unknown
+}
+
+func inferredKind(value any) spec.Kind {
+	switch value.(type) {
+	case bool:
+		return spec.Boolean
+	case int8, int16, int32, int64:
+		return spec.Long
+	case float32, float64:
+		return spec.Double
+	case connect.Number:
+		if isLargeInteger(value) {
+			return spec.String // a double would lose digits of this integer
+		}
+		return spec.Double
+	case string:
+		return spec.String
+	case []byte:
+		return spec.Binary
+	case []any:
+		return spec.List
+	case connect.Map, *connect.Struct:
+		return spec.Struct
+	}
+	return spec.Unknown
+}

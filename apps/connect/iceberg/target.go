@@ -1,0 +1,263 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/catalog"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/delta"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/maintain"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/table"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// lookupInterval is the least time between two loads of a table for records that do not fit it.
+const lookupInterval = time.Second
+
+// target is a table with the changes that wait for its next commit.
+type target struct {
+	session *session
+	name    string
+	// table and writer are nil while the table does not exist.
+	table  *table.Table
+	writer *delta.Writer
+	// loaded is when the catalog was last asked.
+	loaded time.Time
+	shape  shape
+	// fixed has the reasons for which columns could not be widened, by their IDs.
+	fixed map[int]error
+
+	// stored has the task's marks in the table, and next those after the waiting changes.
+	stored, next marks
+	progress     tablestatus.Table
+
+	order order
+	// otherKeys has the topics whose keys are not the IDs of their rows.
+	otherKeys map[string]bool
+
+	maintainer *maintain.Maintainer
+	// isMaintained is false after a commit, and while the maintenance has more to do.
+	isMaintained bool
+}
+
+func newTarget(s *session, name string) *target {
+	return &target{session: s, name: name, shape: newShape(s.options, name), fixed: map[int]error{},
+		otherKeys: map[string]bool{}}
+}
+
+// load opens the table, if it exists.
+func (t *target) load(ctx context.Context) error {
+	s := t.session
+	err := s.retry(ctx, func() (err error) {
+		t.table, err = s.options.openTable(ctx, s.catalog, s.task.Name, t.name)
+		return err
+	})
+	t.loaded = time.Now()
+	if errors.Is(err, catalog.ErrNotFound) {
+		return offsets{}.checkFormer(s.options.noteName(t.name), s.places)
+	}
+	if err != nil {
+		return err
+	}
+	if other := s.names[t.table.Metadata().UUID]; other != "" { // each would skip the other's records
+		t.table = nil
+		return misfit{fmt.Errorf("it is also written as %q: use one name for it", other)}
+	}
+	s.names[t.table.Metadata().UUID] = t.name
+	t.writer = delta.NewWriter(t.table, delta.Options{Retry: s.retry, Directories: s.task.Directories,
+		BufferBytes: s.options.bufferBytes, Tables: max(len(s.options.tables), len(s.task.Partitions))})
+	if err := cmp.Or(t.repeatWidening(ctx), t.bind()); err != nil {
+		return err
+	}
+	return t.resume(ctx)
+}
+
+// resume reads the table's offsets, and checks that the logs still have their records.
+func (t *target) resume(ctx context.Context) error {
+	s := t.session
+	all, err := t.offsets()
+	if err != nil {
+		return err
+	}
+	if all.TimeMS != 0 {
+		t.progress.Committed = time.UnixMilli(all.TimeMS)
+	}
+	for _, m := range all.Marks {
+		if at := s.places[m.from()]; at != nil && m.Workers == s.workers && !s.options.isDynamic {
+			at.noteFormer(s.options.noteName(t.name), m)
+		}
+	}
+	t.stored = all.of(s.places)
+	t.next = maps.Clone(t.stored)
+	own := connect.Checkpoints{}
+	for p, m := range t.stored {
+		own[p] = connect.Checkpoint{Next: m.Next, Checksum: m.Checksum}
+		t.otherKeys[p.Topic] = t.otherKeys[p.Topic] || m.HasOtherKeys
+	}
+	if err := t.checkHistory(ctx, all); err != nil {
+		return err
+	}
+	if err := s.task.Rewind(ctx, own); err != nil {
+		return err
+	}
+	for p, c := range own {
+		if c.Next < t.stored[p].Next {
+			m := s.newMark(p, c.Next, 0)
+			m.HasOtherKeys = t.otherKeys[p.Topic]
+			t.next[p] = m
+		}
+		if noted := s.options.noteName(t.name); c.Next > s.places[p].note.Tables[noted].Next {
+			s.places[p].noteCommitted(noted, c.Next)
+		}
+	}
+	return nil
+}
+
+// checkHistory reports if neither a snapshot nor a file shows that the table still has the last
+// commit. It does not fail, since a rewrite by another program looks the same as a rollback.
+func (t *target) checkHistory(ctx context.Context, last offsets) error {
+	s := t.session
+	follows := func(at *spec.Snapshot) bool { return at.ID == last.Snapshot || at.ParentID == last.Snapshot }
+	if len(t.stored) == 0 || slices.ContainsFunc(table.Ancestors(t.table.Metadata(), t.table.Snapshot()), follows) {
+		return nil
+	}
+	isProof := func(e spec.Entry) bool {
+		isAsNew := last.Sequence > 0 && e.SequenceNumber >= last.Sequence
+		return e.SnapshotID == last.Snapshot || (isAsNew && t.table.IsOwn(e.File.Path))
+	}
+	return s.retry(ctx, func() error {
+		live, err := t.table.Files(ctx)
+		if err == nil && !slices.ContainsFunc(live, isProof) {
+			s.task.Log.Warn("an Iceberg table has no trace of the sink's last commit", "table", t.name)
+			s.status.showError("unverified", inTable(t.name, errors.New("the snapshot and the files of the last commit "+
+				"are gone: if that was a rollback and no rewrite, set the offsets to the first missing records")))
+		}
+		return err
+	})
+}
+
+// bind follows the table's schema and partitioning. The writer must be sealed.
+func (t *target) bind() error {
+	if err := t.writer.Bind(); err != nil {
+		return err
+	}
+	t.shape.bind(t.table.Metadata(), t.writer.KeyNames())
+	return nil
+}
+
+func (t *target) offsetsKey() string {
+	return offsetsPrefix + t.table.Branch() + "." + t.session.task.Name
+}
+
+func (t *target) offsets() (offsets, error) {
+	s := t.session
+	all, err := readOffsets(t.table.Metadata(), t.table.Snapshot(), t.offsetsKey(), s.places)
+	return all, cmp.Or(err, all.checkFormer(s.options.noteName(t.name), s.places))
+}
+
+func (t *target) refresh(ctx context.Context) error {
+	t.loaded = time.Now()
+	return cmp.Or(t.table.Refresh(ctx), checkWriter(t.session.catalog, t.table, t.session.task.Name))
+}
+
+// commit commits the waiting changes with their offsets.
+func (t *target) commit(ctx context.Context) error {
+	if maps.Equal(t.stored, t.next) {
+		return nil
+	}
+	if err := t.writer.Seal(ctx); err != nil {
+		return err
+	}
+	if err := t.session.retry(ctx, func() error { return t.tryCommit(ctx) }); err != nil {
+		return err
+	}
+	t.writer.Committed()
+	t.stored = maps.Clone(t.next)
+	for p, m := range t.stored {
+		t.session.places[p].noteCommitted(t.session.options.noteName(t.name), m.Next)
+	}
+	t.progress = tablestatus.Table{Committed: time.Now()}
+	t.isMaintained = false
+	return t.bind()
+}
+
+// tryCommit compares the offsets in the very version of the table that it asserts. So of all
+// attempts from the same offsets, by any task and however late they arrive, at most one is applied.
+func (t *target) tryCommit(ctx context.Context) error {
+	s := t.session
+	if err := t.refresh(ctx); err != nil {
+		return err
+	}
+	all, err := t.offsets()
+	switch own := all.of(s.places); {
+	case err != nil:
+		return err
+	case maps.Equal(own, t.next): // the response to an earlier attempt was lost
+		return nil
+	case !maps.Equal(own, t.stored), t.narrowedSchema() != nil:
+		return errOffsetsChanged
+	}
+	// A successor with another lineage would not show in these marks.
+	if err := s.checkFence(ctx); err != nil {
+		return err
+	}
+	c, err := t.writer.Change(ctx)
+	if err != nil {
+		return err
+	}
+	c.SnapshotID = table.NewSnapshotID()
+	encoded, _ := json.Marshal(offsets{Snapshot: c.SnapshotID, Sequence: t.table.NextSequenceNumber(),
+		TimeMS: time.Now().UnixMilli(), Marks: all.with(t.next)})
+	c.Summary = map[string]string{t.offsetsKey(): string(encoded)}
+	c.Properties = maps.Clone(c.Summary)
+	if s.catalog.IsDirectory() {
+		c.Properties[writerProperty] = s.task.Name
+	}
+	return t.table.Commit(ctx, c)
+}
+
+// maintain tidies the table after each commit. An idle one is checked once in an interval, so that
+// a drop or a rollback is noticed. A failure of the maintenance itself does not stop the task.
+func (t *target) maintain(ctx context.Context, interval time.Duration) error {
+	s := t.session
+	if time.Since(t.loaded) >= interval {
+		if err := t.checkIdle(ctx); err != nil {
+			return err
+		}
+	} else if t.isMaintained {
+		return nil
+	}
+	t.isMaintained = true
+	// All tasks open a listed table, so one is enough.
+	if !s.task.Config.Bool(maintainSetting) || (s.options.tables != nil && !s.task.Owns(t.name)) {
+		return nil
+	}
+	if t.maintainer == nil {
+		t.maintainer = maintain.New(maintain.Options{MemoryBytes: int64(s.options.bufferBytes)})
+	}
+	hasMore, err := t.maintainer.Run(ctx, t.table)
+	t.isMaintained = !hasMore || err != nil
+	if !errors.Is(err, catalog.ErrConflict) && ctx.Err() == nil {
+		s.status.noteMaintenance(t.name, err)
+	}
+	return nil
+}
+
+func (t *target) checkIdle(ctx context.Context) error {
+	if err := t.session.retry(ctx, func() error { return t.refresh(ctx) }); err != nil {
+		return err
+	}
+	all, err := t.offsets()
+	if err == nil && !maps.Equal(all.of(t.session.places), t.stored) {
+		return errOffsetsChanged
+	}
+	return cmp.Or(err, t.bind())
+}

@@ -1,0 +1,145 @@
+package capture
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
+)
+
+// The catalog shows the tables at the end of the log. So a definition from there counts only if no
+// DDL after the position names its table.
+
+// loadDefinitions reads all databases from the catalog, or those that the history lacks. isComplete
+// is false if later DDL has made some tables unknown.
+func (s *source) loadDefinitions(ctx context.Context, replacesAll bool) (isComplete bool, err error) {
+	var names []schema.Name
+	if replacesAll {
+		s.protectAll()
+		earlier := s.history.Tables()
+		err = s.history.Load(schema.On(ctx, s.db))
+		for _, t := range earlier {
+			if loaded := s.history.Table(t.Name); loaded != nil {
+				s.history.Put(withFormerNames(loaded, t))
+			}
+		}
+		for _, t := range s.history.Tables() {
+			names = append(names, t.Name)
+		}
+	} else {
+		names, err = s.history.LoadMissing(schema.On(ctx, s.db))
+	}
+	if err != nil {
+		return false, err
+	}
+	altered, err := s.findAltered(ctx, s.at.Place, names)
+	for _, name := range altered {
+		unknown := *s.history.Table(name)
+		unknown.Unknown = "its definition at the offset is not stored"
+		s.history.Put(&unknown)
+	}
+	s.protectAll()
+	return altered == nil, err
+}
+
+// findAltered returns the tables that DDL names between a place and the end of the log.
+func (s *source) findAltered(ctx context.Context, from binlog.Place, names []schema.Name) ([]schema.Name, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	end, err := readEnd(ctx, s.db)
+	if err != nil || !from.Before(end) {
+		return nil, err
+	}
+	isAltered := map[schema.Name]bool{}
+	note := func(e *binlog.Event, _ bool) error {
+		if e.Kind() != binlog.Statement {
+			return nil
+		}
+		q, err := e.Statement()
+		statement := s.dialect.Parse(&q)
+		for _, name := range names {
+			if statement.Names(name) {
+				isAltered[name] = true
+			}
+		}
+		return err
+	}
+	err = s.log.Scan(ctx, from, func(g *binlog.Group) (wantsMore bool, err error) {
+		if g.HasStatements {
+			err = s.log.Visit(ctx, g, note)
+		}
+		return g.End.Before(end), err
+	})
+	return slices.Collect(maps.Keys(isAltered)), err
+}
+
+// definitionFor returns the definition of a table map's rows.
+func (s *source) definitionFor(ctx context.Context, name schema.Name, m *replication.TableMapEvent,
+) (*schema.Table, error) {
+	known := s.history.Table(name)
+	matched, mismatch := s.dialect.Match(known, m)
+	if mismatch == nil {
+		return matched, nil
+	}
+	current, err := s.dialect.ReadTable(schema.On(ctx, s.db), name)
+	if err != nil {
+		return nil, err
+	}
+	switch altered, err := s.findAltered(ctx, s.transaction.group.End, []schema.Name{name}); {
+	case err != nil:
+		return nil, err
+	case altered != nil:
+		return nil, &undecodable{name, fmt.Errorf("%w, and it has been altered since", mismatch)}
+	case current == nil:
+		return nil, fmt.Errorf("the catalog does not show the table %s: grant SELECT on it, or leave it out", name)
+	}
+	matched, mismatch = s.dialect.Match(withFormerNames(current, cmp.Or(known, current)), m)
+	if mismatch != nil {
+		return nil, &undecodable{name, mismatch}
+	}
+	return matched, nil
+}
+
+// isCaptured reports whether a table's changes become events.
+func (s *source) isCaptured(name schema.Name) bool {
+	t := s.history.Table(name)
+	return s.captures(name) && !s.isShadow(name) && (t == nil || !t.IsSequence)
+}
+
+// isShadow reports whether a table is the working copy of an online schema change. Its rows would
+// repeat those of the original, without the masks.
+func (s *source) isShadow(name schema.Name) bool {
+	return slices.ContainsFunc(originalsOf(name.Table), func(original string) bool {
+		return s.history.Table(schema.Name{Database: name.Database, Table: original}) != nil
+	}) && !s.Tables.Include.Names(name.String())
+}
+
+// originalsOf returns the tables for which gh-ost or pt-online-schema-change would use a name.
+func originalsOf(table string) (originals []string) {
+	for _, suffix := range []string{"_gho", "_ghc", "_ghk", "_del", "_new", "_old"} {
+		for rest, has := strings.CutSuffix(table, suffix); has && strings.HasPrefix(rest, "_"); {
+			rest = rest[1:]
+			originals = append(originals, rest)
+		}
+	}
+	return originals
+}
+
+// capturedTables returns them in the order of table.include.list, and then by name.
+func (s *source) capturedTables() []*schema.Table {
+	all := slices.DeleteFunc(s.history.Tables(), func(t *schema.Table) bool { return !s.isCaptured(t.Name) })
+	places := map[*schema.Table]int{}
+	for _, t := range all {
+		places[t] = s.Tables.Include.Place(t.Name.String())
+	}
+	slices.SortStableFunc(all, func(a, b *schema.Table) int { return cmp.Compare(places[a], places[b]) })
+	return all
+}

@@ -1,0 +1,118 @@
+package capture
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"sync"
+
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/mysql"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
+)
+
+// The source's findings have an entry for cascades unless the server logs them.
+const (
+	cascadesDetail = "cascades without events"
+	cascadesRemedy = ": the binlog lacks the changes of ON DELETE and ON UPDATE, so change these rows explicitly"
+)
+
+// reportFindings warns of the ways in which the server can keep changes from the connector.
+func (s *source) reportFindings(ctx context.Context) error {
+	variables, err := readVariables(ctx, s.db)
+	if err != nil {
+		return err
+	}
+	if variables.isRDS() {
+		row, err := s.db.QueryRow(ctx,
+			"SELECT value FROM mysql.rds_configuration WHERE name = 'binlog retention hours'")
+		if s.db.IsClosed() {
+			return err
+		}
+		s.warn("binlog retention", judgeRDSRetention(row.Int(0), err == nil))
+	} else {
+		s.warn("binlog retention", variables.judgeRetention())
+	}
+	if variables["read_only"] != "OFF" && variables.first("log_replica_updates", "log_slave_updates") == "OFF" {
+		s.warn("replica", "the binlog lacks replicated changes: start the server with --log-slave-updates")
+	}
+	if variables["innodb_native_foreign_keys"] == "OFF" { // since MySQL 9.6, cascades are logged
+		return nil
+	}
+	return s.reportCascades(ctx)
+}
+
+func (s *source) warn(detail, problem string) {
+	if problem != "" {
+		s.task.Log.Warn("the database needs attention", "problem", problem)
+		s.task.Report(detail, problem)
+	}
+}
+
+func judgeRDSRetention(hours int64, isKnown bool) string {
+	const remedy = "run CALL mysql.rds_set_configuration('binlog retention hours', 168)"
+	switch {
+	case !isKnown:
+		return "RDS purges the binlog within minutes by default: unless you have done so, " + remedy
+	case hours == 0:
+		return "RDS purges the binlog within minutes: " + remedy
+	case hours < 24:
+		return fmt.Sprintf("RDS keeps the binlog for only %d h: %s", hours, remedy)
+	}
+	return ""
+}
+
+// reportCascades names the captured tables whose rows a foreign key deletes or updates.
+func (s *source) reportCascades(ctx context.Context) error {
+	// MariaDB hides the rules in information_schema from a user who has only SELECT.
+	rows, err := s.db.Query(ctx, "SELECT DISTINCT TABLE_SCHEMA, TABLE_NAME FROM information_schema.KEY_COLUMN_USAGE "+
+		"WHERE REFERENCED_TABLE_NAME IS NOT NULL ORDER BY 1, 2")
+	var found []string
+	for _, row := range rows {
+		name := schema.Name{Database: row.Text(0), Table: row.Text(1)}
+		if !s.isCaptured(name) {
+			continue
+		}
+		created, err := s.db.QueryRow(ctx, "SHOW CREATE TABLE "+quoteTable(name))
+		if err != nil && mysql.Code(err) == 0 {
+			return err
+		}
+		if hasCascade(created.Text(1)) {
+			found = append(found, name.String())
+		}
+	}
+	s.found[cascadesDetail] = nil
+	s.reportFinding(cascadesDetail, found, cascadesRemedy)
+	return err
+}
+
+// hasCascade reports whether DDL has a foreign key that changes rows.
+func hasCascade(ddl string) bool { return cascadePattern().MatchString(ddl) }
+
+var cascadePattern = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)\bON\s+(DELETE|UPDATE)\s+(CASCADE|SET\s+NULL)\b`)
+})
+
+// reportFinding adds subjects to a detail of the status, and logs each once.
+func (s *source) reportFinding(detail string, subjects []string, remedy string) {
+	subjects = slices.DeleteFunc(subjects, func(subject string) bool {
+		return slices.Contains(s.found[detail], subject)
+	})
+	if len(subjects) > 0 {
+		s.found[detail] = append(s.found[detail], subjects...)
+		s.task.Log.Warn("tables need attention", "problem", detail, "tables", core.Abridge(subjects, ""))
+		s.task.Report(detail, core.Abridge(s.found[detail], remedy))
+	}
+}
+
+// noteCascades reports a table to which DDL gives a foreign key that changes its rows.
+func (s *source) noteCascades(statement *schema.Statement) {
+	_, areUnlogged := s.found[cascadesDetail]
+	if !areUnlogged || statement.Kind != schema.KindTable || !hasCascade(statement.Text) {
+		return
+	}
+	if i := slices.IndexFunc(statement.Tables, s.isCaptured); i >= 0 {
+		s.reportFinding(cascadesDetail, []string{statement.Tables[i].String()}, cascadesRemedy)
+	}
+}

@@ -1,0 +1,107 @@
+package capture
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"hash/crc32"
+	"slices"
+	"strings"
+	"time"
+
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/jdbc"
+	"github.com/troupe-broker/troupe/apps/connect/mysql"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/values"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// options are a connector's settings, parsed.
+type options struct {
+	*core.Options
+	behavior  behavior
+	server    *mysql.Server
+	values    *values.Options
+	databases core.Filter
+	// origins has the servers in GTIDs whose rows are captured.
+	origins       core.Filter
+	includesQuery bool
+	// readerID is the server ID under which the log is read.
+	readerID uint32
+}
+
+func newOptions(t *connect.Task) (*options, error) {
+	c := t.Config
+	// Administrators give their servers low IDs.
+	ownID := crc32.ChecksumIEEE([]byte(t.Cluster+"/"+t.Group+"/"+t.Name)) | 1<<31
+	o := &options{behavior: behaviorOf(c), includesQuery: c.Bool("include.query"),
+		readerID: cmp.Or(uint32(c.Int("database.server.id")), ownID)}
+	var errs [6]error
+	o.Options, errs[0] = core.NewOptions(c, "DATABASE")
+	o.server, errs[1] = mysql.DatabaseServer(t)
+	o.databases, errs[2] = core.ParseFilter(c, "database")
+	o.values, errs[3] = values.NewOptions(o.Options)
+	if c.Bool("gtid.source.filter.dml.events") {
+		o.origins.Include, errs[4] = parsePatterns(c, "gtid.source.includes")
+		o.origins.Exclude, errs[5] = parsePatterns(c, "gtid.source.excludes")
+	}
+	return o, errors.Join(errs[:]...)
+}
+
+func parsePatterns(c connect.Config, setting string) (core.Patterns, error) {
+	all, err := core.CompilePatterns(c.Text(setting))
+	if err != nil {
+		return nil, connect.Invalid(setting, "%v", err)
+	}
+	return all, nil
+}
+
+func (o *options) connect(ctx context.Context) (*mysql.Conn, error) { return o.server.Connect(ctx) }
+
+func (o *options) silenceMax() time.Duration {
+	return max(o.Duration("connect.keep.alive.interval.ms"), time.Second)
+}
+
+func (o *options) hasMode(modes ...string) bool {
+	return slices.Contains(modes, o.Text("snapshot.mode"))
+}
+
+// follows reports whether the DDL of a database is followed. The server's own have passwords.
+func (o *options) follows(database string) bool {
+	switch strings.ToLower(database) {
+	case "mysql", "sys", "performance_schema", "information_schema":
+		return false
+	}
+	return o.databases.Allows(database) || slices.ContainsFunc(o.SignalTables, func(name string) bool {
+		return strings.HasPrefix(strings.ToLower(name), strings.ToLower(database)+".")
+	})
+}
+
+// captures reports whether the lists have a table.
+func (o *options) captures(name schema.Name) bool {
+	switch {
+	case !o.follows(name.Database):
+		return false
+	case o.IsSignalTable(name.Database, name.Table):
+		return true
+	case name.Table == jdbc.OffsetsTable && !o.Tables.Include.Names(name.String()):
+		return false
+	}
+	return o.databases.Allows(name.Database) && o.Tables.Allows(name.String())
+}
+
+// isSnapshotted reports whether snapshot.mode asks for the rows of a table.
+func (o *options) isSnapshotted(name schema.Name) bool {
+	return o.hasMode("initial", "always", "initial_only", "when_needed") &&
+		(o.Snapshotted == nil || o.Snapshotted.Match(name.String()))
+}
+
+// capturesOrigin applies gtid.source.includes and its opposite to a UUID, or to DOMAIN-SERVER.
+func (o *options) capturesOrigin(gtid string) bool {
+	origin, _, isMySQLs := strings.Cut(gtid, ":")
+	if !isMySQLs {
+		origin = gtid[:max(strings.LastIndexByte(gtid, '-'), 0)]
+	}
+	return gtid == "" || o.origins.Allows(origin)
+}

@@ -1,0 +1,219 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/mysql"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/values"
+	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/format/text"
+)
+
+// snapshotState has what snapshots have still to read, a stored format.
+type snapshotState struct {
+	// Tables has DATABASE and TABLE of each, in the order of reading.
+	Tables [][2]string `json:"tables,omitempty"`
+	// Border is nil, or lies within the first of them. Without any, it is that of the first
+	// blocking request.
+	Border *border `json:"border,omitempty"`
+}
+
+func (n *snapshotState) index(name schema.Name) int {
+	return slices.Index(n.Tables, [2]string{name.Database, name.Table})
+}
+
+// planSnapshot adds tables to read.
+func (s *source) planSnapshot(names []schema.Name) {
+	n := &s.at.Snapshot
+	for _, name := range names {
+		if len(n.Tables) == 0 {
+			n.Border = nil
+		}
+		if n.index(name) < 0 {
+			n.Tables = append(n.Tables, [2]string{name.Database, name.Table})
+		}
+	}
+}
+
+func (s *source) needsSnapshot() bool {
+	return len(s.at.Snapshot.Tables)+len(s.at.Requests.Blocking) > 0
+}
+
+// unread returns the tables of the snapshot, and then those of blocking requests.
+func (s *source) unread() (names []schema.Name) {
+	for _, t := range s.at.Snapshot.Tables {
+		names = append(names, schema.Name{Database: t[0], Table: t[1]})
+	}
+	for _, r := range s.at.Requests.Blocking {
+		names = append(names, r.Table)
+	}
+	return names
+}
+
+// readSnapshots reads all unread tables, in as few views as possible.
+func (s *source) readSnapshots(ctx context.Context) (err error) {
+	s.closeView()
+	defer s.closeView()
+	progress := &core.Progress{KeepsFirstMark: s.behavior.keepsFirstMark}
+	for err == nil && s.needsSnapshot() {
+		name := s.unread()[0]
+		switch {
+		case s.history.Table(name) == nil || !s.isCaptured(name):
+			err = s.endTable(name, nil)
+		case s.view.shows(name):
+			err = s.endTable(name, s.readTable(ctx, name, progress))
+		default:
+			s.releaseLast(progress)
+			err = s.openView(ctx, name)
+		}
+		if errors.Is(err, errStale) {
+			s.closeView()
+			s.releaseLast(progress)
+			delay.For(ctx, 100*time.Millisecond)
+			err = s.catchUpToEnd(ctx)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	s.closeView()
+	progress.MarkLast("last")
+	s.task.Report("snapshot", "")
+	return s.flush(ctx)
+}
+
+// releaseLast lets the batch with the latest row be flushed: that row gets no further mark.
+func (s *source) releaseLast(p *core.Progress) {
+	if s.at.Snapshot.Border == nil {
+		p.MarkTableEnd()
+	}
+	*p = core.Progress{KeepsFirstMark: p.KeepsFirstMark, Rows: p.Rows}
+}
+
+// endTable takes the result of reading the first unread table. A faulty signal fails no task.
+func (s *source) endTable(name schema.Name, err error) error {
+	n, q := &s.at.Snapshot, &s.at.Requests
+	switch {
+	case len(n.Tables) == 0 && isRequestFault(err):
+		s.rejectSignal(q.Blocking[0].Signal, fmt.Sprintf("%s: %v", name, err))
+		s.closeView()
+	case mysql.IsDenied(err):
+		return fmt.Errorf("%s cannot be read: %w; grant SELECT on it, or leave it out", name, err)
+	case err != nil:
+		return fmt.Errorf("%s cannot be read: %w", name, err)
+	}
+	switch len(n.Tables) {
+	case 0:
+		q.Blocking = q.Blocking[1:]
+		*n = snapshotState{}
+	case 1:
+		*n = snapshotState{}
+	default:
+		*n = snapshotState{Tables: n.Tables[1:]}
+	}
+	return nil
+}
+
+// noteTableChange follows DDL. A name without a table leaves the list when its turn has come, since
+// an online schema change gives it to another table.
+func (s *source) noteTableChange(from, to schema.Name) {
+	s.view.noteChange(from)
+	s.view.noteChange(to)
+	if s.at.Snapshot.index(from) >= 0 && to != (schema.Name{}) && s.isCaptured(to) {
+		s.planSnapshot([]schema.Name{to})
+	}
+	if s.window.name == from || s.window.name == to {
+		s.window.chunk = nil
+	}
+}
+
+// leavesToSnapshot reports whether a table's changes can be passed over: their definition is
+// unknown, and the snapshot has still to read all its rows.
+func (s *source) leavesToSnapshot(name schema.Name) bool {
+	at := s.at.Snapshot.index(name)
+	if at < 0 || (at == 0 && s.at.Snapshot.Border != nil) || s.Overrides[name.String()] != "" {
+		return false
+	}
+	s.view.noteChange(name)
+	t := s.history.Table(name)
+	return t != nil && t.Unknown != ""
+}
+
+// keepRead returns the images of a change that belong to rows that have been read. The snapshot has
+// the others. It will not have an unread row that loses its key, such as an outbox's event that is
+// deleted at once. That row is passing: it must be written as an insert before the change.
+func (s *source) keepRead(ctx context.Context, t *table, before, after []core.Cell,
+) (_, _ []core.Cell, isPassing bool, err error) {
+	name, n := t.definition.Name, &s.at.Snapshot
+	s.view.noteChange(name)
+	at := n.index(name)
+	if at < 0 || s.Overrides[name.String()] != "" {
+		return before, after, false, nil
+	}
+	var isRead [2]bool
+	if at == 0 && n.Border != nil {
+		isRead, err = s.findRead(ctx, t, before, after)
+	}
+	isPassing = before != nil && !isRead[0] && (after == nil || core.Differ(t.Key, before, after))
+	if !isRead[0] && !isPassing {
+		before = nil
+	}
+	if !isRead[1] {
+		after = nil
+	}
+	return before, after, isPassing, err
+}
+
+// findRead reports for both images whether they lie before the border. Without an order, only new
+// rows are known to be unread. The border's checksum shows if one that was read has changed.
+func (s *source) findRead(ctx context.Context, t *table, before, after []core.Cell) (isRead [2]bool, err error) {
+	b := s.at.Snapshot.Border
+	o := b.orderIn(t.definition)
+	if o == nil {
+		s.repeatTable(t.definition.Name, "its key was altered")
+	}
+	switch {
+	case o == nil, b.Repeats:
+		return [2]bool{true, true}, nil
+	case len(b.Key) == 0:
+		return [2]bool{true, before != nil}, nil
+	}
+	for i, row := range [][]core.Cell{before, after} {
+		if row == nil {
+			continue
+		}
+		key, err := values.Key(t.definition, t.logged, o.columns, row)
+		if err != nil {
+			return isRead, err
+		}
+		side, err := o.compare(ctx, s.db, key, b.Last)
+		if err != nil {
+			return isRead, err
+		}
+		isRead[i] = side <= 0
+	}
+	return isRead, nil
+}
+
+// repeatTable has the partly read table read from its beginning.
+func (s *source) repeatTable(name schema.Name, cause string) {
+	s.at.Snapshot.Border = &border{Repeats: true}
+	s.warnRepeated(name, cause)
+}
+
+func (s *source) warnRepeated(name schema.Name, cause string) {
+	s.reportFinding("repeated rows", []string{fmt.Sprintf("%s (%s)", name, cause)},
+		": some rows or changes can be in the topic twice")
+}
+
+func (s *source) reportSnapshot(name schema.Name, progress *core.Progress) {
+	left := len(s.at.Snapshot.Tables) + len(s.at.Requests.Blocking)
+	s.task.Report("snapshot", fmt.Sprintf("%s, %s left, %s so far", text.Escape(name.String()),
+		text.Plural(left, "table"), text.Plural(progress.Rows, "row")))
+}

@@ -1,0 +1,188 @@
+package capture
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
+	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+const stayConnected = "SET SESSION wait_timeout = 31536000"
+
+// start finds the position and the definitions there. It returns io.EOF if nothing is left to do.
+func (s *source) start(ctx context.Context) (err error) {
+	if err := s.readServer(ctx); err != nil {
+		return err
+	}
+	stored := s.task.Position(s.partition())
+	switch {
+	case stored == nil && s.hasMode("recovery", "schema_only_recovery"):
+		return connect.Invalid("snapshot.mode", "recovery needs an offset: choose initial or no_data")
+	case stored == nil, core.UnfinishedSnapshot(stored) == "initial":
+		err = s.startAnew(ctx)
+	default:
+		err = s.bridgeGap(ctx, s.resume(ctx, stored))
+	}
+	if err != nil {
+		return err
+	}
+	core.ReportNotes(s.task, "failed signals", s.at.Rejected, "")
+	s.reportStale()
+	s.reportIncremental("")
+	return s.reportFindings(ctx)
+}
+
+func (s *source) readServer(ctx context.Context) (err error) {
+	s.log, err = s.openLog(ctx, s.db)
+	if err == nil { // the session is idle while the stream runs
+		_, err = s.db.Exec(ctx, stayConnected)
+	}
+	if err == nil {
+		s.dialect, err = schema.ReadServer(schema.On(ctx, s.db))
+	}
+	if err == nil {
+		s.history, err = schema.NewHistory(s.dialect, s.Prefix, s.follows, s.task.Offsets)
+	}
+	if err == nil {
+		s.guards, err = readGuards(s.Prefix, s.task.Offsets)
+	}
+	return err
+}
+
+// startAnew begins without a position. It tries again if DDL runs while it reads the catalog.
+func (s *source) startAnew(ctx context.Context) (err error) {
+	const attempts = 10
+	s.at = position{Stale: s.at.Stale}
+	for range attempts {
+		if err := s.moveToFirstPlace(ctx); err != nil {
+			return err
+		}
+		isComplete, err := s.loadDefinitions(ctx, true)
+		if err != nil {
+			return err
+		}
+		if isComplete || s.hasMode("never") {
+			break
+		}
+	}
+	s.gtids, err = binlog.ParseGTIDs(s.at.GTIDs, s.log.IsMariaDB)
+	if err != nil || s.hasMode("never") {
+		return err
+	}
+	s.planTables(s.isSnapshotted)
+	return s.addFirstSchemaEvents(ctx)
+}
+
+func (s *source) moveToFirstPlace(ctx context.Context) error {
+	if !s.hasMode("never") {
+		return s.log.moveToEnd(ctx, &s.at)
+	}
+	files, err := readFiles(ctx, s.db)
+	if err != nil {
+		return err
+	}
+	return s.log.moveTo(ctx, &s.at, fileStart(files[0]))
+}
+
+// resume continues a stored position.
+func (s *source) resume(ctx context.Context, stored connect.Fields) (err error) {
+	var known scope
+	s.at, err = parsePosition(stored)
+	if err := cmp.Or(err, fromFields(s.task.Position(s.scopePartition()), &known)); err != nil {
+		return err
+	}
+	if s.hasMode("initial_only") && !s.needsSnapshot() {
+		return io.EOF
+	}
+	// An operator has moved the offset, so the stored definitions are those of another place.
+	isMoved := known.Server != "" && (s.at.Server != known.Server || s.at.Before(known.Since))
+	if err := s.log.resume(ctx, &s.at); err != nil {
+		return err
+	}
+	s.gtids, err = binlog.ParseGTIDs(s.at.GTIDs, s.log.IsMariaDB)
+	if err == nil {
+		_, err = s.loadDefinitions(ctx, isMoved)
+	}
+	s.at.Requests.Inherit(stored, s.signalTargets(), s.rejectSignal)
+	s.planAddedTables(known)
+	s.noteRemovedTables(known)
+	return err
+}
+
+// planAddedTables reads the tables that earlier lists lacked, or reports them.
+func (s *source) planAddedTables(earlier scope) {
+	databases, tables := earlier.filter("database"), earlier.filter("table")
+	s.planTables(func(name schema.Name) bool {
+		wasListed := databases.Allows(name.Database) && tables.Allows(name.String())
+		if wasListed || s.IsSignalTable(name.Database, name.Table) || !s.isSnapshotted(name) {
+			return false
+		}
+		if !s.Bool("snapshot.added.tables") {
+			s.noteStale(name.String(), "added to the lists without a snapshot")
+		}
+		return s.Bool("snapshot.added.tables")
+	})
+}
+
+// noteRemovedTables reports the tables that only earlier lists had. No later snapshot makes up for
+// their deletes.
+func (s *source) noteRemovedTables(earlier scope) {
+	databases, tables := earlier.filter("database"), earlier.filter("table")
+	var removed []string
+	for _, o := range s.task.Offsets { // the history has forgotten the databases that were removed
+		name := schema.Name{Database: o.Partition.Text("database"), Table: o.Partition.Text("table")}
+		isStored := name.Table != "" && o.Position != nil && o.Partition.Text("server") == s.Prefix
+		wasListed := earlier.Lists != nil && databases.Allows(name.Database) && tables.Allows(name.String())
+		isListed := s.databases.Allows(name.Database) && s.Tables.Allows(name.String())
+		if isStored && wasListed && !isListed && !s.captures(name) {
+			removed = append(removed, name.String())
+		}
+	}
+	if removed != nil {
+		slices.Sort(removed)
+		s.noteStale(core.Abridge(removed, ""), "removed from the lists")
+	}
+}
+
+func (s *source) planTables(isWanted func(schema.Name) bool) {
+	var names []schema.Name
+	for _, t := range s.capturedTables() {
+		if isWanted(t.Name) {
+			names = append(names, t.Name)
+		}
+	}
+	s.planSnapshot(names)
+}
+
+// planAgain prepares the snapshot of snapshot.mode=always. The backlog comes first for its deletes.
+func (s *source) planAgain(ctx context.Context) error {
+	end, err := readEnd(ctx, s.db)
+	if err == nil {
+		err = s.catchUp(ctx, end)
+	}
+	s.planTables(s.isSnapshotted)
+	return err
+}
+
+// bridgeGap begins again if an error is a gap in the log, and snapshot.mode allows that.
+func (s *source) bridgeGap(ctx context.Context, err error) error {
+	cause := gapOf(err)
+	if cause == "" || !s.hasMode("when_needed", "always") {
+		return err
+	}
+	s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", string(cause))
+	s.task.Report("read again", text.Escape(string(cause)))
+	s.noteStale("all tables", "read again after a gap")
+	s.closeReader()
+	s.closeView()
+	s.prepared = prepared{}
+	s.window = window{}
+	clear(s.mapped)
+	return s.startAnew(ctx)
+}

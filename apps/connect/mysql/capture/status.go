@@ -1,0 +1,139 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
+	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// inspect reports how far the committed offset is from both ends of the log.
+func inspect(ctx context.Context, t *connect.Task) (map[string]string, error) {
+	o, err := newOptions(t)
+	if err != nil {
+		return nil, err
+	}
+	db, err := o.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer db.Close()
+	files, err := readFiles(ctx, db)
+	if err != nil {
+		return nil, err
+	}
+	facts := map[string]string{"binlog": files[0].File + " to " + files[len(files)-1].String()}
+	identity, _, err := readIdentity(ctx, db)
+	if err != nil || t.FindPositions == nil {
+		return facts, err
+	}
+	var at binlog.Place
+	// There is one for each prefix so far.
+	for _, f := range t.FindPositions("server_identity", identity)[t.Name] {
+		if stored := (binlog.Place{File: f.Text("file"), Pos: f.Int("pos")}); at.Before(stored) {
+			at = stored
+		}
+	}
+	if files.has(at) {
+		facts["unread binlog"] = text.Bytes(files.bytesAfter(at))
+	} else if at.File != "" {
+		facts["missing binlog"] = "the server no longer has the offset " + at.String()
+	}
+	return facts, nil
+}
+
+// watch runs heartbeat.action.query. It also ends a task whose server no longer responds.
+func (o *options) watch(ctx context.Context, t *connect.SourceTask) error {
+	db, err := o.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	if err := db.ExecAll(ctx, stayConnected); err != nil {
+		return err
+	}
+	action, interval := strings.TrimSpace(o.Text("heartbeat.action.query")), o.Duration("heartbeat.interval.ms")
+	pause, acts := min(o.silenceMax(), 10*time.Second), action != "" && interval > 0
+	if acts {
+		pause = min(pause, max(interval, 100*time.Millisecond))
+	}
+	for acted := (time.Time{}); delay.For(ctx, pause); {
+		query := "DO 0"
+		if acts && time.Since(acted) >= interval {
+			query = action
+			acted = time.Now()
+		}
+		limited, cancel := context.WithTimeout(ctx, o.silenceMax())
+		err := db.ExecAll(limited, query, "COMMIT")
+		cancel()
+		switch {
+		case errors.Is(err, context.DeadlineExceeded):
+			return fmt.Errorf("the server has sent nothing for %v", o.silenceMax())
+		case err != nil && (db.IsClosed() || query != action):
+			return err
+		case err != nil && !o.behavior.survivesHeartbeatError:
+			return fmt.Errorf("heartbeat.action.query has failed: %w", err)
+		case err != nil:
+			t.Report("heartbeat query", text.Escape(err.Error()))
+		case query == action:
+			t.Report("heartbeat query", "")
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// reportLag shows the age of the last transaction, unless it is small.
+func (s *source) reportLag(lag time.Duration) {
+	const shownFrom = 5 * time.Second
+	var shown string
+	if lag >= shownFrom && s.at.Seconds != 0 {
+		shown = lag.Truncate(time.Second).String()
+	}
+	s.task.Report("behind the database", shown)
+}
+
+// reportTables counts the captured tables, and names working copies and masks that match nothing.
+func (s *source) reportTables() {
+	var shadows, unmatched, renamed []string
+	count, protections := 0, slices.Clone(s.Protected)
+	for _, t := range s.history.Tables() {
+		if s.isCaptured(t.Name) {
+			count++
+			renamed = append(renamed, s.renamedColumns(t.Name)...)
+		} else if s.captures(t.Name) && !t.IsSequence {
+			shadows = append(shadows, t.Name.String())
+		}
+		protections = slices.DeleteFunc(protections, func(p core.Pattern) bool {
+			return slices.ContainsFunc(t.Columns, func(c schema.Column) bool {
+				return slices.ContainsFunc(namesOf(t, &c), p.MatchString)
+			})
+		})
+	}
+	for _, p := range protections {
+		unmatched = append(unmatched, p.Source)
+	}
+	s.task.Report("tables", strconv.Itoa(count))
+	s.task.Report("working copies", core.Abridge(shadows, ": left out unless table.include.list names them"))
+	s.task.Report("renamed columns",
+		core.Abridge(renamed, ": add these names to the masks and exclusions, or a reset of the offsets exposes them"))
+	s.task.Report("no such column", core.Abridge(unmatched, ": these masks and exclusions match nothing"))
+}
+
+// noteStale records that a topic may differ from its table.
+func (s *source) noteStale(table, cause string) {
+	s.task.Log.Warn("tables need attention", "problem", text.Escape(cause), "tables", text.Escape(table))
+	s.at.Stale = core.AppendLatest(s.at.Stale, table+" ("+cause+")")
+	s.reportStale()
+}
+
+func (s *source) reportStale() { core.ReportNotes(s.task, "changes without events", s.at.Stale, "") }

@@ -1,0 +1,127 @@
+package task
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/apps/connect/plan"
+	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
+	"github.com/troupe-broker/troupe/internal/client/txn"
+)
+
+// A broker can refuse a record that the task has found no fault with, as a topic that validates
+// schemas does. A refusal fails the whole transaction, and names no record of it.
+
+// refusedRecord is a record of a batch that the brokers refuse alone.
+type refusedRecord struct {
+	index  int
+	reason error
+}
+
+// commitAgain writes a batch of a refused transaction alone. Records that the brokers refuse are
+// bad records.
+func (s *sourceRun) commitAgain(b *encoded) error {
+	for {
+		err := s.producer.Abort(s.work)
+		if err == nil {
+			err = s.commitCopy(b)
+		}
+		if !state.IsRefusal(err) {
+			return err
+		}
+		refused, failure := s.findRefused(b)
+		if failure != nil {
+			return failure
+		}
+		if len(refused) == 0 { // they are too large together, or an offset is refused
+			return err
+		}
+		if err := s.leaveOut(b, refused); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *sourceRun) commitCopy(b *encoded) error {
+	records := b.copies(0, len(b.records))
+	return s.producer.Transact(s.work, state.GroupOffsets{}, func(w *txn.Writer) {
+		w.Produce(records...)
+		w.Produce(b.offsetCopies()...)
+	}, func(ctx context.Context) ([]*kgo.Record, error) {
+		return s.receipts.recordsFor(ctx, slices.Backward(records))
+	})
+}
+
+// findRefused searches a batch in transactions that it never commits. It stops at the first record
+// unless bad ones are skipped.
+func (s *sourceRun) findRefused(b *encoded) (refused []refusedRecord, err error) {
+	for search := txn.NewSearch(len(b.records)); !search.Done() && (refused == nil || s.skipsBad()); {
+		if err := s.producer.Abort(s.work); err != nil {
+			return nil, err
+		}
+		from, to := search.Range()
+		err := s.producer.Try(s.work, b.copies(from, to))
+		if err != nil && !state.IsRefusal(err) {
+			return nil, err
+		}
+		if search.Report(err != nil) {
+			refused = append(refused, refusedRecord{from, err})
+		}
+	}
+	return refused, nil
+}
+
+// leaveOut removes records from a batch if that is allowed. A source that takes refusals gets one,
+// and its batch becomes empty.
+func (s *sourceRun) leaveOut(b *encoded, refused []refusedRecord) error {
+	if b.refuse != nil {
+		b.refuse(errors.New(s.plan.Redact(refused[0].reason.Error())))
+		*b = encoded{bytes: b.bytes}
+		return nil
+	}
+	kept := 0
+	for i := range b.records {
+		if len(refused) == 0 || refused[0].index != i {
+			b.records[kept] = b.records[i]
+			b.routes[kept] = b.routes[i]
+			kept++
+			continue
+		}
+		failure := &plan.Failure{Stage: plan.StageProduce, Class: s.plan.Connector.Class, Err: refused[0].reason}
+		if err := s.tolerate(describeWritten(&b.records[i]), failure); err != nil {
+			return err
+		}
+		b.skipped++
+		refused = refused[1:]
+	}
+	b.records = b.records[:kept]
+	return nil
+}
+
+// copies returns a range of the records as they were before the client had them.
+func (b *encoded) copies(from, to int) (all []*kgo.Record) {
+	for i := from; i < to; i++ {
+		all = append(all, b.routes[i].Copy(&b.records[i]))
+	}
+	return all
+}
+
+func (b *encoded) offsetCopies() (all []*kgo.Record) {
+	for _, r := range b.offsets {
+		all = append(all, partitioner.Route{}.Copy(r))
+	}
+	return all
+}
+
+// describeWritten names a record by its topic and the bytes of its key.
+func describeWritten(r *kgo.Record) string {
+	if r.Key == nil {
+		return fmt.Sprintf("a record for %q", r.Topic)
+	}
+	return fmt.Sprintf("the record for %q with the key %.200q", r.Topic, r.Key)
+}

@@ -1,0 +1,148 @@
+package task
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// Limits of a status, which is one record.
+const (
+	errorBytesMax  = 4000
+	detailBytesMax = 1000
+	detailsMax     = 32
+)
+
+// blockedTime is how long a write of a sink takes before the status shows it.
+const blockedTime = 10 * time.Second
+
+// report is the status of a task, which several goroutines change.
+type report struct {
+	changed func()
+
+	mu     sync.Mutex
+	status state.Status
+	topics map[string]bool
+	// read has the places of a sink's last flush, before the sink has lowered them.
+	read connect.Checkpoints
+}
+
+func (r *report) update(change func(*state.Status)) {
+	r.mu.Lock()
+	before := r.status
+	change(&r.status)
+	isNews := r.status.State != before.State || r.status.IsFinished != before.IsFinished
+	r.mu.Unlock()
+	if isNews {
+		r.changed()
+	}
+}
+
+func (r *report) snapshot() state.Status {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.status
+	s.Details = maps.Clone(s.Details)
+	return s
+}
+
+func (r *report) setState(to string) { r.update(func(s *state.Status) { s.State = to }) }
+
+func (r *report) setError(message string) {
+	r.update(func(s *state.Status) {
+		s.Error = text.Clip(message, errorBytesMax)
+		s.ErrorTime = time.Now().UnixMilli()
+	})
+}
+
+func (r *report) fail(message string) {
+	r.setError(message)
+	r.update(func(s *state.Status) {
+		s.State = state.Failed
+		s.Failures++
+	})
+}
+
+func (r *report) setRead(read connect.Checkpoints) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.read = read
+}
+
+func (r *report) readUpTo(p connect.Partition) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.read[p].Next
+}
+
+func (r *report) setDetail(name, value string) {
+	r.update(func(s *state.Status) {
+		if s.Details == nil {
+			s.Details = map[string]string{}
+		}
+		delete(s.Details, name)
+		if value != "" && len(s.Details) < detailsMax {
+			s.Details[name] = text.Clip(value, detailBytesMax)
+		}
+	})
+}
+
+// watchCall shows the detail "blocked" from blockedTime on, until its result is called.
+func (r *report) watchCall() (end func()) {
+	began, shown := time.Now(), make(chan struct{})
+	timer := time.AfterFunc(blockedTime, func() {
+		r.setDetail("blocked", "a write has not ended since "+began.UTC().Format(time.RFC3339))
+		close(shown)
+	})
+	return func() {
+		if !timer.Stop() {
+			<-shown
+			r.setDetail("blocked", "")
+		}
+	}
+}
+
+// count adds records that are committed.
+func (r *report) count(records, skipped int) {
+	r.update(func(s *state.Status) {
+		s.Records += int64(records)
+		s.Skipped += int64(skipped)
+	})
+}
+
+// keepLosses takes over what an earlier task has skipped or lost, so that a restart hides neither.
+// An operator clears the detail "lost" by a stop.
+func (r *report) keepLosses(earlier state.Status, target string) {
+	if lost := earlier.Details["lost"]; lost != "" && target != state.Stopped {
+		r.setDetail("lost", lost)
+	}
+	if earlier.Skipped == 0 {
+		return
+	}
+	r.update(func(s *state.Status) {
+		s.Skipped = earlier.Skipped
+		s.Error = earlier.Error
+		s.ErrorTime = earlier.ErrorTime
+	})
+}
+
+func (r *report) useTopic(topic string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.topics == nil {
+		r.topics = map[string]bool{}
+	}
+	r.topics[topic] = true
+}
+
+func (r *report) takeTopics() map[string]bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	taken := r.topics
+	r.topics = nil
+	return taken
+}

@@ -1,0 +1,322 @@
+package task
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/apps/connect/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/polling"
+	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+const (
+	// flushInterval is the least time between two flushes, and idleInterval the most.
+	flushInterval = 200 * time.Millisecond
+	idleInterval  = time.Second
+	// unflushedBytesMax forces a flush, since records are kept for dead letters until then.
+	unflushedBytesMax = 32 << 20
+	fetchBytes        = 4 << 20
+	putRecordsMax     = 4096
+	layoutInterval    = 2 * time.Second
+)
+
+// sinkRun reads a task's partitions for its sink. The task is no member of a consumer group: its
+// partitions follow from its number, and its transactional ID fences its commits.
+type sinkRun struct {
+	*ledger
+	sink     connect.Sink
+	consumer *kgo.Client
+	poller   polling.Poller
+	// ending is the error of a bad or damaged record. It fails the task once the records before it are
+	// committed, so that an operator can step over that record alone.
+	ending error
+
+	interruptions interruptions
+	// ends has the latest ends of the logs, until a flush takes them.
+	ends             atomic.Pointer[logEnds]
+	retentionsLoaded time.Time
+
+	records []connect.Record
+	// originals has the records since the last flush, if there are dead letters.
+	originals map[connect.Partition][]*kgo.Record
+	// unflushed counts the records that were put since the last flush, and unflushedBytes all that
+	// was read.
+	unflushed, unflushedBytes int
+	flushed                   time.Time
+}
+
+func runSink(u *run) error {
+	if err := u.fence(); err != nil {
+		return err
+	}
+	s := &sinkRun{originals: map[connect.Partition][]*kgo.Record{}}
+	if err := s.load(u); err != nil {
+		return err
+	}
+	t := &connect.SinkTask{Task: u.task(), Checkpoints: s.checkpoints(), Partitions: map[string]int32{}, Commit: s.confirm,
+		Verify: s.verify, Reject: s.reject, Publish: s.publish, PrepareTopic: s.prepareTopic, MissDelete: s.missDelete}
+	t.Rewind = s.rewind
+	t.ReadBacklog = u.readBacklog
+	t.MayBeAhead = s.hasSetback()
+	for name, topic := range s.topics {
+		t.Partitions[name] = topic.Partitions
+	}
+	var err error
+	isOpening := context.AfterFunc(u.ctx, u.endWork) // nothing is to be committed yet
+	s.sink, err = u.plan.Connector.OpenSink(u.work, t)
+	isOpening()
+	if err != nil {
+		return err
+	}
+	err = Guard(func() error { return s.copy(t.Checkpoints) })
+	s.spans.endAll(err)
+	if err != nil {
+		u.report.setRead(nil)
+	}
+	if err != nil && u.ctx.Err() != nil && !errors.Is(err, errReopen) {
+		err = fmt.Errorf("%w: %v", errUnfinished, err)
+	}
+	return cmp.Or(err, s.sink.Close())
+}
+
+func (s *sinkRun) load(u *run) (err error) {
+	ctx, cancel := context.WithTimeout(u.ctx, 2*state.TransactionTimeout)
+	defer cancel()
+	group := u.plan.Group
+	if described, _ := u.env.Cluster.Admin.DescribeGroups(ctx, group); len(described[group].Members) > 0 {
+		return fmt.Errorf("the group %s has members, such as a connector of this name on other workers: stop them, or choose another name", group)
+	}
+	topics, err := loadLayout(ctx, u.env.Cluster, u.plan)
+	if err != nil {
+		return err
+	}
+	missing := slices.DeleteFunc(u.plan.Config.List("topics"), func(name string) bool { return topics[name].Partitions > 0 })
+	switch {
+	case len(missing) > 0:
+		u.report.setDetail("waiting", u.plan.Redact("there is no topic "+text.List(missing)+" yet"))
+	case len(topics) == 0:
+		u.report.setDetail("waiting", "no topic matches topics.regex yet")
+	default:
+		u.report.setDetail("waiting", "")
+	}
+	s.ledger, err = openLedger(ctx, u, topics)
+	return err
+}
+
+// copy runs until the task is stopped or its topics change, and then ends in order.
+func (s *sinkRun) copy(from connect.Checkpoints) error {
+	offsets, err := s.seek(from)
+	if err != nil {
+		return err
+	}
+	s.consumer, err = s.env.Cluster.NewKafka(kgo.ConsumePartitions(offsets), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxBytes(fetchBytes),
+		kgo.FetchMaxPartitionBytes(fetchBytes), kgo.MaxConcurrentFetches(0), kgo.FetchMaxWait(5*time.Second), kgo.WithHooks(&s.interruptions),
+		polling.Option())
+	if err != nil {
+		return err
+	}
+	defer s.consumer.Close()
+	s.loadRetentions()
+	reading, stop := context.WithCancelCause(s.ctx)
+	defer stop(nil)
+	go s.watchLayout(reading, stop)
+	s.opened()
+	for reading.Err() == nil && s.ending == nil {
+		if err := s.step(reading); err != nil {
+			return err
+		}
+	}
+	if finisher, ok := s.sink.(connect.Finisher); ok {
+		if err := finisher.Finish(s.work); err != nil {
+			return err
+		}
+	}
+	if err := s.flush(); err != nil || s.ctx.Err() != nil {
+		return err
+	}
+	return cmp.Or(s.ending, errReopen)
+}
+
+func (s *sinkRun) watchLayout(ctx context.Context, stop context.CancelCauseFunc) {
+	for delay.For(ctx, layoutInterval) {
+		if now, err := loadLayout(ctx, s.env.Cluster, s.plan); err == nil && !maps.Equal(now, s.topics) {
+			stop(errReopen)
+		}
+		if s.cluster == "" {
+			if id, _ := s.storedCluster(ctx); id != "" { // the feature level has been raised
+				stop(errReopen)
+			}
+		}
+		s.listEnds(ctx)
+	}
+}
+
+// step reads until the next flush is due, or there are records.
+func (s *sinkRun) step(reading context.Context) error {
+	due := func() time.Time {
+		if s.unflushedBytes > 0 {
+			return s.flushed.Add(flushInterval)
+		}
+		return s.flushed.Add(idleInterval)
+	}
+	ctx, cancel := context.WithDeadline(reading, due())
+	interrupted := s.interruptions.Load()
+	fetches := s.poller.Poll(ctx, s.consumer, putRecordsMax)
+	cancel()
+	if err := s.checkAfterInterruption(fetches, interrupted); err != nil {
+		return err
+	}
+	if err := s.put(fetches); err != nil {
+		return err
+	}
+	if s.unflushedBytes >= unflushedBytesMax || !time.Now().Before(due()) {
+		return s.flush()
+	}
+	return nil
+}
+
+func (s *sinkRun) put(fetches kgo.Fetches) error {
+	clear(s.records)
+	s.records = s.records[:0]
+	for _, fetch := range fetches {
+		for _, topic := range fetch.Topics {
+			for i := range topic.Partitions {
+				if err := s.decode(topic, &topic.Partitions[i]); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	if len(s.records) == 0 {
+		return nil
+	}
+	s.unflushed += len(s.records)
+	defer s.report.watchCall()()
+	return s.sink.Put(s.work, s.records)
+}
+
+// decode adds the records of a partition to those for the sink.
+func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) error {
+	p := connect.Partition{Topic: topic.Topic, Number: fetched.Partition}
+	at := s.places[p]
+	switch err := fetched.Err; {
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+		return nil
+	case errors.Is(err, kerr.OffsetOutOfRange), errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
+		return errReopen
+	case errors.Is(err, polling.ErrDamaged):
+		s.ending = fmt.Errorf("%s: %w", p, err)
+		return nil
+	case err != nil:
+		return fault.Explain(p.String(), err)
+	case at == nil || at.isEnded || len(fetched.Records) == 0:
+		return nil
+	case topic.TopicID != (state.TopicID{}) && topic.TopicID != at.progress.TopicID:
+		return errReopen
+	}
+	s.report.useTopic(p.Topic)
+	if s.plan.Config.Has("errors.deadletterqueue.topic.name") {
+		s.originals[p] = append(s.originals[p], fetched.Records...)
+	}
+	for _, in := range fetched.Records {
+		if in.Offset < at.read {
+			return fmt.Errorf("%s has gone back from offset %d to %d", p, at.read, in.Offset)
+		}
+		if in.Offset > at.read {
+			at.skipTo(in.Offset, fetched.HighWatermark)
+			if err := s.checkSkipped(p, at, in.Offset); err != nil {
+				return err
+			}
+		}
+		checksum := checksumOf(in)
+		err := s.rejected.takeAt(p, in.Offset, at)
+		if err == nil {
+			err = s.decodeRecord(in, checksum, at)
+		}
+		if err != nil {
+			s.ending = cmp.Or(s.ending, err)
+			at.isEnded = true
+			return nil
+		}
+		at.read = in.Offset + 1
+		at.progress.Last = state.Last{Offset: in.Offset, Checksum: checksum}
+		if last := at.progress.Epoch; in.LeaderEpoch >= 0 && (last == nil || in.LeaderEpoch != *last) {
+			at.progress.Epoch = new(in.LeaderEpoch)
+		}
+		s.unflushedBytes += sizeOf(in)
+	}
+	return nil
+}
+
+func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error {
+	if in.Attrs.IsControl() {
+		return nil
+	}
+	if s.tracer != nil {
+		s.spans.begin(s.tracer, in)
+	}
+	s.records = append(s.records, connect.Record{})
+	r := &s.records[len(s.records)-1]
+	keep, failure := s.plan.Decode(s.work, in, r)
+	r.Checksum = checksum
+	r.ReplacesDelete = in.Value == nil && in.Offset > at.read && cdc.IsCaptured(r.Headers)
+	if keep {
+		err := s.checkValues(r, at)
+		if err != nil {
+			s.records = s.records[:len(s.records)-1]
+		}
+		return err
+	}
+	s.records = s.records[:len(s.records)-1]
+	if failure == nil {
+		s.noteDropped(r)
+		if r.ReplacesDelete {
+			s.missDelete(r)
+		}
+		return nil
+	}
+	hasLetter := in.Offset < at.progress.Read && s.plan.Config.Text("errors.tolerance") == "all"
+	if hasLetter && !connect.IsUnavailable(failure) && s.work.Err() == nil {
+		return nil
+	}
+	return s.skip(s.work, in, failure)
+}
+
+func (s *sinkRun) flush() error {
+	if err := s.noteEnds(); err != nil {
+		return err
+	}
+	c := s.checkpoints()
+	defer s.report.watchCall()()
+	if err := s.sink.Flush(s.work, c); err != nil {
+		return err
+	}
+	if err := s.commit(s.work, c); err != nil {
+		return err
+	}
+	if s.unflushed > 0 && s.hasAdvanced && s.ending == nil {
+		s.worked()
+	}
+	s.report.count(s.unflushed, 0)
+	s.report.setRead(s.checkpoints())
+	s.spans.endAll(nil)
+	clear(s.originals)
+	s.unflushed = 0
+	s.unflushedBytes = 0
+	s.flushed = time.Now()
+	return nil
+}

@@ -1,0 +1,116 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/apps/console/sso"
+	"github.com/troupe-broker/troupe/apps/console/web"
+)
+
+// Cluster checks logins, and opens clients with their rights. Its errors appear on pages.
+type Cluster interface {
+	// Entry returns how people get in. With an error nobody does now.
+	Entry(context.Context) (Entry, error)
+	// Identify returns the login that a request proves without a form; nil if there is none.
+	Identify(*http.Request) (*Login, error)
+	// CheckPassword returns ErrWrongPassword, or another error if it cannot tell.
+	CheckPassword(r *http.Request, user, password string) (*Login, error)
+}
+
+// ErrWrongPassword does not reveal whether the user exists.
+var ErrWrongPassword = errors.New("the user or the password is wrong")
+
+// Entry is how people get in.
+type Entry struct {
+	TakesPasswords bool
+	// Advice has sentences about other ways to log in.
+	Advice string
+	// IsPublic is set if everybody needs a login and TLS, so that any machine may be served.
+	IsPublic bool
+	// OlderNodes cannot be reached until they are upgraded.
+	OlderNodes []int32
+}
+
+// Login is somebody who has proven who they are.
+type Login struct {
+	Principal string
+	// Key is the same for the logins that Identify finds by one proof.
+	Key string
+	// Lifetime shortens that of a session; 0: it does not.
+	Lifetime time.Duration
+	// IsValid reports whether the proof still counts. It does not wait.
+	IsValid func() bool
+	// Accepts reports whether a request with the session's cookie has the other proofs of the login,
+	// such as its certificate; nil: there are none.
+	Accepts func(*http.Request) bool
+	// Open returns the user's clients for a browser's address. It does not wait.
+	Open func(remote netip.AddrPort) (*Clients, error)
+
+	// person is set after single sign-on, and service is then the principal of the clients.
+	person  *sso.Person
+	service string
+}
+
+// Clients are those of a user.
+type Clients struct {
+	// User lacks the identity, the policy and NATS, which the console sets.
+	User web.User
+	// DialNATS connects with the options given and its own; nil: there is no such port.
+	DialNATS func(...nats.Option) (*nats.Conn, error)
+
+	// nats has the connection, or nil, unless somebody is connecting or closing.
+	nats chan *nats.Conn
+}
+
+// KafkaOptions returns the options of every user's client.
+func KafkaOptions() []kgo.Opt {
+	return []kgo.Opt{kgo.ClientID("troupe-console"), kgo.DisableClientMetrics(), kgo.MetadataMinAge(10 * time.Millisecond),
+		kgo.DialTimeout(2 * time.Second), kgo.RetryTimeout(5 * time.Second)}
+}
+
+// prepare completes the user.
+func (c *Clients) prepare(s *session) {
+	c.User.Principal = s.login.Principal
+	c.User.KafkaPrincipal = cmp.Or(s.login.service, s.login.Principal)
+	c.User.Name = strings.TrimPrefix(s.login.Principal, "User:")
+	c.User.HasSession = s.hasCookie || s.login.person != nil
+	c.User.NATS = c.connectNATS
+	c.nats = make(chan *nats.Conn, 1)
+	c.nats <- nil
+}
+
+// connectNATS returns the connection, and makes another one if it has ended.
+func (c *Clients) connectNATS(ctx context.Context) (conn *nats.Conn, err error) {
+	if c.DialNATS == nil {
+		return nil, web.ErrNoNATS
+	}
+	select {
+	case conn = <-c.nats:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if conn == nil || conn.IsClosed() {
+		// Without a handler the library prints each refusal. Pages read Conn.LastError.
+		conn, err = c.DialNATS(nats.Name("troupe-console"), nats.NoReconnect(),
+			nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+	}
+	c.nats <- conn
+	return conn, err
+}
+
+// close closes the clients for good.
+func (c *Clients) close() {
+	if conn := <-c.nats; conn != nil {
+		conn.Close()
+	}
+	c.User.Kafka.Close()
+}

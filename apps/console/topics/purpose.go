@@ -1,0 +1,63 @@
+package topics
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/troupe-broker/troupe/apps/console/web"
+)
+
+// purpose is what a topic is used for besides plain records.
+type purpose struct {
+	// bucket is such as "the bucket K"; empty if the topic holds none.
+	bucket string
+	// warning has sentences for a question that destroys something, with a leading blank.
+	warning string
+	// isStream is set for a stream or a bucket of JetStream.
+	isStream bool
+}
+
+// loadPurpose goes by the name alone if the settings cannot be seen.
+func (t topic) loadPurpose(r *web.Request) (p purpose) {
+	_ = t.survey.LoadSettings(r.Context(), t.survey.Topics, "cleanup.policy", "nats.stream", "nats.subjects")
+	isStream := t.Settings["nats.stream"] != "" || t.Settings["nats.subjects"] != ""
+	mayBeStream := isStream || t.Settings == nil
+	if name, ok := strings.CutPrefix(t.Name, "KV_"); ok && mayBeStream {
+		p.bucket = "the bucket " + name
+	} else if name, ok := strings.CutPrefix(t.Name, "OBJ_"); ok && mayBeStream {
+		p.bucket = "the object store " + name
+	}
+	p.isStream = isStream || p.bucket != ""
+	switch {
+	case p.bucket != "":
+		p.warning = " The topic holds " + p.bucket + " of JetStream: NATS clients lose the keys or objects whose records are deleted."
+	case isStream:
+		p.warning = " The topic is a JetStream stream: NATS clients and their consumers lose the messages that are deleted."
+	case strings.HasSuffix(t.Name, "-changelog"):
+		p.warning = " Judging by its name, it is the changelog of a stream application, which restores a store from it: the store would lose rows."
+	case strings.HasSuffix(t.Name, "-repartition"):
+		p.warning = " Judging by its name, it is a repartition topic of a stream application, whose results would lack the unprocessed records."
+	case strings.HasSuffix(t.Name, "-topology"):
+		p.warning = " Judging by its name, it holds the topology of a stream application, which then cannot check that a new version fits its state."
+	}
+	return p
+}
+
+// protectBucket returns the refusal of a change that would damage a bucket.
+func (p purpose) protectBucket() error {
+	if p.bucket == "" {
+		return nil
+	}
+	return web.Errorf(http.StatusBadRequest, "The topic holds %s. Delete its keys or objects, or all of it, under JetStream.", p.bucket)
+}
+
+// growthWarning is the warning for more partitions.
+func (t topic) growthWarning(r *web.Request) string {
+	switch p := t.loadPurpose(r); {
+	case p.warning == "":
+		return ""
+	case p.isStream:
+		return " The topic is a stream or bucket of JetStream."
+	}
+	return " Judging by its name, it belongs to a stream application, whose tasks and stores rely on the number of partitions."
+}
