@@ -1,4 +1,4 @@
-package troupe
+package rules
 
 import (
 	"flag"
@@ -95,6 +95,7 @@ var loadOnce = sync.OnceValues(func() ([]*packages.Package, error) {
 })
 
 func loadPublic(t *testing.T) (all []*types.Package) {
+	enterRoot(t)
 	loaded, err := loadOnce()
 	if err != nil {
 		t.Fatal(err)

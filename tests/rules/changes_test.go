@@ -1,6 +1,6 @@
 //go:build integration
 
-package troupe
+package rules
 
 import (
 	"fmt"
@@ -26,6 +26,7 @@ const (
 
 // TestChangedLines checks the rules that hold only for new lines. It needs the history of git.
 func TestChangedLines(t *testing.T) {
+	enterRoot(t)
 	diff, err := exec.Command("git", "diff-index", "--patch", "--unified=0", rulesSince, "--", "*.go").CombinedOutput()
 	if err != nil {
 		t.Fatalf("this test needs a clone with the whole history: %v: %s", err, diff)

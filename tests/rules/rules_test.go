@@ -1,4 +1,4 @@
-package troupe
+package rules
 
 import (
 	"go/ast"

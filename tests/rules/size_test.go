@@ -1,4 +1,4 @@
-package troupe
+package rules
 
 import (
 	"go/ast"
@@ -154,6 +154,7 @@ var namedPath = regexp.MustCompile("`((?:actors|apps|cmd|docs|internal|node|pers
 
 // TestArchitectureIsShortAndCurrent checks its size, and the paths in it and in the design pages.
 func TestArchitectureIsShortAndCurrent(t *testing.T) {
+	enterRoot(t)
 	pages, err := filepath.Glob("docs/design/*.md")
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("no design pages: %v", err)

@@ -1,4 +1,4 @@
-package troupe
+package rules
 
 import (
 	"cmp"
@@ -31,6 +31,7 @@ var (
 // TestTroubleshootingListsEveryMessage compares docs/troubleshooting.md with the source. Each
 // warning and error needs a row with a meaning and a remedy, and the text of each row must exist.
 func TestTroubleshootingListsEveryMessage(t *testing.T) {
+	enterRoot(t)
 	page, err := os.ReadFile("docs/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)

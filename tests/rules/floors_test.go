@@ -1,4 +1,4 @@
-package troupe
+package rules
 
 import (
 	"go/ast"
@@ -266,6 +266,7 @@ func eachGoFile(t *testing.T, each func(folder string, file *ast.File, files *to
 
 // eachSource calls each for every Go file, tests too, with its path relative to the root.
 func eachSource(t *testing.T, each func(p string, file *ast.File, files *token.FileSet)) {
+	enterRoot(t)
 	all, err := parseSources()
 	if err != nil {
 		t.Fatal(err)

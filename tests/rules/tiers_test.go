@@ -1,4 +1,4 @@
-package troupe
+package rules
 
 import (
 	"os/exec"
@@ -12,6 +12,7 @@ import (
 const quickNodesMax = 12
 
 func TestQuickTierLinksLittleAndNeedsOnlyGo(t *testing.T) {
+	enterRoot(t)
 	const format = `{{.ImportPath}} {{join .Deps " "}}`
 	list, err := exec.Command("go", "list", "-tags=", "-test", "-f", format, "./...").Output()
 	if err != nil {

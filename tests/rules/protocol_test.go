@@ -1,4 +1,4 @@
-package troupe
+package rules
 
 import (
 	"go/ast"
@@ -16,6 +16,7 @@ var (
 // TestCitedStatementsExist checks that docs/protocol.md has every statement that a comment cites,
 // such as S12 or L3.
 func TestCitedStatementsExist(t *testing.T) {
+	enterRoot(t)
 	page, err := os.ReadFile("docs/protocol.md")
 	if err != nil {
 		t.Fatal(err)
