@@ -26,9 +26,11 @@ const (
 	Level4
 	// Level5 has the probation of sick nodes, and the protection of topics from deletion.
 	Level5
+	// Level6 has the editions of share groups.
+	Level6
 
 	// NewestLevel is the level of this program.
-	NewestLevel = Level5
+	NewestLevel = Level6
 )
 
 // LevelFeature is the feature (KIP-584) whose finalized level is the level in force.
@@ -48,6 +50,7 @@ var closedLevels = [NewestLevel - 1]closedLevel{
 	{record: tagDelegationToken, message: wireAlterDelegationToken, kind: KindNATS},
 	{record: tagRestore, message: wireStreamIndexRead, kind: KindCollector},
 	{record: tagMirroredPartition, message: wireCommitMirrorCut, kind: KindShare},
+	{record: tagRejoinedPartition, message: wireNoteAccounts, kind: KindShare},
 }
 
 // firstLevel returns the first level that has something.
