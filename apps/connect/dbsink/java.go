@@ -36,12 +36,6 @@ type behavior struct {
 	skipsSchemaChanges bool
 	// refusesCloudEvents takes a CloudEvent as a bad record instead of a row.
 	refusesCloudEvents bool
-	// trustsDatabase leaves it to the database which values fit, and what its tables do on their own.
-	trustsDatabase bool
-	// mayLackOffsets writes at least once if the user has no rights for the table of offsets.
-	mayLackOffsets bool
-	// rejectsRefused sends any refused row to the dead-letter topic, if there is one.
-	rejectsRefused bool
 	// hasShortStrings creates MySQL's columns for strings as varchar(256).
 	hasShortStrings bool
 }
@@ -58,8 +52,6 @@ func behaviorOf(c connect.Config) behavior {
 			deletesByValue:     true,
 			skipsSchemaChanges: true,
 			refusesCloudEvents: true,
-			trustsDatabase:     true,
-			mayLackOffsets:     true,
 		}
 	case strings.TrimSpace(c.Text("connector.class")) == debeziumClass:
 		// This name chooses the tables with our behavior too, as for a connector of release 0.3.0.
@@ -67,9 +59,6 @@ func behaviorOf(c connect.Config) behavior {
 	case c.JavaClass() != "":
 		return behavior{
 			splitsNamesAtDots: true,
-			trustsDatabase:    true,
-			mayLackOffsets:    true,
-			rejectsRefused:    c.JavaClass() == confluentClass,
 			hasShortStrings:   c.JavaClass() == aivenClass,
 		}
 	}
@@ -93,6 +82,7 @@ func javaClasses(driverSettings []connect.Setting) []connect.JavaClass {
 			"date.timezone":                   "DB_TIMEZONE",
 			"replace.null.with.default":       "true",
 			"string.output.value.column.name": "record_value",
+			"reject.refused.rows":             "true",
 		}),
 		Settings:    slices.Concat(confluent, debeziumNames, connect.Ignored("mssql.use.merge.holdlock")),
 		IsComplete:  true,
@@ -124,7 +114,7 @@ func javaClasses(driverSettings []connect.Setting) []connect.JavaClass {
 // javaDefaults adds the defaults that all three classes have.
 func javaDefaults(own map[string]string) map[string]string {
 	maps.Copy(own, map[string]string{"insert.mode": "insert", "pk.mode": "none", "delete.enabled": "false", "truncate.enabled": "false",
-		"round.values": "true"})
+		"round.values": "true", "trust.values": "true", "trust.tables": "true", "offsets.table.optional": "true"})
 	return own
 }
 
@@ -147,8 +137,10 @@ func debeziumSettings() []connect.Setting {
 const cloudEventsRefusal = "CloudEvents are not supported: " + connect.AdviceJavaWorker
 
 func differences(c connect.Config) []string {
-	all := []string{"the sink keeps its offsets in the table " + c.Text("offsets.table.name") +
-		", which it creates; without the rights for that it writes at least once, as Java's does"}
+	all := []string{"the sink keeps its offsets in the table " + c.Text("offsets.table.name") + ", which it creates"}
+	if c.Bool("offsets.table.optional") {
+		all[0] += "; without the rights for that it writes at least once, as Java's does"
+	}
 	if c.Text("insert.mode") == "upsert" && !strings.Contains(c.Text("connection.url"), ":postgres") {
 		all = append(all, "an upsert that meets another key's row in a unique index is refused instead of overwriting it")
 	}

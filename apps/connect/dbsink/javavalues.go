@@ -42,7 +42,10 @@ func newConversions(c connect.Config) (Conversions, error) {
 	}
 	v := Conversions{Types: c.Text("column.types"), Rounds: c.Bool("round.values"), calendar: calendar,
 		dateCalendar: calendar}
-	v.IsLenient = v.Rounds && behaviorOf(c).trustsDatabase
+	v.IsLenient = v.Rounds && c.Bool("trust.values")
+	if c.Has("trust.values") && c.Bool("trust.values") && !v.Rounds {
+		err = cmp.Or[error](err, connect.Invalid("trust.values", "it needs round.values=true"))
+	}
 	if c.Text("date.timezone") == "UTC" {
 		v.dateCalendar = calendar.InUTC()
 	}

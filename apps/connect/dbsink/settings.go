@@ -59,6 +59,14 @@ func settings() []connect.Setting {
 		{Name: "column.types", Default: OwnTypes, Choices: []string{OwnTypes, ConnectTypes, DebeziumTypes},
 			Doc: "With connect, columns have the types of Confluent's and Aiven's sinks, and with debezium those of Debezium's."},
 		{Name: "round.values", Kind: connect.Boolean, Default: "false", Doc: "Lets the database round numbers and times to fit their columns."},
+		{Name: "trust.values", Kind: connect.Boolean, Default: "false",
+			Doc: "With round.values, the database alone decides whether a value with a schema fits, also in a key."},
+		{Name: "trust.tables", Kind: connect.Boolean, Default: "false",
+			Doc: "Writes to tables whose cascades, rules or row-level security can change other rows."},
+		{Name: "reject.refused.rows", Kind: connect.Boolean, Default: "false",
+			Doc: "With a dead-letter topic, a row that any constraint, trigger or policy refuses is a bad record."},
+		{Name: "offsets.table.optional", Kind: connect.Boolean, Default: "false",
+			Doc: "Writes at least once if the user lacks the rights for the default table of offsets."},
 		{Name: "replace.null.with.default", Kind: connect.Boolean, Default: "false", Doc: "Writes the default of a field's schema for null."},
 		{Name: "string.output.value.column.name", Doc: "The column for a value that is a string instead of a struct."},
 		{Name: "timestamp.fields.list", Kind: connect.List, Doc: "Fields whose numbers are timestamps."},
@@ -137,11 +145,11 @@ func (all Dialects) NewOptions(t *connect.Task) (*Options, error) {
 		Modes:       modesOf(c),
 		batchRows:   int(max(c.Int("batch.size"), 1)),
 	}
-	o.TrustsTables = o.behavior.trustsDatabase
-	o.RejectsRefused = o.behavior.rejectsRefused && c.Text("errors.tolerance") == "all" &&
+	o.TrustsTables = c.Bool("trust.tables")
+	o.RejectsRefused = c.Bool("reject.refused.rows") && c.Text("errors.tolerance") == "all" &&
 		strings.TrimSpace(c.Text("errors.deadletterqueue.topic.name")) != ""
 	o.HasShortStrings = o.behavior.hasShortStrings
-	o.mayLackOffsets = o.behavior.mayLackOffsets && !c.Has("offsets.table.name")
+	o.mayLackOffsets = c.Bool("offsets.table.optional") && !c.Has("offsets.table.name")
 	for name, class := range c.Below("transforms.") {
 		if class := strings.TrimSpace(class); strings.HasSuffix(name, ".type") {
 			o.transformsKeys = o.transformsKeys || strings.HasSuffix(class, "Key")

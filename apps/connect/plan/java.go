@@ -38,6 +38,7 @@ const javaMark = "__troupe.java"
 func Unmarked(settings map[string]string) map[string]string {
 	all := maps.Clone(settings)
 	delete(all, javaMark)
+	delete(all, editionMark)
 	return all
 }
 
@@ -66,11 +67,13 @@ func (c *Catalog) LacksMark(stored map[string]string) bool {
 func AsksForJava(settings map[string]string) bool { return followsJava(settings, false) }
 
 // DescribeBehavior explains what Java's class names mean in settings as they are stored. It is
-// empty if there are none, or the settings choose a behavior.
+// empty if there are none, or the settings leave nothing to the edition.
 func (c *Catalog) DescribeBehavior(stored map[string]string) string {
-	switch {
+	switch kept := c.DescribeEdition(stored); {
 	case strings.TrimSpace(stored["behavior"]) != "" || !IsMarked(c.Mark(stored)):
-		return ""
+		return kept
+	case kept != "":
+		return "its Java class names get Java's defaults and formats, but " + kept
 	case IsMarked(stored):
 		return "its Java class names get Java's defaults and formats; behavior=troupe gives those of Troupe 0.3.0"
 	}
@@ -126,5 +129,6 @@ func (c *Catalog) Resolve(settings map[string]string) (*connect.Connector, *conn
 	own := java.Defaults
 	java.Defaults = map[string]string{"key.partitioning": "bytes"}
 	maps.Copy(java.Defaults, own)
+	maps.Copy(java.Defaults, keptDefaults(&java, settings))
 	return connector, &java, nil
 }

@@ -31,6 +31,8 @@ func commonSettings() []connect.Setting {
 		{Name: "connector.class", IsRequired: true, Doc: "The kind of connector."},
 		{Name: "behavior", Choices: []string{"java", "troupe"},
 			Doc: "Whose defaults and formats apply. Without it, Java's class names mean Java's, unless the connector has run on release 0.3.0."},
+		{Name: editionSetting, Choices: []string{"0.4", "0.5"},
+			Doc: "The release whose defaults Java's classes have. Without it, a connector keeps the defaults it has."},
 		{Name: "tasks.max", Kind: connect.Integer, Default: "1", Min: 1, Max: TasksMax, Doc: "The most tasks among which the work is divided."},
 		{Name: "key.converter", Doc: "The converter of keys. The default is the worker's."},
 		{Name: "key.converter.*", Doc: "Settings of the converter of keys."},

@@ -3,77 +3,81 @@ package state
 import (
 	"context"
 	"encoding/json"
-	"time"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func editionKey(connector string) string {
-	key, _ := json.Marshal(map[string]string{"edition": connector}) // strings cannot fail
+// Edition names the release whose defaults a connector has. It belongs to the connector's name, so
+// it outlasts a reset and a deletion.
+type Edition string
+
+// The editions. A release that changes no default adds none.
+const (
+	Edition03 Edition = "0.3"
+	Edition04 Edition = "0.4"
+	Edition05 Edition = "0.5"
+)
+
+// Releases 0.4.0 and 0.5.0 only test whether these keys exist, so Edition03 needs its own key.
+const editionField, firstEditionField = "edition", "first_edition"
+
+func editionKey(field, connector string) string {
+	key, _ := json.Marshal(map[string]string{field: connector}) // strings cannot fail
 	return string(key)
 }
 
-// EditionRecord returns the record which shows that a connector is newer than release 0.3.0. It
-// must be committed before the connector's first offset.
-func (o *Offsets) EditionRecord(connector string) *kgo.Record {
-	return o.rawRecord(editionKey(connector), []byte("2"))
+// EditionRecords returns the records that store a connector's edition. They must be committed no
+// later than any change of its offsets, from which an edition is otherwise inferred.
+func (o *Offsets) EditionRecords(connector string, e Edition) []*kgo.Record {
+	key := editionKey(editionField, connector)
+	if e == Edition03 {
+		return []*kgo.Record{o.rawRecord(editionKey(firstEditionField, connector), []byte("1")), o.rawRecord(key, nil)}
+	}
+	return []*kgo.Record{o.rawRecord(key, []byte(strconv.Quote(string(e))))}
 }
 
-// StoreEdition commits a connector's EditionRecord, with the transactional ID of its first task.
-func (o *Offsets) StoreEdition(ctx context.Context, connector string) error {
+// StoreEdition commits a connector's edition, with the transactional ID of its first task.
+func (o *Offsets) StoreEdition(ctx context.Context, connector string, e Edition) error {
 	producer, err := o.cluster.NewProducer(ctx, o.cluster.TransactionalID(TaskID{Connector: connector}))
 	if err != nil {
 		return err
 	}
 	defer producer.Close()
-	return producer.Write(ctx, GroupOffsets{}, o.EditionRecord(connector))
+	return producer.Write(ctx, GroupOffsets{}, o.EditionRecords(connector, e)...)
 }
 
-// HasEdition reports whether a connector has its EditionRecord.
-func (o *Offsets) HasEdition(connector string) bool {
-	_, has := o.table.Get(editionKey(connector))
-	return has
+// Origin is what the topic of offsets shows of the releases that have run a connector.
+type Origin struct {
+	// Stored is empty if no record names the edition.
+	Stored Edition
+	// IsAfter03: a release after 0.3.0 has created the connector.
+	IsAfter03  bool
+	HasOffsets bool
+	// HasRulesOf05: an offset has a field that release 0.5.0 writes where its own defaults apply.
+	HasRulesOf05 bool
 }
 
-// EditionTombstone returns the record that deletes an EditionRecord.
-func (o *Offsets) EditionTombstone(connector string) *kgo.Record {
-	return o.rawRecord(editionKey(connector), nil)
-}
-
-// firstEditionKey differs from editionKey, whose value release 0.4.0 does not read.
-func firstEditionKey(connector string) string {
-	key, _ := json.Marshal(map[string]string{"first_edition": connector}) // strings cannot fail
-	return string(key)
-}
-
-// FirstEditionRecord returns the record that stands for the deleted settings and offsets of a
-// connector of release 0.3.0. An EditionRecord outranks it.
-func (o *Offsets) FirstEditionRecord(connector string) *kgo.Record {
-	return o.rawRecord(firstEditionKey(connector), []byte("1"))
-}
-
-// IsOfFirstEdition reports whether release 0.3.0 has ever stored a connector or its offsets.
-// isStored is set if it has a row of settings.
-func (o *Offsets) IsOfFirstEdition(ctx context.Context, connector string, isStored bool) (bool, error) {
-	isOld := func() bool {
-		hasOffsets := len(o.Tombstones(connector)) > 0
-		_, wasDeleted := o.table.Get(firstEditionKey(connector))
-		return !o.HasEdition(connector) && (isStored || hasOffsets || wasDeleted)
+// Origin returns a connector's origin. It is zero until the topic has been read.
+func (o *Offsets) Origin(connector string) (origin Origin) {
+	if o == nil || !o.IsLoaded() {
+		return origin
 	}
-	if o.IsLoaded() && !isStored {
-		// Another worker may just have deleted the name. A killed task's transaction must not hold up
-		// new connectors, so the deletion waits for that instead.
-		brief, cancel := context.WithTimeout(ctx, time.Second)
-		defer cancel()
-		_ = o.Sync(brief)
+	// The offsets are read first: if this release has written any, the edition is found below.
+	for _, value := range o.rows(connector, positionPrefix, `{"sink":`) {
+		var fields struct {
+			Cluster   string `json:"cluster"`
+			ReadsOnce bool   `json:"reads_once"`
+		}
+		_ = json.Unmarshal(value, &fields) // an unreadable offset fails its task
+		origin.HasOffsets = true
+		origin.HasRulesOf05 = origin.HasRulesOf05 || fields.Cluster != "" || fields.ReadsOnce
 	}
-	if o.IsLoaded() && !isOld() {
-		return false, nil
+	if value, has := o.table.Get(editionKey(editionField, connector)); has {
+		origin.IsAfter03 = true
+		_ = json.Unmarshal(value, &origin.Stored) // both 0.4.0 and 0.5.0 write the number 2
+	} else if _, has := o.table.Get(editionKey(firstEditionField, connector)); has {
+		origin.Stored = Edition03
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*TransactionTimeout)
-	defer cancel()
-	if err := o.Sync(ctx); err != nil {
-		return false, err
-	}
-	return isOld(), nil
+	return origin
 }

@@ -21,8 +21,8 @@ import (
 //	{"receipt":"NAME",...,"task":0}             a source's Receipt for a partition
 //	{"sink":"NAME","topic":"T","partition":0}   a sink's Progress
 //	{"tasks":"NAME"}                            a Generation
-//	{"edition":"NAME"}                          2 for a connector that is newer than release 0.3.0
-//	{"first_edition":"NAME"}                    1 for one of that release that was reset or deleted
+//	{"edition":"NAME"}                          an Edition after 0.3, or 2 for "0.4 or 0.5"
+//	{"first_edition":"NAME"}                    1 for Edition03; the key above outranks it
 type Offsets struct {
 	cluster *Cluster
 	cancel  context.CancelFunc

@@ -22,7 +22,7 @@ const (
 func (r *runner) inspect() {
 	var inspected time.Time
 	for isRunning := true; isRunning; isRunning = delay.For(r.ctx, lagInterval) {
-		p, err := r.env.Catalog.Plan(r.connector.Settings)
+		p, err := r.env.Plan(r.connector.Settings)
 		if err != nil {
 			continue
 		}

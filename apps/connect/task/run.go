@@ -25,6 +25,8 @@ type run struct {
 	*runner
 	plan   *plan.Plan
 	tracer *tracing.Tracer
+	// edition has given the plan its defaults.
+	edition state.Edition
 	// work ends stopGrace after the task is stopped, or with the run.
 	work    context.Context
 	endWork context.CancelFunc
@@ -151,6 +153,9 @@ func (u *run) awaitGeneration() error {
 func (u *run) beginGeneration(ctx context.Context) error {
 	offsets, name := u.env.Offsets, u.id.Connector
 	if err := offsets.Sync(ctx); err != nil {
+		return err
+	}
+	if err := u.settleEdition(ctx); err != nil {
 		return err
 	}
 	own := state.Generation{Version: u.connector.Version(), Tasks: u.connector.Tasks}

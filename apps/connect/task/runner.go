@@ -129,7 +129,8 @@ func (r *runner) keepRunning() {
 
 // runOnce runs the task until it fails, is stopped or has finished. Its error has no secret.
 func (r *runner) runOnce() (hasWorked bool, err error) {
-	p, err := r.env.Catalog.Plan(r.connector.Settings) // secrets can have changed
+	edition := r.env.EditionOf(r.connector.Settings)
+	p, err := r.env.Catalog.Plan(plan.WithEdition(r.connector.Settings, edition)) // secrets can have changed
 	if err != nil {
 		return false, err
 	}
@@ -137,6 +138,7 @@ func (r *runner) runOnce() (hasWorked bool, err error) {
 		return false, fmt.Errorf("this worker would run %d tasks instead of %d: store the connector's settings again", p.Tasks, r.connector.Tasks)
 	}
 	run := newRun(r, p)
+	run.edition = edition
 	err = Guard(func() error {
 		if plan.IsSink(p.Connector) {
 			return runSink(run)

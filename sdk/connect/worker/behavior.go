@@ -15,32 +15,62 @@ import (
 // levelTimeout limits the request for the feature level.
 const levelTimeout = 15 * time.Second
 
-// withBehavior returns settings in which Java's class names mean Java's behavior, unless the name
-// has run on release 0.3.0, or is new while the cluster is at that release's level. stored are its
-// present settings, if it has any. If isCurrent is set, the caller writes the connector's
-// EditionRecord before a task starts.
-func withBehavior(ctx context.Context, env *task.Environment, settings, stored map[string]string) (_ map[string]string, isCurrent bool, err error) {
+// withEdition returns settings as they are stored, and the edition of their name. stored are its
+// present settings, if it has any. The caller stores the edition before a task starts.
+func withEdition(ctx context.Context, env *task.Environment, settings, stored map[string]string) (
+	map[string]string, state.Edition, error,
+) {
+	origin, err := readOrigin(ctx, env, settings["name"], stored)
+	edition := env.Catalog.EditionOf(stored, origin)
+	if err == nil && edition == "" {
+		edition, err = editionOfLevel(ctx, env)
+	}
 	settings = plan.Unmarked(settings)
-	if env.Catalog.LacksMark(stored) {
-		return settings, false, nil
+	if edition != state.Edition03 {
+		settings = env.Catalog.Mark(settings)
 	}
-	if name := settings["name"]; !plan.IsMarked(stored) {
-		isOld, err := env.Offsets.IsOfFirstEdition(ctx, name, stored != nil)
-		if err == nil && !isOld && !env.Offsets.HasEdition(name) {
-			isOld, err = isHeld(ctx, env)
-		}
-		if isOld || err != nil {
-			return settings, false, err
-		}
-	}
-	return env.Catalog.Mark(settings), true, nil
+	return settings, edition, err
 }
 
-// isHeld reports whether the cluster can still return to release 0.3.0.
-func isHeld(ctx context.Context, env *task.Environment) (bool, error) {
+// readOrigin waits for the end of the offsets only if a stale origin could be stored for good. A
+// killed task's transaction must not hold up other changes, so a deletion waits for that instead.
+func readOrigin(ctx context.Context, env *task.Environment, name string, stored map[string]string) (
+	state.Origin, error,
+) {
+	o := env.Offsets
+	if plan.IsMarked(stored) || env.Catalog.LacksMark(stored) {
+		return o.Origin(name), nil
+	}
+	if o.IsLoaded() && stored == nil { // another worker may just have deleted the name
+		syncBriefly(ctx, o)
+	}
+	if origin := o.Origin(name); o.IsLoaded() && env.Catalog.EditionOf(stored, origin) != state.Edition03 {
+		return origin, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*state.TransactionTimeout)
+	defer cancel()
+	err := o.Sync(ctx)
+	return o.Origin(name), err
+}
+
+// syncBriefly reads the offsets to their end, unless an open transaction holds that back.
+func syncBriefly(ctx context.Context, o *state.Offsets) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_ = o.Sync(ctx)
+}
+
+// editionOfLevel returns the edition of a new connector, so that a rollback changes no default.
+func editionOfLevel(ctx context.Context, env *task.Environment) (state.Edition, error) {
 	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
 	defer cancel()
-	return level.IsBelow(ctx, env.Cluster.Kafka, level.Release040)
+	if isHeld, err := level.IsBelow(ctx, env.Cluster.Kafka, level.Release040+1); !isHeld {
+		return state.Edition05, err
+	}
+	if isHeld, err := level.IsBelow(ctx, env.Cluster.Kafka, level.Release040); !isHeld {
+		return state.Edition04, err
+	}
+	return state.Edition03, nil
 }
 
 // checkHold refuses a change to behavior=java, which no worker could continue after a rollback.
@@ -48,28 +78,29 @@ func checkHold(ctx context.Context, env *task.Environment, settings, stored map[
 	if !plan.AsksForJava(settings) || plan.AsksForJava(stored) || plan.IsMarked(stored) {
 		return nil
 	}
-	if held, err := isHeld(ctx, env); !held {
+	if edition, err := editionOfLevel(ctx, env); edition != state.Edition03 {
 		return err
 	}
 	return Problems{{Setting: "behavior",
 		Message: "java needs feature level 4: upgrade all nodes, and run 'troupe cluster upgrade'"}}
 }
 
-// keptBehavior returns the records by which a name keeps the behavior of release 0.3.0 without its
-// settings and offsets.
-func keptBehavior(env *task.Environment, name string, c *state.Connector) []*kgo.Record {
-	switch o := env.Offsets; {
-	case env.Catalog.LacksMark(c.Settings): // 0.3.0 may have replaced a newer one after a rollback
-		return []*kgo.Record{o.FirstEditionRecord(name), o.EditionTombstone(name)}
-	case plan.IsMarked(c.Settings), o.IsLoaded() && o.HasEdition(name):
-		return nil
-	default:
-		return []*kgo.Record{o.FirstEditionRecord(name)}
+// keptEdition returns the records by which a name keeps its edition without its present settings
+// and offsets.
+func keptEdition(ctx context.Context, env *task.Environment, name string, c *state.Connector) ([]*kgo.Record, error) {
+	if env.EditionOf(c.Settings) == env.Offsets.Origin(name).Stored {
+		return nil, nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, 2*state.TransactionTimeout)
+	defer cancel()
+	if err := env.Offsets.Sync(ctx); err != nil {
+		return nil, err
+	}
+	return env.Offsets.EditionRecords(name, env.EditionOf(c.Settings)), nil
 }
 
-// awaitKeptBehavior waits until no open transaction hides those records from the workers.
-func (w *Worker) awaitKeptBehavior(ctx context.Context) {
+// awaitKeptEdition waits until no open transaction hides those records from the workers.
+func (w *Worker) awaitKeptEdition(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*state.TransactionTimeout)
 	defer cancel()
 	_ = w.env.Offsets.Sync(ctx) // the deletion has succeeded anyway
@@ -82,5 +113,5 @@ func (w *Worker) Behavior(name string) string {
 	if !exists {
 		return ""
 	}
-	return w.env.Catalog.DescribeBehavior(c.Settings)
+	return w.env.Catalog.DescribeBehavior(plan.WithEdition(c.Settings, w.env.EditionOf(c.Settings)))
 }

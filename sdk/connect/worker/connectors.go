@@ -160,6 +160,9 @@ func (w *Worker) store(ctx context.Context, name string, edit func(*state.Connec
 			}
 			return change, nil
 		})
+		if err == nil && !exists && plan.IsMarked(next.Settings) {
+			syncBriefly(ctx, w.env.Offsets) // Behavior needs the new edition
+		}
 		if !errors.Is(err, errOvertaken) {
 			return w.info(name, next), !exists, err
 		}
@@ -172,33 +175,35 @@ func (w *Worker) complete(ctx context.Context, name string, c *state.Connector, 
 	if given, isNamed := c.Settings["name"]; isNamed && given != name {
 		return change, Problems{{Setting: "name", Message: fmt.Sprintf("it is %.200q, but the request is for %.200q", given, name)}}
 	}
-	var isCurrent bool
-	c.Settings, isCurrent, err = w.prepare(ctx, named(name, c.Settings), stored)
+	var edition state.Edition
+	c.Settings, edition, err = w.prepare(ctx, named(name, c.Settings), stored)
 	if err != nil {
 		return change, err
 	}
-	p, err := task.Check(ctx, w.env, c.Settings)
+	p, err := task.Check(ctx, w.env, plan.WithEdition(c.Settings, edition))
 	if err != nil {
 		return change, err
 	}
 	c.Tasks = p.Tasks
 	change.Row = c
-	if isCurrent && stored == nil {
-		change.Records = append(change.Records, w.env.Offsets.EditionRecord(name))
+	if edition != state.Edition03 && stored == nil {
+		change.Records = w.env.Offsets.EditionRecords(name, edition)
 	}
 	return change, nil
 }
 
-// prepare is [withBehavior] for settings that can have hidden secrets.
-func (w *Worker) prepare(ctx context.Context, settings, stored map[string]string) (_ map[string]string, isCurrent bool, err error) {
+// prepare is [withEdition] for settings that can have hidden secrets.
+func (w *Worker) prepare(ctx context.Context, settings, stored map[string]string) (
+	_ map[string]string, _ state.Edition, err error,
+) {
 	settings, err = w.env.Catalog.Unhide(settings, stored)
 	if err == nil {
 		err = checkHold(ctx, w.env, settings, stored)
 	}
 	if err != nil {
-		return nil, false, err
+		return nil, "", err
 	}
-	return withBehavior(ctx, w.env, settings, stored)
+	return withEdition(ctx, w.env, settings, stored)
 }
 
 func named(name string, settings map[string]string) map[string]string {

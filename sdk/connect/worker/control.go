@@ -87,12 +87,12 @@ func (w *Worker) Delete(ctx context.Context, name string) error {
 		return err
 	}
 	var change state.Change
-	err := w.edit(ctx, name, func(_ context.Context, c *state.Connector) (state.Change, error) {
-		change.Records = keptBehavior(w.env, name, c)
-		return change, nil
+	err := w.edit(ctx, name, func(ctx context.Context, c *state.Connector) (_ state.Change, err error) {
+		change.Records, err = keptEdition(ctx, w.env, name, c)
+		return change, err
 	})
 	if err == nil && len(change.Records) > 0 {
-		w.awaitKeptBehavior(ctx)
+		w.awaitKeptEdition(ctx)
 	}
 	return err
 }
@@ -111,14 +111,14 @@ func (w *Worker) Purge(ctx context.Context, name string) error {
 		return resetOffsets(ctx, w.env, name, c)
 	})
 	if err == nil {
-		w.awaitKeptBehavior(ctx)
+		w.awaitKeptEdition(ctx)
 	}
 	return err
 }
 
 // remove calls a connector's Remove.
 func remove(ctx context.Context, env *task.Environment, settings map[string]string) error {
-	p, err := env.Catalog.Plan(settings)
+	p, err := env.Plan(settings)
 	if err != nil || p.Connector.Remove == nil {
 		return err
 	}

@@ -63,31 +63,31 @@ func Run(ctx context.Context, o Options, connectors ...map[string]string) (*Fore
 	return f, nil
 }
 
-// addAll checks the connectors. If all are valid, it stores the edition of those that are new.
+// addAll checks the connectors. If all are valid, it stores the editions that are missing.
 func (f *Foreground) addAll(ctx context.Context, connectors []map[string]string) error {
 	if err := f.endKilledTasks(ctx, connectors); err != nil {
 		return err
 	}
 	var errs []error
-	var added []string
+	added := map[string]state.Edition{}
 	for _, given := range connectors {
 		name := given["name"]
-		settings, isCurrent, err := withBehavior(ctx, f.env, given, nil)
+		settings, edition, err := withEdition(ctx, f.env, given, nil)
 		if err != nil {
 			return err
 		}
-		if err := f.add(ctx, settings); err != nil {
+		if err := f.add(ctx, settings, edition); err != nil {
 			errs = append(errs, fmt.Errorf("connector %.200s:\n%w", name, err))
 		}
-		if isCurrent && !f.env.Offsets.HasEdition(name) {
-			added = append(added, name)
+		if edition != state.Edition03 && edition != f.env.Offsets.Origin(name).Stored {
+			added[name] = edition
 		}
 	}
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
-	for _, name := range added {
-		errs = append(errs, f.env.Offsets.StoreEdition(ctx, name))
+	for name, edition := range added {
+		errs = append(errs, f.env.Offsets.StoreEdition(ctx, name, edition))
 	}
 	return errors.Join(errs...)
 }
@@ -106,15 +106,16 @@ func (f *Foreground) endKilledTasks(ctx context.Context, connectors []map[string
 	return nil
 }
 
-func (f *Foreground) add(ctx context.Context, settings map[string]string) error {
-	p, err := task.CheckDespiteOutage(foreground.Starting(ctx), f.env, settings)
+func (f *Foreground) add(ctx context.Context, settings map[string]string, edition state.Edition) error {
+	planned := plan.WithEdition(settings, edition)
+	p, err := task.CheckDespiteOutage(foreground.Starting(ctx), f.env, planned)
 	if err != nil {
 		return err
 	}
 	if _, isTwice := f.connectors[p.Name]; isTwice {
 		return Problems{{Setting: "name", Message: "two connectors have it"}}
 	}
-	if behavior := f.env.Catalog.DescribeBehavior(settings); behavior != "" {
+	if behavior := f.env.Catalog.DescribeBehavior(planned); behavior != "" {
 		f.env.Log.Info("a connector has Java's class names", "connector", p.Name, "behavior", behavior)
 	}
 	f.connectors[p.Name] = state.Connector{Settings: settings, Tasks: p.Tasks, Target: Running}

@@ -120,12 +120,16 @@ func (w *Worker) ResetOffsets(ctx context.Context, name string) error {
 // resetOffsets deletes the group of a sink, and returns the change that deletes the rest. Until
 // that is committed, the connector has its offsets.
 func resetOffsets(ctx context.Context, env *task.Environment, name string, c *state.Connector) (state.Change, error) {
-	change := state.Change{Records: append(keptBehavior(env, name, c), env.Offsets.Tombstones(name)...)}
+	kept, err := keptEdition(ctx, env, name, c)
+	if err != nil {
+		return state.Change{}, err
+	}
+	change := state.Change{Records: append(kept, env.Offsets.Tombstones(name)...)}
 	group := state.SinkGroup(c.Settings)
 	if typeOf(env.Catalog, *c) == "source" {
 		return change, nil
 	}
-	_, err := env.Cluster.Admin.DeleteGroup(ctx, group)
+	_, err = env.Cluster.Admin.DeleteGroup(ctx, group)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return state.Change{}, fault.Explain("group "+group, err)
 	}
@@ -138,6 +142,10 @@ func (w *Worker) AlterOffsets(ctx context.Context, name string, offsets []connec
 		return fmt.Errorf("%w: it has no offsets", ErrRefused)
 	}
 	return w.editStopped(ctx, name, func(ctx context.Context, c *state.Connector) (change state.Change, err error) {
+		kept, err := keptEdition(ctx, w.env, name, c)
+		if err != nil {
+			return change, err
+		}
 		connector, err := w.env.Catalog.Connector(c.Settings["connector.class"])
 		switch {
 		case err != nil:
@@ -147,6 +155,7 @@ func (w *Worker) AlterOffsets(ctx context.Context, name string, offsets []connec
 			change, err = w.alterSource(connector, name, offsets)
 		}
 		change.Row = c
+		change.Records = append(kept, change.Records...)
 		return change, err
 	})
 }

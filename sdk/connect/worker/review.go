@@ -27,8 +27,9 @@ func (w *Worker) Review(ctx context.Context, settings map[string]string) Review 
 // review returns a plan too, unless there are problems.
 func (w *Worker) review(ctx context.Context, settings map[string]string) (p *plan.Plan, _ Review) {
 	stored, _ := w.configs.Get(settings["name"])
-	settings, _, err := w.prepare(ctx, settings, stored.Settings)
+	settings, edition, err := w.prepare(ctx, settings, stored.Settings)
 	if err == nil {
+		settings = plan.WithEdition(settings, edition)
 		p, err = task.Check(ctx, w.env, settings)
 	}
 	if err == nil {

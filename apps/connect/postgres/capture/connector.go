@@ -72,7 +72,8 @@ func snapshotSettings() []connect.Setting {
 	return []connect.Setting{
 		core.Toggle("snapshot.generated.columns", "false", "Whether the rows of a snapshot have generated columns, which changes lack."),
 		core.Toggle("snapshot.altered.tables", "true", "Whether a table is read again after a migration has changed its rows."),
-		core.Toggle(gapsSetting, "", "Whether a table is read whenever its topic may lack changes, in every snapshot.mode."),
+		core.Toggle(gapsSetting, "true",
+			"Whether a table is read whenever its topic may lack changes, in every snapshot.mode."),
 		core.Toggle("stream.new.tables", "false", "Whether new tables are streamed from their creation on, where the publication allows it."),
 	}
 }

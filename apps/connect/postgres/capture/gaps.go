@@ -31,14 +31,13 @@ func withFormer(old []formerTable, added formerTable, l *listing) (all []formerT
 	return append(all, added)
 }
 
-// chooseGapRule sets readsOnce. A position that lists its tables keeps the rule it has begun with.
+// chooseGapRule sets readsOnce, and notes its default in the position.
 func (s *source) chooseGapRule() {
-	if s.at.Tables == nil {
+	s.readsOnce = !s.Bool(gapsSetting)
+	if !s.Has(gapsSetting) {
+		s.at.ReadsOnce = s.readsOnce
+	} else if s.at.Tables == nil {
 		s.at.ReadsOnce = s.behavior.reportsGaps
-	}
-	s.readsOnce = s.at.ReadsOnce && s.behavior.reportsGaps
-	if s.Text(gapsSetting) != "" {
-		s.readsOnce = !s.Bool(gapsSetting)
 	}
 }
 
@@ -123,8 +122,8 @@ func (s *source) isSuccessor(t *listed) bool {
 func (s *source) passGaps(l *listing) {
 	const unpublished = "only if the publication has left out changes when it was altered"
 	if !s.readsOnce {
-		// With an offset of release 0.4.0, too, a publication's options do not override no_data.
-		if s.behavior.reportsGaps && s.Text(gapsSetting) == "" && !readsAtFirst(s.Config) {
+		// In edition 0.4, too, a publication's options do not override no_data.
+		if s.behavior.reportsGaps && !s.Has(gapsSetting) && !readsAtFirst(s.Config) {
 			for _, t := range l.captured {
 				if s.at.Published.isRevised(t.publication, l.published) {
 					s.warnMissed(t.String(), unpublished)

@@ -151,7 +151,7 @@ func testOlderOffsetKeepsItsSnapshots(r *rig) {
 	r.exec("CREATE TABLE a" + keyed + "; INSERT INTO a VALUES (1)")
 	r.startDebezium("snapshot.mode=no_data", "publication.autocreate.mode=filtered")
 	r.drain()
-	delete(r.offsets[0].Position, "reads_once")
+	r.java.Defaults[gapsSetting] = "true" // as in edition 0.4
 	r.whileStopped("ALTER PUBLICATION dbz_publication SET (publish = 'insert, update, delete')")
 	r.expectOnly()
 	r.whileStopped("ALTER PUBLICATION dbz_publication DROP TABLE a", "CREATE TABLE b AS TABLE a")

@@ -22,8 +22,7 @@ type behavior struct {
 	extendsPublication bool
 	// publishesAllInserts makes all_tables create [publication.allInserts].
 	publishesAllInserts bool
-	// reportsGaps names the tables that join the capture late, and makes false the default of
-	// snapshot.after.gaps.
+	// reportsGaps names the tables that join the capture late.
 	reportsGaps bool
 	// followsSlot moves an inherited position up to the one that the slot has confirmed.
 	followsSlot bool
@@ -78,6 +77,7 @@ func debezium() connect.JavaClass {
 			"other.types.mode":            "debezium",
 			"snapshot.generated.columns":  "true",
 			"snapshot.altered.tables":     "false",
+			gapsSetting:                   "false",
 			"stream.new.tables":           "true",
 			"logical.messages":            "true",
 		},

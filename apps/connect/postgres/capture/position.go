@@ -68,7 +68,7 @@ type position struct {
 	Lacking []string `json:"missing_rows"`
 	// Missed names the latest whose topics may lack any kind of change, like Stale.
 	Missed []string `json:"missing_changes"`
-	// ReadsOnce makes false the default of snapshot.after.gaps. Offsets of release 0.4.0 lack it.
+	// ReadsOnce makes false the default of snapshot.after.gaps after a rollback to release 0.5.0.
 	ReadsOnce bool `json:"reads_once"`
 	// Former has the tables that have left their topics. It is replaced, never changed.
 	Former []formerTable `json:"former_tables"`

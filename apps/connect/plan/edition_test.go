@@ -1,0 +1,57 @@
+package plan
+
+import (
+	"testing"
+
+	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+func sinkCatalog() *Catalog {
+	java := connect.JavaClass{Name: "com.vendor.Sink", Defaults: map[string]string{"trust.values": "true"}}
+	return &Catalog{Connectors: []*connect.Connector{{Java: []connect.JavaClass{java}}}}
+}
+
+func TestTheMarksOfEachReleaseGiveAnEdition(t *testing.T) {
+	catalog, bare := sinkCatalog(), map[string]string{"connector.class": "com.vendor.Sink"}
+	marked := catalog.Mark(bare)
+	for name, c := range map[string]struct {
+		stored map[string]string
+		origin state.Origin
+		want   state.Edition
+	}{
+		"new":               {},
+		"purged by 0.5.0":   {nil, state.Origin{IsAfter03: true}, ""},
+		"offsets of 0.3.0":  {nil, state.Origin{HasOffsets: true, HasRulesOf05: true}, "0.3"},
+		"purged, of 0.3.0":  {nil, state.Origin{Stored: "0.3"}, "0.3"},
+		"replaced by 0.3.0": {bare, state.Origin{Stored: "0.5", IsAfter03: true}, "0.3"},
+		"offsets of 0.4.0":  {nil, state.Origin{IsAfter03: true, HasOffsets: true}, "0.4"},
+		"never started":     {marked, state.Origin{IsAfter03: true}, "0.4"},
+		"offsets of 0.5.0":  {marked, state.Origin{IsAfter03: true, HasOffsets: true, HasRulesOf05: true}, "0.5"},
+		"stored":            {marked, state.Origin{Stored: "0.4", IsAfter03: true, HasRulesOf05: true}, "0.4"},
+	} {
+		if got := catalog.EditionOf(c.stored, c.origin); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAnEditionChoosesDefaults(t *testing.T) {
+	for _, c := range []struct {
+		edition           state.Edition
+		name, value, want string
+	}{
+		{"0.3", "behavior", "java", "false"},
+		{"0.4", "connection.url", "jdbc:postgresql://db/a", "false"},
+		{"0.4", "connection.url", "jdbc:mysql://db/a", "true"},
+		{"0.4", editionSetting, "0.5", "true"},
+		{"0.5", editionSetting, "0.4", "false"},
+		{"0.5", editionSetting, "", "true"},
+	} {
+		settings := sinkCatalog().Mark(map[string]string{"connector.class": "com.vendor.Sink", c.name: c.value})
+		_, java, err := sinkCatalog().Resolve(WithEdition(settings, c.edition))
+		if err != nil || java.Defaults["trust.values"] != c.want {
+			t.Errorf("%+v: got %+v, %v", c, java, err)
+		}
+	}
+}
