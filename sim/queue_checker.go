@@ -21,6 +21,8 @@ type queueChecker struct {
 	queue *check.Queue
 	// disksFail: actors may restart within a leader epoch, and reads may fail.
 	disksFail bool
+	// beganAtLevel4: a node has had the settings of all groups at that level.
+	beganAtLevel4 bool
 }
 
 // newQueueChecker returns a checker if the scenario has share groups, else nil.
@@ -37,8 +39,18 @@ func newQueueChecker(t *trial) *queueChecker {
 	k.queue.IsPausedAt = k.isPausedAt
 	k.queue.SessionTimeout = setting.Duration(parseLimit(s.Broker["group.share.session.timeout.ms"]))
 	k.queue.BlamesAll = s.Old != nil && s.Old.Level == message.Level4
+	k.queue.IsOfEdition04 = k.isOfEdition04
 	k.queue.Calm = s.isCalm()
 	return k
+}
+
+func (k *queueChecker) isOfEdition04() bool {
+	k.beganAtLevel4 = k.beganAtLevel4 || slices.ContainsFunc(k.trial.hosts, func(h *host) bool {
+		img := h.Image()
+		isMissing := func(g *check.ShareGroup) bool { return len(img.Config(message.ResourceGroup, g.Name)) == 0 }
+		return img != nil && img.RecordedLevel() == message.Level4 && !slices.ContainsFunc(k.queue.Groups, isMissing)
+	})
+	return k.beganAtLevel4
 }
 
 func (k *queueChecker) isPausedAt(node message.NodeID, group string) bool {

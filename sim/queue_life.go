@@ -155,6 +155,10 @@ func (s *Scenario) drawQueueSettings(r *rand.Rand, g *check.ShareRules) {
 		g.LockMillis = min(g.LockMillis, 4000)
 	}
 	g.Latest = s.Declared && r.IntN(4) > 0
+	if s.Old != nil && s.Old.Level == message.Level4 && g.DelayMaxMillis > 0 {
+		// The editions differ beyond the maximum, and an early upgrade gives the newer edition.
+		g.DelayMaxMillis = max(g.DelayMaxMillis, 60_000)
+	}
 	if s.Old != nil || !g.IsQueue() {
 		return
 	}

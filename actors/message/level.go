@@ -78,7 +78,7 @@ func RecordLevel(r MetadataRecord) Level {
 		if setting.AsksForTiering(map[string]string{c.Key: *c.Value}) {
 			return Level3
 		}
-		return SettingLevel(c.Key)
+		return Level(setting.ValueLevel(c.Key, *c.Value))
 	}
 	if t, ok := r.(*TopicRecord); ok && t.Name == StreamStateTopic {
 		return Level2

@@ -5,7 +5,8 @@ import "testing"
 // The numbers are those of the released programs. A tag that is inserted, and not appended, would
 // change them.
 func TestEveryTagHasTheLevelOfItsRelease(t *testing.T) {
-	if want := [...]closedLevel{{13, 37, 8}, {17, 59, 11}, {21, 81, 15}, {26, 96, 17}}; closedLevels != want {
+	want := [...]closedLevel{{13, 37, 8}, {17, 59, 11}, {21, 81, 15}, {26, 96, 17}, {30, 120, 17}}
+	if closedLevels != want {
 		t.Fatalf("the last tags of the releases are %v, want %v", closedLevels, want)
 	}
 	count := map[Level]int{}

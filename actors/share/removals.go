@@ -175,7 +175,7 @@ func (s *Share) neededFrom(r *removal) int64 {
 // claim returns what a group may demand of the topic. Letters that were set up by somebody without
 // a right to the topic hold nothing back.
 func (g *group) claim() delivery.Claim {
-	letters := g.settings.DeadLetterTopic != "" && !g.permit.IsForeign
+	letters := g.settings.RemovalLetters && !g.permit.IsForeign
 	return delivery.Claim{Letters: letters, Holds: g.settings.HoldsRetention}
 }
 

@@ -28,7 +28,8 @@ type groupSettings struct {
 	// refused has why this cluster does not take some of those, by group and name.
 	refused map[string]map[string]error
 	// retries are the groups whose refused settings are tried again.
-	retries map[string]bool
+	retries  map[string]bool
+	editions sourceEditions
 }
 
 func (s *groupSettings) forgetRefusals() {
@@ -72,6 +73,7 @@ func (s *groupSettings) sync(ctx context.Context, img *image.Image, cut *mirrori
 		s.copied = map[string]map[string]string{}
 		s.refused = map[string]map[string]error{}
 	}
+	s.editions.refresh(ctx, s.source, cut)
 	source, problems := s.sourceSettings(img, cut), map[string]error{}
 	for group, wanted := range source {
 		before, isCopied := s.copied[group]
@@ -122,7 +124,7 @@ func (s *groupSettings) sourceSettings(img *image.Image, cut *mirroring.Cut) map
 		}
 	}
 	for _, g := range cut.GroupSettings {
-		source[g.Group] = s.renameAuthors(g.Values)
+		source[g.Group] = s.editions.keep(s.renameAuthors(g.Values), img)
 	}
 	return source
 }

@@ -60,6 +60,7 @@ func (r *rehearsal) promoteStreams() map[string]string {
 // setGroup returns a clause for each setting that is refused. Like a mirror, it tries them together
 // first, since one can depend on another.
 func (r *rehearsal) setGroup(group string, values map[string]string) (refusals []string) {
+	values = sourceEditions{}.keep(values, r.img)
 	set := func(names ...string) string {
 		one := message.AlterResource{Resource: message.Resource{Kind: message.ResourceGroup, Name: group}}
 		for _, name := range names {

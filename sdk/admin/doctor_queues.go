@@ -146,8 +146,10 @@ func (q queueFacts) checkLosses() []Finding {
 	}
 	f.Remedy = "Without a dead-letter topic, retention and compaction delete unfinished records. " +
 		"Give the group one, add workers, or raise retention.ms and retention.bytes. To see both:"
-	if q.DeadLetterTopic() != "" {
+	if hasRetentionLetters(q.Settings) {
 		f.Remedy = "They got no dead letters. Find out whether somebody has deleted records, and check the retention:"
+	} else if q.DeadLetterTopic() != "" {
+		f.Remedy = "Set " + retentionLettersSetting + "=true, so that retention writes dead letters. To see its limits:"
 	}
 	f.Commands = []string{q.command("config describe topic", f.Topics[0])}
 	return []Finding{f}
@@ -161,7 +163,7 @@ func (q queueFacts) checkRetention() []Finding {
 		return nil
 	}
 	fate := "be deleted"
-	if q.DeadLetterTopic() != "" {
+	if hasRetentionLetters(q.Settings) {
 		fate = "become dead letters"
 	}
 	delay := settingMap(q.Settings).number(delaySetting, 0)

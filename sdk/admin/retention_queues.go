@@ -34,7 +34,7 @@ func (p *RetentionPreview) findQueues(ctx context.Context, s *Survey) {
 		return
 	}
 	settings, _ := describeSettings(ctx, s.Source(), kmsg.ConfigResourceTypeGroupConfig, names,
-		deadLetterTopicSetting, protocol.QueueHoldsRetention)
+		deadLetterTopicSetting, retentionLettersSetting, protocol.QueueHoldsRetention)
 	for i := range p.Topics {
 		p.Topics[i].addQueues(settings)
 	}
@@ -45,10 +45,17 @@ func (r *RetentionLoss) addQueues(settings map[string]settingMap) {
 		switch own := settings[name]; {
 		case strings.EqualFold(own[protocol.QueueHoldsRetention], "true") && r.added.bytes < 0:
 			r.HeldBy = append(r.HeldBy, name)
-		case own[deadLetterTopicSetting] != "":
+		case hasRetentionLetters(own):
 			r.DeadLettered = append(r.DeadLettered, name)
 		}
 	}
+}
+
+const retentionLettersSetting = "share.retention.letters.enable"
+
+// hasRetentionLetters reports whether retention turns a group's unfinished jobs into dead letters.
+func hasRetentionLetters(group settingMap) bool {
+	return group[deadLetterTopicSetting] != "" && !strings.EqualFold(group[retentionLettersSetting], "false")
 }
 
 // groupSentences returns what becomes of the unread records.

@@ -51,6 +51,8 @@ type Queue struct {
 	Calm bool
 	// BlamesAll: the groups begin at Level4, where every crash and stop counts as a failure.
 	BlamesAll bool
+	// IsOfEdition04 reports whether all groups are known to have been configured at Level4.
+	IsOfEdition04 func() bool
 	// SessionTimeout is that of the members.
 	SessionTimeout time.Duration
 	// IsPausedAt reports whether a group is paused in a node's metadata.

@@ -52,6 +52,8 @@ if planted.Is("share-unreadable-runs") {
 due = farthest`},
 	{"actors/share/delivery/marks.go", `if rules.TTLFromDue {`,
 		`if rules.TTLFromDue && !planted.Is("share-ttl-before-due") {`},
+	{"actors/controller/metadata/queues.go", `if edition != own[setting.Edition] {`,
+		`if edition != own[setting.Edition] && !planted.Is("share-edition-dropped") {`},
 	{"actors/share/requests.go", `if g.settings.Paused {`,
 		`if g.settings.Paused && !planted.Is("share-pause-ignored") {`},
 	{"actors/share/change.go", `if m.Offset < 0 {`, `if m.Offset < 0 || planted.Is("share-purge-unbounded") {`},

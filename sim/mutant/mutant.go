@@ -337,6 +337,7 @@ var All = []Mutant{
 	{"share-locks-unstored", Queues, "A queue's locks end with their leader."},
 	{"share-alive-expires", Queues, "The lock of a living member is not kept alive."},
 	{"share-alive-endless", Queues, "A lock is kept alive beyond its maximum."},
+	{"share-edition-dropped", Queues, "A queue gets new defaults when the feature level rises."},
 	{"share-error-dropped", Queues, "A dead letter lacks its handler's error."},
 	{"share-excerpt-short", Queues, "A batch that is cut for a worker lacks an acquired job."},
 	{"ballast-kept", Lasting, "A disk that another program has filled gets no space from the ballast."},

@@ -13,6 +13,12 @@ import (
 // delayForms print less than a second, in milliseconds, as programs do.
 var delayForms = []string{"%d", "%d", "%d.0", `"%d"`, "%dms", "PT0.%03dS", "0:00:00.%03d000"}
 
+// basicDelayForms are read by every edition.
+var basicDelayForms = []string{"%d", `"%d"`}
+
+// ignoredDelays hold back no job of edition 0.4, before or after the upgrade.
+var ignoredDelays = []string{"", "None", "PT1H"}
+
 // timeLayouts are those of JavaScript and Java, and two of Python.
 var timeLayouts = []string{time.RFC3339Nano, "2006-01-02T15:04:05.000000-07:00", "2006-01-02 15:04:05.000000-07:00"}
 
@@ -31,10 +37,14 @@ func (c *jobProducer) drawTimes(j *check.Job) (headers []record.Header) {
 	keepsDistant := func(g *check.ShareGroup) bool {
 		return keepsUnreadable(g) || g.DelayMaxMillis == check.ImpliedDelays
 	}
+	forms, isOld := delayForms, false
+	if c.queue.BlamesAll {
+		forms, isOld = basicDelayForms, c.queue.IsOfEdition04()
+	}
 	switch n := c.chance.IntN(60); {
 	case n < 12:
 		j.DelayMillis = c.chance.Int64N(JobDelayMaxMillis)
-		add(protocol.DelayHeader, fmt.Sprintf(delayForms[c.chance.IntN(len(delayForms))], j.DelayMillis))
+		add(protocol.DelayHeader, fmt.Sprintf(forms[c.chance.IntN(len(forms))], j.DelayMillis))
 	case n == 12 && !slices.ContainsFunc(c.queue.Groups, keepsDistant):
 		j.DelayMillis = distantMillis
 		add(protocol.DelayHeader, fmt.Sprint(j.DelayMillis))
@@ -42,6 +52,8 @@ func (c *jobProducer) drawTimes(j *check.Job) (headers []record.Header) {
 		j.Unreadable = true
 		add([]string{protocol.DelayHeader, protocol.DeliverAtHeader}[c.chance.IntN(2)], "soon")
 		return headers
+	case n >= 50 && isOld:
+		add(protocol.DelayHeader, ignoredDelays[n%len(ignoredDelays)])
 	}
 	if c.oneIn(8) {
 		j.DeliverAtMillis = c.world.Millis() + c.chance.Int64N(JobDelayMaxMillis)
@@ -51,6 +63,9 @@ func (c *jobProducer) drawTimes(j *check.Job) (headers []record.Header) {
 }
 
 func (c *jobProducer) printTime(millis int64) string {
+	if c.queue.BlamesAll {
+		return fmt.Sprint(millis)
+	}
 	switch c.chance.IntN(4) {
 	case 0:
 		return fmt.Sprint(millis)

@@ -55,7 +55,7 @@ func describeResource(r *Request, of message.Resource) ([]setting.Resolved, mess
 	case message.ResourceClientMetrics:
 		return effectiveSettings(r, setting.OfMetrics, of), message.Problem{}
 	case message.ResourceGroup:
-		return effectiveSettings(r, setting.OfGroup, of), message.Problem{}
+		return effectiveGroupSettings(r, of), message.Problem{}
 	}
 	return nil, message.Problem{Code: message.InvalidRequest, Message: fmt.Sprintf("Unsupported resource type: %d", of.Kind)}
 }
@@ -68,6 +68,17 @@ func effectiveSettings(r *Request, scope setting.Scope, of message.Resource) []s
 	all := make([]setting.Resolved, 0, 64)
 	for _, s := range setting.All(scope) {
 		all = append(all, layers.Resolve(s, overrides))
+	}
+	return all
+}
+
+// effectiveGroupSettings returns a group's settings with the defaults of its edition.
+func effectiveGroupSettings(r *Request, of message.Resource) []setting.Resolved {
+	all, own := effectiveSettings(r, setting.OfGroup, of), r.Image.Config(of.Kind, of.Name)
+	for i := range all {
+		if value, ok := setting.EditionDefault(all[i].Name, own, int(r.Image.RecordedLevel())); ok {
+			all[i].Value = &value
+		}
 	}
 	return all
 }

@@ -1,17 +1,13 @@
 package image
 
 import (
-	"strings"
-
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 )
 
-// KeepsRecords reports whether a share group has a dead-letter topic or holds back retention.
+// KeepsRecords reports whether retention or compaction has to ask a share group.
 func (i *Image) KeepsRecords(group string) bool {
-	own := i.Config(message.ResourceGroup, group)
-	holds := strings.EqualFold(strings.TrimSpace(own["share.retention.hold.enable"]), "true")
-	return holds || own[setting.DeadLetterTopic] != ""
+	return setting.KeepsRecords(i.Config(message.ResourceGroup, group), int(i.RecordedLevel()))
 }
 
 // QueuesOf returns the share groups for which a topic may have to keep records. There are none

@@ -26,7 +26,7 @@ func (t *task) updateFeatures(m *message.UpdateFeatures) *message.Results {
 		answer.Problems[i] = p
 		refused = refused || p.Code != message.OK
 		if u.Name == message.LevelFeature {
-			records = append(records, t.featuresOfLevel(message.Level(u.Level))...)
+			records = append(records, t.recordsOfLevel(message.Level(u.Level))...)
 		}
 		if t.image().Feature(u.Name) != u.Level {
 			records = append(records, &message.FeatureRecord{Name: u.Name, Level: u.Level, Gone: u.Level == 0})

@@ -19,18 +19,19 @@ func (t *task) raiseLevel() {
 		}
 	}
 	if level > t.image().RecordedLevel() {
-		t.apply(append(t.featuresOfLevel(level), &message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)})...)
+		t.apply(append(t.recordsOfLevel(level), &message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)})...)
 	}
 }
 
-// featuresOfLevel returns the records that enable the features which come with a rise to a level.
-func (t *task) featuresOfLevel(level message.Level) (records []message.MetadataRecord) {
+// recordsOfLevel returns the records that precede a rise to a level: they enable its features, and
+// keep the editions of queues.
+func (t *task) recordsOfLevel(level message.Level) (records []message.MetadataRecord) {
 	for _, f := range message.SupportedFeatures() {
 		if f.Needs > t.image().RecordedLevel() && f.Needs <= level {
 			records = append(records, &message.FeatureRecord{Name: f.Name, Level: f.Default})
 		}
 	}
-	return records
+	return append(records, editionRecords(t.image(), level)...)
 }
 
 // commonLevel returns the highest level that every node is known to have; 0 if one is not known. A

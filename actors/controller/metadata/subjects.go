@@ -72,8 +72,9 @@ var (
 
 // keptByReplace returns the overrides that stay when a request replaces all without naming them.
 // Tools that send such requests do not know streams, and would end one or expire its messages.
+// Nor do they know a group's edition.
 func keptByReplace(own image.Overrides) (kept image.Overrides) {
-	names := streamSettings
+	names := append([]string{setting.Edition}, streamSettings...)
 	if !setting.ParseStream(own["nats.stream"]).Shared {
 		names = slices.Concat(names, ownLogSettings)
 	}

@@ -1,5 +1,7 @@
 package setting
 
+import "strings"
+
 // LevelHold is the setting that keeps the cluster's feature level from rising.
 const LevelHold = "feature.level.hold"
 
@@ -71,12 +73,27 @@ var levels = map[string]int{
 
 	"group.share.max.record.lock.duration.ms": 5,
 	"group.share.max.delivery.count.limit":    5,
+
+	Edition:          6,
+	delayTooLong:     6,
+	delayUnreadable:  6,
+	headerFormats:    6,
+	priorityOutside:  6,
+	retentionLetters: 6,
 }
 
 // Level returns the feature level that a node needs to obey a setting in the metadata.
 func Level(name string) int {
 	if IsAuthor(name) {
-		return 5
+		return max(5, levels[strings.TrimPrefix(name, AuthorPrefix)])
 	}
 	return max(1, levels[name])
+}
+
+// ValueLevel is Level for a setting with a value, which can be newer than the setting.
+func ValueLevel(name, value string) int {
+	if name == DelayMax && number(strings.TrimSpace(value)) < 0 {
+		return 6
+	}
+	return Level(name)
 }

@@ -47,7 +47,7 @@ func TestQueuesExceedKafkasLimits(t *testing.T) {
 			t.Errorf("%+v: %s, %v", c, got, l.CheckGroup(next))
 		}
 	}
-	s := ShareFrom(overridesOf(queue+many+hours), Layers{Static: NewValues(overridesOf(bound + "20"))})
+	s := ShareFrom(overridesOf(queue+many+hours), Layers{Static: NewValues(overridesOf(bound + "20"))}, 5)
 	if s.DeliveryLimit != 20 || s.LockDuration != 2*time.Hour {
 		t.Errorf("the settings are %+v", s)
 	}
@@ -58,7 +58,7 @@ func TestQueuesImplyDelays(t *testing.T) {
 		"": false, "share.paused=true": false, "share.delay.max.ms=0": false, "share.delay.max.ms=5": false,
 		DeadLetterTopic + "=dlq.q": true, "share.priority.enable=true": true,
 	} {
-		if got := ShareFrom(overridesOf(own), Layers{}).Index.ImpliedDelays; got != want {
+		if got := ShareFrom(overridesOf(own), Layers{}, 5).Index.UnlimitedDelays; got != want {
 			t.Errorf("%q implies delays: %t", own, got)
 		}
 	}

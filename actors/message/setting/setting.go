@@ -162,7 +162,7 @@ func init() {
 	register(OfTopic, topicSettings, topicOwn, topicSchemas, topicRegistry, topicQueues)
 	register(OfBroker, brokerNode, brokerNetwork, brokerMesh, brokerLog, brokerReplication, brokerMetadata, brokerGroups, brokerTransactions,
 		brokerSecurity, brokerAccess, brokerRest, brokerOwn, brokerRemote, brokerQueues, brokerClientMetrics)
-	register(OfGroup, groupSettings, groupQueues)
+	register(OfGroup, groupSettings, groupQueues, groupEditions)
 	register(OfMetrics, metricsSettings)
 	register(OfBroker, brokerBalance)
 	register(OfBroker, brokerRacks)

@@ -17,6 +17,8 @@ type Share struct {
 	Paused    bool
 	// HoldsRetention: unfinished records are kept beyond retention.ms.
 	HoldsRetention bool
+	// RemovalLetters: an unfinished record is removed from the log only after its dead letter.
+	RemovalLetters bool
 	// StartAge is how old the first record of a new group may be: StartLatest, StartEarliest, or the
 	// duration of by_duration.
 	StartAge time.Duration
@@ -40,9 +42,17 @@ type ShareIndex struct {
 	DelayMaxMillis, TTLMillis int64
 	// TTLFromDue: the TTL begins after the delay.
 	TTLFromDue bool
-	// ImpliedDelays: a queue has not set share.delay.max.ms, so delays of any length apply. Unlike an
-	// addition, they need the records only a little ahead of the members.
-	ImpliedDelays bool
+	// UnlimitedDelays: delays of any length apply. Unlike an addition, they need the records only a
+	// little ahead of the members.
+	UnlimitedDelays bool
+	// ShortensDelays: a delay ends after DelayMaxMillis at the latest.
+	ShortensDelays bool
+	// IgnoresBadDelays: a delay that the group cannot obey counts as absent.
+	IgnoresBadDelays bool
+	// IgnoresBadPriorities: a priority outside of the range counts as absent.
+	IgnoresBadPriorities bool
+	// BasicFormats: headers have only whole numbers and RFC 3339.
+	BasicFormats bool
 	// HasDeadLetters: records whose time cannot be read need not be held.
 	HasDeadLetters bool
 }
@@ -59,9 +69,14 @@ const (
 )
 
 // ShareFrom resolves a share group's settings. own are the group's overrides, which are kept within
-// the broker's limits.
-func ShareFrom(own map[string]string, l Layers) Share {
-	text := func(name string) string { return l.value(OfGroup, name, own) }
+// the broker's limits. level is the feature level in force.
+func ShareFrom(own map[string]string, l Layers, level int) Share {
+	text := func(name string) string {
+		if value, ok := EditionDefault(name, own, level); ok {
+			return value
+		}
+		return l.value(OfGroup, name, own)
+	}
 	within := func(name, least, most string) int64 {
 		n := number(text(name))
 		if _, set := own[name]; set {
@@ -69,7 +84,7 @@ func ShareFrom(own map[string]string, l Layers) Share {
 		}
 		return n
 	}
-	_, limitsDelays := own["share.delay.max.ms"]
+	delayMax := number(text(DelayMax))
 	return Share{
 		LockDuration:  Duration(lockLimit.effective(l, own)),
 		DeliveryLimit: int(deliveryLimit.effective(l, own)),
@@ -79,6 +94,7 @@ func ShareFrom(own map[string]string, l Layers) Share {
 		KeepAlive:        Duration(number(text("share.record.lock.keepalive.max.ms"))),
 		Paused:           isTrue(text("share.paused")),
 		HoldsRetention:   isTrue(text("share.retention.hold.enable")),
+		RemovalLetters:   wantsRemovalLetters(own, level),
 		StartAge:         startAge(text("share.auto.offset.reset")),
 		BackoffMillis:    number(text("share.retry.backoff.ms")),
 		BackoffMaxMillis: number(text("share.retry.backoff.max.ms")),
@@ -89,11 +105,16 @@ func ShareFrom(own map[string]string, l Layers) Share {
 			ReadCommitted:  text("share.isolation.level") == "read_committed",
 			Priority:       isTrue(text("share.priority.enable")),
 			KeyOrder:       isTrue(text("share.key.order.enable")),
-			DelayMaxMillis: number(text("share.delay.max.ms")),
-			ImpliedDelays:  !limitsDelays && isQueue(own),
+			DelayMaxMillis: max(delayMax, 0),
 			HasDeadLetters: text(DeadLetterTopic) != "",
 			TTLFromDue:     text("share.record.ttl.from") == "due",
 			TTLMillis:      max(number(text("share.record.ttl.ms")), 0),
+
+			UnlimitedDelays:      delayMax < 0,
+			ShortensDelays:       text(delayTooLong) == "shorten",
+			IgnoresBadDelays:     text(delayUnreadable) == "ignore",
+			IgnoresBadPriorities: text(priorityOutside) == "ignore",
+			BasicFormats:         text(headerFormats) == "basic",
 		},
 	}
 }

@@ -83,10 +83,10 @@ var groupQueues = []Setting{
 		TroupeOnly: true, Doc: "Whether a record's TTL counts from its timestamp, or from the end of its delay."},
 	{Name: "share.priority.enable", Type: Boolean, Default: "false", TroupeOnly: true,
 		Doc: "Whether records with a higher header troupe-priority, from 0 to 31, are delivered first. Records without it have 4."},
-	{Name: "share.delay.max.ms", Type: Long, Default: "0", Min: 0, MinSet: true, TroupeOnly: true,
+	{Name: DelayMax, Type: Long, Default: "0", Min: -1, MinSet: true, TroupeOnly: true,
 		Doc: "Longest delay by the headers troupe-delay-ms and troupe-deliver-at. A longer one makes a dead letter. " +
-			"Setting it to 0 ignores the headers. Unless it is set, " +
-			"a group with a dead-letter topic or a queue setting of Troupe's own takes any delay."},
+			"0 ignores the headers, and -1 allows any delay. In edition 0.5, -1 is the default of " +
+			"a group with a dead-letter topic or a queue setting of Troupe's own."},
 	{Name: "share.record.ttl.ms", Type: Long, Default: "0", Min: -1, MinSet: true, TroupeOnly: true,
 		Doc: "Time after its timestamp at which a waiting record expires. The header troupe-ttl-ms can shorten it. With 0 or -1 no record expires."},
 	{Name: "share.retry.backoff.ms", Type: Long, Default: "0", Min: 0, MinSet: true, TroupeOnly: true,

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"bytes"
 	"hash/fnv"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -41,14 +42,22 @@ func findHeaders(headers record.Headers) (found markHeaders) {
 		case protocol.PriorityHeader:
 			found.priority = h.Value
 		case protocol.DelayHeader:
-			found.delay = h.Value
+			found.delay = nilIfEmpty(h.Value)
 		case protocol.DeliverAtHeader:
-			found.deliverAt = h.Value
+			found.deliverAt = nilIfEmpty(h.Value)
 		case protocol.TTLHeader:
-			found.ttl = h.Value
+			found.ttl = nilIfEmpty(h.Value)
 		}
 	}
 	return found
+}
+
+// nilIfEmpty returns nil for a header that names no time, also in quotes.
+func nilIfEmpty(value []byte) []byte {
+	if len(bytes.Trim(value, "\"' \t\r\n")) == 0 {
+		return nil
+	}
+	return value
 }
 
 // marksOf reads a record. Times count from its timestamp, or from now if it has none.
@@ -58,23 +67,24 @@ func marksOf(r *record.Record, rules *setting.ShareIndex, now int64) Marks {
 		written = now
 	}
 	if rules.Priority {
-		if n, ok := m.read(h.priority, when.Number); ok {
-			m.Priority = uint8(min(max(n, 0), protocol.PriorityMax))
-		}
+		m.readPriority(h.priority, rules)
 	}
 	switch {
 	case h.delay == nil && h.deliverAt == nil:
-	case rules.DelayMaxMillis > 0 || rules.ImpliedDelays:
-		m.readDue(&h, written)
+	case rules.DelayMaxMillis > 0 || rules.UnlimitedDelays:
+		m.readDue(&h, rules, written)
+		if rules.ShortensDelays && rules.DelayMaxMillis > 0 && m.Fault == 0 {
+			m.Due = min(m.Due, later(written, rules.DelayMaxMillis))
+		}
 		// Due is rounded up, and the others down.
 		if most := rules.DelayMaxMillis; m.Fault == 0 && most > 0 && m.Due-1 > later(max(written, now), most) {
 			m.Fault = DistantTime
 		}
-	case rules.ReadsRecords():
+	case rules.ReadsRecords() && !rules.IgnoresBadDelays:
 		m.Malformed++
 	}
 	if life := rules.TTLMillis; life > 0 {
-		if n, ok := m.read(h.ttl, parseTTL); ok {
+		if n, ok := m.read(h.ttl, formatsOf(rules).ttl); ok {
 			life = min(life, n)
 		}
 		from := written
@@ -91,13 +101,28 @@ func marksOf(r *record.Record, rules *setting.ShareIndex, now int64) Marks {
 	return m
 }
 
+func (m *Marks) readPriority(value []byte, rules *setting.ShareIndex) {
+	n, ok := m.read(value, formatsOf(rules).number)
+	switch nearest := min(max(n, 0), protocol.PriorityMax); {
+	case !ok:
+	case n != nearest && rules.IgnoresBadPriorities:
+		m.Malformed++
+	default:
+		m.Priority = uint8(nearest)
+	}
+}
+
 // farthest is the due time of a record whose own cannot be read: 9999-12-31, which every client can
 // still print.
 const farthest = 253_402_214_400_000
 
 // readDue sets the later of the times of the two headers.
-func (m *Marks) readDue(h *markHeaders, written int64) {
+func (m *Marks) readDue(h *markHeaders, rules *setting.ShareIndex, written int64) {
 	note := func(due int64, reading when.Reading) {
+		if reading != when.Exact && rules.IgnoresBadDelays {
+			m.Malformed++
+			return
+		}
 		if reading == when.Unreadable {
 			due = farthest
 		}
@@ -108,14 +133,14 @@ func (m *Marks) readDue(h *markHeaders, written int64) {
 		}
 	}
 	if h.delay != nil {
-		if n, ok := when.Duration(headerText(h.delay)); ok {
+		if n, ok := formatsOf(rules).delay(headerText(h.delay)); ok {
 			note(later(written, max(n, 0)), when.Exact)
 		} else {
 			note(0, when.Unreadable)
 		}
 	}
 	if h.deliverAt != nil {
-		note(when.Time(headerText(h.deliverAt)))
+		note(formatsOf(rules).time(headerText(h.deliverAt)))
 	}
 }
 
@@ -132,10 +157,4 @@ func (m *Marks) read(value []byte, parse func(string) (int64, bool)) (n int64, o
 		m.Malformed++
 	}
 	return n, ok
-}
-
-// parseTTL refuses negative values, which often mean "no limit".
-func parseTTL(text string) (int64, bool) {
-	n, ok := when.Duration(text)
-	return n, ok && n >= 0
 }

@@ -53,7 +53,7 @@ func TestALowerMaximumLeavesWaitingRecords(t *testing.T) {
 	s.DeadLetterTopic = "dlq.g"
 	q := newQueue(s)
 	q.SetLevel(message.Level5)
-	for _, rules := range []setting.ShareIndex{{ImpliedDelays: true}, {DelayMaxMillis: 10}} {
+	for _, rules := range []setting.ShareIndex{{UnlimitedDelays: true}, {DelayMaxMillis: 10}} {
 		s.Index = rules
 		q.Configure(s)
 		q.Index(epoch, Scan(log, rules, epoch))

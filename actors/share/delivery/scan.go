@@ -44,7 +44,7 @@ func Scan(part Batches, rules setting.ShareIndex, now int64) (out Scanned) {
 
 // DecodesRecords reports whether Scan needs more than the header of a batch without gaps.
 func DecodesRecords(rules setting.ShareIndex) bool {
-	return rules.ReadsRecords() || rules.ImpliedDelays
+	return rules.ReadsRecords() || rules.UnlimitedDelays
 }
 
 func isAborted(b record.Batch, aborted []logview.AbortedTxn) bool {

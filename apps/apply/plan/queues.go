@@ -19,11 +19,14 @@ func (p *planner) lettersOf(q manifest.Queue) string {
 // isPause keeps a run from resuming a queue that an operator has paused.
 func isPause(name string) bool { return name == protocol.QueuePaused }
 
+// staysUnlessNamed also keeps an unchanged file from giving a group other defaults.
+func staysUnlessNamed(name string) bool { return isPause(name) || name == setting.Edition }
+
 func (p *planner) planGroups() {
 	for _, g := range p.files.Groups {
 		p.groups[g.Name] = true
 		p.alterGroup(Change{Kind: Group, Name: g.Name, Place: g.Place, Settings: g.Config},
-			wanted{setting.OfGroup, g.Config.Values(), nil, isPause})
+			wanted{setting.OfGroup, g.Config.Values(), nil, staysUnlessNamed})
 	}
 	for _, q := range p.files.Queues {
 		p.groups[q.Name] = true
@@ -60,7 +63,7 @@ func (p *planner) planQueue(q manifest.Queue) {
 	if q.Paused != nil && (*q.Paused || isTrue(has.Own[protocol.QueuePaused])) {
 		named[protocol.QueuePaused] = strconv.FormatBool(*q.Paused)
 	}
-	want := wanted{setting.OfGroup, named, declare.GroupDefaults(p.lettersOf(q), named), isPause}
+	want := wanted{setting.OfGroup, named, declare.GroupDefaults(p.lettersOf(q), named), staysUnlessNamed}
 	before := len(p.Changes)
 	if len(has.Own) > 0 || has.IsShareGroup {
 		p.alterGroup(Change{Kind: Queue, Name: q.Name, Place: q.Place, Settings: q.GroupConfig}, want)

@@ -19,6 +19,7 @@ import (
 const (
 	letterTopicSetting  = "errors.deadletterqueue.topic.name"
 	takesLettersSetting = "errors.deadletterqueue.group.enable"
+	editionSetting      = "share.edition"
 	// letterHeaderBytes is the room for the headers that a dead letter adds to its job.
 	letterHeaderBytes = 64 << 10
 )
@@ -236,8 +237,8 @@ func (p *plan) addSettings(f *facts, wanted settings) {
 			continue
 		case isWanted:
 			p.compare(kind, f.own, settings{name: value})
-		case name == protocol.QueuePaused && !f.groupExists:
-			p.settings.unset = []string{name}
+		case (name == protocol.QueuePaused || name == editionSetting) && !f.groupExists:
+			p.settings.unset = append(p.settings.unset, name)
 			addLine(&p.Changes, "remove %s, which an earlier group has left", name)
 		default:
 			kept[name] = f.own[name]
