@@ -3,12 +3,11 @@ package sdk
 import (
 	"cmp"
 	"context"
-	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/logscan"
 )
 
 // scan calls each for the committed records of a partition from the offset start until before end.
@@ -17,36 +16,20 @@ func (c *Client) scan(ctx context.Context, topic string, partition int32, start,
 	if start >= end {
 		return nil
 	}
-	// The markers of transactions show the progress past aborted records.
-	reader, err := kgo.NewClient(slices.Concat(c.options, []kgo.Opt{
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().At(start)}}),
-		kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
-	})...)
+	reader, err := kgo.NewClient(c.options...)
 	if err != nil {
 		return err
 	}
 	defer reader.Close()
-	for {
-		var fetches kgo.Fetches
-		err := c.persist(ctx, func(ctx context.Context) error {
-			fetches = reader.PollFetches(ctx)
-			if fetches.NumRecords() > 0 {
-				return nil
-			}
-			return fault.WithRemedy(cmp.Or(fetches.Err(), error(kerr.OffsetNotAvailable)))
+	spans := []logscan.Span{{Partition: partition, Start: start, End: end}}
+	var eachErr error
+	err = logscan.Read(ctx, reader, logscan.Request{Topic: topic, Spans: spans, Committed: true, Bound: c.bound},
+		func(r *kgo.Record) error {
+			eachErr = each(r)
+			return eachErr
 		})
-		if err != nil {
-			return err
-		}
-		for r := range fetches.RecordsAll() {
-			if r.Offset < end && !r.Attrs.IsControl() {
-				if err := each(r); err != nil {
-					return err
-				}
-			}
-			if r.Offset >= end-1 {
-				return nil
-			}
-		}
+	if err != nil && ctx.Err() != nil {
+		err = ctx.Err()
 	}
+	return cmp.Or(eachErr, fault.WithRemedy(err))
 }

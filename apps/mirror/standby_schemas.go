@@ -3,13 +3,13 @@ package mirror
 import (
 	"bytes"
 	"context"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/client/logscan"
 )
 
 // registryScanMax limits the offsets that are searched for a schema. A longer log counts as having
@@ -32,26 +32,20 @@ func (l *link) isRegistryEmpty(ctx context.Context, img *image.Image) (bool, err
 	if err != nil || ends[at] == 0 || ends[at] > registryScanMax {
 		return err == nil && ends[at] == 0, err
 	}
-	reader, err := kgo.NewClient(append(slices.Clone(l.local.kafka.Opts()), kgo.ConsumeTopics(at.topic))...)
+	reader, err := kgo.NewClient(l.local.kafka.Opts()...)
 	if err != nil {
 		return false, err
 	}
 	defer reader.Close()
 	ctx, cancel := context.WithTimeout(ctx, localLookTimeout)
 	defer cancel()
-	for next := int64(0); next < ends[at]; {
-		fetched := reader.PollFetches(ctx)
-		if err := fetched.Err(); err != nil {
-			return false, err
-		}
-		for _, r := range fetched.Records() {
-			if r.Value != nil && bytes.Contains(r.Key, []byte(`"keytype":"SCHEMA"`)) {
-				return false, nil
-			}
-			next = r.Offset + 1
-		}
-	}
-	return true, nil
+	hasSchema := false
+	q := logscan.Request{Topic: at.topic, Spans: []logscan.Span{{End: ends[at]}}, SkipDeleted: true}
+	err = logscan.Read(ctx, reader, q, func(r *kgo.Record) error {
+		hasSchema = hasSchema || r.Value != nil && bytes.Contains(r.Key, []byte(`"keytype":"SCHEMA"`))
+		return nil
+	})
+	return err == nil && !hasSchema, err
 }
 
 // rereadRegistry needs no source. After an error, the last result stays.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/protocol/lag"
 )
@@ -239,49 +241,20 @@ func checkMarkers(ctx context.Context, admin *kadm.Client) error {
 
 // read returns the committed records between two offsets of each partition.
 func (c *Client) read(ctx context.Context, from, to kadm.Offsets) (all []*kgo.Record, err error) {
-	left := map[string]map[int32]int64{} // the end offsets of partitions that are not finished
-	count := 0
-	start := map[string]map[int32]kgo.Offset{}
-	to.Each(func(end kadm.Offset) {
-		begin, ok := from.Lookup(end.Topic, end.Partition)
-		if !ok || begin.At >= end.At {
-			return
+	for _, topic := range slices.Sorted(maps.Keys(to)) {
+		q := logscan.Request{Topic: topic, Committed: true, SkipDeleted: true}
+		for _, p := range slices.Sorted(maps.Keys(to[topic])) {
+			if start, ok := from.Lookup(topic, p); ok {
+				q.Spans = append(q.Spans, logscan.Span{Partition: p, Start: start.At, End: to[topic][p].At})
+			}
 		}
-		if left[end.Topic] == nil {
-			left[end.Topic] = map[int32]int64{}
-			start[end.Topic] = map[int32]kgo.Offset{}
-		}
-		left[end.Topic][end.Partition] = end.At
-		start[end.Topic][end.Partition] = kgo.NewOffset().At(begin.At)
-		count++
-	})
-	if count == 0 {
-		return nil, nil
-	}
-	// The markers of transactions show how far the client has read.
-	client, err := c.newClient(kgo.ConsumePartitions(start), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	for count > 0 {
-		fetches := client.PollFetches(ctx)
-		if ctx.Err() != nil {
-			return nil, fmt.Errorf("%d partitions were not read to their ends within %v", count, c.Patience)
-		}
-		if err := fetches.Err(); err != nil {
+		err := logscan.Read(ctx, c.own, q, func(r *kgo.Record) error {
+			all = append(all, r)
+			return nil
+		})
+		if err != nil {
 			return nil, err
 		}
-		fetches.EachRecord(func(r *kgo.Record) {
-			end := left[r.Topic][r.Partition]
-			if r.Offset < end && !r.Attrs.IsControl() {
-				all = append(all, r)
-			}
-			if end > 0 && r.Offset >= end-1 { // the last record can be an aborted one
-				delete(left[r.Topic], r.Partition)
-				count--
-			}
-		})
 	}
 	return all, nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
@@ -26,8 +27,7 @@ type Client func(...kgo.Opt) (*kgo.Client, error)
 func (open Client) Read(ctx context.Context, app string) (*Manifest, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	kafka, err := open(kgo.WithContext(ctx), kgo.WithLogger(nil), kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadUncommitted()),
-		kgo.FetchMinBytes(1))
+	kafka, err := open(kgo.WithContext(ctx), kgo.WithLogger(nil))
 	if err != nil {
 		return nil, err
 	}
@@ -38,18 +38,10 @@ func (open Client) Read(ctx context.Context, app string) (*Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Manifest{App: app, End: start, entries: map[string]Entry{}}
-	kafka.AddConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(start)}})
-	for m.End < end {
-		fetches := kafka.PollFetches(ctx)
-		if err := fetches.Err(); err != nil {
-			return nil, err
-		}
-		for r := range fetches.RecordsAll() {
-			if err := m.add(r); err != nil {
-				return nil, err
-			}
-		}
+	m := &Manifest{App: app, End: end, entries: map[string]Entry{}}
+	q := logscan.Request{Topic: topic, Spans: []logscan.Span{{Start: start, End: end}}, SkipDeleted: true}
+	if err := logscan.Read(ctx, kafka, q, m.add); err != nil {
+		return nil, err
 	}
 	return m, nil
 }

@@ -109,7 +109,6 @@ func (m *Manifest) add(r *kgo.Record) error {
 		return ErrForeign
 	}
 	e.Kind, e.Fenced = strings.CutSuffix(e.Kind, fenceSuffix)
-	m.End = r.Offset + 1
 	m.entries[e.key()] = e
 	if e.Withdrawn {
 		delete(m.entries, e.key())

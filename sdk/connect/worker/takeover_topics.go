@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/plan"
 	"github.com/troupe-broker/troupe/apps/connect/state"
 	"github.com/troupe-broker/troupe/apps/connect/task"
+	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -84,30 +85,24 @@ func readWhole(ctx context.Context, cluster *state.Cluster, topic string, visit 
 	} else if err != nil {
 		return err
 	}
-	consumer, err := cluster.NewKafka(kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadUncommitted()),
-		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(0)}}))
+	consumer, err := cluster.NewKafka()
 	if err != nil {
 		return err
 	}
 	defer consumer.Close()
 	end, _ := ends.Lookup(topic, 0)
-	for next := int64(0); next < end.Offset; {
-		fetches := consumer.PollFetches(ctx)
-		if err := fetches.Err(); errors.Is(err, kerr.OffsetOutOfRange) {
-			return errors.New("its first records have been deleted")
-		} else if err != nil {
-			return err
+	q := logscan.Request{Topic: topic, Spans: []logscan.Span{{End: end.Offset}}}
+	err = logscan.Read(ctx, consumer, q, func(record *kgo.Record) error {
+		if record.Value == nil {
+			return nil
 		}
-		for record := range fetches.RecordsAll() {
-			next = record.Offset + 1
-			if record.Attrs.IsControl() || record.Value == nil {
-				continue
-			}
-			if err := visit(record.Value); err != nil {
-				return fmt.Errorf("offset %d: %w", record.Offset, err)
-			}
+		if err := visit(record.Value); err != nil {
+			return fmt.Errorf("offset %d: %w", record.Offset, err)
 		}
+		return nil
+	})
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		return errors.New("its first records have been deleted")
 	}
-	return nil
+	return err
 }
