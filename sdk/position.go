@@ -6,6 +6,8 @@ import (
 	"math"
 	"math/bits"
 	"strings"
+
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 )
 
 // position is what a group has committed for a partition.
@@ -43,17 +45,14 @@ type checkpointHeader struct {
 	Newest     int32
 }
 
-const (
-	// checkpointPrefix stands before the metadata's base64.
-	checkpointPrefix = "troupe1:"
-	// metadataBytesMax is the default of the broker setting offset.metadata.max.bytes.
-	metadataBytesMax = 4096
-)
+// metadataBytesMax is the default of the broker setting offset.metadata.max.bytes.
+const metadataBytesMax = 4096
 
 // spanBits returns the room for spans in metadata of a size. It is negative if the header does not
 // fit.
 func spanBits(metadataBytes int) int {
-	return 8 * (base64.RawURLEncoding.DecodedLen(metadataBytes-len(checkpointPrefix)) - binary.Size(checkpointHeader{}))
+	room := base64.RawURLEncoding.DecodedLen(metadataBytes - len(offsets.CheckpointPrefix))
+	return 8 * (room - binary.Size(checkpointHeader{}))
 }
 
 // position encodes the checkpoint.
@@ -66,13 +65,14 @@ func (c *checkpoint) position() position {
 		w.writeGamma(spans[i].from - spans[i-1].to)
 		w.writeGamma(spans[i].to - spans[i].from)
 	}
-	return position{c.done.offset(), spans[0].epoch, checkpointPrefix + base64.RawURLEncoding.EncodeToString(w.bytes)}
+	metadata := offsets.CheckpointPrefix + base64.RawURLEncoding.EncodeToString(w.bytes)
+	return position{c.done.offset(), spans[0].epoch, metadata}
 }
 
 // checkpoint decodes the position. ok is false if another program has committed it, or has changed
 // the offset and kept the metadata.
 func (p position) checkpoint() (c checkpoint, ok bool) {
-	text, ours := strings.CutPrefix(p.metadata, checkpointPrefix)
+	text, ours := strings.CutPrefix(p.metadata, offsets.CheckpointPrefix)
 	data, err := base64.RawURLEncoding.DecodeString(text)
 	if !ours || err != nil {
 		return c, false

@@ -13,13 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/persistence/backup"
 )
-
-// checkpointPrefix begins the metadata that package sdk commits. Base64 with the topic's id
-// follows.
-const checkpointPrefix = "troupe1:"
 
 // planGroups returns the offsets in the unfinished topics that keep their names. A finished topic's
 // groups may have gone on.
@@ -99,7 +96,7 @@ func (r *restoration) findTopicIDs(ctx context.Context, groups []backup.Group) (
 	ids := map[string]topicIDs{}
 	for _, g := range groups {
 		for _, o := range g.Offsets {
-			if _, known := ids[o.Topic]; known || !bytes.HasPrefix(o.Metadata, []byte(checkpointPrefix)) {
+			if _, known := ids[o.Topic]; known || !bytes.HasPrefix(o.Metadata, []byte(offsets.CheckpointPrefix)) {
 				continue
 			}
 			err := persist(ctx, r.Patience, func() error {
@@ -176,10 +173,10 @@ type topicIDs struct{ saved, restored message.TopicID }
 // RebindCheckpoint gives an offset's metadata the topic's new id, if it is a checkpoint of package
 // sdk. With the old id, the group would take the topic for a new one and read it from the start.
 func RebindCheckpoint(metadata string, old, next message.TopicID) string {
-	encoded, ours := strings.CutPrefix(metadata, checkpointPrefix)
+	encoded, ours := strings.CutPrefix(metadata, offsets.CheckpointPrefix)
 	data, err := base64.RawURLEncoding.DecodeString(encoded)
 	if !ours || err != nil {
 		return metadata
 	}
-	return checkpointPrefix + base64.RawURLEncoding.EncodeToString(bytes.Replace(data, old[:], next[:], 1))
+	return offsets.CheckpointPrefix + base64.RawURLEncoding.EncodeToString(bytes.Replace(data, old[:], next[:], 1))
 }

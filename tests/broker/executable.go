@@ -14,7 +14,9 @@ import (
 )
 
 // sources are the folders of the module from which the command is built.
-var sources = []string{"actors", "apps", "cmd", "deploy", "internal", "node", "persistence", "sdk", "sim", "transport"}
+var sources = []string{
+	"actors", "apps", "cmd", "deploy", "docs", "internal", "node", "persistence", "sdk", "sim", "transport",
+}
 
 // Executable returns the path of the command. All test packages of a checkout share one build in
 // the user's cache directory, which Go links again only if its source has changed. If

@@ -20,9 +20,7 @@
 //
 // The benchmarks were measured with two nodes in one process on two cores with other load (2.5).
 // BenchmarkRoundTrip: a small request and its answer take 42 us. BenchmarkSmallMessages: 0.9
-// million a second in one direction. BenchmarkBulk: 650 MB/s of 256 KiB batches, and 350 MB/s at a
-// load of 5. A gigabyte takes 1.3 to 1.5 CPU seconds on both ends together, most of it for copies
-// in NATS and in the kernel.
+// million a second in one direction. BenchmarkBulk measures the TCP streams, which bypass NATS.
 package mesh
 
 import (

@@ -7,6 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
+// CheckpointPrefix begins the metadata that package sdk commits. Base64 with the topic's ID
+// follows.
+const CheckpointPrefix = "troupe1:"
+
 // GroupReader is the part of kadm.Client that Committed needs.
 type GroupReader interface {
 	FetchOffsets(ctx context.Context, group string) (kadm.OffsetResponses, error)
