@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/apply/plan"
 	"github.com/troupe-broker/troupe/apps/manifest"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/format/when"
 )
 
 // exitDrift is the exit code of --exit-code for a cluster that differs from the files.
@@ -76,7 +77,7 @@ within --scope. The kinds of a scope are topic, queue, group, user, acl, quota, 
 		"a `folder` with secrets as NAME/KEY; missing passwords of new users are generated into it")
 	f.StringArrayVar(&a.clusters, "strimzi-cluster", nil,
 		"take only Strimzi's resources with this `label` strimzi.io/cluster; may be repeated")
-	f.DurationVar(&a.options.Wait, "wait", 0, "how long to wait for each of brokers, registry and workers to start")
+	f.Var(when.Flag(&a.options.Wait, 0), "wait", "how long to wait for each of brokers, registry and workers to start")
 	return c
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/backups"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/persistence/objstore"
 	"github.com/troupe-broker/troupe/persistence/objstore/s3"
@@ -38,7 +39,8 @@ func (f *storeFlags) add(c *cobra.Command) {
 	if c.Flag("bootstrap") != nil {
 		awaited = "the cluster or the store"
 	}
-	c.Flags().DurationVar(&f.patience, "timeout", 2*time.Minute, "give up when "+awaited+" has not been ready for this long")
+	c.Flags().Var(when.Flag(&f.patience, 2*time.Minute), "timeout",
+		"give up when "+awaited+" has not been ready for this long")
 	c.Flags().StringVar(&f.s3.Endpoint, "endpoint", "",
 		"`URL` of the store's server; for S3 it defaults to $AWS_ENDPOINT_URL, then the AWS profile's, then Amazon's")
 	c.Flags().StringVar(&f.s3.Region, "region", "",
@@ -270,7 +272,7 @@ whole-cluster ones, and a backup that is being restored is kept. It needs no clu
   troupe backup prune /mnt/backups/shop --older-than 30d`,
 		RunE: func(c *cobra.Command, args []string) error {
 			if age != "" {
-				millis, ok := text.ParseMillis(age)
+				millis, ok := when.ParseMillis(age)
 				o.OlderThan = time.Duration(millis) * time.Millisecond
 				if !ok || millis <= 0 || o.OlderThan.Milliseconds() != millis {
 					return usagef("--older-than %s: write a time such as 12h or 30d", age)

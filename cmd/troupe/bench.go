@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/bench"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/format/when"
 )
 
 func newBench() *cobra.Command {
@@ -48,19 +49,19 @@ func newBenchOf(kind, short string, rate int, run func(bench.Load, context.Conte
 	})
 	f := c.Flags()
 	f.StringVar(&m.Topic, "topic", "troupe-bench", "the topic; it is created if it does not exist")
-	f.DurationVar(&m.Duration, "duration", 10*time.Second, "how long to measure")
+	f.Var(when.Flag(&m.Duration, 10*time.Second), "duration", "how long to measure")
 	f.Int32Var(&m.partitions, "partitions", 12, "how many partitions a new topic gets")
 	f.Int16Var(&m.replicas, "replicas", -1, "how many replicas a new topic gets")
 	if kind == "fetch" {
 		return c
 	}
-	f.DurationVar(&m.WarmUp, "warm-up", time.Second, "how long to run before measuring")
+	f.Var(when.Flag(&m.WarmUp, time.Second), "warm-up", "how long to run before measuring")
 	f.IntVar(&m.Size, "size", 1024, "size of each value in bytes")
 	f.IntVar(&m.Rate, "rate", rate, "records per second; 0 is unlimited")
 	f.IntVar(&m.Clients, "clients", 1, "number of producers")
 	f.StringVarP(&m.compression, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&m.acks, "acks", "all", "all, 1 or 0")
-	f.DurationVar(&m.linger, "linger", 0, "how long a producer waits to fill a batch")
+	f.Var(when.Flag(&m.linger, 0), "linger", "how long a producer waits to fill a batch")
 	f.Int32Var(&m.batch, "batch-bytes", 1_000_000, "maximum batch size in bytes")
 	return c
 }

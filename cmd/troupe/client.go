@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
@@ -65,7 +66,8 @@ func (f *clientFlags) attach(c *cobra.Command) *cobra.Command {
 // waitForBrokers makes the command wait for brokers, and adds the flag for the longest wait.
 func (b *clusterAddress) waitForBrokers(c *cobra.Command, fetches bool) {
 	b.wait = &brokerWait{consumer: fetches}
-	c.Flags().DurationVar(&b.wait.limit, "timeout", deliveryTimeout, "give up when no broker has answered for this long; 0 waits forever")
+	c.Flags().Var(when.Flag(&b.wait.limit, deliveryTimeout), "timeout",
+		"give up when no broker has answered for this long; 0 waits forever")
 }
 
 // metadataAgeMin is the least age at which the client fetches new metadata.

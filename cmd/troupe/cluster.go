@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -80,7 +81,7 @@ code is 1. With --watch the screen is redrawn until Ctrl-C; with --json as well,
 		},
 	})
 	c.Flags().BoolVarP(&watch, "watch", "w", false, "refresh until interrupted")
-	c.Flags().DurationVar(&every, "interval", time.Second, "how long to wait between two refreshes")
+	c.Flags().Var(when.Flag(&every, time.Second), "interval", "how long to wait between two refreshes")
 	return c
 }
 

@@ -15,6 +15,7 @@ const commandsPreface = `# Commands
 
 Each command prints its part of this page with ` + "`--help`" + `.
 The exit code is 0 after success, 1 after a failure, 2 for an error in the command line, and 3 for an incompatible schema.
+A duration needs a unit, as in 30s, 1h30m, 7d, "2 hours" or PT5M.
 
 | command | purpose |
 |---|---|

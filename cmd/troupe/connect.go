@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/cli"
 	"github.com/troupe-broker/troupe/apps/connect/rest/client"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect/builtin"
@@ -76,7 +77,8 @@ func connectTraces(c *cobra.Command) cli.StartTraces {
 func connectBrokers(c *cobra.Command, patience time.Duration) cli.Dial {
 	b := &clusterAddress{wait: &brokerWait{}}
 	b.flag(c)
-	c.Flags().DurationVar(&b.wait.limit, "timeout", patience, "how long to wait for a broker at the start; 0 waits forever")
+	c.Flags().Var(when.Flag(&b.wait.limit, patience), "timeout",
+		"how long to wait for a broker at the start; 0 waits forever")
 	return func(ctx context.Context, properties map[string]string) (*sdk.Client, error) {
 		s, err := b.settings()
 		if err != nil {

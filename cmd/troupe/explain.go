@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -56,8 +57,9 @@ func newExplainOf(use, short, example string, explain explainer) *cobra.Command 
 			return exitWith(exitWarning)
 		},
 	})
-	c.Flags().DurationVar(&o.Patience, "patience", admin.DefaultPatience, "how long without progress counts as stuck")
-	c.Flags().DurationVar(&o.Watch, "watch", admin.DefaultWatch, "how long to keep watching for progress")
+	c.Flags().Var(when.Flag(&o.Patience, admin.DefaultPatience), "patience",
+		"how long without progress counts as stuck")
+	c.Flags().Var(when.Flag(&o.Watch, admin.DefaultWatch), "watch", "how long to keep watching for progress")
 	return c
 }
 

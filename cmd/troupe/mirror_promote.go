@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/mirrors"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -45,8 +46,9 @@ and --group it moves one service: a group's last offsets are copied once it has 
   troupe mirror promote old --topic invoices --group billing --yes`,
 	})
 	c.Flags().StringSliceVar(&m.job.Groups, "group", nil, "only this `group`, where * is a wildcard; may be repeated")
-	c.Flags().DurationVar(&m.job.Quiet, "quiet-for", 2*time.Second, "how long the source must have been without new records")
-	c.Flags().DurationVar(&m.timeout, "timeout", 0, "give up after this long; 0 waits forever")
+	c.Flags().Var(when.Flag(&m.job.Quiet, 2*time.Second), "quiet-for",
+		"how long the source must have been without new records")
+	c.Flags().Var(when.Flag(&m.timeout, 0), "timeout", "give up after this long; 0 waits forever")
 	return c
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/apps/health"
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/node"
 )
 
@@ -69,7 +70,7 @@ the port on its command line. Any other command counts as healthy while it runs.
 			return err
 		},
 	}
-	c.Flags().DurationVar(&wait, "wait", 0, "try again for this long while the node is not ready")
+	c.Flags().Var(when.Flag(&wait, 0), "wait", "try again for this long while the node is not ready")
 	c.Flags().BoolVar(&inContainer, "container", false, "check the node, worker or console that runs in this container")
 	c.Flags().BoolVar(&isWorker, "worker", false, "check a connector worker instead of a node")
 	c.MarkFlagsMutuallyExclusive("container", "worker")

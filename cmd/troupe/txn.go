@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -132,7 +133,8 @@ are blocked by them; troupe txn end --producer ends them. Without topics all top
 			})
 		}),
 	})
-	c.Flags().DurationVar(&older, "older", older, "only transactions idle for this long; use at least the maximum transaction timeout")
+	c.Flags().Var(when.Flag(&older, older), "older",
+		"only transactions idle for this long; use at least the maximum transaction timeout")
 	return c
 }
 

@@ -34,8 +34,8 @@ func (s *seedRun) explain(t *testing.T, h *history, repeatable bool) {
 	}
 	e := &explanation{history: h, Test: s.test, Seed: s.seed, Verdict: fmt.Sprintf("seed %d fails", s.seed)}
 	faults := faultsFlag
-	if repeatable && *shrinkFlag > 0 {
-		limit := *shrinkFlag
+	if repeatable && shrinkFlag > 0 {
+		limit := shrinkFlag
 		if deadline, ok := t.Deadline(); ok {
 			limit = min(limit, time.Until(deadline)/2)
 		}

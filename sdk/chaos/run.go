@@ -31,6 +31,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/sim/bubble"
 )
 
@@ -38,12 +39,14 @@ var (
 	seedFlag   = flag.Uint64("chaos.seed", 0, "run chaos tests with this `seed` only")
 	afterFlag  = flag.Uint64("chaos.after", 0, "begin after this `seed`, so that processes can share the seeds")
 	seedsFlag  = flag.Int("chaos.seeds", 0, "run chaos tests with up to this `number` of seeds, whatever their plans have")
-	shrinkFlag = flag.Duration("chaos.shrink", time.Minute, "look for the faults that a failing seed needs for this `time`; 0 for none")
 	strictFlag = flag.Bool("chaos.strict", false, "fail a chaos test if a seed is skipped")
 	faultsFlag faultSet
+	shrinkFlag time.Duration
 )
 
 func init() {
+	flag.Var(when.Flag(&shrinkFlag, time.Minute), "chaos.shrink",
+		"look for the faults that a failing seed needs for this `time`; 0 for none")
 	flag.Var(&faultsFlag, "chaos.faults", "run only these `numbers` of the faults of -chaos.seed, such as 2,5 or none")
 }
 

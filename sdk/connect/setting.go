@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/format/when"
 )
 
 // Kind is the type of a setting's value.
@@ -109,7 +110,7 @@ func (s *Setting) normalInteger(name, value string) (string, error) {
 	switch {
 	case ok:
 	case strings.HasSuffix(name, ".ms"):
-		n, ok = text.ParseMillis(value)
+		n, ok = when.ParseMillis(value)
 	case strings.HasSuffix(name, "bytes"):
 		n, ok = text.ParseBytes(value)
 	}

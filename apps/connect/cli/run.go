@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/definition"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
 
@@ -47,7 +48,7 @@ Settings can use any variable as ${env:NAME}, and files in the working directory
 	f := c.Flags()
 	f.StringArrayVar(&r.options.Directories, "allow-dir", nil,
 		"a `directory` in which connectors may use files, besides the working directory")
-	f.DurationVar(&r.untilIdle, "until-idle", 0,
+	f.Var(when.Flag(&r.untilIdle, 0), "until-idle",
 		"also end once nothing was copied for this long, and the sinks have read everything or failed")
 	f.BoolVar(&r.isJSON, "json", false, "write the summary as JSON")
 	return c

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/format/when"
 )
 
 // streamFor returns a stream on whose topic the user has a right.
@@ -165,7 +166,7 @@ func planPause(c client) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	pause, err := time.ParseDuration(strings.ReplaceAll(c.Typed("for"), " ", ""))
+	pause, err := when.ParseDuration(strings.ReplaceAll(c.Typed("for"), " ", ""))
 	if err != nil || pause < time.Second || pause > 100_000*time.Hour {
 		return nil, web.Invalid("%.40q is not a valid duration. Enter one from 1s to 100000h, such as 15m or 48h.", c.Typed("for"))
 	}

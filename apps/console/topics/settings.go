@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -162,7 +163,7 @@ func inUnits(name, value string) string {
 
 // fromUnits returns the value for the broker of one that may have a unit, such as "7d" or "1 GiB".
 func fromUnits(name, typed string) (string, error) {
-	parse, example := text.ParseMillis, "7d, 12h or 30min. Write months in days, such as 180d"
+	parse, example := when.ParseMillis, "7d, 12h or 30min. Write months in days, such as 180d"
 	switch unitOf(name) {
 	case "ms":
 	case "bytes":

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/client/offsets"
-	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/format/when"
 )
 
 // TimeForms completes "write ..." in the error for a time.
@@ -89,12 +89,16 @@ func parseAge(typed string) (int64, bool) {
 	if strings.EqualFold(typed, "now") {
 		return 0, true
 	}
+	if strings.Contains(typed, ":") { // 10:30:00 looks like a time of day
+		return 0, false
+	}
+	// A position also accepts loose periods, such as P1W and P12H.
 	if period, isISO := strings.CutPrefix(typed, "P"); isISO {
 		days, clock, _ := strings.Cut(period, "T")
 		typed = days + strings.ToLower(clock) // M before T is a month, which is refused
 	}
-	if d, err := time.ParseDuration(typed); err == nil {
+	if d, err := when.ParseDuration(typed); err == nil {
 		return d.Abs().Milliseconds(), true
 	}
-	return text.ParseMillis(strings.TrimPrefix(strings.TrimSuffix(typed, "ago"), "-"))
+	return when.ParseMillis(strings.TrimPrefix(strings.TrimSuffix(typed, "ago"), "-"))
 }

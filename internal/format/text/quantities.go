@@ -2,36 +2,8 @@ package text
 
 import (
 	"math/big"
-	"slices"
 	"strings"
-	"time"
-	"unicode"
 )
-
-// ParseMillis returns the milliseconds of a duration such as "7d", "1.5 hours" or "1h 30min". It
-// refuses the unit "M", by which people mean months as well as minutes.
-func ParseMillis(typed string) (millis int64, ok bool) {
-	if slices.Contains(strings.FieldsFunc(typed, func(r rune) bool { return !unicode.IsLetter(r) }), "M") {
-		return 0, false
-	}
-	return parseQuantity(typed, func(unit string) int64 {
-		switch unit {
-		case "ms":
-			return 1
-		case "s", "sec", "second", "seconds":
-			return time.Second.Milliseconds()
-		case "m", "min", "minute", "minutes":
-			return time.Minute.Milliseconds()
-		case "h", "hour", "hours":
-			return time.Hour.Milliseconds()
-		case "d", "day", "days":
-			return 24 * time.Hour.Milliseconds()
-		case "w", "week", "weeks":
-			return 7 * 24 * time.Hour.Milliseconds()
-		}
-		return 0
-	})
-}
 
 // ParseBytes returns the bytes of a size such as "1 GiB" or "500MB". A MB has 1,000,000.
 func ParseBytes(typed string) (bytes int64, ok bool) {

@@ -1,7 +1,8 @@
-// Package when reads times and durations as Python, JavaScript, Java and Go print them.
+// Package when reads times and durations as Python, JavaScript, Java and Go print them, and
+// durations as people type them. Headers, settings and flags share one grammar of durations.
 //
-// Results are milliseconds. They are rounded up and never wrap around, so nothing that waits for
-// one is early. They do not depend on the machine's time zone.
+// Results for headers are milliseconds. They are rounded up and never wrap around, so nothing that
+// waits for them is early. They do not depend on the machine's time zone.
 package when
 
 import (

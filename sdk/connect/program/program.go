@@ -26,6 +26,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -92,7 +93,8 @@ func stopOnSignal(c *cobra.Command) context.Context {
 func brokers(c *cobra.Command, patience time.Duration) cli.Dial {
 	address := c.Flags().StringP("bootstrap", "b", "", "`HOST:PORT` of one or more brokers, separated by commas, "+
 		"or a client.properties file; if it is not given, $TROUPE_BOOTSTRAP and ./client.properties, or localhost:9092")
-	c.Flags().DurationVar(&patience, "timeout", patience, "how long to wait for a broker at the start; 0 waits for ever")
+	c.Flags().Var(when.Flag(&patience, patience), "timeout",
+		"how long to wait for a broker at the start; 0 waits for ever")
 	return func(ctx context.Context, properties map[string]string) (*sdk.Client, error) {
 		if *address != "" {
 			properties = maps.Clone(properties)
